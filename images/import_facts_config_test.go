@@ -46,7 +46,7 @@ func espWith(t *testing.T, tree map[string]string) part {
 		check(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		check(t, os.WriteFile(path, []byte(text), 0o644))
 	}
-	script := exec.Command("sh", "-ec", "mkfs.vfat -C esp 1024; [ ! -d EFI ] || mcopy -s -i esp EFI ::")
+	script := exec.Command("sh", "-ec", "mkfs.vfat -C esp 2048; [ ! -d EFI ] || mcopy -s -i esp EFI ::")
 	script.Dir = dir
 	if out, err := script.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

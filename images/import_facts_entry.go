@@ -35,10 +35,11 @@ func (l *inspector) bootEntry(arch string) error {
 
 // defaultEntry returns what every kind of firmware that can start the image arrives at.
 func (l *inspector) defaultEntry(img bootmenu.Image, esp *bootmenu.Volume, loader disk.Loader) (bootmenu.Entry, error) {
-	f := l.facts
-	switch err := l.needsItsLoader(); {
-	case err != nil:
+	if err := l.needsItsLoader(); err != nil {
 		return bootmenu.Entry{}, err
+	}
+	f := l.facts
+	switch {
 	case !f.BIOS && !f.UEFI:
 		return bootmenu.Entry{}, errors.New("it has no loader")
 	case !f.UEFI:
@@ -103,7 +104,10 @@ func (l *inspector) volumes(image io.ReaderAt) (list []*bootmenu.Volume) {
 			continue
 		}
 		logical, err := rootfs.LogicalVolumes(v.Bytes)
-		v.Unread = err != nil
+		v.Unread = err != nil || len(list)+len(logical) > maxPartitions // each keeps its first bytes in memory
+		if v.Unread {
+			continue
+		}
 		for _, lv := range logical {
 			inner, _ := openVolume("lvm/"+lv.Name, lv.SectionReader)
 			list = append(list, inner)
@@ -120,12 +124,13 @@ func openVolume(device string, r *io.SectionReader) (v *bootmenu.Volume, kind st
 	case "", "swap", "lvm2":
 		return v, kind
 	case "vfat":
-		if fat, err := raw.FAT(); err == nil {
+		fat, err := raw.FAT()
+		if err == nil {
 			v.Files = fat
 		}
 	default:
 		trees, _ := openTrees(kind, r) // without any it is unread
-		if len(trees) > 0 {
+		if len(trees) > 0 {            // btrfs has its default subvolume first, and its top last
 			v.Files, _ = trees[len(trees)-1].(bootmenu.Files)
 		}
 		if len(trees) > 0 && kind == "btrfs" {

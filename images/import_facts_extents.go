@@ -105,10 +105,12 @@ func (r extentReader) ReadAt(b []byte, off int64) (n int, err error) {
 			continue
 		}
 		part := b[n:][:min(int64(len(b)-n), int64(e.Bytes)-off)]
-		if e.Start == 0 {
-			clear(part)
-		} else if got, err := r.image.ReadAt(part, int64(e.Start)+off); got < len(part) {
-			return n + got, err
+		clear(part)
+		if e.Start != 0 {
+			got, err := r.image.ReadAt(part, int64(e.Start)+off)
+			if got < len(part) {
+				return n + got, err
+			}
 		}
 		n, off = n+len(part), 0
 	}

@@ -19,6 +19,21 @@ func put(t *testing.T, dir, name string, data []byte) {
 	}
 }
 
+// gather reads a file from its extents.
+func gather(t *testing.T, volume *bytes.Reader, extents []Extent) (file []byte) {
+	t.Helper()
+	for _, e := range extents {
+		b := make([]byte, e.Bytes)
+		if e.Start != 0 {
+			if _, err := volume.ReadAt(b, e.Start); err != nil {
+				t.Fatal(err)
+			}
+		}
+		file = append(file, b...)
+	}
+	return file
+}
+
 func TestFilesOfExt(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
@@ -74,6 +89,10 @@ func TestFilesOfExt(t *testing.T) {
 			if err != nil || !bytes.Equal(got, want) {
 				t.Errorf("%q: %s: %d bytes of %d, %v", features, path, len(got), len(want), err)
 			}
+			extents, err := e.Locate(path)
+			if err != nil || !bytes.Equal(gather(t, disk, extents), want) {
+				t.Errorf("%q: %s does not lie at %v: %v", features, path, extents, err)
+			}
 		}
 		if got, err := e.ReadFile("holes", 10000); err != nil || !bytes.Equal(got, holes[:10000]) {
 			t.Errorf("%q: %d bytes of 10000, %v", features, len(got), err)
@@ -104,7 +123,9 @@ func TestFilesOfFAT(t *testing.T) {
 		name := file(t, size*mib)
 		run(t, "mkfs.vfat", "-F", bits, "-n", "ESP", name)
 		run(t, "mmd", "-i", name, "::EFI", "::EFI/BOOT", "::EFI/debian")
+		run(t, "mcopy", "-i", name, filepath.Join(from, "csv"), "::gap")
 		run(t, "mcopy", "-i", name, filepath.Join(from, "csv"), "::EFI/debian/BOOTX64.CSV")
+		run(t, "mdel", "-i", name, "::gap")
 		run(t, "mcopy", "-i", name, filepath.Join(from, "big"), "::EFI/debian/a long name.efi")
 		disk := bytes.NewReader(read(t, name))
 		f, err := Open(disk, 0, disk.Size()).FAT()
@@ -116,6 +137,11 @@ func TestFilesOfFAT(t *testing.T) {
 		}
 		if got, err := f.ReadFile("EFI/debian/a long name.efi", 1<<20); err != nil || !bytes.Equal(got, big) {
 			t.Errorf("FAT%s: %d bytes of %d, %v", bits, len(got), len(big), err)
+		}
+		// It fills the gap that a deleted file has left, and goes on behind the next.
+		extents, err := f.Locate("EFI/debian/a long name.efi")
+		if err != nil || len(extents) > 2 || (bits != "32" && len(extents) != 2) || !bytes.Equal(gather(t, disk, extents), big) {
+			t.Errorf("FAT%s: it does not lie at %v: %v", bits, extents, err)
 		}
 		if got, err := f.List("EFI"); err != nil || len(got) != 2 || got[0] != (Entry{"BOOT", true}) || got[1].Name != "debian" {
 			t.Errorf("FAT%s: %v, %v", bits, got, err)

@@ -133,7 +133,12 @@ func agreed[Way any](ways []Way, follow func(Way) (Entry, error)) (Entry, error)
 	return first, nil
 }
 
+// maxInitrds is far more than microcode, the initramfs and an overlay.
+const maxInitrds = 16
+
 var (
-	errWaits = errors.New("its boot menu waits for a key")
-	errUKI   = errors.New("it starts a unified kernel image")
+	errWaits      = errors.New("its boot menu waits for a key")
+	errDeviceTree = errors.New("its boot entry brings a device tree")
+	errInitrds    = fmt.Errorf("its boot entry has more than %d initrds", maxInitrds)
+	errUKI        = errors.New("it starts a unified kernel image")
 )

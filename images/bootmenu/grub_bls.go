@@ -27,6 +27,11 @@ func (r *run) blscfg(args []string) error {
 	if err != nil {
 		return err
 	}
+	for _, e := range entries { // sorting is the most of the work
+		if err := r.spend(fileWork + 4*stepWork*len(e.name)); err != nil {
+			return err
+		}
+	}
 	slices.SortFunc(entries, func(a, b entryFile) int { return comparePackages(b.name, a.name) })
 	for i, e := range entries {
 		if i > 0 && comparePackages(entries[i-1].name, e.name) == 0 {
@@ -46,7 +51,7 @@ func (r *run) blscfg(args []string) error {
 				return r.script("entry "+e.name, script)
 			}})
 	}
-	return r.spend(fileWork * len(entries))
+	return nil
 }
 
 // entryScript returns the commands that GRUB makes of an entry.
@@ -67,9 +72,13 @@ func (r *run) entryScript(e entryFile) (string, error) {
 		return "", fmt.Errorf("versions of GRUB read its boot entry %s differently", e.name)
 	}
 	script := "linux ($root)" + e.value("linux") + " " + options + "\n"
+	early := strings.Fields(r.vars["early_initrd"])
+	if err := r.spend(len(r.vars["early_initrd"])); err != nil || len(early) > maxInitrds {
+		return "", cmp.Or(err, errInitrds)
+	}
 	var initrds []string
 	beside := path.Dir(slices.Concat(e.values["initrd"], e.values["linux"])[0])
-	for name := range strings.FieldsSeq(r.vars["early_initrd"]) {
+	for _, name := range early {
 		initrds = append(initrds, path.Join(beside, name))
 	}
 	initrds = append(initrds, e.values["initrd"]...)
@@ -78,8 +87,6 @@ func (r *run) entryScript(e entryFile) (string, error) {
 	}
 	return script, r.spend(len(script))
 }
-
-var errDeviceTree = errors.New("its boot entry brings a device tree")
 
 var wholeVariable = regexp.MustCompile(`^\$\w+$`)
 

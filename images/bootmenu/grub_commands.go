@@ -28,7 +28,10 @@ func (r *run) command(name string, args []string, body []statement) error {
 		r.status = unsure
 	case "hwmatch": // Ubuntu's: whether the graphics card is on a list
 		r.status = unsure
-		r.vars["match"] = strconv.Itoa(int(statusOf(r.either())))
+		r.vars["match"] = "0"
+		if r.either() {
+			r.vars["match"] = "1"
+		}
 	case "fwsetup":
 		if !slices.Equal(args, []string{"--is-supported"}) {
 			return errors.New("its GRUB menu starts the firmware's setup")
@@ -45,6 +48,8 @@ func (r *run) command(name string, args []string, body []statement) error {
 		for _, name := range args {
 			r.export(name, r.vars[name])
 		}
+	case "increment": // Red Hat's, which counts boots to decide whether the menu is shown
+		return r.increment(args)
 	case "[", "test":
 		return r.test(args)
 	case "regexp":
@@ -107,10 +112,25 @@ func (r *run) other(name string, args []string) error {
 
 func (r *run) assign(assignment string) bool {
 	name, value, found := strings.Cut(assignment, "=")
+	if name == "root" {
+		value = strings.Trim(value, "()")
+	}
 	if found {
 		r.vars[name] = value
 	}
 	return found
+}
+
+func (r *run) increment(args []string) error {
+	if len(args) != 1 {
+		return errors.New("its GRUB menu has an increment that is not understood")
+	}
+	n, err := strconv.Atoi(r.vars[args[0]])
+	r.status = statusOf(err == nil)
+	if r.status == success {
+		r.vars[args[0]] = strconv.Itoa(n + 1)
+	}
+	return nil
 }
 
 func (r *run) export(name, value string) { r.vars[name], r.exported[name] = value, true }
@@ -138,12 +158,12 @@ func (r *run) linux(args []string) error {
 	return nil
 }
 
-// maxInitrds is far more than microcode, the initramfs and an overlay.
-const maxInitrds = 16
-
 func (r *run) initrd(names []string) error {
-	if r.loaded == nil || len(names) == 0 || len(names) > maxInitrds {
-		return fmt.Errorf("its GRUB menu has an initrd command without a kernel, or without 1 to %d files", maxInitrds)
+	switch {
+	case r.loaded == nil || len(names) == 0:
+		return errors.New("its GRUB menu has an initrd command without a kernel or without a file")
+	case len(names) > maxInitrds:
+		return errInitrds
 	}
 	r.loaded.Initrds = nil
 	for _, name := range names {

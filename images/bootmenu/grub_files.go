@@ -20,11 +20,13 @@ func splitDevice(name string) (device, path string) {
 	return device[1:], path
 }
 
+// withoutScheme makes "hd0,2" of "hd0,gpt2", which says the same.
+var withoutScheme = strings.NewReplacer(",gpt", ",", ",msdos", ",")
+
 // volume returns nil for a device that the image does not have. The image's disk counts as the first.
 func (g *grub) volume(device string) *Volume {
 	for _, v := range g.img.Volumes {
-		short := strings.NewReplacer(",gpt", ",", ",msdos", ",").Replace(v.Device)
-		if device == v.Device || device == short {
+		if device == v.Device || device == withoutScheme.Replace(v.Device) {
 			return v
 		}
 	}
@@ -36,7 +38,19 @@ const fileWork = 1024
 
 // file finds what a name stands for. That need not exist.
 func (r *run) file(name string) (File, error) {
-	if err := r.spend(fileWork + stepWork*(len(r.img.Volumes)+len(r.mounts))); err != nil {
+	file, err := r.resolve(name)
+	if file.Files == nil {
+		return file, err
+	}
+	if r.files[file.Files] == nil {
+		r.files[file.Files] = remember(file.Files)
+	}
+	file.Files = r.files[file.Files]
+	return file, nil
+}
+
+func (r *run) resolve(name string) (File, error) {
+	if err := r.spend(fileWork + len(name) + stepWork*(len(r.img.Volumes)+len(r.mounts))); err != nil {
 		return File{}, err
 	}
 	device, path := splitDevice(name)
@@ -62,7 +76,7 @@ func (r *run) file(name string) (File, error) {
 	if r.vars["btrfs_subvol"]+r.vars["btrfs_subvolid"] != "" {
 		return File{}, errors.New("its GRUB menu chooses a snapshot")
 	}
-	if strings.HasPrefix(strings.ToLower(r.vars["btrfs_relative_path"]), "y") {
+	if strings.IndexAny(r.vars["btrfs_relative_path"], "y1") == 0 {
 		return File{v, v.Subvolume, path}, nil
 	}
 	return File{v, v.Files, path}, nil
@@ -95,13 +109,14 @@ func (r *run) read(name string) (text string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if sectors := blockList.FindStringSubmatch(file.Path); sectors != nil {
+	sectors := blockList.FindStringSubmatch(file.Path)
+	if sectors != nil {
 		first, _ := strconv.ParseInt(sectors[1], 10, 64) // the pattern lets only numbers through
 		b := make([]byte, 512*int(sectors[2][0]-'0'))
 		if _, err := file.Volume.Bytes.ReadAt(b, 512*first); err != nil {
 			return "", fmt.Errorf("its %s cannot be read: %w", name, err)
 		}
-		return string(b), nil
+		return string(b), r.spend(len(b))
 	}
 	text, err = r.textOf(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -111,21 +126,13 @@ func (r *run) read(name string) (text string, err error) {
 	return text, err
 }
 
-// textOf reads each file once for all runs.
 func (g *grub) textOf(file File) (string, error) {
-	text, known := g.texts[file]
-	if !known {
-		var err error
-		text, err = file.text()
-		if err != nil {
-			return "", err
-		}
-		g.texts[file] = text
-	}
-	return text, g.spend(len(text))
+	text, err := file.text()
+	return text, cmp.Or(g.spend(len(text)), err)
 }
 
 func (r *run) loadEnv(args []string) error {
+	const maxNames = 16
 	name := r.vars["prefix"] + "/grubenv"
 	var only []string
 	for i := 0; i < len(args); i++ {
@@ -136,7 +143,7 @@ func (r *run) loadEnv(args []string) error {
 		case strings.HasPrefix(arg, "--file="):
 			name = arg[len("--file="):]
 		case arg == "-s" || arg == "--skip-sig":
-		case strings.HasPrefix(arg, "-") || len(only) == maxNesting:
+		case strings.HasPrefix(arg, "-") || len(only) == maxNames:
 			return errors.New("its GRUB menu has a load_env that is not understood")
 		default:
 			only = append(only, arg)
@@ -165,8 +172,14 @@ func (r *run) loadEnv(args []string) error {
 	return nil
 }
 
+var errSearch = errors.New("its GRUB menu has a search that is not understood")
+
 // search sets a variable to the volume that has a file, a label or a UUID.
 func (r *run) search(command string, args []string) error {
+	const maxArgs = 64
+	if len(args) > maxArgs {
+		return errSearch
+	}
 	by, variable := strings.TrimPrefix(command, "search."), ""
 	var plain []string
 	for i := 0; i < len(args); i++ {
@@ -195,7 +208,7 @@ func (r *run) search(command string, args []string) error {
 		}
 	}
 	if by == "search" || len(plain) == 0 {
-		return errors.New("its GRUB menu has a search that is not understood")
+		return errSearch
 	}
 	if command != "search" && len(plain) > 1 {
 		variable = plain[1]

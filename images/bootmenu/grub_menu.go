@@ -135,7 +135,11 @@ func (r *run) entryNumber(choice string) int {
 		number = 0
 	}
 	// Upstream takes whatever begins with a digit for a number. Red Hat, whose ids do, looks for a name first.
+	// It also compares ids with the first word alone, and then takes the first entry if more follows.
+	first, _, more := strings.Cut(choice, " ")
 	switch {
+	case more && slices.ContainsFunc(r.menu, func(e menuEntry) bool { return e.id == first }) && r.either():
+		return 0
 	case digits == "":
 	case digits == choice && named < 0, !r.redHat && r.either():
 		return int(number)

@@ -12,11 +12,11 @@ import (
 // grub follows GRUB's scripts on one image.
 type grub struct {
 	img   Image
-	texts map[File]string // that were read
-	work  int             // done so far
+	files map[Files]*remembered
+	work  int // done so far
 }
 
-func newGRUB(img Image) *grub { return &grub{img: img, texts: map[File]string{}} }
+func newGRUB(img Image) *grub { return &grub{img: img, files: map[Files]*remembered{}} }
 
 // grubStart is GRUB's state before it reads its first file.
 type grubStart struct {

@@ -124,7 +124,7 @@ func systemdEntry(e entryFile) (Entry, error) {
 	case strings.Contains(" "+entry.Args, " initrd="):
 		return Entry{}, errors.New("its kernel is told to load the initramfs itself")
 	case len(e.values["initrd"]) > maxInitrds:
-		return Entry{}, fmt.Errorf("its boot entry has more than %d initrds", maxInitrds)
+		return Entry{}, errInitrds
 	}
 	for _, name := range e.values["initrd"] {
 		entry.Initrds = append(entry.Initrds, e.file(name))

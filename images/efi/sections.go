@@ -29,7 +29,8 @@ func Sections(program []byte) map[string][]byte {
 	for _, s := range table {
 		name, _, _ := bytes.Cut(s.Name[:], []byte{0})
 		// A long name is "/" and its place among the strings, which follow the symbols.
-		if place, err := strconv.ParseUint(string(bytes.TrimPrefix(name, []byte("/"))), 10, 32); err == nil {
+		place, err := strconv.ParseUint(string(bytes.TrimPrefix(name, []byte("/"))), 10, 32)
+		if err == nil {
 			long := from(uint64(file.PointerToSymbolTable) + symbolBytes*uint64(file.NumberOfSymbols) + place)
 			name, _, _ = bytes.Cut(long[:min(len(long), 64)], []byte{0})
 		}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/klauspost/compress/zlib"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/lpmos/lpmos/agent/disk"
 )
 
 func must(t testing.TB, err error) {
@@ -82,6 +84,18 @@ func openBtrfs(r io.ReaderAt) (*FS, error) {
 	return list[0], nil
 }
 
+// gather reads a file without holes from its extents.
+func gather(t *testing.T, image io.ReaderAt, extents []disk.Extent) string {
+	t.Helper()
+	var file []byte
+	for _, e := range extents {
+		b, err := readAt(image, uint64(e.Start), uint64(e.Bytes))
+		must(t, err)
+		file = append(file, b...)
+	}
+	return string(file)
+}
+
 func TestFilesAreReadAsTheToolsWroteThem(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -98,8 +112,14 @@ func TestFilesAreReadAsTheToolsWroteThem(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			tree, err := c.open(&Budget{R: c.make(t, c.args...)})
+			image := c.make(t, c.args...)
+			tree, err := c.open(&Budget{R: image})
 			must(t, err)
+			extents, err := tree.Locate("link/../large")
+			must(t, err)
+			if gather(t, image, extents) != large {
+				t.Errorf("the large file does not lie at %v", extents)
+			}
 			for path, want := range map[string]string{"large": large, "/link/file-with-a-rather-long-name-2999": "small"} {
 				if got, err := tree.ReadFile(path, 8<<20); err != nil || string(got) != want {
 					t.Errorf("%s: %d bytes, %v; want %d", path, len(got), err, len(want))
@@ -178,6 +198,7 @@ func FuzzDamage(f *testing.F) {
 					t.Errorf("%s: %d bytes, over the limit", path, len(b))
 				}
 				_, _ = tree.List(path)
+				_, _ = tree.Locate(path)
 			}
 		}
 	})
@@ -229,6 +250,13 @@ func TestLogicalVolumesFollowTheirSegments(t *testing.T) {
 	}
 	if got, err := readAt(list[0], 510, 4); err != nil || string(got) != "ccaa" {
 		t.Errorf("across two segments: %q, %v", got, err)
+	}
+	runs, err := Beneath(list[0].SectionReader, disk.Extent{Start: 510, Bytes: 5})
+	if err != nil || gather(t, bytes.NewReader(device), runs) != "ccaaa" || list[0].Name != "vg-root" {
+		t.Errorf("%s has them at %v, %v", list[0].Name, runs, err)
+	}
+	if _, err := Beneath(list[0].SectionReader, disk.Extent{Start: 1020, Bytes: 5}); !errors.Is(err, ErrDamaged) {
+		t.Errorf("beyond its end: %v", err)
 	}
 }
 
