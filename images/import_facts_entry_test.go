@@ -29,11 +29,19 @@ func bzImage() string {
 	return string(b)
 }
 
-func grubForUEFI(t *testing.T, args ...string) string {
+func grubImage(t *testing.T, args ...string) []byte {
 	t.Helper()
-	out, err := exec.Command("grub-mkimage", append(args, "-O", "x86_64-efi")...).Output()
+	name := filepath.Join(t.TempDir(), "grub")
+	if out, err := exec.Command("grub-mkimage", append(args, "-o", name)...).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	b, err := os.ReadFile(name)
 	check(t, err)
-	return string(out)
+	return b
+}
+
+func grubForUEFI(t *testing.T, args ...string) string {
+	return string(grubImage(t, append(args, "-O", "x86_64-efi")...))
 }
 
 // grubForBIOS is the boot code, and the partition that has to be the first.
@@ -42,8 +50,7 @@ func grubForBIOS(t *testing.T) (string, part) {
 	code, err := os.ReadFile("/usr/lib/grub/i386-pc/boot.img")
 	check(t, err)
 	binary.LittleEndian.PutUint64(code[0x5c:], 2048)
-	core, err := exec.Command("grub-mkimage", "-O", "i386-pc", "-p", "/boot/grub").Output()
-	check(t, err)
+	core := grubImage(t, "-O", "i386-pc", "-p", "/boot/grub")
 	return string(code[:440]), part{kind: typeBIOS, data: core}
 }
 
@@ -149,10 +156,13 @@ func TestWhyAnImageHasNoEntry(t *testing.T) {
 		// mkfs.ext4 leaves a hole for a block of zeros.
 		"pieces, over the limit of 128": {code, []part{core, with("boot/initrd", strings.Repeat("x"+strings.Repeat("\x00", 8191), 70))}},
 	} {
-		f, _ := factsOfDisk(t, c.code, c.parts...)
-		if !strings.Contains(f.NoEntry, want) || (f.Entry != nil) != (want == "") {
-			t.Errorf("entry %+v, or %q; want %q", f.Entry, f.NoEntry, want)
-		}
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			f, _ := factsOfDisk(t, c.code, c.parts...)
+			if !strings.Contains(f.NoEntry, want) || (f.Entry != nil) != (want == "") {
+				t.Errorf("entry %+v, or %q", f.Entry, f.NoEntry)
+			}
+		})
 	}
 }
 
