@@ -54,6 +54,7 @@ var newer = []string{
 	"fleet.Installed.FastBoot",
 	"fleet.Machine.FastBootKey",
 	"fleet.Machine.Hung",
+	"fleet.PowerRequest.AfterFastBoot",
 	"fleet.Settings.Mirror",
 	"fleet.Settings.Data",
 	"fleet.Settings.OldData",
