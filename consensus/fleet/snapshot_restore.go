@@ -264,8 +264,7 @@ func (s *State) put(record any) error {
 		if err := putOnce("machine", s.machines, v.ID, v); err != nil {
 			return err
 		}
-		s.shared.inventory(v.Inventory)
-		s.shared.readings(v)
+		s.shared.lists(v.Inventory) // the decoder has shared the short strings
 		s.shared.spec(v.KeptSpec)
 		s.indexMachine(v)
 	case *UsedClaim:
@@ -274,7 +273,7 @@ func (s *State) put(record any) error {
 		if err := putOnce("task", s.tasks, v.ID, v); err != nil {
 			return err
 		}
-		s.shared.task(v)
+		s.shared.firstBoot(v)
 		s.indexTask(v)
 		s.load.replace(nil, v)
 	case *pack:

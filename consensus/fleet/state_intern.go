@@ -1,8 +1,9 @@
 package fleet
 
 import (
+	"hash/maphash"
 	"reflect"
-	"strings"
+	"slices"
 
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -11,8 +12,8 @@ import (
 // inventory; without this, a node would hold a copy of them for each of thousands of machines.
 type shared struct {
 	words map[string]string
-	flags map[string][]string
-	pci   map[string][]wire.PCIDevice
+	flags map[uint64][]string
+	pci   map[uint64][]wire.PCIDevice
 }
 
 // maxShared bounds each table, since unknown clients can make up strings. A full table is cleared.
@@ -23,28 +24,36 @@ func (s *shared) inventory(inv *wire.Inventory) {
 	if inv == nil {
 		return
 	}
-	if len(inv.CPU.Flags) > 0 {
-		inv.CPU.Flags = known(&s.flags, strings.Join(inv.CPU.Flags, "\x00"), inv.CPU.Flags)
-	}
-	pci := inv.PCI
-	if len(pci) > 0 {
-		var key strings.Builder
-		for _, d := range pci {
-			for _, field := range []string{d.Address, d.Vendor, d.Device, d.Class, d.Driver} {
-				key.WriteString(field)
-				key.WriteByte(0)
-			}
-		}
-		pci = known(&s.pci, key.String(), pci)
-	}
-	flags := inv.CPU.Flags
-	inv.PCI, inv.CPU.Flags = nil, nil // already interned
+	s.lists(inv)
+	pci, flags := inv.PCI, inv.CPU.Flags
+	inv.PCI, inv.CPU.Flags = nil, nil
 	s.value(reflect.ValueOf(inv).Elem())
 	inv.PCI, inv.CPU.Flags = pci, flags
 }
 
+// lists interns only the two long lists of an inventory.
+func (s *shared) lists(inv *wire.Inventory) {
+	if inv == nil {
+		return
+	}
+	if len(inv.CPU.Flags) > 0 {
+		inv.CPU.Flags = knownList(&s.flags, inv.CPU.Flags)
+	}
+	if len(inv.PCI) > 0 {
+		inv.PCI = knownList(&s.pci, inv.PCI)
+	}
+}
+
 // task interns a task that no reader has seen yet.
 func (s *shared) task(t *Task) { s.value(reflect.ValueOf(t).Elem()) }
+
+// firstBoot interns only the long texts of a task, of which a rack has one each.
+func (s *shared) firstBoot(t *Task) {
+	s.spec(&t.Spec)
+	if t.Plan != nil {
+		t.Plan.FirstBoot.UserData = s.word(t.Plan.FirstBoot.UserData)
+	}
+}
 
 // value interns all strings in a value and trims the capacity of its slices.
 func (s *shared) value(v reflect.Value) {
@@ -78,13 +87,29 @@ func (s *shared) value(v reflect.Value) {
 func (s *shared) word(w string) string { return known(&s.words, w, w) }
 
 // known returns the first value seen with the key.
-func known[T any](all *map[string]T, key string, v T) T {
+func known[K comparable, T any](all *map[K]T, key K, v T) T {
 	if old, ok := (*all)[key]; ok {
 		return old
 	}
 	if *all == nil || len(*all) >= maxShared {
-		*all = map[string]T{}
+		*all = map[K]T{}
 	}
 	(*all)[key] = v
 	return v
+}
+
+// listSeed differs between nodes, which changes only what they share.
+var listSeed = maphash.MakeSeed()
+
+// knownList returns the first list seen that equals this one.
+func knownList[T comparable](all *map[uint64][]T, list []T) []T {
+	key := uint64(0)
+	for _, element := range list {
+		key = 31*key + maphash.Comparable(listSeed, element)
+	}
+	first := known(all, key, list)
+	if !slices.Equal(first, list) {
+		return list
+	}
+	return first
 }
