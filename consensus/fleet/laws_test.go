@@ -12,7 +12,7 @@ func TestTheRulesReachNothingOutside(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	allowed := []string{"bufio", "bytes", "cmp", "compress/flate", "context", "crypto/sha256", "encoding/base64", "encoding/binary", "encoding/hex", "encoding/json", "errors", "fmt", "io", "maps", "math", "net/netip", "path", "reflect", "slices", "strconv", "strings", "time",
+	allowed := []string{"bufio", "bytes", "cmp", "compress/flate", "context", "crypto/sha256", "encoding/base64", "encoding/binary", "encoding/hex", "encoding/json", "errors", "fmt", "hash/maphash", "io", "maps", "math", "net/netip", "path", "reflect", "slices", "strconv", "strings", "time",
 		"github.com/lpmos/lpmos/agent/wire",
 		"github.com/lpmos/lpmos/consensus/fleet/fastjson"}
 	for _, imported := range p.Imports {

@@ -18,6 +18,7 @@ const (
 // Limit frees what starting took, and from then on limits garbage, unless GOGC is set.
 func Limit() {
 	releaseProgram()
+	releaseDatabases()
 	debug.FreeOSMemory()
 	if os.Getenv("GOGC") == "" {
 		adjust([]metrics.Sample{{Name: "/gc/heap/live:bytes"}})
