@@ -64,8 +64,8 @@ type ImageFacts struct {
 	LoaderSigners []string `json:"loader_signers,omitempty"`
 }
 
-// SampleLabel names the first partition of the image for simulated machines.
-const SampleLabel = "lpmos-sample"
+// SampleLabel names the first partition of the image for simulated machines. It must not begin with DataPrefix.
+const SampleLabel = "lpmos sample"
 
 // IsSample reports whether this is the image for simulated machines, which holds no system. f may be nil.
 func (f *ImageFacts) IsSample() bool {
