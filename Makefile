@@ -240,7 +240,7 @@ bench-install: deps build image-debian ## one machine in QEMU, beside dd and Deb
 	done
 
 bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: restart, memory, backup, restore, lists
-	$(GO) test -count=1 -timeout 30m -tags scale -run TestScale -v ./appliance/bench/scale
+	$(GO) test -count=1 -timeout 30m -tags scale -run TestScale -v ./appliance/bench/scale $(ARGS)
 
 lint: deps ui/e2e/node_modules/.installed ## gofmt, vet and staticcheck; golangci-lint on new Go; ESLint and tsc on new JavaScript; generated API clients; alert rules
 	@unformatted=$$(find . \( -path ./build -o -name node_modules \) -prune -o -name '*.go' -exec gofmt -l {} +); \

@@ -1,6 +1,8 @@
 package images
 
 import (
+	"slices"
+
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/images/swarm"
 )
@@ -24,7 +26,7 @@ func (s *Scheduler) run(m wire.Manifest, a swarm.Answer) (run wire.Run) {
 	return run
 }
 
-// piecesOf is pieces for several chunks. It takes the store's lock once, because all cores come here for every
+// piecesOf is knownPieces for several chunks. It takes the store's lock once, because all cores come here for every
 // chunk of every machine.
 func (s *Store) piecesOf(m wire.Manifest, chunks []int) []wire.Pieces {
 	all := make([]wire.Pieces, len(chunks))
@@ -35,11 +37,10 @@ func (s *Store) piecesOf(m wire.Manifest, chunks []int) []wire.Pieces {
 		}
 	}
 	s.mu.Unlock()
-	for i, index := range chunks {
-		if all[i] == nil {
-			s.preparePieces(m, chunks[i:])
-			all[i] = s.pieces(m.Chunks[index])
-		}
+	// After a restart none are known, and a run that waited for them would be overdue before it is sent.
+	unknown := slices.IndexFunc(all, func(p wire.Pieces) bool { return p == nil })
+	if unknown >= 0 {
+		s.preparePieces(m, chunks[unknown:])
 	}
 	return all
 }

@@ -69,10 +69,15 @@ func (f *fetcher) turn(lane int, owes bool) bool {
 	return f.life.Err() == nil
 }
 
+// maxWrong is how many spoilt chunks one request names. A neighbour can spoil a whole run, and a node refuses
+// a long list. The others are wanted again all the same.
+const maxWrong = 32
+
 func (f *fetcher) request(lane int, bad []wire.BadChunk) wire.NextRequest {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	req := wire.NextRequest{TaskID: f.task, Image: f.image, Got: f.got, Bad: slices.Concat(bad, f.wrong), Swarm: f.cache.State()}
+	wrong := f.wrong[:min(len(f.wrong), maxWrong)]
+	req := wire.NextRequest{TaskID: f.task, Image: f.image, Got: f.got, Bad: slices.Concat(bad, wrong), Swarm: f.cache.State()}
 	req.Swarm.Lane, req.Swarm.Wants, req.Swarm.Run = lane, slices.Clone(f.wants), wire.MaxRun
 	// A backup table's chunk is fetched twice, and the node does not send what a machine offers.
 	for i := range f.wants.Select(req.Swarm.Has, nil) {
@@ -163,7 +168,7 @@ func (f *fetcher) pause(least time.Duration) {
 	}
 }
 
-// receiveRun gets chunks in their order, all within the time that the node allows. After a failure it gives the
+// receiveRun gets chunks in their order, until one fails or the time that the node allows is up. It gives the
 // rest back, and returns what to tell the node.
 func (f *fetcher) receiveRun(run []wire.ChunkSource) (bad []wire.BadChunk) {
 	if len(run) == 1 {
@@ -178,10 +183,14 @@ func (f *fetcher) receiveRun(run []wire.ChunkSource) (bad []wire.BadChunk) {
 		if len(run) == 0 || len(bad) > 0 {
 			return from, false
 		}
-		from, run = run[0], run[1:]
+		from = run[0]
 		if from.WithinMS > 0 {
-			from.WithinMS = max(1, from.WithinMS-int(time.Since(began).Milliseconds()))
+			from.WithinMS -= int(time.Since(began).Milliseconds())
+			if from.WithinMS <= 0 { // no fetch was cut off, so this machine's disk took the time, and not the source
+				return from, false
+			}
 		}
+		run = run[1:]
 		return from, true
 	}
 	var all sync.WaitGroup

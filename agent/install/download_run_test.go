@@ -57,3 +57,13 @@ func TestARunIsReceivedTwoChunksAtATime(t *testing.T) {
 		})
 	}
 }
+
+// A node refuses a request that names more than 64 bad chunks, and that would end the install.
+func TestASpoiltRunMakesAShortRequest(t *testing.T) {
+	t.Parallel()
+	f := &fetcher{cache: share.NewCache(0), wrong: make([]wire.BadChunk, wire.MaxRun)}
+	req := f.request(0, make([]wire.BadChunk, runStreams))
+	if n := len(req.Bad); n <= runStreams || n > 64 {
+		t.Errorf("it names %d bad chunks", n)
+	}
+}

@@ -5,19 +5,20 @@ import "github.com/lpmos/lpmos/agent/wire"
 // bootHook tells a node that the kernel lives, long before the user data has done its work and the system
 // reports that it is up: a node restarts a machine that stays silent after a fast boot. In a later boot it
 // tells that the firmware and the loader work too, and then never runs again. The boot does not wait for it.
+//
+// Byte 528 of the boot parameters is type_of_loader, where kexec writes 0xd0 (Documentation/arch/x86/boot.rst).
 func bootHook(homes []string) string {
 	return `#cloud-boothook
 #!/bin/sh
 # Tells a node of LPMOS that this system has started: first by kexec, and later through its firmware.
-marks=/var/lib/cloud/instance/lpmos-boot
-[ ! -e $marks-told ] || exit 0
-read -r now </proc/sys/kernel/random/boot_id
-[ -s $marks-first ] || echo "$now" >$marks-first
-read -r first <$marks-first
-boot=` + wire.BootLater + `
-[ "$now" != "$first" ] || boot=` + wire.BootFirst + `
+told=/var/lib/cloud/instance/lpmos-boot-told
+[ ! -e $told ] || exit 0
+case $(od -An -tx1 -j528 -N1 /sys/kernel/boot_params/data 2>/dev/null) in
+  "" | " d0") boot=` + wire.BootFirst + ` ;;
+  *) boot=` + wire.BootLater + ` ;;
+esac
 python=$(command -v python3 || echo /usr/libexec/platform-python)
-"$python" -IS - $boot $marks-told >/dev/null 2>&1 <<'EOF' &
+"$python" -IS - $boot $told >/dev/null 2>&1 <<'EOF' &
 import sys, time, urllib.request
 homes = ` + quoteAll(homes) + `
 boot, told = sys.argv[1:]

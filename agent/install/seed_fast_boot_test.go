@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-func TestASystemReportsItsFirstBootAndOneLaterBoot(t *testing.T) {
+func TestASystemReportsItsBootsUntilOneCameThroughTheFirmware(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
 	var heard []string
@@ -27,9 +27,10 @@ func TestASystemReportsItsFirstBootAndOneLaterBoot(t *testing.T) {
 	defer node.Close()
 	s := newSystem(t, "")
 	hook := bootHook([]string{node.URL + "/another/node", node.URL + "/up/token"})
-	hook = strings.ReplaceAll(hook, "/proc/sys/kernel/random", s.root)
-	for _, bootID := range []string{"a", "a", "b", "c"} {
-		s.write("boot_id", bootID+"\n")
+	hook = strings.ReplaceAll(hook, "/sys/kernel/boot_params", s.root)
+	const kexec, grub = "\xd0", "\x72"
+	for _, loader := range []string{kexec, "", grub, grub} {
+		s.write("data", strings.Repeat("\x00", 528)+loader)
 		s.run(hook + "wait\n")
 	}
 	mu.Lock()

@@ -48,7 +48,7 @@ type FastBootResult struct {
 
 // A system that was installed with a fast boot posts a form to its phone-home URL with BootSuffix as soon
 // as its network is up, which can be long before it reports that it is ready. The field BootField is
-// BootFirst in the first boot that gets that far, and BootLater after it. It does so at every boot until
+// BootFirst in a boot by kexec, and BootLater in one through the firmware. It does so at every boot until
 // a node has answered BootLater with 2xx.
 const (
 	BootSuffix = "/boot"

@@ -25,10 +25,10 @@ menuentry 'Ubuntu' --class os --id 'simple' {
 	gfxmode $mode
 	search --no-floppy --fs-uuid --set=root boot
 	if [ "${initrdfail}" = 1 ]; then
-		linux	/kernel root=PARTUUID=1 ro  console=ttyS0
+		linux	/kernel root=PARTUUID=1 ro  console=ttyS0 SPLASH
 		initrd	/intel-ucode.img /initrd.img
 	else
-		linux	/kernel root=PARTUUID=1 ro  console=ttyS0 panic=-1 SPLASH
+		linux	/kernel root=PARTUUID=1 ro  console=ttyS0 panic=-1
 	fi
 	initrdfail
 }
@@ -40,11 +40,11 @@ fi
 
 func TestUbuntu(t *testing.T) {
 	t.Parallel()
-	const first = "boot:/kernel | BOOT_IMAGE=/kernel root=PARTUUID=1 ro console=ttyS0 panic=-1"
+	const first = "boot:/kernel boot:/intel-ucode.img boot:/initrd.img | BOOT_IMAGE=/kernel root=PARTUUID=1 ro console=ttyS0"
 	for _, c := range []struct{ platform, saved, splash, want string }{
 		{"pc", "", "", first},
 		{"efi", "", "", first},
-		{"pc", "initrdfail=1", "", "boot:/kernel boot:/intel-ucode.img boot:/initrd.img | BOOT_IMAGE=/kernel root=PARTUUID=1 ro console=ttyS0"},
+		{"pc", "initrdfail=1", "", first},
 		{"pc", "recordfail=1", "", "waits for a key"},
 		{"pc", "next_entry=1", "", "only once"},
 		{"efi", "", "$handoff", first + " vt.handoff=7"},

@@ -165,7 +165,7 @@ func (s *swarm) ask(m *member, from netip.Addr, state wire.SwarmState, bad []wir
 	if t := m.lanes[state.Lane]; t != nil {
 		failure := slices.IndexFunc(bad, func(b wire.BadChunk) bool { return t.chunks.Contains(b.Index) })
 		switch {
-		case state.Has.Contains(t.last):
+		case failure < 0 && state.Has.Contains(t.last):
 			s.arrived(t, t.took(state.TookUS, now), now)
 		case failure >= 0:
 			s.failed(t, bad[failure], now)

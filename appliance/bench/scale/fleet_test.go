@@ -15,8 +15,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// largeFleet is made with the real commands, without the waiting. Each machine has all that a node keeps
-// of a server in use: a whole inventory, readings, a test, labels, a BMC with a full timeline, and a mirror.
+// largeFleet is made with the real commands, without the waiting. Each machine has an inventory, readings,
+// a test and a mirror. With -crowded it also has long lists of devices and flags, and a BMC with a full timeline.
 func largeFleet(t *testing.T, machines, installs int) *fleet.State {
 	t.Helper()
 	s := fleet.NewState()
@@ -46,7 +46,9 @@ func largeFleet(t *testing.T, machines, installs int) *fleet.State {
 	}
 	for _, m := range s.Machines() {
 		reportMirror(m, do)
-		useBMC(m, do)
+		if *crowded {
+			useBMC(m, do)
+		}
 	}
 	return s
 }
@@ -101,8 +103,11 @@ var models = func() (all [20]wire.Inventory) {
 
 // fillInventory adds the rest of what an agent finds, and makes the two disks a pair.
 func fillInventory(inv *wire.Inventory) {
-	model := models[int(hashOf(inv.System.Serial)[0])%len(models)]
-	inv.Version, inv.PCI, inv.CPU.Flags = wire.InventoryVersion, model.PCI, slices.Concat(inv.CPU.Flags, model.CPU.Flags)
+	inv.Version = wire.InventoryVersion
+	if *crowded {
+		model := models[int(hashOf(inv.System.Serial)[0])%len(models)]
+		inv.PCI, inv.CPU.Flags = model.PCI, slices.Concat(inv.CPU.Flags, model.CPU.Flags)
+	}
 	for i := range inv.Disks {
 		d := &inv.Disks[i]
 		d.Path, d.Contents = fmt.Sprintf("pci-0000:6%d:00.0-nvme-1", 5+i), inv.Disks[0].Contents

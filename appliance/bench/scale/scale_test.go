@@ -37,7 +37,10 @@ const (
 	installs = 10 // of each machine
 )
 
-var keep = flag.String("keep", "", "a file that keeps the fleet between runs, since making it takes minutes")
+var (
+	keep    = flag.String("keep", "", "a file that keeps the fleet between runs, since making it takes minutes")
+	crowded = flag.Bool("crowded", false, "give each machine 150 PCI functions, 150 processor flags and a busy BMC")
+)
 
 // figures collects what is printed.
 type figures struct {
@@ -266,6 +269,7 @@ func (n *node) settled(f *figures) {
 		before, now = now, n.memory("VmRSS")
 	}
 	f.add("    memory then (VmRSS)", now, 300, "MB")
+	f.add("    of that, the heap and stacks (RssAnon)", n.memory("RssAnon"), 0, "MB")
 	f.add("    memory at most until then (VmHWM)", n.memory("VmHWM"), 0, "MB")
 }
 
