@@ -58,7 +58,7 @@ type bench struct {
 }
 
 func newBench(t *testing.T, link string, o lab.Options) *bench {
-	o.CPUs, o.CPUModel, o.MemoryMB, o.Disks, o.DiskBytes = 1, withoutAVX, 1024, 2, 8<<30
+	o.CPUs, o.CPUModel, o.MemoryMB, o.Disks, o.DiskBytes = 1, "x86-64-v2", 1024, 2, 8<<30
 	r := emptyRack(t, o)
 	r.powerOn("m1")
 	m := r.state().Machines[0]
