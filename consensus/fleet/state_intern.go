@@ -44,9 +44,6 @@ func (s *shared) lists(inv *wire.Inventory) {
 	}
 }
 
-// task interns a task that no reader has seen yet.
-func (s *shared) task(t *Task) { s.value(reflect.ValueOf(t).Elem()) }
-
 // firstBoot interns only the long texts of a task, of which a rack has one each.
 func (s *shared) firstBoot(t *Task) {
 	s.spec(&t.Spec)

@@ -36,7 +36,7 @@ func TestLoginBesideTheLimit(t *testing.T) {
 	row("from approval to SSH login, %s, a self-test of %d s\tseconds\twrite\tfirst boot\ttimes the limit", link, selfTest)
 	var ratios []string
 	for _, firmware := range strings.Split(cmp.Or(os.Getenv("LPMOS_FIRMWARE"), "bios,uefi"), ",") {
-		o := lab.Options{Firmware: []string{firmware}, SecureBoot: true, SelfTestSeconds: selfTest}
+		o := lab.Options{Firmware: []string{firmware}, SecureBoot: true, SelfTestSeconds: selfTest, NodeConfig: shimAtOnce}
 		name := map[string]string{"bios": "BIOS", "uefi": "UEFI with Secure Boot"}[firmware]
 		measure := func(way string, install func(*bench, sshKey) login) (l login) {
 			t.Run("login-"+firmware+"-"+way, func(t *testing.T) {

@@ -19,7 +19,7 @@ func TestFastBootOfDebian(t *testing.T) {
 		check  string // a script that must succeed in both boots
 	}{
 		"a mirror with BIOS": {lab.Options{Disks: 2}, true, `findmnt -no SOURCE / | grep ^/dev/md && ! grep _ /proc/mdstat`},
-		"Secure Boot":        {lab.Options{Firmware: []string{"uefi"}, SecureBoot: true}, false, `grep '\[integrity\]' /sys/kernel/security/lockdown && efibootmgr`},
+		"Secure Boot":        {lab.Options{Firmware: []string{"uefi"}, SecureBoot: true, NodeConfig: shimAtOnce}, false, `grep '\[integrity\]' /sys/kernel/security/lockdown && efibootmgr`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

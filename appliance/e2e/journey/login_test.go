@@ -10,6 +10,9 @@ import (
 	"github.com/lpmos/lpmos/appliance/lab/netns"
 )
 
+// shimAtOnce spares a machine with Secure Boot the netboot in which the node would find that out.
+var shimAtOnce = map[string]any{"uefi_loader": "shim"}
+
 // awaitLogin returns as soon as the key opens a session on the machine. It knocks first, because ssh
 // itself would wait ever longer between its tries at a host that is not there yet.
 func (r *rack) awaitLogin(mac string, key sshKey) sshTarget {
