@@ -21,7 +21,8 @@ import (
 type login struct {
 	total     time.Duration
 	write     time.Duration
-	firstBoot time.Duration // by the system's own clock, which starts with its kernel
+	loader    time.Duration // for GRUB to read the kernel, and for the kernel to unpack itself
+	firstBoot time.Duration // by the system's own clock, which starts after that
 	bytes     int64         // of the image on the wire
 }
 
@@ -33,7 +34,7 @@ func TestLoginBesideTheLimit(t *testing.T) {
 	rate, selfTest := bitsPerSecond(t, link), selfTestSeconds(t)
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 3, ' ', 0)
 	row := func(format string, args ...any) { _, _ = fmt.Fprintf(table, format+"\n", args...) }
-	row("from approval to SSH login, %s, a self-test of %d s\tseconds\twrite\tfirst boot\ttimes the limit", link, selfTest)
+	row("from approval to SSH login, %s, a self-test of %d s\tseconds\twrite\tloader\tfirst boot\ttimes the limit", link, selfTest)
 	var ratios []string
 	for _, firmware := range strings.Split(cmp.Or(os.Getenv("LPMOS_FIRMWARE"), "bios,uefi"), ",") {
 		o := lab.Options{Firmware: []string{firmware}, SecureBoot: true, SelfTestSeconds: selfTest, NodeConfig: shimAtOnce}
@@ -49,15 +50,15 @@ func TestLoginBesideTheLimit(t *testing.T) {
 		if restart.total == 0 { // it has failed, or was not asked for
 			continue
 		}
-		wire := time.Duration(float64(restart.bytes) * 8 / rate * float64(time.Second))
-		limit := login{total: wire + restart.firstBoot, write: wire, firstBoot: restart.firstBoot}
+		fast := measure("fast", func(b *bench, key sshKey) login { return b.untilLogin(key, true) })
+		limit := limitOf(restart, fast, rate)
 		add := func(text string, l login) {
 			if l.total > 0 {
-				row("%s: %s\t%.1f\t%.1f\t%.1f\t%.2f", name, text, l.total.Seconds(), l.write.Seconds(), l.firstBoot.Seconds(), l.total.Seconds()/limit.total.Seconds())
+				row("%s: %s\t%.1f\t%.1f\t%.1f\t%.1f\t%.2f", name, text, l.total.Seconds(), l.write.Seconds(), l.loader.Seconds(), l.firstBoot.Seconds(),
+					l.total.Seconds()/limit.total.Seconds())
 			}
 		}
 		add("the limit", limit)
-		fast := measure("fast", func(b *bench, key sshKey) login { return b.untilLogin(key, true) })
 		add("LPMOS with --fast-boot", fast)
 		add("LPMOS with a restart", restart)
 		if firmware == "bios" { // Secure Boot does not start a kernel profile
@@ -71,6 +72,13 @@ func TestLoginBesideTheLimit(t *testing.T) {
 		row("fast boot, times the limit: %s", strings.Join(ratios, ", "))
 		_ = table.Flush()
 	}
+}
+
+// limitOf takes the quicker of the two first boots, so that a slow moment of the host cannot raise the limit.
+func limitOf(restart, fast login, bitsPerSecond float64) login {
+	wire := time.Duration(float64(restart.bytes) * 8 / bitsPerSecond * float64(time.Second))
+	firstBoot := min(restart.firstBoot, cmp.Or(fast.firstBoot, restart.firstBoot))
+	return login{total: wire + restart.loader + firstBoot, write: wire, loader: restart.loader, firstBoot: firstBoot}
 }
 
 // bitsPerSecond reads a rate as tc takes it.
@@ -99,7 +107,10 @@ func (b *bench) untilLogin(key sshKey, fastBoot bool) login {
 	l.write, l.bytes = done.FinishedAt.Sub(done.Approval.At), int64(done.details().BytesDownloaded)
 	if fastBoot {
 		b.notThroughFirmware(b.machine.Name, waiting)
+		return l
 	}
+	kernelStart := done.Approval.At.Add(l.total - l.firstBoot)
+	l.loader = kernelStart.Sub(b.waitSerial(b.machine.Name, "Booting `Debian'", 0).At)
 	return l
 }
 
