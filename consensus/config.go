@@ -58,7 +58,7 @@ type Config struct {
 	RingEvents int
 
 	// SnapshotEntries and SnapshotBytes are how much log may grow before a
-	// snapshot takes its place. Defaults 8192 and 16 MiB.
+	// snapshot takes its place. Defaults 8192 and 8 MiB.
 	SnapshotEntries uint64
 	SnapshotBytes   int64
 	// TrailingEntries are kept after a snapshot, or fewer if they exceed twice SnapshotBytes. Default 512.
@@ -79,7 +79,7 @@ func (c Config) withDefaults() (Config, error) {
 	c.ProgressInterval = cmp.Or(c.ProgressInterval, time.Second)
 	c.RingEvents = cmp.Or(c.RingEvents, 16384)
 	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, 8192)
-	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 16<<20)
+	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 8<<20)
 	c.TrailingEntries = cmp.Or(c.TrailingEntries, 512)
 	if c.Now == nil {
 		c.Now = time.Now

@@ -279,12 +279,16 @@ func (n *Node) SnapshotAndWatch(f func(s *fleet.State)) *Watcher {
 // ID is the node's id, the same at every start.
 func (n *Node) ID() string { return n.dir.id }
 
+// logLimit is how many bytes of log make a snapshot due. It grows with the state, or a large one would be
+// written all the time. A start takes about twice as long over a byte of log as over one of a snapshot.
+func (n *Node) logLimit() int64 { return max(n.cfg.SnapshotBytes, n.lastSaved.Load()/3) }
+
 // grown counts what was applied since the last snapshot. Entries may be large
 // (a report, the progress of all installs), so their number alone does not
 // bound the disk.
 func (n *Node) grown(size int64) {
 	n.tail.add(size)
-	if n.unsaved.Add(size) < max(n.cfg.SnapshotBytes, n.lastSaved.Load()) {
+	if n.unsaved.Add(size) < n.logLimit() {
 		return
 	}
 	select {
@@ -297,7 +301,7 @@ func (n *Node) grown(size int64) {
 func (n *Node) save() {
 	// Enough to reach back to the snapshot before, should this one be damaged.
 	n.reconfigure(func(c *raft.ReloadableConfig) {
-		c.TrailingLogs = n.tail.within(2 * max(n.cfg.SnapshotBytes, n.lastSaved.Load()))
+		c.TrailingLogs = n.tail.within(2 * n.logLimit())
 	})
 	err := n.await(n.raft.Snapshot())
 	if err != nil && n.ctx.Err() == nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {

@@ -15,13 +15,14 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// largeFleet is made with the real commands, without the waiting. Each machine has an inventory, readings,
-// a test and a mirror. With -crowded it also has long lists of devices and flags, and a BMC with a full timeline.
+// largeFleet is made with the real commands, without the waiting. Each machine has an inventory, labels,
+// readings and a test, and every tenth has a mirror. With -crowded, each has a mirror, long lists of devices and
+// flags, and a BMC with a full timeline.
 func largeFleet(t *testing.T, machines, installs int) *fleet.State {
 	t.Helper()
 	s := fleet.NewState()
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	apply := func(b fleet.Body) any {
+	do := func(b fleet.Body) any {
 		at = at.Add(time.Second)
 		result, _, err := s.Apply(s.Index()+1, fleet.Command{At: at, Body: b})
 		if err != nil {
@@ -29,23 +30,24 @@ func largeFleet(t *testing.T, machines, installs int) *fleet.State {
 		}
 		return result
 	}
-	do := inFull(apply)
 	do(fleet.RaiseLevel{Level: fleet.Level})
 	do(mirrorImage())
 	do(consensustest.OneWord())
 	for n := range machines {
-		consensustest.Server(n, do)
+		consensustest.Server(n, inFull(n, do))
 		do(fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: consensustest.MachineID(n),
 			Labels: map[string]string{"role": "web", "rack": fmt.Sprint("r", n/40), "unit": fmt.Sprint(1 + n%40)}}}})
 		check(s.Machine(consensustest.MachineID(n)), do)
 	}
 	for k := range installs {
 		for n := range machines {
-			consensustest.Install(n, k, do)
+			consensustest.Install(n, k, inFull(n, do))
 		}
 	}
 	for _, m := range s.Machines() {
-		reportMirror(m, do)
+		if m.Storage() != nil {
+			reportMirror(m, do)
+		}
 		if *crowded {
 			useBMC(m, do)
 		}
@@ -53,21 +55,24 @@ func largeFleet(t *testing.T, machines, installs int) *fleet.State {
 	return s
 }
 
-// inFull adds to the commands of consensustest what its small servers lack.
-func inFull(do func(fleet.Body) any) func(fleet.Body) any {
+// inFull adds to the commands of consensustest what its small server with that number lacks.
+func inFull(n int, do func(fleet.Body) any) func(fleet.Body) any {
+	mirror := *crowded || n%10 == 0
 	return func(b fleet.Body) any {
 		switch b := b.(type) {
 		case fleet.ReportMachine:
 			b.AgentVersion = "0123456789ab"
-			fillInventory(&b.Inventory)
+			fillInventory(&b.Inventory, mirror)
 			m := do(b)
 			do(fleet.NoteReadings{SessionHash: b.SessionHash, Readings: readings(b.Inventory)})
 			return m
 		case fleet.CreateTask:
-			b.Spec.Mirror = true
+			b.Spec.Mirror = mirror
 			return do(b)
 		case fleet.DecideTask:
-			b.Disks = 2
+			if mirror {
+				b.Disks = 2
+			}
 			return do(b)
 		}
 		return do(b)
@@ -101,8 +106,8 @@ var models = func() (all [20]wire.Inventory) {
 	return all
 }()
 
-// fillInventory adds the rest of what an agent finds, and makes the two disks a pair.
-func fillInventory(inv *wire.Inventory) {
+// fillInventory adds the rest of what an agent finds, and makes the two disks of a mirror a pair.
+func fillInventory(inv *wire.Inventory, mirror bool) {
 	inv.Version = wire.InventoryVersion
 	if *crowded {
 		model := models[int(hashOf(inv.System.Serial)[0])%len(models)]
@@ -110,9 +115,9 @@ func fillInventory(inv *wire.Inventory) {
 	}
 	for i := range inv.Disks {
 		d := &inv.Disks[i]
-		d.Path, d.Contents = fmt.Sprintf("pci-0000:6%d:00.0-nvme-1", 5+i), inv.Disks[0].Contents
-		d.Erasing = &wire.EraseOffer{Device: d.Serial}
-		if !d.Contents.Blank() {
+		d.Path, d.Erasing = fmt.Sprintf("pci-0000:6%d:00.0-nvme-1", 5+i), &wire.EraseOffer{Device: d.Serial}
+		if mirror && !inv.Disks[0].Contents.Blank() {
+			d.Contents = inv.Disks[0].Contents
 			d.Arrays = []wire.ArrayPart{{Kind: "md", Array: fmt.Sprintf("%.16x", hashOf(d.Contents.Marker.TaskID)), Member: fmt.Sprint(i), Members: 2}}
 		}
 	}

@@ -39,7 +39,7 @@ const (
 
 var (
 	keep    = flag.String("keep", "", "a file that keeps the fleet between runs, since making it takes minutes")
-	crowded = flag.Bool("crowded", false, "give each machine 150 PCI functions, 150 processor flags and a busy BMC")
+	crowded = flag.Bool("crowded", false, "give each machine a mirror, 150 PCI functions, 150 processor flags and a busy BMC")
 )
 
 // figures collects what is printed.
@@ -148,16 +148,16 @@ func makeBackup(t *testing.T, dir, file string) {
 }
 
 // lengthen has machines report until the log is as long as a node lets it get
-// before it makes a snapshot (consensus.Config.SnapshotBytes).
+// before it makes a snapshot (logLimit in package consensus).
 func lengthen(t *testing.T, dir string) (entries int, bytes int64) {
 	t.Helper()
 	cfg := consensustest.Config(dir)
 	cfg.SnapshotEntries, cfg.SnapshotBytes = 1<<40, 1<<40
 	n := consensustest.Open(t, cfg)
 	defer n.Close()
-	limit := int64(16 << 20)
+	limit := int64(8 << 20)
 	if size, ok := n.Stats()["snapshot_bytes"].(int64); ok {
-		limit = max(limit, size)
+		limit = max(limit, size/3)
 	}
 	limit -= limit / 20 // a snapshot is not due yet
 	var mu sync.Mutex
@@ -172,7 +172,7 @@ func lengthen(t *testing.T, dir string) (entries int, bytes int64) {
 				if full {
 					return
 				}
-				consensustest.Server(i%machines, inFull(func(b fleet.Body) any {
+				consensustest.Server(i%machines, inFull(i%machines, func(b fleet.Body) any {
 					raw, err := json.Marshal(b)
 					if err != nil {
 						t.Error(err)
