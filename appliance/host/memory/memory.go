@@ -10,7 +10,7 @@ import (
 
 const (
 	// With Go's 100 %, a node with 10,000 machines needs over 100 MB more.
-	garbagePercent = 15
+	garbagePercent = 12
 	// With such a share of a small heap, a busy node spends much of its time collecting. So it may have this
 	// much garbage, as far as heap and garbage together stay small.
 	ampleGarbage = 48 << 20

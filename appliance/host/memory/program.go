@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// releaseProgram lets go of the pages of the program's constant data. A start hashes the 70 MB of boot files
-// among them, of which machines later fetch few. The kernel maps a page again when it is read.
+// releaseProgram lets go of the pages of the program's code and constant data. A start hashes the 70 MB of boot
+// files among them, and runs much code only once. The kernel maps a page again when it is read.
 func releaseProgram() {
 	program, err := os.Executable()
 	if err != nil {
@@ -37,7 +37,7 @@ func unchangedMappings(smaps, file string) (found []mapping) {
 		case len(fields) < 2:
 		case !strings.HasSuffix(fields[0], ":"): // a new mapping
 			_, err := fmt.Sscanf(fields[0], "%x-%x", &last.start, &last.end)
-			unchanged = err == nil && fields[1] == "r--p" && strings.HasSuffix(line, " "+file+"\n")
+			unchanged = err == nil && (fields[1] == "r--p" || fields[1] == "r-xp") && strings.HasSuffix(line, " "+file+"\n")
 		case fields[0] == "Anonymous:":
 			unchanged = unchanged && fields[1] == "0"
 		case fields[0] == "Swap:" && fields[1] == "0" && unchanged:

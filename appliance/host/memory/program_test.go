@@ -33,7 +33,7 @@ Anonymous:             0 kB
 Swap:                  0 kB
 `
 	got := unchangedMappings(smaps, "/opt/my tools/lpmos")
-	if want := []mapping{{0x500000, 0x600000}}; !slices.Equal(got, want) {
+	if want := []mapping{{0x400000, 0x500000}, {0x500000, 0x600000}}; !slices.Equal(got, want) {
 		t.Errorf("got %x, want %x", got, want)
 	}
 }
