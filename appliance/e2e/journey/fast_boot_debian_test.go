@@ -23,7 +23,7 @@ func TestFastBootOfDebian(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c.rack.CPUs, c.rack.MemoryMB, c.rack.DiskBytes = 1, 1024, 4<<30
+			c.rack.CPUs, c.rack.MemoryMB, c.rack.DiskBytes = 1, 1024, 2<<30 // small, because a mirror is synced in its first boot
 			r := emptyRack(t, c.rack)
 			m, key := r.state().Machines[0], newKey(t)
 			r.powerOn(m.Name)
@@ -74,8 +74,7 @@ func TestFastBootThatHangs(t *testing.T) {
 	r.mustCall("PUT", "/api/v1/machines/"+m.MAC+"/bmc", map[string]any{"address": bmc.Address}, nil)
 	r.awaitPower(bmc, "on")
 
-	settings := map[string]any{"image": "tiny", "fast_boot": true}
-	made := r.approveWith(m.MAC, settings)
+	made := r.approveWith(m.MAC, map[string]any{"image": "tiny", "fast_boot": true})
 	if !strings.Contains(strings.Join(made.Plan.Notes, "\n"), "restarted once through its BMC") {
 		t.Error("the review does not announce the restart")
 	}
@@ -86,13 +85,10 @@ func TestFastBootThatHangs(t *testing.T) {
 	if r.awaitFastBoot(m.MAC, fleet.FastBootFirmware).RestartedAt.IsZero() {
 		t.Error("the machine has come up without its BMC")
 	}
-	t.Logf("its BMC: %+v", r.bmcs()[0])
-	r.run(r.lpmos("machine", "show", m.MAC))
-
-	var again task
-	r.mustCall("POST", "/api/v1/tasks", map[string]any{"target_mac": m.MAC, "settings": settings}, &again)
-	if again.Plan == nil || again.Plan.FastBoot != nil {
-		t.Fatalf("the model is not remembered: the next plan is %+v %s", again.Plan, again.Problem)
+	if switched := r.bmcs()[0]; switched.PowerOffs != 1 || switched.PowerOns != 1 {
+		t.Errorf("its BMC has not restarted it exactly once: %+v", switched)
 	}
-	t.Logf("the next plan says:\n%s", strings.Join(again.Plan.Notes, "\n"))
+	if shown := r.run(r.lpmos("machine", "show", m.MAC)); !strings.Contains(shown, "no LPMOS Virtual Rack with firmware") {
+		t.Error("the model is not remembered")
+	}
 }
