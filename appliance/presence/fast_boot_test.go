@@ -98,10 +98,11 @@ func TestWhatTheNetworkSaysAfterAFastBoot(t *testing.T) {
 			defer stop()
 			time.Sleep(c.startsAt)
 			go func() { _ = w.Run(ctx) }()
-			stateAt := func(at time.Duration) fleet.FastBootState {
+			stateAt := func(at time.Duration) (state fleet.FastBootState) {
 				time.Sleep(time.Until(began.Add(at)))
 				synctest.Wait()
-				return r.state.Machines()[0].FastBoot().State
+				r.View(func(st *fleet.State) { state = st.Machines()[0].FastBoot().State })
+				return state
 			}
 			before, after := stateAt(c.at-knockEvery), stateAt(c.at+knockEvery)
 			if before != fleet.FastBootStarted || after != c.state || r.logged > 2 {

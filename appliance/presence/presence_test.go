@@ -3,6 +3,7 @@ package presence
 import (
 	"context"
 	"net/netip"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,15 +14,22 @@ import (
 
 // rack has one installed system, which answers in the rounds marked + in its script.
 type rack struct {
+	mu     sync.Mutex // of state and logged
 	state  *fleet.State
 	script string
 	addr   netip.Addr
 	logged int
 }
 
-func (r *rack) View(f func(*fleet.State)) { f(r.state) }
+func (r *rack) View(f func(*fleet.State)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f(r.state)
+}
 
 func (r *rack) Propose(_ context.Context, b fleet.Body) (any, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.logged++
 	result, _, err := r.state.Apply(r.state.Index()+1, fleet.Command{At: time.Now(), Body: b})
 	return result, err
