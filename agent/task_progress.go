@@ -17,22 +17,6 @@ const (
 	consoleEveryErase = time.Minute
 )
 
-// A download that moves by less than slowStep percent between two posts makes one every slowProgressEvery.
-// More would show nothing, and on a slow link those of a rack take a share of the node's line.
-const (
-	slowStep          = 0.5
-	slowProgressEvery = time.Second
-)
-
-// pauseAfter is the time from a post to the next.
-func pauseAfter(before, posted wire.Progress) time.Duration {
-	downloads := before.Stage == wire.StageDownloading && posted.Stage == wire.StageDownloading
-	if downloads && posted.Percentage-before.Percentage < slowStep {
-		return slowProgressEvery
-	}
-	return progressEvery
-}
-
 // errRevoked stops an install whose task the node has cancelled.
 var errRevoked = errors.New("the node has cancelled this task")
 
@@ -108,7 +92,6 @@ func (p *progress) send(ctx context.Context, post func(context.Context, wire.Pro
 	pausing, hurry := context.WithCancel(ctx)
 	defer hurry()
 	defer context.AfterFunc(p.open, hurry)() // the end of the task waits for what is left
-	var before wire.Progress
 	for {
 		v, ok := p.take()
 		if !ok {
@@ -129,9 +112,8 @@ func (p *progress) send(ctx context.Context, post func(context.Context, wire.Pro
 			return
 		}
 		if p.open.Err() == nil {
-			_ = sleep(pausing, pauseAfter(before, v))
+			_ = sleep(pausing, progressEvery)
 		}
-		before = v
 		if ctx.Err() != nil {
 			return
 		}

@@ -156,22 +156,3 @@ func TestTheClientIsASourceOfImages(t *testing.T) {
 		final = nil
 	}
 }
-
-func TestASlowDownloadIsPostedLessOften(t *testing.T) {
-	t.Parallel()
-	before := wire.Progress{Stage: wire.StageDownloading, Percentage: 59}
-	for _, c := range []struct {
-		stage      wire.Stage
-		percentage float64
-		want       time.Duration
-	}{
-		{wire.StageDownloading, 59.1, slowProgressEvery},
-		{wire.StageDownloading, 60, progressEvery},
-		{wire.StageInstalling, 59.1, progressEvery},
-	} {
-		got := pauseAfter(before, wire.Progress{Stage: c.stage, Percentage: c.percentage})
-		if got != c.want {
-			t.Errorf("after %s at %g %% it pauses for %s", c.stage, c.percentage, got)
-		}
-	}
-}
