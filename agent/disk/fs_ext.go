@@ -162,7 +162,8 @@ func (w *extWalk) extents(node []byte, depth int) error {
 			continue
 		}
 		if level > 0 {
-			if w.budget -= w.block; w.budget < 0 {
+			w.budget -= w.block
+			if w.budget < 0 {
 				return errExt
 			}
 			child := w.v.at((int64(le.Uint16(x[8:]))<<32|int64(le.Uint32(x[4:])))*w.block, int(w.block))
@@ -179,7 +180,8 @@ func (w *extWalk) extents(node []byte, depth int) error {
 			continue // set aside and never written
 		}
 		n := min(length*w.block, w.size-from)
-		if w.budget -= n; w.budget < 0 {
+		w.budget -= n
+		if w.budget < 0 {
 			return errExt
 		}
 		if err := w.visit(from, (int64(le.Uint16(x[6:]))<<32|int64(le.Uint32(x[8:])))*w.block, n); err != nil {

@@ -16,6 +16,7 @@ func OnBIOS(img Image) (Entry, error) {
 	}
 	var starts []grubStart
 	for _, v := range img.Volumes {
+		// The last three lie in the btrfs subvolumes that Ubuntu, Debian and Fedora use for their root.
 		for _, folder := range []string{"/boot/grub", "/boot/grub2", "/grub", "/grub2", "/@/boot/grub", "/@rootfs/boot/grub", "/root/boot/grub2"} {
 			start := grubStart{platform: "pc", root: v.Device, prefix: "(" + v.Device + ")" + folder}
 			start.menu = start.prefix + "/grub.cfg"

@@ -34,7 +34,8 @@ func probeDisk(dir string, span time.Duration) (waits diskWaits, err error) {
 		started := time.Now()
 		for _, at := range []int64{4096, 0} {
 			_, err := f.WriteAt(page, at)
-			if err = errors.Join(err, unix.Fdatasync(int(f.Fd()))); err != nil {
+			err = errors.Join(err, unix.Fdatasync(int(f.Fd())))
+			if err != nil {
 				return waits, fmt.Errorf("measure the disk: %w", err)
 			}
 		}
