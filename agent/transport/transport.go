@@ -104,6 +104,7 @@ func (c *Client) Do(ctx context.Context, key ed25519.PrivateKey, method, url str
 	watchdog := time.AfterFunc(c.stall, func() { cancel(os.ErrDeadlineExceeded) })
 	defer watchdog.Stop()
 	feed := func() { watchdog.Reset(c.stall) }
+	var plain net.Conn // nil under TLS
 	trace := &httptrace.ClientTrace{
 		GetConn: func(string) { watchdog.Stop() }, // connecting has its own timeouts
 		// GotConn runs on this goroutine before each attempt is written.
@@ -114,6 +115,8 @@ func (c *Client) Do(ctx context.Context, key ed25519.PrivateKey, method, url str
 				if err := sign(req, body, key, secure.ConnectionState()); err != nil {
 					cancel(err)
 				}
+			} else {
+				plain = conn.(*watchedConn).Conn
 			}
 			conn.(*watchedConn).onRead.Store(&feed)
 			feed()
@@ -132,7 +135,7 @@ func (c *Client) Do(ctx context.Context, key ed25519.PrivateKey, method, url str
 		cancel(nil)
 		return nil, err
 	}
-	resp.Body = &watchedBody{resp.Body, watchdog, c.stall, cancel}
+	resp.Body = &watchedBody{byPieces(resp.Body, resp.ContentLength, plain), watchdog, c.stall, cancel}
 	return resp, nil
 }
 
