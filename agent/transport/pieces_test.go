@@ -78,6 +78,9 @@ func TestATrickleIsNoStall(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
+	if _, ok := resp.Body.(*watchedBody).ReadCloser.(*pieceBody); !ok {
+		t.Fatal("the body is not read by pieces")
+	}
 	for i := range 3 {
 		if _, err := resp.Body.Read(make([]byte, wire.PieceBytes)); err != nil {
 			t.Fatalf("byte %d: %v", i, err)
