@@ -116,7 +116,7 @@ func (s *swarm) choose(m *member, all overview, now time.Time) *transfer {
 // fromOutside brings in a chunk that the machine's network lacks.
 func (s *swarm) fromOutside(m *member, all overview, now time.Time) *transfer {
 	near := m.net.stock
-	if near.inbound >= s.lanes(m) || len(s.members) > 1 && m.endsRuns() && m.patient(now) {
+	if near.inbound >= s.lanes(m) || len(s.members) > 1 && m.endsRuns() && m.patient(now) || s.givesWay(m, now) {
 		return nil
 	}
 	if m.net.cutOff.active(now) {

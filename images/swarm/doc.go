@@ -9,7 +9,7 @@
 // or wrong is avoided (health.go). The slowest sender only receives (sender.go).
 //
 // On a fast network a transfer is a run of chunks, so that the node is not asked a thousand times a second by
-// each machine (run.go).
+// each machine. So it is in a large swarm, whose answers would fill the node's link (run.go).
 //
 // Nothing is stored. Every request carries the machine's whole state (wire.SwarmState), so a node that
 // takes over needs no handover. Only Tracker has a clock and a lock; the rest runs in simulated time in

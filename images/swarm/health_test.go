@@ -85,3 +85,17 @@ func TestADeadSourceDoesNotMakeItsReceiversLookIsolated(t *testing.T) {
 		}
 	}
 }
+
+// A run's chunks arrive two at a time, so its last can be there although an earlier one has failed.
+func TestARunWithAFailedChunkHasFailed(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	s, source, receiver := twoNeighbours(now)
+	s.copies = []int{1, 1}
+	run := &transfer{from: source, to: receiver, last: 1, chunks: wire.ChunkSet{0b11}, began: now}
+	receiver.lanes[0] = run
+	s.ask(receiver, receiver.addr.Addr(), wire.SwarmState{Has: wire.ChunkSet{0b10}, Wants: wire.ChunkSet{0b01}}, []wire.BadChunk{{Index: 0}}, now)
+	if run.arrived || source.serves(now) {
+		t.Errorf("the run counts as arrived: %v; its source serves on: %v", run.arrived, source.serves(now))
+	}
+}

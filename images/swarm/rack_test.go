@@ -217,7 +217,7 @@ func (r *rack) turn(h *host, i int) {
 		r.hear(h, i)
 	}
 	switch {
-	case l.asking:
+	case l.asking, h.left:
 	case l.from == nil:
 		r.ask(h, i)
 	default:

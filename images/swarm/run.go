@@ -12,14 +12,22 @@ import (
 // thousand machines that asked for each would keep hundreds of the node's cores busy.
 const runTime = 100 * time.Millisecond
 
+const (
+	// bytesPerMember makes the runs of a large swarm longer. The node sends a run once, but an answer of 600 bytes
+	// to every machine, and both take the same link.
+	bytesPerMember = 16 << 10
+	// longestRun limits that, because an agent that is asked for a late chunk of its run waits only a second for it.
+	longestRun = 600 * time.Millisecond
+)
+
 // patience is how long a request may be passed over, because what it could get now would hold others up.
 const patience = runTime / 2
 
 // blockBytes is the size of the blocks in which a network gets the image, or 0 if it gets single chunks. Runs end
 // where blocks do, because a run that is cut in two costs every later machine a request. The size is a power of
 // two, so that the ends stay in place when the pace changes.
-func blockBytes(speed float64) int {
-	bytes := speed * runTime.Seconds()
+func blockBytes(speed float64, members int) int {
+	bytes := max(speed*runTime.Seconds(), min(speed*longestRun.Seconds(), float64(members*bytesPerMember)))
 	if bytes*math.Sqrt2 < wire.ChunkBytes {
 		return 0
 	}

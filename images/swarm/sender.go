@@ -70,6 +70,23 @@ func (t *transfer) judgeSender(speed float64) {
 	t.to.late, t.to.speed = 0, usual
 }
 
+// givesWay reports whether a machine leaves what its network lacks to others, because it does not pass on what it
+// gets. At the head of the chains it would hold everyone to its speed, and no receiver would have a faster source
+// to judge it by.
+func (s *swarm) givesWay(m *member, now time.Time) bool {
+	if m.load.prompt < slots || !exists(m.wants.Select(m.wants, m.net.stock.covered)) {
+		return false
+	}
+	for c := range m.has.All() {
+		if s.copies[c] == 1 {
+			return s.find(func(o *member) bool {
+				return o != m && o.net == m.net && o.wants.Contains(c) && o.quick() && !o.trails(now)
+			}) != nil
+		}
+	}
+	return false
+}
+
 // fromSpared reports whether the transfer's source has been found slow, so that its speed says nothing of the receiver.
 func (t *transfer) fromSpared() bool { return t.from != nil && t.from.net.spared == t.from }
 

@@ -32,7 +32,7 @@ func (s *swarm) survey(now time.Time) (all overview) {
 		m.load, m.net.stock = load{}, stock{}
 		if !slices.Contains(all.networks, m.net) {
 			all.networks = append(all.networks, m.net)
-			m.net.block = blockBytes(m.net.outside.median)
+			m.net.block = blockBytes(m.net.outside.median, len(s.members))
 			s.recall(m.net, now)
 		}
 	}

@@ -117,8 +117,8 @@ func TestRacks(t *testing.T) {
 }
 
 func TestASlowSenderCostsTheOthersLittle(t *testing.T) {
-	// One that starts first has taken large chunks from the node before anyone could try it.
-	for ahead, most := range map[float64]float64{0: 0.1, 1: 0.15} {
+	// One that starts first heads the chains. Five seconds ahead, it alone has some of the largest chunks.
+	for ahead, most := range map[float64]float64{0: 0.05, 1: 0.1, 5: 0.25} {
 		for seed := range seeds {
 			t.Run(fmt.Sprintf("%v s ahead, seed %d", ahead, seed), func(t *testing.T) {
 				t.Parallel()
@@ -142,6 +142,17 @@ func TestASlowSenderCostsTheOthersLittle(t *testing.T) {
 				t.Log("costs in %:", figures)
 			})
 		}
+	}
+}
+
+// With an answer for each chunk, the answers alone would take a quarter of the node's link.
+func TestALargeSwarmGetsRunsOnSlowLinksToo(t *testing.T) {
+	t.Parallel()
+	const machines = 500
+	r := newRack(t, fastLinks(0.1, 1, Cost{Cores: 2, RequestBytes: 580, ChunkBytes: 46}), machines, 0)
+	took, _ := r.run(r.hosts)
+	if each := r.dealer.requests / machines; each > 60 || took > 1.2 {
+		t.Errorf("took %.3f, with %d requests from each machine; want at most 1.2 and 60", took, each)
 	}
 }
 
