@@ -67,3 +67,21 @@ func TestFastMachinesAreDealtRuns(t *testing.T) {
 		}
 	})
 }
+
+func TestARunDoesNotWaitForPiecesAfterARestart(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	m, _ := mustImport(t, openStore(t, dir), diskImage(8*wire.ChunkBytes, 1))
+	restarted := openStore(t, dir)
+	synctest.Test(t, func(t *testing.T) {
+		sched := NewScheduler(alone(restarted))
+		answer := swarm.Answer{Source: &wire.ChunkSource{Index: 2}, Then: []int{3, 4, 5}}
+		if run := sched.run(m, answer); len(run.Chunks) > 0 {
+			t.Errorf("chunks %v are dealt before the node has checked them", run.Chunks)
+		}
+		synctest.Wait()
+		if run := sched.run(m, answer); len(run.Chunks) != 3 || len(run.Pieces) != 3 {
+			t.Errorf("the next run has chunks %v and %d lists of pieces", run.Chunks, len(run.Pieces))
+		}
+	})
+}

@@ -67,3 +67,28 @@ func TestASpoiltRunMakesAShortRequest(t *testing.T) {
 		t.Errorf("it names %d bad chunks", n)
 	}
 }
+
+func TestASlowDiskIsNotHeldAgainstTheSourceOfARun(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		in := newInstaller(Options{})
+		f := &fetcher{
+			src: distant{memSource: newSource(t, []byte{1}, 512)}, man: wire.Manifest{Chunks: []string{"a", "b", "c", "d"}},
+			cache: share.NewCache(0), stall: in.StallTimeout, meter: in.meter, logf: in.logf,
+			life: t.Context(), arrivals: make(chan arrival), wants: wire.ChunkSet{0b1111},
+		}
+		go func() { // the disk takes the first chunks after the run's time is up
+			time.Sleep(time.Minute)
+			for range runStreams {
+				<-f.arrivals
+			}
+		}()
+		bad := f.receiveRun(f.take(wire.NextResponse{
+			Fetch: []wire.ChunkSource{{URL: "/chunk/a", WithinMS: 1000}},
+			Run:   wire.Run{Chunks: []int{1, 2, 3}, Pieces: make([]wire.Pieces, 3)},
+		}))
+		if back := slices.Collect(f.wants.All()); len(bad) > 0 || !slices.Equal(back, []int{2, 3}) {
+			t.Errorf("the node is told of %+v, and %v are wanted again", bad, back)
+		}
+	})
+}
