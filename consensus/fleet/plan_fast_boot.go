@@ -9,6 +9,24 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
+// A plan's note on its fast boot begins with one of these.
+const (
+	fastBootNote   = "fast boot: the agent starts the system's kernel"
+	noFastBootNote = "no fast boot, so the machine restarts through its firmware: "
+)
+
+// FastBootNote takes out of a plan's notes the one that says whether its machine gets a fast boot, so that
+// reviews can show it apart. It is empty if none was asked for.
+func FastBootNote(p *wire.Plan) (note string, others []string) {
+	i := slices.IndexFunc(p.Notes, func(note string) bool {
+		return strings.HasPrefix(note, fastBootNote) || strings.HasPrefix(note, noFastBootNote)
+	})
+	if i < 0 {
+		return "", p.Notes
+	}
+	return p.Notes[i], slices.Concat(p.Notes[:i], p.Notes[i+1:])
+}
+
 // planFastBoot gives the plan a fast boot, or says why it has none. approved is the plan that somebody has
 // already agreed to, or nil. What has been learned since about the machine's model or BMC changes nothing
 // in such a plan, since the approval would be void.
@@ -25,7 +43,7 @@ func (s *State) planFastBoot(p *wire.Plan, m *Machine, img *Image, approved *wir
 		why = "the plan was approved without one"
 	}
 	if why != "" {
-		p.Notes = append(p.Notes, "no fast boot, so the machine restarts through its firmware: "+why)
+		p.Notes = append(p.Notes, noFastBootNote+why)
 		return
 	}
 	p.FastBoot, p.RestartIfSilent = img.Facts.Entry, m.hasUsableBMC()
@@ -36,7 +54,7 @@ func (s *State) planFastBoot(p *wire.Plan, m *Machine, img *Image, approved *wir
 	if p.RestartIfSilent {
 		ifSilent = "it is restarted once through its BMC, without a shutdown"
 	}
-	p.Notes = append(p.Notes, fmt.Sprintf("fast boot: the agent starts the system's kernel (%s) without a restart through the firmware; if the machine then stays silent for %s, %s",
+	p.Notes = append(p.Notes, fastBootNote+fmt.Sprintf(" (%s) without a restart through the firmware; if the machine then stays silent for %s, %s",
 		p.FastBoot.Kernel.Path, minutes(FastBootSilence), ifSilent))
 }
 

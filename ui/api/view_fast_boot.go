@@ -1,24 +1,8 @@
 package api
 
 import (
-	"slices"
-	"strings"
-
-	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
-
-// FastBootNote takes out of a plan's notes the one that says whether its machine gets a fast boot, so that
-// reviews can show it apart. It is empty if none was asked for.
-func FastBootNote(p *wire.Plan) (note string, others []string) {
-	i := slices.IndexFunc(p.Notes, func(note string) bool {
-		return strings.HasPrefix(note, "fast boot") || strings.HasPrefix(note, "no fast boot")
-	})
-	if i < 0 {
-		return "", p.Notes
-	}
-	return p.Notes[i], slices.Concat(p.Notes[:i], p.Notes[i+1:])
-}
 
 // fastBootOf returns what became of the fast boot of the system that a machine has. It is nil if that had
 // none, or is being replaced.
