@@ -147,7 +147,7 @@ func (in *installer) checkImage(ctx context.Context) error {
 	in.fetch = &fetcher{
 		src: in.Source, task: in.Grant.TaskID, image: digest, man: man,
 		cache: in.cache, stall: in.StallTimeout, after: in.after,
-		meter: in.meter, buffers: in.buffers, logf: in.logf,
+		meter: in.meter, buffers: in.buffers, logf: in.logf, alone: in.OwnProcess,
 	}
 	in.fetch.start(ctx)
 	first, err := in.fetch.one(ctx, 0)

@@ -58,6 +58,7 @@ type fetcher struct {
 	meter   *meter
 	buffers *chunkBuffers
 	logf    func(string, ...any)
+	alone   bool // in its process
 
 	arrivals chan arrival
 	awaited  chan arrival // those that neighbours may ask for, but cannot get before they are verified

@@ -27,6 +27,9 @@ func (a arrival) fromNeighbour() bool {
 
 // work takes what the lanes have received.
 func (f *fetcher) work() {
+	if f.alone {
+		inBackground()
+	}
 	var z inflate.Decoder
 	for f.life.Err() == nil {
 		select {

@@ -43,6 +43,9 @@ type Options struct {
 	// system gets an address on it unless the plan says otherwise.
 	BootMAC string
 
+	// OwnProcess says that no other install runs in this process, so this one may keep threads to itself.
+	OwnProcess bool
+
 	// StallTimeout is how long a source may send nothing; 30 s if zero.
 	StallTimeout time.Duration
 

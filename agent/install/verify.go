@@ -35,8 +35,10 @@ const (
 type verifier struct {
 	*target
 	meter   *meter
+	alone   bool         // in its process
 	queue   chan written // has room for all
 	queued  atomic.Int64
+	added   chan struct{} // holds one signal that the queue has grown
 	all     chan struct{} // closed when the last is in the queue
 	spots   []written     // to read once more at the end
 	writing chan struct{} // one for each write under way
@@ -58,8 +60,8 @@ func newVerifier(in *installer, t *target, kept *keptChunks) *verifier {
 		expected++
 	}
 	return &verifier{
-		target: t, meter: in.meter, spots: slices.Clone(kept.spots), queue: make(chan written, expected),
-		all: make(chan struct{}), writing: make(chan struct{}, writers),
+		target: t, meter: in.meter, alone: in.OwnProcess, spots: slices.Clone(kept.spots), queue: make(chan written, expected),
+		added: make(chan struct{}, 1), all: make(chan struct{}), writing: make(chan struct{}, writers),
 	}
 }
 
@@ -77,6 +79,10 @@ func (v *verifier) write(off int64, raw []byte, sum uint32) error {
 
 func (v *verifier) add(w written) {
 	v.queue <- w
+	select {
+	case v.added <- struct{}{}:
+	default:
+	}
 	if v.queued.Add(1) == int64(cap(v.queue)) {
 		close(v.all)
 	}
@@ -91,6 +97,9 @@ func (v *verifier) run(ctx context.Context) error {
 	var reading sync.WaitGroup
 	for range readers {
 		reading.Go(func() {
+			if v.alone {
+				inBackground()
+			}
 			for w := range flushed {
 				if err := cmp.Or(v.check(w, w.n, w.sum), ctx.Err()); err != nil {
 					cancel(err)
@@ -122,6 +131,13 @@ func (v *verifier) flush(ctx context.Context, flushed chan<- written) error {
 	tick := time.NewTicker(flushEvery)
 	defer tick.Stop()
 	for left := cap(v.queue); left > 0; {
+		for len(v.queue) == 0 { // on a slow link, most ticks would wake the machine for nothing
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-v.added:
+			}
+		}
 		n := left
 		select {
 		case <-ctx.Done():

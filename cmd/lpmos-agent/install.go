@@ -27,7 +27,8 @@ type installer struct {
 // Install writes the image the grant names to the disk it names, and empties the disks that it says.
 func (i installer) Install(ctx context.Context, grant wire.Grant, allowed func() error, src agent.Source, report func(wire.Progress)) error {
 	opt := install.Options{
-		Grant: grant, Allowed: allowed, Source: src, BootMAC: i.mac, Report: report, Logf: i.logf,
+		OwnProcess: true,
+		Grant:      grant, Allowed: allowed, Source: src, BootMAC: i.mac, Report: report, Logf: i.logf,
 		Disks: i.candidates, Changed: i.tellChanged,
 		Drive:       func(c install.Candidate) (*erase.Drive, error) { return i.drives.Drive(c.Name) },
 		LoadDrivers: func(ctx context.Context, filesystem string) error { return loadDrivers(ctx, src, filesystem) },
