@@ -31,6 +31,7 @@ type machineSpec struct {
 	Image         string // the raw file that the disk must equal
 	Disk          string // a file or block device; empty for a mirrorDisk
 	CacheBytes    int
+	WarmBytes     int    // of memory to touch before it boots
 	Profile       string // the file for a CPU profile of the install, if any
 }
 
@@ -77,6 +78,7 @@ func (m *machine) run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	runtime.GOMAXPROCS(install.Threads())
+	warm(m.WarmBytes)
 	cmd, err := m.netboot(ctx)
 	for err != nil && pause(ctx, pollEvery) == nil { // a node may not yet know the address's reservation
 		m.console.Printf("%v; booting again", err)
@@ -108,6 +110,19 @@ func (m *machine) run() error {
 		return err
 	}
 	return json.NewEncoder(os.Stdout).Encode(m.report)
+}
+
+// keepPages lets the runtime use freed pages again without a fault.
+const keepPages = "GODEBUG=madvdontneed=0"
+
+// warm gives the heap pages that exist. A real machine has all its memory, but a hypervisor may need 15 µs to
+// supply each page that its guest touches, and here a whole rack would wait for that.
+func warm(bytes int) {
+	memory := make([]byte, bytes)
+	for i := 0; i < bytes; i += os.Getpagesize() {
+		memory[i] = 1
+	}
+	runtime.GC()
 }
 
 // netboot gets the agent's command line as iPXE would.
@@ -181,7 +196,7 @@ func (m *machine) Install(ctx context.Context, grant wire.Grant, allowed func() 
 	}
 	disks := []install.Candidate{{Disk: m.inspect(), Path: m.Disk}}
 	err := install.Run(ctx, install.Options{
-		Grant: grant, Allowed: allowed, Source: src, BootMAC: m.MAC, Report: report, Logf: m.console.Printf,
+		Grant: grant, Allowed: allowed, Source: src, BootMAC: m.MAC, Report: report, Logf: m.console.Printf, OwnProcess: true,
 		Disks:   func() ([]install.Candidate, error) { return disks, nil },
 		Open:    func(install.Candidate) (install.Device, error) { return m.open() },
 		Changed: func(ranges []install.Range) { m.changed = ranges },

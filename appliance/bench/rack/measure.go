@@ -157,7 +157,8 @@ func (r *race) run(ctx context.Context) (result, error) {
 	since := time.Now()
 	// One that kept up until the fault may only be waiting for a timeout.
 	steady := r.steady && received(first)/total < 0.5/hopeless
-	for pause(ctx, pollEvery) == nil {
+	// Each tool notes itself when a machine is done. Asking takes processor time from them all.
+	for pause(ctx, max(pollEvery, r.limit/100)) == nil {
 		all, err := r.poll(ctx, timed)
 		if err != nil {
 			return result{}, err

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"syscall"
@@ -35,13 +36,16 @@ type agentProcess struct {
 	report machineReport // set by check
 }
 
+// agentHeap is about what an install needs beside its cache.
+const agentHeap = 96 << 20
+
 func (b *bench) lpmos(ctx context.Context, r *rack) (transfer, error) {
 	node, err := b.startNode(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	return bootAgents(ctx, r, node, func(i int) machineSpec {
-		spec := machineSpec{Image: b.image, CacheBytes: b.cacheMB << 20}
+		spec := machineSpec{Image: b.image, CacheBytes: b.cacheMB << 20, WarmBytes: min(b.cacheMB<<20, len(b.packed)) + agentHeap}
 		if i == 0 {
 			spec.Profile = b.profile
 		}
@@ -64,6 +68,9 @@ func bootAgents(ctx context.Context, r *rack, n *node, spec func(i int) machineS
 		}
 		cmd := exec.Command("/proc/self/exe", machineCommand, string(arg))
 		cmd.Stdout = &a.output
+		if a.spec.WarmBytes > 0 {
+			cmd.Env = append(os.Environ(), keepPages)
+		}
 		if a.process, err = h.start(cmd); err != nil {
 			return nil, err
 		}
