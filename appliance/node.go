@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -66,6 +67,8 @@ type node struct {
 	log     *slog.Logger
 	started time.Time
 	opened  []io.Closer // listeners, closed when the node stops
+	// bootFiles are hashed while the log is read, which leaves a core idle.
+	bootFiles func() (*netboot.Files, error)
 
 	// openStore
 	forPeers peerService
@@ -109,6 +112,8 @@ func run(ctx context.Context, cfg config.Config, inv cluster.Invitation, version
 	defer lock.Close()
 	n := &node{cfg: cfg, process: process, version: version, log: log, started: time.Now()}
 	defer func() { err = errors.Join(err, n.close()) }()
+	n.bootFiles = sync.OnceValues(func() (*netboot.Files, error) { return netboot.LoadFiles(n.bootImage()) })
+	go n.bootFiles() //nolint:errcheck // openServers gets the same result
 
 	if err := n.openStore(ctx, inv); err != nil {
 		if ctx.Err() != nil {
@@ -357,7 +362,7 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 	if serves && !bootimage.HasARM64(image) {
 		n.log.Warn("the boot image was built without the agent for arm64 machines; they cannot be booted")
 	}
-	files, err := netboot.LoadFiles(image)
+	files, err := n.bootFiles()
 	if err != nil && serves {
 		return c, err
 	}

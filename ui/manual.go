@@ -67,10 +67,7 @@ func (m *manualFiles) render(address string) (*file, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := newFile(content.Type, content.Body)
-	if err != nil {
-		return nil, err
-	}
+	f := newFile(content.Type, content.Body)
 	m.rendered[address] = f
 	return f, nil
 }

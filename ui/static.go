@@ -7,11 +7,13 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net/http"
 	"path"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/lpmos/lpmos/ui/api"
@@ -50,7 +52,8 @@ type file struct {
 	kind string // content type
 	etag string
 	body []byte
-	gzip []byte // nil if compression saves too little
+	// gzip packs the body when it is first asked for, which spares a node's start. It is nil if that saves too little.
+	gzip func() []byte
 }
 
 // static serves files by their exact names. There are no directories.
@@ -84,24 +87,22 @@ func readStatic(fsys fs.FS, name string) (*file, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newFile(cmp.Or(contentTypes[path.Ext(name)], "application/octet-stream"), body)
+	return newFile(cmp.Or(contentTypes[path.Ext(name)], "application/octet-stream"), body), nil
 }
 
-func newFile(kind string, body []byte) (*file, error) {
+func newFile(kind string, body []byte) *file {
 	sum := sha256.Sum256(body)
-	f := &file{kind: kind, etag: hex.EncodeToString(sum[:12]), body: body}
+	return &file{kind: kind, etag: hex.EncodeToString(sum[:12]), body: body, gzip: sync.OnceValue(func() []byte { return pack(body) })}
+}
+
+func pack(body []byte) []byte {
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
-	if _, err := z.Write(body); err != nil {
-		return nil, err
+	_, err := z.Write(body)
+	if errors.Join(err, z.Close()) != nil || packed.Len() >= len(body)*9/10 {
+		return nil
 	}
-	if err := z.Close(); err != nil {
-		return nil, err
-	}
-	if packed.Len() < len(body)*9/10 {
-		f.gzip = packed.Bytes()
-	}
-	return f, nil
+	return packed.Bytes()
 }
 
 // contentTypes is used instead of the host's MIME table, which could turn a module into text.
@@ -155,11 +156,12 @@ func (s *static) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (f *file) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	body, tag := f.body, `"`+f.etag+`"`
-	if f.gzip != nil {
+	packed := f.gzip()
+	if packed != nil {
 		h.Set("Vary", "Accept-Encoding")
 		if takesGzip(r.Header.Get("Accept-Encoding")) {
 			h.Set("Content-Encoding", "gzip")
-			body, tag = f.gzip, `"`+f.etag+`-gzip"`
+			body, tag = packed, `"`+f.etag+`-gzip"`
 		}
 	}
 	h.Set("ETag", tag)
