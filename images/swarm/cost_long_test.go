@@ -15,6 +15,7 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -61,7 +62,7 @@ func BenchmarkRealSpeeds(b *testing.B) {
 	row := func(machines, cores int, gbit float64, copies int) {
 		cost := costs[machines]
 		cost.Cores = cores
-		s := swarm.Simulate(b, machines, gbit, copies, cost)
+		s := swarm.Simulate(b, machines, gbit, copies, cost, 0)
 		fmt.Printf("%8d %5d %6.0f %9.0f %8.2f %7.2f %8.2f %8.2f × %14.0f %8.0f %% %8.0f %%\n", machines, cores, gbit, s.Bytes/1e6, s.Limit, s.Took, s.Took/s.Limit,
 			s.Sent, float64(s.Requests)/float64(machines), 100*s.Locked/s.Took, 100*s.Shared/s.Took/float64(cores-1))
 	}
@@ -74,6 +75,16 @@ func BenchmarkRealSpeeds(b *testing.B) {
 		}
 		row(1000, 8, 10, copies)
 	}
+	// Which request comes first depends on the time that the tracker takes, so no two runs are alike.
+	cost := costs[1000]
+	cost.Cores = 16
+	var ratios []float64
+	for seed := range uint64(7) {
+		s := swarm.Simulate(b, 1000, 10, 8, cost, seed)
+		ratios = append(ratios, s.Took/s.Limit)
+	}
+	slices.Sort(ratios)
+	fmt.Printf("\n1000 machines, 16 cores, 10 Gbit/s, the large image: %.2f × the limit, as the median of seven (%.2f to %.2f)\n", ratios[3], ratios[0], ratios[6])
 }
 
 const model = `

@@ -60,7 +60,7 @@ type Simulated struct {
 
 // Simulate installs so many copies of Debian as one image, on machines that start together. The tracker's own
 // code runs, and the processor time that it takes passes in the simulation.
-func Simulate(t testing.TB, machines int, gbit float64, copies int, cost Cost) Simulated {
+func Simulate(t testing.TB, machines int, gbit float64, copies int, cost Cost, seed uint64) Simulated {
 	var lock TimedLock
 	cost.Locked = func(work func()) float64 {
 		before := lock.held
@@ -69,7 +69,7 @@ func Simulate(t testing.TB, machines int, gbit float64, copies int, cost Cost) S
 		lock.Unlock()
 		return (lock.held - before).Seconds()
 	}
-	r := newRack(t, fastLinks(gbit, copies, cost), machines, 0)
+	r := newRack(t, fastLinks(gbit, copies, cost), machines, seed)
 	took, sent := r.run(r.hosts)
 	return Simulated{Bytes: r.bytes, Limit: r.limit() / tcpHeaders, Took: took * r.limit(), Sent: sent,
 		Requests: r.dealer.requests, Shared: r.dealer.shared, Locked: r.dealer.locked}
