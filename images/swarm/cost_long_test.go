@@ -84,7 +84,7 @@ func BenchmarkRealSpeeds(b *testing.B) {
 		ratios = append(ratios, s.Took/s.Limit)
 	}
 	slices.Sort(ratios)
-	fmt.Printf("\n1000 machines, 16 cores, 10 Gbit/s, the large image: %.2f × the limit, as the median of seven (%.2f to %.2f)\n", ratios[3], ratios[0], ratios[6])
+	fmt.Printf("\n1000 machines, 16 cores, 10 Gbit/s, the large image: %.3f × the limit, as the median of seven (%.3f to %.3f)\n", ratios[3], ratios[0], ratios[6])
 }
 
 const model = `
