@@ -76,11 +76,13 @@ func TestARunDoesNotWaitForPiecesAfterARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sched := NewScheduler(alone(restarted))
 		answer := swarm.Answer{Source: &wire.ChunkSource{Index: 2}, Then: []int{3, 4, 5}}
-		if run := sched.run(m, answer); len(run.Chunks) > 0 {
+		run := sched.run(m, answer)
+		if len(run.Chunks) > 0 {
 			t.Errorf("chunks %v are dealt before the node has checked them", run.Chunks)
 		}
 		synctest.Wait()
-		if run := sched.run(m, answer); len(run.Chunks) != 3 || len(run.Pieces) != 3 {
+		run = sched.run(m, answer)
+		if len(run.Chunks) != 3 || len(run.Pieces) != 3 {
 			t.Errorf("the next run has chunks %v and %d lists of pieces", run.Chunks, len(run.Pieces))
 		}
 	})

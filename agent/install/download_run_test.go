@@ -87,7 +87,8 @@ func TestASlowDiskIsNotHeldAgainstTheSourceOfARun(t *testing.T) {
 			Fetch: []wire.ChunkSource{{URL: "/chunk/a", WithinMS: 1000}},
 			Run:   wire.Run{Chunks: []int{1, 2, 3}, Pieces: make([]wire.Pieces, 3)},
 		}))
-		if back := slices.Collect(f.wants.All()); len(bad) > 0 || !slices.Equal(back, []int{2, 3}) {
+		back := slices.Collect(f.wants.All())
+		if len(bad) > 0 || !slices.Equal(back, []int{2, 3}) {
 			t.Errorf("the node is told of %+v, and %v are wanted again", bad, back)
 		}
 	})

@@ -19,14 +19,14 @@ func TestOnlyABackgroundThreadLosesItsPriority(t *testing.T) {
 	var background sync.WaitGroup
 	background.Go(func() {
 		inBackground()
-		// Only root can raise a priority that was lower already.
-		if got := nice(); got < backgroundNice {
-			t.Errorf("in the background the nice value is %d", got)
+		if nice() < backgroundNice {
+			t.Errorf("in the background the nice value is %d", nice())
 		}
 		var started sync.WaitGroup
 		for range 100 {
 			started.Go(func() {
-				if got := nice(); got != usual {
+				got := nice()
+				if got != usual {
 					t.Errorf("another goroutine has the nice value %d, want %d", got, usual)
 				}
 			})

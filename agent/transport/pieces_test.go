@@ -45,7 +45,8 @@ func TestAReadWaitsForTheRestOfItsPiece(t *testing.T) {
 	body := byPieces(marked, size, conn)
 	for _, n := range []int{100, wire.PieceBytes, wire.PieceBytes, 400, 1} {
 		_, _ = body.Read(make([]byte, n)) // the last is at the end
-		if mark := lowWater(conn); mark != 1 {
+		mark := lowWater(conn)
+		if mark != 1 {
 			t.Errorf("a read leaves the mark at %d, so a short reply would wake nobody", mark)
 		}
 	}
@@ -78,7 +79,8 @@ func TestATrickleIsNoStall(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	if _, ok := resp.Body.(*watchedBody).ReadCloser.(*pieceBody); !ok {
+	_, ok := resp.Body.(*watchedBody).ReadCloser.(*pieceBody)
+	if !ok {
 		t.Fatal("the body is not read by pieces")
 	}
 	for i := range 3 {

@@ -151,7 +151,8 @@ func TestALargeSwarmGetsRunsOnSlowLinksToo(t *testing.T) {
 	const machines = 500
 	r := newRack(t, fastLinks(0.1, 1, Cost{Cores: 2, RequestBytes: 580, ChunkBytes: 46}), machines, 0)
 	took, _ := r.run(r.hosts)
-	if each := r.dealer.requests / machines; each > 60 || took > 1.2 {
+	each := r.dealer.requests / machines
+	if each > 60 || took > 1.2 {
 		t.Errorf("took %.3f, with %d requests from each machine; want at most 1.2 and 60", took, each)
 	}
 }
