@@ -39,7 +39,7 @@ func TestAReadWaitsForTheRestOfItsPiece(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	const size = 2*wire.PieceBytes + 500
 	marked := &markedBody{ReadCloser: io.NopCloser(bytes.NewReader(make([]byte, size))), conn: conn}
 	body := byPieces(marked, size, conn)
@@ -78,7 +78,7 @@ func TestATrickleIsNoStall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer resp.Body.Close()
+	defer func() { _ = resp.Body.Close() }()
 	_, ok := resp.Body.(*watchedBody).ReadCloser.(*pieceBody)
 	if !ok {
 		t.Fatal("the body is not read by pieces")
