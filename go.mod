@@ -5,6 +5,9 @@ go 1.26.6
 // The certificates of some BMCs have negative serial numbers.
 godebug x509negativeserial=1
 
+// A whole Debian for the tests lies there.
+ignore ./build
+
 require (
 	filippo.io/age v1.3.2
 	github.com/ProtonMail/go-crypto v1.5.2

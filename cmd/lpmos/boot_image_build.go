@@ -28,7 +28,7 @@ func buildBootImage(ctx context.Context, dataDir string, more builder.Additions,
 		}
 		if err != nil {
 			return &hinted{fmt.Errorf("build the boot image: %w", cmp.Or(ctx.Err(), err)),
-				"building needs Debian 12 and Go; on any host, lpmos boot-image import FILE takes a release's lpmos-boot-image_VERSION.zip or another node's export"}
+				"building needs apt, a Debian mirror and Go; on any host, lpmos boot-image import FILE takes a release's lpmos-boot-image_VERSION.zip or another node's export"}
 		}
 		return nil
 	})
@@ -118,7 +118,7 @@ func rackBootImage(ctx context.Context, progress io.Writer) (fs.FS, error) {
 	if err != nil || warning != "" {
 		fmt.Fprintln(progress, "There is no boot image for this version yet; building it takes a few minutes, once.")
 		if err := buildBootImage(ctx, dir, builder.Additions{}, linesTo(progress)); err != nil {
-			return nil, &hinted{err, "building needs Debian 12 and Go; " + bootImageVariable + "=FILE uses a release's boot image instead"}
+			return nil, &hinted{err, "building needs apt, a Debian mirror and Go; " + bootImageVariable + "=FILE uses a release's boot image instead"}
 		}
 		if image, _, err = openBootImage(dir); err != nil {
 			return nil, err

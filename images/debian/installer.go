@@ -20,7 +20,7 @@ type Installer struct {
 // Installer fetches and unpacks the installer of a release, such as "12".
 func (c Cache) Installer(ctx context.Context, release string) (Installer, error) {
 	installerPackage := "debian-installer-" + release + "-netboot-amd64"
-	p, tree, err := c.Unpack(ctx, installerPackage)
+	p, tree, err := c.HostFirst().Unpack(ctx, installerPackage)
 	if err != nil {
 		return Installer{}, err
 	}

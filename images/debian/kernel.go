@@ -62,8 +62,12 @@ func (c Cache) listModules(ctx context.Context, tree, version string) (string, e
 			return dir, nil
 		}
 		c.log("listing the modules of kernel %s", version)
-		if _, err := run(ctx, "", "depmod", "-b", base, version); err != nil {
-			return "", fmt.Errorf("list the kernel's modules: %w; is the package kmod installed?", err)
+		depmod, err := c.Tool(ctx, "depmod", "-b", base, version)
+		if err != nil {
+			return "", err
+		}
+		if _, err := output(depmod); err != nil {
+			return "", fmt.Errorf("list the kernel's modules: %w", err)
 		}
 		return dir, nil
 	}

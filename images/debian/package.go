@@ -1,8 +1,6 @@
-// Package debian takes files out of Debian packages. Packages come through the
-// apt of the machine this runs on, from whatever source it is configured with,
-// and apt checks their signatures; they are kept in a cache by digest, so a
-// second run needs no network. Packages of another architecture come the same
-// way, and the machine is not told that there is one: see apt.go.
+// Package debian takes files out of Debian 12's packages, on any host that has apt, and installs nothing
+// there. apt fetches them from sources and with keys of our own. They are kept in a cache by digest, so a
+// second run needs no network.
 package debian
 
 import (
@@ -31,7 +29,7 @@ type Cache struct {
 	Arch string                           // of the packages, as Debian calls it; empty: this machine's
 	Log  func(format string, args ...any) // logs progress; may be nil
 
-	component string // of Debian, in place of those that the host's apt has
+	hostFirst bool
 }
 
 func (c Cache) log(format string, args ...any) {
@@ -40,17 +38,50 @@ func (c Cache) log(format string, args ...any) {
 	}
 }
 
-// Lookup asks apt for the version of a package it would install.
+// HostFirst returns a cache for packages that a person has named. They may be from backports or a vendor,
+// so the host's own sources are asked before Debian 12.
+func (c Cache) HostFirst() Cache {
+	c.hostFirst = true
+	return c
+}
+
+// Lookup returns the version of a package that Unpack would take.
 func (c Cache) Lookup(ctx context.Context, name string) (Package, error) {
-	out, err := c.apt(ctx, "", "apt-cache", "show", "--no-all-versions", name)
+	p, _, err := c.find(ctx, name)
+	return p, err
+}
+
+// find returns a package and the apt that has it.
+func (c Cache) find(ctx context.Context, name string) (Package, apt, error) {
+	if c.hostFirst {
+		if p, a, err := findIn(ctx, c.hostApt, name); err == nil {
+			return p, a, nil
+		}
+	}
+	p, a, err := findIn(ctx, c.ownApt, name)
+	// The only mirror of a Debian 12 host may be one that its company has signed.
+	if err != nil && hostIsRelease() && !mirrorIsSet() {
+		if p, a, err := findIn(ctx, c.hostApt, name); err == nil {
+			return p, a, nil
+		}
+	}
+	return p, a, err
+}
+
+func findIn(ctx context.Context, open func(context.Context) (apt, error), name string) (Package, apt, error) {
+	a, err := open(ctx)
 	if err != nil {
-		return Package{}, fmt.Errorf("package %s: %w; is the package list there? run: apt-get update", name, err)
+		return Package{}, a, err
+	}
+	out, err := a.run(ctx, "", "apt-cache", "show", "--no-all-versions", name)
+	if err != nil {
+		return Package{}, a, fmt.Errorf("package %s: %w", name, err)
 	}
 	p := parseControl(out)
 	if p.Name != name || p.Version == "" || len(p.SHA256) != 64 {
-		return Package{}, fmt.Errorf("package %s: apt has no installation candidate; run: apt-get update", name)
+		return Package{}, a, fmt.Errorf("package %s: the mirror has no version of it", name)
 	}
-	return p, nil
+	return p, a, nil
 }
 
 // parseControl reads the first paragraph of a control file.
@@ -81,7 +112,7 @@ func parseControl(data []byte) Package {
 // Unpack returns a directory with the files of a package, fetching it when it is
 // not in the cache.
 func (c Cache) Unpack(ctx context.Context, name string) (Package, string, error) {
-	p, err := c.Lookup(ctx, name)
+	p, from, err := c.find(ctx, name)
 	if err != nil {
 		return Package{}, "", err
 	}
@@ -95,7 +126,7 @@ func (c Cache) Unpack(ctx context.Context, name string) (Package, string, error)
 	}
 	defer os.RemoveAll(work)
 	c.log("fetching package %s %s", p.Name, p.Version)
-	if _, err := c.apt(ctx, work, "apt-get", "download", "-q", "-o", "APT::Sandbox::User=root", p.Name+"="+p.Version); err != nil {
+	if _, err := from.run(ctx, work, "apt-get", "download", "-q", "-o", "APT::Sandbox::User=root", p.Name+"="+p.Version); err != nil {
 		return Package{}, "", fmt.Errorf("package %s: %w", name, err)
 	}
 	debs, err := filepath.Glob(filepath.Join(work, "*.deb"))
@@ -125,7 +156,7 @@ func checkSum(path, want string) error {
 
 // CheckTools reports the first program that fetching a kernel needs and this host lacks.
 func CheckTools() error {
-	for _, tool := range []struct{ program, pkg string }{{"apt-get", "apt"}, {"dpkg-deb", "dpkg"}, {"depmod", "kmod"}} {
+	for _, tool := range []struct{ program, pkg string }{{"apt-get", "apt"}, {"dpkg-deb", "dpkg"}} {
 		if _, err := exec.LookPath(locate(tool.program)); err != nil {
 			return fmt.Errorf("this host has no %s, which is in the Debian package %s", tool.program, tool.pkg)
 		}
@@ -133,7 +164,7 @@ func CheckTools() error {
 	return nil
 }
 
-// locate also finds programs that are not on the PATH, as depmod is not for ordinary users.
+// locate also finds programs that are not on the PATH.
 func locate(program string) string {
 	for _, dir := range []string{"", "/usr/bin/", "/usr/sbin/", "/sbin/"} {
 		if path, err := exec.LookPath(dir + program); err == nil {
@@ -147,17 +178,28 @@ func locate(program string) string {
 func run(ctx context.Context, dir, program string, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, locate(program), args...)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8")
+	return output(cmd)
+}
+
+// output is run for a command that is made already.
+func output(cmd *exec.Cmd) ([]byte, error) {
+	cmd.Env = append(cmd.Environ(), "LC_ALL=C.UTF-8")
 	var complaint bytes.Buffer
 	cmd.Stderr = &complaint
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w: %s", program, err, lastLine(complaint.String()))
+		return nil, fmt.Errorf("%s: %w: %s", filepath.Base(cmd.Args[0]), err, reason(complaint.String()))
 	}
 	return out, nil
 }
 
-func lastLine(s string) string {
+// reason picks a line of a complaint: apt's first error, since its last only sums up, or else the last line.
+func reason(s string) string {
+	for line := range strings.Lines(s) {
+		if strings.HasPrefix(line, "E: ") {
+			return strings.TrimSpace(line)
+		}
+	}
 	s = strings.TrimSpace(s)
 	return s[strings.LastIndexByte(s, '\n')+1:]
 }

@@ -1,16 +1,15 @@
 package osimage
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/images/debian"
 )
 
 // debianPackages are what the image holds besides Debian's essential set. The
@@ -44,13 +43,9 @@ deb http://deb.debian.org/debian-security bookworm-security main
 // buildDebian makes Debian 12 with cloud-init. It has no password at all: logins come from the
 // seed.
 func buildDebian(ctx context.Context, b *builder) error {
-	sources, err := debianSources(ctx, "bookworm")
-	if err != nil {
-		return err
-	}
 	root := filepath.Join(b.work, "root")
 	b.logf("installing Debian packages; this takes a minute or two")
-	args := []string{"--mode=root", "--variant=minbase", "--format=directory", "--include=" + strings.Join(debianPackages, ",")}
+	args := []string{"--variant=minbase", "--format=directory", "--include=" + strings.Join(debianPackages, ",")}
 	for _, pattern := range debianExclude {
 		args = append(args, "--dpkgopt=path-exclude="+pattern)
 	}
@@ -60,7 +55,11 @@ func buildDebian(ctx context.Context, b *builder) error {
 	}
 	args = append(args, hooks...)
 	args = append(args, compilePython)
-	if err := b.run(ctx, sources, "mmdebstrap", append(args, "bookworm", root, "-")...); err != nil {
+	install, err := debian.Bootstrap(ctx, b.work, debian.Release, root, args...)
+	if err != nil {
+		return err
+	}
+	if err := b.run("mmdebstrap", install); err != nil {
 		return err
 	}
 	uuid := b.uuid("root file system")
@@ -68,39 +67,6 @@ func buildDebian(ctx context.Context, b *builder) error {
 		return err
 	}
 	return b.makeDisk(ctx, diskSpec{size: 1280 * mib, esp: 64 * mib, fat: 32, room: wire.MirrorRoom, root: root, rootUID: uuid, signed: true})
-}
-
-// debianSources lists where this machine's own apt gets a Debian release from,
-// for use as a sources.list.
-func debianSources(ctx context.Context, release string) ([]byte, error) {
-	out, err := exec.CommandContext(ctx, "apt-get", "indextargets",
-		"--format", "$(ORIGIN)|$(CODENAME)|deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $(REPO_URI) $(CODENAME) $(COMPONENT)",
-		"Created-By: Packages").Output()
-	if err != nil {
-		return nil, fmt.Errorf("ask apt for its sources: %w", err)
-	}
-	return filterSources(out, release)
-}
-
-// filterSources keeps main of a release, its updates and its security fixes.
-func filterSources(targets []byte, release string) ([]byte, error) {
-	var list bytes.Buffer
-	seen := map[string]bool{}
-	for line := range strings.Lines(string(targets)) {
-		origin, rest, _ := strings.Cut(strings.TrimSpace(line), "|")
-		codename, source, _ := strings.Cut(rest, "|")
-		base, suffix, _ := strings.Cut(codename, "-")
-		wanted := suffix == "" || suffix == "updates" || suffix == "security"
-		if origin != "Debian" || base != release || !wanted || !strings.HasSuffix(source, " main") || seen[source] {
-			continue
-		}
-		seen[source] = true
-		fmt.Fprintln(&list, source)
-	}
-	if list.Len() == 0 {
-		return nil, fmt.Errorf("apt on this machine knows no source for Debian %s; add one to /etc/apt/sources.list.d and run: apt-get update", release)
-	}
-	return list.Bytes(), nil
 }
 
 // finishDebian makes a fresh Debian tree bootable and removes what each machine
@@ -114,8 +80,8 @@ func finishDebian(root, uuid string) error {
 	}
 	for _, pattern := range []string{
 		"etc/ssh/ssh_host_*", "etc/machine-id", "var/lib/dbus/machine-id", "etc/hostname", "var/lib/systemd/random-seed",
-		// The build host's package sources stay out of the image.
-		"etc/apt/sources.list", "etc/apt/sources.list.d/*", "var/lib/apt/lists/*",
+		// The build host's package sources and proxy stay out of the image.
+		"etc/apt/sources.list", "etc/apt/sources.list.d/*", "etc/apt/apt.conf.d/99mmdebstrap", "var/lib/apt/lists/*",
 		"etc/cloud/cloud.cfg.d/90_dpkg.cfg", "var/log/*.log", "var/log/apt/*", "var/cache/apt/*.bin", "vmlinuz.old", "initrd.img.old",
 	} {
 		paths, err := filepath.Glob(filepath.Join(root, pattern))

@@ -18,8 +18,8 @@ const (
 	align = 4 * mib // partitions start on chunk boundaries
 )
 
-// grubDir is where Debian's grub-pc-bin and grub-efi-amd64-bin put GRUB.
-const grubDir = "/usr/lib/grub"
+// grubDir is where Debian's grub-pc-bin and grub-efi-amd64-bin have GRUB.
+const grubDir = "usr/lib/grub"
 
 // biosSector is the only sector size that a BIOS can boot from.
 const biosSector = 512
@@ -94,8 +94,12 @@ func (b *builder) makeDisk(ctx context.Context, d diskSpec) error {
 // kernel for the disk is known here beforehand (GRUB 2.06,
 // include/grub/i386/pc/boot.h and diskboot.S).
 func (b *builder) grubBIOS(ctx context.Context, prefix string, lba uint64) (bootCode, core []byte, err error) {
+	_, grub, err := b.packages.Unpack(ctx, "grub-pc-bin")
+	if err != nil {
+		return nil, nil, err
+	}
 	path := filepath.Join(b.work, "core.img")
-	err = b.run(ctx, nil, "grub-mkimage", "-O", "i386-pc", "-d", filepath.Join(grubDir, "i386-pc"), "-o", path, "-p", prefix,
+	err = b.tool(ctx, "grub-mkimage", "-O", "i386-pc", "-d", filepath.Join(grub, grubDir, "i386-pc"), "-o", path, "-p", prefix,
 		"biosdisk", "part_gpt", "ext2", "normal", "linux", "echo", "test", "configfile", "reboot", "halt")
 	if err != nil {
 		return nil, nil, err
@@ -103,7 +107,7 @@ func (b *builder) grubBIOS(ctx context.Context, prefix string, lba uint64) (boot
 	if core, err = os.ReadFile(path); err != nil {
 		return nil, nil, err
 	}
-	boot, err := os.ReadFile(filepath.Join(grubDir, "i386-pc", "boot.img"))
+	boot, err := os.ReadFile(filepath.Join(grub, grubDir, "i386-pc", "boot.img"))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -140,13 +144,13 @@ func (b *builder) makeESP(ctx context.Context, root int, at int64, d diskSpec) e
 		// One sector a cluster: 64 MiB have enough clusters for FAT32 only then.
 		format = append(format, "-F", "-c", "1")
 	}
-	if err := b.run(ctx, nil, "mformat", append(format, "::")...); err != nil {
+	if err := b.tool(ctx, "mformat", append(format, "::")...); err != nil {
 		return err
 	}
 	if err := dropInnerTable(b.image, at); err != nil {
 		return err
 	}
-	return b.run(ctx, nil, "mcopy", "-s", "-i", volume, filepath.Join(files, "EFI"), "::")
+	return b.tool(ctx, "mcopy", "-s", "-i", volume, filepath.Join(files, "EFI"), "::")
 }
 
 // dropInnerTable clears the partition table that mformat puts into the boot sector at this byte. On an
@@ -164,7 +168,7 @@ func dropInnerTable(image string, at int64) error {
 // makeRoot makes the root file system from a directory. Features that GRUB 2.06
 // cannot read, or that older kernels refuse, are left out.
 func (b *builder) makeRoot(ctx context.Context, at, size int64, d diskSpec) error {
-	return b.run(ctx, nil, "mke2fs", "-q", "-F", "-t", "ext4", "-b", "4096", "-L", "root", "-U", d.rootUID, "-m", "1",
+	return b.tool(ctx, "mke2fs", "-q", "-F", "-t", "ext4", "-b", "4096", "-L", "root", "-U", d.rootUID, "-m", "1",
 		"-O", "^metadata_csum_seed,^orphan_file",
 		"-E", fmt.Sprintf("offset=%d,hash_seed=%s,root_owner=0:0,nodiscard", at, d.rootUID),
 		"-d", d.root, b.image, fmt.Sprintf("%dk", size/1024))

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-
-	"github.com/lpmos/lpmos/images/debian"
 )
 
 // firstLoader is the file that firmware looks for on any disk (UEFI specification 2.10 §3.5.1.1).
@@ -31,10 +29,9 @@ configfile "$prefix/grub.cfg"
 
 // addSignedGRUB puts Debian's shim and signed GRUB into the folder esp. The menu is in partition number root.
 func (b *builder) addSignedGRUB(ctx context.Context, esp string, root int) error {
-	cache := debian.Cache{Dir: b.packages, Log: b.logf}
 	files := map[string]string{"EFI/debian/grub.cfg": fmt.Sprintf(signedStub, root)}
 	for _, loader := range signedLoaders {
-		_, tree, err := cache.Unpack(ctx, loader.pkg)
+		_, tree, err := b.packages.Unpack(ctx, loader.pkg)
 		if err != nil {
 			return err
 		}
@@ -49,10 +46,14 @@ func (b *builder) addSignedGRUB(ctx context.Context, esp string, root int) error
 
 // addOwnGRUB puts a small, unsigned GRUB into the folder esp. The menu is in partition number root.
 func (b *builder) addOwnGRUB(ctx context.Context, esp string, root int) error {
+	_, grub, err := b.packages.Unpack(ctx, "grub-efi-amd64-bin")
+	if err != nil {
+		return err
+	}
 	loader := filepath.Join(esp, firstLoader)
 	if err := os.MkdirAll(filepath.Dir(loader), 0o755); err != nil {
 		return err
 	}
-	return b.run(ctx, nil, "grub-mkimage", "-O", "x86_64-efi", "-d", filepath.Join(grubDir, "x86_64-efi"), "-o", loader, "-p", grubPrefix(root),
+	return b.tool(ctx, "grub-mkimage", "-O", "x86_64-efi", "-d", filepath.Join(grub, grubDir, "x86_64-efi"), "-o", loader, "-p", grubPrefix(root),
 		"part_gpt", "ext2", "fat", "normal", "linux", "echo", "test", "configfile", "reboot", "halt", "efi_gop", "efi_uga", "all_video")
 }

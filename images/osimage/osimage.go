@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/images/debian"
 )
 
 // Names of the images Build knows.
@@ -35,8 +36,8 @@ func Names() []string { return []string{Sample, Debian12, Tiny} }
 const epoch = "1672531200"
 
 // Build writes the image of that name, for disks with sectors of sector bytes (512 or
-// 4096), to the file out, which appears when it is whole. Packages come from the source this machine's apt is configured with
-// and are kept in the directory ".packages" beside out. logf tells the steps and
+// 4096), to the file out, which appears when it is whole. Debian 12's packages
+// are kept in the directory ".packages" beside out. logf tells the steps and
 // may be nil. Building debian-12 needs root: its files belong to many users.
 func Build(ctx context.Context, name string, sector int, out string, logf func(format string, args ...any)) error {
 	if logf == nil {
@@ -56,7 +57,7 @@ func Build(ctx context.Context, name string, sector int, out string, logf func(f
 	if sector != 512 && sector != 4096 {
 		return fmt.Errorf("the sector size must be 512 or 4096 bytes, not %d", sector)
 	}
-	if err := checkTools(name); err != nil {
+	if err := checkHost(name); err != nil {
 		return fmt.Errorf("build image %s: %w", name, err)
 	}
 	out, err := filepath.Abs(out)
@@ -73,7 +74,7 @@ func Build(ctx context.Context, name string, sector int, out string, logf func(f
 	defer os.RemoveAll(work)
 	b := &builder{
 		name: name, sector: int64(sector), work: work, image: filepath.Join(work, "disk.raw"),
-		packages: filepath.Join(filepath.Dir(out), ".packages"), logf: logf,
+		packages: debian.Cache{Dir: filepath.Join(filepath.Dir(out), ".packages"), Log: logf}, logf: logf,
 	}
 	if err := build(ctx, b); err != nil {
 		return fmt.Errorf("build image %s: %w", name, err)
@@ -87,52 +88,40 @@ type builder struct {
 	sector   int64  // bytes
 	work     string // folder of its own, removed afterwards
 	image    string // the disk being made
-	packages string // cache of packages
+	packages debian.Cache
 	logf     func(format string, args ...any)
 }
 
-// checkTools names everything that is missing at once, with the package that
-// has it.
-func checkTools(name string) error {
+// checkHost says what keeps this host from building an image.
+func checkHost(name string) error {
 	if name == Sample {
 		return nil
 	}
-	tools := []struct{ file, pkg string }{
-		{"mke2fs", "e2fsprogs"}, {"mformat", "mtools"}, {"mcopy", "mtools"},
-		{"grub-mkimage", "grub-common"},
-		{filepath.Join(grubDir, "i386-pc", "boot.img"), "grub-pc-bin"},
-		{filepath.Join(grubDir, "x86_64-efi", "moddep.lst"), "grub-efi-amd64-bin"},
+	if err := debian.CheckTools(); err != nil || name != Debian12 {
+		return err
 	}
-	if name == Debian12 {
-		if os.Geteuid() != 0 {
-			return errors.New("only root can create files owned by other users; run it with sudo")
-		}
-		tools = append(tools, struct{ file, pkg string }{"mmdebstrap", "mmdebstrap"})
-	} else {
-		tools = append(tools, struct{ file, pkg string }{"depmod", "kmod"})
+	if os.Geteuid() != 0 {
+		return errors.New("only root can create files owned by other users; run it with sudo")
 	}
-	var missing []string
-	for _, t := range tools {
-		_, err := exec.LookPath(t.file)
-		if filepath.IsAbs(t.file) {
-			_, err = os.Stat(t.file)
-		}
-		if err != nil {
-			missing = append(missing, t.pkg)
-		}
-	}
-	if len(missing) > 0 {
-		return fmt.Errorf("programs are missing; run: apt-get install %s", strings.Join(missing, " "))
+	if _, err := exec.LookPath("mmdebstrap"); err != nil {
+		return errors.New("programs are missing; run: apt-get install mmdebstrap")
 	}
 	return nil
 }
 
+// tool runs a program out of its Debian package.
+func (b *builder) tool(ctx context.Context, program string, args ...string) error {
+	cmd, err := b.packages.Tool(ctx, program, args...)
+	if err != nil {
+		return err
+	}
+	return b.run(program, cmd)
+}
+
 // run runs a program; the end of its output becomes part of the error.
-func (b *builder) run(ctx context.Context, stdin []byte, program string, args ...string) error {
-	cmd := exec.CommandContext(ctx, program, args...)
+func (b *builder) run(program string, cmd *exec.Cmd) error {
 	cmd.Dir = b.work
-	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8", "TZ=UTC", "SOURCE_DATE_EPOCH="+epoch, "E2FSPROGS_FAKE_TIME="+epoch, "MTOOLS_SKIP_CHECK=1")
-	cmd.Stdin = bytes.NewReader(stdin)
+	cmd.Env = append(cmd.Environ(), "LC_ALL=C.UTF-8", "TZ=UTC", "SOURCE_DATE_EPOCH="+epoch, "E2FSPROGS_FAKE_TIME="+epoch, "MTOOLS_SKIP_CHECK=1")
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said
 	if err := cmd.Run(); err != nil {

@@ -87,30 +87,6 @@ func TestGPTRefusesWhatDoesNotFit(t *testing.T) {
 	}
 }
 
-func TestFilterSourcesKeepsTheReleaseAlone(t *testing.T) {
-	targets := strings.Join([]string{
-		"Debian|bookworm|deb [x] http://mirror.example/debian bookworm main",
-		"Debian|bookworm|deb [x] http://mirror.example/debian bookworm main",
-		"Debian|bookworm|deb [x] http://mirror.example/debian bookworm non-free",
-		"Debian|bookworm-updates|deb [x] http://mirror.example/debian bookworm-updates main",
-		"Debian|bookworm-security|deb [x] http://mirror.example/security bookworm-security main",
-		"Debian|bookworm-backports|deb [x] http://mirror.example/debian bookworm-backports main",
-		"Debian|trixie|deb [x] http://mirror.example/debian trixie main",
-		"Somebody|bookworm|deb [x] http://other.example/ bookworm main",
-		"rubbish",
-	}, "\n")
-	got, err := filterSources([]byte(targets), "bookworm")
-	want := "deb [x] http://mirror.example/debian bookworm main\n" +
-		"deb [x] http://mirror.example/debian bookworm-updates main\n" +
-		"deb [x] http://mirror.example/security bookworm-security main\n"
-	if err != nil || string(got) != want {
-		t.Errorf("got %q, %v; want %q", got, err, want)
-	}
-	if _, err := filterSources([]byte(targets), "buster"); err == nil || !strings.Contains(err.Error(), "apt-get update") {
-		t.Errorf("no source: %v", err)
-	}
-}
-
 func TestBuildRefusesAnUnknownName(t *testing.T) {
 	err := Build(t.Context(), "windows", 512, filepath.Join(t.TempDir(), "x"), nil)
 	if err == nil || !strings.Contains(err.Error(), "debian-12 and tiny") {

@@ -34,12 +34,11 @@ var tinyDrivers = []string{
 // address and reports home. It has no accounts; "poweroff" given as a login
 // name ends it.
 func buildTiny(ctx context.Context, b *builder) error {
-	cache := debian.Cache{Dir: b.packages, Log: b.logf}
-	kernel, err := cache.Kernel(ctx, "linux-image-amd64")
+	kernel, err := b.packages.Kernel(ctx, "linux-image-amd64")
 	if err != nil {
 		return err
 	}
-	initrd, err := tinyInitrd(ctx, cache, kernel)
+	initrd, err := tinyInitrd(ctx, b.packages, kernel)
 	if err != nil {
 		return err
 	}
@@ -70,12 +69,7 @@ func tinyInitrd(ctx context.Context, cache debian.Cache, kernel debian.Kernel) (
 	if err != nil {
 		return nil, err
 	}
-	var busybox []byte
-	for _, name := range []string{"bin/busybox", "usr/bin/busybox"} { // the latter since Debian 13
-		if busybox, err = os.ReadFile(filepath.Join(tree, name)); err == nil {
-			break
-		}
-	}
+	busybox, err := os.ReadFile(filepath.Join(tree, "bin/busybox"))
 	if err != nil {
 		return nil, err
 	}

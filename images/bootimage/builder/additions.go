@@ -67,9 +67,9 @@ func (b *build) fetchKernel(ctx context.Context, value string) (debian.Kernel, e
 	case !packageName.MatchString(value):
 		return debian.Kernel{}, errors.New("give the name of a package, such as linux-image-amd64, or a .deb file")
 	case strings.Contains(value, arm64.debian):
-		return arm64.from(b.packages).Kernel(ctx, value)
+		return arm64.from(b.packages).HostFirst().Kernel(ctx, value)
 	default:
-		return amd64.from(b.packages).Kernel(ctx, value)
+		return amd64.from(b.packages).HostFirst().Kernel(ctx, value)
 	}
 }
 

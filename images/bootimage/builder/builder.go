@@ -13,7 +13,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
@@ -66,6 +65,7 @@ type build struct {
 	log      func(format string, args ...any)
 	agent    Agent
 	more     Additions
+	x86Only  bool
 	kernels  map[string]debian.Kernel // those that were given, by architecture
 	firmware []firmwareSource
 	set      fileSet
@@ -74,7 +74,18 @@ type build struct {
 // Build gathers every file in memory, then writes them to the directory out; SOURCES.json comes last,
 // so that its presence means that the others are whole. Progress goes to packages.Log, which is required.
 func Build(ctx context.Context, packages debian.Cache, agent Agent, more Additions, out string) error {
-	b := &build{packages: packages, log: packages.Log, agent: agent, more: more, set: fileSet{data: map[string][]byte{}}}
+	b := &build{packages: packages, log: packages.Log, agent: agent, more: more}
+	return b.run(ctx, out)
+}
+
+// BuildX86 is Build without arm64, in half the time.
+func BuildX86(ctx context.Context, packages debian.Cache, agent Agent, out string) error {
+	b := &build{packages: packages, log: packages.Log, agent: agent, x86Only: true}
+	return b.run(ctx, out)
+}
+
+func (b *build) run(ctx context.Context, out string) error {
+	b.set = fileSet{data: map[string][]byte{}}
 	if err := b.takeKernels(ctx); err != nil {
 		return err
 	}
@@ -97,7 +108,7 @@ func Build(ctx context.Context, packages debian.Cache, agent Agent, more Additio
 			return err
 		}
 	}
-	if err := addProfiles(ctx, amd64.from(packages), &b.set); err != nil {
+	if err := addProfiles(ctx, amd64.from(b.packages), &b.set); err != nil {
 		return err
 	}
 	return b.set.write(out)
@@ -108,6 +119,9 @@ func (b *build) fetchArches(ctx context.Context) ([]arch, []*kernel, error) {
 	x86, err := b.fetch(ctx, amd64)
 	if err != nil {
 		return nil, nil, err
+	}
+	if b.x86Only {
+		return []arch{amd64}, []*kernel{x86}, nil
 	}
 	arm, err := b.fetch(ctx, arm64)
 	if ctx.Err() != nil {
@@ -121,11 +135,9 @@ func (b *build) fetchArches(ctx context.Context) ([]arch, []*kernel, error) {
 	return []arch{amd64, arm64}, []*kernel{x86, arm}, err
 }
 
-// from returns the packages of the architecture. An amd64 host has their list already.
+// from returns the packages of the architecture.
 func (a arch) from(packages debian.Cache) debian.Cache {
-	if a.debian != "amd64" || runtime.GOARCH != "amd64" {
-		packages.Arch = a.debian
-	}
+	packages.Arch = a.debian
 	return packages
 }
 

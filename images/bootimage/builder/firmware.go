@@ -52,7 +52,7 @@ type firmwareFile struct {
 // fetchFirmware gathers Debian's firmware.
 func (b *build) fetchFirmware(ctx context.Context) error {
 	for _, f := range debianFirmware {
-		p, tree, err := b.packages.Firmware(ctx, f.pkg)
+		p, tree, err := b.packages.Unpack(ctx, f.pkg)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -85,7 +85,7 @@ func (b *build) takeFirmware(ctx context.Context) error {
 
 func (b *build) givenFirmware(ctx context.Context, value string) (firmwareSource, error) {
 	info, err := os.Stat(value)
-	unpack := b.packages.Firmware
+	unpack := b.packages.HostFirst().Unpack
 	switch {
 	case err == nil && info.IsDir():
 		files, err := filesBelow(value)

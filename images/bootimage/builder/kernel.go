@@ -42,7 +42,7 @@ func (b *build) kernelFor(ctx context.Context, a arch) (*kernel, error) {
 		return nil, &unavailable{err}
 	}
 	if missing != nil {
-		b.log("warning: apt does not have Linux %s for %s, so the agent gets %s, which does not know recent cards; add bookworm-security to apt's sources, run apt-get update and build again",
+		b.log("warning: the mirror does not have Linux %s for %s, so the agent gets %s, which does not know recent cards; name a mirror of bookworm-security in LPMOS_DEBIAN_SECURITY_MIRROR and build again",
 			series, a.debian, k.Version)
 		return b.openOther(k, a)
 	}

@@ -14,7 +14,7 @@ import (
 
 func main() {
 	agent := flag.String("agent", "bin/lpmos-agent", "the agent's static binary, which becomes /init")
-	agentARM64 := flag.String("agent-arm64", "bin/lpmos-agent-arm64", "the same for arm64")
+	agentARM64 := flag.String("agent-arm64", "", "the same for arm64; without it, the image boots only x86-64 machines")
 	out := flag.String("out", "images/bootimage/assets", "folder to write to")
 	cache := flag.String("cache", "build/cache", "folder that keeps fetched packages")
 	flag.Parse()
@@ -32,9 +32,16 @@ func main() {
 func run(ctx context.Context, packages debian.Cache, agent, agentARM64, out string) (err error) {
 	agents := map[string][]byte{}
 	for arch, path := range map[string]string{"amd64": agent, "arm64": agentARM64} {
+		if path == "" {
+			continue
+		}
 		if agents[arch], err = os.ReadFile(path); err != nil {
 			return fmt.Errorf("the agent: %w; run: make agent", err)
 		}
 	}
-	return builder.Build(ctx, packages, func(_ context.Context, arch string) ([]byte, error) { return agents[arch], nil }, builder.Additions{}, out)
+	built := func(_ context.Context, arch string) ([]byte, error) { return agents[arch], nil }
+	if agentARM64 == "" {
+		return builder.BuildX86(ctx, packages, built, out)
+	}
+	return builder.Build(ctx, packages, built, builder.Additions{}, out)
 }
