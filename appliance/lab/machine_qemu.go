@@ -60,6 +60,8 @@ func qemuArgs(m Machine, accel string) []string {
 		"-nodefaults", "-no-user-config", "-display", "none",
 		"-name", m.Name,
 		"-machine", chipset(m),
+		// A server has one in its BMC, and the GRUB of Debian's cloud images hangs without it.
+		"-device", "VGA",
 	}
 	if accel == "kvm" {
 		a = append(a, "-accel", "kvm", "-cpu", "host")
