@@ -50,7 +50,7 @@ var readPackages = sync.OnceValues(func() (map[string]*build.Package, error) {
 
 // room is the part of the house a package belongs to.
 func room(pkg string) string {
-	for _, r := range []string{".", "cmd/lpmos-agent", "cmd", "appliance/agents", "appliance", "netboot", "agent/wire", "agent/disk", "agent",
+	for _, r := range []string{".", "cmd/lpmos-agent", "cmd", "appliance/agents", "appliance/testkit", "appliance", "netboot", "agent/wire", "agent/disk", "agent",
 		"images", "ui", "consensus/consensustest", "consensus/fleet", "consensus"} {
 		if pkg == r || strings.HasPrefix(pkg, r+"/") {
 			return r
@@ -68,7 +68,8 @@ var arrows = map[string][]string{
 	"appliance/agents":        {"consensus", "consensus/fleet", "agent/wire"},
 	"images":                  {"consensus", "consensus/fleet", "agent/wire", "agent/disk"},
 	"ui":                      {"consensus", "consensus/fleet", "agent/wire"},
-	"consensus/consensustest": {"consensus", "consensus/fleet", "agent/wire"},
+	"consensus/consensustest": {"consensus", "consensus/fleet", "agent/wire", "appliance/testkit"},
+	"appliance/testkit":       {"appliance"},
 	"consensus":               {"consensus/fleet", "agent/wire"},
 	"consensus/fleet":         {"agent/wire"},
 	"cmd/lpmos-agent":         {"agent", "agent/wire", "agent/disk"},
