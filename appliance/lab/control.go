@@ -130,6 +130,7 @@ func (c *control) routes() http.Handler {
 	handle("GET /rack", func(*http.Request) (any, error) { return c.rack.state(), nil })
 	handle("POST /stop", func(*http.Request) (any, error) { c.rack.stop(); return nil, nil })
 	mux.HandleFunc("POST /simulate", c.rack.simulate)
+	mux.HandleFunc("POST /connect/{address}", c.rack.connect)
 	ofNode("POST /nodes/{name}/start", startNode)
 	ofNode("POST /nodes/{name}/stop", func(n *node, _ *http.Request) (any, error) { n.stop(); return nil, nil })
 	ofNode("POST /nodes/{name}/kill", killNode)

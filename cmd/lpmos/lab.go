@@ -40,7 +40,7 @@ func labCommand(node *nodeFlags) *cobra.Command {
 		labDo(dir, "on MACHINE", "Power a machine on", (*lab.Client).PowerOn),
 		labDo(dir, "off MACHINE", "Power a machine off", (*lab.Client).PowerOff),
 		labDo(dir, "reset MACHINE", "Press a machine's reset button", (*lab.Client).Reset),
-		labBMC(node, dir), labKill(dir), labSim(node, dir), labFleet(),
+		labSSH(dir), labConnect(dir), labBMC(node, dir), labKill(dir), labSim(node, dir), labFleet(),
 		labDo(dir, "pause NODE", "Freeze a node; heal resumes it", (*lab.Client).PauseNode),
 		labDo(dir, "cut NODE", "Disconnect a node from the network; heal reconnects it", (*lab.Client).CutNode),
 		labDo(dir, "heal NODE", "Undo kill, pause and cut: restart, resume and reconnect a node", (*lab.Client).HealNode),
