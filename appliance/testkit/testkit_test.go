@@ -1,0 +1,94 @@
+package testkit
+
+import (
+	"fmt"
+	"net"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// standIn is a test that another test watches.
+type standIn struct {
+	testing.TB
+	failure  string
+	cleanups []func()
+}
+
+func (s *standIn) Fatalf(format string, args ...any) {
+	s.failure = fmt.Sprintf(format, args...)
+	runtime.Goexit()
+}
+
+func (s *standIn) Cleanup(f func()) { s.cleanups = append(s.cleanups, f) }
+
+func (s *standIn) end() {
+	for _, f := range s.cleanups {
+		f()
+	}
+}
+
+func TestAWaitLastsWhileThereIsProgress(t *testing.T) {
+	for busy, want := range map[time.Duration]string{0: "1m1s", 2 * time.Minute: "3m1s", time.Hour: "5m1s"} {
+		synctest.Test(t, func(t *testing.T) {
+			began, watched, done := time.Now(), &standIn{TB: t}, make(chan struct{})
+			w := Wait{Patience: time.Minute, Every: time.Second, Explain: func() string { return "why" },
+				Progress: func() int64 { return int64(min(busy, time.Since(began))) }}
+			go func() {
+				defer close(done)
+				w.Until(watched, "it", func() bool { return false })
+			}()
+			<-done
+			if watched.failure != "waited "+want+" in vain: it\nwhy" {
+				t.Errorf("with progress for %s: %q", busy, watched.failure)
+			}
+		})
+	}
+}
+
+func TestGuestsWaitForCores(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		small := []*standIn{{TB: t}, {TB: t}}
+		for _, s := range small {
+			admit(s, dir, 2, 1)
+		}
+		var admitted atomic.Bool
+		go func() {
+			admit(t, dir, 2, 5)
+			admitted.Store(true)
+		}()
+		for i, s := range small {
+			time.Sleep(time.Second) // of the bubble's clock
+			if admitted.Load() {
+				t.Errorf("five guests were admitted to %d free cores of 2", i)
+			}
+			s.end()
+		}
+		Until(t, "five guests get both cores", admitted.Load)
+	})
+}
+
+func TestNamespacesHaveNoInterfaceUp(t *testing.T) {
+	if RanApart(t) {
+		return
+	}
+	loopbackIsUp := func() bool {
+		lo, err := net.InterfaceByName("lo")
+		return err == nil && lo.Flags&net.FlagUp != 0
+	}
+	other := NewNetwork(t)
+	if out, err := other.Command("ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	there := false
+	err := other.Do(func() error {
+		there = loopbackIsUp()
+		return nil
+	})
+	if err != nil || !there || loopbackIsUp() {
+		t.Errorf("loopback is up there: %t, and here: %t; %v", there, loopbackIsUp(), err)
+	}
+}

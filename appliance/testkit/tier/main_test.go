@@ -1,0 +1,116 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
+)
+
+const systemTests = `//go:build system
+
+package p
+
+import ("os"; "testing")
+
+func TestMirror(t *testing.T) {}
+
+func TestMoody(t *testing.T) {
+	switch os.Getenv("MOOD") {
+	case "fail":
+		t.Fatal("no")
+	case "skip":
+		t.Run("part", func(t *testing.T) { t.Skip() })
+	case "exit":
+		os.Exit(0)
+	case "edit":
+		os.WriteFile("new.txt", nil, 0o644)
+	}
+}
+`
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func commit(t *testing.T) {
+	t.Helper()
+	_, err := output("sh", "-ec", "git init -q; git add -A; git -c user.name=t -c user.email=t@example.org commit -q --allow-empty -m t")
+	must(t, err)
+}
+
+// enterProject makes a committed module with tests of every tier.
+func enterProject(t *testing.T) {
+	testkit.Slow(t)
+	testkit.Need(t, "git", "go")
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{
+		"go.mod": "module m\ngo 1.26\n", ".gitignore": "/build\n", ".ci/no-race": "# why\n./p\n",
+		"p/system_test.go": systemTests,
+		"p/soak_test.go":   "//go:build soak\n\npackage p\nimport \"testing\"\nfunc TestLong(t *testing.T) {}",
+		"p/unit_test.go":   "package p\nimport \"testing\"\nfunc TestUnit(t *testing.T) { t.Fail() }\nfunc FuzzIt(f *testing.F) {}",
+	} {
+		must(t, os.MkdirAll(filepath.Dir(name), 0o755))
+		must(t, os.WriteFile(name, []byte(text), 0o644))
+	}
+	commit(t)
+}
+
+// expect runs the tier system, and compares its output and error with a pattern.
+func expect(t *testing.T, o options, succeeds bool, pattern string) {
+	t.Helper()
+	o.tier, o.size = system, 100
+	var out strings.Builder
+	err := run(t.Context(), o, &out)
+	if err != nil {
+		out.WriteString(err.Error())
+	}
+	if (err == nil) != succeeds || !regexp.MustCompile("(?s)"+pattern).MatchString(out.String()) {
+		t.Fatalf("want success %t and %q, got:\n%s", succeeds, pattern, &out)
+	}
+}
+
+func TestARunGoesOnUntilAllHasPassedOnTheCommit(t *testing.T) {
+	enterProject(t)
+	expect(t, options{subject: "nothing"}, false, "none of the 2 tests")
+	expect(t, options{subject: "mirror"}, true, "1 of the tier's 2 tests")
+	for _, mood := range []string{"fail", "skip", "exit"} {
+		t.Setenv("MOOD", mood)
+		expect(t, options{}, false, `^1 tests to run.*TestMirror +\w+ +passed.*TestMoody +\w+ +FAILED`)
+		expect(t, options{check: true}, false, "p TestMoody; run make test-system")
+	}
+	t.Setenv("MOOD", "")
+	expect(t, options{}, true, "passed in run 4")
+	expect(t, options{check: true}, true, "^$")
+	commit(t)
+	expect(t, options{check: true}, false, "2 of 2 tests have not passed")
+}
+
+func TestAChangedSourceEarnsNothingForTheCommit(t *testing.T) {
+	enterProject(t)
+	t.Setenv("MOOD", "edit")
+	expect(t, options{subject: "Moody"}, false, "the source has changed")
+	expect(t, options{}, true, `2 of the tier's 2 tests have passed on \w+\+\w{8}\n`)
+	must(t, os.Remove("p/new.txt"))
+	expect(t, options{check: true}, false, "2 of 2 tests have not passed")
+}
+
+func TestASoakHasItsTestsTheFuzzTargetsAndTheRaceDetector(t *testing.T) {
+	enterProject(t)
+	jobs, err := findJobs(soak)
+	must(t, err)
+	var names []string
+	for _, j := range jobs {
+		names = append(names, j.String())
+	}
+	got := strings.Join(names, ", ")
+	if got != "p TestLong, p FuzzIt, p race-detector" {
+		t.Errorf("the soak is %s", got)
+	}
+}

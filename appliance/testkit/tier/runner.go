@@ -1,0 +1,141 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
+)
+
+// fuzzTime is what each fuzz target gets in a soak of full size.
+const fuzzTime = time.Minute
+
+// limits end a test that hangs outside every wait of its own.
+var limits = map[string]time.Duration{system: 2 * time.Hour, soak: 12 * time.Hour}
+
+// runner runs jobs and records them.
+type runner struct {
+	options
+	record record
+
+	printing sync.Mutex
+	out      io.Writer
+}
+
+// runAll returns an error only if it cannot go on. Failed tests are in the record.
+func (r *runner) runAll(ctx context.Context, jobs []job) error {
+	dir, err := os.MkdirTemp("", "lpmos-tier-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	// Some tests start their own program as another user.
+	if err := os.Chmod(dir, 0o755); err != nil {
+		return err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(runtime.NumCPU() + 1) // one is usually waiting
+	builds := map[program]func() (string, error){}
+	for i, j := range jobs {
+		if builds[j.program] == nil {
+			path := filepath.Join(dir, strconv.Itoa(i), filepath.Base(j.dir)+".test")
+			builds[j.program] = sync.OnceValues(func() (string, error) { return path, r.build(ctx, j.program, path) })
+		}
+		built := builds[j.program]
+		group.Go(func() error { return r.runOne(ctx, j, built) })
+	}
+	return group.Wait()
+}
+
+func (r *runner) build(ctx context.Context, p program, path string) error {
+	how := map[kind]string{plain: "-tags=" + r.tier, fuzzing: "-fuzz=.", raced: "-race"}[p.kind]
+	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-o", path, how, "./"+p.dir)
+	if p.kind == raced {
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=1")
+	}
+	said, err := cmd.CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("it does not build: %w\n%s", err, said)
+	}
+	return nil
+}
+
+func (r *runner) runOne(ctx context.Context, j job, built func() (string, error)) error {
+	if ctx.Err() != nil {
+		return nil
+	}
+	log, err := os.Create(r.record.log(j))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = log.Close() }()
+	path, failure := built()
+	began := time.Now()
+	if failure == nil {
+		failure = r.execute(ctx, j, path, log)
+	}
+	took := time.Since(began)
+	if ctx.Err() != nil {
+		return nil // it was ended, and has not failed
+	}
+	verdict := "passed"
+	if failure != nil {
+		verdict = "FAILED"
+		_, _ = fmt.Fprintln(log, failure)
+	}
+	r.printing.Lock()
+	_, _ = fmt.Fprintf(r.out, "%s %7s  %s\n", verdict, took.Round(time.Second), j)
+	r.printing.Unlock()
+	return r.record.note(j, failure == nil, took)
+}
+
+// execute runs a job, and says why it has not passed.
+func (r *runner) execute(ctx context.Context, j job, path string, log *os.File) error {
+	args, err := r.arguments(j)
+	if err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, path, append(args, "-test.v", "-test.timeout="+limits[r.tier].String())...)
+	cmd.Dir = j.dir
+	cmd.Env = append(cmd.Environ(), fmt.Sprint(testkit.SizeVariable, "=", r.size), "GORACE=atexit_sleep_ms=0")
+	cmd.Stdout, cmd.Stderr = log, log
+	if err := cmd.Run(); err != nil || j.kind == raced {
+		return err
+	}
+	said, err := os.ReadFile(log.Name())
+	switch {
+	case err != nil:
+		return err
+	case bytes.Contains(said, []byte("--- SKIP: ")):
+		return errors.New("a skipped test has not passed")
+	case !bytes.Contains(said, []byte("--- PASS: "+j.name+" ")):
+		return errors.New("the test has not run")
+	}
+	return nil
+}
+
+func (r *runner) arguments(j job) ([]string, error) {
+	only := "^" + j.name + "$"
+	switch j.kind {
+	case fuzzing:
+		corpus, err := filepath.Abs(filepath.Join("build", "fuzz", j.dir))
+		return []string{"-test.run=^$", "-test.fuzz=" + only, "-test.fuzzcachedir=" + corpus, "-test.parallel=1", "-test.fuzzminimizetime=1s",
+			fmt.Sprint("-test.fuzztime=", fuzzTime*time.Duration(r.size)/100)}, err
+	case raced:
+		return []string{fmt.Sprint("-test.short=", r.size < 100)}, nil
+	default:
+		return []string{"-test.run=" + only}, nil
+	}
+}
