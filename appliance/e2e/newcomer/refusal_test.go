@@ -1,0 +1,43 @@
+package newcomer
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
+)
+
+func TestAHostThatCannotBuildGetsOneSentence(t *testing.T) {
+	testkit.Need(t, "/usr/bin/dpkg")
+	for _, c := range []struct{ program, script, want string }{
+		{"apt-get", "", "is built on Debian 12"},
+		{"getconf", "echo glibc 2.31", "is built on Debian 12"},
+		{"uname", "echo riscv64", "needs an x86-64 host"},
+		{"id", "echo 1000", "has no sudo"},
+	} {
+		// The host has these programs and no others.
+		programs := map[string]string{"apt-get": "echo apt-get was started", "getconf": "echo glibc 2.36", "uname": "echo x86_64", "id": "echo 0"}
+		for _, name := range []string{"dirname", "sed", "dpkg"} {
+			programs[name] = "PATH=/usr/bin:/bin exec " + name + ` "$@"`
+		}
+		programs[c.program] = c.script
+		dir := t.TempDir()
+		for name, script := range programs {
+			if script == "" {
+				continue
+			}
+			if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script), 0o755); err != nil {
+				t.Fatal(err)
+			}
+		}
+		cmd := exec.Command(filepath.Join(testkit.Repository(t), "build-deps"), "run")
+		cmd.Env = []string{"PATH=" + dir}
+		out, err := cmd.CombinedOutput()
+		if err == nil || strings.Count(string(out), "\n") != 1 || !strings.Contains(string(out), c.want) {
+			t.Errorf("with another %s: %v\n%s", c.program, err, out)
+		}
+	}
+}

@@ -1,0 +1,77 @@
+//go:build system
+
+package newcomer
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
+)
+
+func TestMakeRunOnDebian12(t *testing.T) { makeRun(t, "bookworm") }
+func TestMakeRunOnDebian13(t *testing.T) { makeRun(t, "trixie") }
+
+// untouched prints what a guest has to leave alone. D-Bus starts some of systemd's own services on demand.
+const untouched = `
+systemctl list-unit-files --state=enabled --no-legend
+systemctl --global list-unit-files --state=enabled --no-legend
+systemctl list-units --type=service --state=running --no-legend --plain | cut -d' ' -f1 | grep -vE '^(systemd-|console-getty)'
+ls /boot/initrd.img-* /etc/grub.d/10_linux
+find /boot /etc/grub.d -printf '%p %T@\n' -type f -exec sha256sum {} \; | sort`
+
+// mostPackages leaves room for libraries that this small server lacks and a usual one has.
+const mostPackages = 90
+
+func makeRun(t *testing.T, release string) {
+	h := boot(t, release)
+	packages := func() int { return strings.Count(h.run("root", "dpkg-query --show"), "\n") }
+	before, packagesBefore := h.run("root", untouched), packages()
+	h.run("newcomer", "git clone -q /srv/lpmos.git; ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519")
+
+	began := time.Now()
+	term := h.open("cd lpmos && make run LISTEN=127.0.0.1:0")
+	term.await(`qemu-system-x86 +runs the virtual machines`)
+	term.await(`open http://127.0.0.1:\d+/#login=`)
+	t.Logf("the link came after %s", time.Since(began).Round(time.Second))
+	if strings.Contains(term.await(`debian-12 (is ready|was not added)`), "not") {
+		t.Fatal("the image did not follow")
+	}
+	t.Logf("the image came after %s", time.Since(began).Round(time.Second))
+	term.await(`m1 +reported`)
+	term.await(`m2 +reported`)
+
+	lpmos := func(args string) string {
+		return h.run("newcomer", "cd lpmos; LPMOS_DATA_DIR=build/rack/node-n1/data bin/lpmos "+args)
+	}
+	const m1 = "52:54:00:77:00:01"
+	lpmos("install " + m1 + " --image debian-12 --names first --ssh-keys ~/.ssh/id_ed25519.pub --confirm 1 --wait")
+	login := regexp.MustCompile(`debian@[\d.]+`).FindString(lpmos("machine show " + m1))
+	var said []byte
+	testkit.Wait{Every: time.Second, Explain: func() string { return string(said) }}.Until(t, "the machine lets the key in", func() bool {
+		said, _ = h.command("newcomer", "lpmos/bin/lpmos lab ssh --dir lpmos/build/rack "+login+" -o BatchMode=yes hostname").CombinedOutput()
+		return string(said) == "first\n"
+	})
+
+	term.press("\x03")
+	testkit.Wait{Every: time.Second}.Until(t, "Ctrl-C ends everything", func() bool {
+		return term.hasEnded() && h.run("root", "pgrep 'lpmos|qemu|make|sudo' || true") == ""
+	})
+	changes := cmp.Diff(before, h.run("root", untouched))
+	if changes != "" {
+		t.Errorf("make run has changed the host:\n%s", changes)
+	}
+	added := packages() - packagesBefore
+	t.Logf("%d packages were installed", added)
+	if added > mostPackages {
+		t.Errorf("that is more than %d", mostPackages)
+	}
+	foreign := h.run("root", "find /home/newcomer ! -user newcomer | head")
+	if foreign != "" {
+		t.Errorf("the user does not own these:\n%s", foreign)
+	}
+}
