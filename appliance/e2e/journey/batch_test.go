@@ -1,9 +1,6 @@
-//go:build journey
-
 package journey
 
 import (
-	"bufio"
 	"cmp"
 	"fmt"
 	"os"
@@ -12,11 +9,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 // delivery is a rack of simulated machines that are still off, with its host list.
@@ -49,41 +45,6 @@ func newDelivery(t *testing.T) delivery {
 	return d
 }
 
-func (r *rack) lpmos(args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(r.ctx, filepath.Join(repository(r.t), "bin/lpmos"), args...)
-	cmd.Env = append(os.Environ(), "LPMOS_DATA_DIR="+r.well().DataDir())
-	return cmd
-}
-
-func (r *rack) run(cmd *exec.Cmd) string {
-	r.t.Helper()
-	out, err := cmd.CombinedOutput()
-	if r.t.Logf("%q\n%s", cmd.Args, out); err != nil {
-		r.t.Fatal(err)
-	}
-	return string(out)
-}
-
-// start starts a command and returns what waits for its success.
-func (r *rack) start(cmd *exec.Cmd) (wait func()) {
-	r.t.Helper()
-	var out strings.Builder
-	cmd.Stderr = &out
-	if cmd.Stdout == nil {
-		cmd.Stdout = &out
-	}
-	if err := cmd.Start(); err != nil {
-		r.t.Fatal(err)
-	}
-	return func() {
-		r.t.Helper()
-		err := cmd.Wait()
-		if r.t.Log(out.String()); err != nil {
-			r.t.Fatalf("%q: %v", cmd.Args, err)
-		}
-	}
-}
-
 func (d delivery) awaitAll(phase api.Phase) {
 	d.await("all machines are "+string(phase), func() bool {
 		var list api.MachineList
@@ -111,28 +72,6 @@ func (d delivery) switchOn() (check func()) {
 	}
 }
 
-func TestARackInTheBrowser(t *testing.T) {
-	d := newDelivery(t)
-	code, err := client.AtTheNode(d.well().DataDir()).NewLoginCode(d.ctx, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	browser := exec.CommandContext(d.ctx, "node", "rack.mjs", client.LoginLink(d.URL(), code.Code), d.list, fmt.Sprint(d.machines), filepath.Join(repository(t), "build/screenshots"))
-	browser.Dir = filepath.Join(repository(t), "ui/e2e")
-	out, err := browser.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	wait, check := d.start(browser), func() { t.Error("the list was never imported") }
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if t.Log(lines.Text()); lines.Text() == "power on" {
-			check = d.switchOn()
-		}
-	}
-	wait()
-	check()
-}
-
 func TestARackInThreeCommands(t *testing.T) {
 	d := newDelivery(t)
 	n := fmt.Sprint(d.machines)
@@ -147,6 +86,7 @@ func TestARackInThreeCommands(t *testing.T) {
 }
 
 func TestARackByTheScriptInTheDocs(t *testing.T) {
+	testkit.Need(t, "curl", "jq")
 	d := newDelivery(t)
 	d.run(d.lpmos("policy", "set", "--cap", fmt.Sprint(d.machines)))
 	var token struct{ Key string }
@@ -159,31 +99,4 @@ func TestARackByTheScriptInTheDocs(t *testing.T) {
 	check := d.switchOn()
 	wait()
 	check()
-}
-
-func TestASystemThatIsSwitchedOffIsNoticed(t *testing.T) {
-	t.Parallel()
-	d := newRack(t, lab.Options{Simulated: true})
-	d.run(d.lpmos("machine", "add", "web", "--mac", "52:54:00:00:07:01"))
-	d.run(d.lpmos("machine", "add", "spare", "--mac", "52:54:00:00:07:02")) // keeps the fleet running
-	fleet := d.lpmos("lab", "sim", "--dir", d.dir, "--expected", "--short", "1", "--quick")
-	d.start(fleet)
-	d.run(d.lpmos("install", "web", "--wait-for-machines", "5m", "--confirm", "1", "--wait"))
-	unseen := func() time.Time {
-		var m api.Machine
-		d.call("GET", "/api/v1/machines/web", nil, &m)
-		return m.UnseenSince
-	}
-	for end := time.Now().Add(130 * time.Second); time.Now().Before(end); time.Sleep(time.Second) { // four roll calls
-		if !unseen().IsZero() {
-			t.Fatal("a running system is reported as not seen")
-		}
-	}
-	if err := fleet.Process.Signal(os.Interrupt); err != nil {
-		t.Fatal(err)
-	}
-	_ = fleet.Wait() // it reports that the spare was never installed
-	off := time.Now()
-	d.await("it is not seen", func() bool { return !unseen().IsZero() })
-	t.Logf("noticed after %s; last seen %s before it went off", time.Since(off), off.Sub(unseen()))
 }

@@ -1,4 +1,4 @@
-//go:build journey && bench
+//go:build system
 
 package journey
 

@@ -1,4 +1,4 @@
-//go:build journey && bench
+//go:build system
 
 package journey
 
@@ -27,11 +27,11 @@ type login struct {
 }
 
 // One machine with a server's self-test gets Debian 12 in three ways, beside the limit: the image on the
-// wire and then the system's own first boot. It is a measurement, which make bench-install runs.
-func TestLoginBesideTheLimit(t *testing.T) {
+// wire and then the system's own first boot. make bench-install runs it.
+func BenchmarkLoginBesideTheLimit(b *testing.B) {
 	// The emulated core is some 25 times slower than a real one, so this stands for a gigabit.
 	link := cmp.Or(os.Getenv("LPMOS_LINK"), "40mbit")
-	rate, selfTest := bitsPerSecond(t, link), selfTestSeconds(t)
+	rate, selfTest := bitsPerSecond(b, link), selfTestSeconds(b)
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 3, ' ', 0)
 	row := func(format string, args ...any) { _, _ = fmt.Fprintf(table, format+"\n", args...) }
 	row("from approval to SSH login, %s, a self-test of %d s\tseconds\twrite\tloader\tfirst boot\ttimes the limit", link, selfTest)
@@ -40,9 +40,9 @@ func TestLoginBesideTheLimit(t *testing.T) {
 		o := lab.Options{Firmware: []string{firmware}, SecureBoot: true, SelfTestSeconds: selfTest, NodeConfig: shimAtOnce}
 		name := map[string]string{"bios": "BIOS", "uefi": "UEFI with Secure Boot"}[firmware]
 		measure := func(way string, install func(*bench, sshKey) login) (l login) {
-			t.Run("login-"+firmware+"-"+way, func(t *testing.T) {
-				l = install(newBench(t, link, o), newKey(t))
-				t.Logf("%+v", l)
+			b.Run("login-"+firmware+"-"+way, func(b *testing.B) {
+				l = install(newBench(b, link, o), newKey(b))
+				b.Logf("%+v", l)
 			})
 			return l
 		}
@@ -82,18 +82,18 @@ func limitOf(restart, fast login, bitsPerSecond float64) login {
 }
 
 // bitsPerSecond reads a rate as tc takes it.
-func bitsPerSecond(t *testing.T, link string) float64 {
+func bitsPerSecond(b *testing.B, link string) float64 {
 	rate, err := strconv.ParseFloat(strings.NewReplacer("mbit", "e6", "gbit", "e9").Replace(link), 64)
 	if err != nil || rate < 1e6 {
-		t.Fatalf("the link %q is not a rate such as 40mbit or 1gbit", link)
+		b.Fatalf("the link %q is not a rate such as 40mbit or 1gbit", link)
 	}
 	return rate
 }
 
-func selfTestSeconds(t *testing.T) int {
+func selfTestSeconds(b *testing.B) int {
 	seconds, err := strconv.Atoi(cmp.Or(os.Getenv("LPMOS_SELF_TEST"), "120"))
 	if err != nil {
-		t.Fatalf("the self-test is not a number of seconds: %v", err)
+		b.Fatalf("the self-test is not a number of seconds: %v", err)
 	}
 	return seconds
 }

@@ -1,4 +1,4 @@
-//go:build journey && bench
+//go:build system
 
 package journey
 
@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -21,8 +20,8 @@ import (
 )
 
 // One machine gets Debian 12 in several ways, each on a new rack with the same virtual hardware
-// and link. It is a measurement, which make bench-install runs.
-func TestInstallBesideOthers(t *testing.T) {
+// and link. make bench-install runs it.
+func BenchmarkInstallBesideOthers(b *testing.B) {
 	link := cmp.Or(os.Getenv("LPMOS_LINK"), "1gbit")
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 3, ' ', 0)
 	fmt.Fprintf(table, "one emulated core, 1 GB of memory, %s\tseconds\tQEMU's processor seconds\tMB received\n", link)
@@ -37,9 +36,9 @@ func TestInstallBesideOthers(t *testing.T) {
 		{"dd-raw", "wget | dd, until synced", (*bench).ddRaw},
 		{"installer", "Debian's installer, from init to restart", (*bench).debianInstaller},
 	} {
-		t.Run(way.name, func(t *testing.T) {
-			from, to := way.install(newBench(t, link, lab.Options{}))
-			if !t.Failed() {
+		b.Run(way.name, func(b *testing.B) {
+			from, to := way.install(newBench(b, link, lab.Options{}))
+			if !b.Failed() {
 				measured = true
 				fmt.Fprintf(table, "%s\t%.1f\t%.1f\t%d\n", way.text, to.at.Sub(from.at).Seconds(), (to.cpu - from.cpu).Seconds(), (to.received-from.received)/1e6)
 			}
@@ -57,15 +56,16 @@ type bench struct {
 	image   string
 }
 
-func newBench(t *testing.T, link string, o lab.Options) *bench {
-	o.CPUs, o.CPUModel, o.MemoryMB, o.Disks, o.DiskBytes = 1, "x86-64-v2", 1024, 2, 8<<30
-	r := emptyRack(t, o)
+func newBench(b *testing.B, link string, o lab.Options) *bench {
+	image := builtImage(b, "debian-12")
+	o.MemoryMB, o.Disks, o.DiskBytes = 1024, 2, 8<<30
+	r := emptyRack(b, o)
 	r.powerOn("m1")
 	m := r.state().Machines[0]
 	r.skipSelfTest(m)
-	r.do(shell(`nsenter -t "$1" -n tc qdisc add dev "$2" root tbf rate "$3" burst 256kb latency 50ms`, strconv.Itoa(m.PID), m.Tap, link))
+	r.do(shell(`nsenter -b "$1" -n tc qdisc add dev "$2" root tbf rate "$3" burst 256kb latency 50ms`, strconv.Itoa(m.PID), m.Tap, link))
 	r.machineOf(m.MAC)
-	return &bench{r, m, filepath.Join(repository(t), "build/images/debian-12.raw")}
+	return &bench{r, m, image}
 }
 
 func (b *bench) lpmos() (from, to reading) {

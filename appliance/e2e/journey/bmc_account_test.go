@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package journey
 
@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // simAddress exists only in the network namespace of the rack's node.
@@ -133,6 +134,7 @@ func (r *rack) wantNowhere(password, machine string) {
 
 func TestTheAgentCreatesAnAccountOnItsBMC(t *testing.T) {
 	t.Parallel()
+	testkit.Need(t, "ipmitool", "ipmi_sim", "busybox")
 	dir, err := os.MkdirTemp("", "lpmos-bmc-") // short: a socket's name has a limit
 	if err != nil {
 		t.Fatal(err)
@@ -143,7 +145,7 @@ func TestTheAgentCreatesAnAccountOnItsBMC(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = kcs.Close() })
-	r := emptyRack(t, lab.Options{CPUs: 1, BMCSocket: kcs.Addr().String()})
+	r := emptyRack(t, lab.Options{BMCSocket: kcs.Addr().String()})
 	r.startIPMISim(dir)
 	users := func() []string {
 		out, err := r.ipmitool("admin", "secret", "user", "list", "2").Output()

@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package journey
 
@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -24,7 +25,9 @@ const loopbackPassword = "c4lvin&hobbes"
 // Four BMCs fail at once, each in its own way, and the page says how. With -v it prints how long that took.
 func TestBMCFaultsInTheBrowser(t *testing.T) {
 	t.Parallel()
+	needBrowser(t)
 	c, dashboard := loopbackNode(t)
+	testkit.Guests(t, 1) // the browser
 	code, err := c.NewLoginCode(t.Context(), "")
 	if err != nil {
 		t.Fatal(err)
@@ -39,8 +42,7 @@ func TestBMCFaultsInTheBrowser(t *testing.T) {
 		args = append(args, fmt.Sprintf("%s=%s://%s", fault, protocol, serveOnLoopback(t, bmcs[fault], protocol)))
 	}
 
-	browser := exec.CommandContext(t.Context(), "node", args...)
-	browser.Dir = filepath.Join(repository(t), "ui/e2e")
+	browser := browserScript(t, args...)
 	in, err := browser.StdinPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -1,10 +1,9 @@
-//go:build journey
+//go:build system || soak
 
 package journey
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -44,10 +43,11 @@ type install struct {
 // serves a machine is killed at the moments that could hurt: every install
 // finishes, nothing is erased twice, and what was fetched and verified is not
 // fetched again.
-func TestServingNodeKilled(t *testing.T) {
+func killServingNodes(t *testing.T, rounds int) {
+	image := paddedImage(t)
 	r := emptyRack(t, lab.Options{Nodes: 3, Machines: 4})
 	r.settled()
-	r.importImage("tiny", paddedImage(t))
+	r.importImage("tiny", image)
 	stored := r.storedBytes("tiny")
 	machines := r.state().Machines
 	for _, m := range machines {
@@ -56,7 +56,7 @@ func TestServingNodeKilled(t *testing.T) {
 	for _, m := range machines {
 		r.machineOf(m.MAC)
 	}
-	for n := range runs(t, 2) { // make kill-test tries all moments
+	for n := range rounds {
 		r.servingNodeKilled(n, moments[n%len(moments)], machines, stored)
 	}
 }
@@ -109,46 +109,6 @@ func (r *rack) servingNodeKilled(n int, at moment, machines []lab.MachineState, 
 		r.t.Logf("round %d: %s fetched %.1f MB of %.1f MB", n+1, i.m.Name, float64(fetched[i.id])/1e6, float64(stored)/1e6)
 	}
 	r.t.Logf("round %d: %s, serving %s, killed %s; all installed %.1f s after they began", n+1, node, victim.m.Name, at.name, took.Seconds())
-}
-
-// With two of three nodes dead a known machine boots its disk, and one that was
-// being installed is finished, boots its disk, and is reported when the others are back.
-func TestTwoOfThreeNodesDead(t *testing.T) {
-	r := emptyRack(t, lab.Options{Nodes: 3, Machines: 2})
-	r.settled()
-	r.importImage("tiny", paddedImage(t))
-	known, fresh := r.state().Machines[0], r.state().Machines[1]
-	r.powerOn(known.Name)
-	r.powerOn(fresh.Name)
-	r.machineOf(known.MAC)
-	r.until(r.approve(known.MAC, "known", "").ID, "comes up", cameUp)
-	r.everyNodeHolds("tiny")
-	r.machineOf(fresh.MAC)
-	i := install{m: fresh, id: r.approve(fresh.MAC, "fresh", "").ID, from: r.lines(fresh.Name)}
-	downloaded(30)(r, i)
-
-	names := []string{"n1", "n2", "n3"}
-	serves := slices.Index(names, r.serving(fresh))
-	dead := []string{names[serves], names[(serves+1)%3]}
-	r.t.Logf("%s serves the install; killing it and %s", dead[0], dead[1])
-	for _, name := range dead {
-		r.do(r.c.KillNode(r.ctx, name, false))
-	}
-	killed := time.Now()
-	before := r.lines(known.Name)
-	r.do(r.c.Reset(r.ctx, known.Name))
-	r.waitSerial(known.Name, `known login:`, before)
-	t.Logf("a known machine was at its login prompt %.1f s after two of three nodes died", time.Since(killed).Seconds())
-	r.waitSerial(fresh.Name, `fresh login:`, i.from)
-	t.Logf("the machine that was being installed, %.1f s after", time.Since(killed).Seconds())
-
-	for _, name := range dead {
-		r.do(r.c.HealNode(r.ctx, name))
-	}
-	r.settled()
-	done := r.until(i.id, "is told to have been completed", completed)
-	r.erasedOnce(done)
-	r.erasedOnceInAudit(done)
 }
 
 // begin makes a machine's task. One that is installed boots its own disk until a
@@ -212,14 +172,6 @@ func killUnheard(r *rack, i install, node string) {
 	kill(r, i, node)
 }
 
-// do fails the test if a step fails.
-func (r *rack) do(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
-}
-
 // settled waits until all nodes have caught up and the cluster can survive losing any one.
 func (r *rack) settled() {
 	r.t.Helper()
@@ -234,26 +186,6 @@ func (r *rack) settled() {
 			}
 		}
 		return true
-	})
-}
-
-// everyNodeHolds waits until an image is on every node.
-func (r *rack) everyNodeHolds(name string) {
-	r.t.Helper()
-	r.await("every node holds image "+name, func() bool {
-		var s consensus.Status
-		if code, _ := r.call("GET", "/api/v1/cluster", nil, &s); code != 200 {
-			return false
-		}
-		whole := 0
-		for _, m := range s.Members {
-			for _, h := range m.Described.Images {
-				if h.Total > 0 && h.Have == h.Total {
-					whole++
-				}
-			}
-		}
-		return whole == len(s.Members)
 	})
 }
 

@@ -1,12 +1,10 @@
-//go:build journey
+//go:build system
 
 package journey
 
 import (
 	"cmp"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -37,7 +35,7 @@ func (r *rack) recorded(args ...string) string {
 
 func TestConsoleOfABootThatNobodyWatched(t *testing.T) {
 	t.Parallel()
-	r := emptyRack(t, lab.Options{CPUs: 1})
+	r := emptyRack(t, lab.Options{})
 	b := r.declareWithBMCs()[0]
 	r.askPower(b, api.PowerRequest{Action: "on"})
 	r.await("the agent reports", func() bool { return r.behind(b).PairingCode != "" })
@@ -60,15 +58,15 @@ func TestConsoleOfABootThatNobodyWatched(t *testing.T) {
 // LPMOS_SHOTS=DIR keeps the screenshots.
 func TestConsoleInChromium(t *testing.T) {
 	t.Parallel()
+	needBrowser(t)
 	firmware := []string{"bios", "uefi"}
 	menus := []string{"iPXE configuration settings", "Devices List"}
-	r := emptyRack(t, lab.Options{Nodes: 2, Machines: 2, CPUs: 1, Firmware: firmware})
+	r := emptyRack(t, lab.Options{Nodes: 2, Machines: 2, Firmware: firmware})
 	for i, b := range r.declareWithBMCs() {
 		node := r.Nodes()[i]
 		code, err := client.AtTheNode(node.DataDir()).NewLoginCode(r.ctx, "")
 		r.do(err)
-		browser := exec.CommandContext(r.ctx, "node", "console.mjs")
-		browser.Dir = filepath.Join(repository(t), "ui/e2e")
+		browser := browserScript(t, "console.mjs")
 		browser.Env = append(os.Environ(), "LPMOS_URL="+client.LoginLink(node.URL, code.Code), "LPMOS_MACHINE="+r.behind(b).ID,
 			"LPMOS_FIRMWARE="+firmware[i], "LPMOS_SHOTS="+cmp.Or(os.Getenv("LPMOS_SHOTS"), t.TempDir()))
 		if out, err := browser.CombinedOutput(); err != nil {

@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package journey
 
@@ -6,18 +6,20 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 func TestARackIsDiscoveredInTheBrowser(t *testing.T) {
 	t.Parallel()
+	needBrowser(t)
 	c, dashboard := loopbackNode(t)
+	testkit.Guests(t, 1) // the browser
 	code, err := c.NewLoginCode(t.Context(), "")
 	if err != nil {
 		t.Fatal(err)
@@ -41,9 +43,8 @@ func TestARackIsDiscoveredInTheBrowser(t *testing.T) {
 		}
 	}
 
-	browser := exec.CommandContext(t.Context(), "node", "bmc_discovery.mjs", client.LoginLink(dashboard, code.Code), loopbackPassword,
+	browser := browserScript(t, "bmc_discovery.mjs", client.LoginLink(dashboard, code.Code), loopbackPassword,
 		filepath.Join(repository(t), "build/screenshots"), network.String(), fmt.Sprint(redfishPort), fmt.Sprint(ipmiPort))
-	browser.Dir = filepath.Join(repository(t), "ui/e2e")
 	if out, err := browser.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package journey
 
@@ -19,9 +19,9 @@ import (
 const secret = "a tenant's data."
 
 // One approval erases NVMe, SATA and SCSI disks, each with the best command that it offers. A detached
-// namespace is out of reach, and the plan says so.
+// namespace is out of reach, and the plan says so. It is also the one machine with two cores.
 func TestErasingEveryKindOfDisk(t *testing.T) {
-	r := emptyRack(t, lab.Options{})
+	r := emptyRack(t, lab.Options{CPUs: 2})
 	m := r.usedMachine(
 		lab.Disk{Bus: "nvme", Serial: "NVME1", Namespace: 1, Bytes: 32 << 20},
 		lab.Disk{Bus: "nvme", Serial: "NVME1", Namespace: 2, Bytes: 32 << 20},

@@ -1,71 +1,71 @@
-//go:build journey && fastboot
+//go:build system
 
 package journey
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// A real Debian runs after kexec with the very command line that GRUB gives it in the next boot.
-func TestFastBootOfDebian(t *testing.T) {
-	for name, c := range map[string]struct {
-		rack   lab.Options
-		mirror bool
-		check  string // a script that must succeed in both boots
-	}{
-		"a mirror with BIOS": {lab.Options{Disks: 2}, true, `findmnt -no SOURCE / | grep ^/dev/md && ! grep _ /proc/mdstat`},
-		"Secure Boot":        {lab.Options{Firmware: []string{"uefi"}, SecureBoot: true, NodeConfig: shimAtOnce}, false, `grep '\[integrity\]' /sys/kernel/security/lockdown && efibootmgr`},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c.rack.CPUs, c.rack.MemoryMB, c.rack.DiskBytes = 1, 1024, 2<<30 // small, because a mirror is synced in its first boot
-			r := emptyRack(t, c.rack)
-			m, key := r.state().Machines[0], newKey(t)
-			r.powerOn(m.Name)
-			r.importImage("debian", filepath.Join(repository(t), "build/images/debian-12.raw"))
-			r.machineOf(m.MAC)
-			commandLine := func() string {
-				t.Helper()
-				guest := r.awaitLogin(m.MAC, key)
-				out, err := guest.run(key, "systemctl is-system-running --wait && "+c.check)
-				if err != nil {
-					t.Fatalf("%s: %v\n%s", c.check, err, out)
-				}
-				line, err := guest.run(key, "cat /proc/cmdline")
-				r.do(err)
-				return line
-			}
+func TestFastBootOfDebianOnAMirror(t *testing.T) {
+	fastBootOfDebian(t, lab.Options{Disks: 2}, `findmnt -no SOURCE / | grep ^/dev/md && ! grep _ /proc/mdstat`)
+}
 
-			waiting := len(r.console(m.Name))
-			made := r.approveWith(m.MAC, map[string]any{"image": "debian", "fast_boot": true, "mirror": c.mirror, "ssh_keys": []string{key.public}})
-			r.until(made.ID, "completes", completed)
-			r.awaitFastBoot(m.MAC, fleet.FastBootRunning)
-			if cameUp(r.task(made.ID)) {
-				t.Error("the node has heard nothing of the system before its boot had ended")
-			}
-			r.until(made.ID, "comes up", cameUp)
-			r.notThroughFirmware(m.Name, waiting)
-			byKexec := commandLine()
-			r.awaitFastBoot(m.MAC, fleet.FastBootRunning)
+func TestFastBootOfDebianWithSecureBoot(t *testing.T) {
+	fastBootOfDebian(t, secureBoot, `grep '\[integrity\]' /sys/kernel/security/lockdown && efibootmgr`)
+}
 
-			_, _ = r.awaitLogin(m.MAC, key).run(key, "sudo systemctl reboot") // the connection may end first
-			r.awaitFastBoot(m.MAC, fleet.FastBootFirmware)
-			if byLoader := commandLine(); byLoader != byKexec {
-				t.Errorf("the kernel got %q from the agent, and %q from its loader", byKexec, byLoader)
-			}
-		})
+// A real Debian runs after kexec with the very command line that GRUB gives it in the next boot. Two disks
+// become a mirror. The script check must succeed in both boots.
+func fastBootOfDebian(t *testing.T, o lab.Options, check string) {
+	t.Parallel()
+	image := quickDebian(t)
+	o.MemoryMB, o.DiskBytes = 1024, 2<<30 // small, because a mirror is synced in its first boot
+	r := emptyRack(t, o)
+	m, key := r.state().Machines[0], newKey(t)
+	r.powerOn(m.Name)
+	r.importImage("debian", image)
+	r.machineOf(m.MAC)
+	commandLine := func() string {
+		t.Helper()
+		guest := r.awaitLogin(m.MAC, key)
+		out, err := guest.run(key, "systemctl is-system-running --wait && "+check)
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", check, err, out)
+		}
+		line, err := guest.run(key, "cat /proc/cmdline")
+		r.do(err)
+		return line
+	}
+
+	waiting := len(r.console(m.Name))
+	made := r.approveWith(m.MAC, map[string]any{"image": "debian", "fast_boot": true, "mirror": o.Disks == 2, "ssh_keys": []string{key.public}})
+	r.until(made.ID, "completes", completed)
+	r.awaitFastBoot(m.MAC, fleet.FastBootRunning)
+	if cameUp(r.task(made.ID)) {
+		t.Error("the node has heard nothing of the system before its boot had ended")
+	}
+	r.until(made.ID, "comes up", cameUp)
+	r.notThroughFirmware(m.Name, waiting)
+	byKexec := commandLine()
+	r.awaitFastBoot(m.MAC, fleet.FastBootRunning)
+
+	_, _ = r.awaitLogin(m.MAC, key).run(key, "sudo systemctl reboot") // the connection may end first
+	r.awaitFastBoot(m.MAC, fleet.FastBootFirmware)
+	if byLoader := commandLine(); byLoader != byKexec {
+		t.Errorf("the kernel got %q from the agent, and %q from its loader", byKexec, byLoader)
 	}
 }
 
 // The machine freezes as the agent leaves its kernel. The node really waits for its five minutes.
 func TestFastBootThatHangs(t *testing.T) {
 	t.Parallel()
-	r := newRack(t, lab.Options{CPUs: 1})
+	r := newRack(t, lab.Options{})
+	r.silence += 5 * time.Minute
 	m := r.state().Machines[0]
 	r.powerOn(m.Name)
 	r.machineOf(m.MAC)

@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package journey
 
@@ -52,7 +52,7 @@ func (r *rack) notThroughFirmware(name string, from int) {
 }
 
 func TestAFastBootSkipsTheFirmwareOnce(t *testing.T) {
-	r := newRack(t, lab.Options{CPUs: 1})
+	r := newRack(t, lab.Options{})
 	m := r.state().Machines[0]
 	r.powerOn(m.Name)
 	r.machineOf(m.MAC)

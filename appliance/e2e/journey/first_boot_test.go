@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package journey
 
@@ -14,6 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // ownUserData replaces every key of a cloud-config that LPMOS has a use for, and reads a label.
@@ -35,8 +36,9 @@ write_files:
 // it takes minutes when the machine is emulated.
 func TestFirstBoot(t *testing.T) {
 	const diskBytes = 4 << 30
-	r := newRack(t, lab.Options{Disks: 2, DiskBytes: diskBytes, MemoryMB: 1024, CPUs: 1})
-	r.importImage("lvm", filepath.Join(repository(t), "build/images/debian-12-lvm.raw"))
+	image := builtImage(t, "debian-12-lvm")
+	r := newRack(t, lab.Options{Disks: 2, DiskBytes: diskBytes, MemoryMB: 1024})
+	r.importImage("lvm", image)
 	m := r.state().Machines[0]
 	oldKey, presetKey, ownKey := newKey(t), newKey(t), newKey(t)
 
@@ -60,7 +62,7 @@ func TestFirstBoot(t *testing.T) {
 	t.Logf("the plan says:\n%s", strings.Join(append(fresh.Plan.Notes, fresh.Plan.Warnings...), "\n"))
 	r.mustCall("PUT", "/api/v1/tasks/"+fresh.ID+"/approve", fresh.approval(), nil)
 	r.until(fresh.ID, "completes", completed)
-	r.waitSerial(m.Name, `running 'modules:config'`, 0) // halfway: on a busy host, the whole boot outlasts one wait
+	r.waitSerial(m.Name, `running 'modules:config'`, 0)
 	up := r.until(fresh.ID, "reports beside the phone_home of the user data", cameUp)
 
 	guest := sshTarget{pid: r.state().Nodes[0].PID, address: r.machineOf(m.MAC).Addresses[m.MAC]}
@@ -108,11 +110,12 @@ func TestFirstBoot(t *testing.T) {
 
 // A seed on a virtual CD, as hypervisors and BMCs present one, is named by the plan.
 func TestFirstBootDataOnACDIsWarnedOf(t *testing.T) {
+	testkit.Need(t, "genisoimage")
 	iso := filepath.Join(t.TempDir(), "seed.iso")
 	if out, err := exec.Command("genisoimage", "-V", "cidata", "-J", "-r", "-o", iso, t.TempDir()).CombinedOutput(); err != nil {
 		t.Fatalf("genisoimage: %v\n%s", err, out)
 	}
-	r := newRack(t, lab.Options{DiskBus: "scsi", CPUs: 1})
+	r := newRack(t, lab.Options{DiskBus: "scsi"})
 	m := r.state().Machines[0]
 	r.powerOn(m.Name)
 	if _, err := r.c.QMP(r.ctx, m.Name, "blockdev-add", map[string]any{"driver": "file", "node-name": "cd", "filename": iso, "read-only": true}); err != nil {
@@ -144,8 +147,9 @@ func (r *rack) taskFromPreset(mac, preset, hostname string) (made task) {
 
 type sshKey struct{ file, public string }
 
-func newKey(t *testing.T) sshKey {
+func newKey(t testing.TB) sshKey {
 	t.Helper()
+	testkit.Need(t, "ssh", "ssh-keygen")
 	file := filepath.Join(t.TempDir(), "key")
 	if out, err := exec.Command("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "Grüße", "-f", file).CombinedOutput(); err != nil {
 		t.Fatalf("ssh-keygen: %v\n%s", err, out)

@@ -1,4 +1,4 @@
-//go:build journey && ignition
+//go:build system
 
 package journey
 

@@ -1,4 +1,4 @@
-//go:build journey && ignition
+//go:build system
 
 package journey
 
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 const (
@@ -44,8 +45,9 @@ func (r *rack) installWith(m lab.MachineState, image, userData string) (done tas
 
 // Ignition itself merges the user's file, which is of another version, with ours.
 func TestIgnitionSetsUpCoreOS(t *testing.T) {
+	testkit.Need(t, debiansIgnition)
 	image := coreOSImage(t)
-	r := emptyRack(t, lab.Options{CPUs: 1, NodeConfig: signedOnly})
+	r := emptyRack(t, lab.Options{NodeConfig: signedOnly})
 	m := r.state().Machines[0]
 	done := r.installWith(m, image, `{"ignition": {"version": "3.3.0"},
 		"passwd": {"users": [{"name": "core", "sshAuthorizedKeys": ["`+ownKey+`"]}]},
@@ -61,8 +63,9 @@ func TestIgnitionSetsUpCoreOS(t *testing.T) {
 
 // The second disk holds the same image, and so a btrfs with the same UUID.
 func TestIgnitionFileReachesFlatcar(t *testing.T) {
+	testkit.Need(t, "btrfs", "ignition-validate")
 	image := flatcarImage(t)
-	r := emptyRack(t, lab.Options{CPUs: 1, Disks: 2, DiskBytes: 256 << 20, NodeConfig: signedOnly})
+	r := emptyRack(t, lab.Options{Disks: 2, DiskBytes: 256 << 20, NodeConfig: signedOnly})
 	m := r.state().Machines[0]
 	mustRun(t, "dd", "if="+image, "of="+m.Disks[1].Path, "bs=1M", "conv=notrunc,sparse")
 	twin := hashFile(t, m.Disks[1].Path)
@@ -99,7 +102,7 @@ func TestIgnitionFileReachesFlatcar(t *testing.T) {
 
 func TestTalosCountsAsUpByItsPort(t *testing.T) {
 	image := talosImage(t)
-	r := emptyRack(t, lab.Options{CPUs: 1})
+	r := emptyRack(t, lab.Options{})
 	m := r.state().Machines[0]
 	done := r.installWith(m, image, "machine:\n  nodeLabels: {serial: {{serial}}}\n")
 	r.waitSerial(m.Name, `local-hostname: "web-1"`, 0)

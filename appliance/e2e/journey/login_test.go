@@ -1,4 +1,4 @@
-//go:build journey && (bench || fastboot)
+//go:build system
 
 package journey
 
@@ -7,11 +7,14 @@ import (
 	"net"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/appliance/lab/netns"
 )
 
 // shimAtOnce spares a machine with Secure Boot the netboot in which the node would find that out.
 var shimAtOnce = map[string]any{"uefi_loader": "shim"}
+
+var secureBoot = lab.Options{Firmware: []string{"uefi"}, SecureBoot: true, NodeConfig: shimAtOnce}
 
 // awaitLogin returns as soon as the key opens a session on the machine. It knocks first, because ssh
 // itself would wait ever longer between its tries at a host that is not there yet.

@@ -1,10 +1,9 @@
-//go:build journey && mirror
+//go:build system
 
 package journey
 
 import (
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -24,7 +23,7 @@ type mirrored struct {
 
 // newMirrored returns once the machine's agent waits. The disks have these sizes.
 func newMirrored(t *testing.T, o lab.Options, image string, sizes ...int64) (*mirrored, []lab.Disk) {
-	o.Disks, o.MemoryMB, o.CPUs, o.CPUModel = len(sizes), 1024, 1, lab.QuickCPU
+	o.Disks, o.MemoryMB = len(sizes), 1024
 	r := emptyRack(t, o)
 	m := r.state().Machines[0]
 	for i, size := range sizes {
@@ -34,10 +33,6 @@ func newMirrored(t *testing.T, o lab.Options, image string, sizes ...int64) (*mi
 	r.powerOn(m.Name)
 	r.importImage("debian", image)
 	return &mirrored{rack: r, name: m.Name, mac: m.MAC, id: r.machineOf(m.MAC).ID, key: newKey(t)}, m.Disks
-}
-
-func builtImage(t *testing.T, name string) string {
-	return filepath.Join(repository(t), "build/images", name+".raw")
 }
 
 // quickDebian is debian-12 with norandmaps and a longer wait for devices, for the reasons given in make-cloud-image.
@@ -65,7 +60,7 @@ func (s *mirrored) approveBy(args ...string) string {
 	return slices.MaxFunc(tasks, func(a, b task) int { return strings.Compare(a.ID, b.ID) }).ID
 }
 
-// awaitFirstBoot waits in steps, because on a busy host the whole outlasts one wait.
+// awaitFirstBoot waits in steps, so that a failure says how far cloud-init has come.
 func (s *mirrored) awaitFirstBoot(taskID string) {
 	s.t.Helper()
 	s.until(taskID, "completes", completed)
@@ -177,12 +172,11 @@ func (s *mirrored) checkPage(lost string) {
 	s.t.Helper()
 	code, err := client.AtTheNode(s.Nodes()[0].DataDir()).NewLoginCode(s.ctx, "")
 	s.do(err)
-	browser := exec.CommandContext(s.ctx, "node", "mirror.mjs", client.LoginLink(s.URL(), code.Code), s.id, lost, filepath.Join(repository(s.t), "build/screenshots"))
-	browser.Dir = filepath.Join(repository(s.t), "ui/e2e")
+	browser := browserScript(s.t, "mirror.mjs", client.LoginLink(s.URL(), code.Code), s.id, lost, filepath.Join(repository(s.t), "build/screenshots"))
 	s.run(browser)
 }
 
-// booted writes the line that make test-mirror counts.
+// booted shows in the log how far a test has come.
 func (s *mirrored) booted(how string) {
 	s.t.Helper()
 	s.t.Logf("BOOT PASSED: %s", how)

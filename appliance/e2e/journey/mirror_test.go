@@ -1,4 +1,4 @@
-//go:build journey && mirror
+//go:build system
 
 package journey
 
@@ -15,86 +15,84 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 )
 
-// updates rewrites all that a system boots from, as a new kernel and a new GRUB do.
-const updates = `update-initramfs -u
-update-grub
+// updateGRUB rewrites the loader and its menu, as a new kernel and a new GRUB do.
+const updateGRUB = `update-grub
 dpkg-trigger --by-package=grub-pc-bin /usr/lib/grub/i386-pc
 dpkg --triggers-only --pending`
 
+var cloudMounts = map[string]string{"/": "root", "/boot/efi": "esp"}
+
+func TestMirrorOutlivesEitherDiskWithBIOS(t *testing.T) {
+	mirrorOutlivesEitherDisk(t, lab.Options{}, "cloud-ready", "update-initramfs -u", cloudMounts)
+}
+
+func TestMirrorOutlivesEitherDiskWithSecureBoot(t *testing.T) {
+	mirrorOutlivesEitherDisk(t, secureBoot, "cloud-ready", "update-initramfs -u", cloudMounts)
+}
+
+func TestMirrorOutlivesEitherDiskWithDracutAndXFS(t *testing.T) {
+	mounts := map[string]string{"/": "root", "/boot": "boot", "/boot/efi": "esp"}
+	mirrorOutlivesEitherDisk(t, lab.Options{}, "dracut-ready", "dpkg-reconfigure -fnoninteractive dracut", mounts)
+}
+
 // A publisher's kind of image is prepared and installed on two disks. Either boots alone, before and after
 // updates, and so does a replacement.
-func TestMirrorOutlivesEitherDisk(t *testing.T) {
+func mirrorOutlivesEitherDisk(t *testing.T, o lab.Options, image, updateInitramfs string, mounts map[string]string) {
 	t.Parallel()
-	cloud := map[string]string{"/": "root", "/boot/efi": "esp"}
-	dracut := map[string]string{"/": "root", "/boot": "boot", "/boot/efi": "esp"}
-	// Without uefi_loader, the first netboot would be spent on finding that out.
-	secure := lab.Options{Firmware: []string{"uefi"}, SecureBoot: true, NodeConfig: map[string]any{"uefi_loader": "shim"}}
-	for _, c := range []struct {
-		name, image, updates string
-		rack                 lab.Options
-		mounts               map[string]string
-	}{
-		{"bios", "cloud-ready", updates, lab.Options{}, cloud},
-		{"secure-boot", "cloud-ready", updates, secure, cloud},
-		{"dracut-xfs", "dracut-ready", strings.Replace(updates, "update-initramfs -u", "dpkg-reconfigure -fnoninteractive dracut", 1), lab.Options{}, dracut},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			s, disks := newMirrored(t, c.rack, builtImage(t, c.image), 2<<30, 2<<30)
-			s.awaitFirstBoot(s.approveBy("install", s.id, "--image", "debian", "--mirror", "--ssh-keys", s.key.file+".pub", "--confirm", "2"))
-			s.checkArrays(c.mounts)
-			s.expect("cloud-init status --wait | tail -n 1", "status: done")
-			s.expect("[ $(findmnt -bno SIZE /) -gt $(($(blockdev --getsize64 /dev/md/root) / 10 * 9)) ] || df /", "")
-			if c.rack.SecureBoot {
-				s.expect("od -An -tu1 -j4 /sys/firmware/efi/efivars/SecureBoot-*", "1")
-				s.expect("efibootmgr | grep -c LPMOS", "2")
-			}
-			s.awaitStorage(api.StorageWhole)
-			s.checkHalves()
-			s.booted("both disks")
-			// cloud-init takes half of an emulated boot. It is back for the last one.
-			hostKey := s.root("touch /etc/cloud/cloud-init.disabled; cat /etc/ssh/ssh_host_ed25519_key.pub")
-			s.shutDown()
-
-			alone := func(lost lab.Disk, how string, with ...lab.Disk) {
-				t.Helper()
-				s.startWith(with...)
-				s.checkArrays(c.mounts)
-				s.awaitStorage(api.StorageDegraded, lost.Serial)
-				s.booted(how)
-			}
-			alone(disks[0], "disk 1 pulled", s.copyOf(disks[1]))
-			s.checkPage(disks[0].Serial)
-			alone(disks[1], "disk 2 pulled", s.copyOf(disks[0]))
-
-			s.startWith(disks...)
-			s.awaitStorage(api.StorageWhole)
-			said := ""
-			for command := range strings.Lines(c.updates) { // together they may outlast one wait
-				said += s.root(command) + "\n"
-			}
-			t.Log(said)
-			if strings.Count(said, "Installing for i386-pc") != 2 || !strings.Contains(said, "Installing for x86_64-efi") {
-				t.Fatal("the trigger has not installed GRUB on both disks and in the ESP")
-			}
-			s.checkHalves()
-			s.booted("both disks again, and updates")
-			s.shutDown()
-
-			alone(disks[1], "disk 2 pulled after updates", s.copyOf(disks[0]))
-			// The firmware finds a blank disk where the first one was.
-			spare := lab.Disk{Path: filepath.Join(s.dir, "spare.raw"), Bytes: 3 << 30, Serial: "SPARE", Bus: "virtio"}
-			alone(disks[0], "disk 1 pulled after updates", spare, s.copyOf(disks[1]))
-			t.Log(s.root("lpmos-disks replace /dev/vda"))
-			s.awaitStorage(api.StorageWhole)
-			s.checkHalves()
-			s.root("rm /etc/cloud/cloud-init.disabled")
-			s.shutDown()
-			alone(disks[1], "the replacement alone", spare)
-			// Without its first-boot data, it would take itself for a new machine.
-			s.expect("cloud-init status --wait | tail -n 1; cat /etc/ssh/ssh_host_ed25519_key.pub", "status: done\n"+hostKey)
-		})
+	needBrowser(t)
+	s, disks := newMirrored(t, o, builtImage(t, image), 2<<30, 2<<30)
+	s.awaitFirstBoot(s.approveBy("install", s.id, "--image", "debian", "--mirror", "--ssh-keys", s.key.file+".pub", "--confirm", "2"))
+	s.checkArrays(mounts)
+	s.expect("cloud-init status --wait | tail -n 1", "status: done")
+	s.expect("[ $(findmnt -bno SIZE /) -gt $(($(blockdev --getsize64 /dev/md/root) / 10 * 9)) ] || df /", "")
+	if o.SecureBoot {
+		s.expect("od -An -tu1 -j4 /sys/firmware/efi/efivars/SecureBoot-*", "1")
+		s.expect("efibootmgr | grep -c LPMOS", "2")
 	}
+	s.awaitStorage(api.StorageWhole)
+	s.checkHalves()
+	s.booted("both disks")
+	// cloud-init takes half of an emulated boot. It is back for the last one.
+	hostKey := s.root("touch /etc/cloud/cloud-init.disabled; cat /etc/ssh/ssh_host_ed25519_key.pub")
+	s.shutDown()
+
+	alone := func(lost lab.Disk, how string, with ...lab.Disk) {
+		t.Helper()
+		s.startWith(with...)
+		s.checkArrays(mounts)
+		s.awaitStorage(api.StorageDegraded, lost.Serial)
+		s.booted(how)
+	}
+	alone(disks[0], "disk 1 pulled", s.copyOf(disks[1]))
+	s.checkPage(disks[0].Serial)
+	alone(disks[1], "disk 2 pulled", s.copyOf(disks[0]))
+
+	s.startWith(disks...)
+	s.awaitStorage(api.StorageWhole)
+	said := ""
+	for command := range strings.Lines(updateInitramfs + "\n" + updateGRUB) { // together they may outlast one wait
+		said += s.root(command) + "\n"
+	}
+	t.Log(said)
+	if strings.Count(said, "Installing for i386-pc") != 2 || !strings.Contains(said, "Installing for x86_64-efi") {
+		t.Fatal("the trigger has not installed GRUB on both disks and in the ESP")
+	}
+	s.checkHalves()
+	s.booted("both disks again, and updates")
+	s.shutDown()
+
+	alone(disks[1], "disk 2 pulled after updates", s.copyOf(disks[0]))
+	// The firmware finds a blank disk where the first one was.
+	spare := lab.Disk{Path: filepath.Join(s.dir, "spare.raw"), Bytes: 3 << 30, Serial: "SPARE", Bus: "virtio"}
+	alone(disks[0], "disk 1 pulled after updates", spare, s.copyOf(disks[1]))
+	t.Log(s.root("lpmos-disks replace /dev/vda"))
+	s.awaitStorage(api.StorageWhole)
+	s.checkHalves()
+	s.root("rm /etc/cloud/cloud-init.disabled")
+	s.shutDown()
+	alone(disks[1], "the replacement alone", spare)
+	// Without its first-boot data, it would take itself for a new machine.
+	s.expect("cloud-init status --wait | tail -n 1; cat /etc/ssh/ssh_host_ed25519_key.pub", "status: done\n"+hostKey)
 }
 
 // Two small and two large disks become two mirrors, although the power is cut again and again. A file on
@@ -135,7 +133,7 @@ func TestMirrorAndDataDisks(t *testing.T) {
 // and a retry keeps what is there.
 func (s *mirrored) cutPower(taskID string, pair ...lab.Disk) {
 	s.t.Helper()
-	cuts := runs(s.t, 2)
+	cuts := setting(s.t, "LPMOS_KILLS", 2)
 	for i := range cuts {
 		aim := 15 + 40*(float64(i)+rand.Float64())/float64(cuts) // percent, at which it writes
 		last := s.until(taskID, "is written further", func(t task) bool { return t.Progress != nil && t.Progress.Percentage > aim }).Progress

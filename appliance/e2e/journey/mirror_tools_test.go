@@ -1,4 +1,4 @@
-//go:build journey && mirror
+//go:build system
 
 package journey
 
@@ -18,6 +18,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/storage"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/images/debian"
 	"github.com/lpmos/lpmos/images/initramfs"
 )
@@ -48,6 +49,7 @@ func (g *toolsGuest) take(from, to string) {
 func (g *toolsGuest) takeTools() {
 	const tools = `sh busybox mdadm lvm dmsetup udevadm sfdisk blkid wipefs blockdev blkdiscard mkfs.ext4 mkfs.xfs mount umount flock
 		setsid chroot cat chmod cmp cp cut dd basename dirname grep head ls mkdir mkfifo mv readlink rm sed sleep sort sync tail tee tr wc xargs`
+	testkit.Need(g.t, strings.Fields(tools)...)
 	var paths []string
 	for _, name := range strings.Fields(tools) {
 		path, err := exec.LookPath(name)
@@ -123,6 +125,7 @@ func (g *toolsGuest) boot() string {
 	g.do(err)
 	g.do(initrd.Close())
 
+	testkit.Guests(g.t, 1)
 	ctx, cancel := context.WithTimeout(g.t.Context(), 30*time.Minute)
 	defer cancel()
 	console := filepath.Join(g.dir, "console")
@@ -146,6 +149,7 @@ printf 204
 // The steps are in testdata/disks_init.sh.
 func TestMirrorToolsOnARealKernel(t *testing.T) {
 	t.Parallel()
+	testkit.Need(t, "qemu-system-x86_64", "fdisk")
 	g := &toolsGuest{t: t, dir: t.TempDir(), archive: initramfs.New()}
 	ext4 := func(mount string) wire.DataVolume { return wire.DataVolume{Filesystem: "ext4", Mount: mount} }
 	plan := wire.Storage{Data: []wire.DataSet{

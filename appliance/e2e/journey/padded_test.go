@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system || soak
 
 package journey
 
@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // padding is how many bytes the padded image adds to the tiny one, on the wire too, since it is
@@ -21,6 +23,7 @@ const padding = 128 << 20
 // of it is long enough for its parts to be told apart.
 func paddedImage(t *testing.T) string {
 	t.Helper()
+	testkit.Need(t, "sgdisk", "debugfs")
 	tool := func(name string, args ...string) string {
 		t.Helper()
 		out, err := exec.Command(name, args...).CombinedOutput()

@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package journey
 
@@ -149,7 +149,7 @@ func (r *rack) keepFile(name string, content io.Reader) any {
 	return decodeFile(r.t, res)
 }
 
-func decodeFile(t *testing.T, res *http.Response) (f map[string]any) {
+func decodeFile(t testing.TB, res *http.Response) (f map[string]any) {
 	t.Helper()
 	text, err := io.ReadAll(res.Body)
 	if err != nil || res.StatusCode != 201 {
@@ -161,7 +161,7 @@ func decodeFile(t *testing.T, res *http.Response) (f map[string]any) {
 	return f
 }
 
-func openFile(t *testing.T, dir, name string) io.Reader {
+func openFile(t testing.TB, dir, name string) io.Reader {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(dir, name))
 	if err != nil {

@@ -1,15 +1,15 @@
-//go:build journey
-
 package journey
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,54 +17,75 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// patience is how long one step may take on a slow machine before the test is
-// given up. It is a limit, not a wait.
+// patience is the limit for a whole command, whose progress the test cannot see.
 const patience = 8 * time.Minute
 
-// repository is the top of the tree.
-func repository(t *testing.T) string {
-	t.Helper()
-	dir, err := filepath.Abs("../../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return dir
+// usualSilence is how long a rack may write to no console and no disk while a test waits for it.
+const usualSilence = 3 * time.Minute
+
+func repository(t testing.TB) string { return testkit.Repository(t) }
+func thisBuild(t testing.TB) string  { return testkit.Made(t, "bin/lpmos") }
+
+// builtImage may take minutes, so a test calls it before its rack takes cores.
+func builtImage(t testing.TB, name string) string {
+	return testkit.Made(t, "build/images/"+name+".raw")
 }
 
-func tinyImage(t *testing.T) string {
+func tinyImage(t testing.TB) string { return builtImage(t, "tiny") }
+
+// needBrowser says that the test runs a script of ui/e2e.
+func needBrowser(t testing.TB) {
 	t.Helper()
-	return filepath.Join(repository(t), "build/images/tiny.raw")
+	testkit.Need(t, "node", "chromium")
+	testkit.Made(t, "ui/e2e/node_modules/.installed")
+}
+
+func browserScript(t testing.TB, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(t.Context(), "node", args...)
+	cmd.Dir = filepath.Join(repository(t), "ui/e2e")
+	return cmd
 }
 
 // rack is a virtual rack under test.
 type rack struct {
-	t   *testing.T
+	t   testing.TB
 	ctx context.Context
 	*lab.Rack
-	c   *lab.Client
-	dir string
+	c       *lab.Client
+	dir     string
+	silence time.Duration // after which a wait fails
 }
 
 // newRack starts a rack with the tiny image imported. Its logs are kept when the
 // test fails.
-func newRack(t *testing.T, o lab.Options) *rack {
+func newRack(t testing.TB, o lab.Options) *rack {
 	t.Helper()
+	image := tinyImage(t)
 	r := emptyRack(t, o)
-	r.importImage("tiny", tinyImage(t))
+	r.importImage("tiny", image)
 	return r
 }
 
-// emptyRack is one without an image.
-func emptyRack(t *testing.T, o lab.Options) *rack {
+// emptyRack is one without an image. It waits for a core of the host for each core of its guests. Unless
+// the test says otherwise, a guest has one, of the model that is quickest to emulate.
+func emptyRack(t testing.TB, o lab.Options) *rack {
 	t.Helper()
+	o.Binary = thisBuild(t)
+	o.CPUs, o.CPUModel = cmp.Or(o.CPUs, 1), cmp.Or(o.CPUModel, lab.QuickCPU)
+	if !o.Simulated {
+		testkit.Need(t, "qemu-system-x86_64")
+		testkit.Guests(t, max(o.Machines, 1)*o.CPUs)
+	}
 	dir, err := os.MkdirTemp("", "lpmos-rack-") // short: the control socket's name has a limit
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.Dir, o.Binary, o.Listen = dir, filepath.Join(repository(t), "bin/lpmos"), "127.0.0.1:0"
+	o.Dir, o.Listen = dir, "127.0.0.1:0"
 	o.Out = testWriter{t}
 	if o.MemoryMB == 0 {
 		o.MemoryMB = 512
@@ -79,7 +100,7 @@ func emptyRack(t *testing.T, o lab.Options) *rack {
 		cancel()
 		t.Fatal(err)
 	}
-	k := &rack{t: t, ctx: ctx, Rack: r, c: r.Client(), dir: dir}
+	k := &rack{t: t, ctx: ctx, Rack: r, c: r.Client(), dir: dir, silence: usualSilence + time.Duration(o.SelfTestSeconds)*time.Second}
 	t.Cleanup(func() {
 		cancel()
 		if err := r.Wait(); err != nil {
@@ -126,7 +147,7 @@ func printable(b []byte) string {
 	}, string(b))
 }
 
-type testWriter struct{ t *testing.T }
+type testWriter struct{ t testing.TB }
 
 func (w testWriter) Write(b []byte) (int, error) {
 	w.t.Log(strings.TrimRight(string(b), "\n"))
@@ -136,13 +157,25 @@ func (w testWriter) Write(b []byte) (int, error) {
 // await checks a condition until it holds.
 func (r *rack) await(what string, holds func() bool) {
 	r.t.Helper()
-	deadline := time.Now().Add(patience)
-	for !holds() {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("waited %s in vain: %s\n%s", patience, what, r.consoles())
+	r.waitEvery(200*time.Millisecond).Until(r.t, what, holds)
+}
+
+func (r *rack) waitEvery(pause time.Duration) testkit.Wait {
+	return testkit.Wait{Patience: r.silence, Every: pause, Progress: r.lastWrite, Explain: r.consoles}
+}
+
+// lastWrite is when a machine last wrote to its console or to a disk.
+func (r *rack) lastWrite() (latest int64) {
+	for _, pattern := range []string{"machines/*/serial.log", "machines/*/*.raw", "machines/*.raw", "*.raw"} {
+		files, _ := filepath.Glob(filepath.Join(r.dir, pattern))
+		for _, file := range files {
+			info, err := os.Stat(file)
+			if err == nil {
+				latest = max(latest, info.ModTime().UnixNano())
+			}
 		}
-		time.Sleep(200 * time.Millisecond)
 	}
+	return latest
 }
 
 // consoles summarizes the machines' latest output; keepLogs has all of it.
@@ -217,7 +250,7 @@ func (r *rack) importImage(name, file string) {
 	r.t.Helper()
 	f, err := os.Open(file)
 	if err != nil {
-		r.t.Fatalf("%v (make images builds it)", err)
+		r.t.Fatal(err)
 	}
 	defer f.Close()
 	res, err := by(r.Nodes()[0]).Post("http://localhost/api/v1/images?name="+name, "application/octet-stream", f)
@@ -384,13 +417,105 @@ func (r *rack) powerOn(name string) {
 	}
 }
 
-func (r *rack) waitSerial(name, pattern string, from int) lab.Match {
+// waitSerial returns the moment that the console shows the pattern, so that a test can act on it.
+func (r *rack) waitSerial(name, pattern string, from int) (m lab.Match) {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.ctx, patience)
-	defer cancel()
-	m, err := r.c.WaitSerial(ctx, name, pattern, from)
+	ended := make(chan error, 1)
+	go func() {
+		var err error
+		m, err = r.c.WaitSerial(r.ctx, name, pattern, from)
+		ended <- err
+	}()
+	r.waitEvery(time.Millisecond).Until(r.t, fmt.Sprintf("%s says %q", name, pattern), func() bool {
+		select {
+		case err := <-ended:
+			r.do(err)
+			return true
+		case <-time.After(time.Second):
+			return false
+		}
+	})
+	return m
+}
+
+// do fails the test if a step fails.
+func (r *rack) do(err error) {
+	r.t.Helper()
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	return m
+}
+
+// everyNodeHolds waits until an image is on every node.
+func (r *rack) everyNodeHolds(name string) {
+	r.t.Helper()
+	r.await("every node holds image "+name, func() bool {
+		var s consensus.Status
+		if code, _ := r.call("GET", "/api/v1/cluster", nil, &s); code != 200 {
+			return false
+		}
+		whole := 0
+		for _, m := range s.Members {
+			for _, h := range m.Described.Images {
+				if h.Total > 0 && h.Have == h.Total {
+					whole++
+				}
+			}
+		}
+		return whole == len(s.Members)
+	})
+}
+
+// leader is the name of the node that leads, "" while nobody does.
+func (r *rack) leader() string {
+	var c struct {
+		Members []struct {
+			Name   string
+			Leader bool
+		}
+	}
+	if code, _ := r.call("GET", "/api/v1/cluster", nil, &c); code != 200 {
+		return ""
+	}
+	for _, m := range c.Members {
+		if m.Leader {
+			return m.Name
+		}
+	}
+	return ""
+}
+
+func (r *rack) lpmos(args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(r.ctx, thisBuild(r.t), args...)
+	cmd.Env = append(os.Environ(), "LPMOS_DATA_DIR="+r.well().DataDir())
+	return cmd
+}
+
+func (r *rack) run(cmd *exec.Cmd) string {
+	r.t.Helper()
+	out, err := cmd.CombinedOutput()
+	if r.t.Logf("%q\n%s", cmd.Args, out); err != nil {
+		r.t.Fatal(err)
+	}
+	return string(out)
+}
+
+// start starts a command and returns what waits for its success.
+func (r *rack) start(cmd *exec.Cmd) (wait func()) {
+	r.t.Helper()
+	var out strings.Builder
+	cmd.Stderr = &out
+	if cmd.Stdout == nil {
+		cmd.Stdout = &out
+	}
+	if err := cmd.Start(); err != nil {
+		r.t.Fatal(err)
+	}
+	return func() {
+		r.t.Helper()
+		err := cmd.Wait()
+		if r.t.Log(out.String()); err != nil {
+			r.t.Fatalf("%q: %v", cmd.Args, err)
+		}
+	}
 }

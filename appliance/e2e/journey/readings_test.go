@@ -1,4 +1,4 @@
-//go:build journey && readings
+//go:build system
 
 package journey
 
@@ -22,6 +22,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -63,7 +64,7 @@ func bootImageWithJudges(t *testing.T) string {
 	}
 	tree, out := t.TempDir(), t.TempDir()
 	must(os.WriteFile(filepath.Join(tree, "init"), []byte(judgesInit), 0o755))
-	must(shell(judgesArchive, tree, filepath.Join(repository(t), "bin/lpmos-agent"), filepath.Join(out, "judges")))
+	must(shell(judgesArchive, tree, testkit.Made(t, "bin/lpmos-agent"), filepath.Join(out, "judges")))
 	judges, err := os.ReadFile(filepath.Join(out, "judges"))
 	must(err)
 
@@ -198,6 +199,7 @@ func (r *rack) judgesAgree(guest lab.MachineState, m *fleet.Machine) {
 
 // One guest of 512 MB with a failing NVMe disk, a SATA disk and a SCSI disk, on a port of lldpd.
 func TestReadingsOfAGuest(t *testing.T) {
+	testkit.Need(t, "lldpd", "nvme", "smartctl", "busybox", "cpio", "zstd")
 	t.Setenv("LPMOS_BOOT_IMAGE", bootImageWithJudges(t))
 	r := emptyRack(t, lab.Options{NIC: "e1000e"})
 	guest := r.state().Machines[0]

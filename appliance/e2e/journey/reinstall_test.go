@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package journey
 
@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // rounds is how many netboots LPMOS_NETBOOTS asks for.
@@ -35,10 +35,11 @@ func rounds(t *testing.T) int {
 // An installed machine netboots repeatedly: as is, after a leader change, and after the cluster is
 // lost and an earlier backup restored. Each time it boots from its disk, with not a byte changed.
 func TestReinstalledByNobody(t *testing.T) {
-	n := rounds(t)
+	testkit.Need(t, "dnsmasq")
+	n, image := rounds(t), tinyImage(t)
 	r := emptyRack(t, lab.Options{Nodes: 3, NoRestart: true, ExternalDHCP: true})
 	r.settled()
-	r.importImage("tiny", tinyImage(t))
+	r.importImage("tiny", image)
 	m := r.state().Machines[0]
 	r.powerOn(m.Name)
 	r.machineOf(m.MAC)
@@ -92,7 +93,7 @@ func TestReinstalledByNobody(t *testing.T) {
 		t.Fatalf("where does %s keep its log? %v", first.Name, err)
 	}
 	r.do(os.RemoveAll(raft))
-	cmd := exec.CommandContext(r.ctx, filepath.Join(repository(t), "bin/lpmos"), "restore", backup, "--unencrypted", "--data-dir", filepath.Dir(raft), "--force")
+	cmd := exec.CommandContext(r.ctx, thisBuild(t), "restore", backup, "--unencrypted", "--data-dir", filepath.Dir(raft), "--force")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("restore: %v\n%s", err, out)
 	}
@@ -125,29 +126,11 @@ func (r *rack) console(name string) []byte {
 	return b
 }
 
-// leader is the name of the node that leads, "" while nobody does.
-func (r *rack) leader() string {
-	var c struct {
-		Members []struct {
-			Name   string
-			Leader bool
-		}
-	}
-	if code, _ := r.call("GET", "/api/v1/cluster", nil, &c); code != 200 {
-		return ""
-	}
-	for _, m := range c.Members {
-		if m.Leader {
-			return m.Name
-		}
-	}
-	return ""
-}
-
-// A machine whose agent dies before reporting (here, out of memory) is held after a few tries. Its
+// A machine whose agent dies before reporting (here, the kernel finds no init) is held after a few tries. Its
 // console says so, as does the node, even after a restart. Once fixed and released, it reports.
 func TestAMachineThatCannotStartTheAgentIsHeld(t *testing.T) {
-	r := newRack(t, lab.Options{NodeConfig: map[string]any{"kernel_args": "no_timer_check mem=24M panic=1"}})
+	const broken = " rdinit=/missing panic=-1"
+	r := newRack(t, lab.Options{NodeConfig: map[string]any{"kernel_args": "no_timer_check" + broken}})
 	m := r.state().Machines[0]
 	var made task
 	if code, text := r.call("POST", "/api/v1/tasks", map[string]any{"target_mac": m.MAC, "os_type": "tiny"}, &made); code != 201 {
@@ -176,9 +159,9 @@ func TestAMachineThatCannotStartTheAgentIsHeld(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	right := regexp.MustCompile(` mem=24M panic=1`).ReplaceAll(config, nil)
+	right := bytes.ReplaceAll(config, []byte(broken), nil)
 	if bytes.Equal(right, config) {
-		t.Fatalf("%s has no mem=24M:\n%s", file, config)
+		t.Fatalf("%s lacks %q:\n%s", file, broken, config)
 	}
 	r.do(os.WriteFile(file, right, 0o600))
 	r.do(r.c.KillNode(r.ctx, "n1", true))

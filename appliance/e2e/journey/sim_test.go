@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package journey
 
@@ -41,7 +41,7 @@ func TestSimulatedFleet(t *testing.T) {
 			defer cancel()
 			args := append([]string{"lab", "sim", "--json", "--dir", filepath.Join(dir, "rack"), "--machines", "20", "--quick",
 				"--image", "tiny=" + tinyImage(t)}, c.args...)
-			cmd := exec.CommandContext(ctx, filepath.Join(repository(t), "bin/lpmos"), args...)
+			cmd := exec.CommandContext(ctx, thisBuild(t), args...)
 			cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 			cmd.WaitDelay = time.Minute
 			var out, complaint bytes.Buffer

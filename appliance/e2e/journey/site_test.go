@@ -1,5 +1,3 @@
-//go:build journey
-
 package journey
 
 import (
@@ -10,9 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,12 +17,13 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/backup"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 // sitePatience limits each wait at a site, where nothing is emulated.
-const sitePatience = 90 * time.Second
+const sitePatience = testkit.Patience
 
 // site is three hosts on one switch, set up as docs/install.md says. Unlike a rack's nodes, they
 // can change their binary, their address and their disk.
@@ -41,32 +38,20 @@ type host struct {
 	*client.Client
 	s              *site
 	name, root, ip string
-	namespace      string               // the PID of a process in it
+	network        testkit.Network
 	end            func(syscall.Signal) // nil while no node runs
 }
 
 // isolated runs the test again in a process with its own network, and calls f there. Simulated
 // machines need that network on every thread.
 func isolated(t *testing.T, f func()) {
-	if os.Getenv("LPMOS_TEST_ISOLATED") != "" {
+	// The first process makes these, because the second reaches no mirror.
+	thisBuild(t)
+	tinyImage(t)
+	if !testkit.RanApart(t) {
 		f()
-		return
-	}
-	args := []string{"--net", os.Args[0], "-test.v", "-test.run=^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"}
-	if os.Getuid() != 0 {
-		args = slices.Insert(args, 0, "--map-root-user")
-	}
-	cmd := exec.CommandContext(t.Context(), "unshare", args...)
-	cmd.Env = append(os.Environ(), "LPMOS_TEST_ISOLATED=1")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	out, err := cmd.CombinedOutput()
-	t.Logf("\n%s", out)
-	if err != nil || !bytes.Contains(out, []byte("--- PASS: "+t.Name()+" ")) {
-		t.Fatalf("the test did not pass in its own network: %v", err)
 	}
 }
-
-func thisBuild(t *testing.T) string { return filepath.Join(repository(t), "bin/lpmos") }
 
 // newSite returns a cluster of three voters that run this binary and hold the image tiny.
 func newSite(t *testing.T, binary string) *site {
@@ -96,19 +81,15 @@ interfaces:
 `
 
 func (s *site) newHost(n int, binary string) *host {
-	holder := exec.CommandContext(s.Context(), "sleep", "infinity")
-	holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
-	s.must(holder.Start())
-	h := &host{s: s, name: fmt.Sprint("n", n), ip: fmt.Sprint("10.0.0.", n), root: s.TempDir(), namespace: strconv.Itoa(holder.Process.Pid)}
+	h := &host{s: s, name: fmt.Sprint("n", n), ip: fmt.Sprint("10.0.0.", n), root: s.TempDir(), network: testkit.NewNetwork(s)}
 	h.Client = client.AtTheNode(h.dataDir())
 	s.Cleanup(func() {
 		h.stop(syscall.SIGKILL)
-		_ = holder.Wait() // killed with the test's context
 		if log, err := os.ReadFile(h.root + "/log"); err == nil && s.Failed() {
 			s.Logf("the end of the log of %s:\n%s", h.name, printable(log[max(0, len(log)-6000):]))
 		}
 	})
-	s.must(shell(`ip link add "$1" up master switch type veth peer name eth0 netns "$2"`, h.name, h.namespace))
+	s.must(shell(`ip link add "$1" up master switch type veth peer name eth0 netns "$2"`, h.name, h.network.PID))
 	h.run("mkdir -p etc/lpmos usr/local/bin var/lib; ip link set lo up; ip link set eth0 up; ip addr add " + h.ip + "/24 dev eth0")
 	s.must(os.WriteFile(h.config(), fmt.Appendf(nil, hostConfig, h.name, h.dataDir(), h.ip), 0o644))
 	h.use(binary)
@@ -137,13 +118,17 @@ func (s *site) say(format string, args ...any) {
 // await repeats f until it succeeds.
 func (s *site) await(what string, f func(context.Context) error) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.Context(), sitePatience)
-	defer cancel()
-	for err := f(ctx); err != nil; err = f(ctx) {
-		if !pause(ctx, 200*time.Millisecond) || s.Failed() {
+	var err error
+	wait := testkit.Wait{Every: 200 * time.Millisecond, Explain: func() string { return err.Error() }}
+	wait.Until(s, what, func() bool {
+		ctx, cancel := context.WithTimeout(s.Context(), sitePatience)
+		defer cancel()
+		err = f(ctx)
+		if err != nil && s.Failed() {
 			s.Fatalf("gave up waiting until %s: %v", what, err)
 		}
-	}
+		return err == nil
+	})
 }
 
 // pause reports whether the time passed before ctx ended.
@@ -234,7 +219,7 @@ func (h *host) use(binary string) {
 }
 
 func (h *host) command(script string) *exec.Cmd {
-	cmd := exec.Command("nsenter", "--net", "--target", h.namespace, "sh", "-ec", script)
+	cmd := h.network.Command("sh", "-ec", script)
 	cmd.Dir = h.root
 	cmd.Env = []string{"PATH=" + h.root + "/usr/local/bin:" + os.Getenv("PATH"), "HOME=" + h.root,
 		"LPMOS_CONFIG=" + h.config(), "LPMOS_DATA_DIR=" + h.dataDir()}

@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package journey
 
@@ -21,9 +21,6 @@ import (
 	"github.com/lpmos/lpmos/appliance/lab"
 )
 
-// withoutAVX is the processor for machines that move gigabytes: QEMU emulates it faster than its default.
-const withoutAVX = "Westmere"
-
 // The large image is 4.2 GB, and packs to twice the small machine's memory.
 const (
 	largeChunks = 1000
@@ -35,7 +32,7 @@ const (
 func TestASmallMachineServesALargeImage(t *testing.T) {
 	const memoryMB = 512
 	image := largeImage(t)
-	r := emptyRack(t, lab.Options{MemoryMB: memoryMB, CPUs: 1, CPUModel: withoutAVX, DiskBytes: 8 << 30, NodeConfig: map[string]any{"send_limit": 0}})
+	r := emptyRack(t, lab.Options{MemoryMB: memoryMB, DiskBytes: 8 << 30, NodeConfig: map[string]any{"send_limit": 0}})
 	m := r.state().Machines[0]
 	r.powerOn(m.Name)
 	r.importImage("large", image)
@@ -72,7 +69,7 @@ func largeImage(t *testing.T) string {
 	image := filepath.Join(t.TempDir(), "large.raw")
 	tiny, err := os.Stat(tinyImage(t))
 	if err != nil {
-		t.Fatalf("%v (make images builds it)", err)
+		t.Fatal(err)
 	}
 	copyRange(t, image, 0, tinyImage(t), 0, tiny.Size())
 	const size int64 = largeChunks * wire.ChunkBytes

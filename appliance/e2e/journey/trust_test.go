@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package journey
 
@@ -22,6 +22,7 @@ import (
 	"github.com/lpmos/lpmos/agent/pin/pintest"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 const bareMAC = "52:54:00:56:00:01"
@@ -36,6 +37,9 @@ type bare struct {
 
 func startBare(t *testing.T, rtc, words string) *bare {
 	t.Helper()
+	testkit.Need(t, "qemu-system-x86_64")
+	thisBuild(t) // for its boot files
+	testkit.Guests(t, 1)
 	dir := t.TempDir()
 	b := &bare{t: t, disk: filepath.Join(dir, "disk.raw"), line: make(chan string, 10_000)}
 	content := make([]byte, 1<<20)
@@ -48,7 +52,7 @@ func startBare(t *testing.T, rtc, words string) *bare {
 	}
 	assets := filepath.Join(repository(t), "images/bootimage/assets")
 	ctx, cancel := context.WithCancel(context.Background())
-	cmd := exec.CommandContext(ctx, "qemu-system-x86_64", "-machine", "q35,accel=tcg", "-cpu", "max", "-m", "512", "-nographic", "-no-reboot", "-monitor", "none",
+	cmd := exec.CommandContext(ctx, "qemu-system-x86_64", "-machine", "q35,accel=tcg", "-cpu", "qemu64,+rdrand", "-m", "512", "-nographic", "-no-reboot", "-monitor", "none",
 		"-rtc", "base="+rtc, "-kernel", filepath.Join(assets, "vmlinuz"), "-initrd", filepath.Join(assets, "initrd"),
 		"-append", "console=ttyS0,115200 lpmos.mac="+bareMAC+" "+words,
 		"-netdev", "user,id=n", "-device", "virtio-net-pci,netdev=n,mac="+bareMAC,
@@ -182,9 +186,10 @@ func TestAClockOfAnyYear(t *testing.T) {
 	}
 }
 
-// A whole install on a machine whose clock is far ahead.
+// A whole install on a machine whose clock is far ahead. It is also the one install on a processor with
+// AVX and AES, for which the agent has other code.
 func TestAnInstallWithAClockOf2099(t *testing.T) {
-	r := newRack(t, lab.Options{Machines: 1, RTC: "2099-01-01"})
+	r := newRack(t, lab.Options{CPUModel: "max", RTC: "2099-01-01"})
 	m := r.state().Machines[0]
 	r.powerOn(m.Name)
 	r.machineOf(m.MAC)

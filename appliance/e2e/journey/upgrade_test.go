@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package journey
 
@@ -50,7 +50,7 @@ func upgradeRounds(t *testing.T, release string) {
 	rounds.Wait()
 }
 
-func setting(t *testing.T, name string, usual uint64) uint64 {
+func setting(t testing.TB, name string, usual uint64) uint64 {
 	t.Helper()
 	n, err := strconv.ParseUint(cmp.Or(os.Getenv(name), fmt.Sprint(usual)), 10, 64)
 	if err != nil {
@@ -66,6 +66,7 @@ func releasedBuild(t *testing.T, release string) string {
 	if _, err := os.Stat(binary); err == nil {
 		return binary
 	}
+	thisBuild(t) // for its boot files
 	err := shell(`cd "$1"; git -C "$2" archive "$3" | tar x
 		cp "$2"/images/bootimage/assets/* images/bootimage/assets
 		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$3" -o "$4.new" ./cmd/lpmos

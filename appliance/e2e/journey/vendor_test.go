@@ -1,5 +1,3 @@
-//go:build journey
-
 package journey
 
 import (
@@ -14,6 +12,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // shimDir is where Debian's packages shim-signed and shim-helpers-amd64-signed put shim,
@@ -26,6 +25,7 @@ const vendorFile = "debian-12-genericcloud-amd64.qcow2"
 // packed is an image as it is published: a compressed qcow2.
 func packed(t *testing.T, image string) string {
 	t.Helper()
+	testkit.Need(t, "qemu-img")
 	file := filepath.Join(t.TempDir(), vendorFile)
 	if out, err := exec.Command("qemu-img", "convert", "-c", "-O", "qcow2", image, file).CombinedOutput(); err != nil {
 		t.Fatalf("qemu-img: %v\n%s", err, out)
@@ -38,11 +38,12 @@ func packed(t *testing.T, image string) string {
 // on any disk, and all the system's boot files in a vendor folder.
 func vendorImage(t *testing.T) string {
 	t.Helper()
+	testkit.Need(t, "mcopy", shimDir+"shimx64.efi.signed")
 	dir := t.TempDir()
 	image, grub := filepath.Join(dir, "vendor.raw"), filepath.Join(dir, "grubx64.efi")
 	whole, err := os.ReadFile(tinyImage(t))
 	if err != nil {
-		t.Fatalf("%v (make images builds it)", err)
+		t.Fatal(err)
 	}
 	if err := os.WriteFile(image, whole, 0o600); err != nil {
 		t.Fatal(err)
