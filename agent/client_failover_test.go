@@ -8,8 +8,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/transport/transporttest"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -159,26 +161,31 @@ func TestWhatOneNodeLacksAnotherIsAskedFor(t *testing.T) {
 
 // A stopped node accepts connections and stays silent. A busy one says so, however long it takes.
 func TestASilentNodeIsLeft(t *testing.T) {
-	r := newRig(t)
-	release := make(chan struct{})
-	frozen := r.sibling(func(w http.ResponseWriter, q *http.Request) bool { <-release; return true })
-	r.t.Cleanup(func() { close(release) })
-	slow := r.sibling(func(w http.ResponseWriter, q *http.Request) bool {
-		if !strings.HasSuffix(q.URL.Path, "/report") {
-			return false
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.srv.Close() // time stands still while a socket is waited for
+		var network transporttest.Network
+		release := make(chan struct{})
+		frozen := network.Server(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-release }), r.cluster.Certificate(nil))
+		defer frozen.Close()
+		defer close(release)
+		slow := network.Server(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+			if strings.HasSuffix(q.URL.Path, "/report") {
+				for range 13 {
+					time.Sleep(100 * time.Millisecond)
+					w.WriteHeader(http.StatusProcessing)
+				}
+			}
+			r.serve(w, q)
+		}), r.cluster.Certificate(nil))
+		defer slow.Close()
+		cfg := r.config()
+		cfg.Nodes = []string{frozen.URL, slow.URL}
+		cfg.Silence, cfg.Dial = time.Second, network.Dial
+		r.run(cfg)
+		r.told("report")
+		if len(r.slept) != 1 {
+			t.Errorf("pauses %v: the node at work was left, or the silent one asked again", r.slept)
 		}
-		for range 13 {
-			time.Sleep(100 * time.Millisecond)
-			w.WriteHeader(http.StatusProcessing)
-		}
-		return false
 	})
-	cfg := r.config()
-	cfg.Nodes = []string{frozen.URL, slow.URL}
-	cfg.Silence = time.Second
-	r.run(cfg)
-	r.told("report")
-	if len(r.slept) != 1 {
-		t.Errorf("pauses %v: the node at work was left, or the silent one asked again", r.slept)
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/pin/pintest"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // ends runs an agent that must exit with an error.
@@ -24,7 +25,7 @@ func (r *rig) ends(cfg Config) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 	defer cancel()
 	out, err := a.Run(ctx)
 	if err == nil || ctx.Err() != nil {

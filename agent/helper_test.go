@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/agent/grant/granttest"
 	"github.com/lpmos/lpmos/agent/pin/pintest"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // rig is one agent with its node, its machine and its installer.
@@ -184,7 +185,7 @@ func (r *rig) config() Config {
 			defer r.mu.Unlock()
 			return r.inv
 		},
-		Grants: authority().Checker(), Installer: r, Console: NewConsole(&r.console, time.Now),
+		Grants: authority().Checker(), Installer: r, Silence: testkit.Patience, Console: NewConsole(&r.console, time.Now),
 		Sleep: func(ctx context.Context, d time.Duration) error {
 			r.mu.Lock()
 			if d != logEvery && d != progressEvery {
@@ -202,7 +203,7 @@ func (r *rig) run(cfg Config) Outcome {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 	defer cancel()
 	out, err := a.Run(ctx)
 	if err != nil {

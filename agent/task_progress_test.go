@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -80,10 +81,25 @@ func TestTheConsoleShowsStagesAndThenNowAndThen(t *testing.T) {
 }
 
 func TestSendEndsWithItsContext(t *testing.T) {
-	p := newProgress("t1", 1, time.Now)
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	p.send(ctx, func(context.Context, wire.ProgressRequest) error { return nil }, sleep, func(error) {})
+	synctest.Test(t, func(t *testing.T) {
+		p := newProgress("t1", 1, time.Now)
+		defer p.close()
+		ctx, cancel := context.WithCancel(t.Context())
+		var ended atomic.Bool
+		go func() {
+			p.send(ctx, func(context.Context, wire.ProgressRequest) error { return nil }, sleep, func(err error) { t.Errorf("revoked: %v", err) })
+			ended.Store(true)
+		}()
+		synctest.Wait()
+		if ended.Load() {
+			t.Error("it ended while values could still come")
+		}
+		cancel()
+		synctest.Wait()
+		if !ended.Load() {
+			t.Error("it outlives its context")
+		}
+	})
 }
 
 func TestConsoleKeepsTheNewestLines(t *testing.T) {

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 	"unicode"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 var mac = net.HardwareAddr{0x52, 0x54, 0, 0xaa, 0xbb, 1}
@@ -178,7 +180,7 @@ func onWire(t *testing.T, answer func(q []byte) [][]byte) *dhcpClient {
 // kindOf is option 53 of a query, which the client writes first.
 func kindOf(q []byte) byte { return q[dhcpFixed+6] }
 
-var patient = []time.Duration{5 * time.Second}
+var patient = []time.Duration{testkit.Patience}
 
 func TestAnAddressIsGotAmongStrangers(t *testing.T) {
 	c := onWire(t, func(q []byte) [][]byte {
@@ -213,7 +215,7 @@ func TestALostDiscoverIsSentAgain(t *testing.T) {
 		}
 		return [][]byte{reply(q, dhcpAck, "10.77.0.100")}
 	})
-	if _, err := c.discover(context.Background(), []time.Duration{50 * time.Millisecond, 5 * time.Second}); err != nil {
+	if _, err := c.discover(context.Background(), []time.Duration{50 * time.Millisecond, testkit.Patience}); err != nil {
 		t.Fatal(err)
 	}
 }

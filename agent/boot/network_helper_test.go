@@ -1,56 +1,34 @@
 package boot
 
 import (
-	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/pin/pintest"
 	"golang.org/x/sys/unix"
-)
 
-// insideVar marks the copy of a test that runs in a network of its own.
-const insideVar = "LPMOS_BOOT_TEST_INSIDE"
+	"github.com/lpmos/lpmos/appliance/testkit"
+)
 
 // outside runs a copy of the test in a network namespace of its own. There it is false.
 func outside(t *testing.T) bool {
 	t.Helper()
-	if os.Getenv(insideVar) != "" {
-		// /sys shows the cards of the network that it was mounted in.
-		if err := errors.Join(unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""), unix.Mount("sysfs", "/sys", "sysfs", 0, "")); err != nil {
-			t.Fatal(err)
-		}
-		return false
-	}
-	if testing.Short() {
-		t.Skip("waits for links and servers")
-	}
-	for _, tool := range []string{"dnsmasq", "ip", "nsenter"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("%s is not installed", tool)
-		}
-	}
-	if os.Getuid() != 0 {
-		t.Skip("a network namespace needs root")
-	}
+	testkit.Slow(t)
+	testkit.Need(t, "dnsmasq", "ip", "nsenter")
 	t.Parallel()
-	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
-	cmd.Env = append(os.Environ(), insideVar+"=1")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS}
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
+	if testkit.RanApart(t) {
+		return true
 	}
-	return true
+	// /sys shows the cards of the network that it was mounted in.
+	if err := unix.Mount("sysfs", "/sys", "sysfs", 0, ""); err != nil {
+		t.Fatal(err)
+	}
+	return false
 }
 
 // segment is a network behind one card of the machine. Its far end lives in a namespace
@@ -58,17 +36,14 @@ func outside(t *testing.T) bool {
 type segment struct {
 	t     *testing.T
 	iface string
-	pid   string
+	far   testkit.Network
 }
 
 // newSegment creates a link. The far end is called srv and has the address.
 func newSegment(t *testing.T, iface, address string) *segment {
 	t.Helper()
-	holder := exec.Command("sleep", "300")
-	holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
-	start(t, holder)
-	w := &segment{t: t, iface: iface, pid: strconv.Itoa(holder.Process.Pid)}
-	run(t, "ip link add "+iface+" type veth peer name srv netns "+w.pid)
+	w := &segment{t: t, iface: iface, far: testkit.NewNetwork(t)}
+	run(t, "ip link add "+iface+" type veth peer name srv netns "+w.far.PID)
 	w.run("ip link set lo up")
 	w.run("ip addr add " + address + " dev srv")
 	w.run("ip link set srv up")
@@ -78,7 +53,7 @@ func newSegment(t *testing.T, iface, address string) *segment {
 // alsoOf puts a second card on the wire. The far end becomes a bridge, with its address.
 func (w *segment) alsoOf(iface, address string) {
 	w.t.Helper()
-	run(w.t, "ip link add "+iface+" type veth peer name port2 netns "+w.pid)
+	run(w.t, "ip link add "+iface+" type veth peer name port2 netns "+w.far.PID)
 	for _, command := range []string{
 		"addr flush dev srv", "link set srv down", "link set srv name port1", "link add srv type bridge forward_delay 0",
 		"link set port1 master srv up", "link set port2 master srv up", "addr add " + address + " dev srv", "link set srv up",
@@ -108,7 +83,7 @@ func run(t *testing.T, command string) {
 
 func (w *segment) run(command string) {
 	w.t.Helper()
-	run(w.t, "nsenter -t "+w.pid+" -n "+command)
+	run(w.t, "nsenter -t "+w.far.PID+" -n "+command)
 }
 
 func (w *segment) card() net.Interface {
@@ -126,28 +101,19 @@ func (w *segment) dnsmasq(options ...string) (stop func()) {
 	if !strings.Contains(strings.Join(options, " "), "--dhcp-range") {
 		options = append(options, "--dhcp-range=10.77.0.100,10.77.0.150,10m")
 	}
-	args := append([]string{"-t", w.pid, "-n", "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--port=0", "--interface=srv", "--bind-interfaces",
+	args := append([]string{"--keep-in-foreground", "--conf-file=/dev/null", "--port=0", "--interface=srv", "--bind-interfaces",
 		"--dhcp-authoritative", "--no-ping", "--pid-file=", "--user=root", "--dhcp-leasefile=" + filepath.Join(w.t.TempDir(), "leases")}, options...)
-	return start(w.t, exec.Command("nsenter", args...))
+	return start(w.t, w.far.Command("dnsmasq", args...))
 }
 
 // listen opens the node's port in the network.
 func (w *segment) listen() (l net.Listener) {
 	w.t.Helper()
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread() // and never unlock: the thread ends in the other namespace
-		ns, err := os.Open(fmt.Sprintf("/proc/%s/ns/net", w.pid))
-		if err == nil {
-			defer ns.Close()
-			err = unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET)
-		}
-		if err == nil {
-			l, err = net.Listen("tcp4", ":"+nodeURL[strings.LastIndex(nodeURL, ":")+1:])
-		}
-		done <- err
-	}()
-	if err := <-done; err != nil {
+	err := w.far.Do(func() (err error) {
+		l, err = net.Listen("tcp4", ":"+nodeURL[strings.LastIndex(nodeURL, ":")+1:])
+		return err
+	})
+	if err != nil {
 		w.t.Fatal(err)
 	}
 	w.t.Cleanup(func() { _ = l.Close() })

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/pin/pintest"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 const nodeURL = "https://10.77.0.1:8443"
@@ -53,10 +54,12 @@ func TestUpTakesAnotherCardWithANode(t *testing.T) {
 	other.node(c)
 	other.dnsmasq()
 	n := network(t, c, boot)
-	began := time.Now()
-	l, err := n.Up(t.Context())
-	if took := time.Since(began); err != nil || l.Interface != "other0" || took > slowPort/4 {
-		t.Fatalf("up on %s, %v, after %s", l, err, took)
+	n.slow = 24 * time.Hour // so waiting for the boot card cannot succeed
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+	defer cancel()
+	l, err := n.Up(ctx)
+	if err != nil || l.Interface != "other0" {
+		t.Fatalf("up on %s, %v", l, err)
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 const mib = 1 << 20
@@ -17,19 +19,14 @@ const mib = 1 << 20
 // run runs a system tool, or skips the test where it is missing.
 func run(t testing.TB, name string, args ...string) string {
 	t.Helper()
-	for _, dir := range []string{"/usr/sbin/", "/sbin/", "/usr/bin/"} {
-		if _, err := os.Stat(dir + name); err == nil {
-			cmd := exec.Command(dir+name, args...)
-			cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8")
-			out, err := cmd.CombinedOutput()
-			if err != nil {
-				t.Fatalf("%s %v: %v\n%s", name, args, err, out)
-			}
-			return string(out)
-		}
+	testkit.Need(t, name)
+	cmd := exec.Command(name, args...)
+	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8")
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
 	}
-	t.Skipf("%s is not installed", name)
-	return ""
+	return string(out)
 }
 
 // file makes a sparse file of size bytes.
@@ -250,9 +247,7 @@ func TestLogicalPartitionsAsSfdiskSeesThem(t *testing.T) {
 	t.Parallel()
 	name := file(t, 64*mib)
 	cmd := exec.Command("/usr/sbin/sfdisk", "-q", name)
-	if _, err := os.Stat(cmd.Path); err != nil {
-		t.Skip("sfdisk is not installed")
-	}
+	testkit.Need(t, cmd.Path)
 	cmd.Stdin = strings.NewReader("label: dos\n1: start=2048, size=2048, type=83, bootable\n2: start=8192, size=65536, type=5\n3: start=90112, size=2048, type=82\n" +
 		"5: start=10240, size=2048, type=83\n6: start=14336, size=4096, type=8e\n7: start=20480, size=4096, type=83\n")
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -8,14 +8,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // loops attaches files as devices; the tools of LVM take nothing else.
 func loops(t *testing.T, names ...string) (devices []string) {
 	t.Helper()
-	if os.Getuid() != 0 {
-		t.Skip("needs root")
-	}
+	testkit.NeedRoot(t)
 	for _, name := range names {
 		dev := strings.TrimSpace(run(t, "losetup", "-f", "--show", name))
 		t.Cleanup(func() { run(t, "losetup", "-d", dev) })

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/erase/erasetest"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 const task = "task-1"
@@ -51,7 +52,7 @@ type boot struct {
 
 func (b *boot) run(t *testing.T, disks ...Disk) error {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	return Run(ctx, Options{TaskID: task, Disks: disks, Tick: time.Millisecond, Now: b.now, Report: func(p wire.Progress) {
 		b.end = p

@@ -2,7 +2,6 @@ package firstbyte
 
 import (
 	"bufio"
-	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -18,6 +17,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 func certificate(t testing.TB) tls.Certificate {
@@ -42,8 +43,11 @@ func open(t testing.TB, cfg Config) *Listener {
 		t.Fatal(err)
 	}
 	cfg.TLS = &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{certificate(t)}}
+	if cfg.Patience == 0 {
+		cfg.Patience = 2 * testkit.Patience // longer than any test waits for another reason to cut
+	}
 	l := New(raw, cfg)
-	srv := &http.Server{ReadHeaderTimeout: 5 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	srv := &http.Server{ReadHeaderTimeout: testkit.Patience, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, map[bool]string{true: "TLS", false: "plain"}[r.TLS != nil])
 	})}
 	ended := make(chan struct{})
@@ -62,7 +66,7 @@ func open(t testing.TB, cfg Config) *Listener {
 
 // asks returns the port's response to a request.
 func asks(scheme string, l net.Listener) (string, error) {
-	c := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	c := &http.Client{Timeout: testkit.Patience, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	res, err := c.Get(scheme + "://" + l.Addr().String())
 	if err != nil {
 		return "", err
@@ -136,13 +140,16 @@ func TestSilentConnectionsAreCut(t *testing.T) {
 			}
 		}
 		for i, c := range all {
-			_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
+			_ = c.SetReadDeadline(time.Now().Add(testkit.Patience))
 			if _, err := io.Copy(io.Discard, c); err != nil && !strings.Contains(err.Error(), "reset") {
 				t.Fatalf("connection %d that said %q is not cut: %v", i, says, err)
 			}
 		}
 	}
-	until(t, "nobody is waited for", func() bool { return l.count() == 0 && runtime.NumGoroutine() <= before+10 })
+	testkit.Until(t, "nobody is waited for", func() bool { return l.count() == 0 && runtime.NumGoroutine() <= before+10 })
+	l.mu.Lock()
+	l.cfg.Patience = testkit.Patience // the next callers are not to be cut
+	l.mu.Unlock()
 	for scheme, want := range map[string]string{"http": "plain", "https": "TLS"} {
 		if got, err := asks(scheme, l); err != nil || got != want {
 			t.Errorf("afterwards, %s: %q, %v", scheme, got, err)
@@ -155,12 +162,12 @@ func TestSilentConnectionsAreCut(t *testing.T) {
 func TestConnectionsThatSpeakDoNotCount(t *testing.T) {
 	l := open(t, Config{PerIP: 2})
 	for i := range 20 {
-		c, err := tls.DialWithDialer(&net.Dialer{Timeout: 10 * time.Second}, "tcp", l.Addr().String(), &tls.Config{InsecureSkipVerify: true})
+		c, err := tls.DialWithDialer(&net.Dialer{Timeout: testkit.Patience}, "tcp", l.Addr().String(), &tls.Config{InsecureSkipVerify: true})
 		if err != nil {
 			t.Fatalf("connection %d: %v", i, err)
 		}
 		defer c.Close()
-		until(t, "it does not count any more", func() bool { return l.count() == 0 })
+		testkit.Until(t, "it does not count any more", func() bool { return l.count() == 0 })
 	}
 }
 
@@ -175,36 +182,22 @@ func TestClosingEndsWhoHasSaidNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	until(t, "it is let in", func() bool { return l.count() == 1 })
+	testkit.Until(t, "it is let in", func() bool { return l.count() == 1 })
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := l.Accept(); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("accepted %v, %v", got, err)
 	}
-	_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(testkit.Patience))
 	if _, err := io.Copy(io.Discard, c); err != nil {
 		t.Errorf("it is still held: %v", err)
 	}
-	until(t, "nobody is waited for", func() bool { return l.count() == 0 })
+	testkit.Until(t, "nobody is waited for", func() bool { return l.count() == 0 })
 }
 
 func (l *Listener) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.total
-}
-
-// until waits for a condition to hold.
-func until(t testing.TB, what string, is func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	for !is() {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("it is not so that %s", what)
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
 }

@@ -48,7 +48,7 @@ func TestWithoutAGoodGrantNotAByteIsWritten(t *testing.T) {
 		c.Contents.Marker = &wire.Marker{MachineID: "m1", TaskID: "another", Generation: 1, Issued: issued}
 		return []Candidate{c}
 	}
-	was, view, medium := make([]byte, size), make([]byte, size), make([]byte, size)
+	was, view := make([]byte, size), make([]byte, size)
 	noise(was, 9)
 	for _, c := range []struct {
 		name   string
@@ -87,7 +87,7 @@ func TestWithoutAGoodGrantNotAByteIsWritten(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w = &world{now: noon, signed: ours.Sign(approvedGrant), id: approvedGrant.Plan.MachineID, disks: []Candidate{approved(approvedGrant, "")}}
 			c.change(w)
-			disk := &memDisk{sector: 512, view: append(view[:0], was...), medium: append(medium[:0], was...), writesLeft: -1}
+			disk := &memDisk{sector: 512, view: append(view[:0], was...), writesLeft: -1}
 			g, allowed, err := ours.Checker().Open(&w.signed, w.id)
 			if err == nil {
 				w.now = w.now.Add(w.wait)

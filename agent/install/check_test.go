@@ -107,6 +107,7 @@ func TestRefuses(t *testing.T) {
 	broken[17*mib-512+60]++
 	brokenSrc := newSource(t, broken, 512)
 
+	old := oldDisk(size, 512) // no case may write to it
 	for _, c := range []struct {
 		name   string
 		grant  wire.Grant
@@ -197,7 +198,7 @@ func TestRefuses(t *testing.T) {
 			c.src = src
 		}
 		if c.disk == nil {
-			c.disk = oldDisk(size, 512)
+			c.disk = old
 		}
 		writes := c.disk.writes
 		err := installTo(context.Background(), c.grant, c.src, c.disk, c.change)

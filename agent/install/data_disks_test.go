@@ -43,7 +43,7 @@ func (s *server) partitionsInSeed(g wire.Grant, src Source) (ids []string) {
 
 func TestNewDataDisksGetOneBlankPartition(t *testing.T) {
 	t.Parallel()
-	blkid, sgdisk := tool(t, "blkid", "util-linux"), tool(t, "sgdisk", "gdisk")
+	blkid, sgdisk := tool(t, "blkid"), tool(t, "sgdisk")
 	src := newSource(t, readyImage(t, "One", 512, wire.MirrorRoom), 512)
 	s := newServer(t, 512, 26*mib, 12*mib, 13*mib+512, 12*mib, 12*mib)
 	data := s.disks[1:]

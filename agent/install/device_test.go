@@ -14,19 +14,18 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // loop makes a real block device of a sparse file; sector is 512 or 4096.
 func loop(t testing.TB, size int64, sector string) (dev, file string) {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("a loop device takes root")
-	}
-	losetup := tool(t, "losetup", "mount")
+	testkit.NeedRoot(t)
+	losetup := tool(t, "losetup")
 	file = sparse(t, size)
 	out, err := exec.Command(losetup, "-f", "--show", "-b", sector, file).CombinedOutput()
 	if err != nil {
-		t.Skipf("this kernel gives no loop device: %v %s", err, out)
+		t.Fatalf("this kernel gives no loop device: %v %s", err, out)
 	}
 	dev = strings.TrimSpace(string(out))
 	t.Cleanup(func() { sh(t, losetup, "-d", dev) })
@@ -57,7 +56,7 @@ func TestInstallOnABlockDevice(t *testing.T) {
 		t.Fatal(err)
 	}
 	sameBut(t, disk, image, changed)
-	if out := sh(t, tool(t, "sgdisk", "gdisk"), "-v", dev); !strings.Contains(out, "No problems found") {
+	if out := sh(t, tool(t, "sgdisk"), "-v", dev); !strings.Contains(out, "No problems found") {
 		t.Errorf("sgdisk -v:\n%s", out)
 	}
 }

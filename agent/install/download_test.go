@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/inflate"
@@ -33,68 +34,70 @@ func member(b []byte) (io.ReadCloser, error) { return inMemory{bytes.NewReader(b
 // the disk ends up correct.
 func TestSourceFaults(t *testing.T) {
 	t.Parallel()
-	image := gptImage(t, 17*mib)
-	const size = 32 * mib
-	raw := image[3*chunkBytes : 4*chunkBytes]
-	wrong := bytes.Clone(raw)
-	wrong[0]++
-	sound := newSource(t, image, 512)
-	for _, c := range []struct {
-		name   string
-		serve  func(m []byte) (io.ReadCloser, error)
-		reason string
-	}{
-		{"no connection", func([]byte) (io.ReadCloser, error) { return nil, errors.New("connection refused") }, "connection refused"},
-		{"cut", func(m []byte) (io.ReadCloser, error) { return member(m[:len(m)/2]) }, "cut short"},
-		{"cut in the checksum", func(m []byte) (io.ReadCloser, error) { return member(m[:len(m)-3]) }, "cut short"},
-		{"a broken line", func(m []byte) (io.ReadCloser, error) {
-			return io.NopCloser(io.MultiReader(bytes.NewReader(m[:1000]), broken{})), nil
-		}, "reset by peer"},
-		{"nothing", func([]byte) (io.ReadCloser, error) { return member(nil) }, "cut short"},
-		{"no gzip", func([]byte) (io.ReadCloser, error) { return member([]byte(strings.Repeat("<html>", 9))) }, "invalid header"},
-		{"other bytes", func([]byte) (io.ReadCloser, error) { return member(gz(t, wrong)) }, "its SHA-256 is"},
-		{"another chunk of the image", func([]byte) (io.ReadCloser, error) { return member(sound.members[0]) }, "its SHA-256 is"},
-		{"a short chunk", func([]byte) (io.ReadCloser, error) { return member(gz(t, raw[:len(raw)-1])) }, "cut short"},
-		{"a long chunk", func([]byte) (io.ReadCloser, error) { return member(gz(t, append(bytes.Clone(raw), 0))) }, "more than"},
-		{"a second member", func(m []byte) (io.ReadCloser, error) { return member(append(bytes.Clone(m), gz(t, nil)...)) }, "after the gzip member"},
-		{"a broken checksum", func(m []byte) (io.ReadCloser, error) {
-			m = bytes.Clone(m)
-			m[len(m)-8]++
-			return member(m)
-		}, "checksum"},
-		{"no end", func([]byte) (io.ReadCloser, error) { return io.NopCloser(new(emptyBlocks)), nil }, "received more than"},
-		{"silence", func([]byte) (io.ReadCloser, error) { return silent{make(chan struct{})}, nil }, "no data received for"},
-	} {
-		src := sound.again()
-		src.pieces = map[int]wire.Pieces{3: wire.PiecesOf(sound.members[3])}
-		src.fault = func(i, attempt int, m []byte) (io.ReadCloser, error) {
-			if i == 3 && attempt <= 2 {
-				return c.serve(m)
+	synctest.Test(t, func(t *testing.T) {
+		image := gptImage(t, 17*mib)
+		const size = 32 * mib
+		raw := image[3*chunkBytes : 4*chunkBytes]
+		wrong := bytes.Clone(raw)
+		wrong[0]++
+		sound := newSource(t, image, 512)
+		for _, c := range []struct {
+			name   string
+			serve  func(m []byte) (io.ReadCloser, error)
+			reason string
+		}{
+			{"no connection", func([]byte) (io.ReadCloser, error) { return nil, errors.New("connection refused") }, "connection refused"},
+			{"cut", func(m []byte) (io.ReadCloser, error) { return member(m[:len(m)/2]) }, "cut short"},
+			{"cut in the checksum", func(m []byte) (io.ReadCloser, error) { return member(m[:len(m)-3]) }, "cut short"},
+			{"a broken line", func(m []byte) (io.ReadCloser, error) {
+				return io.NopCloser(io.MultiReader(bytes.NewReader(m[:1000]), broken{})), nil
+			}, "reset by peer"},
+			{"nothing", func([]byte) (io.ReadCloser, error) { return member(nil) }, "cut short"},
+			{"no gzip", func([]byte) (io.ReadCloser, error) { return member([]byte(strings.Repeat("<html>", 9))) }, "invalid header"},
+			{"other bytes", func([]byte) (io.ReadCloser, error) { return member(gz(t, wrong)) }, "its SHA-256 is"},
+			{"another chunk of the image", func([]byte) (io.ReadCloser, error) { return member(sound.members[0]) }, "its SHA-256 is"},
+			{"a short chunk", func([]byte) (io.ReadCloser, error) { return member(gz(t, raw[:len(raw)-1])) }, "cut short"},
+			{"a long chunk", func([]byte) (io.ReadCloser, error) { return member(gz(t, append(bytes.Clone(raw), 0))) }, "more than"},
+			{"a second member", func(m []byte) (io.ReadCloser, error) { return member(append(bytes.Clone(m), gz(t, nil)...)) }, "after the gzip member"},
+			{"a broken checksum", func(m []byte) (io.ReadCloser, error) {
+				m = bytes.Clone(m)
+				m[len(m)-8]++
+				return member(m)
+			}, "checksum"},
+			{"no end", func([]byte) (io.ReadCloser, error) { return io.NopCloser(new(emptyBlocks)), nil }, "received more than"},
+			{"silence", func([]byte) (io.ReadCloser, error) { return silent{make(chan struct{})}, nil }, "no data received for"},
+		} {
+			src := sound.again()
+			src.pieces = map[int]wire.Pieces{3: wire.PiecesOf(sound.members[3])}
+			src.fault = func(i, attempt int, m []byte) (io.ReadCloser, error) {
+				if i == 3 && attempt <= 2 {
+					return c.serve(m)
+				}
+				return nil, nil
 			}
-			return nil, nil
-		}
-		g := grantFor(src.man, size, wire.Contents{})
-		d := newMemDisk(size, 512)
-		err := installTo(context.Background(), g, src, d, func(o *Options) {
-			if c.name == "silence" {
-				o.StallTimeout = 100 * time.Millisecond
+			g := grantFor(src.man, size, wire.Contents{})
+			d := newMemDisk(size, 512)
+			err := installTo(context.Background(), g, src, d, func(o *Options) {
+				if c.name == "silence" {
+					o.StallTimeout = 100 * time.Millisecond
+				}
+			})
+			if err != nil {
+				t.Errorf("%s: %v", c.name, err)
+				continue
 			}
-		})
-		if err != nil {
-			t.Errorf("%s: %v", c.name, err)
-			continue
+			if !bytes.Equal(d.view[3*chunkBytes:4*chunkBytes], raw) {
+				t.Errorf("%s: the chunk on the disk is wrong", c.name)
+			}
+			if src.fetches[3] != 3 || len(src.bad) != 2 {
+				t.Errorf("%s: %d fetches, and the node was told of %v", c.name, src.fetches[3], src.bad)
+				continue
+			}
+			if b := src.bad[0]; b.Index != 3 || b.URL != "3" || !strings.Contains(b.Reason, c.reason) {
+				t.Errorf("%s: the node was told %+v, want %q in it", c.name, b, c.reason)
+			}
 		}
-		if !bytes.Equal(d.view[3*chunkBytes:4*chunkBytes], raw) {
-			t.Errorf("%s: the chunk on the disk is wrong", c.name)
-		}
-		if src.fetches[3] != 3 || len(src.bad) != 2 {
-			t.Errorf("%s: %d fetches, and the node was told of %v", c.name, src.fetches[3], src.bad)
-			continue
-		}
-		if b := src.bad[0]; b.Index != 3 || b.URL != "3" || !strings.Contains(b.Reason, c.reason) {
-			t.Errorf("%s: the node was told %+v, want %q in it", c.name, b, c.reason)
-		}
-	}
+	})
 }
 
 // The chunk's name is wrong here, so only a member that is not hashed again can pass.

@@ -29,20 +29,20 @@ func makeESP(t *testing.T, files []espFile) []byte {
 		}
 	}
 	write(esp, make([]byte, mib))
-	sh(t, tool(t, "mformat", "mtools"), "-i", esp, "-T", "2048", "-h", "16", "-s", "32", "::")
+	sh(t, tool(t, "mformat"), "-i", esp, "-T", "2048", "-h", "16", "-s", "32", "::")
 	made := map[string]bool{".": true}
 	var mkdir func(path string)
 	mkdir = func(path string) {
 		if !made[path] {
 			mkdir(filepath.Dir(path))
-			sh(t, tool(t, "mmd", "mtools"), "-i", esp, "::"+path)
+			sh(t, tool(t, "mmd"), "-i", esp, "::"+path)
 			made[path] = true
 		}
 	}
 	for _, f := range files {
 		mkdir(filepath.Dir(f.path))
 		write(from, []byte(f.text))
-		sh(t, tool(t, "mcopy", "mtools"), "-i", esp, from, "::"+f.path)
+		sh(t, tool(t, "mcopy"), "-i", esp, from, "::"+f.path)
 	}
 	b, err := os.ReadFile(esp)
 	if err != nil {

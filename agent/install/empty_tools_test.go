@@ -19,9 +19,9 @@ func TestAfterAQuickEraseNoToolFindsAnything(t *testing.T) {
 		{Number: 1, StartBytes: mib, SizeBytes: 32 * mib}, {Number: 2, StartBytes: 100 * mib, SizeBytes: 32 * mib},
 	}}
 	sh(t, "truncate", "--size", fmt.Sprint(int64(size)), c.Path)
-	sh(t, tool(t, "sgdisk", "gdisk"), "-n1:1M:+32M", "-n2:100M:+32M", c.Path)
+	sh(t, tool(t, "sgdisk"), "-n1:1M:+32M", "-n2:100M:+32M", c.Path)
 	for _, p := range c.Contents.Partitions {
-		sh(t, tool(t, "mkfs.ext4", "e2fsprogs"), "-qF", "-E", fmt.Sprint("nodiscard,offset=", p.StartBytes), c.Path, "32M")
+		sh(t, tool(t, "mkfs.ext4"), "-qF", "-E", fmt.Sprint("nodiscard,offset=", p.StartBytes), c.Path, "32M")
 	}
 	f, err := os.OpenFile(c.Path, os.O_RDWR, 0)
 	if err != nil {
@@ -36,9 +36,9 @@ func TestAfterAQuickEraseNoToolFindsAnything(t *testing.T) {
 		}
 	}
 	found := func() string {
-		text := sh(t, tool(t, "wipefs", "util-linux"), "--no-act", c.Path)
+		text := sh(t, tool(t, "wipefs"), "--no-act", c.Path)
 		for _, p := range c.Contents.Partitions {
-			text += sh(t, "sh", "-c", `"$0" --probe --offset "$1" --size 32M "$2" || test $? = 2`, tool(t, "blkid", "util-linux"), fmt.Sprint(p.StartBytes), c.Path)
+			text += sh(t, "sh", "-c", `"$0" --probe --offset "$1" --size 32M "$2" || test $? = 2`, tool(t, "blkid"), fmt.Sprint(p.StartBytes), c.Path)
 		}
 		for _, at := range labels {
 			b := make([]byte, len(label))

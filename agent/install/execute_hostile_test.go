@@ -14,7 +14,7 @@ import (
 // itself.
 func TestNothingOfAnImageIsRun(t *testing.T) {
 	image := gptImage(t, 33*mib)
-	mke2fs := tool(t, "mke2fs", "e2fsprogs")
+	mke2fs := tool(t, "mke2fs")
 	dir := t.TempDir()
 	mark := filepath.Join(dir, "pwned")
 	script := []byte("#!/bin/sh\necho \"$0\" >> " + mark + "\n")

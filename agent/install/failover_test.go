@@ -12,26 +12,28 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/lpmos/lpmos/agent"
 	"github.com/lpmos/lpmos/agent/grant/granttest"
 	"github.com/lpmos/lpmos/agent/pin/pintest"
 	"github.com/lpmos/lpmos/agent/share"
+	"github.com/lpmos/lpmos/agent/transport/transporttest"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// silence is how long the agent of these tests waits for a reply. With much less, it gives up on nodes
-// that are only slow, and rightly repeats what it has told them.
+// silence is how long the agent of these tests waits for a reply.
 const silence = 2 * time.Second
 
 // cluster is the state shared by all nodes of a test.
 type cluster struct {
-	t      *testing.T
-	src    *memSource
-	grant  wire.SignedGrant
-	grants *granttest.Authority
-	nodes  []*node
+	t       *testing.T
+	src     *memSource
+	grant   wire.SignedGrant
+	grants  *granttest.Authority
+	nodes   []*node
+	network transporttest.Network
 
 	mu      sync.Mutex
 	reports int
@@ -61,13 +63,10 @@ func newCluster(t *testing.T, src *memSource, nodes int) *cluster {
 	c.grant = c.grants.Sign(c.grants.Fill(g))
 	for range nodes {
 		n := &node{c: c, free: make(chan struct{})}
-		n.srv = httptest.NewUnstartedServer(n)
-		n.url = "https://" + n.srv.Listener.Addr().String()
+		n.srv = c.network.Server(n, c.trust.Certificate(nil))
+		n.url = n.srv.URL
 		t.Cleanup(func() { n.srv.CloseClientConnections(); close(n.free); n.srv.Close() })
 		c.nodes = append(c.nodes, n)
-	}
-	for _, n := range c.nodes { // each knows all nodes before its first request
-		c.trust.Start(n.srv)
 	}
 	return c
 }
@@ -218,14 +217,14 @@ func (m *machine) Install(ctx context.Context, g wire.Grant, allowed func() erro
 	})
 }
 
-// everyMoment, set by the build tag long, also fails the node early and late in the download, and cuts the
-// power of a mirror at every write.
-var everyMoment bool
-
 // An install survives losing its node, whenever and however that happens: it succeeds quickly and
 // refetches no verified chunk.
 func TestAnInstallOutlivesItsNode(t *testing.T) {
 	t.Parallel()
+	outliveTheNode(t, false)
+}
+
+func outliveTheNode(t *testing.T, everyMoment bool) {
 	kill := func(c *cluster) { c.nodes[0].kill() }
 	src := newSource(t, gptImage(t, 41*mib), 512)
 	freeze := func(c *cluster) { c.nodes[0].frozen.Store(true) }
@@ -250,48 +249,50 @@ func TestAnInstallOutlivesItsNode(t *testing.T) {
 			continue
 		}
 		t.Run(tc.name, func(t *testing.T) {
-			c := newCluster(t, src, 3)
-			m := &machine{c: c, disk: newMemDisk(64*mib, 512), whole: map[string]int{}}
-			if tc.chunk > 0 {
-				c.at[tc.chunk] = func() { tc.what(c) }
-			} else {
-				m.reading = func() { tc.what(c) }
-			}
-			var console bytes.Buffer
-			a, err := agent.New(agent.Config{
-				Nodes: c.urls()[:1], Trust: c.trust.Verifier(), MAC: "52:54:00:00:00:01", Silence: silence, Collect: func() wire.Inventory { return wire.Inventory{} },
-				Grants: c.grants.Checker(), Installer: m, Console: agent.NewConsole(&console, time.Now),
-				Sleep: func(ctx context.Context, d time.Duration) error { // the requested sleep, ten times as fast
-					select {
-					case <-time.After(d / 10):
-						return nil
-					case <-ctx.Done():
-						return ctx.Err()
-					}
-				},
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			begin := time.Now()
-			out, err := a.Run(ctx)
-			if err != nil || out != agent.OutcomeInstalled {
-				t.Fatalf("%s, %v\n%s", out, err, console.String())
-			}
-			t.Logf("ended after %v", time.Since(begin).Round(time.Millisecond))
-			if got := strings.Join(c.status, " "); got != "installing completed" {
-				t.Errorf("the nodes were told %q", got)
-			}
-			if c.reports != 1 {
-				t.Errorf("%d reports: the session was good at every node", c.reports)
-			}
-			for i := range c.src.members {
-				if n := m.whole[fmt.Sprint(i)]; n != 1 {
-					t.Errorf("chunk %d was fetched %d times", i, n)
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, src, 3)
+				m := &machine{c: c, disk: newMemDisk(64*mib, 512), whole: map[string]int{}}
+				if tc.chunk > 0 {
+					c.at[tc.chunk] = func() { tc.what(c) }
+				} else {
+					m.reading = func() { tc.what(c) }
 				}
-			}
+				var console bytes.Buffer
+				a, err := agent.New(agent.Config{
+					Nodes: c.urls()[:1], Trust: c.trust.Verifier(), MAC: "52:54:00:00:00:01", Silence: silence, Dial: c.network.Dial, Collect: func() wire.Inventory { return wire.Inventory{} },
+					Grants: c.grants.Checker(), Installer: m, Console: agent.NewConsole(&console, time.Now),
+					Sleep: func(ctx context.Context, d time.Duration) error { // the requested sleep, ten times as fast
+						select {
+						case <-time.After(d / 10):
+							return nil
+						case <-ctx.Done():
+							return ctx.Err()
+						}
+					},
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				begin := time.Now()
+				out, err := a.Run(ctx)
+				if err != nil || out != agent.OutcomeInstalled {
+					t.Fatalf("%s, %v\n%s", out, err, console.String())
+				}
+				t.Logf("ended after %v", time.Since(begin).Round(time.Millisecond))
+				if got := strings.Join(c.status, " "); got != "installing completed" {
+					t.Errorf("the nodes were told %q", got)
+				}
+				if c.reports != 1 {
+					t.Errorf("%d reports: the session was good at every node", c.reports)
+				}
+				for i := range c.src.members {
+					if n := m.whole[fmt.Sprint(i)]; n != 1 {
+						t.Errorf("chunk %d was fetched %d times", i, n)
+					}
+				}
+			})
 		})
 	}
 }

@@ -39,7 +39,7 @@ func readyImage(t testing.TB, name string, sector, room int) []byte {
 	path, tree := sparse(t, size), t.TempDir()
 	must(t, os.Mkdir(filepath.Join(tree, "etc"), 0o700))
 	must(t, os.WriteFile(filepath.Join(tree, "etc/os-release"), []byte("PRETTY_NAME="+name+"\n"), 0o600))
-	sh(t, tool(t, "mke2fs", "e2fsprogs"), "-qF", "-text4", "-b4096", "-O^has_journal", "-d", tree,
+	sh(t, tool(t, "mke2fs"), "-qF", "-text4", "-b4096", "-O^has_journal", "-d", tree,
 		fmt.Sprint("-Eoffset=", rootAt), path, fmt.Sprint((rootBytes-room)/4096))
 	esp, err := disk.MakeFAT(espBytes-room, sector, 0, "ESP", 1, nil)
 	must(t, err)

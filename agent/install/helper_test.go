@@ -11,24 +11,21 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
-// tool returns the path of a program the test checks results with.
-func tool(t testing.TB, name, pkg string) string {
+// tool names a program that the test needs.
+func tool(t testing.TB, name string) string {
 	t.Helper()
-	for _, dir := range []string{"/usr/sbin/", "/sbin/", "/usr/bin/"} {
-		if _, err := os.Stat(dir + name); err == nil {
-			return dir + name
-		}
-	}
-	t.Skipf("%s is missing: apt-get install %s", name, pkg)
-	return ""
+	testkit.Need(t, name)
+	return name
 }
 
 // sh runs a program and fails the test when it does.
@@ -63,7 +60,7 @@ func gptImage(t testing.TB, size int) []byte {
 	if err := os.WriteFile(path, make([]byte, size), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	sh(t, tool(t, "sgdisk", "gdisk"), "-a1",
+	sh(t, tool(t, "sgdisk"), "-a1",
 		"-n1:2048:4095", "-t1:ef02", "-n2:4096:20479", "-t2:ef00", "-n3:24576:0", "-t3:8300", path)
 	image, err := os.ReadFile(path)
 	if err != nil {
@@ -133,6 +130,7 @@ func gz(t testing.TB, raw []byte) []byte { return gzLevel(t, raw, gzip.NoCompres
 func gzLevel(t testing.TB, raw []byte, level int) []byte {
 	t.Helper()
 	var b bytes.Buffer
+	b.Grow(len(raw) + 1024)
 	w, err := gzip.NewWriterLevel(&b, level)
 	if err != nil {
 		t.Fatal(err)
@@ -237,9 +235,8 @@ type memDisk struct {
 	sector int
 
 	mu         sync.Mutex
-	view       []byte // what reads see
-	medium     []byte // what has been synced
-	pending    []memWrite
+	view       []byte        // what reads see
+	pending    []cachedWrite // not synced; with their bytes only if the power is to go
 	writes     int
 	writesLeft int // negative: forever
 	dead       bool
@@ -247,13 +244,8 @@ type memDisk struct {
 	spoil func(off int64, p []byte) []byte
 }
 
-type memWrite struct {
-	off int64
-	p   []byte
-}
-
 func newMemDisk(size, sector int) *memDisk {
-	return &memDisk{sector: sector, view: make([]byte, size), medium: make([]byte, size), writesLeft: -1}
+	return &memDisk{sector: sector, view: make([]byte, size), writesLeft: -1}
 }
 
 func (d *memDisk) ReadAt(p []byte, off int64) (int, error) {
@@ -277,12 +269,15 @@ func (d *memDisk) WriteAt(p []byte, off int64) (int, error) {
 	}
 	d.writesLeft--
 	d.writes++
-	p = bytes.Clone(p)
 	if d.spoil != nil {
-		p = d.spoil(off, p)
+		p = d.spoil(off, bytes.Clone(p))
+	}
+	w := cachedWrite{off: off}
+	if d.writesLeft >= 0 {
+		w.before, w.after = bytes.Clone(d.view[off:][:len(p)]), bytes.Clone(p)
 	}
 	copy(d.view[off:], p)
-	d.pending = append(d.pending, memWrite{off, p})
+	d.pending = append(d.pending, w)
 	return len(p), nil
 }
 
@@ -297,9 +292,6 @@ func (d *memDisk) Sync() error {
 	if d.dead {
 		return errPower
 	}
-	for _, w := range d.pending {
-		copy(d.medium[w.off:], w.p)
-	}
 	d.pending = nil
 	return nil
 }
@@ -307,20 +299,23 @@ func (d *memDisk) Sync() error {
 // afterPowerLoss is the disk as it comes up again: of each write that was not
 // synced, any of its sectors may be there.
 func (d *memDisk) afterPowerLoss(r *rand.Rand) *memDisk {
+	for _, w := range slices.Backward(d.pending) {
+		copy(d.view[w.off:], w.before)
+	}
 	for _, w := range d.pending {
 		switch r.IntN(3) {
 		case 0:
 		case 1:
-			copy(d.medium[w.off:], w.p)
+			copy(d.view[w.off:], w.after)
 		case 2:
-			for at := 0; at < len(w.p); at += d.sector {
+			for at := 0; at < len(w.after); at += d.sector {
 				if r.IntN(2) == 0 {
-					copy(d.medium[int(w.off)+at:], w.p[at:at+d.sector])
+					copy(d.view[int(w.off)+at:], w.after[at:at+d.sector])
 				}
 			}
 		}
 	}
-	return &memDisk{sector: d.sector, view: bytes.Clone(d.medium), medium: d.medium, writesLeft: -1}
+	return &memDisk{sector: d.sector, view: d.view, writesLeft: -1}
 }
 
 func (d *memDisk) DropCache()    {}

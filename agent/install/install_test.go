@@ -37,6 +37,9 @@ func sameBut(t testing.TB, disk, image []byte, changed []Range) {
 			clear(have[r.Offset:end])
 		}
 	}
+	if bytes.Equal(want, have) {
+		return
+	}
 	for i := range want {
 		if want[i] != have[i] {
 			t.Fatalf("byte %d differs from the image and is in no range of %v", i, changed)
@@ -70,15 +73,15 @@ func TestInstallOnAPlainFile(t *testing.T) {
 	}
 	sameBut(t, disk, image, changed)
 
-	if out := sh(t, tool(t, "sgdisk", "gdisk"), "-v", path); !strings.Contains(out, "No problems found") {
+	if out := sh(t, tool(t, "sgdisk"), "-v", path); !strings.Contains(out, "No problems found") {
 		t.Errorf("sgdisk -v:\n%s", out)
 	}
-	info := sh(t, tool(t, "sgdisk", "gdisk"), "-p", path)
+	info := sh(t, tool(t, "sgdisk"), "-p", path)
 	if !strings.Contains(info, "LPMOS-SEED") {
 		t.Errorf("no seed partition:\n%s", info)
 	}
 	// The root partition ends where the seed begins.
-	root := sh(t, tool(t, "sgdisk", "gdisk"), "-i3", path)
+	root := sh(t, tool(t, "sgdisk"), "-i3", path)
 	if want := "Last sector: 182271 "; !strings.Contains(root, want) {
 		t.Errorf("root partition, want %q:\n%s", want, root)
 	}
@@ -88,8 +91,8 @@ func TestInstallOnAPlainFile(t *testing.T) {
 	if err := os.WriteFile(seed, disk[off:off+seedBytes], 0o600); err != nil {
 		t.Fatal(err)
 	}
-	sh(t, tool(t, "fsck.fat", "dosfstools"), "-n", seed)
-	meta := sh(t, tool(t, "mtype", "mtools"), "-i", seed, "::meta-data")
+	sh(t, tool(t, "fsck.fat"), "-n", seed)
+	meta := sh(t, tool(t, "mtype"), "-i", seed, "::meta-data")
 	if want := "instance-id: \"task-1-3\"\nlocal-hostname: \"node1\"\n" + `public-keys: ["ssh-ed25519 AAAA \"me\""]` + "\n"; meta != want {
 		t.Errorf("meta-data is %q, want %q", meta, want)
 	}

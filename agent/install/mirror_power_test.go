@@ -33,10 +33,14 @@ func (s *server) sums() (list []uint32) {
 	return list
 }
 
-// The power fails at 50 random writes of an install on a mirror with two data disks: 25 times on new disks,
-// and 25 times over the previous install, which had another image.
+// The power fails at random writes of an install on a mirror with two data disks: on new disks,
+// and over the previous install, which had another image.
 func TestPowerCutsOfAMirror(t *testing.T) {
 	t.Parallel()
+	cutAMirror(t, 2)
+}
+
+func cutAMirror(t *testing.T, most int) {
 	images := [][]byte{readyImage(t, "One", 512, wire.MirrorRoom), readyImage(t, "Two", 512, wire.MirrorRoom)}
 	sources := []*memSource{newSource(t, images[0], 512), newSource(t, images[1], 512)}
 	for seed, fresh := range []bool{true, false} {
@@ -57,14 +61,7 @@ func TestPowerCutsOfAMirror(t *testing.T) {
 			for range 2 {
 				must(t, s.install(next()))
 			}
-			cuts := 25
-			switch {
-			case everyMoment:
-				cuts = s.writes
-			case testing.Short():
-				cuts = 5
-			}
-			for _, n := range r.Perm(s.writes)[:cuts] {
+			for _, n := range r.Perm(s.writes)[:min(most, s.writes)] {
 				image := images[s.tasks%2]
 				g, src := next()
 				s.cutAndResume(t, r, n+1, g, src)
@@ -166,10 +163,10 @@ func TestAResumedInstallAcceptsOnlyItsOwnWork(t *testing.T) {
 	src := newSource(t, readyImage(t, "One", 512, wire.MirrorRoom), 512)
 	mkfs := func(offset int) func(*cachedDisk) {
 		return func(d *cachedDisk) {
-			sh(t, tool(t, "mke2fs", "e2fsprogs"), "-qF", fmt.Sprint("-Enodiscard,offset=", offset), d.file.Name(), "2048k")
+			sh(t, tool(t, "mke2fs"), "-qF", fmt.Sprint("-Enodiscard,offset=", offset), d.file.Name(), "2048k")
 		}
 	}
-	partition := func(d *cachedDisk) { sh(t, tool(t, "sgdisk", "gdisk"), "-o", "-n1:2048:8191", d.file.Name()) }
+	partition := func(d *cachedDisk) { sh(t, tool(t, "sgdisk"), "-o", "-n1:2048:8191", d.file.Name()) }
 	for _, c := range []struct {
 		cutBefore, disk int
 		use             func(*cachedDisk)

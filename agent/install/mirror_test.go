@@ -73,7 +73,7 @@ func TestToolsAcceptAMirror(t *testing.T) {
 	for _, sector := range []int{512, 4096} {
 		t.Run(fmt.Sprint(sector), func(t *testing.T) {
 			t.Parallel()
-			mdadm, blkid, sgdisk := tool(t, "mdadm", "mdadm"), tool(t, "blkid", "util-linux"), tool(t, "sgdisk", "gdisk")
+			mdadm, blkid, sgdisk := tool(t, "mdadm"), tool(t, "blkid"), tool(t, "sgdisk")
 			image := readyImage(t, "One", sector, wire.MirrorRoom)
 			src, s := newSource(t, image, sector), newServer(t, sector, 33*mib+8192, 28*mib)
 			s.disks[0].soil(0xaa)

@@ -3,6 +3,7 @@ package install
 import (
 	"bytes"
 	"errors"
+	"math"
 	"math/rand/v2"
 	"testing"
 
@@ -28,7 +29,7 @@ func newTwoDisks(t *testing.T) *twoDisks {
 	}
 	noise(m.old.view, 7)
 	copy(m.old.view[mib:], seed)
-	copy(m.old.medium, m.old.view)
+	m.target.writesLeft = math.MaxInt // its power may go with the other disk's
 	m.before = bytes.Clone(m.old.view)
 	m.grant = grantFor(m.source.man, m.target.Size(), wire.Contents{})
 	old := m.oldDisk()
@@ -85,7 +86,7 @@ func TestOnlyTheLabelOfAnOldSeedChanges(t *testing.T) {
 		if err != nil || !hasMBR(m.target.view) {
 			t.Fatalf("after %d writes: %v", writes, err)
 		}
-		if want := bytes.ReplaceAll(m.before, []byte("cidata     "), []byte("cidata-old ")); !bytes.Equal(m.old.medium, want) || bytes.Equal(want, m.before) {
+		if want := bytes.ReplaceAll(m.before, []byte("cidata     "), []byte("cidata-old ")); len(m.old.pending) != 0 || !bytes.Equal(m.old.view, want) || bytes.Equal(want, m.before) {
 			t.Errorf("after %d writes the old disk differs in more or less than its label", writes)
 		}
 	}

@@ -25,7 +25,7 @@ func newSystem(t *testing.T, userData string) system {
 	s.write("/etc/cloud/cloud.cfg", "system_info: {default_user: {name: debian}}")
 	s.write("/etc/cloud/cloud.cfg.d/10_vendor.cfg", "system_info: {default_user: {name: admin}}")
 	s.write("/etc/cloud/cloud.cfg.d/20_other.cfg", "datasource_list: [NoCloud]")
-	s.write("/bin/cloud-init", "#! "+tool(t, "python3", "python3-yaml")+" -s\n")
+	s.write("/bin/cloud-init", "#! "+tool(t, "python3")+" -s\n")
 	return s
 }
 
@@ -51,7 +51,7 @@ func (s system) run(script string) string {
 func (s system) byPyYAML(name string) string {
 	s.t.Helper()
 	const convert = `import json, sys, yaml; print(json.dumps(yaml.safe_load(open(sys.argv[1], "rb")), sort_keys=True), end="")`
-	return sh(s.t, tool(s.t, "python3", "python3-yaml"), "-c", convert, filepath.Join(s.root, name))
+	return sh(s.t, tool(s.t, "python3"), "-c", convert, filepath.Join(s.root, name))
 }
 
 func TestTheKeysGetAnAccountBesideTheUsersOfTheUserData(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // documents are the seed's files, by name.
@@ -118,14 +119,14 @@ func TestTheInstalledSystemTellsAnyNode(t *testing.T) {
 	if err := os.WriteFile(script, []byte(parts["text/x-shellscript"]), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	tool(t, "python3", "python3")
+	tool(t, "python3")
 	sh(t, script) // as cloud-init runs it
 	select {
 	case got := <-told:
 		if !strings.HasPrefix(got, "POST /up/tok ") || !strings.Contains(got, "instance_id=task-1-3&hostname=") {
 			t.Errorf("told %q", got)
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Fatal("no node was told")
 	}
 }

@@ -204,10 +204,10 @@ func TestInstallOn4KnDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	sameBut(t, written, image, changed)
-	if out := sh(t, tool(t, "sgdisk", "gdisk"), "-v", dev); !strings.Contains(out, "No problems found") {
+	if out := sh(t, tool(t, "sgdisk"), "-v", dev); !strings.Contains(out, "No problems found") {
 		t.Errorf("sgdisk -v:\n%s", out)
 	}
-	if out := sh(t, tool(t, "sgdisk", "gdisk"), "-i2", dev); !strings.Contains(out, fmt.Sprintf("Last sector: %d ", (size-seedFromEnd)/4096-1)) {
+	if out := sh(t, tool(t, "sgdisk"), "-i2", dev); !strings.Contains(out, fmt.Sprintf("Last sector: %d ", (size-seedFromEnd)/4096-1)) {
 		t.Errorf("the root partition is\n%s", out)
 	}
 }

@@ -91,7 +91,9 @@ func isZero(d Device, off, n int64) (bool, error) {
 }
 
 // allZero reads whole words. Comparing with a page of zeros would take vector instructions, which are slow
-// where they are emulated.
+// where they are emulated. The race detector would check each byte by itself, for most of the tests' time.
+//
+//go:norace
 func allZero(b []byte) bool {
 	le := binary.LittleEndian
 	for ; len(b) > 64; b = b[64:] {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 const (
@@ -26,11 +27,8 @@ const (
 // tool runs a system tool, or skips the test where it is missing.
 func tool(t *testing.T, name string, args ...string) {
 	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		t.Skipf("%s is not installed", name)
-	}
-	if out, err := exec.Command(path, args...).CombinedOutput(); err != nil {
+	testkit.Need(t, name)
+	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
 		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
 	}
 }

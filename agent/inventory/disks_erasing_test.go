@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/erase/erasetest"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // scsiDisk is sda in sysfs, behind a controller with this driver.
@@ -108,11 +109,7 @@ func TestADiskThatHangsHoldsUpNoReport(t *testing.T) {
 		t.Errorf("it was asked %d times", questions.Load())
 	}
 	close(answer)
-	for deadline := time.Now().Add(time.Minute); Collect(opt).Disks[0].Erasing == nil; {
-		if time.Now().After(deadline) {
-			t.Fatal("its late answer is never reported")
-		}
-	}
+	testkit.Until(t, "its late answer is reported", func() bool { return Collect(opt).Disks[0].Erasing != nil })
 }
 
 func TestNamespacesWithoutIDsAreToldApartByTheirNumbers(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 func write(t *testing.T, root, name, content string) {
@@ -93,7 +94,7 @@ func TestASmallDiskIsReadWhole(t *testing.T) {
 func TestALargeDiskIsReadAllOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 18_000_000_000_000
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 		defer cancel()
 		var hundredths [100]bool
 		got := tryDisk(ctx, wire.Disk{SizeBytes: size}, fakeDisk(func(offset int64) error {

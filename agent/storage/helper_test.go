@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 const mib = 1 << 20
@@ -50,13 +51,12 @@ func newMachine(t *testing.T, plan wire.Storage, homes ...string) *machine {
 
 func tool(t *testing.T, name string) string {
 	t.Helper()
-	for _, dir := range []string{"/usr/bin/", "/usr/sbin/", "/bin/", "/sbin/"} {
-		if _, err := os.Stat(dir + name); err == nil {
-			return dir + name
-		}
+	testkit.Need(t, name)
+	path, err := exec.LookPath(name)
+	if err != nil {
+		t.Fatal(err)
 	}
-	t.Skipf("%s is missing: run ./build-deps", name)
-	return ""
+	return path
 }
 
 func (m *machine) do(err error) {

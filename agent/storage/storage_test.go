@@ -5,13 +5,12 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 func TestTheScriptPassesShellcheck(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	testkit.Slow(t)
 	(&machine{t: t}).tool("", "shellcheck", "lpmos-disks.sh")
 }
 

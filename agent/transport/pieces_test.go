@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // markedBody notes the socket's low-water mark at each read.
@@ -73,7 +74,7 @@ func TestATrickleIsNoStall(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	c := New(nil, 10*time.Second, nil)
+	c := New(nil, testkit.Patience, nil)
 	resp, err := c.Do(t.Context(), nil, "GET", server.URL, nil)
 	if err != nil {
 		t.Fatal(err)

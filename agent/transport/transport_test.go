@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/transport/transporttest"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -170,87 +171,96 @@ func TestContextEndsARequest(t *testing.T) {
 }
 
 func TestSilenceEndsARequest(t *testing.T) {
-	release := make(chan struct{})
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Length", "5")
-		w.(http.Flusher).Flush()
-		<-release
-	}))
-	defer srv.Close()
-	defer close(release)
-	resp, err := New(nil, 50*time.Millisecond, nil).Do(t.Context(), nil, "GET", srv.URL, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var timeout net.Error
-	if _, err := io.ReadAll(resp.Body); !errors.As(err, &timeout) || !timeout.Timeout() {
-		t.Fatalf("error %v, want a timeout", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		release := make(chan struct{})
+		var network transporttest.Network
+		srv := network.Server(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Length", "5")
+			w.(http.Flusher).Flush()
+			<-release
+		}))
+		defer srv.Close()
+		defer close(release)
+		resp, err := New(nil, 50*time.Millisecond, network.Dial).Do(t.Context(), nil, "GET", srv.URL, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var timeout net.Error
+		if _, err := io.ReadAll(resp.Body); !errors.As(err, &timeout) || !timeout.Timeout() {
+			t.Fatalf("error %v, want a timeout", err)
+		}
+	})
 }
 
 // A busy node says so periodically, and the client waits. It does not wait for a stopped, silent one.
 func TestAPeerThatSaysItIsAtWorkIsWaitedFor(t *testing.T) {
-	const stall = 300 * time.Millisecond
-	stopped := make(chan struct{})
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		for range 8 {
-			time.Sleep(stall / 4)
-			w.WriteHeader(http.StatusProcessing)
+	synctest.Test(t, func(t *testing.T) {
+		const stall = 300 * time.Millisecond
+		stopped := make(chan struct{})
+		var network transporttest.Network
+		srv := network.Server(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			for range 8 {
+				time.Sleep(stall / 4)
+				w.WriteHeader(http.StatusProcessing)
+			}
+			if r.URL.Path == "/stops" {
+				<-stopped
+			}
+			_, _ = io.WriteString(w, "done")
+		}))
+		defer srv.Close()
+		defer close(stopped)
+		c := New(nil, stall, network.Dial)
+		resp, err := c.Do(t.Context(), nil, "GET", srv.URL+"/works", nil)
+		if err != nil {
+			t.Fatalf("given up after %v without a word, which it never was: %v", stall, err)
 		}
-		if r.URL.Path == "/stops" {
-			<-stopped
+		if got, err := io.ReadAll(resp.Body); string(got) != "done" || err != nil {
+			t.Fatalf("%q, %v", got, err)
 		}
-		_, _ = io.WriteString(w, "done")
-	}))
-	defer srv.Close()
-	defer close(stopped)
-	c := New(nil, stall, nil)
-	resp, err := c.Do(t.Context(), nil, "GET", srv.URL+"/works", nil)
-	if err != nil {
-		t.Fatalf("given up after %v without a word, which it never was: %v", stall, err)
-	}
-	if got, err := io.ReadAll(resp.Body); string(got) != "done" || err != nil {
-		t.Fatalf("%q, %v", got, err)
-	}
-	var timeout net.Error
-	if _, err := c.Do(t.Context(), nil, "GET", srv.URL+"/stops", nil); !errors.As(err, &timeout) || !timeout.Timeout() {
-		t.Fatalf("error %v, want a timeout", err)
-	}
+		var timeout net.Error
+		if _, err := c.Do(t.Context(), nil, "GET", srv.URL+"/stops", nil); !errors.As(err, &timeout) || !timeout.Timeout() {
+			t.Fatalf("error %v, want a timeout", err)
+		}
+	})
 }
 
 // A peer that goes silent costs one wait, not one per pooled connection.
 func TestSilenceIsWaitedForOnce(t *testing.T) {
-	var frozen atomic.Bool
-	var asked atomic.Int32
-	stopped := make(chan struct{})
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if frozen.Load() {
-			asked.Add(1)
-			<-stopped
+	synctest.Test(t, func(t *testing.T) {
+		var frozen atomic.Bool
+		var asked atomic.Int32
+		stopped := make(chan struct{})
+		var network transporttest.Network
+		srv := network.Server(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if frozen.Load() {
+				asked.Add(1)
+				<-stopped
+			}
+			_, _ = io.Copy(w, r.Body)
+		}))
+		defer srv.Close()
+		defer close(stopped)
+		c := New(nil, 200*time.Millisecond, network.Dial)
+		var open []*http.Response
+		for range 4 { // at once, so that each has its connection
+			resp, err := c.Do(t.Context(), nil, "POST", srv.URL, []byte("x"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			open = append(open, resp)
 		}
-		_, _ = io.Copy(w, r.Body)
-	}))
-	defer srv.Close()
-	defer close(stopped)
-	c := New(nil, 200*time.Millisecond, nil)
-	var open []*http.Response
-	for range 4 { // at once, so that each has its connection
-		resp, err := c.Do(t.Context(), nil, "POST", srv.URL, []byte("x"))
-		if err != nil {
-			t.Fatal(err)
+		for _, resp := range open {
+			_, _ = io.ReadAll(resp.Body)
 		}
-		open = append(open, resp)
-	}
-	for _, resp := range open {
-		_, _ = io.ReadAll(resp.Body)
-	}
-	frozen.Store(true)
-	if _, err := c.Do(t.Context(), nil, "POST", srv.URL, nil); err == nil {
-		t.Fatal("answered")
-	}
-	if n := asked.Load(); n != 1 {
-		t.Errorf("a silent peer was asked %d times", n)
-	}
+		frozen.Store(true)
+		if _, err := c.Do(t.Context(), nil, "POST", srv.URL, nil); err == nil {
+			t.Fatal("answered")
+		}
+		if n := asked.Load(); n != 1 {
+			t.Errorf("a silent peer was asked %d times", n)
+		}
+	})
 }
 
 func TestAPeerThatIsSilentInItsHandshakeIsLeft(t *testing.T) {

@@ -1,4 +1,4 @@
-//go:build ignition
+//go:build system
 
 package install
 
@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // These tests mount with this host's kernel, and so need root.
@@ -29,6 +30,8 @@ type ignitionDisk struct {
 
 // newIgnitionDisk calls fill with the folder that becomes the file system.
 func newIgnitionDisk(t *testing.T, fill func(dir string) error) ignitionDisk {
+	testkit.NeedRoot(t)
+	testkit.Need(t, "sgdisk", "mke2fs")
 	dir, files := t.TempDir(), t.TempDir()
 	if err := fill(files); err != nil {
 		t.Fatal(err)

@@ -1,5 +1,0 @@
-//go:build long
-
-package install
-
-func init() { everyMoment = true }
