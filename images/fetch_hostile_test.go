@@ -131,7 +131,7 @@ func TestDNSThatFlips(t *testing.T) {
 	_, port, _ := net.SplitHostPort(inside)
 	l, err := net.Listen("tcp", "127.0.0.2:"+port)
 	if err != nil {
-		t.Skip("the port is taken at the other address: ", err)
+		t.Fatal("the port is taken at the other address: ", err)
 	}
 	good := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "image") })}}
 	good.Start()

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // systemDisk writes a disk of 2 GB that holds what is installed on this machine, each
@@ -99,9 +100,7 @@ func importFile(b *testing.B, path string) string {
 //
 //	go test ./images -run '^$' -bench Import -benchtime 1x
 func BenchmarkImport(b *testing.B) {
-	if _, err := exec.LookPath("qemu-img"); err != nil {
-		b.Skip("qemu-img is not installed")
-	}
+	testkit.Need(b, "qemu-img")
 	dir := b.TempDir()
 	raw := filepath.Join(dir, "disk.raw")
 	systemDisk(b, raw)

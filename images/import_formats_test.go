@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // member is a file in an archive.
@@ -69,9 +70,7 @@ func zipOf(t testing.TB, method uint16, members ...member) []byte {
 // run pipes in through a program, or skips the test if that is not installed.
 func run(t testing.TB, in []byte, name string, args ...string) []byte {
 	t.Helper()
-	if _, err := exec.LookPath(name); err != nil {
-		t.Skipf("%s is not installed", name)
-	}
+	testkit.Need(t, name)
 	cmd := exec.Command(name, args...)
 	cmd.Stdin = bytes.NewReader(in)
 	out, err := cmd.Output()
@@ -106,11 +105,12 @@ func fixedVHD(raw []byte) []byte {
 	return append(bytes.Clone(raw), footer...)
 }
 
-// largeDisks, set by the build tag long, tries every format with a disk of several chunks.
-var largeDisks bool
-
 // An image has the digest of its raw disk in any format, whether the file is uploaded or local.
 func TestImportTakesEveryForm(t *testing.T) {
+	importEveryForm(t, false)
+}
+
+func importEveryForm(t *testing.T, largeDisks bool) {
 	raw := diskImage(2*wire.ChunkBytes+8192, 3)
 	if !largeDisks {
 		raw = slices.Concat(diskImage(512<<10, 3)[:504<<10], raw[len(raw)-8192:])

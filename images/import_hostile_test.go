@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // Chunks and manifests must match their names, however files were swapped.
@@ -71,9 +72,7 @@ func TestSwappedAndReplayed(t *testing.T) {
 // files is refused by its first bytes, whatever it is called and however it is packed,
 // even when it begins a good disk.
 func TestFormatConfusion(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	testkit.Slow(t)
 	at := func(offset int, magic string) []byte {
 		raw := diskImage(128<<10, 1) // with a partition table
 		copy(raw[offset:], magic)
@@ -140,9 +139,7 @@ func bomb(t *testing.T, kind compression) io.Reader {
 
 // Input that unpacks past the limit, or demands more memory than it could need, is rejected.
 func TestBombs(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	testkit.Slow(t)
 	refusedWith := func(name string, file io.Reader, mostRead int64, want ...string) {
 		t.Helper()
 		dir := t.TempDir()

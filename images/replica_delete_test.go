@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 func TestANodeThatWasAwayCatchesUpBothWays(t *testing.T) {
@@ -16,15 +17,15 @@ func TestANodeThatWasAwayCatchesUpBothWays(t *testing.T) {
 	_, gone := s.imported(0, old)
 	away := s.nodes[1]
 	stop := away.run()
-	eventually(t, "it has the image", func() bool { return away.store.Holdings()[gone].Whole() })
+	testkit.Until(t, "it has the image", func() bool { return away.store.Holdings()[gone].Whole() })
 	stop()
 
 	s.want()
 	_, digest := s.imported(0, fresh)
 	away.open()
 	away.run()
-	eventually(t, "it has the new image", func() bool { return away.store.Holdings()[digest].Whole() })
-	eventually(t, "it has not the old one any more", func() bool { return len(away.store.Manifests()) == 1 })
+	testkit.Until(t, "it has the new image", func() bool { return away.store.Holdings()[digest].Whole() })
+	testkit.Until(t, "it has not the old one any more", func() bool { return len(away.store.Manifests()) == 1 })
 	away.has(digest, fresh)
 }
 
@@ -128,9 +129,9 @@ func TestAnImageIsDeletedWhileItIsCopied(t *testing.T) {
 		<-reached
 	}
 	s.want()
-	eventually(t, "the manifest is gone", func() bool { return len(to.store.Manifests()) == 0 })
+	testkit.Until(t, "the manifest is gone", func() bool { return len(to.store.Manifests()) == 0 })
 	close(gate)
-	eventually(t, "the chunks under way have landed", func() bool {
+	testkit.Until(t, "the chunks under way have landed", func() bool {
 		to.replica.mu.Lock()
 		defer to.replica.mu.Unlock()
 		return len(to.replica.flights) == 0

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // site is several nodes with real stores that speak HTTP to each other, and a
@@ -48,14 +49,20 @@ type siteNode struct {
 // newSite makes n nodes, n0 and so on. change may alter their options.
 func newSite(t *testing.T, n int, change func(*ReplicatorOptions)) *site {
 	t.Helper()
+	return newSiteOn(t, httptest.NewServer, n, change)
+}
+
+// newSiteOn is newSite with another way to start servers.
+func newSiteOn(t *testing.T, serve func(http.Handler) *httptest.Server, n int, change func(*ReplicatorOptions)) *site {
+	t.Helper()
 	s := &site{t: t}
 	for i := range n {
 		node := &siteNode{site: s, id: "n" + string(rune('0'+i)), dir: t.TempDir(), space: 1 << 40, log: &captured{}, asked: map[string]int{}}
-		node.opts = ReplicatorOptions{Fleet: node, Self: node.id, Retry: time.Millisecond, Stall: 10 * time.Second}
+		node.opts = ReplicatorOptions{Fleet: node, Self: node.id, Retry: time.Millisecond, Stall: testkit.Patience}
 		if change != nil {
 			change(&node.opts)
 		}
-		node.srv = httptest.NewServer(http.HandlerFunc(node.serve))
+		node.srv = serve(http.HandlerFunc(node.serve))
 		t.Cleanup(node.srv.Close)
 		s.nodes = append(s.nodes, node)
 		node.open()
@@ -219,21 +226,6 @@ func (n *siteNode) machine(path string) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
 	n.replica.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
 	return w
-}
-
-// eventually waits until a condition holds.
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	limit := time.After(30 * time.Second)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !holds() {
-		select {
-		case <-tick.C:
-		case <-limit:
-			t.Fatalf("not within 30 s: %s", what)
-		}
-	}
 }
 
 // captured keeps what is logged at Warn and above.

@@ -4,13 +4,17 @@ import (
 	"bytes"
 	"errors"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/transport/transporttest"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 func TestImagesReachEveryNode(t *testing.T) {
@@ -81,7 +85,7 @@ func TestANodeThatIsStoppedGoesOnWhereItWas(t *testing.T) {
 	raw := diskImage(7*wire.ChunkBytes, 1)
 	_, digest := s.imported(0, raw)
 	stop := to.run()
-	eventually(t, "three chunks arrived", func() bool { return to.store.Holdings()[digest].Have == 3 })
+	testkit.Until(t, "three chunks arrived", func() bool { return to.store.Holdings()[digest].Have == 3 })
 	stop()
 
 	from.mu.Lock()
@@ -163,26 +167,30 @@ func TestANodeThatSendsRubbishIsPassedOver(t *testing.T) {
 }
 
 func TestASlowNodeIsPassedOver(t *testing.T) {
-	s := newSite(t, 3, func(o *ReplicatorOptions) { o.Stall = 300 * time.Millisecond })
-	raw := diskImage(6*wire.ChunkBytes, 1)
-	_, digest := s.imported(0, raw)
-	s.nodes[1].fault = func(w http.ResponseWriter, r *http.Request) bool {
-		w.Header().Set("Content-Length", "1000")
-		w.Write([]byte("so far"))
-		w.(http.Flusher).Flush()
-		<-r.Context().Done()
-		return true
-	}
-	reader := s.nodes[2]
-	eventually(t, "the image is here", func() bool { whole, _ := reader.pullAll(); return whole })
-	reader.has(digest, raw)
-	if reader.log.count("node=n1", errSlow.Error()) == 0 {
-		t.Errorf("nobody said that n1 is slow: %q", reader.log.lines)
-	}
-	// It is tried last for a while, rather than delaying every chunk.
-	if n := s.nodes[1].timesAsked("/x/chunk/"); n > 2*4 {
-		t.Errorf("n1 was asked %d times for chunks", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var network transporttest.Network
+		inMemory := func(h http.Handler) *httptest.Server { return network.Server(h) }
+		s := newSiteOn(t, inMemory, 3, func(o *ReplicatorOptions) { o.Stall = 300 * time.Millisecond })
+		raw := diskImage(6*wire.ChunkBytes, 1)
+		_, digest := s.imported(0, raw)
+		s.nodes[1].fault = func(w http.ResponseWriter, r *http.Request) bool {
+			w.Header().Set("Content-Length", "1000")
+			w.Write([]byte("so far"))
+			w.(http.Flusher).Flush()
+			<-r.Context().Done()
+			return true
+		}
+		reader := s.nodes[2]
+		testkit.Until(t, "the image is here", func() bool { whole, _ := reader.pullAll(); return whole })
+		reader.has(digest, raw)
+		if reader.log.count("node=n1", errSlow.Error()) == 0 {
+			t.Errorf("nobody said that n1 is slow: %q", reader.log.lines)
+		}
+		// It is tried last for a while, rather than delaying every chunk.
+		if n := s.nodes[1].timesAsked("/x/chunk/"); n > 2*4 {
+			t.Errorf("n1 was asked %d times for chunks", n)
+		}
+	})
 }
 
 func TestAChunkThatIsNowhereIsWaitedFor(t *testing.T) {
@@ -281,9 +289,9 @@ func TestEverythingAtOnce(t *testing.T) {
 	for range 2 {
 		_, gone := mustImport(t, s.nodes[1].store, other)
 		s.want(Want{Digest: digest}, Want{Digest: gone})
-		eventually(t, "n2 has begun", func() bool { return s.nodes[2].store.Holdings()[gone].Have > 0 })
+		testkit.Until(t, "n2 has begun", func() bool { return s.nodes[2].store.Holdings()[gone].Have > 0 })
 		s.want(Want{Digest: digest})
-		eventually(t, "it is gone everywhere", func() bool {
+		testkit.Until(t, "it is gone everywhere", func() bool {
 			for _, n := range s.nodes {
 				if _, err := n.store.Manifest(gone); !errors.Is(err, ErrNotFound) {
 					return false
@@ -293,7 +301,7 @@ func TestEverythingAtOnce(t *testing.T) {
 		})
 	}
 	for _, n := range s.nodes {
-		eventually(t, n.id+" has what is wanted", func() bool { return n.store.Holdings()[digest].Whole() })
+		testkit.Until(t, n.id+" has what is wanted", func() bool { return n.store.Holdings()[digest].Whole() })
 		n.has(digest, keep)
 		before := files(t, n.dir)
 		store := openStore(t, n.dir) // removes what nothing names

@@ -1,21 +1,32 @@
 package netboot
 
 import (
+	"fmt"
 	"testing"
-	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
-// patience is how long a test waits for what has to happen. Only a test that fails waits so long.
-const patience = 30 * time.Second
+// eventually waits until a check has no complaint, or ends the test with its last one.
+func eventually(t *testing.T, check func() error) {
+	t.Helper()
+	passes(t, testkit.Wait{}, check)
+}
+
+func passes(t *testing.T, wait testkit.Wait, check func() error) {
+	t.Helper()
+	var err error
+	wait.Explain = func() string { return err.Error() }
+	wait.Until(t, "the check passes", func() bool {
+		err = check()
+		return err == nil
+	})
+}
 
 // await waits for what a server does on its own time, such as counting a packet after it has answered.
 func (s *setup) await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("never: %s; %v", what, s.Stats())
-		}
-	}
+	testkit.Wait{Explain: func() string { return fmt.Sprint(s.Stats()) }}.Until(t, what, holds)
 }
 
 // awaitCount waits until a counter has reached n, and fails if it has gone beyond.

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
@@ -21,7 +22,7 @@ const fleetEnv = "LPMOS_TEST_FLEET"
 // A rack is powered on: every machine reaches the agent, no address is given
 // twice, and nothing is sent again.
 func TestARackPoweredOnAtOnce(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}
@@ -66,7 +67,7 @@ func TestFleetProcess(t *testing.T) {
 	if n, err := fmt.Sscan(os.Getenv(fleetEnv), &machines, &out); n != 2 || err != nil {
 		return // only does something when another test starts it
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	pw, err := pxeclient.OpenWire(ctx, "v1", func(_ context.Context, p netip.Prefix) error {
 		return exec.Command("ip", "address", "replace", p.String(), "dev", "v1").Run()

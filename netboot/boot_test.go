@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"context"
 	"net"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
@@ -31,7 +31,7 @@ func (s *setup) bootSim(t *testing.T) booter {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 		defer cancel()
 		c := pxeclient.Client{Shape: shape, MAC: hw, UUID: testUUID, Net: s.sim(mac), Timeout: 100 * time.Millisecond, ProxyWait: 50 * time.Millisecond}
 		return c.Boot(ctx)
@@ -138,18 +138,15 @@ func TestTwoMachinesHaveTwoAddresses(t *testing.T) {
 
 // A real dnsmasq gives the addresses; ours says what to boot and leases nothing.
 func TestBesideAnotherServerMachinesKeepItsAddress(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}
-	dnsmasq, err := exec.LookPath("dnsmasq")
-	if err != nil {
-		t.Skip("needs dnsmasq")
-	}
+	testkit.Need(t, "dnsmasq")
 	w := newEthernet(t)
 	s := newSetup(t, ModeProxy)
 	w.start(s)
-	startDnsmasq(t, w, dnsmasq)
+	startDnsmasq(t, w, "dnsmasq")
 	for _, shape := range []pxeclient.Shape{pxeclient.BIOS, pxeclient.UEFI, pxeclient.UEFIHTTP, pxeclient.IPXE, pxeclient.IPXEUEFI} {
 		res, err := w.boot(shape, macA)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
@@ -43,7 +44,7 @@ func newPair(t *testing.T, w *ethernet) *pair {
 			if err != nil {
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 			defer cancel()
 			n := &simPair{}
 			for i, s := range p.nodes {
@@ -137,7 +138,7 @@ func (n *simPair) HTTP(ctx context.Context, url string) ([]byte, error) {
 // its own share; when one is gone the other answers for it, and the agent knows
 // both from the beginning.
 func TestTwoNodesOnOneWire(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}

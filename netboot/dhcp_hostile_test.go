@@ -19,6 +19,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -294,11 +295,7 @@ func TestAMachineBootsInAFlood(t *testing.T) {
 	}
 	stop := context.AfterFunc(ctx, func() { flood.Process.Kill() })
 	defer func() { cancel(); stop(); flood.Process.Kill(); flood.Wait() }()
-	for end := time.Now().Add(30 * time.Second); s.Stats()["dhcp.drop.too many strangers"] == 0; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("there is no flood: %v", s.Stats())
-		}
-	}
+	s.await(t, "there is a flood", func() bool { return s.Stats()["dhcp.drop.too many strangers"] > 0 })
 	res, err := w.boot(pxeclient.BIOS, known)
 	if err != nil || res.Outcome != pxeclient.Kernel || res.Loader.Addr.Addr() != netip.MustParseAddr("10.77.0.42") {
 		t.Errorf("the known machine: %+v, %v", res, err)
@@ -389,7 +386,7 @@ func TestFloodProcess(t *testing.T) {
 
 // Another server on the network is reported, by card and address, within one probe.
 func TestRogueDHCPServer(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}
@@ -402,24 +399,16 @@ func TestRogueDHCPServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { rogue.Process.Kill(); rogue.Wait() }()
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		if _, err := os.Stat(ready); err == nil {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal("the other server did not start")
-		}
-	}
+	testkit.Until(t, "the other server has started", func() bool {
+		_, err := os.Stat(ready)
+		return err == nil
+	})
 	card := strings.Fields(w.inside("ip", "-br", "link", "show", "v1"))[2]
 	s := newSetup(t, ModeDHCP)
 	var seen heardOf
 	s.events = event.NewLog(rememberedMachines, rememberedEvents, seen.add)
 	w.start(s)
-	for end := time.Now().Add(30 * time.Second); len(s.Alarms()) == 0; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("no alarm: %v", s.Stats())
-		}
-	}
+	s.await(t, "there is an alarm", func() bool { return len(s.Alarms()) > 0 })
 	alarm := s.Alarms()[0]
 	if !strings.Contains(alarm, "10.77.0.66") || !strings.Contains(alarm, card) || !strings.Contains(alarm, "br0") || !strings.Contains(alarm, "what to boot") {
 		t.Errorf("the alarm does not say who it is: %s", alarm)

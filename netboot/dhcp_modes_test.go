@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/event"
 )
 
@@ -97,14 +97,12 @@ func TestWhenANodeFallsSilent(t *testing.T) {
 		t.Errorf("quiet %q before anybody was looked for", o.quiet())
 	}
 	o.look(time.Millisecond)
-	if err := eventually(t.Context(), func() error {
+	eventually(t, func() error {
 		if why := o.quiet(); why != "" {
 			return errors.New(why)
 		}
 		return nil
-	}); err != nil {
-		t.Error(err)
-	}
+	})
 }
 
 // proxyFrame is an answer without an address.
@@ -142,16 +140,13 @@ func (w *ethernet) leaseOn(t *testing.T, card string, more ...string) string {
 // A real server is up when this node starts. It gets the new machines and the alarm is red. Once it is
 // gone, this node serves them.
 func TestBesideDnsmasq(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}
-	dnsmasq, err := exec.LookPath("dnsmasq")
-	if err != nil {
-		t.Skip("dnsmasq is not installed")
-	}
+	testkit.Need(t, "dnsmasq")
 	w := newEthernet(t)
-	stop := startDnsmasq(t, w, dnsmasq)
+	stop := startDnsmasq(t, w, "dnsmasq")
 	s := newSetup(t, ModeDHCP)
 	s.cfg.look = lookFirst
 	w.start(s)
@@ -182,12 +177,9 @@ func TestBesideDnsmasqWhenToldTo(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	dnsmasq, err := exec.LookPath("dnsmasq")
-	if err != nil {
-		t.Skip("dnsmasq is not installed")
-	}
+	testkit.Need(t, "dnsmasq")
 	w := newEthernet(t)
-	startDnsmasq(t, w, dnsmasq)
+	startDnsmasq(t, w, "dnsmasq")
 	in := testInterface(ModeDHCP)
 	in.BesideOtherServer = true
 	s := newSetupAt(t, in, "10.77.0.1/24", nil)
@@ -199,14 +191,12 @@ func TestBesideDnsmasqWhenToldTo(t *testing.T) {
 		}
 	}
 	// The address is probed by ARP first, so dnsmasq is quicker.
-	if err := eventually(t.Context(), func() error {
+	eventually(t, func() error {
 		if s.Stats()["dhcp.offer"] == 0 {
 			return errors.New("no offer")
 		}
 		return nil
-	}); err != nil {
-		t.Error(err)
-	}
+	})
 	if st := s.Stats(); st["dhcp.nak"] != 0 {
 		t.Errorf("stats: %v", st)
 	}
@@ -217,12 +207,9 @@ func TestObserve(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	dnsmasq, err := exec.LookPath("dnsmasq")
-	if err != nil {
-		t.Skip("dnsmasq is not installed")
-	}
+	testkit.Need(t, "dnsmasq")
 	w := newEthernet(t)
-	startDnsmasq(t, w, dnsmasq)
+	startDnsmasq(t, w, "dnsmasq")
 	s := newSetup(t, ModeObserve)
 	w.start(s)
 	for _, port := range []int{67, 69, 4011} {
@@ -237,7 +224,7 @@ func TestObserve(t *testing.T) {
 		t.Fatal("dnsmasq gave nothing")
 	}
 	var said []string
-	if err := eventually(t.Context(), func() error {
+	eventually(t, func() error {
 		said = nil
 		for _, one := range s.Events().Recent(99) {
 			said = append(said, one.Text)
@@ -255,9 +242,7 @@ func TestObserve(t *testing.T) {
 			}
 		}
 		return nil
-	}); err != nil {
-		t.Errorf("%v; said\n%s", err, strings.Join(said, "\n"))
-	}
+	})
 	for name := range s.Stats() {
 		if !strings.HasPrefix(name, "observe.") {
 			t.Errorf("an observer did something else: %v", s.Stats())

@@ -8,13 +8,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -302,7 +302,7 @@ func (w *ethernet) behindRouter() (router string) {
 	in("ip", "link", "add", "m0", "type", "veth", "peer", "name", "m1")
 	in("ip", "address", "add", "10.79.0.1/24", "dev", "m0")
 	in("ip", "link", "set", "m0", "up")
-	in("ip", "link", "set", "m1", "netns", strconv.Itoa(w.pid))
+	in("ip", "link", "set", "m1", "netns", w.far.PID)
 	w.inside("ip", "link", "set", "m1", "up")
 	return router
 }
@@ -324,13 +324,11 @@ func (w *ethernet) relay(router, link string) (said *bytes.Buffer) {
 // A real relay between a network of machines and this node: dhcrelay adds option 82
 // and takes the answers back; the machine renews directly through the router.
 func TestBehindARealRelay(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}
-	if _, err := exec.LookPath("dhcrelay"); err != nil {
-		t.Skip("dhcrelay is not installed")
-	}
+	testkit.Need(t, "dhcrelay")
 	w := newEthernet(t)
 	r := w.behindRouter()
 	s := newSetupOf(t, ModeDHCP, []string{"10.77.0.1/24"}, behind)
@@ -362,9 +360,7 @@ func TestNobodyBehindARelayIsOfferedWhatSomebodyUses(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	if _, err := exec.LookPath("dhcrelay"); err != nil {
-		t.Skip("dhcrelay is not installed")
-	}
+	testkit.Need(t, "dhcrelay")
 	w := newEthernet(t)
 	r := w.behindRouter()
 	w.run("nsenter", "-t", r, "-n", "ip", "address", "add", "10.79.0.100/24", "dev", "m0")

@@ -4,12 +4,14 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // A machine that asks over InfiniBand is reported. As on a real wire, it has a client identifier and
 // no hardware address.
 func TestAMachineOnInfiniBandIsNamed(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}
@@ -41,7 +43,7 @@ func TestAMachineOnInfiniBandIsNamed(t *testing.T) {
 
 // So is one whose card has lost its address.
 func TestACardWithoutAnAddressIsNamed(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -24,10 +24,7 @@ import (
 // startISC runs ISC dhcpd beside the node.
 func startISC(t *testing.T, w *ethernet, head string) (stop func()) {
 	t.Helper()
-	path, err := exec.LookPath("dhcpd")
-	if err != nil {
-		t.Skip("dhcpd (isc-dhcp-server) is not installed")
-	}
+	testkit.Need(t, "dhcpd")
 	dir := t.TempDir()
 	conf, leases := filepath.Join(dir, "conf"), filepath.Join(dir, "leases")
 	for name, text := range map[string]string{leases: "", conf: head + "default-lease-time 3600;\nsubnet 10.77.0.0 netmask 255.255.255.0 { range 10.77.0.200 10.77.0.220; }\n"} {
@@ -35,7 +32,7 @@ func startISC(t *testing.T, w *ethernet, head string) (stop func()) {
 			t.Fatal(err)
 		}
 	}
-	return startBeside(t, w, []string{"Server starting service."}, path, "-4", "-d", "-f", "-cf", conf, "-lf", leases, "-pf", filepath.Join(dir, "pid"), "d1")
+	return startBeside(t, w, []string{"Server starting service."}, "dhcpd", "-4", "-d", "-f", "-cf", conf, "-lf", leases, "-pf", filepath.Join(dir, "pid"), "d1")
 }
 
 // Servers are found with an INFORM from this host and, only while nothing else reveals them, a
@@ -174,7 +171,7 @@ func TestTheProbes(t *testing.T) {
 // Each common server is detected and named as a rival: when it leases or, in proxy mode, beside the
 // network's own.
 func TestRivalsAreFound(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}
@@ -187,36 +184,29 @@ func TestRivalsAreFound(t *testing.T) {
 			start(t, w)
 			s := newSetup(t, ModeDHCP)
 			w.start(s)
-			if err := eventually(t.Context(), func() error {
+			eventually(t, func() error {
 				if got := s.Alarms(); len(got) != 1 || !strings.Contains(got[0], "another DHCP server answers: 10.77.0.2 (card ") || !strings.Contains(got[0], "assigns no addresses") {
 					return fmt.Errorf("alarms: %q", got)
 				}
 				return nil
-			}); err != nil {
-				t.Error(err)
-			}
+			})
 		})
 	}
 	t.Run("proxy", func(t *testing.T) {
-		dnsmasq, err := exec.LookPath("dnsmasq")
-		if err != nil {
-			t.Skip("dnsmasq is not installed")
-		}
+		testkit.Need(t, "dnsmasq")
 		w := newEthernet(t)
 		s := newSetup(t, ModeProxy)
 		w.start(s)
 		o := s.others[0]
 		o.hear(frame("10.77.0.254", ""), rogueCard) // the network's own
-		startDnsmasq(t, w, dnsmasq)
+		startDnsmasq(t, w, "dnsmasq")
 		o.changed <- struct{}{} // as if the minute were over
-		if err := eventually(t.Context(), func() error {
+		eventually(t, func() error {
 			if got := strings.Join(s.Alarms(), ";"); !strings.Contains(got, "another DHCP server answers: 10.77.0.2 (card ") {
 				return errors.New("alarms: " + got)
 			}
 			return nil
-		}); err != nil {
-			t.Error(err)
-		}
+		})
 	})
 }
 
@@ -274,25 +264,20 @@ func TestARelayOnTheWireIsNoRival(t *testing.T) {
 
 // The same with a real relay, and a machine that asks beside it.
 func TestANodeLeasesBesideARelay(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}
-	relay, err := exec.LookPath("dhcrelay")
-	if err != nil {
-		t.Skip("dhcrelay is not installed")
-	}
+	testkit.Need(t, "dhcrelay")
 	w := newEthernet(t)
-	startBeside(t, w, []string{"Sending on"}, relay, "-4", "-d", "-i", "d1", "10.77.0.1")
+	startBeside(t, w, []string{"Sending on"}, "dhcrelay", "-4", "-d", "-i", "d1", "10.77.0.1")
 	s := newSetup(t, ModeDHCP)
 	s.timePasses()
 	w.start(s)
-	w.tenant(t).slowest(t, time.Second)
+	w.tenant(t).keepsRenewing(t, time.Second)
+	s.await(t, "the relay brings back a probe", func() bool { return s.Stats()["dhcp.drop.another network"] > 0 })
 	if got, quiet := s.Alarms(), s.others[0].quiet(); len(got) != 0 || quiet != "" {
 		t.Errorf("alarms: %q, quiet: %q", got, quiet)
-	}
-	if n := s.Stats()["dhcp.drop.another network"]; n == 0 {
-		t.Errorf("the relay has brought back no probe: %v", s.Stats())
 	}
 }
 
@@ -364,7 +349,7 @@ func (m *tenant) ask(t *testing.T, p packet) *dhcpv4.DHCPv4 {
 			}
 		}
 	}()
-	for range 20 {
+	for range testkit.Patience / time.Second {
 		select {
 		case reply := <-answers:
 			return reply
@@ -376,15 +361,12 @@ func (m *tenant) ask(t *testing.T, p packet) *dhcpv4.DHCPv4 {
 	return nil
 }
 
-// slowest renews the lease twice a second, and returns how long the slowest answer took.
-func (m *tenant) slowest(t *testing.T, long time.Duration) (most time.Duration) {
+// keepsRenewing renews the lease twice a second. Every renewal has to be answered.
+func (m *tenant) keepsRenewing(t *testing.T, long time.Duration) {
 	t.Helper()
-	tick := time.NewTicker(500 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(long); time.Now().Before(end); <-tick.C {
-		asked := time.Now()
+	const pace = 500 * time.Millisecond
+	for range long / pace {
 		m.renew(t)
-		most = max(most, time.Since(asked))
+		time.Sleep(pace)
 	}
-	return most
 }

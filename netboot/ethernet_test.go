@@ -1,12 +1,10 @@
 package netboot
 
 import (
-	"bytes"
 	"context"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"net"
 	"net/http"
@@ -15,15 +13,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
@@ -31,26 +28,17 @@ import (
 // second namespace in which machines live, joined by a veth pair.
 type ethernet struct {
 	t   testing.TB
-	pid int
+	far testkit.Network
 }
 
 func newEthernet(t testing.TB) *ethernet {
 	t.Helper()
-	if os.Getenv(inNamespace) == "" {
-		t.Skip("needs root for a network namespace")
-	}
-	sleep := exec.Command("sleep", "infinity")
-	sleep.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
-	if err := sleep.Start(); err != nil {
-		t.Fatal(err)
-	}
-	w := &ethernet{t: t, pid: sleep.Process.Pid}
+	testkit.NeedApart(t)
+	w := &ethernet{t: t, far: testkit.NewNetwork(t)}
 	t.Cleanup(func() {
 		// Explicitly: with its namespace a veth goes too, but some time later.
 		w.run("ip", "link", "del", "v0")
 		w.run("ip", "link", "del", "br0")
-		sleep.Process.Kill()
-		sleep.Wait()
 	})
 	w.run("ip", "link", "set", "lo", "up")
 	w.run("ip", "link", "add", "br0", "type", "bridge", "stp_state", "0", "forward_delay", "0")
@@ -58,7 +46,7 @@ func newEthernet(t testing.TB) *ethernet {
 	w.run("ip", "link", "set", "br0", "up")
 	w.run("ip", "link", "add", "v0", "type", "veth", "peer", "name", "v1")
 	w.run("ip", "link", "set", "v0", "master", "br0", "up")
-	w.run("ip", "link", "set", "v1", "netns", strconv.Itoa(w.pid))
+	w.run("ip", "link", "set", "v1", "netns", w.far.PID)
 	w.inside("ip", "link", "set", "lo", "up")
 	w.inside("ip", "link", "set", "v1", "up")
 	return w
@@ -67,7 +55,7 @@ func newEthernet(t testing.TB) *ethernet {
 // run runs a command on the server's side.
 func (w *ethernet) run(args ...string) string {
 	w.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.WaitDelay = time.Second // a daemon left behind keeps the output open
@@ -84,20 +72,21 @@ func (w *ethernet) run(args ...string) string {
 // inside runs a command on the machines' side.
 func (w *ethernet) inside(args ...string) string {
 	w.t.Helper()
-	return w.run(append([]string{"nsenter", "-t", strconv.Itoa(w.pid), "-n", "--"}, args...)...)
+	return w.run(w.command(args...).Args...)
 }
 
-// there does something on the machines' side. Sockets that it opens stay there.
+// there does something on the machines' side. Sockets that it opens stay there. Unlike Network.Do
+// it ends no thread, which would kill the servers that were started from it.
 func (w *ethernet) there(do func() error) {
 	w.t.Helper()
 	runtime.LockOSThread()
-	defer runtime.UnlockOSThread() // an exiting thread would kill what it started
+	defer runtime.UnlockOSThread()
 	here, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	defer here.Close()
-	there, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", w.pid))
+	there, err := os.Open("/proc/" + w.far.PID + "/ns/net")
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -113,7 +102,7 @@ func (w *ethernet) there(do func() error) {
 
 // command builds a command on the machines' side.
 func (w *ethernet) command(args ...string) *exec.Cmd {
-	return exec.Command("nsenter", append([]string{"-t", strconv.Itoa(w.pid), "-n", "--"}, args...)...)
+	return w.far.Command(args[0], args[1:]...)
 }
 
 func hexOf(b []byte) string { return hex.EncodeToString(b) }
@@ -230,7 +219,7 @@ func TestMachineProcess(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	pw, err := pxeclient.OpenWire(ctx, "v1", func(_ context.Context, p netip.Prefix) error {
 		return exec.Command("ip", "address", "replace", p.String(), "dev", "v1").Run()
@@ -255,28 +244,10 @@ func TestMachineProcess(t *testing.T) {
 	}
 }
 
-const isolatedEnv = "LPMOS_TEST_ISOLATED"
-
 // ranIsolated runs the test in a process with a network namespace of its own, so that tests on a
-// wire can run in parallel. It returns false in that process, and where there are no namespaces.
+// wire can run in parallel. It returns false in that process.
 func ranIsolated(t *testing.T) bool {
 	t.Helper()
-	if os.Getenv(isolatedEnv) != "" || os.Getenv(inNamespace) == "" {
-		return false
-	}
 	t.Parallel()
-	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$/"+subtests, fmt.Sprint("-test.short=", testing.Short()))
-	cmd.Env = append(os.Environ(), isolatedEnv+"=1")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
-	out, err := cmd.CombinedOutput()
-	switch {
-	case err != nil:
-		t.Fatalf("%v:\n%s", err, out)
-	case bytes.Contains(out, []byte("--- SKIP")):
-		t.Skipf("%s", out)
-	case !bytes.Contains(out, []byte("--- PASS: "+t.Name())):
-		t.Fatalf("it did not run:\n%s", out)
-	}
-	return true
+	return testkit.RanApart(t)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -14,7 +15,7 @@ import (
 // times. Other machines' events are kept.
 func TestAMachineThatAsksAThousandTimesIsToldOfAFewTimes(t *testing.T) {
 	t.Parallel()
-	slow(t)
+	testkit.Slow(t)
 	at := netip.MustParseAddr("10.77.0.120")
 	for name, c := range map[string]struct {
 		file func(int) string

@@ -13,8 +13,10 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -226,26 +228,26 @@ func TestAnAddressNobodyLeasedGetsNoKnownMachinesScript(t *testing.T) {
 
 // A machine boots even if the nodes cannot agree to record what it was told.
 func TestAScriptDoesNotWaitForTheFleet(t *testing.T) {
-	s := newSetup(t, ModeDHCP)
-	s.fleet.held = make(chan struct{})
-	begin := time.Now()
-	if w := s.get("GET", "/boot/"+s.path(macA)+"/script?mac="+macA); w.Code != 200 || !strings.Contains(w.Body.String(), "starting the agent") {
-		t.Errorf("%d %s", w.Code, w.Body)
-	}
-	if took := time.Since(begin); took > 5*time.Second {
-		t.Errorf("it waited for %v", took)
-	}
-	close(s.fleet.held)
-	if err := eventually(t.Context(), func() error { // it is told anyway
-		s.fleet.mu.Lock()
-		defer s.fleet.mu.Unlock()
-		if len(s.fleet.served) != 1 {
-			return errors.New("the fleet was not told")
+	synctest.Test(t, func(t *testing.T) {
+		s := newSetup(t, ModeDHCP)
+		s.fleet.held = make(chan struct{})
+		begin := time.Now()
+		if w := s.get("GET", "/boot/"+s.path(macA)+"/script?mac="+macA); w.Code != 200 || !strings.Contains(w.Body.String(), "starting the agent") {
+			t.Errorf("%d %s", w.Code, w.Body)
 		}
-		return nil
-	}); err != nil {
-		t.Error(err)
-	}
+		if took := time.Since(begin); took > 5*time.Second {
+			t.Errorf("it waited for %v", took)
+		}
+		close(s.fleet.held)
+		eventually(t, func() error { // it is told anyway
+			s.fleet.mu.Lock()
+			defer s.fleet.mu.Unlock()
+			if len(s.fleet.served) != 1 {
+				return errors.New("the fleet was not told")
+			}
+			return nil
+		})
+	})
 }
 
 func TestBootFilesOverHTTP(t *testing.T) {
@@ -360,7 +362,7 @@ func TestAMachineThatTakesNothingIsLetGo(t *testing.T) {
 	}
 	select {
 	case <-ended:
-	case <-time.After(10 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Error("it is still waited for")
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -55,17 +55,16 @@ func TestAShimFindsItsLoader(t *testing.T) {
 	s.Events().SetAddr(macA, at)
 	read := func(name string) string {
 		t.Helper()
-		for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(time.Millisecond) {
-			if got, done := tf.lookup(name, at); done && got.ok {
-				b := make([]byte, got.file.Size())
+		var b []byte
+		testkit.Until(t, name+" is looked up", func() bool {
+			got, done := tf.lookup(name, at)
+			if done && got.ok {
+				b = make([]byte, got.file.Size())
 				_, _ = got.file.ReadAt(b, 0)
-				return string(b)
-			} else if done {
-				return ""
 			}
-		}
-		t.Fatalf("%s is never there", name)
-		return ""
+			return done
+		})
+		return string(b)
 	}
 	if got := read("ipxe.efi"); strings.HasPrefix(got, "the bytes") {
 		t.Errorf("a machine that has no such shim is given %q", got)

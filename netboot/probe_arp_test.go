@@ -7,16 +7,15 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
@@ -25,17 +24,10 @@ import (
 // process: another computer of the network.
 func (w *ethernet) host(name, address string) (pid string) {
 	w.t.Helper()
-	sleep := exec.Command("sleep", "infinity")
-	sleep.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
-	if err := sleep.Start(); err != nil {
-		w.t.Fatal(err)
-	}
-	pid = strconv.Itoa(sleep.Process.Pid)
+	pid = testkit.NewNetwork(w.t).PID
 	w.run("ip", "link", "add", name+"p", "type", "veth", "peer", "name", name)
 	w.t.Cleanup(func() {
 		w.run("ip", "link", "del", name+"p")
-		sleep.Process.Kill()
-		sleep.Wait()
 	})
 	w.run("ip", "link", "set", name+"p", "master", "br0", "up")
 	w.run("ip", "link", "set", name, "netns", pid)
@@ -47,7 +39,7 @@ func (w *ethernet) host(name, address string) (pid string) {
 // Somebody has the first address of the range without having been leased it: real
 // clients get the next, and the one in the way is named.
 func TestNobodyIsOfferedWhatSomebodyUses(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}
@@ -66,10 +58,7 @@ func TestNobodyIsOfferedWhatSomebodyUses(t *testing.T) {
 		{"udhcpc", "-i", "v1", "-n", "-q", "-f", "-t", "5", "-T", "2", "-s", script},
 		{"dhclient", "-4", "-1", "-v", "-sf", script, "-lf", script + ".lease", "-pf", script + ".pid", "v1"},
 	} {
-		if _, err := exec.LookPath(client[0]); err != nil {
-			t.Logf("%s is not installed", client[0])
-			continue
-		}
+		testkit.Need(t, client[0])
 		w.inside(client...)
 		got, err := os.ReadFile(script + ".out")
 		if err != nil {
@@ -118,23 +107,26 @@ func askable(answers func(netip.Addr) string) (*prober, *atomic.Int64) {
 
 func TestAnAddressIsAskedForOnce(t *testing.T) {
 	t.Parallel()
-	p, sent := askable(func(netip.Addr) string { return "" })
-	addr := netip.MustParseAddr("10.77.0.100")
-	var wg sync.WaitGroup
-	for range 50 {
-		wg.Go(func() {
-			if card := p.ask(t.Context(), addr); card != "" {
-				t.Errorf("%s has it", card)
-			}
-		})
-	}
-	wg.Wait()
-	if card := p.ask(t.Context(), addr); card != "" || sent.Load() != 2 {
-		t.Errorf("%d packets for one address, want 2", sent.Load())
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	p.ask(ctx, addr.Next()) // must return
+	synctest.Test(t, func(t *testing.T) {
+		p, sent := askable(func(netip.Addr) string { return "" })
+		addr := netip.MustParseAddr("10.77.0.100")
+		var wg sync.WaitGroup
+		for range 50 {
+			wg.Go(func() {
+				if card := p.ask(t.Context(), addr); card != "" {
+					t.Errorf("%s has it", card)
+				}
+			})
+		}
+		wg.Wait()
+		if card := p.ask(t.Context(), addr); card != "" || sent.Load() != 2 {
+			t.Errorf("%d packets for one address, want 2", sent.Load())
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		p.ask(ctx, addr.Next()) // must return
+		time.Sleep(p.wait)      // its probe ends
+	})
 }
 
 // A flood of unknown clients causes no ARP flood: concurrency and rate are limited. The clock is
@@ -255,7 +247,7 @@ func TestDISCOVERsThatWaitForARPAreFew(t *testing.T) {
 		if drop != "" {
 			t.Error(drop)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 		defer cancel()
 		_, ok := r.answer(ctx, req)
 		return ok

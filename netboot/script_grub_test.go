@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -25,7 +25,7 @@ func TestAScriptForGRUBCountsWhenItIsTaken(t *testing.T) {
 	for range 3 {
 		r.send(c, ask)
 	}
-	got, at := r.hear(c, 10*time.Second)
+	got, at := r.hear(c, testkit.Patience)
 	if !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) || !bytes.Contains(got, []byte("LPMOS: HELD")) {
 		t.Fatalf("it is answered %q", got)
 	}
@@ -50,7 +50,7 @@ func TestAPanicAboutARequestEndsNothingElse(t *testing.T) {
 	r.send(c, r.scriptRequest("127.0.0.7"))
 	r.until("it is noticed", func() bool { return r.Stats()["tftp.panic"] == 1 })
 	r.send(c, rrq(pxe.LoaderUEFIAll, "octet"))
-	if got, _ := r.hear(c, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
+	if got, _ := r.hear(c, testkit.Patience); !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
 		t.Errorf("the next request is answered %q", got)
 	}
 }

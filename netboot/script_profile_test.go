@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
@@ -244,7 +245,7 @@ func TestGRUBIsGivenAProfileOverTFTP(t *testing.T) {
 	r.send(c, ask)
 	other := r.client("127.0.0.8")
 	r.send(other, rrq(pxe.LoaderUEFIAll, "octet"))
-	if got, _ := r.hear(other, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
+	if got, _ := r.hear(other, testkit.Patience); !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
 		t.Fatalf("another machine is answered %q", got)
 	}
 	close(agree)

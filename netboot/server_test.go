@@ -9,13 +9,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
@@ -30,10 +30,7 @@ func startDnsmasq(t *testing.T, w *ethernet, path string, more ...string) (stop 
 // startKea runs Kea's DHCPv4 server beside the node.
 func startKea(t *testing.T, w *ethernet) (stop func()) {
 	t.Helper()
-	path, err := exec.LookPath("kea-dhcp4")
-	if err != nil {
-		t.Skip("kea-dhcp4 is not installed")
-	}
+	testkit.Need(t, "kea-dhcp4")
 	dir := t.TempDir()
 	config := filepath.Join(dir, "kea.json")
 	if err := os.WriteFile(config, []byte(`{"Dhcp4": {"interfaces-config": {"interfaces": ["d1"]},
@@ -42,20 +39,14 @@ func startKea(t *testing.T, w *ethernet) (stop func()) {
 		"loggers": [{"name": "kea-dhcp4", "output_options": [{"output": "stderr"}], "severity": "INFO"}]}}`), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	return startBeside(t, w, []string{"DHCP4_STARTED"}, "env", "KEA_PIDFILE_DIR="+dir, "KEA_LOCKFILE_DIR="+dir, path, "-c", config)
+	return startBeside(t, w, []string{"DHCP4_STARTED"}, "env", "KEA_PIDFILE_DIR="+dir, "KEA_LOCKFILE_DIR="+dir, "kea-dhcp4", "-c", config)
 }
 
 // startBeside runs a server in a namespace of its own, at 10.77.0.2 on d1, until it says
 // one of the strings that show it is up.
 func startBeside(t *testing.T, w *ethernet, up []string, args ...string) (stop func()) {
 	t.Helper()
-	sleep := exec.Command("sleep", "infinity")
-	sleep.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
-	if err := sleep.Start(); err != nil {
-		t.Fatal(err)
-	}
-	pid := strconv.Itoa(sleep.Process.Pid)
-	t.Cleanup(func() { sleep.Process.Kill(); sleep.Wait() })
+	pid := testkit.NewNetwork(t).PID
 	w.run("ip", "link", "add", "d0", "type", "veth", "peer", "name", "d1")
 	t.Cleanup(func() { w.run("ip", "link", "del", "d0") })
 	w.run("ip", "link", "set", "d0", "master", "br0", "up")
@@ -73,7 +64,7 @@ func startBeside(t *testing.T, w *ethernet, up []string, args ...string) (stop f
 	}
 	stop = sync.OnceFunc(func() { cmd.Process.Kill(); cmd.Wait() })
 	t.Cleanup(stop)
-	said := make(chan bool)
+	said := make(chan bool, 1)
 	go func() {
 		sc := bufio.NewScanner(out)
 		for sc.Scan() {
@@ -87,7 +78,7 @@ func startBeside(t *testing.T, w *ethernet, up []string, args ...string) (stop f
 	}()
 	select {
 	case <-said:
-	case <-time.After(10 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Fatalf("%s did not come up", args[0])
 	}
 	return stop
@@ -95,7 +86,7 @@ func startBeside(t *testing.T, w *ethernet, up []string, args ...string) (stop f
 
 // Common DHCP clients: each gets an address, keeps it and releases it.
 func TestRealClients(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}
@@ -118,46 +109,36 @@ func TestRealClients(t *testing.T) {
 		return string(b)
 	}
 
-	if _, err := exec.LookPath("udhcpc"); err != nil {
-		t.Log("udhcpc is not installed")
-	} else {
-		w.inside("udhcpc", "-i", "v1", "-n", "-q", "-f", "-t", "5", "-T", "1", "-s", script)
-		if got := told(); !strings.Contains(got, "bound 10.77.0.100 255.255.255.0 10.77.0.1 10.77.0.53 \n") {
-			t.Errorf("udhcpc was told\n%s", got)
-		}
-		w.inside("udhcpc", "-i", "v1", "-n", "-q", "-f", "-t", "5", "-T", "1", "-s", script, "-V", "PXEClient:Arch:00007:UNDI:003016", "-O", "bootfile")
-		if got := told(); !strings.Contains(got, "bound 10.77.0.100 255.255.255.0 10.77.0.1 10.77.0.53 snponly.efi\n") {
-			t.Errorf("udhcpc posing as UEFI was told\n%s", got)
-		}
+	testkit.Need(t, "udhcpc")
+	w.inside("udhcpc", "-i", "v1", "-n", "-q", "-f", "-t", "5", "-T", "1", "-s", script)
+	if got := told(); !strings.Contains(got, "bound 10.77.0.100 255.255.255.0 10.77.0.1 10.77.0.53 \n") {
+		t.Errorf("udhcpc was told\n%s", got)
 	}
-	if _, err := exec.LookPath("dhclient"); err != nil {
-		t.Log("dhclient is not installed")
-	} else {
-		lf, pf := filepath.Join(dir, "lease"), filepath.Join(dir, "pid")
-		client := []string{"dhclient", "-4", "-1", "-v", "-sf", script, "-lf", lf, "-pf", pf}
-		w.inside(append(client, "v1")...)
-		// It continues in the background, and can be stopped once it has written its PID.
-		if err := eventually(t.Context(), func() error { _, err := os.Stat(pf); return err }); err != nil {
-			t.Fatal(err)
-		}
-		if got := told(); !strings.Contains(got, "BOUND 10.77.0.100 255.255.255.0 10.77.0.1 10.77.0.53 \n") {
-			t.Errorf("dhclient was told\n%s", got)
-		}
-		w.inside("dhclient", "-4", "-x", "-v", "-sf", script, "-lf", lf, "-pf", pf, "v1")
-		w.inside(append(client, "v1")...) // init-reboot: it remembers its lease
-		if got := told(); !strings.Contains(got, "REBOOT 10.77.0.100") {
-			t.Errorf("dhclient after a reboot was told\n%s", got)
-		}
-		w.inside("dhclient", "-4", "-r", "-v", "-sf", script, "-lf", lf, "-pf", pf, "v1")
-		if err := eventually(t.Context(), func() error {
-			if s.Stats()["dhcp.release"] == 0 {
-				return errors.New("no release came")
-			}
-			return nil
-		}); err != nil {
-			t.Error(err)
-		}
+	w.inside("udhcpc", "-i", "v1", "-n", "-q", "-f", "-t", "5", "-T", "1", "-s", script, "-V", "PXEClient:Arch:00007:UNDI:003016", "-O", "bootfile")
+	if got := told(); !strings.Contains(got, "bound 10.77.0.100 255.255.255.0 10.77.0.1 10.77.0.53 snponly.efi\n") {
+		t.Errorf("udhcpc posing as UEFI was told\n%s", got)
 	}
+	testkit.Need(t, "dhclient")
+	lf, pf := filepath.Join(dir, "lease"), filepath.Join(dir, "pid")
+	client := []string{"dhclient", "-4", "-1", "-v", "-sf", script, "-lf", lf, "-pf", pf}
+	w.inside(append(client, "v1")...)
+	// It continues in the background, and can be stopped once it has written its PID.
+	eventually(t, func() error { _, err := os.Stat(pf); return err })
+	if got := told(); !strings.Contains(got, "BOUND 10.77.0.100 255.255.255.0 10.77.0.1 10.77.0.53 \n") {
+		t.Errorf("dhclient was told\n%s", got)
+	}
+	w.inside("dhclient", "-4", "-x", "-v", "-sf", script, "-lf", lf, "-pf", pf, "v1")
+	w.inside(append(client, "v1")...) // init-reboot: it remembers its lease
+	if got := told(); !strings.Contains(got, "REBOOT 10.77.0.100") {
+		t.Errorf("dhclient after a reboot was told\n%s", got)
+	}
+	w.inside("dhclient", "-4", "-r", "-v", "-sf", script, "-lf", lf, "-pf", pf, "v1")
+	eventually(t, func() error {
+		if s.Stats()["dhcp.release"] == 0 {
+			return errors.New("no release came")
+		}
+		return nil
+	})
 	if st := s.Stats(); st["dhcp.nak"] != 0 || st["dhcp.ack"] < 2 {
 		t.Errorf("stats: %v", st)
 	}
@@ -167,9 +148,7 @@ func TestStartSaysWhatIsInTheWay(t *testing.T) {
 	if ranIsolated(t) {
 		return
 	}
-	if os.Getenv(inNamespace) == "" {
-		t.Skip("needs root for a network namespace")
-	}
+	testkit.NeedApart(t)
 	run := func(s *setup) error { return s.Run(t.Context()) }
 
 	s := newSetup(t, ModeDHCP)
@@ -210,7 +189,7 @@ func TestOtherInterfacesHearNothing(t *testing.T) {
 	t.Cleanup(func() { w.run("ip", "link", "del", "x0") })
 	w.run("ip", "address", "add", "10.88.0.1/24", "dev", "x0")
 	w.run("ip", "link", "set", "x0", "up")
-	w.run("ip", "link", "set", "x1", "netns", strconv.Itoa(w.pid))
+	w.run("ip", "link", "set", "x1", "netns", w.far.PID)
 	w.inside("ip", "link", "set", "x1", "up")
 	s := newSetup(t, ModeDHCP)
 	w.start(s)

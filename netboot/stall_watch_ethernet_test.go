@@ -23,6 +23,7 @@ import (
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
@@ -311,7 +312,7 @@ func TestStallProcess(t *testing.T) {
 	if err := json.Unmarshal([]byte(spec), &machines); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	wire, err := pxeclient.OpenWire(ctx, "v1", func(_ context.Context, p netip.Prefix) error {
 		return exec.Command("ip", "address", "replace", p.String(), "dev", "v1").Run()
@@ -361,9 +362,7 @@ type provoked struct {
 // one is not within a minute of its last activity.
 func (s *setup) named(t *testing.T, machines map[string]provoked) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	if err := eventually(ctx, func() error {
+	eventually(t, func() error {
 		for mac, p := range machines {
 			end, known := ends[p.how]
 			n := 0
@@ -377,9 +376,7 @@ func (s *setup) named(t *testing.T, machines map[string]provoked) {
 			}
 		}
 		return nil
-	}); err != nil {
-		t.Error(err)
-	}
+	})
 	missing := maps.Clone(machines)
 	for range 13 {
 		s.lookForStalls()
@@ -421,7 +418,7 @@ func (s *setup) named(t *testing.T, machines map[string]provoked) {
 }
 
 func TestStallsOnTheWireAreNamed(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}
@@ -549,11 +546,8 @@ func TestStallsBesideAnotherServerAreNamed(t *testing.T) {
 	w.stall([]stuck{first})
 	s.named(t, map[string]provoked{first.MAC: {how: first.How, id: "proxy-alone", says: "asked once what to boot and has no address"}})
 
-	dnsmasq, err := exec.LookPath("dnsmasq")
-	if err != nil {
-		t.Skip("needs dnsmasq")
-	}
-	startDnsmasq(t, w, dnsmasq)
+	testkit.Need(t, "dnsmasq")
+	startDnsmasq(t, w, "dnsmasq")
 	provoke := map[string]provoked{
 		stallMAC(1): {how: "asks for an address", id: "proxy-not-taken", says: "was told once what to boot but never fetched it"},
 		stallMAC(2): {how: "never asks for its loader", id: "loader-not-asked", says: "was told to load snponly.efi"},
@@ -565,13 +559,11 @@ func TestStallsBesideAnotherServerAreNamed(t *testing.T) {
 		machines = append(machines, stuck{MAC: mac, How: p.how})
 	}
 	w.stall(machines)
-	if err := eventually(t.Context(), func() error { // it has answered, or will
+	eventually(t, func() error { // it has answered, or will
 		if !s.othersHeard().Any {
 			return errors.New("no other server was heard")
 		}
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
 	s.named(t, provoke)
 }

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
@@ -79,7 +80,7 @@ func FuzzTFTPName(f *testing.F) {
 
 // Real TFTP clients and hand-made packets, against the server on a wire.
 func TestTFTPOnAWire(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	if ranIsolated(t) {
 		return
 	}
@@ -107,10 +108,7 @@ func TestTFTPOnAWire(t *testing.T) {
 		{"tftp-hpa", 512, 1, []string{"tftp", "-m", "binary", "10.77.0.1", "-c", "get", "snponly.efi", "OUT"}},
 		{"busybox", 1468, 1, []string{"busybox", "tftp", "-g", "-b", "1468", "-r", "snponly.efi", "-l", "OUT", "10.77.0.1"}},
 	} {
-		if _, err := exec.LookPath(c.command[0]); err != nil {
-			t.Logf("%s is not installed", c.command[0])
-			continue
-		}
+		testkit.Need(t, c.command[0])
 		out := filepath.Join(dir, strings.ReplaceAll(c.name, " ", "-"))
 		file := pxe.LoaderUEFI
 		for i := range c.command {
@@ -125,22 +123,18 @@ func TestTFTPOnAWire(t *testing.T) {
 		if b, err := os.ReadFile(out); err != nil || !bytes.Equal(b, testFiles[file].Data) {
 			t.Errorf("%s: %d bytes, %v", c.name, len(b), err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
-		if err := eventually(ctx, func() error {
+		eventually(t, func() error {
 			// So many fetches of a loader look like a boot loop, and that stall may be recorded at any time.
 			seen := slices.DeleteFunc(s.events.Of(mac), func(e event.Event) bool { return e.Kind != event.KindTFTP })
 			if len(seen) == 0 {
-				return errors.New("no sighting")
+				return errors.New(c.name + ": no sighting")
 			}
 			how := seen[len(seen)-1]
 			if how.Step != event.StepServed || how.Block != c.block || how.Window != c.window || how.File != file {
-				return fmt.Errorf("it was seen as %+v", how)
+				return fmt.Errorf("%s was seen as %+v", c.name, how)
 			}
 			return nil
-		}); err != nil {
-			t.Errorf("%s: %v", c.name, err)
-		}
-		cancel()
+		})
 	}
 
 	for _, c := range []struct {
@@ -211,7 +205,7 @@ func (w *ethernet) datagram(t *testing.T, to string, b []byte) []byte {
 // answerTo sends a datagram that should be answered, and waits for the answer.
 func (w *ethernet) answerTo(t *testing.T, to string, b []byte) []byte {
 	t.Helper()
-	return w.exchange(t, to, b, patience)
+	return w.exchange(t, to, b, testkit.Patience)
 }
 
 // exchange sends a datagram from the machines' side and returns the first answer, or
@@ -308,14 +302,14 @@ func TestTFTPTraversal(t *testing.T) {
 	for _, name := range names {
 		r.pass(time.Second)
 		r.send(c, rrq(name, "octet"))
-		got, _ := r.hear(c, 10*time.Second)
+		got, _ := r.hear(c, testkit.Patience)
 		if !bytes.HasPrefix(got, []byte{0, opError, 0, 1}) || bytes.Contains(got, []byte("etc")) {
 			t.Errorf("%.40q was answered %q", name, got)
 		}
 	}
 	// A NUL ends the name; what follows is not the name's.
 	r.send(c, rrq("undionly.kpxe\x00/../../etc/shadow", "octet"))
-	if got, _ := r.hear(c, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opError}) {
+	if got, _ := r.hear(c, testkit.Patience); !bytes.HasPrefix(got, []byte{0, opError}) {
 		t.Errorf("a name with a NUL was answered %q", got)
 	}
 	told := r.log.all()
@@ -343,7 +337,7 @@ func TestTFTPWrite(t *testing.T) {
 		for _, mode := range []string{"octet", "netascii", "mail"} {
 			r.pass(time.Second)
 			r.send(c, append([]byte{0, opWrite}, name+"\x00"+mode+"\x00"...))
-			got, from := r.hear(c, 10*time.Second)
+			got, from := r.hear(c, testkit.Patience)
 			if !bytes.HasPrefix(got, []byte{0, opError, 0, 2}) {
 				t.Errorf("writing %q was answered %q", name, got)
 			}
@@ -354,7 +348,7 @@ func TestTFTPWrite(t *testing.T) {
 	}
 	r.pass(time.Second)
 	r.send(c, rrq("nothing", "octet")) // once this is answered, earlier packets have been handled
-	if got, _ := r.hear(c, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opError, 0, 1}) {
+	if got, _ := r.hear(c, testkit.Patience); !bytes.HasPrefix(got, []byte{0, opError, 0, 1}) {
 		t.Errorf("data without a transfer was answered, or nothing is any more: %q", got)
 	}
 	if after := tree(t, r.cfg.DataDir); !slices.Equal(before, after) {
@@ -460,7 +454,7 @@ func newTFTPRigWith(t *testing.T, change func(*setup)) *tftpRig {
 // loopback makes 127.0.0.1 work in the tests' own namespace.
 func loopback(t *testing.T) {
 	t.Helper()
-	if os.Getenv(inNamespace) != "" {
+	if testkit.IsApart() {
 		if out, err := exec.Command("ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
@@ -520,7 +514,7 @@ func TestTFTPIgnoresOtherNetworks(t *testing.T) {
 		r.send(victim, append([]byte{0, opWrite}, "x\x00octet\x00"...))
 	}
 	r.send(c, rrq("nothing", "octet"))
-	if got, _ := r.hear(c, 10*time.Second); got == nil {
+	if got, _ := r.hear(c, testkit.Patience); got == nil {
 		t.Fatal("a client of the network is not answered")
 	}
 	if got, _ := r.hear(victim, time.Millisecond); got != nil {

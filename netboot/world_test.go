@@ -3,7 +3,6 @@ package netboot
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -13,15 +12,14 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"testing/fstest"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
@@ -30,35 +28,7 @@ import (
 // The tests run in a network namespace of their own, so that they may make
 // interfaces and be a DHCP server without touching the host. Without the right
 // to make one, those that need a wire are skipped.
-const inNamespace = "LPMOS_TEST_NAMESPACE"
-
-func TestMain(m *testing.M) {
-	fuzzing := strings.Contains(strings.Join(os.Args, " "), "-test.fuzz")
-	if os.Getenv(inNamespace) == "" && !fuzzing && os.Getuid() == 0 {
-		cmd := exec.Command(os.Args[0], os.Args[1:]...)
-		cmd.Env = append(os.Environ(), inNamespace+"=1")
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
-		err := cmd.Run()
-		var exit *exec.ExitError
-		switch {
-		case err == nil:
-			os.Exit(0)
-		case errors.As(err, &exit):
-			os.Exit(exit.ExitCode())
-		}
-		fmt.Fprintln(os.Stderr, "no network namespace, tests on a wire are skipped:", err)
-	}
-	os.Exit(m.Run())
-}
-
-// slow leaves a test that takes seconds out of the short run.
-func slow(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
-}
+func TestMain(m *testing.M) { os.Exit(testkit.RunApart(m)) }
 
 // testFleet is a Fleet made of maps.
 type testFleet struct {
@@ -288,6 +258,9 @@ func (n *simNet) SendDHCP(ctx context.Context, packet []byte, to netip.AddrPort)
 }
 
 func (n *simNet) ReceiveDHCP(ctx context.Context) ([]byte, error) {
+	if len(n.in) > 0 { // it came in time, however late the client looks
+		return <-n.in, nil
+	}
 	select {
 	case b := <-n.in:
 		return b, nil
@@ -328,20 +301,3 @@ func (n *simNet) HTTP(ctx context.Context, url string) ([]byte, error) {
 }
 
 var testUUID = [16]byte{0x78, 0x56, 0x34, 0x12, 0xcd, 0xab, 0xef, 0xcd, 1, 2, 3, 4, 5, 6, 7, 8}
-
-// eventually waits until cond holds.
-func eventually(ctx context.Context, cond func() error) error {
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := cond()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ctx.Err(), err)
-		case <-tick.C:
-		}
-	}
-}

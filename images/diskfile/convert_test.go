@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // sparseDisk writes a raw disk that is mostly zeros: text that packs well, noise that
@@ -69,9 +71,7 @@ func readAll(t testing.TB, path string, chunk int) (raw []byte, held int, d *Dis
 
 // Every kind that qemu-img writes reads as the disk that it was made of.
 func TestReadsWhatQEMUWrites(t *testing.T) {
-	if _, err := exec.LookPath("qemu-img"); err != nil {
-		t.Skip("qemu-img is not installed")
-	}
+	testkit.Need(t, "qemu-img")
 	dir := t.TempDir()
 	source, want := sparseDisk(t, dir)
 	for _, tt := range []struct {

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/cavaliergopher/cpio"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // kernelTree writes the lists depmod would make, and a file for each module.
@@ -137,9 +139,7 @@ func TestArchiveHoldsModulesAndTheirLists(t *testing.T) {
 
 // The kernel's reader is strict about padding; so is GNU cpio.
 func TestRealCpioReadsTheArchive(t *testing.T) {
-	if _, err := exec.LookPath("cpio"); err != nil {
-		t.Skip("cpio is not installed")
-	}
+	testkit.Need(t, "cpio")
 	a := New()
 	a.File("a/b", 0o644, []byte("12345"))
 	a.File("z", 0o644, nil)

@@ -11,6 +11,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/iso9660"
 )
@@ -18,9 +19,7 @@ import (
 // burn makes an image of files with these texts.
 func burn(t *testing.T, label string, files map[string]string) *iso9660.Image {
 	t.Helper()
-	if _, err := exec.LookPath("xorriso"); err != nil {
-		t.Skip("needs xorriso; see build-deps")
-	}
+	testkit.Need(t, "xorriso")
 	dir := t.TempDir()
 	for name, text := range files {
 		path := filepath.Join(dir, "tree", name)
@@ -163,11 +162,8 @@ func check(t *testing.T, name, text string) {
 			t.Errorf("%s: %v", name, err)
 		}
 	case "preseed.cfg":
-		tool, err := exec.LookPath("debconf-set-selections")
-		if err != nil {
-			return
-		}
-		cmd := exec.Command(tool, "-c")
+		testkit.Need(t, "debconf-set-selections")
+		cmd := exec.Command("debconf-set-selections", "-c")
 		cmd.Stdin = strings.NewReader(text)
 		if said, err := cmd.CombinedOutput(); err != nil || len(said) > 0 {
 			t.Errorf("%s: %v %s", name, err, said)

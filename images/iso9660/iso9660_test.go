@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // burn has xorriso make an image of files, as distributions do.
@@ -22,9 +24,7 @@ func burn(t testing.TB, files map[string]string, links map[string]string, args .
 
 func burnWith(t testing.TB, tool []string, files map[string]string, links map[string]string, args ...string) []byte {
 	t.Helper()
-	if _, err := exec.LookPath(tool[0]); err != nil {
-		t.Skipf("needs %s; see build-deps", tool[0])
-	}
+	testkit.Need(t, tool[0])
 	dir := t.TempDir()
 	tree, out := filepath.Join(dir, "tree"), filepath.Join(dir, "out.iso")
 	for name, text := range files {

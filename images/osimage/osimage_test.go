@@ -9,12 +9,11 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 func TestGPTIsAsSgdiskWantsIt(t *testing.T) {
-	if _, err := exec.LookPath("sgdisk"); err != nil {
-		t.Skip("sgdisk is not installed")
-	}
+	testkit.Need(t, "sgdisk")
 	const size = 64 * mib
 	b := &builder{name: "test", sector: 512}
 	path := filepath.Join(t.TempDir(), "disk")

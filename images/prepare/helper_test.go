@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 func must(t testing.TB, err error) {
@@ -22,9 +23,7 @@ func must(t testing.TB, err error) {
 // tool runs a program of the host.
 func tool(t testing.TB, args ...string) string {
 	t.Helper()
-	if !onHost(args[0]) {
-		t.Skipf("needs %s; run ./build-deps", args[0])
-	}
+	testkit.Need(t, args[0])
 	out, err := exec.Command(args[0], args[1:]...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", strings.Join(args, " "), err, out)

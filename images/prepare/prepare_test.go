@@ -10,11 +10,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // These tests do not run in parallel: a program that another test is starting holds every open file for
@@ -34,9 +34,7 @@ for program in mdadm sfdisk efibootmgr; do echo >/usr/bin/$program; done`
 // runnable returns a tree whose programs are busybox, a few of the host's, and the fakes in files.
 func runnable(t *testing.T, files contents, ofHost ...string) string {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
+	testkit.NeedRoot(t)
 	dir := files.with(contents{"bin/sh": "", "bin/": "-", "boot/": "-", "dev/": "-", "proc/": "-", "run/": "-", "sys/": "-", "tmp/": "-", "var/": "-",
 		"etc/machine-id": "uninitialized\n"}).writeTo(t, t.TempDir())
 	tool(t, "busybox", "cp", "/bin/busybox", dir+"/bin")
@@ -76,12 +74,9 @@ func prepared(ctx context.Context, t *testing.T, image string, o Options) (strin
 // wantDetached allows for udev and other programs, which keep a loop device while they look at it.
 func wantDetached(t *testing.T, work string) {
 	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for tool(t, "losetup", "--associated", filepath.Join(work, imageFile)) != "" {
-		if time.Now().After(deadline) {
-			t.Fatal("a loop device is still attached")
-		}
-	}
+	testkit.Until(t, "no loop device is attached", func() bool {
+		return tool(t, "losetup", "--associated", filepath.Join(work, imageFile)) == ""
+	})
 }
 
 func wantIn(t *testing.T, files tree, name string, want ...string) {

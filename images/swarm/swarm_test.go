@@ -6,12 +6,13 @@ import (
 	"testing"
 )
 
-// seeds is raised by the build tag long.
-var seeds uint64 = 1
-
 // Time is simulated, so these bounds do not depend on the host. A fault strikes the first machine, whose
 // own time does not count.
 func TestRacks(t *testing.T) {
+	runRacks(t, 1)
+}
+
+func runRacks(t *testing.T, seeds uint64) {
 	first := func(change func(h *host)) func(*rack) { return func(r *rack) { change(r.hosts[0]) } }
 	ahead := func(seconds float64, change func(h *host)) func(*rack) {
 		return func(r *rack) {
@@ -117,6 +118,10 @@ func TestRacks(t *testing.T) {
 }
 
 func TestASlowSenderCostsTheOthersLittle(t *testing.T) {
+	runWithASlowSender(t, 1)
+}
+
+func runWithASlowSender(t *testing.T, seeds uint64) {
 	// One that starts first heads the chains. Five seconds ahead, it alone has some of the largest chunks.
 	for ahead, most := range map[float64]float64{0: 0.05, 1: 0.1, 5: 0.25} {
 		for seed := range seeds {
@@ -159,6 +164,10 @@ func TestALargeSwarmGetsRunsOnSlowLinksToo(t *testing.T) {
 
 // The node has one core for requests, which would be the limit if machines asked for each chunk.
 func TestFastRacks(t *testing.T) {
+	runFastRacks(t, 1)
+}
+
+func runFastRacks(t *testing.T, seeds uint64) {
 	cost := Cost{Cores: 2, Request: 150e-6, Chunk: 2e-6, RequestBytes: 550, ChunkBytes: 48}
 	for _, c := range []struct {
 		name    string

@@ -11,10 +11,9 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-)
 
-// exhaustive is set by the build tag long.
-var exhaustive bool
+	"github.com/lpmos/lpmos/appliance/testkit"
+)
 
 const testDictionary = 64 << 20
 
@@ -65,6 +64,10 @@ func mixed(t testing.TB, size int) []byte {
 
 func TestUnpacksWhatXzPacks(t *testing.T) {
 	t.Parallel()
+	unpackWhatXzPacks(t, false)
+}
+
+func unpackWhatXzPacks(t *testing.T, exhaustive bool) {
 	size, levels := 150_000, []int{0, 6}
 	if exhaustive {
 		size, levels = 600_000, []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
@@ -110,9 +113,7 @@ func TestUnpacksFewBytes(t *testing.T) {
 
 // More than a window holds, so that it is moved.
 func TestUnpacksMoreThanTheWindow(t *testing.T) {
-	if testing.Short() {
-		t.Skip("packs 24 MiB")
-	}
+	testkit.Slow(t)
 	t.Parallel()
 	data := bytes.Repeat(mixed(t, 1<<20), 12)
 	for _, args := range [][]string{{"--lzma2=preset=0,dict=64KiB"}, {"--lzma2=preset=0,dict=4MiB"}} {
@@ -168,6 +169,10 @@ func TestEveryTruncationIsCutShort(t *testing.T) {
 
 func TestEveryFlippedBitIsFound(t *testing.T) {
 	t.Parallel()
+	flipBits(t, false)
+}
+
+func flipBits(t *testing.T, exhaustive bool) {
 	_, file := small(t)
 	for i := range file {
 		for bit := range 8 {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
@@ -131,54 +132,58 @@ func (s *server) ReceiveDHCP(ctx context.Context) ([]byte, error) {
 }
 
 func TestStepsAreToldWithWhatWasSentAgain(t *testing.T) {
-	for _, c := range []struct {
-		name  string
-		shape Shape
-		flags uint16
-	}{
-		{"BIOS hears what is sent to its card alone", BIOS, 0},
-		{"UEFI asks for a broadcast", UEFI, 0x8000},
-		{"so does the agent", Agent, 0x8000},
-	} {
-		net := &server{from: 3, in: make(chan []byte, 1)}
-		var steps []Step
-		var waits []int
-		cl := Client{Shape: c.shape, MAC: []byte{2, 0, 0, 0, 0, 1}, Net: net, Unicast: true, Told: func(s Step) { steps = append(steps, s) },
-			Wait: func(shape Shape, try int) time.Duration {
-				waits = append(waits, try)
-				return time.Duration(try+1) * time.Millisecond
-			}}
-		if _, err := cl.DHCP(t.Context()); err != nil {
-			t.Fatalf("%s: %v", c.name, err)
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct {
+			name  string
+			shape Shape
+			flags uint16
+		}{
+			{"BIOS hears what is sent to its card alone", BIOS, 0},
+			{"UEFI asks for a broadcast", UEFI, 0x8000},
+			{"so does the agent", Agent, 0x8000},
+		} {
+			net := &server{from: 3, in: make(chan []byte, 1)}
+			var steps []Step
+			var waits []int
+			cl := Client{Shape: c.shape, MAC: []byte{2, 0, 0, 0, 0, 1}, Net: net, Unicast: true, Told: func(s Step) { steps = append(steps, s) },
+				Wait: func(shape Shape, try int) time.Duration {
+					waits = append(waits, try)
+					return time.Duration(try+1) * time.Millisecond
+				}}
+			if _, err := cl.DHCP(t.Context()); err != nil {
+				t.Fatalf("%s: %v", c.name, err)
+			}
+			if len(steps) != 2 || steps[0].Name != StepOffer || steps[0].Again != 2 || steps[0].Took < 3*time.Millisecond || steps[1].Name != StepAck || steps[1].Again != 0 {
+				t.Errorf("%s: told %+v", c.name, steps)
+			}
+			if !slices.Equal(waits, []int{0, 1, 2, 0}) {
+				t.Errorf("%s: waited for transmissions %v", c.name, waits)
+			}
+			if p := net.seen[0]; p.Flags != c.flags {
+				t.Errorf("%s: flags %#x", c.name, p.Flags)
+			}
 		}
-		if len(steps) != 2 || steps[0].Name != StepOffer || steps[0].Again != 2 || steps[0].Took < 3*time.Millisecond || steps[1].Name != StepAck || steps[1].Again != 0 {
-			t.Errorf("%s: told %+v", c.name, steps)
+		// Failures are reported too.
+		var failed []Step
+		cl := Client{Shape: UEFI, MAC: []byte{2, 0, 0, 0, 0, 1}, Net: script{}, Timeout: time.Millisecond, Retries: 2, Told: func(s Step) { failed = append(failed, s) }}
+		if _, err := cl.DHCP(t.Context()); err == nil || len(failed) != 1 || failed[0].Again != 2 || !errors.Is(failed[0].Err, errSilence) {
+			t.Errorf("silence is told as %+v", failed)
 		}
-		if !slices.Equal(waits, []int{0, 1, 2, 0}) {
-			t.Errorf("%s: waited for transmissions %v", c.name, waits)
-		}
-		if p := net.seen[0]; p.Flags != c.flags {
-			t.Errorf("%s: flags %#x", c.name, p.Flags)
-		}
-	}
-	// Failures are reported too.
-	var failed []Step
-	cl := Client{Shape: UEFI, MAC: []byte{2, 0, 0, 0, 0, 1}, Net: script{}, Timeout: time.Millisecond, Retries: 2, Told: func(s Step) { failed = append(failed, s) }}
-	if _, err := cl.DHCP(t.Context()); err == nil || len(failed) != 1 || failed[0].Again != 2 || !errors.Is(failed[0].Err, errSilence) {
-		t.Errorf("silence is told as %+v", failed)
-	}
+	})
 }
 
 // Firmware ends at a NAK (EDK2, DhcpHandleRequest), and iPXE of 2019 goes on asking.
 func TestARefusalIsWhatTheClientMakesOfIt(t *testing.T) {
-	for shape, sends := range map[Shape]int{UEFI: 2, Agent: 2, System: 2, IPXE: 1 + 3} {
-		net := &server{refuses: true, in: make(chan []byte, 8)}
-		cl := Client{Shape: shape, MAC: []byte{2, 0, 0, 0, 0, 1}, Net: net, Timeout: 5 * time.Millisecond, Retries: 2}
-		_, err := cl.DHCP(t.Context())
-		if err == nil || len(net.seen) != sends || errors.Is(err, errSilence) != (shape == IPXE) {
-			t.Errorf("%s sent %d packets, want %d, and says: %v", shape, len(net.seen), sends, err)
+	synctest.Test(t, func(t *testing.T) {
+		for shape, sends := range map[Shape]int{UEFI: 2, Agent: 2, System: 2, IPXE: 1 + 3} {
+			net := &server{refuses: true, in: make(chan []byte, 8)}
+			cl := Client{Shape: shape, MAC: []byte{2, 0, 0, 0, 0, 1}, Net: net, Timeout: 5 * time.Millisecond, Retries: 2}
+			_, err := cl.DHCP(t.Context())
+			if err == nil || len(net.seen) != sends || errors.Is(err, errSilence) != (shape == IPXE) {
+				t.Errorf("%s sent %d packets, want %d, and says: %v", shape, len(net.seen), sends, err)
+			}
 		}
-	}
+	})
 }
 
 // stamped supplies its own packet timestamps.
@@ -201,20 +206,22 @@ func TestAStepTakesWhatItTookOnTheWire(t *testing.T) {
 
 // UEFI has its offer at once and goes on collecting others.
 func TestOffersAreCollectedForAsLongAsTheFirmwareDoes(t *testing.T) {
-	const long = 50 * time.Millisecond
-	net := &server{in: make(chan []byte, 1)}
-	var offer, ack time.Duration
-	began := time.Now()
-	cl := Client{Shape: UEFI, MAC: []byte{2, 0, 0, 0, 0, 1}, Net: net, Collect: func(Shape) time.Duration { return long }, Told: func(s Step) {
-		if s.Name == StepOffer {
-			offer = s.Took
-		} else {
-			ack = time.Since(began)
+	synctest.Test(t, func(t *testing.T) {
+		const long = 50 * time.Millisecond
+		net := &server{in: make(chan []byte, 1)}
+		var offer, ack time.Duration
+		began := time.Now()
+		cl := Client{Shape: UEFI, MAC: []byte{2, 0, 0, 0, 0, 1}, Net: net, Collect: func(Shape) time.Duration { return long }, Told: func(s Step) {
+			if s.Name == StepOffer {
+				offer = s.Took
+			} else {
+				ack = time.Since(began)
+			}
+		}}
+		if _, err := cl.DHCP(t.Context()); err != nil || offer >= long || ack < long {
+			t.Errorf("%v: an offer after %s, taken after %s", err, offer, ack)
 		}
-	}}
-	if _, err := cl.DHCP(t.Context()); err != nil || offer >= long || ack < long {
-		t.Errorf("%v: an offer after %s, taken after %s", err, offer, ack)
-	}
+	})
 }
 
 func TestUUIDAsIPXEPrintsIt(t *testing.T) {

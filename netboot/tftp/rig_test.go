@@ -3,7 +3,6 @@ package tftp
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -17,37 +16,20 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // As root the tests run in a network namespace of their own, where they may change the loopback interface.
-const inNamespace = "LPMOS_TEST_NAMESPACE"
-
 func TestMain(m *testing.M) {
-	fuzzing := strings.Contains(strings.Join(os.Args, " "), "-test.fuzz")
-	if os.Getenv(inNamespace) == "" && !fuzzing && os.Getuid() == 0 {
-		cmd := exec.Command(os.Args[0], os.Args[1:]...)
-		cmd.Env = append(os.Environ(), inNamespace+"=1")
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
-		err := cmd.Run()
-		var exit *exec.ExitError
-		switch {
-		case err == nil:
-			os.Exit(0)
-		case errors.As(err, &exit):
-			os.Exit(exit.ExitCode())
-		}
-		fmt.Fprintln(os.Stderr, "no network namespace, tests on a wire are skipped:", err)
-	}
-	if os.Getenv(inNamespace) != "" {
+	if testkit.IsApart() {
 		if out, err := exec.Command("ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
 			log.Fatalf("%v: %s", err, out)
 		}
 	}
-	os.Exit(m.Run())
+	os.Exit(testkit.RunApart(m))
 }
 
 var testFiles = map[string][]byte{
@@ -170,11 +152,7 @@ func (r *rig) hear(c *net.UDPConn, wait time.Duration) ([]byte, netip.AddrPort) 
 // until waits for something the server does.
 func (r *rig) until(what string, ok func() bool) {
 	r.t.Helper()
-	for end := time.Now().Add(30 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			r.t.Fatalf("never: %s; %v", what, r.Stats())
-		}
-	}
+	testkit.Wait{Explain: func() string { return fmt.Sprint(r.Stats()) }}.Until(r.t, what, ok)
 }
 
 func rrq(fields ...string) []byte {

@@ -13,7 +13,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // A forged request makes the node send little to whoever is named in it.
@@ -28,7 +31,7 @@ func TestReflection(t *testing.T) {
 			r.until("the transfers are given up", func() bool { return r.Stats()["tftp.failed"] == 2 })
 			for victim, want := range map[*net.UDPConn]string{plain: "\x00\x03\x00\x01uefi", window: "\x00\x06"} {
 				packets := 0
-				for got, _ := r.hear(victim, 50*time.Millisecond); got != nil; got, _ = r.hear(victim, 50*time.Millisecond) {
+				for got, _ := r.hear(victim, testkit.Patience); got != nil; got, _ = r.hear(victim, 50*time.Millisecond) {
 					packets++
 					if !strings.HasPrefix(string(got), want) {
 						t.Errorf("somebody who never said a word was sent %.20q", got)
@@ -66,7 +69,7 @@ func TestReflection(t *testing.T) {
 		}
 		other := r.client("127.0.0.9")
 		r.send(other, rrq("nothing", "octet"))
-		if got, _ := r.hear(other, 10*time.Second); got == nil {
+		if got, _ := r.hear(other, testkit.Patience); got == nil {
 			t.Error("another client has to wait for it")
 		}
 		for { // what was answered late
@@ -76,7 +79,7 @@ func TestReflection(t *testing.T) {
 		}
 		r.pass(time.Second)
 		r.send(victim, rrq("nothing", "octet"))
-		if got, _ := r.hear(victim, 10*time.Second); got == nil {
+		if got, _ := r.hear(victim, testkit.Patience); got == nil {
 			t.Error("a second later it is still not answered")
 		}
 	})
@@ -140,7 +143,7 @@ func TestOptions(t *testing.T) {
 			r.send(conn, rrq("nothing", "octet")) // answered when the other has been looked at
 			c.want = "\x00\x05\x00\x01file not found"
 		}
-		got, from := r.hear(conn, 10*time.Second)
+		got, from := r.hear(conn, testkit.Patience)
 		if !strings.HasPrefix(inOrder(got), c.want) {
 			t.Errorf("%s: %.60q, want %q", c.name, got, c.want)
 		}
@@ -164,13 +167,13 @@ func TestOptions(t *testing.T) {
 	for _, c := range slices.Backward(owners) {
 		r.send(c, rrq("undionly.kpxe", "octet"))
 	}
-	_, at := r.hear(owner, 10*time.Second)
+	_, at := r.hear(owner, testkit.Patience)
 	if n := sockets(t) - before; n != 2*transfersEach+1 {
 		t.Errorf("%d transfers to as many clients and a thief took %d sockets", transfersEach, n)
 	}
 	more := r.client("127.0.0.7")
 	r.send(more, rrq("undionly.kpxe", "octet"))
-	if got, _ := r.hear(more, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opError, 0, 0}) {
+	if got, _ := r.hear(more, testkit.Patience); !bytes.HasPrefix(got, []byte{0, opError, 0, 0}) {
 		t.Fatalf("one transfer too many was answered %.60q", got)
 	}
 	// Only the owner's acknowledgement advances the transfer.
@@ -181,7 +184,7 @@ func TestOptions(t *testing.T) {
 		t.Fatal(err)
 	}
 	for {
-		got, from := r.hear(owner, 10*time.Second)
+		got, from := r.hear(owner, testkit.Patience)
 		if got == nil {
 			t.Fatal("the owner's acknowledgement was not taken")
 		}
@@ -255,7 +258,7 @@ func clientsThatSayTooMuch(t *testing.T, r *rig) {
 				r.send(c, rrq("ipxe.efi", "octet")) // one block
 				var at netip.AddrPort
 				for {
-					got, from := r.hear(c, 10*time.Second)
+					got, from := r.hear(c, testkit.Patience)
 					if got == nil {
 						t.Error("no answer")
 						return
@@ -286,7 +289,7 @@ func TestHungUp(t *testing.T) {
 	r := newRig(t, false)
 	c := r.client("127.0.0.7")
 	r.send(c, rrq("snponly.efi", "octet", "tsize", "0"))
-	got, at := r.hear(c, 10*time.Second)
+	got, at := r.hear(c, testkit.Patience)
 	if inOrder(got) != "\x00\x06tsize\x00200000\x00" {
 		t.Fatalf("%q", got)
 	}
@@ -311,15 +314,19 @@ func TestLeavesNothingBehind(t *testing.T) {
 		client := r.client("127.0.0.7")
 		for range transfers {
 			r.send(client, rrq("snponly.efi", "octet"))
-			if got, _ := r.hear(client, 10*time.Second); got == nil {
+			got, at := r.hear(client, testkit.Patience)
+			if got == nil {
 				t.Fatal("no answer")
 			}
+			// A client that has answered is waited for much longer than the server drains.
+			if _, err := client.WriteToUDPAddrPort([]byte{0, opAck, 0, 1}, at); err != nil {
+				t.Fatal(err)
+			}
 		}
-		begin := time.Now()
 		r.stop()
-		took := time.Since(begin)
-		if transfers == 0 && took > maxTimeout/2 || took > drainTime+maxTimeout {
-			t.Errorf("with %d transfers it took %v", transfers, took)
+		ended := r.transfers()
+		if len(ended) != transfers || transfers > 0 && ended[0].End != Stopped {
+			t.Errorf("%d transfers were to be stopped, and ended as %+v", transfers, ended)
 		}
 		client.Close()
 		if n := len(r.server.transfers); n != 0 {
@@ -336,13 +343,24 @@ func TestLeavesNothingBehind(t *testing.T) {
 	})
 }
 
+func TestAnIdleServerStopsAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begin := time.Now()
+		newRig(t, false).stop()
+		took := time.Since(begin)
+		if took != 0 {
+			t.Errorf("it waited for %v", took)
+		}
+	})
+}
+
 // Forged requests neither deny a machine a slot nor take the one it has.
 func TestForgedTFTPRequestsKeepNoMachineFromItsFile(t *testing.T) {
 	r := newRig(t, false)
 	ask := func(addr string, request []byte, want uint16) (c *net.UDPConn, at netip.AddrPort) {
 		t.Helper()
 		c = r.client(addr)
-		for range 100 { // until there is a place, as clients do
+		for range testkit.Patience / (100 * time.Millisecond) { // until there is a place, as clients do
 			r.send(c, request)
 			if got, at := r.hear(c, 100*time.Millisecond); got != nil {
 				if binary.BigEndian.Uint16(append(got, 0, 0)) != want {
@@ -370,7 +388,7 @@ func TestForgedTFTPRequestsKeepNoMachineFromItsFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		for { // what was sent again before that may come first
-			got, _ := r.hear(c, 10*time.Second)
+			got, _ := r.hear(c, testkit.Patience)
 			if len(got) < 4 || got[3] > block+1 || binary.BigEndian.Uint16(got) != opData {
 				t.Fatalf("after block %d came %.60q", block, got)
 			}
@@ -424,7 +442,7 @@ func TestOneAddressMayNotTakeEveryTransfer(t *testing.T) {
 		t.Helper()
 		c := r.client(addr)
 		r.send(c, rrq("ipxe.efi", "octet"))
-		if got, _ := r.hear(c, 10*time.Second); !bytes.HasPrefix(got, []byte{0, want}) {
+		if got, _ := r.hear(c, testkit.Patience); !bytes.HasPrefix(got, []byte{0, want}) {
 			t.Fatalf("%s was answered %q, want opcode %d", addr, got, want)
 		}
 		return c
@@ -446,9 +464,9 @@ func TestATransferFinishesWhileTheServerStops(t *testing.T) {
 		r := newRig(t, single)
 		c := r.client("127.0.0.7")
 		r.send(c, rrq("ipxe.efi", "octet"))
-		r.hear(c, 10*time.Second)
+		r.hear(c, testkit.Patience)
 		go r.stop()
-		_, at := r.hear(c, 10*time.Second) // the retransmission
+		_, at := r.hear(c, testkit.Patience) // the retransmission
 		if _, err := c.WriteToUDPAddrPort([]byte{0, opAck, 0, 1}, at); err != nil {
 			t.Fatal(err)
 		}

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	pintftp "github.com/pin/tftp/v3"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // tftpRelay sits between clients and the server and drops, duplicates and delays packets.
@@ -130,9 +132,7 @@ func TestOverABadPath(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"atftp with a window", "curl without options"} { // with them curl asks for a timeout of 6 s, and gets it
 		t.Run(name, func(t *testing.T) {
-			if _, err := exec.LookPath(tftpClients[name][0]); err != nil {
-				t.Skip(err)
-			}
+			testkit.Need(t, tftpClients[name][0])
 			r := newRig(t, false)
 			p := newTFTPRelay(r, 0.02)
 			got, err := fetch(t, tftpClients[name], p.front.LocalAddr().(*net.UDPAddr).AddrPort(), "snponly.efi")
@@ -156,10 +156,7 @@ func TestFromASinglePort(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, true)
 	for name, command := range tftpClients {
-		if _, err := exec.LookPath(command[0]); err != nil {
-			t.Logf("%s is not installed", command[0])
-			continue
-		}
+		testkit.Need(t, command[0])
 		got, err := fetch(t, command, r.port, "snponly.efi")
 		if err != nil || !bytes.Equal(got, testFiles["snponly.efi"]) {
 			t.Errorf("%s: %d bytes: %v", name, len(got), err)
@@ -189,7 +186,7 @@ func TestFromASinglePort(t *testing.T) {
 
 	c, unknown := r.client("127.0.0.7"), r.client("127.0.0.7")
 	r.send(c, rrq("snponly.efi", "octet", "windowsize", "2"))
-	if got, from := r.hear(c, 10*time.Second); from != r.port || string(got) != "\x00\x06windowsize\x002\x00" {
+	if got, from := r.hear(c, testkit.Patience); from != r.port || string(got) != "\x00\x06windowsize\x002\x00" {
 		t.Errorf("%q from %v", got, from)
 	}
 	// Nobody else can advance it, and an unknown client's packet is not a request.
@@ -198,7 +195,7 @@ func TestFromASinglePort(t *testing.T) {
 	}
 	r.send(c, []byte{0, opAck, 0, 0})
 	for block := range 2 {
-		if got, from := r.hear(c, 10*time.Second); from != r.port || !bytes.HasPrefix(got, []byte{0, opData, 0, byte(block + 1)}) {
+		if got, from := r.hear(c, testkit.Patience); from != r.port || !bytes.HasPrefix(got, []byte{0, opData, 0, byte(block + 1)}) {
 			t.Errorf("%.20q from %v", got, from)
 		}
 	}
@@ -219,7 +216,7 @@ func TestRequestTwice(t *testing.T) {
 		c := r.client("127.0.0.7")
 		ask := rrq("snponly.efi", "octet", "blksize", "1024", "windowsize", "4")
 		r.send(c, ask)
-		got, at := r.hear(c, 10*time.Second)
+		got, at := r.hear(c, testkit.Patience)
 		if inOrder(got) != "\x00\x06blksize\x001024\x00windowsize\x004\x00" {
 			t.Fatalf("%q", got)
 		}
@@ -228,13 +225,13 @@ func TestRequestTwice(t *testing.T) {
 		if _, err := c.WriteToUDPAddrPort([]byte{0, opAck, 0, 0}, at); err != nil {
 			t.Fatal(err)
 		}
-		if got, from := r.hear(c, 10*time.Second); from != at || !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
+		if got, from := r.hear(c, testkit.Patience); from != at || !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
 			t.Fatalf("a second transfer was begun: %.20q from %v, the first is at %v", got, from, at)
 		}
 		r.pass(time.Second)
 		r.send(c, rrq("ipxe.efi", "octet"))
 		for {
-			got, _ := r.hear(c, 10*time.Second)
+			got, _ := r.hear(c, testkit.Patience)
 			if got == nil {
 				t.Fatal("the other file does not come")
 			}
@@ -256,7 +253,7 @@ func TestBlockThatDoesNotPass(t *testing.T) {
 	c := r.client("127.0.0.7")
 	ask := rrq("snponly.efi", "octet", "blksize", "1468")
 	r.send(c, ask)
-	got, at := r.hear(c, 10*time.Second)
+	got, at := r.hear(c, testkit.Patience)
 	if string(got) != "\x00\x06blksize\x001468\x00" {
 		t.Fatalf("%q", got)
 	}
@@ -264,14 +261,14 @@ func TestBlockThatDoesNotPass(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 { // block 1, which does not get here, twice
-		if got, _ := r.hear(c, 10*time.Second); len(got) != 4+1468 {
+		if got, _ := r.hear(c, testkit.Patience); len(got) != 4+1468 {
 			t.Fatalf("%d bytes", len(got))
 		}
 	}
 	r.pass(time.Second)
 	r.send(c, ask)
 	for binary.BigEndian.Uint16(append(got, 0, 0)) != opOACK || string(got) == "\x00\x06blksize\x001468\x00" {
-		if got, _ = r.hear(c, 10*time.Second); got == nil {
+		if got, _ = r.hear(c, testkit.Patience); got == nil {
 			t.Fatal("no answer")
 		}
 	}
@@ -301,11 +298,11 @@ func TestClientThatIsGone(t *testing.T) {
 			r := newRig(t, single)
 			conn := r.client("127.0.0.7")
 			r.send(conn, rrq(c.file, "octet", "windowsize", "2"))
-			_, at := r.hear(conn, 10*time.Second)
+			_, at := r.hear(conn, testkit.Patience)
 			if _, err := conn.WriteToUDPAddrPort([]byte{0, opAck, 0, 0}, at); err != nil {
 				t.Fatal(err)
 			}
-			if got, _ := r.hear(conn, 10*time.Second); !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
+			if got, _ := r.hear(conn, testkit.Patience); !bytes.HasPrefix(got, []byte{0, opData, 0, 1}) {
 				t.Fatalf("%.20q", got)
 			}
 			conn.Close()
@@ -320,9 +317,7 @@ func TestClientThatIsGone(t *testing.T) {
 // When the link no longer carries the block size, or the card rejects whole windows, blocks go one by
 // one.
 func TestBlockByBlock(t *testing.T) {
-	if os.Getenv(inNamespace) == "" {
-		t.Skip("changes the loopback interface")
-	}
+	testkit.NeedApart(t)
 	mtu := func(n string) {
 		t.Helper()
 		if out, err := exec.Command("ip", "link", "set", "lo", "mtu", n).CombinedOutput(); err != nil {
@@ -333,7 +328,7 @@ func TestBlockByBlock(t *testing.T) {
 	defer mtu("65536")
 	c := r.client("127.0.0.7")
 	r.send(c, rrq("snponly.efi", "octet", "windowsize", "16", "blksize", "1468"))
-	_, at := r.hear(c, 10*time.Second)
+	_, at := r.hear(c, testkit.Patience)
 	var file []byte
 	ack := byte(0)
 	for range 3 {
@@ -342,10 +337,10 @@ func TestBlockByBlock(t *testing.T) {
 		}
 		acknowledged := ack
 		for range 16 {
-			got, _ := r.hear(c, 10*time.Second)
+			got, _ := r.hear(c, testkit.Patience)
 			// While the link was changed, the server may have sent the last window again.
 			for len(got) > 4 && got[1] == opData && got[3] <= acknowledged {
-				got, _ = r.hear(c, 10*time.Second)
+				got, _ = r.hear(c, testkit.Patience)
 			}
 			if ack++; !bytes.HasPrefix(got, []byte{0, opData, 0, ack}) {
 				t.Fatalf("%.20q, want block %d", got, ack)
@@ -365,7 +360,7 @@ func TestTheOptionsAreOnePacket(t *testing.T) {
 	r := newRig(t, false)
 	c := r.client("127.0.0.7")
 	r.send(c, rrq("snponly.efi", "octet", "blksize", "8", "windowsize", "4", "tsize", "0"))
-	if got, _ := r.hear(c, 10*time.Second); string(got) != "\x00\x06blksize\x008\x00tsize\x00200000\x00windowsize\x004\x00" {
+	if got, _ := r.hear(c, testkit.Patience); string(got) != "\x00\x06blksize\x008\x00tsize\x00200000\x00windowsize\x004\x00" {
 		t.Errorf("the options are confirmed with %q", got)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/txtar"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 var seed = flag.Uint64("seed", 1, "of the mutated files")
@@ -25,6 +27,7 @@ type answer struct {
 // judge asks PyYAML, or netplan after PyYAML, about all texts in one process.
 func judge(t *testing.T, program string, texts []string) (answers []answer) {
 	t.Helper()
+	testkit.Need(t, "unshare", "/usr/bin/python3")
 	input, err := json.Marshal(texts)
 	if err != nil {
 		t.Fatal(err)

@@ -161,7 +161,7 @@ func FuzzWrittenTextsAreReadBack(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		if text == "" || !utf8.ValidString(text) || len(text) > 200 {
-			t.Skip()
+			return
 		}
 		want := Site{Presets: []Preset{{Name: "a", Settings: fleet.Settings{SSHKeys: []string{text}, UserData: text}}},
 			Machines: []Machine{{Name: "a", Labels: map[string]string{text: text}, BMCPassword: &Reference{File: text}, Note: text}}}

@@ -74,7 +74,7 @@ def main():
     ask = ask_yaml
     if sys.argv[1] == "netplan":
         if not os.path.exists(GENERATOR):
-            sys.exit("netplan.io is not installed: run ./build-deps")
+            sys.exit("netplan.io is not installed: run the test with .ci/in-root")
         hide_host(sys.argv[2])
         ask = ask_netplan
     answers = []

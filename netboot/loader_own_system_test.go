@@ -1,9 +1,8 @@
-//go:build long
+//go:build system
 
 package netboot
 
 import (
-	"context"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -12,23 +11,22 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // Real firmware that knows a key of its owner starts the iPXE and the kernel that are signed
 // with it. This iPXE does not know the command shim, and goes on.
 func TestRealFirmwareStartsASignedIPXE(t *testing.T) {
-	if os.Getenv(qemuEnv) == "" {
-		t.Skip("slow; set " + qemuEnv + "=1")
-	}
 	const key = "/usr/share/ovmf/PkKek-1-snakeoil."
-	dir := t.TempDir()
-	sign := func(path string) []byte {
+	testkit.Need(t, "openssl", "sbsign", key+"key")
+	sign := func(t *testing.T, path string) []byte {
 		t.Helper()
+		dir := t.TempDir()
 		out := filepath.Join(dir, filepath.Base(path))
 		cmd := exec.Command("sh", "-c", `openssl rsa -passin pass:snakeoil -in "$0key" -out "$3/key" 2>&1 && sbsign --key "$3/key" --cert "$0pem" --output "$2" "$1" 2>&1`, key, path, out, dir)
 		if said, err := cmd.CombinedOutput(); err != nil {
-			t.Skipf("%v: %s", err, said)
+			t.Fatalf("%v: %s", err, said)
 		}
 		b, err := os.ReadFile(out)
 		if err != nil {
@@ -38,17 +36,20 @@ func TestRealFirmwareStartsASignedIPXE(t *testing.T) {
 	}
 	for _, way := range []string{"PXE", "HTTPS"} {
 		t.Run(way, func(t *testing.T) {
+			if ranWithAGuest(t) {
+				return
+			}
 			w := newEthernet(t)
 			s := newSetup(t, ModeDHCP)
 			s.cfg.Files = realFiles(t, pxe.FileRescue)
-			kernel, err := LoadFiles(fstest.MapFS{pxe.FileKernel: {Data: sign(os.Getenv(kernelEnv))}})
+			kernel, err := LoadFiles(fstest.MapFS{pxe.FileKernel: {Data: sign(t, filepath.Join(assets, pxe.FileKernel))}})
 			if kernel == nil {
 				t.Fatal(err)
 			}
 			s.cfg.Files.byName[pxe.FileKernel] = kernel.byName[pxe.FileKernel]
 			s.cfg.Now = time.Now
 			p := s.bring(LoaderFile{"snponly.efi", "aa"})
-			p.files["aa"] = string(sign("/usr/lib/ipxe/snponly.efi"))
+			p.files["aa"] = string(sign(t, "/usr/lib/ipxe/snponly.efi"))
 			s.fleet.boots(macA, Decision{Action: pxe.BootProfile, SecureBoot: true, BootRequest: &BootRequest{ID: "b1", Profile: "rescue"}})
 			machine := qemu{uefi: true, secure: true, other: true, mac: macA}
 			if way == "HTTPS" {
@@ -57,16 +58,9 @@ func TestRealFirmwareStartsASignedIPXE(t *testing.T) {
 			}
 			w.start(s)
 			machine.disk = uefiDisk(t, machine)
+			defer s.logBoot(t, macA, time.Now())
 			console, _ := w.power(machine)
-			ctx, cancel := context.WithTimeout(t.Context(), 150*time.Second)
-			defer cancel()
-			err = eventually(ctx, func() error { return consoleSays(console, "LPMOS rescue: a shell in memory") })
-			for _, ev := range s.Events().Of(macA) {
-				t.Logf("%s  %s", ev.At.Format("05.000"), ev.Text)
-			}
-			if err != nil {
-				t.Error(err)
-			}
+			awaitConsole(t, console, "LPMOS rescue: a shell in memory")
 		})
 	}
 }

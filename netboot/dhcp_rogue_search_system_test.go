@@ -1,29 +1,27 @@
-//go:build long
+//go:build system
 
 package netboot
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
-// Another server hands out addresses just as quickly with this node beside it: a
-// machine with a lease is answered at once, whatever this node does to find servers.
+// Only a DISCOVER holds up another server and its machines. So this node does not begin with one, and
+// sends none once it knows the server, which real ones let it do by answering its INFORM.
 func TestNobodyWaitsForTheSearch(t *testing.T) {
-	slow(t)
+	testkit.Slow(t)
 	long, err := time.ParseDuration(orDefault(os.Getenv(besideEnv), "4s"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	dnsmasq := func(t *testing.T, w *ethernet) {
-		path, err := exec.LookPath("dnsmasq")
-		if err != nil {
-			t.Skip("dnsmasq is not installed")
-		}
-		startBeside(t, w, []string{"DHCP, IP range"}, path, "-d", "--port=0", "--conf-file=/dev/null", "--interface=d1", "--bind-interfaces",
+		testkit.Need(t, "dnsmasq")
+		startBeside(t, w, []string{"DHCP, IP range"}, "dnsmasq", "-d", "--port=0", "--conf-file=/dev/null", "--interface=d1", "--bind-interfaces",
 			"--dhcp-range=10.77.0.200,10.77.0.220,255.255.255.0,1h", "--dhcp-leasefile="+filepath.Join(t.TempDir(), "leases"), "--user=root", "--log-facility=-")
 	}
 	for _, c := range []struct {
@@ -39,14 +37,26 @@ func TestNobodyWaitsForTheSearch(t *testing.T) {
 			w := newEthernet(t)
 			c.start(t, w)
 			client := w.tenant(t)
-			before := client.slowest(t, time.Second)
 			s := newSetup(t, ModeProxy)
 			s.timePasses()
+			if newSetup(t, ModeProxy).watch(s.link).mustDiscover(1) {
+				t.Error("the search begins with a DISCOVER")
+			}
 			w.start(s)
-			if got := client.slowest(t, long); got > before+time.Second {
-				t.Errorf("an answer took %s, and without this node %s", got, before)
-			} else {
-				t.Logf("for %s no answer took longer than %s, and without this node %s; %v", long, got, before, s.Stats())
+			o := s.others[0]
+			s.await(t, "the server is known", func() bool {
+				o.mu.Lock()
+				defer o.mu.Unlock()
+				for _, k := range o.known {
+					if k.informs || c.name == "isc" { // which answers no INFORM
+						return true
+					}
+				}
+				return false
+			})
+			client.keepsRenewing(t, long)
+			if o.mustDiscover(probeFirst) {
+				t.Errorf("the search goes on with a DISCOVER: %v", s.Stats())
 			}
 			if !s.othersHeard().Any || len(s.Alarms()) != 0 {
 				t.Errorf("the network's server is known: %v, alarms: %q", s.othersHeard().Any, s.Alarms())

@@ -1,4 +1,4 @@
-//go:build long
+//go:build system
 
 package main
 
@@ -8,27 +8,15 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/images/debian"
 )
 
-// packages are those of the cache "make boot-image" fills; without it and
-// without apt's lists there is nothing to build from.
-func packages(t *testing.T) debian.Cache {
-	t.Helper()
-	cache := debian.Cache{Dir: filepath.Join("..", "..", "..", "build", "cache"), Log: t.Logf}
-	if _, err := os.Stat(cache.Dir); err != nil {
-		t.Skip("no packages here; make boot-image fetches them")
-	}
-	return cache
-}
-
 // Every driver of the list is known to the kernel, and two builds are equal.
 func TestSameInputSameBytes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("packs the initramfs twice")
-	}
-	cache := packages(t)
+	testkit.Slow(t)
+	cache := debian.Cache{Dir: filepath.Join(testkit.Repository(t), "build", "cache"), Log: t.Logf}
 	agent := filepath.Join(t.TempDir(), "agent")
 	if err := os.WriteFile(agent, []byte("the agent"), 0o755); err != nil {
 		t.Fatal(err)

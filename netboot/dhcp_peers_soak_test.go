@@ -1,20 +1,22 @@
-//go:build long
+//go:build soak
 
 package netboot
 
 import (
 	"math/rand/v2"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 func TestNoTwoNodesLeaseOneAddressInALongRun(t *testing.T) {
 	t.Parallel()
-	runModel(t, enough)
+	runModel(t, max(enough, testkit.Scaled(t, 10*enough)))
 }
 
 func TestTheModelNoticesMistakes(t *testing.T) {
 	t.Parallel()
-	slow(t)
+	testkit.Slow(t)
 	seed := modelChance(t)
 	for _, wrong := range []mistake{restartsTrusting, lendsOnAlone, yieldsInUse} {
 		found := ""

@@ -1,9 +1,8 @@
-//go:build long
+//go:build system
 
 package netboot
 
 import (
-	"context"
 	"io"
 	"os"
 	"path/filepath"
@@ -16,9 +15,6 @@ import (
 
 // Real firmware boots the profiles of every node, and the next time its own disk.
 func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
-	if os.Getenv(qemuEnv) == "" {
-		t.Skip("slow; set " + qemuEnv + "=1")
-	}
 	for _, c := range []struct {
 		name    string
 		machine qemu
@@ -34,6 +30,9 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 		{"arm64 into a kernel", qemu{uefi: true, arm64: true}, ProfileKernel, `Kernel command line: \S+ "a=b c;d" console=ttyAMA0`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if ranWithAGuest(t) {
+				return
+			}
 			w := newEthernet(t)
 			s := newSetup(t, ModeDHCP)
 			s.cfg.Files = realFiles(t, pxe.FileRescue, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI)
@@ -65,15 +64,11 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 			if c.machine.arm64 {
 				own = diskStartsARM64
 			}
+			defer s.logBoot(t, macA, time.Now())
 			for _, want := range []string{c.serial, own} {
 				console, off := w.power(c.machine)
-				ctx, cancel := context.WithTimeout(t.Context(), 120*time.Second)
 				begin := time.Now()
-				err := eventually(ctx, func() error { return consoleSays(console, want) })
-				cancel()
-				if err != nil {
-					t.Fatal(err)
-				}
+				awaitConsole(t, console, want)
 				t.Logf("%q after %.1f s", want, time.Since(begin).Seconds())
 				off()
 				if c.machine.secure || c.machine.arm64 {
@@ -88,9 +83,9 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 func moreFiles(t *testing.T, fsys fstest.MapFS, names ...string) {
 	t.Helper()
 	for _, name := range names {
-		b, err := os.ReadFile(filepath.Join(filepath.Dir(os.Getenv(kernelEnv)), name))
+		b, err := os.ReadFile(filepath.Join(assets, name))
 		if err != nil {
-			t.Skip(err)
+			t.Fatal(err)
 		}
 		fsys[name] = &fstest.MapFile{Data: b}
 	}

@@ -1,11 +1,10 @@
-//go:build long
+//go:build system
 
 package netboot
 
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"fmt"
 	"net"
 	"net/http"
@@ -23,18 +22,18 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/event"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/tftp"
 )
 
-// Real firmware in QEMU takes up to a minute a boot without KVM, so these tests
-// run only when LPMOS_TEST_QEMU=1; LPMOS_TEST_KERNEL names a Linux kernel.
-const (
-	qemuEnv   = "LPMOS_TEST_QEMU"
-	kernelEnv = "LPMOS_TEST_KERNEL"
-)
+// assets is where make build puts the boot image.
+const assets = "../images/bootimage/assets"
+
+// quickCPU is the rack's processor of that name, which QEMU emulates fastest.
+const quickCPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,-svm"
 
 const ovmf = "/usr/share/OVMF/"
 
@@ -68,6 +67,43 @@ type qemu struct {
 	mac    string
 }
 
+// ranWithAGuest is ranIsolated for a test that runs one guest at a time.
+func ranWithAGuest(t *testing.T) bool {
+	t.Helper()
+	if ranIsolated(t) {
+		return true
+	}
+	testkit.Guests(t, 1)
+	return false
+}
+
+// awaitGuest waits for a check to pass, for as long as the guest's console shows progress.
+func awaitGuest(t *testing.T, console string, check func() error) {
+	t.Helper()
+	written := func() int64 {
+		info, err := os.Stat(console)
+		if err != nil {
+			return 0
+		}
+		return info.Size()
+	}
+	// Firmware that looks for a server is silent for a minute on any host.
+	passes(t, testkit.Wait{Patience: testkit.Patience + time.Minute, Every: 50 * time.Millisecond, Progress: written}, check)
+}
+
+func awaitConsole(t *testing.T, console, pattern string) {
+	t.Helper()
+	awaitGuest(t, console, func() error { return consoleSays(console, pattern) })
+}
+
+// logBoot logs what the node has seen of a machine.
+func (s *setup) logBoot(t *testing.T, mac string, begin time.Time) {
+	for _, ev := range s.Events().Of(mac) {
+		t.Logf("%7.3f s  %s", ev.At.Sub(begin).Seconds(), ev.Text)
+	}
+	t.Logf("%7.3f s  ended; %v", time.Since(begin).Seconds(), s.Stats())
+}
+
 func (w *ethernet) power(m qemu) (serial string, off func()) {
 	w.t.Helper()
 	dir := w.t.TempDir()
@@ -91,11 +127,12 @@ func (w *ethernet) power(m qemu) (serial string, off func()) {
 	if m.other {
 		keys = "OVMF_VARS_4M.snakeoil.fd"
 	}
-	program, cpu := "qemu-system-x86_64", "max"
+	program, cpu := "qemu-system-x86_64", quickCPU
 	if m.arm64 {
 		// "max" has pointer authentication, which costs an emulator half of its speed.
 		program, cpu, chipset = "qemu-system-aarch64", "cortex-a57", "virt"
 	}
+	testkit.Need(w.t, program)
 	args := []string{
 		"-machine", chipset, "-accel", "tcg,thread=multi", "-cpu", cpu, "-m", strconv.Itoa(cmp.Or(m.memory, 512)), "-display", "none",
 		"-nographic", "-monitor", "none", "-serial", "file:" + serial,
@@ -107,9 +144,7 @@ func (w *ethernet) power(m qemu) (serial string, off func()) {
 		args = append(args, "-no-reboot")
 	}
 	if m.uboot {
-		if _, err := os.Stat(uboot); err != nil {
-			w.t.Skip(err)
-		}
+		testkit.Need(w.t, uboot)
 		args = append(args, "-bios", uboot)
 	}
 	if m.uefi {
@@ -120,9 +155,10 @@ func (w *ethernet) power(m qemu) (serial string, off func()) {
 				keys = aavmf + "AAVMF_VARS.ms.fd"
 			}
 		}
+		testkit.Need(w.t, code, keys)
 		vars, err := os.ReadFile(keys)
 		if err != nil {
-			w.t.Skip(err)
+			w.t.Fatal(err)
 		}
 		own := filepath.Join(dir, "vars.fd")
 		if err := os.WriteFile(own, vars, 0o600); err != nil {
@@ -131,7 +167,9 @@ func (w *ethernet) power(m qemu) (serial string, off func()) {
 		args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file="+code, "-drive", "if=pflash,format=raw,file="+own,
 			// Without it OVMF tries PXE over IPv6 between the card and the disk,
 			// and waits 68 s for a DHCPv6 server that is not there.
-			"-fw_cfg", "name=opt/org.tianocore/IPv6PXESupport,string=n")
+			"-fw_cfg", "name=opt/org.tianocore/IPv6PXESupport,string=n",
+			// The same goes for HTTP boot over IPv6.
+			"-fw_cfg", "name=opt/org.tianocore/IPv6Support,string=n")
 		if m.secure && !m.arm64 {
 			args = append(args, "-global", "driver=cfi.pflash01,property=secure,value=on", "-global", "ICH9-LPC.disable_s3=1")
 		}
@@ -187,8 +225,8 @@ func biosDisk(t *testing.T) string {
 // uefiDisk is a disk with an EFI program to start: iPXE, because it is there, or shim,
 // because it is signed, or there for arm64.
 func uefiDisk(t *testing.T, m qemu) string {
+	testkit.Need(t, "mkfs.vfat", "mmd", "mcopy")
 	program, name := "/usr/lib/ipxe/ipxe.efi", "BOOTX64.EFI"
-	assets := filepath.Dir(os.Getenv(kernelEnv))
 	switch {
 	case m.arm64:
 		program, name = filepath.Join(assets, pxe.LoaderShimARM64), "BOOTAA64.EFI"
@@ -203,7 +241,7 @@ func uefiDisk(t *testing.T, m qemu) string {
 		{"mcopy", "-i", path, program, "::/EFI/BOOT/" + name},
 	} {
 		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
-			t.Skipf("%s: %v %s", strings.Join(args, " "), err, out)
+			t.Fatalf("%s: %v %s", strings.Join(args, " "), err, out)
 		}
 	}
 	return path
@@ -211,18 +249,17 @@ func uefiDisk(t *testing.T, m qemu) string {
 
 func realFiles(t *testing.T, more ...string) *Files {
 	t.Helper()
-	assets := filepath.Dir(os.Getenv(kernelEnv))
 	fsys := fstest.MapFS{}
 	for name, path := range map[string]string{
 		pxe.LoaderBIOS: "/usr/lib/ipxe/undionly.kpxe", pxe.LoaderUEFI: "/usr/lib/ipxe/snponly.efi", pxe.LoaderUEFIAll: "/usr/lib/ipxe/ipxe.efi",
 		pxe.LoaderShim: filepath.Join(assets, pxe.LoaderShim), pxe.LoaderGRUB: filepath.Join(assets, pxe.LoaderGRUB),
-		pxe.FileStub: filepath.Join(assets, pxe.FileStub), pxe.FileKernel: os.Getenv(kernelEnv), pxe.FileInitrd: filepath.Join(assets, pxe.FileInitrd),
+		pxe.FileStub: filepath.Join(assets, pxe.FileStub), pxe.FileKernel: filepath.Join(assets, pxe.FileKernel), pxe.FileInitrd: filepath.Join(assets, pxe.FileInitrd),
 		pxe.LoaderShimARM64: filepath.Join(assets, pxe.LoaderShimARM64), pxe.LoaderGRUBARM64: filepath.Join(assets, pxe.LoaderGRUBARM64),
 		pxe.FileKernelARM64 + packedSuffix: filepath.Join(assets, pxe.FileKernelARM64+packedSuffix), pxe.FileInitrdARM64: filepath.Join(assets, pxe.FileInitrdARM64),
 	} {
 		b, err := os.ReadFile(path)
 		if err != nil {
-			t.Skipf("%s: %v", name, err)
+			t.Fatalf("%s: %v", name, err)
 		}
 		fsys[name] = &fstest.MapFile{Data: b}
 	}
@@ -238,9 +275,6 @@ func realFiles(t *testing.T, more ...string) *Files {
 const agentSays = `network: \S+ has address 10\.7[79]\.0\.\d+`
 
 func TestRealFirmware(t *testing.T) {
-	if os.Getenv(qemuEnv) == "" {
-		t.Skip("slow; set " + qemuEnv + "=1")
-	}
 	for _, c := range []struct {
 		name    string
 		machine qemu
@@ -315,6 +349,9 @@ func TestRealFirmware(t *testing.T) {
 			[]string{"fetched grubaa64.efi over TFTP", "was told to start the agent", "fetched vmlinuz-arm64 over TFTP", "fetched initrd-arm64 over TFTP"}, agentSays},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if ranWithAGuest(t) {
+				return
+			}
 			w := newEthernet(t)
 			s := newSetup(t, c.mode)
 			if strings.HasSuffix(c.name, "relay") {
@@ -356,20 +393,16 @@ func TestRealFirmware(t *testing.T) {
 				c.machine.mac = mac
 				s.fleet.boots(mac, Decision{Action: c.action, Reason: "the test says so"})
 			}
-			begin := time.Now()
+			defer s.logBoot(t, mac, time.Now())
 			console, off := w.power(c.machine)
-			ctx, cancel := context.WithTimeout(t.Context(), 150*time.Second)
-			defer cancel()
 			if c.machine.secure {
 				// The firmware refuses iPXE and looks for nothing more; the next time it is
 				// given what it starts.
-				if err := eventually(ctx, func() error { return consoleSays(console, "Boot.*PXE.*Access Denied") }); err != nil {
-					t.Fatal(err)
-				}
+				awaitConsole(t, console, "Boot.*PXE.*Access Denied")
 				off()
 				console, _ = w.power(c.machine)
 			}
-			err := eventually(ctx, func() error {
+			awaitGuest(t, console, func() error {
 				rest := s.Events().Of(mac)
 				for _, want := range c.story {
 					i := 0
@@ -383,13 +416,6 @@ func TestRealFirmware(t *testing.T) {
 				}
 				return consoleSays(console, c.serial)
 			})
-			for _, ev := range s.Events().Of(mac) {
-				t.Logf("%7.3f s  %s", ev.At.Sub(begin).Seconds(), ev.Text)
-			}
-			t.Logf("%7.3f s  done; %v", time.Since(begin).Seconds(), s.Stats())
-			if err != nil {
-				t.Error(err)
-			}
 			if c.machine.uefi && !c.machine.rom && !c.machine.http && !c.machine.arm64 {
 				ovmfWindow(t, s)
 			}
@@ -419,11 +445,11 @@ func ovmfWindow(t *testing.T, s *setup) {
 // A node that dies while it sends the kernel or the initramfs costs a machine that much
 // time and no more: iPXE goes on to the next node.
 func TestRealFirmwareGoesOnToAnotherNode(t *testing.T) {
-	if os.Getenv(qemuEnv) == "" {
-		t.Skip("slow; set " + qemuEnv + "=1")
-	}
 	for _, file := range []string{pxe.FileKernel, pxe.FileInitrd} {
 		t.Run(file, func(t *testing.T) {
+			if ranWithAGuest(t) {
+				return
+			}
 			w := newEthernet(t)
 			in := testInterface(ModeDHCP)
 			s := newSetupAt(t, in, "10.77.0.1/24", &beside{self: "a", alive: []string{"a"}, urls: []string{"https://10.77.0.2:80"},
@@ -451,21 +477,18 @@ func TestRealFirmwareGoesOnToAnotherNode(t *testing.T) {
 			next := &http.Server{Handler: s.Handler()}
 			go next.Serve(ln)
 			t.Cleanup(func() { next.Close() })
+			defer s.logBoot(t, macA, time.Now())
 			console, _ := w.power(qemu{rom: true, mac: macA, disk: biosDisk(t)})
-			ctx, cancel := context.WithTimeout(t.Context(), 150*time.Second)
-			defer cancel()
 			for _, want := range []string{"trying the node at 10.77.0.2", agentSays} {
-				if err := eventually(ctx, func() error { return consoleSays(console, want) }); err != nil {
-					t.Fatal(err)
-				}
+				awaitConsole(t, console, want)
 			}
 		})
 	}
 }
 
 func TestRealFirmwareFromASinglePort(t *testing.T) {
-	if os.Getenv(qemuEnv) == "" {
-		t.Skip("slow; set " + qemuEnv + "=1")
+	if ranWithAGuest(t) {
+		return
 	}
 	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
@@ -473,25 +496,19 @@ func TestRealFirmwareFromASinglePort(t *testing.T) {
 	s.cfg.Now = time.Now
 	s.cfg.TFTPSinglePort = true
 	w.start(s)
-	w.power(qemu{uefi: true, mac: macA, disk: uefiDisk(t, qemu{})})
-	ctx, cancel := context.WithTimeout(t.Context(), 150*time.Second)
-	defer cancel()
-	if err := eventually(ctx, func() error {
+	defer s.logBoot(t, macA, time.Now())
+	console, _ := w.power(qemu{uefi: true, mac: macA, disk: uefiDisk(t, qemu{})})
+	awaitGuest(t, console, func() error {
 		if s.Stats()["tftp.sent"] == 0 {
 			return fmt.Errorf("nothing was fetched: %v", s.Stats())
 		}
 		return nil
-	}); err != nil {
-		t.Error(err)
-	}
+	})
 	ovmfWindow(t, s)
 }
 
 // The rules were derived from how real firmware stalls.
 func TestRealFirmwareStalls(t *testing.T) {
-	if os.Getenv(qemuEnv) == "" {
-		t.Skip("slow; set " + qemuEnv + "=1")
-	}
 	for _, c := range []struct {
 		name    string
 		machine qemu
@@ -505,6 +522,9 @@ func TestRealFirmwareStalls(t *testing.T) {
 		{"too little memory", qemu{rom: true, memory: 128}, "too-little-memory"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if ranWithAGuest(t) {
+				return
+			}
 			w := newEthernet(t)
 			s := newSetup(t, ModeDHCP)
 			s.cfg.Files = realFiles(t)
@@ -524,21 +544,14 @@ func TestRealFirmwareStalls(t *testing.T) {
 			}
 			w.start(s)
 			c.machine.mac, c.machine.disk = macA, uefiDisk(t, c.machine)
-			w.power(c.machine)
-			ctx, cancel := context.WithTimeout(t.Context(), 200*time.Second)
-			defer cancel()
-			err := eventually(ctx, func() error {
+			defer s.logBoot(t, macA, time.Now())
+			console, _ := w.power(c.machine)
+			awaitGuest(t, console, func() error {
 				if found, ok := s.Events().Stall(macA); !ok || found.ID != c.id {
 					return fmt.Errorf("named %q", found.ID)
 				}
 				return nil
 			})
-			for _, ev := range s.Events().Of(macA) {
-				t.Logf("%s  %s", ev.At.Format("05.000"), ev.Text)
-			}
-			if err != nil {
-				t.Error(err)
-			}
 		})
 	}
 }

@@ -1,4 +1,4 @@
-//go:build long
+//go:build system
 
 package swarm_test
 
@@ -32,7 +32,7 @@ import (
 // BenchmarkRealSpeeds measures what a node spends on dealing, and simulates racks with that cost. It prints
 // tables, so run it once:
 //
-//	go test -tags long ./images/swarm -run '^$' -bench RealSpeeds -benchtime 1x
+//	go test -tags system ./images/swarm -run '^$' -bench RealSpeeds -benchtime 1x
 func BenchmarkRealSpeeds(b *testing.B) {
 	store, digest := debianStore(b)
 	sizes := []int{40, 1000}

@@ -1,4 +1,4 @@
-//go:build long
+//go:build system
 
 package cloudinit
 
@@ -110,7 +110,7 @@ func netplanExamples(t *testing.T) (texts []string) {
 	t.Helper()
 	paths, err := filepath.Glob("/usr/share/doc/netplan/examples/*.yaml")
 	if err != nil || len(paths) == 0 {
-		t.Fatalf("netplan's examples are not installed (%v): run ./build-deps", err)
+		t.Fatalf("netplan's examples are not installed (%v): run the test with .ci/in-root", err)
 	}
 	for _, path := range paths {
 		text, err := os.ReadFile(path)

@@ -1,4 +1,4 @@
-//go:build long
+//go:build system
 
 package bootmenu
 
@@ -11,7 +11,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // showArgs stands in for linux, which the emulator lacks.
@@ -25,6 +26,7 @@ function linux {
 
 func TestGRUBItselfAgreesOnItsLanguage(t *testing.T) {
 	t.Parallel()
+	testkit.Need(t, "grub-emu")
 	line, arg := regexp.MustCompile(`<line\[/k\](.*)>`), regexp.MustCompile(`\[(.*?)\]`)
 	for name, c := range language {
 		dir := t.TempDir()
@@ -35,7 +37,7 @@ func TestGRUBItselfAgreesOnItsLanguage(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 		emulator := exec.CommandContext(ctx, "grub-emu", "-d", dir, "-r", "host", "-m", os.DevNull)
 		out := outputUntil(t, emulator, "Press any key", "Use the ")
 		cancel()

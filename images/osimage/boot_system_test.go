@@ -1,4 +1,4 @@
-//go:build journey
+//go:build system
 
 package osimage
 
@@ -15,15 +15,16 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // secureBoot is UEFI that starts only what Microsoft's keys vouch for.
 const secureBoot = "uefi with Secure Boot"
 
-// TestImagesBoot boots each image from its own disk, as an installed machine
+// TestImagesBoot boots the tiny image from its own disk, as an installed machine
 // does: by BIOS and by UEFI, with a seed on a second disk. It must take its
 // name from the seed, report home and prompt for login on the serial console.
-// LPMOS_DEBIAN_IMAGE names a built debian-12.raw to be put through the same.
 func TestImagesBoot(t *testing.T) {
 	dir := t.TempDir()
 	for _, sector := range []int{512, 4096} {
@@ -36,14 +37,22 @@ func TestImagesBoot(t *testing.T) {
 		}
 		t.Run(fmt.Sprintf("tiny in sectors of %d by uefi", sector), func(t *testing.T) { bootImage(t, Tiny, tiny, sector, "uefi") })
 	}
-	if path := os.Getenv("LPMOS_DEBIAN_IMAGE"); path != "" {
-		for _, firmware := range []string{"bios", "uefi", secureBoot} {
-			t.Run("debian by "+firmware, func(t *testing.T) { bootImage(t, Debian12, path, 512, firmware) })
-		}
+}
+
+func TestDebianImageBoots(t *testing.T) {
+	path := testkit.Made(t, "build/images/debian-12.raw")
+	for _, firmware := range []string{"bios", "uefi", secureBoot} {
+		t.Run(firmware, func(t *testing.T) { bootImage(t, Debian12, path, 512, firmware) })
 	}
 }
 
+// quickCPU is the rack's processor of that name, which QEMU emulates fastest.
+const quickCPU = "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt,+rdrand,-svm"
+
 func bootImage(t *testing.T, name, image string, sector int, firmware string) {
+	t.Parallel()
+	testkit.Need(t, "qemu-system-x86_64", "/usr/share/OVMF", "mformat", "mcopy")
+	testkit.Guests(t, 1)
 	dir := t.TempDir()
 	homes := make(chan string, 1)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -63,7 +72,7 @@ func bootImage(t *testing.T, name, image string, sector int, firmware string) {
 	url := fmt.Sprintf("http://10.0.2.2:%d/up/token", listener.Addr().(*net.TCPAddr).Port)
 
 	args := []string{
-		"-machine", "q35", "-accel", "tcg,thread=multi", "-cpu", "max", "-smp", "2", "-m", "768",
+		"-machine", "q35", "-accel", "tcg,thread=multi", "-cpu", quickCPU, "-m", "768",
 		"-display", "none", "-serial", "stdio", "-no-reboot", "-monitor", "unix:" + filepath.Join(dir, "monitor") + ",server=on,wait=off",
 		"-netdev", "user,id=n0", "-device", "virtio-net-pci,netdev=n0,mac=52:54:00:aa:bb:01,romfile=",
 		"-drive", "if=none,id=d0,format=raw,snapshot=on,file=" + image, "-device", fmt.Sprintf("virtio-blk-pci,drive=d0,bootindex=1,logical_block_size=%d,physical_block_size=4096", sector),
@@ -152,16 +161,11 @@ func bootImage(t *testing.T, name, image string, sector int, firmware string) {
 func monitor(t *testing.T, socket string, commands ...string) {
 	t.Helper()
 	var c net.Conn
-	for c == nil {
+	testkit.Until(t, "QEMU listens", func() bool {
 		var err error
-		if c, err = net.Dial("unix", socket); err != nil {
-			select {
-			case <-t.Context().Done():
-				t.Fatal(err)
-			case <-time.After(50 * time.Millisecond):
-			}
-		}
-	}
+		c, err = net.Dial("unix", socket)
+		return err == nil
+	})
 	defer c.Close()
 	r := bufio.NewReader(c)
 	for _, command := range commands {
@@ -205,12 +209,16 @@ func seedDisk(t *testing.T, dir, url string) string {
 	if err := os.WriteFile(disk, make([]byte, 4<<20), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b := &builder{work: dir}
-	if err := b.run(t.Context(), nil, "mformat", "-i", disk, "-v", "CIDATA", "::"); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.run(t.Context(), nil, "mcopy", "-i", disk, "meta-data", "user-data", "vendor-data", "phone-home", "network-config", "::"); err != nil {
-		t.Fatal(err)
+	for _, args := range [][]string{
+		{"mformat", "-i", disk, "-v", "CIDATA", "::"},
+		{"mcopy", "-i", disk, "meta-data", "user-data", "vendor-data", "phone-home", "network-config", "::"},
+	} {
+		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
+		cmd.Dir = dir
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", args[0], err, out)
+		}
 	}
 	return disk
 }

@@ -1,8 +1,9 @@
-//go:build long
+//go:build system
 
 package netboot
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,19 +12,20 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
-// clientTableEnv names the output file for the client table. If set, all clients run; otherwise only
-// those that take a second or two (make clients).
-const clientTableEnv = "LPMOS_CLIENT_TABLE"
+//go:generate go test -tags system -count=1 -timeout 30m -v -run ^TestClientTable$ . -client-table CLIENTS.md
+
+var clientTable = flag.String("client-table", "", "file to write the table of clients to")
 
 // clientTool is a third-party program and what it should do against this server. Those
-// that fetch files are in clients_file_test.go.
+// that fetch files are in clients_file_system_test.go.
 type clientTool struct {
 	name    string
 	pkg     string // of Debian
 	program string // looked for
-	slow    bool   // runs only for the table
 	run     func(*clientRun)
 }
 
@@ -33,31 +35,24 @@ type clientRun struct {
 	w    *ethernet
 	s    *setup
 	dir  string
-	full bool
 	does map[string]string // by column
 }
 
 // The columns. A tool that cannot do something leaves it empty.
 var clientColumns = []string{"lease", "renew", "release", "inform", "decline"}
 
-const clientTime = 50 * time.Second
+// clientSeconds is how long a program may run.
+var clientSeconds = fmt.Sprint(testkit.Patience.Seconds())
 
 // step runs an action and waits until the server has counted the expected result.
 func (c *clientRun) step(column, counter string, do func() error) {
 	c.t.Helper()
 	before := c.s.Stats()[counter]
 	err := do()
-	c.told(column, c.counted(counter, before, clientTime, err))
-}
-
-// counted waits until the server has counted one more.
-func (c *clientRun) counted(counter string, before uint64, wait time.Duration, err error) error {
-	for end := time.Now().Add(wait); err == nil && c.s.Stats()[counter] == before; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			err = fmt.Errorf("the server counted no %s: %v", counter, c.s.Stats())
-		}
+	if err == nil {
+		c.s.await(c.t, column+" is counted as "+counter, func() bool { return c.s.Stats()[counter] > before })
 	}
-	return err
+	c.told(column, err)
 }
 
 // signal is a step triggered by a signal. Some clients drop signals while busy, so it is resent until
@@ -65,14 +60,15 @@ func (c *clientRun) counted(counter string, before uint64, wait time.Duration, e
 func (c *clientRun) signal(column, counter string, cmd *exec.Cmd, sig syscall.Signal) {
 	c.t.Helper()
 	before := c.s.Stats()[counter]
-	err := cmd.Process.Signal(sig)
-	for range int(clientTime / (2 * time.Second)) {
-		if err != nil || c.counted(counter, before, 2*time.Second, nil) == nil {
-			break
+	var err error
+	testkit.Wait{Every: 2 * time.Second}.Until(c.t, column+" is counted as "+counter, func() bool {
+		if c.s.Stats()[counter] > before {
+			return true
 		}
 		err = cmd.Process.Signal(sig)
-	}
-	c.told(column, c.counted(counter, before, 0, err))
+		return err != nil
+	})
+	c.told(column, err)
 }
 
 // told records a step's result.
@@ -113,7 +109,7 @@ func (c *clientRun) start(args ...string) *exec.Cmd {
 
 // tell runs a program and expects the given words in its output.
 func (c *clientRun) tell(want string, args ...string) error {
-	cmd := c.w.command(append([]string{"timeout", "40"}, args...)...)
+	cmd := c.w.command(append([]string{"timeout", clientSeconds}, args...)...)
 	out, err := cmd.CombinedOutput()
 	if err != nil || !strings.Contains(string(out), want) {
 		return fmt.Errorf("%s: %w, without %q:\n%s", args[0], err, want, out)
@@ -132,13 +128,11 @@ func (c *clientRun) script() string {
 }
 
 // has waits for an address on the machine's card.
-func (c *clientRun) has(addr string) error {
-	for end := time.Now().Add(clientTime); !strings.Contains(c.w.inside("ip", "-4", "-br", "address", "show", "v1"), addr+"/"); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			return fmt.Errorf("its card has not got %s", addr)
-		}
-	}
-	return nil
+func (c *clientRun) has(addr string) {
+	c.t.Helper()
+	testkit.Wait{Every: 50 * time.Millisecond}.Until(c.t, "its card has "+addr, func() bool {
+		return strings.Contains(c.w.inside("ip", "-4", "-br", "address", "show", "v1"), addr+"/")
+	})
 }
 
 // private gives a program private copies of the host paths it insists on.
@@ -151,7 +145,7 @@ func private(places []string, args ...string) []string {
 }
 
 var dhcpClients = []clientTool{
-	{"dhclient", "isc-dhcp-client", "dhclient", false, func(c *clientRun) {
+	{"dhclient", "isc-dhcp-client", "dhclient", func(c *clientRun) {
 		conf := filepath.Join(c.dir, "conf")
 		if err := os.WriteFile(conf, []byte("send dhcp-lease-time 60;\n"), 0o600); err != nil {
 			c.t.Fatal(err)
@@ -161,34 +155,32 @@ var dhcpClients = []clientTool{
 		}
 		c.step("lease", "dhcp.ack", func() error {
 			c.w.inside(args("-1", "v1")...)
-			return c.has("10.77.0.100")
+			c.has("10.77.0.100")
+			return nil
 		})
-		if c.full { // it only renews on its own, after 30 s
-			c.step("renew", "dhcp.ack", func() error { return nil })
-		}
+		c.step("renew", "dhcp.ack", func() error { return nil }) // it only renews on its own, after 30 s
 		c.step("release", "dhcp.release", func() error { c.w.inside(args("-r", "v1")...); return nil })
 	}},
-	{"udhcpc", "udhcpc", "udhcpc", false, func(c *clientRun) {
+	{"udhcpc", "udhcpc", "udhcpc", func(c *clientRun) {
 		var cmd *exec.Cmd
 		c.step("lease", "dhcp.ack", func() error {
 			cmd = c.start("udhcpc", "-i", "v1", "-f", "-t", "5", "-T", "2", "-s", c.script())
-			return c.has("10.77.0.100")
+			c.has("10.77.0.100")
+			return nil
 		})
 		c.signal("renew", "dhcp.ack", cmd, syscall.SIGUSR1)
 		c.signal("release", "dhcp.release", cmd, syscall.SIGUSR2)
 	}},
-	{"dhcpcd", "dhcpcd-base", "dhcpcd", false, func(c *clientRun) {
+	{"dhcpcd", "dhcpcd-base", "dhcpcd", func(c *clientRun) {
 		var cmd *exec.Cmd
-		dhcpcd := private([]string{"/run", "/var/lib/dhcpcd"}, "dhcpcd", "-4", "-B", "-d", "-t", "30", "-c", "/bin/true", "--noipv4ll", "v1")
+		dhcpcd := private([]string{"/run", "/var/lib/dhcpcd"}, "dhcpcd", "-4", "-B", "-d", "-t", clientSeconds, "-c", "/bin/true", "--noipv4ll", "v1")
 		c.step("lease", "dhcp.ack", func() error {
 			cmd = c.start(dhcpcd...)
-			return c.has("10.77.0.100")
+			c.has("10.77.0.100")
+			return nil
 		})
 		c.signal("renew", "dhcp.ack", cmd, syscall.SIGUSR1)
 		c.signal("release", "dhcp.release", cmd, syscall.SIGALRM)
-		if !c.full {
-			return
-		}
 		// Somebody takes its address. The server does not probe it again, since the
 		// machine had it; dhcpcd does, and declines.
 		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
@@ -197,10 +189,11 @@ var dhcpClients = []clientTool{
 		c.w.host("q0", "10.77.0.100/24")
 		c.step("decline", "dhcp.decline", func() error {
 			c.start(dhcpcd...)
-			return c.has("10.77.0.101")
+			c.has("10.77.0.101")
+			return nil
 		})
 	}},
-	{"systemd-networkd", "systemd", "/lib/systemd/systemd-networkd", true, func(c *clientRun) {
+	{"systemd-networkd", "systemd", "/lib/systemd/systemd-networkd", func(c *clientRun) {
 		unit := "[Match]\nName=v1\n[Network]\nDHCP=ipv4\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n[DHCPv4]\nSendOption=51:uint32:60\nSendRelease=yes\nUseDNS=no\n"
 		if err := os.WriteFile(filepath.Join(c.dir, "10-v1.network"), []byte(unit), 0o644); err != nil {
 			c.t.Fatal(err)
@@ -215,46 +208,47 @@ var dhcpClients = []clientTool{
 		var cmd *exec.Cmd
 		c.step("lease", "dhcp.ack", func() error {
 			cmd = c.start("unshare", "-m", "sh", "-c", start)
-			return c.has("10.77.0.100")
+			c.has("10.77.0.100")
+			return nil
 		})
 		c.step("renew", "dhcp.ack", func() error { return nil })
 		c.signal("release", "dhcp.release", cmd, syscall.SIGTERM)
 	}},
-	{"perfdhcp", "kea-admin", "perfdhcp", true, func(c *clientRun) {
+	{"perfdhcp", "kea-admin", "perfdhcp", func(c *clientRun) {
 		c.w.inside("ip", "address", "add", "10.77.0.3/24", "dev", "v1")
 		perf := func(more ...string) func() error {
 			return func() error {
-				return c.tell("drops: 0", append(append([]string{"perfdhcp", "-4", "-l", "v1", "-r", "20", "-R", "20", "-p", "4"}, more...), "10.77.0.1")...)
+				return c.tell("drops: 0", append(append([]string{"perfdhcp", "-4", "-l", "v1", "-r", "20", "-R", "20", "-p", "4", "-d", clientSeconds}, more...), "10.77.0.1")...)
 			}
 		}
 		c.step("lease", "dhcp.ack", perf())
 		c.step("renew", "dhcp.ack", perf("-f", "5"))
 		// It counts a RELEASE, which nobody answers, as dropped, and fails.
 		c.step("release", "dhcp.release", func() error {
-			out, err := c.w.command("timeout", "40", "perfdhcp", "-4", "-l", "v1", "-r", "20", "-R", "20", "-p", "4", "-F", "5", "10.77.0.1").CombinedOutput()
+			out, err := c.w.command("timeout", clientSeconds, "perfdhcp", "-4", "-l", "v1", "-r", "20", "-R", "20", "-p", "4", "-F", "5", "10.77.0.1").CombinedOutput()
 			if !strings.Contains(string(out), "Statistics for: RELEASE***\nsent packets: ") {
 				return fmt.Errorf("perfdhcp: %w\n%s", err, out)
 			}
 			return nil
 		})
 	}},
-	{"nmap broadcast-dhcp-discover", "nmap", "nmap", true, func(c *clientRun) {
+	{"nmap broadcast-dhcp-discover", "nmap", "nmap", func(c *clientRun) {
 		c.w.inside("ip", "address", "add", "10.77.0.3/24", "dev", "v1")
 		c.step("lease", "dhcp.offer", func() error {
 			return c.tell("IP Offered: 10.77.0.1", "nmap", "-n", "--script", "broadcast-dhcp-discover", "-e", "v1")
 		})
 		c.does["lease"] = "offer alone"
 	}},
-	{"nmap dhcp-discover", "nmap", "nmap", true, func(c *clientRun) {
+	{"nmap dhcp-discover", "nmap", "nmap", func(c *clientRun) {
 		c.w.inside("ip", "address", "add", "10.77.0.3/24", "dev", "v1")
 		c.step("inform", "dhcp.inform", func() error {
 			return c.tell("Server Identifier: 10.77.0.1", "nmap", "-n", "-Pn", "-sU", "-p67", "--script", "dhcp-discover", "10.77.0.1")
 		})
 	}},
-	{"dhcping", "dhcping", "dhcping", true, func(c *clientRun) {
+	{"dhcping", "dhcping", "dhcping", func(c *clientRun) {
 		c.w.inside("ip", "address", "add", "10.77.0.3/24", "dev", "v1")
 		c.step("inform", "dhcp.inform", func() error {
-			return c.tell("Got answer from: 10.77.0.1", "dhcping", "-v", "-i", "-s", "10.77.0.1", "-c", "10.77.0.3", "-h", "52:54:00:00:00:77")
+			return c.tell("Got answer from: 10.77.0.1", "dhcping", "-t", clientSeconds, "-v", "-i", "-s", "10.77.0.1", "-c", "10.77.0.3", "-h", "52:54:00:00:00:77")
 		})
 	}},
 }
@@ -262,17 +256,17 @@ var dhcpClients = []clientTool{
 // TestClientTable runs common clients against this server and, on request, writes the results to
 // netboot/CLIENTS.md.
 func TestClientTable(t *testing.T) {
-	slow(t)
-	file := os.Getenv(clientTableEnv)
+	testkit.Slow(t)
+	file := *clientTable
 	var table strings.Builder
 	table.WriteString("# Clients of others, against this server\n\nWritten by `make clients`, which runs each in a network namespace on a wire of its own. " +
 		"yes: done, and counted by the server. Empty: it has no way to do that.\n")
 	table.WriteString("\n## DHCP\n\n")
-	runClients(t, &table, clientColumns, dhcpClients, file != "")
+	runClients(t, &table, clientColumns, dhcpClients)
 	table.WriteString("\n## TFTP and HTTP\n\nEvery byte is compared. Block and window are what the server granted; part: a range, or the rest of a file; " +
 		"unchanged: it asks by ETag and is told 304; missing: it says that there is no such file.\n\n")
-	runClients(t, &table, fileColumns, fileClients, file != "")
-	if file == "" {
+	runClients(t, &table, fileColumns, fileClients)
+	if file == "" || t.Failed() {
 		return
 	}
 	if err := os.WriteFile(file, []byte(table.String()), 0o644); err != nil {
@@ -281,23 +275,17 @@ func TestClientTable(t *testing.T) {
 }
 
 // runClients runs each, and writes a line for it.
-func runClients(t *testing.T, table *strings.Builder, columns []string, tools []clientTool, full bool) {
+func runClients(t *testing.T, table *strings.Builder, columns []string, tools []clientTool) {
 	table.WriteString("| client | package | " + strings.Join(columns, " | ") + " |\n|---|---|" + strings.Repeat("---|", len(columns)) + "\n")
 	for _, tool := range tools {
-		if tool.slow && !full {
-			continue
-		}
+		testkit.Need(t, tool.program)
 		row := map[string]string{}
 		t.Run(tool.name, func(t *testing.T) {
-			if _, err := exec.LookPath(tool.program); err != nil {
-				row[columns[0]] = "not installed"
-				t.Skipf("%s is not installed", tool.program)
-			}
 			w := newEthernet(t)
 			s := newSetup(t, ModeDHCP)
 			s.timePasses()
 			w.start(s)
-			c := &clientRun{t: t, w: w, s: s, dir: t.TempDir(), full: full, does: row}
+			c := &clientRun{t: t, w: w, s: s, dir: t.TempDir(), does: row}
 			tool.run(c)
 			if st := s.Stats(); st["dhcp.nak"] != 0 || st["dhcp.drop.malformed"] != 0 {
 				t.Errorf("stats: %v", st)

@@ -1,4 +1,4 @@
-//go:build long
+//go:build system
 
 package hostlist
 
@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 func TestOtherProgramsReadTheExports(t *testing.T) {
@@ -23,6 +25,7 @@ func TestOtherProgramsReadTheExports(t *testing.T) {
 		{"ansible-yaml", "", "", "ansible -i list role_web_eu -c local -m debug -a msg={{lpmos_note}}{{lpmos_labels}}", "{{ 6 * 7 }}"},
 	} {
 		dir, args := t.TempDir(), strings.Fields(c.command)
+		testkit.Need(t, args[0])
 		mode := os.FileMode(0o600)
 		if strings.HasPrefix(c.before, "#!") {
 			mode = 0o700
@@ -73,9 +76,7 @@ func TestLongNestedLists(t *testing.T) {
 
 func TestCellsSurviveASpreadsheet(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("soffice"); err != nil {
-		t.Skip("LibreOffice is not installed")
-	}
+	testkit.Need(t, "soffice")
 	var hosts []Host
 	for i, text := range convertedCells {
 		hosts = append(hosts, Host{Name: fmt.Sprint("web-", i), Serial: text, Note: text})

@@ -1,4 +1,4 @@
-//go:build long
+//go:build system
 
 package tftp
 
@@ -6,8 +6,9 @@ import (
 	"bytes"
 	"io"
 	"net/netip"
-	"os/exec"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // A file of more than 65535 blocks, whose numbers begin again at 0, arrives whole.
@@ -24,10 +25,7 @@ func TestMoreBlocksThanNumbers(t *testing.T) {
 		{"atftp", "--option", "blksize 8", "--option", "windowsize 64", "-g", "-r", "FILE", "-l", "OUT", "HOST", "PORT"},
 		{"curl", "-s", "--tftp-blksize", "8", "-o", "OUT", "tftp://HOST:PORT/FILE"},
 	} {
-		if _, err := exec.LookPath(command[0]); err != nil {
-			t.Logf("%s is not installed", command[0])
-			continue
-		}
+		testkit.Need(t, command[0])
 		if got, err := fetch(t, command, r.port, "snponly.efi"); err != nil || !bytes.Equal(got, long) {
 			t.Errorf("%s: %d bytes of %d: %v", command[0], len(got), len(long), err)
 		}

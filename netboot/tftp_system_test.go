@@ -1,4 +1,4 @@
-//go:build long
+//go:build system
 
 package netboot
 
@@ -7,21 +7,19 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
 // On a wire that silently drops long frames, a real client fails once,
 // the timeline says why, and the next time it gets its file.
 func TestTFTPWireOfShortFrames(t *testing.T) {
-	slow(t)
-	if _, err := exec.LookPath("busybox"); err != nil {
-		t.Skip(err)
-	}
+	testkit.Slow(t)
+	testkit.Need(t, "busybox")
 	w := newEthernet(t)
 	s := newSetup(t, ModeDHCP)
 	s.timePasses()
@@ -35,15 +33,13 @@ func TestTFTPWireOfShortFrames(t *testing.T) {
 	if said, err := w.command(get...).CombinedOutput(); err == nil {
 		t.Fatalf("a block of 1468 bytes passed a wire of 1000: %s", said)
 	}
-	if err := eventually(t.Context(), func() error {
+	eventually(t, func() error {
 		seen := s.events.Of(mac)
 		if len(seen) == 0 || !strings.HasSuffix(seen[len(seen)-1].Text, "over TFTP at block 1: a 1468-byte block does not get through") {
 			return fmt.Errorf("it is told as %+v", seen)
 		}
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
 	w.inside(get...)
 	if got, err := os.ReadFile(out); err != nil || !bytes.Equal(got, testFiles[pxe.LoaderUEFI].Data) {
 		t.Errorf("%d bytes: %v", len(got), err)

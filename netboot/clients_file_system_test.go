@@ -1,4 +1,4 @@
-//go:build long
+//go:build system
 
 package netboot
 
@@ -22,26 +22,26 @@ import (
 var fileColumns = []string{"whole file", "block", "window", "part", "HEAD", "unchanged", "missing"}
 
 var fileClients = []clientTool{
-	{"tftp-hpa", "tftp-hpa", "tftp", true, func(c *clientRun) {
+	{"tftp-hpa", "tftp-hpa", "tftp", func(c *clientRun) {
 		c.tftp(512, 1, "tftp", "-m", "binary", "10.77.0.1", "-c", "get", "FILE", "OUT")
 		c.missing("file not found", "tftp", "-m", "binary", "10.77.0.1", "-c", "get", "no.efi", c.dir+"/none")
 	}},
-	{"atftp", "atftp", "atftp", true, func(c *clientRun) {
+	{"atftp", "atftp", "atftp", func(c *clientRun) {
 		c.tftp(1468, 1, "atftp", "--option", "blksize 1468", "--option", "tsize 0", "-g", "-r", "FILE", "-l", "OUT", "10.77.0.1")
 		c.missing("not found", "atftp", "--verbose", "-g", "-r", "no.efi", "-l", c.dir+"/none", "10.77.0.1")
 	}},
-	{"atftp, windowsize 16", "atftp", "atftp", true, func(c *clientRun) {
+	{"atftp, windowsize 16", "atftp", "atftp", func(c *clientRun) {
 		c.tftp(1468, 16, "atftp", "--option", "blksize 1468", "--option", "windowsize 16", "-g", "-r", "FILE", "-l", "OUT", "10.77.0.1")
 	}},
-	{"curl tftp://", "curl", "curl", true, func(c *clientRun) {
+	{"curl tftp://", "curl", "curl", func(c *clientRun) {
 		c.tftp(1468, 1, "curl", "-s", "--tftp-blksize", "1468", "-o", "OUT", "tftp://10.77.0.1/FILE")
 		c.missing("(68)", "curl", "-sS", "-o", c.dir+"/none", "tftp://10.77.0.1/no.efi")
 	}},
-	{"busybox tftp", "busybox-static", "busybox", true, func(c *clientRun) {
+	{"busybox tftp", "busybox-static", "busybox", func(c *clientRun) {
 		c.tftp(1468, 1, "busybox", "tftp", "-g", "-b", "1468", "-r", "FILE", "-l", "OUT", "10.77.0.1")
 		c.missing("file not found", "busybox", "tftp", "-g", "-r", "no.efi", "-l", c.dir+"/none", "10.77.0.1")
 	}},
-	{"curl http://", "curl", "curl", false, func(c *clientRun) {
+	{"curl http://", "curl", "curl", func(c *clientRun) {
 		c.http("curl", "-sSf", "-o", "OUT", "URL")
 		c.step("part", "http.file", func() error {
 			return c.same(testFiles[pxe.FileInitrd].Data[1000:2000], "curl", "-sSf", "-r", "1000-1999", "-o", "OUT", "URL")
@@ -55,7 +55,7 @@ var fileClients = []clientTool{
 			c.tell("304", "curl", "-sSf", "--etag-compare", tag, "-o", c.dir+"/again", "-w", "%{http_code}", "http://10.77.0.1/boot/initrd")))
 		c.missing("404", "curl", "-sSf", "http://10.77.0.1/boot/no.efi")
 	}},
-	{"wget", "wget", "wget", true, func(c *clientRun) {
+	{"wget", "wget", "wget", func(c *clientRun) {
 		c.http("wget", "-q", "-O", "OUT", "URL")
 		c.rest("wget", "-q", "-c", "-O", "OUT", "URL")
 		c.step("HEAD", "http.file", func() error {
@@ -63,7 +63,7 @@ var fileClients = []clientTool{
 		})
 		c.missing("404", "wget", "-O", c.dir+"/none", "http://10.77.0.1/boot/no.efi")
 	}},
-	{"busybox wget", "busybox-static", "busybox", true, func(c *clientRun) {
+	{"busybox wget", "busybox-static", "busybox", func(c *clientRun) {
 		c.http("busybox", "wget", "-q", "-O", "OUT", "URL")
 		c.rest("busybox", "wget", "-q", "-c", "-O", "OUT", "URL")
 		c.step("HEAD", "http.file", func() error {
@@ -83,7 +83,7 @@ func (c *clientRun) tftp(block, window int, args ...string) {
 		args[i] = strings.Replace(args[i], "FILE", pxe.LoaderUEFI, 1)
 	}
 	c.step("whole file", "tftp.sent", func() error { return c.same(testFiles[pxe.LoaderUEFI].Data, args...) })
-	err := eventually(c.t.Context(), func() error {
+	eventually(c.t, func() error {
 		seen := c.s.events.Of(mac)
 		for _, ev := range seen {
 			if ev.Step == event.StepServed && ev.Block == block && ev.Window == window {
@@ -92,10 +92,7 @@ func (c *clientRun) tftp(block, window int, args ...string) {
 		}
 		return fmt.Errorf("seen were %+v, want blocks of %d and a window of %d", seen, block, window)
 	})
-	c.told("block", err)
-	if err == nil {
-		c.does["block"] = strconv.Itoa(block)
-	}
+	c.does["block"] = strconv.Itoa(block)
 	if window > 1 {
 		c.does["window"] = strconv.Itoa(window)
 	}
@@ -146,7 +143,7 @@ func (c *clientRun) same(want []byte, args ...string) error {
 // missing wants a program to say that a file is not there.
 func (c *clientRun) missing(says string, args ...string) {
 	c.t.Helper()
-	out, _ := c.w.command(append([]string{"timeout", "20"}, args...)...).CombinedOutput() // its exit status is irrelevant
+	out, _ := c.w.command(append([]string{"timeout", clientSeconds}, args...)...).CombinedOutput() // its exit status is irrelevant
 	var err error
 	if !strings.Contains(string(out), says) {
 		err = fmt.Errorf("%s does not say %q: %q", args[0], says, out)

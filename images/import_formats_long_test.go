@@ -1,5 +1,0 @@
-//go:build long
-
-package images
-
-func init() { largeDisks = true }

@@ -1,5 +1,0 @@
-//go:build long
-
-package swarm
-
-func init() { seeds = 8 }

@@ -1,5 +1,0 @@
-//go:build long
-
-package xz
-
-func init() { exhaustive = true }
