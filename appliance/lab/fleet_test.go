@@ -13,7 +13,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 )
 
 // fleetForTest is "lab fleet": it prints its arguments and where it runs, and exits as instructed.
@@ -71,17 +70,7 @@ func TestAFleetRunsOnTheRacksWire(t *testing.T) {
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("a fleet that nobody wants any more: %v", err)
 	}
-	// Its place is free again when it is gone.
-	for end := time.Now().Add(30 * time.Second); ; {
-		err := c.Simulate(patience(t), []byte("hello"), io.Discard)
-		if err == nil {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal(err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	untilNil(t, "its place is free again", func() error { return c.Simulate(patience(t), []byte("hello"), io.Discard) })
 }
 
 func TestAFleetNeedsARackOfItsOwn(t *testing.T) {

@@ -7,6 +7,8 @@ import (
 	"os/signal"
 	"slices"
 	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // TestMain lets the test binary stand in for lpmos: the rack runs it as
@@ -72,15 +74,13 @@ func testRack(t *testing.T, o Options) *Rack {
 // needRack skips where QEMU is not installed or the device is out of reach.
 func needRack(t *testing.T, o Options) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a rack")
-	}
+	testkit.Slow(t)
 	o, err := o.withDefaults()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := checkNeeds(needs(o), hasProgramOrFile); err != nil {
-		t.Skip(err)
+	for _, n := range needs(o) {
+		testkit.Need(t, n.what)
 	}
 	if err := checkTun(); err != nil {
 		t.Skip(err)

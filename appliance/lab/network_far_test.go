@@ -2,27 +2,17 @@ package lab
 
 import (
 	"net"
-	"os"
-	"syscall"
 	"testing"
 	"time"
 
-	"github.com/lpmos/lpmos/appliance/lab/netns"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // A narrow cable passes packets up to its MTU in both directions, and silently drops longer ones.
 func TestANarrowPath(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("a network namespace needs root")
-	}
-	if err := checkNeeds([]need{{"ip", "iproute2"}}, hasProgramOrFile); err != nil {
-		t.Skip(err)
-	}
+	testkit.Need(t, "ip")
 	const mtu, headers = 1400, 28 // IP and UDP
-	err := netns.Apart(func() error {
-		if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
-			return err
-		}
+	err := testkit.NewNetwork(t).Do(func() error {
 		if err := ip(networkCommands(nil)); err != nil {
 			return err
 		}
@@ -53,7 +43,7 @@ func TestANarrowPath(t *testing.T) {
 					return err
 				}
 			}
-			_ = ends[to].SetReadDeadline(time.Now().Add(10 * time.Second))
+			_ = ends[to].SetReadDeadline(time.Now().Add(testkit.Patience))
 			n, _, err := ends[to].ReadFrom(make([]byte, 2*mtu))
 			if err != nil || n != mtu-headers {
 				t.Errorf("from %s: the first packet that arrives has %d bytes (%v), want %d", addresses[from], n+headers, err, mtu)

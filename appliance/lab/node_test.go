@@ -7,7 +7,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 )
 
 const everybody = "n1>n2 n1>n3 n2>n1 n2>n3 n3>n1 n3>n2"
@@ -108,7 +107,7 @@ func TestNodesAreHurtAndHealed(t *testing.T) {
 			// A node that starts takes a moment; its dashboard answers once it serves.
 			askNode(t, all[1].URL)
 			// ARP asks again once a second, so a healed wire may be found a little later.
-			waitUntil(t, func() error {
+			untilNil(t, "the nodes reach each other again", func() error {
 				if got := reach(t, all...); got != everybody {
 					return fmt.Errorf("healed, they reach each other: %s", got)
 				}
@@ -132,10 +131,11 @@ func TestNodesAreHurtAndHealed(t *testing.T) {
 	}
 }
 
-// A rack ends in its usual time with a node that is paused.
+// A paused node is woken to shut down, so the rack need not wait and kill it.
 func TestPausedNodeDoesNotHoldTheRackUp(t *testing.T) {
 	t.Parallel()
-	r := testRack(t, Options{StartOff: true})
+	said := newEvents()
+	r := testRack(t, Options{StartOff: true, Out: said})
 	n, err := r.Client().Node(patience(t), "n1")
 	if err != nil {
 		t.Fatal(err)
@@ -143,12 +143,11 @@ func TestPausedNodeDoesNotHoldTheRackUp(t *testing.T) {
 	if err := r.Client().PauseNode(patience(t), "n1"); err != nil {
 		t.Fatal(err)
 	}
-	began := time.Now()
 	if err := r.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(began); took > termLimit/2 {
-		t.Errorf("stopping took %s", took)
+	if strings.Contains(said.String(), "did not stop within") {
+		t.Errorf("the rack had to kill the node:\n%s", said)
 	}
 	if err := syscall.Kill(n.PID, 0); err != syscall.ESRCH {
 		t.Errorf("node %d after the rack: %v, want no such process", n.PID, err)

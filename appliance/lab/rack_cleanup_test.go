@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // However a rack ends, it leaves no process behind; a clean exit leaves no socket either.
@@ -53,7 +55,7 @@ func TestNothingStays(t *testing.T) {
 				t.Errorf("lab up ended with %v and said\n%s", err, out)
 			}
 			// The kernel ends the children of a killed process at its own pace.
-			waitUntil(t, func() error {
+			untilNil(t, "its processes have ended", func() error {
 				if left := running(); len(left) > 0 {
 					return fmt.Errorf("still there: %q", left)
 				}
@@ -93,39 +95,23 @@ func processesOf(t *testing.T, dir string, inside int) []string {
 	return found
 }
 
-// waitUntil polls until the result is nil. It is for kernel conditions that have no notification.
-func waitUntil(t *testing.T, condition func() error) {
+// untilNil waits for a check to pass, and fails with its last error.
+func untilNil(t *testing.T, what string, check func() error) {
 	t.Helper()
-	limit := time.After(30 * time.Second)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		err := condition()
-		if err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-limit:
-			t.Fatal(err)
-		}
-	}
+	var err error
+	wait := testkit.Wait{Every: 20 * time.Millisecond, Explain: func() string { return err.Error() }}
+	wait.Until(t, what, func() bool {
+		err = check()
+		return err == nil
+	})
 }
 
 // The host's links are the same before, during and after a rack's run. The test reruns itself in a
 // namespace that stands in for the host: on a real one other programs come and go.
 func TestHostLinksStayAsTheyAre(t *testing.T) {
 	t.Parallel()
-	const marker = "LPMOS_LAB_TEST_HOST"
-	if os.Getenv(marker) == "" {
-		needRack(t, Options{Dir: t.TempDir()})
-		cmd := exec.Command(os.Args[0], "-test.run=^TestHostLinksStayAsTheyAre$", "-test.v")
-		cmd.Env = append(os.Environ(), marker+"=1")
-		cmd.SysProcAttr = namespaceAttr(os.Geteuid(), os.Getegid())
-		out, err := cmd.CombinedOutput()
-		if err != nil || !strings.Contains(string(out), "--- PASS") {
-			t.Fatalf("%v\n%s", err, out)
-		}
+	needRack(t, Options{Dir: t.TempDir()})
+	if testkit.RanApart(t) {
 		return
 	}
 	if err := ip([]string{"link set lo up", "link add eth7 type veth peer name eth8", "link set eth7 up"}); err != nil {

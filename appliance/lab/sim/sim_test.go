@@ -87,7 +87,8 @@ func TestAnAnswerCameWhenTheKernelHadIt(t *testing.T) {
 		t.Errorf("it came at %s, and was sent between %s and %s", at, before, after)
 	}
 	for _, bad := range [][]byte{nil, {1}, oob[:n-1]} {
-		if at := stamp(bad); time.Since(at) > time.Minute {
+		at := stamp(bad)
+		if at.Before(after) {
 			t.Errorf("% x: it came at %s", bad, at)
 		}
 	}

@@ -1,23 +1,23 @@
-//go:build long
+//go:build system
 
 package lab
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // With a real dnsmasq on the wire machines have an address from it, while the
 // node runs beside it.
 func TestExternalDHCP(t *testing.T) {
+	testkit.Guests(t, 1)
 	r := testRack(t, Options{MemoryMB: 128, DiskBytes: 1 << 20, ExternalDHCP: true})
-	ctx, cancel := context.WithTimeout(t.Context(), 120*time.Second)
-	defer cancel()
+	ctx := patience(t)
 	m, err := r.Client().WaitSerial(ctx, "m1", `net0: 10\.77\.0\.\d+/255`, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -39,10 +39,16 @@ func TestEveryKindOfMachineStarts(t *testing.T) {
 	for name, o := range tests {
 		t.Run(name, func(t *testing.T) {
 			o.MemoryMB, o.DiskBytes = 128, 1<<20
+			testkit.Guests(t, 1)
 			r := testRack(t, o)
 			answer, err := r.Client().QMP(patience(t), "m1", "query-status", nil)
 			if err != nil || !strings.Contains(string(answer), `"running"`) {
 				t.Errorf("machine is %s, %v; want it running", answer, err)
+			}
+			// Without a display adapter, the GRUB of Debian's cloud image hangs.
+			devices, err := r.Client().QMP(patience(t), "m1", "query-pci", nil)
+			if err != nil || !strings.Contains(string(devices), "VGA controller") {
+				t.Errorf("its devices are %s, %v; want a display adapter", devices, err)
 			}
 		})
 	}
@@ -51,9 +57,9 @@ func TestEveryKindOfMachineStarts(t *testing.T) {
 // A BIOS machine on a wire with no DHCP server reaches iPXE, and all it says
 // is on its console and in its logs. Then the plug is pulled.
 func TestMachineReachesFirmware(t *testing.T) {
+	testkit.Guests(t, 1)
 	r := testRack(t, Options{MemoryMB: 128, DiskBytes: 1 << 20})
-	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
-	defer cancel()
+	ctx := patience(t)
 	c := r.Client()
 	banner, err := c.WaitSerial(ctx, "m1", `iPXE \(http`, 0)
 	if err != nil {
@@ -103,9 +109,9 @@ func TestUEFIReachesNetworkBoot(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
+			testkit.Guests(t, 1)
 			r := testRack(t, Options{Firmware: []string{"uefi"}, NativePXE: tt.native, MemoryMB: 256, DiskBytes: 1 << 20})
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-			defer cancel()
+			ctx := patience(t)
 			m, err := r.Client().WaitSerial(ctx, "m1", tt.want, 0)
 			if err != nil {
 				t.Fatal(err)
