@@ -46,12 +46,13 @@ type machineReport struct {
 // machine runs the agent's code on made-up hardware.
 type machine struct {
 	machineSpec
-	image   []byte
-	console *agent.Console
-	open    func() (install.Device, error)
-	listen  func() (net.Listener, error)
-	changed []install.Range
-	report  machineReport
+	image     []byte
+	console   *agent.Console
+	open      func() (install.Device, error)
+	listen    func() (net.Listener, error)
+	installer agent.Installer // itself, unless a test watches it
+	changed   []install.Range
+	report    machineReport
 }
 
 func newMachine(spec string) (*machine, error) {
@@ -63,6 +64,7 @@ func newMachine(spec string) (*machine, error) {
 	if m.image, err = mapFile(m.Image); err != nil {
 		return nil, err
 	}
+	m.installer = m
 	m.listen = func() (net.Listener, error) { return net.Listen("tcp4", m.IP+":0") }
 	m.open = func() (install.Device, error) { return install.OpenDevice(m.Disk, sectorBytes) }
 	if m.Disk == "" {
@@ -90,7 +92,7 @@ func (m *machine) run() error {
 	a, err := agent.New(agent.Config{
 		Nodes: cmd.Nodes, MAC: m.MAC, BootMAC: cmd.MAC, IP: m.IP, Version: "rackbench",
 		Trust: pin.NewVerifier(cmd.Pin, time.Now), Claim: cmd.Claim,
-		Collect: m.collect, Installer: m, Console: m.console, Rand: rand.Float64,
+		Collect: m.collect, Installer: m.installer, Console: m.console, Rand: rand.Float64,
 		Listen: m.listen, CacheBytes: m.CacheBytes,
 		Reported: func(string) { m.console.Printf("%s", reported(os.Getpid())) },
 	})

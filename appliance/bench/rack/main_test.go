@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,30 +13,21 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
-// TestMain lets the test binary be a machine, and gives it a user namespace if it is not root.
+// TestMain lets the test binary be a machine.
 func TestMain(m *testing.M) {
-	var err error
-	switch {
-	case len(os.Args) == 3 && os.Args[1] == machineCommand:
-		err = runWatchedMachine(os.Args[2])
-	case os.Geteuid() != 0:
-		cmd := exec.Command("unshare", append([]string{"--map-root-user"}, os.Args...)...)
-		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-		cmd.Env = append(os.Environ(), "PATH="+os.Getenv("PATH")+":/usr/sbin")
-		err = cmd.Run()
-	default:
-		m.Run()
+	if len(os.Args) != 3 || os.Args[1] != machineCommand {
+		os.Exit(m.Run())
 	}
-	if err != nil {
+	if err := runWatchedMachine(os.Args[2]); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
 		os.Exit(1)
 	}
 }
 
 const (
-	nodeBinary = "../../../bin/lpmos"
 	testChunks = 16
 	noiseBytes = 192 << 10 // in each chunk; the rest is zeros
 	testPacked = testChunks * noiseBytes
@@ -57,31 +47,37 @@ func newSwarm(t *testing.T, nodes, machines int) *swarm {
 }
 
 func newSwarmWith(t *testing.T, nodes, machines int, with settings) *swarm {
-	if testing.Short() {
-		t.Skip("starts a rack")
-	}
 	t.Parallel()
-	if _, err := os.Stat(nodeBinary); err != nil {
-		t.Fatalf("%v; run make build", err)
-	}
+	binary := needRack(t)
+	return startSwarm(t, binary, testImage(testChunks, noiseBytes), nodes, machines, link{mbit: testMbit}, with)
+}
+
+// needRack returns the node's program.
+func needRack(t *testing.T) string {
+	testkit.NeedRoot(t)
+	testkit.Need(t, "ip", "tc", "nft")
+	return testkit.Made(t, "bin/lpmos")
+}
+
+func startSwarm(t *testing.T, binary string, image []byte, nodes, machines int, links link, with settings) *swarm {
 	s := &swarm{T: t, dir: t.TempDir()}
 	s.image = filepath.Join(s.dir, "image.raw")
-	s.must(os.WriteFile(s.image, testImage(), 0o600))
+	s.must(os.WriteFile(s.image, image, 0o600))
 	var err error
-	s.rack, err = newRack(filepath.Join(s.dir, "logs"), nodes, machines, link{mbit: testMbit})
+	s.rack, err = newRack(filepath.Join(s.dir, "logs"), nodes, machines, links)
 	s.must(err)
 	t.Cleanup(s.close)
-	s.nodes, err = startCluster(t.Context(), s.rack, nodeBinary, s.dir, s.image, with)
+	s.nodes, err = startCluster(t.Context(), s.rack, binary, s.dir, s.image, with)
 	s.must(err)
 	return s
 }
 
 // testImage has an MBR with one partition, and no two equal chunks.
-func testImage() []byte {
-	image := make([]byte, testChunks*wire.ChunkBytes)
+func testImage(chunks, noiseEach int) []byte {
+	image := make([]byte, chunks*wire.ChunkBytes)
 	noise := rand.NewChaCha8([32]byte{})
 	for chunk := range slices.Chunk(image, wire.ChunkBytes) {
-		noise.Read(chunk[len(chunk)-noiseBytes:])
+		_, _ = noise.Read(chunk[len(chunk)-noiseEach:])
 	}
 	copy(image, "\xeb\xfe") // boot code
 	copy(image[446:], "\x80\x00\x00\x00\x83")
@@ -157,30 +153,26 @@ func (s *swarm) start(in *installs, machines []int) {
 func (s *swarm) staggered(in *installs, until func() bool) {
 	s.must(s.rack.servers[0].limit(link{mbit: 2}))
 	s.start(in, upTo(1))
-	s.await(func() bool {
+	s.await("the first machine has a head start", func() bool {
 		_, err := in.poll(s.Context(), upTo(1))
 		s.must(err)
 		return in.agents[0].details().BytesWritten >= 4*wire.ChunkBytes
 	})
 	s.start(in, upTo(len(in.agents))[1:])
-	s.await(until)
+	s.await("it has served the others", until)
 	s.must(s.rack.servers[0].limit(link{mbit: testMbit}))
 }
 
-func (s *swarm) await(holds func() bool) {
+func (s *swarm) await(what string, holds func() bool) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.Context(), 2*time.Minute)
-	defer cancel()
-	for !holds() {
-		s.must(pause(ctx, 20*time.Millisecond))
-	}
+	testkit.Wait{Every: 20 * time.Millisecond}.Until(s, what, holds)
 }
 
 // finish fails unless the machines complete with disks that equal the image. It returns the bytes
 // that they got from neighbours, according to the API.
 func (s *swarm) finish(in *installs, machines []int) (fromNeighbours uint64) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(s.Context(), testkit.Patience)
 	defer cancel()
 	s.must(in.finish(ctx, machines))
 	for _, i := range machines {

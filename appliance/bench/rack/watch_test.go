@@ -28,11 +28,16 @@ const (
 // liarSuffix, on the name of its disk, has a machine's network card damage what it serves.
 const liarSuffix = ".liar"
 
-// runWatchedMachine compares all that a machine writes or serves with the image.
+// runWatchedMachine compares all that a machine writes or serves with the image. That would slow a fast
+// link down, so of a machine with a mirrorDisk only the runs are watched.
 func runWatchedMachine(spec string) error {
 	m, err := newMachine(spec)
 	if err != nil {
 		return err
+	}
+	if m.Disk == "" {
+		m.installer = runWatcher{m}
+		return m.run()
 	}
 	chunks := map[string][]byte{}
 	for chunk := range slices.Chunk(m.image, wire.ChunkBytes) {

@@ -1,4 +1,4 @@
-//go:build scale
+//go:build system
 
 package scale
 
@@ -18,7 +18,7 @@ import (
 // largeFleet is made with the real commands, without the waiting. Each machine has an inventory, labels,
 // readings and a test, and every tenth has a mirror. With -crowded, each has a mirror, long lists of devices and
 // flags, and a BMC with a full timeline.
-func largeFleet(t *testing.T, machines, installs int) *fleet.State {
+func largeFleet(t testing.TB, machines, installs int) *fleet.State {
 	t.Helper()
 	s := fleet.NewState()
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

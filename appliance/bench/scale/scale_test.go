@@ -1,4 +1,4 @@
-//go:build scale
+//go:build system
 
 // Package scale measures a node with 10,000 machines and 100,000 past tasks, for `make bench-scale`.
 // It runs the real program, so it measures what people run.
@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/backup"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -44,7 +45,7 @@ var (
 
 // figures collects what is printed.
 type figures struct {
-	t     *testing.T
+	t     testing.TB
 	lines []string
 }
 
@@ -66,16 +67,17 @@ func (f *figures) seconds(what string, d time.Duration, limit float64) {
 	f.add(what, d.Seconds(), limit, "s")
 }
 
-// TestScale makes the data directory of such a node and measures it.
+// BenchmarkScale makes the data directory of such a node and measures it.
 // The machine is meant to do nothing else.
-func TestScale(t *testing.T) {
-	dir := t.TempDir()
-	f := &figures{t: t}
-	t.Cleanup(func() { fmt.Println(strings.Join(f.lines, "\n")) })
+func BenchmarkScale(b *testing.B) {
+	program(b) // built before anything is timed
+	dir := b.TempDir()
+	f := &figures{t: b}
+	b.Cleanup(func() { fmt.Println(strings.Join(f.lines, "\n")) })
 
 	file := cmp.Or(*keep, filepath.Join(dir, "backup"))
 	if _, err := os.Stat(file); err != nil {
-		makeBackup(t, filepath.Join(dir, "source"), file)
+		makeBackup(b, filepath.Join(dir, "source"), file)
 	}
 	if fi, err := os.Stat(file); err == nil {
 		f.add("backup file", float64(fi.Size())/1e6, 0, "MB")
@@ -85,15 +87,15 @@ func TestScale(t *testing.T) {
 	// Restore, with the program.
 	data := filepath.Join(dir, "data")
 	began := time.Now()
-	lpmos(t, "restore", file, "--unencrypted", "--data-dir", data)
+	lpmos(b, "restore", file, "--unencrypted", "--data-dir", data)
 	f.seconds("lpmos restore", time.Since(began), 10)
 
 	// The first start raises the epoch; only later ones count.
-	n := start(t, data)
+	n := start(b, data)
 	n.figure(f, "first start", 0)
 	passphrase := filepath.Join(dir, "passphrase")
 	if err := os.WriteFile(passphrase, []byte("four words that rhyme\n"), 0o600); err != nil {
-		t.Fatal(err)
+		b.Fatal(err)
 	}
 	began = time.Now()
 	n.lpmos("backup", filepath.Join(dir, "backup-2"), "--passphrase-file", passphrase)
@@ -101,7 +103,7 @@ func TestScale(t *testing.T) {
 	n.kill()
 	for range 3 {
 		n.kill()
-		n = start(t, data)
+		n = start(b, data)
 		n.figure(f, "restart, nothing in the log behind the snapshot", 3)
 	}
 	n.settled(f)
@@ -116,15 +118,15 @@ func TestScale(t *testing.T) {
 	n.kill()
 
 	// A log as long as it gets: one report short of a snapshot.
-	entries, bytes := lengthen(t, filepath.Join(data, "raft"))
-	n = start(t, data)
+	entries, bytes := lengthen(b, filepath.Join(data, "raft"))
+	n = start(b, data)
 	n.figure(f, fmt.Sprintf("restart with a log of %d entries, %.0f MB", entries, float64(bytes)/1e6), 3)
 	n.settled(f)
 	n.kill()
 }
 
 // makeBackup puts the fleet into a directory, opens that as a node and has it make a backup.
-func makeBackup(t *testing.T, dir, file string) {
+func makeBackup(t testing.TB, dir, file string) {
 	t.Helper()
 	began := time.Now()
 	s := largeFleet(t, machines, installs)
@@ -149,7 +151,7 @@ func makeBackup(t *testing.T, dir, file string) {
 
 // lengthen has machines report until the log is as long as a node lets it get
 // before it makes a snapshot (logLimit in package consensus).
-func lengthen(t *testing.T, dir string) (entries int, bytes int64) {
+func lengthen(t testing.TB, dir string) (entries int, bytes int64) {
 	t.Helper()
 	cfg := consensustest.Config(dir)
 	cfg.SnapshotEntries, cfg.SnapshotBytes = 1<<40, 1<<40
@@ -195,7 +197,7 @@ func lengthen(t *testing.T, dir string) (entries int, bytes int64) {
 
 // node is the program, running.
 type node struct {
-	t     *testing.T
+	t     testing.TB
 	cmd   *exec.Cmd
 	data  string
 	http  *http.Client  // by the node's own socket
@@ -203,11 +205,11 @@ type node struct {
 	cpu   float64       // seconds of all cores until then
 }
 
-func program() string { return filepath.Join("..", "..", "..", "bin", "lpmos") }
+func program(t testing.TB) string { return testkit.Made(t, "bin/lpmos") }
 
-func lpmos(t *testing.T, args ...string) {
+func lpmos(t testing.TB, args ...string) {
 	t.Helper()
-	if out, err := exec.Command(program(), args...).CombinedOutput(); err != nil {
+	if out, err := exec.Command(program(t), args...).CombinedOutput(); err != nil {
 		t.Fatalf("lpmos %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 }
@@ -219,11 +221,11 @@ func (n *node) lpmos(args ...string) {
 	lpmos(n.t, args...)
 }
 
-func start(t *testing.T, data string) *node {
+func start(t testing.TB, data string) *node {
 	t.Helper()
 	n := &node{t: t, data: data, http: &http.Client{Transport: &http.Transport{DialContext: client.DialAtTheNode(data)}}}
 	address := consensustest.Address(t)
-	n.cmd = exec.Command(program(), "up", "--user", "root", "--data-dir", data, "--listen", address, "--cluster-listen", consensustest.Address(t))
+	n.cmd = exec.Command(program(t), "up", "--user", "root", "--data-dir", data, "--listen", address, "--cluster-listen", consensustest.Address(t))
 	var log strings.Builder
 	n.cmd.Stderr = &log
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // should the test be killed
@@ -232,18 +234,19 @@ func start(t *testing.T, data string) *node {
 		t.Fatal(err)
 	}
 	t.Cleanup(n.kill)
-	for deadline := began.Add(2 * time.Minute); ; time.Sleep(5 * time.Millisecond) {
+	lastWords := func() string {
+		n.kill()
+		return log.String()
+	}
+	testkit.Wait{Explain: lastWords}.Until(t, "the node answers", func() bool {
 		res, err := n.http.Get("http://localhost/api/v1/health")
 		if err == nil {
-			res.Body.Close()
-			n.after, n.cpu = time.Since(began), n.cores()
-			return n
+			_ = res.Body.Close()
 		}
-		if time.Now().After(deadline) {
-			n.kill()
-			t.Fatalf("the node does not answer:\n%s", log.String())
-		}
-	}
+		return err == nil
+	})
+	n.after, n.cpu = time.Since(began), n.cores()
+	return n
 }
 
 // figure reports how long the node took to start.

@@ -1,25 +1,18 @@
-//go:build long
+//go:build system || soak
 
 package main
 
 import (
-	"cmp"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 )
 
-// Each of LPMOS_KILLS transfers has one kill -9. Half of them hit a node, and half a machine.
-func TestASwarmSurvivesAnyKill(t *testing.T) {
+// killInSwarms runs that many transfers, with one kill -9 each. Half of them hit a node, and half a machine.
+func killInSwarms(t *testing.T, kills int) {
 	t.Parallel()
-	kills, err := strconv.Atoi(cmp.Or(os.Getenv("LPMOS_KILLS"), "2"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	const nodes, machines = 3, 6
 	for name, round := range map[string]func(*swarm){"node": killANode, "machine": killAMachine} {
 		t.Run(name, func(t *testing.T) {
