@@ -2,6 +2,7 @@ package ui
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"io"
 	"net/http/httptest"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/ui/api"
@@ -113,17 +115,17 @@ func BenchmarkBrowserElsewhere1000x10(b *testing.B) {
 	}
 }
 
-func needBrowser(b testing.TB) {
-	b.Helper()
-	chromium := os.Getenv("CHROMIUM")
-	if chromium == "" {
-		chromium = "/usr/bin/chromium"
-	}
-	for _, need := range []string{chromium, "e2e/node_modules/playwright-core"} {
-		if _, err := os.Stat(need); err != nil {
-			b.Fatalf("%v; a browser is needed: make deps ui/e2e/node_modules/.installed", err)
-		}
-	}
+// needBrowser says that the test runs Chromium, and waits for a core for it.
+func needBrowser(t testing.TB) {
+	t.Helper()
+	needToDrive(t, cmp.Or(os.Getenv("CHROMIUM"), "/usr/bin/chromium"))
+}
+
+func needToDrive(t testing.TB, browser string) {
+	t.Helper()
+	testkit.Need(t, "node", browser)
+	testkit.Made(t, "ui/e2e/node_modules/.installed")
+	testkit.Guests(t, 1)
 }
 
 // asInRack gives a node the timers it has outside of tests.

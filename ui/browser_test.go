@@ -1,4 +1,4 @@
-//go:build browser
+//go:build system
 
 package ui
 
@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
@@ -45,10 +46,36 @@ func TestDashboardInChromium(t *testing.T) {
 	}
 	for _, file := range files {
 		if name := strings.TrimSuffix(file, ".test.mjs"); name != "signin" && name != "sso" { // these need real nodes
-			t.Run(name, func(t *testing.T) { runScript(t, "--test-reporter=spec", file) })
+			t.Run(name, func(t *testing.T) { runTests(t, name) })
 		}
 	}
 }
+
+func TestSigningInWithChromium(t *testing.T) {
+	t.Parallel()
+	testkit.Made(t, "bin/lpmos")
+	needBrowser(t)
+	runTests(t, "signin")
+}
+
+func TestSingleSignOnInChromium(t *testing.T) {
+	t.Parallel()
+	testkit.Made(t, "bin/lpmos")
+	needBrowser(t)
+	runTests(t, "sso")
+}
+
+// The main journeys work in a second browser too.
+func TestDashboardInFirefox(t *testing.T) {
+	testkit.Made(t, "bin/lpmos") // for signin
+	needToDrive(t, "/usr/bin/firefox-esr")
+	t.Setenv("LPMOS_BROWSER", "firefox")
+	for _, name := range []string{"overview", "machine_page", "pages", "settings", "columns", "erase", "batch", "signin"} {
+		t.Run(name, func(t *testing.T) { runTests(t, name) })
+	}
+}
+
+func runTests(t *testing.T, name string) { runScript(t, "--test-reporter=spec", name+".test.mjs") }
 
 func runScript(t *testing.T, args ...string) {
 	starter := httptest.NewServer(command(func(_ *http.Request, a rackArgs) any { return startRack(t, a) }))

@@ -363,35 +363,39 @@ test('1,000 machines at 10 updates a second stay small and fresh', async (t) => 
     p.on('websocket', (ws) => ws.on('framesent', (f) => heard.push(JSON.parse(f.payload))));
   } });
   await page.click('[data-filter="state:installing"]');
-  // The percentage is a clock, 20 % plus one for each second, so a bar shows how old its value is.
+  // The percentage counts the rounds of updates, 20 % plus a tenth for each, so a bar shows how many it is behind.
   await page.evaluate(() => {
     window.ages = [];
     new MutationObserver((list) => {
       for (const m of list) {
         const share = /scaleX\((.*)\)/.exec(m.target.style.transform)?.[1];
-        if (share) window.ages.push((Date.now() - Math.round(share * 100_000 - 20_000)) % 40_000);
+        if (share && window.round) window.ages.push((400 + window.round - Math.round(share * 1000 - 200)) % 400);
       }
     }).observe(document.querySelector('tbody'), { subtree: true, attributeFilter: ['style'] });
   });
-  let sent = 0;
-  const beat = setInterval(async () => {
-    await node.run('progress', { machine: 1000, percent: 20 + Math.floor(Date.now() % 40_000 / 10) / 100 });
-    sent += 1000;
-  }, 100);
-  t.after(() => clearInterval(beat));
+  let rounds = 0;
+  // A round waits for the page and for the node, so a busy host slows all three alike.
+  async function update() {
+    rounds++;
+    await page.evaluate((round) => { window.round = round; return new Promise(requestAnimationFrame); }, rounds);
+    await Promise.all([node.run('progress', { machine: 1000, percent: 20 + rounds % 400 / 10 }), page.waitForTimeout(100)]);
+  }
   const cdp = await page.context().newCDPSession(page);
   await cdp.send('Performance.enable');
   const metric = async () => Object.fromEntries((await cdp.send('Performance.getMetrics')).metrics.map((m) => [m.name, m.value]));
   const start = await metric();
-  await page.waitForFunction(() => window.ages.length > 1500, undefined, { timeout: 60_000 });
+  while (await page.evaluate(() => window.ages.length <= 1500)) {
+    assert.ok(rounds < 600, 'the bars follow the updates');
+    await update();
+  }
   const end = await metric();
   const busy = (end.TaskDuration - start.TaskDuration) / (end.Timestamp - start.Timestamp);
   const [nodes, ages] = await page.evaluate(() => [document.querySelectorAll('*').length, window.ages.sort((a, b) => a - b)]);
-  for (let y = 0; y < 30; y++) await page.mouse.wheel(0, 1400);
+  for (let y = 0; y < 30; y++) await Promise.all([page.mouse.wheel(0, 1400), update()]);
   const later = await page.evaluate(() => document.querySelectorAll('*').length);
-  t.diagnostic(`${sent} updates sent, nodes ${nodes}, after scrolling ${later}, update age p50 ${ages[ages.length >> 1]} ms p95 ${ages[Math.floor(ages.length * 0.95)]} ms, main thread ${(busy * 100).toFixed(0)} %, heap ${(end.JSHeapUsedSize / 1e6).toFixed(1)} MB`);
+  t.diagnostic(`${rounds * 1000} updates sent, nodes ${nodes}, after scrolling ${later}, rounds behind p50 ${ages[ages.length >> 1]} p95 ${ages[Math.floor(ages.length * 0.95)]}, main thread ${(busy * 100).toFixed(0)} %, heap ${(end.JSHeapUsedSize / 1e6).toFixed(1)} MB`);
   assert.ok(nodes <= 1500 && later <= 1500, `${nodes}, ${later} nodes`);
-  assert.ok(ages[ages.length >> 1] < 1000, 'the newest value wins and nothing queues up');
+  assert.ok(ages[ages.length >> 1] < 10, 'the newest value wins and nothing queues up');
   assert.ok(heard.some((m) => m.type === 'subscribe' && m.rows?.length > 10 && m.rows.length < 100), 'the node was told which rows are seen');
 });
 

@@ -1,7 +1,7 @@
 // Starts and controls nodes in memory. They are served by the Go test that runs this
 // script; ../browser_test.go has the commands.
 const starter = process.env.LPMOS_TEST_NODES;
-if (!starter) throw new Error('run this through Go: go test -tags browser ./ui -run Dashboard[/NAME] [-script "FILE ARGUMENTS"]');
+if (!starter) throw new Error('run this through Go: go test -tags system ./ui -run DashboardInChromium[/NAME] [-script "FILE ARGUMENTS"]');
 
 async function call(url, body, method = body && 'POST') {
   const res = await fetch(url, method && { method, headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) });

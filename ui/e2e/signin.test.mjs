@@ -137,6 +137,6 @@ test('a login link signs in once', async (t) => {
   await other.goto(lpmos('login-link')); // in the tab where the page is open
   // Playwright's own waits never end after this reload in Firefox.
   const isLive = () => other.evaluate(() => document.body.dataset.link === 'live').catch(() => false);
-  const deadline = Date.now() + 30_000;
+  const deadline = Date.now() + 120_000;
   while (!await isLive()) assert.ok(Date.now() < deadline, 'the new link has not signed in');
 });

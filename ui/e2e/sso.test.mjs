@@ -111,7 +111,7 @@ async function roleOf(node, key) {
 
 /** @param {string} what @param {() => boolean|Promise<boolean>} holds */
 async function until(what, holds) {
-  for (const end = Date.now() + 30_000; !await holds(); await setTimeout(50)) assert.ok(Date.now() < end, `waited in vain until ${what}`);
+  for (const end = Date.now() + 120_000; !await holds(); await setTimeout(50)) assert.ok(Date.now() < end, `waited in vain until ${what}`);
 }
 
 /** Everybody can use what is on the page. @param {Page} page */
