@@ -1,3 +1,5 @@
+//go:build system
+
 package journey
 
 import (
@@ -25,6 +27,7 @@ func TestARackIsInstalledFromItsBMCs(t *testing.T) {
 	t.Parallel()
 	const machines, network = 40, "10.79.0.0/26"
 	r := newRack(t, lab.Options{Simulated: true})
+	r.silence += 2 * time.Minute // between two polls of a BMC
 	fleet := r.lpmos("lab", "sim", "--dir", r.dir, "--unknown", "--quick", "--short", "0.1", "--machines", fmt.Sprint(machines))
 	fleet.Stdout = testWriter{t}
 	wait := r.start(fleet)

@@ -126,10 +126,10 @@ func (r *rack) console(name string) []byte {
 	return b
 }
 
-// A machine whose agent dies before reporting (here, the kernel finds no init) is held after a few tries. Its
+// A machine whose agent dies before reporting (here, the kernel unpacks no initramfs) is held after a few tries. Its
 // console says so, as does the node, even after a restart. Once fixed and released, it reports.
 func TestAMachineThatCannotStartTheAgentIsHeld(t *testing.T) {
-	const broken = " rdinit=/missing panic=-1"
+	const broken = " initcall_blacklist=populate_rootfs panic=-1"
 	r := newRack(t, lab.Options{NodeConfig: map[string]any{"kernel_args": "no_timer_check" + broken}})
 	m := r.state().Machines[0]
 	var made task
