@@ -16,30 +16,32 @@ import (
 
 // Every node gives an assigned address to its machine, and to no other.
 func TestEveryNodeGivesTheAddressThatAPersonHasChosen(t *testing.T) {
-	c := consensustest.NewCluster(t, 3, nil)
-	const mac = "52:54:00:aa:bb:01"
-	node := c.Nodes[1]
-	consensustest.Propose[*fleet.Node](t, node, fleet.PutNode{Node: fleet.Node{ID: node.ID(), Name: "n"}})
-	consensustest.Propose[*fleet.Pool](t, node, fleet.ClaimPool{NodeID: node.ID(), Network: "10.77.0.0/24", First: "10.77.0.100", Last: "10.77.0.199"})
-	consensustest.Propose[*fleet.Machine](t, node, fleet.ReportMachine{NewID: "m-1", BootID: "b", SessionHash: "s", MAC: mac, IP: "10.77.0.130",
-		Inventory: wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: mac}}}})
-	has := func(want string) {
-		t.Helper()
-		for i, n := range c.Nodes {
-			c.Until(fmt.Sprintf("node %d gives %s", i, want), func() bool {
-				a, ok := fleetAdapter{n, time.Now}.Address(mac)
-				return ok && a.String() == want && fleetAdapter{n, time.Now}.Taken(a)
-			})
-			if !(fleetAdapter{n, time.Now}).Taken(netip.MustParseAddr("10.77.0.130")) {
-				t.Errorf("node %d lends to others what the machine keeps", i)
+	consensustest.Bubble(t, func(t *testing.T) {
+		c := consensustest.NewCluster(t, 3, nil)
+		const mac = "52:54:00:aa:bb:01"
+		node := c.Nodes[1]
+		consensustest.Propose[*fleet.Node](t, node, fleet.PutNode{Node: fleet.Node{ID: node.ID(), Name: "n"}})
+		consensustest.Propose[*fleet.Pool](t, node, fleet.ClaimPool{NodeID: node.ID(), Network: "10.77.0.0/24", First: "10.77.0.100", Last: "10.77.0.199"})
+		consensustest.Propose[*fleet.Machine](t, node, fleet.ReportMachine{NewID: "m-1", BootID: "b", SessionHash: "s", MAC: mac, IP: "10.77.0.130",
+			Inventory: wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: mac}}}})
+		has := func(want string) {
+			t.Helper()
+			for i, n := range c.Nodes {
+				c.Until(fmt.Sprintf("node %d gives %s", i, want), func() bool {
+					a, ok := fleetAdapter{n, time.Now}.Address(mac)
+					return ok && a.String() == want && fleetAdapter{n, time.Now}.Taken(a)
+				})
+				if !(fleetAdapter{n, time.Now}).Taken(netip.MustParseAddr("10.77.0.130")) {
+					t.Errorf("node %d lends to others what the machine keeps", i)
+				}
 			}
 		}
-	}
-	has("10.77.0.130")
-	consensustest.Propose[*fleet.Machine](t, node, fleet.AssignAddress{MachineID: "m-1", Address: "10.77.0.20", By: "anna"})
-	has("10.77.0.20")
-	consensustest.Propose[*fleet.Machine](t, node, fleet.AssignAddress{MachineID: "m-1", By: "anna"})
-	has("10.77.0.130")
+		has("10.77.0.130")
+		consensustest.Propose[*fleet.Machine](t, node, fleet.AssignAddress{MachineID: "m-1", Address: "10.77.0.20", By: "anna"})
+		has("10.77.0.20")
+		consensustest.Propose[*fleet.Machine](t, node, fleet.AssignAddress{MachineID: "m-1", By: "anna"})
+		has("10.77.0.130")
+	})
 }
 
 // All nodes resolve a reservation by serial number or UUID from the same data.
@@ -67,30 +69,32 @@ func TestWhoIsKnownByAnId(t *testing.T) {
 // An isolated node remembers an install that finished there: the machine is told to boot its disk,
 // although the state says it is still being written.
 func TestAMachineBootsWhatWasInstalledWithoutTheOthers(t *testing.T) {
-	c := consensustest.NewCluster(t, 3, nil)
-	node := c.Nodes[2]
-	const mac = "52:54:00:aa:bb:01"
-	inv := wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{
-		{Name: "sr0", Serial: "CD", SizeBytes: 1 << 30, Removable: true},
-		{Name: "sda", Serial: "D1", SizeBytes: 64 << 20, LogicalSector: 512},
-		{Name: "sdb", Serial: "D2", SizeBytes: 8 << 30, LogicalSector: 512},
-	}}
-	consensustest.Propose[*fleet.Image](t, node, fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: fmt.Sprintf("%064d", 1), SizeBytes: 128 << 20, Sector: 512}})
-	consensustest.Propose[*fleet.Machine](t, node, fleet.ReportMachine{NewID: "m-1", BootID: "boot-1", SessionHash: "s", MAC: mac, Inventory: inv})
-	task := consensustest.Propose[*fleet.Task](t, node, fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "x"})
-	consensustest.Propose[*fleet.Task](t, node, fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: task.PlanHash, By: "anna"})
-	consensustest.Propose[*fleet.Task](t, node, fleet.StartInstall{TaskID: "t-1", Generation: 1, PlanHash: task.PlanHash, SessionHash: "s"})
-	adapter := fleetAdapter{node, time.Now}
-	if d := adapter.Decide(t.Context(), netboot.Machine{MAC: mac}); d.Action != pxe.BootAgent {
-		t.Errorf("while it installs: %+v", d)
-	}
-	c.Isolate(2)
-	if err := node.Defer(fleet.FinishInstall{TaskID: "t-1", Generation: 1, SessionHash: "s"}); err != nil {
-		t.Fatal(err)
-	}
-	if d := adapter.Decide(t.Context(), netboot.Machine{MAC: mac}); d.Action != pxe.BootLocal || d.LocalDrive != 1 {
-		t.Errorf("after it has ended: %+v", d)
-	}
+	consensustest.Bubble(t, func(t *testing.T) {
+		c := consensustest.NewCluster(t, 3, nil)
+		node := c.Nodes[2]
+		const mac = "52:54:00:aa:bb:01"
+		inv := wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: mac}}, Disks: []wire.Disk{
+			{Name: "sr0", Serial: "CD", SizeBytes: 1 << 30, Removable: true},
+			{Name: "sda", Serial: "D1", SizeBytes: 64 << 20, LogicalSector: 512},
+			{Name: "sdb", Serial: "D2", SizeBytes: 8 << 30, LogicalSector: 512},
+		}}
+		consensustest.Propose[*fleet.Image](t, node, fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: fmt.Sprintf("%064d", 1), SizeBytes: 128 << 20, Sector: 512}})
+		consensustest.Propose[*fleet.Machine](t, node, fleet.ReportMachine{NewID: "m-1", BootID: "boot-1", SessionHash: "s", MAC: mac, Inventory: inv})
+		task := consensustest.Propose[*fleet.Task](t, node, fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "x"})
+		consensustest.Propose[*fleet.Task](t, node, fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: task.PlanHash, By: "anna"})
+		consensustest.Propose[*fleet.Task](t, node, fleet.StartInstall{TaskID: "t-1", Generation: 1, PlanHash: task.PlanHash, SessionHash: "s"})
+		adapter := fleetAdapter{node, time.Now}
+		if d := adapter.Decide(t.Context(), netboot.Machine{MAC: mac}); d.Action != pxe.BootAgent {
+			t.Errorf("while it installs: %+v", d)
+		}
+		c.Isolate(2)
+		if err := node.Defer(fleet.FinishInstall{TaskID: "t-1", Generation: 1, SessionHash: "s"}); err != nil {
+			t.Fatal(err)
+		}
+		if d := adapter.Decide(t.Context(), netboot.Machine{MAC: mac}); d.Action != pxe.BootLocal || d.LocalDrive != 1 {
+			t.Errorf("after it has ended: %+v", d)
+		}
+	})
 }
 
 func TestMachineStates(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cavaliergopher/cpio"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/iso9660"
@@ -30,9 +31,7 @@ func (f oneFile) Available(context.Context, string) bool                { return
 // isoOf returns a stored image of files with these contents.
 func isoOf(t *testing.T, files map[string]string) (oneFile, int64) {
 	t.Helper()
-	if _, err := exec.LookPath("xorriso"); err != nil {
-		t.Skip("needs xorriso; see build-deps")
-	}
+	testkit.Need(t, "xorriso")
 	dir := t.TempDir()
 	for name, text := range files {
 		path := filepath.Join(dir, "tree", name)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -50,68 +51,70 @@ func profileMachine(t *testing.T, n *consensus.Node) *fleet.Machine {
 // A machine may ask three nodes at once: one serves it the profile, once, and the others send it to
 // its disk.
 func TestAProfileIsGivenOnceByAllNodesTogether(t *testing.T) {
-	c := consensustest.NewCluster(t, 3, nil)
-	leader := c.Nodes[c.Leader()]
-	profileMachine(t, leader)
-	consensustest.Propose[*fleet.Machine](t, leader, fleet.AskBoot{ID: "w1", MachineID: "m1", Profile: "rescue", Token: "tok1", By: "ann"})
-	at := netip.MustParseAddrPort("10.77.0.1:80")
-	machine := netboot.Machine{MAC: profileMAC, Addr: netip.MustParseAddr("10.77.0.120")}
-	var wg sync.WaitGroup
-	var mu sync.Mutex
-	given := 0
-	var d netboot.Decision
-	for _, n := range c.Nodes {
-		c.Until("every node knows what is asked", func() bool {
-			d = fleetAdapter{n, time.Now}.Decide(t.Context(), machine)
-			return d.Action == pxe.BootProfile
-		})
-	}
-	for _, n := range c.Nodes {
-		for range 4 {
-			wg.Go(func() {
-				p, err := profileAdapter{n, profileStore{}, time.Now}.Take(t.Context(), machine, d, at)
-				mu.Lock()
-				defer mu.Unlock()
-				if err == nil {
-					given++
-					if p.Name != "rescue" || p.Kind != netboot.ProfileRescue {
-						t.Errorf("it is given %+v", p)
-					}
-				}
+	consensustest.Bubble(t, func(t *testing.T) {
+		c := consensustest.NewCluster(t, 3, nil)
+		leader := c.Nodes[c.Leader()]
+		profileMachine(t, leader)
+		consensustest.Propose[*fleet.Machine](t, leader, fleet.AskBoot{ID: "w1", MachineID: "m1", Profile: "rescue", Token: "tok1", By: "ann"})
+		at := netip.MustParseAddrPort("10.77.0.1:80")
+		machine := netboot.Machine{MAC: profileMAC, Addr: netip.MustParseAddr("10.77.0.120")}
+		var wg sync.WaitGroup
+		var mu sync.Mutex
+		given := 0
+		var d netboot.Decision
+		for _, n := range c.Nodes {
+			c.Until("every node knows what is asked", func() bool {
+				d = fleetAdapter{n, time.Now}.Decide(t.Context(), machine)
+				return d.Action == pxe.BootProfile
 			})
 		}
-	}
-	wg.Wait()
-	if given != 1 {
-		t.Errorf("of 12 that asked %d were given the profile", given)
-	}
-	for _, n := range c.Nodes {
-		c.Until("every node knows that it was taken", func() bool {
-			return fleetAdapter{n, time.Now}.Decide(t.Context(), machine).Action == pxe.BootLocal
-		})
-	}
+		for _, n := range c.Nodes {
+			for range 4 {
+				wg.Go(func() {
+					p, err := profileAdapter{n, profileStore{}, time.Now}.Take(t.Context(), machine, d, at)
+					mu.Lock()
+					defer mu.Unlock()
+					if err == nil {
+						given++
+						if p.Name != "rescue" || p.Kind != netboot.ProfileRescue {
+							t.Errorf("it is given %+v", p)
+						}
+					}
+				})
+			}
+		}
+		wg.Wait()
+		if given != 1 {
+			t.Errorf("of 12 that asked %d were given the profile", given)
+		}
+		for _, n := range c.Nodes {
+			c.Until("every node knows that it was taken", func() bool {
+				return fleetAdapter{n, time.Now}.Decide(t.Context(), machine).Action == pxe.BootLocal
+			})
+		}
+	})
 }
 
 // A node without a majority gives out no profile, and its machines boot their disks.
 func TestACutOffNodeGivesOutNoProfile(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
-	c := consensustest.NewCluster(t, 3, nil)
-	leader := c.Nodes[c.Leader()]
-	profileMachine(t, leader)
-	consensustest.Propose[*fleet.Machine](t, leader, fleet.AskBoot{ID: "w1", MachineID: "m1", Profile: "rescue", Token: "tok1", By: "ann"})
-	alone := c.Nodes[c.Others(c.Leader())[0]]
-	machine := netboot.Machine{MAC: profileMAC, Addr: netip.MustParseAddr("10.77.0.120")}
-	var d netboot.Decision
-	c.Until("it knows what is asked", func() bool {
-		d = fleetAdapter{alone, time.Now}.Decide(t.Context(), machine)
-		return d.BootRequest != nil
+	testkit.Slow(t)
+	consensustest.Bubble(t, func(t *testing.T) {
+		c := consensustest.NewCluster(t, 3, nil)
+		leader := c.Nodes[c.Leader()]
+		profileMachine(t, leader)
+		consensustest.Propose[*fleet.Machine](t, leader, fleet.AskBoot{ID: "w1", MachineID: "m1", Profile: "rescue", Token: "tok1", By: "ann"})
+		alone := c.Nodes[c.Others(c.Leader())[0]]
+		machine := netboot.Machine{MAC: profileMAC, Addr: netip.MustParseAddr("10.77.0.120")}
+		var d netboot.Decision
+		c.Until("it knows what is asked", func() bool {
+			d = fleetAdapter{alone, time.Now}.Decide(t.Context(), machine)
+			return d.BootRequest != nil
+		})
+		c.Isolate(c.Others(c.Leader())[0])
+		if p, err := (profileAdapter{alone, profileStore{}, time.Now}).Take(t.Context(), machine, d, netip.MustParseAddrPort("10.77.0.1:80")); err == nil {
+			t.Errorf("it gives out %+v", p)
+		}
 	})
-	c.Isolate(c.Others(c.Leader())[0])
-	if p, err := (profileAdapter{alone, profileStore{}, time.Now}).Take(t.Context(), machine, d, netip.MustParseAddrPort("10.77.0.1:80")); err == nil {
-		t.Errorf("it gives out %+v", p)
-	}
 }
 
 // A node does not offer a profile it cannot serve: the machine boots its disk, and the request stays

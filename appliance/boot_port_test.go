@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/agents"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/apitest"
@@ -90,9 +91,7 @@ func TestClaimsOfANodeAreReadByAnother(t *testing.T) {
 
 // However many agents show one code at however many nodes, one session begins.
 func TestOneClaimAtThreeNodes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	testkit.Slow(t)
 	s := newSite(t)
 	inv := apitest.Server()
 	inv.NICs = []wire.NIC{{Name: "eno1", MAC: "52:54:00:00:00:01"}}

@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"os"
 	"strings"
@@ -17,7 +16,9 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
+	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -86,7 +87,7 @@ func bootPort(t *testing.T, s *connLimits, fileBytes int) (address string) {
 // from dials from another address of this host, as another machine would.
 func from(t *testing.T, n int, to string) net.Conn {
 	t.Helper()
-	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(n))}, Timeout: 30 * time.Second}
+	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(n))}, Timeout: testkit.Patience}
 	c, err := d.Dial("tcp", to)
 	if err != nil {
 		t.Fatal(err)
@@ -102,22 +103,11 @@ func (s *connLimits) inUse() int {
 	return s.machines.open
 }
 
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(90 * time.Second); !ok(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not after 90 s", what)
-		}
-	}
-}
-
 // TestSlowSocketsAreCut opens connections that send nothing, a byte of a header
 // now and then, half a body, or read nothing of the answer. All of them are cut,
 // and a machine that asks for its script meanwhile gets it.
 func TestSlowSocketsAreCut(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	testkit.Slow(t)
 	t.Parallel()
 	slowSockets(t, 2, 2)
 }
@@ -161,10 +151,10 @@ func slowSockets(t *testing.T, machines, each int) {
 			}
 		}
 	}
-	until(t, "the slow ones are connected", func() bool { return s.inUse() > 1 })
-	client := &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	testkit.Until(t, "the slow ones are connected", func() bool { return s.inUse() > 1 })
+	client := &http.Client{Timeout: testkit.Patience, Transport: &http.Transport{DisableKeepAlives: true}}
 	served := 0
-	until(t, "only the slow ones are left", func() bool {
+	testkit.Wait{Every: 20 * time.Millisecond}.Until(t, "only the slow ones are left", func() bool {
 		res, err := client.Get("http://" + address + "/boot/script")
 		if err != nil {
 			t.Fatalf("a machine that boots was not served: %v", err)
@@ -180,7 +170,7 @@ func slowSockets(t *testing.T, machines, each int) {
 	if served < 10 {
 		t.Errorf("only %d boots were looked at", served)
 	}
-	until(t, "all are cut", func() bool { return s.inUse() == 0 })
+	testkit.Until(t, "all are cut", func() bool { return s.inUse() == 0 })
 }
 
 func TestConnectionsPerMachineAreLimited(t *testing.T) {
@@ -189,7 +179,7 @@ func TestConnectionsPerMachineAreLimited(t *testing.T) {
 	for range machineConnsPerAddr {
 		from(t, 1, address)
 	}
-	until(t, "all are connected", func() bool { return s.inUse() == machineConnsPerAddr })
+	testkit.Until(t, "all are connected", func() bool { return s.inUse() == machineConnsPerAddr })
 	late := from(t, 1, address)
 	late.SetDeadline(time.Now().Add(30 * time.Second)) //nolint:errcheck // the read says it
 	if _, err := late.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -286,43 +276,44 @@ func TestDashboardConnectionsPerAddressAreLimited(t *testing.T) {
 // A client that announces a body and sends none cannot hold a connection, whether or not the body is
 // read; one that sent it all may wait for the answer.
 func TestABodyThatDoesNotComeIsNotWaitedFor(t *testing.T) {
-	s := newConnLimits(slog.New(slog.DiscardHandler))
-	s.body = 200 * time.Millisecond
-	srv := httptest.NewServer(s.limitBodyTime(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/read" {
-			io.Copy(io.Discard, r.Body) //nolint:errcheck // the client sees it
-		}
-		if r.URL.Path == "/long" {
-			io.Copy(io.Discard, r.Body) //nolint:errcheck // the client sees it
-			select {
-			case <-r.Context().Done():
-				t.Error("who waits for a long answer is given up")
-			case <-time.After(3 * s.body):
+	consensustest.Bubble(t, func(t *testing.T) {
+		s := newConnLimits(slog.New(slog.DiscardHandler))
+		s.body = 200 * time.Millisecond
+		srv := consensustest.Serve(t, s.limitBodyTime(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/read" {
+				io.Copy(io.Discard, r.Body) //nolint:errcheck // the client sees it
+			}
+			if r.URL.Path == "/long" {
+				io.Copy(io.Discard, r.Body) //nolint:errcheck // the client sees it
+				select {
+				case <-r.Context().Done():
+					t.Error("who waits for a long answer is given up")
+				case <-time.After(3 * s.body):
+				}
+			}
+			io.WriteString(w, "done") //nolint:errcheck // the client sees it
+		})))
+		for _, path := range []string{"/read", "/not-read"} {
+			c, err := srv.Dial()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer func() { _ = c.Close() }()
+			_, _ = fmt.Fprintf(c, "POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n", path)
+			c.SetDeadline(time.Now().Add(30 * time.Second)) //nolint:errcheck // the read says it
+			if _, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) {
+				t.Errorf("%s holds its connection", path)
 			}
 		}
-		io.WriteString(w, "done") //nolint:errcheck // the client sees it
-	})))
-	defer srv.Close()
-	for _, path := range []string{"/read", "/not-read"} {
-		c, err := net.Dial("tcp", srv.Listener.Addr().String())
+		res, err := srv.Client().Post("http://localhost/long", "text/plain", strings.NewReader("all"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer c.Close()
-		fmt.Fprintf(c, "POST %s HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n", path)
-		c.SetDeadline(time.Now().Add(30 * time.Second)) //nolint:errcheck // the read says it
-		if _, err := io.Copy(io.Discard, c); errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("%s holds its connection", path)
+		defer func() { _ = res.Body.Close() }()
+		if b, _ := io.ReadAll(res.Body); string(b) != "done" {
+			t.Errorf("it was answered %q", b)
 		}
-	}
-	res, err := http.Post(srv.URL+"/long", "text/plain", strings.NewReader("all"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer res.Body.Close()
-	if b, _ := io.ReadAll(res.Body); string(b) != "done" {
-		t.Errorf("it was answered %q", b)
-	}
+	})
 }
 
 func TestAPanicCostsItsConnectionOnly(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/firstbyte"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -26,9 +27,7 @@ import (
 // secret.
 func TestANodeWithoutItsSecretDoesNotStart(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	testkit.Slow(t)
 	for name, spoil := range map[string]func(string) error{
 		"removed": os.Remove, "empty": func(p string) error { return os.Truncate(p, 0) }, "unreadable": func(p string) error { return os.Chmod(p, 0) },
 		"of anybody": func(p string) error { return os.Chmod(p, 0o644) }, "short": func(p string) error { return os.WriteFile(p, []byte("-1\n"), 0o600) },
@@ -41,7 +40,7 @@ func TestANodeWithoutItsSecretDoesNotStart(t *testing.T) {
 			if err := spoil(filepath.Join(dir, "trust", "secret")); err != nil {
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 			defer cancel()
 			err := Run(ctx, config.Config{DataDir: dir, Listen: "127.0.0.1:0", ClusterListen: "127.0.0.1:0", Name: "n1", Region: "dc1", BootPort: 80}, "test", slog.New(slog.DiscardHandler), nil, Welcome{})
 			if err == nil {
@@ -116,7 +115,7 @@ func TestTheFirstByteDecides(t *testing.T) {
 	roots := x509.NewCertPool()
 	roots.AddCert(id.CA)
 	secure := func(name string, most uint16) *http.Client {
-		return &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: name, MaxVersion: most}}}
+		return &http.Client{Timeout: testkit.Patience, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: name, MaxVersion: most}}}
 	}
 	for url, want := range map[string]string{"http://": "false", "https://": "true"} {
 		res, err := secure("", 0).Get(url + inner.Addr().String())

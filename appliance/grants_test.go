@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/agent/pin/pintest"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/agents"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
@@ -77,7 +78,7 @@ func (g *granters) ask(i int, method, path string, in, out any) int {
 			g.t.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(g.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(g.t.Context(), testkit.Patience)
 	defer cancel()
 	res, err := g.agent.Do(ctx, method, g.servers[i].URL+"/api/v1/agent/"+path, body)
 	if err != nil {
@@ -126,9 +127,8 @@ func (g *granters) granted(i int, mac string) bool {
 // Every node is asked for a grant and for permission to begin, in every task state: the leader,
 // followers, an isolated node and a restarted one. Only an approved task gets a grant.
 func TestNoNodeGrantsWhatIsNotApproved(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	t.Parallel()
+	testkit.Slow(t)
 	g := newGranters(t)
 	machine := newTestMachine(g.propose)
 	mac := machine.mac

@@ -24,6 +24,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/agents"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
@@ -177,9 +178,8 @@ func fetchWhole(ctx context.Context, src agent.Source, url, name string) error {
 // With real agents, agent servers, scheduler and cluster, an install continues when its node is killed
 // or isolated.
 func TestAnInstallOutlivesItsNode(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	t.Parallel()
+	testkit.Slow(t)
 	for _, tc := range []struct {
 		name    string
 		happens func(*site)
@@ -191,6 +191,7 @@ func TestAnInstallOutlivesItsNode(t *testing.T) {
 		{"its node is cut off, and all the machine can reach", func(s *site) { s.c.Isolate(0) }, false, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
 			s := newSite(t)
 			first := 0
 			if strings.Contains(tc.name, "leads") {
@@ -217,7 +218,7 @@ func TestAnInstallOutlivesItsNode(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 			defer cancel()
 			ended := make(chan error, 1)
 			go func() {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -133,39 +134,39 @@ func (g *testMachine) install(task *fleet.Task) {
 // An installed machine netboots a hundred times at every node, then after leader changes, a node
 // restart and a restore from backup: it is told to boot its disk each time.
 func TestNetbootingAFinishedMachineNeverStartsTheAgent(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
-	c := consensustest.NewCluster(t, 3, nil)
-	g := newTestMachine(func(b fleet.Body) any { return consensustest.Propose[any](t, c.Nodes[c.Leader()], b) })
-	g.install(g.approved())
-	var done uint64
-	c.Nodes[c.Leader()].View(func(s *fleet.State) { done = s.Index() })
-	everywhere := func(when string) {
-		t.Helper()
-		for i, n := range c.Nodes {
-			c.Until("node "+fmt.Sprint(i+1)+" knows", func() (knows bool) {
-				n.View(func(s *fleet.State) { knows = s.Index() >= done })
-				return knows
-			})
-			asFirmware(t, n, g.mac).times(100, "local", when)
+	testkit.Slow(t)
+	consensustest.Bubble(t, func(t *testing.T) {
+		c := consensustest.NewCluster(t, 3, nil)
+		g := newTestMachine(func(b fleet.Body) any { return consensustest.Propose[any](t, c.Nodes[c.Leader()], b) })
+		g.install(g.approved())
+		var done uint64
+		c.Nodes[c.Leader()].View(func(s *fleet.State) { done = s.Index() })
+		everywhere := func(when string) {
+			t.Helper()
+			for i, n := range c.Nodes {
+				c.Until("node "+fmt.Sprint(i+1)+" knows", func() (knows bool) {
+					n.View(func(s *fleet.State) { knows = s.Index() >= done })
+					return knows
+				})
+				asFirmware(t, n, g.mac).times(100, "local", when)
+			}
 		}
-	}
-	everywhere("as it is")
-	for range 2 {
-		old := c.Leader()
-		if err := c.Stop(old); err != nil {
-			t.Fatal(err)
+		everywhere("as it is")
+		for range 2 {
+			old := c.Leader()
+			if err := c.Stop(old); err != nil {
+				t.Fatal(err)
+			}
+			next := c.Leader()
+			asFirmware(t, c.Nodes[next], g.mac).times(100, "local", "right after another leads")
+			c.Start(old)
+			c.Ready(old)
+			everywhere("with the old leader back")
 		}
-		next := c.Leader()
-		asFirmware(t, c.Nodes[next], g.mac).times(100, "local", "right after another leads")
-		c.Start(old)
-		c.Ready(old)
-		everywhere("with the old leader back")
-	}
-	leader := c.Leader()
-	c.Isolate(leader)
-	asFirmware(t, c.Nodes[leader], g.mac).times(100, "local", "at a node that is cut off")
+		leader := c.Leader()
+		c.Isolate(leader)
+		asFirmware(t, c.Nodes[leader], g.mac).times(100, "local", "at a node that is cut off")
+	})
 }
 
 // Backups from before, during and after the install.

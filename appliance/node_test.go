@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -62,7 +63,7 @@ func start(t *testing.T, dir, listen string) (dashboard string, stop func()) {
 			if err != nil {
 				t.Fatalf("the node ended with: %v", err)
 			}
-		case <-time.After(30 * time.Second):
+		case <-time.After(testkit.Patience):
 			t.Fatal("the node did not end")
 		}
 	}
@@ -155,14 +156,28 @@ func TestANodeEndsThoughSomebodyWatches(t *testing.T) {
 	dashboard, stop := start(t, t.TempDir(), "127.0.0.1:0")
 	res := ask(t, dashboard, "/api/v1/events")
 	defer res.Body.Close()
-	began := time.Now()
 	stop()
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("it took the node %s to end", took)
-	}
 	if _, err := io.Copy(io.Discard, res.Body); err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("the viewer was cut with: %v", err)
 	}
+}
+
+func TestAServerSoonStopsWaitingForARequest(t *testing.T) {
+	t.Parallel()
+	consensustest.Bubble(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		endless := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			stop()
+			<-t.Context().Done()
+		})
+		l, began := consensustest.NewPipes(), time.Now()
+		go func() { _, _ = l.Client().Get("http://localhost") }() // it is cut
+		err := serve(ctx, l, endless, nil, slog.New(slog.DiscardHandler))
+		if err != nil || time.Since(began) > 10*time.Second {
+			t.Errorf("it ended after %s: %v", time.Since(began), err)
+		}
+	})
 }
 
 func TestADirectoryIsOneNodesAlone(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -70,7 +71,7 @@ func written(t testing.TB, snapshot bool) (cfg consensus.Config, state string) {
 		consensustest.Propose[*fleet.Node](t, n, putNode(fmt.Sprint("node-", i)))
 	}
 	if snapshot {
-		eventually(t, "a snapshot", func() bool { return n.Stats()["snapshot_index"] != nil })
+		testkit.Until(t, "a snapshot", func() bool { return n.Stats()["snapshot_index"] != nil })
 	}
 	state = content(t, n)
 	if err := n.Close(); err != nil {
@@ -81,7 +82,7 @@ func written(t testing.TB, snapshot bool) (cfg consensus.Config, state string) {
 
 func TestDamageIsToldAndNeverServed(t *testing.T) {
 	t.Parallel()
-	consensus.Slow(t)
+	testkit.Slow(t)
 	change := func(name string, f func(b []byte) []byte) func(t *testing.T, dir string) {
 		return func(t *testing.T, dir string) {
 			found, err := filepath.Glob(filepath.Join(dir, name))
@@ -150,7 +151,7 @@ func TestAnOlderSnapshotServesWhileTheLogReachesBack(t *testing.T) {
 	for i := range 60 {
 		consensustest.Propose[*fleet.Node](t, n, putNode(fmt.Sprint("node-", i)))
 	}
-	eventually(t, "two snapshots", func() bool {
+	testkit.Until(t, "two snapshots", func() bool {
 		found, err := filepath.Glob(filepath.Join(cfg.Dir, "snapshots", "*", "meta.json"))
 		return err == nil && len(found) == 2
 	})
@@ -174,7 +175,7 @@ func TestAnOlderSnapshotServesWhileTheLogReachesBack(t *testing.T) {
 // skipped: bbolt falls back to the previous transaction when its newest root is unreadable.
 func TestAFlippedByteIsToldOrHarmless(t *testing.T) {
 	t.Parallel()
-	consensus.Slow(t)
+	testkit.Slow(t)
 	cfg, state := written(t, false)
 	whole, err := os.ReadFile(filepath.Join(cfg.Dir, "raft.db"))
 	if err != nil {
@@ -217,7 +218,7 @@ func TestAFlippedByteIsToldOrHarmless(t *testing.T) {
 // flipped.
 func TestAFlippedPromiseIsTold(t *testing.T) {
 	t.Parallel()
-	consensus.Slow(t)
+	testkit.Slow(t)
 	cfg, _ := written(t, true)
 	was, err := consensus.Promises(cfg)
 	if err != nil {
@@ -266,7 +267,7 @@ func TestAFlippedPromiseIsTold(t *testing.T) {
 // every accepted flip must open.
 func TestWhatIsLetThroughOpens(t *testing.T) {
 	t.Parallel()
-	consensus.Slow(t)
+	testkit.Slow(t)
 	cfg, _ := written(t, false)
 	whole, err := os.ReadFile(filepath.Join(cfg.Dir, "raft.db"))
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -15,14 +14,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/boltcheck"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
-
-// Slow leaves a test that takes seconds out of the short run.
-func Slow(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
-}
 
 // ApplyRaw puts bytes in the log as they are.
 func (n *Node) ApplyRaw(b []byte) error { return n.raft.Apply(b, time.Minute).Error() }

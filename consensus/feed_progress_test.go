@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -35,63 +36,65 @@ func downloading(percentage float64) wire.Progress {
 
 func TestProgressIsSeenAtOnceAndLoggedOnceAnInterval(t *testing.T) {
 	t.Parallel()
-	cfg := consensustest.Config(t.TempDir())
-	cfg.ProgressInterval = 200 * time.Millisecond
-	n := consensustest.Open(t, cfg)
-	tasks := []*fleet.Task{installing(t, n, 0), installing(t, n, 1), installing(t, n, 2)}
-	w := n.SnapshotAndWatch(func(*fleet.State) {})
-	defer w.Close()
+	consensustest.Bubble(t, func(t *testing.T) {
+		cfg := consensustest.Config(t.TempDir())
+		cfg.ProgressInterval = 200 * time.Millisecond
+		n := consensustest.Open(t, cfg)
+		tasks := []*fleet.Task{installing(t, n, 0), installing(t, n, 1), installing(t, n, 2)}
+		w := n.SnapshotAndWatch(func(*fleet.State) {})
+		defer w.Close()
 
-	const updates = 1000
-	start, first := time.Now(), n.Stats()["log_index"].(uint64)
-	seen, logged := map[string]float64{}, map[string]bool{}
-	look := func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-		defer cancel()
-		events, err := w.Next(ctx)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, ev := range events {
-			if got := ev.Task.Progress.Percentage; got < seen[ev.TaskID] {
-				t.Fatalf("the bar of %s ran from %v back to %v", ev.TaskID, seen[ev.TaskID], got)
-			} else {
-				seen[ev.TaskID] = got
+		const updates = 1000
+		start, first := time.Now(), n.Stats()["log_index"].(uint64)
+		seen, logged := map[string]float64{}, map[string]bool{}
+		look := func() {
+			ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
+			defer cancel()
+			events, err := w.Next(ctx)
+			if err != nil {
+				t.Fatal(err)
 			}
-			logged[ev.TaskID] = logged[ev.TaskID] || !ev.Live
-		}
-	}
-	for i := range updates {
-		task := tasks[i%len(tasks)]
-		want := 20 + 39*float64(i)/updates
-		n.Progress(task.ID, 1, downloading(want))
-		look()
-		if got := seen[task.ID]; got != want {
-			t.Fatalf("update %d of %s is seen as %v, want %v", i, task.ID, got, want)
-		}
-		if got, ok := n.Latest(task.ID); !ok || got.Percentage != want {
-			t.Fatalf("Latest is %v, want %v", got.Percentage, want)
-		}
-	}
-	for _, task := range tasks {
-		n.Progress(task.ID, 1, downloading(60))
-	}
-	eventually(t, "the newest values in the log", func() (all bool) {
-		n.View(func(s *fleet.State) {
-			all = true
-			for _, task := range s.Tasks() {
-				all = all && task.Progress.Percentage == 60
+			for _, ev := range events {
+				if got := ev.Task.Progress.Percentage; got < seen[ev.TaskID] {
+					t.Fatalf("the bar of %s ran from %v back to %v", ev.TaskID, seen[ev.TaskID], got)
+				} else {
+					seen[ev.TaskID] = got
+				}
+				logged[ev.TaskID] = logged[ev.TaskID] || !ev.Live
 			}
+		}
+		for i := range updates {
+			task := tasks[i%len(tasks)]
+			want := 20 + 39*float64(i)/updates
+			n.Progress(task.ID, 1, downloading(want))
+			look()
+			if got := seen[task.ID]; got != want {
+				t.Fatalf("update %d of %s is seen as %v, want %v", i, task.ID, got, want)
+			}
+			if got, ok := n.Latest(task.ID); !ok || got.Percentage != want {
+				t.Fatalf("Latest is %v, want %v", got.Percentage, want)
+			}
+		}
+		for _, task := range tasks {
+			n.Progress(task.ID, 1, downloading(60))
+		}
+		testkit.Until(t, "the newest values in the log", func() (all bool) {
+			n.View(func(s *fleet.State) {
+				all = true
+				for _, task := range s.Tasks() {
+					all = all && task.Progress.Percentage == 60
+				}
+			})
+			return all
 		})
-		return all
+		entries, most := n.Stats()["log_index"].(uint64)-first, uint64(time.Since(start)/cfg.ProgressInterval)+1
+		if entries == 0 || entries > most {
+			t.Errorf("%d updates made %d entries in %v, want %d at most", updates, entries, time.Since(start), most)
+		}
+		for len(logged) < len(tasks) || seen["t0"] < 60 || seen["t1"] < 60 || seen["t2"] < 60 {
+			look()
+		}
 	})
-	entries, most := n.Stats()["log_index"].(uint64)-first, uint64(time.Since(start)/cfg.ProgressInterval)+1
-	if entries == 0 || entries > most {
-		t.Errorf("%d updates made %d entries in %v, want %d at most", updates, entries, time.Since(start), most)
-	}
-	for len(logged) < len(tasks) || seen["t0"] < 60 || seen["t1"] < 60 || seen["t2"] < 60 {
-		look()
-	}
 }
 
 func TestProgressThatDoesNotFitIsDropped(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -23,7 +24,7 @@ type viewer struct {
 
 // follow reads until it knows a node called last; it returns what went wrong.
 func (v *viewer) follow(n *consensus.Node) error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 	defer cancel()
 	snapshot := func() *consensus.Watcher {
 		return n.SnapshotAndWatch(func(s *fleet.State) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // carryOut does to the seats what the leader would do to the members.
@@ -29,7 +31,7 @@ func carryOut(members []voterState, s step) []voterState {
 // For any membership, the rules terminate, keep a majority reachable and never demote the leader.
 func TestTheRulesForVotersComeToAnEnd(t *testing.T) {
 	t.Parallel()
-	Slow(t)
+	testkit.Slow(t)
 	now := time.Now()
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 200_000 {

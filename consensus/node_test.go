@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -39,17 +40,6 @@ func content(t testing.TB, n *consensus.Node) string {
 		}
 	}
 	return kept.String()
-}
-
-// eventually waits for something that another goroutine brings about.
-func eventually(t testing.TB, what string, is func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !is(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited 30 s for: %s", what)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
 }
 
 func TestARestartKeepsWhatWasAcknowledged(t *testing.T) {
@@ -228,7 +218,7 @@ func TestALogThatCannotBeWrittenStopsTheNode(t *testing.T) {
 		if !errors.Is(err, consensus.ErrStorage) {
 			t.Errorf("it stopped because %v", err)
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Fatal("it did not stop")
 	}
 	if _, err := n.Propose(context.Background(), putNode("b")); !errors.Is(err, consensus.ErrStorage) {
@@ -247,7 +237,7 @@ func stopped(t *testing.T, n *consensus.Node, why error) {
 		if !errors.Is(err, why) || !errors.Is(err, consensus.ErrApply) {
 			t.Fatalf("it stopped because %v, want %v", err, why)
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Fatal("it did not stop")
 	}
 	if err := n.Ready(context.Background()); !errors.Is(err, why) {
@@ -266,7 +256,7 @@ func TestASnapshotTakesThePlaceOfTheLog(t *testing.T) {
 	for i := range 200 {
 		consensustest.Propose[*fleet.Node](t, n, putNode(fmt.Sprint(i%20)))
 	}
-	eventually(t, "a snapshot", func() bool { return n.Stats()["snapshot_index"] != nil })
+	testkit.Until(t, "a snapshot", func() bool { return n.Stats()["snapshot_index"] != nil })
 	consensustest.Propose[*fleet.Node](t, n, putNode("after the snapshot"))
 	was := content(t, n)
 	if err := n.Close(); err != nil {
@@ -305,5 +295,5 @@ func TestClosingLeavesNothingBehind(t *testing.T) {
 			t.Errorf("a closed node is ready: %v", err)
 		}
 	}
-	eventually(t, "all goroutines to end", func() bool { return runtime.NumGoroutine() <= before })
+	testkit.Until(t, "all goroutines to end", func() bool { return runtime.NumGoroutine() <= before })
 }

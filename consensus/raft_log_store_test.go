@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // An entry of any length reads back unchanged, even if it replaced a longer one; the read fails if a
@@ -97,7 +99,7 @@ func TestEntriesAreKeptInParts(t *testing.T) {
 // entry, the new one or none, and a healthy disk is never called damaged.
 func TestAnEntryIsReadWhileItIsTakenAway(t *testing.T) {
 	t.Parallel()
-	Slow(t)
+	testkit.Slow(t)
 	bolt, err := openBolt(filepath.Join(t.TempDir(), "raft.db"), false)
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -38,7 +39,7 @@ func stored(t testing.TB, dir string) *fleet.State {
 
 func TestARestoredDirectoryHoldsTheSameState(t *testing.T) {
 	t.Parallel()
-	consensus.Slow(t)
+	testkit.Slow(t)
 	for seed := range uint64(100) {
 		s := anyState(t, randv2.New(randv2.NewPCG(seed, 18)))
 		dir := filepath.Join(t.TempDir(), "raft")
@@ -191,7 +192,7 @@ func clusterDir(t testing.TB, others map[string]string) consensus.Config {
 }
 
 func TestRestoreTouchesNothingThatIsThere(t *testing.T) {
-	consensus.Slow(t)
+	testkit.Slow(t)
 	s := approvedState(t)
 	one := consensustest.Config(filepath.Join(t.TempDir(), "raft"))
 	one.NodeID = "lonely"
@@ -243,7 +244,7 @@ func TestRestoreTouchesNothingThatIsThere(t *testing.T) {
 // have been used since.
 func TestNothingGoesBeforeTheNewEpoch(t *testing.T) {
 	t.Parallel()
-	consensus.Slow(t)
+	testkit.Slow(t)
 	for range 10 {
 		cfg := consensustest.Config(filepath.Join(t.TempDir(), "raft"))
 		s := approvedState(t)

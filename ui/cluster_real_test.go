@@ -10,10 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -84,7 +86,7 @@ func (e eye) hears(kind, taskID string) api.Frame {
 // the index it has seen, and misses nothing.
 func TestRealNodesAreOneFeed(t *testing.T) {
 	nodes, clients, urls := threeNodes(t)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	consensustest.Propose[*fleet.Image](t, nodes.Nodes[0], fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny",
 		Digest: strings.Repeat("7", 64), SizeBytes: 64 << 20, Sector: 512}})
@@ -141,60 +143,68 @@ func TestRealNodesAreOneFeed(t *testing.T) {
 // TestRealNodeCutOff says what it cannot do, refuses what is asked with the
 // reason, and recovers when the others answer.
 func TestRealNodeCutOff(t *testing.T) {
-	nodes, clients, urls := threeNodes(t)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	alone := nodes.Others(nodes.Leader())[0]
-	w, err := clients[alone].Watch(ctx, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = w.Close() })
-	e := eye{t, w}
-	e.next() // hello
-	if snap := e.next().Snapshot; snap == nil || !snap.Cluster.Quorum || len(snap.Cluster.Members) != 3 {
-		t.Fatalf("the snapshot is %+v", snap)
-	}
-	nodes.Isolate(alone)
-	for {
-		// First there is no leader; then the node reports that none can be elected.
-		if v := e.until(api.FrameCluster).Cluster; strings.Contains(v.Problem, "no majority") {
-			if v.Quorum || v.HeardAt.IsZero() {
-				t.Errorf("it says %q, quorum %v, as of %v", v.Problem, v.Quorum, v.HeardAt)
+	consensustest.Bubble(t, func(t *testing.T) {
+		nodes, houses := threeHouses(t)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+		defer cancel()
+		alone := nodes.Others(nodes.Leader())[0]
+		const url = "http://localhost"
+		web := consensustest.Serve(t, apitest.SignedIn(houses[alone].UI)).Client()
+		c, err := client.New(url, web)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w, err := c.Watch(ctx, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = w.Close() })
+		e := eye{t, w}
+		e.next() // hello
+		if snap := e.next().Snapshot; snap == nil || !snap.Cluster.Quorum || len(snap.Cluster.Members) != 3 {
+			t.Fatalf("the snapshot is %+v", snap)
+		}
+		nodes.Isolate(alone)
+		for {
+			// First there is no leader; then the node reports that none can be elected.
+			if v := e.until(api.FrameCluster).Cluster; strings.Contains(v.Problem, "no majority") {
+				if v.Quorum || v.HeardAt.IsZero() {
+					t.Errorf("it says %q, quorum %v, as of %v", v.Problem, v.Quorum, v.HeardAt)
+				}
+				break
 			}
-			break
 		}
-	}
-	req, err := http.NewRequestWithContext(ctx, "POST", urls[alone]+"/api/v1/tasks", strings.NewReader(`{"target_mac":"52:54:00:cc:00:09","os_type":"tiny"}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Header.Set("Content-Type", "application/json")
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	body, err := io.ReadAll(res.Body)
-	res.Body.Close()
-	if err != nil || res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") == "" || !strings.Contains(string(body), "nothing was done") {
-		t.Errorf("it answered %d %v %s (%v)", res.StatusCode, res.Header, body, err)
-	}
-	if err := clients[alone].Promote(ctx, consensustest.Name(alone)); client.StatusOf(err) != http.StatusServiceUnavailable {
-		t.Errorf("a change of members: %v", err)
-	}
-	nodes.Net.Heal()
-	for {
-		if v := e.until(api.FrameCluster).Cluster; v.Quorum && v.Problem == "" {
-			break
+		req, err := http.NewRequestWithContext(ctx, "POST", url+"/api/v1/tasks", strings.NewReader(`{"target_mac":"52:54:00:cc:00:09","os_type":"tiny"}`))
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		req.Header.Set("Content-Type", "application/json")
+		res, err := web.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(res.Body)
+		res.Body.Close()
+		if err != nil || res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") == "" || !strings.Contains(string(body), "nothing was done") {
+			t.Errorf("it answered %d %v %s (%v)", res.StatusCode, res.Header, body, err)
+		}
+		if err := c.Promote(ctx, consensustest.Name(alone)); client.StatusOf(err) != http.StatusServiceUnavailable {
+			t.Errorf("a change of members: %v", err)
+		}
+		nodes.Net.Heal()
+		for {
+			if v := e.until(api.FrameCluster).Cluster; v.Quorum && v.Problem == "" {
+				break
+			}
+		}
+	})
 }
 
 // TestRealMembersChange through a node that does not lead, and refuse what would
 // leave nobody to decide.
 func TestRealMembersChange(t *testing.T) {
 	nodes, clients, urls := threeNodes(t)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	asked := nodes.Others(nodes.Leader())[0]
 	c, name := clients[asked], consensustest.Name(asked)
@@ -205,8 +215,9 @@ func TestRealMembersChange(t *testing.T) {
 			return err == nil && is(v)
 		})
 	}
-	// A machine that is busy may let a hand-over time out, which then is refused.
-	nodes.Until("the lead is handed over", func() bool { return c.Transfer(ctx, name) == nil })
+	if err := c.Transfer(ctx, name); err != nil {
+		t.Fatal(err)
+	}
 	looks("the node that was asked leads", func(v api.ClusterView) bool { return v.Leader == name && v.Role == "leader" })
 	others := []string{consensustest.Name(nodes.Others(asked)[0]), consensustest.Name(nodes.Others(asked)[1])}
 	if err := c.Demote(ctx, others[0]); err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/coder/websocket"
 	"github.com/coder/websocket/wsjson"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -37,7 +38,7 @@ func TestConsoleSocket(t *testing.T) {
 	h := newHouse(t, func(c *Config) { c.Consoles, c.Limits = make(echo, 1), Limits{Viewers: 1, Slow: 10 * time.Millisecond} })
 	srv := httptest.NewServer(h)
 	t.Cleanup(srv.Close)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	dial := func(machine, cookie, origin string, want int) *websocket.Conn {
 		t.Helper()

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -20,7 +20,7 @@ func readEvents(t *testing.T, url, lastID, until string) (types []string, id str
 		t.Fatal(err)
 	}
 	req.Header.Set("Last-Event-ID", lastID)
-	res, err := (&http.Client{Timeout: time.Minute}).Do(req)
+	res, err := (&http.Client{Timeout: testkit.Patience}).Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -28,30 +28,6 @@ func (f lineTo) stream(ctx context.Context, write func(*bufio.Writer) error) err
 	return errors.Join(inPieces(ctx, &b, write, func() {}), f(ctx, b.Bytes()))
 }
 
-// pipes is a listener in memory, so that a test can run on synctest's clock.
-type pipes chan net.Conn
-
-func (p pipes) Addr() net.Addr { return &net.TCPAddr{} }
-func (p pipes) Close() error   { close(p); return nil }
-
-func (p pipes) Accept() (net.Conn, error) {
-	if c, ok := <-p; ok {
-		return loopback{c}, nil
-	}
-	return nil, net.ErrClosed
-}
-
-func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
-	near, far := net.Pipe()
-	p <- far
-	return near, nil
-}
-
-type loopback struct{ net.Conn }
-
-func (loopback) RemoteAddr() net.Addr  { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
-func (l loopback) LocalAddr() net.Addr { return l.RemoteAddr() }
-
 func viewersOf(u *UI) (n int) {
 	u.hub.each(func(*viewer) { n++ })
 	return n
@@ -63,10 +39,8 @@ func TestAViewerStaysForAsLongAsItReads(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			node, u := newUI(t)
 			installing(t, node.Cluster, 200)
-			l, srv := make(pipes), &http.Server{Handler: apitest.SignedIn(u)}
-			go srv.Serve(l)
-			defer srv.Close()
-			feed := openFeed(t, &http.Client{Transport: &http.Transport{DialContext: l.dial}}, "http://localhost", path)
+			srv := consensustest.Serve(t, apitest.SignedIn(u))
+			feed := openFeed(t, srv.Client(), "http://localhost", path)
 			defer feed.Close()
 			for second := range 45 { // less than the snapshot, but longer than a write and a ping may take
 				if _, err := io.CopyN(io.Discard, feed, 14_000); err != nil {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
@@ -216,7 +217,7 @@ func isChange(kind string) bool {
 // eventTypes reads n changes after an index by server-sent events.
 func eventTypes(t *testing.T, url string, since uint64, n int) (types []string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, "GET", fmt.Sprint(url, "/api/v1/events?since=", since), nil)
 	if err != nil {

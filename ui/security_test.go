@@ -25,6 +25,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -381,97 +382,91 @@ func threeHouses(t *testing.T) (*consensustest.Cluster, []*house) {
 // await waits until a node knows of something.
 func await(t *testing.T, n *consensus.Node, what string, f func(*fleet.State) bool) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(2 * time.Millisecond) {
-		known := false
+	testkit.Until(t, "a node knows of "+what, func() (known bool) {
 		n.View(func(s *fleet.State) { known = f(s) })
-		if known {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for a node to know of %s", what)
-		}
-	}
+		return known
+	})
 }
 
 // A hundred at once with one code, at three nodes: one gets in.
 func TestOneUseRace(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
-	nodes, houses := threeHouses(t)
-	once := func(tries int, code, path string, body func(i int) any) (won int, other map[int]int) {
-		hash := fleet.HashSecret(strings.ReplaceAll(code, "-", ""))
-		for _, n := range nodes.Nodes {
-			await(t, n, "the code", func(s *fleet.State) bool { return s.CodeByHash(hash, time.Now()) != nil })
+	testkit.Slow(t)
+	consensustest.Bubble(t, func(t *testing.T) {
+		nodes, houses := threeHouses(t)
+		once := func(tries int, code, path string, body func(i int) any) (won int, other map[int]int) {
+			hash := fleet.HashSecret(strings.ReplaceAll(code, "-", ""))
+			for _, n := range nodes.Nodes {
+				await(t, n, "the code", func(s *fleet.State) bool { return s.CodeByHash(hash, time.Now()) != nil })
+			}
+			var mu sync.Mutex
+			var wg sync.WaitGroup
+			other = map[int]int{}
+			for i := range tries {
+				wg.Go(func() {
+					b, _ := json.Marshal(body(i))
+					got := houses[i%3].status("POST", path, string(b), "From", fmt.Sprintf("198.51.%d.1:1", i))
+					mu.Lock()
+					defer mu.Unlock()
+					if got == 200 {
+						won++
+					} else {
+						other[got]++
+					}
+				})
+			}
+			wg.Wait()
+			return won, other
 		}
-		var mu sync.Mutex
-		var wg sync.WaitGroup
-		other = map[int]int{}
-		for i := range tries {
-			wg.Go(func() {
-				b, _ := json.Marshal(body(i))
-				got := houses[i%3].status("POST", path, string(b), "From", fmt.Sprintf("198.51.%d.1:1", i))
-				mu.Lock()
-				defer mu.Unlock()
-				if got == 200 {
-					won++
-				} else {
-					other[got]++
+		// Nodes too busy to reach each other answer that they do not know (503), and the client retries.
+		race := func(tries int, code, path string, body func(i int) any) {
+			t.Helper()
+			for {
+				won, other := once(tries, code, path, body)
+				if won > 1 {
+					t.Fatalf("%d of them got in, the others were answered %v", won, other)
 				}
-			})
-		}
-		wg.Wait()
-		return won, other
-	}
-	// Nodes too busy to reach each other answer that they do not know (503), and the client retries.
-	race := func(tries int, code, path string, body func(i int) any) {
-		t.Helper()
-		for {
-			won, other := once(tries, code, path, body)
-			if won > 1 {
-				t.Fatalf("%d of them got in, the others were answered %v", won, other)
-			}
-			if won == 1 || other[http.StatusServiceUnavailable] == 0 {
-				return
+				if won == 1 || other[http.StatusServiceUnavailable] == 0 {
+					return
+				}
 			}
 		}
-	}
-	made := func(f func(ctx context.Context) (string, error)) (code string) {
-		t.Helper()
-		for {
-			code, err := f(t.Context())
-			if err == nil {
-				return code
+		made := func(f func(ctx context.Context) (string, error)) (code string) {
+			t.Helper()
+			for {
+				code, err := f(t.Context())
+				if err == nil {
+					return code
+				}
+				if !errors.Is(err, consensus.ErrNotReady) && !errors.Is(err, consensus.ErrUncertain) {
+					t.Fatal(err)
+				}
 			}
-			if !errors.Is(err, consensus.ErrNotReady) && !errors.Is(err, consensus.ErrUncertain) {
-				t.Fatal(err)
+		}
+		setup := made(func(ctx context.Context) (string, error) {
+			code, _, err := houses[0].Auth().NewSetupCode(ctx, "test")
+			return code, err
+		})
+		// Each of these hashes a password; a hundred at once need three computers.
+		race(12, setup, "/api/v1/setup", func(i int) any { return api.SetUp{Code: setup, Name: fmt.Sprintf("user%d", i), Password: password} })
+		await(t, nodes.Nodes[0], "the user", func(s *fleet.State) bool { return len(s.Users()) > 0 })
+		nodes.Nodes[0].View(func(s *fleet.State) {
+			if len(s.Users()) != 1 {
+				t.Errorf("there are %d users", len(s.Users()))
 			}
-		}
-	}
-	setup := made(func(ctx context.Context) (string, error) {
-		code, _, err := houses[0].Auth().NewSetupCode(ctx, "test")
-		return code, err
-	})
-	// Each of these hashes a password; a hundred at once need three computers.
-	race(12, setup, "/api/v1/setup", func(i int) any { return api.SetUp{Code: setup, Name: fmt.Sprintf("user%d", i), Password: password} })
-	await(t, nodes.Nodes[0], "the user", func(s *fleet.State) bool { return len(s.Users()) > 0 })
-	nodes.Nodes[0].View(func(s *fleet.State) {
-		if len(s.Users()) != 1 {
-			t.Errorf("there are %d users", len(s.Users()))
-		}
-	})
-	link := made(func(ctx context.Context) (string, error) {
-		code, _, err := houses[1].Auth().NewLoginCode(ctx, "", "test")
-		return code, err
-	})
-	var before int
-	nodes.Nodes[0].View(func(s *fleet.State) { before = len(s.Sessions(time.Now())) })
-	race(100, link, "/api/v1/session", func(int) any { return api.SignIn{Code: link} })
-	await(t, nodes.Nodes[0], "the session", func(s *fleet.State) bool { return len(s.Sessions(time.Now())) > before })
-	nodes.Nodes[0].View(func(s *fleet.State) {
-		if n := len(s.Sessions(time.Now())) - before; n != 1 {
-			t.Errorf("the link began %d sessions", n)
-		}
+		})
+		link := made(func(ctx context.Context) (string, error) {
+			code, _, err := houses[1].Auth().NewLoginCode(ctx, "", "test")
+			return code, err
+		})
+		var before int
+		nodes.Nodes[0].View(func(s *fleet.State) { before = len(s.Sessions(time.Now())) })
+		race(100, link, "/api/v1/session", func(int) any { return api.SignIn{Code: link} })
+		await(t, nodes.Nodes[0], "the session", func(s *fleet.State) bool { return len(s.Sessions(time.Now())) > before })
+		nodes.Nodes[0].View(func(s *fleet.State) {
+			if n := len(s.Sessions(time.Now())) - before; n != 1 {
+				t.Errorf("the link began %d sessions", n)
+			}
+		})
 	})
 }
 

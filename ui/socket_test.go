@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
@@ -52,7 +53,7 @@ func look(t *testing.T, c *client.Client, since uint64) eye {
 // next is the next frame, whatever it is.
 func (e eye) next() client.Update {
 	e.t.Helper()
-	ctx, cancel := context.WithTimeout(e.t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(e.t.Context(), testkit.Patience)
 	defer cancel()
 	u, err := e.w.Next(ctx)
 	if err != nil {

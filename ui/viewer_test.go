@@ -12,6 +12,8 @@ import (
 
 	"github.com/coder/websocket"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
@@ -24,10 +26,8 @@ func TestSlowViewerIsCut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		node, u := newUI(t)
-		l, srv := make(pipes), &http.Server{Handler: apitest.SignedIn(u)}
-		go srv.Serve(l)
-		defer srv.Close()
-		c := &http.Client{Transport: &http.Transport{DialContext: l.dial}}
+		srv := consensustest.Serve(t, apitest.SignedIn(u))
+		c := srv.Client()
 		quick, slow := openFeed(t, c, "http://localhost", "/ws"), openFeed(t, c, "http://localhost", "/ws")
 		defer quick.Close()
 		defer slow.Close()
@@ -92,7 +92,7 @@ func TestBadFramesEndTheConnection(t *testing.T) {
 			t.Fatal(err)
 		}
 		for err == nil {
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 			_, _, err = conn.Read(ctx)
 			cancel()
 		}
@@ -130,13 +130,7 @@ func TestStoppingNodeSaysGoodbye(t *testing.T) {
 	if code := websocket.CloseStatus(err); code != websocket.StatusGoingAway {
 		t.Errorf("the connection ended as %v", err)
 	}
-	deadline := time.Now().Add(20 * time.Second)
-	for node.Cluster.Watchers() > 0 {
-		if time.Now().After(deadline) {
-			t.Fatal("the watcher is open still")
-		}
-		time.Sleep(time.Millisecond)
-	}
+	testkit.Until(t, "the watcher is closed", func() bool { return node.Cluster.Watchers() == 0 })
 }
 
 // FuzzSocketFrames feeds a viewer arbitrary input.

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/consensustest"
 )
 
 // A busy node sends interim responses, and the final one is intact whatever the handler did meanwhile.
@@ -30,20 +32,22 @@ func TestANodeAtWorkSaysSo(t *testing.T) {
 			w.(io.ReaderFrom).ReadFrom(strings.NewReader("done"))
 		},
 	} {
-		got1xx := 0
-		srv := newServer(t, alive(h, every))
-		req := tracedRequest(t, srv, func() { got1xx++ })
-		res, err := http.DefaultClient.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		body := readAll(t, res)
-		if res.StatusCode != http.StatusTeapot || body != "done" || res.Header.Get("X-Late") != "yes" {
-			t.Errorf("%s: %d %q %v", name, res.StatusCode, body, res.Header)
-		}
-		if got1xx < 3 {
-			t.Errorf("%s: %d words in ten times as long as one should take", name, got1xx)
-		}
+		consensustest.Bubble(t, func(t *testing.T) {
+			got1xx := 0
+			srv := consensustest.Serve(t, alive(h, every))
+			req := tracedRequest(t, "http://localhost", func() { got1xx++ })
+			res, err := srv.Client().Do(req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			body := readAll(t, res)
+			if res.StatusCode != http.StatusTeapot || body != "done" || res.Header.Get("X-Late") != "yes" {
+				t.Errorf("%s: %d %q %v", name, res.StatusCode, body, res.Header)
+			}
+			if got1xx < 3 {
+				t.Errorf("%s: %d words in ten times as long as one should take", name, got1xx)
+			}
+		})
 	}
 	// A quick answer needs none, and an empty one is 200.
 	srv := newServer(t, alive(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X-Quick", "yes") }), time.Minute))

@@ -25,6 +25,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/pin/pintest"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -353,27 +354,23 @@ func TestTheWholeConversation(t *testing.T) {
 
 func TestLongPollWakesWhenApproved(t *testing.T) {
 	r := newRig(t)
-	r.s.cfg.PollHold = time.Minute
+	r.s.cfg.PollHold = 2 * testkit.Patience
 	session := r.report(machineReport())
 	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}, PhoneToken: "x"})
 	got := make(chan wire.ApprovalResponse, 1)
 	go func() { got <- r.poll(session) }()
-	for { // the poll is held
+	testkit.Until(t, "the poll is held", func() bool {
 		r.s.waiters.mu.Lock()
-		held := len(r.s.waiters.held)
-		r.s.waiters.mu.Unlock()
-		if held > 0 {
-			break
-		}
-		time.Sleep(time.Millisecond)
-	}
+		defer r.s.waiters.mu.Unlock()
+		return len(r.s.waiters.held) > 0
+	})
 	r.propose(fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: r.task("t-1").PlanHash, By: "anna"})
 	select {
 	case v := <-got:
 		if v.Verdict != wire.VerdictInstall {
 			t.Errorf("woken with %s", v.Verdict)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(testkit.Patience):
 		t.Fatal("still waiting")
 	}
 }

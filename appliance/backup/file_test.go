@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -80,25 +78,27 @@ func TestANodeBacksUpWhatItHasAcknowledged(t *testing.T) {
 
 func TestBackupWithoutAMajorityIsMarked(t *testing.T) {
 	t.Parallel()
-	c := consensustest.NewCluster(t, 3, nil)
-	consensustest.Propose[*fleet.Cluster](t, c.Nodes[0], fleet.PutCluster{Cluster: fleet.Cluster{ID: "c1"}})
-	check := func(unconfirmed bool) {
-		t.Helper()
-		var file bytes.Buffer
-		if _, err := Write(t.Context(), c.Nodes[0], &file); err != nil {
+	consensustest.Bubble(t, func(t *testing.T) {
+		c := consensustest.NewCluster(t, 3, nil)
+		consensustest.Propose[*fleet.Cluster](t, c.Nodes[0], fleet.PutCluster{Cluster: fleet.Cluster{ID: "c1"}})
+		check := func(unconfirmed bool) {
+			t.Helper()
+			var file bytes.Buffer
+			if _, err := Write(t.Context(), c.Nodes[0], &file); err != nil {
+				t.Fatal(err)
+			}
+			info, _, err := ReadPlain(bytes.NewReader(file.Bytes()))
+			if err != nil || info.Unconfirmed != unconfirmed || info.Cluster != "c1" || info.Version != 1 {
+				t.Errorf("the backup is %+v: %v", info, err)
+			}
+		}
+		check(false)
+		if err := errors.Join(c.Stop(0), c.Stop(1), c.Stop(2)); err != nil {
 			t.Fatal(err)
 		}
-		info, _, err := ReadPlain(bytes.NewReader(file.Bytes()))
-		if err != nil || info.Unconfirmed != unconfirmed || info.Cluster != "c1" || info.Version != 1 {
-			t.Errorf("the backup is %+v: %v", info, err)
-		}
-	}
-	check(false)
-	if err := errors.Join(c.Stop(0), c.Stop(1), c.Stop(2)); err != nil {
-		t.Fatal(err)
-	}
-	c.Start(0) // alone, so it cannot learn how much of its log is committed
-	check(true)
+		c.Start(0) // alone, so it cannot learn how much of its log is committed
+		check(true)
+	})
 }
 
 // damage corrupts a file in a realistic way.
@@ -137,17 +137,12 @@ func damage(rng *rand.Rand, whole []byte) (what string, b []byte) {
 	}
 }
 
-// TestNoByteOfABackupMayBeAnother damages a backup as often as
-// LPMOS_DAMAGES says.
 func TestNoByteOfABackupMayBeAnother(t *testing.T) {
 	t.Parallel()
-	rounds := 100
-	if v := os.Getenv("LPMOS_DAMAGES"); v != "" {
-		var err error
-		if rounds, err = strconv.Atoi(v); err != nil {
-			t.Fatal(err)
-		}
-	}
+	damageBackups(t, 100)
+}
+
+func damageBackups(t *testing.T, rounds int) {
 	whole, _ := backupOf(t, consensustest.Fleet(t, 3, 2))
 	rng := rand.New(rand.NewPCG(1, 17))
 	refuse := func(what string, b []byte) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/host/datadir"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
@@ -38,7 +39,7 @@ func memberConfig(dir, name string) config.Config {
 }
 
 func consensusConfig(cfg config.Config, log *slog.Logger) consensus.Config {
-	return consensus.Config{Name: cfg.Name, Region: cfg.Region, Version: "test", Logger: log, Heartbeat: 200 * time.Millisecond}
+	return consensus.Config{Name: cfg.Name, Region: cfg.Region, Version: "test", Logger: log, Heartbeat: consensustest.SteadyHeartbeat}
 }
 
 func listen(t *testing.T, cfg config.Config) net.Listener {
@@ -53,7 +54,7 @@ func listen(t *testing.T, cfg config.Config) net.Listener {
 // enter starts a member; an error is what would have ended the program.
 func enter(t *testing.T, cfg config.Config, inv Invitation) (*testMember, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	logged := &logBuffer{}
 	log := slog.New(slog.NewTextHandler(logged, nil))
@@ -107,7 +108,7 @@ func (m *testMember) sees(t *testing.T, names ...string) {
 	t.Helper()
 	w := m.SnapshotAndWatch(func(*fleet.State) {})
 	defer w.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	for {
 		missing := map[string]bool{}
@@ -374,7 +375,7 @@ func TestANodeFromBeforeThereWereClustersMakesOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	id := old.ID()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	if err := old.Ready(ctx); err != nil {
 		t.Fatal(err)

@@ -3,6 +3,8 @@ package cluster
 import (
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 func TestACertificateFromTheFutureIsRenewedWithoutAMajority(t *testing.T) {
@@ -13,7 +15,7 @@ func TestACertificateFromTheFutureIsRenewedWithoutAMajority(t *testing.T) {
 		t.Fatal(err)
 	}
 	n2.watching.Go(func() { _ = n2.KeepCertificate(t.Context()) })
-	eventually(t, "it is valid", func() bool { return n2.Identity.Certificate().Leaf.NotBefore.Before(time.Now()) })
+	testkit.Until(t, "it is valid", func() bool { return n2.Identity.Certificate().Leaf.NotBefore.Before(time.Now()) })
 }
 
 func TestAPeerRenewsOnRequest(t *testing.T) {
@@ -24,7 +26,7 @@ func TestAPeerRenewsOnRequest(t *testing.T) {
 	if err != nil || n2.Identity.Certificate() == before {
 		t.Fatalf("n2 did not renew: %v", err)
 	}
-	eventually(t, "n1 shows the date", func() bool { return n1.Status().Members[1].Described.CertificateExpires.Equal(expires) })
+	testkit.Until(t, "n1 shows the date", func() bool { return n1.Status().Members[1].Described.CertificateExpires.Equal(expires) })
 	n2.close()
 	_, err = n1.Renew(t.Context(), n2.ID(), "test")
 	wantError(t, err, "n2 does not answer")

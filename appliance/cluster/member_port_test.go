@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/peernet"
@@ -85,11 +86,7 @@ func TestAnOpenPortIsTakenOver(t *testing.T) {
 	}
 	defer node.Shutdown()
 	node.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: port.LocalAddr()}}})
-	for end := time.Now().Add(30 * time.Second); node.State() != raft.Leader; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("it does not lead")
-		}
-	}
+	testkit.Until(t, "it leads", func() bool { return node.State() == raft.Leader })
 	sendRaftCalls(t, plainLayer{loopback(t)}, string(port.LocalAddr()))
 	if term := node.CurrentTerm(); term < foreignTerm {
 		t.Errorf("the term is %d: what is sent has no effect even on an open port", term)
@@ -100,9 +97,7 @@ func TestAnOpenPortIsTakenOver(t *testing.T) {
 // certificate an unknown client can have: nothing changes.
 func TestNakedRaftRPC(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	testkit.Slow(t)
 	n1 := mustEnter(t, memberConfig(t.TempDir(), "n1"), Invitation{})
 	n2 := mustEnter(t, memberConfig(t.TempDir(), "n2"), n1.invite(t))
 	n1.sees(t, "n1", "n2")

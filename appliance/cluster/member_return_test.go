@@ -5,21 +5,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 )
-
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for end, tick := time.After(30*time.Second), time.Tick(20*time.Millisecond); !is(); {
-		select {
-		case <-tick:
-		case <-end:
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
 
 func wantError(t *testing.T, err error, text string) {
 	t.Helper()
@@ -80,7 +69,7 @@ func TestARemovedNodeIsToldHowToReturn(t *testing.T) {
 	if err := n1.Remove(t.Context(), n2.ID(), "test"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "n2 logs its removal", func() bool { return n2.logged.has("was removed from the cluster") })
+	testkit.Until(t, "n2 logs its removal", func() bool { return n2.logged.has("was removed from the cluster") })
 	n2.close()
 	cfg, inv := n2.cfg, n1.invite(t)
 	_, err := enter(t, cfg, inv)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 )
@@ -37,14 +38,14 @@ func TestNodesOutOfReachOfBeaconsAreIntroduced(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer lost.Close()
-	eventually(t, "n2 names the command", func() bool { return strings.Contains(lost.Status().Problem, "lpmos node introduce") })
+	testkit.Until(t, "n2 names the command", func() bool { return strings.Contains(lost.Status().Problem, "lpmos node introduce") })
 	wantError(t, lost.IntroduceTo(t.Context(), "n1"), "not an address with a port")
 	wantError(t, lost.IntroduceTo(t.Context(), lost.Address()), "own address")
 	wantError(t, lost.IntroduceTo(t.Context(), n2.Address()), "no member answers")
 	if err := lost.IntroduceTo(t.Context(), n1.Address()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "n2 has a leader", func() bool { return lost.Status().Quorum })
+	testkit.Until(t, "n2 has a leader", func() bool { return lost.Status().Quorum })
 }
 
 func TestBeaconsStayOnTheirNetwork(t *testing.T) {

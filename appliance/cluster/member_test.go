@@ -4,8 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"testing"
-	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -19,7 +19,7 @@ func TestANodeSaysItsLevelAgain(t *testing.T) {
 	lost := self
 	lost.Level = 0
 	consensustest.Propose[any](t, node, fleet.PutNode{Node: lost})
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	if err := raiseLevel(ctx, node, self, slog.New(slog.DiscardHandler)); err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -66,68 +67,68 @@ func (n *rackNode) lends() (out []lease.Range) {
 // Three nodes on one network join in turn and end up with a share each; a
 // node that is cut off keeps its own and changes nothing.
 func TestNodesOfOneNetworkShareItsRange(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
-	c := consensustest.NewCluster(t, 3, nil)
-	var nodes []*rackNode
-	turn := func(times int) {
-		for range times {
-			for _, n := range nodes {
-				n.keeper.reconcile(t.Context())
+	testkit.Slow(t)
+	consensustest.Bubble(t, func(t *testing.T) {
+		c := consensustest.NewCluster(t, 3, nil)
+		var nodes []*rackNode
+		turn := func(times int) {
+			for range times {
+				for _, n := range nodes {
+					n.keeper.reconcile(t.Context())
+				}
 			}
 		}
-	}
-	for i := range 3 {
-		nodes = append(nodes, newRackNode(t, c.Nodes[i], i, netboot.ModeDHCP))
-		if i == 1 {
-			nodes[0].held = []netip.Addr{netip.MustParseAddr("10.77.0.195")} // in the block that is wanted first
+		for i := range 3 {
+			nodes = append(nodes, newRackNode(t, c.Nodes[i], i, netboot.ModeDHCP))
+			if i == 1 {
+				nodes[0].held = []netip.Addr{netip.MustParseAddr("10.77.0.195")} // in the block that is wanted first
+			}
+			turn(2)
 		}
+		if n := len(nodes[0].lends()) + len(nodes[1].lends()) + len(nodes[2].lends()); n > 15 {
+			t.Errorf("%d blocks are lent from; one is in use and wanted", n)
+		}
+		nodes[0].held = nil
 		turn(2)
-	}
-	if n := len(nodes[0].lends()) + len(nodes[1].lends()) + len(nodes[2].lends()); n > 15 {
-		t.Errorf("%d blocks are lent from; one is in use and wanted", n)
-	}
-	nodes[0].held = nil
-	turn(2)
-	seen := map[lease.Range]int{}
-	for i, n := range nodes {
-		if got := len(n.lends()); got < 5 || got > 6 {
-			t.Errorf("node %d lends %d of 16 blocks", i, got)
+		seen := map[lease.Range]int{}
+		for i, n := range nodes {
+			if got := len(n.lends()); got < 5 || got > 6 {
+				t.Errorf("node %d lends %d of 16 blocks", i, got)
+			}
+			for _, r := range n.lends() {
+				seen[r]++
+			}
 		}
-		for _, r := range n.lends() {
-			seen[r]++
+		if len(seen) != 16 {
+			t.Errorf("%d different blocks are lent", len(seen))
 		}
-	}
-	if len(seen) != 16 {
-		t.Errorf("%d different blocks are lent", len(seen))
-	}
-	for i, n := range nodes {
-		n.setAlive(c.Nodes[i].Status())
-	}
-	c.Until("each knows all that answer", func() bool {
 		for i, n := range nodes {
 			n.setAlive(c.Nodes[i].Status())
-			if self, alive := n.Answering(rack, netboot.ModeDHCP); self != consensustest.Name(i) || len(alive) != 3 {
-				return false
-			}
 		}
-		return true
-	})
+		c.Until("each knows all that answer", func() bool {
+			for i, n := range nodes {
+				n.setAlive(c.Nodes[i].Status())
+				if self, alive := n.Answering(rack, netboot.ModeDHCP); self != consensustest.Name(i) || len(alive) != 3 {
+					return false
+				}
+			}
+			return true
+		})
 
-	c.Isolate(2)
-	c.Until("the others notice", func() bool {
-		nodes[0].setAlive(c.Nodes[0].Status())
-		_, alive := nodes[0].Answering(rack, netboot.ModeDHCP)
-		return len(alive) == 2
+		c.Isolate(2)
+		c.Until("the others notice", func() bool {
+			nodes[0].setAlive(c.Nodes[0].Status())
+			_, alive := nodes[0].Answering(rack, netboot.ModeDHCP)
+			return len(alive) == 2
+		})
+		before := nodes[2].Share(rack)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		nodes[2].keeper.reconcile(ctx)
+		if after := nodes[2].Share(rack); !after.Heard.Equal(before.Heard) || before.Heard.IsZero() || len(after.Blocks) != len(before.Blocks) {
+			t.Errorf("cut off, its share went from %+v to %+v", before, after)
+		}
 	})
-	before := nodes[2].Share(rack)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	nodes[2].keeper.reconcile(ctx)
-	if after := nodes[2].Share(rack); !after.Heard.Equal(before.Heard) || before.Heard.IsZero() || len(after.Blocks) != len(before.Blocks) {
-		t.Errorf("cut off, its share went from %+v to %+v", before, after)
-	}
 }
 
 func TestWhatANodeTakesOver(t *testing.T) {
@@ -168,28 +169,28 @@ func (o offClock) Status() consensus.Status {
 // it.
 func TestAnAddressThatWaitsIsHeardFor(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
-	c := consensustest.NewCluster(t, 1, nil)
-	n := newRackNode(t, c.Nodes[0], 0, netboot.ModeDHCP)
-	looks := &countedLooks{poolCluster: n.keeper.cluster}
-	n.keeper.cluster = looks
-	n.keeper.Claim(t.Context())
-	go n.keeper.Run(t.Context()) //nolint:errcheck // it ends with the test
-	heard := n.Share(rack).Heard
-	asked := time.Now()
-	before := looks.n.Load()
-	for n.Share(rack).Heard.Equal(heard) {
-		n.HearSoon() // with every packet, as in a flood of unknown clients
-		time.Sleep(time.Millisecond)
-		if time.Since(asked) > syncEvery/2 {
-			t.Fatalf("nothing newer was heard in %s", syncEvery/2)
+	testkit.Slow(t)
+	consensustest.Bubble(t, func(t *testing.T) {
+		c := consensustest.NewCluster(t, 1, nil)
+		n := newRackNode(t, c.Nodes[0], 0, netboot.ModeDHCP)
+		looks := &countedLooks{poolCluster: n.keeper.cluster}
+		n.keeper.cluster = looks
+		n.keeper.Claim(t.Context())
+		go n.keeper.Run(t.Context()) //nolint:errcheck // it ends with the test
+		heard := n.Share(rack).Heard
+		asked := time.Now()
+		before := looks.n.Load()
+		for n.Share(rack).Heard.Equal(heard) {
+			n.HearSoon() // with every packet, as in a flood of unknown clients
+			time.Sleep(time.Millisecond)
+			if time.Since(asked) > syncEvery/2 {
+				t.Fatalf("nothing newer was heard in %s", syncEvery/2)
+			}
 		}
-	}
-	if looked := looks.n.Load() - before; looked > 10 {
-		t.Errorf("the cluster was looked at %d times in %s", looked, time.Since(asked))
-	}
+		if looked := looks.n.Load() - before; looked > 10 {
+			t.Errorf("the cluster was looked at %d times in %s", looked, time.Since(asked))
+		}
+	})
 }
 
 // countedLooks counts how often the cluster is looked at.

@@ -108,7 +108,7 @@ func TestHostsOfARange(t *testing.T) {
 	}
 	// The other end may be deaf a moment after it was plugged in.
 	for {
-		got, err := netboot.FindHosts(t.Context(), "eth0", r, 300*time.Millisecond)
+		got, err := netboot.FindHosts(t.Context(), "eth0", r, 3*time.Second)
 		if err != nil {
 			t.Fatal(err)
 		}

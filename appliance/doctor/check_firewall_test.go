@@ -2,20 +2,16 @@ package doctor
 
 import (
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot"
 )
 
 // The rules are made by the real nft and iptables, and read back.
 func TestFirewalls(t *testing.T) {
-	for _, program := range []string{"nft", "iptables"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("needs %s (./build-deps)", program)
-		}
-	}
+	testkit.Need(t, "nft", "iptables")
 	o := newOffice(t)
 	const input = "table inet filter {\nchain input {\ntype filter hook input priority 0; policy drop;\n"
 	for _, c := range []struct {

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,6 +18,7 @@ import (
 	"github.com/vishvananda/netlink"
 
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/images/bootimage"
 )
@@ -98,9 +98,7 @@ func TestTheFirstFailureIsTheCause(t *testing.T) {
 			make: func(t *testing.T, o *office, h *Host) { h.Now = func() time.Time { return time.Unix(0, 0) } }},
 		{name: "a firewall", with: lends, cause: "firewall", reason: "UDP 69 and TCP 80 (chain inet f in)", fix: "sudo nft insert rule inet f in iifname eth0 udp dport '{ 69 }' accept",
 			make: func(t *testing.T, o *office, h *Host) {
-				if _, err := exec.LookPath("nft"); err != nil {
-					t.Skip("needs nft (./build-deps)")
-				}
+				testkit.Need(t, "nft")
 				t.Cleanup(func() { o.run("nft", "flush", "ruleset") })
 				o.run("nft", "add table inet f; add chain inet f in { type filter hook input priority 0; policy drop; }; add rule inet f in udp dport 67 accept")
 			}},

@@ -7,11 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/ui/api"
-	"golang.org/x/sys/unix"
 )
 
 // What a running node reports about itself.
@@ -87,9 +89,7 @@ func TestWhatServersAreToANode(t *testing.T) {
 
 // A node is judged by what its own process may do.
 func TestWhatAProcessMayDo(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("needs root")
-	}
+	testkit.NeedRoot(t)
 	set, err := effective(os.Getpid())
 	if err != nil || missingCaps(set) != "" {
 		t.Errorf("root has %x, which lacks %q, %v", set, missingCaps(set), err)

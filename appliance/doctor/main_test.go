@@ -3,28 +3,22 @@ package doctor
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
-	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"testing/fstest"
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/images/bootimage"
 )
 
-const (
-	inNamespace = "LPMOS_TEST_NAMESPACE"
-	spoiled     = "LPMOS_TEST_SPOILED"
-)
+const spoiled = "LPMOS_TEST_SPOILED"
 
 // The tests run as root in private network and mount namespaces, to simulate any host state without
 // touching the real one.
@@ -42,29 +36,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
-	fuzzing := strings.Contains(strings.Join(os.Args, " "), "-test.fuzz")
-	if os.Getenv(inNamespace) == "" && !fuzzing {
-		runtime.LockOSThread()
-		cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
-		cmd.Env = append(os.Environ(), inNamespace+"=1")
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
-		if os.Getuid() != 0 {
-			cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
-			cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}}
-			cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}}
-		}
-		err := cmd.Run()
-		var ended *exec.ExitError
-		switch {
-		case err == nil:
-			os.Exit(0)
-		case errors.As(err, &ended):
-			os.Exit(ended.ExitCode())
-		}
-		fmt.Fprintln(os.Stderr, "no network namespace, tests on a wire are skipped:", err)
-	}
-	os.Exit(m.Run())
+	os.Exit(testkit.RunApart(m))
 }
 
 // bootFiles are those of this binary, or stand-ins where they were not built.
@@ -79,32 +51,17 @@ func bootFiles() fs.FS {
 // namespace for whoever else is there.
 type office struct {
 	t   *testing.T
-	pid int // of the second namespace
+	far testkit.Network
 	dir string
 }
 
 func newOffice(t *testing.T) *office {
 	t.Helper()
-	if os.Getenv(inNamespace) == "" {
-		t.Skip("needs a network namespace")
-	}
-	there := exec.Command("cat") // it lives as long as its input is open, which ends with this process at the latest
-	there.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
-	hold, err := there.StdinPipe()
-	if err == nil {
-		err = there.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	o := &office{t: t, pid: there.Process.Pid, dir: t.TempDir()}
-	t.Cleanup(func() {
-		o.run("ip", "link", "del", "eth0")
-		hold.Close()
-		there.Wait()
-	})
+	testkit.NeedApart(t)
+	o := &office{t: t, far: testkit.NewNetwork(t), dir: t.TempDir()}
+	t.Cleanup(func() { o.run("ip", "link", "del", "eth0") })
 	o.run("ip", "link", "set", "lo", "up")
-	o.run("ip", "link", "add", "eth0", "type", "veth", "peer", "name", "far0", "netns", strconv.Itoa(o.pid))
+	o.run("ip", "link", "add", "eth0", "type", "veth", "peer", "name", "far0", "netns", o.far.PID)
 	o.run("ip", "address", "add", "10.77.0.1/24", "dev", "eth0")
 	o.run("ip", "link", "set", "eth0", "up")
 	o.there("ip", "link", "set", "lo", "up")
@@ -117,15 +74,7 @@ func newOffice(t *testing.T) *office {
 // carrier waits until an interface has one: the kernel reports it a moment later.
 func (o *office) carrier(name string) {
 	o.t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for !strings.Contains(o.run("ip", "link", "show", name), "LOWER_UP") {
-		select {
-		case <-tick.C:
-		case <-o.t.Context().Done():
-			o.t.Fatalf("%s has no carrier", name)
-		}
-	}
+	testkit.Until(o.t, name+" has a carrier", func() bool { return strings.Contains(o.run("ip", "link", "show", name), "LOWER_UP") })
 }
 
 // run runs a command here.
@@ -144,14 +93,12 @@ func (o *office) there(args ...string) {
 	o.run(append(o.enter(), args...)...)
 }
 
-func (o *office) enter() []string { return []string{"nsenter", "-t", strconv.Itoa(o.pid), "-n", "--"} }
+func (o *office) enter() []string { return []string{"nsenter", "-t", o.far.PID, "-n", "--"} }
 
 // dnsmasq runs one until the test ends, and waits until it has opened its ports.
 func (o *office) dnsmasq(enter []string, flags ...string) (pid int) {
 	o.t.Helper()
-	if _, err := exec.LookPath("dnsmasq"); err != nil {
-		o.t.Skip("needs dnsmasq (./build-deps)")
-	}
+	testkit.Need(o.t, "dnsmasq")
 	args := append(enter, append([]string{"dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--port=0", "--user=root", "--group=root",
 		"--log-facility=-", "--pid-file=", "--dhcp-leasefile=" + filepath.Join(o.dir, "leases"), "--leasefile-ro"}, flags...)...)
 	cmd := exec.Command(args[0], args[1:]...)
@@ -197,7 +144,7 @@ func (o *office) host(i config.Interface) *Host {
 // examine runs the checks and shows them in the test's log.
 func examine(t *testing.T, h *Host) Report {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	r := Examine(ctx, Checks(h), Printer{Out: t.Output()}.Line)
 	Printer{Out: t.Output()}.End(r)

@@ -17,6 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/lpmos/lpmos/appliance/backup"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
@@ -28,7 +29,7 @@ import (
 // kept creates a node's data directory with some machines and, if address is set, another member
 // there. It returns a backup and the cluster secret. Further changes are applied if given.
 func kept(dir, address string, more ...func(do func(fleet.Body) any)) (plain []byte, secret string, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 	defer cancel()
 	keys, err := trust.Found(dir, "", time.Now())
 	if err != nil {
@@ -36,7 +37,7 @@ func kept(dir, address string, more ...func(do func(fleet.Body) any)) (plain []b
 	}
 	cfg := consensustest.Config(filepath.Join(dir, "raft"))
 	cfg.NodeID = keys.Node
-	if cfg.Network, err = consensustest.NewNetwork().Join(keys.Node, ""); err != nil {
+	if cfg.Network, err = consensustest.NewTCPNetwork().Join(keys.Node, ""); err != nil {
 		return nil, "", err
 	}
 	n, err := consensus.Open(cfg)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 	"testing/fstest"
-	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui"
@@ -49,7 +49,7 @@ func TestFollowGoesToAnotherNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	do := func(n *apitest.Node, body fleet.Body) {
 		t.Helper()

@@ -9,12 +9,12 @@ import (
 	"net/http/httptest"
 	"os"
 	"testing"
-	"time"
 
 	"github.com/coder/websocket"
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -39,7 +39,7 @@ func TestAConsoleTakesTheTerminalAndGivesItBack(t *testing.T) {
 	before, err := unix.IoctlGetTermios(int(tty.Fd()), unix.TCGETS)
 	must(err)
 
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	typed := make(chan []byte, 1)
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

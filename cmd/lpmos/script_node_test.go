@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // nodeKey finds a script's node among the values of its environment.
@@ -47,7 +49,7 @@ func (n *testNode) said(ts *testscript.TestScript, neg bool, pattern, name strin
 
 // A node has this long to become ready, and to end: far more than it needs even
 // on a machine that is busy with other tests.
-const nodePatience = time.Minute
+const nodePatience = testkit.Patience
 
 func up(ts *testscript.TestScript, neg bool, args []string) {
 	n := ts.Value(nodeKey{}).(*testNode)

@@ -8,6 +8,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -116,7 +117,7 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 
 // awaitAccountRequest returns the id of the machine's request for a BMC account, once it has an open one.
 func awaitAccountRequest(ts *testscript.TestScript, node *apitest.Node, mac string) string {
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(testkit.Patience); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 		var a *fleet.BMCAccount
 		node.Cluster.View(func(s *fleet.State) { a = s.MachineByMAC(mac).BMCAccount })
 		if a.IsOpen() {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // screen is a command at a terminal of 100 columns, and what a person sees there.
@@ -126,7 +128,7 @@ func (s *screen) interrupt() {
 	s.enter("\x03")
 	select {
 	case <-s.ended:
-	case <-time.After(time.Minute):
+	case <-time.After(testkit.Patience):
 		_ = s.process.Kill() // it may have ended just now
 	}
 }

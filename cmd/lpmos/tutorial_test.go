@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/images/bootimage"
 )
 
@@ -21,9 +22,7 @@ import (
 //   - A shown line such as "Type 4 to erase 4 disks: 4" is a question and its answer.
 //   - A block that follows the words "as `FILE`:" is saved as that file.
 func TestTheTutorial(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes seconds")
-	}
+	testkit.Slow(t)
 	if bootimage.Check() != nil {
 		t.Skip("it needs the boot image: make build")
 	}

@@ -19,6 +19,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // reloadNode is an lpmos up process whose configuration file a test edits.
@@ -197,11 +199,7 @@ func TestANodeOutlivesTheReaderOfItsLog(t *testing.T) {
 	n.check(n.log.Close())
 	n.write("node.yaml", reloadBase+"reservations: [{machine: SN-7, address: 10.0.0.50}]\n")
 	n.check(n.up.Process.Signal(syscall.SIGHUP))
-	for deadline := time.Now().Add(nodePatience); !n.reserves("10.0.0.50"); {
-		if time.Now().After(deadline) {
-			t.Fatal("the node did not reload")
-		}
-	}
+	testkit.Until(t, "the node has reloaded", func() bool { return n.reserves("10.0.0.50") })
 	n.check(n.up.Process.Signal(syscall.SIGTERM))
 	n.check(n.up.Wait())
 }

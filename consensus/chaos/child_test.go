@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -33,6 +34,7 @@ const childNode = "LPMOS_TEST_CHAOS_NODE"
 type plan struct {
 	ID, Dir, Wire, Client string
 	Join                  bool
+	Heartbeat             time.Duration
 	Log                   string
 }
 
@@ -83,12 +85,12 @@ func serve(raw string) error {
 		}
 		logger = slog.New(slog.NewTextHandler(f, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
-	place, err := consensustest.NewNetwork().Join(p.ID, p.Wire)
+	place, err := consensustest.NewTCPNetwork().Join(p.ID, p.Wire)
 	if err != nil {
 		return err
 	}
 	n, err := consensus.Open(consensus.Config{Dir: p.Dir, NodeID: p.ID, Name: p.ID, Region: "dc1", Version: "test", Logger: logger,
-		Network: place, Join: p.Join, SettleAfter: time.Second, SnapshotBytes: 256 << 10, TrailingEntries: 64})
+		Network: place, Join: p.Join, Heartbeat: p.Heartbeat, SettleAfter: time.Second, SnapshotBytes: 256 << 10, TrailingEntries: 64})
 	if err != nil {
 		return err
 	}
@@ -180,9 +182,10 @@ func carry(n *consensus.Node, o order) (t told) {
 
 // processes are the nodes of one cluster.
 type processes struct {
-	t     testing.TB
-	nodes []*process
-	http  *http.Client
+	t        testing.TB
+	nodes    []*process
+	http     *http.Client
+	patience time.Duration // for an order without a timeout of its own
 }
 
 type process struct {
@@ -192,13 +195,14 @@ type process struct {
 	ended chan struct{}
 }
 
-// newProcesses starts three nodes and waits until all vote.
-func newProcesses(t testing.TB) *processes {
-	p := &processes{t: t, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 16}}}
+// newProcesses starts three nodes and waits until all vote. A heartbeat of 0 is the default one, for
+// tests that bear an election at any moment.
+func newProcesses(t testing.TB, heartbeat time.Duration) *processes {
+	p := &processes{t: t, patience: 5 * time.Second, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 16}}}
 	root := t.TempDir()
 	for i := range 3 {
 		id := fmt.Sprintf("n%d", i+1)
-		one := &process{plan: plan{ID: id, Dir: filepath.Join(root, id), Wire: consensustest.Address(t), Client: consensustest.Address(t), Join: i > 0}}
+		one := &process{plan: plan{ID: id, Dir: filepath.Join(root, id), Wire: consensustest.Address(t), Client: consensustest.Address(t), Join: i > 0, Heartbeat: heartbeat}}
 		if dir := os.Getenv("LPMOS_CHAOS_LOG"); dir != "" {
 			one.plan.Log = filepath.Join(dir, id)
 		}
@@ -225,14 +229,13 @@ func newProcesses(t testing.TB) *processes {
 
 func (p *processes) until(what string, is func() bool) {
 	p.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !is(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			for i := range p.nodes {
-				p.t.Logf("%s: %+v", p.nodes[i].plan.ID, p.ask(i, order{Kind: "status"}))
-			}
-			p.t.Fatalf("waited a minute until %s", what)
+	explain := func() (text string) {
+		for i := range p.nodes {
+			text += fmt.Sprintf("%s: %+v\n", p.nodes[i].plan.ID, p.ask(i, order{Kind: "status"}))
 		}
+		return text
 	}
+	testkit.Wait{Every: 20 * time.Millisecond, Explain: explain}.Until(p.t, what, is)
 }
 
 // whole waits until all nodes run, follow one leader and vote.
@@ -297,7 +300,7 @@ func (p *processes) kill(i int) {
 // ask gives a node an order. A node that cannot be reached has not taken it.
 func (p *processes) ask(i int, o order) told {
 	if o.TimeoutMS == 0 {
-		o.TimeoutMS = 5000
+		o.TimeoutMS = int(p.patience.Milliseconds())
 	}
 	raw, err := json.Marshal(o)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -68,11 +69,13 @@ func (w *world) nodes() (out []*consensus.Node) {
 	return out
 }
 
-func TestNobodyIsElectedWithoutNeed(t *testing.T) {
+func TestNobodyIsElectedWithoutNeed(t *testing.T) { stayCalm(t, 5*time.Second) }
+
+func stayCalm(t *testing.T, calm time.Duration) {
 	for _, trip := range []time.Duration{0, 80 * time.Millisecond, 150 * time.Millisecond, 200 * time.Millisecond} {
 		t.Run(trip.String(), func(t *testing.T) {
 			root := shm(t)
-			bubble(t, func(t *testing.T) {
+			consensustest.Bubble(t, func(t *testing.T) {
 				w := newWorld(t, root, 3, rand.New(rand.NewPCG(1, 1)), nil, func(_ *slot, c *consensus.Config) { c.Heartbeat = 0 })
 				defer w.close()
 				stop := load(w.nodes, 100*time.Millisecond, func(err error) { t.Errorf("a write failed: %v", err) })
@@ -82,7 +85,6 @@ func TestNobodyIsElectedWithoutNeed(t *testing.T) {
 				w.cable.far(trip / 2)
 				term := settled(t, w.nodes(), 10*time.Second, 2*time.Minute)
 				t.Logf("%v round trip: settled after %v and %d elections", trip, time.Since(began)-10*time.Second, term-before)
-				calm := time.Duration(number("LPMOS_CALM_SECONDS", 5)) * time.Second
 				time.Sleep(calm)
 				if now := terms(w.nodes()); now != term {
 					t.Errorf("%d elections in %v", now-term, calm)
@@ -92,15 +94,16 @@ func TestNobodyIsElectedWithoutNeed(t *testing.T) {
 	}
 }
 
-func TestAFollowerNeverStaysBehind(t *testing.T) {
+func TestAFollowerNeverStaysBehind(t *testing.T) { cutFollowers(t, 60) }
+
+func cutFollowers(t *testing.T, faults int) {
 	root := shm(t)
-	bubble(t, func(t *testing.T) {
+	consensustest.Bubble(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(7, 7))
 		w := newWorld(t, root, 3, random, nil, nil)
 		defer w.close()
 		defer load(w.nodes, 10*time.Millisecond, func(error) {})()
 		var longest time.Duration
-		faults := number("LPMOS_FAULTS", 60)
 		for range faults {
 			lead := w.leader()
 			victim := w.any()
@@ -141,7 +144,7 @@ func TestAFollowerNeverStaysBehind(t *testing.T) {
 
 func TestClocksThatJumpElectNobody(t *testing.T) {
 	root := shm(t)
-	bubble(t, func(t *testing.T) {
+	consensustest.Bubble(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(3, 3))
 		var mu sync.Mutex
 		off := map[string]time.Duration{}
@@ -180,7 +183,7 @@ func TestClocksThatJumpElectNobody(t *testing.T) {
 // A network that is slow for a moment is no reason for an election.
 func TestAHiccupElectsNobody(t *testing.T) {
 	root := shm(t)
-	bubble(t, func(t *testing.T) {
+	consensustest.Bubble(t, func(t *testing.T) {
 		w := newWorld(t, root, 3, rand.New(rand.NewPCG(1, 1)), nil, func(_ *slot, c *consensus.Config) { c.Heartbeat = 0 })
 		defer w.close()
 		time.Sleep(20 * time.Second)

@@ -2,10 +2,15 @@ package chaos
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/consensustest"
 )
 
 func percentile(d []time.Duration, p float64) time.Duration {
@@ -25,9 +30,10 @@ func (p *processes) steady() int {
 	return at
 }
 
-func TestALeaderThatIsKilledIsReplaced(t *testing.T) {
-	rounds := number("LPMOS_FAILOVERS", 5)
-	p := newProcesses(t)
+func TestALeaderThatIsKilledIsReplaced(t *testing.T) { killLeaders(t, 5) }
+
+func killLeaders(t *testing.T, rounds int) {
+	p := newProcesses(t, 0)
 	var took []time.Duration
 	for k := range rounds {
 		at := p.steady()
@@ -54,22 +60,50 @@ func TestALeaderThatIsKilledIsReplaced(t *testing.T) {
 		select {
 		case when := <-acked:
 			took = append(took, when.Sub(killed))
-		case <-time.After(20 * time.Second):
-			t.Errorf("20 s after the leader was killed nothing is acknowledged")
+		case <-time.After(testkit.Patience):
+			t.Errorf("after the leader was killed nothing is acknowledged")
 		}
 		close(stop)
 		clients.Wait()
 		p.start(at)
 	}
 	t.Logf("leader killed, next acknowledged write, %d times: p50 %v p99 %v max %v", len(took), percentile(took, 0.5), percentile(took, 0.99), percentile(took, 1))
+}
+
+func TestAnElectionIsQuick(t *testing.T) { timeElections(t, 5) }
+
+// timeElections judges the time from a leader's death to the next write, with the default timers.
+func timeElections(t *testing.T, rounds int) {
+	root := shm(t)
+	var took []time.Duration
+	consensustest.Bubble(t, func(t *testing.T) {
+		w := newWorld(t, root, 3, rand.New(rand.NewPCG(1, 1)), nil, func(_ *slot, c *consensus.Config) { c.Heartbeat = 0 })
+		defer w.close()
+		for range rounds {
+			dead := w.leader()
+			survivor := w.nodes()[(slices.Index(w.slots, dead)+1)%3]
+			w.must(dead.port.Close())
+			killed := time.Now()
+			testkit.Wait{Patience: 20 * time.Second}.Until(t, "a write is acknowledged", func() bool {
+				_, err := survivor.Propose(t.Context(), node("after"))
+				return err == nil
+			})
+			took = append(took, time.Since(killed))
+			w.stop(dead)
+			w.start(dead)
+			w.order()
+		}
+	})
 	if limit := 5 * time.Second; percentile(took, 0.99) > limit {
 		t.Errorf("p99 %v, want at most %v", percentile(took, 0.99), limit)
 	}
 }
 
-func TestAPlannedHandOverFailsNoWriteAndIsShort(t *testing.T) {
-	rounds := number("LPMOS_FAILOVERS", 5)
-	p := newProcesses(t)
+func TestAPlannedHandOverFailsNoWriteAndIsShort(t *testing.T) { handOver(t, 5) }
+
+func handOver(t *testing.T, rounds int) {
+	p := newProcesses(t, consensustest.SteadyHeartbeat)
+	p.patience = testkit.Patience
 	p.steady()
 	type write struct{ from, to time.Time }
 	var mu sync.Mutex

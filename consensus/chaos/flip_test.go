@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/consensustest"
 )
 
 // kept is what a node must not forget or change by itself.
@@ -94,13 +95,14 @@ func flip(t *testing.T, dir string, random *rand.Rand) string {
 	return fmt.Sprintf("%s byte %d (%q)", filepath.Base(filepath.Dir(name))+"/"+filepath.Base(name), at, b[from:to])
 }
 
-func TestAFlippedBitIsToldOrHarmless(t *testing.T) {
-	flips := number("LPMOS_FLIPS", 20)
+func TestAFlippedBitIsToldOrHarmless(t *testing.T) { flipBits(t, 20) }
+
+func flipBits(t *testing.T, flips int) {
 	const together = 20 // in the life of one cluster
 	told, harmless := 0, 0
 	for first := 0; first < flips; first += together {
 		root, log := shm(t), logOf(t, fmt.Sprint("flips-", first))
-		bubble(t, func(t *testing.T) {
+		consensustest.Bubble(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(uint64(first), 11))
 			w := newWorld(t, root, 3, random, log, nil)
 			defer w.close()

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -64,23 +65,11 @@ func (w *writes) run(n *consensus.Node, name string, names int, stop <-chan stru
 	}
 }
 
-func soon(t *testing.T, what string, atMost time.Duration, is func() bool) time.Duration {
-	t.Helper()
-	began := time.Now()
-	for !is() {
-		if time.Since(began) > atMost {
-			t.Fatalf("waited %v until %s", atMost, what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	return time.Since(began)
-}
-
 func TestANodeWhoseDiskIsFullGoesOnWhenThereIsRoom(t *testing.T) {
-	onEach(t, aNodeWhoseDiskIsFull)
+	onEach(t, func(t *testing.T, kind string) { aNodeWhoseDiskIsFull(t, kind, 3) })
 }
 
-func aNodeWhoseDiskIsFull(t *testing.T, kind string) {
+func aNodeWhoseDiskIsFull(t *testing.T, kind string, rounds int) {
 	dir := small(t, kind, filepath.Join(t.TempDir(), "disk"), 96)
 	cfg := consensustest.Config(filepath.Join(dir, "node"))
 	cfg.SnapshotBytes = 8 << 20
@@ -91,11 +80,13 @@ func aNodeWhoseDiskIsFull(t *testing.T, kind string) {
 	for i := range 3 {
 		all.Go(func() { w.run(n, fmt.Sprint("w", i), 5, stop) })
 	}
-	for round := range number("LPMOS_FULLS", 3) {
+	for round := range rounds {
 		before, fullBefore := w.count()
-		soon(t, "writes are acknowledged", 20*time.Second, func() bool { acked, _ := w.count(); return acked >= min(15, before+1) })
+		testkit.Until(t, "writes are acknowledged", func() bool { acked, _ := w.count(); return acked >= min(15, before+1) })
 		empty := fill(t, dir)
-		took := soon(t, "the writers are told that the disk is full", 60*time.Second, func() bool { _, full := w.count(); return full > fullBefore })
+		filled := time.Now()
+		testkit.Until(t, "the writers are told that the disk is full", func() bool { _, full := w.count(); return full > fullBefore })
+		took := time.Since(filled)
 		n.View(func(s *fleet.State) {
 			if s.Node("w0-0") == nil {
 				t.Error("what was written is not shown while the disk is full")
@@ -108,7 +99,7 @@ func aNodeWhoseDiskIsFull(t *testing.T, kind string) {
 		}
 		empty()
 		freed := time.Now()
-		soon(t, "writes are acknowledged again", 30*time.Second, func() bool { w.mu.Lock(); defer w.mu.Unlock(); return w.last.After(freed) })
+		testkit.Until(t, "writes are acknowledged again", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return w.last.After(freed) })
 		t.Logf("round %d: told after %v, writing again %v after there was room", round, took.Round(time.Millisecond), time.Since(freed).Round(time.Millisecond))
 	}
 	close(stop)
@@ -137,7 +128,9 @@ func aLeaderWhoseDiskIsFull(t *testing.T, kind string) {
 	for i := range 3 {
 		small(t, kind, filepath.Join(root, fmt.Sprintf("n%d-%d", i+1, i+1)), 128)
 	}
-	w := newWorld(t, root, 3, rand.New(rand.NewPCG(1, 1)), nil, func(_ *slot, c *consensus.Config) { c.SnapshotBytes = 8 << 20 })
+	w := newWorld(t, root, 3, rand.New(rand.NewPCG(1, 1)), nil, func(_ *slot, c *consensus.Config) {
+		c.SnapshotBytes, c.Heartbeat = 8<<20, consensustest.SteadyHeartbeat
+	})
 	defer func() {
 		for _, s := range w.slots {
 			w.stop(s)
@@ -149,11 +142,11 @@ func aLeaderWhoseDiskIsFull(t *testing.T, kind string) {
 	for i, n := range w.nodes() {
 		all.Go(func() { told.run(n, fmt.Sprint("w", i), 5, stop) })
 	}
-	soon(t, "writes are acknowledged", 20*time.Second, func() bool { acked, _ := told.count(); return acked >= 15 })
+	testkit.Until(t, "writes are acknowledged", func() bool { acked, _ := told.count(); return acked >= 15 })
 	lead := w.leader()
 	empty := fill(t, lead.dir)
 	filled := time.Now()
-	soon(t, "another node leads", 60*time.Second, func() bool {
+	testkit.Until(t, "another node leads", func() bool {
 		for _, s := range w.slots {
 			if s != lead && s.node.Load().Leads() {
 				return true
@@ -162,17 +155,17 @@ func aLeaderWhoseDiskIsFull(t *testing.T, kind string) {
 		return false
 	})
 	led := time.Now()
-	soon(t, "writes are acknowledged again", 20*time.Second, func() bool { told.mu.Lock(); defer told.mu.Unlock(); return told.last.After(led) })
+	testkit.Until(t, "writes are acknowledged again", func() bool { told.mu.Lock(); defer told.mu.Unlock(); return told.last.After(led) })
 	t.Logf("another leads %v after the disk was full, the next write %v after that", led.Sub(filled).Round(time.Millisecond), time.Since(led).Round(time.Millisecond))
 	if lead.node.Load().Status().Problem == "" {
 		t.Error("the node whose disk is full does not say so")
 	}
 	// The others go on for a while; the full one shows what it has.
 	more := time.Now().Add(5 * time.Second)
-	soon(t, "other nodes are not affected", 20*time.Second, func() bool { told.mu.Lock(); defer told.mu.Unlock(); return told.last.After(more) })
+	testkit.Until(t, "other nodes are not affected", func() bool { told.mu.Lock(); defer told.mu.Unlock(); return told.last.After(more) })
 	empty()
 	freed := time.Now()
-	soon(t, "the node that was full has caught up", 60*time.Second, func() bool {
+	testkit.Until(t, "the node that was full has caught up", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		return lead.node.Load().Verify(ctx) == nil
@@ -226,7 +219,7 @@ func TestANodeStartsOnAFullDisk(t *testing.T) {
 			}
 		})
 		empty()
-		soon(t, "writes are acknowledged", 30*time.Second, func() bool {
+		testkit.Until(t, "writes are acknowledged", func() bool {
 			_, err := n.Propose(t.Context(), large("after"))
 			return err == nil
 		})

@@ -88,9 +88,10 @@ func (d *diary) write(p *processes, home int, stop <-chan struct{}) {
 	}
 }
 
-func TestKilledNodesLoseNothingAndDoubleNothing(t *testing.T) {
-	kills := number("LPMOS_KILLS", 10)
-	p := newProcesses(t)
+func TestKilledNodesLoseNothingAndDoubleNothing(t *testing.T) { killNodes(t, 10) }
+
+func killNodes(t *testing.T, kills int) {
+	p := newProcesses(t, 0)
 	var acked atomic.Int64
 	var diaries []*diary
 	stop := make(chan struct{})

@@ -1,58 +1,24 @@
 package chaos
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/consensustest"
 )
-
-// number is a setting of the long runs, for which see the Makefile.
-func number(name string, short int) int {
-	if v, err := strconv.Atoi(os.Getenv(name)); err == nil {
-		return v
-	}
-	return short
-}
-
-// bubble runs f in fake time. A call to Raft during shutdown may never be answered (see await in
-// consensus/raft.go), which leaks a goroutine. Only that known leak is tolerated.
-func bubble(t *testing.T, f func(t *testing.T)) {
-	t.Helper()
-	defer func() {
-		r := recover()
-		if r == nil {
-			return
-		}
-		if t.Failed() { // it ended in the middle
-			return
-		}
-		if !strings.Contains(fmt.Sprint(r), "blocked goroutines remain") {
-			panic(r)
-		}
-		stacks := make([]byte, 4<<20)
-		stacks = stacks[:runtime.Stack(stacks, true)]
-		for one := range strings.SplitSeq(string(stacks), "\n\n") {
-			if strings.Contains(one, "synctest bubble") && !strings.Contains(one, "consensus.(*Node).await.func1") {
-				t.Errorf("a goroutine is left over:\n%s", one)
-				break
-			}
-		}
-	}()
-	synctest.Test(t, f)
-}
 
 // logOf is where nodes log, if logging is on.
 func logOf(t *testing.T, name string) io.Writer {
@@ -75,7 +41,7 @@ func play(t *testing.T, seed uint64, nodes, seconds int, a access, trouble bool)
 	log := logOf(t, fmt.Sprint("seed-", seed))
 	var s *story
 	faults := map[string]int{}
-	bubble(t, func(t *testing.T) {
+	consensustest.Bubble(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		w := newWorld(t, root, nodes, random, log, nil)
 		defer w.close()
@@ -148,9 +114,13 @@ func difference(a, b string) string {
 	return ""
 }
 
-func TestWhatIsAnsweredIsLinearizable(t *testing.T) {
-	seeds, seconds := number("LPMOS_SEEDS", 3), number("LPMOS_SEED_SECONDS", 10)
-	first := number("LPMOS_FIRST_SEED", 1)
+func TestWhatIsAnsweredIsLinearizable(t *testing.T) { playSeeds(t, 3, 10) }
+
+func playSeeds(t *testing.T, seeds, seconds int) {
+	first, err := strconv.Atoi(cmp.Or(os.Getenv("LPMOS_FIRST_SEED"), "1"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	operations, granted := 0, 0
 	for seed := first; seed < first+seeds; seed++ {
 		nodes := 3
@@ -160,7 +130,7 @@ func TestWhatIsAnsweredIsLinearizable(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := play(t, uint64(seed), nodes, seconds, honest(), true)
 			operations, granted = operations+len(s.ops), granted+len(s.journal)
-			verdict, wrong := s.judge(60 * time.Second)
+			verdict, wrong := s.judge(5 * testkit.Patience)
 			for _, what := range wrong {
 				t.Errorf("seed %d: %s", seed, what)
 			}

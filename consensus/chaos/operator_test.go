@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -100,7 +101,7 @@ func (w *world) meddle(victim, other *slot, while time.Duration, note func(strin
 
 func three(t *testing.T, f func(w *world, n1, n2, n3 *slot)) {
 	root := shm(t)
-	bubble(t, func(t *testing.T) {
+	consensustest.Bubble(t, func(t *testing.T) {
 		w := newWorld(t, root, 3, rand.New(rand.NewPCG(1, 1)), logOf(t, filepath.Base(t.Name())), nil)
 		defer w.close()
 		time.Sleep(2 * time.Second)

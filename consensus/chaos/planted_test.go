@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -95,7 +96,7 @@ func TestPlantedBugsAreFound(t *testing.T) {
 				a := honest()
 				b.plant(&a)
 				s := play(t, uint64(1000+seed), 3, 5, a, b.trouble)
-				if _, wrong := s.judge(30 * time.Second); len(wrong) > 0 {
+				if _, wrong := s.judge(testkit.Patience); len(wrong) > 0 {
 					t.Logf("found by seed %d: %v", seed, wrong)
 					return
 				}

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -93,16 +94,15 @@ func (w *world) must(err error) {
 
 func (w *world) until(what string, is func() bool) {
 	w.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !is(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			for _, s := range w.slots {
-				if n := s.node.Load(); n != nil {
-					w.t.Logf("%s: %+v", s.id, n.Status())
-				}
+	explain := func() (text string) {
+		for i, n := range w.nodes() {
+			if n != nil {
+				text += fmt.Sprintf("%s: %+v\n", w.slots[i].id, n.Status())
 			}
-			w.t.Fatalf("waited 2 minutes until %s", what)
 		}
+		return text
 	}
+	testkit.Wait{Every: 20 * time.Millisecond, Explain: explain}.Until(w.t, what, is)
 }
 
 // order waits until all run, know each other and the right number vote.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -27,9 +28,14 @@ func Name(i int) string { return fmt.Sprintf("n%d", i+1) }
 
 // NewCluster starts n nodes and waits until they are one cluster in which all
 // that should vote do. tune may change the configuration of each start.
+//
+// Call it in a Bubble. A test that needs sockets gets SteadyHeartbeat, and an election then takes seconds.
 func NewCluster(t testing.TB, n int, tune func(i int, c *consensus.Config)) *Cluster {
 	t.Helper()
 	c := &Cluster{Net: NewNetwork(), t: t, tune: tune, Nodes: make([]*consensus.Node, n), addrs: make([]string, n)}
+	if _, measures := t.(*testing.B); measures {
+		c.Net = NewTCPNetwork()
+	}
 	root := t.TempDir()
 	for i := range n {
 		c.addrs[i] = Address(t)
@@ -37,7 +43,9 @@ func NewCluster(t testing.TB, n int, tune func(i int, c *consensus.Config)) *Clu
 	}
 	t.Cleanup(func() {
 		c.Net.Heal()
-		for i := range c.Nodes {
+		// The leader goes last, which saves the elections.
+		last := max(0, slices.IndexFunc(c.Nodes, func(n *consensus.Node) bool { return n != nil && n.Leads() }))
+		for _, i := range append(c.Others(last), last) {
 			if err := c.Stop(i); err != nil {
 				t.Errorf("close %s: %v", Name(i), err)
 			}
@@ -46,7 +54,7 @@ func NewCluster(t testing.TB, n int, tune func(i int, c *consensus.Config)) *Clu
 	for i := range n {
 		c.Start(i)
 		if i > 0 {
-			ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 			if err := c.Nodes[0].Admit(ctx, Name(i), c.addrs[i]); err != nil {
 				t.Fatalf("admit %s: %v", Name(i), err)
 			}
@@ -82,7 +90,10 @@ func (c *Cluster) Start(i int) {
 	}
 	cfg := Config(c.dirs[i])
 	cfg.NodeID, cfg.Name, cfg.Network, cfg.Join = Name(i), Name(i), port, i > 0
-	cfg.Heartbeat, cfg.SettleAfter = 250*time.Millisecond, 200*time.Millisecond // tests run side by side
+	cfg.Heartbeat, cfg.SettleAfter = SteadyHeartbeat, 200*time.Millisecond
+	if inBubble() {
+		cfg.Heartbeat = 250 * time.Millisecond
+	}
 	if c.tune != nil {
 		c.tune(i, &cfg)
 	}
@@ -96,7 +107,7 @@ func (c *Cluster) Start(i int) {
 // Ready waits until a node is ready.
 func (c *Cluster) Ready(i int) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 	defer cancel()
 	if err := c.Nodes[i].Ready(ctx); err != nil {
 		c.t.Fatalf("%s is not ready: %v", Name(i), err)
@@ -143,10 +154,9 @@ func (c *Cluster) Isolate(i int) { c.Net.Isolate(Name(i)) }
 // Until waits for the nodes to meet a condition.
 func (c *Cluster) Until(what string, is func() bool) {
 	c.t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !is(); {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("waited 30 s until %s", what)
-		}
-		time.Sleep(5 * time.Millisecond)
+	var w testkit.Wait
+	if inBubble() {
+		w.Patience = 30 * time.Second // no host can stretch these
 	}
+	w.Until(c.t, what, is)
 }

@@ -1,6 +1,6 @@
 // Package consensustest gives tests a consensus.Node on a directory of its own.
 //
-// Cluster is several of them on a Network that can be cut and healed.
+// Cluster is several of them on a Network that can be cut and healed, and Bubble gives them a simulated clock.
 package consensustest
 
 import (
@@ -9,11 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// Config is a configuration with short timers for a node on the directory.
+// Config is a configuration with short timers for a node on the directory. It is for a node that votes
+// alone, which no delay can cost its leadership.
 func Config(dir string) consensus.Config {
 	return consensus.Config{
 		Dir: dir, Name: "n1", Region: "dc1", Version: "test",
@@ -35,7 +37,7 @@ func Open(t testing.TB, cfg consensus.Config) *consensus.Node {
 			t.Errorf("close node: %v", err)
 		}
 	})
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 	defer cancel()
 	if err := n.Ready(ctx); err != nil {
 		t.Fatalf("node is not ready: %v", err)
@@ -53,7 +55,7 @@ func Node(t testing.TB) *consensus.Node {
 // result as the type the rule returns.
 func Propose[T any](t testing.TB, n *consensus.Node, body fleet.Body) T {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 	defer cancel()
 	result, err := n.Propose(ctx, body)
 	if err != nil {

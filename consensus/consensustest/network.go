@@ -6,19 +6,26 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"syscall"
+	"time"
 
 	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
-// Network connects the nodes of one test over loopback TCP, and can cut nodes off.
+// Network connects the nodes of one test, and can cut nodes off.
 // Nodes say who they are and are believed: trust is tested elsewhere.
 type Network struct {
 	isolated sync.Map // by node id: a channel that Heal closes
 	ids      sync.Map // by address
+	pipes    sync.Map // by address
+	tcp      bool
 }
 
-// NewNetwork is a network without nodes.
+// NewNetwork is a network in memory, without nodes.
 func NewNetwork() *Network { return &Network{} }
+
+// NewTCPNetwork is a network on loopback, for nodes in several processes and for benchmarks.
+func NewTCPNetwork() *Network { return &Network{tcp: true} }
 
 // Isolate cuts a node off from all others. Data in flight waits, as it does with TCP.
 func (w *Network) Isolate(id string) { w.isolated.LoadOrStore(id, make(chan struct{})) }
@@ -46,12 +53,13 @@ func (w *Network) wait(ctx context.Context, ids ...any) error {
 
 // Port is a node's place on the network. It is a peernet.Network.
 type Port struct {
-	net    *Network
-	id     string
-	l      net.Listener
-	queue  map[peernet.Kind]chan arrival
-	ctx    context.Context // its end closes all connections
-	cancel context.CancelFunc
+	net     *Network
+	id      string
+	address string
+	l       net.Listener
+	queue   map[peernet.Kind]chan arrival
+	ctx     context.Context // its end closes all connections
+	cancel  context.CancelFunc
 }
 
 type arrival struct {
@@ -61,11 +69,11 @@ type arrival struct {
 
 // Join connects a node at the given address, or at any if that is empty.
 func (w *Network) Join(id, address string) (*Port, error) {
-	l, err := net.Listen("tcp", cmp.Or(address, "127.0.0.1:0"))
+	l, address, err := w.listen(address)
 	if err != nil {
 		return nil, err
 	}
-	p := &Port{net: w, id: id, l: l,
+	p := &Port{net: w, id: id, address: address, l: l,
 		queue: map[peernet.Kind]chan arrival{peernet.KindRaft: make(chan arrival), peernet.KindCall: make(chan arrival)}}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	w.ids.Store(p.Address(), id)
@@ -75,6 +83,33 @@ func (w *Network) Join(id, address string) (*Port, error) {
 		}
 	}()
 	return p, nil
+}
+
+func (w *Network) listen(address string) (net.Listener, string, error) {
+	if w.tcp {
+		l, err := net.Listen("tcp", cmp.Or(address, "127.0.0.1:0"))
+		if err != nil {
+			return nil, "", err
+		}
+		return l, l.Addr().String(), nil
+	}
+	if address == "" {
+		address = fmt.Sprint("127.0.0.1:", firstPort+ports.Add(1))
+	}
+	l := NewPipes()
+	w.pipes.Store(address, l)
+	return l, address, nil
+}
+
+func (w *Network) dial(ctx context.Context, address string) (net.Conn, error) {
+	if w.tcp {
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}
+	l, ok := w.pipes.Load(address)
+	if !ok || ctx.Err() != nil {
+		return nil, syscall.ECONNREFUSED
+	}
+	return l.(*Pipes).Dial()
 }
 
 func (p *Port) greet(c net.Conn) {
@@ -89,7 +124,7 @@ func (p *Port) greet(c net.Conn) {
 }
 
 // Address is where others reach the node.
-func (p *Port) Address() string { return p.l.Addr().String() }
+func (p *Port) Address() string { return p.address }
 
 // Accept waits for the next connection.
 func (p *Port) Accept(kind peernet.Kind) (net.Conn, string, error) {
@@ -107,13 +142,14 @@ func (p *Port) Dial(ctx context.Context, address string, kind peernet.Kind) (net
 	if err := p.net.wait(ctx, p.id, to); err != nil {
 		return nil, err
 	}
-	c, err := new(net.Dialer).DialContext(p.ctx, "tcp", address)
+	c, err := p.net.dial(p.ctx, address)
 	if err != nil {
 		return nil, err
 	}
 	context.AfterFunc(p.ctx, func() { c.Close() })
 	_, err = fmt.Fprintln(c, kind, p.id)
 	ours, theirs := net.Pipe()
+	context.AfterFunc(p.ctx, func() { _ = theirs.Close() })
 	go p.relay(c, theirs, to)
 	go p.relay(theirs, c, to)
 	return ours, err
@@ -123,6 +159,9 @@ func (p *Port) relay(dst, src net.Conn, peer any) {
 	defer dst.Close()
 	for b := make([]byte, 32<<10); ; {
 		n, err := src.Read(b)
+		if inBubble() {
+			time.Sleep(time.Millisecond) // or a writer that never pauses would stop the clock
+		}
 		if err != nil || p.net.wait(p.ctx, p.id, peer) != nil {
 			return
 		}

@@ -9,51 +9,71 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
-func TestThousandSilentConnections(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
+func dialPipes(t *testing.T, l *consensustest.Pipes) net.Conn {
+	t.Helper()
+	conn, err := l.Dial()
+	if err != nil {
+		t.Fatal(err)
 	}
-	a := newAuthority(t)
-	n1, n2 := newTLS(t, a, a.sign(t, "n1.c1", nil)), newTLS(t, a, a.sign(t, "n2.c1", nil))
-	before := runtime.NumGoroutine()
-	var silent []net.Conn
-	for range 1000 {
-		conn, err := net.Dial("tcp", n1.Address())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		silent = append(silent, conn)
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// meet connects node n2 to a node in memory, and returns both ends.
+func meet(t *testing.T, a *authority, l *consensustest.Pipes, n tlsNode) (out, in net.Conn) {
+	t.Helper()
+	conn := tls.Client(dialPipes(t, l), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{string(peernet.KindRaft)},
+		Certificates: []tls.Certificate{*a.sign(t, "n2.c1", nil)}})
+	if err := conn.Handshake(); err != nil {
+		t.Fatal(err)
 	}
-	// Those that are cut off to make room take a moment to end.
-	until(t, 3*time.Second, "few goroutines serve those that say nothing", func() bool { return runtime.NumGoroutine()-before <= 200 })
-	// A node gets in all the same, though it has their address.
-	out := dial(t, n2, n1, peernet.KindRaft)
-	in, peer := accept(t, n1, peernet.KindRaft)
+	in, peer := accept(t, n, peernet.KindRaft)
 	if peer != "n2" {
 		t.Errorf("the peer is %q", peer)
 	}
-	say(t, out, in, "hello")
-	until(t, 10*time.Second, "the goroutines are gone", func() bool { return runtime.NumGoroutine() <= before+1 })
-	for _, conn := range silent {
-		if err := conn.SetReadDeadline(time.Now().Add(5 * time.Second)); err != nil {
-			t.Fatal(err)
+	return conn, in
+}
+
+func TestThousandSilentConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, l := newAuthority(t), consensustest.NewPipes()
+		n := newTLSOn(t, l, a, a.sign(t, "n1.c1", nil))
+		before := runtime.NumGoroutine()
+		var silent []net.Conn
+		for range 1000 {
+			silent = append(silent, dialPipes(t, l))
 		}
-		if _, err := conn.Read(make([]byte, 1)); err == nil || errors.Is(err, syscall.EAGAIN) {
-			t.Fatalf("a connection was kept: %v", err)
+		// This is sooner than any handshake times out.
+		testkit.Wait{Patience: 3 * time.Second}.Until(t, "few goroutines serve those that say nothing", func() bool { return runtime.NumGoroutine()-before <= 200 })
+		// A node gets in all the same, though it has their address.
+		out, in := meet(t, a, l, n)
+		go func() { _, _ = io.WriteString(out, "hello") }() // the read says it
+		got, err := io.ReadAll(io.LimitReader(in, 5))
+		if string(got) != "hello" {
+			t.Errorf("hello arrived as %q: %v", got, err)
 		}
-	}
-	if n1.log.count() > 3 {
-		t.Errorf("a flood of connections became a flood of lines:\n%s", n1.log)
-	}
+		testkit.Wait{Patience: 10 * time.Second}.Until(t, "the goroutines are gone", func() bool { return runtime.NumGoroutine() <= before+1 })
+		for _, conn := range silent {
+			_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second)) // a pipe that is closed refuses it
+			if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+				t.Fatalf("a connection was kept: %v", err)
+			}
+		}
+		if n.log.count() > 3 {
+			t.Errorf("a flood of connections became a flood of lines:\n%s", n.log)
+		}
+	})
 }
 
 func TestNewcomersMayJoinAndNothingElse(t *testing.T) {
@@ -107,103 +127,82 @@ func TestThereAreNotManyNewcomersAtOnce(t *testing.T) {
 	if _, err := over.Read(make([]byte, 1)); err == nil || errors.Is(err, syscall.EAGAIN) {
 		t.Errorf("one too many was kept: %v", err)
 	}
-	until(t, 10*time.Second, "a line in the log", func() bool { return n.log.count() > 0 })
+	testkit.Until(t, "a line in the log", func() bool { return n.log.count() > 0 })
 	if n.log.count() != 1 || !strings.Contains(n.log.String(), "32 other nodes are already trying to join") {
 		t.Errorf("the log says: %s", n.log)
 	}
 }
 
 func TestCloseEndsEverything(t *testing.T) {
-	a := newAuthority(t)
-	n1, n2 := newTLS(t, a, a.sign(t, "n1.c1", nil)), newTLS(t, a, a.sign(t, "n2.c1", nil))
-	out := dial(t, n1, n2, peernet.KindRaft)
-	accept(t, n2, peernet.KindRaft)
-	silent, err := net.Dial("tcp", n2.Address())
+	synctest.Test(t, func(t *testing.T) {
+		a, l := newAuthority(t), consensustest.NewPipes()
+		n := newTLSOn(t, l, a, a.sign(t, "n1.c1", nil))
+		out, _ := meet(t, a, l, n)
+		dialPipes(t, l) // it stays silent
+		waiting := make(chan error, 1)
+		go func() {
+			_, _, err := n.Accept(peernet.KindCall)
+			waiting <- err
+		}()
+		began := time.Now()
+		if err := errors.Join(n.Close(), n.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(began); took > 2*time.Second {
+			t.Errorf("it took %s", took)
+		}
+		if err := <-waiting; !errors.Is(err, net.ErrClosed) {
+			t.Errorf("Accept: %v", err)
+		}
+		if _, err := out.Read(make([]byte, 1)); !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) && !strings.Contains(err.Error(), "unexpected EOF") {
+			t.Errorf("the peer: %v", err)
+		}
+	})
+}
+
+// A peer whose cable is pulled goes silent. The kernel notices, so the test checks how soon it is told to.
+func TestADeadPeerIsNoticed(t *testing.T) {
+	if testkit.RanApart(t) {
+		return
+	}
+	lo, err := netlink.LinkByName("lo")
+	if err == nil {
+		err = netlink.LinkSetUp(lo)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer silent.Close()
-	waiting := make(chan error, 1)
-	go func() {
-		_, _, err := n2.Accept(peernet.KindCall)
-		waiting <- err
-	}()
-	began := time.Now()
-	if err := errors.Join(n2.Close(), n2.Close()); err != nil {
+	a := newAuthority(t)
+	n1, n2 := newTLS(t, a, a.sign(t, "n1.c1", nil)), newTLS(t, a, a.sign(t, "n2.c1", nil))
+	dialled := dial(t, n1, n2, peernet.KindRaft)
+	accepted, _ := accept(t, n2, peernet.KindRaft)
+	if err := netlink.LinkSetDown(lo); err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(began); took > 2*time.Second {
-		t.Errorf("it took %s", took)
-	}
-	if err := <-waiting; !errors.Is(err, net.ErrClosed) {
-		t.Errorf("Accept: %v", err)
-	}
-	if _, err := out.Read(make([]byte, 1)); !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) && !strings.Contains(err.Error(), "unexpected EOF") {
-		t.Errorf("the peer: %v", err)
+	for _, c := range []net.Conn{dialled, accepted} {
+		idle, every, limit := tcpOption(t, c, unix.TCP_KEEPIDLE), tcpOption(t, c, unix.TCP_KEEPINTVL), tcpOption(t, c, unix.TCP_USER_TIMEOUT)
+		if idle != 2 || every != 1 || limit != 5000 {
+			t.Errorf("it probes after %d s, then every %d s, and gives up after %d ms", idle, every, limit)
+		}
+		if err := c.SetReadDeadline(time.Now().Add(testkit.Patience)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Read(make([]byte, 1)); !errors.Is(err, syscall.ETIMEDOUT) {
+			t.Errorf("the connection ended with: %v", err)
+		}
 	}
 }
 
-// A peer whose cable is pulled goes silent. The test pulls one
-// in a network of its own: it needs root, as the tests of the command line do.
-func TestADeadPeerIsNoticed(t *testing.T) {
-	a := newAuthority(t)
-	ended := make(chan error, 2)
-	var began time.Time
-	// This thread moves into a network of its own and ends with its goroutine.
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		runtime.LockOSThread()
-		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-			t.Errorf("make a network for the test: %v", err)
-			return
-		}
-		lo, err := netlink.LinkByName("lo")
-		if err == nil {
-			err = netlink.LinkSetUp(lo)
-		}
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		n1, n2 := newTLS(t, a, a.sign(t, "n1.c1", nil)), newTLS(t, a, a.sign(t, "n2.c1", nil))
-		dialled, err := n1.Dial(t.Context(), n2.Address(), peernet.KindRaft)
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		accepted, _, err := n2.Accept(peernet.KindRaft)
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		if err := netlink.LinkSetDown(lo); err != nil {
-			t.Error(err)
-			return
-		}
-		began = time.Now()
-		for _, c := range []net.Conn{dialled, accepted} {
-			go func() {
-				_, err := c.Read(make([]byte, 1))
-				ended <- err
-			}()
-		}
-	}()
-	<-done
-	if t.Failed() {
-		return
+func tcpOption(t *testing.T, c net.Conn, option int) (value int) {
+	t.Helper()
+	raw, err := c.(interface{ NetConn() net.Conn }).NetConn().(*net.TCPConn).SyscallConn()
+	if err != nil {
+		t.Fatal(err)
 	}
-	for range 2 {
-		select {
-		case err := <-ended:
-			if !errors.Is(err, syscall.ETIMEDOUT) {
-				t.Errorf("the connection ended with: %v", err)
-			}
-		case <-time.After(15 * time.Second):
-			t.Fatal("nobody noticed")
-		}
+	var failed error
+	err = raw.Control(func(fd uintptr) { value, failed = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, option) })
+	if err := errors.Join(err, failed); err != nil {
+		t.Fatal(err)
 	}
-	if took := time.Since(began); took < 2*time.Second || took > 12*time.Second {
-		t.Errorf("it was noticed after %s", took)
-	}
+	return value
 }

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
@@ -112,6 +113,11 @@ func newTLS(t testing.TB, a *authority, cert *tls.Certificate) tlsNode {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return newTLSOn(t, l, a, cert)
+}
+
+func newTLSOn(t testing.TB, l net.Listener, a *authority, cert *tls.Certificate) tlsNode {
+	t.Helper()
 	_, cluster, err := nodeOf(cert.Leaf)
 	if err != nil {
 		t.Fatal(err)
@@ -145,19 +151,6 @@ func accept(t testing.TB, n tlsNode, kind peernet.Kind) (net.Conn, string) {
 	}
 	t.Cleanup(func() { conn.Close() })
 	return conn, peer
-}
-
-// until waits for a condition to hold.
-func until(t testing.TB, limit time.Duration, what string, is func() bool) {
-	t.Helper()
-	end := time.After(limit)
-	for look := time.NewTicker(5 * time.Millisecond); !is(); {
-		select {
-		case <-look.C:
-		case <-end:
-			t.Fatalf("not within %s: %s", limit, what)
-		}
-	}
 }
 
 func say(t testing.TB, from, to net.Conn, text string) {
@@ -227,7 +220,7 @@ func TestACertificateIsLookedUpForEachConnection(t *testing.T) {
 	if _, err := n1.Dial(t.Context(), n2.Address(), peernet.KindCall); err == nil {
 		t.Error("a certificate of another authority was accepted")
 	}
-	until(t, 10*time.Second, "n2 tells that it was refused", func() bool { return n2.log.count() == 1 })
+	testkit.Until(t, "n2 tells that it was refused", func() bool { return n2.log.count() == 1 })
 	cert = *renewed
 	dial(t, n1, n2, peernet.KindCall)
 	dial(t, n2, n1, peernet.KindCall)
@@ -299,7 +292,7 @@ func TestWrongCertificates(t *testing.T) {
 // refusedOnce expects one log line and no accepted connection.
 func refusedOnce(t *testing.T, n tlsNode, want string) {
 	t.Helper()
-	until(t, 10*time.Second, "a line in the log", func() bool { return n.log.count() > 0 })
+	testkit.Until(t, "a line in the log", func() bool { return n.log.count() > 0 })
 	if text := n.log.String(); n.log.count() != 1 || !strings.Contains(text, want) || !strings.Contains(text, "from=127.0.0.1") {
 		t.Errorf("the log says %s, want one line with %q", text, want)
 	}

@@ -6,9 +6,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -204,6 +207,22 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 	}
 }
 
+// processorTime is how long f computes, without the time in which the host runs something else.
+func processorTime(t *testing.T, f func()) time.Duration {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	used := func() time.Duration {
+		var ts unix.Timespec
+		if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &ts); err != nil {
+			t.Fatal(err)
+		}
+		return time.Duration(ts.Nano())
+	}
+	before := used()
+	f()
+	return used() - before
+}
+
 func TestBadBodies(t *testing.T) {
 	_, s := newGallery(t)
 	writes := []string{"POST /api/v1/tasks", "PUT /api/v1/tasks/t-03/approve", "POST /api/v1/plan", "POST /api/v1/machines/m-18/settle", "POST /api/v1/images", "POST /api/v1/cluster/transfer"}
@@ -224,10 +243,10 @@ func TestBadBodies(t *testing.T) {
 			if strings.HasPrefix(name, "other case") && path == "/api/v1/images" {
 				continue // refused for its missing name all the same, below
 			}
-			start := time.Now()
-			v := answer(t, s, method, path, body, 400)
-			if took := time.Since(start); took > 2*time.Second {
-				t.Errorf("%s with %s took %v", write, name, took)
+			var v map[string]any
+			took := processorTime(t, func() { v = answer(t, s, method, path, body, 400) })
+			if took > 2*time.Second {
+				t.Errorf("%s with %s took %v of processor time", write, name, took)
 			}
 			if v["detail"] == "" || v["title"] != "Bad Request" || v["status"] != 400.0 {
 				t.Errorf("%s with %s answered %v", write, name, v)

@@ -49,9 +49,13 @@ var leastPercent = map[milestone]int{
 	erased: 10, eraseResumed: 2, othersEmptied: 3, storageBuilt: 3, fastBooted: 10, resetAfterHang: 2,
 }
 
-func TestRandomOperators(t *testing.T) {
-	const usual = 300
-	first, sequences := setting(t, "LPMOS_SEED", 1), setting(t, "LPMOS_SEQUENCES", usual)
+// usual is a number of sequences that is enough to reach every milestone.
+const usual = 300
+
+func TestRandomOperators(t *testing.T) { playSequences(t, setting(t, "LPMOS_SEQUENCES", usual)) }
+
+func playSequences(t *testing.T, sequences int) {
+	first := setting(t, "LPMOS_SEED", 1)
 	s := newSite(t)
 	reached := map[milestone]int{}
 	for seed := first; seed < first+sequences; seed++ {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui"
@@ -103,7 +104,7 @@ func TestMetricsRemain(t *testing.T) {
 func TestEveryTypeOfFrameIsStillSent(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	w, err := d.client.Watch(ctx, 0)
 	check(t, err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -96,7 +97,7 @@ func open(t *testing.T, dir string) *consensus.Node {
 	n, err := consensus.Open(consensus.Config{Dir: dir, Name: "n1", Logger: quiet, Now: then})
 	check(t, err)
 	t.Cleanup(func() { check(t, n.Close()) })
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	check(t, n.Ready(ctx))
 	_, err = n.Propose(ctx, fleet.Advance{})

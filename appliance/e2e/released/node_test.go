@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -23,7 +24,7 @@ func TestANodeStartsWithItsMachinesAndLeases(t *testing.T) {
 		check(t, os.WriteFile(dir+"/leases.db", db, 0o600))
 		cfg, _, err := config.Load("", noVariables, map[string]string{"data_dir": dir, "listen": "127.0.0.1:0", "cluster_listen": "127.0.0.1:0"})
 		check(t, err)
-		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		ctx, stop := context.WithTimeout(t.Context(), testkit.Patience)
 		defer stop()
 		ended := make(chan error, 1)
 		go func() { ended <- appliance.Run(ctx, cfg, "test", quiet, nil, appliance.Welcome{}) }()

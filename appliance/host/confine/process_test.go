@@ -25,33 +25,17 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/appliance/host/confine"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
 
 // Whole-node tests run the node as root, in a private network namespace.
-const inNamespace = "LPMOS_TEST_NAMESPACE"
-
 func TestMain(m *testing.M) {
 	if what := os.Getenv(asChild); what != "" {
 		children[what]()
 		os.Exit(0)
 	}
-	if os.Getenv(inNamespace) == "" && os.Getuid() == 0 {
-		cmd := exec.Command(os.Args[0], os.Args[1:]...)
-		cmd.Env = append(os.Environ(), inNamespace+"=1")
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
-		err := cmd.Run()
-		var exit *exec.ExitError
-		switch {
-		case err == nil:
-			os.Exit(0)
-		case errors.As(err, &exit):
-			os.Exit(exit.ExitCode())
-		}
-		fmt.Fprintln(os.Stderr, "no network namespace, tests of a whole node are skipped:", err)
-	}
-	code := m.Run()
+	code := testkit.RunApart(m)
 	os.RemoveAll(programDir)
 	os.Exit(code)
 }
@@ -124,12 +108,8 @@ func up(t *testing.T, dir string, args ...string) *process {
 // startWith does so with something to read from standard input.
 func startWith(t *testing.T, in, dir string, args ...string) *process {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("builds the node")
-	}
-	if os.Getenv(inNamespace) == "" {
-		t.Skip("needs root, for a network namespace and to see a node give up root")
-	}
+	testkit.Slow(t)
+	testkit.NeedApart(t)
 	file, err := program()
 	if err != nil {
 		t.Fatal(err)
@@ -153,16 +133,14 @@ func startWith(t *testing.T, in, dir string, args ...string) *process {
 		close(p.gone)
 	}()
 	t.Cleanup(p.stop)
-	for deadline := time.Now().Add(time.Minute); !strings.Contains(p.log.String(), "node is ready"); time.Sleep(10 * time.Millisecond) {
+	testkit.Wait{Explain: p.log.String}.Until(t, "the node is ready", func() bool {
 		select {
 		case <-p.gone:
 			t.Fatalf("the node ended:\n%s", p.log)
 		default:
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the node is not ready:\n%s", p.log)
-		}
-	}
+		return strings.Contains(p.log.String(), "node is ready")
+	})
 	return p
 }
 
@@ -170,7 +148,7 @@ func (p *process) stop() {
 	_ = p.cmd.Process.Signal(syscall.SIGTERM) // it may be gone
 	select {
 	case <-p.gone:
-	case <-time.After(30 * time.Second):
+	case <-time.After(testkit.Patience):
 		_ = p.cmd.Process.Kill()
 		<-p.gone
 		p.t.Errorf("the node did not end when it was told to:\n%s", p.log)
@@ -195,22 +173,10 @@ func rights(t *testing.T, status string) map[string]string {
 // wired connects this namespace to a new one, with a machine on interface m0. do runs its work there.
 func wired(t *testing.T) (do func(func() error)) {
 	t.Helper()
-	work, done := make(chan func() error), make(chan error)
-	go func() {
-		runtime.LockOSThread() // and never unlocked: the thread is of no use elsewhere
-		err := syscall.Unshare(syscall.CLONE_NEWNET)
-		done <- err
-		for f := range work {
-			done <- f()
-		}
-	}()
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
+	far := testkit.NewNetwork(t)
 	do = func(f func() error) {
 		t.Helper()
-		work <- f
-		if err := <-done; err != nil {
+		if err := far.Do(f); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -220,7 +186,6 @@ func wired(t *testing.T) (do func(func() error)) {
 		return err
 	})
 	defer there.Close()
-	t.Cleanup(func() { close(work) })
 	veth := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "n0"}, PeerName: "m0", PeerNamespace: netlink.NsFd(int(there.Fd()))}
 	if err := netlink.LinkAdd(veth); err != nil {
 		t.Fatal(err)
@@ -243,9 +208,7 @@ func wired(t *testing.T) (do func(func() error)) {
 // TestANodeGivesUpRoot starts a node as root and checks the kernel's view of each thread; privileged
 // operations must still work.
 func TestANodeGivesUpRoot(t *testing.T) {
-	if os.Getenv(inNamespace) == "" {
-		t.Skip("needs root, for a network namespace and to see a node give up root")
-	}
+	testkit.NeedApart(t)
 	machine := wired(t)
 	want, err := confine.Find("")
 	if err != nil {
@@ -273,7 +236,7 @@ func TestANodeGivesUpRoot(t *testing.T) {
 	}
 
 	machine(func() error {
-		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 		defer cancel()
 		wire, err := pxeclient.OpenWire(ctx, "m0", func(_ context.Context, given netip.Prefix) error {
 			m0, err := netlink.LinkByName("m0")
@@ -375,9 +338,7 @@ func (p *process) run(args []string) (string, error) {
 // refused starts a node that must fail, and returns its output.
 func refused(t *testing.T, in, dir string, args ...string) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("builds the node")
-	}
+	testkit.Slow(t)
 	file, err := program()
 	if err != nil {
 		t.Fatal(err)
@@ -466,12 +427,8 @@ func TestARestoreStaysTheNodes(t *testing.T) {
 }
 
 func TestWhatCannotBeHandedOver(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds the node")
-	}
-	if os.Getenv(inNamespace) == "" {
-		t.Skip("needs root, to see a node give up root")
-	}
+	testkit.Slow(t)
+	testkit.NeedApart(t)
 	file, err := program()
 	if err != nil {
 		t.Fatal(err)

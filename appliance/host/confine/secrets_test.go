@@ -24,6 +24,7 @@ import (
 	"github.com/lpmos/lpmos/agent/boot"
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -87,9 +88,7 @@ func bootOf(t *testing.T, node, mac string) boot.Cmdline {
 // and makes every kind of refused request. It then looks for secrets in logs, responses, metrics, the
 // audit and the kernel's process information.
 func TestSecretsStayOutOfSight(t *testing.T) {
-	if os.Getenv(inNamespace) == "" {
-		t.Skip("needs root, for a network namespace")
-	}
+	testkit.NeedApart(t)
 	wired(t)
 	own := room(t)
 	file := func(name, text string) string {
@@ -126,7 +125,7 @@ func TestSecretsStayOutOfSight(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() {

@@ -14,6 +14,7 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // sampleFRU has a serial in each encoding: the chassis's in BCD, the board's in six bits, the product's as text.
@@ -98,7 +99,7 @@ func TestABMCThatIgnoresSuite17GetsSuite3(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, IPMI, "ignores-suite-17")
 	r.patience.contact, r.patience.answer = time.Second, time.Hour
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	d, err := open(ctx, r.target, r.patience)
 	must(t, err)

@@ -1,4 +1,4 @@
-//go:build long
+//go:build system
 
 package bmc
 
@@ -16,8 +16,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
+
+//go:generate env LPMOS_BMC_TABLE=../../../docs/bmcs.md go test -count=1 -tags system -v -run TestJudges .
 
 // checks has a test for each action that a client and a BMC have in common. Each begins with a machine that is off.
 type checks map[string]func()
@@ -26,6 +29,7 @@ type checks map[string]func()
 // It rewrites the table in the file that LPMOS_BMC_TABLE names.
 func TestJudges(t *testing.T) {
 	t.Parallel()
+	testkit.Need(t, "ipmitool", "ipmi_sim", "redfishtool", "/usr/lib/python3/dist-packages/sushy")
 	actions := []string{"state", "on", "soft off", "off", "cycle", "netboot once", "identify", "console", "serial number"}
 	table := "| driver | client | BMC | " + strings.Join(actions, " | ") + " |\n" + strings.Repeat("|---", len(actions)+3) + "|\n"
 	for _, row := range []struct {
@@ -79,7 +83,7 @@ func version(t *testing.T, name string) string {
 }
 
 func command(t *testing.T, line string) *exec.Cmd {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 	t.Cleanup(cancel)
 	words := strings.Fields(line)
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
@@ -235,11 +239,12 @@ func ourClient(protocol string) func(*testing.T) checks {
 func againstIPMISim(t *testing.T) checks {
 	dir := t.TempDir()
 	target := startIPMISim(t, dir)
-	d, err := Open(t.Context(), target)
-	for try := 0; KindOf(err) == KindUnreachable && try < 200; try++ { // until it listens
-		time.Sleep(50 * time.Millisecond)
+	var d Driver
+	var err error
+	testkit.Until(t, "ipmi_sim listens", func() bool {
 		d, err = Open(t.Context(), target)
-	}
+		return KindOf(err) != KindUnreachable
+	})
 	must(t, err)
 	t.Cleanup(func() { d.Close() })
 

@@ -1,4 +1,4 @@
-//go:build long
+//go:build soak
 
 package chaos
 
@@ -8,10 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 )
 
+// The real clock and the default timers are the subject here.
 func TestNobodyIsElectedBecauseTheMachineIsBusy(t *testing.T) {
 	c := consensustest.NewCluster(t, 3, func(_ int, c *consensus.Config) { c.Heartbeat = 0 })
 	for range 2 * runtime.NumCPU() {
@@ -26,7 +28,7 @@ func TestNobodyIsElectedBecauseTheMachineIsBusy(t *testing.T) {
 	began := time.Now()
 	term := settled(t, c.Nodes, 4*time.Second, time.Minute)
 	t.Logf("settled after %v and %d elections", time.Since(began)-4*time.Second, term-before)
-	calm := time.Duration(number("LPMOS_CALM_SECONDS", 5)) * time.Second
+	calm := time.Duration(testkit.Scaled(t, 600)) * time.Second
 	time.Sleep(calm)
 	if now := terms(c.Nodes); now != term {
 		t.Errorf("%d elections in %v with every core hogged", now-term, calm)

@@ -1,4 +1,4 @@
-//go:build renderers
+//go:build system
 
 package fleet
 
@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
 )
 
 // randomForm returns a form that the machine of sixCards satisfies, and gives it the addresses.
@@ -112,6 +113,7 @@ func (r rendered) drops(file, text string) {
 
 // Debian's cloud-init converts random forms for each kind of system, and netplan takes what is meant for it.
 func TestRenderersTakeRandomForms(t *testing.T) {
+	testkit.Need(t, "cloud-init", "/lib/netplan/generate")
 	const forms = 40
 	var dirs []string
 	var planned [][]wire.Link
@@ -132,9 +134,8 @@ func TestRenderersTakeRandomForms(t *testing.T) {
 		dirs, planned = append(dirs, dir), append(planned, p.links)
 	}
 	convert := exec.Command("/usr/bin/python3", append([]string{"-B", "testdata/net_convert.py"}, dirs...)...)
-	convert.Env = append(os.Environ(), "PYTHONPATH=../../build/cloud-init/usr/lib/python3/dist-packages")
 	if out, err := convert.CombinedOutput(); err != nil || strings.Contains(string(out), "WARNING") {
-		t.Fatalf("cloud-init, which make test-renderers unpacks: %v\n%s", err, out[max(0, len(out)-3000):])
+		t.Fatalf("cloud-init: %v\n%s", err, out[max(0, len(out)-3000):])
 	}
 	for seed, dir := range dirs {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

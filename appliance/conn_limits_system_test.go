@@ -1,4 +1,4 @@
-//go:build long
+//go:build system
 
 package appliance
 

@@ -1,0 +1,11 @@
+//go:build soak
+
+package operators
+
+import (
+	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
+)
+
+func TestManyRandomOperators(t *testing.T) { playSequences(t, testkit.Scaled(t, 10_000)) }

@@ -1,5 +1,0 @@
-//go:build long
-
-package fleet
-
-func init() { sequences = "300" }
