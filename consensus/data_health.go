@@ -7,8 +7,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // diskHealth stands between Raft and a disk that is full, hung or gone. Raft steps down when a log
@@ -52,14 +50,6 @@ var errNotSynced = errors.New("the log could not be synced")
 func failedAtSync(err error) bool {
 	var atWrite *fs.PathError
 	return full(err) && !errors.As(err, &atWrite)
-}
-
-func freeBytes(dir string) (uint64, error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, err
-	}
-	return st.Bavail * uint64(st.Bsize), nil
 }
 
 // full reports whether an error says that there is no room.

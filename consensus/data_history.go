@@ -2,13 +2,11 @@ package consensus
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
-	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/consensus/history"
 )
@@ -38,15 +36,6 @@ func (n *Node) openHistory() {
 	if p.Own = before.Started(); n.saveHistory() != nil {
 		p.Own = before // a node with a full disk still starts, but must not claim a run that it will forget
 	}
-}
-
-// fileIdentity differs between a file and its copies: its time of birth, or else its inode.
-func fileIdentity(path string) string {
-	var st unix.Statx_t
-	if unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME|unix.STATX_INO, &st) == nil && st.Mask&unix.STATX_BTIME != 0 {
-		return fmt.Sprintf("%d.%09d", st.Btime.Sec, st.Btime.Nsec)
-	}
-	return fmt.Sprint(st.Ino)
 }
 
 // saveHistory writes the history if it has changed. Only one goroutine calls it at a time.

@@ -297,7 +297,7 @@ func selfSigned(t testing.TB, addr netip.Addr) (der []byte, key *rsa.PrivateKey)
 func enrolled(t testing.TB, der []byte) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "cacerts")
-	if err := os.WriteFile(name, SignatureList(der), 0o600); err != nil {
+	if err := os.WriteFile(name, pxe.SignatureList(der), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return name

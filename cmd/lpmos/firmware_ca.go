@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/lpmos/lpmos/netboot"
-	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
+	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 func firmwareCACommand(node *nodeFlags) *cobra.Command {
@@ -45,5 +46,5 @@ func firmwareCACommand(node *nodeFlags) *cobra.Command {
 var firmwareFormats = map[string]func(der []byte) []byte{
 	"pem": func(der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}) },
 	"der": func(der []byte) []byte { return der },
-	"efi": netboot.SignatureList,
+	"efi": pxe.SignatureList,
 }

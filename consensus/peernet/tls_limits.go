@@ -1,15 +1,11 @@
 package peernet
 
 import (
-	"errors"
 	"log/slog"
 	"net"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -120,11 +116,9 @@ func hostOf(c net.Conn) string {
 	return host
 }
 
-// These make the kernel close the connections of a dead or unplugged peer after about five seconds,
-// idle or not.
+// keepAlive and unacknowledgedLimit make the kernel close the connections of a dead or unplugged peer
+// after about five seconds, idle or not.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: 3}
-
-const unacknowledgedLimit = 5 * time.Second
 
 func noticeDeath(c net.Conn) {
 	tcp, ok := c.(*net.TCPConn)
@@ -136,12 +130,4 @@ func noticeDeath(c net.Conn) {
 	if raw, err := tcp.SyscallConn(); err == nil {
 		_ = noticeDeathOf("", "", raw)
 	}
-}
-
-func noticeDeathOf(_, _ string, raw syscall.RawConn) error {
-	var failed error
-	err := raw.Control(func(fd uintptr) {
-		failed = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(unacknowledgedLimit.Milliseconds()))
-	})
-	return errors.Join(err, failed)
 }

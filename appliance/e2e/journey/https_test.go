@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/lab"
-	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -24,7 +24,7 @@ func TestInstalledOverHTTPS(t *testing.T) {
 	})
 	m := r.state().Machines[0]
 	block, _ := pem.Decode([]byte(ca.Certificate))
-	if err := os.WriteFile(m.Trusts(), netboot.SignatureList(block.Bytes), 0o644); err != nil {
+	if err := os.WriteFile(m.Trusts(), pxe.SignatureList(block.Bytes), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	r.powerOn(m.Name)
