@@ -53,7 +53,7 @@ func storedLeases(dir string) ([]lease.Lease, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer original.Close()
+	defer func() { _ = original.Close() }()
 	if info, err := original.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() > maxLeaseFile {
 		return nil, cmp.Or(err, fmt.Errorf("%s is not a regular file of at most %d MiB", original.Name(), maxLeaseFile>>20))
 	}
@@ -61,7 +61,7 @@ func storedLeases(dir string) ([]lease.Lease, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer os.Remove(f.Name())
+	defer func() { _ = os.Remove(f.Name()) }()
 	_, err = io.Copy(f, io.LimitReader(original, maxLeaseFile))
 	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, err

@@ -45,6 +45,9 @@ func readAPIFields(text, typed []string) (fields []apiField, err error) {
 }
 
 func readFieldFile(path string) (string, error) {
+	if path == "-" && onWindows {
+		return readField(os.Stdin, "standard input")
+	}
 	if path == "-" {
 		path = "/dev/stdin"
 	}
@@ -53,9 +56,13 @@ func readFieldFile(path string) (string, error) {
 		return "", err
 	}
 	defer func() { _ = file.Close() }()
+	return readField(file, path)
+}
+
+func readField(file io.Reader, name string) (string, error) {
 	text, err := io.ReadAll(io.LimitReader(file, maxFieldFile+1))
 	if len(text) > maxFieldFile {
-		return "", fmt.Errorf("%s is larger than 8 MiB; --input sends a file of any size as the body", path)
+		return "", fmt.Errorf("%s is larger than 8 MiB; --input sends a file of any size as the body", name)
 	}
 	return string(text), err
 }

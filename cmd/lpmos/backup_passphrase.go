@@ -82,7 +82,9 @@ func readPassphrase(file string) (backup.Passphrase, error) {
 	if err != nil {
 		return "", fmt.Errorf("read the passphrase: %w", err)
 	}
-	if mode := info.Mode(); mode.IsRegular() && mode.Perm()&0o077 != 0 {
+	// Windows has access lists, and makes up a mode that is the same for everybody.
+	mode := info.Mode()
+	if !onWindows && mode.IsRegular() && mode.Perm()&0o077 != 0 {
 		return "", fmt.Errorf("%s is accessible to other users of this host (mode %04o): run chmod 600 on it, and consider who may have read it", file, mode.Perm())
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxPassphrase))

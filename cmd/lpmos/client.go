@@ -16,7 +16,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -32,6 +31,9 @@ type nodeFlags struct {
 	needsSocket bool // no session or token can run the command
 }
 
+// defaultConfig is the file that a node reads if none is given.
+const defaultConfig = "/etc/lpmos/lpmos.yaml"
+
 // defaultNode is used when no node is given.
 const defaultNode = "http://127.0.0.1:8080"
 
@@ -44,13 +46,17 @@ func (n *nodeFlags) client() (*client.Client, error) {
 		if n.root.Flag("config").Changed {
 			return n.configuredNode()
 		}
-		if dir := cmp.Or(os.Getenv("LPMOS_DATA_DIR"), config.DefaultDataDir); checkSocket(dir) == nil {
-			return client.AtTheNode(dir), nil
+		c := nodeInDataDir()
+		if c != nil {
+			return c, nil
 		}
 	}
 	login, err := readLogin()
 	if err != nil {
 		return nil, err
+	}
+	if clientOnly && n.url == "" && login.Node == "" {
+		return nil, &hinted{&usageError{errors.New("no node is named, and you are not signed in to one")}, nameANode}
 	}
 	token := os.Getenv("LPMOS_TOKEN")
 	if n.url == "" && (n.needsSocket || login.Cookie == "" && token == "") {

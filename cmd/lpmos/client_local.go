@@ -1,6 +1,9 @@
+//go:build linux
+
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,6 +22,15 @@ const needsRoot = "run this command with sudo, or sign in with lpmos login"
 
 // checkSocket returns nil if dir holds a node's socket that this user may open.
 func checkSocket(dir string) error { return unix.Access(client.SocketIn(dir), unix.W_OK) }
+
+// nodeInDataDir connects to the socket in LPMOS_DATA_DIR or the default directory. It is nil without one.
+func nodeInDataDir() *client.Client {
+	dir := cmp.Or(os.Getenv("LPMOS_DATA_DIR"), config.DefaultDataDir)
+	if checkSocket(dir) != nil {
+		return nil
+	}
+	return client.AtTheNode(dir)
+}
 
 // configuredNode connects to the node that lpmos up would run with the same configuration.
 func (n *nodeFlags) configuredNode() (*client.Client, error) {

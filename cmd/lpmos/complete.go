@@ -12,8 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/images/osimage"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -70,14 +68,8 @@ func completeValues(root *cobra.Command, node *nodeFlags) {
 		"task --status": oneOf("pending", "ready", "booting", "pending_approval", "needs_review", "approved", "installing",
 			"completed", "failed", "rejected", "cancelled", "interrupted"),
 	}
-	for _, words := range [][]string{powerVerbs, osimage.Names()} {
-		values[strings.Join(words, "|")] = oneOf(words...)
-	}
-	for _, k := range config.Keys {
-		if k.Choices() != nil {
-			values["--"+k.Flag()] = oneOf(k.Choices()...)
-		}
-	}
+	values[strings.Join(powerVerbs, "|")] = oneOf(powerVerbs...)
+	maps.Copy(values, hostValues())
 	for _, group := range root.Commands() {
 		if group.Name() == "lab" { // its machines and images are not a node's
 			continue

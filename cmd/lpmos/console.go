@@ -12,7 +12,6 @@ import (
 	"sync"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/ui/api"
@@ -107,6 +106,9 @@ func forwardKeys(ctx context.Context, in io.Reader, con *client.Console, readOnl
 	buffer := make([]byte, api.MaxConsoleKeys)
 	for {
 		n, err := in.Read(buffer)
+		if onWindows && errors.Is(err, io.EOF) && isTerminal(in) {
+			n, err = copy(buffer, "\x1a"), nil // Go reads Ctrl-Z as the end of input, even in raw mode
+		}
 		keys, _, leaving := bytes.Cut(buffer[:n], []byte{leaveKey})
 		if readOnly {
 			leaving = leaving || bytes.Contains(keys, []byte{0x03})
@@ -120,20 +122,4 @@ func forwardKeys(ctx context.Context, in io.Reader, con *client.Console, readOnl
 			return
 		}
 	}
-}
-
-// makeRaw lets every byte pass unchanged in both directions, like cfmakeraw(3).
-func makeRaw(f *os.File) (restore func(), err error) {
-	fd := int(f.Fd())
-	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
-	if err != nil {
-		return nil, err
-	}
-	raw := *before
-	raw.Iflag &^= unix.BRKINT | unix.ISTRIP | unix.INLCR | unix.IGNCR | unix.ICRNL | unix.IXON
-	raw.Oflag &^= unix.OPOST
-	raw.Lflag &^= unix.ECHO | unix.ECHONL | unix.ICANON | unix.ISIG | unix.IEXTEN
-	raw.Cc[unix.VMIN], raw.Cc[unix.VTIME] = 1, 0
-	restore = func() { _ = unix.IoctlSetTermios(fd, unix.TCSETS, before) } // fails only if the terminal is gone
-	return restore, unix.IoctlSetTermios(fd, unix.TCSETS, &raw)
 }

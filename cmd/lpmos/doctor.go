@@ -1,29 +1,23 @@
+//go:build linux
+
 package main
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"time"
-
-	"github.com/lpmos/lpmos/ui/api"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/doctor"
 	"github.com/lpmos/lpmos/appliance/host/datadir"
+	"github.com/lpmos/lpmos/ui/api"
 )
 
 // selfTestArgs run this program as a process of the self-test.
 var selfTestArgs = []string{"doctor", "self-test"}
-
-// exitStatus is returned by a command that has printed its findings and only sets the exit code.
-type exitStatus struct{ code int }
-
-func (f *exitStatus) Error() string { return fmt.Sprintf("exit code %d", f.code) }
 
 func doctorCommand(node *nodeFlags) *cobra.Command {
 	var host func() *doctor.Host
@@ -84,11 +78,6 @@ func doctorFlags(cmd *cobra.Command) func() *doctor.Host {
 	}
 }
 
-// colourful reports whether to use colours: on a terminal, unless turned off (no-color.org).
-func colourful(w io.Writer) bool {
-	return isTerminal(w) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
-}
-
 // examine runs the checks of lpmos doctor inside the node. A node cannot run programs and is not
 // root, so some checks are skipped.
 func examine(ctx context.Context, cfg config.Config, bootFiles fs.FS) api.DoctorReport {
@@ -99,4 +88,12 @@ func examine(ctx context.Context, cfg config.Config, bootFiles fs.FS) api.Doctor
 	})
 	e.Verdict = string(r.Verdict)
 	return e
+}
+
+// pageOfReport returns the part of the manual about the check that doctor has found to be the cause.
+func pageOfReport(r doctor.Report) string {
+	if r.Cause == nil {
+		return "docs/doctor.md"
+	}
+	return "docs/doctor.md#" + r.Cause.ID
 }

@@ -9,9 +9,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/lpmos/lpmos/appliance/cluster"
-	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -96,13 +93,13 @@ func failureOf(err error) failure {
 
 func hintOf(err error) string {
 	var h *hinted
-	var c *config.Error
 	var u *usageError
+	configHint, _ := asConfigError(err)
 	switch {
 	case errors.As(err, &h):
 		return h.hint
-	case errors.As(err, &c) && c.Hint != "":
-		return c.Hint
+	case configHint != "":
+		return configHint
 	case errors.As(err, &u):
 		return "lpmos help lists the commands, and --help after a command lists its flags"
 	}
@@ -111,7 +108,6 @@ func hintOf(err error) string {
 
 func exitCodeOf(err error) int {
 	var clash *conflictError
-	var c *config.Error
 	var p *client.Error
 	var u *usageError
 	if errors.As(err, &p) {
@@ -127,11 +123,17 @@ func exitCodeOf(err error) int {
 		}
 	}
 	// The systemd unit does not restart a node that exits with this code.
-	if errors.As(err, &clash) || errors.Is(err, cluster.ErrMustJoin) || errors.Is(err, consensus.ErrDuplicate) {
+	if errors.As(err, &clash) || nodeMustNotRun(err) {
 		return exitConflict
 	}
-	if errors.As(err, &u) || errors.As(err, &c) {
+	_, inConfig := asConfigError(err)
+	if errors.As(err, &u) || inConfig {
 		return exitUsage
 	}
 	return exitError
 }
+
+// exitStatus is returned by a command that has printed its findings and only sets the exit code.
+type exitStatus struct{ code int }
+
+func (f *exitStatus) Error() string { return fmt.Sprintf("exit code %d", f.code) }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 )
 
 // Help is as wide as the terminal, within these limits. Without a terminal it is as wide as it may be.
@@ -33,11 +32,11 @@ func helpWidth(w io.Writer) int {
 	if !ok {
 		return widestHelp
 	}
-	window, err := unix.IoctlGetWinsize(int(file.Fd()), unix.TIOCGWINSZ)
-	if err != nil || window.Col == 0 {
+	columns := terminalColumns(file)
+	if columns == 0 {
 		return widestHelp
 	}
-	return min(max(int(window.Col), narrowestHelp), widestHelp)
+	return min(max(columns, narrowestHelp), widestHelp)
 }
 
 // helpText is a command's page of help.

@@ -65,7 +65,7 @@ func (in *importing) send(ctx context.Context, c *client.Client, from string) (i
 		if from == "-" {
 			return img, &usageError{errors.New("an image from standard input needs --name")}
 		}
-		in.order.Name = api.ImageName(from)
+		in.order.Name = api.ImageName(filepath.ToSlash(from))
 	}
 	if isAddress(from) {
 		return in.fetch(ctx, c, from)
@@ -214,7 +214,7 @@ func (in *importing) readSums(image string) error {
 	if in.order.SHA256 != "" || in.order.SHA512 != "" {
 		return &usageError{errors.New("give --sums or the digest itself, not both")}
 	}
-	file := api.FileOf(image)
+	file := api.FileOf(filepath.ToSlash(image))
 	lists := []string{in.sums}
 	switch {
 	case isAddress(in.sums):

@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/appliance/doctor"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -133,14 +132,6 @@ func pageOfStatus(problems []string, cluster *api.ClusterView) string {
 		return "docs/doctor.md#alarms"
 	}
 	return ""
-}
-
-// pageOfReport returns the part of the manual about the check that doctor has found to be the cause.
-func pageOfReport(r doctor.Report) string {
-	if r.Cause == nil {
-		return "docs/doctor.md"
-	}
-	return "docs/doctor.md#" + r.Cause.ID
 }
 
 // pointToManual adds to a command's result where to read a page, unless the result is JSON.

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/mattn/go-runewidth"
-	"golang.org/x/sys/unix"
 )
 
 // A table is fitted to a terminal by leaving out whole columns and by wrapping the others. No cell is ever
@@ -31,9 +30,9 @@ func tableWidth(w io.Writer) int {
 	if !isFile || !isTerminal(file) {
 		return 0
 	}
-	size, err := unix.IoctlGetWinsize(int(file.Fd()), unix.TIOCGWINSZ)
-	if err == nil && size.Col > 0 {
-		return int(size.Col)
+	columns := terminalColumns(file)
+	if columns > 0 {
+		return columns
 	}
 	columns, err := strconv.Atoi(os.Getenv("COLUMNS")) // a serial line does not know its size
 	if err == nil && columns > 0 {

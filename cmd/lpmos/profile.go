@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,12 +12,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/debian"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/textfile"
-	"github.com/spf13/cobra"
 )
 
 func profileCommand(node *nodeFlags) *cobra.Command {
@@ -97,6 +99,7 @@ type profileFiles struct {
 	kernel, script, bios, uefi string
 	initrds, files, answers    []string
 	erases                     string
+	sources                    map[string]string // the real files behind paths that only give them a name
 
 	fromDebian   bool
 	fromISO      string
@@ -266,6 +269,10 @@ func (f *profileFiles) keys() (keys []string, err error) {
 
 // packageCache is where Debian's packages are kept.
 func packageCache(cmd *cobra.Command) (debian.Cache, error) {
+	if clientOnly {
+		return debian.Cache{}, &hinted{&usageError{errors.New("fetching Debian's netboot installer needs a Linux host with apt")},
+			"run this on the node's host, or give --from-iso with the --kernel and --initrd of that release's netboot installer"}
+	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return debian.Cache{}, fmt.Errorf("find the package cache: %w", err)
@@ -310,7 +317,7 @@ func (f profileFiles) send(ctx context.Context, c *client.Client, w *api.Profile
 		if path == "" {
 			return nil, nil
 		}
-		on, err := os.Open(path)
+		on, err := os.Open(cmp.Or(f.sources[path], path))
 		if err != nil {
 			return nil, fmt.Errorf("read profile file: %w", err)
 		}

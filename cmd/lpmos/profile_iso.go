@@ -91,9 +91,7 @@ func (f *profileFiles) isoFiles(cmd *cobra.Command, found *installer.Installer, 
 		return err
 	}
 	named := filepath.Join(dir, cmp.Or(found.InMemory, installer.ISOName))
-	if err := os.Symlink(path, named); err != nil {
-		return err
-	}
+	f.sources = map[string]string{named: path} // not a link, for which Windows wants a privilege
 	if found.InMemory != "" {
 		f.initrds = append([]string{named}, f.initrds...)
 	} else {

@@ -79,13 +79,13 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.PersistentFlags().String("config", "", "configuration `FILE` (YAML) of the node on this host; if not given, LPMOS_CONFIG or "+defaultConfig+" if it exists")
 	root.PersistentFlags().StringVar(&node.url, "node", os.Getenv("LPMOS_NODE"), "`address` of the node to work with (LPMOS_NODE); if not given, the one on this host")
 	root.PersistentFlags().BoolVar(&node.json, "json", false, "print results and errors as JSON")
-	root.AddCommand(upCommand(), versionCommand(node), bootImageCommand(node), configCommand(node), labCommand(node),
+	root.AddCommand(versionCommand(node),
 		installCommand(node), reinstallCommand(node), batchCommand(node), presetCommand(node), expectationCommand(node), inventoryCommand(node), webhookCommand(node), bmcNetworkCommand(node), bmcGroupCommand(node),
 		taskCommand(node), machineCommand(node), leaseCommand(node), watchCommand(node), imageCommand(node), profileCommand(node), bootFileCommand(node), nodeCommand(node), firmwareCACommand(node), withList(auditCommand(node)), policyCommand(node), statusCommand(node),
-		loginCommand(node), logoutCommand(node), node.socketOnly(loginLinkCommand(node)), node.socketOnly(setupCodeCommand(node)), userCommand(node), sessionCommand(node), tokenCommand(node), ssoCommand(node),
-		backupCommand(node), withConfiguredDataDir(restoreCommand(node)), withConfiguredDataDir(recoverCommand(node)),
-		doctorCommand(node), supportCommand(node), sbomCommand(), unitCommand(), setupCommand(), manCommand())
+		loginCommand(node), logoutCommand(node), userCommand(node), sessionCommand(node), tokenCommand(node), ssoCommand(node),
+		backupCommand(node), supportCommand(node), sbomCommand(), manCommand())
 	root.AddCommand(whoamiCommand(node), apiCommand(node), exportCommand(node), applyCommand(node))
+	addHostCommands(root, node)
 	addOutputFlags(root, node)
 	completeValues(root, node)
 	root.InitDefaultHelpCmd()

@@ -24,7 +24,7 @@ func sbomCommand() *cobra.Command {
 			if !ok {
 				return errors.New("this binary was built without module information")
 			}
-			files, err := bootimage.ReadSources()
+			files, err := builtInBootFiles()
 			if err != nil && !errors.Is(err, fs.ErrNotExist) { // go install builds no boot image
 				return err
 			}

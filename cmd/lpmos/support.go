@@ -1,22 +1,17 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/appliance/doctor"
-	"github.com/lpmos/lpmos/appliance/host/systemd/systemctl"
 	"github.com/lpmos/lpmos/appliance/support"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -32,7 +27,7 @@ func supportCommand(node *nodeFlags) *cobra.Command {
 			"  # Write to standard output, so that the file belongs to you and not to root\n" +
 			"  sudo lpmos support - > report.json"}
 	logFile := cmd.Flags().String("log", "", "read the node's log from this `FILE` instead of the journal")
-	host := doctorFlags(cmd)
+	collectHost := hostCollector(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r := support.New(version, time.Now())
 		if *logFile != "" {
@@ -42,8 +37,8 @@ func supportCommand(node *nodeFlags) *cobra.Command {
 			}
 			r.AddLog(log, nil)
 		}
-		if node.url == "" {
-			collectHere(cmd, r, host())
+		if node.url == "" && collectHost != nil {
+			collectHost(r)
 		} else if err := collectRemote(cmd, r, node); err != nil {
 			return err
 		}
@@ -57,32 +52,6 @@ func supportCommand(node *nodeFlags) *cobra.Command {
 		return node.saveReport(cmd.OutOrStdout(), r, file)
 	}
 	return cmd
-}
-
-// collectHere never fails: what cannot be collected is itself a finding.
-func collectHere(cmd *cobra.Command, r *support.Report, h *doctor.Host) {
-	ctx := cmd.Context()
-	if isTerminal(cmd.ErrOrStderr()) {
-		fmt.Fprintln(cmd.ErrOrStderr(), "Checking this host and its networks …")
-	}
-	kernel, err := os.ReadFile("/proc/sys/kernel/osrelease")
-	r.Add("host", map[string]any{"kernel": strings.TrimSpace(string(kernel)), "arch": runtime.GOARCH, "cpus": runtime.NumCPU(), "uid": os.Geteuid()}, err)
-	values, err := configValues(h.Config)
-	r.Add("configuration", values, cmp.Or(h.ConfigErr, err))
-	if r.Sections["log"] == nil {
-		log, err := systemctl.Journal(ctx, support.LogLines)
-		if err != nil {
-			err = fmt.Errorf("%w; use sudo, or --log FILE", err)
-		}
-		r.AddLog(log, err)
-	}
-	// An error in the file keeps the flag and the variable from being applied.
-	dir := cmp.Or(cmd.Flag("data-dir").Value.String(), os.Getenv("LPMOS_DATA_DIR"), h.Config.DataDir, config.DefaultDataDir)
-	if err := r.AddState(ctx, client.AtTheNode(dir)); err != nil {
-		r.Add("health", nil, fmt.Errorf("no node answers in %s (%w), so cluster, machines and tasks are missing too", dir, cause(err)))
-	}
-	r.AddDataDir(dir)
-	r.Add("doctor", doctor.Examine(ctx, doctor.Checks(h), nil), nil)
 }
 
 func collectRemote(cmd *cobra.Command, r *support.Report, node *nodeFlags) error {

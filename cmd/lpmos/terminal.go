@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -12,21 +11,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 )
 
 // clearLine erases the current line of a terminal (ECMA-48 EL).
 const clearLine = "\r\x1b[K"
-
-// isTerminal reports whether f is a terminal; /dev/null is not.
-func isTerminal(f any) bool {
-	file, ok := f.(*os.File)
-	if !ok {
-		return false
-	}
-	_, err := unix.IoctlGetTermios(int(file.Fd()), unix.TCGETS)
-	return err == nil
-}
 
 // terminal returns w if it is a terminal, or else nil.
 func terminal(w io.Writer) io.Writer {
@@ -57,16 +45,21 @@ func promptLine(cmd *cobra.Command, prompt string) (string, error) {
 	return answer, cmd.Context().Err()
 }
 
-// readLine waits for a line until ctx ends. The reading goroutine then stays blocked, but the process
-// is about to exit.
+// readLine reads a line, unless ctx ends first.
 func readLine(ctx context.Context, in io.Reader) (string, error) {
+	return awaitLine(ctx, func() (string, error) { return bufio.NewReader(in).ReadString('\n') })
+}
+
+// awaitLine waits for a line until ctx ends. The reading goroutine then stays blocked, but the process
+// is about to exit.
+func awaitLine(ctx context.Context, next func() (string, error)) (string, error) {
 	type result struct {
 		line string
 		err  error
 	}
 	read := make(chan result, 1)
 	go func() {
-		line, err := bufio.NewReader(in).ReadString('\n')
+		line, err := next()
 		read <- result{strings.TrimSpace(line), err}
 	}()
 	select {
@@ -75,25 +68,6 @@ func readLine(ctx context.Context, in io.Reader) (string, error) {
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
-}
-
-// readHidden prompts for a line with echo turned off, and always turns it back on.
-func readHidden(cmd *cobra.Command, in *os.File, prompt string) (string, error) {
-	fd := int(in.Fd())
-	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
-	if err != nil {
-		return "", fmt.Errorf("turn off echo: %w", err)
-	}
-	hidden := *before
-	hidden.Lflag &^= unix.ECHO
-	hidden.Lflag |= unix.ICANON | unix.ISIG
-	if err := unix.IoctlSetTermios(fd, unix.TCSETS, &hidden); err != nil {
-		return "", fmt.Errorf("turn off echo: %w", err)
-	}
-	fmt.Fprint(cmd.ErrOrStderr(), prompt)
-	line, err := readLine(cmd.Context(), in)
-	fmt.Fprintln(cmd.ErrOrStderr()) // the user's newline was not echoed
-	return line, errors.Join(err, cmd.Context().Err(), unix.IoctlSetTermios(fd, unix.TCSETS, before))
 }
 
 // upload shows the progress of an image upload on a terminal.
@@ -117,4 +91,9 @@ func (u *upload) Read(b []byte) (int, error) {
 		fmt.Fprint(u.out, clearLine+transferred(uint64(u.sent), uint64(u.total))+" sent")
 	}
 	return n, err
+}
+
+// colourful reports whether to use colours: on a terminal, unless turned off (no-color.org).
+func colourful(w io.Writer) bool {
+	return isTerminal(w) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }

@@ -1,3 +1,5 @@
+//go:build linux
+
 package main
 
 import (
@@ -107,9 +109,6 @@ func runNode(cmd *cobra.Command, cfg config.Config, invitation *cluster.Invitati
 	}
 	return appliance.Run(ctx, cfg, version, log, process, welcome)
 }
-
-// defaultConfig is the file that a node reads if none is given.
-const defaultConfig = "/etc/lpmos/lpmos.yaml"
 
 // configFile returns the file given by flag or variable (an empty name means none), else the default
 // file if it exists, else "".

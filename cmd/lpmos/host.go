@@ -1,0 +1,60 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+const (
+	// clientOnly says that this program cannot be a node.
+	clientOnly = runtime.GOOS != "linux"
+	onWindows  = runtime.GOOS == "windows"
+)
+
+const nameANode = "lpmos login ADDRESS signs in, with the address of the dashboard; a script sets LPMOS_NODE and LPMOS_TOKEN"
+
+// Where a command is to be run instead.
+const (
+	nodeHost   = "the node's host"
+	futureHost = "the host that is to be the node"
+	linuxHost  = "the node's host or another Linux computer"
+)
+
+// hostCommands are the commands that only the program for Linux has.
+var hostCommands = []struct{ path, short, where string }{
+	{"up", "Run a node", futureHost},
+	{"setup", "Run a node as a service", futureHost},
+	{"unit", "Print a systemd unit for a node", nodeHost},
+	{"config", "Print and check a node's configuration", nodeHost},
+	{"doctor", "Find out what keeps machines from booting", nodeHost},
+	{"boot-image", "Manage what machines boot into", nodeHost},
+	{"login-link", "Print a link that opens the dashboard", nodeHost},
+	{"setup-code", "Print a code for creating the first administrator", nodeHost},
+	{"restore", "Create a node from a backup", futureHost},
+	{"recover", "Go on with one node after most are lost", nodeHost},
+	{"lab", "Try LPMOS on a virtual rack", linuxHost},
+	{"image build", "Build an image from Debian packages", linuxHost},
+	{"image prepare", "Make an image ready for a mirror or for data disks", linuxHost},
+}
+
+// addStandIns adds for each of them a command that says where to run it, whatever follows its name.
+func addStandIns(root *cobra.Command) {
+	for _, c := range hostCommands {
+		parent, name := root, c.path
+		group, verb, nested := strings.Cut(c.path, " ")
+		if nested {
+			parent, name = subcommand(root, group), verb
+		}
+		refusal := fmt.Sprintf("lpmos %s works only on Linux: run it on %s", c.path, c.where)
+		parent.AddCommand(&cobra.Command{Use: name, Short: c.short + " (Linux only)", Long: refusal + ".",
+			Args:               cobra.ArbitraryArgs,
+			FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
+			RunE: func(*cobra.Command, []string) error {
+				return &hinted{err: &usageError{errors.New(refusal)}} // without the usual pointer to --help
+			}})
+	}
+}
