@@ -39,3 +39,23 @@ func TestTheClientStandsInForEveryHostCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestAStandInSaysOneSentenceWhateverFollows(t *testing.T) {
+	t.Parallel()
+	for _, c := range hostCommands {
+		root := &cobra.Command{Use: "lpmos", SilenceErrors: true, SilenceUsage: true}
+		root.AddCommand(&cobra.Command{Use: "image"})
+		addStandIns(root)
+		strict(root)
+		root.SetArgs(strings.Fields(c.path + " check --interface eth1,mode=proxy -f --force"))
+		cmd, err := root.ExecuteC()
+		if err == nil {
+			t.Fatalf("%s succeeded", c.path)
+		}
+		got := failureOf(withUsageHint(cmd, err))
+		want := failure{Error: "lpmos " + c.path + " works only on Linux: run it on " + c.where, ExitCode: exitUsage}
+		if got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
