@@ -25,7 +25,7 @@ ls /boot/initrd.img-* /etc/grub.d/10_linux
 find /boot /etc/grub.d -printf '%p %T@\n' -type f -exec sha256sum {} \; | sort`
 
 // mostPackages leaves room for libraries that this small server lacks and a usual one has.
-const mostPackages = 90
+const mostPackages = 70
 
 func makeRun(t *testing.T, release string) {
 	h := boot(t, release)
