@@ -18,7 +18,7 @@ func imageBuild(node *nodeFlags) *cobra.Command {
 	var out string
 	var sector int
 	cmd := &cobra.Command{Use: "build " + strings.Join(osimage.Names(), "|"), Short: "Build an image from Debian packages, or a sample for simulated machines", Args: exactly(1, "what to build: "+strings.Join(osimage.Names(), ", ")),
-		Long: "Builds an image file that boots with BIOS and UEFI, from packages that this host's apt fetches. It\n" +
+		Long: "Builds an image file that boots with BIOS and UEFI, from Debian 12's packages, which apt fetches. It\n" +
 			"needs no node. tiny is a very small system for trying things out.\n\n" +
 			"sample needs no packages and no network. It holds no system, so it is for simulated machines only.",
 		Example: "  # For virtual or real machines\n  lpmos image build tiny\n  lpmos image import tiny.raw\n" +
