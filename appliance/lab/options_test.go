@@ -176,7 +176,7 @@ func TestMissingProgramsAreNamedOnce(t *testing.T) {
 	if err == nil {
 		t.Fatal("no error")
 	}
-	for _, want := range []string{"qemu-system-x86_64", ovmfVars, `apt-get install qemu-system-x86 ipxe-qemu ovmf dnsmasq-base"`} {
+	for _, want := range []string{"qemu-system-x86_64", ovmfVars, `apt-get install qemu-system-x86 ovmf dnsmasq-base"`} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("error lacks %q: %v", want, err)
 		}

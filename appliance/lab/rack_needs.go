@@ -18,7 +18,7 @@ type need struct {
 func needs(o Options) []need {
 	list := []need{{"ip", "iproute2"}}
 	if !o.Simulated {
-		list = append(list, need{qemuProgram, "qemu-system-x86"}, need{"/usr/lib/ipxe/qemu/pxe-virtio.rom", "ipxe-qemu"})
+		list = append(list, need{qemuProgram, "qemu-system-x86"}) // it brings the cards' boot ROMs, wherever the distribution keeps them
 	}
 	if slices.Contains(o.Firmware, "uefi") {
 		list = append(list, need{ovmfCode, "ovmf"}, need{ovmfVars, "ovmf"})
