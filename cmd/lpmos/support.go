@@ -45,7 +45,7 @@ func supportCommand(node *nodeFlags) *cobra.Command {
 		if err := cmd.Context().Err(); err != nil {
 			return err
 		}
-		file := r.CreatedAt.Format("lpmos-support-20060102-150405.json")
+		file := "lpmos-support-" + r.CreatedAt.Format("20060102-150405") + ".json"
 		if len(args) > 0 {
 			file = args[0]
 		}
