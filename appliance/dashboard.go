@@ -164,8 +164,8 @@ func (p *dashboardCert) read(now time.Time) (*tls.Certificate, error) {
 	return &cert, nil
 }
 
-// printWelcome tells the creator of a cluster how to sign in. The codes go only to out, because logs
-// are stored and forwarded.
+// printWelcome tells the creator of a cluster how to sign in. The codes go only to a terminal,
+// because logs are stored and forwarded.
 func printWelcome(ctx context.Context, m *cluster.Member, d *auth.Authenticator, dashboard string, out Welcome, log *slog.Logger) {
 	var users bool
 	m.View(func(s *fleet.State) { users = s.HasUsers() })
@@ -190,16 +190,19 @@ func printWelcome(ctx context.Context, m *cluster.Member, d *auth.Authenticator,
 	} else {
 		fmt.Fprintf(&b, "  dashboard    %s\n", dashboard)
 	}
+	// It is made even if it is not shown: scripts find its record in the audit of a new cluster.
 	code, _, err := d.NewSetupCode(ctx, fleet.LocalName)
 	if err != nil {
 		log.Warn("could not create a setup code", "err", err)
 		return
 	}
 	pause := "; "
-	if out.Person { // whose terminal may have 80 columns
-		pause = ";\n               "
+	if out.Person {
+		pause = ";\n               " // a terminal may have 80 columns
+		fmt.Fprintf(&b, "  setup code   %s\n               creates the first administrator, once, within %d minutes%slpmos setup-code prints another\n", code, int(auth.SetupLife.Minutes()), pause)
+	} else {
+		b.WriteString("  sign in      lpmos setup-code prints a code that creates the first administrator; lpmos login-link prints a one-time link\n")
 	}
-	fmt.Fprintf(&b, "  setup code   %s\n               creates the first administrator, once, within %d minutes%slpmos setup-code prints another\n", code, int(auth.SetupLife.Minutes()), pause)
 	fmt.Fprintf(&b, "  authority    %s\n               SHA-256 of the certificate authority's key%scompare it when a browser or lpmos login asks\n\n", trust.FingerprintOf(m.Identity.CA), pause)
 	if out.Person {
 		b.WriteString("Leave this running. The dashboard leads you to your first install, and so does\nlpmos --help in a second terminal. Without hardware, see lpmos lab --help.\n\n")

@@ -37,7 +37,7 @@ func Confine(cfg config.Config, log *slog.Logger) error {
 		if err := confine.Passable(cfg.DataDir, u); err != nil {
 			return err
 		}
-		log.Info("dropped root privileges", "user", u.UID, "capabilities", "net_bind_service,net_raw")
+		log.Info("dropped root privileges", "user", u.UID, "capabilities", confine.Held())
 	case cfg.User != "" && own.UID != u.UID:
 		return fmt.Errorf("user: this process runs as user %d and cannot become %s: start it as root or as that user, or leave user out", own.UID, u)
 	default:

@@ -38,12 +38,14 @@ type Host struct {
 	// CheckDir refuses a data directory that a node would not give to its user.
 	CheckDir func(dir string) error
 
-	node *running // set by lookForNode
+	node    *running // set by lookForNode
+	adopted bool     // the interfaces in Config are the running node's
 }
 
 // Checks returns the tree of all checks.
 func Checks(h *Host) []Check {
 	h.node = &running{}
+	h.adoptInterfaces()
 	return []Check{
 		{ID: "configuration", Look: h.configuration, Under: append([]Check{
 			{ID: "node", Look: h.lookForNode, Under: []Check{
@@ -107,6 +109,9 @@ func (h *Host) configuration(context.Context) Finding {
 		from = "as this node was started"
 	case h.File != "":
 		from = "read from " + h.File
+	}
+	if h.adopted {
+		return ok("%s; the interfaces are those that the running node was started with", from)
 	}
 	if len(h.Config.Interfaces) == 0 {
 		return warn("sudo lpmos up asks which network to serve; or name one: --interface NAME,mode=proxy",

@@ -10,10 +10,14 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"golang.org/x/sys/unix"
 )
+
+// nodePatience is how long a running node may take to answer.
+const nodePatience = 5 * time.Second
 
 // running is the node that is running on the data directory, if any.
 type running struct {
@@ -39,7 +43,7 @@ func (r *running) others() []api.Member {
 }
 
 func (h *Host) lookForNode(ctx context.Context) Finding {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, nodePatience)
 	defer cancel()
 	pid, err := listenerOf(ctx, h.Config.DataDir)
 	switch {
@@ -69,6 +73,29 @@ func (h *Host) lookForNode(ctx context.Context) Finding {
 		return warn("sudo systemctl restart lpmos, or stop it and run lpmos up", "%s is running (process %d) with version %s, but this is version %s", health.Node, pid, health.Version, h.Version)
 	}
 	return ok("%s is running (process %d), version %s", health.Node, pid, health.Version)
+}
+
+// adoptInterfaces takes the running node's interfaces if the configuration names none. The node may have
+// them from a flag or a variable that this process was not given.
+func (h *Host) adoptInterfaces() {
+	if h.Inside || h.ConfigErr != nil || len(h.Config.Interfaces) > 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), nodePatience)
+	defer cancel()
+	served, err := client.AtTheNode(h.Config.DataDir).Network(ctx)
+	if err != nil {
+		return // lookForNode says why
+	}
+	seen := map[string]bool{}
+	for _, i := range served.Interfaces {
+		// An interface is listed once for each of its networks, its own first.
+		if !seen[i.Name] {
+			h.Config.Interfaces = append(h.Config.Interfaces, config.Interface{Name: i.Name, Mode: i.Mode, Range: i.Range})
+		}
+		seen[i.Name] = true
+	}
+	h.adopted = len(seen) > 0
 }
 
 // listenerOf is the process that listens at a node's own socket.

@@ -67,7 +67,7 @@ func selfTest(ctx context.Context, inner []string) selfTested {
 	}
 	dir, err := os.MkdirTemp("", "lpmos-doctor-") // for its leases
 	if err != nil {
-		return selfTested{Broken: err.Error()}
+		return selfTested{Broken: "it needs a writable /tmp, or another folder in TMPDIR: " + err.Error()}
 	}
 	defer os.RemoveAll(dir)
 	ctx, cancel := context.WithTimeout(ctx, selfTestTime)

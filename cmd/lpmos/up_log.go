@@ -34,7 +34,7 @@ func logger(w io.Writer, cfg config.Config) (*slog.Logger, *slog.LevelVar) {
 	return slog.New(newRateLimited(h)), level
 }
 
-// recordsOnly reports whether programs collect the log, which is then no place for prose or a setup code.
+// recordsOnly reports whether programs collect the log, which is then no place for prose.
 func recordsOnly(w io.Writer, cfg config.Config) bool { return cfg.LogFormat == "json" || isJournal(w) }
 
 // logFailure makes the error that ends a node the last record of such a log, and keeps its exit code.

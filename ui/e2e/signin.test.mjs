@@ -28,7 +28,8 @@ before(async () => {
     node.stderr.on('data', (b) => { said += b; if (said.includes('node is ready')) ok(); });
   });
   base = /dashboard=(\S+)/.exec(said)[1] + '/';
-  code = /setup code +([0-9A-Z-]{23})/.exec(said)[1];
+  code = /[0-9A-Z-]{23}/.exec(lpmos('setup-code'))[0];
+  assert.doesNotMatch(said, /([0-9A-Z]{5}-){3}/, 'a setup code is not written into a log');
   assert.ok(!said.includes('#login='), 'a link that signs in is not written into a log');
 });
 after(async () => {

@@ -60,7 +60,7 @@ export const text = {
     oldLink: 'That link has been used or has expired. For a new one, run lpmos login-link on the node.',
     lost: 'No password? On the node, this prints a link that signs you in:',
     setUpTitle: 'Set up', setUp: 'Create the administrator account', nobody: 'There are no accounts yet.',
-    code: 'Setup code', codeHint: 'Printed when the node started. For a new one, run lpmos setup-code there.',
+    code: 'Setup code', codeHint: 'To get one, run lpmos setup-code on the node.',
     wrongCode: 'That code is wrong, has been used or has expired. For a new one, run lpmos setup-code on the node.',
     passwordHint: 'At least 12 characters. A few random words work well.',
   },

@@ -1,8 +1,10 @@
 package confine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 	"unsafe"
 
@@ -68,6 +70,23 @@ func Become(u User) error {
 		return fmt.Errorf("become %s: the capabilities are %+v, not %+v (%v)", u, left, set, err)
 	}
 	return CloseMemory()
+}
+
+// Held names those of Kept that this process has. A container may have been given fewer.
+func Held() string {
+	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	var have [2]unix.CapUserData
+	if err := unix.Capget(&header, &have[0]); err != nil {
+		return "unknown"
+	}
+	names := map[int]string{unix.CAP_NET_BIND_SERVICE: "net_bind_service", unix.CAP_NET_RAW: "net_raw"}
+	var held []string
+	for _, c := range Kept {
+		if have[0].Effective&(1<<c) != 0 {
+			held = append(held, names[c])
+		}
+	}
+	return cmp.Or(strings.Join(held, ","), "none")
 }
 
 // CloseMemory disables ptrace and core dumps, because this process holds keys.

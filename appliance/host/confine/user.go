@@ -40,7 +40,8 @@ func Find(name string) (User, error) {
 	}
 	found, err := user.Lookup(name)
 	var unknown user.UnknownUserError
-	if errors.As(err, &unknown) {
+	// A container may have no /etc/passwd at all.
+	if errors.As(err, &unknown) || errors.Is(err, os.ErrNotExist) {
 		id, notNumber := strconv.ParseUint(name, 10, 31)
 		switch {
 		case asked == "":
