@@ -15,9 +15,11 @@ export GOFLAGS += -trimpath
 export CGO_ENABLED ?= 0
 ASSETS   := images/bootimage/assets
 ARCHES   ?= amd64 arm64
+CLIENTS  ?= darwin/arm64 darwin/amd64 windows/amd64
 # Every file in a package has the time of the commit.
 SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || echo 1)
 PACK      = GO="$(GO)" SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) appliance/host/packaging/pack
+SIGN     := appliance/host/packaging/sign "$${KEY:-}"
 EXECS    ?= 10000000
 SIZE     ?= 100
 LAB_DIR  ?= build/rack
@@ -110,18 +112,26 @@ bmc-table: ## try the BMC drivers and the simulated BMC with other people's prog
 build/test-packages/root.tar: appliance/host/packaging/testdata/mkroot | build/tools/mkroot
 	$< $(@D)
 
+# Two versions, for an upgrade.
+build/test-packages/last/SHA256SUMS: TEST_VERSION := v0.0.1
+build/test-packages/next/SHA256SUMS: TEST_VERSION := v0.0.2
+build/test-packages/%/SHA256SUMS: bin/lpmos $(wildcard appliance/host/packaging/* appliance/host/packaging/packtool/*)
+	$(PACK) $(@D) $(TEST_VERSION) linux/$$($(GO) env GOHOSTARCH)
+
 build: bin/lpmos ## the node's binary, bin/lpmos, with the boot image in it
 
-packages: boot-image ## .deb, .rpm and tarball for amd64 and arm64, with an SBOM and sums, in build/packages
-	$(PACK) build/packages $(VERSION) $(ARCHES)
+packages: boot-image ## .deb, .rpm, tarball and container image for amd64 and arm64, clients for macOS and Windows, an SBOM and sums, in build/packages
+	$(PACK) build/packages $(VERSION) $(addprefix linux/,$(ARCHES)) $(CLIENTS)
 
-release: ## the packages of the tagged commit, built twice and compared, in build/release
+release: ## the packages of the tagged commit, built twice and compared, in build/release; KEY=FINGERPRINT or KEY=FILE signs them and adds an apt repository
+	@$(SIGN)
 	@test -z "$$(git status --porcelain)" || { echo "error: there are uncommitted changes; commit or remove them" >&2; exit 1; }
 	@git tag --points-at HEAD 'v[0-9]*.[0-9]*.[0-9]*' | grep -qxF '$(VERSION)' || { echo "error: this commit has no version; tag it: git tag -a v1.2.3" >&2; exit 1; }
 	@$(GO) run ./appliance/testkit/tier -check system
 	$(MAKE) --no-print-directory reproducible
 	rm -rf build/release && mv build/reproducible build/release
 	cd build/release && sha256sum -c SHA256SUMS
+	@$(SIGN) build/release
 
 agent: bin/lpmos-agent bin/lpmos-agent-arm64 ## the agent's binaries, bin/lpmos-agent and bin/lpmos-agent-arm64
 
