@@ -1,4 +1,4 @@
-//go:build journey && packages
+//go:build system
 
 package journey
 
@@ -17,6 +17,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab/sim"
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -24,6 +25,9 @@ import (
 // TestGoInstall installs the last commit as a Go user would, and deletes the clone. The node then builds
 // its boot image with the environment that sudo leaves, gives up root and installs machines.
 func TestGoInstall(t *testing.T) {
+	testkit.NeedRoot(t)
+	testkit.Need(t, "git", "gcc")
+	thisBuild(t) // fills build/cache
 	s := &site{T: t, began: time.Now()}
 	const installedIn = "LPMOS_TEST_INSTALLED"
 	if os.Getenv(installedIn) == "" {
@@ -33,7 +37,7 @@ func TestGoInstall(t *testing.T) {
 			GOBIN="$2" CGO_ENABLED=1 GOFLAGS=-trimpath go install -C clone ./cmd/lpmos
 			rm -rf clone; mkdir -p cache/lpmos
 			ln -s "$1"/build/cache cache/lpmos/packages; ln -s "$(go env GOCACHE)" cache/go-build
-			[ "$(go env GOROOT)" = /usr/local/go ] || ln -s "$(go env GOROOT)"/bin/go go`, repository(t), os.Getenv(installedIn)))
+			[ "$(go env GOROOT)" = /usr/local/go ] || ln -s "$(go env GOROOT)"/bin/go go`, testkit.Repository(t), os.Getenv(installedIn)))
 		s.say("go install is done")
 	}
 	isolated(t, func() {

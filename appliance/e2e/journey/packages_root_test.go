@@ -1,4 +1,4 @@
-//go:build journey && packages
+//go:build system
 
 package journey
 
@@ -14,22 +14,35 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 // debianRoot is a fresh Debian that systemd has booted. Its only network is a cable to the test's eth0.
-// What make test-packages has built is in /mnt.
+// build/test-packages is its /mnt.
 type debianRoot struct {
 	*site
 	dir, init string // init is the PID of its systemd
-	node      *client.Client
+}
+
+// packagesOf returns the folder with the packages of the version "last" (0.0.1) or "next" (0.0.2).
+func packagesOf(t *testing.T, version string) string {
+	t.Helper()
+	return filepath.Dir(testkit.Made(t, "build/test-packages/"+version+"/SHA256SUMS"))
+}
+
+// needDebian prepares for bootDebian, while the test still reaches a mirror.
+func needDebian(t *testing.T) {
+	t.Helper()
+	testkit.NeedRoot(t)
+	testkit.Need(t, "systemd-nspawn", "mmdebstrap")
+	testkit.Made(t, "build/test-packages/root.tar")
 }
 
 func bootDebian(t *testing.T) *debianRoot {
 	d := &debianRoot{site: &site{T: t, began: time.Now()}, dir: t.TempDir()}
-	d.node = client.AtTheNode(d.dir + "/var/lib/lpmos")
-	d.hosts = []*host{{Client: d.node}}
-	built := filepath.Join(repository(t), "build/test-packages")
+	d.hosts = []*host{{Client: client.AtTheNode(d.dir + "/var/lib/lpmos")}}
+	built := filepath.Join(testkit.Repository(t), "build/test-packages")
 	d.must(shell(`tar -C "$1" --numeric-owner -xf "$2"/root.tar; cp "$3" "$1"/root/tiny.raw; touch "$1"/test-root`, d.dir, built, tinyImage(t)))
 
 	nspawn := exec.Command("systemd-nspawn", "--boot", "--directory", d.dir, "--machine", fmt.Sprint("packages-", os.Getpid()),
@@ -56,9 +69,14 @@ func bootDebian(t *testing.T) *debianRoot {
 		}
 		return err
 	})
-	d.must(shell(`ip link set lo up; ip link add eth0 up type veth peer name eno1 netns "$1"; ip addr add 10.0.0.2/24 dev eth0
-		nsenter -t "$1" -n sh -ec 'ip addr add 10.0.0.1/24 dev eno1; ip link set eno1 up'`, d.init))
+	d.cableTo(d.init)
 	return d
+}
+
+// cableTo connects the test's eth0 with an eno1 in the network of a process.
+func (s *site) cableTo(pid string) {
+	s.must(shell(`ip link set lo up; ip link add eth0 up type veth peer name eno1 netns "$1"; ip addr add 10.0.0.2/24 dev eth0
+		nsenter -t "$1" -n sh -ec 'ip addr add 10.0.0.1/24 dev eno1; ip link set eno1 up; ip link set lo up'`, pid))
 }
 
 // try runs a script in the root. The scripts delete things, so each first checks where it is.

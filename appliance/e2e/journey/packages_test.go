@@ -1,4 +1,4 @@
-//go:build journey && packages
+//go:build system
 
 package journey
 
@@ -30,6 +30,9 @@ const (
 // TestPackages takes one host through the life of each kind of package, as docs/install.md and
 // docs/upgrade.md describe it. Each part leaves the host clean for the next.
 func TestPackages(t *testing.T) {
+	needDebian(t)
+	packagesOf(t, "last")
+	packagesOf(t, "next")
 	isolated(t, func() {
 		d := bootDebian(t)
 		d.lifeOfTheDeb()
@@ -98,9 +101,9 @@ func (d *debianRoot) lifeOfTheRPM() {
 
 // installMachine installs machine number n, which waits at its first write until meanwhile has returned.
 // Afterwards the node has to know of this install and of the n before it.
-func (d *debianRoot) installMachine(n int, meanwhile func()) {
-	d.Helper()
-	ctx, cancel := context.WithTimeout(d.Context(), 5*time.Minute)
+func (s *site) installMachine(n int, meanwhile func()) {
+	s.Helper()
+	ctx, cancel := context.WithTimeout(s.Context(), 5*time.Minute)
 	var machine sync.WaitGroup
 	defer machine.Wait()
 	defer cancel()
@@ -108,7 +111,7 @@ func (d *debianRoot) installMachine(n int, meanwhile func()) {
 	defer release()
 	writing, ended := make(chan struct{}), make(chan error, 1)
 	begin := sync.OnceFunc(func() { close(writing) })
-	o := sim.Options{Device: "eth0", Dir: d.TempDir(), First: n, Machines: 1, Install: 1, Quick: true, Approve: (&load{site: d.site}).approve, Say: d.say,
+	o := sim.Options{Device: "eth0", Dir: s.TempDir(), First: n, Machines: 1, Install: 1, Quick: true, Approve: (&load{site: s}).approve, Say: s.say,
 		BeforeWrite: func(string) { begin(); <-held.Done() }}
 	machine.Go(func() {
 		_, err := sim.Run(ctx, o)
@@ -117,24 +120,24 @@ func (d *debianRoot) installMachine(n int, meanwhile func()) {
 	select {
 	case <-writing:
 	case err := <-ended:
-		d.Fatalf("machine %d never wrote to its disk: %v", n, err)
+		s.Fatalf("machine %d never wrote to its disk: %v", n, err)
 	}
 	meanwhile()
 	release()
-	d.must(<-ended)
+	s.must(<-ended)
 	// Simulated machines leave their addresses on the card.
-	d.must(shell("ip addr flush dev eth0; ip addr add 10.0.0.2/24 dev eth0"))
+	s.must(shell("ip addr flush dev eth0; ip addr add 10.0.0.2/24 dev eth0"))
 
-	tasks, err := d.node.Tasks(ctx, client.TaskFilter{})
+	tasks, err := s.hosts[0].Tasks(ctx, client.TaskFilter{})
 	if err != nil || len(tasks) != n+1 {
-		d.Fatalf("the node knows %d installs, want %d: %v", len(tasks), n+1, err)
+		s.Fatalf("the node knows %d installs, want %d: %v", len(tasks), n+1, err)
 	}
 	for _, t := range tasks {
 		if t.Status != wire.StatusCompleted || t.Generation != 1 {
-			d.Fatalf("the install of %s is %s after %d attempts", t.TargetMAC, t.Status, t.Generation)
+			s.Fatalf("the install of %s is %s after %d attempts", t.TargetMAC, t.Status, t.Generation)
 		}
 	}
-	d.say("machine %d is installed", n)
+	s.say("machine %d is installed", n)
 }
 
 // useOwnKey gives the dashboard a key that only root and the service can read.
