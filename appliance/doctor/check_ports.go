@@ -20,6 +20,11 @@ func (n *network) udpPort(port int) func(context.Context) Finding {
 		if n.h.has("udp", port) {
 			return n.h.port("udp", port, nil) // opening a shared port could steal a machine's packet
 		}
+		shared := n.in.Mode == netboot.ModeProxy && port != 69
+		if shared && n.h.node.socketsHidden() {
+			// It would open, and so look free.
+			return skip("cannot see whether the running node holds UDP port %d: that needs root with cap_sys_ptrace", port)
+		}
 		f := n.h.port("udp", port, netboot.TryPort(ctx, n.in, port))
 		if f.Verdict == Fail && port == 67 && n.in.Mode == netboot.ModeProxy {
 			f.Fix = "let it share the port: bind-interfaces in dnsmasq's configuration, then sudo systemctl restart dnsmasq"
@@ -78,6 +83,12 @@ func (h *Host) has(network string, port int) bool {
 		return h.node.runs // it opens all ports before it serves
 	}
 	return h.node.pid != 0 && slices.ContainsFunc(netboot.Holders(network, port), func(o netboot.Holder) bool { return o.PID == h.node.pid })
+}
+
+// socketsHidden reports whether this process may not see what the node has open, as in a container.
+func (r *running) socketsHidden() bool {
+	_, err := os.Readlink(fmt.Sprintf("/proc/%d/fd/0", r.pid))
+	return errors.Is(err, os.ErrPermission)
 }
 
 // port judges the result of opening a port, which the running node may already hold.

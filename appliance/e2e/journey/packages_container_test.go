@@ -176,6 +176,12 @@ func TestContainerOfTheProgramAlone(t *testing.T) {
 			t.Errorf("the log has a code:\n%s", log)
 		}
 
+		// A proxy shares its ports, so the doctor could open them and take them for free.
+		stop = c.start("up", "--interface", "eno1,mode=proxy")
+		report, _ = c.command("doctor").CombinedOutput()
+		c.wantIn(string(report), "skip eno1 port-67", "skip eno1 port-4011", "ok   eno1 port-69")
+		stop()
+
 		// Podman does not give this one by default.
 		c.service.Capabilities = slices.DeleteFunc(c.service.Capabilities, func(name string) bool { return name == "NET_RAW" })
 		said, err := c.command("up", "--interface", containerNetwork).CombinedOutput()
