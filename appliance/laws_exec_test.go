@@ -12,10 +12,10 @@ import (
 )
 
 // starters are the packages that may start programs: the virtual rack, what builds
-// or prepares images, the benches, the control of the service, and doctor, which reads the firewall's rules for whoever calls it.
+// or prepares images, the benches, the tests' kit, the control of the service, and doctor, which reads the firewall's rules for whoever calls it.
 // A serving node uses none of them: under appliance/host/confine it can start nothing, so its doctor skips
 // those checks.
-var starters = []string{"appliance/lab", "appliance/lab/netns", "appliance/bench/rack", "appliance/bench/raft", "appliance/doctor", "appliance/host/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/prepare", "images/imagetest", "images/bootimage/builder"}
+var starters = []string{"appliance/lab", "appliance/lab/netns", "appliance/testkit", "appliance/testkit/tier", "appliance/bench/rack", "appliance/bench/raft", "appliance/doctor", "appliance/host/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/prepare", "images/imagetest", "images/bootimage/builder"}
 
 // inImage is the one file that starts a shell: the image's own, in its chroot, with a constant script.
 const inImage = "images/prepare/chroot.go"
@@ -79,6 +79,9 @@ func TestNothingStartsAShell(t *testing.T) {
 						if pkg+"/"+name == inImage && word == "/bin/sh" {
 							continue
 						}
+						if pkg == "appliance/testkit/tier" && word == "-c" { // of go test
+							continue
+						}
 						if slices.Contains([]string{"sh", "bash", "dash", "env", "busybox", "-c", "-lc"}, filepath.Base(word)) {
 							t.Errorf("%s starts %q", at, word)
 						}
@@ -136,12 +139,12 @@ func TestNoTemplates(t *testing.T) {
 
 // An archive is never unpacked into files. images reads the one disk out of it, and
 // uses the names in it for messages only, which its own test checks. A boot image is read in place,
-// and a spreadsheet in memory.
+// and a spreadsheet in memory. packtool only writes one.
 func TestNoArchiveIsUnpacked(t *testing.T) {
 	t.Parallel()
 	for pkg, p := range packages(t) {
 		for _, never := range []string{"archive/tar", "archive/zip"} {
-			if slices.Contains(p.Imports, never) && !slices.Contains(starters, pkg) && !slices.Contains([]string{"images", "images/bootimage", "ui/hostlist"}, pkg) {
+			if slices.Contains(p.Imports, never) && !slices.Contains(starters, pkg) && !slices.Contains([]string{"images", "images/bootimage", "ui/hostlist", "appliance/host/packaging/packtool"}, pkg) {
 				t.Errorf("%s imports %s: say here how a name in it is kept from leading out, and test that", pkg, never)
 			}
 		}

@@ -8,8 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"os/exec"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -31,20 +29,15 @@ func labSSH(dir *string) *cobra.Command {
 			if _, err := lab.NewClient(*dir).State(cmd.Context()); err != nil {
 				return err
 			}
-			ssh, err := exec.LookPath("ssh")
-			if err != nil {
-				return &hinted{errors.New("this host has no ssh"), "sudo apt-get install openssh-client"}
-			}
 			self, err := os.Executable()
 			if err != nil {
 				return err
 			}
-			// ssh expands % in this command, and then gives it to a shell.
-			proxy := strings.ReplaceAll(singleQuoted(self)+" lab connect --dir "+singleQuoted(*dir), "%", "%%") + " '%h' %p"
-			// A shared connection could be one to a real host of the same address.
-			options := []string{"ssh", "-o", "ProxyCommand=" + proxy, "-o", "ControlPath=none",
-				"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR"}
-			return syscall.Exec(ssh, append(options, args...), os.Environ())
+			ssh, err := lab.SSHCommand(singleQuoted(self) + " lab connect --dir " + singleQuoted(*dir))
+			if err != nil {
+				return err
+			}
+			return syscall.Exec(ssh[0], append(ssh, args...), os.Environ())
 		}}
 	cmd.Flags().SetInterspersed(false)
 	return cmd
