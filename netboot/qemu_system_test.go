@@ -543,7 +543,10 @@ func TestRealFirmwareStalls(t *testing.T) {
 				t.Cleanup(func() { w.run("nft", "delete table ip closed") })
 			}
 			w.start(s)
-			c.machine.mac = macA // and no disk, whose iPXE would ask the node anew and end the stall
+			c.machine.mac, c.machine.disk = macA, uefiDisk(t, c.machine)
+			if c.machine.http {
+				c.machine.disk = biosDisk(t) // UEFI cannot start it; the other's iPXE would netboot and end the stall
+			}
 			defer s.logBoot(t, macA, time.Now())
 			console, _ := w.power(c.machine)
 			awaitGuest(t, console, func() error {
