@@ -175,7 +175,7 @@ func TestASlowNodeIsPassedOver(t *testing.T) {
 		_, digest := s.imported(0, raw)
 		s.nodes[1].fault = func(w http.ResponseWriter, r *http.Request) bool {
 			w.Header().Set("Content-Length", "1000")
-			w.Write([]byte("so far"))
+			_, _ = w.Write([]byte("so far"))
 			w.(http.Flusher).Flush()
 			<-r.Context().Done()
 			return true

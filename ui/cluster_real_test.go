@@ -184,7 +184,7 @@ func TestRealNodeCutOff(t *testing.T) {
 			t.Fatal(err)
 		}
 		body, err := io.ReadAll(res.Body)
-		res.Body.Close()
+		_ = res.Body.Close()
 		if err != nil || res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") == "" || !strings.Contains(string(body), "nothing was done") {
 			t.Errorf("it answered %d %v %s (%v)", res.StatusCode, res.Header, body, err)
 		}

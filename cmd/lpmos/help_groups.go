@@ -43,7 +43,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 	},
 	"lpmos lab": {
 		{"Run a rack", "up sim status"},
-		{"Switch its machines", "on off reset bmc"},
+		{"Use its machines", "on off reset ssh bmc"},
 		{"Make its nodes fail", "kill pause cut heal"},
 	},
 }

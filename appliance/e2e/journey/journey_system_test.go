@@ -117,7 +117,7 @@ func fill(t *testing.T, path string, size int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	block := bytes.Repeat([]byte("not to be erased "), 1<<16)
 	for at := int64(0); at < size; at += 64 << 20 { // a block every 64 MiB keeps the file sparse
 		if _, err := f.WriteAt(block[:min(int64(len(block)), size-at)], at); err != nil {
