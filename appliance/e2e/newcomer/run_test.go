@@ -19,7 +19,7 @@ func TestMakeRunOnDebian13(t *testing.T) { makeRun(t, "trixie") }
 // untouched prints what a guest has to leave alone. D-Bus starts some of systemd's own services on demand.
 const untouched = `
 systemctl list-unit-files --state=enabled --no-legend
-systemctl --global list-unit-files --state=enabled --no-legend
+systemctl --global list-unit-files --state=enabled --no-legend | sort # alone, it fails if there are none
 systemctl list-units --type=service --state=running --no-legend --plain | cut -d' ' -f1 | grep -vE '^(systemd-|console-getty)'
 ls /boot/initrd.img-* /etc/grub.d/10_linux
 find /boot /etc/grub.d -printf '%p %T@\n' -type f -exec sha256sum {} \; | sort`
