@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"go.etcd.io/bbolt"
 
@@ -145,11 +146,16 @@ func TestDamageIsToldAndNeverServed(t *testing.T) {
 
 func TestAnOlderSnapshotServesWhileTheLogReachesBack(t *testing.T) {
 	t.Parallel()
+	consensustest.Bubble(t, olderSnapshotServes)
+}
+
+func olderSnapshotServes(t *testing.T) {
 	cfg := consensustest.Config(t.TempDir())
 	cfg.SnapshotBytes, cfg.TrailingEntries = 2048, 10000
 	n := consensustest.Open(t, cfg)
 	for i := range 60 {
 		consensustest.Propose[*fleet.Node](t, n, putNode(fmt.Sprint("node-", i)))
+		synctest.Wait() // writes during a slow snapshot could outgrow the tail that the log keeps
 	}
 	testkit.Until(t, "two snapshots", func() bool {
 		found, err := filepath.Glob(filepath.Join(cfg.Dir, "snapshots", "*", "meta.json"))
