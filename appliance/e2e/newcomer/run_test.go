@@ -58,8 +58,11 @@ func makeRun(t *testing.T, release string) {
 	})
 
 	term.press("\x03")
-	testkit.Wait{Every: time.Second}.Until(t, "Ctrl-C ends everything", func() bool {
-		return term.hasEnded() && h.run("root", "pgrep 'lpmos|qemu|make|sudo' || true") == ""
+	testkit.Until(t, "Ctrl-C ends the command", term.hasEnded)
+	ours := regexp.MustCompile(`lpmos|qemu|make|sudo|run-rack`)
+	processes := func() string { return h.run("root", "ps -eo pid,stat,comm") }
+	testkit.Wait{Every: time.Second, Explain: processes}.Until(t, "nothing of it is left", func() bool {
+		return !ours.MatchString(processes())
 	})
 	changes := cmp.Diff(before, h.run("root", untouched))
 	if changes != "" {
