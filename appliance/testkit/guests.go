@@ -13,29 +13,74 @@ import (
 // Guests waits until the host has a core for each of n emulated machines, and keeps those cores until the
 // test ends. All test processes of a user share them. A test with more guests than there are cores gets
 // them all. A test calls it once, and its subtests then do not: they would wait for their own parent.
+//
+// Guests often wait for minutes, so a core that stays idle is given out a second time.
 func Guests(t testing.TB, n int) {
 	t.Helper()
 	Slow(t)
-	admit(t, filepath.Join(os.TempDir(), fmt.Sprint("lpmos-cores-", os.Getuid())), runtime.NumCPU(), n)
+	dir := filepath.Join(os.TempDir(), fmt.Sprint("lpmos-cores-", os.Getuid()))
+	host{dir, runtime.NumCPU(), idleTime}.admit(t, n)
 }
 
-// admit takes cores as locks on files, which the kernel gives back however a test ends.
-func admit(t testing.TB, dir string, cores, n int) {
+// host has two seats for each core. They are locks on files, which the kernel gives back however a test ends.
+type host struct {
+	dir   string
+	cores int
+	idle  func() time.Duration // summed over the cores, since any fixed moment
+}
+
+// idleWindow is long enough for the test that was admitted last to start its guests.
+const idleWindow = 5 * time.Second
+
+func (h host) admit(t testing.TB, guests int) {
 	t.Helper()
-	// One test gathers cores at a time, or two could each hold half of what they need.
-	queue := lock(t, filepath.Join(dir, "queue"))
+	// One test looks for seats at a time, so small ones cannot overtake a large one for ever.
+	queue := lock(t, filepath.Join(h.dir, "queue"))
 	defer func() { _ = queue.Close() }()
-	wanted := min(n, cores)
-	for core := 0; wanted > 0; core = (core + 1) % cores {
-		f := openLock(t, filepath.Join(dir, fmt.Sprint(core)))
-		if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
-			_ = f.Close()
-			time.Sleep(20 * time.Millisecond)
+	wanted := min(guests, h.cores)
+	since, idleBefore := time.Now(), h.idle()
+	for !h.take(t, wanted, h.cores) {
+		time.Sleep(100 * time.Millisecond)
+		if time.Since(since) < idleWindow {
 			continue
 		}
-		t.Cleanup(func() { _ = f.Close() })
-		wanted--
+		halfACoreWasIdle := h.idle()-idleBefore > time.Since(since)/2
+		if halfACoreWasIdle && h.take(t, wanted, 0) {
+			return
+		}
+		since, idleBefore = time.Now(), h.idle()
 	}
+}
+
+// take takes the wanted seats if that leaves the spare ones free, and otherwise none.
+func (h host) take(t testing.TB, wanted, spare int) bool {
+	t.Helper()
+	var free []*os.File
+	for seat := range 2 * h.cores {
+		f := openLock(t, filepath.Join(h.dir, fmt.Sprint(seat)))
+		if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+			_ = f.Close()
+			continue
+		}
+		free = append(free, f)
+	}
+	enough := len(free) >= wanted+spare
+	for i, f := range free {
+		if enough && i < wanted {
+			t.Cleanup(func() { _ = f.Close() })
+		} else {
+			_ = f.Close()
+		}
+	}
+	return enough
+}
+
+// idleTime is zero on a host that does not tell, which then counts as busy.
+func idleTime() time.Duration {
+	var up, idle float64
+	text, _ := os.ReadFile("/proc/uptime")
+	_, _ = fmt.Sscan(string(text), &up, &idle)
+	return time.Duration(idle * float64(time.Second))
 }
 
 // lock waits for a file's lock, which lasts until the file is closed.

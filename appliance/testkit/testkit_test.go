@@ -50,24 +50,46 @@ func TestAWaitLastsWhileThereIsProgress(t *testing.T) {
 
 func TestGuestsWaitForCores(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dir := t.TempDir()
+		busy := host{t.TempDir(), 2, func() time.Duration { return 0 }}
 		small := []*standIn{{TB: t}, {TB: t}}
 		for _, s := range small {
-			admit(s, dir, 2, 1)
+			busy.admit(s, 1)
 		}
 		var admitted atomic.Bool
 		go func() {
-			admit(t, dir, 2, 5)
+			busy.admit(t, 5)
 			admitted.Store(true)
 		}()
 		for i, s := range small {
-			time.Sleep(time.Second) // of the bubble's clock
+			time.Sleep(3 * idleWindow) // of the bubble's clock
 			if admitted.Load() {
 				t.Errorf("five guests were admitted to %d free cores of 2", i)
 			}
 			s.end()
 		}
 		Until(t, "five guests get both cores", admitted.Load)
+	})
+}
+
+func TestAnIdleCoreIsGivenOutTwiceAndNoMore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		idle := host{t.TempDir(), 1, func() time.Duration { return time.Since(began) }}
+		first := &standIn{TB: t}
+		idle.admit(first, 1)
+		var later atomic.Int32
+		go func() {
+			for range 2 {
+				idle.admit(t, 1)
+				later.Add(1)
+			}
+		}()
+		time.Sleep(5 * idleWindow) // of the bubble's clock
+		if later.Load() != 1 {
+			t.Errorf("%d guests have joined the first on its core, want 1", later.Load())
+		}
+		first.end()
+		Until(t, "the third guest gets the first one's seat", func() bool { return later.Load() == 2 })
 	})
 }
 

@@ -46,7 +46,7 @@ func (r *runner) runAll(ctx context.Context, jobs []job) error {
 		return err
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(runtime.NumCPU() + 1) // one is usually waiting
+	group.SetLimit(runtime.NumCPU() + 2) // some are usually waiting
 	builds := map[program]func() (string, error){}
 	for i, j := range jobs {
 		if builds[j.program] == nil {
