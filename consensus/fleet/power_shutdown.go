@@ -29,6 +29,12 @@ func (p Power) AwaitsReading() bool {
 	return p.Shutdown == ShutdownPossible && p.State == PowerOn
 }
 
+// StaysInDoubt reports whether the reading that a restore calls for will not come without a person,
+// because a refused password is not tried again.
+func (p Power) StaysInDoubt() bool {
+	return p.Shutdown == ShutdownPossible && p.Problem.Is(ProblemPassword)
+}
+
 // noteReading follows the machine on its way down and up again.
 func (m *Machine) noteReading(at time.Time) {
 	p := &m.Power

@@ -43,6 +43,7 @@ func unverifiedText(m *fleet.Machine) string {
 func withPower(m *fleet.Machine, t *fleet.Task, phase Phase, text string) (Phase, string) {
 	r, writing := m.Power.Request, t != nil && t.Status == wire.StatusInstalling
 	needed := m.NeedsNetboot(t)
+	idle := phase == PhaseExpected || phase == PhaseDiscovered || phase == PhaseInstalled || phase == PhaseErased
 	switch {
 	case t.IsErasing() && m.IsOff():
 		return PhaseWaiting, "it went off while its disks were being erased; power it on, and the erase goes on"
@@ -53,6 +54,8 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase Phase, text string) (Phase
 		return PhaseFailed, failureText(m.Power)
 	case r.Switches() && (r.For == "" || needed):
 		text = r.Doing()
+	case m.Power.StaysInDoubt() && (idle || needed):
+		return PhaseWaiting, "it may be off since the restore, and its BMC cannot be asked: " + m.Power.Problem.Text
 	case needed && m.IsOff():
 		return PhaseWaiting, "off; power it on to continue"
 	case needed && m.NextBoot == nil && (t.Status != wire.StatusApproved || m.AgentDone):

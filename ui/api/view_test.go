@@ -149,3 +149,21 @@ func TestTheListKnowsWhoIsQueued(t *testing.T) {
 		}
 	}
 }
+
+func TestAMachineWaitsForAPersonIfARefusedPasswordHidesItsPowerAfterARestore(t *testing.T) {
+	for _, c := range []struct {
+		shutdown fleet.Shutdown
+		problem  string
+		waits    bool
+	}{
+		{fleet.ShutdownPossible, fleet.ProblemPassword, true},
+		{fleet.ShutdownPossible, fleet.ProblemTimeout, false}, // it is asked again
+		{fleet.NoShutdown, fleet.ProblemPassword, false},
+	} {
+		m := &fleet.Machine{Power: fleet.Power{Shutdown: c.shutdown, Problem: &fleet.PowerProblem{Kind: c.problem}}}
+		phase, text := machinePhase(m, nil, nil)
+		if (phase == PhaseWaiting) != c.waits {
+			t.Errorf("%+v: %s, %q", c, phase, text)
+		}
+	}
+}
