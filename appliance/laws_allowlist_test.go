@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/pin"
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -62,7 +63,7 @@ func TestWhatIsNotOnTheListIsRefused(t *testing.T) {
 			func(v string) bool { return netboot.ValidateKernelArgs(v) == nil }},
 		{"characters of a MAC", "52:54:00:00:00:01", []string{"52:54:00:00:00:0g", "52:54:00:00:00", "${netX/mac}", ""},
 			func(v string) bool { _, ok := netboot.ParseMAC(v); return ok }},
-		{"a host name", "web-1", []string{"web_1", "-web", "web\n", "web;reboot", "${HOST}", ""}, fleet.ValidHostname},
+		{"a host name", "web-1", []string{"web_1", "-web", "web\n", "web;reboot", "${HOST}", ""}, plain.ValidHostname},
 		{"sectors of an image", "512", []string{"520", "0", "1024"}, func(v string) bool {
 			return manifest(func(m *wire.Manifest) {
 				if err := json.Unmarshal([]byte(v), &m.SectorBytes); err != nil {

@@ -50,7 +50,7 @@ var readPackages = sync.OnceValues(func() (map[string]*build.Package, error) {
 
 // room is the part of the house a package belongs to.
 func room(pkg string) string {
-	for _, r := range []string{".", "cmd/lpmos-agent", "cmd", "appliance/agents", "appliance/testkit", "appliance", "netboot", "agent/wire", "agent/disk", "agent",
+	for _, r := range []string{".", "cmd/lpmos-agent", "cmd", "appliance/agents", "appliance/testkit", "appliance", "netboot", "agent/plain", "agent/wire", "agent/disk", "agent",
 		"images", "ui", "consensus/consensustest", "consensus/fleet", "consensus"} {
 		if pkg == r || strings.HasPrefix(pkg, r+"/") {
 			return r
@@ -59,7 +59,7 @@ func room(pkg string) string {
 	return ""
 }
 
-// arrows are the rooms each room may import, beside itself. They run down only,
+// arrows are the rooms each room may import, beside itself and the leaf agent/plain. They run down only,
 // and rooms on one floor do not know each other.
 var arrows = map[string][]string{
 	"cmd":                     {"appliance", "netboot", "appliance/agents", "images", "ui", "consensus", "consensus/fleet", "agent/wire", "agent/disk", "agent"},
@@ -75,6 +75,7 @@ var arrows = map[string][]string{
 	"cmd/lpmos-agent":         {"agent", "agent/wire", "agent/disk"},
 	"agent":                   {"agent/wire", "agent/disk"},
 	"agent/disk":              {},
+	"agent/plain":             {},
 	"agent/wire":              {},
 }
 
@@ -93,7 +94,7 @@ func TestArrowsRunDownOnly(t *testing.T) {
 				continue
 			}
 			arrowsSeen++
-			if to := room(inside); to != from && !slices.Contains(arrows[from], to) {
+			if to := room(inside); to != from && to != "agent/plain" && !slices.Contains(arrows[from], to) {
 				t.Errorf("%s imports %s: %s may import %v only", pkg, inside, from, arrows[from])
 			}
 		}

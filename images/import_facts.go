@@ -89,7 +89,7 @@ func fits(r io.ReaderAt, t *disk.Table, size int64, facts *wire.ImageFacts) erro
 	if _, err := io.ReadFull(io.NewSectionReader(r, 0, int64(len(head))), head); err != nil {
 		return err
 	}
-	const room = 8 << 20 // what fleet.SeedBytes asks of a disk
+	const room = 8 << 20 // what planning.SeedBytes asks of a disk
 	target := (size+room+1<<20-1)>>20<<20 + 1<<20
 	w := disk.Target{Size: target, Image: size, Seed: int64(wire.SeedStart(uint64(target), t.Kind, t.Sector))}
 	_, err := disk.Fit(head, t, w)

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -197,7 +198,7 @@ func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 			hostname, _, _ = strings.Cut(form.Get("hostname"), ".") // some systems send their FQDN
 		}
 	}
-	if !fleet.ValidHostname(hostname) {
+	if !plain.ValidHostname(hostname) {
 		hostname = ""
 	}
 	ip, _, _ := net.SplitHostPort(r.RemoteAddr)

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // FastBootWatcher looks for signs of life of machines that have yet to be heard after a fast boot. The
@@ -114,7 +115,7 @@ func (w *FastBootWatcher) find(ctx context.Context, m unheard) fleet.Finding {
 		return found
 	}
 	// A node that could not listen, or not record what it heard, gives the machine its time anew.
-	due := latest(m.SilentAt(), latest(since, w.listening).Add(fleet.FastBootSilence))
+	due := latest(m.SilentAt(), latest(since, w.listening).Add(planning.FastBootSilence))
 	switch {
 	case time.Now().Before(due):
 		return ""

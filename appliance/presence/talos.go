@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 const (
@@ -97,7 +98,7 @@ func (w *TalosWatcher) list(now time.Time, withStale bool) (systems []awaited) {
 func (w *TalosWatcher) answers(ctx context.Context, addr netip.Addr) bool {
 	ctx, cancel := context.WithTimeout(ctx, knockTime)
 	defer cancel()
-	conn, err := w.Dial(ctx, "tcp", netip.AddrPortFrom(addr, fleet.TalosPort).String())
+	conn, err := w.Dial(ctx, "tcp", netip.AddrPortFrom(addr, planning.TalosPort).String())
 	if err != nil {
 		return false
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -50,7 +50,7 @@ func (f *discoverFlags) store(cmd *cobra.Command, node *nodeFlags, c *client.Cli
 // selectionOf is a filter for new machines that needs no quotes in a shell.
 func selectionOf(labels map[string]string) string {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		if labels[key] != "" && fleet.ValidName(key) && fleet.ValidName(labels[key]) {
+		if labels[key] != "" && plain.ValidName(key) && plain.ValidName(labels[key]) {
 			return key + "=" + labels[key]
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/catalog"
 	"github.com/lpmos/lpmos/ui/api"
@@ -149,7 +150,7 @@ func buildState(e api.CatalogEntry, img api.CatalogImage) string {
 // a checksum, which is given for a file. A folder does not: many keep their Talos files in one named talos.
 func (in *importing) mayBeInCatalog(from string) bool {
 	hasChecksum := in.sums != "" || in.order.SHA256 != "" || in.order.SHA512 != ""
-	if hasChecksum || !fleet.ValidName(from) {
+	if hasChecksum || !plain.ValidName(from) {
 		return false
 	}
 	info, err := os.Stat(from)

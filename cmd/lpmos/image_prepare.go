@@ -14,7 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 	"github.com/lpmos/lpmos/images/prepare"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/textfile"
@@ -79,13 +80,13 @@ func (p *preparing) readFlags() error {
 		return &usageError{errors.New("say what to prepare the image for: --mirror, --data or --var")}
 	case p.out != "" && p.as != "":
 		return &usageError{errors.New("give --as for an image of the cluster or --out for a file, not both")}
-	case p.as != "" && !fleet.ValidName(p.as):
+	case p.as != "" && !plain.ValidName(p.as):
 		return &usageError{fmt.Errorf("--as %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.as)}
 	case p.rootSize != "" && !p.Var:
 		return &usageError{errors.New("--root-size needs --var; without it the root grows to the end of the disk")}
 	}
 	if p.rootSize != "" {
-		n, ok := fleet.ParseSize(strings.ToLower(p.rootSize))
+		n, ok := settings.ParseSize(strings.ToLower(p.rootSize))
 		if !ok || n == 0 || n > 1<<50 {
 			return &usageError{fmt.Errorf("--root-size %q: write a size such as 16GB or 20GiB", p.rootSize)}
 		}
@@ -105,7 +106,7 @@ func (p *preparing) readFlags() error {
 }
 
 func (p *preparing) byName(cmd *cobra.Command, node *nodeFlags, args []string) error {
-	if !fleet.ValidName(args[0]) {
+	if !plain.ValidName(args[0]) {
 		return &usageError{fmt.Errorf("%q is not the name of an image; to prepare a file, give --out too", args[0])}
 	}
 	return node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // done reports an action that has no result. what is also the JSON key.
@@ -103,6 +103,6 @@ func when(t time.Time) string {
 	return t.Local().Format("2006-01-02 15:04:05")
 }
 
-func size(n uint64) string { return fleet.Bytes(n) }
+func size(n uint64) string { return plain.Bytes(n) }
 
 func joinWords(parts ...string) string { return strings.TrimSpace(strings.Join(parts, " ")) }

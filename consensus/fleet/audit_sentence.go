@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // wording turns facts into sentences. Its templates are text with these marks:
@@ -135,7 +137,7 @@ func (w *wording) format(value any, name, format string) string {
 	text := w.text(value)
 	if noun, isCount := strings.CutPrefix(format, "#"); isCount {
 		n, _ := strconv.Atoi(text)
-		return howMany(n, noun)
+		return plain.Count(n, noun)
 	}
 	if name == "by" {
 		return who(text)
@@ -150,7 +152,7 @@ func (w *wording) format(value any, name, format string) string {
 	case "and":
 		return strings.Join(w.texts(value), " and ")
 	case "disks":
-		return namedDisks(w.texts(value))
+		return plain.Disks(w.texts(value))
 	case ";":
 		return strings.Join(w.texts(value), "; ")
 	case "word": // one of a few values, whose wording is the phrase name.value
@@ -161,10 +163,10 @@ func (w *wording) format(value any, name, format string) string {
 		return quoteOrNone(text)
 	case "bytes":
 		n, _ := strconv.ParseUint(text, 10, 64)
-		return Bytes(n)
+		return plain.Bytes(n)
 	case "minutes":
 		d, _ := time.ParseDuration(text)
-		return minutes(d)
+		return plain.Minutes(d)
 	case "elapsed":
 		d, _ := time.ParseDuration(text)
 		return elapsed(d)

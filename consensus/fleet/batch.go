@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -211,7 +212,7 @@ func (b *Batch) Summary() string {
 			parts = append(parts, fmt.Sprint(n, " ", text))
 		}
 	}
-	head, join := howMany(len(b.Items), "machine"), ": "
+	head, join := plain.Count(len(b.Items), "machine"), ": "
 	if done := b.Count(StepUp, StepSilent, StepErased); done > 0 && !b.FinishedAt.IsZero() {
 		if done < len(b.Items) {
 			head = fmt.Sprint(done, " of ", head)
@@ -255,13 +256,6 @@ func elapsed(d time.Duration) string {
 		return fmt.Sprintf("%d min %d s", s/60, s%60)
 	}
 	return fmt.Sprintf("%d h %d min", s/3600, s/60%60)
-}
-
-func howMany(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 func (s *State) restoreBatch(b *Batch) error {

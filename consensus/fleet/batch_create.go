@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 )
 
 type (
@@ -85,7 +87,7 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 		if t.Spec.Erase != b.Settings.Erase {
 			return nil, nil, errBusy(m.Name, t)
 		}
-		keeps := b.Reinstall && b.Settings.OldData != EraseData && m.holdsDataSets()
+		keeps := b.Reinstall && b.Settings.OldData != EraseData && m.ForPlanner().HoldsDataSets()
 		if keeps && t.Spec.OldData != KeepData {
 			return nil, nil, refuse(Conflict, "machine %s already has open task %s, which does not keep its data disks; cancel it first", m.Name, t.ID)
 		}
@@ -105,15 +107,9 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 	if p.Hostname != m.Name && !spec.OnlyErases() {
 		spec.Hostname = p.Hostname
 	}
-	if img := s.images[spec.Image]; img != nil {
-		if err := CheckStorageImage(spec.Settings, img); err != nil {
-			return nil, nil, err
-		}
-	}
-	if spec.Network != nil { // this much can be said before the machine has reported
-		if _, err := spec.Network.addressing(m, s.level); err != nil {
-			return nil, nil, err
-		}
+	// This much can be said before the machine has reported.
+	if err := planner.Check(s.planInput(m, spec, s.images[spec.Image]), s.level); err != nil {
+		return nil, nil, err
 	}
 	t := newTask(CreateTask{ID: p.TaskID, RegionID: cmp.Or(m.RegionID, b.RegionID), TargetMAC: m.TargetMAC(), Spec: spec, PhoneToken: p.PhoneToken, Restart: b.Restart}, at)
 	return t, s.attach(t, m), nil
@@ -225,8 +221,8 @@ func (b CreateBatch) entries(s *State, c Command) ([]*batchEntry, error) {
 	if b.Reinstall {
 		return entries, s.checkReinstall(entries, added)
 	}
-	_, err = s.CheckRoom(added, b.Settings.Spec())
-	return entries, cmp.Or(err, s.checkSpec(b.Settings.Spec()))
+	_, err = s.CheckRoom(added, SpecOf(b.Settings))
+	return entries, cmp.Or(err, s.checkSpec(SpecOf(b.Settings)))
 }
 
 // obsoleteBatch returns the id of the batch that has to make way for a new one, or "".

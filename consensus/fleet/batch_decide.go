@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -123,7 +124,7 @@ func CheckPlans(plans []BatchPlan, confirm int) error {
 		disks += p.diskCount()
 	}
 	if confirm != disks {
-		return invalid("confirm", "nothing was approved: this erases %s, and you confirmed %d", howMany(disks, "disk"), confirm)
+		return invalid("confirm", "nothing was approved: this erases %s, and you confirmed %d", plain.Count(disks, "disk"), confirm)
 	}
 	return nil
 }

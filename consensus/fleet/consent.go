@@ -1,10 +1,9 @@
 package fleet
 
 import (
-	"fmt"
-	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -159,19 +158,4 @@ func (m *Machine) ApprovedErase(t *Task, at time.Time) *Consent {
 }
 
 // disksText names the disks that a plan erases: "disk A", or "disks A and B".
-func disksText(p *wire.Plan) string { return namedDisks(p.DiskNames()) }
-
-func namedDisks(names []string) string {
-	last := len(names) - 1
-	if last <= 0 {
-		return "disk " + strings.Join(names, "")
-	}
-	return "disks " + strings.Join(names[:last], ", ") + " and " + names[last]
-}
-
-func minutes(d time.Duration) string {
-	if d == time.Minute {
-		return "1 minute"
-	}
-	return fmt.Sprintf("%d minutes", int(d.Minutes()))
-}
+func disksText(p *wire.Plan) string { return plain.Disks(p.DiskNames()) }

@@ -1,6 +1,9 @@
 package fleet
 
-import "github.com/lpmos/lpmos/agent/wire"
+import (
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+)
 
 // A machine that is off or runs its system can be approved in advance, from its last report. Such an
 // approval erases nothing by itself. When the agent reports, the plan is made again, and the approval
@@ -20,7 +23,7 @@ func (s *State) NotInAdvance(m *Machine) string {
 		return "it has never reported its disks"
 	case m.WrittenBy != "":
 		return "profile " + m.WrittenBy + " may have written to its disks since its last report"
-	case m.plannedStorage().Mirror != nil && m.plannedStorage().Mirror.BySystem && !m.ReportedAt.After(m.Installed.At):
+	case m.ForPlanner().PlannedStorage().Mirror != nil && m.ForPlanner().PlannedStorage().Mirror.BySystem && !m.ReportedAt.After(m.Installed.At):
 		return "its system has partitioned the disks of its mirror since its last report"
 	}
 	for _, d := range m.Inventory.Disks {
@@ -73,7 +76,7 @@ func noPlan(m *Machine, problem string) phrase {
 	var disks []string
 	if m.Inventory != nil {
 		for _, d := range m.Inventory.Disks {
-			disks = append(disks, planDisk(d).String())
+			disks = append(disks, planning.PlanDisk(d).String())
 		}
 	}
 	return phrase{"no_plan", args{"problem": prose(problem), "disks": disks}}

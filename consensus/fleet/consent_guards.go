@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // guards stand between a click and an erased disk, for a task, each machine of a batch and a profile
@@ -126,7 +128,7 @@ func disksAreCounted(_ *State, a *candidate) error {
 	if a.row == nil || a.row.diskCount() == disks {
 		return nil
 	}
-	return refuse(Precondition, "the plan of machine %s erases %s, and you confirmed %d; review it again", a.machine.Name, howMany(disks, "disk"), a.row.diskCount())
+	return refuse(Precondition, "the plan of machine %s erases %s, and you confirmed %d; review it again", a.machine.Name, plain.Count(disks, "disk"), a.row.diskCount())
 }
 
 // countedDisks is the number that the approval of the plan has to give, or 0 for an install on one disk.
@@ -148,7 +150,7 @@ func furtherDisksAreKnown(_ *State, a *candidate) error {
 		return nil
 	}
 	return refuse(Conflict, "the plan of machine %s is no plain install: it erases %s, and the approval has to give that number as disks; approve it on the page or with a current lpmos",
-		a.machine.Name, howMany(len(plan.Disks()), "disk"))
+		a.machine.Name, plain.Count(len(plan.Disks()), "disk"))
 }
 
 // sparesProtectedStorage refuses a disk on a storage network that a protected machine has too. Erasing
@@ -169,7 +171,7 @@ func sparesProtectedStorage(s *State, a *candidate) error {
 
 // protectedSharer returns a protected machine that has the disk on a storage network, or nil.
 func (s *State) protectedSharer(disk wire.PlanDisk) *Machine {
-	if disk.WWN == "" || !networked(wire.Disk{Transport: disk.Transport}) {
+	if disk.WWN == "" || !planning.Networked(wire.Disk{Transport: disk.Transport}) {
 		return nil
 	}
 	same := func(d wire.Disk) bool { return d.WWN == disk.WWN }

@@ -3,6 +3,8 @@ package fleet
 import (
 	"slices"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // Expectation is the hardware that a site expects of some machines. Both parts are filters, which the
@@ -47,7 +49,7 @@ func (b PutExpectation) apply(s *State, c Command) (any, error) {
 	switch {
 	case s.level < LevelConsent:
 		return nil, errUpgrading()
-	case !ValidName(e.Name):
+	case !plain.ValidName(e.Name):
 		return nil, invalid("name", "expectation name %.70q: use a-z, 0-9, dot, dash and underscore, 64 at most", e.Name)
 	case old == nil && len(s.expectations) >= maxExpectations:
 		return nil, refuse(Conflict, "the limit of %d expectations has been reached; delete one first", maxExpectations)

@@ -34,3 +34,11 @@ type ImageOrigin struct {
 	Verified   string `json:"verified" doc:"What was verified, in words"`
 	Unverified string `json:"unverified" doc:"What was not"`
 }
+
+// System says what sets up the image's system; "" if that is not known. img may be nil.
+func (img *Image) System() wire.Configurer {
+	if img == nil || img.Facts == nil {
+		return ""
+	}
+	return img.Facts.Config
+}

@@ -1,11 +1,14 @@
 package fleet
 
-import "github.com/lpmos/lpmos/agent/wire"
+import (
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+)
 
 func (b PutImage) apply(s *State, c Command) (any, error) {
 	img := b.Image
 	switch {
-	case !ValidName(img.Name):
+	case !plain.ValidName(img.Name):
 		return nil, invalid("name", "image name %q: use a-z, 0-9, dot, dash and underscore, 64 at most", img.Name)
 	case !wire.IsDigest(img.Digest):
 		return nil, invalid("digest", "image %s: %q is not a digest", img.Name, img.Digest)
@@ -37,4 +40,27 @@ func (b DeleteImage) apply(s *State, c Command) (any, error) {
 	s.events = append(s.events, Event{Type: EventImageDeleted, Name: b.Name})
 	s.record(c, AuditRecord{Image: img.Digest}, fact{"image.deleted", args{"image": img.Name}})
 	return img, nil
+}
+
+// noteSystem records what is known of the system that a task has installed, since its image may be
+// replaced or deleted.
+func (s *State) noteSystem(t *Task, in *Installed) {
+	if s.level < LevelConsent {
+		return
+	}
+	if f := s.FactsOf(in.Digest); f != nil {
+		in.Config, in.User = f.Config, f.User
+	}
+	unreached := t.Plan.Layout.NoSeed && !in.Config.Ignition() && !in.Config.Talos()
+	t.Silent = unreached || in.Config.Silent()
+}
+
+// FactsOf returns the facts of the image that has this digest, or nil.
+func (s *State) FactsOf(digest string) *wire.ImageFacts {
+	for _, img := range s.Images() {
+		if img.Digest == digest && img.Facts != nil {
+			return img.Facts
+		}
+	}
+	return nil
 }

@@ -3,21 +3,28 @@ package fleet
 import (
 	"go/build"
 	"slices"
+	"strings"
 	"testing"
 )
 
 // The rules are pure: the same commands give the same state on every node.
 func TestTheRulesReachNothingOutside(t *testing.T) {
-	p, err := build.ImportDir(".", 0)
-	if err != nil {
-		t.Fatal(err)
-	}
 	allowed := []string{"bufio", "bytes", "cmp", "compress/flate", "context", "crypto/sha256", "encoding/base64", "encoding/binary", "encoding/hex", "encoding/json", "errors", "fmt", "hash/maphash", "io", "maps", "math", "net/netip", "path", "reflect", "slices", "strconv", "strings", "time",
-		"github.com/lpmos/lpmos/agent/wire",
-		"github.com/lpmos/lpmos/consensus/fleet/fastjson"}
-	for _, imported := range p.Imports {
-		if !slices.Contains(allowed, imported) {
-			t.Errorf("fleet imports %s; it may import %v", imported, allowed)
+		"github.com/lpmos/lpmos/agent/plain", "github.com/lpmos/lpmos/agent/wire"}
+	const below = "github.com/lpmos/lpmos/consensus/fleet/"
+	for folders := []string{"."}; len(folders) > 0; folders = folders[1:] {
+		p, err := build.ImportDir(folders[0], 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, imported := range p.Imports {
+			folder, isBelow := strings.CutPrefix(imported, below)
+			if isBelow && folder != "fastjson" {
+				folders = append(folders, folder)
+			}
+			if !isBelow && !slices.Contains(allowed, imported) {
+				t.Errorf("%s imports %s; it may import %v", p.Name, imported, allowed)
+			}
 		}
 	}
 }

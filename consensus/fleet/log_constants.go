@@ -1,10 +1,6 @@
 package fleet
 
-import (
-	"time"
-
-	"github.com/lpmos/lpmos/agent/wire"
-)
+import "time"
 
 // Everything in this file is part of the log's meaning. Rules read these values, so a build with
 // other values would compute a different state from the same log. To change one, add a Level and
@@ -33,15 +29,8 @@ const (
 	maxClaims         = maxMachines
 	// claimRetention is how long a used claim code is remembered after it expires. Otherwise one
 	// node with a fast clock could drop it while the others still accept it.
-	claimRetention   = 24 * time.Hour
-	SeedBytes        = 8 << 20 // kept free at the end of a disk for the seed partition and backup GPT
-	maxFirstBootFile = 64 << 10
-	maxSSHKey        = 8192
+	claimRetention = 24 * time.Hour
 )
-
-// spanning lists signatures of storage that spans disks or belongs to a cluster, in addition to
-// controller and firmware RAID, whose signatures end in "-raid".
-var spanning = []string{"vmfs", "gpfs", "zfs", "ceph", "lvm2", "md", "bcache", "luks", "vsan", "storage-spaces", "ldm", "bcachefs"}
 
 // Profiles and one-time boots. Profiles live in the log and in every node's memory.
 const (
@@ -53,26 +42,16 @@ const (
 	maxProfiles     = 200
 	maxProfileFiles = 16
 	maxAnswers      = 16
-	maxProfileDisks = 9
 	maxTemplate     = 64 << 10
 	maxArgs         = 1024
 	maxLoader       = 16 << 20
 )
-
-// trusted lists the authorities that machines with Secure Boot accept: Debian's is in shim and
-// Microsoft's are in nearly all firmware. A machine's agent reports any others.
-var trusted = []string{
-	"Debian Secure Boot CA",
-	"Microsoft Corporation UEFI CA 2011", "Microsoft UEFI CA 2023",
-	"Microsoft Windows Production PCA 2011", "Windows UEFI CA 2023",
-}
 
 // Records of machines.
 const (
 	MaxEdits        = 1000 // in one command
 	maxAuditedEdits = 50   // more changes in one command make a single audit record
 	maxLabels       = 32
-	maxLabelKey     = 63
 	maxRecordText   = 256 // bytes of any field but the note
 	maxNote         = 2000
 	maxDeclaredMACs = 64
@@ -94,53 +73,6 @@ const (
 	maxBatches    = 200              // that are kept
 	firstBootWait = 15 * time.Minute // for written systems to report; some images never do
 	maxPresets    = 100
-	maxEraseDisks = 256 // names and rules of one erase
-	maxSetting    = 256 // bytes of a disk rule or a name pattern
-	maxFormList   = 8   // cards or DNS servers in a network form
-)
-
-var bondModes = []string{"active-backup", "802.3ad", "balance-rr", "balance-xor", "balance-tlb", "balance-alb", "broadcast"}
-
-// The network form from LevelConsent on.
-const (
-	maxFormNetworks   = 16
-	maxFormRoutes     = 16 // of one network
-	minMTU            = 576
-	ethernetMTU       = 1500
-	maxMTU            = 65535
-	maxMetric         = 1<<31 - 1
-	furtherDHCPMetric = 2000 // above what netplan, networkd and NetworkManager choose
-)
-
-var (
-	lacpRates      = []string{"slow", "fast"}
-	hashPolicies   = []string{"layer2", "layer2+3", "layer3+4", "encap2+3", "encap3+4"}
-	hashingModes   = []string{"802.3ad", "balance-xor", "balance-tlb", "balance-alb"}
-	netplanSystems = []string{"debian", "ubuntu"} // whose cloud images hand the network to netplan
-)
-
-// Mirrors and data disks.
-const (
-	maxDataEntries  = 16
-	maxDataVolumes  = 16   // of one entry
-	maxDataDisks    = 128  // of one entry
-	maxDiskList     = 2048 // bytes of an entry's rule or names
-	maxMountPoint   = 128
-	maxVolumeSize   = 32 // bytes of its text
-	maxStorageName  = 24 // with "any:" and groupEnding, it fits the 32 bytes of an array's name
-	groupEnding     = "-vg"
-	maxLayoutsTried = 100
-	minDataPart     = 32 << 20
-	arrayOverhead   = 4 << 20 // of each member, for its superblock and bitmap
-	lvmExtent       = 4 << 20
-)
-
-var (
-	fewestDisks        = map[wire.RAIDLevel]int{wire.RAID0: 2, wire.RAID1: 2, wire.RAID5: 3, wire.RAID6: 4, wire.RAID10: 4}
-	smallestFilesystem = map[string]uint64{"ext4": 16 << 20, "xfs": 300 << 20}
-	// Data disks cannot be mounted in systemTrees or at varMounts.
-	systemTrees = []string{"/bin", "/boot", "/dev", "/efi", "/etc", "/lib", "/lib32", "/lib64", "/proc", "/root", "/run", "/sbin", "/sys", "/tmp", "/usr", "/var/lib/cloud", "/var/lib/dpkg", "/var/lib/rpm", "/var/lib/systemd", "/var/lock", "/var/run", "/var/tmp"}
-	varMounts   = []string{"/var", "/var/lib", "/var/log"}
 )
 
 // An erase whose machine has restarted.
@@ -189,13 +121,10 @@ const (
 
 // Fast boots.
 const (
-	// FastBootSilence is how long a machine may show no sign of life after one.
-	FastBootSilence = 5 * time.Minute
-	// fastBootWatch is how long after it the machine may be restarted for that. Later, somebody may be at work on it.
+	// fastBootWatch is how long after one the machine may be restarted for that. Later, somebody may be at work on it.
 	fastBootWatch = 30 * time.Minute
 	// silenceLife is how long a finding of silence allows the power to be cut.
-	silenceLife   = 2 * time.Minute
-	agentKernelCA = "Debian Secure Boot CA"
+	silenceLife = 2 * time.Minute
 )
 
 // Accounts that agents create on their BMCs.
@@ -227,14 +156,6 @@ const (
 	maxCodeLife        = 24 * time.Hour
 	maxJoinTokens      = 1000
 	joinTokenRetention = 24 * time.Hour // after use or expiry, so that a refusal can say why
-)
-
-// The mirror of Fedora CoreOS, in bytes.
-const (
-	minCoreOSMemory = 3584 << 20 // what a machine with 4 GiB reports at least; the root is kept there during the move
-	minCoreOSRoot   = 8 << 30    // it refuses to start from a smaller one that another partition follows
-	coreOSBootBytes = 384 << 20
-	coreOSArrayRoom = 256 << 20 // more than the root's array keeps for itself
 )
 
 // History. The oldest records are dropped first.

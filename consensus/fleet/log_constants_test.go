@@ -13,19 +13,9 @@ import (
 
 // The list is kept by hand: -update must not be able to change it.
 func TestTheConstantsOfTheLogDoNotChange(t *testing.T) {
-	file, err := parser.ParseFile(token.NewFileSet(), "log_constants.go", nil, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
 	var now []string
-	for node := range ast.Preorder(file) {
-		if spec, ok := node.(*ast.ValueSpec); ok {
-			var value strings.Builder
-			if err := printer.Fprint(&value, token.NewFileSet(), spec.Values[0]); err != nil {
-				t.Fatal(err)
-			}
-			now = append(now, spec.Names[0].Name+" = "+value.String())
-		}
+	for _, name := range []string{"log_constants.go", "settings/constants.go", "planning/constants.go", "planner/constants.go"} {
+		now = append(now, constantsOf(t, name)...)
 	}
 	text, err := os.ReadFile("testdata/constants.txt")
 	if err != nil {
@@ -45,4 +35,21 @@ func TestTheConstantsOfTheLogDoNotChange(t *testing.T) {
 			t.Errorf("add the new constant to testdata/constants.txt: %s", line)
 		}
 	}
+}
+
+func constantsOf(t *testing.T, name string) (lines []string) {
+	file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for node := range ast.Preorder(file) {
+		if spec, ok := node.(*ast.ValueSpec); ok {
+			var value strings.Builder
+			if err := printer.Fprint(&value, token.NewFileSet(), spec.Values[0]); err != nil {
+				t.Fatal(err)
+			}
+			lines = append(lines, spec.Names[0].Name+" = "+value.String())
+		}
+	}
+	return lines
 }

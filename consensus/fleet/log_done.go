@@ -19,15 +19,15 @@ type doneCommands struct {
 // doneCommand is the outcome of one command: a refusal, or the name of the result, which is looked
 // up on a retry.
 type doneCommand struct {
-	ID    string   `json:"id"`
-	Index uint64   `json:"i"`
-	Kind  string   `json:"k,omitempty"` // of the result
-	Name  string   `json:"n,omitempty"` // of the result
-	Error *refusal `json:"e,omitempty"`
+	ID    string         `json:"id"`
+	Index uint64         `json:"i"`
+	Kind  string         `json:"k,omitempty"` // of the result
+	Name  string         `json:"n,omitempty"` // of the result
+	Error *storedRefusal `json:"e,omitempty"`
 }
 
-// refusal is the stored form of an Error.
-type refusal struct {
+// storedRefusal is the stored form of an Error.
+type storedRefusal struct {
 	Code    Code     `json:"code,omitempty"`
 	Message string   `json:"message"`
 	Field   string   `json:"field,omitempty"`
@@ -62,7 +62,7 @@ func (w *doneCommands) restore(r *doneRecord) error {
 func outcomeOf(index uint64, c Command, result any, err error) *doneCommand {
 	d := &doneCommand{ID: c.ID, Index: index}
 	if err != nil {
-		d.Error = &refusal{Message: cut(err.Error())}
+		d.Error = &storedRefusal{Message: cut(err.Error())}
 		if e, ok := errors.AsType[*Error](err); ok {
 			d.Error.Code, d.Error.Field = e.Code, cut(storedField(e.Field))
 			for _, ch := range e.Changed {

@@ -1,6 +1,11 @@
 package fleet
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
+)
 
 // CheckFeatures refuses a command that uses a feature above the cluster's level, and names the nodes
 // to upgrade. The older rules would call it a mistake of the user's. It is asked before a command is
@@ -61,11 +66,11 @@ func featureOfRacks(b Body) string {
 			return "this profile's templates and files"
 		}
 	case CreateTask:
-		if name := b.Spec.Hostname; !ValidHostname(name) && ValidFQDN(name) {
+		if name := b.Spec.Hostname; !plain.ValidHostname(name) && plain.ValidFQDN(name) {
 			return "a host name with a domain"
 		}
 		disk := b.Spec.Disk
-		if rule, _ := parseDiskRule(disk); rule != nil && len(rule.conds) > 0 || strings.HasPrefix(disk, "/dev/disk/by-path/") {
+		if rule, _ := settings.ParseDiskRule(disk); rule != nil && len(rule.Conditions) > 0 || strings.HasPrefix(disk, "/dev/disk/by-path/") {
 			return "a rule or a path for the disk"
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -295,7 +296,7 @@ func machineName(ids IDs) string {
 		return name
 	}
 	if len(ids.MACs) > 0 {
-		if name := "m-" + strings.ReplaceAll(ids.MACs[0], ":", ""); ValidHostname(name) {
+		if name := "m-" + strings.ReplaceAll(ids.MACs[0], ":", ""); plain.ValidHostname(name) {
 			return name
 		}
 	}
@@ -310,7 +311,7 @@ func hostnameFrom(text string) string {
 		}
 		return '-'
 	}, strings.ToLower(text))
-	if name := strings.Trim(dashed, "-"); ValidHostname(name) {
+	if name := strings.Trim(dashed, "-"); plain.ValidHostname(name) {
 		return name
 	}
 	return ""
@@ -344,4 +345,10 @@ func (m *Machine) Actions(t *Task) (can []string) {
 		can = append(can, "forget")
 	}
 	return append(can, "protect")
+}
+
+// OldAgentWaits reports whether the plan would be carried out by an agent that has been waiting since
+// before the upgrade. It has to get its plans without the fields of wire.InventoryVersion 2.
+func (m *Machine) OldAgentWaits() bool {
+	return m.Inventory != nil && m.Inventory.Version < 2 && m.SessionHash != "" && !m.AgentDone
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // A known machine keeps its address. A person may assign a different one to one of its cards. That goes
@@ -140,7 +142,7 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 		return refuse(Conflict, "no node leases addresses; assigning one needs a node in mode dhcp")
 	case pool == nil:
 		return invalid("address", "%s is not in a network where nodes lease addresses (%s)", text, strings.Join(networks, ", "))
-	case isEnd(pool.Network, addr):
+	case plain.IsNetworkEnd(pool.Network, addr):
 		return invalid("address", "%s is the network or broadcast address of %s", text, pool.Network)
 	case m.Addresses[mac] != text && s.drawnFrom(text) != nil:
 		return refuse(Conflict, "%s may be leased to another machine from the range %s-%s; choose an address outside it, or the card's current one", text, pool.First, pool.Last)
@@ -185,17 +187,6 @@ func (s *State) drawnFrom(ip string) *Pool {
 		}
 	}
 	return nil
-}
-
-// isEnd reports whether an address is the network or broadcast address (RFC 1122, section 3.2.1.3).
-func isEnd(network string, addr netip.Addr) bool {
-	p, err := netip.ParsePrefix(network)
-	if err != nil || p.Bits() > 30 {
-		return false
-	}
-	hosts := ^uint32(0) >> p.Bits()
-	part := number(addr) & hosts
-	return part == 0 || part == hosts
 }
 
 // AddressOf returns a card's permanent IPv4 address: the assigned one, else the one it keeps, else

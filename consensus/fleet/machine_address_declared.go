@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // The address in a machine's record is reserved at once: no node leases it to anyone else. It is
@@ -123,7 +125,7 @@ func (s *State) setAddress(m, old *Machine, e MachineEdit, at time.Time) *Error 
 		if n := s.nodeAt(addr); n != nil {
 			return conflictIn("address", "%s belongs to node %s; choose another address", ip, n.Name)
 		}
-		if pool, _ := s.poolOf(ip); pool != nil && isEnd(pool.Network, addr) {
+		if pool, _ := s.poolOf(ip); pool != nil && plain.IsNetworkEnd(pool.Network, addr) {
 			return invalid("address", "%s is the network or broadcast address of %s", ip, pool.Network)
 		}
 	}

@@ -3,7 +3,7 @@ package fleet
 import (
 	"time"
 
-	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // BootAction is what a machine that netboots is told to do.
@@ -89,7 +89,7 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 		d.Action, d.Reason = BootAgent, "it was erased by task "+m.Erased.TaskID
 	case m.Expected():
 		d.Action, d.Reason = BootAgent, "it is expected: the agent lists its hardware and changes nothing"
-	case allBlank(m.Inventory.Disks):
+	case planning.AllBlank(m.Inventory.Disks):
 		d.Action, d.Reason = BootAgent, "it has no task and its disks are empty"
 	default:
 		d.Action, d.Reason = BootLocal, "it has no task"
@@ -131,15 +131,6 @@ func (m *Machine) bootTokens() (out []string) {
 		out = append(out, m.EveryBoot.Token)
 	}
 	return out
-}
-
-func allBlank(disks []wire.Disk) bool {
-	for _, d := range disks {
-		if !d.Removable && !d.Contents.Blank() {
-			return false
-		}
-	}
-	return true
 }
 
 // localDrive guesses the BIOS number of the installed disk: firmware counts the

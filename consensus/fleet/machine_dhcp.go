@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
 // The rules keep a machine's DHCP options as text, and only bound it. The node that takes a request
@@ -27,7 +29,7 @@ func checkDHCP(options map[string]string) *Error {
 		return invalid("dhcp", "the machine would have %d DHCP options; the limit is %d", len(options), maxDHCPOptions)
 	}
 	for _, key := range slices.Sorted(maps.Keys(options)) {
-		if err := cmp.Or(checkRecordText("dhcp", key, maxLabelKey), checkRecordText("dhcp", options[key], maxDHCPValue)); err != nil {
+		if err := cmp.Or(settings.CheckText("dhcp", key, settings.MaxLabelKey), settings.CheckText("dhcp", options[key], maxDHCPValue)); err != nil {
 			return err
 		}
 	}

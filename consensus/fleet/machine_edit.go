@@ -6,6 +6,10 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
 // PutMachines declares machines or changes their records. An edit that is refused stops no other.
@@ -122,8 +126,8 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if t := s.OpenTask(&m); t != nil && m.Disk != old.Disk && m.Disk != t.Spec.Disk {
 		r.warn("task %s keeps the disk that it was created with; cancel it and install again to change that", t.ID)
 	}
-	if e.Disk != nil && m.Disk != "" && m.Inventory != nil && !m.HasDisk(m.Disk) {
-		r.warn("no disk of this machine matches %q, so it cannot be installed; it has %s", m.Disk, listDisks(m.Inventory.Disks))
+	if e.Disk != nil && m.Disk != "" && m.Inventory != nil && !planner.HasDisk(m.Inventory.Disks, m.Disk) {
+		r.warn("no disk of this machine matches %q, so it cannot be installed; it has %s", m.Disk, planner.ListDisks(m.Inventory.Disks))
 	}
 	if m.Preset != old.Preset && m.Preset != "" && s.presets[m.Preset] == nil {
 		r.warn("there is no preset %s yet; add it before you reinstall the machine", m.Preset)
@@ -189,7 +193,7 @@ func (s *State) setIDs(m *Machine, e MachineEdit, r *EditResult) *Error {
 	}
 	for _, mac := range e.MACs {
 		switch {
-		case !validMAC(mac):
+		case !plain.ValidMAC(mac):
 			return invalid("macs", "%.60q is not a MAC address; write it as 52:54:00:12:34:56", mac)
 		case m.Expected() || m.IDs.has(mac):
 		case slices.ContainsFunc(e.MACs, m.IDs.has):
@@ -229,7 +233,7 @@ func (s *State) setIDs(m *Machine, e MachineEdit, r *EditResult) *Error {
 			r.warn("%s", r.twinWarning)
 		}
 	}
-	return checkRecordText("serial", e.Serial, maxRecordText)
+	return settings.CheckText("serial", e.Serial, maxRecordText)
 }
 
 func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
@@ -237,7 +241,7 @@ func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
 	case e.Name == "" && m.Name == "":
 		m.Name = s.firstName(m.ID, m.IDs)
 	case e.Name == "" || e.Name == m.Name:
-	case !ValidFQDN(e.Name):
+	case !plain.ValidFQDN(e.Name):
 		return invalid("name", "%.70q is not a host name: use letters, digits, dashes and dots, as in %s", e.Name, cmp.Or(hostnameFrom(e.Name), "web-01"))
 	case other != nil && other.ID != m.ID:
 		return conflictIn("name", "another machine (%s) is called %s; choose another name, or edit or forget that machine", cmp.Or(other.AddressCard(), other.IDs.Serial), other.Name)

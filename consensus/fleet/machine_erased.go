@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // Erased says that an erase has left a machine without a system.
@@ -21,45 +22,6 @@ type Erased struct {
 	NotReached int `json:"not_reached,omitempty"`
 }
 
-// keepsSystem reports whether the machine still has a system to boot after a plan that only erases.
-func (m *Machine) keepsSystem(p *wire.Plan) bool {
-	stays := func(id wire.DiskID) bool {
-		return slices.ContainsFunc(p.Untouched, func(d wire.PlanDisk) bool { return d.DiskID == id })
-	}
-	switch {
-	case m.Unfinished || m.Erased != nil:
-		return false
-	case m.hasInstalledDisk():
-		isOtherHalf := func(d wire.Disk) bool { return m.holdsOldHalf(d) && stays(d.ID()) }
-		return stays(m.Installed.Disk) || slices.ContainsFunc(m.Inventory.Disks, isOtherHalf)
-	}
-	// Of a system that LPMOS has not written, only the disks tell. A weak sign counts if no erased disk has one.
-	takesSystem := slices.ContainsFunc(p.Disks(), func(d wire.PlanDisk) bool { return mightBoot(d.Contents) })
-	kept := slices.DeleteFunc(slices.Clone(m.Inventory.Disks), func(d wire.Disk) bool { return !stays(d.ID()) })
-	if allBlank(kept) {
-		return false // such a machine is sent to the agent
-	}
-	return slices.ContainsFunc(kept, func(d wire.Disk) bool {
-		if takesSystem {
-			return mayBoot(d.Contents) && !d.Removable && !remote(d)
-		}
-		isVirtualMedium := remote(d) && !networked(d)
-		return mightBoot(d.Contents) && !isVirtualMedium
-	})
-}
-
-// mightBoot adds the disks whose loader needs no partition, and whose system the agent cannot read.
-func mightBoot(c wire.Contents) bool { return mayBoot(c) || c.Table == "mbr" }
-
-func (m *Machine) hasInstalledDisk() bool {
-	return m.Installed != nil && slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool { return d.ID() == m.Installed.Disk })
-}
-
-func mayBoot(c wire.Contents) bool {
-	isForLoader := func(p wire.Partition) bool { return p.Type == "EFI system" || p.Type == "BIOS boot" }
-	return c.OS != "" || c.Marker != nil || slices.ContainsFunc(c.Partitions, isForLoader)
-}
-
 // markErased records that the task has left the machine without a system.
 func (m *Machine) markErased(t *Task) {
 	m.Installed, m.KeptSpec, m.LastBoot = nil, nil, nil
@@ -73,7 +35,7 @@ func (m *Machine) markErased(t *Task) {
 		}
 	}
 	m.Erased.Partial = slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool {
-		return slices.Contains(m.Erased.Kept, d.ID()) && !remote(d) && !d.ReadOnly
+		return slices.Contains(m.Erased.Kept, d.ID()) && !planning.Remote(d) && !d.ReadOnly
 	})
 }
 

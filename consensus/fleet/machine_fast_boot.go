@@ -1,6 +1,10 @@
 package fleet
 
-import "time"
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+)
 
 // FastBoot is what became of the fast boot in an install's plan.
 type FastBoot struct {
@@ -92,7 +96,7 @@ func (m *Machine) SilentAt() time.Time {
 	left := m.FastBoot().LeftAt
 	switch {
 	case left.IsZero():
-		return m.Installed.At.Add(FastBootSilence)
+		return m.Installed.At.Add(planning.FastBootSilence)
 	case left.Before(m.Power.CheckedAt): // it may have been off until then
 		return m.Power.CheckedAt.Add(firstBootWait)
 	}

@@ -35,15 +35,6 @@ func (m *Machine) model() Model {
 	return Model{Vendor: system.Vendor, Product: system.Product, Firmware: version}
 }
 
-// modelBarsFastBoot names the machine of the same model on which a fast boot has hung, or returns "".
-func (s *State) modelBarsFastBoot(m *Machine) string {
-	hung := s.only(keyHung, m.model().key())
-	if hung == nil {
-		return ""
-	}
-	return "one has hung on this model (" + hung.Hung.String() + "), on machine " + hung.Name + "; to try again: lpmos machine release " + hung.Name
-}
-
 // rememberHang updates m.
 func (s *State) rememberHang(m *Machine, c Command) {
 	if m.Inventory == nil || s.only(keyHung, m.model().key()) != nil {
@@ -63,4 +54,12 @@ func (s *State) forgetHang(old *Machine, by string, c Command) *Machine {
 	s.putMachine(&m, EventMachine)
 	s.record(c, AuditRecord{By: by, Machine: m.ID}, fact{"machine.fast_boot_allowed", args{"machine": m.Name, "model": old.Hung.String()}})
 	return &m
+}
+
+// hasUsableBMC reports whether nothing is known that would keep its BMC from restarting the machine unasked.
+// One that does not answer for a moment counts, or plans would change while they are reviewed.
+func (m *Machine) hasUsableBMC() bool {
+	problem := m.Power.Problem
+	needsAdmin := problem.Is(ProblemPassword) || problem.Is(ProblemSetup) || problem.Is(ProblemIdentity)
+	return m.HasBMC() && !m.BMCUnverified() && !needsAdmin
 }

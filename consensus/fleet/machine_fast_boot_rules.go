@@ -39,7 +39,7 @@ func (m *Machine) beginFastBoot(t *Task, b FinishInstall, at time.Time) {
 	}
 	if b.FastBoot.Refused != "" {
 		m.setFastBoot(FastBoot{State: FastBootRefused, Refused: cut(b.FastBoot.Refused)})
-		t.log(at, noFastBootNote+m.FastBoot().Refused)
+		t.log(at, "no fast boot, so the machine restarts through its firmware: "+m.FastBoot().Refused)
 		return
 	}
 	f := FastBoot{State: FastBootStarted}
@@ -47,7 +47,7 @@ func (m *Machine) beginFastBoot(t *Task, b FinishInstall, at time.Time) {
 		f.RestartBy = cmp.Or(b.HeardAt, at).Add(fastBootWatch)
 	}
 	m.setFastBoot(f)
-	t.log(at, fastBootNote)
+	t.log(at, "fast boot: the agent starts the system's kernel")
 }
 
 func (b NoteSystemBoot) apply(s *State, c Command) (any, error) {

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // fastApproved returns a rig whose machine m1 has a BMC, and an approved task t1 with a fast boot.
@@ -44,7 +45,7 @@ var (
 )
 
 func (r *rig) staySilent() {
-	r.at = r.at.Add(FastBootSilence)
+	r.at = r.at.Add(planning.FastBootSilence)
 	r.must(found(FoundSilence))
 }
 
@@ -133,7 +134,7 @@ func TestWhatCallsTheRestartOff(t *testing.T) {
 	} {
 		for _, isAsked := range []bool{false, true} {
 			r := fastBooted(t)
-			r.at = r.at.Add(FastBootSilence)
+			r.at = r.at.Add(planning.FastBootSilence)
 			if isAsked {
 				r.must(found(FoundSilence))
 			}
@@ -276,7 +277,7 @@ func fastBootInLog(r *rig, do func(Body)) {
 	img.Image.Name, reported.Inventory.Version = "fast", wire.InventoryVersion
 	do(img)
 	do(reported)
-	do(CreateTask{ID: "t95", TargetMAC: reported.MAC, PhoneToken: "token-t95", Spec: Settings{Image: "fast", FastBoot: true}.Spec()})
+	do(CreateTask{ID: "t95", TargetMAC: reported.MAC, PhoneToken: "token-t95", Spec: SpecOf(Settings{Image: "fast", FastBoot: true})})
 	r.at = r.at.Add(time.Hour) // past the policy's cap
 	do(r.approve("t95"))
 	do(r.start("t95"))
@@ -284,7 +285,7 @@ func fastBootInLog(r *rig, do func(Body)) {
 	end := r.finish("t95", nil)
 	end.FastBoot = &wire.FastBootResult{}
 	do(end)
-	r.at = r.at.Add(FastBootSilence)
+	r.at = r.at.Add(planning.FastBootSilence)
 	do(NoteFastBoot{MachineID: "m95", TaskID: "t95", Found: FoundSilence})
 	do(NoteSystemBoot{Key: StorageKey("token-t95"), ThroughFirmware: true})
 }

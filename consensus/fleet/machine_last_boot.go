@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -50,11 +51,11 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	case b.another(old.IDs):
 		return nil, s.refuseAnother(old, b, c)
 	case n.Lapsed(c.At):
-		return nil, refuse(Precondition, "machine %s did not boot profile %s within %s", old.Name, n.Profile, minutes(n.life()))
+		return nil, refuse(Precondition, "machine %s did not boot profile %s within %s", old.Name, n.Profile, plain.Minutes(n.life()))
 	case n.Erases && (!n.coversPlan() || n.Approval.Lapsed(c.At)):
 		return nil, refuse(Precondition, "what profile %s would erase on machine %s is not approved", n.Profile, old.Name)
 	case !n.Ready(c.At):
-		return nil, refuse(Precondition, "machine %s has not shown within the last %s that its disks are those that were approved", old.Name, minutes(diskCheckLife))
+		return nil, refuse(Precondition, "machine %s has not shown within the last %s that its disks are those that were approved", old.Name, plain.Minutes(diskCheckLife))
 	}
 	if err := old.checkPowerStays(); err != nil {
 		return nil, err
@@ -198,7 +199,7 @@ func (s *State) bootUp(b ReportUp, c Command) (any, error) {
 	m.LastBoot = &boot
 	nameOf := ""
 	switch other := s.named(b.Hostname); {
-	case !boot.Erases || !ValidHostname(b.Hostname):
+	case !boot.Erases || !plain.ValidHostname(b.Hostname):
 	case other != nil && other.ID != m.ID: // a shared name could mislead an approver
 		nameOf = other.ID
 	default:

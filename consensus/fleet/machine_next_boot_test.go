@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // installer is a profile that erases the given disk.
@@ -605,7 +607,7 @@ func TestDiskPaths(t *testing.T) {
 		{"", "../../sda", "virtio", ""},
 		{"eui.00", "D1", "sas", ""},
 	} {
-		got, err := DiskPath(&wire.PlanDisk{DiskID: wire.DiskID{Serial: c.serial, WWN: c.wwn, SizeBytes: 1}, Transport: c.transport})
+		got, err := planning.DiskPath(&wire.PlanDisk{DiskID: wire.DiskID{Serial: c.serial, WWN: c.wwn, SizeBytes: 1}, Transport: c.transport})
 		if want := "/dev/disk/by-id/" + c.want; (err == nil) != (c.want != "") || err == nil && got != want {
 			t.Errorf("%+v: %q, %v", c, got, err)
 		}
@@ -625,7 +627,7 @@ func FuzzTemplate(f *testing.F) {
 		d := &wire.PlanDisk{DiskID: wire.DiskID{WWN: "naa.5000c500a0b1c2d3", SizeBytes: 1}}
 		p.Args = ""
 		got, err2 := p.Expand(text, m, Values{Node: "http://10.0.0.1:81", MAC: mac1, Addr: "10.0.0.2", Token: "t"}, disksOf(d))
-		if err == nil && err2 != nil && word(name) {
+		if err == nil && err2 != nil && plain.IsWord(name) {
 			t.Fatalf("%q was taken and cannot be filled in: %v", text, err2)
 		}
 		if err2 == nil && err != nil && len(text) <= maxTemplate {

@@ -6,6 +6,9 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
 // MaxLabels is how many labels a machine can have.
@@ -54,7 +57,7 @@ func (m *Machine) setRecord(e MachineEdit) *Error {
 		if f.from == nil {
 			continue
 		}
-		if err := checkRecordText(f.name, *f.from, f.limit); err != nil {
+		if err := settings.CheckText(f.name, *f.from, f.limit); err != nil {
 			return err
 		}
 		*f.to = strings.TrimSpace(*f.from)
@@ -62,10 +65,10 @@ func (m *Machine) setRecord(e MachineEdit) *Error {
 	if e.DNS != nil {
 		m.DNS = append([]string(nil), *e.DNS...)
 	}
-	if _, err := parseDiskRule(m.Disk); err != nil {
+	if _, err := settings.ParseDiskRule(m.Disk); err != nil {
 		return invalid("disk", "%v", err)
 	}
-	if m.Preset != "" && !ValidName(m.Preset) {
+	if m.Preset != "" && !plain.ValidName(m.Preset) {
 		return invalid("preset", "%.70q cannot be the name of a preset; see lpmos preset list", m.Preset)
 	}
 	if strings.ContainsAny(m.BMC, "@ ") {
@@ -74,34 +77,16 @@ func (m *Machine) setRecord(e MachineEdit) *Error {
 	return cmp.Or(m.setLabels(e.Labels), m.setDHCP(e.DHCP), m.checkNetwork())
 }
 
-// checkRecordText refuses what would act on a terminal or reorder the text around it.
-func checkRecordText(field, text string, limit int) *Error {
-	if len(text) > limit {
-		return invalid(field, "%s: the text has %d bytes; the limit is %d", field, len(text), limit)
-	}
-	for _, r := range text {
-		control := r < ' ' || r >= 0x7f && r <= 0x9f || r >= 0x2028 && r <= 0x202e || r >= 0x2066 && r <= 0x2069
-		if control && (field != "note" || r != '\n' && r != '\t') {
-			return invalid(field, "%s: remove the control character %U", field, r)
-		}
-	}
-	return nil
-}
-
 func (r *Record) setLabels(changes map[string]string) *Error {
 	labels := map[string]string{}
 	maps.Copy(labels, r.Labels)
 	for _, key := range slices.Sorted(maps.Keys(changes)) {
 		value := strings.TrimSpace(changes[key])
-		if value == "" && len(key) <= maxLabelKey {
+		if value == "" && len(key) <= settings.MaxLabelKey {
 			delete(labels, key)
 			continue
 		}
-		// Filters and name patterns give these characters a meaning.
-		if key == "" || key[0] == '-' || strings.ContainsAny(key, ` =:,;|"'*{}\`) {
-			return invalid("labels", "%.70q cannot be the name of a label: use letters, digits, dots, dashes and underscores", key)
-		}
-		if err := cmp.Or(checkRecordText("labels", key, maxLabelKey), checkRecordText("labels", value, maxRecordText)); err != nil {
+		if err := cmp.Or(settings.CheckLabelName(key), settings.CheckText("labels", value, maxRecordText)); err != nil {
 			return err
 		}
 		labels[key] = value
@@ -129,7 +114,7 @@ func (r Record) checkNetwork() *Error {
 	switch {
 	case r.Address != "" && (!isHost(r.IP()) || r.Address != r.IP() && err != nil):
 		return invalid("address", "%.60q is not a host's IPv4 address; write it as 10.0.0.5 or 10.0.0.5/24", r.Address)
-	case err == nil && isEnd(r.Address, prefix.Addr()):
+	case err == nil && plain.IsNetworkEnd(r.Address, prefix.Addr()):
 		return invalid("address", "%s is the network or broadcast address of %s", r.IP(), prefix.Masked())
 	case r.Gateway != "" && !isHost(r.Gateway):
 		return invalid("gateway", "%.60q is not a router's IPv4 address; write it as 10.0.0.1", r.Gateway)

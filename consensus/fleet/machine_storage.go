@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // Storage is the arrays and data disks of an installed system, and what it has last said of them.
@@ -168,4 +169,21 @@ func (st *Storage) Degraded() bool { return st != nil && len(st.Faults)+len(st.L
 // Whole reports whether the system has said that all is as it should be.
 func (st *Storage) Whole() bool {
 	return !st.ChangedAt.IsZero() && !st.Degraded() && len(st.Rebuilding()) == 0
+}
+
+// beginToErase remembers the disks of a plan that starts, along with those of attempts before it.
+func (m *Machine) beginToErase(p *wire.Plan) {
+	if !m.Unfinished {
+		m.Begun = nil
+	}
+	if p.Storage == nil {
+		return
+	}
+	present := func(id wire.DiskID) bool { return m.Inventory != nil && planning.HasDisk(m.Inventory.Disks, id) }
+	m.Begun = slices.DeleteFunc(slices.Clone(m.Begun), func(id wire.DiskID) bool { return !present(id) })
+	for _, d := range p.Disks() {
+		if !slices.Contains(m.Begun, d.DiskID) {
+			m.Begun = append(m.Begun, d.DiskID)
+		}
+	}
 }

@@ -3,6 +3,7 @@ package fleet
 import (
 	"slices"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -76,7 +77,7 @@ func (a Array) onDisks() string {
 	if len(names) == 0 {
 		return ""
 	}
-	return " on " + namedDisks(names)
+	return " on " + plain.Disks(names)
 }
 
 // mountAt finds the last file system that was mounted at the path, which hides the others.

@@ -30,7 +30,7 @@ func disksBySerial(serials string) (disks []wire.Disk) {
 
 func mirrorTask(id string) CreateTask {
 	task := create(id)
-	task.Spec = Settings{Image: "mirrored", Mirror: true, Disk: "A,B", Data: []DataDisks{{Disks: "C,D", RAID: wire.RAID1, Mount: "/srv"}}}.Spec()
+	task.Spec = SpecOf(Settings{Image: "mirrored", Mirror: true, Disk: "A,B", Data: []DataDisks{{Disks: "C,D", RAID: wire.RAID1, Mount: "/srv"}}})
 	return task
 }
 

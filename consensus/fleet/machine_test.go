@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -219,7 +220,7 @@ func TestEveryMachineHasANameThatMayBeAHostname(t *testing.T) {
 	} {
 		r := newRig(t)
 		r.must(seen("m1", uuid1, serial, mac1))
-		if got := r.machine("m1").Name; got != want || !ValidHostname(got) {
+		if got := r.machine("m1").Name; got != want || !plain.ValidHostname(got) {
 			t.Errorf("serial %q gives name %q, want %q", serial, got, want)
 		}
 	}

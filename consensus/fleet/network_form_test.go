@@ -126,7 +126,7 @@ func TestAFormThatContradictsItselfIsRefused(t *testing.T) {
 		`{"more":[{"vlan":5,"gateway":"10.1.0.1"}]}`:             "name the label",
 		`{"more":[{"vlan":5,"label":"a","metric":5}]}`:           "a metric needs a gateway",
 	} {
-		if err := formOf(t, form).check(); !strings.Contains(fmt.Sprint(err), want) {
+		if err := formOf(t, form).Check(); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v; want %q", form, err, want)
 		}
 	}
@@ -162,7 +162,7 @@ func TestWhatANetworkMeansForOneMachine(t *testing.T) {
 		if c.address != "" {
 			m.Address = c.address
 		}
-		if err := form.check(); err != nil {
+		if err := form.Check(); err != nil {
 			t.Fatalf("%s: %v", c.form, err)
 		}
 		p, err := current().MakePlan(m, Spec{Settings: Settings{Network: form}}, img)
@@ -187,7 +187,7 @@ func TestOlderLevelsKnowOnlyTheReleasedForm(t *testing.T) {
 	}
 	for name, form := range map[string]*NetworkForm{
 		"preset": s.Preset("web").Network,
-		"task":   set.Spec().atLevel(LevelRacks).Network,
+		"task":   SpecOf(set).atLevel(LevelRacks).Network,
 		"batch":  CreateBatch{Settings: set}.settingsAtLevel(LevelRacks).Settings.Network,
 	} {
 		if asJSON(form) != released {

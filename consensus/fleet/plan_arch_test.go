@@ -24,7 +24,7 @@ func TestAnImageOfAnotherArchitectureIsRefused(t *testing.T) {
 		inv.CPU.Arch = c.machine
 		img := debian().Image
 		img.Arch = c.image
-		p, err := MakePlan(&Machine{ID: "m1", Name: "web1", Inventory: &inv, InventoryHash: inv.Hash()}, Spec{}, &img)
+		p, err := current().MakePlan(&Machine{ID: "m1", Name: "web1", Inventory: &inv, InventoryHash: inv.Hash()}, Spec{}, &img)
 		says := strings.Join(p.Warnings, "; ")
 		if err != nil {
 			says = err.Error()

@@ -41,7 +41,7 @@ func planWith(t *testing.T, reported ReportMachine, set Settings) (wire.Plan, er
 	t.Helper()
 	r := newRig(t)
 	r.must(RaiseLevel{Level: Level}, debian(), reported)
-	return r.s.MakePlan(r.machine("m1"), set.Spec(), r.s.Image(set.Image))
+	return r.s.MakePlan(r.machine("m1"), SpecOf(set), r.s.Image(set.Image))
 }
 
 // commandsOf words a plan as "A=overwrite B=format". A namespace goes by its WWN.
@@ -213,7 +213,7 @@ func TestSettingsThatCannotErase(t *testing.T) {
 		{Erase: wire.EraseClear, EraseDisks: []string{" "}},
 		{Erase: wire.EraseClear, EraseDisks: []string{"/dev/sda"}},
 	} {
-		if ErrorCode(set.Check()) != Invalid || ErrorCode(set.Spec().Check()) != Invalid {
+		if ErrorCode(set.Check()) != Invalid || ErrorCode(SpecOf(set).Check()) != Invalid {
 			t.Errorf("%s passes", asJSON(set))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // written returns what a finished task has left on its disk. The agent does not report again, and the
@@ -77,7 +78,7 @@ func unseenByAgent(found wire.Contents) bool {
 // systemPartitions returns a copy without the partition that holds the first-boot data.
 func systemPartitions(all []wire.Partition) []wire.Partition {
 	return slices.DeleteFunc(slices.Clone(all), func(p wire.Partition) bool {
-		return p.Filesystem == "vfat" && strings.EqualFold(p.FSLabel, "cidata") && p.SizeBytes <= SeedBytes
+		return p.Filesystem == "vfat" && strings.EqualFold(p.FSLabel, "cidata") && p.SizeBytes <= planning.SeedBytes
 	})
 }
 
@@ -90,4 +91,43 @@ func sameOrGrown(was, now wire.Partition) bool {
 func distribution(os string) string {
 	name, _, _ := strings.Cut(os, " ")
 	return name
+}
+
+// seedsAsShown reports whether a new report brings no seed that the plan in advance did not show.
+func (s *State) seedsAsShown(shown, fresh *wire.Plan, m *Machine) bool {
+	if m.OldAgentWaits() {
+		return false // its plan has no seeds whatever the disks hold, so the shown one must have none
+	}
+	for _, name := range fresh.SeedsLeft {
+		if !slices.Contains(shown.SeedsLeft, name) {
+			return false
+		}
+	}
+	for _, found := range fresh.Relabel {
+		asShown := func(was wire.SeedDisk) bool {
+			unchanged := slices.Equal(was.Seeds, found.Seeds) && asJSON(was.Contents) == asJSON(found.Contents)
+			return was.DiskID == found.DiskID && (unchanged || sameInstall(s.withLayout(was.Contents), found.Contents, m))
+		}
+		if !slices.ContainsFunc(shown.Relabel, asShown) {
+			return false
+		}
+	}
+	return true
+}
+
+// withSeedsRetired returns the inventory as the plan's relabelling has left it.
+func withSeedsRetired(inv *wire.Inventory, p *wire.Plan) *wire.Inventory {
+	if inv == nil || len(p.Relabel) == 0 {
+		return inv
+	}
+	out := *inv
+	out.Disks = slices.Clone(inv.Disks)
+	for _, done := range p.Relabel {
+		for i, d := range out.Disks {
+			if d.ID() == done.DiskID {
+				out.Disks[i].Contents, out.Disks[i].Seeds = done.Relabelled(d.Contents), nil
+			}
+		}
+	}
+	return &out
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // withInstall returns the inventory as the agent would report it once the task's system has started.
@@ -25,15 +26,15 @@ func (s *State) withInstall(inv *wire.Inventory, t *Task) *wire.Inventory {
 	share := func(kind, array string, slot, members int) wire.ArrayPart {
 		return wire.ArrayPart{Kind: kind, Array: t.ID + "/" + array, Member: strconv.Itoa(slot), Members: members}
 	}
-	if mirror := plannedMirror(t.Plan); mirror != nil {
-		for slot, d := range systemDisksOf(t.Plan) {
+	if mirror := planning.PlannedMirror(t.Plan); mirror != nil {
+		for slot, d := range planning.SystemDisksOf(t.Plan) {
 			put(d.DiskID, asHalfOf(mirror, system), []wire.ArrayPart{share("md", "root", slot, 2)})
 		}
 	}
 	for _, set := range t.Plan.Storage.Data {
 		for slot, part := range set.Parts {
 			c := dataContents(set, part)
-			switch kind := signatureOf(set); {
+			switch kind := planning.SignatureOf(set); {
 			case set.Kept:
 			case kind == "md" || kind == "lvm2":
 				put(part.Disk, c, []wire.ArrayPart{share(kind, set.Name, slot, len(set.Parts))})
@@ -64,7 +65,7 @@ func asHalfOf(mirror *wire.Mirror, c wire.Contents) wire.Contents {
 
 // dataContents is what a data disk holds after the first boot.
 func dataContents(set wire.DataSet, part wire.DataPart) wire.Contents {
-	p := wire.Partition{Number: 1, StartBytes: wire.DataStart, SizeBytes: part.SizeBytes, Type: "Linux", Label: set.PartitionName(), Filesystem: signatureOf(set)}
+	p := wire.Partition{Number: 1, StartBytes: wire.DataStart, SizeBytes: part.SizeBytes, Type: "Linux", Label: set.PartitionName(), Filesystem: planning.SignatureOf(set)}
 	c := wire.Contents{Table: "gpt"}
 	switch p.Filesystem {
 	case "md":
@@ -84,7 +85,7 @@ func dataContents(set wire.DataSet, part wire.DataPart) wire.Contents {
 // the partition is still empty if the system has never started.
 func sameDataDisk(shown wire.PlanDisk, found wire.Contents, m *Machine) bool {
 	was := shown.Contents
-	isRecorded := slices.Contains(m.recordedDisksOf(dataSetOn(was)), shown.DiskID)
+	isRecorded := slices.Contains(m.ForPlanner().RecordedDisksOf(planning.DataSetOn(was)), shown.DiskID)
 	if !isRecorded || len(was.Partitions) != 1 || len(found.Partitions) != 1 {
 		return false
 	}

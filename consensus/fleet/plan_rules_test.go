@@ -10,7 +10,7 @@ import (
 
 func planOf(t *testing.T, inv wire.Inventory, disk string, img Image) (wire.Plan, error) {
 	t.Helper()
-	return MakePlan(&Machine{ID: "m1", Name: "web1", Inventory: &inv, InventoryHash: inv.Hash()}, Spec{Settings: Settings{Disk: disk}}, &img)
+	return current().MakePlan(&Machine{ID: "m1", Name: "web1", Inventory: &inv, InventoryHash: inv.Hash()}, Spec{Settings: Settings{Disk: disk}}, &img)
 }
 
 // says wants a sentence that has all of the words; without any, no sentence at all.

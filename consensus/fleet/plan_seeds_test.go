@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // withOldSeed is a report of m1 with a blank first disk, and somebody's seed on the second.
@@ -93,7 +94,7 @@ func TestTheApprovalBindsTheRelabelling(t *testing.T) {
 
 	r.install("t1")
 	after := r.machine("m1").Inventory.Disks[1]
-	if len(seedsOf(after)) > 0 || !strings.Contains(content(t, r.s), "task.relabelled") {
+	if len(planning.SeedsOf(after)) > 0 || !strings.Contains(content(t, r.s), "task.relabelled") {
 		t.Errorf("after the install the disk is %+v, or the audit does not say so", after)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // readyImage is debian-12, prepared for a mirror and for data disks.
@@ -45,7 +46,7 @@ func planStorage(t *testing.T, put PutImage, set Settings, disks ...wire.Disk) (
 	}
 	r := newRig(t)
 	r.must(RaiseLevel{Level: Level}, put, currentReport("boot-1", disks...))
-	p, err := r.s.MakePlan(r.machine("m1"), set.Spec(), r.s.Image("debian-12"))
+	p, err := r.s.MakePlan(r.machine("m1"), SpecOf(set), r.s.Image("debian-12"))
 	if err == nil {
 		checkStoragePlan(t, &p, set)
 	}
@@ -75,7 +76,7 @@ func checkStoragePlan(t interface{ Fatalf(string, ...any) }, p *wire.Plan, set S
 		if want := map[bool]string{true: "", false: "written"}[d.Emptied]; parts[d.DiskID] != want && p.Installs() {
 			t.Fatalf("disk %s is erased, and its part is %q in %s", d, parts[d.DiskID], asJSON(p))
 		}
-		if part, isData := dataPartition(d.Contents); isData && set.OldData == KeepData && part.Filesystem != "" && !d.Contents.NoHead {
+		if part, isData := planning.DataPartition(d.Contents); isData && set.OldData == KeepData && part.Filesystem != "" && !d.Contents.NoHead {
 			t.Fatalf("data is to be kept, and disk %s is erased in %s", d, asJSON(p))
 		}
 		delete(parts, d.DiskID)
@@ -93,7 +94,7 @@ func checkStoragePlan(t interface{ Fatalf(string, ...any) }, p *wire.Plan, set S
 // layoutOf words a plan as "A+B srv=C+D", with "kept " before a set that is, and "-E" for a disk that is emptied.
 func layoutOf(p wire.Plan) string {
 	text := p.Erase.String()
-	if mirror := plannedMirror(&p); mirror != nil {
+	if mirror := planning.PlannedMirror(&p); mirror != nil {
 		text += "+" + mirror.Second.String()
 	}
 	if p.Storage != nil {
@@ -266,7 +267,7 @@ func TestTheSizesOfDataSets(t *testing.T) {
 			t.Fatal(err)
 		}
 		set := p.Storage.Data[0]
-		want := []wire.DataVolume{{Name: "a", SizeBytes: set.SizeBytes / 4 &^ (lvmExtent - 1), Filesystem: "ext4", Mount: "/a"},
+		want := []wire.DataVolume{{Name: "a", SizeBytes: set.SizeBytes / 4 &^ ((4 << 20) - 1), Filesystem: "ext4", Mount: "/a"},
 			{Name: "b", SizeBytes: 100 << 30, Filesystem: "xfs", Mount: "/b"}, {Name: "c", Filesystem: "ext4", Mount: "/c"}}
 		evenParts := set.Parts[3].SizeBytes == set.Parts[0].SizeBytes
 		if set.SizeBytes/gb != gigabytes-1 || !slices.Equal(set.Volumes, want) || evenParts != (level != "") {

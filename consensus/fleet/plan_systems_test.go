@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"maps"
-	"slices"
 	"strings"
 	"testing"
 
@@ -85,7 +84,7 @@ func TestAPlanHasOnlyTheValuesThatTalosUses(t *testing.T) {
 func TestAWaitingAgentGetsTalosAsReleased(t *testing.T) {
 	m, spec, img := rackedMachine(1), Spec{Settings: Settings{UserData: someTalos}}, imageOf(wire.ConfigTalos)
 	p, err := current().MakePlan(m, spec, img)
-	released, _ := MakePlan(m, spec, img)
+	released, _ := (&State{level: LevelRacks}).MakePlan(m, spec, img)
 	if err != nil || p.Hash() != released.Hash() {
 		t.Errorf("the plan is %s: %v", asJSON(p.FirstBoot), err)
 	}
@@ -98,12 +97,5 @@ func TestAnOldIgnitionPartitionOnAnotherDiskIsNamed(t *testing.T) {
 	p, err := current().MakePlan(rackedMachine(wire.InventoryVersion, old), Spec{Settings: Settings{Disk: sda().Serial}}, imageOf(wire.ConfigFlatcar))
 	if err != nil || !strings.Contains(strings.Join(p.Warnings, ";"), "disk sdb (OLD) also has a file system labelled OEM") {
 		t.Errorf("warnings %q: %v", p.Warnings, err)
-	}
-}
-
-func TestEverySystemHasTheSameVariables(t *testing.T) {
-	names := slices.Sorted(maps.Keys(machineValues(&Machine{}, Spec{})))
-	if !slices.Equal(names, slices.Sorted(slices.Values(wire.Variables()))) {
-		t.Errorf("cloud-init has %q, Ignition and Talos have %q", names, wire.Variables())
 	}
 }

@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 func disk(serial string, gigabytes uint64, change ...func(*wire.Disk)) wire.Disk {
@@ -48,13 +50,13 @@ func TestWhichDiskIsErased(t *testing.T) {
 		{"one that holds an OS", []wire.Disk{disk("A", 100, part("ext4"))}, "", "A", "", ""},
 		{"the one named by serial", []wire.Disk{disk("A", 50), disk("B", 100)}, "b", "B", "", ""},
 		{"the one named by WWN", []wire.Disk{disk("A", 50), disk("B", 100, wwn("0xABC"))}, "0xabc", "B", "", ""},
-		{"exactly the image and the seed", []wire.Disk{{Serial: "A", SizeBytes: 2*gb + SeedBytes}}, "", "A", "", ""},
+		{"exactly the image and the seed", []wire.Disk{{Serial: "A", SizeBytes: 2*gb + planning.SeedBytes}}, "", "A", "", ""},
 
 		{"no disks", nil, "", "", Conflict, "no disk can take"},
 		{"named, not there", []wire.Disk{disk("A", 50)}, "Z", "", Invalid, `"Z"`},
 		{"two answer to the name", []wire.Disk{disk("A", 50, wwn("X")), disk("X", 60)}, "X", "", Invalid, "2 disks"},
 		{"two answer to the name, one of them too small", []wire.Disk{disk("A", 1, wwn("X")), disk("X", 60)}, "X", "", Invalid, "2 disks"},
-		{"a byte too small", []wire.Disk{{Serial: "A", SizeBytes: 2*gb + SeedBytes - 1}}, "", "", Conflict, "too small"},
+		{"a byte too small", []wire.Disk{{Serial: "A", SizeBytes: 2*gb + planning.SeedBytes - 1}}, "", "", Conflict, "too small"},
 		{"named, too small", []wire.Disk{disk("A", 1)}, "A", "", Conflict, "too small"},
 		{"sectors of 4096 bytes", []wire.Disk{disk("A", 50, native4k)}, "", "", Conflict, "4096"},
 		{"named, sectors of 4096 bytes", []wire.Disk{disk("A", 50, native4k)}, "A", "", Conflict, "4096"},
@@ -95,7 +97,7 @@ func TestWhichDiskIsErased(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			inv := inventory(uuid1, "SER1", []string{mac1}, c.disks...)
 			m := &Machine{ID: "m1", Name: "web1", Inventory: &inv, InventoryHash: inv.Hash()}
-			p, err := MakePlan(m, Spec{Settings: Settings{Disk: c.named}}, &img)
+			p, err := current().MakePlan(m, Spec{Settings: Settings{Disk: c.named}}, &img)
 			if ErrorCode(err) != c.code {
 				t.Fatalf("error %v, want code %q", err, c.code)
 			}
@@ -122,7 +124,7 @@ func TestAnImageTooLargeForAnyNumberIsRefused(t *testing.T) {
 	img := debian().Image
 	img.SizeBytes = ^uint64(0)
 	inv := inventory(uuid1, "SER1", []string{mac1}, sda())
-	if _, err := MakePlan(&Machine{ID: "m1", Inventory: &inv}, Spec{}, &img); ErrorCode(err) != Conflict {
+	if _, err := current().MakePlan(&Machine{ID: "m1", Inventory: &inv}, Spec{}, &img); ErrorCode(err) != Conflict {
 		t.Errorf("a disk was found for it (%v)", err)
 	}
 }
@@ -131,7 +133,7 @@ func TestTheOrderOfDiscoveryDoesNotChangeAPlan(t *testing.T) {
 	plan := func(disks ...wire.Disk) string {
 		inv := inventory(uuid1, "SER1", []string{mac1}, disks...)
 		img := debian().Image
-		p, err := MakePlan(&Machine{ID: "m1", Inventory: &inv, InventoryHash: inv.Hash()}, Spec{}, &img)
+		p, err := current().MakePlan(&Machine{ID: "m1", Inventory: &inv, InventoryHash: inv.Hash()}, Spec{}, &img)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -299,7 +301,7 @@ func TestWhatAnImageMayBe(t *testing.T) {
 	}
 	for name, want := range map[string]bool{"debian-12": true, "0": true, "a.b_c": true, "": false, "-a": false, ".a": false, "A": false,
 		"a/b": false, "ä": false, strings.Repeat("a", 64): true, strings.Repeat("a", 65): false} {
-		if ValidName(name) != want {
+		if plain.ValidName(name) != want {
 			t.Errorf("ValidName(%q) is %v", name, !want)
 		}
 	}

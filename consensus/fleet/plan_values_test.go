@@ -79,16 +79,3 @@ func TestVariablesNeedTheLevelAndANewAgent(t *testing.T) {
 		t.Errorf("an old agent gets %+v and %q", task.Plan, task.Problem)
 	}
 }
-
-func FuzzValueUse(f *testing.F) {
-	for _, c := range valuesUsed {
-		f.Add(c.userData)
-	}
-	f.Fuzz(func(t *testing.T, userData string) {
-		for _, ref := range findValueUse(userData).references {
-			if ref.name == "" || ref.name == labelPrefix {
-				t.Errorf("a variable without a name: %+v", ref)
-			}
-		}
-	})
-}

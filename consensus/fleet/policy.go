@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // When a second person has to approve a plan.
@@ -164,7 +166,7 @@ func (s *State) SecondNeeded(n int, at time.Time) string {
 		change = "--second-approver never"
 	}
 	return fmt.Sprintf("%d approvals exceed the policy's cap of %d in %s; an admin can change it: lpmos policy set %s",
-		recent+n, p.ApprovalCap, minutes(p.ApprovalWindow), change)
+		recent+n, p.ApprovalCap, plain.Minutes(p.ApprovalWindow), change)
 }
 
 // countApprovals remembers n approvals, for as long as a window can be.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -22,7 +23,7 @@ func TestAnApprovalLastsAsLongAsThePolicySaidWhenItWasGiven(t *testing.T) {
 			t.Errorf("an approval for %s expires early", life)
 		}
 		r.at = end
-		if _, err := r.do(r.start("t1")); ErrorCode(err) != Precondition || !strings.Contains(err.Error(), minutes(life)) {
+		if _, err := r.do(r.start("t1")); ErrorCode(err) != Precondition || !strings.Contains(err.Error(), plain.Minutes(life)) {
 			t.Errorf("after %s: %v", life, err)
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"net/netip"
 	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
 // BMCNetwork is a network in which BMCs may be contacted, with the account for those that have none.
@@ -170,7 +172,7 @@ func (b PutBMCNetwork) apply(s *State, c Command) (any, error) {
 	}
 	n := *cmp.Or(s.bmcNetworks[key], &BMCNetwork{Network: b.Network})
 	n.User, n.Password = strings.TrimSpace(*cmp.Or(b.User, &n.User)), *cmp.Or(b.Password, &n.Password)
-	if err := checkRecordText("user", n.User, maxRecordText); err != nil {
+	if err := settings.CheckText("user", n.User, maxRecordText); err != nil {
 		return nil, err
 	}
 	s.bmcNetworks[key] = &n

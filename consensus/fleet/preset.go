@@ -1,6 +1,6 @@
 package fleet
 
-import ()
+import "github.com/lpmos/lpmos/agent/plain"
 
 // Preset is a named set of install settings.
 type Preset struct {
@@ -32,12 +32,12 @@ func (b PutPreset) apply(s *State, c Command) (any, error) {
 	switch {
 	case s.level < LevelRacks:
 		return nil, errUpgrading()
-	case !ValidName(p.Name):
+	case !plain.ValidName(p.Name):
 		return nil, invalid("name", "preset name %.70q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.Name)
 	case old == nil && len(s.presets) >= maxPresets:
 		return nil, refuse(Conflict, "the limit of %d presets has been reached; delete one first", maxPresets)
 	}
-	p.Settings = p.atLevel(s.level)
+	p.Settings = settingsAtLevel(p.Settings, s.level)
 	if p.OnlyErases() {
 		return nil, invalid("erase", "a preset is for installs; to have them empty the other disks, use erase_others")
 	}

@@ -3,6 +3,8 @@ package fleet
 import (
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 func TestNamePatterns(t *testing.T) {
@@ -54,7 +56,7 @@ func FuzzNamePattern(f *testing.F) {
 			return
 		}
 		name, err := names.Next(&Machine{ID: "m", Name: "web-07", Record: Record{Labels: map[string]string{"rack": rack}}})
-		if err == nil && !ValidFQDN(name) {
+		if err == nil && !plain.ValidFQDN(name) {
 			t.Errorf("it gives %q", name)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -150,7 +151,7 @@ func CheckProfile(p Profile) error { return p.check(Level) }
 // check applies the rules of a level.
 func (p Profile) check(level int) error {
 	switch {
-	case !ValidName(p.Name):
+	case !plain.ValidName(p.Name):
 		return invalid("name", "profile name %q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.Name)
 	case builtin(p.Name) != nil:
 		return invalid("name", "profile %s is built in; choose another name", p.Name)
@@ -194,7 +195,7 @@ func (p Profile) check(level int) error {
 
 // CheckFileName validates the name of a profile's file.
 func CheckFileName(name string) error {
-	if !ValidName(strings.ToLower(name)) {
+	if !plain.ValidName(strings.ToLower(name)) {
 		return invalid("name", "file name %.80q: use letters, digits, dot, dash and underscore, 64 at most", name)
 	}
 	return nil

@@ -3,6 +3,8 @@ package fleet
 import (
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // A machine with Secure Boot boots through Debian's shim and GRUB, or a custom loader. These start
@@ -58,7 +60,7 @@ func (p *Profile) startsSigned(m *Machine, ipxe bool) error {
 		case len(f.SignedBy) == 0:
 			return no("LPMOS has found no signature on " + f.Name + " of profile " + p.Name + " (if an older version created the profile, create it again)")
 		case !slices.ContainsFunc(f.SignedBy, func(name string) bool {
-			return slices.Contains(trusted, name) || slices.Contains(m.Inventory.BootKeys, name)
+			return slices.Contains(planning.Trusted, name) || slices.Contains(m.Inventory.BootKeys, name)
 		}):
 			return no(f.Name + " of profile " + p.Name + " is signed by " + strings.Join(f.SignedBy, ", ") + ", which neither its firmware nor Debian's shim trusts")
 		}

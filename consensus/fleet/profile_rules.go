@@ -1,11 +1,12 @@
 package fleet
 
 import (
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // PutProfile creates or replaces a profile. The result is a *Profile.
@@ -107,52 +108,16 @@ func (s *State) ProfilePlan(m *Machine, p *Profile, disk string, alsoDisks ...st
 	if m.WrittenBy != "" {
 		return wire.Plan{}, refuse(Conflict, "boot the agent first: profile %s may have changed the disk of machine %s; run lpmos machine boot %s agent, then restart it", m.WrittenBy, m.Name, m.Name)
 	}
-	plan, err := s.planAtLevel(m, Spec{Settings: Settings{Disk: disk, KeepRoot: true}}, &Image{Name: p.planName(), Digest: p.Digest})
+	in := s.planInput(m, Spec{Settings: Settings{Disk: disk, KeepRoot: true}}, &Image{Name: p.planName(), Digest: p.Digest})
+	in.Profile = &planning.Profile{Name: p.Name, Disks: max(p.diskCount(), 1+len(alsoDisks)), AlsoDisks: alsoDisks, NamesDisk: p.names("disk") || p.names("disk_id")}
+	plan, err := planner.Make(in, s.level)
 	if err != nil {
-		return wire.Plan{}, err
-	}
-	if err := p.addDisks(&plan, m, disk, alsoDisks); err != nil {
 		return wire.Plan{}, err
 	}
 	if err := p.CheckValues(m, s.WithPaths(m, plan.Disks())); err != nil {
 		return wire.Plan{}, err
 	}
-	warning := "profile " + p.Name + " does its own writing: LPMOS tells it which disk to use but cannot enforce that"
-	if !p.names("disk") && !p.names("disk_id") {
-		warning = "profile " + p.Name + " names no disk: the installer or the person at the console chooses which one to erase"
-	}
-	plan.Warnings = append(plan.Warnings, warning)
 	return plan, nil
-}
-
-// addDisks gives a plan the further disks that are asked for, or that the profile's templates refer to.
-// Those that nobody has named are chosen by the first disk's rule.
-func (p *Profile) addDisks(plan *wire.Plan, m *Machine, first string, wanted []string) error {
-	count := max(p.diskCount(), 1+len(wanted))
-	if count > maxProfileDisks {
-		return invalid("disks", "a profile can take %d disks at most", maxProfileDisks)
-	}
-	if rule, _ := parseDiskRule(first); rule == nil {
-		first = "" // it names one disk
-	}
-	for i := range count - 1 {
-		want := first
-		if i < len(wanted) {
-			want = wanted[i]
-		}
-		taken := plan.Disks()
-		free := slices.DeleteFunc(slices.Clone(m.Inventory.Disks), func(d wire.Disk) bool {
-			return slices.ContainsFunc(taken, func(t wire.PlanDisk) bool { return t.DiskID == d.ID() })
-		})
-		choice, err := chooseDisk(free, want, &Image{Name: p.planName()}, func(wire.Disk) bool { return false })
-		if err != nil {
-			return refuse(ErrorCode(err), "profile %s takes %d disks, and machine %s has none besides %s: %v", p.Name, count, m.Name, disksText(plan), err)
-		}
-		plan.AlsoErase = append(plan.AlsoErase, planDisk(choice.disk))
-		plan.Untouched = slices.DeleteFunc(plan.Untouched, func(d wire.PlanDisk) bool { return d.DiskID == choice.disk.ID() })
-		plan.Notes, plan.Warnings = append(plan.Notes, choice.notes...), append(plan.Warnings, choice.warnings...)
-	}
-	return nil
 }
 
 // planName takes the place of the image's name in a plan.

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // Profile templates have {{variable}} and nothing else: no conditions, loops or functions. Values
@@ -49,7 +51,7 @@ func diskVariable(name string) (variable string, place int) {
 		return name, 0
 	}
 	variable, number := "disk"+rest[1:], int(rest[0]-'0')
-	if number < 2 || number > maxProfileDisks || variables[variable] == "" {
+	if number < 2 || number > planning.MaxProfileDisks || variables[variable] == "" {
 		return name, 0
 	}
 	return variable, number - 1
@@ -148,23 +150,6 @@ func readBraces(text string) (b braces) {
 	return braces{}
 }
 
-// word reports whether a value is safe in a script, a command line and an answer file: none of its
-// characters is special there.
-func word(v string) bool {
-	if v == "" || len(v) > 256 {
-		return false
-	}
-	for _, r := range v {
-		switch {
-		case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9':
-		case strings.ContainsRune(".:_/-", r):
-		default:
-			return false
-		}
-	}
-	return true
-}
-
 // Values are what a profile's templates are filled in with for one machine.
 type Values struct {
 	Node  string // http://ADDRESS:PORT
@@ -208,7 +193,7 @@ func (p *Profile) value(name string, m *Machine, v Values, disks []wire.PlanDisk
 		if name == "disk_bytes" {
 			return fmt.Sprint(disk.SizeBytes), nil
 		}
-		path, err := DiskPath(disk)
+		path, err := planning.DiskPath(disk)
 		if err != nil {
 			return "", err
 		}
@@ -232,7 +217,7 @@ func (p *Profile) value(name string, m *Machine, v Values, disks []wire.PlanDisk
 			return "", errors.New("there is no such variable")
 		}
 	}
-	if !word(value) {
+	if !plain.IsWord(value) {
 		return "", fmt.Errorf("its %s is %.80q, and only letters, digits and . : _ / - may stand in a script", name, value)
 	}
 	return value, nil
@@ -293,30 +278,6 @@ func diskProperty(path string) (key, value string) {
 		}
 	}
 	return "", ""
-}
-
-// DiskPath is the name under which udev knows the disk whatever the kernel calls it,
-// as its rules make it (60-persistent-storage.rules).
-func DiskPath(d *wire.PlanDisk) (string, error) {
-	kind, id, _ := strings.Cut(strings.ToLower(d.WWN), ".")
-	path := ""
-	switch {
-	case d.Transport == "nvme" && (kind == "eui" || kind == "uuid" || kind == "naa"):
-		path = "nvme-" + strings.ToLower(d.WWN)
-	case kind == "naa" && d.Transport != "nvme":
-		path = "wwn-0x" + id
-	case strings.HasPrefix(d.WWN, "0x"):
-		path = "wwn-" + strings.ToLower(d.WWN)
-	case d.Transport == "virtio" && d.Serial != "":
-		path = "virtio-" + d.Serial
-	}
-	if word(path) && !strings.ContainsAny(path, "/:") {
-		return "/dev/disk/by-id/" + path, nil
-	}
-	if d.Path != "" {
-		return "/dev/disk/by-path/" + d.Path, nil
-	}
-	return "", fmt.Errorf("disk %s has no name that stays the same whatever starts on the machine: udev makes one of a WWN, or of a virtio disk's serial", d)
 }
 
 // WithPaths returns the disks for a profile's templates. A plan knows a disk that has a serial by that

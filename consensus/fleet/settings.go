@@ -1,109 +1,67 @@
 package fleet
 
-import (
-	"cmp"
-	"fmt"
-	"reflect"
-	"strings"
+import "github.com/lpmos/lpmos/consensus/fleet/settings"
 
-	"github.com/lpmos/lpmos/agent/wire"
+// What people ask of an install or an erase.
+type (
+	Settings       = settings.Settings
+	NetworkForm    = settings.NetworkForm
+	FormNetwork    = settings.FormNetwork
+	NetworkOptions = settings.NetworkOptions
+	FormRoute      = settings.FormRoute
+	DataDisks      = settings.DataDisks
+	DataVolume     = settings.DataVolume
+	OldData        = settings.OldData
 )
 
-// Settings say how to install or erase any number of machines. Presets, batches, tasks and the API all use
-// this one type, and errors name its fields by their JSON names.
-type Settings struct {
-	Image string `json:"image,omitempty"`
-	// Disk is a serial, a WWN, a path or a rule. Without it the smallest disk that fits is chosen.
-	Disk     string   `json:"disk,omitempty"`
-	KeepRoot bool     `json:"keep_root_size,omitempty"` // do not grow the root partition
-	SSHKeys  []string `json:"ssh_keys,omitempty"`
-	UserData string   `json:"user_data,omitempty"`
-	// Names is a pattern for host names: web-{01..40}, or {role}-{rack}-{unit} from labels.
-	Names string `json:"names,omitempty"`
-	// Network and NetworkConfig, cloud-init's YAML, exclude each other. Without either, DHCP is used.
-	Network       *NetworkForm `json:"network,omitempty"`
-	NetworkConfig string       `json:"network_config,omitempty"`
-	// EraseOthers is the method by which an install empties the machine's other disks.
-	EraseOthers wire.EraseMethod `json:"erase_others,omitempty"`
-	// Mirror puts the system on two disks. Disk then picks the pair.
-	Mirror bool `json:"mirror,omitempty" doc:"Put the system on two disks; disk then picks the pair. false does not override a preset"`
-	// Data are the disks for data, chosen in this order from those that the system leaves.
-	Data []DataDisks `json:"data,omitempty" doc:"Sets of data disks, chosen in this order from the disks that the system leaves"`
-	// OldData says what becomes of data disks that an earlier install made. Without it an install erases
-	// them, and a reinstall keeps them.
-	OldData OldData `json:"old_data,omitempty" enum:"keep,erase" doc:"What becomes of the data disks of an earlier install. If absent, only a reinstall keeps them"`
-	// FastBoot has the agent start the new system by kexec, where the plan finds that possible.
-	FastBoot bool `json:"fast_boot,omitempty" doc:"Start the new system without a restart through the firmware, where that is possible. false does not override a preset"`
+// The values of OldData.
+const (
+	KeepData  = settings.KeepData
+	EraseData = settings.EraseData
+)
 
-	// Erase is the method of a task that installs nothing. It excludes all settings above.
-	Erase wire.EraseMethod `json:"erase,omitempty"`
-	// EraseDisks are serials, WWNs, paths or rules. Without them, all disks in the machine are erased.
-	EraseDisks []string `json:"erase_disks,omitempty"`
-}
-
-// String names the image only, because user data may hold secrets.
-func (set Settings) String() string   { return fmt.Sprintf("settings for image %q", set.Image) }
-func (set Settings) GoString() string { return set.String() }
-
-// Over fills in from base whatever is not set.
-func (set Settings) Over(base Settings) Settings {
-	if set.Network != nil || set.NetworkConfig != "" { // two ways to give one setting
-		base.Network, base.NetworkConfig = nil, ""
-	}
-	fields, baseFields := reflect.ValueOf(&set).Elem(), reflect.ValueOf(base)
-	for i := range fields.NumField() {
-		if isUnset(fields.Field(i)) {
-			fields.Field(i).Set(baseFields.Field(i))
-		}
-	}
-	return set
-}
-
-func isUnset(field reflect.Value) bool {
-	if field.Kind() == reflect.Slice {
-		return field.Len() == 0
-	}
-	return field.IsZero()
-}
-
-// Spec is what the settings ask of every machine.
-func (set Settings) Spec() Spec {
+// SpecOf is what the settings ask of every machine.
+func SpecOf(set Settings) Spec {
 	set.Names = ""
 	return Spec{Settings: set}
 }
 
-// Check refuses settings that no machine could use.
-func (set Settings) Check() error {
-	switch {
-	case len(set.Image) > maxSetting:
-		return invalid("image", "%.70q is too long for the name of an image", set.Image)
-	case len(set.Disk) > maxSetting:
-		return invalid("disk", "a disk rule of %d bytes; %d at most", len(set.Disk), maxSetting)
-	case len(strings.Join(set.SSHKeys, "\n")) > maxFirstBootFile:
-		return invalid("ssh_keys", "the SSH keys may have %d bytes in all", maxFirstBootFile)
+// checkAllowed refuses the work on a machine that is protected or out of service. m may be nil.
+func checkAllowed(set Settings, m *Machine) error {
+	if set.OnlyErases() {
+		return erasable(m, "erased on")
 	}
-	_, err := parseNames(set.Names)
-	return cmp.Or(err, CheckDisk(set.Disk), set.checkFirstBoot(), set.CheckErase(), set.CheckStorage())
+	return erasable(m, "installed on")
 }
 
-// checkFirstBoot refuses what cannot be handed to the installed system.
-func (set Settings) checkFirstBoot() error {
-	for i, key := range set.SSHKeys {
-		if strings.ContainsAny(key, "\r\n\x00") || len(key) > maxSSHKey || len(strings.Fields(key)) < 2 {
-			return invalid(fmt.Sprintf("ssh_keys[%d]", i), "this is not a line from an authorized_keys file")
-		}
+// settingsAtLevel drops what the nodes of a lower level do not read.
+func settingsAtLevel(set Settings, level int) Settings {
+	set.Network = networkAtLevel(set.Network, level)
+	if level < LevelConsent {
+		set.Erase, set.EraseDisks, set.EraseOthers = "", nil, ""
+		set.Mirror, set.Data, set.OldData = false, nil, ""
+		set.FastBoot = false
 	}
-	if len(set.UserData) > maxFirstBootFile {
-		return invalid("user_data", "user data of %d bytes; 65536 at most", len(set.UserData))
+	return set
+}
+
+// networkAtLevel does the same for a form, which may be nil.
+func networkAtLevel(f *NetworkForm, level int) *NetworkForm {
+	if f == nil || level >= LevelConsent {
+		return f
 	}
-	if len(set.NetworkConfig) > maxFirstBootFile {
-		return invalid("network_config", "network config of %d bytes; 65536 at most", len(set.NetworkConfig))
+	known := *f
+	known.NetworkOptions, known.More = NetworkOptions{}, nil
+	return &known
+}
+
+// NetworkLevel is the level that the cluster needs for a form, which may be nil.
+func NetworkLevel(f *NetworkForm) int {
+	switch {
+	case f == nil:
+		return LevelFirst
+	case f.HasOptions():
+		return LevelConsent
 	}
-	if set.Network == nil {
-		return nil
-	}
-	if set.NetworkConfig != "" {
-		return invalid("network", "give the network as a form or as YAML, not both")
-	}
-	return set.Network.check()
+	return LevelRacks
 }

@@ -2,8 +2,6 @@ package fleet
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"slices"
 )
 
@@ -76,7 +74,7 @@ func (s *State) ReinstallSettings(m *Machine) Settings {
 // SpecFor returns what a new task of the batch would install on the machine.
 func (s *State) SpecFor(b CreateBatch, m *Machine) (Spec, error) {
 	if b.Settings.OnlyErases() {
-		return b.Settings.Spec(), nil
+		return SpecOf(b.Settings), nil
 	}
 	base := Spec{Preset: b.Preset}
 	if b.Reinstall {
@@ -86,8 +84,8 @@ func (s *State) SpecFor(b CreateBatch, m *Machine) (Spec, error) {
 		}
 	}
 	base.OldData = "" // only this request can have data erased
-	spec := b.Settings.Over(base.Settings).Spec()
-	if b.Reinstall && (len(spec.Data) > 0 || m.holdsDataSets()) {
+	spec := SpecOf(b.Settings.Over(base.Settings))
+	if b.Reinstall && (len(spec.Data) > 0 || m.ForPlanner().HoldsDataSets()) {
 		spec.OldData = cmp.Or(spec.OldData, KeepData)
 	}
 	spec.Preset, spec.Disk = base.Preset, cmp.Or(m.Disk, spec.Disk)
@@ -95,13 +93,6 @@ func (s *State) SpecFor(b CreateBatch, m *Machine) (Spec, error) {
 		return Spec{}, refuse(Conflict, "machine %s needs image %s, which is not in the store; import it, or choose another with --image", m.Name, cmp.Or(spec.Image, "(none named)"))
 	}
 	return spec, nil
-}
-
-// Hash identifies what a review shows of the settings. The disk is left out: the plan names it.
-func (set Settings) Hash() string {
-	set.Disk = ""
-	sum := sha256.Sum256([]byte(asJSON(set)))
-	return hex.EncodeToString(sum[:])
 }
 
 // checkShown refuses settings other than those that were reviewed, also where there is no plan yet.
@@ -130,7 +121,7 @@ func (b CreateBatch) settingsAtLevel(level int) CreateBatch {
 		return b
 	}
 	b.Preset, b.Reinstall, b.Plans = "", false, slices.Clone(b.Plans)
-	b.Settings = b.Settings.atLevel(level)
+	b.Settings = settingsAtLevel(b.Settings, level)
 	for i := range b.Plans {
 		b.Plans[i].SettingsHash = ""
 	}

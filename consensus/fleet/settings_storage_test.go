@@ -20,7 +20,7 @@ func TestSettingsOfDataDisksAreChecked(t *testing.T) {
 		{`{"mount":"/srv/../etc"}`, "data[0].mount", "not a plain absolute path"},
 		{`{"mount":"/my data"}`, "data[0].mount", "only letters"},
 		{`{"mount":"/$(id)"}`, "data[0].mount", "only letters"},
-		{`{"mount":"/` + strings.Repeat("a", maxMountPoint) + `"}`, "data[0].mount", "128 bytes at most"},
+		{`{"mount":"/` + strings.Repeat("a", 128) + `"}`, "data[0].mount", "128 bytes at most"},
 		{`{"mount":"/"}`, "data[0].mount", "belongs to the system"},
 		{`{"mount":"/usr/local"}`, "data[0].mount", "belongs to the system"},
 		{`{"mount":"/lib{n}"}`, "data[0]", "/lib32 belongs to the system"},
@@ -48,7 +48,7 @@ func TestSettingsOfDataDisksAreChecked(t *testing.T) {
 		{`{"volumes":[{"mount":"/a{n}"}]}`, "data[0].volumes[0].mount", "only letters"},
 		{`{"volumes":[{"mount":"/a","size":"60%"},{"mount":"/b","size":"50%"}]}`, "data[0].volumes", "110%"},
 		{`{"volumes":[{"mount":"/a","size":"100%"},{"mount":"/b"}]}`, "data[0].volumes", "leaves nothing"},
-		{strings.Repeat(`{"mount":"/a"},`, maxDataEntries) + `{}`, "data", "16 at most"},
+		{strings.Repeat(`{"mount":"/a"},`, 16) + `{}`, "data", "16 at most"},
 	} {
 		err := Settings{Data: dataOf(t, c.data)}.Check()
 		refusal, _ := err.(*Error)
@@ -57,7 +57,7 @@ func TestSettingsOfDataDisksAreChecked(t *testing.T) {
 		}
 	}
 	for _, set := range []Settings{{OldData: "yes"}, {Mirror: true, Disk: "A,B,C"}, {Mirror: true, Erase: wire.EraseQuick}} {
-		if set.Check() == nil || set.Spec().Check() == nil {
+		if set.Check() == nil || SpecOf(set).Check() == nil {
 			t.Errorf("%s is accepted", asJSON(set))
 		}
 	}
@@ -85,7 +85,7 @@ func TestTheNamesOfDataSetsDoNotChange(t *testing.T) {
 		`{"volumes":[{"mount":"/srv","size":"9%"},{"mount":"/log"}]}`: "log-vg",
 		`{"mount":"/var/lib/postgresql/17/main/base"}`:                "var-lib-postgresql2d004c",
 	} {
-		if got := dataOf(t, entry)[0].setName(1); got != want {
+		if got := dataOf(t, entry)[0].SetName(1); got != want {
 			t.Errorf("%s is named %s, want %s", entry, got, want)
 		}
 	}
@@ -96,11 +96,11 @@ func TestStorageNeedsTheLevelAndACurrentAgent(t *testing.T) {
 	set := Settings{Image: "debian-12", Mirror: true}
 	r := newRig(t)
 	r.must(RaiseLevel{Level: LevelRacks}, PutNode{Node{ID: "n1", Name: "old", Level: LevelRacks}}, readyImage(), report("boot-1", fourDisks()...))
-	for _, b := range []Body{CreateTask{Spec: set.Spec()}, CreateBatch{Settings: Settings{OldData: KeepData}}, PutPreset{Preset: Preset{Settings: Settings{Data: srvMirror}}}} {
+	for _, b := range []Body{CreateTask{Spec: SpecOf(set)}, CreateBatch{Settings: Settings{OldData: KeepData}}, PutPreset{Preset: Preset{Settings: Settings{Data: srvMirror}}}} {
 		wantError(t, r.s.CheckFeatures(b), "first upgrade these nodes: old")
 	}
 	r.must(RaiseLevel{Level: Level}, readyImage())
-	_, err := r.s.MakePlan(r.machine("m1"), set.Spec(), r.s.Image(set.Image))
+	_, err := r.s.MakePlan(r.machine("m1"), SpecOf(set), r.s.Image(set.Image))
 	wantError(t, err, "netboot the machine again")
 }
 
@@ -129,7 +129,7 @@ func FuzzDataDisks(f *testing.F) {
 		if set.Check() != nil {
 			return
 		}
-		p, err := MakePlan(m, set.Spec(), &img)
+		p, err := current().MakePlan(m, SpecOf(set), &img)
 		if err != nil {
 			return
 		}

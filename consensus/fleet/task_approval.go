@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 type (
@@ -48,14 +50,14 @@ func (t *Task) followApproval(whySecond string, at time.Time) {
 	var written []string
 	for _, d := range t.Plan.Disks() {
 		if !d.Emptied {
-			written = append(written, fmt.Sprintf("%s (%s)", d, Bytes(d.SizeBytes)))
+			written = append(written, fmt.Sprintf("%s (%s)", d, plain.Bytes(d.SizeBytes)))
 		}
 	}
 	what := fmt.Sprintf("erase %s and write %s", strings.Join(written, ", "), t.Plan.Image.Name)
 	if !t.Plan.Installs() {
-		what = fmt.Sprintf("erase %s (%s) by method %s", howMany(len(t.Plan.Disks()), "disk"), Bytes(erasedBytes(t.Plan)), methodOf(t.Plan))
+		what = fmt.Sprintf("erase %s (%s) by method %s", plain.Count(len(t.Plan.Disks()), "disk"), plain.Bytes(erasedBytes(t.Plan)), methodOf(t.Plan))
 	} else if t.Plan.Erasure != nil {
-		what += fmt.Sprintf(", and empty %s by method %s", howMany(len(t.Plan.Disks())-len(written), "other disk"), methodOf(t.Plan))
+		what += fmt.Sprintf(", and empty %s by method %s", plain.Count(len(t.Plan.Disks())-len(written), "other disk"), methodOf(t.Plan))
 	}
 	t.log(at, "approved by "+t.Approval.People()+": "+what)
 }
@@ -103,7 +105,7 @@ func (s *State) lapsedApproval(t *Task, at time.Time) *Approval {
 func (s *State) lapse(t *Task, c Command) {
 	said := s.lapsedApproval(t, c.At)
 	s.reopen(t)
-	t.log(c.At, "the approval by "+said.People()+" expired "+minutes(said.life())+" after it was given; approve it again")
+	t.log(c.At, "the approval by "+said.People()+" expired "+plain.Minutes(said.life())+" after it was given; approve it again")
 	s.putTask(t, EventStatus)
 	s.recordTask(c, t, "", fact{"task.approval_expired", args{"approvers": said.approvers()}})
 }
@@ -198,11 +200,11 @@ func (t *Task) finished(m *Machine) bool {
 	if t.Plan == nil || m.Inventory == nil {
 		return false
 	}
-	if mirror := plannedMirror(t.Plan); mirror != nil && !mirror.BySystem {
+	if mirror := planning.PlannedMirror(t.Plan); mirror != nil && !mirror.BySystem {
 		isDone := func(d wire.Disk) bool {
 			return d.ID() == mirror.Second && t.wrote(d.Contents.Marker, m) && !d.Contents.NoHead
 		}
-		if hasDisk(m.Inventory.Disks, mirror.Second) && !slices.ContainsFunc(m.Inventory.Disks, isDone) {
+		if planning.HasDisk(m.Inventory.Disks, mirror.Second) && !slices.ContainsFunc(m.Inventory.Disks, isDone) {
 			return false // the power failed between the last writes to the two
 		}
 	}

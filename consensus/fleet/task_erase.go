@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -77,7 +78,7 @@ func (s *State) completeErase(t *Task, m *Machine, at time.Time) {
 	if m.Unfinished { // set at the start, if the erase takes the system
 		m.markErased(t)
 	}
-	t.log(at, "erased "+howMany(len(p.Disks), "disk")+" by method "+string(t.Plan.Erasure.Method))
+	t.log(at, "erased "+plain.Count(len(p.Disks), "disk")+" by method "+string(t.Plan.Erasure.Method))
 }
 
 // endEmptying is the last step of every task that was allowed to empty disks, however it has ended. The
@@ -94,7 +95,7 @@ func (s *State) endEmptying(t *Task, c Command) {
 // logLeft names the disks that a task which has ended did not empty. DiskText says what is on each.
 func (t *Task) logLeft(at time.Time) {
 	if _, left := t.erasedAndLeft(); len(left) > 0 {
-		t.log(at, cut("data may be left on "+namedDisks(left)))
+		t.log(at, cut("data may be left on "+plain.Disks(left)))
 	}
 }
 
@@ -144,7 +145,7 @@ func (t *Task) DiskText(d wire.DiskErasure) string {
 	case d.State == wire.EraseVerifying:
 		return "NOT VERIFIED: the command has ended, but nothing has shown that the data is gone"
 	case d.Command == wire.CommandOverwrite && d.FlushedBytes > 0:
-		return fmt.Sprintf("NOT ERASED: at least the first %s of %s are overwritten, and the rest may hold its data", Bytes(d.FlushedBytes), Bytes(d.Disk.SizeBytes))
+		return fmt.Sprintf("NOT ERASED: at least the first %s of %s are overwritten, and the rest may hold its data", plain.Bytes(d.FlushedBytes), plain.Bytes(d.Disk.SizeBytes))
 	case d.Command.Method() == wire.ErasePurge:
 		return fmt.Sprintf("NOT VERIFIED: its sanitize was at %.0f %%; the disk goes on by itself, and cannot be used until it is done", d.Percentage)
 	}
@@ -160,7 +161,7 @@ func runningText(d wire.DiskErasure) string {
 	case d.StillSeconds > 0:
 		return fmt.Sprintf("STUCK at %.0f %% for %s", d.Percentage, elapsed(time.Duration(d.StillSeconds)*time.Second))
 	case d.SecondsLeft > 0:
-		return fmt.Sprintf("%d %%, %s left", int(d.Percentage), Roughly(time.Duration(d.SecondsLeft)*time.Second))
+		return fmt.Sprintf("%d %%, %s left", int(d.Percentage), plain.Roughly(time.Duration(d.SecondsLeft)*time.Second))
 	}
 	return fmt.Sprintf("%d %%", int(d.Percentage))
 }

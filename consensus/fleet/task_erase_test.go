@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // usedDisks are a system's disk and a larger one with data.
@@ -17,7 +18,7 @@ func usedDisks() []wire.Disk {
 }
 
 func createErase(id string, disks ...string) CreateTask {
-	return CreateTask{ID: id, RegionID: "dc1", TargetMAC: mac1, PhoneToken: "token-" + id, Spec: Settings{Erase: wire.EraseClear, EraseDisks: disks}.Spec()}
+	return CreateTask{ID: id, RegionID: "dc1", TargetMAC: mac1, PhoneToken: "token-" + id, Spec: SpecOf(Settings{Erase: wire.EraseClear, EraseDisks: disks})}
 }
 
 func (r *rig) approveErase(task string) DecideTask {
@@ -68,7 +69,7 @@ func TestAnEraseLeavesTheMachineErased(t *testing.T) {
 	r := erasing(t)
 	r.must(r.finishErase("e1"))
 	m := r.machine("m1")
-	if m.Erased == nil || m.Unfinished || !m.RunsAgent() || !allBlank(m.Inventory.Disks) || r.s.Boot(mac1).Action != BootAgent {
+	if m.Erased == nil || m.Unfinished || !m.RunsAgent() || !planning.AllBlank(m.Inventory.Disks) || r.s.Boot(mac1).Action != BootAgent {
 		t.Fatalf("the machine is %s", asJSON(m))
 	}
 	for _, record := range r.s.AuditTrail() {
@@ -324,7 +325,7 @@ func eraseInLog(r *rig, do func(Body)) {
 	reported.Inventory.Disks[0].Contents = wire.Contents{}
 	do(reported)
 	do(r.finishErase("e78"))
-	do(CreateTask{ID: "t78", TargetMAC: reported.MAC, PhoneToken: "token-78", Spec: Settings{Image: "debian-12", EraseOthers: wire.EraseQuick}.Spec()})
+	do(CreateTask{ID: "t78", TargetMAC: reported.MAC, PhoneToken: "token-78", Spec: SpecOf(Settings{Image: "debian-12", EraseOthers: wire.EraseQuick})})
 	do(r.approveErase("t78"))
 }
 

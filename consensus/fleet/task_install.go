@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -59,7 +60,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	if t.Lapsed(c.At) {
 		life := t.Approval.life()
 		s.lapse(t, c)
-		return nil, refuse(Precondition, "the approval of task %s expired %s after it was given; approve it again", t.ID, minutes(life))
+		return nil, refuse(Precondition, "the approval of task %s expired %s after it was given; approve it again", t.ID, plain.Minutes(life))
 	}
 	t.Status = wire.StatusInstalling
 	t.InstallBootID = m.BootID
@@ -70,7 +71,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	t.StartTimes, changed.StartTimes = m.StartTimes, nil
 	changed.beginToErase(t.Plan)
 	t.WasUnfinished = m.Unfinished
-	if t.Plan.Installs() || !m.keepsSystem(t.Plan) {
+	if t.Plan.Installs() || !m.ForPlanner().KeepsSystem(t.Plan) {
 		changed.Unfinished, changed.Erasing, changed.LastBoot = true, nil, nil // a profile's install no longer matters
 		changed.HalfErased = !t.Plan.Installs()
 	}

@@ -1,6 +1,10 @@
 package fleet
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/lpmos/lpmos/agent/plain"
+)
 
 // taskLoad is what open tasks take up.
 type taskLoad struct{ tasks, bytes int }
@@ -43,7 +47,7 @@ func (s *State) CheckRoom(n int, sp Spec) (warnings []string, err error) {
 		return nil, refuse(Conflict, "%s; cancel some, or wait until they have finished", warnings[0])
 	}
 	if bytes >= maxOpenBytes/5*4 {
-		warnings = append(warnings, fmt.Sprintf("this makes %s of keys, user data and network configuration in open tasks, and the limit is %s", Bytes(uint64(bytes)), Bytes(maxOpenBytes)))
+		warnings = append(warnings, fmt.Sprintf("this makes %s of keys, user data and network configuration in open tasks, and the limit is %s", plain.Bytes(uint64(bytes)), plain.Bytes(maxOpenBytes)))
 	}
 	if bytes > maxOpenBytes {
 		return nil, refuse(Conflict, "%s; install fewer machines at once, or fetch large user data with #include", warnings[len(warnings)-1])

@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 )
 
 // followEdit brings the task and the boot request of a machine in line with its new record.
@@ -78,7 +79,7 @@ func (s *State) valuesChanged(t *Task, m *Machine) bool {
 	if s.level < LevelConsent || t.Plan == nil {
 		return false
 	}
-	if len(t.Plan.FirstBoot.Values) == 0 && !findValueUse(t.Spec.UserData).mayUseAny() {
+	if len(t.Plan.FirstBoot.Values) == 0 && !planner.MayUseValues(t.Spec.UserData) {
 		return false
 	}
 	fresh := t.clone()

@@ -51,7 +51,7 @@ func (b RetryTask) retryStart(s *State, t *Task, c Command) (*Task, error) {
 		return nil, refuse(Conflict, "the approval of task %s has expired; approve it again", t.ID)
 	}
 	m := *s.machines[t.MachineID]
-	if err := t.Spec.CheckAllowed(&m); err != nil {
+	if err := checkAllowed(t.Spec.Settings, &m); err != nil {
 		return nil, err
 	}
 	t.Restart = t.Restart || b.Restart
@@ -87,7 +87,7 @@ func (b ScanAgain) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "task %s is %s; only one that waits for an approval can have its machine scanned again", t.ID, t.Status)
 	}
 	m := *s.machines[t.MachineID]
-	if err := t.Spec.CheckAllowed(&m); err != nil {
+	if err := checkAllowed(t.Spec.Settings, &m); err != nil {
 		return nil, err
 	}
 	if m.RunsAgent() && b.Power != ChangeRestart {

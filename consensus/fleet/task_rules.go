@@ -87,7 +87,7 @@ func (s *State) CheckFree(m *Machine, set Settings, at time.Time) error {
 	if m == nil {
 		return nil
 	}
-	return cmp.Or(set.CheckAllowed(m), s.notAsked(m.TargetMAC(), at))
+	return cmp.Or(checkAllowed(set, m), s.notAsked(m.TargetMAC(), at))
 }
 
 // attach binds a task to its machine, if known, and sets its status: with a waiting agent, or in advance,

@@ -3,6 +3,9 @@ package fleet
 import (
 	"cmp"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 )
 
 // Spec is what a task installs on its machine. task_spec_stored.go has its JSON.
@@ -20,39 +23,12 @@ type Spec struct {
 // ImageName is the name of the image that the spec asks for.
 func (sp Spec) ImageName() string { return sp.Image }
 
-// ValidName is the grammar of names that end up in paths, scripts and screens.
-func ValidName(s string) bool {
-	if len(s) == 0 || len(s) > 64 {
-		return false
-	}
-	for i, r := range s {
-		alnum := r >= 'a' && r <= 'z' || r >= '0' && r <= '9'
-		if !alnum && (i == 0 || (r != '.' && r != '-' && r != '_')) {
-			return false
-		}
-	}
-	return true
-}
-
-// ValidHostname is one label of RFC 1123.
-func ValidHostname(s string) bool {
-	if len(s) == 0 || len(s) > 63 || s[0] == '-' || s[len(s)-1] == '-' {
-		return false
-	}
-	for _, r := range s {
-		if !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-') {
-			return false
-		}
-	}
-	return true
-}
-
 // CheckTask reports why a new task would be refused: an *Error that names the field at fault
 // (Invalid), or the open task or limit in its way (Conflict).
 func (s *State) CheckTask(b CreateTask) error {
 	mac := strings.ToLower(b.TargetMAC)
 	m := s.targetOf(mac, b.MachineID)
-	if !validMAC(mac) && (mac != "" || m == nil) {
+	if !plain.ValidMAC(mac) && (mac != "" || m == nil) {
 		return invalid("target_mac", "%q is not a MAC address; write it as 52:54:00:12:34:56", b.TargetMAC)
 	}
 	if err := s.checkSpec(b.Spec); err != nil {
@@ -113,8 +89,7 @@ func (s *State) checkSpec(sp Spec) error {
 	if err := sp.check(s.level); err != nil {
 		return err
 	}
-	img := s.images[sp.ImageName()]
-	return cmp.Or(checkFormats(sp.Settings, img), CheckStorageImage(sp.Settings, img))
+	return planner.Check(s.planInput(nil, sp, s.images[sp.ImageName()]), s.level)
 }
 
 // Check refuses what is wrong with a spec whatever the state. Call it before proposing, since even a
@@ -128,41 +103,12 @@ func (sp Spec) check(level int) error {
 	if sp.OnlyErases() && sp.Hostname != "" {
 		return invalid("hostname", "an erase installs nothing, so it takes no host name")
 	}
-	return cmp.Or(sp.checkFirstBoot(), sp.CheckErase(), sp.CheckStorage())
+	return cmp.Or(sp.CheckFirstBoot(), sp.CheckErase(), sp.CheckStorage())
 }
 
 func validHostnameAt(level int, name string) bool {
-	if name == "" || ValidHostname(name) {
+	if name == "" || plain.ValidHostname(name) {
 		return true
 	}
-	return level >= LevelRacks && ValidFQDN(name)
-}
-
-// ValidFQDN is a host name with its domain: labels of RFC 1123 with dots between them.
-func ValidFQDN(s string) bool {
-	if len(s) > 253 {
-		return false
-	}
-	for label := range strings.SplitSeq(s, ".") {
-		if !ValidHostname(label) {
-			return false
-		}
-	}
-	return true
-}
-
-func validMAC(mac string) bool {
-	if len(mac) != 17 {
-		return false
-	}
-	for i, r := range mac {
-		if i%3 == 2 {
-			if r != ':' {
-				return false
-			}
-		} else if !(r >= '0' && r <= '9' || r >= 'a' && r <= 'f') {
-			return false
-		}
-	}
-	return true
+	return level >= LevelRacks && plain.ValidFQDN(name)
 }

@@ -96,7 +96,7 @@ func (sp Spec) atLevel(level int) Spec {
 		return sp
 	}
 	st := sp.stored()
-	st.Preset, st.Settings, st.Network = "", Settings{}, st.Network.atLevel(level)
+	st.Preset, st.Settings, st.Network = "", Settings{}, networkAtLevel(st.Network, level)
 	return st.spec()
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 func createWith(id string, set Settings) CreateTask {
@@ -34,12 +35,12 @@ func asInstalled(t *Task, disks []wire.Disk) []wire.Disk {
 	member := func(kind, name string, slot, members int) wire.ArrayPart {
 		return wire.ArrayPart{Kind: kind, Array: "uuid-" + t.ID + name, Member: fmt.Sprint(slot), Members: members}
 	}
-	for slot, planned := range systemDisksOf(t.Plan) {
+	for slot, planned := range planning.SystemDisksOf(t.Plan) {
 		d, c := at(planned.DiskID), afterRunning()
 		c.Marker.MachineID, c.Marker.TaskID, c.Marker.Generation = t.MachineID, t.ID, t.Generation
 		c.Partitions[1].SizeBytes, c.Partitions[2].StartBytes = t.Plan.Layout.Grow.ToBytes, wire.SeedStart(d.SizeBytes, "gpt", 512)
 		d.Contents, d.Seeds, d.Arrays = c, []int{3}, nil
-		if plannedMirror(t.Plan) != nil {
+		if planning.PlannedMirror(t.Plan) != nil {
 			c.Partitions[0].Filesystem = "md"
 			c.Partitions[1].Filesystem, c.Partitions[1].FSLabel, c.Partitions[1].Type = "md", "", "Linux RAID"
 			d.Arrays = []wire.ArrayPart{member("md", "esp", slot, 2), member("md", "root", slot, 2)}
@@ -400,8 +401,8 @@ func TestErasingHalfOfAMirrorLeavesTheSystem(t *testing.T) {
 	r, disks := runningWith(t, Settings{Mirror: true}, fourDisks())
 	r.must(currentReport("boot-1", disks...))
 	for half, keeps := range map[string]bool{"A": true, "B": true, "ssd": false} {
-		p, err := r.s.MakePlan(r.machine("m1"), Settings{Erase: wire.EraseQuick, EraseDisks: []string{half}}.Spec(), nil)
-		if err != nil || r.machine("m1").keepsSystem(&p) != keeps {
+		p, err := r.s.MakePlan(r.machine("m1"), SpecOf(Settings{Erase: wire.EraseQuick, EraseDisks: []string{half}}), nil)
+		if err != nil || r.machine("m1").ForPlanner().KeepsSystem(&p) != keeps {
 			t.Errorf("erasing %s: %v, %q", half, err, p.Notes)
 		}
 	}
@@ -442,7 +443,7 @@ func layoutInLog(r *rig, do func(Body)) {
 	do(PutPolicy{ApprovalCap: 10, ApprovalWindow: maxWindow, SecondApprover: SecondNever})
 	do(reported("mirror-1", fourDisks()))
 	data := []DataDisks{{RAID: "1", Volumes: []DataVolume{{Mount: "/srv", Size: "30%"}, {Mount: "/srv/db", Filesystem: "xfs"}}}}
-	do(CreateTask{ID: "mirror", MachineID: "m90", PhoneToken: "token-mirror", Spec: Settings{Image: "ready", Mirror: true, Data: data}.Spec()})
+	do(CreateTask{ID: "mirror", MachineID: "m90", PhoneToken: "token-mirror", Spec: SpecOf(Settings{Image: "ready", Mirror: true, Data: data})})
 	do(r.approveErase("mirror"))
 	do(r.start("mirror"))
 	do(r.advance("mirror", wire.StageConfiguring, 95))

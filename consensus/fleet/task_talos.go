@@ -2,9 +2,6 @@ package fleet
 
 import "github.com/lpmos/lpmos/agent/wire"
 
-// TalosPort is that of Talos' API. Talos cannot report to a node, so nodes try this port.
-const TalosPort = 50000
-
 // AwaitedTalos returns the task that has written Talos onto the machine, until that has been seen to come up.
 func (s *State) AwaitedTalos(m *Machine) *Task {
 	if m.Installed == nil || m.Unfinished {

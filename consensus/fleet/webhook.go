@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -88,7 +89,7 @@ func (b PutWebhook) apply(s *State, c Command) (any, error) {
 	switch old := s.webhooks[b.Name]; {
 	case s.level < LevelRacks:
 		return nil, errUpgrading()
-	case !ValidName(b.Name):
+	case !plain.ValidName(b.Name):
 		return nil, invalid("name", "%.70q is not a name: use lower-case letters, digits, dots and dashes", b.Name)
 	case old != nil:
 		w.Delivered, w.Missed, w.Events = old.Delivered, old.Missed, old.Events

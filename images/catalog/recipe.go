@@ -9,7 +9,7 @@ import (
 
 	"github.com/goccy/go-yaml/ast"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 var (
@@ -115,7 +115,7 @@ func (r *reader) fill(recipe fields, key string, values map[string]string) strin
 }
 
 func (r *reader) checkName(n ast.Node, name string) {
-	if !fleet.ValidName(name) {
+	if !plain.ValidName(name) {
 		r.refuse(n, "%.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", name)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 const (
@@ -136,7 +136,7 @@ func relabel(c *chroot, sys *system, o Options) error {
 		"/etc/selinux/"+sys.policy+"/contexts/files/file_contexts", "/")
 }
 
-func size(n int64) string { return fleet.Bytes(uint64(n)) }
+func size(n int64) string { return plain.Bytes(uint64(n)) }
 
 func roundUp(n, unit int64) int64 { return (n + unit - 1) / unit * unit }
 

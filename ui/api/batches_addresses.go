@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 )
 
 // checkAddresses leaves out the machines that would get the same address. Records cannot share one, but
@@ -18,7 +19,7 @@ func (d *batchDraft) checkAddresses() {
 	drafted := map[string]bool{}
 	for _, row := range rows {
 		drafted[row.machine.ID] = true
-		for _, address := range row.task.Spec.Network.StaticAddresses(row.machine) {
+		for _, address := range planner.StaticAddresses(row.task.Spec.Network, row.machine.ForPlanner()) {
 			inBatch[address] = append(inBatch[address], row.machine)
 		}
 	}
@@ -38,12 +39,12 @@ func (d *batchDraft) checkAddresses() {
 		if drafted[m.ID] {
 			continue
 		}
-		for _, address := range spec.Network.StaticAddresses(m) {
+		for _, address := range planner.StaticAddresses(spec.Network, m.ForPlanner()) {
 			holders[address] = append(holders[address], m)
 		}
 	}
 	for _, row := range rows {
-		for _, address := range row.task.Spec.Network.StaticAddresses(row.machine) {
+		for _, address := range planner.StaticAddresses(row.task.Spec.Network, row.machine.ForPlanner()) {
 			rival, holder := otherThan(row.machine, inBatch[address]), otherThan(row.machine, elsewhere[address])
 			switch {
 			case rival != nil:

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 )
 
 // batchDraft is what an approval would do. The review shows it, and the approval works it out again.
@@ -85,7 +86,7 @@ func (s *Server) draftNew(preset string, reinstall bool, asked fleet.Settings, p
 			added++
 		}
 	}
-	if d.warnings, err = st.CheckRoom(added, d.settings.Spec()); err != nil {
+	if d.warnings, err = st.CheckRoom(added, fleet.SpecOf(d.settings)); err != nil {
 		return nil, err
 	}
 	d.checkRows()
@@ -117,7 +118,7 @@ func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settin
 		}
 	}
 	if img := st.Image(d.settings.Image); img != nil && slices.ContainsFunc(plans, needsTask) {
-		if err := fleet.CheckStorageImage(d.settings, img); err != nil { // or every row would say it
+		if err := planner.CheckStorageImage(d.settings, img.ForPlanner()); err != nil { // or every row would say it
 			return asked, s.inSettings("body.settings.", err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 )
 
 // review is the view of a draft.
@@ -58,7 +59,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 	}
 	v.Erase, v.Contents, v.HasData = &plan.Erase, diskText(m, plan.Erase.Contents), plan.LosesData()
 	v.Network, v.FastBoot = plan.FirstBoot.NetworkConfig, plan.FastBoot != nil
-	v.FastBootText, v.notes = fleet.FastBootNote(plan)
+	v.FastBootText, v.notes = planner.FastBootNote(plan)
 	v.Disks, v.Erasure, v.layout = len(plan.Disks()), plan.Erasure, LayoutOfPlan(plan)
 	for _, disk := range plan.Disks() {
 		if disk.Emptied {

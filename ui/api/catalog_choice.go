@@ -80,7 +80,7 @@ func (s *Server) imagesMeant(name string) []*fleet.Image {
 	}
 	var all []*fleet.Image
 	s.cfg.Cluster.View(func(st *fleet.State) { all = st.Images() })
-	sp := fleet.Settings{Image: name}.Spec()
+	sp := fleet.SpecOf(fleet.Settings{Image: name})
 	return fitting(all, strings.ToLower(sp.OSType()), strings.ToLower(sp.OSVersion))
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/checkup"
 	"github.com/lpmos/lpmos/ui/cloudinit"
 )
@@ -34,7 +35,7 @@ func (e expectations) hardwareWarnings(m *fleet.Machine, set fleet.Settings) []s
 }
 
 func bondsOf(m *fleet.Machine, set fleet.Settings) []checkup.Bond {
-	bonds := checkup.BondsOf(set.Network.LinksOn(m))
+	bonds := checkup.BondsOf(planner.LinksOn(set.Network, m.ForPlanner()))
 	if !strings.Contains(set.NetworkConfig, "bond") {
 		return bonds
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/checkup"
@@ -154,7 +155,7 @@ func nodeLinkCell(t *wire.Trial) string {
 	case t == nil:
 		return ""
 	case t.Grade == wire.GradeGood:
-		return fleet.Bytes(t.BytesPerSecond) + "/s"
+		return plain.Bytes(t.BytesPerSecond) + "/s"
 	}
 	return gradeWord(t.Grade)
 }
@@ -224,9 +225,9 @@ func testedText(t *wire.Trial) string {
 	case t == nil || t.Bytes == 0:
 		return ""
 	case t.BytesPerSecond == 0:
-		return fleet.Bytes(t.Bytes) + " tested"
+		return plain.Bytes(t.Bytes) + " tested"
 	}
-	return fleet.Bytes(t.Bytes) + " tested at " + fleet.Bytes(t.BytesPerSecond) + "/s"
+	return plain.Bytes(t.Bytes) + " tested at " + plain.Bytes(t.BytesPerSecond) + "/s"
 }
 
 func linkText(c checkup.Cable) string {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -74,7 +75,7 @@ func TestNamesThatArePaths(t *testing.T) {
 				t.Errorf("%s %q answered %d: %s", what, name, w.Code, w.Body)
 			}
 		}
-		if fleet.ValidName(name) {
+		if plain.ValidName(name) {
 			t.Errorf("%q is a name", name)
 		}
 		body, _ := json.Marshal(map[string]string{"machine_id": "m-01", "os_type": name})
@@ -90,7 +91,7 @@ func TestNamesThatArePaths(t *testing.T) {
 		t.Errorf("%d images are stored", node.Images.Stored())
 	}
 	for _, name := range []string{"debian-12", "a", "0", "a.b_c-d", strings.Repeat("a", 64)} {
-		if !fleet.ValidName(name) {
+		if !plain.ValidName(name) {
 			t.Errorf("%q is no name", name)
 		}
 	}

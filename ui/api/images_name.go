@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -26,7 +27,7 @@ func ImageName(from string) string {
 	file := FileOf(from)
 	// Scripts rely on these names, so a name that is already valid keeps its .bin.
 	name := trimEndings(file, plainEndings)
-	if fleet.ValidName(name) && !slices.Contains(otherEndings, path.Ext(name)) {
+	if plain.ValidName(name) && !slices.Contains(otherEndings, path.Ext(name)) {
 		return name
 	}
 	name = trimEndings(strings.ToLower(file), slices.Concat(plainEndings, otherEndings, []string{".bin"}))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -23,7 +24,7 @@ func TestVendorsFileNames(t *testing.T) {
 	}
 	for _, c := range files {
 		name := ImageName(c.File)
-		if name != c.Name || !fleet.ValidName(name) {
+		if name != c.Name || !plain.ValidName(name) {
 			t.Errorf("%s becomes %q, want %q", c.File, name, c.Name)
 		}
 		if s := systemOf(name); s != (system{c.OS, c.Version}) {
@@ -92,7 +93,7 @@ func FuzzImageName(f *testing.F) {
 		if name == "" {
 			return
 		}
-		if !fleet.ValidName(name) {
+		if !plain.ValidName(name) {
 			t.Fatalf("%q becomes %q", from, name)
 		}
 		if s := systemOf(name); s.name == "" && name[0] != '-' {

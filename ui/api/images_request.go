@@ -11,8 +11,8 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 var (
@@ -81,7 +81,7 @@ func imageOrder(w http.ResponseWriter, r *http.Request) (o ImageOrder, upload io
 
 // complete checks an order and fills in what its name says.
 func (o *ImageOrder) complete() error {
-	if !fleet.ValidName(o.Name) {
+	if !plain.ValidName(o.Name) {
 		return fieldProblem("name", fmt.Sprintf("image name %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", o.Name))
 	}
 	o.SHA256, o.SHA512 = strings.ToLower(o.SHA256), strings.ToLower(o.SHA512)
@@ -101,10 +101,10 @@ func (o *ImageOrder) complete() error {
 			o.OSVersion = s.version
 		}
 	}
-	if !fleet.ValidName(o.OSType) {
+	if !plain.ValidName(o.OSType) {
 		return fieldProblem("os_type", fmt.Sprintf("os_type %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", o.OSType))
 	}
-	if o.OSVersion != "" && !fleet.ValidName(o.OSVersion) {
+	if o.OSVersion != "" && !plain.ValidName(o.OSVersion) {
 		return fieldProblem("os_version", fmt.Sprintf("os_version %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", o.OSVersion))
 	}
 	return nil

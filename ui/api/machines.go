@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -99,7 +100,7 @@ func cardPlaces(inv *wire.Inventory) map[string]int {
 		return nil
 	}
 	places := map[string]int{}
-	for i, card := range fleet.CardsByPlace(inv) {
+	for i, card := range planner.CardsByPlace(inv) {
 		places[card.MAC] = cmp.Or(places[card.MAC], i+1)
 	}
 	return places

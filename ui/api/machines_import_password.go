@@ -1,6 +1,7 @@
 package api
 
 import (
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
@@ -40,7 +41,7 @@ func (s *Server) hideCells(o *Outcome, row hostlist.Row) {
 	mayQuote := false
 	switch o.Field {
 	case "name":
-		mayQuote = !fleet.ValidFQDN(row.Name) // otherwise it is another machine's
+		mayQuote = !plain.ValidFQDN(row.Name) // otherwise it is another machine's
 	case "serial", "disk", "preset", "labels", "bmc":
 		mayQuote = true
 	}

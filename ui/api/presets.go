@@ -109,7 +109,7 @@ func (s *Server) presetWarnings(set fleet.Settings) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	warnings, err := checkFirstBoot(set.Spec(), s.systemOf(set.Spec())).on(nil, "")
+	warnings, err := checkFirstBoot(fleet.SpecOf(set), s.systemOf(fleet.SpecOf(set))).on(nil, "")
 	// An install may bring keys of its own.
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == noLogin }), err
 }
@@ -159,7 +159,7 @@ func (s *Server) withPreset(set fleet.Settings, name string) (_ fleet.Settings, 
 
 // imageNamed returns the full name of the image that a name means.
 func (s *Server) imageNamed(name string) (string, error) {
-	sp := fleet.Settings{Image: name}.Spec()
+	sp := fleet.SpecOf(fleet.Settings{Image: name})
 	if err := s.chooseImage(&sp, nil); err != nil {
 		return "", err
 	}

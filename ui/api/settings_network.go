@@ -12,7 +12,7 @@ import (
 
 // checkNetworkLevel refuses the parts of a form that older nodes would drop. The form may be nil.
 func (s *Server) checkNetworkLevel(form *fleet.NetworkForm) (err error) {
-	if form.Level() < fleet.LevelConsent {
+	if fleet.NetworkLevel(form) < fleet.LevelConsent {
 		return nil
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) {

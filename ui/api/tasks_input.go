@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 	"github.com/lpmos/lpmos/ui/cloudinit"
 	"github.com/lpmos/lpmos/ui/textfile"
 )
@@ -150,7 +151,7 @@ func tidySettings(set fleet.Settings) (_ fleet.Settings, err error) {
 	if !printable(set.Disk, 256) {
 		return set, fieldProblem("disk", "disk has to be the serial number or WWN of a disk")
 	}
-	return set, fleet.CheckDisk(set.Disk)
+	return set, settings.CheckDisk(set.Disk)
 }
 
 // printable reports whether s is short enough and free of control characters.

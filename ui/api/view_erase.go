@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -69,7 +70,7 @@ func outlook(disks []wire.DiskErasure) string {
 	if longest == 0 {
 		return ""
 	}
-	return ", " + fleet.Roughly(time.Duration(longest)*time.Second) + " left"
+	return ", " + plain.Roughly(time.Duration(longest)*time.Second) + " left"
 }
 
 // runsNothing reports whether switching the machine off stops nothing: it is erased, and is off or

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -164,7 +165,7 @@ func eraseLines(e *fleet.EraseCertificate) []line {
 func diskLines(d fleet.CertifiedDisk) []line {
 	kind := strings.Trim(media[d.Media]+", "+d.Transport, ", ")
 	lines := []line{{"Maker", d.Vendor}, {"Model", d.Model}, {"Serial number", d.Serial}, {"WWN", d.WWN}, {"Firmware", d.Firmware},
-		{"Capacity", fmt.Sprintf("%s (%d bytes)", fleet.Bytes(d.SizeBytes), d.SizeBytes)}, {"Media type", kind}}
+		{"Capacity", fmt.Sprintf("%s (%d bytes)", plain.Bytes(d.SizeBytes), d.SizeBytes)}, {"Media type", kind}}
 	if d.Command != "" {
 		lines = append(lines, line{"Command", command(d)}, line{"Verification", verification(d)}, line{"Raw status", d.Status})
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/filter"
 )
@@ -93,7 +94,7 @@ func ofSize(p filter.HardwareParts) string {
 	case p.Kind == filter.KindLink:
 		return " of " + Speed(int(p.Size))
 	}
-	return " of " + fleet.Bytes(p.Size)
+	return " of " + plain.Bytes(p.Size)
 }
 
 // versions collects the values that a machine's parts have for each topic.

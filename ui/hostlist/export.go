@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // File is an exported list.
@@ -53,7 +53,7 @@ func Write(format string, hosts []Host, domain string) (File, error) {
 		return File{}, fmt.Errorf("there is no format %.40q; choose from %s", format, strings.Join(slices.Sorted(maps.Keys(exports)), ", "))
 	}
 	w := &writer{hosts: hosts, domain: strings.ToLower(strings.Trim(domain, "."))}
-	if domain != "" && !fleet.ValidFQDN(w.domain) {
+	if domain != "" && !plain.ValidFQDN(w.domain) {
 		return File{}, fmt.Errorf("%.80q is not a domain; write it as lab.example.com", domain)
 	}
 	e.write(w)

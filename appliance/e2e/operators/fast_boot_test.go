@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/presence"
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // fastBoot starts the new system without the firmware, unless its kernel hangs.
@@ -33,7 +33,7 @@ func resets(notes ...string) bool {
 // hang from the self-test after somebody has pressed the button.
 func (h *host) allowsReset() bool {
 	seemsToHang := h.stage == inKexec || h.stage == inFirmware
-	return seemsToHang && h.reset.allowsShutdown() && time.Since(h.reset.at) >= fleet.FastBootSilence
+	return seemsToHang && h.reset.allowsShutdown() && time.Since(h.reset.at) >= planning.FastBootSilence
 }
 
 // watchFastBoots is the node's part in it. Only DHCP and reports show that a system runs.

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -109,7 +110,7 @@ func (s *run) drive(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("import image %s: %w", i.Name, err)
 		}
-		s.say(at.Name, "image %s is ready: %s, stored %s", img.Name, fleet.Bytes(img.SizeBytes), fleet.Bytes(img.StoredBytes))
+		s.say(at.Name, "image %s is ready: %s, stored %s", img.Name, plain.Bytes(img.SizeBytes), plain.Bytes(img.StoredBytes))
 	}
 	if s.AutoApprove {
 		if err := DropSecondApproval(ctx, node); err != nil {
@@ -328,7 +329,7 @@ func (s *run) install(ctx context.Context, m *api.Machine) error {
 	if p.Plan == nil {
 		return fmt.Errorf("no plan for %s: %s", s.machineName(mac), p.Problem)
 	}
-	s.say(s.machineName(mac), "auto-approving: erase %s (%s), install %s", p.Plan.Erase, fleet.Bytes(p.Plan.Erase.SizeBytes), p.Plan.Image.Name)
+	s.say(s.machineName(mac), "auto-approving: erase %s (%s), install %s", p.Plan.Erase, plain.Bytes(p.Plan.Erase.SizeBytes), p.Plan.Image.Name)
 	req.Approve = &api.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
 	err = s.operator.Ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
 		t, err := c.CreateTask(ctx, req)

@@ -3,6 +3,7 @@ package apitest
 import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 func bootEntry() *wire.BootEntry {
@@ -12,6 +13,6 @@ func bootEntry() *wire.BootEntry {
 
 // SilenceAfterFastBoot lets a machine's time to be heard run out, and returns what a node then finds.
 func (n *Node) SilenceAfterFastBoot(m *fleet.Machine) fleet.NoteFastBoot {
-	n.Clock.Move(fleet.FastBootSilence)
+	n.Clock.Move(planning.FastBootSilence)
 	return fleet.NoteFastBoot{MachineID: m.ID, TaskID: m.TaskID, Found: fleet.FoundSilence}
 }

@@ -1,0 +1,86 @@
+package fleet
+
+import (
+	"cmp"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+)
+
+// MakePlan works out what installing the image would erase and write, at the cluster's level.
+// img is nil for a spec that only erases.
+func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
+	return s.makePlan(m, spec, img, nil)
+}
+
+// makePlan is MakePlan for a task whose plan somebody may have approved.
+func (s *State) makePlan(m *Machine, spec Spec, img *Image, approved *wire.Plan) (wire.Plan, error) {
+	in := s.planInput(m, spec, img)
+	in.Approved = approved
+	return planner.Make(in, s.level)
+}
+
+// planInput gathers what the planner knows. m and img may be nil.
+func (s *State) planInput(m *Machine, spec Spec, img *Image) planning.Input {
+	in := planning.Input{Settings: spec.Settings, Hostname: spec.Hostname, Image: img.ForPlanner()}
+	if m != nil {
+		in.Machine, in.Advice = m.ForPlanner(), s.adviceOn(m)
+	}
+	return in
+}
+
+// ForPlanner is what the planner knows of the image. img may be nil.
+func (img *Image) ForPlanner() *planning.Image {
+	if img == nil {
+		return nil
+	}
+	return &planning.Image{Name: img.Name, Digest: img.Digest, SizeBytes: img.SizeBytes, Sector: img.Sector, Arch: img.Arch, OSType: img.OSType, Facts: img.Facts}
+}
+
+// ForPlanner is what the planner knows of the machine.
+func (m *Machine) ForPlanner() *planning.Machine {
+	card := m.AddressCard()
+	p := &planning.Machine{ID: m.ID, Name: m.Name, UUID: m.IDs.UUID, Serial: m.IDs.Serial,
+		Inventory: m.Inventory, InventoryHash: m.InventoryHash, AgentMAC: m.AgentMAC, OldAgentWaits: m.OldAgentWaits(),
+		Labels: m.Labels, Address: cmp.Or(m.Address, m.assignedTo(card)), Gateway: m.Gateway, DNS: m.DNS, AddressCard: card, Leased: m.Addresses[card],
+		Installed: m.Installed.forPlanner(), Unfinished: m.Unfinished, Begun: m.Begun, Erased: m.Erased != nil}
+	if m.EveryBoot != nil {
+		p.EveryBoot = m.EveryBoot.Profile
+	}
+	return p
+}
+
+func (in *Installed) forPlanner() *planning.Installed {
+	if in == nil {
+		return nil
+	}
+	p := &planning.Installed{TaskID: in.TaskID, Disk: in.Disk, CameUp: !in.CameUp.IsZero()}
+	if in.Storage == nil {
+		return p
+	}
+	p.Storage, p.Members = in.Storage.Planned, map[string][]wire.DiskID{}
+	for _, array := range in.Storage.Arrays {
+		for _, member := range array.Members {
+			p.Members[array.Name] = append(p.Members[array.Name], member.Disk)
+		}
+	}
+	return p
+}
+
+func (s *State) adviceOn(m *Machine) planning.Advice {
+	a := planning.Advice{UsableBMC: m.hasUsableBMC()}
+	if m.Readings != nil {
+		a.Readings = &m.Readings.Readings
+	}
+	if m.Checked != nil {
+		a.Checked = &m.Checked.CheckResult
+	}
+	if m.Inventory == nil {
+		return a
+	}
+	if hung := s.only(keyHung, m.model().key()); hung != nil {
+		a.HungOn, a.HungModel = hung.Name, hung.Hung.String()
+	}
+	return a
+}

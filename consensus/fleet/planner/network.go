@@ -1,0 +1,319 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+	"github.com/lpmos/lpmos/consensus/fleet/refusal"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
+)
+
+// plannedNetwork is what a form means for one machine.
+type plannedNetwork struct {
+	links           []wire.Link
+	notes, warnings []string
+}
+
+// planNetwork works out the network of a machine that has reported.
+func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Image, level int) (p plannedNetwork, err error) {
+	networks := networksOf(f, m)
+	macs, nics := make([][]string, len(networks)), make([][]wire.NIC, len(networks))
+	for place, n := range networks {
+		if place == 0 && len(n.Cards) == 0 {
+			n.Cards = []string{cmp.Or(m.AddressCard, "boot")}
+		}
+		nics[place], err = findCards(m, n.Cards)
+		if err != nil {
+			return p, err
+		}
+		for _, nic := range nics[place] {
+			macs[place] = append(macs[place], nic.MAC)
+		}
+	}
+	addressing, err := addressingOf(f, m, level)
+	if err != nil {
+		return p, err
+	}
+	trunks, err := settings.FindTrunks(networks, macs)
+	if err != nil {
+		return p, errFormOn(m, err)
+	}
+	for _, t := range trunks {
+		hasVLAN := slices.ContainsFunc(t.Places, func(place int) bool { return networks[place].VLAN != 0 })
+		if img.System() == wire.ConfigTalos && hasVLAN && t.Bond == "" {
+			t.Bond = "active-backup"
+			p.notes = append(p.notes, "card "+t.Cards[0]+" becomes a bond of one card, because Talos cannot put a VLAN on a card that it finds by its MAC")
+		}
+		p.addCards(m, t, nics[t.Places[0]])
+		p.addNetworks(t, networks, addressing)
+	}
+	if f.Static && !p.hasDefaultRoute() {
+		p.warnings = append(p.warnings, "no gateway is set, so the system will reach only its own network")
+	}
+	if f.Static && len(m.DNS)+len(f.DNS) == 0 && !slices.ContainsFunc(p.links, usesDHCP) {
+		p.warnings = append(p.warnings, "no DNS server is set, so the system will not resolve names")
+	}
+	p.warnings = append(p.warnings, droppedParts(p.links, img)...)
+	return p, nil
+}
+
+// errFormOn reports a contradiction that only a machine's cards or record bring about.
+func errFormOn(m *planning.Machine, err error) error {
+	return refusal.New(refusal.Conflict, "the networks do not fit machine %s: %v", m.Name, err)
+}
+
+// networksOf is Networks with the gateway of the machine's record.
+func networksOf(f *settings.NetworkForm, m *planning.Machine) []settings.FormNetwork {
+	networks := f.Networks()
+	if f.Static {
+		networks[0].Gateway = cmp.Or(m.Gateway, f.Gateway)
+	}
+	return networks
+}
+
+// CardsByPlace returns the network cards in the order of their places. Places follow the PCI addresses,
+// since the kernel's order can change from one boot to the next.
+func CardsByPlace(inv *wire.Inventory) []wire.NIC {
+	nics := slices.DeleteFunc(slices.Clone(inv.NICs), func(n wire.NIC) bool { return !plain.ValidMAC(n.MAC) })
+	slices.SortStableFunc(nics, func(a, b wire.NIC) int {
+		const last = "~" // for cards that are not on the PCI bus, such as a BMC's
+		return cmp.Or(cmp.Compare(cmp.Or(a.Bus, last), cmp.Or(b.Bus, last)), cmp.Compare(a.MAC, b.MAC))
+	})
+	return nics
+}
+
+// findCards returns the cards that the rules name.
+func findCards(m *planning.Machine, rules []string) (found []wire.NIC, err error) {
+	nics := CardsByPlace(m.Inventory)
+	for _, card := range rules {
+		i := settings.CardPlace(card) - 1
+		if i < 0 {
+			mac := m.AgentMAC
+			if card != "boot" {
+				mac, _ = wire.ParseFullMAC(card) // check has accepted it
+			}
+			i = slices.IndexFunc(nics, func(n wire.NIC) bool { return n.MAC == mac })
+		}
+		if i < 0 || i >= len(nics) {
+			return nil, refusal.New(refusal.Conflict, "machine %s has no network card %s; it has %s: %s", m.Name, card, plain.Count(len(nics), "card"), strings.Join(m.Inventory.MACs(), ", "))
+		}
+		if slices.Contains(found, nics[i]) {
+			return nil, refusal.New(refusal.Conflict, "the bond names card %s of machine %s twice; give each card by its place", nics[i].MAC, m.Name)
+		}
+		found = append(found, nics[i])
+	}
+	return found, nil
+}
+
+// addCards adds a trunk's cards and its bond. Names count on from the trunks before it.
+func (p *plannedNetwork) addCards(m *planning.Machine, t *settings.Trunk, cards []wire.NIC) {
+	var names []string
+	bondMAC := cards[0].MAC
+	for _, card := range cards {
+		name := fmt.Sprint("nic", len(linksWhere(p.links, isCard))+1)
+		names = append(names, name)
+		p.links = append(p.links, wire.Link{Name: name, MAC: card.MAC, MTU: t.MTU})
+		if card.MAC == m.AddressCard {
+			bondMAC = card.MAC // DHCP knows the machine by it
+		}
+		if !card.Link && card.MAC != m.AgentMAC {
+			p.warnings = append(p.warnings, "network card "+card.MAC+" has no link; check its cable")
+		}
+	}
+	if t.Bond != "" {
+		p.links = append(p.links, wire.Link{Name: fmt.Sprint("bond", len(linksWhere(p.links, isBond))), MAC: bondMAC, MTU: t.MTU,
+			Bond: &wire.LinkBond{Cards: names, Mode: t.Bond, LACPRate: t.LACPRate, Hash: t.Hash}})
+	}
+}
+
+// addNetworks puts a trunk's networks on the link that was added last.
+func (p *plannedNetwork) addNetworks(t *settings.Trunk, networks []settings.FormNetwork, addressing []wire.Link) {
+	top := len(p.links) - 1
+	for _, place := range t.Places {
+		n, link := networks[place], addressing[place]
+		if n.VLAN == 0 {
+			link.Name, link.MAC, link.Bond, link.MTU = p.links[top].Name, p.links[top].MAC, p.links[top].Bond, cmp.Or(t.MTU, n.MTU)
+			p.links[top] = link
+			continue
+		}
+		parent := p.links[top].Name
+		link.Name, link.VLAN, link.MTU = fmt.Sprint(parent, ".", n.VLAN), &wire.LinkVLAN{ID: n.VLAN, Parent: parent}, cmp.Or(n.MTU, t.MTU)
+		p.links = append(p.links, link)
+	}
+}
+
+func isCard(l wire.Link) bool   { return l.Bond == nil && l.VLAN == nil }
+func isBond(l wire.Link) bool   { return l.Bond != nil }
+func isVLAN(l wire.Link) bool   { return l.VLAN != nil }
+func usesDHCP(l wire.Link) bool { return l.DHCP }
+
+func linksWhere(links []wire.Link, is func(wire.Link) bool) []wire.Link {
+	return slices.DeleteFunc(slices.Clone(links), func(l wire.Link) bool { return !is(l) })
+}
+
+func anyRoute(links []wire.Link, is func(wire.LinkRoute) bool) bool {
+	return slices.ContainsFunc(links, func(l wire.Link) bool { return slices.ContainsFunc(l.Routes, is) })
+}
+
+func (p *plannedNetwork) hasDefaultRoute() bool {
+	return slices.ContainsFunc(p.links, usesDHCP) || anyRoute(p.links, func(r wire.LinkRoute) bool { return r.To == settings.DefaultRoute })
+}
+
+// addressingOf returns the address, routes and name servers of each network, as links without names.
+// The machine need not have reported.
+func addressingOf(f *settings.NetworkForm, m *planning.Machine, level int) ([]wire.Link, error) {
+	networks := networksOf(f, m)
+	links := make([]wire.Link, len(networks))
+	taken := map[netip.Addr]int{}
+	for place, n := range networks {
+		link := wire.Link{DHCP: n.DHCP, DHCPMetric: n.DHCPMetric(place)}
+		var address netip.Prefix
+		var err error
+		if n.IsStatic(place) {
+			address, err = addressOf(n, m)
+			if err != nil {
+				return nil, err
+			}
+			if other, isTaken := taken[address.Addr()]; isTaken {
+				return nil, refusal.New(refusal.Conflict, "machine %s would have the address %s on networks %d and %d; correct its label %s", m.Name, address.Addr(), other+1, place+1, n.Label)
+			}
+			taken[address.Addr()] = place
+			link.Addresses = []string{address.String()}
+		}
+		link.Routes, err = routesFrom(n, m, address, level)
+		if err != nil {
+			return nil, err
+		}
+		links[place] = link
+	}
+	links[0].DNS = m.DNS
+	if len(m.DNS) == 0 {
+		links[0].DNS = f.DNS
+	}
+	if err := settings.CheckDistinctRoutes(networks); err != nil {
+		return nil, errFormOn(m, err)
+	}
+	return links, nil
+}
+
+// addressOf returns the machine's address on a static network.
+func addressOf(n settings.FormNetwork, m *planning.Machine) (netip.Prefix, error) {
+	if n.Label != "" {
+		return addressInLabel(n, m)
+	}
+	text := m.Address
+	if text == "" {
+		return netip.Prefix{}, refusal.New(refusal.Conflict, "machine %s has no address in its record; give it one, or use DHCP", m.Name)
+	}
+	address, err := netip.ParsePrefix(withPrefix(n, text))
+	if err != nil {
+		return address, refusal.New(refusal.Conflict, "the address of machine %s has no prefix length; write it like %s/24, or set one for the network", m.Name, text)
+	}
+	return address, nil
+}
+
+func withPrefix(n settings.FormNetwork, address string) string {
+	if strings.Contains(address, "/") || n.Prefix == 0 {
+		return address
+	}
+	return address + "/" + strconv.Itoa(n.Prefix)
+}
+
+func addressInLabel(n settings.FormNetwork, m *planning.Machine) (netip.Prefix, error) {
+	text := m.Labels[n.Label]
+	address, _ := netip.ParsePrefix(withPrefix(n, text))
+	bare, _ := netip.ParseAddr(text)
+	switch host := address.Addr(); {
+	case text == "":
+		return address, refusal.New(refusal.Conflict, "machine %s has no label %s, which holds its address on a further network; set it: lpmos machine set %[1]s --label %[2]s=ADDRESS", m.Name, n.Label)
+	case bare.Is4() && n.Prefix == 0:
+		return address, refusal.New(refusal.Conflict, "the label %s of machine %s has no prefix length; write it like %s/24, or set one for the network", n.Label, m.Name, text)
+	case !host.Is4() || !host.IsGlobalUnicast() || address.Bits() == 0:
+		return address, refusal.New(refusal.Conflict, "the label %s of machine %s is %.60q, which is not a host's IPv4 address; write it as 10.0.0.5 or 10.0.0.5/24", n.Label, m.Name, text)
+	case plain.IsNetworkEnd(address.String(), host):
+		return address, refusal.New(refusal.Conflict, "the label %s of machine %s is the network or broadcast address of %s; correct it", n.Label, m.Name, address.Masked())
+	}
+	return address, nil
+}
+
+// routesFrom returns the network's routes for a machine with that address, which is not valid with DHCP.
+// A gateway outside the prefix is most often a typing error, so it takes a /32 or the word on-link.
+func routesFrom(n settings.FormNetwork, m *planning.Machine, address netip.Prefix, level int) (routes []wire.LinkRoute, err error) {
+	for _, r := range n.AllRoutes() {
+		via, _ := netip.ParseAddr(r.Via) // checked with the form or the record
+		outside := address.IsValid() && !address.Contains(via)
+		mayBeOutside := r.OnLink || address.IsSingleIP()
+		switch {
+		case via == address.Addr(), outside && level < level4, outside && !settings.IsRouter(via):
+			return nil, refusal.New(refusal.Conflict, "machine %s cannot reach gateway %s from its address %s; correct one of them", m.Name, via, address)
+		case outside && !mayBeOutside:
+			return nil, refusal.New(refusal.Conflict, "machine %s cannot reach gateway %s from its address %s; correct one of them, or mark the gateway as on-link", m.Name, via, address)
+		}
+		routes = append(routes, wire.LinkRoute{To: r.Destination().String(), Via: via.String(), OnLink: outside, Metric: r.Metric})
+	}
+	return routes, nil
+}
+
+// StaticAddresses lists the addresses that the form gives the machine, without those that it lacks. The
+// form may be nil.
+func StaticAddresses(f *settings.NetworkForm, m *planning.Machine) (addresses []string) {
+	if f == nil {
+		return nil
+	}
+	for place, n := range f.Networks() {
+		if !n.IsStatic(place) {
+			continue
+		}
+		if address, err := addressOf(n, m); err == nil {
+			addresses = append(addresses, address.Addr().String())
+		}
+	}
+	return addresses
+}
+
+// droppedParts warns of what the image's system may not take from the links.
+func droppedParts(links []wire.Link, img *planning.Image) (warnings []string) {
+	hasDHCPMetric := slices.ContainsFunc(links, func(l wire.Link) bool { return l.DHCPMetric != 0 })
+	switch {
+	case img.System() == wire.ConfigTalos && hasDHCPMetric:
+		return []string{"Talos gives the routes from DHCP the metric 1024 on every network, as it does to routes without a metric; set others in its machine configuration"}
+	case img.System().Talos(), img.System().Ignition(), slices.Contains(netplanSystems, img.OSType):
+		return nil
+	}
+	var parts []string
+	if hasDHCPMetric || anyRoute(links, func(r wire.LinkRoute) bool { return r.Metric != 0 }) {
+		parts = append(parts, "the metrics of routes")
+	}
+	if anyRoute(links, func(r wire.LinkRoute) bool { return r.OnLink }) {
+		parts = append(parts, "routes through a gateway outside the prefix")
+	}
+	if slices.ContainsFunc(links, func(l wire.Link) bool { return isBond(l) && l.Bond.LACPRate != "" }) {
+		parts = append(parts, "the LACP rate")
+	}
+	if slices.ContainsFunc(links, func(l wire.Link) bool { return !isCard(l) && l.MTU != 0 }) {
+		parts = append(parts, "the MTU of bonds and VLANs")
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("image %s is not known to use netplan, without which cloud-init may drop: %s; try one machine first", img.Name, strings.Join(parts, ", "))}
+}
+
+// LinksOn returns the links that the form gives a machine, or nil if it gives it none. The form may be nil.
+func LinksOn(f *settings.NetworkForm, m *planning.Machine) []wire.Link {
+	if f == nil || m.Inventory == nil {
+		return nil
+	}
+	p, err := planNetwork(f, m, &planning.Image{}, level4)
+	if err != nil {
+		return nil
+	}
+	return p.links
+}

@@ -1,0 +1,99 @@
+// Package planning is the input of a planner, and what both the planners and the rules of the log have to know of
+// disks. Since the rules use these functions, changing one needs a new level. A planner that knows better
+// gets a function of its own.
+package planning
+
+import (
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
+)
+
+// Input is all that a planner knows.
+type Input struct {
+	Machine  *Machine          `json:"machine,omitempty"`
+	Settings settings.Settings `json:"settings,omitzero"`
+	Hostname string            `json:"hostname,omitempty"` // empty keeps the machine's name
+	Image    *Image            `json:"image,omitempty"`    // nil if the settings only erase
+	// Profile is set if a profile does the writing. Image then has its name and digest.
+	Profile *Profile `json:"profile,omitempty"`
+	// Approved is the plan that somebody has already agreed to, or nil.
+	Approved *wire.Plan `json:"-"`
+	Advice   Advice     `json:"-"`
+}
+
+// Machine is a machine's last report, its record, and what has been done to it.
+type Machine struct {
+	ID            string          `json:"id"`
+	Name          string          `json:"name"`
+	UUID          string          `json:"uuid,omitempty"`
+	Serial        string          `json:"serial,omitempty"`
+	Inventory     *wire.Inventory `json:"inventory,omitempty"` // nil if it has never reported
+	InventoryHash string          `json:"inventory_hash,omitempty"`
+	AgentMAC      string          `json:"agent_mac,omitempty"`
+	// OldAgentWaits says that the plan would be carried out by an agent that has been waiting since before the
+	// upgrade. It has to get its plans without the fields of wire.InventoryVersion 2.
+	OldAgentWaits bool `json:"old_agent_waits,omitempty"`
+
+	Labels  map[string]string `json:"labels,omitempty"`
+	Address string            `json:"address,omitempty"` // 10.0.0.5, or 10.0.0.5/24
+	Gateway string            `json:"gateway,omitempty"`
+	DNS     []string          `json:"dns,omitempty"`
+	// AddressCard is the MAC that Address belongs to, and Leased the address that this card keeps from a lease.
+	AddressCard string `json:"address_card,omitempty"`
+	Leased      string `json:"leased,omitempty"`
+	EveryBoot   string `json:"every_boot,omitempty"` // the profile that it boots in place of its disk
+
+	Installed *Installed `json:"installed,omitempty"`
+	// Unfinished says that an install or an erase has left it unable to boot. Begun are the disks that it may
+	// have left half erased.
+	Unfinished bool          `json:"unfinished,omitempty"`
+	Begun      []wire.DiskID `json:"begun,omitempty"`
+	Erased     bool          `json:"erased,omitempty"` // an erase has left it without a system
+}
+
+// Installed is the earlier install.
+type Installed struct {
+	TaskID  string       `json:"task_id"`
+	Disk    wire.DiskID  `json:"disk"`
+	CameUp  bool         `json:"came_up,omitempty"`
+	Storage wire.Storage `json:"storage,omitzero"` // as it was planned
+	// Members are the disks that its system has reported, by the name of their array.
+	Members map[string][]wire.DiskID `json:"members,omitempty"`
+}
+
+// Image is what is known of the image to install.
+type Image struct {
+	Name      string           `json:"name"`
+	Digest    string           `json:"digest"`
+	SizeBytes uint64           `json:"size_bytes,omitempty"`
+	Sector    int              `json:"sector_bytes,omitempty"`
+	Arch      string           `json:"arch,omitempty"`
+	OSType    string           `json:"os_type,omitempty"`
+	Facts     *wire.ImageFacts `json:"facts,omitempty"`
+}
+
+// System says what sets up the image's system; "" if that is not known. img may be nil.
+func (img *Image) System() wire.Configurer {
+	if img == nil || img.Facts == nil {
+		return ""
+	}
+	return img.Facts.Config
+}
+
+// Profile is a profile that erases. Settings.Disk chooses its first disk.
+type Profile struct {
+	Name      string   `json:"name"`
+	Disks     int      `json:"disks"`                // how many it takes
+	AlsoDisks []string `json:"also_disks,omitempty"` // the further ones that were asked for
+	NamesDisk bool     `json:"names_disk,omitempty"` // its templates tell the installer which disk to use
+}
+
+// Advice is what changes while nobody touches the machine.
+type Advice struct {
+	Readings *wire.Readings
+	Checked  *wire.CheckResult
+	// UsableBMC says that nothing is known that would keep its BMC from restarting it.
+	UsableBMC bool
+	// HungOn names the machine of the same model on which a fast boot has hung, and HungModel that model.
+	HungOn, HungModel string
+}

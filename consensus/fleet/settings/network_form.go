@@ -1,0 +1,325 @@
+package settings
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/refusal"
+)
+
+// NetworkForm describes a network setup without naming one machine's cards or address. Its own fields
+// are the first network, whose address is in the machine's record.
+type NetworkForm struct {
+	Cards  []string `json:"cards,omitempty"`  // "boot", a place counted from "1", or a MAC
+	Bond   string   `json:"bond,omitempty"`   // the mode, for several cards
+	VLAN   int      `json:"vlan,omitempty"`   // 0 for none
+	Static bool     `json:"static,omitempty"` // use the address in the machine's record, not DHCP
+	// Prefix, Gateway and DNS serve machines whose record has none.
+	Prefix  int      `json:"prefix,omitempty"`
+	Gateway string   `json:"gateway,omitempty"`
+	DNS     []string `json:"dns,omitempty"`
+
+	// These need level 4 of the log.
+	NetworkOptions
+	More []FormNetwork `json:"more,omitempty" doc:"Further networks"`
+}
+
+// FormNetwork is one network of a form. With neither DHCP nor a label, it has no address.
+type FormNetwork struct {
+	Cards   []string `json:"cards,omitempty" doc:"Without them, those of the network before it"`
+	Bond    string   `json:"bond,omitempty"`
+	VLAN    int      `json:"vlan,omitempty"`
+	DHCP    bool     `json:"dhcp,omitempty"`
+	Label   string   `json:"label,omitempty" doc:"The label that holds each machine's address"`
+	Prefix  int      `json:"prefix,omitempty" doc:"For labels without a prefix length"`
+	Gateway string   `json:"gateway,omitempty"`
+	NetworkOptions
+}
+
+// NetworkOptions are the same for the first network and for further ones.
+type NetworkOptions struct {
+	MTU      int         `json:"mtu,omitempty"`
+	LinkMTU  int         `json:"link_mtu,omitempty" doc:"Of the card or bond beneath the VLAN, if it is larger than mtu"`
+	LACPRate string      `json:"lacp_rate,omitempty"`
+	Hash     string      `json:"hash,omitempty" doc:"The bond's transmit hash policy"`
+	OnLink   bool        `json:"on_link,omitempty" doc:"The gateway may be outside the prefix. A /32 needs no such permission"`
+	Metric   int         `json:"metric,omitempty" doc:"Of the default route through the gateway, or of the routes from DHCP"`
+	Routes   []FormRoute `json:"routes,omitempty"`
+}
+
+// FormRoute is an IPv4 route.
+type FormRoute struct {
+	To     string `json:"to" doc:"A network, an address, or default"`
+	Via    string `json:"via"`
+	Metric int    `json:"metric,omitempty"`
+	OnLink bool   `json:"on_link,omitempty"`
+}
+
+// HasOptions reports whether the form has further networks or NetworkOptions.
+func (f *NetworkForm) HasOptions() bool {
+	options := f.NetworkOptions
+	options.Routes = nil
+	return len(f.More) > 0 || len(f.Routes) > 0 || !reflect.ValueOf(options).IsZero()
+}
+
+// Networks lists the first network and the further ones.
+func (f *NetworkForm) Networks() []FormNetwork {
+	first := FormNetwork{Cards: f.Cards, Bond: f.Bond, VLAN: f.VLAN, DHCP: !f.Static, Prefix: f.Prefix, Gateway: f.Gateway, NetworkOptions: f.NetworkOptions}
+	return append([]FormNetwork{first}, f.More...)
+}
+
+// networkFault refuses a field of the network at that place in Networks.
+func networkFault(place int, field, format string, args ...any) error {
+	if place == 0 {
+		return refusal.Field("network."+field, format, args...)
+	}
+	return refusal.Field(fmt.Sprintf("network.more[%d].%s", place-1, field), "network %d: %s", place+1, fmt.Sprintf(format, args...))
+}
+
+// Check refuses a form that no machine could use.
+func (f *NetworkForm) Check() error {
+	if len(f.Cards) > maxFormList || len(f.DNS) > maxFormList {
+		return refusal.Field("network", "a network has at most %d cards and %[1]d DNS servers", maxFormList)
+	}
+	if len(f.More) >= maxFormNetworks {
+		return refusal.Field("network.more", "there are %d networks; the limit is %d", len(f.More)+1, maxFormNetworks)
+	}
+	networks := f.Networks()
+	for place, n := range networks {
+		if err := cmp.Or(n.checkBond(place), n.checkAddressing(place), n.checkCards(place), n.checkOptions(place), n.checkRoutes(place)); err != nil {
+			return err
+		}
+	}
+	for _, server := range f.DNS {
+		if addr, err := netip.ParseAddr(server); err != nil || addr.Zone() != "" {
+			return refusal.Field("network.dns", "DNS server %.50q is not an IP address", server)
+		}
+	}
+	if !f.HasOptions() {
+		return nil
+	}
+	// Rules that differ may still mean one card. That shows when a machine's plan is made.
+	cards := make([][]string, len(networks))
+	for place, n := range networks {
+		for _, rule := range n.Cards {
+			card := plainCard(rule)
+			if slices.Contains(cards[place], card) {
+				return networkFault(place, "cards", "the bond names card %s twice", card)
+			}
+			cards[place] = append(cards[place], card)
+		}
+	}
+	if len(f.Cards) == 0 {
+		cards[0] = []string{"of the first network"}
+	}
+	_, err := FindTrunks(networks, cards)
+	return cmp.Or(err, CheckDistinctRoutes(networks))
+}
+
+func (n FormNetwork) checkBond(place int) error {
+	// A further network may repeat the cards of an earlier bond without its mode.
+	needsMode := n.Bond != "" || (len(n.Cards) > 1 && place == 0)
+	switch {
+	case needsMode && !slices.Contains(bondModes, n.Bond):
+		return errBondMode(place)
+	case n.Bond != "" && len(n.Cards) == 0:
+		return networkFault(place, "cards", "name the cards of the bond, such as 1 and 2")
+	case n.VLAN < 0 || n.VLAN > 4094:
+		return networkFault(place, "vlan", "VLAN %d: use a number from 1 to 4094", n.VLAN)
+	}
+	return nil
+}
+
+func errBondMode(place int) error {
+	return networkFault(place, "bond", "a bond of several cards needs one of these modes: %s", strings.Join(bondModes, ", "))
+}
+
+// IsStatic reports whether the machine's record or a label gives the network its address.
+func (n FormNetwork) IsStatic(place int) bool {
+	return n.Label != "" || (place == 0 && !n.DHCP)
+}
+
+func (n FormNetwork) checkAddressing(place int) error {
+	gateway, _ := netip.ParseAddr(n.Gateway)
+	needsStatic := n.Gateway != "" || n.Prefix != 0
+	switch {
+	case n.Prefix < 0 || n.Prefix > 32:
+		return networkFault(place, "prefix", "prefix length %d: use a number from 1 to 32", n.Prefix)
+	case n.Gateway != "" && !gateway.Is4():
+		return networkFault(place, "gateway", "gateway %.50q is not an IPv4 address", n.Gateway)
+	case place == 0 && n.DHCP && needsStatic:
+		return networkFault(place, "static", "DHCP sets the gateway and the prefix length: leave them out, or use static addresses")
+	case place == 0:
+		return nil
+	case n.Gateway != "" && !IsRouter(gateway):
+		return networkFault(place, "gateway", "gateway %s is not a router's address", n.Gateway)
+	case n.DHCP && n.Label != "":
+		return networkFault(place, "label", "take the address from DHCP or from a label, not both")
+	case needsStatic && n.Label == "":
+		return networkFault(place, "label", "a gateway or a prefix length needs a static address: name the label that holds it")
+	case n.Label != "" && !isLabelName(n.Label):
+		return networkFault(place, "label", "%.70q cannot be the name of a label: give the name, not an address or a variable", n.Label)
+	}
+	return nil
+}
+
+// IsRouter reports whether a router can have the address.
+func IsRouter(addr netip.Addr) bool {
+	return addr.Is4() && (addr.IsGlobalUnicast() || addr.IsLinkLocalUnicast())
+}
+
+func isLabelName(name string) bool {
+	host, _, _ := strings.Cut(name, "/")
+	if _, err := netip.ParseAddr(host); err == nil {
+		return false
+	}
+	return CheckLabelName(name) == nil
+}
+
+func (n FormNetwork) checkCards(place int) error {
+	if len(n.Cards) > maxFormList {
+		return networkFault(place, "cards", "a network has at most %d cards", maxFormList)
+	}
+	for _, card := range n.Cards {
+		_, err := wire.ParseFullMAC(card)
+		if card != "boot" && CardPlace(card) == 0 && (err != nil || len(card) > maxSetting) {
+			return networkFault(place, "cards", "card %.50q: give boot, a place such as 1, or a MAC; names differ from one system to the next", card)
+		}
+	}
+	return nil
+}
+
+// CardPlace returns the place that a card is named by, or 0. A MAC may be all digits too.
+func CardPlace(card string) int {
+	if n, err := strconv.Atoi(card); err == nil && n > 0 && len(card) <= 3 {
+		return n
+	}
+	return 0
+}
+
+// plainCard gives all spellings of a card's rule the same text.
+func plainCard(rule string) string {
+	if place := CardPlace(rule); place > 0 {
+		return strconv.Itoa(place)
+	}
+	if mac, err := wire.ParseFullMAC(rule); err == nil {
+		return mac
+	}
+	return rule
+}
+
+func (n FormNetwork) checkOptions(place int) error {
+	isMTU := func(mtu int) bool { return mtu == 0 || (mtu >= minMTU && mtu <= maxMTU) }
+	hasDefaultRoute := place == 0 || n.DHCP || n.Gateway != ""
+	switch {
+	case !isMTU(n.MTU):
+		return networkFault(place, "mtu", "MTU %d: use a number from %d to %d", n.MTU, minMTU, maxMTU)
+	case !isMTU(n.LinkMTU):
+		return networkFault(place, "link_mtu", "link MTU %d: use a number from %d to %d", n.LinkMTU, minMTU, maxMTU)
+	case n.LACPRate != "" && !slices.Contains(lacpRates, n.LACPRate):
+		return networkFault(place, "lacp_rate", "LACP rate %.50q: use %s", n.LACPRate, strings.Join(lacpRates, " or "))
+	case n.Hash != "" && !slices.Contains(hashPolicies, n.Hash):
+		return networkFault(place, "hash", "transmit hash %.50q: use one of %s", n.Hash, strings.Join(hashPolicies, ", "))
+	case n.Metric < 0 || n.Metric > maxMetric:
+		return networkFault(place, "metric", "metric %d: use a number from 0 to %d", n.Metric, maxMetric)
+	case n.Metric != 0 && !hasDefaultRoute:
+		return networkFault(place, "metric", "a metric needs a gateway or DHCP; other routes have their own")
+	case n.OnLink && (n.DHCP || !hasDefaultRoute):
+		return networkFault(place, "on_link", "on-link needs a static address and a gateway")
+	}
+	return nil
+}
+
+func (n FormNetwork) checkRoutes(place int) error {
+	if len(n.Routes) > maxFormRoutes {
+		return networkFault(place, "routes", "there are %d routes; the limit is %d", len(n.Routes), maxFormRoutes)
+	}
+	for _, r := range n.Routes {
+		to := r.Destination()
+		via, _ := netip.ParseAddr(r.Via)
+		switch {
+		case !to.Addr().Is4():
+			return networkFault(place, "routes", "route to %.50q: give an IPv4 network such as 10.2.0.0/16, or default", r.To)
+		case to != to.Masked():
+			return networkFault(place, "routes", "route to %s: write the network as %s", to, to.Masked())
+		case !IsRouter(via):
+			return networkFault(place, "routes", "route to %s: %.50q is not a router's IPv4 address; write it as %[1]s via 10.0.0.1", r.To, r.Via)
+		case r.Metric < 0 || r.Metric > maxMetric:
+			return networkFault(place, "routes", "route to %s: use a metric from 0 to %d", r.To, maxMetric)
+		case !n.DHCP && !n.IsStatic(place):
+			return networkFault(place, "routes", "the route to %s needs an address: use DHCP, or name the label that holds one", r.To)
+		case r.OnLink && n.DHCP:
+			return networkFault(place, "routes", "route to %s: on-link needs a static address", r.To)
+		}
+	}
+	return nil
+}
+
+// DefaultRoute is how the default route is written, since older versions of cloud-init refuse "default".
+const DefaultRoute = "0.0.0.0/0"
+
+// Destination is not valid if To cannot be read.
+func (r FormRoute) Destination() netip.Prefix {
+	text := r.To
+	switch {
+	case text == "default":
+		text = DefaultRoute
+	case !strings.Contains(text, "/"):
+		text += "/32"
+	}
+	to, _ := netip.ParsePrefix(text)
+	return to
+}
+
+// AllRoutes are the route through the gateway, if there is one, and the others.
+func (n FormNetwork) AllRoutes() []FormRoute {
+	if n.Gateway == "" {
+		return n.Routes
+	}
+	return append([]FormRoute{{To: DefaultRoute, Via: n.Gateway, Metric: n.Metric, OnLink: n.OnLink}}, n.Routes...)
+}
+
+// DHCPMetric is the metric of the routes that the network gets by DHCP; 0 leaves it to the system. Those
+// of further networks come after the first network's, whatever the system chooses for that.
+func (n FormNetwork) DHCPMetric(place int) int {
+	switch {
+	case !n.DHCP:
+		return 0
+	case n.Metric != 0 || place == 0:
+		return n.Metric
+	}
+	return furtherDHCPMetric + place
+}
+
+// CheckDistinctRoutes refuses two routes between which the system could not choose.
+func CheckDistinctRoutes(networks []FormNetwork) error {
+	type key struct {
+		to     string
+		metric int
+	}
+	seen := map[key]string{}
+	for place, n := range networks {
+		routes := n.AllRoutes()
+		if n.DHCPMetric(place) != 0 {
+			routes = append(slices.Clip(routes), FormRoute{To: DefaultRoute, Via: "DHCP", Metric: n.DHCPMetric(place)})
+		}
+		for _, r := range routes {
+			k := key{r.Destination().String(), r.Metric}
+			switch {
+			case seen[k] == "":
+				seen[k] = r.Via
+			case k.to == DefaultRoute:
+				return networkFault(place, "metric", "two default routes have metric %d, via %s and via %s; give one a higher metric, or route only some networks through it", r.Metric, seen[k], r.Via)
+			default:
+				return networkFault(place, "routes", "two routes to %s have metric %d, via %s and via %s; give one a higher metric", k.to, r.Metric, seen[k], r.Via)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,36 @@
+package settings
+
+import "github.com/lpmos/lpmos/agent/wire"
+
+// DataDisks says what some disks of each machine become.
+type DataDisks struct {
+	// Disks is a rule, or serials, WWNs or paths with commas between them. Without it, all disks that are
+	// left are taken.
+	Disks string `json:"disks,omitempty" doc:"A rule, or serials, WWNs or paths with commas between them; all disks that are left if absent"`
+	// Count takes only so many of the disks that match.
+	Count int            `json:"count,omitempty" doc:"How many of the disks that match; all if absent"`
+	RAID  wire.RAIDLevel `json:"raid,omitempty" enum:"raid0,raid1,raid5,raid6,raid10" doc:"No array if absent"`
+	// Filesystem is ext4 or xfs, and ext4 if it is not given. It is also that of volumes that name none.
+	Filesystem string `json:"filesystem,omitempty" enum:"ext4,xfs" doc:"ext4 if absent"`
+	// Mount and Volumes exclude each other. Without RAID, each disk is mounted by itself, and {n} in Mount
+	// counts them from 1.
+	Mount   string       `json:"mount,omitempty" doc:"With {n} and no RAID, each disk is mounted by itself, counted from 1"`
+	Volumes []DataVolume `json:"volumes,omitempty" doc:"Logical volumes of LVM, in place of mount"`
+}
+
+// DataVolume is a logical volume of LVM. It is named after its mount point.
+type DataVolume struct {
+	Mount string `json:"mount"`
+	// Size is such as 200GB or 30%. One volume may leave it out, and gets the rest.
+	Size       string `json:"size,omitempty" doc:"Such as 200GB or 30%; one volume may leave it out, and gets the rest"`
+	Filesystem string `json:"filesystem,omitempty" enum:"ext4,xfs" doc:"That of its set of disks if absent"`
+}
+
+// OldData is what an install does with the data disks of an earlier one.
+type OldData string
+
+// The values are stored.
+const (
+	KeepData  OldData = "keep"
+	EraseData OldData = "erase"
+)
