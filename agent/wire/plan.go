@@ -26,6 +26,7 @@ type Plan struct {
 	FastBoot      *BootEntry `json:"fast_boot,omitempty"` // set if the agent starts the new system by kexec
 	Notes         []string   `json:"notes,omitempty"`     // what else happens to the disk, in sentences
 	Warnings      []string   `json:"warnings,omitempty"`  // sentences for the person approving
+	Findings      []Finding  `json:"findings,omitempty"`  // what Notes and Warnings say, as data
 
 	// RestartIfSilent lets the node restart the machine once through its BMC if nothing is heard after FastBoot.
 	RestartIfSilent bool `json:"restart_if_silent,omitempty"`
@@ -132,7 +133,7 @@ type IgnitionPlace struct {
 // under another name is the same plan.
 func (p Plan) Hash() string {
 	p.Erase.Name = ""
-	p.Notes, p.Warnings = nil, nil
+	p.Notes, p.Warnings, p.Findings = nil, nil, nil
 	p.AlsoErase, p.Untouched = WithoutNames(p.AlsoErase), WithoutNames(p.Untouched)
 	p.Relabel = SeedDisksWithoutNames(p.Relabel)
 	return hashJSON(p)

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -136,7 +136,7 @@ func showPlan(w io.Writer, p *wire.Plan, hash string) {
 			proseRow(w, "NOT REACHED", sentence)
 		}
 	}
-	fastBoot, notes := planner.FastBootNote(p)
+	fastBoot, notes := finding.FastBootNote(p)
 	for _, note := range notes {
 		proseRow(w, noteLabel, note)
 	}

@@ -200,6 +200,7 @@ func meaning(t testing.TB, snapshot []byte) (lines []map[string]any) {
 	blank = func(path string, v any) any {
 		switch v := v.(type) {
 		case map[string]any:
+			delete(v, "findings") // a plan of a release has only the sentences
 			for key := range v {
 				v[key] = blank(path+"."+key, v[key])
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
@@ -18,7 +19,14 @@ func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 func (s *State) makePlan(m *Machine, spec Spec, img *Image, approved *wire.Plan) (wire.Plan, error) {
 	in := s.planInput(m, spec, img)
 	in.Approved = approved
-	return planner.Make(in, s.level)
+	return s.plan(in)
+}
+
+func (s *State) plan(in planning.Input) (wire.Plan, error) {
+	p, err := planner.Make(in, s.level)
+	worded := finding.WordedPlan(&p)
+	p.Notes, p.Warnings = worded.Notes, worded.Warnings
+	return p, err
 }
 
 // planInput gathers what the planner knows. m and img may be nil.

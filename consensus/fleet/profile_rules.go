@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
@@ -110,7 +109,7 @@ func (s *State) ProfilePlan(m *Machine, p *Profile, disk string, alsoDisks ...st
 	}
 	in := s.planInput(m, Spec{Settings: Settings{Disk: disk, KeepRoot: true}}, &Image{Name: p.planName(), Digest: p.Digest})
 	in.Profile = &planning.Profile{Name: p.Name, Disks: max(p.diskCount(), 1+len(alsoDisks)), AlsoDisks: alsoDisks, NamesDisk: p.names("disk") || p.names("disk_id")}
-	plan, err := planner.Make(in, s.level)
+	plan, err := s.plan(in)
 	if err != nil {
 		return wire.Plan{}, err
 	}

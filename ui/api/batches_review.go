@@ -8,7 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 )
 
 // review is the view of a draft.
@@ -57,9 +57,10 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 	if plan == nil {
 		return v
 	}
+	plan = finding.WordedPlan(plan)
 	v.Erase, v.Contents, v.HasData = &plan.Erase, diskText(m, plan.Erase.Contents), plan.LosesData()
 	v.Network, v.FastBoot = plan.FirstBoot.NetworkConfig, plan.FastBoot != nil
-	v.FastBootText, v.notes = planner.FastBootNote(plan)
+	v.FastBootText, v.notes = finding.FastBootNote(plan)
 	v.Disks, v.Erasure, v.layout = len(plan.Disks()), plan.Erasure, LayoutOfPlan(plan)
 	for _, disk := range plan.Disks() {
 		if disk.Emptied {
@@ -71,11 +72,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 	if !plan.Installs() {
 		v.Notes = plan.Notes
 	}
-	for _, w := range plan.Warnings {
-		// The row names the disk. Without it, how the disk was chosen is said once for all rows.
-		w = strings.Replace(w, plan.Erase.String()+" was chosen", "the disk was chosen", 1)
-		v.Warnings = append(v.Warnings, strings.TrimSuffix(w, ": "+plan.Erase.String()))
-	}
+	v.Warnings = append(v.Warnings, finding.WarningsBesideDisk(plan)...)
 	for _, disk := range plan.Untouched {
 		summary := planDiskSummary(disk)
 		summary.KeptAs = v.layout.Purpose(disk.DiskID)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/textfile"
 )
@@ -366,9 +367,9 @@ func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*f
 	case fleet.ErrorCode(err) == fleet.Invalid:
 		return nil, Preview{}, err
 	case err != nil:
-		return p, Preview{Problem: err.Error()}, nil
+		return p, refusedPreview(err), nil
 	}
-	v := Preview{Plan: &plan, PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
+	v := Preview{Plan: finding.WordedPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
 	v.Warnings = s.expectations().hardwareWarnings(m, fleet.Settings{})
 	s.plans.remember(v.PlanHash, v.Plan)
 	return p, v, nil

@@ -3,12 +3,14 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -56,6 +58,7 @@ type Preview struct {
 	Layout   *StorageLayout `json:"storage_layout,omitempty" doc:"Of a plan with a mirror or data disks"`
 	PlanHash string         `json:"plan_hash"`
 	Problem  string         `json:"problem" doc:"Why there is no plan"`
+	Refusal  *wire.Finding  `json:"refusal,omitempty" doc:"The problem as data, if the planner has found it"`
 	Confirm  string         `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
 	// Warnings and Copies are not part of the plan, whose hash all nodes have to agree on.
 	Warnings []string      `json:"warnings,omitempty" doc:"Settings that the installed system may ignore, a missing login, and limits that are near"`
@@ -343,16 +346,25 @@ func (s *Server) planFor(cmd fleet.CreateTask, m *fleet.Machine) (Preview, error
 	case fleet.ErrorCode(err) == fleet.Invalid:
 		return Preview{}, err
 	case err != nil:
-		return Preview{Problem: err.Error()}, nil
+		return refusedPreview(err), nil
 	case m == nil:
 		return Preview{Problem: "machine " + cmd.TargetMAC + " has not been seen yet; the plan is created when it netboots"}, nil
 	}
-	p := Preview{Plan: &plan, Layout: LayoutOfPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
+	p := Preview{Plan: finding.WordedPlan(&plan), Layout: LayoutOfPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
 	if plan.Installs() {
 		p.Copies = s.copies().ofImage(plan.Image.Name, plan.Image.Digest)
 	}
 	s.plans.remember(p.PlanHash, p.Plan)
 	return p, nil
+}
+
+// refusedPreview says why there is no plan.
+func refusedPreview(err error) Preview {
+	p := Preview{Problem: err.Error()}
+	if refused, ok := errors.AsType[*fleet.Error](err); ok {
+		p.Refusal = finding.Worded(refused.Finding)
+	}
+	return p
 }
 
 func (s *Server) decideTask(ctx context.Context, in *decideIn) (*taskOut, error) {

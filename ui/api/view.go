@@ -6,6 +6,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/ui/checkup"
 	"github.com/lpmos/lpmos/ui/filter"
 )
@@ -199,7 +200,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) Task {
 		ID: t.ID, Generation: t.Generation, RegionID: t.RegionID, TargetMAC: t.TargetMAC, MachineID: t.MachineID,
 		OSType: t.Spec.OSType(), OSVersion: t.Spec.OSVersion, Image: t.Spec.Image, Tags: t.Spec.Tags,
 		BatchID: t.BatchID, Status: t.Status, Actions: t.Actions(), Restart: t.Restart, InAdvance: t.InAdvance,
-		Plan: withoutUserData(t.Plan), PlanHash: t.PlanHash, Problem: t.Problem,
+		Plan: withoutUserData(finding.WordedPlan(t.Plan)), PlanHash: t.PlanHash, Problem: t.Problem,
 		Confirm: fleet.Confirm(t.Plan), Review: t.Review, Held: t.Held, FirstApproval: t.FirstApproval,
 		Approval: t.Approval, Progress: l.Progress(t), Logs: t.Logs, Error: t.Error, CameUp: t.CameUp,
 		CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, ReportedAt: t.ReportedAt, StartedAt: t.StartedAt, FinishedAt: t.FinishedAt,

@@ -2,14 +2,12 @@ package planner
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -21,15 +19,15 @@ func (l *layout) chooseData() error {
 		}
 	}
 	for _, set := range l.sets {
-		if why := whyNotMounted(set, l.image); why != "" {
-			return refusal.Field("data", "%s", why)
+		if why := whyNotMounted(set, l.image); why != nil {
+			return invalid("data", why)
 		}
 	}
 	if l.settings.OldData == settings.KeepData {
 		l.keepUndescribed()
 	}
 	for _, set := range l.sets {
-		l.note("%s", describeSet(set))
+		l.note(describeSet(set))
 	}
 	return nil
 }
@@ -89,8 +87,7 @@ func (l *layout) takeDisks(entry settings.DataDisks, kept []wire.Disk) (disks []
 	}
 	for _, d := range disks {
 		if l.settings.OldData == settings.KeepData && !l.machine.HoldsNothingToKeep(d) {
-			return nil, refusal.New(refusal.Conflict, "data is to be kept, but disk %s of machine %s, which would be erased for %s, holds something that LPMOS has not made for it; choose other disks, or erase it with --old-data erase",
-				diskLabel(d), l.machine.Name, entry.Label())
+			return nil, conflict(found("holds_foreign_data", "disk", diskLabel(d), "machine", l.machine.Name, "mount", entry.Label()))
 		}
 	}
 	return disks, nil
@@ -105,11 +102,11 @@ func (l *layout) dataByName(entry settings.DataDisks, names []string, kept []wir
 		if err != nil {
 			return nil, err
 		}
-		if why := cmp.Or(l.whyTaken(d), unfitForData(d)); why != "" {
-			return nil, refusal.New(refusal.Conflict, "disk %s of machine %s cannot be used for %s: %s", diskLabel(d), l.machine.Name, entry.Label(), why)
+		if why := cmp.Or(l.whyTaken(d), unfitForData(d)); why != nil {
+			return nil, conflict(found("disk_unfit_for_data", "disk", diskLabel(d), "machine", l.machine.Name, "mount", entry.Label(), "because", why))
 		}
 		if planning.HasDisk(disks, d.ID()) {
-			return nil, refusal.New(refusal.Conflict, "disk %s of machine %s is named twice for %s", diskLabel(d), l.machine.Name, entry.Label())
+			return nil, conflict(found("named_twice", "disk", diskLabel(d), "machine", l.machine.Name, "mount", entry.Label()))
 		}
 		disks = append(disks, d)
 	}
@@ -120,19 +117,19 @@ func (l *layout) dataByName(entry settings.DataDisks, names []string, kept []wir
 func (l *layout) dataByRule(entry settings.DataDisks, kept []wire.Disk) ([]wire.Disk, error) {
 	rule, _ := parseDiskRule(entry.Disks) // the settings were checked
 	var fit []wire.Disk
-	var passedOver, surprises []string
+	var passedOver, surprises []*wire.Finding
 	for _, d := range l.all {
 		if !rule.takes(d) {
 			continue
 		}
 		why := cmp.Or(l.whyTaken(d), unfitForData(d), l.whyNotByRule(d, rule))
-		if why == "" {
+		if why == nil {
 			fit = append(fit, d)
 			continue
 		}
-		passedOver = append(passedOver, fmt.Sprintf("%s %s: %s", d.Name, d.ID(), why))
+		passedOver = append(passedOver, passOver(d, why))
 		if l.isIdle(d) && entry.Count == 0 {
-			surprises = append(surprises, fmt.Sprintf("disk %s is not used for %s: %s", diskLabel(d), entry.Label(), why))
+			surprises = append(surprises, found("not_used_for_data", "disk", diskLabel(d), "mount", entry.Label(), "because", why))
 		}
 	}
 	slices.SortStableFunc(fit, rule.order)
@@ -140,12 +137,11 @@ func (l *layout) dataByRule(entry settings.DataDisks, kept []wire.Disk) ([]wire.
 	needed := max(entry.Count, settings.FewestDisks[entry.Level()], 1)
 	switch {
 	case len(disks) < needed && len(kept) == 0:
-		return nil, l.tooFew(l.noDataText(entry, needed, len(disks)), passedOver)
+		return nil, l.tooFew(l.noData(entry, needed, len(disks)), passedOver)
 	case len(disks) > 1 && entry.TakesOneDisk():
-		return nil, refusal.New(refusal.Conflict, "machine %s has %d disks for %s (%s), and only one can be mounted there: give a RAID level, a count of 1 or a narrower rule, or put {n} into the mount point",
-			l.machine.Name, len(disks), entry.Label(), ListDisks(disks))
+		return nil, conflict(found("several_disks_for_one_mount", "machine", l.machine.Name, "count", len(disks), "mount", entry.Label(), "disks", ListDisks(disks)))
 	case len(disks)+len(kept) > settings.MaxDataDisks:
-		return nil, refusal.New(refusal.Conflict, "machine %s has %d disks for %s, and one entry takes %d at most; give a count", l.machine.Name, len(disks)+len(kept), entry.Label(), settings.MaxDataDisks)
+		return nil, conflict(found("too_many_data_disks", "machine", l.machine.Name, "count", len(disks)+len(kept), "mount", entry.Label(), "most", settings.MaxDataDisks))
 	}
 	l.warnings = append(l.warnings, surprises...)
 	return disks, nil
@@ -181,23 +177,20 @@ func pickDisks(entry settings.DataDisks, rule *diskRule, fit, kept []wire.Disk) 
 	return fit[:min(wanted, len(fit))]
 }
 
-func (l *layout) noDataText(entry settings.DataDisks, needed, found int) string {
-	what := entry.Label()
+// noData says that too few disks are left for the entry. tooFew adds the details.
+func (l *layout) noData(entry settings.DataDisks, needed, left int) *wire.Finding {
+	raid := ""
 	if entry.RAID != "" {
-		what = settings.RAIDName(entry.Level()) + " at " + what
+		raid = settings.RAIDName(entry.Level())
 	}
-	text := fmt.Sprintf("%s needs %s, and machine %s has %d left", what, plain.Count(needed, "disk"), l.machine.Name, found)
-	if entry.Disks != "" {
-		text += fmt.Sprintf(" for the rule %q", entry.Disks)
-	}
-	return text
+	return found("too_few_data_disks", "raid", raid, "mount", entry.Label(), "needed", plain.Count(needed, "disk"), "machine", l.machine.Name, "left", left, "rule", entry.Disks)
 }
 
-func unfitForData(d wire.Disk) string {
+func unfitForData(d wire.Disk) *wire.Finding {
 	if wire.DataRoom(d.SizeBytes) < minDataPart {
-		return "too small: " + plain.Bytes(d.SizeBytes)
+		return found("too_small_for_data", "size", plain.Bytes(d.SizeBytes))
 	}
-	return ""
+	return nil
 }
 
 // makeSet adds the entry's nth set, on disks that are erased for it.
@@ -210,13 +203,13 @@ func (l *layout) makeSet(entry settings.DataDisks, n int, disks []wire.Disk) err
 			part.SizeBytes = wire.DataRoom(smallest.SizeBytes)
 		}
 		if set.RAID == "" && d.LogicalSector != smallest.LogicalSector {
-			return refusal.New(refusal.Conflict, "%s of machine %s differ in the size of their sectors, so LVM cannot put them into one group for %s; choose other disks", listed(disks), l.machine.Name, entry.Label())
+			return conflict(found("group_differs_in_sectors", "disks", listed(disks), "machine", l.machine.Name, "mount", entry.Label()))
 		}
 		set.Parts = append(set.Parts, part)
 	}
 	set.SizeBytes = capacityOf(set, len(disks))
-	if why := sizeVolumes(&set, entry); why != "" {
-		return refusal.New(refusal.Conflict, "on %s of machine %s, %s", listed(disks), l.machine.Name, why)
+	if why := sizeVolumes(&set, entry); why != nil {
+		return conflict(found("volumes_do_not_fit", "disks", listed(disks), "machine", l.machine.Name, "because", why))
 	}
 	l.sets, l.data = append(l.sets, set), append(l.data, disks...)
 
@@ -225,11 +218,11 @@ func (l *layout) makeSet(entry settings.DataDisks, n int, disks []wire.Disk) err
 	}
 	switch {
 	case set.RAID == wire.RAID0:
-		l.warn("%s is on RAID 0: all of it is lost if one of its %d disks fails", entry.Label(), len(disks))
+		l.warn(found("raid0", "mount", entry.Label(), "count", len(disks)))
 	case set.RAID == "" && len(disks) > 1:
-		l.warn("the volumes for %s span %d disks without RAID: they may all be lost if one fails", entry.Label(), len(disks))
+		l.warn(found("volumes_span_disks", "mount", entry.Label(), "count", len(disks)))
 	case set.RAID == wire.RAID1 && len(disks) > 2 && entry.Count == 0:
-		l.warn("%s is on RAID 1 over %d disks, which holds as much as one of them; a count of 2 would leave the others", entry.Label(), len(disks))
+		l.warn(found("raid1_of_many", "mount", entry.Label(), "count", len(disks)))
 	}
 	return nil
 }
@@ -256,7 +249,7 @@ func capacityOf(set wire.DataSet, members int) uint64 {
 }
 
 // sizeVolumes gives the set's volumes the sizes that the entry asks for, or says why it cannot.
-func sizeVolumes(set *wire.DataSet, entry settings.DataDisks) string {
+func sizeVolumes(set *wire.DataSet, entry settings.DataDisks) *wire.Finding {
 	left := set.SizeBytes
 	for i, v := range entry.Volumes {
 		if v.Size == "" {
@@ -266,28 +259,28 @@ func sizeVolumes(set *wire.DataSet, entry settings.DataDisks) string {
 		extents := size.Bytes/lvmExtent + set.SizeBytes/lvmExtent*size.Percent/100
 		bytes := max(extents, 1) * lvmExtent
 		if bytes > left {
-			return fmt.Sprintf("volume %s needs %s, and of the %s there, %s are left; make the volumes smaller, or give their sizes in per cent", v.Mount, plain.Bytes(bytes), plain.Bytes(set.SizeBytes), plain.Bytes(left))
+			return found("volume_too_large", "mount", v.Mount, "size", plain.Bytes(bytes), "total", plain.Bytes(set.SizeBytes), "left", plain.Bytes(left))
 		}
 		set.Volumes[i].SizeBytes, left = bytes, left-bytes
 	}
 	for _, v := range set.Volumes {
 		if size, least := cmp.Or(v.SizeBytes, left), smallestFilesystem[v.Filesystem]; size < least {
-			return fmt.Sprintf("%s would get %s, and %s needs at least %s", v.Mount, plain.Bytes(size), v.Filesystem, plain.Bytes(least))
+			return found("volume_too_small", "mount", v.Mount, "size", plain.Bytes(size), "filesystem", v.Filesystem, "needed", plain.Bytes(least))
 		}
 	}
-	return ""
+	return nil
 }
 
-// whyNotMounted says why the image's system could not make or mount the set, and what to do, or "".
-func whyNotMounted(set wire.DataSet, img *planning.Image) string {
+// whyNotMounted says why the image's system could not make or mount the set, and what to do, or nil.
+func whyNotMounted(set wire.DataSet, img *planning.Image) *wire.Finding {
 	f := img.Facts
 	switch {
 	case mirrorsItself(img):
-		return fmt.Sprintf("data disks need cloud-init, and image %s has none; describe them in its own configuration, as user data", img.Name)
+		return found("data_needs_cloud_init", "image", img.Name)
 	case img.System() != wire.ConfigCloudInit:
-		return fmt.Sprintf("data disks need cloud-init, and none that reads NoCloud was found in image %s; use the publisher's cloud image", img.Name)
+		return found("data_needs_nocloud", "image", img.Name)
 	case f.NoSeed != "":
-		return fmt.Sprintf("data disks need first-boot data, and image %s has no room for it (%s); choose another image", img.Name, f.NoSeed)
+		return found("data_needs_seed", "image", img.Name, "note", f.NoSeed)
 	}
 	var lacking []string
 	for _, tool := range toolsFor(set) {
@@ -296,15 +289,15 @@ func whyNotMounted(set wire.DataSet, img *planning.Image) string {
 		}
 	}
 	if len(lacking) > 0 {
-		return fmt.Sprintf("image %s lacks %s for the data disks at %s; add the tools with lpmos image prepare %[1]s --data", img.Name, strings.Join(lacking, " and "), set.Volumes[0].Mount)
+		return found("data_needs_tools", "image", img.Name, "tools", strings.Join(lacking, " and "), "mount", set.Volumes[0].Mount)
 	}
 	for _, v := range set.Volumes {
 		hidden := func(own wire.ImageMount) bool { return own.Path == v.Mount || settings.IsBelow(own.Path, v.Mount) }
 		if at := slices.IndexFunc(f.Mounts, hidden); at >= 0 {
-			return fmt.Sprintf("image %s mounts a partition of its own at %s, which data disks at %s would hide; choose another mount point", img.Name, f.Mounts[at].Path, v.Mount)
+			return found("data_hides_partition", "image", img.Name, "partition", f.Mounts[at].Path, "mount", v.Mount)
 		}
 	}
-	return ""
+	return nil
 }
 
 func toolsFor(set wire.DataSet) (tools []wire.Tool) {
@@ -323,15 +316,15 @@ func toolsFor(set wire.DataSet) (tools []wire.Tool) {
 }
 
 // describeSet is the plan's note on a set.
-func describeSet(set wire.DataSet) string {
+func describeSet(set wire.DataSet) *wire.Finding {
 	var disks []string
 	for _, part := range set.Parts {
 		disks = append(disks, part.Disk.String())
 	}
 	if set.Kept {
-		return fmt.Sprintf("the data on %s is kept, and mounted again: %s", plain.Disks(disks), shapeOf(set))
+		return found("data_kept", "disks", plain.Disks(disks), "shape", shapeOf(set))
 	}
-	return fmt.Sprintf("%s of data space is made on %s at the first boot: %s", plain.Bytes(set.SizeBytes), plain.Disks(disks), shapeOf(set))
+	return found("data_made", "size", plain.Bytes(set.SizeBytes), "disks", plain.Disks(disks), "shape", shapeOf(set))
 }
 
 // shapeOf words a set without its disks: "RAID 1 with ext4 at /srv".

@@ -2,7 +2,6 @@ package planner
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -34,31 +32,31 @@ func (l *layout) keptDisksOf(set string, names []string) (disks []wire.Disk) {
 // keepSet returns the entry's nth set on the disks where it was found, unless it is not what the entry says.
 func (l *layout) keepSet(entry settings.DataDisks, n int, disks []wire.Disk) (wire.DataSet, error) {
 	set := wire.DataSet{Name: entry.SetName(n), Kept: true, RAID: entry.Level(), Volumes: entry.VolumesOf(n)}
-	cannot := func(why string) (wire.DataSet, error) {
-		return wire.DataSet{}, refusal.New(refusal.Conflict, "data set %s on %s of machine %s cannot be kept: %s, or erase it with --old-data erase", set.Name, listed(disks), l.machine.Name, why)
+	cannot := func(why *wire.Finding) (wire.DataSet, error) {
+		return wire.DataSet{}, conflict(found("set_cannot_be_kept", "set", set.Name, "disks", listed(disks), "machine", l.machine.Name, "because", why))
 	}
-	found, why := l.findMembers(&set, disks)
-	if why != "" {
+	members, why := l.findMembers(&set, disks)
+	if why != nil {
 		return cannot(why)
 	}
-	if entry.Count > 0 && !entry.Numbered() && entry.Count != found.members {
-		return cannot(fmt.Sprintf("it has %s, and the count is %d; describe it as it is", plain.Count(found.members, "disk"), entry.Count))
+	if entry.Count > 0 && !entry.Numbered() && entry.Count != members.size {
+		return cannot(found("set_has_other_count", "disks", plain.Count(members.size, "disk"), "count", entry.Count))
 	}
 	was := l.machine.RecordedSet(set.Name, disks)
-	set.SizeBytes = capacityOf(set, found.members)
+	set.SizeBytes = capacityOf(set, members.size)
 	if was != nil {
 		set.SizeBytes = was.SizeBytes
 	}
-	if why := sizeVolumes(&set, entry); why != "" {
+	if why := sizeVolumes(&set, entry); why != nil {
 		return cannot(why)
 	}
 	if was != nil && !sameShape(*was, set) {
-		return cannot(fmt.Sprintf("it is %s, and the settings say %s; describe it as it is", shapeOf(*was), shapeOf(set)))
+		return cannot(found("set_has_other_shape", "shape", shapeOf(*was), "asked", shapeOf(set)))
 	}
 	if was == nil && (set.RAID != "" || set.UsesLVM()) {
-		l.warn("how data set %s was made is not on record: it is mounted only if it is %s", set.Name, shapeOf(set))
+		l.warn(found("shape_not_on_record", "set", set.Name, "shape", shapeOf(set)))
 	}
-	l.warnOfMissing(set, found)
+	l.warnOfMissing(set, members)
 	return set, nil
 }
 
@@ -69,13 +67,13 @@ func sameShape(a, b wire.DataSet) bool {
 
 // foundSet is what the disks of a kept set tell of it.
 type foundSet struct {
-	members int   // that it should have
+	size    int   // that it should have
 	present int   // of those
 	slots   []int // of the present members of an array, as far as they are known
 }
 
 // findMembers gives the set its parts. If the disks cannot be that set, it says why and what to do.
-func (l *layout) findMembers(set *wire.DataSet, disks []wire.Disk) (found foundSet, why string) {
+func (l *layout) findMembers(set *wire.DataSet, disks []wire.Disk) (members foundSet, why *wire.Finding) {
 	signature, array := planning.SignatureOf(*set), ""
 	disks = slices.Clone(disks)
 	slices.SortStableFunc(disks, func(a, b wire.Disk) int { return cmp.Compare(slotOf(a), slotOf(b)) })
@@ -85,44 +83,44 @@ func (l *layout) findMembers(set *wire.DataSet, disks []wire.Disk) (found foundS
 			continue // a replacement that was never added
 		}
 		if part.Filesystem != signature {
-			return found, fmt.Sprintf("disk %s holds %s, and the settings say %s; describe it as it is", d.ID(), cmp.Or(part.Filesystem, "nothing that is recognised"), shapeOf(*set))
+			return members, found("member_holds_other", "disk", d.ID(), "filesystem", cmp.Or(part.Filesystem, "nothing that is recognised"), "asked", shapeOf(*set))
 		}
 		share := planning.ShareOf(d, signature)
 		array = cmp.Or(array, share.Array)
 		if share.Array != "" && share.Array != array {
-			return found, "these disks belong to different sets of that name; remove those that are not this machine's"
+			return members, found("members_of_different_sets")
 		}
-		found.members = max(found.members, share.Members)
+		members.size = max(members.size, share.Members)
 		slot, isSpare := slotOf(d), share.Array != "" && share.Member == ""
-		if isSpare || slices.Contains(found.slots, slot) { // a disk that was replaced still claims its slot
+		if isSpare || slices.Contains(members.slots, slot) { // a disk that was replaced still claims its slot
 			continue
 		}
 		if slot >= 0 {
-			found.slots = append(found.slots, slot)
+			members.slots = append(members.slots, slot)
 		}
 		set.Parts = append(set.Parts, wire.DataPart{Disk: d.ID(), SizeBytes: part.SizeBytes})
 	}
-	found.present = len(set.Parts)
-	if was := l.machine.RecordedSet(set.Name, disks); was != nil && found.members == 0 {
-		found.members = len(was.Parts)
+	members.present = len(set.Parts)
+	if was := l.machine.RecordedSet(set.Name, disks); was != nil && members.size == 0 {
+		members.size = len(was.Parts)
 	}
-	found.members = max(found.members, found.present)
+	members.size = max(members.size, members.present)
 	switch {
-	case found.present == 0:
-		return found, "they hold nothing that is recognised; look at them"
-	case set.RAID == "" && !set.UsesLVM() && found.present > 1:
-		return found, "each of them has that name; remove those that are not this machine's"
-	case found.members < settings.FewestDisks[set.RAID]:
-		return found, fmt.Sprintf("it has %s, so it is no %s; describe it as it is", plain.Count(found.members, "disk"), settings.RAIDName(set.RAID))
-	case !found.isReadable(set.RAID):
-		return found, fmt.Sprintf("only %d of its %d disks are there, which is too few; put the others back", found.present, found.members)
+	case members.present == 0:
+		return members, found("members_unrecognised")
+	case set.RAID == "" && !set.UsesLVM() && members.present > 1:
+		return members, found("several_sets_of_name")
+	case members.size < settings.FewestDisks[set.RAID]:
+		return members, found("too_few_for_level", "disks", plain.Count(members.size, "disk"), "raid", settings.RAIDName(set.RAID))
+	case !members.isReadable(set.RAID):
+		return members, found("members_missing", "present", members.present, "count", members.size)
 	}
-	return found, ""
+	return members, nil
 }
 
 // isReadable reports whether the members that are there hold all data.
 func (f foundSet) isReadable(level wire.RAIDLevel) bool {
-	missing := f.members - f.present
+	missing := f.size - f.present
 	switch level {
 	case wire.RAID1:
 		return true
@@ -131,8 +129,8 @@ func (f foundSet) isReadable(level wire.RAIDLevel) bool {
 	case wire.RAID6:
 		return missing <= 2
 	case wire.RAID10: // each block is on two neighbours, which with an even number are always the same two
-		for slot := 0; slot < f.members && missing > 1; slot += 2 - f.members%2 {
-			if !slices.Contains(f.slots, slot) && !slices.Contains(f.slots, (slot+1)%f.members) {
+		for slot := 0; slot < f.size && missing > 1; slot += 2 - f.size%2 {
+			if !slices.Contains(f.slots, slot) && !slices.Contains(f.slots, (slot+1)%f.size) {
 				return false
 			}
 		}
@@ -150,9 +148,9 @@ func slotOf(d wire.Disk) int {
 	return slot
 }
 
-func (l *layout) warnOfMissing(set wire.DataSet, found foundSet) {
-	if found.present < found.members {
-		l.warn("data set %s is kept with only %d of its %d disks; after the install, put a new one in with lpmos-disks replace", set.Name, found.present, found.members)
+func (l *layout) warnOfMissing(set wire.DataSet, members foundSet) {
+	if members.present < members.size {
+		l.warn(found("kept_degraded", "set", set.Name, "present", members.present, "count", members.size))
 	}
 }
 
@@ -162,11 +160,11 @@ func (l *layout) warnOfLostSet(name string, isMade bool) {
 	if l.settings.OldData != settings.KeepData || len(recorded) == 0 {
 		return
 	}
-	text := fmt.Sprintf("data set %s of the earlier install is not found on disk %s or any other", name, recorded[0])
 	if isMade {
-		text += ", so it is made anew and empty"
+		l.warn(found("lost_set_made_anew", "set", name, "disk", recorded[0]))
+		return
 	}
-	l.warn("%s", text)
+	l.warn(found("lost_set", "set", name, "disk", recorded[0]))
 }
 
 // keepUndescribed mounts the sets that the settings do not describe as the last install did, where it can.
@@ -191,44 +189,44 @@ func (l *layout) keepUndescribed() {
 		if len(disks) == 0 {
 			continue
 		}
-		if why := l.keepAsRecorded(name); why != "" {
-			l.warn("data set %s on %s stays as it is, but is not mounted: %s", name, listed(disks), why)
+		if why := l.keepAsRecorded(name); why != nil {
+			l.warn(found("set_not_mounted", "set", name, "disks", listed(disks), "because", why))
 		}
 	}
 	if len(l.kept) == 0 && len(l.settings.Data) == 0 {
-		l.warn("data is to be kept, but no disk has data that LPMOS has set up; the disks that are not erased stay as they are, and are not mounted")
+		l.warn(found("nothing_to_keep"))
 	}
 }
 
 // keepAsRecorded adds a set as the last install had it, or says why it cannot.
-func (l *layout) keepAsRecorded(name string) string {
+func (l *layout) keepAsRecorded(name string) *wire.Finding {
 	disks := l.keptDisksOf(name, nil)
 	was := l.machine.RecordedSet(name, disks)
 	if was == nil {
-		return "its layout is not on record; describe it with --data"
+		return found("layout_not_on_record")
 	}
 	set := *was
 	set.Kept, set.Parts = true, nil
-	found, why := l.findMembers(&set, disks)
-	if why := cmp.Or(why, whyNotMounted(set, l.image), l.whyHides(set)); why != "" {
+	members, why := l.findMembers(&set, disks)
+	if why := cmp.Or(why, whyNotMounted(set, l.image), l.whyHides(set)); why != nil {
 		return why
 	}
 	l.sets = append(l.sets, set)
-	l.warnOfMissing(set, found)
-	return ""
+	l.warnOfMissing(set, members)
+	return nil
 }
 
-// whyHides says which of the plan's mount points the set would cover, or "".
-func (l *layout) whyHides(set wire.DataSet) string {
+// whyHides says which of the plan's mount points the set would cover, or nil.
+func (l *layout) whyHides(set wire.DataSet) *wire.Finding {
 	for _, other := range l.sets {
 		for _, taken := range other.Volumes {
 			hides := func(v wire.DataVolume) bool { return v.Mount == taken.Mount || settings.IsBelow(taken.Mount, v.Mount) }
 			if slices.ContainsFunc(set.Volumes, hides) {
-				return "it would hide " + taken.Mount + "; describe it with --data"
+				return found("set_would_hide", "mount", taken.Mount)
 			}
 		}
 	}
-	return ""
+	return nil
 }
 
 // warnOfErasedData says which data sets of an earlier install a plan erases, in whole or in part.
@@ -243,6 +241,7 @@ func warnOfErasedData(p *wire.Plan, m *planning.Machine) {
 		return
 	}
 	slices.Sort(sets)
-	text := fmt.Sprintf("this erases the data of an earlier install (%s) on %s; to keep it, use --keep-data", strings.Join(slices.Compact(sets), ", "), plain.Disks(disks))
-	p.Warnings = slices.Insert(p.Warnings, 0, text)
+	erases := found("erases_old_data", "sets", strings.Join(slices.Compact(sets), ", "), "disks", plain.Disks(disks))
+	erases.Severity = wire.SeverityWarning
+	p.Findings = slices.Insert(p.Findings, 0, *erases)
 }

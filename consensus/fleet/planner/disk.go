@@ -9,19 +9,25 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 )
 
 // choice is the disk that a plan erases, with its notes and warnings.
 type choice struct {
 	disk            wire.Disk
-	notes, warnings []string
+	notes, warnings []*wire.Finding
 }
+
+// noDiskError is a refusal of chooseDisk.
+type noDiskError struct {
+	*refused
+	spanning []wire.Disk // would do, if they were not part of larger storage
+}
+
+func (e *noDiskError) Unwrap() error { return e.refused }
 
 // chooseDisk finds the disk to erase. Naming a disk gives that disk or an error. A rule (by default,
 // the smallest that fits) skips disks that are removable, unreadable, on a storage network or part
 // of storage that spans disks. Read-only and indistinguishable disks are never written.
-// Below LevelConsent its errors can end up in the audit, so they cannot be reworded there (level3_audit.go).
 // takenWhole reports whether a plan that installs on the disk erases all of the storage that it is part of.
 func chooseDisk(disks []wire.Disk, want string, img *planning.Image, takenWhole func(wire.Disk) bool) (choice, error) {
 	rule, err := parseDiskRule(want)
@@ -31,10 +37,10 @@ func chooseDisk(disks []wire.Disk, want string, img *planning.Image, takenWhole 
 	disks, paths := onePath(disks)
 	named := slices.DeleteFunc(slices.Clone(disks), func(d wire.Disk) bool { return !isNamed(d, want) })
 	if len(named) > 1 {
-		return choice{}, refusal.Field("disk", "%d disks of this machine answer to %q; give the other of serial and WWN", len(named), want)
+		return choice{}, &noDiskError{refused: invalid("disk", found("disk_name_ambiguous", "count", len(named), "name", want))}
 	}
 	if len(named) == 0 && rule == nil {
-		return choice{}, refusal.Field("disk", "no disk of this machine has serial, WWN or path %q; it has %s", want, ListDisks(disks))
+		return choice{}, &noDiskError{refused: invalid("disk", found("no_disk_named", "name", want, "disks", ListDisks(disks)))}
 	}
 	if len(named) == 1 {
 		rule = nil
@@ -47,7 +53,8 @@ func chooseDisk(disks []wire.Disk, want string, img *planning.Image, takenWhole 
 		return spans(d)
 	}
 	var fit []wire.Disk
-	var why []string
+	var why []*wire.Finding
+	var spanning []wire.Disk
 	twins := map[wire.DiskID]int{}
 	for _, d := range disks {
 		twins[d.ID()]++
@@ -57,29 +64,32 @@ func chooseDisk(disks []wire.Disk, want string, img *planning.Image, takenWhole 
 			continue
 		}
 		reason := unfit(d, img)
-		if reason == "" && twins[d.ID()] > 1 {
-			reason = "another disk has the same serial, WWN and size, so they could be mistaken for each other"
+		if reason == nil && twins[d.ID()] > 1 {
+			reason = found("disk_has_twin")
 		}
-		if reason == "" && rule != nil {
+		if reason == nil && rule != nil {
 			reason = reserved(d, rule, spansBeyond(d))
+			if reason != nil && reserved(d, rule, "") == nil {
+				spanning = append(spanning, d)
+			}
 		}
-		if reason != "" {
-			why = append(why, fmt.Sprintf("%s %s: %s", d.Name, d.ID(), reason))
+		if reason != nil {
+			why = append(why, passOver(d, reason))
 			continue
 		}
 		fit = append(fit, d)
 	}
 	if len(fit) == 0 {
-		return choice{}, noDisk(want, rule, img, why, disks)
+		return choice{}, &noDiskError{refused: conflict(noDisk(want, rule, img, why, disks)), spanning: spanning}
 	}
 	c := choice{}
 	if rule == nil {
-		c.disk, c.warnings = fit[0], cautions(fit[0], spansBeyond(fit[0]))
+		c.disk, c.warnings = fit[0], cautions(fit[0], thisDisk, spansBeyond(fit[0]))
 	} else {
 		slices.SortStableFunc(fit, rule.order)
 		c.disk = fit[0]
-		if note := rule.explain(want, c.disk, len(fit)); note != "" {
-			c.warnings = append(c.warnings, note)
+		if how := rule.explain(want, c.disk, len(fit)); how != nil {
+			c.warnings = append(c.warnings, how)
 		}
 	}
 	c.explainIdentity(len(disks), paths)
@@ -90,7 +100,7 @@ func chooseDisk(disks []wire.Disk, want string, img *planning.Image, takenWhole 
 // that many disks.
 func (c *choice) explainIdentity(disks int, paths map[string][]string) {
 	if id := c.disk.ID(); id.Path != "" {
-		known := fmt.Sprintf("disk %s has neither a serial number nor a WWN: it is identified by where it is attached (%s) and by its size", c.disk.Name, id.Path)
+		known := found("known_by_place", "name", c.disk.Name, "path", id.Path)
 		if disks == 1 {
 			c.notes = append(c.notes, known)
 		} else {
@@ -98,26 +108,26 @@ func (c *choice) explainIdentity(disks int, paths map[string][]string) {
 		}
 	}
 	if others := paths[c.disk.Name]; len(others) > 0 {
-		c.notes = append(c.notes, fmt.Sprintf("%s and %s are paths to one disk, which is written through one of them", c.disk.Name, strings.Join(others, ", ")))
+		c.notes = append(c.notes, found("several_paths", "name", c.disk.Name, "others", strings.Join(others, ", ")))
 	}
 }
 
+// passOver says why a disk is not taken.
+func passOver(d wire.Disk, why *wire.Finding) *wire.Finding {
+	return found("passed_over", "name", d.Name, "disk", d.ID(), "because", why)
+}
+
 // noDisk says why none can be taken.
-func noDisk(want string, rule *diskRule, img *planning.Image, why []string, disks []wire.Disk) error {
-	what := "no disk can take image " + img.Name
+func noDisk(want string, rule *diskRule, img *planning.Image, why []*wire.Finding, disks []wire.Disk) *wire.Finding {
 	switch {
 	case want == "":
+		return found("no_disk_fits", "image", img.Name, "because", why)
 	case rule == nil:
-		what = fmt.Sprintf("disk %q cannot take image %s", want, img.Name)
+		return found("named_disk_unfit", "name", want, "image", img.Name, "because", why)
 	case len(why) == 0:
-		return refusal.New(refusal.Conflict, "no disk of this machine matches %q; it has %s", want, ListDisks(disks))
-	default:
-		what = fmt.Sprintf("no disk that matches %q can take image %s", want, img.Name)
+		return found("no_disk_matches", "rule", want, "disks", ListDisks(disks))
 	}
-	if len(why) > 0 {
-		what += " (" + strings.Join(why, "; ") + ")"
-	}
-	return refusal.New(refusal.Conflict, "%s", what)
+	return found("no_matching_disk_fits", "rule", want, "image", img.Name, "because", why)
 }
 
 // ListDisks words what disks a machine has.
@@ -156,53 +166,56 @@ func onePath(disks []wire.Disk) (out []wire.Disk, others map[string][]string) {
 }
 
 // unfit says why the disk cannot be written at all.
-func unfit(d wire.Disk, img *planning.Image) string {
+func unfit(d wire.Disk, img *planning.Image) *wire.Finding {
 	switch {
 	case d.ReadOnly:
-		return "read-only"
+		return found("read_only")
 	case !d.ID().Known():
-		return "has neither serial nor WWN, and its agent does not say where it is attached: restart the machine"
+		return found("unidentified")
 	case img.SizeBytes > d.SizeBytes || d.SizeBytes-img.SizeBytes < planning.SeedBytes:
-		return fmt.Sprintf("too small: %s, needs %s", plain.Bytes(d.SizeBytes), plain.Bytes(img.SizeBytes+planning.SeedBytes))
+		return found("too_small", "size", plain.Bytes(d.SizeBytes), "needed", plain.Bytes(img.SizeBytes+planning.SeedBytes))
 	case img.Sector != 0 && d.LogicalSector != 0 && d.LogicalSector != img.Sector:
 		return otherSectors(d, img)
 	}
-	return ""
+	return nil
 }
 
-func otherSectors(d wire.Disk, img *planning.Image) string {
-	return fmt.Sprintf("has sectors of %d bytes, the image is made for %d", d.LogicalSector, img.Sector)
+func otherSectors(d wire.Disk, img *planning.Image) *wire.Finding {
+	return found("other_sectors", "sector", d.LogicalSector, "image_sector", img.Sector)
 }
 
 // reserved says why the disk is used only when it is named, given the spanning storage on it.
-func reserved(d wire.Disk, rule *diskRule, storage string) string {
+func reserved(d wire.Disk, rule *diskRule, storage string) *wire.Finding {
 	switch {
 	case planning.Removable(d) && !rule.Removable:
-		return "removable; name it to use it"
+		return found("removable")
 	case planning.Networked(d):
-		return "on a storage network, where other machines may use it; name it to use it"
+		return found("networked")
 	case storage != "":
-		return "holds " + storage + "; name it to use it"
+		return found("holds_spanning", "storage", storage)
 	case d.Contents.Unreadable != "":
-		return "could not be read (" + d.Contents.Unreadable + "); name it to use it"
+		return found("unreadable", "error", d.Contents.Unreadable)
 	}
-	return ""
+	return nil
 }
+
+// thisDisk is what cautions calls the only disk of a plan.
+const thisDisk = "this disk"
 
 // cautions returns the reasons of reserved as warnings for a named disk, given the spanning storage
 // on it.
-func cautions(d wire.Disk, storage string) (w []string) {
+func cautions(d wire.Disk, called, storage string) (w []*wire.Finding) {
 	if planning.Networked(d) {
-		w = append(w, "this disk is on a storage network, where other machines may use it")
+		w = append(w, found("uses_networked", "disk", called))
 	}
 	if storage != "" {
-		w = append(w, "this disk holds "+storage+", which may span other disks")
+		w = append(w, found("uses_spanning", "disk", called, "storage", storage))
 	}
 	if planning.Removable(d) {
-		w = append(w, "this disk is removable")
+		w = append(w, found("uses_removable", "disk", called))
 	}
 	if d.Contents.Unreadable != "" {
-		w = append(w, "the contents of this disk could not be read: "+d.Contents.Unreadable)
+		w = append(w, found("uses_unreadable", "disk", called, "error", d.Contents.Unreadable))
 	}
 	return w
 }

@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -77,16 +76,16 @@ func (r *diskRule) order(a, b wire.Disk) int {
 }
 
 // explain says how the disk was chosen, where there was a choice.
-func (r *diskRule) explain(want string, d wire.Disk, of int) string {
+func (r *diskRule) explain(want string, d wire.Disk, of int) *wire.Finding {
 	which := "smallest"
 	if r.Largest {
 		which = "largest"
 	}
 	switch {
 	case want != "":
-		return fmt.Sprintf("%s was chosen by the rule %q, as the %s of %d that fit", d.ID(), want, which, of)
+		return found("chosen_by_rule", "disk", d.ID(), "rule", want, "which", which, "count", of)
 	case of > 1:
-		return fmt.Sprintf("no disk selected; the %s of %d that fit will be used: %s", which, of, d.ID())
+		return found("chosen_by_default", "which", which, "count", of, "disk", d.ID())
 	}
-	return ""
+	return nil
 }

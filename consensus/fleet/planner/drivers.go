@@ -2,37 +2,29 @@ package planner
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 )
-
-// addDriver says what to do about a controller without a driver.
-const addDriver = "lpmos boot-image build --module adds a driver"
 
 // warnOfDrivers names the controllers that hide disks or ports from the agent, and so from the choice
 // of a disk. It also checks the image for the one driver that lacking does not look at.
 func warnOfDrivers(p *wire.Plan, inv *wire.Inventory, img *planning.Image) {
-	for _, text := range withoutDriver(inv.WithoutDriver()) {
-		p.Warnings = append(p.Warnings, text+"; "+addDriver)
-	}
+	warn(p, withoutDriver(inv.WithoutDriver())...)
 	if img.Facts == nil || !slices.Contains(img.Facts.Lacks, "vmd") {
 		return
 	}
 	for _, d := range disksInUse(p) {
 		if behindVMD(inv, d.DiskID) {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("disk %s is behind Intel VMD, and the kernel of image %s (%s) has no driver for that (vmd): it would not find %s; "+
-				"switch VMD off in the firmware setup, or use another image", d.Name, img.Name, img.Facts.Kernel, d.holds))
+			warn(p, found("behind_vmd", "name", d.Name, "image", img.Name, "kernel", img.Facts.Kernel, "holds", d.holds))
 		}
 	}
 }
 
-// withoutDriver returns a sentence about the storage controllers and one about the network controllers.
-func withoutDriver(devices []wire.PCIDevice) (sentences []string) {
+// withoutDriver returns a finding about the storage controllers and one about the network controllers.
+func withoutDriver(devices []wire.PCIDevice) (findings []*wire.Finding) {
 	var storage, network []string
 	for _, d := range devices {
 		if d.Storage() {
@@ -42,28 +34,25 @@ func withoutDriver(devices []wire.PCIDevice) (sentences []string) {
 		}
 	}
 	if len(storage) > 0 {
-		sentences = append(sentences, "the agent has no driver for "+strings.Join(storage, ", ")+": disks there are not listed, and cannot be chosen")
+		findings = append(findings, found("no_storage_driver", "controllers", strings.Join(storage, ", ")))
 	}
 	if len(network) > 0 {
-		sentences = append(sentences, "the agent has no driver for "+strings.Join(network, ", ")+": ports there are not listed")
+		findings = append(findings, found("no_network_driver", "controllers", strings.Join(network, ", ")))
 	}
-	return sentences
+	return findings
 }
 
 // withDriverHint explains why no disk was found, if a controller may hide the one that was meant.
-func withDriverHint(err error, m *planning.Machine, spec spec, img *planning.Image) error {
-	refused, ok := errors.AsType[*refusal.Error](err)
-	if !ok || m.Inventory == nil {
-		return err
+func withDriverHint(err error, m *planning.Machine) error {
+	if noDisk, ok := errors.AsType[*noDiskError](err); ok {
+		noDisk.hint(hiddenDisks(m)...)
 	}
-	hiding := slices.DeleteFunc(m.Inventory.WithoutDriver(), wire.PCIDevice.Network)
-	_, noDisk := chooseDisk(m.Inventory.Disks, spec.Disk, img, takenWholeBy(m, spec.EraseOthers))
-	if len(hiding) == 0 || noDisk == nil || noDisk.Error() != err.Error() {
-		return err
-	}
-	hinted := *refused
-	hinted.Message += "; " + withoutDriver(hiding)[0] + "; " + addDriver
-	return &hinted
+	return err
+}
+
+// hiddenDisks says so if the machine has storage controllers without a driver.
+func hiddenDisks(m *planning.Machine) []*wire.Finding {
+	return withoutDriver(slices.DeleteFunc(m.Inventory.WithoutDriver(), wire.PCIDevice.Network))
 }
 
 // behindVMD reports whether the disk's path leads through Intel's Volume Management Device.

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,7 +9,6 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -18,7 +18,7 @@ import (
 // planErase makes the plan of a task that installs nothing.
 func planErase(m *planning.Machine, set settings.Settings) (wire.Plan, error) {
 	if m.Inventory == nil {
-		return wire.Plan{}, refusal.New(refusal.Conflict, "machine %s has not reported its disks yet", m.Name)
+		return wire.Plan{}, conflict(found("not_reported", "machine", m.Name))
 	}
 	disks := distinctDisks(m.Inventory)
 	e := emptying{machine: m, method: set.Erase, all: disks, named: len(set.EraseDisks) > 0}
@@ -30,7 +30,7 @@ func planErase(m *planning.Machine, set settings.Settings) (wire.Plan, error) {
 		e.chooseAll(disks)
 	}
 	if len(e.chosen) == 0 {
-		return wire.Plan{}, refusal.New(refusal.Conflict, "machine %s has no disk that can be erased: %s", m.Name, e.whyNone())
+		return wire.Plan{}, conflict(found("nothing_to_erase", "machine", m.Name, "because", e.whyNone()))
 	}
 	p := wire.Plan{MachineID: m.ID, SystemUUID: m.UUID, SystemSerial: m.Serial, MACs: m.Inventory.MACs(),
 		InventoryHash: m.InventoryHash, Untouched: []wire.PlanDisk{}}
@@ -43,7 +43,7 @@ func planErase(m *planning.Machine, set settings.Settings) (wire.Plan, error) {
 	}
 	p.Erase = emptied[0]
 	p.AlsoErase = append(p.AlsoErase, emptied[1:]...)
-	p.Notes = append(p.Notes, afterErase(m, &p))
+	note(&p, afterErase(m, &p))
 	return p, nil
 }
 
@@ -51,7 +51,7 @@ func planErase(m *planning.Machine, set settings.Settings) (wire.Plan, error) {
 func emptyOthers(p *wire.Plan, m *planning.Machine, method wire.EraseMethod, used layout) error {
 	e := othersOf(m, method, slices.Concat(used.system, used.data), used.kept)
 	if len(e.chosen) == 0 {
-		p.Warnings = slices.Concat(p.Warnings, e.skipped, e.unreachable)
+		warn(p, slices.Concat(e.skipped, e.unreachable)...)
 		return nil
 	}
 	emptied, err := e.addTo(p)
@@ -68,7 +68,7 @@ func othersOf(m *planning.Machine, method wire.EraseMethod, installedOn, kept []
 		switch {
 		case planning.HasDisk(installedOn, d.ID()), planning.HasDisk(kept, d.ID()):
 		case planning.Removable(d):
-			e.skipped = append(e.skipped, fmt.Sprintf("disk %s is removable, so it is not erased", diskLabel(d)))
+			e.skipped = append(e.skipped, found("removable_not_erased", "disk", diskLabel(d)))
 		default:
 			others = append(others, d)
 		}
@@ -86,8 +86,8 @@ type emptying struct {
 	installedOn []wire.Disk // get the image or become data disks, if there is an install
 
 	chosen      []wire.Disk
-	skipped     []string // sentences about disks that are erased only when named
-	unreachable []string // sentences about disks that cannot be erased
+	skipped     []*wire.Finding // about disks that are erased only when named
+	unreachable []*wire.Finding // about disks that cannot be erased
 }
 
 // distinctDisks returns each disk once, however many paths lead to it, and always in the same order.
@@ -103,9 +103,9 @@ func (e *emptying) chooseAll(disks []wire.Disk) {
 		why := e.whyUnwritable(d)
 		switch {
 		case planning.Remote(d):
-			e.skipped = append(e.skipped, fmt.Sprintf("disk %s is on a storage network or is a virtual medium, so it is erased only if it is named", diskLabel(d)))
-		case why != "":
-			e.unreachable = append(e.unreachable, fmt.Sprintf("disk %s is not erased: %s", diskLabel(d), why))
+			e.skipped = append(e.skipped, found("remote_not_erased", "disk", diskLabel(d)))
+		case why != nil:
+			e.unreachable = append(e.unreachable, found("not_erased", "disk", diskLabel(d), "because", why))
 		default:
 			e.chosen = append(e.chosen, d)
 		}
@@ -116,17 +116,17 @@ func (e *emptying) chooseAll(disks []wire.Disk) {
 func (e *emptying) chooseNamed(wanted []string) error {
 	taken := map[wire.DiskID]bool{}
 	for _, want := range wanted {
-		found := matchingDisks(e.all, want)
+		matches := matchingDisks(e.all, want)
 		isKernelName := slices.ContainsFunc(e.all, func(d wire.Disk) bool { return d.Name == want })
-		if len(found) == 0 && isKernelName {
-			return refusal.New(refusal.Conflict, "%s may be a different disk at the next boot, so give its serial number; machine %s has %s", want, e.machine.Name, ListDisks(e.all))
+		if len(matches) == 0 && isKernelName {
+			return conflict(found("kernel_name", "name", want, "machine", e.machine.Name, "disks", ListDisks(e.all)))
 		}
-		if len(found) == 0 {
-			return refusal.New(refusal.Conflict, "no disk of machine %s matches %q; it has %s", e.machine.Name, want, ListDisks(e.all))
+		if len(matches) == 0 {
+			return conflict(found("no_disk_to_erase_matches", "machine", e.machine.Name, "rule", want, "disks", ListDisks(e.all)))
 		}
-		for _, d := range found {
-			if why := e.whyUnwritable(d); why != "" {
-				return refusal.New(refusal.Conflict, "disk %s of machine %s cannot be erased: %s", diskLabel(d), e.machine.Name, why)
+		for _, d := range matches {
+			if why := e.whyUnwritable(d); why != nil {
+				return conflict(found("cannot_be_erased", "disk", diskLabel(d), "machine", e.machine.Name, "because", why))
 			}
 			taken[d.ID()] = true
 		}
@@ -147,39 +147,39 @@ func matchingDisks(disks []wire.Disk, want string) []wire.Disk {
 	if len(named) > 0 || rule == nil {
 		return named
 	}
-	var found []wire.Disk
+	var matches []wire.Disk
 	for _, d := range disks {
 		needsName := planning.Remote(d) || (planning.Removable(d) && !rule.Removable)
 		if rule.takes(d) && !needsName {
-			found = append(found, d)
+			matches = append(matches, d)
 		}
 	}
-	if rule.Single && len(found) > 0 {
-		return []wire.Disk{slices.MinFunc(found, rule.order)}
+	if rule.Single && len(matches) > 0 {
+		return []wire.Disk{slices.MinFunc(matches, rule.order)}
 	}
-	return found
+	return matches
 }
 
-// whyUnwritable says why no plan can have the disk, or "".
-func (e *emptying) whyUnwritable(d wire.Disk) string {
+// whyUnwritable says why no plan can have the disk, or nil.
+func (e *emptying) whyUnwritable(d wire.Disk) *wire.Finding {
 	isTwin := func(other wire.Disk) bool { return other.ID() == d.ID() && other.Name != d.Name }
 	switch {
 	case d.ReadOnly:
-		return "it is read-only"
+		return found("is_read_only")
 	case !d.ID().Known():
-		return "it has neither a serial number nor a WWN, and the agent cannot tell where it is attached"
+		return found("is_unidentified")
 	case slices.ContainsFunc(e.all, isTwin):
-		return "another disk has the same serial, WWN and size, so they could be mistaken for each other"
+		return found("disk_has_twin")
 	}
-	return ""
+	return nil
 }
 
-func (e *emptying) whyNone() string {
+func (e *emptying) whyNone() []*wire.Finding {
 	reasons := slices.Concat(e.unreachable, e.skipped, unusableDisks(e.machine.Inventory), controllersWithoutDriver(e.machine.Inventory))
 	if len(reasons) == 0 {
-		return "its agent has found none"
+		return []*wire.Finding{found("no_disks_found")}
 	}
-	return strings.Join(reasons, "; ")
+	return reasons
 }
 
 func (e *emptying) takes(d wire.Disk) bool {
@@ -200,8 +200,8 @@ func (e *emptying) addTo(p *wire.Plan) ([]wire.PlanDisk, error) {
 		p.Untouched = slices.DeleteFunc(p.Untouched, func(u wire.PlanDisk) bool { return u.DiskID == d.ID() })
 	}
 	p.Erasure = e.erasure(emptied)
-	p.Notes = append(p.Notes, e.notes(emptied)...)
-	p.Warnings = append(p.Warnings, e.warnings(p.Erasure)...)
+	note(p, e.notes(emptied)...)
+	warn(p, e.warnings(p.Erasure)...)
 	return emptied, nil
 }
 
@@ -242,21 +242,16 @@ func diskLabel(d wire.Disk) string {
 
 // withEraseOthersHint adds the way on to the refusal of an install for which only disks would do that are
 // part of larger storage.
-func withEraseOthersHint(refused error, m *planning.Machine, spec spec, img *planning.Image) error {
-	if m.Inventory == nil || needsLayout(m, spec.Settings, img) {
-		return refused
+func withEraseOthersHint(err error, m *planning.Machine) error {
+	noDisk, ok := errors.AsType[*noDiskError](err)
+	switch {
+	case !ok || len(noDisk.spanning) == 0:
+	case slices.ContainsFunc(noDisk.spanning, takenWholeBy(m, wire.EraseQuick)):
+		noDisk.hint(found("use_erase_others"))
+	default:
+		noDisk.hint(found("erase_first", "machine", m.Name))
 	}
-	chooses := func(takenWhole func(wire.Disk) bool) bool {
-		_, err := chooseDisk(m.Inventory.Disks, spec.Disk, img, takenWhole)
-		return err == nil
-	}
-	if chooses(takenWholeBy(m, spec.EraseOthers)) || !chooses(func(wire.Disk) bool { return true }) {
-		return refused // it has another reason
-	}
-	if chooses(takenWholeBy(m, wire.EraseQuick)) {
-		return refusal.New(refusal.Conflict, "%v; --erase-others empties all of its disks, and makes this ordinary data", refused)
-	}
-	return refusal.New(refusal.Conflict, "%v; --erase-others takes only Linux RAID, LVM and ZFS that lie wholly on the machine's own disks, so empty them first: lpmos machine erase %s --method quick", refused, m.Name)
+	return err
 }
 
 // takenWholeBy returns the takenWhole of chooseDisk for an install that empties the other disks by the

@@ -5,7 +5,6 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 )
 
 // The commands that disks may offer, best first. Erasing the blocks leaves nothing to decrypt, so it comes
@@ -28,8 +27,7 @@ func bestOffered(d wire.Disk, commands []wire.EraseCommand) wire.EraseCommand {
 // commandFor chooses the best command that achieves the method on the disk. It never settles for less.
 func (e *emptying) commandFor(d wire.Disk) (wire.EraseCommand, error) {
 	if planning.OfferOf(d).Locked {
-		return "", refusal.New(refusal.Conflict, "disk %s of machine %s is locked by a password, so it cannot be erased; unlock or destroy it, or erase only the others with lpmos machine erase --disk",
-			diskLabel(d), e.machine.Name)
+		return "", conflict(found("disk_locked", "disk", diskLabel(d), "machine", e.machine.Name))
 	}
 	switch e.method {
 	case wire.EraseQuick:
@@ -37,8 +35,8 @@ func (e *emptying) commandFor(d wire.Disk) (wire.EraseCommand, error) {
 	case wire.EraseClear:
 		return e.clearCommand(d), nil
 	}
-	if why := e.whyNoSanitize(d); why != "" {
-		return "", refusal.New(refusal.Conflict, "disk %s of machine %s cannot be purged: %s", diskLabel(d), e.machine.Name, why)
+	if why := e.whyNoSanitize(d); why != nil {
+		return "", conflict(found("cannot_be_purged", "disk", diskLabel(d), "machine", e.machine.Name, "because", why))
 	}
 	return bestOffered(d, sanitizeCommands), nil
 }
@@ -50,7 +48,7 @@ func (e *emptying) clearCommand(d wire.Disk) wire.EraseCommand {
 	}
 	// Whoever names disks has not asked for the detached namespaces, and clear can do without taking them.
 	sparesDetached := e.named && len(e.detachedOf(d)) > 0
-	if e.whyNoSanitize(d) == "" && !sparesDetached {
+	if e.whyNoSanitize(d) == nil && !sparesDetached {
 		return bestOffered(d, sanitizeCommands)
 	}
 	mayTakeDevice := len(e.keptNamespaces(d)) == 0 && !sparesDetached
@@ -61,25 +59,24 @@ func (e *emptying) clearCommand(d wire.Disk) wire.EraseCommand {
 	return wire.CommandOverwrite
 }
 
-// whyNoSanitize says why the disk cannot be sanitized in this plan and what to do, or "".
-func (e *emptying) whyNoSanitize(d wire.Disk) string {
-	const useClear = "use method clear, which erases every sector that the machine can address"
+// whyNoSanitize says why the disk cannot be sanitized in this plan and what to do, or nil.
+func (e *emptying) whyNoSanitize(d wire.Disk) *wire.Finding {
 	offer, kept := planning.OfferOf(d), e.keptNamespaces(d)
 	switch {
 	case e.machine.Inventory.Version < 2:
-		return "the last report is from an older agent, which did not ask the disk what it offers; netboot the machine again"
+		return found("offer_unknown")
 	case offer.RAID != "":
-		return "it is a volume of a RAID controller (" + offer.RAID + "), which hides the disks; have the controller pass them through, or " + useClear
+		return found("behind_raid_controller", "driver", offer.RAID)
 	case planning.Remote(d):
-		return "it is not in the machine; " + useClear
+		return found("not_in_machine")
 	case offer.Frozen:
-		return "the firmware has frozen it; switch that off in the firmware's setup or plug the disk in again, then have the machine report again, or " + useClear
+		return found("frozen")
 	case bestOffered(d, sanitizeCommands) == "":
-		return "it offers no sanitize command; " + useClear + ", or destroy the disk"
+		return found("no_sanitize")
 	case len(kept) > 0:
-		return "a sanitize takes every namespace of its device, and " + diskLabel(kept[0]) + " is not to be emptied; name the device's serial to erase all of them, or " + useClear
+		return found("sanitize_takes_device", "disk", diskLabel(kept[0]))
 	}
-	return ""
+	return nil
 }
 
 // keptNamespaces returns the disks on d's NVMe device that the plan does not empty.

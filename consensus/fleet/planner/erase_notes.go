@@ -9,15 +9,16 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // erasure says how far the commands reach. emptied are the chosen disks, in their order.
 func (e *emptying) erasure(emptied []wire.PlanDisk) *wire.Erasure {
-	out := &wire.Erasure{Method: e.method, NotReached: slices.Clone(e.unreachable)}
+	out, notReached := &wire.Erasure{Method: e.method}, slices.Clone(e.unreachable)
 	for i, d := range e.chosen {
 		if driver := planning.OfferOf(d).RAID; driver != "" {
-			out.NotReached = append(out.NotReached, fmt.Sprintf("disk %s is a volume of a RAID controller (%s): the volume is erased, but the disks behind it and any spares are not reached", diskLabel(d), driver))
+			notReached = append(notReached, found("raid_disks_not_reached", "disk", diskLabel(d), "driver", driver))
 		}
 		if takesDevice(d, emptied[i].Command) {
 			out.Detached = append(out.Detached, e.detachedOf(d)...)
@@ -28,13 +29,16 @@ func (e *emptying) erasure(emptied []wire.PlanDisk) *wire.Erasure {
 	inv := e.machine.Inventory
 	for _, namespace := range slices.SortedFunc(slices.Values(inv.Detached), byNamespace) {
 		if !slices.Contains(out.Detached, namespace) {
-			out.NotReached = append(out.NotReached, namespaceLabel(namespace)+" is detached, so it is not reached; attach it, or sanitize the whole device")
+			notReached = append(notReached, found("detached_not_reached", "namespace", namespaceLabel(namespace)))
 		}
 	}
-	out.NotReached = append(out.NotReached, unusableDisks(inv)...)
-	out.NotReached = append(out.NotReached, controllersWithoutDriver(inv)...)
+	notReached = append(notReached, unusableDisks(inv)...)
+	notReached = append(notReached, controllersWithoutDriver(inv)...)
 	if inv.Truncated {
-		out.NotReached = append(out.NotReached, "the machine's report was too long and was cut, so it may have further disks")
+		notReached = append(notReached, found("report_cut"))
+	}
+	for _, f := range notReached {
+		out.NotReached = append(out.NotReached, finding.Text(*f))
 	}
 	return out
 }
@@ -47,49 +51,55 @@ func namespaceLabel(n wire.DetachedNamespace) string {
 	return fmt.Sprintf("namespace %d of NVMe device %s (%s)", n.Number, cmp.Or(n.Serial, n.Device), plain.Bytes(n.SizeBytes))
 }
 
-func unusableDisks(inv *wire.Inventory) (sentences []string) {
+func unusableDisks(inv *wire.Inventory) (findings []*wire.Finding) {
 	for _, disk := range inv.Unusable {
-		sentences = append(sentences, "disk "+cmp.Or(disk, "without a name")+" has no size that Linux can use, so it is not reached; it may be broken, or have sectors of 520 bytes")
+		findings = append(findings, found("unusable_not_reached", "disk", cmp.Or(disk, "without a name")))
 	}
-	return sentences
+	return findings
 }
 
-func controllersWithoutDriver(inv *wire.Inventory) (sentences []string) {
+func controllersWithoutDriver(inv *wire.Inventory) (findings []*wire.Finding) {
 	for _, d := range inv.WithoutDriver() {
 		if d.Storage() {
-			sentences = append(sentences, "the agent has no driver for "+d.Name()+", so any disks behind it are not reached")
+			findings = append(findings, found("controller_not_reached", "controller", d.Name()))
 		}
 	}
-	slices.Sort(sentences)
-	return sentences
+	slices.SortFunc(findings, func(a, b *wire.Finding) int {
+		return strings.Compare(a.Args["controller"]+",", b.Args["controller"]+",")
+	})
+	return findings
 }
 
-// methodNotes say what each method does, and what it does not.
-var methodNotes = map[wire.EraseMethod]string{
-	wire.EraseQuick: "method quick removes partition tables and signatures, so that the disks look new; the data itself stays and can be recovered",
-	wire.EraseClear: "method clear erases every sector that the machine can address; spare and remapped areas, which a laboratory could read, are erased only on disks that get a sanitize",
-	wire.ErasePurge: "method purge has each disk sanitize itself, spare and remapped areas included; once begun, that cannot be stopped, not even by a power cut",
+// methodNote says what a method does, and what it does not.
+func methodNote(method wire.EraseMethod) *wire.Finding {
+	switch method {
+	case wire.EraseQuick:
+		return found("method_quick")
+	case wire.EraseClear:
+		return found("method_clear")
+	}
+	return found("method_purge")
 }
 
-func (e *emptying) notes(emptied []wire.PlanDisk) []string {
-	notes := []string{methodNotes[e.method]}
+func (e *emptying) notes(emptied []wire.PlanDisk) []*wire.Finding {
+	notes := []*wire.Finding{methodNote(e.method)}
 	if len(e.installedOn) > 0 {
-		notes[0] = "the other disks are emptied: " + notes[0]
+		notes[0] = found("others_emptied", "because", notes[0])
 	}
 	if len(e.installedOn) > 1 && e.method != wire.EraseQuick {
-		notes = append(notes, "the disks for the system and for data are not erased by that method: old data stays on them until it is overwritten")
+		notes = append(notes, found("used_disks_not_erased"))
 	}
 	if len(e.installedOn) == 1 && e.method != wire.EraseQuick {
-		notes = append(notes, "the disk that gets the image is not erased by that method: old data stays on it wherever the image writes nothing")
+		notes = append(notes, found("system_disk_not_erased"))
 	}
-	if estimate := e.estimate(emptied); estimate != "" {
+	if estimate := e.estimate(emptied); estimate != nil {
 		notes = append(notes, estimate)
 	}
 	return notes
 }
 
 // estimate says how long the slowest disk may take, since all are erased at once.
-func (e *emptying) estimate(emptied []wire.PlanDisk) string {
+func (e *emptying) estimate(emptied []wire.PlanDisk) *wire.Finding {
 	var longest time.Duration
 	untold := false
 	for i, d := range e.chosen {
@@ -103,11 +113,11 @@ func (e *emptying) estimate(emptied []wire.PlanDisk) string {
 	}
 	switch {
 	case longest > 0:
-		return "overwriting takes " + plain.Roughly(longest) + " at the usual speed of such disks; all disks are erased at once"
+		return found("overwriting_takes", "time", plain.Roughly(longest))
 	case untold:
-		return "the disks erase themselves, which usually takes seconds or minutes"
+		return found("disks_erase_themselves")
 	}
-	return ""
+	return nil
 }
 
 // usualSpeed is how many bytes a second such a disk writes from its first sector to its last.
@@ -123,37 +133,37 @@ func usualSpeed(d wire.Disk) uint64 {
 	return 400e6
 }
 
-func (e *emptying) warnings(erasure *wire.Erasure) []string {
+func (e *emptying) warnings(erasure *wire.Erasure) []*wire.Finding {
 	warnings := slices.Clone(e.skipped)
-	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
+	add := func(f *wire.Finding) { warnings = append(warnings, f) }
 	for _, namespace := range erasure.Detached {
-		warn("%s is detached, and is erased too: the command takes the whole device", namespaceLabel(namespace))
+		add(found("detached_erased", "namespace", namespaceLabel(namespace)))
 	}
 	for _, d := range e.chosen {
 		if other, kind := e.sharesStorage(d); kind != "" {
-			warn("disk %s holds %s, which may span disk %s; that one is not erased, and what is on it may be lost with this one", diskLabel(d), kind, diskLabel(other))
+			add(found("erases_part_of_storage", "disk", diskLabel(d), "storage", kind, "other", diskLabel(other)))
 		}
 		if planning.Remote(d) {
-			warn("disk %s is on a storage network or is a virtual medium, and other machines may use it", diskLabel(d))
+			add(found("erases_remote", "disk", diskLabel(d)))
 		} else if planning.Removable(d) {
-			warn("disk %s is removable, and is erased too", diskLabel(d))
+			add(found("erases_removable", "disk", diskLabel(d)))
 		}
 	}
 	if e.machine.Inventory.Version < 2 && e.method == wire.EraseClear {
-		warn("the last report is from an older agent, which did not ask the disks what they offer; if one offers more than an overwrite, the task will need another review")
+		add(found("offers_unknown"))
 	}
 	return warnings
 }
 
 // afterErase says what becomes of the machine.
-func afterErase(m *planning.Machine, p *wire.Plan) string {
+func afterErase(m *planning.Machine, p *wire.Plan) *wire.Finding {
 	switch {
 	case m.EveryBoot != "":
-		return "afterwards the machine boots profile " + m.EveryBoot + " again"
+		return found("then_boots_profile", "profile", m.EveryBoot)
 	case m.KeepsSystem(p) && m.HasInstalledDisk():
-		return "the disk with the machine's system is not erased, and afterwards the machine boots it again"
+		return found("then_boots_system")
 	case m.KeepsSystem(p):
-		return "a disk that may hold a system is not erased, and afterwards the machine is told to boot from its disks"
+		return found("then_boots_disks")
 	}
-	return "afterwards the machine has no system, and waits until it is powered off or installed again"
+	return found("then_waits")
 }

@@ -2,7 +2,6 @@ package planner
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -11,118 +10,99 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
-// A plan's note on its fast boot begins with one of these.
-const (
-	fastBootNote   = "fast boot: the agent starts the system's kernel"
-	noFastBootNote = "no fast boot, so the machine restarts through its firmware: "
-)
-
-// FastBootNote takes out of a plan's notes the one that says whether its machine gets a fast boot, so that
-// reviews can show it apart. It is empty if none was asked for.
-func FastBootNote(p *wire.Plan) (note string, others []string) {
-	i := slices.IndexFunc(p.Notes, func(note string) bool {
-		return strings.HasPrefix(note, fastBootNote) || strings.HasPrefix(note, noFastBootNote)
-	})
-	if i < 0 {
-		return "", p.Notes
-	}
-	return p.Notes[i], slices.Concat(p.Notes[:i], p.Notes[i+1:])
-}
-
 // planFastBoot gives the plan a fast boot, or says why it has none. What has been learned about the machine's
 // model or BMC since an approval changes nothing, since the approval would be void.
 func planFastBoot(p *wire.Plan, in planning.Input) {
 	m, img, approved := in.Machine, in.Image, in.Approved
-	refused := loaderRefused(m.Inventory, img)
-	if refused != "" {
-		p.Warnings = append(p.Warnings, refused+": the system would not start; switch Secure Boot off in the machine's setup, or use an image with a signed shim")
+	untrusted := loaderRefused(m.Inventory, img)
+	if untrusted != nil {
+		warn(p, found("secure_boot_refuses", "because", untrusted))
 	}
-	why := cmp.Or(refused, imageBarsFastBoot(p, img), machineBarsFastBoot(m, img))
-	if why == "" && (approved == nil || approved.FastBoot == nil) {
+	why := cmp.Or(untrusted, imageBarsFastBoot(p, img), machineBarsFastBoot(m, img))
+	if why == nil && (approved == nil || approved.FastBoot == nil) {
 		why = modelBarsFastBoot(in.Advice)
 	}
-	if why == "" && approved != nil && approved.FastBoot == nil {
-		why = "the plan was approved without one"
+	if why == nil && approved != nil && approved.FastBoot == nil {
+		why = found("approved_without_fast_boot")
 	}
-	if why != "" {
-		p.Notes = append(p.Notes, noFastBootNote+why)
+	if why != nil {
+		note(p, found("no_fast_boot", "because", why))
 		return
 	}
 	p.FastBoot, p.RestartIfSilent = img.Facts.Entry, in.Advice.UsableBMC
 	if approved != nil {
 		p.RestartIfSilent = approved.RestartIfSilent
 	}
-	ifSilent := "somebody has to restart it, since it has no usable BMC"
+	ifSilent := found("restarted_by_hand")
 	if p.RestartIfSilent {
-		ifSilent = "it is restarted once through its BMC, without a shutdown"
+		ifSilent = found("restarted_by_bmc")
 	}
-	p.Notes = append(p.Notes, fastBootNote+fmt.Sprintf(" (%s) without a restart through the firmware; if the machine then stays silent for %s, %s",
-		p.FastBoot.Kernel.Path, plain.Minutes(planning.FastBootSilence), ifSilent))
+	note(p, found("fast_boot", "kernel", p.FastBoot.Kernel.Path, "silence", plain.Minutes(planning.FastBootSilence), "because", ifSilent))
 }
 
-// loaderRefused says why Secure Boot will not start the image's loader, or "". After a fast boot, such a
+// loaderRefused says why Secure Boot will not start the image's loader, or nil. After a fast boot, such a
 // system would run once and never start again.
-func loaderRefused(inv *wire.Inventory, img *planning.Image) string {
+func loaderRefused(inv *wire.Inventory, img *planning.Image) *wire.Finding {
 	f := img.Facts
 	switch {
 	case !inv.Firmware.SecureBoot || f == nil || f.Entry == nil || !f.UEFI:
-		return ""
+		return nil
 	case len(f.LoaderSigners) == 0:
-		return "Secure Boot is on, and the loader of image " + img.Name + " is not signed"
+		return found("loader_unsigned", "image", img.Name)
 	case !shareName(f.LoaderSigners, planning.Trusted) && !shareName(f.LoaderSigners, inv.BootKeys):
-		return "Secure Boot is on, and the loader of image " + img.Name + " is signed by " + strings.Join(f.LoaderSigners, ", ") + ", which the firmware does not trust"
+		return found("loader_untrusted", "image", img.Name, "signers", strings.Join(f.LoaderSigners, ", "))
 	}
-	return ""
+	return nil
 }
 
-// imageBarsFastBoot says why no machine can start the image that way, or "". A system that cannot report
+// imageBarsFastBoot says why no machine can start the image that way, or nil. A system that cannot report
 // could not be told from one that hangs. One of which that is not known may try.
-func imageBarsFastBoot(p *wire.Plan, img *planning.Image) string {
+func imageBarsFastBoot(p *wire.Plan, img *planning.Image) *wire.Finding {
 	f := img.Facts
 	switch {
 	case f == nil || f.Entry == nil && f.NoEntry == "":
-		return "the loader of image " + img.Name + " has not been looked at yet"
+		return found("loader_not_examined", "image", img.Name)
 	case f.Config.Ignition() || f.Config.Talos():
-		return "image " + img.Name + " needs its own loader for its first boot"
+		return found("needs_own_loader", "image", img.Name)
 	case f.Entry == nil:
-		return "it is not known what the loader of image " + img.Name + " starts (" + f.NoEntry + ")"
+		return found("boot_entry_unknown", "image", img.Name, "note", f.NoEntry)
 	case f.Config.Silent() || p.Layout.NoSeed:
-		return "the system of image " + img.Name + " cannot report that it is up"
+		return found("system_cannot_report", "image", img.Name)
 	}
-	return ""
+	return nil
 }
 
-// machineBarsFastBoot says why this machine cannot start the image's kernel that way, or "".
-func machineBarsFastBoot(m *planning.Machine, img *planning.Image) string {
+// machineBarsFastBoot says why this machine cannot start the image's kernel that way, or nil.
+func machineBarsFastBoot(m *planning.Machine, img *planning.Image) *wire.Finding {
 	f, inv := img.Facts, m.Inventory
 	switch {
 	case f == nil || f.Entry == nil:
-		return ""
+		return nil
 	case inv.CPU.Arch == "arm64": // Debian builds it without CONFIG_KEXEC_FILE
-		return "the agent's kernel for arm64 cannot start another one"
+		return found("no_kexec_on_arm64")
 	case m.OldAgentWaits:
-		return "its agent has been waiting since before the upgrade (netboot the machine again)"
+		return found("no_kexec_in_old_agent")
 	case inv.Firmware.Mode == "uefi" && !f.UEFI, inv.Firmware.Mode == "bios" && !f.BIOS:
-		return "image " + img.Name + " has no loader for this firmware, so its system would run only once"
+		return found("no_loader_for_firmware", "image", img.Name)
 	case !inv.Firmware.SecureBoot:
-		return ""
+		return nil
 	case len(f.Entry.Signers) == 0:
-		return "Secure Boot is on, and the kernel of image " + img.Name + " is not signed"
+		return found("kernel_unsigned", "image", img.Name)
 	// The agent's kernel asks its own keyring, and then the one that it has filled from db and MOK.
 	case !slices.Contains(f.Entry.Signers, agentKernelCA) && !shareName(f.Entry.Signers, inv.BootKeys):
-		return "Secure Boot is on, and the kernel of image " + img.Name + " is signed by " + strings.Join(f.Entry.Signers, ", ") + ", which neither the firmware nor the agent's kernel trusts"
+		return found("kernel_untrusted", "image", img.Name, "signers", strings.Join(f.Entry.Signers, ", "))
 	}
-	return ""
+	return nil
 }
 
 func shareName(a, b []string) bool {
 	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
 }
 
-// modelBarsFastBoot names the machine of the same model on which a fast boot has hung, or returns "".
-func modelBarsFastBoot(a planning.Advice) string {
+// modelBarsFastBoot names the machine of the same model on which a fast boot has hung, or returns nil.
+func modelBarsFastBoot(a planning.Advice) *wire.Finding {
 	if a.HungOn == "" {
-		return ""
+		return nil
 	}
-	return "one has hung on this model (" + a.HungModel + "), on machine " + a.HungOn + "; to try again: lpmos machine release " + a.HungOn
+	return found("model_has_hung", "model", a.HungModel, "machine", a.HungOn)
 }

@@ -21,11 +21,11 @@ func layOut(p *wire.Plan, want settings.Settings, img *planning.Image) {
 	}
 	if f.NoSeed != "" {
 		p.Layout.NoSeed = true
-		p.Warnings = append(p.Warnings, fmt.Sprintf("image %s has no room for first-boot data (%s): the system gets no host name, keys or network settings, and will not report when it is up", img.Name, f.NoSeed))
+		warn(p, found("no_room_for_seed", "image", img.Name, "note", f.NoSeed))
 	}
 	at := slices.IndexFunc(f.Partitions, func(part wire.Partition) bool { return part.Number == cmp.Or(f.Var, f.Root) })
 	if cmp.Or(f.Var, f.Root) == 0 || at < 0 {
-		p.Notes = append(p.Notes, "no partition grows: "+f.Fixed)
+		note(p, found("nothing_grows", "note", f.Fixed))
 		return
 	}
 	root := f.Partitions[at]
@@ -36,13 +36,13 @@ func layOut(p *wire.Plan, want settings.Settings, img *planning.Image) {
 	grown := wire.SeedStart(room, f.Table, p.Erase.LogicalSector) - root.StartBytes
 	switch {
 	case want.KeepRoot:
-		p.Notes = append(p.Notes, fmt.Sprintf("%s stays at %s, as asked", partition(root), plain.Bytes(root.SizeBytes)))
+		note(p, found("root_stays", "partition", partition(root), "size", plain.Bytes(root.SizeBytes)))
 	case grown <= root.SizeBytes:
-		p.Notes = append(p.Notes, fmt.Sprintf("%s stays at %s: the disk has no more room", partition(root), plain.Bytes(root.SizeBytes)))
+		note(p, found("root_has_no_room", "partition", partition(root), "size", plain.Bytes(root.SizeBytes)))
 	default:
 		p.Layout.GrowRoot = true
 		p.Layout.Grow = &wire.Growth{Partition: root.Number, FromBytes: root.SizeBytes, ToBytes: grown}
-		p.Notes = append(p.Notes, fmt.Sprintf("%s grows from %s to %s", partition(root), plain.Bytes(root.SizeBytes), plain.Bytes(grown)))
+		note(p, found("root_grows", "partition", partition(root), "size", plain.Bytes(root.SizeBytes), "grown", plain.Bytes(grown)))
 	}
 }
 
@@ -53,16 +53,16 @@ func partition(p wire.Partition) string {
 }
 
 // doubts lists reasons why the system might not boot on this machine.
-func doubts(m *planning.Machine, p *wire.Plan, img *planning.Image) (out []string) {
-	add := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+func doubts(m *planning.Machine, p *wire.Plan, img *planning.Image) (out []*wire.Finding) {
+	add := func(f *wire.Finding) { out = append(out, f) }
 	inv := m.Inventory
 	if img.Arch == "" && inv.CPU.Arch == "arm64" {
 		// Unmarked images are usually for x86, but some are for arm64, so only warn.
-		add("the partition table of image %s does not say which processor it is for, and this is an arm64 machine", img.Name)
+		add(found("architecture_unknown", "image", img.Name))
 	}
 	for _, d := range p.Untouched {
 		if k := d.Contents.Marker; k != nil && k.Image == img.Digest {
-			add("disk %s (%s) holds an install of the same image, which may boot instead of the new one; wipe or remove it", d.Name, d)
+			add(found("same_image_stays", "name", d.Name, "disk", d))
 		}
 	}
 	f := img.Facts
@@ -71,15 +71,15 @@ func doubts(m *planning.Machine, p *wire.Plan, img *planning.Image) (out []strin
 	}
 	switch {
 	case inv.Firmware.Mode == "uefi" && !f.UEFI:
-		add("this machine boots with UEFI, and image %s has no loader for it: it would not start unless its firmware can be set to BIOS (CSM)", img.Name)
+		add(found("no_uefi_loader", "image", img.Name))
 	case inv.Firmware.Mode == "bios" && !f.BIOS:
-		add("this machine boots with BIOS, and image %s has no loader for it: it would not start unless its firmware can be set to UEFI", img.Name)
+		add(found("no_bios_loader", "image", img.Name))
 	}
 	if label := rootLabel(f); label != "" {
 		for _, d := range p.Untouched {
 			same := func(part wire.Partition) bool { return part.FSLabel == label }
 			if k := d.Contents.Marker; (k == nil || k.Image != img.Digest) && slices.ContainsFunc(d.Contents.Partitions, same) {
-				add("disk %s (%s) has a file system labelled %s, like the root of image %s: a system that finds its root by label may mount the old one", d.Name, d, label, img.Name)
+				add(found("same_root_label", "name", d.Name, "disk", d, "label", label, "image", img.Name))
 			}
 		}
 	}
@@ -98,12 +98,11 @@ func rootLabel(f *wire.ImageFacts) string {
 
 // lacking names the drivers that the image's kernel would need on this machine and
 // does not have: kernels for clouds leave out most.
-func lacking(inv *wire.Inventory, p *wire.Plan, f *wire.ImageFacts, img *planning.Image) (out []string) {
+func lacking(inv *wire.Inventory, p *wire.Plan, f *wire.ImageFacts, img *planning.Image) (out []*wire.Finding) {
 	lacks := func(driver string) bool { return driver != "" && slices.Contains(f.Lacks, driver) }
-	const better = "use the vendor's image for bare metal (often called generic or metal)"
 	for _, d := range disksInUse(p) {
 		if driver := controller(inv, d.DiskID); lacks(driver) {
-			out = append(out, fmt.Sprintf("the kernel of image %s (%s) has no driver for the controller of disk %s (%s): it would not find %s; %s", img.Name, f.Kernel, d.Name, driver, d.holds, better))
+			out = append(out, found("image_lacks_disk_driver", "image", img.Name, "kernel", f.Kernel, "name", d.Name, "driver", driver, "holds", d.holds))
 		}
 	}
 	var cards []string
@@ -116,11 +115,11 @@ func lacking(inv *wire.Inventory, p *wire.Plan, f *wire.ImageFacts, img *plannin
 		}
 	}
 	if len(cards) > 0 {
-		text := fmt.Sprintf("the kernel of image %s (%s) has no driver for network card %s", img.Name, f.Kernel, strings.Join(cards, ", "))
+		lack := found("image_lacks_card_driver", "image", img.Name, "kernel", f.Kernel, "cards", strings.Join(cards, ", "))
 		if !works {
-			text += ": the system would have no network; " + better
+			lack = found("image_lacks_network", "image", img.Name, "kernel", f.Kernel, "cards", strings.Join(cards, ", "))
 		}
-		out = append(out, text)
+		out = append(out, lack)
 	}
 	return out
 }

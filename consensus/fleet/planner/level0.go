@@ -2,14 +2,12 @@ package planner
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 )
 
 // Planning at level 0. Older nodes must get the same plan and the same errors from the same log, so
@@ -21,11 +19,11 @@ var spanningLevel0 = []string{"vmfs", "gpfs", "zfs", "ceph", "lvm2", "md", "bcac
 // planLevel0 is MakePlan of level 0.
 func planLevel0(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan, error) {
 	if m.Inventory == nil {
-		return wire.Plan{}, refusal.New(refusal.Conflict, "machine %s has not reported its disks yet", m.Name)
+		return wire.Plan{}, conflict(found("not_reported", "machine", m.Name))
 	}
 	cpu := m.Inventory.CPU.Arch
 	if img.Arch != "" && cpu != "" && img.Arch != cpu {
-		return wire.Plan{}, refusal.New(refusal.Conflict, "image %s is for %s machines and %s is an %s machine: it would not start", img.Name, img.Arch, m.Name, cpu)
+		return wire.Plan{}, conflict(found("other_architecture", "image", img.Name, "image_arch", img.Arch, "machine", m.Name, "machine_arch", cpu))
 	}
 	disk, warnings, err := chooseDiskLevel0(m.Inventory.Disks, spec.Disk, img)
 	if err != nil {
@@ -33,7 +31,7 @@ func planLevel0(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan,
 	}
 	if img.Arch == "" && cpu == "arm64" {
 		// Unmarked images are usually for x86, but some are for arm64, so only warn.
-		warnings = append(warnings, fmt.Sprintf("the partition table of image %s does not say which processor it is for, and this is an arm64 machine", img.Name))
+		warnings = append(warnings, found("architecture_unknown", "image", img.Name))
 	}
 	p := wire.Plan{
 		MachineID:     m.ID,
@@ -51,8 +49,8 @@ func planLevel0(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan,
 			UserData:      spec.UserData,
 		},
 		Untouched: []wire.PlanDisk{},
-		Warnings:  warnings,
 	}
+	warn(&p, warnings...)
 	for _, d := range m.Inventory.Disks {
 		if d.ID() != disk.ID() {
 			p.Untouched = append(p.Untouched, planning.PlanDisk(d))
@@ -68,9 +66,9 @@ func planLevel0(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan,
 // without a name the smallest that fits is taken, never one that is removable,
 // unreadable, on a storage network or part of storage that spans disks. A read-only disk, and one that
 // cannot be told from another, is not written at all.
-func chooseDiskLevel0(disks []wire.Disk, want string, img *planning.Image) (wire.Disk, []string, error) {
+func chooseDiskLevel0(disks []wire.Disk, want string, img *planning.Image) (wire.Disk, []*wire.Finding, error) {
 	var fit []wire.Disk
-	var why []string
+	var why []*wire.Finding
 	named, count := 0, map[wire.DiskID]int{}
 	for _, d := range disks {
 		count[d.ID()]++
@@ -79,76 +77,72 @@ func chooseDiskLevel0(disks []wire.Disk, want string, img *planning.Image) (wire
 		}
 	}
 	if named > 1 {
-		return wire.Disk{}, nil, refusal.Field("disk", "%d disks of this machine answer to %q; give the other of serial and WWN", named, want)
+		return wire.Disk{}, nil, invalid("disk", found("disk_name_ambiguous", "count", named, "name", want))
 	}
 	for _, d := range disks {
 		reason := unfitLevel0(d, want, img)
-		if reason == "" && count[d.ID()] > 1 {
-			reason = "another disk has the same serial, WWN and size, so they could be mistaken for each other"
+		if reason == nil && count[d.ID()] > 1 {
+			reason = found("disk_has_twin")
 		}
-		if reason != "" {
+		if reason != nil {
 			if want == "" || matches(d, want) {
-				why = append(why, fmt.Sprintf("%s %s: %s", d.Name, d.ID(), reason))
+				why = append(why, passOver(d, reason))
 			}
 			continue
 		}
 		fit = append(fit, d)
 	}
 	if len(fit) == 0 {
-		what := "no disk can take image " + img.Name
-		if want != "" {
-			what = fmt.Sprintf("disk %q cannot take image %s", want, img.Name)
-			if len(why) == 0 {
-				return wire.Disk{}, nil, refusal.Field("disk", "no disk of this machine has serial or WWN %q", want)
-			}
+		if want == "" {
+			return wire.Disk{}, nil, conflict(found("no_disk_fits", "image", img.Name, "because", why))
 		}
-		if len(why) > 0 {
-			what += " (" + strings.Join(why, "; ") + ")"
+		if len(why) == 0 {
+			return wire.Disk{}, nil, invalid("disk", found("no_disk_named_level0", "name", want))
 		}
-		return wire.Disk{}, nil, refusal.New(refusal.Conflict, "%s", what)
+		return wire.Disk{}, nil, conflict(found("named_disk_unfit", "name", want, "image", img.Name, "because", why))
 	}
 	if want != "" {
-		return fit[0], cautions(fit[0], spansLevel0(fit[0])), nil
+		return fit[0], cautions(fit[0], thisDisk, spansLevel0(fit[0])), nil
 	}
 	slices.SortStableFunc(fit, func(a, b wire.Disk) int {
 		return cmp.Or(cmp.Compare(a.SizeBytes, b.SizeBytes), strings.Compare(a.WWN+"/"+a.Serial, b.WWN+"/"+b.Serial))
 	})
-	var warnings []string
+	var warnings []*wire.Finding
 	if len(fit) > 1 {
-		warnings = append(warnings, fmt.Sprintf("no disk selected; the smallest of %d that fit will be used: %s", len(fit), fit[0].ID()))
+		warnings = append(warnings, found("chosen_by_default", "which", "smallest", "count", len(fit), "disk", fit[0].ID()))
 	}
 	return fit[0], warnings, nil
 }
 
-func unfitLevel0(d wire.Disk, want string, img *planning.Image) string {
+func unfitLevel0(d wire.Disk, want string, img *planning.Image) *wire.Finding {
 	switch {
 	case want != "" && !matches(d, want):
-		return "not the disk that was named"
+		return found("not_named")
 	case d.ReadOnly:
-		return "read-only"
+		return found("read_only")
 	case !d.ID().Known():
-		return "has neither serial nor WWN, so it could be mistaken for another"
+		return found("unidentified_level0")
 	case img.SizeBytes > d.SizeBytes || d.SizeBytes-img.SizeBytes < planning.SeedBytes:
-		return fmt.Sprintf("too small: %s, needs %s", plain.Bytes(d.SizeBytes), plain.Bytes(img.SizeBytes+planning.SeedBytes))
+		return found("too_small", "size", plain.Bytes(d.SizeBytes), "needed", plain.Bytes(img.SizeBytes+planning.SeedBytes))
 	case img.Sector != 0 && d.LogicalSector != 0 && d.LogicalSector != img.Sector:
-		return fmt.Sprintf("has sectors of %d bytes, the image is made for %d", d.LogicalSector, img.Sector)
+		return found("other_sectors", "sector", d.LogicalSector, "image_sector", img.Sector)
 	}
 	if want != "" {
-		return ""
+		return nil
 	}
 	if d.Removable || d.Transport == "usb" {
-		return "removable; name it to use it"
+		return found("removable")
 	}
 	if planning.Networked(d) {
-		return "on a storage network, where other machines may use it; name it to use it"
+		return found("networked")
 	}
 	if g := spansLevel0(d); g != "" {
-		return "holds " + g + "; name it to use it"
+		return found("holds_spanning", "storage", g)
 	}
 	if d.Contents.Unreadable != "" {
-		return "could not be read (" + d.Contents.Unreadable + "); name it to use it"
+		return found("unreadable", "error", d.Contents.Unreadable)
 	}
-	return ""
+	return nil
 }
 
 func spansLevel0(d wire.Disk) string {

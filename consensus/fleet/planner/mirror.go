@@ -2,12 +2,10 @@ package planner
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -16,22 +14,24 @@ func mirrorsItself(img *planning.Image) bool { return img.System().Ignition() ||
 
 // checkMirrorImage refuses an image that would boot, look well and be no mirror.
 func checkMirrorImage(img *planning.Image) error {
-	why := "its partitions are not known"
+	why := found("partitions_unknown")
 	switch {
 	case mirrorsItself(img):
 		return checkMirrorBySystem(img)
 	case img.Facts != nil && img.Facts.MirrorReady:
 		return nil
+	case img.Facts != nil && img.Facts.NoMirror != "":
+		why = found("import_found", "note", img.Facts.NoMirror)
 	case img.Facts != nil:
-		why = cmp.Or(img.Facts.NoMirror, "it has not been prepared")
+		why = found("not_prepared")
 	}
-	return refusal.Field("mirror", "image %s is not ready for a mirror: %s; make it ready with lpmos image prepare %[1]s --mirror", img.Name, why)
+	return invalid("mirror", found("not_ready_for_mirror", "image", img.Name, "because", why))
 }
 
 // systemDisks is a disk or a pair that could take the system.
 type systemDisks struct {
 	disks, named []wire.Disk
-	warnings     []string
+	warnings     []*wire.Finding
 	rank         []int // the lowest is best
 }
 
@@ -59,7 +59,7 @@ func (l *layout) systemCandidates() ([]systemDisks, error) {
 		candidates = l.pairs(rule, fit, nil)
 	}
 	if len(candidates) == 0 {
-		return nil, l.tooFew(l.noSystemText(named, fit), passedOver)
+		return nil, l.tooFew(l.noSystem(named, fit), passedOver)
 	}
 	slices.SortStableFunc(candidates, func(a, b systemDisks) int { return slices.Compare(a.rank, b.rank) })
 	return candidates, nil
@@ -84,36 +84,35 @@ func (l *layout) namedForSystem() (named []wire.Disk, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if why := cmp.Or(l.whyTaken(d), unfit(d, l.image)); why != "" {
-			return nil, refusal.New(refusal.Conflict, "disk %s of machine %s cannot take image %s: %s", diskLabel(d), l.machine.Name, l.image.Name, why)
+		if why := cmp.Or(l.whyTaken(d), unfit(d, l.image)); why != nil {
+			return nil, conflict(found("disk_unfit_for_system", "disk", diskLabel(d), "machine", l.machine.Name, "image", l.image.Name, "because", why))
 		}
 		named = append(named, d)
 	}
 	switch {
 	case len(named) < 2:
 	case named[0].ID() == named[1].ID():
-		return nil, refusal.New(refusal.Conflict, "%q and %q are one disk of machine %s, and a mirror needs two", names[0], names[1], l.machine.Name)
+		return nil, conflict(found("pair_is_one_disk", "name", names[0], "other", names[1], "machine", l.machine.Name))
 	case named[0].LogicalSector != named[1].LogicalSector:
-		return nil, refusal.New(refusal.Conflict, "%s of machine %s have sectors of %d and %d bytes, so one image cannot be written to both; choose two with the same",
-			listed(named), l.machine.Name, named[0].LogicalSector, named[1].LogicalSector)
+		return nil, conflict(found("pair_differs_in_sectors", "disks", listed(named), "machine", l.machine.Name, "sector", named[0].LogicalSector, "other_sector", named[1].LogicalSector))
 	}
 	return named, nil
 }
 
 // fitForSystem returns the disks that the rule may take, in its order, and why it may not take others.
-func (l *layout) fitForSystem(rule *diskRule, named []wire.Disk) (fit []wire.Disk, passedOver []string) {
+func (l *layout) fitForSystem(rule *diskRule, named []wire.Disk) (fit []wire.Disk, passedOver []*wire.Finding) {
 	for _, d := range otherDisks(l.all, named) {
 		if !rule.takes(d) {
 			continue
 		}
-		if why := cmp.Or(l.whyTaken(d), unfit(d, l.image), l.whyNotByRule(d, rule)); why != "" {
-			passedOver = append(passedOver, fmt.Sprintf("%s %s: %s", d.Name, d.ID(), why))
+		if why := cmp.Or(l.whyTaken(d), unfit(d, l.image), l.whyNotByRule(d, rule)); why != nil {
+			passedOver = append(passedOver, passOver(d, why))
 		} else {
 			fit = append(fit, d)
 		}
 	}
 	for _, d := range l.unfitAsTwin(fit, named) {
-		passedOver = append(passedOver, fmt.Sprintf("%s %s: it holds data; name both disks to use it", d.Name, d.ID()))
+		passedOver = append(passedOver, passOver(d, found("twin_holds_data")))
 		fit = otherDisks(fit, []wire.Disk{d})
 	}
 	slices.SortStableFunc(fit, rule.order)
@@ -131,19 +130,20 @@ func (l *layout) unfitAsTwin(fit, named []wire.Disk) []wire.Disk {
 	return slices.DeleteFunc(otherDisks(fit, halves), func(d wire.Disk) bool { return m.HoldsNothingToKeep(d) || planning.ShareArray(d, halves[0]) })
 }
 
-func (l *layout) noSystemText(named, fit []wire.Disk) string {
-	disk := "disk that"
-	if len(named) == 0 && l.settings.Disk != "" {
-		disk = fmt.Sprintf("disk that matches %q and", l.settings.Disk)
+// noSystem says that the disks make no system. tooFew adds the details.
+func (l *layout) noSystem(named, fit []wire.Disk) *wire.Finding {
+	rule := ""
+	if len(named) == 0 {
+		rule = l.settings.Disk
 	}
-	found := slices.Concat(named, fit)
-	switch len(found) {
+	disks := slices.Concat(named, fit)
+	switch len(disks) {
 	case 0:
-		return fmt.Sprintf("machine %s has no %s can take image %s", l.machine.Name, disk, l.image.Name)
+		return found("no_system_disk", "machine", l.machine.Name, "rule", rule, "image", l.image.Name)
 	case 1:
-		return fmt.Sprintf("a mirror needs two disks, and %s is machine %s's only %s can take image %s", found[0].ID(), l.machine.Name, disk, l.image.Name)
+		return found("one_disk_for_mirror", "disk", disks[0].ID(), "machine", l.machine.Name, "rule", rule, "image", l.image.Name)
 	}
-	return fmt.Sprintf("a mirror needs two disks, and %s of machine %s make no pair: they are namespaces of one NVMe device, or differ in the size of their sectors", listed(found), l.machine.Name)
+	return found("no_pair", "disks", listed(disks), "machine", l.machine.Name)
 }
 
 // standings rank each disk by what it holds: the machine's old mirror is best, and its old data worst. A
@@ -169,7 +169,7 @@ func (l *layout) singles(rule *diskRule, fit []wire.Disk) (candidates []systemDi
 	for i, standing := range l.standings(rule, fit) {
 		c := systemDisks{disks: fit[i : i+1], rank: []int{standing}}
 		if len(fit) > 1 {
-			c.warnings = []string{fmt.Sprintf("the system's disk is one of %d that fit; a narrower disk rule or a serial number leaves no choice", len(fit))}
+			c.warnings = []*wire.Finding{found("one_of_several", "count", len(fit))}
 		}
 		candidates = append(candidates, c)
 	}
@@ -219,15 +219,13 @@ func (l *layout) checkOldMirror(erased []wire.Disk) error {
 	}
 	isBroken := left[0].ReadOnly || left[0].Contents.Unreadable != ""
 	if len(left) == len(old) || isBroken {
-		l.warn("the mirror of an earlier install stays on %s, and may start in place of the new system; wipe or remove it", listed(left))
+		l.warn(found("old_mirror_stays", "disks", listed(left)))
 		return nil
 	}
-	ways := "add --erase-others"
-	if !l.settings.Mirror {
-		ways = "add --mirror to use both, or --erase-others"
+	if l.settings.Mirror {
+		return conflict(found("old_half_stays", "disks", listed(left), "machine", l.machine.Name, "disk", left[0].ID()))
 	}
-	return refusal.New(refusal.Conflict, "%s of machine %s would keep half of the old mirror, which may start in place of the new system; %s, or empty it first: lpmos machine erase %[2]s --disk %[4]s --method quick",
-		listed(left), l.machine.Name, ways, left[0].ID())
+	return conflict(found("old_half_stays_without_mirror", "disks", listed(left), "machine", l.machine.Name, "disk", left[0].ID()))
 }
 
 // describeSystem says what the approver should know of the disks for the system.
@@ -240,11 +238,11 @@ func (l *layout) describeSystem() {
 	if len(l.system) == 1 {
 		return
 	}
-	l.notes = slices.Insert(l.notes, 0, "the system is mirrored on "+listed(l.system))
+	l.notes = slices.Insert(l.notes, 0, found("mirrored", "disks", listed(l.system)))
 	l.warnOfUnlike("the mirror", l.system)
 	for _, d := range otherDisks(l.system, l.named) {
 		if planning.Removable(d) {
-			l.warn("disk %s is removable", d.ID())
+			l.warn(found("uses_removable", "disk", "disk "+d.ID().String()))
 		}
 	}
 }
@@ -271,7 +269,7 @@ func planArrays(p *wire.Plan, m *planning.Machine, img *planning.Image) error {
 		mirror.Arrays = append(mirror.Arrays, array)
 	}
 	if !slices.ContainsFunc(mirror.Arrays, func(a wire.SystemArray) bool { return a.Mount == "/" }) {
-		return refusal.New(refusal.Conflict, "it is not known which partition of image %s is its root; make it ready with lpmos image prepare %[1]s --mirror", img.Name)
+		return conflict(found("root_unknown", "image", img.Name))
 	}
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 )
 
 // ignitionStorage is what an Ignition file says of disks.
@@ -30,7 +29,7 @@ func checkIgnitionStorage(p *wire.Plan, m *planning.Machine) error {
 	var file struct{ Storage ignitionStorage }
 	_ = json.Unmarshal([]byte(p.FirstBoot.FilledUserData()), &file) // Ignition's own parser has judged it
 	ownLayout := func(what, name string) error {
-		return refusal.Field("user_data", "the Ignition file describes %s %.80q, which belongs to the mirror; take that out of the file, or install without a mirror", what, name)
+		return invalid("user_data", found("ignition_describes_mirror", "what", what, "name", name))
 	}
 	var devices []string
 	for _, array := range file.Storage.RAID {
@@ -58,8 +57,7 @@ func checkIgnitionStorage(p *wire.Plan, m *planning.Machine) error {
 	}
 	for _, device := range devices {
 		if !besideMirror(device, p, m) {
-			return refusal.Field("user_data", "the Ignition file uses the device %.80q, which may be a part of the mirror on machine %s; "+
-				"name other disks by /dev/disk/by-id or /dev/disk/by-path, or install without a mirror", device, m.Name)
+			return invalid("user_data", found("ignition_uses_mirror_device", "device", device, "machine", m.Name))
 		}
 	}
 	return nil

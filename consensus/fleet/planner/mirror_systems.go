@@ -1,14 +1,12 @@
 package planner
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 )
 
 // checkMirrorBySystem refuses a system that lays out its disks itself, and cannot mirror them.
@@ -18,12 +16,10 @@ func checkMirrorBySystem(img *planning.Image) error {
 		return nil
 	case img.System().Talos():
 		// No version takes its own disk, or a partition of it, as a member of an array.
-		return refusal.Field("mirror", "image %s is Talos, which cannot mirror the disk that it has started from: install it without a mirror, "+
-			"or let Talos 1.14 or later install itself on both disks with a profile, as docs/ignition-and-talos.md shows", img.Name)
+		return invalid("mirror", found("talos_cannot_mirror", "image", img.Name))
 	}
 	// https://github.com/flatcar/Flatcar/issues/798
-	return refusal.Field("mirror", "image %s is Flatcar, which keeps its loader and /usr on one disk and would not start without it: "+
-		"install it without a mirror, or choose Fedora CoreOS", img.Name)
+	return invalid("mirror", found("flatcar_cannot_mirror", "image", img.Name))
 }
 
 // mirrorBySystem completes the mirror of Fedora CoreOS, or refuses it. The plan already names both disks.
@@ -31,7 +27,7 @@ func mirrorBySystem(p *wire.Plan, m *planning.Machine, img *planning.Image) erro
 	mirror := p.Storage.Mirror
 	memory := m.Inventory.Memory.TotalBytes
 	if memory > 0 && memory < minCoreOSMemory {
-		return refusal.New(refusal.Conflict, "machine %s has %s of memory, and Fedora CoreOS needs 4 GiB to move itself onto a mirror; install it without one", m.Name, plain.Bytes(memory))
+		return conflict(found("coreos_lacks_memory", "machine", m.Name, "memory", plain.Bytes(memory)))
 	}
 	if err := layOutCoreOS(mirror, min(p.Erase.SizeBytes, mirror.Second.SizeBytes), img); err != nil {
 		return err
@@ -49,9 +45,7 @@ func mirrorBySystem(p *wire.Plan, m *planning.Machine, img *planning.Image) erro
 	if err := checkIgnitionStorage(p, m); err != nil {
 		return err
 	}
-	p.Notes = append(p.Notes, fmt.Sprintf("at its first boot, Fedora CoreOS partitions %s and %s anew and moves onto them: /boot (%s) and the root (%s) become arrays, "+
-		"and each disk gets its own loader; until then there is no mirror",
-		mirror.Devices[0], mirror.Devices[1], plain.Bytes(mirror.Arrays[0].SizeBytes), plain.Bytes(mirror.Arrays[1].SizeBytes)))
+	note(p, found("coreos_mirrors_itself", "device", mirror.Devices[0], "other_device", mirror.Devices[1], "boot_size", plain.Bytes(mirror.Arrays[0].SizeBytes), "root_size", plain.Bytes(mirror.Arrays[1].SizeBytes)))
 	return nil
 }
 
@@ -67,14 +61,14 @@ func layOutCoreOS(mirror *wire.Mirror, diskBytes uint64, img *planning.Image) er
 	esp, root := parts["EFI-SYSTEM"], parts["root"]
 	knownBIOS := !hasBIOS || (bios.StartBytes == mib && bios.SizeBytes <= mib)
 	if !knownBIOS || esp.Number != 2 || esp.SizeBytes > wire.CoreOSESPBytes || root.Number == 0 || img.Facts.NoSeed != "" {
-		return refusal.New(refusal.Conflict, "image %s is not partitioned like the publisher's Fedora CoreOS, so it cannot be told to mirror itself; use the publisher's image for bare metal", img.Name)
+		return conflict(found("coreos_partitioned_otherwise", "image", img.Name))
 	}
 	bootBytes := max(coreOSBootBytes, (parts["boot"].SizeBytes+mib-1)/mib*mib)
 	rootStart := 2*mib + wire.CoreOSESPBytes + bootBytes
 	end := wire.SeedStart(diskBytes, "gpt", 0)
 	needed := rootStart + max(root.SizeBytes, minCoreOSRoot) + coreOSArrayRoom
 	if end < needed {
-		return refusal.New(refusal.Conflict, "a disk of %s is too small for a mirror of image %s, which needs more than %s; choose other disks", plain.Bytes(diskBytes), img.Name, plain.Bytes(needed))
+		return conflict(found("coreos_disk_too_small", "size", plain.Bytes(diskBytes), "image", img.Name, "needed", plain.Bytes(needed)))
 	}
 	mirror.BIOSBoot = hasBIOS
 	mirror.Arrays = []wire.SystemArray{
@@ -96,7 +90,7 @@ func stableDevice(m *planning.Machine, id wire.DiskID) (string, error) {
 		others = append(others, udevName(d), "/dev/disk/by-path/"+d.Path)
 	}
 	if device == "" || slices.Contains(others, device) {
-		return "", refusal.New(refusal.Conflict, "disk %s of machine %s has neither a WWN nor a slot of its own by which Ignition could tell it from the others; choose other disks for the mirror", id, m.Name)
+		return "", conflict(found("no_stable_device", "disk", id, "machine", m.Name))
 	}
 	return device, nil
 }
@@ -140,8 +134,7 @@ func checkCoreOSLabels(p *wire.Plan, m *planning.Machine) error {
 			default:
 				continue
 			}
-			return refusal.New(refusal.Conflict, "disk %s (%s) of machine %s has a partition labelled %s, which Fedora CoreOS could take for a part of its mirror and overwrite; "+
-				"make that disk one of the pair, or erase or remove it", d.Name, d.ID(), m.Name, label)
+			return conflict(found("coreos_label_taken", "name", d.Name, "disk", d.ID(), "machine", m.Name, "label", label))
 		}
 	}
 	return nil

@@ -11,14 +11,13 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
 // plannedNetwork is what a form means for one machine.
 type plannedNetwork struct {
 	links           []wire.Link
-	notes, warnings []string
+	notes, warnings []*wire.Finding
 }
 
 // planNetwork works out the network of a machine that has reported.
@@ -49,16 +48,16 @@ func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Ima
 		hasVLAN := slices.ContainsFunc(t.Places, func(place int) bool { return networks[place].VLAN != 0 })
 		if img.System() == wire.ConfigTalos && hasVLAN && t.Bond == "" {
 			t.Bond = "active-backup"
-			p.notes = append(p.notes, "card "+t.Cards[0]+" becomes a bond of one card, because Talos cannot put a VLAN on a card that it finds by its MAC")
+			p.notes = append(p.notes, found("bond_of_one_card", "card", t.Cards[0]))
 		}
 		p.addCards(m, t, nics[t.Places[0]])
 		p.addNetworks(t, networks, addressing)
 	}
 	if f.Static && !p.hasDefaultRoute() {
-		p.warnings = append(p.warnings, "no gateway is set, so the system will reach only its own network")
+		p.warnings = append(p.warnings, found("no_gateway"))
 	}
 	if f.Static && len(m.DNS)+len(f.DNS) == 0 && !slices.ContainsFunc(p.links, usesDHCP) {
-		p.warnings = append(p.warnings, "no DNS server is set, so the system will not resolve names")
+		p.warnings = append(p.warnings, found("no_name_server"))
 	}
 	p.warnings = append(p.warnings, droppedParts(p.links, img)...)
 	return p, nil
@@ -66,7 +65,7 @@ func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Ima
 
 // errFormOn reports a contradiction that only a machine's cards or record bring about.
 func errFormOn(m *planning.Machine, err error) error {
-	return refusal.New(refusal.Conflict, "the networks do not fit machine %s: %v", m.Name, err)
+	return conflict(found("networks_do_not_fit", "machine", m.Name, "error", err))
 }
 
 // networksOf is Networks with the gateway of the machine's record.
@@ -90,7 +89,7 @@ func CardsByPlace(inv *wire.Inventory) []wire.NIC {
 }
 
 // findCards returns the cards that the rules name.
-func findCards(m *planning.Machine, rules []string) (found []wire.NIC, err error) {
+func findCards(m *planning.Machine, rules []string) (cards []wire.NIC, err error) {
 	nics := CardsByPlace(m.Inventory)
 	for _, card := range rules {
 		i := settings.CardPlace(card) - 1
@@ -102,14 +101,14 @@ func findCards(m *planning.Machine, rules []string) (found []wire.NIC, err error
 			i = slices.IndexFunc(nics, func(n wire.NIC) bool { return n.MAC == mac })
 		}
 		if i < 0 || i >= len(nics) {
-			return nil, refusal.New(refusal.Conflict, "machine %s has no network card %s; it has %s: %s", m.Name, card, plain.Count(len(nics), "card"), strings.Join(m.Inventory.MACs(), ", "))
+			return nil, conflict(found("no_such_card", "machine", m.Name, "card", card, "count", plain.Count(len(nics), "card"), "cards", strings.Join(m.Inventory.MACs(), ", ")))
 		}
-		if slices.Contains(found, nics[i]) {
-			return nil, refusal.New(refusal.Conflict, "the bond names card %s of machine %s twice; give each card by its place", nics[i].MAC, m.Name)
+		if slices.Contains(cards, nics[i]) {
+			return nil, conflict(found("card_named_twice", "card", nics[i].MAC, "machine", m.Name))
 		}
-		found = append(found, nics[i])
+		cards = append(cards, nics[i])
 	}
-	return found, nil
+	return cards, nil
 }
 
 // addCards adds a trunk's cards and its bond. Names count on from the trunks before it.
@@ -124,7 +123,7 @@ func (p *plannedNetwork) addCards(m *planning.Machine, t *settings.Trunk, cards 
 			bondMAC = card.MAC // DHCP knows the machine by it
 		}
 		if !card.Link && card.MAC != m.AgentMAC {
-			p.warnings = append(p.warnings, "network card "+card.MAC+" has no link; check its cable")
+			p.warnings = append(p.warnings, found("no_link", "card", card.MAC))
 		}
 	}
 	if t.Bond != "" {
@@ -182,7 +181,7 @@ func addressingOf(f *settings.NetworkForm, m *planning.Machine, level int) ([]wi
 				return nil, err
 			}
 			if other, isTaken := taken[address.Addr()]; isTaken {
-				return nil, refusal.New(refusal.Conflict, "machine %s would have the address %s on networks %d and %d; correct its label %s", m.Name, address.Addr(), other+1, place+1, n.Label)
+				return nil, conflict(found("address_on_two_networks", "machine", m.Name, "address", address.Addr(), "network", other+1, "other_network", place+1, "label", n.Label))
 			}
 			taken[address.Addr()] = place
 			link.Addresses = []string{address.String()}
@@ -210,11 +209,11 @@ func addressOf(n settings.FormNetwork, m *planning.Machine) (netip.Prefix, error
 	}
 	text := m.Address
 	if text == "" {
-		return netip.Prefix{}, refusal.New(refusal.Conflict, "machine %s has no address in its record; give it one, or use DHCP", m.Name)
+		return netip.Prefix{}, conflict(found("no_address", "machine", m.Name))
 	}
 	address, err := netip.ParsePrefix(withPrefix(n, text))
 	if err != nil {
-		return address, refusal.New(refusal.Conflict, "the address of machine %s has no prefix length; write it like %s/24, or set one for the network", m.Name, text)
+		return address, conflict(found("address_without_prefix", "machine", m.Name, "address", text))
 	}
 	return address, nil
 }
@@ -232,13 +231,13 @@ func addressInLabel(n settings.FormNetwork, m *planning.Machine) (netip.Prefix, 
 	bare, _ := netip.ParseAddr(text)
 	switch host := address.Addr(); {
 	case text == "":
-		return address, refusal.New(refusal.Conflict, "machine %s has no label %s, which holds its address on a further network; set it: lpmos machine set %[1]s --label %[2]s=ADDRESS", m.Name, n.Label)
+		return address, conflict(found("no_address_label", "machine", m.Name, "label", n.Label))
 	case bare.Is4() && n.Prefix == 0:
-		return address, refusal.New(refusal.Conflict, "the label %s of machine %s has no prefix length; write it like %s/24, or set one for the network", n.Label, m.Name, text)
+		return address, conflict(found("label_without_prefix", "label", n.Label, "machine", m.Name, "address", text))
 	case !host.Is4() || !host.IsGlobalUnicast() || address.Bits() == 0:
-		return address, refusal.New(refusal.Conflict, "the label %s of machine %s is %.60q, which is not a host's IPv4 address; write it as 10.0.0.5 or 10.0.0.5/24", n.Label, m.Name, text)
+		return address, conflict(found("label_is_no_address", "label", n.Label, "machine", m.Name, "value", text))
 	case plain.IsNetworkEnd(address.String(), host):
-		return address, refusal.New(refusal.Conflict, "the label %s of machine %s is the network or broadcast address of %s; correct it", n.Label, m.Name, address.Masked())
+		return address, conflict(found("label_is_network_end", "label", n.Label, "machine", m.Name, "network", address.Masked()))
 	}
 	return address, nil
 }
@@ -252,9 +251,9 @@ func routesFrom(n settings.FormNetwork, m *planning.Machine, address netip.Prefi
 		mayBeOutside := r.OnLink || address.IsSingleIP()
 		switch {
 		case via == address.Addr(), outside && level < level4, outside && !settings.IsRouter(via):
-			return nil, refusal.New(refusal.Conflict, "machine %s cannot reach gateway %s from its address %s; correct one of them", m.Name, via, address)
+			return nil, conflict(found("gateway_unreachable", "machine", m.Name, "gateway", via, "address", address))
 		case outside && !mayBeOutside:
-			return nil, refusal.New(refusal.Conflict, "machine %s cannot reach gateway %s from its address %s; correct one of them, or mark the gateway as on-link", m.Name, via, address)
+			return nil, conflict(found("gateway_outside_prefix", "machine", m.Name, "gateway", via, "address", address))
 		}
 		routes = append(routes, wire.LinkRoute{To: r.Destination().String(), Via: via.String(), OnLink: outside, Metric: r.Metric})
 	}
@@ -279,11 +278,11 @@ func StaticAddresses(f *settings.NetworkForm, m *planning.Machine) (addresses []
 }
 
 // droppedParts warns of what the image's system may not take from the links.
-func droppedParts(links []wire.Link, img *planning.Image) (warnings []string) {
+func droppedParts(links []wire.Link, img *planning.Image) []*wire.Finding {
 	hasDHCPMetric := slices.ContainsFunc(links, func(l wire.Link) bool { return l.DHCPMetric != 0 })
 	switch {
 	case img.System() == wire.ConfigTalos && hasDHCPMetric:
-		return []string{"Talos gives the routes from DHCP the metric 1024 on every network, as it does to routes without a metric; set others in its machine configuration"}
+		return []*wire.Finding{found("talos_dhcp_metric")}
 	case img.System().Talos(), img.System().Ignition(), slices.Contains(netplanSystems, img.OSType):
 		return nil
 	}
@@ -303,7 +302,7 @@ func droppedParts(links []wire.Link, img *planning.Image) (warnings []string) {
 	if len(parts) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("image %s is not known to use netplan, without which cloud-init may drop: %s; try one machine first", img.Name, strings.Join(parts, ", "))}
+	return []*wire.Finding{found("network_parts_dropped", "image", img.Name, "parts", strings.Join(parts, ", "))}
 }
 
 // LinksOn returns the links that the form gives a machine, or nil if it gives it none. The form may be nil.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
@@ -58,7 +59,7 @@ vlans:
 		got := fmt.Sprint(c.form.Check())
 		if c.form.Check() == nil {
 			p, err := planNetwork(&c.form, m, &planning.Image{}, level4)
-			got = fmt.Sprint(networkYAML(p.links), p.warnings, err)
+			got = fmt.Sprint(networkYAML(p.links), texts(p.warnings), err)
 		}
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%+v gives\n%s\nwant\n%s", c.form, got, c.want)
@@ -72,4 +73,11 @@ func TestTheRulesTakeOnlyFullMACsAsCards(t *testing.T) {
 	if err := (&settings.NetworkForm{Cards: []string{"52:54:0:0:9:ad"}}).Check(); err == nil {
 		t.Error("a MAC without its leading zeros was accepted")
 	}
+}
+
+func texts(findings []*wire.Finding) (texts []string) {
+	for _, f := range findings {
+		texts = append(texts, finding.Text(*f))
+	}
+	return texts
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -25,12 +24,14 @@ type spec struct {
 
 // Check refuses what cannot be installed whatever the machine's disks are. Without a machine, it judges the
 // settings against the image. With one, it also judges that machine's addresses, and there may be no image.
-func Check(in planning.Input, level int) error {
+func Check(in planning.Input, level int) error { return refusalOf(check(in, level)) }
+
+func check(in planning.Input, level int) error {
 	if in.Machine == nil {
-		return cmp.Or(checkFormats(in.Settings, in.Image), CheckStorageImage(in.Settings, in.Image))
+		return cmp.Or(checkFormats(in.Settings, in.Image), checkStorageImage(in.Settings, in.Image))
 	}
 	if in.Image != nil {
-		if err := CheckStorageImage(in.Settings, in.Image); err != nil {
+		if err := checkStorageImage(in.Settings, in.Image); err != nil {
 			return err
 		}
 	}
@@ -43,15 +44,20 @@ func Check(in planning.Input, level int) error {
 
 // Make returns the plan, or a *refusal.Error that says why there is none.
 func Make(in planning.Input, level int) (wire.Plan, error) {
+	p, err := makePlan(in, level)
+	return p, refusalOf(err)
+}
+
+func makePlan(in planning.Input, level int) (wire.Plan, error) {
 	m, spec, img := in.Machine, spec{in.Settings, in.Hostname}, in.Image
 	if in.Profile != nil {
 		return planProfile(m, spec, img, in.Profile, level)
 	}
 	if spec.EmptiesDisks() && m.OldAgentWaits {
-		return wire.Plan{}, errOldAgent(m, "empty disks")
+		return wire.Plan{}, errOldAgent(m, found("emptying_disks"))
 	}
 	if spec.UsesStorage() && m.OldAgentWaits {
-		return wire.Plan{}, errOldAgent(m, "make a mirror or use data disks")
+		return wire.Plan{}, errOldAgent(m, found("using_storage"))
 	}
 	if spec.OnlyErases() {
 		return planErase(m, spec.Settings)
@@ -61,7 +67,7 @@ func Make(in planning.Input, level int) (wire.Plan, error) {
 		return p, err
 	}
 	if err != nil {
-		return p, withEraseOthersHint(withSectorHint(err, m, img), m, spec, img)
+		return p, withEraseOthersHint(withSectorHint(err, img), m)
 	}
 	explainImage(&p, img)
 	if err := planSystem(&p, m, spec, img); err != nil {
@@ -79,9 +85,9 @@ func Make(in planning.Input, level int) (wire.Plan, error) {
 	return p, nil
 }
 
-// errOldAgent refuses a plan that the waiting agent cannot carry out. what completes "cannot …".
-func errOldAgent(m *planning.Machine, what string) error {
-	return refusal.New(refusal.Conflict, "the agent on machine %s has been waiting since before the upgrade and cannot %s; netboot the machine again", m.Name, what)
+// errOldAgent refuses a plan that the waiting agent cannot carry out.
+func errOldAgent(m *planning.Machine, what *wire.Finding) error {
+	return conflict(found("old_agent", "machine", m.Name, "because", what))
 }
 
 func planWithNetwork(m *planning.Machine, spec spec, img *planning.Image, level int) (wire.Plan, error) {
@@ -94,7 +100,8 @@ func planWithNetwork(m *planning.Machine, spec spec, img *planning.Image, level 
 	}
 	spec.NetworkConfig = networkYAML(network.links)
 	p, err := planAtLevel(m, spec, img, level)
-	p.Notes, p.Warnings = append(p.Notes, network.notes...), append(p.Warnings, network.warnings...)
+	note(&p, network.notes...)
+	warn(&p, network.warnings...)
 	if img.System().Ignition() {
 		p.FirstBoot.Links = network.links
 	}
@@ -114,12 +121,12 @@ func planAtLevel(m *planning.Machine, spec spec, img *planning.Image, level int)
 	plan, err := planInstall(m, spec, img)
 	if level >= level4 {
 		if err != nil {
-			return plan, withDriverHint(err, m, spec, img)
+			return plan, withDriverHint(err, m)
 		}
 		warnOfDrivers(&plan, m.Inventory, img)
 	}
 	if err == nil && m.EveryBoot != "" {
-		plan.Warnings = append(plan.Warnings, "the machine boots profile "+m.EveryBoot+" every time; that ends when this install starts")
+		warn(&plan, found("every_boot_ends", "profile", m.EveryBoot))
 	}
 	return plan, err
 }
@@ -129,11 +136,11 @@ func planAtLevel(m *planning.Machine, spec spec, img *planning.Image, level int)
 // a sentence for the person who asked.
 func planInstall(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan, error) {
 	if m.Inventory == nil {
-		return wire.Plan{}, refusal.New(refusal.Conflict, "machine %s has not reported its disks yet", m.Name)
+		return wire.Plan{}, conflict(found("not_reported", "machine", m.Name))
 	}
 	cpu := m.Inventory.CPU.Arch
 	if img.Arch != "" && cpu != "" && img.Arch != cpu {
-		return wire.Plan{}, refusal.New(refusal.Conflict, "image %s is for %s machines and %s is an %s machine: it would not start", img.Name, img.Arch, m.Name, cpu)
+		return wire.Plan{}, conflict(found("other_architecture", "image", img.Name, "image_arch", img.Arch, "machine", m.Name, "machine_arch", cpu))
 	}
 	chosen, err := chooseLayout(m, spec.Settings, img)
 	if err != nil {
@@ -155,8 +162,6 @@ func planInstall(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan
 			UserData:      spec.UserData,
 		},
 		Untouched: []wire.PlanDisk{},
-		Notes:     chosen.notes,
-		Warnings:  chosen.warnings,
 	}
 	for _, d := range m.Inventory.Disks {
 		if d.ID() != disk.ID() { // other paths to the disk have its identity
@@ -166,6 +171,8 @@ func planInstall(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan
 	slices.SortFunc(p.Untouched, func(a, b wire.PlanDisk) int {
 		return strings.Compare(a.WWN+"/"+a.Serial+"/"+a.Path, b.WWN+"/"+b.Serial+"/"+b.Path)
 	})
+	note(&p, chosen.notes...)
+	warn(&p, chosen.warnings...)
 	chosen.addTo(&p)
 	layOut(&p, spec.Settings, img)
 	if spec.EraseOthers != "" {
@@ -173,7 +180,7 @@ func planInstall(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan
 			return wire.Plan{}, err
 		}
 	}
-	p.Warnings = append(p.Warnings, doubts(m, &p, img)...)
+	warn(&p, doubts(m, &p, img)...)
 	return p, nil
 }
 

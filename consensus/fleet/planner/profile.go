@@ -6,7 +6,6 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 )
 
 // planProfile chooses the disks for a profile that erases. Only the profile knows what will be written.
@@ -18,11 +17,11 @@ func planProfile(m *planning.Machine, spec spec, img *planning.Image, profile *p
 	if err := addDisks(&plan, m, spec.Disk, img, profile); err != nil {
 		return wire.Plan{}, err
 	}
-	warning := "profile " + profile.Name + " does its own writing: LPMOS tells it which disk to use but cannot enforce that"
-	if !profile.NamesDisk {
-		warning = "profile " + profile.Name + " names no disk: the installer or the person at the console chooses which one to erase"
+	if profile.NamesDisk {
+		warn(&plan, found("profile_writes", "profile", profile.Name))
+	} else {
+		warn(&plan, found("profile_names_no_disk", "profile", profile.Name))
 	}
-	plan.Warnings = append(plan.Warnings, warning)
 	return plan, nil
 }
 
@@ -31,7 +30,7 @@ func planProfile(m *planning.Machine, spec spec, img *planning.Image, profile *p
 func addDisks(plan *wire.Plan, m *planning.Machine, first string, img *planning.Image, p *planning.Profile) error {
 	count, wanted := p.Disks, p.AlsoDisks
 	if count > planning.MaxProfileDisks {
-		return refusal.Field("disks", "a profile can take %d disks at most", planning.MaxProfileDisks)
+		return invalid("disks", found("too_many_profile_disks", "most", planning.MaxProfileDisks))
 	}
 	if rule, _ := parseDiskRule(first); rule == nil {
 		first = "" // it names one disk
@@ -47,11 +46,13 @@ func addDisks(plan *wire.Plan, m *planning.Machine, first string, img *planning.
 		})
 		choice, err := chooseDisk(free, want, img, func(wire.Disk) bool { return false })
 		if err != nil {
-			return refusal.New(refusal.CodeOf(err), "profile %s takes %d disks, and machine %s has none besides %s: %v", p.Name, count, m.Name, plain.Disks(plan.DiskNames()), err)
+			cause := asRefused(err)
+			return &refused{code: cause.code, finding: found("profile_lacks_disks", "profile", p.Name, "count", count, "machine", m.Name, "disks", plain.Disks(plan.DiskNames()), "because", cause.finding)}
 		}
 		plan.AlsoErase = append(plan.AlsoErase, planning.PlanDisk(choice.disk))
 		plan.Untouched = slices.DeleteFunc(plan.Untouched, func(d wire.PlanDisk) bool { return d.DiskID == choice.disk.ID() })
-		plan.Notes, plan.Warnings = append(plan.Notes, choice.notes...), append(plan.Warnings, choice.warnings...)
+		note(plan, choice.notes...)
+		warn(plan, choice.warnings...)
 	}
 	return nil
 }

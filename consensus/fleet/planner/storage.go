@@ -2,14 +2,12 @@ package planner
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -31,16 +29,12 @@ type layout struct {
 	named  []wire.Disk // of those two, the ones that a person has named
 	sets   []wire.DataSet
 
-	notes, warnings []string
+	notes, warnings []*wire.Finding
 }
 
-func (l *layout) note(format string, args ...any) {
-	l.notes = append(l.notes, fmt.Sprintf(format, args...))
-}
+func (l *layout) note(f *wire.Finding) { l.notes = append(l.notes, f) }
 
-func (l *layout) warn(format string, args ...any) {
-	l.warnings = append(l.warnings, fmt.Sprintf(format, args...))
-}
+func (l *layout) warn(f *wire.Finding) { l.warnings = append(l.warnings, f) }
 
 // needsLayout reports whether more is at stake than one disk. A profile's image has no facts.
 func needsLayout(m *planning.Machine, set settings.Settings, img *planning.Image) bool {
@@ -53,7 +47,7 @@ func chooseLayout(m *planning.Machine, set settings.Settings, img *planning.Imag
 		c, err := chooseDisk(m.Inventory.Disks, set.Disk, img, takenWholeBy(m, set.EraseOthers))
 		return layout{system: []wire.Disk{c.disk}, notes: c.notes, warnings: c.warnings}, err
 	}
-	if err := CheckStorageImage(set, img); err != nil {
+	if err := checkStorageImage(set, img); err != nil {
 		return layout{}, err
 	}
 	l := layout{machine: m, settings: set, image: img, all: distinctDisks(m.Inventory)}
@@ -76,7 +70,7 @@ func chooseLayout(m *planning.Machine, set settings.Settings, img *planning.Imag
 // firstThatFits passes over the candidates for the system that would break an old array on disks that stay.
 // That shows only once the data disks are chosen too.
 func (l *layout) firstThatFits(candidates []systemDisks) (layout, error) {
-	var refused error
+	var first error
 	for _, c := range candidates[:min(len(candidates), maxLayoutsTried)] {
 		try := *l
 		try.system, try.named, try.warnings = c.disks, slices.Clone(c.named), slices.Clone(c.warnings)
@@ -88,7 +82,7 @@ func (l *layout) firstThatFits(candidates []systemDisks) (layout, error) {
 			return layout{}, err
 		}
 		if err := try.checkArrays(try.system, erased); err != nil {
-			refused = cmp.Or(refused, err)
+			first = cmp.Or(first, err)
 			continue
 		}
 		if err := try.checkArrays(try.data, erased); err != nil {
@@ -97,7 +91,7 @@ func (l *layout) firstThatFits(candidates []systemDisks) (layout, error) {
 		try.describeSystem()
 		return try, nil
 	}
-	return layout{}, refused
+	return layout{}, first
 }
 
 // erased returns all disks that the plan erases.
@@ -115,12 +109,9 @@ func (l *layout) checkArrays(disks, erased []wire.Disk) error {
 	for _, d := range disks {
 		kind := l.storageBeyond(d, erased)
 		if planning.HasDisk(l.named, d.ID()) {
-			for _, caution := range cautions(d, kind) {
-				l.warn("%s", strings.Replace(caution, "this disk", "disk "+d.ID().String(), 1))
-			}
+			l.warnings = append(l.warnings, cautions(d, "disk "+d.ID().String(), kind)...)
 		} else if kind != "" {
-			return refusal.New(refusal.Conflict, "disk %s of machine %s holds %s that also lies on a disk which this plan does not erase; add --erase-others to empty all of its disks, or name the disks to use",
-				diskLabel(d), l.machine.Name, kind)
+			return conflict(found("storage_reaches_beyond", "disk", diskLabel(d), "machine", l.machine.Name, "storage", kind))
 		}
 	}
 	return nil
@@ -146,42 +137,42 @@ func (l *layout) storageBeyond(d wire.Disk, erased []wire.Disk) string {
 
 // find returns the one disk that has the name. Any path to it will do.
 func (l *layout) find(name string) (wire.Disk, error) {
-	var found []wire.Disk
+	var matches []wire.Disk
 	for _, d := range l.all {
 		leadsHere := func(path wire.Disk) bool { return path.ID() == d.ID() && isNamed(path, name) }
 		if slices.ContainsFunc(l.machine.Inventory.Disks, leadsHere) {
-			found = append(found, d)
+			matches = append(matches, d)
 		}
 	}
-	switch len(found) {
+	switch len(matches) {
 	case 0:
-		return wire.Disk{}, refusal.New(refusal.Conflict, "no disk of machine %s has serial, WWN or path %.70q; it has %s", l.machine.Name, name, ListDisks(l.all))
+		return wire.Disk{}, conflict(found("no_such_disk", "machine", l.machine.Name, "name", name, "disks", ListDisks(l.all)))
 	case 1:
-		return found[0], nil
+		return matches[0], nil
 	}
-	return wire.Disk{}, refusal.New(refusal.Conflict, "%d disks of machine %s answer to %q; give the other of serial and WWN", len(found), l.machine.Name, name)
+	return wire.Disk{}, conflict(found("name_fits_several_disks", "count", len(matches), "machine", l.machine.Name, "name", name))
 }
 
-// whyTaken says why a disk cannot get another part in the plan even if it is named, or "".
-func (l *layout) whyTaken(d wire.Disk) string {
+// whyTaken says why a disk cannot get another part in the plan even if it is named, or nil.
+func (l *layout) whyTaken(d wire.Disk) *wire.Finding {
 	switch {
 	case planning.HasDisk(l.kept, d.ID()):
-		return "it holds data set " + planning.DataSetOn(d.Contents) + ", which is kept; --old-data erase erases it"
+		return found("holds_kept_set", "set", planning.DataSetOn(d.Contents))
 	case planning.HasDisk(l.system, d.ID()):
-		return "it gets the system"
+		return found("gets_system")
 	case planning.HasDisk(l.data, d.ID()):
-		return "it is taken for other data"
+		return found("taken_for_data")
 	}
 	return (&emptying{all: l.all}).whyUnwritable(d)
 }
 
-// whyNotByRule says why a disk that a rule matches has to be named, or "".
-func (l *layout) whyNotByRule(d wire.Disk, rule *diskRule) string {
+// whyNotByRule says why a disk that a rule matches has to be named, or nil.
+func (l *layout) whyNotByRule(d wire.Disk, rule *diskRule) *wire.Finding {
 	switch {
 	case l.isNamedForData(d):
-		return "it is named for data"
+		return found("named_for_data")
 	case planning.Remote(d) && !planning.Networked(d):
-		return "a virtual medium; name it to use it"
+		return found("virtual_medium")
 	}
 	return reserved(d, rule, l.storageBeyond(d, l.usable))
 }
@@ -195,16 +186,15 @@ func hasName(d wire.Disk, names []string) bool {
 }
 
 // tooFew refuses a layout for which the machine lacks disks. passedOver says why others do not count.
-func (l *layout) tooFew(text string, passedOver []string) error {
+func (l *layout) tooFew(lack *wire.Finding, passedOver []*wire.Finding) error {
+	detail := found("has_disks", "disks", ListDisks(l.all))
 	if len(passedOver) > 0 {
-		text += " (" + strings.Join(passedOver, "; ") + ")"
-	} else {
-		text += "; it has " + ListDisks(l.all)
+		detail = found("others_passed_over", "because", passedOver)
 	}
-	if hiding := slices.DeleteFunc(l.machine.Inventory.WithoutDriver(), wire.PCIDevice.Network); len(hiding) > 0 {
-		text += "; " + withoutDriver(hiding)[0] + "; " + addDriver
-	}
-	return refusal.New(refusal.Conflict, "%s", text)
+	lack.Because = append(lack.Because, *detail)
+	err := conflict(lack)
+	err.hint(hiddenDisks(l.machine)...)
+	return err
 }
 
 // addTo gives a plan that has its first disk the further ones, and what is built on them.
@@ -266,15 +256,15 @@ func oneDevice(a, b wire.Disk) bool {
 func (l *layout) warnOfUnlike(array string, disks []wire.Disk) {
 	smallest, largest := slices.MinFunc(disks, bySize), slices.MaxFunc(disks, bySize)
 	if !equalInSize(smallest, largest) {
-		l.warn("the disks of %s differ in size: %s of disk %s stay unused", array, plain.Bytes(largest.SizeBytes-smallest.SizeBytes), diskLabel(largest))
+		l.warn(found("unlike_in_size", "array", array, "unused", plain.Bytes(largest.SizeBytes-smallest.SizeBytes), "disk", diskLabel(largest)))
 	}
 	first := disks[0]
 	if at := slices.IndexFunc(disks, func(d wire.Disk) bool { return kindOf(d) != kindOf(first) }); at >= 0 {
-		l.warn("the disks of %s differ in kind, and the slower sets the pace: %s is %s, and %s is %s", array, first.ID(), kindOf(first), disks[at].ID(), kindOf(disks[at]))
+		l.warn(found("unlike_in_kind", "array", array, "disk", first.ID(), "kind", kindOf(first), "other", disks[at].ID(), "other_kind", kindOf(disks[at])))
 	}
 	for i, d := range disks {
 		if slices.ContainsFunc(disks[:i], func(other wire.Disk) bool { return oneDevice(d, other) }) {
-			l.warn("disks of %s are namespaces of one NVMe device (%s): they fail together", array, d.ID())
+			l.warn(found("one_device", "array", array, "disk", d.ID()))
 			return
 		}
 	}
@@ -282,6 +272,10 @@ func (l *layout) warnOfUnlike(array string, disks []wire.Disk) {
 
 // CheckStorageImage refuses an image that cannot give any machine the mirror or the data disks.
 func CheckStorageImage(set settings.Settings, img *planning.Image) error {
+	return refusalOf(checkStorageImage(set, img))
+}
+
+func checkStorageImage(set settings.Settings, img *planning.Image) error {
 	if set.Mirror {
 		if err := checkMirrorImage(img); err != nil {
 			return err
@@ -289,8 +283,8 @@ func CheckStorageImage(set settings.Settings, img *planning.Image) error {
 	}
 	for _, d := range set.Data {
 		sample := wire.DataSet{RAID: d.Level(), Volumes: d.VolumesOf(1), Kept: set.OldData == settings.KeepData}
-		if why := whyNotMounted(sample, img); why != "" {
-			return refusal.Field("data", "%s", why)
+		if why := whyNotMounted(sample, img); why != nil {
+			return invalid("data", why)
 		}
 	}
 	return nil

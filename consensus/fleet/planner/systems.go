@@ -8,7 +8,6 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
-	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -19,22 +18,22 @@ import (
 func checkFormats(set settings.Settings, img *planning.Image) error {
 	system, format := img.System(), wire.FormatOf(set.UserData)
 	is := func(formats ...wire.Format) bool { return slices.Contains(formats, format) }
-	wrong := func(reads, wayOut string) error {
-		return refusal.Field("user_data", "the user data is %s, and image %s is set up by %s: %s", format, img.Name, reads, wayOut)
+	wrong := func(reads string, wayOn *wire.Finding) error {
+		return invalid("user_data", found("other_format", "format", format, "image", img.Name, "system", reads, "because", wayOn))
 	}
 	switch {
 	case system.Ignition() && set.NetworkConfig != "":
-		return refusal.Field("network_config", "image %s is set up by Ignition, which cannot read a network file for cloud-init: use the network form, or describe the network in the Ignition file", img.Name)
+		return invalid("network_config", found("network_file_for_ignition", "image", img.Name))
 	case system.Ignition() && is(wire.FormatButane):
-		return wrong("Ignition", "translate it first, with butane FILE > config.ign")
+		return wrong("Ignition", found("translate_butane"))
 	case system.Ignition() && !is(wire.FormatNone, wire.FormatIgnition):
-		return wrong("Ignition", "give an Ignition file or none, or choose another image")
+		return wrong("Ignition", found("give_ignition"))
 	case system == wire.ConfigTalos && is(wire.FormatCloudInit, wire.FormatIgnition, wire.FormatButane):
-		return wrong("Talos", "give a machine configuration from talosctl gen config, or choose another image")
+		return wrong("Talos", found("give_talos"))
 	case system == wire.ConfigCloudInit && is(wire.FormatIgnition, wire.FormatButane):
-		return wrong("cloud-init", "give a #cloud-config, or choose Fedora CoreOS or Flatcar")
+		return wrong("cloud-init", found("give_cloud_config_or_choose_ignition"))
 	case system == wire.ConfigCloudInit && is(wire.FormatTalos):
-		return wrong("cloud-init", "give a #cloud-config, or choose the nocloud image of Talos")
+		return wrong("cloud-init", found("give_cloud_config_or_choose_talos"))
 	}
 	return nil
 }
@@ -52,8 +51,7 @@ func planSystem(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Imag
 	case wire.ConfigTalos:
 		return planTalos(p, m, spec, img)
 	case wire.ConfigTalosMetal:
-		p.Warnings = append(p.Warnings, fmt.Sprintf("image %s is Talos for the platform metal, which gets no configuration, host name or network from LPMOS "+
-			"and waits in maintenance mode; use the nocloud image of Talos", img.Name))
+		warn(p, found("talos_metal", "image", img.Name))
 		if !m.OldAgentWaits {
 			p.FirstBoot.System = wire.ConfigTalosMetal
 		}
@@ -65,7 +63,7 @@ func planSystem(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Imag
 // planIgnition plans the Ignition file, which the system reads from the partition of that name.
 func planIgnition(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Image, name string) error {
 	if m.OldAgentWaits {
-		return errOldAgent(m, "write an Ignition file")
+		return errOldAgent(m, found("writing_ignition"))
 	}
 	named := func(part wire.Partition) bool { return part.FSLabel == name || part.Label == name }
 	usable := func(part wire.Partition) bool {
@@ -73,26 +71,24 @@ func planIgnition(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Im
 	}
 	at := slices.IndexFunc(img.Facts.Partitions, usable)
 	if at < 0 {
-		return refusal.New(refusal.Conflict, "image %s has no partition %s with ext4 or btrfs to take the Ignition file: use the publisher's image for bare metal, or install it with a profile", img.Name, name)
+		return conflict(found("no_ignition_partition", "image", img.Name, "partition", name))
 	}
 	place := img.Facts.Partitions[at]
 	fb := &p.FirstBoot
 	fb.System, fb.Ignition = img.System(), &wire.IgnitionPlace{Partition: place.Number, Filesystem: place.Filesystem}
 	p.Layout.SeedLast = true
 
-	note := "Ignition gets the host name, the network"
+	user, userData := "", ""
 	if len(fb.SSHKeys) > 0 {
-		note += ", the SSH keys for user core"
+		user = "core"
 	}
-	note += " and a unit that reports the first boot, in " + partition(place)
 	if wire.FormatOf(fb.UserData) == wire.FormatIgnition {
-		note += "; the user data is merged over them"
+		userData = "user data"
 	}
-	p.Notes = append(p.Notes, note)
+	note(p, found("ignition_gets", "user", user, "partition", partition(place), "merged", userData))
 	for _, d := range p.Untouched {
 		if slices.ContainsFunc(d.Contents.Partitions, func(part wire.Partition) bool { return part.FSLabel == name }) {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("disk %s (%s) also has a file system labelled %s, where the new system looks for its Ignition file: "+
-				"it may take an old name and old keys from there, or not start; install on that disk, or wipe or remove it", d.Name, d, name))
+			warn(p, found("old_ignition_partition", "name", d.Name, "disk", d, "label", name))
 		}
 	}
 	return fillValues(p, m, spec)
@@ -107,21 +103,20 @@ func planTalos(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Image
 	case !m.OldAgentWaits:
 		fb.System = wire.ConfigTalos
 	case fb.FilledUserData() != fb.UserData: // all else is in the seed that it writes
-		return errOldAgent(m, "fill in a Talos configuration")
+		return errOldAgent(m, found("filling_in_talos"))
 	}
-	gets := "its machine configuration, the host name and the network"
+	gets := found("talos_configuration")
 	if wire.FormatOf(fb.UserData) == wire.FormatNone {
-		gets = "the host name and the network"
-		p.Warnings = append(p.Warnings, "no machine configuration is given as user data: Talos waits in maintenance mode, where anyone who can reach it can configure it")
+		gets = found("talos_name_and_network")
+		warn(p, found("talos_maintenance_mode"))
 	}
 	if !p.Layout.NoSeed {
-		p.Notes = append(p.Notes, fmt.Sprintf("Talos gets %s; it counts as up when TCP port %d answers", gets, planning.TalosPort))
+		note(p, found("talos_gets", "because", gets, "port", planning.TalosPort))
 		// https://github.com/siderolabs/talos/issues/12098
-		p.Notes = append(p.Notes, "that port also answers in maintenance mode, and Talos 1.10 and 1.11 are reported to ignore first-boot data on their own disk: "+
-			"check with talosctl that it has read the data")
+		note(p, found("talos_may_ignore_seed"))
 	}
 	if len(fb.SSHKeys) > 0 {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("image %s is Talos, which has no SSH: the keys are not used", img.Name))
+		warn(p, found("talos_has_no_ssh", "image", img.Name))
 	}
 	return nil
 }
@@ -132,25 +127,20 @@ func fillValues(p *wire.Plan, m *planning.Machine, spec spec) error {
 	all, used := machineValues(m, spec), map[string]string{}
 	var missing []string
 	var problem error
-	warn := func(format string, args ...any) {
-		if text := fmt.Sprintf(format, args...); !slices.Contains(p.Warnings, text) {
-			p.Warnings = append(p.Warnings, text)
-		}
-	}
 	wire.FillValues(p.FirstBoot.UserData, func(v wire.Variable) string {
 		value, exists := valueOfName(all, v.Name)
 		switch {
 		case v.Foreign:
 		case !exists:
-			problem = refusal.Field("user_data", "the user data uses the variable %q, which does not exist; there are %s and labels.KEY", v.Name, strings.Join(wire.Variables(), ", "))
+			problem = invalid("user_data", found("unknown_variable", "variable", v.Name, "variables", strings.Join(wire.Variables(), ", ")))
 		case value == "":
 			missing = append(missing, v.Name)
 		case strings.ContainsFunc(value, breaksLine):
-			problem = refusal.New(refusal.Conflict, "the variable %q of machine %s is %.80q, which is not one line of text; correct it", v.Name, m.Name, value)
+			problem = conflict(found("variable_breaks_line", "variable", v.Name, "machine", m.Name, "value", value))
 		default:
 			used[v.Name] = value
 			if v.Embedded && !plain.IsWord(value) {
-				warn("the variable %q of machine %s is %.80q and goes unquoted into a file, unit or manifest, which may take it for more than text", v.Name, m.Name, value)
+				warnOnce(p, found("variable_unquoted", "variable", v.Name, "machine", m.Name, "value", value))
 			}
 		}
 		return value
@@ -160,11 +150,11 @@ func fillValues(p *wire.Plan, m *planning.Machine, spec spec) error {
 	}
 	if len(missing) > 0 {
 		slices.Sort(missing)
-		return refusal.New(refusal.Conflict, "machine %s has no value for %s, which the user data uses; set it with lpmos machine set", m.Name, strings.Join(slices.Compact(missing), ", "))
+		return conflict(found("variables_missing", "machine", m.Name, "variables", strings.Join(slices.Compact(missing), ", ")))
 	}
 	p.FirstBoot.Values = nilIfEmpty(used)
 	if len(used) > 0 {
-		p.Notes = append(p.Notes, "the user data is filled in with "+valueList(used))
+		note(p, found("variables_filled_in", "values", valueList(used)))
 	}
 	return nil
 }

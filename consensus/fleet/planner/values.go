@@ -2,7 +2,6 @@ package planner
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -66,7 +65,7 @@ func addValues(p *wire.Plan, m *planning.Machine, spec spec) error {
 	use := findValueUse(p.FirstBoot.UserData)
 	if m.OldAgentWaits {
 		if use.isSeen() {
-			return errOldAgent(m, "give variables to user data")
+			return errOldAgent(m, found("giving_variables"))
 		}
 		return nil
 	}
@@ -84,26 +83,25 @@ func addValues(p *wire.Plan, m *planning.Machine, spec spec) error {
 		if value != "" {
 			used[ref.name] = value
 		}
-		warning := valueWarning(m, ref, value, exists)
-		if warning != "" && !slices.Contains(p.Warnings, warning) {
-			p.Warnings = append(p.Warnings, warning)
+		if warning := valueWarning(m, ref, value, exists); warning != nil {
+			warnOnce(p, warning)
 		}
 	}
 	p.FirstBoot.Values = nilIfEmpty(used)
 	return nil
 }
 
-// valueWarning says what is wrong with one use of a variable, or "".
-func valueWarning(m *planning.Machine, ref valueReference, value string, exists bool) string {
+// valueWarning says what is wrong with one use of a variable, or nil.
+func valueWarning(m *planning.Machine, ref valueReference, value string, exists bool) *wire.Finding {
 	switch {
 	case !exists:
-		return fmt.Sprintf("the user data uses the variable %q, which does not exist; there are name, serial, uuid, mac, address, prefix, gateway and labels.KEY", ref.name)
+		return found("template_variable_unknown", "variable", ref.name)
 	case value == "" && !ref.optional:
-		return fmt.Sprintf("the user data uses the variable %q, and machine %s has no value for it; set one with lpmos machine set", ref.name, m.Name)
+		return found("template_variable_missing", "variable", ref.name, "machine", m.Name)
 	case value != "" && ref.raw && !plain.IsWord(value):
-		return fmt.Sprintf("the variable %q of machine %s is %q, which YAML or a shell may take for more than text; add | tojson where the template uses it", ref.name, m.Name, value)
+		return found("template_variable_unquoted", "variable", ref.name, "machine", m.Name, "value", value)
 	}
-	return ""
+	return nil
 }
 
 func nilIfEmpty(m map[string]string) map[string]string {

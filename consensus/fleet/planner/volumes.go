@@ -1,8 +1,6 @@
 package planner
 
 import (
-	"fmt"
-
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
@@ -13,25 +11,25 @@ func growVolumes(p *wire.Plan, m *planning.Machine, img *planning.Image) {
 	if p.Layout.Grow == nil || !rootOnLVM(f) {
 		return
 	}
-	why := ""
+	var why *wire.Finding
 	switch {
 	case p.Layout.NoSeed:
-		why = "the image has no room for first-boot data; run pvresize and lvextend -r on the system"
+		why = found("volumes_without_seed")
 	case f.Config != wire.ConfigCloudInit && f.Config != "":
-		why = "the image has no cloud-init that would grow them; run pvresize and lvextend -r on the system"
+		why = found("volumes_without_cloud_init")
 	case m.OldAgentWaits:
-		why = "the agent that has been waiting since before the upgrade cannot have them grown; netboot the machine again"
+		why = found("volumes_with_old_agent")
 	}
-	if why != "" {
-		p.Warnings = append(p.Warnings, fmt.Sprintf("the root of image %s is on LVM, and its volumes keep their size: %s", img.Name, why))
+	if why != nil {
+		warn(p, found("volumes_stay", "image", img.Name, "because", why))
 		return
 	}
 	p.Layout.GrowVolumes = true
-	note := "the LVM physical volume, the root's logical volume and its file system grow with it at the first boot"
 	if f.Config == "" {
-		note += ", if the image has cloud-init; otherwise the volumes keep their size"
+		note(p, found("volumes_may_grow"))
+		return
 	}
-	p.Notes = append(p.Notes, note)
+	note(p, found("volumes_grow"))
 }
 
 // rootOnLVM also knows of images that were imported before their facts said so.

@@ -4,6 +4,8 @@ package refusal
 import (
 	"errors"
 	"fmt"
+
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // Code says what kind of refusal an Error is; edges map it to a status once.
@@ -25,6 +27,8 @@ type Error struct {
 	Message string   // a sentence naming machine or task
 	Field   string   // the field at fault, if one is
 	Changed []string // with Precondition: what is different now, in sentences
+	// Finding is what Message says, if the planner has refused.
+	Finding *wire.Finding
 }
 
 func (e *Error) Error() string { return e.Message }
