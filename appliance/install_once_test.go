@@ -176,7 +176,7 @@ func TestARestoredBackupErasesNothing(t *testing.T) {
 	states := map[string]*fleet.State{} // as backed up, by when
 	s := fleet.NewState()
 	g := newTestMachine(func(b fleet.Body) any {
-		res, _, err := s.Apply(s.Index()+1, fleet.Command{At: yesterday, Body: b})
+		res, _, err := s.Apply(s.Index()+1, s.Prepare(fleet.Command{At: yesterday, Body: b}, fleet.CurrentPlanner{}))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
@@ -64,6 +65,9 @@ type Config struct {
 	// TrailingEntries are kept after a snapshot, or fewer if they exceed twice SnapshotBytes. Default 512.
 	TrailingEntries uint64
 
+	// Planner makes the plans of the commands that this node proposes. Default fleet.CurrentPlanner.
+	Planner fleet.Planner
+
 	Now func() time.Time // default time.Now
 }
 
@@ -81,6 +85,9 @@ func (c Config) withDefaults() (Config, error) {
 	c.SnapshotEntries = cmp.Or(c.SnapshotEntries, 8192)
 	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 8<<20)
 	c.TrailingEntries = cmp.Or(c.TrailingEntries, 512)
+	if c.Planner == nil {
+		c.Planner = fleet.CurrentPlanner{}
+	}
 	if c.Now == nil {
 		c.Now = time.Now
 	}

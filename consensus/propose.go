@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -85,8 +86,11 @@ func (n *Node) newCommand(body fleet.Body) fleet.Command {
 
 func newID() string { return strings.ToLower(ulid.MustNew(ulid.Now(), rand.Reader).String()) }
 
-// commit proposes a body until it is applied. Every attempt carries the same id, by which the
-// state machine recognises a repeat, so an attempt whose answer was lost may be made again.
+// planTries is how often a command's plans are made before its machines count as changing too fast.
+const planTries = 5
+
+// commit proposes a body with its plans, and makes them again if the state has moved on meanwhile. By then this
+// node has applied the refused command, so it is no longer behind.
 func (n *Node) commit(ctx context.Context, body fleet.Body) (any, error) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
@@ -94,14 +98,42 @@ func (n *Node) commit(ctx context.Context, body fleet.Body) (any, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, notReady(err)
 	}
-	c := n.newCommand(body).AskedBy(fleet.OriginOf(ctx))
-	c.Since = n.appliedIndex()
+	for try := 1; ; try++ {
+		c := n.prepare(n.newCommand(body).AskedBy(fleet.OriginOf(ctx)))
+		if try == planTries {
+			c.Plans = cmp.Or(c.Plans, &fleet.Plans{})
+			c.Plans.Last = true
+		}
+		o, err := n.commitCommand(ctx, c)
+		switch {
+		case err != nil:
+			return nil, err
+		case fleet.ErrorCode(o.err) != fleet.Stale:
+			n.metrics.commit.observe(time.Since(began))
+			return o.result, o.err
+		case try == planTries || ctx.Err() != nil:
+			return nil, fmt.Errorf("%w: %v", ErrNotReady, o.err) // not wrapped, or it would pass for a refusal
+		}
+	}
+}
+
+// prepare gives a command its plans.
+func (n *Node) prepare(c fleet.Command) fleet.Command {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	c.Since = n.machine().Index()
+	return n.machine().Prepare(c, n.cfg.Planner)
+}
+
+// commitCommand proposes a command until it is applied. Every attempt carries the same id, by which the
+// state machine recognises a repeat, so an attempt whose answer was lost may be made again.
+func (n *Node) commitCommand(ctx context.Context, c fleet.Command) (outcome, error) {
 	raw, err := c.Encode()
 	if err != nil {
-		return nil, err
+		return outcome{}, err
 	}
 	if len(raw) > maxEntry {
-		return nil, &fleet.Error{Code: fleet.Invalid, Message: fmt.Sprintf("the command has %d bytes; the limit is %d", len(raw), maxEntry)}
+		return outcome{}, &fleet.Error{Code: fleet.Invalid, Message: fmt.Sprintf("the command has %d bytes; the limit is %d", len(raw), maxEntry)}
 	}
 	applied := n.waiters.add(c.ID)
 	defer n.waiters.drop(c.ID)
@@ -116,12 +148,11 @@ func (n *Node) commit(ctx context.Context, body fleet.Body) (any, error) {
 	})
 	switch {
 	case err != nil && c.Retry:
-		return nil, uncertain(err)
+		return outcome{}, uncertain(err)
 	case err != nil:
-		return nil, err
+		return outcome{}, err
 	case fleet.ErrorCode(o.err) == fleet.Uncertain:
-		return nil, fmt.Errorf("%w: %v", ErrUncertain, o.err) // not wrapped, or it would pass for a refusal
+		return outcome{}, fmt.Errorf("%w: %v", ErrUncertain, o.err) // not wrapped, or it would pass for a refusal
 	}
-	n.metrics.commit.observe(time.Since(began))
-	return o.result, o.err
+	return o, nil
 }

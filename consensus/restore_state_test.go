@@ -21,7 +21,7 @@ func anyState(t testing.TB, rng *rand.Rand) *fleet.State {
 	at := made.Add(-24 * time.Hour)
 	do := func(b fleet.Body) any {
 		at = at.Add(time.Second)
-		result, _, err := s.Apply(s.Index()+1, fleet.Command{ID: fmt.Sprintf("c%d", s.Index()), At: at, Body: b})
+		result, _, err := s.Apply(s.Index()+1, s.Prepare(fleet.Command{ID: fmt.Sprintf("c%d", s.Index()), At: at, Body: b}, fleet.CurrentPlanner{}))
 		if err != nil && fleet.ErrorCode(err) == "" {
 			t.Fatalf("%T: %v", b, err)
 		}

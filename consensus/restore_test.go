@@ -58,7 +58,7 @@ func approvedState(t testing.TB) *fleet.State {
 	s := consensustest.Fleet(t, 3, 1)
 	at := made
 	do := func(b fleet.Body) any {
-		result, _, err := s.Apply(s.Index()+1, fleet.Command{At: at, Body: b})
+		result, _, err := s.Apply(s.Index()+1, s.Prepare(fleet.Command{At: at, Body: b}, fleet.CurrentPlanner{}))
 		if err != nil {
 			t.Fatal(err)
 		}

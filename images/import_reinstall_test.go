@@ -98,7 +98,7 @@ func (m *fileMachine) check(err error) {
 func (m *fileMachine) apply(b fleet.Body) {
 	m.t.Helper()
 	m.index++
-	_, _, err := m.state.Apply(m.index, fleet.Command{ID: fmt.Sprint(m.index), At: time.Now(), Body: b})
+	_, _, err := m.state.Apply(m.index, m.state.Prepare(fleet.Command{ID: fmt.Sprint(m.index), At: time.Now(), Body: b}, fleet.CurrentPlanner{}))
 	m.check(err)
 }
 

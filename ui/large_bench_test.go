@@ -84,7 +84,7 @@ func largeNode(b *testing.B) *consensus.Node {
 		return result
 	}
 	apply := func(body fleet.Body) any {
-		result, _, err := s.Apply(s.Index()+1, fleet.Command{At: time.Now(), Body: body})
+		result, _, err := s.Apply(s.Index()+1, s.Prepare(fleet.Command{At: time.Now(), Body: body}, fleet.CurrentPlanner{}))
 		return must(result, err)
 	}
 	apply(fleet.RaiseLevel{Level: fleet.Level})

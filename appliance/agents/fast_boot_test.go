@@ -18,7 +18,7 @@ func (r *rig) fastInstalling() (complete func(refused string)) {
 	report := machineReport()
 	report.Inventory.Version = wire.InventoryVersion
 	session := r.report(report)
-	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Settings{Image: "fast", FastBoot: true}.Spec(), PhoneToken: "token-1"})
+	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.SpecOf(fleet.Settings{Image: "fast", FastBoot: true}), PhoneToken: "token-1"})
 	hash := r.task("t-1").PlanHash
 	r.propose(fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: hash, By: "anna"})
 	r.propose(fleet.StartInstall{TaskID: "t-1", Generation: 1, PlanHash: hash, SessionHash: r.theMachine().SessionHash})

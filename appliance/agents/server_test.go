@@ -92,7 +92,7 @@ func (m *memory) Propose(_ context.Context, b fleet.Body) (any, error) {
 		return nil, consensus.ErrNotReady
 	}
 	m.index++
-	res, events, err := m.state.Apply(m.index, fleet.Command{At: m.now, Body: b})
+	res, events, err := m.state.Apply(m.index, m.state.Prepare(fleet.Command{At: m.now, Body: b}, fleet.CurrentPlanner{}))
 	m.mu.Unlock()
 	if m.told != nil {
 		m.told(events)

@@ -29,7 +29,7 @@ func (r *rig) mirroring() fleet.FinishInstall {
 	inv.Version = wire.InventoryVersion
 	inv.Disks = append(inv.Disks, wire.Disk{Name: "vdb", Serial: "D2", SizeBytes: 8 << 30, LogicalSector: 512})
 	r.propose(fleet.ReportMachine{NewID: "m-1", BootID: "boot-1", SessionHash: "s-1", MAC: mac, Inventory: inv})
-	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.Settings{Image: "ready", Mirror: true}.Spec(), PhoneToken: "token-1"})
+	r.propose(fleet.CreateTask{ID: "t-1", TargetMAC: mac, Spec: fleet.SpecOf(fleet.Settings{Image: "ready", Mirror: true}), PhoneToken: "token-1"})
 	hash := r.task("t-1").PlanHash
 	r.propose(fleet.DecideTask{TaskID: "t-1", Approved: true, PlanHash: hash, By: "anna", Disks: 2})
 	r.propose(fleet.StartInstall{TaskID: "t-1", Generation: 1, PlanHash: hash, SessionHash: "s-1"})

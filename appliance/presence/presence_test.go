@@ -31,7 +31,7 @@ func (r *rack) Propose(_ context.Context, b fleet.Body) (any, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.logged++
-	result, _, err := r.state.Apply(r.state.Index()+1, fleet.Command{At: time.Now(), Body: b})
+	result, _, err := r.state.Apply(r.state.Index()+1, r.state.Prepare(fleet.Command{At: time.Now(), Body: b}, fleet.CurrentPlanner{}))
 	return result, err
 }
 

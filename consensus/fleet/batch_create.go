@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/lpmos/lpmos/consensus/fleet/planner"
 )
 
 type (
@@ -108,7 +106,7 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 		spec.Hostname = p.Hostname
 	}
 	// This much can be said before the machine has reported.
-	if err := planner.Check(s.planInput(m, spec, s.images[spec.Image]), s.level); err != nil {
+	if err := s.planner().Check(s.planInput(m, spec, s.images[spec.Image])); err != nil {
 		return nil, nil, err
 	}
 	t := newTask(CreateTask{ID: p.TaskID, RegionID: cmp.Or(m.RegionID, b.RegionID), TargetMAC: m.TargetMAC(), Spec: spec, PhoneToken: p.PhoneToken, Restart: b.Restart}, at)

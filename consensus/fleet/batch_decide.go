@@ -134,6 +134,8 @@ func (s *State) checkEntry(e *batchEntry) error {
 	switch {
 	case e.Problem != "":
 		return refuse(Precondition, "%s", e.Problem)
+	case e.task.Refusal != nil && e.task.Refusal.Kind == planMissing:
+		return PlanChanged(s.machines[e.MachineID].Name, nil)
 	case e.PlanHash == "":
 		return nil
 	case !e.task.Undecided():

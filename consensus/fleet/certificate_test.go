@@ -20,7 +20,7 @@ func certifying(t *testing.T, set Settings, change func(*wire.Inventory)) *rig {
 		change(&seen.Inventory)
 	}
 	r := newRig(t)
-	r.must(RaiseLevel{Level: LevelConsent}, debian(), seen, CreateTask{ID: "t1", RegionID: "dc1", TargetMAC: mac1, PhoneToken: "token", Spec: Spec{Settings: set}})
+	r.must(RaiseLevel{Level: Level}, debian(), seen, CreateTask{ID: "t1", RegionID: "dc1", TargetMAC: mac1, PhoneToken: "token", Spec: Spec{Settings: set}})
 	approve := r.approve("t1")
 	approve.Disks = len(r.task("t1").Plan.Disks())
 	r.must(approve)

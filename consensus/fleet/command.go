@@ -28,6 +28,9 @@ type Command struct {
 	ActorRole Role   `json:"actor_role,omitempty"`
 	ByToken   bool   `json:"by_token,omitempty"`
 
+	// Plans are those that the rule needs, from LevelPlans on; see State.Prepare.
+	Plans *Plans `json:"plans,omitempty"`
+
 	Body Body `json:"-"`
 }
 

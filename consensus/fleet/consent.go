@@ -105,6 +105,14 @@ func (c *Consent) ValidFirstApproval(at time.Time) *Approval {
 	return first
 }
 
+// approvedPlan returns the plan if at least one person has approved it, or nil.
+func (c *Consent) approvedPlan() *wire.Plan {
+	if c.Approval == nil && c.FirstApproval == nil {
+		return nil
+	}
+	return c.Plan
+}
+
 // coversPlan reports whether there is an approval, and it is of the current plan.
 func (c *Consent) coversPlan() bool { return c.Approval != nil && c.Approval.PlanHash == c.PlanHash }
 

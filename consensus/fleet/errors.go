@@ -16,6 +16,7 @@ const (
 	Precondition = refusal.Precondition
 	Uncertain    = refusal.Uncertain
 	Forbidden    = refusal.Forbidden
+	Stale        = refusal.Stale
 )
 
 // ErrorCode is the code of a refusal, or "" for any other error.

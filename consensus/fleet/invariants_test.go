@@ -36,6 +36,7 @@ func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 			was := erasingRequest(r.s, b)
 			result, events, err := r.s.Apply(r.index, c)
 			r.events = events
+			checkPlanned(rt, events, err)
 			if was != nil && err == nil && !c.Retry {
 				checkTaken(rt, was)
 			}

@@ -28,3 +28,15 @@ func TestTheRulesReachNothingOutside(t *testing.T) {
 		}
 	}
 }
+
+// A rule that called this build's planner would make nodes of two builds diverge.
+func TestOnlyWhatRunsBeforeTheLogKnowsThePlanner(t *testing.T) {
+	p, err := build.ImportDir(".", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	places := p.ImportPos["github.com/lpmos/lpmos/consensus/fleet/planner"]
+	if len(places) != 1 || places[0].Filename != "plan_prepare.go" {
+		t.Errorf("the planner is imported at %v; rules ask State.planner", places)
+	}
+}

@@ -8,7 +8,8 @@ import (
 // Nodes reach the same state because they apply the same log with the same rules. A build that
 // changed a rule would diverge from nodes that still run the previous build. So each such change
 // belongs to a level, and the cluster uses the highest level that all of its nodes support. The
-// rules that only released logs still need stand in the files level0*.go and level3*.go.
+// rules that only released logs still need stand in the files level0*.go and level3*.go, and in
+// package oldplanner.
 
 // The levels. Their numbers are stored; 1 and 2 were never released.
 const (
@@ -19,9 +20,11 @@ const (
 	LevelRacks = 3
 	// LevelConsent has approvals that bind several disks and the power, and audit records without sentences.
 	LevelConsent = 4
+	// LevelPlans has plans that are made before the log and carried in it, with findings in place of sentences.
+	LevelPlans = 5
 
 	// Level is the highest level that this build supports.
-	Level = LevelConsent
+	Level = LevelPlans
 )
 
 // RaiseLevel moves the cluster to a level that all of its nodes support. It does nothing if the

@@ -23,7 +23,7 @@ var update = flag.Bool("update", false, "write the newest log of testdata again;
 // keptLogs are logs written by releases, each with its resulting state. A new kind goes into the
 // newest log, or into another one.
 var keptLogs = []string{"testdata/log-v3-addresses", "testdata/log-v3", "testdata/log-level3-images", "testdata/log-level3-policy", "testdata/log-level3",
-	"testdata/log-level4"}
+	"testdata/log-level4", "testdata/log-level5"}
 
 // writeLog writes the newest log: a rack, before and after the cluster reaches the newest level.
 func writeLog(t *testing.T, name string) {
@@ -48,8 +48,8 @@ func writeLog(t *testing.T, name string) {
 		{NewID: "m3", Serial: "SER3", Address: new("10.0.0.23"), OutOfService: new("fan")},
 	}}
 	do(declare) // refused
-	do(RaiseLevel{Level: LevelConsent})
-	do(PutNode{Node{ID: "n1", Name: "first", Level: LevelConsent}})
+	do(RaiseLevel{Level: Level})
+	do(PutNode{Node{ID: "n1", Name: "first", Level: Level}})
 	do(claim("n1", "100", "103"))
 	do(PutPolicy{ApprovalCap: 1, ApprovalWindow: time.Hour, SecondApprover: SecondOverCap})
 	do(PutWebhook{Name: "chat", Host: "chat.example", Sealed: []byte{1}})
@@ -200,7 +200,6 @@ func meaning(t testing.TB, snapshot []byte) (lines []map[string]any) {
 	blank = func(path string, v any) any {
 		switch v := v.(type) {
 		case map[string]any:
-			delete(v, "findings") // a plan of a release has only the sentences
 			for key := range v {
 				v[key] = blank(path+"."+key, v[key])
 			}
@@ -341,7 +340,7 @@ func TestASnapshotThatIsNotWholeIsRefused(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	for name, b := range map[string]string{"version": `{"format":"lpmos-fleet","version":7,"records":0}`,
+	for name, b := range map[string]string{"version": `{"format":"lpmos-fleet","version":8,"records":0}`,
 		"record": oneRecord + `{"kind":"tunnel","value":{}}`} {
 		if _, err := Restore(strings.NewReader(b)); !errors.Is(err, ErrNewerSnapshot) {
 			t.Errorf("a newer %s gives %v", name, err)

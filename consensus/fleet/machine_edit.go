@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -126,8 +125,8 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if t := s.OpenTask(&m); t != nil && m.Disk != old.Disk && m.Disk != t.Spec.Disk {
 		r.warn("task %s keeps the disk that it was created with; cancel it and install again to change that", t.ID)
 	}
-	if e.Disk != nil && m.Disk != "" && m.Inventory != nil && !planner.HasDisk(m.Inventory.Disks, m.Disk) {
-		r.warn("no disk of this machine matches %q, so it cannot be installed; it has %s", m.Disk, planner.ListDisks(m.Inventory.Disks))
+	if e.Disk != nil && m.Disk != "" && m.Inventory != nil {
+		r.warnOfDisk(&m)
 	}
 	if m.Preset != old.Preset && m.Preset != "" && s.presets[m.Preset] == nil {
 		r.warn("there is no preset %s yet; add it before you reinstall the machine", m.Preset)

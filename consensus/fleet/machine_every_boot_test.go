@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 )
 
 // live is a profile that runs from memory.
@@ -85,7 +86,7 @@ func TestAnInstallGoesFirstAndEndsIt(t *testing.T) {
 	r.bootsAt(BootEveryTime)
 
 	r.must(create("t2"), reportOf(func(inv *wire.Inventory) { inv.Version = wire.InventoryVersion }))
-	if said := strings.Join(r.task("t2").Plan.Warnings, "\n"); !strings.Contains(said, "boots profile live every time; that ends") {
+	if said := strings.Join(finding.WordedPlan(r.task("t2").Plan).Warnings, "\n"); !strings.Contains(said, "boots profile live every time; that ends") {
 		t.Errorf("the plan warns: %s", said)
 	}
 	r.install("t2")

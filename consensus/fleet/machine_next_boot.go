@@ -120,11 +120,6 @@ func (n *NextBoot) Disks() []wire.PlanDisk {
 // waitsForSecond reports whether an approval of the profile would be the second.
 func (n *NextBoot) waitsForSecond(profile string) bool { return n.Profile == profile && !n.WantsBoot() }
 
-// BootPlan is ProfilePlan for the disks that a request asks for.
-func (s *State) BootPlan(m *Machine, p *Profile, n *NextBoot) (wire.Plan, error) {
-	return s.ProfilePlan(m, p, n.Disk, n.AlsoDisks...)
-}
-
 // LapsedBoots returns a command for each expired request.
 func (s *State) LapsedBoots(at time.Time) (out []LapseBoot) {
 	for _, m := range s.Machines() {

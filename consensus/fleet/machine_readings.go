@@ -61,6 +61,7 @@ func (b NoteReadings) apply(s *State, c Command) (any, error) {
 	m.Readings = &DatedReadings{At: c.At, Readings: b.Readings}
 	s.shared.readings(&m)
 	s.putMachine(&m, EventMachine)
+	s.followReadings(&m)
 	return nil, nil
 }
 
@@ -108,7 +109,15 @@ func (b NoteCheck) apply(s *State, c Command) (any, error) {
 	m := *old
 	m.CheckAsked, m.Checked = nil, &DatedCheck{At: c.At, CheckResult: b.Result}
 	s.putMachine(&m, EventMachine)
+	s.followReadings(&m)
 	return nil, nil
+}
+
+// followReadings lets the planner choose again, unless the machine's plan is approved.
+func (s *State) followReadings(m *Machine) {
+	if t := s.tasks[m.TaskID]; s.level >= LevelPlans && t != nil && t.Undecided() {
+		s.refreshPlan(t)
+	}
 }
 
 // KnowsChecks reports whether the agent that reported last sends readings and can run a test.

@@ -44,7 +44,7 @@ func checkable(t *testing.T, boot string) (*rig, ReportMachine) {
 	r := newRig(t)
 	b := report(boot, sda())
 	b.Inventory.Version = 2
-	r.must(RaiseLevel{Level: LevelConsent}, debian(), b)
+	r.must(RaiseLevel{Level: Level}, debian(), b)
 	return r, b
 }
 

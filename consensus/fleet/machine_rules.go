@@ -13,21 +13,7 @@ import (
 // apply finds or creates the reporting machine. Conflicting ids raise a question and overwrite
 // nothing.
 func (b ReportMachine) apply(s *State, c Command) (any, error) {
-	if s.level < LevelRacks {
-		b.Inventory = inventoryLevel0(b.Inventory)
-	}
-	if s.level < LevelConsent {
-		b.Inventory = withoutSeeds(b.Inventory)
-	}
-	ids := IDsOf(b.Inventory)
-	b.MAC = strings.ToLower(b.MAC)
-	b.ClaimMAC = strings.ToLower(b.ClaimMAC)
-	for _, mac := range []string{b.MAC, strings.ToLower(b.BootMAC), b.ClaimMAC} {
-		if mac != "" && !slices.Contains(ids.MACs, mac) {
-			ids.MACs = append(ids.MACs, mac)
-			slices.Sort(ids.MACs)
-		}
-	}
+	b, ids := b.tidied(s.level)
 	if len(ids.MACs) == 0 {
 		return nil, invalid("inventory.nics", "a report needs the MAC it came from")
 	}
@@ -56,34 +42,12 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	if other := s.MachineByFormerSession(b.SessionHash); other != nil && other != known {
 		return nil, refuse(Conflict, "the session belonged to machine %s, but the report describes another; restart the machine", other.Name)
 	}
-	inv := b.Inventory
-	s.shared.inventory(&inv)
+	s.shared.inventory(&b.Inventory)
 	interrupted := m.BootID != "" && m.BootID != b.BootID
-	m.IDs, m.Shared, m.RegionID = ids, s.sharedOf(ids), b.RegionID
-	m.Inventory, m.InventoryHash = &inv, inv.Hash()
-	m.displace(b.SessionHash)
-	m.BootID, m.SessionHash = b.BootID, b.SessionHash
-	m.AgentMAC, m.AgentIP, m.AgentDone, m.ReportedAt = b.MAC, b.IP, false, c.At
-	m.Addresses, m.ClockOff = s.keepAddress(m, b.MAC, b.IP, c.At), b.ClockOff
-	s.serveAddress(m, c.At)
-	if s.level >= LevelConsent {
-		m.AgentVersion = b.AgentVersion
-	}
-	m.WrittenBy = ""
-	if m.holdsNewData() {
-		m.Erased = nil
-	}
-	m.Netboots, m.Held = 0, nil // the agent does start
-	m.beginCheck(c.At)
+	s.takeReport(m, b, ids, c.At)
 	s.useClaim(b, m, c)
 
-	t := s.tasks[m.TaskID]
-	if t == nil || !t.Open() {
-		if waiting := s.taskWaitingFor(ids.MACs); waiting != nil {
-			t = waiting
-			m.TaskID = t.ID
-		}
-	}
+	t := s.taskOfReport(m)
 	s.putMachine(m, EventHardware)
 	if m.NextBoot != nil && t != nil && t.Open() {
 		m = s.dropBoot(m, c, "", fact{"boot.replaced", args{"new_task": t.ID, "profile": m.NextBoot.Profile}})
@@ -97,6 +61,59 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 		m = s.spare(m, c)
 	}
 	return m, nil
+}
+
+// tidied returns the report as the level reads it, and the ids that it gives.
+func (b ReportMachine) tidied(level int) (ReportMachine, IDs) {
+	if level < LevelRacks {
+		b.Inventory = inventoryLevel0(b.Inventory)
+	}
+	if level < LevelConsent {
+		b.Inventory = withoutSeeds(b.Inventory)
+	}
+	ids := IDsOf(b.Inventory)
+	b.MAC = strings.ToLower(b.MAC)
+	b.ClaimMAC = strings.ToLower(b.ClaimMAC)
+	for _, mac := range []string{b.MAC, strings.ToLower(b.BootMAC), b.ClaimMAC} {
+		if mac != "" && !slices.Contains(ids.MACs, mac) {
+			ids.MACs = append(ids.MACs, mac)
+			slices.Sort(ids.MACs)
+		}
+	}
+	return b, ids
+}
+
+// takeReport puts what the agent has reported into a copy of its machine.
+func (s *State) takeReport(m *Machine, b ReportMachine, ids IDs, at time.Time) {
+	m.IDs, m.Shared, m.RegionID = ids, s.sharedOf(ids), b.RegionID
+	m.Inventory, m.InventoryHash = &b.Inventory, b.Inventory.Hash()
+	m.displace(b.SessionHash)
+	m.BootID, m.SessionHash = b.BootID, b.SessionHash
+	m.AgentMAC, m.AgentIP, m.AgentDone, m.ReportedAt = b.MAC, b.IP, false, at
+	m.Addresses, m.ClockOff = s.keepAddress(m, b.MAC, b.IP, at), b.ClockOff
+	s.serveAddress(m, at)
+	if s.level >= LevelConsent {
+		m.AgentVersion = b.AgentVersion
+	}
+	m.WrittenBy = ""
+	if m.holdsNewData() {
+		m.Erased = nil
+	}
+	m.Netboots, m.Held = 0, nil // the agent does start
+	m.beginCheck(at)
+}
+
+// taskOfReport returns the task of a copy of a machine, which takes one that waits for its MACs. It may be nil.
+func (s *State) taskOfReport(m *Machine) *Task {
+	t := s.tasks[m.TaskID]
+	if t != nil && t.Open() {
+		return t
+	}
+	if waiting := s.taskWaitingFor(m.IDs.MACs); waiting != nil {
+		m.TaskID = waiting.ID
+		return waiting
+	}
+	return t
 }
 
 func (s *State) checkNewMachine(id string) *Error {

@@ -38,7 +38,7 @@ func mirrorTask(id string) CreateTask {
 func withMirror(t testing.TB) *rig {
 	t.Helper()
 	r := newRig(t)
-	r.must(RaiseLevel{LevelConsent}, mirrorImage(), currentReport("boot-1", disksBySerial("A B C D")...), mirrorTask("t1"))
+	r.must(RaiseLevel{Level}, mirrorImage(), currentReport("boot-1", disksBySerial("A B C D")...), mirrorTask("t1"))
 	r.must(r.approveErase("t1"))
 	r.must(r.start("t1"), r.advance("t1", wire.StageConfiguring, 95), r.finish("t1", nil))
 	return r

@@ -33,14 +33,14 @@ func TestThePlanNamesControllersWithoutADriver(t *testing.T) {
 	if err != nil || len(before.Warnings) != 0 {
 		t.Fatalf("below the level: %v, %q", err, before.Warnings)
 	}
-	p, err := planWithControllers(t, LevelConsent, "A", nil, pci...)
+	p, err := planWithControllers(t, Level, "A", nil, pci...)
 	if err != nil || len(p.Warnings) != 2 {
 		t.Fatalf("%v, %q", err, p.Warnings)
 	}
 	says(t, "warnings", p.Warnings, "no driver for storage controller 1000:0012 at 0000:00:03.0: disks",
 		"for network controller 8086:57b0 at 0000:00:04.0, network controller 8086:57b0 at 0000:00:04.1: ports")
 
-	for level, named := range map[int]bool{LevelRacks: false, LevelConsent: true} {
+	for level, named := range map[int]bool{LevelRacks: false, Level: true} {
 		_, err := planWithControllers(t, level, "HIDDEN", nil, pci...)
 		if err == nil || strings.Contains(err.Error(), "1000:0012") != named || strings.Contains(err.Error(), "57b0") {
 			t.Errorf("a disk that is not there, at level %d: %v", level, err)
@@ -55,9 +55,9 @@ func TestThePlanChecksTheImageForVMD(t *testing.T) {
 		lacks, address string
 		warns          bool
 	}{
-		{LevelConsent, "vmd", "0000:00:0e.0", true},
-		{LevelConsent, "igb", "0000:00:0e.0", false},
-		{LevelConsent, "vmd", "0000:64:05.5", false},
+		{Level, "vmd", "0000:00:0e.0", true},
+		{Level, "igb", "0000:00:0e.0", false},
+		{Level, "vmd", "0000:64:05.5", false},
 		{LevelRacks, "vmd", "0000:00:0e.0", false},
 	} {
 		p, err := planWithControllers(t, c.level, "A", []string{c.lacks},

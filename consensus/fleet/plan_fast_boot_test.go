@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 )
 
 func fastImage() PutImage {
@@ -53,7 +54,7 @@ func TestAPlanHasAFastBootOrSaysWhyNot(t *testing.T) {
 		reported.Inventory.Firmware.SecureBoot = c.secureBoot
 		c.change(img.Image.Facts, &reported.Inventory)
 		r.must(RaiseLevel{Level: Level}, img, reported, createWith("t1", Settings{FastBoot: true}))
-		p := r.task("t1").Plan
+		p := finding.WordedPlan(r.task("t1").Plan)
 		note := p.Notes[len(p.Notes)-1]
 		if (p.FastBoot == nil) != (c.whyNot != "") || !strings.Contains(note, c.whyNot) || (p.FastBoot == nil) != strings.HasPrefix(note, "no fast boot") {
 			t.Errorf("%s: the entry is %v, and the note says %q", name, p.FastBoot, note)
@@ -72,7 +73,7 @@ func TestAMirrorGetsAFastBootAndAnEraseDoesNot(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.must(RaiseLevel{Level: Level}, fastImage(), fastReport("boot-1", fourDisks()...), createWith("t1", Settings{FastBoot: true, Mirror: true}))
-	if p := r.task("t1").Plan; p.FastBoot == nil || p.Storage.Mirror == nil {
+	if p := finding.WordedPlan(r.task("t1").Plan); p.FastBoot == nil || p.Storage.Mirror == nil {
 		t.Errorf("the plan is %+v", p)
 	}
 	if ErrorCode(Settings{Erase: wire.EraseQuick, FastBoot: true}.Check()) != Invalid {
@@ -97,7 +98,7 @@ func TestAnApprovalBindsTheRestart(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.must(RaiseLevel{Level: Level}, fastImage(), fastReport("boot-1"), createWith("t1", Settings{FastBoot: true}))
-	shown := r.task("t1").Plan
+	shown := finding.WordedPlan(r.task("t1").Plan)
 	r.must(r.approve("t1"), PutBMC{MachineID: "m1", Address: new("10.0.9.1")})
 	r.must(r.powerStep(PowerDone), fastReport("boot-2"))
 	if got := r.task("t1"); got.Status != wire.StatusApproved || got.Plan.RestartIfSilent {

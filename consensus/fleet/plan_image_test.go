@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 )
 
 func imageConfiguredBy(config wire.Configurer, note string) PutImage {
@@ -34,8 +35,8 @@ func TestThePlanSaysWhatWillNotReachTheSystem(t *testing.T) {
 		{wire.ConfigTalos, "its platform is not known", "its platform is not known", "", false},
 		{"", "it is encrypted", "", "not checked: whether image debian-12 applies", false},
 	} {
-		r := planned(t, LevelConsent, imageConfiguredBy(c.config, c.why))
-		p := r.task("t0").Plan
+		r := planned(t, Level, imageConfiguredBy(c.config, c.why))
+		p := finding.WordedPlan(r.task("t0").Plan)
 		warnings, notes := strings.Join(p.Warnings[1:], "\n"), strings.Join(p.Notes, "\n") // the first is about the choice of the disk
 		if !strings.Contains(warnings, c.warn) || (c.warn == "") != (warnings == "") || !strings.Contains(notes, c.say) {
 			t.Errorf("%q: warnings %q, notes %q", c.config, warnings, notes)
@@ -61,7 +62,7 @@ func TestAnImageOfAReleaseGetsTheNewFactsAfterTheUpgrade(t *testing.T) {
 	if img := r.s.Image("debian-12"); img.Facts.Version != 0 || img.Facts.Config != "" || img.Facts.Root != 2 || r.s.LacksFacts(img) {
 		t.Fatalf("before the upgrade: %+v", img.Facts)
 	}
-	r.must(RaiseLevel{Level: LevelConsent})
+	r.must(RaiseLevel{Level: Level})
 	if !r.s.LacksFacts(r.s.Image("debian-12")) {
 		t.Error("it is not looked at again")
 	}
@@ -69,14 +70,14 @@ func TestAnImageOfAReleaseGetsTheNewFactsAfterTheUpgrade(t *testing.T) {
 	if img := r.s.Image("debian-12"); img.Arch != "amd64" || img.Facts.Config != wire.ConfigNone || r.s.LacksFacts(img) {
 		t.Errorf("after it: %+v", img)
 	}
-	if p := r.task("t0").Plan; p.Layout.Grow != nil || !strings.Contains(strings.Join(p.Warnings, "\n"), "no cloud-init") {
+	if p := finding.WordedPlan(r.task("t0").Plan); p.Layout.Grow != nil || !strings.Contains(strings.Join(p.Warnings, "\n"), "no cloud-init") {
 		t.Errorf("the plan that waits for approval: %+v", p)
 	}
 }
 
 func TestNewFactsWaitOnlyIfTheyWouldChangeAnApprovedPlan(t *testing.T) {
 	t.Parallel()
-	r := planned(t, LevelConsent, imageWithFacts())
+	r := planned(t, Level, imageWithFacts())
 	r.must(r.approve("t0"))
 	approved := r.task("t0").PlanHash
 	r.must(describeAsFixed(), holding("boot-0", wire.Contents{}))
@@ -98,7 +99,7 @@ func TestAnApprovalInAdvanceHoldsWhereTheAgentCannotReadTheSystemsName(t *testin
 	t.Parallel()
 	img := imageWithFacts()
 	img.Image.Facts.Partitions[1].Filesystem = "xfs"
-	r := planned(t, LevelConsent, img)
+	r := planned(t, Level, img)
 	r.install("t0")
 	found := afterRunning()
 	found.OS, found.Partitions[1].Filesystem = "unknown Linux", "xfs"
@@ -110,7 +111,7 @@ func TestAnApprovalInAdvanceHoldsWhereTheAgentCannotReadTheSystemsName(t *testin
 
 func TestADiskWithOtherSectorsGetsAHint(t *testing.T) {
 	t.Parallel()
-	for level, hinted := range map[int]bool{LevelRacks: false, LevelConsent: true} {
+	for level, hinted := range map[int]bool{LevelRacks: false, Level: true} {
 		r, img, d := newRig(t), imageWithFacts(), sda()
 		img.Image.Sector, d.LogicalSector = 512, 4096
 		r.must(RaiseLevel{Level: level}, img, create("t0"), report("boot-0", d))

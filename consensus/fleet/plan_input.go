@@ -5,28 +5,21 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
-	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // MakePlan works out what installing the image would erase and write, at the cluster's level.
 // img is nil for a spec that only erases.
 func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
-	return s.makePlan(m, spec, img, nil)
+	p, err := s.makePlan(m, spec, img, nil)
+	return *finding.WordedPlan(&p), err
 }
 
 // makePlan is MakePlan for a task whose plan somebody may have approved.
 func (s *State) makePlan(m *Machine, spec Spec, img *Image, approved *wire.Plan) (wire.Plan, error) {
 	in := s.planInput(m, spec, img)
 	in.Approved = approved
-	return s.plan(in)
-}
-
-func (s *State) plan(in planning.Input) (wire.Plan, error) {
-	p, err := planner.Make(in, s.level)
-	worded := finding.WordedPlan(&p)
-	p.Notes, p.Warnings = worded.Notes, worded.Warnings
-	return p, err
+	return s.planner().Make(in)
 }
 
 // planInput gathers what the planner knows. m and img may be nil.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
@@ -23,7 +24,10 @@ func plannedAt(t *testing.T, level int, img PutImage, b ReportMachine) *rig {
 	return r
 }
 
-func said(p *wire.Plan) string { return strings.Join(slices.Concat(p.Notes, p.Warnings), "\n") }
+func said(p *wire.Plan) string {
+	p = finding.WordedPlan(p)
+	return strings.Join(slices.Concat(p.Notes, p.Warnings), "\n")
+}
 
 func TestAnOldSeedIsRelabelledOrWarnedOf(t *testing.T) {
 	t.Parallel()
@@ -116,7 +120,7 @@ func TestARunningSystemMovesToAnotherDiskInAdvance(t *testing.T) {
 			move := reinstall()
 			move.Spec.Disk = "DATA"
 			r.must(move)
-			if p := r.task("t1").Plan; len(p.Relabel) != 1 || p.Relabel[0].Serial != "DISK-A" {
+			if p := finding.WordedPlan(r.task("t1").Plan); len(p.Relabel) != 1 || p.Relabel[0].Serial != "DISK-A" {
 				t.Fatalf("the plan in advance is %s", asJSON(p))
 			}
 			r.must(r.approve("t1"))

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
@@ -128,6 +129,7 @@ func wantLayout(t *testing.T, p wire.Plan, err error, want, warns string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	p = *finding.WordedPlan(&p)
 	if got := layoutOf(p); got != want || !strings.Contains(strings.Join(p.Warnings, "\n"), warns) {
 		t.Errorf("got %s with the warnings %q, want %s with %q", got, p.Warnings, want, warns)
 	}

@@ -104,12 +104,18 @@ func (p *Profile) fits(m *Machine, s *State) error {
 // ProfilePlan returns the plan to approve for a profile that erases: the disks and their contents. Only
 // the profile knows what will be written.
 func (s *State) ProfilePlan(m *Machine, p *Profile, disk string, alsoDisks ...string) (wire.Plan, error) {
+	return s.BootPlan(m, p, &NextBoot{Disk: disk, AlsoDisks: alsoDisks})
+}
+
+// BootPlan is ProfilePlan for the disks that a request asks for.
+func (s *State) BootPlan(m *Machine, p *Profile, n *NextBoot) (wire.Plan, error) {
 	if m.WrittenBy != "" {
 		return wire.Plan{}, refuse(Conflict, "boot the agent first: profile %s may have changed the disk of machine %s; run lpmos machine boot %s agent, then restart it", m.WrittenBy, m.Name, m.Name)
 	}
-	in := s.planInput(m, Spec{Settings: Settings{Disk: disk, KeepRoot: true}}, &Image{Name: p.planName(), Digest: p.Digest})
-	in.Profile = &planning.Profile{Name: p.Name, Disks: max(p.diskCount(), 1+len(alsoDisks)), AlsoDisks: alsoDisks, NamesDisk: p.names("disk") || p.names("disk_id")}
-	plan, err := s.plan(in)
+	in := s.planInput(m, Spec{Settings: Settings{Disk: n.Disk, KeepRoot: true}}, &Image{Name: p.planName(), Digest: p.Digest})
+	in.Profile = &planning.Profile{Name: p.Name, Disks: max(p.diskCount(), 1+len(n.AlsoDisks)), AlsoDisks: n.AlsoDisks, NamesDisk: p.names("disk") || p.names("disk_id")}
+	in.Approved = n.approvedPlan()
+	plan, err := s.planner().Make(in)
 	if err != nil {
 		return wire.Plan{}, err
 	}

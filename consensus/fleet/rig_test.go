@@ -13,16 +13,17 @@ import (
 // rig applies commands to a state the way the log does: encoded, decoded, one
 // second apart.
 type rig struct {
-	t      testing.TB
-	s      *State
-	index  uint64
-	made   int // command count, used to name them
-	at     time.Time
-	events []Event // of the last command
+	t       testing.TB
+	s       *State
+	index   uint64
+	made    int // command count, used to name them
+	at      time.Time
+	events  []Event // of the last command
+	planner Planner
 }
 
 func newRig(t testing.TB) *rig {
-	return &rig{t: t, s: NewState(), at: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
+	return &rig{t: t, s: NewState(), planner: CurrentPlanner{}, at: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
 }
 
 // command is the next command as it comes out of the log.
@@ -31,7 +32,7 @@ func (r *rig) command(b Body) Command {
 	r.index++
 	r.made++
 	r.at = r.at.Add(time.Second)
-	raw, err := Command{ID: fmt.Sprintf("c%d", r.made), At: r.at, Body: b}.Encode()
+	raw, err := r.s.Prepare(Command{ID: fmt.Sprintf("c%d", r.made), At: r.at, Body: b}, r.planner).Encode()
 	if err != nil {
 		r.t.Fatalf("encode %T: %v", b, err)
 	}
@@ -47,7 +48,19 @@ func (r *rig) do(b Body) (any, error) {
 	c := r.command(b)
 	result, events, err := r.s.Apply(r.index, c)
 	r.events = events
+	checkPlanned(r.t, events, err)
 	return result, err
+}
+
+// checkPlanned fails if a command that was prepared for this very state lacked a plan, or had an unsound one.
+func checkPlanned(t interface{ Fatalf(string, ...any) }, events []Event, err error) {
+	said := fmt.Sprint(err)
+	for _, e := range events {
+		said += asJSON(e)
+	}
+	if strings.Contains(said, "while its plan was made") || strings.Contains(said, "report this fault") {
+		t.Fatalf("the rule did not get the plan that it asked for: %s", said)
+	}
 }
 
 func (r *rig) must(bodies ...Body) {

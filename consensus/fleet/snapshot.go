@@ -12,10 +12,11 @@ import (
 // snapshotVersion is raised when an older node would misread a snapshot. A state that uses nothing
 // new is written in the older version, which allows a downgrade.
 const (
-	snapshotVersion = 6
-	snapshotNoKinds = 5 // has only audit records with sentences, and the rules below LevelConsent
-	snapshotNoLevel = 4 // knows no levels, so only the rules of level 0
-	snapshotNoBoots = 3 // nor one-time boots or assigned addresses; the oldest that was released
+	snapshotVersion    = 7
+	snapshotNoFindings = 6 // has only plans with sentences, and the rules below LevelPlans
+	snapshotNoKinds    = 5 // has only audit records with sentences, and the rules below LevelConsent
+	snapshotNoLevel    = 4 // knows no levels, so only the rules of level 0
+	snapshotNoBoots    = 3 // nor one-time boots or assigned addresses; the oldest that was released
 )
 
 // ErrNewerSnapshot means that this node is older than the snapshot.
@@ -139,13 +140,22 @@ func (s *State) Snapshot() *Snapshot {
 	return sn
 }
 
+func (sn *Snapshot) level() int {
+	if len(sn.policy) == 0 {
+		return LevelFirst
+	}
+	return sn.policy[0].Level
+}
+
 // version returns the oldest version that holds everything, since older nodes silently drop unknown
 // fields.
 func (sn *Snapshot) version() int {
-	if len(sn.policy) > 0 && sn.policy[0].Level >= LevelConsent {
+	switch level := sn.level(); {
+	case level >= LevelPlans:
 		return snapshotVersion
-	}
-	if len(sn.policy) > 0 && sn.policy[0].Level > LevelFirst {
+	case level >= LevelConsent:
+		return snapshotNoFindings
+	case level > LevelFirst:
 		return snapshotNoKinds
 	}
 	for _, m := range sn.machines {

@@ -64,6 +64,8 @@ type State struct {
 	load  taskLoad               // of the open tasks
 
 	events []Event // of the entry being applied
+	// asked answers the rules' questions to the planner while a command is prepared or applied. Otherwise it is nil.
+	asked Planner
 }
 
 // NewState is the state of a cluster that has agreed on nothing yet.
@@ -99,6 +101,7 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 	s.events = make([]Event, 0, len(cmds))
 	for _, c := range cmds {
 		before := len(s.events)
+		s.asked = s.plannerFor(c)
 		result, err := s.once(index, c)
 		s.followErasures(c, s.events[before:])
 		s.followBMCAccounts(c, s.events[before:])
@@ -109,6 +112,7 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 		for i := before; i < len(s.events); i++ {
 			s.events[i].Index, s.events[i].At = index, c.At
 		}
+		s.asked = nil
 		answer(c, result, err)
 	}
 	events := s.events
@@ -126,7 +130,7 @@ func (s *State) once(index uint64, c Command) (any, error) {
 			return nil, refuse(Uncertain, "it is no longer known whether this was already done; check before you try again")
 		}
 	}
-	result, err := c.Body.apply(s, c)
+	result, err := s.applyWithPlans(c)
 	if err != nil {
 		result = nil
 	}

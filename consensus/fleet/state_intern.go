@@ -14,6 +14,7 @@ type shared struct {
 	words map[string]string
 	flags map[uint64][]string
 	pci   map[uint64][]wire.PCIDevice
+	args  map[string]map[string]string
 }
 
 // maxShared bounds each table, since unknown clients can make up strings. A full table is cleared.
@@ -49,6 +50,14 @@ func (s *shared) firstBoot(t *Task) {
 	s.spec(&t.Spec)
 	if t.Plan != nil {
 		t.Plan.FirstBoot.UserData = s.word(t.Plan.FirstBoot.UserData)
+		s.findings(t.Plan.Findings)
+	}
+}
+
+// findings interns the arguments of findings that no reader has seen yet. Most are the same in a whole rack.
+func (s *shared) findings(all []wire.Finding) {
+	for i, f := range all {
+		all[i].Args = known(&s.args, asJSON(f.Args), f.Args)
 	}
 }
 

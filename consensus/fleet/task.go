@@ -25,6 +25,8 @@ type Task struct {
 
 	// Problem says why there is no plan.
 	Problem string `json:"problem,omitempty"`
+	// Refusal is the same as data, if the planner has refused at LevelPlans or later.
+	Refusal *wire.Finding `json:"refusal,omitempty"`
 	// FormerPlan is the previous plan, kept to tell someone who approves it what has changed.
 	FormerPlan *wire.Plan `json:"former_plan,omitempty"`
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/consensus/fleet/oldplanner"
 )
 
 // followEdit brings the task and the boot request of a machine in line with its new record.
@@ -49,9 +49,7 @@ func (s *State) followRecord(m *Machine, c Command) {
 	}
 	switch {
 	case old.Undecided():
-		if t := s.Replanned(old); t.PlanHash != old.PlanHash || t.Problem != old.Problem {
-			s.putTask(t, EventStatus)
-		}
+		s.refreshPlan(old)
 	case old.Status == wire.StatusApproved && old.InAdvance: // its report would end the approval, but only after the restart
 		t := old.clone()
 		s.replan(t, m)
@@ -74,12 +72,43 @@ func (s *State) followRecord(m *Machine, c Command) {
 	}
 }
 
+// refreshPlan makes the plan of an undecided task anew, and stores it if there is anything else to show.
+func (s *State) refreshPlan(old *Task) {
+	t := s.Replanned(old)
+	differs := t.Problem != old.Problem
+	if s.level >= LevelPlans { // two builds may word a problem differently
+		differs = asJSON(t.findings()) != asJSON(old.findings())
+	}
+	if differs || t.PlanHash != old.PlanHash {
+		s.putTask(t, EventStatus)
+	}
+}
+
+// findings are those of the task's plan, or why it has none.
+func (t *Task) findings() []wire.Finding {
+	switch {
+	case t.Plan != nil:
+		return t.Plan.Findings
+	case t.Refusal != nil:
+		return []wire.Finding{*t.Refusal}
+	}
+	return nil
+}
+
+// mayUseValues reports whether the planner has to be asked if the user data refers to a machine's variables.
+func (s *State) mayUseValues(userData string) bool {
+	if s.level < LevelPlans {
+		return oldplanner.MayUseValues(userData)
+	}
+	return userData != ""
+}
+
 // valuesChanged reports whether a variable that the task's user data uses is no longer as in its plan.
 func (s *State) valuesChanged(t *Task, m *Machine) bool {
 	if s.level < LevelConsent || t.Plan == nil {
 		return false
 	}
-	if len(t.Plan.FirstBoot.Values) == 0 && !planner.MayUseValues(t.Spec.UserData) {
+	if len(t.Plan.FirstBoot.Values) == 0 && !s.mayUseValues(t.Spec.UserData) {
 		return false
 	}
 	fresh := t.clone()

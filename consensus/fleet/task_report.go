@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -115,11 +116,8 @@ func (s *State) voidApproval(t *Task, why phrase, c Command) {
 
 // replan gives the task the plan that follows from the machine's latest report.
 func (s *State) replan(t *Task, m *Machine) {
-	var approved *wire.Plan
-	if t.Approval != nil || t.FirstApproval != nil {
-		approved = t.Plan
-	}
-	t.Plan, t.PlanHash, t.Problem = nil, "", ""
+	approved := t.approvedPlan()
+	t.Plan, t.PlanHash, t.Problem, t.Refusal = nil, "", "", nil
 	img := s.images[t.Spec.ImageName()]
 	if img == nil && !t.Spec.OnlyErases() {
 		t.Problem = "there is no image " + t.Spec.ImageName() + " any more; import it or retry with another"
@@ -128,6 +126,9 @@ func (s *State) replan(t *Task, m *Machine) {
 	p, err := s.makePlan(m, t.Spec, img, approved)
 	if err != nil {
 		t.Problem = err.Error()
+		if refused, ok := errors.AsType[*Error](err); ok && s.level >= LevelPlans {
+			t.Refusal = refused.Finding
+		}
 		return
 	}
 	t.Plan, t.PlanHash = &p, p.Hash()

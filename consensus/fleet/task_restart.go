@@ -94,7 +94,7 @@ func (b ScanAgain) apply(s *State, c Command) (any, error) {
 		t.InAdvance = true // the agent is asked for a new report
 	} else {
 		t.Consent = Consent{Restart: b.Power == ChangeRestart}
-		t.Status, t.Problem, t.Review = wire.StatusReady, "", ""
+		t.Status, t.Problem, t.Refusal, t.Review = wire.StatusReady, "", nil, ""
 		s.allowStart(t, b.Power, c)
 		m.AgentDone = true
 		m.startOver()

@@ -256,7 +256,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	t.PhoneToken, t.Consent = b.PhoneToken, Consent{Restart: b.Restart && s.level >= LevelRacks}
 	t.Error, t.Progress, t.CameUp, t.Silent = nil, nil, nil, false
 	t.Review, t.Netboots, t.Held = "", 0, nil
-	t.FormerPlan, t.Problem, t.InstallBootID = nil, "", ""
+	t.FormerPlan, t.Problem, t.Refusal, t.InstallBootID = nil, "", nil, ""
 	t.ReportedAt, t.WasUnfinished = time.Time{}, false
 	t.StartedAt, t.FinishedAt = time.Time{}, time.Time{}
 	t.Restored, t.Resumed = false, 0

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/consensus/fleet/planner"
 )
 
 // Spec is what a task installs on its machine. task_spec_stored.go has its JSON.
@@ -89,7 +88,7 @@ func (s *State) checkSpec(sp Spec) error {
 	if err := sp.check(s.level); err != nil {
 		return err
 	}
-	return planner.Check(s.planInput(nil, sp, s.images[sp.ImageName()]), s.level)
+	return s.planner().Check(s.planInput(nil, sp, s.images[sp.ImageName()]))
 }
 
 // Check refuses what is wrong with a spec whatever the state. Call it before proposing, since even a

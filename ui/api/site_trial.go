@@ -31,7 +31,7 @@ func (t *trial) View(f func(*fleet.State)) { f(t.state) }
 
 func (t *trial) Propose(ctx context.Context, body fleet.Body) (any, error) {
 	command := fleet.Command{At: t.now, Body: body}.AskedBy(fleet.OriginOf(ctx))
-	result, _, err := t.state.Apply(t.state.Index()+1, command)
+	result, _, err := t.state.Apply(t.state.Index()+1, t.state.Prepare(command, fleet.CurrentPlanner{}))
 	if err == nil {
 		t.commands = append(t.commands, body)
 	}

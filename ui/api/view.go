@@ -44,6 +44,7 @@ type Task struct {
 	Layout        *StorageLayout  `json:"storage_layout,omitempty" doc:"Of a plan with a mirror or data disks; only when getting a single task"`
 	PlanHash      string          `json:"plan_hash"`
 	Problem       string          `json:"problem" doc:"Why there is no plan"`
+	Refusal       *wire.Finding   `json:"refusal,omitempty" doc:"The problem as data, if the planner has found it"`
 	Confirm       string          `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
 	Warnings      []string        `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed system may ignore; only when an operator gets a single open task"`
 	Copies        *Copies         `json:"copies,omitempty" doc:"Where its image is; only when getting a single open task"`
@@ -204,6 +205,10 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) Task {
 		Confirm: fleet.Confirm(t.Plan), Review: t.Review, Held: t.Held, FirstApproval: t.FirstApproval,
 		Approval: t.Approval, Progress: l.Progress(t), Logs: t.Logs, Error: t.Error, CameUp: t.CameUp,
 		CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, ReportedAt: t.ReportedAt, StartedAt: t.StartedAt, FinishedAt: t.FinishedAt,
+	}
+	if t.Refusal != nil {
+		v.Refusal = finding.Worded(t.Refusal)
+		v.Problem = v.Refusal.Text
 	}
 	v.DiskLayout, v.NetworkConfig = t.Spec.Groups()
 	v.Erase, v.EraseDisks, v.EraseOthers = t.Spec.Erase, t.Spec.EraseDisks, t.Spec.EraseOthers

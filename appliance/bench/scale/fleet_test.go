@@ -24,7 +24,7 @@ func largeFleet(t testing.TB, machines, installs int) *fleet.State {
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	do := func(b fleet.Body) any {
 		at = at.Add(time.Second)
-		result, _, err := s.Apply(s.Index()+1, fleet.Command{At: at, Body: b})
+		result, _, err := s.Apply(s.Index()+1, s.Prepare(fleet.Command{At: at, Body: b}, fleet.CurrentPlanner{}))
 		if err != nil {
 			t.Fatalf("%T: %v", b, err)
 		}

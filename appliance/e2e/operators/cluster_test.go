@@ -64,7 +64,7 @@ func (n *node) apply(c fleet.Command) (any, error) {
 	defer n.mu.Unlock()
 	index := n.state.Index() + 1
 	c.ID = fmt.Sprint(n.id, "-", index)
-	encoded, err := c.Encode()
+	encoded, err := n.state.Prepare(c, fleet.CurrentPlanner{}).Encode()
 	if err != nil {
 		return nil, err
 	}

@@ -28,6 +28,8 @@ var aboutDisks = Wording{
 	"other_architecture":     "image {image} is for {image_arch} machines and {machine} is an {machine_arch} machine: it would not start",
 	"other_sectors":          "has sectors of {sector} bytes, the image is made for {image_sector}",
 	"passed_over":            "{name} {disk}: {because}",
+	"plan_missing":           "machine {machine} changed while its plan was made|; have it report again with lpmos task scan",
+	"plan_unsound":           "the plan for machine {machine} does not fit its disks or what was asked|; report this fault with lpmos support",
 	"profile_lacks_disks":    "profile {profile} takes {count} disks, and machine {machine} has none besides {disks}: {because}",
 	"profile_names_no_disk":  "profile {profile} names no disk: the installer or the person at the console chooses which one to erase",
 	"profile_writes":         "profile {profile} does its own writing: LPMOS tells it which disk to use but cannot enforce that",

@@ -12,8 +12,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// This file chooses the disks that a plan empties. plan_erase_command.go chooses how, and
-// plan_erase_notes.go tells the approver what that achieves.
+// This file chooses the disks that a plan empties. erase_command.go chooses how, and
+// erase_notes.go tells the approver what that achieves.
 
 // planErase makes the plan of a task that installs nothing.
 func planErase(m *planning.Machine, set settings.Settings) (wire.Plan, error) {

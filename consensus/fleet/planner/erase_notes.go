@@ -65,7 +65,7 @@ func controllersWithoutDriver(inv *wire.Inventory) (findings []*wire.Finding) {
 		}
 	}
 	slices.SortFunc(findings, func(a, b *wire.Finding) int {
-		return strings.Compare(a.Args["controller"]+",", b.Args["controller"]+",")
+		return strings.Compare(a.Args["controller"], b.Args["controller"])
 	})
 	return findings
 }

@@ -21,7 +21,7 @@ type plannedNetwork struct {
 }
 
 // planNetwork works out the network of a machine that has reported.
-func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Image, level int) (p plannedNetwork, err error) {
+func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Image) (p plannedNetwork, err error) {
 	networks := networksOf(f, m)
 	macs, nics := make([][]string, len(networks)), make([][]wire.NIC, len(networks))
 	for place, n := range networks {
@@ -36,7 +36,7 @@ func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Ima
 			macs[place] = append(macs[place], nic.MAC)
 		}
 	}
-	addressing, err := addressingOf(f, m, level)
+	addressing, err := addressingOf(f, m)
 	if err != nil {
 		return p, err
 	}
@@ -167,7 +167,7 @@ func (p *plannedNetwork) hasDefaultRoute() bool {
 
 // addressingOf returns the address, routes and name servers of each network, as links without names.
 // The machine need not have reported.
-func addressingOf(f *settings.NetworkForm, m *planning.Machine, level int) ([]wire.Link, error) {
+func addressingOf(f *settings.NetworkForm, m *planning.Machine) ([]wire.Link, error) {
 	networks := networksOf(f, m)
 	links := make([]wire.Link, len(networks))
 	taken := map[netip.Addr]int{}
@@ -186,7 +186,7 @@ func addressingOf(f *settings.NetworkForm, m *planning.Machine, level int) ([]wi
 			taken[address.Addr()] = place
 			link.Addresses = []string{address.String()}
 		}
-		link.Routes, err = routesFrom(n, m, address, level)
+		link.Routes, err = routesFrom(n, m, address)
 		if err != nil {
 			return nil, err
 		}
@@ -244,13 +244,13 @@ func addressInLabel(n settings.FormNetwork, m *planning.Machine) (netip.Prefix, 
 
 // routesFrom returns the network's routes for a machine with that address, which is not valid with DHCP.
 // A gateway outside the prefix is most often a typing error, so it takes a /32 or the word on-link.
-func routesFrom(n settings.FormNetwork, m *planning.Machine, address netip.Prefix, level int) (routes []wire.LinkRoute, err error) {
+func routesFrom(n settings.FormNetwork, m *planning.Machine, address netip.Prefix) (routes []wire.LinkRoute, err error) {
 	for _, r := range n.AllRoutes() {
 		via, _ := netip.ParseAddr(r.Via) // checked with the form or the record
 		outside := address.IsValid() && !address.Contains(via)
 		mayBeOutside := r.OnLink || address.IsSingleIP()
 		switch {
-		case via == address.Addr(), outside && level < level4, outside && !settings.IsRouter(via):
+		case via == address.Addr(), outside && !settings.IsRouter(via):
 			return nil, conflict(found("gateway_unreachable", "machine", m.Name, "gateway", via, "address", address))
 		case outside && !mayBeOutside:
 			return nil, conflict(found("gateway_outside_prefix", "machine", m.Name, "gateway", via, "address", address))
@@ -310,7 +310,7 @@ func LinksOn(f *settings.NetworkForm, m *planning.Machine) []wire.Link {
 	if f == nil || m.Inventory == nil {
 		return nil
 	}
-	p, err := planNetwork(f, m, &planning.Image{}, level4)
+	p, err := planNetwork(f, m, &planning.Image{})
 	if err != nil {
 		return nil
 	}

@@ -140,7 +140,7 @@ func TestRenderersTakeRandomForms(t *testing.T) {
 		if err := form.Check(); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		p, err := planNetwork(form, m, &planning.Image{}, level4)
+		p, err := planNetwork(form, m, &planning.Image{})
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -58,7 +58,7 @@ vlans:
 			Inventory: &wire.Inventory{NICs: []wire.NIC{{MAC: mac1, Bus: "0000:02:00.0"}, {MAC: mac2, Bus: "0000:01:00.0"}}}}
 		got := fmt.Sprint(c.form.Check())
 		if c.form.Check() == nil {
-			p, err := planNetwork(&c.form, m, &planning.Image{}, level4)
+			p, err := planNetwork(&c.form, m, &planning.Image{})
 			got = fmt.Sprint(networkYAML(p.links), texts(p.warnings), err)
 		}
 		if !strings.Contains(got, c.want) {

@@ -8,8 +8,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// The YAML written here is part of a plan's hash, so changing a byte of it needs a new Level.
-
 // networkYAML writes cloud-init's network configuration, version 2.
 func networkYAML(links []wire.Link) string {
 	config := "version: 2\nethernets:\n"

@@ -1,5 +1,6 @@
 // Package planner works out what an install or an erase would destroy and write. It is a pure function of a
-// planning.Input.
+// planning.Input, and runs before the log, which carries its results. So it may choose and say otherwise in
+// any build, without a level, as long as agents can carry out its plans.
 package planner
 
 import (
@@ -13,9 +14,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// The levels of the log at which plans have changed.
-const level3, level4 = 3, 4
-
 // spec is what is asked for one machine.
 type spec struct {
 	settings.Settings
@@ -24,9 +22,9 @@ type spec struct {
 
 // Check refuses what cannot be installed whatever the machine's disks are. Without a machine, it judges the
 // settings against the image. With one, it also judges that machine's addresses, and there may be no image.
-func Check(in planning.Input, level int) error { return refusalOf(check(in, level)) }
+func Check(in planning.Input) error { return refusalOf(check(in)) }
 
-func check(in planning.Input, level int) error {
+func check(in planning.Input) error {
 	if in.Machine == nil {
 		return cmp.Or(checkFormats(in.Settings, in.Image), checkStorageImage(in.Settings, in.Image))
 	}
@@ -38,20 +36,20 @@ func check(in planning.Input, level int) error {
 	if in.Settings.Network == nil {
 		return nil
 	}
-	_, err := addressingOf(in.Settings.Network, in.Machine, level)
+	_, err := addressingOf(in.Settings.Network, in.Machine)
 	return err
 }
 
 // Make returns the plan, or a *refusal.Error that says why there is none.
-func Make(in planning.Input, level int) (wire.Plan, error) {
-	p, err := makePlan(in, level)
+func Make(in planning.Input) (wire.Plan, error) {
+	p, err := makePlan(in)
 	return p, refusalOf(err)
 }
 
-func makePlan(in planning.Input, level int) (wire.Plan, error) {
+func makePlan(in planning.Input) (wire.Plan, error) {
 	m, spec, img := in.Machine, spec{in.Settings, in.Hostname}, in.Image
 	if in.Profile != nil {
-		return planProfile(m, spec, img, in.Profile, level)
+		return planProfile(m, spec, img, in.Profile)
 	}
 	if spec.EmptiesDisks() && m.OldAgentWaits {
 		return wire.Plan{}, errOldAgent(m, found("emptying_disks"))
@@ -62,10 +60,7 @@ func makePlan(in planning.Input, level int) (wire.Plan, error) {
 	if spec.OnlyErases() {
 		return planErase(m, spec.Settings)
 	}
-	p, err := planWithNetwork(m, spec, img, level)
-	if level < level4 {
-		return p, err
-	}
+	p, err := planWithNetwork(m, spec, img)
 	if err != nil {
 		return p, withEraseOthersHint(withSectorHint(err, img), m)
 	}
@@ -90,16 +85,16 @@ func errOldAgent(m *planning.Machine, what *wire.Finding) error {
 	return conflict(found("old_agent", "machine", m.Name, "because", what))
 }
 
-func planWithNetwork(m *planning.Machine, spec spec, img *planning.Image, level int) (wire.Plan, error) {
+func planWithNetwork(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan, error) {
 	if spec.Network == nil || m.Inventory == nil {
-		return planAtLevel(m, spec, img, level)
+		return planDisks(m, spec, img)
 	}
-	network, err := planNetwork(spec.Network, m, img, level)
+	network, err := planNetwork(spec.Network, m, img)
 	if err != nil {
 		return wire.Plan{}, err
 	}
 	spec.NetworkConfig = networkYAML(network.links)
-	p, err := planAtLevel(m, spec, img, level)
+	p, err := planDisks(m, spec, img)
 	note(&p, network.notes...)
 	warn(&p, network.warnings...)
 	if img.System().Ignition() {
@@ -108,32 +103,19 @@ func planWithNetwork(m *planning.Machine, spec spec, img *planning.Image, level 
 	return p, err
 }
 
-func planAtLevel(m *planning.Machine, spec spec, img *planning.Image, level int) (wire.Plan, error) {
-	// An agent that has been waiting since before the upgrade would hash a newer plan differently and
-	// refuse it.
-	waits := m.OldAgentWaits && m.Inventory.Version < 1
-	if waits && level >= level3 && img.Facts != nil && img.Facts.Root == 0 {
-		spec.KeepRoot = true // it would grow the last partition, root or not
+func planDisks(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan, error) {
+	p, err := planInstall(m, spec, img)
+	if err != nil {
+		return p, withDriverHint(err, m)
 	}
-	if level < level3 || waits {
-		return planLevel0(m, spec, img)
+	warnOfDrivers(&p, m.Inventory, img)
+	if m.EveryBoot != "" {
+		warn(&p, found("every_boot_ends", "profile", m.EveryBoot))
 	}
-	plan, err := planInstall(m, spec, img)
-	if level >= level4 {
-		if err != nil {
-			return plan, withDriverHint(err, m)
-		}
-		warnOfDrivers(&plan, m.Inventory, img)
-	}
-	if err == nil && m.EveryBoot != "" {
-		warn(&plan, found("every_boot_ends", "profile", m.EveryBoot))
-	}
-	return plan, err
+	return p, nil
 }
 
-// planInstall works out what an install of the image would destroy and write. It
-// is a pure function of what the agent reported and what was asked; the error is
-// a sentence for the person who asked.
+// planInstall works out what an install of the image would destroy and write.
 func planInstall(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan, error) {
 	if m.Inventory == nil {
 		return wire.Plan{}, conflict(found("not_reported", "machine", m.Name))

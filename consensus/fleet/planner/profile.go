@@ -9,8 +9,8 @@ import (
 )
 
 // planProfile chooses the disks for a profile that erases. Only the profile knows what will be written.
-func planProfile(m *planning.Machine, spec spec, img *planning.Image, profile *planning.Profile, level int) (wire.Plan, error) {
-	plan, err := planAtLevel(m, spec, img, level)
+func planProfile(m *planning.Machine, spec spec, img *planning.Image, profile *planning.Profile) (wire.Plan, error) {
+	plan, err := planDisks(m, spec, img)
 	if err != nil {
 		return wire.Plan{}, err
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// This file gives each disk its part in an install with a mirror or data disks. plan_mirror.go chooses
-// those for the system, plan_data.go those for data, and plan_data_keep.go finds those that are kept.
+// This file gives each disk its part in an install with a mirror or data disks. mirror.go chooses
+// those for the system, data.go those for data, and data_keep.go finds those that are kept.
 
 // layout is the choice of the disks that an install uses.
 type layout struct {

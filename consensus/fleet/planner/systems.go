@@ -11,8 +11,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// What a plan does for systems that Ignition or Talos sets up, in place of cloud-init. Facts say so only
-// from LevelConsent on, so none of this applies below it.
+// What a plan does for systems that Ignition or Talos sets up, in place of cloud-init.
 
 // checkFormats refuses first-boot files in a language that the image does not read.
 func checkFormats(set settings.Settings, img *planning.Image) error {

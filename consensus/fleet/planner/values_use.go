@@ -6,8 +6,6 @@ import (
 	"strings"
 )
 
-// What is found here is part of a plan's hash, so finding more or less needs a new Level.
-
 // valueUse is how user data refers to a machine's variables.
 type valueUse struct {
 	references []valueReference
@@ -176,6 +174,3 @@ func withDecodedParts(userData string) (text string, packed bool) {
 	}
 	return text, packed
 }
-
-// MayUseValues reports whether the user data may refer to a machine's variables.
-func MayUseValues(userData string) bool { return findValueUse(userData).mayUseAny() }

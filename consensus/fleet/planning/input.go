@@ -4,14 +4,19 @@
 package planning
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
-// Input is all that a planner knows.
+// Input is all that a planner knows. A plan in the log names its input by a digest of this JSON, so a field
+// that has a name here needs a new level. One in Advice needs none.
 type Input struct {
 	Machine  *Machine          `json:"machine,omitempty"`
-	Settings settings.Settings `json:"settings,omitzero"`
+	Settings settings.Settings `json:"settings"`
 	Hostname string            `json:"hostname,omitempty"` // empty keeps the machine's name
 	Image    *Image            `json:"image,omitempty"`    // nil if the settings only erase
 	// Profile is set if a profile does the writing. Image then has its name and digest.
@@ -19,6 +24,16 @@ type Input struct {
 	// Approved is the plan that somebody has already agreed to, or nil.
 	Approved *wire.Plan `json:"-"`
 	Advice   Advice     `json:"-"`
+}
+
+// Digest names the version of everything that a plan rests on.
+func (in Input) Digest() string {
+	h := sha256.New()
+	_ = json.NewEncoder(h).Encode(in) // the state and the log hold the same values as JSON
+	if in.Approved != nil {
+		h.Write([]byte(in.Approved.Hash()))
+	}
+	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
 // Machine is a machine's last report, its record, and what has been done to it.
@@ -56,7 +71,7 @@ type Installed struct {
 	TaskID  string       `json:"task_id"`
 	Disk    wire.DiskID  `json:"disk"`
 	CameUp  bool         `json:"came_up,omitempty"`
-	Storage wire.Storage `json:"storage,omitzero"` // as it was planned
+	Storage wire.Storage `json:"storage"` // as it was planned
 	// Members are the disks that its system has reported, by the name of their array.
 	Members map[string][]wire.DiskID `json:"members,omitempty"`
 }
@@ -88,7 +103,7 @@ type Profile struct {
 	NamesDisk bool     `json:"names_disk,omitempty"` // its templates tell the installer which disk to use
 }
 
-// Advice is what changes while nobody touches the machine.
+// Advice is what changes while nobody touches the machine. A plan stays valid if it changes on the way to the log.
 type Advice struct {
 	Readings *wire.Readings
 	Checked  *wire.CheckResult

@@ -19,6 +19,7 @@ const (
 	Precondition Code = "precondition" // what was approved is not what is there now
 	Uncertain    Code = "uncertain"    // repeated too late to know whether it was done before
 	Forbidden    Code = "forbidden"    // not for this role; never from a rule
+	Stale        Code = "stale"        // the command lacks a plan for the state as it is; its node makes that and tries again
 )
 
 // Error is a refusal by a rule. Nothing was changed.

@@ -46,7 +46,7 @@ func (c *Cluster) Propose(ctx context.Context, body fleet.Body) (any, error) {
 	defer c.mu.Unlock()
 	c.index++
 	cmd := fleet.Command{ID: fmt.Sprintf("c-%d", c.index), At: c.now(), Body: body}.AskedBy(fleet.OriginOf(ctx))
-	result, events, err := c.state.Apply(c.index, cmd)
+	result, events, err := c.state.Apply(c.index, c.state.Prepare(cmd, fleet.CurrentPlanner{}))
 	c.publish(events)
 	return result, err
 }

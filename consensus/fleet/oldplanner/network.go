@@ -1,0 +1,289 @@
+package oldplanner
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
+)
+
+// plannedNetwork is what a form means for one machine.
+type plannedNetwork struct {
+	links           []wire.Link
+	notes, warnings []*wire.Finding
+}
+
+// planNetwork works out the network of a machine that has reported.
+func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Image, level int) (p plannedNetwork, err error) {
+	networks := networksOf(f, m)
+	macs, nics := make([][]string, len(networks)), make([][]wire.NIC, len(networks))
+	for place, n := range networks {
+		if place == 0 && len(n.Cards) == 0 {
+			n.Cards = []string{cmp.Or(m.AddressCard, "boot")}
+		}
+		nics[place], err = findCards(m, n.Cards)
+		if err != nil {
+			return p, err
+		}
+		for _, nic := range nics[place] {
+			macs[place] = append(macs[place], nic.MAC)
+		}
+	}
+	addressing, err := addressingOf(f, m, level)
+	if err != nil {
+		return p, err
+	}
+	trunks, err := settings.FindTrunks(networks, macs)
+	if err != nil {
+		return p, errFormOn(m, err)
+	}
+	for _, t := range trunks {
+		hasVLAN := slices.ContainsFunc(t.Places, func(place int) bool { return networks[place].VLAN != 0 })
+		if img.System() == wire.ConfigTalos && hasVLAN && t.Bond == "" {
+			t.Bond = "active-backup"
+			p.notes = append(p.notes, found("bond_of_one_card", "card", t.Cards[0]))
+		}
+		p.addCards(m, t, nics[t.Places[0]])
+		p.addNetworks(t, networks, addressing)
+	}
+	if f.Static && !p.hasDefaultRoute() {
+		p.warnings = append(p.warnings, found("no_gateway"))
+	}
+	if f.Static && len(m.DNS)+len(f.DNS) == 0 && !slices.ContainsFunc(p.links, usesDHCP) {
+		p.warnings = append(p.warnings, found("no_name_server"))
+	}
+	p.warnings = append(p.warnings, droppedParts(p.links, img)...)
+	return p, nil
+}
+
+// errFormOn reports a contradiction that only a machine's cards or record bring about.
+func errFormOn(m *planning.Machine, err error) error {
+	return conflict(found("networks_do_not_fit", "machine", m.Name, "error", err))
+}
+
+// networksOf is Networks with the gateway of the machine's record.
+func networksOf(f *settings.NetworkForm, m *planning.Machine) []settings.FormNetwork {
+	networks := f.Networks()
+	if f.Static {
+		networks[0].Gateway = cmp.Or(m.Gateway, f.Gateway)
+	}
+	return networks
+}
+
+// cardsByPlace returns the network cards in the order of their places. Places follow the PCI addresses,
+// since the kernel's order can change from one boot to the next.
+func cardsByPlace(inv *wire.Inventory) []wire.NIC {
+	nics := slices.DeleteFunc(slices.Clone(inv.NICs), func(n wire.NIC) bool { return !plain.ValidMAC(n.MAC) })
+	slices.SortStableFunc(nics, func(a, b wire.NIC) int {
+		const last = "~" // for cards that are not on the PCI bus, such as a BMC's
+		return cmp.Or(cmp.Compare(cmp.Or(a.Bus, last), cmp.Or(b.Bus, last)), cmp.Compare(a.MAC, b.MAC))
+	})
+	return nics
+}
+
+// findCards returns the cards that the rules name.
+func findCards(m *planning.Machine, rules []string) (cards []wire.NIC, err error) {
+	nics := cardsByPlace(m.Inventory)
+	for _, card := range rules {
+		i := settings.CardPlace(card) - 1
+		if i < 0 {
+			mac := m.AgentMAC
+			if card != "boot" {
+				mac, _ = wire.ParseFullMAC(card) // check has accepted it
+			}
+			i = slices.IndexFunc(nics, func(n wire.NIC) bool { return n.MAC == mac })
+		}
+		if i < 0 || i >= len(nics) {
+			return nil, conflict(found("no_such_card", "machine", m.Name, "card", card, "count", plain.Count(len(nics), "card"), "cards", strings.Join(m.Inventory.MACs(), ", ")))
+		}
+		if slices.Contains(cards, nics[i]) {
+			return nil, conflict(found("card_named_twice", "card", nics[i].MAC, "machine", m.Name))
+		}
+		cards = append(cards, nics[i])
+	}
+	return cards, nil
+}
+
+// addCards adds a trunk's cards and its bond. Names count on from the trunks before it.
+func (p *plannedNetwork) addCards(m *planning.Machine, t *settings.Trunk, cards []wire.NIC) {
+	var names []string
+	bondMAC := cards[0].MAC
+	for _, card := range cards {
+		name := fmt.Sprint("nic", len(linksWhere(p.links, isCard))+1)
+		names = append(names, name)
+		p.links = append(p.links, wire.Link{Name: name, MAC: card.MAC, MTU: t.MTU})
+		if card.MAC == m.AddressCard {
+			bondMAC = card.MAC // DHCP knows the machine by it
+		}
+		if !card.Link && card.MAC != m.AgentMAC {
+			p.warnings = append(p.warnings, found("no_link", "card", card.MAC))
+		}
+	}
+	if t.Bond != "" {
+		p.links = append(p.links, wire.Link{Name: fmt.Sprint("bond", len(linksWhere(p.links, isBond))), MAC: bondMAC, MTU: t.MTU,
+			Bond: &wire.LinkBond{Cards: names, Mode: t.Bond, LACPRate: t.LACPRate, Hash: t.Hash}})
+	}
+}
+
+// addNetworks puts a trunk's networks on the link that was added last.
+func (p *plannedNetwork) addNetworks(t *settings.Trunk, networks []settings.FormNetwork, addressing []wire.Link) {
+	top := len(p.links) - 1
+	for _, place := range t.Places {
+		n, link := networks[place], addressing[place]
+		if n.VLAN == 0 {
+			link.Name, link.MAC, link.Bond, link.MTU = p.links[top].Name, p.links[top].MAC, p.links[top].Bond, cmp.Or(t.MTU, n.MTU)
+			p.links[top] = link
+			continue
+		}
+		parent := p.links[top].Name
+		link.Name, link.VLAN, link.MTU = fmt.Sprint(parent, ".", n.VLAN), &wire.LinkVLAN{ID: n.VLAN, Parent: parent}, cmp.Or(n.MTU, t.MTU)
+		p.links = append(p.links, link)
+	}
+}
+
+func isCard(l wire.Link) bool   { return l.Bond == nil && l.VLAN == nil }
+func isBond(l wire.Link) bool   { return l.Bond != nil }
+func isVLAN(l wire.Link) bool   { return l.VLAN != nil }
+func usesDHCP(l wire.Link) bool { return l.DHCP }
+
+func linksWhere(links []wire.Link, is func(wire.Link) bool) []wire.Link {
+	return slices.DeleteFunc(slices.Clone(links), func(l wire.Link) bool { return !is(l) })
+}
+
+func anyRoute(links []wire.Link, is func(wire.LinkRoute) bool) bool {
+	return slices.ContainsFunc(links, func(l wire.Link) bool { return slices.ContainsFunc(l.Routes, is) })
+}
+
+func (p *plannedNetwork) hasDefaultRoute() bool {
+	return slices.ContainsFunc(p.links, usesDHCP) || anyRoute(p.links, func(r wire.LinkRoute) bool { return r.To == settings.DefaultRoute })
+}
+
+// addressingOf returns the address, routes and name servers of each network, as links without names.
+// The machine need not have reported.
+func addressingOf(f *settings.NetworkForm, m *planning.Machine, level int) ([]wire.Link, error) {
+	networks := networksOf(f, m)
+	links := make([]wire.Link, len(networks))
+	taken := map[netip.Addr]int{}
+	for place, n := range networks {
+		link := wire.Link{DHCP: n.DHCP, DHCPMetric: n.DHCPMetric(place)}
+		var address netip.Prefix
+		var err error
+		if n.IsStatic(place) {
+			address, err = addressOf(n, m)
+			if err != nil {
+				return nil, err
+			}
+			if other, isTaken := taken[address.Addr()]; isTaken {
+				return nil, conflict(found("address_on_two_networks", "machine", m.Name, "address", address.Addr(), "network", other+1, "other_network", place+1, "label", n.Label))
+			}
+			taken[address.Addr()] = place
+			link.Addresses = []string{address.String()}
+		}
+		link.Routes, err = routesFrom(n, m, address, level)
+		if err != nil {
+			return nil, err
+		}
+		links[place] = link
+	}
+	links[0].DNS = m.DNS
+	if len(m.DNS) == 0 {
+		links[0].DNS = f.DNS
+	}
+	if err := settings.CheckDistinctRoutes(networks); err != nil {
+		return nil, errFormOn(m, err)
+	}
+	return links, nil
+}
+
+// addressOf returns the machine's address on a static network.
+func addressOf(n settings.FormNetwork, m *planning.Machine) (netip.Prefix, error) {
+	if n.Label != "" {
+		return addressInLabel(n, m)
+	}
+	text := m.Address
+	if text == "" {
+		return netip.Prefix{}, conflict(found("no_address", "machine", m.Name))
+	}
+	address, err := netip.ParsePrefix(withPrefix(n, text))
+	if err != nil {
+		return address, conflict(found("address_without_prefix", "machine", m.Name, "address", text))
+	}
+	return address, nil
+}
+
+func withPrefix(n settings.FormNetwork, address string) string {
+	if strings.Contains(address, "/") || n.Prefix == 0 {
+		return address
+	}
+	return address + "/" + strconv.Itoa(n.Prefix)
+}
+
+func addressInLabel(n settings.FormNetwork, m *planning.Machine) (netip.Prefix, error) {
+	text := m.Labels[n.Label]
+	address, _ := netip.ParsePrefix(withPrefix(n, text))
+	bare, _ := netip.ParseAddr(text)
+	switch host := address.Addr(); {
+	case text == "":
+		return address, conflict(found("no_address_label", "machine", m.Name, "label", n.Label))
+	case bare.Is4() && n.Prefix == 0:
+		return address, conflict(found("label_without_prefix", "label", n.Label, "machine", m.Name, "address", text))
+	case !host.Is4() || !host.IsGlobalUnicast() || address.Bits() == 0:
+		return address, conflict(found("label_is_no_address", "label", n.Label, "machine", m.Name, "value", text))
+	case plain.IsNetworkEnd(address.String(), host):
+		return address, conflict(found("label_is_network_end", "label", n.Label, "machine", m.Name, "network", address.Masked()))
+	}
+	return address, nil
+}
+
+// routesFrom returns the network's routes for a machine with that address, which is not valid with DHCP.
+// A gateway outside the prefix is most often a typing error, so it takes a /32 or the word on-link.
+func routesFrom(n settings.FormNetwork, m *planning.Machine, address netip.Prefix, level int) (routes []wire.LinkRoute, err error) {
+	for _, r := range n.AllRoutes() {
+		via, _ := netip.ParseAddr(r.Via) // checked with the form or the record
+		outside := address.IsValid() && !address.Contains(via)
+		mayBeOutside := r.OnLink || address.IsSingleIP()
+		switch {
+		case via == address.Addr(), outside && level < level4, outside && !settings.IsRouter(via):
+			return nil, conflict(found("gateway_unreachable", "machine", m.Name, "gateway", via, "address", address))
+		case outside && !mayBeOutside:
+			return nil, conflict(found("gateway_outside_prefix", "machine", m.Name, "gateway", via, "address", address))
+		}
+		routes = append(routes, wire.LinkRoute{To: r.Destination().String(), Via: via.String(), OnLink: outside, Metric: r.Metric})
+	}
+	return routes, nil
+}
+
+// droppedParts warns of what the image's system may not take from the links.
+func droppedParts(links []wire.Link, img *planning.Image) []*wire.Finding {
+	hasDHCPMetric := slices.ContainsFunc(links, func(l wire.Link) bool { return l.DHCPMetric != 0 })
+	switch {
+	case img.System() == wire.ConfigTalos && hasDHCPMetric:
+		return []*wire.Finding{found("talos_dhcp_metric")}
+	case img.System().Talos(), img.System().Ignition(), slices.Contains(netplanSystems, img.OSType):
+		return nil
+	}
+	var parts []string
+	if hasDHCPMetric || anyRoute(links, func(r wire.LinkRoute) bool { return r.Metric != 0 }) {
+		parts = append(parts, "the metrics of routes")
+	}
+	if anyRoute(links, func(r wire.LinkRoute) bool { return r.OnLink }) {
+		parts = append(parts, "routes through a gateway outside the prefix")
+	}
+	if slices.ContainsFunc(links, func(l wire.Link) bool { return isBond(l) && l.Bond.LACPRate != "" }) {
+		parts = append(parts, "the LACP rate")
+	}
+	if slices.ContainsFunc(links, func(l wire.Link) bool { return !isCard(l) && l.MTU != 0 }) {
+		parts = append(parts, "the MTU of bonds and VLANs")
+	}
+	if len(parts) == 0 {
+		return nil
+	}
+	return []*wire.Finding{found("network_parts_dropped", "image", img.Name, "parts", strings.Join(parts, ", "))}
+}

@@ -1,0 +1,93 @@
+package oldplanner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// The YAML written here is part of a plan's hash, so changing a byte of it needs a new Level.
+
+// networkYAML writes cloud-init's network configuration, version 2.
+func networkYAML(links []wire.Link) string {
+	config := "version: 2\nethernets:\n"
+	for _, l := range linksWhere(links, isCard) {
+		config += fmt.Sprintf("  %s:\n    match: {macaddress: %q}\n", l.Name, l.MAC)
+		if len(links) > 1 { // without netplan, bonds and VLANs find their cards by the real name
+			config += "    set-name: " + l.Name + "\n"
+		}
+		config += addressingYAML(l)
+	}
+	if slices.ContainsFunc(links, isBond) {
+		config += "bonds:\n"
+	}
+	for _, l := range linksWhere(links, isBond) {
+		parameters := "mode: " + l.Bond.Mode + ", mii-monitor-interval: 100"
+		if l.Bond.LACPRate != "" {
+			parameters += ", lacp-rate: " + l.Bond.LACPRate
+		}
+		if l.Bond.Hash != "" {
+			parameters += ", transmit-hash-policy: " + l.Bond.Hash
+		}
+		config += fmt.Sprintf("  %s:\n    interfaces: [%s]\n    macaddress: %q\n    parameters: {%s}\n", l.Name, strings.Join(l.Bond.Cards, ", "), l.MAC, parameters)
+		config += addressingYAML(l)
+	}
+	if slices.ContainsFunc(links, isVLAN) {
+		config += "vlans:\n"
+	}
+	for _, l := range linksWhere(links, isVLAN) {
+		config += fmt.Sprintf("  %s:\n    id: %d\n    link: %s\n", l.Name, l.VLAN.ID, l.VLAN.Parent)
+		config += addressingYAML(l)
+	}
+	return config
+}
+
+// addressingYAML writes the keys that cards, bonds and VLANs have in common.
+func addressingYAML(l wire.Link) (config string) {
+	if l.MTU != 0 {
+		config += fmt.Sprintf("    mtu: %d\n", l.MTU)
+	}
+	if l.DHCP {
+		config += "    dhcp4: true\n"
+	}
+	if l.DHCPMetric != 0 {
+		config += fmt.Sprintf("    dhcp4-overrides: {route-metric: %d}\n", l.DHCPMetric)
+	}
+	if len(l.Addresses) > 0 {
+		config += "    addresses: " + asJSON(l.Addresses) + "\n"
+	}
+	switch routes := routesYAML(l.Routes); len(routes) {
+	case 0:
+	case 1:
+		config += "    routes: [" + routes[0] + "]\n"
+	default:
+		config += "    routes:\n      - " + strings.Join(routes, "\n      - ") + "\n"
+	}
+	if len(l.DNS) > 0 {
+		config += "    nameservers: {addresses: " + asJSON(l.DNS) + "}\n"
+	}
+	return config
+}
+
+// routesYAML puts a route to each on-link gateway first, because only netplan is told of on-link.
+// The other converters of cloud-init fail on a route without via, and 0.0.0.0 means none.
+func routesYAML(routes []wire.LinkRoute) []string {
+	var toGateways, others []string
+	for _, r := range routes {
+		route := fmt.Sprintf("to: %s, via: %q", r.To, r.Via)
+		if r.Metric != 0 {
+			route += fmt.Sprint(", metric: ", r.Metric)
+		}
+		if r.OnLink {
+			route += ", on-link: true"
+		}
+		others = append(others, "{"+route+"}")
+		toGateway := fmt.Sprintf(`{to: %s/32, via: "0.0.0.0", scope: link}`, r.Via)
+		if r.OnLink && !slices.Contains(toGateways, toGateway) {
+			toGateways = append(toGateways, toGateway)
+		}
+	}
+	return append(toGateways, others...)
+}

@@ -1,0 +1,96 @@
+package oldplanner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+)
+
+// cloud-init takes its first-boot data from whichever volume labelled cidata has the last name among the
+// machine's devices. One on another disk would give the new system an old name, address and key. So a plan
+// changes its label, or warns that it does not.
+
+// addOldSeeds moves the disks that hold a seed from those that stay untouched to those that are relabelled.
+func addOldSeeds(p *wire.Plan, m *planning.Machine, img *planning.Image) {
+	if f := img.Facts; f != nil && (f.Config.Ignition() || f.Config == wire.ConfigTalosMetal) {
+		return // it reads no seed
+	}
+	disks, _ := onePath(m.Inventory.Disks)
+	slices.SortStableFunc(disks, bySize)
+	var left []string
+	for _, d := range disks {
+		if slices.ContainsFunc(p.Disks(), func(erased wire.PlanDisk) bool { return erased.DiskID == d.ID() }) {
+			continue
+		}
+		seeds := planning.SeedsOf(d)
+		if len(seeds) == 0 && !hasUnlistedSeed(d.Contents) {
+			if m.OldAgentWaits && isOneSeedlikeVolume(d.Contents) {
+				warn(p, found("may_hold_old_seed", "name", d.Name, "disk", d.ID()))
+			}
+			continue
+		}
+		if why := whySeedStays(d, disks, m); why != nil {
+			warn(p, found("old_seed_stays", "name", d.Name, "disk", d.ID(), "partitions", seedPlaces(seeds), "because", why))
+			left = append(left, d.ID().String())
+			continue
+		}
+		p.Relabel = append(p.Relabel, wire.SeedDisk{PlanDisk: planning.PlanDisk(d), Seeds: seeds})
+		p.Untouched = slices.DeleteFunc(p.Untouched, func(u wire.PlanDisk) bool { return u.DiskID == d.ID() })
+		warn(p, found("old_seed_relabelled", "name", d.Name, "disk", d.ID(), "partitions", seedPlaces(seeds)))
+		if m.Inventory.Firmware.Mode == "bios" && d.Contents.OS != "" {
+			warn(p, found("bios_may_start_old_system", "name", d.Name, "disk", d.ID(), "system_disk", p.Erase.Name))
+		}
+	}
+	for _, drive := range m.Inventory.SeedDrives {
+		warn(p, found("seed_in_drive", "drive", drive))
+		left = append(left, drive)
+	}
+	if !m.OldAgentWaits {
+		p.SeedsLeft = left
+	}
+}
+
+func isOneSeedlikeVolume(c wire.Contents) bool {
+	return len(c.Partitions) == 0 && slices.ContainsFunc(c.Signatures, planning.IsSeedFilesystem)
+}
+
+// hasUnlistedSeed reports whether the contents are the record of an install (see written), which has the
+// image's partitions only.
+func hasUnlistedSeed(c wire.Contents) bool {
+	retired := func(p wire.Partition) bool { return strings.EqualFold(p.FSLabel, "cidata-old") }
+	return c.Marker != nil && c.Marker.Issued == 0 && !slices.ContainsFunc(c.Partitions, retired)
+}
+
+func seedPlaces(seeds []int) string {
+	var places []string
+	for _, number := range seeds {
+		if number > 0 {
+			places = append(places, fmt.Sprint("partition ", number))
+		}
+	}
+	return strings.Join(places, " and ")
+}
+
+// whySeedStays says why the disk's seed is not relabelled and what to do, or nil. all are the machine's disks.
+func whySeedStays(d wire.Disk, all []wire.Disk, m *planning.Machine) *wire.Finding {
+	isTwin := func(other wire.Disk) bool { return other.ID() == d.ID() && other.Name != d.Name }
+	isOwnInstall := d.Contents.Marker != nil && d.Contents.Marker.MachineID == m.ID
+	switch {
+	case planning.Removable(d):
+		return found("seed_disk_removable")
+	case d.ReadOnly:
+		return found("seed_disk_read_only")
+	case planning.Networked(d) && !isOwnInstall:
+		return found("seed_disk_networked")
+	case !d.ID().Known() || slices.ContainsFunc(all, isTwin):
+		return found("seed_disk_has_twin")
+	case d.Contents.Unreadable != "":
+		return found("seed_disk_unreadable")
+	case m.OldAgentWaits:
+		return found("seed_with_old_agent")
+	}
+	return nil
+}

@@ -1,0 +1,150 @@
+package fleet
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/consensus/fleet/oldplanner"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+)
+
+// From LevelPlans on, no node plans while it applies the log. The node that proposes a command tries its rule
+// first, has its own planner answer what the rule asks, and sends the answers along (plan_carried.go). So nodes
+// with different planners keep the same state. This file runs before the log, and can change without a level.
+
+// Planner makes plans. Its errors are refusals.
+type Planner interface {
+	// Check refuses what cannot be installed whatever the machine's disks are.
+	Check(planning.Input) error
+	Make(planning.Input) (wire.Plan, error)
+}
+
+// CurrentPlanner is the planner of this build.
+type CurrentPlanner struct{}
+
+// Check is planner.Check.
+func (CurrentPlanner) Check(in planning.Input) error { return planner.Check(in) }
+
+// Make is planner.Make, except for an agent of the first release, which would hash that plan differently.
+func (CurrentPlanner) Make(in planning.Input) (wire.Plan, error) {
+	if in.Machine.OldAgentWaits && in.Machine.Inventory.Version < 1 {
+		return oldplanner.Make(in, LevelConsent)
+	}
+	return planner.Make(in)
+}
+
+// planner returns what answers the rules, or a reader who asks what a rule would do.
+func (s *State) planner() Planner {
+	switch {
+	case s.asked != nil:
+		return s.asked
+	case s.level < LevelPlans:
+		return releasedPlanner{level: s.level, forReader: true}
+	}
+	return keeper{CurrentPlanner{}, s}
+}
+
+// Prepare returns the command with the plans that its rule needs in this state, made by p. If the state has
+// changed for one of them by the time that the command is applied, it is refused as Stale and nothing changes.
+// Prepare then has to be called again, for a command with a new id.
+func (s *State) Prepare(c Command, p Planner) Command {
+	c.Plans = nil
+	if _, asks := c.Body.(asksForPlans); !asks || s.level < LevelPlans {
+		return c
+	}
+	r := &recorder{planner: keeper{p, s}, answered: map[string]bool{}}
+	trial, logged := *s, asLogged(c)
+	trial.asked = r
+	logged.Body.(asksForPlans).askForPlans(&trial, logged)
+	if len(r.answers) > 0 {
+		c.Plans = &Plans{Answers: r.answers}
+	}
+	return c
+}
+
+// asLogged returns the command as nodes will read it. JSON changes some texts, and with them the digest of an input.
+func asLogged(c Command) Command {
+	raw, err := c.Encode()
+	if err != nil {
+		return c // it cannot be proposed either
+	}
+	logged, err := DecodeCommand(raw)
+	if err != nil {
+		return c
+	}
+	return logged
+}
+
+// recorder notes what a planner answers.
+type recorder struct {
+	planner  Planner
+	answers  []Answer
+	answered map[string]bool
+}
+
+func (r *recorder) Check(in planning.Input) error {
+	err := r.planner.Check(in)
+	if err != nil {
+		r.add(Answer{Input: in.Digest(), OfCheck: true, Refusal: refusalIn(err)})
+	}
+	return err
+}
+
+func (r *recorder) Make(in planning.Input) (wire.Plan, error) {
+	p, err := r.planner.Make(in)
+	if err != nil {
+		r.add(Answer{Input: in.Digest(), Refusal: refusalIn(err)})
+		return p, err
+	}
+	r.add(Answer{Input: in.Digest(), Choice: choiceIn(&p, in)})
+	return p, nil
+}
+
+func (r *recorder) add(a Answer) {
+	if key := fmt.Sprint(a.Input, a.OfCheck); !r.answered[key] {
+		r.answered[key], r.answers = true, append(r.answers, a)
+	}
+}
+
+func refusalIn(err error) *Refusal {
+	refused, ok := errors.AsType[*Error](err)
+	if !ok || refused.Finding == nil {
+		return &Refusal{Code: Conflict, Finding: *finding.New("bad_settings", "error", err)}
+	}
+	return &Refusal{Code: refused.Code, Field: refused.Field, Finding: *refused.Finding}
+}
+
+// choiceIn is the inverse of Choice.plan.
+func choiceIn(p *wire.Plan, in planning.Input) *Choice {
+	disks := in.Machine.Inventory.Disks
+	placeOf := func(planned wire.PlanDisk) int {
+		return slices.IndexFunc(disks, func(d wire.Disk) bool { return d.Name == planned.Name && d.ID() == planned.DiskID })
+	}
+	c := &Choice{SeedsLeft: p.SeedsLeft, Erasure: p.Erasure, Storage: p.Storage, Layout: p.Layout, FirstBoot: p.FirstBoot,
+		FastBoot: p.FastBoot, RestartIfSilent: p.RestartIfSilent, Findings: p.Findings, Notes: p.Notes, Warnings: p.Warnings}
+	for _, d := range p.Disks() {
+		c.Erase = append(c.Erase, ChosenDisk{Place: placeOf(d), Command: d.Command})
+	}
+	for _, d := range p.Relabel {
+		c.Relabel = append(c.Relabel, ChosenDisk{Place: placeOf(d.PlanDisk), Seeds: d.Seeds})
+	}
+	for _, d := range p.Untouched {
+		c.Untouched = append(c.Untouched, placeOf(d))
+	}
+	c.FirstBoot.SSHKeys, c.FirstBoot.UserData = nil, ""
+	if c.FirstBoot.NetworkConfig == in.Settings.NetworkConfig {
+		c.FirstBoot.NetworkConfig = ""
+	}
+	return c
+}
+
+// warnOfDisk warns if the disk in a machine's record stands for none of those that it has reported.
+func (r *EditResult) warnOfDisk(m *Machine) {
+	if !planner.HasDisk(m.Inventory.Disks, m.Disk) {
+		r.warn("no disk of this machine matches %q, so it cannot be installed; it has %s", m.Disk, planner.ListDisks(m.Inventory.Disks))
+	}
+}
