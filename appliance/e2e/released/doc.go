@@ -1,5 +1,5 @@
-// Package released tests that this build works with what the releases 49fb182 and 23ec394 left
-// behind. It has no code of its own.
+// Package released tests that this build works with what the releases 49fb182, 23ec394 and 913f219e
+// left behind. It has no code of its own.
 //
 // testdata/COMMIT.tar.zst was written by that release (see testdata/generate-COMMIT.go.txt) and must
 // not be regenerated with newer code. Its keys belong to no real cluster. It holds:

@@ -31,8 +31,9 @@ type release struct {
 }
 
 var releases = []release{
-	{commit: "49fb182", level: fleet.LevelFirst, machines: 9, keys: 23, lacks: slices.Concat(addedIn23ec394, newer)},
-	{commit: "23ec394", level: fleet.LevelRacks, machines: 24, keys: 27, lacks: slices.Concat(onlyAtLevelFirst, newer)},
+	{commit: "49fb182", level: fleet.LevelFirst, machines: 9, keys: 23, lacks: slices.Concat(addedIn23ec394, addedIn913f219e, newer)},
+	{commit: "23ec394", level: fleet.LevelRacks, machines: 24, keys: 27, lacks: slices.Concat(onlyAtLevelFirst, addedIn913f219e, newer)},
+	{commit: "913f219e", level: fleet.LevelConsent, machines: 39, keys: 29, lacks: slices.Concat(onlyAtLevelFirst, unsetIn913f219e, newer)},
 }
 
 func eachRelease(t *testing.T, test func(*testing.T, release)) {

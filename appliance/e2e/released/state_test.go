@@ -38,8 +38,15 @@ var addedIn23ec394 = []string{
 // onlyAtLevelFirst lists the fields that the rules of later levels do not set.
 var onlyAtLevelFirst = []string{"fleet.Machine.Dismissed"}
 
-// newer lists the fields that no release has, one to a line.
-var newer = []string{
+// unsetIn913f219e lists the fields that 913f219e has, but not in its test data.
+var unsetIn913f219e = []string{
+	"fleet.Machine.Assigned", // level 4 moves these addresses into the records
+	"fleet.SSO.LocalOff",     // it would shut out the local accounts of the test data
+	"wire.DataPart.GUID",     // no rule sets it
+}
+
+// addedIn913f219e lists the fields that 23ec394 did not have and 913f219e has.
+var addedIn913f219e = []string{
 	"fleet.Image.Origin",
 	"fleet.Image.Checksum",
 	"fleet.Webhook.Events",
@@ -92,7 +99,6 @@ var newer = []string{
 	"wire.Plan.SeedsLeft",
 	"wire.Layout.GrowVolumes",
 	"wire.FirstBoot.Values",
-	"fleet.State.olderAudit",
 	"fleet.State.certificates",
 	"fleet.Machine.AgentVersion",
 	"fleet.AuditRecord.Kind",
@@ -158,10 +164,14 @@ var newer = []string{
 	"wire.PlanDisk.Command",
 }
 
+// newer lists the fields that no release has, one to a line.
+var newer = []string{}
+
 // exempt lists the other fields that need no value.
 var exempt = []string{
 	"fleet.State.events", "fleet.packs.packer", // never stored
 	"fleet.Webhook.Missed",     // set after 50,000 changes
+	"fleet.State.olderAudit",   // set after 10,000 records
 	"fleet.doneCommands.floor", // set after 16,384 commands; package fleet tests that it is restored
 }
 
