@@ -4,11 +4,13 @@ package journey
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"sync"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab/sim"
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 	"github.com/lpmos/lpmos/ui/api"
@@ -19,20 +21,74 @@ import (
 type restarted struct {
 	*site
 	mac     string
-	ordered int // installs
+	ordered int // installs and erases
+	test    selfTest
+}
+
+// selfTest is a machine whose firmware can be kept from booting, so that an approval in advance has to wait.
+type selfTest struct {
+	bmcsim.Host
+
+	mu               sync.Mutex
+	held             bool
+	testing, netboot bool
+}
+
+func (t *selfTest) IsOn() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.testing || t.Host.IsOn()
+}
+
+func (t *selfTest) PowerOn(netboot bool) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.held {
+		return t.Host.PowerOn(netboot)
+	}
+	t.testing, t.netboot = true, netboot
+	return nil
+}
+
+func (t *selfTest) PowerOff() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.testing = false
+	return t.Host.PowerOff()
+}
+
+func (t *selfTest) PressButton() error { return t.PowerOff() }
+
+func (t *selfTest) hold() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.held = true
+}
+
+func (t *selfTest) release() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	boots := t.testing
+	t.held, t.testing = false, false
+	if !boots {
+		return nil
+	}
+	return t.Host.PowerOn(t.netboot)
 }
 
 // newRestarted returns once the machine waits in the agent and the cluster knows its BMC.
-func (s *site) newRestarted() *restarted {
+func (s *site) newRestarted(number int) *restarted {
 	s.Helper()
 	listener, err := net.Listen("tcp", "10.0.0.250:0")
 	s.must(err)
 	var running sync.WaitGroup
 	s.Cleanup(running.Wait)
 	macs := make(chan string, 1)
-	o := sim.Options{Device: "eth0", Dir: s.hosts[0].root + "/disks", First: 1000, Machines: 1, Short: 64 << 10, Quick: true, Say: s.say,
+	m := &restarted{site: s}
+	o := sim.Options{Device: "eth0", Dir: s.hosts[0].root + "/disks", First: 1000 + number, Machines: 1, Short: 64 << 10, Quick: true, Say: s.say,
 		AddBMC: func(ctx context.Context, _ int, _, mac string, config bmcsim.Config) error {
 			config.User, config.Password = "root", loopbackPassword
+			m.test.Host, config.Host = config.Host, &m.test
 			running.Go(func() { _ = bmcsim.New(config).ServeRedfish(ctx, listener) }) // until the test ends
 			macs <- mac
 			return nil
@@ -43,7 +99,7 @@ func (s *site) newRestarted() *restarted {
 			s.Errorf("the machine with a BMC: %v", err)
 		}
 	})
-	m := &restarted{site: s, mac: <-macs}
+	m.mac = <-macs
 	first := s.hosts[0]
 	s.await("the machine with a BMC has reported", func(ctx context.Context) error {
 		_, err := first.Plan(ctx, api.TaskRequest{TargetMAC: m.mac, OSType: "tiny"})
@@ -64,19 +120,47 @@ func (m *restarted) install(h *host) {
 	m.ordered++
 }
 
-// awaitInstalls waits until every node knows that each install has come up.
-func (m *restarted) awaitInstalls() {
+// erase approves an erase at a host, and does not wait for it.
+func (m *restarted) erase(h *host) {
+	m.Helper()
+	h.run("lpmos machine erase " + m.mac + " --method quick --restart --confirm 1")
+	m.ordered++
+}
+
+// approveInAdvance has a host approve work for the running system, and keeps the machine in its firmware
+// until finish is called. Nobody approves again, so the work ends only if the approval has lasted.
+func (m *restarted) approveInAdvance(h *host, work func(*host)) (finish func()) {
+	m.Helper()
+	m.test.hold()
+	work(h)
+	m.await("the approval waits in advance", func(ctx context.Context) error {
+		all, err := h.Tasks(ctx, client.TaskFilter{})
+		waits := func(t api.Task) bool { return t.TargetMAC == m.mac && t.InAdvance && t.Status == wire.StatusApproved }
+		if err == nil && !slices.ContainsFunc(all, waits) {
+			return errors.New("no such task is listed")
+		}
+		return err
+	})
+	return func() {
+		m.Helper()
+		m.must(m.test.release())
+		m.awaitTasks()
+	}
+}
+
+// awaitTasks waits until every node knows that each erase has ended, and that each install has come up.
+func (m *restarted) awaitTasks() {
 	m.Helper()
 	for _, h := range m.hosts {
-		m.await(h.name+" has every install with a restart", func(ctx context.Context) error {
+		m.await(h.name+" has every task with a restart", func(ctx context.Context) error {
 			all, err := h.Tasks(ctx, client.TaskFilter{})
 			if err != nil {
 				return err
 			}
 			own := slices.DeleteFunc(all, func(t api.Task) bool { return t.TargetMAC != m.mac })
 			for _, t := range own {
-				if t.CameUp == nil {
-					return fmt.Errorf("task %s is %s and has not come up: %v", t.ID, t.Status, t.Logs)
+				if t.Status != wire.StatusCompleted || (t.Erase == "" && t.CameUp == nil) {
+					return fmt.Errorf("task %s is %s, or has not come up: %v", t.ID, t.Status, t.Logs)
 				}
 			}
 			if len(own) != m.ordered {
@@ -85,5 +169,5 @@ func (m *restarted) awaitInstalls() {
 			return nil
 		})
 	}
-	m.say("all nodes have %d installs with a restart", m.ordered)
+	m.say("all nodes have %d tasks with a restart", m.ordered)
 }

@@ -21,7 +21,7 @@ import (
 )
 
 // releases are the commits whose nodes run in one cluster with this build's.
-var releases = []string{"49fb182", "23ec394"}
+var releases = []string{"49fb182", "23ec394", "913f219e"}
 
 // A cluster of each release is upgraded node by node, under writes and installs. On the way one
 // node is killed and one goes back. LPMOS_UPGRADES is the number of rounds; LPMOS_SEED repeats the
@@ -84,7 +84,13 @@ func upgradeOnce(t *testing.T, release, old string) {
 	l := newSite(t, old).startLoad()
 	var withBMC *restarted
 	if release != "49fb182" { // which has no power control
-		withBMC = l.newRestarted()
+		withBMC = l.newRestarted(0)
+	}
+	var reinstalled, erased *restarted
+	if release != "49fb182" && release != "23ec394" { // which cannot erase
+		reinstalled, erased = l.newRestarted(1), l.newRestarted(2)
+		reinstalled.install(l.hosts[0])
+		reinstalled.awaitTasks()
 	}
 	order := random.Perm(3)
 	back, current := order[random.IntN(2)], thisBuild(t)
@@ -96,8 +102,14 @@ func upgradeOnce(t *testing.T, release, old string) {
 	last := len(steps) - 1
 	killAfter := random.IntN(last)
 	var finishInstall func()
+	var inAdvance []func()
 	for i, step := range steps {
 		h := l.hosts[step.host]
+		if erased != nil {
+			erased.install(h)
+			erased.awaitTasks()
+			inAdvance = []func(){reinstalled.approveInAdvance(h, reinstalled.install), erased.approveInAdvance(h, erased.erase)}
+		}
 		l.say("%s changes to %s", h.name, filepath.Base(step.binary))
 		l.interrupt(h, syscall.SIGTERM, 1)
 		if i == last {
@@ -111,7 +123,12 @@ func upgradeOnce(t *testing.T, release, old string) {
 		l.whole()
 		l.flows()
 		if withBMC != nil {
-			withBMC.awaitInstalls()
+			withBMC.awaitTasks()
+		}
+		if i < last { // the last ones wait for the new rules
+			for _, finish := range inAdvance {
+				finish()
+			}
 		}
 		h.lead() // so that each build forwards writes to the other
 		l.flows()
@@ -139,6 +156,9 @@ func upgradeOnce(t *testing.T, release, old string) {
 		return err
 	})
 	finishInstall()
+	for _, finish := range inAdvance {
+		finish()
+	}
 	l.hosts[back].tryNewFeatures()
 	l.verify()
 }
