@@ -15,7 +15,7 @@ import (
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	t.Parallel()
 	var text []byte
-	for _, release := range []string{"49fb182", "23ec394"} {
+	for _, release := range []string{"49fb182", "23ec394", "913f219e"} {
 		commands, err := os.ReadFile("../../appliance/e2e/released/testdata/" + release + "-commands.txt")
 		if err != nil {
 			t.Fatal(err)
