@@ -22,20 +22,30 @@ import (
 // The folders are named one by one, because static/test stays out.
 //
 //go:embed static/*.html static/*.js static/*.css static/*.svg
-//go:embed static/filter
+//go:embed static/access
 //go:embed static/audit
+//go:embed static/batch
+//go:embed static/bmc
+//go:embed static/client
 //go:embed static/cluster
+//go:embed static/console
+//go:embed static/erase
+//go:embed static/filter
 //go:embed static/hostlist
 //go:embed static/images
-//go:embed static/network
-//go:embed static/presets
+//go:embed static/install
 //go:embed static/lib
-//go:embed static/settings
-//go:embed static/machine
-//go:embed static/review
-//go:embed static/manual
-//go:embed static/overview
 //go:embed static/list
+//go:embed static/machine
+//go:embed static/manual
+//go:embed static/network
+//go:embed static/overview
+//go:embed static/power
+//go:embed static/presets
+//go:embed static/rack
+//go:embed static/review
+//go:embed static/settings
+//go:embed static/shell
 var embedded embed.FS
 
 // Static returns the embedded dashboard.

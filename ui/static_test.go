@@ -39,7 +39,7 @@ func TestFirstLoadIsSmall(t *testing.T) {
 		total += n
 	}
 	t.Logf("%6d bytes in %d requests", total, len(loaded))
-	for _, must := range []string{"/", "/main.js", "/style.css", "/feed.js"} {
+	for _, must := range []string{"/", "/main.js", "/style.css", "/client/feed.js"} {
 		if loaded[must] == 0 {
 			t.Errorf("the walk has not met %s, so it does not see what a browser loads", must)
 		}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -219,22 +220,17 @@ func TestEmbeddedPageIsWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	names := regexp.MustCompile(`(?:src|href)="([^"#:]+)"`).FindAllStringSubmatch(string(page), -1)
-	modules, err := fs.Glob(files, "*.js")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range modules {
-		text, err := fs.ReadFile(files, m)
-		if err != nil {
-			t.Fatal(err)
+	relative := regexp.MustCompile(`(?:from|import|import\()\s*'(\.\.?/[^']+)'`)
+	for module, text := range scripts(t) {
+		for _, found := range relative.FindAllStringSubmatch(text, -1) {
+			names = append(names, []string{found[0], path.Join(path.Dir(module), found[1])})
 		}
-		names = append(names, regexp.MustCompile(`(?:from|import|import\()\s*'(\./[^']+)'`).FindAllStringSubmatch(string(text), -1)...)
 	}
 	if len(names) < 2 {
 		t.Fatalf("the page names %d files", len(names))
 	}
 	for _, n := range names {
-		name := strings.TrimPrefix(strings.TrimPrefix(n[1], "./"), "/")
+		name := strings.TrimPrefix(n[1], "/")
 		if name == "" || strings.HasPrefix(name, "manual/") {
 			continue
 		}

@@ -37,7 +37,7 @@ const metrics = async () => Object.fromEntries((await cdp.send('Performance.getM
 
 // Captures the page's store on its next frame, without changing the page.
 await page.evaluate(async () => {
-  const { Store } = await import('/feed.js');
+  const { Store } = await import('/client/feed.js');
   const take = Store.prototype.take;
   window.seen = { frames: 0, values: 0, store: null };
   Store.prototype.take = function (f) {

@@ -42,7 +42,7 @@ try {
   await page.goto(new URL(`/#/console/${id}`, url).href);
   await page.getByText('Connected to the serial console').waitFor();
   await page.click('.output');
-  await page.evaluate(async (m) => (await import('/api.js')).call('POST', `/machines/${m}/power`, { action: 'on' }), id);
+  await page.evaluate(async (m) => (await import('/client/api.js')).call('POST', `/machines/${m}/power`, { action: 'on' }), id);
   await menus[firmware]();
 } finally {
   console.log(await page.innerText('main'));

@@ -1,18 +1,18 @@
 // Wires the page: the socket to the store, and the store to what is on the screen.
 // Dialogs and pages are fetched when first used.
 
-import { Socket, Store } from './feed.js';
-import { Header } from './header.js';
-import { listenForKeys } from './keys.js';
-import { List } from './list.js';
-import { announceNews } from './news.js';
+import { Socket, Store } from './client/feed.js';
+import { Header } from './shell/header.js';
+import { listenForKeys } from './shell/keys.js';
+import { List } from './list/list.js';
+import { announceNews } from './shell/news.js';
 import { Router } from './router.js';
-import { text } from './text.js';
+import { text } from './lib/text.js';
 
 const ranks = ['viewer', 'operator', 'admin'];
 
 /** Actions that need more than a plain question. @type {Record<string, string>} */
-const dialogOf = { retry: 'batch_actions', scan: 'batch_actions', install: 'install', approve: 'install', create: 'install', erase: 'erase', boot: 'boot', resolve: 'identity', settle: 'identity' };
+const dialogOf = { retry: 'batch/actions', scan: 'batch/actions', install: 'install/install', approve: 'install/install', create: 'install/install', erase: 'erase/erase', boot: 'machine/boot', resolve: 'machine/identity', settle: 'machine/identity' };
 
 /** What pages and dialogs may use. */
 export class App {
@@ -63,9 +63,9 @@ export class App {
     return this.cutOff ? text.noMajority : '';
   };
 
-  /** Every change opens a dialog that says what will happen. @param {string} action @param {import('./row.js').Row|null} row */
+  /** Every change opens a dialog that says what will happen. @param {string} action @param {import('./list/row.js').Row|null} row */
   act = (action, row) => {
-    const module = action === 'approve' && row?.task.erase ? 'erase' : dialogOf[action] ?? 'dialogs';
+    const module = action === 'approve' && row?.task.erase ? 'erase/erase' : dialogOf[action] ?? 'lib/dialogs';
     if (action === 'console') this.go(`#/console/${row?.machine.id}`);
     else if (!this.why()) this.dialog(module, (m) => m.open(this, action, row));
   };
@@ -108,7 +108,7 @@ listenForKeys(app);
 announceNews(app);
 
 /** Firefox closes the socket of a page that is being left, and then loads nothing more. */
-const signInForm = () => import('./signin.js').catch(() => null);
+const signInForm = () => import('./access/signin.js').catch(() => null);
 
 /** Replaces the page with the sign-in form. @param {string} says */
 async function signedOut(says) {
@@ -131,12 +131,12 @@ async function begin() {
   const code = /^#login=(.+)$/.exec(location.hash)?.[1];
   if (code) {
     history.replaceState(null, '', location.pathname);
-    const { redeem } = await import('./signin.js');
+    const { redeem } = await import('./access/signin.js');
     if (!await redeem(decodeURIComponent(code))) return;
   }
   const [, step, value] = /^#(sso|terminal)=(.*)$/.exec(location.hash) ?? [];
   if (step) {
-    const sso = await import('./signin_sso.js');
+    const sso = await import('./access/signin_sso.js');
     if (!await (step === 'sso' ? sso.finish(value) : sso.forTerminal(value))) return;
   }
   app.socket.connect();

@@ -1,25 +1,25 @@
 // Addresses: #/ is the list, with its filter, order, grouping and view; #/PLACE/ID is a page, and
 // #/PLACE/ID/TAB one of its tabs.
 
-import { $ } from './columns.js';
+import { $ } from './list/columns.js';
 
 /** For each place: its module, its entry in the navigation, and its title unless the page has one. */
 const places = new Map([
   ['overview', ['overview/overview', 'overview', 'Overview']],
-  ['m', ['machine', 'fleet', 'Machine']],
-  ['t', ['machine', 'fleet', 'Task']],
-  ['console', ['console', 'fleet', 'Console']],
-  ['b', ['batch', 'fleet', 'Batch']],
-  ['images', ['images', 'images', 'Images']],
-  ['presets', ['presets', 'presets', 'Presets']],
-  ['network', ['network', 'network', 'Network']],
-  ['w', ['unknown', 'network', 'Unknown machine']],
-  ['c', ['cluster', 'c', 'Cluster']],
-  ['doctor', ['doctor', 'c', 'Checks']],
-  ['a', ['audit', 'a', 'Audit']],
-  ['certificates', ['erase_certificates', 'a', 'Certificates']],
+  ['m', ['machine/machine', 'fleet', 'Machine']],
+  ['t', ['machine/machine', 'fleet', 'Task']],
+  ['console', ['console/console', 'fleet', 'Console']],
+  ['b', ['batch/batch', 'fleet', 'Batch']],
+  ['images', ['images/images', 'images', 'Images']],
+  ['presets', ['presets/presets', 'presets', 'Presets']],
+  ['network', ['network/network', 'network', 'Network']],
+  ['w', ['network/unknown', 'network', 'Unknown machine']],
+  ['c', ['cluster/cluster', 'c', 'Cluster']],
+  ['doctor', ['cluster/doctor', 'c', 'Checks']],
+  ['a', ['audit/audit', 'a', 'Audit']],
+  ['certificates', ['erase/certificates', 'a', 'Certificates']],
   ['settings', ['settings/settings', 'settings', 'Settings']],
-  ['u', ['access', '', 'Access']],
+  ['u', ['access/access', '', 'Access']],
 ]);
 
 export class Router {

@@ -1,7 +1,7 @@
 // The top that the audit shares with the certificates of erases.
 
 import { pageHead, tabs } from '../lib/page.js';
-import { styles } from '../styles.js';
+import { styles } from '../lib/styles.js';
 
 await styles('audit/audit.css');
 

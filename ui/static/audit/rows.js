@@ -1,7 +1,7 @@
 // The rows of the audit's table, and which entries share one. A row says when, who, what and which machine.
 
-import { h } from '../html.js';
-import { plural, stamp } from '../text.js';
+import { h } from '../lib/html.js';
+import { plural, stamp } from '../lib/text.js';
 
 /**
  * @typedef {{seq: number, at: string, what: string, kind?: string, by?: string, from?: string, machine?: string, task?: string, batch?: string}} Entry

@@ -2,7 +2,7 @@
 
 import { manual } from '../lib/manual.js';
 import { pageHead, tabs } from '../lib/page.js';
-import { styles } from '../styles.js';
+import { styles } from '../lib/styles.js';
 
 await styles('cluster/cluster.css');
 

@@ -1,11 +1,11 @@
 // The dialog that shows the command for one more node.
 
-import { api } from '../api.js';
-import { errorNote, show } from '../dialogs.js';
-import { h } from '../html.js';
+import { api } from '../client/api.js';
+import { errorNote, show } from '../lib/dialogs.js';
+import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
-import { stamp } from '../text.js';
+import { stamp } from '../lib/text.js';
 
 /** @typedef {{token: string, address: string, expires_at: string}} Token */
 

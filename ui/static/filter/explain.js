@@ -1,10 +1,10 @@
 // Says why a filter matches no machine, in the words of ui/filter/explain.go. It is loaded when that happens.
 
-import { fields, hardwareFields, none, oneSlip, parse, quantities, wordsOf } from '../filter.js';
+import { fields, hardwareFields, none, oneSlip, parse, quantities, wordsOf } from './filter.js';
 
 /** @typedef {{machine: any, task: any}} Row */
-/** @typedef {import('../filter.js').Hardware} Hardware */
-/** @typedef {import('../filter.js').Scale} Scale */
+/** @typedef {import('./filter.js').Hardware} Hardware */
+/** @typedef {import('./filter.js').Scale} Scale */
 
 const mostListed = 8;
 const longestValue = 40;

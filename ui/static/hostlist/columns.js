@@ -1,6 +1,6 @@
 // The columns of a host list, each with one of its values and a choice of what it holds.
 
-import { h } from '../html.js';
+import { h } from '../lib/html.js';
 
 /** @typedef {{name: string, field?: string, example?: string, secret?: boolean}} Column */
 

@@ -1,9 +1,9 @@
 // What an import would do, for a list of any length: counts that narrow the table, a search, and a page of rows at a time.
 
-import { textInput } from '../fields.js';
-import { h } from '../html.js';
+import { textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
 import { linked } from '../lib/manual.js';
-import { plural } from '../text.js';
+import { plural } from '../lib/text.js';
 import { hostTable, results } from './table.js';
 
 /** @typedef {import('./table.js').HostRow} HostRow */

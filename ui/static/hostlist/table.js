@@ -1,6 +1,6 @@
 // The hosts of a list as a table: a row for each host, a column for each field or label.
 
-import { h } from '../html.js';
+import { h } from '../lib/html.js';
 import { linked } from '../lib/manual.js';
 
 /**

@@ -1,12 +1,12 @@
 // What can be done with an image.
 
-import { api } from '../api.js';
-import { ask } from '../dialogs.js';
+import { api } from '../client/api.js';
+import { ask } from '../lib/dialogs.js';
 import { quote } from '../lib/command.js';
 import { showHowTo } from '../lib/howto.js';
 import { manual } from '../lib/manual.js';
 import { rule } from '../lib/menu.js';
-import { imageUsers } from '../settings_users.js';
+import { imageUsers } from '../install/settings_users.js';
 import { open as addImage } from './import.js';
 
 /** The items of its menu. @param {any} app @param {any} image */

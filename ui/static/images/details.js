@@ -1,13 +1,13 @@
 // One image: what is on it, where it came from, and where its copies are.
 
-import { h } from '../html.js';
+import { h } from '../lib/html.js';
 import { command } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
 import { menu } from '../lib/menu.js';
 import { card, empty, pageHead } from '../lib/page.js';
 import { redraw } from '../lib/redraw.js';
-import { facts, mono, wideTable } from '../sheet.js';
-import { bytes, stamp } from '../text.js';
+import { facts, mono, wideTable } from '../lib/sheet.js';
+import { bytes, stamp } from '../lib/text.js';
 import { imageItems } from './actions.js';
 import { holds } from './progress.js';
 import { copyOn, firmware, isFresh, noCopyNote, systemName } from './words.js';

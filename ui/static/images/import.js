@@ -1,14 +1,14 @@
 // The dialog that adds an image: a file from this computer, or a URL that the node downloads.
 // An import goes on when the dialog is closed, and the Images page then shows it.
 
-import { api, Refused } from '../api.js';
-import { show } from '../dialogs.js';
-import { field, showError, textInput } from '../fields.js';
-import { h } from '../html.js';
-import { imageName } from '../imagename.js';
+import { api, Refused } from '../client/api.js';
+import { show } from '../lib/dialogs.js';
+import { field, showError, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { imageName } from './name.js';
 import { manual } from '../lib/manual.js';
-import { styles } from '../styles.js';
-import { bytes } from '../text.js';
+import { styles } from '../lib/styles.js';
+import { bytes } from '../lib/text.js';
 import { Progress } from './progress.js';
 
 await styles('images/images.css');

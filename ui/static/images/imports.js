@@ -1,6 +1,6 @@
 // The imports that are under way on this node or have failed, whoever started them.
 
-import { h } from '../html.js';
+import { h } from '../lib/html.js';
 import { linked } from '../lib/manual.js';
 import { uploads } from './import.js';
 import { Progress } from './progress.js';

@@ -1,7 +1,7 @@
 // How far the import or the copying of an image is: a bar, and the same in words.
 
-import { h, state } from '../html.js';
-import { bytes, text } from '../text.js';
+import { h, state } from '../lib/html.js';
+import { bytes, text } from '../lib/text.js';
 
 export class Progress {
   /** @param {string} label for screen readers */

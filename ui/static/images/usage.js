@@ -1,9 +1,9 @@
 // What uses each image. It is counted from what the page knows, so it follows every install.
 
-import { api } from '../api.js';
-import { follow } from '../follow.js';
-import { h } from '../html.js';
-import { plural } from '../text.js';
+import { api } from '../client/api.js';
+import { follow } from '../client/follow.js';
+import { h } from '../lib/html.js';
+import { plural } from '../lib/text.js';
 
 /** @typedef {{machines: number, installs: number, presets: string[]}} Use */
 

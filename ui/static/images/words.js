@@ -1,7 +1,7 @@
 // What the pages say about an image.
 
-import { h } from '../html.js';
-import { text, when } from '../text.js';
+import { h } from '../lib/html.js';
+import { text, when } from '../lib/text.js';
 
 /** @param {any} image */
 export function systemName(image) {

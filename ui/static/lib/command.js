@@ -1,6 +1,6 @@
 // A command that is run elsewhere, with a button that copies it.
 
-import { h } from '../html.js';
+import { h } from './html.js';
 
 /** One word for a POSIX shell, whatever it holds. @param {string} word @returns {string} */
 export function quote(word) {

@@ -1,7 +1,7 @@
 // A dialog for what has to be done on a command line.
 
-import { show } from '../dialogs.js';
-import { h } from '../html.js';
+import { show } from './dialogs.js';
+import { h } from './html.js';
 import { command } from './command.js';
 
 /** @param {string} title @param {[any, string?][]} steps what to do or know, and the command for it */

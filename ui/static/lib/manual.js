@@ -1,6 +1,6 @@
 // Links into the manual, which the node serves. They open in one tab of their own, so that a dialog stays as it is.
 
-import { h } from '../html.js';
+import { h } from './html.js';
 
 /** @param {string} target a page of docs/ without ".md", and perhaps an anchor: "network#relays" @returns {HTMLAnchorElement} */
 export function manual(target, words = 'Read more') {

@@ -1,6 +1,6 @@
 // A button that opens a list of actions. The browser's popover closes it on Escape and on a click elsewhere.
 
-import { h } from '../html.js';
+import { h } from './html.js';
 
 /**
  * @typedef {object} Item

@@ -1,6 +1,6 @@
 // What pages are made of: a head with the one main action, tabs, cards, and the words for an empty place.
 
-import { h } from '../html.js';
+import { h } from './html.js';
 
 /**
  * @typedef {object} Head

@@ -1,6 +1,6 @@
 // Draws a section anew when its data changes, without taking the focus from the user.
 
-import { keep } from '../html.js';
+import { keep } from './html.js';
 
 /** What tells a control from the others of its section. @param {Element} el */
 const identity = (el) => `${el.tagName} ${el.getAttribute('aria-label') ?? el.getAttribute('href') ?? el.textContent}`;

@@ -1,10 +1,10 @@
 // Lets the user choose the table's columns. The choice is kept in the browser.
 
-import { allColumns } from '../columns.js';
-import { h } from '../html.js';
+import { allColumns } from './columns.js';
+import { h } from '../lib/html.js';
 import { choice } from './popover.js';
 
-/** @param {import('../list.js').List} list @returns {HTMLElement} */
+/** @param {import('./list.js').List} list @returns {HTMLElement} */
 export function columnChooser({ table, tally }) {
   const offered = allColumns([...tally.labels].sort()).filter((c) => !c.always);
   const says = h('p.soft');
@@ -27,7 +27,7 @@ export function columnChooser({ table, tally }) {
   };
   /** @param {string} id */
   const toggle = (id) => choose(shown().includes(id) ? shown().filter((other) => other !== id) : [...shown(), id]);
-  /** @param {string} title @param {import('../columns.js').Column[]} columns */
+  /** @param {string} title @param {import('./columns.js').Column[]} columns */
   const group = (title, columns) => h('fieldset', null, h('legend', null, title),
     columns.map((c) => choice({ value: c.id, onchange: () => toggle(c.id) }, h('span', null, c.title))),
     columns.length === 0 && h('p.soft', null, 'Each label that machines have can be a column.'));

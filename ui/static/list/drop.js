@@ -1,6 +1,6 @@
 // Takes a file that is chosen for the import, or dropped on any page.
 
-import { $ } from '../columns.js';
+import { $ } from './columns.js';
 
 /** @param {import('../main.js').App} app */
 export function acceptFiles(app) {

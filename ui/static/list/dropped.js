@@ -1,7 +1,7 @@
 // Opens the import that fits a file.
 
-import { show } from '../dialogs.js';
-import { h } from '../html.js';
+import { show } from '../lib/dialogs.js';
+import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
 import { kindOf } from './file_kind.js';
@@ -17,7 +17,7 @@ export async function open(app, files) {
     app.header.warn(problem);
     return;
   }
-  if (kind === 'list') app.dialog('hostlist', (m) => m.open(app, file));
+  if (kind === 'list') app.dialog('hostlist/hostlist', (m) => m.open(app, file));
   if (kind === 'image') app.dialog('images/import', (m) => m.importFile(app, file));
   if (kind === 'iso') explainISO(file);
 }

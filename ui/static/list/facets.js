@@ -1,10 +1,10 @@
 // What the filter menu offers, and how a tick changes the filter's text. No DOM.
 
-import { filterValue, natural } from '../columns.js';
-import { parse } from '../filter.js';
-import { phases } from '../row.js';
+import { filterValue, natural } from './columns.js';
+import { parse } from '../filter/filter.js';
+import { phases } from './row.js';
 
-/** @typedef {import('../row.js').Row} Row */
+/** @typedef {import('./row.js').Row} Row */
 /**
  * @typedef {object} Facet
  * @property {string} title

@@ -1,6 +1,6 @@
 // The filter menu. It keeps nothing itself: each tick is written into the search box, which teaches the language.
 
-import { h } from '../html.js';
+import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { choices, fieldFacets, labelFacet, ticked, toggled } from './facets.js';
 import { choice } from './popover.js';

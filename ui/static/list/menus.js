@@ -1,6 +1,6 @@
 // The menus of the page of machines. They are loaded when the first of them is opened.
 
-import { $ } from '../columns.js';
+import { $ } from './columns.js';
 import { opens, rule } from '../lib/menu.js';
 import { columnChooser } from './column_chooser.js';
 import { filterMenu } from './filter_menu.js';
@@ -25,13 +25,13 @@ function moreItems(app) {
   return [
     { act: 'import', label: 'Import a host list…', hint: 'From a spreadsheet, CSV, YAML or a DHCP server', why, run: () => $('import').click() },
     { act: 'add', label: 'Add one machine…', hint: 'By its MAC address or serial number', why, run: () => $('add').click() },
-    { act: 'discover', label: 'Discover BMCs…', hint: 'Find machines by searching a network for their BMCs', why: app.why('admin'), run: () => app.dialog('bmc_discovery', (m) => m.discoverBMCs('')) },
+    { act: 'discover', label: 'Discover BMCs…', hint: 'Find machines by searching a network for their BMCs', why: app.why('admin'), run: () => app.dialog('bmc/discovery', (m) => m.discoverBMCs('')) },
     rule,
-    { act: 'export', label: 'Export…', hint: 'Save the listed machines as CSV, YAML or an inventory', why: empty ? 'No machine is listed.' : '', run: () => app.dialog('list_export', (m) => m.open(app)) },
+    { act: 'export', label: 'Export…', hint: 'Save the listed machines as CSV, YAML or an inventory', why: empty ? 'No machine is listed.' : '', run: () => app.dialog('list/export', (m) => m.open(app)) },
   ];
 }
 
-/** @param {import('../list.js').List} list @returns {import('../lib/menu.js').Items} */
+/** @param {import('./list.js').List} list @returns {import('../lib/menu.js').Items} */
 function groupItems(list) {
   const by = (/** @type {string} */ group) => () => list.change({ group, sort: '' });
   const labels = [...list.tally.labels].sort();

@@ -1,9 +1,9 @@
 // A panel under a button. Unlike a menu it stays open while its boxes are ticked.
 
-import { $ } from '../columns.js';
-import { h } from '../html.js';
+import { $ } from './columns.js';
+import { h } from '../lib/html.js';
 import { place } from '../lib/menu.js';
-import { styles } from '../styles.js';
+import { styles } from '../lib/styles.js';
 
 await styles('list/parts.css');
 

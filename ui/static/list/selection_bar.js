@@ -1,9 +1,9 @@
 // The bar of actions for the machines that are ticked. It says how many of them the filter leaves out.
 
-import { $, setText } from '../columns.js';
-import { h } from '../html.js';
+import { $, setText } from './columns.js';
+import { h } from '../lib/html.js';
 import { menu, rule } from '../lib/menu.js';
-import { styles } from '../styles.js';
+import { styles } from '../lib/styles.js';
 
 await styles('list/parts.css');
 
@@ -36,11 +36,11 @@ const actions = [
 
 /** Opens the dialog of an action. @param {App} app @param {string} action @param {string[]} machines their ids */
 export function run(app, action, machines) {
-  if (action === 'install' || action === 'erase') app.dialog('batch_review', (m) => m.open(app, { machines, erase: action === 'erase' }));
-  else if (action === 'check') app.dialog('check', (m) => m.open(app, machines));
+  if (action === 'install' || action === 'erase') app.dialog('batch/review', (m) => m.open(app, { machines, erase: action === 'erase' }));
+  else if (action === 'check') app.dialog('machine/check', (m) => m.open(app, machines));
   else if (action === 'out_of_service') app.dialog('list/service', (m) => m.takeOut(app, machines));
   else if (action === 'in_service') app.dialog('list/service', (m) => m.putBack(app, machines));
-  else app.dialog('batch_actions', (m) => m.run(app, action, machines));
+  else app.dialog('batch/actions', (m) => m.run(app, action, machines));
 }
 
 export class SelectionBar {

@@ -1,10 +1,10 @@
 // Takes the selected machines out of service, or puts them back.
 
-import { api, Refused } from '../api.js';
-import { machines, showRefusals, someOf } from '../batch_actions.js';
-import { ask } from '../dialogs.js';
-import { field, textInput } from '../fields.js';
-import { h } from '../html.js';
+import { api, Refused } from '../client/api.js';
+import { machines, showRefusals, someOf } from '../batch/actions.js';
+import { ask } from '../lib/dialogs.js';
+import { field, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
 
 /** @typedef {import('../main.js').App} App */
 

@@ -1,9 +1,9 @@
 // Which columns the table shows, and how wide. Each gets what the fleet's longest value needs.
 
-import { allColumns, flagsOf } from '../columns.js';
-import { Row } from '../row.js';
+import { allColumns, flagsOf } from './columns.js';
+import { Row } from './row.js';
 
-/** @typedef {import('../columns.js').Column} Column */
+/** @typedef {import('./columns.js').Column} Column */
 
 // In pixels: between two columns, around all of them, for the arrow of a sorted one, and where a value wraps.
 const gap = 16, frame = 34, arrow = 14, widest = 520;

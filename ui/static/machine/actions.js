@@ -1,13 +1,13 @@
 // What can be done to a machine from its page: one main button, the Power menu and a menu for the rest.
 // The node says which actions are possible.
 
-import { api } from '../api.js';
-import { confirmAddress, editBMC, removeBMC, trustCertificate, trustIdentity } from '../bmc.js';
-import { askForAccount, createAccount } from '../bmc_account.js';
-import { errorNote, show } from '../dialogs.js';
-import { h, keep } from '../html.js';
+import { api } from '../client/api.js';
+import { confirmAddress, editBMC, removeBMC, trustCertificate, trustIdentity } from '../bmc/bmc.js';
+import { askForAccount, createAccount } from '../bmc/account.js';
+import { errorNote, show } from '../lib/dialogs.js';
+import { h, keep } from '../lib/html.js';
 import { menu, rule } from '../lib/menu.js';
-import { askToSwitch } from '../machine_power.js';
+import { askToSwitch } from './power.js';
 
 /** @typedef {import('../lib/menu.js').Item} Item */
 
@@ -51,7 +51,7 @@ export class Actions {
   #more = menu('More', () => this.#items(moreMenu.filter((name) => name !== this.#mainName)), { name: 'More actions' });
   buttons = [this.#main, this.#power, this.#more];
 
-  /** @param {import('../machine.js').Page} page */
+  /** @param {import('./machine.js').Page} page */
   constructor(page) {
     this.page = page;
     this.app = page.app;
@@ -111,11 +111,11 @@ export class Actions {
     const { app } = this, { row, full } = this.page, { machine } = row;
     switch (name) {
       case 'edit':
-        return { label: 'Edit…', hint: 'Name, labels, note and addresses', run: () => app.dialog('record', (/** @type {any} */ m) => m.open(app, machine)) };
+        return { label: 'Edit…', hint: 'Name, labels, note and addresses', run: () => app.dialog('machine/record', (/** @type {any} */ m) => m.open(app, machine)) };
       case 'reinstall':
         return row.actions.includes('install') && Boolean(full?.installed_with || full?.preset) && {
           label: 'Reinstall…', hint: 'With its earlier settings, or its own preset',
-          run: () => app.dialog('batch_review', (/** @type {any} */ m) => m.open(app, { machines: [machine.id], reinstall: true })),
+          run: () => app.dialog('batch/review', (/** @type {any} */ m) => m.open(app, { machines: [machine.id], reinstall: true })),
         };
       case 'service':
         if (machine.out_of_service) return { label: 'Put back in service…', hint: 'Allow installs again', run: () => app.dialog('list/service', (/** @type {any} */ m) => m.putBack(app, [machine.id])) };
@@ -145,7 +145,7 @@ export class Actions {
       case 'console':
         return { label: 'Open the console', href: this.page.href('console') };
       case 'boot_agent':
-        return can('boot') && { label: 'Boot the agent…', run: () => this.app.dialog('boot', (/** @type {any} */ m) => m.open(this.app, 'boot', row, 'agent')) };
+        return can('boot') && { label: 'Boot the agent…', run: () => this.app.dialog('machine/boot', (/** @type {any} */ m) => m.open(this.app, 'boot', row, 'agent')) };
       default:
         return false;
     }

@@ -1,17 +1,17 @@
 // The top of a machine's page: its name and state, and the facts that people come for.
 
-import { h, state } from '../html.js';
+import { h, state } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
-import { addressText } from '../machine_hardware.js';
-import { memory, plural, stamp } from '../text.js';
+import { addressText } from './hardware.js';
+import { memory, plural, stamp } from '../lib/text.js';
 
-/** @typedef {import('../machine.js').Page} Page */
+/** @typedef {import('./machine.js').Page} Page */
 /** @typedef {{user?: string, address?: string, text: string}} Login */
 
 /** @type {Record<string, string>} */
 const switchedBy = { redfish: 'BMC, over Redfish', ipmi: 'BMC, over IPMI', bmc: 'by its BMC', webhook: 'by a webhook', wol: 'Wake-on-LAN', button: 'no BMC' };
 
-/** @param {import('../row.js').Row} row @param {number} now */
+/** @param {import('../list/row.js').Row} row @param {number} now */
 export function headline(row, now) {
   let sign = state(row.state === 'degraded' ? 'failed' : row.phase, row.state);
   if (row.state === 'not seen') sign = state('lost', row.status(now));
@@ -45,7 +45,7 @@ function cell(name, value, more) {
 /** @param {string} words */
 const none = (words) => h('span.soft', null, words);
 
-/** @param {import('../machine_power.js').Power} [power] */
+/** @param {import('./power.js').Power} [power] */
 function powerCell({ state: is, doing, driver } = { state: 'unknown', driver: 'button' }) {
   const word = { on: 'On', off: 'Off' }[is];
   return cell('Power', word ? [h('i.lamp', { data: { power: is } }), word] : none('Not known'), doing || (switchedBy[driver] ?? driver));

@@ -1,19 +1,19 @@
 // What needs a person, or is about to happen to a machine. It stands above the tabs.
 
-import { notYours } from '../approval.js';
-import { erasedDisks } from '../disks.js';
-import { sentence } from '../erase_words.js';
-import { h } from '../html.js';
+import { notYours } from '../review/approval.js';
+import { erasedDisks } from '../review/disks.js';
+import { sentence } from '../erase/words.js';
+import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
 import { linked, manual } from '../lib/manual.js';
-import { healthNote } from '../machine_health.js';
-import { storageNote } from '../machine_storage.js';
-import { withCommand } from '../prepare_command.js';
-import { diskName, localTimes, plural, stamp, text } from '../text.js';
-import { consoleLink, stallNote } from '../timeline.js';
+import { healthNote } from './health.js';
+import { storageNote } from './storage.js';
+import { withCommand } from '../lib/prepare_command.js';
+import { diskName, localTimes, plural, stamp, text } from '../lib/text.js';
+import { consoleLink, stallNote } from './timeline.js';
 import { withButtons } from './advice.js';
 
-/** @typedef {import('../machine.js').Page} Page */
+/** @typedef {import('./machine.js').Page} Page */
 
 /** The disks of a one-time boot. @param {{disk: string, disks?: string[]}} boot */
 export const bootDisks = ({ disk, disks = [] }) => (disks.length > 1 ? `disks ${disks.join(', ')}` : `disk ${disk}`);

@@ -1,7 +1,7 @@
 // How far an install or an erase is. The bar moves by itself; the words under it name the four stages.
 
-import { h, keep } from '../html.js';
-import { bytes, duration, rate, when } from '../text.js';
+import { h, keep } from '../lib/html.js';
+import { bytes, duration, rate, when } from '../lib/text.js';
 
 /** @type {Record<string, string>} */
 export const stages = { partitioning: 'erasing', downloading: 'writing', installing: 'verifying', configuring: 'making bootable' };
@@ -13,7 +13,7 @@ export class Progress {
   #figures = h('p');
   el = h('div.card.way', { hidden: true }, this.#figures, this.#track, this.#steps);
 
-  /** @param {import('../row.js').Row} row @param {any} task with its byte counts, or null @param {number} now */
+  /** @param {import('../list/row.js').Row} row @param {any} task with its byte counts, or null @param {number} now */
   paint(row, task, now) {
     const percent = row.bar, erases = Boolean(row.task?.erase), stage = row.task?.progress?.stage;
     this.el.hidden = percent === null;
@@ -30,7 +30,7 @@ export class Progress {
   }
 }
 
-/** @param {import('../row.js').Row} row @param {any} task @param {number} now */
+/** @param {import('../list/row.js').Row} row @param {any} task @param {number} now */
 function figures(row, task, now) {
   const live = row.task?.progress ?? {}, percent = row.bar ?? 0;
   // The task is fetched now and then, so its figures may be those of the stage before.

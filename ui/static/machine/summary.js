@@ -1,19 +1,19 @@
 // The cards about a machine's record and its tasks.
 
-import { labelFilter } from '../columns.js';
-import { erasedDisks } from '../disks.js';
-import { h, state } from '../html.js';
-import { byPurpose, purposeOf } from '../layout.js';
+import { labelFilter } from '../list/columns.js';
+import { erasedDisks } from '../review/disks.js';
+import { h, state } from '../lib/html.js';
+import { byPurpose, purposeOf } from '../review/layout.js';
 import { manual } from '../lib/manual.js';
 import { card, empty } from '../lib/page.js';
-import { facts, mono, wideTable } from '../sheet.js';
-import { sources } from '../sources.js';
-import { bytes, clock, diskID, diskName, duration, plural, stamp, text, when } from '../text.js';
+import { facts, mono, wideTable } from '../lib/sheet.js';
+import { sources } from '../install/sources.js';
+import { bytes, clock, diskID, diskName, duration, plural, stamp, text, when } from '../lib/text.js';
 import { bootDisks } from './notes.js';
 import { stages } from './progress.js';
 
-/** @typedef {import('../machine.js').Page} Page */
-/** @typedef {import('../text.js').Disk} Disk */
+/** @typedef {import('./machine.js').Page} Page */
+/** @typedef {import('../lib/text.js').Disk} Disk */
 
 /** What people have said about the machine. Each label leads to the machines that share it. @param {Page} page @param {number} now */
 export function detailsCard({ full: m, actions }, now) {

@@ -1,15 +1,15 @@
 // What happens on the networks that this node serves: who has asked, and each step of their boots.
 
-import { api } from '../api.js';
-import { errorNote } from '../dialogs.js';
-import { follow } from '../follow.js';
-import { h, keep } from '../html.js';
+import { api } from '../client/api.js';
+import { errorNote } from '../lib/dialogs.js';
+import { follow } from '../client/follow.js';
+import { h, keep } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
 import { redraw } from '../lib/redraw.js';
-import { mono, stackingTable } from '../sheet.js';
-import { clock, span, text, when } from '../text.js';
-import { consoleLink, stalledSign } from '../timeline.js';
+import { mono, stackingTable } from '../lib/sheet.js';
+import { clock, span, text, when } from '../lib/text.js';
+import { consoleLink, stalledSign } from '../machine/timeline.js';
 import { served } from './served.js';
 
 export class Activity {

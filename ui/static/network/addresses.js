@@ -1,15 +1,15 @@
 // Who has which address: what all nodes know, and what this one has leased.
 
-import { call } from '../api.js';
-import { ask, errorNote } from '../dialogs.js';
-import { textInput } from '../fields.js';
-import { follow } from '../follow.js';
-import { h } from '../html.js';
+import { call } from '../client/api.js';
+import { ask, errorNote } from '../lib/dialogs.js';
+import { textInput } from '../lib/fields.js';
+import { follow } from '../client/follow.js';
+import { h } from '../lib/html.js';
 import { showHowTo } from '../lib/howto.js';
 import { card, empty } from '../lib/page.js';
 import { redraw } from '../lib/redraw.js';
-import { mono, wideTable } from '../sheet.js';
-import { plural, stamp } from '../text.js';
+import { mono, wideTable } from '../lib/sheet.js';
+import { plural, stamp } from '../lib/text.js';
 
 /** @typedef {{address: string, state: string, mac?: string, machine_id?: string, machine?: string, until?: string, why?: string}} Lease */
 

@@ -1,10 +1,10 @@
 // The networks that this node serves, or how to let it serve one.
 
-import { h } from '../html.js';
+import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
-import { mono, wideTable } from '../sheet.js';
+import { mono, wideTable } from '../lib/sheet.js';
 
 /** @typedef {{name: string, mode: string, address?: string, range?: string, behind_relays?: string}} Interface */
 

@@ -1,16 +1,16 @@
 // The first-run checklist. Each step ticks itself from what the node says, and the first open one is unfolded.
 
-import { api } from '../api.js';
-import { follow } from '../follow.js';
-import { h, keep } from '../html.js';
+import { api } from '../client/api.js';
+import { follow } from '../client/follow.js';
+import { h, keep } from '../lib/html.js';
 import { command } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
-import { plural } from '../text.js';
+import { plural } from '../lib/text.js';
 import { FirstImage } from './first_image.js';
 import { FirstKey } from './first_key.js';
 
 /** @typedef {import('../main.js').App} App */
-/** @typedef {import('../row.js').Row} Row */
+/** @typedef {import('../list/row.js').Row} Row */
 
 /** The addresses that only a node of lpmos lab up --fleet gives out (fleetRange in appliance/lab). */
 const rackRange = '10.77.64.0-10.77.127.255';

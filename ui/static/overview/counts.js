@@ -1,8 +1,8 @@
 // How many machines there are of each kind, each with the filter that lists them. No DOM.
 
-import { phases } from '../row.js';
+import { phases } from '../list/row.js';
 
-/** @typedef {import('../row.js').Row} Row */
+/** @typedef {import('../list/row.js').Row} Row */
 /**
  * @typedef {object} Share
  * @property {string} label

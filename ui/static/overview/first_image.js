@@ -1,8 +1,8 @@
 // The checklist's step that imports a system from the catalogue with one click.
 
-import { call } from '../api.js';
-import { errorNote } from '../dialogs.js';
-import { h, keep } from '../html.js';
+import { call } from '../client/api.js';
+import { errorNote } from '../lib/dialogs.js';
+import { h, keep } from '../lib/html.js';
 
 /** @typedef {{name: string, title: string, arch: string, host: string, check: string}} Entry */
 

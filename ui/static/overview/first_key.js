@@ -1,9 +1,9 @@
 // The checklist's step that puts an SSH key into the default preset.
 
-import { api } from '../api.js';
-import { errorNote } from '../dialogs.js';
-import { field, textArea } from '../fields.js';
-import { h } from '../html.js';
+import { api } from '../client/api.js';
+import { errorNote } from '../lib/dialogs.js';
+import { field, textArea } from '../lib/fields.js';
+import { h } from '../lib/html.js';
 import { command } from '../lib/command.js';
 
 export class FirstKey {

@@ -1,17 +1,17 @@
 // The overview: what needs a person, the fleet in numbers, recent batches and the nodes. It is drawn from the store alone.
 
-import { h, keep, state } from '../html.js';
+import { h, keep, state } from '../lib/html.js';
 import { linked } from '../lib/manual.js';
 import { card, pageHead } from '../lib/page.js';
-import { styles } from '../styles.js';
-import { bytes, plural, stamp, when } from '../text.js';
+import { styles } from '../lib/styles.js';
+import { bytes, plural, stamp, when } from '../lib/text.js';
 import { Checklist } from './checklist.js';
 import { count } from './counts.js';
 
 await styles('overview/overview.css');
 
 /** @typedef {import('../main.js').App} App */
-/** @typedef {import('../row.js').Row} Row */
+/** @typedef {import('../list/row.js').Row} Row */
 /** @typedef {import('./counts.js').Share} Share */
 
 /** The most lines that a card has of machines or batches. */

@@ -1,11 +1,11 @@
 // What a line of a review unfolds to: each disk of the machine, with what is on it and what becomes of it.
 
-import { commandText } from '../erase_words.js';
-import { h } from '../html.js';
-import { lastSeen } from '../install_start.js';
-import { blank, bytes, diskID } from '../text.js';
+import { commandText } from '../erase/words.js';
+import { h } from '../lib/html.js';
+import { lastSeen } from './start.js';
+import { blank, bytes, diskID } from '../lib/text.js';
 
-/** @typedef {import('../batch_ticks.js').ReviewRow} ReviewRow */
+/** @typedef {import('../batch/ticks.js').ReviewRow} ReviewRow */
 /** @typedef {{ids: string[], kind: string, holds?: string, hasData?: boolean, fate: string, stays?: boolean}} DiskLine */
 
 /** @param {{size_bytes: number, model?: string}} d */
@@ -13,7 +13,7 @@ export const kindOf = (d) => `${bytes(d.size_bytes)} ${d.model ?? ''}`.trim();
 
 /** The disks that a row erases. @param {ReviewRow} row @returns {DiskLine[]} */
 export function erasedLines({ erase, used, emptied = [], disks, contents, has_data: hasData }) {
-  /** @param {import('../text.js').Disk} d @param {string|undefined} holds @param {string} fate @returns {DiskLine} */
+  /** @param {import('../lib/text.js').Disk} d @param {string|undefined} holds @param {string} fate @returns {DiskLine} */
   const line = (d, holds, fate) => ({ ids: [diskID(d)], kind: kindOf(d), holds, hasData: !blank(d.contents), fate });
   const lines = used?.map((d) => line(d, d.contents_text, `Erased, becomes ${d.becomes}`)) ?? [];
   if (erase && !used && disks !== emptied.length) {

@@ -1,9 +1,9 @@
 // Sorts what a review says about its machines into what several share, which is said once, and what
 // belongs to one. No DOM, so that Node tests it.
 
-import { sentence } from '../erase_words.js';
+import { sentence } from '../erase/words.js';
 
-/** @typedef {import('../batch_ticks.js').ReviewRow} ReviewRow */
+/** @typedef {import('../batch/ticks.js').ReviewRow} ReviewRow */
 /**
  * @typedef {object} Remark
  * @property {string} text

@@ -1,9 +1,9 @@
 // The layout of a dialog that erases: what happens to the disks, and beside it the settings that lead to that.
 
-import { show } from '../dialogs.js';
-import { h } from '../html.js';
+import { show } from '../lib/dialogs.js';
+import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
-import { styles } from '../styles.js';
+import { styles } from '../lib/styles.js';
 
 await Promise.all([styles('review/review.css'), styles('review/disks.css')]);
 

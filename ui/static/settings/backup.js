@@ -1,6 +1,6 @@
 // Backups are made by the command line: the API's answer is not encrypted, and must not lie among downloads.
 
-import { h } from '../html.js';
+import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
 import { howTo } from './parts.js';

@@ -1,13 +1,13 @@
 // What hardware the site expects of its machines, and which of them fall short.
 
-import { call } from '../api.js';
-import { ask } from '../dialogs.js';
-import { field, textInput } from '../fields.js';
-import { h } from '../html.js';
+import { call } from '../client/api.js';
+import { ask } from '../lib/dialogs.js';
+import { field, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card, empty } from '../lib/page.js';
-import { mono, stackingTable } from '../sheet.js';
-import { plural } from '../text.js';
+import { mono, stackingTable } from '../lib/sheet.js';
+import { plural } from '../lib/text.js';
 import { named, openForm, replacing } from './parts.js';
 import { View } from './view.js';
 

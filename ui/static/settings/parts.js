@@ -1,9 +1,9 @@
 // What the tabs of Settings share: a dialog with a form, and a few ways to show things.
 
-import { Refused } from '../api.js';
-import { show } from '../dialogs.js';
-import { showError } from '../fields.js';
-import { h } from '../html.js';
+import { Refused } from '../client/api.js';
+import { show } from '../lib/dialogs.js';
+import { showError } from '../lib/fields.js';
+import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
 
 /**

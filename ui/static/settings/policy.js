@@ -1,13 +1,13 @@
 // The policy's form. What another admin saves meanwhile appears in it, and is replaced only after a question.
 
-import { api, call, Refused } from '../api.js';
-import { ask, errorNote } from '../dialogs.js';
-import { options } from '../fields.js';
-import { follow } from '../follow.js';
-import { h, keep } from '../html.js';
+import { api, call, Refused } from '../client/api.js';
+import { ask, errorNote } from '../lib/dialogs.js';
+import { options } from '../lib/fields.js';
+import { follow } from '../client/follow.js';
+import { h, keep } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
-import { stamp } from '../text.js';
+import { stamp } from '../lib/text.js';
 import { approvalFields, inWords, powerFields, weakens } from './policy_fields.js';
 import { isAbout } from './view.js';
 

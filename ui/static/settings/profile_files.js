@@ -1,9 +1,9 @@
 // The files of a profile: choosing them in a form, and sending them to the node.
 
-import { call } from '../api.js';
-import { field } from '../fields.js';
-import { h } from '../html.js';
-import { bytes } from '../text.js';
+import { call } from '../client/api.js';
+import { field } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { bytes } from '../lib/text.js';
 
 /** @typedef {{name: string, size_bytes: number, digest?: string, signed_by?: string[]}} StoredFile */
 

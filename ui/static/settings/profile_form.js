@@ -1,8 +1,8 @@
 // The dialog that adds or changes a profile.
 
-import { api, call } from '../api.js';
-import { field, options, textArea, textInput } from '../fields.js';
-import { h } from '../html.js';
+import { api, call } from '../client/api.js';
+import { field, options, textArea, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { openForm, option, replacing } from './parts.js';
 import { FilesField } from './profile_files.js';

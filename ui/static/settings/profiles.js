@@ -1,13 +1,13 @@
 // The profiles, and the site's own loaders for Secure Boot, which the node keeps as profiles too.
 
-import { api, call } from '../api.js';
-import { ask, show } from '../dialogs.js';
-import { field, options } from '../fields.js';
-import { h } from '../html.js';
+import { api, call } from '../client/api.js';
+import { ask, show } from '../lib/dialogs.js';
+import { field, options } from '../lib/fields.js';
+import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
-import { facts, mono, openWith, stackingTable } from '../sheet.js';
-import { bytes, stamp } from '../text.js';
+import { facts, mono, openWith, stackingTable } from '../lib/sheet.js';
+import { bytes, stamp } from '../lib/text.js';
 import { howTo, named, openForm } from './parts.js';
 import { FilesField } from './profile_files.js';
 import { editProfile, kinds } from './profile_form.js';

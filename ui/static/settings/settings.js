@@ -1,10 +1,10 @@
 // The Settings page: its tabs, each of which is a module that is loaded when it is chosen.
 
-import { api } from '../api.js';
-import { h } from '../html.js';
+import { api } from '../client/api.js';
+import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { pageHead, tabs } from '../lib/page.js';
-import { styles } from '../styles.js';
+import { styles } from '../lib/styles.js';
 
 await styles('settings/settings.css');
 

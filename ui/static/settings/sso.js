@@ -1,13 +1,13 @@
 // The identity provider through which people sign in, and the switch for local accounts.
 
-import { call } from '../api.js';
-import { ask, show } from '../dialogs.js';
-import { h } from '../html.js';
+import { call } from '../client/api.js';
+import { ask, show } from '../lib/dialogs.js';
+import { h } from '../lib/html.js';
 import { command } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
 import { menu, rule } from '../lib/menu.js';
 import { card, empty } from '../lib/page.js';
-import { stackingTable } from '../sheet.js';
+import { stackingTable } from '../lib/sheet.js';
 import { howTo, named } from './parts.js';
 import { editProvider } from './sso_form.js';
 import { roles } from './user_forms.js';

@@ -1,8 +1,8 @@
 // The dialogs that set the identity provider, and tie a local account to one of its users.
 
-import { call } from '../api.js';
-import { field, textInput } from '../fields.js';
-import { h } from '../html.js';
+import { call } from '../client/api.js';
+import { field, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
 import { openForm, option } from './parts.js';
 
 /** @param {string} text @param {number} rows */

@@ -1,7 +1,7 @@
 // The certificates by which other hosts and the machines' firmware know this cluster. None is secret.
 
-import { call, Refused } from '../api.js';
-import { h } from '../html.js';
+import { call, Refused } from '../client/api.js';
+import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
 import { howTo, howToSignIn } from './parts.js';

@@ -1,9 +1,9 @@
 // The dialogs that make and change accounts and API tokens.
 
-import { api } from '../api.js';
-import { show } from '../dialogs.js';
-import { field, textInput } from '../fields.js';
-import { h } from '../html.js';
+import { api } from '../client/api.js';
+import { show } from '../lib/dialogs.js';
+import { field, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
 import { command } from '../lib/command.js';
 import { openForm, option } from './parts.js';
 

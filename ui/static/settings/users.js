@@ -1,13 +1,13 @@
 // Who has access: users, the API tokens of programs, and who is signed in.
 
-import { api, call } from '../api.js';
-import { ask } from '../dialogs.js';
-import { h } from '../html.js';
+import { api, call } from '../client/api.js';
+import { ask } from '../lib/dialogs.js';
+import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { rule } from '../lib/menu.js';
 import { card, empty } from '../lib/page.js';
-import { stackingTable } from '../sheet.js';
-import { stamp } from '../text.js';
+import { stackingTable } from '../lib/sheet.js';
+import { stamp } from '../lib/text.js';
 import { named } from './parts.js';
 import { tieUser } from './sso_form.js';
 import { addToken, addUser, changeRole, roles, setPassword } from './user_forms.js';

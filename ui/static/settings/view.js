@@ -1,8 +1,8 @@
 // A tab that shows what it has fetched from the node, and keeps that up to date.
 
-import { errorNote } from '../dialogs.js';
-import { follow } from '../follow.js';
-import { h, keep } from '../html.js';
+import { errorNote } from '../lib/dialogs.js';
+import { follow } from '../client/follow.js';
+import { h, keep } from '../lib/html.js';
 import { menu } from '../lib/menu.js';
 import { empty } from '../lib/page.js';
 

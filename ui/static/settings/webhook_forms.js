@@ -1,12 +1,12 @@
 // The dialogs that add, change and test a webhook.
 
-import { call } from '../api.js';
-import { errorNote, show } from '../dialogs.js';
-import { field, textInput } from '../fields.js';
-import { h } from '../html.js';
+import { call } from '../client/api.js';
+import { errorNote, show } from '../lib/dialogs.js';
+import { field, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
 import { command } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
-import { openWith } from '../sheet.js';
+import { openWith } from '../lib/sheet.js';
 import { openForm, option, refusal, replacing } from './parts.js';
 
 /** @typedef {{name: string, host: string, waiting: number, missed: number, problem?: string, secret?: string, events?: string[]}} Webhook */

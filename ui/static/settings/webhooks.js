@@ -1,13 +1,13 @@
 // The webhooks, with how their delivery goes.
 
-import { call } from '../api.js';
-import { ask } from '../dialogs.js';
-import { h } from '../html.js';
+import { call } from '../client/api.js';
+import { ask } from '../lib/dialogs.js';
+import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { rule } from '../lib/menu.js';
 import { card, empty } from '../lib/page.js';
-import { stackingTable } from '../sheet.js';
-import { plural } from '../text.js';
+import { stackingTable } from '../lib/sheet.js';
+import { plural } from '../lib/text.js';
 import { named } from './parts.js';
 import { View } from './view.js';
 import { addWebhook, changeURL, chooseEvents, pathOf, sendTest } from './webhook_forms.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Ticks } from '../batch_ticks.js';
+import { Ticks } from '../batch/ticks.js';
 
 const row = (id, more) => ({ machine_id: id, name: id, hostname: id, plan_hash: 'first', erase: { serial: id }, has_data: false, ...more });
 const noPlan = { plan_hash: undefined, erase: undefined, problem: 'no disk fits' };

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { backoff, Socket, Store } from '../feed.js';
-import { tally } from '../lines.js';
+import { backoff, Socket, Store } from '../client/feed.js';
+import { tally } from '../list/lines.js';
 
 // The same files the Go tests of the API write: one difference shows both ends.
 const fixture = (name) => JSON.parse(readFileSync(new URL(`fixtures/${name}.json`, import.meta.url), 'utf8'));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { parse } from '../filter.js';
+import { parse } from '../filter/filter.js';
 import { explain } from '../filter/explain.js';
 
 const { rows, cases } = JSON.parse(readFileSync(new URL('../../filter/testdata/cases.json', import.meta.url), 'utf8'));

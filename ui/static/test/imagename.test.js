@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { imageName } from '../imagename.js';
+import { imageName } from '../images/name.js';
 
 test('images are named as on the command line', () => {
   const files = JSON.parse(readFileSync(new URL('fixtures/image-names.json', import.meta.url), 'utf8'));

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { test } from 'node:test';
-import { labelFilter } from '../columns.js';
-import { Lines } from '../lines.js';
-import { News } from '../news.js';
-import { layOutRack, units } from '../rack_layout.js';
-import { phases, Row } from '../row.js';
+import { labelFilter } from '../list/columns.js';
+import { Lines } from '../list/lines.js';
+import { News } from '../shell/news.js';
+import { layOutRack, units } from '../rack/layout.js';
+import { phases, Row } from '../list/row.js';
 
 function row(name, machine = {}, task = null) {
   const r = Object.assign(new Row(`m/${name}`), { machine: machine && { id: name, name, phase: 'discovered', ...machine }, task });

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { File } from 'node:buffer';
 import { test } from 'node:test';
-import { findColumn } from '../columns.js';
-import { parse } from '../filter.js';
-import { Lines, tally } from '../lines.js';
+import { findColumn } from '../list/columns.js';
+import { parse } from '../filter/filter.js';
+import { Lines, tally } from '../list/lines.js';
 import { choices, fieldFacets, labelFacet, ticked, toggled } from '../list/facets.js';
 import { kindOf } from '../list/file_kind.js';
-import { Row } from '../row.js';
+import { Row } from '../list/row.js';
 
 function row(name, machine = {}, task = null) {
   const r = Object.assign(new Row(`m/${name}`), { machine: { id: name, name, phase: 'discovered', ...machine }, task });

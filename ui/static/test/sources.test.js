@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { downloads } from '../sources.js';
+import { downloads } from '../install/sources.js';
 
 /** @param {string} stage @param {number} [queue] @returns {any} */
 const row = (stage, queue) => ({ working: true, task: { progress: { stage, details: { queue } } } });

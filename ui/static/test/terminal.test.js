@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { scrollback, Terminal, textOf } from '../terminal.js';
-import { encodeKey, encodeText } from '../terminal_keys.js';
-import { css } from '../terminal_style.js';
+import { scrollback, Terminal, textOf } from '../console/terminal.js';
+import { encodeKey, encodeText } from '../console/terminal_keys.js';
+import { css } from '../console/terminal_style.js';
 
 /** A screen of 6 by 4 after some output, in which ^ stands for ESC. */
 function after(output) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { blank, bytes, contents, diskName, duration, localTimes, memory, plural, rate, secondBar, span, stamp, when } from '../text.js';
+import { blank, bytes, contents, diskName, duration, localTimes, memory, plural, rate, secondBar, span, stamp, when } from '../lib/text.js';
 
 test('units are those people read', () => {
   for (const [n, want] of [[0, '0 B'], [999, '999 B'], [1000, '1.00 kB'], [8589934592, '8.59 GB'], [1920383410176, '1.92 TB'], [16000900661248, '16.0 TB'], [999999, '1.00 MB'], [412345678, '412 MB']]) assert.equal(bytes(n), want);

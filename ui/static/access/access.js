@@ -1,0 +1,57 @@
+// One's own account. Those of others are in Settings.
+
+import { api } from '../client/api.js';
+import { h } from '../lib/html.js';
+import { manual } from '../lib/manual.js';
+import { card, pageHead } from '../lib/page.js';
+import { howToSignIn } from '../settings/parts.js';
+import { addUser, changeOwnPassword, roles } from '../settings/user_forms.js';
+import { tokensCard } from '../settings/users.js';
+import { View } from '../settings/view.js';
+import { styles } from '../lib/styles.js';
+
+await styles('settings/settings.css');
+
+export class Page extends View {
+  title = 'Your account';
+
+  /** @param {HTMLElement} root @param {any} app */
+  constructor(root, app) {
+    const actions = h('button', { type: 'button', data: { act: 'sign-out' }, onclick: signOut }, 'Sign out');
+    const head = pageHead({ title: 'Your account', says: ['Who you are here, and what you may do. ', manual('access')], actions });
+    const body = h('div.settings-tab');
+    root.replaceChildren(h('article.sheet.settings', null, head, body));
+    super(body, app, { role: 'admin', subjects: ['user', 'token'], fetch: () => fetchAccount(app.socket.who), draw });
+  }
+}
+
+/** Only admins have tokens, and may ask whether anybody has an account. @param {any} who */
+async function fetchAccount(who) {
+  if (who.role !== 'admin') return { who };
+  const [{ users }, { tokens }] = await Promise.all([api.users(), api.tokens()]);
+  const owner = who.account ? who.name : '';
+  return { who, noAccounts: users.length === 0, tokens: tokens.filter((/** @type {any} */ token) => token.user === owner) };
+}
+
+/** @param {View} view */
+function draw(view) {
+  const { who, noAccounts, tokens } = view.data;
+  const role = h('p', null, h('span.badge', null, roles[who.role].label), ' ', roles[who.role].may,
+    tokens && !noAccounts && [' Other people’s accounts are under ', h('a', { href: '#/settings/users' }, 'Users and tokens'), '.']);
+  if (!who.account) {
+    const says = ['You signed in with a one-time link, and the audit calls you “local”.', noAccounts && ' Nobody has an account yet: create yours, so that you can sign in again.'];
+    const actions = noAccounts && view.button('button.primary', 'Create the first account', () => addUser(true, view.reload));
+    return card({ title: who.name, says, actions }, role);
+  }
+  const actions = !who.by_sso && h('button', { type: 'button', onclick: changeOwnPassword }, 'Change password…');
+  const says = who.by_sso && `You sign in through ${who.provider}, and your groups there give you your role.`;
+  return [card({ title: who.name, says, actions }, h('div.settings-tab', null, role, howToSignIn(who.name, who.by_sso))), tokens && tokensCard(view, 'Your API tokens', tokens)];
+}
+
+async function signOut() {
+  try {
+    await api.signOut();
+  } finally {
+    location.reload();
+  }
+}

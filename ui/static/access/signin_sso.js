@@ -1,0 +1,63 @@
+// Signing in through the identity provider, for this browser or for a terminal.
+
+import { call } from '../client/api.js';
+import { h } from '../lib/html.js';
+import { command } from '../lib/command.js';
+import { frame, open, reason } from './signin.js';
+
+/** Where this tab was before it left for the provider. */
+const placeKey = 'lpmos-place';
+
+/**
+ * The button that leads to the provider.
+ * @param {string} provider its host @param {HTMLElement} wrong where a failure is shown @param {string} [challenge] of a terminal
+ */
+export function providerButton(provider, wrong, challenge) {
+  const onclick = async () => {
+    wrong.replaceChildren();
+    try {
+      const { url } = await call('POST', '/sso/start', { challenge });
+      sessionStorage.setItem(placeKey, location.hash);
+      location.assign(url);
+    } catch (e) {
+      wrong.replaceChildren(h('p.note.bad', null, reason(e)));
+    }
+  };
+  return h('div.actions', null, h('button.primary', { id: 'sso', type: 'button', onclick }, `Sign in through ${provider}`));
+}
+
+/** Takes the provider's answer, and says whether the dashboard can start. @param {string} query @returns {Promise<boolean>} */
+export async function finish(query) {
+  const place = sessionStorage.getItem(placeKey) ?? '';
+  sessionStorage.removeItem(placeKey);
+  history.replaceState(null, '', location.pathname + place);
+  const given = new URLSearchParams(query);
+  const answer = Object.fromEntries(['state', 'code', 'iss', 'error', 'error_description'].map((name) => [name, given.get(name) ?? '']));
+  try {
+    const { name, code } = await call('POST', '/sso/finish', answer);
+    if (!code) return true;
+    showCode(name, code);
+  } catch (e) {
+    const challenge = /^#terminal=(.*)$/.exec(place)?.[1];
+    await (challenge ? forTerminal(challenge, reason(e)) : open(reason(e), true));
+  }
+  return false;
+}
+
+/** The page behind the link that lpmos login prints. @param {string} challenge @param {string} [failure] */
+export async function forTerminal(challenge, failure) {
+  const { provider } = await call('GET', '/session').catch(() => ({}));
+  const wrong = h('div', { role: 'alert' }, failure && h('p.note.bad', null, failure));
+  frame('Sign in a terminal', h('div.inside-more', null,
+    h('p', null, 'Go on only if you have just run ', h('code', null, 'lpmos login'), ' yourself. You get a code to enter there.'),
+    wrong, providerButton(provider ?? 'the identity provider', wrong, challenge)));
+  document.getElementById('sso')?.focus();
+}
+
+/** @param {string} name @param {string} code */
+function showCode(name, code) {
+  frame('Your code', h('div.inside-more', null,
+    h('p', null, 'Enter it in the terminal where ', h('code', null, 'lpmos login'), ' is waiting. It works once, within ten minutes.'),
+    h('div', { id: 'terminal-code' }, command(code)),
+    h('p.note', null, `That terminal will act as ${name}. If somebody else has sent you the link, do not give them the code.`)));
+}

@@ -1,0 +1,190 @@
+// @ts-check
+// One action for many machines: a question, then each refusal by name.
+
+import { api, Refused } from '../client/api.js';
+import { claimWarning } from '../bmc/bmc.js';
+import { accountQuestion, createAccount } from '../bmc/account.js';
+import { certificatesQuestion } from '../bmc/certificates.js';
+import { ask, errorNote, open as askAboutTask, show } from '../lib/dialogs.js';
+import { askWithEffects } from '../power/effects.js';
+import { field, options, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { powerQuestion, restartChoice } from '../power/questions.js';
+import { styles } from '../lib/styles.js';
+import { plural } from '../lib/text.js';
+
+await styles('batch/batch.css');
+
+/** @typedef {Omit<import('../lib/dialogs.js').Question, 'run'> & {request?: () => object}} Question */
+
+/** So many BMC addresses are shown, and confirmed, at a time. */
+const mostClaims = 500;
+
+/** Actions that may switch machines, and are therefore tried first. */
+const switching = ['retry', 'scan', 'boot', 'power_on', 'power_off', 'power_cycle'];
+
+/** @param {number} n */
+export const machines = (n) => plural(n, 'machine', 'machines');
+
+/** The first few of many names. @param {string[]} names */
+export const someOf = (names) => (names.length > 8 ? `${names.slice(0, 6).join(', ')} and ${names.length - 6} more` : names.join(', '));
+
+/** What cancelling means for these rows of the list. @param {any[]} rows */
+export function cancelQuestion(rows) {
+  const writing = rows.filter((r) => r.working).map((r) => r.name);
+  if (rows.some((r) => r.task?.erase)) {
+    return {
+      button: 'Cancel tasks', cancel: 'Go back', danger: true,
+      says: ['A disk that is stopped half way does not boot, may still hold data, and gets no certificate. A sanitize that has begun goes on by itself.',
+        writing.length > 0 && `Under way now: ${someOf(writing)}.`],
+    };
+  }
+  return {
+    button: 'Cancel installs', cancel: 'Go back', danger: true,
+    says: ['A disk that is being written will not boot until its install is retried. Other disks stay as they are.',
+      writing.length > 0 && `Being written now: ${someOf(writing)}.`],
+  };
+}
+
+/** @type {Record<string, (which: string, rows: any[]) => Question|Promise<Question>>} */
+const questions = {
+  cancel: (which, rows) => ({ title: `Cancel the ${rows.some((r) => r.task?.erase) ? 'tasks' : 'installs'} of ${which}?`, ...cancelQuestion(rows) }),
+  retry(which, rows) {
+    // A failed start is repeated as it was approved, so there is nothing to choose.
+    const onlyStarts = rows.every((r) => r.machine.approved_install), restart = restartChoice(rows, onlyStarts);
+    return {
+      title: `Try ${which} again?`, button: 'Retry', body: [!onlyStarts && restart.el], request: () => ({ restart: restart.chosen() }),
+      says: [rows.length === 1 && rows[0].says && `Last time: ${rows[0].says}.`, !onlyStarts && 'A task that needs a new plan erases nothing before that is approved.'],
+    };
+  },
+  scan(which, rows) {
+    const restart = restartChoice(rows, true);
+    return {
+      title: `Scan the disks of ${which} again?`, button: 'Scan again', body: [restart.el], request: () => ({ restart: restart.chosen() }),
+      says: 'The agent reports the disks anew. Nothing is erased before the new plan is approved.',
+    };
+  },
+  power_on: (which, rows) => powerQuestion('on', which, rows),
+  power_off: (which, rows) => powerQuestion('off', which, rows),
+  power_cycle: (which, rows) => powerQuestion('cycle', which, rows),
+  async confirm_bmc(_, rows) {
+    const open = rows.filter((r) => r.actions.includes('confirm_bmc')), shown = open.slice(0, mostClaims);
+    const bmcs = await Promise.all(shown.map((r) => api.bmc(r.machine.id)));
+    return {
+      title: `Confirm the BMCs of ${machines(shown.length)}?`, button: 'Confirm',
+      request: () => ({ machines: shown.map((r) => r.machine.id), bmcs: Object.fromEntries(shown.map((r, i) => [r.machine.id, bmcs[i].claimed])) }),
+      says: [claimWarning, open.length > shown.length && `Repeat this for the other ${machines(open.length - shown.length)}.`],
+      body: [h('dl.facts', { tabIndex: 0 }, shown.map((r, i) => [h('dt', null, r.name), h('dd.mono', null, bmcs[i].claimed)]))],
+    };
+  },
+  async [createAccount](_, rows) {
+    const open = rows.filter((r) => r.actions.includes(createAccount)), shown = open.slice(0, mostClaims);
+    const bmcs = await Promise.all(shown.map((r) => api.bmc(r.machine.id)));
+    const question = accountQuestion(shown.map((r, i) => ({ id: r.machine.id, name: r.name, address: bmcs[i].claimed })));
+    return { ...question, says: [...question.says, open.length > shown.length && `Repeat this for the other ${machines(open.length - shown.length)}.`] };
+  },
+  protect: (which) => ({ title: `Protect ${which}?`, button: 'Protect', says: 'Nobody can install, erase or remove a protected machine until an admin unprotects it. Waiting approvals are cancelled.' }),
+  unprotect: (which) => ({ title: `Unprotect ${which}?`, button: 'Unprotect', danger: true, says: 'An approved install can then erase a disk, as on any other machine.' }),
+  forget: (which) => ({ title: `Forget ${which}?`, button: 'Forget', danger: true, says: 'Names, labels, notes and reserved addresses are deleted. Disks are not touched, and certificates of erases are kept. A machine that netboots again appears as a new one.' }),
+  label(which) {
+    const input = textInput({ required: true, placeholder: 'rack=r7 role=worker' });
+    return {
+      title: `Label ${which}`, button: 'Set labels', request: () => ({ action: 'edit', record: { labels: parseLabels(input.value) } }),
+      body: [field('labels', 'Labels', input, 'Other labels stay. To remove one, leave its value empty: role=')],
+    };
+  },
+  async boot(which, rows) {
+    const restart = restartChoice(rows);
+    /** @type {{profiles: any[]}} */
+    const { profiles } = await api.profiles();
+    const choice = h('select', null, options(profiles.filter((p) => !p.erases && p.kind !== 'loader').map((p) => [p.name, [p.name, p.text].filter(Boolean).join(': ')])));
+    return {
+      title: `Boot ${which} once into…`, button: 'Boot once', request: () => ({ profile: choice.value, restart: restart.chosen() }),
+      says: 'Applies to each machine’s next netboot within an hour. Those that are off and have a BMC are powered on.',
+      body: [field('profile', 'Profile', choice, 'A profile that may erase is approved on each machine’s page.'), restart.el],
+    };
+  },
+};
+
+/** @param {string} text such as: rack=r7, owner="web team" */
+function parseLabels(text) {
+  return Object.fromEntries((text.match(/(?:"[^"]*"|[^\s,])+/g) ?? [text]).map((word) => {
+    const pair = /^([^="]+)=(?:"([^"]*)"|([^"]*))$/.exec(word);
+    if (!pair) throw new Refused(0, { detail: `“${word}” is not a label. Write key=value, with quotes around a value that has spaces.` });
+    return [pair[1], pair[2] ?? pair[3]];
+  }));
+}
+
+/** Names the machines that a request left out, if any. @param {{name: string, problem?: string}[]} outcomes */
+export function showRefusals(outcomes) {
+  const refused = outcomes.filter((o) => o.problem);
+  if (!refused.length) return;
+  show({
+    title: `Not done for ${refused.length} of ${machines(outcomes.length)}`, cancel: 'Close',
+    body: [refused.length < outcomes.length && h('p', null, 'The rest went ahead.'),
+      h('dl.facts.refusals', { tabIndex: 0 }, refused.map((o) => [h('dt', null, o.name), h('dd', null, o.problem)]))],
+  }).querySelector('button')?.focus();
+}
+
+/** @param {string} action @param {string[]} ids @param {Question} question */
+function askAfterDryRun(action, ids, question) {
+  const request = () => ({ action, machines: ids, ...question.request?.() });
+  askWithEffects(action, {
+    ...question,
+    preview: () => api.actOnMachines({ ...request(), dry_run: true }),
+    async run(consent) {
+      const answer = await api.actOnMachines({ ...request(), ...consent, machines: Object.keys(consent.shown) });
+      /** @type {import('../power/effects.js').Outcome[]} */
+      const answered = answer.machines;
+      const outcomes = answered.map((o) => ({ name: o.name, problem: o.problem || o.left_out || (o.effect ? '' : o.warnings?.[0]) }));
+      if (ids.length === 1 && outcomes[0]?.problem) throw new Refused(0, { detail: outcomes[0].problem });
+      return outcomes;
+    },
+    done: showRefusals,
+  });
+}
+
+/** @param {string[]} ids */
+async function askToTrust(ids) {
+  const { count, request, ...question } = await certificatesQuestion(ids);
+  if (!count) {
+    show({ title: question.title, body: question.body, narrow: true, cancel: 'Close' });
+    return;
+  }
+  ask('trust_certificates', {
+    ...question, danger: true, wide: true,
+    run: () => api.actOnMachines(request),
+    done: (answer) => showRefusals(answer.machines.map((/** @type {import('../power/effects.js').Outcome} */ o) => ({ name: o.name, problem: o.problem || o.left_out }))),
+  });
+}
+
+/** Retries or scans one row. @param {any} app @param {string} action @param {any} row */
+export function open(app, action, row) {
+  if (row.machine) run(app, action, [row.machine.id]);
+  else askAboutTask(app, action, row);
+}
+
+/** @param {any} app @param {string} action a key of questions @param {string[]} ids */
+export async function run(app, action, ids) {
+  const rows = ids.map((id) => app.store.find(id)).filter(Boolean);
+  const named = switching.includes(action) && rows.length === 1;
+  try {
+    if (action === 'trust_certificates') {
+      await askToTrust(ids);
+      return;
+    }
+    const question = await questions[action](named ? rows[0].name : machines(ids.length), rows);
+    const says = [!named && h('b', null, someOf(rows.map((r) => r.name))), question.says].flat();
+    if (switching.includes(action)) {
+      askAfterDryRun(action, ids, { ...question, says });
+      return;
+    }
+    ask(action, {
+      ...question, says,
+      run: () => api.actOnMachines({ action, machines: ids, ...question.request?.() }),
+      done: (answer) => showRefusals(answer.machines),
+    });
+  } catch (e) {
+    show({ title: 'Nothing was done', narrow: true, cancel: 'Close', body: errorNote(e) });
+  }
+}

@@ -1,0 +1,170 @@
+// @ts-check
+// The page of one batch: how far it is, and what became of each machine.
+
+import { api, Refused } from '../client/api.js';
+import { cancelQuestion, machines, run } from './actions.js';
+import { ask, errorNote } from '../lib/dialogs.js';
+import { follow } from '../client/follow.js';
+import { h, keep, state, table } from '../lib/html.js';
+import { manual } from '../lib/manual.js';
+import { menu, rule } from '../lib/menu.js';
+import { pageHead } from '../lib/page.js';
+import { timeCard } from './time.js';
+import { downloads } from '../install/sources.js';
+import { styles } from '../lib/styles.js';
+import { stamp } from '../lib/text.js';
+import { consoleLink } from '../machine/timeline.js';
+
+await styles('batch/page.css');
+
+/** @typedef {{machine_id: string, name: string, hostname?: string, task_id?: string, state: string, reason?: string, fast_boot_text?: string}} Item */
+
+/** The sign and the word of each state, in the order of the table. @type {Record<string, [string, string]>} */
+const looks = {
+  failed: ['failed', 'failed'], left_out: ['discovered', 'left out'], waiting: ['waiting', 'waiting'],
+  running: ['installing', 'running'], written: ['installing', 'written'], up: ['installed', 'up'], erased: ['erased', 'erased'],
+};
+
+/** It has been silent since its fast boot, and somebody has to look at it. @param {Item} item */
+const isSilent = (item) => Boolean(item.reason) && item.reason === item.fast_boot_text;
+
+/** Those that need nobody keep their places. @param {Item} item */
+const rank = (item) => Math.min(3, Object.keys(looks).indexOf(isSilent(item) ? 'waiting' : item.state));
+
+export class Page {
+  title = 'Batch';
+  /** @type {any} */ batch = null;
+  /** @type {Item[]} */ items = [];
+  /** For each item, the cells that change. @type {HTMLElement[][]} */ cells = [];
+
+  /** @param {HTMLElement} root @param {any} app @param {string} id */
+  constructor(root, app, id) {
+    this.app = app;
+    this.id = id;
+    this.heading = h('span', null, this.title);
+    this.says = h('span');
+    this.about = h('div');
+    this.downloads = h('p.soft.downloads');
+    this.main = h('span.main-action');
+    this.more = menu('More', () => this.menuItems(), { name: 'More actions' });
+    this.wrong = h('div');
+    this.summary = h('div.card.batch-summary', { hidden: true }, this.about, this.downloads);
+    this.time = h('div.batch-time');
+    this.list = h('div.card.batch-rows', { hidden: true });
+    const crumb = h('a.crumb', { href: app.listHash }, '← Machines');
+    root.replaceChildren(h('article.sheet.many', null,
+      pageHead({ crumb, title: this.heading, says: [this.says, manual('batches', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.time, this.list));
+    this.more.hidden = true;
+    // What becomes of a fast boot changes only the machine.
+    const fastBooted = (/** @type {any} */ machine) => machine && this.items.some((item) => item.fast_boot_text && item.machine_id === machine.id);
+    this.leave = follow(app.store, (f) => (f.batch?.id ?? f.task?.batch_id ?? f.id) === id || fastBooted(f.machine), () => this.load()).stop;
+  }
+
+  async load() {
+    try {
+      this.batch = await api.batch(this.id);
+      this.items = [...this.batch.machines ?? []].sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en', { numeric: true }));
+      this.heading.textContent = this.title = this.batch.erase
+        ? `Erase of ${machines(this.batch.total)} by method ${this.batch.erase}` : `${this.batch.image} on ${machines(this.batch.total)}`;
+      this.wrong.replaceChildren();
+    } catch (e) {
+      if (this.batch && e instanceof Refused && e.status === 404) this.batch.actions = [];
+      this.wrong.replaceChildren(errorNote(e));
+    }
+    this.paint(true);
+  }
+
+  /** The list's row for an item, unless the machine has another task by now. @param {Item} item */
+  row(item) {
+    const row = this.app.store.find(item.machine_id);
+    return item.task_id && row?.task?.id === item.task_id ? row : null;
+  }
+
+  /** @param {boolean} tick once a second, which is often enough for a thousand rows */
+  paint(tick) {
+    const { batch: b, items, app: { store } } = this;
+    if (!b || !tick) return;
+    this.summary.hidden = this.list.hidden = this.more.hidden = false;
+    keep(this.says, b.finished_at, () => [`Started by ${b.by} at ${stamp(b.created_at, store.now())}`, b.finished_at && `, finished at ${stamp(b.finished_at, store.now())}`, '. ']);
+    const counts = Object.keys(looks).map((name) => ({ name, count: items.filter((item) => item.state === name).length })).filter(({ count }) => count);
+    keep(this.about, [b.text, counts], () => [h('h2', null, b.text), shares(counts)]);
+    keep(this.time, [b.time_spent], () => b.time_spent && timeCard(b.time_spent, items));
+    this.paintMain();
+    const line = downloads(items.map((item) => this.row(item)));
+    keep(this.downloads, line, () => line);
+    this.downloads.hidden = !line;
+    keep(this.list, items.map((item) => [item.machine_id, item.name, item.hostname]), () => {
+      this.cells = items.map(() => [h('span'), h('div.batch-doing')]);
+      return table(['Machine', 'State', 'Details'], items.map((item, i) => [nameCell(item), ...this.cells[i]]));
+    });
+    items.forEach((item, i) => {
+      const row = this.row(item), [sign, doing] = this.cells[i];
+      const [phase, word] = item.state === 'running' && row ? [row.phase, row.phase] : looks[isSilent(item) ? 'waiting' : item.state];
+      const percent = row?.working ? Math.round(row.percent) : null, says = row?.stall?.text || item.reason || withFastBoot(row?.says, item);
+      keep(sign, word, () => state(phase, word));
+      keep(doing, [percent, says], () => [percent !== null && bar(phase, percent, item.name), says, row?.stall && consoleLink(this.app, row.machine)]);
+    });
+  }
+
+  /** What moves the batch on, the most urgent first. @returns {import('../lib/menu.js').Item[]} */
+  nextSteps() {
+    const { app, id } = this, why = app.why(), steps = [];
+    const failed = this.items.filter((item) => item.state === 'failed' && this.row(item)?.actions.includes('retry')).map((item) => item.machine_id);
+    if (this.batch.actions.includes('approve')) {
+      steps.push({ label: 'Review…', act: 'approve', why, run: () => app.dialog('batch/review', (/** @type {any} */ review) => review.open(app, { batch: id })) });
+    }
+    if (failed.length) steps.push({ label: `Retry ${machines(failed.length)}…`, hint: 'Run the failed tasks again', act: 'retry', why, run: () => run(app, 'retry', failed) });
+    return steps;
+  }
+
+  paintMain() {
+    const [step] = this.nextSteps();
+    keep(this.main, [step?.label, step?.why], () => step && h('button.primary',
+      { type: 'button', disabled: Boolean(step.why), title: step.why, data: { act: step.act }, onclick: () => this.nextSteps().find(({ act }) => act === step.act)?.run?.() }, step.label));
+  }
+
+  /** @returns {import('../lib/menu.js').Items} */
+  menuItems() {
+    const { id, batch: { actions, erase } } = this, why = this.app.why(), tasks = erase ? 'erases' : 'installs';
+    const reject = () => ask('reject', {
+      title: `Reject the ${tasks} that wait for an approval?`, button: 'Reject', says: 'Nothing is written. Their tasks stay and can be retried.', run: () => api.rejectBatch(id),
+    });
+    const cancel = () => ask('cancel', {
+      title: `Cancel the unfinished ${tasks} of this batch?`, ...cancelQuestion(this.items.map((item) => this.row(item)).filter(Boolean)), run: () => api.cancelBatch(id),
+    });
+    return [
+      ...this.nextSteps().slice(1), rule,
+      { label: 'Show in the list', hint: 'Its machines, to filter and select', href: `#/?q=${encodeURIComponent(`batch=${id}`)}` },
+      { label: 'Audit', hint: 'Who approved what, and when', href: `#/a?batch=${encodeURIComponent(id)}` },
+      erase && { label: 'Certificates', hint: 'One for each erased machine', href: `#/certificates/${encodeURIComponent(id)}` }, rule,
+      actions.includes('reject') && { label: 'Reject…', hint: 'Say no to the plans that wait. What is approved goes on.', act: 'reject', why, run: reject },
+      actions.includes('cancel') && { label: 'Cancel the rest…', hint: 'Stop every unfinished task, also those that are writing', act: 'cancel', why, risky: true, run: cancel },
+    ];
+  }
+}
+
+/** The machines by state, as one bar that fills from the left. The heading says the same in words. @param {{name: string, count: number}[]} counts */
+function shares(counts) {
+  return h('div.batch-shares', { aria: { hidden: 'true' } }, counts.toReversed().map(({ name, count }) => {
+    const share = h('i', { title: `${count} ${looks[name][1]}`, data: { phase: looks[name][0] } });
+    share.style.flexGrow = String(count);
+    return share;
+  }));
+}
+
+/** @param {string|undefined} says @param {Item} item */
+function withFastBoot(says, { fast_boot_text: text }) {
+  return !text || says?.includes(text) ? says : [says, text].filter(Boolean).join('; ');
+}
+
+/** @param {Item} item */
+function nameCell({ machine_id, name, hostname }) {
+  return [h('a', { href: `#/m/${machine_id}` }, name), hostname && hostname !== name && h('span.soft', null, ` → ${hostname}`)];
+}
+
+/** @param {string} phase @param {number} percent @param {string} name */
+function bar(phase, percent, name) {
+  const fill = h('i');
+  fill.style.transform = `scaleX(${percent / 100})`;
+  return h('div.track', { role: 'progressbar', data: { phase }, aria: { valuenow: percent, label: name } }, fill);
+}

@@ -1,0 +1,319 @@
+// @ts-check
+// The review of many installs or erases: one table, one typed number, one approval. It approves the plans that
+// are on the screen, by their hashes, and follows what changes while it is open.
+
+import { api } from '../client/api.js';
+import { notYours, policyText } from '../review/approval.js';
+import { machines, showRefusals, someOf } from './actions.js';
+import { BatchSettings } from './settings.js';
+import { ReviewTable } from './table.js';
+import { diskCount, Ticks } from './ticks.js';
+import { errorNote, show } from '../lib/dialogs.js';
+import { EraseForm } from '../erase/form.js';
+import { sentence } from '../erase/words.js';
+import { field, options, showError, textInput } from '../lib/fields.js';
+import { follow } from '../client/follow.js';
+import { h, keep } from '../lib/html.js';
+import { allowsRestart, checkedAgain } from '../review/start.js';
+import { drawLayout } from '../review/layout.js';
+import { said, sortRemarks, whose } from '../review/remarks.js';
+import { askForImage, split } from '../review/split.js';
+import { reinstallButton, reviewSettings } from '../review/settings.js';
+import { blank, plural, span, when } from '../lib/text.js';
+
+/**
+ * @typedef {{machines?: string[], batch?: string, reinstall?: boolean, erase?: boolean}} Subject
+ * @typedef {import('../review/layout.js').Layout & {machine_ids: string[]}} SharedLayout
+ * @typedef {{image: string, erase?: string, preset?: string, machines: import('./ticks.js').ReviewRow[], warnings?: string[], settings?: import('../review/settings.js').Shown[],
+ *   storage_layouts?: SharedLayout[], second: {after: number, recent: number, text?: string, first?: string, refusal?: string}}} Review
+ */
+
+const typingPause = 300;
+
+/** @param {any} app @param {Subject} subject machines for a new batch, or a batch that waits */
+export function open(app, subject) {
+  if (document.querySelector('dialog[open]')) return;
+  if (subject.batch || subject.erase || app.store.images.size) new ReviewDialog(app, subject);
+  else askForImage();
+}
+
+class ReviewDialog {
+  ticks = new Ticks();
+  /** @type {BatchSettings|undefined} */ settings;
+  /** @type {Review|undefined} */ review;
+  /** The preset and settings that the review answers. @type {object|undefined} */ request;
+  /** @type {any} */ policy;
+  /** The table is out of date until the reader's last edit is answered. */
+  edits = 1;
+  answered = 0;
+  failed = false;
+  busy = false;
+  /** An admin has lifted the cap for this batch. */
+  overCap = false;
+
+  /** @param {any} app @param {Subject} subject */
+  constructor(app, subject) {
+    this.app = app;
+    this.ids = subject.machines ?? [];
+    this.batch = subject.batch;
+    this.reinstall = subject.reinstall;
+    this.erase = subject.erase ? new EraseForm(() => this.edited()) : undefined;
+    this.onlyErases = Boolean(this.erase ?? app.store.batches.get(this.batch)?.erase);
+    this.oldData = h('select', null, options([['', 'Keep them, and mount them again'], ['erase', 'Erase them, and make them anew']]));
+    this.oldData.oninput = () => this.edited();
+    this.oldDataField = field('old_data', 'Data disks', this.oldData);
+    this.oldDataField.hidden = true;
+    this.shown = h('div.split-shown', { id: 'shown' });
+    this.layouts = h('div');
+    this.second = h('div', { id: 'second', aria: { live: 'polite' } });
+    this.warnings = h('div', { id: 'warnings', aria: { live: 'polite' } }, h('p.soft', null, 'Looking at the disks…'));
+    this.wrong = h('div');
+    this.refusal = h('div');
+    this.news = h('div.review-news', { role: 'alert' });
+    this.table = new ReviewTable(this.ticks, () => this.paint(), () => app.store.now());
+    this.typed = textInput({ id: 'count', inputMode: 'numeric', oninput: () => this.paintFooter() });
+    this.prompt = h('label', { htmlFor: 'count' });
+    this.typedShutdowns = textInput({ id: 'shutdowns', inputMode: 'numeric', oninput: () => this.paintFooter() });
+    this.shutdownsPrompt = h('label', { htmlFor: 'shutdowns' });
+    this.shutdownsField = h('div.review-count', { hidden: true }, this.shutdownsPrompt, this.typedShutdowns);
+    this.reject = h('button', { type: 'button', hidden: true, data: { do: 'reject' }, onclick: () => this.attempt(() => this.rejectBatch()) }, 'Reject');
+    this.go = h('button.danger', { type: 'button', data: { confirm: 'erase' }, onclick: () => this.attempt(() => this.approve()) });
+    // Not a submit button: Enter in a setting or on a checkbox must not erase anything.
+    this.typed.onkeydown = this.typedShutdowns.onkeydown = (e) => {
+      if (e.key !== 'Enter') return;
+      e.preventDefault();
+      this.go.click();
+    };
+    const onlink = () => this.paint();
+    app.socket.addEventListener('link', onlink);
+    this.follower = follow(app.store, (frame) => this.concerns(frame), () => this.load());
+    this.dialog = show({
+      title: this.title(), cancel: 'Close',
+      body: split([this.second, this.warnings, this.wrong, this.refusal, this.table.el, this.layouts],
+        [this.erase?.el, this.reinstall && this.oldDataField, this.shown], { settingsFirst: true }),
+      buttons: [this.reject, h('div.review-count', null, this.prompt, this.typed), this.shutdownsField, this.go],
+      closed: () => {
+        this.follower.stop();
+        app.socket.removeEventListener('link', onlink);
+      },
+    });
+    this.dialog.classList.add('many', 'review');
+    this.dialog.querySelector('footer')?.before(this.news);
+    this.paintFooter();
+  }
+
+  title() {
+    if (this.batch) return `Approve these ${this.onlyErases ? 'erases' : 'installs'}?`;
+    if (this.erase) return `Erase ${machines(this.ids.length)}`;
+    return `${this.reinstall ? 'Reinstall' : 'Install'} ${machines(this.ids.length)}`;
+  }
+
+  /** The audit tells of other people's approvals and of a changed policy. @param {any} frame */
+  concerns(frame) {
+    const machine = frame.machine?.id ?? frame.task?.machine_id ?? frame.machine_id;
+    return /^(preset|image|batch|audit)/.test(frame.type) || Boolean(machine && (!this.review || this.ticks.lines.has(machine)));
+  }
+
+  clearNumbers() {
+    this.typed.value = '';
+    this.typedShutdowns.value = '';
+  }
+
+  edited() {
+    this.edits++;
+    this.clearNumbers();
+    this.follower.again(typingPause);
+    this.paintFooter();
+  }
+
+  /** @param {import('../install/settings_form.js').Preset[]} presets */
+  addSettings(presets) {
+    this.settings = new BatchSettings(this.app.store, this.ids, presets, { changed: () => this.edited(), failed: (e) => showError(this.dialog, this.wrong, e) });
+    this.shown.before(this.settings.main, this.settings.more);
+    if (this.ids.some((id) => this.app.store.machines.get(id)?.installed?.image)) this.settings.main.before(reinstallButton(this.app, this.ids));
+  }
+
+  async load() {
+    const { edits } = this, first = !this.policy;
+    if (this.erase?.complete === false) return; // the table stays out of date, so nothing can be approved
+    try {
+      const [policy, list] = await Promise.all([api.policy(), !this.batch && !this.reinstall && !this.erase && api.presets()]);
+      this.policy = policy;
+      if (this.settings) this.settings.take(list.presets);
+      else if (list) this.addSettings(list.presets);
+      const request = this.erase ? { settings: this.erase.read() } : this.reinstall ? { reinstall: true, settings: { old_data: this.oldData.value || undefined } } : this.settings?.request();
+      const known = this.ids.filter((id) => this.app.store.machines.has(id));
+      /** @type {Review} */
+      const review = await (this.batch ? api.reviewBatch(this.batch) : api.planBatch({ ...request, machines: known, restart: true }));
+      if (edits !== this.edits || this.busy) return;
+      if (this.ticks.take(review.machines, edits !== this.answered)) this.clearNumbers();
+      Object.assign(this, { review, request, answered: edits, failed: false });
+      this.settings?.form.network.preview(review.machines.find((row) => row.network_config)?.network_config);
+      showError(this.dialog, this.wrong);
+    } catch (e) {
+      if (edits !== this.edits) return;
+      this.failed = true;
+      showError(this.dialog, this.wrong, e);
+    }
+    this.paint();
+    if (first && !this.erase && !this.settings?.main.contains(document.activeElement)) this.typed.focus();
+  }
+
+  paint() {
+    const { review } = this, second = this.secondPerson();
+    keep(this.second, second, () => second && h('div.note.offer', null,
+      h('p', null, h('b', null, second.headline), ' ', second.text, second.policy && policyText(second.policy)),
+      second.mayLift && h('button.small', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.liftCap() }, 'Lift the cap for this batch only')));
+    const does = review?.erase ? `The disks of each ticked machine are erased by method ${review.erase}.`
+      : review?.storage_layouts ? `The disks of each ticked machine are erased as shown, and it gets the image ${review.image}.` : `Each ticked disk is erased and gets the image ${review?.image}.`;
+    const about = this.batch && review && (review.machines.length ? does : 'Nothing in this batch waits for an approval.');
+    const rows = this.ticks.rows(() => true), remarks = sharedRemarks(rows, review?.warnings ?? []);
+    const reports = rows.filter((row) => row.start?.in_advance).map((row) => when(row.start?.reported_at));
+    keep(this.warnings, [about, reports, remarks], () => [about && h('p', null, about),
+      remarks.length > 0 && h(remarks.some((r) => r.warns) ? 'div.note' : 'div.note.info', null, remarks.map((r) => h('p', null, r.names && h('b', null, `${r.names}: `), r.text))),
+      reports.length > 0 && h('p.soft', null, `Disks are shown as last reported, up to ${span(this.app.store.now() - Math.min(...reports))} ago. ${checkedAgain}`)]);
+    const notes = commonNotes(review?.machines ?? []);
+    keep(this.shown, [notes, review?.image, review?.machines.map((row) => row.settings_hash)], () => review && [
+      this.reinstall && !this.batch && review.image && h('p', null, 'Each machine gets its earlier settings, or the preset that its record names. The image is ', h('b', null, review.image), '.'),
+      reviewSettings(review.settings ?? [], review.machines), notes.map((note) => h('p.soft', null, `${sentence(note)}.`))]);
+    const layouts = review?.storage_layouts ?? [];
+    keep(this.layouts, layouts, () => reviewLayouts(layouts, review?.machines ?? []));
+    // Once shown it stays, because a choice may leave no machine with a layout.
+    if (layouts.some(({ groups }) => groups.length > 1) || review?.settings?.some((s) => s.data)) this.oldDataField.hidden = false;
+    const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);
+    keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Changed while you were reading, and unticked: '), someOf(changed)));
+    this.table.paint(this.onlyErases);
+    this.paintFooter();
+  }
+
+  /**
+   * What the policy means for the ticked rows, if anything.
+   * @returns {{headline: string, text?: string, policy?: string, mayLift?: boolean, lifted?: boolean, barred?: boolean, waits?: boolean}|undefined}
+   */
+  secondPerson() {
+    if (!this.review) return undefined;
+    const { after, text = '', first, refusal } = this.review.second;
+    const ticked = this.ticks.rows((line) => line.ticked && line.row.plan_hash).length;
+    // With nothing ticked yet, as when every disk holds data, it speaks of all rows.
+    const all = this.ticks.rows((line) => line.row.plan_hash).length;
+    if (!text || (ticked || all) <= after) return undefined;
+    const admin = this.app.socket.who?.role === 'admin';
+    const mayLift = admin && this.policy.second_approver === 'cap';
+    if (mayLift && this.overCap) return { headline: 'The cap is lifted for this batch only.', text: 'Your approval is enough. The policy stays as it is.', lifted: true };
+    if (!first) return { headline: 'This takes two people.', policy: text, mayLift, waits: true };
+    if (!refusal) return { headline: `${first} has approved this.`, text: 'Yours is the second approval, and erasing begins with it.' };
+    return { headline: `${first} has approved this.`, text: notYours(refusal), mayLift, barred: true };
+  }
+
+  paintFooter() {
+    const { plans, confirm, shutdowns } = this.ticks.approval(), second = this.secondPerson();
+    const withData = this.ticks.rows((line) => line.ticked).reduce((sum, row) => sum + disksWithData(row), 0);
+    const why = this.app.why() || (second?.barred ? 'Waiting for a second person.' : '');
+    const stale = this.failed || this.edits !== this.answered;
+    const idle = plans.length ? 'Nothing is erased yet.' : 'No disk is ticked.';
+    // Where both numbers are the same, it is typed once.
+    const both = shutdowns > 1 && shutdowns === confirm, running = plural(shutdowns, 'running machine', 'running machines');
+    keep(this.prompt, [why, confirm, withData, both, idle], () => why || (confirm
+      ? ['Type ', h('b', null, confirm), ` to ${both ? `shut down ${running} and ` : ''}erase ${plural(confirm, 'disk', 'disks')}`, withData && h('b.refused', null, `, ${withData} with data`)] : idle));
+    keep(this.shutdownsPrompt, shutdowns, () => ['Type ', h('b', null, shutdowns), ` to shut down ${running}`]);
+    this.shutdownsField.hidden = shutdowns < 2 || both || Boolean(why);
+    this.reject.hidden = !this.app.store.batches.get(this.batch)?.actions?.includes('reject');
+    this.reject.disabled = Boolean(this.app.why()) || this.busy;
+    this.typed.hidden = !confirm || Boolean(second?.barred);
+    this.table.el.setAttribute('aria-busy', String(stale));
+    const onlyTasks = !confirm && plans.length > 0;
+    this.go.className = onlyTasks && !shutdowns ? 'primary' : 'danger';
+    const does = this.onlyErases ? `Erase by method ${this.review?.erase ?? ''}` : `Erase and install ${this.review?.image ?? ''}`;
+    const label = onlyTasks ? 'Create tasks, approve later' : second?.waits ? 'Approve as the first of two' : does;
+    this.go.textContent = shutdowns ? `${label} (restarts ${machines(shutdowns)})` : label;
+    const disksCounted = onlyTasks || this.typed.value.trim() === String(confirm);
+    const shutdownsCounted = this.shutdownsField.hidden || this.typedShutdowns.value.trim() === String(shutdowns);
+    this.go.disabled = Boolean(why) || stale || this.busy || !plans.length || !disksCounted || !shutdownsCounted;
+  }
+
+  /** Runs one request at a time, shows its refusal, and looks again. @param {() => Promise<void>} request */
+  async attempt(request) {
+    if (this.busy) return;
+    this.busy = true;
+    this.refusal.replaceChildren();
+    this.paintFooter();
+    try {
+      await request();
+    } catch (e) {
+      this.clearNumbers();
+      this.refusal.replaceChildren(errorNote(e));
+      this.refusal.scrollIntoView({ block: 'nearest' });
+    }
+    this.busy = false;
+    this.follower.again();
+  }
+
+  liftCap() {
+    this.overCap = true;
+    this.paint();
+    this.typed.focus();
+  }
+
+  async rejectBatch() {
+    if (this.batch) await api.rejectBatch(this.batch);
+    this.dialog.close();
+  }
+
+  async approve() {
+    const { waits, lifted } = this.secondPerson() ?? {};
+    const approval = { ...this.ticks.approval(), over_cap: lifted };
+    const restart = this.ticks.rows((line) => line.ticked && allowsRestart(line.row.start)).length > 0 || undefined;
+    /** @type {{id: string, machines?: import('./batch.js').Item[]}} */
+    const batch = await (this.batch ? api.approveBatch(this.batch, approval) : api.createBatch({ ...this.request, ...approval, restart }));
+    this.dialog.close();
+    this.app.clearSelection();
+    this.app.go(`#/?q=${encodeURIComponent(`batch=${batch.id}`)}`);
+    const sent = (batch.machines ?? []).filter((item) => this.ticks.lines.get(item.machine_id)?.ticked);
+    showRefusals(sent.map(({ machine_id, name, state, reason }) => {
+      const stuck = state === 'waiting' && !waits && this.ticks.lines.get(machine_id)?.row.plan_hash;
+      return { name, problem: stuck || state === 'left_out' ? reason : '' };
+    }));
+  }
+}
+
+/**
+ * What is said once above the table, with the machines that it is about unless those are all.
+ * @param {import('./ticks.js').ReviewRow[]} rows @param {string[]} common the node's warnings about all of them
+ */
+function sharedRemarks(rows, common) {
+  const possible = rows.filter((row) => !row.problem);
+  const shared = sortRemarks(rows).shared.map((remark) => {
+    const names = whose(remark.rows, possible), everyone = rows.length === 1 ? rows[0].name : 'Each machine';
+    return { names, text: said(remark, names ? 'Each' : everyone), warns: remark.warns };
+  });
+  return [...shared, ...common.map((text) => ({ names: '', text: said({ text, warns: true, follows: false }, ''), warns: true }))];
+}
+
+/** @param {import('./ticks.js').ReviewRow} row */
+function disksWithData(row) {
+  const { used, emptied = [] } = row;
+  if (!row.plan_hash || !(used || row.emptied)) return row.has_data ? diskCount(row) : 0;
+  const all = row.disks === emptied.length ? emptied : [...used ?? [row.erase], ...emptied];
+  return all.filter((d) => !blank(d?.contents)).length;
+}
+
+/**
+ * Each layout of a review once, with its machines unless all have it.
+ * @param {SharedLayout[]} layouts @param {{machine_id: string, name: string}[]} rows
+ */
+function reviewLayouts(layouts, rows) {
+  return layouts.map((layout) => {
+    const names = rows.filter((row) => layout.machine_ids.includes(row.machine_id)).map((row) => row.name);
+    const whose = names.length > 1 && names.length === rows.length ? `all ${names.length} machines` : someOf(names);
+    return h('details.layout-shared', { open: layouts.length <= 2 }, h('summary', null, `Layout of ${whose}`), drawLayout(layout));
+  });
+}
+
+/** Each note once, with its machines unless it holds for all. @param {import('./ticks.js').ReviewRow[]} rows */
+function commonNotes(rows) {
+  const noted = rows.filter((row) => row.notes);
+  return [...new Set(noted.flatMap((row) => row.notes ?? []))].map((note) => {
+    const names = noted.filter((row) => row.notes?.includes(note)).map((row) => row.name);
+    return names.length === noted.length ? note : `${note} (${someOf(names)})`;
+  });
+}

@@ -1,0 +1,83 @@
+// @ts-check
+// The settings of a new batch: a preset, and whatever the reader changes for this batch only.
+
+import { api } from '../client/api.js';
+import { field, options } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { describeNetwork } from '../install/network_form.js';
+import { SettingsForm } from '../install/settings_form.js';
+
+/** @typedef {import('../install/settings_form.js').Preset} Preset */
+
+export class BatchSettings {
+  /**
+   * @param {any} store @param {string[]} ids the machines @param {Preset[]} presets
+   * @param {{changed: () => void, failed: (error: unknown) => void}} on
+   */
+  constructor(store, ids, presets, on) {
+    this.presets = presets;
+    const newestFirst = (/** @type {Map<string, any>} */ all) => [...all.values()].sort((a, b) => Date.parse(b.created_at) - Date.parse(a.created_at));
+    this.form = new SettingsForm(newestFirst(store.images).map((image) => [image.name, image.name]));
+    this.lastImage = newestFirst(store.batches).find((batch) => store.images.has(batch.image))?.image;
+    this.choice = h('select', { oninput: () => this.#fill() });
+    this.choiceField = field('preset', 'Preset', this.choice);
+    this.save = h('button.small', { type: 'button', onclick: () => this.#saveKeys().then(on.changed, on.failed) });
+    this.form.keysField.append(this.save);
+    this.gist = h('span.soft');
+    const oninput = () => {
+      this.#paint();
+      on.changed();
+    };
+    this.main = h('div.review-settings', { oninput }, this.choiceField, this.form.imageField, this.form.keysField);
+    this.more = h('details', { oninput }, h('summary', null, 'More settings', this.gist), h('div.inside-more', null, this.form.switchFields, this.form.otherFields()));
+    this.#list(presets.find((p) => p.default)?.name ?? '');
+    // Tasks that already wait can join a batch only with their own image.
+    const tasks = ids.map((id) => store.find(id)?.task);
+    this.#fill(tasks.every((task) => task?.actions.includes('approve')) ? { image: tasks[0]?.image } : {});
+  }
+
+  get preset() { return this.presets.find((p) => p.name === this.choice.value); }
+
+  /** The preset's name, and the settings that differ from it. */
+  request() {
+    return { preset: this.preset?.name, settings: this.form.differenceFrom(this.preset ?? {}) };
+  }
+
+  /** Follows other people's changes of the presets, keeping what the reader has changed. @param {Preset[]} presets */
+  take(presets) {
+    if (JSON.stringify(presets) === JSON.stringify(this.presets)) return;
+    const { settings } = this.request();
+    this.presets = presets;
+    this.#list((this.preset ?? presets.find((p) => p.default))?.name ?? '');
+    this.#fill(settings.network ? { ...settings, network_config: '' } : settings);
+  }
+
+  /** @param {string} chosen */
+  #list(chosen) {
+    const none = this.presets.some((p) => p.default) ? [] : [['', 'None']];
+    this.choice.replaceChildren(...options([...none, ...this.presets.map((p) => [p.name, p.name])]));
+    this.choice.value = chosen;
+    this.choiceField.hidden = !this.presets.length;
+  }
+
+  #fill(own = {}) {
+    this.form.write({ image: this.form.image.value || this.lastImage, ...this.preset, ...own });
+    this.form.fallBackTo({ ssh_keys: this.presets.find((p) => p.default)?.ssh_keys, ...this.preset });
+    this.#paint();
+  }
+
+  #paint() {
+    const { preset } = this, s = this.form.read();
+    this.save.hidden = !s.ssh_keys || String(s.ssh_keys) === String(preset?.ssh_keys);
+    this.save.textContent = preset ? `Save keys in the preset ${preset.name}` : 'Save keys as the default preset';
+    this.gist.textContent = [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`, (s.erase_others ?? preset?.erase_others) && 'erases the other disks',
+      s.mirror && 'mirror', s.data && 'data disks', describeNetwork(s), (s.user_data ?? preset?.user_data) && 'user data', s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
+  }
+
+  async #saveKeys() {
+    let name = 'default';
+    for (let n = 2; this.presets.some((p) => p.name === name); n++) name = `default-${n}`;
+    await api.putPreset({ ...this.preset ?? { name, default: true }, ssh_keys: this.form.read().ssh_keys });
+    this.form.keys.focus(); // the button is about to go
+  }
+}

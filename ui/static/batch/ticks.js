@@ -1,0 +1,86 @@
+// @ts-check
+// Which rows of a review are ticked. A tick is given for what the row showed, so it does not
+// outlive a change that the reader did not make. No DOM, so that Node tests it.
+
+import { shownPower } from '../review/start.js';
+
+/**
+ * @typedef {{machine_id: string, name: string, hostname: string, task_id?: string, plan_hash?: string, settings_hash?: string, problem?: string,
+ *   erase?: import('../lib/text.js').Disk, contents?: string, has_data: boolean, restart?: boolean, warnings?: string[], start?: import('../review/start.js').Start,
+ *   disks?: number, used?: Used[], emptied?: Emptied[], erasure?: {method: string, not_reached?: string[]}, notes?: string[], relabel?: {id: string, size_bytes: number}[],
+ *   untouched?: {id: string, model: string, size_bytes: number, contents_text: string, kept_as?: string}[], network_config?: string,
+ *   fast_boot?: boolean, fast_boot_text?: string}} ReviewRow
+ * @typedef {import('../lib/text.js').Disk & {command: string, contents_text: string}} Emptied
+ * @typedef {import('../lib/text.js').Disk & {becomes: string, contents_text: string}} Used
+ * @typedef {{row: ReviewRow, ticked: boolean, declined?: boolean, changed?: boolean}} Line
+ */
+
+/** A machine that has yet to netboot can join without a plan, and is approved later. @param {ReviewRow} row */
+export const canTick = (row) => Boolean(row.plan_hash || row.restart);
+
+/** A running machine whose disks are unknown may have as much to lose as one with data. @param {ReviewRow} row */
+export const atRisk = (row) => row.has_data || (!row.plan_hash && shutsDown(row));
+
+/** @param {ReviewRow} row */
+const shutsDown = (row) => row.start?.how === 'restart';
+
+/** @param {ReviewRow} row */
+const isSafe = (row) => canTick(row) && !atRisk(row);
+
+/** @param {ReviewRow} row */
+const urgency = (row) => (row.has_data ? 0 : row.plan_hash ? 2 : 1);
+
+/** What a row says is lost. @param {ReviewRow} row */
+const lost = (row) => JSON.stringify([row.erase, row.used, row.emptied]);
+
+/** How many disks the approval of a row erases. @param {{plan_hash?: string, disks?: number}} row */
+export const diskCount = (row) => (row.plan_hash ? row.disks ?? 1 : 0);
+
+export class Ticks {
+  /** By machine id. Rows that need a look come first, and none moves afterwards. @type {Map<string, Line>} */
+  lines = new Map();
+
+  /**
+   * Takes the node's newest answer.
+   * @param {ReviewRow[]} rows
+   * @param {boolean} asked whether it answers new settings of the reader's, as the first one does
+   * @returns {boolean} whether any plan differs
+   */
+  take(rows, asked) {
+    const here = new Set(rows.map((row) => row.machine_id));
+    const gone = [...this.lines.values()].filter(({ row }) => !here.has(row.machine_id))
+      .map(({ row: { machine_id, name } }) => ({ machine_id, name, hostname: '', has_data: false, problem: 'it no longer waits for this approval' }));
+    let differs = false;
+    for (const row of /** @type {ReviewRow[]} */ ([...rows, ...gone]).sort((a, b) => urgency(a) - urgency(b))) {
+      const old = this.lines.get(row.machine_id);
+      const line = { ticked: false, ...old, row };
+      this.lines.set(row.machine_id, line);
+      const newShutdown = old && shutsDown(row) && !shutsDown(old.row);
+      const sameDisk = old && !newShutdown && canTick(old.row) === canTick(row) && atRisk(old.row) === atRisk(row) && lost(old.row) === lost(row);
+      if (sameDisk && old.row.plan_hash === row.plan_hash && old.row.task_id === row.task_id && old.row.settings_hash === row.settings_hash) continue;
+      differs = true;
+      if (!asked || newShutdown) Object.assign(line, { ticked: false, changed: true });
+      else if (!sameDisk) line.ticked = isSafe(row) && !line.declined && !line.changed;
+    }
+    return differs;
+  }
+
+  /** @param {(row: ReviewRow) => boolean} which @param {boolean} ticked */
+  set(which, ticked) {
+    for (const line of this.lines.values()) {
+      if (canTick(line.row) && which(line.row)) Object.assign(line, { ticked, declined: !ticked, changed: false });
+    }
+  }
+
+  /** @param {(line: Line) => unknown} which */
+  rows(which) { return [...this.lines.values()].filter(which).map((line) => line.row); }
+
+  /** The ticked rows as the API takes them; confirm is the number of disks, shutdowns that of running machines. */
+  approval() {
+    const plans = this.rows((line) => line.ticked)
+      .map(({ machine_id, hostname, plan_hash, settings_hash, has_data, start, erasure, used, disks }) => ({
+        machine_id, hostname, plan_hash, power: shownPower(start), ...(settings_hash && { settings_hash }), ...((erasure || used) && { disks }), has_data: has_data || undefined,
+      }));
+    return { plans, confirm: plans.reduce((sum, plan) => sum + diskCount(plan), 0), shutdowns: plans.filter((plan) => plan.power === 'restart').length };
+  }
+}

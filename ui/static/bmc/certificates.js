@@ -1,0 +1,41 @@
+// @ts-check
+// Trusts the new certificates of many BMCs: one table, and one click.
+
+import { api } from '../client/api.js';
+import { h, table } from '../lib/html.js';
+import { plural } from '../lib/text.js';
+
+/**
+ * @typedef {{address: string, pin: string, seen_pin: string}} Change
+ * @typedef {{machine_id: string, name: string, left_out?: string, certificate?: Change}} Outcome
+ */
+
+/** So many certificates are shown, and trusted, at a time. */
+const mostCertificates = 500;
+
+/** @param {string} label @param {string} value */
+const fingerprint = (label, value) => h('span.mono', { data: { label } }, value);
+
+/**
+ * Asks the node what it would trust. The question's request holds exactly what its table shows.
+ * @param {string[]} ids
+ */
+export async function certificatesQuestion(ids) {
+  /** @type {{machines: Outcome[]}} */
+  const plan = await api.actOnMachines({ action: 'trust_certificates', machines: ids, dry_run: true });
+  const changed = plan.machines.flatMap(({ machine_id: id, name, certificate }) => (certificate ? [{ id, name, certificate }] : []));
+  const shown = changed.slice(0, mostCertificates), leftOut = plan.machines.filter((o) => o.left_out);
+  const certificates = plural(shown.length, 'certificate', 'certificates');
+  const rows = shown.map(({ name, certificate: c }) => [h('b', null, name), h('span.mono', null, c.address), fingerprint('Trusted', c.pin), fingerprint('New', c.seen_pin)]);
+  return {
+    count: shown.length,
+    title: shown.length ? `Trust ${plural(shown.length, 'new certificate', 'new certificates')}?` : 'There is no new certificate to trust',
+    button: `Trust ${certificates}`,
+    body: [
+      shown.length > 0 && h('p', null, 'A reset or a firmware update changes a certificate, but so does another device at the address, which would then get the password. Each fingerprint is the SHA-256 of a public key.'),
+      leftOut.length > 0 && h('div.note', null, leftOut.map((o) => h('p', null, h('b', null, `${o.name} is left out: `), o.left_out))),
+      shown.length > 0 && h('div.certificate-rows', { tabIndex: 0, role: 'group', aria: { label: 'Certificates' } }, table(['Machine', 'Address', 'Trusted', 'New'], rows)),
+      changed.length > shown.length && h('p', null, `Repeat this for the other ${plural(changed.length - shown.length, 'machine', 'machines')}.`)],
+    request: { action: 'trust_certificates', machines: shown.map((s) => s.id), certificates: Object.fromEntries(shown.map((s) => [s.id, s.certificate])) },
+  };
+}

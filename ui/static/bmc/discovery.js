@@ -1,0 +1,210 @@
+// @ts-check
+// The dialog that finds the BMCs of a network: scan, agree to the hosts with the password, confirm one table.
+
+import { call, Refused } from '../client/api.js';
+import { show } from '../lib/dialogs.js';
+import { field, showError, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { manual } from '../lib/manual.js';
+import { mono, stackingTable } from '../lib/sheet.js';
+import { styles } from '../lib/styles.js';
+
+await styles('network/network.css');
+
+/** @typedef {{address: string, says: string, pin?: string, machine?: string, problem?: string}} Host */
+/** @typedef {{address: string, model?: string, serial?: string, macs?: string[], power?: string, action: string, machine?: string, note?: string}} Row */
+/**
+ * @typedef {{id: string, network: string, state: string, done: number, total: number, rate: number, user?: string,
+ *   hosts: Host[], bmcs: Row[], changes: number, adds_network?: boolean, labels?: Record<string, string>}} Discovery
+ */
+
+const pollMilliseconds = 400;
+
+/** @param {number} n @param {string} noun */
+const counted = (n, noun) => `${n} ${noun}${n === 1 ? '' : 's'}`;
+
+/** @param {string} text */
+const words = (text) => text.split(/[\s,]+/).filter(Boolean);
+
+/** @param {string} network to begin with */
+export function discoverBMCs(network) {
+  if (!document.querySelector('dialog[open]')) new DiscoveryDialog().askNetwork(network);
+}
+
+class DiscoveryDialog {
+  #steps = h('ol.discovery-steps', { aria: { label: 'Steps' } }, ['Scan', 'Log in', 'Confirm'].map((step) => h('li', null, step)));
+  #content = h('div.discovery-step');
+  #wrong = h('div');
+  /** @type {HTMLButtonElement} */ #button = h('button.primary', { type: 'submit', data: { confirm: 'discover' } });
+  /** @type {(() => Promise<void>)|undefined} what the button does */ #next;
+  /** of the discovery, once there is one */ #path = '';
+  #dialog = show({ title: 'Discover BMCs', body: [this.#steps, this.#content, this.#wrong], buttons: [this.#button], closed: () => this.#end() });
+
+  constructor() {
+    this.#dialog.classList.add('discovery');
+    this.#dialog.addEventListener('submit', () => this.#submit());
+  }
+
+  /** @param {any[]} content @param {string} [label] of the button @param {() => Promise<void>} [next] */
+  #step(content, label = '', next = undefined) {
+    this.#content.replaceChildren(...content.filter(Boolean));
+    this.#button.textContent = label;
+    this.#button.hidden = !next;
+    this.#button.disabled = false;
+    this.#next = next;
+  }
+
+  /** @param {number} number of the step that begins, from 1 */
+  #begin(number) {
+    this.#steps.querySelector('[aria-current]')?.removeAttribute('aria-current');
+    this.#steps.children[number - 1].setAttribute('aria-current', 'step');
+  }
+
+  async #submit() {
+    if (!this.#next || this.#button.disabled) return;
+    this.#button.disabled = true;
+    showError(this.#content, this.#wrong);
+    try {
+      await this.#next();
+    } catch (e) {
+      showError(this.#content, this.#wrong, e);
+      this.#button.disabled = false;
+    }
+  }
+
+  /** Stops the scan or the logins. The node forgets a discovery by itself, too. */
+  #end() {
+    if (this.#path) call('DELETE', this.#path).catch(() => {});
+    this.#path = '';
+  }
+
+  /** The last step, which leaves nothing to cancel. @param {any[]} content */
+  #finish(content) {
+    this.#step(content);
+    const close = /** @type {HTMLButtonElement} */ (this.#dialog.querySelector('footer button'));
+    close.textContent = 'Close';
+    close.focus();
+  }
+
+  /** @param {string} value */
+  askNetwork(value) {
+    this.#begin(1);
+    const network = textInput({ value, required: true, placeholder: '10.0.9.0/24' });
+    const [redfish, ipmi] = ['443', '623'].map((placeholder) => textInput({ placeholder, pattern: '[0-9, ]*' }));
+    const portsHint = 'One or several; 0 leaves the protocol out.';
+    this.#step([
+      h('p', null, 'The scan asks each address for Redfish and IPMI. It sends no user and no password. ', manual('bmc-discovery')),
+      field('network', 'Network', network, '4096 addresses at most, which is a /20.'),
+      h('details', null, h('summary', null, 'Other ports'),
+        h('div.pair', null, field('redfish_ports', 'Redfish ports', redfish, portsHint), field('ipmi_ports', 'IPMI ports', ipmi, portsHint))),
+    ], 'Scan', async () => {
+      const request = { network: network.value.trim(), redfish_ports: words(redfish.value).map(Number), ipmi_ports: words(ipmi.value).map(Number) };
+      const started = await call('POST', '/bmc-discoveries', request);
+      this.#path = `/bmc-discoveries/${started.id}`;
+      const scanned = await this.#follow(started);
+      if (scanned) this.#askAgreement(scanned);
+    });
+    network.focus();
+  }
+
+  /**
+   * Shows the progress until the step has ended, or the dialog is closed.
+   * @param {Discovery} d @returns {Promise<Discovery|undefined>}
+   */
+  async #follow(d) {
+    const says = h('p');
+    const bar = h('progress', { max: d.total, aria: { label: 'Progress' } });
+    this.#step([says, bar]);
+    while (this.#dialog.open) {
+      if (d.state !== 'scanning' && d.state !== 'reading') return d;
+      bar.value = d.done;
+      says.textContent = d.state === 'scanning'
+        ? `Scanning ${d.network}: ${d.done} of ${counted(d.total, 'probe')}, ${d.rate} a second. ${counted(d.hosts.length, 'host')} so far.`
+        : `Logging in: ${d.done} of ${counted(d.total, 'host')}.`;
+      await new Promise((resolve) => { setTimeout(resolve, pollMilliseconds); });
+      if (this.#dialog.open) d = await call('GET', this.#path);
+    }
+    this.#end();
+    return undefined;
+  }
+
+  /** @param {Discovery} d */
+  #askAgreement(d) {
+    if (d.hosts.length === 0) {
+      this.#finish([h('p', null, `No BMC answers in ${d.network}. Check that this node can reach that network.`)]);
+      return;
+    }
+    this.#begin(2);
+    /** @type {HTMLInputElement[]} */
+    const ticks = d.hosts.map((host) => h('input', {
+      type: 'checkbox', value: host.address, checked: !host.machine && !host.problem, disabled: Boolean(host.problem), onchange: () => count(),
+    }));
+    const chosen = () => ticks.filter((tick) => tick.checked).map((tick) => tick.value);
+    const count = () => {
+      this.#button.textContent = `Send the password to ${counted(chosen().length, 'host')}`;
+      this.#button.disabled = chosen().length === 0;
+    };
+    const user = textInput({ value: d.user, required: true });
+    const password = h('input', { type: 'password', autocomplete: 'new-password', required: !d.user });
+    const labels = textInput({ placeholder: 'rack=r7' });
+    this.#step([
+      h('p', null, `${counted(d.hosts.length, 'host')} answered in ${d.network}. The password goes only to those that are ticked, once to each. Untick any that you do not expect.`),
+      stackingTable(['Host', 'It says', 'Certificate', 'Note'], d.hosts.map((host, i) => [
+        h('label.check', null, ticks[i], mono(host.address)), host.says, mono(host.pin?.slice(0, 16) ?? ''),
+        host.problem ?? (host.machine && `the BMC of ${host.machine} already`)])),
+      h('div.pair', null, field('user', 'User', user),
+        field('password', 'Password', password, d.user ? 'Leave it empty for the one that is stored for this network.' : ''),
+        field('labels', 'Labels for new machines', labels, 'Optional, as KEY=VALUE with commas between them.')),
+    ], '', async () => {
+      const login = { hosts: chosen(), user: user.value.trim(), password: password.value, labels: readLabels(labels.value) };
+      const read = await this.#follow(await call('POST', `${this.#path}/login`, login));
+      if (read) this.#askConfirmation(read);
+    });
+    count();
+    (d.user ? password : user).focus({ preventScroll: true });
+  }
+
+  /** @param {Discovery} d */
+  #askConfirmation(d) {
+    this.#begin(3);
+    const added = d.bmcs.filter((row) => row.action === 'new').length;
+    const leftOut = d.bmcs.filter((row) => row.action === 'left_out').length;
+    const summary = counted(d.changes, 'BMC') + (added > 0 ? ` and ${counted(added, 'new machine')}` : '');
+    const labels = Object.entries(d.labels ?? {}).map((pair) => pair.join('=')).join(', ');
+    const lead = h('p', { tabIndex: -1, autofocus: true }, d.changes > 0 ? 'Nothing is stored until you confirm this table.' : 'There is nothing to store.',
+      d.adds_network && ` ${d.network} becomes a BMC network, with this account.`, added > 0 && labels && ` New machines get the labels ${labels}.`);
+    const content = [lead, leftOut > 0 && h('p.note.bad', null, `Left out: ${counted(leftOut, 'BMC')}. The table says why.`),
+      stackingTable(['BMC', 'Model', 'Serial', 'MACs', 'Power', 'Machine', 'Note'], d.bmcs.map(cellsOf))];
+    if (d.changes === 0) {
+      this.#finish(content);
+      return;
+    }
+    this.#step(content, `Store ${summary}`, async () => {
+      await call('POST', `${this.#path}/confirm`, { changes: d.changes });
+      const list = h('a', { href: '#/?q=state%3Dexpected', onclick: () => this.#dialog.close() }, 'Show the machines that have not reported yet');
+      this.#finish([h('p.note.good', { role: 'status' }, `Stored ${summary}.`), added > 0 && h('p', null, list)]);
+    });
+    lead.focus(); // not the button: a second Enter must not confirm what nobody has read
+  }
+}
+
+/** @param {string} text @returns {Record<string, string>} */
+function readLabels(text) {
+  const pairs = text.split(',').map((pair) => pair.trim()).filter(Boolean);
+  return Object.fromEntries(pairs.map((pair) => {
+    const at = pair.indexOf('=');
+    if (at < 1) throw new Refused(400, { errors: [{ location: 'body.labels', message: `write ${pair} as KEY=VALUE` }] });
+    return [pair.slice(0, at), pair.slice(at + 1)];
+  }));
+}
+
+/** @param {Row} row */
+function cellsOf(row) {
+  const [mac, ...more] = row.macs ?? [];
+  /** @type {Record<string, any>} */
+  const machine = {
+    new: [h('span.badge.good', null, 'new'), ` ${row.machine}`], set: row.machine,
+    unchanged: [h('span.badge', null, 'unchanged'), ` ${row.machine}`], left_out: h('span.badge.bad', null, 'left out'),
+  };
+  return [mono(row.address), row.model, mono(row.serial ?? ''), mono(more.length > 0 ? `${mac} +${more.length}` : mac), row.power, machine[row.action], row.note];
+}

@@ -1,0 +1,173 @@
+// @ts-check
+// The nodes: who leads, who has a vote, who is unreachable, who has which image; and how
+// that is changed. Rows are updated in place, so that the
+// focus stays where it is.
+
+import { api, call } from '../client/api.js';
+import { clusterHead } from './head.js';
+import { addNode } from './join.js';
+import { ask } from '../lib/dialogs.js';
+import { h, keep, state } from '../lib/html.js';
+import { holds } from '../images/progress.js';
+import { copyOn } from '../images/words.js';
+import { showHowTo } from '../lib/howto.js';
+import { manual } from '../lib/manual.js';
+import { menu, rule } from '../lib/menu.js';
+import { card } from '../lib/page.js';
+import { facts } from '../lib/sheet.js';
+import { bytes, plural, stamp, text, when } from '../lib/text.js';
+
+const words = text.cluster;
+const heads = ['Node', 'Region', 'Role', 'Connection', 'Lag', 'Round trip', 'Clock', 'Version', 'Free', ''];
+const hints = {
+  promote: 'It votes on decisions', demote: 'It serves on, without a vote', transfer: 'It records the decisions', away: 'Another voter takes the lead',
+};
+
+/** @param {HTMLElement} el @param {string} value */
+const setText = (el, value) => keep(el, value, () => value);
+
+/** @param {any} m */
+const roleOf = (m) => m.leader ? 'leader' : m.voter ? 'voter' : 'standby';
+
+/** A role as shape, word and colour. @param {string} role */
+const roleSign = (role) => h('span.state', { data: { role } }, h('i.sign', { aria: { hidden: 'true' } }), words.role[role]);
+
+export class Page {
+  title = 'Cluster';
+
+  constructor(root, app) {
+    this.app = app;
+    /** @type {Map<string, any>} */ this.rows = new Map();
+    this.says = h('span.cluster-summary');
+    this.add = h('button.primary', { type: 'button', onclick: () => addNode(app) }, 'Add a node');
+    this.body = h('tbody', { role: 'rowgroup' });
+    this.held = h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Images on the nodes' } });
+    this.expiry = h('div');
+    // Explicit roles: on a narrow screen they are not laid out as a table.
+    const head = h('tr', { role: 'row' }, heads.map((x) => h('th', { role: 'columnheader', scope: 'col' }, x || h('span.vh', null, 'Actions'))));
+    root.replaceChildren(h('article.sheet.cluster', null,
+      clusterHead('nodes', [menu('More', clusterItems), this.add]),
+      card({ title: 'Nodes', says: this.says },
+        h('div.wide', { tabIndex: 0, role: 'region', aria: { label: 'Nodes' } }, h('table.plain.nodes.cards', { role: 'table' }, h('thead', { role: 'rowgroup' }, head), this.body)),
+        h('dl.roles', null, Object.keys(words.role).map((r) => h('div', null, h('dt', null, roleSign(r)), h('dd', null, words.roleMeans[r]))))),
+      h('div.two', null,
+        card({ title: 'Images on the nodes', says: 'Each node copies every image from the others.' }, this.held),
+        card({ title: 'Certificates', says: 'Each node renews its own 30 days before it expires.' }, this.expiry))));
+  }
+
+  get view() { return this.app.store.cluster; }
+
+  paint() {
+    const v = this.view;
+    const why = this.app.why('admin');
+    this.add.disabled = Boolean(why) || !v;
+    this.add.title = why;
+    setText(this.says, v ? v.summary : this.app.store.known ? words.noCluster : '');
+    const members = v?.members ?? [];
+    for (const [id, row] of this.rows) {
+      if (members.some((/** @type {any} */ m) => m.id === id)) continue;
+      row.tr.remove();
+      this.rows.delete(id);
+    }
+    members.forEach((/** @type {any} */ m, /** @type {number} */ i) => {
+      const row = this.row(m.id);
+      if (this.body.children[i] !== row.tr) this.body.insertBefore(row.tr, this.body.children[i] ?? null);
+      this.fill(row, m);
+    });
+    this.images(members);
+    this.certificates(members);
+  }
+
+  row(id) {
+    let row = this.rows.get(id);
+    if (!row) {
+      const cells = heads.map((x) => h('td', { role: 'cell', data: x ? { head: x } : {} }));
+      row = { tr: h('tr', { role: 'row', data: { node: id } }, cells), cells };
+      this.rows.set(id, row);
+    }
+    return row;
+  }
+
+  fill(row, m) {
+    const [name, region, role, reached, behind, trip, clock, version, free, act] = row.cells;
+    const now = this.app.store.now();
+    const here = m.id === this.view.node;
+    const silent = !here && !m.reachable;
+    const since = Number.isNaN(when(m.seen_at)) ? words.never : words.silent(stamp(m.seen_at, now));
+    const link = /^https?:/.test(m.dashboard ?? '') && !here;
+    keep(name, [m.name, m.id, link && m.dashboard, m.address], () => [
+      h('b', { title: m.id }, link ? h('a', { href: m.dashboard }, m.name) : m.name), h('div.soft.mono', null, m.address)]);
+    setText(region, m.region);
+    keep(role, roleOf(m), () => roleSign(roleOf(m)));
+    keep(reached, [here, silent, silent && since, m.warnings], () => [
+      silent ? state('lost', since) : state('installed', here ? words.here : words.reached),
+      m.warnings.map((/** @type {string} */ w) => h('div.warn', null, w))]);
+    setText(behind, plural(m.lag, 'entry', 'entries'));
+    setText(trip, here || silent ? '' : `${m.round_trip_ms.toFixed(1)} ms`);
+    setText(clock, here || silent && !m.clock_off_seconds ? '' : `${m.clock_off_seconds < 0 ? '−' : '+'}${Math.abs(m.clock_off_seconds).toFixed(2)} s`);
+    setText(version, m.version ?? '');
+    setText(free, bytes(m.described?.free_bytes));
+    row.member = m;
+    keep(act, m.name, () => h('div.actions', null, menu('More', () => this.items(row.member), { small: true, name: `More for ${m.name}` })));
+  }
+
+  /** What can be done with a node now. @param {any} m */
+  items(m) {
+    const why = this.app.why('admin');
+    const changes = m.actions.filter((/** @type {string} */ act) => act !== 'remove').map((/** @type {string} */ act) => {
+      const word = act === 'transfer' && m.leader ? 'away' : act;
+      return { label: `${words.action[word] ?? act}…`, hint: hints[word], act, why, run: () => this.ask(act, m) };
+    });
+    return [...changes,
+      { label: 'Renew its certificate…', hint: 'Now, ahead of time', act: 'renew', why, run: () => this.ask('renew', m) },
+      rule,
+      m.actions.includes('remove') && { label: words.action.remove, hint: 'It leaves the cluster for good', act: 'remove', risky: true, why, run: () => this.ask('remove', m) }];
+  }
+
+  /** Which node holds how much of which image. @param {any[]} members */
+  images(members) {
+    const images = [...this.app.store.images.values()].sort((a, b) => a.name.localeCompare(b.name));
+    keep(this.held, images.map((i) => [i.name, members.map((m) => [m.name, copyOn(m, i)])]), () => images.length && members.length
+      ? h('table.plain', null, h('thead', null, h('tr', null, h('th', { scope: 'col' }, 'Image'), members.map((m) => h('th', { scope: 'col' }, m.name)))),
+        h('tbody', null, images.map((i) => h('tr', null, h('th', { scope: 'row' }, i.name), members.map((m) => h('td', null, holds(copyOn(m, i))))))))
+      : h('p.soft', null, 'No images yet. ', h('a', { href: '#/images' }, 'Choose one from the catalogue'), '.'));
+  }
+
+  /** When each node's certificate expires, and the authority's. @param {any[]} members */
+  certificates(members) {
+    const ends = members.map((m) => [m.name, m.described?.certificate_expires]);
+    ends.push(['Authority', members.map((m) => m.described?.authority_expires).find(Boolean)]);
+    keep(this.expiry, ends, () => facts(ends.map(([name, end]) => [name, end ? `valid until ${stamp(end, this.app.store.now())}` : 'not reported'])));
+  }
+
+  /** Asks before it acts, and says what it means. @param {string} action @param {any} m */
+  ask(action, m) {
+    const here = m.id === this.view.node;
+    const q = {
+      promote: { title: `Make ${m.name} a voter?`, button: `Make ${m.name} a voter`, says: ['It will vote on the cluster’s decisions.', words.odd], run: () => api.promote(m.id) },
+      demote: { title: `Make ${m.name} a standby?`, button: 'Make standby', says: ['It keeps all the data and still serves machines and users, but no longer votes.', words.odd], run: () => api.demote(m.id) },
+      transfer: m.leader
+        ? { title: `Should ${m.name} step down as leader?`, button: 'Step down', says: ['Another voter becomes the leader. Nothing is lost. Requests wait briefly during the handover.'], run: () => api.transfer('') }
+        : { title: `Make ${m.name} the leader?`, button: `Make ${m.name} the leader`, says: ['It will record the cluster’s decisions. Nothing is lost. Requests wait briefly during the handover.'], run: () => api.transfer(m.id) },
+      renew: { title: `Renew the certificate of ${m.name}?`, button: 'Renew', says: ['The node keeps its key and its connections.'], run: () => call('POST', `/cluster/nodes/${encodeURIComponent(m.id)}/renew`) },
+      remove: { title: `Remove ${m.name} from the cluster?`, button: `Remove ${m.name}`, danger: true, run: () => api.removeNode(m.id), says: [
+        here && 'This node serves the page you are using. You will have to continue on another node.',
+        `It gets no more updates. Machines on networks that only ${m.name} serves cannot netboot, and their running installs continue only if they can reach another node.`,
+        'To come back it has to join again, with an empty data directory.',
+        m.voter && words.odd] },
+    }[action];
+    if (q) ask(action, q);
+  }
+}
+
+function clusterItems() {
+  const introduce = () => showHowTo('Reconnect the nodes', [
+    ['Nodes find each other by themselves if they share an IPv4 network, or if one has kept its address.'],
+    [['Otherwise run this on the host of every node but one. In place of 10.0.0.1 write the new address of that one. ', manual('cluster#new-addresses')],
+      'sudo lpmos node introduce 10.0.0.1:4747']]);
+  return [
+    { label: 'Back up the cluster', hint: 'In the settings', href: '#/settings/backup' },
+    { label: 'Trust it on another host', hint: 'Its certificate authority, for other programs', href: '#/settings/trust' },
+    { label: 'Reconnect the nodes…', hint: 'After all of them got new addresses', run: introduce },
+  ];
+}

@@ -1,0 +1,111 @@
+// @ts-check
+// The certificates of erases: a page for all, also of forgotten machines, and a card for one machine.
+
+import { call } from '../client/api.js';
+import { auditHead } from '../audit/head.js';
+import { errorNote } from '../lib/dialogs.js';
+import { field, textInput } from '../lib/fields.js';
+import { h, keep, state } from '../lib/html.js';
+import { showHowTo } from '../lib/howto.js';
+import { manual } from '../lib/manual.js';
+import { empty } from '../lib/page.js';
+import { reloadOn } from '../client/reload.js';
+import { wideTable } from '../lib/sheet.js';
+import { plural, stamp } from '../lib/text.js';
+
+/**
+ * @typedef {{number: number, result: string, statement: string, ended_at: string, forgotten?: boolean, used_since?: boolean,
+ *   machine: {id: string, name: string, serial?: string}}} Summary
+ * @typedef {{certificates: Summary[], next_before?: number, dropped: number, limit: number}} List
+ */
+
+/** The sign and the words of each result. @type {Record<string, [string, string]>} */
+const looks = { sanitized: ['erased', 'sanitized'], partial: ['waiting', 'partly sanitized'], quick: ['discovered', 'not sanitized'], none: ['failed', 'not erased'] };
+
+/** @param {string} of @returns {Promise<List>} */
+const fetchList = (of) => call('GET', `/certificates?${new URLSearchParams(of ? { of } : {})}`);
+
+/** @param {any} frame */
+const tellsOfOne = (frame) => frame.audit?.kind === 'task.certified';
+
+/** @param {Summary} c */
+function cells(c) {
+  const link = (/** @type {string} */ path, /** @type {string} */ label) =>
+    h('a.button.small', { href: `/api/v1/certificates/${c.number}${path}`, download: '', aria: { label: `${label}, number ${c.number}` } }, label);
+  return [h('div', null, state(...looks[c.result]), h('p.soft', null, c.statement), c.used_since && h('p.warn', null, 'The machine has been installed since.')),
+    h('div.actions', null, link('/page', 'Page to print'), link('', 'JSON'))];
+}
+
+export class CertificateCard {
+  el = h('div', { hidden: true });
+  /** @type {Summary[]} */ #all = [];
+
+  /** @param {any} app @param {string} id of the machine */
+  constructor(app, id) {
+    this.app = app;
+    const concerns = (/** @type {any} */ frame) => frame.audit?.machine === id && (tellsOfOne(frame) || frame.audit.kind === 'task.installed');
+    this.stop = reloadOn(app.store, concerns, async () => {
+      this.#all = await fetchList(id).then((list) => list.certificates, () => this.#all); // the page says when the node does not answer
+      app.dirty();
+    }).stop;
+  }
+
+  paint() {
+    this.el.hidden = !this.#all.length;
+    keep(this.el, this.#all, () => this.#all.length && h('section.card', null, h('h2', null, 'Certificates of erases'),
+      wideTable(['Ended', 'Result', ''], this.#all.map((c) => [stamp(c.ended_at, this.app.store.now()), ...cells(c)]))));
+  }
+}
+
+function showVerify() {
+  showHowTo('Verify a certificate', [
+    [['Download it as JSON. This checks its signature, and needs no node. ', manual('certificates#verify-one')], 'lpmos machine certificate verify web-1.json']]);
+}
+
+function showExport() {
+  showHowTo('Export all certificates', [['This saves each in a directory, as a page and as JSON.', 'lpmos machine certificate export certificates']]);
+}
+
+export class Page {
+  title = 'Certificates';
+
+  /** @param {HTMLElement} root @param {any} app @param {string} word what to search for */
+  constructor(root, app, word) {
+    this.app = app;
+    this.search = textInput({ type: 'search', value: word, maxLength: 300, oninput: () => this.loader.reload() });
+    this.list = h('div', { aria: { live: 'polite' } });
+    root.replaceChildren(h('article.sheet', null,
+      auditHead('certificates', ['Each erase leaves a certificate that the cluster signs, and keeps after the machine is forgotten. ', manual('certificates')], [
+        h('button', { type: 'button', onclick: showVerify }, 'Verify…'), h('button', { type: 'button', onclick: showExport }, 'Export all…')]),
+      h('section.card', null,
+        h('div.certificate-search', { role: 'search' }, field('of', 'Machine or disk', this.search, 'A whole name, serial number, asset tag or MAC')), this.list)));
+    this.loader = reloadOn(app.store, tellsOfOne, () => this.load());
+    this.leave = this.loader.stop;
+  }
+
+  async load() {
+    const word = this.search.value.trim();
+    try {
+      const list = await fetchList(word);
+      keep(this.list, [list, word], () => this.#table(list, word));
+    } catch (e) {
+      keep(this.list, String(e), () => errorNote(e));
+    }
+  }
+
+  /** @param {List} list @param {string} word */
+  #table({ certificates, next_before: more, dropped, limit }, word) {
+    const machine = (/** @type {Summary} */ { machine: m, forgotten }) => h('div', null,
+      forgotten ? [h('b', null, m.name), h('span.soft', null, ' forgotten')] : h('a', { href: `#/m/${m.id}` }, m.name), h('p.mono.soft', null, m.serial));
+    const rows = certificates.map((c) => [machine(c), stamp(c.ended_at, this.app.store.now()), ...cells(c)]);
+    const none = word ? h('p.soft', null, `No certificate names “${word}”.`)
+      : empty('No machine has been erased yet', 'Choose Erase disks… in a machine’s menu More. Its certificate appears here when the erase has ended.');
+    return [
+      rows.length ? wideTable(['Machine', 'Ended', 'Result', ''], rows) : none,
+      more && h('p.soft', null, `These are the newest ${rows.length}. Search for older ones.`),
+      dropped && h('p.note', null, `${plural(dropped, 'certificate was', 'certificates were')} dropped, since the cluster keeps ${limit.toLocaleString('en')}.`)];
+  }
+
+  /** It paints itself when it has loaded. */
+  paint() {}
+}

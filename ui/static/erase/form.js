@@ -1,0 +1,61 @@
+// @ts-check
+// The settings of an erase: how thoroughly, and which disks.
+
+import { methods } from './words.js';
+import { field, textArea } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { styles } from '../lib/styles.js';
+import { contents, diskName } from '../lib/text.js';
+
+await styles('erase/erase.css');
+
+/** @typedef {import('../lib/text.js').Disk} Disk */
+
+/** The namespaces of an NVMe device share a serial, so the WWN comes first. @param {Disk} d */
+const nameOf = (d) => d.wwn || d.serial || d.path || '';
+
+/** @param {string} name @param {string} value @param {boolean} checked @returns {HTMLInputElement} */
+const radio = (name, value, checked) => h('input', { type: 'radio', name, value, checked });
+
+export class EraseForm {
+  /**
+   * @param {() => void} changed
+   * @param {Disk[]} [disks] those of one machine, to tick; without them, rules are typed
+   * @param {unknown} [installed] that machine's last install
+   */
+  constructor(changed, disks, installed) {
+    this.methods = methods.map(([value]) => radio('erase', value, value === 'clear'));
+    this.some = radio('which', 'some', false);
+    // A disk with several paths is listed once.
+    const distinct = [...new Map(disks?.filter(nameOf).map((d) => [nameOf(d), d])).values()];
+    /** @type {HTMLInputElement[]} */
+    this.boxes = distinct.map((d) => h('input', { type: 'checkbox', value: nameOf(d) }));
+    this.rules = textArea(2);
+    const choice = h('div.erase-disks', { hidden: true }, distinct.length
+      ? distinct.map((d, i) => h('label.check', null, this.boxes[i], h('span', null, `${diskName(d)} `, h('span.soft', null, `(${contents(d.contents, installed)})`))))
+      : field('erase_disks', 'Disks', this.rules, 'A serial, a WWN or a rule on each line: nvme, hdd, ssd <1TB, not model=BOSS'));
+    const oninput = () => {
+      choice.hidden = !this.some.checked;
+      changed();
+    };
+    this.el = h('div.erase-form', { oninput },
+      h('fieldset', null, h('legend', null, 'Method'),
+        methods.map(([, name, means], i) => h('label.check', null, this.methods[i], h('span', null, h('b', null, name), ' ', h('span.soft', null, means))))),
+      h('fieldset', null, h('legend', null, 'Which disks'),
+        h('div.erase-which', null, h('label.check', null, radio('which', 'all', true), 'All'), h('label.check', null, this.some, 'Only some')), choice));
+  }
+
+  /** @returns {string[]} */
+  #named() {
+    if (this.boxes.length) return this.boxes.filter((box) => box.checked).map((box) => box.value);
+    return this.rules.value.split('\n').map((line) => line.trim()).filter(Boolean);
+  }
+
+  /** False while only some disks are wanted and none is named, which the node would take for all. */
+  get complete() { return !this.some.checked || this.#named().length > 0; }
+
+  /** The settings as the API takes them. */
+  read() {
+    return { erase: this.methods.find((input) => input.checked)?.value, erase_disks: this.some.checked ? this.#named() : undefined };
+  }
+}

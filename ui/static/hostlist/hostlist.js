@@ -1,0 +1,158 @@
+// @ts-check
+// Imports a list of hosts: a dry run as soon as there is a file, then one click.
+
+import { api, Refused } from '../client/api.js';
+import { errorNote, show } from '../lib/dialogs.js';
+import { Columns } from './columns.js';
+import { Preview } from './preview.js';
+import { h } from '../lib/html.js';
+import { command, quote } from '../lib/command.js';
+import { linked, manual } from '../lib/manual.js';
+import { styles } from '../lib/styles.js';
+import { plural } from '../lib/text.js';
+
+await styles('hostlist/hostlist.css');
+
+/**
+ * @typedef {import('./table.js').HostRow} HostRow
+ * @typedef {{dry_run: boolean, added: number, changed: number, unchanged: number, refused: number,
+ *   columns?: import('./columns.js').Column[], unknown_columns?: string[], warnings?: string[], rows: HostRow[]}} HostImport
+ */
+
+/** @param {any} _app @param {File} [file] */
+export function open(_app, file) {
+  if (!document.querySelector('dialog[open]')) new ImportDialog().choose(file);
+}
+
+class ImportDialog {
+  /** @type {File|undefined} */ file;
+  /** @type {HostImport|undefined} */ preview;
+  requests = 0;
+
+  constructor() {
+    this.picker = h('input', { type: 'file', hidden: true, onchange: () => this.choose(this.picker.files[0]) });
+    this.name = h('b', null, 'Drop a list of hosts here');
+    this.help = h('p.soft', null, 'A spreadsheet or CSV with columns such as hostname, mac, ip and labels; YAML or JSON; or the hosts of dnsmasq, ISC dhcpd or Kea. You see what would change before anything does. ', manual('host-lists'));
+    this.pick = h('button', { type: 'button', onclick: () => this.picker.click() }, 'Choose a file…');
+    this.zone = h('div.file-zone', null, this.name, this.pick, this.help, this.picker);
+    this.asLabels = h('input', { type: 'checkbox', onchange: () => this.send(true) });
+    this.unknown = h('span');
+    this.offer = h('label.check', { hidden: true }, this.asLabels, this.unknown);
+    this.command = h('p.host-command', { hidden: true });
+    this.columns = new Columns(() => this.send(true), this.offer, this.command);
+    this.summary = h('div', { aria: { live: 'polite' } });
+    this.rows = h('div.host-preview');
+    this.go = h('button.primary', { type: 'submit', disabled: true, data: { confirm: 'import' } }, 'Import');
+    this.dialog = show({ title: 'Import machines', cancel: 'Close', buttons: [this.go], body: [this.zone, this.columns.element, this.summary, this.rows] });
+    this.dialog.classList.add('hostlist');
+    this.dialog.addEventListener('submit', () => this.send(false));
+    this.dialog.addEventListener('dragover', (e) => e.preventDefault());
+    this.dialog.addEventListener('drop', (e) => {
+      e.preventDefault();
+      this.choose(e.dataTransfer?.files[0]);
+    });
+  }
+
+  /** @param {File} [file] */
+  choose(file) {
+    if (!file) return;
+    this.file = file;
+    this.picker.value = ''; // so that the same file can be chosen again once it is corrected
+    this.name.textContent = file.name;
+    this.zone.classList.add('chosen');
+    this.pick.classList.add('small');
+    this.pick.textContent = 'Choose another…';
+    this.help.hidden = this.offer.hidden = true;
+    this.asLabels.checked = false;
+    this.columns.clear();
+    this.rows.replaceChildren();
+    this.summary.replaceChildren(h('p.soft', null, 'Checking the list…'));
+    this.send(true);
+  }
+
+  /** @param {boolean} dryRun */
+  async send(dryRun) {
+    const { file } = this, request = ++this.requests;
+    if (!file) return;
+    this.go.disabled = true;
+    this.showCommand(file);
+    const query = [['dry_run', dryRun], ['unknown_as_labels', this.asLabels.checked], ['cells', true], ...this.columns.pairs().map((pair) => ['column', pair])];
+    try {
+      /** @type {HostImport} */
+      const answer = await api.importHosts(file, query);
+      if (request !== this.requests) return;
+      // The dialog stays open only to name refusals that the dry run did not show.
+      if (!dryRun && refusedLines(answer) === refusedLines(this.preview)) this.dialog.close();
+      else this.paint(answer);
+    } catch (e) {
+      // Browsers do not read a file that was saved again after it was chosen.
+      const readable = await file.slice(0, 1).text().then(() => true, () => false);
+      if (request !== this.requests) return;
+      this.summary.replaceChildren(errorNote(readable ? inPageWords(e) : `${file.name} has changed or cannot be read. Choose it again.`));
+      this.go.disabled = dryRun || !readable;
+      if (dryRun) {
+        this.rows.replaceChildren();
+        this.go.textContent = 'Import';
+      }
+      if (e instanceof Refused && e.columns) this.columns.show(e.columns, true);
+    }
+  }
+
+  /** The same import for a script, once there is more to it than the file. @param {File} file */
+  showCommand(file) {
+    const flags = this.columns.pairs().map((pair) => `--column ${quote(pair)}`);
+    if (this.asLabels.checked) flags.push('--unknown-as-labels');
+    const path = file.name.startsWith('-') ? `./${file.name}` : file.name;
+    this.command.hidden = flags.length === 0;
+    this.command.replaceChildren(h('span.soft', null, 'As a command'), command(`lpmos machine import ${quote(path)} ${flags.join(' ')}`));
+  }
+
+  /** @param {HostImport} answer */
+  paint(answer) {
+    this.preview = answer;
+    const { added, changed, refused, unknown_columns: unknown } = answer;
+    const ready = answer.dry_run ? added + changed : 0;
+    const renames = answer.dry_run ? answer.rows.filter((row) => row.renames) : [];
+    this.summary.replaceChildren(
+      h('p', null, h('b', null, outcome(answer)), refused > 0 && adviceOn(answer)),
+      ...(renames.length ? [renameNote(renames)] : []),
+      ...(answer.warnings ?? []).map((warning) => h('p.note', null, linked(warning))));
+    this.unknown.textContent = `Keep unknown columns as labels: ${unknown?.join(', ') ?? 'there are none'}`;
+    this.offer.hidden = !unknown?.length && !this.asLabels.checked;
+    this.columns.show(answer.columns ?? [], Boolean(unknown?.length));
+    this.rows.replaceChildren(...(answer.rows.length ? new Preview(answer.rows).parts : []));
+    this.go.textContent = ready ? `Import ${plural(ready, 'machine', 'machines')}` : 'Nothing to import';
+    if (renames.length) this.go.append(`, renaming ${renames.length.toLocaleString('en')}`);
+    this.go.disabled = !ready;
+    // A list that renames is not imported by a stray Enter.
+    if (!this.columns.element.contains(document.activeElement) && !renames.length) this.go.focus();
+  }
+}
+
+/** The node's advice names a flag, for which the page has its choices. @param {unknown} e */
+function inPageWords(e) {
+  if (!(e instanceof Refused) || !e.columns || !e.message.includes('--column')) return e;
+  return `${e.message.replace(/;[^;]*--column.*/s, '')}; choose above what each column holds`;
+}
+
+/** @param {HostImport} answer */
+function adviceOn({ refused, rows, unknown_columns: unknown }) {
+  if (refused === rows.length && unknown?.length) return ' Some columns are not read: choose above what they hold.';
+  return ' Refused rows are skipped: correct them and import the file again.';
+}
+
+/** One mistyped MAC is enough to rename a machine. @param {HostRow[]} rows */
+function renameNote(rows) {
+  return h('p.note', null, h('b', null, `This list renames ${plural(rows.length, 'known machine', 'known machines')}. `),
+    'A row with the MAC or serial of a known machine is about that machine, whatever name it gives.');
+}
+
+/** @param {HostImport} [answer] */
+const refusedLines = (answer) => answer?.rows.filter((r) => r.problem).map((r) => r.line).join();
+
+/** @param {HostImport} answer */
+function outcome({ dry_run: dryRun, added, changed, rows }) {
+  if (rows.length === 0) return 'No hosts were found.';
+  if (!dryRun) return 'The import is done.';
+  return added + changed > 0 ? 'Nothing is imported yet.' : 'This list changes nothing.';
+}

@@ -1,0 +1,95 @@
+// @ts-check
+// The images that machines can be installed from, and the ways to get one. #/images/NAME is one image.
+
+import { Catalog } from './catalog.js';
+import { h } from '../lib/html.js';
+import { imageItems } from './actions.js';
+import { Details } from './details.js';
+import { open as addImage } from './import.js';
+import { Imports } from './imports.js';
+import { Usage } from './usage.js';
+import { holders, isFresh, system } from './words.js';
+import { showHowTo } from '../lib/howto.js';
+import { manual } from '../lib/manual.js';
+import { menu } from '../lib/menu.js';
+import { card, pageHead } from '../lib/page.js';
+import { redraw } from '../lib/redraw.js';
+import { wideTable } from '../lib/sheet.js';
+import { bytes, stamp } from '../lib/text.js';
+
+export class Page {
+  /** @param {HTMLElement} root @param {any} app @param {string} name of an image, or "" for all */
+  constructor(root, app, name) {
+    this.title = name || 'Images';
+    this.usage = new Usage(app);
+    this.view = name ? new Details(app, name, this.usage) : new AllImages(app, this.usage);
+    root.replaceChildren(this.view.el);
+  }
+
+  paint() { this.view.paint(); }
+
+  leave() {
+    this.usage.stop();
+    if (this.view instanceof AllImages) this.view.imports.stop();
+  }
+}
+
+class AllImages {
+  /** @param {any} app @param {Usage} usage */
+  constructor(app, usage) {
+    this.app = app;
+    this.usage = usage;
+    this.imports = new Imports(app);
+    this.catalog = new Catalog(app, this.imports);
+    this.add = h('button', { type: 'button', id: 'add-image', onclick: () => addImage(app) }, 'Add your own image…');
+    this.list = h('div.stored-images');
+    this.stored = card({ title: 'Your images' }, this.list);
+    this.stored.hidden = true;
+    this.el = h('article.sheet.images', null,
+      pageHead({
+        title: 'Images',
+        says: ['An image is a whole disk with a system on it, which an install writes to a machine. ', manual('images')],
+        actions: [menu('More', () => this.moreItems()), this.add],
+      }),
+      this.imports.el, this.stored, this.catalog.el);
+  }
+
+  moreItems() {
+    return [
+      { label: 'Check for newer builds', hint: 'Asks the publishers of what came from the catalogue', why: this.catalog.whyNoCheck(), run: () => this.catalog.check() },
+      { label: 'Build an image…', hint: 'From Debian’s packages, on the command line', run: showBuild },
+    ];
+  }
+
+  paint() {
+    const { app, usage } = this, why = app.why('admin');
+    const images = [...app.store.images.values()].sort((a, b) => a.name.localeCompare(b.name));
+    this.add.disabled = Boolean(why);
+    this.add.title = why;
+    this.add.classList.toggle('primary', images.length > 0); // until then the catalogue is the way to go
+    this.stored.hidden = images.length === 0;
+    const members = app.store.cluster?.members ?? [];
+    const copies = members.map((/** @type {any} */ m) => [m.name, m.described?.images, m.reachable]);
+    const uses = images.map((image) => [usage.of(image.name), isFresh(image, app.store.now())]);
+    redraw(this.list, [images, copies, uses], () => images.length > 0 && this.table(images, members));
+    this.catalog.paint();
+    this.imports.paint((run) => !this.catalog.tellsOf(run));
+  }
+
+  /** @param {any[]} images @param {any[]} members of the cluster */
+  table(images, members) {
+    const { app } = this;
+    return wideTable(['Image', 'Log in as', 'Size', 'Used by', 'On nodes', 'Added', ''], images.map((image) => [
+      [h('a.image-name', { href: `#/images/${encodeURIComponent(image.name)}` }, image.name), h('p.soft', null, system(image))],
+      image.facts?.user ? h('span.mono', null, image.login) : image.login,
+      h('span.unbroken', null, bytes(image.size_bytes)), this.usage.inWords(image.name), holders(image, members, app.store.now()),
+      h('span.soft.unbroken', null, stamp(image.created_at, app.store.now())),
+      h('div.actions', null, menu('More', () => imageItems(app, image), { small: true, name: `More for ${image.name}` }))]));
+  }
+}
+
+function showBuild() {
+  showHowTo('Build an image', [
+    ['This builds a bootable Debian from its packages. Run it on a host that reaches a Debian mirror.', 'lpmos image build debian-12'],
+    ['Then drop the file debian-12.raw on this page.']]);
+}

@@ -1,0 +1,366 @@
+// @ts-check
+// One dialog from a machine to an install: choose an image, read which disk
+// is erased, approve exactly that. It also reviews a task that waits, and makes tasks
+// for machines that have not been seen.
+
+import { api, Refused } from '../client/api.js';
+import { changedNote, Proof, secondNote, takenText } from '../review/approval.js';
+import { erasedDisks, planDisks } from '../review/disks.js';
+import { show } from '../lib/dialogs.js';
+import { sentence } from '../erase/words.js';
+import { field, showError, textInput } from '../lib/fields.js';
+import { h, keep } from '../lib/html.js';
+import { allowsRestart, powerConsent, startLabel, startNote } from '../review/start.js';
+import { drawLayout } from '../review/layout.js';
+import { withCommand } from '../lib/prepare_command.js';
+import { askForImage, split } from '../review/split.js';
+import { SettingsForm } from './settings_form.js';
+import { reinstallButton, settingsFacts } from '../review/settings.js';
+import { facts, openWith } from '../lib/sheet.js';
+import { bytes, diskName, localTimes, plural } from '../lib/text.js';
+
+const macLike = /^([0-9a-f]{2}[:. -]?){5}[0-9a-f]{2}$/i;
+
+/** Completes a MAC address as macOS prints it, by the rule of the node's withLeadingZeros. @param {string} word */
+function withLeadingZeros(word) {
+  if (!/^([0-9a-f]{1,2}:){5}[0-9a-f]{1,2}$/i.test(word)) return word;
+  const lostADigit = word.length === 16 && /\b0\w/.test(word);
+  return lostADigit ? word : word.replace(/\b\w\b/g, '0$&');
+}
+
+/** Normalises a MAC address; lowercases anything else. @param {string} word */
+const asMAC = (word) => (macLike.test(word) ? word.match(/[0-9a-f]{2}/gi).join(':') : withLeadingZeros(word)).toLowerCase();
+
+/** @param {any} app @param {"install"|"approve"|"create"} action @param {any} row */
+export function open(app, action, row) {
+  if (action !== 'approve' && !app.store.images.size) return askForImage();
+  const needs = [row?.machine && api.machine(row.machine.id), row?.task && api.task(row.task.id), action !== 'approve' && api.presets()];
+  return openWith(needs, ([machine, task, list]) => new InstallDialog(app, action, row, { machine, task, presets: list?.presets ?? [] }));
+}
+
+export class InstallDialog {
+  constructor(app, action, row, { machine, task, presets }) {
+    this.app = app;
+    this.action = action;
+    this.full = machine;
+    /** The task to approve, or else the machine's previous one. */
+    this.task = task;
+    this.presets = presets;
+    this.machineID = machine?.id;
+    /** The node's preview, or the task to approve. @type {any} */ this.offer = {};
+    /** @type {string[]} */ this.changed = [];
+    this.busy = false;
+    this.stale = false;
+    /** What somebody else has done that leaves nothing to do here. */
+    this.moved = '';
+    this.followed = this.watched();
+    this.inputs = {};
+    /** The preset that the form was last filled from. */
+    this.preset = {};
+    this.wrong = h('div');
+    this.notice = h('div');
+    this.place = h('div', { aria: { live: 'polite' } });
+    this.shown = h('div.split-shown');
+    this.proof = new Proof('To erase it', () => this.buttons(), () => this.go.click());
+    this.later = h('button', { type: 'button', onclick: () => this.send(false) });
+    this.go = h('button.danger', { type: 'button', data: { confirm: 'erase' }, onclick: () => this.send(true) });
+    this.form = action === 'approve' ? null : this.makeForm();
+    this.onframe = ({ detail: frame }) => {
+      this.follow();
+      if (frame?.type === 'resumed' || (frame?.type === 'machine' && frame.machine_id === this.machineID)) this.refreshWarnings();
+    };
+    app.store.addEventListener('frame', this.onframe);
+    app.socket.addEventListener('link', this.onframe);
+    this.dialog = show({
+      title: this.title(row?.name), cancel: 'Close', buttons: [action === 'approve' ? null : this.later, this.go].filter(Boolean),
+      body: split([this.target, this.notice, this.place, this.proof.element, this.wrong], [this.form, this.shown]),
+      closed: () => {
+        app.store.removeEventListener('frame', this.onframe);
+        app.socket.removeEventListener('link', this.onframe);
+        this.asking?.abort();
+        clearTimeout(this.timer);
+      },
+    });
+    if (action === 'approve') {
+      this.set(task);
+      (this.proof.element.hidden ? this.go : this.proof.input).focus();
+    } else {
+      this.usePreset();
+      this.dialog.querySelector('#f-target_mac, .split-side :is(select, input:checked)')?.focus({ preventScroll: true });
+      this.refresh();
+    }
+  }
+
+  title(name) { return { install: `Install ${name}`, approve: `Approve the install of ${name}?`, create: 'New install' }[this.action]; }
+
+  /** The plan shown is out of date until the node answers. */
+  edited() {
+    clearTimeout(this.timer);
+    this.asking?.abort();
+    this.stale = true;
+    this.machineID = this.machine()?.id;
+    this.buttons();
+    this.timer = setTimeout(() => this.refresh(), 250);
+  }
+
+  /** Whether the form says enough for a task. */
+  get complete() { return Boolean(this.settings?.image.value); }
+
+  makeForm() {
+    const images = [...this.app.store.images.values()];
+    const m = this.full, before = this.task;
+    const entry = (/** @type {string} */ name, /** @type {string} */ label, /** @type {any} */ input, hint = '') => {
+      this.inputs[name] = input;
+      return field(name, label, input, hint);
+    };
+    const target = this.action === 'create' && entry('target_mac', 'Machine', textInput({ placeholder: '52:54:00:12:34:56', list: 'known' }), 'Any MAC address, or the name or serial number of a known machine.');
+    const preset = this.presets.length > 0 && entry('preset', 'Preset', h('select', { oninput: () => this.usePreset() }, h('option', { value: '' }, 'None'),
+      this.presets.map((p) => h('option', { value: p.name, selected: Boolean(p.default) }, p.name))));
+    const disks = m?.inventory && (m.summary?.disks ?? []).map((/** @type {any} */ d) => [d.id, [bytes(d.size_bytes), d.model, d.id, d.contents_text && `(${d.contents_text})`].filter(Boolean).join(' ')]);
+    const form = this.settings = new SettingsForm(images.map((i) => [i.name, `${i.name}  (${bytes(i.size_bytes)})`]), disks);
+    form.write({ image: this.app.store.images.has(before?.image) ? before.image : undefined });
+    if (!preset) form.keysField.append(h('span.hint', null, 'To type them only once, ', h('a', { href: '#/presets', onclick: () => this.dialog.close() }, 'create a preset'), '.'));
+    // A finished install has named the machine, which may have been renamed since.
+    const host = entry('network_config.hostname', 'Host name', textInput({ value: before?.status === 'completed' ? '' : before?.network_config?.hostname, placeholder: m?.name ?? 'the machine’s name' }));
+    const more = h('details', null, h('summary', null, 'More settings', h('span.soft', null, 'Fast boot, mirror, other disks, network, user data')),
+      h('div.inside-more', null, form.switchFields, form.secondField, form.data.el, form.othersField, form.firstBootFields));
+    const known = this.action === 'create' && h('datalist', { id: 'known' }, [...this.app.store.machines.values()].slice(0, 200).map((x) => h('option', { value: x.ids?.macs?.[0] ?? x.name }, x.name)));
+    const again = (m?.installed_with || m?.preset) && reinstallButton(this.app, [m.id]);
+    form.diskField.hidden = disks?.length === 1; // there is nothing to choose
+    const parts = [preset, form.imageField, form.keysField, host, form.diskField, more].filter(Boolean);
+    // The machine stands above its disks.
+    this.target = target;
+    for (const part of [target, ...parts].filter(Boolean)) part.addEventListener('input', () => this.edited());
+    return [again, known, parts];
+  }
+
+  value(name) { return this.inputs[name]?.value.trim() ?? ''; }
+
+  /** Fills the form from the chosen preset. What the reader has typed stays. */
+  usePreset() {
+    const form = this.settings, own = form.differenceFrom(this.preset);
+    const p = this.presets.find((x) => x.name === this.value('preset')) ?? {};
+    const earlierKeys = this.task?.network_config?.ssh_keys;
+    if (String(own.ssh_keys) === String(earlierKeys)) delete own.ssh_keys;
+    if (own.network) own.network_config = '';
+    const image = this.app.store.images.has(p.image) ? p.image : form.image.value;
+    form.write({ ssh_keys: earlierKeys, ...p, ...own, image, disk: own.disk });
+    form.fallBackTo({ ...p, disk: this.full?.disk || p.disk });
+    this.preset = { ...p, disk: undefined }; // the machine's own disk comes before the preset's, so a chosen one is always sent
+  }
+
+  /** The machine that is meant, if this node knows it. */
+  machine() {
+    if (this.full) return this.full;
+    const v = this.value('target_mac').toLowerCase();
+    if (!v) return null;
+    for (const m of this.app.store.machines.values()) {
+      if (m.ids?.macs?.includes(asMAC(v)) || m.name.toLowerCase() === v || m.ids?.serial?.toLowerCase() === v) return m;
+    }
+    return null;
+  }
+
+  /** What is asked for, as POST /tasks and POST /plan take it. */
+  spec() {
+    return {
+      preset: this.value('preset') || undefined,
+      ...(this.machineID ? { machine_id: this.machineID } : { target_mac: asMAC(this.value('target_mac')) }),
+      settings: { ...this.settings.differenceFrom(this.preset), image: this.settings.image.value },
+      network_config: { hostname: this.value('network_config.hostname') || undefined },
+    };
+  }
+
+  /** Asks the node what would be erased and written. It changes nothing. */
+  async refresh(changed = []) {
+    this.asking?.abort();
+    const { signal } = this.asking = new AbortController();
+    const spec = this.form && this.spec();
+    const incomplete = spec && (!this.complete || (!spec.machine_id && !macLike.test(spec.target_mac)));
+    this.stale = true;
+    this.buttons();
+    try {
+      const offer = incomplete ? {} : await (spec ? api.plan({ ...spec, restart: true }, signal) : api.task(this.task.id));
+      if (signal.aborted) return;
+      showError(this.dialog, this.wrong);
+      this.set(offer, changed);
+    } catch (e) {
+      if (signal.aborted) return;
+      this.set({});
+      this.fail(e);
+    }
+  }
+
+  /** Readings come after the plan, and change only what is said beside it. */
+  async refreshWarnings() {
+    const shown = this.offer, asked = this.askedForWarnings = {};
+    if (this.stale) this.warningsMayLag = true;
+    if (!shown.plan || this.stale || this.busy || this.moved) return;
+    const now = await (this.form ? api.plan({ ...this.spec(), restart: true }) : api.task(this.task.id)).catch(() => null);
+    if (asked !== this.askedForWarnings || shown !== this.offer || now?.plan_hash !== shown.plan_hash) return;
+    shown.warnings = now.warnings;
+    this.paint();
+  }
+
+  set(offer, changed = []) {
+    if (offer.plan_hash !== this.offer.plan_hash) this.proof.input.value = '';
+    this.stale = false;
+    this.offer = offer;
+    this.offered = this.machineID;
+    this.changed = changed;
+    const hostname = offer.plan?.first_boot?.hostname;
+    if (this.form && hostname && !this.value('network_config.hostname')) this.inputs['network_config.hostname'].placeholder = hostname;
+    this.settings?.network.preview(offer.settings?.network_config);
+    this.follow();
+    if (this.warningsMayLag) {
+      this.warningsMayLag = false;
+      this.refreshWarnings();
+    }
+  }
+
+  /** What the offer depends on, as far as the socket tells. */
+  watched() {
+    const { machines, tasks } = this.app.store;
+    const m = machines.get(this.machineID), t = tasks.get(this.task?.id);
+    return JSON.stringify(this.action === 'approve' ? [t?.plan_hash, t?.first_word?.by] : [m?.reported_at, m?.actions]);
+  }
+
+  /** Handles changes that arrive while the dialog is open. */
+  follow() {
+    if (this.busy) return;
+    const t = this.app.store.tasks.get(this.task?.id);
+    if (this.form) this.moved = takenText(this.app.store, this.machineID);
+    else if (!t) this.moved = 'This task has just been deleted.';
+    else this.moved = t.actions?.includes('approve') ? '' : `This task can no longer be approved: ${t.phase_text}.`;
+    if (!this.moved && this.followed !== this.watched()) {
+      this.followed = this.watched();
+      if (!this.form) this.refresh(t.plan_hash === this.offer.plan_hash ? this.changed : ['the machine reported again and its plan has changed']);
+      else if (!this.plan) this.refresh(); // a plan on the screen is not swapped under the reader
+    }
+    this.paint();
+  }
+
+  /** The plan, if it can be approved now. */
+  get plan() { return this.form && this.offer.restart ? null : this.offer.plan; }
+
+  /** Why this user's approval would be refused, or "". */
+  get barred() { return this.offer.second?.refusal ?? ''; }
+
+  paint() {
+    const o = this.offer, warnings = warningsOf(o);
+    keep(this.notice, [this.moved, this.changed], () => [this.moved && h('p.note.bad', { role: 'alert' }, this.moved), changedNote(this.changed)]);
+    this.place.hidden = Boolean(this.moved);
+    keep(this.place, [o.plan_hash, o.problem, o.restart, o.start, o.second, warnings, this.machineID], () => {
+      const notes = [
+        this.plan && secondNote(o.second),
+        o.problem && h('p.note', null, withCommand(o.problem)),
+        o.start && startNote(this.machine()?.name ?? 'The machine', o.start, this.app.store.now()),
+        o.plan && !this.plan && !o.start && restartSteps(this.machine()),
+        warningsNote([...warnings, ...this.planWarnings()]),
+        !o.plan && !o.problem && !o.start && h('p.soft', null, this.withoutPlan())];
+      if (!this.plan) return notes;
+      const disks = planDisks(this.plan, this.full?.installed, o.storage_layout);
+      // A long list of disks would push the warnings out of sight.
+      return disks.children.length > 2 ? [notes, disks, this.drawPlan()] : [disks, notes, this.drawPlan()];
+    });
+    keep(this.shown, [Boolean(this.plan), o.plan_hash, o.settings?.hash], () => this.plan && this.drawSettings());
+    this.proof.ask(this.plan && !this.barred && !this.moved ? o : null, this.full?.installed);
+    this.buttons();
+  }
+
+  /** Stands where the disks will be. @returns {string} */
+  withoutPlan() {
+    return this.machineID ? 'The disk that is erased is shown here once the settings are complete.'
+      : 'A machine that has not been seen yet only gets a task. When it has booted from the network, you see which disk is erased, and approve that.';
+  }
+
+  /** @returns {string[]} */
+  planWarnings() {
+    if (!this.plan) return [];
+    const troubles = (this.full?.troubles ?? []).map((/** @type {string} */ t) => localTimes(t, this.app.store.now()));
+    return [...troubles, ...this.plan.warnings ?? []];
+  }
+
+  /** What follows the disks and the warnings. */
+  drawPlan() {
+    const layout = this.offer.storage_layout, { notes = [], fast_boot: entry } = this.plan;
+    const fastBoot = notes.find((/** @type {string} */ note) => /^(no )?fast boot/.test(note)); // as the node's FastBootNote
+    const others = notes.filter((/** @type {string} */ note) => note !== fastBoot);
+    return [fastBoot && h(entry ? 'p.note.info' : 'p.note', { id: 'fast-boot' }, `${sentence(fastBoot)}.`),
+      layout && [h('h3', null, 'Layout'), drawLayout(layout)], others.length > 0 && h('div.soft', null, paragraphs(others))];
+  }
+
+  /** What the settings come to. */
+  drawSettings() {
+    const p = this.plan, m = this.full;
+    return [
+      this.action === 'approve' && facts([
+        ['Image', `${p.image.name}, ${bytes(p.image.size_bytes)}, ${p.image.digest.slice(0, 12)}`],
+        ['Host name', p.first_boot?.hostname],
+        ['Pairing code', m?.pairing_code && `${m.pairing_code}, should match its console`],
+        ['Root partition', p.notes?.length ? '' : p.layout?.grow_root ? 'grows to the end of the disk' : 'same size as in the image'],
+      ]),
+      this.offer.settings && settingsFacts(this.offer.settings),
+    ];
+  }
+
+  buttons() {
+    const why = this.app.why() || this.moved || this.barred;
+    const p = this.plan, first = this.offer.second?.after === 0 && !this.offer.second.first;
+    this.go.hidden = !p;
+    const disks = p && (p.also_erase ? plural(erasedDisks(p).length, 'disk', 'disks') : diskName(p.erase));
+    const label = p && (first ? `Give the first approval to erase ${disks}` : startLabel(this.offer.start, `Erase ${disks}${p.image.name ? ` and install ${p.image.name}` : ''}`));
+    keep(this.go, label, () => label);
+    this.go.title = why || this.proof.missing;
+    this.go.disabled = Boolean(this.go.title) || this.busy || this.stale;
+    this.later.disabled = Boolean(why) || this.busy || !this.complete || !(this.machineID || this.value('target_mac'));
+    this.later.title = why;
+    const { start } = this.offer, later = p ? 'Create task, approve later' : startLabel(start?.later && start, 'Create task');
+    keep(this.later, later, () => later);
+    this.later.className = p ? '' : 'primary';
+  }
+
+  /** @param {boolean} approve */
+  async send(approve) {
+    if (this.busy) return;
+    this.busy = true;
+    this.buttons();
+    const hash = this.offer.plan_hash, confirm_serial = this.proof.typed;
+    const disks = (this.plan?.erasure || this.plan?.storage) && erasedDisks(this.plan).length;
+    // Only a restart that the dialog has announced for this machine is asked for.
+    const start = this.offered === this.machineID ? this.offer.start : undefined;
+    const restart = allowsRestart(start) || undefined;
+    // A plan that is left for later switches nothing now.
+    const consent = powerConsent(approve || !this.plan ? start : undefined);
+    try {
+      if (this.action === 'approve') await api.decide(this.task.id, { approved: true, plan_hash: hash, confirm_serial, disks, ...consent });
+      else await api.create({ ...this.spec(), restart, ...consent, ...(approve ? { approve: { plan_hash: hash, confirm_serial, disks } } : {}) });
+      this.dialog.close();
+    } catch (e) {
+      this.busy = false;
+      if (e instanceof Refused && e.status === 412) await this.refresh(e.changed.length ? e.changed : [e.message]);
+      else this.fail(e);
+    }
+  }
+
+  fail(e) {
+    this.follow();
+    if (!this.moved) showError(this.dialog, this.wrong, e);
+  }
+}
+
+/** How to install a machine that is not running the agent, while the cluster has nodes that cannot restart it. @param {any} m */
+function restartSteps(m) {
+  return h('div.note.steps', null, h('p', null, h('b', null, `${m?.name ?? 'The machine'} ${m?.installed ? 'runs its own system' : 'is not running the agent'}.`), ' Nothing is erased yet.'),
+    h('ol', null, ['Create the task.', 'Restart the machine, so that it netboots and reports its disks.', 'Review which disk is erased, and approve.'].map((step) => h('li', null, step))));
+}
+
+/** @param {string[]} messages of the node */
+const paragraphs = (messages) => messages.map((message) => h('p', null, sentence(message).replace(/\.?$/, '.')));
+
+/** @param {string[]} warnings */
+const warningsNote = (warnings) => warnings.length > 0 && h('div.note', null, paragraphs(warnings));
+
+/** What to know beside the plan. @param {any} answer a preview or a task @returns {string[]} */
+function warningsOf({ warnings = [], copies }) {
+  return copies?.problem ? [`The install will wait, because ${copies.problem}`, ...warnings] : warnings;
+}

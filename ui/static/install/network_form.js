@@ -1,0 +1,143 @@
+// @ts-check
+// The network of an installed system as a form, with cloud-init's YAML beside it for what the form
+// cannot say. The node checks either against each machine's cards.
+
+import { field, options, textArea, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { bondModes, FurtherFields, number, OptionFields, routeText, value, words } from './network_fields.js';
+import { styles } from '../lib/styles.js';
+
+await styles('batch/batch.css');
+
+/**
+ * @typedef {import('./network_fields.js').Further} Further
+ * @typedef {import('./network_fields.js').Options & {cards?: string[], bond?: string, vlan?: number|string, static?: boolean,
+ *   prefix?: number|string, gateway?: string, dns?: string[], more?: Further[]}} Network
+ */
+/** @typedef {{network?: Network, network_config?: string}} NetworkSettings */
+
+/** A network in a few words. @param {NetworkSettings} settings */
+export function describeNetwork({ network: n = {}, network_config }) {
+  if (network_config) return 'custom YAML';
+  const first = describeOne(n, n.static ? 'address from the machine’s record' : 'DHCP', n.dns);
+  return [first, ...(n.more ?? []).map((further) => describeOne(further, addressOf(further)))].join('; ');
+}
+
+/** @param {Further} n */
+function addressOf(n) {
+  if (n.label) return `address from label ${n.label}`;
+  return n.dhcp ? 'DHCP' : 'no address';
+}
+
+/** @param {Further} n @param {string} address @param {string[]} [dns] */
+function describeOne(n, address, dns) {
+  const cards = n.cards?.join(', ');
+  return [address, cards && (n.bond ? `${n.bond} bond of cards ${cards}` : `card ${cards}`), n.lacp_rate && `LACP ${n.lacp_rate}`,
+    n.hash && `hash ${n.hash}`, n.link_mtu && `link MTU ${n.link_mtu}`, n.vlan && `VLAN ${n.vlan}`, n.mtu && `MTU ${n.mtu}`,
+    n.gateway && `gateway ${n.gateway}`, n.on_link && 'on-link', n.metric && `metric ${n.metric}`,
+    ...(n.routes ?? []).map((r) => `route ${routeText(r)}`), dns && `DNS ${dns.join(', ')}`].filter(Boolean).join(' · ');
+}
+
+export class NetworkForm {
+  /** @type {FurtherFields[]} */ further = [];
+  /** Whether the settings had a bond of one card, which the fields cannot tell from none. */
+  bondOfOne = false;
+
+  constructor() {
+    this.cards = textInput({ placeholder: 'boot' });
+    this.bond = h('select', null, options(bondModes.map((mode) => [mode, mode])));
+    this.vlan = textInput({ inputMode: 'numeric', placeholder: 'none' });
+    this.address = h('select', null, options([['', 'DHCP'], ['static', 'From its record']]));
+    this.prefix = textInput({ inputMode: 'numeric', placeholder: 'from its record' });
+    this.gateway = textInput({ placeholder: 'from its record' });
+    this.dns = textInput();
+    this.dnsField = field('network.dns', 'DNS servers', this.dns, 'With a static address, a machine has only those of its record, or else these.');
+    this.yaml = textArea(9);
+    this.form = h('fieldset.first', { aria: { label: 'Network' } },
+      field('network.cards', 'Network cards', this.cards, 'boot, a MAC, or places (1, 2), which a machine’s Network tab shows'),
+      field('network.bond', 'Bond mode', this.bond, 'For two or more cards'),
+      field('network.vlan', 'VLAN', this.vlan), field('network.static', 'Address', this.address),
+      field('network.prefix', 'Prefix length', this.prefix), field('network.gateway', 'Gateway', this.gateway),
+      this.dnsField);
+    this.options = new OptionFields('network');
+    this.furtherList = h('div.further');
+    this.add = h('button.small', { type: 'button', onclick: () => this.#addNetwork() }, 'Add a network');
+    this.rest = h('fieldset.rest', { aria: { label: 'More about the network' } },
+      h('div.network-fields', null, this.options.fields), this.furtherList, h('div', null, this.add));
+    this.more = h('details', null, h('summary', null, 'MTU, routes and further networks'), this.rest);
+    /** @type {HTMLElement} */
+    this.el = h('div.network-form', { oninput: () => this.#enable() }, this.form,
+      field('network_config', 'Or as YAML', this.yaml, 'cloud-init, version 2. Anything typed here replaces the form.'), this.more);
+    this.write({});
+    this.preview();
+  }
+
+  /** @param {NetworkSettings} settings */
+  write({ network: n = {}, network_config = '' }) {
+    this.cards.value = n.cards?.join(', ') ?? '';
+    this.bond.value = n.bond ?? bondModes[0];
+    this.bondOfOne = Boolean(n.bond) && n.cards?.length === 1;
+    this.vlan.value = String(n.vlan ?? '');
+    this.address.value = n.static ? 'static' : '';
+    this.prefix.value = String(n.prefix ?? '');
+    this.gateway.value = n.gateway ?? '';
+    this.dns.value = n.dns?.join(', ') ?? '';
+    this.yaml.value = network_config;
+    this.options.write(n);
+    this.#showFurther(n.more ?? []);
+    this.more.open = this.further.length > 0 || Object.values(this.options.read()).some(Boolean);
+  }
+
+  /** @returns {NetworkSettings} empty for plain DHCP */
+  read() {
+    if (this.form.disabled) return { network_config: this.yaml.value };
+    const network = {
+      cards: words(this.cards), bond: value(this.bond), vlan: number(value(this.vlan)), static: this.address.value ? true : undefined,
+      prefix: number(value(this.prefix)?.replace('/', '')), gateway: value(this.gateway), dns: words(this.dns),
+      ...this.options.read(), more: this.further.length ? this.#readFurther() : undefined,
+    };
+    return Object.values(network).some(Boolean) ? { network } : {};
+  }
+
+  /** Shows what the node makes of the form, while no YAML is typed. */
+  preview(yaml = 'version: 2\nethernets: …') { this.yaml.placeholder = yaml; }
+
+  #readFurther() { return this.further.map((fields) => fields.read()); }
+
+  /** Makes the fields anew, since their names count the networks. @param {Further[]} networks */
+  #showFurther(networks) {
+    this.further = networks.map((n, index) => new FurtherFields(index, n, () => this.#removeNetwork(index)));
+    this.furtherList.replaceChildren(...this.further.map((fields) => fields.el));
+    this.#enable();
+  }
+
+  #addNetwork() {
+    this.#showFurther([...this.#readFurther(), { label: '' }]);
+    this.further.at(-1)?.cards.focus();
+  }
+
+  /** @param {number} index */
+  #removeNetwork(index) {
+    const networks = this.#readFurther();
+    const [removed] = networks.splice(index, 1);
+    const next = networks[index];
+    if (removed.cards && next && !next.cards) { // it stays on its cards
+      const { cards, bond, lacp_rate, hash } = removed;
+      networks[index] = { ...next, cards, bond, lacp_rate, hash, link_mtu: removed.link_mtu ?? removed.mtu };
+    }
+    this.#showFurther(networks);
+    this.add.focus();
+    this.el.dispatchEvent(new Event('input', { bubbles: true }));
+  }
+
+  #enable() {
+    const fewestCards = this.bondOfOne ? 1 : 2;
+    this.form.disabled = this.rest.disabled = Boolean(this.yaml.value.trim());
+    this.bond.disabled = (words(this.cards)?.length ?? 0) < fewestCards;
+    this.prefix.disabled = this.gateway.disabled = !this.address.value;
+    this.dns.placeholder = this.address.value ? 'from its record, or none' : 'from DHCP';
+    this.dnsField.querySelector('.hint')?.toggleAttribute('hidden', !this.address.value);
+    this.options.enable(value(this.bond), Boolean(this.address.value));
+    for (const fields of this.further) fields.enable();
+  }
+}

@@ -1,0 +1,129 @@
+// @ts-check
+// The fields of install settings, shared by the preset editor, the install dialog and the review of a batch.
+
+import { methods } from '../erase/words.js';
+import { field, options, textArea, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { NetworkForm } from './network_form.js';
+import { DataForm } from './storage_form.js';
+
+/**
+ * @typedef {import('./network_form.js').NetworkSettings & import('./storage_form.js').DataSettings & {image?: string, disk?: string, mirror?: boolean,
+ *   fast_boot?: boolean, keep_root_size?: boolean, erase_others?: string, ssh_keys?: string[], user_data?: string, names?: string}} Settings
+ * @typedef {Settings & {name: string, default?: boolean}} Preset
+ */
+
+/** @param {string} name @param {HTMLElement} box @param {string} label @param {string} hint */
+function switchField(name, box, label, hint) {
+  return h('div.field', { data: { field: name } }, h('label.check', null, box, h('span', null, label, h('span.hint', null, ` ${hint}`))),
+    h('span.wrong', { id: `w-${name}`, aria: { live: 'polite' } }));
+}
+
+export class SettingsForm {
+  /**
+   * @param {string[][]} images the choices: value and text
+   * @param {string[][]} [disks] the same for the disks of one machine; without them a rule is typed
+   */
+  constructor(images, disks) {
+    this.images = images;
+    this.image = h('select');
+    this.keys = textArea(2);
+    this.names = textInput();
+    this.disk = disks ? h('select', null, options([['', ''], ...disks])) : textInput();
+    this.diskIDs = disks?.map(([id]) => id) ?? [];
+    this.second = h('select', null, options([['', 'the one that is most alike'], ...disks ?? []]));
+    this.mirror = h('input', { type: 'checkbox', id: 'f-mirror', aria: { describedby: 'w-mirror' } });
+    this.data = new DataForm();
+    this.others = h('select', null, options([['', ''], ...methods.map(([value, name]) => [value, `Erase them: ${name.toLowerCase()}`])]));
+    this.userData = textArea(3);
+    this.keepRoot = h('input', { type: 'checkbox' });
+    this.fastBoot = h('input', { type: 'checkbox', id: 'f-fast_boot', aria: { describedby: 'w-fast_boot' } });
+    this.network = new NetworkForm();
+    this.imageField = field('image', 'Image', this.image);
+    this.keysField = field('ssh_keys', 'SSH keys', this.keys);
+    this.namesField = field('names', 'Host names', this.names, 'web-{01..40}, or from labels: {role}-{rack}-{unit}');
+    this.diskField = field('disk', 'Disk', this.disk, disks ? '' : 'A serial, a WWN or a rule: largest, nvme, ssd <1TB, model=BOSS, not usb');
+    this.secondField = field('second_disk', 'Second disk', this.second);
+    this.switchFields = [switchField('fast_boot', this.fastBoot, 'Fast boot', 'without a second self-test of the firmware'),
+      switchField('mirror', this.mirror, 'Mirror', 'the system on two disks, either of which boots')];
+    for (const input of [this.disk, this.mirror]) input.addEventListener('input', () => this.#offerSecond());
+    this.othersField = field('erase_others', 'The other disks', this.others, 'Quick removes only signatures. Clear and purge remove the data.');
+    this.firstBootFields = [
+      this.network.el,
+      field('user_data', 'User data', this.userData, 'For cloud-init, Ignition or Talos, whichever the image has'),
+      h('label.check', null, this.keepRoot, 'Do not grow the root partition')];
+    this.fallBackTo({});
+  }
+
+  /** All fields but those of the image, the keys and the switches. */
+  otherFields() { return [h('div.pair', null, this.namesField, this.diskField), this.data.el, this.othersField, this.firstBootFields]; }
+
+  /** Shows in each empty field what applies then. @param {Settings} s */
+  fallBackTo(s) {
+    this.keys.placeholder = s.ssh_keys?.join('\n') ?? 'ssh-ed25519 AAAA… one per line';
+    this.names.placeholder = s.names ?? 'each machine’s name';
+    const rule = s.disk ?? 'the smallest that fits';
+    if (this.disk.options) this.disk.options[0].text = rule;
+    else this.disk.placeholder = rule;
+    this.others.options[0].text = s.erase_others ? `As in the preset (erase them: ${s.erase_others})` : 'Leave them as they are';
+    this.userData.placeholder = s.user_data ? 'As in the preset' : '#cloud-config'; // it may hold keys and tokens
+    this.keepRoot.disabled = Boolean(s.keep_root_size);
+    this.mirror.disabled = Boolean(s.mirror);
+    this.mirror.title = s.mirror ? 'The preset has a mirror. To do without, choose another preset.' : '';
+    this.fastBoot.disabled = Boolean(s.fast_boot);
+    this.fastBoot.title = s.fast_boot ? 'The preset has a fast boot. To do without, choose another preset.' : '';
+    this.data.fallBackTo(s);
+  }
+
+  /** The second disk of a mirror can be chosen once the first is. */
+  #offerSecond() {
+    this.secondField.hidden = !this.mirror.checked || !this.diskIDs.includes(this.disk.value);
+    for (const option of this.second.options) option.disabled = option.value !== '' && option.value === this.disk.value;
+    if (this.secondField.hidden || this.second.value === this.disk.value) this.second.value = '';
+  }
+
+  /** @param {Settings} s */
+  write(s) {
+    const missing = s.image && !this.images.some(([name]) => name === s.image) ? [[s.image, `${s.image} (missing)`]] : [];
+    this.image.replaceChildren(...options([...this.images, ...missing]));
+    if (s.image) this.image.value = s.image;
+    this.keys.value = s.ssh_keys?.join('\n') ?? '';
+    this.names.value = s.names ?? '';
+    const disk = s.disk ?? '', first = this.diskIDs.includes(disk) ? disk : this.diskIDs.find((id) => disk.startsWith(`${id},`)) ?? disk;
+    this.disk.value = first;
+    this.second.value = disk.slice(first.length + 1);
+    this.mirror.checked = Boolean(s.mirror);
+    this.#offerSecond();
+    this.data.write(s);
+    this.others.value = s.erase_others ?? '';
+    this.userData.value = s.user_data ?? '';
+    this.keepRoot.checked = Boolean(s.keep_root_size);
+    this.fastBoot.checked = Boolean(s.fast_boot);
+    this.network.write(s);
+  }
+
+  /** The settings that differ from those of a preset. @param {Settings & Record<string, unknown>} preset @returns {Settings} */
+  differenceFrom(preset) {
+    const shown = this.read();
+    if (!shown.network_config && (preset.network || preset.network_config)) shown.network ??= {}; // plain DHCP
+    return Object.fromEntries(Object.entries(shown).filter(([key, value]) => value && JSON.stringify(value) !== JSON.stringify(preset[key])));
+  }
+
+  /** @returns {Settings} */
+  read() {
+    const keys = this.keys.value.split('\n').map((line) => line.trim()).filter((line) => line && !line.startsWith('#'));
+    return {
+      image: this.image.value || undefined,
+      ssh_keys: keys.length ? keys : undefined,
+      names: this.names.value.trim() || undefined,
+      disk: [this.disk.value.trim(), this.second.value].filter(Boolean).join(',') || undefined,
+      mirror: this.mirror.checked || undefined,
+      ...this.data.read(),
+      erase_others: this.others.value || undefined,
+      user_data: this.userData.value.trim() ? this.userData.value : undefined,
+      keep_root_size: this.keepRoot.checked || undefined,
+      fast_boot: this.fastBoot.checked || undefined,
+      ...this.network.read(),
+    };
+  }
+}

@@ -1,0 +1,30 @@
+// @ts-check
+// Warnings for the deletion of an image or a preset that other settings name.
+
+import { api } from '../client/api.js';
+import { h } from '../lib/html.js';
+
+const mostNames = 12;
+
+/** @param {{name: string}[]} all */
+function names(all) {
+  const first = all.slice(0, mostNames).map((x) => x.name).join(', ');
+  return all.length > mostNames ? `${first} and ${(all.length - mostNames).toLocaleString('en')} more` : first;
+}
+
+/** An element that fills in once the node has answered. @param {any} store @param {string} image */
+export function imageUsers(store, image) {
+  const installed = [...store.machines.values()].filter((m) => m.installed?.image === image);
+  const el = h('div', null, installed.length > 0 && h('p.note', null, `A reinstall of these machines will need another image: ${names(installed)}.`));
+  api.presets().then(({ presets }) => {
+    const naming = presets.filter((/** @type {any} */ p) => p.image === image);
+    if (naming.length) el.prepend(h('p.note', null, `These presets name it, and will need another image: ${names(naming)}.`));
+  }, () => el.prepend(h('p.note', null, 'The presets could not be read; some may name this image.')));
+  return el;
+}
+
+/** @param {any} store @param {string} preset */
+export function presetUsers(store, preset) {
+  const naming = [...store.machines.values()].filter((m) => m.preset === preset);
+  return naming.length > 0 && `These machines name it, and cannot be reinstalled until they name another: ${names(naming)}.`;
+}

@@ -1,0 +1,84 @@
+// Batches, one line each above the list: the open ones, and the one that finished last.
+
+import { $, setAttrs, setText } from './columns.js';
+import { h } from '../lib/html.js';
+import { styles } from '../lib/styles.js';
+import { plural, secondBar, stamp, when } from '../lib/text.js';
+
+await styles('list/parts.css');
+
+const states = ['waiting', 'running', 'done'];
+/** Further lines are shown on request. */
+const mostLines = 4;
+
+export class BatchLines {
+  /** @type {Map<string, ReturnType<typeof line>>} */ #lines = new Map();
+  #all = false;
+  #stale = true;
+
+  /** @param {import('../main.js').App} app */
+  constructor(app) {
+    this.app = app;
+    this.list = h('ul');
+    this.more = h('button.small.quiet', { type: 'button', onclick: () => { this.#all = !this.#all; this.paint(true, false); } });
+    $('batches').append(this.list, this.more);
+    app.store.addEventListener('frame', (/** @type {any} */ e) => { this.#stale ||= e.detail.type.startsWith('batch'); });
+  }
+
+  /** @param {boolean} tick a second has passed @param {boolean} held the rows below must not move */
+  paint(tick, held) {
+    if (!tick && !this.#stale) return;
+    this.#stale = false;
+    const { batches } = this.app.store;
+    if (!held) this.#arrange([...batches.values()]);
+    if (tick && this.#lines.size) this.written = disksWritten(this.app.store.rows);
+    for (const [id, { update }] of this.#lines) if (batches.has(id)) update(batches.get(id), this.written?.get(id) ?? 0);
+  }
+
+  /** @param {any[]} all */
+  #arrange(all) {
+    all.sort((a, b) => states.indexOf(a.state) - states.indexOf(b.state) || when(b.finished_at ?? b.created_at) - when(a.finished_at ?? a.created_at));
+    const few = Math.min(mostLines, all.filter((b) => b.state !== 'done').length + 1);
+    const ids = (this.#all ? all : all.slice(0, few)).map((b) => b.id);
+    $('batches').hidden = !all.length;
+    this.more.hidden = all.length <= few;
+    setText(this.more, this.#all ? 'Show fewer' : `Show ${plural(all.length - few, 'more batch', 'more batches')}`);
+    if (ids.join() === [...this.#lines.keys()].join()) return;
+    this.#lines = new Map(ids.map((id) => [id, this.#lines.get(id) ?? line(this.app, id)]));
+    const focused = this.list.querySelector(':focus');
+    this.list.replaceChildren(...[...this.#lines.values()].map((l) => l.li));
+    focused?.focus({ preventScroll: true });
+  }
+}
+
+/** How many disks each batch has written, counting parts. @param {Map<string, import('./row.js').Row>} rows */
+function disksWritten(rows) {
+  /** @type {Map<string, number>} */
+  const sums = new Map();
+  for (const row of rows.values()) {
+    const id = row.task?.batch_id;
+    if (id) sums.set(id, (sums.get(id) ?? 0) + (row.task.status === 'completed' ? 1 : (row.bar ?? 0) / 100));
+  }
+  return sums;
+}
+
+/** @param {import('../main.js').App} app @param {string} id */
+function line(app, id) {
+  const link = h('a', { href: `#/b/${encodeURIComponent(id)}` }), about = h('span.soft'), fill = h('i');
+  const track = h('div.track', { role: 'progressbar', aria: { label: 'Progress of the batch' } }, fill);
+  const review = h('button.small', { type: 'button', onclick: () => app.dialog('batch/review', (m) => m.open(app, { batch: id })) }, 'Review…');
+  const li = h('li', { data: { batch: id } }, h('i.sign', { aria: { hidden: 'true' } }), link, track, about, review);
+  /** @param {any} b @param {number} written */
+  const update = (b, written) => {
+    const [running, done] = b.erase ? ['erasing', 'erased'] : ['installing', 'installed'];
+    const phase = b.state === 'waiting' ? 'waiting' : b.state === 'running' ? running : b.failed ? 'failed' : done;
+    setAttrs(li, { 'data-state': b.state, 'data-phase': phase });
+    setText(link, b.text);
+    setText(about, `${b.erase ? `erase, ${b.erase}` : b.image} · ${b.by} · ${stamp(b.created_at, app.store.now())}`);
+    const share = Math.min(1, Math.max(written, b.up, b.erased ?? 0) / Math.max(1, b.total - b.failed));
+    setAttrs(track, { 'aria-valuenow': String(Math.round(share * 100)) }).hidden = b.state === 'done' || b.waiting === b.total;
+    fill.style.transform = `scaleX(${share})`;
+    review.hidden = !b.actions?.includes('approve') || Boolean(app.why() || secondBar(b.first_by, app.socket.who));
+  };
+  return { li, update };
+}

@@ -1,0 +1,185 @@
+// The columns of the machine list: header, cell and sort order. list/widths.js decides which are shown, and how wide.
+
+import { h, keep } from '../lib/html.js';
+import { memory, rate, secondBar, span, text } from '../lib/text.js';
+
+/** @typedef {import('./row.js').Row} Row */
+/**
+ * @typedef {object} Context
+ * @property {number} now The node's time in ms.
+ * @property {string} why Why actions are disabled, or "".
+ * @property {any} who The user.
+ */
+
+/**
+ * @typedef {object} Column
+ * @property {string} id Its name in `?sort=ID` and in the class `c-ID`.
+ * @property {string} title
+ * @property {boolean} [always] It cannot be left out.
+ * @property {number} [least] Its smallest width in pixels.
+ * @property {(row: Row) => string} [sample] What is measured, if not `text`.
+ * @property {boolean} [live] It also changes with progress, the time or the connection.
+ * @property {string} [classes] Any of `soft`, `code` and `right`.
+ * @property {(row: Row, context?: Context) => string} [text] The content of a plain cell.
+ * @property {(td: HTMLElement) => (row: Row, context: Context) => void} [cell] In place of `text`: builds a cell and returns what updates it.
+ * @property {(row: Row) => string} [order] Makes the column sortable: a key that is compared with <.
+ */
+
+const byUrgency = ['waiting', 'failed', 'lost', 'erasing', 'installing', 'queued', 'discovered', 'expected', 'erased', 'installed'];
+
+/** @param {Row} row */
+export const urgency = (row) => String(byUrgency.indexOf(row.phase));
+
+/** A key that puts web-9 before web-10: each number follows its length. Much cheaper than a collator. @param {string} s */
+export const natural = (s) => s.toLowerCase().replace(/0*(\d+)/g, (_, n) => `0${String.fromCharCode(n.length)}${n}`);
+
+/** A value that is shown and sorted as it is; rows without one come last. @param {(row: Row) => string} get @returns {Partial<Column>} */
+const value = (get) => ({ text: get, order: (r) => natural(get(r)) || '\uffff' });
+
+/** @type {Record<string, string>} */
+const actionLabels = text.action;
+
+/** @type {Column[]} */
+const columns = [
+  { id: 'pick', title: 'Select', always: true, least: 16, cell: pickCell },
+  { id: 'name', title: 'Machine', always: true, least: 90, ...value((r) => r.name), cell: nameCell },
+  { id: 'state', title: 'State', always: true, least: 98, cell: stateCell, order: urgency },
+  { id: 'doing', title: 'Status', always: true, least: 200, live: true, cell: statusCell },
+  { id: 'image', title: 'Image', ...value((r) => r.image) },
+  { id: 'ip', title: 'Address', classes: 'soft code', ...value((r) => r.ip) },
+  { id: 'power', title: 'Power', classes: 'soft', ...value((r) => r.machine?.power?.state ?? '') },
+  { id: 'health', title: 'Health', classes: 'soft', ...value((r) => r.machine?.health ?? '') },
+  { id: 'hw', title: 'Hardware', classes: 'soft', ...value(hardware) },
+  { id: 'model', title: 'Model', classes: 'soft', ...value((r) => r.machine?.summary?.product ?? '') },
+  { id: 'serial', title: 'Serial', classes: 'soft code', ...value((r) => r.machine?.ids?.serial ?? '') },
+  { id: 'mac', title: 'MAC', classes: 'soft code', ...value((r) => r.mac) },
+  { id: 'seen', title: 'Last seen', classes: 'soft age', live: true, text: lastSeen, sample: (r) => r.silentSince ? '00 min ago' : '', order: (r) => String(9e14 - r.silentSince) },
+  { id: 'act', title: 'Action', always: true, least: 84, classes: 'right', live: true, sample: longButton, cell: actionCell },
+];
+
+/** @param {string} key @returns {Column} */
+const labelColumn = (key) => ({ id: `label:${key}`, title: key, ...value((r) => r.label(key)), cell: (td) => labelCell(td, key) });
+
+/** All columns in their order, with one for each of these labels. @param {string[]} labels */
+export const allColumns = (labels = []) => columns.toSpliced(columns.findIndex((c) => c.id === 'power'), 0, ...labels.map(labelColumn));
+
+/** @param {string} id */
+export const findColumn = (id) => allColumns([id.replace('label:', '')]).find((c) => c.id === id);
+
+/** @param {Row} row */
+export function hardware(row) {
+  const s = row.machine?.summary ?? {}, disks = s.disks?.length;
+  return [s.threads && `${s.cores || s.threads} c`, memory(s.memory_bytes), disks && `${disks} ${disks > 1 ? 'disks' : 'disk'}`].filter(Boolean).join(' · ');
+}
+
+/** Only what needs a person can have a long label. Two letters stand for the button's padding. @param {Row} row */
+function longButton(row) {
+  return row.group === 'needs' ? `${actionLabels[row.button] ?? ''}mm` : '';
+}
+
+/** @param {Row} row @param {Context} [context] */
+function lastSeen({ silentSince }, context) {
+  return silentSince && context ? `${span(context.now - silentSince)} ago` : '';
+}
+
+/** @param {HTMLElement} td @returns {(row: Row) => void} */
+function pickCell(td) {
+  const box = add(td, 'input', { type: 'checkbox', tabindex: '-1' });
+  return (row) => setAttrs(box, { 'aria-label': `Select ${row.name}` }).toggleAttribute('hidden', !row.machine);
+}
+
+/** @param {HTMLElement} td @returns {(row: Row) => void} */
+function stateCell(td) {
+  add(td, 'i', { class: 'sign', 'aria-hidden': 'true' });
+  const word = add(td, 'span');
+  return (row) => setText(word, row.state);
+}
+
+/** @param {HTMLElement} td @returns {(row: Row) => void} */
+function nameCell(td) {
+  const link = add(td, 'a'), marks = add(td, 'span', { class: 'flags' });
+  return (row) => {
+    setText(setAttrs(link, { href: `#/${row.key}`, title: row.machine ? row.name : row.mac }), row.name);
+    showFlags(marks, row);
+  };
+}
+
+/** Says whether a machine is in bad health, is off, is protected, is out of service or has a note. @param {Row} row */
+export function flagsOf({ machine: m }) {
+  return { critical: m?.power?.critical ? 'Its BMC says that its health is Critical' : m?.health === 'bad' && 'A disk, its memory or a link is bad', off: m?.power?.state === 'off' && 'Powered off', locked: m?.protected && 'Protected', out: m?.out_of_service && `Out of service: ${m.out_of_service}`, noted: m?.note && `Note: ${m.note}` };
+}
+
+/** @param {HTMLElement} el @param {Row} row */
+export function showFlags(el, row) {
+  const flags = flagsOf(row);
+  keep(el, flags, () => Object.entries(flags).map(([kind, label]) => label && h(`i.${kind}`, { role: 'img', title: label, aria: { label } })));
+}
+
+/** @param {HTMLElement} td @returns {(row: Row, context: Context) => void} */
+function statusCell(td) {
+  const track = add(td, 'div', { class: 'track', role: 'progressbar', 'aria-label': 'Progress' });
+  const fill = add(track, 'i');
+  const stalled = add(td, 'b', { class: 'stalled' });
+  add(stalled, 'i', { 'aria-hidden': 'true' }).after(text.stalled);
+  const status = add(td, 'span'), aside = add(td, 'small');
+  return (row, { now, who }) => {
+    const { bar, stall } = row, says = row.status(now, who);
+    track.toggleAttribute('hidden', bar === null || Boolean(stall));
+    if (bar !== null) {
+      fill.style.transform = `scaleX(${(bar / 100).toFixed(4)})`;
+      setAttrs(track, { 'aria-valuenow': String(Math.round(bar)) });
+    }
+    stalled.toggleAttribute('hidden', !stall);
+    setText(setAttrs(status, { title: stall?.hint ?? (row.working ? '' : says) }), says);
+    setText(aside, row.group === 'needs' ? '' : row.working ? rate(row.speed) : row.machine?.note ?? '');
+  };
+}
+
+/** A value for a filter, quoted as in a shell. @param {string} v */
+export const filterValue = (v) => /^[\w.-]+$/.test(v) ? v : `"${v.replaceAll('"', `"'"'"`)}"`;
+
+/** The filter that finds a label. @param {string} key @param {string} v */
+export const labelFilter = (key, v) => `${key}=${filterValue(v)}`;
+
+/** @param {HTMLElement} td @param {string} key @returns {(row: Row) => void} */
+function labelCell(td, key) {
+  const link = add(td, 'a', { tabindex: '-1' });
+  return (row) => {
+    const filter = labelFilter(key, row.label(key));
+    setAttrs(link, { href: `#/?q=${encodeURIComponent(filter)}`, 'data-filter': filter }).hidden = !row.label(key);
+    setText(link, row.label(key));
+  };
+}
+
+/** @param {HTMLElement} td @returns {(row: Row, context: Context) => void} */
+function actionCell(td) {
+  const button = add(td, 'button', { type: 'button', class: 'small', tabindex: '-1' });
+  return ({ button: action, name, task }, { why, who }) => {
+    const label = actionLabels[action] ?? action;
+    button.toggleAttribute('hidden', !action || (action === 'approve' && Boolean(secondBar(task?.first_word?.by, who))));
+    button.toggleAttribute('disabled', Boolean(why));
+    setText(setAttrs(button, { 'aria-label': `${label} ${name}`, 'data-act': action, title: why }), label);
+  };
+}
+
+/** An element of index.html. @param {string} id @returns {any} */
+export const $ = (id) => document.getElementById(id);
+
+/** Appends a new element. @param {Element} parent @param {string} tag @param {Record<string, string>} attributes */
+export function add(parent, tag, attributes = {}) {
+  return parent.appendChild(setAttrs(document.createElement(tag), attributes));
+}
+
+/** Sets the attributes that differ. @param {HTMLElement} el @param {Record<string, string>} attributes */
+export function setAttrs(el, attributes) {
+  for (const [name, v] of Object.entries(attributes)) if (el.getAttribute(name) !== v) el.setAttribute(name, v);
+  return el;
+}
+
+/** Sets the text if it differs. @param {Node} el @param {string} s */
+export function setText(el, s) {
+  if (el.textContent === s) return;
+  // Changing a text node costs less layout than replacing it.
+  const only = el.firstChild;
+  if (s && only instanceof Text && !only.nextSibling) only.data = s; else el.textContent = s;
+}

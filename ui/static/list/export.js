@@ -1,0 +1,38 @@
+// Saves the machines that match the filter as a file.
+
+import { Refused } from '../client/api.js';
+import { ask } from '../lib/dialogs.js';
+import { h } from '../lib/html.js';
+import { plural } from '../lib/text.js';
+
+const formats = {
+  csv: 'CSV, for a spreadsheet', yaml: 'YAML', json: 'JSON', 'ansible-yaml': 'Ansible inventory',
+  ansible: 'Ansible, as an inventory script prints it',
+  hosts: 'Hosts file', zone: 'DNS zone', dnsmasq: 'dnsmasq', isc: 'ISC dhcpd', kea: 'Kea',
+};
+
+/** @param {import('../main.js').App} app */
+export function open({ list }) {
+  const select = list.look.q, count = list.lines.rows.filter((r) => r.machine).length;
+  const domain = h('input', { id: 'export-domain', placeholder: 'example.com' });
+  const domainField = h('div.field', { hidden: true }, h('label', { htmlFor: domain.id }, 'Domain'), domain);
+  const format = h('select', { id: 'export-format' }, Object.entries(formats).map(([value, name]) => h('option', { value }, name)));
+  format.onchange = () => { domainField.hidden = !['hosts', 'zone'].includes(format.value); };
+  ask('export', {
+    title: `Export ${plural(count, 'machine', 'machines')}`, button: 'Download',
+    says: select ? `Those that match ${select}` : 'To export only some machines, filter the list first.',
+    body: [h('div.field', null, h('label', { htmlFor: format.id }, 'Format'), format), domainField],
+    run: () => download({ format: format.value, select, domain: domainField.hidden ? '' : domain.value.trim() }),
+  });
+}
+
+/** Fetches first, so that a refusal is shown and not saved. @param {Record<string, string>} query */
+async function download(query) {
+  const res = await fetch(`/api/v1/machines/export?${new URLSearchParams(query)}`).catch(() => null);
+  if (!res) throw new Refused(0, { detail: 'The node could not be reached. Try again when the light at the top says live.' });
+  if (!res.ok) throw new Refused(res.status, await res.json().catch(() => null));
+  const name = /filename="?([^";]+)/.exec(res.headers.get('Content-Disposition') ?? '')?.[1] ?? `machines.${query.format}`;
+  const href = URL.createObjectURL(await res.blob());
+  h('a', { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60000);
+}

@@ -1,0 +1,139 @@
+// One entry of the machine list, and what follows from the node's views of it. No DOM.
+
+import { secondBar, span, stamp, text, when } from '../lib/text.js';
+
+export const phases = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'erased', 'failed', 'lost'];
+
+/** @type {Record<string, string>} */
+const groupOf = {
+  waiting: 'needs', failed: 'needs', lost: 'needs', discovered: 'fresh', expected: 'expected',
+  queued: 'working', erasing: 'working', installing: 'working', installed: 'rest', erased: 'erased',
+};
+/** The row's button is the first of these that the node allows. */
+const primary = ['release', 'resolve', 'settle', 'approve', 'retry', 'scan', 'install'];
+
+/** A machine with its task, or a task whose machine has not been seen. */
+export class Row {
+  /** The newest revision of any row. */
+  static revision = 0;
+
+  /** @param {string} key "m/ID" or "t/ID" */
+  constructor(key) {
+    this.key = key;
+    /** @type {any} */ this.machine = null;
+    /** @type {any} */ this.task = null;
+    /** Rises with every change. */
+    this.version = 0;
+    /** Rises with every change but progress. */
+    this.revision = 0;
+    this.name = '';
+    this.phase = 'discovered';
+    this.group = 'rest';
+    // Set by Lines: whether the filter lets it through, the heading above it, and what it is sorted by.
+    this.matches = false;
+    this.heading = '';
+    this.order = '';
+  }
+
+  /** Call it after setting machine and task. */
+  derive() {
+    const m = this.machine, t = this.task;
+    this.version++;
+    this.revision = ++Row.revision;
+    this.name = m?.name || t?.network_config?.hostname || text.newMachineName(this.mac);
+    this.phase = (m ?? t).phase;
+    this.group = this.question || this.stall || this.degraded ? 'needs' : groupOf[this.phase] ?? 'rest';
+  }
+
+  /** @returns {string} */
+  get says() { return this.question || (this.machine ?? this.task)?.phase_text || ''; }
+  /** @returns {string} */
+  get question() { return this.machine?.question ?? ''; }
+  /** @returns {{text: string, hint: string}|null} */
+  get stall() { return (this.machine ?? this.task)?.stall ?? null; }
+  /** @returns {string} */
+  get mac() { return this.task?.target_mac || this.machine?.ids?.macs?.[0] || ''; }
+  /** @returns {string} */
+  get ip() {
+    const m = this.machine;
+    return m?.assigned?.[this.mac] || m?.address?.split('/')[0] || m?.addresses?.[this.mac] || m?.agent_ip || '';
+  }
+  /** @returns {string} */
+  get image() { return (this.working || this.task?.phase === 'waiting' ? this.task?.image : '') || this.machine?.installed?.image || this.task?.image || ''; }
+  get working() { return this.phase === 'installing' || this.phase === 'erasing'; }
+  /** The disk is complete, but its system has not come up yet. */
+  get written() { return this.phase === 'installed' && this.task?.status === 'completed' && !this.task.came_up && !this.task.erase; }
+  /** What its task is. */
+  get work() { return this.task?.erase ? 'erase' : 'install'; }
+  /** Its system has lost a disk, or its storage has a fault. */
+  get degraded() { return this.machine?.storage?.state === 'degraded'; }
+  get unseen() { return Boolean(this.machine?.unseen_since); }
+  /** @returns {number} */
+  get percent() { return this.task?.progress?.percentage ?? 0; }
+  /** How full the bar is, or null for none. */
+  get bar() { return this.working ? this.percent : this.written ? 100 : null; }
+  /** Megabits a second. @returns {number} */
+  get speed() { return this.phase === 'installing' ? this.task?.progress?.details?.speed_mbps ?? 0 : 0; }
+  /** When it was last heard from, in ms; NaN for never. */
+  get seen() {
+    const m = this.machine;
+    return when(m?.unseen_since) || Math.max(...[m?.contact_at, m?.reported_at, this.task?.came_up?.at].map((at) => when(at) || 0)) || NaN;
+  }
+  /** The same for a machine that is off, lost or not seen, and otherwise 0: one that is well has no reason to call. */
+  get silentSince() {
+    const silent = this.unseen || this.phase === 'lost' || this.machine?.power?.state === 'off';
+    return (silent && this.seen) || 0;
+  }
+  /** What a person may do, according to the node. @returns {string[]} */
+  get actions() { return [...new Set([...(this.task?.actions ?? []), ...(this.machine?.actions ?? [])])]; }
+  /** The obvious next action. Installing over a system is never that, whatever the phase. */
+  get button() {
+    const action = primary.find((a) => this.actions.includes(a) && (a !== 'scan' || this.group === 'needs')) ?? '';
+    if (action && this.phase !== 'installed' && !(action === 'install' && this.machine?.installed)) return action;
+    return this.stall && this.actions.includes('console') ? 'console' : '';
+  }
+
+  /** It needs a person, and this user can do something about it. @param {any} who */
+  needs(who) {
+    const approved = this.phase === 'waiting' && secondBar(this.task?.first_word?.by, who);
+    return this.group === 'needs' && who?.role !== 'viewer' && !approved;
+  }
+
+  /** The state in a word. */
+  get state() {
+    if (this.question) return 'question';
+    if (this.phase === 'installed' && this.unseen) return 'not seen';
+    if (this.phase === 'installed' && this.degraded) return 'degraded';
+    return this.written ? 'written' : this.phase;
+  }
+
+  /** Says for how long a start would erase the machine, or "". @param {number} now */
+  stillApproved(now) {
+    const install = this.machine?.approved_install;
+    if (!install || this.working) return '';
+    const until = stamp(install.until, now).slice(0, -3); // without the seconds
+    return until ? `still approved until ${until}` : 'still approved';
+  }
+
+  /** The state in a sentence. @param {number} now the node's time in ms @param {any} [who] the user */
+  status(now, who) {
+    const says = [this.#situation(now), this.machine?.storage?.text, this.stillApproved(now)].filter(Boolean).join(' · ');
+    // The node tells everybody the same.
+    return this.needs(who) ? says : says.replace('waits for you ', 'waits for someone ');
+  }
+
+  /** @param {number} now */
+  #situation(now) {
+    if (this.stall) return this.stall.text;
+    if (this.state === 'not seen') return `not seen for ${span(now - when(this.machine.unseen_since))}`;
+    const reason = this.machine?.out_of_service;
+    if (!reason || this.says.includes(`out of service: ${reason}`)) return this.says;
+    return `out of service: ${reason}${this.phase === 'discovered' ? '' : ` · ${this.says}`}`;
+  }
+
+  /** A label's value, or "". @param {string} key @returns {string} */
+  label(key) {
+    const value = this.machine?.labels?.[key];
+    return typeof value === 'string' ? value : ''; // "constructor" is a valid key
+  }
+}

@@ -1,0 +1,171 @@
+// @ts-check
+// A dialog to boot a machine into a profile, once or every time. Where the profile may erase, it
+// shows which disk would be erased, and asks for the serial as for an install.
+
+import { api, Refused } from '../client/api.js';
+import { changedNote, Proof, secondNote, takenText } from '../review/approval.js';
+import { erasedDisks, planDisks } from '../review/disks.js';
+import { errorNote, show } from '../lib/dialogs.js';
+import { field } from '../lib/fields.js';
+import { h, keep } from '../lib/html.js';
+import { allowsRestart, powerConsent, startLabel, startNote } from '../review/start.js';
+import { split } from '../review/split.js';
+import { openWith } from '../lib/sheet.js';
+import { diskID, diskName } from '../lib/text.js';
+
+/** @param {any} app @param {string} _action @param {any} row @param {string} [chosen] the profile to begin with */
+export function open(app, _action, row, chosen) {
+  return openWith([api.machine(row.machine.id), api.profiles()], ([machine, { profiles }]) => new BootDialog(app, machine, profiles, chosen));
+}
+
+class BootDialog {
+  constructor(app, machine, profiles, chosen) {
+    this.app = app;
+    this.machine = machine;
+    /** The node's preview. @type {any} */ this.offer = null;
+    /** @type {string[]} */ this.changed = [];
+    this.busy = true;
+    this.wrong = h('div');
+    this.place = h('div', { aria: { live: 'polite' } });
+    this.choice = h('select', { id: 'f-profile', oninput: () => this.startOver() },
+      profiles.filter((/** @type {any} */ p) => p.kind !== 'loader').map((/** @type {any} */ p) => h('option', { value: p.name, selected: p.name === chosen }, [p.name, p.text].filter(Boolean).join(': '))));
+    this.disk = h('select', { id: 'f-disk', oninput: () => this.startOver() }, h('option', { value: '' }, 'The smallest that fits'), this.diskOptions());
+    this.furtherDisks = h('div.pair', { hidden: true, oninput: () => this.look() });
+    this.diskField = h('div.field', { hidden: true }, h('label', { htmlFor: 'f-disk' }, 'Disk that may be erased'), this.disk);
+    this.restart = h('input', { type: 'checkbox', checked: true, onchange: () => this.paint() });
+    this.restartField = h('div', { hidden: true }, h('label.check', null, this.restart, 'Restart it now'));
+    this.everyTime = h('input', { type: 'checkbox', id: 'f-every-time', onchange: () => this.paint() });
+    this.everyTimeField = h('div', { hidden: true }, h('label.check', null, this.everyTime, 'Boot it every time, for a machine that runs from memory'));
+    this.when = h('p.soft');
+    this.notice = h('div');
+    this.proof = new Proof('To let it erase the disk', () => this.buttons(), () => this.go.click());
+    this.go = h('button.primary', { type: 'button', disabled: true, data: { confirm: 'boot' }, onclick: () => this.send() }, 'Boot once');
+    const follow = () => this.buttons();
+    app.socket.addEventListener('link', follow);
+    app.store.addEventListener('frame', follow);
+    this.dialog = show({
+      title: `Boot ${machine.name} into…`, cancel: 'Close', buttons: [this.go],
+      body: split([this.notice, this.place, this.proof.element, this.wrong],
+        [h('div.field', null, h('label', { htmlFor: 'f-profile' }, 'Profile'), this.choice), this.diskField, this.furtherDisks, this.everyTimeField, this.restartField, this.when]),
+      closed: () => {
+        app.socket.removeEventListener('link', follow);
+        app.store.removeEventListener('frame', follow);
+      },
+    });
+    this.choice.focus({ preventScroll: true });
+    this.look();
+  }
+
+  diskOptions(chosen = '') {
+    return (this.machine.summary?.disks ?? []).map((/** @type {any} */ d) => h('option', { value: d.id, selected: d.id === chosen }, [d.id, d.model].filter(Boolean).join(' ')));
+  }
+
+  get alsoDisks() { return [...this.furtherDisks.querySelectorAll('select')].map((select) => select.value); }
+
+  /** With another profile or first disk, the node proposes the further disks anew. */
+  startOver() {
+    this.furtherDisks.replaceChildren();
+    this.look();
+  }
+
+  /** Offers a choice for each further disk that the profile takes. @param {any[]} disks */
+  offerFurtherDisks(disks) {
+    if (!this.alsoDisks.length) {
+      this.furtherDisks.append(...disks.map((d, i) => field(`disk${i + 2}`, `Disk ${i + 2} that may be erased`, h('select', null, this.diskOptions(diskID(d))))));
+    }
+    this.furtherDisks.hidden = !this.alsoDisks.length;
+  }
+
+  /** Fetches the preview of the choice. */
+  async look(changed = []) {
+    const asked = this.asked = {};
+    this.offer = null;
+    this.changed = changed;
+    this.proof.input.value = '';
+    this.busy = false;
+    this.wrong.replaceChildren();
+    this.paint();
+    try {
+      const offer = await api.bootOffer(this.machine.id, this.choice.value, this.disk.value, this.alsoDisks);
+      if (this.asked === asked) this.offer = offer;
+    } catch (e) {
+      if (this.asked === asked) this.wrong.replaceChildren(errorNote(e));
+    }
+    if (this.asked === asked) this.paint();
+  }
+
+  get mayRepeat() {
+    const profile = this.offer?.profile;
+    return Boolean(profile) && !profile.erases && profile.kind !== 'agent';
+  }
+
+  get repeats() { return this.mayRepeat && this.everyTime.checked; }
+
+  /** Says which boots the click applies to. */
+  get whenText() {
+    if (this.repeats) return 'Applies to every netboot from now on, until you stop it or install the machine.';
+    const standing = this.machine.every_boot?.profile;
+    const after = standing && !this.offer?.profile.erases ? `profile ${standing} again` : 'from its own disk';
+    return `Applies to its next netboot within an hour (if it erases, before the approval expires). After that it boots ${after}.`;
+  }
+
+  /** What the click does to the machine's power, unless the reader has declined it. */
+  get start() {
+    if (this.repeats) return undefined;
+    const start = this.offer?.start;
+    return start?.how === 'restart' && !this.restart.checked ? undefined : start;
+  }
+
+  paint() {
+    const o = this.offer, { start } = this;
+    this.when.textContent = this.whenText;
+    this.everyTimeField.hidden = !this.mayRepeat;
+    this.restartField.hidden = this.repeats || o?.start?.how !== 'restart';
+    this.diskField.hidden = !o?.profile.erases;
+    this.offerFurtherDisks(o?.plan?.also_erase ?? []);
+    keep(this.place, [o, this.changed, start], () => [
+      changedNote(this.changed),
+      o?.plan && [planDisks(o.plan, this.machine.installed), secondNote(o.second)],
+      o?.profile.text && !o.plan && h('p', null, h('b', null, `${o.profile.name}: `), o.profile.text),
+      o && !o.profile.erases && h('p.note.info', null, 'It erases nothing by itself. Anyone at its console can do anything.'),
+      o?.problem && h('p.note', null, o.problem),
+      start ? startNote(this.machine.name, start, this.app.store.now()) : o && h('p', null, 'If it runs its own system, restart it yourself.'),
+      o?.warnings?.length && h('div.note', null, o.warnings.map((/** @type {string} */ w) => h('p', null, w))),
+      o?.plan?.warnings?.length && h('div.note', null, o.plan.warnings.map((/** @type {string} */ w) => h('p', null, w))),
+    ]);
+    this.proof.ask(o, this.machine.installed);
+    this.go.textContent = startLabel(start, o?.plan ? `Let ${o.profile.name} erase ${erasedDisks(o.plan).map(diskName).join(' and ')}` : 'Boot once');
+    if (this.repeats) this.go.textContent = 'Boot every time';
+    this.go.className = o?.plan ? 'danger' : 'primary';
+    this.buttons();
+  }
+
+  buttons() {
+    const o = this.offer, taken = takenText(this.app.store, this.machine.id);
+    const ready = o && (o.plan || !o.profile.erases);
+    keep(this.notice, taken, () => taken && h('p.note.bad', { role: 'alert' }, taken));
+    this.go.title = this.app.why() || taken || o?.second?.refusal || this.proof.missing;
+    this.go.disabled = Boolean(this.go.title) || this.busy || !ready;
+  }
+
+  async send() {
+    const o = this.offer;
+    if (this.busy || !o) return;
+    this.busy = true;
+    this.buttons();
+    try {
+      if (this.repeats) {
+        await api.setEveryBoot(this.machine.id, { profile: o.profile.name, digest: o.profile.digest });
+      } else {
+        const restart = allowsRestart(this.start);
+        await api.boot(this.machine.id, { restart, ...powerConsent(this.start), profile: o.profile.name, digest: o.profile.digest, disk: this.disk.value || undefined, also_disks: this.alsoDisks, plan_hash: o.plan_hash || undefined, confirm_serial: this.proof.typed });
+      }
+      this.dialog.close();
+    } catch (e) {
+      if (e instanceof Refused && e.status === 412) return this.look(e.changed.length ? e.changed : [e.message]);
+      this.busy = false;
+      this.wrong.replaceChildren(errorNote(e));
+      this.buttons();
+    }
+  }
+}

@@ -1,0 +1,119 @@
+// The condition of many machines in one table: health, cables, differences, and a test that writes nothing.
+
+import { call, Refused } from '../client/api.js';
+import { errorNote, show } from '../lib/dialogs.js';
+import { follow } from '../client/follow.js';
+import { h, keep, state } from '../lib/html.js';
+import { manual } from '../lib/manual.js';
+import { wideTable } from '../lib/sheet.js';
+import { plural, stamp } from '../lib/text.js';
+
+/**
+ * @typedef {{result: string, memory: string, disks: string, cables: string, node_link: string, findings?: string[]}} Cells
+ * @typedef {{machine_id: string, name: string, result: string, cells: Cells, read_at?: string, tested_at?: string, testing?: string, not_tested?: string,
+ *   faults?: string[], unmet?: string[], accepted?: {by: string}, lines?: {part: string, text: string, bad?: boolean}[]}} Checkup
+ * @typedef {{machines: Checkup[], summary: string, tests?: string[]}} Table
+ */
+
+/** The shape and colour of each result, worst first. @type {Record<string, string>} */
+const signs = { bad: 'failed', unexpected: 'waiting', differs: 'waiting', unknown: 'discovered', good: 'installed' };
+/** No frame tells when the node gives up on a machine. */
+const lookAgain = 5000;
+
+/** @param {Checkup} c */
+export const result = (c) => state(signs[c.result] ?? 'discovered', c.cells.result);
+
+/** @param {any} app @param {string[]} ids */
+export function open(app, ids) {
+  if (!document.querySelector('dialog[open]')) new CheckDialog(app, ids);
+}
+
+class CheckDialog {
+  /** @type {Table|undefined} */ table;
+  /** The tests that were started here. @type {string[]|undefined} */ tests;
+  busy = false;
+
+  /** @param {any} app @param {string[]} ids */
+  constructor(app, ids) {
+    this.app = app;
+    this.ids = new Set(ids);
+    this.summary = h('p.note.info', { role: 'status' }, 'Looking at the machines…');
+    this.unread = h('div');
+    this.refusal = h('div');
+    this.rows = h('div');
+    this.go = h('button.primary', { type: 'button', disabled: true, data: { do: 'test' }, onclick: () => this.attempt(() => this.start()) }, 'Run the test');
+    const csv = h('button', { type: 'button', data: { do: 'csv' }, onclick: () => this.attempt(() => download(this.query())) }, 'Download CSV');
+    const follower = follow(app.store, (frame) => this.ids.has(frame.machine_id) || frame.type === 'audit', () => this.load());
+    const timer = setInterval(() => { if (this.testing()) follower.again(); }, lookAgain);
+    this.follower = follower;
+    show({
+      title: `Check ${plural(ids.length, 'machine', 'machines')}`, cancel: 'Close', buttons: [csv, this.go],
+      body: [h('p.soft', null, 'The test covers memory, disks and the link to the node for a minute at most, on machines that wait in the agent. It writes nothing and restarts nothing. ', manual('checks')),
+        this.summary, this.unread, this.refusal, this.rows],
+      closed: () => {
+        follower.stop();
+        clearInterval(timer);
+      },
+    }).classList.add('checkup');
+  }
+
+  query() { return { machines: [...this.ids].filter((id) => this.app.store.machines.has(id)), tests: this.tests }; }
+
+  testing() { return this.table?.machines.filter((c) => c.testing).length ?? 0; }
+
+  async load() {
+    try {
+      this.table = await call('POST', '/checks/table', this.query());
+      this.unread.replaceChildren();
+    } catch (e) {
+      this.unread.replaceChildren(errorNote(e));
+    }
+    this.paint();
+  }
+
+  async start() {
+    this.table = await call('POST', '/checks', { machines: this.query().machines });
+    this.tests = this.table?.tests;
+    this.follower.again();
+  }
+
+  /** @param {() => Promise<void>} request */
+  async attempt(request) {
+    this.busy = true;
+    this.refusal.replaceChildren();
+    this.paint();
+    await request().catch((e) => this.refusal.replaceChildren(errorNote(e)));
+    this.busy = false;
+    this.paint();
+  }
+
+  paint() {
+    const { table } = this, testing = this.testing(), why = this.app.why();
+    Object.assign(this.go, { disabled: Boolean(why) || this.busy || !table || table.machines.some((c) => c.testing === 'running'), title: why });
+    if (!table) return;
+    keep(this.summary, [table.summary, testing], () => [h('b', null, table.summary), testing > 0 && ` · waiting for the test of ${plural(testing, 'machine', 'machines')}…`]);
+    const unfit = table.machines.some((c) => c.result === 'bad'), fit = table.machines.every((c) => c.result === 'good');
+    this.summary.className = `note ${unfit ? 'bad' : fit ? 'good' : 'info'}`;
+    const rank = (/** @type {Checkup} */ c) => Object.keys(signs).indexOf(c.result);
+    keep(this.rows, table.machines, () => wideTable(['Machine', 'Result', 'Memory', 'Disks', 'Cables', 'Node link', 'Read', 'Findings'],
+      [...table.machines].sort((a, b) => rank(a) - rank(b)).map((c) => cells(c, this.app.store.now()))));
+  }
+}
+
+/** @param {Checkup} c @param {number} now */
+function cells(c, now) {
+  const waits = c.testing === 'running' ? 'Being tested…' : 'Is tested when it netboots.';
+  return [h('b', null, c.name), result(c), c.cells.memory, c.cells.disks, c.cells.cables.split(', ').map((cable) => h('p', null, cable)), c.cells.node_link,
+    [h('p', null, stamp(c.read_at, now) || 'never'), c.tested_at && h('p.soft', null, `tested ${stamp(c.tested_at, now)}`)],
+    [c.cells.findings?.map((finding) => h('p', null, finding)), c.testing && h('p.soft', null, waits), c.not_tested && h('p.warn', null, `Not tested: ${c.not_tested}`)]];
+}
+
+/** Fetches first, so that a refusal is shown and not saved. @param {object} query */
+async function download(query) {
+  const res = await fetch('/api/v1/checks/csv', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(query) }).catch(() => null);
+  if (!res) throw new Refused(0, { detail: 'The node could not be reached. Try again when the light at the top says live.' });
+  if (!res.ok) throw new Refused(res.status, await res.json().catch(() => null));
+  const href = URL.createObjectURL(await res.blob());
+  h('a', { href, download: 'check.csv' }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60000);
+}

@@ -1,0 +1,78 @@
+// The cards of the machine page that show what its agent reported.
+
+import { h } from '../lib/html.js';
+import { command, quote } from '../lib/command.js';
+import { manual } from '../lib/manual.js';
+import { card } from '../lib/page.js';
+import { facts, mono, wideTable } from '../lib/sheet.js';
+import { memory, plural, stamp, when } from '../lib/text.js';
+
+/** @param {any} m a machine with its inventory @param {number} now */
+export function hardwareCard(m, now) {
+  const inv = m.inventory, s = inv.system ?? {}, f = inv.firmware ?? {}, c = inv.cpu ?? {};
+  return card({ title: 'Hardware' }, withoutDriver(inv.pci ?? []), facts([
+    ['System', [s.vendor, s.product].filter(Boolean).join(' ')], ['Serial', mono(s.serial)], ['UUID', mono(m.ids.uuid || s.uuid)], ['Board', [s.board_vendor, s.board_product, s.board_serial].filter(Boolean).join(' ')],
+    ['Chassis', mono(s.chassis_serial)], ['Asset tag', s.asset_tag],
+    ['CPU', c.model], ['', c.threads && [plural(c.sockets, 'socket', 'sockets'), plural(c.cores, 'core', 'cores'), plural(c.threads, 'thread', 'threads'), c.numa_nodes > 1 && `${c.numa_nodes} NUMA nodes`, c.microcode && `microcode ${c.microcode}`].filter(Boolean).join(', ')],
+    ['Memory', memory(inv.memory?.total_bytes)], ['Firmware', [f.mode?.toUpperCase(), f.vendor, f.version, f.date].filter(Boolean).join(' ') + (f.secure_boot ? ', secure boot on' : '')],
+    ['BMC', inv.bmc && [inv.bmc.interface, inv.bmc.firmware, inv.bmc.ip].filter(Boolean).join(', ')], ['TPM', inv.tpm && `${inv.tpm.version} ${inv.tpm.description ?? ''}`],
+    ['PCI', inv.pci?.length && plural(inv.pci.length, 'function', 'functions')], ['Virtual', inv.virtualization],
+    ['Trust', `tier ${m.trust_tier}${m.trust_tier === 0 ? ": relies only on the rack's network" : ''}`],
+    ['Reported', stamp(m.reported_at, now)],
+  ]), inv.truncated && h('p.note', null, 'It reported more than the node keeps; the lists are truncated.'));
+}
+
+/** Names the storage and network controllers that the agent cannot use. @param {any[]} pci */
+function withoutDriver(pci) {
+  const hidden = pci.filter((d) => !d.driver && /^0[12]/.test(d.class));
+  const lines = hidden.map((d) => {
+    const [kind, what] = d.class.startsWith('01') ? ['storage', 'disks'] : ['network', 'ports'];
+    return h('p', null, `The agent has no driver for ${kind} controller ${d.vendor}:${d.device} at ${d.address}, so its ${what} are not listed.`);
+  });
+  return lines.length > 0 ? h('div.note', null, lines) : null;
+}
+
+/** @param {{dimms: any[]}} mem */
+export function memoryCard(mem) {
+  return card({ title: 'Memory modules' }, wideTable(['Slot', 'Size', 'Type', 'Part'], mem.dimms.map((d) => [
+    d.slot, memory(d.size_bytes) || 'unknown', [d.type, d.speed_mts && `${d.speed_mts} MT/s`].filter(Boolean).join(' '), [d.manufacturer, d.part].filter(Boolean).join(' ')])));
+}
+
+/** @param {any} m @param {any} task its latest, or null */
+export function networkCard(m, task) {
+  /** @type {Record<string, number>} */
+  const places = m.card_places ?? {};
+  /** @type {any[]} */
+  const nics = m.inventory.nics.toSorted((/** @type {any} */ a, /** @type {any} */ b) => places[a.mac] - places[b.mac]);
+  const rows = nics.map((n) => [h('b', null, n.name), places[n.mac], mono(n.mac), n.link ? speed(n.speed_mbps) : h('span.soft', null, 'down'), n.driver,
+    [addressText(m, task, n.mac), ' ', n.boot && h('span.badge', null, 'boot card')]]);
+  const says = ['A preset names the cards of a bond by their place, since names differ from one system to the next. ', manual('networks')];
+  return card({ title: 'Network cards', says }, wideTable(['Name', 'Place', 'MAC', 'Link', 'Driver', 'Address'], rows));
+}
+
+/** @param {number} [mbps] */
+const speed = (mbps) => (mbps ? `${mbps / 1000} Gbit/s` : 'up');
+
+/** What its record says about the network. @param {any} m @param {HTMLElement|null} edit */
+export function addressingCard(m, edit) {
+  const options = Object.entries(m.dhcp ?? {}).map(([key, value]) => h('p.mono', null, `${key}=${value}`));
+  const further = m.ids.macs?.[1];
+  return card({ title: 'Addresses', actions: edit }, facts([
+    ['Fixed address', m.address || h('span.soft', null, 'none')], ['Gateway', m.gateway], ['DNS', m.dns?.join(', ')], ['DHCP options', options.length > 0 && options],
+    ['Installed with', m.installed_with?.network_text],
+    ['For another card', further && command(`lpmos machine address ${quote(m.name)} ADDRESS --mac ${quote(further)}`)],
+  ]));
+}
+
+/**
+ * The address that a card was last seen with, and the one it was given since.
+ * @param {any} m @param {any} task its latest, or null @param {string} mac
+ * @returns {string}
+ */
+export function addressText(m, task, mac) {
+  const up = task?.target_mac === mac && when(task.came_up?.at) > when(m.reported_at) ? task.came_up.ip : '';
+  const seen = up || m.inventory?.nics?.find((/** @type {any} */ n) => n.mac === mac)?.ip;
+  const given = m.assigned?.[mac];
+  if (seen && given && seen.split('/')[0] !== given) return `${seen}, then ${given} from the next boot`;
+  return seen || given || m.addresses?.[mac] || '';
+}

@@ -1,0 +1,34 @@
+// The question that follows a report with some, but not all, of a machine's IDs.
+
+import { api } from '../client/api.js';
+import { errorNote, show } from '../lib/dialogs.js';
+import { h } from '../lib/html.js';
+import { mono, openWith, stackingTable } from '../lib/sheet.js';
+
+/** @param {any} _app @param {string} _action @param {{machine: {id: string}}} row */
+export function open(_app, _action, row) {
+  return openWith([api.machine(row.machine.id)], ([m]) => {
+    const sameCard = m.rival?.macs.some((/** @type {string} */ mac) => m.ids.macs.includes(mac));
+    const problem = h('div');
+    /** @param {boolean} same @param {string} label @param {string} outcome */
+    const answer = (same, label, outcome) => h('button.answer', { type: 'button', data: { confirm: same ? 'same' : 'two' },
+      onclick: () => api.settle(m.id, same).then(() => dialog.close(), (e) => problem.replaceChildren(errorNote(e))),
+    }, h('b', null, label), h('span.soft', null, outcome));
+    // The focus begins on the text, so that a stray Enter answers nothing.
+    const question = h('p', { tabIndex: -1, autofocus: true }, m.question ? m.question[0].toUpperCase() + m.question.slice(1) : 'Somebody has just answered this.');
+    const dialog = show({
+      title: `One machine or two: ${m.name}`, cancel: 'Decide later',
+      body: [question, m.rival && comparison(m.ids, m.rival), m.question && h('div.pair', null,
+        answer(true, m.inventory ? 'Same machine, parts replaced' : 'Same machine, listed wrongly', `${m.name} takes the new IDs and keeps its name, labels and history.`),
+        answer(false, 'Two machines', `${m.name} stays as it is, and the other is listed as a machine of its own${sameCard ? ', once it netboots from a card that only it has' : ''}.`)), problem],
+    });
+  });
+}
+
+/** @param {any} known @param {any} reported */
+function comparison(known, reported) {
+  return stackingTable(['ID', 'Known so far', 'Reported now'], [['UUID', 'uuid'], ['Serial', 'serial'], ['MACs', 'macs']].map(([label, key]) => {
+    const [was, is] = [known, reported].map((ids) => [ids[key]].flat().join(', ') || 'none');
+    return [label, mono(was), was === is ? h('span.soft', null, 'the same') : h('b', null, mono(is))];
+  }));
+}

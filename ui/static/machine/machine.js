@@ -1,0 +1,222 @@
+// @ts-check
+// One machine, or one task whose machine has not been seen. What it is and what needs a person stand
+// at the top; the rest is in tabs.
+
+import { api } from '../client/api.js';
+import { AuditList } from '../audit/list.js';
+import { disks, erasedDisks } from '../review/disks.js';
+import { CertificateCard } from '../erase/certificates.js';
+import { EraseProgress } from '../erase/progress.js';
+import { h, keep } from '../lib/html.js';
+import { drawLayout } from '../review/layout.js';
+import { card, empty, pageHead, tabs } from '../lib/page.js';
+import { Actions } from './actions.js';
+import { headline, situation, strip } from './head.js';
+import { notes } from './notes.js';
+import { Progress } from './progress.js';
+import { detailsCard, earlierTasks, rawData, taskCard, taskLog } from './summary.js';
+import { addressingCard, hardwareCard, memoryCard, networkCard } from './hardware.js';
+import { healthCard } from './health.js';
+import { PowerCards } from './power.js';
+import { reloadOn } from '../client/reload.js';
+import { sources } from '../install/sources.js';
+import { timeline } from './timeline.js';
+
+const beforeErasing = ['pending_approval', 'needs_review', 'approved'];
+const tabNames = { summary: 'Summary', disks: 'Disks', hardware: 'Hardware', network: 'Network', power: 'Power', timeline: 'Timeline', history: 'History', console: 'Console' };
+const tabsOfTasks = ['summary', 'timeline', 'history'];
+
+export class Page {
+  constructor(root, app, id, place) {
+    this.app = app;
+    this.id = id;
+    this.place = place;
+    /** @type {any} */ this.full = null;
+    /** @type {any} */ this.task = null;
+    /** Boot events of a machine that has not reported yet. @type {any} */ this.activity = null;
+    /** @type {any[]} */ this.earlier = [];
+    /** Only admins get it. @type {import('../bmc/bmc.js').BMC|null} */ this.bmc = null;
+    this.problem = '';
+    this.part = {};
+    this.actions = new Actions(this);
+    this.history = new AuditList(app, place === 't' ? { q: id } : { machine: id }, { pageSize: 10, named: false });
+    this.power = new PowerCards(this);
+    this.progress = new Progress();
+    this.erase = new EraseProgress();
+    this.certificates = new CertificateCard(app, id);
+    root.replaceChildren(this.build());
+    this.details = reloadOn(app.store, (f) => this.concerns(f), () => this.load());
+    // No frame has all the byte counts, or tells when the need for a second approval lapses.
+    this.timer = setInterval(() => { if (app.socket.live && (this.row?.working || this.task?.first_word)) this.details.reload(); }, 2000);
+    // A paused dashboard paints nothing, but its tabs still have to open.
+    this.ontab = () => { if (app.page === this && app.paused) this.paint(); };
+    addEventListener('hashchange', this.ontab);
+  }
+
+  build() {
+    const part = (/** @type {string} */ name, tag = 'div') => (this.part[name] = h(tag, { hidden: true }));
+    this.log = h('details.card', null, h('summary', null, 'Log of the task'), part('log'));
+    const panels = {
+      summary: [h('div.two', null, part('task'), part('record')), this.certificates.el],
+      disks: [part('layout'), part('disks')],
+      hardware: [h('div.two', null, part('hardware'), h('div.stack', null, part('health', 'div.health'), part('memory'))), part('noHardware')],
+      network: [part('nics'), part('addressing')],
+      power: this.power.el,
+      timeline: [part('timeline'), this.log],
+      history: [card({ title: 'Who did what' }, this.history.element), part('earlier'), rawData(() => ({ machine: this.full ?? undefined, task: this.task ?? undefined }))],
+      console: [],
+    };
+    this.panels = Object.fromEntries(Object.entries(panels).map(([name, parts]) => [name, h('div.stack', { hidden: true, data: { panel: name } }, parts)]));
+    const entries = Object.entries(tabNames).filter(([tab]) => this.place !== 't' || tabsOfTasks.includes(tab));
+    this.tabs = tabs('About this machine', entries.map(([id, label]) => ({ id, label, href: this.href(id) })));
+    this.body = h('div.stack', { hidden: true }, part('strip'), part('notes', 'div.notes'), this.progress.el, this.erase.el, this.tabs.el, Object.values(this.panels));
+    const crumb = h('a.crumb', { href: this.app.listHash }, '← Machines');
+    return h('article.sheet.machine', null,
+      pageHead({ crumb, title: part('headline', 'span.headline'), says: part('says', 'span'), actions: this.actions.buttons }), this.body);
+  }
+
+  leave() {
+    this.details.stop();
+    this.history.stop();
+    this.certificates.stop();
+    this.console?.leave();
+    clearInterval(this.timer);
+    removeEventListener('hashchange', this.ontab);
+  }
+
+  get row() { return this.app.store.find(this.id); }
+
+  get title() { return this.row?.name ?? 'Machine'; }
+
+  /** The address of a tab. @param {string} tab */
+  href(tab) { return `#/${this.place}/${encodeURIComponent(this.id)}${tab === 'summary' ? '' : `/${tab}`}`; }
+
+  /** Whether a frame may have changed the details that the socket leaves out. */
+  concerns(f) {
+    const row = this.row;
+    if (f.audit?.kind?.startsWith('expectation.')) return true;
+    if (f.type === 'sighting') return f.mac === row?.mac || Boolean(row?.machine?.ids?.macs?.includes(f.mac));
+    return [f.machine_id, f.machine?.id, f.task?.machine_id, f.task?.id].includes(this.id);
+  }
+
+  async load() {
+    const first = this.body.hidden;
+    try {
+      const row = this.row;
+      if (row && !row.machine) [this.task, this.activity] = await Promise.all([api.task(row.task.id), api.bootEvents(row.mac).catch(() => null)]);
+      else {
+        const full = await api.machine(this.id);
+        [this.task, this.earlier, this.bmc] = await Promise.all([
+          full.task_id ? api.task(full.task_id).catch(() => null) : null,
+          api.tasksOf(full.id).then((r) => r.tasks, () => []),
+          this.app.socket.who?.role === 'admin' ? api.bmc(full.id) : null,
+        ]);
+        this.full = full;
+      }
+      this.problem = '';
+    } catch (e) {
+      this.problem = e instanceof Error ? e.message : String(e);
+    }
+    if (first) this.ontab();
+    this.app.dirty();
+  }
+
+  paint() {
+    const { store, router } = this.app;
+    const row = this.row, m = this.full, t = this.task;
+    // A task that has found its machine leads to it, as does a name, MAC or serial in the address.
+    const id = store.tasks.get(this.id)?.machine_id || m?.id;
+    if (!row && id && id !== this.id) return location.replace(`#/m/${id}${router.tab && `/${router.tab}`}`);
+    this.body.hidden = !row || !(m || t || this.problem);
+    this.actions.paint();
+    if (!row) return this.paintMissing();
+    const now = store.now(), says = situation(this, now);
+    this.show('headline', [row.name, row.phase, row.state, row.unseen && row.status(now), row.machine?.protected], () => headline(row, now));
+    this.show('says', says, () => says);
+    this.show('strip', [row.ip, row.mac, row.machine?.power, m && [m.login, m.installed, m.erased, m.unfinished, m.every_boot, m.summary, m.assigned], t?.came_up, t?.image], () => strip(this, now));
+    this.show('notes', [row.stall, row.phase, row.machine?.power, row.machine?.approved_install, row.actions, row.says === t?.problem, this.problem, this.bmc, this.app.why(),
+      m && [m.unfinished, m.next_boot, m.every_boot, m.not_booted, m.held, m.troubles, m.out_of_service, m.unseen_since, m.checkup?.result, m.checkup?.cells.findings, m.storage,
+        m.fast_boot_text, m.hung_model],
+      t && [t.error, t.held, t.review, t.first_word, t.second, t.problem, t.status, t.plan_hash]], () => notes(this, now));
+    this.progress.paint(row, t, now);
+    this.erase.paint(t);
+    this.paintPanels(row, now);
+    this.openTab();
+  }
+
+  paintMissing() {
+    const { known } = this.app.store;
+    this.show('headline', known, () => (known ? 'Not found' : 'Machine'));
+    this.show('says', ['missing', this.problem, known], () => known && [this.problem || 'This machine was removed, or the link is wrong.', h('br'),
+      h('a', { href: `#/certificates/${encodeURIComponent(this.id)}` }, 'Look for certificates of its erases')]);
+    this.closeConsole();
+  }
+
+  paintPanels(row, now) {
+    const m = this.full, t = this.task, inv = m?.inventory, why = this.app.why();
+    const dies = beforeErasing.includes(row.task?.status) && row.task.id === t?.id && t.plan ? erasedDisks(t.plan) : null;
+    const planned = (dies || t?.status === 'installing') && t.storage_layout;
+    const batch = this.app.store.batches.get(t?.batch_id);
+    const moments = (m ?? this.activity)?.timeline ?? [];
+    this.show('task', [t?.id, t?.status, t?.updated_at, sources(t?.progress?.details), m?.installed, batch?.text, row.phase], () => taskCard(this, batch, now));
+    this.show('record', m && [m.labels, m.note, m.disk, m.preset, m.ids, m.last_boot, m.pairing_code, m.first_seen, why], () => m && detailsCard(this, now));
+    this.certificates.paint();
+    this.show('layout', [m?.storage_layout, planned], () => [m?.storage_layout && card({ title: 'Layout' }, drawLayout(m.storage_layout)),
+      planned && card({ title: 'Planned layout' }, drawLayout(planned))]);
+    this.show('disks', [inv?.disks, dies, m?.installed], () => {
+      if (!inv) return notReported('disks');
+      return card({ title: 'Disks' }, inv.disks?.length ? disks(inv.disks, dies, m.installed) : h('p.soft', null, 'The agent found no disk.'));
+    });
+    this.show('hardware', [m?.reported_at, m?.ids], () => inv && hardwareCard(m, now));
+    this.show('noHardware', Boolean(inv), () => !inv && notReported('processors and memory'));
+    this.show('health', [m?.checkup, why], () => m?.checkup && healthCard(this.app, m.checkup));
+    this.show('memory', inv?.memory, () => inv?.memory?.dimms?.length && memoryCard(inv.memory));
+    this.show('nics', [inv?.nics, m?.card_places, m?.assigned, m?.addresses, t?.came_up], () => (inv?.nics?.length ? networkCard(m, t) : notReported('network cards')));
+    this.show('addressing', m && [m.name, m.address, m.gateway, m.dns, m.dhcp, m.installed_with, m.ids, why], () => m && addressingCard(m, this.actions.button('edit', { small: true })));
+    this.power.paint(row);
+    this.show('timeline', moments, () => card({ title: 'The latest boot' }, timeline(moments)));
+    this.log.hidden = !t;
+    this.show('log', t?.logs, () => t && taskLog(t.logs));
+    this.show('earlier', this.earlier.map((e) => [e.id, e.phase_text]), () => this.earlier.length > 1 && earlierTasks(this.earlier, now));
+  }
+
+  openTab() {
+    const asked = this.app.router.tab;
+    const known = this.place === 't' ? tabsOfTasks : Object.keys(tabNames);
+    const tab = known.includes(asked) ? asked : 'summary';
+    this.tabs.mark(tab);
+    for (const [name, panel] of Object.entries(this.panels)) panel.hidden = name !== tab;
+    // A console holds a session at the BMC, so it is connected only while it is looked at.
+    if (tab !== 'console') this.closeConsole();
+    else if (this.console) this.console.paint();
+    else this.openConsole();
+  }
+
+  async openConsole() {
+    const module = await this.app.load('console/console');
+    if (!module || this.console || this.app.page !== this || this.panels.console.hidden) return;
+    this.console = new module.Console(this.app, this.id);
+    this.panels.console.replaceChildren(this.console.el);
+  }
+
+  closeConsole() {
+    this.console?.leave();
+    this.console?.el.remove();
+    this.console = undefined;
+  }
+
+  /** Draws a part anew if its data has changed, and hides it while it is empty. @param {string} name @param {any} data @param {() => any} make */
+  show(name, data, make) {
+    const el = this.part[name];
+    keep(el, data, () => {
+      const parts = [make()].flat(Infinity).filter(Boolean);
+      el.hidden = !parts.length;
+      return parts;
+    });
+  }
+}
+
+/** @param {string} what */
+function notReported(what) {
+  return h('section.card', null, empty('Not reported yet', `Its ${what} are listed here once it has booted from the network and its agent has reported.`));
+}

@@ -1,0 +1,99 @@
+// The dialog that adds one machine, or edits what people have said about it.
+
+import { api, Refused } from '../client/api.js';
+import { show } from '../lib/dialogs.js';
+import { field, showError } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { openWith } from '../lib/sheet.js';
+
+/** @param {any} app @param {{id: string}} [machine] absent to add one */
+export function open(app, machine) {
+  return openWith([machine && api.machine(machine.id)], ([m]) => {
+    const problem = h('div');
+    const save = h('button.primary', { type: 'submit', data: { confirm: 'record' } }, m ? 'Save' : 'Add machine');
+    const dialog = show({ title: m ? `Edit ${m.name}` : 'Add a machine', body: [form(m ?? {}), problem], buttons: [save] });
+    dialog.querySelector('input')?.focus();
+    dialog.addEventListener('input', () => showError(dialog, problem));
+    dialog.addEventListener('submit', async () => {
+      save.disabled = true;
+      try {
+        const record = changes(dialog, m ?? {});
+        const saved = await api.putMachine(m?.id ?? await newKey(record), record);
+        dialog.close();
+        if (!m) app.go(`#/m/${saved.id}`);
+        if (saved.warnings?.length) show({ title: `Saved ${saved.name}`, narrow: true, cancel: 'Close', body: saved.warnings.map((/** @type {string} */ w) => h('p.note', null, w)) });
+      } catch (e) {
+        save.disabled = false;
+        showError(dialog, problem, e);
+        /** @type {HTMLElement} */ (dialog.querySelector('[aria-invalid=true]') ?? save).focus();
+      }
+    });
+  });
+}
+
+/** @param {any} m */
+function form(m) {
+  /** @param {string} name @param {string} label @param {string} [defaultValue] @param {string} [hint] */
+  const entry = (name, label, defaultValue, hint, tag = 'input') => field(name, label, h(tag, { name, defaultValue, autocomplete: 'off', spellcheck: false }), hint);
+  const lines = (/** @type {Record<string, string>} */ pairs) => Object.entries(pairs ?? {}).map(([key, value]) => `${key}=${value}`).join('\n');
+  return [
+    h('div.pair', null,
+      entry('name', 'Name', m.name, 'Its host name at the next install.'),
+      entry('address', 'Fixed address', m.address, 'Optional: 10.0.0.5 or 10.0.0.5/24.')),
+    !m.inventory && h('div.pair', null,
+      entry('macs', 'MAC addresses', m.ids?.macs.join(', '), 'Separated by commas, the boot card first.'),
+      entry('serial', 'Serial number', m.ids?.serial, 'Either this or a MAC address is enough.')),
+    h('div.pair', null,
+      entry('labels', 'Labels', lines(m.labels), 'One per line, such as rack=r7 or unit=12.', 'textarea'),
+      entry('note', 'Note', m.note, '', 'textarea')),
+    m.id && entry('out_of_service', 'Out of service because', m.out_of_service, 'Installs are refused while there is a reason. Clear it to put the machine back in service.'),
+    h('details', null, h('summary', null, 'Gateway, DNS, DHCP options and disk'), h('div.pair', null,
+      entry('gateway', 'Gateway', m.gateway),
+      entry('dns', 'DNS servers', m.dns?.join(', '), 'Separated by commas.'),
+      entry('preset', 'Preset', m.preset, 'A reinstall uses it.'),
+      entry('disk', 'Install disk', m.disk, 'A serial number or a rule.')),
+    entry('dhcp', 'DHCP options', lines(m.dhcp), 'One per line, such as mtu=9000 or ntp=10.0.0.1+10.0.0.2. The keys are domain, search, ntp, routes, mtu and lease_time, and for admins next_server, boot_file and option.NUMBER.', 'textarea')),
+  ];
+}
+
+/**
+ * Only what was edited, so that a colleague's changes to other fields and labels stay.
+ * @param {HTMLElement} dialog @param {any} machine as it was
+ */
+function changes(dialog, machine) {
+  /** @type {Record<string, any>} */ const record = {};
+  for (const input of [...dialog.querySelectorAll('input'), ...dialog.querySelectorAll('textarea')]) {
+    const name = input.name, value = input.value.trim();
+    if (value === input.defaultValue) continue;
+    if (!value && ['name', 'macs', 'serial'].includes(name)) throw refusal(name, 'This can be changed, but not removed.');
+    if (name === 'labels' || name === 'dhcp') record[name] = pairChanges(name, machine[name] ?? {}, value);
+    else record[name] = name === 'macs' || name === 'dns' ? value.split(/[\s,;]+/).filter(Boolean) : value;
+  }
+  return record;
+}
+
+/** An empty value removes a label or an option. @param {'labels'|'dhcp'} name @param {Record<string, string>} before @param {string} typed */
+function pairChanges(name, before, typed) {
+  const [one, several] = name === 'labels' ? ['a label', 'labels'] : ['an option', 'options'];
+  const after = new Map(Object.keys(before).map((key) => [key, '']));
+  for (const line of typed.split('\n').filter((l) => l.trim())) {
+    const [, key, value] = /^\s*([^=\s]+)\s*=(.*)$/.exec(line) ?? [];
+    if (!key) throw refusal(name, `“${line}” is not ${one}. Write it as key=value.`);
+    if (/[\s,]\w+=/.test(value) && value !== before[key]) throw refusal(name, `“${line}” looks like several ${several}. Put each on a line of its own.`);
+    after.set(key, value.trim());
+  }
+  return Object.fromEntries([...after].filter(([key, value]) => before[key] !== value));
+}
+
+/** The MAC or serial to declare a machine by. PUT would change an existing machine, which is not what "add" means. @param {Record<string, any>} record */
+async function newKey({ macs = [], serial, name }) {
+  if (!macs.length && !serial) throw refusal('macs', 'Enter a MAC address or a serial number, so that the machine is recognised when it boots.');
+  for (const [location, key] of [...macs.map((/** @type {string} */ mac) => ['macs', mac]), ['serial', serial], ['name', name]]) {
+    const known = key && await api.machine(key).catch((e) => { if (e.status !== 404) throw e; });
+    if (known) throw refusal(location, `${key} already belongs to machine ${known.name}. Edit that one instead.`);
+  }
+  return macs[0] ?? serial;
+}
+
+/** @param {string} location @param {string} message */
+function refusal(location, message) { return new Refused(400, { errors: [{ location, message }] }); }

@@ -1,0 +1,45 @@
+// What the machine page says at its top when arrays or data disks are not well.
+
+import { call } from '../client/api.js';
+import { ask } from '../lib/dialogs.js';
+import { h } from '../lib/html.js';
+import { command } from '../lib/command.js';
+import { manual } from '../lib/manual.js';
+import { stamp } from '../lib/text.js';
+
+/**
+ * @typedef {object} StorageHealth
+ * @property {string} state
+ * @property {string} text
+ * @property {string} [hint]
+ * @property {string} [since]
+ * @property {string[]} [faults]
+ */
+
+/** @param {any} app @param {{id: string, name: string, storage: StorageHealth}} machine */
+export function storageNote(app, { id, name, storage }) {
+  if (storage.state === 'planned' || storage.state === 'whole') return null;
+  const says = `${storage.text[0].toUpperCase()}${storage.text.slice(1)}.`;
+  if (storage.state !== 'degraded') return h('p.note.storage', null, says, ' ', storage.hint);
+  const why = app.why(), { faults } = storage;
+  const hint = faults ? storage.hint?.replace(/ If this is meant, run: .*/, '') : storage.hint; // the button does that
+  return h('div.note.bad.storage', { role: 'alert' },
+    h('p', null, h('b', null, says)),
+    h('p', null, h('b', null, 'What to do: '), withItsCommand(hint)),
+    h('p.soft', null, `Since ${stamp(storage.since, app.store.now())}. `, manual('lost-disks'), ' ',
+      faults && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept-storage' }, onclick: () => askToAccept(id, name, faults) }, 'This is meant…')));
+}
+
+/** Sets a command at the end of a hint apart, since it is run on the machine. @param {string} [hint] */
+function withItsCommand(hint = '') {
+  const [, words, line] = /^(.*: )(lpmos-disks [\w /-]+)$/.exec(hint) ?? [];
+  return line ? [words, command(line)] : hint;
+}
+
+/** @param {string} id @param {string} name @param {string[]} faults */
+function askToAccept(id, name, faults) {
+  ask('accept-storage', {
+    title: `Accept the storage of ${name} as it is?`, button: 'Accept', says: [...faults, 'Any other fault, or a lost disk, raises the alarm again.'],
+    run: () => call('POST', `/machines/${encodeURIComponent(id)}/accept-storage`, { faults }),
+  });
+}

@@ -1,0 +1,37 @@
+// @ts-check
+// The networks of this node: what it serves, who asks, which addresses are in use, and where BMCs are.
+
+import { BMCNetworks } from '../bmc/networks.js';
+import { h } from '../lib/html.js';
+import { manual } from '../lib/manual.js';
+import { pageHead, tabs } from '../lib/page.js';
+import { Activity } from './activity.js';
+import { Addresses } from './addresses.js';
+import { styles } from '../lib/styles.js';
+
+await styles('network/network.css');
+
+const views = [
+  { id: '', label: 'Activity', href: '#/network', View: Activity },
+  { id: 'addresses', label: 'Addresses', href: '#/network/addresses', View: Addresses },
+  { id: 'bmcs', label: 'BMC networks', href: '#/network/bmcs', View: BMCNetworks },
+];
+
+export class Page {
+  title = 'Network';
+
+  /** @param {HTMLElement} root @param {any} app @param {string} tab */
+  constructor(root, app, tab) {
+    const { id, View } = views.find((view) => view.id === tab) ?? views[0];
+    const bar = tabs('Network', views);
+    this.view = new View(app);
+    root.replaceChildren(h('article.sheet.network', null,
+      pageHead({ title: 'Network', says: ['Machines boot from the networks that this node serves. ', manual('network')] }), bar.el, this.view.el));
+    bar.mark(id);
+  }
+
+  /** @param {boolean} tick */
+  paint(tick) { this.view.paint(tick); }
+
+  leave() { this.view.stop(); }
+}

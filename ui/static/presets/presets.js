@@ -1,0 +1,163 @@
+// @ts-check
+// The page of presets and their editor.
+
+import { api, call, Refused } from '../client/api.js';
+import { ask, errorNote, show } from '../lib/dialogs.js';
+import { field, showError, textInput } from '../lib/fields.js';
+import { follow } from '../client/follow.js';
+import { h } from '../lib/html.js';
+import { manual } from '../lib/manual.js';
+import { menu, rule } from '../lib/menu.js';
+import { card, empty, pageHead } from '../lib/page.js';
+import { redraw } from '../lib/redraw.js';
+import { describeNetwork } from '../install/network_form.js';
+import { SettingsForm } from '../install/settings_form.js';
+import { presetUsers } from '../install/settings_users.js';
+import { facts } from '../lib/sheet.js';
+import { describeData } from '../install/storage_form.js';
+import { styles } from '../lib/styles.js';
+import { plural } from '../lib/text.js';
+
+await styles('presets/presets.css');
+
+/** @typedef {import('../install/settings_form.js').Preset} Preset */
+
+export class Page {
+  title = 'Presets';
+  /** @type {Preset[]|null} */ presets = null;
+
+  /** @param {HTMLElement} root @param {any} app */
+  constructor(root, app) {
+    this.app = app;
+    this.add = h('button.primary', { type: 'button', disabled: true, onclick: () => edit(app, { name: '', default: !this.presets?.length }) }, 'New preset');
+    this.wrong = h('div');
+    this.list = h('div.presets');
+    const says = ['A preset is a named set of install settings. The default one is used unless you choose another. ', manual('presets')];
+    root.replaceChildren(h('article.sheet.many', null, pageHead({ title: 'Presets', says, actions: this.add }), this.wrong, this.list));
+    this.leave = follow(app.store, (f) => f.type.startsWith('preset'), () => this.load()).stop;
+  }
+
+  async load() {
+    try {
+      this.presets = (await api.presets()).presets;
+      this.wrong.replaceChildren();
+    } catch (e) {
+      this.wrong.replaceChildren(errorNote(e));
+    }
+    this.paint();
+  }
+
+  paint() {
+    const { app, presets } = this, why = app.why();
+    if (!presets) return;
+    this.add.disabled = Boolean(why);
+    this.add.title = why;
+    redraw(this.list, [presets, why, [...app.store.images.keys()], app.store.known], () => {
+      if (presets.length > 0) return presets.toSorted((a, b) => Number(Boolean(b.default)) - Number(Boolean(a.default))).map((p) => presetCard(app, p));
+      return h('section.card.none', null, empty('No presets yet', 'Put your team’s SSH keys into one, and nobody has to paste them again. It can also hold the image, host names, disks and network.'));
+    });
+  }
+}
+
+/** @param {any} app @param {Preset} p */
+function presetCard(app, p) {
+  const why = app.why();
+  const el = card({
+    title: [p.name, p.default && [' ', h('span.badge.default', null, 'default')]],
+    actions: [h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => edit(app, p), aria: { label: `Edit ${p.name}` } }, 'Edit'),
+      menu('More', () => items(app, p), { small: true, name: `More for ${p.name}` })],
+  }, facts([
+    ['Image', imageOf(app.store, p)],
+    ['SSH keys', p.ssh_keys?.map((key) => [h('span.tag', null, keyName(key)), ' ']) ?? (p.default ? h('span.warn', null, 'none') : unset('those of the default preset'))],
+    ['Host names', p.names ?? unset('each machine’s name')],
+    ['Disk', p.disk ?? unset('the smallest that fits')],
+    ['Mirror', p.mirror && 'the system is on two disks'],
+    ['Data disks', p.data?.map((d) => h('p', null, describeData(d)))],
+    ['Earlier data disks', p.old_data && (p.old_data === 'keep' ? 'kept' : 'erased')],
+    ['Other disks', p.erase_others && `erased by method ${p.erase_others}`],
+    ['Network', describeNetwork(p).split('; ').map((network) => h('p', null, network))],
+    ['User data', p.user_data && plural(p.user_data.trim().split('\n').length, 'line', 'lines')],
+    ['Root partition', p.keep_root_size && 'same size as in the image'],
+    ['Fast boot', p.fast_boot && 'where it is possible'],
+  ]));
+  el.dataset.preset = p.name;
+  return el;
+}
+
+/** What applies where a preset says nothing. @param {string} words */
+const unset = (words) => h('span.soft', null, words);
+
+/** @param {any} store @param {Preset} p */
+function imageOf(store, { image }) {
+  if (!image) return unset('chosen at each install');
+  if (store.images.has(image)) return h('a', { href: `#/images/${encodeURIComponent(image)}` }, image);
+  return [image, store.known && [' ', h('span.warn', null, 'is missing: ', h('a', { href: '#/images' }, 'add it'), ', or choose another')]];
+}
+
+/** @param {any} app @param {Preset} p */
+function items(app, p) {
+  const why = app.why();
+  const remove = () => ask('delete', {
+    title: `Delete the preset ${p.name}?`, button: 'Delete preset', danger: true, run: () => api.removePreset(p.name),
+    says: ['Installs that were made from it keep their settings.', presetUsers(app.store, p.name), p.default && 'There will be no default until you choose one.'],
+  });
+  return [
+    { label: 'Copy…', hint: 'A new preset that starts with these settings', act: 'copy', why, run: () => edit(app, { ...p, name: '', default: false }) },
+    !p.default && { label: 'Make default…', hint: 'For installs that choose no preset', act: 'default', why, run: () => makeDefault(p.name) },
+    rule,
+    { label: 'Delete…', hint: 'Installs keep their settings', act: 'delete', risky: true, why, run: remove },
+  ];
+}
+
+/** @param {string} name */
+function makeDefault(name) {
+  ask('default', {
+    title: `Make ${name} the default preset?`, button: 'Make default',
+    says: 'Installs that choose no preset get its settings, and presets without SSH keys get its keys.',
+    async run() {
+      // PUT replaces, so it has to send what is stored now.
+      const stored = await call('GET', `/presets/${encodeURIComponent(name)}`);
+      await api.putPreset({ ...stored, default: true });
+    },
+  });
+}
+
+/** A key's comment, or else its end. @param {string} key */
+const keyName = (key) => /\sAAAA\S+\s+(.+)/.exec(key)?.[1] ?? `…${key.slice(-8)}`;
+
+/** @param {any} app @param {Preset} preset a new one if it has no name */
+function edit(app, preset) {
+  const form = new SettingsForm([['', 'Choose at each install'], ...[...app.store.images.keys()].map((image) => [image, image])]);
+  form.write(preset);
+  const name = textInput({ value: preset.name, required: true, disabled: Boolean(preset.name) });
+  const isDefault = h('input', { type: 'checkbox', checked: preset.default, disabled: preset.default });
+  const wrong = h('div');
+  const save = h('button.primary', { type: 'submit' }, 'Save preset');
+  const dialog = show({
+    title: preset.name ? `Edit the preset ${preset.name}` : 'New preset', buttons: [save],
+    body: [h('div.pair', null, field('name', 'Name', name), form.imageField), form.keysField, form.switchFields, form.otherFields(),
+      h('label.check', null, isDefault, 'Use as the default'), wrong],
+  });
+  dialog.classList.add('many');
+  dialog.addEventListener('input', () => showError(dialog, wrong));
+  let known = preset;
+  dialog.addEventListener('submit', async () => {
+    save.disabled = true;
+    try {
+      const next = { ...form.read(), name: name.value.trim(), default: isDefault.checked };
+      // PUT replaces, so look first at what it would replace.
+      const stored = (await api.presets()).presets.find((/** @type {Preset} */ p) => p.name === next.name);
+      if (stored && !preset.name) throw new Refused(409, { errors: [{ location: 'name', message: `There is already a preset ${next.name}. Choose another name.` }] });
+      if (stored && JSON.stringify(stored) !== JSON.stringify(known)) {
+        known = stored;
+        throw new Refused(409, { detail: 'Someone has changed this preset since you opened it. Cancel to see their version, or save again to replace it.' });
+      }
+      const saved = await api.putPreset(next);
+      dialog.close();
+      if (saved.warnings?.length) show({ title: `Saved ${saved.name}, with warnings`, narrow: true, cancel: 'Close', body: saved.warnings.map((/** @type {string} */ w) => h('p.note', null, w)) });
+    } catch (e) {
+      showError(dialog, wrong, e);
+      save.disabled = false;
+    }
+  });
+}

@@ -1,0 +1,81 @@
+// The parts that the install and boot dialogs share: what a person is told and asked before a disk is erased.
+
+import { erasedDisks } from './disks.js';
+import { sentence } from '../erase/words.js';
+import { h, keep } from '../lib/html.js';
+import { contents, diskID, diskIDKind } from '../lib/text.js';
+
+/** The field for the end of a disk's serial, which a disk with data on it asks for. */
+export class Proof {
+  /** @param {string} purpose begins the label @param {() => void} oninput @param {() => void} onenter */
+  constructor(purpose, oninput, onenter) {
+    this.purpose = purpose;
+    /** @type {string[]} */ this.serials = [];
+    this.kind = '';
+    this.input = h('input', { type: 'text', autocomplete: 'off', spellcheck: false, id: 'proof', oninput, aria: { describedby: 'proof-hint' },
+      onkeydown: (/** @type {KeyboardEvent} */ e) => { if (e.key === 'Enter' && !e.isComposing) onenter(); } });
+    this.label = h('label', { htmlFor: 'proof' });
+    this.hint = h('span.hint', { id: 'proof-hint' });
+    this.element = h('div.field', { hidden: true }, this.label, this.input, this.hint);
+  }
+
+  /** Shows the field if the node wants it for this plan. @param {{plan: any, confirm?: string}|null} offer @param {any} installed */
+  ask(offer, installed) {
+    this.serials = [];
+    this.element.hidden = !offer?.confirm;
+    if (!offer?.confirm) return;
+    const erased = erasedDisks(offer.plan);
+    this.serials = erased.length > 1 ? offer.confirm.split(',') : [offer.confirm];
+    const disks = this.serials.map((serial) => erased.find((d) => diskID(d) === serial) ?? erased[0]);
+    this.kind = diskIDKind(disks[0]);
+    const which = disks.length > 1 ? `each ${this.kind}, with commas between them` : `its ${this.kind}`;
+    // Of a plan that empties disks, one stands for all. In one with storage, the others may be blank.
+    const label = (offer.plan.erasure || offer.plan.storage) && erased.length > 1 && disks.length === 1
+      ? `To erase the ${erased.length} disks, type the last 4 characters of this one’s ${this.kind}` : `${offer.plan.storage && erased.length > 1 ? `To erase the ${erased.length} disks` : this.purpose}, type the last 4 characters of ${which}`;
+    keep(this.label, label, () => label);
+    keep(this.hint, disks, () => disks.map((d, i) => h('div', null, `Disk contents: ${contents(d.contents, installed)}. Its ${diskIDKind(d)}: ${this.serials[i]}`)));
+  }
+
+  /** @returns {string|undefined} */
+  get typed() { return this.serials.length ? this.input.value.trim().replace(/\s*,\s*/g, ',') : undefined; }
+
+  /** What is still to be typed, as a sentence, or "". */
+  get missing() {
+    const wanted = this.serials.map((serial) => serial.slice(-4)).join(',').toLowerCase();
+    return !wanted || this.typed?.toLowerCase() === wanted ? '' : `Type the last 4 characters of the ${this.kind} first.`;
+  }
+}
+
+/** @param {string[]} changed how the plan differs from the one that was read */
+export function changedNote(changed) {
+  return changed.length > 0 && h('div.note', { role: 'alert' },
+    h('p', null, 'Nothing was done, because the plan has changed. Review it again:'), h('ul', null, changed.map((c) => h('li', null, c))));
+}
+
+/**
+ * Tells in advance that it takes two people.
+ * @param {{after: number, text?: string, first?: string, refusal?: string}} [second]
+ */
+export function secondNote(second) {
+  if (second?.after !== 0) return null;
+  const lead = second.first ? `${second.first} has approved this.` : 'Your approval alone will not start this.';
+  return h('div.note.second', null, h('p', null, h('b', null, lead)), h('p', null, second.refusal ? notYours(second.refusal) : policyText(second.text ?? '')));
+}
+
+/** @param {string} refusal the node's reason */
+export const notYours = (refusal) => `The second approval cannot be yours: ${refusal}.`;
+
+/** Why it takes two people, with a link in place of the command that changes the policy. @param {string} text */
+export function policyText(text) {
+  const [why, command] = text.split('; an admin can change it: ');
+  const leave = (/** @type {any} */ e) => e.target.closest('dialog')?.close();
+  return [`${sentence(why)}.`, command && [' An admin can ', h('a', { href: '#/settings/policy', onclick: leave }, 'change the policy'), '.']];
+}
+
+/** Says that a machine has an open task, and whose it is, or returns "". @param {any} store @param {string} [machineID] */
+export function takenText(store, machineID) {
+  const t = store.tasks.get(store.machines.get(machineID)?.task_id);
+  if (!t?.actions?.includes('cancel')) return '';
+  if (t.erase) return t.approval?.by ? `${t.approval.by} is already erasing this machine.` : 'This machine already has a task to erase it.';
+  return t.approval?.by ? `${t.approval.by} is already installing ${t.image} on this machine.` : `This machine already has a task to install ${t.image}.`;
+}

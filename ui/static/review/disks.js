@@ -1,0 +1,94 @@
+// @ts-check
+// Disks drawn to scale, with their contents. The worst mistake of this kind
+// of tool is the wrong disk, so each is named by what is printed on it.
+
+import { commandText, sentence } from '../erase/words.js';
+import { h } from '../lib/html.js';
+import { purposeOf } from './layout.js';
+import { styles } from '../lib/styles.js';
+import { blank, bytes, contents, diskID, partition } from '../lib/text.js';
+
+await styles('review/disks.css');
+
+/** Transports whose disks claim to rotate, whatever they are stored on. */
+const virtual = ['virtio', 'xen', 'hyperv'];
+
+/** A disk's contents in order of position: partitions, and the gaps between them. @param {any} d */
+export function segments(d) {
+  // Data without partitions: a volume on the whole disk, or an install that the agent has not looked at since.
+  const { marker, signatures, partitions, os } = d.contents ?? {};
+  if ((marker || signatures?.length) && !partitions?.length) return [{ size: d.size_bytes, part: { label: os || signatures?.join(', ') } }];
+  const parts = [...(d.contents?.partitions ?? [])].sort((a, b) => a.start_bytes - b.start_bytes);
+  const out = [];
+  let at = 0;
+  for (const p of parts) {
+    // Less than a thousandth of the disk is alignment, not free space.
+    if (p.start_bytes - at > d.size_bytes / 1000) out.push({ size: p.start_bytes - at, part: null });
+    out.push({ size: p.size_bytes, part: p });
+    at = Math.max(at, p.start_bytes + p.size_bytes);
+  }
+  if (d.size_bytes - at > d.size_bytes / 1000) out.push({ size: d.size_bytes - at, part: null });
+  return out;
+}
+
+/**
+ * One disk.
+ * @param {any} d a disk of an inventory or of a plan
+ * @param {number} largest bytes of the largest disk beside it: it sets the scale
+ * @param {"dies"|"relabelled"|"stays"|""} fate
+ * @param {string} verdict
+ * @param {any} installed the machine's last install
+ */
+function disk(d, largest, fate, verdict, installed) {
+  const bar = h('div.platter', { aria: { hidden: 'true' } }, segments(d).map((s) => {
+    const share = s.size / d.size_bytes;
+    const label = s.part ? s.part.fs_label || s.part.label || s.part.filesystem || s.part.type || '' : '';
+    const i = h(`i${s.part ? '' : '.free'}${share < 0.08 ? '.thin' : ''}`, { title: s.part ? s.part.number && partition(s.part) : `free, ${bytes(s.size)}` }, share < 0.08 ? '' : label);
+    i.style.flex = `${share} 1 0`;
+    return i;
+  }));
+  // Half of the width tells the size, so that a small disk can still be read.
+  bar.style.width = `${(50 + 50 * d.size_bytes / (largest || d.size_bytes)).toFixed(1)}%`;
+  const facts = [d.transport, d.rotational && !virtual.includes(d.transport) ? 'rotating' : '', d.logical_sector > 512 ? `${d.logical_sector} B sectors` : '', d.removable ? 'removable' : '', d.read_only ? 'read-only' : '', d.name].filter(Boolean).join(' · ');
+  return h(`li.disk${fate ? '.' + fate : ''}`, null,
+    h('div.who', null, verdict && h('span.verdict', null, verdict), h('b', null, [bytes(d.size_bytes), d.model].filter(Boolean).join(' ')),
+      d.serial && h('span.mono', null, d.serial), d.wwn && h('span.mono.soft', null, d.wwn),
+      !d.serial && !d.wwn && d.path && h('span.mono', null, d.path), h('span.soft', null, facts)),
+    bar,
+    h('div', { className: blank(d.contents) ? 'soft' : '' }, fate === 'dies' && !blank(d.contents) ? `On it now: ${contents(d.contents, installed)}` : contents(d.contents, installed)),
+    d.contents?.partitions?.length ? h('ul.parts', null, d.contents.partitions.map((/** @type {any} */ p) => h('li', null, partition(p)))) : null);
+}
+
+/** All disks of a machine. @param {any[]} disks @param {any[]} [erased] those that the plan erases @param {any} [installed] */
+export function disks(disks, erased, installed) {
+  const largest = Math.max(...disks.map((d) => d.size_bytes));
+  return h('ul.disks', null, disks.map((d) => {
+    const dies = erased?.some((e) => (d.wwn || '') === (e.wwn || '') && diskID(d) === diskID(e) && d.size_bytes === e.size_bytes);
+    return disk(d, largest, dies ? 'dies' : '', dies ? 'To be erased' : '', installed);
+  }));
+}
+
+/** Every disk that a plan erases. @param {any} plan @returns {any[]} */
+export const erasedDisks = (plan) => [plan.erase, ...plan.also_erase ?? []];
+
+/**
+ * The disks of a plan: those to erase, kept data disks, those to relabel, then the untouched ones, folded if they are many.
+ * @param {any} plan @param {any} [installed] @param {import('./layout.js').Layout} [layout]
+ */
+export function planDisks(plan, installed, layout) {
+  const others = plan.untouched ?? [], relabelled = plan.relabel ?? [];
+  const largest = Math.max(...[...erasedDisks(plan), ...relabelled, ...others].map((/** @type {any} */ d) => d.size_bytes));
+  const kept = others.filter((/** @type {any} */ d) => purposeOf(layout, d));
+  const stay = others.filter((/** @type {any} */ d) => !kept.includes(d)).map((/** @type {any} */ d) => disk(d, largest, 'stays', 'Not touched', installed));
+  const fate = (/** @type {any} */ d) => {
+    if (d.emptied) return `Will be erased by ${commandText(d.command)}`;
+    if (layout) return `Will be erased and becomes ${purposeOf(layout, d)}`;
+    return plan.erasure ? 'Will be erased and gets the image' : 'Will be erased';
+  };
+  const notReached = plan.erasure?.not_reached ?? [];
+  return h('ul.disks', null, erasedDisks(plan).map((d) => disk(d, largest, 'dies', fate(d), installed)),
+    notReached.length > 0 && h('li.note.bad', null, h('p', null, h('b', null, 'Not reached, so data may remain:')), notReached.map((/** @type {string} */ place) => h('p', null, sentence(place)))),
+    kept.map((/** @type {any} */ d) => disk(d, largest, 'stays', `Kept as ${purposeOf(layout, d)}`, installed)),
+    relabelled.map((/** @type {any} */ d) => disk(d, largest, 'relabelled', 'Its label cidata is changed', installed)),
+    stay.length < 2 ? stay : h('li', null, h('details', null, h('summary', null, `${stay.length} other disks are not touched`), h('ul.disks', null, stay))));
+}

@@ -1,0 +1,46 @@
+// @ts-check
+// What a review shows of install settings: who gets access, the network and the user data.
+
+import { h } from '../lib/html.js';
+import { facts } from '../lib/sheet.js';
+
+/**
+ * @typedef {{hash: string, preset?: string, image: string, erase_others?: string, data?: object[], fast_boot?: boolean, network_text: string, network_config?: string, user_data?: string,
+ *   user_data_note?: string, login: string, notes?: string[], keys?: {comment: string, fingerprint: string, in_user_data?: boolean}[]}} Shown
+ */
+
+/** @param {string} summary @param {string} [text] */
+const folded = (summary, text) => text && h('details', null, h('summary', null, summary), h('pre', null, text));
+
+/** @param {Shown} s */
+export function settingsFacts(s) {
+  const keys = (s.keys ?? []).map((key) => h('div', null, `${key.comment} `, h('span.mono', null, key.fingerprint), key.in_user_data && ' (in the user data)'));
+  return h('div', { data: { settings: s.hash } },
+    facts([['SSH keys', keys.length ? h('div', null, keys) : 'none'], ['Log in as', s.login], ['Network', s.network_text],
+      ['Other disks', s.erase_others && h('b.warn', null, `erased too, by method ${s.erase_others}`)], ['Fast boot', s.fast_boot && 'where it is possible']]),
+    folded('Network file', s.network_config),
+    folded(s.user_data_note ? `User data: ${s.user_data_note}` : 'User data', s.user_data),
+    (s.notes ?? []).map((note) => h('p.soft', null, note)));
+}
+
+/**
+ * Each set of settings once, with its machines if there are several sets.
+ * @param {Shown[]} all @param {{name: string, settings_hash?: string}[]} rows
+ */
+export function reviewSettings(all, rows) {
+  return all.map((s) => {
+    const names = rows.filter((row) => row.settings_hash === s.hash).map((row) => row.name);
+    return [all.length > 1 && h('h3', null, `${names.join(', ')}: ${s.image}`), settingsFacts(s)];
+  });
+}
+
+/** A button that leaves a dialog for the review of a reinstall. @param {any} app @param {string[]} machines */
+export function reinstallButton(app, machines) {
+  const onclick = async () => {
+    const review = await import('../batch/review.js');
+    button.closest('dialog')?.close();
+    review.open(app, { machines, reinstall: true });
+  };
+  const button = h('button.small', { type: 'button', data: { do: 'reinstall' }, onclick }, 'Reinstall with the same settings…');
+  return h('p', null, button);
+}

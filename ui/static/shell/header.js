@@ -1,0 +1,124 @@
+// What every page has: the bar at the top, the banner, and the tab's title and icon.
+
+import { $, setAttrs, setText } from '../list/columns.js';
+import { h, keep } from '../lib/html.js';
+import { clock, text } from '../lib/text.js';
+
+const themes = ['', 'light', 'dark'];
+
+export class Header {
+  #warning = { says: '', until: 0 };
+  #icon = '';
+  #wasLive = false;
+  #wasCutOff = false;
+
+  /** @param {import('../main.js').App} app */
+  constructor(app) {
+    this.app = app;
+    $('skip').onclick = (/** @type {Event} */ e) => {
+      e.preventDefault(); // its hash would be taken for the list's address
+      $('main').focus();
+    };
+    $('now').onclick = () => app.socket.nudge();
+    $('new-task').onclick = () => app.act('create', null);
+    $('help').onclick = () => app.dialog('lib/dialogs', (m) => m.help());
+    $('pause').onclick = () => {
+      app.paused = document.body.classList.toggle('paused');
+      $('pause').setAttribute('aria-pressed', app.paused);
+      app.dirty();
+    };
+    $('theme').onclick = () => {
+      localStorage.setItem('theme', themes[(themes.indexOf(document.documentElement.dataset.theme ?? '') + 1) % themes.length]);
+      applyTheme();
+    };
+    applyTheme();
+    app.socket.addEventListener('link', () => this.#announce());
+    app.store.addEventListener('frame', () => this.#announce());
+  }
+
+  /** Shows a sentence in the banner for ten seconds. @param {string} says */
+  warn(says) {
+    this.#warning = { says, until: Date.now() + 10000 };
+    setText($('alert'), says);
+    this.app.dirty();
+  }
+
+  /** @param {boolean} tick a second has passed, or the connection has changed */
+  paint(tick) {
+    if (tick) this.#light();
+    this.#banner();
+    this.#tab();
+  }
+
+  #tab() {
+    const { store: { cluster }, list, router } = this.app;
+    const needs = list.tally.counts.needs + (cluster?.problems?.length ?? 0) + (cluster?.alarms?.length ?? 0);
+    setText($('needs'), list.tally.counts.needs.toLocaleString('en'));
+    setAttrs($('needs'), { title: `${list.tally.counts.needs} need a person` }).hidden = !list.tally.counts.needs;
+    const title = `${needs ? `(${needs}) ` : ''}${router.title} – ${text.title}`;
+    if (document.title !== title) document.title = title;
+    const icon = needs ? 'icon-needs.svg' : 'icon.svg';
+    if (icon === this.#icon) return;
+    this.#icon = icon;
+    setTimeout(() => setAttrs($('icon'), { href: this.#icon }), 3000); // after everything else has loaded
+  }
+
+  #light() {
+    const { socket, store, why } = this.app;
+    setAttrs(document.body, { 'data-link': socket.link });
+    const wait = socket.live ? 0 : Math.ceil((socket.due - store.clock()) / 1000);
+    const name = /** @type {Record<string, string>} */ (text.link)[socket.link];
+    setText($('link-text'), socket.live ? `${name} · ${socket.node}` : wait > 0 && store.known ? text.asOf(clock(store.heard), wait) : name);
+    $('link').title = socket.link === 'offline' ? text.offlineNow : `${socket.node} ${socket.version}`.trim();
+    $('now').hidden = wait <= 0;
+    setText($('who-name'), socket.who?.name ?? '');
+    $('who').hidden = !socket.who;
+    for (const id of ['new-task', 'import', 'add']) Object.assign($(id), { disabled: Boolean(why()), title: why() });
+  }
+
+  /** Problems of the cluster and network alarms, or where to go when this node is lost. */
+  #banner() {
+    const { socket, store, cutOff } = this.app, c = store.cluster;
+    const lines = [Date.now() < this.#warning.until && this.#warning.says];
+    const others = !socket.live && c && store.clock() - store.heard > 3000 ? elsewhere(c) : [];
+    if (others.length) lines.push(text.elsewhere(socket.node));
+    if (socket.live && c) {
+      // An election takes a moment and is not worth a banner.
+      if (c.quorum || c.problem) lines.push(...c.problems ?? [c.problem]);
+      lines.push(cutOff && text.heardAt(clock(c.heard_at)), ...c.alarms ?? []);
+    }
+    const says = lines.filter(Boolean).join('\n'), unserved = socket.live && this.app.servesNothing;
+    document.body.classList.toggle('old', socket.live && cutOff);
+    $('banner').toggleAttribute('hidden', !says && !unserved);
+    const page = socket.live && (c?.problem ? '/manual/doctor#cluster' : c?.alarms?.length > 0 && '/manual/doctor#alarms');
+    keep($('banner'), [says, others, unserved], () => [says, says && page && h('a', { href: page, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
+      unserved && h('p', null, h('b', null, 'No network is served,'), ' so no machine can boot from LPMOS.', h('a', { href: '#/network' }, 'Serve a network'))]);
+  }
+
+  /** Tells screen readers when changes become impossible, or possible again. */
+  #announce() {
+    const { socket, store, cutOff } = this.app, alert = $('alert');
+    if (this.#wasLive && !socket.live && socket.link !== 'catching' && socket.due) setText(alert, text.live.lostLink);
+    if (socket.live && !this.#wasLive && alert.textContent === text.live.lostLink) setText(alert, text.live.gotLink);
+    if (cutOff !== this.#wasCutOff) setText(alert, cutOff ? store.cluster.problem : text.live.decides);
+    this.#wasLive = socket.live;
+    this.#wasCutOff = cutOff;
+  }
+}
+
+function applyTheme() {
+  const theme = document.documentElement.dataset.theme = localStorage.getItem('theme') ?? '';
+  const label = `Theme: ${theme || 'system'}`;
+  setAttrs($('theme'), { title: label, 'aria-label': label });
+}
+
+/** The dashboards of other nodes that a browser can go to from here. @param {any} c @returns {{name: string, url: string}[]} */
+function elsewhere(c) {
+  const local = (/** @type {string} */ host) => /^(localhost|127\.|\[::1\])/.test(host);
+  return c.members.filter((/** @type {any} */ m) => m.id !== c.node && m.reachable).flatMap((/** @type {any} */ m) => {
+    if (!/^https?:/.test(m.dashboard ?? '') || !URL.canParse(m.dashboard)) return [];
+    const u = new URL(m.dashboard);
+    // A loopback address is useless from another host.
+    return u.origin === location.origin || (local(u.host) && !local(location.host)) ? [] : [{ name: m.name, url: u.href }];
+  });
+}

@@ -1,0 +1,82 @@
+// Tells people who are not looking: screen readers always, and by a notification those who asked for it.
+
+import { $, setText } from '../list/columns.js';
+import { plural } from '../lib/text.js';
+
+/** News is gathered for this many ms, so that a whole rack makes one sentence. */
+const gatherFor = 5000;
+
+/** @typedef {import('../list/row.js').Row} Row */
+
+/** Compares the store with how it was the last time. */
+export class News {
+  /** The state of each batch, and of each row that was busy or needed a person. @type {Map<string, string>} */
+  #was = new Map();
+
+  /**
+   * @param {{rows: Map<string, Row>, batches: Map<string, any>, now: () => number}} store
+   * @param {any} [who] the user
+   * @returns {{says: string, hash?: string}[]} those with a hash deserve a notification
+   */
+  read(store, who) {
+    const is = new Map(), news = [], needy = [], installed = [], erased = [];
+    for (const b of store.batches.values()) {
+      is.set(b.id, b.state);
+      if (b.state === 'running' || b.state === this.#was.get(b.id)) continue;
+      news.push({ says: `${b.state === 'done' ? 'Batch done' : 'Batch needs a review'}: ${b.text}.`, hash: `#/b/${b.id}` });
+    }
+    for (const row of store.rows.values()) {
+      const state = row.stall ? 'stalled' : row.state === 'degraded' ? row.state : row.phase, was = this.#was.get(row.key);
+      if (row.group === 'needs' || row.group === 'working') is.set(row.key, state);
+      if (state === was || (state === 'waiting' && is.get(row.task?.batch_id) === 'waiting')) continue;
+      if (row.group === 'needs') needy.push(row);
+      else if (was && row.task?.erase && row.task.status === 'completed' && !is.has(row.key)) erased.push(row);
+      else if (was && was !== 'degraded' && state === 'installed' && !row.task?.erase) installed.push(row);
+    }
+    this.#was = is;
+    const whom = needy.every((row) => row.needs(who)) ? 'you' : 'attention';
+    if (needy.length === 1) news.push({ says: `${needy[0].name} needs ${whom}: ${needy[0].status(store.now(), who)}`, hash: `#/${needy[0].key}` });
+    if (needy.length > 1) news.push({ says: `${names(needy)} need ${whom}.`, hash: '#/?q=needs:you' });
+    if (installed.length) news.push({ says: `Installed: ${names(installed)}.` });
+    if (erased.length) news.push({ says: `Erased: ${names(erased)}.` });
+    return news;
+  }
+}
+
+/** @param {Row[]} rows */
+const names = (rows) => rows[0].name + (rows.length > 1 ? ` and ${plural(rows.length - 1, 'other machine', 'other machines')}` : '');
+
+const wanted = () => localStorage.getItem('notify') === 'on' && window.Notification?.permission === 'granted';
+
+/** @param {import('../main.js').App} app */
+export function announceNews(app) {
+  const news = new News(), bell = $('notify'), polite = $('polite');
+  let started = false, timer = 0;
+  const announce = () => {
+    timer = 0;
+    if (app.store.coming) return;
+    const items = news.read(app.store, app.socket.who);
+    if (items.length) setText(polite, items.map((n) => n.says).join(' '));
+    if (!wanted() || document.hasFocus()) return;
+    for (const { says, hash } of items) {
+      // The tag makes one notification of those from several tabs.
+      if (hash) new Notification('LPMOS', { body: says, tag: says }).onclick = () => { focus(); app.go(hash); };
+    }
+  };
+  // A timer and not the paint: a tab in the background is never painted.
+  app.store.addEventListener('frame', () => {
+    if (started) timer ||= setTimeout(announce, gatherFor);
+    else if (app.store.known) news.read(app.store); // what the page opens with is not news
+    started = Boolean(app.store.known);
+  });
+
+  bell.setAttribute('aria-pressed', wanted());
+  bell.onclick = async () => {
+    const on = !wanted();
+    if (on && await window.Notification?.requestPermission() !== 'granted') {
+      app.header.warn(isSecureContext ? 'This browser does not allow notifications. Allow them in its settings for this site.' : 'Browsers allow notifications only over HTTPS or on localhost.');
+    }
+    localStorage.setItem('notify', on ? 'on' : 'off');
+    bell.setAttribute('aria-pressed', wanted());
+  };
+}
