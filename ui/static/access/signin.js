@@ -5,8 +5,8 @@
 import { api, Refused } from '../client/api.js';
 import { h } from '../lib/html.js';
 import { command } from '../lib/command.js';
-import { manual } from '../lib/manual.js';
 import { text } from '../lib/text.js';
+import { frame, providerButton, reason } from './signin_parts.js';
 
 const words = text.signIn;
 
@@ -29,22 +29,6 @@ export async function redeem(code) {
     await open(e instanceof Refused && e.status === 401 ? words.oldLink : reason(e));
     return false;
   }
-}
-
-/** An error as a sentence. @param {unknown} e */
-export function reason(e) {
-  const says = e instanceof Error ? e.message : String(e);
-  return says.charAt(0).toUpperCase() + says.slice(1) + (says.endsWith('.') ? '' : '.');
-}
-
-/** Replaces the whole page with one card. @param {string} title @param {any} content @param {any} [below] */
-export function frame(title, content, below) {
-  document.body.dataset.link = 'signed-out';
-  document.title = text.title;
-  document.body.replaceChildren(h('main.signin', { id: 'signin' }, h('article.sheet', null,
-    h('p.brand', null, h('span.mark', { aria: { hidden: 'true' } }), 'LPMOS'),
-    h('section.card', null, h('h1', null, title), content), below,
-    h('p', null, manual('access', 'Signing in, in the manual')))));
 }
 
 /**
@@ -88,7 +72,6 @@ export async function open(says = '', failed = false) {
   !provider && wrong, h('div.actions', null, button));
   let content = form;
   if (provider) {
-    const { providerButton } = await import('./signin_sso.js');
     content = h('div.inside-more', null, wrong, providerButton(provider, wrong), !who.local_off && [h('p.soft.or', null, 'or with a local account'), form]);
   }
   const lost = provider ? 'If nothing else works, this prints a link on the node that signs you in:' : words.lost;

@@ -3,28 +3,8 @@
 import { call } from '../client/api.js';
 import { h } from '../lib/html.js';
 import { command } from '../lib/command.js';
-import { frame, open, reason } from './signin.js';
-
-/** Where this tab was before it left for the provider. */
-const placeKey = 'lpmos-place';
-
-/**
- * The button that leads to the provider.
- * @param {string} provider its host @param {HTMLElement} wrong where a failure is shown @param {string} [challenge] of a terminal
- */
-export function providerButton(provider, wrong, challenge) {
-  const onclick = async () => {
-    wrong.replaceChildren();
-    try {
-      const { url } = await call('POST', '/sso/start', { challenge });
-      sessionStorage.setItem(placeKey, location.hash);
-      location.assign(url);
-    } catch (e) {
-      wrong.replaceChildren(h('p.note.bad', null, reason(e)));
-    }
-  };
-  return h('div.actions', null, h('button.primary', { id: 'sso', type: 'button', onclick }, `Sign in through ${provider}`));
-}
+import { open } from './signin.js';
+import { frame, placeKey, providerButton, reason } from './signin_parts.js';
 
 /** Takes the provider's answer, and says whether the dashboard can start. @param {string} query @returns {Promise<boolean>} */
 export async function finish(query) {

@@ -130,7 +130,8 @@ class ReviewDialog {
   addSettings(presets) {
     this.settings = new BatchSettings(this.app.store, this.ids, presets, { changed: () => this.edited(), failed: (e) => showError(this.dialog, this.wrong, e) });
     this.shown.before(this.settings.main, this.settings.more);
-    if (this.ids.some((id) => this.app.store.machines.get(id)?.installed?.image)) this.settings.main.before(reinstallButton(this.app, this.ids));
+    const reinstall = () => open(this.app, { machines: this.ids, reinstall: true });
+    if (this.ids.some((id) => this.app.store.machines.get(id)?.installed?.image)) this.settings.main.before(reinstallButton(reinstall));
   }
 
   async load() {

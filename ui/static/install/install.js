@@ -125,7 +125,8 @@ export class InstallDialog {
     const more = h('details', null, h('summary', null, 'More settings', h('span.soft', null, 'Fast boot, mirror, other disks, network, user data')),
       h('div.inside-more', null, form.switchFields, form.secondField, form.data.el, form.othersField, form.firstBootFields));
     const known = this.action === 'create' && h('datalist', { id: 'known' }, [...this.app.store.machines.values()].slice(0, 200).map((x) => h('option', { value: x.ids?.macs?.[0] ?? x.name }, x.name)));
-    const again = (m?.installed_with || m?.preset) && reinstallButton(this.app, [m.id]);
+    const reinstall = () => this.app.dialog('batch/review', (/** @type {any} */ review) => review.open(this.app, { machines: [m.id], reinstall: true }));
+    const again = (m?.installed_with || m?.preset) && reinstallButton(reinstall);
     form.diskField.hidden = disks?.length === 1; // there is nothing to choose
     const parts = [preset, form.imageField, form.keysField, host, form.diskField, more].filter(Boolean);
     // The machine stands above its disks.

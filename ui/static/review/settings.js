@@ -34,12 +34,11 @@ export function reviewSettings(all, rows) {
   });
 }
 
-/** A button that leaves a dialog for the review of a reinstall. @param {any} app @param {string[]} machines */
-export function reinstallButton(app, machines) {
-  const onclick = async () => {
-    const review = await import('../batch/review.js');
+/** A button that leaves a dialog for the review of a reinstall. @param {() => void} openReview */
+export function reinstallButton(openReview) {
+  const onclick = () => {
     button.closest('dialog')?.close();
-    review.open(app, { machines, reinstall: true });
+    openReview();
   };
   const button = h('button.small', { type: 'button', data: { do: 'reinstall' }, onclick }, 'Reinstall with the same settings…');
   return h('p', null, button);
