@@ -34,7 +34,16 @@ func (t *target) diskFailed(cause error, did string, at int64) error {
 	if at != noPlace {
 		did += fmt.Sprintf(" at byte %d", at)
 	}
-	return fail(wire.CodeDiskError, cause, "%s is failing: it %s; %s, then retry", diskName(t.cand), did, remedy(cause))
+	advice, replace := remedy(cause)
+	failed := &wire.TaskError{
+		Code:    wire.CodeDiskError,
+		Message: fmt.Sprintf("%s is failing: it %s; %s, then retry", diskName(t.cand), did, advice),
+		Replace: replace,
+	}
+	if cause != nil {
+		failed.Details = cause.Error()
+	}
+	return failed
 }
 
 // differs is the error for data that reads back differently.
@@ -43,23 +52,24 @@ func (t *target) differs(at int64) error {
 }
 
 // remedy tells a broken disk from one that cannot be reached or written by the errors
-// that Linux has for them (block/blk-core.c, blk_errors).
-func remedy(cause error) string {
+// that Linux has for them (block/blk-core.c, blk_errors). replace says that the advice includes a new disk.
+func remedy(cause error) (advice string, replace bool) {
 	for _, r := range []struct {
-		errno  syscall.Errno
-		advice string
+		errno   syscall.Errno
+		advice  string
+		replace bool
 	}{
-		{syscall.ENOSPC, "free up space in its backing storage"},
-		{syscall.EBADE, "release the reservation that another machine holds on it"},
-		{syscall.EROFS, "remove its write protection"},
-		{syscall.ENODEV, "check its cable and its slot, or replace it"},
-		{syscall.ENXIO, "check its cable and its slot, or replace it"},
-		{syscall.ENOLINK, "check its cable and its slot, or replace it"},
-		{syscall.ETIMEDOUT, "check its cable and its slot, or replace it"},
+		{syscall.ENOSPC, "free up space in its backing storage", false},
+		{syscall.EBADE, "release the reservation that another machine holds on it", false},
+		{syscall.EROFS, "remove its write protection", false},
+		{syscall.ENODEV, "check its cable and its slot, or replace it", true},
+		{syscall.ENXIO, "check its cable and its slot, or replace it", true},
+		{syscall.ENOLINK, "check its cable and its slot, or replace it", true},
+		{syscall.ETIMEDOUT, "check its cable and its slot, or replace it", true},
 	} {
 		if errors.Is(cause, r.errno) {
-			return r.advice
+			return r.advice, r.replace
 		}
 	}
-	return "replace it"
+	return "replace it", true
 }

@@ -40,14 +40,15 @@ func TestADiskThatFailsIsNamed(t *testing.T) {
 	g := grantFor(src.man, size, wire.Contents{})
 	failing := func(e syscall.Errno) error { return &fs.PathError{Op: "io", Path: "/dev/sdb", Err: e} }
 	for _, c := range []struct {
-		name string
-		disk brokenDisk
-		want string
+		name    string
+		disk    brokenDisk
+		want    string
+		replace bool
 	}{
-		{"a bad sector", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.EIO)}, "it cannot be written at byte 12582912; replace it, then retry"},
-		{"it cannot be read at all", brokenDisk{read: failing(syscall.ENODATA)}, "it cannot be read at byte 0; replace it, then retry"},
-		{"its cable is loose", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.ENODEV)}, "it cannot be written at byte 12582912; check its cable and its slot, or replace it, then retry"},
-		{"a thin volume", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.ENOSPC)}, "free up space in its backing storage"},
+		{"a bad sector", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.EIO)}, "it cannot be written at byte 12582912; replace it, then retry", true},
+		{"it cannot be read at all", brokenDisk{read: failing(syscall.ENODATA)}, "it cannot be read at byte 0; replace it, then retry", true},
+		{"its cable is loose", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.ENODEV)}, "it cannot be written at byte 12582912; check its cable and its slot, or replace it, then retry", true},
+		{"a thin volume", brokenDisk{from: 3 * chunkBytes, write: failing(syscall.ENOSPC)}, "free up space in its backing storage", false},
 	} {
 		c.disk.memDisk = newMemDisk(size, 512)
 		err := installTo(t.Context(), g, src.again(), c.disk, nil)
@@ -55,6 +56,8 @@ func TestADiskThatFailsIsNamed(t *testing.T) {
 		if !errors.As(err, &told) || told.Code != wire.CodeDiskError || !strings.HasPrefix(told.Message, "disk sdb (serial SN1) is failing: ") ||
 			!strings.Contains(told.Message, c.want) || !strings.Contains(told.Details, "/dev/sdb") {
 			t.Errorf("%s: %v, want %q", c.name, told, c.want)
+		} else if told.Replace != c.replace {
+			t.Errorf("%s: Replace is %t, want %t", c.name, told.Replace, c.replace)
 		}
 	}
 }

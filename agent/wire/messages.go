@@ -90,6 +90,9 @@ type TaskError struct {
 	Details string `json:"details,omitempty"`
 	// Untouched says that this grant has written nothing to the disk.
 	Untouched bool `json:"untouched,omitempty"`
+	// Replace comes with disk_error, if Message advises replacing the disk. Older agents never set it, and
+	// older nodes do not keep it, so no rule or digest may read it.
+	Replace bool `json:"replace,omitempty"`
 }
 
 // Error makes TaskError an error.

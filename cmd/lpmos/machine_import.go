@@ -74,11 +74,11 @@ func machineImport(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-// importError points to --column if the node found columns in a list that it refused.
+// importError points to --column if the node found columns in a list that it refused, and has not done so itself.
 func importError(file string, err error) error {
 	err = fmt.Errorf("import %s: %w", file, err)
 	refusal, ok := errors.AsType[*client.Error](err)
-	if !ok || len(refusal.Columns) == 0 || strings.Contains(refusal.Detail, "--column") {
+	if !ok || len(refusal.Columns) == 0 || refusal.Reason != "" {
 		return err
 	}
 	return &hinted{err, "--column THEIRS=ours says what a column holds, as in --column ADMIN_MAC=mac"}

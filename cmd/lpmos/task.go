@@ -131,7 +131,7 @@ func showTask(w io.Writer, t api.Task, wholeUserData bool) {
 	if t.Error != nil {
 		row(w, "error", t.Error.Message)
 		optionalRows(w, "details", t.Error.Details)
-		if t.Error.Code == wire.CodeDiskError && !strings.Contains(t.Error.Message, "replace") {
+		if t.Error.Code == wire.CodeDiskError && !t.Error.Replace {
 			row(w, "what to do", "replace the disk or choose another one, then retry")
 		}
 	}

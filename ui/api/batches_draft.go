@@ -210,7 +210,7 @@ func (d *batchDraft) checkRows() {
 		}
 		warnings, err := check.on(row.machine, sp.Hostname)
 		const most = 20 // one file can cause thousands, for each of a thousand rows; the gravest come last
-		row.warnings, row.err = append(row.warnings, warnings[max(0, len(warnings)-most):]...), err
+		row.warnings, row.err = append(row.warnings, warningTexts(warnings[max(0, len(warnings)-most):])...), err
 		if row.task.Problem != "" {
 			row.err = errors.New(row.task.Problem)
 		}

@@ -29,7 +29,7 @@ func hostColumns(columns []hostlist.Column) (out []HostColumn) {
 func unreadableList(err error) *Problem {
 	p := NewProblem(http.StatusBadRequest, err.Error())
 	if refused, ok := errors.AsType[*hostlist.ColumnsError](err); ok {
-		p.Columns = hostColumns(refused.Columns)
+		p.Columns, p.Reason = hostColumns(refused.Columns), refused.Reason
 	}
 	return p
 }

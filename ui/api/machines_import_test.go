@@ -176,3 +176,24 @@ func TestColumnsAreMapped(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestARefusedListHasItsReasonWithoutTheFlag(t *testing.T) {
+	t.Parallel()
+	_, s := recordGallery(t)
+	for list, want := range map[string]string{
+		"Box,Where\nb-1,r7\n":                              "no column is known as a name, a MAC or a serial",
+		"boxes:\n- {id: a, info: {hw: 02:00:00:07:00:01}}": "found no hosts in the document, because no key is known as a MAC or a serial",
+		"02:00:00:07:00:01,root,calvin,10.9.0.1":           "the list has no header that is known, and column 2 holds users or the like, so its names and addresses may be those of BMCs",
+		"name,ip,rack,ip\na,10.1.0.1,r7,10.9.0.1":          `the header repeats names, so it is not clear which of "ip", "ip 2" are the host's`,
+	} {
+		refusal := answer(t, s, "POST", "/api/v1/machines/import", list, 400)
+		advice, found := strings.CutPrefix(fmt.Sprint(refusal["detail"]), want+"; ")
+		if refusal["reason"] != want || !found || !strings.Contains(advice, "--column") {
+			t.Errorf("%q has the reason %q and the detail %q, want %q", list, refusal["reason"], refusal["detail"], want)
+		}
+	}
+	refusal := answer(t, s, "POST", "/api/v1/machines/import?column=Nowhere%3Dmac", "name,Where\nb-1,r7\n", 400)
+	if refusal["reason"] != nil {
+		t.Errorf("%q gives no advice, but has the reason %q", refusal["detail"], refusal["reason"])
+	}
+}

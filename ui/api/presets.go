@@ -99,19 +99,20 @@ func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error
 	if err != nil {
 		return nil, err
 	}
-	out.Body.Warnings, err = s.presetWarnings(set)
+	warnings, err := s.presetWarnings(set)
+	out.Body.Warnings = warningTexts(warnings)
 	return out, err
 }
 
 // presetWarnings are the warnings of a review that do not depend on the machine.
-func (s *Server) presetWarnings(set fleet.Settings) ([]string, error) {
+func (s *Server) presetWarnings(set fleet.Settings) ([]firstBootWarning, error) {
 	set, err := s.withPreset(set, "")
 	if err != nil {
 		return nil, err
 	}
 	warnings, err := checkFirstBoot(fleet.SpecOf(set), s.systemOf(fleet.SpecOf(set))).on(nil, "")
 	// An install may bring keys of its own.
-	return slices.DeleteFunc(warnings, func(w string) bool { return w == noLogin }), err
+	return slices.DeleteFunc(warnings, func(w firstBootWarning) bool { return w.text == noLogin }), err
 }
 
 func (s *Server) deletePreset(ctx context.Context, in *presetName) (*nothing, error) {

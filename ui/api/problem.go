@@ -29,6 +29,7 @@ type Problem struct {
 	TaskID  string   `json:"task_id,omitempty" doc:"With 409 from POST /tasks: the open task that the machine already has"`
 
 	Columns []HostColumn `json:"columns,omitempty" doc:"With 400 from POST /machines/import: the list's columns, if mapping them may help"`
+	Reason  string       `json:"reason,omitempty" doc:"With columns, if the detail goes on to advise the command line's --column: the detail without that advice"`
 
 	header http.Header // sent with it; nil for none
 }
@@ -38,6 +39,8 @@ type FieldError struct {
 	Location string `json:"location" doc:"Such as body.network_config.hostname"`
 	Message  string `json:"message"`
 	Value    any    `json:"value,omitempty"`
+
+	line int // of the field's text, if the message names one
 }
 
 // NewProblem returns a problem with a status and a detail.

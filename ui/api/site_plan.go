@@ -117,8 +117,12 @@ func (p *sitePlan) checkAdminsParts() {
 }
 
 func (p *sitePlan) refuse(path, format string, args ...any) {
+	p.noteMistake(FieldError{Location: "body." + path, Message: fmt.Sprintf(format, args...)})
+}
+
+func (p *sitePlan) noteMistake(mistake FieldError) {
 	if len(p.mistakes) < site.MaxMistakes {
-		p.mistakes = append(p.mistakes, FieldError{Location: "body." + path, Message: fmt.Sprintf(format, args...)})
+		p.mistakes = append(p.mistakes, mistake)
 	}
 }
 
@@ -133,11 +137,13 @@ func (p *sitePlan) failed(path string, err error) bool {
 		return false
 	}
 	problem := p.server.problem(err)
+	mistake := FieldError{Location: "body." + path, Message: problem.Detail}
 	if len(problem.Errors) > 0 {
-		path += strings.TrimPrefix(problem.Errors[0].Location, "body")
+		mistake.Location += strings.TrimPrefix(problem.Errors[0].Location, "body")
+		mistake.line = problem.Errors[0].line
 	}
 	p.forbidden = p.forbidden || problem.Status == http.StatusForbidden
-	p.refuse(path, "%s", problem.Detail)
+	p.noteMistake(mistake)
 	return true
 }
 

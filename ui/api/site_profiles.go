@@ -55,6 +55,7 @@ func (p *sitePlan) putProfiles() {
 		if len(p.mistakes) == mistakes {
 			p.putProfile(path, profile)
 		}
+		findTemplateLines(p.mistakes[mistakes:])
 		for _, a := range want.Answers {
 			p.withholdMistakes(path+".answers."+a.Name, a.TextFrom, mistakes)
 		}

@@ -3,7 +3,7 @@ package api
 import (
 	"fmt"
 	"regexp"
-	"strings"
+	"strconv"
 
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -11,13 +11,11 @@ import (
 // Mistakes and warnings quote the text that they are about. A text that a site only refers to is a secret,
 // or any file of the caller's that somebody else's change names, so they keep no more than the line.
 
-var lineInMessage = regexp.MustCompile(`^[^"{]*?\b(line \d+)`)
-
 // withheld stands in for a message about a text that came from a reference. verdict is what the text has.
-func withheld(from *site.Reference, verdict, message string) string {
+func withheld(from *site.Reference, verdict string, line int) string {
 	where := ""
-	if found := lineInMessage.FindStringSubmatch(message); found != nil {
-		where = " in " + found[1]
+	if line > 0 {
+		where = fmt.Sprintf(" in line %d", line)
 	}
 	return fmt.Sprintf("%s has %s%s; the reason could quote a secret, so it is only shown for a text that stands in the site itself",
 		clip(from.String()), verdict, where)
@@ -27,17 +25,30 @@ func withheld(from *site.Reference, verdict, message string) string {
 func (p *sitePlan) withholdMistakes(field string, from *site.Reference, since int) {
 	for i := since; i < len(p.mistakes); i++ {
 		if mistake := &p.mistakes[i]; from != nil && mistake.Location == "body."+field {
-			mistake.Message = withheld(from, "a mistake", mistake.Message)
+			mistake.Message = withheld(from, "a mistake", mistake.line)
 		}
 	}
 }
 
 // withholdWarnings rewords those about user data that came from a reference, which may be nil.
-func withholdWarnings(from *site.Reference, warnings []string) []string {
-	for i, warning := range warnings {
-		if from != nil && strings.HasPrefix(warning, "user data") {
-			warnings[i] = withheld(from, "something doubtful", warning)
+func withholdWarnings(from *site.Reference, warnings []firstBootWarning) []string {
+	texts := warningTexts(warnings)
+	for i, w := range warnings {
+		if from != nil && w.mayQuoteUserData {
+			texts[i] = withheld(from, "something doubtful", w.line)
 		}
 	}
-	return warnings
+	return texts
+}
+
+var lineInMessage = regexp.MustCompile(`^[^"{]*?\bline (\d+)`)
+
+// findTemplateLines gives the mistakes of a profile their lines, which a fleet.Error has only in its message.
+func findTemplateLines(mistakes []FieldError) {
+	for i, mistake := range mistakes {
+		found := lineInMessage.FindStringSubmatch(mistake.Message)
+		if found != nil {
+			mistakes[i].line, _ = strconv.Atoi(found[1]) // digits
+		}
+	}
 }

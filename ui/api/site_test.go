@@ -303,9 +303,15 @@ func TestSiteQuotesNoTextThatItRefersTo(t *testing.T) {
 	t.Parallel()
 	r := newSiteRig(t)
 	for text, want := range map[string]string{
-		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhostname: hunter1\nhunter2: x"}}]`:                      "something doubtful in line 3",
-		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhunter1: a\nhunter1: [b"}}]`:                            "has a mistake",
-		`profiles: [{name: a, kind: script, script: "#!ipxe", answers: [{name: ks, text_from: {env: "pw {{hunter1}}"}}]}]`: "has a mistake in line 1",
+		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhostname: hunter1\nhunter2: x"}}]`:                                    "something doubtful in line 3",
+		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhunter1: a\nhunter1: [b"}}]`:                                          "has a mistake in line 3",
+		`presets: [{name: a, user_data_from: {env: "#cloud-config\nhostname: hunter1\n"}}]`:                                              "something doubtful;",
+		`presets: [{name: a, user_data_from: {env: "#!/bin/sh\nhunter\uFFFD"}}]`:                                                         "something doubtful in line 2",
+		`presets: [{name: a, user_data_from: {env: "#cloud-config-archive\n- \"#cloud-config\\nhunter1: a\""}}]`:                         "something doubtful in line 2",
+		`presets: [{name: a, user_data_from: {env: "version: v1alpha1\nmachine:\n  network: {hostname: hunter1}"}}]`:                     "something doubtful in line 3",
+		`presets: [{name: a, user_data_from: {env: '{"ignition": {"version": "3.4.0"}, "hunter1": 1}'}}]`:                                "something doubtful in line 1",
+		`presets: [{name: a, user_data_from: {env: '{"ignition": {"version": "3.4.0"}, "storage": {"files": [{"path": "hunter1"}]}}'}}]`: "has a mistake in line 1",
+		`profiles: [{name: a, kind: script, script: "#!ipxe", answers: [{name: ks, text_from: {env: "pw {{hunter1}}"}}]}]`:               "has a mistake in line 1",
 	} {
 		source, err := site.Parse(site.Input{Name: "s", Data: []byte(text)})
 		if err != nil {
@@ -313,7 +319,7 @@ func TestSiteQuotesNoTextThatItRefersTo(t *testing.T) {
 		}
 		_ = source.Resolve(func(name string) string { return name })
 		body, _ := json.Marshal(source.Site)
-		body = regexp.MustCompile(`"env":"[^"]*"`).ReplaceAll(body, []byte(`"env":"TEXT"`))
+		body = regexp.MustCompile(`"env":"(\\.|[^"\\])*"`).ReplaceAll(body, []byte(`"env":"TEXT"`))
 		w := httptest.NewRecorder()
 		auth.As(auth.Caller{Name: "anna", Role: r.role}, r.server).ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/api/v1/site/apply", bytes.NewReader(body)))
 		r.has(w.Body, "the variable TEXT", want)

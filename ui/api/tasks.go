@@ -196,7 +196,8 @@ func (s *Server) taskOut(t *fleet.Task, m *fleet.Machine) *taskOut {
 	out.Body.Settings = installSettings(t.Spec, img)
 	if t.Open() {
 		// The machine may have reported since, and a task of an earlier release may hold what is refused now.
-		warnings, err := checkFirstBoot(t.Spec, img.System()).on(m, t.Spec.Hostname)
+		found, err := checkFirstBoot(t.Spec, img.System()).on(m, t.Spec.Hostname)
+		warnings := warningTexts(found)
 		if err != nil {
 			warnings = append(warnings, err.Error())
 		}
@@ -307,10 +308,11 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body Preview
 	if err != nil {
 		return nil, err
 	}
-	warnings, err := checkFirstBoot(cmd.Spec, s.systemOf(cmd.Spec)).on(m, cmd.Spec.Hostname)
+	found, err := checkFirstBoot(cmd.Spec, s.systemOf(cmd.Spec)).on(m, cmd.Spec.Hostname)
 	if err != nil {
 		return nil, err
 	}
+	warnings := warningTexts(found)
 	p, err := s.planFor(cmd, m)
 	if err != nil {
 		return nil, err

@@ -13,11 +13,33 @@ import (
 
 const noLogin = "no SSH key or password is set: nobody will be able to log in, unless the image has a login of its own"
 
+// firstBootWarning is something that the installed system may ignore.
+type firstBootWarning struct {
+	text             string
+	mayQuoteUserData bool
+	line             int // of the user data; 0 if text names none
+}
+
+func userDataWarning(w cloudinit.Warning) firstBootWarning {
+	return firstBootWarning{text: "user data, " + w.Text, mayQuoteUserData: true, line: w.Line}
+}
+
+func networkWarning(text string) firstBootWarning {
+	return firstBootWarning{text: "network configuration, " + text}
+}
+
+func warningTexts(warnings []firstBootWarning) (texts []string) {
+	for _, w := range warnings {
+		texts = append(texts, w.text)
+	}
+	return texts
+}
+
 // firstBootCheck holds what is wrong with a spec's first-boot files. They are parsed once, however many
 // machines get them.
 type firstBootCheck struct {
-	warnings  []string // what the installed system may ignore
-	err       error    // what it cannot use
+	warnings  []firstBootWarning
+	err       error // what the installed system cannot use
 	needs     cloudinit.Needs
 	overrides cloudinit.Overrides
 	hasKeys   bool
@@ -32,23 +54,25 @@ func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
 	c.needs = cloudinit.NeedsOf(sp.NetworkConfig)
 	c.overrides, c.hasKeys = cloudinit.OverridesOf(sp.UserData), len(sp.SSHKeys) > 0
 	c.storage = sp.Mirror || len(sp.Data) > 0
-	c.warnings = append(c.warnings, systemWarnings(sp, system)...)
+	for _, text := range systemWarnings(sp, system) {
+		c.warnings = append(c.warnings, firstBootWarning{text: text})
+	}
 	takesKeys := !system.Talos() && !system.Silent() // the plan warns of the others
 	if takesKeys && len(sp.SSHKeys) == 0 && !cloudinit.MayGiveLogin(sp.UserData) {
-		c.warnings = append(c.warnings, noLogin)
+		c.warnings = append(c.warnings, firstBootWarning{text: noLogin})
 	}
 	return c
 }
 
 // on adds what follows from a machine and the host name that is asked for it, if any. m may be nil.
-func (c firstBootCheck) on(m *fleet.Machine, hostname string) ([]string, error) {
+func (c firstBootCheck) on(m *fleet.Machine, hostname string) ([]firstBootWarning, error) {
 	warnings := slices.Clip(c.warnings)
 	given := cloudinit.Given{Hostname: hostname, Keys: c.hasKeys, Storage: c.storage}
 	if m != nil {
 		given.Hostname, given.OldAgent = cmp.Or(hostname, m.Name), m.OldAgentWaits()
 	}
 	for _, w := range c.overrides.Warnings(given) {
-		warnings = append(warnings, "user data, "+w)
+		warnings = append(warnings, userDataWarning(cloudinit.Warning{Text: w}))
 	}
 	if c.err != nil || m == nil || m.Inventory == nil {
 		return warnings, c.err
@@ -58,30 +82,41 @@ func (c firstBootCheck) on(m *fleet.Machine, hostname string) ([]string, error) 
 		return warnings, fieldProblem("network_config", "network configuration for "+m.Name+", "+err.Error())
 	}
 	for _, w := range found {
-		warnings = append(warnings, "network configuration, "+w)
+		warnings = append(warnings, networkWarning(w))
 	}
 	return warnings, nil
 }
 
 // firstBoot checks the user data and the network configuration.
-func firstBoot(userData, network string) (warnings []string, err error) {
-	for _, text := range []struct {
-		field, name, text string
-		check             func(string) ([]string, error)
-	}{
-		{"user_data", "user data", userData, checkUserData},
-		{"network_config", "network configuration", network, cloudinit.CheckNetwork},
-	} {
-		found, err := text.check(text.text)
-		if err != nil {
-			return nil, fieldProblem(text.field, text.name+", "+err.Error())
-		}
-		if i := strings.IndexRune(text.text, '\uFFFD'); i >= 0 {
-			found = append(found, fmt.Sprintf("line %d: a character was lost because the file was not saved as UTF-8", strings.Count(text.text[:i], "\n")+1))
-		}
-		for _, w := range found {
-			warnings = append(warnings, text.name+", "+w)
-		}
+func firstBoot(userData, network string) (warnings []firstBootWarning, err error) {
+	ofUserData, err := checkUserData(userData)
+	if err != nil {
+		p := fieldProblem("user_data", "user data, "+err.Error())
+		p.Errors[0].line = cloudinit.LineOf(err)
+		return nil, p
+	}
+	for _, w := range append(ofUserData, lostCharacter(userData)...) {
+		warnings = append(warnings, userDataWarning(w))
+	}
+	ofNetwork, err := cloudinit.CheckNetwork(network)
+	if err != nil {
+		return nil, fieldProblem("network_config", "network configuration, "+err.Error())
+	}
+	for _, w := range lostCharacter(network) {
+		ofNetwork = append(ofNetwork, w.Text)
+	}
+	for _, text := range ofNetwork {
+		warnings = append(warnings, networkWarning(text))
 	}
 	return warnings, nil
+}
+
+// lostCharacter warns of the first character that could not be decoded, if there is one.
+func lostCharacter(text string) []cloudinit.Warning {
+	i := strings.IndexRune(text, '\uFFFD')
+	if i < 0 {
+		return nil
+	}
+	line := strings.Count(text[:i], "\n") + 1
+	return []cloudinit.Warning{{Line: line, Text: fmt.Sprintf("line %d: a character was lost because the file was not saved as UTF-8", line)}}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // checkUserData checks user data by the rules of the program that it is written for.
-func checkUserData(text string) (warnings []string, err error) {
+func checkUserData(text string) (warnings []cloudinit.Warning, err error) {
 	if firstboot.Handles(text) {
 		return firstboot.Check(text)
 	}

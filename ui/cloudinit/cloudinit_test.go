@@ -82,7 +82,11 @@ func TestUserData(t *testing.T) {
 		{"base64", base64.StdEncoding.EncodeToString([]byte("#cloud-config\nhostname: a\n")), "base64", ""},
 	} {
 		warnings, err := CheckUserData(c.text)
-		expect(t, c.name, c.refused, c.warned, warnings, err)
+		var texts []string
+		for _, w := range warnings {
+			texts = append(texts, w.Text)
+		}
+		expect(t, c.name, c.refused, c.warned, texts, err)
 	}
 }
 

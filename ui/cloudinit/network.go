@@ -1,6 +1,7 @@
 package cloudinit
 
 import (
+	"errors"
 	"net/netip"
 	"strings"
 )
@@ -8,7 +9,11 @@ import (
 // CheckNetwork refuses a configuration that would leave a machine without a network, and warns of one
 // that might. It accepts cloud-init's versions 1 and 2, and netplan files.
 func CheckNetwork(text string) (warnings []string, err error) {
-	return orUnchecked(checkNetwork(text))
+	warnings, err = checkNetwork(text)
+	if errors.Is(err, errTooMany) {
+		return append(warnings, notChecked+err.Error()), nil
+	}
+	return warnings, err
 }
 
 func checkNetwork(text string) (warnings []string, err error) {

@@ -10,7 +10,7 @@ import (
 var markup = regexp.MustCompile(jinjaExpression.String() + "|" + jinjaStatement.String())
 
 // checkTemplate judges what can be judged of a Jinja template, whose output is only known on the machine.
-func checkTemplate(text string) (warnings []string, err error) {
+func checkTemplate(text string) (warnings []Warning, err error) {
 	_, body, _ := strings.Cut(strings.TrimSpace(text), "\n")
 	if known(body) == "" && !strings.HasPrefix(strings.TrimSpace(body), "{") { // {% set … %} leaves nothing before the header
 		return nil, &Error{2, 1, `the second line of a template must start with #cloud-config or #!`}
@@ -20,7 +20,7 @@ func checkTemplate(text string) (warnings []string, err error) {
 	}
 	found, err := checkConfig(markup.ReplaceAllStringFunc(text, standIn))
 	for _, w := range found {
-		if !strings.Contains(w, standInLetter) {
+		if !strings.Contains(w.Text, standInLetter) {
 			warnings = append(warnings, w)
 		}
 	}
@@ -36,7 +36,7 @@ func checkTemplate(text string) (warnings []string, err error) {
 	case hasMarkup(lines[line-1]):
 		return nil, nil
 	}
-	return []string{err.Error() + " (unless what the template fills in mends it)"}, nil
+	return []Warning{{Line: fault.Line, Text: err.Error() + " (unless what the template fills in mends it)"}}, nil
 }
 
 func hasMarkup(text string) bool {

@@ -34,20 +34,22 @@ func known(text string) string {
 	return ""
 }
 
-// CheckUserData refuses what cloud-init would ignore, and warns of what it might.
-func CheckUserData(text string) (warnings []string, err error) {
-	return orUnchecked(checkUserData(text))
+// Warning is a doubt about user data.
+type Warning struct {
+	Line int // the one that Text names; 0 if it names none
+	Text string
 }
 
-// orUnchecked turns "cannot be checked" into a warning.
-func orUnchecked(warnings []string, err error) ([]string, error) {
+// CheckUserData refuses what cloud-init would ignore, and warns of what it might.
+func CheckUserData(text string) (warnings []Warning, err error) {
+	warnings, err = checkUserData(text)
 	if errors.Is(err, errTooMany) {
-		return append(warnings, "this was not checked: "+err.Error()), nil
+		return append(warnings, Warning{Text: notChecked + err.Error()}), nil
 	}
 	return warnings, err
 }
 
-func checkUserData(text string) (warnings []string, err error) {
+func checkUserData(text string) (warnings []Warning, err error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, nil
 	}
@@ -60,14 +62,14 @@ func checkUserData(text string) (warnings []string, err error) {
 		return checkUnknown(text)
 	}
 	if strings.TrimLeft(text, " \t\r\n") != text {
-		warnings = append(warnings, fmt.Sprintf("there is whitespace before %q: older versions of cloud-init then ignore the whole file", header))
+		warnings = append(warnings, Warning{Text: fmt.Sprintf("there is whitespace before %q: older versions of cloud-init then ignore the whole file", header)})
 	}
 	more, err := checkPart(header, text)
 	return append(warnings, more...), err
 }
 
 // checkPart checks a text of a kind that cloud-init knows.
-func checkPart(header, text string) ([]string, error) {
+func checkPart(header, text string) ([]Warning, error) {
 	switch header {
 	case "#cloud-config":
 		return checkConfig(text)
@@ -79,7 +81,7 @@ func checkPart(header, text string) ([]string, error) {
 	return nil, nil
 }
 
-func checkConfig(text string) (warnings []string, err error) {
+func checkConfig(text string) (warnings []Warning, err error) {
 	root, err := parse(text)
 	if err != nil {
 		return nil, err
@@ -89,14 +91,14 @@ func checkConfig(text string) (warnings []string, err error) {
 	}
 	for _, e := range entries(root) {
 		if !configKeys[e.key] {
-			warnings = append(warnings, fmt.Sprintf("line %d: cloud-init has no key %.60q, and ignores it", e.at.line, e.key))
+			warnings = append(warnings, Warning{Line: e.at.line, Text: fmt.Sprintf("line %d: cloud-init has no key %.60q, and ignores it", e.at.line, e.key)})
 		}
 	}
 	return warnings, nil
 }
 
 // checkArchive checks each part of an archive.
-func checkArchive(text string) (warnings []string, err error) {
+func checkArchive(text string) (warnings []Warning, err error) {
 	root, err := parse(text)
 	if err != nil {
 		return nil, err
@@ -120,7 +122,7 @@ func checkArchive(text string) (warnings []string, err error) {
 		}
 		more, err := checkPart(header, inside)
 		if guessed && err != nil { // the other parts count all the same
-			more, err = append(more, "cloud-init treats it as a cloud-config and ignores it: "+err.Error()), nil
+			more, err = append(more, Warning{Line: LineOf(err), Text: "cloud-init treats it as a cloud-config and ignores it: " + err.Error()}), nil
 		}
 		if warnings = append(warnings, of(i, more)...); err != nil {
 			return warnings, fmt.Errorf("part %d: %w", i+1, err)
@@ -129,19 +131,19 @@ func checkArchive(text string) (warnings []string, err error) {
 	return warnings, nil
 }
 
-func of(part int, warnings []string) []string {
+func of(part int, warnings []Warning) []Warning {
 	for i := range warnings {
-		warnings[i] = fmt.Sprintf("part %d, %s", part+1, warnings[i])
+		warnings[i].Text = fmt.Sprintf("part %d, %s", part+1, warnings[i].Text)
 	}
 	return warnings
 }
 
 // checkMIME looks into the parts of a message. Python reads messages that Go does not,
 // so what cannot be read is no reason to refuse.
-func checkMIME(text string) (warnings []string, err error) {
+func checkMIME(text string) (warnings []Warning, err error) {
 	msg, err := mail.ReadMessage(strings.NewReader(text))
 	if err != nil {
-		return []string{"this looks like a MIME message but cannot be read as one: " + err.Error()}, nil
+		return []Warning{{Text: "this looks like a MIME message but cannot be read as one: " + err.Error()}}, nil
 	}
 	kind, params, err := mime.ParseMediaType(msg.Header.Get("Content-Type"))
 	if err != nil || !strings.HasPrefix(kind, "multipart/") {
@@ -154,7 +156,7 @@ func checkMIME(text string) (warnings []string, err error) {
 			return warnings, nil
 		}
 		if err != nil {
-			return append(warnings, fmt.Sprintf("part %d of the MIME message cannot be read: %v", i+1, err)), nil
+			return append(warnings, Warning{Text: fmt.Sprintf("part %d of the MIME message cannot be read: %v", i+1, err)}), nil
 		}
 		kind, _, _ := mime.ParseMediaType(part.Header.Get("Content-Type"))
 		body, err := io.ReadAll(decoded(part, part.Header.Get("Content-Transfer-Encoding")))
@@ -186,7 +188,7 @@ var errFence = &Error{1, 1, "this line belongs to the page that the text was cop
 
 // checkUnknown is for text that cloud-init would ignore. It is refused where it was
 // surely meant for cloud-init; other programs have formats of their own.
-func checkUnknown(text string) ([]string, error) {
+func checkUnknown(text string) ([]Warning, error) {
 	trimmed := strings.TrimSpace(text)
 	lower := strings.ToLower(trimmed[:min(len(trimmed), 100)])
 	begins := func(with ...string) bool {
@@ -210,7 +212,7 @@ func checkUnknown(text string) ([]string, error) {
 	all := entries(root)
 	if err == nil {
 		if has(all, "variant") && has(all, "version") {
-			return []string{"this is a Butane configuration, which has to be translated before a machine can use it: butane FILE"}, nil
+			return []Warning{{Text: "this is a Butane configuration, which has to be translated before a machine can use it: butane FILE"}}, nil
 		}
 		if has(all, "machine") || has(all, "apiVersion") { // Talos
 			return nil, nil
@@ -220,7 +222,7 @@ func checkUnknown(text string) ([]string, error) {
 	if meant || begins("#cloud", "# cloud-config", "cloud-config") {
 		return nil, &Error{1, 1, "the first line must be exactly #cloud-config: cloud-init ignores everything without it"}
 	}
-	return []string{"this has no header that cloud-init knows, such as #cloud-config or #!/bin/sh: an image that uses cloud-init ignores it"}, nil
+	return []Warning{{Text: "this has no header that cloud-init knows, such as #cloud-config or #!/bin/sh: an image that uses cloud-init ignores it"}}, nil
 }
 
 // checkJSON is for Ignition, whose machines do not start with JSON that is broken.

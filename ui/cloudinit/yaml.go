@@ -15,6 +15,15 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("line %d, column %d: %s", e.Line, e.Column, e.Text)
 }
 
+// LineOf returns the line that a mistake names, or 0.
+func LineOf(err error) int {
+	fault, ok := errors.AsType[*Error](err)
+	if !ok {
+		return 0
+	}
+	return fault.Line
+}
+
 // position is a place in a text. Both numbers count from 1.
 type position struct{ line, column int }
 
@@ -24,6 +33,9 @@ func faultAt(at position, format string, args ...any) error {
 
 // errTooMany means that a text is too large to check.
 var errTooMany = errors.New("it is nested too deeply, or its aliases repeat too much")
+
+// notChecked begins the warning that takes the place of errTooMany.
+const notChecked = "this was not checked: "
 
 // These bound the stack and the time that a check takes.
 const (

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/ui/cloudinit"
 )
 
 // Handles reports whether user data is for this package to check.
@@ -19,7 +20,7 @@ func Handles(userData string) bool {
 }
 
 // Check refuses what would keep the system from starting, and warns of what the file cancels.
-func Check(userData string) (warnings []string, err error) {
+func Check(userData string) (warnings []cloudinit.Warning, err error) {
 	var unknown, foreign []string
 	// Each variable stands for itself, which is valid wherever a real value is.
 	filled := wire.FillValues(userData, func(v wire.Variable) string {
@@ -41,7 +42,7 @@ func Check(userData string) (warnings []string, err error) {
 		warnings, err = checkIgnition(filled, filled == userData)
 	}
 	if len(foreign) > 0 {
-		warnings = append(warnings, fmt.Sprintf("{{%.60s}} stays as it is; the variables that are filled in are %s", foreign[0], variables))
+		warnings = append(warnings, cloudinit.Warning{Text: fmt.Sprintf("{{%.60s}} stays as it is; the variables that are filled in are %s", foreign[0], variables)})
 	}
 	return warnings, err
 }

@@ -43,7 +43,11 @@ func TestFilesAreChecked(t *testing.T) {
 		{text: talos + "  a: {{lpmos.ip}}\n", refused: true, says: `no variable "ip"`},
 	} {
 		warnings, err := Check(c.text)
-		says := strings.Join(warnings, "; ")
+		var texts []string
+		for _, w := range warnings {
+			texts = append(texts, w.Text)
+		}
+		says := strings.Join(texts, "; ")
 		if err != nil {
 			says = err.Error()
 		}

@@ -13,18 +13,22 @@ import (
 	"github.com/coreos/vcontext/report"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/ui/cloudinit"
 )
 
 // checkIgnition asks Ignition's own parser. asGiven says that the text's lines are the user's.
-func checkIgnition(text string, asGiven bool) (warnings []string, err error) {
+func checkIgnition(text string, asGiven bool) (warnings []cloudinit.Warning, err error) {
 	config, warnings, err := parseIgnition(text, asGiven)
 	if err != nil {
 		return nil, err
 	}
-	return append(warnings, cancelled(config)...), nil
+	for _, doubt := range cancelled(config) {
+		warnings = append(warnings, cloudinit.Warning{Text: doubt})
+	}
+	return warnings, nil
 }
 
-func parseIgnition(text string, asGiven bool) (config types.Config, warnings []string, err error) {
+func parseIgnition(text string, asGiven bool) (config types.Config, warnings []cloudinit.Warning, err error) {
 	defer func() {
 		if recover() != nil {
 			err = errors.New("this file cannot be read as Ignition")
@@ -33,7 +37,8 @@ func parseIgnition(text string, asGiven bool) (config types.Config, warnings []s
 	var syntax *json.SyntaxError
 	if errors.As(json.Unmarshal([]byte(text), new(any)), &syntax) {
 		before := text[:max(0, min(int(syntax.Offset)-1, len(text)))]
-		return config, nil, fmt.Errorf("line %d, column %d: this JSON cannot be read: %w", strings.Count(before, "\n")+1, len(before)-strings.LastIndex(before, "\n"), syntax)
+		return config, nil, &cloudinit.Error{Line: strings.Count(before, "\n") + 1, Column: len(before) - strings.LastIndex(before, "\n"),
+			Text: "this JSON cannot be read: " + syntax.Error()}
 	}
 	version, _, err := util.GetConfigVersion([]byte(text))
 	switch {
@@ -42,15 +47,16 @@ func parseIgnition(text string, asGiven bool) (config types.Config, warnings []s
 	case version.Major != 3:
 		return config, nil, fmt.Errorf("version %d.%d of Ignition's format cannot be merged: write the file with Butane, which gives version 3", version.Major, version.Minor)
 	case version.Minor > types.MaxVersion.Minor:
-		warnings = append(warnings, fmt.Sprintf("version %d.%d was checked as %s; an image whose Ignition does not know it will not start", version.Major, version.Minor, types.MaxVersion))
+		warnings = append(warnings, cloudinit.Warning{Text: fmt.Sprintf("version %d.%d was checked as %s; an image whose Ignition does not know it will not start", version.Major, version.Minor, types.MaxVersion)})
 		text = strings.Replace(text, `"`+version.String()+`"`, `"`+types.MaxVersion.String()+`"`, 1)
 	}
 	config, findings, err := spec.ParseCompatibleVersion([]byte(text))
 	for _, entry := range findings.Entries {
+		fault := describe(entry, asGiven)
 		if entry.Kind.IsFatal() {
-			return config, nil, errors.New(describe(entry, asGiven) + "; Ignition would stop the boot")
+			return config, nil, fmt.Errorf("%w; Ignition would stop the boot", fault)
 		}
-		warnings = append(warnings, describe(entry, asGiven))
+		warnings = append(warnings, cloudinit.Warning{Line: cloudinit.LineOf(fault), Text: fault.Error()})
 	}
 	if err != nil {
 		return config, nil, fmt.Errorf("version %.30s: %w; Ignition would stop the boot", version, err)
@@ -59,16 +65,16 @@ func parseIgnition(text string, asGiven bool) (config types.Config, warnings []s
 }
 
 // describe says where Ignition has found what. Some of its messages go on to quote a URL, which may hold a file.
-func describe(entry report.Entry, withLine bool) string {
+func describe(entry report.Entry, withLine bool) error {
 	message, _, _ := strings.Cut(entry.Message, `"`)
 	text := fmt.Sprintf("%.200s", strings.TrimRight(message, ": "))
 	if entry.Context.Len() > 0 {
 		text = fmt.Sprintf("%.200s: %s", strings.TrimPrefix(entry.Context.String(), "$."), text)
 	}
 	if start := entry.Marker.StartP; withLine && start != nil && start.Line > 0 {
-		text = fmt.Sprintf("line %d, column %d: %s", start.Line, start.Column, text)
+		return &cloudinit.Error{Line: int(start.Line), Column: int(start.Column), Text: text}
 	}
-	return text
+	return errors.New(text)
 }
 
 // cancelled lists what of ours the file overrides when Ignition merges it.

@@ -356,7 +356,10 @@ func (f *finder) refusal(docs []node) error {
 	if len(f.names) == 0 {
 		return errNoHosts
 	}
-	return fmt.Errorf("found no hosts in the document, because no key is known as a MAC or a serial; if one of %s says which host is meant, map it, as in --column KEY=mac or KEY=name", quoteAll(f.names))
+	return &needsMapping{
+		reason: "found no hosts in the document, because no key is known as a MAC or a serial",
+		advice: fmt.Sprintf("if one of %s says which host is meant, map it, as in --column KEY=mac or KEY=name", quoteAll(f.names)),
+	}
 }
 
 // isManifest recognises an object of Kubernetes, which has a name whether it is a host or not.

@@ -50,8 +50,10 @@ func (r *reader) guessColumns(l layout, names []string) error {
 		case kind == "" || taken[field]:
 		case kind == "name" && len(names) > 3 && !holdsNames(l.sample, i) && !isMapped:
 			clear(r.assumed)
-			return fmt.Errorf("the list has no header that is known, and column %d holds users or the like, so its names and addresses may be those of BMCs; "+
-				"begin it with a line such as name,mac,ip, or map the columns by their numbers, as in --column 1=mac", i+1)
+			return &needsMapping{
+				reason: fmt.Sprintf("the list has no header that is known, and column %d holds users or the like, so its names and addresses may be those of BMCs", i+1),
+				advice: "begin it with a line such as name,mac,ip, or map the columns by their numbers, as in --column 1=mac",
+			}
 		case kind == "name" && len(names) > 3 && !holdsNames(l.sample, i):
 			taken["name"], taken["address"] = true, true // a password and a BMC's address may follow
 		default:

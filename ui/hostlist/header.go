@@ -284,8 +284,11 @@ func (r *reader) checkRepeats(columns []headed, names []string, rows []record, f
 		return nil
 	}
 	slices.SortFunc(unclear, func(a, b string) int { return slices.Index(names, a) - slices.Index(names, b) })
-	return fmt.Errorf("the header repeats names, so it is not clear which of %s are the host's; rename the others, or map them by their numbers, as in --column %d=%s to leave one out",
-		quoteAll(unclear), from+slices.Index(names, unclear[len(unclear)-1])+1, Nothing)
+	return &needsMapping{
+		reason: fmt.Sprintf("the header repeats names, so it is not clear which of %s are the host's", quoteAll(unclear)),
+		advice: fmt.Sprintf("rename the others, or map them by their numbers, as in --column %d=%s to leave one out",
+			from+slices.Index(names, unclear[len(unclear)-1])+1, Nothing),
+	}
 }
 
 // mapByNumber applies a rule such as 4=mac. It gives a name to a column that has none.

@@ -140,7 +140,7 @@ func ReadWith(data []byte, o Options) (*List, error) {
 	}
 	r.Columns = r.listColumns()
 	if err = cmp.Or(r.checkRules(), err); err != nil {
-		return nil, &ColumnsError{err, r.Columns}
+		return nil, columnsError(err, r.Columns)
 	}
 	r.hintAtMACs()
 	r.guardPasswords()

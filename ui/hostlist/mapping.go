@@ -2,6 +2,7 @@ package hostlist
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,6 +28,22 @@ type Column struct {
 type ColumnsError struct {
 	error
 	Columns []Column
+	// Reason is the message without its advice to use --column; empty if it gives no such advice.
+	Reason string
+}
+
+// needsMapping is a refusal whose advice names the flag --column.
+type needsMapping struct{ reason, advice string }
+
+func (e *needsMapping) Error() string { return e.reason + "; " + e.advice }
+
+func columnsError(err error, columns []Column) *ColumnsError {
+	refusal := &ColumnsError{error: err, Columns: columns}
+	advised, ok := errors.AsType[*needsMapping](err)
+	if ok {
+		refusal.Reason = advised.reason
+	}
+	return refusal
 }
 
 // rule is one THEIRS=ours.

@@ -195,7 +195,10 @@ func (r *reader) columnsOf(l layout, tables []span) (names []string, err error) 
 }
 
 func (r *reader) noIdentity() error {
-	return fmt.Errorf("no column is known as a name, a MAC or a serial; say which of %s is one, as in --column COLUMN=serial, or use names such as: name,mac,ip", quoteAll(r.names))
+	return &needsMapping{
+		reason: "no column is known as a name, a MAC or a serial",
+		advice: fmt.Sprintf("say which of %s is one, as in --column COLUMN=serial, or use names such as: name,mac,ip", quoteAll(r.names)),
+	}
 }
 
 // noteExamples takes them from the first row of a table that is refused.

@@ -14,6 +14,8 @@ export class Refused extends Error {
     this.fields = problem?.errors ?? [];
     /** @type {any[]|undefined} Those of a host list that could not be read. */
     this.columns = problem?.columns;
+    /** @type {string|undefined} Why that list was refused, without the advice for the command line. */
+    this.reason = problem?.reason;
   }
 }
 

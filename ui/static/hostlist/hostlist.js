@@ -131,8 +131,8 @@ class ImportDialog {
 
 /** The node's advice names a flag, for which the page has its choices. @param {unknown} e */
 function inPageWords(e) {
-  if (!(e instanceof Refused) || !e.columns || !e.message.includes('--column')) return e;
-  return `${e.message.replace(/;[^;]*--column.*/s, '')}; choose above what each column holds`;
+  if (!(e instanceof Refused) || !e.reason) return e;
+  return `${e.reason}; choose above what each column holds`;
 }
 
 /** @param {HostImport} answer */
