@@ -19,7 +19,7 @@ func TestTheRulesReachNothingOutside(t *testing.T) {
 		}
 		for _, imported := range p.Imports {
 			folder, isBelow := strings.CutPrefix(imported, below)
-			if isBelow && folder != "fastjson" {
+			if isBelow {
 				folders = append(folders, folder)
 			}
 			if !isBelow && !slices.Contains(allowed, imported) {

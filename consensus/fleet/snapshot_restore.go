@@ -12,7 +12,6 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/consensus/fleet/fastjson"
 )
 
 // Restore reads a snapshot into a new state. A truncated or altered one is refused.
@@ -36,9 +35,8 @@ func restore(r io.Reader, s *State) (*State, error) {
 	go cutBatches(lines, cut, read, spare, stop)
 	for range restorers {
 		go func() {
-			d := new(fastjson.Decoder)
 			for b := range cut {
-				b.decode(d)
+				b.decode()
 			}
 		}()
 	}
@@ -139,11 +137,11 @@ func cutBatches(lines *bufio.Scanner, cut, read chan<- *lineBatch, spare <-chan 
 	}
 }
 
-func (b *lineBatch) decode(d *fastjson.Decoder) {
+func (b *lineBatch) decode() {
 	defer close(b.decoded)
 	start := 0
 	for _, end := range b.ends {
-		v, err := decodeRecord(d, b.lines[start:end])
+		v, err := decodeRecord(b.lines[start:end])
 		if err != nil {
 			b.err = err
 			return
@@ -154,7 +152,7 @@ func (b *lineBatch) decode(d *fastjson.Decoder) {
 }
 
 // decodeRecord reads one line from Write.
-func decodeRecord(d *fastjson.Decoder, line []byte) (any, error) {
+func decodeRecord(line []byte) (any, error) {
 	rest, ok := bytes.CutPrefix(line, []byte(`{"kind":"`))
 	kind, rest, ok2 := bytes.Cut(rest, []byte(`","value":`))
 	rest, ok3 := bytes.CutSuffix(rest, []byte("}"))
@@ -165,14 +163,14 @@ func decodeRecord(d *fastjson.Decoder, line []byte) (any, error) {
 	if decode == nil {
 		return nil, fmt.Errorf("%w (record %.40q)", ErrNewerSnapshot, kind)
 	}
-	v, err := decode(d, rest)
+	v, err := decode(rest)
 	if r, ok := v.(*AuditRecord); ok && err == nil {
 		err = r.intact()
 	}
 	return v, err
 }
 
-var recordKinds = map[string]func(*fastjson.Decoder, []byte) (any, error){
+var recordKinds = map[string]func([]byte) (any, error){
 	"cluster":   decodeValue[Cluster],
 	"leader":    decodeValue[Leader],
 	"token":     decodeValue[Token],
@@ -201,18 +199,20 @@ var recordKinds = map[string]func(*fastjson.Decoder, []byte) (any, error){
 	"audit":     decodeValue[AuditRecord],
 }
 
-func decodeValue[T any](d *fastjson.Decoder, raw []byte) (any, error) {
-	return fastjson.Decode[T](d, raw)
+func decodeValue[T any](raw []byte) (any, error) {
+	v := new(T)
+	return v, json.Unmarshal(raw, v)
 }
 
 // decodePast reads a pack. Most of the line is base64, which does not need the JSON parser.
-func decodePast(d *fastjson.Decoder, raw []byte) (any, error) {
+func decodePast(raw []byte) (any, error) {
 	head, packed, ok := bytes.Cut(raw, []byte(`,"packed":"`))
 	packed, ok2 := bytes.CutSuffix(packed, []byte(`"}`))
 	if !ok || !ok2 {
 		return nil, fmt.Errorf("%.40q is not a list of past tasks", raw)
 	}
-	v, err := fastjson.Decode[pack](d, slices.Concat(head, []byte("}")))
+	v := new(pack)
+	err := json.Unmarshal(slices.Concat(head, []byte("}")), v)
 	if err != nil {
 		return nil, err
 	}
@@ -264,7 +264,7 @@ func (s *State) put(record any) error {
 		if err := putOnce("machine", s.machines, v.ID, v); err != nil {
 			return err
 		}
-		s.shared.lists(v.Inventory) // the decoder has shared the short strings
+		s.shared.inventory(v.Inventory)
 		s.shared.spec(v.KeptSpec)
 		s.indexMachine(v)
 	case *UsedClaim:

@@ -25,24 +25,16 @@ func (s *shared) inventory(inv *wire.Inventory) {
 	if inv == nil {
 		return
 	}
-	s.lists(inv)
-	pci, flags := inv.PCI, inv.CPU.Flags
-	inv.PCI, inv.CPU.Flags = nil, nil
-	s.value(reflect.ValueOf(inv).Elem())
-	inv.PCI, inv.CPU.Flags = pci, flags
-}
-
-// lists interns only the two long lists of an inventory.
-func (s *shared) lists(inv *wire.Inventory) {
-	if inv == nil {
-		return
-	}
 	if len(inv.CPU.Flags) > 0 {
 		inv.CPU.Flags = knownList(&s.flags, inv.CPU.Flags)
 	}
 	if len(inv.PCI) > 0 {
 		inv.PCI = knownList(&s.pci, inv.PCI)
 	}
+	pci, flags := inv.PCI, inv.CPU.Flags
+	inv.PCI, inv.CPU.Flags = nil, nil
+	s.value(reflect.ValueOf(inv).Elem())
+	inv.PCI, inv.CPU.Flags = pci, flags
 }
 
 // firstBoot interns only the long texts of a task, of which a rack has one each.

@@ -271,7 +271,7 @@ func (n *node) settled(f *figures) {
 		time.Sleep(500 * time.Millisecond)
 		before, now = now, n.memory("VmRSS")
 	}
-	f.add("    memory then (VmRSS)", now, 300, "MB")
+	f.add("    memory then (VmRSS)", now, 330, "MB")
 	f.add("    of that, the heap and stacks (RssAnon)", n.memory("RssAnon"), 0, "MB")
 	f.add("    memory at most until then (VmHWM)", n.memory("VmHWM"), 0, "MB")
 }
