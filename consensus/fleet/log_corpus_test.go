@@ -95,7 +95,7 @@ func (log corpusLog) replay(t *testing.T) string {
 		if !slices.Equal(refusals, e.Refusals) {
 			return fmt.Sprintf("entry %d was refused with %q then, and with %q now %q:\n%s", i+1, e.Refusals, refusals, answers, e.Entry)
 		}
-		if !strings.HasPrefix(s.Snapshot().Digest(), e.Digest) {
+		if !strings.HasPrefix(releasedDigest(s.Snapshot()), e.Digest) {
 			return fmt.Sprintf("entry %d gives another digest:\n%s\n%s", i+1, e.Entry, log.explain(t, i))
 		}
 	}

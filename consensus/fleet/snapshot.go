@@ -30,67 +30,16 @@ type snapshotHeader struct {
 }
 
 // snapshotRecord is one line. The kind comes first, so it is known before the value is parsed.
-type snapshotRecord[T any] struct {
+type snapshotRecord struct {
 	Kind  string `json:"kind"`
-	Value *T     `json:"value"`
+	Value any    `json:"value"`
 }
 
 // Snapshot is a copy of a state that can be written while the state keeps changing.
 type Snapshot struct {
-	index    uint64
-	cluster  []*Cluster
-	leader   []*Leader
-	tokens   []*Token
-	nodes    []*Node
-	images   []*Image
-	profiles []*Profile
-	pools    []*Pool
-	machines []*Machine
-	claims   []*UsedClaim
-	tasks    []*Task
-	past     []*pack
-	audit    []*AuditRecord
-	policy   []*policyRecord
-	done     []*doneRecord
-
-	presets  []*Preset
-	batches  []*Batch
-	webhooks []*Webhook
-	changes  []*Change
-
-	bmcNetworks []*BMCNetwork
-
-	expectations []*Expectation
-
-	certificates []*EraseCertificate
-
-	evidence  []*Evidence
-	users     []*keptUser
-	sessions  []*keptSession
-	apiTokens []*keptAPIToken
-	codes     []*keptCode
+	index   uint64
+	records [][]any // of each of the collections
 }
-
-// Snapshots include the hashes that these types otherwise leave out of their JSON.
-type (
-	keptUser struct {
-		User
-		PasswordHash Secret `json:"password_hash,omitempty"`
-		RefreshToken Secret `json:"refresh_token,omitempty"`
-	}
-	keptSession struct {
-		Session
-		SecretHash Secret `json:"secret_hash"`
-	}
-	keptAPIToken struct {
-		APIToken
-		SecretHash Secret `json:"secret_hash"`
-	}
-	keptCode struct {
-		OneUseCode
-		SecretHash Secret `json:"secret_hash"`
-	}
-)
 
 // doneRecord is a part of the window of what was done.
 type doneRecord struct {
@@ -101,50 +50,42 @@ type doneRecord struct {
 // commandsPerRecord keeps the lines of a snapshot short enough to look at.
 const commandsPerRecord = 256
 
+func (s *State) doneRecords() (records []*doneRecord) {
+	for part := range slices.Chunk(slices.Clone(s.done.order), commandsPerRecord) {
+		records = append(records, &doneRecord{Floor: s.done.floor, Commands: part})
+	}
+	return records
+}
+
 // Snapshot takes a snapshot; it copies only pointers.
 func (s *State) Snapshot() *Snapshot {
-	sn := &Snapshot{index: s.index, tokens: s.Tokens(), nodes: s.Nodes(), images: s.Images(), profiles: s.MadeProfiles(), pools: s.Pools(),
-		machines: s.Machines(), claims: sorted(s.claims), tasks: s.CurrentTasks(), audit: s.AuditTrail(), policy: s.policyRecords(), evidence: slices.Clone(s.evidence)}
-	sn.presets, sn.batches, sn.webhooks, sn.changes = s.Presets(), s.Batches(), s.Webhooks(), slices.Clone(s.changes)
-	sn.bmcNetworks = s.BMCNetworks()
-	sn.expectations = s.Expectations()
-	sn.certificates = s.Certificates()
-	if s.cluster != nil {
-		sn.cluster = []*Cluster{s.cluster}
-	}
-	if s.leader.Term > 0 {
-		leader := s.leader
-		sn.leader = []*Leader{&leader}
-	}
-	for _, t := range s.past.list {
-		if t.task != nil {
-			sn.tasks = append(sn.tasks, t.task)
-		}
-	}
-	sn.past = s.past.packs.all()
-	for _, v := range sorted(s.users) {
-		sn.users = append(sn.users, &keptUser{*v, v.PasswordHash, v.RefreshToken})
-	}
-	for _, v := range sorted(s.sessions) {
-		sn.sessions = append(sn.sessions, &keptSession{*v, v.SecretHash})
-	}
-	for _, v := range sorted(s.apiTokens) {
-		sn.apiTokens = append(sn.apiTokens, &keptAPIToken{*v, v.SecretHash})
-	}
-	for _, v := range sorted(s.codes) {
-		sn.codes = append(sn.codes, &keptCode{*v, v.SecretHash})
-	}
-	for part := range slices.Chunk(slices.Clone(s.done.order), commandsPerRecord) {
-		sn.done = append(sn.done, &doneRecord{Floor: s.done.floor, Commands: part})
+	sn := &Snapshot{index: s.index}
+	for _, c := range collections {
+		sn.records = append(sn.records, c.records(s))
 	}
 	return sn
 }
 
+// recordsOf returns the collection whose records are of a type.
+func recordsOf[T any](sn *Snapshot) (found []*T) {
+	for _, records := range sn.records {
+		for _, record := range records {
+			v, isOfType := record.(*T)
+			if !isOfType {
+				break
+			}
+			found = append(found, v)
+		}
+	}
+	return found
+}
+
 func (sn *Snapshot) level() int {
-	if len(sn.policy) == 0 {
+	policy := recordsOf[policyRecord](sn)
+	if len(policy) == 0 {
 		return LevelFirst
 	}
-	return sn.policy[0].Level
+	return policy[0].Level
 }
 
 // version returns the oldest version that holds everything, since older nodes silently drop unknown
@@ -158,7 +99,7 @@ func (sn *Snapshot) version() int {
 	case level > LevelFirst:
 		return snapshotNoKinds
 	}
-	for _, m := range sn.machines {
+	for _, m := range recordsOf[Machine](sn) {
 		if m.NextBoot != nil || m.LastBoot != nil || m.NotBooted != nil || m.WrittenBy != "" || len(m.Assigned) > 0 || len(m.Left) > 0 {
 			return snapshotNoLevel
 		}
@@ -171,52 +112,47 @@ func (sn *Snapshot) version() int {
 func (sn *Snapshot) Write(w io.Writer) error {
 	bw := bufio.NewWriterSize(w, 256<<10)
 	enc := json.NewEncoder(bw)
-	n := len(sn.cluster) + len(sn.leader) + len(sn.tokens) + len(sn.nodes) + len(sn.images) + len(sn.profiles) + len(sn.pools) +
-		len(sn.machines) + len(sn.claims) + len(sn.tasks) + len(sn.past) + len(sn.audit) + len(sn.policy) + len(sn.done) +
-		len(sn.certificates) + len(sn.evidence) + len(sn.users) + len(sn.sessions) + len(sn.apiTokens) + len(sn.codes) +
-		len(sn.presets) + len(sn.batches) + len(sn.webhooks) + len(sn.changes) + len(sn.bmcNetworks) + len(sn.expectations)
-	if err := enc.Encode(snapshotHeader{Format: "lpmos-fleet", Version: sn.version(), Index: sn.index, Records: n}); err != nil {
+	header := snapshotHeader{Format: "lpmos-fleet", Version: sn.version(), Index: sn.index}
+	for _, records := range sn.records {
+		header.Records += len(records)
+	}
+	if err := enc.Encode(header); err != nil {
 		return err
 	}
-	err := errors.Join(
-		writeRecords(enc, "cluster", sn.cluster),
-		writeRecords(enc, "leader", sn.leader),
-		writeRecords(enc, "token", sn.tokens),
-		writeRecords(enc, "user", sn.users),
-		writeRecords(enc, "session", sn.sessions),
-		writeRecords(enc, "api_token", sn.apiTokens),
-		writeRecords(enc, "code", sn.codes),
-		writeRecords(enc, "node", sn.nodes),
-		writeRecords(enc, "image", sn.images),
-		writeRecords(enc, "profile", sn.profiles),
-		writeRecords(enc, "pool", sn.pools),
-		writeRecords(enc, "machine", sn.machines),
-		writeRecords(enc, "claim", sn.claims),
-		writeRecords(enc, "task", sn.tasks),
-		writeRecords(enc, "past", sn.past),
-		writeRecords(enc, "preset", sn.presets),
-		writeRecords(enc, "batch", sn.batches),
-		writeRecords(enc, "webhook", sn.webhooks),
-		writeRecords(enc, "change", sn.changes),
-		writeRecords(enc, "bmc_net", sn.bmcNetworks),
-		writeRecords(enc, "expect", sn.expectations),
-		writeRecords(enc, "evidence", sn.evidence),
-		writeRecords(enc, "erased", sn.certificates),
-		writeRecords(enc, "audit", sn.audit),
-		writeRecords(enc, "guard", sn.policy),
-		writeRecords(enc, "done", sn.done),
-	)
-	if err != nil {
-		return err
+	for i, c := range collections {
+		for _, record := range sn.records[i] {
+			if err := enc.Encode(snapshotRecord{c.kind, record}); err != nil {
+				return fmt.Errorf("write snapshot: %s: %w", c.kind, err)
+			}
+		}
 	}
 	return bw.Flush()
 }
 
-func writeRecords[T any](enc *json.Encoder, kind string, values []*T) error {
-	for _, v := range values {
-		if err := enc.Encode(snapshotRecord[T]{kind, v}); err != nil {
-			return fmt.Errorf("write snapshot: %s: %w", kind, err)
+func (s *State) clusterRecords() []*Cluster {
+	if s.cluster == nil {
+		return nil
+	}
+	return []*Cluster{s.cluster}
+}
+
+func (s *State) leaderRecords() []*Leader {
+	if s.leader.Term == 0 {
+		return nil
+	}
+	leader := s.leader
+	return []*Leader{&leader}
+}
+
+// unpackedTasks are the current tasks, and the past ones that are in no pack yet.
+func (s *State) unpackedTasks() []*Task {
+	tasks := s.CurrentTasks()
+	for _, t := range s.past.list {
+		if t.task != nil {
+			tasks = append(tasks, t.task)
 		}
 	}
-	return nil
+	return tasks
 }
+
+func (s *State) packs() []*pack { return s.past.packs.all() }

@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"reflect"
+	"strings"
 )
 
 // Checkpoint changes nothing. It marks the place in the log at which nodes compare their Digest.
@@ -11,56 +13,42 @@ type Checkpoint struct{}
 
 func (Checkpoint) apply(*State, Command) (any, error) { return nil, nil }
 
-// Digest is equal on all nodes that have applied the same log. It leaves out what legitimately
-// depends on the build that applied an entry: wording outside the audit, and the levels of nodes.
+// Digest is equal on all nodes that have applied the same log. It covers every field of every record, except
+// those that collections excuses by name. Only nodes of one build compare digests, so it can change without a level.
 func (sn *Snapshot) Digest() string {
 	h := sha256.New()
 	enc := json.NewEncoder(h)
-	add := func(values ...any) { _ = enc.Encode(values) } // Write encodes the same values
-	add(sn.cluster, sn.leader, sn.tokens, sn.images, sn.profiles, sn.pools, sn.claims, sn.users, sn.sessions, sn.apiTokens, sn.codes)
-	for _, p := range sn.policy {
-		add(p.Policy, p.Level, len(p.Approvals))
-	}
-	for _, n := range sn.nodes {
-		add(n.ID, n.Name, n.RegionID, n.StandsBy)
-	}
-	for _, m := range sn.machines {
-		c := *m
-		c.Inventory, c.NextBoot, c.LastBoot, c.NotBooted, c.Held = nil, nil, nil, nil, nil
-		c.Power.Logs = nil
-		add(c, m.NextBoot != nil, m.Held != nil)
-	}
-	for _, t := range sn.tasks {
-		add(t.ID, t.Generation, t.MachineID, t.Spec, t.Status, t.PlanHash, t.Approval, t.InstallBootID)
-	}
-	for _, n := range sn.bmcNetworks {
-		add(n)
-	}
-	for _, e := range sn.expectations {
-		add(e)
-	}
-	for _, p := range sn.presets {
-		add(p)
-	}
-	for _, b := range sn.batches {
-		add(b.ID, b.Steps, b.FinishedAt)
-	}
-	for _, w := range sn.webhooks {
-		add(w, len(sn.changes))
-	}
-	for _, p := range sn.past {
-		add(p.MachineID, p.Tasks)
-	}
-	for _, e := range sn.certificates {
-		add(e.Number, e.AuditHash)
-	}
-	for _, r := range sn.audit {
-		add(r.Hash)
-	}
-	for _, r := range sn.done {
-		for _, d := range r.Commands {
-			add(d.ID, d.Index, d.Error != nil)
+	for i, c := range collections {
+		for _, record := range sn.records[i] {
+			v := reflect.New(reflect.TypeOf(record)).Elem()
+			v.Set(reflect.ValueOf(record))
+			for _, path := range c.excused {
+				blank(v, path)
+			}
+			_ = enc.Encode([]any{c.kind, v.Interface()}) // Write encodes the same values
 		}
 	}
 	return hex.EncodeToString(h.Sum(nil))
+}
+
+// blank clears the field at a path such as "Power.Logs". It copies what it passes through, which the state shares.
+func blank(v reflect.Value, path string) {
+	switch {
+	case path == "":
+		v.SetZero()
+	case v.Kind() == reflect.Struct:
+		name, rest, _ := strings.Cut(path, ".")
+		blank(v.FieldByName(name), rest)
+	case v.IsNil():
+	case v.Kind() == reflect.Pointer:
+		own := reflect.New(v.Type().Elem())
+		own.Elem().Set(v.Elem())
+		v.Set(own)
+		blank(own.Elem(), path)
+	default:
+		v.Set(reflect.AppendSlice(reflect.Zero(v.Type()), v))
+		for i := range v.Len() {
+			blank(v.Index(i), path)
+		}
+	}
 }

@@ -48,7 +48,7 @@ func restore(r io.Reader, s *State) (*State, error) {
 		}
 		for _, v := range b.values {
 			if n++; err == nil && n <= h.Records {
-				if err = s.put(v); err != nil {
+				if err = v.collection.restore(s, v.record); err != nil {
 					err = fmt.Errorf("read snapshot record %d of %d: %w", n, h.Records, err)
 				}
 			}
@@ -104,9 +104,15 @@ func readHeader(lines *bufio.Scanner) (h snapshotHeader, err error) {
 type lineBatch struct {
 	lines   []byte
 	ends    []int
-	values  []any // up to the first that cannot be read
+	values  []decoded // up to the first that cannot be read
 	err     error
 	decoded chan struct{} // closed when values and err are there
+}
+
+// decoded is one line of a snapshot.
+type decoded struct {
+	collection *collection
+	record     any
 }
 
 // cutBatches sends each batch both to the decoders and to the reader that waits for it.
@@ -152,169 +158,90 @@ func (b *lineBatch) decode() {
 }
 
 // decodeRecord reads one line from Write.
-func decodeRecord(line []byte) (any, error) {
+func decodeRecord(line []byte) (decoded, error) {
 	rest, ok := bytes.CutPrefix(line, []byte(`{"kind":"`))
 	kind, rest, ok2 := bytes.Cut(rest, []byte(`","value":`))
 	rest, ok3 := bytes.CutSuffix(rest, []byte("}"))
 	if !ok || !ok2 || !ok3 {
-		return nil, fmt.Errorf("%.40q is not a record", line)
+		return decoded{}, fmt.Errorf("%.40q is not a record", line)
 	}
-	decode := recordKinds[string(kind)]
-	if decode == nil {
-		return nil, fmt.Errorf("%w (record %.40q)", ErrNewerSnapshot, kind)
+	i := slices.IndexFunc(collections, func(c collection) bool { return c.kind == string(kind) })
+	if i < 0 {
+		return decoded{}, fmt.Errorf("%w (record %.40q)", ErrNewerSnapshot, kind)
 	}
-	v, err := decode(rest)
+	v, err := collections[i].decode(rest)
 	if r, ok := v.(*AuditRecord); ok && err == nil {
 		err = r.intact()
 	}
-	return v, err
+	return decoded{&collections[i], v}, err
 }
 
-var recordKinds = map[string]func([]byte) (any, error){
-	"cluster":   decodeValue[Cluster],
-	"leader":    decodeValue[Leader],
-	"token":     decodeValue[Token],
-	"user":      decodeValue[keptUser],
-	"session":   decodeValue[keptSession],
-	"api_token": decodeValue[keptAPIToken],
-	"code":      decodeValue[keptCode],
-	"node":      decodeValue[Node],
-	"image":     decodeValue[Image],
-	"profile":   decodeValue[Profile],
-	"pool":      decodeValue[Pool],
-	"machine":   decodeValue[Machine],
-	"claim":     decodeValue[UsedClaim],
-	"task":      decodeValue[Task],
-	"past":      decodePast,
-	"preset":    decodeValue[Preset],
-	"batch":     decodeValue[Batch],
-	"webhook":   decodeValue[Webhook],
-	"change":    decodeValue[Change],
-	"bmc_net":   decodeValue[BMCNetwork],
-	"expect":    decodeValue[Expectation],
-	"evidence":  decodeValue[Evidence],
-	"erased":    decodeValue[EraseCertificate],
-	"guard":     decodeValue[policyRecord],
-	"done":      decodeValue[doneRecord],
-	"audit":     decodeValue[AuditRecord],
-}
-
-func decodeValue[T any](raw []byte) (any, error) {
-	v := new(T)
-	return v, json.Unmarshal(raw, v)
-}
-
-// decodePast reads a pack. Most of the line is base64, which does not need the JSON parser.
-func decodePast(raw []byte) (any, error) {
-	head, packed, ok := bytes.Cut(raw, []byte(`,"packed":"`))
-	packed, ok2 := bytes.CutSuffix(packed, []byte(`"}`))
-	if !ok || !ok2 {
-		return nil, fmt.Errorf("%.40q is not a list of past tasks", raw)
+func (s *State) restoreCluster(v *Cluster) error {
+	if v.ID == "" || s.cluster != nil {
+		return fmt.Errorf("cluster %q has no name or appears twice", v.ID)
 	}
-	v := new(pack)
-	err := json.Unmarshal(slices.Concat(head, []byte("}")), v)
-	if err != nil {
-		return nil, err
-	}
-	v.Packed = make([]byte, base64.StdEncoding.DecodedLen(len(packed)))
-	n, err := base64.StdEncoding.Decode(v.Packed, packed)
-	v.Packed = v.Packed[:n:n]
-	return v, err
-}
-
-// put takes a record into a state that is being restored.
-func (s *State) put(record any) error {
-	switch v := record.(type) {
-	case *Cluster:
-		if v.ID == "" || s.cluster != nil {
-			return fmt.Errorf("cluster %q has no name or appears twice", v.ID)
-		}
-		s.cluster = v
-	case *Leader:
-		if v.Term == 0 || s.leader.Term != 0 {
-			return fmt.Errorf("leader %q has no term or appears twice", v.NodeID)
-		}
-		s.leader = *v
-	case *Token:
-		return putOnce("token", s.tokens, v.ID, v)
-	case *Node:
-		return putOnce("node", s.nodes, v.ID, v)
-	case *Image:
-		return putOnce("image", s.images, v.Name, v)
-	case *Profile:
-		if v.Digest != v.sum() {
-			return fmt.Errorf("profile %.64q does not match its digest", v.Name)
-		}
-		return putOnce("profile", s.profiles, v.Name, v)
-	case *Preset:
-		return putOnce("preset", s.presets, v.Name, v)
-	case *Batch:
-		return s.restoreBatch(v)
-	case *Webhook:
-		return putOnce("webhook", s.webhooks, v.Name, v)
-	case *BMCNetwork:
-		return putOnce("BMC network", s.bmcNetworks, v.Network.String(), v)
-	case *Expectation:
-		return putOnce("expectation", s.expectations, v.Name, v)
-	case *Change:
-		return s.restoreChange(v)
-	case *Pool:
-		return putOnce("pool", s.pools, v.Network, v)
-	case *Machine:
-		if err := putOnce("machine", s.machines, v.ID, v); err != nil {
-			return err
-		}
-		s.shared.inventory(v.Inventory)
-		s.shared.spec(v.KeptSpec)
-		s.indexMachine(v)
-	case *UsedClaim:
-		return putOnce("claim", s.claims, v.ID, v)
-	case *Task:
-		if err := putOnce("task", s.tasks, v.ID, v); err != nil {
-			return err
-		}
-		s.shared.firstBoot(v)
-		s.indexTask(v)
-		s.load.replace(nil, v)
-	case *pack:
-		if m := s.machines[v.MachineID]; m != nil {
-			v.MachineID = m.ID
-		}
-		if err := s.past.packs.restore(v); err != nil {
-			return err
-		}
-		for _, t := range v.Tasks {
-			t.Status, t.RegionID = wire.Status(s.shared.word(string(t.Status))), s.shared.word(t.RegionID)
-			if t.PhoneToken != "" {
-				s.byToken[t.PhoneToken] = t.ID
-			}
-		}
-		s.past.list = append(s.past.list, v.Tasks...)
-	case *AuditRecord:
-		s.audit = append(s.audit, v)
-	case *policyRecord:
-		return s.restorePolicy(v)
-	case *doneRecord:
-		return s.done.restore(v)
-	case *Evidence:
-		return s.restoreEvidence(v)
-	case *EraseCertificate:
-		return s.restoreCertificate(v)
-	case *keptUser:
-		v.User.PasswordHash, v.User.RefreshToken = v.PasswordHash, v.RefreshToken
-		return s.restoreUser(&v.User)
-	case *keptSession:
-		v.Session.SecretHash = v.SecretHash
-		return s.restoreSession(&v.Session)
-	case *keptAPIToken:
-		v.APIToken.SecretHash = v.SecretHash
-		return s.restoreAPIToken(&v.APIToken)
-	case *keptCode:
-		v.OneUseCode.SecretHash = v.SecretHash
-		return s.restoreCode(&v.OneUseCode)
-	}
+	s.cluster = v
 	return nil
 }
+
+func (s *State) restoreLeader(v *Leader) error {
+	if v.Term == 0 || s.leader.Term != 0 {
+		return fmt.Errorf("leader %q has no term or appears twice", v.NodeID)
+	}
+	s.leader = *v
+	return nil
+}
+
+func (s *State) restoreProfile(v *Profile) error {
+	if v.Digest != v.sum() {
+		return fmt.Errorf("profile %.64q does not match its digest", v.Name)
+	}
+	return putOnce("profile", s.profiles, v.Name, v)
+}
+
+func (s *State) restoreMachine(v *Machine) error {
+	if err := putOnce("machine", s.machines, v.ID, v); err != nil {
+		return err
+	}
+	s.shared.inventory(v.Inventory)
+	s.shared.spec(v.KeptSpec)
+	s.indexMachine(v)
+	return nil
+}
+
+func (s *State) restoreTask(v *Task) error {
+	if err := putOnce("task", s.tasks, v.ID, v); err != nil {
+		return err
+	}
+	s.shared.firstBoot(v)
+	s.indexTask(v)
+	s.load.replace(nil, v)
+	return nil
+}
+
+func (s *State) restorePack(v *pack) error {
+	if m := s.machines[v.MachineID]; m != nil {
+		v.MachineID = m.ID
+	}
+	if err := s.past.packs.restore(v); err != nil {
+		return err
+	}
+	for _, t := range v.Tasks {
+		t.Status, t.RegionID = wire.Status(s.shared.word(string(t.Status))), s.shared.word(t.RegionID)
+		if t.PhoneToken != "" {
+			s.byToken[t.PhoneToken] = t.ID
+		}
+	}
+	s.past.list = append(s.past.list, v.Tasks...)
+	return nil
+}
+
+func (s *State) restoreAuditRecord(v *AuditRecord) error {
+	s.audit = append(s.audit, v)
+	return nil
+}
+
+func (s *State) restoreDone(v *doneRecord) error { return s.done.restore(v) }
 
 func putOnce[T any](kind string, m map[string]*T, name string, v *T) error {
 	if name == "" || m[name] != nil {
@@ -352,4 +279,22 @@ func (s *State) restored() error {
 		return err
 	}
 	return s.peopleRestored()
+}
+
+// decodePast reads a pack. Most of the line is base64, which does not need the JSON parser.
+func decodePast(raw []byte) (any, error) {
+	head, packed, ok := bytes.Cut(raw, []byte(`,"packed":"`))
+	packed, ok2 := bytes.CutSuffix(packed, []byte(`"}`))
+	if !ok || !ok2 {
+		return nil, fmt.Errorf("%.40q is not a list of past tasks", raw)
+	}
+	v := new(pack)
+	err := json.Unmarshal(slices.Concat(head, []byte("}")), v)
+	if err != nil {
+		return nil, err
+	}
+	v.Packed = make([]byte, base64.StdEncoding.DecodedLen(len(packed)))
+	n, err := base64.StdEncoding.Decode(v.Packed, packed)
+	v.Packed = v.Packed[:n:n]
+	return v, err
 }

@@ -70,16 +70,9 @@ type State struct {
 
 // NewState is the state of a cluster that has agreed on nothing yet.
 func NewState() *State {
-	return &State{
-		machines: map[string]*Machine{}, tasks: map[string]*Task{}, images: map[string]*Image{}, nodes: map[string]*Node{},
-		tokens: map[string]*Token{}, pools: map[string]*Pool{}, claims: map[string]*UsedClaim{}, past: pastTasks{unpacked: unpackedPast}, done: doneCommands{byID: map[string]*doneCommand{}},
-		byMAC: map[string]string{}, byUUID: map[string]string{}, byAddress: map[string]string{},
-		byTarget: map[string]string{}, byToken: map[string]string{}, bySession: map[string]string{}, byFormer: map[string]string{},
-		users: map[string]*User{}, sessions: map[string]*Session{}, apiTokens: map[string]*APIToken{}, codes: map[string]*OneUseCode{},
-		profiles: map[string]*Profile{}, byBoot: map[string]string{}, byKey: map[lookupKey][]string{},
-		presets: map[string]*Preset{}, batches: map[string]*Batch{}, webhooks: map[string]*Webhook{}, bmcNetworks: map[string]*BMCNetwork{},
-		expectations: map[string]*Expectation{},
-	}
+	s := &State{past: pastTasks{unpacked: unpackedPast}}
+	s.detach()
+	return s
 }
 
 // Index of the last entry applied.

@@ -2,10 +2,38 @@ package fleet
 
 import "fmt"
 
+// Snapshots include the hashes that these types otherwise leave out of their JSON.
+type (
+	keptUser struct {
+		User
+		PasswordHash Secret `json:"password_hash,omitempty"`
+		RefreshToken Secret `json:"refresh_token,omitempty"`
+	}
+	keptSession struct {
+		Session
+		SecretHash Secret `json:"secret_hash"`
+	}
+	keptAPIToken struct {
+		APIToken
+		SecretHash Secret `json:"secret_hash"`
+	}
+	keptCode struct {
+		OneUseCode
+		SecretHash Secret `json:"secret_hash"`
+	}
+)
+
+func keepUser(v *User) *keptUser             { return &keptUser{*v, v.PasswordHash, v.RefreshToken} }
+func keepSession(v *Session) *keptSession    { return &keptSession{*v, v.SecretHash} }
+func keepAPIToken(v *APIToken) *keptAPIToken { return &keptAPIToken{*v, v.SecretHash} }
+func keepCode(v *OneUseCode) *keptCode       { return &keptCode{*v, v.SecretHash} }
+
 // Damage to these records could let someone in, so only what the rules could have created is
 // accepted.
 
-func (s *State) restoreUser(u *User) error {
+func (s *State) restoreUser(kept *keptUser) error {
+	u := &kept.User
+	u.PasswordHash, u.RefreshToken = kept.PasswordHash, kept.RefreshToken
 	if !validUserName(u.Name) || !u.Role.Valid() || !validPassword(u.PasswordHash) || s.UserByName(u.Name) != nil || len(s.users) == maxUsers {
 		return fmt.Errorf("user %.40q has an invalid name, role or password, or appears twice", u.ID)
 	}
@@ -15,7 +43,9 @@ func (s *State) restoreUser(u *User) error {
 	return putOnce("user", s.users, u.ID, u)
 }
 
-func (s *State) restoreSession(v *Session) error {
+func (s *State) restoreSession(kept *keptSession) error {
+	v := &kept.Session
+	v.SecretHash = kept.SecretHash
 	if !v.SecretHash.isHash() || v.ID != sessionID(v.SecretHash) || !s.restoredHolder(v.UserID, v.Role) ||
 		v.ExpiresAt.After(v.CreatedAt.Add(SessionLife)) || len(s.sessions) == maxSessions {
 		return fmt.Errorf("session %.40q has no owner or is malformed", v.ID)
@@ -23,7 +53,9 @@ func (s *State) restoreSession(v *Session) error {
 	return putOnce("session", s.sessions, v.ID, v)
 }
 
-func (s *State) restoreAPIToken(v *APIToken) error {
+func (s *State) restoreAPIToken(kept *keptAPIToken) error {
+	v := &kept.APIToken
+	v.SecretHash = kept.SecretHash
 	u := s.users[v.UserID]
 	if !v.SecretHash.isHash() || s.secretInUse(v.SecretHash) || !v.Role.Valid() || v.UserID != "" && (u == nil || u.Disabled || !u.Role.AtLeast(v.Role)) ||
 		v.ExpiresAt.After(v.CreatedAt.Add(maxTokenLife)) || len(s.apiTokens) == maxAPITokens {
@@ -32,7 +64,9 @@ func (s *State) restoreAPIToken(v *APIToken) error {
 	return putOnce("API token", s.apiTokens, v.ID, v)
 }
 
-func (s *State) restoreCode(v *OneUseCode) error {
+func (s *State) restoreCode(kept *keptCode) error {
+	v := &kept.OneUseCode
+	v.SecretHash = kept.SecretHash
 	good := v.Kind == CodeLogin && s.restoredHolder(v.UserID, v.Role) ||
 		v.Kind == CodeSetup && v.UserID == "" && v.Role == "" && (!s.HasUsers() || !v.UsedAt.IsZero())
 	if !good || !v.SecretHash.isHash() || s.secretInUse(v.SecretHash) || v.ExpiresAt.After(v.CreatedAt.Add(maxCodeLife)) || len(s.codes) == maxCodes {
