@@ -104,7 +104,7 @@ func BenchmarkScale(b *testing.B) {
 	for range 3 {
 		n.kill()
 		n = start(b, data)
-		n.figure(f, "restart, nothing in the log behind the snapshot", 3)
+		n.figure(f, "restart, nothing in the log behind the snapshot", 4)
 	}
 	n.settled(f)
 
@@ -120,7 +120,7 @@ func BenchmarkScale(b *testing.B) {
 	// A log as long as it gets: one report short of a snapshot.
 	entries, bytes := lengthen(b, filepath.Join(data, "raft"))
 	n = start(b, data)
-	n.figure(f, fmt.Sprintf("restart with a log of %d entries, %.0f MB", entries, float64(bytes)/1e6), 3)
+	n.figure(f, fmt.Sprintf("restart with a log of %d entries, %.0f MB", entries, float64(bytes)/1e6), 4)
 	n.settled(f)
 	n.kill()
 }
