@@ -39,8 +39,6 @@ type batchEntry struct {
 func (d DecideBatch) apply(s *State, c Command) (any, error) {
 	old := s.batches[d.ID]
 	switch {
-	case s.level < LevelRacks:
-		return nil, errUpgrading()
 	case old == nil:
 		return nil, refuse(NotFound, "there is no batch %.70s", d.ID)
 	case d.Action == BatchApprove:

@@ -16,7 +16,7 @@ func TestEveryCommandThatTheFirstReleaseLacksHasALevel(t *testing.T) {
 		create_api_token delete_api_token create_code redeem_setup redeem_login note_failed_logins`)
 	for name, body := range bodies {
 		if slices.Contains(released, name) != (LevelOf(body) == 0) {
-			t.Errorf("%s has level %d: a new command needs a case in LevelOf, or it stops every older node of a cluster", name, LevelOf(body))
+			t.Errorf("%s has level %d: a new command belongs to the newest level, or it stops every older node of a cluster", name, LevelOf(body))
 		}
 	}
 }

@@ -47,8 +47,6 @@ func (s *State) Expectations() []*Expectation { return sorted(s.expectations) }
 func (b PutExpectation) apply(s *State, c Command) (any, error) {
 	e, old := b.Expectation, s.expectations[b.Expectation.Name]
 	switch {
-	case s.level < LevelConsent:
-		return nil, errUpgrading()
 	case !plain.ValidName(e.Name):
 		return nil, invalid("name", "expectation name %.70q: use a-z, 0-9, dot, dash and underscore, 64 at most", e.Name)
 	case old == nil && len(s.expectations) >= maxExpectations:
@@ -63,9 +61,6 @@ func (b PutExpectation) apply(s *State, c Command) (any, error) {
 }
 
 func (b DeleteExpectation) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	if s.expectations[b.Name] == nil {
 		return nil, refuse(NotFound, "there is no expectation %.70s", b.Name)
 	}
@@ -76,9 +71,6 @@ func (b DeleteExpectation) apply(s *State, c Command) (any, error) {
 }
 
 func (b AcceptHardware) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	old := s.machines[b.MachineID]
 	if old == nil {
 		return nil, refuse(NotFound, "there is no machine %.70s", b.MachineID)

@@ -135,14 +135,3 @@ func typeOf(b []byte) (string, error) {
 	}
 	return e.Type, nil
 }
-
-// commandType returns the name of a body in the log, or "".
-func commandType(b Body) string { return commandTypes[reflect.TypeOf(b)] }
-
-var commandTypes = func() map[reflect.Type]string {
-	names := map[reflect.Type]string{}
-	for name, body := range bodies {
-		names[reflect.TypeOf(body)] = name
-	}
-	return names
-}()

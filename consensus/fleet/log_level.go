@@ -45,30 +45,6 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 	return nil, nil
 }
 
-// LevelOf is the level that a node must support to read a command. An older node would stop at it.
-func LevelOf(b Body) int {
-	switch b := b.(type) {
-	case RaiseLevel:
-		return max(b.Level, LevelRacks)
-	case AskBMCAccount, NoteBMCAccount, LapseBMCAccount:
-		return LevelConsent
-	case NoteReadings, AskCheck, NoteCheck, PutExpectation, DeleteExpectation, AcceptHardware:
-		return LevelConsent
-	case PutSSO, DeleteSSO, SwitchLocalAccounts, SignInBySSO, ClaimRecheck, NoteRecheck, TieUser:
-		return LevelConsent
-	case NoteStorage, AcceptStorage, NoteSystemBoot, NoteFastBoot:
-		return LevelConsent
-	case PutReservations, AllowBMCLogins, AdoptBMCs, MoveBMC:
-		return LevelConsent
-	case DescribeImage, PutFirmwareKey, Checkpoint, PutMachines, ServeAddresses, NotePresence, PutPreset, DeletePreset, CreateBatch, DecideBatch, PutWebhook, DeleteWebhook, NoteDelivery,
-		PutBMC, PutBMCNetwork, DeleteBMCNetwork, AskPower, NotePower, OpenConsole:
-		return LevelRacks
-	case ScanAgain, SetEveryBoot, EndEveryBoot, ChooseEvents:
-		return LevelConsent
-	}
-	return LevelFirst
-}
-
 // errUpgrading refuses a command that every node can read, but whose level the cluster has yet to reach.
 func errUpgrading() error {
 	return refuse(Conflict, "the cluster is still finishing its upgrade; try again in a moment")

@@ -22,9 +22,6 @@ type ServeAddresses struct {
 }
 
 func (b ServeAddresses) apply(s *State, c Command) (any, error) {
-	if s.level < LevelRacks {
-		return nil, errUpgrading()
-	}
 	for _, ip := range b.Addresses {
 		if old := s.MachineByAddress(ip); old != nil && old.IP() == ip && s.mayServe(old, b.NodeID, c.At) {
 			m := *old

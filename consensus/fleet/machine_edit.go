@@ -68,9 +68,6 @@ func (r *EditResult) warn(format string, args ...any) {
 }
 
 func (b PutMachines) apply(s *State, c Command) (any, error) {
-	if s.level < LevelRacks {
-		return nil, errUpgrading()
-	}
 	if len(b.Edits) > MaxEdits {
 		return nil, invalid("", "one command can change %d machines at most", MaxEdits)
 	}

@@ -32,9 +32,6 @@ type (
 )
 
 func (b SetEveryBoot) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	old := s.machines[b.MachineID]
 	if old == nil {
 		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)

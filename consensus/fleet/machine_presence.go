@@ -15,9 +15,6 @@ type Presence struct {
 }
 
 func (b NotePresence) apply(s *State, c Command) (any, error) {
-	if s.level < LevelRacks {
-		return nil, errUpgrading()
-	}
 	for _, p := range b.Systems {
 		if old := s.machines[p.MachineID]; old != nil && old.Power.AwaitsNetboot() && old.Power.Seq == p.PowerSeq {
 			m := *old

@@ -50,9 +50,6 @@ type (
 )
 
 func (b NoteReadings) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	old := s.MachineBySession(b.SessionHash)
 	if old == nil {
 		return nil, nil
@@ -70,8 +67,6 @@ func (s *shared) readings(m *Machine) { s.value(reflect.ValueOf(m.Readings)) }
 
 func (b AskCheck) apply(s *State, c Command) (any, error) {
 	switch {
-	case s.level < LevelConsent:
-		return nil, errUpgrading()
 	case b.Check.ID == "":
 		return nil, invalid("id", "a check needs an id")
 	case b.Check.Seconds < MinCheckSeconds || b.Check.Seconds > MaxCheckSeconds:
@@ -99,9 +94,6 @@ func (b AskCheck) apply(s *State, c Command) (any, error) {
 }
 
 func (b NoteCheck) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	old := s.MachineBySession(b.SessionHash)
 	if old == nil || !old.AwaitsResult(b.Result.ID) {
 		return nil, nil

@@ -35,9 +35,6 @@ type PutReservations struct {
 }
 
 func (b PutReservations) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	if len(b.Changes) > MaxEdits {
 		return nil, invalid("", "one command can change %d machines at most", MaxEdits)
 	}

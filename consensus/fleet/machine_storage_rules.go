@@ -42,9 +42,6 @@ func (m *Machine) WeighStorage(r wire.StorageReport, at time.Time) (isNew bool, 
 func (st *Storage) owed(at time.Time) time.Duration { return max(st.RestedAt.Sub(at), 0) }
 
 func (b NoteStorage) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	m := s.MachineByStorageKey(b.Key)
 	if m == nil {
 		return nil, refuse(NotFound, "this report is not expected")
@@ -64,9 +61,6 @@ func (b NoteStorage) apply(s *State, c Command) (any, error) {
 }
 
 func (b AcceptStorage) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	m := s.machines[b.MachineID]
 	if m == nil {
 		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)

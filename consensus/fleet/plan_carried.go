@@ -74,19 +74,6 @@ func (s *State) plannerFor(c Command) Planner {
 	return newCarried(c.Plans, &s.shared)
 }
 
-// applyWithPlans runs the command's rule, unless one of the plans that it needs was made for another state.
-func (s *State) applyWithPlans(c Command) (any, error) {
-	plans, isCarried := s.asked.(*carried)
-	body, asks := c.Body.(asksForPlans)
-	if isCarried && asks && !goesOnRegardless(c) {
-		body.askForPlans(s, c)
-		if plans.missing != "" {
-			return nil, refuse(Stale, "machine %s changed while its plan was made; try again", plans.missing)
-		}
-	}
-	return c.Body.apply(s, c)
-}
-
 // goesOnRegardless keeps a rack that is booting from holding up a batch for good.
 func goesOnRegardless(c Command) bool {
 	switch c.Body.(type) {

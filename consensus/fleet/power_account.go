@@ -112,9 +112,6 @@ func (s *State) CheckBMCAccount(m *Machine, address string) error {
 }
 
 func (b AskBMCAccount) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	m, err := s.machineForPower(b.MachineID)
 	if err != nil {
 		return nil, err

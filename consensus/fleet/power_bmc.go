@@ -163,8 +163,6 @@ func (s *State) followBMC(m, old *Machine) {
 func (b PutBMCNetwork) apply(s *State, c Command) (any, error) {
 	key := b.Network.String()
 	switch {
-	case s.level < LevelRacks:
-		return nil, errUpgrading()
 	case b.Network.Bits() < minBMCNetworkBits || b.Network != b.Network.Masked() || b.Network.Addr().Is4In6():
 		return nil, invalid("network", "name only the network that the BMCs are in, such as 10.0.9.0/24; the largest is a /%d", minBMCNetworkBits)
 	case s.bmcNetworks[key] == nil && len(s.bmcNetworks) >= maxBMCNetworks:

@@ -41,17 +41,11 @@ type FoundBMC struct {
 }
 
 func (b AllowBMCLogins) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	s.record(c, AuditRecord{}, fact{"bmc_network.logins_allowed", args{"hosts": b.Hosts}})
 	return nil, nil
 }
 
 func (b AdoptBMCs) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	if len(b.BMCs) > MaxEdits {
 		return nil, invalid("", "one command can change %d machines at most", MaxEdits)
 	}

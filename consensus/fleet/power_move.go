@@ -21,9 +21,6 @@ func (p *PowerProblem) MayBeAMove() bool {
 func (p Power) CanBeFollowed() bool { return p.Identity != nil && p.Identity.HasIDs() }
 
 func (b MoveBMC) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	m, err := s.machineForPower(b.MachineID)
 	if err != nil {
 		return nil, err

@@ -30,8 +30,6 @@ type (
 func (b PutPreset) apply(s *State, c Command) (any, error) {
 	p, old := b.Preset, s.presets[b.Preset.Name]
 	switch {
-	case s.level < LevelRacks:
-		return nil, errUpgrading()
 	case !plain.ValidName(p.Name):
 		return nil, invalid("name", "preset name %.70q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.Name)
 	case old == nil && len(s.presets) >= maxPresets:
@@ -65,9 +63,6 @@ func (s *State) putPreset(p *Preset) {
 
 // apply makes no other preset the default: its keys would get onto machines without anyone's choice.
 func (b DeletePreset) apply(s *State, c Command) (any, error) {
-	if s.level < LevelRacks {
-		return nil, errUpgrading()
-	}
 	if s.presets[b.Name] == nil {
 		return nil, refuse(NotFound, "there is no preset %.70s", b.Name)
 	}

@@ -118,9 +118,6 @@ func plainWord(text string, most int) bool {
 const switchLocalOn = "switch local accounts on first: lpmos sso local on"
 
 func (b PutSSO) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	old, p := s.SSO(), b.SSO
 	p.LocalOff = old.LocalOff
 	sameClient := p.Issuer == old.Issuer && p.ClientID == old.ClientID

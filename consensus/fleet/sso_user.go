@@ -232,8 +232,6 @@ type TieUser struct{ ID, To string }
 func (b TieUser) apply(s *State, c Command) (any, error) {
 	old, to := s.users[b.ID], s.users[b.To]
 	switch {
-	case s.level < LevelConsent:
-		return nil, errUpgrading()
 	case old == nil:
 		return nil, refuse(NotFound, "there is no user %.40s", b.ID)
 	case old.Identity != nil:

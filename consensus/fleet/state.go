@@ -123,7 +123,7 @@ func (s *State) once(index uint64, c Command) (any, error) {
 			return nil, refuse(Uncertain, "it is no longer known whether this was already done; check before you try again")
 		}
 	}
-	result, err := s.applyWithPlans(c)
+	result, err := s.applyRule(c)
 	if err != nil {
 		result = nil
 	}
@@ -131,6 +131,22 @@ func (s *State) once(index uint64, c Command) (any, error) {
 		s.done.keep(outcomeOf(index, c, result, err))
 	}
 	return result, err
+}
+
+// applyRule runs the command's rule, unless it comes too early or a plan that it needs was made for another state.
+func (s *State) applyRule(c Command) (any, error) {
+	if s.comesTooEarly(c.Body) {
+		return nil, errUpgrading()
+	}
+	plans, isCarried := s.asked.(*carried)
+	body, asks := c.Body.(asksForPlans)
+	if isCarried && asks && !goesOnRegardless(c) {
+		body.askForPlans(s, c)
+		if plans.missing != "" {
+			return nil, refuse(Stale, "machine %s changed while its plan was made; try again", plans.missing)
+		}
+	}
+	return c.Body.apply(s, c)
 }
 
 // Machine by id, or nil.

@@ -76,9 +76,6 @@ func (m *Machine) startOver() {
 }
 
 func (b ScanAgain) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	t, err := s.task(b.TaskID)
 	if err != nil {
 		return nil, err

@@ -87,8 +87,6 @@ func (s *State) lastChange() uint64 {
 func (b PutWebhook) apply(s *State, c Command) (any, error) {
 	w := Webhook{Name: b.Name, Host: b.Host, Sealed: b.Sealed, Delivered: s.lastChange()}
 	switch old := s.webhooks[b.Name]; {
-	case s.level < LevelRacks:
-		return nil, errUpgrading()
 	case !plain.ValidName(b.Name):
 		return nil, invalid("name", "%.70q is not a name: use lower-case letters, digits, dots and dashes", b.Name)
 	case old != nil:

@@ -143,9 +143,6 @@ type ChooseEvents struct {
 }
 
 func (b ChooseEvents) apply(s *State, c Command) (any, error) {
-	if s.level < LevelConsent {
-		return nil, errUpgrading()
-	}
 	old := s.webhooks[b.Name]
 	if old == nil {
 		return nil, refuse(NotFound, "there is no webhook %.70s", b.Name)
