@@ -283,8 +283,8 @@ export class InstallDialog {
 
   /** What follows the disks and the warnings. */
   drawPlan() {
-    const layout = this.offer.storage_layout, { notes = [], fast_boot: entry } = this.plan;
-    const fastBoot = notes.find((/** @type {string} */ note) => /^(no )?fast boot/.test(note)); // as the node's FastBootNote
+    const layout = this.offer.storage_layout, { notes = [], findings = [], fast_boot: entry } = this.plan;
+    const fastBoot = findings.find((/** @type {{kind: string}} */ f) => f.kind === 'fast_boot' || f.kind === 'no_fast_boot')?.text;
     const others = notes.filter((/** @type {string} */ note) => note !== fastBoot);
     return [fastBoot && h(entry ? 'p.note.info' : 'p.note', { id: 'fast-boot' }, `${sentence(fastBoot)}.`),
       layout && [h('h3', null, 'Layout'), drawLayout(layout)], others.length > 0 && h('div.soft', null, paragraphs(others))];
