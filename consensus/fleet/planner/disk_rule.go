@@ -1,8 +1,12 @@
 package planner
 
 import (
+	"cmp"
+	"fmt"
+	"math"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -41,17 +45,27 @@ func passes(d wire.Disk, c settings.DiskCondition) bool {
 	case settings.OfVendor:
 		return like(d.Vendor, c.Text)
 	case settings.SizeBelow:
-		return d.SizeBytes < c.Size
+		return compareSize(d, c.Size) < 0
 	case settings.SizeAtMost:
-		return d.SizeBytes <= c.Size
+		return compareSize(d, c.Size) <= 0
 	case settings.SizeAbove:
-		return d.SizeBytes > c.Size
+		return compareSize(d, c.Size) > 0
 	case settings.SizeAtLeast:
-		return d.SizeBytes >= c.Size
+		return compareSize(d, c.Size) >= 0
 	case settings.SizeBetween:
-		return d.SizeBytes >= c.Size && d.SizeBytes <= c.UpTo
+		return compareSize(d, c.Size) >= 0 && compareSize(d, c.UpTo) <= 0
 	}
 	return c.Test == settings.AnyDisk
+}
+
+// compareSize takes a disk to be of the size that lists show for it, which has three digits. Makers give a little
+// more than the label says: 480,103,981,056 bytes for 480 GB. A size with more digits is compared by the byte.
+func compareSize(d wire.Disk, size uint64) int {
+	shown, _ := strconv.ParseFloat(fmt.Sprintf("%.3g", float64(d.SizeBytes)), 64)
+	if math.Abs(shown-float64(size)) <= 1 { // reading a fraction, as in 4.1GB, can lose a byte
+		return 0
+	}
+	return cmp.Compare(d.SizeBytes, size)
 }
 
 // like matches a substring or a pattern with *, ignoring case.
