@@ -166,8 +166,10 @@ func FuzzCheck(f *testing.F) {
 	f.Add("#cloud-config-archive\n- &x {type: a, content: *x}\n")
 	f.Add("version: 1\nconfig: [{type: bond}]")
 	f.Fuzz(func(_ *testing.T, text string) {
-		for _, check := range []func(string) ([]string, error){CheckUserData, CheckNetwork} {
-			if _, err := check(text); err != nil {
+		_, ofUserData := CheckUserData(text)
+		_, ofNetwork := CheckNetwork(text)
+		for _, err := range []error{ofUserData, ofNetwork} {
+			if err != nil {
 				_ = err.Error()
 			}
 		}
