@@ -6,6 +6,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 )
 
 // approval is the long poll of a waiting agent.
@@ -102,7 +103,7 @@ const signAgain = 2 * time.Second
 
 // grant is the permission that follows from a task's approval, given now.
 func (s *Server) grant(r *http.Request, m *fleet.Machine, t *fleet.Task, c fleet.Cluster) wire.Grant {
-	g := wire.Grant{TaskID: t.ID, Generation: t.Generation, Plan: *t.Plan, PlanHash: t.PlanHash,
+	g := wire.Grant{TaskID: t.ID, Generation: t.Generation, Plan: *finding.WordedPlan(t.Plan), PlanHash: t.PlanHash,
 		Cluster: c.ID, Epoch: c.Epoch, MachineID: m.ID, InventoryHash: t.Plan.InventoryHash,
 		Issued: s.cfg.Now().Unix(), Lifetime: int64(wire.GrantLife / time.Second),
 		PhoneHome: wire.PlainURL(baseURL(r)) + "/up/" + t.PhoneToken}

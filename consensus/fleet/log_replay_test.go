@@ -192,7 +192,7 @@ Keep the old behaviour for the existing levels and put the new one behind a new 
 Never rewrite the test data of a level that has been released.`
 
 // freeText matches the parts of a snapshot that may be reworded: no hash covers them, and no rule reads them.
-var freeText = regexp.MustCompile(`^batch\.items\.reason$|^done\.deeds\.e\.(message|changed)$|^task\.logs\.text$|plan\.(notes|warnings)$`)
+var freeText = regexp.MustCompile(`^batch\.items\.reason$|^done\.deeds\.e\.(message|changed)$|^task\.(logs\.text|problem)$|plan\.(notes|warnings)$`)
 
 // meaning returns the lines of a snapshot with their free text blanked.
 func meaning(t testing.TB, snapshot []byte) (lines []map[string]any) {

@@ -184,7 +184,7 @@ func TestARefusedListHasItsReasonWithoutTheFlag(t *testing.T) {
 		"Box,Where\nb-1,r7\n":                              "no column is known as a name, a MAC or a serial",
 		"boxes:\n- {id: a, info: {hw: 02:00:00:07:00:01}}": "found no hosts in the document, because no key is known as a MAC or a serial",
 		"02:00:00:07:00:01,root,calvin,10.9.0.1":           "the list has no header that is known, and column 2 holds users or the like, so its names and addresses may be those of BMCs",
-		"name,ip,rack,ip\na,10.1.0.1,r7,10.9.0.1":          `the header repeats names, so it is not clear which of "ip", "ip 2" are the host's`,
+		"name,ip,rack,ip\na,10.1.0.1,r7,10.9.0.1":          `the header repeats names, so it is not clear which of "ip (2)", "ip (4)" are the host's`,
 	} {
 		refusal := answer(t, s, "POST", "/api/v1/machines/import", list, 400)
 		advice, found := strings.CutPrefix(fmt.Sprint(refusal["detail"]), want+"; ")

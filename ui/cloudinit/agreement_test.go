@@ -80,7 +80,7 @@ func TestGoodFilesPass(t *testing.T) {
 	}
 	for _, text := range goodFiles(t, "userdata.txtar") {
 		if warnings, err := CheckUserData(text); err != nil || warnings != nil {
-			t.Errorf("%v and %q of\n%s", err, warnings, text)
+			t.Errorf("%v and %v of\n%s", err, warnings, text)
 		}
 	}
 }

@@ -173,7 +173,7 @@ var newer = []string{
 
 // exempt lists the other fields that need no value.
 var exempt = []string{
-	"fleet.State.events", "fleet.State.asked", "fleet.packs.packer", // never stored
+	"fleet.State.events", "fleet.State.asked", "fleet.shared.args", "fleet.packs.packer", // never stored
 	"fleet.Webhook.Missed",     // set after 50,000 changes
 	"fleet.State.olderAudit",   // set after 10,000 records
 	"fleet.doneCommands.floor", // set after 16,384 commands; package fleet tests that it is restored
