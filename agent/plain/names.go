@@ -26,7 +26,7 @@ func ValidHostname(s string) bool {
 		return false
 	}
 	for _, r := range s {
-		if !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-') {
+		if (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '-' {
 			return false
 		}
 	}
@@ -56,7 +56,7 @@ func ValidMAC(mac string) bool {
 			if r != ':' {
 				return false
 			}
-		} else if !(r >= '0' && r <= '9' || r >= 'a' && r <= 'f') {
+		} else if (r < '0' || r > '9') && (r < 'a' || r > 'f') {
 			return false
 		}
 	}

@@ -155,4 +155,4 @@ func (s *State) unpackedTasks() []*Task {
 	return tasks
 }
 
-func (s *State) packs() []*pack { return s.past.packs.all() }
+func (s *State) packs() []*pack { return s.past.all() }

@@ -223,7 +223,7 @@ func (s *State) restorePack(v *pack) error {
 	if m := s.machines[v.MachineID]; m != nil {
 		v.MachineID = m.ID
 	}
-	if err := s.past.packs.restore(v); err != nil {
+	if err := s.past.restore(v); err != nil {
 		return err
 	}
 	for _, t := range v.Tasks {
