@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -126,7 +126,7 @@ func auditVerify(node *nodeFlags) *cobra.Command {
 			defer f.Close()
 			records, err := readAudit(f)
 			if err == nil {
-				err = fleet.VerifyAudit(records)
+				err = audit.Verify(records)
 			}
 			if err != nil {
 				return &conflictError{fmt.Errorf("%s: %w", args[0], err)}
@@ -139,7 +139,7 @@ func auditVerify(node *nodeFlags) *cobra.Command {
 			return node.print(cmd.OutOrStdout(), map[string]any{"records": len(records), "last": last}, func(w io.Writer) {
 				row(w, "records", len(records))
 				row(w, "intact", "each record follows the previous one")
-				if unbroken := fleet.UnbrokenAudit(records); len(unbroken) < len(records) {
+				if unbroken := audit.Unbroken(records); len(unbroken) < len(records) {
 					row(w, "complete since", when(unbroken[0].At)+"; before that, the node kept only "+lastingRecords)
 				}
 				row(w, "last hash", last)
@@ -151,7 +151,7 @@ func auditVerify(node *nodeFlags) *cobra.Command {
 const lastingRecords = "records about people, tokens, policy and protection"
 
 // warnOfOtherWording names the sentences that this version would not write. The chain does not cover them.
-func warnOfOtherWording(w io.Writer, records []*fleet.AuditRecord) {
+func warnOfOtherWording(w io.Writer, records []*audit.Record) {
 	for _, r := range records {
 		if now := r.Sentence(); r.What != "" && r.What != now {
 			_, _ = fmt.Fprintf(w, "warning: record %d is worded as %q; this version reads it as %q\n", r.Seq, r.What, now)
@@ -159,7 +159,7 @@ func warnOfOtherWording(w io.Writer, records []*fleet.AuditRecord) {
 	}
 }
 
-func readAudit(in io.Reader) (records []*fleet.AuditRecord, err error) {
+func readAudit(in io.Reader) (records []*audit.Record, err error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxAuditLine)
 	for n := 1; lines.Scan(); n++ {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/certificate"
 )
 
@@ -132,12 +133,12 @@ func checkAuditOf(e *fleet.EraseCertificate, path string) error {
 	defer func() { _ = f.Close() }()
 	records, err := readAudit(f)
 	if err == nil {
-		err = fleet.VerifyAudit(records)
+		err = audit.Verify(records)
 	}
 	if err != nil {
 		return &conflictError{fmt.Errorf("%s: %w", path, err)}
 	}
-	at := slices.IndexFunc(records, func(r *fleet.AuditRecord) bool { return r.Seq == e.AuditSeq })
+	at := slices.IndexFunc(records, func(r *audit.Record) bool { return r.Seq == e.AuditSeq })
 	if at < 0 {
 		return &hinted{&conflictError{fmt.Errorf("%s does not have record %d", path, e.AuditSeq)}, "use an export from soon after the erase"}
 	}

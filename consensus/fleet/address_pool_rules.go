@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // checkRange reads the range a node claims.
@@ -219,8 +221,8 @@ func (b YieldPool) apply(s *State, c Command) (any, error) {
 	}
 	s.putPool(p)
 	for _, to := range slices.Sorted(maps.Keys(yielded)) {
-		s.record(c, AuditRecord{Node: b.NodeID}, fact{"pool.yielded",
-			args{"node": s.nodeName(b.NodeID), "blocks": yielded[to], "total": len(p.Blocks), "network": p.Network, "to": s.nodeName(to)}})
+		s.record(c, audit.Record{Node: b.NodeID}, audit.Fact{Kind: "pool.yielded",
+			Args: audit.Args{"node": s.nodeName(b.NodeID), "blocks": yielded[to], "total": len(p.Blocks), "network": p.Network, "to": s.nodeName(to)}})
 	}
 	return p, nil
 }
@@ -253,8 +255,8 @@ func (b TakePool) apply(s *State, c Command) (any, error) {
 	}
 	s.putPool(p)
 	for _, from := range slices.Sorted(maps.Keys(taken)) {
-		s.record(c, AuditRecord{Node: b.NodeID}, fact{"pool.taken_over",
-			args{"node": s.nodeName(b.NodeID), "blocks": taken[from], "total": len(p.Blocks), "network": p.Network, "from": s.nodeName(from)}})
+		s.record(c, audit.Record{Node: b.NodeID}, audit.Fact{Kind: "pool.taken_over",
+			Args: audit.Args{"node": s.nodeName(b.NodeID), "blocks": taken[from], "total": len(p.Blocks), "network": p.Network, "from": s.nodeName(from)}})
 	}
 	return p, nil
 }

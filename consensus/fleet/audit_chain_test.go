@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // flood adds records that are not lasting.
 func (r *rig) flood(n int) {
 	for range n {
-		r.s.record(Command{At: r.at}, AuditRecord{}, fact{"node.joined", args{"node": "n1"}})
+		r.s.record(Command{At: r.at}, audit.Record{}, audit.Fact{Kind: "node.joined", Args: audit.Args{"node": "n1"}})
 	}
 }
 
@@ -24,30 +26,30 @@ func TestLastingRecordsOutliveAFloodAndStayVerifiable(t *testing.T) {
 	}
 	r.flood(5)
 	early := r.s.AuditTrail()
-	if VerifyAudit(slices.Delete(early, 4, 9)) == nil {
+	if audit.Verify(slices.Delete(early, 4, 9)) == nil {
 		t.Error("records were removed that no node drops so early, and it went unnoticed")
 	}
-	r.flood(maxAudit)
+	r.flood(audit.MaxRecords)
 
 	all := r.s.AuditTrail()
-	if got := r.s.AuditExtent(); got.Records != maxAudit+7 || got.Dropped != 20 || got.CompleteSince.IsZero() {
+	if got := r.s.AuditExtent(); got.Records != audit.MaxRecords+7 || got.Dropped != 20 || got.CompleteSince.IsZero() {
 		t.Fatalf("the extent is %+v", got)
 	}
 	if all[0].Kind != "" || all[6].Sentence() != "ann created user eve2 with role viewer" {
 		t.Errorf("it keeps %+v and %+v", all[0], all[6])
 	}
-	if err := VerifyAudit(all); err != nil {
+	if err := audit.Verify(all); err != nil {
 		t.Fatal(err)
 	}
 	for _, i := range []int{1, 2, 3, 4, 5, 6, 7, 8, len(all) - 2} {
-		if verifyLinks(slices.Delete(slices.Clone(all), i, i+1)) == nil {
+		if audit.VerifyLinks(slices.Delete(slices.Clone(all), i, i+1)) == nil {
 			t.Errorf("record %d was removed unnoticed", all[i].Seq)
 		}
 	}
 	forged := *all[5]
 	forged.By = "mallory"
-	forged.Hash = forged.sum()
-	if verifyLinks(slices.Replace(slices.Clone(all), 5, 6, &forged)) == nil {
+	forged.Hash = forged.Sum()
+	if audit.VerifyLinks(slices.Replace(slices.Clone(all), 5, 6, &forged)) == nil {
 		t.Error("a record between two gaps was written anew unnoticed")
 	}
 	restored, err := Restore(bytes.NewReader(snapshotOf(t, r.s)))

@@ -13,7 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // from is a command with the origin of its request.
@@ -57,7 +59,7 @@ func TestTheAuditTellsWhoAskedAndFromWhere(t *testing.T) {
 	if a.By != "oli" || a.From != "192.0.2.7" || !strings.Contains(a.What, "oli approved to erase disk DISK-A") {
 		t.Errorf("the record is %+v", a)
 	}
-	want := AuditRecord{Index: a.Index, At: a.At, By: "oli", What: a.What, Machine: "m1", Task: "t1", Seq: a.Seq, From: "192.0.2.7", Serial: "SER1",
+	want := audit.Record{Index: a.Index, At: a.At, By: "oli", What: a.What, Machine: "m1", Task: "t1", Seq: a.Seq, From: "192.0.2.7", Serial: "SER1",
 		Disks: []string{"DISK-A"}, PlanHash: r.task("t1").PlanHash, Image: strings.Repeat("ab", 32), Result: "approved", Prev: r.s.Audit(2)[1].Hash, Hash: a.Hash}
 	if !reflect.DeepEqual(a, want) {
 		t.Errorf("the record is\n%+v, want\n%+v", a, want)
@@ -111,9 +113,9 @@ func clashing(t *testing.T) func() *rig {
 }
 
 // trail is a rig with some records, and copies of them.
-func trail(t *testing.T) (*rig, []*AuditRecord) {
+func trail(t *testing.T) (*rig, []*audit.Record) {
 	r := at(t, wire.StatusCompleted)
-	var out []*AuditRecord
+	var out []*audit.Record
 	for _, a := range r.s.AuditTrail() {
 		copied := *a
 		out = append(out, &copied)
@@ -126,41 +128,41 @@ func trail(t *testing.T) (*rig, []*AuditRecord) {
 
 func TestAnAuditThatWasChangedIsNamed(t *testing.T) {
 	for name, c := range map[string]struct {
-		change func(rs []*AuditRecord) []*AuditRecord
+		change func(rs []*audit.Record) []*audit.Record
 		want   string // "" if it is intact
 	}{
-		"whole":                {func(rs []*AuditRecord) []*AuditRecord { return rs }, ""},
-		"empty":                {func([]*AuditRecord) []*AuditRecord { return nil }, ""},
-		"without the first":    {func(rs []*AuditRecord) []*AuditRecord { return rs[2:] }, ""},
-		"an unchained record":  {func(rs []*AuditRecord) []*AuditRecord { return append([]*AuditRecord{{What: "x"}}, rs...) }, "record 0"},
-		"another name":         {func(rs []*AuditRecord) []*AuditRecord { rs[2].By = "eve"; return rs }, "record 3"},
-		"another disk":         {func(rs []*AuditRecord) []*AuditRecord { rs[2].Disks = []string{"DISK-B"}; return rs }, "record 3"},
-		"another time":         {func(rs []*AuditRecord) []*AuditRecord { rs[2].At = rs[2].At.Add(1); return rs }, "record 3"},
-		"one left out":         {func(rs []*AuditRecord) []*AuditRecord { return append(rs[:2:2], rs[3:]...) }, "record 4"},
-		"one twice":            {func(rs []*AuditRecord) []*AuditRecord { return append(rs[:2:2], rs[1:]...) }, "record 2"},
-		"two in another order": {func(rs []*AuditRecord) []*AuditRecord { rs[1], rs[2] = rs[2], rs[1]; return rs }, "record 3"},
-		"one put in": {func(rs []*AuditRecord) []*AuditRecord {
-			return append(rs[:2:2], append([]*AuditRecord{{What: "x"}}, rs[2:]...)...)
+		"whole":                {func(rs []*audit.Record) []*audit.Record { return rs }, ""},
+		"empty":                {func([]*audit.Record) []*audit.Record { return nil }, ""},
+		"without the first":    {func(rs []*audit.Record) []*audit.Record { return rs[2:] }, ""},
+		"an unchained record":  {func(rs []*audit.Record) []*audit.Record { return append([]*audit.Record{{What: "x"}}, rs...) }, "record 0"},
+		"another name":         {func(rs []*audit.Record) []*audit.Record { rs[2].By = "eve"; return rs }, "record 3"},
+		"another disk":         {func(rs []*audit.Record) []*audit.Record { rs[2].Disks = []string{"DISK-B"}; return rs }, "record 3"},
+		"another time":         {func(rs []*audit.Record) []*audit.Record { rs[2].At = rs[2].At.Add(1); return rs }, "record 3"},
+		"one left out":         {func(rs []*audit.Record) []*audit.Record { return append(rs[:2:2], rs[3:]...) }, "record 4"},
+		"one twice":            {func(rs []*audit.Record) []*audit.Record { return append(rs[:2:2], rs[1:]...) }, "record 2"},
+		"two in another order": {func(rs []*audit.Record) []*audit.Record { rs[1], rs[2] = rs[2], rs[1]; return rs }, "record 3"},
+		"one put in": {func(rs []*audit.Record) []*audit.Record {
+			return append(rs[:2:2], append([]*audit.Record{{What: "x"}}, rs[2:]...)...)
 		}, "record 0"},
-		"a hash without number": {func(rs []*AuditRecord) []*AuditRecord { rs[0].Seq = 0; return rs }, "record 0"},
-		"one written anew": {func(rs []*AuditRecord) []*AuditRecord {
+		"a hash without number": {func(rs []*audit.Record) []*audit.Record { rs[0].Seq = 0; return rs }, "record 0"},
+		"one written anew": {func(rs []*audit.Record) []*audit.Record {
 			rs[2].By = "eve"
-			rs[2].Hash = rs[2].sum()
+			rs[2].Hash = rs[2].Sum()
 			return rs
 		}, "record 4"},
-		"a new beginning": {func(rs []*AuditRecord) []*AuditRecord {
+		"a new beginning": {func(rs []*audit.Record) []*audit.Record {
 			rs[2].Seq = 1
-			rs[2].Hash = rs[2].sum()
+			rs[2].Hash = rs[2].Sum()
 			return rs[2:]
 		}, "record 1"},
-		"one before the first": {func(rs []*AuditRecord) []*AuditRecord {
+		"one before the first": {func(rs []*audit.Record) []*audit.Record {
 			rs[2].Prev = ""
-			rs[2].Hash = rs[2].sum()
+			rs[2].Hash = rs[2].Sum()
 			return rs[2:]
 		}, "record 3"},
 	} {
 		_, rs := trail(t)
-		err := VerifyAudit(c.change(rs))
+		err := audit.Verify(c.change(rs))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), "broken at "+c.want+" ") {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
@@ -172,7 +174,7 @@ func TestAnAuditThatWasChangedIsNamed(t *testing.T) {
 func TestAHashIsThatOfTheLineWithoutIt(t *testing.T) {
 	_, rs := trail(t)
 	rs[3].What = "names like <b>&ü\u2028 change nothing"
-	rs[3].Hash = rs[3].sum()
+	rs[3].Hash = rs[3].Sum()
 	last := regexp.MustCompile(`,"hash":"([0-9a-f]{64})"}$`)
 	for _, a := range rs {
 		line, err := json.Marshal(a)
@@ -187,8 +189,8 @@ func TestAHashIsThatOfTheLineWithoutIt(t *testing.T) {
 		if hex.EncodeToString(sum[:]) != string(hash[1]) {
 			t.Errorf("%s has another hash", line)
 		}
-		var back AuditRecord
-		if err := json.Unmarshal(line, &back); err != nil || back.sum() != back.Hash {
+		var back audit.Record
+		if err := json.Unmarshal(line, &back); err != nil || back.Sum() != back.Hash {
 			t.Errorf("read again it has another hash: %v", err)
 		}
 	}
@@ -197,17 +199,17 @@ func TestAHashIsThatOfTheLineWithoutIt(t *testing.T) {
 func TestTheChainHoldsWhenTheOldestGo(t *testing.T) {
 	r := newRig(t)
 	var gone string
-	for i := range maxAudit + 10 {
+	for i := range audit.MaxRecords + 10 {
 		r.must(NoteLeader{NodeID: "n1", Term: uint64(i + 1)})
 		if i == 9 {
 			gone = r.s.Audit(1)[0].Hash
 		}
 	}
 	all := r.s.AuditTrail()
-	if len(all) != maxAudit || all[0].Seq != 11 || all[0].Prev != gone {
+	if len(all) != audit.MaxRecords || all[0].Seq != 11 || all[0].Prev != gone {
 		t.Fatalf("there are %d records, the first is %+v", len(all), all[0])
 	}
-	if err := VerifyAudit(all); err != nil {
+	if err := audit.Verify(all); err != nil {
 		t.Error(err)
 	}
 }
@@ -227,7 +229,7 @@ func TestEvidenceOutlivesTaskAndAudit(t *testing.T) {
 	approve("192.0.2.7")
 	r.must(r.start("t1"))
 	if got := r.s.Evidence("m1"); len(got) != 1 || got[0].Result != wire.StatusInstalling || !got[0].EndedAt.IsZero() {
-		t.Fatalf("while it runs there is %s", asJSON(got))
+		t.Fatalf("while it runs there is %s", plain.JSON(got))
 	}
 	r.must(r.finish("t1", diskBroke))
 	r.must(RetryTask{TaskID: "t1", By: "bob", PhoneToken: "2"})
@@ -240,22 +242,22 @@ func TestEvidenceOutlivesTaskAndAudit(t *testing.T) {
 		t.Helper()
 		got := s.Evidence("m1")
 		if len(got) != 2 {
-			t.Fatalf("there is %s", asJSON(got))
+			t.Fatalf("there is %s", plain.JSON(got))
 		}
 		e := got[0]
 		if e.Generation != 2 || e.Result != wire.StatusCompleted || e.ApprovedBy != "ann" || e.ApprovedFrom != "192.0.2.8" || e.CameUp == nil ||
 			e.Image != "debian-12" || e.Digest != strings.Repeat("ab", 32) || e.Serial != "SER1" || e.Disks[0] != "DISK-A" || e.Held != "Debian 11" || e.PlanHash == "" {
-			t.Errorf("the newest is %s", asJSON(e))
+			t.Errorf("the newest is %s", plain.JSON(e))
 		}
 		if e = got[1]; e.Generation != 1 || e.Result != wire.StatusFailed || e.ApprovedFrom != "192.0.2.7" || e.Error.Message != "the disk broke" || e.EndedAt.IsZero() {
-			t.Errorf("the one before is %s", asJSON(e))
+			t.Errorf("the one before is %s", plain.JSON(e))
 		}
 	}
 	check(r.s)
 	r.must(DeleteTask{TaskID: "t1"})
 	check(r.s)
 	r.must(DeleteMachine{MachineID: "m1"})
-	for i := range maxAudit {
+	for i := range audit.MaxRecords {
 		r.must(NoteLeader{NodeID: "n1", Term: uint64(i + 1)})
 	}
 	check(r.s)
@@ -282,7 +284,7 @@ func TestTheNewestTwentyInstallsOfAMachineAreKept(t *testing.T) {
 	}
 	got := r.s.Evidence("m1")
 	if len(got) != maxEvidence || got[0].TaskID != "t24" || got[maxEvidence-1].TaskID != "t05" || len(r.s.evidence) != maxEvidence {
-		t.Errorf("there are %d, %d kept: %s", len(got), len(r.s.evidence), asJSON(got))
+		t.Errorf("there are %d, %d kept: %s", len(got), len(r.s.evidence), plain.JSON(got))
 	}
 	if len(r.s.Evidence("m2")) != 0 {
 		t.Error("another machine has some")

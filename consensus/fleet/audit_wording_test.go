@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 var markedName = regexp.MustCompile(`(?:\{|\[!?)(\w+)`)
@@ -19,8 +22,8 @@ func TestEveryKindHasAWording(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	templates := map[string]map[string]string{"fact": currentWording.kinds, "phrase": currentWording.phrases}
-	implied := map[string][]string{"fact": {"by", "machine", "task", "batch"}}
+	templates := map[string]map[string]string{"Fact": audit.CurrentWording.Kinds, "Phrase": audit.CurrentWording.Phrases}
+	implied := map[string][]string{"Fact": {"by", "machine", "task", "batch"}}
 	seen := 0
 	for _, name := range p.GoFiles {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
@@ -35,7 +38,7 @@ func TestEveryKindHasAWording(t *testing.T) {
 			seen++
 			template := templates[typeName][kind]
 			if template == "" {
-				t.Errorf("%s: %s %s has no wording in audit_wording.go", name, typeName, kind)
+				t.Errorf("%s: %s %s has no wording in audit/wording.go", name, typeName, kind)
 			}
 			for _, mark := range markedName.FindAllStringSubmatch(template, -1) {
 				if !slices.Contains(given, mark[1]) && !slices.Contains(implied[typeName], mark[1]) {
@@ -49,25 +52,29 @@ func TestEveryKindHasAWording(t *testing.T) {
 	}
 }
 
-// literalOf reads a literal such as fact{"kind", args{"name": value}}. typeName is empty for anything else.
+// literalOf reads a literal such as audit.Fact{Kind: "kind", Args: audit.Args{"name": value}}. typeName is empty for anything else.
 func literalOf(node ast.Node) (typeName, kind string, given []string) {
 	literal, ok := node.(*ast.CompositeLit)
-	if !ok || len(literal.Elts) != 2 {
+	if !ok || len(literal.Elts) == 0 {
 		return "", "", nil
 	}
-	ident, isNamed := literal.Type.(*ast.Ident)
-	first, isText := literal.Elts[0].(*ast.BasicLit)
-	if !isNamed || !isText {
+	named, isNamed := literal.Type.(*ast.SelectorExpr)
+	field, isKeyed := literal.Elts[0].(*ast.KeyValueExpr)
+	if !isNamed || !isKeyed {
 		return "", "", nil
 	}
-	for inner := range ast.Preorder(literal.Elts[1]) {
+	first, isText := field.Value.(*ast.BasicLit)
+	if !isText {
+		return "", "", nil
+	}
+	for inner := range ast.Preorder(literal) {
 		if pair, ok := inner.(*ast.KeyValueExpr); ok {
 			if key, ok := pair.Key.(*ast.BasicLit); ok {
 				given = append(given, strings.Trim(key.Value, `"`))
 			}
 		}
 	}
-	return ident.Name, strings.Trim(first.Value, `"`), given
+	return named.Sel.Name, strings.Trim(first.Value, `"`), given
 }
 
 // It changes the wording for a moment, so it must not run in parallel.
@@ -78,14 +85,14 @@ func TestRewordingChangesNoHash(t *testing.T) {
 		return r.s
 	}
 	before := play()
-	template := currentWording.kinds["image.added"]
-	t.Cleanup(func() { currentWording.kinds["image.added"] = template })
-	currentWording.kinds["image.added"] = "{image} is new"
+	template := audit.CurrentWording.Kinds["image.added"]
+	t.Cleanup(func() { audit.CurrentWording.Kinds["image.added"] = template })
+	audit.CurrentWording.Kinds["image.added"] = "{image} is new"
 	if play().Snapshot().Digest() != before.Snapshot().Digest() {
 		t.Error("the digest has changed")
 	}
 	worded := before.Audit(1)[0]
-	if err := VerifyAudit([]*AuditRecord{&worded}); err != nil || worded.What != "debian-12 is new" {
+	if err := audit.Verify([]*audit.Record{&worded}); err != nil || worded.What != "debian-12 is new" {
 		t.Errorf("the record reads %q: %v", worded.What, err)
 	}
 }
@@ -127,11 +134,11 @@ func TestPolicyAndProtectionAreKeptLonger(t *testing.T) {
 	policy := r.s.Audit(1)[0]
 	r.must(ProtectMachine{MachineID: "m1", Protected: true, By: "ann"})
 	protection := r.s.Audit(1)[0]
-	if policy.Kind != "policy.changed" || !policy.lasting() || !strings.HasSuffix(policy.What, "; programs have to confirm shutdowns") {
-		t.Errorf("the policy's record is %s", asJSON(policy))
+	if policy.Kind != "policy.changed" || !policy.Lasting() || !strings.HasSuffix(policy.What, "; programs have to confirm shutdowns") {
+		t.Errorf("the policy's record is %s", plain.JSON(policy))
 	}
-	if protection.Kind != "protection.set" || !protection.lasting() {
-		t.Errorf("the protection's record is %s", asJSON(protection))
+	if protection.Kind != "protection.set" || !protection.Lasting() {
+		t.Errorf("the protection's record is %s", plain.JSON(protection))
 	}
 }
 
@@ -146,7 +153,7 @@ func TestAnInstallNamesBothApprovers(t *testing.T) {
 	}
 	r.must(r.start("t1"))
 	if got := r.s.Audit(1)[0]; got.Kind != "task.started" || !strings.Contains(got.What, "as approved by ann and bob") {
-		t.Errorf("the record is %s", asJSON(got))
+		t.Errorf("the record is %s", plain.JSON(got))
 	}
 	if got := r.s.Evidence("m1")[0].ApprovedBy; got != "ann and bob" {
 		t.Errorf("the evidence names %q", got)
@@ -156,7 +163,7 @@ func TestAnInstallNamesBothApprovers(t *testing.T) {
 func TestEveryPowerStepHasItsWords(t *testing.T) {
 	for step := PowerCheck; step <= PowerDone; step++ {
 		key := "step." + powerStepNames[step]
-		if currentWording.phrases[key] == "" || level3Wording.phrases[key] == "" {
+		if audit.CurrentWording.Phrases[key] == "" || audit.Level3Wording.Phrases[key] == "" {
 			t.Errorf("step %d (%s) lacks the phrase %s", step, step, key)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // Batch is a set of installs, or of erases, that were reviewed and approved together. Its tasks are ordinary ones,
@@ -181,26 +182,26 @@ func (s *State) putBatch(b *Batch, c Command) {
 		b.FinishedAt = time.Time{}
 	} else if b.FinishedAt.IsZero() {
 		b.FinishedAt = c.At
-		s.record(c, AuditRecord{Batch: b.ID, Result: "finished"}, b.outcome())
+		s.record(c, audit.Record{Batch: b.ID, Result: "finished"}, b.outcome())
 	}
 	s.batches[b.ID] = b
 	s.events = append(s.events, Event{Type: EventBatch, ID: b.ID, Batch: b})
 }
 
 // outcome says how a finished batch has ended.
-func (b *Batch) outcome() fact {
-	var rest []phrase
-	add := func(p phrase) {
-		if p.args["count"] != 0 {
+func (b *Batch) outcome() audit.Fact {
+	var rest []audit.Phrase
+	add := func(p audit.Phrase) {
+		if p.Args["count"] != 0 {
 			rest = append(rest, p)
 		}
 	}
-	add(phrase{"machines_silent", args{"count": b.Count(StepSilent)}})
-	add(phrase{"machines_failed", args{"count": b.Count(StepFailed)}})
-	add(phrase{"machines_cancelled", args{"count": b.Count(StepCancelled)}})
-	add(phrase{"machines_left_out", args{"count": b.Count(StepLeftOut)}})
+	add(audit.Phrase{Kind: "machines_silent", Args: audit.Args{"count": b.Count(StepSilent)}})
+	add(audit.Phrase{Kind: "machines_failed", Args: audit.Args{"count": b.Count(StepFailed)}})
+	add(audit.Phrase{Kind: "machines_cancelled", Args: audit.Args{"count": b.Count(StepCancelled)}})
+	add(audit.Phrase{Kind: "machines_left_out", Args: audit.Args{"count": b.Count(StepLeftOut)}})
 	done := b.Count(StepUp, StepSilent, StepErased)
-	return fact{"batch.finished", args{"machines": len(b.Items), "done": done, "not_done": len(b.Items) - done,
+	return audit.Fact{Kind: "batch.finished", Args: audit.Args{"machines": len(b.Items), "done": done, "not_done": len(b.Items) - done,
 		"took": b.LastAt.Sub(b.StartedAt), "several": done > 1, "slowest": b.Slowest, "erase": b.Erase != "", "rest": rest}}
 }
 
@@ -220,7 +221,7 @@ func (b *Batch) Summary() string {
 		if b.Erase != "" {
 			head += " erased"
 		}
-		head, join = head+" in "+elapsed(b.LastAt.Sub(b.StartedAt)), "; "
+		head, join = head+" in "+plain.Elapsed(b.LastAt.Sub(b.StartedAt)), "; "
 		if done > 1 {
 			head += ", slowest " + b.Slowest
 		}
@@ -245,17 +246,6 @@ func (b *Batch) Summary() string {
 		return head
 	}
 	return head + join + strings.Join(parts, ", ")
-}
-
-func elapsed(d time.Duration) string {
-	s := max(0, d.Round(time.Second)/time.Second)
-	switch {
-	case s < 60:
-		return fmt.Sprintf("%d s", s)
-	case s < 3600:
-		return fmt.Sprintf("%d min %d s", s/60, s%60)
-	}
-	return fmt.Sprintf("%d h %d min", s/3600, s/60%60)
 }
 
 func (s *State) restoreBatch(b *Batch) error {

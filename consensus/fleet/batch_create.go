@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 type (
@@ -42,7 +44,9 @@ type (
 )
 
 // String leaves out the token.
-func (p BatchPlan) String() string   { return "plan " + short(p.PlanHash) + " of machine " + p.MachineID }
+func (p BatchPlan) String() string {
+	return "plan " + plain.ShortHash(p.PlanHash) + " of machine " + p.MachineID
+}
 func (p BatchPlan) GoString() string { return p.String() }
 
 // diskCount is what the row adds to the number that is typed.
@@ -166,7 +170,7 @@ func (b CreateBatch) apply(s *State, c Command) (any, error) {
 		batch.Items = append(batch.Items, item)
 	}
 	slices.Sort(images)
-	batch.Image = cut(strings.Join(slices.Compact(images), ", "))
+	batch.Image = plain.Cut(strings.Join(slices.Compact(images), ", "))
 	s.storeEntries(batch, entries, b.OverCap, c)
 	return batch, nil
 }

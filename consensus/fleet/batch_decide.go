@@ -6,6 +6,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // DecideBatch settles what is open in a batch. The result is a *Batch.
@@ -217,7 +218,7 @@ func (s *State) PlansAtStake(tasks ...*Task) int {
 // checkOverCap lets an admin, who could change the cap anyway, lift it for one approval.
 func (s *State) checkOverCap(c Command) error {
 	if !s.byAdmin(c) {
-		return refuse(Conflict, "only an admin can approve more than the policy's cap, and %s is not one", who(c.Actor))
+		return refuse(Conflict, "only an admin can approve more than the policy's cap, and %s is not one", plain.Who(c.Actor))
 	}
 	if s.Policy().SecondApprover == SecondAlways {
 		return refuse(Conflict, "%s", s.SecondNeeded(1, c.At))
@@ -230,7 +231,7 @@ func (s *State) storeEntries(b *Batch, entries []*batchEntry, overCap bool, c Co
 	var stored, signed, approved, disks int
 	for _, e := range entries {
 		if e.err != nil {
-			b.Items[e.place].Reason = cut(e.err.Error())
+			b.Items[e.place].Reason = plain.Cut(e.err.Error())
 			continue
 		}
 		stored++
@@ -256,10 +257,10 @@ func (s *State) storeEntries(b *Batch, entries []*batchEntry, overCap bool, c Co
 	}
 	s.countApprovals(approved, c.At)
 	leftOut := len(entries) - stored
-	did := fact{"batch.approved", args{"disks": disks, "image": b.Image, "method": b.Erase, "needs_second": approved < signed, "over_cap": overCap, "left_out": leftOut}}
+	did := audit.Fact{Kind: "batch.approved", Args: audit.Args{"disks": disks, "image": b.Image, "method": b.Erase, "needs_second": approved < signed, "over_cap": overCap, "left_out": leftOut}}
 	if signed == 0 {
-		did = fact{"batch.created", args{"image": b.Image, "method": b.Erase, "machines": stored, "over_cap": overCap, "left_out": leftOut}}
+		did = audit.Fact{Kind: "batch.created", Args: audit.Args{"image": b.Image, "method": b.Erase, "machines": stored, "over_cap": overCap, "left_out": leftOut}}
 	}
-	s.record(c, AuditRecord{Batch: b.ID}, did)
+	s.record(c, audit.Record{Batch: b.ID}, did)
 	s.putBatch(b, c)
 }

@@ -3,6 +3,9 @@ package fleet
 import (
 	"slices"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // Cancellable reports whether anything in the batch is open. In a finished one, that is the task of a
@@ -19,12 +22,12 @@ func (s *State) cancelBatch(b *Batch, c Command) *Batch {
 	for _, item := range b.Items {
 		if old := s.tasks[item.TaskID]; old != nil && old.Open() {
 			t := old.clone()
-			s.cancel(t, who(c.Actor), c)
+			s.cancel(t, plain.Who(c.Actor), c)
 			b.follow(t, c.At, s.level)
 		}
 		s.endRestartConsent(s.machines[item.MachineID], item.TaskID, c.At)
 	}
-	s.record(c, AuditRecord{Batch: b.ID}, fact{"batch.cancelled", nil})
+	s.record(c, audit.Record{Batch: b.ID}, audit.Fact{Kind: "batch.cancelled"})
 	return s.giveUp(b, c)
 }
 

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // EraseCertificate records how an erase ended. It outlives its task and its machine, and never changes.
@@ -108,13 +110,13 @@ func (e *EraseCertificate) Sanitizes() bool {
 // Digest is what the audit record holds: the SHA-256 of the JSON without the two fields that name that record.
 func (e EraseCertificate) Digest() string {
 	e.AuditSeq, e.AuditHash = 0, ""
-	sum := sha256.Sum256([]byte(asJSON(e)))
+	sum := sha256.Sum256([]byte(plain.JSON(e)))
 	return hex.EncodeToString(sum[:])
 }
 
 // RecordedIn reports whether r is the audit record that the certificate names, and names it in turn.
-func (e *EraseCertificate) RecordedIn(r *AuditRecord) bool {
-	return r.Hash == e.AuditHash && r.values()["digest"] == e.Digest()
+func (e *EraseCertificate) RecordedIn(r *audit.Record) bool {
+	return r.Hash == e.AuditHash && r.Values()["digest"] == e.Digest()
 }
 
 // Names reports whether the word is a name or an id of the machine, a disk, the task or the batch.

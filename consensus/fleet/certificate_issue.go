@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // followErasures issues a certificate for each erase that a command has ended, in whichever way.
@@ -35,7 +37,7 @@ func (s *State) certified(t *Task) bool {
 func (s *State) issueCertificate(t *Task, m *Machine, c Command) {
 	e := certificateOf(t, m)
 	e.Number = s.CertificatesIssued() + 1
-	s.recordTask(c, t, "", fact{"task.certified", args{"number": e.Number, "digest": e.Digest(), "sanitized": e.Sanitizes(),
+	s.recordTask(c, t, "", audit.Fact{Kind: "task.certified", Args: audit.Args{"number": e.Number, "digest": e.Digest(), "sanitized": e.Sanitizes(),
 		"whole": e.Result == ResultSanitized}})
 	record := s.audit[len(s.audit)-1]
 	e.AuditSeq, e.AuditHash = record.Seq, record.Hash
@@ -51,8 +53,8 @@ func (s *State) dropCertificate(c Command) {
 	i := max(0, slices.IndexFunc(s.certificates, func(e *EraseCertificate) bool { return !e.Sanitizes() }))
 	e := s.certificates[i]
 	s.certificates = slices.Delete(s.certificates, i, i+1)
-	s.record(c, AuditRecord{Machine: e.Machine.ID, Serial: e.Machine.Serial},
-		fact{"machine.certificate_dropped", args{"machine": e.Machine.Name, "number": e.Number, "limit": MaxCertificates}})
+	s.record(c, audit.Record{Machine: e.Machine.ID, Serial: e.Machine.Serial},
+		audit.Fact{Kind: "machine.certificate_dropped", Args: audit.Args{"machine": e.Machine.Name, "number": e.Number, "limit": MaxCertificates}})
 }
 
 func certificateOf(t *Task, m *Machine) *EraseCertificate {
@@ -144,7 +146,7 @@ func (d *CertifiedDisk) judge(planned wire.PlanDisk, p *wire.Progress) {
 		}
 	}
 	d.Command, d.Markers, d.MarkersLeft = planned.Command, last.Markers, last.MarkersLeft
-	d.Status, d.Problem = cut(last.Status), cut(last.Problem)
+	d.Status, d.Problem = plain.Cut(last.Status), plain.Cut(last.Problem)
 	achieved := planned.Command.Method()
 	checked := last.Markers > 0 || achieved == wire.EraseQuick
 	switch {

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 func (b PutCluster) apply(s *State, c Command) (any, error) {
@@ -45,13 +47,13 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 		}
 		t := old.clone()
 		s.reopen(t)
-		t.log(c.At, cut("the approval was cancelled because the cluster started a new epoch: "+b.Reason))
+		t.log(c.At, plain.Cut("the approval was cancelled because the cluster started a new epoch: "+b.Reason))
 		s.putTask(t, EventStatus)
 		voided++
 	}
 	for _, m := range s.Machines() {
 		if m.NextBoot != nil {
-			s.dropBoot(m, c, b.By, fact{"boot.voided_by_epoch", args{"profile": m.NextBoot.Profile}})
+			s.dropBoot(m, c, b.By, audit.Fact{Kind: "boot.voided_by_epoch", Args: audit.Args{"profile": m.NextBoot.Profile}})
 			voided++
 		}
 	}
@@ -61,7 +63,7 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 	for _, v := range sorted(s.apiTokens) { // the backup may know one that was revoked since
 		s.dropAPIToken(v)
 	}
-	s.record(c, AuditRecord{By: b.By}, fact{"cluster.epoch_started", args{"epoch": cl.Epoch, "reason": b.Reason, "cancelled": voided}})
+	s.record(c, audit.Record{By: b.By}, audit.Fact{Kind: "cluster.epoch_started", Args: audit.Args{"epoch": cl.Epoch, "reason": b.Reason, "cancelled": voided}})
 	if b.NewIdentity {
 		s.forgetCluster()
 	}
@@ -114,7 +116,7 @@ func (b CreateToken) apply(s *State, c Command) (any, error) {
 	}
 	t := &Token{ID: b.ID, SecretHash: b.SecretHash, ExpiresAt: b.ExpiresAt.UTC(), By: b.By, CreatedAt: c.At}
 	s.putToken(t)
-	s.record(c, AuditRecord{By: b.By}, fact{"token.join_created", args{"id": t.ID, "expires": t.ExpiresAt}})
+	s.record(c, audit.Record{By: b.By}, audit.Fact{Kind: "token.join_created", Args: audit.Args{"id": t.ID, "expires": t.ExpiresAt}})
 	return t, nil
 }
 
@@ -141,7 +143,7 @@ func (b RedeemToken) apply(s *State, c Command) (any, error) {
 	t := *old
 	t.UsedBy, t.UsedAt = b.NodeID, c.At
 	s.putToken(&t)
-	s.record(c, AuditRecord{Node: b.NodeID}, fact{"token.join_used", args{"node": b.NodeID, "id": t.ID}})
+	s.record(c, audit.Record{Node: b.NodeID}, audit.Fact{Kind: "token.join_used", Args: audit.Args{"node": b.NodeID, "id": t.ID}})
 	return &t, nil
 }
 
@@ -167,7 +169,7 @@ func (b RemoveNode) apply(s *State, c Command) (any, error) {
 		freed = freed.Add(-cutOffGrace)
 	}
 	s.freePools(n.ID, freed)
-	s.record(c, AuditRecord{By: b.By, Node: n.ID}, fact{"cluster.node_removed", args{"node": name}})
+	s.record(c, audit.Record{By: b.By, Node: n.ID}, audit.Fact{Kind: "cluster.node_removed", Args: audit.Args{"node": name}})
 	return nil, nil
 }
 
@@ -184,11 +186,11 @@ func (b SeatNode) apply(s *State, c Command) (any, error) {
 	n.StandsBy = b.StandsBy
 	s.nodes[n.ID] = &n
 	s.events = append(s.events, Event{Type: EventNode, ID: n.ID, Name: n.Name, Node: &n})
-	seated := fact{"cluster.voter_made", args{"node": s.nodeName(n.ID)}}
+	seated := audit.Fact{Kind: "cluster.voter_made", Args: audit.Args{"node": s.nodeName(n.ID)}}
 	if b.StandsBy {
-		seated = fact{"cluster.standby_made", args{"node": s.nodeName(n.ID)}}
+		seated = audit.Fact{Kind: "cluster.standby_made", Args: audit.Args{"node": s.nodeName(n.ID)}}
 	}
-	s.record(c, AuditRecord{By: b.By, Node: n.ID}, seated)
+	s.record(c, audit.Record{By: b.By, Node: n.ID}, seated)
 	return &n, nil
 }
 
@@ -203,7 +205,7 @@ func (b NoteLeader) apply(s *State, c Command) (any, error) {
 	s.leader = leader
 	name := cmp.Or(b.Name, s.nodeName(b.NodeID))
 	s.events = append(s.events, Event{Type: EventLeader, ID: b.NodeID, Name: b.Name, Leader: &leader})
-	s.record(c, AuditRecord{Node: b.NodeID}, fact{"node.became_leader", args{"node": name, "term": b.Term}})
+	s.record(c, audit.Record{Node: b.NodeID}, audit.Fact{Kind: "node.became_leader", Args: audit.Args{"node": name, "term": b.Term}})
 	return nil, nil
 }
 
@@ -219,7 +221,7 @@ func (b PutNode) apply(s *State, c Command) (any, error) {
 	s.nodes[n.ID] = &n
 	s.events = append(s.events, Event{Type: EventNode, ID: n.ID, Name: n.Name, Node: &n})
 	if !known {
-		s.record(c, AuditRecord{Node: n.ID}, fact{"node.joined", args{"node": s.nodeName(n.ID)}})
+		s.record(c, audit.Record{Node: n.ID}, audit.Fact{Kind: "node.joined", Args: audit.Args{"node": s.nodeName(n.ID)}})
 	}
 	return &n, nil
 }

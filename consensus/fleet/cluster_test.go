@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 func TestTheFirstIdentityOfAClusterStays(t *testing.T) {
@@ -214,11 +216,11 @@ func TestWhatIsDecidedAndDoneAboutADiskIsInTheAudit(t *testing.T) {
 
 func TestTheAuditKeepsTheNewestTenThousand(t *testing.T) {
 	r := newRig(t)
-	for i := range maxAudit + 10 {
+	for i := range audit.MaxRecords + 10 {
 		r.must(NoteLeader{NodeID: "n1", Term: uint64(i + 1)})
 	}
 	all := r.s.Audit(50_000)
-	if len(all) != maxAudit || all[0].Index != r.index || all[maxAudit-1].Index != 11 {
+	if len(all) != audit.MaxRecords || all[0].Index != r.index || all[audit.MaxRecords-1].Index != 11 {
 		t.Errorf("%d records from %d to %d", len(all), all[len(all)-1].Index, all[0].Index)
 	}
 	if few := r.s.Audit(3); len(few) != 3 || !reflect.DeepEqual(few[2], all[2]) || len(r.s.Audit(-1)) != 0 {
@@ -226,7 +228,7 @@ func TestTheAuditKeepsTheNewestTenThousand(t *testing.T) {
 	}
 	long := strings.Repeat("ä", 5000)
 	r.must(NoteLeader{NodeID: long, Term: 1 << 20})
-	if what := r.s.Audit(1)[0].What; len(what) > maxSentence || !strings.HasPrefix(what, "node ää") || strings.ToValidUTF8(what, "") != what {
+	if what := r.s.Audit(1)[0].What; len(what) > plain.MaxSentence || !strings.HasPrefix(what, "node ää") || strings.ToValidUTF8(what, "") != what {
 		t.Errorf("a long sentence is kept as %d bytes: %s", len(what), what)
 	}
 }

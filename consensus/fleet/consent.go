@@ -85,7 +85,7 @@ func (a *Approval) People() string {
 	if a.First == "" {
 		return a.By
 	}
-	return who(a.First) + " and " + who(a.By)
+	return plain.Who(a.First) + " and " + plain.Who(a.By)
 }
 
 // approvers lists who has approved, in order.
@@ -93,7 +93,7 @@ func (a *Approval) approvers() []string {
 	if a.First == "" {
 		return []string{a.By}
 	}
-	return []string{a.First, who(a.By)}
+	return []string{a.First, plain.Who(a.By)}
 }
 
 // ValidFirstApproval returns the approval that a second person's would complete now, or nil.

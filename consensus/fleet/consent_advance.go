@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
@@ -36,7 +37,7 @@ func (s *State) NotInAdvance(m *Machine) string {
 
 // confirmAdvance moves an approval in advance from the plan that was shown to the one from m's new
 // report. If it cannot, it changes nothing and lists why.
-func (s *State) confirmAdvance(c *Consent, shown, fresh *wire.Plan, m *Machine) (changes []phrase) {
+func (s *State) confirmAdvance(c *Consent, shown, fresh *wire.Plan, m *Machine) (changes []audit.Phrase) {
 	changes = s.changesSince(*shown, fresh, m)
 	if len(changes) > 0 {
 		return changes
@@ -49,9 +50,9 @@ func (s *State) confirmAdvance(c *Consent, shown, fresh *wire.Plan, m *Machine) 
 
 // changesSince excuses what may differ and compares all the rest, so a field that plans gain is
 // compared too.
-func (s *State) changesSince(shown wire.Plan, fresh *wire.Plan, m *Machine) []phrase {
+func (s *State) changesSince(shown wire.Plan, fresh *wire.Plan, m *Machine) []audit.Phrase {
 	if m.IDConflict != "" {
-		return []phrase{{"ids_in_conflict", nil}}
+		return []audit.Phrase{{Kind: "ids_in_conflict"}}
 	}
 	shown.Untouched = fresh.Untouched // the inventory's hash covers which fixed disks there are
 	if s.seedsAsShown(&shown, fresh, m) {
@@ -72,12 +73,12 @@ func (s *State) changesSince(shown wire.Plan, fresh *wire.Plan, m *Machine) []ph
 }
 
 // noPlan is the change that no plan follows from m's new report. problem is the planner's error.
-func noPlan(m *Machine, problem string) phrase {
+func noPlan(m *Machine, problem string) audit.Phrase {
 	var disks []string
 	if m.Inventory != nil {
 		for _, d := range m.Inventory.Disks {
 			disks = append(disks, planning.PlanDisk(d).String())
 		}
 	}
-	return phrase{"no_plan", args{"problem": prose(problem), "disks": disks}}
+	return audit.Phrase{Kind: "no_plan", Args: audit.Args{"problem": audit.Prose(problem), "disks": disks}}
 }

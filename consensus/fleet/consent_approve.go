@@ -3,6 +3,7 @@ package fleet
 import (
 	"fmt"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -65,7 +66,7 @@ func (s *State) NotSecond(what string, first *Approval, c Command) string {
 	}
 	switch {
 	case samePerson:
-		return fmt.Sprintf("%s has already approved %s; a second person has to approve it too", who(first.By), what)
+		return fmt.Sprintf("%s has already approved %s; a second person has to approve it too", plain.Who(first.By), what)
 	case c.ByToken:
 		return fmt.Sprintf("a person has to approve %s too, and %s is a program", what, c.Actor)
 	case !s.byAdmin(c):

@@ -58,7 +58,7 @@ func planIsAsShown(_ *State, a *candidate) error {
 	case shown == "":
 		return &Error{Code: Precondition, Field: "plan_hash", Message: "say which plan is approved: plan_hash is the task's plan_hash as you saw it"}
 	}
-	changed := []string{"the plan is now " + short(now) + ", you approved " + short(shown)}
+	changed := []string{"the plan is now " + plain.ShortHash(now) + ", you approved " + plain.ShortHash(shown)}
 	if a.formerPlan != nil && a.formerPlan.Hash() == shown {
 		changed = PlanChanges(a.formerPlan, a.consent.Plan)
 	}

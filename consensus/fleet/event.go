@@ -1,6 +1,10 @@
 package fleet
 
-import "time"
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
 
 // EventType says what changed.
 type EventType string
@@ -89,5 +93,5 @@ type Event struct {
 
 	Certificate *EraseCertificate `json:"-"`
 
-	Audit *AuditRecord `json:"-"` // what was added
+	Audit *audit.Record `json:"-"` // what was added
 }

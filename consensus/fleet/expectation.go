@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // Expectation is the hardware that a site expects of some machines. Both parts are filters, which the
@@ -56,7 +57,7 @@ func (b PutExpectation) apply(s *State, c Command) (any, error) {
 	}
 	s.expectations[e.Name] = &e
 	s.events = append(s.events, Event{Type: EventExpectation, Name: e.Name, Expectation: &e})
-	s.record(c, AuditRecord{}, fact{"expectation.saved", args{"expectation": e.Name, "select": e.Select, "expect": e.Expect}})
+	s.record(c, audit.Record{}, audit.Fact{Kind: "expectation.saved", Args: audit.Args{"expectation": e.Name, "select": e.Select, "expect": e.Expect}})
 	return nil, nil
 }
 
@@ -66,7 +67,7 @@ func (b DeleteExpectation) apply(s *State, c Command) (any, error) {
 	}
 	delete(s.expectations, b.Name)
 	s.events = append(s.events, Event{Type: EventExpectationDeleted, Name: b.Name})
-	s.record(c, AuditRecord{}, fact{"expectation.deleted", args{"expectation": b.Name}})
+	s.record(c, audit.Record{}, audit.Fact{Kind: "expectation.deleted", Args: audit.Args{"expectation": b.Name}})
 	return nil, nil
 }
 
@@ -81,10 +82,10 @@ func (b AcceptHardware) apply(s *State, c Command) (any, error) {
 	m := *old
 	if len(b.Unmet) == 0 {
 		m.Accepted = nil
-		s.recordMachine(c, &m, fact{"machine.acceptance_ended", nil})
+		s.recordMachine(c, &m, audit.Fact{Kind: "machine.acceptance_ended"})
 	} else {
 		m.Accepted = &Acceptance{Unmet: b.Unmet, By: c.Actor, At: c.At}
-		s.recordMachine(c, &m, fact{"machine.hardware_accepted", args{"unmet": b.Unmet}})
+		s.recordMachine(c, &m, audit.Fact{Kind: "machine.hardware_accepted", Args: audit.Args{"unmet": b.Unmet}})
 	}
 	s.putMachine(&m, EventMachine)
 	return nil, nil

@@ -3,6 +3,7 @@ package fleet
 import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 func (b PutImage) apply(s *State, c Command) (any, error) {
@@ -22,7 +23,7 @@ func (b PutImage) apply(s *State, c Command) (any, error) {
 	}
 	s.images[img.Name] = &img
 	s.events = append(s.events, Event{Type: EventImage, Name: img.Name, Image: &img})
-	s.record(c, AuditRecord{Image: img.Digest}, fact{"image.added", args{"image": img.Name}})
+	s.record(c, audit.Record{Image: img.Digest}, audit.Fact{Kind: "image.added", Args: audit.Args{"image": img.Name}})
 	return &img, nil
 }
 
@@ -38,7 +39,7 @@ func (b DeleteImage) apply(s *State, c Command) (any, error) {
 	}
 	delete(s.images, b.Name)
 	s.events = append(s.events, Event{Type: EventImageDeleted, Name: b.Name})
-	s.record(c, AuditRecord{Image: img.Digest}, fact{"image.deleted", args{"image": img.Name}})
+	s.record(c, audit.Record{Image: img.Digest}, audit.Fact{Kind: "image.deleted", Args: audit.Args{"image": img.Name}})
 	return img, nil
 }
 

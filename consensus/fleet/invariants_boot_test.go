@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
@@ -34,7 +35,7 @@ func checkTaken(t *rapid.T, m *Machine) {
 		t.Fatalf("approved was a machine with %d disks, it has %d", len(disks), len(m.Inventory.Disks))
 	}
 	for _, d := range m.Inventory.Disks {
-		if !slices.ContainsFunc(disks, func(p wire.PlanDisk) bool { return asJSON(p) == asJSON(planning.PlanDisk(d)) }) {
+		if !slices.ContainsFunc(disks, func(p wire.PlanDisk) bool { return plain.JSON(p) == plain.JSON(planning.PlanDisk(d)) }) {
 			t.Fatalf("disk %+v is not of the plan that was approved: %+v", d, disks)
 		}
 	}

@@ -1,5 +1,7 @@
 package fleet
 
+import "github.com/lpmos/lpmos/consensus/fleet/audit"
+
 // mirror is the state of a viewer that got every event.
 type mirror struct {
 	tasks    map[string]*Task
@@ -10,7 +12,7 @@ type mirror struct {
 	tokens   map[string]*Token
 	pools    map[string]*Pool
 	leader   Leader
-	audit    []*AuditRecord
+	audit    []*audit.Record
 	policy   Policy
 	sso      *SSO
 	profiles map[string]*Profile

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -144,8 +145,8 @@ func TestABatchApprovesOnlyWhatWasReviewedAndAllowed(t *testing.T) {
 					continue
 				}
 				approved, left = approved+1, left-1
-				if !strings.Contains(asJSON(c.Body), task.PlanHash) {
-					rt.Fatalf("%s approved plan %s", asJSON(c.Body), task.PlanHash)
+				if !strings.Contains(plain.JSON(c.Body), task.PlanHash) {
+					rt.Fatalf("%s approved plan %s", plain.JSON(c.Body), task.PlanHash)
 				}
 				if first := was.FirstApproval; left < 0 && (first == nil || first.By == c.Actor || first.PlanHash != task.PlanHash) {
 					rt.Fatalf("%s alone approved task %s beyond the cap", c.Actor, task.ID)
@@ -170,7 +171,7 @@ func checkBatches(t *rapid.T, s *State) {
 				continue
 			}
 			if task.BatchID != b.ID || task.BatchPlace != i || b.stepOf(task) != b.Steps[i] {
-				t.Fatalf("batch %s has step %c at place %d for %s", b.ID, b.Steps[i], i, asJSON(task))
+				t.Fatalf("batch %s has step %c at place %d for %s", b.ID, b.Steps[i], i, plain.JSON(task))
 			}
 			waits = waits || task.Open() && !task.NotStarted
 		}

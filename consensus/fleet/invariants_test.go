@@ -9,7 +9,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
@@ -42,9 +44,9 @@ func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 			}
 			if twin != nil {
 				result2, events2, err2 := twin.Apply(r.index, c)
-				if asJSON(result2) != asJSON(result) || asJSON(events2) != asJSON(events) || asJSON(err2) != asJSON(err) {
+				if plain.JSON(result2) != plain.JSON(result) || plain.JSON(events2) != plain.JSON(events) || plain.JSON(err2) != plain.JSON(err) {
 					rt.Fatalf("%s gives %s, %s, %v;\nwho began with a snapshot gives %s, %s, %v", commandType(b),
-						asJSON(result), asJSON(events), err, asJSON(result2), asJSON(events2), err2)
+						plain.JSON(result), plain.JSON(events), err, plain.JSON(result2), plain.JSON(events2), err2)
 				}
 				if !bytes.Equal(snapshotOf(t, twin), snapshotOf(t, r.s)) {
 					rt.Fatalf("after %s who began with a snapshot has another state", commandType(b))
@@ -77,28 +79,28 @@ func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 				rt.Fatalf("%s was refused (%v) and changed the state", commandType(b), err)
 			}
 			for v, was := range handedOut {
-				if got := asJSON(v); got != was {
+				if got := plain.JSON(v); got != was {
 					rt.Fatalf("%s changed a value that was handed out\nfrom %s\nto   %s", commandType(b), was, got)
 				}
 			}
 			clear(handedOut)
 			for _, v := range r.s.Tasks() {
-				handedOut[v] = asJSON(v)
+				handedOut[v] = plain.JSON(v)
 			}
 			for _, v := range r.s.Machines() {
-				handedOut[v] = asJSON(v)
+				handedOut[v] = plain.JSON(v)
 			}
 			for _, v := range r.s.Batches() {
-				handedOut[v] = asJSON(v)
+				handedOut[v] = plain.JSON(v)
 			}
 			for _, v := range r.s.Pools() {
-				handedOut[v] = asJSON(v)
+				handedOut[v] = plain.JSON(v)
 			}
 			for _, v := range r.s.Tokens() {
-				handedOut[v] = asJSON(v)
+				handedOut[v] = plain.JSON(v)
 			}
 			for _, v := range r.s.Users() {
-				handedOut[v] = asJSON(v)
+				handedOut[v] = plain.JSON(v)
 			}
 			if want := mirrorOf(r.s); !reflect.DeepEqual(seen, want) {
 				rt.Fatalf("after %s somebody who got every event does not know the state", commandType(b))
@@ -192,10 +194,10 @@ func checkInvariants(t *rapid.T, s *State) {
 	checkPeople(t, s)
 	checkBatches(t, s)
 	checkWebhooks(t, s)
-	if err := VerifyAudit(s.AuditTrail()); err != nil {
+	if err := audit.Verify(s.AuditTrail()); err != nil {
 		t.Fatal(err)
 	}
-	if len(s.audit) > maxAudit || len(s.approvals) > maxCap || len(s.done.order) != len(s.done.byID) {
+	if len(s.audit) > audit.MaxRecords || len(s.approvals) > maxCap || len(s.done.order) != len(s.done.byID) {
 		t.Fatalf("%d audit records, %d done, %d of them by id", len(s.audit), len(s.done.order), len(s.done.byID))
 	}
 	restored := restoredOf(t, s)

@@ -161,10 +161,6 @@ const (
 // History. The oldest records are dropped first.
 const (
 	maxDone         = 16_384 // commands whose outcome is remembered
-	maxAudit        = 10_000
-	maxOlderAudit   = 10_000 // lasting records that are kept beyond maxAudit
-	maxAuditList    = 100    // items of a list among the arguments of a record
-	maxSentence     = 1000   // bytes of stored text that may quote a person or machine
 	maxLogLines     = 100    // per task
 	maxEvidence     = 20     // installs per machine
 	maxKeptEvidence = 10_000 // installs whose tasks are gone
@@ -188,7 +184,3 @@ const (
 	// RecheckClaim is how long one node has the use of a refresh token.
 	RecheckClaim = time.Minute
 )
-
-// lastingSubjects are the subjects of the audit records that installs and power cannot push out. Failed
-// sign-ins are not among them, since anybody can cause those.
-var lastingSubjects = []string{"user", "session", "token", "policy", "protection", "cluster", "webhook", "preset", "expectation", "bmc_network"}

@@ -14,7 +14,8 @@ import (
 // The list is kept by hand: -update must not be able to change it.
 func TestTheConstantsOfTheLogDoNotChange(t *testing.T) {
 	var now []string
-	for _, name := range []string{"log_constants.go", "settings/constants.go", "planning/constants.go", "oldplanner/constants.go"} {
+	for _, name := range []string{"log_constants.go", "settings/constants.go", "planning/constants.go", "oldplanner/constants.go",
+		"audit/constants.go", "../../agent/plain/stored.go"} {
 		now = append(now, constantsOf(t, name)...)
 	}
 	text, err := os.ReadFile("testdata/constants.txt")

@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // releasedDigest is Snapshot.Digest as the releases had it. Their corpora hold it for every entry.
@@ -49,7 +51,7 @@ func releasedDigest(sn *Snapshot) string {
 	for _, e := range recordsOf[EraseCertificate](sn) {
 		add(e.Number, e.AuditHash)
 	}
-	for _, r := range recordsOf[AuditRecord](sn) {
+	for _, r := range recordsOf[audit.Record](sn) {
 		add(r.Hash)
 	}
 	for _, r := range recordsOf[doneRecord](sn) {

@@ -3,7 +3,8 @@ package fleet
 import (
 	"cmp"
 	"errors"
-	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // doneCommands remembers the outcomes of the latest commands by id, so that a retry through another
@@ -62,11 +63,11 @@ func (w *doneCommands) restore(r *doneRecord) error {
 func outcomeOf(index uint64, c Command, result any, err error) *doneCommand {
 	d := &doneCommand{ID: c.ID, Index: index}
 	if err != nil {
-		d.Error = &storedRefusal{Message: cut(err.Error())}
+		d.Error = &storedRefusal{Message: plain.Cut(err.Error())}
 		if e, ok := errors.AsType[*Error](err); ok {
-			d.Error.Code, d.Error.Field = e.Code, cut(storedField(e.Field))
+			d.Error.Code, d.Error.Field = e.Code, plain.Cut(storedField(e.Field))
 			for _, ch := range e.Changed {
-				d.Error.Changed = append(d.Error.Changed, cut(ch))
+				d.Error.Changed = append(d.Error.Changed, plain.Cut(ch))
 			}
 		}
 		return d
@@ -177,12 +178,4 @@ func present[T any](m map[string]*T, d *doneCommand) (any, error) {
 
 func gone(d *doneCommand) error {
 	return refuse(NotFound, "this was already done, and %s %s has since been deleted", d.Kind, d.Name)
-}
-
-// cut truncates text that will be stored.
-func cut(s string) string {
-	if len(s) <= maxSentence {
-		return s
-	}
-	return strings.ToValidUTF8(s[:maxSentence-len("…")], "") + "…"
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -65,7 +66,7 @@ func TestACommandIsDoneOnce(t *testing.T) {
 			if c.same && got != result || !c.same && got != nil {
 				t.Errorf("again it gives %+v, it gave %+v", got, result)
 			}
-			if asJSON(gotErr) != asJSON(err) || fmt.Sprint(gotErr) != fmt.Sprint(err) {
+			if plain.JSON(gotErr) != plain.JSON(err) || fmt.Sprint(gotErr) != fmt.Sprint(err) {
 				t.Errorf("again it is refused with %+v, it was with %+v", gotErr, err)
 			}
 			// It returns the current value, as does a node restored from a snapshot.
@@ -75,7 +76,7 @@ func TestACommandIsDoneOnce(t *testing.T) {
 			}
 			twin := &rig{t: t, s: restored, index: r.index, at: r.at}
 			same, sameErr := twin.again(cmd)
-			if asJSON(same) != asJSON(got) || asJSON(sameErr) != asJSON(gotErr) {
+			if plain.JSON(same) != plain.JSON(got) || plain.JSON(sameErr) != plain.JSON(gotErr) {
 				t.Errorf("from a snapshot it gives %+v (%v), otherwise %+v (%v)", same, sameErr, got, gotErr)
 			}
 		})
@@ -158,7 +159,7 @@ func TestALongRefusalIsKeptShort(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := r.again(cmd)
-	if ErrorCode(err) != NotFound || len(err.Error()) > maxSentence || !strings.HasPrefix(err.Error(), "there is no image üü") {
+	if ErrorCode(err) != NotFound || len(err.Error()) > plain.MaxSentence || !strings.HasPrefix(err.Error(), "there is no image üü") {
 		t.Errorf("it is kept as %v", err)
 	}
 }
@@ -173,7 +174,7 @@ func TestSeveralCommandsInOneEntry(t *testing.T) {
 		t.Fatal(err)
 	}
 	back, err := DecodeEntry(raw)
-	if err != nil || asJSON(back) != asJSON(cmds) || len(back) != 4 {
+	if err != nil || plain.JSON(back) != plain.JSON(cmds) || len(back) != 4 {
 		t.Fatalf("%s is read as %+v (%v)", raw, back, err)
 	}
 	var got []string

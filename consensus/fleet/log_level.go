@@ -3,6 +3,8 @@ package fleet
 import (
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // Nodes reach the same state because they apply the same log with the same rules. A build that
@@ -40,7 +42,7 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 		if s.level >= LevelConsent {
 			s.moveAssignedIntoRecords()
 		}
-		s.record(c, AuditRecord{}, fact{"cluster.level_raised", args{"level": b.Level}})
+		s.record(c, audit.Record{}, audit.Fact{Kind: "cluster.level_raised", Args: audit.Args{"level": b.Level}})
 	}
 	return nil, nil
 }

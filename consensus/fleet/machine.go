@@ -224,9 +224,9 @@ func clash(known, seen IDs) string {
 	case shared && known.UUID != "" && seen.UUID != "" && known.UUID != seen.UUID:
 		return "a machine with UUID " + seen.UUID + " reported with a MAC of this machine, whose UUID is " + known.UUID
 	case shared && (known.UUID == "" || seen.UUID == "") && known.Serial != "" && seen.Serial != "" && known.Serial != seen.Serial:
-		return "a machine with serial " + quoteOrNone(seen.Serial) + " reported with a MAC of this machine, whose serial is " + quoteOrNone(known.Serial)
+		return "a machine with serial " + plain.QuoteOrNone(seen.Serial) + " reported with a MAC of this machine, whose serial is " + plain.QuoteOrNone(known.Serial)
 	case !shared && known.UUID == seen.UUID && known.UUID != "" && (known.Serial == "" || known.Serial != seen.Serial):
-		return "a machine with this machine's UUID reported with other MACs (" + strings.Join(seen.MACs, ", ") + ") and serial " + quoteOrNone(seen.Serial)
+		return "a machine with this machine's UUID reported with other MACs (" + strings.Join(seen.MACs, ", ") + ") and serial " + plain.QuoteOrNone(seen.Serial)
 	}
 	return ""
 }
@@ -247,7 +247,7 @@ func missing(known, seen IDs) string {
 	case known.UUID != "" && seen.UUID == "":
 		return "a machine without a UUID reported as this machine, whose UUID is " + known.UUID
 	case known.Serial != "" && seen.Serial == "":
-		return "a machine without a serial reported as this machine, whose serial is " + quoteOrNone(known.Serial)
+		return "a machine without a serial reported as this machine, whose serial is " + plain.QuoteOrNone(known.Serial)
 	}
 	return ""
 }
@@ -268,13 +268,6 @@ func doubt(known *Machine, seen IDs, b ReportMachine) string {
 		}
 	}
 	return ""
-}
-
-func quoteOrNone(s string) string {
-	if s == "" {
-		return "none"
-	}
-	return `"` + s + `"`
 }
 
 // Expected reports whether the machine is declared and has never reported. It may lack MACs too.

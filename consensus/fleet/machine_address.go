@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // A known machine keeps its address. A person may assign a different one to one of its cards. That goes
@@ -64,7 +65,7 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 		s.level3SetCardAddress(&m, b.MAC, b.Address, c.At)
 	}
 	s.putMachine(&m, EventMachine)
-	s.record(c, AuditRecord{By: b.By, Machine: m.ID}, fact{"machine.address_assigned", args{"machine": m.Name, "address": b.Address, "mac": b.MAC}})
+	s.record(c, audit.Record{By: b.By, Machine: m.ID}, audit.Fact{Kind: "machine.address_assigned", Args: audit.Args{"machine": m.Name, "address": b.Address, "mac": b.MAC}})
 	s.followRecord(&m, c)
 	return &m, nil
 }
@@ -86,7 +87,7 @@ func (s *State) unassign(old *Machine, b AssignAddress, c Command) (any, error) 
 	}
 	m.leave(old, c.At)
 	s.putMachine(&m, EventMachine)
-	s.record(c, AuditRecord{By: b.By, Machine: m.ID}, fact{"machine.address_removed", args{"machine": m.Name}})
+	s.record(c, audit.Record{By: b.By, Machine: m.ID}, audit.Fact{Kind: "machine.address_removed", Args: audit.Args{"machine": m.Name}})
 	s.followRecord(&m, c)
 	return &m, nil
 }

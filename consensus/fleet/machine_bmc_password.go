@@ -1,6 +1,10 @@
 package fleet
 
-import "time"
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
 
 // setBMCPassword stores the password of an edit, and has the BMC tried with it. It follows followBMC,
 // so that a password that comes with a new address is kept.
@@ -30,9 +34,9 @@ func (s *State) setBMCPassword(m, old *Machine, password *Secret, at time.Time, 
 }
 
 // bmcPasswordChanges says that an edit has set a password, and nothing more about it.
-func bmcPasswordChanges(old, m *Machine) []phrase {
+func bmcPasswordChanges(old, m *Machine) []audit.Phrase {
 	if m.Power.Password == "" || m.Power.Password == old.Power.Password {
 		return nil
 	}
-	return []phrase{{"field_edited", args{"field": "bmc_password"}}}
+	return []audit.Phrase{{Kind: "field_edited", Args: audit.Args{"field": "bmc_password"}}}
 }

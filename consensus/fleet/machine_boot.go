@@ -3,6 +3,7 @@ package fleet
 import (
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
@@ -70,9 +71,9 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 	case m.asked(now) && !m.NextBoot.Ready(now):
 		d.Action, d.Reason = BootAgent, "its disks are checked again before profile "+m.NextBoot.Profile+" may erase one"
 	case m.asked(now) && m.NextBoot.Agent():
-		d.Action, d.Reason = BootAgent, who(m.NextBoot.By)+" asked for a new hardware report"
+		d.Action, d.Reason = BootAgent, plain.Who(m.NextBoot.By)+" asked for a new hardware report"
 	case m.asked(now):
-		d.Action, d.Reason, d.Once = BootOnce, "asked by "+who(m.NextBoot.By)+", once", m.NextBoot
+		d.Action, d.Reason, d.Once = BootOnce, "asked by "+plain.Who(m.NextBoot.By)+", once", m.NextBoot
 	case m.mayBootEveryTime():
 		d.everyTime(m.EveryBoot)
 	case m.Unfinished && m.HalfErased:
@@ -107,7 +108,7 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 }
 
 func (d *BootDecision) everyTime(e *EveryBoot) {
-	d.Action, d.Reason, d.Every = BootEveryTime, "set by "+who(e.By), e
+	d.Action, d.Reason, d.Every = BootEveryTime, "set by "+plain.Who(e.By), e
 }
 
 // asked reports whether the machine is to boot a profile, or the agent before that.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // UsedClaim is a claim code that started an agent's session. The node that receives a code checks it
@@ -60,7 +61,7 @@ func (s *State) alarm(c Command, m *Machine, session string) {
 		m.FormerSessions = former
 	}
 	s.putMachine(m, EventMachine)
-	why := phrase{"second_agent", nil}
+	why := audit.Phrase{Kind: "second_agent"}
 	what, suspended := s.wordPhrase(why), false
 	if t := s.tasks[m.TaskID]; t != nil && t.Open() {
 		t = t.clone()
@@ -74,7 +75,7 @@ func (s *State) alarm(c Command, m *Machine, session string) {
 		t.log(c.At, text)
 		s.putTask(t, EventStatus)
 	}
-	s.record(c, AuditRecord{Machine: m.ID, Task: m.TaskID}, fact{"machine.alarm", args{"machine": m.Name, "reason": why, "suspended": suspended}})
+	s.record(c, audit.Record{Machine: m.ID, Task: m.TaskID}, audit.Fact{Kind: "machine.alarm", Args: audit.Args{"machine": m.Name, "reason": why, "suspended": suspended}})
 	s.dropErasing(m, c, why)
 }
 

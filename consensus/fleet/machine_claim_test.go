@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // claimed is a report with a claim code by the agent with the key.
@@ -19,7 +21,7 @@ func (r *rig) claimed(boot, code, key string) ReportMachine {
 
 // alarms counts the alarms in the audit.
 func (r *rig) alarms() (n int) {
-	for _, a := range r.s.Audit(maxAudit) {
+	for _, a := range r.s.Audit(audit.MaxRecords) {
 		if strings.HasPrefix(a.What, "ALARM") {
 			n++
 		}
@@ -144,8 +146,8 @@ func TestAClaimBeginsASessionOfItsOwnMachineAlone(t *testing.T) {
 	}
 	want := *was
 	want.IDConflict, want.Rival = r.machine("m1").IDConflict, &IDs{UUID: uuid1, Serial: "SER1", MACs: []string{mac1, rogue}}
-	if got := r.machine("m1"); !strings.Contains(got.IDConflict, rogue) || asJSON(got) != asJSON(&want) {
-		t.Errorf("the machine is\n%s, not\n%s", asJSON(got), asJSON(&want))
+	if got := r.machine("m1"); !strings.Contains(got.IDConflict, rogue) || plain.JSON(got) != plain.JSON(&want) {
+		t.Errorf("the machine is\n%s, not\n%s", plain.JSON(got), plain.JSON(&want))
 	}
 	if task := r.task("t1"); task.Status != wire.StatusApproved || r.s.UsedClaim("c2") != nil {
 		t.Errorf("the task is %s, the code used: %v", task.Status, r.s.UsedClaim("c2"))

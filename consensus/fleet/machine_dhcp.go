@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -36,12 +37,12 @@ func checkDHCP(options map[string]string) *Error {
 	return nil
 }
 
-func dhcpChanges(was, is map[string]string) (changes []phrase) {
+func dhcpChanges(was, is map[string]string) (changes []audit.Phrase) {
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(was)), maps.Keys(is))
 	slices.Sort(keys)
 	for _, key := range slices.Compact(keys) {
 		if was[key] != is[key] {
-			changes = append(changes, phrase{"dhcp_changed", args{"key": key, "from": was[key], "to": is[key]}})
+			changes = append(changes, audit.Phrase{Kind: "dhcp_changed", Args: audit.Args{"key": key, "from": was[key], "to": is[key]}})
 		}
 	}
 	return changes

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -51,7 +52,7 @@ type EditResult struct {
 	After   *Machine // nil if the edit is refused
 	Changes []string
 
-	changes  []phrase // the same, for the audit
+	changes  []audit.Phrase // the same, for the audit
 	Warnings []string
 	Refusal  *Error
 
@@ -280,14 +281,14 @@ func (s *State) noteEdits(changed []EditResult, c Command) {
 				added++
 			}
 		}
-		s.record(c, AuditRecord{}, fact{"machine.many_edited", args{"added": added, "changed": len(changed) - added, "machines": names}})
+		s.record(c, audit.Record{}, audit.Fact{Kind: "machine.many_edited", Args: audit.Args{"added": added, "changed": len(changed) - added, "machines": names}})
 		return
 	}
 	for _, r := range changed {
 		if r.Before == nil {
-			s.recordMachine(c, r.After, fact{"machine.added", args{"changes": r.changes[1:]}}) // without the name
+			s.recordMachine(c, r.After, audit.Fact{Kind: "machine.added", Args: audit.Args{"changes": r.changes[1:]}}) // without the name
 		} else {
-			s.recordMachine(c, r.After, fact{"machine.changed", args{"changes": r.changes}})
+			s.recordMachine(c, r.After, audit.Fact{Kind: "machine.changed", Args: audit.Args{"changes": r.changes}})
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // listRow gives the nth machine a name and the address with this last byte.
@@ -49,7 +51,7 @@ func TestSwappedAddressesWaitForTheirLeases(t *testing.T) {
 	}
 	for _, event := range r.events {
 		if m := event.Machine; m != nil && m != r.machine(m.ID) {
-			t.Errorf("somebody saw a step in between: %s", asJSON(m))
+			t.Errorf("somebody saw a step in between: %s", plain.JSON(m))
 		}
 	}
 	if now, later := r.s.AwaitingAddress("n1", r.at), r.s.AwaitingAddress("n1", r.at.Add(leaseGrace)); len(now) != 0 || len(later) != 2 {
@@ -70,7 +72,7 @@ func TestAListPassesOnAnAddressThatWasKeptFromALease(t *testing.T) {
 	r.putList([]MachineEdit{{MACs: []string{mac1}, Address: new("10.0.0.2")}, listRow(0, "", 1)}, 1, func() {})
 	heir, giver := r.machine("d0"), r.machine("m1")
 	if heir.Address != "10.0.0.1" || heir.ServedOn != "" || len(giver.Addresses) > 0 || giver.AddressOf(mac1) != "10.0.0.2" {
-		t.Errorf("got %s and %s", asJSON(heir), asJSON(giver))
+		t.Errorf("got %s and %s", plain.JSON(heir), plain.JSON(giver))
 	}
 }
 
@@ -119,7 +121,7 @@ func TestAListEndsAsItWasPlanned(t *testing.T) {
 			checkInvariants(rt, r.s)
 			for _, m := range r.s.Machines() {
 				if len(r.s.MachinesByName(m.Name)) > 1 || m.ServedOn != "" && r.s.leftBy(m.IP(), m, r.at) != nil {
-					rt.Fatalf("another machine has the name or uses the address of %s", asJSON(m))
+					rt.Fatalf("another machine has the name or uses the address of %s", plain.JSON(m))
 				}
 			}
 		})
@@ -132,7 +134,7 @@ func TestAListEndsAsItWasPlanned(t *testing.T) {
 		}
 		for id, m := range want {
 			if got := r.machine(id); got.Name != m.Name || got.Address != m.Address || got.ServedOn != m.ServedOn {
-				rt.Fatalf("got %s\nwant %s", asJSON(got), asJSON(m))
+				rt.Fatalf("got %s\nwant %s", plain.JSON(got), plain.JSON(m))
 			}
 		}
 	})

@@ -3,6 +3,8 @@ package fleet
 import (
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // A machine that runs from memory boots a profile every time. Its boots cost no log entry, so it also
@@ -53,8 +55,8 @@ func (b SetEveryBoot) apply(s *State, c Command) (any, error) {
 	m.EveryBoot = &EveryBoot{Profile: p.Name, Token: b.Token, By: c.Actor, At: c.At}
 	m.Netboots, m.Held = 0, nil // it no longer waits for an agent
 	s.putMachine(&m, EventMachine)
-	s.record(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, Image: p.Digest},
-		fact{"boot.every_time_set", args{"machine": m.Name, "profile": p.Name}})
+	s.record(c, audit.Record{Machine: m.ID, Serial: m.IDs.Serial, Image: p.Digest},
+		audit.Fact{Kind: "boot.every_time_set", Args: audit.Args{"machine": m.Name, "profile": p.Name}})
 	return &m, nil
 }
 
@@ -92,7 +94,7 @@ func (b EndEveryBoot) apply(s *State, c Command) (any, error) {
 	m := *old
 	m.EveryBoot = nil
 	s.putMachine(&m, EventMachine)
-	s.recordMachine(c, &m, fact{"boot.every_time_ended", args{"profile": old.EveryBoot.Profile}})
+	s.recordMachine(c, &m, audit.Fact{Kind: "boot.every_time_ended", Args: audit.Args{"profile": old.EveryBoot.Profile}})
 	return &m, nil
 }
 
@@ -101,7 +103,7 @@ func (s *State) endEveryBootForInstall(m *Machine, c Command) {
 	if m.EveryBoot == nil {
 		return
 	}
-	s.recordMachine(c, m, fact{"boot.every_time_replaced", args{"profile": m.EveryBoot.Profile}})
+	s.recordMachine(c, m, audit.Fact{Kind: "boot.every_time_replaced", Args: audit.Args{"profile": m.EveryBoot.Profile}})
 	m.EveryBoot = nil
 }
 

@@ -3,6 +3,8 @@ package fleet
 import (
 	"cmp"
 	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // Whether kexec hangs depends on the hardware and its firmware. The first machine of a model on which it
@@ -41,7 +43,7 @@ func (s *State) rememberHang(m *Machine, c Command) {
 		return
 	}
 	m.Hung = new(m.model())
-	s.recordMachine(c, m, fact{"machine.fast_boot_hung", args{"machine": m.Name, "model": m.Hung.String()}})
+	s.recordMachine(c, m, audit.Fact{Kind: "machine.fast_boot_hung", Args: audit.Args{"machine": m.Name, "model": m.Hung.String()}})
 }
 
 // forgetHang returns the machine as it is afterwards.
@@ -52,7 +54,7 @@ func (s *State) forgetHang(old *Machine, by string, c Command) *Machine {
 	m := *old
 	m.Hung = nil
 	s.putMachine(&m, EventMachine)
-	s.record(c, AuditRecord{By: by, Machine: m.ID}, fact{"machine.fast_boot_allowed", args{"machine": m.Name, "model": old.Hung.String()}})
+	s.record(c, audit.Record{By: by, Machine: m.ID}, audit.Fact{Kind: "machine.fast_boot_allowed", Args: audit.Args{"machine": m.Name, "model": old.Hung.String()}})
 	return &m
 }
 

@@ -3,6 +3,9 @@ package fleet
 import (
 	"cmp"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 type (
@@ -38,7 +41,7 @@ func (m *Machine) beginFastBoot(t *Task, b FinishInstall, at time.Time) {
 		return
 	}
 	if b.FastBoot.Refused != "" {
-		m.setFastBoot(FastBoot{State: FastBootRefused, Refused: cut(b.FastBoot.Refused)})
+		m.setFastBoot(FastBoot{State: FastBootRefused, Refused: plain.Cut(b.FastBoot.Refused)})
 		t.log(at, "no fast boot, so the machine restarts through its firmware: "+m.FastBoot().Refused)
 		return
 	}
@@ -137,7 +140,7 @@ func (s *State) noteSilence(m *Machine, hangs bool, c Command) {
 	if !isFirstFinding && restart {
 		return // the first request was withdrawn, and its record stands
 	}
-	found := fact{"machine.fast_boot_silent", args{"machine": m.Name, "task": m.Installed.TaskID, "restart": restart}}
+	found := audit.Fact{Kind: "machine.fast_boot_silent", Args: audit.Args{"machine": m.Name, "task": m.Installed.TaskID, "restart": restart}}
 	if restart {
 		m.Power.log(c.At, s.word(found))
 	}

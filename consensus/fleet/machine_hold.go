@@ -3,6 +3,9 @@ package fleet
 import (
 	"fmt"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // A machine whose agent crashes before reporting would netboot forever. After a few attempts it is
@@ -27,7 +30,7 @@ type ReleaseHold struct {
 var holdReason = fmt.Sprintf("told %d times to start the agent, which never reported; it waits until somebody releases it", maxNetboots)
 
 // neverReported is holdReason for the audit.
-var neverReported = phrase{"never_reported", args{"netboots": maxNetboots}}
+var neverReported = audit.Phrase{Kind: "never_reported", Args: audit.Args{"netboots": maxNetboots}}
 
 // countNetboot counts a boot into the agent and holds the machine after too many. It reports whether
 // the machine is held.
@@ -44,7 +47,7 @@ func (s *State) countNetboot(mac string, c Command) bool {
 		}
 		s.putMachine(&m, EventMachine)
 		if m.Held != nil {
-			s.record(c, AuditRecord{Machine: m.ID}, fact{"machine.held", args{"machine": m.Name, "reason": neverReported}})
+			s.record(c, audit.Record{Machine: m.ID}, audit.Fact{Kind: "machine.held", Args: audit.Args{"machine": m.Name, "reason": neverReported}})
 		}
 		return m.Held != nil
 	}
@@ -58,7 +61,7 @@ func (s *State) countNetboot(mac string, c Command) bool {
 	}
 	s.putTask(t, EventStatus)
 	if t.Held != nil {
-		s.recordTask(c, t, "", fact{"task.held", args{"reason": neverReported}})
+		s.recordTask(c, t, "", audit.Fact{Kind: "task.held", Args: audit.Args{"reason": neverReported}})
 	}
 	return t.Held != nil
 }
@@ -91,9 +94,9 @@ func (b ReleaseHold) apply(s *State, c Command) (any, error) {
 			return t, nil
 		}
 		t.Held, t.Netboots = nil, 0
-		t.log(c.At, "released by "+who(b.By)+"; the machine may netboot again")
+		t.log(c.At, "released by "+plain.Who(b.By)+"; the machine may netboot again")
 		s.putTask(t, EventStatus)
-		s.recordTask(c, t, b.By, fact{"task.released", nil})
+		s.recordTask(c, t, b.By, audit.Fact{Kind: "task.released"})
 		return t, nil
 	}
 	old := s.machines[b.MachineID]
@@ -106,6 +109,6 @@ func (b ReleaseHold) apply(s *State, c Command) (any, error) {
 	m := *old
 	m.Held, m.Netboots = nil, 0
 	s.putMachine(&m, EventMachine)
-	s.record(c, AuditRecord{By: b.By, Machine: m.ID}, fact{"machine.released", args{"machine": m.Name}})
+	s.record(c, audit.Record{By: b.By, Machine: m.ID}, audit.Fact{Kind: "machine.released", Args: audit.Args{"machine": m.Name}})
 	return &m, nil
 }

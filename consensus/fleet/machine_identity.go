@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // A report whose ids partly match a machine overwrites nothing. It raises a question, and a person
@@ -68,7 +71,7 @@ func questionAbout(m *Machine, seen IDs, b ReportMachine) string {
 		case !sameCard && len(known.MACs) > 0:
 			return "a machine reported with the serial declared for this one, but with other cards (" + cards + "). Is it this machine, or another?"
 		case known.Serial != "" && !strings.EqualFold(known.Serial, seen.Serial):
-			return "a machine reported with a MAC declared for this one, but its serial is " + quoteOrNone(seen.Serial) + ", not " + quoteOrNone(known.Serial) + ". Is it this machine, or another?"
+			return "a machine reported with a MAC declared for this one, but its serial is " + plain.QuoteOrNone(seen.Serial) + ", not " + plain.QuoteOrNone(known.Serial) + ". Is it this machine, or another?"
 		}
 		return ""
 	}
@@ -88,7 +91,7 @@ func questionAbout(m *Machine, seen IDs, b ReportMachine) string {
 
 // raiseIDConflict refuses a report, and asks about it unless a person has answered already.
 func (s *State) raiseIDConflict(id, question string, ids IDs, b ReportMachine, c Command) error {
-	why := phrase{"conflicting_report", args{"question": prose(question), "macs": ids.MACs, "serial": ids.Serial, "uuid": ids.UUID}}
+	why := audit.Phrase{Kind: "conflicting_report", Args: audit.Args{"question": audit.Prose(question), "macs": ids.MACs, "serial": ids.Serial, "uuid": ids.UUID}}
 	for _, m := range s.machinesWith(ids) { // either of them may netboot next
 		s.dropErasing(m, c, why)
 	}
@@ -114,7 +117,7 @@ func (s *State) raiseIDConflict(id, question string, ids IDs, b ReportMachine, c
 	return refuse(Conflict, "machine %s: %s Answer on the dashboard", m.Name, question)
 }
 
-func (ids IDs) digest() string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(asJSON(ids)))) }
+func (ids IDs) digest() string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(plain.JSON(ids)))) }
 
 func (ids IDs) has(mac string) bool { return slices.Contains(ids.MACs, mac) }
 
@@ -163,9 +166,9 @@ func (b ResolveIDConflict) apply(s *State, c Command) (any, error) {
 	}
 	s.putMachine(&m, EventMachine)
 	if b.Accept {
-		s.recordMachine(c, &m, fact{"machine.ids_accepted", nil})
+		s.recordMachine(c, &m, audit.Fact{Kind: "machine.ids_accepted"})
 	} else {
-		s.recordMachine(c, &m, fact{"machine.ids_rejected", nil})
+		s.recordMachine(c, &m, audit.Fact{Kind: "machine.ids_rejected"})
 	}
 	if split {
 		s.declareRival(b.NewID, &m, rival, c)
@@ -173,7 +176,7 @@ func (b ResolveIDConflict) apply(s *State, c Command) (any, error) {
 	if s.level >= LevelRacks {
 		s.bindTask(&m)
 	}
-	return s.dropErasing(s.machines[m.ID], c, phrase{"conflict_resolved", nil}), nil
+	return s.dropErasing(s.machines[m.ID], c, audit.Phrase{Kind: "conflict_resolved"}), nil
 }
 
 // takeIDs gives a machine the ids of its replaced parts. card is the one that it now boots from.
@@ -220,5 +223,5 @@ func (s *State) declareRival(id string, first *Machine, ids IDs, c Command) {
 	}
 	m := &Machine{ID: id, Name: s.firstName(id, ids), RegionID: first.RegionID, IDs: ids, Shared: s.sharedOf(ids)}
 	s.putMachine(m, EventMachine)
-	s.recordMachine(c, s.bindTask(m), fact{"machine.told_apart", args{"other": first.Name}})
+	s.recordMachine(c, s.bindTask(m), audit.Fact{Kind: "machine.told_apart", Args: audit.Args{"other": first.Name}})
 }

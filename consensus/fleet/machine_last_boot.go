@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // ProfileBoot is a one-time boot that a machine has started.
@@ -92,7 +93,7 @@ func (b TakeBoot) apply(s *State, c Command) (any, error) {
 	if old.TaskID != m.TaskID {
 		s.settle(old.TaskID)
 	}
-	s.recordBoot(c, &m, n, "", fact{"boot.started", args{"profile": n.Profile, "requester": n.By, "disks": disks}})
+	s.recordBoot(c, &m, n, "", audit.Fact{Kind: "boot.started", Args: audit.Args{"profile": n.Profile, "requester": n.By, "disks": disks}})
 	return &m, nil
 }
 
@@ -105,9 +106,9 @@ func (b TakeBoot) another(ids IDs) bool {
 // refuseAnother handles a machine with a known MAC but a different UUID. A request that erases is
 // cancelled; any other stays for the intended machine.
 func (s *State) refuseAnother(m *Machine, b TakeBoot, c Command) error {
-	why := phrase{"other_uuid", args{"seen": fmt.Sprintf("%.40s", b.UUIDs[0]), "mac": strings.ToLower(b.MAC), "uuid": m.IDs.UUID}}
+	why := audit.Phrase{Kind: "other_uuid", Args: audit.Args{"seen": fmt.Sprintf("%.40s", b.UUIDs[0]), "mac": strings.ToLower(b.MAC), "uuid": m.IDs.UUID}}
 	if m.NextBoot.Erases {
-		s.record(c, AuditRecord{Machine: m.ID}, fact{"machine.alarm", args{"machine": m.Name, "reason": why, "suspended": false}})
+		s.record(c, audit.Record{Machine: m.ID}, audit.Fact{Kind: "machine.alarm", Args: audit.Args{"machine": m.Name, "reason": why, "suspended": false}})
 		s.dropErasing(m, c, why)
 	}
 	return refuse(Conflict, "%s", s.wordPhrase(why))
@@ -206,7 +207,7 @@ func (s *State) bootUp(b ReportUp, c Command) (any, error) {
 		m.Name = b.Hostname
 	}
 	s.putMachine(&m, EventMachine)
-	s.record(c, AuditRecord{Machine: m.ID, Serial: m.IDs.Serial, Image: boot.Digest, PlanHash: boot.PlanHash},
-		fact{"boot.came_up", args{"machine": m.Name, "profile": boot.Profile, "hostname": b.Hostname, "name_of": nameOf}})
+	s.record(c, audit.Record{Machine: m.ID, Serial: m.IDs.Serial, Image: boot.Digest, PlanHash: boot.PlanHash},
+		audit.Fact{Kind: "boot.came_up", Args: audit.Args{"machine": m.Name, "profile": boot.Profile, "hostname": b.Hostname, "name_of": nameOf}})
 	return &m, nil
 }

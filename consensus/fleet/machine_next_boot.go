@@ -4,7 +4,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // NextBoot is a request to boot a profile once, at the machine's next netboot.
@@ -102,7 +104,7 @@ func (n *NextBoot) Agent() bool { return n.Profile == agentProfile }
 func (n *NextBoot) Waits() string {
 	switch {
 	case n.Erases && n.Approval == nil:
-		return "approved by " + who(n.By) + "; a second person has to approve it too"
+		return "approved by " + plain.Who(n.By) + "; a second person has to approve it too"
 	case !n.Ready(time.Time{}):
 		return "its disks are checked again first"
 	}
@@ -188,7 +190,7 @@ func (b AskBoot) hasNewIDs(s *State) bool {
 }
 
 // requested says what was asked for, and what it may erase.
-func (n *NextBoot) requested() fact {
+func (n *NextBoot) requested() audit.Fact {
 	var disks, approvers []string
 	if n.Erases {
 		disks = n.Plan.DiskNames()
@@ -196,7 +198,7 @@ func (n *NextBoot) requested() fact {
 	if n.Approval != nil {
 		approvers = n.Approval.approvers()
 	}
-	return fact{"boot.requested", args{"profile": n.Profile, "disks": disks, "approvers": approvers,
+	return audit.Fact{Kind: "boot.requested", Args: audit.Args{"profile": n.Profile, "disks": disks, "approvers": approvers,
 		"needs_second": n.Erases && n.Approval == nil, "power": n.Power.allowed()}}
 }
 
@@ -261,12 +263,12 @@ func (s *State) approveBoot(m *Machine, n *NextBoot, p *Profile, b AskBoot, c Co
 }
 
 // recordBoot adds a fact about a boot request to the audit.
-func (s *State) recordBoot(c Command, m *Machine, n *NextBoot, by string, f fact) {
-	r := AuditRecord{By: by, Machine: m.ID, Serial: m.IDs.Serial, Image: n.Digest}
+func (s *State) recordBoot(c Command, m *Machine, n *NextBoot, by string, f audit.Fact) {
+	r := audit.Record{By: by, Machine: m.ID, Serial: m.IDs.Serial, Image: n.Digest}
 	if n.Plan != nil {
 		r.Disks, r.PlanHash = n.Plan.DiskNames(), n.PlanHash
 	}
-	s.record(c, r, f.with("machine", m.Name))
+	s.record(c, r, f.With("machine", m.Name))
 }
 
 func (b CancelBoot) apply(s *State, c Command) (any, error) {
@@ -279,15 +281,15 @@ func (b CancelBoot) apply(s *State, c Command) (any, error) {
 		m := *old
 		m.LastBoot = nil // and with it the secret of its answers and of its report
 		s.putMachine(&m, EventMachine)
-		s.record(c, AuditRecord{By: b.By, Machine: m.ID, Serial: m.IDs.Serial, Image: old.LastBoot.Digest},
-			fact{"boot.abandoned", args{"machine": m.Name, "profile": old.LastBoot.Profile}})
+		s.record(c, audit.Record{By: b.By, Machine: m.ID, Serial: m.IDs.Serial, Image: old.LastBoot.Digest},
+			audit.Fact{Kind: "boot.abandoned", Args: audit.Args{"machine": m.Name, "profile": old.LastBoot.Profile}})
 		return &m, nil
 	case old.NextBoot == nil && old.EveryBoot != nil:
 		return nil, refuse(Conflict, "machine %s has no one-time boot to cancel; to stop booting profile %s every time, add --every-time", old.Name, old.EveryBoot.Profile)
 	case old.NextBoot == nil:
 		return nil, refuse(Conflict, "machine %s has no one-time boot to cancel", old.Name)
 	}
-	return s.dropBoot(old, c, b.By, fact{"boot.cancelled", args{"profile": old.NextBoot.Profile}}), nil
+	return s.dropBoot(old, c, b.By, audit.Fact{Kind: "boot.cancelled", Args: audit.Args{"profile": old.NextBoot.Profile}}), nil
 }
 
 func (b LapseBoot) apply(s *State, c Command) (any, error) {
@@ -296,15 +298,15 @@ func (b LapseBoot) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
 	}
 	if n := m.NextBoot; n != nil && n.ID == b.ID && n.Lapsed(c.At) {
-		m = s.dropBoot(m, c, "", fact{"boot.expired", args{"life": n.life(), "profile": n.Profile}})
+		m = s.dropBoot(m, c, "", audit.Fact{Kind: "boot.expired", Args: audit.Args{"life": n.life(), "profile": n.Profile}})
 	}
 	return m, nil
 }
 
 // dropBoot cancels the machine's boot request.
-func (s *State) dropBoot(old *Machine, c Command, by string, why fact) *Machine {
+func (s *State) dropBoot(old *Machine, c Command, by string, why audit.Fact) *Machine {
 	m := *old
-	m.NextBoot, m.NotBooted = nil, &Held{Reason: cut(s.word(why.with("by", by))), Since: c.At}
+	m.NextBoot, m.NotBooted = nil, &Held{Reason: plain.Cut(s.word(why.With("by", by))), Since: c.At}
 	s.putMachine(&m, EventMachine)
 	s.recordBoot(c, &m, old.NextBoot, by, why)
 	return &m
@@ -312,12 +314,12 @@ func (s *State) dropBoot(old *Machine, c Command, by string, why fact) *Machine 
 
 // dropErasing cancels a boot request only if it may erase: it was approved for one machine, whose
 // identity is now in doubt.
-func (s *State) dropErasing(m *Machine, c Command, why phrase) *Machine {
+func (s *State) dropErasing(m *Machine, c Command, why audit.Phrase) *Machine {
 	n := m.NextBoot
 	if n == nil || !n.Erases {
 		return m
 	}
-	return s.dropBoot(m, c, "", fact{"boot.voided_by_doubt", args{"profile": n.Profile, "reason": why}})
+	return s.dropBoot(m, c, "", audit.Fact{Kind: "boot.voided_by_doubt", Args: audit.Args{"profile": n.Profile, "reason": why}})
 }
 
 // checkNextBoot compares a new report with the approved plan and returns the updated machine.
@@ -327,7 +329,7 @@ func (s *State) checkNextBoot(m *Machine, c Command) *Machine {
 		looked := *m
 		looked.NextBoot = nil
 		s.putMachine(&looked, EventMachine)
-		s.recordBoot(c, &looked, n, "", fact{"boot.rescanned", args{"requester": n.By}})
+		s.recordBoot(c, &looked, n, "", audit.Fact{Kind: "boot.rescanned", Args: audit.Args{"requester": n.By}})
 		return &looked
 	}
 	if n == nil || !n.Erases || n.Approval == nil {
@@ -343,7 +345,7 @@ func (s *State) checkNextBoot(m *Machine, c Command) *Machine {
 	if err == nil && n.InAdvance {
 		changes := s.confirmAdvance(&checked.Consent, n.Plan, &plan, m)
 		if len(changes) == 0 {
-			s.recordBoot(c, m, &checked, "", fact{"boot.approval_confirmed", args{"disks": plan.DiskNames(), "shown": checked.Approval.Shown}})
+			s.recordBoot(c, m, &checked, "", audit.Fact{Kind: "boot.approval_confirmed", Args: audit.Args{"disks": plan.DiskNames(), "shown": checked.Approval.Shown}})
 		}
 	}
 	if err == nil && plan.Hash() == checked.PlanHash {
@@ -353,11 +355,11 @@ func (s *State) checkNextBoot(m *Machine, c Command) *Machine {
 		s.putMachine(&changed, EventMachine)
 		return &changed
 	}
-	var changes []phrase
+	var changes []audit.Phrase
 	if err != nil {
-		changes = []phrase{noPlan(m, err.Error())}
+		changes = []audit.Phrase{noPlan(m, err.Error())}
 	} else {
 		changes = planChanges(n.Plan, &plan)
 	}
-	return s.dropBoot(m, c, "", fact{"boot.voided_by_change", args{"profile": n.Profile, "changes": changes}})
+	return s.dropBoot(m, c, "", audit.Fact{Kind: "boot.voided_by_change", Args: audit.Args{"profile": n.Profile, "changes": changes}})
 }

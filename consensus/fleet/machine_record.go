@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -133,10 +134,10 @@ func (r Record) checkNetwork() *Error {
 
 // recordChanges lists what an edit changes. It goes into the audit, so it leaves out the values
 // that only admins may see.
-func recordChanges(old, m *Machine) (changes []phrase) {
+func recordChanges(old, m *Machine) (changes []audit.Phrase) {
 	compare := func(field, was, is string) {
 		if was != is {
-			changes = append(changes, phrase{"field_changed", args{"field": field, "from": was, "to": is}})
+			changes = append(changes, audit.Phrase{Kind: "field_changed", Args: audit.Args{"field": field, "from": was, "to": is}})
 		}
 	}
 	compare("name", old.Name, m.Name)
@@ -147,7 +148,7 @@ func recordChanges(old, m *Machine) (changes []phrase) {
 		compare("address_card", old.AddressCard(), m.AddressCard())
 	}
 	if old.isReserved(m.IP()) && !m.isReserved(m.IP()) {
-		changes = append(changes, phrase{"address_adopted", args{"address": m.IP()}})
+		changes = append(changes, audit.Phrase{Kind: "address_adopted", Args: audit.Args{"address": m.IP()}})
 	}
 	compare("gateway", old.Gateway, m.Gateway)
 	compare("dns", strings.Join(old.DNS, " "), strings.Join(m.DNS, " "))
@@ -158,15 +159,15 @@ func recordChanges(old, m *Machine) (changes []phrase) {
 	slices.Sort(keys)
 	for _, key := range slices.Compact(keys) {
 		if was, is := old.Labels[key], m.Labels[key]; was != is {
-			changes = append(changes, phrase{"label_changed", args{"key": key, "from": was, "to": is}})
+			changes = append(changes, audit.Phrase{Kind: "label_changed", Args: audit.Args{"key": key, "from": was, "to": is}})
 		}
 	}
 	changes = append(changes, dhcpChanges(old.DHCP, m.DHCP)...)
 	if old.Note != m.Note {
-		changes = append(changes, phrase{"field_edited", args{"field": "note"}})
+		changes = append(changes, audit.Phrase{Kind: "field_edited", Args: audit.Args{"field": "note"}})
 	}
 	if old.BMC != m.BMC || old.BMCUser != m.BMCUser {
-		changes = append(changes, phrase{"field_edited", args{"field": "bmc"}})
+		changes = append(changes, audit.Phrase{Kind: "field_edited", Args: audit.Args{"field": "bmc"}})
 	}
 	return changes
 }

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // A node copies the reservations of its configuration into the records of known machines, so that every
@@ -47,11 +49,11 @@ func (b PutReservations) apply(s *State, c Command) (any, error) {
 		s.putMachine(m, EventMachine)
 		names = append(names, m.Name)
 		if len(b.Changes) <= maxAuditedEdits {
-			s.recordMachine(c, m, fact{"machine.reserved", args{"node": s.nodeName(b.NodeID), "mac": entry.MAC, "address": entry.Address}})
+			s.recordMachine(c, m, audit.Fact{Kind: "machine.reserved", Args: audit.Args{"node": s.nodeName(b.NodeID), "mac": entry.MAC, "address": entry.Address}})
 		}
 	}
 	if len(b.Changes) > maxAuditedEdits && len(names) > 0 {
-		s.record(c, AuditRecord{}, fact{"machine.many_reserved", args{"node": s.nodeName(b.NodeID), "count": len(names), "machines": names}})
+		s.record(c, audit.Record{}, audit.Fact{Kind: "machine.many_reserved", Args: audit.Args{"node": s.nodeName(b.NodeID), "count": len(names), "machines": names}})
 	}
 	return nil, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // apply finds or creates the reporting machine. Conflicting ids raise a question and overwrite
@@ -50,7 +51,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	t := s.taskOfReport(m)
 	s.putMachine(m, EventHardware)
 	if m.NextBoot != nil && t != nil && t.Open() {
-		m = s.dropBoot(m, c, "", fact{"boot.replaced", args{"new_task": t.ID, "profile": m.NextBoot.Profile}})
+		m = s.dropBoot(m, c, "", audit.Fact{Kind: "boot.replaced", Args: audit.Args{"new_task": t.ID, "profile": m.NextBoot.Profile}})
 	}
 	m = s.checkNextBoot(m, c)
 	if t != nil && t.Open() {
@@ -250,6 +251,6 @@ func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 	delete(s.machines, m.ID)
 	s.settle(m.TaskID)
 	s.events = append(s.events, Event{Type: EventMachineDeleted, MachineID: m.ID})
-	s.recordMachine(c, m, fact{"machine.forgotten", nil})
+	s.recordMachine(c, m, audit.Fact{Kind: "machine.forgotten"})
 	return nil, nil
 }

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 type (
@@ -27,7 +29,7 @@ type (
 func (m *Machine) WeighStorage(r wire.StorageReport, at time.Time) (isNew bool, wait time.Duration) {
 	old := m.Storage()
 	next := old.after(r, m.Inventory)
-	if !old.ChangedAt.IsZero() && asJSON(next) == asJSON(old) {
+	if !old.ChangedAt.IsZero() && plain.JSON(next) == plain.JSON(old) {
 		return false, 0
 	}
 	// The first bad news never waits. It cannot come again before good news has had its turn, so a system
@@ -74,7 +76,7 @@ func (b AcceptStorage) apply(s *State, c Command) (any, error) {
 	}
 	next := *old
 	next.Faults, next.Accepted = nil, slices.Concat(old.Accepted, old.Faults)
-	s.recordMachine(c, m, fact{"machine.storage_accepted", args{"faults": b.Faults}})
+	s.recordMachine(c, m, audit.Fact{Kind: "machine.storage_accepted", Args: audit.Args{"faults": b.Faults}})
 	s.putStorage(m, &next, c)
 	return s.machines[m.ID], nil
 }
@@ -96,18 +98,18 @@ func (s *State) putStorage(old *Machine, next *Storage, c Command) {
 
 	if len(lost) > 0 {
 		disks, arrays := namesOfDisks(lost)
-		s.recordMachine(c, &m, fact{"machine.disk_lost", args{"disks": disks, "arrays": arrays}})
+		s.recordMachine(c, &m, audit.Fact{Kind: "machine.disk_lost", Args: audit.Args{"disks": disks, "arrays": arrays}})
 	}
 	faults := slices.DeleteFunc(slices.Clone(next.Faults), func(f string) bool { return slices.Contains(was.Faults, f) })
 	if len(faults) > 0 {
-		s.recordMachine(c, &m, fact{"machine.storage_fault", args{"faults": faults}})
+		s.recordMachine(c, &m, audit.Fact{Kind: "machine.storage_fault", Args: audit.Args{"faults": faults}})
 	}
 	disks, _ := namesOfDisks(next.addedSince(was))
 	if len(disks) > 0 {
-		s.recordMachine(c, &m, fact{"machine.disk_added", args{"disks": disks}})
+		s.recordMachine(c, &m, audit.Fact{Kind: "machine.disk_added", Args: audit.Args{"disks": disks}})
 	}
 	if mended {
-		s.recordMachine(c, &m, fact{"machine.storage_whole", nil})
+		s.recordMachine(c, &m, audit.Fact{Kind: "machine.storage_whole"})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -148,7 +149,7 @@ func TestOneLossIsOneRecord(t *testing.T) {
 	rootOnly.Report.Arrays[0] = arrayOf("root", "A! B")
 	r.must(systemSays("A B+"), systemSays("A B"), rootOnly, systemSays("A! B"), systemSays("- B"), systemSays("N+ B"))
 	if st := r.storage(); st.Whole() || st.Degraded() {
-		t.Errorf("during the rebuild: %s", asJSON(st))
+		t.Errorf("during the rebuild: %s", plain.JSON(st))
 	}
 	r.must(systemSays("N B"), systemSays("N S+")) // a spare has stepped in
 	want := []string{
@@ -203,7 +204,7 @@ func TestWhatTheOwnerRemovesStopsAlarming(t *testing.T) {
 	r.refused(Precondition, AcceptStorage{MachineID: "m1", Faults: []string{"another"}})
 	r.must(AcceptStorage{MachineID: "m1", Faults: r.storage().Faults}, withoutSrv())
 	if st := r.storage(); !st.Whole() || !st.TroubleSince.IsZero() {
-		t.Errorf("after the acceptance: %s", asJSON(st))
+		t.Errorf("after the acceptance: %s", plain.JSON(st))
 	}
 	r.must(systemSays("A B"), withoutSrv())
 	if !r.storage().Degraded() {

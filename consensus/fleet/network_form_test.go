@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -90,7 +91,7 @@ vlans:
 			t.Errorf("%s: %v, and the network is\n%s", system, err, p.FirstBoot.NetworkConfig)
 		}
 		if hasLinks := len(p.FirstBoot.Links) == 10; hasLinks != system.Ignition() {
-			t.Errorf("%s gets the links %s", system, asJSON(p.FirstBoot.Links))
+			t.Errorf("%s gets the links %s", system, plain.JSON(p.FirstBoot.Links))
 		}
 	}
 }
@@ -190,8 +191,8 @@ func TestOlderLevelsKnowOnlyTheReleasedForm(t *testing.T) {
 		"task":   SpecOf(set).atLevel(LevelRacks).Network,
 		"batch":  CreateBatch{Settings: set}.settingsAtLevel(LevelRacks).Settings.Network,
 	} {
-		if asJSON(form) != released {
-			t.Errorf("a %s keeps %s", name, asJSON(form))
+		if plain.JSON(form) != released {
+			t.Errorf("a %s keeps %s", name, plain.JSON(form))
 		}
 	}
 	m := sixCards()

@@ -2,6 +2,8 @@ package fleet
 
 import (
 	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // LocalName is the reserved name for anyone with access to a node's data directory.
@@ -60,7 +62,7 @@ func (b PutUser) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	u := b.make(s, c)
-	s.record(c, AuditRecord{By: b.By, User: u.Name}, fact{"user.created", args{"user": u.Name, "role": u.Role}})
+	s.record(c, audit.Record{By: b.By, User: u.Name}, audit.Fact{Kind: "user.created", Args: audit.Args{"user": u.Name, "role": u.Role}})
 	return u, nil
 }
 
@@ -100,27 +102,27 @@ func (b ChangeUser) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "%s signs in through the identity provider; change the password or the groups there", old.Name)
 	}
 	u := *old
-	var did []phrase
+	var did []audit.Phrase
 	if b.Role != nil && *b.Role != u.Role {
 		if !b.Role.Valid() {
 			return nil, invalid("role", "%.40q is not a role; use viewer, operator or admin", *b.Role)
 		}
 		u.Role = *b.Role
-		did = append(did, phrase{"role_changed", args{"user": u.Name, "from": old.Role, "role": u.Role}})
+		did = append(did, audit.Phrase{Kind: "role_changed", Args: audit.Args{"user": u.Name, "from": old.Role, "role": u.Role}})
 	}
 	if b.PasswordHash != nil && *b.PasswordHash != u.PasswordHash {
 		if !validPassword(*b.PasswordHash) {
 			return nil, invalid("password", "the password of user %s is not a hash in PHC format", u.Name)
 		}
 		u.PasswordHash = *b.PasswordHash
-		did = append(did, phrase{"password_changed", args{"user": u.Name}})
+		did = append(did, audit.Phrase{Kind: "password_changed", Args: audit.Args{"user": u.Name}})
 	}
 	if b.Disabled != nil && *b.Disabled != u.Disabled {
 		u.Disabled = *b.Disabled
 		if u.Disabled {
-			did = append(did, phrase{"user_disabled", args{"user": u.Name}})
+			did = append(did, audit.Phrase{Kind: "user_disabled", Args: audit.Args{"user": u.Name}})
 		} else {
-			did = append(did, phrase{"user_enabled", args{"user": u.Name}})
+			did = append(did, audit.Phrase{Kind: "user_enabled", Args: audit.Args{"user": u.Name}})
 		}
 	}
 	if len(did) == 0 {
@@ -137,7 +139,7 @@ func (b ChangeUser) apply(s *State, c Command) (any, error) {
 	} else {
 		s.lowerTokensOf(&u)
 	}
-	s.record(c, AuditRecord{By: b.By, User: u.Name}, fact{"user.changed", args{"changes": did, "sessions": sessions}})
+	s.record(c, audit.Record{By: b.By, User: u.Name}, audit.Fact{Kind: "user.changed", Args: audit.Args{"changes": did, "sessions": sessions}})
 	return &u, nil
 }
 
@@ -154,7 +156,7 @@ func (b DeleteUser) apply(s *State, c Command) (any, error) {
 	s.dropHeldBy(u.ID)
 	delete(s.users, u.ID)
 	s.events = append(s.events, Event{Type: EventUserDeleted, ID: u.ID, Name: u.Name})
-	s.record(c, AuditRecord{By: b.By, User: u.Name}, fact{"user.deleted", args{"user": u.Name}})
+	s.record(c, audit.Record{By: b.By, User: u.Name}, audit.Fact{Kind: "user.deleted", Args: audit.Args{"user": u.Name}})
 	return nil, nil
 }
 

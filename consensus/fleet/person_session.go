@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // check refuses a session that cannot be made, for a user or for none.
@@ -21,7 +24,7 @@ func (b CreateSession) check(s *State, c Command) error {
 
 // make creates the session of a user, or with a role of its own. It has been checked.
 func (b CreateSession) make(s *State, c Command, userID string, role Role) *Session {
-	v := &Session{ID: sessionID(b.SecretHash), SecretHash: b.SecretHash, UserID: userID, Role: role, From: cut(b.From),
+	v := &Session{ID: sessionID(b.SecretHash), SecretHash: b.SecretHash, UserID: userID, Role: role, From: plain.Cut(b.From),
 		CreatedAt: c.At, SeenAt: c.At, ExpiresAt: c.At.Add(SessionLife)}
 	if !b.ExpiresAt.IsZero() && b.ExpiresAt.Before(v.ExpiresAt) {
 		v.ExpiresAt = b.ExpiresAt.UTC()
@@ -77,7 +80,7 @@ func (b CreateSession) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	v := b.make(s, c, u.ID, "")
-	s.record(c, AuditRecord{By: u.Name, User: u.Name, From: v.From, Result: "signed_in"}, fact{"session.signed_in", args{"user": u.Name}})
+	s.record(c, audit.Record{By: u.Name, User: u.Name, From: v.From, Result: "signed_in"}, audit.Fact{Kind: "session.signed_in", Args: audit.Args{"user": u.Name}})
 	return v, nil
 }
 
@@ -109,11 +112,11 @@ func (b EndSession) apply(s *State, c Command) (any, error) {
 	}
 	s.dropSession(v)
 	whose, by := s.holder(v.UserID), b.By
-	ended := fact{"session.ended", args{"user": whose}}
+	ended := audit.Fact{Kind: "session.ended", Args: audit.Args{"user": whose}}
 	if by == "" || by == whose {
-		by, ended = whose, fact{"session.signed_out", args{"user": whose}}
+		by, ended = whose, audit.Fact{Kind: "session.signed_out", Args: audit.Args{"user": whose}}
 	}
-	s.record(c, AuditRecord{By: by, User: whose, Result: "signed_out"}, ended)
+	s.record(c, audit.Record{By: by, User: whose, Result: "signed_out"}, ended)
 	return nil, nil
 }
 
@@ -124,9 +127,6 @@ func (s *State) holder(userID string) string {
 	}
 	return LocalName
 }
-
-// failedSignIn is the result of the records of NoteFailedLogins.
-const failedSignIn = "sign_in_refused"
 
 // apply records only known names: anything else typed into the name field may be a password.
 func (b NoteFailedLogins) apply(s *State, c Command) (any, error) {
@@ -151,7 +151,7 @@ func (b NoteFailedLogins) apply(s *State, c Command) (any, error) {
 // failedLately reports whether the audit has a failed sign-in of that name within failuresPause.
 func (s *State) failedLately(name string, at time.Time) bool {
 	for i := len(s.audit) - 1; i >= 0 && s.audit[i].At.After(at.Add(-failuresPause)); i-- {
-		if s.audit[i].Result == failedSignIn && s.audit[i].User == name {
+		if s.audit[i].Result == audit.FailedSignIn && s.audit[i].User == name {
 			return true
 		}
 	}
@@ -162,6 +162,6 @@ func (s *State) noteFailed(c Command, name string, it FailedLogins) {
 	if s.failedLately(name, c.At) {
 		return
 	}
-	s.record(c, AuditRecord{User: name, From: it.From, Result: failedSignIn},
-		fact{"sign_in.failed", args{"user": name, "count": it.Count, "several": it.Count != 1, "from": it.From}})
+	s.record(c, audit.Record{User: name, From: it.From, Result: audit.FailedSignIn},
+		audit.Fact{Kind: "sign_in.failed", Args: audit.Args{"user": name, "count": it.Count, "several": it.Count != 1, "from": it.From}})
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 func (b CreateAPIToken) apply(s *State, c Command) (any, error) {
@@ -44,7 +46,7 @@ func (b CreateAPIToken) apply(s *State, c Command) (any, error) {
 	}
 	v := &APIToken{ID: b.ID, Name: b.Name, SecretHash: b.SecretHash, Role: b.Role, UserID: b.UserID, By: b.By, CreatedAt: c.At, ExpiresAt: b.ExpiresAt.UTC()}
 	s.putAPIToken(v)
-	s.record(c, AuditRecord{By: b.By}, fact{"token.created", args{"id": v.ID, "name": v.Name, "role": v.Role, "expires": v.ExpiresAt}})
+	s.record(c, audit.Record{By: b.By}, audit.Fact{Kind: "token.created", Args: audit.Args{"id": v.ID, "name": v.Name, "role": v.Role, "expires": v.ExpiresAt}})
 	return v, nil
 }
 
@@ -87,7 +89,7 @@ func (b DeleteAPIToken) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no API token %.40s", b.ID)
 	}
 	s.dropAPIToken(v)
-	s.record(c, AuditRecord{By: b.By}, fact{"token.deleted", args{"id": v.ID, "name": v.Name}})
+	s.record(c, audit.Record{By: b.By}, audit.Fact{Kind: "token.deleted", Args: audit.Args{"id": v.ID, "name": v.Name}})
 	return nil, nil
 }
 
@@ -136,9 +138,9 @@ func (b CreateCode) apply(s *State, c Command) (any, error) {
 	s.putCode(v)
 	if v.Kind == CodeLogin {
 		name := s.holder(v.UserID)
-		s.record(c, AuditRecord{By: b.By, User: name}, fact{"token.login_link_created", args{"user": name, "role": v.Role, "expires": v.ExpiresAt}})
+		s.record(c, audit.Record{By: b.By, User: name}, audit.Fact{Kind: "token.login_link_created", Args: audit.Args{"user": name, "role": v.Role, "expires": v.ExpiresAt}})
 	} else {
-		s.record(c, AuditRecord{By: b.By}, fact{"token.setup_code_created", args{"expires": v.ExpiresAt}})
+		s.record(c, audit.Record{By: b.By}, audit.Fact{Kind: "token.setup_code_created", Args: audit.Args{"expires": v.ExpiresAt}})
 	}
 	return v, nil
 }
@@ -185,7 +187,7 @@ func (b RedeemSetup) apply(s *State, c Command) (any, error) {
 	}
 	s.use(v, c.At)
 	u := first.make(s, c)
-	s.record(c, AuditRecord{By: u.Name, User: u.Name}, fact{"user.first_admin", args{"user": u.Name, "code": v.ID}})
+	s.record(c, audit.Record{By: u.Name, User: u.Name}, audit.Fact{Kind: "user.first_admin", Args: audit.Args{"user": u.Name, "code": v.ID}})
 	return u, nil
 }
 
@@ -200,6 +202,6 @@ func (b RedeemLogin) apply(s *State, c Command) (any, error) {
 	s.use(v, c.At)
 	got := b.Session.make(s, c, v.UserID, v.Role)
 	whose := s.holder(v.UserID)
-	s.record(c, AuditRecord{By: whose, User: whose, From: got.From, Result: "signed_in"}, fact{"session.link_used", args{"user": whose, "creator": v.By}})
+	s.record(c, audit.Record{By: whose, User: whose, From: got.From, Result: "signed_in"}, audit.Fact{Kind: "session.link_used", Args: audit.Args{"user": whose, "creator": v.By}})
 	return got, nil
 }

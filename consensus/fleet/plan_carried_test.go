@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
@@ -51,7 +52,7 @@ func waitingAt(t *testing.T, level int) *rig {
 func (r *rig) wantTask(id string, status wire.Status, disk string) {
 	r.t.Helper()
 	if t := r.task(id); t.Status != status || t.Plan == nil || t.Plan.Erase.Serial != disk {
-		r.t.Fatalf("task %s is %s (%s%s) with the plan %s, want %s on disk %s", id, t.Status, t.Problem, t.Review, asJSON(t.Plan), status, disk)
+		r.t.Fatalf("task %s is %s (%s%s) with the plan %s, want %s on disk %s", id, t.Status, t.Problem, t.Review, plain.JSON(t.Plan), status, disk)
 	}
 }
 
@@ -179,7 +180,7 @@ func TestAnApprovedPlanOutlastsItsPlannerButNotItsDisks(t *testing.T) {
 				r := approved()
 				r.must(change)
 				if status := r.task("t1").Status; status != wire.StatusNeedsReview {
-					t.Errorf("the task is %s after the report of %s", status, asJSON(change.Inventory))
+					t.Errorf("the task is %s after the report of %s", status, plain.JSON(change.Inventory))
 				}
 			}
 		}
@@ -194,8 +195,8 @@ func TestAnApprovalInAdvanceOutlastsItsPlannerButNotItsDisk(t *testing.T) {
 	shown := r.task("t1").Plan.Layout
 	r.must(holding("boot-1", afterRunning()))
 	r.wantTask("t1", wire.StatusApproved, "DISK-A")
-	if now := r.task("t1").Plan.Layout; asJSON(now) != asJSON(shown) {
-		t.Errorf("the layout %s has become %s", asJSON(shown), asJSON(now))
+	if now := r.task("t1").Plan.Layout; plain.JSON(now) != plain.JSON(shown) {
+		t.Errorf("the layout %s has become %s", plain.JSON(shown), plain.JSON(now))
 	}
 
 	r = installedAt(t, Level).approveInAdvance()
@@ -232,7 +233,7 @@ func TestAnUnsoundPlanIsNotStored(t *testing.T) {
 		c := r.command(create("t1"))
 		_, _, err := r.s.Apply(r.index, c)
 		if task := r.task("t1"); err != nil || task.Plan != nil || task.Refusal.Kind != planUnsound {
-			t.Errorf("%s: %v, %s", name, err, asJSON(task))
+			t.Errorf("%s: %v, %s", name, err, plain.JSON(task))
 		}
 	}
 }
@@ -260,6 +261,6 @@ func TestTheEntryOfALargeBatchStaysSmall(t *testing.T) {
 	}
 	r.must(b)
 	if p := r.task("t99").Plan; p == nil || len(p.Disks()) != disksEach+1 || p.FirstBoot.UserData != b.Settings.UserData {
-		t.Errorf("the last task is %.300s", asJSON(r.task("t99")))
+		t.Errorf("the last task is %.300s", plain.JSON(r.task("t99")))
 	}
 }

@@ -1,51 +1,44 @@
 package fleet
 
 import (
-	"encoding/json"
 	"slices"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // PlanChanges says in sentences how two plans differ.
 func PlanChanges(old, new *wire.Plan) []string {
-	return currentWording.texts(valueOf(planChanges(old, new), false))
+	return audit.CurrentWording.OfPhrases(planChanges(old, new))
 }
 
-func planChanges(old, new *wire.Plan) []phrase {
+func planChanges(old, new *wire.Plan) []audit.Phrase {
 	if old == nil || new == nil {
-		return []phrase{{"no_former_plan", nil}}
+		return []audit.Phrase{{Kind: "no_former_plan"}}
 	}
-	var out []phrase
-	add := func(changed bool, change phrase) {
+	var out []audit.Phrase
+	add := func(changed bool, change audit.Phrase) {
 		if changed {
 			out = append(out, change)
 		}
 	}
-	add(old.MachineID != new.MachineID, phrase{"other_machine", nil})
-	add(old.InventoryHash != new.InventoryHash, phrase{"hardware_changed", nil})
+	add(old.MachineID != new.MachineID, audit.Phrase{Kind: "other_machine"})
+	add(old.InventoryHash != new.InventoryHash, audit.Phrase{Kind: "hardware_changed"})
 	sameDisk := old.Erase.DiskID == new.Erase.DiskID
-	add(!sameDisk, phrase{"other_disk", args{"disk": new.Erase.String(), "size": new.Erase.SizeBytes, "former": old.Erase.String(), "former_size": old.Erase.SizeBytes}})
-	add(sameDisk && asJSON(old.Erase.Contents) != asJSON(new.Erase.Contents), phrase{"contents_changed", args{"disk": new.Erase.String()}})
-	add(asJSON(wire.WithoutNames(old.AlsoErase)) != asJSON(wire.WithoutNames(new.AlsoErase)), phrase{"further_disks_changed", nil})
-	add(asJSON(wire.WithoutNames(old.Untouched)) != asJSON(wire.WithoutNames(new.Untouched)), phrase{"other_disks_changed", nil})
-	sameSeeds := asJSON(wire.SeedDisksWithoutNames(old.Relabel)) == asJSON(wire.SeedDisksWithoutNames(new.Relabel))
-	add(!sameSeeds || !slices.Equal(old.SeedsLeft, new.SeedsLeft), phrase{"old_seeds_changed", nil})
+	add(!sameDisk, audit.Phrase{Kind: "other_disk", Args: audit.Args{"disk": new.Erase.String(), "size": new.Erase.SizeBytes, "former": old.Erase.String(), "former_size": old.Erase.SizeBytes}})
+	add(sameDisk && plain.JSON(old.Erase.Contents) != plain.JSON(new.Erase.Contents), audit.Phrase{Kind: "contents_changed", Args: audit.Args{"disk": new.Erase.String()}})
+	add(plain.JSON(wire.WithoutNames(old.AlsoErase)) != plain.JSON(wire.WithoutNames(new.AlsoErase)), audit.Phrase{Kind: "further_disks_changed"})
+	add(plain.JSON(wire.WithoutNames(old.Untouched)) != plain.JSON(wire.WithoutNames(new.Untouched)), audit.Phrase{Kind: "other_disks_changed"})
+	sameSeeds := plain.JSON(wire.SeedDisksWithoutNames(old.Relabel)) == plain.JSON(wire.SeedDisksWithoutNames(new.Relabel))
+	add(!sameSeeds || !slices.Equal(old.SeedsLeft, new.SeedsLeft), audit.Phrase{Kind: "old_seeds_changed"})
 	sameCommand := !sameDisk || old.Erase.Command == new.Erase.Command
-	add(!sameCommand || asJSON(old.Erasure) != asJSON(new.Erasure), phrase{"erasure_changed", nil})
-	add(asJSON(old.Storage) != asJSON(new.Storage), phrase{"storage_changed", nil})
-	add(old.Image.Digest != new.Image.Digest, phrase{"image_replaced", args{"image": new.Image.Name}})
-	add(asJSON(old.FirstBoot) != asJSON(new.FirstBoot) || asJSON(old.Layout) != asJSON(new.Layout), phrase{"settings_changed", nil})
-	sameEntry := old.Image.Digest != new.Image.Digest || asJSON(old.FastBoot) == asJSON(new.FastBoot)
-	add(!sameEntry || old.RestartIfSilent != new.RestartIfSilent, phrase{"fast_boot_changed", nil})
-	add(len(out) == 0 && old.Hash() != new.Hash(), phrase{"ids_changed", nil})
+	add(!sameCommand || plain.JSON(old.Erasure) != plain.JSON(new.Erasure), audit.Phrase{Kind: "erasure_changed"})
+	add(plain.JSON(old.Storage) != plain.JSON(new.Storage), audit.Phrase{Kind: "storage_changed"})
+	add(old.Image.Digest != new.Image.Digest, audit.Phrase{Kind: "image_replaced", Args: audit.Args{"image": new.Image.Name}})
+	add(plain.JSON(old.FirstBoot) != plain.JSON(new.FirstBoot) || plain.JSON(old.Layout) != plain.JSON(new.Layout), audit.Phrase{Kind: "settings_changed"})
+	sameEntry := old.Image.Digest != new.Image.Digest || plain.JSON(old.FastBoot) == plain.JSON(new.FastBoot)
+	add(!sameEntry || old.RestartIfSilent != new.RestartIfSilent, audit.Phrase{Kind: "fast_boot_changed"})
+	add(len(out) == 0 && old.Hash() != new.Hash(), audit.Phrase{Kind: "ids_changed"})
 	return out
-}
-
-func asJSON(v any) string {
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic("fleet: cannot hash: " + err.Error())
-	}
-	return string(b)
 }

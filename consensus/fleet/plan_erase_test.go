@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -214,7 +215,7 @@ func TestSettingsThatCannotErase(t *testing.T) {
 		{Erase: wire.EraseClear, EraseDisks: []string{"/dev/sda"}},
 	} {
 		if ErrorCode(set.Check()) != Invalid || ErrorCode(SpecOf(set).Check()) != Invalid {
-			t.Errorf("%s passes", asJSON(set))
+			t.Errorf("%s passes", plain.JSON(set))
 		}
 	}
 	r := newRig(t)

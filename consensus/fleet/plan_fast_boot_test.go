@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
 )
@@ -105,8 +106,8 @@ func TestAnApprovalBindsTheRestart(t *testing.T) {
 		t.Fatalf("after a BMC was added, the task is %s with %+v", got.Status, got.Plan)
 	}
 	withBMC, _ := r.s.MakePlan(r.machine("m1"), r.task("t1").Spec, r.s.Image("debian-12"))
-	if withBMC.Hash() == shown.Hash() || !strings.Contains(asJSON(withBMC.Notes), "5 minutes, it is restarted once through its BMC") ||
-		!strings.Contains(asJSON(shown.Notes), "somebody has to restart it") {
+	if withBMC.Hash() == shown.Hash() || !strings.Contains(plain.JSON(withBMC.Notes), "5 minutes, it is restarted once through its BMC") ||
+		!strings.Contains(plain.JSON(shown.Notes), "somebody has to restart it") {
 		t.Errorf("without a BMC the notes are %q, and with one %q", shown.Notes, withBMC.Notes)
 	}
 	r.endFastInstall("t1")

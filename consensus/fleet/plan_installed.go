@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
@@ -64,7 +65,7 @@ func sameInstall(shown, found wire.Contents, m *Machine) bool {
 	if unnamed || distribution(shown.OS) == distribution(found.OS) {
 		shown.OS = found.OS
 	}
-	return asJSON(shown) == asJSON(found)
+	return plain.JSON(shown) == plain.JSON(found)
 }
 
 // unseenByAgent reports whether the name of the disk's system may lie where only an import reads it.
@@ -105,7 +106,7 @@ func (s *State) seedsAsShown(shown, fresh *wire.Plan, m *Machine) bool {
 	}
 	for _, found := range fresh.Relabel {
 		asShown := func(was wire.SeedDisk) bool {
-			unchanged := slices.Equal(was.Seeds, found.Seeds) && asJSON(was.Contents) == asJSON(found.Contents)
+			unchanged := slices.Equal(was.Seeds, found.Seeds) && plain.JSON(was.Contents) == plain.JSON(found.Contents)
 			return was.DiskID == found.DiskID && (unchanged || sameInstall(s.withLayout(was.Contents), found.Contents, m))
 		}
 		if !slices.ContainsFunc(shown.Relabel, asShown) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
@@ -100,5 +101,5 @@ func sameDataDisk(shown wire.PlanDisk, found wire.Contents, m *Machine) bool {
 		was.OS = found.OS
 	}
 	was.Partitions = []wire.Partition{part}
-	return asJSON(was) == asJSON(found)
+	return plain.JSON(was) == plain.JSON(found)
 }

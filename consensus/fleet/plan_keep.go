@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
@@ -41,8 +42,8 @@ func (k keeper) keep(in planning.Input, fresh *wire.Plan, refused error) *wire.P
 	was, wasRefused := k.Planner.Make(earlier)
 	if refused != nil || wasRefused != nil {
 		// A refusal does not say what the other disks mean for the plan, so they have to be as they were.
-		sameDisks := asJSON(wire.WithoutNames(kept.Untouched)) == asJSON(wire.WithoutNames(approved.Untouched))
-		if refused == nil || wasRefused == nil || !sameDisks || asJSON(refusalIn(refused)) != asJSON(refusalIn(wasRefused)) {
+		sameDisks := plain.JSON(wire.WithoutNames(kept.Untouched)) == plain.JSON(wire.WithoutNames(approved.Untouched))
+		if refused == nil || wasRefused == nil || !sameDisks || plain.JSON(refusalIn(refused)) != plain.JSON(refusalIn(wasRefused)) {
 			return nil
 		}
 		return kept
@@ -107,7 +108,7 @@ func pathTo(planned wire.PlanDisk, disks []wire.Disk) (path wire.Disk, isThere b
 	for _, d := range disks {
 		switch {
 		case d.ID() != planned.DiskID:
-		case asJSON(d.Contents) == asJSON(planned.Contents):
+		case plain.JSON(d.Contents) == plain.JSON(planned.Contents):
 			return d, true
 		case !isThere || path.Contents.Unreadable != "":
 			path, isThere = d, true

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -101,7 +102,7 @@ func TestAnIgnitionFileMustLeaveTheMirrorAlone(t *testing.T) {
 func TestFactsAboutMirrorsWaitForTheirLevel(t *testing.T) {
 	facts := &wire.ImageFacts{Mounts: []wire.ImageMount{{Partition: 1, Path: "/"}}, Var: 2, MirrorReady: true, NoMirror: "x", Tools: []wire.Tool{wire.ToolLVM}}
 	older := &State{level: LevelConsent - 1}
-	if got := asJSON(older.factsAtLevel(facts)); got != asJSON(wire.ImageFacts{}) {
+	if got := plain.JSON(older.factsAtLevel(facts)); got != plain.JSON(wire.ImageFacts{}) {
 		t.Errorf("an older cluster stores %s", got)
 	}
 }

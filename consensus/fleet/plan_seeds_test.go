@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
@@ -78,7 +79,7 @@ func TestOldAgentsAndOldNodesGetThePlanThatTheyKnow(t *testing.T) {
 	b.Inventory.Version = 1
 	waiting := plannedAt(t, Level, img, b).task("t1")
 	if waiting.PlanHash != released.task("t1").PlanHash || !strings.Contains(said(waiting.Plan), "volumes keep their size") {
-		t.Errorf("a waiting agent of the last release gets %s", asJSON(waiting.Plan))
+		t.Errorf("a waiting agent of the last release gets %s", plain.JSON(waiting.Plan))
 	}
 }
 
@@ -121,7 +122,7 @@ func TestARunningSystemMovesToAnotherDiskInAdvance(t *testing.T) {
 			move.Spec.Disk = "DATA"
 			r.must(move)
 			if p := finding.WordedPlan(r.task("t1").Plan); len(p.Relabel) != 1 || p.Relabel[0].Serial != "DISK-A" {
-				t.Fatalf("the plan in advance is %s", asJSON(p))
+				t.Fatalf("the plan in advance is %s", plain.JSON(p))
 			}
 			r.must(r.approve("t1"))
 			b := holding("boot-1", afterRunning())

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
@@ -59,7 +60,7 @@ func checkStoragePlan(t interface{ Fatalf(string, ...any) }, p *wire.Plan, set S
 	parts := map[wire.DiskID]string{p.Erase.DiskID: "written"}
 	give := func(id wire.DiskID, part string) {
 		if parts[id] != "" {
-			t.Fatalf("disk %s has two parts in %s", id, asJSON(p))
+			t.Fatalf("disk %s has two parts in %s", id, plain.JSON(p))
 		}
 		parts[id] = part
 	}
@@ -75,10 +76,10 @@ func checkStoragePlan(t interface{ Fatalf(string, ...any) }, p *wire.Plan, set S
 	}
 	for _, d := range p.Disks() {
 		if want := map[bool]string{true: "", false: "written"}[d.Emptied]; parts[d.DiskID] != want && p.Installs() {
-			t.Fatalf("disk %s is erased, and its part is %q in %s", d, parts[d.DiskID], asJSON(p))
+			t.Fatalf("disk %s is erased, and its part is %q in %s", d, parts[d.DiskID], plain.JSON(p))
 		}
 		if part, isData := planning.DataPartition(d.Contents); isData && set.OldData == KeepData && part.Filesystem != "" && !d.Contents.NoHead {
-			t.Fatalf("data is to be kept, and disk %s is erased in %s", d, asJSON(p))
+			t.Fatalf("data is to be kept, and disk %s is erased in %s", d, plain.JSON(p))
 		}
 		delete(parts, d.DiskID)
 	}
@@ -88,7 +89,7 @@ func checkStoragePlan(t interface{ Fatalf(string, ...any) }, p *wire.Plan, set S
 		}
 	}
 	if len(parts) > 0 {
-		t.Fatalf("%v are not listed as they should be in %s", parts, asJSON(p))
+		t.Fatalf("%v are not listed as they should be in %s", parts, plain.JSON(p))
 	}
 }
 
@@ -188,7 +189,7 @@ func TestTheArraysOfAMirrorFitTheSmallerDisk(t *testing.T) {
 	p, err := planStorage(t, put, Settings{Mirror: true, Disk: "C,A"}, fourDisks()...)
 	want := []wire.SystemArray{{Name: "esp", Partition: 1, Mount: "/boot/efi", SizeBytes: 99 << 20}, {Name: "root", Partition: 2, Mount: "/", SizeBytes: end - 100<<20}}
 	if err != nil || !slices.Equal(p.Storage.Mirror.Arrays, want) || p.Layout.Grow.ToBytes != want[1].SizeBytes {
-		t.Fatalf("%v: %s", err, asJSON(p))
+		t.Fatalf("%v: %s", err, plain.JSON(p))
 	}
 
 	f := put.Image.Facts
@@ -198,11 +199,11 @@ func TestTheArraysOfAMirrorFitTheSmallerDisk(t *testing.T) {
 	want = append(want, wire.SystemArray{Name: "var", Partition: 3, Mount: "/var", SizeBytes: end - 1100<<20})
 	p, err = planStorage(t, put, Settings{Mirror: true}, fourDisks()...)
 	if err != nil || !slices.Equal(p.Storage.Mirror.Arrays, want) {
-		t.Fatalf("with /var: %v: %s", err, asJSON(p))
+		t.Fatalf("with /var: %v: %s", err, plain.JSON(p))
 	}
 	p, err = planStorage(t, put, Settings{}, fourDisks()...)
 	if err != nil || p.Storage != nil || *p.Layout.Grow != (wire.Growth{Partition: 3, FromBytes: 500 << 20, ToBytes: want[2].SizeBytes}) {
-		t.Fatalf("with /var on one disk: %v: %s", err, asJSON(p))
+		t.Fatalf("with /var on one disk: %v: %s", err, plain.JSON(p))
 	}
 }
 
@@ -273,7 +274,7 @@ func TestTheSizesOfDataSets(t *testing.T) {
 			{Name: "b", SizeBytes: 100 << 30, Filesystem: "xfs", Mount: "/b"}, {Name: "c", Filesystem: "ext4", Mount: "/c"}}
 		evenParts := set.Parts[3].SizeBytes == set.Parts[0].SizeBytes
 		if set.SizeBytes/gb != gigabytes-1 || !slices.Equal(set.Volumes, want) || evenParts != (level != "") {
-			t.Errorf("RAID %q: %s, want a little under %d GB and %v", level, asJSON(set), gigabytes, want)
+			t.Errorf("RAID %q: %s, want a little under %d GB and %v", level, plain.JSON(set), gigabytes, want)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -86,7 +87,7 @@ func TestAWaitingAgentGetsTalosAsReleased(t *testing.T) {
 	p, err := current().MakePlan(m, spec, img)
 	released, _ := (&State{level: LevelRacks}).MakePlan(m, spec, img)
 	if err != nil || p.Hash() != released.Hash() {
-		t.Errorf("the plan is %s: %v", asJSON(p.FirstBoot), err)
+		t.Errorf("the plan is %s: %v", plain.JSON(p.FirstBoot), err)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -49,7 +50,7 @@ func TestAPlanCarriesTheVariablesThatItUses(t *testing.T) {
 	for _, c := range valuesUsed {
 		p := withTemplate(t, Level, wire.InventoryVersion, c.userData).task("t1").Plan
 		warns := strings.Contains(said(p), "variable")
-		if got := asJSON(p.FirstBoot.Values); got != c.values || warns != (c.warning != "") || !strings.Contains(said(p), c.warning) {
+		if got := plain.JSON(p.FirstBoot.Values); got != c.values || warns != (c.warning != "") || !strings.Contains(said(p), c.warning) {
 			t.Errorf("%q gets %s, and the plan says\n%s", c.userData, got, said(p))
 		}
 	}

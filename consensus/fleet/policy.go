@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // When a second person has to approve a plan.
@@ -126,7 +127,7 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 	if b.Power != nil {
 		gap, softOff = b.Power.Gap, b.Power.SoftOff
 	}
-	s.record(c, AuditRecord{By: b.By}, fact{"policy.changed", args{"cap": p.ApprovalCap, "window": p.ApprovalWindow, "second_approver": p.SecondApprover,
+	s.record(c, audit.Record{By: b.By}, audit.Fact{Kind: "policy.changed", Args: audit.Args{"cap": p.ApprovalCap, "window": p.ApprovalWindow, "second_approver": p.SecondApprover,
 		"approval_life": p.ApprovalLife, "power_gap": gap, "soft_off": softOff, "confirm_shutdowns": confirmShutdowns}})
 	return &p, nil
 }

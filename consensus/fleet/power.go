@@ -5,7 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // WakeOnLAN, in place of a BMC's address, chooses Wake-on-LAN.
@@ -161,7 +163,7 @@ func (r *PowerRequest) Switches() bool {
 
 func (p *Power) log(at time.Time, text string) {
 	kept := p.Logs[max(0, len(p.Logs)+1-maxPowerLines):]
-	p.Logs = append(slices.Clip(kept), LogLine{At: at, Text: cut(text)})
+	p.Logs = append(slices.Clip(kept), LogLine{At: at, Text: plain.Cut(text)})
 }
 
 // NetbootBegun is the outcome of a request whose machine has asked to boot from the network.
@@ -238,8 +240,8 @@ func (s *State) machineForPower(id string) (*Machine, error) {
 
 // recordPower adds a fact about a request to the machine's timeline and, unless it only reads the power,
 // to the audit.
-func (s *State) recordPower(r *PowerRequest, c Command, m *Machine, f fact) {
-	m.Power.log(c.At, s.word(f.with("by", c.Actor)))
+func (s *State) recordPower(r *PowerRequest, c Command, m *Machine, f audit.Fact) {
+	m.Power.log(c.At, s.word(f.With("by", c.Actor)))
 	if r.Action == PowerStatus && s.level >= LevelConsent {
 		return
 	}

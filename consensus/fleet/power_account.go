@@ -5,7 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // BMCAccount is the last request that a machine's agent create an account on its BMC. The password is in the
@@ -130,7 +132,7 @@ func (b AskBMCAccount) apply(s *State, c Command) (any, error) {
 	if m.RunsAgent() {
 		m.giveAccountToAgent(c.At)
 	}
-	s.recordAccount(c, m, fact{"bmc.account_approved", args{"enable_ipmi": b.EnableIPMI}})
+	s.recordAccount(c, m, audit.Fact{Kind: "bmc.account_approved", Args: audit.Args{"enable_ipmi": b.EnableIPMI}})
 	return m, nil
 }
 
@@ -150,7 +152,7 @@ func (b NoteBMCAccount) apply(s *State, c Command) (any, error) {
 	case !a.IsOpen():
 		return old, nil // a repeat, or too late
 	case b.Result.Code != "":
-		s.failAccount(c, &m, b.Result.Code, phrase{"account_refused", args{"message": cut(b.Result.Message)}})
+		s.failAccount(c, &m, b.Result.Code, audit.Phrase{Kind: "account_refused", Args: audit.Args{"message": plain.Cut(b.Result.Message)}})
 		return &m, nil
 	}
 	// An account that is made over IPMI may have no rights in Redfish.
@@ -168,7 +170,7 @@ func (b NoteBMCAccount) apply(s *State, c Command) (any, error) {
 	if m.Power.Request == nil {
 		m.Power.setRequest(&PowerRequest{Action: PowerStatus, Step: PowerCheck, Expires: c.At.Add(powerRequestLife)})
 	}
-	s.recordAccount(c, &m, fact{"bmc.account_created", args{"slot": b.Result.Slot, "enabled_ipmi": b.Result.EnabledIPMI, "no_console": b.Result.NoConsole}})
+	s.recordAccount(c, &m, audit.Fact{Kind: "bmc.account_created", Args: audit.Args{"slot": b.Result.Slot, "enabled_ipmi": b.Result.EnabledIPMI, "no_console": b.Result.NoConsole}})
 	return &m, nil
 }
 
@@ -188,22 +190,22 @@ func (b LapseBMCAccount) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	if a := m.BMCAccount; a.IsOpen() && a.ID == b.ID && !c.At.Before(a.Expires) {
-		s.failAccount(c, m, CauseEnded, phrase{"account_expired", nil})
+		s.failAccount(c, m, CauseEnded, audit.Phrase{Kind: "account_expired"})
 	}
 	return nil, nil
 }
 
 // failAccount ends the request of m, which is a copy.
-func (s *State) failAccount(c Command, m *Machine, cause string, why phrase) {
+func (s *State) failAccount(c Command, m *Machine, cause string, why audit.Phrase) {
 	a := *m.BMCAccount
-	a.Status, a.Cause, a.Problem = AccountFailed, cut(cause), cut(s.wordPhrase(why))
+	a.Status, a.Cause, a.Problem = AccountFailed, plain.Cut(cause), plain.Cut(s.wordPhrase(why))
 	m.BMCAccount = &a
-	s.recordAccount(c, m, fact{"bmc.account_failed", args{"reason": why}})
+	s.recordAccount(c, m, audit.Fact{Kind: "bmc.account_failed", Args: audit.Args{"reason": why}})
 }
 
 // recordAccount stores m, and adds the fact to its timeline and to the audit.
-func (s *State) recordAccount(c Command, m *Machine, f fact) {
-	m.Power.log(c.At, s.word(f.with("by", c.Actor)))
+func (s *State) recordAccount(c Command, m *Machine, f audit.Fact) {
+	m.Power.log(c.At, s.word(f.With("by", c.Actor)))
 	s.putMachine(m, EventMachine)
 	s.recordMachine(c, m, f)
 }

@@ -1,5 +1,7 @@
 package fleet
 
+import "github.com/lpmos/lpmos/consensus/fleet/audit"
+
 // followBMCAccounts updates the requests of the machines that a command has touched.
 func (s *State) followBMCAccounts(c Command, events []Event) {
 	for _, e := range events {
@@ -24,22 +26,22 @@ func (s *State) followBMCAccount(m Machine, c Command) {
 }
 
 // whyAccountEnds finds what has outdated an open request.
-func whyAccountEnds(m *Machine, c Command) (why phrase, ends bool) {
+func whyAccountEnds(m *Machine, c Command) (why audit.Phrase, ends bool) {
 	a := m.BMCAccount
 	agentIsGone := a.Session != m.SessionHash || m.AgentDone
 	switch {
 	case m.IDConflict != "":
-		return phrase{"ids_in_conflict", nil}, true
+		return audit.Phrase{Kind: "ids_in_conflict"}, true
 	case m.Doubled.Equal(c.At):
-		return phrase{"second_agent", nil}, true
+		return audit.Phrase{Kind: "second_agent"}, true
 	case !m.allowsBMCAt(a.Address):
-		return phrase{"account_replaced", nil}, true
+		return audit.Phrase{Kind: "account_replaced"}, true
 	case a.Status == AccountCreating && agentIsGone:
-		return phrase{"account_agent_gone", nil}, true
+		return audit.Phrase{Kind: "account_agent_gone"}, true
 	case a.Status == AccountWaiting && !c.At.Before(a.Expires):
-		return phrase{"account_expired", nil}, true
+		return audit.Phrase{Kind: "account_expired"}, true
 	}
-	return phrase{}, false
+	return audit.Phrase{}, false
 }
 
 // setAccountAside follows an admin who gives the BMC of m, which is a copy, a login or an address by hand.
@@ -49,7 +51,7 @@ func (s *State) setAccountAside(c Command, m *Machine) {
 		return
 	}
 	ended := *m
-	s.failAccount(c, &ended, CauseEnded, phrase{"account_replaced", nil})
+	s.failAccount(c, &ended, CauseEnded, audit.Phrase{Kind: "account_replaced"})
 	*m = ended
 }
 
@@ -58,7 +60,7 @@ func (s *State) dropBMCAccounts(c Command) {
 	for _, old := range s.Machines() {
 		if old.BMCAccount.IsOpen() {
 			m := *old
-			s.failAccount(c, &m, CauseEnded, phrase{"account_restored", nil})
+			s.failAccount(c, &m, CauseEnded, audit.Phrase{Kind: "account_restored"})
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -79,12 +80,12 @@ func TestACreatedAccountBecomesTheLoginAndIsTried(t *testing.T) {
 		r.wantPower("")
 		r.refused(Conflict, askAccount("a3"))
 		for _, record := range r.s.audit {
-			if text := asJSON(record); strings.Contains(text, "sealed") || strings.Contains(text, "lpmos01") || strings.Contains(text, claimedBMC) {
+			if text := plain.JSON(record); strings.Contains(text, "sealed") || strings.Contains(text, "lpmos01") || strings.Contains(text, claimedBMC) {
 				t.Errorf("viewers can read %s", text)
 			}
 		}
 		r.must(PutBMC{MachineID: "m1", Address: new("")})
-		if strings.Contains(asJSON(r.machine("m1")), "sealed") {
+		if strings.Contains(plain.JSON(r.machine("m1")), "sealed") {
 			t.Error("the password outlives the BMC")
 		}
 	}

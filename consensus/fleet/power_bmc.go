@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -122,7 +123,7 @@ func (m *Machine) trustIdentity(key string, seen *BMCIdentity) {
 }
 
 // describe leaves out the values, which only admins may see.
-func (b PutBMC) describe(m *Machine) fact {
+func (b PutBMC) describe(m *Machine) audit.Fact {
 	var set []string
 	for i, given := range []bool{b.Address != nil, b.User != nil, b.Password != nil, b.Pin != nil} {
 		if given {
@@ -131,13 +132,13 @@ func (b PutBMC) describe(m *Machine) fact {
 	}
 	switch {
 	case m.BMC == "":
-		return fact{"bmc.removed", nil}
+		return audit.Fact{Kind: "bmc.removed"}
 	case !m.HasBMC():
-		return fact{"bmc.wake_on_lan_chosen", nil}
+		return audit.Fact{Kind: "bmc.wake_on_lan_chosen"}
 	case len(set) == 0:
-		return fact{"bmc.checked", nil}
+		return audit.Fact{Kind: "bmc.checked"}
 	}
-	return fact{"bmc.set", args{"fields": set}}
+	return audit.Fact{Kind: "bmc.set", Args: audit.Args{"fields": set}}
 }
 
 // followBMC follows a change of the record. Nothing that was meant for one address goes to another.
@@ -175,7 +176,7 @@ func (b PutBMCNetwork) apply(s *State, c Command) (any, error) {
 	}
 	s.bmcNetworks[key] = &n
 	s.followBMCNetwork(b.Network)
-	s.record(c, AuditRecord{}, fact{"bmc_network.set", nil}) // viewers read the audit
+	s.record(c, audit.Record{}, audit.Fact{Kind: "bmc_network.set"}) // viewers read the audit
 	return nil, nil
 }
 
@@ -185,7 +186,7 @@ func (b DeleteBMCNetwork) apply(s *State, c Command) (any, error) {
 	}
 	delete(s.bmcNetworks, b.Network.String())
 	s.followBMCNetwork(b.Network)
-	s.record(c, AuditRecord{}, fact{"bmc_network.deleted", nil})
+	s.record(c, audit.Record{}, audit.Fact{Kind: "bmc_network.deleted"})
 	return nil, nil
 }
 

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // A search for BMCs lives in the memory of the node that runs it. The log holds only what an admin has
@@ -41,7 +43,7 @@ type FoundBMC struct {
 }
 
 func (b AllowBMCLogins) apply(s *State, c Command) (any, error) {
-	s.record(c, AuditRecord{}, fact{"bmc_network.logins_allowed", args{"hosts": b.Hosts}})
+	s.record(c, audit.Record{}, audit.Fact{Kind: "bmc_network.logins_allowed", Args: audit.Args{"hosts": b.Hosts}})
 	return nil, nil
 }
 
@@ -77,7 +79,7 @@ func (b AdoptBMCs) store(s *State, c Command) error {
 			known = append(known, m.Name)
 		}
 	}
-	s.record(c, AuditRecord{}, fact{"bmc_network.discovered", args{"bmcs": len(b.BMCs), "added": added, "known": known}})
+	s.record(c, audit.Record{}, audit.Fact{Kind: "bmc_network.discovered", Args: audit.Args{"bmcs": len(b.BMCs), "added": added, "known": known}})
 	return nil
 }
 

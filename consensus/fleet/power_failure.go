@@ -1,6 +1,11 @@
 package fleet
 
-import "time"
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
 
 // A request that has failed needs a person, until the machine is switched after all or nothing waits
 // for it any more. Reading the power, or new settings for the BMC, do not hide it.
@@ -137,7 +142,7 @@ func (m *Machine) name(text string, at time.Time) {
 // failPower ends the request. reported says that the problem came with the command, and not from a rule.
 func (s *State) failPower(m *Machine, problem PowerProblem, reported bool, c Command) {
 	p, r := &m.Power, m.Power.Request
-	problem.Text, problem.Hint = cut(problem.Text), cut(problem.Hint)
+	problem.Text, problem.Hint = plain.Cut(problem.Text), plain.Cut(problem.Hint)
 	agentGoesOn := r.For != "" && m.RunsAgent() && r.Step == PowerCheck // it needs no BMC
 	if r.Switches() && !agentGoesOn {
 		problem.Stopped, p.Earlier = r, nil
@@ -145,11 +150,11 @@ func (s *State) failPower(m *Machine, problem PowerProblem, reported bool, c Com
 	if r.Action == PowerOn && p.State == PowerOn && p.Shutdown == ShutdownSent {
 		p.Shutdown = ShutdownIgnored
 	}
-	var text any = prose(problem.Text)
+	var text any = audit.Prose(problem.Text)
 	if reported {
 		text = problem.Text
 	}
-	s.recordPower(r, c, m, fact{"power.failed", args{"step": powerStepNames[r.Step], "problem": text, "cause": problem.Kind}})
+	s.recordPower(r, c, m, audit.Fact{Kind: "power.failed", Args: audit.Args{"step": powerStepNames[r.Step], "problem": text, "cause": problem.Kind}})
 	p.setRequest(nil)
 	p.Problem = &problem
 }

@@ -1,6 +1,10 @@
 package fleet
 
-import "time"
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
 
 // MoveBMC says that a machine's BMC answers at another address now. It is the same BMC, so all that was
 // kept for it stays. The result is a *Machine.
@@ -35,7 +39,7 @@ func (b MoveBMC) apply(s *State, c Command) (any, error) {
 	if err := m.setRecord(MachineEdit{BMC: &b.To}); err != nil {
 		return nil, err
 	}
-	moved := fact{"bmc.moved", nil} // viewers read the audit, and only admins see addresses
+	moved := audit.Fact{Kind: "bmc.moved"} // viewers read the audit, and only admins see addresses
 	m.Power.log(c.At, s.word(moved))
 	s.goOnAfterMove(m, c.At)
 	s.putMachine(m, EventMachine)

@@ -4,7 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 type (
@@ -122,10 +124,10 @@ func (b AskPower) settleApprovedErase(s *State, m *Machine, c Command) error {
 	case approved == nil:
 		return nil
 	case b.CancelInstall && m.NextBoot != nil:
-		*m = *s.dropBoot(m, c, c.Actor, fact{"boot.cancelled", args{"profile": m.NextBoot.Profile}})
+		*m = *s.dropBoot(m, c, c.Actor, audit.Fact{Kind: "boot.cancelled", Args: audit.Args{"profile": m.NextBoot.Profile}})
 		m.Power.endOutdated(s.needOf(m), c.At)
 	case b.CancelInstall:
-		s.cancel(t.clone(), who(c.Actor), c)
+		s.cancel(t.clone(), plain.Who(c.Actor), c)
 		m.Power.endOutdated(s.needOf(m), c.At)
 	case b.Erases != nil && *b.Erases != approved.PlanHash:
 		return refuse(Precondition, "an approved %s is waiting for machine %s: starting it erases %s; look at it again, or cancel the %[1]s", workOf(approved.Plan), m.Name, disksText(approved.Plan))
@@ -134,13 +136,13 @@ func (b AskPower) settleApprovedErase(s *State, m *Machine, c Command) error {
 }
 
 // describe says what was asked, apart from what follows from it.
-func (b AskPower) describe(s *State, m *Machine, r *PowerRequest, c Command) fact {
+func (b AskPower) describe(s *State, m *Machine, r *PowerRequest, c Command) audit.Fact {
 	netboot := b.Netboot || (r.Netboot && s.level < LevelConsent)
 	var follows any
 	if r.starts() {
 		follows = s.whatStarts(m, r, c.At)
 	}
-	return fact{"power.asked", args{"action": r.Action, "hard": r.Hard, "netboot": netboot, "follows": follows}}
+	return audit.Fact{Kind: "power.asked", Args: audit.Args{"action": r.Action, "hard": r.Hard, "netboot": netboot, "follows": follows}}
 }
 
 // whatStarts returns a phrase for what waits for the machine that a request starts, or nil.
@@ -149,11 +151,11 @@ func (s *State) whatStarts(m *Machine, r *PowerRequest, at time.Time) any {
 	approved := m.ApprovedErase(t, at)
 	switch {
 	case approved != nil && t != nil && approved == &t.Consent:
-		return phrase{"starts_task", args{"task": t.ID, "erase": t.Spec.OnlyErases(), "disks": approved.Plan.DiskNames(), "plan": approved.PlanHash}}
+		return audit.Phrase{Kind: "starts_task", Args: audit.Args{"task": t.ID, "erase": t.Spec.OnlyErases(), "disks": approved.Plan.DiskNames(), "plan": approved.PlanHash}}
 	case approved != nil:
-		return phrase{"starts_profile", args{"profile": m.NextBoot.Profile, "disks": approved.Plan.DiskNames(), "plan": approved.PlanHash}}
+		return audit.Phrase{Kind: "starts_profile", Args: audit.Args{"profile": m.NextBoot.Profile, "disks": approved.Plan.DiskNames(), "plan": approved.PlanHash}}
 	case r.NetbootOptional:
-		return phrase{"starts_netboot", nil}
+		return audit.Phrase{Kind: "starts_netboot"}
 	}
 	return nil
 }
@@ -202,7 +204,7 @@ func (m *Machine) checkPowerStays() error {
 func (b OpenConsole) apply(s *State, c Command) (any, error) {
 	m, err := s.machineForPower(b.MachineID)
 	if err == nil {
-		s.recordMachine(c, m, fact{"bmc.console_opened", nil})
+		s.recordMachine(c, m, audit.Fact{Kind: "bmc.console_opened"})
 	}
 	return nil, err
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 func (b NotePower) apply(s *State, c Command) (any, error) {
@@ -125,7 +127,7 @@ func (s *State) stepPower(m *Machine, step PowerStep, c Command) {
 	p, r := &m.Power, *m.Power.Request
 	tellsBMC := step == PowerShutDown || step == PowerCut || step == PowerStart
 	if tellsBMC && step != r.Step {
-		s.recordPower(&r, c, m, fact{"power.switched", args{"step": powerStepNames[step], "for_netboot": r.For != ""}})
+		s.recordPower(&r, c, m, audit.Fact{Kind: "power.switched", Args: audit.Args{"step": powerStepNames[step], "for_netboot": r.For != ""}})
 	}
 	if step == PowerStart && step != r.Step {
 		s.timePowerOn(m, c.At)

@@ -1,6 +1,9 @@
 package fleet
 
-import "github.com/lpmos/lpmos/agent/plain"
+import (
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
 
 // Preset is a named set of install settings.
 type Preset struct {
@@ -45,14 +48,14 @@ func (b PutPreset) apply(s *State, c Command) (any, error) {
 	if !b.DefaultAsGiven || s.level < LevelConsent {
 		p.Default = p.Default || len(s.presets) == 0 || old != nil && old.Default
 	}
-	if asJSON(old) == asJSON(p) {
+	if plain.JSON(old) == plain.JSON(p) {
 		return old, nil
 	}
 	if former := s.DefaultPreset(); p.Default && former != nil && former != old {
 		s.putPreset(&Preset{Name: former.Name, Settings: former.Settings})
 	}
 	s.putPreset(&p)
-	s.record(c, AuditRecord{}, fact{"preset.saved", args{"preset": p.Name, "keys": len(p.SSHKeys), "default": p.Default, "changes": presetChanges(old, &p)}})
+	s.record(c, audit.Record{}, audit.Fact{Kind: "preset.saved", Args: audit.Args{"preset": p.Name, "keys": len(p.SSHKeys), "default": p.Default, "changes": presetChanges(old, &p)}})
 	return &p, nil
 }
 
@@ -68,7 +71,7 @@ func (b DeletePreset) apply(s *State, c Command) (any, error) {
 	}
 	delete(s.presets, b.Name)
 	s.events = append(s.events, Event{Type: EventPresetDeleted, Name: b.Name})
-	s.record(c, AuditRecord{}, fact{"preset.deleted", args{"preset": b.Name}})
+	s.record(c, audit.Record{}, audit.Fact{Kind: "preset.deleted", Args: audit.Args{"preset": b.Name}})
 	return nil, nil
 }
 

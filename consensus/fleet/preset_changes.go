@@ -7,13 +7,16 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // shownSettings are the settings whose values go into the audit. Viewers read it, and others may hold secrets.
 var shownSettings = []string{"image", "disk", "names", "erase_others", "mirror", "old_data"}
 
 // presetChanges lists for the audit what saving a preset changes. old is nil for a new one.
-func presetChanges(old, saved *Preset) (changes []phrase) {
+func presetChanges(old, saved *Preset) (changes []audit.Phrase) {
 	var before Settings
 	if old != nil {
 		before = old.Settings
@@ -23,21 +26,21 @@ func presetChanges(old, saved *Preset) (changes []phrase) {
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		switch {
-		case name == "ssh_keys", asJSON(was[name]) == asJSON(is[name]):
+		case name == "ssh_keys", plain.JSON(was[name]) == plain.JSON(is[name]):
 		case slices.Contains(shownSettings, name):
-			changes = append(changes, phrase{"setting_changed", args{"setting": name, "from": was[name], "to": is[name]}})
+			changes = append(changes, audit.Phrase{Kind: "setting_changed", Args: audit.Args{"setting": name, "from": was[name], "to": is[name]}})
 		default:
-			changes = append(changes, phrase{"setting_edited", args{"setting": name, "added": was[name] == nil, "removed": is[name] == nil}})
+			changes = append(changes, audit.Phrase{Kind: "setting_edited", Args: audit.Args{"setting": name, "added": was[name] == nil, "removed": is[name] == nil}})
 		}
 	}
 	for _, key := range saved.SSHKeys {
 		if !slices.Contains(before.SSHKeys, key) {
-			changes = append(changes, phrase{"key_added", args{"key": keyPhrase(key)}})
+			changes = append(changes, audit.Phrase{Kind: "key_added", Args: audit.Args{"key": keyPhrase(key)}})
 		}
 	}
 	for _, key := range before.SSHKeys {
 		if !slices.Contains(saved.SSHKeys, key) {
-			changes = append(changes, phrase{"key_removed", args{"key": keyPhrase(key)}})
+			changes = append(changes, audit.Phrase{Kind: "key_removed", Args: audit.Args{"key": keyPhrase(key)}})
 		}
 	}
 	return changes
@@ -45,12 +48,12 @@ func presetChanges(old, saved *Preset) (changes []phrase) {
 
 // settingsByName returns the settings that are set, so that a new one is compared without further code.
 func settingsByName(set Settings) (byName map[string]any) {
-	_ = json.Unmarshal([]byte(asJSON(set)), &byName) // it is an object
+	_ = json.Unmarshal([]byte(plain.JSON(set)), &byName) // it is an object
 	return byName
 }
 
 // keyPhrase names a line of authorized_keys by its comment and by the fingerprint that ssh-keygen -l shows.
-func keyPhrase(line string) phrase {
+func keyPhrase(line string) audit.Phrase {
 	key, comment := []byte(line), ""
 	fields := strings.Split(strings.ReplaceAll(line, "\t", " "), " ")
 	for i, field := range fields {
@@ -61,5 +64,5 @@ func keyPhrase(line string) phrase {
 		}
 	}
 	sum := sha256.Sum256(key)
-	return phrase{"ssh_key", args{"comment": strings.Trim(comment, " "), "fingerprint": "SHA256:" + base64.RawStdEncoding.EncodeToString(sum[:])}}
+	return audit.Phrase{Kind: "ssh_key", Args: audit.Args{"comment": strings.Trim(comment, " "), "fingerprint": "SHA256:" + base64.RawStdEncoding.EncodeToString(sum[:])}}
 }

@@ -102,7 +102,7 @@ func builtins() []*Profile {
 // sum computes the profile's Digest.
 func (p Profile) sum() string {
 	p.Digest, p.Text, p.By, p.CreatedAt = "", "", "", time.Time{}
-	sum := sha256.Sum256([]byte(asJSON(p)))
+	sum := sha256.Sum256([]byte(plain.JSON(p)))
 	return hex.EncodeToString(sum[:])
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
@@ -43,7 +44,7 @@ func (b PutProfile) apply(s *State, c Command) (any, error) {
 	p.Digest = p.sum()
 	s.profiles[p.Name] = &p
 	s.events = append(s.events, Event{Type: EventProfile, Name: p.Name, Profile: &p})
-	s.record(c, AuditRecord{By: p.By, Image: p.Digest}, fact{"profile.created", args{"profile": p.Name, "erases": p.Erases}})
+	s.record(c, audit.Record{By: p.By, Image: p.Digest}, audit.Fact{Kind: "profile.created", Args: audit.Args{"profile": p.Name, "erases": p.Erases}})
 	return &p, nil
 }
 
@@ -63,7 +64,7 @@ func (b DeleteProfile) apply(s *State, c Command) (any, error) {
 	}
 	delete(s.profiles, p.Name)
 	s.events = append(s.events, Event{Type: EventProfileDeleted, Name: p.Name})
-	s.record(c, AuditRecord{Image: p.Digest}, fact{"profile.removed", args{"profile": p.Name}})
+	s.record(c, audit.Record{Image: p.Digest}, audit.Fact{Kind: "profile.removed", Args: audit.Args{"profile": p.Name}})
 	return nil, nil
 }
 

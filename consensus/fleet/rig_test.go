@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -56,7 +57,7 @@ func (r *rig) do(b Body) (any, error) {
 func checkPlanned(t interface{ Fatalf(string, ...any) }, events []Event, err error) {
 	said := fmt.Sprint(err)
 	for _, e := range events {
-		said += asJSON(e)
+		said += plain.JSON(e)
 	}
 	if strings.Contains(said, "while its plan was made") || strings.Contains(said, "report this fault") {
 		t.Fatalf("the rule did not get the plan that it asked for: %s", said)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -58,7 +59,7 @@ func TestSettingsOfDataDisksAreChecked(t *testing.T) {
 	}
 	for _, set := range []Settings{{OldData: "yes"}, {Mirror: true, Disk: "A,B,C"}, {Mirror: true, Erase: wire.EraseQuick}} {
 		if set.Check() == nil || SpecOf(set).Check() == nil {
-			t.Errorf("%s is accepted", asJSON(set))
+			t.Errorf("%s is accepted", plain.JSON(set))
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // A node that starts from a snapshot must not look different from one that has applied the log.
@@ -139,7 +140,7 @@ func TestTheDigestSeesWhoIsAnAdminAndChangesNothing(t *testing.T) {
 func TestACloneSharesNoMapOrList(t *testing.T) {
 	t.Parallel()
 	s := NewState()
-	s.audit, s.olderAudit, s.changes = make([]*AuditRecord, 1), make([]*AuditRecord, 1), make([]*Change, 1)
+	s.audit, s.olderAudit, s.changes = make([]*audit.Record, 1), make([]*audit.Record, 1), make([]*Change, 1)
 	s.evidence, s.certificates, s.approvals = make([]*Evidence, 1), make([]*EraseCertificate, 1), make([]time.Time, 1)
 	original, clone := reflect.ValueOf(s).Elem(), reflect.ValueOf(s.Clone()).Elem()
 	for field := range original.Type().Fields() {

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // Restore reads a snapshot into a new state. A truncated or altered one is refused.
@@ -170,8 +171,8 @@ func decodeRecord(line []byte) (decoded, error) {
 		return decoded{}, fmt.Errorf("%w (record %.40q)", ErrNewerSnapshot, kind)
 	}
 	v, err := collections[i].decode(rest)
-	if r, ok := v.(*AuditRecord); ok && err == nil {
-		err = r.intact()
+	if r, ok := v.(*audit.Record); ok && err == nil {
+		err = r.Intact()
 	}
 	return decoded{&collections[i], v}, err
 }
@@ -236,7 +237,7 @@ func (s *State) restorePack(v *pack) error {
 	return nil
 }
 
-func (s *State) restoreAuditRecord(v *AuditRecord) error {
+func (s *State) restoreAuditRecord(v *audit.Record) error {
 	s.audit = append(s.audit, v)
 	return nil
 }

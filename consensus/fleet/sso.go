@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // SSO says how people sign in through an OpenID Connect provider. There is none while Issuer is empty.
@@ -143,14 +145,14 @@ func (b PutSSO) apply(s *State, c Command) (any, error) {
 			s.dropCode(v)
 		}
 	}
-	s.record(c, AuditRecord{By: c.Actor}, fact{"policy.sso_set", args{"issuer": p.Issuer, "client": p.ClientID, "claim": p.GroupsClaim,
+	s.record(c, audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.sso_set", Args: audit.Args{"issuer": p.Issuer, "client": p.ClientID, "claim": p.GroupsClaim,
 		"admins": p.Admins, "operators": p.Operators, "viewers": p.Viewers, "access_life": p.AccessLife,
 		"secret_changed": p.ClientSecret != old.ClientSecret, "ca_changed": p.CA != old.CA}})
 	for _, u := range s.confirmedUsers() {
 		if sameClient {
 			s.regroup(c, u, u.Identity.Groups)
 		} else {
-			s.withdrawAccess(c, u, phrase{"provider_changed", nil})
+			s.withdrawAccess(c, u, audit.Phrase{Kind: "provider_changed"})
 		}
 	}
 	return nil, nil
@@ -165,9 +167,9 @@ func (DeleteSSO) apply(s *State, c Command) (any, error) {
 		return nil, errNoOtherWayIn()
 	}
 	s.putSSO(SSO{})
-	s.record(c, AuditRecord{By: c.Actor}, fact{"policy.sso_removed", args{"issuer": old.Issuer, "local_was_off": old.LocalOff}})
+	s.record(c, audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.sso_removed", Args: audit.Args{"issuer": old.Issuer, "local_was_off": old.LocalOff}})
 	for _, u := range s.confirmedUsers() {
-		s.withdrawAccess(c, u, phrase{"provider_changed", nil})
+		s.withdrawAccess(c, u, audit.Phrase{Kind: "provider_changed"})
 	}
 	return nil, nil
 }
@@ -186,7 +188,7 @@ func (b SwitchLocalAccounts) apply(s *State, c Command) (any, error) {
 	p.LocalOff = b.Off
 	s.putSSO(p)
 	if !b.Off {
-		s.record(c, AuditRecord{By: c.Actor}, fact{"policy.local_accounts_on", nil})
+		s.record(c, audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.local_accounts_on"})
 		return nil, nil
 	}
 	sessions := 0
@@ -195,7 +197,7 @@ func (b SwitchLocalAccounts) apply(s *State, c Command) (any, error) {
 			sessions += s.endSessionsOf(u.ID)
 		}
 	}
-	s.record(c, AuditRecord{By: c.Actor}, fact{"policy.local_accounts_off", args{"sessions": sessions}})
+	s.record(c, audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.local_accounts_off", Args: audit.Args{"sessions": sessions}})
 	return nil, nil
 }
 

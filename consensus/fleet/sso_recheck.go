@@ -3,6 +3,8 @@ package fleet
 import (
 	"slices"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // Nodes ask the provider again about people who have a way in. A provider may take the second use of a
@@ -90,7 +92,7 @@ func (b NoteRecheck) apply(s *State, c Command) (any, error) {
 	case b.Outcome == RecheckConfirmed:
 		s.regroup(c, old.confirmed(b.RefreshToken, c.At), b.Groups)
 	case b.Outcome == RecheckRefused:
-		s.withdrawAccess(c, old, phrase{"provider_refused", nil})
+		s.withdrawAccess(c, old, audit.Phrase{Kind: "provider_refused"})
 	default:
 		u := old.edited()
 		u.RefreshToken = b.RefreshToken

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // Identity is who a user is at the provider, and what the provider last said about them.
@@ -103,10 +105,10 @@ func (b SignInBySSO) apply(s *State, c Command) (any, error) {
 	}
 	switch {
 	case old == nil:
-		s.record(c, AuditRecord{By: u.Name, User: u.Name}, fact{"user.sso_created", args{"user": u.Name, "role": role, "issuer": b.Issuer, "subject": b.Subject}})
+		s.record(c, audit.Record{By: u.Name, User: u.Name}, audit.Fact{Kind: "user.sso_created", Args: audit.Args{"user": u.Name, "role": role, "issuer": b.Issuer, "subject": b.Subject}})
 	case old.Name != u.Name:
 		u.ChangedAt = c.At
-		s.record(c, AuditRecord{By: u.Name, User: u.Name}, fact{"user.sso_renamed", args{"user": u.Name, "from": old.Name}})
+		s.record(c, audit.Record{By: u.Name, User: u.Name}, audit.Fact{Kind: "user.sso_renamed", Args: audit.Args{"user": u.Name, "from": old.Name}})
 	}
 	confirmed := u.confirmed(b.RefreshToken, c.At)
 	attempts := append(slices.Clone(u.Identity.Attempts), b.Attempt)
@@ -115,8 +117,8 @@ func (b SignInBySSO) apply(s *State, c Command) (any, error) {
 	if b.Session != nil {
 		b.Session.make(s, c, id, "")
 	}
-	s.record(c, AuditRecord{By: u.Name, User: u.Name, Result: "signed_in"},
-		fact{"session.sso_signed_in", args{"user": u.Name, "issuer": b.Issuer, "terminal": b.Session == nil}})
+	s.record(c, audit.Record{By: u.Name, User: u.Name, Result: "signed_in"},
+		audit.Fact{Kind: "session.sso_signed_in", Args: audit.Args{"user": u.Name, "issuer": b.Issuer, "terminal": b.Session == nil}})
 	return s.users[id], nil
 }
 
@@ -126,11 +128,11 @@ func (b SignInBySSO) turnAway(s *State, c Command, id string) {
 	if old := s.users[id]; old != nil {
 		name = old.Name
 		if len(old.Identity.Groups) > 0 {
-			s.withdrawAccess(c, old, phrase{"no_group", nil})
+			s.withdrawAccess(c, old, audit.Phrase{Kind: "no_group"})
 		}
 	}
 	if !s.failedLately(name, c.At) {
-		s.record(c, AuditRecord{User: name, Result: failedSignIn}, fact{"sign_in.no_role", args{"user": name, "subject": b.Subject}})
+		s.record(c, audit.Record{User: name, Result: audit.FailedSignIn}, audit.Fact{Kind: "sign_in.no_role", Args: audit.Args{"user": name, "subject": b.Subject}})
 	}
 }
 
@@ -176,14 +178,14 @@ func (s *State) regroup(c Command, old *User, groups []string) {
 	p := s.SSO()
 	role := p.RoleOf(groups)
 	if role == "" {
-		s.withdrawAccess(c, old, phrase{"no_group", nil})
+		s.withdrawAccess(c, old, audit.Phrase{Kind: "no_group"})
 		return
 	}
 	u := old.edited()
 	u.Role, u.Identity.Groups = role, p.Matching(groups)
 	if role != old.Role {
 		u.ChangedAt = c.At
-		s.record(c, AuditRecord{User: u.Name}, fact{"user.sso_role_changed", args{"user": u.Name, "from": old.Role, "role": role, "groups": u.Identity.Groups}})
+		s.record(c, audit.Record{User: u.Name}, audit.Fact{Kind: "user.sso_role_changed", Args: audit.Args{"user": u.Name, "from": old.Role, "role": role, "groups": u.Identity.Groups}})
 	}
 	s.putUser(u)
 	s.lowerTokensOf(u)
@@ -191,7 +193,7 @@ func (s *State) regroup(c Command, old *User, groups []string) {
 
 // withdrawAccess ends a user's access until their next sign-in. Their API tokens are kept but refused: a
 // provider says the same of a person who was removed and of one whose session there has run out.
-func (s *State) withdrawAccess(c Command, old *User, why phrase) {
+func (s *State) withdrawAccess(c Command, old *User, why audit.Phrase) {
 	u := old.edited()
 	u.RefreshToken, u.Identity.Groups, u.ChangedAt = "", nil, c.At
 	s.putUser(u)
@@ -201,7 +203,7 @@ func (s *State) withdrawAccess(c Command, old *User, why phrase) {
 			s.dropCode(v)
 		}
 	}
-	s.record(c, AuditRecord{User: u.Name}, fact{"user.sso_withdrawn", args{"user": u.Name, "reason": why, "sessions": sessions}})
+	s.record(c, audit.Record{User: u.Name}, audit.Fact{Kind: "user.sso_withdrawn", Args: audit.Args{"user": u.Name, "reason": why, "sessions": sessions}})
 }
 
 // roomForProviderCode limits the codes that users of the provider can get by themselves, so that there is
@@ -244,11 +246,11 @@ func (b TieUser) apply(s *State, c Command) (any, error) {
 	u := *old
 	u.TiedTo = b.To
 	s.putUser(&u)
-	did := fact{"user.untied", args{"user": u.Name}}
+	did := audit.Fact{Kind: "user.untied", Args: audit.Args{"user": u.Name}}
 	if to != nil {
-		did = fact{"user.tied", args{"user": u.Name, "to": to.Name, "subject": to.Identity.Subject}}
+		did = audit.Fact{Kind: "user.tied", Args: audit.Args{"user": u.Name, "to": to.Name, "subject": to.Identity.Subject}}
 	}
-	s.record(c, AuditRecord{By: c.Actor, User: u.Name}, did)
+	s.record(c, audit.Record{By: c.Actor, User: u.Name}, did)
 	return &u, nil
 }
 

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // State is everything the nodes agree on. It has no lock: the consensus package
@@ -23,14 +25,14 @@ type State struct {
 	pools     map[string]*Pool // by network
 	claims    map[string]*UsedClaim
 	leader    Leader
-	audit     []*AuditRecord      // the newest, oldest first
+	audit     []*audit.Record     // the newest, oldest first
 	policy    *Policy             // nil: defaultPolicy
 	profiles  map[string]*Profile // that people have made
 	approvals []time.Time         // when plans were approved lately, oldest first
 	done      doneCommands
 	level     int // see Level
 
-	olderAudit []*AuditRecord // the lasting records from before those in audit
+	olderAudit []*audit.Record // the lasting records from before those in audit
 
 	presets  map[string]*Preset
 	batches  map[string]*Batch

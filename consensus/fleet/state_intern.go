@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -49,7 +50,7 @@ func (s *shared) firstBoot(t *Task) {
 // findings interns the arguments of findings that no reader has seen yet. Most are the same in a whole rack.
 func (s *shared) findings(all []wire.Finding) {
 	for i, f := range all {
-		all[i].Args = known(&s.args, asJSON(f.Args), f.Args)
+		all[i].Args = known(&s.args, plain.JSON(f.Args), f.Args)
 	}
 }
 

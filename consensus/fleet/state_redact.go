@@ -1,6 +1,10 @@
 package fleet
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/lpmos/lpmos/agent/plain"
+)
 
 // Types that hold secrets, such as user-data and tokens, print without them under every verb,
 // because many people read logs. Their JSON, which is how they are stored, keeps them.
@@ -30,7 +34,9 @@ func (c ReportUp) String() string { return fmt.Sprintf("%q at %s came up", c.Hos
 func (p pastTask) String() string { return "past task " + p.ID }
 
 // String names the profile.
-func (p Profile) String() string { return fmt.Sprintf("profile %s (%s)", p.Name, short(p.Digest)) }
+func (p Profile) String() string {
+	return fmt.Sprintf("profile %s (%s)", p.Name, plain.ShortHash(p.Digest))
+}
 
 // String returns the file's name and size.
 func (a AnswerFile) String() string { return fmt.Sprintf("%s of %d bytes", a.Name, len(a.Text)) }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -64,8 +65,8 @@ func (r *rig) approveInAdvance() *rig {
 // wantStopped checks that t1 waits for a person for that reason, and can neither restart nor erase.
 func (r *rig) wantStopped(why string) {
 	r.t.Helper()
-	if t := r.task("t1"); !t.Undecided() || t.Approval != nil || t.WantsBoot() || !strings.Contains(asJSON(t.Logs), why) {
-		r.t.Fatalf("the task is %s, want it stopped by %q: %s", t.Status, why, asJSON(t.Logs))
+	if t := r.task("t1"); !t.Undecided() || t.Approval != nil || t.WantsBoot() || !strings.Contains(plain.JSON(t.Logs), why) {
+		r.t.Fatalf("the task is %s, want it stopped by %q: %s", t.Status, why, plain.JSON(t.Logs))
 	}
 	r.refused(Conflict, r.start("t1"))
 }
@@ -138,7 +139,7 @@ func TestOtherContentsHaveToBeExactlyAsShown(t *testing.T) {
 			r.must(RaiseLevel{Level: Level}, imageWithFacts(), holding("boot-0", shown), LeaveAgent{SessionHash: "s-boot-0"})
 			r.approveInAdvance().must(holding("boot-1", found))
 			if _, err := r.do(r.start("t1")); (err == nil) != (i == j) {
-				t.Errorf("shown %s, found %s: %v", asJSON(shown), asJSON(found), err)
+				t.Errorf("shown %s, found %s: %v", plain.JSON(shown), plain.JSON(found), err)
 			}
 		}
 	}
@@ -226,7 +227,7 @@ func TestNoApprovalInAdvanceUnlessAskedFor(t *testing.T) {
 	upgrading.must(debian(), report("boot-0"), LeaveAgent{SessionHash: "s-boot-0"}, reinstall())
 	for _, got := range []*Task{r.task("t1"), upgrading.task("t1")} {
 		if got.Restart || got.InAdvance || got.Status != wire.StatusReady {
-			t.Errorf("want a task without a restart: %s", asJSON(got))
+			t.Errorf("want a task without a restart: %s", plain.JSON(got))
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
@@ -43,7 +44,7 @@ func (s *State) candidateOf(t *Task, d Decision) *candidate {
 // followApproval brings the task in line with the approval that its consent has just got.
 func (t *Task) followApproval(whySecond string, at time.Time) {
 	if t.Approval == nil {
-		t.log(at, cut("approved by "+who(t.FirstApproval.By)+"; a second person has to approve it too: "+whySecond))
+		t.log(at, plain.Cut("approved by "+plain.Who(t.FirstApproval.By)+"; a second person has to approve it too: "+whySecond))
 		return
 	}
 	t.Status, t.Review = wire.StatusApproved, ""
@@ -70,7 +71,7 @@ func (s *State) recordApproval(c Command, t *Task, by string) {
 		approvers, power = t.Approval.approvers(), t.Power.allowed()
 	}
 	disks := t.Plan.DiskNames()
-	s.recordTask(c, t, by, fact{"task.approved", args{"approvers": approvers, "disks": disks, "several": len(disks) > 1, "size": erasedBytes(t.Plan),
+	s.recordTask(c, t, by, audit.Fact{Kind: "task.approved", Args: audit.Args{"approvers": approvers, "disks": disks, "several": len(disks) > 1, "size": erasedBytes(t.Plan),
 		"image": t.Plan.Image.Name, "method": methodOf(t.Plan), "in_advance": t.InAdvance, "needs_second": !approved, "power": power}})
 }
 
@@ -107,7 +108,7 @@ func (s *State) lapse(t *Task, c Command) {
 	s.reopen(t)
 	t.log(c.At, "the approval by "+said.People()+" expired "+plain.Minutes(said.life())+" after it was given; approve it again")
 	s.putTask(t, EventStatus)
-	s.recordTask(c, t, "", fact{"task.approval_expired", args{"approvers": said.approvers()}})
+	s.recordTask(c, t, "", audit.Fact{Kind: "task.approval_expired", Args: audit.Args{"approvers": said.approvers()}})
 }
 
 // reopen withdraws a task's approvals, so that it waits for a new one.
@@ -131,27 +132,27 @@ func (b LapseApproval) apply(s *State, c Command) (any, error) {
 
 // review requires a new approval before anything is written. A running install continues: the disk
 // is already erased, and a person can cancel it.
-func (s *State) review(old *Task, why phrase, c Command) {
+func (s *State) review(old *Task, why audit.Phrase, c Command) {
 	t := old.clone()
 	if t.Status == wire.StatusInstalling {
-		t.log(c.At, cut(s.wordPhrase(why)))
+		t.log(c.At, plain.Cut(s.wordPhrase(why)))
 	} else {
 		s.sendBack(t, why, c.At)
 	}
 	s.putTask(t, EventStatus)
-	s.recordTask(c, t, "", fact{"task.needs_review", args{"reason": why}})
+	s.recordTask(c, t, "", audit.Fact{Kind: "task.needs_review", Args: audit.Args{"reason": why}})
 }
 
 // sendBack withdraws a task's approvals, for a reason that the next approver has to read.
-func (s *State) sendBack(t *Task, why phrase, at time.Time) {
+func (s *State) sendBack(t *Task, why audit.Phrase, at time.Time) {
 	s.withdraw(&t.Consent)
-	t.Status, t.Review = wire.StatusNeedsReview, cut(s.wordPhrase(why))
+	t.Status, t.Review = wire.StatusNeedsReview, plain.Cut(s.wordPhrase(why))
 	t.log(at, t.Review)
 }
 
 // putAside ends what was allowed for the task of a machine that is now protected or out of service. t may
 // be nil.
-func (s *State) putAside(t *Task, why phrase, c Command) {
+func (s *State) putAside(t *Task, why audit.Phrase, c Command) {
 	switch {
 	case t == nil || !t.Open():
 		return
@@ -160,7 +161,7 @@ func (s *State) putAside(t *Task, why phrase, c Command) {
 	case s.level >= LevelConsent && t.Status != wire.StatusInstalling && t.allowsAnything():
 		t = t.clone()
 		s.withdraw(&t.Consent)
-		t.log(c.At, cut(s.wordPhrase(why)))
+		t.log(c.At, plain.Cut(s.wordPhrase(why)))
 		s.putTask(t, EventStatus)
 	}
 }
@@ -179,16 +180,16 @@ func (b ProtectMachine) apply(s *State, c Command) (any, error) {
 	m := *old
 	m.Protected = b.Protected
 	s.putMachine(&m, EventMachine)
-	did := fact{"protection.removed", nil}
+	did := audit.Fact{Kind: "protection.removed"}
 	if b.Protected {
-		did = fact{"protection.set", nil}
+		did = audit.Fact{Kind: "protection.set"}
 	}
-	s.record(c, AuditRecord{By: b.By, Machine: m.ID}, did.with("machine", m.Name))
+	s.record(c, audit.Record{By: b.By, Machine: m.ID}, did.With("machine", m.Name))
 	if b.Protected && m.NextBoot != nil && m.NextBoot.Erases {
-		s.dropBoot(&m, c, b.By, fact{"boot.voided_by_protection", args{"profile": m.NextBoot.Profile}})
+		s.dropBoot(&m, c, b.By, audit.Fact{Kind: "boot.voided_by_protection", Args: audit.Args{"profile": m.NextBoot.Profile}})
 	}
 	if b.Protected {
-		s.putAside(s.tasks[m.TaskID], phrase{"protected", args{"by": b.By}}, c)
+		s.putAside(s.tasks[m.TaskID], audit.Phrase{Kind: "protected", Args: audit.Args{"by": b.By}}, c)
 	}
 	return s.machines[m.ID], nil
 }

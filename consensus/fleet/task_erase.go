@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // A task that empties disks takes the same steps as any other. This file has what it adds to them.
@@ -88,14 +89,14 @@ func (s *State) endEmptying(t *Task, c Command) {
 		return
 	}
 	erased, left := t.erasedAndLeft()
-	s.recordTask(c, t, "", fact{"task.erased", args{"erased": erased, "left": left, "method": t.Plan.Erasure.Method,
+	s.recordTask(c, t, "", audit.Fact{Kind: "task.erased", Args: audit.Args{"erased": erased, "left": left, "method": t.Plan.Erasure.Method,
 		"not_reached": len(t.Plan.Erasure.NotReached)}})
 }
 
 // logLeft names the disks that a task which has ended did not empty. DiskText says what is on each.
 func (t *Task) logLeft(at time.Time) {
 	if _, left := t.erasedAndLeft(); len(left) > 0 {
-		t.log(at, cut("data may be left on "+plain.Disks(left)))
+		t.log(at, plain.Cut("data may be left on "+plain.Disks(left)))
 	}
 }
 
@@ -159,7 +160,7 @@ func runningText(d wire.DiskErasure) string {
 	case d.State == wire.EraseVerifying:
 		return "verifying"
 	case d.StillSeconds > 0:
-		return fmt.Sprintf("STUCK at %.0f %% for %s", d.Percentage, elapsed(time.Duration(d.StillSeconds)*time.Second))
+		return fmt.Sprintf("STUCK at %.0f %% for %s", d.Percentage, plain.Elapsed(time.Duration(d.StillSeconds)*time.Second))
 	case d.SecondsLeft > 0:
 		return fmt.Sprintf("%d %%, %s left", int(d.Percentage), plain.Roughly(time.Duration(d.SecondsLeft)*time.Second))
 	}

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // An erase outlasts a restart of its machine. This file decides whether its approval does.
@@ -20,7 +22,7 @@ func (s *State) resumeErase(t *Task, m *Machine, c Command) *Machine {
 	t.Resumed++
 	t.log(c.At, "the machine restarted; the erase goes on under the same approval")
 	s.putTask(t, EventStatus)
-	s.recordTask(c, t, "", fact{"task.erase_resumed", args{"approvers": t.Approval.approvers()}})
+	s.recordTask(c, t, "", audit.Fact{Kind: "task.erase_resumed", Args: audit.Args{"approvers": t.Approval.approvers()}})
 	return m
 }
 
@@ -36,7 +38,7 @@ func (s *State) interruptErase(t *Task, m *Machine, why string, c Command) *Mach
 		m = &whole
 		s.putMachine(m, EventMachine)
 	}
-	s.recordTask(c, t, "", fact{"task.erase_interrupted", nil})
+	s.recordTask(c, t, "", audit.Fact{Kind: "task.erase_interrupted"})
 	s.endEmptying(t, c)
 	return m
 }
@@ -109,7 +111,7 @@ func (m *Machine) hasRewritten(erased wire.DiskErasure) bool {
 
 func (m *Machine) stillHolds(planned wire.PlanDisk) bool {
 	return slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool {
-		return d.ID() == planned.DiskID && asJSON(d.Contents) == asJSON(planned.Contents)
+		return d.ID() == planned.DiskID && plain.JSON(d.Contents) == plain.JSON(planned.Contents)
 	})
 }
 

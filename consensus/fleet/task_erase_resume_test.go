@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -62,7 +63,7 @@ func TestADiskThatWasWrittenToAgainIsNeitherErasedAgainNorCertified(t *testing.T
 	r.must(currentReport("boot-2", now...))
 	r.refused(Conflict, r.start("e1"))
 	if e := r.s.Certificate(1); e == nil || len(e.Erased) > 0 {
-		t.Errorf("the certificate is %s", asJSON(e))
+		t.Errorf("the certificate is %s", plain.JSON(e))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
@@ -70,7 +71,7 @@ func TestAnEraseLeavesTheMachineErased(t *testing.T) {
 	r.must(r.finishErase("e1"))
 	m := r.machine("m1")
 	if m.Erased == nil || m.Unfinished || !m.RunsAgent() || !planning.AllBlank(m.Inventory.Disks) || r.s.Boot(mac1).Action != BootAgent {
-		t.Fatalf("the machine is %s", asJSON(m))
+		t.Fatalf("the machine is %s", plain.JSON(m))
 	}
 	for _, record := range r.s.AuditTrail() {
 		if record.Task == "e1" && strings.Contains(record.Sentence(), "install") {
@@ -165,7 +166,7 @@ func TestAnEraseThatEndsEarlySaysWhatIsLeft(t *testing.T) {
 		}
 		r.wantLogged("e1", "data may be left on disk DATA")
 		if task.Open() || m.Erased != nil || r.s.Boot(mac1).Action != BootAgent {
-			t.Errorf("%s: the machine is %s", task.Status, asJSON(m))
+			t.Errorf("%s: the machine is %s", task.Status, plain.JSON(m))
 		}
 	}
 }
@@ -265,7 +266,7 @@ func TestAnInstallWaitsForTheOtherDisks(t *testing.T) {
 	r.must(r.finishErase("t1"))
 	m := r.machine("m1")
 	if m.Installed == nil || m.Erased != nil || !m.Inventory.Disks[1].Contents.Blank() {
-		t.Errorf("the machine is %s", asJSON(m))
+		t.Errorf("the machine is %s", plain.JSON(m))
 	}
 	again, err := r.s.SpecFor(CreateBatch{Reinstall: true}, m)
 	if err != nil || again.EraseOthers != "" {
@@ -337,7 +338,7 @@ func TestAMachineWithADiskWithoutASizeIsNotCertifiedWhole(t *testing.T) {
 	r.must(r.approveErase("e1"))
 	r.must(r.start("e1"))
 	r.must(r.finishErase("e1"))
-	if e := r.s.Certificate(1); e.Result != ResultPartial || !strings.Contains(asJSON(e.NotReached), "S520") {
-		t.Errorf("the certificate is %s", asJSON(e))
+	if e := r.s.Certificate(1); e.Result != ResultPartial || !strings.Contains(plain.JSON(e.NotReached), "S520") {
+		t.Errorf("the certificate is %s", plain.JSON(e))
 	}
 }

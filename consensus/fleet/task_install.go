@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // agentOf finds the task and machine of an agent's request, which must come from the agent that
@@ -88,7 +89,7 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	s.putTask(t, EventStatus)
 	s.putMachine(&changed, EventMachine)
 	disks := t.Plan.DiskNames()
-	s.recordTask(c, t, "", fact{"task.started", args{"disks": disks, "several": len(disks) > 1, "size": erasedBytes(t.Plan),
+	s.recordTask(c, t, "", audit.Fact{Kind: "task.started", Args: audit.Args{"disks": disks, "several": len(disks) > 1, "size": erasedBytes(t.Plan),
 		"image": t.Plan.Image.Name, "method": methodOf(t.Plan), "approvers": t.Approval.approvers()}})
 	return t, nil
 }
@@ -220,12 +221,12 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 	s.putTask(t, EventStatus)
 	s.putMachine(&changed, EventMachine)
 	if b.Error != nil {
-		s.recordTask(c, t, "", fact{"task.failed", args{"error": b.Error.Message, "erase": t.Spec.OnlyErases()}})
+		s.recordTask(c, t, "", audit.Fact{Kind: "task.failed", Args: audit.Args{"error": b.Error.Message, "erase": t.Spec.OnlyErases()}})
 	} else if !t.Spec.OnlyErases() {
 		for _, disk := range t.Plan.Relabel {
-			s.recordTask(c, t, "", fact{"task.relabelled", args{"disk": disk.String()}})
+			s.recordTask(c, t, "", audit.Fact{Kind: "task.relabelled", Args: audit.Args{"disk": disk.String()}})
 		}
-		s.recordTask(c, t, "", fact{"task.installed", args{"image": t.Plan.Image.Name}})
+		s.recordTask(c, t, "", audit.Fact{Kind: "task.installed", Args: audit.Args{"image": t.Plan.Image.Name}})
 	}
 	s.endEmptying(t, c)
 	return t, nil
@@ -295,7 +296,7 @@ func (m *Machine) spared() bool {
 	}
 	for _, d := range m.Inventory.Disks {
 		if d.ID() == was.DiskID {
-			return asJSON(d.Contents) == asJSON(was.Contents)
+			return plain.JSON(d.Contents) == plain.JSON(was.Contents)
 		}
 	}
 	return false
@@ -338,7 +339,7 @@ func (b ReportUp) apply(s *State, c Command) (any, error) {
 	if s.writesTalos(t) && b.Hostname == "" {
 		t.log(c.At, "Talos answers on its API port at "+b.IP)
 	} else {
-		t.log(c.At, "the installed system came up from its own disk as "+quoteOrNone(b.Hostname))
+		t.log(c.At, "the installed system came up from its own disk as "+plain.QuoteOrNone(b.Hostname))
 	}
 	s.putTask(t, EventStatus)
 	if m := s.machines[t.MachineID]; m != nil && m.Installed != nil && m.Installed.TaskID == t.ID {

@@ -26,7 +26,7 @@ func (sp Spec) size() int {
 		n += len(key)
 	}
 	if len(sp.Data) > 0 {
-		n += len(asJSON(sp.Data))
+		n += len(plain.JSON(sp.Data))
 	}
 	for name, value := range sp.Tags {
 		n += len(name) + len(value)

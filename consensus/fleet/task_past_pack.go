@@ -9,6 +9,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // pack holds some past tasks of one machine, in the order of their ids. Like every
@@ -37,14 +39,14 @@ func (k *pack) lines() [][]byte {
 }
 
 func unreadable(err error) []byte {
-	return []byte(asJSON(Task{Problem: cut("the stored task cannot be read: " + err.Error())}))
+	return []byte(plain.JSON(Task{Problem: plain.Cut("the stored task cannot be read: " + err.Error())}))
 }
 
 // line encodes the fields of a task that its pastTask does not hold.
 func (t *pastTask) line() []byte {
 	c := *t.task
 	c.ID, c.Status, c.RegionID, c.MachineID, c.PhoneToken = "", "", "", "", ""
-	return []byte(asJSON(c))
+	return []byte(plain.JSON(c))
 }
 
 // from makes the task out of the lines of its pack.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -42,7 +43,7 @@ func TestAPastTaskIsAllThatItWas(t *testing.T) {
 	}
 	for id, want := range was {
 		if got := r.task(id); !reflect.DeepEqual(got, want) {
-			t.Errorf("task %s is\n%s\nit was\n%s", id, asJSON(got), asJSON(want))
+			t.Errorf("task %s is\n%s\nit was\n%s", id, plain.JSON(got), plain.JSON(want))
 		}
 	}
 	if k := r.s.past.list[0].pack; len(k.Tasks) != 4 || len(k.Packed) > 4*350 {
@@ -174,7 +175,7 @@ func TestTasksArePackedAlikeWhateverTheirOrder(t *testing.T) {
 				t.Fatalf("task %s is %+v, it was %+v", at.ID, *at, want)
 			}
 		}
-		return asJSON(p.all())
+		return plain.JSON(p.all())
 	}
 	inOrder := &pastTasks{unpacked: 3}
 	for _, task := range tasks {

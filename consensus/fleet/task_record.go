@@ -3,7 +3,9 @@ package fleet
 import (
 	"maps"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/oldplanner"
 )
 
@@ -12,8 +14,8 @@ func (s *State) followEdit(r EditResult, c Command) {
 	m := s.bindTask(r.After)
 	t := s.tasks[m.TaskID]
 	if m.OutOfService != "" {
-		s.dropErasing(m, c, phrase{"taken_out_of_service", args{"by": c.Actor}})
-		s.putAside(t, phrase{"out_of_service", args{"by": c.Actor}}, c)
+		s.dropErasing(m, c, audit.Phrase{Kind: "taken_out_of_service", Args: audit.Args{"by": c.Actor}})
+		s.putAside(t, audit.Phrase{Kind: "out_of_service", Args: audit.Args{"by": c.Actor}}, c)
 	}
 	s.followRecord(m, c)
 }
@@ -55,19 +57,19 @@ func (s *State) followRecord(m *Machine, c Command) {
 		s.replan(t, m)
 		if t.PlanHash != old.PlanHash {
 			t.FormerPlan = old.Plan
-			s.review(t, phrase{"record_changed", args{"by": c.Actor}}, c)
+			s.review(t, audit.Phrase{Kind: "record_changed", Args: audit.Args{"by": c.Actor}}, c)
 		}
 	case old.Status == wire.StatusApproved && s.valuesChanged(old, m):
 		t := old.clone()
 		s.replan(t, m)
 		t.FormerPlan = old.Plan
-		s.review(t, phrase{"record_changed", args{"by": c.Actor}}, c)
+		s.review(t, audit.Phrase{Kind: "record_changed", Args: audit.Args{"by": c.Actor}}, c)
 	case old.Status == wire.StatusApproved && old.Spec.Network != nil:
 		t := old.clone()
 		s.replan(t, m)
 		if t.Plan == nil || t.Plan.FirstBoot.NetworkConfig != old.Plan.FirstBoot.NetworkConfig {
 			t.FormerPlan = old.Plan
-			s.review(t, phrase{"network_changed", args{"by": c.Actor}}, c)
+			s.review(t, audit.Phrase{Kind: "network_changed", Args: audit.Args{"by": c.Actor}}, c)
 		}
 	}
 }
@@ -77,7 +79,7 @@ func (s *State) refreshPlan(old *Task) {
 	t := s.Replanned(old)
 	differs := t.Problem != old.Problem
 	if s.level >= LevelPlans { // two builds may word a problem differently
-		differs = asJSON(t.findings()) != asJSON(old.findings())
+		differs = plain.JSON(t.findings()) != plain.JSON(old.findings())
 	}
 	if differs || t.PlanHash != old.PlanHash {
 		s.putTask(t, EventStatus)

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -25,8 +26,8 @@ func TestNoPlanKeepsAnAddressThatItsMachineHasLost(t *testing.T) {
 				t.Errorf("a note left the task %s", r.task("t1").Status)
 			}
 			r.must(change)
-			if got := r.task("t1"); !got.Undecided() || strings.Contains(asJSON(got.Plan), "10.0.0.20") {
-				t.Errorf("%s: the task is %s with plan %s", name, got.Status, asJSON(got.Plan))
+			if got := r.task("t1"); !got.Undecided() || strings.Contains(plain.JSON(got.Plan), "10.0.0.20") {
+				t.Errorf("%s: the task is %s with plan %s", name, got.Status, plain.JSON(got.Plan))
 			}
 		}
 	}

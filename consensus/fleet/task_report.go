@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // reportToTask updates the open task after a report and returns the updated machine.
@@ -24,7 +25,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 		t.logLeft(at)
 		s.putTask(t, EventStatus)
 		s.putMachine(&done, EventMachine)
-		s.recordTask(c, t, "", fact{"task.found_installed", nil})
+		s.recordTask(c, t, "", audit.Fact{Kind: "task.found_installed"})
 		s.endEmptying(t, c)
 		return &done
 	}
@@ -78,7 +79,7 @@ func (s *State) recheckApproval(t, old *Task, m *Machine, c Command) {
 	changed := !old.InAdvance && !t.coversPlan()
 	switch {
 	case changed:
-		s.voidApproval(t, phrase{"machine_changed", args{"changes": planChanges(old.Plan, t.Plan)}}, c)
+		s.voidApproval(t, audit.Phrase{Kind: "machine_changed", Args: audit.Args{"changes": planChanges(old.Plan, t.Plan)}}, c)
 	case t.Lapsed(c.At):
 		s.lapse(t, c)
 		return
@@ -91,17 +92,17 @@ func (s *State) recheckApproval(t, old *Task, m *Machine, c Command) {
 
 // settleAdvance confirms or cancels a task's approval in advance.
 func (s *State) settleAdvance(t *Task, shown *wire.Plan, m *Machine, c Command) {
-	changes := []phrase{noPlan(m, t.Problem)}
+	changes := []audit.Phrase{noPlan(m, t.Problem)}
 	if t.Plan != nil {
 		changes = s.confirmAdvance(&t.Consent, shown, t.Plan, m)
 	}
 	if len(changes) == 0 {
-		found := fact{"task.approval_confirmed", args{"disks": t.Plan.DiskNames(), "shown": t.Approval.Shown}}
+		found := audit.Fact{Kind: "task.approval_confirmed", Args: audit.Args{"disks": t.Plan.DiskNames(), "shown": t.Approval.Shown}}
 		t.log(c.At, s.word(found))
 		s.recordTask(c, t, "", found)
 		return
 	}
-	s.voidApproval(t, phrase{"not_as_shown", args{"changes": changes}}, c)
+	s.voidApproval(t, audit.Phrase{Kind: "not_as_shown", Args: audit.Args{"changes": changes}}, c)
 	if t.Plan == nil && s.level >= LevelConsent {
 		// The problem is shown only for as long as it lasts.
 		t.Review = "the approval in advance was cancelled: the approved plan no longer applied"
@@ -109,9 +110,9 @@ func (s *State) settleAdvance(t *Task, shown *wire.Plan, m *Machine, c Command) 
 }
 
 // voidApproval sends a task back whose machine has reported something else than was approved.
-func (s *State) voidApproval(t *Task, why phrase, c Command) {
+func (s *State) voidApproval(t *Task, why audit.Phrase, c Command) {
 	s.sendBack(t, why, c.At)
-	s.recordTask(c, t, "", fact{"task.approval_voided", args{"reason": why}})
+	s.recordTask(c, t, "", audit.Fact{Kind: "task.approval_voided", Args: audit.Args{"reason": why}})
 }
 
 // replan gives the task the plan that follows from the machine's latest report.

@@ -1,6 +1,10 @@
 package fleet
 
-import "github.com/lpmos/lpmos/agent/wire"
+import (
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
 
 // ScanAgain has the machine of a task that waits for an approval report its hardware again, as after a
 // disk was replaced. The result is a *Task.
@@ -63,7 +67,7 @@ func (b RetryTask) retryStart(s *State, t *Task, c Command) (*Task, error) {
 	t.log(c.At, "the start of the machine was retried by "+b.By)
 	s.putMachine(&m, EventMachine)
 	s.putTask(t, EventStatus)
-	s.recordTask(c, t, b.By, fact{"task.start_retried", args{"power": t.Power.allowed()}})
+	s.recordTask(c, t, b.By, audit.Fact{Kind: "task.start_retried", Args: audit.Args{"power": t.Power.allowed()}})
 	return t, nil
 }
 
@@ -97,8 +101,8 @@ func (b ScanAgain) apply(s *State, c Command) (any, error) {
 		m.startOver()
 		s.putMachine(&m, EventMachine)
 	}
-	t.log(c.At, who(c.Actor)+" asked for a new report of the hardware")
+	t.log(c.At, plain.Who(c.Actor)+" asked for a new report of the hardware")
 	s.putTask(t, EventStatus)
-	s.recordTask(c, t, "", fact{"task.scan_asked", args{"power": t.Power.allowed()}})
+	s.recordTask(c, t, "", audit.Fact{Kind: "task.scan_asked", Args: audit.Args{"power": t.Power.allowed()}})
 	return t, nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 func (b CreateTask) apply(s *State, c Command) (any, error) {
@@ -176,11 +177,11 @@ func (s *State) reject(t *Task, d Decision, c Command) {
 	t.Status, t.FinishedAt = wire.StatusRejected, c.At
 	t.log(c.At, "rejected by "+d.By)
 	s.putTask(t, EventStatus)
-	s.recordTask(c, t, d.By, fact{"task.rejected", nil})
+	s.recordTask(c, t, d.By, audit.Fact{Kind: "task.rejected"})
 }
 
 func (s *State) recordCreated(c Command, t *Task) {
-	s.recordTask(c, t, "", fact{"task.created", args{"image": t.Spec.ImageName(), "method": t.Spec.Erase, "power": t.powerBeforeApproval()}})
+	s.recordTask(c, t, "", audit.Fact{Kind: "task.created", Args: audit.Args{"image": t.Spec.ImageName(), "method": t.Spec.Erase, "power": t.powerBeforeApproval()}})
 }
 
 // powerBeforeApproval is what is allowed for a task whose machine is started before anything can be approved.
@@ -190,8 +191,6 @@ func (t *Task) powerBeforeApproval() PowerChange {
 	}
 	return t.Power.allowed()
 }
-
-func short(hash string) string { return hash[:min(len(hash), 12)] }
 
 func (b CancelTask) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
@@ -222,7 +221,7 @@ func (s *State) cancel(t *Task, by string, c Command) {
 	t.log(c.At, text)
 	t.logLeft(c.At)
 	s.putTask(t, EventStatus)
-	s.recordTask(c, t, by, fact{"task.cancelled", args{"writing": writing, "erase": t.Spec.OnlyErases()}})
+	s.recordTask(c, t, by, audit.Fact{Kind: "task.cancelled", Args: audit.Args{"writing": writing, "erase": t.Spec.OnlyErases()}})
 	s.endEmptying(t, c)
 }
 
@@ -266,7 +265,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	}
 	s.allowStart(t, b.Power, c)
 	s.putTask(t, EventStatus)
-	s.recordTask(c, t, b.By, fact{"task.retried", args{"power": t.powerBeforeApproval()}})
+	s.recordTask(c, t, b.By, audit.Fact{Kind: "task.retried", Args: audit.Args{"power": t.powerBeforeApproval()}})
 	return t, nil
 }
 
@@ -293,7 +292,7 @@ func (b DeleteTask) apply(s *State, c Command) (any, error) {
 		changed.TaskID = ""
 		s.putMachine(&changed, EventMachine)
 	}
-	s.recordTask(c, t, "", fact{"task.deleted", nil})
+	s.recordTask(c, t, "", audit.Fact{Kind: "task.deleted"})
 	s.leaveBatch(t, c)
 	return nil, nil
 }

@@ -60,10 +60,10 @@ func (s *State) OpenTask(m *Machine) *Task {
 // errBusy never advises cancelling an install that somebody has approved.
 func errBusy(machine string, open *Task) error {
 	if open.underWay() && open.Approval != nil && open.Spec.OnlyErases() {
-		return refuse(Conflict, "%s is already erasing machine %s; wait until task %s has finished", who(open.Approval.By), machine, open.ID)
+		return refuse(Conflict, "%s is already erasing machine %s; wait until task %s has finished", plain.Who(open.Approval.By), machine, open.ID)
 	}
 	if open.underWay() && open.Approval != nil {
-		return refuse(Conflict, "%s is already installing %s on machine %s; wait until task %s has finished", who(open.Approval.By), open.Spec.ImageName(), machine, open.ID)
+		return refuse(Conflict, "%s is already installing %s on machine %s; wait until task %s has finished", plain.Who(open.Approval.By), open.Spec.ImageName(), machine, open.ID)
 	}
 	return refuse(Conflict, "machine %s already has open task %s (%s); cancel it first", machine, open.ID, open.Status)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
@@ -145,7 +146,7 @@ func TestAnApprovalCoversEveryDiskOfALayout(t *testing.T) {
 	wantError(t, r.refused(Invalid, approval), "the data on disk D would be lost")
 	approval.ConfirmSerial = Confirm(r.task("t1").Plan)
 	r.must(approval)
-	if log := asJSON(r.task("t1").Logs); !strings.Contains(log, "erase A (480 GB), B (480 GB), C (4 TB), D (4 TB) and write debian-12, and empty 1 other disk") {
+	if log := plain.JSON(r.task("t1").Logs); !strings.Contains(log, "erase A (480 GB), B (480 GB), C (4 TB), D (4 TB) and write debian-12, and empty 1 other disk") {
 		t.Errorf("the log is %s", log)
 	}
 
@@ -168,7 +169,7 @@ func TestAnApprovalInAdvanceMovesToTheRealLayout(t *testing.T) {
 				for _, id := range []string{"t1", "t2"} { // the second rests on the first's record and on a real report
 					task, b := r.reinstallWith(id, Settings{OldData: old})
 					if erased := task.Plan != nil && len(task.Plan.Disks()) == 6; !task.InAdvance || erased != (data != "" && old == EraseData) {
-						t.Fatalf("%s: %s", id, asJSON(task))
+						t.Fatalf("%s: %s", id, plain.JSON(task))
 					}
 					r.must(b, currentReport("boot-"+id, disks...))
 					if got := r.task(id); got.Status != wire.StatusApproved || got.InAdvance {
@@ -426,7 +427,7 @@ func TestALayoutThatDoesNotFitLeavesItsMachineOut(t *testing.T) {
 	r.must(b)
 	items := r.s.Batch("b").Items
 	if r.task("t0").Status != wire.StatusApproved || items[1].TaskID != "" || !strings.Contains(items[1].Reason, "RAID 1 at /srv needs 2 disks") {
-		t.Errorf("the batch has %s", asJSON(items))
+		t.Errorf("the batch has %s", plain.JSON(items))
 	}
 }
 

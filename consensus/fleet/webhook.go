@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // Changes wait in the state until every webhook has received them, so a new leader continues where
@@ -95,7 +96,7 @@ func (b PutWebhook) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "the limit of %d webhooks has been reached; delete one first", maxWebhooks)
 	}
 	s.putWebhook(&w)
-	s.record(c, AuditRecord{}, fact{"webhook.set", args{"webhook": w.Name, "host": w.Host}})
+	s.record(c, audit.Record{}, audit.Fact{Kind: "webhook.set", Args: audit.Args{"webhook": w.Name, "host": w.Host}})
 	if len(b.Events) > 0 && s.level >= LevelConsent {
 		s.chooseEvents(c, w, b.Events)
 	}
@@ -109,14 +110,14 @@ func (b DeleteWebhook) apply(s *State, c Command) (any, error) {
 	delete(s.webhooks, b.Name)
 	s.dropDelivered()
 	s.events = append(s.events, Event{Type: EventWebhook, Name: b.Name})
-	s.record(c, AuditRecord{}, fact{"webhook.deleted", args{"webhook": b.Name}})
+	s.record(c, audit.Record{}, audit.Fact{Kind: "webhook.deleted", Args: audit.Args{"webhook": b.Name}})
 	return nil, nil
 }
 
 func (b NoteDelivery) apply(s *State, _ Command) (any, error) {
 	if old := s.webhooks[b.Name]; old != nil {
 		w := *old
-		w.Delivered, w.Problem = max(w.Delivered, min(b.Delivered, s.lastChange())), cut(b.Problem)
+		w.Delivered, w.Problem = max(w.Delivered, min(b.Delivered, s.lastChange())), plain.Cut(b.Problem)
 		s.putWebhook(&w)
 		s.dropDelivered()
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // A webhook's choice of events is a list of words: groups, types of changes, and kinds of audit records.
@@ -73,7 +74,7 @@ func CheckEvents(words []string) error {
 	for _, changeType := range ChangeTypes() {
 		possible = append(possible, &Change{Type: changeType})
 	}
-	for _, kind := range AuditKinds() {
+	for _, kind := range audit.Kinds() {
 		possible = append(possible, &Change{Type: auditType, Kind: kind})
 	}
 	for _, word := range words {
@@ -88,7 +89,7 @@ func CheckEvents(words []string) error {
 }
 
 func adviceOnEvent(word string) string {
-	if slices.Contains(AuditKinds(), word) {
+	if slices.Contains(audit.Kinds(), word) {
 		return "for that kind of audit record, write " + auditPrefix + word
 	}
 	var names []string
@@ -160,5 +161,5 @@ func (s *State) chooseEvents(c Command, w Webhook, events []string) {
 	}
 	w.Events = events
 	s.putWebhook(&w)
-	s.record(c, AuditRecord{}, fact{"webhook.events_chosen", args{"webhook": w.Name, "events": events}})
+	s.record(c, audit.Record{}, audit.Fact{Kind: "webhook.events_chosen", Args: audit.Args{"webhook": w.Name, "events": events}})
 }

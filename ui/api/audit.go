@@ -9,13 +9,14 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // AuditList is what people and nodes have done, the newest first.
 type AuditList struct {
-	Audit      []fleet.AuditRecord `json:"audit"`
-	NextBefore uint64              `json:"next_before,omitempty" doc:"Pass as before to get older records; absent on the last page"`
+	Audit      []audit.Record `json:"audit"`
+	NextBefore uint64         `json:"next_before,omitempty" doc:"Pass as before to get older records; absent on the last page"`
 }
 
 // AuditSummary says how much of the audit is kept, and which kinds of records there are.
@@ -43,7 +44,7 @@ func (s *Server) auditRoutes() {
 }
 
 func (s *Server) auditSummary(context.Context, *nothing) (*struct{ Body AuditSummary }, error) {
-	summary := AuditSummary{Kinds: fleet.AuditKinds()}
+	summary := AuditSummary{Kinds: audit.Kinds()}
 	s.cfg.Cluster.View(func(st *fleet.State) { summary.AuditExtent = st.AuditExtent() })
 	return &struct{ Body AuditSummary }{summary}, nil
 }
@@ -52,7 +53,7 @@ func (s *Server) listAudit(_ context.Context, in *listAuditIn) (*struct{ Body Au
 	if err := in.check(); err != nil {
 		return nil, err
 	}
-	var records []*fleet.AuditRecord
+	var records []*audit.Record
 	var machine *fleet.Machine
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		records = st.AuditTrail()
@@ -60,11 +61,11 @@ func (s *Server) listAudit(_ context.Context, in *listAuditIn) (*struct{ Body Au
 			machine, _ = findMachine(st, in.Machine) // the audit outlives machines
 		}
 	})
-	records = slices.DeleteFunc(records, func(r *fleet.AuditRecord) bool { return !in.keeps(r, machine) })
+	records = slices.DeleteFunc(records, func(r *audit.Record) bool { return !in.keeps(r, machine) })
 	if in.Fold {
 		records = foldBatches(records)
 	}
-	list := AuditList{Audit: []fleet.AuditRecord{}}
+	list := AuditList{Audit: []audit.Record{}}
 	for _, r := range slices.Backward(records) {
 		if in.Before != 0 && r.Seq >= in.Before {
 			continue
@@ -79,12 +80,12 @@ func (s *Server) listAudit(_ context.Context, in *listAuditIn) (*struct{ Body Au
 }
 
 // foldBatches keeps one record of each batch: the newest about the batch as a whole, or else its first.
-func foldBatches(oldestFirst []*fleet.AuditRecord) []*fleet.AuditRecord {
-	kept := map[string]*fleet.AuditRecord{}
+func foldBatches(oldestFirst []*audit.Record) []*audit.Record {
+	kept := map[string]*audit.Record{}
 	for _, r := range oldestFirst {
 		if kept[r.Batch] == nil || r.Machine == "" && r.Task == "" {
 			kept[r.Batch] = r
 		}
 	}
-	return slices.DeleteFunc(oldestFirst, func(r *fleet.AuditRecord) bool { return r.Batch != "" && kept[r.Batch] != r })
+	return slices.DeleteFunc(oldestFirst, func(r *audit.Record) bool { return r.Batch != "" && kept[r.Batch] != r })
 }

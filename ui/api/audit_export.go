@@ -8,12 +8,13 @@ import (
 	"net/http"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // AuditLine is a line of an export. The sentence of a record with a kind follows the record's hash, which
 // does not cover it. So every line is hashed up to its hash, whatever its age.
 type AuditLine struct {
-	fleet.AuditRecord
+	audit.Record
 	What string `json:"what"`
 	// WhatHash shows an edit of the sentence, even to a version that words the record differently.
 	WhatHash string `json:"what_hash"`
@@ -25,7 +26,7 @@ func sentenceHash(recordHash, sentence string) string {
 }
 
 // Record returns the record of a line that was read, with the sentence that the line gives it, if any.
-func (l *AuditLine) Record() (*fleet.AuditRecord, error) {
+func (l *AuditLine) Record() (*audit.Record, error) {
 	r := l.AuditRecord
 	r.What = l.What
 	isWorded := r.Kind != "" && l.What != ""
@@ -37,7 +38,7 @@ func (l *AuditLine) Record() (*fleet.AuditRecord, error) {
 
 // exportAudit writes all records. With asStored, those that have a kind get no sentence.
 func (s *Server) exportAudit(w http.ResponseWriter, asStored bool) {
-	var all []*fleet.AuditRecord
+	var all []*audit.Record
 	s.cfg.Cluster.View(func(st *fleet.State) { all = st.AuditTrail() })
 	h := w.Header()
 	h.Set("Content-Type", "application/x-ndjson")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 type listAuditIn struct {
@@ -26,7 +27,7 @@ type listAuditIn struct {
 
 // check refuses a filter that could only find nothing, which would look as if nothing had happened.
 func (in *listAuditIn) check() error {
-	kinds := fleet.AuditKinds()
+	kinds := audit.Kinds()
 	for _, want := range in.Kinds {
 		if !slices.ContainsFunc(kinds, func(kind string) bool { return isOfKind(kind, want) }) {
 			return queryProblem("kind", fmt.Sprintf("%.60q is not a kind of audit record; use one of %s, or a whole kind such as user.created",
@@ -58,7 +59,7 @@ func isOfKind(kind, want string) bool { return kind == want || strings.HasPrefix
 
 // keeps reports whether a record passes the filter. machine is the one that in.Machine names, or nil.
 // The checks that need the sentence come last.
-func (in *listAuditIn) keeps(r *fleet.AuditRecord, machine *fleet.Machine) bool {
+func (in *listAuditIn) keeps(r *audit.Record, machine *fleet.Machine) bool {
 	switch {
 	case in.By != "" && !strings.EqualFold(r.By, in.By):
 		return false
@@ -76,14 +77,14 @@ func (in *listAuditIn) keeps(r *fleet.AuditRecord, machine *fleet.Machine) bool 
 	return in.Words == "" || auditMentions(r, strings.Fields(strings.ToLower(in.Words)))
 }
 
-func auditIsOfKind(r *fleet.AuditRecord, wanted []string) bool {
+func auditIsOfKind(r *audit.Record, wanted []string) bool {
 	kind := r.LikelyKind()
 	return slices.ContainsFunc(wanted, func(want string) bool { return isOfKind(kind, want) })
 }
 
 // auditIsAbout reports whether a record is about m, which may be nil, or about a machine that went by
 // this key at the time.
-func auditIsAbout(r *fleet.AuditRecord, m *fleet.Machine, key string) bool {
+func auditIsAbout(r *audit.Record, m *fleet.Machine, key string) bool {
 	switch {
 	case m != nil && r.Machine == m.ID:
 		return true
@@ -106,7 +107,7 @@ func auditIsAbout(r *fleet.AuditRecord, m *fleet.Machine, key string) bool {
 var formsOfErase = []string{"erase", "erased", "erases", "erasing", "erasure"}
 
 // auditMentions reports whether a record contains all of the lower-case words.
-func auditMentions(r *fleet.AuditRecord, words []string) bool {
+func auditMentions(r *audit.Record, words []string) bool {
 	fields := append([]string{r.Sentence(), r.By, r.From, r.User, r.Serial, r.Machine, r.Task, r.Batch}, r.Disks...)
 	text := strings.ToLower(strings.Join(fields, " "))
 	for _, word := range words {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -37,7 +38,7 @@ func TestAuditIsNewestFirst(t *testing.T) {
 }
 
 // auditOf reads all pages of a query.
-func auditOf(t *testing.T, s http.Handler, query string) (seqs []uint64, records []fleet.AuditRecord) {
+func auditOf(t *testing.T, s http.Handler, query string) (seqs []uint64, records []audit.Record) {
 	t.Helper()
 	for before := uint64(0); ; {
 		var list api.AuditList
@@ -58,10 +59,10 @@ func TestAuditIsFilteredAndPaged(t *testing.T) {
 	t.Parallel()
 	node, s := newGallery(t)
 	_, all := auditOf(t, s, "limit=10000")
-	done := all[slices.IndexFunc(all, func(r fleet.AuditRecord) bool { return r.Result == "completed" })]
+	done := all[slices.IndexFunc(all, func(r audit.Record) bool { return r.Result == "completed" })]
 	var m *fleet.Machine
 	node.Cluster.View(func(st *fleet.State) { m = st.Machine(done.Machine) })
-	check := func(query string, keep func(fleet.AuditRecord) bool) {
+	check := func(query string, keep func(audit.Record) bool) {
 		t.Helper()
 		var want []uint64
 		for _, r := range all {
@@ -73,9 +74,9 @@ func TestAuditIsFilteredAndPaged(t *testing.T) {
 			t.Errorf("%s: got records %v, want %v", query, got, want)
 		}
 	}
-	itsOwn := func(r fleet.AuditRecord) bool { return r.Machine == m.ID }
-	check("", func(fleet.AuditRecord) bool { return true })
-	check("q=WAS+installed+"+done.Task+"+"+done.Disks[0], func(r fleet.AuditRecord) bool {
+	itsOwn := func(r audit.Record) bool { return r.Machine == m.ID }
+	check("", func(audit.Record) bool { return true })
+	check("q=WAS+installed+"+done.Task+"+"+done.Disks[0], func(r audit.Record) bool {
 		return r.Task == done.Task && strings.Contains(r.What, "was installed")
 	})
 	for _, key := range []string{m.ID, m.Name, m.IDs.MACs[0]} {
@@ -89,7 +90,7 @@ func TestAuditIsFilteredAndPaged(t *testing.T) {
 
 	answer(t, s, "DELETE", "/api/v1/machines/"+m.ID, "", 204)
 	_, all = auditOf(t, s, "limit=10000")
-	check("by=ANNA", func(r fleet.AuditRecord) bool { return r.By == "anna" })
+	check("by=ANNA", func(r audit.Record) bool { return r.By == "anna" })
 	check("machine="+m.ID, itsOwn)
 	if got, _ := auditOf(t, s, "machine="+m.Name); !slices.Contains(got, done.Seq) {
 		t.Errorf("the name of a forgotten machine finds %v, without its install %d", got, done.Seq)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // Frame types other than the fleet's events.
@@ -56,7 +57,7 @@ type Frame struct {
 	Import  *ImportProgress `json:"import,omitempty"`
 	Cluster *ClusterView    `json:"cluster,omitempty"`
 
-	Audit *fleet.AuditRecord `json:"audit,omitempty"`
+	Audit *audit.Record `json:"audit,omitempty"`
 }
 
 // ProgressItem is the newest progress of one task.

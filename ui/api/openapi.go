@@ -14,6 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -25,6 +26,9 @@ func newRegistry() huma.Registry {
 func schemaName(t reflect.Type, hint string) string {
 	if t == reflect.TypeFor[fleet.Storage]() || t == reflect.TypeFor[*fleet.Storage]() {
 		return "InstalledStorage"
+	}
+	if t == reflect.TypeFor[audit.Record]() || t == reflect.TypeFor[*audit.Record]() {
+		return "AuditRecord"
 	}
 	if t == reflect.TypeFor[wire.DataVolume]() {
 		return "PlannedVolume"

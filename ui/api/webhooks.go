@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -115,7 +116,7 @@ func (s *Server) listWebhooks(context.Context, *nothing) (*struct{ Body WebhookL
 }
 
 func listWebhookEvents(context.Context, *nothing) (*struct{ Body WebhookEvents }, error) {
-	return &struct{ Body WebhookEvents }{WebhookEvents{fleet.EventGroups(), fleet.ChangeTypes(), fleet.AuditKinds()}}, nil
+	return &struct{ Body WebhookEvents }{WebhookEvents{fleet.EventGroups(), fleet.ChangeTypes(), audit.Kinds()}}, nil
 }
 
 func (s *Server) putWebhook(ctx context.Context, in *putWebhookIn) (*webhookOut, error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
 // addedIn23ec394 lists the fields that 49fb182 did not have and 23ec394 has. New ones go into newer.
@@ -274,7 +275,7 @@ func sameState(t *testing.T, dir, file string, s *fleet.State, free *regexp.Rege
 	hasChanges, _ := is["change"].([]any)
 	is["change"] = hasChanges[:min(len(hasChanges), len(hadChanges))]
 	kept(t, "state", was, is, free)
-	check(t, fleet.VerifyAudit(s.AuditTrail()))
+	check(t, audit.Verify(s.AuditTrail()))
 }
 
 func sameTasks(t *testing.T, dir string, s *fleet.State, free *regexp.Regexp) {

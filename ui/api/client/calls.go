@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -255,7 +255,7 @@ func (c *Client) Transfer(ctx context.Context, to string) error {
 }
 
 // Audit gives the newest records of what was done, at most limit of them.
-func (c *Client) Audit(ctx context.Context, limit int) ([]fleet.AuditRecord, error) {
+func (c *Client) Audit(ctx context.Context, limit int) ([]audit.Record, error) {
 	return c.SearchAudit(ctx, AuditFilter{Limit: limit})
 }
 
@@ -269,7 +269,7 @@ type AuditFilter struct {
 }
 
 // SearchAudit returns the newest records that match.
-func (c *Client) SearchAudit(ctx context.Context, f AuditFilter) ([]fleet.AuditRecord, error) {
+func (c *Client) SearchAudit(ctx context.Context, f AuditFilter) ([]audit.Record, error) {
 	q := nonEmpty(map[string]string{"limit": strconv.Itoa(f.Limit), "by": f.By, "machine": f.Machine, "batch": f.Batch, "q": f.Text,
 		"kind": strings.Join(f.Kinds, ",")})
 	if !f.Since.IsZero() {

@@ -1,14 +1,14 @@
-package fleet
+package audit
 
 import "maps"
 
-// level0Wording has the sentences that are written at LevelFirst, where they differ from those of
-// level3Wording. Nothing here may ever change either.
-var level0Wording = wording{
+// Level0Wording has the sentences that are written at LevelFirst, where they differ from those of
+// Level3Wording. Nothing here may ever change either.
+var Level0Wording = Wording{
 	aboutTask:    "machine {machine}, task {task}: {what}",
 	aboutMachine: "machine {machine}: {what}",
 
-	kinds: overlaid(level3Wording.kinds, map[string]string{
+	Kinds: overlaid(Level3Wording.Kinds, map[string]string{
 		"cluster.level_raised":  "the cluster went to level {level}, which all of its nodes know",
 		"cluster.epoch_started": "{by} began epoch {epoch} ({reason}); approvals that are void by it: {cancelled}",
 		"cluster.voter_made":    "{by} gave node {node} a vote",
@@ -60,7 +60,7 @@ var level0Wording = wording{
 		"boot.voided_by_protection": "{by} protected the machine, so it does not boot into profile {profile}",
 	}),
 
-	phrases: overlaid(level3Wording.phrases, map[string]string{
+	Phrases: overlaid(Level3Wording.Phrases, map[string]string{
 		"role_changed": "made user {user} {role}",
 
 		"second_agent":      "a second agent reported as this machine: either there are two with its ids, or somebody pretends to be it",

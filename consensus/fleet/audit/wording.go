@@ -1,16 +1,16 @@
-package fleet
+package audit
 
-// currentWording is how records are worded when they are read. No hash covers it, so any text here can
-// be changed without a level. The keys are permanent. audit_sentence.go explains the marks.
+// CurrentWording is how records are worded when they are read. No hash covers it, so any text here can
+// be changed without a level. The keys are permanent. sentence.go explains the marks.
 //
 // A kind is its subject, a dot and what happened. The subject decides how long its records are kept
 // (lastingSubjects).
-var currentWording = wording{
+var CurrentWording = Wording{
 	aboutTask:    "{what} (machine {machine}, task {task})",
 	aboutMachine: "{what} (machine {machine})",
 	aboutBatch:   "{what} (batch {batch})",
 
-	kinds: map[string]string{
+	Kinds: map[string]string{
 		"cluster.level_raised":  "the cluster moved to level {level}, which all of its nodes support",
 		"cluster.epoch_started": "{by} started epoch {epoch} ({reason}); approvals cancelled: {cancelled}",
 		"cluster.node_removed":  "{by} removed node {node}",
@@ -160,7 +160,7 @@ var currentWording = wording{
 		"bmc.account_failed":   "the request for an account on the BMC failed: {reason}",
 	},
 
-	phrases: map[string]string{
+	Phrases: map[string]string{
 		"role_changed":     "changed the role of user {user} to {role}",
 		"password_changed": "changed the password of user {user}",
 		"user_disabled":    "disabled user {user}",

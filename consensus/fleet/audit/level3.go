@@ -1,14 +1,14 @@
-package fleet
+package audit
 
-// level3Wording has the sentences that are written at LevelRacks. They are hashed, and nodes of that
+// Level3Wording has the sentences that are written at LevelRacks. They are hashed, and nodes of that
 // release write the same, so nothing here may ever change. Neither may the prose that they quote: the
 // questions about ids, and the errors of the planner, of CheckValues and of checkCut.
-var level3Wording = wording{
+var Level3Wording = Wording{
 	aboutTask:    "{what} (machine {machine}, task {task})",
 	aboutMachine: "{what} (machine {machine})",
 	aboutBatch:   "{what} (batch {batch})",
 
-	kinds: map[string]string{
+	Kinds: map[string]string{
 		"cluster.level_raised":  "the cluster moved to level {level}, which all of its nodes support",
 		"cluster.epoch_started": "{by} started epoch {epoch} ({reason}); approvals cancelled: {cancelled}",
 		"cluster.node_removed":  "{by} removed node {node}",
@@ -108,7 +108,7 @@ var level3Wording = wording{
 		"bmc.console_opened":     "{by} opened the console",
 	},
 
-	phrases: map[string]string{
+	Phrases: map[string]string{
 		"role_changed":     "changed the role of user {user} to {role}",
 		"password_changed": "changed the password of user {user}",
 		"user_disabled":    "disabled user {user}",

@@ -1,4 +1,4 @@
-package fleet
+package audit
 
 import (
 	"maps"
@@ -15,16 +15,16 @@ type sentencePattern struct {
 	parts []string
 }
 
-var releasedPatterns = slices.Concat(patternsOf(&level3Wording), patternsOf(&level0Wording), []sentencePattern{
+var releasedPatterns = slices.Concat(patternsOf(&Level3Wording), patternsOf(&Level0Wording), []sentencePattern{
 	{"power.switched", []string{"shutting down"}},
 	{"power.switched", []string{"cutting the power"}},
 	{"power.switched", []string{"powering on"}},
 })
 
-func patternsOf(w *wording) (patterns []sentencePattern) {
-	for _, kind := range slices.Sorted(maps.Keys(w.kinds)) {
+func patternsOf(w *Wording) (patterns []sentencePattern) {
+	for _, kind := range slices.Sorted(maps.Keys(w.Kinds)) {
 		p := sentencePattern{kind: kind}
-		for rest := w.kinds[kind]; rest != ""; {
+		for rest := w.Kinds[kind]; rest != ""; {
 			var text string
 			text, _, rest = nextMark(rest)
 			p.parts = append(p.parts, text)
@@ -35,11 +35,11 @@ func patternsOf(w *wording) (patterns []sentencePattern) {
 }
 
 // LikelyKind returns the record's kind, or for an older record the kind that its sentence fits best.
-func (r *AuditRecord) LikelyKind() string {
+func (r *Record) LikelyKind() string {
 	switch {
 	case r.Kind != "":
 		return r.Kind
-	case r.Result == failedSignIn:
+	case r.Result == FailedSignIn:
 		return "sign_in.failed"
 	case r.Result == "finished":
 		return "batch.finished"
@@ -54,7 +54,7 @@ func (r *AuditRecord) LikelyKind() string {
 }
 
 // match returns how many bytes of the record's sentence the pattern explains, or 0 if it does not fit.
-func (p sentencePattern) match(r *AuditRecord) (n int) {
+func (p sentencePattern) match(r *Record) (n int) {
 	aboutTask := strings.HasPrefix(p.kind, "task.")
 	if aboutTask != (r.Task != "") && p.kind != "machine.alarm" {
 		return 0

@@ -1,4 +1,4 @@
-package fleet
+package audit
 
 import (
 	"cmp"
@@ -12,62 +12,56 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 )
 
-// wording turns facts into sentences. Its templates are text with these marks:
+// Wording turns facts into sentences. Its templates are text with these marks:
 //
 //	{name}         an argument; {by}, {task} and {batch} may also be those of the record
 //	{name:format}  an argument in one of the formats of wording.format
 //	[name|text]    text that appears only if the argument is there and is not 0
 //	[!name|text]   text that appears only otherwise
-type wording struct {
-	kinds   map[string]string
-	phrases map[string]string
+type Wording struct {
+	Kinds   map[string]string
+	Phrases map[string]string
 
 	// These add a record's subject to a sentence, {what}, that does not name it.
 	aboutTask, aboutMachine, aboutBatch string
 }
 
-// wording returns the words that rules write with. Below LevelConsent they are hashed, and so frozen.
-func (s *State) wording() *wording {
-	switch {
-	case s.level < LevelRacks:
-		return &level0Wording
-	case s.level < LevelConsent:
-		return &level3Wording
-	}
-	return &currentWording
+// OfRecord words a fact in full, with the subject of its record.
+func (w *Wording) OfRecord(r *Record, f Fact) string {
+	return w.sentence(r, f.Kind, f.Args.quoted())
 }
 
-// word puts a fact or phrase into words for the state's free text, such as the log of a task.
-func (s *State) word(f fact) string {
-	w := s.wording()
-	return w.fill(w.kinds[f.kind], f.args.quoted())
-}
+// OfFact words a fact by itself.
+func (w *Wording) OfFact(f Fact) string { return w.fill(w.Kinds[f.Kind], f.Args.quoted()) }
 
-// wordPhrase is word for a phrase.
-func (s *State) wordPhrase(p phrase) string { return s.wording().text(valueOf(p, false)) }
+// OfPhrase words a phrase.
+func (w *Wording) OfPhrase(p Phrase) string { return w.text(valueOf(p, false)) }
+
+// OfPhrases words each of them.
+func (w *Wording) OfPhrases(all []Phrase) []string { return w.texts(valueOf(all, false)) }
 
 // Sentence says what the record says.
-func (r *AuditRecord) Sentence() string {
+func (r *Record) Sentence() string {
 	if r.Kind == "" {
 		return r.What
 	}
-	return cut(currentWording.sentence(r, r.Kind, r.values()))
+	return plain.Cut(CurrentWording.sentence(r, r.Kind, r.Values()))
 }
 
 // Worded returns a copy of the record with its sentence in What.
-func (r *AuditRecord) Worded() AuditRecord {
+func (r *Record) Worded() Record {
 	worded := *r
 	worded.What = r.Sentence()
 	return worded
 }
 
-// AuditKinds lists the kinds of records, sorted.
-func AuditKinds() []string { return slices.Sorted(maps.Keys(currentWording.kinds)) }
+// Kinds lists the kinds of records, sorted.
+func Kinds() []string { return slices.Sorted(maps.Keys(CurrentWording.Kinds)) }
 
-func (w *wording) sentence(r *AuditRecord, kind string, given values) string {
+func (w *Wording) sentence(r *Record, kind string, given values) string {
 	v := values{"by": r.By, "task": r.Task, "batch": r.Batch}
 	maps.Copy(v, given)
-	template, known := w.kinds[kind]
+	template, known := w.Kinds[kind]
 	if !known { // from the export of a later version
 		return kind + " " + string(r.Args)
 	}
@@ -86,7 +80,7 @@ func (w *wording) sentence(r *AuditRecord, kind string, given values) string {
 }
 
 // fill fills in a template. What it puts in is never read as a template itself.
-func (w *wording) fill(template string, v values) string {
+func (w *Wording) fill(template string, v values) string {
 	var out strings.Builder
 	for template != "" {
 		var text, mark string
@@ -133,22 +127,22 @@ func holds(condition string, v values) bool {
 }
 
 // format writes an argument. The frozen wordings use these formats too, so add one rather than change one.
-func (w *wording) format(value any, name, format string) string {
+func (w *Wording) format(value any, name, format string) string {
 	text := w.text(value)
 	if noun, isCount := strings.CutPrefix(format, "#"); isCount {
 		n, _ := strconv.Atoi(text)
 		return plain.Count(n, noun)
 	}
 	if name == "by" {
-		return who(text)
+		return plain.Who(text)
 	}
 	switch format {
 	case "who":
-		return who(text)
+		return plain.Who(text)
 	case "people":
-		return who(strings.Join(w.texts(value), " and "))
+		return plain.Who(strings.Join(w.texts(value), " and "))
 	case "last":
-		return who(last(w.texts(value)))
+		return plain.Who(last(w.texts(value)))
 	case "and":
 		return strings.Join(w.texts(value), " and ")
 	case "disks":
@@ -156,11 +150,11 @@ func (w *wording) format(value any, name, format string) string {
 	case ";":
 		return strings.Join(w.texts(value), "; ")
 	case "word": // one of a few values, whose wording is the phrase name.value
-		return cmp.Or(w.phrases[name+"."+text], text)
+		return cmp.Or(w.Phrases[name+"."+text], text)
 	case "quoted":
 		return strconv.Quote(text)
 	case "quoted or none":
-		return quoteOrNone(text)
+		return plain.QuoteOrNone(text)
 	case "bytes":
 		n, _ := strconv.ParseUint(text, 10, 64)
 		return plain.Bytes(n)
@@ -169,15 +163,15 @@ func (w *wording) format(value any, name, format string) string {
 		return plain.Minutes(d)
 	case "elapsed":
 		d, _ := time.ParseDuration(text)
-		return elapsed(d)
+		return plain.Elapsed(d)
 	case "short":
-		return short(text)
+		return plain.ShortHash(text)
 	}
 	return text
 }
 
 // text writes a value plainly, and a list with commas.
-func (w *wording) text(value any) string {
+func (w *Wording) text(value any) string {
 	switch v := value.(type) {
 	case string:
 		return v
@@ -187,12 +181,12 @@ func (w *wording) text(value any) string {
 		return strings.Join(w.texts(v), ", ")
 	case values:
 		kind, _ := v["kind"].(string)
-		return w.fill(w.phrases[kind], v)
+		return w.fill(w.Phrases[kind], v)
 	}
 	return ""
 }
 
-func (w *wording) texts(value any) []string {
+func (w *Wording) texts(value any) []string {
 	list, _ := value.([]any)
 	out := make([]string, len(list))
 	for i, item := range list {
@@ -207,6 +201,3 @@ func last(list []string) string {
 	}
 	return list[len(list)-1]
 }
-
-// who begins a sentence about what a person did.
-func who(by string) string { return cmp.Or(by, "somebody") }

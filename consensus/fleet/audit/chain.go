@@ -1,10 +1,12 @@
-package fleet
+package audit
 
 import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // Records form a chain: each holds its predecessor's hash and its own. The hash is the SHA-256 of
@@ -14,26 +16,26 @@ import (
 // Lasting records outlive those around them, which leaves gaps. So each record also holds the hash
 // of the last lasting one before it, its anchor, which carries the chain across a gap.
 
-// sum computes the record's Hash.
-func (r AuditRecord) sum() string {
+// Sum computes the record's Hash.
+func (r Record) Sum() string {
 	r.Hash = ""
 	if r.Kind != "" {
 		r.What = ""
 	}
-	sum := sha256.Sum256([]byte(asJSON(r)))
+	sum := sha256.Sum256([]byte(plain.JSON(r)))
 	return hex.EncodeToString(sum[:])
 }
 
-// nextAnchor is the anchor of the record that follows r.
-func (r *AuditRecord) nextAnchor() string {
-	if r.lasting() {
+// NextAnchor is the anchor of the record that follows r.
+func (r *Record) NextAnchor() string {
+	if r.Lasting() {
 		return r.Hash
 	}
 	return r.Anchor
 }
 
-// UnbrokenAudit returns the records after the last gap. Both lists have the oldest first.
-func UnbrokenAudit(records []*AuditRecord) []*AuditRecord {
+// Unbroken returns the records after the last gap. Both lists have the oldest first.
+func Unbroken(records []*Record) []*Record {
 	for i := len(records) - 1; i > 0; i-- {
 		if records[i].Seq != records[i-1].Seq+1 {
 			return records[i:]
@@ -42,25 +44,25 @@ func UnbrokenAudit(records []*AuditRecord) []*AuditRecord {
 	return records
 }
 
-// VerifyAudit checks records, oldest first, and names the first that was altered, moved or follows one
+// Verify checks records, oldest first, and names the first that was altered, moved or follows one
 // that was removed. The list may start in the middle of the chain.
-func VerifyAudit(records []*AuditRecord) error {
+func Verify(records []*Record) error {
 	for _, r := range records {
-		if err := r.intact(); err != nil {
+		if err := r.Intact(); err != nil {
 			return err
 		}
 	}
-	return verifyLinks(records)
+	return VerifyLinks(records)
 }
 
-// verifyLinks allows a gap only where a node leaves one: before the newest maxAudit records, and
+// VerifyLinks allows a gap only where a node leaves one: before the newest MaxRecords records, and
 // before any record that is not lasting.
-func verifyLinks(records []*AuditRecord) error {
+func VerifyLinks(records []*Record) error {
 	allLasting := true
 	for i := 1; i < len(records); i++ {
 		last, r := records[i-1], records[i]
-		allLasting = allLasting && last.lasting()
-		mayFollowGap := allLasting && len(records)-i >= maxAudit
+		allLasting = allLasting && last.Lasting()
+		mayFollowGap := allLasting && len(records)-i >= MaxRecords
 		switch {
 		case r.Seq > last.Seq+1 && mayFollowGap:
 			if r.Anchor != last.Hash {
@@ -75,39 +77,21 @@ func verifyLinks(records []*AuditRecord) error {
 	return nil
 }
 
-func (r *AuditRecord) broken(why string) error {
+func (r *Record) broken(why string) error {
 	return fmt.Errorf("the audit is broken at record %d (%s, log entry %d, %.100q): %s", r.Seq, r.At.Format(time.RFC3339), r.Index, r.Sentence(), why)
 }
 
-// intact checks a record by itself. That is most of the work, and can run in parallel.
-func (r *AuditRecord) intact() error {
+// Intact checks a record by itself. That is most of the work, and can run in parallel.
+func (r *Record) Intact() error {
 	switch {
 	case r.Seq == 0:
 		return r.broken("it has no number")
-	case r.Hash != r.sum():
+	case r.Hash != r.Sum():
 		return r.broken("it has been altered")
 	case r.Seq == 1 && r.Prev != "":
 		return r.broken("it is the first but names a predecessor")
 	case r.Seq > 1 && r.Prev == "":
 		return r.broken("it names no predecessor")
-	}
-	return nil
-}
-
-// auditRestored checks the records of a snapshot, which are intact, and sets the older ones apart.
-func (s *State) auditRestored() error {
-	limit := maxAudit
-	if s.level >= LevelConsent {
-		limit += maxOlderAudit
-	}
-	if len(s.audit) > limit {
-		return fmt.Errorf("read snapshot: more than %d audit records", limit)
-	}
-	if err := verifyLinks(s.audit); err != nil {
-		return fmt.Errorf("read snapshot: %w", err)
-	}
-	if older := len(s.audit) - maxAudit; older > 0 {
-		s.olderAudit, s.audit = s.audit[:older:older], s.audit[older:]
 	}
 	return nil
 }

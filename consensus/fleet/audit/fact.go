@@ -1,4 +1,4 @@
-package fleet
+package audit
 
 import (
 	"bytes"
@@ -7,54 +7,56 @@ import (
 	"reflect"
 	"strconv"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
-// fact is what a rule tells the audit: a kind from audit_wording.go, and its arguments. Both are hashed,
+// Fact is what a rule tells the audit: a kind from wording.go, and its arguments. Both are hashed,
 // so the kind and the names and values of its arguments are permanent once they are released.
-type fact struct {
-	kind string
-	args args
+type Fact struct {
+	Kind string
+	Args Args
 }
 
-// phrase is an argument that has a wording of its own, such as a reason or one of several changes.
-type phrase struct {
-	kind string
-	args args
+// Phrase is an argument that has a wording of its own, such as a reason or one of several changes.
+type Phrase struct {
+	Kind string
+	Args Args
 }
 
-// args are the arguments of a fact or phrase, by name. A value is a string, a whole number, a bool, a
+// Args are the arguments of a fact or phrase, by name. A value is a string, a whole number, a bool, a
 // time, a duration, a phrase, prose, or a list of these. A string is a name, an id or text that came
 // with the command, and never a sentence that a rule has made.
-type args map[string]any
+type Args map[string]any
 
-// prose is a sentence that a rule has made, such as the planner's error. Released wordings and the log
+// Prose is a sentence that a rule has made, such as the planner's error. Released wordings and the log
 // of a task may quote it, but it is left out of a record that has a kind.
-type prose string
+type Prose string
 
 // values are arguments as JSON has them. Each is a string, a json.Number, true, a []any, or for a
 // phrase a map with its "kind" beside its arguments. Empty text, empty lists and false are left out.
 type values = map[string]any
 
-// with returns the fact with one more argument.
-func (f fact) with(name string, value any) fact {
-	all := args{name: value}
-	maps.Copy(all, f.args)
-	return fact{f.kind, all}
+// With returns the fact with one more argument.
+func (f Fact) With(name string, value any) Fact {
+	all := Args{name: value}
+	maps.Copy(all, f.Args)
+	return Fact{f.Kind, all}
 }
 
 // quoted returns all arguments in full, to be worded at once.
-func (a args) quoted() values { return a.values(false) }
+func (a Args) quoted() values { return a.values(false) }
 
-// stored returns the arguments for a record: without prose, and with text and lists cut short.
-func (a args) stored() json.RawMessage {
+// Stored returns the arguments for a record: without prose, and with text and lists cut short.
+func (a Args) Stored() json.RawMessage {
 	v := a.values(true)
 	if len(v) == 0 {
 		return nil
 	}
-	return json.RawMessage(asJSON(v)) // which sorts the names
+	return json.RawMessage(plain.JSON(v)) // which sorts the names
 }
 
-func (a args) values(toStore bool) values {
+func (a Args) values(toStore bool) values {
 	out := values{}
 	for name, arg := range a {
 		if v := valueOf(arg, toStore); !isEmpty(v) {
@@ -66,13 +68,13 @@ func (a args) values(toStore bool) values {
 
 func valueOf(arg any, toStore bool) any {
 	switch arg := arg.(type) {
-	case prose:
+	case Prose:
 		if toStore {
 			return nil
 		}
-	case phrase:
-		v := arg.args.values(toStore)
-		v["kind"] = arg.kind
+	case Phrase:
+		v := arg.Args.values(toStore)
+		v["kind"] = arg.Kind
 		return v
 	case time.Time:
 		return arg.Format(time.RFC3339)
@@ -81,7 +83,7 @@ func valueOf(arg any, toStore bool) any {
 	}
 	switch v := reflect.ValueOf(arg); {
 	case v.Kind() == reflect.String && toStore:
-		return cut(v.String())
+		return plain.Cut(v.String())
 	case v.Kind() == reflect.String:
 		return v.String()
 	case v.Kind() == reflect.Bool:
@@ -115,8 +117,8 @@ func isEmpty(v any) bool {
 	return v == nil || v == "" || v == false
 }
 
-// values returns the arguments of a stored record.
-func (r *AuditRecord) values() values {
+// Values returns the arguments of a stored record.
+func (r *Record) Values() values {
 	var v values
 	dec := json.NewDecoder(bytes.NewReader(r.Args))
 	dec.UseNumber()

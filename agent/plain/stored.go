@@ -1,0 +1,51 @@
+package plain
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Who begins a sentence about what a person did.
+func Who(by string) string { return cmp.Or(by, "somebody") }
+
+func Elapsed(d time.Duration) string {
+	s := max(0, d.Round(time.Second)/time.Second)
+	switch {
+	case s < 60:
+		return fmt.Sprintf("%d s", s)
+	case s < 3600:
+		return fmt.Sprintf("%d min %d s", s/60, s%60)
+	}
+	return fmt.Sprintf("%d h %d min", s/3600, s/60%60)
+}
+
+// MaxSentence is how many bytes of text the state stores where it may quote a person or machine.
+const MaxSentence = 1000
+
+// Cut truncates text that will be stored.
+func Cut(s string) string {
+	if len(s) <= MaxSentence {
+		return s
+	}
+	return strings.ToValidUTF8(s[:MaxSentence-len("…")], "") + "…"
+}
+
+func QuoteOrNone(s string) string {
+	if s == "" {
+		return "none"
+	}
+	return `"` + s + `"`
+}
+
+func JSON(v any) string {
+	b, err := json.Marshal(v)
+	if err != nil {
+		panic("fleet: cannot hash: " + err.Error())
+	}
+	return string(b)
+}
+
+func ShortHash(hash string) string { return hash[:min(len(hash), 12)] }

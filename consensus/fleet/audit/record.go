@@ -1,0 +1,47 @@
+package audit
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Record says who did what. From LevelConsent on it is stored as a kind and its arguments, and
+// Worded makes the sentence. An older record has a sentence and no kind.
+//
+// Empty fields are omitted, so fields can be added. chain.go says how records are hashed.
+type Record struct {
+	Index   uint64          `json:"index"`
+	At      time.Time       `json:"at"`
+	By      string          `json:"by,omitempty"` // a person; empty when a node or machine did it
+	What    string          `json:"what,omitempty" required:"true" doc:"A sentence for people. If the record has a kind, a later version may word it differently"`
+	Kind    string          `json:"kind,omitempty" doc:"Such as user.created; absent in records from before the cluster had kinds"`
+	Args    json.RawMessage `json:"args,omitempty" doc:"An object with the named arguments of the kind"`
+	Node    string          `json:"node,omitempty"`    // id
+	Machine string          `json:"machine,omitempty"` // id
+	Task    string          `json:"task,omitempty"`    // id
+
+	Seq      uint64   `json:"seq,omitempty"`    // counts from 1
+	From     string   `json:"from,omitempty"`   // the client's address, or "socket"
+	User     string   `json:"user,omitempty"`   // the name of the user it was done to
+	Serial   string   `json:"serial,omitempty"` // of the machine
+	Disks    []string `json:"disks,omitempty"`  // serial, else WWN, of those that are erased
+	PlanHash string   `json:"plan_hash,omitempty"`
+	Image    string   `json:"image,omitempty"`  // digest
+	Result   string   `json:"result,omitempty"` // the task's resulting status, or the outcome
+	Batch    string   `json:"batch,omitempty"`  // id
+	Anchor   string   `json:"anchor,omitempty" doc:"The hash of the last record before this one that is kept longer"`
+	Prev     string   `json:"prev,omitempty"`
+	Hash     string   `json:"hash,omitempty"` // must stay the last field
+}
+
+// Lasting reports whether the record has the allowance that installs and power do not use up. So has
+// every record from before LevelConsent: it has no anchor, so it could not be verified across a gap.
+func (r *Record) Lasting() bool {
+	if r.Anchor == "" {
+		return true
+	}
+	subject, _, _ := strings.Cut(r.Kind, ".")
+	return slices.Contains(lastingSubjects, subject)
+}
