@@ -23,6 +23,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -176,12 +177,12 @@ func printWelcome(ctx context.Context, m *cluster.Member, d *auth.Authenticator,
 		log.Info("nobody has an account in this cluster yet: lpmos setup-code prints a code to create the first, and lpmos login-link prints a one-time sign-in link")
 		return
 	}
-	ctx = fleet.WithOrigin(ctx, fleet.Origin{Name: fleet.LocalName, From: "socket"})
+	ctx = fleet.WithOrigin(ctx, fleet.Origin{Name: people.LocalName, From: "socket"})
 	var b strings.Builder
 	b.WriteString("\nCreated a new cluster. Nobody has an account yet.\n\n")
 	// A link signs in whoever has it, so it is shown to a person and not to a file.
 	if out.Person && strings.HasPrefix(dashboard, "http://") {
-		code, _, err := d.NewLoginCode(ctx, "", fleet.LocalName)
+		code, _, err := d.NewLoginCode(ctx, "", people.LocalName)
 		if err != nil {
 			log.Warn("could not create a login link", "err", err)
 			return
@@ -191,7 +192,7 @@ func printWelcome(ctx context.Context, m *cluster.Member, d *auth.Authenticator,
 		fmt.Fprintf(&b, "  dashboard    %s\n", dashboard)
 	}
 	// It is made even if it is not shown: scripts find its record in the audit of a new cluster.
-	code, _, err := d.NewSetupCode(ctx, fleet.LocalName)
+	code, _, err := d.NewSetupCode(ctx, people.LocalName)
 	if err != nil {
 		log.Warn("could not create a setup code", "err", err)
 		return

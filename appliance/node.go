@@ -38,6 +38,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/webhook"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/netboot"
@@ -206,7 +207,7 @@ func (n *node) openServers(examine func(context.Context) api.DoctorReport) error
 		Cluster: state, Scheduler: schedulerAdapter{scheduler}, Region: cfg.Region, Nodes: n.peers.NodesOf,
 		Claim: claimAdapter{n.member.Identity.Claims()}.read, SameNetwork: n.peers.SameNetwork, Sign: n.grants.sign, Ready: imageCheck(state, n.replica),
 		Lines:     func(id string, lines []string) { n.consoles.AgentLines(id, lines) }, // consoles need power, which needs agents
-		Unseal:    func(password fleet.Secret) (string, error) { return n.power.Unseal(password) },
+		Unseal:    func(password people.Secret) (string, error) { return n.power.Unseal(password) },
 		Asked:     n.asked,
 		Dashboard: n.dashboard, ReleaseAfter: cfg.ReleaseAfter, Now: time.Now, Logger: n.log})
 

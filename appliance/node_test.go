@@ -21,7 +21,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -91,7 +91,7 @@ func signIn(t *testing.T, dir, dashboard string) {
 		t.Fatal(err)
 	}
 	who, key, err := c.SignIn(t.Context(), api.SignIn{Code: code.Code})
-	if err != nil || who.Role != fleet.Admin {
+	if err != nil || who.Role != people.Admin {
 		t.Fatalf("signed in as %+v: %v", who, err)
 	}
 	keys.Store(dashboard, key)

@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // A code works once, however many try, at any node. The compare-and-set is in the rules, not in the
@@ -26,18 +27,18 @@ func TestOneOfAHundredParallelRedeemsSucceeds(t *testing.T) {
 			code *fleet.CreateCode
 			body func(i int) fleet.Body
 		}{
-			{"setup", &fleet.CreateCode{ID: "c-1", Kind: fleet.CodeSetup, SecretHash: fleet.HashSecret("setup"), ExpiresAt: expires}, func(i int) fleet.Body {
-				return fleet.RedeemSetup{SecretHash: fleet.HashSecret("setup"), User: fleet.PutUser{ID: fmt.Sprint("u-", i), Name: fmt.Sprint("user", i)}}
+			{"setup", &fleet.CreateCode{ID: "c-1", Kind: people.CodeSetup, SecretHash: people.HashSecret("setup"), ExpiresAt: expires}, func(i int) fleet.Body {
+				return fleet.RedeemSetup{SecretHash: people.HashSecret("setup"), User: fleet.PutUser{ID: fmt.Sprint("u-", i), Name: fmt.Sprint("user", i)}}
 			}},
-			{"login", &fleet.CreateCode{ID: "c-2", Kind: fleet.CodeLogin, Role: fleet.Admin, SecretHash: fleet.HashSecret("login"), ExpiresAt: expires}, func(i int) fleet.Body {
-				return fleet.RedeemLogin{SecretHash: fleet.HashSecret("login"), Session: fleet.CreateSession{SecretHash: fleet.HashSecret(fmt.Sprint(i))}}
+			{"login", &fleet.CreateCode{ID: "c-2", Kind: people.CodeLogin, Role: people.Admin, SecretHash: people.HashSecret("login"), ExpiresAt: expires}, func(i int) fleet.Body {
+				return fleet.RedeemLogin{SecretHash: people.HashSecret("login"), Session: fleet.CreateSession{SecretHash: people.HashSecret(fmt.Sprint(i))}}
 			}},
 			{"join", nil, func(i int) fleet.Body {
 				return fleet.RedeemToken{ID: "j", SecretHash: "join", NodeID: fmt.Sprint("n", i)}
 			}},
 		} {
 			if race.code != nil {
-				consensustest.Propose[*fleet.OneUseCode](t, c.Nodes[0], *race.code)
+				consensustest.Propose[*people.OneUseCode](t, c.Nodes[0], *race.code)
 			}
 			begin := make(chan struct{})
 			errs := make([]error, 100)
@@ -68,7 +69,7 @@ func TestOneOfAHundredParallelRedeemsSucceeds(t *testing.T) {
 				t.Fatal(err)
 			}
 			n.View(func(s *fleet.State) {
-				if users, sessions := s.Users(), s.Sessions(time.Now()); len(users) != 1 || users[0].Role != fleet.Admin || len(sessions) != 1 {
+				if users, sessions := s.Users(), s.Sessions(time.Now()); len(users) != 1 || users[0].Role != people.Admin || len(sessions) != 1 {
 					t.Errorf("%s knows users %v and sessions %v", consensustest.Name(i), users, sessions)
 				}
 			})
@@ -83,16 +84,16 @@ func TestWhoIsDisabledHoldsNothingAtAnyNode(t *testing.T) {
 	consensustest.Bubble(t, func(t *testing.T) {
 		c := consensustest.NewCluster(t, 3, nil)
 		now := time.Now()
-		consensustest.Propose[*fleet.User](t, c.Nodes[0], fleet.PutUser{ID: "u-1", Name: "ann", Role: fleet.Admin})
-		consensustest.Propose[*fleet.User](t, c.Nodes[1], fleet.PutUser{ID: "u-2", Name: "eve", Role: fleet.Operator})
-		consensustest.Propose[*fleet.Session](t, c.Nodes[2], fleet.CreateSession{SecretHash: fleet.HashSecret("s"), UserID: "u-2"})
-		consensustest.Propose[*fleet.APIToken](t, c.Nodes[0], fleet.CreateAPIToken{ID: "t", Name: "t", SecretHash: fleet.HashSecret("t"), Role: fleet.Operator, UserID: "u-2", ExpiresAt: now.Add(time.Hour)})
+		consensustest.Propose[*people.User](t, c.Nodes[0], fleet.PutUser{ID: "u-1", Name: "ann", Role: people.Admin})
+		consensustest.Propose[*people.User](t, c.Nodes[1], fleet.PutUser{ID: "u-2", Name: "eve", Role: people.Operator})
+		consensustest.Propose[*people.Session](t, c.Nodes[2], fleet.CreateSession{SecretHash: people.HashSecret("s"), UserID: "u-2"})
+		consensustest.Propose[*people.APIToken](t, c.Nodes[0], fleet.CreateAPIToken{ID: "t", Name: "t", SecretHash: people.HashSecret("t"), Role: people.Operator, UserID: "u-2", ExpiresAt: now.Add(time.Hour)})
 		holds := func(i int) (out string) {
 			c.Nodes[i].View(func(s *fleet.State) {
-				if s.SessionByHash(fleet.HashSecret("s"), now) != nil {
+				if s.SessionByHash(people.HashSecret("s"), now) != nil {
 					out += "session "
 				}
-				if s.APITokenByHash(fleet.HashSecret("t"), now) != nil {
+				if s.APITokenByHash(people.HashSecret("t"), now) != nil {
 					out += "token"
 				}
 			})
@@ -113,7 +114,7 @@ func TestWhoIsDisabledHoldsNothingAtAnyNode(t *testing.T) {
 			watchers[i] = w
 		}
 		disabled := true
-		consensustest.Propose[*fleet.User](t, c.Nodes[1], fleet.ChangeUser{ID: "u-2", Disabled: &disabled})
+		consensustest.Propose[*people.User](t, c.Nodes[1], fleet.ChangeUser{ID: "u-2", Disabled: &disabled})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		for i, n := range c.Nodes {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
@@ -109,11 +110,11 @@ func (r *rack) askBMC(m *fleet.Machine, step string) {
 	case "bmc-off":
 		note.Reading.State = fleet.PowerOff
 	case "bmc-pinned":
-		note.Reading.Pin = string(fleet.HashSecret(m.ID))
+		note.Reading.Pin = string(people.HashSecret(m.ID))
 	case "bmc-new-certificate":
-		note.Problem = &fleet.PowerProblem{Kind: fleet.ProblemCertificate, Text: "the BMC's certificate has changed", Seen: string(fleet.HashSecret("new " + m.ID))}
+		note.Problem = &fleet.PowerProblem{Kind: fleet.ProblemCertificate, Text: "the BMC's certificate has changed", Seen: string(people.HashSecret("new " + m.ID))}
 	case "bmc-is-that-of-m-1":
-		note.Problem = &fleet.PowerProblem{Kind: fleet.ProblemCertificate, Text: "the BMC's certificate has changed", Seen: string(fleet.HashSecret("m-1"))}
+		note.Problem = &fleet.PowerProblem{Kind: fleet.ProblemCertificate, Text: "the BMC's certificate has changed", Seen: string(people.HashSecret("m-1"))}
 	case "bmc-fails":
 		note.Step, note.Problem = fleet.PowerCheck, &fleet.PowerProblem{Text: "its BMC refuses the password"}
 	}

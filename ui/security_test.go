@@ -29,6 +29,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -39,7 +40,7 @@ import (
 const password = "correct horse battery"
 
 // passwordHash is computed once, because hashing is slow by design.
-var passwordHash = sync.OnceValues(func() (fleet.Secret, error) {
+var passwordHash = sync.OnceValues(func() (people.Secret, error) {
 	return auth.New(auth.Config{}).Hash(context.Background(), password)
 })
 
@@ -59,7 +60,7 @@ func newHouse(t testing.TB, change ...func(*Config)) *house {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, role := range []fleet.Role{fleet.Admin, fleet.Operator, fleet.Viewer} {
+	for i, role := range []people.Role{people.Admin, people.Operator, people.Viewer} {
 		name := []string{"anna", "otto", "vera"}[i]
 		propose(t, node, fleet.PutUser{ID: fmt.Sprintf("u-%016d", i), Name: name, Role: role, PasswordHash: phc, By: "test"})
 	}
@@ -232,7 +233,7 @@ func TestRoleEscapeByField(t *testing.T) {
 		t.Errorf("an unknown field was answered %d", got)
 	}
 	h.node.Cluster.View(func(s *fleet.State) {
-		if u := s.UserByName("vera"); u.Role != fleet.Viewer || len(s.Users()) != 3 || len(s.APITokens(h.node.Clock.Now())) != 0 {
+		if u := s.UserByName("vera"); u.Role != people.Viewer || len(s.Users()) != 3 || len(s.APITokens(h.node.Clock.Now())) != 0 {
 			t.Errorf("vera is %s, there are %d users", u.Role, len(s.Users()))
 		}
 	})
@@ -332,7 +333,7 @@ func TestTokenConfusion(t *testing.T) {
 		"truncated": {"Authorization", "Bearer " + made.Key[:50]}, "with more": {"Authorization", "Bearer " + made.Key + "0"}, "another": {"Authorization", "Bearer " + other},
 		"upper case": {"Authorization", "Bearer " + strings.ToUpper(made.Key)}, "an array": {"Authorization", `Bearer ["` + made.Key + `"]`},
 		"as a cookie": {"Cookie", "lpmos-clustero=" + made.Key}, "a session as a token": {"Authorization", "Bearer " + secret},
-		"the hash": {"Authorization", "Bearer " + string(fleet.HashSecret(made.Key))}, "two": {"Authorization", "Bearer " + made.Key + ", Bearer " + made.Key},
+		"the hash": {"Authorization", "Bearer " + string(people.HashSecret(made.Key))}, "two": {"Authorization", "Bearer " + made.Key + ", Bearer " + made.Key},
 		"basic": {"Authorization", "Basic " + made.Key}, "the cookie of TLS": {"Cookie", "__Host-lpmos=" + secret}, "of another cluster": {"Cookie", "lpmos-00000000=" + secret},
 		"a bad token beside a good cookie": {"Authorization", "Bearer " + other, "Cookie", anna},
 	} {
@@ -394,7 +395,7 @@ func TestOneUseRace(t *testing.T) {
 	consensustest.Bubble(t, func(t *testing.T) {
 		nodes, houses := threeHouses(t)
 		once := func(tries int, code, path string, body func(i int) any) (won int, other map[int]int) {
-			hash := fleet.HashSecret(strings.ReplaceAll(code, "-", ""))
+			hash := people.HashSecret(strings.ReplaceAll(code, "-", ""))
 			for _, n := range nodes.Nodes {
 				await(t, n, "the code", func(s *fleet.State) bool { return s.CodeByHash(hash, time.Now()) != nil })
 			}
@@ -479,14 +480,14 @@ func TestDisabledUser(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, name := range []string{"anna", "otto"} {
-		consensustest.Propose[*fleet.User](t, nodes.Nodes[0], fleet.PutUser{ID: fmt.Sprintf("u-%016d", i), Name: name, Role: fleet.Admin, PasswordHash: phc})
+		consensustest.Propose[*people.User](t, nodes.Nodes[0], fleet.PutUser{ID: fmt.Sprintf("u-%016d", i), Name: name, Role: people.Admin, PasswordHash: phc})
 	}
 	secret, session, err := houses[0].Auth().Login(t.Context(), "192.0.2.1", "otto", password)
 	if err != nil {
 		t.Fatal(err)
 	}
 	key, id := auth.NewToken()
-	consensustest.Propose[*fleet.APIToken](t, nodes.Nodes[0], fleet.CreateAPIToken{ID: id, Name: "ci", SecretHash: fleet.HashSecret(key), Role: fleet.Operator,
+	consensustest.Propose[*people.APIToken](t, nodes.Nodes[0], fleet.CreateAPIToken{ID: id, Name: "ci", SecretHash: people.HashSecret(key), Role: people.Operator,
 		UserID: session.UserID, ExpiresAt: time.Now().Add(time.Hour)})
 	type open struct {
 		what string
@@ -518,7 +519,7 @@ func TestDisabledUser(t *testing.T) {
 	}
 	var urls []string
 	for i, h := range houses {
-		await(t, nodes.Nodes[i], "the token", func(s *fleet.State) bool { return s.APITokenByHash(fleet.HashSecret(key), time.Now()) != nil })
+		await(t, nodes.Nodes[i], "the token", func(s *fleet.State) bool { return s.APITokenByHash(people.HashSecret(key), time.Now()) != nil })
 		srv := httptest.NewServer(h)
 		t.Cleanup(srv.Close)
 		t.Cleanup(h.Close)
@@ -542,7 +543,7 @@ func TestDisabledUser(t *testing.T) {
 	}
 	began := time.Now()
 	yes := true
-	consensustest.Propose[*fleet.User](t, nodes.Nodes[0], fleet.ChangeUser{ID: session.UserID, Disabled: &yes, By: "anna"})
+	consensustest.Propose[*people.User](t, nodes.Nodes[0], fleet.ChangeUser{ID: session.UserID, Disabled: &yes, By: "anna"})
 	for _, o := range all {
 		select {
 		case at := <-o.gone:

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -78,7 +79,7 @@ func (c *company) finish(answer api.SSOAnswer, cookie string) *http.Response {
 	return c.ask("POST", "/api/v1/sso/finish", asText(answer), "Cookie", cookie)
 }
 
-func (c *company) roleOf(header ...string) fleet.Role {
+func (c *company) roleOf(header ...string) people.Role {
 	return answerOf[api.Who](c.t, c.ask("GET", "/api/v1/session", "", header...)).Role
 }
 
@@ -95,7 +96,7 @@ func (c *company) signIn() (roles func() string) {
 func (c *company) pass(minutes int) {
 	for range minutes / 5 {
 		c.node.Clock.Move(5 * time.Minute)
-		var sessions []*fleet.Session
+		var sessions []*people.Session
 		c.node.Cluster.View(func(s *fleet.State) { sessions = s.Sessions(c.node.Clock.Now()) })
 		for _, session := range sessions {
 			_, _ = c.node.Cluster.Propose(c.t.Context(), fleet.TouchSession{SecretHash: session.SecretHash})
@@ -115,12 +116,12 @@ func TestWhatAProviderSaysDecidesTheRole(t *testing.T) {
 	c := newCompany(t)
 	for name, test := range map[string]struct {
 		providerHabits
-		role fleet.Role
+		role people.Role
 		says string
 	}{
-		"the highest role":    {providerHabits{claims: claims{"groups": []string{"staff", "leads", "infra"}}}, fleet.Admin, ""},
-		"one string":          {providerHabits{claims: claims{"groups": "infra"}}, fleet.Operator, ""},
-		"from userinfo":       {providerHabits{claims: claims{"groups": nil}, userInfo: claims{"groups": []string{"staff"}}}, fleet.Viewer, ""},
+		"the highest role":    {providerHabits{claims: claims{"groups": []string{"staff", "leads", "infra"}}}, people.Admin, ""},
+		"one string":          {providerHabits{claims: claims{"groups": "infra"}}, people.Operator, ""},
+		"from userinfo":       {providerHabits{claims: claims{"groups": nil}, userInfo: claims{"groups": []string{"staff"}}}, people.Viewer, ""},
 		"no matching group":   {providerHabits{claims: claims{"groups": []string{"Leads", "leads2"}}}, "", "staff (viewer), infra (operator), leads (admin)"},
 		"no claim":            {providerHabits{claims: claims{"groups": nil}}, "", "sent no claim"},
 		"too many groups":     {providerHabits{claims: overage}, "", "so many groups"},
@@ -164,7 +165,7 @@ func TestAnAnswerWorksOnceAndInOneBrowser(t *testing.T) {
 	refused("this code in another attempt", c.finish(earlier, otherBrowser))
 	refused("another issuer", c.finish(api.SSOAnswer{State: answer.State, Code: "code", Issuer: "https://other.invalid"}, cookie))
 	session := cookiesOf(c.finish(answer, cookie))
-	if c.roleOf("Cookie", session) != fleet.Admin || c.status("DELETE", "/api/v1/session", "", "Cookie", session) != 204 {
+	if c.roleOf("Cookie", session) != people.Admin || c.status("DELETE", "/api/v1/session", "", "Cookie", session) != 204 {
 		t.Fatal("the right answer was refused")
 	}
 	refused("a second time", c.finish(answer, cookie))

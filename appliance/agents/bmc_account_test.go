@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 const (
@@ -29,7 +30,7 @@ func reportWithBMC() wire.ReportRequest {
 
 func newAccountRig(t *testing.T) *accountRig {
 	r := &accountRig{rig: newRig(t)}
-	r.s.cfg.Unseal = func(fleet.Secret) (string, error) { return bmcPassword, nil }
+	r.s.cfg.Unseal = func(people.Secret) (string, error) { return bmcPassword, nil }
 	r.propose(fleet.RaiseLevel{Level: fleet.Level})
 	r.session = r.report(reportWithBMC())
 	r.c.View(func(s *fleet.State) { r.machine = s.MachineBySession(r.session).ID })

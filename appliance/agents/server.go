@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // Limits on what an agent may send, in bytes.
@@ -58,7 +59,7 @@ type Config struct {
 	// Sign signs grants with the cluster's grant key.
 	Sign func(wire.Grant) (wire.SignedGrant, error)
 	// Unseal decrypts the password of a BMC account.
-	Unseal func(fleet.Secret) (string, error)
+	Unseal func(people.Secret) (string, error)
 	// Claim parses a claim code and checks that the cluster issued it. If nil, no session can start.
 	Claim func(code string) (Claim, error)
 	// SameNetwork reports whether two addresses are on the same served network. If nil, a machine must use

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -19,8 +20,8 @@ const (
 )
 
 // Seal encrypts a password for the log.
-func (c *Controller) Seal(password string) fleet.Secret {
-	return fleet.Secret(base64.StdEncoding.EncodeToString(c.Secret.Seal(purpose, []byte(password))))
+func (c *Controller) Seal(password string) people.Secret {
+	return people.Secret(base64.StdEncoding.EncodeToString(c.Secret.Seal(purpose, []byte(password))))
 }
 
 // CheckAddress says why text is not a BMC's address.

@@ -10,10 +10,11 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // NewAccount returns the user and the sealed password of the account that a machine's agent is to create.
-func (c *Controller) NewAccount(m *fleet.Machine) (user string, password fleet.Secret) {
+func (c *Controller) NewAccount(m *fleet.Machine) (user string, password people.Secret) {
 	user = c.accountName(m)
 	// Some BMCs allow one new password a day, and this agent may know the last one anyway. No other agent is
 	// given it, since one of the two might be an impostor.
@@ -26,7 +27,7 @@ func (c *Controller) NewAccount(m *fleet.Machine) (user string, password fleet.S
 }
 
 // Unseal undoes Seal.
-func (c *Controller) Unseal(password fleet.Secret) (string, error) {
+func (c *Controller) Unseal(password people.Secret) (string, error) {
 	sealed, _ := base64.StdEncoding.DecodeString(string(password)) // Open notices any damage
 	plain, err := c.Secret.Open(purpose, sealed)
 	return string(plain), err

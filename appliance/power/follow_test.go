@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // segment is a BMC network on the loopback interface, with a BMC at each of its six addresses. The first
@@ -31,7 +32,7 @@ const segmentPort = 18623
 func newSegment(t *testing.T, protocol string, sharedKey bool, tune func(*Controller)) *segment {
 	s := &segment{rig: newRig(t, 1, tune), protocol: protocol}
 	addr := netip.AddrFrom4([4]byte{127, byte(1 + rand.N(250)), byte(rand.N(256)), byte(8 * rand.N(32))})
-	var sealed fleet.Secret
+	var sealed people.Secret
 	s.node.View(func(st *fleet.State) { sealed = st.BMCNetworks()[0].Password })
 	s.do(fleet.PutBMCNetwork{Network: netip.PrefixFrom(addr, 29), User: new("admin"), Password: &sealed})
 	for i := range 6 {

@@ -11,12 +11,13 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // A PDU can only cut the power and give it back. Its machines have the network first in their boot order.
 func TestMachinesBehindOnePDUAreRestartedSideBySide(t *testing.T) {
 	t.Parallel()
-	var secret fleet.Secret
+	var secret people.Secret
 	r := newRig(t, 1, func(c *Controller) { secret = c.Seal("a secret that is long enough") })
 	outlets := map[string]*host{"/1": r.newHost("ipmi", true), "/2": r.newHost("ipmi", true)}
 	var cuts sync.WaitGroup
@@ -44,7 +45,7 @@ func TestMachinesBehindOnePDUAreRestartedSideBySide(t *testing.T) {
 	}))
 	defer pdu.Close()
 
-	r.do(fleet.PutBMCNetwork{Network: netip.MustParsePrefix("127.0.0.1/32"), User: new(""), Password: new(fleet.Secret(""))})
+	r.do(fleet.PutBMCNetwork{Network: netip.MustParsePrefix("127.0.0.1/32"), User: new(""), Password: new(people.Secret(""))})
 	for path, h := range outlets {
 		r.do(fleet.PutBMC{MachineID: h.id, Address: new("webhook+" + pdu.URL + path)})
 		if p := r.want(h, "", fleet.ProblemSetup); !strings.Contains(p.Text, "secret") || strings.Contains(p.Hint, "--user") {

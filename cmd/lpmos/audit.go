@@ -169,7 +169,7 @@ func readAudit(in io.Reader) (records []*audit.Record, err error) {
 		if err := dec.Decode(&line); err != nil {
 			return nil, fmt.Errorf("line %d is not an audit record: %w", n, err)
 		}
-		r, err := line.Record()
+		r, err := line.Stored()
 		if err != nil {
 			return nil, err
 		}

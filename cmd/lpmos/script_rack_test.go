@@ -10,6 +10,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -40,7 +41,7 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 	if len(args) == 0 {
 		do(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: strings.Repeat("7", 64), SizeBytes: 64 << 20, Sector: 512}})
 		serveFleet(ts, node, "127.0.0.1:8080", apitest.Anna)
-		serveFleet(ts, node, "127.0.0.1:8081", auth.Caller{Name: "olga", UserID: "u-olga", Role: fleet.Admin})
+		serveFleet(ts, node, "127.0.0.1:8081", auth.Caller{Name: "olga", UserID: "u-olga", Role: people.Admin})
 		return
 	}
 	if args[0] == "ready" {

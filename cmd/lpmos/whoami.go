@@ -7,18 +7,18 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 // caller is the result of whoami.
 type caller struct {
-	Name       string     `json:"name"`
-	Role       fleet.Role `json:"role"`
-	Node       string     `json:"node"`       // its name
-	Address    string     `json:"address"`    // or the path of its socket
-	Credential string     `json:"credential"` // socket, token or session
+	Name       string      `json:"name"`
+	Role       people.Role `json:"role"`
+	Node       string      `json:"node"`       // its name
+	Address    string      `json:"address"`    // or the path of its socket
+	Credential string      `json:"credential"` // socket, token or session
 }
 
 func whoamiCommand(node *nodeFlags) *cobra.Command {

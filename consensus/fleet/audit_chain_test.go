@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // flood adds records that are not lasting.
@@ -19,10 +20,10 @@ func (r *rig) flood(n int) {
 func TestLastingRecordsOutliveAFloodAndStayVerifiable(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	r.must(debian(), RaiseLevel{LevelRacks}, RaiseLevel{LevelConsent}, user("ann", Admin))
+	r.must(debian(), RaiseLevel{LevelRacks}, RaiseLevel{LevelConsent}, user("ann", people.Admin))
 	for i := range 3 {
 		r.flood(5)
-		r.must(user(fmt.Sprint("eve", i), Viewer))
+		r.must(user(fmt.Sprint("eve", i), people.Viewer))
 	}
 	r.flood(5)
 	early := r.s.AuditTrail()

@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // from is a command with the origin of its request.
@@ -36,7 +37,7 @@ func (r *rig) from(o Origin, b Body) Command {
 
 func TestACommandSaysWhoAskedForIt(t *testing.T) {
 	for _, o := range []Origin{{}, {Name: "ann"}, {From: "socket"}, {Name: "ann", From: "192.0.2.7"}, {Name: `a"b\ü<&>`, From: "fe80::1%eth0"},
-		{Name: "token ci", From: "192.0.2.7", ActorID: "u-1", ActorRole: Operator, ByToken: true}, {ActorRole: Admin}, {ByToken: true}} {
+		{Name: "token ci", From: "192.0.2.7", ActorID: "u-1", ActorRole: people.Operator, ByToken: true}, {ActorRole: people.Admin}, {ByToken: true}} {
 		r := newRig(t)
 		c := r.from(o, PutNode{Node{ID: "n1"}})
 		if got := (Origin{c.Actor, c.From, c.ActorID, c.ActorRole, c.ByToken}); got != o {
@@ -86,12 +87,12 @@ func TestWhatAPersonDoesIsInTheAudit(t *testing.T) {
 		"a question":      {clashing(t), func(*rig) Body { return ResolveIDConflict{MachineID: "m1"} }, "machine ser1: ann said that the machine that raised the question is another"},
 		"a question, yes": {clashing(t), func(*rig) Body { return ResolveIDConflict{MachineID: "m1", Accept: true} }, "machine ser1: ann said that the machine that raised the question is this one"},
 		"a node":          {func() *rig { r := newRig(t); r.must(PutNode{Node{ID: "n1"}}); return r }, func(*rig) Body { return RemoveNode{ID: "n1"} }, "ann removed node n1"},
-		"a user":          {func() *rig { return withUsers(newRig(t)) }, func(*rig) Body { return user("eve", Viewer) }, "ann made user eve, viewer"},
-		"a user changed": {func() *rig { return people(t) }, func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(Admin), Disabled: ptr(true)} },
+		"a user":          {func() *rig { return withUsers(newRig(t)) }, func(*rig) Body { return user("eve", people.Viewer) }, "ann made user eve, viewer"},
+		"a user changed": {func() *rig { return withPeople(t) }, func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(people.Admin), Disabled: ptr(true)} },
 			"ann made user vic admin and disabled user vic; sessions ended by it: 1"},
-		"a sign-in":   {func() *rig { return people(t) }, func(*rig) Body { return session("u-vic", "x") }, "vic signed in"},
-		"a sign-out":  {func() *rig { return people(t) }, func(*rig) Body { return EndSession{SecretHash: HashSecret("ann's session")} }, "ann signed out"},
-		"another out": {func() *rig { return people(t) }, func(*rig) Body { return EndSession{SecretHash: HashSecret("vic's session")} }, "ann ended a session of vic"},
+		"a sign-in":   {func() *rig { return withPeople(t) }, func(*rig) Body { return session("u-vic", "x") }, "vic signed in"},
+		"a sign-out":  {func() *rig { return withPeople(t) }, func(*rig) Body { return EndSession{SecretHash: people.HashSecret("ann's session")} }, "ann signed out"},
+		"another out": {func() *rig { return withPeople(t) }, func(*rig) Body { return EndSession{SecretHash: people.HashSecret("vic's session")} }, "ann ended a session of vic"},
 	} {
 		r := c.rig()
 		if _, _, err := r.s.Apply(r.index, r.from(ann, c.body(r))); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 var markedName = regexp.MustCompile(`(?:\{|\[!?)(\w+)`)
@@ -100,7 +101,7 @@ func TestRewordingChangesNoHash(t *testing.T) {
 func TestOlderRecordsAreRecognisedByTheirSentence(t *testing.T) {
 	for _, level := range []int{LevelFirst, LevelRacks} {
 		r := newRig(t)
-		r.must(RaiseLevel{level}, user("ann", Admin), debian(), create("t1"), report("boot-1"))
+		r.must(RaiseLevel{level}, user("ann", people.Admin), debian(), create("t1"), report("boot-1"))
 		r.install("t1")
 		r.must(ProtectMachine{MachineID: "m1", Protected: true})
 		var got []string

@@ -59,10 +59,7 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 	}
 	s.dropPowerRequests(c)
 	s.dropBMCAccounts(c)
-	s.endAllSessions()
-	for _, v := range sorted(s.apiTokens) { // the backup may know one that was revoked since
-		s.dropAPIToken(v)
-	}
+	s.changePeople(c).EndCredentials()
 	s.record(c, audit.Record{By: b.By}, audit.Fact{Kind: "cluster.epoch_started", Args: audit.Args{"epoch": cl.Epoch, "reason": b.Reason, "cancelled": voided}})
 	if b.NewIdentity {
 		s.forgetCluster()

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // Command is one requested change. Its JSON form is permanent: types and fields may be added but
@@ -24,9 +25,9 @@ type Command struct {
 	Actor string `json:"actor,omitempty"`
 
 	// ActorID, ActorRole and ByToken describe the caller further: see Origin.
-	ActorID   string `json:"actor_id,omitempty"`
-	ActorRole Role   `json:"actor_role,omitempty"`
-	ByToken   bool   `json:"by_token,omitempty"`
+	ActorID   string      `json:"actor_id,omitempty"`
+	ActorRole people.Role `json:"actor_role,omitempty"`
+	ByToken   bool        `json:"by_token,omitempty"`
 
 	// Plans are those that the rule needs, from LevelPlans on; see State.Prepare.
 	Plans *Plans `json:"plans,omitempty"`

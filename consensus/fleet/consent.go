@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -167,3 +168,11 @@ func (m *Machine) ApprovedErase(t *Task, at time.Time) *Consent {
 
 // disksText names the disks that a plan erases: "disk A", or "disks A and B".
 func disksText(p *wire.Plan) string { return plain.Disks(p.DiskNames()) }
+
+// SamePerson reports whether the actor gave this approval, through whichever account. A tie counts if it
+// held at the approval or holds now.
+func (s *State) SamePerson(a *Approval, actorID string) bool {
+	approver := []string{a.ByID, a.TiedTo, s.TiedTo(a.ByID)}
+	tie := s.TiedTo(actorID)
+	return slices.Contains(approver, actorID) || tie != "" && slices.Contains(approver, tie)
+}

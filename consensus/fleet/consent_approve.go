@@ -5,6 +5,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // candidate is one machine on its way through an approval. Its consent is part of a copy, which the
@@ -39,7 +40,7 @@ func (s *State) approveOne(a *candidate, whySecond string, c Command) error {
 func (s *State) sign(a *candidate, whySecond string, c Command) error {
 	d, consent := a.decision, a.consent
 	approval := &Approval{Approved: true, By: c.by(d.By), Notes: d.Notes, PlanHash: d.PlanHash, At: c.At, From: c.From, ByID: c.ActorID,
-		TiedTo: s.tiedTo(c.ActorID), ExpiresAt: c.At.Add(s.Policy().ApprovalLife)}
+		TiedTo: s.TiedTo(c.ActorID), ExpiresAt: c.At.Add(s.Policy().ApprovalLife)}
 	if whySecond != "" {
 		first := consent.ValidFirstApproval(c.At)
 		if first == nil {
@@ -77,8 +78,8 @@ func (s *State) NotSecond(what string, first *Approval, c Command) string {
 
 func (s *State) byAdmin(c Command) bool {
 	if c.ActorRole != "" {
-		return c.ActorRole.AtLeast(Admin)
+		return c.ActorRole.AtLeast(people.Admin)
 	}
 	u := s.UserByName(c.Actor) // a command without an origin has only the name
-	return u == nil || u.Role.AtLeast(Admin)
+	return u == nil || u.Role.AtLeast(people.Admin)
 }

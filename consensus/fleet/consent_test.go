@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func (r *rig) approveShowing(task string, shown PowerChange) DecideTask {
@@ -212,7 +213,7 @@ func TestTheCapIsLiftedForOneBatchOnly(t *testing.T) {
 	b := r.reviewed("b", 3)
 	b.OverCap = true
 	byOperator := r.command(b)
-	byOperator.Actor, byOperator.ActorRole = "olga", Operator
+	byOperator.Actor, byOperator.ActorRole = "olga", people.Operator
 	if _, _, err := r.s.Apply(r.index, byOperator); ErrorCode(err) != Conflict {
 		t.Fatalf("an operator gets %v", err)
 	}

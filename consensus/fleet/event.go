@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // EventType says what changed.
@@ -69,27 +70,27 @@ type Event struct {
 	Live bool `json:"live,omitempty"`
 
 	// The value after the change; nil after a deletion.
-	Task    *Task    `json:"-"`
-	Machine *Machine `json:"-"`
-	Image   *Image   `json:"-"`
-	Node    *Node    `json:"-"`
-	Cluster *Cluster `json:"-"`
-	Token   *Token   `json:"-"`
-	SSO     *SSO     `json:"-"`
-	Pool    *Pool    `json:"-"`
-	Leader  *Leader  `json:"-"`
-	Policy  *Policy  `json:"-"`
-	Profile *Profile `json:"-"`
-	Preset  *Preset  `json:"-"`
-	Batch   *Batch   `json:"-"`
+	Task    *Task       `json:"-"`
+	Machine *Machine    `json:"-"`
+	Image   *Image      `json:"-"`
+	Node    *Node       `json:"-"`
+	Cluster *Cluster    `json:"-"`
+	Token   *Token      `json:"-"`
+	SSO     *people.SSO `json:"-"`
+	Pool    *Pool       `json:"-"`
+	Leader  *Leader     `json:"-"`
+	Policy  *Policy     `json:"-"`
+	Profile *Profile    `json:"-"`
+	Preset  *Preset     `json:"-"`
+	Batch   *Batch      `json:"-"`
 
 	Expectation *Expectation `json:"-"`
 
-	Evidence *Evidence   `json:"-"`
-	User     *User       `json:"-"`
-	Session  *Session    `json:"-"`
-	APIToken *APIToken   `json:"-"`
-	Code     *OneUseCode `json:"-"`
+	Evidence *Evidence          `json:"-"`
+	User     *people.User       `json:"-"`
+	Session  *people.Session    `json:"-"`
+	APIToken *people.APIToken   `json:"-"`
+	Code     *people.OneUseCode `json:"-"`
 
 	Certificate *EraseCertificate `json:"-"`
 

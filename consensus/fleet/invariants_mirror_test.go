@@ -1,6 +1,9 @@
 package fleet
 
-import "github.com/lpmos/lpmos/consensus/fleet/audit"
+import (
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
+)
 
 // mirror is the state of a viewer that got every event.
 type mirror struct {
@@ -14,7 +17,7 @@ type mirror struct {
 	leader   Leader
 	audit    []*audit.Record
 	policy   Policy
-	sso      *SSO
+	sso      *people.SSO
 	profiles map[string]*Profile
 	presets  map[string]*Preset
 	batches  map[string]*Batch
@@ -24,17 +27,17 @@ type mirror struct {
 	certificates []*EraseCertificate
 
 	evidence  []*Evidence
-	users     map[string]*User
-	sessions  map[string]*Session
-	apiTokens map[string]*APIToken
-	codes     map[string]*OneUseCode
+	users     map[string]*people.User
+	sessions  map[string]*people.Session
+	apiTokens map[string]*people.APIToken
+	codes     map[string]*people.OneUseCode
 }
 
 func newMirror() *mirror {
 	return &mirror{policy: NewState().Policy(), profiles: map[string]*Profile{}, tasks: map[string]*Task{}, machines: map[string]*Machine{}, images: map[string]*Image{},
 		nodes: map[string]*Node{}, tokens: map[string]*Token{}, pools: map[string]*Pool{}, presets: map[string]*Preset{}, batches: map[string]*Batch{},
 		expectations: map[string]*Expectation{},
-		users:        map[string]*User{}, sessions: map[string]*Session{}, apiTokens: map[string]*APIToken{}, codes: map[string]*OneUseCode{}}
+		users:        map[string]*people.User{}, sessions: map[string]*people.Session{}, apiTokens: map[string]*people.APIToken{}, codes: map[string]*people.OneUseCode{}}
 }
 
 func mirrorOf(s *State) *mirror {
@@ -42,10 +45,24 @@ func mirrorOf(s *State) *mirror {
 	for _, t := range s.Tasks() {
 		tasks[t.ID] = t
 	}
-	return &mirror{profiles: s.profiles, tasks: tasks, machines: s.machines, images: s.images, nodes: s.nodes, cluster: s.cluster,
-		tokens: s.tokens, pools: s.pools, leader: s.leader, audit: s.audit, policy: s.Policy(), sso: s.sso, presets: s.presets, batches: s.batches,
+	m := &mirror{profiles: s.profiles, tasks: tasks, machines: s.machines, images: s.images, nodes: s.nodes, cluster: s.cluster,
+		tokens: s.tokens, pools: s.pools, leader: s.leader, audit: s.audit, policy: s.Policy(), sso: people.KeptSSO(&s.Directory), presets: s.presets, batches: s.batches,
 		expectations: s.expectations,
-		certificates: s.certificates, evidence: s.evidence, users: s.users, sessions: s.sessions, apiTokens: s.apiTokens, codes: s.codes}
+		certificates: s.certificates, evidence: s.evidence,
+		users: map[string]*people.User{}, sessions: map[string]*people.Session{}, apiTokens: map[string]*people.APIToken{}, codes: map[string]*people.OneUseCode{}}
+	for _, v := range s.Users() {
+		m.users[v.ID] = v
+	}
+	for _, v := range people.KeptSessions(&s.Directory) {
+		m.sessions[v.ID] = s.Session(v.ID)
+	}
+	for _, v := range people.KeptAPITokens(&s.Directory) {
+		m.apiTokens[v.ID] = s.APIToken(v.ID)
+	}
+	for _, v := range people.KeptCodes(&s.Directory) {
+		m.codes[v.ID] = s.Code(v.ID)
+	}
+	return m
 }
 
 func (m *mirror) see(ev Event) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func oneOf[T any](t *rapid.T, label string, values ...T) T {
@@ -33,7 +34,7 @@ func anyStart(t *rapid.T) []Body {
 func signed(t *rapid.T, c Command) Command {
 	switch c.Body.(type) {
 	case CreateBatch, DecideBatch:
-		c.Actor, c.ActorRole = oneOf(t, "actor", "ann", "bob"), Admin
+		c.Actor, c.ActorRole = oneOf(t, "actor", "ann", "bob"), people.Admin
 	}
 	return c
 }

@@ -141,19 +141,8 @@ const (
 	blockGrace  = cutOffGrace + leaseGrace // until another node may take a freed block
 )
 
-// Users and credentials. A state that could grow without limit could stop every node.
+// Join tokens.
 const (
-	maxUsers           = 1000
-	maxSessions        = 1000
-	maxUserSessions    = 100
-	SessionIdle        = 30 * time.Minute
-	SessionLife        = 12 * time.Hour
-	touchPause         = time.Minute // between recorded uses of a session
-	failuresPause      = time.Minute // between audit records of failed sign-ins with one name
-	maxAPITokens       = 1000
-	maxTokenLife       = 366 * 24 * time.Hour
-	maxCodes           = 100
-	maxCodeLife        = 24 * time.Hour
 	maxJoinTokens      = 1000
 	joinTokenRetention = 24 * time.Hour // after use or expiry, so that a refusal can say why
 )
@@ -166,21 +155,4 @@ const (
 	maxKeptEvidence = 10_000 // installs whose tasks are gone
 	MaxCertificates = 20_000 // of erases
 	packSize        = 8      // past tasks compressed together, to a third of their separate size
-)
-
-// The identity provider.
-const (
-	maxSSOText      = 512 // bytes of an issuer, client, claim, group or subject
-	maxSSOGroups    = 100
-	maxSSOCA        = 64 << 10
-	maxSealedToken  = 32 << 10
-	minAccessLife   = time.Minute
-	rechecksPerLife = 12
-	maxRecheckPause = 5 * time.Minute
-	keptAttempts    = 16
-	// The unused codes of all its users, and of one.
-	maxProviderCodes     = maxCodes / 2
-	maxProviderCodesEach = 5
-	// RecheckClaim is how long one node has the use of a refresh token.
-	RecheckClaim = time.Minute
 )

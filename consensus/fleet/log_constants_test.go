@@ -15,7 +15,7 @@ import (
 func TestTheConstantsOfTheLogDoNotChange(t *testing.T) {
 	var now []string
 	for _, name := range []string{"log_constants.go", "settings/constants.go", "planning/constants.go", "oldplanner/constants.go",
-		"audit/constants.go", "../../agent/plain/stored.go"} {
+		"audit/constants.go", "people/constants.go", "../../agent/plain/stored.go"} {
 		now = append(now, constantsOf(t, name)...)
 	}
 	text, err := os.ReadFile("testdata/constants.txt")

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // releasedDigest is Snapshot.Digest as the releases had it. Their corpora hold it for every entry.
@@ -14,7 +15,7 @@ func releasedDigest(sn *Snapshot) string {
 	enc := json.NewEncoder(h)
 	add := func(values ...any) { _ = enc.Encode(values) } // Write encodes the same values
 	add(recordsOf[Cluster](sn), recordsOf[Leader](sn), listed[Token](sn), listed[Image](sn), listed[Profile](sn), listed[Pool](sn), listed[UsedClaim](sn),
-		recordsOf[keptUser](sn), recordsOf[keptSession](sn), recordsOf[keptAPIToken](sn), recordsOf[keptCode](sn))
+		recordsOf[people.KeptUser](sn), recordsOf[people.KeptSession](sn), recordsOf[people.KeptAPIToken](sn), recordsOf[people.KeptCode](sn))
 	for _, p := range recordsOf[policyRecord](sn) {
 		add(p.Policy, p.Level, len(p.Approvals))
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // doneCommands remembers the outcomes of the latest commands by id, so that a retry through another
@@ -99,14 +100,14 @@ func outcomeOf(index uint64, c Command, result any, err error) *doneCommand {
 		d.Kind = "policy"
 	case *Pool:
 		d.Kind, d.Name = "pool", cmp.Or(v, &Pool{}).Network
-	case *User:
-		d.Kind, d.Name = "user", cmp.Or(v, &User{}).ID
-	case *Session:
-		d.Kind, d.Name = "session", cmp.Or(v, &Session{}).ID
-	case *APIToken:
-		d.Kind, d.Name = "API token", cmp.Or(v, &APIToken{}).ID
-	case *OneUseCode:
-		d.Kind, d.Name = "code", cmp.Or(v, &OneUseCode{}).ID
+	case *people.User:
+		d.Kind, d.Name = "user", cmp.Or(v, &people.User{}).ID
+	case *people.Session:
+		d.Kind, d.Name = "session", cmp.Or(v, &people.Session{}).ID
+	case *people.APIToken:
+		d.Kind, d.Name = "API token", cmp.Or(v, &people.APIToken{}).ID
+	case *people.OneUseCode:
+		d.Kind, d.Name = "code", cmp.Or(v, &people.OneUseCode{}).ID
 	}
 	return d
 }
@@ -133,32 +134,32 @@ func (s *State) answer(d *doneCommand) (any, error) {
 		}
 		return nil, gone(d)
 	case "machine":
-		return present(s.machines, d)
+		return stillThere(s.machines[d.Name], d)
 	case "preset":
-		return present(s.presets, d)
+		return stillThere(s.presets[d.Name], d)
 	case "batch":
-		return present(s.batches, d)
+		return stillThere(s.batches[d.Name], d)
 	case "image":
-		return present(s.images, d)
+		return stillThere(s.images[d.Name], d)
 	case "profile":
-		return present(s.profiles, d)
+		return stillThere(s.profiles[d.Name], d)
 	case "node":
-		return present(s.nodes, d)
+		return stillThere(s.nodes[d.Name], d)
 	case "token":
-		return present(s.tokens, d)
+		return stillThere(s.tokens[d.Name], d)
 	case "pool":
-		return present(s.pools, d)
+		return stillThere(s.pools[d.Name], d)
 	case "policy":
 		p := s.Policy()
 		return &p, nil
 	case "user":
-		return present(s.users, d)
+		return stillThere(s.User(d.Name), d)
 	case "session":
-		return present(s.sessions, d)
+		return stillThere(s.Session(d.Name), d)
 	case "API token":
-		return present(s.apiTokens, d)
+		return stillThere(s.APIToken(d.Name), d)
 	case "code":
-		return present(s.codes, d)
+		return stillThere(s.Code(d.Name), d)
 	case "cluster":
 		if s.cluster == nil {
 			return nil, gone(d)
@@ -168,8 +169,7 @@ func (s *State) answer(d *doneCommand) (any, error) {
 	return nil, nil
 }
 
-func present[T any](m map[string]*T, d *doneCommand) (any, error) {
-	v := m[d.Name]
+func stillThere[T any](v *T, d *doneCommand) (any, error) {
 	if v == nil && d.Name != "" {
 		return nil, gone(d)
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // Released nodes must be able to read what this build writes: the same members with the same
@@ -49,7 +51,7 @@ func TestEntriesAreWrittenAsReleasesWroteThem(t *testing.T) {
 
 func TestACommandSurvivesEncoding(t *testing.T) {
 	c := Command{ID: `a"b\ü`, At: time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC), Retry: true, Since: 7, From: "socket",
-		Actor: "ann", ActorID: "u-ann", ActorRole: Admin, ByToken: true, Body: DeleteTask{TaskID: `t","id":"x`}}
+		Actor: "ann", ActorID: "u-ann", ActorRole: people.Admin, ByToken: true, Body: DeleteTask{TaskID: `t","id":"x`}}
 	raw, err := c.Encode()
 	if err != nil {
 		t.Fatal(err)

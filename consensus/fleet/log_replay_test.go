@@ -16,6 +16,7 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 var update = flag.Bool("update", false, "write the newest log of testdata again; never do this to a released one")
@@ -32,7 +33,7 @@ func writeLog(t *testing.T, name string) {
 	actor := "ann"
 	do := func(b Body) {
 		c := r.command(b)
-		c.Actor, c.ActorRole = actor, Admin
+		c.Actor, c.ActorRole = actor, people.Admin
 		raw, err := c.Encode()
 		if err != nil {
 			t.Fatal(err)
@@ -97,8 +98,8 @@ func writeLog(t *testing.T, name string) {
 	do(PutPolicy{ApprovalCap: 9, ApprovalWindow: time.Hour, SecondApprover: SecondNever, Power: &PowerPolicy{Gap: 5 * time.Second}})
 	do(PutBMCNetwork{Network: bmcNet})
 	do(DeleteBMCNetwork{bmcNet})
-	do(PutBMCNetwork{Network: bmcNet, User: new("root"), Password: new(Secret("sealed"))})
-	do(PutBMC{MachineID: "m1", Address: new("10.0.9.1"), Password: new(Secret("sealed too"))})
+	do(PutBMCNetwork{Network: bmcNet, User: new("root"), Password: new(people.Secret("sealed"))})
+	do(PutBMC{MachineID: "m1", Address: new("10.0.9.1"), Password: new(people.Secret("sealed too"))})
 	do(AskBoot{ID: "b1", MachineID: "m1", Profile: "rescue", Token: "boot-1", Restart: true})
 	for step := PowerShutDown; step < PowerDone; step++ {
 		do(r.powerStep(step))
@@ -114,7 +115,7 @@ func writeLog(t *testing.T, name string) {
 
 	do(PutPolicy{ApprovalCap: 9, ApprovalWindow: time.Hour, SecondApprover: SecondNever, ConfirmShutdowns: new(true)})
 	do(CancelBoot{MachineID: "m1"})
-	do(PutBMC{MachineID: "m1", Password: new(Secret("mended"))})
+	do(PutBMC{MachineID: "m1", Password: new(people.Secret("mended"))})
 	do(CreateTask{ID: "t9", TargetMAC: rackReport(1, sda()).MAC, Spec: Spec{Settings: Settings{Image: "debian-12"}}, PhoneToken: "token-9", Restart: true})
 	do(describeAsFixed())
 	do(ScanAgain{TaskID: "t9", Power: ChangeRestart})
@@ -125,7 +126,7 @@ func writeLog(t *testing.T, name string) {
 	do(CancelTask{TaskID: "t9"})
 	do(PutMachines{[]MachineEdit{{NewID: "m8", MACs: []string{nthMAC(88)}, DHCP: map[string]string{"mtu": "9000"}}}})
 	do(PutReservations{NodeID: "n1", Changes: []Reservation{{MachineID: "m8", MAC: nthMAC(88), Address: "10.0.0.88", DHCP: map[string]string{"domain": "lab.example"}}}})
-	do(PutMachines{[]MachineEdit{{MachineID: "m8", BMC: new("10.0.9.8"), BMCPassword: new(Secret("listed"))}}})
+	do(PutMachines{[]MachineEdit{{MachineID: "m8", BMC: new("10.0.9.8"), BMCPassword: new(people.Secret("listed"))}}})
 	onLVM := imageWithFacts()
 	onLVM.Image.Name, onLVM.Image.Facts.Partitions[1].Filesystem = "lvm", "lvm2"
 	do(onLVM)

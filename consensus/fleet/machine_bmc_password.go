@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // setBMCPassword stores the password of an edit, and has the BMC tried with it. It follows followBMC,
@@ -11,7 +12,7 @@ import (
 //
 // The rules cannot open a password. Whoever finds it unchanged sends the stored ciphertext again, and
 // then a BMC that has refused it is left alone.
-func (s *State) setBMCPassword(m, old *Machine, password *Secret, at time.Time, r *EditResult) {
+func (s *State) setBMCPassword(m, old *Machine, password *people.Secret, at time.Time, r *EditResult) {
 	p := &m.Power
 	if password == nil {
 		if m.HasBMC() && p.Password == "" && old.Power.Password != "" {

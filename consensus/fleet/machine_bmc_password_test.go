@@ -4,12 +4,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func TestOnlyAnotherPasswordInAnEditRetriesTheBMC(t *testing.T) {
 	t.Parallel()
 	r := switched(t)
-	first := MachineEdit{MachineID: "m1", BMCPassword: new(Secret("first"))}
+	first := MachineEdit{MachineID: "m1", BMCPassword: new(people.Secret("first"))}
 	if got := r.edit(first).Changes; !slices.Equal(got, []string{"BMC password"}) {
 		t.Errorf("the changes are %q", got)
 	}
@@ -24,7 +26,7 @@ func TestOnlyAnotherPasswordInAnEditRetriesTheBMC(t *testing.T) {
 		t.Errorf("the refused password is tried again: %+v", p)
 	}
 
-	r.edit(MachineEdit{MachineID: "m1", BMCPassword: new(Secret("second"))})
+	r.edit(MachineEdit{MachineID: "m1", BMCPassword: new(people.Secret("second"))})
 	r.wantPower(PowerStatus)
 	if p := r.power(); p.Password != "second" || p.Problem != nil {
 		t.Errorf("the new password is not tried: %+v", p)
@@ -34,7 +36,7 @@ func TestOnlyAnotherPasswordInAnEditRetriesTheBMC(t *testing.T) {
 func TestAPasswordInAnEditBelongsToItsAddress(t *testing.T) {
 	t.Parallel()
 	r := switched(t)
-	password := new(Secret("sealed"))
+	password := new(people.Secret("sealed"))
 	for _, address := range []string{"10.0.9.1", "10.0.9.2"} {
 		r.edit(MachineEdit{MachineID: "m1", BMC: &address, BMCPassword: password})
 		if r.power().Password != *password {
@@ -57,7 +59,7 @@ func TestAPasswordInAnEditIsIgnoredBelowItsLevel(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	r.must(RaiseLevel{Level: LevelRacks}, report("boot-1"))
-	r.edit(MachineEdit{MachineID: "m1", BMC: new("10.0.9.1"), BMCPassword: new(Secret("sealed"))})
+	r.edit(MachineEdit{MachineID: "m1", BMC: new("10.0.9.1"), BMCPassword: new(people.Secret("sealed"))})
 	r.wantPower("")
 	if r.power().Password != "" {
 		t.Error("a node of the previous release would reach another state")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
@@ -29,7 +30,7 @@ type MachineEdit struct {
 
 	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset *string `json:",omitempty"`
 
-	BMCPassword *Secret `json:",omitempty"` // sealed
+	BMCPassword *people.Secret `json:",omitempty"` // sealed
 
 	// OnlyTheseIDs takes the serial or the MACs from a machine that has never reported, if only the other is given.
 	OnlyTheseIDs bool `json:",omitempty"`

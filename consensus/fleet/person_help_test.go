@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // phc is the hash of a password, as far as the rules look at it.
-const phc = Secret("$argon2id$v=19$m=19456,t=2,p=1$c2FsdA$aGFzaA")
+const phc = people.Secret("$argon2id$v=19$m=19456,t=2,p=1$c2FsdA$aGFzaA")
 
 // user is a command that makes a user of that name and role.
-func user(name string, role Role) PutUser {
+func user(name string, role people.Role) PutUser {
 	return PutUser{ID: "u-" + name, Name: name, Role: role, PasswordHash: phc, By: "ann"}
 }
 
@@ -19,25 +21,25 @@ func ptr[T any](v T) *T { return &v }
 
 // withUsers returns a rig with an admin, ann, an operator, oli, and a viewer, vic.
 func withUsers(r *rig) *rig {
-	r.must(user("ann", Admin), user("oli", Operator), user("vic", Viewer))
+	r.must(user("ann", people.Admin), user("oli", people.Operator), user("vic", people.Viewer))
 	return r
 }
 
 // session is a sign-in with a secret of that name.
 func session(userID, secret string) CreateSession {
-	return CreateSession{SecretHash: HashSecret(secret), UserID: userID, From: "192.0.2.7"}
+	return CreateSession{SecretHash: people.HashSecret(secret), UserID: userID, From: "192.0.2.7"}
 }
 
-func (r *rig) apiToken(name, userID string, role Role) CreateAPIToken {
-	return CreateAPIToken{ID: "k-" + name, Name: name, SecretHash: HashSecret(name), Role: role, UserID: userID, ExpiresAt: r.at.Add(24 * time.Hour), By: "ann"}
+func (r *rig) apiToken(name, userID string, role people.Role) CreateAPIToken {
+	return CreateAPIToken{ID: "k-" + name, Name: name, SecretHash: people.HashSecret(name), Role: role, UserID: userID, ExpiresAt: r.at.Add(24 * time.Hour), By: "ann"}
 }
 
 func (r *rig) setupCode(name string) CreateCode {
-	return CreateCode{ID: "c-" + name, Kind: CodeSetup, SecretHash: HashSecret(name), ExpiresAt: r.at.Add(15 * time.Minute), By: LocalName}
+	return CreateCode{ID: "c-" + name, Kind: people.CodeSetup, SecretHash: people.HashSecret(name), ExpiresAt: r.at.Add(15 * time.Minute), By: people.LocalName}
 }
 
-func (r *rig) loginCode(name, userID string, role Role) CreateCode {
-	return CreateCode{ID: "c-" + name, Kind: CodeLogin, SecretHash: HashSecret(name), UserID: userID, Role: role, ExpiresAt: r.at.Add(10 * time.Minute), By: LocalName}
+func (r *rig) loginCode(name, userID string, role people.Role) CreateCode {
+	return CreateCode{ID: "c-" + name, Kind: people.CodeLogin, SecretHash: people.HashSecret(name), UserID: userID, Role: role, ExpiresAt: r.at.Add(10 * time.Minute), By: people.LocalName}
 }
 
 // anyPersonBody is anyBody for user commands.
@@ -47,8 +49,8 @@ func anyPersonBody(t *rapid.T, r *rig) Body {
 	}
 	name := rapid.SampledFrom([]string{"ann", "bob", "eve"}).Draw(t, "user name")
 	id := "u-" + name
-	role := rapid.SampledFrom([]Role{Viewer, Operator, Admin, Admin, "king"}).Draw(t, "role")
-	secret := HashSecret(rapid.SampledFrom([]string{"a", "b", "c", "d"}).Draw(t, "secret"))
+	role := rapid.SampledFrom([]people.Role{people.Viewer, people.Operator, people.Admin, people.Admin, "king"}).Draw(t, "role")
+	secret := people.HashSecret(rapid.SampledFrom([]string{"a", "b", "c", "d"}).Draw(t, "secret"))
 	thing := "k-" + rapid.SampledFrom([]string{"1", "2", "3"}).Draw(t, "thing")
 	expires := r.at.Add(time.Duration(rapid.IntRange(0, 30).Draw(t, "lasts")) * time.Second)
 	of := rapid.SampledFrom([]string{"", id}).Draw(t, "of")
@@ -61,7 +63,7 @@ func anyPersonBody(t *rapid.T, r *rig) Body {
 		case 0:
 			b.Role = &role
 		case 1:
-			b.PasswordHash = ptr(Secret(fmt.Sprint("$", rapid.IntRange(0, 2).Draw(t, "password"))))
+			b.PasswordHash = ptr(people.Secret(fmt.Sprint("$", rapid.IntRange(0, 2).Draw(t, "password"))))
 		default:
 			b.Disabled = ptr(rapid.Bool().Draw(t, "disabled"))
 		}
@@ -79,20 +81,20 @@ func anyPersonBody(t *rapid.T, r *rig) Body {
 	case 9:
 		return DeleteAPIToken{ID: thing, By: "ann"}
 	case 10:
-		b := CreateCode{ID: thing, Kind: rapid.SampledFrom([]string{CodeSetup, CodeLogin}).Draw(t, "code kind"), SecretHash: secret, ExpiresAt: expires, By: "ann"}
-		if b.Kind == CodeLogin {
+		b := CreateCode{ID: thing, Kind: rapid.SampledFrom([]string{people.CodeSetup, people.CodeLogin}).Draw(t, "code kind"), SecretHash: secret, ExpiresAt: expires, By: "ann"}
+		if b.Kind == people.CodeLogin {
 			if b.UserID = of; of == "" {
 				b.Role = role
 			}
 		}
 		return b
 	case 11:
-		return RedeemSetup{SecretHash: secret, User: PutUser{ID: id, Name: name}}
+		return RedeemSetup{SecretHash: secret, User: people.PutUser{ID: id, Name: name}}
 	default:
 		if rapid.Bool().Draw(t, "failed") {
-			return NoteFailedLogins{[]FailedLogins{{Name: name, Count: 3}}}
+			return NoteFailedLogins{Items: []people.FailedLogins{{Name: name, Count: 3}}}
 		}
-		return RedeemLogin{SecretHash: secret, Session: CreateSession{SecretHash: HashSecret(thing)}}
+		return RedeemLogin{SecretHash: secret, Session: people.CreateSession{SecretHash: people.HashSecret(thing)}}
 	}
 }
 
@@ -100,7 +102,7 @@ func anyPersonBody(t *rapid.T, r *rig) Body {
 func checkPeople(t *rapid.T, s *State) {
 	admins, names := 0, map[string]bool{}
 	for _, u := range s.Users() {
-		if u.Role == Admin && !u.Disabled {
+		if u.Role == people.Admin && !u.Disabled {
 			admins++
 		}
 		if names[u.Name] {
@@ -108,21 +110,21 @@ func checkPeople(t *rapid.T, s *State) {
 		}
 		names[u.Name] = true
 	}
-	if s.HasUsers() && admins == 0 && s.sso == nil {
+	if s.HasUsers() && admins == 0 && people.KeptSSO(&s.Directory) == nil {
 		t.Fatalf("nobody of %v can make others", s.Users())
 	}
-	for _, v := range s.sessions {
+	for _, v := range people.KeptSessions(&s.Directory) {
 		if u := s.User(v.UserID); v.UserID != "" && (u == nil || u.Disabled || u.Identity == nil && v.CreatedAt.Before(u.ChangedAt)) || v.UserID == "" && !v.Role.Valid() {
 			t.Fatalf("session %+v is of user %+v", v, u)
 		}
 	}
-	for _, v := range s.apiTokens {
+	for _, v := range people.KeptAPITokens(&s.Directory) {
 		if u := s.User(v.UserID); v.UserID != "" && (u == nil || u.Disabled || !u.Role.AtLeast(v.Role)) {
 			t.Fatalf("token %+v is of user %+v", v, u)
 		}
 	}
-	for _, v := range s.codes {
-		if v.Kind == CodeSetup && v.UsedAt.IsZero() && s.HasUsers() {
+	for _, v := range people.KeptCodes(&s.Directory) {
+		if v.Kind == people.CodeSetup && v.UsedAt.IsZero() && s.HasUsers() {
 			t.Fatalf("setup code %+v makes a first user where there is one", v)
 		}
 	}

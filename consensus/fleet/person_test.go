@@ -7,17 +7,19 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func TestARoleMayWhatThoseBeforeItMay(t *testing.T) {
 	for _, c := range []struct {
-		has, wants Role
+		has, wants people.Role
 		may        bool
 	}{
-		{Viewer, Viewer, true}, {Viewer, Operator, false}, {Viewer, Admin, false},
-		{Operator, Viewer, true}, {Operator, Operator, true}, {Operator, Admin, false},
-		{Admin, Viewer, true}, {Admin, Operator, true}, {Admin, Admin, true},
-		{"", Viewer, false}, {"king", Viewer, false}, {Admin, "", false}, {Admin, "king", false}, {"", "", false},
+		{people.Viewer, people.Viewer, true}, {people.Viewer, people.Operator, false}, {people.Viewer, people.Admin, false},
+		{people.Operator, people.Viewer, true}, {people.Operator, people.Operator, true}, {people.Operator, people.Admin, false},
+		{people.Admin, people.Viewer, true}, {people.Admin, people.Operator, true}, {people.Admin, people.Admin, true},
+		{"", people.Viewer, false}, {"king", people.Viewer, false}, {people.Admin, "", false}, {people.Admin, "king", false}, {"", "", false},
 	} {
 		if got := c.has.AtLeast(c.wants); got != c.may {
 			t.Errorf("%q may do what %q may: %v", c.has, c.wants, got)
@@ -25,33 +27,33 @@ func TestARoleMayWhatThoseBeforeItMay(t *testing.T) {
 	}
 }
 
-// people is a rig with three users, a session, a token and a login link of each,
+// withPeople is a rig with three users, a session, a token and a login link of each,
 // and some that are nobody's.
-func people(t testing.TB) *rig {
+func withPeople(t testing.TB) *rig {
 	r := withUsers(newRig(t))
 	for _, name := range []string{"ann", "oli", "vic"} {
 		r.must(session("u-"+name, name+"'s session"))
-		r.must(r.apiToken(name, "u-"+name, Viewer))
+		r.must(r.apiToken(name, "u-"+name, people.Viewer))
 		r.must(r.loginCode("link of "+name, "u-"+name, ""))
 	}
-	r.must(r.apiToken("ci", "", Operator))
-	r.must(r.loginCode("link", "", Admin))
+	r.must(r.apiToken("ci", "", people.Operator))
+	r.must(r.loginCode("link", "", people.Admin))
 	return r
 }
 
 func TestTheRulesAboutPeople(t *testing.T) {
 	long := strings.Repeat("x", 65)
-	named := func(name string) PutUser { b := user("new", Viewer); b.Name = name; return b }
+	named := func(name string) PutUser { b := user("new", people.Viewer); b.Name = name; return b }
 	cases := []struct {
 		name  string
 		body  func(r *rig) Body
 		code  Code
 		words string
 	}{
-		{"a user", func(*rig) Body { return user("eve", Viewer) }, "", ""},
-		{"a user without a password", func(*rig) Body { return PutUser{ID: "u-eve", Name: "eve", Role: Admin} }, "", ""},
-		{"a user without id", func(*rig) Body { return PutUser{Name: "eve", Role: Admin} }, Invalid, "new id"},
-		{"a user with an id of another", func(*rig) Body { return PutUser{ID: "u-ann", Name: "eve", Role: Admin} }, Invalid, "new id"},
+		{"a user", func(*rig) Body { return user("eve", people.Viewer) }, "", ""},
+		{"a user without a password", func(*rig) Body { return PutUser{ID: "u-eve", Name: "eve", Role: people.Admin} }, "", ""},
+		{"a user without id", func(*rig) Body { return PutUser{Name: "eve", Role: people.Admin} }, Invalid, "new id"},
+		{"a user with an id of another", func(*rig) Body { return PutUser{ID: "u-ann", Name: "eve", Role: people.Admin} }, Invalid, "new id"},
 		{"a user with a name of another", func(*rig) Body { return named("ANN") }, Conflict, "user ann already"},
 		{"a user without name", func(*rig) Body { return named("") }, Invalid, "not a valid user name"},
 		{"a user with a space", func(*rig) Body { return named("ann b") }, Invalid, "not a valid user name"},
@@ -61,20 +63,20 @@ func TestTheRulesAboutPeople(t *testing.T) {
 		{"a user called like the socket", func(*rig) Body { return named("Local") }, Invalid, "not a valid user name"},
 		{"a user with a made-up role", func(*rig) Body { return user("eve", "king") }, Invalid, "not a role"},
 		{"a user with a password that is not hashed", func(*rig) Body {
-			return PutUser{ID: "u-eve", Name: "eve", Role: Viewer, PasswordHash: "correct horse"}
+			return PutUser{ID: "u-eve", Name: "eve", Role: people.Viewer, PasswordHash: "correct horse"}
 		}, Invalid, "PHC"},
 
-		{"another role", func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(Operator)} }, "", ""},
-		{"a made-up role", func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(Role("king"))} }, Invalid, "not a role"},
-		{"a plain password", func(*rig) Body { return ChangeUser{ID: "u-vic", PasswordHash: ptr(Secret("hunter2"))} }, Invalid, "PHC"},
+		{"another role", func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(people.Operator)} }, "", ""},
+		{"a made-up role", func(*rig) Body { return ChangeUser{ID: "u-vic", Role: ptr(people.Role("king"))} }, Invalid, "not a role"},
+		{"a plain password", func(*rig) Body { return ChangeUser{ID: "u-vic", PasswordHash: ptr(people.Secret("hunter2"))} }, Invalid, "PHC"},
 		{"nothing of a user", func(*rig) Body { return ChangeUser{ID: "u-vic"} }, "", ""},
 		{"a user nobody knows", func(*rig) Body { return ChangeUser{ID: "u-nobody"} }, NotFound, "no user u-nobody"},
-		{"the last admin made less", func(*rig) Body { return ChangeUser{ID: "u-ann", Role: ptr(Operator)} }, Conflict, "another user admin first"},
+		{"the last admin made less", func(*rig) Body { return ChangeUser{ID: "u-ann", Role: ptr(people.Operator)} }, Conflict, "another user admin first"},
 		{"the last admin disabled", func(*rig) Body { return ChangeUser{ID: "u-ann", Disabled: ptr(true)} }, Conflict, "another user admin first"},
 		{"the last admin deleted", func(*rig) Body { return DeleteUser{ID: "u-ann"} }, Conflict, "another user admin first"},
-		{"one of two admins deleted", func(r *rig) Body { r.must(user("eve", Admin)); return DeleteUser{ID: "u-ann"} }, "", ""},
+		{"one of two admins deleted", func(r *rig) Body { r.must(user("eve", people.Admin)); return DeleteUser{ID: "u-ann"} }, "", ""},
 		{"the last admin who is not disabled", func(r *rig) Body {
-			r.must(user("eve", Admin))
+			r.must(user("eve", people.Admin))
 			r.must(ChangeUser{ID: "u-eve", Disabled: ptr(true)})
 			return DeleteUser{ID: "u-ann"}
 		}, Conflict, "last admin"},
@@ -84,12 +86,12 @@ func TestTheRulesAboutPeople(t *testing.T) {
 		{"a session", func(*rig) Body { return session("u-vic", "new") }, "", ""},
 		{"a session for the password as it is", func(*rig) Body {
 			b := session("u-vic", "new")
-			b.Checked = HashSecret(string(phc))
+			b.Checked = people.HashSecret(string(phc))
 			return b
 		}, "", ""},
 		{"a session for the password of before", func(r *rig) Body {
 			b := session("u-vic", "new")
-			b.Checked = HashSecret(string(phc))
+			b.Checked = people.HashSecret(string(phc))
 			r.must(ChangeUser{ID: "u-vic", PasswordHash: ptr(phc + "x")})
 			return b
 		}, Conflict, "has just changed"},
@@ -105,38 +107,42 @@ func TestTheRulesAboutPeople(t *testing.T) {
 			b.ExpiresAt = r.at
 			return b
 		}, Invalid, "in the future"},
-		{"a session in use", func(*rig) Body { return TouchSession{HashSecret("ann's session")} }, "", ""},
-		{"a session nobody knows in use", func(*rig) Body { return TouchSession{HashSecret("x")} }, NotFound, "sign in again"},
-		{"a session ended", func(*rig) Body { return EndSession{SecretHash: HashSecret("ann's session")} }, "", ""},
-		{"no session ended", func(*rig) Body { return EndSession{SecretHash: HashSecret("x")} }, "", ""},
+		{"a session in use", func(*rig) Body { return TouchSession{SecretHash: people.HashSecret("ann's session")} }, "", ""},
+		{"a session nobody knows in use", func(*rig) Body { return TouchSession{SecretHash: people.HashSecret("x")} }, NotFound, "sign in again"},
+		{"a session ended", func(*rig) Body { return EndSession{SecretHash: people.HashSecret("ann's session")} }, "", ""},
+		{"no session ended", func(*rig) Body { return EndSession{SecretHash: people.HashSecret("x")} }, "", ""},
 
-		{"a token", func(r *rig) Body { return r.apiToken("new", "", Admin) }, "", ""},
-		{"a token that may more than its user", func(r *rig) Body { return r.apiToken("new", "u-vic", Operator) }, Invalid, "cannot have a higher one"},
-		{"a token of nobody there is", func(r *rig) Body { return r.apiToken("new", "u-nobody", Viewer) }, NotFound, "no user"},
+		{"a token", func(r *rig) Body { return r.apiToken("new", "", people.Admin) }, "", ""},
+		{"a token that may more than its user", func(r *rig) Body { return r.apiToken("new", "u-vic", people.Operator) }, Invalid, "cannot have a higher one"},
+		{"a token of nobody there is", func(r *rig) Body { return r.apiToken("new", "u-nobody", people.Viewer) }, NotFound, "no user"},
 		{"a token of a user who is disabled", func(r *rig) Body {
 			r.must(ChangeUser{ID: "u-vic", Disabled: ptr(true)})
-			return r.apiToken("new", "u-vic", Viewer)
+			return r.apiToken("new", "u-vic", people.Viewer)
 		}, Conflict, "disabled"},
 		{"a token with a made-up role", func(r *rig) Body { return r.apiToken("new", "", "king") }, Invalid, "not a role"},
-		{"a token without a name", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.Name = ""; return b }, Invalid, "needs a name"},
-		{"a token with an escape in its name", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.Name = "ci\x1b[2K"; return b }, Invalid, "printable"},
-		{"a token with a space at its end", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.Name = "ci "; return b }, Invalid, "trailing spaces"},
-		{"a token with the name of another", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.Name = "ci"; return b }, Conflict, "API token \"ci\" already exists (k-ci)"},
-		{"a token without an end", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.ExpiresAt = time.Time{}; return b }, Invalid, "within a year"},
+		{"a token without a name", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.Name = ""; return b }, Invalid, "needs a name"},
+		{"a token with an escape in its name", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.Name = "ci\x1b[2K"; return b }, Invalid, "printable"},
+		{"a token with a space at its end", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.Name = "ci "; return b }, Invalid, "trailing spaces"},
+		{"a token with the name of another", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.Name = "ci"; return b }, Conflict, "API token \"ci\" already exists (k-ci)"},
+		{"a token without an end", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.ExpiresAt = time.Time{}; return b }, Invalid, "within a year"},
 		{"a token for two years", func(r *rig) Body {
-			b := r.apiToken("new", "", Viewer)
+			b := r.apiToken("new", "", people.Viewer)
 			b.ExpiresAt = r.at.AddDate(2, 0, 0)
 			return b
 		}, Invalid, "within a year"},
-		{"a token with the secret of another", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.SecretHash = HashSecret("ci"); return b }, Invalid, "a new secret"},
-		{"a token with the id of another", func(r *rig) Body { b := r.apiToken("new", "", Viewer); b.ID = "k-ci"; return b }, Invalid, "new id"},
+		{"a token with the secret of another", func(r *rig) Body {
+			b := r.apiToken("new", "", people.Viewer)
+			b.SecretHash = people.HashSecret("ci")
+			return b
+		}, Invalid, "a new secret"},
+		{"a token with the id of another", func(r *rig) Body { b := r.apiToken("new", "", people.Viewer); b.ID = "k-ci"; return b }, Invalid, "new id"},
 		{"a token deleted", func(*rig) Body { return DeleteAPIToken{ID: "k-ci"} }, "", ""},
 		{"no token deleted", func(*rig) Body { return DeleteAPIToken{ID: "k-x"} }, NotFound, "no API token"},
 
 		{"a login link", func(r *rig) Body { return r.loginCode("new", "u-vic", "") }, "", ""},
-		{"a login link for nobody with a role", func(r *rig) Body { return r.loginCode("new", "", Viewer) }, "", ""},
+		{"a login link for nobody with a role", func(r *rig) Body { return r.loginCode("new", "", people.Viewer) }, "", ""},
 		{"a login link for nobody", func(r *rig) Body { return r.loginCode("new", "", "") }, Invalid, "either a user or a role"},
-		{"a login link that gives a user another role", func(r *rig) Body { return r.loginCode("new", "u-vic", Admin) }, Invalid, "either a user or a role"},
+		{"a login link that gives a user another role", func(r *rig) Body { return r.loginCode("new", "u-vic", people.Admin) }, Invalid, "either a user or a role"},
 		{"a login link for nobody there is", func(r *rig) Body { return r.loginCode("new", "u-nobody", "") }, NotFound, "no user"},
 		{"a login link for a user who is disabled", func(r *rig) Body {
 			r.must(ChangeUser{ID: "u-vic", Disabled: ptr(true)})
@@ -151,22 +157,22 @@ func TestTheRulesAboutPeople(t *testing.T) {
 		}, Invalid, "within a day"},
 		{"a code with the secret of another", func(r *rig) Body {
 			b := r.loginCode("new", "u-vic", "")
-			b.SecretHash = HashSecret("link")
+			b.SecretHash = people.HashSecret("link")
 			return b
 		}, Invalid, "a new secret"},
 		{"a login", func(*rig) Body {
-			return RedeemLogin{SecretHash: HashSecret("link of vic"), Session: session("u-ann", "new")}
+			return RedeemLogin{SecretHash: people.HashSecret("link of vic"), Session: people.CreateSession(session("u-ann", "new"))}
 		}, "", ""},
 		{"a login with a session of another", func(*rig) Body {
-			return RedeemLogin{SecretHash: HashSecret("link of vic"), Session: session("", "ann's session")}
+			return RedeemLogin{SecretHash: people.HashSecret("link of vic"), Session: people.CreateSession(session("", "ann's session"))}
 		}, Invalid, "new secret"},
 		{"a setup with a login link", func(*rig) Body {
-			return RedeemSetup{SecretHash: HashSecret("link"), User: user("eve", Admin)}
+			return RedeemSetup{SecretHash: people.HashSecret("link"), User: people.PutUser(user("eve", people.Admin))}
 		}, Precondition, "unknown, already used or expired"},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			r := people(t)
+			r := withPeople(t)
 			b := c.body(r)
 			if c.code == "" {
 				r.must(b)
@@ -181,40 +187,43 @@ func TestTheRulesAboutPeople(t *testing.T) {
 
 func TestTheFirstUserIsAnAdmin(t *testing.T) {
 	r := newRig(t)
-	r.refused(Invalid, user("vic", Viewer))
+	r.refused(Invalid, user("vic", people.Viewer))
 	r.must(r.setupCode("one"))
 	r.must(r.setupCode("two"))
-	got, err := r.do(RedeemSetup{SecretHash: HashSecret("one"), User: PutUser{ID: "u-1", Name: "Ann", PasswordHash: phc}})
-	if u, ok := got.(*User); err != nil || !ok || u.Name != "ann" || u.Role != Admin || u.PasswordHash != phc || r.s.UserByName("ANN") != u {
+	got, err := r.do(RedeemSetup{SecretHash: people.HashSecret("one"), User: people.PutUser{ID: "u-1", Name: "Ann", PasswordHash: phc}})
+	if u, ok := got.(*people.User); err != nil || !ok || u.Name != "ann" || u.Role != people.Admin || u.PasswordHash != phc || r.s.UserByName("ANN") != u {
 		t.Fatalf("the first is %+v (%v)", got, err)
 	}
-	if r.s.CodeByHash(HashSecret("two"), r.at) != nil {
+	if r.s.CodeByHash(people.HashSecret("two"), r.at) != nil {
 		t.Error("another setup code is good still")
 	}
 	wantAudit(t, r, "ann is the first user, admin, by setup code c-one",
 		"local made a setup code, good until 2026-03-01T12:15:02Z", "local made a setup code, good until 2026-03-01T12:15:01Z")
 	// Creating a user any other way also voids setup codes.
 	r = newRig(t)
-	r.must(r.setupCode("one"), user("ann", Admin))
-	r.refused(Precondition, RedeemSetup{SecretHash: HashSecret("one"), User: user("eve", Admin)})
+	r.must(r.setupCode("one"), user("ann", people.Admin))
+	r.refused(Precondition, RedeemSetup{SecretHash: people.HashSecret("one"), User: people.PutUser(user("eve", people.Admin))})
 }
 
 // Wrong, used and expired codes look the same.
 func TestACodeThatIsNotGoodTellsNothing(t *testing.T) {
 	said := map[string]bool{}
-	for name, spoil := range map[string]func(r *rig) Secret{
-		"wrong": func(*rig) Secret { return HashSecret("wrong") },
-		"empty": func(*rig) Secret { return "" },
-		"used": func(r *rig) Secret {
-			r.must(RedeemLogin{SecretHash: HashSecret("link"), Session: session("", "s")})
-			return HashSecret("link")
+	for name, spoil := range map[string]func(r *rig) people.Secret{
+		"wrong": func(*rig) people.Secret { return people.HashSecret("wrong") },
+		"empty": func(*rig) people.Secret { return "" },
+		"used": func(r *rig) people.Secret {
+			r.must(RedeemLogin{SecretHash: people.HashSecret("link"), Session: people.CreateSession(session("", "s"))})
+			return people.HashSecret("link")
 		},
-		"expired":          func(r *rig) Secret { r.at = r.at.Add(10 * time.Minute); return HashSecret("link") },
-		"of who was":       func(r *rig) Secret { r.must(DeleteUser{ID: "u-vic"}); return HashSecret("link of vic") },
-		"of another epoch": func(r *rig) Secret { r.must(PutCluster{Cluster{ID: "c"}}, RaiseEpoch{}); return HashSecret("link") },
+		"expired":    func(r *rig) people.Secret { r.at = r.at.Add(10 * time.Minute); return people.HashSecret("link") },
+		"of who was": func(r *rig) people.Secret { r.must(DeleteUser{ID: "u-vic"}); return people.HashSecret("link of vic") },
+		"of another epoch": func(r *rig) people.Secret {
+			r.must(PutCluster{Cluster{ID: "c"}}, RaiseEpoch{})
+			return people.HashSecret("link")
+		},
 	} {
-		r := people(t)
-		err := r.refused(Precondition, RedeemLogin{SecretHash: spoil(r), Session: session("", "new")})
+		r := withPeople(t)
+		err := r.refused(Precondition, RedeemLogin{SecretHash: spoil(r), Session: people.CreateSession(session("", "new"))})
 		said[fmt.Sprint(err.Code, err.Message, err.Field, err.Changed)] = true
 		if len(said) != 1 {
 			t.Errorf("%s reads otherwise: %v", name, said)
@@ -223,11 +232,11 @@ func TestACodeThatIsNotGoodTellsNothing(t *testing.T) {
 }
 
 func TestALoginLinkGivesWhatItSays(t *testing.T) {
-	r := people(t)
-	for link, want := range map[string]Session{"link": {Role: Admin}, "link of vic": {UserID: "u-vic"}} {
-		got, err := r.do(RedeemLogin{SecretHash: HashSecret(link), Session: session("u-ann", "by "+link)})
-		if v, ok := got.(*Session); err != nil || !ok || v.UserID != want.UserID || v.Role != want.Role || v.From != "192.0.2.7" ||
-			r.s.SessionByHash(HashSecret("by "+link), r.at) != v {
+	r := withPeople(t)
+	for link, want := range map[string]people.Session{"link": {Role: people.Admin}, "link of vic": {UserID: "u-vic"}} {
+		got, err := r.do(RedeemLogin{SecretHash: people.HashSecret(link), Session: people.CreateSession(session("u-ann", "by "+link))})
+		if v, ok := got.(*people.Session); err != nil || !ok || v.UserID != want.UserID || v.Role != want.Role || v.From != "192.0.2.7" ||
+			r.s.SessionByHash(people.HashSecret("by "+link), r.at) != v {
 			t.Errorf("%s gives %+v (%v)", link, got, err)
 		}
 	}
@@ -237,10 +246,10 @@ func TestALoginLinkGivesWhatItSays(t *testing.T) {
 func TestOneOfAHundredRedeemsSucceeds(t *testing.T) {
 	redeem := map[string]func(i int) Body{
 		"setup": func(i int) Body {
-			return RedeemSetup{SecretHash: HashSecret("code"), User: user(fmt.Sprint("user", i), Admin)}
+			return RedeemSetup{SecretHash: people.HashSecret("code"), User: people.PutUser(user(fmt.Sprint("user", i), people.Admin))}
 		},
 		"login": func(i int) Body {
-			return RedeemLogin{SecretHash: HashSecret("code"), Session: session("", fmt.Sprint("session", i))}
+			return RedeemLogin{SecretHash: people.HashSecret("code"), Session: people.CreateSession(session("", fmt.Sprint("session", i)))}
 		},
 		"join": func(i int) Body { return RedeemToken{ID: "j", SecretHash: "code", NodeID: fmt.Sprint("n", i)} },
 	}
@@ -250,7 +259,7 @@ func TestOneOfAHundredRedeemsSucceeds(t *testing.T) {
 			r.must(r.setupCode("other"), CreateToken{ID: "j", SecretHash: "code", ExpiresAt: r.at.Add(time.Hour)})
 			code := r.setupCode("code")
 			if name == "login" {
-				code = r.loginCode("code", "", Admin)
+				code = r.loginCode("code", "", people.Admin)
 			}
 			r.must(code)
 			won := 0
@@ -283,44 +292,44 @@ func TestOneOfAHundredRedeemsSucceeds(t *testing.T) {
 func TestWhoIsDisabledHoldsNothing(t *testing.T) {
 	for name, c := range map[string]struct {
 		do      Body
-		session bool // valid afterwards
-		token   Role // the token's role afterwards, "" if it is gone
+		session bool        // valid afterwards
+		token   people.Role // the token's role afterwards, "" if it is gone
 		link    bool
 	}{
 		"disabled":        {ChangeUser{ID: "u-oli", Disabled: ptr(true)}, false, "", false},
 		"deleted":         {DeleteUser{ID: "u-oli"}, false, "", false},
-		"made less":       {ChangeUser{ID: "u-oli", Role: ptr(Viewer)}, false, Viewer, true},
-		"made more":       {ChangeUser{ID: "u-oli", Role: ptr(Admin)}, false, Operator, true},
-		"a new password":  {ChangeUser{ID: "u-oli", PasswordHash: ptr(phc + "x")}, false, Operator, true},
-		"nothing is new":  {ChangeUser{ID: "u-oli", Role: ptr(Operator), PasswordHash: ptr(phc), Disabled: ptr(false)}, true, Operator, true},
-		"another is gone": {DeleteUser{ID: "u-vic"}, true, Operator, true},
+		"made less":       {ChangeUser{ID: "u-oli", Role: ptr(people.Viewer)}, false, people.Viewer, true},
+		"made more":       {ChangeUser{ID: "u-oli", Role: ptr(people.Admin)}, false, people.Operator, true},
+		"a new password":  {ChangeUser{ID: "u-oli", PasswordHash: ptr(phc + "x")}, false, people.Operator, true},
+		"nothing is new":  {ChangeUser{ID: "u-oli", Role: ptr(people.Operator), PasswordHash: ptr(phc), Disabled: ptr(false)}, true, people.Operator, true},
+		"another is gone": {DeleteUser{ID: "u-vic"}, true, people.Operator, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := people(t)
-			r.must(r.apiToken("olis", "u-oli", Operator))
+			r := withPeople(t)
+			r.must(r.apiToken("olis", "u-oli", people.Operator))
 			r.must(c.do)
 			ended := false
 			for _, ev := range r.events {
-				ended = ended || ev.Type == EventSessionEnded && ev.ID == sessionID(HashSecret("oli's session"))
+				ended = ended || ev.Type == EventSessionEnded && ev.ID == people.SessionID(people.HashSecret("oli's session"))
 			}
 			if ended == c.session {
 				t.Errorf("that the session has ended is told: %v", ended)
 			}
 			check := func(s *State) {
-				if got := s.SessionByHash(HashSecret("oli's session"), r.at); (got != nil) != c.session {
+				if got := s.SessionByHash(people.HashSecret("oli's session"), r.at); (got != nil) != c.session {
 					t.Errorf("the session is %v", got)
 				}
-				var may Role
-				if v := s.APITokenByHash(HashSecret("olis"), r.at); v != nil {
+				var may people.Role
+				if v := s.APITokenByHash(people.HashSecret("olis"), r.at); v != nil {
 					may = v.Role
 				}
 				if may != c.token {
 					t.Errorf("the token may %q, want %q", may, c.token)
 				}
-				if got := s.CodeByHash(HashSecret("link of oli"), r.at); (got != nil) != c.link {
+				if got := s.CodeByHash(people.HashSecret("link of oli"), r.at); (got != nil) != c.link {
 					t.Errorf("the login link is %v", got)
 				}
-				if s.SessionByHash(HashSecret("ann's session"), r.at) == nil || s.APITokenByHash(HashSecret("ci"), r.at) == nil {
+				if s.SessionByHash(people.HashSecret("ann's session"), r.at) == nil || s.APITokenByHash(people.HashSecret("ci"), r.at) == nil {
 					t.Error("what others hold is gone")
 				}
 			}
@@ -340,99 +349,99 @@ func TestWhoIsDisabledHoldsNothing(t *testing.T) {
 
 func TestASessionEndsWhenNobodyUsesItAndAfterHalfADay(t *testing.T) {
 	r := withUsers(newRig(t))
-	h := HashSecret("s")
+	h := people.HashSecret("s")
 	r.must(session("u-ann", "s"))
 	began := r.at
 	good := func(at time.Time) bool { return r.s.SessionByHash(h, at) != nil }
-	if !good(began.Add(SessionIdle-1)) || good(began.Add(SessionIdle)) {
+	if !good(began.Add(people.SessionIdle-1)) || good(began.Add(people.SessionIdle)) {
 		t.Error("a session that nobody uses lasts longer or shorter")
 	}
-	r.must(TouchSession{h}) // at once: not worth a change
+	r.must(TouchSession{SecretHash: h}) // at once: not worth a change
 	if len(r.events) > 0 {
 		t.Errorf("a touch at once tells %v", r.events)
 	}
-	for r.at.Before(began.Add(SessionLife - TouchEvery)) {
-		r.at = r.at.Add(TouchEvery)
-		r.must(TouchSession{h})
+	for r.at.Before(began.Add(people.SessionLife - people.TouchEvery)) {
+		r.at = r.at.Add(people.TouchEvery)
+		r.must(TouchSession{SecretHash: h})
 	}
-	if !good(began.Add(SessionLife-1)) || good(began.Add(SessionLife)) {
+	if !good(began.Add(people.SessionLife-1)) || good(began.Add(people.SessionLife)) {
 		t.Errorf("a session that is used lasts longer or shorter: %+v", r.s.Sessions(r.at))
 	}
-	r.at = began.Add(SessionLife)
-	r.refused(NotFound, TouchSession{h})
+	r.at = began.Add(people.SessionLife)
+	r.refused(NotFound, TouchSession{SecretHash: h})
 	short := session("u-ann", "short")
 	short.ExpiresAt = r.at.Add(time.Minute)
 	long := session("u-ann", "long")
 	long.ExpiresAt = r.at.AddDate(1, 0, 0)
 	r.must(short, long)
-	if v := r.s.SessionByHash(HashSecret("long"), r.at); v == nil || !v.ExpiresAt.Equal(r.at.Add(SessionLife)) {
+	if v := r.s.SessionByHash(people.HashSecret("long"), r.at); v == nil || !v.ExpiresAt.Equal(r.at.Add(people.SessionLife)) {
 		t.Errorf("a session for a year is %+v", v)
 	}
-	if r.s.SessionByHash(HashSecret("short"), r.at.Add(time.Minute)) != nil {
+	if r.s.SessionByHash(people.HashSecret("short"), r.at.Add(time.Minute)) != nil {
 		t.Error("a session for a minute lasts longer")
 	}
-	if len(r.s.sessions) != 2 {
-		t.Errorf("what has expired is kept: %v", r.s.sessions)
+	if len(people.KeptSessions(&r.s.Directory)) != 2 {
+		t.Errorf("what has expired is kept: %v", people.KeptSessions(&r.s.Directory))
 	}
 }
 
 func TestNobodyIsKeptOutByOldSessions(t *testing.T) {
 	r := withUsers(newRig(t))
 	var bodies []Body
-	for i := range maxUserSessions {
+	for i := range people.MaxUserSessions {
 		bodies = append(bodies, session("u-ann", fmt.Sprint("ann", i)))
 	}
 	r.must(bodies...)
-	r.at = r.at.Add(TouchEvery)
-	r.must(TouchSession{HashSecret("ann0")}, session("u-ann", "one more"))
-	if r.s.SessionByHash(HashSecret("ann0"), r.at) == nil || r.s.SessionByHash(HashSecret("ann1"), r.at) != nil || len(r.s.sessions) != maxUserSessions {
+	r.at = r.at.Add(people.TouchEvery)
+	r.must(TouchSession{SecretHash: people.HashSecret("ann0")}, session("u-ann", "one more"))
+	if r.s.SessionByHash(people.HashSecret("ann0"), r.at) == nil || r.s.SessionByHash(people.HashSecret("ann1"), r.at) != nil || len(people.KeptSessions(&r.s.Directory)) != people.MaxUserSessions {
 		t.Error("it is not the session that was seen last the longest ago that makes room")
 	}
-	for u := range maxSessions/maxUserSessions - 1 {
-		r.must(user(fmt.Sprint("user", u), Viewer))
-		for i := range maxUserSessions {
+	for u := range people.MaxSessions/people.MaxUserSessions - 1 {
+		r.must(user(fmt.Sprint("user", u), people.Viewer))
+		for i := range people.MaxUserSessions {
 			r.must(session(fmt.Sprint("u-user", u), fmt.Sprint(u, i)))
 		}
 	}
 	r.must(session("u-vic", "vic"))
-	if len(r.s.sessions) != maxSessions || r.s.SessionByHash(HashSecret("vic"), r.at) == nil {
-		t.Errorf("there are %d sessions", len(r.s.sessions))
+	if len(people.KeptSessions(&r.s.Directory)) != people.MaxSessions || r.s.SessionByHash(people.HashSecret("vic"), r.at) == nil {
+		t.Errorf("there are %d sessions", len(people.KeptSessions(&r.s.Directory)))
 	}
 }
 
 func TestThereIsAnEndToTokensAndCodes(t *testing.T) {
 	r := withUsers(newRig(t))
-	for i := range maxAPITokens {
-		r.must(r.apiToken(fmt.Sprint(i), "", Viewer))
+	for i := range people.MaxAPITokens {
+		r.must(r.apiToken(fmt.Sprint(i), "", people.Viewer))
 	}
-	r.refused(Conflict, r.apiToken("more", "", Viewer))
-	for i := range maxCodes {
-		r.must(r.loginCode(fmt.Sprint("c", i), "", Viewer))
+	r.refused(Conflict, r.apiToken("more", "", people.Viewer))
+	for i := range people.MaxCodes {
+		r.must(r.loginCode(fmt.Sprint("c", i), "", people.Viewer))
 	}
-	r.refused(Conflict, r.loginCode("more", "", Viewer))
-	r.must(RedeemLogin{SecretHash: HashSecret("c7"), Session: session("", "s")})
-	r.must(r.loginCode("more", "", Viewer)) // in place of the one that was used
+	r.refused(Conflict, r.loginCode("more", "", people.Viewer))
+	r.must(RedeemLogin{SecretHash: people.HashSecret("c7"), Session: people.CreateSession(session("", "s"))})
+	r.must(r.loginCode("more", "", people.Viewer)) // in place of the one that was used
 	r.at = r.at.Add(24 * time.Hour)
-	if r.s.APITokenByHash(HashSecret("5"), r.at) != nil || len(r.s.APITokens(r.at)) != 0 {
+	if r.s.APITokenByHash(people.HashSecret("5"), r.at) != nil || len(r.s.APITokens(r.at)) != 0 {
 		t.Error("a token is good after its time")
 	}
-	r.must(r.apiToken("again", "", Viewer))
-	r.must(r.loginCode("once again", "", Viewer))
-	if len(r.s.apiTokens) != 1 || len(r.s.codes) != 1 {
-		t.Errorf("what has expired is kept: %d tokens, %d codes", len(r.s.apiTokens), len(r.s.codes))
+	r.must(r.apiToken("again", "", people.Viewer))
+	r.must(r.loginCode("once again", "", people.Viewer))
+	if len(people.KeptAPITokens(&r.s.Directory)) != 1 || len(people.KeptCodes(&r.s.Directory)) != 1 {
+		t.Errorf("what has expired is kept: %d tokens, %d codes", len(people.KeptAPITokens(&r.s.Directory)), len(people.KeptCodes(&r.s.Directory)))
 	}
 }
 
 func TestFailedSignInsAreToldOnceAMinuteAName(t *testing.T) {
 	r := withUsers(newRig(t))
 	before := len(r.s.audit)
-	try := func(items ...FailedLogins) {
+	try := func(items ...people.FailedLogins) {
 		t.Helper()
-		r.must(NoteFailedLogins{items})
+		r.must(NoteFailedLogins{Items: items})
 	}
 	for range 30 { // a second apart
-		try(FailedLogins{Name: "ANN", From: "192.0.2.9", Count: 200}, FailedLogins{Name: "hunter2", From: "192.0.2.9", Count: 3},
-			FailedLogins{Name: "swordfish", From: "192.0.2.8", Count: 4}, FailedLogins{Name: "oli"})
+		try(people.FailedLogins{Name: "ANN", From: "192.0.2.9", Count: 200}, people.FailedLogins{Name: "hunter2", From: "192.0.2.9", Count: 3},
+			people.FailedLogins{Name: "swordfish", From: "192.0.2.8", Count: 4}, people.FailedLogins{Name: "oli"})
 	}
 	if got := len(r.s.audit) - before; got != 2 {
 		t.Fatalf("half a minute of them gives %d records", got)
@@ -447,7 +456,7 @@ func TestFailedSignInsAreToldOnceAMinuteAName(t *testing.T) {
 		t.Error("what somebody typed is kept, which may be a password")
 	}
 	r.at = r.at.Add(time.Minute)
-	try(FailedLogins{Name: "ann", Count: 1})
+	try(people.FailedLogins{Name: "ann", Count: 1})
 	if got := len(r.s.audit) - before; got != 3 {
 		t.Errorf("after a minute there are %d records", got)
 	}
@@ -455,14 +464,14 @@ func TestFailedSignInsAreToldOnceAMinuteAName(t *testing.T) {
 
 // Hashes are in the log and in snapshots. Nobody else gets to see them.
 func TestSecretsAreNotShown(t *testing.T) {
-	r := people(t)
+	r := withPeople(t)
 	secrets := []string{string(phc)}
 	for _, text := range []string{"ann's session", "ann", "link of ann", "link"} {
-		secrets = append(secrets, string(HashSecret(text)))
+		secrets = append(secrets, string(people.HashSecret(text)))
 	}
-	bodies := []Body{user("eve", Viewer), ChangeUser{ID: "u-eve", PasswordHash: ptr(phc + "x")}, session("u-ann", "x"),
-		RedeemLogin{SecretHash: HashSecret("link"), Session: session("", "y")}}
-	secrets = append(secrets, string(HashSecret("x")), string(HashSecret("y")))
+	bodies := []Body{user("eve", people.Viewer), ChangeUser{ID: "u-eve", PasswordHash: ptr(phc + "x")}, session("u-ann", "x"),
+		RedeemLogin{SecretHash: people.HashSecret("link"), Session: people.CreateSession(session("", "y"))}}
+	secrets = append(secrets, string(people.HashSecret("x")), string(people.HashSecret("y")))
 	var shown []string
 	show := func(v any) {
 		b, err := json.Marshal(v)
@@ -494,7 +503,7 @@ func TestSecretsAreNotShown(t *testing.T) {
 	for _, v := range r.s.APITokens(r.at) {
 		show(*v)
 	}
-	for _, v := range r.s.codes {
+	for _, v := range people.KeptCodes(&r.s.Directory) {
 		show(*v)
 	}
 	show(r.s.Audit(1000))
@@ -511,13 +520,13 @@ func TestSecretsAreNotShown(t *testing.T) {
 }
 
 func TestASnapshotThatWouldLetSomebodyInIsRefused(t *testing.T) {
-	r := people(t)
+	r := withPeople(t)
 	r.must(session("u-ann", "s"))
 	whole := string(snapshotOf(t, r.s))
 	if _, err := Restore(strings.NewReader(whole)); err != nil {
 		t.Fatal(err)
 	}
-	hash := string(HashSecret("ann's session"))
+	hash := string(people.HashSecret("ann's session"))
 	for name, c := range map[string][2]string{
 		"a user of no role":           {`"name":"vic","role":"viewer"`, `"name":"vic","role":"king"`},
 		"a user twice by name":        {`"id":"u-vic","name":"vic"`, `"id":"u-vic","name":"oli"`},
@@ -529,14 +538,14 @@ func TestASnapshotThatWouldLetSomebodyInIsRefused(t *testing.T) {
 		"a session with a role":       {`"user_id":"u-ann","from"`, `"user_id":"u-ann","role":"admin","from"`},
 		"a session of no user":        {`"user_id":"u-ann","from"`, `"from"`},
 		"a session without a hash":    {`"secret_hash":"` + hash + `"`, `"secret_hash":""`},
-		"a session of another hash":   {`"secret_hash":"` + hash + `"`, `"secret_hash":"` + string(HashSecret("x")) + `"`},
+		"a session of another hash":   {`"secret_hash":"` + hash + `"`, `"secret_hash":"` + string(people.HashSecret("x")) + `"`},
 		"a session for ever":          {`"expires_at":"2026-03-02T00:00:04Z","secret_hash":"` + hash, `"expires_at":"2027-03-02T00:00:04Z","secret_hash":"` + hash},
 		"a token that may more":       {`"name":"vic","role":"viewer","user_id"`, `"name":"vic","role":"admin","user_id"`},
 		"a token of no role":          {`"name":"ci","role":"operator"`, `"name":"ci","role":"root"`},
-		"a token known by another's":  {string(HashSecret("ci")), string(HashSecret("vic"))},
+		"a token known by another's":  {string(people.HashSecret("ci")), string(people.HashSecret("vic"))},
 		"a code of no kind":           {`"kind":"login"`, `"kind":"back door"`},
 		"a code for a first user":     {`"kind":"login","role":"admin"`, `"kind":"setup"`},
-		"a code known by a token's":   {string(HashSecret("link")), string(HashSecret("vic"))},
+		"a code known by a token's":   {string(people.HashSecret("link")), string(people.HashSecret("vic"))},
 		"an audit record changed":     {`ann made user vic, viewer`, `ann made user vic, admin!`},
 		"an audit record of no place": {`"seq":2,`, `"seq":3,`},
 	} {
@@ -551,14 +560,14 @@ func TestASnapshotThatWouldLetSomebodyInIsRefused(t *testing.T) {
 
 // A backup that is restored may know a token that was revoked after it was made.
 func TestANewEpochKeepsNoAPIToken(t *testing.T) {
-	r := people(t)
+	r := withPeople(t)
 	r.must(PutCluster{Cluster{ID: "c1"}})
 	before := r.s.Clone()
-	if len(before.apiTokens) == 0 {
+	if len(people.KeptAPITokens(&before.Directory)) == 0 {
 		t.Fatal("no tokens to begin with")
 	}
 	r.must(RaiseEpoch{Reason: "restored", By: "ann"})
-	if n := len(r.s.apiTokens); n != 0 {
+	if n := len(people.KeptAPITokens(&r.s.Directory)); n != 0 {
 		t.Errorf("%d tokens are left", n)
 	}
 	gone := 0
@@ -567,8 +576,8 @@ func TestANewEpochKeepsNoAPIToken(t *testing.T) {
 			gone++
 		}
 	}
-	if gone != len(before.apiTokens) {
-		t.Errorf("of %d tokens %d were told to be gone", len(before.apiTokens), gone)
+	if gone != len(people.KeptAPITokens(&before.Directory)) {
+		t.Errorf("of %d tokens %d were told to be gone", len(people.KeptAPITokens(&before.Directory)), gone)
 	}
-	r.must(r.apiToken("ci", "u-ann", Viewer))
+	r.must(r.apiToken("ci", "u-ann", people.Viewer))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // When a second person has to approve a plan.
@@ -188,14 +189,14 @@ type policyRecord struct {
 	Policy    *Policy     `json:"policy,omitempty"`
 	Approvals []time.Time `json:"words,omitempty"` // the oldest first
 	Level     int         `json:"level,omitempty"` // of the cluster
-	SSO       *SSO        `json:"sso,omitempty"`
+	SSO       *people.SSO `json:"sso,omitempty"`
 }
 
 func (s *State) policyRecords() []*policyRecord {
 	if s.policy == nil && len(s.approvals) == 0 && s.level == LevelFirst {
 		return nil
 	}
-	return []*policyRecord{{Policy: s.policy, Approvals: slices.Clone(s.approvals), Level: s.level, SSO: s.sso}}
+	return []*policyRecord{{Policy: s.policy, Approvals: slices.Clone(s.approvals), Level: s.level, SSO: people.KeptSSO(&s.Directory)}}
 }
 
 func (s *State) restorePolicy(r *policyRecord) error {
@@ -205,6 +206,7 @@ func (s *State) restorePolicy(r *policyRecord) error {
 	if r.Level > Level {
 		return fmt.Errorf("%w (level %d)", ErrNewerSnapshot, r.Level)
 	}
-	s.policy, s.approvals, s.level, s.sso = r.Policy, r.Approvals, r.Level, r.SSO
+	s.policy, s.approvals, s.level = r.Policy, r.Approvals, r.Level
+	people.RestoreSSO(&s.Directory, r.SSO)
 	return nil
 }

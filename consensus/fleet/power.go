@@ -8,6 +8,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // WakeOnLAN, in place of a BMC's address, chooses Wake-on-LAN.
@@ -18,7 +19,7 @@ type Power struct {
 	// Seq counts the changes that make the leader's work on this machine outdated.
 	Seq uint64 `json:"seq,omitempty"`
 
-	Password Secret `json:"password,omitempty"` // sealed
+	Password people.Secret `json:"password,omitempty"` // sealed
 	// Accepted is an identity that differs from the machine's, and that an admin has accepted from its BMC.
 	Accepted string `json:"accepted,omitempty"`
 

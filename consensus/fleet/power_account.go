@@ -8,6 +8,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // BMCAccount is the last request that a machine's agent create an account on its BMC. The password is in the
@@ -16,10 +17,10 @@ type BMCAccount struct {
 	ID     string        `json:"id"`
 	Status AccountStatus `json:"status"`
 
-	Address    string `json:"address"` // as the machine reported it, and an admin confirmed it
-	User       string `json:"user"`
-	Password   Secret `json:"password"` // sealed
-	EnableIPMI bool   `json:"enable_ipmi,omitempty"`
+	Address    string        `json:"address"` // as the machine reported it, and an admin confirmed it
+	User       string        `json:"user"`
+	Password   people.Secret `json:"password"` // sealed
+	EnableIPMI bool          `json:"enable_ipmi,omitempty"`
 
 	// Session is that of the only agent that may be given the password.
 	Session string    `json:"session,omitempty"`
@@ -62,7 +63,7 @@ type (
 	AskBMCAccount struct {
 		MachineID, ID string
 		Address, User string
-		Password      Secret
+		Password      people.Secret
 		EnableIPMI    bool `json:",omitempty"`
 	}
 

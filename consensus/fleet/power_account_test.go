@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 const claimedBMC = "10.0.9.21"
@@ -20,7 +21,7 @@ func reportWithBMC(boot string) ReportMachine {
 }
 
 func askAccount(id string) AskBMCAccount {
-	return AskBMCAccount{MachineID: "m1", ID: id, Address: claimedBMC, User: "lpmos01", Password: Secret("sealed-" + id)}
+	return AskBMCAccount{MachineID: "m1", ID: id, Address: claimedBMC, User: "lpmos01", Password: people.Secret("sealed-" + id)}
 }
 
 func accountMade(boot, id string) NoteBMCAccount {

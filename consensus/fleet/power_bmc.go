@@ -6,14 +6,15 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
 // BMCNetwork is a network in which BMCs may be contacted, with the account for those that have none.
 type BMCNetwork struct {
-	Network  netip.Prefix `json:"network"`
-	User     string       `json:"user,omitempty"`
-	Password Secret       `json:"password,omitempty"` // sealed
+	Network  netip.Prefix  `json:"network"`
+	User     string        `json:"user,omitempty"`
+	Password people.Secret `json:"password,omitempty"` // sealed
 }
 
 // In these commands, fields that are absent stay as they are, and passwords are sealed.
@@ -21,15 +22,15 @@ type (
 	// PutBMC changes how a machine's BMC is reached, and has it checked. The result is a *Machine.
 	PutBMC struct {
 		MachineID          string
-		Address, User, Pin *string `json:",omitempty"`
-		Password           *Secret `json:",omitempty"`
+		Address, User, Pin *string        `json:",omitempty"`
+		Password           *people.Secret `json:",omitempty"`
 	}
 
 	// PutBMCNetwork adds or changes a network.
 	PutBMCNetwork struct {
 		Network  netip.Prefix
-		User     *string `json:",omitempty"`
-		Password *Secret `json:",omitempty"`
+		User     *string        `json:",omitempty"`
+		Password *people.Secret `json:",omitempty"`
 	}
 
 	// DeleteBMCNetwork deletes a network.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // A search for BMCs lives in the memory of the node that runs it. The log holds only what an admin has
@@ -19,9 +20,9 @@ type (
 	// AdoptBMCs stores the table that an admin has confirmed: all of it, or nothing if a row no longer holds.
 	AdoptBMCs struct {
 		// Network, if valid, becomes a BMC network with the account.
-		Network  netip.Prefix `json:",omitzero"`
-		User     string       `json:",omitempty"`
-		Password Secret       `json:",omitempty"` // sealed
+		Network  netip.Prefix  `json:",omitzero"`
+		User     string        `json:",omitempty"`
+		Password people.Secret `json:",omitempty"` // sealed
 
 		RegionID string            `json:",omitempty"` // of new machines
 		Labels   map[string]string `json:",omitempty"` // likewise
@@ -90,7 +91,7 @@ func (s *State) AdoptBMC(b AdoptBMCs, found FoundBMC, c Command) (*Machine, erro
 	if err != nil {
 		return nil, err
 	}
-	m, user, password := *before, "", Secret("")
+	m, user, password := *before, "", people.Secret("")
 	if found.OwnAccount {
 		user, password = b.User, b.Password
 	}

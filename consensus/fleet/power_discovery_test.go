@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // foundBMC is the row of a new machine.
@@ -30,7 +32,7 @@ func TestADiscoveryIsStoredWholeOrNotAtAll(t *testing.T) {
 		"the name is taken":       PutMachines{[]MachineEdit{{MachineID: "m1", Name: "found-2"}}},
 		"the machine is declared": PutMachines{[]MachineEdit{{NewID: "m9", MACs: foundBMC("", 2).NewMACs}}},
 		"another BMC is set":      PutBMC{MachineID: "m1", Address: new("10.0.9.2")},
-		"the network is added":    PutBMCNetwork{Network: discovered().Network, Password: new(Secret("other"))},
+		"the network is added":    PutBMCNetwork{Network: discovered().Network, Password: new(people.Secret("other"))},
 	} {
 		r := switched(t)
 		r.must(meanwhile)
@@ -66,7 +68,7 @@ func TestAMoveKeepsEverythingAndResumesAnApprovedStart(t *testing.T) {
 	t.Parallel()
 	for step, resumed := range map[PowerStep]string{PowerCheck: PowerCycle, PowerQueue: PowerOn} {
 		r := reinstalling(t)
-		r.must(PutBMC{MachineID: "m1", Password: new(Secret("own"))})
+		r.must(PutBMC{MachineID: "m1", Password: new(people.Secret("own"))})
 		r.must(r.powerStep(PowerDone))
 		move := moving(t, r)
 		r.must(r.approve("t1"))

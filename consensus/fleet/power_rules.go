@@ -7,6 +7,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 type (
@@ -84,7 +85,7 @@ func (b AskPower) apply(s *State, c Command) (any, error) {
 }
 
 func (b AskPower) request(c Command) *PowerRequest {
-	return &PowerRequest{Action: b.Action, Hard: b.Hard, Netboot: b.Netboot, ByAdmin: c.ActorRole.AtLeast(Admin),
+	return &PowerRequest{Action: b.Action, Hard: b.Hard, Netboot: b.Netboot, ByAdmin: c.ActorRole.AtLeast(people.Admin),
 		Step: PowerCheck, Expires: c.At.Add(powerRequestLife)}
 }
 

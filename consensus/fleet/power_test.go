@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 var bmcNet = netip.MustParsePrefix("10.0.9.0/24")
@@ -157,7 +158,7 @@ func TestANewAddressDropsPinAndPassword(t *testing.T) {
 	for address, kept := range map[string]bool{"10.0.9.1": true, "10.0.9.2": false} {
 		for _, change := range []Body{PutBMC{MachineID: "m1", Address: &address}, PutMachines{[]MachineEdit{{MachineID: "m1", BMC: &address}}}} {
 			r := switched(t)
-			r.must(PutBMC{MachineID: "m1", Password: new(Secret("sealed"))}, change)
+			r.must(PutBMC{MachineID: "m1", Password: new(people.Secret("sealed"))}, change)
 			if p := r.power(); (p.Pin != "") != kept || (p.Password != "") != kept {
 				t.Errorf("%T with %s leaves %+v", change, address, p)
 			}

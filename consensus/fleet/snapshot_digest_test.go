@@ -14,6 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // A node that starts from a snapshot must not look different from one that has applied the log.
@@ -125,9 +126,9 @@ func TestTheDigestSeesWhoIsAnAdminAndChangesNothing(t *testing.T) {
 	one := withCompany(t).s
 	one.evidence = []*Evidence{{Error: &wire.TaskError{Message: "excused"}}}
 	before := snapshotOf(t, one)
-	two, provider := one.Clone(), *one.sso
+	two, provider := one.Clone(), one.SSO()
 	provider.Admins = []string{"everybody"}
-	two.sso = &provider
+	people.RestoreSSO(&two.Directory, &provider)
 	if one.Snapshot().Digest() == two.Snapshot().Digest() {
 		t.Error("states with different admins have one digest")
 	}

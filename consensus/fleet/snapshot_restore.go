@@ -13,6 +13,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // Restore reads a snapshot into a new state. A truncated or altered one is refused.
@@ -279,7 +280,7 @@ func (s *State) restored() error {
 	if err := s.auditRestored(); err != nil {
 		return err
 	}
-	return s.peopleRestored()
+	return people.Restored(&s.Directory)
 }
 
 // decodePast reads a pack. Most of the line is base64, which does not need the JSON parser.

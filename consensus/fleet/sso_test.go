@@ -8,19 +8,21 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 const testIssuer = "https://id.example.com"
 
 func company() PutSSO {
-	return PutSSO{SSO: SSO{Issuer: testIssuer, ClientID: "lpmos", ClientSecret: "sealed", GroupsClaim: "groups",
+	return PutSSO{SSO: people.SSO{Issuer: testIssuer, ClientID: "lpmos", ClientSecret: "sealed", GroupsClaim: "groups",
 		Admins: []string{"leads"}, Operators: []string{"infra"}, Viewers: []string{"staff"}, AccessLife: time.Hour}}
 }
 
 // vouched is a sign-in of a subject, whose session has the subject for its secret.
 func (r *rig) vouched(subject, name string, groups ...string) SignInBySSO {
 	return SignInBySSO{Issuer: testIssuer, ClientID: "lpmos", Subject: subject, Name: name, Groups: groups, RefreshToken: "refresh",
-		Attempt: fmt.Sprint(r.index), Session: &CreateSession{SecretHash: HashSecret(fmt.Sprint(subject, r.index))}}
+		Attempt: fmt.Sprint(r.index), Session: &people.CreateSession{SecretHash: people.HashSecret(fmt.Sprint(subject, r.index))}}
 }
 
 func withCompany(t *testing.T) *rig {
@@ -30,16 +32,16 @@ func withCompany(t *testing.T) *rig {
 }
 
 func ssoInLog(r *rig, do func(Body)) {
-	id := SubjectID(testIssuer, "s1")
+	id := people.SubjectID(testIssuer, "s1")
 	do(company())
-	do(PutUser{ID: "u-tied", Name: "tied", Role: Admin})
+	do(PutUser{ID: "u-tied", Name: "tied", Role: people.Admin})
 	do(r.vouched("s1", "tied", "leads"))
 	do(r.vouched("s2", "nina"))
 	do(TieUser{ID: "u-tied", To: id})
 	do(SwitchLocalAccounts{Off: true})
-	r.at = r.at.Add(maxRecheckPause)
-	do(ClaimRecheck{UserID: id, Token: HashSecret("refresh")})
-	do(NoteRecheck{UserID: id, Token: HashSecret("refresh"), Outcome: RecheckConfirmed, Groups: []string{"infra"}, RefreshToken: "next"})
+	r.at = r.at.Add(people.MaxRecheckPause)
+	do(ClaimRecheck{UserID: id, Token: people.HashSecret("refresh")})
+	do(NoteRecheck{UserID: id, Token: people.HashSecret("refresh"), Outcome: people.RecheckConfirmed, Groups: []string{"infra"}, RefreshToken: "next"})
 	do(DeleteSSO{})
 	do(company())
 	do(r.vouched("s1", "renamed", "staff"))
@@ -49,13 +51,13 @@ func ssoInLog(r *rig, do func(Body)) {
 func anySSOBody(t *rapid.T, r *rig) Body {
 	subject := rapid.SampledFrom([]string{"s1", "s2"}).Draw(t, "subject")
 	groups := rapid.SliceOfN(rapid.SampledFrom([]string{"leads", "infra", "sales"}), 0, 2).Draw(t, "groups")
-	id, token := SubjectID(testIssuer, subject), HashSecret("refresh")
+	id, token := people.SubjectID(testIssuer, subject), people.HashSecret("refresh")
 	put := company()
 	put.SSO.Admins = groups
-	outcome := rapid.SampledFrom([]RecheckOutcome{RecheckConfirmed, RecheckRefused, RecheckUnknown}).Draw(t, "outcome")
+	outcome := rapid.SampledFrom([]people.RecheckOutcome{people.RecheckConfirmed, people.RecheckRefused, people.RecheckUnknown}).Draw(t, "outcome")
 	signIn := r.vouched(subject, rapid.SampledFrom([]string{"", "ann", "eve"}).Draw(t, "wanted name"), groups...)
 	return rapid.SampledFrom([]Body{put, put, signIn, signIn, signIn, DeleteSSO{}, SwitchLocalAccounts{Off: len(groups) > 0}, TieUser{ID: "u-ann", To: id},
-		DeleteUser{ID: id}, r.apiToken(subject, id, Operator), ClaimRecheck{UserID: id, Token: token},
+		DeleteUser{ID: id}, r.apiToken(subject, id, people.Operator), ClaimRecheck{UserID: id, Token: token},
 		NoteRecheck{UserID: id, Token: token, Outcome: outcome, Groups: groups, RefreshToken: "refresh"}}).Draw(t, "sso command")
 }
 
@@ -72,17 +74,17 @@ func TestANameLeadsToNobodyElsesAccount(t *testing.T) {
 	for i, wanted := range []string{"ann", "ANN", "local", "", "token ci", strings.Repeat("a", 64), strings.Repeat("a", 64)} {
 		subject := fmt.Sprint("s", i)
 		r.must(r.vouched(subject, wanted, "staff"))
-		u := r.s.User(SubjectID(testIssuer, subject))
-		if u.Role != Viewer || !validUserName(u.Name) || r.s.UserByName(u.Name) != u {
+		u := r.s.User(people.SubjectID(testIssuer, subject))
+		if u.Role != people.Viewer || !people.ValidUserName(u.Name) || r.s.UserByName(u.Name) != u {
 			t.Errorf("%q became %+v", wanted, u)
 		}
 	}
 	if *r.s.UserByName("ann") != local {
 		t.Error("the local account has changed")
 	}
-	id := SubjectID(testIssuer, "s0")
+	id := people.SubjectID(testIssuer, "s0")
 	r.refused(Conflict, ChangeUser{ID: id, PasswordHash: new(phc)})
-	r.refused(Conflict, ChangeUser{ID: id, Role: new(Admin)})
+	r.refused(Conflict, ChangeUser{ID: id, Role: new(people.Admin)})
 	r.refused(Conflict, session(id, "by password"))
 	r.must(ChangeUser{ID: id, Disabled: new(true)})
 	r.refused(Conflict, r.vouched("s0", "ann", "leads"))
@@ -90,8 +92,8 @@ func TestANameLeadsToNobodyElsesAccount(t *testing.T) {
 
 func TestANameIsNobodysID(t *testing.T) {
 	r := withCompany(t)
-	local, later := "u-0123456789abcdef", SubjectID(testIssuer, "later")
-	r.must(PutUser{ID: local, Name: "boss", Role: Admin})
+	local, later := "u-0123456789abcdef", people.SubjectID(testIssuer, "later")
+	r.must(PutUser{ID: local, Name: "boss", Role: people.Admin})
 	for _, id := range []string{local, later} {
 		r.must(r.vouched("eve", id, "staff"))
 		if r.s.UserByName(id) != nil {
@@ -102,15 +104,15 @@ func TestANameIsNobodysID(t *testing.T) {
 
 func TestTerminalsLeaveRoomForALoginLink(t *testing.T) {
 	r := withCompany(t)
-	for i := range 2 * maxCodes {
+	for i := range 2 * people.MaxCodes {
 		subject := fmt.Sprint("s", i/10)
 		r.must(r.vouched(subject, subject, "staff"))
-		_, err := r.do(r.loginCode(fmt.Sprint(i), SubjectID(testIssuer, subject), ""))
-		if i < 20 && (err == nil) != (i%10 < maxProviderCodesEach) {
+		_, err := r.do(r.loginCode(fmt.Sprint(i), people.SubjectID(testIssuer, subject), ""))
+		if i < 20 && (err == nil) != (i%10 < people.MaxProviderCodesEach) {
 			t.Errorf("code %d of %s: %v", i%10, subject, err)
 		}
 	}
-	r.must(r.loginCode("host", "", Admin))
+	r.must(r.loginCode("host", "", people.Admin))
 }
 
 func TestAnAdminOfTheProviderKeepsAWayIn(t *testing.T) {
@@ -122,7 +124,7 @@ func TestAnAdminOfTheProviderKeepsAWayIn(t *testing.T) {
 		}
 	}
 	byAda := func(b Body) error {
-		c := r.command(b).AskedBy(Origin{Name: "ada", ActorID: SubjectID(testIssuer, "ada"), ActorRole: Admin})
+		c := r.command(b).AskedBy(Origin{Name: "ada", ActorID: people.SubjectID(testIssuer, "ada"), ActorRole: people.Admin})
 		_, _, err := r.s.Apply(r.index, c)
 		return err
 	}
@@ -136,14 +138,14 @@ func TestAnAdminOfTheProviderKeepsAWayIn(t *testing.T) {
 	if err := byAda(company()); err != nil {
 		t.Errorf("the same settings: %v", err)
 	}
-	r.must(PutUser{ID: "u-spare", Name: "spare", Role: Admin})
+	r.must(PutUser{ID: "u-spare", Name: "spare", Role: people.Admin})
 	if err := byAda(DeleteSSO{}); err != nil {
 		t.Errorf("with a local admin: %v", err)
 	}
 }
 
 func TestAccountsOfOneSubjectAreOnePerson(t *testing.T) {
-	ada, bob := SubjectID(testIssuer, "ada"), SubjectID(testIssuer, "bob")
+	ada, bob := people.SubjectID(testIssuer, "ada"), people.SubjectID(testIssuer, "bob")
 	tie, untie := TieUser{ID: "u-ann", To: ada}, TieUser{ID: "u-ann"}
 	for name, c := range map[string]struct {
 		first, second   string
@@ -168,7 +170,7 @@ func TestAccountsOfOneSubjectAreOnePerson(t *testing.T) {
 			r.must(c.before...)
 			a := &candidate{subject: "task t", consent: &Consent{}}
 			sign := func(id string) error {
-				return r.s.sign(a, "two are needed", Command{At: r.at, Actor: r.s.User(id).Name, ActorID: id, ActorRole: Admin})
+				return r.s.sign(a, "two are needed", Command{At: r.at, Actor: r.s.User(id).Name, ActorID: id, ActorRole: people.Admin})
 			}
 			if err := sign(c.first); err != nil {
 				t.Fatal(err)
@@ -186,19 +188,19 @@ func TestAccountsOfOneSubjectAreOnePerson(t *testing.T) {
 
 func TestOneNodeAtATimeUsesARefreshToken(t *testing.T) {
 	r := withCompany(t)
-	id := SubjectID(testIssuer, "ada")
-	claim := ClaimRecheck{UserID: id, Token: HashSecret("refresh")}
+	id := people.SubjectID(testIssuer, "ada")
+	claim := ClaimRecheck{UserID: id, Token: people.HashSecret("refresh")}
 	r.must(r.vouched("ada", "ada", "leads"))
 	r.refused(Conflict, claim)
-	r.at = r.at.Add(maxRecheckPause)
+	r.at = r.at.Add(people.MaxRecheckPause)
 	r.must(claim)
 	r.refused(Conflict, claim)
-	r.at = r.at.Add(RecheckClaim) // that node has died
+	r.at = r.at.Add(people.RecheckClaim) // that node has died
 	r.must(claim)
 
 	again := r.vouched("ada", "ada", "leads")
 	again.RefreshToken = "newer"
-	r.must(again, NoteRecheck{UserID: id, Token: claim.Token, Outcome: RecheckRefused})
+	r.must(again, NoteRecheck{UserID: id, Token: claim.Token, Outcome: people.RecheckRefused})
 	restored, err := Restore(bytes.NewReader(snapshotOf(t, r.s)))
 	if err != nil {
 		t.Fatal(err)
@@ -206,25 +208,27 @@ func TestOneNodeAtATimeUsesARefreshToken(t *testing.T) {
 	if u := restored.User(id); !restored.HasAccess(u, r.at) || u.RefreshToken != "newer" {
 		t.Errorf("a late answer about the old token has touched the new sign-in: %+v", u.Identity)
 	}
-	if due := r.s.DueForRecheck(r.at.Add(SessionLife)); len(due) != 0 {
+	if due := r.s.DueForRecheck(r.at.Add(people.SessionLife)); len(due) != 0 {
 		t.Error("the provider is asked about somebody who has no way in")
 	}
 }
 
 func TestSwitchingLocalAccountsOff(t *testing.T) {
 	r := withCompany(t)
-	ada, off := SubjectID(testIssuer, "ada"), SwitchLocalAccounts{Off: true}
-	r.must(session("u-ann", "ann's"), r.apiToken("owned", "u-ann", Admin), r.apiToken("host's", "", Admin))
+	ada, off := people.SubjectID(testIssuer, "ada"), SwitchLocalAccounts{Off: true}
+	r.must(session("u-ann", "ann's"), r.apiToken("owned", "u-ann", people.Admin), r.apiToken("host's", "", people.Admin))
 	r.must(r.vouched("otto", "otto", "infra"))
 	r.refused(Conflict, off)
 	r.must(r.vouched("ada", "ada", "leads"), off)
-	works := func(token string) bool { return !r.s.Suspended(r.s.APITokenByHash(HashSecret(token), r.at), r.at) }
-	if r.s.SessionByHash(HashSecret("ann's"), r.at) != nil || works("owned") || !works("host's") {
+	works := func(token string) bool {
+		return !r.s.Suspended(r.s.APITokenByHash(people.HashSecret(token), r.at), r.at)
+	}
+	if r.s.SessionByHash(people.HashSecret("ann's"), r.at) != nil || works("owned") || !works("host's") {
 		t.Error("the session and the token of a local account have to stop, and the host's token to go on")
 	}
 	r.refused(Conflict, session("u-ann", "again"))
-	r.must(r.loginCode("link", "u-ann", ""), RedeemLogin{SecretHash: HashSecret("link"), Session: session("", "by link")})
-	if r.s.SessionByHash(HashSecret("by link"), r.at) == nil {
+	r.must(r.loginCode("link", "u-ann", ""), RedeemLogin{SecretHash: people.HashSecret("link"), Session: people.CreateSession(session("", "by link"))})
+	if r.s.SessionByHash(people.HashSecret("by link"), r.at) == nil {
 		t.Error("a login link does not get in")
 	}
 
@@ -241,18 +245,18 @@ func TestSwitchingLocalAccountsOff(t *testing.T) {
 
 func TestChangedSettingsCountAtOnce(t *testing.T) {
 	r := withCompany(t)
-	ada, otto := SubjectID(testIssuer, "ada"), SubjectID(testIssuer, "otto")
+	ada, otto := people.SubjectID(testIssuer, "ada"), people.SubjectID(testIssuer, "otto")
 	r.must(r.vouched("ada", "ada", "leads", "staff"))
-	r.must(r.vouched("otto", "otto", "infra"), r.apiToken("ci", ada, Admin))
+	r.must(r.vouched("otto", "otto", "infra"), r.apiToken("ci", ada, people.Admin))
 	change := company()
 	change.KeepSecret, change.SSO.ClientSecret, change.SSO.Admins, change.SSO.Operators = true, "", nil, nil
 	r.must(change)
-	if r.s.User(ada).Role != Viewer || r.s.APITokenByHash(HashSecret("ci"), r.at).Role != Viewer || r.s.HasAccess(r.s.User(otto), r.at) || r.s.SSO().ClientSecret != "sealed" {
+	if r.s.User(ada).Role != people.Viewer || r.s.APITokenByHash(people.HashSecret("ci"), r.at).Role != people.Viewer || r.s.HasAccess(r.s.User(otto), r.at) || r.s.SSO().ClientSecret != "sealed" {
 		t.Errorf("after the groups changed: %+v, %+v", r.s.User(ada), r.s.User(otto))
 	}
 	change.SSO.Issuer = "https://other.example.com"
 	r.must(change)
-	if r.s.SSO().ClientSecret != "" || !r.s.Suspended(r.s.APITokenByHash(HashSecret("ci"), r.at), r.at) || len(r.s.Sessions(r.at)) > 0 {
+	if r.s.SSO().ClientSecret != "" || !r.s.Suspended(r.s.APITokenByHash(people.HashSecret("ci"), r.at), r.at) || len(r.s.Sessions(r.at)) > 0 {
 		t.Error("another issuer has inherited the secret or the users")
 	}
 	r.refused(Conflict, r.vouched("ada", "ada", "staff"))

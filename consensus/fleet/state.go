@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // State is everything the nodes agree on. It has no lock: the consensus package
@@ -45,12 +46,9 @@ type State struct {
 
 	certificates []*EraseCertificate // oldest first
 
-	evidence  []*Evidence // of tasks that are forgotten, oldest first
-	users     map[string]*User
-	sessions  map[string]*Session
-	apiTokens map[string]*APIToken
-	codes     map[string]*OneUseCode
-	sso       *SSO // nil if there has never been a provider
+	evidence []*Evidence // of tasks that are forgotten, oldest first
+
+	people.Directory
 
 	// Indexes, rebuilt from the maps above on restore.
 	byMAC     map[string]string // MAC → machine

@@ -18,6 +18,7 @@ func (s *State) detach() {
 	for _, c := range collections {
 		c.detach(s)
 	}
+	s.Directory = s.Directory.Clone()
 	for _, index := range []*map[string]string{&s.byMAC, &s.byUUID, &s.byAddress, &s.byTarget, &s.byToken, &s.bySession, &s.byFormer, &s.byBoot} {
 		*index = ownMap(*index)
 	}

@@ -3,6 +3,8 @@ package fleet
 import (
 	"encoding/json"
 	"slices"
+
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // collections is everything that the state stores, in the order of a snapshot. NewState, Clone, Snapshot,
@@ -14,10 +16,10 @@ var collections = []collection{
 	inRecords("cluster", (*State).clusterRecords, (*State).restoreCluster),
 	inRecords("leader", (*State).leaderRecords, (*State).restoreLeader),
 	byName("token", func(s *State) *map[string]*Token { return &s.tokens }, func(v *Token) string { return v.ID }),
-	inMapAs("user", func(s *State) *map[string]*User { return &s.users }, keepUser, (*State).restoreUser),
-	inMapAs("session", func(s *State) *map[string]*Session { return &s.sessions }, keepSession, (*State).restoreSession),
-	inMapAs("api_token", func(s *State) *map[string]*APIToken { return &s.apiTokens }, keepAPIToken, (*State).restoreAPIToken),
-	inMapAs("code", func(s *State) *map[string]*OneUseCode { return &s.codes }, keepCode, (*State).restoreCode),
+	inDirectory("user", people.KeptUsers, people.RestoreUser),
+	inDirectory("session", people.KeptSessions, people.RestoreSession),
+	inDirectory("api_token", people.KeptAPITokens, people.RestoreAPIToken),
+	inDirectory("code", people.KeptCodes, people.RestoreCode),
 	byName("node", func(s *State) *map[string]*Node { return &s.nodes }, func(v *Node) string { return v.ID }).
 		excusing("Address", "Version", "Level", "SeenAt", "ClusterAddress", "BootURLs", "Networks"),
 	byName("image", func(s *State) *map[string]*Image { return &s.images }, func(v *Image) string { return v.Name }),
@@ -83,20 +85,15 @@ func inList[T any](kind string, list func(*State) *[]*T, restore func(*State, *T
 		detachedBy(func(s *State) { *list(s) = slices.Clone(*list(s)) })
 }
 
-// inMapAs is a collection in a map of the state, whose values a snapshot holds in another form.
-func inMapAs[T, Kept any](kind string, values func(*State) *map[string]*T, keep func(*T) *Kept, restore func(*State, *Kept) error) collection {
-	records := func(s *State) (all []*Kept) {
-		for _, v := range sorted(*values(s)) {
-			all = append(all, keep(v))
-		}
-		return all
-	}
-	return inRecords(kind, records, restore).detachedBy(func(s *State) { *values(s) = ownMap(*values(s)) })
-}
-
 // inMap is a collection in a map of the state.
 func inMap[T any](kind string, values func(*State) *map[string]*T, restore func(*State, *T) error) collection {
-	return inMapAs(kind, values, func(v *T) *T { return v }, restore)
+	return inRecords(kind, func(s *State) []*T { return sorted(*values(s)) }, restore).
+		detachedBy(func(s *State) { *values(s) = ownMap(*values(s)) })
+}
+
+// inDirectory is a collection of package people. State.detach copies the directory as a whole.
+func inDirectory[T any](kind string, kept func(*people.Directory) []*T, restore func(*people.Directory, *T) error) collection {
+	return inRecords(kind, func(s *State) []*T { return kept(&s.Directory) }, func(s *State, v *T) error { return restore(&s.Directory, v) })
 }
 
 // byName is a collection in a map whose records need no check but that each has a name of its own.

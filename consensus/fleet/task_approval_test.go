@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // An approved machine comes back with different hardware. Nothing is written until
@@ -444,7 +445,7 @@ func TestNothingBeginsButWhatIsApproved(t *testing.T) {
 func TestTheSecondWordIsAnAdmins(t *testing.T) {
 	r := fleetOf(t, 1)
 	r.must(PutPolicy{ApprovalCap: 1, ApprovalWindow: time.Hour, SecondApprover: SecondAlways, By: "ann"})
-	for _, u := range []PutUser{{Name: "boss", Role: Admin}, {Name: "op", Role: Operator}} {
+	for _, u := range []PutUser{{Name: "boss", Role: people.Admin}, {Name: "op", Role: people.Operator}} {
 		u.ID, u.PasswordHash, u.By = "u-"+u.Name, "$argon2id$v=19$m=19456,t=2,p=1$c2FsdA$aGFzaA", "local"
 		r.must(u)
 	}
@@ -459,9 +460,9 @@ func TestTheSecondWordIsAnAdmins(t *testing.T) {
 
 // One account is one person, even when a program uses its token.
 func TestASecondWordIsAnotherPersonsAndNoProgram(t *testing.T) {
-	ann, bob := Origin{Name: "ann", ActorID: "u-ann", ActorRole: Admin}, Origin{Name: "bob", ActorID: "u-bob", ActorRole: Admin}
-	oli := Origin{Name: "oli", ActorID: "u-oli", ActorRole: Operator}
-	local := Origin{Name: LocalName, ActorID: LocalName, ActorRole: Admin}
+	ann, bob := Origin{Name: "ann", ActorID: "u-ann", ActorRole: people.Admin}, Origin{Name: "bob", ActorID: "u-bob", ActorRole: people.Admin}
+	oli := Origin{Name: "oli", ActorID: "u-oli", ActorRole: people.Operator}
+	local := Origin{Name: people.LocalName, ActorID: people.LocalName, ActorRole: people.Admin}
 	token := func(of Origin) Origin { of.Name, of.ByToken = "token of "+of.Name, true; return of }
 	for _, c := range []struct {
 		name          string
@@ -472,14 +473,14 @@ func TestASecondWordIsAnotherPersonsAndNoProgram(t *testing.T) {
 		{"an operator, then an admin", oli, ann, ""},
 		{"an operator, then who holds the node's files", oli, local, ""},
 		{"a program, then another admin", token(oli), ann, ""},
-		{"one under two names", ann, Origin{Name: "anna", ActorID: "u-ann", ActorRole: Admin}, "has already approved task t000"},
-		{"two of one name", ann, Origin{Name: "ann", ActorID: "u-ann2", ActorRole: Admin}, ""},
+		{"one under two names", ann, Origin{Name: "anna", ActorID: "u-ann", ActorRole: people.Admin}, "has already approved task t000"},
+		{"two of one name", ann, Origin{Name: "ann", ActorID: "u-ann2", ActorRole: people.Admin}, ""},
 		{"an admin, then an operator", ann, oli, "an admin has to approve task t000 too, and oli is not one"},
 		{"an operator's token, then the operator", token(oli), oli, "token of oli has already approved task t000"},
 		{"an operator, then the operator's token", oli, token(oli), "oli has already approved task t000"},
 		{"an admin, then the admin's token", ann, token(ann), "ann has already approved task t000"},
 		{"an admin's token, then the admin", token(ann), ann, "token of ann has already approved task t000"},
-		{"an admin's token, then another of hers", token(ann), Origin{Name: "token x", ActorID: "u-ann", ActorRole: Admin, ByToken: true}, "token of ann has already approved task t000"},
+		{"an admin's token, then another of hers", token(ann), Origin{Name: "token x", ActorID: "u-ann", ActorRole: people.Admin, ByToken: true}, "token of ann has already approved task t000"},
 		{"an operator, then an admin's token", oli, token(ann), "a person has to approve task t000 too, and token of ann is a program"},
 		{"a name from before, then the same", Origin{Name: "ann"}, ann, "ann has already approved task t000"},
 	} {

@@ -25,9 +25,9 @@ func sentenceHash(recordHash, sentence string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Record returns the record of a line that was read, with the sentence that the line gives it, if any.
-func (l *AuditLine) Record() (*audit.Record, error) {
-	r := l.AuditRecord
+// Stored returns the record of a line that was read, with the sentence that the line gives it, if any.
+func (l *AuditLine) Stored() (*audit.Record, error) {
+	r := l.Record
 	r.What = l.What
 	isWorded := r.Kind != "" && l.What != ""
 	if (isWorded || l.WhatHash != "") && l.WhatHash != sentenceHash(r.Hash, l.What) {
@@ -48,7 +48,7 @@ func (s *Server) exportAudit(w http.ResponseWriter, asStored bool) {
 		var line any = r
 		if r.Kind != "" && !asStored {
 			what := r.Sentence()
-			line = AuditLine{AuditRecord: *r, What: what, WhatHash: sentenceHash(r.Hash, what)}
+			line = AuditLine{Record: *r, What: what, WhatHash: sentenceHash(r.Hash, what)}
 		}
 		if enc.Encode(line) != nil {
 			return // the client has gone

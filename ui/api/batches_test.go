@@ -12,6 +12,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -43,7 +44,7 @@ func newBatchRack(t *testing.T, machines int) batchRack {
 	return r
 }
 
-func (r batchRack) as(name string, role fleet.Role) batchRack {
+func (r batchRack) as(name string, role people.Role) batchRack {
 	r.caller = auth.Caller{Name: name, UserID: name, Role: role}
 	return r
 }
@@ -131,16 +132,16 @@ func TestOneSecondPersonServesTheWholeBatch(t *testing.T) {
 	a := r.tick(r.ask("POST /batches/plan", wholeRack, 200, `"after":10`, "cap of 10 in 10 minutes", "lpmos policy set --cap 12"))
 	b := r.create(a, "12 waiting for a second person", `"first_by":"anna"`)
 	batch, task := " /batches/"+b.ID, " /tasks/"+b.Machines[0].TaskID
-	program := r.as("ci", fleet.Admin)
+	program := r.as("ci", people.Admin)
 	program.caller.Token = "token"
-	for why, other := range map[string]batchRack{"already approved": r, "maria is not one": r.as("maria", fleet.Operator), "is a program": program} {
+	for why, other := range map[string]batchRack{"already approved": r, "maria is not one": r.as("maria", people.Operator), "is a program": program} {
 		other.ask("GET"+batch+"/review", "", 200, why)
 		other.ask("GET"+task, "", 200, why)
 		other.ask("POST"+batch+"/approve", a, 409, why)
 		other.ask("POST"+batch+"/approve", api.BatchApproval{Plans: a.Plans[:1], Confirm: 1}, 409, why)
 		other.ask("PUT"+task+"/approve", api.Decision{Approved: true, PlanHash: a.Plans[0].PlanHash}, 409, why)
 	}
-	olga := r.as("olga", fleet.Admin)
+	olga := r.as("olga", people.Admin)
 	olga.ask("POST"+batch+"/approve", r.tick(olga.ask("GET"+batch+"/review", "", 200, "!refusal")), 200, "12 installing")
 	r.netboot(12, "")
 	r.ask("POST /plan", `{"machine_id":"ser12"}`, 200, `"after":0,"recent":12`, "--cap 13")

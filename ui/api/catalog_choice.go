@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -65,7 +66,7 @@ func (s *Server) chooseFromCatalog(ctx context.Context, in *struct{ Body ImageQu
 		answer.Body.Image = usable[0].Name
 	case s.storedImage(entry.Name) != nil:
 		answer.Body.Image = entry.Name
-	case auth.CallerOf(ctx).Role != fleet.Admin:
+	case auth.CallerOf(ctx).Role != people.Admin:
 		return nil, NewProblem(http.StatusForbidden, fmt.Sprintf("there is no image %s yet, and only an admin can import one: lpmos image import %s", entry.Name, entry.Name))
 	default:
 		answer.Body = ImageChoice{Image: entry.Name, Fetch: &entry}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
@@ -67,7 +68,7 @@ func TestANameMeansAnImageThatTheMachinesCanStart(t *testing.T) {
 	r.putOwnImage("talos-arm64", "talos", "", "arm64")
 	choose("talos", "arm64", 200, `{"image":"talos-arm64"}`)
 
-	operator, viewer := r.as("otto", fleet.Operator), r.as("vera", fleet.Viewer)
+	operator, viewer := r.as("otto", people.Operator), r.as("vera", people.Viewer)
 	operator.ask("POST /catalog/choose", `{"name":"talos","machines":["amd64"]}`, 200)
 	operator.ask("POST /catalog/choose", `{"name":"flatcar","machines":["amd64"]}`, 403, "only an admin")
 	operator.ask("POST /catalog/import", `{"entry":"debian-13"}`, 403)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
@@ -139,11 +140,11 @@ func (s slow) Fetch(ctx context.Context, _ string, o api.ImportOptions) (api.Imp
 // A user who loses access during an upload cannot add the image.
 func TestWhoIsSentAwayDuringAnUploadPutsNoImage(t *testing.T) {
 	disable := func(yes bool) fleet.Body { return fleet.ChangeUser{ID: "u-bob", Disabled: &yes} }
-	for name, ask := range map[string]func(p *people, who string) *httptest.ResponseRecorder{
-		"an upload": func(p *people, who string) *httptest.ResponseRecorder {
+	for name, ask := range map[string]func(p *accounts, who string) *httptest.ResponseRecorder{
+		"an upload": func(p *accounts, who string) *httptest.ResponseRecorder {
 			return p.ask(who, "POST", "/api/v1/images?name=evil", "disk", "Content-Type", octets)
 		},
-		"a fetch": func(p *people, who string) *httptest.ResponseRecorder {
+		"a fetch": func(p *accounts, who string) *httptest.ResponseRecorder {
 			return p.ask(who, "POST", "/api/v1/images", `{"name":"evil","url":"https://h/x"}`)
 		},
 	} {
@@ -151,7 +152,7 @@ func TestWhoIsSentAwayDuringAnUploadPutsNoImage(t *testing.T) {
 			p := newPeople(t)
 			who := "bob"
 			if byToken {
-				who = p.token("bobs", "u-bob", fleet.Admin)
+				who = p.token("bobs", "u-bob", people.Admin)
 			}
 			cfg := p.node.Config()
 			meanwhile := func() {}

@@ -3,24 +3,24 @@ package api_test
 import (
 	"testing"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func TestOnlyAdminsChooseWhatAMachineBoots(t *testing.T) {
 	r := newBatchRack(t, 1)
 	const declared = "PUT /machines/02:00:00:00:07:01"
 	admin := func(body string, status int, want ...string) {
-		r.as("ann", fleet.Admin).ask(declared, body, status, want...)
+		r.as("ann", people.Admin).ask(declared, body, status, want...)
 	}
 	operator := func(body string, status int, want ...string) {
-		r.as("otto", fleet.Operator).ask(declared, body, status, want...)
+		r.as("otto", people.Operator).ask(declared, body, status, want...)
 	}
 
 	operator(`{"dhcp":{"mtu":"9000"}}`, 200, `"dhcp":{"mtu":"9000"}`)
 	for _, option := range []string{`"next_server":"10.77.0.9"`, `"boot_file":"a.efi"`, `"option.43":"u8:1"`} {
 		operator(`{"dhcp":{`+option+`}}`, 403, "only an admin")
 	}
-	r.as("otto", fleet.Operator).ask("POST /machines/actions", `{"select":"ser","action":"edit","record":{"dhcp":{"next_server":"10.77.0.9"}}}`, 200, "refused", "only an admin")
+	r.as("otto", people.Operator).ask("POST /machines/actions", `{"select":"ser","action":"edit","record":{"dhcp":{"next_server":"10.77.0.9"}}}`, 200, "refused", "only an admin")
 
 	admin(`{"dhcp":{"next_server":"10.77.0.9"}}`, 200, `"dhcp":{"mtu":"9000","next_server":"10.77.0.9"}`)
 	operator(`{"dhcp":{"next_server":""}}`, 403)

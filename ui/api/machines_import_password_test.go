@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -23,12 +24,12 @@ func (r batchRack) wantBMCPassword(password string) {
 }
 
 func TestAListsPasswordsAreSealedAndNeverShown(t *testing.T) {
-	admin := newBatchRack(t, 0).as("ann", fleet.Admin)
+	admin := newBatchRack(t, 0).as("ann", people.Admin)
 	admin.ask("POST /machines/import?dry_run=true", passwordList, 200, `"added":1`, "BMC password", "delete the file", "!hunter2")
 	admin.ask("POST /machines/import?unknown_as_labels=true", passwordList, 200, `"added":1`, "!hunter2")
 	admin.wantBMCPassword("hunter2")
 	for _, route := range []string{"/machines", "/machines/web-1/bmc", "/audit", "/machines/export", "/machines/export?format=ansible"} {
-		admin.ask("GET "+route, "", 200, "!hunter2", "!"+string(fleet.HashSecret("hunter2")))
+		admin.ask("GET "+route, "", 200, "!hunter2", "!"+string(people.HashSecret("hunter2")))
 	}
 	var stored bytes.Buffer
 	admin.node.Cluster.View(func(st *fleet.State) { _ = st.Snapshot().Write(&stored) })
@@ -44,14 +45,14 @@ func TestAListsPasswordsAreSealedAndNeverShown(t *testing.T) {
 	admin.wantBMCPassword("hunter2")
 
 	const byName = "name,ipmi_pass\nweb-1,007\n"
-	admin.as("otto", fleet.Operator).ask("POST /machines/import", byName, 200, `"unchanged":1`, "only an admin")
+	admin.as("otto", people.Operator).ask("POST /machines/import", byName, 200, `"unchanged":1`, "only an admin")
 	admin.wantBMCPassword("hunter2")
 	admin.ask("POST /machines/import", byName, 200, `"changes":["BMC password"]`)
 	admin.wantBMCPassword("007")
 }
 
 func TestARefusedRowOfAListWithPasswordsIsNotQuoted(t *testing.T) {
-	admin := newBatchRack(t, 1).as("ann", fleet.Admin)
+	admin := newBatchRack(t, 1).as("ann", people.Admin)
 	admin.ask("POST /machines/import", "name,mac,iLO password\nweb-1,02:00:00:07:00:01,hunter2\n", 200,
 		`"added":1`, `"name":"web-1"`, "no BMC address", "!hunter2")
 	for _, list := range []string{
@@ -74,12 +75,12 @@ func TestAListsPasswordsWaitForTheUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	admin := batchRack{t, node, server, auth.Caller{}}.as("ann", fleet.Admin)
+	admin := batchRack{t, node, server, auth.Caller{}}.as("ann", people.Admin)
 	admin.ask("POST /machines/import", passwordList, 200, `"refused":1`, "upgrade", "!hunter2")
 }
 
 func TestCellsShowWhatChangesAndNoSecret(t *testing.T) {
-	admin := newBatchRack(t, 0).as("ann", fleet.Admin)
+	admin := newBatchRack(t, 0).as("ann", people.Admin)
 	const preview = "POST /machines/import?dry_run=true&cells=true"
 	admin.ask(preview, passwordList, 200, `{"field":"bmc_password","value":"set","changed":true}`, "!hunter2", "!10.99.0.1")
 	admin.ask(preview, "name,mac,bmc_password\nweb-1,hunter2,", 200, `"refused":1`, "!cells", "!hunter2")

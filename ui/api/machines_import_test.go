@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/hostlist"
@@ -76,7 +76,7 @@ func TestHostListExportsChangeNothing(t *testing.T) {
 func TestHostListBMCsAreForAdmins(t *testing.T) {
 	t.Parallel()
 	_, admin := newGallery(t)
-	operator := auth.As(auth.Caller{Name: "otto", Role: fleet.Operator}, admin)
+	operator := auth.As(auth.Caller{Name: "otto", Role: people.Operator}, admin)
 	if out := importList(t, operator, "", rackList); out.Added != 2 || !strings.Contains(fmt.Sprint(out.Warnings), "only an admin") {
 		t.Errorf("%+v", out)
 	}

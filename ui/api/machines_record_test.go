@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -45,7 +46,7 @@ func TestAMachineIsDeclaredAndFoundByAnyKey(t *testing.T) {
 	answer(t, s, "PUT", machinesURL+"SN-2/address", `{"address":"10.9.0.6"}`, 409)
 	answer(t, s, "DELETE", machinesURL+"SN-2", "", 204)
 
-	operator := auth.As(auth.Caller{Name: "otto", Role: fleet.Operator}, s)
+	operator := auth.As(auth.Caller{Name: "otto", Role: people.Operator}, s)
 	answer(t, operator, "PUT", machinesURL+id, body, 403)
 	for path, by := range map[string]http.Handler{"machines/rack-1": operator, "machines?select=role%3Ddb": operator, "audit": s} {
 		if got := call(by, "GET", "/api/v1/"+path, "").Body.String(); !strings.Contains(got, "rack-1") || strings.Contains(got, "192.0.2.77") {
@@ -61,7 +62,7 @@ func TestActionsOnASelection(t *testing.T) {
 		answer(t, s, "PUT", fmt.Sprint(machinesURL, "r-", n), fmt.Sprintf(`{"macs":["02:00:00:00:07:%02d"],"labels":{"rack":"r7"}}`, n), 200)
 	}
 	answer(t, s, "POST", "/api/v1/tasks", `{"target_mac":"02:00:00:00:07:02","os_type":"debian","os_version":"12"}`, 201)
-	operator := auth.As(auth.Caller{Name: "otto", Role: fleet.Operator}, s)
+	operator := auth.As(auth.Caller{Name: "otto", Role: people.Operator}, s)
 	for body, status := range map[string]int{
 		`{"action":"forget"}`:                                   400,
 		`{"action":"forget","select":"-rakc=r7"}`:               400,

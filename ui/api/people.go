@@ -8,18 +8,19 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // User is a person with an account. The hash of the password is not part of it.
 type User struct {
-	ID        string     `json:"id"`
-	Name      string     `json:"name"`
-	Role      fleet.Role `json:"role" enum:"viewer,operator,admin"`
-	Disabled  bool       `json:"disabled"`
-	CreatedAt time.Time  `json:"created_at"`
-	ChangedAt time.Time  `json:"changed_at"`
-	Sessions  int        `json:"sessions" doc:"Number of open sessions"`
+	ID        string      `json:"id"`
+	Name      string      `json:"name"`
+	Role      people.Role `json:"role" enum:"viewer,operator,admin"`
+	Disabled  bool        `json:"disabled"`
+	CreatedAt time.Time   `json:"created_at"`
+	ChangedAt time.Time   `json:"changed_at"`
+	Sessions  int         `json:"sessions" doc:"Number of open sessions"`
 
 	Suspended bool            `json:"suspended,omitempty" doc:"Has no access now: the identity provider has not confirmed the user lately, or local accounts are switched off"`
 	SSO       *UserAtProvider `json:"sso,omitempty" doc:"Absent for a local account"`
@@ -56,14 +57,14 @@ type UserChange struct {
 
 // APIToken is a program's credential. Its key is shown only when it is created.
 type APIToken struct {
-	ID        string     `json:"id"`
-	Name      string     `json:"name"`
-	Role      fleet.Role `json:"role" enum:"viewer,operator,admin"`
-	By        string     `json:"by" doc:"Who created it"`
-	User      string     `json:"user" doc:"Its owner, with whose account it is deleted; empty if it was created on the node's host"`
-	CreatedAt time.Time  `json:"created_at"`
-	ExpiresAt time.Time  `json:"expires_at"`
-	Suspended bool       `json:"suspended,omitempty" doc:"It is refused for as long as its owner is suspended"`
+	ID        string      `json:"id"`
+	Name      string      `json:"name"`
+	Role      people.Role `json:"role" enum:"viewer,operator,admin"`
+	By        string      `json:"by" doc:"Who created it"`
+	User      string      `json:"user" doc:"Its owner, with whose account it is deleted; empty if it was created on the node's host"`
+	CreatedAt time.Time   `json:"created_at"`
+	ExpiresAt time.Time   `json:"expires_at"`
+	Suspended bool        `json:"suspended,omitempty" doc:"It is refused for as long as its owner is suspended"`
 }
 
 // APITokenList is every valid API token, by name.
@@ -73,14 +74,14 @@ type APITokenList struct {
 
 // Session is one browser or command line that somebody has signed in at.
 type Session struct {
-	ID        string     `json:"id"`
-	User      string     `json:"user" doc:"The user's name; local for a login link without an account"`
-	Role      fleet.Role `json:"role" enum:"viewer,operator,admin"`
-	From      string     `json:"from" doc:"The address it was opened from"`
-	Own       bool       `json:"own" doc:"Whether this request used it"`
-	CreatedAt time.Time  `json:"created_at"`
-	SeenAt    time.Time  `json:"seen_at" doc:"Accurate to about five minutes"`
-	ExpiresAt time.Time  `json:"expires_at" doc:"It expires sooner if idle"`
+	ID        string      `json:"id"`
+	User      string      `json:"user" doc:"The user's name; local for a login link without an account"`
+	Role      people.Role `json:"role" enum:"viewer,operator,admin"`
+	From      string      `json:"from" doc:"The address it was opened from"`
+	Own       bool        `json:"own" doc:"Whether this request used it"`
+	CreatedAt time.Time   `json:"created_at"`
+	SeenAt    time.Time   `json:"seen_at" doc:"Accurate to about five minutes"`
+	ExpiresAt time.Time   `json:"expires_at" doc:"It expires sooner if idle"`
 }
 
 // SessionList is every valid session.
@@ -130,7 +131,7 @@ func checkAccount(name, password string) error {
 	return nil
 }
 
-func (s *Server) viewUser(st *fleet.State, u *fleet.User) User {
+func (s *Server) viewUser(st *fleet.State, u *people.User) User {
 	v := User{ID: u.ID, Name: u.Name, Role: u.Role, Disabled: u.Disabled, CreatedAt: u.CreatedAt, ChangedAt: u.ChangedAt,
 		Suspended: !st.HasAccess(u, s.cfg.Now()), TiedTo: u.TiedTo}
 	if id := u.Identity; id != nil {
@@ -158,7 +159,7 @@ func (s *Server) listUsers(context.Context, *struct{}) (*struct{ Body UserList }
 }
 
 // userNamed finds a user by id or name.
-func (s *Server) userNamed(word string) (u *fleet.User, err error) {
+func (s *Server) userNamed(word string) (u *people.User, err error) {
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if u = st.User(word); u == nil {
 			u = st.UserByName(word)
@@ -171,7 +172,7 @@ func (s *Server) userNamed(word string) (u *fleet.User, err error) {
 }
 
 func (s *Server) showUser(result any) (*userOut, error) {
-	u, ok := result.(*fleet.User)
+	u, ok := result.(*people.User)
 	if !ok {
 		return nil, fmt.Errorf("the cluster answered with %T for a user", result)
 	}
@@ -199,7 +200,7 @@ func (s *Server) createUser(ctx context.Context, in *struct{ Body NewUser }) (*u
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.cfg.Cluster.Propose(ctx, fleet.PutUser{ID: auth.NewID("u-"), Name: in.Body.Name, Role: fleet.Role(in.Body.Role), PasswordHash: phc, By: who(ctx)})
+	out, err := s.cfg.Cluster.Propose(ctx, fleet.PutUser{ID: auth.NewID("u-"), Name: in.Body.Name, Role: people.Role(in.Body.Role), PasswordHash: phc, By: who(ctx)})
 	if err != nil {
 		return nil, err
 	}
@@ -222,7 +223,7 @@ func (s *Server) changeUser(ctx context.Context, in *struct {
 	}
 	c := fleet.ChangeUser{ID: u.ID, Disabled: in.Body.Disabled, By: who(ctx)}
 	if in.Body.Role != nil {
-		role := fleet.Role(*in.Body.Role)
+		role := people.Role(*in.Body.Role)
 		c.Role = &role
 	}
 	if in.Body.Password != nil {
@@ -259,7 +260,7 @@ func (s *Server) listSessions(ctx context.Context, _ *struct{}) (*struct{ Body S
 	own := auth.CallerOf(ctx).Session
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, e := range st.Sessions(s.cfg.Now()) {
-			v := Session{ID: e.ID, User: fleet.LocalName, Role: e.Role, From: e.From, Own: e.ID == own, CreatedAt: e.CreatedAt, SeenAt: e.SeenAt, ExpiresAt: e.ExpiresAt}
+			v := Session{ID: e.ID, User: people.LocalName, Role: e.Role, From: e.From, Own: e.ID == own, CreatedAt: e.CreatedAt, SeenAt: e.SeenAt, ExpiresAt: e.ExpiresAt}
 			if u := st.User(e.UserID); u != nil {
 				v.User, v.Role = u.Name, u.Role
 			}
@@ -283,7 +284,7 @@ func (s *Server) endSession(ctx context.Context, in *userID) (*nothing, error) {
 	return nil, err
 }
 
-func (s *Server) viewToken(st *fleet.State, t *fleet.APIToken) APIToken {
+func (s *Server) viewToken(st *fleet.State, t *people.APIToken) APIToken {
 	v := APIToken{ID: t.ID, Name: t.Name, Role: t.Role, By: t.By, CreatedAt: t.CreatedAt, ExpiresAt: t.ExpiresAt, Suspended: st.Suspended(t, s.cfg.Now())}
 	if u := st.User(t.UserID); u != nil {
 		v.User = u.Name
@@ -313,12 +314,12 @@ func (s *Server) createToken(ctx context.Context, in *struct{ Body NewAPIToken }
 		life = time.Duration(in.Body.Days) * 24 * time.Hour
 	}
 	key, id := auth.NewToken()
-	out, err := s.cfg.Cluster.Propose(ctx, fleet.CreateAPIToken{ID: id, Name: in.Body.Name, SecretHash: fleet.HashSecret(key), Role: fleet.Role(in.Body.Role), UserID: auth.CallerOf(ctx).UserID,
+	out, err := s.cfg.Cluster.Propose(ctx, fleet.CreateAPIToken{ID: id, Name: in.Body.Name, SecretHash: people.HashSecret(key), Role: people.Role(in.Body.Role), UserID: auth.CallerOf(ctx).UserID,
 		ExpiresAt: s.cfg.Now().Add(life).UTC(), By: who(ctx)})
 	if err != nil {
 		return nil, err
 	}
-	t, ok := out.(*fleet.APIToken)
+	t, ok := out.(*people.APIToken)
 	if !ok {
 		return nil, fmt.Errorf("the cluster answered with %T for an API token", out)
 	}

@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // A token cannot grant access that outlives it.
 func TestATokenMakesNoOtherWayIn(t *testing.T) {
 	p := newPeople(t)
-	key := p.token("anns", "u-ann", fleet.Admin)
+	key := p.token("anns", "u-ann", people.Admin)
 	for _, c := range []struct{ method, path, body, words string }{
 		{"POST", "/api/v1/tokens", `{"name":"another","role":"admin"}`, "a token cannot create another token; sign in"},
 		{"POST", "/api/v1/users", `{"name":"eve","role":"admin","password":"correct horse battery"}`, "a token cannot create a user; sign in"},
@@ -47,9 +48,9 @@ func TestTheRightTokenIsRevoked(t *testing.T) {
 		})
 		return ids
 	}
-	p.token("ci", "u-ann", fleet.Viewer)
+	p.token("ci", "u-ann", people.Viewer)
 	first := left()[0]
-	p.token(first, "u-ann", fleet.Viewer) // named like the first one's id
+	p.token(first, "u-ann", people.Viewer) // named like the first one's id
 	p.wants(409, "choose another name", "ann", "POST", "/api/v1/tokens", `{"name":"ci","role":"viewer"}`)
 	p.wants(400, "must be printable", "ann", "POST", "/api/v1/tokens", `{"name":"a\u001b[2K","role":"viewer"}`)
 	p.wants(400, "must be printable", "ann", "POST", "/api/v1/tokens", `{"name":"a\u202eb","role":"viewer"}`)
@@ -61,8 +62,8 @@ func TestTheRightTokenIsRevoked(t *testing.T) {
 	p.wants(404, "no API token", "ann", "DELETE", "/api/v1/tokens/"+first, "")
 
 	// Duplicate names are legacy data and arrive in a snapshot.
-	p.token("one", "u-ann", fleet.Viewer)
-	p.token("two", "u-ann", fleet.Viewer)
+	p.token("one", "u-ann", people.Viewer)
+	p.token("two", "u-ann", people.Viewer)
 	p.node.Cluster.View(func(st *fleet.State) {
 		for _, v := range st.APITokens(p.node.Clock.Now()) {
 			v.Name = "same"
@@ -98,7 +99,7 @@ func TestAnAdminEndsASession(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"ann", "bob", "oli"} {
-		if secret := secretOf(name); strings.Contains(w.Body.String(), secret) || strings.Contains(w.Body.String(), string(fleet.HashSecret(secret))) {
+		if secret := secretOf(name); strings.Contains(w.Body.String(), secret) || strings.Contains(w.Body.String(), string(people.HashSecret(secret))) {
 			t.Errorf("the list has what lets %s in", name)
 		}
 	}

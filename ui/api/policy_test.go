@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -137,27 +138,27 @@ func TestAMachineIsProtectedAndReleased(t *testing.T) {
 	answer(t, s, "POST", "/api/v1/tasks/t-99/release", "", 404)
 }
 
-// people are callers of an API with accounts, who show a session or a token.
-type people struct {
+// accounts are callers of an API with accounts, who show a session or a token.
+type accounts struct {
 	t    *testing.T
 	node *apitest.Node
 	s    *api.Server
 }
 
 // newPeople makes an admin, ann, another, bob, and an operator, oli.
-func newPeople(t *testing.T) *people { return newPeopleAt(t, fleet.Level) }
+func newPeople(t *testing.T) *accounts { return newPeopleAt(t, fleet.Level) }
 
-func newPeopleAt(t *testing.T, level int) *people {
+func newPeopleAt(t *testing.T, level int) *accounts {
 	t.Helper()
 	node, s := newGalleryAt(t, level)
-	p := &people{t: t, node: node, s: s}
-	for name, role := range map[string]fleet.Role{"ann": fleet.Admin, "bob": fleet.Admin, "oli": fleet.Admin} {
+	p := &accounts{t: t, node: node, s: s}
+	for name, role := range map[string]people.Role{"ann": people.Admin, "bob": people.Admin, "oli": people.Admin} {
 		p.must(fleet.PutUser{ID: "u-" + name, Name: name, Role: role, PasswordHash: "$argon2id$v=19$m=19456,t=2,p=1$c2FsdA$aGFzaA"})
 	}
-	operator := fleet.Operator
+	operator := people.Operator
 	p.must(fleet.ChangeUser{ID: "u-oli", Role: &operator})
 	for _, name := range []string{"ann", "bob", "oli"} {
-		p.must(fleet.CreateSession{SecretHash: fleet.HashSecret(secretOf(name)), UserID: "u-" + name})
+		p.must(fleet.CreateSession{SecretHash: people.HashSecret(secretOf(name)), UserID: "u-" + name})
 	}
 	return p
 }
@@ -165,7 +166,7 @@ func newPeopleAt(t *testing.T, level int) *people {
 // secretOf is as long as a session's secret is.
 func secretOf(name string) string { return (name + strings.Repeat("x", 43))[:43] }
 
-func (p *people) must(body fleet.Body) {
+func (p *accounts) must(body fleet.Body) {
 	p.t.Helper()
 	if _, err := p.node.Cluster.Propose(p.t.Context(), body); err != nil {
 		p.t.Fatal(err)
@@ -173,15 +174,15 @@ func (p *people) must(body fleet.Body) {
 }
 
 // token creates a user's token and returns its key.
-func (p *people) token(name, userID string, role fleet.Role) string {
+func (p *accounts) token(name, userID string, role people.Role) string {
 	p.t.Helper()
 	key, id := auth.NewToken()
-	p.must(fleet.CreateAPIToken{ID: id, Name: name, SecretHash: fleet.HashSecret(key), Role: role, UserID: userID, ExpiresAt: p.node.Config().Now().Add(time.Hour)})
+	p.must(fleet.CreateAPIToken{ID: id, Name: name, SecretHash: people.HashSecret(key), Role: role, UserID: userID, ExpiresAt: p.node.Config().Now().Add(time.Hour)})
 	return key
 }
 
 // ask sends a request with a named user's session, or with a token's key.
-func (p *people) ask(who, method, path, body string, header ...string) *httptest.ResponseRecorder {
+func (p *accounts) ask(who, method, path, body string, header ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
 	for i := 0; i+1 < len(header); i += 2 {
@@ -198,7 +199,7 @@ func (p *people) ask(who, method, path, body string, header ...string) *httptest
 }
 
 // wants sends a request and checks the response's status and text.
-func (p *people) wants(status int, words, who, method, path, body string) {
+func (p *accounts) wants(status int, words, who, method, path, body string) {
 	p.t.Helper()
 	if w := p.ask(who, method, path, body); w.Code != status || !strings.Contains(w.Body.String(), words) {
 		p.t.Errorf("%s %s of %.12s answered %d, want %d and %q: %s", method, path, who, w.Code, status, words, w.Body)
@@ -214,11 +215,11 @@ func TestATokenIsNoSecondPerson(t *testing.T) {
 	const path = "/api/v1/tasks/t-03/approve"
 	body := fmt.Sprintf(`{"approved":true,"plan_hash":%q,"confirm_serial":%q}`, task.PlanHash, fleet.Confirm(task.Plan))
 	p.wants(200, `"first_word":{`, "oli", "PUT", path, body)
-	p.wants(200, "an API token acts for its owner", p.token("olis-other", "u-oli", fleet.Operator), "GET", "/api/v1/tasks/t-03", "")
+	p.wants(200, "an API token acts for its owner", p.token("olis-other", "u-oli", people.Operator), "GET", "/api/v1/tasks/t-03", "")
 	p.wants(200, `has to approve it too"`, "oli", "GET", "/api/v1/tasks/t-03", "")
-	p.wants(409, "has already approved task t-03", p.token("olis", "u-oli", fleet.Operator), "PUT", path, body)
-	p.wants(409, "is a program", p.token("anns", "u-ann", fleet.Admin), "PUT", path, body)
-	p.wants(409, "is a program", p.token("local's", "", fleet.Admin), "PUT", path, body)
+	p.wants(409, "has already approved task t-03", p.token("olis", "u-oli", people.Operator), "PUT", path, body)
+	p.wants(409, "is a program", p.token("anns", "u-ann", people.Admin), "PUT", path, body)
+	p.wants(409, "is a program", p.token("local's", "", people.Admin), "PUT", path, body)
 	p.wants(200, `"status":"approved"`, "bob", "PUT", path, body)
 }
 

@@ -8,21 +8,22 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // BMCs is what the API needs from the node to store a BMC's settings.
 type BMCs interface {
 	// Seal encrypts a password for the log.
-	Seal(password string) fleet.Secret
+	Seal(password string) people.Secret
 	// Matches reports whether stored is what Seal has made of this password.
-	Matches(stored fleet.Secret, password string) bool
+	Matches(stored people.Secret, password string) bool
 	// CheckAddress says why text is not a BMC's address.
 	CheckAddress(text string) error
 	// DriverOf describes the driver that an address chooses.
 	DriverOf(address string) PowerDriver
 	// NewAccount returns the user and the sealed password of the account that a machine's agent is to create.
-	NewAccount(m *fleet.Machine) (user string, password fleet.Secret)
+	NewAccount(m *fleet.Machine) (user string, password people.Secret)
 }
 
 type powerIn struct {
@@ -132,10 +133,10 @@ func (s *Server) checkBMCAddress(field string, address *string) error {
 }
 
 // seal leaves an absent password absent, and an empty one empty.
-func (s *Server) seal(password *string) (*fleet.Secret, error) {
+func (s *Server) seal(password *string) (*people.Secret, error) {
 	switch {
 	case password == nil || *password == "":
-		return (*fleet.Secret)(password), nil
+		return (*people.Secret)(password), nil
 	case s.cfg.BMCs == nil:
 		return nil, NewProblem(http.StatusNotFound, "this node controls no BMCs")
 	}

@@ -7,12 +7,13 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func TestAnAdminHasAnAccountCreatedAndLearnsWhatCameOfIt(t *testing.T) {
 	t.Parallel()
 	node, s := recordGallery(t)
-	admin, operator := batchRack{T: t, server: s}.as("ann", fleet.Admin), batchRack{T: t, server: s}.as("otto", fleet.Operator)
+	admin, operator := batchRack{T: t, server: s}.as("ann", people.Admin), batchRack{T: t, server: s}.as("otto", people.Operator)
 	machine := func() (m *fleet.Machine) {
 		node.Cluster.View(func(st *fleet.State) { m = st.Machine("m-03") })
 		return m

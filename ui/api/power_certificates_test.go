@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -31,7 +32,7 @@ func (r batchRack) hearProblem(id, kind string, seen byte) {
 
 // certificateRack has one machine per digit of pinned. Its BMC shows the same place of seen.
 func certificateRack(t *testing.T, pinned, seen string) batchRack {
-	r := newBatchRack(t, len(pinned)).as("ann", fleet.Admin)
+	r := newBatchRack(t, len(pinned)).as("ann", people.Admin)
 	for i := range pinned {
 		id := fmt.Sprint("m", i)
 		r.propose(fleet.PutBMC{MachineID: id, Address: new(fmt.Sprint("10.0.9.", i+1)), Pin: new(pinOf(pinned[i]))})
@@ -96,7 +97,7 @@ func TestWhichCertificatesASelectionTrusts(t *testing.T) {
 func TestOnlyTheCertificatesThatWereShownAreTrusted(t *testing.T) {
 	r := certificateRack(t, "12345", "abc4e")
 	confirmed := r.reviewCertificates("*")
-	r.as("otto", fleet.Operator).ask("POST /machines/actions", api.MachinesAction{Action: confirmed.Action, Selection: confirmed.Selection, DryRun: true}, 403)
+	r.as("otto", people.Operator).ask("POST /machines/actions", api.MachinesAction{Action: confirmed.Action, Selection: confirmed.Selection, DryRun: true}, 403)
 	r.hearProblem("m1", fleet.ProblemCertificate, 'f')
 	r.hearProblem("m2", fleet.ProblemIdentity, 'c') // which reads like the fingerprint that was shown
 	r.hearProblem("m3", fleet.ProblemCertificate, 'd')

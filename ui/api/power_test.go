@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func TestOnlyAdminsSeeBMCSettingsAndNobodyTheirPasswords(t *testing.T) {
 	t.Parallel()
 	node, s := recordGallery(t)
-	admin, operator := batchRack{T: t, server: s}.as("ann", fleet.Admin), batchRack{T: t, server: s}.as("otto", fleet.Operator)
+	admin, operator := batchRack{T: t, server: s}.as("ann", people.Admin), batchRack{T: t, server: s}.as("otto", people.Operator)
 	const confirm = `{"action":"confirm_bmc","machines":["m-03"],"bmcs":{"m-03":"10.77.1.21"}}`
 	for _, route := range []string{"GET /bmc-networks", "PUT /bmc-networks", "DELETE /bmc-networks", "GET /machines/m-03/bmc",
 		"PUT /machines/m-03/bmc", "DELETE /machines/m-03/bmc", "POST /machines/actions"} {
@@ -27,7 +28,7 @@ func TestOnlyAdminsSeeBMCSettingsAndNobodyTheirPasswords(t *testing.T) {
 	admin.ask("POST /machines/actions", confirm, 200, `"changed"`)
 	admin.ask("PUT /machines/m-03/bmc", `{"password":"hunter2"}`, 200, `"address":"10.77.1.21"`, "!hunter2")
 	admin.ask("PUT /machines/m-03/bmc", `{"address":"10.77.1.99","password":"hunter2"}`, 200)
-	viewer := batchRack{T: t, server: s}.as("vera", fleet.Viewer)
+	viewer := batchRack{T: t, server: s}.as("vera", people.Viewer)
 	viewer.ask("GET /machines/m-03", "", 200, `"ip":"10.77.1.21"`)
 	for _, route := range []string{"GET /machines/m-03", "GET /machines", "GET /machines/export"} {
 		operator.ask(route, "", 200, "!10.77.1.99")
@@ -49,7 +50,7 @@ func TestOnlyAdminsSeeBMCSettingsAndNobodyTheirPasswords(t *testing.T) {
 func TestAMachineSaysWhatItsStartWaitsFor(t *testing.T) {
 	t.Parallel()
 	node, s := recordGallery(t)
-	admin := batchRack{T: t, server: s}.as("ann", fleet.Admin)
+	admin := batchRack{T: t, server: s}.as("ann", people.Admin)
 	end := func(b fleet.NotePower) {
 		node.Cluster.View(func(st *fleet.State) {
 			m := st.MachineByMAC("02:00:00:00:07:01")

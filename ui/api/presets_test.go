@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func TestPresets(t *testing.T) {
@@ -14,7 +15,7 @@ func TestPresets(t *testing.T) {
 	}
 	r.ask("PUT /presets/db", `{"names":"db-{1..9}","network":{"vlan":7}}`, 200, "!default")
 	for _, route := range []string{"GET /presets", "GET /presets/team"} {
-		r.as("vic", fleet.Viewer).ask(route, "", 200, teamKey, "!hunter2")
+		r.as("vic", people.Viewer).ask(route, "", 200, teamKey, "!hunter2")
 	}
 	r.ask("POST /plan", `{"machine_id":"ser0"}`, 200, teamKey, "!hunter2", "!log in")
 	r.ask("POST /plan", `{"machine_id":"ser0","preset":"db"}`, 200, teamKey, `"hostname":"db-1"`, "nic1.7")

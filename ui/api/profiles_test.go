@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
 // keepFile uploads a file as a user and returns its reference.
-func (p *people) keepFile(who, name, content string) string {
+func (p *accounts) keepFile(who, name, content string) string {
 	p.t.Helper()
 	w := p.ask(who, "POST", "/api/v1/profile-files?name="+name, content, "Content-Type", "application/octet-stream")
 	if w.Code != 201 {
@@ -21,7 +22,7 @@ func (p *people) keepFile(who, name, content string) string {
 	return strings.TrimSpace(w.Body.String())
 }
 
-func (p *people) installer(erases string) string {
+func (p *accounts) installer(erases string) string {
 	return fmt.Sprintf(`{"name":"d-i","kind":"kernel","kernel":%s,"initrds":[%s],"args":"url={{answers}}preseed.cfg passwd/root-password=secret2"%s,"answers":[{"name":"preseed.cfg","text":"password secret1\n%s"}]}`,
 		p.keepFile("ann", "linux", "a kernel"), p.keepFile("ann", "initrd.gz", "an initramfs"), erases, map[bool]string{true: "", false: "disk {{disk}}\\n"}[strings.Contains(erases, "false")])
 }
@@ -51,9 +52,9 @@ func TestProfilesAreMadeByAdmins(t *testing.T) {
 		t.Errorf("%d files are kept of a profile that is gone", n-stored)
 	}
 	// A viewer sees no passwords.
-	viewer := fleet.Viewer
+	viewer := people.Viewer
 	p.must(fleet.ChangeUser{ID: "u-oli", Role: &viewer})
-	p.must(fleet.CreateSession{SecretHash: fleet.HashSecret(secretOf("oli2")), UserID: "u-oli"})
+	p.must(fleet.CreateSession{SecretHash: people.HashSecret(secretOf("oli2")), UserID: "u-oli"})
 	p.wants(201, "", "ann", "POST", "/api/v1/profiles", p.installer(""))
 	if w := p.ask("oli2", "GET", "/api/v1/profiles/d-i", ""); w.Code != 200 || strings.Contains(w.Body.String(), "secret1") {
 		t.Errorf("a viewer is told %d %s", w.Code, w.Body)

@@ -3,13 +3,13 @@ package api_test
 import (
 	"testing"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func TestAViewerOnlyReadsRecordsPresetsAndBatches(t *testing.T) {
 	t.Parallel()
 	_, s := newGallery(t)
-	viewer := batchRack{T: t, server: s}.as("vera", fleet.Viewer)
+	viewer := batchRack{T: t, server: s}.as("vera", people.Viewer)
 	for route, status := range map[string]int{
 		"GET /machines/export":            200,
 		"PUT /machines/m-01":              403,

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -46,7 +47,7 @@ func TestViewersGetNoUserData(t *testing.T) {
 	a.Plans[1].PlanHash, a.Confirm = "", 1 // one is approved, and one waits
 	b := r.create(a)
 
-	viewer := r.as("vera", fleet.Viewer)
+	viewer := r.as("vera", people.Viewer)
 	for _, m := range b.Machines {
 		r.ask("GET /tasks/"+m.TaskID, "", 200, `"settings":{`, secret)
 		viewer.ask("GET /tasks/"+m.TaskID, "", 200, `!"settings":{`, "!"+secret)

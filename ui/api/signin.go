@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // Who describes the caller.
 type Who struct {
-	Name string     `json:"name" doc:"Empty if not signed in"`
-	Role fleet.Role `json:"role" enum:"viewer,operator,admin" doc:"Empty if not signed in"`
+	Name string      `json:"name" doc:"Empty if not signed in"`
+	Role people.Role `json:"role" enum:"viewer,operator,admin" doc:"Empty if not signed in"`
 	// Account says whether there is a password to change.
 	Account bool `json:"account" doc:"A person with an account, and not a login link, a token or the node's own socket"`
 	Setup   bool `json:"setup" doc:"No accounts exist yet; the setup code creates the first"`
@@ -108,7 +109,7 @@ func (s *Server) signIn(ctx context.Context, in *struct{ Body SignIn }) (*cookie
 	r := requestOf(ctx)
 	from := auth.AddressOf(r)
 	var secret string
-	var session *fleet.Session
+	var session *people.Session
 	var err error
 	// The same words for an unknown or disabled user, so that names cannot be guessed.
 	wrong := "wrong name or password"
@@ -131,7 +132,7 @@ func (s *Server) signIn(ctx context.Context, in *struct{ Body SignIn }) (*cookie
 }
 
 // signedIn responds with the new session's user, or why signing in failed.
-func (s *Server) signedIn(r *http.Request, secret string, session *fleet.Session, err error) (*cookieOut, error) {
+func (s *Server) signedIn(r *http.Request, secret string, session *people.Session, err error) (*cookieOut, error) {
 	if p := authProblem(err); p != nil {
 		return nil, p
 	}
@@ -141,7 +142,7 @@ func (s *Server) signedIn(r *http.Request, secret string, session *fleet.Session
 	if session == nil {
 		return nil, errors.New("the cluster did not return the new session")
 	}
-	c := auth.Caller{Name: fleet.LocalName, Role: session.Role, UserID: session.UserID}
+	c := auth.Caller{Name: people.LocalName, Role: session.Role, UserID: session.UserID}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if u := st.User(session.UserID); u != nil {
 			c.Name, c.Role, c.BySSO = u.Name, u.Role, u.Identity != nil

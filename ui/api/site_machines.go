@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -184,7 +185,7 @@ func replacing(was, want map[string]string) map[string]string {
 }
 
 // machineBMC puts what changes about the BMC into the record, and returns the password if it has to be stored.
-func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine, record *MachineRecord) *fleet.Secret {
+func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine, record *MachineRecord) *people.Secret {
 	moves := strings.TrimSpace(want.BMC) != old.BMC
 	if hasMadeAccount(old) && want.BMCUser == "" && want.BMCPassword == nil {
 		if moves && p.isAdmin() {

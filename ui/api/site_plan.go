@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -249,14 +250,14 @@ func (p *sitePlan) secret(path string, r *site.Reference, stored string) string 
 }
 
 // password returns what to store for a BMC's password: the stored bytes unless it has changed.
-func (p *sitePlan) password(path string, r *site.Reference, stored fleet.Secret) fleet.Secret {
+func (p *sitePlan) password(path string, r *site.Reference, stored people.Secret) people.Secret {
 	const maxPassword = 256
 	bmcs := p.server.cfg.BMCs
 	switch {
 	case r == nil:
 		return ""
 	case r.Value == "":
-		return fleet.Secret(p.secret(path, r, string(stored)))
+		return people.Secret(p.secret(path, r, string(stored)))
 	case len(r.Value) > maxPassword || strings.ContainsAny(r.Value, "\r\n"):
 		p.refuse(path, "%s has to hold only the password: one line of at most %d bytes", clip(r.String()), maxPassword)
 	case bmcs == nil:

@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -25,7 +26,7 @@ type siteRig struct {
 	t      testing.TB
 	node   *apitest.Node
 	server *api.Server
-	role   fleet.Role
+	role   people.Role
 }
 
 func newSiteRig(t testing.TB) *siteRig {
@@ -34,12 +35,12 @@ func newSiteRig(t testing.TB) *siteRig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &siteRig{t, node, server, fleet.Admin}
+	return &siteRig{t, node, server, people.Admin}
 }
 
 func gallerySiteRig(t *testing.T) *siteRig {
 	node, server := newGallery(t)
-	return &siteRig{t, node, server, fleet.Admin}
+	return &siteRig{t, node, server, people.Admin}
 }
 
 // send returns the status, and the report or else the mistakes with their places.
@@ -234,7 +235,7 @@ func TestSiteNeedsTheRoleOfEachChange(t *testing.T) {
 	r := newSiteRig(t)
 	r.apply(fullSite, "")
 	r.apply("machines: [{name: c, serial: C, protected: true}]", "")
-	r.role = fleet.Operator
+	r.role = people.Operator
 	const allowed = "presets: [{name: new, mirror: true}]\n"
 	for _, text := range []string{"policy: {}", "images: [{name: talos, catalog: talos}]", `profiles: [{name: p, kind: script, script: "#!ipxe\n"}]`,
 		"bmc_networks: [{network: 10.0.9.0/24, user: root, password: {env: hunter1}}]", "webhooks: [{name: w, url: 'https://example.org'}]",

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/auth/provider"
 )
@@ -126,7 +127,7 @@ func (s *Server) putSSO(ctx context.Context, in *struct{ Body SSOChange }) (*sso
 			return nil, fieldProblem("scopes", "each scope must be one word of at most 512 bytes")
 		}
 	}
-	put := fleet.PutSSO{KeepSecret: b.ClientSecret == nil, SSO: fleet.SSO{Issuer: b.Issuer, ClientID: b.ClientID, CA: b.CA, Scopes: b.Scopes, AskConsent: b.AskConsent,
+	put := fleet.PutSSO{KeepSecret: b.ClientSecret == nil, SSO: people.SSO{Issuer: b.Issuer, ClientID: b.ClientID, CA: b.CA, Scopes: b.Scopes, AskConsent: b.AskConsent,
 		GroupsClaim: cmp.Or(b.GroupsClaim, defaultGroupsClaim), Admins: b.AdminGroups, Operators: b.OperatorGroups, Viewers: b.ViewerGroups,
 		AccessLife: time.Duration(cmp.Or(b.AccessMinutes, defaultAccessMinutes)) * time.Minute}}
 	if b.ClientSecret != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func (r batchRack) addSystem(name string, system wire.Configurer) {
@@ -32,7 +33,7 @@ func TestTheSecretsOfTalosAreKeptFromViewers(t *testing.T) {
 	if err := json.Unmarshal(r.ask("POST /tasks", `{"machine_id":"ser0","preset":"web"}`, 201, "TCP port 50000", "!nobody will be able to log in"), &made); err != nil {
 		t.Fatal(err)
 	}
-	viewer := r.as("vera", fleet.Viewer)
+	viewer := r.as("vera", people.Viewer)
 	for _, path := range []string{"/tasks/" + made.ID, "/tasks", "/machines/ser0", "/presets", "/presets/web", "/audit"} {
 		viewer.ask("GET "+path, "", 200, "!"+secret)
 	}

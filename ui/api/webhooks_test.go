@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
@@ -14,7 +15,7 @@ func adminAt(t *testing.T, level int) batchRack {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return batchRack{T: t, server: s}.as("ann", fleet.Admin)
+	return batchRack{T: t, server: s}.as("ann", people.Admin)
 }
 
 func TestAWebhooksChoiceOfEvents(t *testing.T) {
@@ -51,7 +52,7 @@ func TestWebhooksAreForAdminsAndShowTheirSecretOnce(t *testing.T) {
 	t.Parallel()
 	admin, target := adminAt(t, fleet.Level), api.WebhookTarget{URL: "https://bot:hunter2@chat.example/hunter2"}
 	for _, route := range []string{"GET /webhooks", "PUT /webhooks/chat", "PATCH /webhooks/chat", "POST /webhooks/chat/test", "DELETE /webhooks/chat"} {
-		admin.as("oli", fleet.Operator).ask(route, target, 403)
+		admin.as("oli", people.Operator).ask(route, target, 403)
 	}
 	for _, url := range []string{"", "chat.example/x", "ftp://chat.example", "https://"} {
 		admin.ask("PUT /webhooks/chat", api.WebhookTarget{URL: url}, 400, "body.url")

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 const (
@@ -65,8 +66,8 @@ type Authenticator struct {
 
 	unstored []fleet.NoteRecheck // answers of the provider that the cluster has not taken yet
 
-	failed      map[string]fleet.FailedLogins // since the last report, by name
-	reporter    *time.Timer                   // nil if there is nothing to report
+	failed      map[string]people.FailedLogins // since the last report, by name
+	reporter    *time.Timer                    // nil if there is nothing to report
 	reportAfter time.Duration
 	closed      bool
 }
@@ -74,7 +75,7 @@ type Authenticator struct {
 // New returns an Authenticator.
 func New(cfg Config) *Authenticator {
 	return &Authenticator{cfg: cfg, hasher: newHasher(), byName: newLimits(loginsPerMinute), byAddress: newLimits(triesPerMinute), bySSO: newLimits(ssoPerMinute),
-		touched: map[string]time.Time{}, waiting: map[string]int{}, failed: map[string]fleet.FailedLogins{}, reportAfter: reportSoon}
+		touched: map[string]time.Time{}, waiting: map[string]int{}, failed: map[string]people.FailedLogins{}, reportAfter: reportSoon}
 }
 
 // Middleware puts the caller into the request's context, unless the listener has already done so.
@@ -96,21 +97,21 @@ func (a *Authenticator) identify(r *http.Request) Caller {
 		if len(header) != 1 || !bearer || !isTokenText(text) {
 			return Caller{From: from}
 		}
-		return a.byToken(fleet.HashSecret(text), from)
+		return a.byToken(people.HashSecret(text), from)
 	}
 	cookies := r.CookiesNamed(a.CookieName(r))
 	for i, c := range cookies {
 		if i == 4 || len(c.Value) != sessionChars {
 			break
 		}
-		if caller := a.bySession(fleet.HashSecret(c.Value), from); caller.SignedIn() {
+		if caller := a.bySession(people.HashSecret(c.Value), from); caller.SignedIn() {
 			return caller
 		}
 	}
 	return Caller{From: from}
 }
 
-func (a *Authenticator) byToken(hash fleet.Secret, from string) Caller {
+func (a *Authenticator) byToken(hash people.Secret, from string) Caller {
 	c := Caller{From: from}
 	a.cfg.Cluster.View(func(s *fleet.State) {
 		now := a.cfg.Now()
@@ -126,24 +127,24 @@ func (a *Authenticator) byToken(hash fleet.Secret, from string) Caller {
 	return c
 }
 
-func (a *Authenticator) bySession(hash fleet.Secret, from string) Caller {
+func (a *Authenticator) bySession(hash people.Secret, from string) Caller {
 	now := a.cfg.Now()
 	c, seen := a.session(hash, now)
 	c.From = from
-	if c.SignedIn() && now.Sub(seen) >= fleet.TouchEvery {
+	if c.SignedIn() && now.Sub(seen) >= people.TouchEvery {
 		a.touch(c.Session, hash, now)
 	}
 	return c
 }
 
 // session is the caller with this session, and when the cluster last noted it.
-func (a *Authenticator) session(hash fleet.Secret, now time.Time) (c Caller, seen time.Time) {
+func (a *Authenticator) session(hash people.Secret, now time.Time) (c Caller, seen time.Time) {
 	a.cfg.Cluster.View(func(s *fleet.State) {
 		e := s.SessionByHash(hash, now)
 		if e == nil {
 			return
 		}
-		c = Caller{Name: fleet.LocalName, Role: e.Role, UserID: e.UserID, Session: e.ID, secret: hash}
+		c = Caller{Name: people.LocalName, Role: e.Role, UserID: e.UserID, Session: e.ID, secret: hash}
 		if e.UserID != "" {
 			u := s.User(e.UserID)
 			if u == nil || u.Disabled {
@@ -176,13 +177,13 @@ func (a *Authenticator) Used(c Caller) {
 		return
 	}
 	now := a.cfg.Now()
-	if _, seen := a.session(c.secret, now); now.Sub(seen) >= fleet.TouchEvery {
+	if _, seen := a.session(c.secret, now); now.Sub(seen) >= people.TouchEvery {
 		a.touch(c.Session, c.secret, now)
 	}
 }
 
 // touch lets the cluster note that a session is in use, without waiting for it.
-func (a *Authenticator) touch(id string, hash fleet.Secret, now time.Time) {
+func (a *Authenticator) touch(id string, hash people.Secret, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if last, asked := a.touched[id]; asked && now.Sub(last) < touchTime {

@@ -6,13 +6,14 @@ import (
 	"net/http"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // Caller is the sender of a request. The zero value is not signed in.
 type Caller struct {
-	Name string     // in sentences and in the audit
-	Role fleet.Role // "" for nobody
-	From string     // address, or "socket"
+	Name string      // in sentences and in the audit
+	Role people.Role // "" for nobody
+	From string      // address, or "socket"
 
 	UserID  string // the account, or a token's owner
 	Session string // its ID, if a session was used
@@ -22,7 +23,7 @@ type Caller struct {
 
 	Suspended bool // is not signed in, because the owner of its token has no access now
 
-	secret fleet.Secret // hash of the credential
+	secret people.Secret // hash of the credential
 }
 
 // SignedIn reports whether the caller is authenticated.
@@ -34,14 +35,14 @@ func (c Caller) HasAccount() bool { return c.UserID != "" && c.Token == "" }
 // personID tells people apart. Everyone with access to a node's files counts as one person.
 func (c Caller) personID() string {
 	if c.UserID == "" {
-		return fleet.LocalName
+		return people.LocalName
 	}
 	return c.UserID
 }
 
 // atTheNode is the caller on the local socket. Anyone who can open it can also change the node's
 // files, so nothing is withheld.
-var atTheNode = Caller{Name: fleet.LocalName, Role: fleet.Admin, From: "socket", Local: true}
+var atTheNode = Caller{Name: people.LocalName, Role: people.Admin, From: "socket", Local: true}
 
 type callerKey struct{}
 

@@ -6,20 +6,21 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // Redeem gives a session for the code of a login link, once.
-func (a *Authenticator) Redeem(ctx context.Context, from, code string) (secret string, s *fleet.Session, err error) {
-	return a.redeem(ctx, from, fleet.HashSecret(plainCode(code)))
+func (a *Authenticator) Redeem(ctx context.Context, from, code string) (secret string, s *people.Session, err error) {
+	return a.redeem(ctx, from, people.HashSecret(plainCode(code)))
 }
 
-func (a *Authenticator) redeem(ctx context.Context, from string, hash fleet.Secret) (secret string, s *fleet.Session, err error) {
+func (a *Authenticator) redeem(ctx context.Context, from string, hash people.Secret) (secret string, s *people.Session, err error) {
 	// Check before proposing, so that guessing cannot flood the log. A valid code does not count as an
 	// attempt, so others at the same address cannot lock its owner out.
 	var known bool
 	a.cfg.Cluster.View(func(st *fleet.State) {
 		c := st.CodeByHash(hash, a.cfg.Now())
-		known = c != nil && c.Kind == fleet.CodeLogin
+		known = c != nil && c.Kind == people.CodeLogin
 	})
 	if !known {
 		if wait, ok := a.byAddress.try(sourceOf(from), a.cfg.Now()); !ok {
@@ -30,7 +31,7 @@ func (a *Authenticator) redeem(ctx context.Context, from string, hash fleet.Secr
 	}
 	secret = newSecret()
 	out, err := a.cfg.Cluster.Propose(ctx, fleet.RedeemLogin{SecretHash: hash,
-		Session: fleet.CreateSession{SecretHash: fleet.HashSecret(secret), From: from, ExpiresAt: a.cfg.Now().Add(fleet.SessionLife)}})
+		Session: people.CreateSession{SecretHash: people.HashSecret(secret), From: from, ExpiresAt: a.cfg.Now().Add(people.SessionLife)}})
 	if fleet.ErrorCode(err) != "" {
 		a.failure(from, "login link")
 		return "", nil, &Refused{}
@@ -38,7 +39,7 @@ func (a *Authenticator) redeem(ctx context.Context, from string, hash fleet.Secr
 	if err != nil {
 		return "", nil, err
 	}
-	s, _ = out.(*fleet.Session)
+	s, _ = out.(*people.Session)
 	return secret, s, nil
 }
 
@@ -46,7 +47,7 @@ func (a *Authenticator) redeem(ctx context.Context, from string, hash fleet.Secr
 var ErrSetUp = errors.New("this cluster is already set up: sign in, or ask an admin for an account")
 
 // Setup redeems the setup code for the first administrator and a session.
-func (a *Authenticator) Setup(ctx context.Context, from, code, name, password string) (secret string, s *fleet.Session, err error) {
+func (a *Authenticator) Setup(ctx context.Context, from, code, name, password string) (secret string, s *people.Session, err error) {
 	if wait, ok := a.byAddress.try(sourceOf(from), a.cfg.Now()); !ok {
 		return "", nil, &Refused{Wait: wait}
 	}
@@ -55,7 +56,7 @@ func (a *Authenticator) Setup(ctx context.Context, from, code, name, password st
 	}
 	// Check before the expensive hash. The rule makes the final decision.
 	var known bool
-	hash := fleet.HashSecret(plainCode(code))
+	hash := people.HashSecret(plainCode(code))
 	a.cfg.Cluster.View(func(st *fleet.State) { known = st.CodeByHash(hash, a.cfg.Now()) != nil })
 	if !known {
 		a.failure(from, "setup code")
@@ -72,11 +73,11 @@ func (a *Authenticator) Setup(ctx context.Context, from, code, name, password st
 	}
 	ctx = fleet.WithOrigin(ctx, fleet.Origin{Name: name, From: from})
 	out, err := a.cfg.Cluster.Propose(ctx, fleet.RedeemSetup{SecretHash: hash,
-		User: fleet.PutUser{ID: NewID("u-"), Name: name, Role: fleet.Admin, PasswordHash: phc}})
+		User: people.PutUser{ID: NewID("u-"), Name: name, Role: people.Admin, PasswordHash: phc}})
 	if err != nil {
 		return "", nil, err
 	}
-	u, ok := out.(*fleet.User)
+	u, ok := out.(*people.User)
 	if !ok {
 		return "", nil, errors.New("the cluster did not return the new user")
 	}
@@ -91,22 +92,22 @@ func (a *Authenticator) HasUsers() (has bool) {
 
 // NewSetupCode returns a code for creating the first administrator.
 func (a *Authenticator) NewSetupCode(ctx context.Context, by string) (string, time.Time, error) {
-	return a.newCode(ctx, fleet.CreateCode{Kind: fleet.CodeSetup, By: by}, SetupLife)
+	return a.newCode(ctx, fleet.CreateCode{Kind: people.CodeSetup, By: by}, SetupLife)
 }
 
 // NewLoginCode returns a code for one session of a user or, if userID is empty, of the local
 // administrator.
 func (a *Authenticator) NewLoginCode(ctx context.Context, userID, by string) (string, time.Time, error) {
-	c := fleet.CreateCode{Kind: fleet.CodeLogin, UserID: userID, By: by}
+	c := fleet.CreateCode{Kind: people.CodeLogin, UserID: userID, By: by}
 	if userID == "" {
-		c.Role = fleet.Admin
+		c.Role = people.Admin
 	}
 	return a.newCode(ctx, c, LinkLife)
 }
 
 func (a *Authenticator) newCode(ctx context.Context, c fleet.CreateCode, life time.Duration) (string, time.Time, error) {
 	code := newCodeText()
-	c.ID, c.SecretHash, c.ExpiresAt = NewID("c-"), fleet.HashSecret(plainCode(code)), a.cfg.Now().Add(life).UTC()
+	c.ID, c.SecretHash, c.ExpiresAt = NewID("c-"), people.HashSecret(plainCode(code)), a.cfg.Now().Add(life).UTC()
 	_, err := a.cfg.Cluster.Propose(ctx, c)
 	return code, c.ExpiresAt, err
 }

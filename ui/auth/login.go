@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // Refused is a failed login. It does not reveal what was wrong.
@@ -25,7 +26,7 @@ func (r *Refused) Error() string {
 }
 
 // Login checks a name and password, and returns a new session with its secret.
-func (a *Authenticator) Login(ctx context.Context, from, name, password string) (secret string, s *fleet.Session, err error) {
+func (a *Authenticator) Login(ctx context.Context, from, name, password string) (secret string, s *people.Session, err error) {
 	if settings := a.SSO(); settings.LocalOff {
 		return "", nil, &Denied{http.StatusForbidden, "local accounts are switched off; sign in through " + ProviderName(settings.Issuer) + ", in a terminal with lpmos login --sso"}
 	}
@@ -40,7 +41,7 @@ func (a *Authenticator) Login(ctx context.Context, from, name, password string) 
 			return "", nil, &Refused{Wait: wait}
 		}
 	}
-	var user fleet.User
+	var user people.User
 	a.cfg.Cluster.View(func(st *fleet.State) {
 		if u := st.UserByName(name); u != nil {
 			user = *u
@@ -68,7 +69,7 @@ func (a *Authenticator) CheckOwn(ctx context.Context, c Caller, password string)
 	if wait, ok := a.byName.try(sourceOf(c.From)+" "+strings.ToLower(c.Name), a.cfg.Now()); !ok {
 		return &Refused{Wait: wait}
 	}
-	var hash fleet.Secret
+	var hash people.Secret
 	a.cfg.Cluster.View(func(s *fleet.State) {
 		if u := s.User(c.UserID); u != nil {
 			hash = u.PasswordHash
@@ -84,7 +85,7 @@ func (a *Authenticator) CheckOwn(ctx context.Context, c Caller, password string)
 
 // checkPassword computes one hash whether or not the user exists, and keeps one address from filling
 // the queue.
-func (a *Authenticator) checkPassword(ctx context.Context, source string, hash fleet.Secret, password string) (bool, error) {
+func (a *Authenticator) checkPassword(ctx context.Context, source string, hash people.Secret, password string) (bool, error) {
 	if len(password) > maxPassword {
 		password = "" // nobody has an empty one
 	}
@@ -117,7 +118,7 @@ func (a *Authenticator) failure(from, name string) {
 		name = "" // too many names to list one by one
 	}
 	f := a.failed[name]
-	a.failed[name] = fleet.FailedLogins{Name: name, From: from, Count: f.Count + 1}
+	a.failed[name] = people.FailedLogins{Name: name, From: from, Count: f.Count + 1}
 	if a.reporter == nil && !a.closed {
 		a.reporter = time.AfterFunc(a.reportAfter, a.reportFailures)
 	}
@@ -164,14 +165,14 @@ func clip(s string) string {
 }
 
 // begin creates a session for a user whose password was just checked against this hash.
-func (a *Authenticator) begin(ctx context.Context, from, userID string, phc fleet.Secret) (string, *fleet.Session, error) {
+func (a *Authenticator) begin(ctx context.Context, from, userID string, phc people.Secret) (string, *people.Session, error) {
 	secret := newSecret()
-	out, err := a.cfg.Cluster.Propose(ctx, fleet.CreateSession{SecretHash: fleet.HashSecret(secret), UserID: userID, From: from,
-		ExpiresAt: a.cfg.Now().Add(fleet.SessionLife), Checked: fleet.HashSecret(string(phc))})
+	out, err := a.cfg.Cluster.Propose(ctx, fleet.CreateSession{SecretHash: people.HashSecret(secret), UserID: userID, From: from,
+		ExpiresAt: a.cfg.Now().Add(people.SessionLife), Checked: people.HashSecret(string(phc))})
 	if err != nil {
 		return "", nil, err
 	}
-	s, _ := out.(*fleet.Session)
+	s, _ := out.(*people.Session)
 	return secret, s, nil
 }
 
@@ -188,6 +189,6 @@ func (a *Authenticator) End(ctx context.Context, c Caller) error {
 }
 
 // Hash hashes a password for storage.
-func (a *Authenticator) Hash(ctx context.Context, password string) (fleet.Secret, error) {
+func (a *Authenticator) Hash(ctx context.Context, password string) (people.Secret, error) {
 	return a.hasher.hash(ctx, password, nil)
 }

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"net/http"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // Need is what a route requires of its caller.
@@ -29,7 +29,7 @@ func (n Need) Met(c Caller) bool {
 	case Anyone, Inside:
 		return true
 	case Viewer, Operator, Admin:
-		return c.Role != "" && c.Role.AtLeast(fleet.Role(n))
+		return c.Role != "" && c.Role.AtLeast(people.Role(n))
 	case Local:
 		return c.Local
 	}

@@ -12,8 +12,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
 	"golang.org/x/crypto/argon2"
+
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // What a hash costs: the second of OWASP's choices for Argon2id, which asks for
@@ -59,7 +60,7 @@ func (h hasher) leave() {
 
 // hash returns a password's salted hash in PHC format. still, if set, is called once a slot is free,
 // and can cancel work that is no longer needed.
-func (h hasher) hash(ctx context.Context, password string, still func() error) (fleet.Secret, error) {
+func (h hasher) hash(ctx context.Context, password string, still func() error) (people.Secret, error) {
 	if err := h.enter(ctx); err != nil {
 		return "", err
 	}
@@ -73,7 +74,7 @@ func (h hasher) hash(ctx context.Context, password string, still func() error) (
 	salt := make([]byte, saltBytes)
 	rand.Read(salt) //nolint:errcheck // never fails
 	key := argon2.IDKey([]byte(password), salt, hashPasses, hashMemory, hashLanes, keyBytes)
-	return fleet.Secret(fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, hashMemory, hashPasses, hashLanes,
+	return people.Secret(fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, hashMemory, hashPasses, hashLanes,
 		base64.RawStdEncoding.EncodeToString(salt), base64.RawStdEncoding.EncodeToString(key))), nil
 }
 

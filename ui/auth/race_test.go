@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -71,7 +72,7 @@ func TestAPasswordOfBeforeBeginsNoSession(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Propose(t.Context(), fleet.PutUser{ID: "u-ann", Name: "ann", Role: fleet.Admin, PasswordHash: phc}); err != nil {
+	if _, err := c.Propose(t.Context(), fleet.PutUser{ID: "u-ann", Name: "ann", Role: people.Admin, PasswordHash: phc}); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := d.Login(t.Context(), "192.0.2.7", "ann", "correct horse battery"); err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/auth/provider"
 )
 
@@ -61,12 +62,12 @@ type Answer struct{ State, Code, Issuer, Error, Description string }
 
 // Admission is a sign-in that has succeeded. It has the secret of a session, or a code for a terminal.
 type Admission struct {
-	User         *fleet.User
+	User         *people.User
 	Secret, Code string
 }
 
 // SSO returns the settings of the identity provider.
-func (a *Authenticator) SSO() (settings fleet.SSO) {
+func (a *Authenticator) SSO() (settings people.SSO) {
 	a.cfg.Cluster.View(func(s *fleet.State) { settings = s.SSO() })
 	return settings
 }
@@ -89,19 +90,19 @@ func Origin(r *http.Request) string {
 }
 
 // SealClientSecret encrypts the client secret for the log.
-func (a *Authenticator) SealClientSecret(secret string) fleet.Secret {
+func (a *Authenticator) SealClientSecret(secret string) people.Secret {
 	return a.seal(forClientSecret, secret)
 }
 
 // seal leaves empty text empty, and so does unseal.
-func (a *Authenticator) seal(purpose, text string) fleet.Secret {
+func (a *Authenticator) seal(purpose, text string) people.Secret {
 	if text == "" {
 		return ""
 	}
-	return fleet.Secret(base64.RawURLEncoding.EncodeToString(a.cfg.Sealer.Seal(purpose, []byte(text))))
+	return people.Secret(base64.RawURLEncoding.EncodeToString(a.cfg.Sealer.Seal(purpose, []byte(text))))
 }
 
-func (a *Authenticator) unseal(purpose string, stored fleet.Secret) (string, error) {
+func (a *Authenticator) unseal(purpose string, stored people.Secret) (string, error) {
 	if stored == "" {
 		return "", nil
 	}
@@ -111,7 +112,7 @@ func (a *Authenticator) unseal(purpose string, stored fleet.Secret) (string, err
 }
 
 // Discover contacts the provider.
-func (a *Authenticator) Discover(ctx context.Context, settings fleet.SSO) (*provider.Provider, error) {
+func (a *Authenticator) Discover(ctx context.Context, settings people.SSO) (*provider.Provider, error) {
 	secret, err := a.unseal(forClientSecret, settings.ClientSecret)
 	if err != nil {
 		return nil, errors.New("the client secret was sealed by another cluster; give it again with lpmos sso set")
@@ -120,7 +121,7 @@ func (a *Authenticator) Discover(ctx context.Context, settings fleet.SSO) (*prov
 }
 
 // reach contacts the provider for somebody who is not signed in, and so is not told about the network.
-func (a *Authenticator) reach(ctx context.Context, from string, settings fleet.SSO) (*provider.Provider, error) {
+func (a *Authenticator) reach(ctx context.Context, from string, settings people.SSO) (*provider.Provider, error) {
 	if settings.Issuer == "" {
 		return nil, &Denied{http.StatusConflict, "no identity provider is set up; sign in with a password"}
 	}
@@ -155,7 +156,7 @@ func (a *Authenticator) StartSSO(ctx context.Context, r *http.Request, challenge
 // AttemptCookie holds a sign-in, or with an empty value takes it away. Each has its own, for several tabs.
 func (a *Authenticator) AttemptCookie(r *http.Request, state, value string) *http.Cookie {
 	c := a.Cookie(r, value)
-	c.Name += "-sso-" + string(fleet.HashSecret(state))[:8]
+	c.Name += "-sso-" + string(people.HashSecret(state))[:8]
 	if value != "" {
 		c.MaxAge = int(attemptLife.Seconds())
 	}
@@ -168,7 +169,7 @@ func (a *Authenticator) attemptOf(r *http.Request, state string) (begun attempt,
 	if err != nil {
 		return begun, false
 	}
-	text, err := a.unseal(forAttempt, fleet.Secret(cookie.Value))
+	text, err := a.unseal(forAttempt, people.Secret(cookie.Value))
 	if err != nil || json.Unmarshal([]byte(text), &begun) != nil {
 		return begun, false
 	}
@@ -206,22 +207,22 @@ func (a *Authenticator) FinishSSO(ctx context.Context, r *http.Request, answer A
 }
 
 // admit lets the cluster decide about a person that the provider has vouched for.
-func (a *Authenticator) admit(ctx context.Context, from string, settings fleet.SSO, begun attempt, who provider.Person, refreshToken string) (Admission, error) {
+func (a *Authenticator) admit(ctx context.Context, from string, settings people.SSO, begun attempt, who provider.Person, refreshToken string) (Admission, error) {
 	var admitted Admission
 	signIn := fleet.SignInBySSO{Issuer: settings.Issuer, ClientID: settings.ClientID, Subject: who.Subject, Name: who.Name,
-		Groups: settings.Matching(who.Groups), Attempt: string(fleet.HashSecret(begun.State))[:16]}
+		Groups: settings.Matching(who.Groups), Attempt: string(people.HashSecret(begun.State))[:16]}
 	if len(signIn.Groups) > 0 {
 		signIn.RefreshToken = a.seal(forRefreshToken, refreshToken)
 	}
 	if begun.Challenge == "" {
 		admitted.Secret = newSecret()
-		signIn.Session = &fleet.CreateSession{SecretHash: fleet.HashSecret(admitted.Secret), From: from}
+		signIn.Session = &people.CreateSession{SecretHash: people.HashSecret(admitted.Secret), From: from}
 	}
 	out, err := a.cfg.Cluster.Propose(fleet.WithOrigin(ctx, fleet.Origin{From: from}), signIn)
 	if err != nil {
 		return Admission{}, err
 	}
-	admitted.User, _ = out.(*fleet.User)
+	admitted.User, _ = out.(*people.User)
 	if admitted.User == nil {
 		return Admission{}, &Denied{http.StatusForbidden, whyNoRole(settings, who)}
 	}
@@ -230,12 +231,12 @@ func (a *Authenticator) admit(ctx context.Context, from string, settings fleet.S
 	}
 	admitted.Code = newCodeText()
 	_, err = a.cfg.Cluster.Propose(fleet.WithOrigin(ctx, fleet.Origin{Name: admitted.User.Name, From: from}), fleet.CreateCode{ID: NewID("c-"),
-		Kind: fleet.CodeLogin, UserID: admitted.User.ID, SecretHash: terminalCodeHash(admitted.Code, begun.Challenge), ExpiresAt: a.cfg.Now().Add(LinkLife).UTC()})
+		Kind: people.CodeLogin, UserID: admitted.User.ID, SecretHash: terminalCodeHash(admitted.Code, begun.Challenge), ExpiresAt: a.cfg.Now().Add(LinkLife).UTC()})
 	return admitted, err
 }
 
 // whyNoRole tells a person what to ask for.
-func whyNoRole(settings fleet.SSO, who provider.Person) string {
+func whyNoRole(settings people.SSO, who provider.Person) string {
 	known := "you have no role here"
 	if who.Name != "" {
 		known = "the identity provider knows you as " + who.Name + ", but " + known
@@ -246,9 +247,9 @@ func whyNoRole(settings fleet.SSO, who provider.Person) string {
 	}
 	var choices []string
 	for _, role := range []struct {
-		name   fleet.Role
+		name   people.Role
 		groups []string
-	}{{fleet.Viewer, settings.Viewers}, {fleet.Operator, settings.Operators}, {fleet.Admin, settings.Admins}} {
+	}{{people.Viewer, settings.Viewers}, {people.Operator, settings.Operators}, {people.Admin, settings.Admins}} {
 		if len(role.groups) > 0 {
 			choices = append(choices, fmt.Sprintf("%s (%s)", strings.Join(role.groups, " or "), role.name))
 		}
@@ -267,14 +268,14 @@ func NewTerminalKey() (verifier, challenge string) {
 	return verifier, challengeOf(verifier)
 }
 
-func challengeOf(verifier string) string { return string(fleet.HashSecret(verifier))[:32] }
+func challengeOf(verifier string) string { return string(people.HashSecret(verifier))[:32] }
 
 // terminalCodeHash cannot be that of a login link, whose code never has a space.
-func terminalCodeHash(code, challenge string) fleet.Secret {
-	return fleet.HashSecret(plainCode(code) + " " + challenge)
+func terminalCodeHash(code, challenge string) people.Secret {
+	return people.HashSecret(plainCode(code) + " " + challenge)
 }
 
 // RedeemForTerminal gives a session for the code that the browser has shown, once.
-func (a *Authenticator) RedeemForTerminal(ctx context.Context, from, code, verifier string) (string, *fleet.Session, error) {
+func (a *Authenticator) RedeemForTerminal(ctx context.Context, from, code, verifier string) (string, *people.Session, error) {
 	return a.redeem(ctx, from, terminalCodeHash(code, challengeOf(verifier)))
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/auth/provider"
 )
 
@@ -17,7 +18,7 @@ const (
 	// or the cluster could not be reached.
 	lookEvery, lookAgain = time.Second, 15 * time.Second
 	// recheckTime leaves half of a claim for storing the answer, and for clocks that differ.
-	recheckTime    = fleet.RecheckClaim / 2
+	recheckTime    = people.RecheckClaim / 2
 	rechecksAtOnce = 8
 )
 
@@ -48,8 +49,8 @@ func (a *Authenticator) Recheck(ctx context.Context) error {
 	if err := a.storeLate(ctx); err != nil {
 		return err
 	}
-	var settings fleet.SSO
-	var due []*fleet.User
+	var settings people.SSO
+	var due []*people.User
 	a.cfg.Cluster.View(func(s *fleet.State) { settings, due = s.SSO(), s.DueForRecheck(a.cfg.Now()) })
 	if len(due) == 0 {
 		return nil
@@ -81,21 +82,21 @@ func (a *Authenticator) Recheck(ctx context.Context) error {
 }
 
 // tokenOf names a user's refresh token in commands.
-func tokenOf(u *fleet.User) fleet.Secret { return fleet.HashSecret(string(u.RefreshToken)) }
+func tokenOf(u *people.User) people.Secret { return people.HashSecret(string(u.RefreshToken)) }
 
 // recheck uses a refresh token that this node has claimed.
-func (a *Authenticator) recheck(ctx context.Context, p *provider.Provider, settings fleet.SSO, u *fleet.User) error {
+func (a *Authenticator) recheck(ctx context.Context, p *provider.Provider, settings people.SSO, u *people.User) error {
 	refreshToken, err := a.unseal(forRefreshToken, u.RefreshToken)
 	if err != nil {
 		return fmt.Errorf("open the refresh token: %w", err)
 	}
 	who, next, err := p.Recheck(ctx, u.Identity.Subject, refreshToken)
-	note := fleet.NoteRecheck{UserID: u.ID, Token: tokenOf(u), Outcome: fleet.RecheckUnknown, RefreshToken: a.seal(forRefreshToken, next)}
+	note := fleet.NoteRecheck{UserID: u.ID, Token: tokenOf(u), Outcome: people.RecheckUnknown, RefreshToken: a.seal(forRefreshToken, next)}
 	switch {
 	case err == nil:
-		note.Outcome, note.Groups = fleet.RecheckConfirmed, settings.Matching(who.Groups)
+		note.Outcome, note.Groups = people.RecheckConfirmed, settings.Matching(who.Groups)
 	case errors.Is(err, provider.ErrRefused):
-		note.Outcome = fleet.RecheckRefused
+		note.Outcome = people.RecheckRefused
 	}
 	// Also while the node stops: the new refresh token may be the only one that works.
 	return errors.Join(err, a.store(context.WithoutCancel(ctx), note))
@@ -110,8 +111,8 @@ func (a *Authenticator) store(ctx context.Context, note fleet.NoteRecheck) error
 		return err
 	}
 	// A confirmation counts from when it is stored, so a late one would lengthen access.
-	if note.Outcome == fleet.RecheckConfirmed {
-		note.Outcome, note.Groups = fleet.RecheckUnknown, nil
+	if note.Outcome == people.RecheckConfirmed {
+		note.Outcome, note.Groups = people.RecheckUnknown, nil
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -13,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // largeFleet is made with the real commands, without the waiting. Each machine has an inventory, labels,
@@ -169,7 +170,7 @@ func reportMirror(m *fleet.Machine, do func(fleet.Body) any) {
 
 // useBMC gives the machine a BMC and fills its timeline. The fleet has no network of BMCs, so the node contacts none.
 func useBMC(m *fleet.Machine, do func(fleet.Body) any) {
-	password := fleet.Secret(base64.StdEncoding.EncodeToString(hashOf(m.ID + "password")))
+	password := people.Secret(base64.StdEncoding.EncodeToString(hashOf(m.ID + "password")))
 	reading := fleet.PowerReading{State: fleet.PowerOn, Protocol: "redfish", Pin: fmt.Sprintf("%x", hashOf(m.ID+"pin")), Verified: true}
 	identity := &fleet.BMCIdentity{UUID: m.IDs.UUID, Serials: []string{m.IDs.Serial, m.Inventory.System.BoardSerial}, MACs: m.IDs.MACs, Model: m.Inventory.System.Product}
 	carryOut := func(request fleet.Body, outcome string) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -17,18 +17,18 @@ import (
 // knows nothing of what happens to the power, and sends none of the fields about it.
 type person struct {
 	name   string
-	role   fleet.Role
+	role   people.Role
 	script bool
 }
 
 var (
-	anna   = person{name: "anna", role: fleet.Admin}
-	bert   = person{name: "bert", role: fleet.Admin}
-	olga   = person{name: "olga", role: fleet.Operator}
-	script = person{name: "script", role: fleet.Admin, script: true}
+	anna   = person{name: "anna", role: people.Admin}
+	bert   = person{name: "bert", role: people.Admin}
+	olga   = person{name: "olga", role: people.Operator}
+	script = person{name: "script", role: people.Admin, script: true}
 )
 
-func (p person) isAdmin() bool { return p.role == fleet.Admin }
+func (p person) isAdmin() bool { return p.role == people.Admin }
 
 func (w *world) somebody() person {
 	if w.withScripts && w.chance(30) {

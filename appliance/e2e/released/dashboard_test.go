@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
@@ -49,7 +50,7 @@ func newDashboard(t *testing.T) dashboard {
 	c, err := client.New(server.URL, server.Client())
 	check(t, err)
 	d := dashboard{node, c.With(client.Key{Token: token})}
-	d.do(t, fleet.CreateAPIToken{ID: tokenID, Name: "ci", SecretHash: tokenHash, Role: fleet.Admin, ExpiresAt: node.Clock.Now().Add(time.Hour)})
+	d.do(t, fleet.CreateAPIToken{ID: tokenID, Name: "ci", SecretHash: tokenHash, Role: people.Admin, ExpiresAt: node.Clock.Now().Add(time.Hour)})
 	return d
 }
 
@@ -78,7 +79,7 @@ func TestTokensAndPasswordsStillWork(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t)
 	d.get(t, "/api/v1/tasks")
-	d.do(t, fleet.PutUser{ID: "u-ann", Name: "ann", Role: fleet.Admin, PasswordHash: passwordHash})
+	d.do(t, fleet.PutUser{ID: "u-ann", Name: "ann", Role: people.Admin, PasswordHash: passwordHash})
 	_, _, err := d.client.With(client.Key{}).SignIn(t.Context(), api.SignIn{Name: "ann", Password: password})
 	check(t, err)
 }

@@ -24,7 +24,7 @@ var addedIn23ec394 = []string{
 	"wire.Plan.Notes", "wire.Layout.Grow", "wire.Layout.NoSeed",
 	"wire.ProgressDetails.BytesFromNeighbours", "wire.ProgressDetails.BytesKept", "wire.ProgressDetails.Queue",
 	"fleet.State.presets", "fleet.State.batches", "fleet.State.webhooks", "fleet.State.changes",
-	"fleet.Task.BatchID", "fleet.Task.BatchPlace", "settings.Settings.Network", "settings.Settings.Names", "fleet.AuditRecord.Batch", "fleet.Installed.UnseenSince",
+	"fleet.Task.BatchID", "fleet.Task.BatchPlace", "settings.Settings.Network", "settings.Settings.Names", "audit.Record.Batch", "fleet.Installed.UnseenSince",
 	"fleet.Machine.Record", "fleet.Machine.Card", "fleet.Machine.BMC", "fleet.Machine.BMCUser",
 	"fleet.Machine.RivalCard", "fleet.Machine.Shared", "fleet.Machine.Rejected",
 	"fleet.Record.Labels", "fleet.Record.Note", "fleet.Record.OutOfService", "fleet.Record.Disk",
@@ -42,7 +42,7 @@ var onlyAtLevelFirst = []string{"fleet.Machine.Dismissed"}
 // unsetIn913f219e lists the fields that 913f219e has, but not in its test data.
 var unsetIn913f219e = []string{
 	"fleet.Machine.Assigned", // level 4 moves these addresses into the records
-	"fleet.SSO.LocalOff",     // it would shut out the local accounts of the test data
+	"people.SSO.LocalOff",     // it would shut out the local accounts of the test data
 	"wire.DataPart.GUID",     // no rule sets it
 }
 
@@ -84,9 +84,9 @@ var addedIn913f219e = []string{
 	"fleet.Machine.Accepted",
 	"fleet.State.expectations",
 	"fleet.State.sso",
-	"fleet.User.Identity",
-	"fleet.User.RefreshToken",
-	"fleet.User.TiedTo",
+	"people.User.Identity",
+	"people.User.RefreshToken",
+	"people.User.TiedTo",
 	"fleet.Approval.TiedTo",
 	"wire.ImageFacts.Version",
 	"wire.ImageFacts.Config",
@@ -102,9 +102,9 @@ var addedIn913f219e = []string{
 	"wire.FirstBoot.Values",
 	"fleet.State.certificates",
 	"fleet.Machine.AgentVersion",
-	"fleet.AuditRecord.Kind",
-	"fleet.AuditRecord.Args",
-	"fleet.AuditRecord.Anchor",
+	"audit.Record.Kind",
+	"audit.Record.Args",
+	"audit.Record.Anchor",
 	"fleet.Change.Kind",
 	"fleet.Change.Args",
 	"fleet.Spec.Preset",

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -121,7 +122,7 @@ func (s *Service) useStoredAccounts(st *fleet.State, user string, visits []*visi
 }
 
 // unseal returns "" for a password that is not set, or whose cluster secret is gone.
-func (s *Service) unseal(stored fleet.Secret) string {
+func (s *Service) unseal(stored people.Secret) string {
 	password, _ := s.Power.Unseal(stored)
 	return password
 }

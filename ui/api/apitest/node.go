@@ -17,12 +17,13 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // Anna is the caller in tests that are about something else.
-var Anna = auth.Caller{Name: "anna", Role: fleet.Admin, From: "192.0.2.1"}
+var Anna = auth.Caller{Name: "anna", Role: people.Admin, From: "192.0.2.1"}
 
 // SignedIn treats every request as Anna's.
 func SignedIn(h http.Handler) http.Handler { return auth.As(Anna, h) }
@@ -74,8 +75,8 @@ func (n *Node) Config() api.Config {
 // bmcs takes any address, and keeps no password.
 type bmcs struct{}
 
-func (bmcs) Seal(password string) fleet.Secret { return fleet.HashSecret(password) }
-func (bmcs) CheckAddress(string) error         { return nil }
+func (bmcs) Seal(password string) people.Secret { return people.HashSecret(password) }
+func (bmcs) CheckAddress(string) error          { return nil }
 
 func (bmcs) DriverOf(address string) api.PowerDriver {
 	if strings.HasPrefix(address, "webhook+") {
@@ -84,9 +85,9 @@ func (bmcs) DriverOf(address string) api.PowerDriver {
 	return api.PowerDriver{Off: true, Light: true, Console: true}
 }
 
-func (b bmcs) Matches(stored fleet.Secret, password string) bool { return stored == b.Seal(password) }
+func (b bmcs) Matches(stored people.Secret, password string) bool { return stored == b.Seal(password) }
 
-func (bmcs) NewAccount(*fleet.Machine) (string, fleet.Secret) { return "lpmos0a1b2c3d", "sealed" }
+func (bmcs) NewAccount(*fleet.Machine) (string, people.Secret) { return "lpmos0a1b2c3d", "sealed" }
 
 // Clock stands still until it is moved.
 type Clock struct {

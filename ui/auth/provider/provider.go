@@ -14,7 +14,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 const googleIssuer = "https://accounts.google.com"
@@ -27,7 +27,7 @@ var ErrSilent = errors.New("the identity provider names no groups when it is ask
 
 // Provider is a provider that has just answered.
 type Provider struct {
-	settings fleet.SSO
+	settings people.SSO
 	client   *http.Client
 	remote   *oidc.Provider
 	oauth    oauth2.Config
@@ -35,7 +35,7 @@ type Provider struct {
 }
 
 // Discover reads the provider's description. The client secret may be empty.
-func Discover(ctx context.Context, settings fleet.SSO, secret string, now func() time.Time) (*Provider, error) {
+func Discover(ctx context.Context, settings people.SSO, secret string, now func() time.Time) (*Provider, error) {
 	client, err := newClient(settings.Issuer, settings.CA)
 	if err != nil {
 		return nil, err

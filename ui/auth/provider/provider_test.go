@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // These only judge addresses, and dial none.
@@ -49,7 +49,7 @@ func TestAnAnswerIsNeitherFollowedNorQuoted(t *testing.T) {
 		"too large":  func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(make([]byte, maxAnswer+1)) },
 	} {
 		server := httptest.NewServer(answer)
-		_, err := Discover(t.Context(), fleet.SSO{Issuer: server.URL}, "", time.Now)
+		_, err := Discover(t.Context(), people.SSO{Issuer: server.URL}, "", time.Now)
 		server.Close()
 		if err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "private") {
 			t.Errorf("%s: %v", says, err)

@@ -1,8 +1,7 @@
-package fleet
+package people
 
 import (
 	"cmp"
-	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
@@ -134,12 +133,12 @@ type OneUseCode struct {
 func (v *OneUseCode) Open(at time.Time) bool { return v.UsedAt.IsZero() && at.Before(v.ExpiresAt) }
 
 // User by id, or nil.
-func (s *State) User(id string) *User { return s.users[id] }
+func (d *Directory) User(id string) *User { return d.users[id] }
 
 // UserByName finds the user of that name, in whatever case, or nil.
-func (s *State) UserByName(name string) *User {
+func (d *Directory) UserByName(name string) *User {
 	name = strings.ToLower(name)
-	for _, u := range s.users {
+	for _, u := range d.users {
 		if u.Name == name {
 			return u
 		}
@@ -148,41 +147,41 @@ func (s *State) UserByName(name string) *User {
 }
 
 // Users sorted by name.
-func (s *State) Users() []*User {
-	out := sorted(s.users)
+func (d *Directory) Users() []*User {
+	out := inOrder(d.users)
 	slices.SortStableFunc(out, func(a, b *User) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }
 
 // HasUsers reports whether anybody can sign in yet. While there are users, one of them is an admin who
 // is not disabled, unless an identity provider has had a say.
-func (s *State) HasUsers() bool { return len(s.users) > 0 || s.SSO().Issuer != "" }
+func (d *Directory) HasUsers() bool { return len(d.users) > 0 || d.SSO().Issuer != "" }
 
 // SessionByHash returns the session if it is valid at that time, else nil.
-func (s *State) SessionByHash(h Secret, at time.Time) *Session {
+func (d *Directory) SessionByHash(h Secret, at time.Time) *Session {
 	if !h.isHash() {
 		return nil
 	}
-	v := s.sessions[sessionID(h)]
+	v := d.sessions[SessionID(h)]
 	if v == nil || v.SecretHash != h || !v.Open(at) {
 		return nil
 	}
 	// While local accounts are off, their only sessions come from login links, which always work.
-	if u := s.users[v.UserID]; u != nil && u.Identity != nil && !s.HasAccess(u, at) {
+	if u := d.users[v.UserID]; u != nil && u.Identity != nil && !d.HasAccess(u, at) {
 		return nil
 	}
 	return v
 }
 
-// sessionID is the session's public name. It does not help to guess the rest.
-func sessionID(h Secret) string { return string(h[:16]) }
+// SessionID is the session's public name. It does not help to guess the rest.
+func SessionID(h Secret) string { return string(h[:16]) }
 
 // Sessions that are valid at that time, sorted by id.
-func (s *State) Sessions(at time.Time) []*Session { return open(s.sessions, at) }
+func (d *Directory) Sessions(at time.Time) []*Session { return open(d.sessions, at) }
 
 // APITokenByHash returns the token unless it has expired at that time. It may be Suspended.
-func (s *State) APITokenByHash(h Secret, at time.Time) *APIToken {
-	for _, v := range s.apiTokens {
+func (d *Directory) APITokenByHash(h Secret, at time.Time) *APIToken {
+	for _, v := range d.apiTokens {
 		if v.SecretHash == h && v.Open(at) {
 			return v
 		}
@@ -191,17 +190,17 @@ func (s *State) APITokenByHash(h Secret, at time.Time) *APIToken {
 }
 
 // Suspended reports whether a token is refused because its owner has no access at that time.
-func (s *State) Suspended(v *APIToken, at time.Time) bool {
-	owner := s.users[v.UserID]
-	return owner != nil && !s.HasAccess(owner, at)
+func (d *Directory) Suspended(v *APIToken, at time.Time) bool {
+	owner := d.users[v.UserID]
+	return owner != nil && !d.HasAccess(owner, at)
 }
 
 // APITokens that are valid at that time, sorted by id.
-func (s *State) APITokens(at time.Time) []*APIToken { return open(s.apiTokens, at) }
+func (d *Directory) APITokens(at time.Time) []*APIToken { return open(d.apiTokens, at) }
 
 // CodeByHash returns the code if it can be used at that time, else nil.
-func (s *State) CodeByHash(h Secret, at time.Time) *OneUseCode {
-	for _, v := range s.codes {
+func (d *Directory) CodeByHash(h Secret, at time.Time) *OneUseCode {
+	for _, v := range d.codes {
 		if v.SecretHash == h && v.Open(at) {
 			return v
 		}
@@ -213,37 +212,5 @@ func open[T any, P interface {
 	*T
 	Open(time.Time) bool
 }](m map[string]*T, at time.Time) []*T {
-	return slices.DeleteFunc(sorted(m), func(v *T) bool { return !P(v).Open(at) })
+	return slices.DeleteFunc(inOrder(m), func(v *T) bool { return !P(v).Open(at) })
 }
-
-// Origin is the authenticated caller behind a command.
-type Origin struct {
-	Name string `json:"name,omitempty"` // of the person or program; empty: nobody, or a machine
-	From string `json:"from,omitempty"` // address, or "socket"
-
-	ActorID   string `json:"actor_id,omitempty"`   // of the user, or LocalName; a token's is its owner's
-	ActorRole Role   `json:"actor_role,omitempty"` // at the time
-	ByToken   bool   `json:"by_token,omitempty"`   // a program asked, not a person
-}
-
-// AskedBy returns the command with its origin set.
-func (c Command) AskedBy(o Origin) Command {
-	c.Actor, c.From, c.ActorID, c.ActorRole, c.ByToken = o.Name, o.From, o.ActorID, o.ActorRole, o.ByToken
-	return c
-}
-
-type originKey struct{}
-
-// WithOrigin sets the origin of commands proposed with the context.
-func WithOrigin(ctx context.Context, o Origin) context.Context {
-	return context.WithValue(ctx, originKey{}, o)
-}
-
-// OriginOf returns the context's origin, or the zero value.
-func OriginOf(ctx context.Context) Origin {
-	o, _ := ctx.Value(originKey{}).(Origin)
-	return o
-}
-
-// by returns the authenticated caller, or else the name in the command's body.
-func (c Command) by(named string) string { return cmp.Or(c.Actor, named) }

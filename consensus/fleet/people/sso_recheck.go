@@ -1,10 +1,11 @@
-package fleet
+package people
 
 import (
 	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 )
 
 // Nodes ask the provider again about people who have a way in. A provider may take the second use of a
@@ -41,62 +42,62 @@ const (
 )
 
 // DueForRecheck returns the users that the provider should be asked about now.
-func (s *State) DueForRecheck(at time.Time) []*User {
-	if s.SSO().Issuer == "" {
+func (d *Directory) DueForRecheck(at time.Time) []*User {
+	if d.SSO().Issuer == "" {
 		return nil
 	}
 	hasWayIn := map[string]bool{}
-	for _, v := range s.sessions {
+	for _, v := range d.sessions {
 		hasWayIn[v.UserID] = hasWayIn[v.UserID] || v.Open(at)
 	}
-	for _, v := range s.apiTokens {
+	for _, v := range d.apiTokens {
 		hasWayIn[v.UserID] = hasWayIn[v.UserID] || v.Open(at)
 	}
-	for _, v := range s.codes {
+	for _, v := range d.codes {
 		hasWayIn[v.UserID] = hasWayIn[v.UserID] || v.Open(at)
 	}
-	return slices.DeleteFunc(s.confirmedUsers(), func(u *User) bool { return !hasWayIn[u.ID] || !s.isDue(u, at) })
+	return slices.DeleteFunc(d.confirmedUsers(), func(u *User) bool { return !hasWayIn[u.ID] || !d.isDue(u, at) })
 }
 
-func (s *State) isDue(u *User, at time.Time) bool {
+func (d *Directory) isDue(u *User, at time.Time) bool {
 	id := u.Identity
-	return u.RefreshToken != "" && !at.Before(id.ConfirmedAt.Add(s.SSO().RecheckEvery())) && !at.Before(id.ClaimedAt.Add(RecheckClaim))
+	return u.RefreshToken != "" && !at.Before(id.ConfirmedAt.Add(d.SSO().RecheckEvery())) && !at.Before(id.ClaimedAt.Add(RecheckClaim))
 }
 
 // holderOfToken returns the user if the refresh token is still theirs, or nil.
-func (s *State) holderOfToken(userID string, token Secret) *User {
-	u := s.users[userID]
+func (d *Directory) holderOfToken(userID string, token Secret) *User {
+	u := d.users[userID]
 	if u == nil || u.RefreshToken == "" || HashSecret(string(u.RefreshToken)) != token {
 		return nil
 	}
 	return u
 }
 
-func (b ClaimRecheck) apply(s *State, c Command) (any, error) {
-	old := s.holderOfToken(b.UserID, b.Token)
-	if old == nil || !s.isDue(old, c.At) {
-		return nil, refuse(Conflict, "another node is asking about user %.40s, or has just done so", b.UserID)
+func (b ClaimRecheck) Apply(c *Change) (any, error) {
+	old := c.holderOfToken(b.UserID, b.Token)
+	if old == nil || !c.isDue(old, c.At) {
+		return nil, refusal.New(refusal.Conflict, "another node is asking about user %.40s, or has just done so", b.UserID)
 	}
 	u := old.edited()
 	u.Identity.ClaimedAt = c.At
-	s.putUser(u)
+	c.putUser(u)
 	return nil, nil
 }
 
-func (b NoteRecheck) apply(s *State, c Command) (any, error) {
-	old := s.holderOfToken(b.UserID, b.Token)
+func (b NoteRecheck) Apply(c *Change) (any, error) {
+	old := c.holderOfToken(b.UserID, b.Token)
 	switch {
 	case old == nil: // signed in again, or deleted
 	case len(b.RefreshToken) > maxSealedToken:
-		return nil, invalid("", "the refresh token of user %s is too long", old.Name)
+		return nil, refusal.Field("", "the refresh token of user %s is too long", old.Name)
 	case b.Outcome == RecheckConfirmed:
-		s.regroup(c, old.confirmed(b.RefreshToken, c.At), b.Groups)
+		c.regroup(old.confirmed(b.RefreshToken, c.At), b.Groups)
 	case b.Outcome == RecheckRefused:
-		s.withdrawAccess(c, old, audit.Phrase{Kind: "provider_refused"})
+		c.withdrawAccess(old, audit.Phrase{Kind: "provider_refused"})
 	default:
 		u := old.edited()
 		u.RefreshToken = b.RefreshToken
-		s.putUser(u)
+		c.putUser(u)
 	}
 	return nil, nil
 }

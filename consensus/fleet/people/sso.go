@@ -1,4 +1,4 @@
-package fleet
+package people
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/refusal"
 )
 
 // SSO says how people sign in through an OpenID Connect provider. There is none while Issuer is empty.
@@ -32,7 +33,7 @@ type SSO struct {
 }
 
 // SSO returns the settings, which are zero if there is no provider.
-func (s *State) SSO() SSO { return *cmp.Or(s.sso, &SSO{}) }
+func (d *Directory) SSO() SSO { return *cmp.Or(d.sso, &SSO{}) }
 
 // Groups returns every group that gives a role.
 func (p SSO) Groups() []string { return slices.Concat(p.Viewers, p.Operators, p.Admins) }
@@ -63,7 +64,7 @@ func (p SSO) RoleOf(groups []string) Role {
 }
 
 // RecheckEvery is how often the provider is asked about a person who has a session or a token.
-func (p SSO) RecheckEvery() time.Duration { return min(p.AccessLife/rechecksPerLife, maxRecheckPause) }
+func (p SSO) RecheckEvery() time.Duration { return min(p.AccessLife/rechecksPerLife, MaxRecheckPause) }
 
 // Commands about the provider.
 type (
@@ -85,27 +86,27 @@ type (
 func (p SSO) check() error {
 	switch {
 	case !plainWord(p.Issuer, maxSSOText):
-		return invalid("issuer", "the issuer must be an address of at most %d bytes", maxSSOText)
+		return refusal.Field("issuer", "the issuer must be an address of at most %d bytes", maxSSOText)
 	case !plainWord(p.ClientID, maxSSOText):
-		return invalid("client_id", "give the client ID that the provider has for LPMOS, at most %d bytes", maxSSOText)
+		return refusal.Field("client_id", "give the client ID that the provider has for LPMOS, at most %d bytes", maxSSOText)
 	case !plainWord(p.GroupsClaim, maxSSOText):
-		return invalid("groups_claim", "give the name of the claim that holds the groups, at most %d bytes", maxSSOText)
+		return refusal.Field("groups_claim", "give the name of the claim that holds the groups, at most %d bytes", maxSSOText)
 	case len(p.ClientSecret) > maxSealedToken:
-		return invalid("client_secret", "the client secret is too long")
+		return refusal.Field("client_secret", "the client secret is too long")
 	case len(p.CA) > maxSSOCA:
-		return invalid("ca", "the certificates may have %d bytes at most", maxSSOCA)
+		return refusal.Field("ca", "the certificates may have %d bytes at most", maxSSOCA)
 	case len(p.Scopes) > maxSSOGroups:
-		return invalid("scopes", "there may be %d scopes at most", maxSSOGroups)
+		return refusal.Field("scopes", "there may be %d scopes at most", maxSSOGroups)
 	case p.AccessLife < minAccessLife || p.AccessLife > SessionLife:
-		return invalid("access_minutes", "access must last between 1 minute and 12 hours")
+		return refusal.Field("access_minutes", "access must last between 1 minute and 12 hours")
 	case len(p.Groups()) == 0:
-		return invalid("admin_groups", "name a group for at least one role, or nobody could sign in")
+		return refusal.Field("admin_groups", "name a group for at least one role, or nobody could sign in")
 	case len(p.Groups()) > maxSSOGroups:
-		return invalid("admin_groups", "there may be %d groups at most", maxSSOGroups)
+		return refusal.Field("admin_groups", "there may be %d groups at most", maxSSOGroups)
 	}
 	for _, group := range p.Groups() {
 		if !plainWord(group, maxSSOText) {
-			return invalid("", "%.80q is not the name of a group: use 1 to %d bytes of text, without spaces at its ends", group, maxSSOText)
+			return refusal.Field("", "%.80q is not the name of a group: use 1 to %d bytes of text, without spaces at its ends", group, maxSSOText)
 		}
 	}
 	return nil
@@ -119,8 +120,8 @@ func plainWord(text string, most int) bool {
 
 const switchLocalOn = "switch local accounts on first: lpmos sso local on"
 
-func (b PutSSO) apply(s *State, c Command) (any, error) {
-	old, p := s.SSO(), b.SSO
+func (b PutSSO) Apply(c *Change) (any, error) {
+	old, p := c.SSO(), b.SSO
 	p.LocalOff = old.LocalOff
 	sameClient := p.Issuer == old.Issuer && p.ClientID == old.ClientID
 	if b.KeepSecret && sameClient {
@@ -130,98 +131,98 @@ func (b PutSSO) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	if p.LocalOff && (!sameClient || p.GroupsClaim != old.GroupsClaim) {
-		return nil, refuse(Conflict, "another issuer, client or groups claim could lock everyone out; %s", switchLocalOn)
+		return nil, refusal.New(refusal.Conflict, "another issuer, client or groups claim could lock everyone out; %s", switchLocalOn)
 	}
-	if p.LocalOff && s.hasProviderAdmin(old) && !s.hasProviderAdmin(p) {
-		return nil, refuse(Conflict, "with these groups, nobody who has signed in would be an admin; keep the present group until an admin of the new one has signed in, or %s", switchLocalOn)
+	if p.LocalOff && c.hasProviderAdmin(old) && !c.hasProviderAdmin(p) {
+		return nil, refusal.New(refusal.Conflict, "with these groups, nobody who has signed in would be an admin; keep the present group until an admin of the new one has signed in, or %s", switchLocalOn)
 	}
-	locksOut := !sameClient || p.GroupsClaim != old.GroupsClaim || !s.hasProviderAdmin(p)
-	if locksOut && s.hasNoOtherWayIn(c) {
+	locksOut := !sameClient || p.GroupsClaim != old.GroupsClaim || !c.hasProviderAdmin(p)
+	if locksOut && c.hasNoOtherWayIn() {
 		return nil, errNoOtherWayIn()
 	}
-	s.putSSO(p)
-	for _, v := range sorted(s.codes) { // there is a way in now
+	c.putSSO(p)
+	for _, v := range inOrder(c.codes) { // there is a way in now
 		if v.Kind == CodeSetup && v.UsedAt.IsZero() {
-			s.dropCode(v)
+			c.dropCode(v)
 		}
 	}
-	s.record(c, audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.sso_set", Args: audit.Args{"issuer": p.Issuer, "client": p.ClientID, "claim": p.GroupsClaim,
+	c.Journal.Record(audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.sso_set", Args: audit.Args{"issuer": p.Issuer, "client": p.ClientID, "claim": p.GroupsClaim,
 		"admins": p.Admins, "operators": p.Operators, "viewers": p.Viewers, "access_life": p.AccessLife,
 		"secret_changed": p.ClientSecret != old.ClientSecret, "ca_changed": p.CA != old.CA}})
-	for _, u := range s.confirmedUsers() {
+	for _, u := range c.confirmedUsers() {
 		if sameClient {
-			s.regroup(c, u, u.Identity.Groups)
+			c.regroup(u, u.Identity.Groups)
 		} else {
-			s.withdrawAccess(c, u, audit.Phrase{Kind: "provider_changed"})
+			c.withdrawAccess(u, audit.Phrase{Kind: "provider_changed"})
 		}
 	}
 	return nil, nil
 }
 
-func (DeleteSSO) apply(s *State, c Command) (any, error) {
-	old := s.SSO()
+func (DeleteSSO) Apply(c *Change) (any, error) {
+	old := c.SSO()
 	if old.Issuer == "" {
 		return nil, errNoProvider()
 	}
-	if s.hasNoOtherWayIn(c) {
+	if c.hasNoOtherWayIn() {
 		return nil, errNoOtherWayIn()
 	}
-	s.putSSO(SSO{})
-	s.record(c, audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.sso_removed", Args: audit.Args{"issuer": old.Issuer, "local_was_off": old.LocalOff}})
-	for _, u := range s.confirmedUsers() {
-		s.withdrawAccess(c, u, audit.Phrase{Kind: "provider_changed"})
+	c.putSSO(SSO{})
+	c.Journal.Record(audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.sso_removed", Args: audit.Args{"issuer": old.Issuer, "local_was_off": old.LocalOff}})
+	for _, u := range c.confirmedUsers() {
+		c.withdrawAccess(u, audit.Phrase{Kind: "provider_changed"})
 	}
 	return nil, nil
 }
 
-func (b SwitchLocalAccounts) apply(s *State, c Command) (any, error) {
-	p := s.SSO()
-	isAdminNow := func(u *User) bool { return u.Role == Admin && !u.Disabled && s.HasAccess(u, c.At) }
+func (b SwitchLocalAccounts) Apply(c *Change) (any, error) {
+	p := c.SSO()
+	isAdminNow := func(u *User) bool { return u.Role == Admin && !u.Disabled && c.HasAccess(u, c.At) }
 	switch {
 	case p.LocalOff == b.Off:
 		return nil, nil
 	case p.Issuer == "":
-		return nil, refuse(Conflict, "without an identity provider nobody could sign in; set one up first with lpmos sso set")
-	case b.Off && !slices.ContainsFunc(s.confirmedUsers(), isAdminNow):
-		return nil, refuse(Conflict, "no admin is signed in through the identity provider, so this could lock everyone out; sign in there as an admin first")
+		return nil, refusal.New(refusal.Conflict, "without an identity provider nobody could sign in; set one up first with lpmos sso set")
+	case b.Off && !slices.ContainsFunc(c.confirmedUsers(), isAdminNow):
+		return nil, refusal.New(refusal.Conflict, "no admin is signed in through the identity provider, so this could lock everyone out; sign in there as an admin first")
 	}
 	p.LocalOff = b.Off
-	s.putSSO(p)
+	c.putSSO(p)
 	if !b.Off {
-		s.record(c, audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.local_accounts_on"})
+		c.Journal.Record(audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.local_accounts_on"})
 		return nil, nil
 	}
 	sessions := 0
-	for _, u := range sorted(s.users) {
+	for _, u := range inOrder(c.users) {
 		if u.Identity == nil {
-			sessions += s.endSessionsOf(u.ID)
+			sessions += c.endSessionsOf(u.ID)
 		}
 	}
-	s.record(c, audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.local_accounts_off", Args: audit.Args{"sessions": sessions}})
+	c.Journal.Record(audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.local_accounts_off", Args: audit.Args{"sessions": sessions}})
 	return nil, nil
 }
 
-func (s *State) putSSO(p SSO) {
-	s.sso = &p
-	s.events = append(s.events, Event{Type: EventSSO, SSO: s.sso})
+func (c *Change) putSSO(p SSO) {
+	c.sso = &p
+	c.Journal.Stored(c.sso)
 }
 
 // hasProviderAdmin reports whether somebody's last known groups make them an admin under p.
-func (s *State) hasProviderAdmin(p SSO) bool {
-	return slices.ContainsFunc(s.confirmedUsers(), func(u *User) bool { return !u.Disabled && p.RoleOf(u.Identity.Groups) == Admin })
+func (d *Directory) hasProviderAdmin(p SSO) bool {
+	return slices.ContainsFunc(d.confirmedUsers(), func(u *User) bool { return !u.Disabled && p.RoleOf(u.Identity.Groups) == Admin })
 }
 
 // hasNoOtherWayIn reports whether the actor came through the provider, and no local admin could take over.
-func (s *State) hasNoOtherWayIn(c Command) bool {
-	actor := s.users[c.ActorID]
+func (c *Change) hasNoOtherWayIn() bool {
+	actor := c.users[c.ActorID]
 	isLocalAdmin := func(u *User) bool { return u.Identity == nil && u.Role == Admin && !u.Disabled }
-	return actor != nil && actor.Identity != nil && !slices.ContainsFunc(sorted(s.users), isLocalAdmin)
+	return actor != nil && actor.Identity != nil && !slices.ContainsFunc(inOrder(c.users), isLocalAdmin)
 }
 
 func errNoOtherWayIn() error {
-	return refuse(Conflict, "this could lock everyone out, because no admin has a local account; add one first, or do this on a node's host")
+	return refusal.New(refusal.Conflict, "this could lock everyone out, because no admin has a local account; add one first, or do this on a node's host")
 }
 
 func errNoProvider() error {
-	return refuse(NotFound, "no identity provider is set up; an admin can do that with lpmos sso set")
+	return refusal.New(refusal.NotFound, "no identity provider is set up; an admin can do that with lpmos sso set")
 }
