@@ -26,6 +26,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/grant"
 	"github.com/lpmos/lpmos/agent/pin"
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -144,7 +145,7 @@ func New(cfg Config) (*Agent, error) {
 		cfg.Now = time.Now
 	}
 	if cfg.Sleep == nil {
-		cfg.Sleep = sleep
+		cfg.Sleep = plain.Sleep
 	}
 	if cfg.Rand == nil {
 		cfg.Rand = func() float64 { return 0.5 }
@@ -319,17 +320,5 @@ func (a *Agent) waiting(reason string) {
 	if reason != a.reason {
 		a.reason = reason
 		a.con.Printf("waiting: %s", reason)
-	}
-}
-
-// sleep waits for d or the end of ctx.
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
 	}
 }

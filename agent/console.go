@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -108,7 +109,7 @@ type logger interface {
 // ship sends lines periodically until ctx ends, and then the last ones. Lines that do not arrive
 // are lost: they are informational only.
 func (c *Console) ship(ctx context.Context, to logger, sleep func(context.Context, time.Duration) error) {
-	for sleep(ctx, logEvery) == nil {
+	for plain.Sleep(ctx, logEvery) == nil {
 		if req := c.takeLines(); len(req.Lines) > 0 {
 			if to.log(ctx, req) != nil && ctx.Err() != nil {
 				c.putBack(req) // cancelled while they were being sent

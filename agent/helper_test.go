@@ -17,6 +17,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/grant/granttest"
 	"github.com/lpmos/lpmos/agent/pin/pintest"
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
@@ -192,7 +193,7 @@ func (r *rig) config() Config {
 				r.slept = append(r.slept, d)
 			}
 			r.mu.Unlock()
-			return sleep(ctx, time.Millisecond)
+			return plain.Sleep(ctx, time.Millisecond)
 		},
 	}
 }

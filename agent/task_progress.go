@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -112,7 +113,7 @@ func (p *progress) send(ctx context.Context, post func(context.Context, wire.Pro
 			return
 		}
 		if p.open.Err() == nil {
-			_ = sleep(pausing, progressEvery)
+			_ = plain.Sleep(pausing, progressEvery)
 		}
 		if ctx.Err() != nil {
 			return

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // A node whose log or snapshots are damaged moves them aside and copies the state from the others. It
@@ -68,7 +70,7 @@ func (n *Node) askForRefill(others []raft.Server, within time.Duration) error {
 			}
 			last = err
 		}
-		if !sleep(ctx, time.Second, nil) {
+		if plain.Sleep(ctx, time.Second) != nil {
 			return last
 		}
 	}

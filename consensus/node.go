@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -152,20 +153,10 @@ func (n *Node) start() (err error) {
 // every calls f in the background, with a pause before each call, until the node stops.
 func (n *Node) every(pause time.Duration, f func()) {
 	n.wg.Go(func() {
-		for sleep(n.ctx, pause, nil) {
+		for plain.Sleep(n.ctx, pause) == nil {
 			f()
 		}
 	})
-}
-
-// sleep waits for d or until wake is closed. It returns false if ctx has ended.
-func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
-	select {
-	case <-time.After(d):
-	case <-wake:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // maintain takes snapshots when they are due, and stops Raft when the node stops.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -26,7 +27,7 @@ func (n *Node) forward(entry []byte) error {
 	ctx, cancel := context.WithCancel(n.ctx)
 	defer cancel()
 	go func() { // do not wait for a leader that has been replaced
-		sleep(ctx, proposeTimeout, changed)
+		_ = plain.SleepUntilWoken(ctx, proposeTimeout, changed)
 		cancel()
 	}()
 	err := n.ask(ctx, http.MethodPost, string(address), "/propose", entry, nil)

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 func (n *Node) startRaft() error {
@@ -84,7 +86,7 @@ func (n *Node) stopRaft() {
 	select {
 	case <-stopped:
 	case <-n.brokenDown: // part of Raft may be blocked for good, see corrupted
-		sleep(context.Background(), closeTimeout, stopped)
+		_ = plain.SleepUntilWoken(context.Background(), closeTimeout, stopped)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -88,7 +89,7 @@ func (n *Node) retry(ctx context.Context, try func(leader raft.ServerID, address
 		if why := n.unavailable(); why != nil {
 			return why
 		}
-		if !sleep(ctx, retryPause, changed) {
+		if plain.SleepUntilWoken(ctx, retryPause, changed) != nil {
 			return notReady(fmt.Errorf("%w: %w", err, ctx.Err()))
 		}
 	}
@@ -132,7 +133,7 @@ func (n *Node) beginTerm(term uint64) {
 	// Keep trying: the only voter of a cluster is not elected a second time.
 	for err := n.raiseEpoch(); err != nil; err = n.raiseEpoch() {
 		n.log.Error("this node cannot lead until it has started a new epoch", "error", err)
-		if !sleep(n.ctx, time.Second, nil) || n.raft.State() != raft.Leader {
+		if plain.Sleep(n.ctx, time.Second) != nil || n.raft.State() != raft.Leader {
 			return
 		}
 	}
@@ -171,7 +172,7 @@ func (n *Node) handOver(id string) (err error) {
 		}
 		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			tries++
-		} else if !sleep(ctx, retryPause, nil) {
+		} else if plain.Sleep(ctx, retryPause) != nil {
 			return fmt.Errorf("the other node did not answer in time: %w", err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
@@ -146,7 +147,9 @@ func (s stream) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn, er
 	return raftConn{c, s.n, func() error { return nil }}, err
 }
 
-func (s stream) running() bool { return sleep(s.n.ctx, math.MaxInt64, s.started) }
+func (s stream) running() bool {
+	return plain.SleepUntilWoken(s.n.ctx, math.MaxInt64, s.started) == nil
+}
 
 // raftConn carries nothing before the peer was greeted, or while this node is outdated.
 type raftConn struct {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // followers records which nodes have lately accepted this one as their leader. Raft's VerifyLeader is
@@ -76,7 +78,7 @@ func (n *Node) confirmLead(term uint64) error {
 		if confirmed {
 			return nil
 		}
-		if !sleep(n.ctx, retryPause, answered) {
+		if plain.SleepUntilWoken(n.ctx, retryPause, answered) != nil {
 			break
 		}
 	}

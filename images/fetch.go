@@ -12,6 +12,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 const (
@@ -36,7 +38,7 @@ type Fetcher struct {
 // NewFetcher returns a Fetcher. The addresses of allow may be fetched from although they would be
 // refused. A proxy is used if the environment names one (HTTPS_PROXY, HTTP_PROXY, NO_PROXY).
 func NewFetcher(allow []netip.Prefix) *Fetcher {
-	f := &Fetcher{allow: allow, own: net.InterfaceAddrs, pause: pause, proxy: func(u *url.URL) (*url.URL, error) {
+	f := &Fetcher{allow: allow, own: net.InterfaceAddrs, pause: plain.Sleep, proxy: func(u *url.URL) (*url.URL, error) {
 		return http.ProxyFromEnvironment(&http.Request{URL: u})
 	}}
 	f.client = f.clientWith(nil)
@@ -45,15 +47,6 @@ func NewFetcher(allow []netip.Prefix) *Fetcher {
 
 // Transport makes requests to other URLs that users choose, under the same rules.
 func (f *Fetcher) Transport() http.RoundTripper { return f.client.Transport }
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
-}
 
 // clientWith makes the client; a resolver is given by tests.
 func (f *Fetcher) clientWith(resolver *net.Resolver) *http.Client {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // acquire asks on one card and configures it.
@@ -61,7 +63,7 @@ func (n *Network) Keep(ctx context.Context, l *Lease) {
 func (n *Network) extend(ctx context.Context, l *Lease, got time.Time) (*Lease, error) {
 	rest := l.Renew
 	for {
-		pause(ctx, rest)
+		_ = plain.Sleep(ctx, rest)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/lpmos/lpmos/agent/diskcmd"
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -54,14 +55,14 @@ func ataHealth(d diskcmd.SCSI, rotational bool) wire.DiskHealth {
 	raw := ataAttributes(d)
 	h := ataFigures(raw)
 	if unreadable := max(raw[attrPending], raw[attrOffline]); unreadable > 0 {
-		faults = append(faults, "it cannot read "+counted(unreadable, "sector"))
+		faults = append(faults, "it cannot read "+plain.Count(unreadable, "sector"))
 	}
 	// Flash replaces blocks as it ages, and its own verdict says when there are too many.
 	if rotational && raw[attrReallocated] > 0 {
-		faults = append(faults, "it has replaced "+counted(raw[attrReallocated], "bad sector"))
+		faults = append(faults, "it has replaced "+plain.Count(raw[attrReallocated], "bad sector"))
 	}
 	if raw[attrUncorrectable] > 0 {
-		faults = append(faults, "it has had "+counted(raw[attrUncorrectable], "media error"))
+		faults = append(faults, "it has had "+plain.Count(raw[attrUncorrectable], "media error"))
 	}
 	h.Grade, h.Reason = verdict(faults, doubt)
 	return h

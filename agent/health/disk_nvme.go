@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/lpmos/lpmos/agent/diskcmd"
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -42,7 +43,7 @@ func nvmeHealth(d diskcmd.NVMe) wire.DiskHealth {
 		faults = append(faults, wornOut)
 	}
 	if mediaErrors > 0 {
-		faults = append(faults, "it has had "+counted(mediaErrors, "media error"))
+		faults = append(faults, "it has had "+plain.Count(mediaErrors, "media error"))
 	}
 	h := wire.DiskHealth{Celsius: plausible(kelvin - 273), PowerOnHours: &hours, PercentUsed: &used, MediaErrors: &mediaErrors}
 	h.Grade, h.Reason = verdict(faults, "")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lpmos/lpmos/agent/diskcmd"
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -58,7 +59,7 @@ func scsiHealth(d diskcmd.SCSI) wire.DiskHealth {
 	if len(reads)+len(writes) > 0 {
 		h.MediaErrors = new(bigEndian(reads) + bigEndian(writes))
 		if *h.MediaErrors > 0 {
-			faults = append(faults, "it has had "+counted(*h.MediaErrors, "media error"))
+			faults = append(faults, "it has had "+plain.Count(*h.MediaErrors, "media error"))
 		}
 	}
 	h.Grade, h.Reason = verdict(faults, doubt)

@@ -69,14 +69,6 @@ func verdict(faults []string, doubt string) (wire.Grade, string) {
 	return wire.GradeGood, ""
 }
 
-// counted is "1 sector" or "2 sectors".
-func counted(n uint64, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return strconv.FormatUint(n, 10) + " " + noun
-}
-
 // text returns a file of one value, or "".
 func text(dir, name string) string {
 	data, _ := os.ReadFile(filepath.Join(dir, name))

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -41,7 +42,7 @@ func (r *Reader) port(card wire.NIC) wire.Port {
 	}
 	damaged := number(dir, "statistics/rx_crc_errors")
 	if damaged >= leastDamaged && damaged > number(dir, "statistics/rx_packets")/framesPerDamaged {
-		faults = append(faults, "it has received "+counted(damaged, "damaged frame"))
+		faults = append(faults, "it has received "+plain.Count(damaged, "damaged frame"))
 	}
 	p.Grade, p.Reason = verdict(faults, doubt)
 	return p

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -46,10 +47,10 @@ func CountErrors(root string) MemoryErrors {
 func (e MemoryErrors) String() string {
 	var counts []string
 	if e.Uncorrected > 0 {
-		counts = append(counts, counted(e.Uncorrected, "uncorrected error"))
+		counts = append(counts, plain.Count(e.Uncorrected, "uncorrected error"))
 	}
 	if e.Corrected > 0 {
-		counts = append(counts, counted(e.Corrected, "corrected error"))
+		counts = append(counts, plain.Count(e.Corrected, "corrected error"))
 	}
 	said := strings.Join(counts, " and ")
 	if said == "" || len(e.Modules) == 0 {

@@ -1,5 +1,5 @@
-// Package plain has the small things that many packages need: sizes and counts in words, and the grammars of
-// names. The rules of the log use them, so what a function accepts or returns must not change.
+// Package plain has the small things that many packages need: sizes and counts in words, the grammars of names,
+// and sleeping. The rules of the log use most of them, so what a function accepts or returns must not change.
 package plain
 
 import (
@@ -22,7 +22,7 @@ func Bytes(n uint64) string {
 }
 
 // Count is such as "1 disk" or "3 disks".
-func Count(n int, noun string) string {
+func Count[N int | uint64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
@@ -57,4 +57,12 @@ func Disks(names []string) string {
 		return "disk " + strings.Join(names, "")
 	}
 	return "disks " + strings.Join(names[:last], ", ") + " and " + names[last]
+}
+
+// Clip returns the first bytes of a text, without half a character, and marks it if there were more.
+func Clip(s string, most int) string {
+	if len(s) <= most {
+		return s
+	}
+	return strings.ToValidUTF8(s[:most], "") + "…"
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // Printer prints results as they arrive, with a sign and a word, never only a colour.
@@ -33,7 +35,7 @@ func (p Printer) Line(depth int, r Result) {
 		fmt.Fprintf(p.Out, "%s       fix: %s\n", indent, r.Fix)
 	}
 	if r.Hidden > 0 && r.Verdict == Fail {
-		fmt.Fprintf(p.Out, "%s       %s below it skipped\n", indent, plural(r.Hidden, "check"))
+		fmt.Fprintf(p.Out, "%s       %s below it skipped\n", indent, plain.Count(r.Hidden, "check"))
 	}
 }
 
@@ -56,10 +58,10 @@ func (p Printer) End(r Report) {
 			fmt.Fprintf(p.Out, "fix:   %s\n", r.Cause.Fix)
 		}
 		if fails > 1 {
-			fmt.Fprintf(p.Out, "then check again: %s in total\n", plural(fails, "failure"))
+			fmt.Fprintf(p.Out, "then check again: %s in total\n", plain.Count(fails, "failure"))
 		}
 	case warns > 0:
-		fmt.Fprintf(p.Out, "no failures; %s to look at\n", plural(warns, "warning"))
+		fmt.Fprintf(p.Out, "no failures; %s to look at\n", plain.Count(warns, "warning"))
 	default:
 		fmt.Fprintln(p.Out, "all is well")
 	}
@@ -80,11 +82,4 @@ func (r Report) tally() (fails, warns int) {
 	}
 	walk(r.Checks)
 	return fails, warns
-}
-
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -101,7 +102,7 @@ func Simulated(cfg Config, open func(context.Context, bmc.Target) (bmc.Driver, e
 
 // Run works whenever this node leads, until ctx ends.
 func (c *Controller) Run(ctx context.Context) error {
-	for sleep(ctx, c.waits.scan) {
+	for plain.Sleep(ctx, c.waits.scan) == nil {
 		if term := c.term(); term != 0 {
 			c.lead(ctx, term)
 		}
@@ -156,7 +157,7 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 			w.cancel, polls = nil, polls-weight
 		})
 	}
-	for sleep(ctx, c.waits.scan) && c.term() == term {
+	for plain.Sleep(ctx, c.waits.scan) == nil && c.term() == term {
 		mu.Lock()
 		now := time.Now()
 		for _, m := range c.stopOutdated(workers) {
@@ -203,7 +204,7 @@ func (w *worker) pollDue(m *fleet.Machine, now time.Time) bool {
 // giveTurns lets one machine at a time go on. It waits first, since the previous leader may just
 // have started one.
 func (c *Controller) giveTurns(ctx context.Context, turns chan<- struct{}) {
-	for sleep(ctx, c.policy().Gap) {
+	for plain.Sleep(ctx, c.policy().Gap) == nil {
 		select {
 		case turns <- struct{}{}:
 		case <-ctx.Done():
@@ -214,12 +215,4 @@ func (c *Controller) giveTurns(ctx context.Context, turns chan<- struct{}) {
 func (c *Controller) policy() (p fleet.PowerPolicy) {
 	c.Cluster.View(func(s *fleet.State) { p = s.PowerPolicy() })
 	return p
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

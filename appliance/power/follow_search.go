@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -36,7 +37,7 @@ type search struct {
 // pause between two searches doubles until another one is missed.
 func (c *Controller) searchMissing(ctx context.Context) {
 	last := map[area]search{}
-	for sleep(ctx, c.waits.status) {
+	for plain.Sleep(ctx, c.waits.status) == nil {
 		if !c.canMove() {
 			continue
 		}

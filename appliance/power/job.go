@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/netip"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -73,7 +74,7 @@ func (j *job) logIn(ctx context.Context, t bmc.Target) (bmc.Driver, error) {
 	switch {
 	case bmc.KindOf(err) == bmc.KindBusy && j.Crowded != nil && serves:
 		j.Crowded(j.m.ID)
-		if bmc.RetryAfter(err) == 0 && sleep(ctx, j.waits.status) {
+		if bmc.RetryAfter(err) == 0 && plain.Sleep(ctx, j.waits.status) == nil {
 			return j.open(ctx, t)
 		}
 	case bmc.KindOf(err) == bmc.KindUnreachable && j.fellBackToIPMI():

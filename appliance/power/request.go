@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -19,11 +20,11 @@ func (j *job) carryOut(ctx context.Context) {
 		return
 	}
 	if ctx.Err() != nil || errors.Is(err, errOvertaken) { // a node that stops leaves the request to its successor
-		sleep(ctx, j.waits.status) // spare the BMC if the log takes no entries
+		_ = plain.Sleep(ctx, j.waits.status) // spare the BMC if the log takes no entries
 		return
 	}
 	end := fleet.NotePower{Step: fleet.PowerDone, Problem: j.problemOf(err), Outcome: outcome}
-	for j.note(ctx, end) != nil && sleep(ctx, j.waits.status) { // starting over could repeat a refused password
+	for j.note(ctx, end) != nil && plain.Sleep(ctx, j.waits.status) == nil { // starting over could repeat a refused password
 	}
 }
 
@@ -122,7 +123,7 @@ func (j *job) prepareRestart(ctx context.Context, r fleet.PowerRequest) error {
 func (j *job) agentAnswers(ctx context.Context) bool {
 	last := j.Contact(j.m.ID)
 	for end := time.Now().Add(j.waits.agent); time.Now().Before(end); {
-		if !sleep(ctx, j.waits.scan) || j.Contact(j.m.ID).After(last) {
+		if plain.Sleep(ctx, j.waits.scan) != nil || j.Contact(j.m.ID).After(last) {
 			return true
 		}
 	}
@@ -271,7 +272,7 @@ func (j *job) keepTrying(ctx context.Context, limit time.Duration, try func() er
 		if spent >= limit || (!j.hasBegunSwitching() && !invited) {
 			return err
 		}
-		if !sleep(ctx, min(max(pause, asked), limit-spent)) {
+		if plain.Sleep(ctx, min(max(pause, asked), limit-spent)) != nil {
 			return ctx.Err()
 		}
 		err = j.refresh(ctx)
@@ -327,7 +328,7 @@ func endsWait(action bmc.Action, undone *bmc.Error) bool {
 // awaitReading reads the power until the condition holds, or the limit has passed.
 func (j *job) awaitReading(ctx context.Context, limit time.Duration, holds func() bool) (inTime bool, err error) {
 	end := time.Now().Add(limit)
-	for pause := j.waits.scan; sleep(ctx, pause); pause = j.waits.status {
+	for pause := j.waits.scan; plain.Sleep(ctx, pause) == nil; pause = j.waits.status {
 		if err := j.reach(ctx); err != nil {
 			return false, err
 		}
@@ -347,7 +348,7 @@ func (j *job) awaitNetboot(ctx context.Context) (outcome string, err error) {
 		return "", err
 	}
 	since := j.m.Power.Request.StartedAt
-	for time.Since(since) < j.waits.netboot && sleep(ctx, j.waits.status) {
+	for time.Since(since) < j.waits.netboot && plain.Sleep(ctx, j.waits.status) == nil {
 		fromDisk := false
 		for _, mac := range j.m.IDs.MACs {
 			firmware, system := j.Asked(mac, since)

@@ -25,6 +25,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -91,7 +92,7 @@ func (s *Sender) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	var running sync.Map // by Sealed: a corrected URL does not wait for the old one's backoff
-	for sleep(ctx, pollEvery) {
+	for plain.Sleep(ctx, pollEvery) == nil {
 		var hooks []*fleet.Webhook
 		if s.Cluster.Leads() {
 			s.Cluster.View(func(st *fleet.State) { hooks = st.Webhooks() })
@@ -110,7 +111,7 @@ func (s *Sender) Run(ctx context.Context) error {
 
 // drain returns when nothing is waiting, the webhook has changed, or another node leads.
 func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
-	for backoff := time.Duration(0); sleep(ctx, backoff) && s.Cluster.Leads(); {
+	for backoff := time.Duration(0); plain.Sleep(ctx, backoff) == nil && s.Cluster.Leads(); {
 		var w *fleet.Webhook
 		var changes []*fleet.Change
 		s.Cluster.View(func(st *fleet.State) {
@@ -215,12 +216,4 @@ func withoutURL(err error) error {
 		return e.Err
 	}
 	return err
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -116,7 +117,7 @@ func batchCancel(node *nodeFlags) *cobra.Command {
 			if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showItems(w, open) }); err != nil {
 				return err
 			}
-			if err := confirmAtMost(cmd, len(open), "cancel "+counted(len(open), taskNoun(b.Erase))); err != nil {
+			if err := confirmAtMost(cmd, len(open), "cancel "+plain.Count(len(open), taskNoun(b.Erase))); err != nil {
 				return err
 			}
 			b, err := c.CancelBatch(cmd.Context(), b.ID)
@@ -213,10 +214,10 @@ func reportBatch(cmd *cobra.Command, node *nodeFlags, b api.Batch, leftOut []api
 	case err != nil:
 		return err
 	case b.Waiting > 0 && !slices.Contains(b.Actions, "approve"):
-		fmt.Fprintf(cmd.ErrOrStderr(), "hint: netboot %s, then run lpmos batch approve %s\n", counted(b.Waiting, "waiting machine"), b.ID)
+		fmt.Fprintf(cmd.ErrOrStderr(), "hint: netboot %s, then run lpmos batch approve %s\n", plain.Count(b.Waiting, "waiting machine"), b.ID)
 		return &exitStatus{exitWaiting}
 	case b.Waiting > 0:
-		fmt.Fprintf(cmd.ErrOrStderr(), "hint: an approval is still needed for %s: lpmos batch approve %s\n", counted(b.Waiting, "machine"), b.ID)
+		fmt.Fprintf(cmd.ErrOrStderr(), "hint: an approval is still needed for %s: lpmos batch approve %s\n", plain.Count(b.Waiting, "machine"), b.ID)
 		return &exitStatus{exitWaiting}
 	case b.State != "done":
 		fmt.Fprintf(cmd.ErrOrStderr(), "hint: lpmos batch watch %s shows its progress\n", b.ID)
@@ -224,10 +225,10 @@ func reportBatch(cmd *cobra.Command, node *nodeFlags, b api.Batch, leftOut []api
 		_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "hint:", certificateHint(b))
 	}
 	if len(bad) > 0 && b.Erase != "" {
-		return fmt.Errorf("%d of %s could not be erased; lpmos task show says what is left on each disk", len(bad), counted(b.Total, "machine"))
+		return fmt.Errorf("%d of %s could not be erased; lpmos task show says what is left on each disk", len(bad), plain.Count(b.Total, "machine"))
 	}
 	if len(bad) > 0 {
-		return fmt.Errorf("%d of %s did not come up", len(bad), counted(b.Total, "machine"))
+		return fmt.Errorf("%d of %s did not come up", len(bad), plain.Count(b.Total, "machine"))
 	}
 	return leftOutError(leftOut)
 }

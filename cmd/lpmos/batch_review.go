@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -120,12 +121,12 @@ func (ch choice) confirm(cmd *cobra.Command, c *client.Client) error {
 
 // action says what approving does, as in "erase 40 disks".
 func (ch choice) action() string {
-	text := "erase " + counted(ch.Confirm, "disk")
+	text := "erase " + plain.Count(ch.Confirm, "disk")
 	if ch.withData > 0 {
 		text += fmt.Sprintf(" (%d with data)", ch.withData)
 	}
 	if ch.restarts > 0 {
-		text += " and restart " + counted(ch.restarts, "machine")
+		text += " and restart " + plain.Count(ch.restarts, "machine")
 	}
 	return text
 }
@@ -175,7 +176,7 @@ func leftOutError(leftOut []api.BatchItem) error {
 	if len(leftOut) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s left out", counted(len(leftOut), "machine"))
+	return fmt.Errorf("%s left out", plain.Count(len(leftOut), "machine"))
 }
 
 func (r *reviewFlags) show(w io.Writer, review api.Review, ch choice) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -81,7 +82,7 @@ func (f *discoverFlags) run(cmd *cobra.Command, node *nodeFlags, c *client.Clien
 		return err
 	}
 	defer endDiscovery(cmd, c, d.ID)
-	row(cmd.ErrOrStderr(), fmt.Sprintf("scanning %s with %s, %d a second; no user or password is sent", d.Network, counted(d.Total, "probe"), d.Rate))
+	row(cmd.ErrOrStderr(), fmt.Sprintf("scanning %s with %s, %d a second; no user or password is sent", d.Network, plain.Count(d.Total, "probe"), d.Rate))
 	if d, err = awaitDiscovery(cmd, c, d); err != nil {
 		return err
 	}
@@ -149,9 +150,9 @@ func awaitDiscovery(cmd *cobra.Command, c *client.Client, d api.BMCDiscovery) (_
 	for err == nil {
 		switch d.State {
 		case api.DiscoveryScanning:
-			_, _ = fmt.Fprintf(screen, "%s%d of %d probes, %s; Ctrl-C stops", clearLine, d.Done, d.Total, counted(len(d.Hosts), "host"))
+			_, _ = fmt.Fprintf(screen, "%s%d of %d probes, %s; Ctrl-C stops", clearLine, d.Done, d.Total, plain.Count(len(d.Hosts), "host"))
 		case api.DiscoveryReading:
-			_, _ = fmt.Fprintf(screen, "%sread %d of %s; Ctrl-C stops", clearLine, d.Done, counted(d.Total, "host"))
+			_, _ = fmt.Fprintf(screen, "%sread %d of %s; Ctrl-C stops", clearLine, d.Done, plain.Count(d.Total, "host"))
 		default:
 			return d, nil
 		}

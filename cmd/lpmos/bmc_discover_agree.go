@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -62,7 +63,7 @@ func (f *discoverFlags) showHosts(w io.Writer, hosts []api.DiscoveredHost) {
 // agree has the admin agree to the hosts: by typing the password for them, or else their number.
 func (f *discoverFlags) agree(cmd *cobra.Command, d api.BMCDiscovery, login *api.BMCLogin) error {
 	n, given := len(login.Hosts), cmd.Flag("confirm-hosts")
-	want, action := strconv.Itoa(n), "send the password to "+counted(n, "host")
+	want, action := strconv.Itoa(n), "send the password to "+plain.Count(n, "host")
 	if given.Changed && given.Value.String() != want {
 		return &conflictError{fmt.Errorf("this would %s, but --confirm-hosts says %s; no password was sent", action, given.Value)}
 	}
@@ -77,7 +78,7 @@ func (f *discoverFlags) agree(cmd *cobra.Command, d api.BMCDiscovery, login *api
 		return &hinted{&usageError{errors.New("standard input is not a terminal; no password was sent")}, "give --confirm-hosts " + want + " to " + action}
 	}
 	if f.file == "" {
-		action = "send the stored password of " + strings.Map(harmless, d.User) + " to " + counted(n, "host")
+		action = "send the stored password of " + strings.Map(harmless, d.User) + " to " + plain.Count(n, "host")
 	}
 	answer, err := promptLine(cmd, "\nType "+want+" to "+action+": ")
 	if err == nil && answer != want {
@@ -97,7 +98,7 @@ func askAccount(cmd *cobra.Command, user string, login *api.BMCLogin) (err error
 		}
 	}
 	login.User = user
-	prompt := fmt.Sprintf("\nThe password goes to the %s marked yes, once each. Leave it empty to stop.\nPassword of %s: ", counted(len(login.Hosts), "host"), strings.Map(harmless, user))
+	prompt := fmt.Sprintf("\nThe password goes to the %s marked yes, once each. Leave it empty to stop.\nPassword of %s: ", plain.Count(len(login.Hosts), "host"), strings.Map(harmless, user))
 	if login.Password, err = password(cmd, "", prompt); err != nil {
 		return err
 	}

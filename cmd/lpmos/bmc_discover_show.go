@@ -27,9 +27,9 @@ func (f *discoverFlags) store(cmd *cobra.Command, node *nodeFlags, c *client.Cli
 	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showDiscovered(w, d) }); err != nil {
 		return err
 	}
-	summary := counted(d.Changes, "BMC")
+	summary := plain.Count(d.Changes, "BMC")
 	if added := countAction(d, api.BMCIsNew); added > 0 {
-		summary += " and " + counted(added, "new machine")
+		summary += " and " + plain.Count(added, "new machine")
 	}
 	if err := confirmCount(cmd, d.Changes, "store "+summary); err != nil {
 		return err
@@ -96,7 +96,7 @@ func countAction(d api.BMCDiscovery, action string) (n int) {
 
 func leftOutBMCs(d api.BMCDiscovery) error {
 	if n := countAction(d, api.BMCLeftOut); n > 0 {
-		return &hinted{fmt.Errorf("left out %d of %s", n, counted(len(d.BMCs), "BMC")), "the table says why; for those with another password, run this again with --ask-password"}
+		return &hinted{fmt.Errorf("left out %d of %s", n, plain.Count(len(d.BMCs), "BMC")), "the table says why; for those with another password, run this again with --ask-password"}
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -192,7 +193,7 @@ func awaitReports(cmd *cobra.Command, c *client.Client, rows []api.ReviewRow, pa
 		}
 		if len(missing) != last {
 			last = len(missing)
-			row(cmd.ErrOrStderr(), "waiting for "+counted(last, "machine")+" to netboot, including "+missing[0].Name)
+			row(cmd.ErrOrStderr(), "waiting for "+plain.Count(last, "machine")+" to netboot, including "+missing[0].Name)
 		}
 		if err := nextPoll(cmd.Context()); err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -304,7 +305,7 @@ func showMachine(w io.Writer, m api.Machine) {
 	}
 	showLayout(w, m.Layout)
 	if e := m.Erased; e != nil {
-		row(w, "erased", fmt.Sprintf("%s by method %s at %s, task %s", counted(e.Disks, "disk"), e.Method, when(e.At), e.TaskID))
+		row(w, "erased", fmt.Sprintf("%s by method %s at %s, task %s", plain.Count(e.Disks, "disk"), e.Method, when(e.At), e.TaskID))
 	}
 	if m.Login != nil {
 		row(w, "log in", m.Login.Text)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -140,7 +141,7 @@ func reviewAccounts(cmd *cobra.Command, action api.MachinesAction, planned []api
 	if !isTerminal(cmd.InOrStdin()) {
 		return &hinted{&usageError{errors.New("standard input is not a terminal; nothing was changed")}, "name the address: lpmos machine bmc MACHINE ADDRESS --create-account"}
 	}
-	answer, err := promptLine(cmd, "\nType yes to create "+counted(len(action.Machines), "account")+": ")
+	answer, err := promptLine(cmd, "\nType yes to create "+plain.Count(len(action.Machines), "account")+": ")
 	if err == nil && answer != "yes" {
 		err = errors.New("not confirmed; nothing was changed")
 	}
@@ -207,7 +208,7 @@ func showAccounts(cmd *cobra.Command, node *nodeFlags, results []accountResult) 
 		}
 	})
 	if err == nil && len(failures) > 0 {
-		err = fmt.Errorf("failed for %d of %s", len(failures), counted(len(results), "machine"))
+		err = fmt.Errorf("failed for %d of %s", len(failures), plain.Count(len(results), "machine"))
 	}
 	return err
 }

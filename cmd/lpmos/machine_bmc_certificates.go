@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -60,7 +61,7 @@ func (o *bmcOptions) trustSelected(cmd *cobra.Command, node *nodeFlags, c *clien
 	if err := showCertificates(cmd.ErrOrStderr(), plan.Machines, count); err != nil {
 		return err
 	}
-	if err := confirmCountWith(cmd, "count", count, "trust "+counted(count, "certificate")); err != nil {
+	if err := confirmCountWith(cmd, "count", count, "trust "+plain.Count(count, "certificate")); err != nil {
 		return err
 	}
 	refusals := map[string]string{}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -231,7 +232,7 @@ func certificateExport(node *nodeFlags) *cobra.Command {
 				}
 			}
 			return node.print(cmd.OutOrStdout(), map[string]any{"exported": len(list.Certificates), "dir": dir}, func(w io.Writer) {
-				row(w, "exported "+counted(len(list.Certificates), "certificate")+" to "+dir)
+				row(w, "exported "+plain.Count(len(list.Certificates), "certificate")+" to "+dir)
 			})
 		})}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -121,10 +122,10 @@ func awaitedText(t api.CheckTable, seconds int) string {
 	}
 	var parts []string
 	if n := count[api.TestingRunning]; n > 0 {
-		parts = append(parts, fmt.Sprintf("testing %s, for %d s at most", counted(n, "machine"), seconds))
+		parts = append(parts, fmt.Sprintf("testing %s, for %d s at most", plain.Count(n, "machine"), seconds))
 	}
 	if n := count[api.TestingAfterNetboot]; n > 0 {
-		parts = append(parts, "waiting for "+counted(n, "machine")+" to netboot; the test goes ahead even if you interrupt this")
+		parts = append(parts, "waiting for "+plain.Count(n, "machine")+" to netboot; the test goes ahead even if you interrupt this")
 	}
 	return strings.Join(parts, "; ")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/hostlist"
@@ -63,7 +64,7 @@ func machineImport(node *nodeFlags) *cobra.Command {
 			}
 			err = node.print(cmd.OutOrStdout(), result, func(w io.Writer) { showHostImport(w, result) })
 			if err == nil && result.Refused > 0 {
-				err = &hinted{fmt.Errorf("%s: %s refused", args[0], counted(result.Refused, "row")), "correct the list and import all of it again"}
+				err = &hinted{fmt.Errorf("%s: %s refused", args[0], plain.Count(result.Refused, "row")), "correct the list and import all of it again"}
 			}
 			return err
 		})}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
@@ -44,7 +45,7 @@ func confirmRenames(cmd *cobra.Command, c *client.Client, list io.Reader, o clie
 		row(cmd.ErrOrStderr(), fmt.Sprintf("and %d more, which --dry-run lists", renames-maxRenamesShown))
 	}
 	row(cmd.ErrOrStderr(), "A row with the MAC or serial of a known machine is about that machine, whatever name it gives.")
-	answer, err := promptLine(cmd, "Type rename to import the list and rename "+counted(renames, "machine")+": ")
+	answer, err := promptLine(cmd, "Type rename to import the list and rename "+plain.Count(renames, "machine")+": ")
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -194,7 +195,7 @@ func (o *powerOptions) switchNamed(cmd *cobra.Command, node *nodeFlags, c *clien
 	}
 	leftOut, err := o.switchAll(cmd, node, c, named)
 	if err == nil && leftOut > 0 {
-		return &hinted{fmt.Errorf("left out %d of %s", leftOut, counted(len(named), "machine")), "name such a machine alone to switch it"}
+		return &hinted{fmt.Errorf("left out %d of %s", leftOut, plain.Count(len(named), "machine")), "name such a machine alone to switch it"}
 	}
 	return err
 }
@@ -248,7 +249,7 @@ func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, mat
 	if given, _ := cmd.Flags().GetInt("confirm"); given == len(matched) {
 		return all, nil // it covers them, and is what releases have asked for
 	}
-	return all, confirmCount(cmd, len(all), fmt.Sprintf(o.question(), counted(len(all), "machine")))
+	return all, confirmCount(cmd, len(all), fmt.Sprintf(o.question(), plain.Count(len(all), "machine")))
 }
 
 // powerEach starts a request for every machine, and then prints how each has ended. One machine's
@@ -263,7 +264,7 @@ func (n *nodeFlags) powerEach(cmd *cobra.Command, c *client.Client, all []api.Ma
 		case slices.Contains([]int{http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusPreconditionFailed, http.StatusUnprocessableEntity}, client.StatusOf(err)):
 			r.Problem = err.Error()
 		default:
-			return fmt.Errorf("stopped at %s, after %d of %s: %w", m.Name, i, counted(len(all), "machine"), err)
+			return fmt.Errorf("stopped at %s, after %d of %s: %w", m.Name, i, plain.Count(len(all), "machine"), err)
 		}
 		results[i] = r
 	}
@@ -289,7 +290,7 @@ func (n *nodeFlags) powerEach(cmd *cobra.Command, c *client.Client, all []api.Ma
 		}
 	})
 	if err == nil && len(failures) > 0 {
-		err = fmt.Errorf("failed for %d of %s", len(failures), counted(len(all), "machine"))
+		err = fmt.Errorf("failed for %d of %s", len(failures), plain.Count(len(all), "machine"))
 	}
 	return err
 }

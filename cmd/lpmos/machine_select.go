@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -111,7 +112,7 @@ func confirmMachines(cmd *cobra.Command, all []api.Machine, question string) err
 	if err := machineTable(cmd.ErrOrStderr(), all); err != nil {
 		return err
 	}
-	action := fmt.Sprintf(question, counted(len(all), "machine"))
+	action := fmt.Sprintf(question, plain.Count(len(all), "machine"))
 	if cmd.Name() == "cancel" {
 		return confirmAtMost(cmd, len(all), action)
 	}
@@ -172,7 +173,7 @@ func (n *nodeFlags) actOnMachines(cmd *cobra.Command, c *client.Client, action a
 		}
 	}
 	if err == nil && refused > 0 {
-		err = fmt.Errorf("refused for %d of %s", refused, counted(len(outcomes), "machine"))
+		err = fmt.Errorf("refused for %d of %s", refused, plain.Count(len(outcomes), "machine"))
 	}
 	return err
 }

@@ -89,13 +89,6 @@ func optionalRows(w io.Writer, name, text string) {
 	}
 }
 
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 func when(t time.Time) string {
 	if t.IsZero() {
 		return "-"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -112,7 +113,7 @@ func showPreset(w io.Writer, p api.Preset) {
 	optionalRows(w, "ssh keys", cmp.Or(strings.Join(p.SSHKeys, "\n"), "none"))
 	optionalRows(w, "network", cmp.Or(p.NetworkConfig, strings.Join(api.NetworkLines(p.Network), "\n")))
 	if p.UserData != "" { // it may hold passwords
-		row(w, "user data", counted(len(p.UserData), "byte")+"; --json shows it")
+		row(w, "user data", plain.Count(len(p.UserData), "byte")+"; --json shows it")
 	}
 	for _, warning := range p.Warnings {
 		proseRow(w, "WARNING", warning)

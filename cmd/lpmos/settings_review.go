@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
@@ -42,7 +43,7 @@ func showSettings(w io.Writer, s *api.SettingsView, whole bool) {
 		return
 	}
 	if s.UserData != "" {
-		row(w, "user data", fmt.Sprintf("%s, %s; --show-user-data prints it", counted(len(s.UserData), "byte"), userDataGist(s.UserData)))
+		row(w, "user data", fmt.Sprintf("%s, %s; --show-user-data prints it", plain.Count(len(s.UserData), "byte"), userDataGist(s.UserData)))
 		optionalRows(w, " ", s.UserDataNote)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -127,7 +128,7 @@ func reviewAction(cmd *cobra.Command, c *client.Client, action *api.MachinesActi
 		}
 	}
 	unverified := slices.ContainsFunc(plan.Machines, func(o api.Outcome) bool { return o.Effect.IsUnverified() })
-	return confirmThroughBMCs(cmd, c, plan.Shutdowns, "shut down and restart "+counted(plan.Shutdowns, "machine"), unverified)
+	return confirmThroughBMCs(cmd, c, plan.Shutdowns, "shut down and restart "+plain.Count(plan.Shutdowns, "machine"), unverified)
 }
 
 // askAboutInstalls lets a person at a terminal choose between starting approved installs and cancelling them.

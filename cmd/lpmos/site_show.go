@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -46,10 +47,10 @@ func siteReportText(report api.SiteReport) string {
 		summary = fmt.Sprintf("dry run: %d to add, %d to change, %d to remove", counts[api.SiteAdd], counts[api.SiteEdit], counts[api.SiteRemove])
 	}
 	if cautions > 0 {
-		summary += "; see " + counted(cautions, "line") + " marked !"
+		summary += "; see " + plain.Count(cautions, "line") + " marked !"
 	}
 	if len(report.Drifted) > 0 {
-		summary += "; " + counted(len(report.Drifted), "machine") + " drifted"
+		summary += "; " + plain.Count(len(report.Drifted), "machine") + " drifted"
 	}
 	var text strings.Builder
 	for _, line := range append(lines, summary) {

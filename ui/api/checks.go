@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -167,7 +168,7 @@ func (t CheckTable) summary() string {
 	add(count[ResultDiffers], "unlike the others")
 	add(count[string(wire.GradeGood)], "good")
 	add(count[string(wire.GradeUnknown)], "could not tell")
-	text := counted(len(t.Machines), "machine") + ": " + listOr(parts, "none")
+	text := plain.Count(len(t.Machines), "machine") + ": " + listOr(parts, "none")
 	if untested > 0 {
 		text += "; " + strconv.Itoa(untested) + " not tested"
 	}

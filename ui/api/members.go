@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -127,12 +128,12 @@ func clusterSummary(st consensus.Status) string {
 	if len(st.Members) == 1 {
 		return "single node: if it is lost, so is all its data"
 	}
-	text := fmt.Sprintf("%d nodes, %d reachable, %s, %s", len(st.Members), up, counted(voters, "voter"), leads)
+	text := fmt.Sprintf("%d nodes, %d reachable, %s, %s", len(st.Members), up, plain.Count(voters, "voter"), leads)
 	switch spare := upVoters - (voters/2 + 1); {
 	case spare == 0:
 		text += ". The cluster cannot afford to lose a voter."
 	case spare > 0:
-		text += ". The cluster survives losing " + counted(spare, "voter") + "."
+		text += ". The cluster survives losing " + plain.Count(spare, "voter") + "."
 	}
 	return text
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -208,12 +209,7 @@ func secret(location string) bool {
 	return false
 }
 
-func clip(s string) string {
-	if len(s) <= maxEcho {
-		return s
-	}
-	return strings.ToValidUTF8(s[:maxEcho], "") + "…"
-}
+func clip(s string) string { return plain.Clip(s, maxEcho) }
 
 func ownStatus(status int) int {
 	if status == http.StatusUnprocessableEntity {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -94,7 +95,7 @@ func (n *shutdownCount) add(m *fleet.Machine) {
 func (s *Server) checkShutdowns(n shutdownCount, given *int) error {
 	var demanded bool
 	s.cfg.Cluster.View(func(st *fleet.State) { demanded = st.Policy().ConfirmShutdowns })
-	unchanged := "nothing was changed: this shuts down " + counted(n.machines, "machine")
+	unchanged := "nothing was changed: this shuts down " + plain.Count(n.machines, "machine")
 	switch {
 	case given != nil && *given != n.machines:
 		return NewProblem(http.StatusPreconditionFailed, fmt.Sprintf("%s, and you confirmed %d; review it again", unchanged, *given))

@@ -38,7 +38,7 @@ func erasePhase(t *fleet.Task, p *wire.Progress) (Phase, string) {
 	case t.Status == wire.StatusInstalling && p != nil:
 		return PhaseErasing, fmt.Sprintf("erasing %.0f %%", p.Percentage) + outlook(p.Disks)
 	case t.Status == wire.StatusCompleted:
-		return PhaseErased, counted(len(t.DiskErasures()), "disk") + " erased by method " + string(t.Spec.Erase)
+		return PhaseErased, plain.Count(len(t.DiskErasures()), "disk") + " erased by method " + string(t.Spec.Erase)
 	case t.Status == wire.StatusInterrupted:
 		return PhaseFailed, "the erase was interrupted: " + leftText(t)
 	case t.Status == wire.StatusCancelled && !t.StartedAt.IsZero():
@@ -52,7 +52,7 @@ func othersText(p *wire.Progress) string {
 	if p == nil || disksLeft(p.Disks) == 0 {
 		return ""
 	}
-	return "; emptying " + counted(disksLeft(p.Disks), "other disk") + outlook(p.Disks)
+	return "; emptying " + plain.Count(disksLeft(p.Disks), "other disk") + outlook(p.Disks)
 }
 
 // outlook follows a percentage, and names a disk that is stuck or has failed, or else the time left.
@@ -84,7 +84,7 @@ func (l Presenter) runsNothing(m *fleet.Machine, t *fleet.Task) bool {
 // leftText sums up an erase that has ended early.
 func leftText(t *fleet.Task) string {
 	disks := t.DiskErasures()
-	return fmt.Sprintf("data may be left on %d of %s", disksLeft(disks), counted(len(disks), "disk"))
+	return fmt.Sprintf("data may be left on %d of %s", disksLeft(disks), plain.Count(len(disks), "disk"))
 }
 
 func disksLeft(disks []wire.DiskErasure) (n int) {
@@ -97,12 +97,12 @@ func disksLeft(disks []wire.DiskErasure) (n int) {
 }
 
 func erasedText(e *fleet.Erased) string {
-	text := counted(e.Disks, "disk") + " erased by method " + string(e.Method)
+	text := plain.Count(e.Disks, "disk") + " erased by method " + string(e.Method)
 	if len(e.Kept) > 0 {
-		text += "; " + counted(len(e.Kept), "disk") + " with data kept"
+		text += "; " + plain.Count(len(e.Kept), "disk") + " with data kept"
 	}
 	if e.NotReached > 0 {
-		text += "; " + counted(e.NotReached, "place") + " not reached"
+		text += "; " + plain.Count(e.NotReached, "place") + " not reached"
 	}
 	return text
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -279,7 +280,7 @@ func contentsText(c wire.Contents) string {
 		parts = append(parts, c.OS)
 	}
 	if n := len(c.Partitions); n > 0 {
-		parts = append(parts, counted(n, "partition"))
+		parts = append(parts, plain.Count(n, "partition"))
 	}
 	if len(c.Signatures) > 0 {
 		parts = append(parts, strings.Join(c.Signatures, ", "))
@@ -288,11 +289,4 @@ func contentsText(c wire.Contents) string {
 		return "an empty " + strings.ToUpper(c.Table) + " table"
 	}
 	return strings.Join(parts, ", ")
-}
-
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

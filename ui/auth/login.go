@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
@@ -113,7 +114,7 @@ func (a *Authenticator) checkPassword(ctx context.Context, source string, hash p
 func (a *Authenticator) failure(from, name string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	name = clip(strings.ToLower(name))
+	name = plain.Clip(strings.ToLower(name), maxNameEcho)
 	if _, known := a.failed[name]; !known && len(a.failed) >= failedNames {
 		name = "" // too many names to list one by one
 	}
@@ -157,13 +158,6 @@ func (a *Authenticator) Close() {
 	}
 }
 
-func clip(s string) string {
-	if len(s) > 64 {
-		return strings.ToValidUTF8(s[:64], "") + "…"
-	}
-	return s
-}
-
 // begin creates a session for a user whose password was just checked against this hash.
 func (a *Authenticator) begin(ctx context.Context, from, userID string, phc people.Secret) (string, *people.Session, error) {
 	secret := newSecret()
@@ -192,3 +186,6 @@ func (a *Authenticator) End(ctx context.Context, c Caller) error {
 func (a *Authenticator) Hash(ctx context.Context, password string) (people.Secret, error) {
 	return a.hasher.hash(ctx, password, nil)
 }
+
+// maxNameEcho is how many bytes of a name that somebody has typed are kept.
+const maxNameEcho = 64

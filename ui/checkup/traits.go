@@ -38,17 +38,17 @@ func (b build) stocks() [3]stock { return [3]stock{b.memory, b.disks, b.cards} }
 func traitsOf(m *fleet.Machine) (build, []trait) {
 	inv, h := m.Inventory, Hardware(m)
 	b := build{
-		processors: strconv.Itoa(inv.CPU.Sockets) + " × " + cmp.Or(inv.CPU.Model, "CPU") + " with " + counted(inv.CPU.Cores, "core"),
+		processors: strconv.Itoa(inv.CPU.Sockets) + " × " + cmp.Or(inv.CPU.Model, "CPU") + " with " + plain.Count(inv.CPU.Cores, "core"),
 		memory:     stockOf(h, MemorySize(h.MemoryBytes)+" of memory", filter.KindDIMM),
 		disks:      stockOf(h, "no disk", filter.KindNVMe, filter.KindSSD, filter.KindHDD),
-		cards:      stock{count: len(inv.NICs), text: counted(len(inv.NICs), "network port")},
+		cards:      stock{count: len(inv.NICs), text: plain.Count(len(inv.NICs), "network port")},
 	}
 	traits := []trait{{"processors", b.processors}, {"memory", b.memory.text}, {"disks", b.disks.text}, {"cards", b.cards.text}}
 	if m.Readings != nil { // at the time of a report, links may still be coming up
 		traits = append(traits, trait{"links", stockOf(h, "no link", filter.KindLink).text})
 	}
 	if inv.CPU.Cores > 0 {
-		traits = append(traits, trait{"threads", counted(inv.CPU.Threads/inv.CPU.Cores, "thread") + " per core"})
+		traits = append(traits, trait{"threads", plain.Count(inv.CPU.Threads/inv.CPU.Cores, "thread") + " per core"})
 	}
 	var settings versions
 	settings.add("BIOS", inv.Firmware.Version)
@@ -78,7 +78,7 @@ func stockOf(h *filter.Hardware, none string, kinds ...string) (s stock) {
 		if slices.Contains(kinds, p.Kind) {
 			s.count += p.Count
 			s.kinds += p.Kind + ofSize(p)
-			texts = append(texts, counted(p.Count, partNouns[p.Kind])+ofSize(p))
+			texts = append(texts, plain.Count(p.Count, partNouns[p.Kind])+ofSize(p))
 		}
 	}
 	s.text = cmp.Or(strings.Join(texts, " and "), none)
@@ -117,11 +117,4 @@ func (v versions) traits() (traits []trait) {
 		}
 	}
 	return traits
-}
-
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return strconv.Itoa(n) + " " + noun + "s"
 }

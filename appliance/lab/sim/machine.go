@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/agent"
 	"github.com/lpmos/lpmos/agent/boot"
 	"github.com/lpmos/lpmos/agent/pin"
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot/pxe"
@@ -78,7 +79,7 @@ func (r *run) newMachine(i int) *machine {
 // live powers the machine on after a delay, and off when the fleet stops.
 func (m *machine) live(ctx context.Context, power *supply, after time.Duration) {
 	defer power.PowerOff()
-	if pause(ctx, after) != nil {
+	if plain.Sleep(ctx, after) != nil {
 		return
 	}
 	if m.r.StartOff || power.PowerOn(false) == nil {
@@ -100,7 +101,7 @@ func (m *machine) run(ctx context.Context, netboot bool) {
 		m.r.fig.restart(err)
 		m.enter("pause after a failed boot")
 		// The time firmware takes to find no bootable disk and start over.
-		if pause(ctx, 3*time.Second+time.Duration(m.rng.Int64N(int64(2*time.Second)))) != nil {
+		if plain.Sleep(ctx, 3*time.Second+time.Duration(m.rng.Int64N(int64(2*time.Second)))) != nil {
 			return
 		}
 	}
@@ -225,7 +226,7 @@ func (m *machine) agent(ctx context.Context, cmdline string) error {
 	m.enter("agent's address")
 	lease, err := m.firmware(pxeclient.Agent).DHCP(ctx)
 	for err != nil { // as agent/boot does: round after round
-		if err := pause(ctx, 2*time.Second); err != nil {
+		if err := plain.Sleep(ctx, 2*time.Second); err != nil {
 			return err
 		}
 		lease, err = m.firmware(pxeclient.Agent).DHCP(ctx)
@@ -313,15 +314,6 @@ func (m *machine) approvedAt() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.approved
-}
-
-// pause waits, or fails with the end of ctx.
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err()
 }
 
 // isLong says whether what a URL names is a file of many megabytes.

@@ -97,17 +97,17 @@ func (f *figures) add(name string, took time.Duration, again int, err error) {
 func (f *figures) restart(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.restarts[plain(err.Error())]++
+	f.restarts[bare(err.Error())]++
 }
 
 func (f *figures) trouble(text string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.troubles[plain(text)]++
+	f.troubles[bare(text)]++
 }
 
-// plain takes addresses, paths and numbers out of a sentence.
-func plain(text string) string {
+// bare takes addresses, paths and numbers out of a sentence.
+func bare(text string) string {
 	var b strings.Builder
 	for _, word := range strings.Fields(text) {
 		if strings.ContainsAny(word, "0123456789") {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
@@ -249,7 +250,7 @@ func (r *run) note(goal map[string]bool, mac string) (first bool) {
 // fault injects the fault when it is due.
 func (r *run) fault(ctx context.Context) {
 	if r.Fault.After > 0 {
-		if pause(ctx, r.Fault.After) != nil {
+		if plain.Sleep(ctx, r.Fault.After) != nil {
 			return
 		}
 	} else {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -124,7 +125,7 @@ func (m *machine) watchStorage(ctx context.Context, p wire.Plan, homes []string)
 			sent = report
 			m.loseDisk(p)
 		}
-		if pause(ctx, time.Second) != nil {
+		if plain.Sleep(ctx, time.Second) != nil {
 			return
 		}
 	}

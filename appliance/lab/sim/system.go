@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
@@ -41,7 +42,7 @@ func (m *machine) disk(ctx context.Context, script string) error {
 			m.r.fig.add(stepUp, time.Since(m.approvedAt()), 0, nil)
 			break
 		}
-		if pause(ctx, time.Second) != nil {
+		if plain.Sleep(ctx, time.Second) != nil {
 			return nil
 		}
 	}

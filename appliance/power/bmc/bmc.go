@@ -174,12 +174,3 @@ func (t Target) port(protocol string) uint16 {
 func (t Target) addrPort(protocol string) netip.AddrPort {
 	return netip.AddrPortFrom(t.Addr.Unmap(), t.port(protocol))
 }
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
-}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/types"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 const (
@@ -151,7 +153,7 @@ func (f *fruDevice) ask(ctx context.Context, command types.Command, data ...byte
 		if !busy || try == tries {
 			return answer, err
 		}
-		if err := sleep(ctx, f.patience.pause/8); err != nil {
+		if err := plain.Sleep(ctx, f.patience.pause/8); err != nil {
 			return nil, err
 		}
 	}

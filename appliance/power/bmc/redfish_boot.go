@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // netbootOnce tries the system itself first. Writing to its pending settings instead loses
@@ -101,7 +103,7 @@ func (d *redfishDriver) writeBoot(ctx context.Context, path string, want bootOve
 		case try == 2:
 			return got.Boot, errIgnored(d.target.clean(fmt.Sprintln(got.Boot.Enabled, got.Boot.Target, got.Boot.Mode)))
 		}
-		if err := sleep(ctx, d.patience.pause); err != nil {
+		if err := plain.Sleep(ctx, d.patience.pause); err != nil {
 			return shown, err
 		}
 	}

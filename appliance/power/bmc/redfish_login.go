@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 const (
@@ -140,7 +142,7 @@ func (s *redfishSession) logout() error {
 	for _, place := range s.places {
 		_, err = s.request(ctx, http.MethodDelete, place, nil, nil)
 		if isServerError(err) || notNow(err) {
-			_ = sleep(ctx, s.patience.pause) // the request notices the deadline
+			_ = plain.Sleep(ctx, s.patience.pause) // the request notices the deadline
 			_, err = s.request(ctx, http.MethodDelete, place, nil, nil)
 		}
 		if !isAbsent(err) {

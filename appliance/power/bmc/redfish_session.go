@@ -11,6 +11,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // maxPages is how many pages of a collection are read.
@@ -120,7 +122,7 @@ func (s *redfishSession) get(ctx context.Context, link string) (resource, error)
 		if try == 3 || !isServerError(err) || retryAfter(err) > s.patience.pause {
 			return r, err
 		}
-		if err := sleep(ctx, s.patience.pause); err != nil {
+		if err := plain.Sleep(ctx, s.patience.pause); err != nil {
 			return resource{}, err
 		}
 	}

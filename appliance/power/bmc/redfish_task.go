@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // A BMC may answer a change with 202, and carry it out in a task. Only that task says why it has failed.
@@ -109,7 +111,7 @@ func (s *redfishSession) awaitTask(ctx context.Context, answer *reply) error {
 		if !running {
 			return failure
 		}
-		if err := sleep(ctx, s.patience.pause); err != nil {
+		if err := plain.Sleep(ctx, s.patience.pause); err != nil {
 			return err
 		}
 	}

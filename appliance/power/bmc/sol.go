@@ -12,6 +12,8 @@ import (
 	"github.com/bougou/go-ipmi/pkg/command/app"
 	payload "github.com/bougou/go-ipmi/pkg/command/transport"
 	"github.com/bougou/go-ipmi/pkg/types"
+
+	"github.com/lpmos/lpmos/agent/plain"
 )
 
 // From sections 15.9 and 24.1 of the IPMI 2.0 specification.
@@ -218,7 +220,7 @@ func (c *console) Write(keys []byte) (int, error) {
 			sent, refusals = sent+n, 0
 		} else {
 			refusals++
-			sleep(c.open, 50*time.Millisecond) // lets the serial port drain
+			_ = plain.Sleep(c.open, 50*time.Millisecond) // lets the serial port drain
 		}
 	}
 	return len(keys), nil

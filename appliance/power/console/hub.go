@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/ui/api"
 )
@@ -132,7 +133,7 @@ func (h *Hub) answer(ctx context.Context, q query) (reply, error) {
 	}
 	r, news := h.read(q)
 	if q.Follow && r.Output == "" && r.ConsoleStatus == q.Known {
-		wait(ctx, pollTime, news)
+		_ = plain.SleepUntilWoken(ctx, pollTime, news)
 		r, _ = h.read(q)
 	}
 	return r, nil
@@ -162,14 +163,4 @@ func (h *Hub) read(q query) (r reply, news <-chan struct{}) {
 		h.news[q.key] = make(chan struct{})
 	}
 	return r, h.news[q.key]
-}
-
-// wait returns after d, or earlier if woken, and reports whether ctx is still alive.
-func wait(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
-	select {
-	case <-ctx.Done():
-	case <-wake:
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

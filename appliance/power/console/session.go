@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/ui/api"
 )
@@ -107,7 +108,7 @@ func (h *Hub) supervise(s *session, settings string) {
 		var connection sync.WaitGroup
 		connection.Go(func() { h.stayConnected(ctx, s) })
 		for ctx.Err() == nil && h.cluster.Leads() && h.bmcs.Settings(s.machine) == settings && wanted() {
-			wait(ctx, pauseTime, nil)
+			_ = plain.Sleep(ctx, pauseTime)
 		}
 		cancel()
 		connection.Wait()
@@ -137,24 +138,24 @@ func (h *Hub) stayConnected(ctx context.Context, s *session) {
 			h.setState(s, api.ConsoleWaiting, "Connecting to the BMC.")
 		case errors.Is(err, errYielded):
 			h.setState(s, api.ConsoleWaiting, sentence(err))
-			wait(ctx, yieldTime, s.retry)
+			_ = plain.SleepUntilWoken(ctx, yieldTime, s.retry)
 		case kind == bmc.KindPassword || kind == bmc.KindCertificate: // BMCs lock accounts
 			h.setState(s, api.ConsoleFailed, sentence(err))
-			wait(ctx, math.MaxInt64, s.retry)
+			_ = plain.SleepUntilWoken(ctx, math.MaxInt64, s.retry)
 		case isLasting(err):
 			h.setState(s, api.ConsoleFailed, sentence(err)+" Then open the console again.")
-			wait(ctx, math.MaxInt64, s.retry)
+			_ = plain.SleepUntilWoken(ctx, math.MaxInt64, s.retry)
 		case !works && !h.isWatched(s):
 			h.setState(s, api.ConsoleFailed, sentence(err))
 			misses++
 			if misses%unwatchedTries == 0 {
-				wait(ctx, math.MaxInt64, s.retry)
+				_ = plain.SleepUntilWoken(ctx, math.MaxInt64, s.retry)
 			} else {
-				wait(ctx, unwatchedPause, s.retry)
+				_ = plain.SleepUntilWoken(ctx, unwatchedPause, s.retry)
 			}
 		default:
 			h.setState(s, api.ConsoleFailed, sentence(err)+tryingAgain)
-			wait(ctx, pause, s.retry)
+			_ = plain.SleepUntilWoken(ctx, pause, s.retry)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -53,7 +54,7 @@ func (h *Hub) Watch(ctx context.Context, req api.ConsoleRequest, send func(api.C
 			}
 		}
 		if last = r; err != nil {
-			wait(ctx, pauseTime, nil)
+			_ = plain.Sleep(ctx, pauseTime)
 		}
 	}
 	return ctx.Err()
