@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/certificate"
 )
 
@@ -134,7 +135,7 @@ func (g *grantor) lapse(ctx context.Context) {
 }
 
 // clockIsOff reports whether this node's clock is more than a minute away from that of at least half the reachable nodes.
-func clockIsOff(members []consensus.Member) bool {
+func clockIsOff(members []roster.Member) bool {
 	agree, differ := 0, 0
 	for _, m := range members {
 		if m.Reachable && math.Abs(m.ClockOff) > 60 {

@@ -21,6 +21,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/images"
 )
 
@@ -241,11 +242,11 @@ func TestAClustersGrantsAreOfOneKey(t *testing.T) {
 
 func TestOnlyTheNodeWithTheOddClockLeavesApprovalsAlone(t *testing.T) {
 	t.Parallel()
-	same, off := consensus.Member{Reachable: true, ClockOff: 1}, consensus.Member{Reachable: true, ClockOff: -86400}
-	if clockIsOff([]consensus.Member{same}) || clockIsOff([]consensus.Member{same, same, off}) {
+	same, off := roster.Member{Reachable: true, ClockOff: 1}, roster.Member{Reachable: true, ClockOff: -86400}
+	if clockIsOff([]roster.Member{same}) || clockIsOff([]roster.Member{same, same, off}) {
 		t.Error("a good clock counts as off")
 	}
-	if !clockIsOff([]consensus.Member{same, off, off}) || !clockIsOff([]consensus.Member{same, off, {}}) {
+	if !clockIsOff([]roster.Member{same, off, off}) || !clockIsOff([]roster.Member{same, off, {}}) {
 		t.Error("a clock that nobody confirms counts as good")
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
@@ -99,7 +100,7 @@ func TestNodesShareTheImagesOfTheFleet(t *testing.T) {
 		}
 		c.Until("each node knows what the others have", func() bool {
 			for _, m := range c.Nodes[0].Status().Members {
-				if m.Described.Images[digest] != (consensus.Hold{Have: 5, Total: 5}) || m.Described.FreeBytes == 0 {
+				if m.Described.Images[digest] != (roster.Hold{Have: 5, Total: 5}) || m.Described.FreeBytes == 0 {
 					return false
 				}
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/bootevents"
 	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/appliance/presence"
-	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 // peerService answers other nodes. They connect as soon as the log is open, which is before the
@@ -33,15 +33,15 @@ func (p *peerService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // describe reports this node's images and free space, and whether it serves a network.
-func (p *peerService) describe() (d consensus.Described) {
+func (p *peerService) describe() (d roster.Described) {
 	n := p.node.Load()
 	if n == nil {
 		return d
 	}
 	d.NoNetwork = !n.cfg.ServesNetwork()
-	d.Images = map[string]consensus.Hold{}
+	d.Images = map[string]roster.Hold{}
 	for digest, h := range n.store.Holdings() {
-		d.Images[digest] = consensus.Hold(h)
+		d.Images[digest] = roster.Hold(h)
 	}
 	if free, err := n.store.FreeBytes(); err == nil {
 		d.FreeBytes = free

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/peernet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 // Config is what a Node needs. Dir and Logger are required, the zero value of
@@ -37,7 +38,7 @@ type Config struct {
 	// Calls serves other nodes' requests below /x/, and Describe adds to the status that they poll. Both
 	// may be nil.
 	Calls    http.Handler
-	Describe func() Described
+	Describe func() roster.Described
 	// Contacts, if set, returns the machines whose agents contacted this node since a given time. Heard
 	// receives those of other nodes.
 	Contacts func(since time.Time) map[string]time.Time

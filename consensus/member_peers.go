@@ -11,6 +11,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/history"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 const (
@@ -42,14 +43,14 @@ type peer struct {
 
 // peerStatus is what a node reports about itself.
 type peerStatus struct {
-	ID        string    `json:"id"`
-	Time      time.Time `json:"time"`
-	Term      uint64    `json:"term"`
-	Applied   uint64    `json:"applied"`
-	LastLog   uint64    `json:"last_log"`
-	Filling   bool      `json:"filling,omitempty"`
-	Problem   string    `json:"problem,omitempty"`
-	Described Described `json:"described,omitzero"`
+	ID        string           `json:"id"`
+	Time      time.Time        `json:"time"`
+	Term      uint64           `json:"term"`
+	Applied   uint64           `json:"applied"`
+	LastLog   uint64           `json:"last_log"`
+	Filling   bool             `json:"filling,omitempty"`
+	Problem   string           `json:"problem,omitempty"`
+	Described roster.Described `json:"described,omitzero"`
 
 	Level      int               `json:"level"` // see fleet.Level
 	Checkpoint checkpoint        `json:"checkpoint,omitzero"`

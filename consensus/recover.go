@@ -13,13 +13,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 // Survivor is a stopped node whose cluster has lost its majority for good. It locks the directory
 // until it is closed.
 type Survivor struct {
-	Node    string   // id
-	Members []Member // of the cluster as this node last knew it; this node first
+	Node    string          // id
+	Members []roster.Member // of the cluster as this node last knew it; this node first
 	// Everything up to index Snapshot is known to be committed. Last is the newest entry here, and LastAt
 	// when it was proposed. Entries in between may never have been acknowledged.
 	Snapshot, Last uint64
@@ -78,19 +79,19 @@ func (s *Survivor) read() error {
 	}
 	s.state, s.Snapshot, s.Last, s.LastAt = r.state, s.disk.base.Index, r.state.Index(), r.at
 	for _, server := range s.disk.members.Servers {
-		m := Member{ID: string(server.ID), Address: string(server.Address), Voter: server.Suffrage == raft.Voter}
+		m := roster.Member{ID: string(server.ID), Address: string(server.Address), Voter: server.Suffrage == raft.Voter}
 		if node := s.state.Node(m.ID); node != nil {
 			m.Name, m.Region = node.Name, node.RegionID
 		}
 		s.Members = append(s.Members, m)
 	}
-	slices.SortStableFunc(s.Members, func(a, b Member) int { return compareBool(a.ID != s.Node, b.ID != s.Node) })
+	slices.SortStableFunc(s.Members, func(a, b roster.Member) int { return compareBool(a.ID != s.Node, b.ID != s.Node) })
 	return nil
 }
 
 // Others are all members but the survivor itself.
-func (s *Survivor) Others() []Member {
-	return slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool { return m.ID == s.Node })
+func (s *Survivor) Others() []roster.Member {
+	return slices.DeleteFunc(slices.Clone(s.Members), func(m roster.Member) bool { return m.ID == s.Node })
 }
 
 // Recover makes the node the only voter and keeps every entry that it has, committed or not. At its

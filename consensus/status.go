@@ -13,67 +13,13 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/peernet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
-// Status is how the cluster looks from one node. It is local knowledge, so a node that is cut off
-// still answers.
-type Status struct {
-	Node      string    `json:"node"`             // id of the node that tells this
-	Role      string    `json:"role"`             // "leader", "follower", "candidate", "starting" or "stopped"
-	Leader    string    `json:"leader,omitempty"` // id; empty while none is known
-	Term      uint64    `json:"term"`
-	Applied   uint64    `json:"applied"`   // index of the state people see here
-	Committed uint64    `json:"committed"` // highest index known to be agreed on
-	Quorum    bool      `json:"quorum"`    // a majority is in reach, as far as is known here
-	HeardAt   time.Time `json:"heard_at"`  // when the leader was last heard; now, on the leader
-	// Problem is one plain sentence on what this node cannot do now, and why;
-	// empty when all is well.
-	Problem string   `json:"problem,omitempty"`
-	Removed bool     `json:"removed,omitempty"` // this node was removed from the cluster
-	Members []Member `json:"members"`           // sorted by name, this node among them
-}
-
-// Member is one node as another sees it.
-type Member struct {
-	ID        string    `json:"id"`
-	Name      string    `json:"name"`
-	Region    string    `json:"region"`
-	Version   string    `json:"version,omitempty"`
-	Address   string    `json:"address"`             // for other nodes
-	Dashboard string    `json:"dashboard,omitempty"` // for people
-	Voter     bool      `json:"voter"`
-	Leader    bool      `json:"leader"`
-	Reachable bool      `json:"reachable"`          // it answered lately
-	SeenAt    time.Time `json:"seen_at,omitzero"`   // when it last answered
-	Applied   uint64    `json:"applied"`            // index of its state when it last answered
-	Lag       uint64    `json:"lag"`                // entries behind what is committed
-	RoundTrip float64   `json:"round_trip_ms"`      // milliseconds
-	ClockOff  float64   `json:"clock_off_seconds"`  // its clock minus ours
-	Problem   string    `json:"problem,omitempty"`  // in its own words
-	Described Described `json:"described,omitzero"` // what it says of itself
-}
-
-// Described is what a node reports about itself apart from Raft.
-type Described struct {
-	FreeBytes uint64          `json:"free_bytes"`       // on the disk of its data directory
-	Images    map[string]Hold `json:"images,omitempty"` // by manifest digest
-	// NoNetwork says that no machine can boot from it. Older versions do not say, and are taken to serve one.
-	NoNetwork bool `json:"no_network,omitempty"`
-
-	CertificateExpires time.Time `json:"certificate_expires,omitzero"` // older versions report neither
-	AuthorityExpires   time.Time `json:"authority_expires,omitzero"`
-}
-
-// Hold is how much of an image a node has.
-type Hold struct {
-	Have  int `json:"have"`  // different chunks
-	Total int `json:"total"` // different chunks
-}
-
 // Status is how the cluster looks from here.
-func (n *Node) Status() Status {
+func (n *Node) Status() roster.Status {
 	id, _, _ := n.leader.now()
-	st := Status{Node: n.dir.id, Role: strings.ToLower(n.raft.State().String()), Leader: string(id), Term: n.raft.CurrentTerm(),
+	st := roster.Status{Node: n.dir.id, Role: strings.ToLower(n.raft.State().String()), Leader: string(id), Term: n.raft.CurrentTerm(),
 		Committed: n.raft.CommitIndex(), HeardAt: n.cfg.Now(), Quorum: id != ""}
 	switch {
 	case n.raft.State() == raft.Shutdown:
@@ -89,13 +35,13 @@ func (n *Node) Status() Status {
 	for _, s := range n.servers() {
 		st.Members = append(st.Members, n.member(s, st))
 	}
-	slices.SortFunc(st.Members, func(a, b Member) int { return strings.Compare(a.Name+a.ID, b.Name+b.ID) })
+	slices.SortFunc(st.Members, func(a, b roster.Member) int { return strings.Compare(a.Name+a.ID, b.Name+b.ID) })
 	st.Removed = n.removed()
 	st.Problem = n.problem(st)
 	return st
 }
 
-func (n *Node) member(s raft.Server, st Status) Member {
+func (n *Node) member(s raft.Server, st roster.Status) roster.Member {
 	id := string(s.ID)
 	record, p := n.recordOf(id), n.peers.get(id)
 	if id == n.dir.id {
@@ -106,7 +52,7 @@ func (n *Node) member(s raft.Server, st Status) Member {
 	} else if errors.Is(p.err, peernet.ErrOtherCluster) {
 		p.status.Problem = "a node of another cluster has its address; if its disk was replaced, run lpmos node remove " + cmp.Or(record.Name, id) + " and lpmos node token"
 	}
-	return Member{
+	return roster.Member{
 		ID: id, Address: string(s.Address), Voter: s.Suffrage == raft.Voter, Leader: id == st.Leader,
 		Name: cmp.Or(record.Name, id), Region: record.RegionID, Version: record.Version, Dashboard: record.Address,
 		Reachable: p.up, SeenAt: p.at, RoundTrip: p.trip.Seconds() * 1000, ClockOff: p.offset.Seconds(),
@@ -155,7 +101,7 @@ func (n *Node) wayOut() string {
 }
 
 // problem says what this node cannot do now, and what to do about it.
-func (n *Node) problem(st Status) string {
+func (n *Node) problem(st roster.Status) string {
 	lost, disk := n.leader.lost(), n.health.state()
 	switch {
 	case st.Removed:

@@ -22,8 +22,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -103,7 +103,7 @@ type rackArgs struct {
 	Readings     wire.Readings
 	Storage      wire.StorageReport
 	Members      map[string]wire.MemberState // by serial
-	Status       *consensus.Status
+	Status       *roster.Status
 	DoctorReport *api.DoctorReport
 }
 
@@ -220,7 +220,7 @@ func (r *rack) control(q *http.Request, a rackArgs) any {
 		r.firmware(i)
 	case "status":
 		if a.Status != nil {
-			r.Membership.Set(func(s *consensus.Status) { *s = *a.Status })
+			r.Membership.Set(func(s *roster.Status) { *s = *a.Status })
 		}
 		return r.Membership.Status()
 	case "publish":

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
 
 func TestHealthIsTheSameEverywhere(t *testing.T) {
 	t.Parallel()
-	set := func(f func(*consensus.Status)) func(*apitest.Membership) {
+	set := func(f func(*roster.Status)) func(*apitest.Membership) {
 		return func(m *apitest.Membership) { m.Set(f) }
 	}
 	for name, c := range map[string]struct {
@@ -23,11 +23,11 @@ func TestHealthIsTheSameEverywhere(t *testing.T) {
 		"healthy":     {func(*apitest.Membership) {}, 200, "ok", "", ""},
 		"dead node":   {(*apitest.Membership).Silence, 200, "degraded", "n3 has been unreachable since 20", "another voter. Start n3"},
 		"no majority": {(*apitest.Membership).CutOff, 503, "no_majority", "lpmos recover", "n2 has been unreachable"},
-		"election":    {set(func(s *consensus.Status) { s.Quorum = false }), 503, "no_leader", "no leader", "no leader"},
-		"removed":     {set(func(s *consensus.Status) { s.Removed = true }), 503, "removed", "was removed", "was removed"},
-		"clock":       {set(func(s *consensus.Status) { s.Members[1].ClockOff = -600 }), 200, "degraded", "n2", "timedatectl"},
-		"own problem": {set(func(s *consensus.Status) { s.Problem = "10.77.9.1" }), 200, "degraded", "This node", "10.77.9.1"},
-		"duplicate":   {set(func(s *consensus.Status) { s.Members[1].Problem = "a copy at 10.77.9.1" }), 200, "degraded", "n2", "n2: a copy at"},
+		"election":    {set(func(s *roster.Status) { s.Quorum = false }), 503, "no_leader", "no leader", "no leader"},
+		"removed":     {set(func(s *roster.Status) { s.Removed = true }), 503, "removed", "was removed", "was removed"},
+		"clock":       {set(func(s *roster.Status) { s.Members[1].ClockOff = -600 }), 200, "degraded", "n2", "timedatectl"},
+		"own problem": {set(func(s *roster.Status) { s.Problem = "10.77.9.1" }), 200, "degraded", "This node", "10.77.9.1"},
+		"duplicate":   {set(func(s *roster.Status) { s.Members[1].Problem = "a copy at 10.77.9.1" }), 200, "degraded", "n2", "n2: a copy at"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

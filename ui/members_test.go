@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -87,7 +87,7 @@ func TestFiguresOfTheClusterWait(t *testing.T) {
 		t.Fatal("the first view is no news")
 	}
 	for i := range 2*figuresEvery - 1 {
-		node.Membership.Set(func(s *consensus.Status) {
+		node.Membership.Set(func(s *roster.Status) {
 			s.Applied++
 			s.HeardAt = s.HeardAt.Add(time.Second)
 			s.Members[1].RoundTrip += 0.1
@@ -97,16 +97,16 @@ func TestFiguresOfTheClusterWait(t *testing.T) {
 			t.Errorf("beat %d: news %v", i, news)
 		}
 	}
-	for name, change := range map[string]func(*consensus.Status){
-		"reachable": func(s *consensus.Status) { s.Members[1].Reachable = false },
-		"leader":    func(s *consensus.Status) { s.Leader = "n-2" },
-		"quorum":    func(s *consensus.Status) { s.Quorum = false },
-		"problem":   func(s *consensus.Status) { s.Problem = "no majority" },
-		"vote":      func(s *consensus.Status) { s.Members[1].Voter = false },
-		"chunks": func(s *consensus.Status) {
-			s.Members[1].Described.Images = map[string]consensus.Hold{"d": {Have: 3, Total: 9}}
+	for name, change := range map[string]func(*roster.Status){
+		"reachable": func(s *roster.Status) { s.Members[1].Reachable = false },
+		"leader":    func(s *roster.Status) { s.Leader = "n-2" },
+		"quorum":    func(s *roster.Status) { s.Quorum = false },
+		"problem":   func(s *roster.Status) { s.Problem = "no majority" },
+		"vote":      func(s *roster.Status) { s.Members[1].Voter = false },
+		"chunks": func(s *roster.Status) {
+			s.Members[1].Described.Images = map[string]roster.Hold{"d": {Have: 3, Total: 9}}
 		},
-		"members": func(s *consensus.Status) { s.Members = s.Members[:2] },
+		"members": func(s *roster.Status) { s.Members = s.Members[:2] },
 	} {
 		told.news(view())
 		told.beat = 0

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 // scrapes limits concurrent scrapes.
@@ -120,7 +121,7 @@ func (f figures) Collect(out chan<- prometheus.Metric) {
 	gauge(descTransfers, float64(transfers.Waiting), "waiting")
 }
 
-func collectCluster(st consensus.Status, gauge func(*prometheus.Desc, float64, ...string)) {
+func collectCluster(st roster.Status, gauge func(*prometheus.Desc, float64, ...string)) {
 	gauge(descTerm, float64(st.Term))
 	gauge(descLeads, oneIf(st.Leader == st.Node))
 	gauge(descApplied, float64(st.Applied))

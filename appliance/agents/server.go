@@ -12,9 +12,9 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 // Limits on what an agent may send, in bytes.
@@ -32,7 +32,7 @@ type Cluster interface {
 	// Verify returns once this node has applied everything committed before the call.
 	Verify(ctx context.Context) error
 	// Status reports whether a majority is known to be reachable.
-	Status() consensus.Status
+	Status() roster.Status
 	// Defer stores a command on disk and proposes it once a majority is reachable again. DeferredFor
 	// returns an install result that is stored this way.
 	Defer(body fleet.Body) error

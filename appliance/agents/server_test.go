@@ -28,6 +28,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 const mac = "52:54:00:aa:bb:01"
@@ -61,10 +62,10 @@ func (m *memory) Verify(context.Context) error {
 	return nil
 }
 
-func (m *memory) Status() consensus.Status {
+func (m *memory) Status() roster.Status {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return consensus.Status{Quorum: !m.cut}
+	return roster.Status{Quorum: !m.cut}
 }
 
 func (m *memory) Defer(b fleet.Body) error {

@@ -20,6 +20,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/netboot"
 )
 
@@ -124,10 +125,10 @@ func (r Restore) checkGone(ctx context.Context, s *fleet.State) error {
 	if r.Force {
 		return nil
 	}
-	var members []consensus.Member
+	var members []roster.Member
 	for _, n := range s.Nodes() {
 		if n.ClusterAddress != "" {
-			members = append(members, consensus.Member{ID: n.ID, Name: n.Name, Address: n.ClusterAddress})
+			members = append(members, roster.Member{ID: n.ID, Name: n.Name, Address: n.ClusterAddress})
 		}
 	}
 	return checkGone(ctx, members, "the backup's cluster is still running",
@@ -135,7 +136,7 @@ func (r Restore) checkGone(ctx context.Context, s *fleet.State) error {
 }
 
 // checkGone refuses while one of the nodes answers at its address.
-func checkGone(ctx context.Context, members []consensus.Member, what, instead string) error {
+func checkGone(ctx context.Context, members []roster.Member, what, instead string) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	if alive := answering(ctx, members); len(alive) > 0 {
@@ -146,7 +147,7 @@ func checkGone(ctx context.Context, members []consensus.Member, what, instead st
 
 // answering returns the members whose address accepts connections. A live cluster must not be split in
 // two.
-func answering(ctx context.Context, members []consensus.Member) []consensus.Member {
+func answering(ctx context.Context, members []roster.Member) []roster.Member {
 	answers := make([]bool, len(members))
 	var wg sync.WaitGroup
 	for i, m := range members {
@@ -158,7 +159,7 @@ func answering(ctx context.Context, members []consensus.Member) []consensus.Memb
 		})
 	}
 	wg.Wait()
-	var out []consensus.Member
+	var out []roster.Member
 	for i, m := range members {
 		if answers[i] {
 			out = append(out, m)
@@ -169,7 +170,7 @@ func answering(ctx context.Context, members []consensus.Member) []consensus.Memb
 
 // StillThere reports that the cluster to be replaced is still running.
 type StillThere struct {
-	Nodes         []consensus.Member
+	Nodes         []roster.Member
 	What, Instead string
 }
 

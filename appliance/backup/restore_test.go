@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 func TestAMemberThatAnswersIsFound(t *testing.T) {
@@ -19,7 +19,7 @@ func TestAMemberThatAnswersIsFound(t *testing.T) {
 	}
 	gone := dead.Addr().String()
 	dead.Close()
-	if found := answering(t.Context(), []consensus.Member{{ID: "n2", Address: alive.Addr().String()}, {ID: "n3", Address: gone}}); len(found) != 1 || found[0].ID != "n2" {
+	if found := answering(t.Context(), []roster.Member{{ID: "n2", Address: alive.Addr().String()}, {ID: "n3", Address: gone}}); len(found) != 1 || found[0].ID != "n2" {
 		t.Errorf("it found %+v", found)
 	}
 }

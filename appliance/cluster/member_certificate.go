@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 const (
@@ -76,7 +76,7 @@ func (m *Member) renewOnRequest() renewal {
 // Renew makes a member renew its certificate now, and returns when the new one expires.
 func (m *Member) Renew(ctx context.Context, id, by string) (time.Time, error) {
 	members := m.Status().Members
-	i := slices.IndexFunc(members, func(peer consensus.Member) bool { return peer.ID == id })
+	i := slices.IndexFunc(members, func(peer roster.Member) bool { return peer.ID == id })
 	if i < 0 {
 		return time.Time{}, rejected(fleet.NotFound, "there is no node %s in this cluster; lpmos node list shows them", id)
 	}
@@ -139,8 +139,8 @@ func (m *Member) withRenewal(others http.Handler) http.Handler {
 }
 
 // withExpiry adds the certificates' dates to what this node tells its peers.
-func (m *Member) withExpiry(describe func() consensus.Described) func() consensus.Described {
-	return func() (d consensus.Described) {
+func (m *Member) withExpiry(describe func() roster.Described) func() roster.Described {
+	return func() (d roster.Described) {
 		if describe != nil {
 			d = describe()
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 // When all nodes have new addresses, none knows where to call. So a node without a leader broadcasts
@@ -46,8 +47,8 @@ func openBeacon(s trust.Secret, packet []byte) (b beacon, ok bool) {
 	return b, ok
 }
 
-func missesPeer(st consensus.Status) bool {
-	return !st.Removed && slices.ContainsFunc(st.Members, func(m consensus.Member) bool { return !m.Reachable })
+func missesPeer(st roster.Status) bool {
+	return !st.Removed && slices.ContainsFunc(st.Members, func(m roster.Member) bool { return !m.Reachable })
 }
 
 // search sends and answers beacons until no peer is missing. The port is open only that long.
@@ -73,7 +74,7 @@ func (m *Member) search(ctx context.Context) error {
 }
 
 // sendBeacon sends one beacon to each port that a member is known to use.
-func sendBeacon(conn net.PacketConn, packet []byte, st consensus.Status) error {
+func sendBeacon(conn net.PacketConn, packet []byte, st roster.Status) error {
 	to := *conn.LocalAddr().(*net.UDPAddr)
 	ports := map[int]bool{to.Port: true}
 	for _, peer := range st.Members {
@@ -90,7 +91,7 @@ func sendBeacon(conn net.PacketConn, packet []byte, st consensus.Status) error {
 }
 
 // answerBeacons reads beacons for one period, and calls each missing node at most once.
-func (m *Member) answerBeacons(conn net.PacketConn, st consensus.Status) error {
+func (m *Member) answerBeacons(conn net.PacketConn, st roster.Status) error {
 	if err := conn.SetReadDeadline(time.Now().Add(beaconEvery)); err != nil {
 		return err
 	}

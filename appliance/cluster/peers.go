@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
@@ -42,7 +43,7 @@ func NewPeers(cluster *consensus.Node, served []netboot.ServedNetwork) *Peers {
 }
 
 // setAlive notes which members are reachable.
-func (n *Peers) setAlive(st consensus.Status) {
+func (n *Peers) setAlive(st roster.Status) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.alive)

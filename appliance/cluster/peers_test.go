@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/netboot"
 )
 
@@ -30,7 +30,7 @@ func TestWhomMachinesMayTurnTo(t *testing.T) {
 	put("blind", "dc1", nil)
 	n := &Peers{self: "me", view: func(f func(*fleet.State)) { f(st) }, alive: map[string]bool{},
 		served: []netboot.ServedNetwork{{Addr: netip.MustParseAddr("10.77.0.1"), Prefix: rack}, {Addr: netip.MustParseAddr("10.78.0.1"), Prefix: office}}}
-	n.setAlive(consensus.Status{Members: []consensus.Member{{ID: "far", Reachable: true}, {ID: "region", Reachable: true}, {ID: "rack", Reachable: true}, {ID: "dead"}, {ID: "blind", Reachable: true}}})
+	n.setAlive(roster.Status{Members: []roster.Member{{ID: "far", Reachable: true}, {ID: "region", Reachable: true}, {ID: "rack", Reachable: true}, {ID: "dead"}, {ID: "blind", Reachable: true}}})
 	for own, want := range map[string][]string{
 		"https://10.77.0.1:80": {"https://10.77.0.2:80", "https://10.98.0.1:80", "https://10.99.0.1:80", "https://10.77.0.3:80"},
 		"https://10.78.0.1:80": {"https://10.78.0.2:80", "https://10.98.0.1:80", "https://10.99.0.1:80", "https://10.77.0.3:80"},

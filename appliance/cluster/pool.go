@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
@@ -30,7 +31,7 @@ type poolCluster interface {
 	View(func(*fleet.State))
 	Propose(ctx context.Context, body fleet.Body) (any, error)
 	Verify(ctx context.Context) error
-	Status() consensus.Status
+	Status() roster.Status
 }
 
 // PoolKeeper claims this node's share of the addresses on each network where it is the DHCP server,

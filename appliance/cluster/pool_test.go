@@ -13,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
@@ -161,8 +162,8 @@ func TestWhatANodeTakesOver(t *testing.T) {
 // offClock is a cluster whose other node has a skewed clock.
 type offClock struct{ poolCluster }
 
-func (o offClock) Status() consensus.Status {
-	return consensus.Status{Members: []consensus.Member{{ID: "other", Reachable: true, ClockOff: -90_000}}}
+func (o offClock) Status() roster.Status {
+	return roster.Status{Members: []roster.Member{{ID: "other", Reachable: true, ClockOff: -90_000}}}
 }
 
 // The agreed state is read every ten seconds, or within a second or two when an address is waiting on
@@ -199,7 +200,7 @@ type countedLooks struct {
 	n atomic.Int64
 }
 
-func (c *countedLooks) Status() consensus.Status {
+func (c *countedLooks) Status() roster.Status {
 	c.n.Add(1)
 	return c.poolCluster.Status()
 }

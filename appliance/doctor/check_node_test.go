@@ -11,7 +11,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/ui/api"
 )
@@ -19,11 +19,11 @@ import (
 // What a running node reports about itself.
 func TestANodeThatRuns(t *testing.T) {
 	healthy := func() *running {
-		return &running{runs: true, pid: 1, view: &api.ClusterView{Status: consensus.Status{Quorum: true}, Summary: "1 node, n1 leads"}}
+		return &running{runs: true, pid: 1, view: &api.ClusterView{Status: roster.Status{Quorum: true}, Summary: "1 node, n1 leads"}}
 	}
 	off := func(seconds float64, reachable bool) *running {
 		r := healthy()
-		r.view.Members = []api.Member{{Member: consensus.Member{Name: "n2", Reachable: reachable, ClockOff: seconds}}}
+		r.view.Members = []api.Member{{Member: roster.Member{Name: "n2", Reachable: reachable, ClockOff: seconds}}}
 		return r
 	}
 	for _, c := range []struct {
@@ -38,7 +38,7 @@ func TestANodeThatRuns(t *testing.T) {
 		{"nobody leads", func() *running { r := healthy(); r.view.Quorum = false; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Fail, "there is no leader"},
 		{"a dead node", func() *running {
 			r := healthy()
-			r.view.Members = []api.Member{{Member: consensus.Member{Name: "n3"}}}
+			r.view.Members = []api.Member{{Member: roster.Member{Name: "n3"}}}
 			return r
 		}(), func(h *Host) Finding { return h.cluster(t.Context()) }, Warn, "n3 has been unreachable"},
 		{"a problem", func() *running { r := healthy(); r.view.Problem = "the disk is slow"; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Warn, "the disk is slow"},

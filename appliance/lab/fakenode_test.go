@@ -18,7 +18,8 @@ import (
 	"time"
 
 	"github.com/goccy/go-yaml"
-	"github.com/lpmos/lpmos/consensus"
+
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -157,9 +158,9 @@ func (n *fakeNode) forPeople(args []string) http.Handler {
 	mux.HandleFunc("GET /api/v1/cluster", func(w http.ResponseWriter, _ *http.Request) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		var s consensus.Status
+		var s roster.Status
 		for name, address := range n.members {
-			s.Members = append(s.Members, consensus.Member{Name: name, Address: address, Voter: true, Reachable: reaches(address)})
+			s.Members = append(s.Members, roster.Member{Name: name, Address: address, Voter: true, Reachable: reaches(address)})
 		}
 		json.NewEncoder(w).Encode(s)
 	})

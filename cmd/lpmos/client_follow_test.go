@@ -9,8 +9,8 @@ import (
 	"testing/fstest"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
@@ -41,7 +41,7 @@ func peer(t *testing.T) (*apitest.Node, *httptest.Server, *ui.UI) {
 func TestFollowGoesToAnotherNode(t *testing.T) {
 	first, firstServer, firstPage := peer(t)
 	second, secondServer, _ := peer(t)
-	first.Membership.Set(func(s *consensus.Status) {
+	first.Membership.Set(func(s *roster.Status) {
 		s.Members[0].Dashboard, s.Members[1].Dashboard = firstServer.URL, secondServer.URL
 		s.Members[2].Dashboard = "http://127.0.0.1:9" // nobody is there
 	})
@@ -96,9 +96,9 @@ func TestRingLeavesOutAddressesOfOtherHosts(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := ring{named: named}
-		v := &api.ClusterView{Status: consensus.Status{Node: "a"}}
+		v := &api.ClusterView{Status: roster.Status{Node: "a"}}
 		for i, d := range []string{c.asked, "http://10.0.0.2:8080", "http://127.0.0.1:8082", "http://localhost:8083", c.asked, "", "nonsense"} {
-			v.Members = append(v.Members, api.Member{Member: consensus.Member{ID: string(rune('a' + i)), Dashboard: d}})
+			v.Members = append(v.Members, api.Member{Member: roster.Member{ID: string(rune('a' + i)), Dashboard: d}})
 		}
 		r.learn(v)
 		var got []string

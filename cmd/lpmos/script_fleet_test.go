@@ -9,8 +9,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
@@ -48,9 +48,9 @@ func fleetCommand(ts *testscript.TestScript, neg bool, args []string) {
 	case "cut-off":
 		node.Membership.CutOff()
 	case "one-voter":
-		node.Membership.Set(func(s *consensus.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false })
+		node.Membership.Set(func(s *roster.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false })
 	case "namesakes":
-		node.Membership.Set(func(s *consensus.Status) { s.Members[1].Name = "n3" })
+		node.Membership.Set(func(s *roster.Status) { s.Members[1].Name = "n3" })
 	case "leases":
 		until := node.Clock.Now().Add(time.Hour)
 		node.Leases.Lend(api.Lease{Address: "10.77.0.150", State: api.LeaseLent, MAC: "52:54:00:00:0a:01", Until: until})

@@ -24,6 +24,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 // childNode runs this binary as a node process, which answers clients over loopback HTTP until it is
@@ -50,7 +51,7 @@ type told struct {
 	Result     result
 	Text       string
 	Generation uint64
-	Status     consensus.Status
+	Status     roster.Status
 	Created    []string // ids of all tasks
 }
 

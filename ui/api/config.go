@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/certificate"
 )
@@ -205,7 +205,7 @@ type Config struct {
 	NewToken func() string // a secret of 128 bits in hex
 
 	// Holdings, if set, tells which node has how much of each image.
-	Holdings func() consensus.Status
+	Holdings func() roster.Status
 
 	// OnImport receives the progress of image imports.
 	OnImport func(ImportProgress)

@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 // Copies says where an image is, by the nodes' last reports. It is not part of a plan or its hash.
@@ -20,7 +20,7 @@ type Copies struct {
 }
 
 // CopiesOf finds the copies of an image or file.
-func CopiesOf(st consensus.Status, of fleet.Content) *Copies {
+func CopiesOf(st roster.Status, of fleet.Content) *Copies {
 	c := &Copies{}
 	var each, start []string
 	for _, m := range st.Members {
@@ -60,15 +60,15 @@ func CopiesOf(st consensus.Status, of fleet.Content) *Copies {
 
 // copyFinder finds copies for a Presenter, from one look at the cluster. A nil one finds nothing.
 type copyFinder struct {
-	cluster Cluster
-	status  func() consensus.Status
+	view   func(func(*fleet.State))
+	status func() roster.Status
 }
 
 func (s *Server) copies() *copyFinder {
 	if s.cfg.Holdings == nil {
 		return nil
 	}
-	return &copyFinder{s.cfg.Cluster, sync.OnceValue(s.cfg.Holdings)}
+	return &copyFinder{s.cfg.Cluster.View, sync.OnceValue(s.cfg.Holdings)}
 }
 
 func (f *copyFinder) ofImage(name, digest string) *Copies {
@@ -95,7 +95,7 @@ func (l Presenter) ImageWait(m *fleet.Machine, t *fleet.Task) (Phase, string) {
 	}
 	if next := m.NextBoot; next != nil && next.Approval != nil {
 		var files []fleet.Content
-		l.copies.cluster.View(func(st *fleet.State) { files = st.ErasingFiles(next) })
+		l.copies.view(func(st *fleet.State) { files = st.ErasingFiles(next) })
 		for _, f := range files {
 			if c := CopiesOf(l.copies.status(), f); c.Problem != "" {
 				return PhaseWaiting, waits + c.Problem

@@ -5,16 +5,16 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 func TestAnApprovedTaskSaysWhereItsImageIs(t *testing.T) {
 	t.Parallel()
-	node := func(name string, answers bool, have int) consensus.Member {
-		m := consensus.Member{Name: name, Reachable: answers}
+	node := func(name string, answers bool, have int) roster.Member {
+		m := roster.Member{Name: name, Reachable: answers}
 		if have > 0 {
-			m.Described.Images = map[string]consensus.Hold{"d": {Have: have, Total: 9}}
+			m.Described.Images = map[string]roster.Hold{"d": {Have: have, Total: 9}}
 		}
 		return m
 	}
@@ -22,7 +22,7 @@ func TestAnApprovedTaskSaysWhereItsImageIs(t *testing.T) {
 	task.Plan.Image.Name, task.Plan.Image.Digest = "big", "d"
 	m := &fleet.Machine{TaskID: "t"}
 	for _, tc := range []struct {
-		n1, n2 consensus.Member
+		n1, n2 roster.Member
 		phase  Phase
 		text   string
 	}{
@@ -32,7 +32,7 @@ func TestAnApprovedTaskSaysWhereItsImageIs(t *testing.T) {
 		{node("n1", false, 0), node("n2", true, 0), PhaseWaiting, "start n1, or import"},
 		{node("n1", true, 0), node("n2", true, 0), PhaseWaiting, "n2 (nothing); import"},
 	} {
-		l := Presenter{copies: &copyFinder{status: func() consensus.Status { return consensus.Status{Members: []consensus.Member{tc.n1, tc.n2}} }}}
+		l := Presenter{copies: &copyFinder{status: func() roster.Status { return roster.Status{Members: []roster.Member{tc.n1, tc.n2}} }}}
 		got := l.FullTask(task, m)
 		if got.Phase != tc.phase || !strings.Contains(got.PhaseText, tc.text) || l.Machine(m, task).PhaseText != got.PhaseText {
 			t.Errorf("%s: %s, %q; want %s, %q", got.Copies.Text, got.Phase, got.PhaseText, tc.phase, tc.text)

@@ -13,7 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -21,7 +21,7 @@ import (
 // refused, and says what to do instead.
 type Membership interface {
 	// Status is how the cluster looks from here now.
-	Status() consensus.Status
+	Status() roster.Status
 	// NewToken creates a token for one node to join. Here and below, by names the caller.
 	NewToken(ctx context.Context, by string) (JoinToken, error)
 	// Promote gives a node a vote, Demote takes it away.
@@ -48,7 +48,7 @@ type JoinToken struct {
 
 // ClusterView is the cluster as one node sees it, with what may be done.
 type ClusterView struct {
-	consensus.Status
+	roster.Status
 	Summary string   `json:"summary" doc:"The cluster in one sentence"`
 	Members []Member `json:"members" doc:"All nodes, including this one, sorted by name"`
 	Alarms  []string `json:"alarms,omitempty" doc:"What is wrong on the networks this node serves, such as another DHCP server"`
@@ -58,7 +58,7 @@ type ClusterView struct {
 
 // Member is a node of the cluster as people see it.
 type Member struct {
-	consensus.Member
+	roster.Member
 	Warnings []string `json:"warnings" doc:"Problems with the node, in short sentences"`
 	Actions  []string `json:"actions" doc:"Actions available now: promote, demote, transfer, remove"`
 }
@@ -93,7 +93,7 @@ func (s *Server) Cluster() *ClusterView {
 	return &v
 }
 
-func viewCluster(st consensus.Status) ClusterView {
+func viewCluster(st roster.Status) ClusterView {
 	v := ClusterView{Status: st, Summary: clusterSummary(st), Members: make([]Member, 0, len(st.Members))}
 	voters := 0
 	for _, m := range st.Members {
@@ -109,7 +109,7 @@ func viewCluster(st consensus.Status) ClusterView {
 }
 
 // clusterSummary says how many nodes there are, which leads, and how many more voters may fail.
-func clusterSummary(st consensus.Status) string {
+func clusterSummary(st roster.Status) string {
 	voters, up, upVoters, leads := 0, 0, 0, "no leader"
 	for _, m := range st.Members {
 		if m.Voter {
@@ -138,7 +138,7 @@ func clusterSummary(st consensus.Status) string {
 	return text
 }
 
-func warnings(m consensus.Member) []string {
+func warnings(m roster.Member) []string {
 	out := []string{}
 	if m.Problem != "" {
 		out = append(out, m.Problem)
@@ -159,7 +159,7 @@ func warnings(m consensus.Member) []string {
 
 // memberActions lists the actions that make sense for a node. Consensus decides whether one is
 // possible when it is tried.
-func memberActions(m consensus.Member, voters int) []string {
+func memberActions(m roster.Member, voters int) []string {
 	out := []string{}
 	if !m.Voter {
 		return append(out, "promote", "remove")

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 )
@@ -27,17 +27,17 @@ func membersOf(v *api.ClusterView) map[string]string {
 
 func TestClusterSaysWhatMayBeDone(t *testing.T) {
 	for name, c := range map[string]struct {
-		set  func(*consensus.Status)
+		set  func(*roster.Status)
 		want map[string]string
 	}{
-		"three voters": {func(*consensus.Status) {}, map[string]string{"n1": "transfer demote remove", "n2": "transfer demote remove", "n3": "transfer demote remove"}},
-		"a silent one cannot lead": {func(s *consensus.Status) { s.Members[2].Reachable = false },
+		"three voters": {func(*roster.Status) {}, map[string]string{"n1": "transfer demote remove", "n2": "transfer demote remove", "n3": "transfer demote remove"}},
+		"a silent one cannot lead": {func(s *roster.Status) { s.Members[2].Reachable = false },
 			map[string]string{"n1": "transfer demote remove", "n2": "transfer demote remove", "n3": "demote remove"}},
-		"one that stands by": {func(s *consensus.Status) { s.Members[1].Voter = false },
+		"one that stands by": {func(s *roster.Status) { s.Members[1].Voter = false },
 			map[string]string{"n1": "transfer demote remove", "n2": "promote remove", "n3": "transfer demote remove"}},
-		"the last voter stays": {func(s *consensus.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false },
+		"the last voter stays": {func(s *roster.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false },
 			map[string]string{"n1": "", "n2": "promote remove", "n3": "promote remove"}},
-		"a cluster of one": {func(s *consensus.Status) { s.Members = s.Members[:1] }, map[string]string{"n1": ""}},
+		"a cluster of one": {func(s *roster.Status) { s.Members = s.Members[:1] }, map[string]string{"n1": ""}},
 	} {
 		node, s := newGallery(t)
 		node.Membership.Set(c.set)
@@ -51,12 +51,12 @@ func TestClusterSaysWhatMayBeDone(t *testing.T) {
 func TestClusterSaysWhatIsNotAsItShouldBe(t *testing.T) {
 	node, s := newGallery(t)
 	for off, want := range map[float64][]string{0: {}, 1.9: {}, -1.9: {}, 3.25: {"its clock is 3.2 s ahead"}, -90: {"its clock is 90.0 s behind"}} {
-		node.Membership.Set(func(s *consensus.Status) { s.Members[1].ClockOff = off })
+		node.Membership.Set(func(s *roster.Status) { s.Members[1].ClockOff = off })
 		if got := s.Cluster().Members[1].Warnings; !slices.Equal(got, want) {
 			t.Errorf("a clock %v s off: %q, want %q", off, got, want)
 		}
 	}
-	node.Membership.Set(func(s *consensus.Status) { s.Members[2].Problem = "its disk is full" })
+	node.Membership.Set(func(s *roster.Status) { s.Members[2].Problem = "its disk is full" })
 	if got := s.Cluster().Members[2].Warnings; !slices.Equal(got, []string{"its disk is full"}) {
 		t.Errorf("its own words are not told: %q", got)
 	}
@@ -64,16 +64,16 @@ func TestClusterSaysWhatIsNotAsItShouldBe(t *testing.T) {
 
 func TestClusterInOneSentence(t *testing.T) {
 	for _, c := range []struct {
-		set  func(*consensus.Status)
+		set  func(*roster.Status)
 		want string
 	}{
-		{func(*consensus.Status) {}, "3 nodes, 3 reachable, 3 voters, n1 leads. The cluster survives losing 1 voter."},
-		{func(s *consensus.Status) { s.Members[2].Reachable = false }, "3 nodes, 2 reachable, 3 voters, n1 leads. The cluster cannot afford to lose a voter."},
-		{func(s *consensus.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false }, "3 nodes, 3 reachable, 1 voter, n1 leads. The cluster cannot afford to lose a voter."},
-		{func(s *consensus.Status) {
+		{func(*roster.Status) {}, "3 nodes, 3 reachable, 3 voters, n1 leads. The cluster survives losing 1 voter."},
+		{func(s *roster.Status) { s.Members[2].Reachable = false }, "3 nodes, 2 reachable, 3 voters, n1 leads. The cluster cannot afford to lose a voter."},
+		{func(s *roster.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false }, "3 nodes, 3 reachable, 1 voter, n1 leads. The cluster cannot afford to lose a voter."},
+		{func(s *roster.Status) {
 			s.Leader, s.Members[1].Reachable, s.Members[2].Reachable = "", false, false
 		}, "3 nodes, 1 reachable, 3 voters, no leader"},
-		{func(s *consensus.Status) { s.Members = s.Members[:1] }, "single node: if it is lost, so is all its data"},
+		{func(s *roster.Status) { s.Members = s.Members[:1] }, "single node: if it is lost, so is all its data"},
 	} {
 		node, s := newGallery(t)
 		node.Membership.Set(c.set)
@@ -110,7 +110,7 @@ func TestMembersChange(t *testing.T) {
 // TestRefusedChangesSayTheWayOut: a refusal says what to do instead.
 func TestRefusedChangesSayTheWayOut(t *testing.T) {
 	node, s := newGallery(t)
-	node.Membership.Set(func(s *consensus.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false })
+	node.Membership.Set(func(s *roster.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false })
 	for _, c := range []struct {
 		method, path, body string
 		status             int

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/cloudinit"
@@ -69,7 +70,7 @@ func installSettings(sp fleet.Spec, img *fleet.Image) *SettingsView {
 func keyView(line string) KeyView {
 	key, comment, _, _, err := ssh.ParseAuthorizedKey([]byte(line))
 	if err != nil {
-		return KeyView{Comment: clip(line), Fingerprint: "unreadable"}
+		return KeyView{Comment: plain.Clip(line, maxKeyText), Fingerprint: "unreadable"}
 	}
 	return KeyView{Comment: cmp.Or(comment, "(no comment)"), Fingerprint: ssh.FingerprintSHA256(key)}
 }
@@ -164,3 +165,6 @@ func installedWith(st *fleet.State, m *fleet.Machine) *InstalledWith {
 	}
 	return &InstalledWith{Preset: sp.Preset, NetworkText: NetworkText(sp.Settings)}
 }
+
+// maxKeyText is how many bytes of a key's own text are shown.
+const maxKeyText = 200

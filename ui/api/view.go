@@ -192,7 +192,9 @@ type Presenter struct {
 	Plan func(hash string, p *wire.Plan)
 
 	copies *copyFinder
-	bmcs   BMCs
+	bmcs   interface {
+		DriverOf(address string) PowerDriver
+	}
 }
 
 // Task is the view of a task in lists; m is its machine, nil if not seen yet.

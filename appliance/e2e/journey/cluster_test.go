@@ -10,7 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab"
-	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 // slack is how much more than the image a machine may fetch when its node dies:
@@ -176,7 +176,7 @@ func killUnheard(r *rack, i install, node string) {
 func (r *rack) settled() {
 	r.t.Helper()
 	r.await("the cluster is whole", func() bool {
-		var s consensus.Status
+		var s roster.Status
 		if code, _ := r.call("GET", "/api/v1/cluster", nil, &s); code != 200 || s.Leader == "" || !s.Quorum || len(s.Members) != 3 {
 			return false
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -450,7 +450,7 @@ func (r *rack) do(err error) {
 func (r *rack) everyNodeHolds(name string) {
 	r.t.Helper()
 	r.await("every node holds image "+name, func() bool {
-		var s consensus.Status
+		var s roster.Status
 		if code, _ := r.call("GET", "/api/v1/cluster", nil, &s); code != 200 {
 			return false
 		}

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -23,7 +23,7 @@ import (
 type Cluster interface {
 	ID() string
 	Leads() bool
-	Status() consensus.Status
+	Status() roster.Status
 	Call(nodeID string) (*http.Client, string, error)
 }
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/power/bmc"
-	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -83,10 +83,10 @@ type member struct {
 func (m member) ID() string  { return m.id }
 func (m member) Leads() bool { return m.Status().Leader == m.id }
 
-func (m member) Status() (st consensus.Status) {
+func (m member) Status() (st roster.Status) {
 	m.locked(func() { st.Leader = m.leader })
 	for id := range m.hubs {
-		st.Members = append(st.Members, consensus.Member{ID: id, Reachable: true})
+		st.Members = append(st.Members, roster.Member{ID: id, Reachable: true})
 	}
 	return st
 }

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api"
 )
 
@@ -17,7 +17,7 @@ import (
 // refuses, and the fleet hears what the real one tells it.
 type Membership struct {
 	mu      sync.Mutex
-	status  consensus.Status
+	status  roster.Status
 	tokens  int
 	err     error
 	now     func() time.Time
@@ -27,7 +27,7 @@ type Membership struct {
 // NewMembership is a cluster in which all is well, as n1 sees it.
 func NewMembership(now func() time.Time, cluster *Cluster) *Membership {
 	at := now()
-	m := &Membership{now: now, cluster: cluster, status: consensus.Status{
+	m := &Membership{now: now, cluster: cluster, status: roster.Status{
 		Node: "n-1", Role: "leader", Leader: "n-1", Term: 4, Applied: 1204, Committed: 1204, Quorum: true, HeardAt: at,
 	}}
 	for i, region := range []string{"dc1", "dc1", "dc2"} {
@@ -35,9 +35,9 @@ func NewMembership(now func() time.Time, cluster *Cluster) *Membership {
 		if i == 2 {
 			held = 31
 		}
-		n := consensus.Member{ID: "n-" + id, Name: "n" + id, Region: region, Version: "test", Address: "10.77." + id + ".1:4747",
+		n := roster.Member{ID: "n-" + id, Name: "n" + id, Region: region, Version: "test", Address: "10.77." + id + ".1:4747",
 			Dashboard: "http://10.77." + id + ".1:8080", Voter: true, Leader: i == 0, Reachable: true, SeenAt: at, Applied: 1204,
-			Described: consensus.Described{FreeBytes: uint64(i+2) * 100 * gb, Images: map[string]consensus.Hold{
+			Described: roster.Described{FreeBytes: uint64(i+2) * 100 * gb, Images: map[string]roster.Hold{
 				digest("d"): {Have: held, Total: 86}, digest("7"): {Have: 4, Total: 4}}}}
 		n.Described.CertificateExpires, n.Described.AuthorityExpires = at.AddDate(0, 0, 40+i), at.AddDate(9, 0, 0)
 		if i > 0 {
@@ -50,7 +50,7 @@ func NewMembership(now func() time.Time, cluster *Cluster) *Membership {
 
 // Silence makes node n3 unreachable for a minute and a half, with its clock off.
 func (m *Membership) Silence() {
-	m.Set(func(s *consensus.Status) {
+	m.Set(func(s *roster.Status) {
 		n := &s.Members[2]
 		n.Reachable, n.SeenAt, n.Lag, n.Applied, n.ClockOff = false, m.now().Add(-90*time.Second), 412, s.Committed-412, 3.2
 	})
@@ -58,7 +58,7 @@ func (m *Membership) Silence() {
 
 // CutOff lets n1 reach nobody.
 func (m *Membership) CutOff() {
-	m.Set(func(s *consensus.Status) {
+	m.Set(func(s *roster.Status) {
 		at := m.now().Add(-40 * time.Second)
 		s.Role, s.Leader, s.Quorum, s.HeardAt = "candidate", "", false, at
 		s.Problem = "This node cannot reach a majority of the cluster: it goes on booting known machines and finishing approved installs; nothing new can be approved."
@@ -70,7 +70,7 @@ func (m *Membership) CutOff() {
 }
 
 // Set changes how things are.
-func (m *Membership) Set(f func(*consensus.Status)) {
+func (m *Membership) Set(f func(*roster.Status)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f(&m.status)
@@ -84,7 +84,7 @@ func (m *Membership) Fail(err error) {
 }
 
 // Status is a copy.
-func (m *Membership) Status() consensus.Status {
+func (m *Membership) Status() roster.Status {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.status
@@ -114,7 +114,7 @@ func (m *Membership) change(id string, f func(i int) error) error {
 	if m.err != nil {
 		return m.err
 	}
-	i := slices.IndexFunc(m.status.Members, func(n consensus.Member) bool { return n.ID == id })
+	i := slices.IndexFunc(m.status.Members, func(n roster.Member) bool { return n.ID == id })
 	if i < 0 {
 		return refused(fleet.NotFound, "%s is no node of this cluster; lpmos node list shows those that are", id)
 	}
@@ -168,7 +168,7 @@ func (m *Membership) Renew(_ context.Context, id, _ string) (time.Time, error) {
 
 // IntroduceTo succeeds at the address of a member.
 func (m *Membership) IntroduceTo(_ context.Context, address string) error {
-	if !slices.ContainsFunc(m.Status().Members, func(n consensus.Member) bool { return n.Address == address }) {
+	if !slices.ContainsFunc(m.Status().Members, func(n roster.Member) bool { return n.Address == address }) {
 		return refused(fleet.Conflict, "no member answers at %s", address)
 	}
 	return nil
@@ -197,7 +197,7 @@ func (m *Membership) Transfer(ctx context.Context, to, _ string) error {
 		if m.err != nil {
 			return m.err
 		}
-		return m.resign(ctx, slices.IndexFunc(m.status.Members, func(n consensus.Member) bool { return n.Leader }))
+		return m.resign(ctx, slices.IndexFunc(m.status.Members, func(n roster.Member) bool { return n.Leader }))
 	}
 	return m.change(to, func(i int) error {
 		if n := m.status.Members[i]; !n.Voter {
