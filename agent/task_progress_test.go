@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -87,7 +88,7 @@ func TestSendEndsWithItsContext(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var ended atomic.Bool
 		go func() {
-			p.send(ctx, func(context.Context, wire.ProgressRequest) error { return nil }, sleep, func(err error) { t.Errorf("revoked: %v", err) })
+			p.send(ctx, func(context.Context, wire.ProgressRequest) error { return nil }, plain.Sleep, func(err error) { t.Errorf("revoked: %v", err) })
 			ended.Store(true)
 		}()
 		synctest.Wait()

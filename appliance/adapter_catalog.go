@@ -8,6 +8,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/catalog"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // catalogAdapter is the catalogue as the API sees it. It reads a site's file for each request, so that a
@@ -17,11 +18,11 @@ type catalogAdapter struct {
 	images       imageAdapter
 }
 
-func (c catalogAdapter) Entries() ([]api.CatalogEntry, error) {
+func (c catalogAdapter) Entries() ([]types.CatalogEntry, error) {
 	entries, err := catalog.Load(c.file, c.mirror)
-	views := make([]api.CatalogEntry, len(entries))
+	views := make([]types.CatalogEntry, len(entries))
 	for i, e := range entries {
-		views[i] = api.CatalogEntry{Name: e.Name, System: e.System, Title: e.Title, OSType: e.OS, OSVersion: e.Version,
+		views[i] = types.CatalogEntry{Name: e.Name, System: e.System, Title: e.Title, OSType: e.OS, OSVersion: e.Version,
 			Arch: e.Arch, Variant: e.Variant, Note: e.Note, Host: e.Host(), Check: e.Check()}
 	}
 	return views, err

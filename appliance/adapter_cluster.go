@@ -10,6 +10,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // clusterAdapter is the consensus node as the API sees it.
@@ -30,9 +31,9 @@ func (c clusterAdapter) SnapshotAndWatch(f func(*fleet.State)) api.Watcher {
 // memberAdapter lets the API manage the cluster's members.
 type memberAdapter struct{ *cluster.Member }
 
-func (m memberAdapter) NewToken(ctx context.Context, by string) (api.JoinToken, error) {
+func (m memberAdapter) NewToken(ctx context.Context, by string) (types.JoinToken, error) {
 	token, expires, err := m.Member.NewToken(ctx, by)
-	return api.JoinToken{Token: token, ExpiresAt: expires, Address: m.Address()}, err
+	return types.JoinToken{Token: token, ExpiresAt: expires, Address: m.Address()}, err
 }
 
 func (m memberAdapter) Transfer(ctx context.Context, to, by string) error {

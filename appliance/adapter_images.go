@@ -12,6 +12,7 @@ import (
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/images/efi"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // schedulerAdapter gives agents the image store's chunk scheduler.
@@ -120,7 +121,7 @@ func imageError(err error) error {
 	case errors.As(err, &refused):
 		return &fleet.Error{Code: fleet.Invalid, Message: err.Error()}
 	case errors.As(err, &full):
-		return api.NewProblem(http.StatusInsufficientStorage, err.Error())
+		return types.NewProblem(http.StatusInsufficientStorage, err.Error())
 	}
 	return err
 }

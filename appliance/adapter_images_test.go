@@ -9,7 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // A refusal ends an agent's install; a server-side error is retried.
@@ -40,7 +40,7 @@ func TestImageErrorsReachPeople(t *testing.T) {
 	if err := imageError(&images.RefusedError{Reason: "it is a web page"}); !errors.As(err, &refused) || refused.Code != fleet.Invalid {
 		t.Errorf("a refused image: %#v", err)
 	}
-	var problem *api.Problem
+	var problem *types.Problem
 	full := fmt.Errorf("import: %w", &images.SpaceError{Free: 1 << 30, Need: 2 << 30})
 	if err := imageError(full); !errors.As(err, &problem) || problem.Status != http.StatusInsufficientStorage || problem.Detail != full.Error() {
 		t.Errorf("a full disk: %#v", err)

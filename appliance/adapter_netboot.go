@@ -9,7 +9,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/bootevents"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/lease"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // netbootAdapter gives the API the boot events, alarms, counters and leases of the boot server.
@@ -34,20 +34,20 @@ func (s netbootAdapter) Counters() map[string]uint64 {
 	return all
 }
 
-func (s netbootAdapter) Transfers() api.Transfers {
+func (s netbootAdapter) Transfers() types.Transfers {
 	t := s.server.Transfers()
-	return api.Transfers{Places: t.Places, Running: t.Running, Waiting: t.Waiting}
+	return types.Transfers{Places: t.Places, Running: t.Running, Waiting: t.Waiting}
 }
 
-func (s netbootAdapter) Interfaces() []api.Interface {
-	out := []api.Interface{}
+func (s netbootAdapter) Interfaces() []types.Interface {
+	out := []types.Interface{}
 	for _, i := range s.interfaces {
 		networks, err := netboot.ServedNetworks(i)
 		if err != nil {
 			networks = []netboot.ServedNetwork{{Interface: i, SeenClient: true}} // it is shown without its address
 		}
 		for _, n := range networks {
-			one := api.Interface{Name: n.Name, Mode: string(n.Mode), Range: n.Range.String()}
+			one := types.Interface{Name: n.Name, Mode: string(n.Mode), Range: n.Range.String()}
 			if n.SeenClient && n.Addr.IsValid() {
 				one.Address = n.Addr.String()
 			}
@@ -60,23 +60,23 @@ func (s netbootAdapter) Interfaces() []api.Interface {
 	return out
 }
 
-func leaseView(h lease.Holding) api.Lease {
-	return api.Lease{Address: h.Addr.String(), State: h.State, MAC: h.MAC, Until: h.Until, Why: h.Why}
+func leaseView(h lease.Holding) types.Lease {
+	return types.Lease{Address: h.Addr.String(), State: h.State, MAC: h.MAC, Until: h.Until, Why: h.Why}
 }
 
-func (s netbootAdapter) Leases() []api.Lease {
+func (s netbootAdapter) Leases() []types.Lease {
 	table := s.server.LeaseTable()
-	out := make([]api.Lease, len(table))
+	out := make([]types.Lease, len(table))
 	for i, h := range table {
 		out[i] = leaseView(h)
 	}
 	return out
 }
 
-func (s netbootAdapter) Release(addr netip.Addr) (api.Lease, bool, error) {
+func (s netbootAdapter) Release(addr netip.Addr) (types.Lease, bool, error) {
 	was, err := s.server.FreeLease(addr)
 	if errors.Is(err, lease.ErrNotFound) {
-		return api.Lease{}, false, nil
+		return types.Lease{}, false, nil
 	}
 	return leaseView(was), err == nil, err
 }

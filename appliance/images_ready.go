@@ -8,7 +8,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // imageCheck returns the check that comes before a disk is erased. The replicator decides, and the
@@ -19,7 +19,7 @@ func imageCheck(cluster *consensus.Node, replica *images.Replicator) func(contex
 		if err == nil {
 			return nil
 		}
-		if problem := api.CopiesOf(cluster.Status(), c).Problem; problem != "" {
+		if problem := view.CopiesOf(cluster.Status(), c).Problem; problem != "" {
 			return errors.New(problem)
 		}
 		return fmt.Errorf("%s: %w", c.Title, err)

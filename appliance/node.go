@@ -45,6 +45,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/ui"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Run runs a node until ctx ends. It returns nil after an orderly stop, even during startup. A new
@@ -195,7 +196,7 @@ func (n *node) openPorts() error {
 }
 
 // openServers creates the servers for agents, firmware and users.
-func (n *node) openServers(examine func(context.Context) api.DoctorReport) error {
+func (n *node) openServers(examine func(context.Context) types.DoctorReport) error {
 	cfg, state := n.cfg, n.member.Node
 	n.peers = cluster.NewPeers(state, n.networks)
 	n.grants = &grantor{cluster: state, secret: n.member.Identity.Secret, log: n.log}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Process is what a node gets from the program that runs it. All fields but the first two are required.
@@ -23,7 +23,7 @@ type Process struct {
 
 	// Examine checks the node's host for problems that keep machines from booting. It is passed in
 	// because it uses packages that may start programs, which this one must not import.
-	Examine func(context.Context, config.Config) api.DoctorReport
+	Examine func(context.Context, config.Config) types.DoctorReport
 
 	Reload   <-chan os.Signal                              // requests to reload
 	Load     func() (config.Config, config.Origins, error) // reads the configuration again
@@ -52,11 +52,11 @@ func (n *node) reloadable(dashboard *tls.Config) *tls.Config {
 }
 
 // examiner checks the host against the configuration in effect.
-func (n *node) examiner() func(context.Context) api.DoctorReport {
+func (n *node) examiner() func(context.Context) types.DoctorReport {
 	if n.process == nil {
 		return nil
 	}
-	return func(ctx context.Context) api.DoctorReport { return n.process.Examine(ctx, n.live.Load().cfg) }
+	return func(ctx context.Context) types.DoctorReport { return n.process.Examine(ctx, n.live.Load().cfg) }
 }
 
 // reloadOnRequest serves requests to reload until ctx ends.

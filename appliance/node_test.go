@@ -22,8 +22,8 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // readyLog captures a ready node's address.
@@ -90,7 +90,7 @@ func signIn(t *testing.T, dir, dashboard string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	who, key, err := c.SignIn(t.Context(), api.SignIn{Code: code.Code})
+	who, key, err := c.SignIn(t.Context(), types.SignIn{Code: code.Code})
 	if err != nil || who.Role != people.Admin {
 		t.Fatalf("signed in as %+v: %v", who, err)
 	}
@@ -124,7 +124,7 @@ func get(t *testing.T, dashboard, path string) string {
 	return string(body)
 }
 
-func health(t *testing.T, dashboard string) (h api.Health) {
+func health(t *testing.T, dashboard string) (h types.Health) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(get(t, dashboard, "/api/v1/health")), &h); err != nil {
 		t.Fatal(err)

@@ -28,10 +28,10 @@ func TestOneOfAHundredParallelRedeemsSucceeds(t *testing.T) {
 			body func(i int) fleet.Body
 		}{
 			{"setup", &fleet.CreateCode{ID: "c-1", Kind: people.CodeSetup, SecretHash: people.HashSecret("setup"), ExpiresAt: expires}, func(i int) fleet.Body {
-				return fleet.RedeemSetup{SecretHash: people.HashSecret("setup"), User: fleet.PutUser{ID: fmt.Sprint("u-", i), Name: fmt.Sprint("user", i)}}
+				return fleet.RedeemSetup{SecretHash: people.HashSecret("setup"), User: people.PutUser{ID: fmt.Sprint("u-", i), Name: fmt.Sprint("user", i)}}
 			}},
 			{"login", &fleet.CreateCode{ID: "c-2", Kind: people.CodeLogin, Role: people.Admin, SecretHash: people.HashSecret("login"), ExpiresAt: expires}, func(i int) fleet.Body {
-				return fleet.RedeemLogin{SecretHash: people.HashSecret("login"), Session: fleet.CreateSession{SecretHash: people.HashSecret(fmt.Sprint(i))}}
+				return fleet.RedeemLogin{SecretHash: people.HashSecret("login"), Session: people.CreateSession{SecretHash: people.HashSecret(fmt.Sprint(i))}}
 			}},
 			{"join", nil, func(i int) fleet.Body {
 				return fleet.RedeemToken{ID: "j", SecretHash: "join", NodeID: fmt.Sprint("n", i)}

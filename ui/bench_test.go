@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // BenchmarkHub1000x10 lets 1,000 machines report ten times a second and one
@@ -52,7 +53,7 @@ func benchmarkHub(b *testing.B, machines, rows int) {
 	defer conn.CloseNow()
 	conn.SetReadLimit(-1)
 	if rows < machines {
-		sub := api.Subscribe{Type: "subscribe"}
+		sub := types.Subscribe{Type: "subscribe"}
 		for i := range rows {
 			sub.Rows = append(sub.Rows, machineName(i))
 		}
@@ -84,8 +85,8 @@ func benchmarkHub(b *testing.B, machines, rows int) {
 				return
 			}
 			frames, bytes = frames+1, bytes+len(data)
-			var f api.Frame
-			if json.Unmarshal(data, &f) != nil || f.Type != api.FrameProgressBatch {
+			var f types.Frame
+			if json.Unmarshal(data, &f) != nil || f.Type != types.FrameProgressBatch {
 				continue // a snapshot or a count
 			}
 			now := uint64(time.Since(start))

@@ -18,9 +18,9 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // hostile lets a browser that is signed in at a node run ui/e2e/hostile.mjs.
@@ -65,7 +65,7 @@ func TestStoredXSSInChromium(t *testing.T) {
 				inv.Disks[j].Contents.OS = evil
 			}
 			propose(t, h.node, fleet.ReportMachine{NewID: "m-evil", BootID: "b-evil", SessionHash: "s-evil", RegionID: "dc1", MAC: "52:54:00:66:66:66", Inventory: inv})
-			h.node.Sightings.Add(api.Sighting{At: h.node.Clock.Now(), MAC: "52:54:00:66:66:66", Kind: evil, Text: evil})
+			h.node.Sightings.Add(types.Sighting{At: h.node.Clock.Now(), MAC: "52:54:00:66:66:66", Kind: evil, Text: evil})
 			h.node.Cluster.Progress("t-09", wire.Progress{Stage: wire.StageDownloading, Percentage: 44, Message: evil})
 			propose(t, h.node, fleet.FinishInstall{TaskID: "t-10", SessionHash: "s-10", Generation: 1, Error: &wire.TaskError{Code: evil, Message: evil, Details: evil}})
 			var saw struct {

@@ -26,6 +26,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -96,7 +98,7 @@ type rackArgs struct {
 	IDs          []string
 	Step         string
 	Seconds      int
-	Phase        api.Phase
+	Phase        types.Phase
 	Percent      float64
 	Details      wire.ProgressDetails
 	Contents     wire.Contents // of the first disk
@@ -104,7 +106,7 @@ type rackArgs struct {
 	Storage      wire.StorageReport
 	Members      map[string]wire.MemberState // by serial
 	Status       *roster.Status
-	DoctorReport *api.DoctorReport
+	DoctorReport *types.DoctorReport
 }
 
 func command(run func(*http.Request, rackArgs) any) http.HandlerFunc {
@@ -126,16 +128,16 @@ type rack struct {
 	sockets     sync.Map // net.Conn
 	requests    sync.Map // paths
 	offline     atomic.Bool
-	examination atomic.Pointer[api.DoctorReport]
+	examination atomic.Pointer[types.DoctorReport]
 }
 
 // rackPhases are the phases of machines 1 to 12; further machines repeat them.
-var rackPhases = []api.Phase{"installed", "installed", "installing", "waiting", "installed", "queued", "discovered", "installed", "failed", "installing", "lost", "erasing"}
+var rackPhases = []types.Phase{"installed", "installed", "installing", "waiting", "installed", "queued", "discovered", "installed", "failed", "installing", "lost", "erasing"}
 
 // startRack serves a new node until the test ends, and returns its URL.
 func startRack(t *testing.T, a rackArgs) string {
 	r := &rack{Node: apitest.NewNode(), t: t}
-	r.examination.Store(&api.DoctorReport{Verdict: "fail", Checks: []api.Check{
+	r.examination.Store(&types.DoctorReport{Verdict: "fail", Checks: []types.Check{
 		{ID: "configuration", Verdict: "ok", Reason: "the node was started with it"},
 		{ID: "clock", Depth: 1, Verdict: "warn", Reason: "not synchronised", Fix: "sudo timedatectl set-ntp true"},
 		{ID: "link", Of: "eno2", Depth: 2, Verdict: "fail", Reason: "no carrier: nothing is plugged in, or the other end is off", Fix: "ip link show eno2"},
@@ -143,7 +145,7 @@ func startRack(t *testing.T, a rackArgs) string {
 	}})
 	cfg := Config{API: r.Config(), Static: os.DirFS("static"), Reload: true, Manual: os.DirFS(".."), Limits: Limits{Slow: 300 * time.Millisecond}}
 	cfg.API.Contact = r
-	cfg.API.Examine = func(context.Context) api.DoctorReport { return *r.examination.Load() }
+	cfg.API.Examine = func(context.Context) types.DoctorReport { return *r.examination.Load() }
 	u, err := New(cfg)
 	if err != nil {
 		t.Error(err)
@@ -210,10 +212,10 @@ func (r *rack) control(q *http.Request, a rackArgs) any {
 	case "stall":
 		r.firmware(i)
 		since := r.Clock.Now()
-		s := &api.Stall{ID: "loader-silent", Text: "loaded snponly.efi, then silent for 40 s: did Secure Boot refuse it?",
+		s := &types.Stall{ID: "loader-silent", Text: "loaded snponly.efi, then silent for 40 s: did Secure Boot refuse it?",
 			Hint: "switch Secure Boot off in the machine's setup", Since: since, At: r.Clock.Move(40 * time.Second)}
 		r.Sightings.Stalls(rackMAC(i), s)
-		r.event(i, 0, api.Sighting{Kind: "stall", Step: "stalled", Stall: s.ID, Text: s.Text, Hint: s.Hint})
+		r.event(i, 0, types.Sighting{Kind: "stall", Step: "stalled", Stall: s.ID, Text: s.Text, Hint: s.Hint})
 		return s
 	case "reboot":
 		r.Sightings.Stalls(rackMAC(i), nil)
@@ -286,14 +288,14 @@ func (r *rack) fill(a rackArgs) {
 	}
 	r.do(fleet.PutImage{Image: fleet.Image{Name: "debian-12", OSType: "debian", OSVersion: "12", Digest: strings.Repeat("d", 64), SizeBytes: 2 << 30, Stored: 340 << 20, Sector: 512}})
 	r.do(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: strings.Repeat("7", 64), SizeBytes: 64 << 20, Stored: 9 << 20, Sector: 512}})
-	r.Leases.Lend(api.Lease{Address: "10.77.0.50", State: api.LeaseLent, MAC: "52:54:00:ff:ff:01", Until: r.Clock.Now().Add(24 * time.Hour)})
+	r.Leases.Lend(types.Lease{Address: "10.77.0.50", State: api.LeaseLent, MAC: "52:54:00:ff:ff:01", Until: r.Clock.Now().Add(24 * time.Hour)})
 	for i := 1; i <= a.Machines; i++ {
 		r.add(i, cmp.Or(a.Phase, rackPhases[(i-1)%len(rackPhases)]))
 	}
 	r.Clock.Move(2 * time.Minute) // long enough for a machine to count as lost
 }
 
-func (r *rack) event(i int, after time.Duration, s api.Sighting) {
+func (r *rack) event(i int, after time.Duration, s types.Sighting) {
 	s.At, s.MAC, s.Node = r.Clock.Move(after), rackMAC(i), "n2"
 	r.Sightings.Add(s)
 }
@@ -301,10 +303,10 @@ func (r *rack) event(i int, after time.Duration, s api.Sighting) {
 // firmware boots a machine as far as its loader.
 func (r *rack) firmware(i int) {
 	r.Sightings.SetAddress(rackMAC(i), rackIP(i))
-	r.event(i, time.Second, api.Sighting{Kind: "dhcp", Step: "offer", Stage: "pxe", Text: "PXE firmware (UEFI) asked for an address"})
-	r.event(i, 4*time.Second, api.Sighting{Kind: "dhcp", Step: "ack", Stage: "pxe", Text: "PXE firmware (UEFI) got an address"})
-	r.event(i, 100*time.Millisecond, api.Sighting{Kind: "tftp", Step: "served", File: "snponly.efi", Text: "fetched snponly.efi over TFTP"})
-	r.event(i, 900*time.Millisecond, api.Sighting{Kind: "router", Text: "asked for an IPv6 router"})
+	r.event(i, time.Second, types.Sighting{Kind: "dhcp", Step: "offer", Stage: "pxe", Text: "PXE firmware (UEFI) asked for an address"})
+	r.event(i, 4*time.Second, types.Sighting{Kind: "dhcp", Step: "ack", Stage: "pxe", Text: "PXE firmware (UEFI) got an address"})
+	r.event(i, 100*time.Millisecond, types.Sighting{Kind: "tftp", Step: "served", File: "snponly.efi", Text: "fetched snponly.efi over TFTP"})
+	r.event(i, 900*time.Millisecond, types.Sighting{Kind: "router", Text: "asked for an IPv6 router"})
 }
 
 func (r *rack) report(i int, first wire.Contents) { r.do(rackReport(i, first)) }
@@ -324,43 +326,43 @@ func rackReport(i int, first wire.Contents) fleet.ReportMachine {
 
 // add takes a new machine through an install as far as a phase. Machine 1 has a whole
 // timeline: two boots, 15 s for the agent to start and 38 s until the approval.
-func (r *rack) add(i int, phase api.Phase) {
+func (r *rack) add(i int, phase types.Phase) {
 	if i == 1 {
 		r.firmware(i)
 		r.firmware(i)
 		r.Clock.Move(13100 * time.Millisecond)
 	}
 	r.report(i, wire.Contents{})
-	if phase == api.PhaseDiscovered {
+	if phase == view.PhaseDiscovered {
 		return
 	}
 	task, _ := r.do(fleet.CreateTask{ID: rackID("t", i), RegionID: "dc1", TargetMAC: rackMAC(i), PhoneToken: rackID("token", i),
 		Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12"}, OSVersion: "12", Hostname: rackID("web", i)}}).(*fleet.Task)
-	if task == nil || phase == api.PhaseWaiting {
+	if task == nil || phase == view.PhaseWaiting {
 		return
 	}
 	if i == 1 {
 		r.Clock.Move(37 * time.Second)
 	}
 	r.do(fleet.DecideTask{TaskID: task.ID, Approved: true, PlanHash: task.PlanHash, By: "anna"})
-	if phase == api.PhaseQueued {
+	if phase == view.PhaseQueued {
 		return
 	}
 	r.do(fleet.StartInstall{TaskID: task.ID, Generation: 1, PlanHash: task.PlanHash, SessionHash: rackID("s", i)})
-	if phase == api.PhaseErasing {
+	if phase == view.PhaseErasing {
 		r.Cluster.Progress(task.ID, wire.Progress{Stage: wire.StagePartitioning, Percentage: float64(3 + i%15)})
 		return
 	}
 	r.do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: task.ID, Generation: 1, Progress: downloaded(20)}}})
 	switch phase {
-	case api.PhaseInstalling:
+	case view.PhaseInstalling:
 		r.Cluster.Progress(task.ID, downloaded(float64(20+i*7%40)))
-	case api.PhaseLost:
+	case view.PhaseLost:
 		r.lost.Store(rackID("m", i), true)
-	case api.PhaseFailed:
+	case view.PhaseFailed:
 		r.do(fleet.FinishInstall{TaskID: task.ID, Generation: 1, SessionHash: rackID("s", i),
 			Error: &wire.TaskError{Code: wire.CodeVerifyFailed, Message: "read at 1.2 GB: input/output error", Details: "sector 2344960 of sda"}})
-	case api.PhaseInstalled:
+	case view.PhaseInstalled:
 		r.finish(i)
 	}
 }

@@ -8,8 +8,9 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // TestClientReadsEverything asks for all there is to see, over a real connection.
@@ -35,7 +36,7 @@ func TestClientReadsEverything(t *testing.T) {
 	if regions, err := c.Regions(ctx); err != nil || len(regions) != 2 || regions[0].Machines != 19 || regions[1].Nodes != 1 {
 		t.Errorf("the regions are %+v (%v)", regions, err)
 	}
-	if st, err := c.Stats(ctx); err != nil || st.Machines[api.PhaseFailed] != 3 {
+	if st, err := c.Stats(ctx); err != nil || st.Machines[view.PhaseFailed] != 3 {
 		t.Errorf("the counts are %+v (%v)", st, err)
 	}
 	if h, err := c.Health(ctx); err != nil || h.Status != "ok" || h.Version != "test" {
@@ -57,7 +58,7 @@ func TestClientChangesThings(t *testing.T) {
 	if task, err := c.CancelTask(ctx, "t-05"); err != nil || task.Status != wire.StatusCancelled {
 		t.Errorf("cancelled: %+v (%v)", task.Status, err)
 	}
-	if task, err := c.StartTask(ctx, "t-05", "retry", false, api.ShownPower{}); err != nil || task.Generation != 2 {
+	if task, err := c.StartTask(ctx, "t-05", "retry", false, types.ShownPower{}); err != nil || task.Generation != 2 {
 		t.Errorf("retried: %+v (%v)", task.Generation, err)
 	}
 	if err := c.DeleteTask(ctx, "t-05"); err != nil {
@@ -73,7 +74,7 @@ func TestClientChangesThings(t *testing.T) {
 	if client.StatusOf(err) != http.StatusNotFound || !strings.Contains(err.Error(), "there is no machine m-18/../m-01") {
 		t.Errorf("a strange id: %v", err)
 	}
-	_, err = c.Decide(ctx, "t-03", api.Decision{Approved: true, PlanHash: "another"})
+	_, err = c.Decide(ctx, "t-03", types.Decision{Approved: true, PlanHash: "another"})
 	if client.StatusOf(err) != http.StatusPreconditionFailed || !strings.Contains(err.Error(), "the plan is now") {
 		t.Errorf("a stale plan: %v", err)
 	}
@@ -97,7 +98,7 @@ func TestUploadIsToldOnTheSocket(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	img, err := c.UploadImage(t.Context(), api.ImageOrder{Name: "mine-1"}, f)
+	img, err := c.UploadImage(t.Context(), types.ImageOrder{Name: "mine-1"}, f)
 	if err != nil || img.OSType != "mine" || img.SizeBytes != 2<<20+4 {
 		t.Fatalf("uploaded %+v (%v)", img, err)
 	}
@@ -107,11 +108,11 @@ func TestUploadIsToldOnTheSocket(t *testing.T) {
 		case f == nil:
 		case f.Type == "image":
 			heard = f.Image.Name == "mine-1" && f.Image.Digest == img.Digest
-		case f.Type == api.FrameImport:
+		case f.Type == types.FrameImport:
 			done = f.Import.Done && f.Import.BytesRead == 2<<20+4
 		}
 	}
-	if _, err := c.FetchImage(t.Context(), api.ImageOrder{Name: "far", URL: "http://images.example/x"}); client.StatusOf(err) != http.StatusBadRequest {
+	if _, err := c.FetchImage(t.Context(), types.ImageOrder{Name: "far", URL: "http://images.example/x"}); client.StatusOf(err) != http.StatusBadRequest {
 		t.Errorf("a URL nobody answers at: %v", err)
 	}
 	if err := c.DeleteImage(t.Context(), "mine-1"); err != nil {

@@ -14,16 +14,16 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // realMembers is a consensus node as the API wants its membership.
 type realMembers struct{ *consensus.Node }
 
-func (m realMembers) NewToken(context.Context, string) (api.JoinToken, error) {
-	return api.JoinToken{}, consensus.ErrNotReady
+func (m realMembers) NewToken(context.Context, string) (types.JoinToken, error) {
+	return types.JoinToken{}, consensus.ErrNotReady
 }
 func (m realMembers) Promote(ctx context.Context, id, by string) error {
 	return m.Node.Promote(ctx, id, by)
@@ -64,12 +64,12 @@ func threeNodes(t *testing.T) (*consensustest.Cluster, []*client.Client, []strin
 }
 
 // order is a task for a MAC nobody has seen.
-func order(i int) api.TaskRequest {
-	return api.TaskRequest{TargetMAC: fmt.Sprintf("52:54:00:cc:00:%02x", i), OSType: "tiny"}
+func order(i int) types.TaskRequest {
+	return types.TaskRequest{TargetMAC: fmt.Sprintf("52:54:00:cc:00:%02x", i), OSType: "tiny"}
 }
 
 // hears reads on to a frame of a task, and fails if a snapshot comes in between.
-func (e eye) hears(kind, taskID string) api.Frame {
+func (e eye) hears(kind, taskID string) types.Frame {
 	e.t.Helper()
 	for {
 		u := e.next()
@@ -124,7 +124,7 @@ func TestRealNodesAreOneFeed(t *testing.T) {
 	t.Cleanup(func() { _ = w.Close() })
 	e = eye{t, w}
 	e.next() // hello
-	if f := e.next().Frame; f == nil || f.Type != api.FrameResumed || f.Index != since {
+	if f := e.next().Frame; f == nil || f.Type != types.FrameResumed || f.Index != since {
 		t.Fatalf("the other node answered %+v, want to resume after %d", f, since)
 	}
 	if f := e.hears("task_created", missed.ID); f.Index <= since {
@@ -167,7 +167,7 @@ func TestRealNodeCutOff(t *testing.T) {
 		nodes.Isolate(alone)
 		for {
 			// First there is no leader; then the node reports that none can be elected.
-			if v := e.until(api.FrameCluster).Cluster; strings.Contains(v.Problem, "no majority") {
+			if v := e.until(types.FrameCluster).Cluster; strings.Contains(v.Problem, "no majority") {
 				if v.Quorum || v.HeardAt.IsZero() {
 					t.Errorf("it says %q, quorum %v, as of %v", v.Problem, v.Quorum, v.HeardAt)
 				}
@@ -193,7 +193,7 @@ func TestRealNodeCutOff(t *testing.T) {
 		}
 		nodes.Net.Heal()
 		for {
-			if v := e.until(api.FrameCluster).Cluster; v.Quorum && v.Problem == "" {
+			if v := e.until(types.FrameCluster).Cluster; v.Quorum && v.Problem == "" {
 				break
 			}
 		}
@@ -208,7 +208,7 @@ func TestRealMembersChange(t *testing.T) {
 	defer cancel()
 	asked := nodes.Others(nodes.Leader())[0]
 	c, name := clients[asked], consensustest.Name(asked)
-	looks := func(what string, is func(api.ClusterView) bool) {
+	looks := func(what string, is func(types.ClusterView) bool) {
 		t.Helper()
 		nodes.Until(what, func() bool {
 			v, err := c.Cluster(ctx)
@@ -218,14 +218,14 @@ func TestRealMembersChange(t *testing.T) {
 	if err := c.Transfer(ctx, name); err != nil {
 		t.Fatal(err)
 	}
-	looks("the node that was asked leads", func(v api.ClusterView) bool { return v.Leader == name && v.Role == "leader" })
+	looks("the node that was asked leads", func(v types.ClusterView) bool { return v.Leader == name && v.Role == "leader" })
 	others := []string{consensustest.Name(nodes.Others(asked)[0]), consensustest.Name(nodes.Others(asked)[1])}
 	if err := c.Demote(ctx, others[0]); err != nil {
 		t.Fatal(err)
 	}
 	// The cluster keeps the voter count odd, so the other is demoted too.
-	looks("one node votes, and leads", func(v api.ClusterView) bool {
-		return strings.Contains(v.Summary, " 1 voter,") && slices.ContainsFunc(v.Members, func(m api.Member) bool { return m.Voter && m.Leader })
+	looks("one node votes, and leads", func(v types.ClusterView) bool {
+		return strings.Contains(v.Summary, " 1 voter,") && slices.ContainsFunc(v.Members, func(m types.Member) bool { return m.Voter && m.Leader })
 	})
 	// On a busy machine, leadership may already have moved.
 	asked = nodes.Leader()
@@ -239,7 +239,7 @@ func TestRealMembersChange(t *testing.T) {
 			t.Fatalf("remove %s: %v", m, err)
 		}
 	}
-	looks("it is alone", func(v api.ClusterView) bool { return len(v.Members) == 1 && v.Members[0].Name == name })
+	looks("it is alone", func(v types.ClusterView) bool { return len(v.Members) == 1 && v.Members[0].Name == name })
 	if err := c.RemoveNode(ctx, name); client.StatusOf(err) != http.StatusConflict || !strings.Contains(err.Error(), "promote another first") {
 		t.Errorf("the last voter was removed: %v", err)
 	}

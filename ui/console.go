@@ -13,7 +13,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -25,7 +25,7 @@ type consoleSockets struct {
 
 func (c consoleSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !ourOrigin(r) {
-		api.NewProblem(http.StatusForbidden, "cross-site WebSocket refused").WriteTo(w)
+		types.NewProblem(http.StatusForbidden, "cross-site WebSocket refused").WriteTo(w)
 		return
 	}
 	conn, err := websocket.Accept(w, r, &websocket.AcceptOptions{InsecureSkipVerify: true}) // the origin was compared above
@@ -33,14 +33,14 @@ func (c consoleSockets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return // answered by Accept
 	}
 	defer conn.CloseNow()
-	conn.SetReadLimit(api.MaxConsoleKeys)
+	conn.SetReadLimit(types.MaxConsoleKeys)
 	v := consoleViewer{c, auth.CallerOf(r.Context()), &socketLine{conn: conn, timeout: c.limits.Write}}
 
 	code := websocket.StatusNormalClosure
 	if err := v.run(r); err != nil {
 		code, _ = goodbye(err, c.ctx.Err() != nil)
 		// In a frame, because a browser does not tell its page why a socket was refused.
-		_ = v.send(c.ctx, api.ConsoleFrame{Error: err.Error()})
+		_ = v.send(c.ctx, types.ConsoleFrame{Error: err.Error()})
 	}
 	_ = conn.Close(code, "") // the viewer may be gone already
 }
@@ -70,18 +70,18 @@ func (v consoleViewer) run(r *http.Request) error {
 		return fmt.Errorf("the console cannot be opened: %w", err)
 	}
 	query := r.URL.Query()
-	req := api.ConsoleRequest{MachineID: id, Agent: query.Get("agent") == "true", Dump: query.Get("dump") == "true"}
+	req := types.ConsoleRequest{MachineID: id, Agent: query.Get("agent") == "true", Dump: query.Get("dump") == "true"}
 
 	ctx, cancel := context.WithCancelCause(v.ctx)
 	defer cancel(nil)
 	go func() { cancel(v.forwardKeys(ctx, req)) }()
 	go func() { cancel(v.line.keepAlive(ctx, pingEvery)) }()
 	go func() { cancel(v.whileSignedIn(ctx)) }()
-	err = v.cfg.Consoles.Watch(ctx, req, func(f api.ConsoleFrame) error { return v.send(ctx, f) })
+	err = v.cfg.Consoles.Watch(ctx, req, func(f types.ConsoleFrame) error { return v.send(ctx, f) })
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-func (v consoleViewer) send(ctx context.Context, f api.ConsoleFrame) error {
+func (v consoleViewer) send(ctx context.Context, f types.ConsoleFrame) error {
 	frame, err := json.Marshal(f)
 	if err = cmp.Or(err, context.Cause(ctx)); err != nil {
 		return err
@@ -94,7 +94,7 @@ func (v consoleViewer) send(ctx context.Context, f api.ConsoleFrame) error {
 }
 
 // forwardKeys returns when the socket is closed.
-func (v consoleViewer) forwardKeys(ctx context.Context, req api.ConsoleRequest) error {
+func (v consoleViewer) forwardKeys(ctx context.Context, req types.ConsoleRequest) error {
 	for {
 		_, keys, err := v.line.conn.Read(context.WithoutCancel(ctx)) // cancelling would close without a close frame
 		if err != nil {
@@ -108,7 +108,7 @@ func (v consoleViewer) forwardKeys(ctx context.Context, req api.ConsoleRequest) 
 		}
 		v.auth().Used(v.caller)
 		if err := v.cfg.Consoles.Type(ctx, req.MachineID, keys); err != nil {
-			if err := v.send(ctx, api.ConsoleFrame{Error: "keys were not delivered: " + err.Error()}); err != nil {
+			if err := v.send(ctx, types.ConsoleFrame{Error: "keys were not delivered: " + err.Error()}); err != nil {
 				return err
 			}
 		}

@@ -12,14 +12,14 @@ import (
 	"github.com/coder/websocket/wsjson"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // echo is a console that prints its machine's ID, and then what is typed.
 type echo chan string
 
-func (e echo) Watch(ctx context.Context, req api.ConsoleRequest, send func(api.ConsoleFrame) error) error {
-	for output := req.MachineID; send(api.ConsoleFrame{Output: output}) == nil; {
+func (e echo) Watch(ctx context.Context, req types.ConsoleRequest, send func(types.ConsoleFrame) error) error {
+	for output := req.MachineID; send(types.ConsoleFrame{Output: output}) == nil; {
 		select {
 		case output = <-e:
 		case <-ctx.Done():
@@ -53,7 +53,7 @@ func TestConsoleSocket(t *testing.T) {
 	}
 	expect := func(conn *websocket.Conn, want string) {
 		t.Helper()
-		var f api.ConsoleFrame
+		var f types.ConsoleFrame
 		if err := wsjson.Read(ctx, conn, &f); err != nil || !strings.Contains(f.Output+f.Error, want) {
 			t.Fatalf("got %+v (%v), want %q", f, err, want)
 		}

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -15,7 +15,7 @@ import (
 func (h *hub) events(w http.ResponseWriter, r *http.Request) {
 	since, err := sinceOf(r)
 	if err != nil {
-		api.NewProblem(http.StatusBadRequest, err.Error()).WriteTo(w)
+		types.NewProblem(http.StatusBadRequest, err.Error()).WriteTo(w)
 		return
 	}
 	rc := http.NewResponseController(w)
@@ -27,7 +27,7 @@ func (h *hub) events(w http.ResponseWriter, r *http.Request) {
 	v := h.newViewer(auth.CallerOf(r.Context()), nil)
 	v.line = eventLine{w, h.limits.Write, &v.complete}
 	if !h.join(v, cancel) {
-		api.NewProblem(http.StatusServiceUnavailable, "too many viewers; close another dashboard").WriteTo(w)
+		types.NewProblem(http.StatusServiceUnavailable, "too many viewers; close another dashboard").WriteTo(w)
 		return
 	}
 	defer h.leave(v)

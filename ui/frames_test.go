@@ -10,8 +10,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -41,7 +41,7 @@ func TestFrameFixtures(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := v.sendFrame(ctx, api.Frame{Type: api.FrameHello, Node: "n1", Version: "test", Time: node.Clock.Now()}); err != nil {
+	if err := v.sendFrame(ctx, types.Frame{Type: types.FrameHello, Node: "n1", Version: "test", Time: node.Clock.Now()}); err != nil {
 		t.Fatal(err)
 	}
 	propose(t, node, fleet.CreateTask{ID: "t-99", RegionID: "dc1", TargetMAC: "52:54:00:12:00:01", PhoneToken: "x", Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})

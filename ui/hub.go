@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -40,9 +42,9 @@ type hub struct {
 
 // pulse is what can change without an event.
 type pulse struct {
-	stats   api.Stats
+	stats   types.Stats
 	lost    map[string]string // machine, or task without one → why it is lost or stalled
-	cluster *api.ClusterView
+	cluster *types.ClusterView
 }
 
 func newHub(cfg Config) *hub {
@@ -121,9 +123,9 @@ func (h *hub) each(f func(*viewer)) {
 	}
 }
 
-func (h *hub) sighting(s api.Sighting) { h.each(func(v *viewer) { v.sighting(s) }) }
+func (h *hub) sighting(s types.Sighting) { h.each(func(v *viewer) { v.sighting(s) }) }
 
-func (h *hub) imports(p api.ImportProgress) { h.each(func(v *viewer) { v.imports(p) }) }
+func (h *hub) imports(p types.ImportProgress) { h.each(func(v *viewer) { v.imports(p) }) }
 
 // pulse counts the fleet, at most once in the slow interval however many ask.
 func (h *hub) pulse() pulse {
@@ -140,7 +142,7 @@ func (h *hub) pulse() pulse {
 }
 
 // lost says which machines and tasks are lost or stalled, and why.
-func (h *hub) lost(p *api.Picture) map[string]string {
+func (h *hub) lost(p *view.Picture) map[string]string {
 	present, lost := h.api.Presenter(), map[string]string{}
 	for _, m := range p.Machines {
 		if t := p.Task(m.TaskID); present.Lost(m, t) {

@@ -15,15 +15,16 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // listed is any frame of the list view, read as the full views whose shapes it has.
 type listed struct {
-	api.Frame
-	Machines []api.Machine
-	Tasks    []api.Task
+	types.Frame
+	Machines []types.Machine
+	Tasks    []types.Task
 	Coming   int
 	Items    []struct {
 		At       time.Time
@@ -68,15 +69,15 @@ func TestTheListComesInSlimParts(t *testing.T) {
 	node, _, c, url := newNode(t)
 	installing(t, node.Cluster, 150)
 	whole, until := look(t, c, 0).snapshot(), lookAtList(t, url)
-	var machines []api.Machine
-	var tasks []api.Task
+	var machines []types.Machine
+	var tasks []types.Task
 	for f := until("snapshot_part"); f.Type != "snapshot"; f = until("snapshot_part", "snapshot") {
 		machines, tasks = append(machines, f.Machines...), append(tasks, f.Tasks...)
 		if len(machines)+f.Coming != len(whole.Machines) {
 			t.Errorf("%d machines have come and %d are announced, of %d", len(machines), f.Coming, len(whole.Machines))
 		}
 	}
-	if len(machines) != len(whole.Machines) || len(tasks) != len(whole.Tasks) || machines[len(machines)-1].Phase != api.PhaseInstalled {
+	if len(machines) != len(whole.Machines) || len(tasks) != len(whole.Tasks) || machines[len(machines)-1].Phase != view.PhaseInstalled {
 		t.Errorf("%d machines and %d tasks came, the last machine %s", len(machines), len(tasks), machines[len(machines)-1].Phase)
 	}
 	node.Cluster.Progress("t-09", wire.Progress{Stage: wire.StageDownloading, Percentage: 50.12345, Message: "chunk 7"})
@@ -118,7 +119,7 @@ func TestFramesOfOneEntry(t *testing.T) {
 	var text string
 	var indexes []uint64
 	v := u.hub.newViewer(apitest.Anna, lineTo(func(_ context.Context, b []byte) error {
-		var f api.Frame
+		var f types.Frame
 		err := json.Unmarshal(b, &f)
 		text, indexes = text+string(b), append(indexes, f.Index)
 		return err

@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // quick makes a viewer's second short.
@@ -32,7 +32,7 @@ func TestClusterIsToldWhenItChanges(t *testing.T) {
 	node.Membership.Silence()
 	node.Clock.Tick()
 	for {
-		if f := e.until(api.FrameCluster); !f.Cluster.Members[2].Reachable {
+		if f := e.until(types.FrameCluster); !f.Cluster.Members[2].Reachable {
 			if w := f.Cluster.Members[2].Warnings; len(w) != 1 || !strings.Contains(w[0], "3.2 s ahead") {
 				t.Errorf("the silent node's warnings are %q", w)
 			}
@@ -42,7 +42,7 @@ func TestClusterIsToldWhenItChanges(t *testing.T) {
 	node.Membership.CutOff()
 	node.Clock.Tick()
 	for {
-		if f := e.until(api.FrameCluster); !f.Cluster.Quorum {
+		if f := e.until(types.FrameCluster); !f.Cluster.Quorum {
 			if f.Cluster.Problem == "" || f.Cluster.Leader != "" {
 				t.Errorf("cut off, and told %+v", f.Cluster)
 			}
@@ -64,7 +64,7 @@ func TestAnAlarmIsToldOnEveryPage(t *testing.T) {
 	node.Sightings.Alarm(alarm)
 	node.Clock.Tick()
 	for {
-		if f := e.until(api.FrameCluster); len(f.Cluster.Alarms) > 0 {
+		if f := e.until(types.FrameCluster); len(f.Cluster.Alarms) > 0 {
 			if f.Cluster.Alarms[0] != alarm {
 				t.Errorf("told %q", f.Cluster.Alarms)
 			}
@@ -82,7 +82,7 @@ func TestFiguresOfTheClusterWait(t *testing.T) {
 	t.Parallel()
 	node, u := newUI(t)
 	var told clusterSent
-	view := func() *api.ClusterView { return u.hub.api.Cluster() }
+	view := func() *types.ClusterView { return u.hub.api.Cluster() }
 	if !told.news(view()) {
 		t.Fatal("the first view is no news")
 	}
@@ -178,10 +178,10 @@ func TestResumeOnAnotherNode(t *testing.T) {
 		propose(t, second, body)
 	}
 	e = look(t, other, since+1)
-	if f := e.next().Frame; f == nil || f.Type != api.FrameHello {
+	if f := e.next().Frame; f == nil || f.Type != types.FrameHello {
 		t.Fatalf("the first frame is %+v", f)
 	}
-	if f := e.next().Frame; f == nil || f.Type != api.FrameResumed || f.Index != since+1 {
+	if f := e.next().Frame; f == nil || f.Type != types.FrameResumed || f.Index != since+1 {
 		t.Fatalf("the second frame is %+v, want to resume", f)
 	}
 	want := []string{"task_deleted", "audit", "machine_deleted", "audit"}
@@ -211,11 +211,11 @@ func (e eye) changed() string {
 }
 
 func isChange(kind string) bool {
-	return !slices.Contains([]string{api.FrameHello, api.FrameResumed, api.FrameStats, api.FrameCluster, api.FrameProgressBatch, "progress", "machine"}, kind)
+	return !slices.Contains([]string{types.FrameHello, types.FrameResumed, types.FrameStats, types.FrameCluster, types.FrameProgressBatch, "progress", "machine"}, kind)
 }
 
 // eventTypes reads n changes after an index by server-sent events.
-func eventTypes(t *testing.T, url string, since uint64, n int) (types []string) {
+func eventTypes(t *testing.T, url string, since uint64, n int) (kinds []string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
@@ -229,18 +229,18 @@ func eventTypes(t *testing.T, url string, since uint64, n int) (types []string) 
 	}
 	defer res.Body.Close()
 	lines := bufio.NewScanner(res.Body)
-	for len(types) < n && lines.Scan() {
+	for len(kinds) < n && lines.Scan() {
 		data, ok := strings.CutPrefix(lines.Text(), "data: ")
 		if !ok {
 			continue
 		}
-		var f api.Frame
+		var f types.Frame
 		if err := json.Unmarshal([]byte(data), &f); err != nil {
 			t.Fatal(err)
 		}
 		if isChange(f.Type) {
-			types = append(types, f.Type)
+			kinds = append(kinds, f.Type)
 		}
 	}
-	return types
+	return kinds
 }

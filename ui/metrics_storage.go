@@ -4,7 +4,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 var (
@@ -15,9 +16,9 @@ var (
 
 // collectStorage has series for single machines only while they are degraded, so a large fleet adds none.
 func collectStorage(machines []*fleet.Machine, gauge func(*prometheus.Desc, float64, ...string)) {
-	count := map[api.StorageState]int{}
+	count := map[types.StorageState]int{}
 	for _, m := range machines {
-		h := api.StorageOf(m)
+		h := view.StorageOf(m)
 		if h == nil {
 			continue
 		}
@@ -33,7 +34,7 @@ func collectStorage(machines []*fleet.Machine, gauge func(*prometheus.Desc, floa
 			gauge(descStorageFaults, float64(len(h.Faults)), m.ID, m.Name)
 		}
 	}
-	for _, state := range api.StorageStates {
+	for _, state := range view.StorageStates {
 		gauge(descStorage, float64(count[state]), string(state))
 	}
 }

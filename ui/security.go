@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -39,7 +39,7 @@ func (g *guard) setHosts(names []string) {
 func secure(cfg Config, next http.Handler) *guard {
 	cross := http.NewCrossOriginProtection()
 	cross.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		api.NewProblem(http.StatusForbidden, "cross-site request refused; use this node's own dashboard").WriteTo(w)
+		types.NewProblem(http.StatusForbidden, "cross-site request refused; use this node's own dashboard").WriteTo(w)
 	}))
 	inner := cross.Handler(noForms(next))
 	g := &guard{}
@@ -54,7 +54,7 @@ func secure(cfg Config, next http.Handler) *guard {
 		// An unknown name may be another site's, pointed at this node (DNS rebinding). An IP address cannot
 		// be.
 		if !ourHost(r.Host, *g.hosts.Load()) {
-			api.NewProblem(http.StatusMisdirectedRequest, "this node does not answer to that name; use its address, or add the name to its configuration").WriteTo(w)
+			types.NewProblem(http.StatusMisdirectedRequest, "this node does not answer to that name; use its address, or add the name to its configuration").WriteTo(w)
 			return
 		}
 		if auth.Exposed(r) {
@@ -73,7 +73,7 @@ func secure(cfg Config, next http.Handler) *guard {
 func noForms(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if writes(r.Method) && formType(r.Header.Get("Content-Type")) {
-			api.NewProblem(http.StatusUnsupportedMediaType, "form submissions are not accepted; send JSON as application/json, or an image as application/octet-stream").WriteTo(w)
+			types.NewProblem(http.StatusUnsupportedMediaType, "form submissions are not accepted; send JSON as application/json, or an image as application/octet-stream").WriteTo(w)
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -84,7 +84,7 @@ func noForms(next http.Handler) http.Handler {
 // credentials are refused, so that the sender learns that they were unencrypted.
 func toTLS(w http.ResponseWriter, r *http.Request) {
 	if writes(r.Method) || r.Header.Get("Authorization") != "" {
-		api.NewProblem(http.StatusUpgradeRequired, "use https to reach this node from other hosts; this request was sent in the clear, so change any password or token it contained").WriteTo(w)
+		types.NewProblem(http.StatusUpgradeRequired, "use https to reach this node from other hosts; this request was sent in the clear, so change any password or token it contained").WriteTo(w)
 		return
 	}
 	w.Header().Set("Location", "https://"+r.Host+r.URL.RequestURI())

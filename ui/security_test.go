@@ -30,9 +30,9 @@ import (
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -104,7 +104,7 @@ func (h *house) session(name string) string {
 }
 
 func login(name, password string) string {
-	b, _ := json.Marshal(api.SignIn{Name: name, Password: password})
+	b, _ := json.Marshal(types.SignIn{Name: name, Password: password})
 	return string(b)
 }
 
@@ -127,12 +127,12 @@ func TestDefaultCredentials(t *testing.T) {
 			t.Errorf("%q with %q was answered %d %v", c[0], c[1], res.StatusCode, res.Header)
 		}
 	}
-	var who api.Who
+	var who types.Who
 	if err := json.Unmarshal([]byte(text(t, h.ask("GET", "/api/v1/session", ""))), &who); err != nil || who.Name != "" || !who.Setup {
 		t.Errorf("it says %+v (%v)", who, err)
 	}
 	setup := func(code, from string) *http.Response {
-		b, _ := json.Marshal(api.SetUp{Code: code, Name: "anna", Password: password})
+		b, _ := json.Marshal(types.SetUp{Code: code, Name: "anna", Password: password})
 		return h.ask("POST", "/api/v1/setup", string(b), "From", from)
 	}
 	if res := setup("00000-00000-00000-00000", "198.51.100.50:1"); res.StatusCode != 401 {
@@ -316,7 +316,7 @@ func TestViewersReadNoSecrets(t *testing.T) {
 func TestTokenConfusion(t *testing.T) {
 	h := newHouse(t)
 	anna := h.session("anna")
-	var made api.CreatedAPIToken
+	var made types.CreatedAPIToken
 	body := text(t, h.ask("POST", "/api/v1/tokens", `{"name":"ci","role":"operator","days":1}`, "Cookie", anna))
 	if err := json.Unmarshal([]byte(body), &made); err != nil || made.Key == "" {
 		t.Fatalf("%v in %s", err, body)
@@ -448,7 +448,7 @@ func TestOneUseRace(t *testing.T) {
 			return code, err
 		})
 		// Each of these hashes a password; a hundred at once need three computers.
-		race(12, setup, "/api/v1/setup", func(i int) any { return api.SetUp{Code: setup, Name: fmt.Sprintf("user%d", i), Password: password} })
+		race(12, setup, "/api/v1/setup", func(i int) any { return types.SetUp{Code: setup, Name: fmt.Sprintf("user%d", i), Password: password} })
 		await(t, nodes.Nodes[0], "the user", func(s *fleet.State) bool { return len(s.Users()) > 0 })
 		nodes.Nodes[0].View(func(s *fleet.State) {
 			if len(s.Users()) != 1 {
@@ -461,7 +461,7 @@ func TestOneUseRace(t *testing.T) {
 		})
 		var before int
 		nodes.Nodes[0].View(func(s *fleet.State) { before = len(s.Sessions(time.Now())) })
-		race(100, link, "/api/v1/session", func(int) any { return api.SignIn{Code: link} })
+		race(100, link, "/api/v1/session", func(int) any { return types.SignIn{Code: link} })
 		await(t, nodes.Nodes[0], "the session", func(s *fleet.State) bool { return len(s.Sessions(time.Now())) > before })
 		nodes.Nodes[0].View(func(s *fleet.State) {
 			if n := len(s.Sessions(time.Now())) - before; n != 1 {

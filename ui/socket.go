@@ -15,6 +15,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -27,12 +28,12 @@ const (
 // socket is GET /ws: frames of JSON, one document each (RFC 6455).
 func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 	if !ourOrigin(r) {
-		api.NewProblem(http.StatusForbidden, "cross-site WebSocket refused").WriteTo(w)
+		types.NewProblem(http.StatusForbidden, "cross-site WebSocket refused").WriteTo(w)
 		return
 	}
 	since, err := sinceOf(r)
 	if err != nil {
-		api.NewProblem(http.StatusBadRequest, err.Error()).WriteTo(w)
+		types.NewProblem(http.StatusBadRequest, err.Error()).WriteTo(w)
 		return
 	}
 	to := &socketLine{timeout: h.limits.Write}
@@ -45,13 +46,13 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 		v.list, v.wants.rows = true, map[string]bool{}
 		options.CompressionMode = websocket.CompressionContextTakeover
 	default:
-		api.NewProblem(http.StatusBadRequest, "view has to be list, or absent for whole machines and tasks").WriteTo(w)
+		types.NewProblem(http.StatusBadRequest, "view has to be list, or absent for whole machines and tasks").WriteTo(w)
 		return
 	}
 	ctx, cancel := context.WithCancelCause(h.ctx)
 	defer cancel(nil)
 	if !h.join(v, cancel) {
-		api.NewProblem(http.StatusServiceUnavailable, "too many viewers; close another dashboard").WriteTo(w)
+		types.NewProblem(http.StatusServiceUnavailable, "too many viewers; close another dashboard").WriteTo(w)
 		return
 	}
 	defer h.leave(v)
@@ -133,10 +134,10 @@ func (v *viewer) hear(frame []byte) error {
 	defer v.mu.Unlock()
 	switch sub.Type {
 	case "ping":
-		v.reply(api.Frame{Type: api.FramePong, Time: v.hub.cfg.API.Now()})
+		v.reply(types.Frame{Type: types.FramePong, Time: v.hub.cfg.API.Now()})
 	case "subscribe":
 		if v.list && (sub.Tasks != nil || sub.Machines != nil) {
-			v.reply(api.Frame{Type: api.FrameError, Time: v.hub.cfg.API.Now(), Text: "the list view has every machine; to choose tasks or machines, connect without view=list"})
+			v.reply(types.Frame{Type: types.FrameError, Time: v.hub.cfg.API.Now(), Text: "the list view has every machine; to choose tasks or machines, connect without view=list"})
 			break
 		}
 		next := wants{tasks: setOf(sub.Tasks), machines: setOf(sub.Machines), rows: setOf(sub.Rows)}
@@ -148,7 +149,7 @@ func (v *viewer) hear(frame []byte) error {
 		v.poke()
 		v.hub.auth().Used(v.caller) // scrolling counts as activity
 	default:
-		v.reply(api.Frame{Type: api.FrameError, Time: v.hub.cfg.API.Now(), Text: "frames are of type subscribe or ping"})
+		v.reply(types.Frame{Type: types.FrameError, Time: v.hub.cfg.API.Now(), Text: "frames are of type subscribe or ping"})
 	}
 	return nil
 }
@@ -157,7 +158,7 @@ func (v *viewer) hear(frame []byte) error {
 const maxReplies = 16
 
 // reply answers the viewer. v.mu is held.
-func (v *viewer) reply(f api.Frame) {
+func (v *viewer) reply(f types.Frame) {
 	if len(v.replies) < maxReplies {
 		v.replies = append(v.replies, f)
 	}
@@ -165,8 +166,8 @@ func (v *viewer) reply(f api.Frame) {
 }
 
 // parseSubscribe parses a viewer's frame. Unknown fields are ignored, as a newer page may send more.
-func parseSubscribe(frame []byte) (api.Subscribe, error) {
-	var sub api.Subscribe
+func parseSubscribe(frame []byte) (types.Subscribe, error) {
+	var sub types.Subscribe
 	if err := api.CheckJSON(frame); err != nil {
 		return sub, &badFrame{"the frame is not valid JSON"}
 	}

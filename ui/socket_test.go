@@ -15,9 +15,10 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // newNode is a dashboard that really listens, and a client of it.
@@ -63,7 +64,7 @@ func (e eye) next() client.Update {
 }
 
 // until skips frames to the first of a type.
-func (e eye) until(kind string) api.Frame {
+func (e eye) until(kind string) types.Frame {
 	e.t.Helper()
 	for {
 		if u := e.next(); u.Frame != nil && u.Frame.Type == kind {
@@ -72,9 +73,9 @@ func (e eye) until(kind string) api.Frame {
 	}
 }
 
-func (e eye) snapshot() api.Snapshot {
+func (e eye) snapshot() types.Snapshot {
 	e.t.Helper()
-	if f := e.next().Frame; f == nil || f.Type != api.FrameHello || f.Node != "n1" || f.Version != "test" {
+	if f := e.next().Frame; f == nil || f.Type != types.FrameHello || f.Node != "n1" || f.Version != "test" {
 		e.t.Fatalf("the first frame is %+v, want hello", f)
 	}
 	s := e.next().Snapshot
@@ -99,18 +100,18 @@ func TestSnapshotFirstThenWhatChanges(t *testing.T) {
 	if len(snap.Machines) != 19 || len(snap.Tasks) != 17 || len(snap.Images) != 2 || len(snap.Nodes) != 3 || len(snap.Cluster.Members) != 3 {
 		t.Fatalf("the snapshot holds %d machines, %d tasks, %d images, %d nodes", len(snap.Machines), len(snap.Tasks), len(snap.Images), len(snap.Nodes))
 	}
-	task, err := c.CreateTask(t.Context(), api.TaskRequest{MachineID: "m-01", OSType: "tiny"})
+	task, err := c.CreateTask(t.Context(), types.TaskRequest{MachineID: "m-01", OSType: "tiny"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	f := e.until("task_created")
-	if f.TaskID != task.ID || f.Task == nil || f.Machine == nil || f.Machine.TaskID != task.ID || f.Machine.Phase != api.PhaseWaiting || f.Index <= snap.Index {
+	if f.TaskID != task.ID || f.Task == nil || f.Machine == nil || f.Machine.TaskID != task.ID || f.Machine.Phase != view.PhaseWaiting || f.Index <= snap.Index {
 		t.Errorf("the frame is %+v", f)
 	}
-	if _, err := c.Decide(t.Context(), task.ID, api.Decision{Approved: true, PlanHash: task.PlanHash}); err != nil {
+	if _, err := c.Decide(t.Context(), task.ID, types.Decision{Approved: true, PlanHash: task.PlanHash}); err != nil {
 		t.Fatal(err)
 	}
-	if f := e.until("status"); f.Task.Status != wire.StatusApproved || f.Machine.Phase != api.PhaseQueued || f.Task.UserData != "" || f.Task.Hardware != nil {
+	if f := e.until("status"); f.Task.Status != wire.StatusApproved || f.Machine.Phase != view.PhaseQueued || f.Task.UserData != "" || f.Task.Hardware != nil {
 		t.Errorf("the frame is %+v", f.Task)
 	}
 	if f := e.until("stats"); f.Stats.Tasks[wire.StatusApproved] != 2 {
@@ -119,7 +120,7 @@ func TestSnapshotFirstThenWhatChanges(t *testing.T) {
 	if err := c.DeleteImage(t.Context(), "debian-12"); client.StatusOf(err) != http.StatusConflict {
 		t.Errorf("deleting an image in use: %v", err)
 	}
-	node.Sightings.Add(api.Sighting{At: node.Clock.Now(), MAC: "52:54:00:12:00:01", Kind: "tftp", Text: "read snponly.efi"})
+	node.Sightings.Add(types.Sighting{At: node.Clock.Now(), MAC: "52:54:00:12:00:01", Kind: "tftp", Text: "read snponly.efi"})
 	if f := e.until("sighting"); f.MAC != "52:54:00:12:00:01" || f.Text != "read snponly.efi" {
 		t.Errorf("the sighting is %+v", f)
 	}
@@ -146,10 +147,10 @@ func TestResumeMissesNothing(t *testing.T) {
 		want = append(want, id)
 	}
 	e = look(t, c, since)
-	if f := e.next().Frame; f == nil || f.Type != api.FrameHello {
+	if f := e.next().Frame; f == nil || f.Type != types.FrameHello {
 		t.Fatalf("the first frame is %+v", f)
 	}
-	if f := e.next().Frame; f == nil || f.Type != api.FrameResumed || f.Index != since {
+	if f := e.next().Frame; f == nil || f.Type != types.FrameResumed || f.Index != since {
 		t.Fatalf("the second frame is %+v", f)
 	}
 	var got []string
@@ -202,20 +203,20 @@ func TestProgressIsConflated(t *testing.T) {
 	frames, last := 0, map[string]float64{}
 	for last["t-09"] < 60 || last["t-19"] < 60 {
 		f := e.next().Frame
-		if f == nil || f.Type != api.FrameProgressBatch && f.Type != "progress" {
+		if f == nil || f.Type != types.FrameProgressBatch && f.Type != "progress" {
 			continue
 		}
 		frames++
 		items := f.Items
 		if f.Type == "progress" {
-			items = []api.ProgressItem{{TaskID: f.TaskID, Progress: f.Progress, Phase: f.Phase, PhaseText: f.PhaseText}}
+			items = []types.ProgressItem{{TaskID: f.TaskID, Progress: f.Progress, Phase: f.Phase, PhaseText: f.PhaseText}}
 		}
 		for _, i := range items {
 			if i.Progress.Percentage < last[i.TaskID] {
 				t.Errorf("%s ran back from %v to %v", i.TaskID, last[i.TaskID], i.Progress.Percentage)
 			}
 			last[i.TaskID] = i.Progress.Percentage
-			if i.Phase != api.PhaseInstalling || !strings.HasPrefix(i.PhaseText, "downloading ") {
+			if i.Phase != view.PhaseInstalling || !strings.HasPrefix(i.PhaseText, "downloading ") {
 				t.Errorf("the item is %+v", i)
 			}
 		}
@@ -231,7 +232,7 @@ func TestRowsOnTheScreenComeFirst(t *testing.T) {
 	node, _, c, _ := newNode(t, func(c *Config) { c.Limits.Fast, c.Limits.Slow = 20*time.Millisecond, 24*time.Hour })
 	e := look(t, c, 0)
 	e.snapshot()
-	if err := e.w.Subscribe(t.Context(), api.Subscribe{Rows: []string{"m-09"}}); err != nil {
+	if err := e.w.Subscribe(t.Context(), types.Subscribe{Rows: []string{"m-09"}}); err != nil {
 		t.Fatal(err)
 	}
 	synced(t, e)
@@ -241,7 +242,7 @@ func TestRowsOnTheScreenComeFirst(t *testing.T) {
 		t.Errorf("heard of %s first", f.TaskID)
 	}
 	// Scrolled: the other row is on the screen, and its newest value comes.
-	if err := e.w.Subscribe(t.Context(), api.Subscribe{Rows: []string{"m-19"}}); err != nil {
+	if err := e.w.Subscribe(t.Context(), types.Subscribe{Rows: []string{"m-19"}}); err != nil {
 		t.Fatal(err)
 	}
 	if f := e.until("progress"); f.TaskID != "t-19" || f.Progress.Percentage != 50 {
@@ -255,7 +256,7 @@ func synced(t *testing.T, e eye) {
 	if err := e.w.Send(t.Context(), []byte(`{"type":"ping"}`)); err != nil {
 		t.Fatal(err)
 	}
-	e.until(api.FramePong)
+	e.until(types.FramePong)
 }
 
 func TestSubscribedToOneTask(t *testing.T) {
@@ -263,10 +264,10 @@ func TestSubscribedToOneTask(t *testing.T) {
 	node, _, c, _ := newNode(t)
 	e := look(t, c, 0)
 	e.snapshot()
-	if err := e.w.Subscribe(t.Context(), api.Subscribe{Tasks: []string{"t-03"}}); err != nil {
+	if err := e.w.Subscribe(t.Context(), types.Subscribe{Tasks: []string{"t-03"}}); err != nil {
 		t.Fatal(err)
 	}
-	var again *api.Snapshot
+	var again *types.Snapshot
 	for again == nil {
 		again = e.next().Snapshot
 	}
@@ -289,7 +290,7 @@ func TestLostIsToldWithoutAnEvent(t *testing.T) {
 	now := node.Clock.Move(3 * time.Minute)
 	for {
 		if f := e.until("machine"); f.MachineID == "m-09" {
-			if f.Machine.Phase != api.PhaseLost || !f.Machine.Lost {
+			if f.Machine.Phase != view.PhaseLost || !f.Machine.Lost {
 				t.Errorf("the machine is %s", f.Machine.Phase)
 			}
 			break
@@ -299,7 +300,7 @@ func TestLostIsToldWithoutAnEvent(t *testing.T) {
 	node.Clock.Move(time.Second)
 	for {
 		if f := e.until("machine"); f.MachineID == "m-09" {
-			if f.Machine.Phase != api.PhaseInstalling {
+			if f.Machine.Phase != view.PhaseInstalling {
 				t.Errorf("the machine that spoke again is %s", f.Machine.Phase)
 			}
 			return
@@ -319,7 +320,7 @@ func TestEventsOverPlainHTTP(t *testing.T) {
 	if got := res.Header.Get("Content-Type"); got != "text/event-stream" {
 		t.Errorf("the answer is %q", got)
 	}
-	var types []string
+	var kinds []string
 	lines := bufio.NewScanner(res.Body)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
@@ -331,14 +332,14 @@ func TestEventsOverPlainHTTP(t *testing.T) {
 		if err := json.Unmarshal([]byte(data), &f); err != nil {
 			t.Fatal(err)
 		}
-		if types = append(types, f.Type); len(types) == 3 {
+		if kinds = append(kinds, f.Type); len(kinds) == 3 {
 			break
 		}
-		if f.Type == api.FrameSnapshot { // before it, the change may be part of it
+		if f.Type == types.FrameSnapshot { // before it, the change may be part of it
 			propose(t, node, fleet.CancelTask{TaskID: "t-05", By: "me"})
 		}
 	}
-	if !slices.Equal(types, []string{api.FrameHello, api.FrameSnapshot, "status"}) {
-		t.Errorf("the events are %v", types)
+	if !slices.Equal(kinds, []string{types.FrameHello, types.FrameSnapshot, "status"}) {
+		t.Errorf("the events are %v", kinds)
 	}
 }

@@ -15,8 +15,8 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -25,14 +25,14 @@ type company struct {
 	*house
 	provider *fakeProvider
 	admin    string // anna's cookie
-	settings api.SSOChange
+	settings types.SSOChange
 }
 
 func newCompany(t *testing.T) *company {
 	t.Parallel()
 	c := &company{house: newHouse(t)}
 	c.provider, c.admin = newFakeProvider(t, c.node.Clock.Now), c.session("anna")
-	c.settings = api.SSOChange{ClientSecret: new("client-secret"), SSOSettings: api.SSOSettings{Issuer: c.provider.URL, ClientID: "lpmos", CA: c.provider.ca(),
+	c.settings = types.SSOChange{ClientSecret: new("client-secret"), SSOSettings: types.SSOSettings{Issuer: c.provider.URL, ClientID: "lpmos", CA: c.provider.ca(),
 		AdminGroups: []string{"leads"}, OperatorGroups: []string{"infra"}, ViewerGroups: []string{"staff"}}}
 	if status := c.configure(); status.Problem != "" {
 		t.Fatal(status.Problem)
@@ -59,34 +59,34 @@ func cookiesOf(res *http.Response) string {
 	return strings.Join(set, "; ")
 }
 
-func (c *company) configure() api.SSOStatus {
+func (c *company) configure() types.SSOStatus {
 	c.t.Helper()
-	return answerOf[api.SSOStatus](c.t, c.ask("PUT", "/api/v1/sso", asText(c.settings), "Cookie", c.admin))
+	return answerOf[types.SSOStatus](c.t, c.ask("PUT", "/api/v1/sso", asText(c.settings), "Cookie", c.admin))
 }
 
 // begin returns the provider's answer, and the cookie of the browser that has it.
-func (c *company) begin(challenge string) (answer api.SSOAnswer, cookie string) {
+func (c *company) begin(challenge string) (answer types.SSOAnswer, cookie string) {
 	c.t.Helper()
-	res := c.ask("POST", "/api/v1/sso/start", asText(api.SSOStart{Challenge: challenge}))
-	address, err := url.Parse(answerOf[api.SSOStarted](c.t, res).URL)
+	res := c.ask("POST", "/api/v1/sso/start", asText(types.SSOStart{Challenge: challenge}))
+	address, err := url.Parse(answerOf[types.SSOStarted](c.t, res).URL)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return api.SSOAnswer{State: c.provider.visit(address), Code: "code"}, cookiesOf(res)
+	return types.SSOAnswer{State: c.provider.visit(address), Code: "code"}, cookiesOf(res)
 }
 
-func (c *company) finish(answer api.SSOAnswer, cookie string) *http.Response {
+func (c *company) finish(answer types.SSOAnswer, cookie string) *http.Response {
 	return c.ask("POST", "/api/v1/sso/finish", asText(answer), "Cookie", cookie)
 }
 
 func (c *company) roleOf(header ...string) people.Role {
-	return answerOf[api.Who](c.t, c.ask("GET", "/api/v1/session", "", header...)).Role
+	return answerOf[types.Who](c.t, c.ask("GET", "/api/v1/session", "", header...)).Role
 }
 
 // signIn signs an admin in, and returns what reports the role of her session and of her token.
 func (c *company) signIn() (roles func() string) {
 	cookie := cookiesOf(c.finish(c.begin("")))
-	token := answerOf[api.CreatedAPIToken](c.t, c.ask("POST", "/api/v1/tokens", `{"name":"ci","role":"admin"}`, "Cookie", cookie))
+	token := answerOf[types.CreatedAPIToken](c.t, c.ask("POST", "/api/v1/tokens", `{"name":"ci","role":"admin"}`, "Cookie", cookie))
 	return func() string {
 		return string(c.roleOf("Cookie", cookie) + "/" + c.roleOf("Authorization", "Bearer "+token.Key))
 	}
@@ -163,7 +163,7 @@ func TestAnAnswerWorksOnceAndInOneBrowser(t *testing.T) {
 	refused("another browser", c.finish(answer, otherBrowser))
 	refused("another attempt under this one's name", c.finish(answer, name+"="+otherValue))
 	refused("this code in another attempt", c.finish(earlier, otherBrowser))
-	refused("another issuer", c.finish(api.SSOAnswer{State: answer.State, Code: "code", Issuer: "https://other.invalid"}, cookie))
+	refused("another issuer", c.finish(types.SSOAnswer{State: answer.State, Code: "code", Issuer: "https://other.invalid"}, cookie))
 	session := cookiesOf(c.finish(answer, cookie))
 	if c.roleOf("Cookie", session) != people.Admin || c.status("DELETE", "/api/v1/session", "", "Cookie", session) != 204 {
 		t.Fatal("the right answer was refused")
@@ -185,12 +185,12 @@ func TestATerminalsCodeNeedsItsSecret(t *testing.T) {
 	c := newCompany(t)
 	verifier, challenge := auth.NewTerminalKey()
 	res := c.finish(c.begin(challenge))
-	code := answerOf[api.SSOFinished](t, res).Code
+	code := answerOf[types.SSOFinished](t, res).Code
 	if cookiesOf(res) != "" {
 		t.Error("the browser got a session")
 	}
-	right := api.SignIn{Code: strings.ToLower(code), Verifier: verifier}
-	for i, in := range []api.SignIn{{Code: code}, {Code: code + " " + challenge}, {Code: code, Verifier: challenge}, right, right} {
+	right := types.SignIn{Code: strings.ToLower(code), Verifier: verifier}
+	for i, in := range []types.SignIn{{Code: code}, {Code: code + " " + challenge}, {Code: code, Verifier: challenge}, right, right} {
 		if status := c.status("POST", "/api/v1/session", asText(in)); (status == 200) != (i == 3) {
 			t.Errorf("%+v got %d", in, status)
 		}
@@ -314,7 +314,7 @@ func TestTheProvidersSecretsStaySealed(t *testing.T) {
 
 func TestSettingTheProvider(t *testing.T) {
 	c := newCompany(t)
-	token := answerOf[api.CreatedAPIToken](t, c.ask("POST", "/api/v1/tokens", `{"name":"anna's","role":"admin"}`, "Cookie", c.admin))
+	token := answerOf[types.CreatedAPIToken](t, c.ask("POST", "/api/v1/tokens", `{"name":"anna's","role":"admin"}`, "Cookie", c.admin))
 	if status := c.status("PUT", "/api/v1/sso", asText(c.settings), "Authorization", "Bearer "+token.Key); status != 403 {
 		t.Errorf("a token that sets the provider got %d", status)
 	}
@@ -334,7 +334,7 @@ func TestSettingTheProvider(t *testing.T) {
 	c.settings.ClientSecret = new("client-secret")
 	c.configure()
 	c.signIn()
-	answerOf[api.SSOStatus](t, c.ask("PUT", "/api/v1/sso/local-accounts", `{"enabled":false}`, "Cookie", c.admin))
+	answerOf[types.SSOStatus](t, c.ask("PUT", "/api/v1/sso/local-accounts", `{"enabled":false}`, "Cookie", c.admin))
 	if said := text(t, c.ask("POST", "/api/v1/session", login("anna", password))); !strings.Contains(said, "switched off") || c.roleOf("Cookie", c.admin) != "" {
 		t.Errorf("a local account still works: %s", said)
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // A stall changes no replicated state. The pulse tells viewers when it begins and ends, for machines
@@ -18,9 +18,9 @@ func TestStallsAreTold(t *testing.T) {
 	node, u := newUI(t)
 	const known, expected = "52:54:00:12:00:03", "52:54:00:12:00:77"
 	propose(t, node, fleet.CreateTask{ID: "t-99", RegionID: "dc1", TargetMAC: expected, PhoneToken: "x", Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny"}}})
-	var frames []api.Frame
+	var frames []types.Frame
 	v := u.hub.newViewer(apitest.Anna, lineTo(func(_ context.Context, b []byte) error {
-		var f api.Frame
+		var f types.Frame
 		if err := json.Unmarshal(b, &f); err != nil {
 			return err
 		}
@@ -51,15 +51,15 @@ func TestStallsAreTold(t *testing.T) {
 	if got := pulse(); len(got) != 0 {
 		t.Errorf("nothing has changed, and it tells %v", got)
 	}
-	node.Sightings.Stalls(known, &api.Stall{ID: "loader-silent", At: node.Clock.Now()})
-	node.Sightings.Stalls(expected, &api.Stall{ID: "no-address", At: node.Clock.Now()})
+	node.Sightings.Stalls(known, &types.Stall{ID: "loader-silent", At: node.Clock.Now()})
+	node.Sightings.Stalls(expected, &types.Stall{ID: "no-address", At: node.Clock.Now()})
 	if got := pulse(); len(got) != 2 || got["m-03"] != "loader-silent" || got["t-99"] != "no-address" {
 		t.Errorf("two stand, and it tells %v", got)
 	}
 	if got := pulse(); len(got) != 0 {
 		t.Errorf("it tells again %v", got)
 	}
-	node.Sightings.Stalls(known, &api.Stall{ID: "loader-loop", At: node.Clock.Now()})
+	node.Sightings.Stalls(known, &types.Stall{ID: "loader-loop", At: node.Clock.Now()})
 	if got := pulse(); len(got) != 1 || got["m-03"] != "loader-loop" {
 		t.Errorf("for another reason, and it tells %v", got)
 	}

@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // The folders are named one by one, because static/test stays out.
@@ -147,7 +147,7 @@ type readOnly struct{}
 
 func (readOnly) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Allow", "GET, HEAD")
-	api.NewProblem(http.StatusMethodNotAllowed, "this resource is read-only").WriteTo(w)
+	types.NewProblem(http.StatusMethodNotAllowed, "this resource is read-only").WriteTo(w)
 }
 
 func (s *static) ServeHTTP(w http.ResponseWriter, r *http.Request) {

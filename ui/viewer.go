@@ -15,6 +15,8 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -40,12 +42,12 @@ type viewer struct {
 	progress  map[string]report // by task
 	wants     wants
 	again     bool // a fresh snapshot is wanted
-	seen      []api.Sighting
-	importing map[string]api.ImportProgress
-	replies   []api.Frame
+	seen      []types.Sighting
+	importing map[string]types.ImportProgress
+	replies   []types.Frame
 
 	// Used only by run.
-	stats    api.Stats
+	stats    types.Stats
 	lost     map[string]string
 	cluster  clusterSent
 	complete uint64 // with the frame being sent, the viewer has everything up to this index
@@ -84,7 +86,7 @@ func (w wants) onScreen(machineID string) bool { return w.rows == nil || w.rows[
 
 func (h *hub) newViewer(caller auth.Caller, to line) *viewer {
 	return &viewer{hub: h, caller: caller, line: to, wake: make(chan struct{}, 1),
-		changes: map[thing]*change{}, progress: map[string]report{}, importing: map[string]api.ImportProgress{}}
+		changes: map[thing]*change{}, progress: map[string]report{}, importing: map[string]types.ImportProgress{}}
 }
 
 // poke wakes the writer.
@@ -108,7 +110,7 @@ func (v *viewer) run(ctx context.Context, since *uint64) error {
 	defer cancel(nil)
 	cfg := v.hub.cfg.API
 	who := v.hub.api.WhoIs(v.caller)
-	if err := v.sendFrame(ctx, api.Frame{Type: api.FrameHello, Node: cfg.Name, Version: cfg.Version, Time: cfg.Now(), Who: &who}); err != nil {
+	if err := v.sendFrame(ctx, types.Frame{Type: types.FrameHello, Node: cfg.Name, Version: cfg.Version, Time: cfg.Now(), Who: &who}); err != nil {
 		return err
 	}
 	w, catchUp := v.begin(ctx, since)
@@ -152,9 +154,9 @@ func (v *viewer) run(ctx context.Context, since *uint64) error {
 	}
 }
 
-func (v *viewer) sendFrame(ctx context.Context, f api.Frame) error {
+func (v *viewer) sendFrame(ctx context.Context, f types.Frame) error {
 	if v.list {
-		return v.sendJSON(ctx, f.ForList())
+		return v.sendJSON(ctx, view.ForList(f))
 	}
 	return v.sendJSON(ctx, f)
 }

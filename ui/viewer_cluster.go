@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // figuresEvery is the number of slow intervals between updates of figures that change constantly, such
@@ -14,12 +14,12 @@ const figuresEvery = 5
 
 // clusterSent is the cluster view that a viewer was last sent.
 type clusterSent struct {
-	view *api.ClusterView // without its figures
-	beat int              // slow intervals since figures were sent
+	view *types.ClusterView // without its figures
+	beat int                // slow intervals since figures were sent
 }
 
 // news reports whether the view has to be sent, and if so records it as sent.
-func (c *clusterSent) news(now *api.ClusterView) bool {
+func (c *clusterSent) news(now *types.ClusterView) bool {
 	if now == nil {
 		return false
 	}
@@ -33,10 +33,10 @@ func (c *clusterSent) news(now *api.ClusterView) bool {
 }
 
 // withoutFigures leaves out what changes without anything having happened.
-func withoutFigures(v api.ClusterView) api.ClusterView {
+func withoutFigures(v types.ClusterView) types.ClusterView {
 	v.Applied, v.Committed, v.HeardAt = 0, 0, time.Time{}
 	v.Problems = nil // derived, like the warnings below
-	members := make([]api.Member, len(v.Members))
+	members := make([]types.Member, len(v.Members))
 	for i, m := range v.Members {
 		m.Applied, m.Lag, m.RoundTrip, m.SeenAt = 0, 0, 0, time.Time{}
 		m.Warnings = nil // derived from the other fields, and they contain figures

@@ -6,12 +6,14 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // frames builds the frames for changes from the current state. It builds a few at a time, because one
 // command can change every machine.
-func (v *viewer) frames(changes []*change) iter.Seq[api.Frame] {
-	return func(yield func(api.Frame) bool) {
+func (v *viewer) frames(changes []*change) iter.Seq[types.Frame] {
+	return func(yield func(types.Frame) bool) {
 		for few := range slices.Chunk(changes, 100) {
 			for _, f := range v.build(few) {
 				if !yield(f) {
@@ -22,17 +24,17 @@ func (v *viewer) frames(changes []*change) iter.Seq[api.Frame] {
 	}
 }
 
-func (v *viewer) build(changes []*change) []api.Frame {
+func (v *viewer) build(changes []*change) []types.Frame {
 	drawn := make([]pair, len(changes))
 	v.hub.cluster.View(func(s *fleet.State) {
 		for i, c := range changes {
 			drawn[i] = pairOf(s, c.event)
 		}
 	})
-	present, out := v.hub.api.Presenter(), make([]api.Frame, 0, len(changes))
+	present, out := v.hub.api.Presenter(), make([]types.Frame, 0, len(changes))
 	for i, c := range changes {
 		e, d := c.event, drawn[i]
-		f := api.Frame{Type: string(e.Type), Index: e.Index, Time: present.Now, TaskID: e.TaskID, MachineID: e.MachineID, Name: e.Name}
+		f := types.Frame{Type: string(e.Type), Index: e.Index, Time: present.Now, TaskID: e.TaskID, MachineID: e.MachineID, Name: e.Name}
 		switch e.Type {
 		case fleet.EventTaskDeleted, fleet.EventMachineDeleted, fleet.EventImageDeleted:
 		case fleet.EventPreset, fleet.EventPresetDeleted: // only the name, as user data is for operators
@@ -43,7 +45,7 @@ func (v *viewer) build(changes []*change) []api.Frame {
 		case fleet.EventAudit:
 			f.Audit = new(e.Audit.Worded())
 		case fleet.EventImage:
-			img := api.ImageView(e.Image, d.used)
+			img := view.Image(e.Image, d.used)
 			f.Image = &img
 		case fleet.EventNode:
 			f.Node = e.Node
@@ -75,7 +77,7 @@ type pair struct {
 
 func pairOf(s *fleet.State, e fleet.Event) (p pair) {
 	if e.Type == fleet.EventImage {
-		p.used = api.PictureOf(s).ImageUse()[e.Name]
+		p.used = view.PictureOf(s).ImageUse()[e.Name]
 		return p
 	}
 	p.task, p.machine = s.Task(e.TaskID), s.Machine(e.MachineID)

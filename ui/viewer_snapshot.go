@@ -11,6 +11,8 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // begin returns a watcher, and a function that brings the viewer to where the watcher starts. That is
@@ -30,8 +32,8 @@ func (v *viewer) begin(ctx context.Context, since *uint64) (w api.Watcher, catch
 			return v.sendList(ctx, list)
 		}
 	}
-	var p *api.Picture
-	w = v.hub.cluster.SnapshotAndWatch(func(s *fleet.State) { p = api.PictureOf(s) })
+	var p *view.Picture
+	w = v.hub.cluster.SnapshotAndWatch(func(s *fleet.State) { p = view.PictureOf(s) })
 	return w, func() error { return v.sendSnapshot(ctx, p) }
 }
 
@@ -47,12 +49,12 @@ func (v *viewer) resume(ctx context.Context, since uint64) (confirm func() error
 		}
 	}
 	return func() error {
-		return v.sendFrame(ctx, api.Frame{Type: api.FrameResumed, Index: since, Time: v.hub.cfg.API.Now()})
+		return v.sendFrame(ctx, types.Frame{Type: types.FrameResumed, Index: since, Time: v.hub.cfg.API.Now()})
 	}
 }
 
 // sendSnapshot sends the full views as one frame.
-func (v *viewer) sendSnapshot(ctx context.Context, p *api.Picture) error {
+func (v *viewer) sendSnapshot(ctx context.Context, p *view.Picture) error {
 	v.mu.Lock()
 	keep := v.wants.has
 	v.mu.Unlock()
@@ -80,7 +82,7 @@ func (v *viewer) sendList(ctx context.Context, list *sharedList) error {
 }
 
 // startFrom records what a snapshot says, so that only differences follow.
-func (v *viewer) startFrom(head api.Snapshot, lost map[string]string) {
+func (v *viewer) startFrom(head types.Snapshot, lost map[string]string) {
 	v.stats, v.complete, v.lost = head.Stats, max(v.complete, head.Index), lost
 	v.cluster.news(head.Cluster)
 }
@@ -88,7 +90,7 @@ func (v *viewer) startFrom(head api.Snapshot, lost map[string]string) {
 // sharedList is an encoded snapshot of the list. Viewers that arrive while it is being read get the same
 // one, followed by the events since, so a crowd costs one snapshot and an idle node keeps none.
 type sharedList struct {
-	head    api.Snapshot
+	head    types.Snapshot
 	parts   []func() ([]byte, error)
 	lost    map[string]string
 	readers int // guarded by hub.snapshotMu
@@ -105,8 +107,8 @@ func (h *hub) openList() (*sharedList, api.Watcher) {
 			return list, w
 		}
 	}
-	var p *api.Picture
-	w := h.cluster.SnapshotAndWatch(func(s *fleet.State) { p = api.PictureOf(s) })
+	var p *view.Picture
+	w := h.cluster.SnapshotAndWatch(func(s *fleet.State) { p = view.PictureOf(s) })
 	list := &sharedList{head: h.api.SnapshotHead(p), lost: h.lost(p), readers: 1}
 	for _, part := range h.api.ListParts(p) {
 		list.parts = append(list.parts, sync.OnceValues(func() ([]byte, error) { return json.Marshal(part()) }))

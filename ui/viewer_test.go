@@ -15,9 +15,9 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // TestSlowViewerIsCut: a viewer that does not read blocks nobody, and is dropped. The clock is simulated,
@@ -31,8 +31,8 @@ func TestSlowViewerIsCut(t *testing.T) {
 		quick, slow := openFeed(t, c, "http://localhost", "/ws"), openFeed(t, c, "http://localhost", "/ws")
 		defer quick.Close()
 		defer slow.Close()
-		var snapshot api.Frame
-		for frames := json.NewDecoder(slow); snapshot.Type != api.FrameSnapshot; {
+		var snapshot types.Frame
+		for frames := json.NewDecoder(slow); snapshot.Type != types.FrameSnapshot; {
 			if err := frames.Decode(&snapshot); err != nil {
 				t.Fatal(err)
 			}
@@ -41,7 +41,7 @@ func TestSlowViewerIsCut(t *testing.T) {
 		go func() {
 			defer close(created)
 			for frames := json.NewDecoder(quick); ; {
-				var f api.Frame
+				var f types.Frame
 				if frames.Decode(&f) != nil {
 					return
 				}
@@ -105,7 +105,7 @@ func TestBadFramesEndTheConnection(t *testing.T) {
 	if err := e.w.Send(t.Context(), []byte(`{"type":"dance"}`)); err != nil {
 		t.Fatal(err)
 	}
-	if f := e.until(api.FrameError); f.Text == "" {
+	if f := e.until(types.FrameError); f.Text == "" {
 		t.Error("an unknown type is not explained")
 	}
 }

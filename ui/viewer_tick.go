@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // maxItems bounds a frame of progress, and so the time that a page spends on one.
@@ -29,12 +30,12 @@ func (v *viewer) sendTick(ctx context.Context, all bool) error {
 	}
 	now := v.hub.cfg.API.Now()
 	for _, s := range seen {
-		if err := v.sendFrame(ctx, api.Frame{Type: api.FrameSighting, Time: now, At: s.At, MAC: s.MAC, Kind: s.Kind, Text: s.Text, Step: s.Step, Stall: s.Stall, Hint: s.Hint, Seen: s.Node}); err != nil {
+		if err := v.sendFrame(ctx, types.Frame{Type: types.FrameSighting, Time: now, At: s.At, MAC: s.MAC, Kind: s.Kind, Text: s.Text, Step: s.Step, Stall: s.Stall, Hint: s.Hint, Seen: s.Node}); err != nil {
 			return err
 		}
 	}
 	for _, p := range importing {
-		if err := v.sendFrame(ctx, api.Frame{Type: api.FrameImport, Time: now, Name: p.Name, Import: &p}); err != nil {
+		if err := v.sendFrame(ctx, types.Frame{Type: types.FrameImport, Time: now, Name: p.Name, Import: &p}); err != nil {
 			return err
 		}
 	}
@@ -45,7 +46,7 @@ func (v *viewer) sendTick(ctx context.Context, all bool) error {
 }
 
 // due takes the updates to send now.
-func (v *viewer) due(all bool) (progress []report, seen []api.Sighting, importing []api.ImportProgress) {
+func (v *viewer) due(all bool) (progress []report, seen []types.Sighting, importing []types.ImportProgress) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for id, t := range v.progress {
@@ -64,17 +65,17 @@ func (v *viewer) due(all bool) (progress []report, seen []api.Sighting, importin
 // its own, because a resuming viewer gets the progress of every install.
 func (v *viewer) sendProgress(ctx context.Context, tasks []report) error {
 	present := v.hub.api.Presenter()
-	items := make([]api.ProgressItem, 0, len(tasks))
+	items := make([]types.ProgressItem, 0, len(tasks))
 	for _, t := range tasks {
 		// Look it up again: the log may be behind what was already sent.
 		p := present.Progress(t.Task)
-		phase, text := api.TaskPhase(t.Task, p)
-		items = append(items, api.ProgressItem{TaskID: t.ID, MachineID: t.MachineID, Progress: p, Phase: phase, PhaseText: text, At: t.at})
+		phase, text := view.TaskPhase(t.Task, p)
+		items = append(items, types.ProgressItem{TaskID: t.ID, MachineID: t.MachineID, Progress: p, Phase: phase, PhaseText: text, At: t.at})
 	}
-	f := api.Frame{Type: api.FrameProgressBatch, Index: v.complete, Time: present.Now, Items: items}
+	f := types.Frame{Type: types.FrameProgressBatch, Index: v.complete, Time: present.Now, Items: items}
 	if len(items) == 1 && !v.list {
 		i := items[0]
-		f = api.Frame{Type: string(fleet.EventProgress), Index: v.complete, Time: present.Now, TaskID: i.TaskID, MachineID: i.MachineID,
+		f = types.Frame{Type: string(fleet.EventProgress), Index: v.complete, Time: present.Now, TaskID: i.TaskID, MachineID: i.MachineID,
 			Progress: i.Progress, Phase: i.Phase, PhaseText: i.PhaseText}
 	}
 	return v.sendFrame(ctx, f)
@@ -87,12 +88,12 @@ func (v *viewer) sendPulse(ctx context.Context) error {
 	before.Index, after.Index = 0, 0
 	if !reflect.DeepEqual(before, after) {
 		v.stats = p.stats
-		if err := v.sendFrame(ctx, api.Frame{Type: api.FrameStats, Index: v.complete, Time: v.hub.cfg.API.Now(), Stats: &p.stats}); err != nil {
+		if err := v.sendFrame(ctx, types.Frame{Type: types.FrameStats, Index: v.complete, Time: v.hub.cfg.API.Now(), Stats: &p.stats}); err != nil {
 			return err
 		}
 	}
 	if v.cluster.news(p.cluster) {
-		if err := v.sendFrame(ctx, api.Frame{Type: api.FrameCluster, Index: v.complete, Time: v.hub.cfg.API.Now(), Cluster: p.cluster}); err != nil {
+		if err := v.sendFrame(ctx, types.Frame{Type: types.FrameCluster, Index: v.complete, Time: v.hub.cfg.API.Now(), Cluster: p.cluster}); err != nil {
 			return err
 		}
 	}
@@ -130,7 +131,7 @@ func movedBy(id string) *change {
 }
 
 // wanted reports whether the viewer has subscribed to a frame's subject.
-func (v *viewer) wanted(f api.Frame) bool {
+func (v *viewer) wanted(f types.Frame) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if f.Machine != nil {
@@ -140,7 +141,7 @@ func (v *viewer) wanted(f api.Frame) bool {
 }
 
 // sighting queues a boot event for the next tick.
-func (v *viewer) sighting(s api.Sighting) {
+func (v *viewer) sighting(s types.Sighting) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if len(v.seen) == maxSightings {
@@ -150,7 +151,7 @@ func (v *viewer) sighting(s api.Sighting) {
 }
 
 // imports queues an import's progress for the next tick.
-func (v *viewer) imports(p api.ImportProgress) {
+func (v *viewer) imports(p types.ImportProgress) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.importing[p.Name] = p

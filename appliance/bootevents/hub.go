@@ -20,7 +20,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/event"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Path is where peers poll for events.
@@ -46,7 +46,7 @@ type Hub struct {
 
 	mu          sync.Mutex
 	next        int
-	subscribers map[int]func(api.Sighting)
+	subscribers map[int]func(types.Sighting)
 	seq         uint64        // number of the last local event
 	kept        []event.Event // the latest local events
 	others      map[string]*peer
@@ -74,20 +74,20 @@ type eventBatch struct {
 // NewServer creates a boot server together with the hub of its events. It sets OnEvent and
 // Elsewhere in c.
 func NewServer(c netboot.Config) (*netboot.Server, *Hub, error) {
-	s := &Hub{life: time.Now().UnixNano(), now: time.Now, subscribers: map[int]func(api.Sighting){}, others: map[string]*peer{}}
+	s := &Hub{life: time.Now().UnixNano(), now: time.Now, subscribers: map[int]func(types.Sighting){}, others: map[string]*peer{}}
 	c.OnEvent, c.Elsewhere = s.publish, s.elsewhere
 	var err error
 	s.server, err = netboot.New(c)
 	return s.server, s, err
 }
 
-func eventView(s event.Event, node string) api.Sighting {
-	return api.Sighting{At: s.At, MAC: s.MAC, Kind: string(s.Kind), Text: s.Text, Step: string(s.Step), Stage: string(s.Stage),
+func eventView(s event.Event, node string) types.Sighting {
+	return types.Sighting{At: s.At, MAC: s.MAC, Kind: string(s.Kind), Text: s.Text, Step: string(s.Step), Stage: string(s.Stage),
 		File: s.File, Stall: s.Stall, Hint: s.Hint, Node: node}
 }
 
-func stallView(s event.Stall, node string) *api.Stall {
-	return &api.Stall{ID: s.ID, Text: s.Text, Hint: s.Hint, Since: s.Since, At: s.At, Node: node}
+func stallView(s event.Stall, node string) *types.Stall {
+	return &types.Stall{ID: s.ID, Text: s.Text, Hint: s.Hint, Since: s.Since, At: s.At, Node: node}
 }
 
 // publish sends a local event to subscribers, and keeps it for peers.
@@ -103,7 +103,7 @@ func (s *Hub) publish(seen event.Event) {
 }
 
 // notify calls the subscribers, which do not block.
-func (s *Hub) notify(seen api.Sighting) {
+func (s *Hub) notify(seen types.Sighting) {
 	s.mu.Lock()
 	all := slices.Collect(maps.Values(s.subscribers))
 	s.mu.Unlock()
@@ -113,7 +113,7 @@ func (s *Hub) notify(seen api.Sighting) {
 }
 
 // Subscribe calls f with every new event until cancel is called. f must not block.
-func (s *Hub) Subscribe(f func(api.Sighting)) (cancel func()) {
+func (s *Hub) Subscribe(f func(types.Sighting)) (cancel func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.next++
@@ -293,19 +293,19 @@ func (s *Hub) elsewhere(mac string) (out []event.Event) {
 }
 
 // Of returns the events of one machine, oldest first.
-func (s *Hub) Of(mac string) (out []api.Sighting) {
+func (s *Hub) Of(mac string) (out []types.Sighting) {
 	out = convert(out, s.server.Events().Of(mac), "")
 	for _, o := range s.snapshot() {
 		out = convert(out, o.seen.Of(mac), o.name)
 	}
-	slices.SortStableFunc(out, func(a, b api.Sighting) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(out, func(a, b types.Sighting) int { return a.At.Compare(b.At) })
 	return onceEach(out)
 }
 
 // onceEach drops duplicate reports of a stall by several nodes.
-func onceEach(seen []api.Sighting) []api.Sighting {
+func onceEach(seen []types.Sighting) []types.Sighting {
 	said := map[string]time.Time{}
-	return slices.DeleteFunc(seen, func(s api.Sighting) bool {
+	return slices.DeleteFunc(seen, func(s types.Sighting) bool {
 		if s.Kind != string(event.KindStall) {
 			return false
 		}
@@ -317,16 +317,16 @@ func onceEach(seen []api.Sighting) []api.Sighting {
 }
 
 // Recent returns up to n events of all machines, newest first.
-func (s *Hub) Recent(n int) (out []api.Sighting) {
+func (s *Hub) Recent(n int) (out []types.Sighting) {
 	out = convert(out, s.server.Events().Recent(n), "")
 	for _, o := range s.snapshot() {
 		out = convert(out, o.seen.Recent(n), o.name)
 	}
-	slices.SortStableFunc(out, func(a, b api.Sighting) int { return b.At.Compare(a.At) })
+	slices.SortStableFunc(out, func(a, b types.Sighting) int { return b.At.Compare(a.At) })
 	return out[:min(n, len(out))]
 }
 
-func convert(out []api.Sighting, in []event.Event, node string) []api.Sighting {
+func convert(out []types.Sighting, in []event.Event, node string) []types.Sighting {
 	for _, s := range in {
 		out = append(out, eventView(s, node))
 	}
@@ -334,7 +334,7 @@ func convert(out []api.Sighting, in []event.Event, node string) []api.Sighting {
 }
 
 // Stall returns why a machine makes no progress, or nil.
-func (s *Hub) Stall(mac string) *api.Stall {
+func (s *Hub) Stall(mac string) *types.Stall {
 	if st, ok := s.server.Events().Stall(mac); ok {
 		return stallView(st, "")
 	}
@@ -350,14 +350,14 @@ func (s *Hub) Stall(mac string) *api.Stall {
 }
 
 // SeenClient returns the n machines seen last, newest first, and all that are stalled.
-func (s *Hub) SeenClients(n int) []api.SeenClient {
-	by := map[string]api.SeenClient{}
+func (s *Hub) SeenClients(n int) []types.SeenClient {
+	by := map[string]types.SeenClient{}
 	add := func(seen *event.Log, stalls []event.Stalled, node string) {
 		for _, m := range seen.SeenClients(n) {
 			if old, ok := by[m.MAC]; ok && !old.At.Before(m.Last.At) {
 				continue
 			}
-			v := api.SeenClient{MAC: m.MAC, At: m.Last.At, Text: m.Last.Text, Node: node}
+			v := types.SeenClient{MAC: m.MAC, At: m.Last.At, Text: m.Last.Text, Node: node}
 			if m.Addr.IsValid() {
 				v.Address = m.Addr.String()
 			}
@@ -365,7 +365,7 @@ func (s *Hub) SeenClients(n int) []api.SeenClient {
 		}
 		for _, st := range stalls {
 			if _, ok := by[st.MAC]; !ok { // stalled so long that it is not among the latest n
-				by[st.MAC] = api.SeenClient{MAC: st.MAC, At: st.Since, Text: st.Text, Node: node}
+				by[st.MAC] = types.SeenClient{MAC: st.MAC, At: st.Since, Text: st.Text, Node: node}
 			}
 		}
 	}
@@ -377,9 +377,9 @@ func (s *Hub) SeenClients(n int) []api.SeenClient {
 	for i := range out {
 		out[i].Stall = s.Stall(out[i].MAC)
 	}
-	slices.SortFunc(out, func(a, b api.SeenClient) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.MAC, b.MAC)) })
+	slices.SortFunc(out, func(a, b types.SeenClient) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.MAC, b.MAC)) })
 	if len(out) <= n {
 		return out
 	}
-	return append(out[:n], slices.DeleteFunc(out[n:], func(m api.SeenClient) bool { return m.Stall == nil })...)
+	return append(out[:n], slices.DeleteFunc(out[n:], func(m types.SeenClient) bool { return m.Stall == nil })...)
 }

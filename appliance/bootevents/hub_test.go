@@ -12,7 +12,7 @@ import (
 
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/event"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // newHub is a node that sees machines on its wire.
@@ -53,8 +53,8 @@ func TestNodesTellEachOtherWhatTheySee(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var heard []api.Sighting
-	b.Subscribe(func(s api.Sighting) { heard = append(heard, s) })
+	var heard []types.Sighting
+	b.Subscribe(func(s types.Sighting) { heard = append(heard, s) })
 
 	saw(a, mac, "before they met", now)
 	ask()
@@ -120,11 +120,11 @@ func TestNodesTellEachOtherWhatTheySee(t *testing.T) {
 	a.life, a.seq, a.kept = a.life+1, 0, nil
 	saw(a, mac, "anew", now.Add(3*time.Second))
 	ask()
-	if got := b.Of(mac); !slices.ContainsFunc(got, func(s api.Sighting) bool { return s.Text == "anew" }) {
+	if got := b.Of(mac); !slices.ContainsFunc(got, func(s types.Sighting) bool { return s.Text == "anew" }) {
 		t.Errorf("after its new start it knows %v", got)
 	}
 	b.keepOnly(nil)
-	if got := b.Of(mac); slices.ContainsFunc(got, func(s api.Sighting) bool { return s.Node != "" }) {
+	if got := b.Of(mac); slices.ContainsFunc(got, func(s types.Sighting) bool { return s.Node != "" }) {
 		t.Errorf("of a node that left it knows %v", got)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // bmcs reports what the running node knows. It contacts no BMC: a wrong password could lock an account.
@@ -22,9 +22,9 @@ func (h *Host) bmcs(ctx context.Context) Finding {
 	return judgeBMCs(machines)
 }
 
-func judgeBMCs(machines []api.Machine) Finding {
+func judgeBMCs(machines []types.Machine) Finding {
 	var switched int
-	var failing []api.Machine
+	var failing []types.Machine
 	for _, m := range machines {
 		if m.Power.Driver == "" || m.Power.Driver == "button" { // older nodes name no driver
 			continue

@@ -10,10 +10,12 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"golang.org/x/sys/unix"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // nodePatience is how long a running node may take to answer.
@@ -23,17 +25,17 @@ const nodePatience = 5 * time.Second
 type running struct {
 	runs bool
 	pid  int // 0 if it is in another PID namespace, as in a container
-	view *api.ClusterView
+	view *types.ClusterView
 
 	confirmShutdowns string // of its policy; empty if it does not say
 }
 
 // others returns the reachable members of its cluster.
-func (r *running) others() []api.Member {
+func (r *running) others() []types.Member {
 	if r.view == nil {
 		return nil
 	}
-	var out []api.Member
+	var out []types.Member
 	for _, m := range r.view.Members {
 		if m.Reachable {
 			out = append(out, m)
@@ -124,9 +126,9 @@ func (h *Host) cluster(context.Context) Finding {
 	switch {
 	case v == nil:
 		return skip("it is not in a cluster")
-	case a.Status == api.HealthNoMajority:
+	case a.Status == types.HealthNoMajority:
 		return fail("start the unreachable nodes; if they are gone for good, see lpmos recover --help", "%s", problems)
-	case a.Status == api.HealthRemoved:
+	case a.Status == types.HealthRemoved:
 		return fail("lpmos node token on another node", "%s", problems)
 	case !a.Ready():
 		return fail("lpmos node list", "%s", problems)

@@ -13,17 +13,17 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/netboot"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // What a running node reports about itself.
 func TestANodeThatRuns(t *testing.T) {
 	healthy := func() *running {
-		return &running{runs: true, pid: 1, view: &api.ClusterView{Status: roster.Status{Quorum: true}, Summary: "1 node, n1 leads"}}
+		return &running{runs: true, pid: 1, view: &types.ClusterView{Status: roster.Status{Quorum: true}, Summary: "1 node, n1 leads"}}
 	}
 	off := func(seconds float64, reachable bool) *running {
 		r := healthy()
-		r.view.Members = []api.Member{{Member: roster.Member{Name: "n2", Reachable: reachable, ClockOff: seconds}}}
+		r.view.Members = []types.Member{{Member: roster.Member{Name: "n2", Reachable: reachable, ClockOff: seconds}}}
 		return r
 	}
 	for _, c := range []struct {
@@ -38,7 +38,7 @@ func TestANodeThatRuns(t *testing.T) {
 		{"nobody leads", func() *running { r := healthy(); r.view.Quorum = false; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Fail, "there is no leader"},
 		{"a dead node", func() *running {
 			r := healthy()
-			r.view.Members = []api.Member{{Member: roster.Member{Name: "n3"}}}
+			r.view.Members = []types.Member{{Member: roster.Member{Name: "n3"}}}
 			return r
 		}(), func(h *Host) Finding { return h.cluster(t.Context()) }, Warn, "n3 has been unreachable"},
 		{"a problem", func() *running { r := healthy(); r.view.Problem = "the disk is slow"; return r }(), func(h *Host) Finding { return h.cluster(t.Context()) }, Warn, "the disk is slow"},
@@ -59,7 +59,7 @@ func TestANodeThatRuns(t *testing.T) {
 
 // What it heard on a network is reported only for that network.
 func TestWhatANodeHasHeard(t *testing.T) {
-	h := &Host{node: &running{runs: true, pid: 1, view: &api.ClusterView{Alarms: []string{"another DHCP server answers: 10.0.0.9 (card 02:00:00:00:00:09) on eth1; find it and stop it"}}}}
+	h := &Host{node: &running{runs: true, pid: 1, view: &types.ClusterView{Alarms: []string{"another DHCP server answers: 10.0.0.9 (card 02:00:00:00:00:09) on eth1; find it and stop it"}}}}
 	for name, want := range map[string]Verdict{"eth1": Fail, "eth": OK, "eth10": OK, "eth0": OK} {
 		n := &network{h: h, Interface: config.Interface{Name: name, Mode: "dhcp"}}
 		if got := n.otherServers(t.Context()); got.Verdict != want {

@@ -8,9 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lpmos/lpmos/ui/api"
-
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const (
@@ -54,13 +53,13 @@ func (r *Rack) form(ctx context.Context) error {
 	if len(r.nodes) == 1 {
 		return nil
 	}
-	return r.awaitCluster(ctx, func(s api.ClusterView) error { return incomplete(r.nodes, s) })
+	return r.awaitCluster(ctx, func(s types.ClusterView) error { return incomplete(r.nodes, s) })
 }
 
 // join makes a node a member of the cluster that the first one made.
 func (r *Rack) join(ctx context.Context, n Node) error {
 	first := r.nodes[0]
-	var made api.JoinToken
+	var made types.JoinToken
 	// Making a token is a write, for which the cluster may not be ready yet.
 	err := r.retry(ctx, first, func(ctx context.Context, c *client.Client) (err error) {
 		made, err = c.NewToken(ctx)
@@ -72,7 +71,7 @@ func (r *Rack) join(ctx context.Context, n Node) error {
 	if err := r.Client().joinNode(ctx, n.Name, made.Token, first.ClusterAddress()); err != nil {
 		return err
 	}
-	if err := r.awaitCluster(ctx, func(s api.ClusterView) error { return absent(n, s) }); err != nil {
+	if err := r.awaitCluster(ctx, func(s types.ClusterView) error { return absent(n, s) }); err != nil {
 		return err
 	}
 	if err := os.WriteFile(n.joinedFile(), nil, 0o644); err != nil {
@@ -82,8 +81,8 @@ func (r *Rack) join(ctx context.Context, n Node) error {
 }
 
 // absent returns an error unless the node is a reachable member.
-func absent(n Node, s api.ClusterView) error {
-	i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Address == n.ClusterAddress() })
+func absent(n Node, s types.ClusterView) error {
+	i := slices.IndexFunc(s.Members, func(m types.Member) bool { return m.Address == n.ClusterAddress() })
 	switch {
 	case i < 0:
 		return fmt.Errorf("%s is not a member, see %s", n.Name, n.Log())
@@ -94,7 +93,7 @@ func absent(n Node, s api.ClusterView) error {
 }
 
 // incomplete says what the cluster still lacks to survive losing any node, or returns nil.
-func incomplete(nodes []Node, s api.ClusterView) error {
+func incomplete(nodes []Node, s types.ClusterView) error {
 	var missing []error
 	voters := 0
 	for _, n := range nodes {
@@ -112,7 +111,7 @@ func incomplete(nodes []Node, s api.ClusterView) error {
 }
 
 // awaitCluster waits until the first node's view of the cluster passes the check.
-func (r *Rack) awaitCluster(ctx context.Context, check func(api.ClusterView) error) error {
+func (r *Rack) awaitCluster(ctx context.Context, check func(types.ClusterView) error) error {
 	return r.retry(ctx, r.nodes[0], func(ctx context.Context, c *client.Client) error {
 		s, err := c.Cluster(ctx)
 		if err != nil {

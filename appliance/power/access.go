@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const (
@@ -31,9 +31,9 @@ func (*Controller) CheckAddress(text string) error {
 }
 
 // DriverOf tells the API what it has to know about the driver that an address chooses.
-func (*Controller) DriverOf(address string) api.PowerDriver {
+func (*Controller) DriverOf(address string) types.PowerDriver {
 	m := bmc.MethodOf(address)
-	d := api.PowerDriver{Name: m.Name, Level: m.Level, Off: m.Can.Off, Light: m.Can.Light, Console: m.Can.Console}
+	d := types.PowerDriver{Name: m.Name, Level: m.Level, Off: m.Can.Off, Light: m.Can.Light, Console: m.Can.Console}
 	if !m.Sessions { // a BMC shows its driver once it has answered
 		d.Driver = m.Driver
 	}

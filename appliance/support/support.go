@@ -7,8 +7,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Report is the content of the file.
@@ -49,8 +49,8 @@ func (r *Report) AddState(ctx context.Context, c *client.Client) error {
 	_ = fetch(ctx, r, "batches", c.Batches)
 	_ = fetch(ctx, r, "images", c.Images)
 	_ = fetch(ctx, r, "profiles", c.Profiles)
-	_ = fetch(ctx, r, "leases", func(ctx context.Context) ([]api.Lease, error) { return c.Leases(ctx, true) })
-	_ = fetch(ctx, r, "tasks", func(ctx context.Context) ([]api.Task, error) { return c.Tasks(ctx, client.TaskFilter{}) })
+	_ = fetch(ctx, r, "leases", func(ctx context.Context) ([]types.Lease, error) { return c.Leases(ctx, true) })
+	_ = fetch(ctx, r, "tasks", func(ctx context.Context) ([]types.Task, error) { return c.Tasks(ctx, client.TaskFilter{}) })
 	return nil
 }
 

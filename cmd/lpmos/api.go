@@ -15,8 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // maxAPIAnswer bounds an answer that has to be read as a whole, in bytes.
@@ -241,13 +241,13 @@ func printAnswer(w io.Writer, body []byte) error {
 
 // apiRefusal is the error for a status that is no success.
 func apiRefusal(res *http.Response, body []byte) error {
-	var problem api.Problem
+	var problem types.Problem
 	_ = json.Unmarshal(body, &problem) // then the status has to do
 	detail := "HTTP " + res.Status
 	if problem.Detail != "" {
 		detail = problem.Detail + " (" + detail + ")"
 	}
-	err := &client.Error{Problem: *api.NewProblem(res.StatusCode, strings.Map(harmless, detail))}
+	err := &client.Error{Problem: *types.NewProblem(res.StatusCode, strings.Map(harmless, detail))}
 	switch {
 	case res.StatusCode < http.StatusBadRequest:
 		return &hinted{err, "redirects are not followed; --include shows where this one leads"}

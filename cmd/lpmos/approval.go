@@ -12,7 +12,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // approvalFlags are the flags of the commands that approve erasing a disk.
@@ -101,7 +101,7 @@ func areDisks(disks []wire.PlanDisk, typed string) bool {
 
 // showPlan shows what is erased and what is kept, like the dashboard's dialog.
 func showPlan(w io.Writer, p *wire.Plan, hash string) {
-	layout := api.LayoutOfPlan(p)
+	layout := view.LayoutOfPlan(p)
 	for _, disk := range p.Disks() {
 		row(w, "ERASE", diskLine(disk))
 		for _, line := range contents(disk.Contents) {

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func auditCommand(node *nodeFlags) *cobra.Command {
@@ -165,7 +165,7 @@ func readAudit(in io.Reader) (records []*audit.Record, err error) {
 	for n := 1; lines.Scan(); n++ {
 		dec := json.NewDecoder(bytes.NewReader(lines.Bytes()))
 		dec.DisallowUnknownFields() // an unknown field could not be verified
-		var line api.AuditLine
+		var line types.AuditLine
 		if err := dec.Decode(&line); err != nil {
 			return nil, fmt.Errorf("line %d is not an audit record: %w", n, err)
 		}

@@ -22,8 +22,8 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // kept creates a node's data directory with some machines and, if address is set, another member
@@ -147,7 +147,7 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 			t.Errorf("it asks for %s", r.URL.Path)
 		}
 		if refuses != http.StatusOK {
-			api.NewProblem(refuses, "no majority of the cluster is in reach").WriteTo(w)
+			types.NewProblem(refuses, "no majority of the cluster is in reach").WriteTo(w)
 			return
 		}
 		w.Write(sends) //nolint:errcheck // the client judges

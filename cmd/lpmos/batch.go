@@ -11,8 +11,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const batchExitHelp = "The exit code is 6 if a person still has to approve. Otherwise it is 1 if a machine was left out or did not come up."
@@ -23,7 +23,7 @@ func batchCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "batch", Short: "Follow, approve or cancel the installs and erases that were started together",
 		Long: "A batch is the tasks that one lpmos install or lpmos machine erase has started, one for each\n" +
 			"machine. These commands follow, approve, reject or cancel them together."}
-	list := listCommand(node, "List batches, newest first", (*client.Client).Batches, func(w io.Writer, all []api.Batch) {
+	list := listCommand(node, "List batches, newest first", (*client.Client).Batches, func(w io.Writer, all []types.Batch) {
 		header(w, "ID", "STATE", "IMAGE", "BY", "CREATED", "DETAIL")
 		for _, b := range all {
 			row(w, b.ID, b.State, work(b.Image, b.Erase), b.By, when(b.CreatedAt), b.Text)
@@ -31,7 +31,7 @@ func batchCommand(node *nodeFlags) *cobra.Command {
 	})
 	show := &cobra.Command{Use: "show [BATCH]", Short: "Show one batch with its machines", Args: cobra.MaximumNArgs(1),
 		Long: "Shows one batch with its machines. " + currentBatchHelp,
-		RunE: node.withBatch(func(cmd *cobra.Command, _ *client.Client, b api.Batch) error {
+		RunE: node.withBatch(func(cmd *cobra.Command, _ *client.Client, b types.Batch) error {
 			return node.print(cmd.OutOrStdout(), b, func(w io.Writer) { showBatch(w, b) })
 		})}
 	watch := &cobra.Command{Use: "watch [BATCH]", Short: "Show a batch's progress until it is done", Args: cobra.MaximumNArgs(1),
@@ -40,8 +40,8 @@ func batchCommand(node *nodeFlags) *cobra.Command {
 			currentBatchHelp,
 		Example: `  lpmos batch watch
   lpmos batch watch b-01kd3v7q8w`,
-		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
-			b, err := awaitBatch(cmd, c, b, func(api.Batch) bool { return false })
+		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
+			b, err := awaitBatch(cmd, c, b, func(types.Batch) bool { return false })
 			if err != nil {
 				return err
 			}
@@ -53,9 +53,9 @@ func batchCommand(node *nodeFlags) *cobra.Command {
 
 // withBatch is with for a command whose argument is a batch's id. If the command can do without one, it gets
 // the current batch.
-func (n *nodeFlags) withBatch(f func(*cobra.Command, *client.Client, api.Batch) error) func(*cobra.Command, []string) error {
+func (n *nodeFlags) withBatch(f func(*cobra.Command, *client.Client, types.Batch) error) func(*cobra.Command, []string) error {
 	return n.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-		var b api.Batch
+		var b types.Batch
 		var err error
 		if len(args) == 0 {
 			b, err = currentBatch(cmd, c)
@@ -78,7 +78,7 @@ func batchApprove(node *nodeFlags) *cobra.Command {
 		Example: `  lpmos batch approve b-01kd3v7q8w
   # In a script, provided that the batch erases 40 disks
   lpmos batch approve b-01kd3v7q8w --confirm 40 --wait`,
-		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
+		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
 			review, err := c.ReviewBatch(cmd.Context(), b.ID, flags.restart)
 			if err != nil {
 				return err
@@ -86,9 +86,9 @@ func batchApprove(node *nodeFlags) *cobra.Command {
 			if len(review.Machines) == 0 {
 				return &conflictError{fmt.Errorf("batch %s has nothing to approve: %s", b.ID, b.Text)}
 			}
-			return flags.run(cmd, node, c, review, func(a api.BatchApproval) (api.Batch, error) {
-				if err := confirmLateReview(cmd, review, func() (api.Review, error) { return c.ReviewBatch(cmd.Context(), b.ID, flags.restart) }); err != nil {
-					return api.Batch{}, err
+			return flags.run(cmd, node, c, review, func(a types.BatchApproval) (types.Batch, error) {
+				if err := confirmLateReview(cmd, review, func() (types.Review, error) { return c.ReviewBatch(cmd.Context(), b.ID, flags.restart) }); err != nil {
+					return types.Batch{}, err
 				}
 				return c.ApproveBatch(cmd.Context(), b.ID, a)
 			})
@@ -100,7 +100,7 @@ func batchApprove(node *nodeFlags) *cobra.Command {
 func batchReject(node *nodeFlags) *cobra.Command {
 	return &cobra.Command{Use: "reject BATCH", Short: "Reject the plans that wait in a batch; what is approved goes on", Args: exactly(1, "a batch's id"),
 		Example: `  lpmos batch reject b-01kd3v7q8w`,
-		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
+		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
 			b, err := c.RejectBatch(cmd.Context(), b.ID)
 			if err != nil {
 				return err
@@ -112,7 +112,7 @@ func batchReject(node *nodeFlags) *cobra.Command {
 func batchCancel(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "cancel BATCH", Short: "Cancel a batch's open tasks; running ones leave their disks half written or half erased", Args: exactly(1, "a batch's id"),
 		Example: `  lpmos batch cancel b-01kd3v7q8w`,
-		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b api.Batch) error {
+		RunE: node.withBatch(func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
 			open := itemsIn(b, "waiting", "running")
 			if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showItems(w, open) }); err != nil {
 				return err
@@ -146,11 +146,11 @@ func taskNoun(erase wire.EraseMethod) string {
 }
 
 // itemsIn returns the machines of a batch that are in one of these states.
-func itemsIn(b api.Batch, states ...string) []api.BatchItem {
-	return slices.DeleteFunc(slices.Clone(b.Machines), func(m api.BatchItem) bool { return !slices.Contains(states, m.State) })
+func itemsIn(b types.Batch, states ...string) []types.BatchItem {
+	return slices.DeleteFunc(slices.Clone(b.Machines), func(m types.BatchItem) bool { return !slices.Contains(states, m.State) })
 }
 
-func showBatch(w io.Writer, b api.Batch) {
+func showBatch(w io.Writer, b types.Batch) {
 	row(w, "batch", b.ID)
 	row(w, "state", b.State+" ("+b.Text+")")
 	showWork(w, b.Image, b.Erase, nil)
@@ -162,7 +162,7 @@ func showBatch(w io.Writer, b api.Batch) {
 	showItems(w, b.Machines)
 }
 
-func showItems(w io.Writer, items []api.BatchItem) {
+func showItems(w io.Writer, items []types.BatchItem) {
 	if len(items) > 0 {
 		header(w, "MACHINE", "STATE", "TASK", "DETAIL")
 	}
@@ -176,7 +176,7 @@ func showItems(w io.Writer, items []api.BatchItem) {
 }
 
 // showFastBoots says what became of the machines' fast boots, once for all that fared alike.
-func showFastBoots(w io.Writer, items []api.BatchItem) {
+func showFastBoots(w io.Writer, items []types.BatchItem) {
 	var notes sharedNotes
 	for _, m := range items {
 		if m.FastBootText != "" {
@@ -188,7 +188,7 @@ func showFastBoots(w io.Writer, items []api.BatchItem) {
 
 // reportBatch prints what went wrong and the batch's closing sentence, and chooses the exit code.
 // leftOut are machines of the review that were not approved.
-func reportBatch(cmd *cobra.Command, node *nodeFlags, b api.Batch, leftOut []api.BatchItem) error {
+func reportBatch(cmd *cobra.Command, node *nodeFlags, b types.Batch, leftOut []types.BatchItem) error {
 	bad := itemsIn(b, "failed", "left_out")
 	for _, m := range itemsIn(b, "written") {
 		silentAfterFastBoot := m.Reason != "" && m.Reason == m.FastBootText
@@ -203,8 +203,8 @@ func reportBatch(cmd *cobra.Command, node *nodeFlags, b api.Batch, leftOut []api
 		})
 	}
 	result := struct {
-		api.Batch
-		LeftOut []api.BatchItem `json:"left_out,omitempty"`
+		types.Batch
+		LeftOut []types.BatchItem `json:"left_out,omitempty"`
 	}{b, leftOut}
 	err := node.print(cmd.OutOrStdout(), result, func(w io.Writer) {
 		showItems(w, slices.Concat(bad, leftOut))

@@ -12,8 +12,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // reviewFlags are the flags of the commands that approve erasing many disks.
@@ -34,23 +34,23 @@ func (r *reviewFlags) add(cmd *cobra.Command) {
 
 // choice is what is approved of a review, and what is not.
 type choice struct {
-	api.BatchApproval
+	types.BatchApproval
 	withData  int // of the approved disks
 	restarts  int // machines that may be running
 	unplanned int // those of them that have no disk to approve yet
-	leftOut   []api.BatchItem
+	leftOut   []types.BatchItem
 	// unverified says that one of the restarts could reach another machine.
 	unverified bool
 }
 
 // whyNot returns the reason to leave a machine out, if there is one.
-func (r *reviewFlags) whyNot(m api.ReviewRow) string {
+func (r *reviewFlags) whyNot(m types.ReviewRow) string {
 	switch {
 	case m.Problem != "":
 		return m.Problem
 	case m.Erase != nil && m.Erase.Emptied: // an erase, whose purpose is the data
 		return ""
-	case m.HasData && !r.eraseData && slices.ContainsFunc(m.Untouched, func(d api.DiskSummary) bool { return d.KeptAs != "" }):
+	case m.HasData && !r.eraseData && slices.ContainsFunc(m.Untouched, func(d types.DiskSummary) bool { return d.KeptAs != "" }):
 		return "the disks to erase hold data; --erase-data includes it, and does not erase the disks that are kept"
 	case m.HasData && !r.eraseData && (m.Erasure != nil || m.Disks > 1):
 		return "its disks hold data; --erase-data includes it"
@@ -60,14 +60,14 @@ func (r *reviewFlags) whyNot(m api.ReviewRow) string {
 	return ""
 }
 
-func (r *reviewFlags) choose(review api.Review) (ch choice) {
+func (r *reviewFlags) choose(review types.Review) (ch choice) {
 	ch.Restart, ch.OverCap = r.restart, r.overCap
 	for _, m := range review.Machines {
 		if why := r.whyNot(m); why != "" {
-			ch.leftOut = append(ch.leftOut, api.BatchItem{MachineID: m.MachineID, Name: m.Name, State: "left_out", Reason: why})
+			ch.leftOut = append(ch.leftOut, types.BatchItem{MachineID: m.MachineID, Name: m.Name, State: "left_out", Reason: why})
 			continue
 		}
-		ch.Plans = append(ch.Plans, api.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, SettingsHash: m.SettingsHash, PlanHash: m.PlanHash, HasData: m.HasData,
+		ch.Plans = append(ch.Plans, types.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, SettingsHash: m.SettingsHash, PlanHash: m.PlanHash, HasData: m.HasData,
 			Disks: shownDisks(m), Power: m.Start.Change()})
 		if m.Start.Change() == fleet.ChangeRestart {
 			ch.restarts++
@@ -86,14 +86,14 @@ func (r *reviewFlags) choose(review api.Review) (ch choice) {
 }
 
 // shownDisks is the number that the approval of a plan which empties disks or has storage has to give, and else 0.
-func shownDisks(m api.ReviewRow) int {
+func shownDisks(m types.ReviewRow) int {
 	if m.Erasure == nil && m.Used == nil {
 		return 0
 	}
 	return m.Disks
 }
 
-func disksWithData(m api.ReviewRow) (n int) {
+func disksWithData(m types.ReviewRow) (n int) {
 	if m.Used == nil && m.Erase != nil && !m.Erase.Emptied && !m.Erase.Contents.Blank() {
 		n++
 	}
@@ -132,13 +132,13 @@ func (ch choice) action() string {
 }
 
 // run shows a review, has it confirmed, passes it to approve and reports the result.
-func (r *reviewFlags) run(cmd *cobra.Command, node *nodeFlags, c *client.Client, review api.Review, approve func(api.BatchApproval) (api.Batch, error)) error {
+func (r *reviewFlags) run(cmd *cobra.Command, node *nodeFlags, c *client.Client, review types.Review, approve func(types.BatchApproval) (types.Batch, error)) error {
 	ch := r.choose(review)
 	if r.dryRun {
 		result := struct {
-			api.Review
-			Confirm int             `json:"confirm"`
-			LeftOut []api.BatchItem `json:"left_out,omitempty"`
+			types.Review
+			Confirm int               `json:"confirm"`
+			LeftOut []types.BatchItem `json:"left_out,omitempty"`
 		}{review, ch.Confirm, ch.leftOut}
 		err := node.print(cmd.OutOrStdout(), result, func(w io.Writer) {
 			r.show(w, review, ch)
@@ -172,14 +172,14 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *nodeFlags, c *client.Client,
 	return reportBatch(cmd, node, b, ch.leftOut)
 }
 
-func leftOutError(leftOut []api.BatchItem) error {
+func leftOutError(leftOut []types.BatchItem) error {
 	if len(leftOut) == 0 {
 		return nil
 	}
 	return fmt.Errorf("%s left out", plain.Count(len(leftOut), "machine"))
 }
 
-func (r *reviewFlags) show(w io.Writer, review api.Review, ch choice) {
+func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 	switch second := review.Second; {
 	case r.overCap && second.Text != "":
 		row(w, "OVER THE CAP: no second person is asked for this approval")
@@ -233,7 +233,7 @@ func (r *reviewFlags) show(w io.Writer, review api.Review, ch choice) {
 }
 
 // showFurtherDisks has a line for the second disk of a mirror, and for each data disk.
-func showFurtherDisks(w io.Writer, m api.ReviewRow, action string) {
+func showFurtherDisks(w io.Writer, m types.ReviewRow, action string) {
 	for i, d := range m.Used {
 		if i > 0 {
 			row(w, " ", " ", diskAction(action, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; becomes "+d.Becomes, " ")
@@ -253,7 +253,7 @@ const (
 )
 
 // noteRow returns what is done with a machine of a review, and collects what there is to say about it.
-func (r *reviewFlags) noteRow(notes *sharedNotes, m api.ReviewRow) (action string) {
+func (r *reviewFlags) noteRow(notes *sharedNotes, m types.ReviewRow) (action string) {
 	action = actionErase
 	switch why := r.whyNot(m); {
 	case why != "":
@@ -286,7 +286,7 @@ func (r *reviewFlags) noteRow(notes *sharedNotes, m api.ReviewRow) (action strin
 }
 
 // seenAt follows a disk's contents if they are those of an earlier boot.
-func seenAt(s *api.Start) string {
+func seenAt(s *types.Start) string {
 	if s == nil || !s.InAdvance {
 		return ""
 	}

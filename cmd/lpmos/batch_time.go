@@ -5,12 +5,12 @@ import (
 	"io"
 	"strings"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // showTimeSpent has a row for each part of a batch's time. A part that only some of the finished machines
 // have been through says how many.
-func showTimeSpent(w io.Writer, parts []api.TimeSpent) {
+func showTimeSpent(w io.Writer, parts []types.TimeSpent) {
 	for _, p := range parts {
 		text := tookText(p.MedianMS)
 		total := parts[len(parts)-1]

@@ -11,13 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // needsPerson reports whether nothing more happens in a batch until someone approves or sees to a BMC.
-func needsPerson(b api.Batch) bool {
-	busy := func(m api.BatchItem) bool { // a written system has a reason once it is no longer expected
+func needsPerson(b types.Batch) bool {
+	busy := func(m types.BatchItem) bool { // a written system has a reason once it is no longer expected
 		return m.State == "running" || m.State == "written" && m.Reason == ""
 	}
 	return !slices.ContainsFunc(b.Machines, busy)
@@ -25,7 +26,7 @@ func needsPerson(b api.Batch) bool {
 
 // awaitBatch shows progress on standard error until the batch is done or enough says so. It polls,
 // because the socket would begin with the whole fleet. If the node fails, it continues at another.
-func awaitBatch(cmd *cobra.Command, c *client.Client, b api.Batch, enough func(api.Batch) bool) (api.Batch, error) {
+func awaitBatch(cmd *cobra.Command, c *client.Client, b types.Batch, enough func(types.Batch) bool) (types.Batch, error) {
 	ctx, nodes := cmd.Context(), &ring{named: c}
 	if cluster, err := c.Cluster(ctx); err == nil {
 		nodes.learn(&cluster)
@@ -55,7 +56,7 @@ func awaitBatch(cmd *cobra.Command, c *client.Client, b api.Batch, enough func(a
 	return b, nil
 }
 
-func pollBatch(ctx context.Context, c *client.Client, id string) (api.Batch, []api.Machine, error) {
+func pollBatch(ctx context.Context, c *client.Client, id string) (types.Batch, []types.Machine, error) {
 	ctx, cancel := context.WithTimeout(ctx, silence)
 	defer cancel()
 	b, err := c.Batch(ctx, id)
@@ -75,7 +76,7 @@ type batchProgress struct {
 }
 
 // followDisks shows the disks that the batch's tasks empty. A request that fails is made again at the next poll.
-func (p *batchProgress) followDisks(ctx context.Context, c *client.Client, b api.Batch) {
+func (p *batchProgress) followDisks(ctx context.Context, c *client.Client, b types.Batch) {
 	ctx, cancel := context.WithTimeout(ctx, silence)
 	defer cancel()
 	const mostAsked = 50 // so that a poll of a large batch stays short
@@ -98,15 +99,15 @@ func (p *batchProgress) followDisks(ctx context.Context, c *client.Client, b api
 }
 
 // eraseStatus is the progress of a single machine, or else how many are in each phase.
-func eraseStatus(machines []api.Machine, phases map[api.Phase]int) string {
+func eraseStatus(machines []types.Machine, phases map[types.Phase]int) string {
 	if len(machines) == 1 {
 		return machines[0].PhaseText
 	}
 	return counts(phases)
 }
 
-func (p *batchProgress) show(b api.Batch, machines []api.Machine) {
-	phases := map[api.Phase]int{}
+func (p *batchProgress) show(b types.Batch, machines []types.Machine) {
+	phases := map[types.Phase]int{}
 	for _, m := range machines {
 		phases[m.Phase]++
 		if m.Stall != nil {
@@ -123,7 +124,7 @@ func (p *batchProgress) show(b api.Batch, machines []api.Machine) {
 		// Neither a new percentage nor the other disks, which have lines of their own, make a new step.
 		step, _, _ := strings.Cut(m.PhaseText, "; emptying ")
 		step = strings.TrimRight(step, "0123456789 %")
-		if b.Erase != "" && m.Phase == api.PhaseErasing {
+		if b.Erase != "" && m.Phase == view.PhaseErasing {
 			step = string(m.Phase) // its disks have lines of their own
 		}
 		p.once(m.ID, step, m.Name+": "+m.PhaseText)
@@ -137,9 +138,9 @@ func (p *batchProgress) show(b api.Batch, machines []api.Machine) {
 
 // sparedSystem reports whether the machine's erase is done and has left its state as it was. That state, such
 // as "ready to install", would say nothing about the erase.
-func sparedSystem(b api.Batch, m api.Machine) bool {
-	isDone := func(item api.BatchItem) bool { return item.MachineID == m.ID && item.State == "erased" }
-	keptState := m.Phase == api.PhaseDiscovered || m.Phase == api.PhaseInstalled
+func sparedSystem(b types.Batch, m types.Machine) bool {
+	isDone := func(item types.BatchItem) bool { return item.MachineID == m.ID && item.State == "erased" }
+	keptState := m.Phase == view.PhaseDiscovered || m.Phase == view.PhaseInstalled
 	return keptState && slices.ContainsFunc(b.Machines, isDone)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func bmcGroupCommand(node *nodeFlags) *cobra.Command {
@@ -26,7 +27,7 @@ func bmcGroupCommand(node *nodeFlags) *cobra.Command {
 
 // discoverFlags are the flags of lpmos bmc discover.
 type discoverFlags struct {
-	request          api.BMCDiscoveryRequest
+	request          types.BMCDiscoveryRequest
 	user, file       string
 	labels           []string
 	except           []string
@@ -122,7 +123,7 @@ func (f *discoverFlags) run(cmd *cobra.Command, node *nodeFlags, c *client.Clien
 }
 
 // loginFromFlags comes before the scan, so that a mistake does not waste it.
-func (f *discoverFlags) loginFromFlags(cmd *cobra.Command) (login api.BMCLogin, err error) {
+func (f *discoverFlags) loginFromFlags(cmd *cobra.Command) (login types.BMCLogin, err error) {
 	login.User = f.user
 	if login.Labels, err = parseLabels(f.labels); err != nil {
 		return login, err
@@ -144,7 +145,7 @@ func endDiscovery(cmd *cobra.Command, c *client.Client, id string) {
 }
 
 // awaitDiscovery shows the progress on a terminal until the step has ended.
-func awaitDiscovery(cmd *cobra.Command, c *client.Client, d api.BMCDiscovery) (_ api.BMCDiscovery, err error) {
+func awaitDiscovery(cmd *cobra.Command, c *client.Client, d types.BMCDiscovery) (_ types.BMCDiscovery, err error) {
 	screen := cmp.Or(terminal(cmd.ErrOrStderr()), io.Discard)
 	defer func() { _, _ = fmt.Fprint(screen, clearLine) }()
 	for err == nil {

@@ -13,11 +13,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // namesHost reports whether text is the host's address, with or without its protocol and port.
-func namesHost(text string, h api.DiscoveredHost) bool {
+func namesHost(text string, h types.DiscoveredHost) bool {
 	_, withPort, _ := strings.Cut(h.Address, "://")
 	ip := strings.Trim(withPort, "[]")
 	if at, err := netip.ParseAddrPort(withPort); err == nil {
@@ -27,9 +27,9 @@ func namesHost(text string, h api.DiscoveredHost) bool {
 }
 
 // checkExceptions keeps a typing mistake from sending the password to a host that was meant to be spared.
-func (f *discoverFlags) checkExceptions(hosts []api.DiscoveredHost) error {
+func (f *discoverFlags) checkExceptions(hosts []types.DiscoveredHost) error {
 	for _, text := range f.except {
-		if !slices.ContainsFunc(hosts, func(h api.DiscoveredHost) bool { return namesHost(text, h) }) {
+		if !slices.ContainsFunc(hosts, func(h types.DiscoveredHost) bool { return namesHost(text, h) }) {
 			return &usageError{fmt.Errorf("--except %s: no such host has answered; no password was sent", text)}
 		}
 	}
@@ -37,7 +37,7 @@ func (f *discoverFlags) checkExceptions(hosts []api.DiscoveredHost) error {
 }
 
 // whyNot returns the reason not to log in at a host, if there is one.
-func (f *discoverFlags) whyNot(h api.DiscoveredHost) string {
+func (f *discoverFlags) whyNot(h types.DiscoveredHost) string {
 	switch {
 	case h.Problem != "":
 		return h.Problem
@@ -49,7 +49,7 @@ func (f *discoverFlags) whyNot(h api.DiscoveredHost) string {
 	return ""
 }
 
-func (f *discoverFlags) showHosts(w io.Writer, hosts []api.DiscoveredHost) {
+func (f *discoverFlags) showHosts(w io.Writer, hosts []types.DiscoveredHost) {
 	row(w, "HOST", "IT SAYS", "CERTIFICATE", "LOG IN")
 	for _, h := range hosts {
 		logIn := "yes"
@@ -61,7 +61,7 @@ func (f *discoverFlags) showHosts(w io.Writer, hosts []api.DiscoveredHost) {
 }
 
 // agree has the admin agree to the hosts: by typing the password for them, or else their number.
-func (f *discoverFlags) agree(cmd *cobra.Command, d api.BMCDiscovery, login *api.BMCLogin) error {
+func (f *discoverFlags) agree(cmd *cobra.Command, d types.BMCDiscovery, login *types.BMCLogin) error {
 	n, given := len(login.Hosts), cmd.Flag("confirm-hosts")
 	want, action := strconv.Itoa(n), "send the password to "+plain.Count(n, "host")
 	if given.Changed && given.Value.String() != want {
@@ -88,7 +88,7 @@ func (f *discoverFlags) agree(cmd *cobra.Command, d api.BMCDiscovery, login *api
 }
 
 // askAccount asks for the password only once: the BMCs check it before it is stored.
-func askAccount(cmd *cobra.Command, user string, login *api.BMCLogin) (err error) {
+func askAccount(cmd *cobra.Command, user string, login *types.BMCLogin) (err error) {
 	if user == "" && isTerminal(cmd.InOrStdin()) {
 		if user, err = promptLine(cmd, "\nUser at the BMCs: "); err != nil {
 			return err

@@ -13,10 +13,11 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // store shows the table, and has it confirmed.
-func (f *discoverFlags) store(cmd *cobra.Command, node *nodeFlags, c *client.Client, d api.BMCDiscovery) error {
+func (f *discoverFlags) store(cmd *cobra.Command, node *nodeFlags, c *client.Client, d types.BMCDiscovery) error {
 	if f.dryRun || d.Changes == 0 {
 		err := node.print(cmd.OutOrStdout(), d, func(w io.Writer) {
 			showDiscovered(w, d)
@@ -57,7 +58,7 @@ func selectionOf(labels map[string]string) string {
 	return "state=expected"
 }
 
-func showDiscovered(w io.Writer, d api.BMCDiscovery) {
+func showDiscovered(w io.Writer, d types.BMCDiscovery) {
 	row(w)
 	header(w, "BMC", "MODEL", "SERIAL", "MACS", "POWER", "MACHINE", "NOTE")
 	for _, b := range d.BMCs {
@@ -85,7 +86,7 @@ func showDiscovered(w io.Writer, d api.BMCDiscovery) {
 	}
 }
 
-func countAction(d api.BMCDiscovery, action string) (n int) {
+func countAction(d types.BMCDiscovery, action string) (n int) {
 	for _, b := range d.BMCs {
 		if b.Action == action {
 			n++
@@ -94,7 +95,7 @@ func countAction(d api.BMCDiscovery, action string) (n int) {
 	return n
 }
 
-func leftOutBMCs(d api.BMCDiscovery) error {
+func leftOutBMCs(d types.BMCDiscovery) error {
 	if n := countAction(d, api.BMCLeftOut); n > 0 {
 		return &hinted{fmt.Errorf("left out %d of %s", n, plain.Count(len(d.BMCs), "BMC")), "the table says why; for those with another password, run this again with --ask-password"}
 	}

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func bmcNetworkCommand(node *nodeFlags) *cobra.Command {
@@ -22,11 +22,11 @@ func bmcNetworkCommand(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			n, err := c.PutBMCNetwork(cmd.Context(), api.BMCNetworkChange{Network: args[0], User: user, Password: secret})
+			n, err := c.PutBMCNetwork(cmd.Context(), types.BMCNetworkChange{Network: args[0], User: user, Password: secret})
 			if err != nil {
 				return err
 			}
-			return node.print(cmd.OutOrStdout(), n, func(w io.Writer) { showBMCNetworks(w, []api.BMCNetwork{n}) })
+			return node.print(cmd.OutOrStdout(), n, func(w io.Writer) { showBMCNetworks(w, []types.BMCNetwork{n}) })
 		})}
 	credential.register(add)
 	cmd.AddCommand(add, listCommand(node, "List the BMC networks", (*client.Client).BMCNetworks, showBMCNetworks),
@@ -36,7 +36,7 @@ func bmcNetworkCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-func showBMCNetworks(w io.Writer, all []api.BMCNetwork) {
+func showBMCNetworks(w io.Writer, all []types.BMCNetwork) {
 	header(w, "NETWORK", "DEFAULT USER", "DEFAULT PASSWORD")
 	for _, n := range all {
 		row(w, n.Network, n.User, map[bool]string{true: "set"}[n.HasPassword])

@@ -10,11 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/efi"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/spf13/cobra"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // bootFileCommand manages the user's own loaders, which are stored as profiles.
@@ -33,7 +34,7 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			w := api.ProfileRequest{Name: "loader-" + arch, Kind: fleet.ProfileLoader, Text: "starts " + arch + " machines with Secure Boot", Erases: new(false)}
+			w := types.ProfileRequest{Name: "loader-" + arch, Kind: fleet.ProfileLoader, Text: "starts " + arch + " machines with Secure Boot", Erases: new(false)}
 			if err := (profileFiles{files: paths}).send(cmd.Context(), c, &w); err != nil {
 				return err
 			}
@@ -43,7 +44,7 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 			}
 			return node.print(cmd.OutOrStdout(), p, func(w io.Writer) { showLoaders(w, p) })
 		})}
-	list := listCommand(node, "List the loaders that were added", loadersOf, func(w io.Writer, loaders []api.Profile) {
+	list := listCommand(node, "List the loaders that were added", loadersOf, func(w io.Writer, loaders []types.Profile) {
 		if isArranged(w) {
 			header(w, "ARCH", "FILE", "SIZE", "SIGNATURE")
 		} else if len(loaders) == 0 {
@@ -61,8 +62,8 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			name := "loader-" + args[0]
-			if !slices.ContainsFunc(loaders, func(p api.Profile) bool { return p.Name == name }) {
-				return &client.Error{Problem: *api.NewProblem(http.StatusNotFound, fmt.Sprintf("no loaders were added for %s; see lpmos boot-file list", args[0]))}
+			if !slices.ContainsFunc(loaders, func(p types.Profile) bool { return p.Name == name }) {
+				return &client.Error{Problem: *types.NewProblem(http.StatusNotFound, fmt.Sprintf("no loaders were added for %s; see lpmos boot-file list", args[0]))}
 			}
 			if err := c.DeleteProfile(cmd.Context(), name); err != nil {
 				return err
@@ -74,12 +75,12 @@ func bootFileCommand(node *nodeFlags) *cobra.Command {
 }
 
 // loadersOf returns the added loaders, one profile per architecture.
-func loadersOf(c *client.Client, ctx context.Context) ([]api.Profile, error) {
+func loadersOf(c *client.Client, ctx context.Context) ([]types.Profile, error) {
 	all, err := c.Profiles(ctx)
-	return slices.DeleteFunc(all, func(p api.Profile) bool { return p.Kind != fleet.ProfileLoader }), err
+	return slices.DeleteFunc(all, func(p types.Profile) bool { return p.Kind != fleet.ProfileLoader }), err
 }
 
-func showLoaders(w io.Writer, p api.Profile) {
+func showLoaders(w io.Writer, p types.Profile) {
 	for _, f := range p.Files {
 		row(w, strings.TrimPrefix(p.Name, "loader-"), f.Name, size(f.SizeBytes), "signed by "+strings.Join(f.SignedBy, ", "))
 	}

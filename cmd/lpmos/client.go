@@ -16,8 +16,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // nodeFlags are the flags of every command that talks to a running node.
@@ -115,7 +115,7 @@ func hasNoAccounts(ctx context.Context, c *client.Client) bool {
 }
 
 func errNoAccounts(c *client.Client) error {
-	problem := api.NewProblem(http.StatusUnauthorized, "you are not signed in, and nobody has an account at node "+c.Address()+" yet")
+	problem := types.NewProblem(http.StatusUnauthorized, "you are not signed in, and nobody has an account at node "+c.Address()+" yet")
 	return &hinted{&client.Error{Problem: *problem}, "on the node's own host you need none: leave out --node and LPMOS_NODE, and name its data directory " +
 		"with LPMOS_DATA_DIR or its configuration with --config. There, lpmos user add NAME --role admin creates the first account"}
 }

@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // follow passes every update to f. After a disconnect it resumes where it left off, at the same node
@@ -23,7 +23,7 @@ func followAt(ctx context.Context, nodes *ring, f func(client.Update) error) err
 	for first := true; ; first = false {
 		w, err := c.Watch(ctx, since)
 		if err == nil {
-			err = w.Subscribe(ctx, api.Subscribe{Since: &since})
+			err = w.Subscribe(ctx, types.Subscribe{Since: &since})
 		}
 		if first && err != nil {
 			return err
@@ -83,11 +83,11 @@ type ring struct {
 	others []*client.Client
 	at     int // among the others; 0 is the one that was named
 	// reach, if set, finds another way to a node than its dashboard; nil for none.
-	reach func(api.Member) *client.Client
+	reach func(types.Member) *client.Client
 }
 
 // learn updates the list of other nodes.
-func (r *ring) learn(v *api.ClusterView) {
+func (r *ring) learn(v *types.ClusterView) {
 	if v == nil {
 		return
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // peer is a node in memory with a dashboard that listens.
@@ -96,9 +96,9 @@ func TestRingLeavesOutAddressesOfOtherHosts(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := ring{named: named}
-		v := &api.ClusterView{Status: roster.Status{Node: "a"}}
+		v := &types.ClusterView{Status: roster.Status{Node: "a"}}
 		for i, d := range []string{c.asked, "http://10.0.0.2:8080", "http://127.0.0.1:8082", "http://localhost:8083", c.asked, "", "nonsense"} {
-			v.Members = append(v.Members, api.Member{Member: roster.Member{ID: string(rune('a' + i)), Dashboard: d}})
+			v.Members = append(v.Members, types.Member{Member: roster.Member{ID: string(rune('a' + i)), Dashboard: d}})
 		}
 		r.learn(v)
 		var got []string

@@ -13,8 +13,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // This file finds the machine, task or batch that a word on the command line stands for. An exact id or name
@@ -67,7 +67,7 @@ func withPrefixHint(err error, word, kind string) error {
 }
 
 // machineByPrefix returns "" if the word is not the beginning of a machine's id.
-func machineByPrefix(word string, all []api.Machine) (string, error) {
+func machineByPrefix(word string, all []types.Machine) (string, error) {
 	if !isIDPrefix(word, machineIDs) {
 		return "", nil
 	}
@@ -101,7 +101,7 @@ func wholeMachineID(ctx context.Context, c *client.Client, word string) (string,
 }
 
 // namedOrSelected is selection for machines that may be given by shortened ids.
-func namedOrSelected(ctx context.Context, c *client.Client, names []string, filter string) (api.Selection, error) {
+func namedOrSelected(ctx context.Context, c *client.Client, names []string, filter string) (types.Selection, error) {
 	sel, err := selection(slices.Clone(names), filter)
 	if err != nil {
 		return sel, err
@@ -175,7 +175,7 @@ func searchTasks(ctx context.Context, c *client.Client, word string, choice task
 		return "", err
 	}
 	if notMAC == nil {
-		own := slices.DeleteFunc(all, func(t api.Task) bool { return t.TargetMAC != mac })
+		own := slices.DeleteFunc(all, func(t types.Task) bool { return t.TargetMAC != mac })
 		return chooseTask(own, word, choice)
 	}
 	var ids []identified
@@ -194,7 +194,7 @@ func taskOfMachine(ctx context.Context, c *client.Client, machine, word string, 
 }
 
 // chooseTask picks among one machine's tasks, which are sorted newest first.
-func chooseTask(own []api.Task, machine string, choice taskChoice) (string, error) {
+func chooseTask(own []types.Task, machine string, choice taskChoice) (string, error) {
 	for _, t := range own {
 		stored := fleet.Task{Status: t.Status}
 		if stored.Open() {
@@ -212,10 +212,10 @@ func chooseTask(own []api.Task, machine string, choice taskChoice) (string, erro
 }
 
 // findBatch takes a batch's id or its beginning.
-func findBatch(ctx context.Context, c *client.Client, word string) (api.Batch, error) {
+func findBatch(ctx context.Context, c *client.Client, word string) (types.Batch, error) {
 	id, err := wholeBatchID(ctx, c, word)
 	if err != nil {
-		return api.Batch{}, err
+		return types.Batch{}, err
 	}
 	b, err := c.Batch(ctx, id)
 	if client.StatusOf(err) == http.StatusNotFound {
@@ -248,15 +248,15 @@ func wholeBatchID(ctx context.Context, c *client.Client, word string) (string, e
 }
 
 // currentBatch is the one that is meant if none is named: the newest that is open, or else the newest.
-func currentBatch(cmd *cobra.Command, c *client.Client) (api.Batch, error) {
+func currentBatch(cmd *cobra.Command, c *client.Client) (types.Batch, error) {
 	all, err := c.Batches(cmd.Context())
 	if err != nil {
-		return api.Batch{}, err
+		return types.Batch{}, err
 	}
 	if len(all) == 0 {
-		return api.Batch{}, &hinted{notFound("there is no batch yet"), "lpmos install and lpmos machine erase each start one"}
+		return types.Batch{}, &hinted{notFound("there is no batch yet"), "lpmos install and lpmos machine erase each start one"}
 	}
-	open := slices.DeleteFunc(slices.Clone(all), func(b api.Batch) bool { return b.State == "done" })
+	open := slices.DeleteFunc(slices.Clone(all), func(b types.Batch) bool { return b.State == "done" })
 	if len(open) == 0 {
 		return c.Batch(cmd.Context(), all[0].ID)
 	}

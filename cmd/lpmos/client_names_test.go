@@ -7,25 +7,25 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // listingNode answers only the three lists, with ids that were made at nearly the same time.
 func listingNode(t *testing.T) *client.Client {
 	t.Helper()
 	lists := map[string]any{
-		"/api/v1/machines": api.MachineList{Machines: []api.Machine{
+		"/api/v1/machines": types.MachineList{Machines: []types.Machine{
 			{ID: "m-01kd3v7q8waaaaaaaaaaaaaaaa", Name: "web-14"},
 			{ID: "m-01kd3v7q8wbbbbbbbbbbbbbbbb", Name: "m-01kd3v7q8wa"},
 			{ID: "m-01kd4000000000000000000000", Name: "m-02"},
 		}},
-		"/api/v1/tasks": api.TaskPage{Tasks: []api.Task{
+		"/api/v1/tasks": types.TaskPage{Tasks: []types.Task{
 			{ID: "t-01kd3v7q8waaaaaaaaaaaaaaab", MachineName: "web-14"},
 			{ID: "t-01kd3v7q8waaaaaaaaaaaaaaaa", MachineName: "web-13"},
 			{ID: "t-01kd3v00000000000000000000"},
 		}},
-		"/api/v1/batches": map[string]any{"batches": []api.Batch{{ID: "b-01kd3v7q8waaaaaaaaaaaaaaaa"}, {ID: "b-01kd3v7q9xaaaaaaaaaaaaaaaa"}}},
+		"/api/v1/batches": map[string]any{"batches": []types.Batch{{ID: "b-01kd3v7q8waaaaaaaaaaaaaaaa"}, {ID: "b-01kd3v7q9xaaaaaaaaaaaaaaaa"}}},
 	}
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if lists[r.URL.Path] == nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // candidates lists the values that an argument or a flag can have.
@@ -21,27 +21,27 @@ type candidates func(context.Context) []string
 
 // completeValues lets the shell complete the values of arguments and flags.
 func completeValues(root *cobra.Command, node *nodeFlags) {
-	machines := namesAt(node, (*client.Client).Machines, func(m api.Machine) string {
+	machines := namesAt(node, (*client.Client).Machines, func(m types.Machine) string {
 		if shellWord.MatchString(m.Name) {
 			return m.Name
 		}
 		return m.ID
 	})
-	tasks := namesAt(node, func(c *client.Client, ctx context.Context) ([]api.Task, error) {
+	tasks := namesAt(node, func(c *client.Client, ctx context.Context) ([]types.Task, error) {
 		return c.Tasks(ctx, client.TaskFilter{})
-	}, func(t api.Task) string { return t.ID })
+	}, func(t types.Task) string { return t.ID })
 	tasksAndMachines := func(ctx context.Context) []string { return append(tasks(ctx), machines(ctx)...) }
-	nodes := namesAt(node, func(c *client.Client, ctx context.Context) ([]api.Member, error) {
+	nodes := namesAt(node, func(c *client.Client, ctx context.Context) ([]types.Member, error) {
 		view, err := c.Cluster(ctx)
 		return view.Members, err
-	}, func(m api.Member) string { return m.Name })
-	batches := namesAt(node, (*client.Client).Batches, func(b api.Batch) string { return b.ID })
-	images := namesAt(node, (*client.Client).Images, func(i api.Image) string { return i.Name })
-	systems := namesAt(node, (*client.Client).Catalog, func(e api.CatalogEntry) string { return e.System })
+	}, func(m types.Member) string { return m.Name })
+	batches := namesAt(node, (*client.Client).Batches, func(b types.Batch) string { return b.ID })
+	images := namesAt(node, (*client.Client).Images, func(i types.Image) string { return i.Name })
+	systems := namesAt(node, (*client.Client).Catalog, func(e types.CatalogEntry) string { return e.System })
 	installable := func(ctx context.Context) []string { return append(images(ctx), systems(ctx)...) }
-	presets := namesAt(node, (*client.Client).Presets, func(p api.Preset) string { return p.Name })
-	profiles := namesAt(node, (*client.Client).Profiles, func(p api.Profile) string { return p.Name })
-	users := namesAt(node, (*client.Client).Users, func(u api.User) string { return u.Name })
+	presets := namesAt(node, (*client.Client).Presets, func(p types.Preset) string { return p.Name })
+	profiles := namesAt(node, (*client.Client).Profiles, func(p types.Profile) string { return p.Name })
+	users := namesAt(node, (*client.Client).Users, func(u types.User) string { return u.Name })
 	roles := oneOf("viewer", "operator", "admin")
 
 	// The keys are flags, or arguments as the usage line has them. One that begins with a command or its
@@ -54,10 +54,10 @@ func completeValues(root *cobra.Command, node *nodeFlags) {
 		"preset NAME": presets, "--preset": presets,
 		"user NAME": users, "login-link --user": users, "ROLE": roles, "--role": roles,
 
-		"SESSION":              namesAt(node, (*client.Client).Sessions, func(s api.Session) string { return s.ID }),
-		"token TOKEN":          namesAt(node, (*client.Client).APITokens, func(t api.APIToken) string { return t.Name }),
-		"webhook NAME":         namesAt(node, (*client.Client).Webhooks, func(w api.Webhook) string { return w.Name }),
-		"expectation NAME":     namesAt(node, (*client.Client).Expectations, func(e api.Expectation) string { return e.Name }),
+		"SESSION":              namesAt(node, (*client.Client).Sessions, func(s types.Session) string { return s.ID }),
+		"token TOKEN":          namesAt(node, (*client.Client).APITokens, func(t types.APIToken) string { return t.Name }),
+		"webhook NAME":         namesAt(node, (*client.Client).Webhooks, func(w types.Webhook) string { return w.Name }),
+		"expectation NAME":     namesAt(node, (*client.Client).Expectations, func(e types.Expectation) string { return e.Name }),
 		"--interface":          interfaceNames,
 		"webhook --events":     oneOf(eventGroupNames()...),
 		"--old-data":           oneOf("keep", "erase"),

@@ -16,13 +16,14 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // leaveKey is Ctrl-], as in telnet and virsh.
 const leaveKey = 0x1d
 
 func machineConsole(node *nodeFlags) *cobra.Command {
-	var req api.ConsoleRequest
+	var req types.ConsoleRequest
 	cmd := &cobra.Command{Use: "console MACHINE", Short: "Open a machine's serial console, or its agent's log if it has no BMC",
 		Long: `Shows what is recorded of a machine's console, then follows it. Every key goes to the machine, Ctrl-C too.
 Ctrl-] leaves. Everyone who has the console open sees the same screen.`,
@@ -62,7 +63,7 @@ Ctrl-] leaves. Everyone who has the console open sees the same screen.`,
 
 // attachConsole connects the terminal to a console, from frame f on. The node has already removed every
 // escape sequence that does more than draw.
-func attachConsole(cmd *cobra.Command, con *client.Console, f api.ConsoleFrame) error {
+func attachConsole(cmd *cobra.Command, con *client.Console, f types.ConsoleFrame) error {
 	ctx, leave := context.WithCancel(cmd.Context())
 	defer leave()
 	in, out := cmd.InOrStdin(), cmd.OutOrStdout()
@@ -103,7 +104,7 @@ func attachConsole(cmd *cobra.Command, con *client.Console, f api.ConsoleFrame) 
 
 // forwardKeys types what it reads, up to leaveKey. Where nothing can be typed, Ctrl-C leaves too.
 func forwardKeys(ctx context.Context, in io.Reader, con *client.Console, readOnly bool, leave func()) {
-	buffer := make([]byte, api.MaxConsoleKeys)
+	buffer := make([]byte, types.MaxConsoleKeys)
 	for {
 		n, err := in.Read(buffer)
 		if onWindows && errors.Is(err, io.EOF) && isTerminal(in) {

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestAConsoleTakesTheTerminalAndGivesItBack(t *testing.T) {
@@ -51,7 +51,7 @@ func TestAConsoleTakesTheTerminalAndGivesItBack(t *testing.T) {
 	defer node.Close()
 	c, err := client.New(node.URL, nil)
 	must(err)
-	con, err := c.Console(ctx, api.ConsoleRequest{MachineID: "m"})
+	con, err := c.Console(ctx, types.ConsoleRequest{MachineID: "m"})
 	must(err)
 
 	go func() {
@@ -63,7 +63,7 @@ func TestAConsoleTakesTheTerminalAndGivesItBack(t *testing.T) {
 	cmd.SetIn(tty)
 	cmd.SetOut(tty)
 	cmd.SetErr(tty)
-	must(attachConsole(cmd, con, api.ConsoleFrame{Output: "grub>"}))
+	must(attachConsole(cmd, con, types.ConsoleFrame{Output: "grub>"}))
 	must(ctx.Err())
 	if got := string(<-typed); got != "ls\r\x03\x13" {
 		t.Errorf("the machine got %q", got)

@@ -13,7 +13,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/doctor"
 	"github.com/lpmos/lpmos/appliance/host/datadir"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // selfTestArgs run this program as a process of the self-test.
@@ -80,11 +80,11 @@ func doctorFlags(cmd *cobra.Command) func() *doctor.Host {
 
 // examine runs the checks of lpmos doctor inside the node. A node cannot run programs and is not
 // root, so some checks are skipped.
-func examine(ctx context.Context, cfg config.Config, bootFiles fs.FS) api.DoctorReport {
-	var e api.DoctorReport
+func examine(ctx context.Context, cfg config.Config, bootFiles fs.FS) types.DoctorReport {
+	var e types.DoctorReport
 	h := &doctor.Host{Config: cfg, Version: version, Inside: true, BootFiles: bootFiles, Now: time.Now, CheckDir: datadir.Check}
 	r := doctor.Examine(ctx, doctor.Checks(h), func(depth int, r doctor.Result) {
-		e.Checks = append(e.Checks, api.Check{ID: r.ID, Of: r.Of, Depth: depth, Verdict: string(r.Verdict), Reason: r.Reason, Fix: r.Fix})
+		e.Checks = append(e.Checks, types.Check{ID: r.ID, Of: r.Of, Depth: depth, Verdict: string(r.Verdict), Reason: r.Reason, Fix: r.Fix})
 	})
 	e.Verdict = string(r.Verdict)
 	return e

@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Exit codes. Scripts may rely on them.
@@ -39,7 +39,7 @@ func (e *conflictError) Unwrap() error { return e.err }
 
 // notFound is an error like the node's own for something that does not exist.
 func notFound(format string, args ...any) error {
-	return &client.Error{Problem: *api.NewProblem(http.StatusNotFound, fmt.Sprintf(format, args...))}
+	return &client.Error{Problem: *types.NewProblem(http.StatusNotFound, fmt.Sprintf(format, args...))}
 }
 
 // hinted adds what to do next to an error.

@@ -9,13 +9,13 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestErrorsArePrintedAndExitCodesKept(t *testing.T) {
 	refusal := func(status int, changed ...string) error {
-		e := &client.Error{Problem: *api.NewProblem(status, "no")}
+		e := &client.Error{Problem: *types.NewProblem(status, "no")}
 		e.Changed = changed
 		return e
 	}

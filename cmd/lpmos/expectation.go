@@ -8,15 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func expectationCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "expectation", Aliases: []string{"expect"}, Short: "State what hardware machines should have",
 		Long: "An expectation says what hardware a group of machines should have, such as 256 GB of memory. A\n" +
 			"machine that falls short of it is not installed until somebody accepts that."}
-	var e api.Expectation
+	var e types.Expectation
 	set := &cobra.Command{Use: "set NAME CONDITION… --select FILTER", Short: "Add or replace an expectation",
 		Long: "Saves conditions that each of the selected machines has to meet. lpmos machine check names the\n" +
 			"machines that do not, and nothing is installed on them until you run lpmos machine accept.\n\n" +
@@ -39,7 +39,7 @@ func expectationCommand(node *nodeFlags) *cobra.Command {
 			if saved.Machines == 0 {
 				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: no machine matches %q yet, so the expectation applies to none\n", saved.Select)
 			}
-			return node.print(cmd.OutOrStdout(), saved, func(w io.Writer) { showExpectations(w, []api.Expectation{saved}) })
+			return node.print(cmd.OutOrStdout(), saved, func(w io.Writer) { showExpectations(w, []types.Expectation{saved}) })
 		})}
 	selectFlag(set, &e.Select)
 	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an expectation", Args: exactly(1, "an expectation's name"),
@@ -58,7 +58,7 @@ func conditions(args []string) string {
 	return joinWords(words...)
 }
 
-func showExpectations(w io.Writer, all []api.Expectation) {
+func showExpectations(w io.Writer, all []types.Expectation) {
 	const most = 10
 	header(w, "NAME", "SELECT", "EXPECT", "MACHINES", "NOT MET BY")
 	for _, e := range all {

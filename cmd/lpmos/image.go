@@ -12,8 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func imageCommand(node *nodeFlags) *cobra.Command {
@@ -23,10 +24,10 @@ func imageCommand(node *nodeFlags) *cobra.Command {
 		Example: "  # See which systems can be fetched by name, and fetch one\n" +
 			"  lpmos image catalog\n" +
 			"  lpmos image import debian-13"}
-	list := listCommand(node, "List images", (*client.Client).Images, func(w io.Writer, all []api.Image) {
+	list := listCommand(node, "List images", (*client.Client).Images, func(w io.Writer, all []types.Image) {
 		header(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED", "COPIES")
 		for _, i := range all {
-			row(w, i.Name, i.System(), size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, when(i.CreatedAt), cmp.Or(i.Copies, &api.Copies{}).Text)
+			row(w, i.Name, view.SystemOfImage(i), size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, when(i.CreatedAt), cmp.Or(i.Copies, &types.Copies{}).Text)
 		}
 		for _, i := range all {
 			if i.Copies != nil && i.Copies.Problem != "" {
@@ -106,21 +107,21 @@ func imageImport(node *nodeFlags) *cobra.Command {
 }
 
 // findImage looks up an image by name.
-func findImage(ctx context.Context, c *client.Client, name string) (api.Image, error) {
+func findImage(ctx context.Context, c *client.Client, name string) (types.Image, error) {
 	all, err := c.Images(ctx)
 	if err != nil {
-		return api.Image{}, err
+		return types.Image{}, err
 	}
 	for _, img := range all {
 		if img.Name == name {
 			return img, nil
 		}
 	}
-	return api.Image{}, &client.Error{Problem: *api.NewProblem(http.StatusNotFound, fmt.Sprintf("there is no image %s; see lpmos image list", name))}
+	return types.Image{}, &client.Error{Problem: *types.NewProblem(http.StatusNotFound, fmt.Sprintf("there is no image %s; see lpmos image list", name))}
 }
 
 // firmwareOf lists the firmware that can boot an image; empty if it was not inspected.
-func firmwareOf(i api.Image) string {
+func firmwareOf(i types.Image) string {
 	switch f := i.Facts; {
 	case f == nil:
 		return ""
@@ -135,7 +136,7 @@ func firmwareOf(i api.Image) string {
 }
 
 // toolsOf lists the programs for data disks that an image has.
-func toolsOf(i api.Image) string {
+func toolsOf(i types.Image) string {
 	if i.Facts == nil {
 		return ""
 	}
@@ -146,9 +147,9 @@ func toolsOf(i api.Image) string {
 	return strings.Join(names, ", ")
 }
 
-func showImage(w io.Writer, i api.Image) {
+func showImage(w io.Writer, i types.Image) {
 	row(w, "name", i.Name)
-	row(w, "system", i.System())
+	row(w, "system", view.SystemOfImage(i))
 	row(w, "known as", joinWords(i.OSType, i.OSVersion))
 	row(w, "size", fmt.Sprintf("%s, stored in %s", size(i.SizeBytes), size(i.StoredBytes)))
 	row(w, "architecture", i.Arch)

@@ -17,8 +17,8 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/catalog"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func imageCatalog(node *nodeFlags) *cobra.Command {
@@ -64,11 +64,11 @@ func (n *nodeFlags) listCatalog(cmd *cobra.Command, c *client.Client, names []st
 		return n.print(cmd.OutOrStdout(), entries, func(w io.Writer) { showCatalog(w, entries) })
 	}
 	for _, name := range names {
-		if !slices.ContainsFunc(entries, func(e api.CatalogEntry) bool { return e.Means(name) }) {
+		if !slices.ContainsFunc(entries, func(e types.CatalogEntry) bool { return e.Means(name) }) {
 			return notFound("the catalogue has no %s; see lpmos image catalog", name)
 		}
 	}
-	entries = slices.DeleteFunc(entries, func(e api.CatalogEntry) bool { return !slices.ContainsFunc(names, e.Means) })
+	entries = slices.DeleteFunc(entries, func(e types.CatalogEntry) bool { return !slices.ContainsFunc(names, e.Means) })
 	return n.print(cmd.OutOrStdout(), entries, func(w io.Writer) {
 		for i, e := range entries {
 			if i > 0 {
@@ -86,12 +86,12 @@ func (n *nodeFlags) listCatalog(cmd *cobra.Command, c *client.Client, names []st
 }
 
 // showCatalog gives each system one row for all its architectures.
-func showCatalog(w io.Writer, entries []api.CatalogEntry) {
+func showCatalog(w io.Writer, entries []types.CatalogEntry) {
 	header(w, "NAME", "SYSTEM", "VARIANT", "ARCH", "VERIFIED BY", "IMPORTED")
 	for len(entries) > 0 {
 		first := entries[0]
 		var archs []string
-		var all api.CatalogEntry
+		var all types.CatalogEntry
 		for len(entries) > 0 && entries[0].System == first.System {
 			archs, all.Images = append(archs, entries[0].Arch), append(all.Images, entries[0].Images...)
 			entries = entries[1:]
@@ -100,7 +100,7 @@ func showCatalog(w io.Writer, entries []api.CatalogEntry) {
 	}
 }
 
-func importedBuilds(e api.CatalogEntry) string {
+func importedBuilds(e types.CatalogEntry) string {
 	var builds []string
 	for _, img := range e.Images {
 		builds = append(builds, img.Name+" ("+img.Build+")")
@@ -128,13 +128,13 @@ func (n *nodeFlags) checkCatalog(cmd *cobra.Command, c *client.Client, names []s
 			}
 		}
 	})
-	if err == nil && slices.ContainsFunc(entries, func(e api.CatalogEntry) bool { return e.Problem != "" }) {
+	if err == nil && slices.ContainsFunc(entries, func(e types.CatalogEntry) bool { return e.Problem != "" }) {
 		return &hinted{errors.New("not every publisher could tell its newest build"), "lpmos image import FILE|URL works without the catalogue"}
 	}
 	return err
 }
 
-func buildState(e api.CatalogEntry, img api.CatalogImage) string {
+func buildState(e types.CatalogEntry, img types.CatalogImage) string {
 	switch {
 	case e.Problem != "":
 		return e.Problem
@@ -158,7 +158,7 @@ func (in *importing) mayBeInCatalog(from string) bool {
 }
 
 // findEntry returns nil if the catalogue does not have the name, or if the node is too old to have one.
-func findEntry(ctx context.Context, c *client.Client, name, arch string) (*api.CatalogEntry, error) {
+func findEntry(ctx context.Context, c *client.Client, name, arch string) (*types.CatalogEntry, error) {
 	entries, err := c.Catalog(ctx)
 	if hasStatus(err, http.StatusNotFound) {
 		return nil, nil
@@ -166,7 +166,7 @@ func findEntry(ctx context.Context, c *client.Client, name, arch string) (*api.C
 	if err != nil {
 		return nil, err
 	}
-	entries = slices.DeleteFunc(entries, func(e api.CatalogEntry) bool { return !e.Means(name) })
+	entries = slices.DeleteFunc(entries, func(e types.CatalogEntry) bool { return !e.Means(name) })
 	for _, e := range entries {
 		if arch == "" || e.Arch == arch {
 			return &e, nil
@@ -184,13 +184,13 @@ func hasStatus(err error, status int) bool {
 }
 
 // fromCatalog has the node import an entry, and shows the progress.
-func (in *importing) fromCatalog(ctx context.Context, c *client.Client, e api.CatalogEntry) (api.Image, error) {
+func (in *importing) fromCatalog(ctx context.Context, c *client.Client, e types.CatalogEntry) (types.Image, error) {
 	in.order.Name = cmp.Or(in.order.Name, e.Name)
 	if in.replace {
 		in.sayReplaced(ctx, c)
 	}
 	defer in.showFetching(ctx, c)()
-	done, err := c.ImportFromCatalog(ctx, api.CatalogOrder{Entry: e.Name, Name: in.order.Name,
+	done, err := c.ImportFromCatalog(ctx, types.CatalogOrder{Entry: e.Name, Name: in.order.Name,
 		OSType: in.order.OSType, OSVersion: in.order.OSVersion, Replace: in.replace})
 	in.upToDate = !done.Fetched
 	return done.Image, err

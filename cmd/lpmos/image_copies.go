@@ -7,15 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // copyPatience is how long import --wait goes on while no node gains a chunk.
 const copyPatience = 2 * time.Minute
 
 // showCopies says where an image is. Older nodes do not tell.
-func showCopies(w io.Writer, c *api.Copies) {
+func showCopies(w io.Writer, c *types.Copies) {
 	if c == nil {
 		return
 	}
@@ -26,7 +26,7 @@ func showCopies(w io.Writer, c *api.Copies) {
 }
 
 // sayCopies tells whether the other nodes, if there are any, have a new image.
-func sayCopies(w io.Writer, img api.Image) {
+func sayCopies(w io.Writer, img types.Image) {
 	c := img.Copies
 	if c == nil {
 		return
@@ -44,7 +44,7 @@ func sayCopies(w io.Writer, img api.Image) {
 }
 
 // awaitCopies returns the image once every node that answers has it. progress may be nil.
-func awaitCopies(ctx context.Context, c *client.Client, img api.Image, progress io.Writer) (api.Image, error) {
+func awaitCopies(ctx context.Context, c *client.Client, img types.Image, progress io.Writer) (types.Image, error) {
 	if progress == nil {
 		progress = io.Discard
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func TestAnImageSaysWhetherItTakesAFastBoot(t *testing.T) {
@@ -21,7 +21,7 @@ func TestAnImageSaysWhetherItTakesAFastBoot(t *testing.T) {
 		"possible without Secure Boot: its loader is not signed": {UEFI: true, Entry: signed},
 	} {
 		var shown strings.Builder
-		showImage(&shown, api.ImageView(&fleet.Image{Facts: &facts}, 0))
+		showImage(&shown, view.Image(&fleet.Image{Facts: &facts}, 0))
 		_, rest, _ := strings.Cut(shown.String(), "fast boot\t")
 		if got, _, _ := strings.Cut(rest, "\n"); got != want {
 			t.Errorf("it says %q, want %q", got, want)

@@ -15,12 +15,13 @@ import (
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
 // importing is one "lpmos image import".
 type importing struct {
-	order    api.ImageOrder
+	order    types.ImageOrder
 	sums     string // a file, a URL or "auto"
 	stdin    io.Reader
 	notes    io.Writer // nil for no notes
@@ -33,11 +34,11 @@ type importing struct {
 }
 
 // run imports a system of the catalogue if that is what from names, and otherwise a file or URL.
-func (in *importing) run(ctx context.Context, c *client.Client, from string) (api.Image, error) {
+func (in *importing) run(ctx context.Context, c *client.Client, from string) (types.Image, error) {
 	in.order.OSType, in.order.OSVersion = strings.ToLower(in.order.OSType), strings.ToLower(in.order.OSVersion)
 	if !in.mayBeInCatalog(from) {
 		if in.arch != "" {
-			return api.Image{}, &usageError{errors.New("--arch chooses from the catalogue; a file or URL has the architecture that it has")}
+			return types.Image{}, &usageError{errors.New("--arch chooses from the catalogue; a file or URL has the architecture that it has")}
 		}
 		return in.send(ctx, c, from)
 	}
@@ -46,7 +47,7 @@ func (in *importing) run(ctx context.Context, c *client.Client, from string) (ap
 		return in.fromCatalog(ctx, c, *entry)
 	}
 	if errors.As(err, new(*usageError)) {
-		return api.Image{}, err
+		return types.Image{}, err
 	}
 	hint := "lpmos image catalog lists the systems that can be imported by name"
 	if err != nil {
@@ -60,7 +61,7 @@ func (in *importing) run(ctx context.Context, c *client.Client, from string) (ap
 }
 
 // send sends a file, standard input or the address of an image to the node.
-func (in *importing) send(ctx context.Context, c *client.Client, from string) (img api.Image, err error) {
+func (in *importing) send(ctx context.Context, c *client.Client, from string) (img types.Image, err error) {
 	if in.order.Name == "" {
 		if from == "-" {
 			return img, &usageError{errors.New("an image from standard input needs --name")}
@@ -109,15 +110,15 @@ func (in *importing) needName(from string) error {
 }
 
 // fetch has the node download the image, and shows the progress.
-func (in *importing) fetch(ctx context.Context, c *client.Client, address string) (api.Image, error) {
+func (in *importing) fetch(ctx context.Context, c *client.Client, address string) (types.Image, error) {
 	if err := in.needName(address); err != nil {
-		return api.Image{}, err
+		return types.Image{}, err
 	}
 	in.order.URL = address
 	if in.sums == api.BesideImage || isAddress(in.sums) {
 		in.order.Sums = in.sums
 	} else if err := in.readSums(address); err != nil {
-		return api.Image{}, err
+		return types.Image{}, err
 	}
 	in.sayReplaced(ctx, c)
 	defer in.showFetching(ctx, c)()

@@ -6,7 +6,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func TestAnImageSaysWhetherItTakesAMirror(t *testing.T) {
@@ -23,7 +23,7 @@ func TestAnImageSaysWhetherItTakesAMirror(t *testing.T) {
 		{&wire.ImageFacts{Config: wire.ConfigCoreOS, NoMirror: "x"}, "the system makes it"},
 		{&wire.ImageFacts{Config: wire.ConfigTalos, NoMirror: "x"}, "with a profile"},
 	} {
-		image := api.ImageView(&fleet.Image{Facts: c.facts}, 0)
+		image := view.Image(&fleet.Image{Facts: c.facts}, 0)
 		var shown strings.Builder
 		showImage(&shown, image)
 		if !strings.Contains(shown.String(), c.says) {

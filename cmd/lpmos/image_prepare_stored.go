@@ -14,27 +14,27 @@ import (
 
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/images/prepare"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // stored prepares an image of the cluster, and imports the result.
-func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (api.Image, error) {
+func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (types.Image, error) {
 	original, err := findImage(ctx, c, name)
 	if err != nil {
 		_, noFile := os.Stat(name)
 		if noFile == nil {
 			err = &hinted{err, "to prepare the file of that name, give --out too"}
 		}
-		return api.Image{}, err
+		return types.Image{}, err
 	}
 	remote, err := images.OpenRemote(original.Digest, func(path string) (io.ReadCloser, error) { return c.ImageData(ctx, path) })
 	if err != nil {
-		return api.Image{}, &hinted{fmt.Errorf("fetch image %s: %w", name, err),
+		return types.Image{}, &hinted{fmt.Errorf("fetch image %s: %w", name, err),
 			"this needs an admin, a node that is as new as this command, and a whole copy; see lpmos image show " + name}
 	}
-	order := api.ImageOrder{Name: cmp.Or(p.as, name), OSType: original.OSType, OSVersion: original.OSVersion}
-	var prepared api.Image
+	order := types.ImageOrder{Name: cmp.Or(p.as, name), OSType: original.OSType, OSVersion: original.OSVersion}
+	var prepared types.Image
 	keep := func(result string) error {
 		now, err := findImage(ctx, c, order.Name)
 		if err == nil && order.Name == name && now.Digest != original.Digest {
@@ -54,17 +54,17 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 }
 
 // uploadSparse compresses a disk on its way, because most of it is zeros.
-func uploadSparse(ctx context.Context, c *client.Client, order api.ImageOrder, name string) (api.Image, error) {
+func uploadSparse(ctx context.Context, c *client.Client, order types.ImageOrder, name string) (types.Image, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return api.Image{}, err
+		return types.Image{}, err
 	}
 	defer func() { _ = f.Close() }()
 	r, w := io.Pipe()
 	defer func() { _ = r.Close() }()
 	packer, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest))
 	if err != nil {
-		return api.Image{}, err
+		return types.Image{}, err
 	}
 	go func() {
 		_, err := io.Copy(packer, f)

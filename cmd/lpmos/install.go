@@ -11,8 +11,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func installCommand(node *nodeFlags) *cobra.Command {
@@ -53,7 +53,7 @@ func reinstallCommand(node *nodeFlags) *cobra.Command {
 
 // installing completes install and reinstall, which differ in where the settings come from.
 func installing(node *nodeFlags, reinstall bool, cmd *cobra.Command) *cobra.Command {
-	var req api.BatchRequest
+	var req types.BatchRequest
 	var filter string
 	var patience time.Duration
 	var settings settingsFlags
@@ -100,11 +100,11 @@ func installing(node *nodeFlags, reinstall bool, cmd *cobra.Command) *cobra.Comm
 		if len(review.Machines) == 0 {
 			return noMatch(cmd.Context(), c, filter)
 		}
-		return flags.run(cmd, node, c, review, func(a api.BatchApproval) (api.Batch, error) {
-			if err := confirmLateReview(cmd, review, func() (api.Review, error) { return c.PlanBatch(cmd.Context(), req) }); err != nil {
-				return api.Batch{}, err
+		return flags.run(cmd, node, c, review, func(a types.BatchApproval) (types.Batch, error) {
+			if err := confirmLateReview(cmd, review, func() (types.Review, error) { return c.PlanBatch(cmd.Context(), req) }); err != nil {
+				return types.Batch{}, err
 			}
-			return c.CreateBatch(cmd.Context(), api.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, BatchApproval: a})
+			return c.CreateBatch(cmd.Context(), types.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, BatchApproval: a})
 		})
 	})
 	cmd.Flags().SortFlags = false
@@ -120,8 +120,8 @@ func installing(node *nodeFlags, reinstall bool, cmd *cobra.Command) *cobra.Comm
 const firstReadingTime = 3 * time.Second
 
 // planWithBMCs lets new BMCs answer first, so that the review can say which machines run, and whose BMCs they are.
-func planWithBMCs(ctx context.Context, c *client.Client, req api.BatchRequest) (api.Review, error) {
-	unread := func(row api.ReviewRow) bool { return row.Start != nil && row.Start.Unread }
+func planWithBMCs(ctx context.Context, c *client.Client, req types.BatchRequest) (types.Review, error) {
+	unread := func(row types.ReviewRow) bool { return row.Start != nil && row.Start.Unread }
 	end := time.Now().Add(firstReadingTime)
 	for {
 		review, err := c.PlanBatch(ctx, req)
@@ -138,7 +138,7 @@ func planWithBMCs(ctx context.Context, c *client.Client, req api.BatchRequest) (
 
 // baseNetwork returns the network that the network flags change. The node replaces the form as a whole,
 // so --vlan alone would drop a bond.
-func baseNetwork(cmd *cobra.Command, c *client.Client, req api.BatchRequest) (*fleet.NetworkForm, error) {
+func baseNetwork(cmd *cobra.Command, c *client.Client, req types.BatchRequest) (*fleet.NetworkForm, error) {
 	if !networkFormGiven(cmd) {
 		return nil, nil
 	}
@@ -165,12 +165,12 @@ func baseNetwork(cmd *cobra.Command, c *client.Client, req api.BatchRequest) (*f
 }
 
 // powerOnDeclared starts the machines that have no disks to review yet. One that is running is left alone.
-func powerOnDeclared(cmd *cobra.Command, c *client.Client, rows []api.ReviewRow) error {
+func powerOnDeclared(cmd *cobra.Command, c *client.Client, rows []types.ReviewRow) error {
 	for _, r := range rows {
-		if r.Start == nil || r.Start.How == api.StartByHand || !r.Start.ReportedAt.IsZero() {
+		if r.Start == nil || r.Start.How == types.StartByHand || !r.Start.ReportedAt.IsZero() {
 			continue
 		}
-		if _, err := c.Power(cmd.Context(), r.MachineID, api.PowerRequest{Action: fleet.PowerOn, Netboot: true, Erases: new("")}); err != nil {
+		if _, err := c.Power(cmd.Context(), r.MachineID, types.PowerRequest{Action: fleet.PowerOn, Netboot: true, Erases: new("")}); err != nil {
 			return err
 		}
 		row(cmd.ErrOrStderr(), "powering on "+r.Name)
@@ -180,14 +180,14 @@ func powerOnDeclared(cmd *cobra.Command, c *client.Client, rows []api.ReviewRow)
 
 // awaitReports waits until each machine has reported its hardware. Running out of time is not an
 // error: the review shows which machines are missing.
-func awaitReports(cmd *cobra.Command, c *client.Client, rows []api.ReviewRow, patience time.Duration) error {
+func awaitReports(cmd *cobra.Command, c *client.Client, rows []types.ReviewRow, patience time.Duration) error {
 	selected := map[string]bool{}
 	for _, r := range rows {
 		selected[r.MachineID] = true
 	}
 	for end, last := time.Now().Add(patience), 0; time.Now().Before(end); {
 		missing, err := c.SelectMachines(cmd.Context(), "state=expected -is:out-of-service")
-		missing = slices.DeleteFunc(missing, func(m api.Machine) bool { return !selected[m.ID] })
+		missing = slices.DeleteFunc(missing, func(m types.Machine) bool { return !selected[m.ID] })
 		if err != nil || len(missing) == 0 {
 			return err
 		}

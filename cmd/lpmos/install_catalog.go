@@ -9,13 +9,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // provideImage puts the image that a name means into the request, and fetches it if the node lacks it.
 // A dry run only says that it would, and has to end there.
-func (n *nodeFlags) provideImage(cmd *cobra.Command, c *client.Client, name string, req *api.BatchRequest, dryRun bool) (wouldFetch bool, err error) {
+func (n *nodeFlags) provideImage(cmd *cobra.Command, c *client.Client, name string, req *types.BatchRequest, dryRun bool) (wouldFetch bool, err error) {
 	choice, err := chooseImage(cmd, c, name, *req)
 	if err != nil {
 		return false, err
@@ -32,12 +32,12 @@ func (n *nodeFlags) provideImage(cmd *cobra.Command, c *client.Client, name stri
 
 // chooseImage asks the node which image a name means for the machines of an install. Where the catalogue
 // cannot help, the name stays, and the review says what is wrong with it.
-func chooseImage(cmd *cobra.Command, c *client.Client, name string, req api.BatchRequest) (api.ImageChoice, error) {
-	unchanged := api.ImageChoice{Image: name}
+func chooseImage(cmd *cobra.Command, c *client.Client, name string, req types.BatchRequest) (types.ImageChoice, error) {
+	unchanged := types.ImageChoice{Image: name}
 	if name == "" {
 		return unchanged, nil
 	}
-	choice, err := c.ChooseImage(cmd.Context(), api.ImageQuestion{Selection: req.Selection, Name: name})
+	choice, err := c.ChooseImage(cmd.Context(), types.ImageQuestion{Selection: req.Selection, Name: name})
 	switch {
 	case hasStatus(err, http.StatusNotFound): // an older node, or an unknown machine
 		return unchanged, nil
@@ -57,11 +57,11 @@ func chooseImage(cmd *cobra.Command, c *client.Client, name string, req api.Batc
 
 func blamesImage(err error) bool {
 	var refused *client.Error
-	return errors.As(err, &refused) && slices.ContainsFunc(refused.Errors, func(f api.FieldError) bool { return f.Location == "body.settings.image" })
+	return errors.As(err, &refused) && slices.ContainsFunc(refused.Errors, func(f types.FieldError) bool { return f.Location == "body.settings.image" })
 }
 
 // fetchForInstall imports an entry, and tells of it beside the review.
-func (n *nodeFlags) fetchForInstall(cmd *cobra.Command, c *client.Client, e api.CatalogEntry) error {
+func (n *nodeFlags) fetchForInstall(cmd *cobra.Command, c *client.Client, e types.CatalogEntry) error {
 	var in importing
 	notes := io.Discard
 	if !n.json {
@@ -81,13 +81,13 @@ func (n *nodeFlags) fetchForInstall(cmd *cobra.Command, c *client.Client, e api.
 }
 
 // sayWouldFetch is the dry run of an install whose image is missing: without it there are no plans.
-func (n *nodeFlags) sayWouldFetch(cmd *cobra.Command, choice api.ImageChoice) error {
+func (n *nodeFlags) sayWouldFetch(cmd *cobra.Command, choice types.ImageChoice) error {
 	return n.print(cmd.OutOrStdout(), choice, func(w io.Writer) {
 		row(w, fmt.Sprintf("dry run: this would fetch %s (verified by: %s), and then show the review", describeEntry(*choice.Fetch), choice.Fetch.Check))
 		row(w, "to see the review first, run: lpmos image import "+choice.Image)
 	})
 }
 
-func describeEntry(e api.CatalogEntry) string {
+func describeEntry(e types.CatalogEntry) string {
 	return fmt.Sprintf("the newest %s for %s from %s", e.Title, e.Arch, e.Host)
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/appliance/lab/scenario"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // runScenario runs a rack, and prints the timings if it was to end when its machines are up.
@@ -39,12 +39,12 @@ func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds())
 // labCommands lends a scenario what it shares with "image import" and the commands that watch.
 type labCommands struct{}
 
-func (labCommands) Import(ctx context.Context, node *client.Client, image scenario.Image) (api.Image, error) {
-	return (&importing{order: api.ImageOrder{Name: image.Name}}).run(ctx, node, image.File)
+func (labCommands) Import(ctx context.Context, node *client.Client, image scenario.Image) (types.Image, error) {
+	return (&importing{order: types.ImageOrder{Name: image.Name}}).run(ctx, node, image.File)
 }
 
-func (labCommands) Follow(ctx context.Context, node *client.Client, reach func(api.Member) *client.Client, f func(client.Update) error) error {
+func (labCommands) Follow(ctx context.Context, node *client.Client, reach func(types.Member) *client.Client, f func(client.Update) error) error {
 	return followAt(ctx, &ring{named: node, reach: reach}, f)
 }
 
-func (labCommands) Hardware(s api.Summary) string { return hardware(s) }
+func (labCommands) Hardware(s types.Summary) string { return hardware(s) }

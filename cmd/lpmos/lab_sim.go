@@ -25,8 +25,8 @@ import (
 	"github.com/lpmos/lpmos/appliance/lab/sim"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // fleetPlan is what "lab sim" passes to "lab fleet", which runs inside the rack.
@@ -308,7 +308,7 @@ func (f *fleetRun) prepare(ctx context.Context, rack *lab.Client) error {
 				return nil
 			}
 		}
-		if _, err := (&importing{order: api.ImageOrder{Name: f.plan.Image}}).run(ctx, c, f.file); err != nil && !scenario.RefusedAgain(err, again) {
+		if _, err := (&importing{order: types.ImageOrder{Name: f.plan.Image}}).run(ctx, c, f.file); err != nil && !scenario.RefusedAgain(err, again) {
 			return fmt.Errorf("import image %s: %w", f.plan.Image, err)
 		}
 		return nil

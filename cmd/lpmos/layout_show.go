@@ -8,11 +8,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // showLayout draws disks, arrays and mounts from left to right. The layout may be nil.
-func showLayout(w io.Writer, layout *api.StorageLayout) {
+func showLayout(w io.Writer, layout *types.StorageLayout) {
 	if layout == nil {
 		return
 	}
@@ -31,7 +31,7 @@ func showLayout(w io.Writer, layout *api.StorageLayout) {
 }
 
 // showReviewLayouts draws each layout of a review once, with its machines if there are several.
-func showReviewLayouts(w io.Writer, review api.Review) {
+func showReviewLayouts(w io.Writer, review types.Review) {
 	for _, shared := range review.Layouts {
 		var names []string
 		for _, m := range review.Machines {
@@ -47,18 +47,18 @@ func showReviewLayouts(w io.Writer, review api.Review) {
 	}
 }
 
-func groupTitle(g api.DiskGroup) string {
+func groupTitle(g types.DiskGroup) string {
 	if g.Kept { // it may lack a disk, so nothing is said of its redundancy
 		return g.Role + ", KEPT"
 	}
-	if slices.ContainsFunc(g.Devices, func(d api.LayoutDevice) bool { return d.State != "" && d.State != "whole" }) {
+	if slices.ContainsFunc(g.Devices, func(d types.LayoutDevice) bool { return d.State != "" && d.State != "whole" }) {
 		return g.Role // it no longer has the redundancy
 	}
 	return g.Role + " (" + g.Redundancy + ")"
 }
 
 // diskSide has a line for each disk, all equally wide.
-func diskSide(disks []api.LayoutDisk) (lines []string) {
+func diskSide(disks []types.LayoutDisk) (lines []string) {
 	width := 0
 	for _, d := range disks {
 		line := withSize(cmp.Or(d.ID, "disk"), d.SizeBytes) + stateSuffix(d.State)
@@ -71,7 +71,7 @@ func diskSide(disks []api.LayoutDisk) (lines []string) {
 }
 
 // deviceSide has a line for each device, which begins with a dash, and below it one for each of several volumes.
-func deviceSide(devices []api.LayoutDevice) (lines []string) {
+func deviceSide(devices []types.LayoutDevice) (lines []string) {
 	for _, d := range devices {
 		var parts []string
 		if d.Kind != "" {
@@ -94,7 +94,7 @@ func deviceSide(devices []api.LayoutDevice) (lines []string) {
 	return lines
 }
 
-func mountText(m api.LayoutMount) string {
+func mountText(m types.LayoutMount) string {
 	if m.Filesystem == "" {
 		return m.Path
 	}

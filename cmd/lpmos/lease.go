@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func leaseCommand(node *nodeFlags) *cobra.Command {
@@ -73,9 +74,9 @@ func leaseExport(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-var leaseFormats = map[string]func(io.Writer, []api.Lease) error{"csv": leasesCSV, "dnsmasq": leasesDnsmasq, "isc": leasesISC}
+var leaseFormats = map[string]func(io.Writer, []types.Lease) error{"csv": leasesCSV, "dnsmasq": leasesDnsmasq, "isc": leasesISC}
 
-func leasesCSV(w io.Writer, leases []api.Lease) error {
+func leasesCSV(w io.Writer, leases []types.Lease) error {
 	out := csv.NewWriter(w)
 	lines := [][]string{{"address", "state", "mac", "machine", "until", "node"}}
 	for _, l := range leases {
@@ -88,7 +89,7 @@ func leasesCSV(w io.Writer, leases []api.Lease) error {
 	return out.WriteAll(lines) // which flushes
 }
 
-func leasesDnsmasq(w io.Writer, leases []api.Lease) error {
+func leasesDnsmasq(w io.Writer, leases []types.Lease) error {
 	for _, l := range held(leases) {
 		line := l.MAC + "," + l.Address
 		if name := hostName(l.Machine); name != "" {
@@ -101,7 +102,7 @@ func leasesDnsmasq(w io.Writer, leases []api.Lease) error {
 	return nil
 }
 
-func leasesISC(w io.Writer, leases []api.Lease) error {
+func leasesISC(w io.Writer, leases []types.Lease) error {
 	for _, l := range held(leases) {
 		// The MAC makes it unique: machines can share a name and have several cards.
 		name := strings.Trim(hostName(l.Machine)+"-"+strings.ReplaceAll(l.MAC, ":", ""), "-")
@@ -113,8 +114,8 @@ func leasesISC(w io.Writer, leases []api.Lease) error {
 }
 
 // held returns one lease for each card, since other DHCP servers take only one.
-func held(leases []api.Lease) (out []api.Lease) {
-	best := map[string]api.Lease{}
+func held(leases []types.Lease) (out []types.Lease) {
+	best := map[string]types.Lease{}
 	for _, l := range leases {
 		if l.MAC != "" && precedence(l) > precedence(best[l.MAC]) {
 			best[l.MAC] = l
@@ -129,7 +130,7 @@ func held(leases []api.Lease) (out []api.Lease) {
 }
 
 // precedence is highest for the address that a node would offer the card, and 0 for one not in use.
-func precedence(l api.Lease) int {
+func precedence(l types.Lease) int {
 	switch {
 	case l.State == api.LeaseReserved:
 		return 4

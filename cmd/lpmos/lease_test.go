@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestExportHasOnlyTheAddressThatACardGetsNext(t *testing.T) {
 	t.Parallel()
-	rising := []api.Lease{
+	rising := []types.Lease{
 		{MAC: "m", Address: "lent", State: api.LeaseLent},
 		{MAC: "m", Address: "recorded", State: api.LeaseKept},
 		{MAC: "m", Address: "assigned", State: api.LeaseKept, Why: "assigned manually"},

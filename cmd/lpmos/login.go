@@ -19,8 +19,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/appliance/trust"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // savedLogin is the session that lpmos login saves for later commands. Only its owner can read the
@@ -127,7 +127,7 @@ func loginCommand(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return &usageError{err}
 			}
-			in := api.SignIn{Code: code}
+			in := types.SignIn{Code: code}
 			if code == "" {
 				if in, err = f.ask(cmd, c, address); err != nil {
 					return err

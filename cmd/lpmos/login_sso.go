@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -19,7 +19,7 @@ type loginFlags struct {
 }
 
 // ask returns what the node is to be sent. A node without an identity provider gets a name and a password.
-func (f loginFlags) ask(cmd *cobra.Command, c *client.Client, address string) (in api.SignIn, err error) {
+func (f loginFlags) ask(cmd *cobra.Command, c *client.Client, address string) (in types.SignIn, err error) {
 	if f.name == "" && f.passwordFile == "" {
 		node, err := c.WhoAmI(cmd.Context())
 		switch {
@@ -42,14 +42,14 @@ func (f loginFlags) ask(cmd *cobra.Command, c *client.Client, address string) (i
 
 // askBrowser has the person sign in with a browser, on any computer, and bring back a code. Nothing has to
 // reach the terminal's host, and a link that a stranger sends signs nobody in by a click alone.
-func askBrowser(cmd *cobra.Command, address, provider string) (api.SignIn, error) {
+func askBrowser(cmd *cobra.Command, address, provider string) (types.SignIn, error) {
 	verifier, challenge := auth.NewTerminalKey()
 	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "Open this link in a browser, on any computer, and sign in through %s:\n\n  %s\n\nCode that the page shows: ",
 		provider, client.TerminalLink(address, challenge))
 	code, _ := readLine(cmd.Context(), cmd.InOrStdin()) // a last line may lack its end
 	if code == "" {
 		_, _ = fmt.Fprintln(cmd.ErrOrStderr())
-		return api.SignIn{}, &hinted{cmp.Or(cmd.Context().Err(), errors.New("not signed in: no code was given")), "a script signs in with an API token in LPMOS_TOKEN"}
+		return types.SignIn{}, &hinted{cmp.Or(cmd.Context().Err(), errors.New("not signed in: no code was given")), "a script signs in with an API token in LPMOS_TOKEN"}
 	}
-	return api.SignIn{Code: code, Verifier: verifier}, nil
+	return types.SignIn{Code: code, Verifier: verifier}, nil
 }

@@ -17,8 +17,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/checkup"
 )
 
@@ -58,11 +58,11 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 		})}
 	settle.Flags().BoolVar(&accept, "accept", false, "it is the same machine with parts replaced: store its new ids")
 	protect := machineVerb(node, "protect", "Protect a machine: nothing can be installed or erased on it", "protected",
-		func(c *client.Client, ctx context.Context, id string) (api.Machine, error) {
+		func(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
 			return c.Protect(ctx, id, true)
 		})
 	unprotect := machineVerb(node, "unprotect", "Remove a machine's protection", "unprotected",
-		func(c *client.Client, ctx context.Context, id string) (api.Machine, error) {
+		func(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
 			return c.Protect(ctx, id, false)
 		})
 	release := machineVerb(node, "release", "Let a machine netboot again after it was held because its agent never reported", "released", (*client.Client).Release)
@@ -80,7 +80,7 @@ func machineCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-func approvedText(install *api.ApprovedInstall) string {
+func approvedText(install *types.ApprovedInstall) string {
 	if install.Until.IsZero() {
 		return "its erase has begun"
 	}
@@ -112,7 +112,7 @@ func machineForget(node *nodeFlags) *cobra.Command {
 }
 
 // machineDetail is a machine's phase in words, with whatever is wrong with it.
-func machineDetail(m api.Machine, now time.Time) string {
+func machineDetail(m types.Machine, now time.Time) string {
 	text := m.PhaseText
 	if m.OutOfService != "" && !strings.Contains(text, "out of service") {
 		text += "; out of service: " + m.OutOfService
@@ -139,7 +139,7 @@ func machineDetail(m api.Machine, now time.Time) string {
 
 // machineVerb is a command that does one thing to one machine, named by its id or
 // its name.
-func machineVerb(node *nodeFlags, verb, short, done string, do func(*client.Client, context.Context, string) (api.Machine, error)) *cobra.Command {
+func machineVerb(node *nodeFlags, verb, short, done string, do func(*client.Client, context.Context, string) (types.Machine, error)) *cobra.Command {
 	return &cobra.Command{Use: verb + " MACHINE", Short: short, Args: exactly(1, "a machine's id, name, MAC or serial"),
 		RunE: node.withMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := do(c, cmd.Context(), id)
@@ -216,14 +216,14 @@ func upDown(link bool) string {
 	return "down"
 }
 
-func firstMAC(m *api.Machine) string {
+func firstMAC(m *types.Machine) string {
 	if len(m.IDs.MACs) == 0 {
 		return ""
 	}
 	return m.IDs.MACs[0]
 }
 
-func first(m api.Machine) (mac, ip string) {
+func first(m types.Machine) (mac, ip string) {
 	for _, mac := range m.IDs.MACs {
 		if ip := cmp.Or(m.Assigned[mac], m.Addresses[mac]); ip != "" {
 			return mac, ip
@@ -232,7 +232,7 @@ func first(m api.Machine) (mac, ip string) {
 	return firstMAC(&m), ""
 }
 
-func showMachine(w io.Writer, m api.Machine) {
+func showMachine(w io.Writer, m types.Machine) {
 	row(w, "machine", m.ID)
 	row(w, "name", m.Name)
 	row(w, "state", joinWords(string(m.Phase), "("+machineDetail(m, time.Now())+")"))

@@ -6,9 +6,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // machineAddress shows a machine's addresses, or assigns it one.
@@ -38,12 +39,12 @@ func machineAddress(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var m api.Machine
+			var m types.Machine
 			switch {
 			case clear:
 				m, err = c.ClearAddress(cmd.Context(), id, mac)
 			case len(args) == 2:
-				m, err = c.AssignAddress(cmd.Context(), id, api.AddressRequest{Address: args[1], MAC: mac})
+				m, err = c.AssignAddress(cmd.Context(), id, types.AddressRequest{Address: args[1], MAC: mac})
 			default:
 				m, err = c.Machine(cmd.Context(), id)
 			}
@@ -65,7 +66,7 @@ func machineAddress(node *nodeFlags) *cobra.Command {
 
 // addresses lists a machine's addresses, manually assigned ones first. These replace the address that
 // the same card had kept.
-func addresses(w io.Writer, m api.Machine) {
+func addresses(w io.Writer, m types.Machine) {
 	for _, mac := range slices.Sorted(maps.Keys(m.Assigned)) {
 		row(w, "assigned", m.Assigned[mac], mac)
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // bmcOptions are the flags of "machine bmc".
@@ -30,8 +30,8 @@ type bmcOptions struct {
 type bmcResult struct {
 	MachineID string `json:"machine_id"`
 	Name      string `json:"name"`
-	api.MachineBMC
-	Power api.Power `json:"power"`
+	types.MachineBMC
+	Power types.Power `json:"power"`
 }
 
 func machineBMC(node *nodeFlags) *cobra.Command {
@@ -101,7 +101,7 @@ func (o *bmcOptions) changes(cmd *cobra.Command, args []string) bool {
 }
 
 // setter asks its questions once, and returns what applies the flags to a machine.
-func (o *bmcOptions) setter(cmd *cobra.Command, c *client.Client, args []string, all []api.Machine) (_ func(id string) error, err error) {
+func (o *bmcOptions) setter(cmd *cobra.Command, c *client.Client, args []string, all []types.Machine) (_ func(id string) error, err error) {
 	var shown map[string]string
 	if o.confirm {
 		if shown, err = reviewClaims(cmd, c, all); err != nil {
@@ -110,7 +110,7 @@ func (o *bmcOptions) setter(cmd *cobra.Command, c *client.Client, args []string,
 	}
 	user, secret, err := o.read(cmd)
 	return func(id string) error {
-		change := api.BMCChange{User: user, Password: secret}
+		change := types.BMCChange{User: user, Password: secret}
 		if len(args) == 2 {
 			change.Address = &args[1]
 		}
@@ -118,7 +118,7 @@ func (o *bmcOptions) setter(cmd *cobra.Command, c *client.Client, args []string,
 			change.Pin = &o.trust
 		}
 		if o.confirm {
-			if err := confirmBMC(cmd.Context(), c, id, shown[id]); err != nil || change == (api.BMCChange{}) {
+			if err := confirmBMC(cmd.Context(), c, id, shown[id]); err != nil || change == (types.BMCChange{}) {
 				return err
 			}
 		}
@@ -128,7 +128,7 @@ func (o *bmcOptions) setter(cmd *cobra.Command, c *client.Client, args []string,
 }
 
 // reviewClaims has the admin read and accept the reported addresses, and returns them by machine.
-func reviewClaims(cmd *cobra.Command, c *client.Client, all []api.Machine) (map[string]string, error) {
+func reviewClaims(cmd *cobra.Command, c *client.Client, all []types.Machine) (map[string]string, error) {
 	shown := map[string]string{}
 	for _, m := range all {
 		b, err := c.BMC(cmd.Context(), m.ID)
@@ -155,9 +155,9 @@ func reviewClaims(cmd *cobra.Command, c *client.Client, all []api.Machine) (map[
 
 // confirmBMC leaves it to the node to take the reported address, because it refuses a suspicious one.
 func confirmBMC(ctx context.Context, c *client.Client, id, address string) error {
-	outcomes, err := c.ActOnMachines(ctx, api.MachinesAction{Action: "confirm_bmc", Selection: api.Selection{Machines: []string{id}}, BMCs: map[string]string{id: address}})
+	outcomes, err := c.ActOnMachines(ctx, types.MachinesAction{Action: "confirm_bmc", Selection: types.Selection{Machines: []string{id}}, BMCs: map[string]string{id: address}})
 	if len(outcomes) == 1 && outcomes[0].Problem != "" {
-		return &client.Error{Problem: *api.NewProblem(http.StatusConflict, outcomes[0].Problem)}
+		return &client.Error{Problem: *types.NewProblem(http.StatusConflict, outcomes[0].Problem)}
 	}
 	return err
 }
@@ -176,7 +176,7 @@ func (o *bmcOptions) runOne(cmd *cobra.Command, node *nodeFlags, c *client.Clien
 	}
 	var tried powerResult
 	if o.changes(cmd, args) {
-		set, err := o.setter(cmd, c, args, []api.Machine{{ID: id, Name: args[0]}})
+		set, err := o.setter(cmd, c, args, []types.Machine{{ID: id, Name: args[0]}})
 		if err == nil {
 			err = set(id)
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // accountFlags are the flags of "machine bmc" that have agents create accounts.
@@ -69,7 +69,7 @@ func (o *bmcOptions) createAccounts(cmd *cobra.Command, node *nodeFlags, c *clie
 			return err
 		}
 		for _, a := range approved {
-			outcomes[slices.IndexFunc(outcomes, func(o api.Outcome) bool { return o.MachineID == a.MachineID })] = a
+			outcomes[slices.IndexFunc(outcomes, func(o types.Outcome) bool { return o.MachineID == a.MachineID })] = a
 		}
 	}
 	if len(action.Machines) > 0 && !o.noWait {
@@ -93,8 +93,8 @@ func (o *bmcOptions) createAccounts(cmd *cobra.Command, node *nodeFlags, c *clie
 }
 
 // accountAction names the machines, each with the address that is to be confirmed.
-func (o *bmcOptions) accountAction(cmd *cobra.Command, c *client.Client, args []string) (api.MachinesAction, error) {
-	action := api.MachinesAction{Action: "create_bmc_account", EnableIPMI: o.account.enableIPMI, BMCs: map[string]string{}}
+func (o *bmcOptions) accountAction(cmd *cobra.Command, c *client.Client, args []string) (types.MachinesAction, error) {
+	action := types.MachinesAction{Action: "create_bmc_account", EnableIPMI: o.account.enableIPMI, BMCs: map[string]string{}}
 	if len(args) == 0 {
 		all, err := matching(cmd, c, o.filter)
 		if err != nil {
@@ -124,7 +124,7 @@ func (o *bmcOptions) accountAction(cmd *cobra.Command, c *client.Client, args []
 }
 
 // reviewAccounts has the admin read and accept the reported addresses, and what will be made there.
-func reviewAccounts(cmd *cobra.Command, action api.MachinesAction, planned []api.Outcome) error {
+func reviewAccounts(cmd *cobra.Command, action types.MachinesAction, planned []types.Outcome) error {
 	w := cmd.ErrOrStderr()
 	for _, outcome := range planned {
 		if outcome.Result == "changed" {
@@ -149,7 +149,7 @@ func reviewAccounts(cmd *cobra.Command, action api.MachinesAction, planned []api
 }
 
 // awaitAccount waits until the agent has answered and the login has been tried. It does not wait for a machine to boot.
-func (o *bmcOptions) awaitAccount(cmd *cobra.Command, c *client.Client, outcome api.Outcome) (r accountResult, err error) {
+func (o *bmcOptions) awaitAccount(cmd *cobra.Command, c *client.Client, outcome types.Outcome) (r accountResult, err error) {
 	m, err := c.Machine(cmd.Context(), outcome.MachineID)
 	if err != nil {
 		return r, err
@@ -157,7 +157,7 @@ func (o *bmcOptions) awaitAccount(cmd *cobra.Command, c *client.Client, outcome 
 	r.powerResult = powerResult{m.ID, m.Name, m.Power}
 	switch {
 	case outcome.Problem != "":
-		r.Power = api.Power{Driver: m.Power.Driver, State: m.Power.State, Problem: outcome.Problem}
+		r.Power = types.Power{Driver: m.Power.Driver, State: m.Power.State, Problem: outcome.Problem}
 		return r, nil
 	case len(outcome.Warnings) > 0:
 		r.Unchanged = outcome.Warnings[0]
@@ -214,7 +214,7 @@ func showAccounts(cmd *cobra.Command, node *nodeFlags, results []accountResult) 
 }
 
 // showAccount tells of a request for an account that has not led to one.
-func showAccount(w io.Writer, a *api.BMCAccount) {
+func showAccount(w io.Writer, a *types.BMCAccount) {
 	if a == nil {
 		return
 	}

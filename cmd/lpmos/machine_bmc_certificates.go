@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // certificateFlags make "machine bmc" trust the new certificates of a selection.
@@ -41,8 +41,8 @@ func (o *bmcOptions) checkCertificateFlags(cmd *cobra.Command, args []string) er
 }
 
 // trustSelected shows the new certificates, trusts exactly those, and waits until each BMC has been tried.
-func (o *bmcOptions) trustSelected(cmd *cobra.Command, node *nodeFlags, c *client.Client, matched []api.Machine) error {
-	action := api.MachinesAction{Action: "trust_certificates", Certificates: map[string]api.CertificateChange{}}
+func (o *bmcOptions) trustSelected(cmd *cobra.Command, node *nodeFlags, c *client.Client, matched []types.Machine) error {
+	action := types.MachinesAction{Action: "trust_certificates", Certificates: map[string]types.CertificateChange{}}
 	for _, m := range matched {
 		action.Machines = append(action.Machines, m.ID)
 	}
@@ -74,16 +74,16 @@ func (o *bmcOptions) trustSelected(cmd *cobra.Command, node *nodeFlags, c *clien
 			refusals[outcome.MachineID] = cmp.Or(outcome.Problem, outcome.LeftOut)
 		}
 	}
-	shown := slices.DeleteFunc(matched, func(m api.Machine) bool { return action.Certificates[m.ID].SeenPin == "" })
+	shown := slices.DeleteFunc(matched, func(m types.Machine) bool { return action.Certificates[m.ID].SeenPin == "" })
 	return node.powerEach(cmd, c, shown, !o.noWait, func(id string) error {
 		if refusals[id] != "" {
-			return &client.Error{Problem: *api.NewProblem(http.StatusConflict, refusals[id])}
+			return &client.Error{Problem: *types.NewProblem(http.StatusConflict, refusals[id])}
 		}
 		return nil
 	})
 }
 
-func showCertificates(out io.Writer, plan []api.Outcome, count int) error {
+func showCertificates(out io.Writer, plan []types.Outcome, count int) error {
 	err := table(out, func(w io.Writer) {
 		if count == 0 {
 			row(w, "there is no new certificate to trust")

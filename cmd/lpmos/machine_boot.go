@@ -10,13 +10,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // machineBoot requests a one-time boot into a profile.
 func machineBoot(node *nodeFlags) *cobra.Command {
-	var req api.BootRequest
+	var req types.BootRequest
 	var a approvalFlags
 	var cancel, everyTime bool
 	var filter string
@@ -54,7 +55,7 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return node.actOnMachines(cmd, c, api.MachinesAction{Selection: sel, Action: "boot", Profile: args[len(args)-1], Restart: req.Restart})
+				return node.actOnMachines(cmd, c, types.MachinesAction{Selection: sel, Action: "boot", Profile: args[len(args)-1], Restart: req.Restart})
 			}
 			if cancel != (len(args) == 1) {
 				return &usageError{errors.New("give a machine and a profile (lpmos profile list), or a machine and --cancel")}
@@ -115,12 +116,12 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 			}
 			err = node.print(cmd.OutOrStdout(), m, func(w io.Writer) {
 				text := m.PhaseText
-				if m.NextBoot != nil && m.Phase == api.PhaseQueued && !strings.Contains(text, "(until ") { // older nodes say it themselves
+				if m.NextBoot != nil && m.Phase == view.PhaseQueued && !strings.Contains(text, "(until ") { // older nodes say it themselves
 					text += " (until " + m.NextBoot.Expires.UTC().Format("15:04 MST") + ")"
 				}
 				row(w, "requested", m.ID, m.Name, text)
 			})
-			if err == nil && p.Profile.Erases && m.Phase == api.PhaseWaiting {
+			if err == nil && p.Profile.Erases && m.Phase == view.PhaseWaiting {
 				err = &exitStatus{exitWaiting}
 			}
 			return err
@@ -137,7 +138,7 @@ func machineBoot(node *nodeFlags) *cobra.Command {
 }
 
 // bootChange is what showBootStart has said about the power.
-func bootChange(s *api.Start, restart bool) fleet.PowerChange {
+func bootChange(s *types.Start, restart bool) fleet.PowerChange {
 	if s.Change() == fleet.ChangeRestart && !restart {
 		return fleet.ChangePowerOn
 	}
@@ -145,12 +146,12 @@ func bootChange(s *api.Start, restart bool) fleet.PowerChange {
 }
 
 // showBootStart is showStart for a preview, which assumes a restart.
-func showBootStart(w io.Writer, machine string, s *api.Start, restart bool) {
+func showBootStart(w io.Writer, machine string, s *types.Start, restart bool) {
 	switch {
 	case s == nil:
-	case restart || s.How == api.StartPowerOn:
+	case restart || s.How == types.StartPowerOn:
 		showStart(w, machine, s)
-	case s.How == api.StartRestart:
+	case s.How == types.StartRestart:
 		row(w, "START", machine+" is not restarted unless --restart is given; it is powered on if it is off")
 	}
 }

@@ -15,8 +15,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/certificate"
 )
 
@@ -63,8 +63,8 @@ func machineCertificate(node *nodeFlags) *cobra.Command {
 }
 
 // newestCertificate refuses where the newest could be taken for more than it is.
-func newestCertificate(cmd *cobra.Command, c *client.Client, word string) (api.CertificateSummary, error) {
-	var none api.CertificateSummary
+func newestCertificate(cmd *cobra.Command, c *client.Client, word string) (types.CertificateSummary, error) {
+	var none types.CertificateSummary
 	if strings.TrimSpace(word) == "" {
 		return none, &usageError{errors.New("the machine's name is empty")}
 	}
@@ -91,7 +91,7 @@ func newestCertificate(cmd *cobra.Command, c *client.Client, word string) (api.C
 }
 
 // findCertificates lets the node look for the word first, since it also knows the machines that were forgotten.
-func findCertificates(ctx context.Context, c *client.Client, word string) (api.CertificateList, error) {
+func findCertificates(ctx context.Context, c *client.Client, word string) (types.CertificateList, error) {
 	list, err := c.Certificates(ctx, word)
 	if err != nil || len(list.Certificates) > 0 {
 		return list, err
@@ -107,7 +107,7 @@ func findCertificates(ctx context.Context, c *client.Client, word string) (api.C
 	return c.Certificates(ctx, id)
 }
 
-func droppedCertificates(list api.CertificateList) string {
+func droppedCertificates(list types.CertificateList) string {
 	if list.Dropped == 0 {
 		return ""
 	}
@@ -192,7 +192,7 @@ func certificateList(node *nodeFlags) *cobra.Command {
 		})}
 }
 
-func sinceErase(e api.CertificateSummary) string {
+func sinceErase(e types.CertificateSummary) string {
 	switch {
 	case e.Forgotten:
 		return "forgotten"

@@ -15,10 +15,11 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func machineCheck(node *nodeFlags) *cobra.Command {
-	var order api.CheckOrder
+	var order types.CheckOrder
 	var filter string
 	var asCSV, noTest bool
 	cmd := &cobra.Command{Use: "check MACHINE…|--select FILTER", Short: "Test memory, disks and link without writing anything, and compare the machines",
@@ -38,9 +39,9 @@ func machineCheck(node *nodeFlags) *cobra.Command {
 			case order.Seconds < fleet.MinCheckSeconds || order.Seconds > fleet.MaxCheckSeconds:
 				return &usageError{fmt.Errorf("--seconds has to be %d to %d", fleet.MinCheckSeconds, fleet.MaxCheckSeconds)}
 			}
-			var t api.CheckTable
+			var t types.CheckTable
 			if noTest {
-				t, err = c.CheckTable(cmd.Context(), api.CheckQuery{Selection: order.Selection})
+				t, err = c.CheckTable(cmd.Context(), types.CheckQuery{Selection: order.Selection})
 			} else {
 				t, err = runCheck(cmd, c, order)
 			}
@@ -63,11 +64,11 @@ func machineCheck(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-func checkStatus(t api.CheckTable) error {
+func checkStatus(t types.CheckTable) error {
 	switch {
-	case slices.ContainsFunc(t.Machines, api.Checkup.Named):
+	case slices.ContainsFunc(t.Machines, types.Checkup.Named):
 		return &exitStatus{exitError}
-	case slices.ContainsFunc(t.Machines, func(c api.Checkup) bool { return c.NotTested != "" }):
+	case slices.ContainsFunc(t.Machines, func(c types.Checkup) bool { return c.NotTested != "" }):
 		return &exitStatus{exitWaiting}
 	}
 	return nil
@@ -78,7 +79,7 @@ const outagePatience = 2 * time.Minute
 
 // runCheck starts the test and waits for its results, at another node if this one fails. The nodes know
 // when to give up on a machine.
-func runCheck(cmd *cobra.Command, c *client.Client, order api.CheckOrder) (api.CheckTable, error) {
+func runCheck(cmd *cobra.Command, c *client.Client, order types.CheckOrder) (types.CheckTable, error) {
 	ctx, nodes := cmd.Context(), &ring{named: c}
 	if view, err := c.Cluster(ctx); err == nil {
 		nodes.learn(&view)
@@ -87,7 +88,7 @@ func runCheck(cmd *cobra.Command, c *client.Client, order api.CheckOrder) (api.C
 	if err != nil {
 		return t, err
 	}
-	query := api.CheckQuery{Tests: t.Tests}
+	query := types.CheckQuery{Tests: t.Tests}
 	for _, m := range t.Machines {
 		query.Machines = append(query.Machines, m.MachineID) // the test may change what a filter selects
 	}
@@ -115,7 +116,7 @@ func runCheck(cmd *cobra.Command, c *client.Client, order api.CheckOrder) (api.C
 }
 
 // awaitedText says which results are still to come, or "".
-func awaitedText(t api.CheckTable, seconds int) string {
+func awaitedText(t types.CheckTable, seconds int) string {
 	count := map[string]int{}
 	for _, m := range t.Machines {
 		count[m.Testing]++
@@ -130,7 +131,7 @@ func awaitedText(t api.CheckTable, seconds int) string {
 	return strings.Join(parts, "; ")
 }
 
-func showCheckTable(w io.Writer, t api.CheckTable) {
+func showCheckTable(w io.Writer, t types.CheckTable) {
 	header(w, "MACHINE", "RESULT", "MEMORY", "DISKS", "CABLES", "NODE LINK", "READ", "TESTED")
 	var untested sharedNotes
 	for _, m := range t.Machines {
@@ -171,7 +172,7 @@ func age(then, now time.Time) string {
 }
 
 // showCheckup is the part of machine show about health and cables. c may be nil.
-func showCheckup(w io.Writer, c *api.Checkup) {
+func showCheckup(w io.Writer, c *types.Checkup) {
 	if c == nil || len(c.Lines)+len(c.Cells.Findings) == 0 {
 		return
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const eraseHelp = "Shows which disks would be erased and how, and asks for their number. Without --disk, these are all disks in the " +
@@ -22,7 +22,7 @@ const eraseHelp = "Shows which disks would be erased and how, and asks for their
 	"The exit code is 6 if a person still has to approve. Otherwise it is 1 if a machine was left out or was not erased."
 
 func machineErase(node *nodeFlags) *cobra.Command {
-	var req api.BatchRequest
+	var req types.BatchRequest
 	var filter, method string
 	var yes bool
 	var flags reviewFlags
@@ -54,8 +54,8 @@ func machineErase(node *nodeFlags) *cobra.Command {
 				return err
 			}
 		}
-		return flags.run(cmd, node, c, review, func(a api.BatchApproval) (api.Batch, error) {
-			return c.CreateBatch(cmd.Context(), api.NewBatch{Settings: req.Settings, BatchApproval: a})
+		return flags.run(cmd, node, c, review, func(a types.BatchApproval) (types.Batch, error) {
+			return c.CreateBatch(cmd.Context(), types.NewBatch{Settings: req.Settings, BatchApproval: a})
 		})
 	})
 	f := cmd.Flags()
@@ -95,7 +95,7 @@ func checkMethodArgument(cmd *cobra.Command, args []string) error {
 }
 
 // confirmNamedDisks lets --yes stand for the number of disks if the command line names each of them.
-func confirmNamedDisks(cmd *cobra.Command, ch choice, review api.Review, names []string) error {
+func confirmNamedDisks(cmd *cobra.Command, ch choice, review types.Review, names []string) error {
 	if cmd.Flag("confirm").Changed || len(ch.Plans) == 0 {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // commandText says what a command does to a disk.
@@ -25,7 +25,7 @@ func commandText(command wire.EraseCommand) string {
 }
 
 // showErase is the table of a review that installs nothing. It has a line for each disk.
-func (r *reviewFlags) showErase(w io.Writer, review api.Review) {
+func (r *reviewFlags) showErase(w io.Writer, review types.Review) {
 	row(w, "method", review.Erase)
 	_, _ = fmt.Fprintln(w)
 	header(w, "MACHINE", "ACTION", "DISK", "CONTENTS", "HOW")
@@ -49,10 +49,10 @@ func (r *reviewFlags) showErase(w io.Writer, review api.Review) {
 }
 
 // erasedName adds the WWN where the serial is not enough, as for the namespaces of one NVMe device.
-func erasedName(m api.ReviewRow, d wire.PlanDisk) string {
-	sharesSerial := func(other api.EmptiedDisk) bool { return other.String() == d.String() && other.WWN != d.WWN }
-	isUsedToo := func(other api.UsedDisk) bool { return other.String() == d.String() && other.WWN != d.WWN }
-	isKeptToo := func(other api.DiskSummary) bool { return other.ID == d.String() }
+func erasedName(m types.ReviewRow, d wire.PlanDisk) string {
+	sharesSerial := func(other types.EmptiedDisk) bool { return other.String() == d.String() && other.WWN != d.WWN }
+	isUsedToo := func(other types.UsedDisk) bool { return other.String() == d.String() && other.WWN != d.WWN }
+	isKeptToo := func(other types.DiskSummary) bool { return other.ID == d.String() }
 	if slices.ContainsFunc(m.Emptied, sharesSerial) || slices.ContainsFunc(m.Used, isUsedToo) || slices.ContainsFunc(m.Untouched, isKeptToo) {
 		return joinWords(d.String(), d.WWN, size(d.SizeBytes), d.Model)
 	}
@@ -69,7 +69,7 @@ func diskAction(action string, d wire.PlanDisk) string {
 
 // imageDiskAction is the action for the disk that gets the image. The data may be on the plan's other
 // disks alone.
-func imageDiskAction(action string, m api.ReviewRow) string {
+func imageDiskAction(action string, m types.ReviewRow) string {
 	isBlank := m.Erase != nil && m.Erase.Contents.Blank()
 	if action == actionEraseData && isBlank && (len(m.Emptied) > 0 || len(m.Used) > 1) {
 		return actionErase
@@ -78,15 +78,15 @@ func imageDiskAction(action string, m api.ReviewRow) string {
 }
 
 // showEmptying shows how far each disk has come, or what is left on it.
-func showEmptying(w io.Writer, t api.Task) {
+func showEmptying(w io.Writer, t types.Task) {
 	for _, d := range t.Emptying {
 		row(w, "disk", emptyingLine(t, d))
 	}
 }
 
-func emptyingLine(t api.Task, d api.DiskProgress) string {
+func emptyingLine(t types.Task, d types.DiskProgress) string {
 	name := d.ID
-	sharesSerial := func(other api.DiskProgress) bool { return other.ID == d.ID && other.WWN != d.WWN }
+	sharesSerial := func(other types.DiskProgress) bool { return other.ID == d.ID && other.WWN != d.WWN }
 	if slices.ContainsFunc(t.Emptying, sharesSerial) {
 		name += " " + d.WWN
 	}
@@ -94,7 +94,7 @@ func emptyingLine(t api.Task, d api.DiskProgress) string {
 }
 
 // showDisks prints a line when a disk has reached a new state or another tenth of its way.
-func (p *batchProgress) showDisks(t api.Task) {
+func (p *batchProgress) showDisks(t types.Task) {
 	for i, d := range t.Emptying {
 		figures := t.Progress.Disks[i]
 		step := fmt.Sprint(d.State, int(figures.Percentage/10), figures.SecondsLeft > 0, figures.StillSeconds > 0, t.FinishedAt.IsZero())
@@ -124,7 +124,7 @@ func showWork(w io.Writer, image string, erase wire.EraseMethod, disks []string)
 }
 
 // certificateHint says how to get the certificates of a batch that has ended.
-func certificateHint(b api.Batch) string {
+func certificateHint(b types.Batch) string {
 	if len(b.Machines) == 1 {
 		return "lpmos machine certificate " + b.Machines[0].Name + " gives its certificate"
 	}

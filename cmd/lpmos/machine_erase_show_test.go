@@ -5,7 +5,8 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func TestAWatchSaysThatSomeDisksWereErased(t *testing.T) {
@@ -13,8 +14,8 @@ func TestAWatchSaysThatSomeDisksWereErased(t *testing.T) {
 	for state, want := range map[string]string{"erased": "web-1: the chosen disks are erased", "left_out": "web-1: runs debian"} {
 		var out strings.Builder
 		p := batchProgress{out: &out, printed: map[string]string{}}
-		b := api.Batch{Erase: wire.EraseClear, Machines: []api.BatchItem{{MachineID: "m-1", State: state}}}
-		p.show(b, []api.Machine{{ID: "m-1", Name: "web-1", Phase: api.PhaseInstalled, PhaseText: "runs debian"}})
+		b := types.Batch{Erase: wire.EraseClear, Machines: []types.BatchItem{{MachineID: "m-1", State: state}}}
+		p.show(b, []types.Machine{{ID: "m-1", Name: "web-1", Phase: view.PhaseInstalled, PhaseText: "runs debian"}})
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%s: got %q, want %q", state, out.String(), want)
 		}
@@ -23,7 +24,7 @@ func TestAWatchSaysThatSomeDisksWereErased(t *testing.T) {
 
 func TestABlankDiskIsNotSaidToHoldTheDataOfAnother(t *testing.T) {
 	t.Parallel()
-	m := api.ReviewRow{Erase: &wire.PlanDisk{}, Emptied: []api.EmptiedDisk{{}}}
+	m := types.ReviewRow{Erase: &wire.PlanDisk{}, Emptied: []types.EmptiedDisk{{}}}
 	if got := imageDiskAction(actionEraseData, m); got != actionErase {
 		t.Errorf("a blank disk: %q", got)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // bootEveryTime is machine boot with --every-time. It sets the profile, or ends that.
@@ -29,7 +30,7 @@ func bootEveryTime(cmd *cobra.Command, c *client.Client, node *nodeFlags, args [
 		if err != nil {
 			return err
 		}
-		action := api.MachinesAction{Selection: sel, Action: api.ActionBootEveryTime, Profile: profile}
+		action := types.MachinesAction{Selection: sel, Action: api.ActionBootEveryTime, Profile: profile}
 		if end {
 			action.Action = api.ActionEndEveryBoot
 		}
@@ -46,7 +47,7 @@ func bootEveryTime(cmd *cobra.Command, c *client.Client, node *nodeFlags, args [
 		}
 		return node.print(cmd.OutOrStdout(), m, func(w io.Writer) { row(w, "ended", m.ID, m.Name) })
 	}
-	m, err := c.SetEveryBoot(cmd.Context(), id, api.EveryBootRequest{Profile: profile})
+	m, err := c.SetEveryBoot(cmd.Context(), id, types.EveryBootRequest{Profile: profile})
 	if err != nil {
 		return err
 	}

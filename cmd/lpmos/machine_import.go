@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
 
@@ -86,8 +86,8 @@ func importError(file string, err error) error {
 }
 
 // showHostImport prints refused rows last, where a long list does not scroll them away.
-func showHostImport(w io.Writer, result api.HostImport) {
-	var taken, refused []api.HostRow
+func showHostImport(w io.Writer, result types.HostImport) {
+	var taken, refused []types.HostRow
 	for _, r := range result.Rows {
 		if r.Result == "refused" {
 			refused = append(refused, r)

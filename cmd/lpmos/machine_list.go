@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/checkup"
 )
 
@@ -78,7 +79,7 @@ func whyNoMatch(ctx context.Context, c *client.Client, filter string) string {
 
 // machineHandles returns the name of each machine, or its id if a shell or another command could take the
 // name for something else.
-func machineHandles(chosen, all []api.Machine) (handles []string) {
+func machineHandles(chosen, all []types.Machine) (handles []string) {
 	namesakes := map[string]int{}
 	for _, m := range all {
 		namesakes[strings.ToLower(m.Name)]++
@@ -96,18 +97,18 @@ func machineHandles(chosen, all []api.Machine) (handles []string) {
 }
 
 // machineTable shows machines that a command is about to change.
-func machineTable(w io.Writer, all []api.Machine) error {
+func machineTable(w io.Writer, all []types.Machine) error {
 	view := listView{listing: machineListing, notes: w}
 	return view.write(w, func(w io.Writer) { showMachines(w, all) })
 }
 
 // showMachines has a column for labels only if there are any.
-func showMachines(w io.Writer, all []api.Machine) {
+func showMachines(w io.Writer, all []types.Machine) {
 	names := []string{"id", "name", "state", "serial", "mac", "address", "detail"}
 	if isArranged(w) {
 		names = append(names, "image", "power")
 	}
-	if slices.ContainsFunc(all, func(m api.Machine) bool { return len(m.Labels) > 0 }) {
+	if slices.ContainsFunc(all, func(m types.Machine) bool { return len(m.Labels) > 0 }) {
 		names = append(names, "labels")
 	}
 	var columns []machineColumn
@@ -117,7 +118,7 @@ func showMachines(w io.Writer, all []api.Machine) {
 	showMachineColumns(w, all, columns)
 }
 
-func showMachineColumns(w io.Writer, all []api.Machine, columns []machineColumn) {
+func showMachineColumns(w io.Writer, all []types.Machine, columns []machineColumn) {
 	if isArranged(w) {
 		all = api.SortedByName(all)
 	}
@@ -137,42 +138,42 @@ func showMachineColumns(w io.Writer, all []api.Machine, columns []machineColumn)
 // machineColumn is a field or a label.
 type machineColumn struct {
 	name  string
-	value func(api.Machine) string
+	value func(types.Machine) string
 }
 
 var machineFields = []machineColumn{
-	{"name", func(m api.Machine) string { return m.Name }},
-	{"state", func(m api.Machine) string { return string(m.Phase) }},
+	{"name", func(m types.Machine) string { return m.Name }},
+	{"state", func(m types.Machine) string { return string(m.Phase) }},
 	{"image", installedImage},
-	{"power", func(m api.Machine) string { return m.Power.State }},
-	{"address", func(m api.Machine) string {
+	{"power", func(m types.Machine) string { return m.Power.State }},
+	{"address", func(m types.Machine) string {
 		_, ip := first(m)
 		return cmp.Or(ip, m.IP())
 	}},
-	{"serial", func(m api.Machine) string { return m.IDs.Serial }},
-	{"mac", func(m api.Machine) string {
+	{"serial", func(m types.Machine) string { return m.IDs.Serial }},
+	{"mac", func(m types.Machine) string {
 		mac, _ := first(m)
 		return mac
 	}},
-	{"detail", func(m api.Machine) string { return machineDetail(m, time.Now()) }},
-	{"labels", func(m api.Machine) string { return labelText(m.Labels) }},
-	{"id", func(m api.Machine) string { return m.ID }},
-	{"uuid", func(m api.Machine) string { return m.IDs.UUID }},
-	{"vendor", func(m api.Machine) string { return m.Summary.Vendor }},
-	{"product", func(m api.Machine) string { return m.Summary.Product }},
-	{"firmware", func(m api.Machine) string { return m.Summary.Firmware }},
-	{"cpu", func(m api.Machine) string { return m.Summary.CPU }},
+	{"detail", func(m types.Machine) string { return machineDetail(m, time.Now()) }},
+	{"labels", func(m types.Machine) string { return labelText(m.Labels) }},
+	{"id", func(m types.Machine) string { return m.ID }},
+	{"uuid", func(m types.Machine) string { return m.IDs.UUID }},
+	{"vendor", func(m types.Machine) string { return m.Summary.Vendor }},
+	{"product", func(m types.Machine) string { return m.Summary.Product }},
+	{"firmware", func(m types.Machine) string { return m.Summary.Firmware }},
+	{"cpu", func(m types.Machine) string { return m.Summary.CPU }},
 	{"cores", coreCount},
 	{"memory", memoryText},
 	{"disks", diskSizes},
-	{"health", func(m api.Machine) string { return string(m.Health) }},
-	{"protected", func(m api.Machine) string { return yesOrNo(m.Protected) }},
-	{"note", func(m api.Machine) string { return m.Note }},
-	{"preset", func(m api.Machine) string { return m.Preset }},
-	{"bmc", func(m api.Machine) string { return m.BMC }},
-	{"region", func(m api.Machine) string { return m.RegionID }},
-	{"task", func(m api.Machine) string { return m.TaskID }},
-	{"reported", func(m api.Machine) string { return when(m.ReportedAt) }},
+	{"health", func(m types.Machine) string { return string(m.Health) }},
+	{"protected", func(m types.Machine) string { return yesOrNo(m.Protected) }},
+	{"note", func(m types.Machine) string { return m.Note }},
+	{"preset", func(m types.Machine) string { return m.Preset }},
+	{"bmc", func(m types.Machine) string { return m.BMC }},
+	{"region", func(m types.Machine) string { return m.RegionID }},
+	{"task", func(m types.Machine) string { return m.TaskID }},
+	{"reported", func(m types.Machine) string { return when(m.ReportedAt) }},
 }
 
 func machineFieldNames() (names []string) {
@@ -187,7 +188,7 @@ func machineFieldIndex(name string) int { return slices.Index(machineFieldNames(
 
 // chosenMachineColumns reads --columns. A bare label has to be on some machine, so that a misspelled field is
 // not taken for one.
-func chosenMachineColumns(names []string, all []api.Machine) (columns []machineColumn, err error) {
+func chosenMachineColumns(names []string, all []types.Machine) (columns []machineColumn, err error) {
 	labels := labelKeys(all)
 	for _, name := range names {
 		name = strings.ToLower(strings.TrimSpace(name))
@@ -197,7 +198,7 @@ func chosenMachineColumns(names []string, all []api.Machine) (columns []machineC
 		case field >= 0:
 			columns = append(columns, machineFields[field])
 		case isLabel && key != "", slices.Contains(labels, key):
-			columns = append(columns, machineColumn{name, func(m api.Machine) string { return labelValue(m, key) }})
+			columns = append(columns, machineColumn{name, func(m types.Machine) string { return labelValue(m, key) }})
 		default:
 			return nil, unknownColumn(name, machineColumnNames(all))
 		}
@@ -206,7 +207,7 @@ func chosenMachineColumns(names []string, all []api.Machine) (columns []machineC
 }
 
 // machineColumnNames returns all that --columns takes for these machines.
-func machineColumnNames(all []api.Machine) []string {
+func machineColumnNames(all []types.Machine) []string {
 	names := machineFieldNames()
 	for _, key := range labelKeys(all) {
 		if machineFieldIndex(key) >= 0 {
@@ -218,7 +219,7 @@ func machineColumnNames(all []api.Machine) []string {
 }
 
 // labelKeys are sorted and in lower case.
-func labelKeys(all []api.Machine) []string {
+func labelKeys(all []types.Machine) []string {
 	keys := map[string]bool{}
 	for _, m := range all {
 		for key := range m.Labels {
@@ -228,7 +229,7 @@ func labelKeys(all []api.Machine) []string {
 	return slices.Sorted(maps.Keys(keys))
 }
 
-func labelValue(m api.Machine, key string) string {
+func labelValue(m types.Machine, key string) string {
 	for _, own := range slices.Sorted(maps.Keys(m.Labels)) {
 		if strings.EqualFold(own, key) {
 			return m.Labels[own]
@@ -237,21 +238,21 @@ func labelValue(m api.Machine, key string) string {
 	return ""
 }
 
-func installedImage(m api.Machine) string {
+func installedImage(m types.Machine) string {
 	if m.Installed == nil {
 		return ""
 	}
 	return m.Installed.Image
 }
 
-func coreCount(m api.Machine) string {
+func coreCount(m types.Machine) string {
 	if m.Summary.Cores == 0 {
 		return ""
 	}
 	return strconv.Itoa(m.Summary.Cores)
 }
 
-func memoryText(m api.Machine) string {
+func memoryText(m types.Machine) string {
 	bytes := m.Summary.MemoryBytes
 	if m.Hardware != nil { // the sum of the modules, which is what filters compare
 		bytes = cmp.Or(m.Hardware.MemoryBytes, bytes)
@@ -263,7 +264,7 @@ func memoryText(m api.Machine) string {
 }
 
 // diskSizes reads "2 x 960 GB, 8.0 TB".
-func diskSizes(m api.Machine) string {
+func diskSizes(m types.Machine) string {
 	var sizes []string
 	counts := map[string]int{}
 	for _, d := range m.Summary.Disks {

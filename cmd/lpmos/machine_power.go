@@ -15,8 +15,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 var powerVerbs = []string{"status", "on", "off", "cycle", "identify", "identify-off"}
@@ -28,12 +28,12 @@ const powerPoll = 200 * time.Millisecond
 type powerResult struct {
 	MachineID string `json:"machine_id"`
 	Name      string `json:"name"`
-	api.Power
+	types.Power
 }
 
 // powerOptions are the arguments and flags of "machine power".
 type powerOptions struct {
-	request api.PowerRequest
+	request types.PowerRequest
 	filter  string
 	noWait  bool
 }
@@ -126,19 +126,19 @@ func (o *powerOptions) question() string {
 }
 
 // requestFor binds the request to the install, which may be nil, that was shown for its machine.
-func (o *powerOptions) requestFor(shown *api.ApprovedInstall) api.PowerRequest {
+func (o *powerOptions) requestFor(shown *types.ApprovedInstall) types.PowerRequest {
 	r := o.request
 	if o.question() != "" {
 		r.Shutdowns = new(1)
 	}
 	if o.starts() {
-		r.Erases = (&api.Effect{Install: shown}).ErasedPlan()
+		r.Erases = (&types.Effect{Install: shown}).ErasedPlan()
 	}
 	return r
 }
 
 // confirmOne says what switching a machine that was named leads to, and has that confirmed.
-func (o *powerOptions) confirmOne(cmd *cobra.Command, c *client.Client, m api.Machine) (err error) {
+func (o *powerOptions) confirmOne(cmd *cobra.Command, c *client.Client, m types.Machine) (err error) {
 	erases := o.starts() && m.ApprovedInstall != nil
 	err = table(cmd.ErrOrStderr(), func(w io.Writer) {
 		if m.OutOfService != "" && (o.starts() || o.question() != "") {
@@ -162,8 +162,8 @@ func (o *powerOptions) confirmOne(cmd *cobra.Command, c *client.Client, m api.Ma
 
 // needsNoQuestion reports whether nothing runs on any of the machines, and their BMCs are surely theirs.
 // A number that was given is checked all the same.
-func needsNoQuestion(cmd *cobra.Command, machines ...api.Machine) bool {
-	mayRun := func(m api.Machine) bool { return !m.RunsNothing || m.Power.Unverified }
+func needsNoQuestion(cmd *cobra.Command, machines ...types.Machine) bool {
+	mayRun := func(m types.Machine) bool { return !m.RunsNothing || m.Power.Unverified }
 	return !cmd.Flag("confirm").Changed && !slices.ContainsFunc(machines, mayRun)
 }
 
@@ -178,13 +178,13 @@ func (o *powerOptions) switchSelected(cmd *cobra.Command, node *nodeFlags, c *cl
 
 // switchNamed switches nothing unless every name is a machine's.
 func (o *powerOptions) switchNamed(cmd *cobra.Command, node *nodeFlags, c *client.Client, names []string) error {
-	var named []api.Machine
+	var named []types.Machine
 	for _, name := range names {
 		id, err := machineID(cmd.Context(), c, name)
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(named, func(m api.Machine) bool { return m.ID == id }) {
+		if slices.ContainsFunc(named, func(m types.Machine) bool { return m.ID == id }) {
 			continue
 		}
 		m, err := c.Machine(cmd.Context(), id)
@@ -201,9 +201,9 @@ func (o *powerOptions) switchNamed(cmd *cobra.Command, node *nodeFlags, c *clien
 }
 
 // switchAll returns the number of machines that it has left out.
-func (o *powerOptions) switchAll(cmd *cobra.Command, node *nodeFlags, c *client.Client, chosen []api.Machine) (leftOut int, err error) {
+func (o *powerOptions) switchAll(cmd *cobra.Command, node *nodeFlags, c *client.Client, chosen []types.Machine) (leftOut int, err error) {
 	all := chosen
-	installs := map[string]*api.ApprovedInstall{}
+	installs := map[string]*types.ApprovedInstall{}
 	if o.starts() || o.question() != "" {
 		if all, err = o.confirmSelected(cmd, c, chosen, installs); err != nil {
 			return 0, err
@@ -216,8 +216,8 @@ func (o *powerOptions) switchAll(cmd *cobra.Command, node *nodeFlags, c *client.
 }
 
 // confirmSelected returns the machines that are not left out, and notes the installs that it has shown.
-func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, matched []api.Machine, installs map[string]*api.ApprovedInstall) ([]api.Machine, error) {
-	action := api.MachinesAction{Action: "power_" + o.request.Action, Hard: o.request.Hard, Netboot: o.request.Netboot}
+func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, matched []types.Machine, installs map[string]*types.ApprovedInstall) ([]types.Machine, error) {
+	action := types.MachinesAction{Action: "power_" + o.request.Action, Hard: o.request.Hard, Netboot: o.request.Netboot}
 	for _, m := range matched {
 		action.Machines = append(action.Machines, m.ID)
 	}
@@ -232,7 +232,7 @@ func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, mat
 			installs[outcome.MachineID] = outcome.Effect.Install
 		}
 	}
-	all := slices.DeleteFunc(slices.Clone(matched), func(m api.Machine) bool { return leftOut[m.ID] })
+	all := slices.DeleteFunc(slices.Clone(matched), func(m types.Machine) bool { return leftOut[m.ID] })
 	if o.question() != "" && len(all) > 0 {
 		err = machineTable(cmd.ErrOrStderr(), all)
 	}
@@ -240,7 +240,7 @@ func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, mat
 		err = table(cmd.ErrOrStderr(), func(w io.Writer) { showEffects(w, plan.Machines, o.request.CancelInstall) })
 	}
 	if err == nil && len(installs) > 0 && !o.request.CancelInstall {
-		installsAny := slices.ContainsFunc(slices.Collect(maps.Values(installs)), func(i *api.ApprovedInstall) bool { return i.Erase == "" })
+		installsAny := slices.ContainsFunc(slices.Collect(maps.Values(installs)), func(i *types.ApprovedInstall) bool { return i.Erase == "" })
 		o.request.CancelInstall, err = askAboutInstalls(cmd, !installsAny)
 	}
 	if err != nil || o.question() == "" || needsNoQuestion(cmd, all...) {
@@ -254,10 +254,10 @@ func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, mat
 
 // powerEach starts a request for every machine, and then prints how each has ended. One machine's
 // refusal does not stop the others.
-func (n *nodeFlags) powerEach(cmd *cobra.Command, c *client.Client, all []api.Machine, wait bool, start func(id string) error) (err error) {
+func (n *nodeFlags) powerEach(cmd *cobra.Command, c *client.Client, all []types.Machine, wait bool, start func(id string) error) (err error) {
 	results := make([]powerResult, len(all))
 	for i, m := range all {
-		r := powerResult{m.ID, m.Name, api.Power{Driver: m.Power.Driver, State: m.Power.State}}
+		r := powerResult{m.ID, m.Name, types.Power{Driver: m.Power.Driver, State: m.Power.State}}
 		switch err := start(m.ID); {
 		case err == nil:
 			r.Doing = "requested"
@@ -326,7 +326,7 @@ func (r powerResult) err() error {
 	return &hinted{err, r.Hint}
 }
 
-func powerText(p api.Power) string {
+func powerText(p types.Power) string {
 	text := p.State
 	if p.Light {
 		text += ", identify light on"
@@ -338,7 +338,7 @@ func powerText(p api.Power) string {
 }
 
 // showPower has nothing to say about a machine that is switched by hand.
-func showPower(w io.Writer, p api.Power) {
+func showPower(w io.Writer, p types.Power) {
 	by := bmc.NameOf(p.Driver)
 	if p.Driver == "bmc" {
 		by = "its BMC has not answered yet"
@@ -349,14 +349,14 @@ func showPower(w io.Writer, p api.Power) {
 }
 
 // identityText says which machine the BMC describes, and whether that is known to be the right one.
-func identityText(p api.Power) string {
+func identityText(p types.Power) string {
 	if !p.Unverified {
 		return p.Identity
 	}
 	return "not verified: nothing shows that what it switches (" + p.Identity + ") is this machine"
 }
 
-func showPowerProblem(w io.Writer, p api.Power) {
+func showPowerProblem(w io.Writer, p types.Power) {
 	optionalRows(w, "POWER PROBLEM", p.Problem)
 	optionalRows(w, "what to do", p.Hint)
 }

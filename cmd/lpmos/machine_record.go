@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // recordFlags are the flags that fill in a machine's record.
@@ -42,7 +42,7 @@ func (r *recordFlags) add(cmd *cobra.Command) {
 }
 
 // record has only the fields whose flags were given, so the others keep their values.
-func (r *recordFlags) record(cmd *cobra.Command) (api.MachineRecord, error) {
+func (r *recordFlags) record(cmd *cobra.Command) (types.MachineRecord, error) {
 	given := func(name string) *string {
 		if !cmd.Flags().Changed(name) {
 			return nil
@@ -50,7 +50,7 @@ func (r *recordFlags) record(cmd *cobra.Command) (api.MachineRecord, error) {
 		value := cmd.Flag(name).Value.String()
 		return &value
 	}
-	rec := api.MachineRecord{Serial: r.serial, Note: given("note"), OutOfService: given("out-of-service"),
+	rec := types.MachineRecord{Serial: r.serial, Note: given("note"), OutOfService: given("out-of-service"),
 		Address: given("address"), Gateway: given("gateway"), Disk: given("disk"), Preset: given("preset"), BMC: given("bmc"), BMCUser: given("bmc-user")}
 	for _, typed := range r.macs {
 		mac, err := wire.ParseMAC(typed)
@@ -180,7 +180,7 @@ func machineRename(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			m, err := c.PutMachine(cmd.Context(), id, api.MachineRecord{Name: args[1]})
+			m, err := c.PutMachine(cmd.Context(), id, types.MachineRecord{Name: args[1]})
 			if err != nil {
 				return err
 			}
@@ -201,21 +201,21 @@ func machineLabel(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return node.editMachines(cmd, c, args[:i], filter, api.MachineRecord{Labels: labels})
+			return node.editMachines(cmd, c, args[:i], filter, types.MachineRecord{Labels: labels})
 		})}
 	selectFlag(cmd, &filter)
 	return cmd
 }
 
-func (n *nodeFlags) editMachines(cmd *cobra.Command, c *client.Client, names []string, filter string, rec api.MachineRecord) error {
+func (n *nodeFlags) editMachines(cmd *cobra.Command, c *client.Client, names []string, filter string, rec types.MachineRecord) error {
 	sel, err := namedOrSelected(cmd.Context(), c, names, filter)
 	if err != nil {
 		return err
 	}
-	return n.actOnMachines(cmd, c, api.MachinesAction{Selection: sel, Action: "edit", Record: &rec})
+	return n.actOnMachines(cmd, c, types.MachinesAction{Selection: sel, Action: "edit", Record: &rec})
 }
 
-func showRecord(w io.Writer, r api.Machine) {
+func showRecord(w io.Writer, r types.Machine) {
 	optionalRows(w, "labels", labelText(r.Labels))
 	optionalRows(w, "note", r.Note)
 	optionalRows(w, "fixed address", r.Address)

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const filterHelp = `A filter is a list of terms, all of which have to match:
@@ -36,16 +36,16 @@ func selectFlag(cmd *cobra.Command, filter *string) {
 
 // selection takes machines by name or by filter. An empty filter is refused, because it is more
 // likely an unset shell variable than a wish to change every machine.
-func selection(names []string, filter string) (api.Selection, error) {
+func selection(names []string, filter string) (types.Selection, error) {
 	filter = strings.TrimSpace(filter)
 	if (len(names) == 0) == (filter == "") {
-		return api.Selection{}, &usageError{errors.New("give either machines (by id, name, MAC or serial) or --select FILTER")}
+		return types.Selection{}, &usageError{errors.New("give either machines (by id, name, MAC or serial) or --select FILTER")}
 	}
-	return api.Selection{Machines: names, Select: filter}, nil
+	return types.Selection{Machines: names, Select: filter}, nil
 }
 
 // matching lists the machines that a filter selects, and fails if there are none.
-func matching(cmd *cobra.Command, c *client.Client, filter string) ([]api.Machine, error) {
+func matching(cmd *cobra.Command, c *client.Client, filter string) ([]types.Machine, error) {
 	if _, err := selection(nil, filter); err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func withSelect(node *nodeFlags, cmd *cobra.Command, question string) *cobra.Com
 			}
 		}
 		// Send ids, so that a machine that begins to match while the user is reading is not touched.
-		action := api.MachinesAction{Action: cmd.Name()}
+		action := types.MachinesAction{Action: cmd.Name()}
 		action.Restart, _ = cmd.Flags().GetBool("restart") // false if the command has no such flag
 		for _, m := range all {
 			action.Machines = append(action.Machines, m.ID)
@@ -108,7 +108,7 @@ func withSelect(node *nodeFlags, cmd *cobra.Command, question string) *cobra.Com
 }
 
 // confirmMachines lists the machines at stake, and has the user confirm their number.
-func confirmMachines(cmd *cobra.Command, all []api.Machine, question string) error {
+func confirmMachines(cmd *cobra.Command, all []types.Machine, question string) error {
 	if err := machineTable(cmd.ErrOrStderr(), all); err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func confirmCountWith(cmd *cobra.Command, flag string, n int, action string) err
 }
 
 // actOnMachines prints what happened to each machine, and fails if any was refused.
-func (n *nodeFlags) actOnMachines(cmd *cobra.Command, c *client.Client, action api.MachinesAction) error {
+func (n *nodeFlags) actOnMachines(cmd *cobra.Command, c *client.Client, action types.MachinesAction) error {
 	if slices.Contains([]string{"retry", "scan", "boot"}, action.Action) {
 		if err := reviewAction(cmd, c, &action); err != nil {
 			return err
@@ -178,7 +178,7 @@ func (n *nodeFlags) actOnMachines(cmd *cobra.Command, c *client.Client, action a
 	return err
 }
 
-func outcomeDetail(o api.Outcome) string {
+func outcomeDetail(o types.Outcome) string {
 	parts := slices.Clone(o.Changes)
 	for _, warning := range o.Warnings {
 		parts = append(parts, "WARNING: "+warning)

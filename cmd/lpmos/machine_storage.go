@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func machineAcceptStorage(node *nodeFlags) *cobra.Command {
@@ -37,7 +37,7 @@ func machineAcceptStorage(node *nodeFlags) *cobra.Command {
 }
 
 // showStorageHealth prints nothing for nil.
-func showStorageHealth(w io.Writer, h *api.StorageHealth) {
+func showStorageHealth(w io.Writer, h *types.StorageHealth) {
 	switch {
 	case h == nil:
 		return

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestMachinesAreFoundAtANodeThatOnlyLooksUpIDs(t *testing.T) {
@@ -21,7 +21,7 @@ func TestMachinesAreFoundAtANodeThatOnlyLooksUpIDs(t *testing.T) {
 			http.NotFound(w, r)
 			return
 		}
-		_ = json.NewEncoder(w).Encode(api.MachineList{Machines: []api.Machine{{ID: "m-1", Name: "web", IDs: fleet.IDs{MACs: []string{"52:54:00:aa:bb:01"}}}}})
+		_ = json.NewEncoder(w).Encode(types.MachineList{Machines: []types.Machine{{ID: "m-1", Name: "web", IDs: fleet.IDs{MACs: []string{"52:54:00:aa:bb:01"}}}}})
 	}))
 	defer old.Close()
 	c, err := client.New(old.URL, nil)
@@ -39,7 +39,7 @@ func TestHowLongASystemWasNotSeen(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	for ago, want := range map[time.Duration]string{-time.Minute: "1 min", 12 * time.Minute: "12 min", 5 * time.Hour: "5 h", 80 * time.Hour: "3 days"} {
-		if got := machineDetail(api.Machine{PhaseText: "runs tiny", UnseenSince: now.Add(-ago)}, now); got != "runs tiny; not seen for "+want {
+		if got := machineDetail(types.Machine{PhaseText: "runs tiny", UnseenSince: now.Add(-ago)}, now); got != "runs tiny; not seen for "+want {
 			t.Errorf("after %s: %q", ago, got)
 		}
 	}

@@ -11,10 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // watchCommand follows one machine from its first DISCOVER on.
@@ -54,7 +55,7 @@ type momentKey struct {
 type watchedMoment struct {
 	MAC       string `json:"mac"`
 	MachineID string `json:"machine_id,omitempty"`
-	api.Moment
+	types.Moment
 }
 
 func (w *machineWatch) run(ctx context.Context, name string) error {
@@ -93,9 +94,9 @@ func (w *machineWatch) run(ctx context.Context, name string) error {
 }
 
 // concerns reports whether a frame may be about the machine.
-func (w *machineWatch) concerns(f *api.Frame) bool {
+func (w *machineWatch) concerns(f *types.Frame) bool {
 	switch {
-	case f.Type == api.FrameSighting:
+	case f.Type == types.FrameSighting:
 		return slices.Contains(w.macs, f.MAC)
 	case f.Machine != nil && slices.ContainsFunc(f.Machine.IDs.MACs, func(mac string) bool { return slices.Contains(w.macs, mac) }):
 		return true
@@ -134,7 +135,7 @@ func (w *machineWatch) catchUp(ctx context.Context) (seen bool, err error) {
 	return true, nil
 }
 
-func (w *machineWatch) print(m api.Moment) error {
+func (w *machineWatch) print(m types.Moment) error {
 	if w.json {
 		return json.NewEncoder(w.out).Encode(watchedMoment{MAC: w.macs[0], MachineID: w.id, Moment: m})
 	}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Pages of the manual are named here as in messages, by their files, so that a test finds them.
@@ -109,7 +109,7 @@ func pageOfError(cmd *cobra.Command, err error) string {
 func pageOfStall(id string) string { return "docs/not-booting.md#" + id }
 
 // pageOfMachine returns the page that explains what is wrong with a machine, or "".
-func pageOfMachine(m api.Machine) string {
+func pageOfMachine(m types.Machine) string {
 	switch {
 	case m.IDConflict != "":
 		return "docs/machine-records.md#one-machine-or-two"
@@ -124,7 +124,7 @@ func pageOfMachine(m api.Machine) string {
 }
 
 // pageOfStatus returns the page that explains what is wrong with the nodes or their networks, or "".
-func pageOfStatus(problems []string, cluster *api.ClusterView) string {
+func pageOfStatus(problems []string, cluster *types.ClusterView) string {
 	switch {
 	case len(problems) > 0:
 		return "docs/doctor.md#cluster"

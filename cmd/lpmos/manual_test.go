@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestOnlyATerminalIsPointedToTheManual(t *testing.T) {
@@ -46,7 +46,7 @@ func TestARefusalLeadsToItsPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	refusal := func(status int, text string) error { return &client.Error{Problem: *api.NewProblem(status, text)} }
+	refusal := func(status int, text string) error { return &client.Error{Problem: *types.NewProblem(status, text)} }
 	for err, want := range map[error]string{
 		refusal(http.StatusConflict, "the plan has changed"):           "docs/batches.md",
 		refusal(http.StatusConflict, "as docs/mirrors.md#talos shows"): "docs/mirrors.md#talos",

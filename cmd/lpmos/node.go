@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func nodeCommand(node *nodeFlags) *cobra.Command {
@@ -88,7 +88,7 @@ func nodeList(node *nodeFlags) *cobra.Command {
 }
 
 // memberRole names a node's role in the cluster.
-func memberRole(m api.Member) string {
+func memberRole(m types.Member) string {
 	switch {
 	case m.Leader:
 		return "leader"
@@ -98,7 +98,7 @@ func memberRole(m api.Member) string {
 	return "standby"
 }
 
-func reached(m api.Member, here string) string {
+func reached(m types.Member, here string) string {
 	switch {
 	case m.ID == here:
 		return "this node"
@@ -110,7 +110,7 @@ func reached(m api.Member, here string) string {
 	return "not since " + when(m.SeenAt)
 }
 
-func roundTrip(m api.Member, here string) string {
+func roundTrip(m types.Member, here string) string {
 	if m.ID == here || !m.Reachable {
 		return ""
 	}
@@ -134,7 +134,7 @@ func nodeShow(node *nodeFlags) *cobra.Command {
 		})}
 }
 
-func showCluster(w io.Writer, v api.ClusterView, images []api.Image) {
+func showCluster(w io.Writer, v types.ClusterView, images []types.Image) {
 	row(w, "node", fmt.Sprintf("%s (%s)", nameOf(v, v.Node), v.Role))
 	row(w, "cluster", v.Summary)
 	row(w, "term", v.Term)
@@ -167,7 +167,7 @@ func showCluster(w io.Writer, v api.ClusterView, images []api.Image) {
 	}
 }
 
-func nameOf(v api.ClusterView, id string) string {
+func nameOf(v types.ClusterView, id string) string {
 	for _, m := range v.Members {
 		if m.ID == id {
 			return m.Name
@@ -176,7 +176,7 @@ func nameOf(v api.ClusterView, id string) string {
 	return id
 }
 
-func imageNamed(images []api.Image, digest string) string {
+func imageNamed(images []types.Image, digest string) string {
 	for _, i := range images {
 		if i.Digest == digest {
 			return "image " + i.Name
@@ -186,12 +186,12 @@ func imageNamed(images []api.Image, digest string) string {
 }
 
 // member finds a node by its id or, if only one has it, its name.
-func member(ctx context.Context, c *client.Client, word string) (api.Member, error) {
+func member(ctx context.Context, c *client.Client, word string) (types.Member, error) {
 	v, err := c.Cluster(ctx)
 	if err != nil {
-		return api.Member{}, err
+		return types.Member{}, err
 	}
-	var named []api.Member
+	var named []types.Member
 	var all []string
 	for _, m := range v.Members {
 		if m.ID == word {
@@ -206,14 +206,14 @@ func member(ctx context.Context, c *client.Client, word string) (api.Member, err
 	case 1:
 		return named[0], nil
 	case 0:
-		return api.Member{}, &hinted{&client.Error{Problem: *api.NewProblem(http.StatusNotFound, "there is no node "+word)},
+		return types.Member{}, &hinted{&client.Error{Problem: *types.NewProblem(http.StatusNotFound, "there is no node "+word)},
 			"the nodes are: " + strings.Join(all, ", ")}
 	}
 	var ids []string
 	for _, m := range named {
 		ids = append(ids, m.ID)
 	}
-	return api.Member{}, &hinted{&conflictError{fmt.Errorf("%d nodes are named %s", len(named), word)}, "choose one by its id: " + strings.Join(ids, ", ")}
+	return types.Member{}, &hinted{&conflictError{fmt.Errorf("%d nodes are named %s", len(named), word)}, "choose one by its id: " + strings.Join(ids, ", ")}
 }
 
 // nodeVerb is a command that does one thing to one node.
@@ -336,7 +336,7 @@ func nodeRemove(node *nodeFlags) *cobra.Command {
 }
 
 // confirmRemove makes sure that the user knows which node is removed.
-func confirmRemove(cmd *cobra.Command, m api.Member) error {
+func confirmRemove(cmd *cobra.Command, m types.Member) error {
 	if !isTerminal(cmd.InOrStdin()) {
 		return &hinted{&usageError{errors.New("standard input is not a terminal; nothing was removed")}, "give --yes"}
 	}

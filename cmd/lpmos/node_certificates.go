@@ -6,9 +6,10 @@ import (
 	"io"
 	"time"
 
-	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // nodeCertificate is a line of lpmos node certificates.
@@ -19,7 +20,7 @@ type nodeCertificate struct {
 	Detail    string    `json:"detail,omitempty"`
 }
 
-func certificateOf(m api.Member) nodeCertificate {
+func certificateOf(m types.Member) nodeCertificate {
 	c := nodeCertificate{ID: m.ID, Name: m.Name, ExpiresAt: m.Described.CertificateExpires}
 	switch {
 	case !m.Reachable:

@@ -9,7 +9,7 @@ import (
 	"github.com/mattn/go-runewidth"
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestEveryListCanBeArranged(t *testing.T) {
@@ -46,7 +46,7 @@ func TestTheIDStaysWhereNamesAreAlike(t *testing.T) {
 
 func TestQuietPrintsOnlyNamesThatLeadBack(t *testing.T) {
 	t.Parallel()
-	all := []api.Machine{{ID: "m-1", Name: "web"}, {ID: "m-2", Name: "To be filled"}, {ID: "m-3", Name: "52-54-00-00-00-01"},
+	all := []types.Machine{{ID: "m-1", Name: "web"}, {ID: "m-2", Name: "To be filled"}, {ID: "m-3", Name: "52-54-00-00-00-01"},
 		{ID: "m-4", Name: "-rf"}, {ID: "m-5", Name: "db"}, {ID: "m-6", Name: "DB"}}
 	if got, want := machineHandles(all[:5], all), []string{"web", "m-2", "m-3", "m-4", "m-5"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

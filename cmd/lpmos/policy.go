@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func policyCommand(node *nodeFlags) *cobra.Command {
@@ -75,7 +75,7 @@ func policyCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-func showPolicy(w io.Writer, p api.ErasePolicy) {
+func showPolicy(w io.Writer, p types.ErasePolicy) {
 	row(w, "cap", fmt.Sprintf("%d approvals in %d min", p.ApprovalCap, p.ApprovalWindowMinutes))
 	row(w, "second approver", map[string]string{"cap": "cap: beyond the cap", "always": "always: for every plan", "never": "never"}[p.SecondApprover])
 	if p.ApprovalLifeMinutes > 0 { // older nodes do not report it

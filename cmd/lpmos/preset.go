@@ -11,8 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func presetCommand(node *nodeFlags) *cobra.Command {
@@ -84,23 +85,23 @@ func presetSave(node *nodeFlags, create bool, cmd *cobra.Command) *cobra.Command
 }
 
 // listPresets has the last two columns only if a preset needs them.
-func listPresets(w io.Writer, all []api.Preset) {
+func listPresets(w io.Writer, all []types.Preset) {
 	names := []any{"NAME", "DEFAULT", "IMAGE", "DISK", "KEYS", "NAMES", "NETWORK"}
-	if slices.ContainsFunc(all, func(p api.Preset) bool { return p.Mirror || len(p.Data) > 0 }) {
+	if slices.ContainsFunc(all, func(p types.Preset) bool { return p.Mirror || len(p.Data) > 0 }) {
 		names = append(names, "MIRROR", "DATA")
 	}
 	header(w, names...)
 	for _, p := range all {
 		var sets []string
 		for _, d := range p.Data {
-			sets = append(sets, api.DataText(d))
+			sets = append(sets, view.DataText(d))
 		}
-		cells := []any{p.Name, yesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, api.NetworkText(p.Settings), yesOrNo(p.Mirror), strings.Join(sets, "; ")}
+		cells := []any{p.Name, yesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, view.NetworkText(p.Settings), yesOrNo(p.Mirror), strings.Join(sets, "; ")}
 		row(w, cells[:len(names)]...)
 	}
 }
 
-func showPreset(w io.Writer, p api.Preset) {
+func showPreset(w io.Writer, p types.Preset) {
 	row(w, "preset", p.Name)
 	row(w, "default", yesOrNo(p.Default))
 	row(w, "image", p.Image)
@@ -111,7 +112,7 @@ func showPreset(w io.Writer, p api.Preset) {
 	showFastBootSetting(w, p.FastBoot)
 	row(w, "host names", cmp.Or(p.Names, "the machines' names"))
 	optionalRows(w, "ssh keys", cmp.Or(strings.Join(p.SSHKeys, "\n"), "none"))
-	optionalRows(w, "network", cmp.Or(p.NetworkConfig, strings.Join(api.NetworkLines(p.Network), "\n")))
+	optionalRows(w, "network", cmp.Or(p.NetworkConfig, strings.Join(view.NetworkLines(p.Network), "\n")))
 	if p.UserData != "" { // it may hold passwords
 		row(w, "user data", plain.Count(len(p.UserData), "byte")+"; --json shows it")
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/images/debian"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
@@ -25,7 +26,7 @@ func profileCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "profile", Short: "Keep installers and tools that a machine can boot in place of its disk",
 		Long: "A profile is something that a machine can boot from the network in place of its disk, such as a\n" +
 			"distribution's own installer or a memory test. lpmos machine boot has a machine boot one."}
-	list := listCommand(node, "List profiles", (*client.Client).Profiles, func(w io.Writer, all []api.Profile) {
+	list := listCommand(node, "List profiles", (*client.Client).Profiles, func(w io.Writer, all []types.Profile) {
 		header(w, "NAME", "KIND", "ERASES", "CREATED BY", "DESCRIPTION")
 		for _, p := range all {
 			by := p.By
@@ -57,7 +58,7 @@ func yesOrNo(b bool) string {
 	return "no"
 }
 
-func showProfile(w io.Writer, p api.Profile) {
+func showProfile(w io.Writer, p types.Profile) {
 	row(w, "profile", p.Name)
 	row(w, "kind", p.Kind)
 	row(w, "description", p.Text)
@@ -110,7 +111,7 @@ type profileFiles struct {
 
 func profileAdd(node *nodeFlags) *cobra.Command {
 	var f profileFiles
-	w := api.ProfileRequest{}
+	w := types.ProfileRequest{}
 	vars := fleet.TemplateVariables()
 	var known strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
@@ -162,9 +163,9 @@ func profileAdd(node *nodeFlags) *cobra.Command {
 }
 
 // make sends the files and then the profile that names them.
-func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w api.ProfileRequest) (api.Profile, error) {
+func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.ProfileRequest) (types.Profile, error) {
 	if f.erases != "yes" && f.erases != "no" {
-		return api.Profile{}, &usageError{fmt.Errorf("--erases %s: must be yes or no", f.erases)}
+		return types.Profile{}, &usageError{fmt.Errorf("--erases %s: must be yes or no", f.erases)}
 	}
 	w.Erases = new(f.erases == "yes")
 	kinds := 0
@@ -175,41 +176,41 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w api.ProfileRe
 		}
 	}
 	if kinds != 1 || f.kernel != "" && f.fromDebian || f.fromDebian && f.fromISO != "" {
-		return api.Profile{}, &usageError{errors.New("give one source for the profile: --from-iso, --from-debian, --kernel, --script, or --bios and --uefi")}
+		return types.Profile{}, &usageError{errors.New("give one source for the profile: --from-iso, --from-debian, --kernel, --script, or --bios and --uefi")}
 	}
 	var own []fleet.AnswerFile
 	for _, path := range f.answers {
 		text, err := textfile.ReadFile(path)
 		if err != nil {
-			return api.Profile{}, fmt.Errorf("read answer file: %w", err)
+			return types.Profile{}, fmt.Errorf("read answer file: %w", err)
 		}
 		own = append(own, fleet.AnswerFile{Name: storedName(path), Text: text})
 	}
 	if f.fromDebian {
 		if err := f.debian(cmd, &w); err != nil {
-			return api.Profile{}, err
+			return types.Profile{}, err
 		}
 	}
 	if f.fromISO != "" {
 		done, err := f.iso(cmd, &w, own)
 		if err != nil {
-			return api.Profile{}, err
+			return types.Profile{}, err
 		}
 		defer done()
 	}
 	if f.script != "" {
 		var err error
 		if w.Script, err = textfile.ReadFile(f.script); err != nil {
-			return api.Profile{}, fmt.Errorf("read script: %w", err)
+			return types.Profile{}, fmt.Errorf("read script: %w", err)
 		}
 	}
 	f.useStoredNames(cmd.ErrOrStderr(), &w, own)
 	w.Answers = withOwn(w.Answers, own, w.Args)
 	if err := f.check(w); err != nil { // before gigabytes are sent
-		return api.Profile{}, err
+		return types.Profile{}, err
 	}
 	if err := f.send(cmd.Context(), c, &w); err != nil {
-		return api.Profile{}, err
+		return types.Profile{}, err
 	}
 	return c.PutProfile(cmd.Context(), w)
 }
@@ -234,7 +235,7 @@ func withOwn(built, own []fleet.AnswerFile, args string) []fleet.AnswerFile {
 }
 
 // check validates the profile with placeholders for its files.
-func (f *profileFiles) check(w api.ProfileRequest) error {
+func (f *profileFiles) check(w types.ProfileRequest) error {
 	file := func(path string) *fleet.ProfileFile {
 		if path == "" {
 			return nil
@@ -283,7 +284,7 @@ func packageCache(cmd *cobra.Command) (debian.Cache, error) {
 }
 
 // debian fills in the kernel, initramfs and preseed of Debian's installer.
-func (f *profileFiles) debian(cmd *cobra.Command, w *api.ProfileRequest) error {
+func (f *profileFiles) debian(cmd *cobra.Command, w *types.ProfileRequest) error {
 	keys, err := f.keys()
 	if err != nil {
 		return err
@@ -312,7 +313,7 @@ func (f *profileFiles) debian(cmd *cobra.Command, w *api.ProfileRequest) error {
 }
 
 // send sends every file to the node.
-func (f profileFiles) send(ctx context.Context, c *client.Client, w *api.ProfileRequest) error {
+func (f profileFiles) send(ctx context.Context, c *client.Client, w *types.ProfileRequest) error {
 	one := func(path string) (*fleet.ProfileFile, error) {
 		if path == "" {
 			return nil, nil

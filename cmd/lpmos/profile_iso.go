@@ -8,16 +8,17 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/installer"
 	"github.com/lpmos/lpmos/images/iso9660"
-	"github.com/lpmos/lpmos/ui/api"
-	"github.com/spf13/cobra"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // iso fills in the profile from an installer ISO. Extracted files go into a temporary directory, which
 // done removes.
-func (f *profileFiles) iso(cmd *cobra.Command, w *api.ProfileRequest, own []fleet.AnswerFile) (done func(), err error) {
+func (f *profileFiles) iso(cmd *cobra.Command, w *types.ProfileRequest, own []fleet.AnswerFile) (done func(), err error) {
 	on, err := os.Open(f.fromISO)
 	if err != nil {
 		return nil, &usageError{err}

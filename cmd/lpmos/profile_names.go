@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // storedName is what a file is called in a profile. Names end up in URLs and scripts, so every character
@@ -30,7 +30,7 @@ func storedName(path string) string {
 }
 
 // useStoredNames says which files get another name, and makes the templates follow.
-func (f profileFiles) useStoredNames(notes io.Writer, w *api.ProfileRequest, own []fleet.AnswerFile) {
+func (f profileFiles) useStoredNames(notes io.Writer, w *types.ProfileRequest, own []fleet.AnswerFile) {
 	var pairs []string
 	for _, path := range slices.Concat([]string{f.kernel, f.bios, f.uefi}, f.initrds, f.files, f.answers) {
 		given, stored := filepath.Base(path), storedName(path)

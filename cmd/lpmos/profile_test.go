@@ -9,7 +9,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/debian"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // The preseed that comes with LPMOS is a template that the fleet accepts, and names the disk.
@@ -92,7 +92,7 @@ func TestOwnAnswersTakeThePlaceOfBuiltInOnes(t *testing.T) {
 func TestADiskIsExpectedByItsPath(t *testing.T) {
 	t.Parallel()
 	plan := &wire.Plan{Erase: wire.PlanDisk{DiskID: wire.DiskID{Path: "pci-0000:00:1f.2-ata-1"}}}
-	p := api.BootPreview{Preview: api.Preview{Plan: plan}}
+	p := types.BootPreview{Preview: types.Preview{Plan: plan}}
 	if err := (&approvalFlags{serial: plan.Erase.Path, yes: true}).check(nil, p.Plan, "", "--plan"); err != nil {
 		t.Error(err)
 	}

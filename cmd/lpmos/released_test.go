@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // See appliance/e2e/released for the rest of what the last release promised.
@@ -47,7 +47,7 @@ func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 func TestReleasedExitCodesRemain(t *testing.T) {
 	t.Parallel()
 	failed := errors.New("failed")
-	refused := func(status int) error { return &client.Error{Problem: *api.NewProblem(status, "")} }
+	refused := func(status int) error { return &client.Error{Problem: *types.NewProblem(status, "")} }
 	for want, causes := range map[int][]error{
 		1: {failed, refused(429), refused(500), refused(503)},
 		2: {&usageError{failed}, refused(400)},

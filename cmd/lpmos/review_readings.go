@@ -10,16 +10,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // readingsPatience is how long a review waits for the readings of machines that have only just reported.
 const readingsPatience = 5 * time.Second
 
 // planWithReadings lets readings follow the reports, so that the review can name a bad disk.
-func planWithReadings(ctx context.Context, c *client.Client, req api.BatchRequest) (api.Review, error) {
-	due := func(row api.ReviewRow) bool { return row.ReadingsDue }
+func planWithReadings(ctx context.Context, c *client.Client, req types.BatchRequest) (types.Review, error) {
+	due := func(row types.ReviewRow) bool { return row.ReadingsDue }
 	end := time.Now().Add(readingsPatience)
 	for {
 		review, err := c.PlanBatch(ctx, req)
@@ -39,7 +39,7 @@ func showWarnings(w io.Writer, warnings []string) {
 }
 
 // warningsOf lists the warnings of a review, each with its machine.
-func warningsOf(review api.Review) (all []string) {
+func warningsOf(review types.Review) (all []string) {
 	for _, m := range review.Machines {
 		if m.Problem != "" {
 			continue
@@ -69,7 +69,7 @@ func confirmLateWarnings(cmd *cobra.Command, shown, now []string) error {
 }
 
 // confirmLateReview is confirmLateWarnings for a batch whose number was typed.
-func confirmLateReview(cmd *cobra.Command, shown api.Review, again func() (api.Review, error)) error {
+func confirmLateReview(cmd *cobra.Command, shown types.Review, again func() (types.Review, error)) error {
 	if cmd.Flags().Changed("confirm") || !isTerminal(cmd.InOrStdin()) {
 		return nil
 	}
@@ -81,7 +81,7 @@ func confirmLateReview(cmd *cobra.Command, shown api.Review, again func() (api.R
 }
 
 // confirmLateTask is confirmLateWarnings for a task whose serial was typed.
-func (a *approvalFlags) confirmLateTask(cmd *cobra.Command, c *client.Client, shown api.Task, restart bool) error {
+func (a *approvalFlags) confirmLateTask(cmd *cobra.Command, c *client.Client, shown types.Task, restart bool) error {
 	if a.yes {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/ui"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -53,19 +54,19 @@ func fleetCommand(ts *testscript.TestScript, neg bool, args []string) {
 		node.Membership.Set(func(s *roster.Status) { s.Members[1].Name = "n3" })
 	case "leases":
 		until := node.Clock.Now().Add(time.Hour)
-		node.Leases.Lend(api.Lease{Address: "10.77.0.150", State: api.LeaseLent, MAC: "52:54:00:00:0a:01", Until: until})
-		node.Leases.Lend(api.Lease{Address: "10.77.0.9", State: api.LeaseResting, MAC: "52:54:00:00:0a:02", Until: until, Why: "declined by 52:54:00:00:0a:02"})
-		node.Leases.Lend(api.Lease{Address: "10.77.0.151", State: api.LeaseEnded, MAC: "52:54:00:00:0a:03", Until: node.Clock.Now()})
+		node.Leases.Lend(types.Lease{Address: "10.77.0.150", State: api.LeaseLent, MAC: "52:54:00:00:0a:01", Until: until})
+		node.Leases.Lend(types.Lease{Address: "10.77.0.9", State: api.LeaseResting, MAC: "52:54:00:00:0a:02", Until: until, Why: "declined by 52:54:00:00:0a:02"})
+		node.Leases.Lend(types.Lease{Address: "10.77.0.151", State: api.LeaseEnded, MAC: "52:54:00:00:0a:03", Until: node.Clock.Now()})
 		node.Sightings.Alarm("no address is left for new machines on br0")
 	case "pool":
 		_, err := node.Cluster.Propose(context.Background(), fleet.ClaimPool{NodeID: "n-1", Network: "10.77.0.0/24", First: "10.77.0.100", Last: "10.77.0.199"})
 		ts.Check(err)
 	case "sees":
-		node.Sightings.Add(api.Sighting{At: node.Clock.Tick(), MAC: args[1], Kind: "tftp", Step: "served", File: "snponly.efi", Text: "fetched snponly.efi over TFTP (173792 bytes)", Node: "n2"})
+		node.Sightings.Add(types.Sighting{At: node.Clock.Tick(), MAC: args[1], Kind: "tftp", Step: "served", File: "snponly.efi", Text: "fetched snponly.efi over TFTP (173792 bytes)", Node: "n2"})
 	case "stalls":
 		at := node.Clock.Tick()
-		node.Sightings.Stalls(args[1], &api.Stall{ID: "loader-silent", Text: "took snponly.efi, then silence for 40 s", Hint: "switch Secure Boot off", Since: at, At: at})
-		node.Sightings.Add(api.Sighting{At: at, MAC: args[1], Kind: "stall", Step: "stalled", Stall: "loader-silent", Text: "took snponly.efi, then silence for 40 s", Hint: "switch Secure Boot off"})
+		node.Sightings.Stalls(args[1], &types.Stall{ID: "loader-silent", Text: "took snponly.efi, then silence for 40 s", Hint: "switch Secure Boot off", Since: at, At: at})
+		node.Sightings.Add(types.Sighting{At: at, MAC: args[1], Kind: "stall", Step: "stalled", Stall: "loader-silent", Text: "took snponly.efi, then silence for 40 s", Hint: "switch Secure Boot off"})
 	default:
 		ts.Fatalf("a fleet cannot be %q", args[0])
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func showUserDataFlag(cmd *cobra.Command, whole *bool) {
@@ -18,7 +19,7 @@ func showUserDataFlag(cmd *cobra.Command, whole *bool) {
 }
 
 // showSettings shows who gets access to a machine, and how it is reached. s is nil for viewers.
-func showSettings(w io.Writer, s *api.SettingsView, whole bool) {
+func showSettings(w io.Writer, s *types.SettingsView, whole bool) {
 	if s == nil {
 		return
 	}
@@ -54,7 +55,7 @@ func showStorageSettings(w io.Writer, mirror bool, data []fleet.DataDisks, old f
 		row(w, "mirror", "yes")
 	}
 	for _, d := range data {
-		row(w, "data", api.DataText(d))
+		row(w, "data", view.DataText(d))
 	}
 	optionalRows(w, "old data", string(old))
 }
@@ -76,7 +77,7 @@ func userDataGist(userData string) string {
 }
 
 // showReviewSettings shows each set of settings once, with its machines if there are several sets.
-func showReviewSettings(w io.Writer, review api.Review, whole bool) {
+func showReviewSettings(w io.Writer, review types.Review, whole bool) {
 	for _, s := range review.Settings {
 		if len(review.Settings) > 1 {
 			var names []string

@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const shutDownMachines = "running machines that are shut down"
@@ -51,13 +52,13 @@ func confirmIfDemanded(cmd *cobra.Command, c *client.Client, n int, action strin
 }
 
 // confirmRestart is confirmShutdowns for one machine. It returns what the request has to carry.
-func confirmRestart(cmd *cobra.Command, c *client.Client, machine string, change fleet.PowerChange, unverified bool) (api.ShownPower, error) {
+func confirmRestart(cmd *cobra.Command, c *client.Client, machine string, change fleet.PowerChange, unverified bool) (types.ShownPower, error) {
 	shown := shownPower(change)
 	return shown, confirmThroughBMCs(cmd, c, *shown.Shutdowns, "shut down and restart "+machine, unverified)
 }
 
 // confirmRestart is for an approval. Whoever types a disk's serial has confirmed the restart with it.
-func (a *approvalFlags) confirmRestart(cmd *cobra.Command, c *client.Client, machine string, change fleet.PowerChange, unverified bool) (api.ShownPower, error) {
+func (a *approvalFlags) confirmRestart(cmd *cobra.Command, c *client.Client, machine string, change fleet.PowerChange, unverified bool) (types.ShownPower, error) {
 	shown, action := shownPower(change), "shut down and restart "+machine
 	switch {
 	case cmd.Flag("confirm").Changed, a.yes && unverified:
@@ -68,15 +69,15 @@ func (a *approvalFlags) confirmRestart(cmd *cobra.Command, c *client.Client, mac
 	return shown, nil
 }
 
-func shownPower(change fleet.PowerChange) api.ShownPower {
+func shownPower(change fleet.PowerChange) types.ShownPower {
 	if change == fleet.ChangeRestart {
-		return api.ShownPower{Power: change, Shutdowns: new(1)}
+		return types.ShownPower{Power: change, Shutdowns: new(1)}
 	}
-	return api.ShownPower{Power: change, Shutdowns: new(0)}
+	return types.ShownPower{Power: change, Shutdowns: new(0)}
 }
 
 // showEffects says which machines are shut down, which disks that erases, and who is left out.
-func showEffects(w io.Writer, outcomes []api.Outcome, cancelInstall bool) {
+func showEffects(w io.Writer, outcomes []types.Outcome, cancelInstall bool) {
 	var notes sharedNotes
 	for _, o := range outcomes {
 		switch {
@@ -97,7 +98,7 @@ func showEffects(w io.Writer, outcomes []api.Outcome, cancelInstall bool) {
 	}
 }
 
-func showApprovedInstall(w io.Writer, machine string, install *api.ApprovedInstall, cancelled bool) {
+func showApprovedInstall(w io.Writer, machine string, install *types.ApprovedInstall, cancelled bool) {
 	if cancelled {
 		row(w, "CANCEL", machine+": its approved "+taskNoun(install.Erase)+" is cancelled, and nothing is erased")
 		return
@@ -112,7 +113,7 @@ func showApprovedInstall(w io.Writer, machine string, install *api.ApprovedInsta
 
 // reviewAction shows what an action that starts machines would do, has that confirmed, and binds the
 // action to it.
-func reviewAction(cmd *cobra.Command, c *client.Client, action *api.MachinesAction) error {
+func reviewAction(cmd *cobra.Command, c *client.Client, action *types.MachinesAction) error {
 	plan, err := c.PlanAction(cmd.Context(), *action)
 	if err != nil || len(plan.Machines) == 0 {
 		return err
@@ -120,14 +121,14 @@ func reviewAction(cmd *cobra.Command, c *client.Client, action *api.MachinesActi
 	if err := table(cmd.ErrOrStderr(), func(w io.Writer) { showEffects(w, plan.Machines, false) }); err != nil {
 		return err
 	}
-	action.Selection, action.Shown, action.Shutdowns = api.Selection{}, map[string]api.Effect{}, &plan.Shutdowns
+	action.Selection, action.Shown, action.Shutdowns = types.Selection{}, map[string]types.Effect{}, &plan.Shutdowns
 	for _, o := range plan.Machines {
 		action.Machines = append(action.Machines, o.MachineID)
 		if o.Effect != nil {
 			action.Shown[o.MachineID] = *o.Effect
 		}
 	}
-	unverified := slices.ContainsFunc(plan.Machines, func(o api.Outcome) bool { return o.Effect.IsUnverified() })
+	unverified := slices.ContainsFunc(plan.Machines, func(o types.Outcome) bool { return o.Effect.IsUnverified() })
 	return confirmThroughBMCs(cmd, c, plan.Shutdowns, "shut down and restart "+plain.Count(plan.Shutdowns, "machine"), unverified)
 }
 

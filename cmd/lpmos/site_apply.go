@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -72,7 +72,7 @@ func applyCommand(node *nodeFlags) *cobra.Command {
 }
 
 // run has the node check everything, then brings it what it lacks, and only then applies the site.
-func (a *applying) run() (report api.SiteReport, err error) {
+func (a *applying) run() (report types.SiteReport, err error) {
 	if err := a.read(); err != nil {
 		return report, &hinted{&usageError{err}, nothingChanged}
 	}
@@ -102,12 +102,12 @@ func (a *applying) run() (report api.SiteReport, err error) {
 }
 
 // importsOf returns the changes that imports bring about, and that the node no longer sees afterwards.
-func importsOf(checked api.SiteReport) []api.SiteChange {
+func importsOf(checked types.SiteReport) []types.SiteChange {
 	imported := map[string]bool{}
 	for _, need := range checked.Needs {
 		imported[imageNameOf(need)] = true
 	}
-	return slices.DeleteFunc(checked.Changes, func(c api.SiteChange) bool { return c.Kind != "image" || !imported[c.Name] })
+	return slices.DeleteFunc(checked.Changes, func(c types.SiteChange) bool { return c.Kind != "image" || !imported[c.Name] })
 }
 
 const (

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/images"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -90,7 +90,7 @@ func measureFile(name string, file *site.File) error {
 }
 
 // checkUploads refuses images that the node needs, and whose files are not here.
-func (a *applying) checkUploads(needs []api.SiteNeed) (mistakes site.Mistakes) {
+func (a *applying) checkUploads(needs []types.SiteNeed) (mistakes site.Mistakes) {
 	for _, need := range needs {
 		if need.Image == nil || need.File == "" {
 			continue
@@ -108,7 +108,7 @@ func (a *applying) checkUploads(needs []api.SiteNeed) (mistakes site.Mistakes) {
 }
 
 // imageNameOf is empty for the file of a profile.
-func imageNameOf(need api.SiteNeed) string {
+func imageNameOf(need types.SiteNeed) string {
 	switch {
 	case need.Catalog != nil:
 		return need.Catalog.Name
@@ -119,7 +119,7 @@ func imageNameOf(need api.SiteNeed) string {
 }
 
 // bring imports an image, or uploads the file of a profile.
-func (a *applying) bring(need api.SiteNeed) (err error) {
+func (a *applying) bring(need types.SiteNeed) (err error) {
 	ctx, name := a.cmd.Context(), imageNameOf(need)
 	if name == "" {
 		return a.uploadFile(need.Path)
@@ -136,7 +136,7 @@ func (a *applying) bring(need api.SiteNeed) (err error) {
 	return err
 }
 
-func (a *applying) uploadImage(need api.SiteNeed) error {
+func (a *applying) uploadImage(need types.SiteNeed) error {
 	for i, img := range a.source.Images {
 		if need.Path != site.Item("images", i) {
 			continue

@@ -8,17 +8,18 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
-func showSiteWarnings(w io.Writer, source *site.Source, report api.SiteReport) {
+func showSiteWarnings(w io.Writer, source *site.Source, report types.SiteReport) {
 	for _, warning := range report.Warnings {
 		_, _ = fmt.Fprintf(w, "warning: %s: %s\n", source.PlaceOf(warning.Path), strings.Map(harmless, warning.Text))
 	}
 }
 
 // siteReportText marks what is added with +, what changes with ~, what goes with - and what needs care with !.
-func siteReportText(report api.SiteReport) string {
+func siteReportText(report types.SiteReport) string {
 	var lines []string
 	marks := map[string]string{api.SiteAdd: "+", api.SiteEdit: "~", api.SiteRemove: "-"}
 	counts, cautions := map[string]int{}, 0

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
@@ -33,7 +33,7 @@ func ssoShow(node *nodeFlags) *cobra.Command {
 		})}
 }
 
-func printSSO(w io.Writer, s api.SSOStatus) {
+func printSSO(w io.Writer, s types.SSOStatus) {
 	rows := func(name string, values []string) {
 		for _, value := range values {
 			row(w, name, value)
@@ -75,7 +75,7 @@ func printSSO(w io.Writer, s api.SSOStatus) {
 
 // ssoFlags are those of lpmos sso set.
 type ssoFlags struct {
-	api.SSOSettings
+	types.SSOSettings
 	secretFile, caFile  string
 	askSecret, noSecret bool
 }
@@ -132,7 +132,7 @@ func ssoSet(node *nodeFlags) *cobra.Command {
 }
 
 // change returns the present settings with what the flags say.
-func (f ssoFlags) change(cmd *cobra.Command, present api.SSOSettings) (change api.SSOChange, err error) {
+func (f ssoFlags) change(cmd *cobra.Command, present types.SSOSettings) (change types.SSOChange, err error) {
 	given := cmd.Flags().Changed
 	groups := func(flag string, wanted, now []string) []string {
 		if !given(flag) {

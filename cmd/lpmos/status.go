@@ -9,19 +9,20 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
-	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // nodeStatus is the output of lpmos status.
 type nodeStatus struct {
-	Health     api.Health      `json:"health"`
-	Interfaces []api.Interface `json:"interfaces"`
-	Stats      api.Stats       `json:"stats"`
+	Health     types.Health      `json:"health"`
+	Interfaces []types.Interface `json:"interfaces"`
+	Stats      types.Stats       `json:"stats"`
 	// Cluster is nil if the node is not in one.
-	Cluster *api.ClusterView `json:"cluster"`
+	Cluster *types.ClusterView `json:"cluster"`
 	// Audit is nil if the node is too old to tell.
 	Audit *fleet.AuditExtent `json:"audit,omitempty"`
 	// Degraded are the machines that have lost a disk, or whose storage has a fault.
@@ -29,9 +30,9 @@ type nodeStatus struct {
 }
 
 type degradedMachine struct {
-	ID      string             `json:"id"`
-	Name    string             `json:"name"`
-	Storage *api.StorageHealth `json:"storage"`
+	ID      string               `json:"id"`
+	Name    string               `json:"name"`
+	Storage *types.StorageHealth `json:"storage"`
 }
 
 // shownDegraded is how many of them the table names.
@@ -127,7 +128,7 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 }
 
 // networkLine describes a served network in one line.
-func networkLine(i api.Interface) string {
+func networkLine(i types.Interface) string {
 	where := i.Address
 	if i.BehindRelays != "" {
 		where = i.BehindRelays + " behind relays"

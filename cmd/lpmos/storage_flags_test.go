@@ -7,7 +7,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 var dataSpecs = map[string]fleet.DataDisks{
@@ -56,7 +56,7 @@ func FuzzParseData(f *testing.F) {
 		if err != nil {
 			return
 		}
-		shown := api.DataText(d)
+		shown := view.DataText(d)
 		again, err := parseData(shown)
 		if err != nil || !reflect.DeepEqual(again, d) {
 			t.Errorf("%q is %+v, but %q is %+v, %v", text, d, shown, again, err)

@@ -13,8 +13,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func taskCommand(node *nodeFlags) *cobra.Command {
@@ -51,7 +51,7 @@ func taskList(node *nodeFlags) *cobra.Command {
 				return err
 			}
 			if tasks == nil {
-				tasks = []api.Task{} // [] rather than null in JSON
+				tasks = []types.Task{} // [] rather than null in JSON
 			}
 			return node.print(cmd.OutOrStdout(), tasks, func(w io.Writer) {
 				header(w, "ID", "STATUS", "IMAGE", "MACHINE", "MAC", "CREATED", "DETAIL")
@@ -71,7 +71,7 @@ func taskList(node *nodeFlags) *cobra.Command {
 }
 
 // taskMachine is the name of a task's machine, or its MAC if it has not been seen.
-func taskMachine(t api.Task) string { return cmp.Or(t.MachineName, t.TargetMAC) }
+func taskMachine(t types.Task) string { return cmp.Or(t.MachineName, t.TargetMAC) }
 
 func taskShow(node *nodeFlags) *cobra.Command {
 	var whole bool
@@ -103,7 +103,7 @@ func sources(d wire.ProgressDetails) string {
 	return strings.Join(parts, ", ")
 }
 
-func showTask(w io.Writer, t api.Task, wholeUserData bool) {
+func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 	row(w, "task", t.ID)
 	// A problem or an error gets its own line below.
 	if t.PhaseText == t.Problem || t.Error != nil && t.PhaseText == t.Error.Message {
@@ -168,7 +168,7 @@ func showTask(w io.Writer, t api.Task, wholeUserData bool) {
 }
 
 func taskCreate(node *nodeFlags) *cobra.Command {
-	var req api.TaskRequest
+	var req types.TaskRequest
 	var settings settingsFlags
 	var whole bool
 	net := fleet.NetworkConfig{}
@@ -201,7 +201,7 @@ func taskCreate(node *nodeFlags) *cobra.Command {
 				if err := settings.storage.refuseClearing(cmd); err != nil {
 					return err
 				}
-				if req.Settings.Network, err = baseNetwork(cmd, c, api.BatchRequest{Preset: req.Preset}); err != nil {
+				if req.Settings.Network, err = baseNetwork(cmd, c, types.BatchRequest{Preset: req.Preset}); err != nil {
 					return err
 				}
 			}
@@ -240,7 +240,7 @@ func taskCreate(node *nodeFlags) *cobra.Command {
 
 // decided is a task after an approval. Approved lets a script see that a second one is still needed.
 type decided struct {
-	api.Task
+	types.Task
 	Approved bool `json:"approved"`
 }
 
@@ -300,7 +300,7 @@ func taskApprove(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			t, err = c.Decide(cmd.Context(), t.ID, api.Decision{ShownPower: shown, Approved: true, PlanHash: cmp.Or(a.planHash, t.PlanHash), ConfirmSerial: t.Confirm,
+			t, err = c.Decide(cmd.Context(), t.ID, types.Decision{ShownPower: shown, Approved: true, PlanHash: cmp.Or(a.planHash, t.PlanHash), ConfirmSerial: t.Confirm,
 				Disks: approvedDisks(t.Plan), Notes: a.notes, Restart: restart})
 			if err != nil {
 				return err
@@ -331,7 +331,7 @@ func approvedDisks(p *wire.Plan) int {
 	return len(p.Disks())
 }
 
-func noPlan(t api.Task) error {
+func noPlan(t types.Task) error {
 	err := &conflictError{fmt.Errorf("task %s has no plan to approve: %s", t.ID, joinWords(t.PhaseText, t.Problem))}
 	if t.Start == nil || t.Problem != "" {
 		return err
@@ -344,7 +344,7 @@ func taskReject(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "reject TASK", Short: "Reject a task's plan; the machine boots its own disk", Args: exactly(1, taskArgument),
 		Example: `  lpmos task reject web-14 --notes 'this is the wrong disk'`,
 		RunE: node.withTask(openTask, func(cmd *cobra.Command, c *client.Client, id string) error {
-			t, err := c.Decide(cmd.Context(), id, api.Decision{Notes: notes})
+			t, err := c.Decide(cmd.Context(), id, types.Decision{Notes: notes})
 			if err != nil {
 				return err
 			}
@@ -355,7 +355,7 @@ func taskReject(node *nodeFlags) *cobra.Command {
 }
 
 // taskVerb is a command that does one thing to one task.
-func taskVerb(node *nodeFlags, verb, short string, do func(*client.Client, context.Context, string) (api.Task, error)) *cobra.Command {
+func taskVerb(node *nodeFlags, verb, short string, do func(*client.Client, context.Context, string) (types.Task, error)) *cobra.Command {
 	return &cobra.Command{Use: verb + " TASK", Short: short, Args: exactly(1, taskArgument),
 		RunE: node.withTask(openTask, func(cmd *cobra.Command, c *client.Client, id string) error {
 			t, err := do(c, cmd.Context(), id)

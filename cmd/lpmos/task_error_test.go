@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestTaskAdvisesAnotherDiskUnlessTheAgentHas(t *testing.T) {
@@ -17,7 +17,7 @@ func TestTaskAdvisesAnotherDiskUnlessTheAgentHas(t *testing.T) {
 		{Code: wire.CodeImageError, Message: "the node cannot provide the image"}:          false,
 	} {
 		var out strings.Builder
-		showTask(&out, api.Task{Error: &failure}, false)
+		showTask(&out, types.Task{Error: &failure}, false)
 		if strings.Contains(out.String(), "replace the disk or choose another one") != want {
 			t.Errorf("%+v: the advice should be there: %t\n%s", failure, want, &out)
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func restartFlag(cmd *cobra.Command, restart *bool) {
@@ -18,7 +18,7 @@ func restartFlag(cmd *cobra.Command, restart *bool) {
 const advanceNote = "nothing is erased unless the agent finds the disk as shown"
 
 // showStart says how a machine gets to netboot, and how old the report is that its plan rests on.
-func showStart(w io.Writer, machine string, s *api.Start) {
+func showStart(w io.Writer, machine string, s *types.Start) {
 	if s == nil {
 		return
 	}
@@ -32,7 +32,7 @@ func showStart(w io.Writer, machine string, s *api.Start) {
 }
 
 // laterNote says why a plan cannot be approved yet.
-func laterNote(s *api.Start) string {
+func laterNote(s *types.Start) string {
 	switch {
 	case s == nil:
 		return "not running the agent; netboot it, then approve its plan"
@@ -63,7 +63,7 @@ func startingTask(node *nodeFlags, choice taskChoice, verb, short string) *cobra
 	var restart bool
 	cmd := &cobra.Command{Use: verb + " TASK", Short: short, Args: exactly(1, taskArgument),
 		RunE: node.withTask(choice, func(cmd *cobra.Command, c *client.Client, id string) error {
-			shown, err := confirmStart(cmd, c, id, api.MachinesAction{Action: verb, Restart: restart})
+			shown, err := confirmStart(cmd, c, id, types.MachinesAction{Action: verb, Restart: restart})
 			if err != nil {
 				return err
 			}
@@ -79,7 +79,7 @@ func startingTask(node *nodeFlags, choice taskChoice, verb, short string) *cobra
 }
 
 // confirmStart shows what an action does to a task's machine, and has a shutdown confirmed.
-func confirmStart(cmd *cobra.Command, c *client.Client, taskID string, action api.MachinesAction) (shown api.ShownPower, err error) {
+func confirmStart(cmd *cobra.Command, c *client.Client, taskID string, action types.MachinesAction) (shown types.ShownPower, err error) {
 	t, err := c.ReviewTask(cmd.Context(), taskID, false)
 	if err != nil {
 		return shown, err
@@ -104,7 +104,7 @@ func confirmStart(cmd *cobra.Command, c *client.Client, taskID string, action ap
 }
 
 // confirmNewTask has a shutdown confirmed that comes before any approval, since the machine has no plan yet.
-func confirmNewTask(cmd *cobra.Command, c *client.Client, req api.TaskRequest) (shown api.ShownPower, err error) {
+func confirmNewTask(cmd *cobra.Command, c *client.Client, req types.TaskRequest) (shown types.ShownPower, err error) {
 	if !req.Restart {
 		return shown, nil
 	}
@@ -113,7 +113,7 @@ func confirmNewTask(cmd *cobra.Command, c *client.Client, req api.TaskRequest) (
 		return shown, err
 	}
 	if !p.Restart || p.Start.Change() != fleet.ChangeRestart {
-		return api.ShownPower{Shutdowns: new(0)}, nil
+		return types.ShownPower{Shutdowns: new(0)}, nil
 	}
 	m, err := c.Machine(cmd.Context(), cmp.Or(req.MachineID, req.TargetMAC))
 	if err != nil {

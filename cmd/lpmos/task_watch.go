@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // watch prints what happens to these tasks, or to all and to machines and images.
@@ -26,7 +26,7 @@ func watch(ctx context.Context, c *client.Client, asJSON bool, tasks []string, o
 			return printLines(out, u.Snapshot.Time, lines)
 		}
 		if len(tasks) > 0 {
-			u.Frame.Items = slices.DeleteFunc(u.Frame.Items, func(it api.ProgressItem) bool { return !slices.Contains(tasks, it.TaskID) })
+			u.Frame.Items = slices.DeleteFunc(u.Frame.Items, func(it types.ProgressItem) bool { return !slices.Contains(tasks, it.TaskID) })
 			if len(u.Frame.Items) == 0 && !slices.Contains(tasks, u.Frame.TaskID) {
 				return nil
 			}
@@ -38,7 +38,7 @@ func watch(ctx context.Context, c *client.Client, asJSON bool, tasks []string, o
 			return enc.Encode(u.Frame)
 		}
 		lines := sentences(u.Frame)
-		if u.Frame.Type == api.FrameHello {
+		if u.Frame.Type == types.FrameHello {
 			name := fmt.Sprint(u.Frame.Node)
 			if by != "" && by != name {
 				lines = append(lines, "node "+by+" is unreachable; switching to "+name)
@@ -62,7 +62,7 @@ func printLines(out io.Writer, at time.Time, lines []string) error {
 type statuses map[string]wire.Status
 
 // news returns what changed in a snapshot: for the named tasks, or for all after the first snapshot.
-func (s statuses) news(snap *api.Snapshot, named []string) []string {
+func (s statuses) news(snap *types.Snapshot, named []string) []string {
 	var out []string
 	if len(s) == 0 && len(named) == 0 {
 		out = append(out, fmt.Sprintf("following %d machines and %d tasks", len(snap.Machines), len(snap.Tasks)))
@@ -80,12 +80,12 @@ func (s statuses) news(snap *api.Snapshot, named []string) []string {
 	return out
 }
 
-func taskLine(t *api.Task) string {
+func taskLine(t *types.Task) string {
 	return fmt.Sprintf("task %s for %s: %s, %s", t.ID, taskMachine(*t), t.Status, t.PhaseText)
 }
 
 // sentences describes a frame, unless it is of no interest to the user.
-func sentences(f *api.Frame) []string {
+func sentences(f *types.Frame) []string {
 	switch f.Type {
 	case "task_created", "status":
 		if f.Task != nil {
@@ -95,7 +95,7 @@ func sentences(f *api.Frame) []string {
 		return []string{"task " + f.TaskID + " deleted"}
 	case "progress":
 		return []string{fmt.Sprintf("task %s: %s", f.TaskID, f.PhaseText)}
-	case api.FrameProgressBatch:
+	case types.FrameProgressBatch:
 		var out []string
 		for _, it := range f.Items {
 			out = append(out, fmt.Sprintf("task %s: %s", it.TaskID, it.PhaseText))
@@ -113,13 +113,13 @@ func sentences(f *api.Frame) []string {
 		if f.Audit != nil {
 			return []string{f.Audit.What}
 		}
-	case api.FrameSighting:
+	case types.FrameSighting:
 		return []string{fmt.Sprintf("%s %s", f.MAC, f.Text)}
 	}
 	return nil
 }
 
-func hardware(s api.Summary) string {
+func hardware(s types.Summary) string {
 	text := fmt.Sprintf("%s, %d threads, %s memory", s.Firmware, s.Threads, size(s.MemoryBytes))
 	for _, d := range s.Disks {
 		text += fmt.Sprintf(", disk %s %s (%s)", d.ID, size(d.SizeBytes), d.ContentsText)

@@ -15,7 +15,7 @@ import (
 	"github.com/lpmos/lpmos/appliance"
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func upCommand() *cobra.Command {
@@ -96,7 +96,7 @@ func runNode(cmd *cobra.Command, cfg config.Config, invitation *cluster.Invitati
 		return err
 	}
 	process.BootFiles = files
-	process.Examine = func(ctx context.Context, cfg config.Config) api.DoctorReport { return examine(ctx, cfg, files) }
+	process.Examine = func(ctx context.Context, cfg config.Config) types.DoctorReport { return examine(ctx, cfg, files) }
 	if err := appliance.Confine(cfg, log); err != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func userCommand(node *nodeFlags) *cobra.Command {
@@ -32,16 +32,16 @@ const aUser = "a user's name"
 
 func setDisabled(disabled bool) func(*client.Client, context.Context, string) error {
 	return func(c *client.Client, ctx context.Context, name string) error {
-		_, err := c.ChangeUser(ctx, name, api.UserChange{Disabled: &disabled})
+		_, err := c.ChangeUser(ctx, name, types.UserChange{Disabled: &disabled})
 		return err
 	}
 }
 
 func userList(node *nodeFlags) *cobra.Command {
-	return listCommand(node, "List the users", (*client.Client).Users, func(w io.Writer, all []api.User) {
+	return listCommand(node, "List the users", (*client.Client).Users, func(w io.Writer, all []types.User) {
 		// Scripts that know nothing of an identity provider get the columns that they know.
 		columns := []any{"NAME", "ROLE", "STATE", "SESSIONS", "CREATED", "CHANGED"}
-		if slices.ContainsFunc(all, func(u api.User) bool { return u.SSO != nil || u.TiedTo != "" }) {
+		if slices.ContainsFunc(all, func(u types.User) bool { return u.SSO != nil || u.TiedTo != "" }) {
 			columns = append(columns, "SIGN-IN")
 		}
 		header(w, columns...)
@@ -73,7 +73,7 @@ func userAdd(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			u, err := c.CreateUser(cmd.Context(), api.NewUser{Name: args[0], Role: role, Password: secret})
+			u, err := c.CreateUser(cmd.Context(), types.NewUser{Name: args[0], Role: role, Password: secret})
 			if err != nil {
 				return err
 			}
@@ -104,7 +104,7 @@ func userPasswd(node *nodeFlags) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if err := c.ChangePassword(cmd.Context(), api.NewPassword{Old: old, New: secret}); err != nil {
+				if err := c.ChangePassword(cmd.Context(), types.NewPassword{Old: old, New: secret}); err != nil {
 					return err
 				}
 				return node.print(cmd.OutOrStdout(), map[string]string{"changed": "password"}, func(w io.Writer) { fmt.Fprintln(w, "changed; sign in again") })
@@ -113,7 +113,7 @@ func userPasswd(node *nodeFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if _, err := c.ChangeUser(cmd.Context(), args[0], api.UserChange{Password: &secret}); err != nil {
+			if _, err := c.ChangeUser(cmd.Context(), args[0], types.UserChange{Password: &secret}); err != nil {
 				return err
 			}
 			return node.done(cmd.OutOrStdout(), "changed", args[0])
@@ -131,7 +131,7 @@ func userRole(node *nodeFlags) *cobra.Command {
 			"  admin     may do everything",
 		Example: "  lpmos user role grace admin",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			u, err := c.ChangeUser(cmd.Context(), args[0], api.UserChange{Role: &args[1]})
+			u, err := c.ChangeUser(cmd.Context(), args[0], types.UserChange{Role: &args[1]})
 			if err != nil {
 				return err
 			}
@@ -142,7 +142,7 @@ func userRole(node *nodeFlags) *cobra.Command {
 func sessionCommand(node *nodeFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "session", Short: "See who is signed in, and end sessions"}
 	cmd.AddCommand(
-		listCommand(node, "List the sessions", (*client.Client).Sessions, func(w io.Writer, all []api.Session) {
+		listCommand(node, "List the sessions", (*client.Client).Sessions, func(w io.Writer, all []types.Session) {
 			header(w, "ID", "USER", "ROLE", "FROM", "STARTED", "LAST SEEN", "EXPIRES")
 			for _, v := range all {
 				row(w, v.ID, v.User, v.Role, v.From, when(v.CreatedAt), when(v.SeenAt), when(v.ExpiresAt))
@@ -168,7 +168,7 @@ func tokenCommand(node *nodeFlags) *cobra.Command {
 			"  # For a pipeline that installs machines\n" +
 			"  lpmos token create ci --role operator",
 		RunE: node.with(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			t, err := c.CreateAPIToken(cmd.Context(), api.NewAPIToken{Name: args[0], Role: role, Days: days})
+			t, err := c.CreateAPIToken(cmd.Context(), types.NewAPIToken{Name: args[0], Role: role, Days: days})
 			if err != nil {
 				return err
 			}
@@ -181,9 +181,9 @@ func tokenCommand(node *nodeFlags) *cobra.Command {
 	create.Flags().StringVar(&role, "role", "viewer", "viewer, operator or admin")
 	create.Flags().IntVar(&days, "days", 90, "number of days the token is valid")
 	cmd.AddCommand(create,
-		listCommand(node, "List the API tokens", (*client.Client).APITokens, func(w io.Writer, all []api.APIToken) {
+		listCommand(node, "List the API tokens", (*client.Client).APITokens, func(w io.Writer, all []types.APIToken) {
 			columns := []any{"NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES"}
-			if slices.ContainsFunc(all, func(t api.APIToken) bool { return t.Suspended }) {
+			if slices.ContainsFunc(all, func(t types.APIToken) bool { return t.Suspended }) {
 				columns = append(columns, "STATE")
 			}
 			header(w, columns...)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func userTie(node *nodeFlags) *cobra.Command {
@@ -36,7 +36,7 @@ func userUntie(node *nodeFlags) *cobra.Command {
 }
 
 // signInOf says how a user signs in.
-func signInOf(u api.User) string {
+func signInOf(u types.User) string {
 	switch {
 	case u.SSO != nil:
 		return "sso"

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const eventsUsage = "send only these `EVENTS`, with commas between them, or all; lpmos webhook events lists them"
@@ -28,10 +28,10 @@ func webhookCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-func showWebhooks(w io.Writer, hooks []api.Webhook) {
+func showWebhooks(w io.Writer, hooks []types.Webhook) {
 	// Scripts that know no choice of events get the columns that they know.
 	columns := 5
-	if slices.ContainsFunc(hooks, func(h api.Webhook) bool { return len(h.Events) > 0 }) {
+	if slices.ContainsFunc(hooks, func(h types.Webhook) bool { return len(h.Events) > 0 }) {
 		columns++
 	}
 	header(w, []any{"NAME", "HOST", "WAITING", "MISSED", "PROBLEM", "EVENTS"}[:columns]...)
@@ -40,7 +40,9 @@ func showWebhooks(w io.Writer, hooks []api.Webhook) {
 	}
 }
 
-func chosenEvents(h api.Webhook) string { return cmp.Or(strings.Join(h.Events, ","), fleet.AllEvents) }
+func chosenEvents(h types.Webhook) string {
+	return cmp.Or(strings.Join(h.Events, ","), fleet.AllEvents)
+}
 
 // givenEvents returns the words of --events, or nil if the flag is absent.
 func givenEvents(cmd *cobra.Command, given []string) ([]string, error) {
@@ -83,7 +85,7 @@ func webhookAdd(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-func whatIsSent(hook api.Webhook) string {
+func whatIsSent(hook types.Webhook) string {
 	changes := "Changes"
 	if len(hook.Events) > 0 {
 		changes = "The chosen changes (" + chosenEvents(hook) + ")"

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // caller is the result of whoami.
@@ -77,5 +77,5 @@ func notSignedIn(c *client.Client, source string) error {
 	if source != "" {
 		detail = fmt.Sprintf("node %s does not accept %s", c.Address(), source)
 	}
-	return &client.Error{Problem: *api.NewProblem(http.StatusUnauthorized, detail)}
+	return &client.Error{Problem: *types.NewProblem(http.StatusUnauthorized, detail)}
 }

@@ -10,20 +10,9 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
-
-// AuditList is what people and nodes have done, the newest first.
-type AuditList struct {
-	Audit      []audit.Record `json:"audit"`
-	NextBefore uint64         `json:"next_before,omitempty" doc:"Pass as before to get older records; absent on the last page"`
-}
-
-// AuditSummary says how much of the audit is kept, and which kinds of records there are.
-type AuditSummary struct {
-	fleet.AuditExtent
-	Kinds []string `json:"kinds" doc:"Every kind that a record can have: a subject, a dot and what happened"`
-}
 
 func (s *Server) auditRoutes() {
 	route(s, http.MethodGet, "/audit", 200, auth.Viewer, "List audit records, newest first", s.listAudit)
@@ -43,13 +32,13 @@ func (s *Server) auditRoutes() {
 	})
 }
 
-func (s *Server) auditSummary(context.Context, *nothing) (*struct{ Body AuditSummary }, error) {
-	summary := AuditSummary{Kinds: audit.Kinds()}
+func (s *Server) auditSummary(context.Context, *nothing) (*struct{ Body types.AuditSummary }, error) {
+	summary := types.AuditSummary{Kinds: audit.Kinds()}
 	s.cfg.Cluster.View(func(st *fleet.State) { summary.AuditExtent = st.AuditExtent() })
-	return &struct{ Body AuditSummary }{summary}, nil
+	return &struct{ Body types.AuditSummary }{summary}, nil
 }
 
-func (s *Server) listAudit(_ context.Context, in *listAuditIn) (*struct{ Body AuditList }, error) {
+func (s *Server) listAudit(_ context.Context, in *listAuditIn) (*struct{ Body types.AuditList }, error) {
 	if err := in.check(); err != nil {
 		return nil, err
 	}
@@ -65,7 +54,7 @@ func (s *Server) listAudit(_ context.Context, in *listAuditIn) (*struct{ Body Au
 	if in.Fold {
 		records = foldBatches(records)
 	}
-	list := AuditList{Audit: []audit.Record{}}
+	list := types.AuditList{Audit: []audit.Record{}}
 	for _, r := range slices.Backward(records) {
 		if in.Before != 0 && r.Seq >= in.Before {
 			continue
@@ -76,7 +65,7 @@ func (s *Server) listAudit(_ context.Context, in *listAuditIn) (*struct{ Body Au
 		}
 		list.Audit = append(list.Audit, r.Worded())
 	}
-	return &struct{ Body AuditList }{list}, nil
+	return &struct{ Body types.AuditList }{list}, nil
 }
 
 // foldBatches keeps one record of each batch: the newest about the batch as a whole, or else its first.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 type listAuditIn struct {
@@ -40,9 +41,9 @@ func (in *listAuditIn) check() error {
 	return nil
 }
 
-func queryProblem(parameter, message string) *Problem {
-	p := NewProblem(http.StatusBadRequest, message)
-	p.Errors = []FieldError{{Location: "query." + parameter, Message: message}}
+func queryProblem(parameter, message string) *types.Problem {
+	p := types.NewProblem(http.StatusBadRequest, message)
+	p.Errors = []types.FieldError{{Location: "query." + parameter, Message: message}}
 	return p
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestAuditIsNewestFirst(t *testing.T) {
@@ -19,7 +19,7 @@ func TestAuditIsNewestFirst(t *testing.T) {
 		answer(t, s, "POST", "/api/v1/cluster/tokens", "", 201)
 	}
 	answer(t, s, "DELETE", "/api/v1/cluster/nodes/n-1", "", 204)
-	var list api.AuditList
+	var list types.AuditList
 	w := call(s, "GET", "/api/v1/audit?limit=4", "")
 	if err := json.Unmarshal(w.Body.Bytes(), &list); err != nil || len(list.Audit) != 4 {
 		t.Fatalf("it answered %s (%v)", w.Body, err)
@@ -41,7 +41,7 @@ func TestAuditIsNewestFirst(t *testing.T) {
 func auditOf(t *testing.T, s http.Handler, query string) (seqs []uint64, records []audit.Record) {
 	t.Helper()
 	for before := uint64(0); ; {
-		var list api.AuditList
+		var list types.AuditList
 		w := call(s, "GET", fmt.Sprintf("/api/v1/audit?before=%d&%s", before, query), "")
 		if err := json.Unmarshal(w.Body.Bytes(), &list); err != nil || w.Code != 200 {
 			t.Fatalf("%s: it answered %s (%v)", query, w.Body, err)

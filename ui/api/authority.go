@@ -9,25 +9,20 @@ import (
 	"net/http"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// Authority is the cluster's certificate authority. It is no secret: nodes send it in TLS handshakes.
-type Authority struct {
-	Fingerprint string `json:"fingerprint" doc:"SHA-256 of its public key (SubjectPublicKeyInfo), in hex"`
-	Certificate string `json:"certificate" doc:"PEM"`
-}
-
-func (s *Server) getAuthority(context.Context, *struct{}) (*struct{ Body Authority }, error) {
+func (s *Server) getAuthority(context.Context, *struct{}) (*struct{ Body types.Authority }, error) {
 	var c *fleet.Cluster
 	s.cfg.Cluster.View(func(st *fleet.State) { c = st.Cluster() })
 	if c == nil || len(c.CACert) == 0 {
-		return nil, NewProblem(http.StatusNotFound, "this node does not know its cluster yet; try again when it has joined")
+		return nil, types.NewProblem(http.StatusNotFound, "this node does not know its cluster yet; try again when it has joined")
 	}
 	cert, err := x509.ParseCertificate(c.CACert)
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster's certificate authority: %w", err)
 	}
-	return &struct{ Body Authority }{Authority{
+	return &struct{ Body types.Authority }{types.Authority{
 		Fingerprint: fmt.Sprintf("%x", sha256.Sum256(cert.RawSubjectPublicKeyInfo)),
 		Certificate: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})),
 	}}, nil

@@ -2,161 +2,16 @@ package api
 
 import (
 	"cmp"
-	"time"
 
-	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
-// BatchRequest is the body of POST /batches/plan.
-type BatchRequest struct {
-	Selection
-	Reinstall bool           `json:"reinstall,omitempty" doc:"In place of a preset, each machine gets the one that its record names, or else what it was installed with"`
-	Preset    string         `json:"preset,omitempty" doc:"The default preset if absent"`
-	Settings  fleet.Settings `json:"settings,omitzero" required:"false" doc:"Each field that is set overrides the preset's"`
-	Restart   bool           `json:"restart,omitempty" doc:"As in POST /tasks"`
-}
-
-// Review is the table that a person checks before approving a batch.
-type Review struct {
-	Preset   string           `json:"preset,omitempty"`
-	Image    string           `json:"image"`
-	Erase    wire.EraseMethod `json:"erase,omitempty" doc:"The method, if it installs nothing and only erases"`
-	Machines []ReviewRow      `json:"machines"`
-	Settings []SettingsView   `json:"settings,omitempty" doc:"Those of the rows, each once"`
-	Layouts  []SharedLayout   `json:"storage_layouts,omitempty" doc:"Those of the rows with a mirror or data disks, each once"`
-	Warnings []string         `json:"warnings,omitempty" doc:"Those that apply to every machine"`
-	Second   Second           `json:"second"`
-}
-
-// Second tells in advance whether a second person has to approve.
-type Second struct {
-	After   int    `json:"after" doc:"How many plans one person may approve now; -1 for any number"`
-	Recent  int    `json:"recent" doc:"Approvals that count toward the cap now"`
-	Text    string `json:"text,omitempty" doc:"Names the policy and the command that changes it; absent if one person is enough"`
-	First   string `json:"first,omitempty" doc:"Who has given the first approval"`
-	Refusal string `json:"refusal,omitempty" doc:"Why the caller cannot give the second"`
-}
-
-// ReviewRow is one machine of a review.
-type ReviewRow struct {
-	SettingsHash string         `json:"settings_hash,omitempty" doc:"Which of the review's settings it gets"`
-	MachineID    string         `json:"machine_id"`
-	Name         string         `json:"name"`
-	Hostname     string         `json:"hostname"`
-	Image        string         `json:"image,omitempty"`
-	TaskID       string         `json:"task_id,omitempty" doc:"The task that it already has, whose settings apply"`
-	PlanHash     string         `json:"plan_hash,omitempty" doc:"Absent if there is a problem, or if it has to netboot first"`
-	Problem      string         `json:"problem,omitempty"`
-	Erase        *wire.PlanDisk `json:"erase,omitempty"`
-	Contents     string         `json:"contents,omitempty" doc:"What is on that disk, in words"`
-	HasData      bool           `json:"has_data"`
-	Disks        int            `json:"disks,omitempty" doc:"How many disks its plan erases"`
-	Used         []UsedDisk     `json:"used,omitempty" doc:"With a mirror or data disks: those of them that the install uses, beginning with erase"`
-	Emptied      []EmptiedDisk  `json:"emptied,omitempty" doc:"Those of them that stay empty"`
-	Erasure      *wire.Erasure  `json:"erasure,omitempty" doc:"Present if any do"`
-	Notes        []string       `json:"notes,omitempty" doc:"Of an erase: what the method does, how long it takes, and what becomes of the machine"`
-	Relabel      []DiskSummary  `json:"relabel,omitempty" doc:"Disks whose old first-boot data gets another label; all else on them stays"`
-	Untouched    []DiskSummary  `json:"untouched,omitempty"`
-	Network      string         `json:"network_config,omitempty" doc:"The YAML that it gets"`
-	Warnings     []string       `json:"warnings,omitempty"`
-	FastBoot     bool           `json:"fast_boot,omitempty" doc:"It gets a fast boot"`
-	FastBootText string         `json:"fast_boot_text,omitempty" doc:"If one was asked for: how it goes, or why the machine gets none"`
-	Start        *Start         `json:"start,omitempty" doc:"Absent if its agent is waiting"`
-	Restart      bool           `json:"restart,omitempty" doc:"It has to netboot before its plan can be approved"`
-	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"It has only just reported, so a later review will know its health"`
-
-	// Of its plan:
-	notes  []string
-	layout *StorageLayout
-}
-
-// UsedDisk is a disk that a plan erases for the system or for data.
-type UsedDisk struct {
-	wire.PlanDisk
-	ContentsText string `json:"contents_text"`
-	Becomes      string `json:"becomes" doc:"Such as: part of RAID 1 for /srv"`
-}
-
-// EmptiedDisk is a disk that a plan erases and leaves empty.
-type EmptiedDisk struct {
-	wire.PlanDisk
-	ContentsText string `json:"contents_text"`
-}
-
-// BatchApproval is the body of POST /batches/{id}/approve.
-type BatchApproval struct {
-	Plans     []ApprovedPlan `json:"plans" maxItems:"1000"`
-	Confirm   int            `json:"confirm" doc:"The number of disks that will be erased: for each plan_hash its disks, or else one"`
-	Restart   bool           `json:"restart,omitempty" doc:"As in the request for the review"`
-	Shutdowns *int           `json:"shutdowns,omitempty" minimum:"0" doc:"The number of plans whose power is restart. It is checked if given, and the policy may demand it"`
-	OverCap   bool           `json:"over_cap,omitempty" doc:"An admin lifts the policy's cap for this approval only"`
-}
-
-// ApprovedPlan is a ticked row of a review.
-type ApprovedPlan struct {
-	SettingsHash string            `json:"settings_hash,omitempty" maxLength:"64" doc:"As in the review; the machine is left out if its settings have changed"`
-	MachineID    string            `json:"machine_id" maxLength:"253"`
-	Hostname     string            `json:"hostname,omitempty" maxLength:"253" doc:"As in the review"`
-	PlanHash     string            `json:"plan_hash,omitempty" maxLength:"64" doc:"Without it, the task is created and approved later"`
-	HasData      bool              `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data"`
-	Disks        int               `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
-	Power        fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"As in POST /tasks"`
-}
-
-// NewBatch is the body of POST /batches.
-type NewBatch struct {
-	Preset    string         `json:"preset,omitempty"`
-	Settings  fleet.Settings `json:"settings,omitzero" required:"false"`
-	Reinstall bool           `json:"reinstall,omitempty" doc:"In place of a preset, each machine gets the one that its record names, or else what it was installed with"`
-	BatchApproval
-}
-
-// Batch is a batch as people and scripts see it.
-type Batch struct {
-	ID         string           `json:"id"`
-	Image      string           `json:"image"`
-	Erase      wire.EraseMethod `json:"erase,omitempty" doc:"The method, if it installs nothing and only erases"`
-	By         string           `json:"by"`
-	State      string           `json:"state" enum:"waiting,running,done" doc:"waiting: for a person"`
-	Text       string           `json:"text" doc:"Such as: 40 machines in 6 min 12 s, slowest web-17"`
-	Total      int              `json:"total"`
-	Up         int              `json:"up"`
-	Erased     int              `json:"erased,omitempty"`
-	Failed     int              `json:"failed" doc:"Failed, cancelled or left out"`
-	Waiting    int              `json:"waiting" doc:"For an approval, or to be netbooted"`
-	FirstBy    string           `json:"first_by,omitempty" doc:"Who has approved, while a second person is needed"`
-	Actions    []string         `json:"actions" doc:"approve, reject, cancel"`
-	Machines   []BatchItem      `json:"machines,omitempty" doc:"Not in lists or on the socket"`
-	TimeSpent  []TimeSpent      `json:"time_spent,omitempty" doc:"Where the time of the written or erased machines went, in order, with the total last. Not in lists or on the socket"`
-	CreatedAt  time.Time        `json:"created_at"`
-	FinishedAt time.Time        `json:"finished_at,omitzero"`
-}
-
-// BatchItem is one machine of a batch.
-type BatchItem struct {
-	MachineID string `json:"machine_id"`
-	Name      string `json:"name" doc:"The name that the machine has now"`
-	Hostname  string `json:"hostname,omitempty" doc:"The name that it gets, if that is another"`
-	TaskID    string `json:"task_id,omitempty"`
-	State     string `json:"state" enum:"waiting,running,written,up,erased,failed,left_out"`
-	Reason    string `json:"reason,omitempty"`
-	ShutDown  bool   `json:"shut_down,omitempty" doc:"Its task was cancelled after it was shut down, and it is not running again yet"`
-
-	FastBootText string `json:"fast_boot_text,omitempty" doc:"As in the machine"`
-
-	TookMS map[fleet.TimePart]int64 `json:"took_ms,omitempty" doc:"Once it is written or erased: its time for each part of time_spent that it has been through. They add up to total"`
-}
-
-// BatchList is the answer to GET /batches, newest first.
-type BatchList struct {
-	Batches []Batch `json:"batches"`
-}
-
 // BatchView is the view of a batch in lists.
-func BatchView(b *fleet.Batch) Batch {
+func BatchView(b *fleet.Batch) types.Batch {
 	undecided := b.Count(fleet.StepReview, fleet.StepSecond)
-	v := Batch{ID: b.ID, Image: b.Image, Erase: b.Erase, By: b.By, Text: b.Summary(), FirstBy: b.FirstBy, CreatedAt: b.CreatedAt, FinishedAt: b.FinishedAt,
+	v := types.Batch{ID: b.ID, Image: b.Image, Erase: b.Erase, By: b.By, Text: b.Summary(), FirstBy: b.FirstBy, CreatedAt: b.CreatedAt, FinishedAt: b.FinishedAt,
 		Total: len(b.Items), Up: b.Count(fleet.StepUp), Erased: b.Count(fleet.StepErased), Waiting: undecided + b.Count(fleet.StepNetboot),
 		Failed: b.Count(fleet.StepFailed, fleet.StepCancelled, fleet.StepLeftOut)}
 	switch {
@@ -173,9 +28,9 @@ func BatchView(b *fleet.Batch) Batch {
 }
 
 // batchItem is the view of the machine at an index of a batch.
-func batchItem(st *fleet.State, b *fleet.Batch, i int) BatchItem {
+func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 	item := b.Items[i]
-	v := BatchItem{MachineID: item.MachineID, Name: item.Name, TaskID: item.TaskID}
+	v := types.BatchItem{MachineID: item.MachineID, Name: item.Name, TaskID: item.TaskID}
 	if m := st.Machine(item.MachineID); m != nil && m.Name != item.Name {
 		v.Name, v.Hostname = m.Name, item.Name
 	}
@@ -207,8 +62,8 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) BatchItem {
 	case fleet.StepLeftOut:
 		v.State, v.Reason = "left_out", item.Reason
 	}
-	v.addPower(st)
-	v.addFastBoot(st.Machine(item.MachineID))
+	view.AddPower(&v, st)
+	view.AddFastBoot(&v, st.Machine(item.MachineID))
 	return v
 }
 
@@ -224,6 +79,6 @@ func taskText(t *fleet.Task) string {
 	if t == nil {
 		return "its task has been deleted"
 	}
-	_, text := TaskPhase(t, t.Progress)
+	_, text := view.TaskPhase(t, t.Progress)
 	return text
 }

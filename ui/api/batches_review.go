@@ -9,11 +9,13 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // review is the view of a draft.
-func (s *Server) review(ctx context.Context, d *batchDraft) Review {
-	v := Review{Preset: d.preset, Erase: d.settings.Erase, Machines: make([]ReviewRow, len(d.rows))}
+func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
+	v := types.Review{Preset: d.preset, Erase: d.settings.Erase, Machines: make([]types.ReviewRow, len(d.rows))}
 	var approvable []*fleet.Task
 	var images []string
 	for i, row := range d.rows {
@@ -29,21 +31,21 @@ func (s *Server) review(ctx context.Context, d *batchDraft) Review {
 	slices.Sort(images)
 	v.Image = cmp.Or(strings.Join(slices.Compact(images), ", "), d.settings.Image)
 	v.Warnings = append(takeCommonWarnings(v.Machines), d.warnings...)
-	v.showSettings(d)
-	v.Layouts = sharedLayouts(v.Machines)
+	showSettings(&v, d)
+	v.Layouts = view.SharedLayouts(v.Machines)
 	v.Second = s.secondForTasks(ctx, d.state, approvable...)
 	return v
 }
 
-func (s *Server) reviewRow(st *fleet.State, row *draftRow) ReviewRow {
+func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	m, t := row.machine, row.task
-	v := ReviewRow{MachineID: m.ID, Name: m.Name, Hostname: m.Name}
+	v := types.ReviewRow{MachineID: m.ID, Name: m.Name, Hostname: m.Name}
 	if row.err != nil {
 		v.Problem = row.err.Error()
 		return v
 	}
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
-	v.PlanHash, v.Restart, v.Warnings = t.PlanHash, !t.Undecided(), slices.Concat(row.warnings, troubles(m))
+	v.PlanHash, v.Restart, v.Warnings = t.PlanHash, !t.Undecided(), slices.Concat(row.warnings, view.Troubles(m))
 	v.Start, v.ReadingsDue = s.startOf(m, t.Restart), readingsAreDue(m, s.cfg.Now())
 	plan := t.Plan
 	if img := st.Image(v.Image); v.Restart && m.Inventory != nil && (img != nil || t.Spec.OnlyErases()) {
@@ -58,15 +60,15 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 		return v
 	}
 	plan = finding.WordedPlan(plan)
-	v.Erase, v.Contents, v.HasData = &plan.Erase, diskText(m, plan.Erase.Contents), plan.LosesData()
+	v.Erase, v.Contents, v.HasData = &plan.Erase, view.DiskText(m, plan.Erase.Contents), plan.LosesData()
 	v.Network, v.FastBoot = plan.FirstBoot.NetworkConfig, plan.FastBoot != nil
-	v.FastBootText, v.notes = finding.FastBootNote(plan)
-	v.Disks, v.Erasure, v.layout = len(plan.Disks()), plan.Erasure, LayoutOfPlan(plan)
+	v.FastBootText, v.AllNotes = finding.FastBootNote(plan)
+	v.Disks, v.Erasure, v.DrawnLayout = len(plan.Disks()), plan.Erasure, view.LayoutOfPlan(plan)
 	for _, disk := range plan.Disks() {
 		if disk.Emptied {
-			v.Emptied = append(v.Emptied, EmptiedDisk{PlanDisk: disk, ContentsText: diskText(m, disk.Contents)})
-		} else if v.layout != nil {
-			v.Used = append(v.Used, UsedDisk{PlanDisk: disk, ContentsText: diskText(m, disk.Contents), Becomes: v.layout.Purpose(disk.DiskID)})
+			v.Emptied = append(v.Emptied, types.EmptiedDisk{PlanDisk: disk, ContentsText: view.DiskText(m, disk.Contents)})
+		} else if v.DrawnLayout != nil {
+			v.Used = append(v.Used, types.UsedDisk{PlanDisk: disk, ContentsText: view.DiskText(m, disk.Contents), Becomes: v.DrawnLayout.Purpose(disk.DiskID)})
 		}
 	}
 	if !plan.Installs() {
@@ -75,7 +77,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 	v.Warnings = append(v.Warnings, finding.WarningsBesideDisk(plan)...)
 	for _, disk := range plan.Untouched {
 		summary := planDiskSummary(disk)
-		summary.KeptAs = v.layout.Purpose(disk.DiskID)
+		summary.KeptAs = v.DrawnLayout.Purpose(disk.DiskID)
 		v.Untouched = append(v.Untouched, summary)
 	}
 	for _, disk := range plan.Relabel {
@@ -84,12 +86,12 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) ReviewRow {
 	return v
 }
 
-func planDiskSummary(d wire.PlanDisk) DiskSummary {
-	return DiskSummary{ID: d.String(), Model: d.Model, SizeBytes: d.SizeBytes, ContentsText: contentsText(d.Contents)}
+func planDiskSummary(d wire.PlanDisk) types.DiskSummary {
+	return types.DiskSummary{ID: d.String(), Model: d.Model, SizeBytes: d.SizeBytes, ContentsText: view.ContentsText(d.Contents)}
 }
 
 // takeCommonWarnings removes and returns the warnings that all rows without a problem have.
-func takeCommonWarnings(rows []ReviewRow) (common []string) {
+func takeCommonWarnings(rows []types.ReviewRow) (common []string) {
 	first := true
 	for _, row := range rows {
 		switch {
@@ -107,7 +109,7 @@ func takeCommonWarnings(rows []ReviewRow) (common []string) {
 }
 
 // secondForTasks is second for tasks of one batch, or of none.
-func (s *Server) secondForTasks(ctx context.Context, st *fleet.State, tasks ...*fleet.Task) Second {
+func (s *Server) secondForTasks(ctx context.Context, st *fleet.State, tasks ...*fleet.Task) types.Second {
 	var consents []*fleet.Consent
 	for _, t := range tasks {
 		consents = append(consents, &t.Consent)
@@ -124,7 +126,7 @@ func (s *Server) secondForTasks(ctx context.Context, st *fleet.State, tasks ...*
 
 // second says what the policy would make of the caller's approval of n plans, of which the consents may
 // hold a first approval.
-func (s *Server) second(ctx context.Context, st *fleet.State, n int, consents ...*fleet.Consent) (v Second) {
+func (s *Server) second(ctx context.Context, st *fleet.State, n int, consents ...*fleet.Consent) (v types.Second) {
 	now := s.cfg.Now()
 	v.After, v.Recent = st.Allowance(now)
 	why := st.SecondNeeded(n, now)
@@ -158,4 +160,26 @@ func notSecond(st *fleet.State, first *fleet.Approval, caller fleet.Command) str
 		why = "an API token acts for its owner"
 	}
 	return refusal + " (" + first.By + " and " + caller.Actor + " count as one, since " + why + ")"
+}
+
+// showSettings adds the settings of the rows to a review, each once.
+func showSettings(v *types.Review, d *batchDraft) {
+	shown := map[string]bool{}
+	for i, row := range d.rows {
+		if row.err != nil || row.task.Spec.OnlyErases() {
+			continue
+		}
+		sp := row.task.Spec
+		hash := sp.Hash()
+		v.Machines[i].SettingsHash = hash
+		v.Machines[i].Warnings = append(v.Machines[i].Warnings, view.Losses(d.state, row.machine, sp.Settings)...)
+		if !shown[hash] {
+			shown[hash] = true
+			v.Settings = append(v.Settings, view.SettingsView(sp, d.state.Image(sp.Image)))
+		}
+	}
+	notes := view.SharedNotes(v.Machines)
+	for i := range v.Settings {
+		v.Settings[i].Notes = notes[v.Settings[i].Hash]
+	}
 }

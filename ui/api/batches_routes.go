@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -17,12 +19,12 @@ type batchID struct {
 
 type approveBatchIn struct {
 	ID   string `path:"id" maxLength:"64"`
-	Body BatchApproval
+	Body types.BatchApproval
 }
 
 type (
-	batchOut  struct{ Body Batch }
-	reviewOut struct{ Body Review }
+	batchOut  struct{ Body types.Batch }
+	reviewOut struct{ Body types.Review }
 )
 
 func (s *Server) batchRoutes() {
@@ -36,14 +38,14 @@ func (s *Server) batchRoutes() {
 	route(s, http.MethodPost, "/batches/{id}/reject", 200, auth.Operator, "Reject the plans that wait in a batch", s.rejectBatch)
 }
 
-func (s *Server) listBatches(context.Context, *nothing) (*struct{ Body BatchList }, error) {
-	list := BatchList{Batches: []Batch{}}
+func (s *Server) listBatches(context.Context, *nothing) (*struct{ Body types.BatchList }, error) {
+	list := types.BatchList{Batches: []types.Batch{}}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, b := range slices.Backward(st.Batches()) {
 			list.Batches = append(list.Batches, BatchView(b))
 		}
 	})
-	return &struct{ Body BatchList }{list}, nil
+	return &struct{ Body types.BatchList }{list}, nil
 }
 
 func (s *Server) getBatch(_ context.Context, in *batchID) (out *batchOut, _ error) {
@@ -62,13 +64,15 @@ func (s *Server) getBatch(_ context.Context, in *batchID) (out *batchOut, _ erro
 	if out == nil {
 		return nil, noBatch(in.ID)
 	}
-	out.Body.addTimeSpent(completed.Tasks())
+	addTimeSpent(&out.Body, completed.Tasks())
 	return out, nil
 }
 
-func noBatch(id string) error { return NewProblem(http.StatusNotFound, "there is no batch "+clip(id)) }
+func noBatch(id string) error {
+	return types.NewProblem(http.StatusNotFound, "there is no batch "+view.Clip(id))
+}
 
-func (s *Server) planBatch(ctx context.Context, in *struct{ Body BatchRequest }) (*reviewOut, error) {
+func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequest }) (*reviewOut, error) {
 	machines, err := s.selected(in.Body.Selection)
 	if err != nil {
 		return nil, err
@@ -87,7 +91,7 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body BatchRequest })
 	return &reviewOut{s.review(ctx, d)}, nil
 }
 
-func (s *Server) createBatch(ctx context.Context, in *struct{ Body NewBatch }) (*batchOut, error) {
+func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatch }) (*batchOut, error) {
 	plans, err := s.approvedPlans(in.Body.BatchApproval)
 	if err != nil {
 		return nil, err
@@ -151,7 +155,7 @@ func (s *Server) checkLevel(purpose string) (err error) {
 
 // confirmBatch fills in what each plan allows for the power, and checks the number of shutdowns. That
 // includes machines that have fallen out since the review, as the person has counted them.
-func (s *Server) confirmBatch(plans []fleet.BatchPlan, d *batchDraft, a BatchApproval) error {
+func (s *Server) confirmBatch(plans []fleet.BatchPlan, d *batchDraft, a types.BatchApproval) error {
 	if a.OverCap {
 		if err := s.checkLevel("lift the cap for one batch"); err != nil {
 			return err
@@ -184,7 +188,7 @@ func (s *Server) proposeBatch(ctx context.Context, id string, cmd fleet.Body) (*
 }
 
 // approvedPlans finds the machines of an approval. One that has been forgotten falls out in the rule.
-func (s *Server) approvedPlans(a BatchApproval) (plans []fleet.BatchPlan, err error) {
+func (s *Server) approvedPlans(a types.BatchApproval) (plans []fleet.BatchPlan, err error) {
 	for _, p := range a.Plans {
 		s.cfg.Cluster.View(func(st *fleet.State) {
 			var m *fleet.Machine

@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -88,14 +89,14 @@ func (r batchRack) ask(route string, body any, status int, texts ...string) []by
 }
 
 // tick approves every row of a review that has no problem.
-func (r batchRack) tick(review []byte) (a api.BatchApproval) {
-	var v api.Review
+func (r batchRack) tick(review []byte) (a types.BatchApproval) {
+	var v types.Review
 	if err := json.Unmarshal(review, &v); err != nil {
 		r.Fatal(err)
 	}
 	for _, row := range v.Machines {
 		if row.Problem == "" {
-			a.Plans = append(a.Plans, api.ApprovedPlan{MachineID: row.MachineID, Hostname: row.Hostname, PlanHash: row.PlanHash, HasData: row.HasData})
+			a.Plans = append(a.Plans, types.ApprovedPlan{MachineID: row.MachineID, Hostname: row.Hostname, PlanHash: row.PlanHash, HasData: row.HasData})
 		}
 		if row.PlanHash != "" {
 			a.Confirm++
@@ -104,7 +105,7 @@ func (r batchRack) tick(review []byte) (a api.BatchApproval) {
 	return a
 }
 
-func (r batchRack) create(a api.BatchApproval, texts ...string) (b api.Batch) {
+func (r batchRack) create(a types.BatchApproval, texts ...string) (b types.Batch) {
 	r.Helper()
 	if err := json.Unmarshal(r.ask("POST /batches", a, 201, texts...), &b); err != nil {
 		r.Fatal(err)
@@ -119,7 +120,7 @@ func TestABatchFromReviewToCancel(t *testing.T) {
 	r.ask("PUT /presets/web", `{"names":"web-{01..40}"}`, 200)
 	r.netboot(2, "gpt")
 	a := r.tick(r.ask("POST /batches/plan", wholeRack, 200, `"preset":"web","image":"tiny"`, `"hostname":"web-03"`, `"has_data":true`, "!second person"))
-	r.ask("POST /batches", api.BatchApproval{Plans: a.Plans, Confirm: 2}, 400, "erases 3 disks")
+	r.ask("POST /batches", types.BatchApproval{Plans: a.Plans, Confirm: 2}, 400, "erases 3 disks")
 	r.netboot(1, "gpt")
 	b := r.create(a, "2 installing, 1 left out", "the contents of disk DISK1 have changed")
 	r.ask("POST /batches", a, 412, "anna is already installing", "!cancel")
@@ -138,8 +139,8 @@ func TestOneSecondPersonServesTheWholeBatch(t *testing.T) {
 		other.ask("GET"+batch+"/review", "", 200, why)
 		other.ask("GET"+task, "", 200, why)
 		other.ask("POST"+batch+"/approve", a, 409, why)
-		other.ask("POST"+batch+"/approve", api.BatchApproval{Plans: a.Plans[:1], Confirm: 1}, 409, why)
-		other.ask("PUT"+task+"/approve", api.Decision{Approved: true, PlanHash: a.Plans[0].PlanHash}, 409, why)
+		other.ask("POST"+batch+"/approve", types.BatchApproval{Plans: a.Plans[:1], Confirm: 1}, 409, why)
+		other.ask("PUT"+task+"/approve", types.Decision{Approved: true, PlanHash: a.Plans[0].PlanHash}, 409, why)
 	}
 	olga := r.as("olga", people.Admin)
 	olga.ask("POST"+batch+"/approve", r.tick(olga.ask("GET"+batch+"/review", "", 200, "!refusal")), 200, "12 installing")
@@ -205,7 +206,7 @@ func TestABatchSaysWhereTheTimeWent(t *testing.T) {
 	if err := json.Unmarshal(r.ask("GET /batches/"+b.ID, "", 200), &b); err != nil {
 		t.Fatal(err)
 	}
-	want := []api.TimeSpent{
+	want := []types.TimeSpent{
 		{Part: fleet.TimeAgent, Machines: 4, MedianMS: 58_500, Slowest: "ser3", SlowestMS: 125_000},
 		{Part: fleet.TimeWrite, Machines: 4, MedianMS: 25_000, Slowest: "ser1", SlowestMS: 90_000},
 		{Part: fleet.TimeFirstBoot, Machines: 1, MedianMS: 1000, Slowest: "ser0", SlowestMS: 1000},

@@ -5,19 +5,11 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// TimeSpent is how long the machines of a batch took for one part of their work.
-type TimeSpent struct {
-	Part      fleet.TimePart `json:"part" enum:"power,firmware,other,agent,write,erase,first_boot,total"`
-	Machines  int            `json:"machines" doc:"How many have been through it"`
-	MedianMS  int64          `json:"median_ms"`
-	SlowestMS int64          `json:"slowest_ms"`
-	Slowest   string         `json:"slowest" doc:"The name of the machine that took longest"`
-}
-
 // addTimeSpent adds the times of the completed tasks to a batch that has its machines.
-func (b *Batch) addTimeSpent(completed []*fleet.Task) {
+func addTimeSpent(b *types.Batch, completed []*fleet.Task) {
 	for _, t := range completed {
 		took := map[fleet.TimePart]int64{}
 		for part, d := range t.TimeSpent() {
@@ -26,7 +18,7 @@ func (b *Batch) addTimeSpent(completed []*fleet.Task) {
 		b.Machines[t.BatchPlace].TookMS = took
 	}
 	for _, part := range fleet.TimeParts {
-		var through []*BatchItem
+		var through []*types.BatchItem
 		for i := range b.Machines {
 			_, known := b.Machines[i].TookMS[part]
 			if known {
@@ -37,8 +29,8 @@ func (b *Batch) addTimeSpent(completed []*fleet.Task) {
 		if n == 0 {
 			continue
 		}
-		slices.SortStableFunc(through, func(x, y *BatchItem) int { return cmp.Compare(y.TookMS[part], x.TookMS[part]) })
-		b.TimeSpent = append(b.TimeSpent, TimeSpent{Part: part, Machines: n, Slowest: through[0].Name, SlowestMS: through[0].TookMS[part],
+		slices.SortStableFunc(through, func(x, y *types.BatchItem) int { return cmp.Compare(y.TookMS[part], x.TookMS[part]) })
+		b.TimeSpent = append(b.TimeSpent, types.TimeSpent{Part: part, Machines: n, Slowest: through[0].Name, SlowestMS: through[0].TookMS[part],
 			MedianMS: (through[(n-1)/2].TookMS[part] + through[n/2].TookMS[part]) / 2})
 	}
 }

@@ -11,13 +11,15 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // Catalog knows systems by name. Its errors are sentences for people.
 type Catalog interface {
 	// Entries fetches nothing.
-	Entries() ([]CatalogEntry, error)
+	Entries() ([]types.CatalogEntry, error)
 	// Newest asks the publishers of the named entries, and answers in the same order.
 	Newest(ctx context.Context, names []string) []NewestBuild
 	// Newer reports whether build a is newer than b.
@@ -30,40 +32,6 @@ type Catalog interface {
 type NewestBuild struct {
 	Build string
 	Err   error
-}
-
-// CatalogEntry is a system that can be imported by name.
-type CatalogEntry struct {
-	Name      string         `json:"name" doc:"Also the name that its image gets"`
-	System    string         `json:"system" doc:"The name that it shares with its other architectures"`
-	Title     string         `json:"title"`
-	OSType    string         `json:"os_type"`
-	OSVersion string         `json:"os_version,omitempty"`
-	Arch      string         `json:"arch" doc:"A GOARCH value"`
-	Variant   string         `json:"variant,omitempty" doc:"Which of the publisher's images it is"`
-	Note      string         `json:"note,omitempty"`
-	Host      string         `json:"host" doc:"The server that is asked for the newest build"`
-	Check     string         `json:"check" doc:"How a build is verified, in a few words"`
-	Images    []CatalogImage `json:"images,omitempty" doc:"Those that were imported from it"`
-	Newest    string         `json:"newest,omitempty" doc:"The newest build; only after a check"`
-	Problem   string         `json:"problem,omitempty" doc:"Why a check did not find the newest build"`
-}
-
-// CatalogImage is an image that was imported from the catalogue.
-type CatalogImage struct {
-	Name     string `json:"name"`
-	Build    string `json:"build"`
-	Outdated bool   `json:"outdated,omitempty" doc:"A check has found a newer build"`
-}
-
-// CatalogList is the catalogue, in the order of its file.
-type CatalogList struct {
-	Entries []CatalogEntry `json:"entries"`
-}
-
-// CatalogCheck is the body of POST /catalog/check.
-type CatalogCheck struct {
-	Names []string `json:"names,omitempty" maxItems:"100" doc:"By default, the entries from which an image was imported"`
 }
 
 func (s *Server) catalogRoutes() {
@@ -87,55 +55,50 @@ func (*slowRequest[T]) Resolve(ctx huma.Context) []error {
 }
 
 // catalog returns the entries with the images that came from them.
-func (s *Server) catalog() ([]CatalogEntry, error) {
+func (s *Server) catalog() ([]types.CatalogEntry, error) {
 	if s.cfg.Catalog == nil {
-		return []CatalogEntry{}, nil
+		return []types.CatalogEntry{}, nil
 	}
 	entries, err := s.cfg.Catalog.Entries()
 	if err != nil {
-		return nil, NewProblem(http.StatusConflict, fmt.Sprintf("the catalogue of node %s cannot be used: %v", s.cfg.Name, err))
+		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("the catalogue of node %s cannot be used: %v", s.cfg.Name, err))
 	}
 	var images []*fleet.Image
 	s.cfg.Cluster.View(func(st *fleet.State) { images = st.Images() })
 	for i, e := range entries {
 		for _, img := range images {
 			if img.Origin != nil && img.Origin.Entry == e.Name {
-				entries[i].Images = append(entries[i].Images, CatalogImage{Name: img.Name, Build: img.Origin.Build})
+				entries[i].Images = append(entries[i].Images, types.CatalogImage{Name: img.Name, Build: img.Origin.Build})
 			}
 		}
 	}
 	return entries, nil
 }
 
-// Means reports whether a name stands for this entry, or for it and its other architectures.
-func (e CatalogEntry) Means(name string) bool {
-	return name == e.Name || name == e.System || name == fleet.ImageName(e.OSType, e.OSVersion)
-}
-
 func noEntry(name string) error {
-	return NewProblem(http.StatusNotFound, "the catalogue has no "+clip(name)+"; see lpmos image catalog")
+	return types.NewProblem(http.StatusNotFound, "the catalogue has no "+view.Clip(name)+"; see lpmos image catalog")
 }
 
-func (s *Server) listCatalog(context.Context, *struct{}) (*struct{ Body CatalogList }, error) {
+func (s *Server) listCatalog(context.Context, *struct{}) (*struct{ Body types.CatalogList }, error) {
 	entries, err := s.catalog()
 	if err != nil {
 		return nil, err
 	}
-	return &struct{ Body CatalogList }{CatalogList{entries}}, nil
+	return &struct{ Body types.CatalogList }{types.CatalogList{Entries: entries}}, nil
 }
 
 // checkCatalog returns the entries that it has asked about.
-func (s *Server) checkCatalog(ctx context.Context, in *slowRequest[CatalogCheck]) (*struct{ Body CatalogList }, error) {
+func (s *Server) checkCatalog(ctx context.Context, in *slowRequest[types.CatalogCheck]) (*struct{ Body types.CatalogList }, error) {
 	all, err := s.catalog()
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range in.Body.Names {
-		if !slices.ContainsFunc(all, func(e CatalogEntry) bool { return e.Means(name) }) {
+		if !slices.ContainsFunc(all, func(e types.CatalogEntry) bool { return e.Means(name) }) {
 			return nil, noEntry(name)
 		}
 	}
-	asked := []CatalogEntry{}
+	asked := []types.CatalogEntry{}
 	var names []string
 	for _, e := range all {
 		byDefault := len(in.Body.Names) == 0 && len(e.Images) > 0
@@ -144,7 +107,7 @@ func (s *Server) checkCatalog(ctx context.Context, in *slowRequest[CatalogCheck]
 		}
 	}
 	if len(asked) == 0 {
-		return &struct{ Body CatalogList }{CatalogList{asked}}, nil
+		return &struct{ Body types.CatalogList }{types.CatalogList{Entries: asked}}, nil
 	}
 	for i, newest := range s.cfg.Catalog.Newest(ctx, names) {
 		e := &asked[i]
@@ -157,5 +120,5 @@ func (s *Server) checkCatalog(ctx context.Context, in *slowRequest[CatalogCheck]
 			e.Images[j].Outdated = s.cfg.Catalog.Newer(e.Newest, img.Build)
 		}
 	}
-	return &struct{ Body CatalogList }{CatalogList{asked}}, nil
+	return &struct{ Body types.CatalogList }{types.CatalogList{Entries: asked}}, nil
 }

@@ -9,26 +9,15 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// ImageQuestion is the body of POST /catalog/choose.
-type ImageQuestion struct {
-	Selection
-	Name string `json:"name" maxLength:"200" doc:"As it was given to an install"`
-}
-
-// ImageChoice is the image that an install should ask for.
-type ImageChoice struct {
-	Image string        `json:"image" doc:"The name that was given, unless the catalogue has a better one"`
-	Fetch *CatalogEntry `json:"fetch,omitempty" doc:"What has to be imported first"`
-}
-
 // chooseFromCatalog turns to the catalogue only where the name gives the machines no image that they
 // could start.
-func (s *Server) chooseFromCatalog(ctx context.Context, in *struct{ Body ImageQuestion }) (*struct{ Body ImageChoice }, error) {
+func (s *Server) chooseFromCatalog(ctx context.Context, in *struct{ Body types.ImageQuestion }) (*struct{ Body types.ImageChoice }, error) {
 	name := in.Body.Name
-	answer := &struct{ Body ImageChoice }{ImageChoice{Image: name}}
+	answer := &struct{ Body types.ImageChoice }{types.ImageChoice{Image: name}}
 	machines, err := s.selected(in.Body.Selection)
 	if err != nil {
 		return nil, err
@@ -41,7 +30,7 @@ func (s *Server) chooseFromCatalog(ctx context.Context, in *struct{ Body ImageQu
 	if err != nil {
 		return nil, err
 	}
-	entries = slices.DeleteFunc(entries, func(e CatalogEntry) bool { return !e.Means(name) })
+	entries = slices.DeleteFunc(entries, func(e types.CatalogEntry) bool { return !e.Means(name) })
 	if len(entries) == 0 {
 		return answer, nil
 	}
@@ -50,7 +39,7 @@ func (s *Server) chooseFromCatalog(ctx context.Context, in *struct{ Body ImageQu
 	}
 	at := 0 // no machine has reported yet
 	if len(archs) == 1 {
-		at = slices.IndexFunc(entries, func(e CatalogEntry) bool { return e.Arch == archs[0] })
+		at = slices.IndexFunc(entries, func(e types.CatalogEntry) bool { return e.Arch == archs[0] })
 	}
 	if at < 0 && len(meant) == 0 {
 		return nil, fieldProblem("name", fmt.Sprintf("the catalogue has no %s for %s machines; see lpmos image catalog", name, archs[0]))
@@ -67,9 +56,9 @@ func (s *Server) chooseFromCatalog(ctx context.Context, in *struct{ Body ImageQu
 	case s.storedImage(entry.Name) != nil:
 		answer.Body.Image = entry.Name
 	case auth.CallerOf(ctx).Role != people.Admin:
-		return nil, NewProblem(http.StatusForbidden, fmt.Sprintf("there is no image %s yet, and only an admin can import one: lpmos image import %s", entry.Name, entry.Name))
+		return nil, types.NewProblem(http.StatusForbidden, fmt.Sprintf("there is no image %s yet, and only an admin can import one: lpmos image import %s", entry.Name, entry.Name))
 	default:
-		answer.Body = ImageChoice{Image: entry.Name, Fetch: &entry}
+		answer.Body = types.ImageChoice{Image: entry.Name, Fetch: &entry}
 	}
 	return answer, nil
 }

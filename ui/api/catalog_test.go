@@ -10,6 +10,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func (r batchRack) putOwnImage(name, osType, osVersion, arch string) {
@@ -48,7 +49,7 @@ func TestANameMeansAnImageThatTheMachinesCanStart(t *testing.T) {
 	}
 	choose := func(name, machines string, status int, texts ...string) {
 		t.Helper()
-		r.ask("POST /catalog/choose", api.ImageQuestion{Name: name, Selection: api.Selection{Machines: strings.Fields(machines)}}, status, texts...)
+		r.ask("POST /catalog/choose", types.ImageQuestion{Name: name, Selection: types.Selection{Machines: strings.Fields(machines)}}, status, texts...)
 	}
 	choose("talos", "amd64", 200, `"image":"talos","fetch"`)
 	choose("talos", "arm64", 200, `"image":"talos-arm64","fetch"`)

@@ -7,42 +7,16 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
-	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/certificate"
 )
-
-// CertificateSummary is a line of the list of certificates. It is not signed.
-type CertificateSummary struct {
-	Number    uint64                 `json:"number"`
-	Result    fleet.EraseResult      `json:"result" enum:"sanitized,partial,quick,none"`
-	Title     string                 `json:"title"`
-	Statement string                 `json:"statement"`
-	Method    wire.EraseMethod       `json:"method"`
-	Machine   fleet.CertifiedMachine `json:"machine"`
-	Erased    int                    `json:"erased" doc:"Disks"`
-	NotErased int                    `json:"not_erased" doc:"Disks"`
-	TaskID    string                 `json:"task_id"`
-	EndedAt   time.Time              `json:"ended_at"`
-	Forgotten bool                   `json:"forgotten,omitempty" doc:"The machine is no longer in the fleet"`
-	UsedSince bool                   `json:"used_since,omitempty" doc:"The machine was installed afterwards"`
-}
-
-// CertificateList has the newest first.
-type CertificateList struct {
-	Certificates []CertificateSummary `json:"certificates"`
-	NextBefore   uint64               `json:"next_before,omitempty" doc:"Pass as before to get older ones; absent on the last page"`
-	Ambiguous    bool                 `json:"ambiguous,omitempty" doc:"What was searched for names more than one machine, now or in the past"`
-	Kept         int                  `json:"kept" doc:"How many the cluster has, whatever was searched for"`
-	Limit        int                  `json:"limit" doc:"How many it keeps at most"`
-	Dropped      uint64               `json:"dropped" doc:"How many have made room for newer ones"`
-}
 
 type listCertificatesIn struct {
 	Of     string `query:"of" maxLength:"300" doc:"A machine's name, id, MAC, serial or asset tag, a disk's serial or WWN, or the id of a task or batch"`
@@ -58,8 +32,8 @@ func (s *Server) certificateRoutes() {
 		&huma.Schema{Type: huma.TypeString}, certificate.Page)
 }
 
-func (s *Server) listCertificates(_ context.Context, in *listCertificatesIn) (*struct{ Body CertificateList }, error) {
-	list := CertificateList{Certificates: []CertificateSummary{}, Limit: fleet.MaxCertificates}
+func (s *Server) listCertificates(_ context.Context, in *listCertificatesIn) (*struct{ Body types.CertificateList }, error) {
+	list := types.CertificateList{Certificates: []types.CertificateSummary{}, Limit: fleet.MaxCertificates}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		all := st.Certificates()
 		list.Kept, list.Dropped = len(all), st.CertificatesIssued()-uint64(len(all))
@@ -77,7 +51,7 @@ func (s *Server) listCertificates(_ context.Context, in *listCertificatesIn) (*s
 			list.Certificates = append(list.Certificates, summarizeCertificate(e, st.Machine(e.Machine.ID)))
 		}
 	})
-	return &struct{ Body CertificateList }{list}, nil
+	return &struct{ Body types.CertificateList }{list}, nil
 }
 
 // searchCertificates finds those that name the word, and those of the machine that it names today.
@@ -109,8 +83,8 @@ func sameHardware(a, b fleet.CertifiedMachine) bool {
 }
 
 // summarizeCertificate takes the machine as it is now, or nil.
-func summarizeCertificate(e *fleet.EraseCertificate, now *fleet.Machine) CertificateSummary {
-	return CertificateSummary{Number: e.Number, Result: e.Result, Title: certificate.Title(e), Statement: certificate.Statement(e),
+func summarizeCertificate(e *fleet.EraseCertificate, now *fleet.Machine) types.CertificateSummary {
+	return types.CertificateSummary{Number: e.Number, Result: e.Result, Title: certificate.Title(e), Statement: certificate.Statement(e),
 		Method: e.Method, Machine: e.Machine, Erased: len(e.Erased), NotErased: len(e.NotErased), TaskID: e.TaskID, EndedAt: e.EndedAt,
 		Forgotten: now == nil, UsedSince: now != nil && now.Installed != nil && now.Installed.At.After(e.EndedAt)}
 }
@@ -148,16 +122,16 @@ func (s *Server) certificateAndKey(word string) (*fleet.EraseCertificate, certif
 	s.cfg.Cluster.View(func(st *fleet.State) { e, issued = st.Certificate(number), st.CertificatesIssued() })
 	switch {
 	case e == nil && number > 0 && number < issued:
-		return nil, nil, NewProblem(http.StatusNotFound,
+		return nil, nil, types.NewProblem(http.StatusNotFound,
 			fmt.Sprintf("certificate %d was dropped, since the cluster keeps %d; an older backup has it", number, fleet.MaxCertificates))
 	case e == nil:
-		return nil, nil, NewProblem(http.StatusNotFound, "there is no certificate "+clip(word))
+		return nil, nil, types.NewProblem(http.StatusNotFound, "there is no certificate "+view.Clip(word))
 	case s.cfg.Signer == nil:
-		return nil, nil, NewProblem(http.StatusServiceUnavailable, "this node has no key to sign certificates with")
+		return nil, nil, types.NewProblem(http.StatusServiceUnavailable, "this node has no key to sign certificates with")
 	}
 	key, err := s.cfg.Signer()
 	if err != nil {
-		return nil, nil, NewProblem(http.StatusServiceUnavailable, "the certificate cannot be signed: "+err.Error())
+		return nil, nil, types.NewProblem(http.StatusServiceUnavailable, "the certificate cannot be signed: "+err.Error())
 	}
 	return e, key, nil
 }

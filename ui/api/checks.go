@@ -7,39 +7,19 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
-	"github.com/lpmos/lpmos/ui/hostlist"
 )
 
 // DefaultCheckSeconds is how long a test takes at most, unless the request says otherwise.
 const DefaultCheckSeconds = 60
 
-// CheckOrder is the body of POST /checks.
-type CheckOrder struct {
-	Selection
-	Seconds int `json:"seconds,omitempty" minimum:"1" maximum:"600" doc:"How long the test takes at most; 60 if absent"`
-}
-
-// CheckQuery asks for a table. It is a body, as a thousand machines do not fit into a URL.
-type CheckQuery struct {
-	Selection
-	Tests []string `json:"tests,omitempty" maxItems:"1001" doc:"From the answer to POST /checks. A machine without a result of these says why in not_tested"`
-}
-
-// CheckTable has a row for each selected machine.
-type CheckTable struct {
-	Machines []Checkup `json:"machines"`
-	Summary  string    `json:"summary" doc:"The table in one sentence"`
-	Tests    []string  `json:"tests,omitempty" doc:"The tests that the table is about"`
-	Time     time.Time `json:"time" doc:"The node's, by which to tell the age of readings"`
-}
-
-type checkTableOut struct{ Body CheckTable }
+type checkTableOut struct{ Body types.CheckTable }
 
 func (s *Server) checkRoutes() {
 	route(s, http.MethodPost, "/checks", 200, auth.Operator, "Have the machines that wait in the agent test themselves; nothing is written", s.startCheck)
@@ -47,7 +27,7 @@ func (s *Server) checkRoutes() {
 	route(s, http.MethodPost, "/checks/csv", 200, auth.Viewer, "Get that table as CSV", s.getCheckCSV)
 }
 
-func (s *Server) startCheck(ctx context.Context, in *struct{ Body CheckOrder }) (*checkTableOut, error) {
+func (s *Server) startCheck(ctx context.Context, in *struct{ Body types.CheckOrder }) (*checkTableOut, error) {
 	machines, err := s.selected(in.Body.Selection)
 	if err := cmp.Or(err, s.checkLevel("check machines")); err != nil {
 		return nil, err
@@ -56,7 +36,7 @@ func (s *Server) startCheck(ctx context.Context, in *struct{ Body CheckOrder }) 
 	tests, present := []string{ask.Check.ID}, s.Presenter()
 	for _, m := range machines {
 		switch {
-		case m.Checking(present.Now) && !present.agentIsGone(m):
+		case m.Checking(present.Now) && !agentIsGone(present, m):
 			tests = append(tests, m.CheckAsked.ID) // somebody else's serves as well
 		case m.BootsAgentNext(present.Now) || s.whyNoTest(present, m) == "":
 			ask.MachineIDs = append(ask.MachineIDs, m.ID)
@@ -76,7 +56,7 @@ func (s *Server) startCheck(ctx context.Context, in *struct{ Body CheckOrder }) 
 	return &checkTableOut{s.checkTable(machines, slices.Compact(tests))}, nil
 }
 
-func (s *Server) getCheckTable(_ context.Context, in *struct{ Body CheckQuery }) (*checkTableOut, error) {
+func (s *Server) getCheckTable(_ context.Context, in *struct{ Body types.CheckQuery }) (*checkTableOut, error) {
 	machines, err := s.selected(in.Body.Selection)
 	if err != nil {
 		return nil, err
@@ -84,7 +64,7 @@ func (s *Server) getCheckTable(_ context.Context, in *struct{ Body CheckQuery })
 	return &checkTableOut{s.checkTable(machines, in.Body.Tests)}, nil
 }
 
-func (s *Server) getCheckCSV(ctx context.Context, in *struct{ Body CheckQuery }) (*exportHostsOut, error) {
+func (s *Server) getCheckCSV(ctx context.Context, in *struct{ Body types.CheckQuery }) (*exportHostsOut, error) {
 	table, err := s.getCheckTable(ctx, in)
 	if err != nil {
 		return nil, err
@@ -92,12 +72,12 @@ func (s *Server) getCheckCSV(ctx context.Context, in *struct{ Body CheckQuery })
 	return &exportHostsOut{"text/csv; charset=utf-8", `attachment; filename="check.csv"`, table.Body.CSV()}, nil
 }
 
-func (s *Server) checkTable(machines []*fleet.Machine, tests []string) CheckTable {
+func (s *Server) checkTable(machines []*fleet.Machine, tests []string) types.CheckTable {
 	present, differences, expected := s.Presenter(), s.differences(), s.expectations()
-	table := CheckTable{Machines: make([]Checkup, len(machines)), Tests: tests, Time: present.Now}
+	table := types.CheckTable{Machines: make([]types.Checkup, len(machines)), Tests: tests, Time: present.Now}
 	for i, m := range machines {
 		c := checkupOf(m, differences[m.ID], expected.unmetBy(m), present.Now)
-		if c.Testing == TestingRunning && present.agentIsGone(m) {
+		if c.Testing == TestingRunning && agentIsGone(present, m) {
 			c.Testing = ""
 		}
 		tested := m.Checked != nil && slices.Contains(tests, m.Checked.ID)
@@ -106,30 +86,30 @@ func (s *Server) checkTable(machines []*fleet.Machine, tests []string) CheckTabl
 		}
 		table.Machines[i] = c
 	}
-	table.Summary = table.summary()
+	table.Summary = checkSummary(table)
 	return table
 }
 
 // fullCheckup is the checkup of a single machine, or nil if it has never reported.
-func (s *Server) fullCheckup(m *fleet.Machine) *Checkup {
+func (s *Server) fullCheckup(m *fleet.Machine) *types.Checkup {
 	if m.Inventory == nil {
 		return nil
 	}
 	c := checkupOf(m, s.recentDifferences()[m.ID], s.expectations().unmetBy(m), s.cfg.Now())
-	c.Lines = c.lines()
+	c.Lines = checkupLines(c)
 	return &c
 }
 
 // agentIsGone reports whether an agent that should be waiting has fallen silent, or lost its power.
-func (l Presenter) agentIsGone(m *fleet.Machine) bool {
-	return m.IsOff() || l.Now.Sub(l.lastHeard(m)) > silence
+func agentIsGone(l view.Presenter, m *fleet.Machine) bool {
+	return m.IsOff() || l.Now.Sub(l.LastHeard(m)) > view.Silence
 }
 
 // getIntoAgent names no machine, so that a rack with the same reason shares one line.
 const getIntoAgent = "boot it into the agent (lpmos machine boot MACHINE agent --restart), and check it while that is under way"
 
 // whyNoTest says why the machine cannot be tested now, and what to do, or "".
-func (s *Server) whyNoTest(present Presenter, m *fleet.Machine) string {
+func (s *Server) whyNoTest(present view.Presenter, m *fleet.Machine) string {
 	var t *fleet.Task
 	s.cfg.Cluster.View(func(st *fleet.State) { t = st.OpenTask(m) })
 	switch {
@@ -141,7 +121,7 @@ func (s *Server) whyNoTest(present Presenter, m *fleet.Machine) string {
 		return "it is off; " + getIntoAgent
 	case !m.RunsAgent():
 		return "it has left the agent; " + getIntoAgent
-	case present.agentIsGone(m):
+	case agentIsGone(present, m):
 		return "its agent does not answer; " + getIntoAgent
 	case !m.KnowsChecks():
 		return "its agent is of an earlier release; restart the machine, and it netboots the current one"
@@ -149,7 +129,7 @@ func (s *Server) whyNoTest(present Presenter, m *fleet.Machine) string {
 	return ""
 }
 
-func (t CheckTable) summary() string {
+func checkSummary(t types.CheckTable) string {
 	count, untested := map[string]int{}, 0
 	for _, c := range t.Machines {
 		count[c.Result]++
@@ -173,21 +153,4 @@ func (t CheckTable) summary() string {
 		text += "; " + strconv.Itoa(untested) + " not tested"
 	}
 	return text
-}
-
-// CSV is the table for a spreadsheet.
-func (t CheckTable) CSV() []byte {
-	rows := [][]string{{"name", "serial", "result", "memory", "disks", "cables", "node_link", "findings", "read_at", "tested_at", "not_tested"}}
-	for _, c := range t.Machines {
-		rows = append(rows, []string{c.Name, c.Serial, c.Cells.Result, c.Cells.Memory, c.Cells.Disks, c.Cells.Cables, c.Cells.NodeLink,
-			strings.Join(c.Cells.Findings, " | "), timeCell(c.ReadAt), timeCell(c.TestedAt), c.NotTested})
-	}
-	return hostlist.Sheet(rows)
-}
-
-func timeCell(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return t.UTC().Format(time.RFC3339)
 }

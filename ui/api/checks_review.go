@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/checkup"
 	"github.com/lpmos/lpmos/ui/cloudinit"
 )
@@ -63,7 +64,7 @@ func (e expectations) refuse(m *fleet.Machine, set fleet.Settings) error {
 	if isAccepted(m, unmet) {
 		return nil
 	}
-	return NewProblem(http.StatusConflict, "machine "+m.Name+" is not as expected: "+unexpectedText(m, unmet))
+	return types.NewProblem(http.StatusConflict, "machine "+m.Name+" is not as expected: "+unexpectedText(m, unmet))
 }
 
 // refuseUnexpected is refuse for a decision on a task.

@@ -9,33 +9,10 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/checkup"
 )
-
-// Checkup is all that is known about the condition of one machine.
-type Checkup struct {
-	MachineID string    `json:"machine_id"`
-	Name      string    `json:"name"`
-	Serial    string    `json:"serial,omitempty"`
-	Result    string    `json:"result" enum:"bad,unexpected,differs,unknown,good" doc:"The first of these that applies"`
-	ReadAt    time.Time `json:"read_at,omitzero" doc:"When its agent last sent readings"`
-	TestedAt  time.Time `json:"tested_at,omitzero"`
-	Testing   string    `json:"testing,omitempty" enum:"running,after_netboot" doc:"A test has been asked for, and is awaited"`
-	NotTested string    `json:"not_tested,omitempty" doc:"Why the test that was asked for has no result, and what to do"`
-
-	Faults      []string          `json:"faults,omitempty" doc:"What is bad, as sentences"`
-	Unmet       []string          `json:"unmet,omitempty" doc:"Where it is not as the site expects"`
-	Accepted    *fleet.Acceptance `json:"accepted,omitempty" doc:"Who has accepted all of unmet"`
-	Differences []string          `json:"differences,omitempty" doc:"Where it differs from its siblings"`
-
-	Memory   checkup.CheckedMemory `json:"memory"`
-	Disks    []checkup.CheckedDisk `json:"disks,omitempty"`
-	Cables   []checkup.Cable       `json:"cables,omitempty"`
-	NodeLink *wire.Trial           `json:"node_link,omitempty" doc:"The test of its link to the node"`
-
-	Cells CheckupCells  `json:"cells" doc:"Its row of the table, in words"`
-	Lines []CheckupLine `json:"lines,omitempty" doc:"Each part in words; only when getting a single machine"`
-}
 
 // The values of Checkup.Result, other than the grades.
 const (
@@ -49,31 +26,9 @@ const (
 	TestingAfterNetboot = "after_netboot"
 )
 
-// Named reports whether somebody should look at the machine.
-func (c Checkup) Named() bool {
-	return c.Result != string(wire.GradeGood) && c.Result != string(wire.GradeUnknown)
-}
-
-// CheckupCells are the same on the page, on the command line and in CSV.
-type CheckupCells struct {
-	Result   string   `json:"result"`
-	Memory   string   `json:"memory"`
-	Disks    string   `json:"disks"`
-	Cables   string   `json:"cables"`
-	NodeLink string   `json:"node_link"`
-	Findings []string `json:"findings,omitempty"`
-}
-
-// CheckupLine is one part of a machine in words.
-type CheckupLine struct {
-	Part string `json:"part"`
-	Text string `json:"text"`
-	Bad  bool   `json:"bad,omitempty"`
-}
-
 // checkupOf adds what other machines and the site have to say to what the machine says of itself.
-func checkupOf(m *fleet.Machine, differences, unmet []string, now time.Time) Checkup {
-	c := Checkup{MachineID: m.ID, Name: m.Name, Serial: m.IDs.Serial, Result: string(checkup.Health(m)), Faults: checkup.Faults(m), Unmet: unmet, Differences: differences,
+func checkupOf(m *fleet.Machine, differences, unmet []string, now time.Time) types.Checkup {
+	c := types.Checkup{MachineID: m.ID, Name: m.Name, Serial: m.IDs.Serial, Result: string(checkup.Health(m)), Faults: checkup.Faults(m), Unmet: unmet, Differences: differences,
 		Memory: checkup.Memory(m), Disks: checkup.Disks(m), Cables: checkup.Cables(m)}
 	if m.Readings != nil {
 		c.ReadAt = m.Readings.At
@@ -97,7 +52,7 @@ func checkupOf(m *fleet.Machine, differences, unmet []string, now time.Time) Che
 	case len(differences) > 0:
 		c.Result = ResultDiffers
 	}
-	c.Cells = CheckupCells{Result: gradeWord(wire.Grade(c.Result)), Findings: c.findings()}
+	c.Cells = types.CheckupCells{Result: gradeWord(wire.Grade(c.Result)), Findings: checkupFindings(c)}
 	if m.Inventory != nil {
 		c.Cells.Memory = checkup.MemorySize(checkup.Hardware(m).MemoryBytes) + " " + gradeWord(c.Memory.Grade)
 		c.Cells.Disks, c.Cells.Cables, c.Cells.NodeLink = disksCell(c.Disks), cablesCell(c.Cables), nodeLinkCell(c.NodeLink)
@@ -105,11 +60,11 @@ func checkupOf(m *fleet.Machine, differences, unmet []string, now time.Time) Che
 	return c
 }
 
-func (c Checkup) findings() []string {
+func checkupFindings(c types.Checkup) []string {
 	findings := slices.Clone(c.Faults)
 	for _, unmet := range c.Unmet {
 		if c.Accepted != nil {
-			unmet += " (accepted" + by(&fleet.Approval{By: c.Accepted.By}) + ")"
+			unmet += " (accepted" + view.ByWhom(&fleet.Approval{By: c.Accepted.By}) + ")"
 		}
 		findings = append(findings, unmet)
 	}
@@ -167,14 +122,14 @@ func listOr(parts []string, none string) string {
 	return strings.Join(parts, ", ")
 }
 
-// lines words each part. There is nothing to say before the first readings or test.
-func (c Checkup) lines() (lines []CheckupLine) {
+// checkupLines words each part. There is nothing to say before the first readings or test.
+func checkupLines(c types.Checkup) (lines []types.CheckupLine) {
 	if c.ReadAt.IsZero() && c.TestedAt.IsZero() {
 		return nil
 	}
 	add := func(part string, grade wire.Grade, texts ...string) {
 		texts = slices.DeleteFunc(texts, func(text string) bool { return text == "" })
-		lines = append(lines, CheckupLine{part, strings.Join(texts, "; "), grade == wire.GradeBad})
+		lines = append(lines, types.CheckupLine{Part: part, Text: strings.Join(texts, "; "), Bad: grade == wire.GradeBad})
 	}
 	add("memory", c.Memory.Grade, c.Memory.String(), memoryFigures(c.Memory.Reading), trialText(c.Memory.Test))
 	for _, d := range c.Disks {

@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/certificate"
 )
@@ -87,87 +88,34 @@ type ImportedImage struct {
 // Sightings is the log of boot events, from netboot.
 type Sightings interface {
 	// Of returns what is remembered of one hardware address, oldest first.
-	Of(mac string) []Sighting
+	Of(mac string) []types.Sighting
 	// Recent returns up to n events of all machines, newest first.
-	Recent(n int) []Sighting
+	Recent(n int) []types.Sighting
 	// Subscribe calls f with every new one until cancel is called; f must not block.
-	Subscribe(f func(Sighting)) (cancel func())
+	Subscribe(f func(types.Sighting)) (cancel func())
 	// Counters since the start, by name.
 	Counters() map[string]uint64
 	// Transfers counts the current HTTP transfers of boot files.
-	Transfers() Transfers
+	Transfers() types.Transfers
 	// Interfaces the node boots machines on.
-	Interfaces() []Interface
+	Interfaces() []types.Interface
 	// Alarms is what is wrong on their networks now, in sentences.
 	Alarms() []string
 	// Stall returns why the machine with this MAC is stalled, or nil.
-	Stall(mac string) *Stall
+	Stall(mac string) *types.Stall
 	// SeenClient returns up to n recently seen machines, newest first, and all stalled ones.
-	SeenClients(n int) []SeenClient
+	SeenClients(n int) []types.SeenClient
 }
 
 // Leases are the addresses that this node leases to unknown clients.
 type Leases interface {
 	// Leases returns all of them, including expired ones.
-	Leases() []Lease
+	Leases() []types.Lease
 	// Release ends a lease or a hold and returns it; false if there is none.
-	Release(addr netip.Addr) (Lease, bool, error)
+	Release(addr netip.Addr) (types.Lease, bool, error)
 	// Objection says why a machine cannot have an address, as a phrase that follows the address; empty if
 	// it can. The cards in leaving give the address up, so their lease does not count.
 	Objection(addr netip.Addr, macs, ids, leaving []string) string
-}
-
-// Sighting is a boot event.
-type Sighting struct {
-	At    time.Time `json:"at"`
-	MAC   string    `json:"mac"`
-	Kind  string    `json:"kind"`
-	Text  string    `json:"text"` // a sentence
-	Step  string    `json:"step,omitempty" doc:"The boot step: offer, ack, asked, served, stopped, missing, script, stalled, goes-on and others"`
-	Stage string    `json:"stage,omitempty" doc:"The kind of client: pxe, http, ipxe or system"`
-	File  string    `json:"file,omitempty"`
-	Stall string    `json:"stall,omitempty" doc:"Id of the stall that begins or ends"`
-	Hint  string    `json:"hint,omitempty" doc:"What to do about it"`
-	Node  string    `json:"node,omitempty" doc:"The node that saw it, if not this one"`
-}
-
-// Stall is why a machine makes no progress, as far as the network shows.
-type Stall struct {
-	ID    string    `json:"id" doc:"Such as loader-silent; docs/not-booting.md lists them all"`
-	Text  string    `json:"text" doc:"The reason in a sentence"`
-	Hint  string    `json:"hint" doc:"What to do"`
-	Since time.Time `json:"since" doc:"When the machine last made progress"`
-	At    time.Time `json:"at" doc:"When the stall was detected"`
-	Node  string    `json:"node,omitempty" doc:"The node that detected it, if not this one"`
-}
-
-// SeenClient is a client seen on the network, known or not.
-type SeenClient struct {
-	MAC       string    `json:"mac"`
-	Address   string    `json:"address,omitempty"`
-	MachineID string    `json:"machine_id,omitempty" doc:"If its agent has reported"`
-	Name      string    `json:"name,omitempty"`
-	At        time.Time `json:"at"`
-	Text      string    `json:"text" doc:"Its last event"`
-	Stall     *Stall    `json:"stall,omitempty"`
-	Node      string    `json:"node,omitempty" doc:"The node that saw it, if not this one"`
-}
-
-// Transfers counts the kernels and initramfs being sent.
-type Transfers struct {
-	Places  int `json:"places" doc:"Maximum number of concurrent transfers"`
-	Running int `json:"running"`
-	Waiting int `json:"waiting" doc:"Queued transfers"`
-}
-
-// Interface is a network the node boots machines on.
-type Interface struct {
-	Name    string `json:"name"`
-	Mode    string `json:"mode"` // "dhcp", "proxy", "observe" or "off"
-	Address string `json:"address,omitempty"`
-	Range   string `json:"range,omitempty"` // of the addresses given out
-	// BehindRelays is the subnet, if it is reached through DHCP relays.
-	BehindRelays string `json:"behind_relays,omitempty"`
 }
 
 // Contact tells when agents last spoke, from the agents' server.
@@ -208,7 +156,7 @@ type Config struct {
 	Holdings func() roster.Status
 
 	// OnImport receives the progress of image imports.
-	OnImport func(ImportProgress)
+	OnImport func(types.ImportProgress)
 	Logger   *slog.Logger
 
 	// Webhooks is nil on a node that sends none.
@@ -218,5 +166,5 @@ type Config struct {
 	CheckDHCP func(options map[string]string) error
 
 	// Examine checks that this node's host can boot machines.
-	Examine func(context.Context) DoctorReport
+	Examine func(context.Context) types.DoctorReport
 }

@@ -3,7 +3,5 @@
 // /openapi.json, errors as RFC 9457 problems.
 //
 // It has no rules of its own. A request becomes a command, the fleet's rules decide, and a refusal is
-// returned with the matching status. The Presenter builds the views that REST responses and the
-// dashboard's socket share, including the actions allowed, so that no client has to know a rule. Type
-// names are schema names in the OpenAPI document: renaming one breaks generated clients.
+// returned with the matching status. Package types has the requests and answers, and package view builds what is shown.
 package api

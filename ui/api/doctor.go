@@ -4,29 +4,14 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// DoctorReport is the result of the checks of lpmos doctor that a node can run itself, in tree order.
-type DoctorReport struct {
-	Verdict string  `json:"verdict" enum:"ok,warn,fail" doc:"The worst verdict of all checks"`
-	Checks  []Check `json:"checks" doc:"The first that failed is the cause"`
-}
-
-// Check is the result of one check.
-type Check struct {
-	ID      string `json:"id"`
-	Of      string `json:"of,omitempty" doc:"What was checked, such as an interface"`
-	Depth   int    `json:"depth" doc:"Depth in the tree; checks below a failed one are skipped"`
-	Verdict string `json:"verdict" enum:"ok,warn,fail,skip"`
-	Reason  string `json:"reason"`
-	Fix     string `json:"fix,omitempty" doc:"The command or change that fixes it"`
-}
-
 // getDoctor runs the checks for one request at a time, because they measure the disk.
-func (s *Server) getDoctor(ctx context.Context, _ *struct{}) (*struct{ Body DoctorReport }, error) {
+func (s *Server) getDoctor(ctx context.Context, _ *struct{}) (*struct{ Body types.DoctorReport }, error) {
 	if s.cfg.Examine == nil {
-		return nil, NewProblem(http.StatusNotImplemented, "this node cannot check its host")
+		return nil, types.NewProblem(http.StatusNotImplemented, "this node cannot check its host")
 	}
 	select {
 	case s.examining <- struct{}{}:
@@ -36,9 +21,9 @@ func (s *Server) getDoctor(ctx context.Context, _ *struct{}) (*struct{ Body Doct
 	}
 	e := s.cfg.Examine(ctx)
 	if e.Checks == nil {
-		e.Checks = []Check{}
+		e.Checks = []types.Check{}
 	}
-	return &struct{ Body DoctorReport }{e}, nil
+	return &struct{ Body types.DoctorReport }{e}, nil
 }
 
 func (s *Server) doctorRoutes() {

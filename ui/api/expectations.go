@@ -8,26 +8,11 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/filter"
 )
-
-// Expectation is an expectation with how the fleet meets it. A request may carry the counts of an earlier answer.
-type Expectation struct {
-	fleet.Expectation
-	Machines int      `json:"machines" required:"false" readOnly:"true" doc:"How many that have reported it is about"`
-	UnmetBy  []string `json:"unmet_by,omitempty" readOnly:"true" doc:"The names of those that do not meet it"`
-}
-
-// ExpectationList is the answer to GET /expectations.
-type ExpectationList struct {
-	Expectations []Expectation `json:"expectations"`
-}
-
-// HardwareAcceptance is the body of POST /machines/{id}/accept.
-type HardwareAcceptance struct {
-	Unmet []string `json:"unmet" doc:"The unmet of the machine's checkup, as it was shown"`
-}
 
 type expectationName struct {
 	Name string `path:"name" maxLength:"64"`
@@ -35,12 +20,12 @@ type expectationName struct {
 
 type expectationIn struct {
 	Name string `path:"name" maxLength:"64"`
-	Body Expectation
+	Body types.Expectation
 }
 
 type acceptIn struct {
 	ID   string `path:"id" maxLength:"256"`
-	Body HardwareAcceptance
+	Body types.HardwareAcceptance
 }
 
 func (s *Server) expectationRoutes() {
@@ -99,9 +84,9 @@ func (e expectations) unmetBy(m *fleet.Machine) (unmet []string) {
 	return unmet
 }
 
-func (s *Server) listExpectations(context.Context, *nothing) (*struct{ Body ExpectationList }, error) {
+func (s *Server) listExpectations(context.Context, *nothing) (*struct{ Body types.ExpectationList }, error) {
 	e := s.expectations()
-	list := make([]Expectation, len(e.all))
+	list := make([]types.Expectation, len(e.all))
 	for i, one := range e.all {
 		list[i].Expectation = one.Expectation
 	}
@@ -123,18 +108,18 @@ func (s *Server) listExpectations(context.Context, *nothing) (*struct{ Body Expe
 	for _, one := range list {
 		slices.SortFunc(one.UnmetBy, compareNames)
 	}
-	return &struct{ Body ExpectationList }{ExpectationList{list}}, nil
+	return &struct{ Body types.ExpectationList }{types.ExpectationList{Expectations: list}}, nil
 }
 
-func (s *Server) putExpectation(ctx context.Context, in *expectationIn) (*struct{ Body Expectation }, error) {
+func (s *Server) putExpectation(ctx context.Context, in *expectationIn) (*struct{ Body types.Expectation }, error) {
 	e := fleet.Expectation{Name: in.Name, Select: strings.TrimSpace(in.Body.Select), Expect: strings.TrimSpace(in.Body.Expect)}
 	if in.Body.Name != "" && in.Body.Name != in.Name {
-		return nil, fieldProblem("name", "the body names expectation "+clip(in.Body.Name)+" and the path names "+in.Name+"; leave the name out of the body")
+		return nil, fieldProblem("name", "the body names expectation "+view.Clip(in.Body.Name)+" and the path names "+in.Name+"; leave the name out of the body")
 	}
 	if _, err := filter.ParseExpectation(e.Expect); err != nil {
 		return nil, fieldProblem("expect", err.Error())
 	}
-	_, err := s.selected(Selection{Select: e.Select})
+	_, err := s.selected(types.Selection{Select: e.Select})
 	if err := cmp.Or(err, s.checkLevel("state expectations")); err != nil {
 		return nil, err
 	}
@@ -147,10 +132,10 @@ func (s *Server) putExpectation(ctx context.Context, in *expectationIn) (*struct
 	}
 	for _, one := range list.Body.Expectations {
 		if one.Name == e.Name {
-			return &struct{ Body Expectation }{one}, nil
+			return &struct{ Body types.Expectation }{one}, nil
 		}
 	}
-	return nil, NewProblem(http.StatusNotFound, "expectation "+e.Name+" has just been deleted")
+	return nil, types.NewProblem(http.StatusNotFound, "expectation "+e.Name+" has just been deleted")
 }
 
 func (s *Server) deleteExpectation(ctx context.Context, in *expectationName) (*nothing, error) {
@@ -161,7 +146,7 @@ func (s *Server) deleteExpectation(ctx context.Context, in *expectationName) (*n
 	return nil, err
 }
 
-func (s *Server) acceptHardware(ctx context.Context, in *acceptIn) (*struct{ Body Machine }, error) {
+func (s *Server) acceptHardware(ctx context.Context, in *acceptIn) (*struct{ Body types.Machine }, error) {
 	m, err := s.machine(in.ID)
 	if err != nil {
 		return nil, err
@@ -169,14 +154,14 @@ func (s *Server) acceptHardware(ctx context.Context, in *acceptIn) (*struct{ Bod
 	unmet := s.expectations().unmetBy(m)
 	switch {
 	case len(unmet) == 0:
-		return nil, NewProblem(http.StatusConflict, "there is nothing to accept: machine "+m.Name+" falls short of no expectation")
+		return nil, types.NewProblem(http.StatusConflict, "there is nothing to accept: machine "+m.Name+" falls short of no expectation")
 	case !slices.Equal(unmet, in.Body.Unmet):
 		return nil, &fleet.Error{Code: fleet.Precondition, Message: "that is not how machine " + m.Name + " falls short now; look at it again", Changed: unmet}
 	}
 	return s.changeMachine(ctx, m.ID, func(id string) fleet.Body { return fleet.AcceptHardware{MachineID: id, Unmet: unmet} })
 }
 
-func (s *Server) endAcceptance(ctx context.Context, in *machineID) (*struct{ Body Machine }, error) {
+func (s *Server) endAcceptance(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {
 	if err := s.checkLevel("state expectations"); err != nil {
 		return nil, err
 	}

@@ -6,14 +6,10 @@ import (
 	"net/http"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// FirmwareCA is the certificate authority that firmware must trust for HTTPS boot.
-type FirmwareCA struct {
-	Certificate string `json:"certificate" doc:"PEM, to be enrolled in each machine's firmware setup"`
-}
-
-func (s *Server) getFirmwareCA(context.Context, *struct{}) (*struct{ Body FirmwareCA }, error) {
+func (s *Server) getFirmwareCA(context.Context, *struct{}) (*struct{ Body types.FirmwareCA }, error) {
 	var der []byte
 	why := "start a node with https_boot: cluster to create it"
 	s.cfg.Cluster.View(func(st *fleet.State) {
@@ -25,7 +21,7 @@ func (s *Server) getFirmwareCA(context.Context, *struct{}) (*struct{ Body Firmwa
 		}
 	})
 	if len(der) == 0 {
-		return nil, NewProblem(http.StatusNotFound, "the cluster has no certificate authority for firmware yet: "+why)
+		return nil, types.NewProblem(http.StatusNotFound, "the cluster has no certificate authority for firmware yet: "+why)
 	}
-	return &struct{ Body FirmwareCA }{FirmwareCA{string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))}}, nil
+	return &struct{ Body types.FirmwareCA }{types.FirmwareCA{Certificate: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))}}, nil
 }

@@ -8,10 +8,11 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // snapshotOf is the full snapshot as a viewer reads it.
-func snapshotOf(t *testing.T, s *api.Server) (snap api.Snapshot) {
+func snapshotOf(t *testing.T, s *api.Server) (snap types.Snapshot) {
 	t.Helper()
 	var b bytes.Buffer
 	w, p := bufio.NewWriter(&b), s.Picture()

@@ -12,6 +12,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -106,31 +108,31 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 	snap := snapshotOf(t, s)
 	for _, want := range []struct {
 		name    string
-		phase   api.Phase
+		phase   types.Phase
 		text    string
 		actions string // of the task, or of a machine without one
 	}{
-		{"expected", api.PhaseExpected, "", "install forget protect"},
-		{"lab-01", api.PhaseDiscovered, "ready to install", "install boot forget protect console"},
-		{"waiting", api.PhaseWaiting, "waits for you to approve", "approve reject cancel delete"},
-		{"too-small", api.PhaseWaiting, "no disk can take image debian-12", "scan reject cancel delete"},
-		{"ready", api.PhaseQueued, "restart it to begin the install", "cancel delete"},
-		{"booting", api.PhaseQueued, "netbooting", "cancel delete"},
-		{"approved", api.PhaseQueued, "approved, the agent is about to begin", "cancel"},
-		{"erasing", api.PhaseErasing, "erasing 12 %", "cancel"},
-		{"downloading", api.PhaseInstalling, "downloading 43 %", "cancel"},
-		{"verifying", api.PhaseInstalling, "verifying 71 %", "cancel"},
-		{"configuring", api.PhaseInstalling, "configuring 97 %", "cancel"},
-		{"written", api.PhaseInstalled, "written, waiting for first boot", "delete"},
-		{"web-1", api.PhaseInstalled, "came up as web-1", "delete"},
-		{"failed", api.PhaseFailed, "chunk 17 read back differs", "retry delete"},
-		{"interrupted", api.PhaseFailed, "interrupted while the disk was being written", "retry delete"},
-		{"rejected", api.PhaseDiscovered, "rejected by operator", "retry delete"},
-		{"cancelled", api.PhaseFailed, "the install was stopped and its disk will not boot", "retry delete"},
-		{"lab-18", api.PhaseWaiting, "reported with a MAC of this machine", "resolve forget protect console"},
-		{"lost", api.PhaseLost, "no response for 2 min while its disk was being written", "cancel"},
+		{"expected", view.PhaseExpected, "", "install forget protect"},
+		{"lab-01", view.PhaseDiscovered, "ready to install", "install boot forget protect console"},
+		{"waiting", view.PhaseWaiting, "waits for you to approve", "approve reject cancel delete"},
+		{"too-small", view.PhaseWaiting, "no disk can take image debian-12", "scan reject cancel delete"},
+		{"ready", view.PhaseQueued, "restart it to begin the install", "cancel delete"},
+		{"booting", view.PhaseQueued, "netbooting", "cancel delete"},
+		{"approved", view.PhaseQueued, "approved, the agent is about to begin", "cancel"},
+		{"erasing", view.PhaseErasing, "erasing 12 %", "cancel"},
+		{"downloading", view.PhaseInstalling, "downloading 43 %", "cancel"},
+		{"verifying", view.PhaseInstalling, "verifying 71 %", "cancel"},
+		{"configuring", view.PhaseInstalling, "configuring 97 %", "cancel"},
+		{"written", view.PhaseInstalled, "written, waiting for first boot", "delete"},
+		{"web-1", view.PhaseInstalled, "came up as web-1", "delete"},
+		{"failed", view.PhaseFailed, "chunk 17 read back differs", "retry delete"},
+		{"interrupted", view.PhaseFailed, "interrupted while the disk was being written", "retry delete"},
+		{"rejected", view.PhaseDiscovered, "rejected by operator", "retry delete"},
+		{"cancelled", view.PhaseFailed, "the install was stopped and its disk will not boot", "retry delete"},
+		{"lab-18", view.PhaseWaiting, "reported with a MAC of this machine", "resolve forget protect console"},
+		{"lost", view.PhaseLost, "no response for 2 min while its disk was being written", "cancel"},
 	} {
-		var m *api.Machine
+		var m *types.Machine
 		for i := range snap.Machines {
 			if snap.Machines[i].Name == want.name {
 				m = &snap.Machines[i]
@@ -156,7 +158,7 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 	all := 0
 	for phase, n := range snap.Stats.Machines {
 		all += n
-		if n == 0 && phase != api.PhaseErased { // the gallery also has to work below the level of erases
+		if n == 0 && phase != view.PhaseErased { // the gallery also has to work below the level of erases
 			t.Errorf("nobody is %s", phase)
 		}
 	}

@@ -1,151 +1,24 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"net/http"
-	"strings"
-	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// The values of Health.Status. Changes can be made in the first two only.
-const (
-	HealthOK         = "ok"
-	HealthDegraded   = "degraded"
-	HealthNoLeader   = "no_leader"
-	HealthNoMajority = "no_majority"
-	HealthRemoved    = "removed"
-)
-
-// Health is the status of a node and of its cluster as it sees it.
-type Health struct {
-	Status        string    `json:"status" doc:"ok or degraded; or, when nothing can be changed, no_leader, no_majority or removed"`
-	Problems      []string  `json:"problems,omitempty" doc:"Why the status is not ok, and what to do"`
-	Node          string    `json:"node"`
-	Region        string    `json:"region"`
-	Version       string    `json:"version"`
-	Leader        string    `json:"leader" doc:"ID of the leader; empty while there is none"`
-	Index         uint64    `json:"index"`
-	UptimeSeconds int64     `json:"uptime_seconds"`
-	Time          time.Time `json:"time"`
-}
-
-// Assessment is the verdict on a cluster's health.
-type Assessment struct {
-	Status   string
-	Problems []string // of the nodes, with what to do; network alarms are in ClusterView.Alarms
-	// public is what anybody may read. It never quotes a node, whose words can hold addresses and paths.
-	public []string
-}
-
-// Ready reports whether changes can be made.
-func (a Assessment) Ready() bool { return a.Status == HealthOK || a.Status == HealthDegraded }
-
-func (a *Assessment) add(problem, public string) {
-	a.Problems, a.public = append(a.Problems, problem), append(a.public, public)
-}
-
-// Assess decides the cluster's health for the dashboard, the API, /readyz, lpmos status and lpmos
-// doctor. The commands call it themselves, so that they can judge a node of an older version too.
-// A nil view, of a node without a cluster, is healthy.
-func (v *ClusterView) Assess() Assessment {
-	a := Assessment{Status: HealthOK}
-	if v == nil {
-		return a
-	}
-	stuck := func(status, why string) {
-		a.Status = status
-		a.add(cmp.Or(v.Problem, why), why)
-	}
-	switch {
-	case v.Removed:
-		stuck(HealthRemoved, "This node was removed from the cluster.")
-		return a // the others no longer answer it, which says nothing about them
-	case !v.Quorum && len(v.Members) > 0 && v.spareVoters() < 0:
-		stuck(HealthNoMajority, "This node has no majority. Start the unreachable nodes. If that is impossible, see lpmos recover --help.")
-	case !v.Quorum:
-		stuck(HealthNoLeader, "Nothing can be changed while there is no leader.")
-	case v.Problem != "":
-		a.add(v.Problem, needsAttention("This node"))
-	}
-	for _, m := range v.Members {
-		switch {
-		case !m.Reachable:
-			a.add(unreachableSince(m)+v.unreachableAdvice(m), unreachableSince(m))
-		case m.ID == v.Node && m.Problem != "" && v.Problem != "": // already listed
-		case len(m.Warnings) > 0:
-			a.add(warningsOf(m), needsAttention("Node "+m.Name))
-		}
-	}
-	if len(v.Alarms) > 0 {
-		a.public = append(a.public, needsAttention("A network"))
-	}
-	if a.Ready() && len(a.Problems)+len(v.Alarms) > 0 {
-		a.Status = HealthDegraded
-	}
-	return a
-}
-
-// spareVoters is how many more voters are reachable than a majority needs.
-func (v *ClusterView) spareVoters() int {
-	voters, up := 0, 0
-	for _, m := range v.Members {
-		if m.Voter {
-			voters++
-			if m.Reachable {
-				up++
-			}
-		}
-	}
-	return up - (voters/2 + 1)
-}
-
-func needsAttention(what string) string { return what + " needs attention; see lpmos status." }
-
-func unreachableSince(m Member) string {
-	since := "this node started"
-	if !m.SeenAt.IsZero() {
-		since = m.SeenAt.UTC().Format("2006-01-02 15:04 MST")
-	}
-	return fmt.Sprintf("Node %s has been unreachable since %s.", m.Name, since)
-}
-
-// unreachableAdvice returns the sentences that follow unreachableSince.
-func (v *ClusterView) unreachableAdvice(m Member) (advice string) {
-	if m.Problem != "" {
-		advice = " Last known problem: " + m.Problem + "."
-	}
-	if !v.Quorum { // no node can be removed now
-		return advice
-	}
-	if m.Voter && v.spareVoters() <= 0 {
-		advice += " The cluster cannot afford to lose another voter."
-	}
-	return advice + fmt.Sprintf(" Start %s, or if it is gone for good, run lpmos node remove %[1]s.", m.Name)
-}
-
-func warningsOf(m Member) string {
-	text := "Node " + m.Name + ": " + strings.Join(m.Warnings, "; ") + "."
-	if math.Abs(m.ClockOff) > clockWarning {
-		text += " Check timedatectl there and on this node."
-	}
-	return text
-}
-
-func (s *Server) getHealth(context.Context, *struct{}) (*struct{ Body Health }, error) {
+func (s *Server) getHealth(context.Context, *struct{}) (*struct{ Body types.Health }, error) {
 	now, v := s.cfg.Now(), s.Cluster()
 	a := v.Assess()
-	h := Health{Status: a.Status, Node: s.cfg.Name, Region: s.cfg.Region, Version: s.cfg.Version, Leader: s.cfg.Cluster.ID(),
+	h := types.Health{Status: a.Status, Node: s.cfg.Name, Region: s.cfg.Region, Version: s.cfg.Version, Leader: s.cfg.Cluster.ID(),
 		UptimeSeconds: int64(now.Sub(s.started).Seconds()), Time: now}
 	if v != nil {
 		h.Leader, h.Problems = v.Leader, append(a.Problems, v.Alarms...)
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) { h.Index = st.Index() })
-	return &struct{ Body Health }{h}, nil
+	return &struct{ Body types.Health }{h}, nil
 }
 
 // ServeReady answers /readyz: the status on the first line, then the reasons for it.
@@ -159,7 +32,7 @@ func (s *Server) ServeReady(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
 	fmt.Fprintln(w, a.Status)
-	for _, line := range a.public {
+	for _, line := range a.Public {
 		fmt.Fprintln(w, line)
 	}
 }

@@ -15,13 +15,10 @@ import (
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
-
-// ImageList is every image, by name.
-type ImageList struct {
-	Images []Image `json:"images"`
-}
 
 func (s *Server) imageRoutes() {
 	route(s, http.MethodGet, "/images", 200, auth.Viewer, "List images", s.listImages)
@@ -47,16 +44,16 @@ func (s *Server) imageRoutes() {
 	upload(s, &op, s.importImage)
 }
 
-func (s *Server) listImages(context.Context, *struct{}) (*struct{ Body ImageList }, error) {
-	list := ImageList{Images: []Image{}}
+func (s *Server) listImages(context.Context, *struct{}) (*struct{ Body types.ImageList }, error) {
+	list := types.ImageList{Images: []types.Image{}}
 	p := s.Picture()
 	use, copies := p.ImageUse(), s.copies()
 	for _, img := range p.Images {
-		v := ImageView(img, use[img.Name])
-		v.Copies = copies.ofImage(img.Name, img.Digest)
+		v := view.Image(img, use[img.Name])
+		v.Copies = copies.OfImage(img.Name, img.Digest)
 		list.Images = append(list.Images, v)
 	}
-	return &struct{ Body ImageList }{list}, nil
+	return &struct{ Body types.ImageList }{list}, nil
 }
 
 type imageName struct {
@@ -103,7 +100,7 @@ func (s *Server) release(digest string) error {
 
 // importImage stores an image from the request body or a URL and registers it. A refused image leaves
 // nothing behind.
-func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*Image, error) {
+func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*types.Image, error) {
 	order, upload, err := imageOrder(w, r)
 	if err != nil {
 		return nil, err
@@ -136,13 +133,13 @@ func (s *Server) importImage(w http.ResponseWriter, r *http.Request) (*Image, er
 		report.end(err)
 		return nil, importProblem(err)
 	}
-	img, err := s.register(r.Context(), order.image(got, source), before)
+	img, err := s.register(r.Context(), imageOfOrder(&order, got, source), before)
 	report.end(err)
 	return img, err
 }
 
 // checkPinned refuses and releases an image that has another digest than was asked for.
-func (s *Server) checkPinned(o ImageOrder, got ImportedImage) error {
+func (s *Server) checkPinned(o types.ImageOrder, got ImportedImage) error {
 	if o.Digest == "" || o.Digest == got.Digest {
 		return nil
 	}
@@ -151,17 +148,17 @@ func (s *Server) checkPinned(o ImageOrder, got ImportedImage) error {
 	return errors.Join(err, s.release(got.Digest))
 }
 
-// image is the record of what was imported for an order.
-func (o *ImageOrder) image(got ImportedImage, source string) fleet.Image {
+// imageOfOrder is the record of what was imported for an order.
+func imageOfOrder(o *types.ImageOrder, got ImportedImage, source string) fleet.Image {
 	return fleet.Image{Name: o.Name, OSType: o.OSType, OSVersion: o.OSVersion, Source: source, Checksum: cmp.Or(o.SHA256, o.SHA512),
 		Digest: got.Digest, SizeBytes: got.SizeBytes, Stored: got.StoredBytes, Sector: got.SectorBytes, Arch: got.Arch, Facts: got.Facts}
 }
 
 // register gives an imported image its name, and releases the one with the digest before, which had it.
-func (s *Server) register(ctx context.Context, img fleet.Image, before string) (*Image, error) {
+func (s *Server) register(ctx context.Context, img fleet.Image, before string) (*types.Image, error) {
 	// An import can take hours, and the caller may have lost access since it began.
 	if !s.auth.StillValid(auth.CallerOf(ctx)) {
-		err := NewProblem(http.StatusUnauthorized, "your session or token is no longer valid; the image was not saved")
+		err := types.NewProblem(http.StatusUnauthorized, "your session or token is no longer valid; the image was not saved")
 		return nil, errors.Join(err, s.release(img.Digest))
 	}
 	result, err := s.cfg.Cluster.Propose(ctx, fleet.PutImage{Image: img})
@@ -183,9 +180,9 @@ func (s *Server) register(ctx context.Context, img fleet.Image, before string) (
 	return new(s.imageWithCopies(put)), nil
 }
 
-func (s *Server) imageWithCopies(img *fleet.Image) Image {
-	v := ImageView(img, s.Picture().ImageUse()[img.Name])
-	v.Copies = s.copies().ofImage(img.Name, img.Digest)
+func (s *Server) imageWithCopies(img *fleet.Image) types.Image {
+	v := view.Image(img, s.Picture().ImageUse()[img.Name])
+	v.Copies = s.copies().OfImage(img.Name, img.Digest)
 	return v
 }
 
@@ -206,16 +203,16 @@ func sourceOf(address string) string {
 
 // importProblem describes a failed import, which is nearly always the image's fault.
 func importProblem(err error) error {
-	var p *Problem
+	var p *types.Problem
 	var refused *fleet.Error
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &p), errors.As(err, &refused), errors.Is(err, context.Canceled):
 		return err
 	case errors.Is(err, syscall.ENOSPC), errors.As(err, &tooLarge):
-		return NewProblem(http.StatusInsufficientStorage, err.Error())
+		return types.NewProblem(http.StatusInsufficientStorage, err.Error())
 	}
-	return NewProblem(http.StatusBadRequest, err.Error())
+	return types.NewProblem(http.StatusBadRequest, err.Error())
 }
 
 // idleReader reads a body of any duration, but fails after a minute without data.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // chooseImage finds the image that a spec means. The rules need the full name; people say "rocky"
@@ -36,40 +37,31 @@ func (s *Server) chooseImage(sp *fleet.Spec, m *fleet.Machine) error {
 		names[i] = img.Name
 	}
 	return fieldProblem("image", fmt.Sprintf("%d images fit %s: %s; give the full name of one as os_type (--os %s)",
-		len(fit), clip(strings.TrimSpace(sp.OSType()+" "+sp.OSVersion)), strings.Join(names, ", "), names[0]))
+		len(fit), view.Clip(strings.TrimSpace(sp.OSType()+" "+sp.OSVersion)), strings.Join(names, ", "), names[0]))
 }
 
 // askedSystem parses a short name such as "opensuse-leap-15.6", "rocky9" or "jammy". Anything longer
 // is the name of an image that does not exist.
-var askedSystem = regexp.MustCompile(`^[a-z]+(-(linux|leap|stream|coreos))?(-?(\d+(\.\d+)*((u|-?sp)\d+)?|` + strings.Join(slices.Sorted(maps.Keys(releases)), "|") + `))?$`)
+var askedSystem = regexp.MustCompile(`^[a-z]+(-(linux|leap|stream|coreos))?(-?(\d+(\.\d+)*((u|-?sp)\d+)?|` + strings.Join(slices.Sorted(maps.Keys(view.Releases)), "|") + `))?$`)
 
 // fitting returns the images of a system, and of a version if one is given: 9 matches 9.8.
 func fitting(all []*fleet.Image, osType, osVersion string) (fit []*fleet.Image) {
-	asked := []system{{osType, osVersion}}
+	asked := []view.KnownSystem{{Name: osType, Version: osVersion}}
 	if whole := fleet.ImageName(osType, osVersion); askedSystem.MatchString(whole) {
-		if known, ok := recognise(whole); ok {
+		if known, ok := view.RecogniseSystem(whole); ok {
 			asked = append(asked, known)
 		}
 	}
 	for _, img := range all {
-		has := []system{{img.OSType, img.OSVersion}}
+		has := []view.KnownSystem{{Name: img.OSType, Version: img.OSVersion}}
 		if fleet.ImageName(img.OSType, img.OSVersion) == img.Name { // no system was given at import
-			if known, ok := recognise(img.Name); ok {
+			if known, ok := view.RecogniseSystem(img.Name); ok {
 				has = append(has, known)
 			}
 		}
-		if slices.ContainsFunc(asked, func(a system) bool { return slices.ContainsFunc(has, a.covers) }) {
+		if slices.ContainsFunc(asked, func(a view.KnownSystem) bool { return slices.ContainsFunc(has, a.Covers) }) {
 			fit = append(fit, img)
 		}
 	}
 	return fit
-}
-
-// covers reports whether other satisfies a request for s.
-func (s system) covers(other system) bool {
-	if s.name != other.name {
-		return false
-	}
-	rest, ok := strings.CutPrefix(other.version, s.version)
-	return ok && (rest == "" || s.version == "" || strings.ContainsRune(".-_", rune(rest[0])))
 }

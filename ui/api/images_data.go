@@ -6,6 +6,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -27,7 +28,7 @@ func (s *Server) imageDataRoutes() {
 		s.raw(&op, auth.Admin, func(ctx huma.Context) {
 			r, w := humago.Unwrap(ctx)
 			if s.cfg.ImageData == nil {
-				NewProblem(http.StatusNotFound, "this node has no image store").WriteTo(w)
+				types.NewProblem(http.StatusNotFound, "this node has no image store").WriteTo(w)
 				return
 			}
 			http.StripPrefix(prefix, s.cfg.ImageData).ServeHTTP(w, r)

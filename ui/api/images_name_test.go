@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // TestVendorsFileNames reads what becomes of names as vendors publish them and as people
@@ -27,7 +28,7 @@ func TestVendorsFileNames(t *testing.T) {
 		if name != c.Name || !plain.ValidName(name) {
 			t.Errorf("%s becomes %q, want %q", c.File, name, c.Name)
 		}
-		if s := systemOf(name); s != (system{c.OS, c.Version}) {
+		if s := view.SystemOf(name); s != (view.KnownSystem{Name: c.OS, Version: c.Version}) {
 			t.Errorf("%s is %+v, want %s %s", name, s, c.OS, c.Version)
 		}
 	}
@@ -41,19 +42,19 @@ func TestVendorsFileNames(t *testing.T) {
 func TestChoosingAnImage(t *testing.T) {
 	t.Parallel()
 	// As 49fb182 stored them, as they are stored now, and as set by a user.
-	images := map[string]system{
-		"ubuntu-24.04-server-cloudimg-amd64":      {"ubuntu", "24.04-server-cloudimg-amd64"},
-		"jammy-server-cloudimg-amd64":             {"ubuntu", "22.04"},
-		"rocky-9-genericcloud-base.latest.x86_64": {"rocky", "9"},
-		"debian-12-genericcloud-amd64":            {"debian", "12"},
-		"debian-12.1":                             {"debian", "12.1"},
-		"ol9u8_x86_64-kvm-b293":                   {"oracle", "9.8"},
-		"leap-16.0-minimal":                       {"opensuse", "16.0"},
-		"front":                                   {"web", "3"},
+	images := map[string]view.KnownSystem{
+		"ubuntu-24.04-server-cloudimg-amd64":      {Name: "ubuntu", Version: "24.04-server-cloudimg-amd64"},
+		"jammy-server-cloudimg-amd64":             {Name: "ubuntu", Version: "22.04"},
+		"rocky-9-genericcloud-base.latest.x86_64": {Name: "rocky", Version: "9"},
+		"debian-12-genericcloud-amd64":            {Name: "debian", Version: "12"},
+		"debian-12.1":                             {Name: "debian", Version: "12.1"},
+		"ol9u8_x86_64-kvm-b293":                   {Name: "oracle", Version: "9.8"},
+		"leap-16.0-minimal":                       {Name: "opensuse", Version: "16.0"},
+		"front":                                   {Name: "web", Version: "3"},
 	}
 	var all []*fleet.Image
 	for name, s := range images {
-		all = append(all, &fleet.Image{Name: name, OSType: s.name, OSVersion: s.version})
+		all = append(all, &fleet.Image{Name: name, OSType: s.Name, OSVersion: s.Version})
 	}
 	for _, c := range []struct {
 		os, version string
@@ -96,7 +97,7 @@ func FuzzImageName(f *testing.F) {
 		if !plain.ValidName(name) {
 			t.Fatalf("%q becomes %q", from, name)
 		}
-		if s := systemOf(name); s.name == "" && name[0] != '-' {
+		if s := view.SystemOf(name); s.Name == "" && name[0] != '-' {
 			t.Fatalf("%q is of no system", name)
 		}
 	})

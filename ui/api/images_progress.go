@@ -3,28 +3,21 @@ package api
 import (
 	"sync"
 	"time"
-)
 
-// ImportProgress is how far an import has come.
-type ImportProgress struct {
-	Name       string `json:"name"`
-	BytesRead  uint64 `json:"bytes_read"`
-	BytesTotal uint64 `json:"bytes_total,omitempty"` // of the file; 0 if unknown
-	Done       bool   `json:"done"`
-	Error      string `json:"error,omitempty"`
-}
+	"github.com/lpmos/lpmos/ui/api/types"
+)
 
 // importReport reports progress at most four times a second.
 type importReport struct {
 	mu   sync.Mutex
-	send func(ImportProgress)
+	send func(types.ImportProgress)
 	now  func() time.Time
 	last time.Time
-	p    ImportProgress
+	p    types.ImportProgress
 }
 
 func (s *Server) importReport(name string) *importReport {
-	return &importReport{send: s.cfg.OnImport, now: s.cfg.Now, p: ImportProgress{Name: name}}
+	return &importReport{send: s.cfg.OnImport, now: s.cfg.Now, p: types.ImportProgress{Name: name}}
 }
 
 func (r *importReport) progress(read, total uint64) {

@@ -13,74 +13,60 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 var (
-	orderType = reflect.TypeFor[ImageOrder]()
+	orderType = reflect.TypeFor[types.ImageOrder]()
 )
 
 // BesideImage selects the checksum list that is published next to the image.
 const BesideImage = "auto"
 
-// ImageOrder asks for an image: as the query of an upload, or as the JSON body
-// that names a URL to fetch.
-type ImageOrder struct {
-	Name      string `json:"name" maxLength:"64" pattern:"^[a-z0-9][a-z0-9._-]*$"`
-	OSType    string `json:"os_type,omitempty" maxLength:"64" doc:"Derived from the name by default"`
-	OSVersion string `json:"os_version,omitempty" maxLength:"64" doc:"Derived from the name by default"`
-	SHA256    string `json:"sha256,omitempty" maxLength:"64" doc:"Expected digest of the file or of the disk inside it"`
-	SHA512    string `json:"sha512,omitempty" maxLength:"128" doc:"Expected digest of the file"`
-	Digest    string `json:"digest,omitempty" maxLength:"64" doc:"Expected digest of the image, as an earlier import gave it"`
-	URL       string `json:"url,omitempty" maxLength:"2048" doc:"http or https"`
-	Sums      string `json:"sums,omitempty" maxLength:"2048" doc:"The https URL of a checksum list that includes the file, or auto for the list next to it"`
-}
-
-// stated reports whether the expected digest is known.
-func (o *ImageOrder) stated() bool { return o.SHA256 != "" || o.SHA512 != "" || o.Digest != "" }
-
 // decodeOrder reads the JSON form of an order, as strictly as every other body.
-func decodeOrder(body []byte) (o ImageOrder, err error) {
+func decodeOrder(body []byte) (o types.ImageOrder, err error) {
 	if err := CheckJSON(body); err != nil {
 		return o, fieldProblem("", err.Error())
 	}
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&o); err != nil {
-		return o, fieldProblem("", "the body is not a valid image request: "+clip(err.Error()))
+		return o, fieldProblem("", "the body is not a valid image request: "+view.Clip(err.Error()))
 	}
 	return o, nil
 }
 
 // imageOrder reads what is asked for. The body is not read when it is the image.
-func imageOrder(w http.ResponseWriter, r *http.Request) (o ImageOrder, upload io.Reader, err error) {
+func imageOrder(w http.ResponseWriter, r *http.Request) (o types.ImageOrder, upload io.Reader, err error) {
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	switch kind {
 	case "application/json":
 		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 		if err != nil {
-			return o, nil, NewProblem(http.StatusRequestEntityTooLarge, "the JSON body is truncated or larger than 1 MiB; send an image as application/octet-stream")
+			return o, nil, types.NewProblem(http.StatusRequestEntityTooLarge, "the JSON body is truncated or larger than 1 MiB; send an image as application/octet-stream")
 		}
 		if o, err = decodeOrder(body); err != nil {
 			return o, nil, err
 		}
 	case "", "application/octet-stream", "application/gzip", "application/x-xz", "application/zstd":
 		q := r.URL.Query()
-		o = ImageOrder{Name: q.Get("name"), OSType: q.Get("os_type"), OSVersion: q.Get("os_version"), SHA256: q.Get("sha256"), SHA512: q.Get("sha512"), Digest: q.Get("digest")}
+		o = types.ImageOrder{Name: q.Get("name"), OSType: q.Get("os_type"), OSVersion: q.Get("os_version"), SHA256: q.Get("sha256"), SHA512: q.Get("sha512"), Digest: q.Get("digest")}
 		upload = r.Body
 	default:
-		return o, nil, NewProblem(http.StatusUnsupportedMediaType, "send the image as application/octet-stream, or JSON that names a URL")
+		return o, nil, types.NewProblem(http.StatusUnsupportedMediaType, "send the image as application/octet-stream, or JSON that names a URL")
 	}
-	if err := o.complete(); err != nil {
+	if err := completeOrder(&o); err != nil {
 		return o, nil, err
 	}
 	if upload == nil {
-		return o, nil, o.checkSource()
+		return o, nil, checkImageSource(&o)
 	}
 	return o, upload, nil
 }
 
-// complete checks an order and fills in what its name says.
-func (o *ImageOrder) complete() error {
+// completeOrder checks an order and fills in what its name says.
+func completeOrder(o *types.ImageOrder) error {
 	if !plain.ValidName(o.Name) {
 		return fieldProblem("name", fmt.Sprintf("image name %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", o.Name))
 	}
@@ -95,10 +81,10 @@ func (o *ImageOrder) complete() error {
 	if o.Digest != "" && !wire.IsDigest(o.Digest) {
 		return fieldProblem("digest", "digest has to be 64 hex digits, as lpmos image show prints it")
 	}
-	if s := systemOf(o.Name); o.OSType == "" || o.OSType == s.name {
-		o.OSType = s.name
+	if s := view.SystemOf(o.Name); o.OSType == "" || o.OSType == s.Name {
+		o.OSType = s.Name
 		if o.OSVersion == "" {
-			o.OSVersion = s.version
+			o.OSVersion = s.Version
 		}
 	}
 	if !plain.ValidName(o.OSType) {
@@ -123,19 +109,19 @@ func checkDigest(field, digest string, digits int, other string, otherDigits int
 
 func isHex(s string) bool { return strings.Trim(s, "0123456789abcdef") == "" }
 
-// checkSource refuses a URL that cannot be fetched or whose content cannot be verified.
-func (o *ImageOrder) checkSource() error {
+// checkImageSource refuses a URL that cannot be fetched or whose content cannot be verified.
+func checkImageSource(o *types.ImageOrder) error {
 	u, err := url.Parse(o.URL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return fieldProblem("url", "url must be an http or https URL")
 	}
 	if o.Sums == "" {
-		if u.Scheme == "http" && !o.stated() {
+		if u.Scheme == "http" && !o.Stated() {
 			return fieldProblem("sha256", "an image can be tampered with over plain http: give its sha256, or an https URL")
 		}
 		return nil
 	}
-	if o.stated() {
+	if o.Stated() {
 		return fieldProblem("sums", "give a checksum list or the digest itself, not both")
 	}
 	list := u

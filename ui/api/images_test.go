@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const octets = "application/octet-stream"
@@ -22,8 +23,8 @@ const octets = "application/octet-stream"
 func TestUploadedImageCanBeChosen(t *testing.T) {
 	node := apitest.NewNode()
 	cfg := node.Config()
-	var told []api.ImportProgress
-	cfg.OnImport = func(p api.ImportProgress) { told = append(told, p) }
+	var told []types.ImportProgress
+	cfg.OnImport = func(p types.ImportProgress) { told = append(told, p) }
 	s, err := api.New(cfg)
 	if err != nil {
 		t.Fatal(err)

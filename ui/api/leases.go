@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -23,23 +23,6 @@ const (
 	// LeaseReserved is kept for a machine because the node's configuration says so.
 	LeaseReserved = "reserved"
 )
-
-// Lease is an address and who has it.
-type Lease struct {
-	Address   string    `json:"address"`
-	State     string    `json:"state" enum:"kept,lent,ended,resting,reserved"`
-	MAC       string    `json:"mac,omitempty"`
-	MachineID string    `json:"machine_id,omitempty" doc:"If the machine is known"`
-	Machine   string    `json:"machine,omitempty" doc:"Its name"`
-	Until     time.Time `json:"until,omitzero" doc:"When it expires or expired; absent for permanent addresses"`
-	Node      string    `json:"node,omitempty" doc:"The node that leased it, which is the only one that knows; empty for addresses all nodes know"`
-	Why       string    `json:"why,omitempty" doc:"Why it is on hold or permanent, or who it is reserved for"`
-}
-
-// LeaseList is every address in use as this node knows it.
-type LeaseList struct {
-	Leases []Lease `json:"leases"`
-}
 
 type listLeasesIn struct {
 	All bool `query:"all" doc:"Include expired leases"`
@@ -54,9 +37,9 @@ func (s *Server) leaseRoutes() {
 	route(s, http.MethodPost, "/leases/{address}/release", 200, auth.Operator, "Release an address that this node has leased or put on hold", s.releaseLease)
 }
 
-func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body LeaseList }, error) {
-	list := LeaseList{Leases: []Lease{}}
-	var lent []Lease
+func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body types.LeaseList }, error) {
+	list := types.LeaseList{Leases: []types.Lease{}}
+	var lent []types.Lease
 	if s.cfg.Leases != nil {
 		lent = s.cfg.Leases.Leases()
 	}
@@ -65,11 +48,11 @@ func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body 
 			assigned := m.AssignedAddresses()
 			for mac, addr := range m.Addresses {
 				if assigned[mac] != addr {
-					list.Leases = append(list.Leases, Lease{Address: addr, State: LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name})
+					list.Leases = append(list.Leases, types.Lease{Address: addr, State: LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name})
 				}
 			}
 			for mac, addr := range assigned {
-				list.Leases = append(list.Leases, Lease{Address: addr, State: LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name, Why: "assigned manually"})
+				list.Leases = append(list.Leases, types.Lease{Address: addr, State: LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name, Why: "assigned manually"})
 			}
 		}
 		for _, l := range lent {
@@ -89,25 +72,25 @@ func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body 
 			list.Leases = append(list.Leases, l)
 		}
 	})
-	slices.SortStableFunc(list.Leases, func(a, b Lease) int {
+	slices.SortStableFunc(list.Leases, func(a, b types.Lease) int {
 		return cmp.Or(parsed(a.Address).Compare(parsed(b.Address)), cmp.Compare(a.MAC, b.MAC))
 	})
-	return &struct{ Body LeaseList }{list}, nil
+	return &struct{ Body types.LeaseList }{list}, nil
 }
 
 // releaseLease changes this node's lease table, which is not replicated so that unknown clients cost
 // the cluster nothing. The action therefore goes to the node's log, not the audit.
-func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ Body Lease }, error) {
+func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ Body types.Lease }, error) {
 	addr, err := netip.ParseAddr(in.Address)
 	if err != nil || !addr.Is4() {
-		return nil, NewProblem(http.StatusBadRequest, fmt.Sprintf("%.60q is not an IPv4 address", in.Address))
+		return nil, types.NewProblem(http.StatusBadRequest, fmt.Sprintf("%.60q is not an IPv4 address", in.Address))
 	}
 	var owner *fleet.Machine
 	s.cfg.Cluster.View(func(st *fleet.State) { owner = st.MachineByAddress(addr.String()) })
 	if owner != nil {
-		return nil, NewProblem(http.StatusConflict, fmt.Sprintf("%s is assigned to machine %s; forget the machine to free it", addr, owner.Name))
+		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%s is assigned to machine %s; forget the machine to free it", addr, owner.Name))
 	}
-	var was Lease
+	var was types.Lease
 	ok := false
 	if s.cfg.Leases != nil {
 		if was, ok, err = s.cfg.Leases.Release(addr); err != nil {
@@ -115,13 +98,13 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 		}
 	}
 	if !ok {
-		return nil, NewProblem(http.StatusNotFound, fmt.Sprintf("node %s has not leased %s; release it on the node that did", s.cfg.Name, addr))
+		return nil, types.NewProblem(http.StatusNotFound, fmt.Sprintf("node %s has not leased %s; release it on the node that did", s.cfg.Name, addr))
 	}
 	c := auth.CallerOf(ctx)
 	s.log.Info("address released manually", slog.String("address", was.Address), slog.String("was", was.State), slog.String("mac", was.MAC),
 		slog.String("by", c.Name), slog.String("from", c.From))
 	was.Node = s.cfg.Name
-	return &struct{ Body Lease }{was}, nil
+	return &struct{ Body types.Lease }{was}, nil
 }
 
 func parsed(addr string) netip.Addr {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func TestTheSSHLine(t *testing.T) {
@@ -34,7 +36,7 @@ func TestTheSSHLine(t *testing.T) {
 
 func TestASystemThatCannotReportIsNotWaitedFor(t *testing.T) {
 	t.Parallel()
-	if got := installedText(&fleet.Task{Silent: true}); got != "written; its system does not report" {
+	if got := view.InstalledText(&fleet.Task{Silent: true}); got != "written; its system does not report" {
 		t.Error(got)
 	}
 }
@@ -42,11 +44,11 @@ func TestASystemThatCannotReportIsNotWaitedFor(t *testing.T) {
 func TestAReviewShowsTheNotesThatItsPlansShare(t *testing.T) {
 	t.Parallel()
 	disk := &wire.PlanDisk{}
-	got := sharedNotes([]ReviewRow{
+	got := view.SharedNotes([]types.ReviewRow{
 		{SettingsHash: "a"},
-		{SettingsHash: "a", Erase: disk, notes: []string{"grows to 1 TB", "not checked"}},
-		{SettingsHash: "a", Erase: disk, notes: []string{"grows to 2 TB", "not checked"}},
-		{SettingsHash: "b", Erase: disk, notes: []string{"another image"}},
+		{SettingsHash: "a", Erase: disk, AllNotes: []string{"grows to 1 TB", "not checked"}},
+		{SettingsHash: "a", Erase: disk, AllNotes: []string{"grows to 2 TB", "not checked"}},
+		{SettingsHash: "b", Erase: disk, AllNotes: []string{"another image"}},
 	})
 	if !slices.Equal(got["a"], []string{"not checked"}) || !slices.Equal(got["b"], []string{"another image"}) {
 		t.Errorf("got %q", got)

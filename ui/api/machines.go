@@ -9,20 +9,10 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
-
-// Answer resolves an ID conflict: the body of POST /machines/{id}/settle.
-type Answer struct {
-	Accept bool `json:"accept" doc:"true: it is the same machine with replaced parts; false: they are two machines"`
-}
-
-// MachineList is a part of the list of machines, in the order they were first seen.
-type MachineList struct {
-	Machines   []Machine `json:"machines"`
-	NextCursor string    `json:"next_cursor,omitempty" doc:"Pass as cursor to get the next page; absent on the last page"`
-	WhyNone    string    `json:"why_none,omitempty" doc:"Why the filter in select matches no machine, in a sentence"`
-}
 
 type machineID struct {
 	ID string `path:"id" maxLength:"256" doc:"An ID, name, MAC or serial"`
@@ -38,7 +28,7 @@ type listMachinesIn struct {
 
 type settleIn struct {
 	ID   string `path:"id" maxLength:"256"`
-	Body Answer
+	Body types.Answer
 }
 
 func (s *Server) machineRoutes() {
@@ -50,8 +40,8 @@ func (s *Server) machineRoutes() {
 	route(s, http.MethodPost, "/machines/{id}/settle", 200, auth.Operator, "Resolve an ID conflict", s.settle)
 }
 
-func (s *Server) listMachines(ctx context.Context, in *listMachinesIn) (*struct{ Body MachineList }, error) {
-	list := MachineList{Machines: []Machine{}}
+func (s *Server) listMachines(ctx context.Context, in *listMachinesIn) (*struct{ Body types.MachineList }, error) {
+	list := types.MachineList{Machines: []types.Machine{}}
 	p, present := s.Picture(), s.Presenter()
 	machines, whyNone, err := s.matching(p, in.Select)
 	if err != nil {
@@ -63,7 +53,7 @@ func (s *Server) listMachines(ctx context.Context, in *listMachinesIn) (*struct{
 			continue
 		}
 		t := p.Task(m.TaskID)
-		if phase, _ := present.phase(m, t); in.Phase != "" && string(phase) != in.Phase {
+		if phase, _ := present.Phase(m, t); in.Phase != "" && string(phase) != in.Phase {
 			continue
 		}
 		if len(list.Machines) == in.Limit {
@@ -72,17 +62,17 @@ func (s *Server) listMachines(ctx context.Context, in *listMachinesIn) (*struct{
 		}
 		list.Machines = append(list.Machines, withBMC(ctx, present.Machine(m, t), m))
 	}
-	return &struct{ Body MachineList }{list}, nil
+	return &struct{ Body types.MachineList }{list}, nil
 }
 
-func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body Machine }, err error) {
+func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body types.Machine }, err error) {
 	var m *fleet.Machine
 	var t *fleet.Task
-	var with *InstalledWith
+	var with *types.InstalledWith
 	var login *loginSource
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if m, err = findMachine(st, in.ID); err == nil {
-			t, with, login = st.Task(m.TaskID), installedWith(st, m), loginSourceOf(st, m)
+			t, with, login = st.Task(m.TaskID), view.InstalledWith(st, m), loginSourceOf(st, m)
 		}
 	})
 	if err != nil {
@@ -91,7 +81,7 @@ func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body
 	v := withBMC(ctx, s.Presenter().FullMachine(m, t, s.events(m.IDs.MACs)), m)
 	v.InstalledWith, v.Login = with, login.login(m)
 	v.CardPlaces = cardPlaces(m.Inventory)
-	return &struct{ Body Machine }{v}, nil
+	return &struct{ Body types.Machine }{v}, nil
 }
 
 // cardPlaces numbers the cards from 1. inv may be nil.
@@ -107,7 +97,7 @@ func cardPlaces(inv *wire.Inventory) map[string]int {
 }
 
 // getMachineWithCheckup adds what takes a look at the whole fleet, which the answers to changes do without.
-func (s *Server) getMachineWithCheckup(ctx context.Context, in *machineID) (*struct{ Body Machine }, error) {
+func (s *Server) getMachineWithCheckup(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {
 	out, err := s.getMachine(ctx, in)
 	if err != nil {
 		return nil, err
@@ -121,7 +111,7 @@ func (s *Server) getMachineWithCheckup(ctx context.Context, in *machineID) (*str
 }
 
 // withBMC adds to a view what only admins see.
-func withBMC(ctx context.Context, v Machine, m *fleet.Machine) Machine {
+func withBMC(ctx context.Context, v types.Machine, m *fleet.Machine) types.Machine {
 	if auth.Admin.Met(auth.CallerOf(ctx)) {
 		v.BMC, v.BMCUser = m.BMC, m.BMCUser
 	}
@@ -142,7 +132,7 @@ func (s *Server) idOf(key string) (string, error) {
 }
 
 // changeMachine proposes a command about one machine and answers with that machine.
-func (s *Server) changeMachine(ctx context.Context, key string, command func(id string) fleet.Body) (*struct{ Body Machine }, error) {
+func (s *Server) changeMachine(ctx context.Context, key string, command func(id string) fleet.Body) (*struct{ Body types.Machine }, error) {
 	id, err := s.idOf(key)
 	if err != nil {
 		return nil, err
@@ -154,12 +144,12 @@ func (s *Server) changeMachine(ctx context.Context, key string, command func(id 
 }
 
 // events of all the machine's cards, oldest first.
-func (s *Server) events(macs []string) []Sighting {
-	var all []Sighting
+func (s *Server) events(macs []string) []types.Sighting {
+	var all []types.Sighting
 	for _, mac := range macs {
 		all = append(all, s.cfg.Sightings.Of(mac)...)
 	}
-	slices.SortStableFunc(all, func(a, b Sighting) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(all, func(a, b types.Sighting) int { return a.At.Compare(b.At) })
 	return all
 }
 
@@ -172,7 +162,7 @@ func (s *Server) deleteMachine(ctx context.Context, in *machineID) (*nothing, er
 	return nil, err
 }
 
-func (s *Server) settle(ctx context.Context, in *settleIn) (*struct{ Body Machine }, error) {
+func (s *Server) settle(ctx context.Context, in *settleIn) (*struct{ Body types.Machine }, error) {
 	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
 		return fleet.ResolveIDConflict{MachineID: id, Accept: in.Body.Accept, NewID: s.newMachineID(), Remember: true}
 	})

@@ -8,41 +8,15 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
-
-// MachinesAction is the body of POST /machines/actions.
-type MachinesAction struct {
-	Selection
-	Action  string         `json:"action" enum:"cancel,retry,scan,edit,protect,unprotect,boot,forget,power_on,power_off,power_cycle,confirm_bmc,trust_certificates,create_bmc_account,boot_every_time,end_every_boot"`
-	Record  *MachineRecord `json:"record,omitempty" doc:"For edit"`
-	Profile string         `json:"profile,omitempty" doc:"For boot and boot_every_time; one that erases nothing"`
-	Restart bool           `json:"restart,omitempty" doc:"For retry, scan and boot: restart machines that are running a system"`
-	Hard    bool           `json:"hard,omitempty" doc:"For power_off and power_cycle"`
-	Netboot bool           `json:"netboot,omitempty" doc:"For power_on and power_cycle"`
-
-	BMCs map[string]string `json:"bmcs,omitempty" doc:"For confirm_bmc and create_bmc_account: the reported address that you have checked, by machine id"`
-
-	EnableIPMI bool `json:"enable_ipmi,omitempty" doc:"For create_bmc_account: switch on IPMI over LAN where it is off"`
-
-	Certificates map[string]CertificateChange `json:"certificates,omitempty" doc:"For trust_certificates: those of the dry run, by machine id. No other is trusted"`
-
-	DryRun        bool              `json:"dry_run,omitempty" doc:"Change nothing, and answer with the effect on each machine; not for edit"`
-	Shown         map[string]Effect `json:"shown,omitempty" doc:"The effects of the dry run, by machine id. Nothing else is switched or erased"`
-	Shutdowns     *int              `json:"shutdowns,omitempty" minimum:"0" doc:"As in the dry run. It is checked if given, and the policy may demand it"`
-	CancelInstall bool              `json:"cancel_install,omitempty" doc:"For power_on and power_cycle: cancel approved installs instead of starting them"`
-}
-
-// Outcomes has one outcome per selected machine.
-type Outcomes struct {
-	Machines  []Outcome `json:"machines"`
-	Shutdowns int       `json:"shutdowns,omitempty" doc:"How many machines are shut down"`
-}
 
 // actionsAtOnce is how many commands are in flight, so that they share log entries.
 const actionsAtOnce = 64
 
-func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body MachinesAction }) (*struct{ Body Outcomes }, error) {
+func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.MachinesAction }) (*struct{ Body types.Outcomes }, error) {
 	a := in.Body
 	if err := s.checkAction(ctx, a); err != nil {
 		return nil, err
@@ -51,9 +25,9 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body MachinesAct
 	if err != nil {
 		return nil, err
 	}
-	out := make([]Outcome, len(machines))
+	out := make([]types.Outcome, len(machines))
 	if a.Action == "edit" {
-		return &struct{ Body Outcomes }{Outcomes{Machines: out}}, s.editAll(ctx, machines, *a.Record, out)
+		return &struct{ Body types.Outcomes }{types.Outcomes{Machines: out}}, s.editAll(ctx, machines, *a.Record, out)
 	}
 	commands := make([]fleet.Body, len(machines))
 	var shutdowns shutdownCount
@@ -69,10 +43,10 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body MachinesAct
 		if a.Action == "confirm_bmc" && m.BMC == "" {
 			planned.refusal = s.checkClaimedBMC(m, a.BMCs[m.ID])
 		}
-		out[i] = Outcome{MachineID: m.ID, Name: m.Name, Result: "unchanged", Effect: planned.effect, LeftOut: planned.leftOut, Certificate: planned.certificate}
+		out[i] = types.Outcome{MachineID: m.ID, Name: m.Name, Result: "unchanged", Effect: planned.effect, LeftOut: planned.leftOut, Certificate: planned.certificate}
 		switch {
 		case planned.refusal != nil:
-			out[i].refuse(s.problem(planned.refusal))
+			refuseOutcome(&out[i], s.problem(planned.refusal))
 		case planned.command != nil:
 			commands[i], out[i].Result = planned.command, "changed"
 		case planned.nothing != "":
@@ -80,10 +54,10 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body MachinesAct
 		}
 		if planned.effect.ShutsDown() {
 			shutdowns.add(m)
-			planned.effect.Unverified = unverifiedText(m)
+			planned.effect.Unverified = view.UnverifiedText(m)
 		}
 	}
-	answer := &struct{ Body Outcomes }{Outcomes{Machines: out, Shutdowns: shutdowns.machines}}
+	answer := &struct{ Body types.Outcomes }{types.Outcomes{Machines: out, Shutdowns: shutdowns.machines}}
 	if a.DryRun {
 		return answer, nil
 	}
@@ -98,7 +72,7 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body MachinesAct
 		}
 		group.Go(func() error {
 			if _, err := s.cfg.Cluster.Propose(ctx, cmd); err != nil {
-				out[i].refuse(s.problem(err))
+				refuseOutcome(&out[i], s.problem(err))
 			}
 			return nil
 		})
@@ -107,20 +81,20 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body MachinesAct
 }
 
 // checkAction refuses what would be refused for every machine.
-func (s *Server) checkAction(ctx context.Context, a MachinesAction) error {
+func (s *Server) checkAction(ctx context.Context, a types.MachinesAction) error {
 	var profile *fleet.Profile
 	s.cfg.Cluster.View(func(st *fleet.State) { profile = st.Profile(a.Profile) })
 	switch {
 	case a.Action == "unprotect" && !auth.Admin.Met(auth.CallerOf(ctx)):
-		return NewProblem(http.StatusForbidden, "only an admin can unprotect machines")
+		return types.NewProblem(http.StatusForbidden, "only an admin can unprotect machines")
 	case a.Action == "confirm_bmc" && !auth.Admin.Met(auth.CallerOf(ctx)):
-		return NewProblem(http.StatusForbidden, "only an admin can confirm BMC addresses")
+		return types.NewProblem(http.StatusForbidden, "only an admin can confirm BMC addresses")
 	case a.Action == trustCertificates && !auth.Admin.Met(auth.CallerOf(ctx)):
-		return NewProblem(http.StatusForbidden, "only an admin can trust the certificates of BMCs")
+		return types.NewProblem(http.StatusForbidden, "only an admin can trust the certificates of BMCs")
 	case a.Action == actionCreateAccount && !auth.Admin.Met(auth.CallerOf(ctx)):
-		return NewProblem(http.StatusForbidden, "only an admin can have accounts created on BMCs")
+		return types.NewProblem(http.StatusForbidden, "only an admin can have accounts created on BMCs")
 	case a.Action == actionCreateAccount && s.cfg.BMCs == nil:
-		return NewProblem(http.StatusNotFound, "this node controls no BMCs")
+		return types.NewProblem(http.StatusNotFound, "this node controls no BMCs")
 	case a.Action == "edit" && a.DryRun:
 		return fieldProblem("dry_run", "an edit has no dry run; import a list with dry_run instead")
 	case a.Action == "edit" && a.Record == nil:
@@ -134,7 +108,7 @@ func (s *Server) checkAction(ctx context.Context, a MachinesAction) error {
 }
 
 // commandFor returns the command for an action that switches nothing, or nil if there is nothing to do.
-func commandFor(a MachinesAction, m *fleet.Machine, t *fleet.Task, by string) fleet.Body {
+func commandFor(a types.MachinesAction, m *fleet.Machine, t *fleet.Task, by string) fleet.Body {
 	switch {
 	case a.Action == "cancel" && t != nil && t.Open():
 		return fleet.CancelTask{TaskID: t.ID, By: by}
@@ -153,7 +127,7 @@ func commandFor(a MachinesAction, m *fleet.Machine, t *fleet.Task, by string) fl
 }
 
 // editAll applies one record to each machine and fills in the outcomes.
-func (s *Server) editAll(ctx context.Context, machines []*fleet.Machine, r MachineRecord, out []Outcome) error {
+func (s *Server) editAll(ctx context.Context, machines []*fleet.Machine, r types.MachineRecord, out []types.Outcome) error {
 	if len(machines) > 1 && (r.Name != "" || r.Serial != "" || len(r.MACs) > 0 || r.Address != nil && *r.Address != "") {
 		return fieldProblem("record", "a name, MAC, serial or address belongs to one machine; import a list to set them for many")
 	}
@@ -163,12 +137,12 @@ func (s *Server) editAll(ctx context.Context, machines []*fleet.Machine, r Machi
 	}
 	var edits []fleet.MachineEdit
 	for i, m := range machines {
-		e.MachineID, out[i] = m.ID, Outcome{MachineID: m.ID, Name: m.Name}
+		e.MachineID, out[i] = m.ID, types.Outcome{MachineID: m.ID, Name: m.Name}
 		edits = append(edits, e)
 	}
 	results, err := s.edit(ctx, edits, false)
 	for i, r := range results {
-		out[i].describe(r)
+		describeOutcome(&out[i], r)
 	}
 	return err
 }

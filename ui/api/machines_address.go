@@ -8,18 +8,13 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// AddressRequest is the body of PUT /machines/{id}/address.
-type AddressRequest struct {
-	Address string `json:"address" maxLength:"45" doc:"An IPv4 address in a network where the nodes serve DHCP, outside the dynamic range"`
-	MAC     string `json:"mac,omitempty" maxLength:"64" doc:"The interface that gets it; by default the one that the agent last used"`
-}
-
 type assignIn struct {
 	ID   string `path:"id" maxLength:"256"`
-	Body AddressRequest
+	Body types.AddressRequest
 }
 
 type unassignIn struct {
@@ -33,10 +28,10 @@ func (s *Server) addressRoutes() {
 }
 
 // assign first checks what only this node knows: its configuration and its leases.
-func (s *Server) assign(ctx context.Context, in *assignIn) (*struct{ Body Machine }, error) {
+func (s *Server) assign(ctx context.Context, in *assignIn) (*struct{ Body types.Machine }, error) {
 	addr, err := netip.ParseAddr(in.Body.Address)
 	if err != nil || !addr.Is4() {
-		return nil, NewProblem(http.StatusBadRequest, fmt.Sprintf("%.60q is not an IPv4 address", in.Body.Address))
+		return nil, types.NewProblem(http.StatusBadRequest, fmt.Sprintf("%.60q is not an IPv4 address", in.Body.Address))
 	}
 	mac, err := cardMAC(in.Body.MAC)
 	if err != nil {
@@ -44,7 +39,7 @@ func (s *Server) assign(ctx context.Context, in *assignIn) (*struct{ Body Machin
 	}
 	if m, err := s.machine(in.ID); err == nil {
 		if why := s.objection(addr, m, nil); why != "" {
-			return nil, NewProblem(http.StatusConflict, fmt.Sprintf("%s %s", addr, why))
+			return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%s %s", addr, why))
 		}
 	}
 	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
@@ -60,7 +55,7 @@ func (s *Server) objection(addr netip.Addr, m *fleet.Machine, leaving []string) 
 	return s.cfg.Leases.Objection(addr, m.IDs.MACs, []string{m.IDs.UUID, m.IDs.Serial}, leaving)
 }
 
-func (s *Server) unassign(ctx context.Context, in *unassignIn) (*struct{ Body Machine }, error) {
+func (s *Server) unassign(ctx context.Context, in *unassignIn) (*struct{ Body types.Machine }, error) {
 	mac, err := cardMAC(in.MAC)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestALongListCostsFewEntriesAndDoesWhatItsDryRunSaid(t *testing.T) {
@@ -22,7 +22,7 @@ func TestALongListCostsFewEntriesAndDoesWhatItsDryRunSaid(t *testing.T) {
 		fmt.Fprintf(&list, "n%d,02:00:00:00:%02x:%02x,10.1.%[2]d.%[3]d\n", i, i>>8, i&255)
 	}
 	list.WriteString("second,02:01:00:00:00:02,\nweb-1,02:01:00:00:00:03,\n")
-	send := func(query string, entries, audited int) (got api.HostImport) {
+	send := func(query string, entries, audited int) (got types.HostImport) {
 		t.Helper()
 		node.Cluster.View(func(st *fleet.State) { entries, audited = entries+int(st.Index()), audited+len(st.AuditTrail()) })
 		w := call(s, "POST", machinesURL+"import"+query, list.String(), "Content-Type", "text/csv")

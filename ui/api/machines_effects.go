@@ -6,49 +6,23 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
-
-// Effect is what an action does to a machine's power and disks.
-type Effect struct {
-	Power   string           `json:"power" enum:"none,power_on,restart,power_off"`
-	Install *ApprovedInstall `json:"install,omitempty" doc:"What the start carries out"`
-	// Unverified is a warning, and no part of what a request has to repeat.
-	Unverified string `json:"unverified,omitempty" doc:"Why the shutdown could reach another machine"`
-	// RunsNothing is no part of that either.
-	RunsNothing bool `json:"runs_nothing,omitempty" doc:"As in a machine"`
-}
-
-const effectPowerOff = "power_off"
-
-// ShutsDown reports whether a running machine would lose its power. e may be nil.
-func (e *Effect) ShutsDown() bool {
-	return e != nil && (e.Power == string(fleet.ChangeRestart) || e.Power == effectPowerOff)
-}
-
-// IsUnverified reports whether the shutdown could reach another machine. e may be nil.
-func (e *Effect) IsUnverified() bool { return e != nil && e.Unverified != "" }
-
-// ErasedPlan is what a power request gives as erases. e may be nil.
-func (e *Effect) ErasedPlan() *string {
-	if e == nil || e.Install == nil {
-		return new("")
-	}
-	return new(e.Install.PlanHash)
-}
 
 // step is what an action means for one machine.
 type step struct {
-	command fleet.Body // nil if there is nothing to do
-	effect  *Effect    // nil unless the action can switch machines
+	command fleet.Body    // nil if there is nothing to do
+	effect  *types.Effect // nil unless the action can switch machines
 	leftOut string
 	nothing string // why there is nothing to do, if that could surprise
 	refusal error
 
-	certificate *CertificateChange // that the command trusts
+	certificate *types.CertificateChange // that the command trusts
 }
 
 // stepFor works out an action for one machine of a selection.
-func (s *Server) stepFor(ctx context.Context, a MachinesAction, m *fleet.Machine) step {
+func (s *Server) stepFor(ctx context.Context, a types.MachinesAction, m *fleet.Machine) step {
 	var t *fleet.Task
 	s.cfg.Cluster.View(func(st *fleet.State) { t = st.Task(m.TaskID) })
 	var planned step
@@ -77,7 +51,7 @@ func (s *Server) stepFor(ctx context.Context, a MachinesAction, m *fleet.Machine
 }
 
 // whyLeftOut keeps a selection from switching machines that people have put aside.
-func whyLeftOut(m *fleet.Machine, e *Effect) string {
+func whyLeftOut(m *fleet.Machine, e *types.Effect) string {
 	switch {
 	case m.OutOfService != "" && e.Power != string(fleet.ChangeNone):
 		return "it is out of service: " + m.OutOfService
@@ -87,17 +61,17 @@ func whyLeftOut(m *fleet.Machine, e *Effect) string {
 	return ""
 }
 
-func (s *Server) powerStep(ctx context.Context, a MachinesAction, m *fleet.Machine, t *fleet.Task) step {
+func (s *Server) powerStep(ctx context.Context, a types.MachinesAction, m *fleet.Machine, t *fleet.Task) step {
 	ask := fleet.AskPower{MachineID: m.ID, Action: strings.TrimPrefix(a.Action, "power_"), Hard: a.Hard, Netboot: a.Netboot, CancelInstall: a.CancelInstall}
 	if err := s.checkPower(ctx, ask); err != nil {
 		return step{refusal: err}
 	}
-	effect := &Effect{Power: a.Action, RunsNothing: s.Presenter().runsNothing(m, t)}
+	effect := &types.Effect{Power: a.Action, RunsNothing: s.Presenter().RunsNothing(m, t)}
 	if ask.Action == fleet.PowerCycle {
 		effect.Power = string(fleet.ChangeRestart)
 	}
 	if ask.Action != fleet.PowerOff {
-		effect.Install = approvedInstall(m, t, s.cfg.Now())
+		effect.Install = view.ApprovedInstall(m, t, s.cfg.Now())
 	}
 	if shown, ok := a.Shown[m.ID]; ok {
 		ask.Erases = shown.ErasedPlan()
@@ -106,7 +80,7 @@ func (s *Server) powerStep(ctx context.Context, a MachinesAction, m *fleet.Machi
 }
 
 // startStep is for the actions after which a machine has to netboot.
-func (s *Server) startStep(ctx context.Context, a MachinesAction, m *fleet.Machine, t *fleet.Task) step {
+func (s *Server) startStep(ctx context.Context, a types.MachinesAction, m *fleet.Machine, t *fleet.Task) step {
 	restart := a.Restart
 	switch {
 	case a.Action == "boot" && m.NextBoot != nil && m.NextBoot.Profile == a.Profile:
@@ -121,10 +95,10 @@ func (s *Server) startStep(ctx context.Context, a MachinesAction, m *fleet.Machi
 		restart = restart || t.Restart
 	}
 	power := s.startOf(m, restart).Change()
-	if shown, ok := a.Shown[m.ID]; ok && shown.Power != effectPowerOff {
+	if shown, ok := a.Shown[m.ID]; ok && shown.Power != types.EffectPowerOff {
 		power = s.allowedPower(fleet.PowerChange(shown.Power), m, restart)
 	}
-	planned := step{effect: &Effect{Power: string(power)}}
+	planned := step{effect: &types.Effect{Power: string(power)}}
 	switch a.Action {
 	case "boot":
 		planned.command = fleet.AskBoot{ID: s.cfg.NewID(), MachineID: m.ID, Profile: a.Profile, Token: s.cfg.NewToken(), By: who(ctx), Restart: a.Restart, Power: power}
@@ -132,7 +106,7 @@ func (s *Server) startStep(ctx context.Context, a MachinesAction, m *fleet.Machi
 		planned.command = fleet.ScanAgain{TaskID: t.ID, Power: power}
 	default:
 		planned.command = fleet.RetryTask{TaskID: t.ID, By: who(ctx), PhoneToken: s.cfg.NewToken(), Restart: a.Restart, Power: power}
-		planned.effect.Install = approvedInstall(m, t, s.cfg.Now())
+		planned.effect.Install = view.ApprovedInstall(m, t, s.cfg.Now())
 		if !t.NotStarted && s.isApprovedFirst(m, restart) {
 			planned.effect.Power = string(fleet.ChangeNone)
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
@@ -25,7 +26,7 @@ type exportHostsOut struct {
 }
 
 func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHostsOut, error) {
-	machines, err := s.selected(Selection{Select: cmp.Or(in.Select, "*")})
+	machines, err := s.selected(types.Selection{Select: cmp.Or(in.Select, "*")})
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +34,7 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 	hosts := make([]hostlist.Host, len(machines))
 	for i, m := range machines {
 		t := p.Task(m.TaskID)
-		phase, _ := present.phase(m, t)
+		phase, _ := present.Phase(m, t)
 		hosts[i] = hostlist.Host{Name: m.Name, MACs: cardFirst(m.IDs.MACs, m.AddressCard()), Serial: m.IDs.Serial,
 			Address: m.Address, Gateway: m.Gateway, DNS: m.DNS, Disk: m.Disk, Preset: m.Preset, Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService,
 			ID: m.ID, State: string(phase), Reachable: reachableAt(m, t)}
@@ -43,7 +44,7 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 	}
 	file, err := hostlist.Write(in.Format, hosts, in.Domain)
 	if err != nil {
-		return nil, NewProblem(http.StatusBadRequest, err.Error())
+		return nil, types.NewProblem(http.StatusBadRequest, err.Error())
 	}
 	return &exportHostsOut{file.ContentType, `attachment; filename="` + file.Name + `"`, file.Data}, nil
 }

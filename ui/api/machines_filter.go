@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/filter"
 )
 
@@ -25,7 +27,7 @@ func labelsOf(machines []*fleet.Machine) func(key string) bool {
 }
 
 // filterSubject is what a filter sees of a machine; t is its open or last task, or nil.
-func filterSubject(m Machine, t *fleet.Task) filter.Machine {
+func filterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 	address, _, _ := strings.Cut(m.Address, "/")
 	f := filter.Machine{
 		ID: m.ID, Name: m.Name, Region: m.RegionID, State: string(m.Phase),
@@ -36,7 +38,7 @@ func filterSubject(m Machine, t *fleet.Task) filter.Machine {
 		Stalled: m.Stall != nil, Protected: m.Protected, Unseen: !m.UnseenSince.IsZero(),
 	}
 	f.Health, f.Hardware = cmp.Or(string(m.Health), "unknown"), m.Hardware
-	f.NeedsYou = f.Stalled || m.IDConflict != "" || m.Phase == PhaseWaiting || m.Phase == PhaseFailed || m.Phase == PhaseLost
+	f.NeedsYou = f.Stalled || m.IDConflict != "" || m.Phase == view.PhaseWaiting || m.Phase == view.PhaseFailed || m.Phase == view.PhaseLost
 	if m.Storage != nil {
 		f.Storage, f.NeedsYou = string(m.Storage.State), f.NeedsYou || m.Storage.Degraded()
 		for _, d := range m.Storage.Lost { // a replacement is in no inventory
@@ -53,7 +55,7 @@ func filterSubject(m Machine, t *fleet.Task) filter.Machine {
 	}
 	if t != nil {
 		f.Task, f.Batch, f.Image = t.ID, t.BatchID, cmp.Or(f.Image, t.Spec.ImageName())
-		if m.Phase == PhaseWaiting || m.Phase == PhaseErasing || m.Phase == PhaseInstalling {
+		if m.Phase == view.PhaseWaiting || m.Phase == view.PhaseErasing || m.Phase == view.PhaseInstalling {
 			f.Image = t.Spec.ImageName()
 		}
 	}

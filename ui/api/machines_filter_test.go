@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/filter"
 )
 
@@ -15,8 +16,8 @@ func TestFilterCases(t *testing.T) {
 	t.Parallel()
 	var table struct {
 		Rows []struct {
-			Machine Machine
-			Task    *Task
+			Machine types.Machine
+			Task    *types.Task
 		}
 		Cases []struct{ Query, Matches, Problem, Why string }
 	}

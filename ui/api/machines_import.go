@@ -10,32 +10,11 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
-
-// HostImport is the answer to POST /machines/import, whose body is the file itself.
-type HostImport struct {
-	Format         string       `json:"format"`
-	DryRun         bool         `json:"dry_run"`
-	Added          int          `json:"added"`
-	Changed        int          `json:"changed"`
-	Unchanged      int          `json:"unchanged"`
-	Refused        int          `json:"refused"`
-	Columns        []HostColumn `json:"columns,omitempty" doc:"The list's columns, and what each was read as"`
-	UnknownColumns []string     `json:"unknown_columns,omitempty" doc:"Ignored, unless unknown_as_labels is set"`
-	Warnings       []string     `json:"warnings,omitempty"`
-	Rows           []HostRow    `json:"rows"`
-}
-
-// HostRow is the outcome for one host of a list.
-type HostRow struct {
-	Line   int    `json:"line"`
-	Column string `json:"column,omitempty" doc:"The column at fault"`
-	Outcome
-	Renames string     `json:"renames,omitempty" doc:"The former name of a machine that was found by its MAC or serial and gets another"`
-	Cells   []HostCell `json:"cells,omitempty" doc:"With the parameter cells: the values of its record, unless it is refused"`
-}
 
 type importHostsIn struct {
 	DryRun          bool     `query:"dry_run" doc:"Only say what would change"`
@@ -57,7 +36,7 @@ func (s *Server) hostListRoutes() {
 	}
 	describeNeed(&op, auth.Operator)
 	s.mux.Need(op.Method+" "+op.Path, auth.Operator)
-	huma.Register(s.api, op, func(ctx context.Context, in *importHostsIn) (*struct{ Body HostImport }, error) {
+	huma.Register(s.api, op, func(ctx context.Context, in *importHostsIn) (*struct{ Body types.HostImport }, error) {
 		select {
 		case turn <- struct{}{}:
 			defer func() { <-turn }()
@@ -68,20 +47,20 @@ func (s *Server) hostListRoutes() {
 		if err != nil {
 			return nil, s.problem(err)
 		}
-		return &struct{ Body HostImport }{out}, nil
+		return &struct{ Body types.HostImport }{out}, nil
 	})
 	route(s, http.MethodGet, "/machines/export", 200, auth.Viewer, "Export machines as a list, or for DHCP, DNS or Ansible", s.exportHosts)
 }
 
-func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (HostImport, error) {
+func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.HostImport, error) {
 	admin, withoutBMC := auth.Admin.Met(auth.CallerOf(ctx)), false
 	list, err := hostlist.ReadWith(in.RawBody, hostlist.Options{UnknownAsLabels: in.UnknownAsLabels, Passwords: admin, Columns: in.Column})
 	if err != nil {
-		return HostImport{}, unreadableList(err)
+		return types.HostImport{}, unreadableList(err)
 	}
-	out := HostImport{Format: list.Format, DryRun: in.DryRun, Columns: hostColumns(list.Columns), UnknownColumns: list.UnknownColumns,
-		Warnings: list.Warnings, Rows: []HostRow{}}
-	var records []MachineRecord
+	out := types.HostImport{Format: list.Format, DryRun: in.DryRun, Columns: hostColumns(list.Columns), UnknownColumns: list.UnknownColumns,
+		Warnings: list.Warnings, Rows: []types.HostRow{}}
+	var records []types.MachineRecord
 	known := make([]*fleet.Machine, len(list.Rows))
 	diskWarnings := make([]string, len(list.Rows))
 	for i, row := range list.Rows {
@@ -102,10 +81,10 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (HostImport
 	}
 	outcomes, err := s.putMachines(ctx, records, in.DryRun)
 	if err != nil {
-		return HostImport{}, err
+		return types.HostImport{}, err
 	}
 	for i, row := range list.Rows {
-		r := HostRow{Line: row.Line, Column: row.Column, Outcome: Outcome{Name: clip(row.Name), Result: "refused", Problem: row.Problem}}
+		r := types.HostRow{Line: row.Line, Column: row.Column, Outcome: types.Outcome{Name: view.Clip(row.Name), Result: "refused", Problem: row.Problem}}
 		if row.Problem == "" {
 			r.Outcome, outcomes = outcomes[0], outcomes[1:]
 			r.Column = row.ColumnOf(r.Field)
@@ -113,11 +92,11 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (HostImport
 		if r.Result != "refused" && diskWarnings[i] != "" {
 			r.Warnings = slices.Concat([]string{diskWarnings[i]}, r.Warnings)
 		}
-		if r.edit.Renames {
-			r.Renames = r.edit.Before.Name
+		if r.Edit.Renames {
+			r.Renames = r.Edit.Before.Name
 		}
 		if in.Cells {
-			r.Cells = hostCells(r.edit)
+			r.Cells = hostCells(r.Edit)
 		}
 		out.Rows = append(out.Rows, r)
 	}
@@ -144,7 +123,7 @@ func (s *Server) listedMachine(row hostlist.Row) (m *fleet.Machine) {
 }
 
 // listedRecord leaves alone whatever a row does not mention. m is the row's listedMachine.
-func listedRecord(row hostlist.Row, m *fleet.Machine) MachineRecord {
+func listedRecord(row hostlist.Row, m *fleet.Machine) types.MachineRecord {
 	if m != nil && row.Address == m.IP() { // the DHCP formats have no place for a prefix length
 		row.Address = m.Address
 	}
@@ -157,9 +136,9 @@ func listedRecord(row hostlist.Row, m *fleet.Machine) MachineRecord {
 		}
 		return &value
 	}
-	r := MachineRecord{Name: row.Name, MACs: row.MACs, Serial: row.Serial, Labels: row.Labels,
+	r := types.MachineRecord{Name: row.Name, MACs: row.MACs, Serial: row.Serial, Labels: row.Labels,
 		Preset: given(row.Preset), Note: given(row.Note), OutOfService: given(row.OutOfService), Address: given(row.Address), Gateway: given(row.Gateway),
-		Disk: given(row.Disk), BMC: given(row.BMC), BMCUser: given(row.BMCUser), bmcPassword: row.BMCPassword}
+		Disk: given(row.Disk), BMC: given(row.BMC), BMCUser: given(row.BMCUser), BMCPassword: row.BMCPassword}
 	if row.DNS != nil {
 		r.DNS = &row.DNS
 	}

@@ -4,16 +4,17 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
 
 // blameUnreadRows names the cause where a row waits for one that was refused before the rules saw it.
 // They take the machine of that row for one that is not in the list.
-func blameUnreadRows(results []HostRow, rows []hostlist.Row, known []*fleet.Machine) {
+func blameUnreadRows(results []types.HostRow, rows []hostlist.Row, known []*fleet.Machine) {
 	type holding struct{ field, value string }
 	holders := map[holding]*fleet.Machine{}
 	for i, m := range known {
-		if m == nil || results[i].Result != "refused" || results[i].edit.Refusal != nil {
+		if m == nil || results[i].Result != "refused" || results[i].Edit.Refusal != nil {
 			continue
 		}
 		if !strings.EqualFold(rows[i].Name, m.Name) && rows[i].Name != "" {
@@ -33,16 +34,16 @@ func blameUnreadRows(results []HostRow, rows []hostlist.Row, known []*fleet.Mach
 	for i, r := range results {
 		held := wanted(i)
 		m := holders[held]
-		if m == nil || r.edit.Refusal == nil || r.edit.Refusal.Code != fleet.Conflict {
+		if m == nil || r.Edit.Refusal == nil || r.Edit.Refusal.Code != fleet.Conflict {
 			continue
 		}
 		results[i].Problem = fleet.StaysWith(held.field, held.value, m.Name, m.Name).Message
 		causes[r.MachineID] = m
 	}
 	for i, r := range results {
-		if r.edit.Cause != nil && causes[r.edit.Cause.ID] != nil {
+		if r.Edit.Cause != nil && causes[r.Edit.Cause.ID] != nil {
 			held := wanted(i)
-			results[i].Problem = fleet.StaysWith(held.field, held.value, r.edit.Holder.Name, causes[r.edit.Cause.ID].Name).Message
+			results[i].Problem = fleet.StaysWith(held.field, held.value, r.Edit.Holder.Name, causes[r.Edit.Cause.ID].Name).Message
 		}
 	}
 }

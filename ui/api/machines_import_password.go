@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
 
@@ -28,7 +29,7 @@ func (s *Server) addBMCPassword(e *fleet.MachineEdit, password hostlist.Password
 }
 
 // hideCells takes what a refused row has written out of its outcome, because its cells may have slipped.
-func (s *Server) hideCells(o *Outcome, row hostlist.Row) {
+func (s *Server) hideCells(o *types.Outcome, row hostlist.Row) {
 	if o.Field == "bmc_password" { // the other cells have passed their checks
 		return
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
@@ -18,7 +18,7 @@ r7-1;02-00-00-07-00-01 02-00-00-07-01-01;0012345;10.77.0.51;255.255.255.0;r7;=1+
 r7-2.example.com;;ONLY-SERIAL;10.77.0.52;24;r7;;;
 `
 
-func importList(t *testing.T, s http.Handler, query, list string) (out api.HostImport) {
+func importList(t *testing.T, s http.Handler, query, list string) (out types.HostImport) {
 	t.Helper()
 	w := call(s, "POST", "/api/v1/machines/import"+query, list, "Content-Type", "text/csv")
 	if err := json.Unmarshal(w.Body.Bytes(), &out); err != nil || w.Code != 200 {

@@ -11,55 +11,17 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
-	"github.com/lpmos/lpmos/ui/hostlist"
 )
-
-// MachineRecord declares a machine or changes one. An absent field stays as it is, and an empty one
-// is cleared.
-type MachineRecord struct {
-	Name         string            `json:"name,omitempty"`
-	MACs         []string          `json:"macs,omitempty" doc:"In any usual notation; the address belongs to the first"`
-	Serial       string            `json:"serial,omitempty"`
-	Labels       map[string]string `json:"labels,omitempty" doc:"Added to the machine's labels; an empty value removes one"`
-	Note         *string           `json:"note,omitempty"`
-	OutOfService *string           `json:"out_of_service,omitempty" doc:"The reason; nothing is installed while there is one"`
-	Address      *string           `json:"address,omitempty" doc:"10.0.0.5 or 10.0.0.5/24"`
-	Gateway      *string           `json:"gateway,omitempty"`
-	DNS          *[]string         `json:"dns,omitempty"`
-	DHCP         map[string]string `json:"dhcp,omitempty" doc:"Added to the machine's own DHCP options; an empty value removes one. The keys are domain, search, ntp, routes, mtu and lease_time, and for admins next_server, boot_file and option.NUMBER. Join the items of a list with +"`
-	Disk         *string           `json:"disk,omitempty" doc:"The disk to install on: a serial, a path or a rule"`
-	Preset       *string           `json:"preset,omitempty" doc:"The preset that a reinstall uses"`
-	BMC          *string           `json:"bmc,omitempty" doc:"The address of its BMC; for admins only"`
-	BMCUser      *string           `json:"bmc_user,omitempty"`
-
-	bmcPassword hostlist.Password // only lists bring one
-}
-
-// Outcome says what a request did to one of many machines.
-type Outcome struct {
-	MachineID string   `json:"machine_id,omitempty"`
-	Name      string   `json:"name"`
-	Result    string   `json:"result" enum:"added,changed,unchanged,refused"`
-	Changes   []string `json:"changes,omitempty" doc:"Such as: address 10.0.0.5 → 10.0.0.6"`
-	Warnings  []string `json:"warnings,omitempty"`
-	Problem   string   `json:"problem,omitempty" doc:"Why it was refused"`
-	Field     string   `json:"field,omitempty" doc:"The field at fault"`
-
-	Effect  *Effect `json:"effect,omitempty" doc:"For actions that can switch a machine"`
-	LeftOut string  `json:"left_out,omitempty" doc:"Why the action does not switch this machine, or does not trust its certificate"`
-
-	Certificate *CertificateChange `json:"certificate,omitempty" doc:"For trust_certificates"`
-
-	edit fleet.EditResult // of a record
-}
 
 type putMachineIn struct {
 	ID   string `path:"id" maxLength:"256" doc:"A MAC, name, serial or ID"`
-	Body MachineRecord
+	Body types.MachineRecord
 }
 
-func (s *Server) putMachine(ctx context.Context, in *putMachineIn) (*struct{ Body Machine }, error) {
+func (s *Server) putMachine(ctx context.Context, in *putMachineIn) (*struct{ Body types.Machine }, error) {
 	e, err := s.editOf(ctx, in.Body)
 	if err != nil {
 		return nil, err
@@ -100,17 +62,17 @@ func declareBy(key string, e *fleet.MachineEdit) error {
 	case e.Name == "" && (e.Serial != "" || len(e.MACs) > 0):
 		e.Name = key
 	default:
-		return NewProblem(http.StatusNotFound, "there is no machine "+clip(key)+"; to declare one, give its MAC or serial")
+		return types.NewProblem(http.StatusNotFound, "there is no machine "+view.Clip(key)+"; to declare one, give its MAC or serial")
 	}
 	return nil
 }
 
 // editOf normalises a record for the rules.
-func (s *Server) editOf(ctx context.Context, r MachineRecord) (fleet.MachineEdit, error) {
+func (s *Server) editOf(ctx context.Context, r types.MachineRecord) (fleet.MachineEdit, error) {
 	e := fleet.MachineEdit{NewID: s.newMachineID(), RegionID: s.cfg.Region, Name: strings.TrimSpace(r.Name), Serial: strings.TrimSpace(r.Serial),
 		OutOfService: r.OutOfService, Address: r.Address, Gateway: r.Gateway, DNS: r.DNS, Disk: r.Disk, Preset: r.Preset, BMC: r.BMC, BMCUser: r.BMCUser, Labels: map[string]string{}}
 	if (r.BMC != nil || r.BMCUser != nil) && !auth.Admin.Met(auth.CallerOf(ctx)) {
-		return e, NewProblem(http.StatusForbidden, "only an admin can set a machine's BMC")
+		return e, types.NewProblem(http.StatusForbidden, "only an admin can set a machine's BMC")
 	}
 	if err := s.checkBMCAddress("bmc", r.BMC); err != nil {
 		return e, err
@@ -146,43 +108,43 @@ func (s *Server) editOf(ctx context.Context, r MachineRecord) (fleet.MachineEdit
 		}
 		e.MACs = append(e.MACs, mac)
 	}
-	err := s.addBMCPassword(&e, r.bmcPassword)
+	err := s.addBMCPassword(&e, r.BMCPassword)
 	return e, err
 }
 
 func (s *Server) newMachineID() string { return "m-" + strings.TrimPrefix(s.cfg.NewID(), "t-") }
 
 // putMachines returns one outcome per record, in order.
-func (s *Server) putMachines(ctx context.Context, records []MachineRecord, dryRun bool) ([]Outcome, error) {
-	out := make([]Outcome, len(records))
+func (s *Server) putMachines(ctx context.Context, records []types.MachineRecord, dryRun bool) ([]types.Outcome, error) {
+	out := make([]types.Outcome, len(records))
 	var edits []fleet.MachineEdit
 	var rows []int
 	for i, r := range records {
-		out[i].Name = clip(r.Name)
+		out[i].Name = view.Clip(r.Name)
 		if e, err := s.editOf(ctx, r); err != nil {
-			out[i].refuse(s.problem(err))
+			refuseOutcome(&out[i], s.problem(err))
 		} else {
 			edits, rows = append(edits, e), append(rows, i)
 		}
 	}
 	results, err := s.edit(ctx, edits, dryRun)
 	for i, r := range results {
-		if out[rows[i]].describe(r); dryRun && r.Before == nil {
+		if describeOutcome(&out[rows[i]], r); dryRun && r.Before == nil {
 			out[rows[i]].MachineID = ""
 		}
 	}
 	return out, err
 }
 
-func (o *Outcome) refuse(p *Problem) {
+func refuseOutcome(o *types.Outcome, p *types.Problem) {
 	o.Result, o.Problem = "refused", p.Detail
 	if len(p.Errors) > 0 {
 		o.Field = strings.TrimPrefix(p.Errors[0].Location, "body.")
 	}
 }
 
-func (o *Outcome) describe(r fleet.EditResult) {
-	o.edit = r
+func describeOutcome(o *types.Outcome, r fleet.EditResult) {
+	o.Edit = r
 	if m := cmp.Or(r.After, r.Before); m != nil {
 		o.MachineID, o.Name = m.ID, cmp.Or(o.Name, m.Name)
 	}

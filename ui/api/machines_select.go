@@ -9,17 +9,13 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/filter"
 )
 
-// Selection chooses machines by a filter or by a list.
-type Selection struct {
-	Select   string   `json:"select,omitempty" maxLength:"2000" doc:"A filter, such as: role=worker state=discovered"`
-	Machines []string `json:"machines,omitempty" doc:"IDs, names, MACs or serials"`
-}
-
 // selected returns the chosen machines in the natural order of their names. It refuses an empty Selection.
-func (s *Server) selected(sel Selection) (chosen []*fleet.Machine, err error) {
+func (s *Server) selected(sel types.Selection) (chosen []*fleet.Machine, err error) {
 	switch {
 	case sel.Select == "" && len(sel.Machines) == 0:
 		return nil, fieldProblem("select", "no machines given: name them or give a filter; * selects all")
@@ -42,7 +38,7 @@ func (s *Server) selected(sel Selection) (chosen []*fleet.Machine, err error) {
 }
 
 // matching returns the machines that match a filter, in the picture's order, or else why none does.
-func (s *Server) matching(p *Picture, query string) (out []*fleet.Machine, whyNone string, err error) {
+func (s *Server) matching(p *view.Picture, query string) (out []*fleet.Machine, whyNone string, err error) {
 	if query == "" {
 		return p.Machines, "", nil
 	}
@@ -67,8 +63,8 @@ func (s *Server) matching(p *Picture, query string) (out []*fleet.Machine, whyNo
 }
 
 // SortedByName returns the machines in the natural order of their names.
-func SortedByName(machines []Machine) []Machine {
-	return slices.SortedStableFunc(slices.Values(machines), func(a, b Machine) int { return compareNames(a.Name, b.Name) })
+func SortedByName(machines []types.Machine) []types.Machine {
+	return slices.SortedStableFunc(slices.Values(machines), func(a, b types.Machine) int { return compareNames(a.Name, b.Name) })
 }
 
 // compareNames puts web-2 before web-10.
@@ -110,9 +106,9 @@ func findMachine(st *fleet.State, key string) (*fleet.Machine, error) {
 	}
 	switch len(found) {
 	case 0:
-		return nil, NewProblem(http.StatusNotFound, "there is no machine "+clip(key))
+		return nil, types.NewProblem(http.StatusNotFound, "there is no machine "+view.Clip(key))
 	case 1:
 		return found[0], nil
 	}
-	return nil, NewProblem(http.StatusConflict, fmt.Sprintf("%d machines %s %s; use a MAC or an ID, such as %s or %s", len(found), have, clip(key), found[0].ID, found[1].ID))
+	return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%d machines %s %s; use a MAC or an ID, such as %s or %s", len(found), have, view.Clip(key), found[0].ID, found[1].ID))
 }

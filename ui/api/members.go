@@ -14,6 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/roster"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -23,7 +24,7 @@ type Membership interface {
 	// Status is how the cluster looks from here now.
 	Status() roster.Status
 	// NewToken creates a token for one node to join. Here and below, by names the caller.
-	NewToken(ctx context.Context, by string) (JoinToken, error)
+	NewToken(ctx context.Context, by string) (types.JoinToken, error)
 	// Promote gives a node a vote, Demote takes it away.
 	Promote(ctx context.Context, id, by string) error
 	Demote(ctx context.Context, id, by string) error
@@ -39,51 +40,8 @@ type Membership interface {
 	Backup(ctx context.Context, w io.Writer) error
 }
 
-// JoinToken lets one node into the cluster.
-type JoinToken struct {
-	Token     string    `json:"token" doc:"Single use: lpmos up --join TOKEN ADDRESS"`
-	ExpiresAt time.Time `json:"expires_at"`
-	Address   string    `json:"address" doc:"Where the new node reaches this one"`
-}
-
-// ClusterView is the cluster as one node sees it, with what may be done.
-type ClusterView struct {
-	roster.Status
-	Summary string   `json:"summary" doc:"The cluster in one sentence"`
-	Members []Member `json:"members" doc:"All nodes, including this one, sorted by name"`
-	Alarms  []string `json:"alarms,omitempty" doc:"What is wrong on the networks this node serves, such as another DHCP server"`
-
-	Problems []string `json:"problems,omitempty" doc:"What is wrong with the cluster or any of its nodes, and what to do"`
-}
-
-// Member is a node of the cluster as people see it.
-type Member struct {
-	roster.Member
-	Warnings []string `json:"warnings" doc:"Problems with the node, in short sentences"`
-	Actions  []string `json:"actions" doc:"Actions available now: promote, demote, transfer, remove"`
-}
-
-// Handover is the body of POST /cluster/transfer.
-type Handover struct {
-	To string `json:"to" maxLength:"64" doc:"ID of the voter to make leader; empty for any other voter"`
-}
-
-// Introduction is the body of POST /cluster/introduce.
-type Introduction struct {
-	Address string `json:"address" maxLength:"260" doc:"Current cluster address of another node, such as 10.0.0.2:4747"`
-}
-
-// Renewal describes a node's new certificate.
-type Renewal struct {
-	ExpiresAt time.Time `json:"expires_at"`
-}
-
-// clockWarning is the clock offset that causes a warning. It matters because log entries carry the
-// time of the node that proposed them.
-const clockWarning = 2 // seconds
-
 // Cluster returns the cluster as this node sees it, or nil without one.
-func (s *Server) Cluster() *ClusterView {
+func (s *Server) Cluster() *types.ClusterView {
 	if s.cfg.Membership == nil {
 		return nil
 	}
@@ -93,8 +51,8 @@ func (s *Server) Cluster() *ClusterView {
 	return &v
 }
 
-func viewCluster(st roster.Status) ClusterView {
-	v := ClusterView{Status: st, Summary: clusterSummary(st), Members: make([]Member, 0, len(st.Members))}
+func viewCluster(st roster.Status) types.ClusterView {
+	v := types.ClusterView{Status: st, Summary: clusterSummary(st), Members: make([]types.Member, 0, len(st.Members))}
 	voters := 0
 	for _, m := range st.Members {
 		if m.Voter {
@@ -102,7 +60,7 @@ func viewCluster(st roster.Status) ClusterView {
 		}
 	}
 	for _, m := range st.Members {
-		v.Members = append(v.Members, Member{Member: m, Warnings: warnings(m), Actions: memberActions(m, voters)})
+		v.Members = append(v.Members, types.Member{Member: m, Warnings: warnings(m), Actions: memberActions(m, voters)})
 	}
 	v.Status.Members = nil // v.Members has them, with their actions
 	return v
@@ -143,7 +101,7 @@ func warnings(m roster.Member) []string {
 	if m.Problem != "" {
 		out = append(out, m.Problem)
 	}
-	if off := math.Abs(m.ClockOff); off > clockWarning {
+	if off := math.Abs(m.ClockOff); off > types.ClockWarning {
 		way := "ahead"
 		if m.ClockOff < 0 {
 			way = "behind"
@@ -178,7 +136,7 @@ type memberID struct {
 	ID string `path:"id" maxLength:"64"`
 }
 
-type handoverIn struct{ Body Handover }
+type handoverIn struct{ Body types.Handover }
 
 func (s *Server) memberRoutes() {
 	route(s, http.MethodGet, "/cluster", 200, auth.Viewer, "Get the cluster as this node sees it", s.getCluster)
@@ -208,19 +166,19 @@ func (s *Server) memberRoutes() {
 }
 
 // errNoCluster is returned by a server configured without Membership.
-func errNoCluster() *Problem {
-	return NewProblem(http.StatusNotImplemented, "this node is not part of a cluster")
+func errNoCluster() *types.Problem {
+	return types.NewProblem(http.StatusNotImplemented, "this node is not part of a cluster")
 }
 
-func (s *Server) getCluster(context.Context, *struct{}) (*struct{ Body ClusterView }, error) {
+func (s *Server) getCluster(context.Context, *struct{}) (*struct{ Body types.ClusterView }, error) {
 	v := s.Cluster()
 	if v == nil {
 		return nil, errNoCluster()
 	}
-	return &struct{ Body ClusterView }{*v}, nil
+	return &struct{ Body types.ClusterView }{*v}, nil
 }
 
-func (s *Server) newToken(ctx context.Context, _ *struct{}) (*struct{ Body JoinToken }, error) {
+func (s *Server) newToken(ctx context.Context, _ *struct{}) (*struct{ Body types.JoinToken }, error) {
 	if s.cfg.Membership == nil {
 		return nil, errNoCluster()
 	}
@@ -228,7 +186,7 @@ func (s *Server) newToken(ctx context.Context, _ *struct{}) (*struct{ Body JoinT
 	if err != nil {
 		return nil, err
 	}
-	return &struct{ Body JoinToken }{t}, nil
+	return &struct{ Body types.JoinToken }{t}, nil
 }
 
 func (s *Server) changeMember(f func(m Membership, ctx context.Context, id, by string) error) func(context.Context, *memberID) (*nothing, error) {
@@ -247,15 +205,15 @@ func (s *Server) transfer(ctx context.Context, in *handoverIn) (*nothing, error)
 	return nil, s.cfg.Membership.Transfer(ctx, in.Body.To, who(ctx))
 }
 
-func (s *Server) renewCertificate(ctx context.Context, in *memberID) (*struct{ Body Renewal }, error) {
+func (s *Server) renewCertificate(ctx context.Context, in *memberID) (*struct{ Body types.Renewal }, error) {
 	if s.cfg.Membership == nil {
 		return nil, errNoCluster()
 	}
 	expires, err := s.cfg.Membership.Renew(ctx, in.ID, who(ctx))
-	return &struct{ Body Renewal }{Renewal{expires}}, err
+	return &struct{ Body types.Renewal }{types.Renewal{ExpiresAt: expires}}, err
 }
 
-func (s *Server) introduce(ctx context.Context, in *struct{ Body Introduction }) (*nothing, error) {
+func (s *Server) introduce(ctx context.Context, in *struct{ Body types.Introduction }) (*nothing, error) {
 	if s.cfg.Membership == nil {
 		return nil, errNoCluster()
 	}

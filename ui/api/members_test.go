@@ -14,10 +14,11 @@ import (
 	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // membersOf names every node with what may be done with it.
-func membersOf(v *api.ClusterView) map[string]string {
+func membersOf(v *types.ClusterView) map[string]string {
 	out := map[string]string{}
 	for _, m := range v.Members {
 		out[m.Name] = strings.Join(m.Actions, " ")

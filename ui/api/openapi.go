@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -84,7 +85,7 @@ func describeNeed(op *huma.Operation, need auth.Need) {
 func describeEvents(doc *huma.OpenAPI) {
 	schemas := doc.Components.Schemas
 	frames := &huma.Schema{AnyOf: []*huma.Schema{
-		schemas.Schema(reflect.TypeFor[Snapshot](), true, ""), schemas.Schema(reflect.TypeFor[Frame](), true, "")}}
+		schemas.Schema(reflect.TypeFor[types.Snapshot](), true, ""), schemas.Schema(reflect.TypeFor[types.Frame](), true, "")}}
 	op := &huma.Operation{
 		OperationID: "get-events", Method: http.MethodGet, Path: "/api/v1/events", Tags: []string{"events"},
 		Summary: "Stream changes as server-sent events",

@@ -6,32 +6,15 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// PolicyRequest is the body of PUT /policy.
-type PolicyRequest struct {
-	ApprovalCap           int    `json:"approval_cap" minimum:"1" maximum:"1000" doc:"How many plans may be approved in the window before a second approver is required"`
-	ApprovalWindowMinutes int    `json:"approval_window_minutes" minimum:"1" maximum:"1440"`
-	SecondApprover        string `json:"second_approver" enum:"cap,always,never" doc:"When a second approver is required: above the cap, always, or never"`
-	ApprovalLifeMinutes   int    `json:"approval_life_minutes,omitempty" minimum:"5" maximum:"1440" doc:"How long a new approval stays valid; omit it to keep the current value"`
-	PowerGapSeconds       *int   `json:"power_gap_seconds,omitempty" minimum:"0" maximum:"60" doc:"Between two machines being powered on; omit it to keep the current value"`
-	SoftOffSeconds        *int   `json:"soft_off_seconds,omitempty" minimum:"0" maximum:"1800" doc:"How long a system has to shut down before its power is cut; omit it to keep the current value"`
-	ConfirmShutdowns      string `json:"confirm_shutdowns,omitempty" enum:"interactive,always" doc:"Who has to give the number of machines that a request shuts down: people at a terminal or on the page, or programs too; omit it to keep the current value"`
-}
-
-// ErasePolicy limits how much one person can approve.
-type ErasePolicy struct {
-	PolicyRequest
-	By        string    `json:"by,omitempty" doc:"Who changed it last"`
-	ChangedAt time.Time `json:"changed_at,omitzero"`
-}
-
-type policyOut struct{ Body ErasePolicy }
+type policyOut struct{ Body types.ErasePolicy }
 
 type policyIn struct {
 	IfChangedAt string `query:"if_changed_at" maxLength:"64" doc:"The changed_at of the policy as it was read, or never if it had none. The answer is 412 if the policy has been changed since"`
-	Body        PolicyRequest
+	Body        types.PolicyRequest
 }
 
 // seen returns IfChangedAt as a time, or nil if it was not given.
@@ -44,7 +27,7 @@ func (in *policyIn) seen() (*time.Time, error) {
 	}
 	at, err := time.Parse(time.RFC3339, in.IfChangedAt)
 	if err != nil {
-		return nil, NewProblem(http.StatusBadRequest, "if_changed_at has to be the policy's changed_at, or never")
+		return nil, types.NewProblem(http.StatusBadRequest, "if_changed_at has to be the policy's changed_at, or never")
 	}
 	return &at, nil
 }
@@ -58,15 +41,15 @@ func (s *Server) policyRoutes() {
 	route(s, http.MethodPut, "/policy", 200, auth.Admin, "Change the approval policy", s.putPolicy)
 }
 
-func (s *Server) protect(protected bool) func(context.Context, *machineID) (*struct{ Body Machine }, error) {
-	return func(ctx context.Context, in *machineID) (*struct{ Body Machine }, error) {
+func (s *Server) protect(protected bool) func(context.Context, *machineID) (*struct{ Body types.Machine }, error) {
+	return func(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {
 		return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
 			return fleet.ProtectMachine{MachineID: id, Protected: protected, By: who(ctx)}
 		})
 	}
 }
 
-func (s *Server) releaseMachine(ctx context.Context, in *machineID) (*struct{ Body Machine }, error) {
+func (s *Server) releaseMachine(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {
 	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
 		return fleet.ReleaseHold{MachineID: id, By: who(ctx)}
 	})
@@ -81,10 +64,10 @@ func (s *Server) getPolicy(context.Context, *nothing) (*policyOut, error) {
 	var p fleet.Policy
 	var power fleet.PowerPolicy
 	s.cfg.Cluster.View(func(st *fleet.State) { p, power = st.Policy(), st.PowerPolicy() })
-	return &policyOut{ErasePolicy{PolicyRequest{ApprovalCap: p.ApprovalCap, ApprovalWindowMinutes: int(p.ApprovalWindow.Minutes()), SecondApprover: p.SecondApprover,
+	return &policyOut{types.ErasePolicy{PolicyRequest: types.PolicyRequest{ApprovalCap: p.ApprovalCap, ApprovalWindowMinutes: int(p.ApprovalWindow.Minutes()), SecondApprover: p.SecondApprover,
 		PowerGapSeconds: new(int(power.Gap.Seconds())), SoftOffSeconds: new(int(power.SoftOff.Seconds())),
 		ConfirmShutdowns:    confirmShutdownsOf(p),
-		ApprovalLifeMinutes: int(p.ApprovalLife.Minutes())}, p.By, p.ChangedAt}}, nil
+		ApprovalLifeMinutes: int(p.ApprovalLife.Minutes())}, By: p.By, ChangedAt: p.ChangedAt}}, nil
 }
 
 func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error) {
@@ -138,7 +121,7 @@ func (s *Server) changedConfirmShutdowns(asked string) (*bool, error) {
 }
 
 // changedPower returns nil unless a value changes: clients send back what they have read, also during an upgrade.
-func (s *Server) changedPower(wish PolicyRequest) *fleet.PowerPolicy {
+func (s *Server) changedPower(wish types.PolicyRequest) *fleet.PowerPolicy {
 	var old fleet.PowerPolicy
 	s.cfg.Cluster.View(func(st *fleet.State) { old = st.PowerPolicy() })
 	p := old
@@ -158,7 +141,7 @@ func (s *Server) changedPower(wish PolicyRequest) *fleet.PowerPolicy {
 // node's state may be out of date.
 func requirePlanHash(planHash string) error {
 	if planHash == "" {
-		return NewProblem(http.StatusPreconditionRequired, "nothing was approved: set plan_hash to the hash of the plan you reviewed")
+		return types.NewProblem(http.StatusPreconditionRequired, "nothing was approved: set plan_hash to the hash of the plan you reviewed")
 	}
 	return nil
 }

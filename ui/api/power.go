@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -21,19 +22,19 @@ type BMCs interface {
 	// CheckAddress says why text is not a BMC's address.
 	CheckAddress(text string) error
 	// DriverOf describes the driver that an address chooses.
-	DriverOf(address string) PowerDriver
+	DriverOf(address string) types.PowerDriver
 	// NewAccount returns the user and the sealed password of the account that a machine's agent is to create.
 	NewAccount(m *fleet.Machine) (user string, password people.Secret)
 }
 
 type powerIn struct {
 	ID   string `path:"id" maxLength:"256"`
-	Body PowerRequest
+	Body types.PowerRequest
 }
 
 type putBMCIn struct {
 	ID   string `path:"id" maxLength:"256"`
-	Body BMCChange
+	Body types.BMCChange
 }
 
 type bmcNetworkIn struct {
@@ -50,7 +51,7 @@ func (s *Server) powerRoutes() {
 	route(s, http.MethodDelete, "/bmc-networks", 204, auth.Admin, "Delete a BMC network", s.deleteBMCNetwork)
 }
 
-func (s *Server) askPower(ctx context.Context, in *powerIn) (*struct{ Body Machine }, error) {
+func (s *Server) askPower(ctx context.Context, in *powerIn) (*struct{ Body types.Machine }, error) {
 	id, err := s.idOf(in.ID)
 	if err != nil {
 		return nil, err
@@ -81,22 +82,22 @@ func (s *Server) checkPower(ctx context.Context, ask fleet.AskPower) (err error)
 	return err
 }
 
-func (s *Server) getBMC(_ context.Context, in *machineID) (*struct{ Body MachineBMC }, error) {
+func (s *Server) getBMC(_ context.Context, in *machineID) (*struct{ Body types.MachineBMC }, error) {
 	m, err := s.machine(in.ID)
 	if err != nil {
 		return nil, err
 	}
-	v := MachineBMC{Address: m.BMC, User: m.BMCUser, HasPassword: m.Power.Password != "", Pin: m.Power.Pin, Claimed: m.ClaimedBMC()}
+	v := types.MachineBMC{Address: m.BMC, User: m.BMCUser, HasPassword: m.Power.Password != "", Pin: m.Power.Pin, Claimed: m.ClaimedBMC()}
 	v.Says = m.Power.Identity
 	if problem := m.Power.Problem; problem != nil {
 		v.SeenPin, v.Says = problem.Seen, cmp.Or(problem.Identity, v.Says)
 	} else if m.BMCUnverified() {
 		v.Vouch = v.Says.Key()
 	}
-	return &struct{ Body MachineBMC }{v}, nil
+	return &struct{ Body types.MachineBMC }{v}, nil
 }
 
-func (s *Server) putBMC(ctx context.Context, in *putBMCIn) (_ *struct{ Body MachineBMC }, err error) {
+func (s *Server) putBMC(ctx context.Context, in *putBMCIn) (_ *struct{ Body types.MachineBMC }, err error) {
 	put := fleet.PutBMC{Address: in.Body.Address, User: in.Body.User, Pin: in.Body.Pin}
 	if err := s.checkBMCAddress("address", put.Address); err != nil {
 		return nil, err
@@ -114,7 +115,7 @@ func (s *Server) putBMC(ctx context.Context, in *putBMCIn) (_ *struct{ Body Mach
 }
 
 func (s *Server) deleteBMC(ctx context.Context, in *machineID) (*nothing, error) {
-	_, err := s.putBMC(ctx, &putBMCIn{ID: in.ID, Body: BMCChange{Address: new(""), User: new("")}})
+	_, err := s.putBMC(ctx, &putBMCIn{ID: in.ID, Body: types.BMCChange{Address: new(""), User: new("")}})
 	return nil, err
 }
 
@@ -138,7 +139,7 @@ func (s *Server) seal(password *string) (*people.Secret, error) {
 	case password == nil || *password == "":
 		return (*people.Secret)(password), nil
 	case s.cfg.BMCs == nil:
-		return nil, NewProblem(http.StatusNotFound, "this node controls no BMCs")
+		return nil, types.NewProblem(http.StatusNotFound, "this node controls no BMCs")
 	}
 	return new(s.cfg.BMCs.Seal(*password)), nil
 }
@@ -147,36 +148,36 @@ func (s *Server) seal(password *string) (*people.Secret, error) {
 func (s *Server) checkClaimedBMC(m *fleet.Machine, shown string) (err error) {
 	addr, err := netip.ParseAddr(m.ClaimedBMC())
 	if err != nil {
-		return NewProblem(http.StatusConflict, "machine "+m.Name+" has reported no BMC address; set one: lpmos machine bmc "+m.Name+" ADDRESS")
+		return types.NewProblem(http.StatusConflict, "machine "+m.Name+" has reported no BMC address; set one: lpmos machine bmc "+m.Name+" ADDRESS")
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		switch {
 		case addr.String() != shown:
-			err = NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, which is not the address that you confirmed; check it and confirm again")
+			err = types.NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, which is not the address that you confirmed; check it and confirm again")
 		case addr.String() == m.AgentIP || st.MachineByAddress(addr.String()) != nil:
-			err = NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, but that is a machine's own address; do not confirm it")
+			err = types.NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, but that is a machine's own address; do not confirm it")
 		case st.BMCNetworkOf(addr) == nil:
-			err = NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, which is in no BMC network; add one first: lpmos bmc-network add")
+			err = types.NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, which is in no BMC network; add one first: lpmos bmc-network add")
 		}
 	})
 	return err
 }
 
-func bmcNetworkView(n *fleet.BMCNetwork) BMCNetwork {
-	return BMCNetwork{Network: n.Network.String(), User: n.User, HasPassword: n.Password != ""}
+func bmcNetworkView(n *fleet.BMCNetwork) types.BMCNetwork {
+	return types.BMCNetwork{Network: n.Network.String(), User: n.User, HasPassword: n.Password != ""}
 }
 
-func (s *Server) listBMCNetworks(context.Context, *nothing) (*struct{ Body BMCNetworkList }, error) {
-	list := BMCNetworkList{Networks: []BMCNetwork{}}
+func (s *Server) listBMCNetworks(context.Context, *nothing) (*struct{ Body types.BMCNetworkList }, error) {
+	list := types.BMCNetworkList{Networks: []types.BMCNetwork{}}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, n := range st.BMCNetworks() {
 			list.Networks = append(list.Networks, bmcNetworkView(n))
 		}
 	})
-	return &struct{ Body BMCNetworkList }{list}, nil
+	return &struct{ Body types.BMCNetworkList }{list}, nil
 }
 
-func (s *Server) putBMCNetwork(ctx context.Context, in *struct{ Body BMCNetworkChange }) (_ *struct{ Body BMCNetwork }, err error) {
+func (s *Server) putBMCNetwork(ctx context.Context, in *struct{ Body types.BMCNetworkChange }) (_ *struct{ Body types.BMCNetwork }, err error) {
 	put := fleet.PutBMCNetwork{User: in.Body.User}
 	if put.Network, err = parseBMCNetwork(in.Body.Network); err != nil {
 		return nil, err
@@ -187,7 +188,7 @@ func (s *Server) putBMCNetwork(ctx context.Context, in *struct{ Body BMCNetworkC
 	if _, err := s.cfg.Cluster.Propose(ctx, put); err != nil {
 		return nil, err
 	}
-	var out struct{ Body BMCNetwork }
+	var out struct{ Body types.BMCNetwork }
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, n := range st.BMCNetworks() {
 			if n.Network == put.Network {

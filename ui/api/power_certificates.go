@@ -4,14 +4,8 @@ import (
 	"net/http"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
-
-// CertificateChange is a BMC that shows another certificate than the one that is trusted.
-type CertificateChange struct {
-	Address string `json:"address" maxLength:"256"`
-	Pin     string `json:"pin" maxLength:"256" doc:"The fingerprint of the trusted certificate"`
-	SeenPin string `json:"seen_pin" maxLength:"256" doc:"That of the new one"`
-}
 
 const trustCertificates = "trust_certificates"
 
@@ -47,9 +41,9 @@ func (owners pinOwners) swappedWith(m *fleet.Machine, seen string) *fleet.Machin
 }
 
 // trustStep works out trust_certificates for one machine.
-func trustStep(a MachinesAction, m *fleet.Machine, owners pinOwners) step {
+func trustStep(a types.MachinesAction, m *fleet.Machine, owners pinOwners) step {
 	shown, wasShown := a.Certificates[m.ID]
-	changedSince := step{refusal: NewProblem(http.StatusConflict, "the BMC of machine "+m.Name+" no longer has the address and certificates that you confirmed; look at it again")}
+	changedSince := step{refusal: types.NewProblem(http.StatusConflict, "the BMC of machine "+m.Name+" no longer has the address and certificates that you confirmed; look at it again")}
 	switch {
 	case m.Power.Problem.Is(fleet.ProblemIdentity):
 		return step{leftOut: "its BMC may be another machine's, which is settled for one machine at a time: lpmos machine bmc " + m.Name}
@@ -58,7 +52,7 @@ func trustStep(a MachinesAction, m *fleet.Machine, owners pinOwners) step {
 	case !m.HasNewCertificate():
 		return step{}
 	}
-	change := CertificateChange{Address: m.BMC, Pin: m.Power.Pin, SeenPin: m.Power.Problem.Seen}
+	change := types.CertificateChange{Address: m.BMC, Pin: m.Power.Pin, SeenPin: m.Power.Problem.Seen}
 	if other := owners.swappedWith(m, change.SeenPin); other != nil {
 		return step{leftOut: "its address answers with the certificate of " + other.Name + ", so BMCs may have swapped addresses; check with: lpmos machine bmc " + m.Name}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // pinOf makes a fingerprint of a digit.
@@ -45,14 +45,14 @@ func certificateRack(t *testing.T, pinned, seen string) batchRack {
 }
 
 // reviewCertificates returns the request that confirms a dry run, which has to contain the texts.
-func (r batchRack) reviewCertificates(filter string, texts ...string) api.MachinesAction {
+func (r batchRack) reviewCertificates(filter string, texts ...string) types.MachinesAction {
 	r.Helper()
-	a := api.MachinesAction{Action: "trust_certificates", Selection: api.Selection{Select: filter}, DryRun: true}
-	var plan api.Outcomes
+	a := types.MachinesAction{Action: "trust_certificates", Selection: types.Selection{Select: filter}, DryRun: true}
+	var plan types.Outcomes
 	if err := json.Unmarshal(r.ask("POST /machines/actions", a, 200, texts...), &plan); err != nil {
 		r.Fatal(err)
 	}
-	a.DryRun, a.Certificates = false, map[string]api.CertificateChange{}
+	a.DryRun, a.Certificates = false, map[string]types.CertificateChange{}
 	for _, o := range plan.Machines {
 		if o.Certificate != nil {
 			a.Certificates[o.MachineID] = *o.Certificate
@@ -97,7 +97,7 @@ func TestWhichCertificatesASelectionTrusts(t *testing.T) {
 func TestOnlyTheCertificatesThatWereShownAreTrusted(t *testing.T) {
 	r := certificateRack(t, "12345", "abc4e")
 	confirmed := r.reviewCertificates("*")
-	r.as("otto", people.Operator).ask("POST /machines/actions", api.MachinesAction{Action: confirmed.Action, Selection: confirmed.Selection, DryRun: true}, 403)
+	r.as("otto", people.Operator).ask("POST /machines/actions", types.MachinesAction{Action: confirmed.Action, Selection: confirmed.Selection, DryRun: true}, 403)
 	r.hearProblem("m1", fleet.ProblemCertificate, 'f')
 	r.hearProblem("m2", fleet.ProblemIdentity, 'c') // which reads like the fingerprint that was shown
 	r.hearProblem("m3", fleet.ProblemCertificate, 'd')
@@ -111,7 +111,7 @@ func TestOnlyTheCertificatesThatWereShownAreTrusted(t *testing.T) {
 func TestASwapIsNotTrustedEvenIfItIsSent(t *testing.T) {
 	r := certificateRack(t, "12", "21")
 	a := r.reviewCertificates("*")
-	a.Certificates["m0"] = api.CertificateChange{Address: "10.0.9.1", Pin: pinOf('1'), SeenPin: pinOf('2')}
+	a.Certificates["m0"] = types.CertificateChange{Address: "10.0.9.1", Pin: pinOf('1'), SeenPin: pinOf('2')}
 	r.ask("POST /machines/actions", a, 200, "swapped")
 	r.wantPins("12")
 }

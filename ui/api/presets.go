@@ -9,19 +9,10 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
-
-// Preset is a preset as the API has it. A request may carry the warnings of an earlier answer.
-type Preset struct {
-	fleet.Preset
-	Warnings []string `json:"warnings,omitempty" readOnly:"true" doc:"Parts of the user data and network configuration that an installed system may ignore; only in the answer to a PUT"`
-}
-
-// PresetList is the answer to GET /presets.
-type PresetList struct {
-	Presets []Preset `json:"presets"`
-}
 
 type presetName struct {
 	Name string `path:"name" maxLength:"64"`
@@ -29,10 +20,10 @@ type presetName struct {
 
 type presetIn struct {
 	Name string `path:"name" maxLength:"64"`
-	Body Preset
+	Body types.Preset
 }
 
-type presetOut struct{ Body Preset }
+type presetOut struct{ Body types.Preset }
 
 func (s *Server) presetRoutes() {
 	route(s, http.MethodGet, "/presets", 200, auth.Viewer, "List presets", s.listPresets)
@@ -42,21 +33,21 @@ func (s *Server) presetRoutes() {
 }
 
 // presetFor hides the user data from viewers, since it may contain passwords and keys.
-func presetFor(ctx context.Context, p fleet.Preset) Preset {
+func presetFor(ctx context.Context, p fleet.Preset) types.Preset {
 	if !auth.Operator.Met(auth.CallerOf(ctx)) {
 		p.UserData = ""
 	}
-	return Preset{Preset: p}
+	return types.Preset{Preset: p}
 }
 
-func (s *Server) listPresets(ctx context.Context, _ *nothing) (*struct{ Body PresetList }, error) {
-	list := PresetList{Presets: []Preset{}}
+func (s *Server) listPresets(ctx context.Context, _ *nothing) (*struct{ Body types.PresetList }, error) {
+	list := types.PresetList{Presets: []types.Preset{}}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, p := range st.Presets() {
 			list.Presets = append(list.Presets, presetFor(ctx, *p))
 		}
 	})
-	return &struct{ Body PresetList }{list}, nil
+	return &struct{ Body types.PresetList }{list}, nil
 }
 
 func (s *Server) getPreset(ctx context.Context, in *presetName) (out *presetOut, err error) {
@@ -64,7 +55,7 @@ func (s *Server) getPreset(ctx context.Context, in *presetName) (out *presetOut,
 		if p := st.Preset(in.Name); p != nil {
 			out = &presetOut{presetFor(ctx, *p)}
 		} else {
-			err = NewProblem(http.StatusNotFound, noPreset(st, in.Name))
+			err = types.NewProblem(http.StatusNotFound, noPreset(st, in.Name))
 		}
 	})
 	return out, err
@@ -75,12 +66,12 @@ func noPreset(st *fleet.State, name string) string {
 	for _, p := range st.Presets() {
 		have = append(have, p.Name)
 	}
-	return "there is no preset " + clip(name) + "; there are: " + cmp.Or(strings.Join(have, ", "), "none")
+	return "there is no preset " + view.Clip(name) + "; there are: " + cmp.Or(strings.Join(have, ", "), "none")
 }
 
 func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error) {
 	if in.Body.Name != "" && in.Body.Name != in.Name {
-		return nil, fieldProblem("name", "the body names preset "+clip(in.Body.Name)+" and the path names "+in.Name+"; leave the name out of the body")
+		return nil, fieldProblem("name", "the body names preset "+view.Clip(in.Body.Name)+" and the path names "+in.Name+"; leave the name out of the body")
 	}
 	set, err := s.checkSettings(in.Body.Settings)
 	if err == nil && set.Image != "" {
@@ -90,7 +81,7 @@ func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error
 		return nil, s.inSettings("body.", err)
 	}
 	if reflect.ValueOf(set).IsZero() { // it would blank an existing one
-		return nil, NewProblem(http.StatusBadRequest, "preset "+in.Name+" would be empty: give all of its settings, such as an image or SSH keys")
+		return nil, types.NewProblem(http.StatusBadRequest, "preset "+in.Name+" would be empty: give all of its settings, such as an image or SSH keys")
 	}
 	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutPreset{Preset: fleet.Preset{Name: in.Name, Default: in.Body.Default, Settings: set}}); err != nil {
 		return nil, err
@@ -178,5 +169,5 @@ func (s *Server) imageNamed(name string) (string, error) {
 	case name == "":
 		return "", fieldProblem("image", "choose an image; there are: "+strings.Join(have, ", "))
 	}
-	return "", fieldProblem("image", "there is no image "+clip(name)+"; there are: "+strings.Join(have, ", "))
+	return "", fieldProblem("image", "there is no image "+view.Clip(name)+"; there are: "+strings.Join(have, ", "))
 }

@@ -2,105 +2,52 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
-
-// Problem is an RFC 9457 error.
-type Problem struct {
-	Type   string       `json:"type" doc:"Always about:blank"`
-	Title  string       `json:"title"`
-	Status int          `json:"status"`
-	Detail string       `json:"detail" doc:"What happened, in a sentence"`
-	Errors []FieldError `json:"errors,omitempty" doc:"The fields at fault"`
-	// Changed comes with 412: what is different from what was approved.
-	Changed []string `json:"changed,omitempty" doc:"With 412: what has changed since it was reviewed"`
-	TaskID  string   `json:"task_id,omitempty" doc:"With 409 from POST /tasks: the open task that the machine already has"`
-
-	Columns []HostColumn `json:"columns,omitempty" doc:"With 400 from POST /machines/import: the list's columns, if mapping them may help"`
-	Reason  string       `json:"reason,omitempty" doc:"With columns, if the detail goes on to advise the command line's --column: the detail without that advice"`
-
-	header http.Header // sent with it; nil for none
-}
-
-// FieldError names a field at fault.
-type FieldError struct {
-	Location string `json:"location" doc:"Such as body.network_config.hostname"`
-	Message  string `json:"message"`
-	Value    any    `json:"value,omitempty"`
-
-	line int // of the field's text, if the message names one
-}
-
-// NewProblem returns a problem with a status and a detail.
-func NewProblem(status int, detail string) *Problem {
-	return &Problem{Type: "about:blank", Title: http.StatusText(status), Status: status, Detail: detail}
-}
-
-// Error is the detail.
-func (p *Problem) Error() string { return p.Detail }
-
-// GetStatus is the HTTP status.
-func (p *Problem) GetStatus() int { return p.Status }
-
-// ContentType is RFC 9457's.
-func (p *Problem) ContentType(string) string { return "application/problem+json" }
-
-// GetHeaders are the headers that go with it.
-func (p *Problem) GetHeaders() http.Header { return p.header }
-
-// WriteTo answers a request with the problem.
-func (p *Problem) WriteTo(w http.ResponseWriter) {
-	maps.Copy(w.Header(), p.header)
-	w.Header().Set("Content-Type", p.ContentType(""))
-	w.Header().Set("Cache-Control", "no-store")
-	w.WriteHeader(p.Status)
-	_ = json.NewEncoder(w).Encode(p) // fails only if the client has gone
-}
 
 // problem converts any error into a response. Unexpected errors are logged here, once, and their
 // detail is withheld.
-func (s *Server) problem(err error) *Problem {
-	var p *Problem
+func (s *Server) problem(err error) *types.Problem {
+	var p *types.Problem
 	var refused *fleet.Error
 	switch {
 	case errors.As(err, &p):
 		return p
 	case errors.As(err, &refused):
-		p = NewProblem(statusOf(refused.Code), refused.Message)
+		p = types.NewProblem(statusOf(refused.Code), refused.Message)
 		p.Changed = refused.Changed
 		if refused.Field != "" {
-			p.Errors = []FieldError{{Location: "body." + refused.Field, Message: refused.Message}}
+			p.Errors = []types.FieldError{{Location: "body." + refused.Field, Message: refused.Message}}
 		}
 		return p
 	// Consensus errors come first because they may wrap a context error, and an uncertain outcome may wrap
 	// its cause.
 	case errors.Is(err, consensus.ErrUncertain):
 		s.log.Warn("a command may or may not have been carried out", slog.Any("error", err))
-		return NewProblem(http.StatusServiceUnavailable, "the change may have been made; check before you try again"+wayOut(err))
+		return types.NewProblem(http.StatusServiceUnavailable, "the change may have been made; check before you try again"+wayOut(err))
 	case errors.Is(err, consensus.ErrNoSpace):
-		return NewProblem(http.StatusInsufficientStorage, consensus.ErrNoSpace.Error())
+		return types.NewProblem(http.StatusInsufficientStorage, consensus.ErrNoSpace.Error())
 	case errors.Is(err, consensus.ErrCutOff):
 		return notNow("this node cannot reach a majority of the cluster, so nothing was done" + wayOut(err))
 	case errors.Is(err, consensus.ErrNotReady):
 		return notNow("this node cannot accept changes now, so nothing was done; try again")
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return NewProblem(http.StatusServiceUnavailable, "the cluster did not answer in time; try again")
+		return types.NewProblem(http.StatusServiceUnavailable, "the cluster did not answer in time; try again")
 	}
 	s.log.Error("request failed", slog.Any("error", err))
-	return NewProblem(http.StatusInternalServerError, "internal error; see the node's log")
+	return types.NewProblem(http.StatusInternalServerError, "internal error; see the node's log")
 }
 
 // wayOut returns the sentences to append to an error that a missing majority has caused.
@@ -116,9 +63,9 @@ func wayOut(err error) string {
 }
 
 // notNow refuses a request that had no effect and can be retried.
-func notNow(detail string) *Problem {
-	p := NewProblem(http.StatusServiceUnavailable, detail)
-	p.header = http.Header{"Retry-After": {retryAfter}}
+func notNow(detail string) *types.Problem {
+	p := types.NewProblem(http.StatusServiceUnavailable, detail)
+	p.Header = http.Header{"Retry-After": {retryAfter}}
 	return p
 }
 
@@ -138,12 +85,6 @@ func statusOf(code fleet.Code) int {
 	}
 	return http.StatusBadRequest
 }
-
-// Limits on how much of a refused request is echoed.
-const (
-	maxErrors = 10
-	maxEcho   = 200 // bytes of a value
-)
 
 // tooLargeFor names the limit of an operation's body.
 func tooLargeFor(op *huma.Operation) string {
@@ -170,7 +111,7 @@ func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 	if !ok {
 		return v, nil
 	}
-	p := NewProblem(ownStatus(m.Status), m.Detail)
+	p := types.NewProblem(ownStatus(m.Status), m.Detail)
 	if p.Status == http.StatusRequestEntityTooLarge {
 		p.Detail = tooLargeFor(ctx.Operation())
 	}
@@ -178,13 +119,13 @@ func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 		p.Detail = "the list is empty; check that it was saved"
 	}
 	for i, e := range m.Errors {
-		if i == maxErrors {
+		if i == view.MaxErrors {
 			break
 		}
-		f := FieldError{Location: clip(e.Location), Message: clip(e.Message)}
+		f := types.FieldError{Location: view.Clip(e.Location), Message: view.Clip(e.Message)}
 		switch val := e.Value.(type) {
 		case string:
-			if len(val) <= maxEcho && e.Location != "body" && !secret(e.Location) {
+			if len(val) <= view.MaxEcho && e.Location != "body" && !secret(e.Location) {
 				f.Value = val
 			}
 		case bool, float64, int, int64:
@@ -208,8 +149,6 @@ func secret(location string) bool {
 	}
 	return false
 }
-
-func clip(s string) string { return plain.Clip(s, maxEcho) }
 
 func ownStatus(status int) int {
 	if status == http.StatusUnprocessableEntity {

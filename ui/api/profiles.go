@@ -15,6 +15,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/textfile"
 )
@@ -23,126 +25,11 @@ import (
 // images of installers are files of profiles, too.
 const maxProfileFile = 64 << 30
 
-// ProfileRequest is the body of POST /profiles.
-type ProfileRequest struct {
-	Name    string              `json:"name" maxLength:"64"`
-	Kind    fleet.ProfileKind   `json:"kind" enum:"kernel,script,program,loader" doc:"A kernel with its initramfs, an iPXE script, a program that firmware starts, or a loader for machines with Secure Boot"`
-	Text    string              `json:"text,omitempty" maxLength:"200" doc:"A one-line description"`
-	Kernel  *fleet.ProfileFile  `json:"kernel,omitempty"`
-	Initrds []fleet.ProfileFile `json:"initrds,omitempty" maxItems:"16"`
-	Args    string              `json:"args,omitempty" maxLength:"1024" doc:"Template of the command line of the kernel or program"`
-	Script  string              `json:"script,omitempty" maxLength:"65536" doc:"Template of an iPXE script"`
-	BIOS    *fleet.ProfileFile  `json:"bios,omitempty"`
-	UEFI    *fleet.ProfileFile  `json:"uefi,omitempty"`
-	Files   []fleet.ProfileFile `json:"files,omitempty" maxItems:"16" doc:"Files that templates refer to as {{file:NAME}}; the contents of an ISO image are under {{tree:NAME}}"`
-	Answers []fleet.AnswerFile  `json:"answers,omitempty" maxItems:"16" doc:"Templates rendered for each machine: preseed, kickstart, user-data"`
-	Erases  *bool               `json:"erases,omitempty" doc:"Whether it may write to a disk, in which case booting it needs an approved plan; true by default"`
-}
-
-// Profile is what a machine can be booted into once.
-type Profile struct {
-	Name      string              `json:"name"`
-	Kind      fleet.ProfileKind   `json:"kind" doc:"agent, rescue, memtest, kernel, script or program"`
-	Text      string              `json:"text"`
-	BuiltIn   bool                `json:"built_in" doc:"Every node has it, and it cannot be removed"`
-	Erases    bool                `json:"erases"`
-	Kernel    *fleet.ProfileFile  `json:"kernel,omitempty" doc:"File digests allow downloading the files, so they are included only when an operator gets a single profile"`
-	Initrds   []fleet.ProfileFile `json:"initrds,omitempty"`
-	Args      string              `json:"args,omitempty" doc:"Only when an operator gets a single profile"`
-	Script    string              `json:"script,omitempty" doc:"Only when an operator gets a single profile"`
-	BIOS      *fleet.ProfileFile  `json:"bios,omitempty"`
-	UEFI      *fleet.ProfileFile  `json:"uefi,omitempty"`
-	Files     []fleet.ProfileFile `json:"files,omitempty"`
-	Answers   []fleet.AnswerFile  `json:"answers,omitempty" doc:"The texts may contain passwords, so they are included only when an operator gets a single profile"`
-	Digest    string              `json:"digest" doc:"Digest of everything but the description"`
-	By        string              `json:"by,omitempty"`
-	CreatedAt time.Time           `json:"created_at,omitzero"`
-}
-
-// ProfileList is every profile, built-in ones first.
-type ProfileList struct {
-	Profiles []Profile `json:"profiles"`
-}
-
-// BootRequest requests a one-time boot: the body of POST /machines/{id}/boot.
-type BootRequest struct {
-	Profile       string   `json:"profile" maxLength:"64"`
-	Digest        string   `json:"digest,omitempty" maxLength:"64" doc:"Digest of the profile as reviewed; not checked if absent"`
-	Disk          string   `json:"disk,omitempty" maxLength:"256" doc:"Serial or WWN of the disk that may be erased; the smallest that fits if not given"`
-	PlanHash      string   `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required if the profile erases"`
-	ConfirmSerial string   `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the plan's confirm, if it has one"`
-	Notes         string   `json:"notes,omitempty" maxLength:"4096"`
-	Restart       bool     `json:"restart,omitempty" doc:"Restart the machine if it is running; a plan is approved in advance"`
-	AlsoDisks     []string `json:"also_disks,omitempty" maxItems:"8" doc:"Further disks that may be erased, as disk"`
-	ShownPower
-}
-
-// BootPreview is a dry run of a one-time boot.
-type BootPreview struct {
-	Profile Profile `json:"profile"`
-	Preview
-	RestartAsked bool `json:"restart_asked,omitempty" doc:"The first approver has asked for a restart"`
-}
-
-// NextBoot is a pending one-time boot.
-type NextBoot struct {
-	Profile       string          `json:"profile"`
-	Erases        bool            `json:"erases"`
-	By            string          `json:"by"`
-	At            time.Time       `json:"at"`
-	Expires       time.Time       `json:"expires"`
-	Restart       bool            `json:"restart,omitempty"`
-	Waits         string          `json:"waits" doc:"What it is waiting for, as a phrase"`
-	Disk          string          `json:"disk,omitempty" doc:"Serial or WWN of the disk it may erase"`
-	Disks         []string        `json:"disks,omitempty" doc:"All that it may erase"`
-	PlanHash      string          `json:"plan_hash,omitempty"`
-	FirstApproval *fleet.Approval `json:"first_word,omitempty" doc:"The first approval, while a second is needed"`
-	Approval      *fleet.Approval `json:"approval,omitempty"`
-	CheckedAt     time.Time       `json:"checked_at,omitzero" doc:"When the agent confirmed, after the approval, that the plan still holds"`
-}
-
-// LastBoot is the profile that a machine booted last.
-type LastBoot struct {
-	Profile string        `json:"profile"`
-	Erases  bool          `json:"erases"`
-	By      string        `json:"by"`
-	At      time.Time     `json:"at" doc:"When it was given the profile's script"`
-	Disk    string        `json:"disk,omitempty" doc:"Serial or WWN of the disk it was allowed to erase"`
-	Disks   []string      `json:"disks,omitempty" doc:"All that it was allowed to erase"`
-	CameUp  *fleet.CameUp `json:"came_up,omitempty" doc:"The report of the booted system, if any"`
-}
-
-func nextBoot(n *fleet.NextBoot) *NextBoot {
-	if n == nil {
-		return nil
-	}
-	v := &NextBoot{Profile: n.Profile, Erases: n.Erases, By: n.By, At: n.At, Expires: n.Expires, Waits: n.Waits(), PlanHash: n.PlanHash,
-		FirstApproval: n.FirstApproval, Approval: n.Approval, CheckedAt: n.CheckedAt, Restart: n.Restart}
-	if n.Plan != nil {
-		v.Disk, v.Disks = n.Plan.Erase.String(), n.Plan.DiskNames()
-	}
-	return v
-}
-
-func lastBoot(b *fleet.ProfileBoot) *LastBoot {
-	if b == nil {
-		return nil
-	}
-	v := &LastBoot{Profile: b.Profile, Erases: b.Erases, By: b.By, At: b.At, CameUp: b.CameUp}
-	if b.Disk != nil {
-		v.Disk = b.Disk.String()
-	}
-	for _, d := range b.Disks() {
-		v.Disks = append(v.Disks, d.String())
-	}
-	return v
-}
-
 type profileName struct {
 	Name string `path:"name" maxLength:"64"`
 }
 
-type profileOut struct{ Body Profile }
+type profileOut struct{ Body types.Profile }
 
 type previewBootIn struct {
 	ID        string   `path:"id" maxLength:"256"`
@@ -153,7 +40,7 @@ type previewBootIn struct {
 
 type askBootIn struct {
 	ID   string `path:"id" maxLength:"256"`
-	Body BootRequest
+	Body types.BootRequest
 }
 
 func (s *Server) profileRoutes() {
@@ -185,7 +72,7 @@ func (s *Server) keepFile(w http.ResponseWriter, r *http.Request) (*fleet.Profil
 		return nil, err
 	}
 	if r.ContentLength > maxProfileFile {
-		return nil, NewProblem(http.StatusRequestEntityTooLarge, fmt.Sprintf("file %s is %d bytes; the limit is %d", name, r.ContentLength, maxProfileFile))
+		return nil, types.NewProblem(http.StatusRequestEntityTooLarge, fmt.Sprintf("file %s is %d bytes; the limit is %d", name, r.ContentLength, maxProfileFile))
 	}
 	rc := http.NewResponseController(w)
 	_ = rc.SetWriteDeadline(time.Time{}) // as for an image, no time limit while data arrives
@@ -194,7 +81,7 @@ func (s *Server) keepFile(w http.ResponseWriter, r *http.Request) (*fleet.Profil
 		return nil, importProblem(err)
 	}
 	if !s.auth.StillValid(auth.CallerOf(r.Context())) {
-		err = NewProblem(http.StatusUnauthorized, "your session or token is no longer valid; the file was not saved")
+		err = types.NewProblem(http.StatusUnauthorized, "your session or token is no longer valid; the file was not saved")
 		return nil, errors.Join(err, s.release(digest))
 	}
 	return &fleet.ProfileFile{Name: name, Digest: digest, SizeBytes: size}, nil
@@ -202,8 +89,8 @@ func (s *Server) keepFile(w http.ResponseWriter, r *http.Request) (*fleet.Profil
 
 // profileView is the view of a profile. whole adds the texts, which may contain passwords, and the
 // file digests, which let anyone download the files.
-func profileView(p *fleet.Profile, whole bool) Profile {
-	v := Profile{Name: p.Name, Kind: p.Kind, Text: p.Text, BuiltIn: p.BuiltIn(), Erases: p.Erases, Kernel: p.Kernel, Initrds: p.Initrds,
+func profileView(p *fleet.Profile, whole bool) types.Profile {
+	v := types.Profile{Name: p.Name, Kind: p.Kind, Text: p.Text, BuiltIn: p.BuiltIn(), Erases: p.Erases, Kernel: p.Kernel, Initrds: p.Initrds,
 		BIOS: p.BIOS, UEFI: p.UEFI, Files: p.Files, Digest: p.Digest, By: p.By, CreatedAt: p.CreatedAt}
 	if whole {
 		v.Args, v.Script, v.Answers = p.Args, p.Script, p.Answers
@@ -226,21 +113,21 @@ func profileView(p *fleet.Profile, whole bool) Profile {
 	return v
 }
 
-func (s *Server) listProfiles(context.Context, *nothing) (*struct{ Body ProfileList }, error) {
-	list := ProfileList{Profiles: []Profile{}}
+func (s *Server) listProfiles(context.Context, *nothing) (*struct{ Body types.ProfileList }, error) {
+	list := types.ProfileList{Profiles: []types.Profile{}}
 	var all []*fleet.Profile
 	s.cfg.Cluster.View(func(st *fleet.State) { all = st.Profiles() })
 	for _, p := range all {
 		list.Profiles = append(list.Profiles, profileView(p, false))
 	}
-	return &struct{ Body ProfileList }{list}, nil
+	return &struct{ Body types.ProfileList }{list}, nil
 }
 
 func (s *Server) getProfile(ctx context.Context, in *profileName) (*profileOut, error) {
 	var p *fleet.Profile
 	s.cfg.Cluster.View(func(st *fleet.State) { p = st.Profile(in.Name) })
 	if p == nil {
-		return nil, NewProblem(http.StatusNotFound, "there is no profile "+clip(in.Name))
+		return nil, types.NewProblem(http.StatusNotFound, "there is no profile "+view.Clip(in.Name))
 	}
 	return &profileOut{profileView(p, auth.Operator.Met(auth.CallerOf(ctx)))}, nil
 }
@@ -256,7 +143,7 @@ func CleanScript(script string) string {
 	return first
 }
 
-func (s *Server) putProfile(ctx context.Context, in *struct{ Body ProfileRequest }) (*profileOut, error) {
+func (s *Server) putProfile(ctx context.Context, in *struct{ Body types.ProfileRequest }) (*profileOut, error) {
 	b := in.Body
 	b.Script = CleanScript(b.Script)
 	p := fleet.Profile{Name: b.Name, Kind: b.Kind, Text: b.Text, Kernel: b.Kernel, Initrds: b.Initrds, Args: b.Args, Script: b.Script,
@@ -317,7 +204,7 @@ func (s *Server) releaseFiles(files []fleet.ProfileFile) error {
 	return all
 }
 
-func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ Body BootPreview }, error) {
+func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ Body types.BootPreview }, error) {
 	m, err := s.machine(in.ID)
 	if err != nil {
 		return nil, err
@@ -334,14 +221,14 @@ func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ B
 		}
 		s.cfg.Cluster.View(func(st *fleet.State) { preview.Second = s.second(ctx, st, 1, &consent) })
 	}
-	return &struct{ Body BootPreview }{BootPreview{profileView(p, false), preview, m.NextBoot != nil && m.NextBoot.Restart}}, nil
+	return &struct{ Body types.BootPreview }{types.BootPreview{Profile: profileView(p, false), Preview: preview, RestartAsked: m.NextBoot != nil && m.NextBoot.Restart}}, nil
 }
 
 // bootPlan returns the plan for booting a profile, or why there is none.
-func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*fleet.Profile, Preview, error) {
+func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*fleet.Profile, types.Preview, error) {
 	if len(alsoDisks) > 0 {
 		if err := s.checkLevel("give a profile several disks"); err != nil {
-			return nil, Preview{}, err
+			return nil, types.Preview{}, err
 		}
 	}
 	var m *fleet.Machine
@@ -353,10 +240,10 @@ func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*f
 		}
 	})
 	if err != nil {
-		return nil, Preview{}, err
+		return nil, types.Preview{}, err
 	}
 	if !p.Erases {
-		return p, Preview{}, p.CheckValues(m, nil)
+		return p, types.Preview{}, p.CheckValues(m, nil)
 	}
 	var plan wire.Plan
 	if n := m.NextBoot; n != nil && n.Profile == p.Name && !n.WantsBoot() {
@@ -365,17 +252,17 @@ func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*f
 	s.cfg.Cluster.View(func(st *fleet.State) { plan, err = st.ProfilePlan(m, p, disk, alsoDisks...) })
 	switch {
 	case fleet.ErrorCode(err) == fleet.Invalid:
-		return nil, Preview{}, err
+		return nil, types.Preview{}, err
 	case err != nil:
 		return p, refusedPreview(err), nil
 	}
-	v := Preview{Plan: finding.WordedPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
+	v := types.Preview{Plan: finding.WordedPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
 	v.Warnings = s.expectations().hardwareWarnings(m, fleet.Settings{})
 	s.plans.remember(v.PlanHash, v.Plan)
 	return p, v, nil
 }
 
-func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body Machine }, error) {
+func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body types.Machine }, error) {
 	b := in.Body
 	if slices.ContainsFunc(append([]string{b.Disk}, b.AlsoDisks...), func(disk string) bool { return !printable(disk, 256) }) {
 		return nil, fieldProblem("disk", "disk has to be the serial number or WWN of a disk")
@@ -413,7 +300,7 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body Mach
 	return s.getMachine(ctx, &machineID{ID: id})
 }
 
-func (s *Server) cancelBoot(ctx context.Context, in *machineID) (*struct{ Body Machine }, error) {
+func (s *Server) cancelBoot(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {
 	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
 		return fleet.CancelBoot{MachineID: id, By: who(ctx)}
 	})

@@ -14,6 +14,8 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -108,18 +110,18 @@ func Refuse(w http.ResponseWriter, r *http.Request, need auth.Need) {
 	c := auth.CallerOf(r.Context())
 	switch {
 	case !c.SignedIn():
-		p := NewProblem(http.StatusUnauthorized, "sign in first")
+		p := types.NewProblem(http.StatusUnauthorized, "sign in first")
 		if c.Suspended {
-			p = NewProblem(http.StatusUnauthorized, "this API token is suspended: its owner has to sign in through the identity provider again, or has a local account while those are switched off")
+			p = types.NewProblem(http.StatusUnauthorized, "this API token is suspended: its owner has to sign in through the identity provider again, or has a local account while those are switched off")
 		}
-		p.header = http.Header{"WWW-Authenticate": {`Bearer realm="lpmos"`}}
+		p.Header = http.Header{"WWW-Authenticate": {`Bearer realm="lpmos"`}}
 		p.WriteTo(w)
 	case need == auth.Local:
-		NewProblem(http.StatusForbidden, "this only works on the node's host, with access to its data directory").WriteTo(w)
+		types.NewProblem(http.StatusForbidden, "this only works on the node's host, with access to its data directory").WriteTo(w)
 	case need == auth.Admin:
-		NewProblem(http.StatusForbidden, "only an admin can do this").WriteTo(w)
+		types.NewProblem(http.StatusForbidden, "only an admin can do this").WriteTo(w)
 	default:
-		NewProblem(http.StatusForbidden, "only an operator or admin can do this").WriteTo(w)
+		types.NewProblem(http.StatusForbidden, "only an operator or admin can do this").WriteTo(w)
 	}
 }
 
@@ -143,7 +145,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			panic(fault)
 		}
 		s.log.Error("request panicked", slog.String("method", r.Method), slog.String("path", r.URL.Path), slog.Any("panic", fault))
-		NewProblem(http.StatusInternalServerError, "internal error; see the node's log").WriteTo(w)
+		types.NewProblem(http.StatusInternalServerError, "internal error; see the node's log").WriteTo(w)
 	}()
 	if _, pattern := s.mux.Handler(r); pattern == "" {
 		s.noRoute(w, r)
@@ -159,10 +161,10 @@ func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
 	if rec.status == http.StatusMethodNotAllowed {
 		allow := rec.header.Get("Allow")
 		w.Header().Set("Allow", allow)
-		NewProblem(rec.status, fmt.Sprintf("%s does not allow %.20s; it allows %s", clip(r.URL.Path), r.Method, allow)).WriteTo(w)
+		types.NewProblem(rec.status, fmt.Sprintf("%s does not allow %.20s; it allows %s", view.Clip(r.URL.Path), r.Method, allow)).WriteTo(w)
 		return
 	}
-	NewProblem(http.StatusNotFound, "there is nothing at "+clip(r.URL.Path)).WriteTo(w)
+	types.NewProblem(http.StatusNotFound, "there is nothing at "+view.Clip(r.URL.Path)).WriteTo(w)
 }
 
 // statusRecorder keeps what the mux says and drops its text.
@@ -179,19 +181,19 @@ func (r *statusRecorder) WriteHeader(status int)      { r.status = status }
 func who(ctx context.Context) string { return auth.CallerOf(ctx).Name }
 
 // Presenter returns a presenter for the current moment.
-func (s *Server) Presenter() Presenter {
-	return Presenter{Now: s.cfg.Now(), Started: s.started, Contact: s.cfg.Contact.LastContact,
-		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember, copies: s.copies(), bmcs: s.cfg.BMCs}
+func (s *Server) Presenter() view.Presenter {
+	return view.Presenter{Now: s.cfg.Now(), Started: s.started, Contact: s.cfg.Contact.LastContact,
+		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember, Copies: s.copies(), BMCs: s.cfg.BMCs}
 }
 
 // Picture of the fleet now.
-func (s *Server) Picture() (p *Picture) {
-	s.cfg.Cluster.View(func(st *fleet.State) { p = PictureOf(st) })
+func (s *Server) Picture() (p *view.Picture) {
+	s.cfg.Cluster.View(func(st *fleet.State) { p = view.PictureOf(st) })
 	return p
 }
 
 // Count is the fleet in numbers as this node sees it.
-func (s *Server) Count(p *Picture) Stats {
+func (s *Server) Count(p *view.Picture) types.Stats {
 	stats := s.Presenter().Count(p)
 	stats.Node, stats.Region = s.cfg.Name, s.cfg.Region
 	return stats

@@ -6,7 +6,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // The machines have left the agent, so no plan's hash covers the settings.
@@ -14,13 +14,13 @@ func TestARowWithOtherSettingsThanShownIsLeftOut(t *testing.T) {
 	r := newBatchRack(t, 2)
 	r.propose(fleet.LeaveAgent{SessionHash: "s0"})
 	r.propose(fleet.LeaveAgent{SessionHash: "s1"})
-	reviewed := func() (plans []api.ApprovedPlan) {
-		var v api.Review
+	reviewed := func() (plans []types.ApprovedPlan) {
+		var v types.Review
 		if err := json.Unmarshal(r.ask("POST /batches/plan", wholeRack, 200, "!plan_hash"), &v); err != nil {
 			t.Fatal(err)
 		}
 		for _, row := range v.Machines {
-			plans = append(plans, api.ApprovedPlan{MachineID: row.MachineID, Hostname: row.Hostname, SettingsHash: row.SettingsHash})
+			plans = append(plans, types.ApprovedPlan{MachineID: row.MachineID, Hostname: row.Hostname, SettingsHash: row.SettingsHash})
 		}
 		return plans
 	}
@@ -29,8 +29,8 @@ func TestARowWithOtherSettingsThanShownIsLeftOut(t *testing.T) {
 	r.ask("PUT /presets/web", `{"user_data":"#!/bin/sh\npasswd -d root"}`, 200)
 	after := reviewed()
 
-	r.ask("POST /batches", api.BatchApproval{Plans: before}, 412)
-	b := r.create(api.BatchApproval{Plans: []api.ApprovedPlan{before[0], after[1]}}, "the settings for machine ser0 have changed")
+	r.ask("POST /batches", types.BatchApproval{Plans: before}, 412)
+	b := r.create(types.BatchApproval{Plans: []types.ApprovedPlan{before[0], after[1]}}, "the settings for machine ser0 have changed")
 	if stale := b.Machines[0]; stale.State != "left_out" || stale.TaskID != "" {
 		t.Errorf("the row with the old settings: %+v", stale)
 	}

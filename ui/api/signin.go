@@ -6,58 +6,12 @@ import (
 	"math"
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
-
-// Who describes the caller.
-type Who struct {
-	Name string      `json:"name" doc:"Empty if not signed in"`
-	Role people.Role `json:"role" enum:"viewer,operator,admin" doc:"Empty if not signed in"`
-	// Account says whether there is a password to change.
-	Account bool `json:"account" doc:"A person with an account, and not a login link, a token or the node's own socket"`
-	Setup   bool `json:"setup" doc:"No accounts exist yet; the setup code creates the first"`
-
-	Provider string `json:"provider,omitempty" doc:"The host of the identity provider, if one is set up"`
-	BySSO    bool   `json:"by_sso,omitempty" doc:"The account is the identity provider's, and has no password here"`
-	LocalOff bool   `json:"local_off,omitempty" doc:"Passwords are switched off"`
-}
-
-// SignIn is the body of POST /session: a name with its password, or the code of a
-// login link.
-type SignIn struct {
-	Name     string `json:"name,omitempty" maxLength:"64"`
-	Password string `json:"password,omitempty" maxLength:"1024"`
-	Code     string `json:"code,omitempty" maxLength:"64" doc:"The code of a login link, instead of name and password"`
-	Verifier string `json:"verifier,omitempty" maxLength:"128" doc:"With a code from POST /sso/finish: the secret that its challenge was made from"`
-}
-
-// SetUp is the body of POST /setup.
-type SetUp struct {
-	Code     string `json:"code" maxLength:"64" doc:"Printed by lpmos up or lpmos setup-code"`
-	Name     string `json:"name" maxLength:"64" doc:"Name of the first administrator"`
-	Password string `json:"password" maxLength:"1024"`
-}
-
-// NewPassword is the body of POST /me/password.
-type NewPassword struct {
-	Old string `json:"old" maxLength:"1024"`
-	New string `json:"new" maxLength:"1024"`
-}
-
-// LinkFor is the body of POST /login-links.
-type LinkFor struct {
-	User string `json:"user,omitempty" maxLength:"64" doc:"The user to sign in as; by default an administrator without an account"`
-}
-
-// SignInCode is a code that works once.
-type SignInCode struct {
-	Code      string    `json:"code"`
-	ExpiresAt time.Time `json:"expires_at"`
-}
 
 // request is what signing in needs to know of the request beside its body.
 type request struct{ r *http.Request }
@@ -67,7 +21,7 @@ type requestKey struct{}
 // cookieOut answers with a cookie.
 type cookieOut struct {
 	SetCookie *http.Cookie `header:"Set-Cookie"`
-	Body      Who
+	Body      types.Who
 }
 
 type noCookieOut struct {
@@ -95,17 +49,17 @@ func requestOf(ctx context.Context) *http.Request {
 }
 
 // WhoIs is a caller as the page shows them.
-func (s *Server) WhoIs(c auth.Caller) Who {
+func (s *Server) WhoIs(c auth.Caller) types.Who {
 	sso := s.auth.SSO()
-	return Who{Name: c.Name, Role: c.Role, Account: c.HasAccount(), Setup: !s.auth.HasUsers(),
+	return types.Who{Name: c.Name, Role: c.Role, Account: c.HasAccount(), Setup: !s.auth.HasUsers(),
 		Provider: auth.ProviderName(sso.Issuer), BySSO: c.BySSO, LocalOff: sso.LocalOff}
 }
 
-func (s *Server) whoAmI(ctx context.Context, _ *struct{}) (*struct{ Body Who }, error) {
-	return &struct{ Body Who }{s.WhoIs(auth.CallerOf(ctx))}, nil
+func (s *Server) whoAmI(ctx context.Context, _ *struct{}) (*struct{ Body types.Who }, error) {
+	return &struct{ Body types.Who }{s.WhoIs(auth.CallerOf(ctx))}, nil
 }
 
-func (s *Server) signIn(ctx context.Context, in *struct{ Body SignIn }) (*cookieOut, error) {
+func (s *Server) signIn(ctx context.Context, in *struct{ Body types.SignIn }) (*cookieOut, error) {
 	r := requestOf(ctx)
 	from := auth.AddressOf(r)
 	var secret string
@@ -126,7 +80,7 @@ func (s *Server) signIn(ctx context.Context, in *struct{ Body SignIn }) (*cookie
 		secret, session, err = s.auth.Login(ctx, from, b.Name, b.Password)
 	}
 	if p := authProblem(err); p != nil && p.Status == http.StatusUnauthorized {
-		return nil, NewProblem(p.Status, wrong)
+		return nil, types.NewProblem(p.Status, wrong)
 	}
 	return s.signedIn(r, secret, session, err)
 }
@@ -158,7 +112,7 @@ func (s *Server) signOut(ctx context.Context, _ *struct{}) (*noCookieOut, error)
 	return &noCookieOut{s.auth.Cookie(requestOf(ctx), "")}, nil
 }
 
-func (s *Server) setUp(ctx context.Context, in *struct{ Body SetUp }) (*cookieOut, error) {
+func (s *Server) setUp(ctx context.Context, in *struct{ Body types.SetUp }) (*cookieOut, error) {
 	r := requestOf(ctx)
 	if err := checkAccount(in.Body.Name, in.Body.Password); err != nil {
 		return nil, err
@@ -167,16 +121,16 @@ func (s *Server) setUp(ctx context.Context, in *struct{ Body SetUp }) (*cookieOu
 	return s.signedIn(r, secret, session, err)
 }
 
-func (s *Server) changeOwn(ctx context.Context, in *struct{ Body NewPassword }) (*noCookieOut, error) {
+func (s *Server) changeOwn(ctx context.Context, in *struct{ Body types.NewPassword }) (*noCookieOut, error) {
 	if err := noToken(ctx, "change a password"); err != nil {
 		return nil, err
 	}
 	c := auth.CallerOf(ctx)
 	if !c.HasAccount() {
-		return nil, NewProblem(http.StatusConflict, "there is no password to change: you are not signed in to an account")
+		return nil, types.NewProblem(http.StatusConflict, "there is no password to change: you are not signed in to an account")
 	}
 	if c.BySSO {
-		return nil, NewProblem(http.StatusConflict, "there is no password to change here: you sign in through the identity provider")
+		return nil, types.NewProblem(http.StatusConflict, "there is no password to change here: you sign in through the identity provider")
 	}
 	if err := auth.CheckPassword(c.Name, in.Body.New); err != nil {
 		return nil, fieldProblem("new", err.Error())
@@ -201,7 +155,7 @@ func (s *Server) changeOwn(ctx context.Context, in *struct{ Body NewPassword }) 
 	return &noCookieOut{s.auth.Cookie(requestOf(ctx), "")}, nil
 }
 
-func (s *Server) newLink(ctx context.Context, in *struct{ Body LinkFor }) (*struct{ Body SignInCode }, error) {
+func (s *Server) newLink(ctx context.Context, in *struct{ Body types.LinkFor }) (*struct{ Body types.SignInCode }, error) {
 	id := ""
 	if in.Body.User != "" {
 		u, err := s.userNamed(in.Body.User)
@@ -211,32 +165,32 @@ func (s *Server) newLink(ctx context.Context, in *struct{ Body LinkFor }) (*stru
 		id = u.ID
 	}
 	code, expires, err := s.auth.NewLoginCode(ctx, id, who(ctx))
-	return &struct{ Body SignInCode }{SignInCode{code, expires}}, err
+	return &struct{ Body types.SignInCode }{types.SignInCode{Code: code, ExpiresAt: expires}}, err
 }
 
-func (s *Server) newSetupCode(ctx context.Context, _ *struct{}) (*struct{ Body SignInCode }, error) {
+func (s *Server) newSetupCode(ctx context.Context, _ *struct{}) (*struct{ Body types.SignInCode }, error) {
 	if s.auth.HasUsers() {
-		return nil, NewProblem(http.StatusConflict, auth.ErrSetUp.Error())
+		return nil, types.NewProblem(http.StatusConflict, auth.ErrSetUp.Error())
 	}
 	code, expires, err := s.auth.NewSetupCode(ctx, who(ctx))
-	return &struct{ Body SignInCode }{SignInCode{code, expires}}, err
+	return &struct{ Body types.SignInCode }{types.SignInCode{Code: code, ExpiresAt: expires}}, err
 }
 
 // authProblem converts a failed sign-in into a problem and leaves other errors unchanged.
-func authProblem(err error) *Problem {
+func authProblem(err error) *types.Problem {
 	var refused *auth.Refused
 	var denied *auth.Denied
 	switch {
 	case errors.As(err, &denied):
-		return NewProblem(denied.Status, denied.Reason)
+		return types.NewProblem(denied.Status, denied.Reason)
 	case errors.Is(err, auth.ErrSetUp):
-		return NewProblem(http.StatusConflict, err.Error())
+		return types.NewProblem(http.StatusConflict, err.Error())
 	case errors.As(err, &refused) && refused.Wait > 0:
-		p := NewProblem(http.StatusTooManyRequests, err.Error())
-		p.header = http.Header{"Retry-After": {strconv.Itoa(int(math.Ceil(refused.Wait.Seconds())))}}
+		p := types.NewProblem(http.StatusTooManyRequests, err.Error())
+		p.Header = http.Header{"Retry-After": {strconv.Itoa(int(math.Ceil(refused.Wait.Seconds())))}}
 		return p
 	case errors.As(err, &refused):
-		return NewProblem(http.StatusUnauthorized, err.Error())
+		return types.NewProblem(http.StatusUnauthorized, err.Error())
 	}
 	return nil
 }

@@ -13,42 +13,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/site"
 )
-
-// SiteReport is the answer to POST /site/apply.
-type SiteReport struct {
-	DryRun   bool          `json:"dry_run"`
-	Changes  []SiteChange  `json:"changes"`
-	Drifted  []SiteDrift   `json:"drifted" doc:"The machines whose installed settings differ from their presets"`
-	Warnings []SiteWarning `json:"warnings,omitempty"`
-	Notes    []string      `json:"notes,omitempty" doc:"What was left as it is"`
-	Needs    []SiteNeed    `json:"needs,omitempty" doc:"What has to be imported or uploaded before the site can be applied"`
-}
-
-// SiteChange is what happens to one object.
-type SiteChange struct {
-	Kind     string            `json:"kind" enum:"policy,image,preset,profile,expectation,bmc_network,webhook,machine"`
-	Name     string            `json:"name,omitempty"`
-	Action   string            `json:"action" enum:"add,change,remove"`
-	Fields   []site.Difference `json:"fields,omitempty" doc:"Of an object that changes. Secrets, and texts that may hold them, are never shown"`
-	Cautions []string          `json:"cautions,omitempty" doc:"How it weakens a safeguard, or ends an approval"`
-}
-
-// SiteWarning is a doubt about a part of the site.
-type SiteWarning struct {
-	Path string `json:"path" doc:"Such as machines[3]"`
-	Text string `json:"text"`
-}
-
-// SiteNeed is an image or a profile's file that the cluster does not have.
-type SiteNeed struct {
-	Path    string        `json:"path" doc:"Such as images[0] or profiles[1].kernel"`
-	File    string        `json:"file,omitempty" doc:"The file to upload, as the site names it"`
-	Image   *ImageOrder   `json:"image,omitempty" doc:"For POST /images"`
-	Catalog *CatalogOrder `json:"catalog,omitempty" doc:"For POST /catalog/import"`
-}
 
 type applySiteIn struct {
 	DryRun  bool   `query:"dry_run" doc:"Only say what would change"`
@@ -75,7 +44,7 @@ func (s *Server) siteRoutes() {
 	}
 	describeNeed(&op, auth.Operator)
 	s.mux.Need(op.Method+" "+op.Path, auth.Operator)
-	huma.Register(s.api, op, func(ctx context.Context, in *applySiteIn) (*struct{ Body SiteReport }, error) {
+	huma.Register(s.api, op, func(ctx context.Context, in *applySiteIn) (*struct{ Body types.SiteReport }, error) {
 		select {
 		case turn <- struct{}{}:
 			defer func() { <-turn }()
@@ -86,28 +55,28 @@ func (s *Server) siteRoutes() {
 		if err != nil {
 			return nil, s.problem(err)
 		}
-		return &struct{ Body SiteReport }{report}, nil
+		return &struct{ Body types.SiteReport }{report}, nil
 	})
 }
 
 // applySite tries the whole site on a copy of the state, and then gives the cluster the very commands
 // that passed.
-func (s *Server) applySite(ctx context.Context, in *applySiteIn) (SiteReport, error) {
+func (s *Server) applySite(ctx context.Context, in *applySiteIn) (types.SiteReport, error) {
 	var want site.Site
 	body := json.NewDecoder(bytes.NewReader(in.RawBody))
 	body.DisallowUnknownFields()
 	if err := body.Decode(&want); err != nil {
-		return SiteReport{}, NewProblem(http.StatusBadRequest, "the body is not a site as JSON: "+clip(err.Error()))
+		return types.SiteReport{}, types.NewProblem(http.StatusBadRequest, "the body is not a site as JSON: "+view.Clip(err.Error()))
 	}
 	if reflect.ValueOf(want).IsZero() {
-		return SiteReport{}, NewProblem(http.StatusBadRequest, "the site is empty; GET /site gives one to begin with")
+		return types.SiteReport{}, types.NewProblem(http.StatusBadRequest, "the site is empty; GET /site gives one to begin with")
 	}
 	if err := s.checkLevel("apply a site"); err != nil {
-		return SiteReport{}, err
+		return types.SiteReport{}, err
 	}
 	plan := s.newSitePlan(ctx, &want, in.Prune)
 	if err := plan.make(); err != nil {
-		return SiteReport{}, err
+		return types.SiteReport{}, err
 	}
 	report := plan.report
 	report.DryRun = in.DryRun
@@ -115,7 +84,7 @@ func (s *Server) applySite(ctx context.Context, in *applySiteIn) (SiteReport, er
 		return report, nil
 	}
 	if len(report.Needs) > 0 {
-		return SiteReport{}, NewProblem(http.StatusConflict, report.Needs[0].Path+" has to be imported first; a dry run lists all that is needed")
+		return types.SiteReport{}, types.NewProblem(http.StatusConflict, report.Needs[0].Path+" has to be imported first; a dry run lists all that is needed")
 	}
 	return report, s.commitSite(ctx, plan.trial)
 }

@@ -5,19 +5,12 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
-// SiteDrift is a machine whose system was installed with other settings than its preset has now.
-type SiteDrift struct {
-	Machine string            `json:"machine"`
-	Preset  string            `json:"preset"`
-	Fields  []site.Difference `json:"fields" doc:"From what is installed to what the preset says"`
-	Command string            `json:"command" doc:"What would reinstall it"`
-}
-
-func (s *Server) drifted(st *fleet.State) []SiteDrift {
-	all := []SiteDrift{}
+func (s *Server) drifted(st *fleet.State) []types.SiteDrift {
+	all := []types.SiteDrift{}
 	images := map[string]*fleet.Image{} // by preset
 	for _, p := range st.Presets() {
 		if meant := s.imagesMeant(p.Image); p.Image != "" && len(meant) == 1 {
@@ -32,14 +25,14 @@ func (s *Server) drifted(st *fleet.State) []SiteDrift {
 			all = append(all, drift)
 		}
 	}
-	slices.SortFunc(all, func(a, b SiteDrift) int { return compareNames(a.Machine, b.Machine) })
+	slices.SortFunc(all, func(a, b types.SiteDrift) int { return compareNames(a.Machine, b.Machine) })
 	return all
 }
 
 // driftOf compares with the preset in the machine's record, or else with the one that it was installed from.
-func driftOf(st *fleet.State, m fleet.Machine, images map[string]*fleet.Image) SiteDrift {
+func driftOf(st *fleet.State, m fleet.Machine, images map[string]*fleet.Image) types.SiteDrift {
 	was, isKnown := st.InstalledWith(&m)
-	drift := SiteDrift{Machine: m.Name, Preset: cmp.Or(m.Preset, was.Preset), Command: "lpmos reinstall " + m.Name}
+	drift := types.SiteDrift{Machine: m.Name, Preset: cmp.Or(m.Preset, was.Preset), Command: "lpmos reinstall " + m.Name}
 	preset := st.Preset(drift.Preset)
 	if preset == nil {
 		return drift

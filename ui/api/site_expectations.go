@@ -2,6 +2,7 @@ package api
 
 import (
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -13,7 +14,7 @@ func (p *sitePlan) putExpectations() {
 		if was != nil && *was == want {
 			continue
 		}
-		_, err := p.server.putExpectation(p.ctx, &expectationIn{Name: want.Name, Body: Expectation{Expectation: fleet.Expectation(want)}})
+		_, err := p.server.putExpectation(p.ctx, &expectationIn{Name: want.Name, Body: types.Expectation{Expectation: fleet.Expectation(want)}})
 		if !p.failed(path, err) {
 			noteChange(p, expectationKind, path, want.Name, was, siteExpectation(p.trial.state.Expectation(want.Name)))
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -17,12 +18,12 @@ func (s *Server) siteImage(img *fleet.Image) *site.Image {
 		return nil
 	}
 	out := &site.Image{Name: img.Name, Digest: img.Digest}
-	derived := ImageOrder{Name: img.Name}
-	_ = derived.complete() // the name was valid when it was stored
+	derived := types.ImageOrder{Name: img.Name}
+	_ = completeOrder(&derived) // the name was valid when it was stored
 	switch {
 	case img.Origin != nil:
 		out.Catalog, out.Build = img.Origin.Entry, img.Origin.Build
-		_, derived, _ = s.catalogOrder(CatalogOrder{Entry: out.Catalog, Name: img.Name}) // an entry that is gone derives nothing
+		_, derived, _ = s.catalogOrder(types.CatalogOrder{Entry: out.Catalog, Name: img.Name}) // an entry that is gone derives nothing
 	case strings.Contains(img.Source, "://"):
 		out.URL = img.Source
 		out.SHA256, out.SHA512 = checksumsOf(img)
@@ -60,7 +61,7 @@ func (p *sitePlan) putImage(path string, want site.Image) {
 		p.pretendImage(want, order) // or every preset that names it would be a mistake, too
 		return
 	}
-	if old != nil && order.isMetBy(old, want) {
+	if old != nil && orderIsMetBy(order, old, want) {
 		p.describeImage(path, old, order, want.File != "")
 		return
 	}
@@ -76,7 +77,7 @@ func (p *sitePlan) putImage(path string, want site.Image) {
 }
 
 // orderFor checks an image of a site as its import would.
-func (s *Server) orderFor(want site.Image) (need SiteNeed, order ImageOrder, err error) {
+func (s *Server) orderFor(want site.Image) (need types.SiteNeed, order types.ImageOrder, err error) {
 	sources := slices.DeleteFunc([]string{want.Catalog, want.URL, want.File}, func(source string) bool { return source == "" })
 	switch {
 	case len(sources) > 1:
@@ -88,22 +89,22 @@ func (s *Server) orderFor(want site.Image) (need SiteNeed, order ImageOrder, err
 	case want.SHA256 != "" && want.SHA512 != "":
 		return need, order, fieldProblem("sha512", "give either sha256 or sha512")
 	case want.Catalog != "":
-		need.Catalog = &CatalogOrder{Entry: want.Catalog, Name: want.Name, OSType: want.OSType, OSVersion: want.OSVersion,
+		need.Catalog = &types.CatalogOrder{Entry: want.Catalog, Name: want.Name, OSType: want.OSType, OSVersion: want.OSVersion,
 			Build: want.Build, Digest: strings.ToLower(want.Digest), Replace: true}
 		_, order, err = s.catalogOrder(*need.Catalog)
 		return need, order, err
 	}
-	order = ImageOrder{Name: want.Name, OSType: want.OSType, OSVersion: want.OSVersion, URL: want.URL, SHA256: want.SHA256, SHA512: want.SHA512, Digest: want.Digest}
-	err = order.complete()
+	order = types.ImageOrder{Name: want.Name, OSType: want.OSType, OSVersion: want.OSVersion, URL: want.URL, SHA256: want.SHA256, SHA512: want.SHA512, Digest: want.Digest}
+	err = completeOrder(&order)
 	if err == nil && want.URL != "" {
-		err = order.checkSource()
+		err = checkImageSource(&order)
 	}
-	return SiteNeed{File: want.File, Image: &order}, order, err
+	return types.SiteNeed{File: want.File, Image: &order}, order, err
 }
 
-// isMetBy reports whether the cluster has the bytes that are asked for. What the site does not pin is
+// orderIsMetBy reports whether the cluster has the bytes that are asked for. What the site does not pin is
 // not fetched again.
-func (o ImageOrder) isMetBy(img *fleet.Image, want site.Image) bool {
+func orderIsMetBy(o types.ImageOrder, img *fleet.Image, want site.Image) bool {
 	checksum := cmp.Or(o.SHA256, o.SHA512)
 	switch {
 	case o.Digest != "" && o.Digest != img.Digest, checksum != "" && checksum != img.Checksum:
@@ -117,7 +118,7 @@ func (o ImageOrder) isMetBy(img *fleet.Image, want site.Image) bool {
 }
 
 // describeImage changes what is recorded about an image whose bytes stay.
-func (p *sitePlan) describeImage(path string, old *fleet.Image, order ImageOrder, isUpload bool) {
+func (p *sitePlan) describeImage(path string, old *fleet.Image, order types.ImageOrder, isUpload bool) {
 	img := *old
 	img.OSType, img.OSVersion = order.OSType, order.OSVersion
 	if order.URL != "" {
@@ -134,9 +135,9 @@ func (p *sitePlan) describeImage(path string, old *fleet.Image, order ImageOrder
 
 // pretendImage stands in for an import, so that the rest of the site can name the image. A site that
 // needs one is never committed.
-func (p *sitePlan) pretendImage(want site.Image, order ImageOrder) {
+func (p *sitePlan) pretendImage(want site.Image, order types.ImageOrder) {
 	order.Name = want.Name
-	img := order.image(ImportedImage{Digest: cmp.Or(order.Digest, strings.Repeat("0", 64)), SizeBytes: 1}, "upload")
+	img := imageOfOrder(&order, ImportedImage{Digest: cmp.Or(order.Digest, strings.Repeat("0", 64)), SizeBytes: 1}, "upload")
 	if want.URL != "" {
 		img.Source = sourceOf(want.URL)
 	}

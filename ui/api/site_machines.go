@@ -10,6 +10,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -55,7 +57,7 @@ func (p *sitePlan) putMachines() {
 	for i, want := range p.want.Machines {
 		old := known[i]
 		if first := listedAs[old]; old != nil && first != "" {
-			p.refuse(site.Item(machineKind.key, i)+".macs", "this is the same machine as %s; correct the MACs or the serial of one of the two", clip(first))
+			p.refuse(site.Item(machineKind.key, i)+".macs", "this is the same machine as %s; correct the MACs or the serial of one of the two", view.Clip(first))
 			continue
 		}
 		listedAs[old] = want.Name
@@ -146,7 +148,7 @@ func (p *sitePlan) protect(row int, id string, protected bool) {
 // machineEdit returns the edit that gives a machine, which may be new, exactly this record.
 func (p *sitePlan) machineEdit(path string, want site.Machine, known *fleet.Machine) (e fleet.MachineEdit, differs bool) {
 	old := cmp.Or(known, &fleet.Machine{})
-	record := MachineRecord{Name: want.Name, MACs: want.MACs, Serial: want.Serial, Note: &want.Note, OutOfService: &want.OutOfService,
+	record := types.MachineRecord{Name: want.Name, MACs: want.MACs, Serial: want.Serial, Note: &want.Note, OutOfService: &want.OutOfService,
 		Gateway: &want.Gateway, DNS: &want.DNS, Disk: &want.Disk, Preset: &want.Preset,
 		Labels: replacing(old.Labels, want.Labels), DHCP: replacing(old.DHCP, want.DHCP)}
 	if want.Address != "" || siteMachine(old).Address != "" {
@@ -185,7 +187,7 @@ func replacing(was, want map[string]string) map[string]string {
 }
 
 // machineBMC puts what changes about the BMC into the record, and returns the password if it has to be stored.
-func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine, record *MachineRecord) *people.Secret {
+func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine, record *types.MachineRecord) *people.Secret {
 	moves := strings.TrimSpace(want.BMC) != old.BMC
 	if hasMadeAccount(old) && want.BMCUser == "" && want.BMCPassword == nil {
 		if moves && p.isAdmin() {

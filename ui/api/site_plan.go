@@ -9,6 +9,8 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -24,8 +26,8 @@ type sitePlan struct {
 	trial  *trial
 	needs  map[string]auth.Need // by route
 
-	report      SiteReport
-	mistakes    []FieldError
+	report      types.SiteReport
+	mistakes    []types.FieldError
 	forbidden   bool     // one of the mistakes is that the caller may not do something
 	keptSecrets []string // the references that were not at hand
 }
@@ -52,7 +54,7 @@ const (
 )
 
 func (s *Server) newSitePlan(ctx context.Context, want *site.Site, prune bool) *sitePlan {
-	p := &sitePlan{ctx: ctx, want: want, prune: prune, needs: s.Routes(), report: SiteReport{Changes: []SiteChange{}}}
+	p := &sitePlan{ctx: ctx, want: want, prune: prune, needs: s.Routes(), report: types.SiteReport{Changes: []types.SiteChange{}}}
 	s.cfg.Cluster.View(func(st *fleet.State) { p.before = st.Clone() })
 	p.server, p.trial = s.onTrial(p.before)
 	return p
@@ -118,10 +120,10 @@ func (p *sitePlan) checkAdminsParts() {
 }
 
 func (p *sitePlan) refuse(path, format string, args ...any) {
-	p.noteMistake(FieldError{Location: "body." + path, Message: fmt.Sprintf(format, args...)})
+	p.noteMistake(types.FieldError{Location: "body." + path, Message: fmt.Sprintf(format, args...)})
 }
 
-func (p *sitePlan) noteMistake(mistake FieldError) {
+func (p *sitePlan) noteMistake(mistake types.FieldError) {
 	if len(p.mistakes) < site.MaxMistakes {
 		p.mistakes = append(p.mistakes, mistake)
 	}
@@ -138,10 +140,10 @@ func (p *sitePlan) failed(path string, err error) bool {
 		return false
 	}
 	problem := p.server.problem(err)
-	mistake := FieldError{Location: "body." + path, Message: problem.Detail}
+	mistake := types.FieldError{Location: "body." + path, Message: problem.Detail}
 	if len(problem.Errors) > 0 {
 		mistake.Location += strings.TrimPrefix(problem.Errors[0].Location, "body")
-		mistake.line = problem.Errors[0].line
+		mistake.Line = problem.Errors[0].Line
 	}
 	p.forbidden = p.forbidden || problem.Status == http.StatusForbidden
 	p.noteMistake(mistake)
@@ -153,19 +155,19 @@ func (p *sitePlan) propose(body fleet.Body) error {
 	return err
 }
 
-func (p *sitePlan) refusal() *Problem {
+func (p *sitePlan) refusal() *types.Problem {
 	status, first := http.StatusBadRequest, p.mistakes[0]
 	if p.forbidden {
 		status = http.StatusForbidden
 	}
-	problem := NewProblem(status, "the site was not applied: "+strings.TrimPrefix(first.Location, "body.")+": "+first.Message)
+	problem := types.NewProblem(status, "the site was not applied: "+strings.TrimPrefix(first.Location, "body.")+": "+first.Message)
 	problem.Errors = p.mistakes
 	return problem
 }
 
 func (p *sitePlan) warn(path string, texts ...string) {
 	for _, text := range texts {
-		p.report.Warnings = append(p.report.Warnings, SiteWarning{path, text})
+		p.report.Warnings = append(p.report.Warnings, types.SiteWarning{Path: path, Text: text})
 	}
 }
 
@@ -175,7 +177,7 @@ func (p *sitePlan) note(format string, args ...any) {
 
 // noteChange reports how an object has changed, if it has. was is nil for a new one.
 func noteChange[T any](p *sitePlan, kind siteKind, path, name string, was, is *T, cautions ...string) {
-	change := SiteChange{Kind: kind.name, Name: name, Action: SiteAdd, Cautions: cautions}
+	change := types.SiteChange{Kind: kind.name, Name: name, Action: SiteAdd, Cautions: cautions}
 	if was != nil {
 		change.Action, change.Fields = SiteEdit, site.Compare(was, is)
 		if len(change.Fields) == 0 {
@@ -185,7 +187,7 @@ func noteChange[T any](p *sitePlan, kind siteKind, path, name string, was, is *T
 	p.add(change, path, kind.putRoute)
 }
 
-func (p *sitePlan) add(change SiteChange, path, route string) {
+func (p *sitePlan) add(change types.SiteChange, path, route string) {
 	if !p.mayUse(route) {
 		p.forbid(path, strings.TrimSpace(change.Action+" "+change.Kind+" "+change.Name))
 	}
@@ -208,7 +210,7 @@ func (p *sitePlan) pruneKind(kind siteKind, mentioned bool, others []string, rem
 				p.refuse(kind.key, "%s %s is not in the site, but cannot be pruned: %s", kind.name, name, p.server.problem(err).Detail)
 				continue
 			}
-			p.add(SiteChange{Kind: kind.name, Name: name, Action: SiteRemove}, kind.key, kind.deleteRoute)
+			p.add(types.SiteChange{Kind: kind.name, Name: name, Action: SiteRemove}, kind.key, kind.deleteRoute)
 		}
 	case mentioned:
 		p.note("%s that are not in the site stay without --prune: %s", kind.key, someOf(others))
@@ -242,9 +244,9 @@ func (p *sitePlan) secret(path string, r *site.Reference, stored string) string 
 	case r.Value != "":
 		return r.Value
 	case stored == "":
-		p.refuse(path, "%s is missing or empty, and the cluster does not have this secret; provide it", clip(r.String()))
+		p.refuse(path, "%s is missing or empty, and the cluster does not have this secret; provide it", view.Clip(r.String()))
 	default:
-		p.keptSecrets = append(p.keptSecrets, clip(r.File+r.Env))
+		p.keptSecrets = append(p.keptSecrets, view.Clip(r.File+r.Env))
 	}
 	return stored
 }
@@ -259,7 +261,7 @@ func (p *sitePlan) password(path string, r *site.Reference, stored people.Secret
 	case r.Value == "":
 		return people.Secret(p.secret(path, r, string(stored)))
 	case len(r.Value) > maxPassword || strings.ContainsAny(r.Value, "\r\n"):
-		p.refuse(path, "%s has to hold only the password: one line of at most %d bytes", clip(r.String()), maxPassword)
+		p.refuse(path, "%s has to hold only the password: one line of at most %d bytes", view.Clip(r.String()), maxPassword)
 	case bmcs == nil:
 		p.refuse(path, "this node controls no BMCs")
 	case !bmcs.Matches(stored, r.Value):

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -58,7 +59,7 @@ func (p *sitePlan) putPolicy() {
 	}
 	// To the handler, 0 means that the value stays.
 	life := cmp.Or(*want.ApprovalLifeMinutes, -1)
-	_, err := p.server.putPolicy(p.ctx, &policyIn{IfChangedAt: p.before.Policy().ChangedAt.Format(time.RFC3339Nano), Body: PolicyRequest{
+	_, err := p.server.putPolicy(p.ctx, &policyIn{IfChangedAt: p.before.Policy().ChangedAt.Format(time.RFC3339Nano), Body: types.PolicyRequest{
 		ApprovalCap: *want.ApprovalCap, ApprovalWindowMinutes: *want.ApprovalWindowMinutes, SecondApprover: want.SecondApprover,
 		ApprovalLifeMinutes: life, PowerGapSeconds: want.PowerGapSeconds, SoftOffSeconds: want.SoftOffSeconds, ConfirmShutdowns: want.ConfirmShutdowns}})
 	if refusal, is := err.(*fleet.Error); is && (refusal.Field == "approval_window" || refusal.Field == "approval_life") {

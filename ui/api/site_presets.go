@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -19,7 +20,7 @@ func (p *sitePlan) putPresets() {
 	for i, want := range p.want.Presets {
 		path := site.Item(presetKind.key, i)
 		if want.Default && defaultName != "" {
-			p.refuse(path+".default", "preset %s is the default already; only one can be", clip(defaultName))
+			p.refuse(path+".default", "preset %s is the default already; only one can be", view.Clip(defaultName))
 		}
 		if want.Default {
 			defaultName = want.Name

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -72,7 +73,7 @@ func (p *sitePlan) findFile(path string, f *site.File, sizes map[string]uint64) 
 		p.refuse(path, "there is no file %.200q, and the cluster does not have it either; lpmos export --dir copies it from a cluster that does", f.File)
 	case !f.Uploaded:
 		p.trial.awaited[f.Digest] = true
-		p.report.Needs = append(p.report.Needs, SiteNeed{Path: path, File: f.File})
+		p.report.Needs = append(p.report.Needs, types.SiteNeed{Path: path, File: f.File})
 	}
 }
 
@@ -115,7 +116,7 @@ func (p *sitePlan) putProfile(path string, want fleet.Profile) {
 	if old != nil && len(site.Compare(was, is)) == 0 {
 		return
 	}
-	_, err := p.server.putProfile(p.ctx, &struct{ Body ProfileRequest }{ProfileRequest{Name: want.Name, Kind: want.Kind, Text: want.Text,
+	_, err := p.server.putProfile(p.ctx, &struct{ Body types.ProfileRequest }{types.ProfileRequest{Name: want.Name, Kind: want.Kind, Text: want.Text,
 		Kernel: want.Kernel, Initrds: want.Initrds, Args: want.Args, Script: want.Script, BIOS: want.BIOS, UEFI: want.UEFI,
 		Files: want.Files, Answers: want.Answers, Erases: &want.Erases}})
 	if p.failed(path, err) {

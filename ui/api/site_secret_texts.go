@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strconv"
 
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -18,14 +20,14 @@ func withheld(from *site.Reference, verdict string, line int) string {
 		where = fmt.Sprintf(" in line %d", line)
 	}
 	return fmt.Sprintf("%s has %s%s; the reason could quote a secret, so it is only shown for a text that stands in the site itself",
-		clip(from.String()), verdict, where)
+		view.Clip(from.String()), verdict, where)
 }
 
 // withholdMistakes rewords those about a field whose text came from a reference, which may be nil.
 func (p *sitePlan) withholdMistakes(field string, from *site.Reference, since int) {
 	for i := since; i < len(p.mistakes); i++ {
 		if mistake := &p.mistakes[i]; from != nil && mistake.Location == "body."+field {
-			mistake.Message = withheld(from, "a mistake", mistake.line)
+			mistake.Message = withheld(from, "a mistake", mistake.Line)
 		}
 	}
 }
@@ -44,11 +46,11 @@ func withholdWarnings(from *site.Reference, warnings []firstBootWarning) []strin
 var lineInMessage = regexp.MustCompile(`^[^"{]*?\bline (\d+)`)
 
 // findTemplateLines gives the mistakes of a profile their lines, which a fleet.Error has only in its message.
-func findTemplateLines(mistakes []FieldError) {
+func findTemplateLines(mistakes []types.FieldError) {
 	for i, mistake := range mistakes {
 		found := lineInMessage.FindStringSubmatch(mistake.Message)
 		if found != nil {
-			mistakes[i].line, _ = strconv.Atoi(found[1]) // digits
+			mistakes[i].Line, _ = strconv.Atoi(found[1]) // digits
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -44,7 +45,7 @@ func gallerySiteRig(t *testing.T) *siteRig {
 }
 
 // send returns the status, and the report or else the mistakes with their places.
-func (r *siteRig) send(text, query string) (status int, report api.SiteReport, mistakes string) {
+func (r *siteRig) send(text, query string) (status int, report types.SiteReport, mistakes string) {
 	r.t.Helper()
 	source, err := site.Parse(site.Input{Name: "s", Data: []byte(text)})
 	if err != nil {
@@ -58,7 +59,7 @@ func (r *siteRig) send(text, query string) (status int, report api.SiteReport, m
 		_ = json.Unmarshal(w.Body.Bytes(), &report)
 		return w.Code, report, ""
 	}
-	var problem api.Problem
+	var problem types.Problem
 	_ = json.Unmarshal(w.Body.Bytes(), &problem)
 	mistakes = problem.Detail + "\n"
 	for _, e := range problem.Errors {
@@ -68,7 +69,7 @@ func (r *siteRig) send(text, query string) (status int, report api.SiteReport, m
 }
 
 // apply also makes sure that a dry run and a second run write nothing to the log.
-func (r *siteRig) apply(text, query string) api.SiteReport {
+func (r *siteRig) apply(text, query string) types.SiteReport {
 	r.t.Helper()
 	before := r.index()
 	_, dry, _ := r.send(text, query+"&dry_run=true")

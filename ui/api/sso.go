@@ -10,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/auth/provider"
 )
@@ -19,55 +20,7 @@ const (
 	defaultAccessMinutes = 60
 )
 
-// SSOSettings say how people sign in through an OpenID Connect provider.
-type SSOSettings struct {
-	Issuer         string   `json:"issuer" maxLength:"512" doc:"Exactly as the provider names itself. In an answer, empty if none is set up"`
-	ClientID       string   `json:"client_id" maxLength:"512"`
-	CA             string   `json:"ca,omitempty" maxLength:"65536" doc:"PEM certificates that are trusted for the provider, in place of the host's"`
-	Scopes         []string `json:"scopes,omitempty" maxItems:"100" doc:"Beside openid. By default profile, email, groups and offline_access, if the provider offers them"`
-	AskConsent     bool     `json:"ask_consent,omitempty" doc:"Sends prompt=consent, without which some providers give no refresh token"`
-	GroupsClaim    string   `json:"groups_claim,omitempty" maxLength:"512" doc:"groups by default"`
-	AdminGroups    []string `json:"admin_groups,omitempty" maxItems:"100"`
-	OperatorGroups []string `json:"operator_groups,omitempty" maxItems:"100"`
-	ViewerGroups   []string `json:"viewer_groups,omitempty" maxItems:"100"`
-	AccessMinutes  int      `json:"access_minutes,omitempty" minimum:"1" maximum:"720" doc:"How long a person has access after the provider last confirmed them; 60 by default"`
-}
-
-// SSOChange is the body of PUT /sso.
-type SSOChange struct {
-	SSOSettings
-	ClientSecret *string `json:"client_secret,omitempty" maxLength:"4096" doc:"Never shown again. Empty removes it; absent keeps it, unless the issuer or the client changes"`
-}
-
-// SSOStatus is the identity provider as admins see it.
-type SSOStatus struct {
-	SSOSettings
-	HasSecret      bool     `json:"has_secret"`
-	LocalAccounts  bool     `json:"local_accounts" doc:"Whether passwords and the API tokens of local accounts work"`
-	RecheckSeconds int      `json:"recheck_seconds,omitempty" doc:"How often the provider is asked about a person, if it has given a refresh token"`
-	RedirectURLs   []string `json:"redirect_urls" doc:"To register at the provider: one for each address at which browsers reach a node"`
-	Problem        string   `json:"problem,omitempty" doc:"In the answer to a PUT, why this node cannot use the provider"`
-}
-
-// SSOCheck is what came of contacting the provider.
-type SSOCheck struct {
-	Node    string   `json:"node"`
-	Issuer  string   `json:"issuer"`
-	Scopes  []string `json:"scopes,omitempty" doc:"What a sign-in asks for"`
-	Problem string   `json:"problem,omitempty"`
-}
-
-// LocalAccounts is the body of PUT /sso/local-accounts.
-type LocalAccounts struct {
-	Enabled bool `json:"enabled"`
-}
-
-// UserTie is the body of PUT /users/{id}/tie.
-type UserTie struct {
-	To string `json:"to" maxLength:"64" doc:"The id or name of a user of the identity provider; empty unties"`
-}
-
-type ssoOut struct{ Body SSOStatus }
+type ssoOut struct{ Body types.SSOStatus }
 
 func (s *Server) ssoRoutes() {
 	route(s, http.MethodGet, "/sso", 200, auth.Admin, "Show the identity provider", s.getSSO)
@@ -82,8 +35,8 @@ func (s *Server) ssoRoutes() {
 
 func (s *Server) getSSO(ctx context.Context, _ *nothing) (*ssoOut, error) {
 	p := s.auth.SSO()
-	return &ssoOut{SSOStatus{
-		SSOSettings: SSOSettings{Issuer: p.Issuer, ClientID: p.ClientID, CA: p.CA, Scopes: p.Scopes, AskConsent: p.AskConsent, GroupsClaim: p.GroupsClaim,
+	return &ssoOut{types.SSOStatus{
+		SSOSettings: types.SSOSettings{Issuer: p.Issuer, ClientID: p.ClientID, CA: p.CA, Scopes: p.Scopes, AskConsent: p.AskConsent, GroupsClaim: p.GroupsClaim,
 			AdminGroups: p.Admins, OperatorGroups: p.Operators, ViewerGroups: p.Viewers, AccessMinutes: int(p.AccessLife.Minutes())},
 		HasSecret: p.ClientSecret != "", LocalAccounts: !p.LocalOff, RecheckSeconds: int(p.RecheckEvery().Seconds()), RedirectURLs: s.redirectURLs(ctx),
 	}}, nil
@@ -111,7 +64,7 @@ func (s *Server) mayChangeSSO(ctx context.Context) error {
 	return cmp.Or(noToken(ctx, "change how people sign in"), s.checkLevel("sign in through an identity provider"))
 }
 
-func (s *Server) putSSO(ctx context.Context, in *struct{ Body SSOChange }) (*ssoOut, error) {
+func (s *Server) putSSO(ctx context.Context, in *struct{ Body types.SSOChange }) (*ssoOut, error) {
 	if err := s.mayChangeSSO(ctx); err != nil {
 		return nil, err
 	}
@@ -145,9 +98,9 @@ func (s *Server) putSSO(ctx context.Context, in *struct{ Body SSOChange }) (*sso
 	return out, nil
 }
 
-func (s *Server) contactProvider(ctx context.Context) SSOCheck {
+func (s *Server) contactProvider(ctx context.Context) types.SSOCheck {
 	settings := s.auth.SSO()
-	check := SSOCheck{Node: s.cfg.Name, Issuer: settings.Issuer}
+	check := types.SSOCheck{Node: s.cfg.Name, Issuer: settings.Issuer}
 	p, err := s.auth.Discover(ctx, settings)
 	if err != nil {
 		check.Problem = err.Error()
@@ -157,11 +110,11 @@ func (s *Server) contactProvider(ctx context.Context) SSOCheck {
 	return check
 }
 
-func (s *Server) checkSSO(ctx context.Context, _ *nothing) (*struct{ Body SSOCheck }, error) {
+func (s *Server) checkSSO(ctx context.Context, _ *nothing) (*struct{ Body types.SSOCheck }, error) {
 	if s.auth.SSO().Issuer == "" {
-		return nil, NewProblem(http.StatusConflict, "no identity provider is set up; do that with lpmos sso set")
+		return nil, types.NewProblem(http.StatusConflict, "no identity provider is set up; do that with lpmos sso set")
 	}
-	return &struct{ Body SSOCheck }{s.contactProvider(ctx)}, nil
+	return &struct{ Body types.SSOCheck }{s.contactProvider(ctx)}, nil
 }
 
 func (s *Server) deleteSSO(ctx context.Context, _ *nothing) (*nothing, error) {
@@ -172,7 +125,7 @@ func (s *Server) deleteSSO(ctx context.Context, _ *nothing) (*nothing, error) {
 	return nil, err
 }
 
-func (s *Server) switchLocalAccounts(ctx context.Context, in *struct{ Body LocalAccounts }) (*ssoOut, error) {
+func (s *Server) switchLocalAccounts(ctx context.Context, in *struct{ Body types.LocalAccounts }) (*ssoOut, error) {
 	if err := s.mayChangeSSO(ctx); err != nil {
 		return nil, err
 	}
@@ -184,7 +137,7 @@ func (s *Server) switchLocalAccounts(ctx context.Context, in *struct{ Body Local
 
 func (s *Server) tieUser(ctx context.Context, in *struct {
 	ID   string `path:"id" maxLength:"64"`
-	Body UserTie
+	Body types.UserTie
 }) (*userOut, error) {
 	if err := s.mayChangeSSO(ctx); err != nil {
 		return nil, err

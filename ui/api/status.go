@@ -6,28 +6,10 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
-
-// RegionList is every region.
-type RegionList struct {
-	Regions []Region `json:"regions"`
-}
-
-// Network is the node's netboot activity.
-type Network struct {
-	Interfaces []Interface       `json:"interfaces"`
-	Counters   map[string]uint64 `json:"counters" doc:"Packets since the node started, by outcome"`
-	Transfers  Transfers         `json:"transfers" doc:"Boot files being sent over HTTP"`
-	Sightings  []Sighting        `json:"sightings" doc:"The last 200 boot events, newest first"`
-	Machines   []SeenClient      `json:"machines" doc:"Recently seen and stalled machines, newest first"`
-}
-
-// Wire is the timeline of one MAC address: the response of GET /wire/{mac}.
-type Wire struct {
-	SeenClient
-	Timeline []Moment `json:"timeline" doc:"Oldest first"`
-}
 
 // shownSightings and shownMachines are how many of each the network view holds.
 const (
@@ -48,34 +30,34 @@ func (s *Server) clusterRoutes() {
 	route(s, http.MethodGet, "/wire/{mac}", 200, auth.Viewer, "Get the boot events of a MAC address, known or not", s.getWire)
 }
 
-func (s *Server) listRegions(context.Context, *struct{}) (*struct{ Body RegionList }, error) {
-	var list RegionList
+func (s *Server) listRegions(context.Context, *struct{}) (*struct{ Body types.RegionList }, error) {
+	var list types.RegionList
 	s.cfg.Cluster.View(func(st *fleet.State) { list.Regions = Regions(st, s.cfg.Region) })
-	return &struct{ Body RegionList }{list}, nil
+	return &struct{ Body types.RegionList }{list}, nil
 }
 
-func (s *Server) getStats(context.Context, *struct{}) (*struct{ Body Stats }, error) {
-	return &struct{ Body Stats }{s.Count(s.Picture())}, nil
+func (s *Server) getStats(context.Context, *struct{}) (*struct{ Body types.Stats }, error) {
+	return &struct{ Body types.Stats }{s.Count(s.Picture())}, nil
 }
 
-func (s *Server) getNetwork(context.Context, *struct{}) (*struct{ Body Network }, error) {
-	n := Network{Interfaces: s.cfg.Sightings.Interfaces(), Counters: s.cfg.Sightings.Counters(), Transfers: s.cfg.Sightings.Transfers(), Sightings: s.cfg.Sightings.Recent(shownSightings)}
+func (s *Server) getNetwork(context.Context, *struct{}) (*struct{ Body types.Network }, error) {
+	n := types.Network{Interfaces: s.cfg.Sightings.Interfaces(), Counters: s.cfg.Sightings.Counters(), Transfers: s.cfg.Sightings.Transfers(), Sightings: s.cfg.Sightings.Recent(shownSightings)}
 	if n.Interfaces == nil {
-		n.Interfaces = []Interface{}
+		n.Interfaces = []types.Interface{}
 	}
 	if n.Counters == nil {
 		n.Counters = map[string]uint64{}
 	}
 	if n.Sightings == nil {
-		n.Sightings = []Sighting{}
+		n.Sightings = []types.Sighting{}
 	}
 	n.Machines = s.named(s.cfg.Sightings.SeenClients(shownMachines))
-	return &struct{ Body Network }{n}, nil
+	return &struct{ Body types.Network }{n}, nil
 }
 
 // named adds the ID and name of each known machine.
-func (s *Server) named(seen []SeenClient) []SeenClient {
-	out := append([]SeenClient{}, seen...)
+func (s *Server) named(seen []types.SeenClient) []types.SeenClient {
+	out := append([]types.SeenClient{}, seen...)
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for i := range out {
 			if m := st.MachineByMAC(out[i].MAC); m != nil {
@@ -86,10 +68,10 @@ func (s *Server) named(seen []SeenClient) []SeenClient {
 	return out
 }
 
-func (s *Server) getWire(_ context.Context, in *wireMAC) (*struct{ Body Wire }, error) {
+func (s *Server) getWire(_ context.Context, in *wireMAC) (*struct{ Body types.Wire }, error) {
 	mac, err := wire.ParseMAC(in.MAC)
 	if err != nil {
-		return nil, NewProblem(http.StatusNotFound, err.Error())
+		return nil, types.NewProblem(http.StatusNotFound, err.Error())
 	}
 	var m *fleet.Machine
 	var t *fleet.Task
@@ -106,9 +88,9 @@ func (s *Server) getWire(_ context.Context, in *wireMAC) (*struct{ Body Wire }, 
 	}
 	seen := s.events(macs)
 	if m == nil && t == nil && len(seen) == 0 {
-		return nil, NewProblem(http.StatusNotFound, "no activity from "+clip(in.MAC)+" on this cluster's networks, and no machine or task has that address")
+		return nil, types.NewProblem(http.StatusNotFound, "no activity from "+view.Clip(in.MAC)+" on this cluster's networks, and no machine or task has that address")
 	}
-	w := Wire{SeenClient: SeenClient{MAC: mac, Stall: s.Presenter().StallOf(macs...)}, Timeline: Timeline(seen, m, t)}
+	w := types.Wire{SeenClient: types.SeenClient{MAC: mac, Stall: s.Presenter().StallOf(macs...)}, Timeline: view.Timeline(seen, m, t)}
 	if m != nil {
 		w.MachineID, w.Name, w.Address = m.ID, m.Name, m.AddressOf(mac)
 	}
@@ -117,5 +99,5 @@ func (s *Server) getWire(_ context.Context, in *wireMAC) (*struct{ Body Wire }, 
 			w.At, w.Text, w.Node = sg.At, sg.Text, sg.Node
 		}
 	}
-	return &struct{ Body Wire }{w}, nil
+	return &struct{ Body types.Wire }{w}, nil
 }

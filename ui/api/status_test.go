@@ -5,12 +5,12 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestBootEventsOfUnknownClients(t *testing.T) {
 	node, s := newGallery(t)
-	node.Sightings.Add(api.Sighting{At: node.Clock.Tick(), MAC: "52:54:00:13:00:03", Kind: "dhcp", Text: "its other card", Node: "n2"})
+	node.Sightings.Add(types.Sighting{At: node.Clock.Tick(), MAC: "52:54:00:13:00:03", Kind: "dhcp", Text: "its other card", Node: "n2"})
 	for _, c := range []struct {
 		mac    string
 		status int
@@ -26,7 +26,7 @@ func TestBootEventsOfUnknownClients(t *testing.T) {
 		{"nonsense", 404, "", "", 0, ""},
 	} {
 		w := call(s, http.MethodGet, "/api/v1/wire/"+c.mac, "")
-		var got api.Wire
+		var got types.Wire
 		if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != c.status {
 			t.Errorf("%s: %d %s (%v)", c.mac, w.Code, w.Body, err)
 			continue

@@ -11,69 +11,10 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
-
-// TaskRequest is a task request: the body of POST /tasks and POST /plan.
-type TaskRequest struct {
-	RegionID      string               `json:"region_id,omitempty" maxLength:"64" doc:"Defaults to the machine's region, or else this node's"`
-	TargetMAC     string               `json:"target_mac,omitempty" maxLength:"64" doc:"The machine's MAC in any common notation; or give machine_id"`
-	MachineID     string               `json:"machine_id,omitempty" maxLength:"253" doc:"An ID, name, MAC or serial"`
-	Preset        string               `json:"preset,omitempty" maxLength:"64" doc:"Fills in what the request leaves out"`
-	Settings      fleet.Settings       `json:"settings,omitzero" required:"false" doc:"As in a batch. os_type, disk_layout, network_config and user_data say the same in another way, and take precedence"`
-	OSType        string               `json:"os_type" required:"false" maxLength:"64" example:"debian" doc:"Defaults to the preset's image, or else the only one"`
-	OSVersion     string               `json:"os_version,omitempty" maxLength:"64" example:"12"`
-	DiskLayout    *fleet.DiskLayout    `json:"disk_layout,omitempty"`
-	NetworkConfig *fleet.NetworkConfig `json:"network_config,omitempty"`
-	UserData      string               `json:"user_data,omitempty" doc:"cloud-init user-data; 64 KiB at most"`
-	Tags          map[string]string    `json:"tags,omitempty" maxProperties:"64"`
-	Restart       bool                 `json:"restart,omitempty" doc:"Plan from the last report of a machine that is not running the agent, and restart it once that is approved; at once if there is no such report"`
-	Approve       *TaskApproval        `json:"approve,omitempty" doc:"Create and approve in one step; nothing is created if the plan has changed"`
-	ShownPower
-}
-
-// TaskApproval approves the plan that POST /plan has shown.
-type TaskApproval struct {
-	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required"`
-	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"The last 4 characters of the plan's confirm, if it has one"`
-	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
-	Notes         string `json:"notes,omitempty" maxLength:"4096"`
-}
-
-// Decision is the body of PUT /tasks/{id}/approve.
-type Decision struct {
-	Approved bool   `json:"approved"`
-	Notes    string `json:"notes,omitempty" maxLength:"4096"`
-	PlanHash string `json:"plan_hash,omitempty" maxLength:"64" doc:"The task's plan_hash as reviewed; required to approve"`
-	// ConfirmSerial shows that the approver knows which disk is erased.
-	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"The last 4 characters of the task's confirm, if it has one; needed to approve"`
-	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
-	Restart       bool   `json:"restart,omitempty" doc:"Approve in advance, and restart the machine"`
-	ShownPower
-}
-
-// Preview is a dry run of a task.
-type Preview struct {
-	Plan     *wire.Plan     `json:"plan"`
-	Layout   *StorageLayout `json:"storage_layout,omitempty" doc:"Of a plan with a mirror or data disks"`
-	PlanHash string         `json:"plan_hash"`
-	Problem  string         `json:"problem" doc:"Why there is no plan"`
-	Refusal  *wire.Finding  `json:"refusal,omitempty" doc:"The problem as data, if the planner has found it"`
-	Confirm  string         `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
-	// Warnings and Copies are not part of the plan, whose hash all nodes have to agree on.
-	Warnings []string      `json:"warnings,omitempty" doc:"Settings that the installed system may ignore, a missing login, and limits that are near"`
-	Copies   *Copies       `json:"copies,omitempty" doc:"Where the image is"`
-	Settings *SettingsView `json:"settings,omitempty"`
-	Second   Second        `json:"second"`
-	Restart  bool          `json:"restart,omitempty" doc:"The machine has to netboot before a plan can be approved"`
-	Start    *Start        `json:"start,omitempty" doc:"Absent if its agent is waiting. For a one-time boot: what a request with restart does"`
-}
-
-// TaskPage is a part of the list of tasks, newest first.
-type TaskPage struct {
-	Tasks      []Task `json:"tasks"`
-	NextCursor string `json:"next_cursor,omitempty" doc:"Pass as cursor to get the next page; absent on the last page"`
-}
 
 type taskID struct {
 	ID string `path:"id" maxLength:"64"`
@@ -93,16 +34,16 @@ type startIn struct {
 	Shutdowns int               `query:"shutdowns" minimum:"-1" default:"-1" doc:"As in POST /tasks; -1 for not given"`
 }
 
-func (in *startIn) shown() ShownPower {
+func (in *startIn) shown() types.ShownPower {
 	if in.Shutdowns < 0 {
-		return ShownPower{Power: in.Power}
+		return types.ShownPower{Power: in.Power}
 	}
-	return ShownPower{Power: in.Power, Shutdowns: &in.Shutdowns}
+	return types.ShownPower{Power: in.Power, Shutdowns: &in.Shutdowns}
 }
 
 type taskOut struct {
 	ETag string `header:"ETag"`
-	Body Task
+	Body types.Task
 }
 
 type nothing struct{}
@@ -115,12 +56,12 @@ type listTasksIn struct {
 	Cursor    string `query:"cursor" maxLength:"64"`
 }
 
-type taskIn struct{ Body TaskRequest }
+type taskIn struct{ Body types.TaskRequest }
 
 type decideIn struct {
 	ID      string `path:"id" maxLength:"64"`
 	IfMatch string `header:"If-Match" maxLength:"128" doc:"The ETag of the task as it was seen"`
-	Body    Decision
+	Body    types.Decision
 }
 
 func (s *Server) taskRoutes() {
@@ -135,7 +76,7 @@ func (s *Server) taskRoutes() {
 	route(s, http.MethodPost, "/plan", 200, auth.Operator, "Preview what a task would erase and write", locatingErrors(s, s.preview))
 }
 
-func (s *Server) listTasks(_ context.Context, in *listTasksIn) (*struct{ Body TaskPage }, error) {
+func (s *Server) listTasks(_ context.Context, in *listTasksIn) (*struct{ Body types.TaskPage }, error) {
 	var found fleet.TaskPage
 	machines := map[string]*fleet.Machine{}
 	s.cfg.Cluster.View(func(st *fleet.State) {
@@ -144,14 +85,14 @@ func (s *Server) listTasks(_ context.Context, in *listTasksIn) (*struct{ Body Ta
 			machines[id] = st.Machine(id)
 		}
 	})
-	page, present := TaskPage{Tasks: []Task{}}, s.Presenter()
+	page, present := types.TaskPage{Tasks: []types.Task{}}, s.Presenter()
 	for _, t := range found.Tasks() {
 		page.Tasks = append(page.Tasks, present.Task(t, machines[t.MachineID]))
 	}
 	if found.More {
 		page.NextCursor = page.Tasks[len(page.Tasks)-1].ID
 	}
-	return &struct{ Body TaskPage }{page}, nil
+	return &struct{ Body types.TaskPage }{page}, nil
 }
 
 func (s *Server) getTask(ctx context.Context, in *restartIn) (*taskOut, error) {
@@ -192,8 +133,8 @@ func (s *Server) taskOut(t *fleet.Task, m *fleet.Machine) *taskOut {
 	out := &taskOut{ETag: etag(t), Body: s.Presenter().FullTask(t, m)}
 	var img *fleet.Image
 	var lost []string
-	s.cfg.Cluster.View(func(st *fleet.State) { img, lost = st.Image(t.Spec.Image), losses(st, m, t.Spec.Settings) })
-	out.Body.Settings = installSettings(t.Spec, img)
+	s.cfg.Cluster.View(func(st *fleet.State) { img, lost = st.Image(t.Spec.Image), view.Losses(st, m, t.Spec.Settings) })
+	out.Body.Settings = view.InstallSettings(t.Spec, img)
 	if t.Open() {
 		// The machine may have reported since, and a task of an earlier release may hold what is refused now.
 		found, err := checkFirstBoot(t.Spec, img.System()).on(m, t.Spec.Hostname)
@@ -218,8 +159,8 @@ func etag(t *fleet.Task) string {
 	return fmt.Sprintf(`"%d-%s"`, t.Generation, hash)
 }
 
-func noTask(id string) *Problem {
-	return NewProblem(http.StatusNotFound, "there is no task "+clip(id))
+func noTask(id string) *types.Problem {
+	return types.NewProblem(http.StatusNotFound, "there is no task "+view.Clip(id))
 }
 
 func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
@@ -258,7 +199,7 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 
 // powerOfNewTask is confirmedPower for a task that is created or retried. Unless it is approved at once,
 // it starts only a machine that has no plan to approve.
-func (s *Server) powerOfNewTask(shown ShownPower, m *fleet.Machine, restart, approved bool) (fleet.PowerChange, error) {
+func (s *Server) powerOfNewTask(shown types.ShownPower, m *fleet.Machine, restart, approved bool) (fleet.PowerChange, error) {
 	if !approved && s.isApprovedFirst(m, restart) {
 		return fleet.ChangeNone, nil
 	}
@@ -266,7 +207,7 @@ func (s *Server) powerOfNewTask(shown ShownPower, m *fleet.Machine, restart, app
 }
 
 // withOpenTask names the task that is in the way, so that a script can repeat a request and carry on.
-func (s *Server) withOpenTask(refusal error, cmd fleet.CreateTask) *Problem {
+func (s *Server) withOpenTask(refusal error, cmd fleet.CreateTask) *types.Problem {
 	p := s.problem(refusal)
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		open := st.TaskForMAC(cmd.TargetMAC)
@@ -287,13 +228,13 @@ func (s *Server) result(id string, err error) (*taskOut, error) {
 	}
 	out := s.taskOut(s.findTask(id, false))
 	if out == nil {
-		return nil, NewProblem(http.StatusNotFound, "task "+clip(id)+" has just been deleted")
+		return nil, types.NewProblem(http.StatusNotFound, "task "+view.Clip(id)+" has just been deleted")
 	}
 	return out, nil
 }
 
 // stale adds to a refusal what is different from the plan that was seen.
-func (s *Server) stale(err error, seen string, now *wire.Plan) *Problem {
+func (s *Server) stale(err error, seen string, now *wire.Plan) *types.Problem {
 	p := s.problem(err)
 	if old := s.plans.find(seen); old != nil && now != nil {
 		if changed := fleet.PlanChanges(old, now); len(changed) > 0 {
@@ -303,7 +244,7 @@ func (s *Server) stale(err error, seen string, now *wire.Plan) *Problem {
 	return p
 }
 
-func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body Preview }, error) {
+func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.Preview }, error) {
 	cmd, m, err := s.order(in.Body)
 	if err != nil {
 		return nil, err
@@ -319,20 +260,20 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body Preview
 	}
 	var img *fleet.Image
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		img, warnings = st.Image(cmd.Spec.Image), append(warnings, losses(st, m, cmd.Spec.Settings)...)
+		img, warnings = st.Image(cmd.Spec.Image), append(warnings, view.Losses(st, m, cmd.Spec.Settings)...)
 		near, _ := st.CheckRoom(1, cmd.Spec) // a limit that is reached is the plan's problem
 		p.Warnings, p.Second = slices.Concat(warnings, near), s.second(ctx, st, 1)
 	})
 	p.Warnings = append(p.Warnings, s.expectations().hardwareWarnings(m, cmd.Spec.Settings)...)
 	p.Start = s.startOf(m, cmd.Restart)
-	p.Settings = installSettings(cmd.Spec, img)
+	p.Settings = view.InstallSettings(cmd.Spec, img)
 	p.Restart = m == nil || !m.RunsAgent() && (p.Start == nil || !p.Start.InAdvance)
-	return &struct{ Body Preview }{p}, nil
+	return &struct{ Body types.Preview }{p}, nil
 }
 
 // planFor returns the plan for a request, or why there is none. An error means that no machine could
 // satisfy it.
-func (s *Server) planFor(cmd fleet.CreateTask, m *fleet.Machine) (Preview, error) {
+func (s *Server) planFor(cmd fleet.CreateTask, m *fleet.Machine) (types.Preview, error) {
 	var plan wire.Plan
 	var err error
 	s.cfg.Cluster.View(func(st *fleet.State) {
@@ -346,23 +287,23 @@ func (s *Server) planFor(cmd fleet.CreateTask, m *fleet.Machine) (Preview, error
 	})
 	switch {
 	case fleet.ErrorCode(err) == fleet.Invalid:
-		return Preview{}, err
+		return types.Preview{}, err
 	case err != nil:
 		return refusedPreview(err), nil
 	case m == nil:
-		return Preview{Problem: "machine " + cmd.TargetMAC + " has not been seen yet; the plan is created when it netboots"}, nil
+		return types.Preview{Problem: "machine " + cmd.TargetMAC + " has not been seen yet; the plan is created when it netboots"}, nil
 	}
-	p := Preview{Plan: finding.WordedPlan(&plan), Layout: LayoutOfPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
+	p := types.Preview{Plan: finding.WordedPlan(&plan), Layout: view.LayoutOfPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
 	if plan.Installs() {
-		p.Copies = s.copies().ofImage(plan.Image.Name, plan.Image.Digest)
+		p.Copies = s.copies().OfImage(plan.Image.Name, plan.Image.Digest)
 	}
 	s.plans.remember(p.PlanHash, p.Plan)
 	return p, nil
 }
 
 // refusedPreview says why there is no plan.
-func refusedPreview(err error) Preview {
-	p := Preview{Problem: err.Error()}
+func refusedPreview(err error) types.Preview {
+	p := types.Preview{Problem: err.Error()}
 	if refused, ok := errors.AsType[*fleet.Error](err); ok {
 		p.Refusal = finding.Worded(refused.Finding)
 	}

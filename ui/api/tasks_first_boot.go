@@ -92,7 +92,7 @@ func firstBoot(userData, network string) (warnings []firstBootWarning, err error
 	ofUserData, err := checkUserData(userData)
 	if err != nil {
 		p := fieldProblem("user_data", "user data, "+err.Error())
-		p.Errors[0].line = cloudinit.LineOf(err)
+		p.Errors[0].Line = cloudinit.LineOf(err)
 		return nil, p
 	}
 	for _, w := range append(ofUserData, lostCharacter(userData)...) {

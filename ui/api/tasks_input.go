@@ -10,16 +10,18 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/cloudinit"
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
 // order turns a request into a command without ids. The machine is nil if only its MAC is known so far.
-func (s *Server) order(w TaskRequest) (cmd fleet.CreateTask, m *fleet.Machine, err error) {
-	if err := w.check(); err != nil {
+func (s *Server) order(w types.TaskRequest) (cmd fleet.CreateTask, m *fleet.Machine, err error) {
+	if err := checkTaskRequest(w); err != nil {
 		return cmd, nil, err
 	}
-	spec := w.spec()
+	spec := specOfRequest(w)
 	if spec.Settings, err = tidySettings(spec.Settings); err != nil {
 		return cmd, nil, err
 	}
@@ -83,7 +85,7 @@ func (s *Server) nextName(pattern string, m *fleet.Machine) (string, error) {
 }
 
 // target finds the machine that a request is for, and the MAC that the task names it by.
-func (s *Server) target(w TaskRequest) (m *fleet.Machine, mac string, err error) {
+func (s *Server) target(w types.TaskRequest) (m *fleet.Machine, mac string, err error) {
 	if w.TargetMAC == "" && w.MachineID == "" {
 		return nil, "", fieldProblem("target_mac", "no machine given: set target_mac or machine_id")
 	}
@@ -107,9 +109,9 @@ func (s *Server) target(w TaskRequest) (m *fleet.Machine, mac string, err error)
 	return m, cmp.Or(mac, m.TargetMAC()), nil
 }
 
-// check refuses what no task could use, and what would make the log large: a task
+// checkTaskRequest refuses what no task could use, and what would make the log large: a task
 // is kept, and sent to every viewer. The rules refuse the rest.
-func (w TaskRequest) check() error {
+func checkTaskRequest(w types.TaskRequest) error {
 	if !printable(w.RegionID, 64) {
 		return fieldProblem("region_id", "region_id contains unprintable characters")
 	}
@@ -147,7 +149,7 @@ func tidySettings(set fleet.Settings) (_ fleet.Settings, err error) {
 		}
 	}
 	set.SSHKeys, set.Disk, set.Names = keys, strings.TrimSpace(set.Disk), strings.TrimSpace(set.Names)
-	set.Network = withFullMACs(set.Network)
+	set.Network = view.WithFullMACs(set.Network)
 	if !printable(set.Disk, 256) {
 		return set, fieldProblem("disk", "disk has to be the serial number or WWN of a disk")
 	}
@@ -159,8 +161,8 @@ func printable(s string, most int) bool {
 	return len(s) <= most && strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) < 0
 }
 
-func fieldProblem(field, message string) *Problem {
-	p := NewProblem(http.StatusBadRequest, message)
-	p.Errors = []FieldError{{Location: strings.TrimSuffix("body."+field, "."), Message: message}}
+func fieldProblem(field, message string) *types.Problem {
+	p := types.NewProblem(http.StatusBadRequest, message)
+	p.Errors = []types.FieldError{{Location: strings.TrimSuffix("body."+field, "."), Message: message}}
 	return p
 }

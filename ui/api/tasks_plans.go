@@ -5,9 +5,10 @@ import (
 	"sync"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-var problemType = reflect.TypeFor[Problem]()
+var problemType = reflect.TypeFor[types.Problem]()
 
 // keptPlans bounds the plans remembered; each is shared with the fleet's state
 // for as long as that has it too.

@@ -7,14 +7,15 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // A TaskRequest can give some settings in fields of its own, besides in Settings. Only this file knows
 // them, and no setting is added to them.
 
-// spec reads what the request asks for.
-func (w TaskRequest) spec() fleet.Spec {
-	sp := fleet.Spec{Settings: w.ownSettings().Over(w.Settings), Preset: w.Preset, Tags: w.Tags, OSVersion: w.OSVersion}
+// specOfRequest reads what the request asks for.
+func specOfRequest(w types.TaskRequest) fleet.Spec {
+	sp := fleet.Spec{Settings: ownSettings(w).Over(w.Settings), Preset: w.Preset, Tags: w.Tags, OSVersion: w.OSVersion}
 	if w.NetworkConfig != nil {
 		sp.Hostname = w.NetworkConfig.Hostname
 	}
@@ -22,14 +23,14 @@ func (w TaskRequest) spec() fleet.Spec {
 }
 
 // ownSettings are those that the request gives in its own fields.
-func (w TaskRequest) ownSettings() fleet.Settings {
+func ownSettings(w types.TaskRequest) fleet.Settings {
 	layout, network := cmp.Or(w.DiskLayout, &fleet.DiskLayout{}), cmp.Or(w.NetworkConfig, &fleet.NetworkConfig{})
 	return fleet.Settings{Image: fleet.ImageName(w.OSType, w.OSVersion), Disk: layout.Disk, KeepRoot: layout.KeepRoot,
 		SSHKeys: network.SSHKeys, NetworkConfig: network.Config, UserData: w.UserData}
 }
 
-// locate returns where the request has a field of a spec, such as ssh_keys[2] or network.vlan.
-func (w TaskRequest) locate(field string) string {
+// locateInRequest returns where the request has a field of a spec, such as ssh_keys[2] or network.vlan.
+func locateInRequest(w types.TaskRequest, field string) string {
 	name, rest := field, ""
 	if i := strings.IndexAny(field, ".["); i >= 0 {
 		name, rest = field[:i], field[i:]
@@ -41,7 +42,7 @@ func (w TaskRequest) locate(field string) string {
 	if !isSetting(name) || strings.HasPrefix(field, "network_config.") {
 		return field
 	}
-	own, given := w.ownField(name)
+	own, given := ownField(w, name)
 	if given || reflect.ValueOf(w.Settings).IsZero() {
 		return own + rest
 	}
@@ -49,8 +50,8 @@ func (w TaskRequest) locate(field string) string {
 }
 
 // ownField returns the request's own field for a setting, and whether it has a value.
-func (w TaskRequest) ownField(setting string) (field string, given bool) {
-	own := w.ownSettings()
+func ownField(w types.TaskRequest, setting string) (field string, given bool) {
+	own := ownSettings(w)
 	switch setting {
 	case "image":
 		return "os_type", own.Image != ""
@@ -86,7 +87,7 @@ func locatingErrors[Out any](s *Server, handle func(context.Context, *taskIn) (O
 		p := s.problem(err)
 		for i, e := range p.Errors {
 			if field, ok := strings.CutPrefix(e.Location, "body."); ok {
-				p.Errors[i].Location = "body." + in.Body.locate(field)
+				p.Errors[i].Location = "body." + locateInRequest(in.Body, field)
 			}
 		}
 		return out, p

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // runningRack has machine m0, which has left the agent for the system on its disk.
@@ -17,7 +17,7 @@ func runningRack(t *testing.T) batchRack {
 }
 
 func (r batchRack) idAndHash(answer []byte) (id, hash string) {
-	var v api.Task
+	var v types.Task
 	if err := json.Unmarshal(answer, &v); err != nil {
 		r.Fatal(err)
 	}
@@ -26,9 +26,9 @@ func (r batchRack) idAndHash(answer []byte) (id, hash string) {
 
 func TestOneRequestApprovesARunningMachine(t *testing.T) {
 	r := runningRack(t)
-	r.ask("POST /plan", api.TaskRequest{MachineID: "m0"}, 200, `"restart":true`, "!in_advance")
-	_, hash := r.idAndHash(r.ask("POST /plan", api.TaskRequest{MachineID: "m0", Restart: true}, 200, `!"restart":true`, "in_advance", "reported_at"))
-	wish := api.TaskRequest{MachineID: "m0", Approve: &api.TaskApproval{PlanHash: hash}}
+	r.ask("POST /plan", types.TaskRequest{MachineID: "m0"}, 200, `"restart":true`, "!in_advance")
+	_, hash := r.idAndHash(r.ask("POST /plan", types.TaskRequest{MachineID: "m0", Restart: true}, 200, `!"restart":true`, "in_advance", "reported_at"))
+	wish := types.TaskRequest{MachineID: "m0", Approve: &types.TaskApproval{PlanHash: hash}}
 	r.ask("POST /tasks", wish, 409, "not running the agent")
 	wish.Restart = true
 	r.ask("POST /tasks", wish, 400, "confirm_serial")
@@ -54,7 +54,7 @@ func TestPreviewsSayHowAMachineIsStarted(t *testing.T) {
 	r := runningRack(t)
 	says := func(text string) {
 		t.Helper()
-		r.ask("POST /plan", api.TaskRequest{MachineID: "m0", Restart: true}, 200, text)
+		r.ask("POST /plan", types.TaskRequest{MachineID: "m0", Restart: true}, 200, text)
 		r.ask("POST /batches/plan", `{"select":"ser","restart":true}`, 200, text)
 		r.ask("GET /machines/m0/boot?profile=agent", "", 200, text)
 	}

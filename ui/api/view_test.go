@@ -6,6 +6,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func TestContentsInAFewWords(t *testing.T) {
@@ -23,7 +25,7 @@ func TestContentsInAFewWords(t *testing.T) {
 		{wire.Contents{Marker: &wire.Marker{TaskID: "t"}}, "an earlier LPMOS install"},
 		{wire.Contents{Table: "gpt", Unreadable: "input/output error at sector 0"}, "unreadable: input/output error at sector 0"},
 	} {
-		if got := contentsText(c.contents); got != c.want {
+		if got := view.ContentsText(c.contents); got != c.want {
 			t.Errorf("%+v is %q, want %q", c.contents, got, c.want)
 		}
 	}
@@ -32,7 +34,7 @@ func TestContentsInAFewWords(t *testing.T) {
 // TestWhoIsLost: only an agent that should be talking can be silent for too long.
 func TestWhoIsLost(t *testing.T) {
 	now := time.Date(2026, 3, 14, 12, 0, 0, 0, time.UTC)
-	long, short := now.Add(-silence-time.Second), now.Add(-silence+time.Second)
+	long, short := now.Add(-view.Silence-time.Second), now.Add(-view.Silence+time.Second)
 	for _, c := range []struct {
 		why               string
 		status            wire.Status
@@ -57,11 +59,11 @@ func TestWhoIsLost(t *testing.T) {
 		if c.status != "" {
 			task = &fleet.Task{ID: "t", Status: c.status}
 		}
-		present := Presenter{Now: now, Started: c.started, Contact: func(string) time.Time { return c.contact }}
+		present := view.Presenter{Now: now, Started: c.started, Contact: func(string) time.Time { return c.contact }}
 		if got := present.Lost(m, task); got != c.want {
 			t.Errorf("%s: lost is %v, want %v", c.why, got, c.want)
 		}
-		if v := present.Machine(m, task); v.Lost != c.want || (v.Phase == PhaseLost) != c.want {
+		if v := present.Machine(m, task); v.Lost != c.want || (v.Phase == view.PhaseLost) != c.want {
 			t.Errorf("%s: the view says %v, %s", c.why, v.Lost, v.Phase)
 		}
 	}
@@ -84,7 +86,7 @@ func TestNewestProgressIsShown(t *testing.T) {
 		{wire.StatusInstalling, nil, at(5), 5},
 		{wire.StatusFailed, at(30), at(35), 30},
 	} {
-		present := Presenter{Latest: func(string) (wire.Progress, bool) {
+		present := view.Presenter{Latest: func(string) (wire.Progress, bool) {
 			if c.latest == nil {
 				return wire.Progress{}, false
 			}
@@ -100,13 +102,13 @@ func TestNewestProgressIsShown(t *testing.T) {
 func TestQuestionDoesNotHideAnInstall(t *testing.T) {
 	for _, c := range []struct {
 		status wire.Status
-		want   Phase
+		want   types.Phase
 	}{
-		{wire.StatusInstalling, PhaseInstalling}, {wire.StatusPendingApproval, PhaseWaiting}, {wire.StatusCompleted, PhaseWaiting}, {wire.StatusFailed, PhaseWaiting},
+		{wire.StatusInstalling, view.PhaseInstalling}, {wire.StatusPendingApproval, view.PhaseWaiting}, {wire.StatusCompleted, view.PhaseWaiting}, {wire.StatusFailed, view.PhaseWaiting},
 	} {
 		m := &fleet.Machine{IDConflict: "which is it?"}
-		phase, text := machinePhase(m, &fleet.Task{Status: c.status}, &wire.Progress{Stage: wire.StageDownloading, Percentage: 30})
-		if phase != c.want || phase == PhaseWaiting && text != m.IDConflict {
+		phase, text := view.MachinePhase(m, &fleet.Task{Status: c.status}, &wire.Progress{Stage: wire.StageDownloading, Percentage: 30})
+		if phase != c.want || phase == view.PhaseWaiting && text != m.IDConflict {
 			t.Errorf("%s with a question is %s, %q; want %s", c.status, phase, text, c.want)
 		}
 	}
@@ -144,7 +146,7 @@ func TestTheListKnowsWhoIsQueued(t *testing.T) {
 	for stage, want := range map[wire.Stage]int{wire.StagePartitioning: 2, wire.StageDownloading: 2, wire.StageInstalling: 0} {
 		p := &wire.Progress{Stage: stage}
 		p.Details.Queue = 2
-		if got := progressForList(p).Details.Queue; got != want {
+		if got := view.ProgressForList(p).Details.Queue; got != want {
 			t.Errorf("%s: place %d, want %d", stage, got, want)
 		}
 	}
@@ -161,8 +163,8 @@ func TestAMachineWaitsForAPersonIfARefusedPasswordHidesItsPowerAfterARestore(t *
 		{fleet.NoShutdown, fleet.ProblemPassword, false},
 	} {
 		m := &fleet.Machine{Power: fleet.Power{Shutdown: c.shutdown, Problem: &fleet.PowerProblem{Kind: c.problem}}}
-		phase, text := machinePhase(m, nil, nil)
-		if (phase == PhaseWaiting) != c.waits {
+		phase, text := view.MachinePhase(m, nil, nil)
+		if (phase == view.PhaseWaiting) != c.waits {
 			t.Errorf("%+v: %s, %q", c, phase, text)
 		}
 	}

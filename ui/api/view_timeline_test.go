@@ -8,15 +8,16 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func TestTimeline(t *testing.T) {
 	start := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	at := func(s int) time.Time { return start.Add(time.Duration(s) * time.Second) }
-	var seen []api.Sighting
+	var seen []types.Sighting
 	saw := func(s int, kind, step, stage, file string) {
-		seen = append(seen, api.Sighting{At: at(s), Kind: kind, Step: step, Stage: stage, File: file, Text: fmt.Sprint(step, " ", file)})
+		seen = append(seen, types.Sighting{At: at(s), Kind: kind, Step: step, Stage: stage, File: file, Text: fmt.Sprint(step, " ", file)})
 	}
 	boot := func(s int) {
 		saw(s, "dhcp", "offer", "pxe", "snponly.efi")
@@ -34,7 +35,7 @@ func TestTimeline(t *testing.T) {
 	saw(10, "http", "served", "", "vmlinuz")
 	saw(12, "http", "served", "", "initrd")
 	saw(20, "dhcp", "offer", "system", "")
-	seen = append(seen, api.Sighting{At: at(65), Kind: "stall", Step: "stalled", Stall: "agent-silent", Hint: "look", Text: "stands"})
+	seen = append(seen, types.Sighting{At: at(65), Kind: "stall", Step: "stalled", Stall: "agent-silent", Hint: "look", Text: "stands"})
 	boot(200)
 	boot(9000)
 	m := &fleet.Machine{ReportedAt: at(30)}
@@ -44,7 +45,7 @@ func TestTimeline(t *testing.T) {
 			{At: at(102), Text: "partitioning"}, {At: at(110), Text: "downloading"}, {At: at(160), Text: "installing"}, {At: at(170), Text: "configuring"}, {At: at(180), Text: "installed"}}}
 
 	var got []string
-	line := api.Timeline(seen, m, task)
+	line := view.Timeline(seen, m, task)
 	for i, mo := range line {
 		if i > 0 && mo.At.Before(line[i-1].At) {
 			t.Errorf("%v comes after %v", mo, line[i-1])
@@ -75,7 +76,7 @@ func TestTimeline(t *testing.T) {
 func TestTimelineOfOneClick(t *testing.T) {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	task := &fleet.Task{CreatedAt: at, Consent: fleet.Consent{Approval: &fleet.Approval{Approved: true, At: at}}, Logs: []fleet.LogLine{{At: at, Text: "task made: install tiny"}, {At: at, Text: "approved by anna"}}}
-	got := api.Timeline(nil, nil, task)
+	got := view.Timeline(nil, nil, task)
 	if len(got) != 2 || got[0].Milestone != "task" || got[0].Text != "task made: install tiny" || got[1].Milestone != "approved" || got[1].Text != "approved by anna" {
 		t.Errorf("moments %v", got)
 	}
@@ -83,11 +84,11 @@ func TestTimelineOfOneClick(t *testing.T) {
 
 func TestTimelineOfWhatIsNotKnown(t *testing.T) {
 	start := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	if got := api.Timeline(nil, nil, nil); len(got) != 0 {
+	if got := view.Timeline(nil, nil, nil); len(got) != 0 {
 		t.Errorf("of nothing: %v", got)
 	}
 	// iPXE in the card's ROM asks first.
-	got := api.Timeline([]api.Sighting{{At: start, Step: "offer", Stage: "ipxe"}, {At: start.Add(time.Second), Step: "ack", Stage: "ipxe"}, {At: start.Add(2 * time.Second), Step: "script", Stage: "ipxe"},
+	got := view.Timeline([]types.Sighting{{At: start, Step: "offer", Stage: "ipxe"}, {At: start.Add(time.Second), Step: "ack", Stage: "ipxe"}, {At: start.Add(2 * time.Second), Step: "script", Stage: "ipxe"},
 		{At: start.Add(time.Minute), Step: "offer", Stage: "ipxe"}}, nil, nil)
 	var names []string
 	for _, mo := range got {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -26,64 +28,21 @@ type Webhooks interface {
 	Test(ctx context.Context, w *fleet.Webhook, by string) (status int, err error)
 }
 
-// Webhook is a URL that is sent changes.
-type Webhook struct {
-	Name    string   `json:"name"`
-	Host    string   `json:"host" doc:"The rest of the URL is not shown, because it may hold a token"`
-	Waiting int      `json:"waiting" doc:"Changes that it has yet to receive"`
-	Missed  uint64   `json:"missed" doc:"Changes that were dropped because too many were waiting, whether they were chosen or not"`
-	Problem string   `json:"problem,omitempty" doc:"Why the last delivery failed. In the answer to a PUT, why this node will refuse to deliver"`
-	Secret  string   `json:"secret,omitempty" doc:"Verifies the signatures; shown only when the webhook is set"`
-	Events  []string `json:"events,omitempty" doc:"What it is sent; absent if it is sent everything"`
-}
-
-// WebhookList is the answer to GET /webhooks.
-type WebhookList struct {
-	Webhooks []Webhook `json:"webhooks"`
-}
-
-// WebhookTarget is the body of PUT /webhooks/{name}.
-type WebhookTarget struct {
-	URL    string   `json:"url" maxLength:"2000"`
-	Events []string `json:"events,omitempty" doc:"As in PATCH. Without it a new webhook is sent everything, and one that exists keeps its choice"`
-}
-
-// WebhookChange is the body of PATCH /webhooks/{name}.
-type WebhookChange struct {
-	Events []string `json:"events" doc:"1 to 64 of: a group or a type from GET /webhook-events, or audit:KIND; SUBJECT.* stands for all types or kinds of a subject. Or the one word all"`
-}
-
-// WebhookEvents is what a webhook can choose from.
-type WebhookEvents struct {
-	Groups     []fleet.EventGroup `json:"groups"`
-	Types      []string           `json:"types"`
-	AuditKinds []string           `json:"audit_kinds" doc:"Each is chosen as audit:KIND"`
-}
-
-// WebhookTest is what came of a test. It never holds the body of the receiver's answer.
-type WebhookTest struct {
-	Delivered bool   `json:"delivered"`
-	Host      string `json:"host"`
-	Node      string `json:"node" doc:"The node that sent the test. Changes are sent by the leader"`
-	Status    int    `json:"status,omitempty" doc:"Of the receiver's answer, if there was one"`
-	Problem   string `json:"problem,omitempty"`
-}
-
 type webhookName struct {
 	Name string `path:"name" maxLength:"64"`
 }
 
 type putWebhookIn struct {
 	Name string `path:"name" maxLength:"64"`
-	Body WebhookTarget
+	Body types.WebhookTarget
 }
 
 type changeWebhookIn struct {
 	Name string `path:"name" maxLength:"64"`
-	Body WebhookChange
+	Body types.WebhookChange
 }
 
-type webhookOut struct{ Body Webhook }
+type webhookOut struct{ Body types.Webhook }
 
 func (s *Server) webhookRoutes() {
 	route(s, http.MethodGet, "/webhooks", 200, auth.Admin, "List webhooks", s.listWebhooks)
@@ -94,8 +53,8 @@ func (s *Server) webhookRoutes() {
 	route(s, http.MethodGet, "/webhook-events", 200, auth.Viewer, "List the events that a webhook can choose", listWebhookEvents)
 }
 
-func webhookView(st *fleet.State, w *fleet.Webhook) Webhook {
-	v := Webhook{Name: w.Name, Host: w.Host, Missed: w.Missed, Problem: w.Problem, Events: w.Events}
+func webhookView(st *fleet.State, w *fleet.Webhook) types.Webhook {
+	v := types.Webhook{Name: w.Name, Host: w.Host, Missed: w.Missed, Problem: w.Problem, Events: w.Events}
 	choice := w.Choice()
 	for _, c := range st.ChangesAfter(w.Delivered) {
 		if choice.Wants(c) {
@@ -105,18 +64,18 @@ func webhookView(st *fleet.State, w *fleet.Webhook) Webhook {
 	return v
 }
 
-func (s *Server) listWebhooks(context.Context, *nothing) (*struct{ Body WebhookList }, error) {
-	list := WebhookList{Webhooks: []Webhook{}}
+func (s *Server) listWebhooks(context.Context, *nothing) (*struct{ Body types.WebhookList }, error) {
+	list := types.WebhookList{Webhooks: []types.Webhook{}}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for _, w := range st.Webhooks() {
 			list.Webhooks = append(list.Webhooks, webhookView(st, w))
 		}
 	})
-	return &struct{ Body WebhookList }{list}, nil
+	return &struct{ Body types.WebhookList }{list}, nil
 }
 
-func listWebhookEvents(context.Context, *nothing) (*struct{ Body WebhookEvents }, error) {
-	return &struct{ Body WebhookEvents }{WebhookEvents{fleet.EventGroups(), fleet.ChangeTypes(), audit.Kinds()}}, nil
+func listWebhookEvents(context.Context, *nothing) (*struct{ Body types.WebhookEvents }, error) {
+	return &struct{ Body types.WebhookEvents }{types.WebhookEvents{Groups: fleet.EventGroups(), Types: fleet.ChangeTypes(), AuditKinds: audit.Kinds()}}, nil
 }
 
 func (s *Server) putWebhook(ctx context.Context, in *putWebhookIn) (*webhookOut, error) {
@@ -136,7 +95,7 @@ func (s *Server) putWebhook(ctx context.Context, in *putWebhookIn) (*webhookOut,
 	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutWebhook{Name: in.Name, Host: u.Host, Sealed: sealed, Events: in.Body.Events}); err != nil {
 		return nil, err
 	}
-	put := Webhook{Name: in.Name, Host: u.Host, Secret: secret}
+	put := types.Webhook{Name: in.Name, Host: u.Host, Secret: secret}
 	if stored, err := s.webhook(in.Name); err == nil {
 		put.Events = stored.Events
 	}
@@ -179,7 +138,7 @@ func (s *Server) changeWebhook(ctx context.Context, in *changeWebhookIn) (*webho
 	return &out, nil
 }
 
-func (s *Server) testWebhook(ctx context.Context, in *webhookName) (*struct{ Body WebhookTest }, error) {
+func (s *Server) testWebhook(ctx context.Context, in *webhookName) (*struct{ Body types.WebhookTest }, error) {
 	if s.cfg.Webhooks == nil {
 		return nil, errNoWebhooks()
 	}
@@ -188,11 +147,11 @@ func (s *Server) testWebhook(ctx context.Context, in *webhookName) (*struct{ Bod
 		return nil, err
 	}
 	status, err := s.cfg.Webhooks.Test(ctx, w, who(ctx))
-	result := WebhookTest{Delivered: err == nil, Host: w.Host, Node: s.cfg.Name, Status: status}
+	result := types.WebhookTest{Delivered: err == nil, Host: w.Host, Node: s.cfg.Name, Status: status}
 	if err != nil {
 		result.Problem = err.Error()
 	}
-	return &struct{ Body WebhookTest }{result}, nil
+	return &struct{ Body types.WebhookTest }{result}, nil
 }
 
 func (s *Server) deleteWebhook(ctx context.Context, in *webhookName) (*nothing, error) {
@@ -204,9 +163,11 @@ func (s *Server) webhook(name string) (*fleet.Webhook, error) {
 	var w *fleet.Webhook
 	s.cfg.Cluster.View(func(st *fleet.State) { w = st.Webhook(name) })
 	if w == nil {
-		return nil, NewProblem(http.StatusNotFound, "there is no webhook "+clip(name))
+		return nil, types.NewProblem(http.StatusNotFound, "there is no webhook "+view.Clip(name))
 	}
 	return w, nil
 }
 
-func errNoWebhooks() error { return NewProblem(http.StatusNotFound, "this node sends no webhooks") }
+func errNoWebhooks() error {
+	return types.NewProblem(http.StatusNotFound, "this node sends no webhooks")
+}

@@ -7,6 +7,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func adminAt(t *testing.T, level int) batchRack {
@@ -20,25 +21,25 @@ func adminAt(t *testing.T, level int) batchRack {
 
 func TestAWebhooksChoiceOfEvents(t *testing.T) {
 	t.Parallel()
-	admin, chat := adminAt(t, fleet.Level), api.WebhookTarget{URL: "https://chat.example", Events: []string{"failures"}}
+	admin, chat := adminAt(t, fleet.Level), types.WebhookTarget{URL: "https://chat.example", Events: []string{"failures"}}
 	admin.ask("GET /webhook-events", "", 200, `"name":"failures"`, `"task.came_up"`, `"machine.disk_lost"`)
-	admin.ask("PUT /webhooks/chat", api.WebhookTarget{URL: chat.URL, Events: []string{"fails"}}, 400, "body.events")
+	admin.ask("PUT /webhooks/chat", types.WebhookTarget{URL: chat.URL, Events: []string{"fails"}}, 400, "body.events")
 	admin.ask("PUT /webhooks/chat", `{"url": "https://chat.example", "events": []}`, 400, "body.events")
 	admin.ask("PUT /webhooks/chat", chat, 200, `"events":["failures"]`, "!problem")
-	admin.ask("PUT /webhooks/chat", api.WebhookTarget{URL: chat.URL}, 200, `"events":["failures"]`)
+	admin.ask("PUT /webhooks/chat", types.WebhookTarget{URL: chat.URL}, 200, `"events":["failures"]`)
 	admin.ask("GET /webhooks", "", 200, `"waiting":0`)
-	admin.ask("PATCH /webhooks/chat", api.WebhookChange{Events: []string{"all"}}, 200, `"waiting":4`, "!events", "!whsec_")
-	admin.ask("PATCH /webhooks/none", api.WebhookChange{Events: []string{"all"}}, 404)
+	admin.ask("PATCH /webhooks/chat", types.WebhookChange{Events: []string{"all"}}, 200, `"waiting":4`, "!events", "!whsec_")
+	admin.ask("PATCH /webhooks/none", types.WebhookChange{Events: []string{"all"}}, 404)
 
 	upgrading := adminAt(t, fleet.LevelRacks)
 	upgrading.ask("PUT /webhooks/chat", chat, 409, "upgrade")
-	upgrading.ask("PUT /webhooks/chat", api.WebhookTarget{URL: chat.URL, Events: []string{"all"}}, 200)
+	upgrading.ask("PUT /webhooks/chat", types.WebhookTarget{URL: chat.URL, Events: []string{"all"}}, 200)
 }
 
 func TestAChangeOfThePolicyCanNameWhatItWasMadeFrom(t *testing.T) {
 	t.Parallel()
 	for _, level := range []int{fleet.LevelRacks, fleet.Level} {
-		admin, change := adminAt(t, level), api.PolicyRequest{ApprovalCap: 5, ApprovalWindowMinutes: 10, SecondApprover: "cap"}
+		admin, change := adminAt(t, level), types.PolicyRequest{ApprovalCap: 5, ApprovalWindowMinutes: 10, SecondApprover: "cap"}
 		admin.ask("PUT /policy?if_changed_at=yesterday", change, 400, "if_changed_at")
 		admin.ask("PUT /policy?if_changed_at=never", change, 200)
 		change.ApprovalCap = 6
@@ -50,12 +51,12 @@ func TestAChangeOfThePolicyCanNameWhatItWasMadeFrom(t *testing.T) {
 
 func TestWebhooksAreForAdminsAndShowTheirSecretOnce(t *testing.T) {
 	t.Parallel()
-	admin, target := adminAt(t, fleet.Level), api.WebhookTarget{URL: "https://bot:hunter2@chat.example/hunter2"}
+	admin, target := adminAt(t, fleet.Level), types.WebhookTarget{URL: "https://bot:hunter2@chat.example/hunter2"}
 	for _, route := range []string{"GET /webhooks", "PUT /webhooks/chat", "PATCH /webhooks/chat", "POST /webhooks/chat/test", "DELETE /webhooks/chat"} {
 		admin.as("oli", people.Operator).ask(route, target, 403)
 	}
 	for _, url := range []string{"", "chat.example/x", "ftp://chat.example", "https://"} {
-		admin.ask("PUT /webhooks/chat", api.WebhookTarget{URL: url}, 400, "body.url")
+		admin.ask("PUT /webhooks/chat", types.WebhookTarget{URL: url}, 400, "body.url")
 	}
 	admin.ask("PUT /webhooks/Chat!", target, 400, "is not a name")
 	admin.ask("PUT /webhooks/chat", target, 200, "whsec_key", "!hunter2")

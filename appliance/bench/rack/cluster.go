@@ -11,8 +11,8 @@ import (
 	"syscall"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const imageName = "bench"
@@ -57,7 +57,7 @@ func startCluster(ctx context.Context, r *rack, binary, dir, image string, with 
 	}
 	first := nodes[0]
 	err := first.await(ctx, func() error {
-		_, err := first.api.SetPolicy(ctx, api.PolicyRequest{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever})
+		_, err := first.api.SetPolicy(ctx, types.PolicyRequest{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever})
 		return err
 	})
 	if err != nil {
@@ -68,7 +68,7 @@ func startCluster(ctx context.Context, r *rack, binary, dir, image string, with 
 		return nil, err
 	}
 	defer f.Close()
-	if _, err := first.api.UploadImage(ctx, api.ImageOrder{Name: imageName}, f); err != nil {
+	if _, err := first.api.UploadImage(ctx, types.ImageOrder{Name: imageName}, f); err != nil {
 		return nil, fmt.Errorf("import %s: %w", image, err)
 	}
 	return nodes, first.await(ctx, func() error { return first.seesAll(ctx, len(nodes)) })
@@ -98,7 +98,7 @@ func (n *node) create(ctx context.Context, others []*node, with settings) error 
 	if len(others) == 0 {
 		return n.start(ctx)
 	}
-	var join api.JoinToken
+	var join types.JoinToken
 	first := others[0]
 	if err := first.await(ctx, func() (err error) { join, err = first.api.NewToken(ctx); return err }); err != nil {
 		return err
@@ -140,7 +140,7 @@ func (n *node) declare(ctx context.Context, machines []*host) error {
 		}
 	}
 	for _, h := range machines {
-		if _, err := n.api.PutMachine(ctx, h.name, api.MachineRecord{Name: h.name, MACs: []string{h.mac}, Address: &h.ip}); err != nil {
+		if _, err := n.api.PutMachine(ctx, h.name, types.MachineRecord{Name: h.name, MACs: []string{h.mac}, Address: &h.ip}); err != nil {
 			return err
 		}
 	}

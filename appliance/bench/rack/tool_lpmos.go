@@ -17,8 +17,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // installs is LPMOS as a transfer: an agent on each machine of a rack.
@@ -32,7 +32,7 @@ type agentProcess struct {
 	*process
 	spec   machineSpec
 	output bytes.Buffer
-	task   api.Task      // as of the last poll
+	task   types.Task    // as of the last poll
 	report machineReport // set by check
 }
 
@@ -86,7 +86,7 @@ func bootAgents(ctx context.Context, r *rack, n *node, spec func(i int) machineS
 
 // start approves the machines as one batch.
 func (in *installs) start(ctx context.Context, machines []int) (time.Time, error) {
-	var batch api.NewBatch
+	var batch types.NewBatch
 	// This node may not yet have heard of a report that another has taken.
 	err := in.node.await(ctx, func() (err error) { batch, err = in.review(ctx, machines); return err })
 	if err != nil {
@@ -97,18 +97,18 @@ func (in *installs) start(ctx context.Context, machines []int) (time.Time, error
 	return began, err
 }
 
-func (in *installs) review(ctx context.Context, machines []int) (api.NewBatch, error) {
-	request := api.BatchRequest{Settings: fleet.Settings{Image: imageName}}
+func (in *installs) review(ctx context.Context, machines []int) (types.NewBatch, error) {
+	request := types.BatchRequest{Settings: fleet.Settings{Image: imageName}}
 	for _, i := range machines {
 		request.Machines = append(request.Machines, in.agents[i].spec.MAC)
 	}
 	review, err := in.node.api.PlanBatch(ctx, request)
-	batch := api.NewBatch{Settings: request.Settings}
+	batch := types.NewBatch{Settings: request.Settings}
 	for _, m := range review.Machines {
 		if m.PlanHash == "" {
 			return batch, fmt.Errorf("%s has no plan: %s", m.Name, cmp.Or(m.Problem, "it has not reported"))
 		}
-		batch.Plans = append(batch.Plans, api.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, PlanHash: m.PlanHash, HasData: m.HasData})
+		batch.Plans = append(batch.Plans, types.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, PlanHash: m.PlanHash, HasData: m.HasData})
 	}
 	batch.Confirm = len(batch.Plans)
 	return batch, err
@@ -122,7 +122,7 @@ func (in *installs) poll(ctx context.Context, machines []int) ([]progress, error
 	var all []progress
 	for _, i := range machines {
 		a := in.agents[i]
-		if at := slices.IndexFunc(tasks, func(t api.Task) bool { return t.TargetMAC == a.spec.MAC }); at >= 0 {
+		if at := slices.IndexFunc(tasks, func(t types.Task) bool { return t.TargetMAC == a.spec.MAC }); at >= 0 {
 			a.task = tasks[at]
 		}
 		p := progress{bytes: int64(a.details().BytesDownloaded)}

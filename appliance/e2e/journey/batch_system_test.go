@@ -12,8 +12,8 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestARackInTheBrowser(t *testing.T) {
@@ -48,7 +48,7 @@ func TestASystemThatIsSwitchedOffIsNoticed(t *testing.T) {
 	d.start(fleet)
 	d.run(d.lpmos("install", "web", "--wait-for-machines", "5m", "--confirm", "1", "--wait"))
 	unseen := func() time.Time {
-		var m api.Machine
+		var m types.Machine
 		d.call("GET", "/api/v1/machines/web", nil, &m)
 		return m.UnseenSince
 	}

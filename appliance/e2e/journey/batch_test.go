@@ -12,7 +12,8 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // delivery is a rack of simulated machines that are still off, with its host list.
@@ -45,9 +46,9 @@ func newDelivery(t *testing.T) delivery {
 	return d
 }
 
-func (d delivery) awaitAll(phase api.Phase) {
+func (d delivery) awaitAll(phase types.Phase) {
 	d.await("all machines are "+string(phase), func() bool {
-		var list api.MachineList
+		var list types.MachineList
 		d.call("GET", "/api/v1/machines?phase="+string(phase), nil, &list)
 		return len(list.Machines) == d.machines
 	})
@@ -55,13 +56,13 @@ func (d delivery) awaitAll(phase api.Phase) {
 
 // switchOn returns what waits until all machines are up, and checks their names, addresses and disks.
 func (d delivery) switchOn() (check func()) {
-	d.awaitAll(api.PhaseExpected)
+	d.awaitAll(view.PhaseExpected)
 	wait := d.start(d.lpmos("lab", "sim", "--dir", d.dir, "--expected", "--short", "1", "--quick"))
 	return func() {
 		wait()
 		for i := range d.machines {
-			var m api.Machine
-			var task api.Task
+			var m types.Machine
+			var task types.Task
 			d.call("GET", fmt.Sprintf("/api/v1/machines/node-%02d", i+1), nil, &m)
 			d.call("GET", "/api/v1/tasks/"+m.TaskID, nil, &task)
 			if up := task.CameUp; up == nil || up.Hostname != m.Name || up.IP != fmt.Sprint("10.77.0.", 51+i) || task.BatchID == "" {
@@ -77,7 +78,7 @@ func TestARackInThreeCommands(t *testing.T) {
 	n := fmt.Sprint(d.machines)
 	d.run(d.lpmos("machine", "import", d.list))
 	check := d.switchOn()
-	d.awaitAll(api.PhaseDiscovered)
+	d.awaitAll(view.PhaseDiscovered)
 	d.run(d.lpmos("policy", "set", "--cap", n))
 	if out := d.run(d.lpmos("install", "--select", "role=worker", "--confirm", n, "--wait")); !strings.Contains(out, n+" machines in ") {
 		t.Error("the closing sentence is missing")

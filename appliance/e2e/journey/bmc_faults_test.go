@@ -16,8 +16,8 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const loopbackPassword = "c4lvin&hobbes"
@@ -35,7 +35,7 @@ func TestBMCFaultsInTheBrowser(t *testing.T) {
 	args := []string{"bmc_faults.mjs", client.LoginLink(dashboard, code.Code), loopbackPassword, filepath.Join(repository(t), "build/screenshots")}
 	bmcs := map[string]*bmcsim.BMC{}
 	for fault, protocol := range map[string]string{"wrong-password": "ipmi", "silent": "redfish", "new-certificate": "redfish", "ignores-override": "ipmi"} {
-		if _, err := c.PutMachine(t.Context(), fmt.Sprintf("52:54:00:00:07:%02x", len(bmcs)), api.MachineRecord{Name: fault}); err != nil {
+		if _, err := c.PutMachine(t.Context(), fmt.Sprintf("52:54:00:00:07:%02x", len(bmcs)), types.MachineRecord{Name: fault}); err != nil {
 			t.Fatal(err)
 		}
 		bmcs[fault] = bmcsim.New(bmcsim.Config{Host: &bmcsim.IdleHost{}, User: "root", Password: loopbackPassword})

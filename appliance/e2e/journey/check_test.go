@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/lpmos/lpmos/appliance/lab"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Forty machines run the agent's own code against the real program.
@@ -27,7 +27,7 @@ func TestARackIsChecked(t *testing.T) {
 		wait()
 	})
 	r.await("all machines have sent readings", func() bool {
-		var list api.MachineList
+		var list types.MachineList
 		r.call("GET", "/api/v1/machines?select=switch=leaf-1", nil, &list)
 		return len(list.Machines) == 40
 	})
@@ -36,7 +36,7 @@ func TestARackIsChecked(t *testing.T) {
 	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 1 {
 		t.Fatalf("the check ends with %v: %s", err, out)
 	}
-	var table api.CheckTable
+	var table types.CheckTable
 	r.do(json.Unmarshal(out, &table))
 	named := map[string]string{}
 	for _, m := range table.Machines {
@@ -53,7 +53,7 @@ func TestARackIsChecked(t *testing.T) {
 	if diff := cmp.Diff(want, named); diff != "" {
 		t.Errorf("named (-want +got):\n%s", diff)
 	}
-	if len(table.Machines) != 40 || slices.ContainsFunc(table.Machines, func(m api.Checkup) bool { return m.TestedAt.IsZero() }) {
+	if len(table.Machines) != 40 || slices.ContainsFunc(table.Machines, func(m types.Checkup) bool { return m.TestedAt.IsZero() }) {
 		t.Errorf("not all were tested: %s", table.Summary)
 	}
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/lab"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // declareWithBMCs makes the machines and their BMCs known without booting them.
@@ -21,7 +21,7 @@ func (r *rack) declareWithBMCs() []lab.BMCState {
 	})
 	for _, b := range r.bmcs() {
 		r.run(r.lpmos("machine", "add", b.Machine, "--mac", b.MAC, "--bmc", b.Address))
-		r.askPower(b, api.PowerRequest{Action: "status"})
+		r.askPower(b, types.PowerRequest{Action: "status"})
 		r.awaitPower(b, "off")
 	}
 	return r.bmcs()
@@ -37,7 +37,7 @@ func TestConsoleOfABootThatNobodyWatched(t *testing.T) {
 	t.Parallel()
 	r := emptyRack(t, lab.Options{})
 	b := r.declareWithBMCs()[0]
-	r.askPower(b, api.PowerRequest{Action: "on"})
+	r.askPower(b, types.PowerRequest{Action: "on"})
 	r.await("the agent reports", func() bool { return r.behind(b).PairingCode != "" })
 	var serial, log string
 	r.await("both records say so", func() bool {
@@ -73,7 +73,7 @@ func TestConsoleInChromium(t *testing.T) {
 			t.Fatalf("%s: %v\n%s", firmware[i], err, out)
 		}
 
-		r.askPower(b, api.PowerRequest{Action: "off", Hard: true})
+		r.askPower(b, types.PowerRequest{Action: "off", Hard: true})
 		r.awaitPower(b, "off")
 		if dump := r.recorded(b.MAC); !strings.Contains(dump, menus[i]) {
 			t.Errorf("the record of %s: %q", b.Machine, dump)

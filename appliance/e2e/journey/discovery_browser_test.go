@@ -11,8 +11,8 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestARackIsDiscoveredInTheBrowser(t *testing.T) {
@@ -24,7 +24,7 @@ func TestARackIsDiscoveredInTheBrowser(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.PutMachine(t.Context(), "52:54:00:00:08:03", api.MachineRecord{Name: "known-3"}); err != nil {
+	if _, err := c.PutMachine(t.Context(), "52:54:00:00:08:03", types.MachineRecord{Name: "known-3"}); err != nil {
 		t.Fatal(err)
 	}
 	const redfishPort, ipmiPort = 18443, 16623

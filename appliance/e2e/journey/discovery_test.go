@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/appliance/lab"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Forty machines that are off and unknown are installed with three lines typed at the prompts: the password,
@@ -85,7 +85,7 @@ func TestARackIsInstalledFromItsBMCs(t *testing.T) {
 		// A BMC that no request has needed since the swap is followed at its next poll.
 		_, actual, _ := strings.Cut(b.Address, "://")
 		r.await("the BMC of "+b.Machine+" is on record at "+actual, func() bool {
-			var stored api.MachineBMC
+			var stored types.MachineBMC
 			r.call("GET", "/api/v1/machines/"+b.MAC+"/bmc", nil, &stored)
 			return strings.HasSuffix(stored.Address, "://"+actual)
 		})

@@ -10,14 +10,14 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/netboot/pxe"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // A machine with HTTPS-only firmware that trusts the cluster's firmware CA is installed, with no
 // cleartext request before its agent runs.
 func TestInstalledOverHTTPS(t *testing.T) {
 	r := newRack(t, lab.Options{Firmware: []string{"uefi"}, HTTPSBoot: true, NodeConfig: map[string]any{"https_boot": "cluster"}})
-	var ca api.FirmwareCA
+	var ca types.FirmwareCA
 	r.await("the cluster has an authority for firmware", func() bool {
 		code, _ := r.call("GET", "/api/v1/cluster/firmware-ca", nil, &ca)
 		return code == 200
@@ -30,7 +30,7 @@ func TestInstalledOverHTTPS(t *testing.T) {
 	r.powerOn(m.Name)
 	r.machineOf(m.MAC)
 	done := r.until(r.approve(m.MAC, "https-1", "").ID, "comes up", cameUp)
-	var told api.Wire
+	var told types.Wire
 	if code, _ := r.call("GET", "/api/v1/wire/"+m.MAC, nil, &told); code != 200 {
 		t.Fatalf("its timeline: %d", code)
 	}

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/lab"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // mirrored is a rack with one machine, which gets a real Debian on two disks.
@@ -149,11 +149,11 @@ for md in /sys/block/md*/md; do echo $(cat $md/last_sync_action $md/degraded $md
 }
 
 // awaitStorage waits until the node says this of the machine, and names exactly these disks as lost.
-func (s *mirrored) awaitStorage(state api.StorageState, lost ...string) {
+func (s *mirrored) awaitStorage(state types.StorageState, lost ...string) {
 	s.t.Helper()
 	said := ""
 	s.await(fmt.Sprintf("its storage is %s, and %q lost", state, lost), func() bool {
-		var m api.Machine
+		var m types.Machine
 		s.mustCall("GET", "/api/v1/machines/"+s.id, nil, &m)
 		if m.Storage == nil {
 			return false
@@ -162,7 +162,7 @@ func (s *mirrored) awaitStorage(state api.StorageState, lost ...string) {
 			said = m.Storage.Text
 			s.t.Logf("the node says: %s", said)
 		}
-		named := func(d api.LostDisk, serial string) bool { return d.ID == serial }
+		named := func(d types.LostDisk, serial string) bool { return d.ID == serial }
 		return m.Storage.State == state && len(m.Storage.Faults) == 0 && slices.EqualFunc(m.Storage.Lost, lost, named)
 	})
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // updateGRUB rewrites the loader and its menu, as a new kernel and a new GRUB do.
@@ -49,7 +49,7 @@ func mirrorOutlivesEitherDisk(t *testing.T, o lab.Options, image, updateInitramf
 		s.expect("od -An -tu1 -j4 /sys/firmware/efi/efivars/SecureBoot-*", "1")
 		s.expect("efibootmgr | grep -c LPMOS", "2")
 	}
-	s.awaitStorage(api.StorageWhole)
+	s.awaitStorage(types.StorageWhole)
 	s.checkHalves()
 	s.booted("both disks")
 	// cloud-init takes half of an emulated boot. It is back for the last one.
@@ -60,7 +60,7 @@ func mirrorOutlivesEitherDisk(t *testing.T, o lab.Options, image, updateInitramf
 		t.Helper()
 		s.startWith(with...)
 		s.checkArrays(mounts)
-		s.awaitStorage(api.StorageDegraded, lost.Serial)
+		s.awaitStorage(types.StorageDegraded, lost.Serial)
 		s.booted(how)
 	}
 	alone(disks[0], "disk 1 pulled", s.copyOf(disks[1]))
@@ -68,7 +68,7 @@ func mirrorOutlivesEitherDisk(t *testing.T, o lab.Options, image, updateInitramf
 	alone(disks[1], "disk 2 pulled", s.copyOf(disks[0]))
 
 	s.startWith(disks...)
-	s.awaitStorage(api.StorageWhole)
+	s.awaitStorage(types.StorageWhole)
 	said := ""
 	for command := range strings.Lines(updateInitramfs + "\n" + updateGRUB) { // together they may outlast one wait
 		said += s.root(command) + "\n"
@@ -86,7 +86,7 @@ func mirrorOutlivesEitherDisk(t *testing.T, o lab.Options, image, updateInitramf
 	spare := lab.Disk{Path: filepath.Join(s.dir, "spare.raw"), Bytes: 3 << 30, Serial: "SPARE", Bus: "virtio"}
 	alone(disks[0], "disk 1 pulled after updates", spare, s.copyOf(disks[1]))
 	t.Log(s.root("lpmos-disks replace /dev/vda"))
-	s.awaitStorage(api.StorageWhole)
+	s.awaitStorage(types.StorageWhole)
 	s.checkHalves()
 	s.root("rm /etc/cloud/cloud-init.disabled")
 	s.shutDown()
@@ -108,7 +108,7 @@ func TestMirrorAndDataDisks(t *testing.T) {
 	s.checkArrays(mounts)
 	s.expect("for md in root srv; do echo $(lsblk -sno SERIAL /dev/md/$md | sort); done",
 		fmt.Sprintf("%s %s\n%s %s", disks[1].Serial, disks[3].Serial, disks[0].Serial, disks[2].Serial))
-	s.awaitStorage(api.StorageWhole)
+	s.awaitStorage(types.StorageWhole)
 	s.checkHalves()
 	s.root("echo precious >/srv/file; touch /root/old")
 	s.booted("two mirrors, after power cuts")
@@ -120,13 +120,13 @@ func TestMirrorAndDataDisks(t *testing.T) {
 	s.awaitFirstBoot(id)
 	s.checkArrays(mounts)
 	s.expect("cat /srv/file; [ ! -e /root/old ]", "precious")
-	s.awaitStorage(api.StorageWhole)
+	s.awaitStorage(types.StorageWhole)
 	s.checkHalves()
 	s.booted("reinstalled, with /srv kept")
 
 	// A disk that goes while the system runs. QEMU cannot unplug one from this bus.
 	s.root("echo 1 >$(realpath /sys/block/vdc/device)/../remove; echo more >>/srv/file; sync")
-	s.awaitStorage(api.StorageDegraded, disks[2].Serial)
+	s.awaitStorage(types.StorageDegraded, disks[2].Serial)
 }
 
 // cutPower cuts the power at random points of the write, each later than the last. No disk may boot then,

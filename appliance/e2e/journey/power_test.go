@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/lab"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // bmcFaults maps a BMC's fault to the kind of problem that the API reports.
@@ -36,7 +36,7 @@ func (r *rack) fleetWithBMCs(machines, running int) []lab.BMCState {
 	all := r.bmcs()
 	for _, b := range all[running:] {
 		r.awaitPower(b, "on")
-		r.askPower(b, api.PowerRequest{Action: "off", Hard: true})
+		r.askPower(b, types.PowerRequest{Action: "off", Hard: true})
 	}
 	for _, b := range all[running:] {
 		r.awaitPower(b, "off")
@@ -55,12 +55,12 @@ func (r *rack) bmcs() []lab.BMCState {
 }
 
 // behind returns the machine of a BMC as a node sees it.
-func (r *rack) behind(b lab.BMCState) (m api.Machine) {
+func (r *rack) behind(b lab.BMCState) (m types.Machine) {
 	r.call("GET", "/api/v1/machines/"+b.MAC, nil, &m)
 	return m
 }
 
-func (r *rack) askPower(b lab.BMCState, request api.PowerRequest) {
+func (r *rack) askPower(b lab.BMCState, request types.PowerRequest) {
 	if status, text := r.call("POST", "/api/v1/machines/"+b.MAC+"/power", request, nil); status/100 != 2 {
 		r.t.Fatalf("power %s %s: %d %s", request.Action, b.Machine, status, text)
 	}
@@ -77,7 +77,7 @@ func (r *rack) awaitPower(b lab.BMCState, state string) {
 }
 
 // checkNamed checks that a machine shows its BMC's fault, with advice.
-func checkNamed(t *testing.T, m api.Machine, fault string) {
+func checkNamed(t *testing.T, m types.Machine, fault string) {
 	t.Helper()
 	t.Logf("%s: %s | %s", fault, m.PhaseText, m.Power.Hint)
 	if p := m.Power; p.Kind != bmcFaults[fault] || p.Hint == "" || p.Problem == "" || !strings.Contains(m.PhaseText, p.Problem) {
@@ -104,7 +104,7 @@ func TestARackWithFaultyBMCsLosesItsLeader(t *testing.T) {
 
 	began := time.Now()
 	r.run(r.lpmos("install", "--select", "*", "--erase-data", "--restart", "--confirm", fmt.Sprint(n)))
-	var batches api.BatchList
+	var batches types.BatchList
 	r.call("GET", "/api/v1/batches", nil, &batches)
 	leader, started := r.leader(), 0
 	r.await("half of the machines are powered on", func() bool {
@@ -114,11 +114,11 @@ func TestARackWithFaultyBMCsLosesItsLeader(t *testing.T) {
 	r.do(r.c.KillNode(r.ctx, leader, false))
 	t.Logf("killed the leader after %d power-ons", started)
 
-	var batch api.Batch
+	var batch types.Batch
 	r.await("every machine is up or has a problem", func() bool {
-		var list api.MachineList
+		var list types.MachineList
 		r.call("GET", "/api/v1/machines", nil, &list)
-		troubled := slices.DeleteFunc(list.Machines, func(m api.Machine) bool { return m.Power.Problem == "" || m.Power.Doing != "" })
+		troubled := slices.DeleteFunc(list.Machines, func(m types.Machine) bool { return m.Power.Problem == "" || m.Power.Doing != "" })
 		r.call("GET", "/api/v1/batches/"+batches.Batches[0].ID, nil, &batch)
 		return batch.Up+len(troubled) >= n
 	})
@@ -128,7 +128,7 @@ func TestARackWithFaultyBMCsLosesItsLeader(t *testing.T) {
 	}
 	for i, b := range r.bmcs() {
 		m := r.behind(b)
-		item := batch.Machines[slices.IndexFunc(batch.Machines, func(it api.BatchItem) bool { return it.MachineID == m.ID })]
+		item := batch.Machines[slices.IndexFunc(batch.Machines, func(it types.BatchItem) bool { return it.MachineID == m.ID })]
 		wantOns, wantOffs := 1, 0
 		if before[i].Power {
 			wantOffs = 1
@@ -160,7 +160,7 @@ func TestARackNamesWhatIsWrongWithABMC(t *testing.T) {
 	began := time.Now()
 	for i, fault := range faults {
 		r.do(r.c.SetBMCFaults(r.ctx, all[i].Machine, fault))
-		r.askPower(all[i], api.PowerRequest{Action: "on", Netboot: true})
+		r.askPower(all[i], types.PowerRequest{Action: "on", Netboot: true})
 	}
 	r.await("every request has ended", func() bool {
 		for i, fault := range faults {

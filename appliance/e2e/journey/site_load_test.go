@@ -15,8 +15,8 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab/sim"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // load is the work that goes on while a site is maintained: writes through every node, and installs.
@@ -50,7 +50,7 @@ func (s *site) startLoad() *load {
 func (l *load) write(h *host, mac net.HardwareAddr) {
 	l.quiet.RLock()
 	defer l.quiet.RUnlock()
-	made, err := h.CreateTask(l.Context(), api.TaskRequest{TargetMAC: mac.String(), OSType: "tiny"})
+	made, err := h.CreateTask(l.Context(), types.TaskRequest{TargetMAC: mac.String(), OSType: "tiny"})
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.refusal[h] = err; err == nil {
@@ -120,17 +120,17 @@ func (l *load) holdInstalls(n int) (release func()) {
 func (l *load) approve(ctx context.Context, mac, _ string) error {
 	for {
 		h := l.hosts[rand.IntN(len(l.hosts))]
-		wish := api.TaskRequest{TargetMAC: mac, OSType: "tiny"}
+		wish := types.TaskRequest{TargetMAC: mac, OSType: "tiny"}
 		plan, err := h.Plan(ctx, wish)
 		if err == nil {
-			wish.Approve = &api.TaskApproval{PlanHash: plan.PlanHash, ConfirmSerial: plan.Confirm}
+			wish.Approve = &types.TaskApproval{PlanHash: plan.PlanHash, ConfirmSerial: plan.Confirm}
 			_, err = h.CreateTask(ctx, wish)
 		}
 		if err == nil || !pause(ctx, time.Second) {
 			return err
 		}
 		// A request that timed out may have been carried out.
-		if all, _ := h.Tasks(ctx, client.TaskFilter{}); slices.ContainsFunc(all, func(t api.Task) bool { return t.TargetMAC == mac }) {
+		if all, _ := h.Tasks(ctx, client.TaskFilter{}); slices.ContainsFunc(all, func(t types.Task) bool { return t.TargetMAC == mac }) {
 			return nil
 		}
 	}

@@ -18,8 +18,8 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/appliance/testkit"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // sitePatience limits each wait at a site, where nothing is emulated.
@@ -154,7 +154,7 @@ func (s *site) whole() {
 	}
 }
 
-func unready(m api.Member) bool {
+func unready(m types.Member) bool {
 	for _, image := range m.Described.Images {
 		if image.Total == 0 || image.Have < image.Total {
 			return true
@@ -279,7 +279,7 @@ func (h *host) stop(signal syscall.Signal) {
 
 func (h *host) join(member *host) {
 	h.s.Helper()
-	var token api.JoinToken
+	var token types.JoinToken
 	h.s.await(member.name+" gives a join token", func(ctx context.Context) (err error) {
 		token, err = member.NewToken(ctx)
 		return err

@@ -13,8 +13,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab/sim"
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // restarted is a simulated machine with a BMC, which is installed again and again with a restart.
@@ -102,7 +102,7 @@ func (s *site) newRestarted(number int) *restarted {
 	m.mac = <-macs
 	first := s.hosts[0]
 	s.await("the machine with a BMC has reported", func(ctx context.Context) error {
-		_, err := first.Plan(ctx, api.TaskRequest{TargetMAC: m.mac, OSType: "tiny"})
+		_, err := first.Plan(ctx, types.TaskRequest{TargetMAC: m.mac, OSType: "tiny"})
 		if err == nil {
 			_, err = first.try("lpmos machine show " + m.mac)
 		}
@@ -135,7 +135,7 @@ func (m *restarted) approveInAdvance(h *host, work func(*host)) (finish func()) 
 	work(h)
 	m.await("the approval waits in advance", func(ctx context.Context) error {
 		all, err := h.Tasks(ctx, client.TaskFilter{})
-		waits := func(t api.Task) bool { return t.TargetMAC == m.mac && t.InAdvance && t.Status == wire.StatusApproved }
+		waits := func(t types.Task) bool { return t.TargetMAC == m.mac && t.InAdvance && t.Status == wire.StatusApproved }
 		if err == nil && !slices.ContainsFunc(all, waits) {
 			return errors.New("no such task is listed")
 		}
@@ -157,7 +157,7 @@ func (m *restarted) awaitTasks() {
 			if err != nil {
 				return err
 			}
-			own := slices.DeleteFunc(all, func(t api.Task) bool { return t.TargetMAC != m.mac })
+			own := slices.DeleteFunc(all, func(t types.Task) bool { return t.TargetMAC != m.mac })
 			for _, t := range own {
 				if t.Status != wire.StatusCompleted || (t.Erase == "" && t.CameUp == nil) {
 					return fmt.Errorf("task %s is %s, or has not come up: %v", t.ID, t.Status, t.Logs)

@@ -6,17 +6,17 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // shown is what a review says of one machine.
 type shown struct {
-	start  *api.Start
+	start  *types.Start
 	erases erasure
 	resets bool
 }
 
-func (w *world) review(p person, machineID string, start *api.Start, disks []wire.PlanDisk, image string) shown {
+func (w *world) review(p person, machineID string, start *types.Start, disks []wire.PlanDisk, image string) shown {
 	s := shown{start: start}
 	if p.script {
 		s.start = nil
@@ -36,7 +36,7 @@ func (s shown) how() string {
 	return s.start.How
 }
 
-func (s shown) restarts() bool { return s.how() == api.StartRestart }
+func (s shown) restarts() bool { return s.how() == types.StartRestart }
 
 // consent is what a click on the review allows. A machine whose plan can be approved in advance keeps
 // running until that is done.
@@ -46,11 +46,11 @@ func (s shown) consent(p person, subject string, restart bool) consent {
 }
 
 // sentBack repeats the review in a request.
-func (s shown) sentBack(p person) api.ShownPower {
+func (s shown) sentBack(p person) types.ShownPower {
 	if p.script {
-		return api.ShownPower{}
+		return types.ShownPower{}
 	}
-	return api.ShownPower{Power: s.start.Change(), Shutdowns: shutdownsOf(s.consent(p, "", false).shutdown)}
+	return types.ShownPower{Power: s.start.Change(), Shutdowns: shutdownsOf(s.consent(p, "", false).shutdown)}
 }
 
 func shutdownsOf(shutsDown bool) *int {
@@ -68,7 +68,7 @@ func disksOf(plan *wire.Plan) []wire.PlanDisk {
 	return plan.Disks()
 }
 
-func disksOfRow(row api.ReviewRow) (disks []wire.PlanDisk) {
+func disksOfRow(row types.ReviewRow) (disks []wire.PlanDisk) {
 	if !row.Erase.Emptied && len(row.Used) == 0 {
 		disks = append(disks, *row.Erase)
 	}
@@ -110,22 +110,22 @@ func (w *world) settings(p person) fleet.Settings {
 
 func (w *world) install() {
 	p := w.somebody()
-	m, ok := w.choose(p, func(m api.Machine) bool { return slices.Contains(m.Actions, "install") })
-	request := api.TaskRequest{MachineID: m.ID, Settings: w.settings(p), Restart: w.chance(70)}
-	var preview api.Preview
+	m, ok := w.choose(p, func(m types.Machine) bool { return slices.Contains(m.Actions, "install") })
+	request := types.TaskRequest{MachineID: m.ID, Settings: w.settings(p), Restart: w.chance(70)}
+	var preview types.Preview
 	if !ok || !w.read(p, "POST /plan", request, &preview) {
 		return
 	}
 	var disks []wire.PlanDisk
 	if preview.Plan != nil && !preview.Restart && w.chance(80) {
 		disks = disksOf(preview.Plan)
-		request.Approve = &api.TaskApproval{PlanHash: preview.PlanHash, ConfirmSerial: preview.Confirm, Disks: p.counts(disks)}
+		request.Approve = &types.TaskApproval{PlanHash: preview.PlanHash, ConfirmSerial: preview.Confirm, Disks: p.counts(disks)}
 	}
 	s := w.review(p, m.ID, preview.Start, disks, image)
 	s.resets = preview.Plan != nil && resets(preview.Plan.Notes...)
 	request.ShownPower = s.sentBack(p)
 	w.click(func() {
-		var t api.Task
+		var t types.Task
 		if w.send(p, "POST /tasks", request, &t) {
 			w.say("    it is task %s", t.ID)
 			w.hostOf[m.ID].allow(s.consent(p, t.ID, request.Restart))
@@ -136,15 +136,15 @@ func (w *world) install() {
 // approve is the first approval or the second, or now and then a rejection.
 func (w *world) approve() {
 	p := w.somebody()
-	m, ok := w.choose(p, func(m api.Machine) bool { return hasTask(m) && !slices.Contains(m.Actions, "install") })
+	m, ok := w.choose(p, func(m types.Machine) bool { return hasTask(m) && !slices.Contains(m.Actions, "install") })
 	restart := w.chance(50)
-	var t api.Task
+	var t types.Task
 	if !ok || !w.read(p, fmt.Sprintf("GET /tasks/%s?restart=%t", m.TaskID, restart), nil, &t) || !slices.Contains(t.Actions, "approve") {
 		return
 	}
 	s := w.review(p, m.ID, t.Start, disksOf(t.Plan), image)
 	s.resets = t.Plan != nil && resets(t.Plan.Notes...)
-	decision := api.Decision{Approved: w.chance(90), PlanHash: t.PlanHash, ConfirmSerial: t.Confirm, Disks: p.counts(disksOf(t.Plan)),
+	decision := types.Decision{Approved: w.chance(90), PlanHash: t.PlanHash, ConfirmSerial: t.Confirm, Disks: p.counts(disksOf(t.Plan)),
 		Restart: restart, ShownPower: s.sentBack(p)}
 	w.click(func() {
 		if !w.send(p, "PUT /tasks/"+t.ID+"/approve", decision, nil) {
@@ -159,8 +159,8 @@ func (w *world) approve() {
 }
 
 // tick takes the rows of a review that have no problem.
-func (w *world) tick(p person, review api.Review, restart bool) (api.BatchApproval, map[string]shown) {
-	approval, rows := api.BatchApproval{Restart: restart}, map[string]shown{}
+func (w *world) tick(p person, review types.Review, restart bool) (types.BatchApproval, map[string]shown) {
+	approval, rows := types.BatchApproval{Restart: restart}, map[string]shown{}
 	shutdowns := 0
 	for _, row := range review.Machines {
 		if row.Problem != "" {
@@ -177,7 +177,7 @@ func (w *world) tick(p person, review api.Review, restart bool) (api.BatchApprov
 		if s.restarts() {
 			shutdowns++
 		}
-		approval.Plans = append(approval.Plans, api.ApprovedPlan{MachineID: row.MachineID, Hostname: row.Hostname, PlanHash: row.PlanHash,
+		approval.Plans = append(approval.Plans, types.ApprovedPlan{MachineID: row.MachineID, Hostname: row.Hostname, PlanHash: row.PlanHash,
 			HasData: row.HasData, Disks: p.counts(disks), Power: s.sentBack(p).Power})
 	}
 	if !p.script {
@@ -188,7 +188,7 @@ func (w *world) tick(p person, review api.Review, restart bool) (api.BatchApprov
 
 func (w *world) sendBatch(p person, request string, body any, restart bool, rows map[string]shown) {
 	w.click(func() {
-		var b api.Batch
+		var b types.Batch
 		if !w.send(p, request, body, &b) {
 			return
 		}
@@ -205,21 +205,21 @@ func (w *world) sendBatch(p person, request string, body any, restart bool, rows
 func (w *world) installBatch() {
 	p := w.somebody()
 	selection, _ := w.several(p)
-	request := api.BatchRequest{Selection: selection, Settings: w.settings(p), Restart: w.chance(70)}
-	var review api.Review
+	request := types.BatchRequest{Selection: selection, Settings: w.settings(p), Restart: w.chance(70)}
+	var review types.Review
 	if !w.read(p, "POST /batches/plan", request, &review) {
 		return
 	}
 	approval, rows := w.tick(p, review, request.Restart)
 	if len(rows) > 0 {
-		w.sendBatch(p, "POST /batches", api.NewBatch{Settings: request.Settings, BatchApproval: approval}, approval.Restart, rows)
+		w.sendBatch(p, "POST /batches", types.NewBatch{Settings: request.Settings, BatchApproval: approval}, approval.Restart, rows)
 	}
 }
 
 func (w *world) chooseBatch(p person, action string) (id string, ok bool) {
-	var list api.BatchList
+	var list types.BatchList
 	w.read(p, "GET /batches", nil, &list)
-	fitting := slices.DeleteFunc(list.Batches, func(b api.Batch) bool { return !slices.Contains(b.Actions, action) })
+	fitting := slices.DeleteFunc(list.Batches, func(b types.Batch) bool { return !slices.Contains(b.Actions, action) })
 	if len(fitting) == 0 {
 		return "", false
 	}
@@ -230,7 +230,7 @@ func (w *world) approveBatch() {
 	p := w.somebody()
 	id, ok := w.chooseBatch(p, "approve")
 	restart := w.chance(50)
-	var review api.Review
+	var review types.Review
 	if !ok || !w.read(p, fmt.Sprintf("GET /batches/%s/review?restart=%t", id, restart), nil, &review) {
 		return
 	}
@@ -243,14 +243,14 @@ func (w *world) approveBatch() {
 // bootOnce asks for a one-time boot, or gives the second approval of one.
 func (w *world) bootOnce() {
 	p := w.somebody()
-	m, ok := w.choose(p, func(m api.Machine) bool { return m.NextBoot != nil || slices.Contains(m.Actions, "boot") })
-	request := api.BootRequest{Profile: pick(w, []string{"agent", "rescue", installer, installer}), Restart: w.chance(70)}
-	var preview api.BootPreview
+	m, ok := w.choose(p, func(m types.Machine) bool { return m.NextBoot != nil || slices.Contains(m.Actions, "boot") })
+	request := types.BootRequest{Profile: pick(w, []string{"agent", "rescue", installer, installer}), Restart: w.chance(70)}
+	var preview types.BootPreview
 	if !ok || !w.read(p, "GET /machines/"+m.ID+"/boot?profile="+request.Profile, nil, &preview) {
 		return
 	}
-	if preview.Start != nil && preview.Start.How == api.StartRestart && !request.Restart {
-		preview.Start.How = api.StartByHand // the preview assumes a restart
+	if preview.Start != nil && preview.Start.How == types.StartRestart && !request.Restart {
+		preview.Start.How = types.StartByHand // the preview assumes a restart
 	}
 	s := w.review(p, m.ID, preview.Start, disksOf(preview.Plan), installer)
 	request.PlanHash, request.ConfirmSerial, request.ShownPower = preview.PlanHash, preview.Confirm, s.sentBack(p)

@@ -3,7 +3,7 @@ package operators
 import (
 	"cmp"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func cuts(action string) bool { return action == "off" || action == "cycle" }
@@ -16,14 +16,14 @@ func (w *world) power() {
 	if !ok {
 		return
 	}
-	request := api.PowerRequest{Action: pick(w, []string{"on", "off", "cycle", "cycle", "status"})}
+	request := types.PowerRequest{Action: pick(w, []string{"on", "off", "cycle", "cycle", "status"})}
 	request.Hard = cuts(request.Action) && w.chance(25)
 	request.Netboot = starts(request.Action) && w.chance(25)
 	if !p.script {
 		request.Shutdowns = shutdownsOf(cuts(request.Action))
 	}
 	if !p.script && starts(request.Action) {
-		request.Erases = (&api.Effect{Install: m.ApprovedInstall}).ErasedPlan()
+		request.Erases = (&types.Effect{Install: m.ApprovedInstall}).ErasedPlan()
 		request.CancelInstall = m.ApprovedInstall != nil && w.chance(30)
 	}
 	c := consent{by: p, action: request.Action, shutdown: cuts(request.Action) && !p.script,
@@ -45,7 +45,7 @@ func (w *world) powerSeveral() {
 	p := w.somebody()
 	selection, ticked := w.several(p)
 	action := pick(w, []string{"on", "off", "cycle"})
-	a := api.MachinesAction{Selection: selection, Action: "power_" + action}
+	a := types.MachinesAction{Selection: selection, Action: "power_" + action}
 	if !w.dryRun(p, &a) {
 		return
 	}

@@ -4,21 +4,22 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // dryRun shows a person what an action would do, and puts that into the request. A script asks for none.
-func (w *world) dryRun(p person, a *api.MachinesAction) (ok bool) {
+func (w *world) dryRun(p person, a *types.MachinesAction) (ok bool) {
 	if p.script {
 		return true
 	}
 	trial := *a
 	trial.DryRun = true
-	var out api.Outcomes
+	var out types.Outcomes
 	if !w.read(p, "POST /machines/actions", trial, &out) {
 		return false
 	}
-	a.Shown, a.Shutdowns = map[string]api.Effect{}, &out.Shutdowns
+	a.Shown, a.Shutdowns = map[string]types.Effect{}, &out.Shutdowns
 	for _, o := range out.Machines {
 		if o.Effect != nil {
 			a.Shown[o.MachineID] = *o.Effect
@@ -29,24 +30,24 @@ func (w *world) dryRun(p person, a *api.MachinesAction) (ok bool) {
 }
 
 // startConsent is what the dry run of a retry, a scan or a boot allows for one machine.
-func startConsent(p person, a api.MachinesAction, machineID, subject string) consent {
+func startConsent(p person, a types.MachinesAction, machineID, subject string) consent {
 	effect := a.Shown[machineID]
 	return consent{by: p, subject: subject, shutdown: effect.ShutsDown(), askedRestart: a.Restart}
 }
 
 func (w *world) retry() {
-	w.startTask("retry", func(m api.Machine) bool { return hasTask(m) && m.Phase != api.PhaseInstalled })
+	w.startTask("retry", func(m types.Machine) bool { return hasTask(m) && m.Phase != view.PhaseInstalled })
 }
 
 func (w *world) scan() {
-	w.startTask("scan", func(m api.Machine) bool { return hasTask(m) && !slices.Contains(m.Actions, "install") })
+	w.startTask("scan", func(m types.Machine) bool { return hasTask(m) && !slices.Contains(m.Actions, "install") })
 }
 
 // startTask retries or scans by the task's own route.
-func (w *world) startTask(action string, fits func(api.Machine) bool) {
+func (w *world) startTask(action string, fits func(types.Machine) bool) {
 	p := w.somebody()
 	m, ok := w.choose(p, fits)
-	a := api.MachinesAction{Selection: api.Selection{Machines: []string{m.ID}}, Action: action, Restart: w.chance(60)}
+	a := types.MachinesAction{Selection: types.Selection{Machines: []string{m.ID}}, Action: action, Restart: w.chance(60)}
 	if !ok || !w.dryRun(p, &a) {
 		return
 	}
@@ -61,15 +62,15 @@ func (w *world) startTask(action string, fits func(api.Machine) bool) {
 	})
 }
 
-func (w *world) retrySeveral() { w.startSeveral(api.MachinesAction{Action: "retry"}) }
+func (w *world) retrySeveral() { w.startSeveral(types.MachinesAction{Action: "retry"}) }
 
-func (w *world) scanSeveral() { w.startSeveral(api.MachinesAction{Action: "scan"}) }
+func (w *world) scanSeveral() { w.startSeveral(types.MachinesAction{Action: "scan"}) }
 
 func (w *world) bootSeveral() {
-	w.startSeveral(api.MachinesAction{Action: "boot", Profile: pick(w, []string{"agent", "rescue"})})
+	w.startSeveral(types.MachinesAction{Action: "boot", Profile: pick(w, []string{"agent", "rescue"})})
 }
 
-func (w *world) startSeveral(a api.MachinesAction) {
+func (w *world) startSeveral(a types.MachinesAction) {
 	p := w.somebody()
 	a.Selection, _ = w.several(p)
 	a.Restart = w.chance(65)

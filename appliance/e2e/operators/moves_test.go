@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // chooseMoves leaves some moves out of each sequence, so that the others meet more often.
@@ -31,7 +33,7 @@ func (w *world) chooseMoves() (moves []func(*world)) {
 
 func (w *world) setPolicy() {
 	life := 5 + w.random.IntN(6)
-	policy := api.PolicyRequest{ApprovalCap: 2, ApprovalWindowMinutes: 10, SecondApprover: pick(w, []string{"never", "never", "cap", "always"}),
+	policy := types.PolicyRequest{ApprovalCap: 2, ApprovalWindowMinutes: 10, SecondApprover: pick(w, []string{"never", "never", "cap", "always"}),
 		ApprovalLifeMinutes: life, PowerGapSeconds: new(pick(w, []int{1, 10, 60})), SoftOffSeconds: new(pick(w, []int{0, 60, 120, 120}))}
 	w.approvalLife, w.twoPeople = time.Duration(life)*time.Minute, policy.SecondApprover == "always"
 	w.withScripts = w.chance(40)
@@ -42,14 +44,14 @@ func (w *world) setPolicy() {
 }
 
 func (w *world) declare(h *host) bool {
-	return w.send(anna, "PUT /machines/"+h.mac, api.MachineRecord{Name: h.name, BMC: &h.bmcAddress}, nil)
+	return w.send(anna, "PUT /machines/"+h.mac, types.MachineRecord{Name: h.name, BMC: &h.bmcAddress}, nil)
 }
 
 // setUpBMC adds a forgotten machine again, and sets the password of its BMC.
 func (w *world) setUpBMC() {
 	h := pick(w, w.hosts)
 	if w.declare(h) {
-		w.send(anna, "PUT /machines/"+h.mac+"/bmc", api.BMCChange{Password: new("secret")}, nil)
+		w.send(anna, "PUT /machines/"+h.mac+"/bmc", types.BMCChange{Password: new("secret")}, nil)
 	}
 }
 
@@ -66,7 +68,7 @@ func (w *world) takeOutOfService() {
 	p := w.somebody()
 	m, ok := w.choose(p, anyMachine)
 	approved := w.approvedTask(m)
-	if ok && w.send(p, "PUT /machines/"+m.ID, api.MachineRecord{OutOfService: new("technician inside")}, nil) {
+	if ok && w.send(p, "PUT /machines/"+m.ID, types.MachineRecord{OutOfService: new("technician inside")}, nil) {
 		w.hostOf[m.ID].outOfService(approved)
 	}
 }
@@ -77,7 +79,7 @@ func (w *world) putBack() {
 			w.send(anna, "POST /machines/"+m.ID+"/unprotect", nil, nil)
 		}
 		if m.OutOfService != "" {
-			w.send(anna, "PUT /machines/"+m.ID, api.MachineRecord{OutOfService: new("")}, nil)
+			w.send(anna, "PUT /machines/"+m.ID, types.MachineRecord{OutOfService: new("")}, nil)
 		}
 	}
 }
@@ -97,7 +99,7 @@ func (w *world) forget() {
 
 func (w *world) cancel() {
 	p := w.somebody()
-	m, ok := w.choose(p, func(m api.Machine) bool { return m.NextBoot != nil || (hasTask(m) && m.Phase != api.PhaseInstalled) })
+	m, ok := w.choose(p, func(m types.Machine) bool { return m.NextBoot != nil || (hasTask(m) && m.Phase != view.PhaseInstalled) })
 	if !ok {
 		return
 	}
@@ -115,7 +117,7 @@ func (w *world) cancel() {
 func (w *world) cancelBatch() {
 	p := w.somebody()
 	id, ok := w.chooseBatch(p, "cancel")
-	var b api.Batch
+	var b types.Batch
 	if !ok || !w.send(p, "POST /batches/"+id+"/cancel", nil, &b) {
 		return
 	}
@@ -129,7 +131,7 @@ func (w *world) cancelBatch() {
 func (w *world) cancelSeveral() {
 	p := w.somebody()
 	selection, ticked := w.several(p)
-	changed := w.act(p, api.MachinesAction{Selection: selection, Action: "cancel"})
+	changed := w.act(p, types.MachinesAction{Selection: selection, Action: "cancel"})
 	for _, m := range ticked {
 		if changed[m.ID] {
 			w.hostOf[m.ID].cancelled(m.TaskID)
@@ -147,8 +149,8 @@ func (w *world) deleteTask() {
 }
 
 // act does one thing to a selection, and returns the ids of the machines that it has changed.
-func (w *world) act(p person, a api.MachinesAction) map[string]bool {
-	var out api.Outcomes
+func (w *world) act(p person, a types.MachinesAction) map[string]bool {
+	var out types.Outcomes
 	w.send(p, "POST /machines/actions", a, &out)
 	changed := map[string]bool{}
 	for _, o := range out.Machines {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -55,7 +55,7 @@ func (w *world) call(p person, request string, in, out any) (refusal string) {
 	r.Header.Set("Content-Type", "application/json")
 	answer := httptest.NewRecorder()
 	w.handler.ServeHTTP(answer, r)
-	var problem api.Problem
+	var problem types.Problem
 	if answer.Code >= http.StatusBadRequest {
 		out = &problem
 	}
@@ -116,8 +116,8 @@ func (w *world) click(f func()) {
 }
 
 // look returns the list of machines. A power request that it no longer shows is over.
-func (w *world) look(p person) []api.Machine {
-	var list api.MachineList
+func (w *world) look(p person) []types.Machine {
+	var list types.MachineList
 	w.read(p, "GET /machines", nil, &list)
 	for _, m := range list.Machines {
 		h := w.hostWith(m.IDs.MACs[0])
@@ -130,7 +130,7 @@ func (w *world) look(p person) []api.Machine {
 }
 
 func (w *world) needingAPerson() map[*host]bool {
-	var list api.MachineList
+	var list types.MachineList
 	w.read(anna, "GET /machines?select=needs:you", nil, &list)
 	named := map[*host]bool{}
 	for _, m := range list.Machines {
@@ -140,8 +140,8 @@ func (w *world) needingAPerson() map[*host]bool {
 }
 
 // approvedTask returns the id of the machine's task if that is approved and has yet to begin.
-func (w *world) approvedTask(m api.Machine) string {
-	var t api.Task
+func (w *world) approvedTask(m types.Machine) string {
+	var t types.Task
 	if !hasTask(m) || !w.read(anna, "GET /tasks/"+m.TaskID, nil, &t) || t.Status != wire.StatusApproved {
 		return ""
 	}
@@ -149,26 +149,26 @@ func (w *world) approvedTask(m api.Machine) string {
 }
 
 // choose picks a machine from the list, if any fits.
-func (w *world) choose(p person, fits func(api.Machine) bool) (api.Machine, bool) {
-	var fitting []api.Machine
+func (w *world) choose(p person, fits func(types.Machine) bool) (types.Machine, bool) {
+	var fitting []types.Machine
 	for _, m := range w.look(p) {
 		if fits(m) {
 			fitting = append(fitting, m)
 		}
 	}
 	if len(fitting) == 0 {
-		return api.Machine{}, false
+		return types.Machine{}, false
 	}
 	m := pick(w, fitting)
 	w.say("%s looks at %s (%s): %s, %s; power %s", p.name, w.hostOf[m.ID].name, m.ID, m.Phase, m.PhaseText, m.Power.State)
 	return m, true
 }
 
-func anyMachine(api.Machine) bool { return true }
-func hasTask(m api.Machine) bool  { return m.TaskID != "" }
+func anyMachine(types.Machine) bool { return true }
+func hasTask(m types.Machine) bool  { return m.TaskID != "" }
 
 // several ticks some machines of the list.
-func (w *world) several(p person) (selection api.Selection, ticked []api.Machine) {
+func (w *world) several(p person) (selection types.Selection, ticked []types.Machine) {
 	for _, m := range w.look(p) {
 		if w.chance(70) {
 			selection.Machines, ticked = append(selection.Machines, m.ID), append(ticked, m)

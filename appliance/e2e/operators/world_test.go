@@ -15,8 +15,8 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const (
@@ -114,8 +114,8 @@ func (w *world) setUp() {
 	w.elect(fleet.NewState(), fleet.RaiseLevel{Level: fleet.Level}, fleet.PutCluster{Cluster: fleet.Cluster{ID: "c-1"}},
 		fleet.PutImage{Image: fleet.Image{Name: image, OSType: "debian", OSVersion: "12", Digest: strings.Repeat("ab", 32), SizeBytes: 2e9, Sector: 512, Facts: facts}})
 	w.setPolicy()
-	w.must(anna, "PUT /bmc-networks", api.BMCNetworkChange{Network: "192.0.2.0/24", User: new("admin"), Password: new("secret")})
-	w.must(anna, "POST /profiles", api.ProfileRequest{Name: installer, Kind: fleet.ProfileScript, Script: "#!ipxe\nexit\n"})
+	w.must(anna, "PUT /bmc-networks", types.BMCNetworkChange{Network: "192.0.2.0/24", User: new("admin"), Password: new("secret")})
+	w.must(anna, "POST /profiles", types.ProfileRequest{Name: installer, Kind: fleet.ProfileScript, Script: "#!ipxe\nexit\n"})
 	for _, h := range w.hosts {
 		w.declare(h)
 		h.setUp()

@@ -17,9 +17,9 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Credentials that the release made on a throwaway node, and what it stored for them.
@@ -80,7 +80,7 @@ func TestTokensAndPasswordsStillWork(t *testing.T) {
 	d := newDashboard(t)
 	d.get(t, "/api/v1/tasks")
 	d.do(t, fleet.PutUser{ID: "u-ann", Name: "ann", Role: people.Admin, PasswordHash: passwordHash})
-	_, _, err := d.client.With(client.Key{}).SignIn(t.Context(), api.SignIn{Name: "ann", Password: password})
+	_, _, err := d.client.With(client.Key{}).SignIn(t.Context(), types.SignIn{Name: "ann", Password: password})
 	check(t, err)
 }
 
@@ -137,12 +137,12 @@ func TestEveryTypeOfFrameIsStillSent(t *testing.T) {
 	expect("task_deleted", "machine_deleted", "stats")
 
 	const mac = "52:54:00:aa:00:01"
-	d.Sightings.Add(api.Sighting{MAC: mac, Kind: "dhcp"})
+	d.Sightings.Add(types.Sighting{MAC: mac, Kind: "dhcp"})
 	d.do(t, fleet.ReportMachine{NewID: "m-99", RegionID: "dc1", BootID: "b", SessionHash: "new", MAC: mac, Inventory: wire.Inventory{NICs: []wire.NIC{{MAC: mac}}}})
 	d.Cluster.Progress("t-09", wire.Progress{Stage: wire.StageDownloading, Percentage: 45})
 	expect("sighting", "hardware", "progress")
 
-	image, err := d.client.UploadImage(ctx, api.ImageOrder{Name: "other", OSType: "other"}, strings.NewReader("disk"))
+	image, err := d.client.UploadImage(ctx, types.ImageOrder{Name: "other", OSType: "other"}, strings.NewReader("disk"))
 	check(t, err)
 	expect("import", "image")
 	check(t, d.client.DeleteImage(ctx, image.Name))

@@ -13,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestANodeStartsWithItsMachinesAndLeases(t *testing.T) {
@@ -28,14 +29,14 @@ func TestANodeStartsWithItsMachinesAndLeases(t *testing.T) {
 		defer stop()
 		ended := make(chan error, 1)
 		go func() { ended <- appliance.Run(ctx, cfg, "test", quiet, nil, appliance.Welcome{}) }()
-		var leases []api.Lease
+		var leases []types.Lease
 		for {
 			machines, err := client.AtTheNode(dir).Machines(ctx)
 			if err == nil {
 				leases, err = client.AtTheNode(dir).Leases(ctx, true)
 			}
 			// Ended leases rest, without their time, until the node knows that it is up to date.
-			resting := slices.ContainsFunc(leases, func(l api.Lease) bool { return l.State == api.LeaseResting })
+			resting := slices.ContainsFunc(leases, func(l types.Lease) bool { return l.State == api.LeaseResting })
 			if err == nil && len(machines) == r.machines && !resting {
 				break
 			}
@@ -45,7 +46,7 @@ func TestANodeStartsWithItsMachinesAndLeases(t *testing.T) {
 			case <-time.After(50 * time.Millisecond):
 			}
 		}
-		leases = slices.DeleteFunc(leases, func(l api.Lease) bool { return l.State == api.LeaseKept })
+		leases = slices.DeleteFunc(leases, func(l types.Lease) bool { return l.State == api.LeaseKept })
 		until := time.Date(2026, 12, 18, 22, 56, 54, 208236892, time.UTC)
 		if len(leases) != 12 || leases[0].Address != "10.77.64.1" || leases[0].MAC != "52:54:01:77:00:00" || !leases[0].Until.Equal(until) {
 			t.Errorf("the release's twelve leases are now %v", leases)

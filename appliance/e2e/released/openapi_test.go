@@ -10,7 +10,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // document is the part of OpenAPI that clients depend on.
@@ -150,7 +150,7 @@ func TestRoutesAndFieldsRemain(t *testing.T) {
 
 		// What clients send on the socket is not in the document.
 		var subscribe schema
-		text, err := json.Marshal(huma.SchemaFromType(huma.NewMapRegistry("", huma.DefaultSchemaNamer), reflect.TypeFor[api.Subscribe]()))
+		text, err := json.Marshal(huma.SchemaFromType(huma.NewMapRegistry("", huma.DefaultSchemaNamer), reflect.TypeFor[types.Subscribe]()))
 		check(t, err)
 		check(t, json.Unmarshal(text, &subscribe))
 		requests.schemas("Subscribe", &schema{Ref: "Subscribe"}, &subscribe)

@@ -11,8 +11,8 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // demoSoftOff is how many seconds a system has to shut down. Small images ignore the power button.
@@ -80,15 +80,15 @@ func (d demo) switchOff(ctx context.Context, m lab.MachineState) error {
 	if err := d.awaitPower(ctx, m, "on"); err != nil {
 		return err
 	}
-	if _, err := d.node.PutMachine(ctx, m.MAC, api.MachineRecord{Name: d.hostname(m.MAC)}); err != nil {
+	if _, err := d.node.PutMachine(ctx, m.MAC, types.MachineRecord{Name: d.hostname(m.MAC)}); err != nil {
 		return err
 	}
-	return d.power(ctx, m, api.PowerRequest{Action: "off", Hard: true})
+	return d.power(ctx, m, types.PowerRequest{Action: "off", Hard: true})
 }
 
 func (d demo) installAll(ctx context.Context) error {
-	batch := api.NewBatch{Settings: fleet.Settings{Image: d.Images[0].Name}}
-	review, err := d.node.PlanBatch(ctx, api.BatchRequest{Selection: api.Selection{Select: "*"}, Settings: batch.Settings, Restart: true})
+	batch := types.NewBatch{Settings: fleet.Settings{Image: d.Images[0].Name}}
+	review, err := d.node.PlanBatch(ctx, types.BatchRequest{Selection: types.Selection{Select: "*"}, Settings: batch.Settings, Restart: true})
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (d demo) installAll(ctx context.Context) error {
 			return fmt.Errorf("no plan for %s: %s", r.Name, r.Problem)
 		}
 		d.say("demo", "approving: erase %s of %s, install %s", r.Erase, r.Name, review.Image)
-		batch.Plans = append(batch.Plans, api.ApprovedPlan{MachineID: r.MachineID, Hostname: r.Hostname, PlanHash: r.PlanHash})
+		batch.Plans = append(batch.Plans, types.ApprovedPlan{MachineID: r.MachineID, Hostname: r.Hostname, PlanHash: r.PlanHash})
 	}
 	batch.Confirm, batch.Restart = len(batch.Plans), true
 	if _, err := d.node.CreateBatch(ctx, batch); err != nil {
@@ -109,13 +109,13 @@ func (d demo) installAll(ctx context.Context) error {
 // bootFromDisk changes the firmware's boot order, and checks that a plain start now skips the network.
 func (d demo) bootFromDisk(ctx context.Context, m lab.MachineState) error {
 	rack := d.rack.Client()
-	if err := d.power(ctx, m, api.PowerRequest{Action: "off"}); err != nil {
+	if err := d.power(ctx, m, types.PowerRequest{Action: "off"}); err != nil {
 		return err
 	}
 	if err := rack.PutDiskFirst(ctx, m.Name); err != nil {
 		return err
 	}
-	if err := d.power(ctx, m, api.PowerRequest{Action: "on"}); err != nil {
+	if err := d.power(ctx, m, types.PowerRequest{Action: "on"}); err != nil {
 		return err
 	}
 	first, err := rack.WaitSerial(ctx, m.Name, `Booting from (Hard Disk|ROM)|iPXE \d|Start PXE|BdsDxe: loading Boot\w+ ".*"`, m.Lines)
@@ -132,7 +132,7 @@ func (d demo) bootFromDisk(ctx context.Context, m lab.MachineState) error {
 func (d demo) reinstall(ctx context.Context, m lab.MachineState) error {
 	hostname := m.Name + "-again"
 	osType, osVersion, _ := strings.Cut(d.Images[0].Name, "-")
-	wish := api.TaskRequest{TargetMAC: m.MAC, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}, Restart: true}
+	wish := types.TaskRequest{TargetMAC: m.MAC, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}, Restart: true}
 	p, err := d.node.Plan(ctx, wish)
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func (d demo) reinstall(ctx context.Context, m lab.MachineState) error {
 	if p.Plan == nil {
 		return fmt.Errorf("no plan: %s", p.Problem)
 	}
-	wish.Approve = &api.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
+	wish.Approve = &types.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
 	if _, err := d.node.CreateTask(ctx, wish); err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (d demo) reinstall(ctx context.Context, m lab.MachineState) error {
 }
 
 // power has the node switch a machine on or off, and waits until it has.
-func (d demo) power(ctx context.Context, m lab.MachineState, r api.PowerRequest) error {
+func (d demo) power(ctx context.Context, m lab.MachineState, r types.PowerRequest) error {
 	if _, err := d.node.Power(ctx, m.MAC, r); err != nil {
 		return err
 	}
@@ -156,14 +156,14 @@ func (d demo) power(ctx context.Context, m lab.MachineState, r api.PowerRequest)
 }
 
 func (d demo) awaitPower(ctx context.Context, m lab.MachineState, state string) error {
-	return d.await(ctx, m, func(now api.Machine) (bool, error) {
+	return d.await(ctx, m, func(now types.Machine) (bool, error) {
 		return now.BMC != "" && now.Power.Doing == "" && now.Power.State == state, nil
 	})
 }
 
 // awaitSystem waits until the machine's newest install has reported and shows its login prompt.
 func (d demo) awaitSystem(ctx context.Context, m lab.MachineState, hostname string) error {
-	err := d.await(ctx, m, func(now api.Machine) (bool, error) {
+	err := d.await(ctx, m, func(now types.Machine) (bool, error) {
 		t, err := d.node.Task(ctx, now.TaskID)
 		if err == nil && t.Review != "" {
 			err = fmt.Errorf("its approval did not hold: %s", t.Review)
@@ -185,7 +185,7 @@ func (d demo) awaitPrompt(ctx context.Context, machine, hostname string, from in
 }
 
 // await polls the node's view of a machine. A problem with its BMC ends the wait.
-func (d demo) await(ctx context.Context, m lab.MachineState, holds func(api.Machine) (bool, error)) error {
+func (d demo) await(ctx context.Context, m lab.MachineState, holds func(types.Machine) (bool, error)) error {
 	for {
 		now, err := d.node.Machine(ctx, m.MAC)
 		switch {

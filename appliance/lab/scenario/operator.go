@@ -11,8 +11,8 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const (
@@ -101,8 +101,8 @@ func RefusedAgain(err error, again bool) bool {
 }
 
 // onePersonPolicy lets one person approve any number of installs, since a rack has only one user.
-func onePersonPolicy() api.PolicyRequest {
-	return api.PolicyRequest{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever}
+func onePersonPolicy() types.PolicyRequest {
+	return types.PolicyRequest{ApprovalCap: 1000, ApprovalWindowMinutes: 1, SecondApprover: fleet.SecondNever}
 }
 
 // DropSecondApproval lets one person approve any number of installs.
@@ -116,7 +116,7 @@ func DropSecondApproval(ctx context.Context, c *client.Client) error {
 // Approve creates and approves an install. The disk it erases is a file.
 func (o *Operator) Approve(ctx context.Context, image, mac, hostname string) error {
 	osType, osVersion, _ := strings.Cut(image, "-")
-	req := api.TaskRequest{TargetMAC: mac, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}}
+	req := types.TaskRequest{TargetMAC: mac, OSType: osType, OSVersion: osVersion, NetworkConfig: &fleet.NetworkConfig{Hostname: hostname}}
 	return o.Ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
 		p, err := c.Plan(ctx, req)
 		switch {
@@ -127,7 +127,7 @@ func (o *Operator) Approve(ctx context.Context, image, mac, hostname string) err
 		case p.Plan == nil:
 			return fmt.Errorf("no plan: %s", p.Problem)
 		}
-		req.Approve = &api.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the simulated fleet"}
+		req.Approve = &types.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the simulated fleet"}
 		if _, err = c.CreateTask(ctx, req); RefusedAgain(err, again) {
 			return nil
 		}
@@ -172,7 +172,7 @@ func (o *Operator) Counters(ctx context.Context) map[string]map[string]uint64 {
 func (o *Operator) AddBMCNetwork(ctx context.Context) error {
 	user, password := lab.BMCUser, lab.BMCPassword
 	return o.Ask(ctx, func(ctx context.Context, c *client.Client, _ bool) error {
-		if _, err := c.PutBMCNetwork(ctx, api.BMCNetworkChange{Network: lab.BMCNetwork, User: &user, Password: &password}); err != nil {
+		if _, err := c.PutBMCNetwork(ctx, types.BMCNetworkChange{Network: lab.BMCNetwork, User: &user, Password: &password}); err != nil {
 			return fmt.Errorf("add the rack's BMC network: %w", err)
 		}
 		return nil
@@ -187,7 +187,7 @@ func (o *Operator) RegisterBMC(ctx context.Context, mac string) error {
 	}
 	return o.Ask(ctx, func(ctx context.Context, c *client.Client, _ bool) error {
 		// A rehearsed host list may name the user of the real BMC.
-		if _, err := c.SetBMC(ctx, mac, api.BMCChange{Address: &b.Address, User: new(string)}); err != nil {
+		if _, err := c.SetBMC(ctx, mac, types.BMCChange{Address: &b.Address, User: new(string)}); err != nil {
 			return fmt.Errorf("register the BMC of %s: %w", b.Machine, err)
 		}
 		return nil

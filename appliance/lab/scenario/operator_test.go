@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/appliance/lab"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // The operator stays with its node until that is disturbed, then picks the first healthy one.
@@ -41,7 +41,7 @@ func TestOperatorMovesToAHealthyNode(t *testing.T) {
 // A refusal ends the run; a node that cannot be asked does not.
 func TestOperatorTellsRefusalFromAbsence(t *testing.T) {
 	problem := func(status int) error {
-		return fmt.Errorf("make task: %w", &client.Error{Problem: *api.NewProblem(status, "no")})
+		return fmt.Errorf("make task: %w", &client.Error{Problem: *types.NewProblem(status, "no")})
 	}
 	for name, tt := range map[string]struct {
 		err  error

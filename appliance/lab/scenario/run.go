@@ -16,8 +16,9 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // Options say what is to happen on the rack.
@@ -37,11 +38,11 @@ type Image struct{ Name, File string }
 // Commands are the parts of the command line that a run uses, so that it acts and speaks as they do.
 type Commands interface {
 	// Import sends an image to a node.
-	Import(ctx context.Context, node *client.Client, image Image) (api.Image, error)
+	Import(ctx context.Context, node *client.Client, image Image) (types.Image, error)
 	// Follow passes every update to f. If the node fails, it continues at one that reach returns.
-	Follow(ctx context.Context, node *client.Client, reach func(api.Member) *client.Client, f func(client.Update) error) error
+	Follow(ctx context.Context, node *client.Client, reach func(types.Member) *client.Client, f func(client.Update) error) error
 	// Hardware describes a machine in one line.
-	Hardware(api.Summary) string
+	Hardware(types.Summary) string
 }
 
 // run runs a rack and prints one line per event, with the seconds since its start.
@@ -55,11 +56,11 @@ type run struct {
 	registered map[string]bool // machines whose BMC the node knows
 
 	mu      sync.Mutex
-	printed map[string]string    // task or machine → its last line
-	tasks   map[string]api.Task  // MAC → its newest task
-	powered map[string]time.Time // machine's name → when it was powered on
-	reports map[string]time.Time // MAC → when its agent first reported
-	logins  map[string]lab.Match // machine's name → its login prompt
+	printed map[string]string     // task or machine → its last line
+	tasks   map[string]types.Task // MAC → its newest task
+	powered map[string]time.Time  // machine's name → when it was powered on
+	reports map[string]time.Time  // MAC → when its agent first reported
+	logins  map[string]lab.Match  // machine's name → its login prompt
 }
 
 // errUp ends the run when all machines are up.
@@ -69,7 +70,7 @@ var errUp = errors.New("every machine is up")
 // long the machines took.
 func Run(ctx context.Context, o lab.Options, scenario Options) ([]Timing, error) {
 	s := &run{Options: scenario}
-	s.printed, s.tasks, s.asked = map[string]string{}, map[string]api.Task{}, map[string]bool{}
+	s.printed, s.tasks, s.asked = map[string]string{}, map[string]types.Task{}, map[string]bool{}
 	s.powered, s.reports, s.logins = map[string]time.Time{}, map[string]time.Time{}, map[string]lab.Match{}
 	s.registered = map[string]bool{}
 	o.StartOff = true
@@ -160,7 +161,7 @@ func (s *run) drive(ctx context.Context) error {
 }
 
 // reach connects to another node of the rack through its local socket.
-func (s *run) reach(m api.Member) *client.Client {
+func (s *run) reach(m types.Member) *client.Client {
 	for _, n := range s.rack.Nodes() {
 		if n.Name == m.Name {
 			return client.AtTheNode(n.DataDir())
@@ -171,7 +172,7 @@ func (s *run) reach(m api.Member) *client.Client {
 
 // invite prints the dashboards' addresses. One sign-in link covers the whole cluster.
 func (s *run) invite(ctx context.Context, nodes []lab.NodeState) error {
-	var code api.SignInCode
+	var code types.SignInCode
 	err := s.operator.Ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
 		code, err = c.NewLoginCode(ctx, "")
 		return err
@@ -214,11 +215,11 @@ func (s *run) update(ctx context.Context, u client.Update) error {
 		} else {
 			s.progress(f.TaskID, f.Progress)
 		}
-	case api.FrameProgressBatch:
+	case types.FrameProgressBatch:
 		for _, it := range f.Items {
 			s.progress(it.TaskID, it.Progress)
 		}
-	case api.FrameSighting:
+	case types.FrameSighting:
 		if f.Kind != "dhcp" && f.Kind != "router" && f.Step != "asked" { // those are shown on the machine's page
 			s.say(s.machineName(f.MAC), "%s", f.Text)
 		}
@@ -230,7 +231,7 @@ func (s *run) update(ctx context.Context, u client.Update) error {
 }
 
 // catchUp processes a snapshot, since changes during a disconnect are not sent again.
-func (s *run) catchUp(ctx context.Context, snap *api.Snapshot) error {
+func (s *run) catchUp(ctx context.Context, snap *types.Snapshot) error {
 	for _, t := range snap.Tasks {
 		s.task(t)
 		if err := s.checkFailed(&t); err != nil {
@@ -247,7 +248,7 @@ func (s *run) catchUp(ctx context.Context, snap *api.Snapshot) error {
 }
 
 // checkFailed ends the run if a task failed that had to succeed.
-func (s *run) checkFailed(t *api.Task) error {
+func (s *run) checkFailed(t *types.Task) error {
 	if t.Status == wire.StatusFailed && (s.UntilUp || s.Demo) {
 		return fmt.Errorf("task %s failed: %s", t.ID, t.Error.Message)
 	}
@@ -255,7 +256,7 @@ func (s *run) checkFailed(t *api.Task) error {
 }
 
 // reported records when a machine's agent first reported.
-func (s *run) reported(m *api.Machine) {
+func (s *run) reported(m *types.Machine) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if mac := firstMAC(m); s.reports[mac].IsZero() {
@@ -263,7 +264,7 @@ func (s *run) reported(m *api.Machine) {
 	}
 }
 
-func (s *run) task(t api.Task) {
+func (s *run) task(t types.Task) {
 	s.mu.Lock()
 	s.tasks[t.TargetMAC] = t
 	s.mu.Unlock()
@@ -291,7 +292,7 @@ func (s *run) progress(taskID string, p *wire.Progress) {
 }
 
 // machine registers the BMC of a machine that has reported, and prints what the node does with it.
-func (s *run) machine(ctx context.Context, m *api.Machine) error {
+func (s *run) machine(ctx context.Context, m *types.Machine) error {
 	mac := firstMAC(m)
 	if ours := s.hostname(mac) != ""; ours && !m.ReportedAt.IsZero() && !s.registered[m.ID] {
 		s.registered[m.ID] = true
@@ -307,8 +308,8 @@ func (s *run) machine(ctx context.Context, m *api.Machine) error {
 
 // install creates and approves an install of the first image on a waiting machine. The rack's disks
 // hold nobody's data.
-func (s *run) install(ctx context.Context, m *api.Machine) error {
-	if !s.AutoApprove || m.Phase != api.PhaseDiscovered || len(m.IDs.MACs) == 0 {
+func (s *run) install(ctx context.Context, m *types.Machine) error {
+	if !s.AutoApprove || m.Phase != view.PhaseDiscovered || len(m.IDs.MACs) == 0 {
 		return nil
 	}
 	if s.asked[m.ID] {
@@ -316,9 +317,9 @@ func (s *run) install(ctx context.Context, m *api.Machine) error {
 	}
 	mac := firstMAC(m)
 	osType, osVersion, _ := strings.Cut(s.Images[0].Name, "-")
-	req := api.TaskRequest{MachineID: m.ID, OSType: osType, OSVersion: osVersion,
+	req := types.TaskRequest{MachineID: m.ID, OSType: osType, OSVersion: osVersion,
 		NetworkConfig: &fleet.NetworkConfig{Hostname: s.hostname(mac)}}
-	var p api.Preview
+	var p types.Preview
 	err := s.operator.Ask(ctx, func(ctx context.Context, c *client.Client, _ bool) (err error) {
 		p, err = c.Plan(ctx, req)
 		return err
@@ -330,7 +331,7 @@ func (s *run) install(ctx context.Context, m *api.Machine) error {
 		return fmt.Errorf("no plan for %s: %s", s.machineName(mac), p.Problem)
 	}
 	s.say(s.machineName(mac), "auto-approving: erase %s (%s), install %s", p.Plan.Erase, plain.Bytes(p.Plan.Erase.SizeBytes), p.Plan.Image.Name)
-	req.Approve = &api.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
+	req.Approve = &types.TaskApproval{PlanHash: p.PlanHash, ConfirmSerial: p.Confirm, Notes: "approved by the virtual rack"}
 	err = s.operator.Ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
 		t, err := c.CreateTask(ctx, req)
 		if RefusedAgain(err, again) {
@@ -368,7 +369,7 @@ func (s *run) machineName(mac string) string {
 	return mac
 }
 
-func firstMAC(m *api.Machine) string {
+func firstMAC(m *types.Machine) string {
 	if len(m.IDs.MACs) == 0 {
 		return ""
 	}

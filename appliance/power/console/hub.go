@@ -17,6 +17,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Cluster is this node's view of the others.
@@ -102,15 +103,15 @@ func (h *Hub) announce(k key) {
 // query asks a node for a console that it holds. Nodes of different versions exchange it.
 type query struct {
 	key
-	Keys   []byte            `json:"keys,omitempty"` // type these, and read nothing
-	After  cursor            `json:"after"`
-	Known  api.ConsoleStatus `json:"known"`  // zero from a viewer that has just come
-	Follow bool              `json:"follow"` // keep the session open, and wait for news
+	Keys   []byte              `json:"keys,omitempty"` // type these, and read nothing
+	After  cursor              `json:"after"`
+	Known  types.ConsoleStatus `json:"known"`  // zero from a viewer that has just come
+	Follow bool                `json:"follow"` // keep the session open, and wait for news
 }
 
 // reply answers a query.
 type reply struct {
-	api.ConsoleFrame
+	types.ConsoleFrame
 	End cursor        `json:"end"` // zero if nothing is recorded
 	Age time.Duration `json:"age"` // of the last output
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/roster"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // site is the nodes a, b and c and a machine that echoes, in fake time.
@@ -108,11 +108,11 @@ func (s *site) after(d time.Duration, logins, open int) {
 }
 
 // watch returns a check of all output so far, and of the last status.
-func (s *site) watch(ctx context.Context, node string, req api.ConsoleRequest) func(output, status string) {
-	var seen api.ConsoleFrame
+func (s *site) watch(ctx context.Context, node string, req types.ConsoleRequest) func(output, status string) {
+	var seen types.ConsoleFrame
 	req.MachineID = "m"
 	go func() {
-		_ = s.hubs[node].Watch(ctx, req, func(f api.ConsoleFrame) error {
+		_ = s.hubs[node].Watch(ctx, req, func(f types.ConsoleFrame) error {
 			s.locked(func() { seen.ConsoleStatus, seen.Output = f.ConsoleStatus, seen.Output+f.Output })
 			return nil
 		})
@@ -133,15 +133,15 @@ func TestViewersOnAllNodesShareOneSession(t *testing.T) {
 	inSite(t, func(s *site) {
 		ctx, leave := context.WithCancel(s.Context())
 		go func() { // never reads
-			_ = s.hubs["a"].Watch(ctx, api.ConsoleRequest{MachineID: "m"}, func(api.ConsoleFrame) error { <-ctx.Done(); return nil })
+			_ = s.hubs["a"].Watch(ctx, types.ConsoleRequest{MachineID: "m"}, func(types.ConsoleFrame) error { <-ctx.Done(); return nil })
 		}()
-		a, b := s.watch(ctx, "a", api.ConsoleRequest{}), s.watch(ctx, "b", api.ConsoleRequest{})
+		a, b := s.watch(ctx, "a", types.ConsoleRequest{}), s.watch(ctx, "b", types.ConsoleRequest{})
 		if err := s.hubs["b"].Type(ctx, "m", []byte("ls")); err != nil {
 			s.Fatal(err)
 		}
 		a(">ls", "Connected")
 		b(">ls", "Connected")
-		s.watch(ctx, "c", api.ConsoleRequest{})(">ls", "Connected")
+		s.watch(ctx, "c", types.ConsoleRequest{})(">ls", "Connected")
 		s.after(time.Minute, 1, 1)
 		leave()
 		s.after(lingerTime+pauseTime, 1, 0)
@@ -153,7 +153,7 @@ func TestViewersOnAllNodesShareOneSession(t *testing.T) {
 
 func TestAViewerOutlastsConnectionsAndLeaders(t *testing.T) {
 	inSite(t, func(s *site) {
-		sees := s.watch(s.Context(), "c", api.ConsoleRequest{})
+		sees := s.watch(s.Context(), "c", types.ConsoleRequest{})
 		s.machine.Close()
 		sees(">", "The BMC closed the console. Trying again.")
 		s.after(5*time.Second, 2, 1)
@@ -172,7 +172,7 @@ func TestAViewerOutlastsConnectionsAndLeaders(t *testing.T) {
 func TestARefusedPasswordIsNotTriedAgain(t *testing.T) {
 	inSite(t, func(s *site) {
 		s.refusal = &bmc.Error{Kind: bmc.KindPassword, Text: "the BMC refused the password", Hint: "Set another."}
-		sees := s.watch(s.Context(), "b", api.ConsoleRequest{})
+		sees := s.watch(s.Context(), "b", types.ConsoleRequest{})
 		s.after(5*time.Minute, 1, 0)
 		sees("", "The BMC refused the password. Set another.")
 		s.locked(func() { s.refusal, s.settings = nil, "new password" })
@@ -188,7 +188,7 @@ func TestABootIsRecordedForLater(t *testing.T) {
 		s.after(yieldTime/2, 1, 0)
 		s.after(bootTime, 2, 0)
 		s.locked(func() { s.leader = "b" })
-		s.watch(s.Context(), "c", api.ConsoleRequest{Dump: true})(">>", "Not connected")
+		s.watch(s.Context(), "c", types.ConsoleRequest{Dump: true})(">>", "Not connected")
 		s.after(0, 2, 0)
 	})
 }
@@ -204,10 +204,10 @@ func TestABootThatCannotBeRecordedSaysWhy(t *testing.T) {
 				s.hubs["a"].RecordBoot("m")
 				for _, d := range []time.Duration{bootTime / 2, bootTime} {
 					s.after(d, logins, 0)
-					s.watch(s.Context(), "c", api.ConsoleRequest{Dump: true})("", sentence(refusal))
+					s.watch(s.Context(), "c", types.ConsoleRequest{Dump: true})("", sentence(refusal))
 				}
 				s.locked(func() { s.refusal = nil })
-				s.watch(s.Context(), "c", api.ConsoleRequest{})(">", "Connected")
+				s.watch(s.Context(), "c", types.ConsoleRequest{})(">", "Connected")
 			})
 		})
 	}
@@ -218,7 +218,7 @@ func TestAViewerKeepsTheTriesGoing(t *testing.T) {
 		s.refusal = &bmc.Error{Kind: bmc.KindUnreachable, Text: "the BMC is silent"}
 		s.hubs["a"].RecordBoot("m")
 		s.after(time.Minute, unwatchedTries, 0)
-		sees := s.watch(s.Context(), "c", api.ConsoleRequest{})
+		sees := s.watch(s.Context(), "c", types.ConsoleRequest{})
 		time.Sleep(5 * time.Minute)
 		s.locked(func() { s.refusal = nil })
 		time.Sleep(longestPause)
@@ -232,13 +232,13 @@ func TestBootsLeaveRoomForPeople(t *testing.T) {
 			s.hubs["a"].RecordBoot(strconv.Itoa(i))
 		}
 		s.after(0, maxUnwatched, maxUnwatched)
-		s.watch(s.Context(), "b", api.ConsoleRequest{})(">", "Connected")
+		s.watch(s.Context(), "b", types.ConsoleRequest{})(">", "Connected")
 	})
 }
 
 func TestTheAgentsLogFollowsTheAgent(t *testing.T) {
 	inSite(t, func(s *site) {
-		sees := s.watch(s.Context(), "a", api.ConsoleRequest{Agent: true})
+		sees := s.watch(s.Context(), "a", types.ConsoleRequest{Agent: true})
 		sees("", "Nothing is recorded")
 		for _, node := range []string{"b", "c", "b"} {
 			s.hubs[node].AgentLines("m", []string{node + "\x1b]52;c;eA==\a"})

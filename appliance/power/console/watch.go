@@ -13,6 +13,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Path is where a node answers its peers' queries.
@@ -20,7 +21,7 @@ const Path = "/x/console"
 
 const (
 	callTimeout = 8 * time.Second
-	maxQuery    = 4 * api.MaxConsoleKeys
+	maxQuery    = 4 * types.MaxConsoleKeys
 	maxReply    = 8 * maxRecord // JSON takes up to six bytes for one
 )
 
@@ -31,7 +32,7 @@ type place struct{ node, source string }
 
 // Watch sends a console's record and then what follows, until ctx ends or send fails. It follows the console
 // from node to node.
-func (h *Hub) Watch(ctx context.Context, req api.ConsoleRequest, send func(api.ConsoleFrame) error) error {
+func (h *Hub) Watch(ctx context.Context, req types.ConsoleRequest, send func(types.ConsoleFrame) error) error {
 	var at place
 	var last reply
 	read := map[place]cursor{}
@@ -46,7 +47,7 @@ func (h *Hub) Watch(ctx context.Context, req api.ConsoleRequest, send func(api.C
 		case req.Dump || ctx.Err() != nil:
 			return err
 		default:
-			r.ConsoleStatus = api.ConsoleStatus{Source: at.source, State: api.ConsoleFailed, Text: sentence(err) + tryingAgain}
+			r.ConsoleStatus = types.ConsoleStatus{Source: at.source, State: api.ConsoleFailed, Text: sentence(err) + tryingAgain}
 		}
 		if r.Output != "" || r.ConsoleStatus != last.ConsoleStatus {
 			if err := send(r.ConsoleFrame); err != nil || req.Dump {
@@ -70,7 +71,7 @@ func (h *Hub) Type(ctx context.Context, machineID string, keys []byte) error {
 }
 
 // locate finds the leader for a live serial console, and otherwise the node with the newest record.
-func (h *Hub) locate(ctx context.Context, req api.ConsoleRequest, read map[place]cursor) place {
+func (h *Hub) locate(ctx context.Context, req types.ConsoleRequest, read map[place]cursor) place {
 	status, source := h.cluster.Status(), api.ConsoleSerial
 	if req.Agent || h.bmcs.Settings(req.MachineID) == "" {
 		source = api.ConsoleAgent

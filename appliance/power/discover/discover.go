@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const (
@@ -37,7 +38,7 @@ type Service struct {
 }
 
 type discovery struct {
-	api.BMCDiscovery
+	types.BMCDiscovery
 	network netip.Prefix
 	hosts   []host
 	adopt   fleet.AdoptBMCs // what BMCs shows
@@ -64,13 +65,13 @@ func (s *Service) Run(ctx context.Context) error {
 // add makes a discovery. The caller holds s.mu, as for find, forget and take.
 func (s *Service) add(network netip.Prefix) (*discovery, error) {
 	if s.stopped {
-		return nil, api.NewProblem(http.StatusServiceUnavailable, "this node is stopping")
+		return nil, types.NewProblem(http.StatusServiceUnavailable, "this node is stopping")
 	}
 	if len(s.open) >= maxOpen {
-		return nil, api.NewProblem(http.StatusConflict, fmt.Sprintf("%d discoveries are open on this node; finish one, or wait %.0f minutes", maxOpen, life.Minutes()))
+		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%d discoveries are open on this node; finish one, or wait %.0f minutes", maxOpen, life.Minutes()))
 	}
 	d := &discovery{network: network}
-	d.BMCDiscovery = api.BMCDiscovery{ID: rand.Text(), Network: network.String(), State: api.DiscoveryScanning, Rate: power.ProbesPerSecond}
+	d.BMCDiscovery = types.BMCDiscovery{ID: rand.Text(), Network: network.String(), State: api.DiscoveryScanning, Rate: power.ProbesPerSecond}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.expiry = time.AfterFunc(life, func() { _ = s.End(d.ID) })
 	if s.open == nil {
@@ -83,7 +84,7 @@ func (s *Service) add(network netip.Prefix) (*discovery, error) {
 func (s *Service) find(id string) (*discovery, error) {
 	d := s.open[id]
 	if d == nil {
-		return nil, api.NewProblem(http.StatusNotFound, "this node does not know that discovery: it has ended, or runs on another node; start it again")
+		return nil, types.NewProblem(http.StatusNotFound, "this node does not know that discovery: it has ended, or runs on another node; start it again")
 	}
 	d.expiry.Reset(life)
 	return d, nil
@@ -102,7 +103,7 @@ func (s *Service) take(id, state string) (*discovery, error) {
 		return nil, err
 	}
 	if d.State != state || d.busy {
-		return nil, api.NewProblem(http.StatusConflict, "the discovery is not at that step: each is taken once, and after the one before it has ended")
+		return nil, types.NewProblem(http.StatusConflict, "the discovery is not at that step: each is taken once, and after the one before it has ended")
 	}
 	return d, nil
 }
@@ -117,9 +118,9 @@ func (s *Service) propose(ctx context.Context, d *discovery, body fleet.Body) er
 	return err
 }
 
-func (d *discovery) view() api.BMCDiscovery {
+func (d *discovery) view() types.BMCDiscovery {
 	v := d.BMCDiscovery
-	v.Hosts, v.BMCs = []api.DiscoveredHost{}, append([]api.DiscoveredBMC{}, d.BMCs...)
+	v.Hosts, v.BMCs = []types.DiscoveredHost{}, append([]types.DiscoveredBMC{}, d.BMCs...)
 	for _, h := range slices.SortedFunc(slices.Values(d.hosts), byAddress) {
 		v.Hosts = append(v.Hosts, h.DiscoveredHost)
 	}
@@ -127,12 +128,12 @@ func (d *discovery) view() api.BMCDiscovery {
 }
 
 // Get returns a discovery as it is now.
-func (s *Service) Get(id string) (api.BMCDiscovery, error) {
+func (s *Service) Get(id string) (types.BMCDiscovery, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d, err := s.find(id)
 	if err != nil {
-		return api.BMCDiscovery{}, err
+		return types.BMCDiscovery{}, err
 	}
 	return d.view(), nil
 }
@@ -149,19 +150,19 @@ func (s *Service) End(id string) error {
 }
 
 // Confirm stores the table.
-func (s *Service) Confirm(ctx context.Context, id string, changes int) (api.BMCDiscovery, error) {
+func (s *Service) Confirm(ctx context.Context, id string, changes int) (types.BMCDiscovery, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d, err := s.take(id, api.DiscoveryRead)
 	if err != nil {
-		return api.BMCDiscovery{}, err
+		return types.BMCDiscovery{}, err
 	}
 	if changes != d.Changes {
-		return api.BMCDiscovery{}, api.NewProblem(http.StatusPreconditionFailed, fmt.Sprintf("nothing was changed: the table has %d changes, and you confirmed %d", d.Changes, changes))
+		return types.BMCDiscovery{}, types.NewProblem(http.StatusPreconditionFailed, fmt.Sprintf("nothing was changed: the table has %d changes, and you confirmed %d", d.Changes, changes))
 	}
 	if d.Changes > 0 {
 		if err := s.propose(ctx, d, d.adopt); err != nil {
-			return api.BMCDiscovery{}, err
+			return types.BMCDiscovery{}, err
 		}
 	}
 	d.State = api.DiscoveryStored

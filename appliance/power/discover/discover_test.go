@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const (
@@ -79,7 +80,7 @@ func (r *rig) machine(name string) (m *fleet.Machine) {
 	return m
 }
 
-func (r *rig) await(id, state string) (d api.BMCDiscovery) {
+func (r *rig) await(id, state string) (d types.BMCDiscovery) {
 	r.cluster.Until("the discovery is "+state, func() bool {
 		d, _ = r.Get(id)
 		return d.State == state
@@ -87,15 +88,15 @@ func (r *rig) await(id, state string) (d api.BMCDiscovery) {
 	return d
 }
 
-func (r *rig) scan() api.BMCDiscovery {
+func (r *rig) scan() types.BMCDiscovery {
 	d, err := r.Start(r.network, []uint16{port}, []uint16{port})
 	r.check(err)
 	return r.await(d.ID, api.DiscoveryScanned)
 }
 
 // logIn agrees to the hosts that are no machine's BMC yet.
-func (r *rig) logIn(d api.BMCDiscovery, password string) api.BMCDiscovery {
-	login := api.BMCLogin{User: "root", Password: password}
+func (r *rig) logIn(d types.BMCDiscovery, password string) types.BMCDiscovery {
+	login := types.BMCLogin{User: "root", Password: password}
 	for _, h := range d.Hosts {
 		if h.Machine == "" {
 			login.Hosts = append(login.Hosts, h.Address)
@@ -107,7 +108,7 @@ func (r *rig) logIn(d api.BMCDiscovery, password string) api.BMCDiscovery {
 }
 
 // store checks that each row begins as wanted, and confirms the table.
-func (r *rig) store(d api.BMCDiscovery, want ...string) {
+func (r *rig) store(d types.BMCDiscovery, want ...string) {
 	r.t.Helper()
 	var rows []string
 	for _, b := range d.BMCs {
@@ -139,7 +140,7 @@ func TestEachPasswordIsTriedOnceAndStoredWhereItBelongs(t *testing.T) {
 	d := r.scan()
 	r.wantLogins(0, 0)
 	d = r.logIn(d, password)
-	if _, err := r.LogIn(t.Context(), d.ID, api.BMCLogin{Hosts: []string{d.Hosts[1].Address}, User: "root", Password: "a guess"}); err == nil {
+	if _, err := r.LogIn(t.Context(), d.ID, types.BMCLogin{Hosts: []string{d.Hosts[1].Address}, User: "root", Password: "a guess"}); err == nil {
 		t.Error("a discovery logs in a second time")
 	}
 	if _, err := r.Confirm(t.Context(), d.ID, 2); err == nil {
@@ -165,7 +166,7 @@ func TestThePasswordGoesOnlyToWhatWasListed(t *testing.T) {
 	r := newRig(t, server(1), server(2))
 	d := r.scan()
 	elsewhere := strings.Replace(d.Hosts[1].Address, "redfish", "ipmi", 1)
-	if _, err := r.LogIn(t.Context(), d.ID, api.BMCLogin{Hosts: []string{d.Hosts[0].Address, elsewhere}, User: "root", Password: password}); err == nil {
+	if _, err := r.LogIn(t.Context(), d.ID, types.BMCLogin{Hosts: []string{d.Hosts[0].Address, elsewhere}, User: "root", Password: password}); err == nil {
 		t.Error("a host that was not listed is accepted")
 	}
 	r.check(r.bmcs[1].SetFaults("new-certificate"))

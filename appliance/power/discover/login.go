@@ -13,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // maxLogins is how many hosts are read at once.
@@ -29,30 +30,30 @@ type visit struct {
 }
 
 // LogIn begins the logins. The agreement is in the audit before the first of them.
-func (s *Service) LogIn(ctx context.Context, id string, login api.BMCLogin) (api.BMCDiscovery, error) {
+func (s *Service) LogIn(ctx context.Context, id string, login types.BMCLogin) (types.BMCDiscovery, error) {
 	if err := fleet.CheckLabels(login.Labels); err != nil {
-		return api.BMCDiscovery{}, err
+		return types.BMCDiscovery{}, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d, err := s.take(id, api.DiscoveryScanned)
 	if err != nil {
-		return api.BMCDiscovery{}, err
+		return types.BMCDiscovery{}, err
 	}
 	visits, err := d.agreedHosts(login.Hosts)
 	if err != nil {
-		return api.BMCDiscovery{}, err
+		return types.BMCDiscovery{}, err
 	}
 	adopt := fleet.AdoptBMCs{RegionID: s.Region, Labels: login.Labels}
 	s.Power.Cluster.View(func(st *fleet.State) { err = s.chooseAccounts(st, d, login, visits, &adopt) })
 	if err != nil {
-		return api.BMCDiscovery{}, err
+		return types.BMCDiscovery{}, err
 	}
 	if err := s.propose(ctx, d, fleet.AllowBMCLogins{Hosts: len(visits)}); err != nil {
-		return api.BMCDiscovery{}, err
+		return types.BMCDiscovery{}, err
 	}
 	if _, err := s.find(id); err != nil { // it was ended meanwhile
-		return api.BMCDiscovery{}, err
+		return types.BMCDiscovery{}, err
 	}
 	d.State, d.Done, d.Total, d.Labels = api.DiscoveryReading, 0, len(visits), login.Labels
 	s.working.Go(func() { s.read(d, visits, adopt) })
@@ -76,7 +77,7 @@ func (d *discovery) agreedHosts(addresses []string) (visits []*visit, err error)
 
 // chooseAccounts gives each visit its user and password, and decides where they will be stored. The account
 // of a BMC network is never replaced, because other BMCs depend on it.
-func (s *Service) chooseAccounts(st *fleet.State, d *discovery, login api.BMCLogin, visits []*visit, adopt *fleet.AdoptBMCs) error {
+func (s *Service) chooseAccounts(st *fleet.State, d *discovery, login types.BMCLogin, visits []*visit, adopt *fleet.AdoptBMCs) error {
 	user := strings.TrimSpace(login.User)
 	if login.Password == "" {
 		return s.useStoredAccounts(st, user, visits)

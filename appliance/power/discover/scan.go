@@ -9,6 +9,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // maxProbes keeps a scan of many ports within seven minutes.
@@ -16,7 +17,7 @@ const maxProbes = 4 * power.MaxAddresses
 
 // host has answered a probe.
 type host struct {
-	api.DiscoveredHost
+	types.DiscoveredHost
 	place bmc.Place
 }
 
@@ -25,18 +26,18 @@ func byAddress(a, b host) int {
 }
 
 // Start begins the scan.
-func (s *Service) Start(network netip.Prefix, redfishPorts, ipmiPorts []uint16) (api.BMCDiscovery, error) {
+func (s *Service) Start(network netip.Prefix, redfishPorts, ipmiPorts []uint16) (types.BMCDiscovery, error) {
 	var known *fleet.BMCNetwork
 	s.Power.Cluster.View(func(st *fleet.State) { known = networkAround(st, network) })
 	probes, err := s.probesOf(network, known, redfishPorts, ipmiPorts)
 	if err != nil {
-		return api.BMCDiscovery{}, err
+		return types.BMCDiscovery{}, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d, err := s.add(network)
 	if err != nil {
-		return api.BMCDiscovery{}, err
+		return types.BMCDiscovery{}, err
 	}
 	d.Total = len(probes)
 	if known != nil && known.Password != "" {
@@ -99,7 +100,7 @@ func (s *Service) scan(d *discovery, probes []bmc.Place, oneEach bool) {
 		defer s.mu.Unlock()
 		d.Done++
 		if answers {
-			d.addHost(host{api.DiscoveredHost{Address: place.String(), Says: greeting.Says, Pin: greeting.Pin}, place}, oneEach)
+			d.addHost(host{types.DiscoveredHost{Address: place.String(), Says: greeting.Says, Pin: greeting.Pin}, place}, oneEach)
 		}
 	})
 	s.mu.Lock()

@@ -11,11 +11,12 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // row is a line of the table. Its Action is empty while it is undecided.
 type row struct {
-	api.DiscoveredBMC
+	types.DiscoveredBMC
 	place bmc.Place
 	found fleet.FoundBMC
 }
@@ -34,7 +35,7 @@ func (r *row) assign(action string, m *fleet.Machine) {
 
 // makeTable decides what becomes of each system, and puts what is to be stored into adopt.
 // It changes st, which has to be a clone.
-func makeTable(st *fleet.State, visits []*visit, adopt *fleet.AdoptBMCs, newID func() string) (table []api.DiscoveredBMC) {
+func makeTable(st *fleet.State, visits []*visit, adopt *fleet.AdoptBMCs, newID func() string) (table []types.DiscoveredBMC) {
 	var rows []*row
 	for _, v := range visits {
 		rows = append(rows, v.rows()...)
@@ -63,7 +64,7 @@ func makeTable(st *fleet.State, visits []*visit, adopt *fleet.AdoptBMCs, newID f
 
 func (v *visit) rows() (rows []*row) {
 	if v.err != nil {
-		r := &row{DiscoveredBMC: api.DiscoveredBMC{Address: v.Address}}
+		r := &row{DiscoveredBMC: types.DiscoveredBMC{Address: v.Address}}
 		r.leaveOut("%s", explain(v.err))
 		return []*row{r}
 	}
@@ -74,7 +75,7 @@ func (v *visit) rows() (rows []*row) {
 		if system.On {
 			reading.State = fleet.PowerOn
 		}
-		r.DiscoveredBMC = api.DiscoveredBMC{Address: r.place.String(), Model: id.Model, Serial: id.Serial(), UUID: id.UUID, MACs: id.MACs, Power: reading.State}
+		r.DiscoveredBMC = types.DiscoveredBMC{Address: r.place.String(), Model: id.Model, Serial: id.Serial(), UUID: id.UUID, MACs: id.MACs, Power: reading.State}
 		r.found = fleet.FoundBMC{Address: r.Address, Reading: reading, Identity: id, OwnAccount: v.ownAccount}
 		if v.survey.Incomplete {
 			r.note("the BMC has further systems, which could not be read")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Catalog has debian-13, talos and flatcar, whose signature is always wrong. It fetches from nowhere.
@@ -21,8 +22,8 @@ type Catalog struct {
 }
 
 // Entries are each system for amd64 and arm64.
-func (c *Catalog) Entries() (all []api.CatalogEntry, _ error) {
-	for _, e := range []api.CatalogEntry{
+func (c *Catalog) Entries() (all []types.CatalogEntry, _ error) {
+	for _, e := range []types.CatalogEntry{
 		{System: "debian-13", Title: "Debian 13", OSType: "debian", OSVersion: "13", Variant: "generic", Check: "digest over HTTPS"},
 		{System: "flatcar", Title: "Flatcar", OSType: "flatcar", Variant: "stable", Check: "signature"},
 		{System: "talos", Title: "Talos", OSType: "talos", Variant: "nocloud", Check: "HTTPS only"},

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 const gb = 1000 * 1000 * 1000
@@ -24,7 +24,7 @@ func Gallery(n *Node) error {
 	g.after()
 	g.odd()
 	g.name()
-	for _, s := range []api.Sighting{
+	for _, s := range []types.Sighting{
 		{Kind: "dhcp", Step: "offer", Stage: "pxe", File: "snponly.efi", Text: "asked for an address as UEFI amd64 PXE firmware; was offered 10.77.0.100 and the boot file snponly.efi"},
 		{Kind: "dhcp", Step: "ack", Stage: "pxe", File: "snponly.efi", Text: "PXE firmware (UEFI amd64) got address 10.77.0.100 and the boot file snponly.efi"},
 		{Kind: "tftp", Step: "served", File: "snponly.efi", Text: "fetched snponly.efi over TFTP (173792 bytes)"},
@@ -34,9 +34,9 @@ func Gallery(n *Node) error {
 		s.At, s.MAC = n.Clock.Tick(), mac(3)
 		n.Sightings.Add(s)
 	}
-	unknown := api.Sighting{At: n.Clock.Tick(), MAC: "52:54:00:ff:ff:01", Kind: "tftp", Step: "served", File: "snponly.efi", Text: "fetched snponly.efi over TFTP (173792 bytes)"}
+	unknown := types.Sighting{At: n.Clock.Tick(), MAC: "52:54:00:ff:ff:01", Kind: "tftp", Step: "served", File: "snponly.efi", Text: "fetched snponly.efi over TFTP (173792 bytes)"}
 	n.Sightings.Add(unknown)
-	n.Sightings.Stalls(unknown.MAC, &api.Stall{ID: "loader-silent", Text: "took snponly.efi, then silence for 40 s: did Secure Boot refuse it?",
+	n.Sightings.Stalls(unknown.MAC, &types.Stall{ID: "loader-silent", Text: "took snponly.efi, then silence for 40 s: did Secure Boot refuse it?",
 		Hint: "switch Secure Boot off in the machine's setup: snponly.efi is not signed. If it is off, look at the screen", Since: unknown.At, At: unknown.At.Add(40 * time.Second)})
 	for _, m := range n.Membership.Status().Members[1:] {
 		g.do(fleet.PutNode{Node: fleet.Node{ID: m.ID, Name: m.Name, RegionID: m.Region, Address: m.Dashboard, Version: m.Version}})

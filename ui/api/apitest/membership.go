@@ -10,7 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/roster"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Membership is a cluster of three nodes in memory. It refuses what the real one
@@ -93,18 +93,18 @@ func (m *Membership) Status() roster.Status {
 }
 
 // NewToken counts.
-func (m *Membership) NewToken(ctx context.Context, by string) (api.JoinToken, error) {
+func (m *Membership) NewToken(ctx context.Context, by string) (types.JoinToken, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.err != nil {
-		return api.JoinToken{}, m.err
+		return types.JoinToken{}, m.err
 	}
 	m.tokens++
 	id, until := fmt.Sprintf("j-%d", m.tokens), m.now().Add(time.Hour)
 	if _, err := m.cluster.Propose(ctx, fleet.CreateToken{ID: id, SecretHash: digest("0"), ExpiresAt: until, By: by}); err != nil {
-		return api.JoinToken{}, err
+		return types.JoinToken{}, err
 	}
-	return api.JoinToken{Token: fmt.Sprintf("lpmos-join-%04d", m.tokens), ExpiresAt: until, Address: m.status.Members[0].Address}, nil
+	return types.JoinToken{Token: fmt.Sprintf("lpmos-join-%04d", m.tokens), ExpiresAt: until, Address: m.status.Members[0].Address}, nil
 }
 
 // change runs f on a member, unless changes fail.

@@ -19,6 +19,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -63,8 +64,8 @@ func (n *Node) Config() api.Config {
 		Now:      n.Clock.Now,
 		NewID:    func() string { return fmt.Sprintf("t-new%02d", n.ids.Add(1)) },
 		NewToken: func() string { return fmt.Sprintf("%032x", n.ids.Add(1)) },
-		Examine: func(context.Context) api.DoctorReport {
-			return api.DoctorReport{Verdict: "fail", Checks: []api.Check{
+		Examine: func(context.Context) types.DoctorReport {
+			return types.DoctorReport{Verdict: "fail", Checks: []types.Check{
 				{ID: "configuration", Verdict: "ok", Reason: "it is what this node was started with"},
 				{ID: "link", Of: "eth0", Depth: 1, Verdict: "fail", Reason: "it is switched off", Fix: "sudo ip link set eth0 up"},
 			}}
@@ -78,11 +79,11 @@ type bmcs struct{}
 func (bmcs) Seal(password string) people.Secret { return people.HashSecret(password) }
 func (bmcs) CheckAddress(string) error          { return nil }
 
-func (bmcs) DriverOf(address string) api.PowerDriver {
+func (bmcs) DriverOf(address string) types.PowerDriver {
 	if strings.HasPrefix(address, "webhook+") {
-		return api.PowerDriver{Driver: "webhook", Name: "webhook", Level: fleet.LevelConsent, Off: true, Light: true}
+		return types.PowerDriver{Driver: "webhook", Name: "webhook", Level: fleet.LevelConsent, Off: true, Light: true}
 	}
-	return api.PowerDriver{Off: true, Light: true, Console: true}
+	return types.PowerDriver{Off: true, Light: true, Console: true}
 }
 
 func (b bmcs) Matches(stored people.Secret, password string) bool { return stored == b.Seal(password) }
@@ -197,21 +198,21 @@ func (i *Images) Stored() int {
 // Sightings is a log of boot events in memory.
 type Sightings struct {
 	mu     sync.Mutex
-	all    []api.Sighting
+	all    []types.Sighting
 	alarms []string
-	stalls map[string]*api.Stall
+	stalls map[string]*types.Stall
 	addrs  map[string]string
-	subs   map[int]func(api.Sighting)
+	subs   map[int]func(types.Sighting)
 	next   int
 }
 
 // NewSightings has seen nothing.
 func NewSightings() *Sightings {
-	return &Sightings{stalls: map[string]*api.Stall{}, addrs: map[string]string{}, subs: map[int]func(api.Sighting){}}
+	return &Sightings{stalls: map[string]*types.Stall{}, addrs: map[string]string{}, subs: map[int]func(types.Sighting){}}
 }
 
 // Add publishes an event.
-func (s *Sightings) Add(sg api.Sighting) {
+func (s *Sightings) Add(sg types.Sighting) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.all = append(s.all, sg)
@@ -221,7 +222,7 @@ func (s *Sightings) Add(sg api.Sighting) {
 }
 
 // Of one hardware address.
-func (s *Sightings) Of(mac string) (out []api.Sighting) {
+func (s *Sightings) Of(mac string) (out []types.Sighting) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, sg := range s.all {
@@ -233,7 +234,7 @@ func (s *Sightings) Of(mac string) (out []api.Sighting) {
 }
 
 // Recent ones, newest first.
-func (s *Sightings) Recent(n int) (out []api.Sighting) {
+func (s *Sightings) Recent(n int) (out []types.Sighting) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := len(s.all) - 1; i >= 0 && len(out) < n; i-- {
@@ -243,7 +244,7 @@ func (s *Sightings) Recent(n int) (out []api.Sighting) {
 }
 
 // Stalls sets the stall of a machine; nil clears it.
-func (s *Sightings) Stalls(mac string, stall *api.Stall) {
+func (s *Sightings) Stalls(mac string, stall *types.Stall) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stalls[mac] = stall
@@ -257,21 +258,21 @@ func (s *Sightings) SetAddress(mac, addr string) {
 }
 
 // Stall of one hardware address.
-func (s *Sightings) Stall(mac string) *api.Stall {
+func (s *Sightings) Stall(mac string) *types.Stall {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.stalls[mac]
 }
 
 // SeenClient is every machine that was seen.
-func (s *Sightings) SeenClients(n int) (out []api.SeenClient) {
+func (s *Sightings) SeenClients(n int) (out []types.SeenClient) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	seen := map[string]bool{}
 	for i := len(s.all) - 1; i >= 0 && len(out) < n; i-- {
 		sg := s.all[i]
 		if !seen[sg.MAC] && sg.Kind != "stall" {
-			out = append(out, api.SeenClient{MAC: sg.MAC, Address: s.addrs[sg.MAC], At: sg.At, Text: sg.Text, Stall: s.stalls[sg.MAC], Node: sg.Node})
+			out = append(out, types.SeenClient{MAC: sg.MAC, Address: s.addrs[sg.MAC], At: sg.At, Text: sg.Text, Stall: s.stalls[sg.MAC], Node: sg.Node})
 			seen[sg.MAC] = true
 		}
 	}
@@ -279,7 +280,7 @@ func (s *Sightings) SeenClients(n int) (out []api.SeenClient) {
 }
 
 // Subscribe hears every new one.
-func (s *Sightings) Subscribe(f func(api.Sighting)) (cancel func()) {
+func (s *Sightings) Subscribe(f func(types.Sighting)) (cancel func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.next++
@@ -293,7 +294,7 @@ func (s *Sightings) Subscribe(f func(api.Sighting)) (cancel func()) {
 }
 
 // Transfers are made up.
-func (s *Sightings) Transfers() api.Transfers { return api.Transfers{Places: 48, Running: 3} }
+func (s *Sightings) Transfers() types.Transfers { return types.Transfers{Places: 48, Running: 3} }
 
 // Counters are made up.
 func (s *Sightings) Counters() map[string]uint64 {
@@ -315,25 +316,25 @@ func (s *Sightings) Alarm(text string) {
 }
 
 // Interfaces are made up.
-func (s *Sightings) Interfaces() []api.Interface {
-	return []api.Interface{{Name: "br0", Mode: "dhcp", Address: "10.77.0.1/24", Range: "10.77.0.100-10.77.0.199"}}
+func (s *Sightings) Interfaces() []types.Interface {
+	return []types.Interface{{Name: "br0", Mode: "dhcp", Address: "10.77.0.1/24", Range: "10.77.0.100-10.77.0.199"}}
 }
 
 // Leases is a lease table in memory.
 type Leases struct {
 	mu  sync.Mutex
-	all []api.Lease
+	all []types.Lease
 }
 
 // Lend adds a lease.
-func (l *Leases) Lend(lease api.Lease) {
+func (l *Leases) Lend(lease types.Lease) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.all = append(l.all, lease)
 }
 
 // Leases are all of them.
-func (l *Leases) Leases() []api.Lease {
+func (l *Leases) Leases() []types.Lease {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.all)
@@ -350,12 +351,12 @@ func (l *Leases) Objection(addr netip.Addr, macs, _, leaving []string) string {
 }
 
 // Release removes a lease.
-func (l *Leases) Release(addr netip.Addr) (api.Lease, bool, error) {
+func (l *Leases) Release(addr netip.Addr) (types.Lease, bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	i := slices.IndexFunc(l.all, func(x api.Lease) bool { return x.Address == addr.String() })
+	i := slices.IndexFunc(l.all, func(x types.Lease) bool { return x.Address == addr.String() })
 	if i < 0 {
-		return api.Lease{}, false, nil
+		return types.Lease{}, false, nil
 	}
 	was := l.all[i]
 	l.all = slices.Delete(l.all, i, i+1)

@@ -3,10 +3,10 @@ package client
 import (
 	"context"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Authority returns the cluster's certificate authority.
-func (c *Client) Authority(ctx context.Context) (api.Authority, error) {
-	return get[api.Authority](ctx, c, "cluster/authority")
+func (c *Client) Authority(ctx context.Context) (types.Authority, error) {
+	return get[types.Authority](ctx, c, "cluster/authority")
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // TaskFilter narrows a list of tasks; empty fields narrow nothing.
@@ -20,11 +20,11 @@ type TaskFilter struct {
 }
 
 // Tasks lists tasks, newest first, following the pages to the end.
-func (c *Client) Tasks(ctx context.Context, f TaskFilter) ([]api.Task, error) {
+func (c *Client) Tasks(ctx context.Context, f TaskFilter) ([]types.Task, error) {
 	q := nonEmpty(map[string]string{"limit": "1000", "status": f.Status, "region_id": f.RegionID, "machine_id": f.MachineID})
-	var all []api.Task
+	var all []types.Task
 	for {
-		var page api.TaskPage
+		var page types.TaskPage
 		if err := c.request(ctx, http.MethodGet, "tasks", q, nil, &page); err != nil {
 			return nil, err
 		}
@@ -37,28 +37,28 @@ func (c *Client) Tasks(ctx context.Context, f TaskFilter) ([]api.Task, error) {
 }
 
 // Task is one task with its hardware and user data.
-func (c *Client) Task(ctx context.Context, id string) (api.Task, error) {
-	return get[api.Task](ctx, c, segment("tasks", id))
+func (c *Client) Task(ctx context.Context, id string) (types.Task, error) {
+	return get[types.Task](ctx, c, segment("tasks", id))
 }
 
 // CreateTask creates a task.
-func (c *Client) CreateTask(ctx context.Context, w api.TaskRequest) (api.Task, error) {
-	return call[api.Task](ctx, c, http.MethodPost, "tasks", nil, w)
+func (c *Client) CreateTask(ctx context.Context, w types.TaskRequest) (types.Task, error) {
+	return call[types.Task](ctx, c, http.MethodPost, "tasks", nil, w)
 }
 
 // Plan says what a task would erase and write.
-func (c *Client) Plan(ctx context.Context, w api.TaskRequest) (api.Preview, error) {
-	return call[api.Preview](ctx, c, http.MethodPost, "plan", nil, w)
+func (c *Client) Plan(ctx context.Context, w types.TaskRequest) (types.Preview, error) {
+	return call[types.Preview](ctx, c, http.MethodPost, "plan", nil, w)
 }
 
 // Decide approves or rejects a task.
-func (c *Client) Decide(ctx context.Context, id string, d api.Decision) (api.Task, error) {
-	return call[api.Task](ctx, c, http.MethodPut, segment("tasks", id, "approve"), nil, d)
+func (c *Client) Decide(ctx context.Context, id string, d types.Decision) (types.Task, error) {
+	return call[types.Task](ctx, c, http.MethodPut, segment("tasks", id, "approve"), nil, d)
 }
 
 // CancelTask stops a task.
-func (c *Client) CancelTask(ctx context.Context, id string) (api.Task, error) {
-	return call[api.Task](ctx, c, http.MethodPost, segment("tasks", id, "cancel"), nil, nil)
+func (c *Client) CancelTask(ctx context.Context, id string) (types.Task, error) {
+	return call[types.Task](ctx, c, http.MethodPost, segment("tasks", id, "cancel"), nil, nil)
 }
 
 // DeleteTask deletes a task.
@@ -67,16 +67,16 @@ func (c *Client) DeleteTask(ctx context.Context, id string) error {
 }
 
 // Machines lists every machine.
-func (c *Client) Machines(ctx context.Context) ([]api.Machine, error) {
+func (c *Client) Machines(ctx context.Context) ([]types.Machine, error) {
 	return c.SelectMachines(ctx, "")
 }
 
 // SelectMachines lists the machines that match a filter.
-func (c *Client) SelectMachines(ctx context.Context, filter string) ([]api.Machine, error) {
+func (c *Client) SelectMachines(ctx context.Context, filter string) ([]types.Machine, error) {
 	q := nonEmpty(map[string]string{"limit": "1000", "select": filter})
-	all := []api.Machine{}
+	all := []types.Machine{}
 	for {
-		var page api.MachineList
+		var page types.MachineList
 		if err := c.request(ctx, http.MethodGet, "machines", q, nil, &page); err != nil {
 			return nil, err
 		}
@@ -90,18 +90,18 @@ func (c *Client) SelectMachines(ctx context.Context, filter string) ([]api.Machi
 
 // WhyNoMachine says why a filter matches no machine. It is empty if one does, and from older nodes.
 func (c *Client) WhyNoMachine(ctx context.Context, filter string) (string, error) {
-	page, err := call[api.MachineList](ctx, c, http.MethodGet, "machines", nonEmpty(map[string]string{"limit": "1", "select": filter}), nil)
+	page, err := call[types.MachineList](ctx, c, http.MethodGet, "machines", nonEmpty(map[string]string{"limit": "1", "select": filter}), nil)
 	return page.WhyNone, err
 }
 
 // Machine is one machine with its inventory and events.
-func (c *Client) Machine(ctx context.Context, id string) (api.Machine, error) {
-	return get[api.Machine](ctx, c, segment("machines", id))
+func (c *Client) Machine(ctx context.Context, id string) (types.Machine, error) {
+	return get[types.Machine](ctx, c, segment("machines", id))
 }
 
 // Wire returns the boot events of a MAC address, known or not.
-func (c *Client) Wire(ctx context.Context, mac string) (api.Wire, error) {
-	return get[api.Wire](ctx, c, segment("wire", mac))
+func (c *Client) Wire(ctx context.Context, mac string) (types.Wire, error) {
+	return get[types.Wire](ctx, c, segment("wire", mac))
 }
 
 // DeleteMachine forgets a machine.
@@ -110,70 +110,70 @@ func (c *Client) DeleteMachine(ctx context.Context, id string) error {
 }
 
 // Settle resolves an ID conflict.
-func (c *Client) Settle(ctx context.Context, id string, accept bool) (api.Machine, error) {
-	return call[api.Machine](ctx, c, http.MethodPost, segment("machines", id, "settle"), nil, api.Answer{Accept: accept})
+func (c *Client) Settle(ctx context.Context, id string, accept bool) (types.Machine, error) {
+	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, "settle"), nil, types.Answer{Accept: accept})
 }
 
 // Protect sets or clears the protection of a machine.
-func (c *Client) Protect(ctx context.Context, id string, protected bool) (api.Machine, error) {
+func (c *Client) Protect(ctx context.Context, id string, protected bool) (types.Machine, error) {
 	verb := "unprotect"
 	if protected {
 		verb = "protect"
 	}
-	return call[api.Machine](ctx, c, http.MethodPost, segment("machines", id, verb), nil, nil)
+	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, verb), nil, nil)
 }
 
 // AssignAddress assigns a fixed address to the interface with the given MAC, or else to the boot
 // interface.
-func (c *Client) AssignAddress(ctx context.Context, id string, order api.AddressRequest) (api.Machine, error) {
-	return call[api.Machine](ctx, c, http.MethodPut, segment("machines", id, "address"), nil, order)
+func (c *Client) AssignAddress(ctx context.Context, id string, order types.AddressRequest) (types.Machine, error) {
+	return call[types.Machine](ctx, c, http.MethodPut, segment("machines", id, "address"), nil, order)
 }
 
 // ClearAddress removes the fixed address of one interface, or of all.
-func (c *Client) ClearAddress(ctx context.Context, id, mac string) (api.Machine, error) {
+func (c *Client) ClearAddress(ctx context.Context, id, mac string) (types.Machine, error) {
 	q := url.Values{}
 	if mac != "" {
 		q.Set("mac", mac)
 	}
-	return call[api.Machine](ctx, c, http.MethodDelete, segment("machines", id, "address"), q, nil)
+	return call[types.Machine](ctx, c, http.MethodDelete, segment("machines", id, "address"), q, nil)
 }
 
 // Release lets a machine that is held netboot again.
-func (c *Client) Release(ctx context.Context, id string) (api.Machine, error) {
-	return call[api.Machine](ctx, c, http.MethodPost, segment("machines", id, "release"), nil, nil)
+func (c *Client) Release(ctx context.Context, id string) (types.Machine, error) {
+	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, "release"), nil, nil)
 }
 
 // ReleaseTask does so for the machine a task waits for, which was never seen.
-func (c *Client) ReleaseTask(ctx context.Context, id string) (api.Task, error) {
-	return call[api.Task](ctx, c, http.MethodPost, segment("tasks", id, "release"), nil, nil)
+func (c *Client) ReleaseTask(ctx context.Context, id string) (types.Task, error) {
+	return call[types.Task](ctx, c, http.MethodPost, segment("tasks", id, "release"), nil, nil)
 }
 
 // Policy returns the approval policy.
-func (c *Client) Policy(ctx context.Context) (api.ErasePolicy, error) {
-	return get[api.ErasePolicy](ctx, c, "policy")
+func (c *Client) Policy(ctx context.Context) (types.ErasePolicy, error) {
+	return get[types.ErasePolicy](ctx, c, "policy")
 }
 
 // SetPolicy changes it.
-func (c *Client) SetPolicy(ctx context.Context, p api.PolicyRequest) (api.ErasePolicy, error) {
-	return call[api.ErasePolicy](ctx, c, http.MethodPut, "policy", nil, p)
+func (c *Client) SetPolicy(ctx context.Context, p types.PolicyRequest) (types.ErasePolicy, error) {
+	return call[types.ErasePolicy](ctx, c, http.MethodPut, "policy", nil, p)
 }
 
 // Images lists every image.
-func (c *Client) Images(ctx context.Context) ([]api.Image, error) {
-	l, err := get[api.ImageList](ctx, c, "images")
+func (c *Client) Images(ctx context.Context) ([]types.Image, error) {
+	l, err := get[types.ImageList](ctx, c, "images")
 	return l.Images, err
 }
 
 // UploadImage sends an image, a file from its beginning or any reader to its end.
-func (c *Client) UploadImage(ctx context.Context, o api.ImageOrder, image io.Reader) (img api.Image, err error) {
+func (c *Client) UploadImage(ctx context.Context, o types.ImageOrder, image io.Reader) (img types.Image, err error) {
 	q := nonEmpty(map[string]string{"name": o.Name, "os_type": o.OSType, "os_version": o.OSVersion, "sha256": o.SHA256, "sha512": o.SHA512, "digest": o.Digest})
 	err = c.send(ctx, http.MethodPost, "images", q, "application/octet-stream", image, &img)
 	return img, err
 }
 
 // FetchImage lets the node import an image from o.URL.
-func (c *Client) FetchImage(ctx context.Context, o api.ImageOrder) (api.Image, error) {
-	return call[api.Image](ctx, c, http.MethodPost, "images", nil, o)
+func (c *Client) FetchImage(ctx context.Context, o types.ImageOrder) (types.Image, error) {
+	return call[types.Image](ctx, c, http.MethodPost, "images", nil, o)
 }
 
 // DeleteImage deletes an image.
@@ -182,56 +182,56 @@ func (c *Client) DeleteImage(ctx context.Context, name string) error {
 }
 
 // Regions lists every region.
-func (c *Client) Regions(ctx context.Context) ([]api.Region, error) {
-	l, err := get[api.RegionList](ctx, c, "regions")
+func (c *Client) Regions(ctx context.Context) ([]types.Region, error) {
+	l, err := get[types.RegionList](ctx, c, "regions")
 	return l.Regions, err
 }
 
 // Stats are the fleet in numbers.
-func (c *Client) Stats(ctx context.Context) (api.Stats, error) {
-	return get[api.Stats](ctx, c, "stats")
+func (c *Client) Stats(ctx context.Context) (types.Stats, error) {
+	return get[types.Stats](ctx, c, "stats")
 }
 
 // Health returns the node's status.
-func (c *Client) Health(ctx context.Context) (api.Health, error) {
-	return get[api.Health](ctx, c, "health")
+func (c *Client) Health(ctx context.Context) (types.Health, error) {
+	return get[types.Health](ctx, c, "health")
 }
 
 // Examine has the node check its own host.
-func (c *Client) Examine(ctx context.Context) (api.DoctorReport, error) {
-	return get[api.DoctorReport](ctx, c, "doctor")
+func (c *Client) Examine(ctx context.Context) (types.DoctorReport, error) {
+	return get[types.DoctorReport](ctx, c, "doctor")
 }
 
 // Network returns the node's netboot activity.
-func (c *Client) Network(ctx context.Context) (api.Network, error) {
-	return get[api.Network](ctx, c, "network")
+func (c *Client) Network(ctx context.Context) (types.Network, error) {
+	return get[types.Network](ctx, c, "network")
 }
 
 // Leases are the addresses in use as the node knows them; all adds those that have
 // ended.
-func (c *Client) Leases(ctx context.Context, all bool) ([]api.Lease, error) {
-	l, err := call[api.LeaseList](ctx, c, http.MethodGet, "leases", url.Values{"all": {strconv.FormatBool(all)}}, nil)
+func (c *Client) Leases(ctx context.Context, all bool) ([]types.Lease, error) {
+	l, err := call[types.LeaseList](ctx, c, http.MethodGet, "leases", url.Values{"all": {strconv.FormatBool(all)}}, nil)
 	return l.Leases, err
 }
 
 // ReleaseLease ends a lease of this node.
-func (c *Client) ReleaseLease(ctx context.Context, addr string) (api.Lease, error) {
-	return call[api.Lease](ctx, c, http.MethodPost, segment("leases", addr, "release"), nil, nil)
+func (c *Client) ReleaseLease(ctx context.Context, addr string) (types.Lease, error) {
+	return call[types.Lease](ctx, c, http.MethodPost, segment("leases", addr, "release"), nil, nil)
 }
 
 // Cluster is how the cluster looks from the node.
-func (c *Client) Cluster(ctx context.Context) (api.ClusterView, error) {
-	return get[api.ClusterView](ctx, c, "cluster")
+func (c *Client) Cluster(ctx context.Context) (types.ClusterView, error) {
+	return get[types.ClusterView](ctx, c, "cluster")
 }
 
 // FirmwareCA returns the certificate authority that firmware must trust for HTTPS boot.
-func (c *Client) FirmwareCA(ctx context.Context) (api.FirmwareCA, error) {
-	return get[api.FirmwareCA](ctx, c, "cluster/firmware-ca")
+func (c *Client) FirmwareCA(ctx context.Context) (types.FirmwareCA, error) {
+	return get[types.FirmwareCA](ctx, c, "cluster/firmware-ca")
 }
 
 // NewToken lets one more node join.
-func (c *Client) NewToken(ctx context.Context) (api.JoinToken, error) {
-	return call[api.JoinToken](ctx, c, http.MethodPost, "cluster/tokens", nil, nil)
+func (c *Client) NewToken(ctx context.Context) (types.JoinToken, error) {
+	return call[types.JoinToken](ctx, c, http.MethodPost, "cluster/tokens", nil, nil)
 }
 
 // Promote gives a node a vote.
@@ -251,7 +251,7 @@ func (c *Client) RemoveNode(ctx context.Context, id string) error {
 
 // Transfer lets another node lead: the voter with this id, or any if it is empty.
 func (c *Client) Transfer(ctx context.Context, to string) error {
-	return c.request(ctx, http.MethodPost, "cluster/transfer", nil, api.Handover{To: to}, nil)
+	return c.request(ctx, http.MethodPost, "cluster/transfer", nil, types.Handover{To: to}, nil)
 }
 
 // Audit gives the newest records of what was done, at most limit of them.
@@ -281,13 +281,13 @@ func (c *Client) SearchAudit(ctx context.Context, f AuditFilter) ([]audit.Record
 	if f.Before > 0 {
 		q.Set("before", strconv.FormatUint(f.Before, 10))
 	}
-	l, err := call[api.AuditList](ctx, c, http.MethodGet, "audit", q, nil)
+	l, err := call[types.AuditList](ctx, c, http.MethodGet, "audit", q, nil)
 	return l.Audit, err
 }
 
 // AuditSummary says how much of the audit is kept, and which kinds of records there are.
-func (c *Client) AuditSummary(ctx context.Context) (api.AuditSummary, error) {
-	return call[api.AuditSummary](ctx, c, http.MethodGet, "audit/summary", nil, nil)
+func (c *Client) AuditSummary(ctx context.Context) (types.AuditSummary, error) {
+	return call[types.AuditSummary](ctx, c, http.MethodGet, "audit/summary", nil, nil)
 }
 
 // Backup writes the cluster's state to w. After an error the output is unusable.

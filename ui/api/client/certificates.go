@@ -5,15 +5,15 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Certificates lists all certificates of erases that name the word, or all if it is empty.
-func (c *Client) Certificates(ctx context.Context, word string) (api.CertificateList, error) {
-	found := []api.CertificateSummary{}
+func (c *Client) Certificates(ctx context.Context, word string) (types.CertificateList, error) {
+	found := []types.CertificateSummary{}
 	query := map[string]string{"of": word, "limit": "1000"}
 	for {
-		page, err := call[api.CertificateList](ctx, c, http.MethodGet, "certificates", nonEmpty(query), nil)
+		page, err := call[types.CertificateList](ctx, c, http.MethodGet, "certificates", nonEmpty(query), nil)
 		found = append(found, page.Certificates...)
 		if err != nil || page.NextBefore == 0 {
 			page.Certificates = found

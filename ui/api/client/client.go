@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // maxAnswer bounds what is read of an answer, in bytes.
@@ -50,7 +50,7 @@ func (c *Client) Name() string { return c.name }
 func (c *Client) Address() string { return c.base.String() }
 
 // Error is a problem returned by the node.
-type Error struct{ api.Problem }
+type Error struct{ types.Problem }
 
 // Error is the detail and what goes with it.
 func (e *Error) Error() string {
@@ -139,7 +139,7 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 	if err != nil {
 		return nil, err
 	}
-	e := &Error{Problem: *api.NewProblem(res.StatusCode, "")}
+	e := &Error{Problem: *types.NewProblem(res.StatusCode, "")}
 	if err := json.Unmarshal(answer, &e.Problem); err != nil {
 		e.Detail = fmt.Sprintf("node %s answered %s", c.name, res.Status)
 	}

@@ -11,14 +11,14 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Console is an open console of a machine.
 type Console struct{ conn *websocket.Conn }
 
 // Console opens a machine's console.
-func (c *Client) Console(ctx context.Context, req api.ConsoleRequest) (*Console, error) {
+func (c *Client) Console(ctx context.Context, req types.ConsoleRequest) (*Console, error) {
 	u := c.base.JoinPath("/api/v1", segment("machines", req.MachineID, "console"))
 	u.RawQuery = url.Values{"agent": {strconv.FormatBool(req.Agent)}, "dump": {strconv.FormatBool(req.Dump)}}.Encode()
 	conn, err := c.dial(ctx, u)
@@ -29,7 +29,7 @@ func (c *Client) Console(ctx context.Context, req api.ConsoleRequest) (*Console,
 }
 
 // Next waits for a frame.
-func (c *Console) Next(ctx context.Context) (f api.ConsoleFrame, err error) {
+func (c *Console) Next(ctx context.Context) (f types.ConsoleFrame, err error) {
 	_, b, err := c.conn.Read(ctx)
 	if err == nil {
 		err = json.Unmarshal(b, &f)
@@ -39,7 +39,7 @@ func (c *Console) Next(ctx context.Context) (f api.ConsoleFrame, err error) {
 
 // Type sends keys to the machine.
 func (c *Console) Type(ctx context.Context, keys []byte) error {
-	for part := range slices.Chunk(keys, api.MaxConsoleKeys) {
+	for part := range slices.Chunk(keys, types.MaxConsoleKeys) {
 		if err := c.conn.Write(ctx, websocket.MessageBinary, part); err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func (c *Client) dial(ctx context.Context, u *url.URL) (*websocket.Conn, error) 
 	conn, res, err := websocket.Dial(ctx, u.String(), &websocket.DialOptions{HTTPClient: c.http, HTTPHeader: header})
 	if err != nil {
 		if res != nil && res.StatusCode != http.StatusSwitchingProtocols {
-			e := &Error{Problem: *api.NewProblem(res.StatusCode, "the node refused the WebSocket: "+res.Status)}
+			e := &Error{Problem: *types.NewProblem(res.StatusCode, "the node refused the WebSocket: "+res.Status)}
 			_ = json.NewDecoder(res.Body).Decode(&e.Problem) // in the node's own words, if it gave any
 			return nil, e
 		}

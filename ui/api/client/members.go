@@ -4,16 +4,16 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // RenewCertificate makes a node renew its certificate.
-func (c *Client) RenewCertificate(ctx context.Context, id string) (r api.Renewal, err error) {
+func (c *Client) RenewCertificate(ctx context.Context, id string) (r types.Renewal, err error) {
 	err = c.request(ctx, http.MethodPost, segment("cluster", "nodes", id, "renew"), nil, nil, &r)
 	return r, err
 }
 
 // Introduce makes the node tell the member at an address where it is.
 func (c *Client) Introduce(ctx context.Context, address string) error {
-	return c.request(ctx, http.MethodPost, "cluster/introduce", nil, api.Introduction{Address: address}, nil)
+	return c.request(ctx, http.MethodPost, "cluster/introduce", nil, types.Introduction{Address: address}, nil)
 }

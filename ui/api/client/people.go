@@ -11,20 +11,20 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // SignIn opens a session and gives its key.
-func (c *Client) SignIn(ctx context.Context, s api.SignIn) (api.Who, Key, error) {
+func (c *Client) SignIn(ctx context.Context, s types.SignIn) (types.Who, Key, error) {
 	return c.enter(ctx, "session", s)
 }
 
 // SetUp creates the first administrator and opens a session.
-func (c *Client) SetUp(ctx context.Context, s api.SetUp) (api.Who, Key, error) {
+func (c *Client) SetUp(ctx context.Context, s types.SetUp) (types.Who, Key, error) {
 	return c.enter(ctx, "setup", s)
 }
 
-func (c *Client) enter(ctx context.Context, path string, in any) (who api.Who, k Key, err error) {
+func (c *Client) enter(ctx context.Context, path string, in any) (who types.Who, k Key, err error) {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return who, k, fmt.Errorf("encode request: %w", err)
@@ -55,39 +55,39 @@ func (c *Client) SignOut(ctx context.Context) error {
 }
 
 // WhoAmI is who the node takes the client for.
-func (c *Client) WhoAmI(ctx context.Context) (api.Who, error) {
-	return get[api.Who](ctx, c, "session")
+func (c *Client) WhoAmI(ctx context.Context) (types.Who, error) {
+	return get[types.Who](ctx, c, "session")
 }
 
 // NewLoginCode makes a code that signs in once: the user of this name, or an
 // administrator without an account.
-func (c *Client) NewLoginCode(ctx context.Context, user string) (api.SignInCode, error) {
-	return call[api.SignInCode](ctx, c, http.MethodPost, "login-links", nil, api.LinkFor{User: user})
+func (c *Client) NewLoginCode(ctx context.Context, user string) (types.SignInCode, error) {
+	return call[types.SignInCode](ctx, c, http.MethodPost, "login-links", nil, types.LinkFor{User: user})
 }
 
 // NewSetupCode returns a code for creating the first administrator.
-func (c *Client) NewSetupCode(ctx context.Context) (api.SignInCode, error) {
-	return call[api.SignInCode](ctx, c, http.MethodPost, "setup-codes", nil, nil)
+func (c *Client) NewSetupCode(ctx context.Context) (types.SignInCode, error) {
+	return call[types.SignInCode](ctx, c, http.MethodPost, "setup-codes", nil, nil)
 }
 
 // Users lists every user.
-func (c *Client) Users(ctx context.Context) ([]api.User, error) {
-	l, err := get[api.UserList](ctx, c, "users")
+func (c *Client) Users(ctx context.Context) ([]types.User, error) {
+	l, err := get[types.UserList](ctx, c, "users")
 	return l.Users, err
 }
 
 // CreateUser creates a user.
-func (c *Client) CreateUser(ctx context.Context, n api.NewUser) (api.User, error) {
-	return call[api.User](ctx, c, http.MethodPost, "users", nil, n)
+func (c *Client) CreateUser(ctx context.Context, n types.NewUser) (types.User, error) {
+	return call[types.User](ctx, c, http.MethodPost, "users", nil, n)
 }
 
 // ChangeUser changes the user of this name or id.
-func (c *Client) ChangeUser(ctx context.Context, user string, change api.UserChange) (api.User, error) {
-	return call[api.User](ctx, c, http.MethodPatch, segment("users", user), nil, change)
+func (c *Client) ChangeUser(ctx context.Context, user string, change types.UserChange) (types.User, error) {
+	return call[types.User](ctx, c, http.MethodPatch, segment("users", user), nil, change)
 }
 
 // ChangePassword changes the caller's own password, which ends the session.
-func (c *Client) ChangePassword(ctx context.Context, p api.NewPassword) error {
+func (c *Client) ChangePassword(ctx context.Context, p types.NewPassword) error {
 	return c.request(ctx, http.MethodPost, "me/password", nil, p, nil)
 }
 
@@ -97,14 +97,14 @@ func (c *Client) DeleteUser(ctx context.Context, user string) error {
 }
 
 // APITokens lists every API token.
-func (c *Client) APITokens(ctx context.Context) ([]api.APIToken, error) {
-	l, err := get[api.APITokenList](ctx, c, "tokens")
+func (c *Client) APITokens(ctx context.Context) ([]types.APIToken, error) {
+	l, err := get[types.APITokenList](ctx, c, "tokens")
 	return l.Tokens, err
 }
 
 // CreateAPIToken creates an API token.
-func (c *Client) CreateAPIToken(ctx context.Context, n api.NewAPIToken) (api.CreatedAPIToken, error) {
-	return call[api.CreatedAPIToken](ctx, c, http.MethodPost, "tokens", nil, n)
+func (c *Client) CreateAPIToken(ctx context.Context, n types.NewAPIToken) (types.CreatedAPIToken, error) {
+	return call[types.CreatedAPIToken](ctx, c, http.MethodPost, "tokens", nil, n)
 }
 
 // RevokeAPIToken ends the API token of this id or name.
@@ -113,8 +113,8 @@ func (c *Client) RevokeAPIToken(ctx context.Context, token string) error {
 }
 
 // Sessions lists who is signed in.
-func (c *Client) Sessions(ctx context.Context) ([]api.Session, error) {
-	l, err := get[api.SessionList](ctx, c, "sessions")
+func (c *Client) Sessions(ctx context.Context) ([]types.Session, error) {
+	l, err := get[types.SessionList](ctx, c, "sessions")
 	return l.Sessions, err
 }
 

@@ -5,22 +5,22 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Power starts a power request. It is over when the machine's Power.Doing is empty.
-func (c *Client) Power(ctx context.Context, id string, r api.PowerRequest) (api.Machine, error) {
-	return call[api.Machine](ctx, c, http.MethodPost, segment("machines", id, "power"), nil, r)
+func (c *Client) Power(ctx context.Context, id string, r types.PowerRequest) (types.Machine, error) {
+	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, "power"), nil, r)
 }
 
 // BMC returns the settings of a machine's BMC.
-func (c *Client) BMC(ctx context.Context, id string) (api.MachineBMC, error) {
-	return call[api.MachineBMC](ctx, c, http.MethodGet, segment("machines", id, "bmc"), nil, nil)
+func (c *Client) BMC(ctx context.Context, id string) (types.MachineBMC, error) {
+	return call[types.MachineBMC](ctx, c, http.MethodGet, segment("machines", id, "bmc"), nil, nil)
 }
 
 // SetBMC changes those settings, and has the node try them.
-func (c *Client) SetBMC(ctx context.Context, id string, change api.BMCChange) (api.MachineBMC, error) {
-	return call[api.MachineBMC](ctx, c, http.MethodPut, segment("machines", id, "bmc"), nil, change)
+func (c *Client) SetBMC(ctx context.Context, id string, change types.BMCChange) (types.MachineBMC, error) {
+	return call[types.MachineBMC](ctx, c, http.MethodPut, segment("machines", id, "bmc"), nil, change)
 }
 
 // DeleteBMC forgets a machine's BMC with its password.
@@ -29,14 +29,14 @@ func (c *Client) DeleteBMC(ctx context.Context, id string) error {
 }
 
 // BMCNetworks lists the networks in which BMCs may be contacted.
-func (c *Client) BMCNetworks(ctx context.Context) ([]api.BMCNetwork, error) {
-	l, err := call[api.BMCNetworkList](ctx, c, http.MethodGet, "bmc-networks", nil, nil)
+func (c *Client) BMCNetworks(ctx context.Context) ([]types.BMCNetwork, error) {
+	l, err := call[types.BMCNetworkList](ctx, c, http.MethodGet, "bmc-networks", nil, nil)
 	return l.Networks, err
 }
 
 // PutBMCNetwork adds a BMC network, or changes its default user and password.
-func (c *Client) PutBMCNetwork(ctx context.Context, change api.BMCNetworkChange) (api.BMCNetwork, error) {
-	return call[api.BMCNetwork](ctx, c, http.MethodPut, "bmc-networks", nil, change)
+func (c *Client) PutBMCNetwork(ctx context.Context, change types.BMCNetworkChange) (types.BMCNetwork, error) {
+	return call[types.BMCNetwork](ctx, c, http.MethodPut, "bmc-networks", nil, change)
 }
 
 // DeleteBMCNetwork removes a BMC network.

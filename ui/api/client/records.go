@@ -7,17 +7,17 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // PutMachine declares the machine with this name, MAC or serial, or changes its record.
-func (c *Client) PutMachine(ctx context.Context, key string, r api.MachineRecord) (api.Machine, error) {
-	return call[api.Machine](ctx, c, http.MethodPut, segment("machines", key), nil, r)
+func (c *Client) PutMachine(ctx context.Context, key string, r types.MachineRecord) (types.Machine, error) {
+	return call[types.Machine](ctx, c, http.MethodPut, segment("machines", key), nil, r)
 }
 
 // ActOnMachines does one thing to many machines. A machine's refusal is an outcome, not an error.
-func (c *Client) ActOnMachines(ctx context.Context, a api.MachinesAction) ([]api.Outcome, error) {
-	l, err := call[api.Outcomes](ctx, c, http.MethodPost, "machines/actions", nil, a)
+func (c *Client) ActOnMachines(ctx context.Context, a types.MachinesAction) ([]types.Outcome, error) {
+	l, err := call[types.Outcomes](ctx, c, http.MethodPost, "machines/actions", nil, a)
 	return l.Machines, err
 }
 
@@ -28,7 +28,7 @@ type ImportOptions struct {
 }
 
 // ImportMachines sends a host list. The node works out its format and encoding.
-func (c *Client) ImportMachines(ctx context.Context, list io.Reader, o ImportOptions) (result api.HostImport, err error) {
+func (c *Client) ImportMachines(ctx context.Context, list io.Reader, o ImportOptions) (result types.HostImport, err error) {
 	q := url.Values{"dry_run": {strconv.FormatBool(o.DryRun)}, "unknown_as_labels": {strconv.FormatBool(o.UnknownAsLabels)}}
 	q["column"] = o.Columns
 	err = c.send(ctx, http.MethodPost, "machines/import", q, "application/octet-stream", list, &result)

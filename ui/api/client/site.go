@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -24,7 +24,7 @@ func (c *Client) ExportSite(ctx context.Context) ([]byte, error) {
 }
 
 // ApplySite makes the cluster as a site says, or tells what that would change.
-func (c *Client) ApplySite(ctx context.Context, s *site.Site, dryRun, prune bool) (report api.SiteReport, err error) {
+func (c *Client) ApplySite(ctx context.Context, s *site.Site, dryRun, prune bool) (report types.SiteReport, err error) {
 	body, err := json.Marshal(s)
 	if err != nil {
 		return report, fmt.Errorf("encode the site: %w", err)

@@ -5,17 +5,17 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // SSO returns the settings of the identity provider.
-func (c *Client) SSO(ctx context.Context) (api.SSOStatus, error) {
-	return get[api.SSOStatus](ctx, c, "sso")
+func (c *Client) SSO(ctx context.Context) (types.SSOStatus, error) {
+	return get[types.SSOStatus](ctx, c, "sso")
 }
 
 // PutSSO sets the identity provider.
-func (c *Client) PutSSO(ctx context.Context, change api.SSOChange) (api.SSOStatus, error) {
-	return call[api.SSOStatus](ctx, c, http.MethodPut, "sso", nil, change)
+func (c *Client) PutSSO(ctx context.Context, change types.SSOChange) (types.SSOStatus, error) {
+	return call[types.SSOStatus](ctx, c, http.MethodPut, "sso", nil, change)
 }
 
 // DeleteSSO removes the identity provider.
@@ -24,18 +24,18 @@ func (c *Client) DeleteSSO(ctx context.Context) error {
 }
 
 // CheckSSO has the node contact the identity provider.
-func (c *Client) CheckSSO(ctx context.Context) (api.SSOCheck, error) {
-	return call[api.SSOCheck](ctx, c, http.MethodPost, "sso/check", nil, nil)
+func (c *Client) CheckSSO(ctx context.Context) (types.SSOCheck, error) {
+	return call[types.SSOCheck](ctx, c, http.MethodPost, "sso/check", nil, nil)
 }
 
 // SwitchLocalAccounts switches passwords on or off.
-func (c *Client) SwitchLocalAccounts(ctx context.Context, enabled bool) (api.SSOStatus, error) {
-	return call[api.SSOStatus](ctx, c, http.MethodPut, "sso/local-accounts", nil, api.LocalAccounts{Enabled: enabled})
+func (c *Client) SwitchLocalAccounts(ctx context.Context, enabled bool) (types.SSOStatus, error) {
+	return call[types.SSOStatus](ctx, c, http.MethodPut, "sso/local-accounts", nil, types.LocalAccounts{Enabled: enabled})
 }
 
 // TieUser ties a local account to a user of the identity provider, or with an empty one unties it.
-func (c *Client) TieUser(ctx context.Context, local, to string) (api.User, error) {
-	return call[api.User](ctx, c, http.MethodPut, segment("users", local)+"/tie", nil, api.UserTie{To: to})
+func (c *Client) TieUser(ctx context.Context, local, to string) (types.User, error) {
+	return call[types.User](ctx, c, http.MethodPut, segment("users", local)+"/tie", nil, types.UserTie{To: to})
 }
 
 // TerminalLink is the page on which a browser signs a terminal in through the identity provider.

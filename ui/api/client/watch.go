@@ -7,13 +7,13 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Update is one frame of the socket: Snapshot if it is one, else Frame.
 type Update struct {
-	Frame    *api.Frame
-	Snapshot *api.Snapshot
+	Frame    *types.Frame
+	Snapshot *types.Snapshot
 }
 
 // Watch is an open socket.
@@ -32,7 +32,7 @@ func (c *Client) Watch(ctx context.Context, since uint64) (*Watch, error) {
 }
 
 // Subscribe chooses what is sent; see api.Subscribe.
-func (w *Watch) Subscribe(ctx context.Context, s api.Subscribe) error {
+func (w *Watch) Subscribe(ctx context.Context, s types.Subscribe) error {
 	s.Type = "subscribe"
 	b, err := json.Marshal(s)
 	if err != nil {
@@ -59,11 +59,11 @@ func (w *Watch) Next(ctx context.Context) (Update, error) {
 		return Update{}, fmt.Errorf("read a frame: %w", err)
 	}
 	var u Update
-	if head.Type == api.FrameSnapshot {
-		u.Snapshot = new(api.Snapshot)
+	if head.Type == types.FrameSnapshot {
+		u.Snapshot = new(types.Snapshot)
 		err = json.Unmarshal(b, u.Snapshot)
 	} else {
-		u.Frame = new(api.Frame)
+		u.Frame = new(types.Frame)
 		err = json.Unmarshal(b, u.Frame)
 	}
 	if err != nil {

@@ -4,36 +4,36 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Webhooks lists the webhooks.
-func (c *Client) Webhooks(ctx context.Context) ([]api.Webhook, error) {
-	var list api.WebhookList
+func (c *Client) Webhooks(ctx context.Context) ([]types.Webhook, error) {
+	var list types.WebhookList
 	err := c.request(ctx, http.MethodGet, "webhooks", nil, nil, &list)
 	return list.Webhooks, err
 }
 
 // PutWebhook adds or replaces a webhook, and returns it with its new secret. Without events it keeps its choice.
-func (c *Client) PutWebhook(ctx context.Context, name, url string, events ...string) (w api.Webhook, err error) {
-	err = c.request(ctx, http.MethodPut, segment("webhooks", name), nil, api.WebhookTarget{URL: url, Events: events}, &w)
+func (c *Client) PutWebhook(ctx context.Context, name, url string, events ...string) (w types.Webhook, err error) {
+	err = c.request(ctx, http.MethodPut, segment("webhooks", name), nil, types.WebhookTarget{URL: url, Events: events}, &w)
 	return w, err
 }
 
 // ChooseWebhookEvents changes what a webhook is sent.
-func (c *Client) ChooseWebhookEvents(ctx context.Context, name string, events []string) (w api.Webhook, err error) {
-	err = c.request(ctx, http.MethodPatch, segment("webhooks", name), nil, api.WebhookChange{Events: events}, &w)
+func (c *Client) ChooseWebhookEvents(ctx context.Context, name string, events []string) (w types.Webhook, err error) {
+	err = c.request(ctx, http.MethodPatch, segment("webhooks", name), nil, types.WebhookChange{Events: events}, &w)
 	return w, err
 }
 
 // WebhookEvents lists what a webhook can choose from.
-func (c *Client) WebhookEvents(ctx context.Context) (events api.WebhookEvents, err error) {
+func (c *Client) WebhookEvents(ctx context.Context) (events types.WebhookEvents, err error) {
 	err = c.request(ctx, http.MethodGet, "webhook-events", nil, nil, &events)
 	return events, err
 }
 
 // TestWebhook has the node send one request to a webhook.
-func (c *Client) TestWebhook(ctx context.Context, name string) (test api.WebhookTest, err error) {
+func (c *Client) TestWebhook(ctx context.Context, name string) (test types.WebhookTest, err error) {
 	err = c.request(ctx, http.MethodPost, segment("webhooks", name)+"/test", nil, nil, &test)
 	return test, err
 }

@@ -1,0 +1,18 @@
+package types
+
+import (
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
+
+// AuditList is what people and nodes have done, the newest first.
+type AuditList struct {
+	Audit      []audit.Record `json:"audit"`
+	NextBefore uint64         `json:"next_before,omitempty" doc:"Pass as before to get older records; absent on the last page"`
+}
+
+// AuditSummary says how much of the audit is kept, and which kinds of records there are.
+type AuditSummary struct {
+	fleet.AuditExtent
+	Kinds []string `json:"kinds" doc:"Every kind that a record can have: a subject, a dot and what happened"`
+}

@@ -1,0 +1,17 @@
+package types
+
+// DoctorReport is the result of the checks of lpmos doctor that a node can run itself, in tree order.
+type DoctorReport struct {
+	Verdict string  `json:"verdict" enum:"ok,warn,fail" doc:"The worst verdict of all checks"`
+	Checks  []Check `json:"checks" doc:"The first that failed is the cause"`
+}
+
+// Check is the result of one check.
+type Check struct {
+	ID      string `json:"id"`
+	Of      string `json:"of,omitempty" doc:"What was checked, such as an interface"`
+	Depth   int    `json:"depth" doc:"Depth in the tree; checks below a failed one are skipped"`
+	Verdict string `json:"verdict" enum:"ok,warn,fail,skip"`
+	Reason  string `json:"reason"`
+	Fix     string `json:"fix,omitempty" doc:"The command or change that fixes it"`
+}

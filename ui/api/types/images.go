@@ -1,0 +1,37 @@
+package types
+
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// ImageList is every image, by name.
+type ImageList struct {
+	Images []Image `json:"images"`
+}
+
+// Image is an OS image people can choose.
+type Image struct {
+	Name        string    `json:"name"`
+	OSType      string    `json:"os_type"`
+	OSVersion   string    `json:"os_version"`
+	Digest      string    `json:"digest"`
+	SizeBytes   uint64    `json:"size_bytes"`
+	StoredBytes uint64    `json:"stored_bytes"`
+	Source      string    `json:"source"`
+	CreatedAt   time.Time `json:"created_at"`
+	UsedBy      int       `json:"used_by" doc:"Open tasks that want it and machines that run it"`
+
+	SectorBytes int              `json:"sector_bytes,omitempty" doc:"The logical sector size it is built for"`
+	Arch        string           `json:"arch,omitempty" doc:"A GOARCH value; absent if unknown"`
+	Facts       *wire.ImageFacts `json:"facts,omitempty" doc:"What was found on it when it was imported"`
+	Setup       string           `json:"configured_by,omitempty" doc:"What configures its system at the first boot, in words"`
+	Login       string           `json:"login,omitempty" doc:"The user to log in as, in words"`
+	Mirror      string           `json:"mirror,omitempty" doc:"Whether it can be installed on a mirror, in words"`
+	FastBoot    string           `json:"fast_boot,omitempty" doc:"Whether it can be started by a fast boot, in words"`
+	Copies      *Copies          `json:"copies,omitempty" doc:"Which nodes have it; not on the socket, whose cluster frames say the same"`
+
+	Origin *fleet.ImageOrigin `json:"origin,omitempty" doc:"Only if it came from the catalogue"`
+}

@@ -1,0 +1,10 @@
+package types
+
+// ImportProgress is how far an import has come.
+type ImportProgress struct {
+	Name       string `json:"name"`
+	BytesRead  uint64 `json:"bytes_read"`
+	BytesTotal uint64 `json:"bytes_total,omitempty"` // of the file; 0 if unknown
+	Done       bool   `json:"done"`
+	Error      string `json:"error,omitempty"`
+}

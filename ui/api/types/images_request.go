@@ -1,0 +1,17 @@
+package types
+
+// ImageOrder asks for an image: as the query of an upload, or as the JSON body
+// that names a URL to fetch.
+type ImageOrder struct {
+	Name      string `json:"name" maxLength:"64" pattern:"^[a-z0-9][a-z0-9._-]*$"`
+	OSType    string `json:"os_type,omitempty" maxLength:"64" doc:"Derived from the name by default"`
+	OSVersion string `json:"os_version,omitempty" maxLength:"64" doc:"Derived from the name by default"`
+	SHA256    string `json:"sha256,omitempty" maxLength:"64" doc:"Expected digest of the file or of the disk inside it"`
+	SHA512    string `json:"sha512,omitempty" maxLength:"128" doc:"Expected digest of the file"`
+	Digest    string `json:"digest,omitempty" maxLength:"64" doc:"Expected digest of the image, as an earlier import gave it"`
+	URL       string `json:"url,omitempty" maxLength:"2048" doc:"http or https"`
+	Sums      string `json:"sums,omitempty" maxLength:"2048" doc:"The https URL of a checksum list that includes the file, or auto for the list next to it"`
+}
+
+// Stated reports whether the expected digest is known.
+func (o *ImageOrder) Stated() bool { return o.SHA256 != "" || o.SHA512 != "" || o.Digest != "" }

@@ -1,0 +1,31 @@
+package types
+
+import "github.com/lpmos/lpmos/consensus/fleet"
+
+// Effect is what an action does to a machine's power and disks.
+type Effect struct {
+	Power   string           `json:"power" enum:"none,power_on,restart,power_off"`
+	Install *ApprovedInstall `json:"install,omitempty" doc:"What the start carries out"`
+	// Unverified is a warning, and no part of what a request has to repeat.
+	Unverified string `json:"unverified,omitempty" doc:"Why the shutdown could reach another machine"`
+	// RunsNothing is no part of that either.
+	RunsNothing bool `json:"runs_nothing,omitempty" doc:"As in a machine"`
+}
+
+const EffectPowerOff = "power_off"
+
+// ShutsDown reports whether a running machine would lose its power. e may be nil.
+func (e *Effect) ShutsDown() bool {
+	return e != nil && (e.Power == string(fleet.ChangeRestart) || e.Power == EffectPowerOff)
+}
+
+// IsUnverified reports whether the shutdown could reach another machine. e may be nil.
+func (e *Effect) IsUnverified() bool { return e != nil && e.Unverified != "" }
+
+// ErasedPlan is what a power request gives as erases. e may be nil.
+func (e *Effect) ErasedPlan() *string {
+	if e == nil || e.Install == nil {
+		return new("")
+	}
+	return new(e.Install.PlanHash)
+}

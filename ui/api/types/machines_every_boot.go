@@ -1,0 +1,16 @@
+package types
+
+import "time"
+
+// EveryBootRequest is the body of PUT /machines/{id}/every-boot.
+type EveryBootRequest struct {
+	Profile string `json:"profile" maxLength:"64" doc:"One that erases nothing"`
+	Digest  string `json:"digest,omitempty" maxLength:"64" doc:"Digest of the profile as reviewed; not checked if absent"`
+}
+
+// EveryBoot is the profile that a machine boots in place of its disk.
+type EveryBoot struct {
+	Profile string    `json:"profile"`
+	By      string    `json:"by"`
+	At      time.Time `json:"at" doc:"When it was set"`
+}

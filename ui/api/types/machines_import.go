@@ -1,0 +1,24 @@
+package types
+
+// HostImport is the answer to POST /machines/import, whose body is the file itself.
+type HostImport struct {
+	Format         string       `json:"format"`
+	DryRun         bool         `json:"dry_run"`
+	Added          int          `json:"added"`
+	Changed        int          `json:"changed"`
+	Unchanged      int          `json:"unchanged"`
+	Refused        int          `json:"refused"`
+	Columns        []HostColumn `json:"columns,omitempty" doc:"The list's columns, and what each was read as"`
+	UnknownColumns []string     `json:"unknown_columns,omitempty" doc:"Ignored, unless unknown_as_labels is set"`
+	Warnings       []string     `json:"warnings,omitempty"`
+	Rows           []HostRow    `json:"rows"`
+}
+
+// HostRow is the outcome for one host of a list.
+type HostRow struct {
+	Line   int    `json:"line"`
+	Column string `json:"column,omitempty" doc:"The column at fault"`
+	Outcome
+	Renames string     `json:"renames,omitempty" doc:"The former name of a machine that was found by its MAC or serial and gets another"`
+	Cells   []HostCell `json:"cells,omitempty" doc:"With the parameter cells: the values of its record, unless it is refused"`
+}

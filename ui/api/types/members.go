@@ -1,0 +1,50 @@
+package types
+
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/roster"
+)
+
+// JoinToken lets one node into the cluster.
+type JoinToken struct {
+	Token     string    `json:"token" doc:"Single use: lpmos up --join TOKEN ADDRESS"`
+	ExpiresAt time.Time `json:"expires_at"`
+	Address   string    `json:"address" doc:"Where the new node reaches this one"`
+}
+
+// ClusterView is the cluster as one node sees it, with what may be done.
+type ClusterView struct {
+	roster.Status
+	Summary string   `json:"summary" doc:"The cluster in one sentence"`
+	Members []Member `json:"members" doc:"All nodes, including this one, sorted by name"`
+	Alarms  []string `json:"alarms,omitempty" doc:"What is wrong on the networks this node serves, such as another DHCP server"`
+
+	Problems []string `json:"problems,omitempty" doc:"What is wrong with the cluster or any of its nodes, and what to do"`
+}
+
+// Member is a node of the cluster as people see it.
+type Member struct {
+	roster.Member
+	Warnings []string `json:"warnings" doc:"Problems with the node, in short sentences"`
+	Actions  []string `json:"actions" doc:"Actions available now: promote, demote, transfer, remove"`
+}
+
+// Handover is the body of POST /cluster/transfer.
+type Handover struct {
+	To string `json:"to" maxLength:"64" doc:"ID of the voter to make leader; empty for any other voter"`
+}
+
+// Introduction is the body of POST /cluster/introduce.
+type Introduction struct {
+	Address string `json:"address" maxLength:"260" doc:"Current cluster address of another node, such as 10.0.0.2:4747"`
+}
+
+// Renewal describes a node's new certificate.
+type Renewal struct {
+	ExpiresAt time.Time `json:"expires_at"`
+}
+
+// ClockWarning is the clock offset that causes a warning. It matters because log entries carry the
+// time of the node that proposed them.
+const ClockWarning = 2 // seconds

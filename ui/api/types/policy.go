@@ -1,0 +1,21 @@
+package types
+
+import "time"
+
+// PolicyRequest is the body of PUT /policy.
+type PolicyRequest struct {
+	ApprovalCap           int    `json:"approval_cap" minimum:"1" maximum:"1000" doc:"How many plans may be approved in the window before a second approver is required"`
+	ApprovalWindowMinutes int    `json:"approval_window_minutes" minimum:"1" maximum:"1440"`
+	SecondApprover        string `json:"second_approver" enum:"cap,always,never" doc:"When a second approver is required: above the cap, always, or never"`
+	ApprovalLifeMinutes   int    `json:"approval_life_minutes,omitempty" minimum:"5" maximum:"1440" doc:"How long a new approval stays valid; omit it to keep the current value"`
+	PowerGapSeconds       *int   `json:"power_gap_seconds,omitempty" minimum:"0" maximum:"60" doc:"Between two machines being powered on; omit it to keep the current value"`
+	SoftOffSeconds        *int   `json:"soft_off_seconds,omitempty" minimum:"0" maximum:"1800" doc:"How long a system has to shut down before its power is cut; omit it to keep the current value"`
+	ConfirmShutdowns      string `json:"confirm_shutdowns,omitempty" enum:"interactive,always" doc:"Who has to give the number of machines that a request shuts down: people at a terminal or on the page, or programs too; omit it to keep the current value"`
+}
+
+// ErasePolicy limits how much one person can approve.
+type ErasePolicy struct {
+	PolicyRequest
+	By        string    `json:"by,omitempty" doc:"Who changed it last"`
+	ChangedAt time.Time `json:"changed_at,omitzero"`
+}

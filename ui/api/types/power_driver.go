@@ -1,0 +1,9 @@
+package types
+
+// PowerDriver is what the API has to know about a way to switch machines.
+type PowerDriver struct {
+	Driver              string // for Power.Driver; empty if only an answer tells
+	Name                string // for people
+	Level               int    // of the log, from which every node has it
+	Off, Light, Console bool   // what it can do
+}

@@ -1,0 +1,38 @@
+package types
+
+// RegionList is every region.
+type RegionList struct {
+	Regions []Region `json:"regions"`
+}
+
+// Network is the node's netboot activity.
+type Network struct {
+	Interfaces []Interface       `json:"interfaces"`
+	Counters   map[string]uint64 `json:"counters" doc:"Packets since the node started, by outcome"`
+	Transfers  Transfers         `json:"transfers" doc:"Boot files being sent over HTTP"`
+	Sightings  []Sighting        `json:"sightings" doc:"The last 200 boot events, newest first"`
+	Machines   []SeenClient      `json:"machines" doc:"Recently seen and stalled machines, newest first"`
+}
+
+// Wire is the timeline of one MAC address: the response of GET /wire/{mac}.
+type Wire struct {
+	SeenClient
+	Timeline []Moment `json:"timeline" doc:"Oldest first"`
+}
+
+// Transfers counts the kernels and initramfs being sent.
+type Transfers struct {
+	Places  int `json:"places" doc:"Maximum number of concurrent transfers"`
+	Running int `json:"running"`
+	Waiting int `json:"waiting" doc:"Queued transfers"`
+}
+
+// Interface is a network the node boots machines on.
+type Interface struct {
+	Name    string `json:"name"`
+	Mode    string `json:"mode"` // "dhcp", "proxy", "observe" or "off"
+	Address string `json:"address,omitempty"`
+	Range   string `json:"range,omitempty"` // of the addresses given out
+	// BehindRelays is the subnet, if it is reached through DHCP relays.
+	BehindRelays string `json:"behind_relays,omitempty"`
+}

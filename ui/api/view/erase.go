@@ -1,0 +1,99 @@
+package view
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func diskProgress(t *fleet.Task, p *wire.Progress) (disks []types.DiskProgress) {
+	if p == nil {
+		return nil
+	}
+	for _, d := range p.Disks {
+		disks = append(disks, types.DiskProgress{ID: d.Disk.String(), WWN: d.Disk.WWN, SizeBytes: d.Disk.SizeBytes, Command: d.Command, State: d.State, Text: t.DiskText(d)})
+	}
+	return disks
+}
+
+// erasePhase is the phase of a task that only erases, where that differs from an install's. Otherwise the text is empty.
+func erasePhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
+	if !t.Spec.OnlyErases() {
+		return "", ""
+	}
+	switch {
+	case t.Status == wire.StatusInstalling && p != nil:
+		return PhaseErasing, fmt.Sprintf("erasing %.0f %%", p.Percentage) + outlook(p.Disks)
+	case t.Status == wire.StatusCompleted:
+		return PhaseErased, plain.Count(len(t.DiskErasures()), "disk") + " erased by method " + string(t.Spec.Erase)
+	case t.Status == wire.StatusInterrupted:
+		return PhaseFailed, "the erase was interrupted: " + leftText(t)
+	case t.Status == wire.StatusCancelled && !t.StartedAt.IsZero():
+		return PhaseDiscovered, "cancelled: " + leftText(t)
+	}
+	return "", ""
+}
+
+// othersText follows the phase of an install for as long as it is emptying other disks. p may be nil.
+func othersText(p *wire.Progress) string {
+	if p == nil || disksLeft(p.Disks) == 0 {
+		return ""
+	}
+	return "; emptying " + plain.Count(disksLeft(p.Disks), "other disk") + outlook(p.Disks)
+}
+
+// outlook follows a percentage, and names a disk that is stuck or has failed, or else the time left.
+func outlook(disks []wire.DiskErasure) string {
+	var longest int64
+	for _, d := range disks {
+		switch {
+		case d.State == wire.EraseFailed || d.State == wire.EraseKeptData:
+			return "; disk " + d.Disk.String() + " has failed"
+		case d.StillSeconds > 0:
+			return "; disk " + d.Disk.String() + " is stuck"
+		}
+		longest = max(longest, d.SecondsLeft)
+	}
+	if longest == 0 {
+		return ""
+	}
+	return ", " + plain.Roughly(time.Duration(longest)*time.Second) + " left"
+}
+
+// RunsNothing reports whether switching the machine off stops nothing: it is erased, and is off or
+// waits in the agent.
+func (l Presenter) RunsNothing(m *fleet.Machine, t *fleet.Task) bool {
+	hasWork := m.NextBoot != nil || (t != nil && t.Open())
+	agentWaits := m.RunsAgent() && l.Now.Sub(l.contact(m)) <= Silence
+	return m.Erased != nil && !hasWork && (agentWaits || m.IsOff())
+}
+
+// leftText sums up an erase that has ended early.
+func leftText(t *fleet.Task) string {
+	disks := t.DiskErasures()
+	return fmt.Sprintf("data may be left on %d of %s", disksLeft(disks), plain.Count(len(disks), "disk"))
+}
+
+func disksLeft(disks []wire.DiskErasure) (n int) {
+	for _, d := range disks {
+		if d.State != wire.EraseDone {
+			n++
+		}
+	}
+	return n
+}
+
+func erasedText(e *fleet.Erased) string {
+	text := plain.Count(e.Disks, "disk") + " erased by method " + string(e.Method)
+	if len(e.Kept) > 0 {
+		text += "; " + plain.Count(len(e.Kept), "disk") + " with data kept"
+	}
+	if e.NotReached > 0 {
+		text += "; " + plain.Count(e.NotReached, "place") + " not reached"
+	}
+	return text
+}

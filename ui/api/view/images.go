@@ -1,0 +1,39 @@
+package view
+
+import "github.com/lpmos/lpmos/agent/wire"
+
+// imageFastBoot says whether an image can be started by a fast boot. It is empty if nobody has looked.
+func imageFastBoot(f *wire.ImageFacts) string {
+	switch {
+	case f == nil || (f.Entry == nil && f.NoEntry == ""):
+		return ""
+	case f.Entry == nil:
+		return "not possible: " + f.NoEntry
+	case f.Config.Silent() || f.NoSeed != "":
+		return "not possible: its system cannot report that it is up"
+	case len(f.Entry.Signers) == 0:
+		return "possible without Secure Boot: its kernel is not signed"
+	case f.UEFI && len(f.LoaderSigners) == 0:
+		return "possible without Secure Boot: its loader is not signed"
+	}
+	return "possible"
+}
+
+// mirrorText says whether an image can be installed on a mirror. It is empty if nobody has looked.
+func mirrorText(f *wire.ImageFacts) string {
+	switch {
+	case f == nil:
+		return ""
+	case f.MirrorReady:
+		return "ready"
+	case f.Config == wire.ConfigCoreOS:
+		return "ready: the system makes it at its first boot"
+	case f.Config == wire.ConfigFlatcar:
+		return "not possible: Flatcar starts from one disk only"
+	case f.Config.Talos():
+		return "not from an image: Talos has to install itself on it, with a profile"
+	case f.NoMirror != "":
+		return "not ready: " + f.NoMirror
+	}
+	return ""
+}

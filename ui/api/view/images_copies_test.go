@@ -1,0 +1,45 @@
+package view
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func TestAnApprovedTaskSaysWhereItsImageIs(t *testing.T) {
+	t.Parallel()
+	node := func(name string, answers bool, have int) roster.Member {
+		m := roster.Member{Name: name, Reachable: answers}
+		if have > 0 {
+			m.Described.Images = map[string]roster.Hold{"d": {Have: have, Total: 9}}
+		}
+		return m
+	}
+	task := &fleet.Task{ID: "t", Status: wire.StatusApproved, Consent: fleet.Consent{Plan: &wire.Plan{}}}
+	task.Plan.Image.Name, task.Plan.Image.Digest = "big", "d"
+	m := &fleet.Machine{TaskID: "t"}
+	for _, tc := range []struct {
+		n1, n2 roster.Member
+		phase  types.Phase
+		text   string
+	}{
+		{node("n1", true, 9), node("n2", true, 9), PhaseQueued, "about to begin"},
+		{node("n1", true, 9), node("n2", true, 3), PhaseQueued, "which only n1 has so far"},
+		{node("n1", false, 9), node("n2", true, 3), PhaseWaiting, "n1 (silent), n2 (3 of 9 chunks); start n1, or import the same file again: lpmos image import FILE --name big"},
+		{node("n1", false, 0), node("n2", true, 0), PhaseWaiting, "start n1, or import"},
+		{node("n1", true, 0), node("n2", true, 0), PhaseWaiting, "n2 (nothing); import"},
+	} {
+		l := Presenter{Copies: &CopyFinder{Status: func() roster.Status { return roster.Status{Members: []roster.Member{tc.n1, tc.n2}} }}}
+		got := l.FullTask(task, m)
+		if got.Phase != tc.phase || !strings.Contains(got.PhaseText, tc.text) || l.Machine(m, task).PhaseText != got.PhaseText {
+			t.Errorf("%s: %s, %q; want %s, %q", got.Copies.Text, got.Phase, got.PhaseText, tc.phase, tc.text)
+		}
+		if stats := l.Count(&Picture{Machines: []*fleet.Machine{m}, task: map[string]*fleet.Task{"t": task}}); stats.Machines[tc.phase] != 1 {
+			t.Errorf("%s: counted as %v", got.Copies.Text, stats.Machines)
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package view
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/cloudinit"
+)
+
+// setupText says what configures an image's system at its first boot.
+func setupText(f *wire.ImageFacts) string {
+	if f == nil || f.Version == 0 {
+		return ""
+	}
+	text := "not known"
+	switch f.Config {
+	case wire.ConfigCloudInit:
+		text = "cloud-init"
+	case wire.ConfigCoreOS, wire.ConfigFlatcar:
+		text = "Ignition"
+	case wire.ConfigTalos:
+		text = "Talos"
+	case wire.ConfigTalosMetal:
+		text = "Talos for the platform metal, which takes nothing from LPMOS; use its nocloud image"
+	case wire.ConfigWindows:
+		text = "Windows, which takes nothing from LPMOS without cloudbase-init; that was not checked"
+	case wire.ConfigNone:
+		text = "nothing, so host name, keys and network will not be applied"
+	}
+	if f.ConfigNote != "" {
+		text += ": " + f.ConfigNote
+	}
+	return text
+}
+
+const SampleLogin = "nobody: the sample holds no system"
+
+// OwnLogin describes the login of a system that gets no account from LPMOS, and is empty for others.
+func OwnLogin(config wire.Configurer) string {
+	switch {
+	case config.Talos():
+		return "nobody: Talos has an API and no login"
+	case config.Silent():
+		return "only an account that the image already has"
+	}
+	return ""
+}
+
+// imageLogin says as whom one logs in to an image's system, unless user data names others.
+func imageLogin(f *wire.ImageFacts) string {
+	if f == nil || f.Version == 0 {
+		return ""
+	}
+	return cmp.Or(OwnLogin(f.Config), f.User, "not known")
+}
+
+// DefaultUsers are those of the distributions' own cloud images, for images whose user could not be read.
+var DefaultUsers = map[string]string{"debian": "debian", "ubuntu": "ubuntu", "rocky": "rocky", "alma": "almalinux",
+	"almalinux": "almalinux", "fedora": "fedora", "rhel": "cloud-user", "alpine": "alpine", "arch": "arch"}
+
+// loginText says as whom one will log in. img may be nil.
+func loginText(sp fleet.Spec, img *fleet.Image) string {
+	img = cmp.Or(img, &fleet.Image{})
+	facts := cmp.Or(img.Facts, &wire.ImageFacts{})
+	if facts.IsSample() {
+		return SampleLogin
+	}
+	if own := OwnLogin(facts.Config); own != "" {
+		return own
+	}
+	var parts []string
+	names, keepsDefault := cloudinit.Users(sp.UserData, len(sp.SSHKeys) > 0)
+	if len(names) > 0 {
+		parts = append(parts, strings.Join(names, ", ")+" (from the user data)")
+	}
+	switch {
+	case !keepsDefault:
+	case facts.User != "":
+		parts = append(parts, facts.User+" (the image's default user)")
+	case DefaultUsers[img.OSType] != "":
+		parts = append(parts, DefaultUsers[img.OSType]+" (the default user of "+img.OSType+" cloud images)")
+	default:
+		parts = append(parts, "the image's default user, whose name is not known")
+	}
+	if len(parts) == 2 && len(sp.SSHKeys) > 0 {
+		return parts[1] + ", who gets the SSH keys, or " + parts[0]
+	}
+	return cmp.Or(strings.Join(parts, ", or "), "nobody: the user data replaces the default user and names no other")
+}

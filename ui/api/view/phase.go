@@ -1,0 +1,290 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// The phases.
+const (
+	PhaseExpected   types.Phase = "expected"   // declared, and not seen yet
+	PhaseDiscovered types.Phase = "discovered" // seen, with no task
+	PhaseWaiting    types.Phase = "waiting"    // for a person
+	PhaseQueued     types.Phase = "queued"     // for the machine
+	PhaseErasing    types.Phase = "erasing"    // cannot be undone
+	PhaseInstalling types.Phase = "installing"
+	PhaseInstalled  types.Phase = "installed"
+	PhaseErased     types.Phase = "erased" // it has no system
+	PhaseFailed     types.Phase = "failed"
+	PhaseLost       types.Phase = "lost" // its agent is not responding
+)
+
+// Phases in the order of an install, the odd ones last.
+var phases = []types.Phase{PhaseExpected, PhaseDiscovered, PhaseWaiting, PhaseQueued, PhaseErasing, PhaseInstalling, PhaseInstalled, PhaseErased, PhaseFailed, PhaseLost}
+
+// Silence is how long an agent that should be talking may be quiet. It asks for
+// its approval every 25 s and reports progress more often.
+const Silence = 90 * time.Second
+
+// TaskPhase returns a task's phase, given its latest progress, and a short description.
+func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
+	if t.Held != nil {
+		return PhaseWaiting, heldText(t.Held)
+	}
+	if phase, text := erasePhase(t, p); text != "" {
+		return phase, text
+	}
+	switch t.Status {
+	case wire.StatusPending:
+		return PhaseQueued, "waiting for the machine to netboot"
+	case wire.StatusReady:
+		return PhaseQueued, "restart it to begin the " + t.Spec.Work()
+	case wire.StatusBooting:
+		return PhaseQueued, "netbooting"
+	case wire.StatusPendingApproval:
+		if t.Problem != "" {
+			return PhaseWaiting, t.Problem
+		}
+		if w := t.FirstApproval; w != nil {
+			return PhaseWaiting, "approved by " + w.By + "; a second person has to approve it too"
+		}
+		return PhaseWaiting, "waits for you to approve"
+	case wire.StatusNeedsReview:
+		if t.Problem != "" {
+			return PhaseWaiting, t.Problem
+		}
+		if w := t.FirstApproval; w != nil {
+			return PhaseWaiting, "reviewed and approved by " + w.By + "; a second person has to approve it too"
+		}
+		return PhaseWaiting, "needs review: " + t.Review
+	case wire.StatusApproved:
+		if t.InAdvance {
+			return PhaseQueued, "approved, waiting for the machine to netboot"
+		}
+		return PhaseQueued, "approved, the agent is about to begin"
+	case wire.StatusInstalling:
+		phase, text := installing(p)
+		return phase, text + othersText(p)
+	case wire.StatusCompleted:
+		return PhaseInstalled, InstalledText(t)
+	case wire.StatusFailed:
+		if t.Error != nil {
+			return PhaseFailed, t.Error.Message
+		}
+		return PhaseFailed, "failed"
+	case wire.StatusInterrupted:
+		return PhaseFailed, "interrupted while the disk was being written"
+	case wire.StatusRejected:
+		return PhaseDiscovered, "rejected" + ByWhom(t.Approval)
+	case wire.StatusCancelled:
+		return PhaseDiscovered, "cancelled"
+	}
+	return PhaseDiscovered, string(t.Status)
+}
+
+func heldText(h *fleet.Held) string { return "held: " + h.Reason }
+
+func ByWhom(a *fleet.Approval) string {
+	if a == nil || a.By == "" {
+		return ""
+	}
+	return " by " + a.By
+}
+
+func installing(p *wire.Progress) (types.Phase, string) {
+	if p == nil {
+		return PhaseErasing, "about to erase"
+	}
+	percent := fmt.Sprintf(" %.0f %%", p.Percentage)
+	queued := ""
+	if place := p.Details.Queue; place > 0 {
+		queued = fmt.Sprintf("queued, place %d", place)
+	}
+	switch p.Stage {
+	case wire.StagePartitioning:
+		return PhaseErasing, cmp.Or(queued, "erasing"+percent)
+	case wire.StageDownloading:
+		return PhaseInstalling, cmp.Or(queued, "downloading"+percent)
+	case wire.StageInstalling:
+		return PhaseInstalling, "verifying" + percent
+	}
+	return PhaseInstalling, "configuring" + percent
+}
+
+func InstalledText(t *fleet.Task) string {
+	switch {
+	case t.CameUp != nil:
+		return cameUpText(t.CameUp)
+	case t.Silent:
+		return "written; its system does not report"
+	}
+	return "written, waiting for first boot"
+}
+
+func cameUpText(up *fleet.CameUp) string {
+	text := "came up"
+	if up.Hostname != "" {
+		text += " as " + up.Hostname
+	}
+	return text
+}
+
+// bootPhase is the phase of a machine with a boot request.
+func bootPhase(n *fleet.NextBoot) (types.Phase, string) {
+	if n.Erases && n.Approval == nil {
+		return PhaseWaiting, "profile " + n.Profile + ": " + n.Waits()
+	}
+	return PhaseQueued, "boots profile " + n.Profile + " once, " + n.Waits()
+}
+
+// MachinePhase returns a machine's phase and its description. That holds no time of day, which only
+// the reader's own clock can show.
+func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (types.Phase, string) {
+	phase, text := workPhase(m, t, p)
+	idle := phase == PhaseDiscovered || phase == PhaseInstalled || phase == PhaseErased
+	switch {
+	case phase == PhaseDiscovered && m.Expected():
+		phase, text = PhaseExpected, "waiting for its first netboot"
+	case phase == PhaseInstalled && !m.UnseenSince().IsZero():
+		text = "not seen on the network"
+	}
+	if idle && m.OutOfService != "" {
+		text = "out of service: " + m.OutOfService
+	}
+	phase, text = withFastBoot(m, phase, text)
+	phase, text = withPower(m, t, phase, text)
+	return phase, withAccount(m, text)
+}
+
+// workPhase derives a machine's phase from its task or, failing that, from its disk.
+func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (types.Phase, string) {
+	if runsFromMemory(m, t) {
+		return PhaseInstalled, "boots profile " + m.EveryBoot.Profile + " every time"
+	}
+	if m.Held != nil {
+		return PhaseWaiting, heldText(m.Held)
+	}
+	asked := m.NextBoot != nil && m.IDConflict == ""
+	if t != nil && t.Spec.OnlyErases() && t.Status == wire.StatusCompleted {
+		t = nil // it may have spared the system, so the machine itself tells
+	}
+	if t != nil && !asked && t.Status != wire.StatusRejected && t.Status != wire.StatusCancelled {
+		if phase, text := TaskPhase(t, p); m.IDConflict == "" || phase == PhaseErasing || phase == PhaseInstalling {
+			return phase, text
+		}
+	}
+	switch b := m.LastBoot; {
+	case m.IDConflict != "":
+		return PhaseWaiting, m.IDConflict
+	case m.NextBoot != nil:
+		return bootPhase(m.NextBoot)
+	case b != nil && b.Erases && b.CameUp != nil:
+		return PhaseInstalled, "was installed by profile " + b.Profile + ", and " + cameUpText(b.CameUp)
+	case b != nil && b.Erases:
+		return PhaseInstalling, "being installed by profile " + b.Profile + ", no report yet"
+	case m.Unfinished && t != nil && t.Spec.OnlyErases() && !t.StartedAt.IsZero():
+		return PhaseFailed, "the erase was stopped: " + leftText(t)
+	case m.Unfinished && m.HalfErased:
+		return PhaseFailed, "the erase was stopped, and data may be left on its disks"
+	case m.Unfinished:
+		return PhaseFailed, "the install was stopped and its disk will not boot"
+	case m.Installed != nil:
+		return PhaseInstalled, "runs " + m.Installed.Image
+	case m.Erased != nil && m.Erased.Partial:
+		return PhaseDiscovered, erasedText(m.Erased)
+	case m.Erased != nil:
+		return PhaseErased, erasedText(m.Erased)
+	case t != nil:
+		return TaskPhase(t, p)
+	}
+	return PhaseDiscovered, "ready to install"
+}
+
+// Lost reports whether the machine's agent should be talking to us and has
+// been silent for too long.
+func (l Presenter) Lost(m *fleet.Machine, t *fleet.Task) bool {
+	if t == nil || t.InAdvance || m.Held != nil || m.IsOff() || m.Power.Failed() != nil || m.AgentDone && t.Status != wire.StatusInstalling {
+		return false
+	}
+	switch t.Status {
+	case wire.StatusPendingApproval, wire.StatusNeedsReview, wire.StatusApproved, wire.StatusInstalling:
+		return l.Now.Sub(l.LastHeard(m)) > Silence
+	}
+	return false
+}
+
+// contact is when the machine's agent was last heard from.
+func (l Presenter) contact(m *fleet.Machine) time.Time {
+	at := m.ReportedAt
+	if l.Contact != nil {
+		if c := l.Contact(m.ID); c.After(at) {
+			at = c
+		}
+	}
+	return at
+}
+
+// LastHeard is the last contact, or this node's start if that is later: it cannot know of earlier
+// contact.
+func (l Presenter) LastHeard(m *fleet.Machine) time.Time {
+	if c := l.contact(m); c.After(l.Started) {
+		return c
+	}
+	return l.Started
+}
+
+// lostText counts in minutes so that the text need not be sent again every second.
+func lostText(quiet time.Duration, t *fleet.Task) string {
+	text := fmt.Sprintf("no response for %d min", int(quiet.Minutes()))
+	if t.IsErasing() {
+		text += " while its disks were being erased; the erase goes on when it netboots"
+	} else if t.Status == wire.StatusInstalling {
+		text += " while its disk was being written"
+	}
+	return text
+}
+
+// DiskText is contentsText, but names the image that LPMOS has installed, which the agent cannot tell.
+func DiskText(m *fleet.Machine, c wire.Contents) string {
+	if c.Marker != nil && m.Installed != nil && c.Marker.Image == m.Installed.Digest {
+		c.OS = m.Installed.Image
+	}
+	return ContentsText(c)
+}
+
+// ContentsText summarises a disk's contents.
+func ContentsText(c wire.Contents) string {
+	switch {
+	case c.Unreadable != "":
+		return "unreadable: " + c.Unreadable
+	case c.Blank():
+		return "blank"
+	case c.Marker != nil && (c.OS == "" || c.OS == "unknown Linux"):
+		return "an earlier LPMOS install"
+	case c.Marker != nil:
+		return c.OS + ", installed by LPMOS"
+	case len(c.Partitions) == 1 && strings.HasPrefix(c.Partitions[0].Label, wire.DataPrefix):
+		return "data set " + strings.TrimPrefix(c.Partitions[0].Label, wire.DataPrefix) + " of an LPMOS install"
+	}
+	var parts []string
+	if c.OS != "" {
+		parts = append(parts, c.OS)
+	}
+	if n := len(c.Partitions); n > 0 {
+		parts = append(parts, plain.Count(n, "partition"))
+	}
+	if len(c.Signatures) > 0 {
+		parts = append(parts, strings.Join(c.Signatures, ", "))
+	}
+	if len(parts) == 0 {
+		return "an empty " + strings.ToUpper(c.Table) + " table"
+	}
+	return strings.Join(parts, ", ")
+}

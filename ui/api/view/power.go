@@ -1,0 +1,188 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// power is a machine's power, and what may be done with it as far as its driver can.
+func (l Presenter) power(m *fleet.Machine, t *fleet.Task) (types.Power, []string) {
+	view, actions := powerView(m), m.PowerActions(t)
+	if l.BMCs == nil || !m.HasBMC() {
+		return view, actions
+	}
+	d := l.BMCs.DriverOf(m.BMC)
+	view.Driver = cmp.Or(d.Driver, view.Driver)
+	return view, slices.DeleteFunc(actions, func(action string) bool {
+		switch action {
+		case "power_off", "power_cycle":
+			return !d.Off
+		case "identify":
+			return !d.Light
+		case "console":
+			return !d.Console && m.Expected() // otherwise there is the agent's log
+		}
+		return false
+	})
+}
+
+// ApprovedInstall is nil unless starting the machine erases something. t is its latest task.
+func ApprovedInstall(m *fleet.Machine, t *fleet.Task, now time.Time) *types.ApprovedInstall {
+	c := m.ApprovedErase(t, now)
+	if c == nil {
+		return nil
+	}
+	v := &types.ApprovedInstall{Disks: c.Plan.DiskNames(), PlanHash: c.PlanHash, Until: c.Approval.ExpiresAt}
+	if m.NextBoot == nil {
+		v.TaskID, v.Erase = t.ID, t.Spec.Erase
+	}
+	if t.IsErasing() {
+		v.Until = time.Time{}
+	}
+	return v
+}
+
+func powerView(m *fleet.Machine) types.Power {
+	p := m.Power
+	v := types.Power{Driver: "button", State: cmp.Or(p.State, "unknown"), CheckedAt: p.CheckedAt, Light: p.Light, Unverified: m.BMCUnverified(), Critical: p.Critical}
+	if p.Identity != nil {
+		v.Identity = p.Identity.String()
+	}
+	if m.HasBMC() {
+		v.Driver = cmp.Or(p.Protocol, "bmc")
+	} else if m.BMC != "" {
+		v.Driver = fleet.WakeOnLAN
+	}
+	if p.Request != nil {
+		v.Doing = p.Request.Doing()
+	} else if p.Problem != nil {
+		v.Problem, v.Hint, v.Kind = p.Problem.Text, p.Problem.Hint, p.Problem.Kind
+	}
+	v.Account = accountView(m)
+	if m.BMCAccount.IsFor(m.SessionHash) && p.Request == nil {
+		v.Doing, v.Problem, v.Hint, v.Kind = creatingAccount, "", "", ""
+	}
+	return v
+}
+
+// UnverifiedText gives a person what there is to compare, or is "" if LPMOS has done that.
+func UnverifiedText(m *fleet.Machine) string {
+	if !m.BMCUnverified() {
+		return ""
+	}
+	return "its BMC is not verified: nothing shows that what it switches (" + m.Power.Identity.String() + ") is this machine"
+}
+
+// withPower corrects a phase and its description by what is known about the machine's power.
+func withPower(m *fleet.Machine, t *fleet.Task, phase types.Phase, text string) (types.Phase, string) {
+	r, writing := m.Power.Request, t != nil && t.Status == wire.StatusInstalling
+	needed := m.NeedsNetboot(t)
+	idle := phase == PhaseExpected || phase == PhaseDiscovered || phase == PhaseInstalled || phase == PhaseErased
+	switch {
+	case t.IsErasing() && m.IsOff():
+		return PhaseWaiting, "it went off while its disks were being erased; power it on, and the erase goes on"
+	case writing && m.IsOff():
+		return PhaseFailed, "it went off while its disk was being written; power it on, then retry"
+	case writing || m.IDConflict != "" || m.Held != nil:
+	case m.Power.Failed() != nil:
+		return PhaseFailed, failureText(m.Power)
+	case r.Switches() && (r.For == "" || needed):
+		text = r.Doing()
+	case m.Power.StaysInDoubt() && (idle || needed):
+		return PhaseWaiting, "it may be off since the restore, and its BMC cannot be asked: " + m.Power.Problem.Text
+	case needed && m.IsOff():
+		return PhaseWaiting, "off; power it on to continue"
+	case needed && m.NextBoot == nil && (t.Status != wire.StatusApproved || m.AgentDone):
+		text = startText(m, t)
+	case m.IsOff() && (phase == PhaseInstalled || phase == PhaseExpected) && m.OutOfService == "":
+		text = "off"
+	case m.IsOff():
+		text = "off; " + text
+	}
+	return phase, text
+}
+
+// failureText says why a machine needs a person. The BMC may have answered since.
+func failureText(p fleet.Power) string {
+	failure := p.Failure()
+	if failure == p.Problem {
+		return failure.Text
+	}
+	return "not started: " + failure.Text
+}
+
+// failureHint says what to do about it. t may be nil.
+func failureHint(m *fleet.Machine, t *fleet.Task) string {
+	failure := m.Power.Failure()
+	switch {
+	case failure == m.Power.Problem:
+		return failure.Hint
+	case t != nil && t.NotStarted:
+		return "To try again: lpmos task retry " + t.ID
+	case failure.Stopped.Action == fleet.PowerCycle:
+		return "To try again: lpmos machine power " + m.Name + " cycle"
+	}
+	return "To start it: lpmos machine power " + m.Name + " on"
+}
+
+// startText says what the task of a machine waits for, when no request is starting it.
+func startText(m *fleet.Machine, t *fleet.Task) string {
+	switch {
+	case m.Netboots > 0 || m.Power.Netbooting():
+		return "netbooting"
+	case m.BMC != "":
+		return "restart it to begin the " + t.Spec.Work()
+	case (m.RunsSystem() || t.Status == wire.StatusReady) && m.UnseenSince().IsZero():
+		return "restart it" + placeOf(m) + " to begin the " + t.Spec.Work()
+	}
+	return "press the power button of " + m.Name + placeOf(m) + ", or restart it"
+}
+
+// placeOf says where a machine stands, if its labels tell.
+func placeOf(m *fleet.Machine) string {
+	var parts []string
+	for _, key := range []string{"rack", "unit"} {
+		if value := m.Labels[key]; value != "" {
+			parts = append(parts, key+" "+value)
+		}
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return " (" + strings.Join(parts, ", ") + ")"
+}
+
+// AddPower says why a machine of a batch has not started yet.
+func AddPower(v *types.BatchItem, st *fleet.State) {
+	m, t := st.Machine(v.MachineID), st.Task(v.TaskID)
+	if m == nil || t == nil || !t.Open() || !m.NeedsNetboot(t) {
+		return
+	}
+	_, v.Reason = withPower(m, t, PhaseQueued, v.Reason)
+	switch {
+	case m.Power.Failed() != nil:
+		v.State, v.Reason = "failed", strings.TrimSpace(v.Reason+". "+failureHint(m, t))
+	case m.Power.Request.Switches() || m.Power.Netbooting():
+		v.State = "running"
+	}
+}
+
+// powerMoments are the timeline's lines about power.
+func powerMoments(m *fleet.Machine) (out []types.Moment) {
+	if m == nil {
+		return nil
+	}
+	for _, l := range m.Power.Logs {
+		out = append(out, types.Moment{At: l.At, Source: "machine", Text: l.Text})
+	}
+	if m.Power.Failed() != nil && len(out) > 0 {
+		out[len(out)-1].Hint = failureHint(m, nil)
+	}
+	return out
+}

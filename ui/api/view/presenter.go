@@ -1,0 +1,237 @@
+package view
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/checkup"
+)
+
+// Presenter turns the fleet's values into views, adding what this node knows outside the log at one
+// moment. Contact and Latest may take the cluster's lock, so call its methods outside Cluster.View.
+type Presenter struct {
+	Now     time.Time
+	Started time.Time // of this node; agents get time to reach it before they count as lost
+	// Contact returns when a machine's agent was last heard from.
+	Contact func(machineID string) time.Time
+	// Latest gives the newest progress of a task, ahead of the log.
+	Latest func(taskID string) (wire.Progress, bool)
+	// Stall, if set, returns why the machine with a MAC is stalled.
+	Stall func(mac string) *types.Stall
+	// Plan, if set, is called with every plan that is shown.
+	Plan func(hash string, p *wire.Plan)
+
+	Copies *CopyFinder
+	BMCs   interface {
+		DriverOf(address string) types.PowerDriver
+	}
+}
+
+// Task is the view of a task in lists; m is its machine, nil if not seen yet.
+func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
+	v := types.Task{
+		ID: t.ID, Generation: t.Generation, RegionID: t.RegionID, TargetMAC: t.TargetMAC, MachineID: t.MachineID,
+		OSType: t.Spec.OSType(), OSVersion: t.Spec.OSVersion, Image: t.Spec.Image, Tags: t.Spec.Tags,
+		BatchID: t.BatchID, Status: t.Status, Actions: t.Actions(), Restart: t.Restart, InAdvance: t.InAdvance,
+		Plan: withoutUserData(finding.WordedPlan(t.Plan)), PlanHash: t.PlanHash, Problem: t.Problem,
+		Confirm: fleet.Confirm(t.Plan), Review: t.Review, Held: t.Held, FirstApproval: t.FirstApproval,
+		Approval: t.Approval, Progress: l.Progress(t), Logs: t.Logs, Error: t.Error, CameUp: t.CameUp,
+		CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, ReportedAt: t.ReportedAt, StartedAt: t.StartedAt, FinishedAt: t.FinishedAt,
+	}
+	if t.Refusal != nil {
+		v.Refusal = finding.Worded(t.Refusal)
+		v.Problem = v.Refusal.Text
+	}
+	v.DiskLayout, v.NetworkConfig = t.Spec.Groups()
+	v.Erase, v.EraseDisks, v.EraseOthers = t.Spec.Erase, t.Spec.EraseDisks, t.Spec.EraseOthers
+	v.Emptying = diskProgress(t, v.Progress)
+	v.Phase, v.PhaseText = TaskPhase(t, v.Progress)
+	if m != nil {
+		v.MachineName = m.Name
+		if t.Open() {
+			v.Phase, v.PhaseText = withPower(m, t, v.Phase, v.PhaseText)
+		}
+		if phase, text := l.ImageWait(m, t); text != "" && t.Open() {
+			v.Phase, v.PhaseText = phase, text
+		}
+		if m.Held != nil && t.Open() {
+			v.Phase, v.PhaseText = PhaseWaiting, heldText(m.Held)
+		}
+	} else if t.Open() {
+		v.Stall = l.StallOf(t.TargetMAC)
+	}
+	if v.Tags == nil {
+		v.Tags = map[string]string{}
+	}
+	if v.Logs == nil {
+		v.Logs = []fleet.LogLine{}
+	}
+	if l.Plan != nil && t.Plan != nil {
+		l.Plan(t.PlanHash, t.Plan)
+	}
+	return v
+}
+
+// tier is how far a machine's netboot can be trusted. A node cannot see what the firmware would have
+// accepted instead of HTTPS boot, and higher tiers, which need keys in the firmware or a TPM, are not
+// implemented.
+func tier(*fleet.Machine) int { return 0 }
+
+// withoutUserData hides the plan's user data, which may contain passwords and keys. The plan's hash
+// still covers it.
+func withoutUserData(p *wire.Plan) *wire.Plan {
+	if p == nil || p.FirstBoot.UserData == "" {
+		return p
+	}
+	shown := *p
+	shown.FirstBoot.UserData = "(not shown)"
+	return &shown
+}
+
+// FullTask is the view of one task.
+func (l Presenter) FullTask(t *fleet.Task, m *fleet.Machine) types.Task {
+	v := l.Task(t, m)
+	v.UserData, v.Copies, v.Layout = t.Spec.UserData, l.Copies.ofTask(t), LayoutOfPlan(t.Plan)
+	if m != nil {
+		v.Hardware = m.Inventory
+	}
+	return v
+}
+
+// Progress is the newest that is known of a task.
+func (l Presenter) Progress(t *fleet.Task) *wire.Progress {
+	if t.Status != wire.StatusInstalling || l.Latest == nil {
+		return t.Progress
+	}
+	p, ok := l.Latest(t.ID)
+	if !ok || t.Progress != nil && p.Percentage < t.Progress.Percentage {
+		return t.Progress
+	}
+	return &p
+}
+
+// Machine is the view of a machine in lists; t is its open or last task, or nil.
+func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
+	power, powerActions := l.power(m, t)
+	v := types.Machine{
+		ID: m.ID, Name: m.Name, RegionID: m.RegionID, IDs: m.IDs, Addresses: m.Addresses, Assigned: m.AssignedAddresses(),
+		Actions: append(m.Actions(t), powerActions...), Power: power, TaskID: m.TaskID, Record: m.Record, UnseenSince: m.UnseenSince(),
+		Protected: m.Protected, Held: m.Held,
+		Installed: m.Installed, Erased: m.Erased, Unfinished: m.Unfinished, IDConflict: m.IDConflict, Rival: m.Rival,
+		FirstSeen: m.FirstSeen, ReportedAt: m.ReportedAt, AgentIP: m.AgentIP, ContactAt: l.contact(m),
+		Lost: l.Lost(m, t), RunsNothing: l.RunsNothing(m, t), Summary: summary(m),
+		TrustTier: tier(m), PairingCode: wire.PairingCode(m.SessionHash), Troubles: Troubles(m),
+	}
+	v.NextBoot, v.LastBoot, v.NotBooted = nextBoot(m.NextBoot), lastBoot(m.LastBoot), m.NotBooted
+	v.Health, v.Hardware = checkup.Health(m), checkup.Hardware(m)
+	v.EveryBoot, v.Storage = everyBoot(m.EveryBoot), StorageOf(m)
+	v.FastBootText = fastBootOf(m).Sentence()
+	if m.Hung != nil {
+		v.HungModel = m.Hung.String()
+	}
+	v.Phase, v.PhaseText = l.Phase(m, t)
+	v.ApprovedInstall = ApprovedInstall(m, t, l.Now)
+	v.Stall = l.StallOf(m.IDs.MACs...)
+	if v.Addresses == nil {
+		v.Addresses = map[string]string{}
+	}
+	if v.Actions == nil {
+		v.Actions = []string{}
+	}
+	if v.IDs.MACs == nil {
+		v.IDs.MACs = []string{}
+	}
+	return v
+}
+
+// StallOf returns the first stall among a machine's interfaces.
+func (l Presenter) StallOf(macs ...string) *types.Stall {
+	for _, mac := range macs {
+		if l.Stall == nil {
+			break
+		}
+		if s := l.Stall(mac); s != nil {
+			return s
+		}
+	}
+	return nil
+}
+
+// Troubles are warnings about a machine that do not prevent its use.
+func Troubles(m *fleet.Machine) (out []string) {
+	if !m.Doubled.IsZero() {
+		out = append(out, "A second agent reported as this machine at "+m.Doubled.UTC().Format("2006-01-02 15:04:05")+
+			" UTC: either two machines share its IDs, or something is impersonating it. Compare the pairing code with the one on its console.")
+	}
+	if off := time.Duration(m.ClockOff) * time.Second; off != 0 {
+		way := "ahead of"
+		if off < 0 {
+			way = "behind"
+		}
+		out = append(out, "Its clock was "+span(off.Abs())+" "+way+" the node's when it started: its battery may be dead.")
+	}
+	return out
+}
+
+// span formats an approximate duration.
+func span(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= 2*365*day:
+		return fmt.Sprintf("%d years", d/(365*day))
+	case d >= 2*day:
+		return fmt.Sprintf("%d days", d/day)
+	}
+	return d.Round(time.Second).String()
+}
+
+// Phase returns a machine's phase and its description.
+func (l Presenter) Phase(m *fleet.Machine, t *fleet.Task) (types.Phase, string) {
+	if l.Lost(m, t) {
+		return PhaseLost, lostText(l.Now.Sub(l.LastHeard(m)), t)
+	}
+	if phase, text := l.ImageWait(m, t); text != "" {
+		return phase, text
+	}
+	var p *wire.Progress
+	if t != nil {
+		p = l.Progress(t)
+	}
+	return MachinePhase(m, t, p)
+}
+
+// FullMachine is the view of one machine with its boot events.
+func (l Presenter) FullMachine(m *fleet.Machine, t *fleet.Task, events []types.Sighting) types.Machine {
+	v := l.Machine(m, t)
+	v.Inventory, v.Sightings, v.Timeline = m.Inventory, events, Timeline(events, m, t)
+	v.Layout = layoutOfMachine(m)
+	return v
+}
+
+// Image is the view of an image with its use count.
+func Image(img *fleet.Image, usedBy int) types.Image {
+	return types.Image{Name: img.Name, OSType: img.OSType, OSVersion: img.OSVersion, Digest: img.Digest,
+		SizeBytes: img.SizeBytes, StoredBytes: img.Stored, Source: img.Source, CreatedAt: img.CreatedAt, UsedBy: usedBy,
+		SectorBytes: img.Sector, Arch: img.Arch, Origin: img.Origin, Facts: img.Facts, Setup: setupText(img.Facts), Login: imageLogin(img.Facts), Mirror: mirrorText(img.Facts),
+		FastBoot: imageFastBoot(img.Facts)}
+}
+
+func summary(m *fleet.Machine) types.Summary {
+	inv := m.Inventory
+	if inv == nil {
+		return types.Summary{Disks: []types.DiskSummary{}}
+	}
+	v := types.Summary{
+		Vendor: inv.System.Vendor, Product: inv.System.Product, CPU: inv.CPU.Model, Cores: inv.CPU.Cores, Threads: inv.CPU.Threads,
+		MemoryBytes: inv.Memory.TotalBytes, NICs: len(inv.NICs), Firmware: inv.Firmware.Mode,
+		Disks: make([]types.DiskSummary, 0, len(inv.Disks)),
+	}
+	for _, d := range inv.Disks {
+		v.Disks = append(v.Disks, types.DiskSummary{ID: d.ID().String(), Model: d.Model, SizeBytes: d.SizeBytes, ContentsText: DiskText(m, d.Contents)})
+	}
+	return v
+}

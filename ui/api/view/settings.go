@@ -1,0 +1,115 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"golang.org/x/crypto/ssh"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/cloudinit"
+)
+
+// SettingsView holds user data, so it is for operators only. img may be nil.
+func SettingsView(sp fleet.Spec, img *fleet.Image) types.SettingsView {
+	v := types.SettingsView{Hash: sp.Hash(), Preset: sp.Preset, Image: sp.Image, EraseOthers: sp.EraseOthers, NetworkText: NetworkText(sp.Settings),
+		Network: sp.Network, NetworkConfig: sp.NetworkConfig, UserData: sp.UserData, Login: loginText(sp, img),
+		Mirror: sp.Mirror, Data: sp.Data, OldData: sp.OldData, FastBoot: sp.FastBoot}
+	for _, line := range sp.SSHKeys {
+		v.Keys = append(v.Keys, keyView(line))
+	}
+	for _, line := range cloudinit.KeysIn(sp.UserData) {
+		key := keyView(line)
+		key.InUserData = true
+		v.Keys = append(v.Keys, key)
+	}
+	if cloudinit.MayGiveLogin(sp.UserData) {
+		v.UserDataNote = "it may set keys or passwords of its own"
+	}
+	return v
+}
+
+// InstallSettings is settingsView, or nil for a spec that installs nothing.
+func InstallSettings(sp fleet.Spec, img *fleet.Image) *types.SettingsView {
+	if sp.OnlyErases() {
+		return nil
+	}
+	return new(SettingsView(sp, img))
+}
+
+func keyView(line string) types.KeyView {
+	key, comment, _, _, err := ssh.ParseAuthorizedKey([]byte(line))
+	if err != nil {
+		return types.KeyView{Comment: plain.Clip(line, maxKeyText), Fingerprint: "unreadable"}
+	}
+	return types.KeyView{Comment: cmp.Or(comment, "(no comment)"), Fingerprint: ssh.FingerprintSHA256(key)}
+}
+
+// SharedNotes returns, by the hash of settings, the notes that all plans with those settings have.
+func SharedNotes(rows []types.ReviewRow) map[string][]string {
+	shared := map[string][]string{}
+	for _, row := range rows {
+		if row.Erase == nil { // it has no plan
+			continue
+		}
+		notes, seen := shared[row.SettingsHash]
+		if !seen {
+			notes = slices.Clone(row.AllNotes)
+		}
+		shared[row.SettingsHash] = slices.DeleteFunc(notes, func(note string) bool { return !slices.Contains(row.AllNotes, note) })
+	}
+	return shared
+}
+
+// Losses warns of what the machine was installed with and would not get again. m may be nil.
+func Losses(st *fleet.State, m *fleet.Machine, now fleet.Settings) (warnings []string) {
+	if m == nil || now.OnlyErases() {
+		return nil
+	}
+	was, known := st.InstalledWith(m)
+	if !known {
+		return nil
+	}
+	if loss := networkLoss(m.Name, was.Settings, now); loss != "" {
+		warnings = append(warnings, loss)
+	}
+	if was.UserData != "" && now.UserData == "" {
+		warnings = append(warnings, m.Name+" was installed with user data; this gives none")
+	}
+	kept := map[string]bool{}
+	for _, line := range now.SSHKeys {
+		kept[keyView(line).Fingerprint] = true
+	}
+	var lost []string
+	for _, line := range was.SSHKeys {
+		if key := keyView(line); !kept[key.Fingerprint] {
+			lost = append(lost, key.Comment)
+		}
+	}
+	if len(lost) > 0 {
+		warnings = append(warnings, m.Name+" has SSH keys that this does not give: "+Clip(wordList(lost)))
+	}
+	return warnings
+}
+
+// wordList joins words as in "a, b and c".
+func wordList(words []string) string {
+	if len(words) < 2 {
+		return strings.Join(words, "")
+	}
+	return strings.Join(words[:len(words)-1], ", ") + " and " + words[len(words)-1]
+}
+
+func InstalledWith(st *fleet.State, m *fleet.Machine) *types.InstalledWith {
+	sp, known := st.InstalledWith(m)
+	if !known {
+		return nil
+	}
+	return &types.InstalledWith{Preset: sp.Preset, NetworkText: NetworkText(sp.Settings)}
+}
+
+// maxKeyText is how many bytes of a key's own text are shown.
+const maxKeyText = 200

@@ -1,0 +1,63 @@
+package view
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/checkup"
+)
+
+// StorageStates lists them all.
+var StorageStates = []types.StorageState{types.StoragePlanned, types.StorageUnreported, types.StorageWhole, types.StorageRebuilding, types.StorageDegraded}
+
+// StorageOf returns nil for a machine whose system has neither a mirror nor data disks.
+func StorageOf(m *fleet.Machine) *types.StorageHealth {
+	st := m.Storage()
+	if st == nil {
+		return nil
+	}
+	if st.ChangedAt.IsZero() {
+		return unreportedStorage(m.Installed)
+	}
+	h := &types.StorageHealth{Faults: st.Faults, Accepted: st.Accepted, Since: st.TroubleSince,
+		Text: strings.Join(slices.Concat(checkup.LostDisks(st), st.Faults, checkup.Rebuilds(st)), "; ")}
+	for _, d := range st.Lost() {
+		h.Lost = append(h.Lost, types.LostDisk{ID: d.Disk.String(), Arrays: d.Arrays})
+	}
+	switch {
+	case len(h.Lost) > 0:
+		h.State, h.Hint = types.StorageDegraded, "Put in a new disk, and run as root on the machine: lpmos-disks replace /dev/NEW"
+	case len(h.Faults) > 0:
+		h.State, h.Hint = types.StorageDegraded, "Run lpmos-disks status on the machine. If this is meant, run: lpmos machine accept-storage "+m.Name
+	case !st.Whole():
+		h.State = types.StorageRebuilding
+	case len(st.Accepted) > 0:
+		h.State, h.Text = types.StorageWhole, "all is whole, apart from what was accepted: "+strings.Join(st.Accepted, "; ")
+	case len(st.Arrays) == 0:
+		h.State, h.Text = types.StorageWhole, "its data disks are mounted"
+	default:
+		h.State, h.Text = types.StorageWhole, "its arrays are whole"
+	}
+	return h
+}
+
+func unreportedStorage(in *fleet.Installed) *types.StorageHealth {
+	switch {
+	case in.Config.Silent():
+		return &types.StorageHealth{State: types.StorageUnreported, Text: "its system cannot report its disks", Hint: "LPMOS will not hear of a lost disk, so watch them by other means."}
+	case in.CameUp.IsZero():
+		return &types.StorageHealth{State: types.StoragePlanned, Text: "its system reports its disks when it comes up"}
+	}
+	return &types.StorageHealth{State: types.StorageUnreported, Text: "its system has not reported its disks",
+		Hint: "LPMOS will not hear of a lost disk until it does. Run lpmos-disks status on the machine."}
+}
+
+// storageMoments is the line about the last report that said something new. The audit has the earlier ones.
+func storageMoments(m *fleet.Machine) []types.Moment {
+	if m == nil || m.Storage() == nil || m.Storage().ChangedAt.IsZero() {
+		return nil
+	}
+	return []types.Moment{{At: m.Storage().ChangedAt, Source: "machine", Text: "the installed system reported: " + StorageOf(m).Text}}
+}
