@@ -7,7 +7,7 @@ GO       ?= go
 # Where build-deps puts a Go when the one on the PATH is too old.
 export PATH := $(CURDIR)/build/go/bin:$(PATH)
 VERSION  := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
-LDFLAGS  := -s -w -X main.version=$(VERSION)
+LDFLAGS  := -s -w -X github.com/lpmos/lpmos/cmd/lpmos/cli.Version=$(VERSION)
 # The same source gives the same bytes, wherever it is built.
 BUILD    := build -buildvcs=false
 # For every command, so that builds, linters and tests share compiled packages.

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 func TestGuessedVerbsLeadToTheHarmlessCommand(t *testing.T) {
@@ -20,7 +22,7 @@ func TestGuessedVerbsLeadToTheHarmlessCommand(t *testing.T) {
 		"batch rm": "batch", "lab rm": "lab", "rm": "", // these are unknown commands
 	} {
 		cmd, _, err := root.Find(strings.Fields(typed))
-		if err != nil || cmd.CommandPath() != joinWords("lpmos", want) {
+		if err != nil || cmd.CommandPath() != cli.JoinWords("lpmos", want) {
 			t.Errorf("lpmos %s is %s, want lpmos %s: %v", typed, cmd.CommandPath(), want, err)
 		}
 	}
@@ -50,7 +52,7 @@ func TestWhatIsListedCanBeRemovedByEveryVerb(t *testing.T) {
 		if list != nil && remove == nil && !slices.Contains(kept, parent.CommandPath()) {
 			t.Errorf("%s has no rm", parent.CommandPath())
 		}
-		if removing := slices.DeleteFunc(documented(parent), func(c *cobra.Command) bool { return !removes(c) }); len(removing) > 1 {
+		if removing := slices.DeleteFunc(cli.Documented(parent), func(c *cobra.Command) bool { return !removes(c) }); len(removing) > 1 {
 			t.Errorf("%s rm could mean %s or %s", parent.CommandPath(), removing[0].Name(), removing[1].Name())
 		}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -29,7 +30,7 @@ type apiOptions struct {
 	include, paginate    bool
 }
 
-func apiCommand(node *nodeFlags) *cobra.Command {
+func apiCommand(node *cli.Node) *cobra.Command {
 	var o apiOptions
 	cmd := &cobra.Command{Use: "api [METHOD] PATH", Short: "Send a request to the node's REST API",
 		Long: "Sends one request with your credential, and prints the answer. PATH is below /api/v1, which you can leave out. " +
@@ -48,7 +49,7 @@ func apiCommand(node *nodeFlags) *cobra.Command {
   lpmos api POST tasks --input task.json`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) > 2 {
-				return &usageError{errors.New("give a path such as machines, after a method if that is not GET")}
+				return &cli.UsageError{Err: errors.New("give a path such as machines, after a method if that is not GET")}
 			}
 			return nil
 		},
@@ -63,10 +64,10 @@ func apiCommand(node *nodeFlags) *cobra.Command {
 	return cmd
 }
 
-func (o *apiOptions) run(cmd *cobra.Command, node *nodeFlags, args []string) error {
+func (o *apiOptions) run(cmd *cobra.Command, node *cli.Node, args []string) error {
 	req, err := o.request(args)
 	if err != nil {
-		return flagUsage(cmd, err)
+		return cli.FlagUsage(cmd, err)
 	}
 	if o.input == "-" {
 		req.Body = io.NopCloser(cmd.InOrStdin()) // hides the size of a file that a shell has partly read
@@ -78,18 +79,18 @@ func (o *apiOptions) run(cmd *cobra.Command, node *nodeFlags, args []string) err
 		defer func() { _ = file.Close() }()
 		req.Body = file
 	}
-	c, err := node.client()
+	c, err := node.Client()
 	if err != nil {
 		return err
 	}
 	for {
 		cursor, err := o.exchange(cmd, c, req)
-		var explained *hinted
+		var explained *cli.Hinted
 		if errors.As(err, &explained) || err != nil && cmd.Context().Err() != nil {
 			return err
 		}
 		if err != nil {
-			return node.explain(cmd.Context(), c, err)
+			return node.Explain(cmd.Context(), c, err)
 		}
 		if cursor == "" || cursor == req.Query.Get("cursor") {
 			return nil
@@ -129,7 +130,7 @@ func (o *apiOptions) request(args []string) (client.RawRequest, error) {
 	req.Header = http.Header{}
 	for _, line := range o.headers {
 		name, value, isHeader := strings.Cut(line, ":")
-		if !isHeader || !shellWord.MatchString(name) || strings.ContainsAny(value, "\r\n") {
+		if !isHeader || !cli.ShellWord.MatchString(name) || strings.ContainsAny(value, "\r\n") {
 			return req, fmt.Errorf("--header %.60q: write it as NAME:VALUE", line)
 		}
 		req.Header.Add(name, strings.TrimSpace(value))
@@ -150,7 +151,7 @@ func parseAPITarget(args []string) (req client.RawRequest, err error) {
 		req.Method = strings.ToUpper(args[0])
 	}
 	if !slices.Contains(apiMethods, req.Method) {
-		return req, fmt.Errorf("the method is %s, not %.30q", alternatives(apiMethods), args[0])
+		return req, fmt.Errorf("the method is %s, not %.30q", cli.Alternatives(apiMethods), args[0])
 	}
 	target := args[len(args)-1]
 	if target == "" || slices.Contains(apiMethods, target) {
@@ -190,8 +191,8 @@ func (o *apiOptions) exchange(cmd *cobra.Command, c *client.Client, req client.R
 		showHeaders(cmd.ErrOrStderr(), res)
 	}
 	out, refused := cmd.OutOrStdout(), res.StatusCode >= http.StatusMultipleChoices
-	_, isFiltered := out.(*jqWriter)
-	if !refused && !o.paginate && !isFiltered && !isTerminal(out) {
+	_, isFiltered := out.(*cli.JQWriter)
+	if !refused && !o.paginate && !isFiltered && !cli.IsTerminal(out) {
 		_, err := io.Copy(out, res.Body) // it may be an image or a backup
 		return "", err
 	}
@@ -200,7 +201,7 @@ func (o *apiOptions) exchange(cmd *cobra.Command, c *client.Client, req client.R
 		return "", fmt.Errorf("read the answer of node %s: %w", c.Name(), err)
 	}
 	if len(body) > maxAPIAnswer {
-		return "", fmt.Errorf("the answer is larger than %s; send it to a file, without --jq and --paginate", size(maxAPIAnswer))
+		return "", fmt.Errorf("the answer is larger than %s; send it to a file, without --jq and --paginate", cli.Size(maxAPIAnswer))
 	}
 	if refused && isFiltered { // the expression was written for another answer
 		return "", apiRefusal(res, body)
@@ -221,18 +222,18 @@ func (o *apiOptions) exchange(cmd *cobra.Command, c *client.Client, req client.R
 }
 
 func showHeaders(w io.Writer, res *http.Response) {
-	row(w, res.Proto+" "+res.Status)
+	cli.Row(w, res.Proto+" "+res.Status)
 	for _, name := range slices.Sorted(maps.Keys(res.Header)) {
 		for _, value := range res.Header[name] {
-			row(w, name+": "+value)
+			cli.Row(w, name+": "+value)
 		}
 	}
-	row(w)
+	cli.Row(w)
 }
 
 func printAnswer(w io.Writer, body []byte) error {
-	if isTerminal(w) && len(body) > 0 {
-		_, err := fmt.Fprintln(w, harmlessLines(indentedJSON(strings.TrimRight(string(body), "\n"))))
+	if cli.IsTerminal(w) && len(body) > 0 {
+		_, err := fmt.Fprintln(w, cli.HarmlessLines(cli.IndentedJSON(strings.TrimRight(string(body), "\n"))))
 		return err
 	}
 	_, err := w.Write(body)
@@ -247,12 +248,12 @@ func apiRefusal(res *http.Response, body []byte) error {
 	if problem.Detail != "" {
 		detail = problem.Detail + " (" + detail + ")"
 	}
-	err := &client.Error{Problem: *types.NewProblem(res.StatusCode, strings.Map(harmless, detail))}
+	err := &client.Error{Problem: *types.NewProblem(res.StatusCode, strings.Map(cli.Harmless, detail))}
 	switch {
 	case res.StatusCode < http.StatusBadRequest:
-		return &hinted{err, "redirects are not followed; --include shows where this one leads"}
-	case unknownRequest(err):
-		return &hinted{err, "lpmos api /openapi.json describes the paths, methods and fields"}
+		return &cli.Hinted{Err: err, Hint: "redirects are not followed; --include shows where this one leads"}
+	case cli.UnknownRequest(err):
+		return &cli.Hinted{Err: err, Hint: "lpmos api /openapi.json describes the paths, methods and fields"}
 	}
 	return err
 }

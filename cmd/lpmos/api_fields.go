@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 // maxFieldFile is more than any field of the API may hold, in bytes.
@@ -45,7 +47,7 @@ func readAPIFields(text, typed []string) (fields []apiField, err error) {
 }
 
 func readFieldFile(path string) (string, error) {
-	if path == "-" && onWindows {
+	if path == "-" && cli.OnWindows {
 		return readField(os.Stdin, "standard input")
 	}
 	if path == "-" {

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 func TestTheCredentialReachesNoOtherServer(t *testing.T) {
@@ -20,7 +22,7 @@ func TestTheCredentialReachesNoOtherServer(t *testing.T) {
 	node := httptest.NewServer(http.RedirectHandler(other.URL, http.StatusTemporaryRedirect))
 	defer node.Close()
 	host := strings.TrimPrefix(other.URL, "http://")
-	for path, want := range map[string]int{"machines": exitError, "@" + host: exitError, other.URL: exitUsage, "//" + host: exitUsage} {
+	for path, want := range map[string]int{"machines": cli.ExitError, "@" + host: cli.ExitError, other.URL: cli.ExitUsage, "//" + host: cli.ExitUsage} {
 		if code := run(t.Context(), []string{"api", "--node", node.URL, path}, io.Discard, io.Discard); code != want {
 			t.Errorf("%s ended with %d, want %d", path, code, want)
 		}

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/appliance/backup"
+	"github.com/lpmos/lpmos/cmd/lpmos/hostcmd"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
@@ -121,8 +122,8 @@ func TestABackupShowsNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	file := filepath.Join(dir, "b")
-	b := backupFile{file: file, work: littleWork, passphrase: func() (backup.Passphrase, error) { return passphrase, nil }}
-	if _, err := b.fetch(t.Context(), c); err != nil {
+	b := hostcmd.BackupFile{File: file, Work: littleWork, Passphrase: func() (backup.Passphrase, error) { return passphrase, nil }}
+	if _, err := b.Fetch(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}
 	look("at the end", 1)
@@ -193,7 +194,7 @@ func TestAPassphraseIsTypedTwiceAndNotShown(t *testing.T) {
 		cmd.SetContext(t.Context())
 		cmd.SetIn(terminal)
 		cmd.SetErr(typist{&asked, person, strings.SplitAfter(c.typed, "\n"), new(int)})
-		got, err := (&passphraseFlag{}).choose(cmd)
+		got, err := (&hostcmd.PassphraseFlag{}).Choose(cmd)
 		if string(got) != c.want || (err == nil) != (c.refused == "") || err != nil && !strings.Contains(err.Error(), c.refused) {
 			t.Errorf("typed %q: got %q, %v", c.typed, string(got), err)
 		}

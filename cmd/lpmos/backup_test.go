@@ -19,6 +19,8 @@ import (
 	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/appliance/trust"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/hostcmd"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -160,16 +162,16 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	runBackup := func(force bool) (code int, out string) {
-		b := backupFile{file: file, force: force, work: littleWork, passphrase: func() (backup.Passphrase, error) { return passphrase, nil }}
-		info, err := b.fetch(t.Context(), c)
+		b := hostcmd.BackupFile{File: file, Force: force, Work: littleWork, Passphrase: func() (backup.Passphrase, error) { return passphrase, nil }}
+		info, err := b.Fetch(t.Context(), c)
 		if err != nil {
 			var stderr bytes.Buffer
-			return report(&stderr, err), stderr.String()
+			return cli.Report(&stderr, err), stderr.String()
 		}
 		if kept, err := os.ReadFile(file); err != nil || info.Bytes != int64(len(kept)) || info.SHA256 != fmt.Sprintf("%x", sha256.Sum256(kept)) {
 			t.Errorf("it says %d bytes, %s; the file has %d: %v", info.Bytes, info.SHA256, len(kept), err)
 		}
-		return exitOK, fmt.Sprintf("machines %d, tasks %d", info.Machines, info.Tasks)
+		return cli.ExitOK, fmt.Sprintf("machines %d, tasks %d", info.Machines, info.Tasks)
 	}
 	holds := func(want string) {
 		t.Helper()
@@ -198,34 +200,34 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 	}
 
 	sends = whole[:len(whole)-7]
-	if code, out := runBackup(false); code != exitError || !strings.Contains(out, "the backup from the node is incomplete or damaged: ") || !strings.Contains(out, "the backup cannot be used: its last line is missing") {
+	if code, out := runBackup(false); code != cli.ExitError || !strings.Contains(out, "the backup from the node is incomplete or damaged: ") || !strings.Contains(out, "the backup cannot be used: its last line is missing") {
 		t.Errorf("cut short: exit code %d, %s", code, out)
 	}
 	holds("")
 	refuses = http.StatusServiceUnavailable
-	if code, out := runBackup(false); code != exitError || !strings.Contains(out, "error: no majority of the cluster is in reach") {
+	if code, out := runBackup(false); code != cli.ExitError || !strings.Contains(out, "error: no majority of the cluster is in reach") {
 		t.Errorf("refused: exit code %d, %s", code, out)
 	}
 	holds("")
 	refuses, sends = http.StatusOK, whole
-	if code, out := runBackup(false); code != exitOK || out != "machines 3, tasks 1" {
+	if code, out := runBackup(false); code != cli.ExitOK || out != "machines 3, tasks 1" {
 		t.Errorf("exit code %d, %s", code, out)
 	}
 	holds("b " + string(whole))
 	sends = nil
-	if code, out := runBackup(false); code != exitConflict || !strings.Contains(out, "already exists; nothing was written\nhint: give another name, or --force") {
+	if code, out := runBackup(false); code != cli.ExitConflict || !strings.Contains(out, "already exists; nothing was written\nhint: give another name, or --force") {
 		t.Errorf("over another: exit code %d, %s", code, out)
 	}
-	if code, _ := runBackup(true); code != exitError {
+	if code, _ := runBackup(true); code != cli.ExitError {
 		t.Errorf("over another, with nothing: exit code %d", code)
 	}
 	holds("b " + string(whole))
 	sends = whole
-	if code, out := runBackup(true); code != exitOK {
+	if code, out := runBackup(true); code != cli.ExitOK {
 		t.Errorf("over another, forced: exit code %d, %s", code, out)
 	}
 	file = dir
-	if code, out := runBackup(true); code != exitUsage || !strings.Contains(out, "is a directory") {
+	if code, out := runBackup(true); code != cli.ExitUsage || !strings.Contains(out, "is a directory") {
 		t.Errorf("over a directory: exit code %d, %s", code, out)
 	}
 }
@@ -233,7 +235,7 @@ func TestABackupIsKeptWholeOrNotAtAll(t *testing.T) {
 func TestAnUnconfirmedBackupIsShownAsSuch(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	showBackup(&out, backup.Info{Unconfirmed: true})
+	hostcmd.ShowBackup(&out, backup.Info{Unconfirmed: true})
 	if !strings.Contains(out.String(), "UNCONFIRMED") {
 		t.Error(out.String())
 	}

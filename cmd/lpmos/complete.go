@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"net"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/clustercmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/powercmd"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -20,9 +22,9 @@ import (
 type candidates func(context.Context) []string
 
 // completeValues lets the shell complete the values of arguments and flags.
-func completeValues(root *cobra.Command, node *nodeFlags) {
+func completeValues(root *cobra.Command, node *cli.Node) {
 	machines := namesAt(node, (*client.Client).Machines, func(m types.Machine) string {
-		if shellWord.MatchString(m.Name) {
+		if cli.ShellWord.MatchString(m.Name) {
 			return m.Name
 		}
 		return m.ID
@@ -59,16 +61,16 @@ func completeValues(root *cobra.Command, node *nodeFlags) {
 		"webhook NAME":         namesAt(node, (*client.Client).Webhooks, func(w types.Webhook) string { return w.Name }),
 		"expectation NAME":     namesAt(node, (*client.Client).Expectations, func(e types.Expectation) string { return e.Name }),
 		"--interface":          interfaceNames,
-		"webhook --events":     oneOf(eventGroupNames()...),
+		"webhook --events":     oneOf(clustercmd.EventGroupNames()...),
 		"--old-data":           oneOf("keep", "erase"),
 		"--second-approver":    oneOf("cap", "always", "never"),
-		"lease --format":       oneOf(slices.Collect(maps.Keys(leaseFormats))...),
-		"firmware-ca --format": oneOf(slices.Collect(maps.Keys(firmwareFormats))...),
+		"lease --format":       oneOf(slices.Collect(maps.Keys(clustercmd.LeaseFormats))...),
+		"firmware-ca --format": oneOf(slices.Collect(maps.Keys(clustercmd.FirmwareFormats))...),
 		"machine --format":     oneOf("csv", "yaml", "json", "dnsmasq", "isc", "kea", "hosts", "zone", "ansible-yaml", "ansible"),
 		"task --status": oneOf("pending", "ready", "booting", "pending_approval", "needs_review", "approved", "installing",
 			"completed", "failed", "rejected", "cancelled", "interrupted"),
 	}
-	values[strings.Join(powerVerbs, "|")] = oneOf(powerVerbs...)
+	values[strings.Join(powercmd.PowerVerbs, "|")] = oneOf(powercmd.PowerVerbs...)
 	maps.Copy(values, hostValues())
 	for _, group := range root.Commands() {
 		if group.Name() == "lab" { // its machines and images are not a node's
@@ -128,15 +130,12 @@ func placeholders(cmd *cobra.Command, n int) []string {
 	return nil
 }
 
-// shellWord matches what is safe to offer: names can come from firmware, and shells expand completions.
-var shellWord = regexp.MustCompile(`^\w[\w.@+-]*$`)
-
 func (list candidates) complete(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), 3*time.Second)
 	defer cancel()
 	var found []string
 	for _, value := range list(ctx) {
-		if strings.HasPrefix(value, prefix) && shellWord.MatchString(value) {
+		if strings.HasPrefix(value, prefix) && cli.ShellWord.MatchString(value) {
 			found = append(found, value)
 		}
 	}
@@ -147,9 +146,9 @@ func (list candidates) complete(cmd *cobra.Command, _ []string, prefix string) (
 func oneOf(values ...string) candidates { return func(context.Context) []string { return values } }
 
 // namesAt asks the node. If that fails there are no candidates: an error would garble the line being typed.
-func namesAt[T any](node *nodeFlags, fetch func(*client.Client, context.Context) ([]T, error), name func(T) string) candidates {
+func namesAt[T any](node *cli.Node, fetch func(*client.Client, context.Context) ([]T, error), name func(T) string) candidates {
 	return func(ctx context.Context) (names []string) {
-		c, err := node.client()
+		c, err := node.Client()
 		if err != nil {
 			return nil
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui"
 )
 
@@ -111,7 +112,7 @@ var doneByThePage = map[string][2]string{
 
 // changesNoCluster is true of commands that only print, and of those that are about the lab or this program.
 func changesNoCluster(cmd *cobra.Command) bool {
-	name := subcommandPath(cmd)
+	name := cli.SubcommandPath(cmd)
 	others := []string{"api", "audit", "image catalog", "man", "node authority", "sbom", "unit", "webhook events"}
 	return onlyReads(cmd) || slices.Contains(others, name) || strings.HasPrefix(name, "lab ")
 }
@@ -123,13 +124,13 @@ func TestThePageDoesOrShowsWhatEachCommandDoes(t *testing.T) {
 	for _, source := range files {
 		for _, m := range mentionsIn(source) {
 			if cmd, err := m.command(root); err == nil && m.alone {
-				shown[subcommandPath(cmd)] = true
+				shown[cli.SubcommandPath(cmd)] = true
 			}
 		}
 	}
 	exists := map[string]bool{}
 	for _, cmd := range everyCommand() {
-		name := subcommandPath(cmd)
+		name := cli.SubcommandPath(cmd)
 		exists[name] = true
 		if _, done := doneByThePage[name]; !done && !shown[name] && !changesNoCluster(cmd) {
 			t.Errorf("lpmos %s: let the dashboard do this and list it in doneByThePage, or show the command there", name)

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 // Help is as wide as the terminal, within these limits. Without a terminal it is as wide as it may be.
@@ -19,11 +21,11 @@ const (
 // printHelp is the help function of every command.
 func printHelp(cmd *cobra.Command, _ []string) {
 	out := cmd.OutOrStdout()
-	_, _ = fmt.Fprint(out, helpText(cmd, helpWidth(out), colourful(out)))
+	_, _ = fmt.Fprint(out, helpText(cmd, helpWidth(out), cli.Colourful(out)))
 	page := pageOfCommand(cmd)
-	if page != "" && isTerminal(out) {
-		row(out)
-		pointToManual(cmd, out, page)
+	if page != "" && cli.IsTerminal(out) {
+		cli.Row(out)
+		cli.PointToManual(cmd, out, page)
 	}
 }
 
@@ -32,7 +34,7 @@ func helpWidth(w io.Writer) int {
 	if !ok {
 		return widestHelp
 	}
-	columns := terminalColumns(file)
+	columns := cli.TerminalColumns(file)
 	if columns == 0 {
 		return widestHelp
 	}
@@ -91,7 +93,7 @@ func (p *helpPage) commands(cmd *cobra.Command) {
 		return
 	}
 	nameWidth := 0
-	for _, sub := range documented(cmd) {
+	for _, sub := range cli.Documented(cmd) {
 		nameWidth = max(nameWidth, len(sub.Name()))
 	}
 	p.section("Available Commands")
@@ -113,13 +115,13 @@ func (p *helpPage) flags(cmd *cobra.Command) {
 	for _, section := range flagSections(cmd) {
 		column := 0
 		for _, f := range section.flags {
-			if width := textWidth(flagLabel(f)); width <= widestFlag {
+			if width := cli.TextWidth(cli.FlagLabel(f)); width <= widestFlag {
 				column = max(column, width)
 			}
 		}
 		p.section(section.title)
 		for _, f := range section.flags {
-			p.entry("  "+flagLabel(f), cmp.Or(column, widestFlag)+4, flagText(f))
+			p.entry("  "+cli.FlagLabel(f), cmp.Or(column, widestFlag)+4, flagText(f))
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 // commandGroups sorts the subcommands of the larger commands under titles, the most used first.
@@ -59,7 +61,7 @@ type commandGroup struct {
 // groupsOf returns a command's subcommands as the help lists them.
 func groupsOf(parent *cobra.Command) []commandGroup {
 	var groups []commandGroup
-	rest := documented(parent)
+	rest := cli.Documented(parent)
 	for _, planned := range commandGroups[parent.CommandPath()] {
 		group := commandGroup{title: planned.title}
 		for name := range strings.FieldsSeq(planned.names) {

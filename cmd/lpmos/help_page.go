@@ -4,7 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 // helpPage lays out text for a width. Only a word that is longer than a line sticks out.
@@ -13,8 +14,6 @@ type helpPage struct {
 	width int
 	bold  bool
 }
-
-func textWidth(text string) int { return utf8.RuneCountInString(text) }
 
 func (p *helpPage) line(text string) { p.text.WriteString(text + "\n") }
 
@@ -32,29 +31,13 @@ func (p *helpPage) section(title string) {
 
 // flow fills lines with the words of text. The first line begins with first, the others with indent.
 func (p *helpPage) flow(first, indent, text string) {
-	for i, line := range fillLines(strings.Fields(text), p.width-textWidth(first), p.width-textWidth(indent)) {
+	for i, line := range cli.FillLines(strings.Fields(text), p.width-cli.TextWidth(first), p.width-cli.TextWidth(indent)) {
 		if i == 0 {
 			p.line(first + line)
 		} else {
 			p.line(indent + line)
 		}
 	}
-}
-
-// fillLines joins words into a first line of one width, and further lines of another.
-func fillLines(words []string, width, furtherWidth int) []string {
-	var lines []string
-	for len(words) > 0 {
-		line := words[0]
-		words = words[1:]
-		for len(words) > 0 && textWidth(line)+1+textWidth(words[0]) <= width {
-			line += " " + words[0]
-			words = words[1:]
-		}
-		lines = append(lines, line)
-		width = furtherWidth
-	}
-	return lines
 }
 
 // narrowestColumn is the least room in which text beside a name is still easy to read.
@@ -67,8 +50,8 @@ func (p *helpPage) entry(name string, column int, text string) {
 	}
 	indent := strings.Repeat(" ", column)
 	first := indent
-	if textWidth(name)+2 <= column && text != "" {
-		first = name + indent[textWidth(name):]
+	if cli.TextWidth(name)+2 <= column && text != "" {
+		first = name + indent[cli.TextWidth(name):]
 	} else {
 		p.line(name)
 	}
@@ -92,7 +75,7 @@ func (p *helpPage) prose(text string) {
 		p.flow("", "", paragraph)
 		paragraph = ""
 		if cells := helpTableRow.FindStringSubmatch(line); cells != nil {
-			p.entry(cells[1], textWidth(cells[1]+cells[2]), cells[3])
+			p.entry(cells[1], cli.TextWidth(cells[1]+cells[2]), cells[3])
 		} else {
 			p.examples(line)
 		}
@@ -108,7 +91,7 @@ func (p *helpPage) examples(text string) {
 			continue
 		}
 		words, comment := splitExample(line)
-		if len(words) == 0 && textWidth(line)+2 <= p.width {
+		if len(words) == 0 && cli.TextWidth(line)+2 <= p.width {
 			p.line("  " + line)
 			continue
 		}
@@ -122,7 +105,7 @@ func (p *helpPage) command(words []string) {
 	if len(words) == 0 {
 		return
 	}
-	if whole := "  " + strings.Join(words, " "); textWidth(whole) <= p.width {
+	if whole := "  " + strings.Join(words, " "); cli.TextWidth(whole) <= p.width {
 		p.line(whole)
 		return
 	}
@@ -131,13 +114,13 @@ func (p *helpPage) command(words []string) {
 	var parts []string
 	for len(words) > 0 {
 		n := 1
-		if len(words) > 1 && words[0][0] == '-' && words[1][0] != '-' && textWidth(words[0]+" "+words[1]) <= room {
+		if len(words) > 1 && words[0][0] == '-' && words[1][0] != '-' && cli.TextWidth(words[0]+" "+words[1]) <= room {
 			n = 2
 		}
 		parts = append(parts, strings.Join(words[:n], " "))
 		words = words[n:]
 	}
-	p.line("  " + strings.Join(fillLines(parts, p.width-2-len(more), room), more+"\n"+indent))
+	p.line("  " + strings.Join(cli.FillLines(parts, p.width-2-len(more), room), more+"\n"+indent))
 }
 
 // exampleWord is a word of a shell, with its quotes. A quote that is never closed counts as a letter.

@@ -13,13 +13,15 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 // everyCommand returns the commands that the help lists, the root first.
 func everyCommand() []*cobra.Command {
 	all := []*cobra.Command{rootCommand(io.Discard, io.Discard)}
 	for i := 0; i < len(all); i++ {
-		all = append(all, documented(all[i])...)
+		all = append(all, cli.Documented(all[i])...)
 	}
 	return all
 }
@@ -27,7 +29,7 @@ func everyCommand() []*cobra.Command {
 func helpOf(t *testing.T, args ...string) string {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	if code := run(t.Context(), append(args, "--help"), &stdout, &stderr); code != exitOK {
+	if code := run(t.Context(), append(args, "--help"), &stdout, &stderr); code != cli.ExitOK {
 		t.Fatalf("lpmos %v --help: exit code %d and %s", args, code, &stderr)
 	}
 	return stdout.String()
@@ -37,8 +39,8 @@ func TestNoLineOfHelpIsOver100Columns(t *testing.T) {
 	t.Parallel()
 	for _, cmd := range everyCommand() {
 		for line := range strings.SplitSeq(helpOf(t, strings.Fields(cmd.CommandPath())[1:]...), "\n") {
-			if textWidth(line) > 100 || strings.ContainsAny(line, "\t\x1b") {
-				t.Errorf("%s --help has a line of %d columns: %q", cmd.CommandPath(), textWidth(line), line)
+			if cli.TextWidth(line) > 100 || strings.ContainsAny(line, "\t\x1b") {
+				t.Errorf("%s --help has a line of %d columns: %q", cmd.CommandPath(), cli.TextWidth(line), line)
 			}
 		}
 	}
@@ -49,7 +51,7 @@ func TestHelpFitsANarrowTerminal(t *testing.T) {
 	for _, cmd := range everyCommand() {
 		for line := range strings.SplitSeq(helpText(cmd, 60, false), "\n") {
 			words, _ := splitExample(strings.TrimSuffix(line, `\`))
-			if textWidth(line) > 60 && len(words) != 1 {
+			if cli.TextWidth(line) > 60 && len(words) != 1 {
 				t.Errorf("%s --help could break this line: %q", cmd.CommandPath(), line)
 			}
 		}
@@ -94,7 +96,7 @@ func TestHelpListsEveryCommandAndFlag(t *testing.T) {
 		text := helpText(cmd, widestHelp, false)
 		_, list, _ := strings.Cut(text, "Available Commands:\n")
 		list, _, _ = strings.Cut(list, "\n\n")
-		for _, sub := range documented(cmd) {
+		for _, sub := range cli.Documented(cmd) {
 			if strings.Count("\n"+list, "\n  "+sub.Name()+" ") != 1 {
 				t.Errorf("%s is not listed once", sub.CommandPath())
 			}

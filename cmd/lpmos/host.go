@@ -3,19 +3,12 @@ package main
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 
 	"github.com/spf13/cobra"
-)
 
-const (
-	// clientOnly says that this program cannot be a node.
-	clientOnly = runtime.GOOS != "linux"
-	onWindows  = runtime.GOOS == "windows"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
-
-const nameANode = "lpmos login ADDRESS signs in, with the address of the dashboard; a script sets LPMOS_NODE and LPMOS_TOKEN"
 
 // Where a command is to be run instead.
 const (
@@ -54,7 +47,7 @@ func addStandIns(root *cobra.Command) {
 			Args:               cobra.ArbitraryArgs,
 			FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
 			RunE: func(*cobra.Command, []string) error {
-				return &hinted{err: &usageError{errors.New(refusal)}} // without the usual pointer to --help
+				return &cli.Hinted{Err: &cli.UsageError{Err: errors.New(refusal)}} // without the usual pointer to --help
 			}})
 	}
 }

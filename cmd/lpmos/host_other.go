@@ -3,13 +3,10 @@
 package main
 
 import (
-	"errors"
-
 	"github.com/spf13/cobra"
 
-	"github.com/lpmos/lpmos/appliance/support"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/images/bootimage"
-	"github.com/lpmos/lpmos/ui/api/client"
 )
 
 const clientGettingStarted = `  # 1. Sign in to a node, with the address of its dashboard.
@@ -22,7 +19,7 @@ const clientGettingStarted = `  # 1. Sign in to a node, with the address of its 
   lpmos install MACHINE --image debian-13 --ssh-keys id_ed25519.pub --wait`
 
 // addHostCommands adds their stand-ins, and takes the node on this host out of the help.
-func addHostCommands(root *cobra.Command, _ *nodeFlags) {
+func addHostCommands(root *cobra.Command, _ *cli.Node) {
 	addStandIns(root)
 	root.Long = "LPMOS installs operating systems on bare-metal machines over the network. This program manages the\n" +
 		"nodes that machines boot from, which run on Linux. If you are new, begin with Getting Started at the\n" +
@@ -32,20 +29,8 @@ func addHostCommands(root *cobra.Command, _ *nodeFlags) {
 	root.Flag("node").Usage = "`address` of the node to work with (LPMOS_NODE); if not given, the one of lpmos login"
 }
 
-func (*nodeFlags) configuredNode() (*client.Client, error) {
-	return nil, &hinted{&usageError{errors.New("--config names a node on this host, and nodes run only on Linux")}, nameANode}
-}
-
 // builtInBootFiles does not ask package bootimage, so that the linker leaves its files out.
 func builtInBootFiles() ([]bootimage.Source, error) { return nil, nil }
 
-// Without a node on this host, these have nothing to add.
-
-func nodeInDataDir() *client.Client                      { return nil }
-func hostValues() map[string]candidates                  { return nil }
-func hostCollector(*cobra.Command) func(*support.Report) { return nil }
-func asConfigError(error) (hint string, ok bool)         { return "", false }
-func nodeMustNotRun(error) bool                          { return false }
-
-func (*nodeFlags) explainLocal(_ *client.Client, err error) error      { return err }
-func (*nodeFlags) explainOldSession(_ *client.Client, err error) error { return err }
+// Without a node on this host, there are no such values.
+func hostValues() map[string]candidates { return nil }

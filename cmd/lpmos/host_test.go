@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 // pathsAdded returns the commands that add puts beside and below lpmos image.
@@ -16,7 +18,7 @@ func pathsAdded(add func(root *cobra.Command)) (paths []string) {
 	add(root)
 	for _, cmd := range slices.Concat(root.Commands(), image.Commands()) {
 		if cmd != image {
-			paths = append(paths, subcommandPath(cmd))
+			paths = append(paths, cli.SubcommandPath(cmd))
 		}
 	}
 	return paths
@@ -24,7 +26,7 @@ func pathsAdded(add func(root *cobra.Command)) (paths []string) {
 
 func TestTheClientStandsInForEveryHostCommand(t *testing.T) {
 	t.Parallel()
-	onLinux := pathsAdded(func(root *cobra.Command) { addHostCommands(root, &nodeFlags{root: root}) })
+	onLinux := pathsAdded(func(root *cobra.Command) { addHostCommands(root, &cli.Node{Root: root}) })
 	elsewhere := pathsAdded(addStandIns)
 	if !slices.Equal(onLinux, elsewhere) {
 		t.Errorf("addHostCommands adds\n%q, but hostCommands lists\n%q", onLinux, elsewhere)
@@ -52,8 +54,8 @@ func TestAStandInSaysOneSentenceWhateverFollows(t *testing.T) {
 		if err == nil {
 			t.Fatalf("%s succeeded", c.path)
 		}
-		got := failureOf(withUsageHint(cmd, err))
-		want := failure{Error: "lpmos " + c.path + " works only on Linux: run it on " + c.where, ExitCode: exitUsage}
+		got := cli.FailureOf(cli.WithUsageHint(cmd, err))
+		want := cli.Failure{Error: "lpmos " + c.path + " works only on Linux: run it on " + c.where, ExitCode: cli.ExitUsage}
 		if got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}

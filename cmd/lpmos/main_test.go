@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/hostcmd"
 )
 
 // The scripts run this test's own binary under the names of these commands.
@@ -17,10 +19,10 @@ func TestMain(m *testing.M) {
 	}
 	testscript.Main(m, map[string]func(){
 		"lpmos": func() {
-			backupWork = littleWork
+			hostcmd.BackupWork = littleWork
 			// The self-test costs seconds of CPU, so a script has to ask for it.
 			if os.Getenv("SELF_TEST") == "" {
-				selfTestArgs = nil
+				hostcmd.SelfTestArgs = nil
 			}
 			main()
 		},

@@ -4,17 +4,18 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 func manCommand() *cobra.Command {
 	return &cobra.Command{Use: "man DIR", Short: "Write a manual page for every command",
 		Example: "  sudo lpmos man /usr/local/share/man/man1",
-		Args:    exactly(1, "a directory for the pages, such as /usr/local/share/man/man1; lpmos help shows the same text"),
+		Args:    cli.Exactly(1, "a directory for the pages, such as /usr/local/share/man/man1; lpmos help shows the same text"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
@@ -24,17 +25,12 @@ func manCommand() *cobra.Command {
 }
 
 func writeManPages(dir string, cmd *cobra.Command) error {
-	for _, c := range documented(cmd) {
+	for _, c := range cli.Documented(cmd) {
 		if err := writeManPages(dir, c); err != nil {
 			return err
 		}
 	}
 	return os.WriteFile(filepath.Join(dir, manName(cmd)+".1"), []byte(manPage(cmd)), 0o644)
-}
-
-// documented returns the subcommands that the help lists.
-func documented(cmd *cobra.Command) []*cobra.Command {
-	return slices.DeleteFunc(slices.Clone(cmd.Commands()), func(c *cobra.Command) bool { return !c.IsAvailableCommand() })
 }
 
 func manName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") }
@@ -81,7 +77,7 @@ func manFlags(flags []*pflag.Flag) string {
 		if f.Shorthand != "" {
 			name = "-" + f.Shorthand + ", " + name
 		}
-		fmt.Fprintf(&b, ".TP\n\\fB%s\\fR \\fI%s\\fR\n%s", roff(name), roff(flagValue(f)), manText(flagText(f)))
+		fmt.Fprintf(&b, ".TP\n\\fB%s\\fR \\fI%s\\fR\n%s", roff(name), roff(cli.FlagValue(f)), manText(flagText(f)))
 	}
 	return b.String()
 }

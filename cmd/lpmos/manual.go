@@ -1,18 +1,14 @@
 package main
 
 import (
-	"context"
 	"errors"
-	"io"
 	"net/http"
 	"regexp"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/client"
-	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Pages of the manual are named here as in messages, by their files, so that a test finds them.
@@ -92,7 +88,7 @@ func pageOfCommand(cmd *cobra.Command) string {
 
 // pageOfError returns the page that an error names or, if the node has refused, that of the command.
 func pageOfError(cmd *cobra.Command, err error) string {
-	named := pageInMessage.FindString(err.Error() + " " + hintOf(err))
+	named := pageInMessage.FindString(err.Error() + " " + cli.HintOf(err))
 	var refusal *client.Error
 	if named != "" || !errors.As(err, &refusal) {
 		return named
@@ -104,74 +100,4 @@ func pageOfError(cmd *cobra.Command, err error) string {
 		return pageOfCommand(cmd)
 	}
 	return ""
-}
-
-func pageOfStall(id string) string { return "docs/not-booting.md#" + id }
-
-// pageOfMachine returns the page that explains what is wrong with a machine, or "".
-func pageOfMachine(m types.Machine) string {
-	switch {
-	case m.IDConflict != "":
-		return "docs/machine-records.md#one-machine-or-two"
-	case m.Stall != nil:
-		return pageOfStall(m.Stall.ID)
-	case m.Power.Problem != "":
-		return "docs/power.md#when-it-fails"
-	case m.Storage.Degraded():
-		return "docs/lost-disks.md"
-	}
-	return ""
-}
-
-// pageOfStatus returns the page that explains what is wrong with the nodes or their networks, or "".
-func pageOfStatus(problems []string, cluster *types.ClusterView) string {
-	switch {
-	case len(problems) > 0:
-		return "docs/doctor.md#cluster"
-	case cluster != nil && len(cluster.Alarms) > 0:
-		return "docs/doctor.md#alarms"
-	}
-	return ""
-}
-
-// pointToManual adds to a command's result where to read a page, unless the result is JSON.
-func (n *nodeFlags) pointToManual(cmd *cobra.Command, page string) {
-	if !n.json {
-		pointToManual(cmd, cmd.OutOrStdout(), page)
-	}
-}
-
-// pointToManual tells a person at a terminal where to read a page. Programs' output stays as it is.
-func pointToManual(cmd *cobra.Command, w io.Writer, page string) {
-	if page != "" && isTerminal(w) {
-		row(w, "manual: "+manualAddress(cmd, page))
-	}
-}
-
-// manualAddress says where the node that a command works with serves a page.
-func manualAddress(cmd *cobra.Command, page string) string {
-	path := "/manual/" + strings.Replace(strings.TrimPrefix(page, "docs/"), ".md", "", 1)
-	dashboard := knownDashboard(cmd.Root())
-	if dashboard == "" {
-		return path + " on the dashboard of any node"
-	}
-	return dashboard + path
-}
-
-// knownDashboard returns the address of the node that was named, signed in to, or runs on this host.
-// Only that last one is asked anything. It returns "" rather than guess.
-func knownDashboard(root *cobra.Command) string {
-	node := &nodeFlags{root: root, url: root.Flag("node").Value.String()}
-	c, err := node.client()
-	switch {
-	case err != nil:
-		return ""
-	case c.Local():
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		return dashboardOf(ctx, c)
-	case node.url == "" && c.Address() == defaultNode:
-		return ""
-	}
-	return c.Address()
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/mattn/go-runewidth"
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/machinecmd"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -17,7 +19,7 @@ func TestEveryListCanBeArranged(t *testing.T) {
 	paths := map[string]bool{}
 	var visit func(*cobra.Command)
 	visit = func(cmd *cobra.Command) {
-		paths[subcommandPath(cmd)] = true
+		paths[cli.SubcommandPath(cmd)] = true
 		if cmd.Name() == "list" && cmd.Flag("columns") == nil {
 			t.Errorf("%s needs an entry in listings", cmd.CommandPath())
 		}
@@ -26,7 +28,7 @@ func TestEveryListCanBeArranged(t *testing.T) {
 		}
 	}
 	visit(rootCommand(io.Discard, io.Discard))
-	for path := range listings {
+	for path := range cli.Listings {
 		if !paths[path] {
 			t.Errorf("listings names %q, which is no command", path)
 		}
@@ -36,9 +38,9 @@ func TestEveryListCanBeArranged(t *testing.T) {
 func TestTheIDStaysWhereNamesAreAlike(t *testing.T) {
 	t.Parallel()
 	for second, want := range map[string]string{"db": "NAME SERIAL", "web": "NAME ID"} {
-		g := grid{names: []string{"NAME", "SERIAL", "ID"}, rows: [][]string{{"web", "CZ2049", "m-000001"}, {second, "CZ2050", "m-000002"}}}
-		g.dropSpare(16, []string{"id", "serial"}, "id")
-		if got := strings.Join(g.names, " "); got != want {
+		g := cli.Grid{Names: []string{"NAME", "SERIAL", "ID"}, Rows: [][]string{{"web", "CZ2049", "m-000001"}, {second, "CZ2050", "m-000002"}}}
+		g.DropSpare(16, []string{"id", "serial"}, "id")
+		if got := strings.Join(g.Names, " "); got != want {
 			t.Errorf("with web and %s the columns are %s, want %s", second, got, want)
 		}
 	}
@@ -48,7 +50,7 @@ func TestQuietPrintsOnlyNamesThatLeadBack(t *testing.T) {
 	t.Parallel()
 	all := []types.Machine{{ID: "m-1", Name: "web"}, {ID: "m-2", Name: "To be filled"}, {ID: "m-3", Name: "52-54-00-00-00-01"},
 		{ID: "m-4", Name: "-rf"}, {ID: "m-5", Name: "db"}, {ID: "m-6", Name: "DB"}}
-	if got, want := machineHandles(all[:5], all), []string{"web", "m-2", "m-3", "m-4", "m-5"}; !slices.Equal(got, want) {
+	if got, want := machinecmd.MachineHandles(all[:5], all), []string{"web", "m-2", "m-3", "m-4", "m-5"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -56,7 +58,7 @@ func TestQuietPrintsOnlyNamesThatLeadBack(t *testing.T) {
 func TestJQTakesDocumentsInAnyPieces(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	j, err := newJQWriter(t.Context(), ".n", &out)
+	j, err := cli.NewJQWriter(t.Context(), ".n", &out)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +70,7 @@ func TestJQTakesDocumentsInAnyPieces(t *testing.T) {
 	if got, want := out.String(), "é\n18446744073709551615\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if j.finish(nil) == nil {
+	if j.Finish(nil) == nil {
 		t.Error("half a document was accepted")
 	}
 }
@@ -80,8 +82,8 @@ func FuzzWrapCell(f *testing.F) {
 		f.Add(seed, uint8(7))
 	}
 	f.Fuzz(func(t *testing.T, text string, room uint8) {
-		cell, width := cellTexts([]any{text})[0], narrowestCell+int(room)
-		lines := wrapCell(cell, width)
+		cell, width := cli.CellTexts([]any{text})[0], cli.NarrowestCell+int(room)
+		lines := cli.WrapCell(cell, width)
 		if got := strings.Join(lines, ""); strings.ReplaceAll(got, " ", "") != strings.ReplaceAll(cell, " ", "") {
 			t.Errorf("%q became %q", cell, lines)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -50,13 +51,13 @@ func TestReleasedExitCodesRemain(t *testing.T) {
 	refused := func(status int) error { return &client.Error{Problem: *types.NewProblem(status, "")} }
 	for want, causes := range map[int][]error{
 		1: {failed, refused(429), refused(500), refused(503)},
-		2: {&usageError{failed}, refused(400)},
+		2: {&cli.UsageError{Err: failed}, refused(400)},
 		3: {refused(404)},
 		4: {refused(401), refused(403)},
-		5: {&conflictError{failed}, refused(409), refused(412)},
+		5: {&cli.ConflictError{Err: failed}, refused(409), refused(412)},
 	} {
 		for _, err := range causes {
-			if got := report(io.Discard, err); got != want {
+			if got := cli.Report(io.Discard, err); got != want {
 				t.Errorf("%T %v exits with %d, want %d", err, err, got, want)
 			}
 		}

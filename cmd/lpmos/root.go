@@ -11,6 +11,16 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/clustercmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/hostcmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/machinecmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/peoplecmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/powercmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/sitecmd"
 )
 
 // run is the program without the process around it: tests run it as a command.
@@ -19,14 +29,14 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
-		return exitOK
+		return cli.ExitOK
 	}
-	err = withUsageHint(cmd, inFlagWords(cmd, withFlagHint(cmd, args, err)))
+	err = cli.WithUsageHint(cmd, cli.InFlagWords(cmd, cli.WithFlagHint(cmd, args, err)))
 	if wantsJSON(args) {
-		return reportJSON(stderr, err)
+		return cli.ReportJSON(stderr, err)
 	}
-	code := report(stderr, err)
-	pointToManual(cmd, stderr, pageOfError(cmd, err))
+	code := cli.Report(stderr, err)
+	cli.PointToManual(cmd, stderr, pageOfError(cmd, err))
 	return code
 }
 
@@ -66,27 +76,27 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 			"the node that machines boot from and the tool that manages it. If you are new, begin with Getting\n" +
 			"Started at the end of this page.",
 		Example:       gettingStarted,
-		Version:       version,
+		Version:       cli.Version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	root.SetFlagErrorFunc(flagError)
+	root.SetFlagErrorFunc(cli.FlagError)
 	root.SetHelpFunc(printHelp)
 
-	node := &nodeFlags{root: root}
-	root.PersistentFlags().String("config", "", "configuration `FILE` (YAML) of the node on this host; if not given, LPMOS_CONFIG or "+defaultConfig+" if it exists")
-	root.PersistentFlags().StringVar(&node.url, "node", os.Getenv("LPMOS_NODE"), "`address` of the node to work with (LPMOS_NODE); if not given, the one on this host")
-	root.PersistentFlags().BoolVar(&node.json, "json", false, "print results and errors as JSON")
+	node := &cli.Node{Root: root}
+	root.PersistentFlags().String("config", "", "configuration `FILE` (YAML) of the node on this host; if not given, LPMOS_CONFIG or "+cli.DefaultConfig+" if it exists")
+	root.PersistentFlags().StringVar(&node.URL, "node", os.Getenv("LPMOS_NODE"), "`address` of the node to work with (LPMOS_NODE); if not given, the one on this host")
+	root.PersistentFlags().BoolVar(&node.JSON, "json", false, "print results and errors as JSON")
 	root.AddCommand(versionCommand(node),
-		installCommand(node), reinstallCommand(node), batchCommand(node), presetCommand(node), expectationCommand(node), inventoryCommand(node), webhookCommand(node), bmcNetworkCommand(node), bmcGroupCommand(node),
-		taskCommand(node), machineCommand(node), leaseCommand(node), watchCommand(node), imageCommand(node), profileCommand(node), bootFileCommand(node), nodeCommand(node), firmwareCACommand(node), withList(auditCommand(node)), policyCommand(node), statusCommand(node),
-		loginCommand(node), logoutCommand(node), userCommand(node), sessionCommand(node), tokenCommand(node), ssoCommand(node),
-		backupCommand(node), supportCommand(node), sbomCommand(), manCommand())
-	root.AddCommand(whoamiCommand(node), apiCommand(node), exportCommand(node), applyCommand(node))
+		installcmd.InstallCommand(node), installcmd.ReinstallCommand(node), installcmd.BatchCommand(node), installcmd.PresetCommand(node), machinecmd.ExpectationCommand(node), machinecmd.InventoryCommand(node), clustercmd.WebhookCommand(node), powercmd.BMCNetworkCommand(node), powercmd.BMCGroupCommand(node),
+		installcmd.TaskCommand(node), machinecmd.MachineCommand(node), clustercmd.LeaseCommand(node), machinecmd.WatchCommand(node), imagecmd.ImageCommand(node), imagecmd.ProfileCommand(node), imagecmd.BootFileCommand(node), clustercmd.NodeCommand(node), clustercmd.FirmwareCACommand(node), withList(clustercmd.AuditCommand(node)), clustercmd.PolicyCommand(node), clustercmd.StatusCommand(node),
+		peoplecmd.LoginCommand(node), peoplecmd.LogoutCommand(node), peoplecmd.UserCommand(node), peoplecmd.SessionCommand(node), peoplecmd.TokenCommand(node), peoplecmd.SSOCommand(node),
+		hostcmd.BackupCommand(node), hostcmd.SupportCommand(node), sbomCommand(), manCommand())
+	root.AddCommand(peoplecmd.WhoamiCommand(node), apiCommand(node), sitecmd.ExportCommand(node), sitecmd.ApplyCommand(node))
 	addHostCommands(root, node)
-	addOutputFlags(root, node)
+	cli.AddOutputFlags(root, node)
 	completeValues(root, node)
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
@@ -108,11 +118,11 @@ func strict(cmd *cobra.Command) {
 			if len(args) == 0 {
 				return nil
 			}
-			return unknownCommand(cmd, args[0])
+			return cli.UnknownCommand(cmd, args[0])
 		}
 	} else if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			var usage *usageError
+			var usage *cli.UsageError
 			err := check(cmd, args)
 			switch {
 			case err == nil || errors.As(err, &usage):
@@ -123,7 +133,7 @@ func strict(cmd *cobra.Command) {
 				}
 				err = fmt.Errorf("%s does not take the argument %q", cmd.CommandPath(), args[0])
 			}
-			return &usageError{err}
+			return &cli.UsageError{Err: err}
 		}
 	}
 	for _, c := range cmd.Commands() {
@@ -133,12 +143,3 @@ func strict(cmd *cobra.Command) {
 
 // onlyGroups reports whether a command does nothing but hold others, once strict has seen it.
 func onlyGroups(cmd *cobra.Command) bool { return cmd.HasSubCommands() && cmd.DisableFlagsInUseLine }
-
-func exactly(n int, what string) cobra.PositionalArgs {
-	return func(_ *cobra.Command, args []string) error {
-		if len(args) != n {
-			return &usageError{fmt.Errorf("give %s", what)}
-		}
-		return nil
-	}
-}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/images/bootimage"
 )
 
@@ -78,7 +79,7 @@ type (
 // writeSBOM is reproducible: the output has no timestamp and no serial number.
 func writeSBOM(w io.Writer, info *debug.BuildInfo, files []bootimage.Source) error {
 	b := bom{Format: "CycloneDX", Spec: "1.6", Version: 1,
-		Metadata: bomMetadata{bomComponent{Type: "application", Name: "lpmos", Version: version, PURL: "pkg:golang/" + info.Main.Path}}}
+		Metadata: bomMetadata{bomComponent{Type: "application", Name: "lpmos", Version: cli.Version, PURL: "pkg:golang/" + info.Main.Path}}}
 	goVersion := info.GoVersion
 	b.Components = append(b.Components, bomComponent{Type: "library", Name: "std", Version: goVersion, PURL: "pkg:golang/std@" + url.PathEscape(goVersion)})
 	for _, m := range info.Deps {

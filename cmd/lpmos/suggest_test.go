@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 func TestMistakesLeadToTheRightCommand(t *testing.T) {
@@ -55,7 +57,7 @@ func TestMistakesLeadToTheRightCommand(t *testing.T) {
 	} {
 		var stdout, stderr bytes.Buffer
 		code := run(t.Context(), strings.Fields(line), &stdout, &stderr)
-		if code != exitUsage || stdout.Len() > 0 || !strings.Contains(stderr.String(), want) {
+		if code != cli.ExitUsage || stdout.Len() > 0 || !strings.Contains(stderr.String(), want) {
 			t.Errorf("lpmos %s: exit code %d and %q, want %q", line, code, &stderr, want)
 		}
 	}

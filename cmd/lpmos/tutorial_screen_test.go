@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 // screen is a command at a terminal of 100 columns, and what a person sees there.
@@ -79,7 +80,7 @@ func (s *screen) shows() string {
 	defer s.mu.Unlock()
 	var lines strings.Builder
 	for line := range strings.Lines(string(s.printed)) {
-		pieces := strings.Split(line, clearLine)
+		pieces := strings.Split(line, cli.ClearLine)
 		last := pieces[len(pieces)-1]
 		if last != "" {
 			lines.WriteString(strings.TrimRight(last, " \r\n") + "\n")

@@ -1,0 +1,341 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// This file finds the machine, task or batch that a word on the command line stands for. An exact id or name
+// always wins. Only ids can be shortened, never names, so web-1 cannot come to mean web-14.
+
+// What the ids of each kind begin with.
+const (
+	MachineIDs = "m-"
+	taskIDs    = "t-"
+	BatchIDs   = "b-"
+)
+
+// idStart is the beginning of a ULID. It takes six characters, so that a name such as m-01 is never one.
+var idStart = regexp.MustCompile(`^[0-7][0-9a-hjkmnp-tv-z]{5,25}$`)
+
+func IsIDPrefix(word, kind string) bool {
+	rest, isKind := strings.CutPrefix(strings.ToLower(word), kind)
+	return isKind && idStart.MatchString(rest)
+}
+
+// identified is something with an id, and what a person knows it by.
+type identified struct{ id, about string }
+
+// byPrefix returns the one id that begins with the word, or "" if there is none.
+func byPrefix(word, plural string, all []identified) (string, error) {
+	const mostListed = 10
+	found := slices.DeleteFunc(all, func(one identified) bool { return !strings.HasPrefix(one.id, strings.ToLower(word)) })
+	switch len(found) {
+	case 0:
+		return "", nil
+	case 1:
+		return found[0].id, nil
+	}
+	text := fmt.Sprintf("the ids of %d %s begin with %s:", len(found), plural, word)
+	for _, one := range found[:min(len(found), mostListed)] {
+		text += "\n  " + one.id + "  " + strings.Map(Harmless, one.about)
+	}
+	if len(found) > mostListed {
+		text += fmt.Sprintf("\n  and %d more", len(found)-mostListed)
+	}
+	return "", &Hinted{&ConflictError{errors.New(text)}, "nothing was changed; give more of the id"}
+}
+
+// withPrefixHint explains a word that was not found and may have been meant as the beginning of an id.
+func withPrefixHint(err error, word, kind string) error {
+	if !strings.HasPrefix(strings.ToLower(word), kind+"0") || len(word) >= len(kind)+6 {
+		return err
+	}
+	return &Hinted{err, "a shortened id needs at least its first 8 characters"}
+}
+
+// machineByPrefix returns "" if the word is not the beginning of a machine's id.
+func machineByPrefix(word string, all []types.Machine) (string, error) {
+	if !IsIDPrefix(word, MachineIDs) {
+		return "", nil
+	}
+	var ids []identified
+	for _, m := range all {
+		ids = append(ids, identified{m.ID, m.Name})
+	}
+	id, err := byPrefix(word, "machines", ids)
+	if id == "" {
+		return "", err
+	}
+	for _, m := range all {
+		if m.ID != id && oneTypo(strings.ToLower(word), strings.ToLower(m.Name)) {
+			return "", &Hinted{&ConflictError{fmt.Errorf("%s begins the id %s, but is also nearly the name of machine %s", word, id, m.Name)},
+				"nothing was changed; give the whole id or the exact name"}
+		}
+	}
+	return id, nil
+}
+
+// WholeMachineID completes a shortened id. It returns any other word unchanged, for the node to look up.
+func WholeMachineID(ctx context.Context, c *client.Client, word string) (string, error) {
+	if !IsIDPrefix(word, MachineIDs) {
+		return word, nil
+	}
+	id, err := MachineID(ctx, c, word)
+	if client.StatusOf(err) == http.StatusNotFound {
+		return word, nil
+	}
+	return id, err
+}
+
+// NamedOrSelected is selection for machines that may be given by shortened ids.
+func NamedOrSelected(ctx context.Context, c *client.Client, names []string, filter string) (types.Selection, error) {
+	sel, err := Selection(slices.Clone(names), filter)
+	if err != nil {
+		return sel, err
+	}
+	for i, name := range sel.Machines {
+		const wholeID = len(MachineIDs) + 26
+		if len(name) == wholeID { // a script may give thousands
+			continue
+		}
+		sel.Machines[i], err = WholeMachineID(ctx, c, name)
+		if err != nil {
+			return sel, err
+		}
+	}
+	return sel, nil
+}
+
+// TaskChoice says which task of a machine its name stands for.
+type TaskChoice int
+
+const (
+	OpenTask         TaskChoice = iota // for commands that change a task
+	OpenOrLatestTask                   // for those that read one, or open it again
+)
+
+const TaskArgument = "a task's id, or the name of its machine"
+
+// WithTask is with for a command whose argument stands for a task.
+func (n *Node) WithTask(choice TaskChoice, f func(cmd *cobra.Command, c *client.Client, id string) error) func(*cobra.Command, []string) error {
+	return n.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		id, err := TaskID(cmd.Context(), c, args[0], choice)
+		if err != nil {
+			return err
+		}
+		return f(cmd, c, id)
+	})
+}
+
+// TaskID takes a task's id, a machine, the beginning of a task's id, or a MAC that a task waits for.
+func TaskID(ctx context.Context, c *client.Client, word string, choice TaskChoice) (string, error) {
+	t, err := c.Task(ctx, word)
+	if err == nil && t.ID != "" {
+		return t.ID, nil
+	}
+	if err != nil && client.StatusOf(err) != http.StatusNotFound {
+		return "", err
+	}
+	machine, err := MachineID(ctx, c, word)
+	if err == nil {
+		return taskOfMachine(ctx, c, machine, word, choice)
+	}
+	if client.StatusOf(err) != http.StatusNotFound {
+		return "", err
+	}
+	id, err := searchTasks(ctx, c, word, choice)
+	if id != "" || err != nil {
+		return id, err
+	}
+	missing := &Hinted{NotFound("there is no task %s", word), "no machine has that name either; lpmos task list shows the tasks"}
+	return "", withPrefixHint(missing, word, taskIDs)
+}
+
+// searchTasks returns "" if the word is neither a MAC with a task nor the beginning of a task's id.
+func searchTasks(ctx context.Context, c *client.Client, word string, choice TaskChoice) (string, error) {
+	mac, notMAC := wire.ParseMAC(word)
+	if notMAC != nil && !IsIDPrefix(word, taskIDs) {
+		return "", nil
+	}
+	all, err := c.Tasks(ctx, client.TaskFilter{})
+	if err != nil {
+		return "", err
+	}
+	if notMAC == nil {
+		own := slices.DeleteFunc(all, func(t types.Task) bool { return t.TargetMAC != mac })
+		return chooseTask(own, word, choice)
+	}
+	var ids []identified
+	for _, t := range all {
+		ids = append(ids, identified{t.ID, TaskMachine(t) + ", " + string(t.Status)})
+	}
+	return byPrefix(word, "tasks", ids)
+}
+
+func taskOfMachine(ctx context.Context, c *client.Client, machine, word string, choice TaskChoice) (string, error) {
+	own, err := c.Tasks(ctx, client.TaskFilter{MachineID: machine})
+	if err != nil {
+		return "", err
+	}
+	return chooseTask(own, word, choice)
+}
+
+// chooseTask picks among one machine's tasks, which are sorted newest first.
+func chooseTask(own []types.Task, machine string, choice TaskChoice) (string, error) {
+	for _, t := range own {
+		stored := fleet.Task{Status: t.Status}
+		if stored.Open() {
+			return t.ID, nil
+		}
+	}
+	switch {
+	case len(own) == 0:
+		return "", &Hinted{NotFound("machine %s has no task", machine), "lpmos install starts one"}
+	case choice == OpenTask:
+		return "", &Hinted{NotFound("machine %s has no open task", machine),
+			fmt.Sprintf("its latest task is %s (%s); give that id if you mean it", own[0].ID, own[0].Status)}
+	}
+	return own[0].ID, nil
+}
+
+// FindBatch takes a batch's id or its beginning.
+func FindBatch(ctx context.Context, c *client.Client, word string) (types.Batch, error) {
+	id, err := WholeBatchID(ctx, c, word)
+	if err != nil {
+		return types.Batch{}, err
+	}
+	b, err := c.Batch(ctx, id)
+	if client.StatusOf(err) == http.StatusNotFound {
+		return b, withPrefixHint(err, word, BatchIDs)
+	}
+	return b, err
+}
+
+// WholeBatchID completes a shortened id, and returns any other word unchanged.
+func WholeBatchID(ctx context.Context, c *client.Client, word string) (string, error) {
+	if !IsIDPrefix(word, BatchIDs) {
+		return word, nil
+	}
+	all, err := c.Batches(ctx)
+	if err != nil {
+		return "", err
+	}
+	var ids []identified
+	for _, b := range all {
+		if b.ID == word {
+			return word, nil
+		}
+		ids = append(ids, identified{b.ID, When(b.CreatedAt) + ", " + b.Text})
+	}
+	id, err := byPrefix(word, "batches", ids)
+	if id == "" && err == nil {
+		return word, nil
+	}
+	return id, err
+}
+
+// CurrentBatch is the one that is meant if none is named: the newest that is open, or else the newest.
+func CurrentBatch(cmd *cobra.Command, c *client.Client) (types.Batch, error) {
+	all, err := c.Batches(cmd.Context())
+	if err != nil {
+		return types.Batch{}, err
+	}
+	if len(all) == 0 {
+		return types.Batch{}, &Hinted{NotFound("there is no batch yet"), "lpmos install and lpmos machine erase each start one"}
+	}
+	open := slices.DeleteFunc(slices.Clone(all), func(b types.Batch) bool { return b.State == "done" })
+	if len(open) == 0 {
+		return c.Batch(cmd.Context(), all[0].ID)
+	}
+	if len(open) > 1 {
+		Row(cmd.ErrOrStderr(), fmt.Sprintf("hint: this is the latest of %d open batches; lpmos batch list shows the others", len(open)))
+	}
+	return c.Batch(cmd.Context(), open[0].ID)
+}
+
+// WithMachine is with for a command whose argument names a machine.
+func (n *Node) WithMachine(f func(cmd *cobra.Command, c *client.Client, id string) error) func(*cobra.Command, []string) error {
+	return n.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		id, err := MachineID(cmd.Context(), c, args[0])
+		if err != nil {
+			return err
+		}
+		return f(cmd, c, id)
+	})
+}
+
+// MachineID has the node resolve a name, MAC or serial to a machine's id.
+func MachineID(ctx context.Context, c *client.Client, name string) (string, error) {
+	m, err := c.Machine(ctx, name)
+	var away *url.Error
+	if status := client.StatusOf(err); m.ID != "" || status == http.StatusConflict || status == http.StatusUnauthorized || errors.As(err, &away) {
+		return m.ID, err
+	}
+	return searchMachines(ctx, c, name)
+}
+
+// searchMachines looks through the whole list. It serves shortened ids, older nodes, which only look up ids,
+// and names that are also routes, such as "export".
+func searchMachines(ctx context.Context, c *client.Client, name string) (string, error) {
+	mac, notMAC := wire.ParseMAC(name)
+	all, err := c.Machines(ctx)
+	if err != nil {
+		return "", err
+	}
+	var found []string
+	for _, m := range all {
+		if m.ID == name {
+			return name, nil
+		}
+		if m.Name == name {
+			found = append(found, m.ID)
+		}
+	}
+	if len(found) > 1 {
+		return "", &ConflictError{fmt.Errorf("%d machines are named %s: give the id of one (%s)", len(found), name, strings.Join(found, ", "))}
+	}
+	if len(found) == 1 {
+		return found[0], nil
+	}
+	for _, m := range all {
+		if notMAC == nil && slices.Contains(m.IDs.MACs, mac) {
+			return m.ID, nil
+		}
+	}
+	if notMAC != nil && wire.MeansMAC(name) {
+		return "", &UsageError{notMAC}
+	}
+	id, err := machineByPrefix(name, all)
+	if id != "" || err != nil {
+		return id, err
+	}
+	return "", withPrefixHint(NotFound("there is no machine %s", name), name, MachineIDs)
+}
+
+// Selection takes machines by name or by filter. An empty filter is refused, because it is more
+// likely an unset shell variable than a wish to change every machine.
+func Selection(names []string, filter string) (types.Selection, error) {
+	filter = strings.TrimSpace(filter)
+	if (len(names) == 0) == (filter == "") {
+		return types.Selection{}, &UsageError{errors.New("give either machines (by id, name, MAC or serial) or --select FILTER")}
+	}
+	return types.Selection{Machines: names, Select: filter}, nil
+}
+
+// TaskMachine is the name of a task's machine, or its MAC if it has not been seen.
+func TaskMachine(t types.Task) string { return cmp.Or(t.MachineName, t.TargetMAC) }

@@ -1,0 +1,139 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// Exit codes. Scripts may rely on them.
+const (
+	ExitOK       = 0
+	ExitError    = 1
+	ExitUsage    = 2
+	exitNotFound = 3
+	exitDenied   = 4
+	ExitConflict = 5
+	ExitWaiting  = 6 // nothing went wrong, but a person still has to approve
+	ExitDiffers  = 7 // apply --exit-code has found differences
+)
+
+// UsageError is a malformed command line.
+type UsageError struct{ Err error }
+
+func (e *UsageError) Error() string { return e.Err.Error() }
+func (e *UsageError) Unwrap() error { return e.Err }
+
+// ConflictError is a command that conflicts with the current state.
+type ConflictError struct{ Err error }
+
+func (e *ConflictError) Error() string { return e.Err.Error() }
+func (e *ConflictError) Unwrap() error { return e.Err }
+
+// NotFound is an error like the node's own for something that does not exist.
+func NotFound(format string, args ...any) error {
+	return &client.Error{Problem: *types.NewProblem(http.StatusNotFound, fmt.Sprintf(format, args...))}
+}
+
+// Hinted adds what to do next to an error.
+type Hinted struct {
+	Err  error
+	Hint string
+}
+
+func (e *Hinted) Error() string { return e.Err.Error() }
+func (e *Hinted) Unwrap() error { return e.Err }
+
+// Failure is how a command ends after an error.
+type Failure struct {
+	Error    string `json:"error"` // empty if the command has said everything itself
+	Hint     string `json:"hint,omitempty"`
+	ExitCode int    `json:"exit_code"`
+}
+
+// Report prints "error:" with what failed and, if known, "hint:" with what to do. It returns the exit
+// code.
+func Report(w io.Writer, err error) int {
+	f := FailureOf(err)
+	if f.Error != "" {
+		fmt.Fprintf(w, "error: %s\n", f.Error)
+	}
+	if f.Hint != "" {
+		fmt.Fprintf(w, "hint: %s\n", f.Hint)
+	}
+	return f.ExitCode
+}
+
+// ReportJSON is report for --json. It writes one line, so that a script can tell it from warnings.
+func ReportJSON(w io.Writer, err error) int {
+	f := FailureOf(err)
+	if f.Error != "" {
+		_ = json.NewEncoder(w).Encode(f) // nobody to tell
+	}
+	return f.ExitCode
+}
+
+func FailureOf(err error) Failure {
+	var status *ExitStatus
+	switch {
+	case errors.Is(err, context.Canceled):
+		return Failure{Error: "interrupted", ExitCode: ExitError}
+	case errors.As(err, &status):
+		return Failure{ExitCode: status.Code}
+	}
+	return Failure{strings.TrimSpace(err.Error()), HintOf(err), exitCodeOf(err)}
+}
+
+func HintOf(err error) string {
+	var h *Hinted
+	var u *UsageError
+	configHint, _ := asConfigError(err)
+	switch {
+	case errors.As(err, &h):
+		return h.Hint
+	case configHint != "":
+		return configHint
+	case errors.As(err, &u):
+		return "lpmos help lists the commands, and --help after a command lists its flags"
+	}
+	return ""
+}
+
+func exitCodeOf(err error) int {
+	var clash *ConflictError
+	var p *client.Error
+	var u *UsageError
+	if errors.As(err, &p) {
+		switch p.Status {
+		case http.StatusNotFound:
+			return exitNotFound
+		case http.StatusUnauthorized, http.StatusForbidden:
+			return exitDenied
+		case http.StatusConflict, http.StatusPreconditionFailed:
+			return ExitConflict
+		case http.StatusBadRequest:
+			return ExitUsage
+		}
+	}
+	// The systemd unit does not restart a node that exits with this code.
+	if errors.As(err, &clash) || nodeMustNotRun(err) {
+		return ExitConflict
+	}
+	_, inConfig := asConfigError(err)
+	if errors.As(err, &u) || inConfig {
+		return ExitUsage
+	}
+	return ExitError
+}
+
+// ExitStatus is returned by a command that has printed its findings and only sets the exit code.
+type ExitStatus struct{ Code int }
+
+func (f *ExitStatus) Error() string { return fmt.Sprintf("exit code %d", f.Code) }

@@ -1,0 +1,201 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/checkup"
+)
+
+// MachineDetail is a machine's phase in words, with whatever is wrong with it.
+func MachineDetail(m types.Machine, now time.Time) string {
+	text := m.PhaseText
+	if m.OutOfService != "" && !strings.Contains(text, "out of service") {
+		text += "; out of service: " + m.OutOfService
+	}
+	if m.Storage.Notable() {
+		text += "; " + m.Storage.Text
+	}
+	if m.Power.Critical {
+		text += "; health Critical"
+	} else if m.Health == wire.GradeBad && !m.Storage.Degraded() {
+		text += "; health bad"
+	}
+	switch unseen := now.Sub(m.UnseenSince); {
+	case m.UnseenSince.IsZero():
+	case unseen >= 48*time.Hour:
+		text += fmt.Sprintf("; not seen for %d days", unseen/(24*time.Hour))
+	case unseen >= 2*time.Hour:
+		text += fmt.Sprintf("; not seen for %d h", unseen/time.Hour)
+	default:
+		text += fmt.Sprintf("; not seen for %d min", max(1, unseen/time.Minute))
+	}
+	return text
+}
+
+func firstMAC(m *types.Machine) string {
+	if len(m.IDs.MACs) == 0 {
+		return ""
+	}
+	return m.IDs.MACs[0]
+}
+
+func first(m types.Machine) (mac, ip string) {
+	for _, mac := range m.IDs.MACs {
+		if ip := cmp.Or(m.Assigned[mac], m.Addresses[mac]); ip != "" {
+			return mac, ip
+		}
+	}
+	return firstMAC(&m), ""
+}
+
+// MachineTable shows machines that a command is about to change.
+func MachineTable(w io.Writer, all []types.Machine) error {
+	view := listView{listing: machineListing, notes: w}
+	return view.write(w, func(w io.Writer) { ShowMachines(w, all) })
+}
+
+// ShowMachines has a column for labels only if there are any.
+func ShowMachines(w io.Writer, all []types.Machine) {
+	names := []string{"id", "name", "state", "serial", "mac", "address", "detail"}
+	if IsArranged(w) {
+		names = append(names, "image", "power")
+	}
+	if slices.ContainsFunc(all, func(m types.Machine) bool { return len(m.Labels) > 0 }) {
+		names = append(names, "labels")
+	}
+	var columns []MachineColumn
+	for _, name := range names {
+		columns = append(columns, MachineFields[MachineFieldIndex(name)])
+	}
+	ShowMachineColumns(w, all, columns)
+}
+
+func ShowMachineColumns(w io.Writer, all []types.Machine, columns []MachineColumn) {
+	if IsArranged(w) {
+		all = api.SortedByName(all)
+	}
+	cells := make([]any, len(columns))
+	for i, column := range columns {
+		cells[i] = strings.ToUpper(column.Name)
+	}
+	Header(w, cells...)
+	for _, m := range all {
+		for i, column := range columns {
+			cells[i] = column.Value(m)
+		}
+		Row(w, cells...)
+	}
+}
+
+// MachineColumn is a field or a label.
+type MachineColumn struct {
+	Name  string
+	Value func(types.Machine) string
+}
+
+var MachineFields = []MachineColumn{
+	{"name", func(m types.Machine) string { return m.Name }},
+	{"state", func(m types.Machine) string { return string(m.Phase) }},
+	{"image", installedImage},
+	{"power", func(m types.Machine) string { return m.Power.State }},
+	{"address", func(m types.Machine) string {
+		_, ip := first(m)
+		return cmp.Or(ip, m.IP())
+	}},
+	{"serial", func(m types.Machine) string { return m.IDs.Serial }},
+	{"mac", func(m types.Machine) string {
+		mac, _ := first(m)
+		return mac
+	}},
+	{"detail", func(m types.Machine) string { return MachineDetail(m, time.Now()) }},
+	{"labels", func(m types.Machine) string { return LabelText(m.Labels) }},
+	{"id", func(m types.Machine) string { return m.ID }},
+	{"uuid", func(m types.Machine) string { return m.IDs.UUID }},
+	{"vendor", func(m types.Machine) string { return m.Summary.Vendor }},
+	{"product", func(m types.Machine) string { return m.Summary.Product }},
+	{"firmware", func(m types.Machine) string { return m.Summary.Firmware }},
+	{"cpu", func(m types.Machine) string { return m.Summary.CPU }},
+	{"cores", coreCount},
+	{"memory", memoryText},
+	{"disks", diskSizes},
+	{"health", func(m types.Machine) string { return string(m.Health) }},
+	{"protected", func(m types.Machine) string { return YesOrNo(m.Protected) }},
+	{"note", func(m types.Machine) string { return m.Note }},
+	{"preset", func(m types.Machine) string { return m.Preset }},
+	{"bmc", func(m types.Machine) string { return m.BMC }},
+	{"region", func(m types.Machine) string { return m.RegionID }},
+	{"task", func(m types.Machine) string { return m.TaskID }},
+	{"reported", func(m types.Machine) string { return When(m.ReportedAt) }},
+}
+
+func MachineFieldNames() (names []string) {
+	for _, field := range MachineFields {
+		names = append(names, field.Name)
+	}
+	return names
+}
+
+// MachineFieldIndex returns -1 if there is no such field.
+func MachineFieldIndex(name string) int { return slices.Index(MachineFieldNames(), columnName(name)) }
+
+func installedImage(m types.Machine) string {
+	if m.Installed == nil {
+		return ""
+	}
+	return m.Installed.Image
+}
+
+func coreCount(m types.Machine) string {
+	if m.Summary.Cores == 0 {
+		return ""
+	}
+	return strconv.Itoa(m.Summary.Cores)
+}
+
+func memoryText(m types.Machine) string {
+	bytes := m.Summary.MemoryBytes
+	if m.Hardware != nil { // the sum of the modules, which is what filters compare
+		bytes = cmp.Or(m.Hardware.MemoryBytes, bytes)
+	}
+	if bytes == 0 {
+		return ""
+	}
+	return checkup.MemorySize(bytes)
+}
+
+// diskSizes reads "2 x 960 GB, 8.0 TB".
+func diskSizes(m types.Machine) string {
+	var sizes []string
+	counts := map[string]int{}
+	for _, d := range m.Summary.Disks {
+		text := Size(d.SizeBytes)
+		if counts[text] == 0 {
+			sizes = append(sizes, text)
+		}
+		counts[text]++
+	}
+	for i, text := range sizes {
+		if counts[text] > 1 {
+			sizes[i] = fmt.Sprintf("%d x %s", counts[text], text)
+		}
+	}
+	return strings.Join(sizes, ", ")
+}
+
+func LabelText(labels map[string]string) string {
+	var pairs []string
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		pairs = append(pairs, key+"="+labels[key])
+	}
+	return strings.Join(pairs, ",")
+}

@@ -1,0 +1,82 @@
+package cli
+
+import (
+	"context"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func PageOfStall(id string) string { return "docs/not-booting.md#" + id }
+
+// PageOfMachine returns the page that explains what is wrong with a machine, or "".
+func PageOfMachine(m types.Machine) string {
+	switch {
+	case m.IDConflict != "":
+		return "docs/machine-records.md#one-machine-or-two"
+	case m.Stall != nil:
+		return PageOfStall(m.Stall.ID)
+	case m.Power.Problem != "":
+		return "docs/power.md#when-it-fails"
+	case m.Storage.Degraded():
+		return "docs/lost-disks.md"
+	}
+	return ""
+}
+
+// PageOfStatus returns the page that explains what is wrong with the nodes or their networks, or "".
+func PageOfStatus(problems []string, cluster *types.ClusterView) string {
+	switch {
+	case len(problems) > 0:
+		return "docs/doctor.md#cluster"
+	case cluster != nil && len(cluster.Alarms) > 0:
+		return "docs/doctor.md#alarms"
+	}
+	return ""
+}
+
+// PointTo adds to a command's result where to read a page, unless the result is JSON.
+func (n *Node) PointTo(cmd *cobra.Command, page string) {
+	if !n.JSON {
+		PointToManual(cmd, cmd.OutOrStdout(), page)
+	}
+}
+
+// PointToManual tells a person at a terminal where to read a page. Programs' output stays as it is.
+func PointToManual(cmd *cobra.Command, w io.Writer, page string) {
+	if page != "" && IsTerminal(w) {
+		Row(w, "manual: "+ManualAddress(cmd, page))
+	}
+}
+
+// ManualAddress says where the node that a command works with serves a page.
+func ManualAddress(cmd *cobra.Command, page string) string {
+	path := "/manual/" + strings.Replace(strings.TrimPrefix(page, "docs/"), ".md", "", 1)
+	dashboard := knownDashboard(cmd.Root())
+	if dashboard == "" {
+		return path + " on the dashboard of any node"
+	}
+	return dashboard + path
+}
+
+// knownDashboard returns the address of the node that was named, signed in to, or runs on this host.
+// Only that last one is asked anything. It returns "" rather than guess.
+func knownDashboard(root *cobra.Command) string {
+	node := &Node{Root: root, URL: root.Flag("node").Value.String()}
+	c, err := node.Client()
+	switch {
+	case err != nil:
+		return ""
+	case c.Local():
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		return DashboardOf(ctx, c)
+	case node.URL == "" && c.Address() == DefaultNode:
+		return ""
+	}
+	return c.Address()
+}

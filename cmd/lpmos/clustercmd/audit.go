@@ -1,0 +1,180 @@
+package clustercmd
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func AuditCommand(node *cli.Node) *cobra.Command {
+	var filter client.AuditFilter
+	cmd := &cobra.Command{Use: "audit", Short: "List what people and nodes have done, newest first", Args: cobra.NoArgs,
+		Example: `  # What happened to a machine in the last week
+  lpmos audit --machine web-01 --since 7d
+  # Who erased what
+  lpmos audit --search erase`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
+			filter.Machine, err = cli.WholeMachineID(cmd.Context(), c, filter.Machine)
+			if err != nil {
+				return err
+			}
+			filter.Batch, err = cli.WholeBatchID(cmd.Context(), c, filter.Batch)
+			if err != nil {
+				return err
+			}
+			all, err := c.SearchAudit(cmd.Context(), filter)
+			if err != nil {
+				return err
+			}
+			err = node.Print(cmd.OutOrStdout(), all, func(w io.Writer) {
+				cli.Header(w, "WHEN", "INDEX", "WHAT")
+				for _, r := range all {
+					cli.Row(w, cli.When(r.At), r.Index, r.What)
+				}
+			})
+			if n := len(all); n > 0 && n == filter.Limit && all[n-1].Seq > 1 && !node.JSON {
+				fmt.Fprintf(cmd.ErrOrStderr(), "hint: --before %d shows older records\n", all[n-1].Seq)
+			}
+			return err
+		})}
+	f := cmd.Flags()
+	f.StringVar(&filter.By, "by", "", "only what this `person` or token did")
+	f.StringVar(&filter.Machine, "machine", "", "only records about this machine (its id, name, MAC or serial)")
+	f.StringVar(&filter.Batch, "batch", "", "only records about the batch with this `id`")
+	f.StringVar(&filter.Text, "search", "", "only records that contain these `words`")
+	f.StringSliceVar(&filter.Kinds, "kind", nil, "only records of these `kinds` (user.created) or about these subjects (user,token); lpmos audit kinds lists them")
+	f.Var(periodFlag{at: &filter.Since}, "since", "only records from this date, time or age on: 2026-03-01, \"2026-03-01 14:30\", 12h, 7d")
+	f.Var(periodFlag{at: &filter.Until, isEnd: true}, "until", "only records before this time or age, or up to the end of this date")
+	f.Uint64Var(&filter.Before, "before", 0, "only records older than the one with this sequence `number`; a full page ends with the one to give")
+	f.IntVar(&filter.Limit, "limit", 200, "maximum number of records, up to 10,000")
+	cmd.AddCommand(auditExport(node), auditVerify(node), auditKinds(node))
+	return cmd
+}
+
+func auditKinds(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "kinds", Short: "List the kinds of records, for --kind", Args: cobra.NoArgs,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			summary, err := c.AuditSummary(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), summary.Kinds, func(w io.Writer) {
+				for _, kind := range summary.Kinds {
+					cli.Row(w, kind)
+				}
+			})
+		})}
+}
+
+func auditExport(node *cli.Node) *cobra.Command {
+	var force, stored bool
+	cmd := &cobra.Command{Use: "export FILE", Short: "Write the whole audit to a file, one JSON document per line", Args: cli.Exactly(1, "the file to write, or - for standard output"),
+		Long: "Writes the audit, oldest record first. Each record holds the hash of the previous one. So an export, or just its last " +
+			"hash, proves later that nothing up to that point was changed.",
+		Example: `  lpmos audit export audit.ndjson`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			export := c.ExportAudit
+			if stored {
+				export = c.ExportStoredAudit
+			}
+			if args[0] == "-" {
+				return export(cmd.Context(), cmd.OutOrStdout())
+			}
+			flags := os.O_CREATE | os.O_WRONLY | os.O_EXCL
+			if force {
+				flags = os.O_CREATE | os.O_WRONLY | os.O_TRUNC
+			}
+			f, err := os.OpenFile(args[0], flags, 0o600)
+			if errors.Is(err, fs.ErrExist) {
+				return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists; nothing was written", args[0])}, Hint: "give another name, or --force to overwrite it"}
+			}
+			if err != nil {
+				return fmt.Errorf("export the audit: %w", err)
+			}
+			if err := errors.Join(export(cmd.Context(), f), f.Sync(), f.Close()); err != nil {
+				return err
+			}
+			return node.Done(cmd.OutOrStdout(), "exported", args[0])
+		})}
+	cmd.Flags().BoolVar(&force, "force", false, "overwrite the file if it exists")
+	cmd.Flags().BoolVar(&stored, "stored", false, "leave out the sentences that no hash covers")
+	return cmd
+}
+
+// maxAuditLine is longer than any record.
+const maxAuditLine = 1 << 20
+
+func auditVerify(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "verify FILE", Short: "Check that nothing in an exported audit was changed, removed or reordered", Args: cli.Exactly(1, "a file written by lpmos audit export"),
+		Example: `  lpmos audit verify audit.ndjson`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f, err := os.Open(args[0])
+			if err != nil {
+				return fmt.Errorf("read the audit: %w", err)
+			}
+			defer f.Close()
+			records, err := ReadAudit(f)
+			if err == nil {
+				err = audit.Verify(records)
+			}
+			if err != nil {
+				return &cli.ConflictError{Err: fmt.Errorf("%s: %w", args[0], err)}
+			}
+			warnOfOtherWording(cmd.ErrOrStderr(), records)
+			last := ""
+			if n := len(records); n > 0 {
+				last = records[n-1].Hash
+			}
+			return node.Print(cmd.OutOrStdout(), map[string]any{"records": len(records), "last": last}, func(w io.Writer) {
+				cli.Row(w, "records", len(records))
+				cli.Row(w, "intact", "each record follows the previous one")
+				if unbroken := audit.Unbroken(records); len(unbroken) < len(records) {
+					cli.Row(w, "complete since", cli.When(unbroken[0].At)+"; before that, the node kept only "+lastingRecords)
+				}
+				cli.Row(w, "last hash", last)
+			})
+		}}
+}
+
+// lastingRecords names the records that are kept longer than the others.
+const lastingRecords = "records about people, tokens, policy and protection"
+
+// warnOfOtherWording names the sentences that this version would not write. The chain does not cover them.
+func warnOfOtherWording(w io.Writer, records []*audit.Record) {
+	for _, r := range records {
+		if now := r.Sentence(); r.What != "" && r.What != now {
+			_, _ = fmt.Fprintf(w, "warning: record %d is worded as %q; this version reads it as %q\n", r.Seq, r.What, now)
+		}
+	}
+}
+
+func ReadAudit(in io.Reader) (records []*audit.Record, err error) {
+	lines := bufio.NewScanner(in)
+	lines.Buffer(nil, maxAuditLine)
+	for n := 1; lines.Scan(); n++ {
+		dec := json.NewDecoder(bytes.NewReader(lines.Bytes()))
+		dec.DisallowUnknownFields() // an unknown field could not be verified
+		var line types.AuditLine
+		if err := dec.Decode(&line); err != nil {
+			return nil, fmt.Errorf("line %d is not an audit record: %w", n, err)
+		}
+		r, err := line.Stored()
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, r)
+	}
+	return records, lines.Err()
+}

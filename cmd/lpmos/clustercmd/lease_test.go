@@ -1,0 +1,30 @@
+package clustercmd
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func TestExportHasOnlyTheAddressThatACardGetsNext(t *testing.T) {
+	t.Parallel()
+	rising := []types.Lease{
+		{MAC: "m", Address: "lent", State: api.LeaseLent},
+		{MAC: "m", Address: "recorded", State: api.LeaseKept},
+		{MAC: "m", Address: "assigned", State: api.LeaseKept, Why: "assigned manually"},
+		{MAC: "m", Address: "reserved", State: api.LeaseReserved},
+	}
+	for i, want := range rising {
+		leases := slices.Clone(rising[:i+1])
+		for range 2 {
+			var out strings.Builder
+			if err := leasesDnsmasq(&out, leases); err != nil || out.String() != "m,"+want.Address+"\n" {
+				t.Errorf("got %q (%v), want only the %s address", &out, err, want.Address)
+			}
+			slices.Reverse(leases)
+		}
+	}
+}

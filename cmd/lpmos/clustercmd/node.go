@@ -1,0 +1,347 @@
+package clustercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func NodeCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "node", Short: "Manage the nodes of the cluster",
+		Long: "A node is a host that runs lpmos up, and the nodes of a cluster share one state. Voters decide on\n" +
+			"changes by majority, and one of them leads. A standby has no vote, but serves machines and users as\n" +
+			"the others do."}
+	cmd.AddCommand(nodeToken(node), nodeList(node), nodeShow(node),
+		nodeVerb(node, "promote", "Make a node a voter", "promoted", "Give n3 a vote", (*client.Client).Promote),
+		nodeVerb(node, "demote", "Make a node a standby; it still serves machines and users", "demoted", "Take the vote from n3", (*client.Client).Demote),
+		nodeTransfer(node), nodeRemove(node), nodeIntroduce(node), nodeAuthority(node), nodeCertificates(node), nodeRenew(node))
+	return cmd
+}
+
+func nodeToken(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "token", Short: "Print the command that joins a new node to the cluster", Args: cobra.NoArgs,
+		Long: "Prints the command to run as root on the new node. Its token can be used once. The new node needs\n" +
+			"no configuration: it gets a free name, and listens on the address from which it reaches this one.\n" +
+			"This node has to have a cluster_listen that the new one can reach; the default is loopback.",
+		Example: "  # Print the command, then run it as root on the new host\n" +
+			"  lpmos node token\n" +
+			"  # The token and the address alone, for a script\n" +
+			"  lpmos node token --json",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			t, err := c.NewToken(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if err := node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { _, _ = fmt.Fprintln(w, "lpmos up --join", t.Token, t.Address) }); err != nil {
+				return err
+			}
+			if !node.JSON {
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "run this on the new node before %s; it works once\n", cli.When(t.ExpiresAt))
+				warnOfLoopback(cmd.ErrOrStderr(), t.Address)
+			}
+			return nil
+		})}
+}
+
+// warnOfLoopback says what to do if no other host can reach the address in a join command.
+func warnOfLoopback(w io.Writer, address string) {
+	host, _, _ := net.SplitHostPort(address)
+	if host != "localhost" && !net.ParseIP(host).IsLoopback() {
+		return
+	}
+	_, _ = fmt.Fprintf(w, "warning: %s is a loopback address, so this command works on no other host\n"+
+		"hint: set cluster_listen: IP:4747 in this node's configuration (%s), with an\n"+
+		"      address that the new host can reach; restart the node, and run lpmos node token again\n"+
+		"hint: for a trial on this host, give the new node a directory and ports of its own by adding\n"+
+		"      --config= --data-dir DIR --listen 127.0.0.1:0 --cluster-listen 127.0.0.1:0\n", address, cli.DefaultConfig)
+}
+
+func nodeList(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "list", Short: "List the nodes of the cluster", Args: cobra.NoArgs,
+		Example: "  # See which node leads, and whether all are reachable\n" +
+			"  lpmos node list",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			v, err := c.Cluster(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), v.Members, func(w io.Writer) {
+				cli.Header(w, "NAME", "ID", "REGION", "ROLE", "REACHABLE", "BEHIND", "ROUND TRIP", "VERSION", "FREE", "ADDRESS", "DETAIL")
+				for _, m := range v.Members {
+					cli.Row(w, m.Name, m.ID, m.Region, memberRole(m), reached(m, v.Node), m.Lag, roundTrip(m, v.Node), m.Version,
+						cli.Size(m.Described.FreeBytes), m.Address, strings.Join(m.Warnings, "; "))
+				}
+			})
+		})}
+}
+
+// memberRole names a node's role in the cluster.
+func memberRole(m types.Member) string {
+	switch {
+	case m.Leader:
+		return "leader"
+	case m.Voter:
+		return "voter"
+	}
+	return "standby"
+}
+
+func reached(m types.Member, here string) string {
+	switch {
+	case m.ID == here:
+		return "this node"
+	case m.Reachable:
+		return "yes"
+	case m.SeenAt.IsZero():
+		return "never seen"
+	}
+	return "not since " + cli.When(m.SeenAt)
+}
+
+func roundTrip(m types.Member, here string) string {
+	if m.ID == here || !m.Reachable {
+		return ""
+	}
+	return fmt.Sprintf("%.1f ms", m.RoundTrip)
+}
+
+func nodeShow(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "status", Short: "Show the cluster as this node sees it, and which node holds which image", Args: cobra.NoArgs,
+		Example: "  # See whether every node has a copy of each image\n" +
+			"  lpmos node status",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			v, err := c.Cluster(cmd.Context())
+			if err != nil {
+				return err
+			}
+			images, err := c.Images(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), v, func(w io.Writer) { showCluster(w, v, images) })
+		})}
+}
+
+func showCluster(w io.Writer, v types.ClusterView, images []types.Image) {
+	cli.Row(w, "node", fmt.Sprintf("%s (%s)", nameOf(v, v.Node), v.Role))
+	cli.Row(w, "cluster", v.Summary)
+	cli.Row(w, "term", v.Term)
+	cli.Row(w, "index", fmt.Sprintf("%d applied here, %d committed", v.Applied, v.Committed))
+	if v.Problem != "" {
+		cli.Row(w, "PROBLEM", v.Problem)
+		if !v.Quorum {
+			cli.Row(w, "as of", cli.When(v.HeardAt))
+		}
+	}
+	for _, m := range v.Members {
+		fmt.Fprintln(w)
+		cli.Row(w, m.Name, fmt.Sprintf("%s in %s, %s", memberRole(m), m.Region, m.ID))
+		cli.Row(w, "  reachable", reached(m, v.Node))
+		if m.ID != v.Node {
+			cli.Row(w, "  behind", fmt.Sprintf("%d entries", m.Lag))
+			cli.Row(w, "  clock", fmt.Sprintf("%+.2f s", m.ClockOff))
+		}
+		cli.Row(w, "  version", m.Version)
+		cli.Row(w, "  free", cli.Size(m.Described.FreeBytes))
+		cli.Row(w, "  dashboard", m.Dashboard)
+		cli.Row(w, "  address", m.Address)
+		for _, digest := range slices.Sorted(maps.Keys(m.Described.Images)) {
+			h := m.Described.Images[digest]
+			cli.Row(w, "  holds", fmt.Sprintf("%d of %d chunks of %s", h.Have, h.Total, imageNamed(images, digest)))
+		}
+		for _, text := range m.Warnings {
+			cli.Row(w, "  WARNING", text)
+		}
+	}
+}
+
+func nameOf(v types.ClusterView, id string) string {
+	for _, m := range v.Members {
+		if m.ID == id {
+			return m.Name
+		}
+	}
+	return id
+}
+
+func imageNamed(images []types.Image, digest string) string {
+	for _, i := range images {
+		if i.Digest == digest {
+			return "image " + i.Name
+		}
+	}
+	return "a deleted image, " + digest
+}
+
+// member finds a node by its id or, if only one has it, its name.
+func member(ctx context.Context, c *client.Client, word string) (types.Member, error) {
+	v, err := c.Cluster(ctx)
+	if err != nil {
+		return types.Member{}, err
+	}
+	var named []types.Member
+	var all []string
+	for _, m := range v.Members {
+		if m.ID == word {
+			return m, nil
+		}
+		if m.Name == word {
+			named = append(named, m)
+		}
+		all = append(all, m.Name)
+	}
+	switch len(named) {
+	case 1:
+		return named[0], nil
+	case 0:
+		return types.Member{}, &cli.Hinted{Err: &client.Error{Problem: *types.NewProblem(http.StatusNotFound, "there is no node "+word)},
+			Hint: "the nodes are: " + strings.Join(all, ", ")}
+	}
+	var ids []string
+	for _, m := range named {
+		ids = append(ids, m.ID)
+	}
+	return types.Member{}, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%d nodes are named %s", len(named), word)}, Hint: "choose one by its id: " + strings.Join(ids, ", ")}
+}
+
+// nodeVerb is a command that does one thing to one node.
+func nodeVerb(node *cli.Node, verb, short, done, example string, do func(*client.Client, context.Context, string) error) *cobra.Command {
+	return &cobra.Command{Use: verb + " NODE", Short: short, Args: cli.Exactly(1, "a node's name or id"),
+		Example: "  # " + example + "\n  lpmos node " + verb + " n3",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			m, err := member(cmd.Context(), c, args[0])
+			if err != nil {
+				return err
+			}
+			if err := do(c, cmd.Context(), m.ID); err != nil {
+				return err
+			}
+			return node.Done(cmd.OutOrStdout(), done, m.Name)
+		})}
+}
+
+func atMostOneNode(_ *cobra.Command, args []string) error {
+	if len(args) > 1 {
+		return &cli.UsageError{Err: errors.New("give at most one node's name or id")}
+	}
+	return nil
+}
+
+func nodeIntroduce(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "introduce ADDRESS", Short: "Reconnect this node after all nodes got new addresses", Args: cli.Exactly(1, "the cluster address of another node"),
+		Long: "Tells the node at ADDRESS where this one is. Run it on the host of every node but one, with the new\n" +
+			"cluster address of that one. It needs no majority. Nodes find each other without it if they share\n" +
+			"an IPv4 network, or if one of them kept its address.",
+		Example: "  # On the host of n2 and of n3: n1 is now at 10.1.0.1\n" +
+			"  lpmos node introduce 10.1.0.1:4747",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if err := c.Introduce(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), map[string]string{"introduced": args[0]}, func(w io.Writer) {
+				fmt.Fprintf(w, "the node at %s now knows where this one is; lpmos node list shows who is still missing\n", args[0])
+			})
+		})}
+}
+
+func nodeTransfer(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "transfer-leadership [NODE]", Short: "Hand leadership to the named node, or to any other voter",
+		Args: atMostOneNode,
+		Example: "  # Before you restart the leader's host\n" +
+			"  lpmos node transfer-leadership\n" +
+			"  # Let n2 lead\n" +
+			"  lpmos node transfer-leadership n2",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			to := ""
+			if len(args) == 1 {
+				m, err := member(cmd.Context(), c, args[0])
+				if err != nil {
+					return err
+				}
+				to = m.ID
+			}
+			before, err := c.Cluster(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if err := c.Transfer(cmd.Context(), to); err != nil {
+				return err
+			}
+			leader, err := awaitLeader(cmd.Context(), c, func(id string) bool { return id == to || to == "" && id != before.Leader })
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), map[string]string{"leader": leader}, func(w io.Writer) { _, _ = fmt.Fprintln(w, leader, "leads") })
+		})}
+}
+
+// awaitLeader waits until the node reports a leader that fits, and returns its name.
+func awaitLeader(ctx context.Context, c *client.Client, fits func(id string) bool) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for {
+		v, err := c.Cluster(ctx)
+		if err != nil {
+			return "", err
+		}
+		if v.Leader != "" && fits(v.Leader) {
+			return nameOf(v, v.Leader), nil
+		}
+		select {
+		case <-ctx.Done():
+			return "", errors.New("the leader was asked to step down, but the new one is not known yet; see lpmos node list")
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+}
+
+func nodeRemove(node *cli.Node) *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{Use: "remove NODE", Short: "Remove a node from the cluster permanently", Args: cli.Exactly(1, "a node's name or id"),
+		Long: "Removes a node from the cluster. It loses its vote and gets no more updates; to return, it has to\n" +
+			"join again with an empty data directory. Machines that only this node can reach no longer netboot.",
+		Example: "  # Remove n3, after typing its name\n" +
+			"  lpmos node remove n3\n" +
+			"  # In a script\n" +
+			"  lpmos node remove n3 --yes",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			m, err := member(cmd.Context(), c, args[0])
+			if err != nil {
+				return err
+			}
+			if !yes {
+				if err := confirmRemove(cmd, m); err != nil {
+					return err
+				}
+			}
+			if err := c.RemoveNode(cmd.Context(), m.ID); err != nil {
+				return err
+			}
+			return node.Done(cmd.OutOrStdout(), "removed", m.Name)
+		})}
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	return cmd
+}
+
+// confirmRemove makes sure that the user knows which node is removed.
+func confirmRemove(cmd *cobra.Command, m types.Member) error {
+	if !cli.IsTerminal(cmd.InOrStdin()) {
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was removed")}, Hint: "give --yes"}
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "%s in %s (%s) will leave the cluster. To return, it has to join again with an empty data directory.\n", m.Name, m.Region, memberRole(m))
+	prompt := fmt.Sprintf("Type its name to remove it (%s): ", m.Name)
+	return cli.Confirm(cmd, prompt, "name", "nothing was removed", func(answer string) bool { return answer == m.Name })
+}

@@ -1,0 +1,152 @@
+package clustercmd
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// nodeStatus is the output of lpmos status.
+type nodeStatus struct {
+	Health     types.Health      `json:"health"`
+	Interfaces []types.Interface `json:"interfaces"`
+	Stats      types.Stats       `json:"stats"`
+	// Cluster is nil if the node is not in one.
+	Cluster *types.ClusterView `json:"cluster"`
+	// Audit is nil if the node is too old to tell.
+	Audit *fleet.AuditExtent `json:"audit,omitempty"`
+	// Degraded are the machines that have lost a disk, or whose storage has a fault.
+	Degraded []degradedMachine `json:"degraded,omitempty"`
+}
+
+type degradedMachine struct {
+	ID      string               `json:"id"`
+	Name    string               `json:"name"`
+	Storage *types.StorageHealth `json:"storage"`
+}
+
+// shownDegraded is how many of them the table names.
+const shownDegraded = 20
+
+func StatusCommand(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "status", Short: "Show a running node's cluster, networks, machines and tasks", Args: cobra.NoArgs,
+		Long: "Shows a running node's cluster, networks, machines and tasks.\n\n" +
+			"The exit code is 1 if the node does not answer or a line begins with PROBLEM, and otherwise 0. It is\n" +
+			"about the nodes only: a network alarm, a machine that waits or has lost a disk, and dropped audit\n" +
+			"records leave it at 0.",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			var s nodeStatus
+			var err error
+			if s.Health, err = c.Health(cmd.Context()); err != nil {
+				return err
+			}
+			network, err := c.Network(cmd.Context())
+			if err != nil {
+				return err
+			}
+			s.Interfaces = network.Interfaces
+			if s.Stats, err = c.Stats(cmd.Context()); err != nil {
+				return err
+			}
+			switch cluster, err := c.Cluster(cmd.Context()); {
+			case err == nil:
+				s.Cluster = &cluster
+			case client.StatusOf(err) != http.StatusNotImplemented:
+				return err
+			}
+			switch audit, err := c.AuditSummary(cmd.Context()); {
+			case err == nil:
+				s.Audit = &audit.AuditExtent
+			case client.StatusOf(err) != http.StatusNotFound:
+				return err
+			}
+			if s.Stats.Degraded > 0 { // an older node does not know the filter
+				machines, err := c.SelectMachines(cmd.Context(), "is:degraded")
+				if err != nil {
+					return err
+				}
+				for _, m := range machines {
+					if m.Storage.Degraded() { // the filter also finds a label of that name
+						s.Degraded = append(s.Degraded, degradedMachine{m.ID, m.Name, m.Storage})
+					}
+				}
+			}
+			health := s.Cluster.Assess()
+			s.Health.Status = health.Status // a node of an older version always says ok
+			err = node.Print(cmd.OutOrStdout(), s, func(w io.Writer) { showStatus(w, s, health.Problems) })
+			node.PointTo(cmd, cli.PageOfStatus(health.Problems, s.Cluster))
+			if err == nil && len(health.Problems) > 0 {
+				return &cli.ExitStatus{Code: cli.ExitError}
+			}
+			return err
+		})}
+}
+
+func showStatus(w io.Writer, s nodeStatus, problems []string) {
+	h, needsYou := s.Health, s.Stats.NeedsYou
+	cli.Row(w, "node", fmt.Sprintf("%s in region %s, %s, version %s", h.Node, h.Region, strings.ReplaceAll(h.Status, "_", " "), h.Version))
+	cli.Row(w, "running for", time.Duration(h.UptimeSeconds)*time.Second)
+	if s.Cluster != nil {
+		cli.Row(w, "cluster", s.Cluster.Summary)
+		needsYou += len(problems) + len(s.Cluster.Alarms)
+		for _, p := range problems {
+			cli.Row(w, "PROBLEM", p)
+		}
+		for _, a := range s.Cluster.Alarms {
+			cli.Row(w, "ALARM", a)
+		}
+	}
+	for _, i := range s.Interfaces {
+		cli.Row(w, "network", networkLine(i))
+	}
+	if len(s.Interfaces) == 0 {
+		cli.Row(w, "network", "none configured (use --interface)")
+	}
+	cli.Row(w, "machines", Counts(s.Stats.Machines))
+	for _, m := range s.Degraded[:min(len(s.Degraded), shownDegraded)] {
+		cli.Row(w, "DEGRADED", m.Name+": "+m.Storage.Text)
+	}
+	if more := len(s.Degraded) - shownDegraded; more > 0 {
+		cli.Row(w, "DEGRADED", fmt.Sprintf("%d more; see lpmos machine list is:degraded", more))
+	}
+	cli.Row(w, "tasks", Counts(s.Stats.Tasks))
+	cli.Row(w, "images", s.Stats.Images)
+	if s.Audit != nil && s.Audit.Dropped > 0 {
+		cli.Row(w, "audit", fmt.Sprintf("old records were dropped (%d); it is complete since %s; lpmos audit export saves the rest", s.Audit.Dropped, cli.When(s.Audit.CompleteSince)))
+	}
+	cli.Row(w, "needs you", needsYou)
+}
+
+// networkLine describes a served network in one line.
+func networkLine(i types.Interface) string {
+	where := i.Address
+	if i.BehindRelays != "" {
+		where = i.BehindRelays + " behind relays"
+	}
+	return cli.JoinWords(i.Name, i.Mode, where, i.Range)
+}
+
+// Counts lists the counts that are not zero.
+func Counts[K ~string](of map[K]int) string {
+	var out []string
+	for _, k := range slices.Sorted(maps.Keys(of)) {
+		if of[k] > 0 {
+			out = append(out, fmt.Sprintf("%d %s", of[k], k))
+		}
+	}
+	if len(out) == 0 {
+		return "none"
+	}
+	return strings.Join(out, ", ")
+}

@@ -1,0 +1,172 @@
+package clustercmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const eventsUsage = "send only these `EVENTS`, with commas between them, or all; lpmos webhook events lists them"
+
+func WebhookCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "webhook", Short: "Tell other programs about changes, such as failed installs"}
+	list := cli.ListCommand(node, "List webhooks and what they have yet to receive", (*client.Client).Webhooks, showWebhooks)
+	list.Example = `  lpmos webhook list`
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a webhook", Args: cli.Exactly(1, "a webhook's name"),
+		Example: `  lpmos webhook delete cmdb`,
+		RunE:    node.Act("deleted", (*client.Client).DeleteWebhook)}
+	cmd.AddCommand(webhookAdd(node), webhookSet(node), webhookTest(node), webhookEvents(node), list, remove)
+	return cmd
+}
+
+func showWebhooks(w io.Writer, hooks []types.Webhook) {
+	// Scripts that know no choice of events get the columns that they know.
+	columns := 5
+	if slices.ContainsFunc(hooks, func(h types.Webhook) bool { return len(h.Events) > 0 }) {
+		columns++
+	}
+	cli.Header(w, []any{"NAME", "HOST", "WAITING", "MISSED", "PROBLEM", "EVENTS"}[:columns]...)
+	for _, h := range hooks {
+		cli.Row(w, []any{h.Name, h.Host, h.Waiting, h.Missed, h.Problem, chosenEvents(h)}[:columns]...)
+	}
+}
+
+func chosenEvents(h types.Webhook) string {
+	return cmp.Or(strings.Join(h.Events, ","), fleet.AllEvents)
+}
+
+// givenEvents returns the words of --events, or nil if the flag is absent.
+func givenEvents(cmd *cobra.Command, given []string) ([]string, error) {
+	var words []string
+	for _, word := range given {
+		words = append(words, strings.Fields(word)...)
+	}
+	if cmd.Flags().Changed("events") && len(words) == 0 {
+		return nil, &cli.UsageError{Err: fmt.Errorf("--events is empty; give %s, or some that lpmos webhook events lists", fleet.AllEvents)}
+	}
+	return words, nil
+}
+
+func webhookAdd(node *cli.Node) *cobra.Command {
+	var given []string
+	cmd := &cobra.Command{Use: "add NAME URL", Short: "Add a webhook, or give it a new URL and secret", Args: cli.Exactly(2, "a name and a URL"),
+		Long: "Adds a webhook, which is sent one signed POST for each change, and prints the secret that verifies the signatures. " +
+			"Without --events, a new webhook is sent everything, and one that exists keeps its choice.",
+		Example: `  # Send every change to an inventory system
+  lpmos webhook add cmdb https://cmdb.example.net/lpmos
+  # Send only failures and finished installs
+  lpmos webhook add chat https://bot.example.net/lpmos --events failures,finished`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			events, err := givenEvents(cmd, given)
+			if err != nil {
+				return err
+			}
+			hook, err := c.PutWebhook(cmd.Context(), args[0], args[1], events...)
+			if err != nil {
+				return err
+			}
+			if hook.Problem != "" {
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: nothing will be sent to %s: %s\n", hook.Host, hook.Problem)
+			}
+			return node.Print(cmd.OutOrStdout(), hook, func(w io.Writer) {
+				_, _ = fmt.Fprintf(w, "%s\nThis secret verifies their signatures, and is not shown again:\n%s\n", whatIsSent(hook), hook.Secret)
+			})
+		})}
+	cmd.Flags().StringSliceVar(&given, "events", nil, eventsUsage)
+	return cmd
+}
+
+func whatIsSent(hook types.Webhook) string {
+	changes := "Changes"
+	if len(hook.Events) > 0 {
+		changes = "The chosen changes (" + chosenEvents(hook) + ")"
+	}
+	if hook.Problem != "" {
+		return fmt.Sprintf("%s wait until fetch_from allows %s, or the webhook gets another URL.", changes, hook.Host)
+	}
+	return fmt.Sprintf("%s are now sent to %s; lpmos webhook list shows whether they arrive.", changes, hook.Host)
+}
+
+func webhookSet(node *cli.Node) *cobra.Command {
+	var given []string
+	cmd := &cobra.Command{Use: "set NAME --events EVENTS", Short: "Choose a webhook's events; its URL and secret stay", Args: cli.Exactly(1, "a webhook's name"),
+		Example: `  # Failures, and one request when a batch has ended
+  lpmos webhook set chat --events failures,batches
+  # Everything again
+  lpmos webhook set chat --events all`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			events, err := givenEvents(cmd, given)
+			if err != nil {
+				return err
+			}
+			if events == nil {
+				return &cli.UsageError{Err: fmt.Errorf("nothing to change in webhook %s: give --events, or a new URL with lpmos webhook add", args[0])}
+			}
+			hook, err := c.ChooseWebhookEvents(cmd.Context(), args[0], events)
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), hook, func(w io.Writer) { cli.Row(w, "changed", hook.Name, "events: "+chosenEvents(hook)) })
+		})}
+	cmd.Flags().StringSliceVar(&given, "events", nil, eventsUsage)
+	return cmd
+}
+
+func webhookTest(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "test NAME", Short: "Send a webhook one signed request, and show what came of it", Args: cli.Exactly(1, "a webhook's name"),
+		Long: "Has the node send one request of the type webhook.test, whatever events are chosen. It is signed like any other, " +
+			"and is not repeated. The command fails unless the receiver answers with a 2xx status.",
+		Example: `  lpmos webhook test chat`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			test, err := c.TestWebhook(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			if !test.Delivered {
+				return fmt.Errorf("the test of webhook %s from node %s to %s failed: %s", args[0], test.Node, test.Host, test.Problem)
+			}
+			return node.Print(cmd.OutOrStdout(), test, func(w io.Writer) {
+				cli.Row(w, "delivered", args[0], fmt.Sprintf("%s answered node %s with %d %s", test.Host, test.Node, test.Status, http.StatusText(test.Status)))
+			})
+		})}
+}
+
+func webhookEvents(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "events", Short: "List the events that a webhook can choose", Args: cobra.NoArgs,
+		Long: "Lists the words that --events takes: groups, and the types of single events. One kind of audit record is chosen as " +
+			"audit:KIND, with a kind from lpmos audit kinds. SUBJECT.* stands for all types or kinds of a subject, as in 'task.*'.",
+		Example: `  lpmos webhook events`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			events, err := c.WebhookEvents(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), events, func(w io.Writer) {
+				cli.Header(w, "GROUP", "SENT WHEN")
+				for _, group := range events.Groups {
+					cli.Row(w, group.Name, group.Text)
+				}
+				_, _ = fmt.Fprintf(w, "\nTypes of changes:\n  %s\n", strings.Join(events.Types, "\n  "))
+				_, _ = fmt.Fprintln(w, "\nOne kind of audit record is audit:KIND; lpmos audit kinds lists them.")
+			})
+		})}
+}
+
+// EventGroupNames completes --events.
+func EventGroupNames() []string {
+	names := []string{fleet.AllEvents}
+	for _, group := range fleet.EventGroups() {
+		names = append(names, group.Name)
+	}
+	return names
+}

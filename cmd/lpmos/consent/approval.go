@@ -1,0 +1,229 @@
+package consent
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+// ApprovalFlags are the flags of the commands that approve erasing a disk.
+type ApprovalFlags struct {
+	PlanHash, serial, Notes string
+	Yes, ShowOnly           bool
+}
+
+func (a *ApprovalFlags) Add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&a.PlanHash, "plan-hash", "", "approve only the plan with this hash")
+	f.StringVar(&a.serial, "expect-serial", "", "serial number, WWN or path of the disk that may be erased; of several, with commas between them")
+	f.StringVar(&a.Notes, "notes", "", "note to store with the approval")
+	f.BoolVar(&a.Yes, "yes", false, "do not ask for confirmation")
+	ConfirmFlag(cmd, ShutDownMachines)
+	f.BoolVar(&a.ShowOnly, "plan", false, "show the plan and change nothing")
+}
+
+// Check makes sure that the user knows which disk is erased, by flags or at the terminal. The node
+// compares planHash. howToShow is the command that prints the plan.
+func (a *ApprovalFlags) Check(cmd *cobra.Command, plan *wire.Plan, hash, howToShow string) error {
+	switch {
+	case a.serial != "" && len(plan.Disks()) > 1 && !areDisks(plan.Disks(), a.serial):
+		return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("the plan erases %d disks (%s), and --expect-serial does not name them all; nothing was approved", len(plan.Disks()), strings.Join(plan.DiskNames(), ", "))},
+			Hint: "give each of them, with commas between; " + howToShow + " shows what it would erase"}
+	case a.serial != "" && !areDisks(plan.Disks(), a.serial):
+		return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("the plan erases %s, not %s; nothing was approved", plan.Erase, a.serial)},
+			Hint: howToShow + " shows what it would erase"}
+	case a.Yes && a.serial == "" && a.PlanHash == "":
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--yes needs to know what may be erased; nothing was approved")},
+			Hint: "give --expect-serial with the disk's serial, or --plan-hash with the plan you saw"}
+	case a.Yes:
+		return nil
+	case a.PlanHash != "":
+		return &cli.UsageError{Err: errors.New("--plan-hash needs --yes")}
+	case !cli.IsTerminal(cmd.InOrStdin()):
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was approved")},
+			Hint: "give --yes, with --expect-serial or --plan-hash"}
+	}
+	if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { ShowPlan(w, plan, hash) }); err != nil {
+		return err
+	}
+	named := disksToName(plan)
+	for _, disk := range named {
+		kind := idKind(disk.DiskID)
+		prompt := fmt.Sprintf("\nType the %s of the disk to erase (%s): ", kind, disk)
+		if err := cli.Confirm(cmd, prompt, kind, "nothing was approved", func(answer string) bool { return IsDisk(disk.DiskID, answer) }); err != nil {
+			return err
+		}
+	}
+	n := len(plan.Disks())
+	if len(named) == n {
+		return nil
+	}
+	prompt := fmt.Sprintf("\nType %d to erase %d disks: ", n, n)
+	return cli.Confirm(cmd, prompt, "number of disks", "nothing was approved", func(answer string) bool { return answer == strconv.Itoa(n) })
+}
+
+// disksToName returns the disks whose serials are asked for. If that leaves some out, all are counted too.
+func disksToName(plan *wire.Plan) []wire.PlanDisk {
+	disks := plan.Disks()
+	switch {
+	case len(disks) == 1:
+		return disks
+	case plan.Erasure != nil:
+		return nil
+	case plan.Storage != nil:
+		return slices.DeleteFunc(disks, func(d wire.PlanDisk) bool { return d.Contents.Blank() })
+	}
+	return disks
+}
+
+// areDisks reports whether what somebody typed names each of the disks.
+func areDisks(disks []wire.PlanDisk, typed string) bool {
+	names := []string{typed} // one serial may contain a comma
+	if len(disks) > 1 {
+		names = strings.Split(typed, ",")
+	}
+	for _, disk := range disks {
+		if !slices.ContainsFunc(names, func(name string) bool { return IsDisk(disk.DiskID, name) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// ShowPlan shows what is erased and what is kept, like the dashboard's dialog.
+func ShowPlan(w io.Writer, p *wire.Plan, hash string) {
+	layout := view.LayoutOfPlan(p)
+	for _, disk := range p.Disks() {
+		cli.Row(w, "ERASE", diskLine(disk))
+		for _, line := range Contents(disk.Contents) {
+			cli.Row(w, " ", "  "+line)
+		}
+		if disk.Emptied {
+			cli.Row(w, " ", "  to be left empty ("+CommandText(disk.Command)+")")
+		} else if layout != nil {
+			cli.Row(w, " ", "  becomes "+layout.Purpose(disk.DiskID))
+		}
+	}
+	if p.Image.SizeBytes > 0 {
+		cli.Row(w, "write", fmt.Sprintf("%s (%s), hostname %s", p.Image.Name, cli.Size(p.Image.SizeBytes), p.FirstBoot.Hostname))
+	} else if p.Installs() {
+		cli.Row(w, "boot", p.Image.Name)
+	}
+	for _, d := range p.Relabel {
+		cli.Row(w, "relabel", diskLine(d.PlanDisk))
+	}
+	for _, d := range p.Untouched {
+		cli.Row(w, "keep", diskLine(d))
+		purpose := layout.Purpose(d.DiskID)
+		if purpose != "" {
+			cli.Row(w, " ", "  stays "+purpose+", with its data")
+		}
+	}
+	ShowLayout(w, layout)
+	noteLabel := "layout"
+	if p.Erasure != nil {
+		noteLabel = "note"
+		for _, sentence := range p.Erasure.NotReached {
+			cli.ProseRow(w, "NOT REACHED", sentence)
+		}
+	}
+	fastBoot, notes := finding.FastBootNote(p)
+	for _, note := range notes {
+		cli.ProseRow(w, noteLabel, note)
+	}
+	if fastBoot != "" {
+		cli.ProseRow(w, "BOOT", fastBoot)
+	}
+	for _, warning := range p.Warnings {
+		cli.ProseRow(w, "note", warning)
+	}
+	cli.Row(w, "plan", hash)
+}
+
+// diskLine describes a disk with its identifiers.
+func diskLine(d wire.PlanDisk) string {
+	also := ""
+	if d.Serial != "" {
+		also = WWN(d.WWN)
+	}
+	return fmt.Sprintf("%s %s, %s, %s %s%s", d.Name, d.Model, cli.Size(d.SizeBytes), idKind(d.DiskID), d, also)
+}
+
+// idKind names the identifier that a disk's String uses: not every disk has a serial number.
+func idKind(d wire.DiskID) string {
+	switch {
+	case d.Serial != "":
+		return "serial"
+	case d.WWN != "":
+		return "WWN"
+	}
+	return "path"
+}
+
+// IsDisk reports whether what somebody typed names the disk.
+func IsDisk(d wire.DiskID, typed string) bool {
+	return typed != "" && (typed == d.Serial || typed == d.WWN || typed == d.Path)
+}
+
+func WWN(s string) string {
+	if s == "" {
+		return ""
+	}
+	return ", WWN " + s
+}
+
+// Contents lists what is on a disk.
+func Contents(c wire.Contents) []string {
+	if c.Blank() {
+		return []string{"empty"}
+	}
+	var out []string
+	if c.OS != "" {
+		out = append(out, "system: "+c.OS)
+	}
+	for _, p := range c.Partitions {
+		out = append(out, fmt.Sprintf("partition %d: %s %s", p.Number, cli.Size(p.SizeBytes), cli.JoinWords(p.Type, p.Filesystem, p.Label, p.FSLabel)))
+	}
+	if len(c.Signatures) > 0 {
+		out = append(out, "holds: "+strings.Join(c.Signatures, ", "))
+	}
+	if c.Marker != nil {
+		out = append(out, "installed by task "+c.Marker.TaskID)
+	}
+	if c.Unreadable != "" {
+		out = append(out, "cannot be read: "+c.Unreadable)
+	}
+	return out
+}
+
+// TaskNoun is what the tasks with this method, or without one, are called.
+func TaskNoun(erase wire.EraseMethod) string {
+	if erase != "" {
+		return "erase"
+	}
+	return "install"
+}
+
+// CommandText says what a command does to a disk.
+func CommandText(command wire.EraseCommand) string {
+	texts := map[wire.EraseCommand]string{
+		wire.CommandSignatures:        "remove signatures",
+		wire.CommandFormat:            "format with erase",
+		wire.CommandFormatCrypto:      "format with a new key",
+		wire.CommandSanitizeBlock:     "sanitize (block erase)",
+		wire.CommandSanitizeCrypto:    "sanitize (new key)",
+		wire.CommandSanitizeOverwrite: "sanitize (overwrite)",
+	}
+	return cmp.Or(texts[command], string(command))
+}

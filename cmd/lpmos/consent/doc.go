@@ -1,0 +1,2 @@
+// Package consent shows what an action would erase or shut down, and asks whether it may.
+package consent

@@ -1,0 +1,41 @@
+package consent
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+)
+
+// SharedNotes collects notes on machines, so that one that forty of them share is printed once.
+type SharedNotes struct {
+	Order    []reviewNote
+	Machines map[reviewNote][]string
+}
+
+type reviewNote struct{ Kind, Text string }
+
+func (s *SharedNotes) Add(kind, text, machine string) {
+	if s.Machines == nil {
+		s.Machines = map[reviewNote][]string{}
+	}
+	n := reviewNote{kind, text}
+	if s.Machines[n] == nil {
+		s.Order = append(s.Order, n)
+	}
+	s.Machines[n] = append(s.Machines[n], machine)
+}
+
+// Show prints the notes, and then the warnings that are about all machines.
+func (s *SharedNotes) Show(w io.Writer, warnings []string) {
+	if len(s.Order)+len(warnings) > 0 {
+		_, _ = fmt.Fprintln(w)
+	}
+	for _, n := range s.Order {
+		cli.ProseRow(w, n.Kind, strings.Join(s.Machines[n], ", ")+": "+n.Text)
+	}
+	for _, warning := range warnings {
+		cli.ProseRow(w, "WARNING", warning)
+	}
+}

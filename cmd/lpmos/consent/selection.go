@@ -1,0 +1,187 @@
+package consent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const FilterHelp = `A filter is a list of terms, all of which have to match:
+
+  role=worker   a label or field has this value
+  rack=r1,r2    it has either value
+  name=web-*    the star stands for any text
+  disk:S4EV     a field contains this text
+  web           this text appears anywhere
+  -rack=r7      the term does not match
+  state=failed  also expected, discovered, waiting, installing, installed and more
+  is:protected  also is:stalled, is:unseen, is:degraded, is:out-of-service and needs:you
+  power=off     also power=on and power=unknown
+  memory>128G   also cores>=32, disks=4, nvme=2x960G, links=2x25G, health:bad, switch=leaf-7`
+
+func SelectFlag(cmd *cobra.Command, filter *string) {
+	cmd.Flags().StringVar(filter, "select", "", "the machines that match this `filter`, such as 'role=worker rack=r7'")
+}
+
+// Matching lists the machines that a filter selects, and fails if there are none.
+func Matching(cmd *cobra.Command, c *client.Client, filter string) ([]types.Machine, error) {
+	if _, err := cli.Selection(nil, filter); err != nil {
+		return nil, err
+	}
+	all, err := c.SelectMachines(cmd.Context(), filter)
+	if err == nil && len(all) == 0 {
+		err = NoMatch(cmd.Context(), c, filter)
+	}
+	return all, err
+}
+
+// NoMatch is the error for a filter that selects nothing.
+func NoMatch(ctx context.Context, c *client.Client, filter string) error {
+	return &cli.Hinted{Err: cli.NotFound("no machine matches %q", filter), Hint: WhyNoMatch(ctx, c, filter)}
+}
+
+// WithSelect lets a command for one machine or task take --select instead. If there is a question,
+// such as "forget %s", the user has to confirm the number of machines.
+func WithSelect(node *cli.Node, cmd *cobra.Command, question string) *cobra.Command {
+	var filter string
+	SelectFlag(cmd, &filter)
+	if question != "" {
+		ConfirmFlag(cmd, "machines that --select matches")
+	}
+	cmd.Use += "|--select FILTER"
+	checkOne, runOne := cmd.Args, cmd.RunE
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case !cmd.Flags().Changed("select"):
+			return checkOne(cmd, args)
+		case len(args) > 0:
+			return &cli.UsageError{Err: fmt.Errorf("give %q or --select, not both; a filter with several terms needs quotes", args[0])}
+		}
+		return nil
+	}
+	runMany := node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		all, err := Matching(cmd, c, filter)
+		if err != nil {
+			return err
+		}
+		if question != "" {
+			if err := confirmMachines(cmd, all, question); err != nil {
+				return err
+			}
+		}
+		// Send ids, so that a machine that begins to match while the user is reading is not touched.
+		action := types.MachinesAction{Action: cmd.Name()}
+		action.Restart, _ = cmd.Flags().GetBool("restart") // false if the command has no such flag
+		for _, m := range all {
+			action.Machines = append(action.Machines, m.ID)
+		}
+		return ActOnMachines(node, cmd, c, action)
+	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("select") {
+			return runMany(cmd, args)
+		}
+		return runOne(cmd, args)
+	}
+	return cmd
+}
+
+// confirmMachines lists the machines at stake, and has the user confirm their number.
+func confirmMachines(cmd *cobra.Command, all []types.Machine, question string) error {
+	if err := cli.MachineTable(cmd.ErrOrStderr(), all); err != nil {
+		return err
+	}
+	action := fmt.Sprintf(question, plain.Count(len(all), "machine"))
+	if cmd.Name() == "cancel" {
+		return ConfirmAtMost(cmd, len(all), action)
+	}
+	return ConfirmCount(cmd, len(all), action)
+}
+
+func ConfirmFlag(cmd *cobra.Command, things string) {
+	cmd.Flags().Int("confirm", 0, "do not ask, provided that this is the `number` of "+things)
+}
+
+// ConfirmCount has the user give the number of things at stake, with --confirm or at the terminal.
+// action reads like "erase 40 disks".
+func ConfirmCount(cmd *cobra.Command, n int, action string) error {
+	return ConfirmCountWith(cmd, "confirm", n, action)
+}
+
+// ConfirmCountWith is confirmCount for a command that takes the number in another flag.
+func ConfirmCountWith(cmd *cobra.Command, flag string, n int, action string) error {
+	want := strconv.Itoa(n)
+	switch given := cmd.Flag(flag); {
+	case given.Changed && given.Value.String() != want:
+		return &cli.ConflictError{Err: fmt.Errorf("this would %s, but --%s says %s; nothing was changed", action, flag, given.Value)}
+	case given.Changed || n == 0:
+		return nil
+	case !cli.IsTerminal(cmd.InOrStdin()):
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was changed")}, Hint: "give --" + flag + " " + want + " to " + action}
+	}
+	answer, err := cli.PromptLine(cmd, "\nType "+want+" to "+action+": ")
+	if err == nil && answer != want {
+		err = fmt.Errorf("that is not %d; nothing was changed", n)
+	}
+	return err
+}
+
+// ActOnMachines prints what happened to each machine, and fails if any was refused.
+func ActOnMachines(n *cli.Node, cmd *cobra.Command, c *client.Client, action types.MachinesAction) error {
+	if slices.Contains([]string{"retry", "scan", "boot"}, action.Action) {
+		if err := reviewAction(cmd, c, &action); err != nil {
+			return err
+		}
+	}
+	outcomes, err := c.ActOnMachines(cmd.Context(), action)
+	if err != nil {
+		return err
+	}
+	if len(outcomes) == 0 {
+		return NoMatch(cmd.Context(), c, action.Select)
+	}
+	err = n.Print(cmd.OutOrStdout(), outcomes, func(w io.Writer) {
+		for _, o := range outcomes {
+			cli.Row(w, o.Name, o.Result, OutcomeDetail(o))
+		}
+	})
+	refused := 0
+	for _, o := range outcomes {
+		if o.Result == "refused" {
+			refused++
+		}
+	}
+	if err == nil && refused > 0 {
+		err = fmt.Errorf("refused for %d of %s", refused, plain.Count(len(outcomes), "machine"))
+	}
+	return err
+}
+
+func OutcomeDetail(o types.Outcome) string {
+	parts := slices.Clone(o.Changes)
+	for _, warning := range o.Warnings {
+		parts = append(parts, "WARNING: "+warning)
+	}
+	if o.LeftOut != "" {
+		parts = append(parts, "left out: "+o.LeftOut)
+	}
+	return cmp.Or(o.Problem, strings.Join(parts, "; "))
+}
+
+// WhyNoMatch says why a filter matches no machine. It is empty if some do, or if the node cannot tell.
+func WhyNoMatch(ctx context.Context, c *client.Client, filter string) string {
+	why, _ := c.WhyNoMachine(ctx, filter) // only a hint depends on it
+	return strings.Map(cli.Harmless, why)
+}

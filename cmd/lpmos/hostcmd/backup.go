@@ -1,0 +1,146 @@
+package hostcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/backup"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// BackupWork is the cost of one passphrase attempt. Tests lower it.
+var BackupWork = backup.Work
+
+func BackupCommand(node *cli.Node) *cobra.Command {
+	var force bool
+	pass := &PassphraseFlag{}
+	cmd := &cobra.Command{Use: "backup FILE", Short: "Save the cluster's state to a file", Args: cli.Exactly(1, "the file to write"),
+		Long: "Writes the current machines, tasks, records of images, nodes and audit to one file.\n\n" +
+			"The file is encrypted and cannot be opened without its passphrase, so keep the two apart. You are\n" +
+			"asked for the passphrase unless --passphrase-file or LPMOS_PASSPHRASE_FILE names a file with it.\n\n" +
+			"The file holds neither the images themselves nor the cluster's secret. The secret is the file\n" +
+			"trust/secret in the data directory of any node. Keep a copy of it elsewhere, so that a restored\n" +
+			"cluster has the same identity.\n\n" +
+			"A node that cannot reach most of its cluster writes what it knows, and marks the file as\n" +
+			"unconfirmed.",
+		Example: "  lpmos backup lpmos.age\n" +
+			"  # Every night, without a question\n" +
+			"  lpmos backup /mnt/backup/lpmos.age --force --passphrase-file /etc/lpmos/passphrase",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			b := BackupFile{File: args[0], Force: force, Work: BackupWork,
+				Passphrase: func() (backup.Passphrase, error) { return pass.Choose(cmd) }}
+			info, err := b.Fetch(cmd.Context(), c)
+			if err != nil {
+				return err
+			}
+			if info.Unconfirmed {
+				warnUnconfirmed(cmd, c)
+			}
+			return node.Print(cmd.OutOrStdout(), info, func(w io.Writer) {
+				cli.Row(w, "backup", args[0], cli.Size(uint64(info.Bytes)))
+				ShowBackup(w, info)
+				cli.Row(w, "sha256", info.SHA256)
+			})
+		})}
+	cmd.Flags().BoolVar(&force, "force", false, "overwrite the file if it exists")
+	pass.add(cmd)
+	return cmd
+}
+
+// warnUnconfirmed writes to standard error, so that a timer that discards the output still logs it.
+func warnUnconfirmed(cmd *cobra.Command, c *client.Client) {
+	why := "See lpmos status."
+	if v, err := c.Cluster(cmd.Context()); err == nil && v.Problem != "" {
+		why = v.Problem
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), "warning: the backup holds only what this node has.", why)
+}
+
+func ShowBackup(w io.Writer, info backup.Info) {
+	cli.Row(w, "created", fmt.Sprintf("%s by node %s", cli.When(info.Created), info.Node))
+	cli.Row(w, "index", info.Index)
+	cli.Row(w, "machines", info.Machines)
+	cli.Row(w, "tasks", info.Tasks)
+	cli.Row(w, "state", info.StateSHA256)
+	if info.Unconfirmed {
+		cli.Row(w, "UNCONFIRMED", "made without a majority: changes that only other nodes had are missing")
+	}
+}
+
+// BackupFile writes a backup to a file. It encrypts here rather than on the node, so the passphrase
+// stays on this host and no plaintext reaches the disk.
+type BackupFile struct {
+	File       string
+	Force      bool
+	Work       int // cost of one passphrase attempt; see backup.Work
+	Passphrase func() (backup.Passphrase, error)
+}
+
+// Fetch writes the backup under a temporary name, reads it as a restore would, and only then renames
+// it.
+func (b BackupFile) Fetch(ctx context.Context, c *client.Client) (info backup.Info, err error) {
+	switch found, err := os.Stat(b.File); {
+	case err == nil && found.IsDir():
+		return info, &cli.UsageError{Err: fmt.Errorf("%s is a directory; name the file to write", b.File)}
+	case err == nil && !b.Force:
+		return info, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists; nothing was written", b.File)}, Hint: "give another name, or --force to overwrite it"}
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return info, fmt.Errorf("write backup: %w", err)
+	}
+	pass, err := b.Passphrase()
+	if err != nil {
+		return info, err
+	}
+	part, err := os.OpenFile(b.File+".part", os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
+	if err != nil {
+		return info, fmt.Errorf("write backup: %w", err)
+	}
+	defer func() {
+		part.Close() // already closed on success
+		if err != nil {
+			err = errors.Join(err, os.Remove(part.Name()))
+		}
+	}()
+	out, err := backup.Encrypt(part, pass, b.Work)
+	if err != nil {
+		return info, fmt.Errorf("write backup: %w", err)
+	}
+	if err := c.Backup(ctx, out); err != nil {
+		return info, err
+	}
+	if err := out.Close(); err != nil {
+		return info, fmt.Errorf("write backup: %w", err)
+	}
+	if info, _, err = backup.Read(part, func() (backup.Passphrase, error) { return pass, nil }, false); err != nil {
+		return info, fmt.Errorf("the backup from the node is incomplete or damaged: %w", err)
+	}
+	if err := errors.Join(part.Sync(), part.Close()); err != nil {
+		return info, fmt.Errorf("write backup: %w", err)
+	}
+	if err := os.Rename(part.Name(), b.File); err != nil {
+		return info, fmt.Errorf("write backup: %w", err)
+	}
+	if err := syncDir(filepath.Dir(b.File)); err != nil {
+		return info, fmt.Errorf("write backup: %w", err)
+	}
+	return info, nil
+}
+
+func syncDir(path string) error {
+	if cli.OnWindows {
+		return nil // it refuses to sync a directory that is open for reading
+	}
+	d, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}

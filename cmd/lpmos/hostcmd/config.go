@@ -1,0 +1,111 @@
+//go:build linux
+
+package hostcmd
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/doctor"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/images/catalog"
+)
+
+func ConfigCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "config", Short: "Print and check a node's configuration"}
+	cmd.AddCommand(configReference(node), configCheck(node), configShow(node))
+	return cmd
+}
+
+func configReference(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "reference", Short: "Print a commented file with every key and its default", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var keys []map[string]any
+			for _, k := range config.Keys {
+				keys = append(keys, map[string]any{"key": k.Name, "flag": "--" + k.Flag(), "variable": k.Variable(),
+					"default": k.Default(), "choices": k.Choices(), "reloads": k.Reloads, "description": k.Doc})
+			}
+			return node.Print(cmd.OutOrStdout(), keys, func(w io.Writer) { _, _ = fmt.Fprint(w, config.Reference()) })
+		}}
+}
+
+func configCheck(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "check", Short: "Check a configuration, and whether it fits this host", Args: cobra.NoArgs,
+		Long: "Checks keys and values, and then that this host has the interfaces, addresses, user and\n" +
+			"certificate that they name. With sudo it also checks that the node's user can read the key.",
+		Example: "  sudo lpmos config check\n" +
+			"  # Check a file before it is put in place, and fail unless it fits this host\n" +
+			"  sudo lpmos config check --config new.yaml --strict"}
+	strict := cmd.Flags().Bool("strict", false, "fail if it does not fit this host; otherwise that is a warning, since it may be meant for another")
+	load := configFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		cfg, _, err := load()
+		if err != nil {
+			return err
+		}
+		if _, err := catalog.Load(cfg.Catalog, ""); err != nil {
+			return &config.Error{Where: "catalog", Text: err.Error()}
+		}
+		verdict, misfit := "the configuration is valid", checkOnThisHost(cfg)
+		if misfit != nil && *strict {
+			return misfit
+		}
+		if misfit != nil {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", misfit)
+			verdict += ", but a node would not start with it on this host"
+		}
+		return node.Print(cmd.OutOrStdout(), map[string]bool{"valid": true, "fits_host": misfit == nil}, func(w io.Writer) { _, _ = fmt.Fprintln(w, verdict) })
+	}
+	return cmd
+}
+
+// checkOnThisHost lists what would keep a node with this configuration from starting here.
+func checkOnThisHost(cfg config.Config) error {
+	if err := doctor.Preflight(cfg); err != nil {
+		return &config.Error{Where: "configuration", Text: strings.ReplaceAll("it does not fit this host:\n"+err.Error(), "\n", "\n  ")}
+	}
+	return nil
+}
+
+func configShow(node *cli.Node) *cobra.Command {
+	show := &cobra.Command{Use: "show", Short: "Print the configuration that file, variables and flags add up to", Args: cobra.NoArgs,
+		Example: "  # See why a key has the value that it has\n  lpmos config show --origin"}
+	origin := show.Flags().Bool("origin", false, "show where each value came from")
+	loadShow := configFlags(show)
+	show.RunE = func(cmd *cobra.Command, _ []string) error {
+		cfg, from, err := loadShow()
+		if err != nil {
+			return err
+		}
+		if !*origin {
+			from = nil
+		}
+		if node.JSON {
+			values, err := configValues(cfg)
+			if err != nil {
+				return fmt.Errorf("print the configuration: %w", err)
+			}
+			return node.Print(cmd.OutOrStdout(), struct {
+				Values  map[string]any `json:"values"`
+				Origins config.Origins `json:"origins,omitempty"`
+			}{values, from}, nil)
+		}
+		fmt.Fprint(cmd.OutOrStdout(), config.Show(cfg, from))
+		return nil
+	}
+	return show
+}
+
+// configValues goes through YAML, which yields the file's keys, and option numbers as strings for JSON.
+func configValues(cfg config.Config) (values map[string]any, err error) {
+	text, err := yaml.Marshal(cfg)
+	if err == nil {
+		err = yaml.Unmarshal(text, &values)
+	}
+	return values, err
+}

@@ -1,0 +1,100 @@
+//go:build linux
+
+package hostcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/host/systemd/systemctl"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+func SetupCommand() *cobra.Command {
+	return &cobra.Command{Use: "setup", Short: "Run a node as a service, after asking which network it serves", Args: cobra.NoArgs,
+		Long: "Asks which network to serve and how, unless " + cli.DefaultConfig + " says so already, and saves\n" +
+			"the answers there. Then it starts the systemd service lpmos, now and at every boot.\n" +
+			"After those questions it also asks whether scripts have to confirm how many machines they shut down.\n\n" +
+			"A new node starts a cluster of its own. To add it to an existing one, run lpmos up --join first.",
+		Example: "  sudo lpmos setup",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := checkService(cmd.Context(), cli.ConfigFile(cmd)); err != nil {
+				return err
+			}
+			asked, err := configureService(cmd)
+			if err != nil {
+				return err
+			}
+			verb := "start"
+			if asked {
+				verb = "restart" // it may be running without a network
+			}
+			fmt.Fprintln(cmd.ErrOrStderr(), "Starting the service …")
+			if err := systemctl.Run(cmd.Context(), "enable"); err != nil {
+				return err
+			}
+			if err := systemctl.Run(cmd.Context(), verb); err != nil {
+				return &cli.Hinted{Err: err, Hint: "journalctl -u lpmos says why; lpmos doctor checks this host"}
+			}
+			demanded := false
+			if dir, err := config.DataDir(cli.ConfigFile(cmd), serviceEnv); err == nil {
+				demanded = offerConfirmShutdowns(cmd, client.AtTheNode(dir), asked && cli.IsTerminal(cmd.InOrStdin()))
+			}
+			fmt.Fprint(cmd.OutOrStdout(), "The node is running, and starts at every boot. Next:\n\n"+
+				"  sudo lpmos login-link         a link that opens the dashboard\n"+
+				"  sudo lpmos setup-code         a code that creates the first administrator\n"+
+				"  sudo lpmos image catalog      the systems that lpmos image import fetches by name\n")
+			if !demanded {
+				_, _ = fmt.Fprint(cmd.OutOrStdout(), "  sudo lpmos policy set --confirm-shutdowns always\n"+
+					"                                have scripts say how many machines they shut down\n")
+			}
+			return nil
+		}}
+}
+
+// serviceEnv stands in for os.Getenv: the service does not see this shell's variables.
+func serviceEnv(string) string { return "" }
+
+// checkService finds what would keep the service from starting, before anybody is asked anything.
+func checkService(ctx context.Context, file string) error {
+	switch {
+	case file != "" && file != cli.DefaultConfig:
+		return &cli.Hinted{Err: fmt.Errorf("the service reads %s, not %s", cli.DefaultConfig, file), Hint: "leave out --config and LPMOS_CONFIG, or use lpmos up"}
+	case !systemctl.Booted():
+		return &cli.Hinted{Err: errors.New("systemd is not running on this host"), Hint: "lpmos up runs a node without it"}
+	case os.Geteuid() != 0:
+		return &cli.Hinted{Err: errors.New("only root can set up the service"), Hint: "sudo lpmos setup"}
+	}
+	if err := systemctl.Run(ctx, "cat"); err != nil {
+		return &cli.Hinted{Err: err, Hint: "install the package, or run: lpmos unit > /etc/systemd/system/lpmos.service"}
+	}
+	return nil
+}
+
+// configureService makes sure that the configuration file fits this host and lists interfaces, if only as none.
+func configureService(cmd *cobra.Command) (asked bool, err error) {
+	load := func() (config.Config, config.Origins, error) {
+		return config.Load(cli.ConfigFile(cmd), serviceEnv, nil)
+	}
+	cfg, from, err := load()
+	if err == nil {
+		err = checkOnThisHost(cfg)
+	}
+	if err != nil || from["interfaces"] != "default" {
+		return false, err
+	}
+	if err := askForNetwork(cmd, &cfg, from, false); err != nil {
+		return false, err
+	}
+	if _, from, err = load(); err == nil && from["interfaces"] == "default" {
+		err = &cli.Hinted{Err: fmt.Errorf("%s names no network; nothing was started", cli.DefaultConfig),
+			Hint: "add interfaces to it, or run lpmos setup in a terminal once the interface is up and has an address"}
+	}
+	return true, err
+}

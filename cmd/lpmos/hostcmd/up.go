@@ -1,0 +1,112 @@
+//go:build linux
+
+package hostcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos"
+	"github.com/lpmos/lpmos/appliance"
+	"github.com/lpmos/lpmos/appliance/cluster"
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func UpCommand() *cobra.Command {
+	var options func() map[string]string
+	var token string
+	cmd := &cobra.Command{
+		Use:   "up [--join TOKEN ADDRESS]",
+		Short: "Run a node in this terminal",
+		Long: "Runs a node, which machines boot from and which serves the dashboard, until Ctrl-C or SIGTERM stops\n" +
+			"it. Closing the terminal does not. To run a node as a service, use lpmos setup instead.\n\n" +
+			"A node touches only the network interfaces that it is given. If it has none and runs in a terminal,\n" +
+			"it asks for one and saves the answer in the configuration file. lpmos doctor checks the result.\n\n" +
+			"With an empty data directory the node starts a cluster of its own. To add it to an existing cluster,\n" +
+			"run lpmos node token there, which prints the command with --join. If joining is interrupted, run\n" +
+			"that command again. Afterwards plain lpmos up is enough.\n\n" +
+			"Each configuration flag is also a key of the file and a variable: --data-dir is data_dir and\n" +
+			"LPMOS_DATA_DIR. lpmos config reference explains them all. On SIGHUP a node reloads reservations,\n" +
+			"hosts, tls_cert, tls_key, send_limit and log_level. Other keys need a restart.\n\n" +
+			"A program from go install builds its boot image at the first start; see lpmos boot-image.",
+		Example: "  # Be asked which network to serve\n" +
+			"  sudo lpmos up\n" +
+			"  # Serve eth1, where another DHCP server hands out the addresses\n" +
+			"  sudo lpmos up --interface eth1,mode=proxy\n" +
+			"  # Be the DHCP server of eth1\n" +
+			"  sudo lpmos up --interface eth1,mode=dhcp,range=10.0.0.100-10.0.0.200,router=10.0.0.1\n" +
+			"  # Join the cluster of the node at 10.0.0.1, with the token on standard input\n" +
+			"  sudo lpmos up --name n2 --cluster-listen 10.0.0.2:4747 --join - 10.0.0.1:4747 < token.txt",
+		Args: func(cmd *cobra.Command, args []string) error {
+			switch joining := cmd.Flags().Changed("join"); {
+			case joining && len(args) != 1:
+				return &cli.UsageError{Err: errors.New("give the cluster address of a node to join: lpmos up --join TOKEN ADDRESS")}
+			case !joining && len(args) > 0:
+				return &cli.UsageError{Err: fmt.Errorf("unexpected argument %q: lpmos up takes an address only with --join TOKEN", args[0])}
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			hangups := catchHangups()
+			cfg, from, warning, err := config.LoadToStart(cli.ConfigFile(cmd), os.Getenv, options())
+			if err != nil {
+				return logFailure(cmd.ErrOrStderr(), cfg, err)
+			}
+			if token == "-" {
+				if token, err = cli.ReadLine(cmd.Context(), cmd.InOrStdin()); err != nil {
+					return fmt.Errorf("read the token from standard input: %w", err)
+				}
+			}
+			if err := askForNetwork(cmd, &cfg, from, len(args) > 0); err != nil {
+				return err
+			}
+			log, level := logger(cmd.ErrOrStderr(), cfg)
+			process := &appliance.Process{Reload: hangups, Load: reloader(cmd, options()), LogLevel: level, Manual: lpmos.ManualSource}
+			if warning != nil {
+				log.Warn("the configuration has an error that lpmos config check rejects; starting anyway, as earlier releases did", "fault", warning)
+			}
+			var invitation *cluster.Invitation
+			if len(args) > 0 {
+				invitation = &cluster.Invitation{Token: token, Address: args[0], AnyName: from["name"] == "default",
+					AnyAddress: from["cluster_listen"] == "default" && cfg.ClusterAddress == ""}
+			}
+			return logFailure(cmd.ErrOrStderr(), cfg, runNode(cmd, cfg, invitation, log, process))
+		},
+	}
+	cmd.Flags().StringVar(&token, "join", "", "join the cluster that printed this `TOKEN`; - reads it from standard input, where other users of this host cannot see it")
+	options = configOptions(cmd, func(k config.Key) string { return k.Doc })
+	return cmd
+}
+
+// runNode turns this process into a node. invitation is nil unless it joins a cluster.
+func runNode(cmd *cobra.Command, cfg config.Config, invitation *cluster.Invitation, log *slog.Logger, process *appliance.Process) error {
+	ctx, stderr := cmd.Context(), cmd.ErrOrStderr()
+	slog.SetDefault(log) // for libraries that use package log
+	if !cfg.ServesNetwork() {
+		log.Warn("this node serves no network, so no machine can boot from it: give it an interface in mode dhcp or proxy (interfaces in the configuration, or --interface NAME,mode=proxy)")
+	}
+	files, err := nodeBootImage(ctx, cfg, log)
+	if err != nil {
+		return err
+	}
+	process.BootFiles = files
+	process.Examine = func(ctx context.Context, cfg config.Config) types.DoctorReport { return examine(ctx, cfg, files) }
+	if err := appliance.Confine(cfg, log); err != nil {
+		return err
+	}
+	if invitation != nil {
+		return appliance.Join(ctx, cfg, *invitation, cli.Version, log, process)
+	}
+	var welcome appliance.Welcome
+	if !recordsOnly(stderr, cfg) {
+		welcome = appliance.Welcome{To: stderr, Person: cli.IsTerminal(stderr)}
+	}
+	return appliance.Run(ctx, cfg, cli.Version, log, process, welcome)
+}

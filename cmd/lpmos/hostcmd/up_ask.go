@@ -1,0 +1,290 @@
+//go:build linux
+
+package hostcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/doctor"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
+)
+
+// asker asks the user which network the node should serve, and in which mode. No packet is sent before
+// the first answer, and then only on the chosen interface.
+type asker struct {
+	out        io.Writer
+	grey       bool // grey out the interfaces that cannot be served
+	joins      bool // the node joins a cluster, which may already serve the network
+	read       func(context.Context) (string, error)
+	candidates func() ([]doctor.Candidate, error)
+	servers    func(ctx context.Context, name string) ([]netboot.DHCPServer, error)
+	hosts      func(ctx context.Context, name string, in lease.Range) ([]netip.Addr, error)
+}
+
+// tries is how often a question is asked before giving up.
+const tries = 3
+
+var errNoAnswer = errors.New("no valid answer; nothing was started")
+
+// askForNetwork asks if there is a terminal and no interface is configured, and saves the answers so
+// that it asks only once.
+func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, joins bool) error {
+	if len(cfg.Interfaces) > 0 || from["interfaces"] != "default" || !cli.IsTerminal(cmd.InOrStdin()) {
+		return nil
+	}
+	a := asker{out: cmd.ErrOrStderr(), grey: cli.Colourful(cmd.ErrOrStderr()), joins: joins, candidates: doctor.Candidates,
+		read: func(ctx context.Context) (string, error) { return cli.ReadLine(ctx, cmd.InOrStdin()) },
+		servers: func(ctx context.Context, name string) ([]netboot.DHCPServer, error) {
+			return netboot.FindServers(ctx, name, 5*time.Second)
+		},
+		hosts: func(ctx context.Context, name string, in lease.Range) ([]netip.Addr, error) {
+			return netboot.FindHosts(ctx, name, in, time.Second)
+		}}
+	answer, answered, err := a.ask(cmd.Context())
+	if err != nil || !answered {
+		return err
+	}
+	cfg.Interfaces = answer
+	if err := saveAnswer(cmd, answer); err != nil {
+		fmt.Fprintf(a.out, "hint: the answers were not saved: %v\n", err)
+		for _, i := range answer {
+			fmt.Fprintf(a.out, "hint: next time, lpmos up --interface %s skips the questions\n", i)
+		}
+	}
+	return nil
+}
+
+// saveAnswer writes the answers to the configuration file.
+func saveAnswer(cmd *cobra.Command, answer []config.Interface) error {
+	file := cli.ConfigFile(cmd)
+	if _, none := os.LookupEnv("LPMOS_CONFIG"); file == "" && (none || cmd.Flags().Changed("config")) {
+		return errors.New("this node runs without a configuration file")
+	}
+	if file == "" {
+		file = cli.DefaultConfig
+	}
+	if err := config.Remember(file, answer); err != nil {
+		return err
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "Saved in %s; you will not be asked again.\n\n", file)
+	return nil
+}
+
+// ask asks both questions. answered is false if there is nothing to choose from.
+func (a asker) ask(ctx context.Context) (answer []config.Interface, answered bool, err error) {
+	all, err := a.candidates()
+	if err != nil {
+		return nil, false, err
+	}
+	fit := a.show(all)
+	if fit == 0 {
+		fmt.Fprint(a.out, "None of them is ready to use, so this node serves no machines yet.\n\n")
+		return nil, false, nil
+	}
+	c, none, err := a.whichOne(ctx, all[:fit])
+	if err != nil || none {
+		return nil, none, err
+	}
+	i, err := a.whichMode(ctx, c)
+	if err != nil {
+		return nil, false, err
+	}
+	return []config.Interface{i}, true, nil
+}
+
+// show prints the interfaces, usable ones first, and returns how many are usable.
+func (a asker) show(all []doctor.Candidate) (fit int) {
+	fmt.Fprint(a.out, "No network is configured for this node. This host has:\n\n")
+	for i, c := range all {
+		number, what := strconv.Itoa(i+1), c.Why
+		if c.Why == "" {
+			fit++
+			if c.Default {
+				what = "has this host's default route"
+			}
+			if c.NoLink {
+				what = "no link yet: no cable, or what is at the other end is off"
+			}
+		} else {
+			number = "-"
+		}
+		address := "-"
+		if c.Address.IsValid() {
+			address = c.Address.String()
+		}
+		line := strings.TrimRight(fmt.Sprintf("  %2s  %-12s %-18s %s", number, c.Name, address, what), " ")
+		if c.Why != "" && a.grey {
+			line = "\x1b[2m" + line + "\x1b[0m"
+		}
+		fmt.Fprintln(a.out, line)
+	}
+	fmt.Fprintln(a.out)
+	return fit
+}
+
+// whichOne is the first question.
+func (a asker) whichOne(ctx context.Context, fit []doctor.Candidate) (c doctor.Candidate, none bool, err error) {
+	proposed := fit[0].Name
+	if len(fit) > 1 {
+		proposed = ""
+	}
+	err = a.question(ctx, "Which one do the machines netboot on? Its number or name, or none", proposed, func(answer string) bool {
+		if answer == "none" {
+			none = true
+			return true
+		}
+		i := slices.IndexFunc(fit, func(c doctor.Candidate) bool { return c.Name == answer })
+		if n, err := strconv.Atoi(answer); i < 0 && err == nil {
+			i = n - 1
+		}
+		if i < 0 || i >= len(fit) {
+			return false
+		}
+		c = fit[i]
+		return true
+	})
+	return c, none, err
+}
+
+// whichMode is the second question. It probes the network to propose an answer.
+func (a asker) whichMode(ctx context.Context, c doctor.Candidate) (config.Interface, error) {
+	in := config.Interface{Name: c.Name}
+	found, err := a.lookForServers(ctx, c)
+	if ctx.Err() != nil {
+		return in, ctx.Err()
+	}
+	span, hasRange := doctor.ProposeRange(c.Address)
+	if hasRange && err == nil {
+		span, hasRange = a.without(ctx, c.Name, span)
+		if ctx.Err() != nil {
+			return in, ctx.Err()
+		}
+	}
+	proposed := "proxy"
+	i := slices.IndexFunc(found, func(s netboot.DHCPServer) bool { return s.Lends })
+	switch {
+	case errors.Is(err, errNoLink): // a wrong guess would put a second DHCP server on somebody's network
+		_, _ = fmt.Fprintf(a.out, "%s has no link, so nobody can tell whether another DHCP server is there. For a direct cable, answer dhcp.\n", c.Name)
+		proposed = ""
+	case err != nil:
+		fmt.Fprintf(a.out, "The check failed: %v.\n", err)
+	case i >= 0:
+		fmt.Fprintf(a.out, "%s (MAC %s) assigns the addresses there.\n", found[i].Addr, found[i].Card)
+		if a.joins { // before joining, we cannot tell whether that server is a peer
+			fmt.Fprintln(a.out, "If that is a node of the cluster you are joining, answer dhcp with the same range.")
+			proposed = ""
+		}
+	default:
+		fmt.Fprintln(a.out, "None found.")
+		if hasRange {
+			proposed = "dhcp"
+		}
+	}
+	fmt.Fprintf(a.out, "\n  proxy  work alongside the existing DHCP server, and only say what to boot\n")
+	if hasRange {
+		_, _ = fmt.Fprintf(a.out, "  dhcp   be the DHCP server there, and assign %s\n         (type dhcp FIRST-LAST for another range)\n\n", span)
+	} else {
+		fmt.Fprintf(a.out, "  dhcp   be the DHCP server there: type dhcp FIRST-LAST with the range to assign\n\n")
+	}
+	err = a.question(ctx, "Which mode should this node use?", proposed, func(answer string) bool {
+		mode, text, _ := strings.Cut(answer, " ")
+		switch {
+		case mode == "proxy" && text == "":
+			in.Mode = mode
+			return true
+		case mode != "dhcp":
+			return false
+		}
+		r := span
+		if text == "" && !hasRange {
+			return false
+		}
+		if text = strings.TrimSpace(text); text != "" {
+			var err error
+			if r, err = lease.ParseRange(text); err != nil {
+				fmt.Fprintf(a.out, "%v\n", err)
+				return false
+			}
+		}
+		in.Mode, in.Range, in.Router = mode, r.String(), config.Several(routerOf(c))
+		try := netboot.Interface{Name: c.Name, Mode: netboot.ModeDHCP, Range: r}
+		if !c.Address.Masked().Contains(try.Range.First) || !c.Address.Masked().Contains(try.Range.Last) {
+			fmt.Fprintf(a.out, "%s is not within %s\n", r, c.Address.Masked())
+			return false
+		}
+		return true
+	})
+	if err == nil && in.Mode == "proxy" {
+		in.Range, in.Router = "", ""
+	}
+	return in, err
+}
+
+var errNoLink = errors.New("no link")
+
+func (a asker) lookForServers(ctx context.Context, c doctor.Candidate) ([]netboot.DHCPServer, error) {
+	if c.NoLink {
+		return nil, errNoLink
+	}
+	_, _ = fmt.Fprintf(a.out, "Looking for another DHCP server on %s …\n", c.Name)
+	return a.servers(ctx, c.Name)
+}
+
+// without narrows a range to addresses that are not in use.
+func (a asker) without(ctx context.Context, name string, span lease.Range) (free lease.Range, some bool) {
+	taken, err := a.hosts(ctx, name, span)
+	if err != nil || len(taken) == 0 {
+		return span, true // only a proposal: a node probes again before each lease
+	}
+	fmt.Fprintf(a.out, "%d addresses of %s are already in use, for example %s.\n", len(taken), span, taken[0])
+	free = doctor.ProposeFree(span, taken)
+	return free, free.First.IsValid()
+}
+
+// routerOf returns the gateway for machines: this host's own, if it is on that network.
+func routerOf(c doctor.Candidate) string {
+	if c.Router.IsValid() && c.Router != netip.IPv4Unspecified() && c.Address.Masked().Contains(c.Router) {
+		return c.Router.String()
+	}
+	return ""
+}
+
+// question asks until take accepts the answer. An empty answer means the proposed one.
+func (a asker) question(ctx context.Context, text, proposed string, take func(string) bool) error {
+	if proposed != "" {
+		text += " [" + proposed + "]"
+	}
+	for range tries {
+		fmt.Fprint(a.out, text+": ")
+		answer, err := a.read(ctx)
+		if ctx.Err() != nil {
+			fmt.Fprintln(a.out)
+			return ctx.Err()
+		}
+		if err != nil {
+			fmt.Fprintln(a.out)
+			return errNoAnswer
+		}
+		if answer == "" {
+			answer = proposed
+		}
+		if answer != "" && take(strings.Join(strings.Fields(answer), " ")) {
+			return nil
+		}
+	}
+	return &cli.Hinted{Err: errNoAnswer, Hint: "lpmos up --interface NAME,mode=proxy sets it on the command line"}
+}

@@ -1,0 +1,238 @@
+package imagecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+func ImageCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "image", Short: "Import and list the systems that can be installed",
+		Long: "An image is a disk with an operating system on it, such as a distribution's cloud image. An install\n" +
+			"copies it to a machine's disk.",
+		Example: "  # See which systems can be fetched by name, and fetch one\n" +
+			"  lpmos image catalog\n" +
+			"  lpmos image import debian-13"}
+	list := cli.ListCommand(node, "List images", (*client.Client).Images, func(w io.Writer, all []types.Image) {
+		cli.Header(w, "NAME", "SYSTEM", "SIZE", "ARCH", "BOOTS ON", "USED BY", "IMPORTED", "COPIES")
+		for _, i := range all {
+			cli.Row(w, i.Name, view.SystemOfImage(i), cli.Size(i.SizeBytes), i.Arch, firmwareOf(i), i.UsedBy, cli.When(i.CreatedAt), cmp.Or(i.Copies, &types.Copies{}).Text)
+		}
+		for _, i := range all {
+			if i.Copies != nil && i.Copies.Problem != "" {
+				fmt.Fprintln(w, "PROBLEM:", i.Copies.Problem)
+			}
+		}
+	})
+	show := &cobra.Command{Use: "show NAME", Short: "Show what is on an image", Args: cli.Exactly(1, "an image's name"),
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			img, err := findImage(cmd.Context(), c, args[0])
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), img, func(w io.Writer) { showImage(w, img) })
+		})}
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an image that no open task uses", Args: cli.Exactly(1, "an image's name"),
+		Example: "  lpmos image delete debian-12",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return deleteImage(node, cmd, c, args)
+		})}
+	cmd.AddCommand(list, show, imageCatalog(node), imageImport(node), remove)
+	return cmd
+}
+
+func imageImport(node *cli.Node) *cobra.Command {
+	var in Importing
+	var wait bool
+	cmd := &cobra.Command{Use: "import FILE|URL|NAME", Short: "Import an image from the catalogue, a file or a URL", Args: cli.Exactly(1, "a file, an http(s) URL, or - for standard input, or a name from lpmos image catalog"),
+		Long: "Imports a disk image as its publisher offers it. The argument is one of:\n\n" +
+			"  NAME  a system from lpmos image catalog; its newest build is fetched and verified. If a file has that name, the file is taken\n" +
+			"  FILE  a file on this host, or - for standard input\n" +
+			"  URL   an address that the node downloads\n\n" +
+			"A file or a URL replaces an image of the same name. A system from the catalogue does so only with\n" +
+			"--replace.\n\n" +
+			"A checksum list (--sums) shows that the image arrived as its publisher listed it. If the list comes\n" +
+			"from the same server as the image, whoever can change one can change the other. To rule that out,\n" +
+			"check the list's signature yourself and give the list as a file.",
+		Example: "  lpmos image import debian-13\n" +
+			"  # A file, verified against its publisher's list\n" +
+			"  lpmos image import Rocky-9-GenericCloud-Base.latest.x86_64.qcow2 --sums CHECKSUM\n" +
+			"  # A URL, verified against the list beside it\n" +
+			"  lpmos image import https://example.org/images/web-2027.01.qcow2 --name web --sums auto",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			in.stdin = cmd.InOrStdin()
+			if !node.JSON {
+				in.notes, in.Progress = cmd.ErrOrStderr(), cli.Terminal(cmd.ErrOrStderr())
+			}
+			img, err := in.Run(cmd.Context(), c, args[0])
+			if err == nil && wait {
+				img, err = awaitCopies(cmd.Context(), c, img, in.Progress)
+			}
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), img, func(w io.Writer) {
+				switch {
+				case img.Origin == nil:
+					cli.Row(w, "imported", img.Name, cli.Size(img.SizeBytes), "stored "+cli.Size(img.StoredBytes), img.Digest)
+				case in.upToDate:
+					cli.Row(w, "up to date", img.Name+"; nothing was fetched but the index")
+				default:
+					cli.Row(w, "imported", img.Name+", "+cli.Size(img.SizeBytes))
+				}
+				ShowOrigin(w, img.Origin)
+				sayCopies(w, img)
+			})
+		})}
+	f := cmd.Flags()
+	f.StringVar(&in.Order.Name, "name", "", "name of the image (default: derived from the file name)")
+	f.StringVar(&in.Order.OSType, "os", "", "`name` of the operating system, for example debian (default: derived from the name)")
+	f.StringVar(&in.Order.OSVersion, "os-version", "", "version of the operating system, for example 12")
+	f.StringVar(&in.Order.SHA256, "sha256", "", "refuse it unless the file, or the disk in it, has this SHA-256 `sum`")
+	f.StringVar(&in.Order.SHA512, "sha512", "", "refuse it unless the file has this SHA-512 `sum`")
+	f.StringVar(&in.arch, "arch", "", "for a name from the catalogue: amd64 (the default) or arm64")
+	f.BoolVar(&in.replace, "replace", false, "for a name from the catalogue: replace the image that is there")
+	f.BoolVar(&wait, "wait", false, "return only when every node that answers has a copy")
+	f.StringVar(&in.sums, "sums", "", "verify the file against this checksum `list`: a file, an https URL, or auto for the list next to the image")
+	return cmd
+}
+
+// findImage looks up an image by name.
+func findImage(ctx context.Context, c *client.Client, name string) (types.Image, error) {
+	all, err := c.Images(ctx)
+	if err != nil {
+		return types.Image{}, err
+	}
+	for _, img := range all {
+		if img.Name == name {
+			return img, nil
+		}
+	}
+	return types.Image{}, &client.Error{Problem: *types.NewProblem(http.StatusNotFound, fmt.Sprintf("there is no image %s; see lpmos image list", name))}
+}
+
+// firmwareOf lists the firmware that can boot an image; empty if it was not inspected.
+func firmwareOf(i types.Image) string {
+	switch f := i.Facts; {
+	case f == nil:
+		return ""
+	case f.BIOS && f.UEFI:
+		return "BIOS, UEFI"
+	case f.BIOS:
+		return "BIOS"
+	case f.UEFI:
+		return "UEFI"
+	}
+	return "no firmware"
+}
+
+// toolsOf lists the programs for data disks that an image has.
+func toolsOf(i types.Image) string {
+	if i.Facts == nil {
+		return ""
+	}
+	var names []string
+	for _, tool := range i.Facts.Tools {
+		names = append(names, string(tool))
+	}
+	return strings.Join(names, ", ")
+}
+
+func showImage(w io.Writer, i types.Image) {
+	cli.Row(w, "name", i.Name)
+	cli.Row(w, "system", view.SystemOfImage(i))
+	cli.Row(w, "known as", cli.JoinWords(i.OSType, i.OSVersion))
+	cli.Row(w, "size", fmt.Sprintf("%s, stored in %s", cli.Size(i.SizeBytes), cli.Size(i.StoredBytes)))
+	cli.Row(w, "architecture", i.Arch)
+	cli.Row(w, "boots on", firmwareOf(i))
+	if i.SectorBytes > 0 {
+		cli.Row(w, "made for", fmt.Sprintf("disks with %d-byte sectors", i.SectorBytes))
+	}
+	cli.OptionalRows(w, "configured by", i.Setup)
+	cli.OptionalRows(w, "log in as", i.Login)
+	cli.OptionalRows(w, "mirror", i.Mirror)
+	cli.OptionalRows(w, "data tools", toolsOf(i))
+	cli.OptionalRows(w, "fast boot", i.FastBoot)
+	if i.Facts != nil {
+		showFacts(w, i.Facts)
+	}
+	ShowCopies(w, i.Copies)
+	cli.Row(w, "used by", i.UsedBy)
+	cli.Row(w, "source", i.Source)
+	ShowOrigin(w, i.Origin)
+	cli.Row(w, "imported", cli.When(i.CreatedAt))
+	cli.Row(w, "digest", i.Digest)
+}
+
+func showFacts(w io.Writer, f *wire.ImageFacts) {
+	for _, p := range f.Partitions {
+		what := []string{cli.Size(p.SizeBytes), p.Type, p.Filesystem, p.Label, p.FSLabel}
+		for _, m := range f.Mounts {
+			if m.Partition == p.Number {
+				what = append(what, "at "+m.Path)
+			}
+		}
+		if p.Number == f.Root || p.Number == f.Var {
+			what = append(what, "(grows to the end of the disk)")
+		}
+		cli.Row(w, fmt.Sprintf("partition %d", p.Number), strings.Join(slices.DeleteFunc(what, func(s string) bool { return s == "" }), " "))
+	}
+	if f.Fixed != "" {
+		cli.Row(w, "does not grow", f.Fixed)
+	}
+	if f.NoSeed != "" {
+		cli.Row(w, "no first-boot data", f.NoSeed)
+	}
+	if f.Kernel != "" {
+		cli.Row(w, "kernel", f.Kernel)
+	}
+	if len(f.Lacks) > 0 {
+		cli.Row(w, "lacks drivers", strings.Join(f.Lacks, ", "))
+	}
+	if f.Unchecked != "" {
+		cli.Row(w, "drivers", "not checked: "+f.Unchecked)
+	}
+}
+
+// deleteImage deletes an image, and names the presets and machines whose settings name it.
+func deleteImage(n *cli.Node, cmd *cobra.Command, c *client.Client, args []string) error {
+	name := args[0]
+	presets, err := c.Presets(cmd.Context())
+	if err != nil {
+		return err
+	}
+	machines, err := c.SelectMachines(cmd.Context(), "*")
+	if err != nil {
+		return err
+	}
+	if err := c.DeleteImage(cmd.Context(), name); err != nil {
+		return err
+	}
+	for _, p := range presets {
+		if p.Image == name {
+			cli.Row(cmd.ErrOrStderr(), "WARNING: preset "+p.Name+" names this image; choose another: lpmos preset set "+p.Name+" --image NAME")
+		}
+	}
+	var installed []string
+	for _, m := range machines {
+		if m.Installed != nil && m.Installed.Image == name && m.Preset == "" {
+			installed = append(installed, m.Name)
+		}
+	}
+	if len(installed) > 0 {
+		cli.Row(cmd.ErrOrStderr(), "WARNING: these machines were installed with this image, so their reinstall needs --image: "+strings.Join(installed, ", "))
+	}
+	return n.Done(cmd.OutOrStdout(), "deleted", name)
+}

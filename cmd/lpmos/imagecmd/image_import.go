@@ -1,0 +1,246 @@
+package imagecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/images"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/textfile"
+)
+
+// Importing is one "lpmos image import".
+type Importing struct {
+	Order    types.ImageOrder
+	sums     string // a file, a URL or "auto"
+	stdin    io.Reader
+	notes    io.Writer // nil for no notes
+	Progress io.Writer // a terminal, or nil
+
+	// For a name from the catalogue.
+	arch     string
+	replace  bool
+	upToDate bool // the node had the newest build already
+}
+
+// Run imports a system of the catalogue if that is what from names, and otherwise a file or URL.
+func (in *Importing) Run(ctx context.Context, c *client.Client, from string) (types.Image, error) {
+	in.Order.OSType, in.Order.OSVersion = strings.ToLower(in.Order.OSType), strings.ToLower(in.Order.OSVersion)
+	if !in.mayBeInCatalog(from) {
+		if in.arch != "" {
+			return types.Image{}, &cli.UsageError{Err: errors.New("--arch chooses from the catalogue; a file or URL has the architecture that it has")}
+		}
+		return in.send(ctx, c, from)
+	}
+	entry, err := findEntry(ctx, c, from, in.arch)
+	if entry != nil {
+		return in.FromCatalog(ctx, c, *entry)
+	}
+	if errors.As(err, new(*cli.UsageError)) {
+		return types.Image{}, err
+	}
+	hint := "lpmos image catalog lists the systems that can be imported by name"
+	if err != nil {
+		hint = "it could not be looked up in the catalogue: " + err.Error()
+	}
+	img, err := in.send(ctx, c, from)
+	if err != nil {
+		return img, &cli.Hinted{Err: err, Hint: hint}
+	}
+	return img, nil
+}
+
+// send sends a file, standard input or the address of an image to the node.
+func (in *Importing) send(ctx context.Context, c *client.Client, from string) (img types.Image, err error) {
+	if in.Order.Name == "" {
+		if from == "-" {
+			return img, &cli.UsageError{Err: errors.New("an image from standard input needs --name")}
+		}
+		in.Order.Name = api.ImageName(filepath.ToSlash(from))
+	}
+	if isAddress(from) {
+		return in.fetch(ctx, c, from)
+	}
+	if from == "-" {
+		if err := in.readSums(from); err != nil {
+			return img, err
+		}
+		in.sayReplaced(ctx, c)
+		return c.UploadImage(ctx, in.Order, in.stdin)
+	}
+	f, err := OpenImage(from)
+	if err != nil {
+		return img, err
+	}
+	defer f.Close()
+	if err := in.readSums(from); err != nil {
+		return img, err
+	}
+	if err := in.needName(from); err != nil {
+		return img, err
+	}
+	in.sayReplaced(ctx, c)
+	if in.Progress == nil {
+		return c.UploadImage(ctx, in.Order, f)
+	}
+	info, err := f.Stat()
+	if err != nil {
+		return img, fmt.Errorf("read image: %w", err)
+	}
+	img, err = c.UploadImage(ctx, in.Order, &cli.Upload{File: f, Total: info.Size(), Out: in.Progress, Now: time.Now})
+	_, _ = fmt.Fprint(in.Progress, cli.ClearLine)
+	return img, err
+}
+
+func (in *Importing) needName(from string) error {
+	if in.Order.Name != "" {
+		return nil
+	}
+	return &cli.UsageError{Err: fmt.Errorf("cannot derive a name from %q; give one with --name", from)}
+}
+
+// fetch has the node download the image, and shows the progress.
+func (in *Importing) fetch(ctx context.Context, c *client.Client, address string) (types.Image, error) {
+	if err := in.needName(address); err != nil {
+		return types.Image{}, err
+	}
+	in.Order.URL = address
+	if in.sums == api.BesideImage || isAddress(in.sums) {
+		in.Order.Sums = in.sums
+	} else if err := in.readSums(address); err != nil {
+		return types.Image{}, err
+	}
+	in.sayReplaced(ctx, c)
+	defer in.showFetching(ctx, c)()
+	return c.FetchImage(ctx, in.Order)
+}
+
+// showFetching shows on a terminal how far the node's download is, until end is called.
+func (in *Importing) showFetching(ctx context.Context, c *client.Client) (end func()) {
+	if in.Progress == nil {
+		return func() {}
+	}
+	watching, stop := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		// If the socket fails, the import continues without a progress display.
+		_ = cli.Follow(watching, c, func(u client.Update) error {
+			if u.Frame != nil && u.Frame.Import != nil && u.Frame.Import.Name == in.Order.Name && !u.Frame.Import.Done {
+				_, _ = fmt.Fprint(in.Progress, cli.ClearLine+cli.Transferred(u.Frame.Import.BytesRead, u.Frame.Import.BytesTotal)+" fetched")
+			}
+			return nil
+		})
+	}()
+	return func() {
+		stop()
+		<-ended
+		_, _ = fmt.Fprint(in.Progress, cli.ClearLine)
+	}
+}
+
+// sayReplaced warns that an image is about to be replaced. It ignores errors, which the import itself
+// will report.
+func (in *Importing) sayReplaced(ctx context.Context, c *client.Client) {
+	if in.notes == nil {
+		return
+	}
+	if old, err := findImage(ctx, c, in.Order.Name); err == nil {
+		_, _ = fmt.Fprintf(in.notes, "this replaces the image %s from %s\n", old.Name, cli.When(old.CreatedAt))
+	}
+}
+
+// isAddress reports whether from is a URL for the node to download.
+func isAddress(from string) bool {
+	scheme, _, ok := strings.Cut(from, "://")
+	return ok && (strings.EqualFold(scheme, "http") || strings.EqualFold(scheme, "https"))
+}
+
+// OpenImage opens a file and rejects what cannot be an image, before anything is uploaded.
+func OpenImage(name string) (*os.File, error) {
+	f, err := os.Open(name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
+		if strings.Contains(name, "//") || strings.HasPrefix(name, "http") || strings.HasPrefix(name, "www.") {
+			return nil, &cli.UsageError{Err: fmt.Errorf("%s is neither a file nor a URL; write a URL as https://HOST/FILE", name)}
+		}
+		return nil, fmt.Errorf("there is no file %s", name)
+	case errors.Is(err, fs.ErrPermission):
+		return nil, fmt.Errorf("you do not have permission to read %s", name)
+	case err != nil:
+		return nil, fmt.Errorf("read image: %w", err)
+	}
+	info, err := f.Stat()
+	switch {
+	case err != nil:
+		err = fmt.Errorf("read image: %w", err)
+	case info.IsDir():
+		err = fmt.Errorf("%s is a directory; name the image in it", name)
+	case info.Mode().IsRegular() && info.Size() == 0:
+		err = &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s is empty", name)}, Hint: "download it again"}
+	case info.Size() > images.DefaultMaxBytes:
+		err = &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s is %s, but an image can be at most %s", name, cli.Size(uint64(info.Size())), cli.Size(images.DefaultMaxBytes))},
+			Hint: "make its disk smaller, and grow it on the machine"}
+	}
+	if err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
+}
+
+// readSums looks up the image's digest in a local checksum list.
+func (in *Importing) readSums(image string) error {
+	if in.sums == "" {
+		return nil
+	}
+	if in.Order.SHA256 != "" || in.Order.SHA512 != "" {
+		return &cli.UsageError{Err: errors.New("give --sums or the digest itself, not both")}
+	}
+	file := api.FileOf(filepath.ToSlash(image))
+	lists := []string{in.sums}
+	switch {
+	case isAddress(in.sums):
+		return &cli.UsageError{Err: errors.New("a local image needs a local checksum list: download it and give --sums FILE")}
+	case in.sums == api.BesideImage && image == "-":
+		return &cli.UsageError{Err: errors.New("--sums auto does not work with standard input: give --sums FILE")}
+	case in.sums == api.BesideImage:
+		lists = nil
+		for _, name := range images.ListsBeside(file) {
+			lists = append(lists, filepath.Join(filepath.Dir(image), name))
+		}
+	}
+	err := error(&cli.UsageError{Err: fmt.Errorf("there is no checksum list next to %s: give --sums FILE", image)})
+	for _, list := range lists {
+		text, readErr := textfile.ReadFile(list)
+		if in.sums == api.BesideImage && errors.Is(readErr, fs.ErrNotExist) {
+			continue
+		}
+		if readErr != nil {
+			return fmt.Errorf("read checksum list: %w", readErr)
+		}
+		digest, findErr := images.ParseSums([]byte(text)).Find(file)
+		if findErr != nil {
+			err = &cli.UsageError{Err: fmt.Errorf("checksum list %s: %w", list, findErr)}
+			continue
+		}
+		if len(digest) == 64 {
+			in.Order.SHA256 = digest
+		} else {
+			in.Order.SHA512 = digest
+		}
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,160 @@
+//go:build linux
+
+package imagecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
+	"github.com/lpmos/lpmos/images/prepare"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/textfile"
+)
+
+// preparing is one "lpmos image prepare".
+type preparing struct {
+	prepare.Options
+	rootSize, sources string
+	out, as           string
+}
+
+func ImagePrepare(node *cli.Node) *cobra.Command {
+	var p preparing
+	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Make an image ready for a mirror or for data disks", Args: cli.Exactly(1, "an image's name, or a file and --out"),
+		Long: "Adds to an image what it needs to start from a mirror of two disks, or to use data disks. This works\n" +
+			"for the Debian and the Red Hat family. The result can still be installed on one plain disk.\n\n" +
+			"A copy of the image is prepared on this host, and then imported under the same name. With --out, a\n" +
+			"file is prepared and no node is needed.\n\n" +
+			"You have to be root, on a host that has loop devices, is of the image's architecture and can reach\n" +
+			"its package sources. The image's own programs run as root on this host, so prepare only images that\n" +
+			"you trust.",
+		Example: "  sudo lpmos image prepare debian-13 --mirror\n" +
+			"  # Keep the original, and prepare for data disks and a separate /var too\n" +
+			"  sudo lpmos image prepare alma-9 --mirror --data --var --as alma-9-storage\n" +
+			"  # From one file to another\n" +
+			"  sudo lpmos image prepare noble.img --mirror --out noble-ready.raw",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			err := p.readFlags()
+			if err != nil {
+				return err
+			}
+			start := time.Now()
+			p.Log = func(format string, a ...any) {
+				if !node.JSON {
+					_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%6.1fs  %s\n", time.Since(start).Seconds(), fmt.Sprintf(format, a...))
+				}
+			}
+			if p.out == "" {
+				return p.byName(cmd, node, args)
+			}
+			err = p.file(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), map[string]string{"file": p.out}, func(w io.Writer) { cli.Row(w, p.out) })
+		}}
+	f := cmd.Flags()
+	f.BoolVar(&p.Mirror, "mirror", false, "make it start from a mirror of two disks")
+	f.BoolVar(&p.Data, "data", false, "add the tools for data disks: mdadm, lvm2, xfsprogs and e2fsprogs")
+	f.BoolVar(&p.Var, "var", false, "make /var a partition of its own, which grows at the install in place of the root")
+	f.StringVar(&p.rootSize, "root-size", "", "with --var: the `size` of the root (default 16GB)")
+	f.StringVar(&p.as, "as", "", "import the result under this `name`, and keep the original")
+	f.StringVar(&p.out, "out", "", "prepare a file, and write the raw disk to this new `file`")
+	f.StringVar(&p.sources, "sources", "", "take packages from the sources in this `file` (a sources.list or a .repo file) instead of the image's")
+	return cmd
+}
+
+func (p *preparing) readFlags() error {
+	switch {
+	case !p.Mirror && !p.Data && !p.Var:
+		return &cli.UsageError{Err: errors.New("say what to prepare the image for: --mirror, --data or --var")}
+	case p.out != "" && p.as != "":
+		return &cli.UsageError{Err: errors.New("give --as for an image of the cluster or --out for a file, not both")}
+	case p.as != "" && !plain.ValidName(p.as):
+		return &cli.UsageError{Err: fmt.Errorf("--as %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.as)}
+	case p.rootSize != "" && !p.Var:
+		return &cli.UsageError{Err: errors.New("--root-size needs --var; without it the root grows to the end of the disk")}
+	}
+	if p.rootSize != "" {
+		n, ok := settings.ParseSize(strings.ToLower(p.rootSize))
+		if !ok || n == 0 || n > 1<<50 {
+			return &cli.UsageError{Err: fmt.Errorf("--root-size %q: write a size such as 16GB or 20GiB", p.rootSize)}
+		}
+		p.RootBytes = int64(n)
+	}
+	if p.sources != "" {
+		text, err := textfile.ReadFile(p.sources)
+		if err != nil {
+			return fmt.Errorf("--sources: %w", err)
+		}
+		if strings.TrimSpace(text) == "" {
+			return &cli.UsageError{Err: fmt.Errorf("--sources: %s is empty", p.sources)}
+		}
+		p.Sources = []byte(text)
+	}
+	return nil
+}
+
+func (p *preparing) byName(cmd *cobra.Command, node *cli.Node, args []string) error {
+	if !plain.ValidName(args[0]) {
+		return &cli.UsageError{Err: fmt.Errorf("%q is not the name of an image; to prepare a file, give --out too", args[0])}
+	}
+	return node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		img, err := p.stored(cmd.Context(), c, args[0])
+		if err != nil {
+			return err
+		}
+		err = node.Print(cmd.OutOrStdout(), img, func(w io.Writer) {
+			cli.Row(w, "prepared", img.Name, cli.Size(img.SizeBytes), "stored "+cli.Size(img.StoredBytes), img.Digest)
+			sayCopies(w, img)
+		})
+		if err == nil && p.Mirror && img.Facts != nil && img.Facts.NoMirror != "" {
+			return fmt.Errorf("image %s was prepared and imported, but the node does not take it for a mirror: %s", img.Name, img.Facts.NoMirror)
+		}
+		return err
+	})(cmd, args)
+}
+
+// file prepares a file. The result appears under its name only when it is complete.
+func (p *preparing) file(ctx context.Context, name string) error {
+	_, err := os.Lstat(p.out)
+	if err == nil {
+		return &cli.ConflictError{Err: fmt.Errorf("%s exists; remove it, or give another --out", p.out)}
+	}
+	f, err := OpenImage(name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+	src, err := prepare.OpenFile(f)
+	if err != nil {
+		return fmt.Errorf("cannot prepare %s: %w", name, err)
+	}
+	return p.run(ctx, name, src, filepath.Dir(p.out), func(result string) error { return os.Rename(result, p.out) })
+}
+
+// run prepares src in a temporary directory below dir, and lets keep take the result.
+func (p *preparing) run(ctx context.Context, name string, src *prepare.Disk, dir string, keep func(result string) error) error {
+	work, err := os.MkdirTemp(dir, "lpmos-prepare-")
+	if err != nil {
+		return fmt.Errorf("make a directory for the copy: %w", err)
+	}
+	result, err := prepare.Run(ctx, src, work, p.Options)
+	if err != nil {
+		err = fmt.Errorf("cannot prepare %s: %w", name, err)
+	} else {
+		err = keep(result)
+	}
+	return errors.Join(err, os.RemoveAll(work))
+}

@@ -1,0 +1,75 @@
+//go:build linux
+
+package imagecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/images"
+	"github.com/lpmos/lpmos/images/prepare"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// stored prepares an image of the cluster, and imports the result.
+func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (types.Image, error) {
+	original, err := findImage(ctx, c, name)
+	if err != nil {
+		_, noFile := os.Stat(name)
+		if noFile == nil {
+			err = &cli.Hinted{Err: err, Hint: "to prepare the file of that name, give --out too"}
+		}
+		return types.Image{}, err
+	}
+	remote, err := images.OpenRemote(original.Digest, func(path string) (io.ReadCloser, error) { return c.ImageData(ctx, path) })
+	if err != nil {
+		return types.Image{}, &cli.Hinted{Err: fmt.Errorf("fetch image %s: %w", name, err),
+			Hint: "this needs an admin, a node that is as new as this command, and a whole copy; see lpmos image show " + name}
+	}
+	order := types.ImageOrder{Name: cmp.Or(p.as, name), OSType: original.OSType, OSVersion: original.OSVersion}
+	var prepared types.Image
+	keep := func(result string) error {
+		now, err := findImage(ctx, c, order.Name)
+		if err == nil && order.Name == name && now.Digest != original.Digest {
+			return &cli.ConflictError{Err: fmt.Errorf("image %s was replaced while it was being prepared; run the command again", name)}
+		}
+		if err == nil {
+			p.Log("importing it in place of the image %s from %s", now.Name, cli.When(now.CreatedAt))
+		} else {
+			p.Log("importing it as %s", order.Name)
+		}
+		prepared, err = uploadSparse(ctx, c, order, result)
+		return err
+	}
+	// /tmp is often in memory.
+	err = p.run(ctx, name, &prepare.Disk{Size: remote.Size(), Read: remote.Read}, cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), keep)
+	return prepared, err
+}
+
+// uploadSparse compresses a disk on its way, because most of it is zeros.
+func uploadSparse(ctx context.Context, c *client.Client, order types.ImageOrder, name string) (types.Image, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return types.Image{}, err
+	}
+	defer func() { _ = f.Close() }()
+	r, w := io.Pipe()
+	defer func() { _ = r.Close() }()
+	packer, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest))
+	if err != nil {
+		return types.Image{}, err
+	}
+	go func() {
+		_, err := io.Copy(packer, f)
+		w.CloseWithError(errors.Join(err, packer.Close()))
+	}()
+	return c.UploadImage(ctx, order, r)
+}

@@ -1,0 +1,349 @@
+package imagecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/images/debian"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/textfile"
+)
+
+func ProfileCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "profile", Short: "Keep installers and tools that a machine can boot in place of its disk",
+		Long: "A profile is something that a machine can boot from the network in place of its disk, such as a\n" +
+			"distribution's own installer or a memory test. lpmos machine boot has a machine boot one."}
+	list := cli.ListCommand(node, "List profiles", (*client.Client).Profiles, func(w io.Writer, all []types.Profile) {
+		cli.Header(w, "NAME", "KIND", "ERASES", "CREATED BY", "DESCRIPTION")
+		for _, p := range all {
+			by := p.By
+			if p.BuiltIn {
+				by = "built in"
+			}
+			cli.Row(w, p.Name, p.Kind, cli.YesOrNo(p.Erases), by, p.Text)
+		}
+	})
+	show := &cobra.Command{Use: "show PROFILE", Short: "Show one profile with its templates", Args: cli.Exactly(1, "a profile's name"),
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			p, err := c.Profile(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showProfile(w, p) })
+		})}
+	remove := &cobra.Command{Use: "remove PROFILE", Short: "Remove a profile that no machine is waiting to boot", Args: cli.Exactly(1, "a profile's name"),
+		Example: "  lpmos profile remove ubuntu",
+		RunE:    node.Act("removed", (*client.Client).DeleteProfile)}
+	cmd.AddCommand(list, show, profileAdd(node), remove)
+	return cmd
+}
+
+func showProfile(w io.Writer, p types.Profile) {
+	cli.Row(w, "profile", p.Name)
+	cli.Row(w, "kind", p.Kind)
+	cli.Row(w, "description", p.Text)
+	cli.Row(w, "erases", cli.YesOrNo(p.Erases))
+	cli.Row(w, "digest", p.Digest)
+	file := func(what string, f *fleet.ProfileFile) {
+		if f != nil {
+			cli.Row(w, what, fmt.Sprintf("%s, %s, %s", f.Name, cli.Size(f.SizeBytes), f.Digest))
+			if len(f.SignedBy) > 0 {
+				cli.Row(w, "", "signed by "+strings.Join(f.SignedBy, ", "))
+			}
+		}
+	}
+	file("kernel", p.Kernel)
+	for i := range p.Initrds {
+		file("initrd", &p.Initrds[i])
+	}
+	if p.Args != "" {
+		cli.Row(w, "args", p.Args)
+	}
+	file("bios", p.BIOS)
+	file("uefi", p.UEFI)
+	for i := range p.Files {
+		file("file", &p.Files[i])
+	}
+	if p.By != "" {
+		cli.Row(w, "created", fmt.Sprintf("by %s at %s", p.By, cli.When(p.CreatedAt)))
+	}
+	if p.Script != "" {
+		fmt.Fprintf(w, "\n%s", p.Script)
+	}
+	for _, a := range p.Answers {
+		fmt.Fprintf(w, "\nanswer file %s:\n%s", a.Name, a.Text)
+	}
+}
+
+// profileFiles are the flags of profile add that name files.
+type profileFiles struct {
+	kernel, script, bios, uefi string
+	initrds, files, answers    []string
+	erases                     string
+	sources                    map[string]string // the real files behind paths that only give them a name
+
+	fromDebian   bool
+	fromISO      string
+	mirror       string
+	rootPassword string
+	keyFiles     []string
+}
+
+func profileAdd(node *cli.Node) *cobra.Command {
+	var f profileFiles
+	w := types.ProfileRequest{}
+	vars := fleet.TemplateVariables()
+	var known strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(vars)) {
+		fmt.Fprintf(&known, "  {{%s}}%s%s\n", name, strings.Repeat(" ", 12-len(name)), vars[name])
+	}
+	cmd := &cobra.Command{Use: "add NAME", Short: "Create a profile from an installer ISO, a kernel, an iPXE script or a program",
+		Long: "Creates a profile from one of these:\n\n" +
+			"  --from-iso      the installer of Ubuntu Server, Debian, Fedora and the Red Hat family, Proxmox VE or openSUSE\n" +
+			"  --from-debian   Debian's installer packages\n" +
+			"  --kernel        a kernel, with --initrd and --args\n" +
+			"  --script        an iPXE script\n" +
+			"  --bios, --uefi  a program for that firmware\n\n" +
+			"Unless you give --erases no, the profile is assumed to erase a disk, and booting it needs an\n" +
+			"approval.\n\n" +
+			"In --args, --script and --answer files, these variables are filled in for each machine:\n\n" + known.String() +
+			"  {{file:NAME}}   the URL of one of the profile's files\n" +
+			"  {{tree:NAME}}   the base URL of the files inside one of its ISO images\n\n" +
+			"Braces that cannot be a variable, such as {{.Names}} or {{ x | y }}, are kept. For a literal {{word}} write {{\"{{\"}}word}}.",
+		Example: "  # An installer that runs unattended\n" +
+			"  lpmos profile add ubuntu --from-iso ubuntu-24.04.1-live-server-amd64.iso --ssh-keys team.pub\n" +
+			"  # A tool that writes to no disk\n" +
+			"  lpmos profile add tool --bios tool.lkrn --uefi tool.efi --erases no",
+		Args: cli.Exactly(1, "a name for the profile"),
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			w.Name = args[0]
+			p, err := f.make(cmd, c, w)
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), p, func(out io.Writer) { cli.Row(out, "created", p.Name, "erases: "+cli.YesOrNo(p.Erases), p.Digest) })
+		})}
+	flags := cmd.Flags()
+	flags.StringVar(&w.Text, "text", "", "one-sentence description")
+	flags.StringVar(&f.kernel, "kernel", "", "kernel `file`")
+	flags.StringArrayVar(&f.initrds, "initrd", nil, "initramfs `file`; may be repeated")
+	flags.StringVar(&w.Args, "args", "", "template of the command line of the kernel or program")
+	flags.StringVar(&f.script, "script", "", "`file` with an iPXE script template")
+	flags.StringArrayVar(&f.files, "file", nil, "`file` that templates refer to as {{file:NAME}}; may be repeated")
+	flags.StringVar(&f.bios, "bios", "", "program `file` for BIOS machines")
+	flags.StringVar(&f.uefi, "uefi", "", "program `file` for UEFI machines")
+	flags.StringArrayVar(&f.answers, "answer", nil, "`file` with the template of an answer file (preseed, kickstart, user-data), served as {{answers}}NAME; may be repeated")
+	flags.StringVar(&f.erases, "erases", "yes", "whether the profile can write to a disk: `yes or no`")
+	flags.StringVar(&f.fromISO, "from-iso", "", "installer ISO `file`; answers for an unattended install onto the approved disk are added")
+	flags.BoolVar(&f.fromDebian, "from-debian", false, "Debian 12's installer, fetched through this host's apt, with an unattended preseed")
+	flags.StringVar(&f.mirror, "mirror", "http://deb.debian.org/debian", "with --from-debian or --from-iso: `URL` of the package mirror")
+	flags.StringVar(&f.rootPassword, "root-password", "", "with --from-debian or --from-iso: the root password as a crypt(3) `hash` (default: no password login)")
+	flags.StringArrayVar(&f.keyFiles, "ssh-keys", nil, "with --from-debian or --from-iso: `file` of root's public keys, in authorized_keys format")
+	return cmd
+}
+
+// make sends the files and then the profile that names them.
+func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.ProfileRequest) (types.Profile, error) {
+	if f.erases != "yes" && f.erases != "no" {
+		return types.Profile{}, &cli.UsageError{Err: fmt.Errorf("--erases %s: must be yes or no", f.erases)}
+	}
+	w.Erases = new(f.erases == "yes")
+	kinds := 0
+	for kind, given := range map[fleet.ProfileKind]bool{fleet.ProfileKernel: f.kernel != "" || f.fromDebian || f.fromISO != "", fleet.ProfileScript: f.script != "", fleet.ProfileProgram: f.bios+f.uefi != ""} {
+		if given {
+			kinds++
+			w.Kind = kind
+		}
+	}
+	if kinds != 1 || f.kernel != "" && f.fromDebian || f.fromDebian && f.fromISO != "" {
+		return types.Profile{}, &cli.UsageError{Err: errors.New("give one source for the profile: --from-iso, --from-debian, --kernel, --script, or --bios and --uefi")}
+	}
+	var own []fleet.AnswerFile
+	for _, path := range f.answers {
+		text, err := textfile.ReadFile(path)
+		if err != nil {
+			return types.Profile{}, fmt.Errorf("read answer file: %w", err)
+		}
+		own = append(own, fleet.AnswerFile{Name: storedName(path), Text: text})
+	}
+	if f.fromDebian {
+		if err := f.debian(cmd, &w); err != nil {
+			return types.Profile{}, err
+		}
+	}
+	if f.fromISO != "" {
+		done, err := f.iso(cmd, &w, own)
+		if err != nil {
+			return types.Profile{}, err
+		}
+		defer done()
+	}
+	if f.script != "" {
+		var err error
+		if w.Script, err = textfile.ReadFile(f.script); err != nil {
+			return types.Profile{}, fmt.Errorf("read script: %w", err)
+		}
+	}
+	f.useStoredNames(cmd.ErrOrStderr(), &w, own)
+	w.Answers = WithOwn(w.Answers, own, w.Args)
+	if err := f.check(w); err != nil { // before gigabytes are sent
+		return types.Profile{}, err
+	}
+	if err := f.send(cmd.Context(), c, &w); err != nil {
+		return types.Profile{}, err
+	}
+	return c.PutProfile(cmd.Context(), w)
+}
+
+// WithOwn replaces built-in answer files with the user's. A single file with another name, which the
+// kernel command line does not mention, replaces the first: that is the one the installer requests.
+func WithOwn(built, own []fleet.AnswerFile, args string) []fleet.AnswerFile {
+	named := func(name string) int {
+		return slices.IndexFunc(built, func(b fleet.AnswerFile) bool { return b.Name == name })
+	}
+	if len(own) == 1 && len(built) > 0 && named(own[0].Name) < 0 && !strings.Contains(args, "{{answers}}"+own[0].Name) {
+		own[0].Name = built[0].Name
+	}
+	for _, a := range own {
+		if i := named(a.Name); i >= 0 {
+			built[i] = a
+			continue
+		}
+		built = append(built, a)
+	}
+	return built
+}
+
+// check validates the profile with placeholders for its files.
+func (f *profileFiles) check(w types.ProfileRequest) error {
+	file := func(path string) *fleet.ProfileFile {
+		if path == "" {
+			return nil
+		}
+		return &fleet.ProfileFile{Name: storedName(path), Digest: strings.Repeat("0", 64), SizeBytes: 1}
+	}
+	p := fleet.Profile{Name: w.Name, Kind: w.Kind, Text: w.Text, Kernel: file(f.kernel), Args: w.Args, Script: api.CleanScript(w.Script),
+		BIOS: file(f.bios), UEFI: file(f.uefi), Answers: w.Answers, Erases: *w.Erases}
+	for _, path := range f.initrds {
+		p.Initrds = append(p.Initrds, *file(path))
+	}
+	for _, path := range f.files {
+		p.Files = append(p.Files, *file(path))
+	}
+	if err := fleet.CheckProfile(p); err != nil {
+		return &cli.Hinted{Err: &cli.UsageError{Err: err}, Hint: "lpmos profile add --help lists the parts of a profile and the template variables"}
+	}
+	return nil
+}
+
+// keys reads the SSH public keys.
+func (f *profileFiles) keys() (keys []string, err error) {
+	for _, path := range f.keyFiles {
+		text, err := textfile.ReadFile(path)
+		if err != nil {
+			return nil, fmt.Errorf("read SSH keys: %w", err)
+		}
+		keys = append(keys, textfile.Lines(text)...)
+	}
+	return keys, nil
+}
+
+// packageCache is where Debian's packages are kept.
+func packageCache(cmd *cobra.Command) (debian.Cache, error) {
+	if cli.ClientOnly {
+		return debian.Cache{}, &cli.Hinted{Err: &cli.UsageError{Err: errors.New("fetching Debian's netboot installer needs a Linux host with apt")},
+			Hint: "run this on the node's host, or give --from-iso with the --kernel and --initrd of that release's netboot installer"}
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return debian.Cache{}, fmt.Errorf("find the package cache: %w", err)
+	}
+	return debian.Cache{Dir: filepath.Join(cache, "lpmos", "packages"), Log: func(format string, a ...any) {
+		fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", a...)
+	}}, nil
+}
+
+// debian fills in the kernel, initramfs and preseed of Debian's installer.
+func (f *profileFiles) debian(cmd *cobra.Command, w *types.ProfileRequest) error {
+	keys, err := f.keys()
+	if err != nil {
+		return err
+	}
+	preseed, err := debian.Preseed(f.mirror, f.rootPassword, keys)
+	if err != nil {
+		return &cli.UsageError{Err: err}
+	}
+	packages, err := packageCache(cmd)
+	if err != nil {
+		return err
+	}
+	installer, err := packages.Installer(cmd.Context(), "12")
+	if err != nil {
+		return err
+	}
+	f.kernel, f.initrds = installer.Kernel, []string{installer.Initrd}
+	if w.Args == "" {
+		w.Args = debian.InstallerArgs
+	}
+	if w.Text == "" {
+		w.Text = "Debian's installer (" + installer.Package.Version + "), from " + f.mirror
+	}
+	w.Answers = []fleet.AnswerFile{{Name: "preseed.cfg", Text: preseed}}
+	return nil
+}
+
+// send sends every file to the node.
+func (f profileFiles) send(ctx context.Context, c *client.Client, w *types.ProfileRequest) error {
+	one := func(path string) (*fleet.ProfileFile, error) {
+		if path == "" {
+			return nil, nil
+		}
+		on, err := os.Open(cmp.Or(f.sources[path], path))
+		if err != nil {
+			return nil, fmt.Errorf("read profile file: %w", err)
+		}
+		defer on.Close()
+		got, err := c.UploadProfileFile(ctx, storedName(path), on)
+		return &got, err
+	}
+	// ISO images go first, since they are the most likely not to fit.
+	for _, path := range f.files {
+		got, err := one(path)
+		if err != nil {
+			return err
+		}
+		w.Files = append(w.Files, *got)
+	}
+	var err error
+	if w.Kernel, err = one(f.kernel); err != nil {
+		return err
+	}
+	if w.BIOS, err = one(f.bios); err != nil {
+		return err
+	}
+	if w.UEFI, err = one(f.uefi); err != nil {
+		return err
+	}
+	for _, path := range f.initrds {
+		got, err := one(path)
+		if err != nil {
+			return err
+		}
+		w.Initrds = append(w.Initrds, *got)
+	}
+	return nil
+}

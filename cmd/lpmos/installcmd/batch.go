@@ -1,0 +1,228 @@
+package installcmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const batchExitHelp = "The exit code is 6 if a person still has to approve. Otherwise it is 1 if a machine was left out or did not come up."
+
+const currentBatchHelp = "BATCH is an id or its beginning. Without it, the open batch is meant, or the latest if none is open."
+
+func BatchCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "batch", Short: "Follow, approve or cancel the installs and erases that were started together",
+		Long: "A batch is the tasks that one lpmos install or lpmos machine erase has started, one for each\n" +
+			"machine. These commands follow, approve, reject or cancel them together."}
+	list := cli.ListCommand(node, "List batches, newest first", (*client.Client).Batches, func(w io.Writer, all []types.Batch) {
+		cli.Header(w, "ID", "STATE", "IMAGE", "BY", "CREATED", "DETAIL")
+		for _, b := range all {
+			cli.Row(w, b.ID, b.State, work(b.Image, b.Erase), b.By, cli.When(b.CreatedAt), b.Text)
+		}
+	})
+	show := &cobra.Command{Use: "show [BATCH]", Short: "Show one batch with its machines", Args: cobra.MaximumNArgs(1),
+		Long: "Shows one batch with its machines. " + currentBatchHelp,
+		RunE: withBatch(node, func(cmd *cobra.Command, _ *client.Client, b types.Batch) error {
+			return node.Print(cmd.OutOrStdout(), b, func(w io.Writer) { showBatch(w, b) })
+		})}
+	watch := &cobra.Command{Use: "watch [BATCH]", Short: "Show a batch's progress until it is done", Args: cobra.MaximumNArgs(1),
+		Long: "Shows progress until the batch is done, and keeps waiting while it needs an approval. The exit code is 1 unless every " +
+			"machine came up or was erased.\n\n" +
+			currentBatchHelp,
+		Example: `  lpmos batch watch
+  lpmos batch watch b-01kd3v7q8w`,
+		RunE: withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
+			b, err := awaitBatch(cmd, c, b, func(types.Batch) bool { return false })
+			if err != nil {
+				return err
+			}
+			return reportBatch(cmd, node, b, nil)
+		})}
+	cmd.AddCommand(list, show, batchApprove(node), batchReject(node), batchCancel(node), watch)
+	return cmd
+}
+
+// withBatch is with for a command whose argument is a batch's id. If the command can do without one, it gets
+// the current batch.
+func withBatch(n *cli.Node, f func(*cobra.Command, *client.Client, types.Batch) error) func(*cobra.Command, []string) error {
+	return n.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		var b types.Batch
+		var err error
+		if len(args) == 0 {
+			b, err = cli.CurrentBatch(cmd, c)
+		} else {
+			b, err = cli.FindBatch(cmd.Context(), c, args[0])
+		}
+		if err != nil {
+			return err
+		}
+		return f(cmd, c, b)
+	})
+}
+
+func batchApprove(node *cli.Node) *cobra.Command {
+	var flags reviewFlags
+	cmd := &cobra.Command{Use: "approve BATCH", Short: "Review and approve the plans that wait in a batch", Args: cli.Exactly(1, "a batch's id"),
+		Long: "Shows the plans that wait in a batch, and asks for the number of disks. A plan waits if it needs a second person, if it " +
+			"has changed, or if its machine netbooted after the first review.\n\n" +
+			batchExitHelp,
+		Example: `  lpmos batch approve b-01kd3v7q8w
+  # In a script, provided that the batch erases 40 disks
+  lpmos batch approve b-01kd3v7q8w --confirm 40 --wait`,
+		RunE: withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
+			review, err := c.ReviewBatch(cmd.Context(), b.ID, flags.restart)
+			if err != nil {
+				return err
+			}
+			if len(review.Machines) == 0 {
+				return &cli.ConflictError{Err: fmt.Errorf("batch %s has nothing to approve: %s", b.ID, b.Text)}
+			}
+			return flags.run(cmd, node, c, review, func(a types.BatchApproval) (types.Batch, error) {
+				if err := confirmLateReview(cmd, review, func() (types.Review, error) { return c.ReviewBatch(cmd.Context(), b.ID, flags.restart) }); err != nil {
+					return types.Batch{}, err
+				}
+				return c.ApproveBatch(cmd.Context(), b.ID, a)
+			})
+		})}
+	flags.add(cmd)
+	return cmd
+}
+
+func batchReject(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "reject BATCH", Short: "Reject the plans that wait in a batch; what is approved goes on", Args: cli.Exactly(1, "a batch's id"),
+		Example: `  lpmos batch reject b-01kd3v7q8w`,
+		RunE: withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
+			b, err := c.RejectBatch(cmd.Context(), b.ID)
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), b, func(w io.Writer) { cli.Row(w, "rejected", b.ID, b.Text) })
+		})}
+}
+
+func batchCancel(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "cancel BATCH", Short: "Cancel a batch's open tasks; running ones leave their disks half written or half erased", Args: cli.Exactly(1, "a batch's id"),
+		Example: `  lpmos batch cancel b-01kd3v7q8w`,
+		RunE: withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
+			open := itemsIn(b, "waiting", "running")
+			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { showItems(w, open) }); err != nil {
+				return err
+			}
+			if err := consent.ConfirmAtMost(cmd, len(open), "cancel "+plain.Count(len(open), consent.TaskNoun(b.Erase))); err != nil {
+				return err
+			}
+			b, err := c.CancelBatch(cmd.Context(), b.ID)
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), b, func(w io.Writer) {
+				cli.Row(w, "cancelled", b.ID, b.Text)
+				for _, m := range b.Machines {
+					if m.ShutDown {
+						cli.Row(w, m.Name, m.Reason)
+					}
+				}
+			})
+		})}
+	consent.ConfirmFlag(cmd, "open installs, or any larger one")
+	return cmd
+}
+
+// itemsIn returns the machines of a batch that are in one of these states.
+func itemsIn(b types.Batch, states ...string) []types.BatchItem {
+	return slices.DeleteFunc(slices.Clone(b.Machines), func(m types.BatchItem) bool { return !slices.Contains(states, m.State) })
+}
+
+func showBatch(w io.Writer, b types.Batch) {
+	cli.Row(w, "batch", b.ID)
+	cli.Row(w, "state", b.State+" ("+b.Text+")")
+	showWork(w, b.Image, b.Erase, nil)
+	cli.Row(w, "created", "by "+b.By+" at "+cli.When(b.CreatedAt))
+	cli.OptionalRows(w, "first approval", b.FirstBy)
+	showTimeSpent(w, b.TimeSpent)
+	cli.OptionalRows(w, "you can", strings.Join(b.Actions, ", "))
+	fmt.Fprintln(w)
+	showItems(w, b.Machines)
+}
+
+func showItems(w io.Writer, items []types.BatchItem) {
+	if len(items) > 0 {
+		cli.Header(w, "MACHINE", "STATE", "TASK", "DETAIL")
+	}
+	for _, m := range items {
+		detail := cmp.Or(m.Reason, m.FastBootText)
+		if m.Hostname != "" && m.State != "failed" {
+			detail = strings.TrimSuffix("becomes "+m.Hostname+"; "+detail, "; ")
+		}
+		cli.Row(w, m.Name, strings.ReplaceAll(m.State, "_", " "), m.TaskID, detail)
+	}
+}
+
+// showFastBoots says what became of the machines' fast boots, once for all that fared alike.
+func showFastBoots(w io.Writer, items []types.BatchItem) {
+	var notes consent.SharedNotes
+	for _, m := range items {
+		if m.FastBootText != "" {
+			notes.Add("fast boot", m.FastBootText, m.Name)
+		}
+	}
+	notes.Show(w, nil)
+}
+
+// reportBatch prints what went wrong and the batch's closing sentence, and chooses the exit code.
+// leftOut are machines of the review that were not approved.
+func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []types.BatchItem) error {
+	bad := itemsIn(b, "failed", "left_out")
+	for _, m := range itemsIn(b, "written") {
+		silentAfterFastBoot := m.Reason != "" && m.Reason == m.FastBootText
+		if b.State == "done" || silentAfterFastBoot {
+			bad = append(bad, m)
+		}
+	}
+	if b.State == "done" { // this goes with the progress, since scripts read the result
+		_ = cli.Table(cmd.ErrOrStderr(), func(w io.Writer) {
+			showTimeSpent(w, b.TimeSpent)
+			showFastBoots(w, itemsIn(b, "up"))
+		})
+	}
+	result := struct {
+		types.Batch
+		LeftOut []types.BatchItem `json:"left_out,omitempty"`
+	}{b, leftOut}
+	err := node.Print(cmd.OutOrStdout(), result, func(w io.Writer) {
+		showItems(w, slices.Concat(bad, leftOut))
+		cli.Row(w, "batch "+b.ID+": "+b.Text)
+	})
+	switch {
+	case err != nil:
+		return err
+	case b.Waiting > 0 && !slices.Contains(b.Actions, "approve"):
+		fmt.Fprintf(cmd.ErrOrStderr(), "hint: netboot %s, then run lpmos batch approve %s\n", plain.Count(b.Waiting, "waiting machine"), b.ID)
+		return &cli.ExitStatus{Code: cli.ExitWaiting}
+	case b.Waiting > 0:
+		fmt.Fprintf(cmd.ErrOrStderr(), "hint: an approval is still needed for %s: lpmos batch approve %s\n", plain.Count(b.Waiting, "machine"), b.ID)
+		return &cli.ExitStatus{Code: cli.ExitWaiting}
+	case b.State != "done":
+		fmt.Fprintf(cmd.ErrOrStderr(), "hint: lpmos batch watch %s shows its progress\n", b.ID)
+	case b.Erased > 0 && b.Erase != wire.EraseQuick:
+		_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "hint:", certificateHint(b))
+	}
+	if len(bad) > 0 && b.Erase != "" {
+		return fmt.Errorf("%d of %s could not be erased; lpmos task show says what is left on each disk", len(bad), plain.Count(b.Total, "machine"))
+	}
+	if len(bad) > 0 {
+		return fmt.Errorf("%d of %s did not come up", len(bad), plain.Count(b.Total, "machine"))
+	}
+	return leftOutError(leftOut)
+}

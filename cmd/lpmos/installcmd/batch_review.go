@@ -1,0 +1,300 @@
+package installcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// reviewFlags are the flags of the commands that approve erasing many disks.
+type reviewFlags struct {
+	showUserData, eraseData, dryRun, wait, restart, overCap bool
+}
+
+func (r *reviewFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.BoolVar(&r.dryRun, "dry-run", false, "show the review and change nothing")
+	f.BoolVar(&r.eraseData, "erase-data", false, "also erase disks that hold data")
+	showUserDataFlag(cmd, &r.showUserData)
+	restartFlag(cmd, &r.restart)
+	consent.ConfirmFlag(cmd, "disks to erase. Add one for each running machine that is shut down before its disks are known")
+	f.BoolVar(&r.overCap, "over-cap", false, "as an admin, lift the policy's cap for this approval only")
+	f.BoolVar(&r.wait, "wait", false, "show progress until the batch is done, or only a person can move it on")
+}
+
+// choice is what is approved of a review, and what is not.
+type choice struct {
+	types.BatchApproval
+	withData  int // of the approved disks
+	restarts  int // machines that may be running
+	unplanned int // those of them that have no disk to approve yet
+	leftOut   []types.BatchItem
+	// unverified says that one of the restarts could reach another machine.
+	unverified bool
+}
+
+// whyNot returns the reason to leave a machine out, if there is one.
+func (r *reviewFlags) whyNot(m types.ReviewRow) string {
+	switch {
+	case m.Problem != "":
+		return m.Problem
+	case m.Erase != nil && m.Erase.Emptied: // an erase, whose purpose is the data
+		return ""
+	case m.HasData && !r.eraseData && slices.ContainsFunc(m.Untouched, func(d types.DiskSummary) bool { return d.KeptAs != "" }):
+		return "the disks to erase hold data; --erase-data includes it, and does not erase the disks that are kept"
+	case m.HasData && !r.eraseData && (m.Erasure != nil || m.Disks > 1):
+		return "its disks hold data; --erase-data includes it"
+	case m.HasData && !r.eraseData:
+		return "its disk holds data; --erase-data includes it"
+	}
+	return ""
+}
+
+func (r *reviewFlags) choose(review types.Review) (ch choice) {
+	ch.Restart, ch.OverCap = r.restart, r.overCap
+	for _, m := range review.Machines {
+		if why := r.whyNot(m); why != "" {
+			ch.leftOut = append(ch.leftOut, types.BatchItem{MachineID: m.MachineID, Name: m.Name, State: "left_out", Reason: why})
+			continue
+		}
+		ch.Plans = append(ch.Plans, types.ApprovedPlan{MachineID: m.MachineID, Hostname: m.Hostname, SettingsHash: m.SettingsHash, PlanHash: m.PlanHash, HasData: m.HasData,
+			Disks: shownDisks(m), Power: m.Start.Change()})
+		if m.Start.Change() == fleet.ChangeRestart {
+			ch.restarts++
+			ch.unverified = ch.unverified || m.Start.Unverified
+			if m.PlanHash == "" {
+				ch.unplanned++
+			}
+		}
+		if m.PlanHash != "" {
+			ch.Confirm += max(m.Disks, 1)
+			ch.withData += disksWithData(m)
+		}
+	}
+	ch.Shutdowns = new(ch.restarts)
+	return ch
+}
+
+// shownDisks is the number that the approval of a plan which empties disks or has storage has to give, and else 0.
+func shownDisks(m types.ReviewRow) int {
+	if m.Erasure == nil && m.Used == nil {
+		return 0
+	}
+	return m.Disks
+}
+
+func disksWithData(m types.ReviewRow) (n int) {
+	if m.Used == nil && m.Erase != nil && !m.Erase.Emptied && !m.Erase.Contents.Blank() {
+		n++
+	}
+	for _, d := range m.Used {
+		if !d.Contents.Blank() {
+			n++
+		}
+	}
+	for _, d := range m.Emptied {
+		if !d.Contents.Blank() {
+			n++
+		}
+	}
+	return n
+}
+
+// confirm has the user give the number of machines that lose a disk or their power.
+func (ch choice) confirm(cmd *cobra.Command, c *client.Client) error {
+	n := ch.Confirm + ch.unplanned
+	if ch.unplanned == 0 || (ch.Confirm > 0 && !cmd.Flag("confirm").Changed) {
+		return consent.ConfirmCount(cmd, n, ch.action())
+	}
+	return consent.ConfirmThroughBMCs(cmd, c, n, ch.action(), ch.unverified, ch.Confirm)
+}
+
+// action says what approving does, as in "erase 40 disks".
+func (ch choice) action() string {
+	text := "erase " + plain.Count(ch.Confirm, "disk")
+	if ch.withData > 0 {
+		text += fmt.Sprintf(" (%d with data)", ch.withData)
+	}
+	if ch.restarts > 0 {
+		text += " and restart " + plain.Count(ch.restarts, "machine")
+	}
+	return text
+}
+
+// run shows a review, has it confirmed, passes it to approve and reports the result.
+func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, review types.Review, approve func(types.BatchApproval) (types.Batch, error)) error {
+	ch := r.choose(review)
+	if r.dryRun {
+		result := struct {
+			types.Review
+			Confirm int               `json:"confirm"`
+			LeftOut []types.BatchItem `json:"left_out,omitempty"`
+		}{review, ch.Confirm, ch.leftOut}
+		err := node.Print(cmd.OutOrStdout(), result, func(w io.Writer) {
+			r.show(w, review, ch)
+			fmt.Fprintf(w, "\ndry run: this would %s\n", ch.action())
+		})
+		return cmp.Or(err, leftOutError(ch.leftOut))
+	}
+	if second := review.Second; second.Refusal != "" && !r.overCap {
+		return &cli.Hinted{Err: &cli.ConflictError{Err: errors.New(second.Refusal)}, Hint: second.Text}
+	}
+	// The review belongs with the question, so it stays visible when the result is piped.
+	if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { r.show(w, review, ch) }); err != nil {
+		return err
+	}
+	if len(ch.Plans) == 0 {
+		return errors.New("every machine was left out; nothing was changed")
+	}
+	if err := ch.confirm(cmd, c); err != nil {
+		return err
+	}
+	b, err := approve(ch.BatchApproval)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(cmd.ErrOrStderr())
+	if r.wait {
+		if b, err = awaitBatch(cmd, c, b, needsPerson); err != nil {
+			return err
+		}
+	}
+	return reportBatch(cmd, node, b, ch.leftOut)
+}
+
+func leftOutError(leftOut []types.BatchItem) error {
+	if len(leftOut) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s left out", plain.Count(len(leftOut), "machine"))
+}
+
+func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
+	switch second := review.Second; {
+	case r.overCap && second.Text != "":
+		cli.Row(w, "OVER THE CAP: no second person is asked for this approval")
+		_, _ = fmt.Fprintln(w)
+	case second.First != "":
+		cli.Row(w, "SECOND APPROVAL: "+cmp.Or(second.Refusal, second.First+" gave the first approval"))
+		fmt.Fprintln(w)
+	case second.Text != "" && ch.Confirm > second.After:
+		cli.Row(w, "SECOND APPROVAL: "+second.Text)
+		fmt.Fprintln(w)
+	}
+	if review.Erase != "" {
+		r.showErase(w, review)
+		return
+	}
+	cli.Row(w, "image", review.Image)
+	cli.OptionalRows(w, "preset", review.Preset)
+	showReviewSettings(w, review, r.showUserData)
+	consent.ShowReviewLayouts(w, review)
+	fmt.Fprintln(w)
+	cli.Header(w, "MACHINE", "HOSTNAME", "ACTION", "DISK", "CONTENTS", "UNTOUCHED")
+	var notes consent.SharedNotes
+	for _, m := range review.Machines {
+		action, erased := r.noteRow(&notes, m), ""
+		if d := m.Erase; d != nil {
+			erased = cli.JoinWords(d.String(), cli.Size(d.SizeBytes), d.Model)
+		}
+		var kept []string
+		for _, d := range m.Relabel {
+			kept = append(kept, d.ID+" "+cli.Size(d.SizeBytes)+" (but for its label cidata)")
+		}
+		for _, d := range m.Untouched {
+			if d.KeptAs == "" {
+				kept = append(kept, d.ID+" "+cli.Size(d.SizeBytes))
+			}
+		}
+		seen := ""
+		if r.whyNot(m) == "" {
+			seen = seenAt(m.Start)
+		}
+		if m.Used != nil {
+			seen += "; becomes " + m.Used[0].Becomes
+		}
+		cli.Row(w, m.Name, m.Hostname, imageDiskAction(action, m), erased, m.Contents+seen, strings.Join(kept, ", "))
+		showFurtherDisks(w, m, action)
+		for _, d := range m.Emptied {
+			cli.Row(w, " ", " ", diskAction(action, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; to be left empty ("+consent.CommandText(d.Command)+")", " ")
+		}
+	}
+	notes.Show(w, review.Warnings)
+}
+
+// showFurtherDisks has a line for the second disk of a mirror, and for each data disk.
+func showFurtherDisks(w io.Writer, m types.ReviewRow, action string) {
+	for i, d := range m.Used {
+		if i > 0 {
+			cli.Row(w, " ", " ", diskAction(action, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; becomes "+d.Becomes, " ")
+		}
+	}
+	for _, d := range m.Untouched {
+		if d.KeptAs != "" {
+			cli.Row(w, " ", " ", "keep", cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), "stays "+d.KeptAs+", with its data", " ")
+		}
+	}
+}
+
+// The actions of a review's rows that are approved.
+const (
+	actionErase     = "erase"
+	actionEraseData = "ERASE DATA"
+)
+
+// noteRow returns what is done with a machine of a review, and collects what there is to say about it.
+func (r *reviewFlags) noteRow(notes *consent.SharedNotes, m types.ReviewRow) (action string) {
+	action = actionErase
+	switch why := r.whyNot(m); {
+	case why != "":
+		action = "leave out"
+		notes.Add("LEFT OUT", why, m.Name)
+	case m.PlanHash == "":
+		action = "approve later"
+		notes.Add("LATER", laterNote(m.Start), m.Name)
+	case m.HasData:
+		action = actionEraseData
+	}
+	if s := m.Start; s != nil && r.whyNot(m) == "" {
+		notes.Add("START", s.Text, m.Name)
+		if s.InAdvance {
+			notes.Add("IN ADVANCE", advanceNote, m.Name)
+		}
+	}
+	if m.FastBootText != "" && r.whyNot(m) == "" {
+		notes.Add("BOOT", m.FastBootText, m.Name)
+	}
+	for _, warning := range m.Warnings {
+		notes.Add("WARNING", warning, m.Name)
+	}
+	if m.Erasure != nil {
+		for _, sentence := range m.Erasure.NotReached {
+			notes.Add("NOT REACHED", sentence, m.Name)
+		}
+	}
+	return action
+}
+
+// seenAt follows a disk's contents if they are those of an earlier boot.
+func seenAt(s *types.Start) string {
+	if s == nil || !s.InAdvance {
+		return ""
+	}
+	return " (seen " + cli.When(s.ReportedAt) + ")"
+}
+
+// PowerPoll is how often a command asks whether a power request is over.
+const PowerPoll = 200 * time.Millisecond

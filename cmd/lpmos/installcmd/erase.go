@@ -1,0 +1,116 @@
+package installcmd
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const eraseHelp = "Shows which disks would be erased and how, and asks for their number. Without --disk, these are all disks in the " +
+	"machine. Disks on a storage network and virtual media are erased only if they are named. The methods are:\n\n" +
+	"  quick  removes partition tables and signatures in seconds; the data can be recovered\n" +
+	"  clear  erases every sector that the machine can address, with the disk's best command\n" +
+	"  purge  has each disk sanitize itself, spare areas included\n\n" +
+	"Use quick so that Ceph or ZFS take the disks. With purge, a machine is left out if one of its disks cannot sanitize " +
+	"itself.\n\n" +
+	"The exit code is 6 if a person still has to approve. Otherwise it is 1 if a machine was left out or was not erased."
+
+func MachineErase(node *cli.Node) *cobra.Command {
+	var req types.BatchRequest
+	var filter, method string
+	var yes bool
+	var flags reviewFlags
+	cmd := &cobra.Command{Use: "erase MACHINE…|--select FILTER", Short: "Empty the disks of machines, with one review and one approval",
+		Long: eraseHelp + "\n\n" + consent.FilterHelp,
+		Example: `  # Restart a machine into the agent, erase all its disks, and wait for the end
+  lpmos machine erase web-3 --restart --wait
+  # See what would happen to a rack
+  lpmos machine erase --select rack=7 --method purge --dry-run
+  # Free 12 hard disks for Ceph, without a question
+  lpmos machine erase osd-1 --method quick --disk hdd --confirm 12`}
+	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+		if req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter); err != nil {
+			return err
+		}
+		if req.Settings.Erase, err = eraseMethod("method", method); err != nil {
+			return err
+		}
+		req.Restart = flags.restart
+		review, err := planWithBMCs(cmd.Context(), c, req)
+		if err != nil {
+			return err
+		}
+		if len(review.Machines) == 0 {
+			return consent.NoMatch(cmd.Context(), c, filter)
+		}
+		if yes && !flags.dryRun {
+			if err := confirmNamedDisks(cmd, flags.choose(review), review, req.Settings.EraseDisks); err != nil {
+				return err
+			}
+		}
+		return flags.run(cmd, node, c, review, func(a types.BatchApproval) (types.Batch, error) {
+			return c.CreateBatch(cmd.Context(), types.NewBatch{Settings: req.Settings, BatchApproval: a})
+		})
+	})
+	f := cmd.Flags()
+	f.SortFlags = false
+	consent.SelectFlag(cmd, &filter)
+	f.StringVar(&method, "method", string(wire.EraseClear), "how thoroughly: `quick, clear or purge`")
+	f.StringArrayVar(&req.Settings.EraseDisks, "disk", nil, "erase only this `disk`: a serial number, WWN or path, or all that a rule such as 'hdd >4TB' takes; can be repeated")
+	flags.add(cmd)
+	f.BoolVar(&yes, "yes", false, "do not ask, if --disk names every disk by its serial number, WWN or path")
+	// They come with the flags of an install, and change nothing here.
+	f.Lookup("erase-data").Hidden = true
+	f.Lookup("show-user-data").Hidden = true
+	return cmd
+}
+
+func eraseMethod(flag, text string) (wire.EraseMethod, error) {
+	method := wire.EraseMethod(text)
+	if !isMethod(text) {
+		return "", &cli.UsageError{Err: errors.New("--" + flag + " takes quick, clear or purge, not " + strconv.Quote(text))}
+	}
+	return method, nil
+}
+
+func isMethod(text string) bool {
+	return slices.Contains([]wire.EraseMethod{wire.EraseQuick, wire.EraseClear, wire.ErasePurge}, wire.EraseMethod(text))
+}
+
+// checkMethodArgument refuses "--erase-others clear". The flag's value is optional, so that would ask for
+// method quick and a machine called clear.
+func checkMethodArgument(cmd *cobra.Command, args []string) error {
+	at := slices.IndexFunc(args, isMethod)
+	if at < 0 || !cmd.Flags().Changed("erase-others") {
+		return nil
+	}
+	return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--erase-others takes its method after an equals sign")},
+		Hint: "write --erase-others=" + args[at] + "; if a machine has that name, give its id"}
+}
+
+// confirmNamedDisks lets --yes stand for the number of disks if the command line names each of them.
+func confirmNamedDisks(cmd *cobra.Command, ch choice, review types.Review, names []string) error {
+	if cmd.Flag("confirm").Changed || len(ch.Plans) == 0 {
+		return nil
+	}
+	unnamed := ch.unplanned > 0
+	for _, m := range review.Machines {
+		for _, disk := range m.Emptied {
+			isNamed := slices.ContainsFunc(names, func(name string) bool { return consent.IsDisk(disk.DiskID, name) })
+			unnamed = unnamed || !isNamed
+		}
+	}
+	if unnamed {
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--yes needs to know what may be erased; nothing was changed")},
+			Hint: "name each disk with --disk, or give their number with --confirm; --dry-run shows them"}
+	}
+	return cmd.Flags().Set("confirm", strconv.Itoa(ch.Confirm))
+}

@@ -1,0 +1,120 @@
+package installcmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// showErase is the table of a review that installs nothing. It has a line for each disk.
+func (r *reviewFlags) showErase(w io.Writer, review types.Review) {
+	cli.Row(w, "method", review.Erase)
+	_, _ = fmt.Fprintln(w)
+	cli.Header(w, "MACHINE", "ACTION", "DISK", "CONTENTS", "HOW")
+	var notes consent.SharedNotes
+	for _, m := range review.Machines {
+		action := r.noteRow(&notes, m)
+		if len(m.Emptied) == 0 {
+			cli.Row(w, m.Name, action, "", "", "")
+		}
+		for _, d := range m.Emptied {
+			cli.Row(w, m.Name, diskAction(action, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+seenAt(m.Start), consent.CommandText(d.Command))
+		}
+		for _, d := range m.Untouched {
+			cli.Row(w, m.Name, "keep", cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), d.ContentsText, "")
+		}
+		for _, note := range m.Notes {
+			notes.Add("NOTE", note, m.Name)
+		}
+	}
+	notes.Show(w, review.Warnings)
+}
+
+// erasedName adds the WWN where the serial is not enough, as for the namespaces of one NVMe device.
+func erasedName(m types.ReviewRow, d wire.PlanDisk) string {
+	sharesSerial := func(other types.EmptiedDisk) bool { return other.String() == d.String() && other.WWN != d.WWN }
+	isUsedToo := func(other types.UsedDisk) bool { return other.String() == d.String() && other.WWN != d.WWN }
+	isKeptToo := func(other types.DiskSummary) bool { return other.ID == d.String() }
+	if slices.ContainsFunc(m.Emptied, sharesSerial) || slices.ContainsFunc(m.Used, isUsedToo) || slices.ContainsFunc(m.Untouched, isKeptToo) {
+		return cli.JoinWords(d.String(), d.WWN, cli.Size(d.SizeBytes), d.Model)
+	}
+	return cli.JoinWords(d.String(), cli.Size(d.SizeBytes), d.Model)
+}
+
+// diskAction is the action of a machine for one of its disks, which may be blank though others are not.
+func diskAction(action string, d wire.PlanDisk) string {
+	if action == actionEraseData && d.Contents.Blank() {
+		return actionErase
+	}
+	return action
+}
+
+// imageDiskAction is the action for the disk that gets the image. The data may be on the plan's other
+// disks alone.
+func imageDiskAction(action string, m types.ReviewRow) string {
+	isBlank := m.Erase != nil && m.Erase.Contents.Blank()
+	if action == actionEraseData && isBlank && (len(m.Emptied) > 0 || len(m.Used) > 1) {
+		return actionErase
+	}
+	return action
+}
+
+// showEmptying shows how far each disk has come, or what is left on it.
+func showEmptying(w io.Writer, t types.Task) {
+	for _, d := range t.Emptying {
+		cli.Row(w, "disk", emptyingLine(t, d))
+	}
+}
+
+func emptyingLine(t types.Task, d types.DiskProgress) string {
+	name := d.ID
+	sharesSerial := func(other types.DiskProgress) bool { return other.ID == d.ID && other.WWN != d.WWN }
+	if slices.ContainsFunc(t.Emptying, sharesSerial) {
+		name += " " + d.WWN
+	}
+	return fmt.Sprintf("%s (%s, %s): %s", name, cli.Size(d.SizeBytes), consent.CommandText(d.Command), d.Text)
+}
+
+// showDisks prints a line when a disk has reached a new state or another tenth of its way.
+func (p *batchProgress) showDisks(t types.Task) {
+	for i, d := range t.Emptying {
+		figures := t.Progress.Disks[i]
+		step := fmt.Sprint(d.State, int(figures.Percentage/10), figures.SecondsLeft > 0, figures.StillSeconds > 0, t.FinishedAt.IsZero())
+		if d.State == wire.EraseDone {
+			step = string(d.State)
+		}
+		p.once(fmt.Sprint(t.ID, t.Generation, i), step, t.MachineName+": disk "+emptyingLine(t, d))
+	}
+}
+
+// work names what a task installs, in the column of images.
+func work(image string, erase wire.EraseMethod) string {
+	if erase != "" {
+		return "(erase: " + string(erase) + ")"
+	}
+	return image
+}
+
+// showWork shows the image of a task or batch, or the method and disks of one that only erases.
+func showWork(w io.Writer, image string, erase wire.EraseMethod, disks []string) {
+	if erase == "" {
+		cli.Row(w, "image", image)
+		return
+	}
+	cli.Row(w, "erase", "by method "+string(erase))
+	cli.OptionalRows(w, "only", strings.Join(disks, ", "))
+}
+
+// certificateHint says how to get the certificates of a batch that has ended.
+func certificateHint(b types.Batch) string {
+	if len(b.Machines) == 1 {
+		return "lpmos machine certificate " + b.Machines[0].Name + " gives its certificate"
+	}
+	return "lpmos machine certificate export DIR " + b.ID + " saves their certificates"
+}

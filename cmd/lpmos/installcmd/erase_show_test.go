@@ -1,0 +1,35 @@
+package installcmd
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+func TestAWatchSaysThatSomeDisksWereErased(t *testing.T) {
+	t.Parallel()
+	for state, want := range map[string]string{"erased": "web-1: the chosen disks are erased", "left_out": "web-1: runs debian"} {
+		var out strings.Builder
+		p := batchProgress{out: &out, printed: map[string]string{}}
+		b := types.Batch{Erase: wire.EraseClear, Machines: []types.BatchItem{{MachineID: "m-1", State: state}}}
+		p.show(b, []types.Machine{{ID: "m-1", Name: "web-1", Phase: view.PhaseInstalled, PhaseText: "runs debian"}})
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%s: got %q, want %q", state, out.String(), want)
+		}
+	}
+}
+
+func TestABlankDiskIsNotSaidToHoldTheDataOfAnother(t *testing.T) {
+	t.Parallel()
+	m := types.ReviewRow{Erase: &wire.PlanDisk{}, Emptied: []types.EmptiedDisk{{}}}
+	if got := imageDiskAction(actionEraseData, m); got != actionErase {
+		t.Errorf("a blank disk: %q", got)
+	}
+	m.Erase.Contents.Signatures = []string{"xfs"}
+	if got := imageDiskAction(actionEraseData, m); got != actionEraseData {
+		t.Errorf("a disk with data: %q", got)
+	}
+}

@@ -1,0 +1,215 @@
+package installcmd
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func InstallCommand(node *cli.Node) *cobra.Command {
+	return installing(node, false, &cobra.Command{Use: "install MACHINE…|--select FILTER", Short: "Install a system on machines, with one review and one approval",
+		Long: "Shows which disk would be erased on each machine, and asks for the number of disks. Disks that hold data are left out " +
+			"unless you give --erase-data.\n\n" +
+			"Settings come from the preset, and flags override them. If the node lacks the --image and lpmos image catalog lists it, " +
+			"it is fetched first.\n\n" +
+			batchExitHelp + "\n\n" +
+			consent.FilterHelp,
+		Example: `  # Install one machine, and wait until it is up
+  lpmos install web-01 --image debian-13 --ssh-keys ~/.ssh/id_ed25519.pub --wait
+  # Install all workers with the settings of a preset
+  lpmos install --select role=worker --preset web --wait
+  # In a script, provided that two disks are erased
+  lpmos install db-1 db-2 --preset db --confirm 2
+  # Mirror the system, and make a second mirror for data
+  lpmos install db-3 --mirror --data 'raid=1 mount=/srv'
+  # Start the new system without a second self-test of the firmware
+  lpmos install web-2 --fast-boot --wait
+  # Restart a running machine, and replace what it has
+  lpmos install web-3 --restart --erase-data --wait`})
+}
+
+func ReinstallCommand(node *cli.Node) *cobra.Command {
+	return installing(node, true, &cobra.Command{Use: "reinstall MACHINE…|--select FILTER", Short: "Install machines again, each with its own settings",
+		Long: "Works as lpmos install does, but each machine gets its own settings: the preset that its record names, or else the " +
+			"settings that it was installed with. Flags override them.\n\n" +
+			"Data disks that LPMOS has made are kept and mounted again, even with --erase-data. To erase them too, give --old-data " +
+			"erase.\n\n" +
+			batchExitHelp + "\n\n" +
+			consent.FilterHelp,
+		Example: `  # Restart a machine, and install it as it was installed before
+  lpmos reinstall db-1 --restart --erase-data --wait
+  # See what a newer system would mean for all database servers
+  lpmos reinstall --select role=db --image debian-13 --dry-run`})
+}
+
+// installing completes install and reinstall, which differ in where the settings come from.
+func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Command {
+	var req types.BatchRequest
+	var filter string
+	var patience time.Duration
+	var settings settingsFlags
+	var flags reviewFlags
+	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+		if err := checkMethodArgument(cmd, args); err != nil {
+			return err
+		}
+		if req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter); err != nil {
+			return err
+		}
+		req.Reinstall = reinstall && req.Preset == ""
+		base, err := baseNetwork(cmd, c, req)
+		if err != nil {
+			return err
+		}
+		if req.Settings, err = settings.overrides(cmd, base); err != nil {
+			return err
+		}
+		req.Restart = flags.restart
+		named := req.Settings.Image
+		wouldFetch, err := provideImage(node, cmd, c, named, &req, flags.dryRun)
+		if err != nil || wouldFetch {
+			return err
+		}
+		review, err := planWithBMCs(cmd.Context(), c, req)
+		if err == nil && patience > 0 && flags.restart && !flags.dryRun {
+			err = powerOnDeclared(cmd, c, review.Machines)
+		}
+		if err == nil && patience > 0 {
+			if err := awaitReports(cmd, c, review.Machines, patience); err != nil {
+				return err
+			}
+			// Their architecture is known only now.
+			wouldFetch, err = provideImage(node, cmd, c, named, &req, flags.dryRun)
+			if err != nil || wouldFetch {
+				return err
+			}
+			review, err = planWithReadings(cmd.Context(), c, req)
+		}
+		if err != nil {
+			return err
+		}
+		if len(review.Machines) == 0 {
+			return consent.NoMatch(cmd.Context(), c, filter)
+		}
+		return flags.run(cmd, node, c, review, func(a types.BatchApproval) (types.Batch, error) {
+			if err := confirmLateReview(cmd, review, func() (types.Review, error) { return c.PlanBatch(cmd.Context(), req) }); err != nil {
+				return types.Batch{}, err
+			}
+			return c.CreateBatch(cmd.Context(), types.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, BatchApproval: a})
+		})
+	})
+	cmd.Flags().SortFlags = false
+	consent.SelectFlag(cmd, &filter)
+	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset to take the settings from")
+	flags.add(cmd)
+	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "before the review, wait this long at most for declared machines to netboot, such as 15m; --restart powers them on")
+	settings.add(cmd)
+	return cmd
+}
+
+// firstReadingTime is how long a review with restarts waits for BMCs that have only just been entered.
+const firstReadingTime = 3 * time.Second
+
+// planWithBMCs lets new BMCs answer first, so that the review can say which machines run, and whose BMCs they are.
+func planWithBMCs(ctx context.Context, c *client.Client, req types.BatchRequest) (types.Review, error) {
+	unread := func(row types.ReviewRow) bool { return row.Start != nil && row.Start.Unread }
+	end := time.Now().Add(firstReadingTime)
+	for {
+		review, err := c.PlanBatch(ctx, req)
+		if err != nil || !req.Restart || time.Now().After(end) || !slices.ContainsFunc(review.Machines, unread) {
+			return review, err
+		}
+		select {
+		case <-ctx.Done():
+			return review, ctx.Err()
+		case <-time.After(PowerPoll):
+		}
+	}
+}
+
+// baseNetwork returns the network that the network flags change. The node replaces the form as a whole,
+// so --vlan alone would drop a bond.
+func baseNetwork(cmd *cobra.Command, c *client.Client, req types.BatchRequest) (*fleet.NetworkForm, error) {
+	if !networkFormGiven(cmd) {
+		return nil, nil
+	}
+	if !req.Reinstall {
+		all, err := c.Presets(cmd.Context())
+		for _, p := range all {
+			if p.Name == req.Preset || (req.Preset == "" && p.Default) {
+				return p.Network, nil
+			}
+		}
+		return nil, err
+	}
+	req.Settings.Image = cmd.Flag("image").Value.String() // their own may be gone
+	review, err := c.PlanBatch(cmd.Context(), req)
+	if err != nil || len(review.Settings) == 0 {
+		return nil, err
+	}
+	for _, s := range review.Settings {
+		if !reflect.DeepEqual(s.Network, review.Settings[0].Network) {
+			return nil, &cli.UsageError{Err: errors.New("these machines have different networks, so one set of network flags cannot change them; reinstall them apart")}
+		}
+	}
+	return review.Settings[0].Network, nil
+}
+
+// powerOnDeclared starts the machines that have no disks to review yet. One that is running is left alone.
+func powerOnDeclared(cmd *cobra.Command, c *client.Client, rows []types.ReviewRow) error {
+	for _, r := range rows {
+		if r.Start == nil || r.Start.How == types.StartByHand || !r.Start.ReportedAt.IsZero() {
+			continue
+		}
+		if _, err := c.Power(cmd.Context(), r.MachineID, types.PowerRequest{Action: fleet.PowerOn, Netboot: true, Erases: new("")}); err != nil {
+			return err
+		}
+		cli.Row(cmd.ErrOrStderr(), "powering on "+r.Name)
+	}
+	return nil
+}
+
+// awaitReports waits until each machine has reported its hardware. Running out of time is not an
+// error: the review shows which machines are missing.
+func awaitReports(cmd *cobra.Command, c *client.Client, rows []types.ReviewRow, patience time.Duration) error {
+	selected := map[string]bool{}
+	for _, r := range rows {
+		selected[r.MachineID] = true
+	}
+	for end, last := time.Now().Add(patience), 0; time.Now().Before(end); {
+		missing, err := c.SelectMachines(cmd.Context(), "state=expected -is:out-of-service")
+		missing = slices.DeleteFunc(missing, func(m types.Machine) bool { return !selected[m.ID] })
+		if err != nil || len(missing) == 0 {
+			return err
+		}
+		if len(missing) != last {
+			last = len(missing)
+			cli.Row(cmd.ErrOrStderr(), "waiting for "+plain.Count(last, "machine")+" to netboot, including "+missing[0].Name)
+		}
+		if err := NextPoll(cmd.Context()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// NextPoll pauses between two requests for progress.
+func NextPoll(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(time.Second):
+		return nil
+	}
+}

@@ -1,0 +1,182 @@
+package installcmd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// networkFlags are the network form on the command line.
+type networkFlags struct {
+	form         fleet.NetworkForm
+	routes, more []string
+}
+
+func (n *networkFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringSliceVar(&n.form.Cards, "card", nil, "network `cards` to configure, each as a position counted from 1, a MAC, or boot for the one that the machine netboots with")
+	f.StringVar(&n.form.Bond, "bond", "", "bond the cards in this `mode`, such as 802.3ad or active-backup")
+	f.StringVar(&n.form.LACPRate, "lacp-rate", "", "LACP `rate` of an 802.3ad bond: slow or fast")
+	f.StringVar(&n.form.Hash, "hash", "", "transmit hash `policy` of the bond, such as layer3+4")
+	f.IntVar(&n.form.VLAN, "vlan", 0, "VLAN `id`; 0 for none")
+	f.IntVar(&n.form.MTU, "mtu", 0, "MTU in `bytes` of the cards, the bond and the VLAN")
+	f.IntVar(&n.form.LinkMTU, "link-mtu", 0, "MTU in `bytes` of the cards and the bond, if other VLANs on them need more than --mtu")
+	f.BoolVar(&n.form.Static, "static", false, "configure the address in each machine's record; --static=false uses DHCP")
+	f.IntVar(&n.form.Prefix, "prefix", 0, "prefix `length` for addresses that are recorded without one, with --static")
+	f.StringVar(&n.form.Gateway, "gateway", "", "`address` of the default gateway, with --static")
+	f.BoolVar(&n.form.OnLink, "on-link", false, "allow a gateway outside the prefix; a /32 does not need this")
+	f.IntVar(&n.form.Metric, "metric", 0, "`metric` of the default route")
+	f.StringSliceVar(&n.form.DNS, "dns", nil, "`addresses` of name servers")
+	f.StringArrayVar(&n.routes, "route", nil, "a `route`, such as '10.2.0.0/16 via 10.0.0.254 metric 50'; may be repeated")
+	f.StringArrayVar(&n.more, "network", nil, "a further `network`, such as 'card=3,4 bond=802.3ad vlan=20 label=storage-ip prefix=24'; may be repeated.\n"+
+		"label= names the label that holds each machine's address there; write dhcp in its place for DHCP. "+
+		"Without card=, it shares the cards of the network before it.\n"+
+		"Its words are "+networkWords)
+}
+
+const networkWords = "card, bond, lacp-rate, hash, vlan, mtu, link-mtu, label, dhcp, prefix, gateway, on-link, metric, route=TO,via=ROUTER"
+
+var networkFormFlags = []string{"card", "bond", "lacp-rate", "hash", "vlan", "mtu", "link-mtu", "static", "prefix", "gateway", "on-link", "metric",
+	"dns", "route", "network"}
+
+func networkFormGiven(cmd *cobra.Command) bool {
+	return slices.ContainsFunc(networkFormFlags, cmd.Flags().Changed)
+}
+
+// apply changes the fields whose flags were given.
+func (n *networkFlags) apply(cmd *cobra.Command, to *fleet.NetworkForm) error {
+	routes, err := parseEach("route", n.routes, parseRoute)
+	if err != nil {
+		return err
+	}
+	more, err := parseEach("network", n.more, parseNetwork)
+	if err != nil {
+		return err
+	}
+	setIfGiven(cmd, "card", &to.Cards, n.form.Cards)
+	setIfGiven(cmd, "bond", &to.Bond, n.form.Bond)
+	setIfGiven(cmd, "lacp-rate", &to.LACPRate, n.form.LACPRate)
+	setIfGiven(cmd, "hash", &to.Hash, n.form.Hash)
+	setIfGiven(cmd, "vlan", &to.VLAN, n.form.VLAN)
+	setIfGiven(cmd, "mtu", &to.MTU, n.form.MTU)
+	setIfGiven(cmd, "link-mtu", &to.LinkMTU, n.form.LinkMTU)
+	setIfGiven(cmd, "static", &to.Static, n.form.Static)
+	setIfGiven(cmd, "prefix", &to.Prefix, n.form.Prefix)
+	setIfGiven(cmd, "gateway", &to.Gateway, n.form.Gateway)
+	setIfGiven(cmd, "on-link", &to.OnLink, n.form.OnLink)
+	setIfGiven(cmd, "metric", &to.Metric, n.form.Metric)
+	setIfGiven(cmd, "dns", &to.DNS, n.form.DNS)
+	setIfGiven(cmd, "route", &to.Routes, routes)
+	setIfGiven(cmd, "network", &to.More, more)
+	return nil
+}
+
+// parseEach reads the values of a repeated flag. An empty one adds nothing, and so clears the list.
+func parseEach[T any](flag string, texts []string, parse func(string) (T, error)) (all []T, err error) {
+	for _, text := range texts {
+		if strings.TrimSpace(text) == "" {
+			continue
+		}
+		one, err := parse(text)
+		if err != nil {
+			return nil, &cli.UsageError{Err: fmt.Errorf("--%s %.100q: %w", flag, text, err)}
+		}
+		all = append(all, one)
+	}
+	return all, nil
+}
+
+// parseRoute reads a route as ip route writes it, or with commas and equals signs in place of spaces.
+func parseRoute(text string) (r fleet.FormRoute, err error) {
+	words := strings.Fields(strings.NewReplacer(",", " ", "=", " ").Replace(text))
+	errForm := errors.New("write a route as 10.2.0.0/16,via=10.0.0.254, and add ,metric=50 or ,on-link if needed")
+	if len(words) > 0 && words[0] == "to" {
+		words = words[1:]
+	}
+	if len(words) < 3 {
+		return r, errForm
+	}
+	r.To, words = words[0], words[1:]
+	for len(words) > 0 {
+		switch word := words[0]; {
+		case word == "on-link" || word == "onlink":
+			r.OnLink, words = true, words[1:]
+		case word == "via" && len(words) > 1 && r.Via == "":
+			r.Via, words = words[1], words[2:]
+		case word == "metric" && len(words) > 1 && r.Metric == 0:
+			r.Metric, err = wholeNumber(word, words[1])
+			if err != nil {
+				return r, err
+			}
+			words = words[2:]
+		default:
+			return r, errForm
+		}
+	}
+	if r.Via == "" {
+		return r, errForm
+	}
+	return r, nil
+}
+
+// parseNetwork reads a further network. Its words are the flags of the first one.
+func parseNetwork(text string) (n fleet.FormNetwork, err error) {
+	texts := map[string]*string{"bond": &n.Bond, "lacp-rate": &n.LACPRate, "hash": &n.Hash, "label": &n.Label, "gateway": &n.Gateway}
+	numbers := map[string]*int{"vlan": &n.VLAN, "mtu": &n.MTU, "link-mtu": &n.LinkMTU, "prefix": &n.Prefix, "metric": &n.Metric}
+	switches := map[string]*bool{"dhcp": &n.DHCP, "on-link": &n.OnLink}
+	seen := map[string]bool{}
+	for word := range strings.FieldsSeq(text) {
+		key, value, hasValue := strings.Cut(word, "=")
+		key = strings.ReplaceAll(key, "_", "-") // as in JSON
+		if key == "cards" {
+			key = "card"
+		}
+		takesValue := texts[key] != nil || numbers[key] != nil || key == "card" || key == "route"
+		switch {
+		case key == "address" || key == "static":
+			return n, errors.New("each machine has its own address: write label=KEY for the label that holds it, or dhcp")
+		case !takesValue && switches[key] == nil:
+			return n, fmt.Errorf("%.40q is not a word of a network; there are %s", key, networkWords)
+		case takesValue && value == "":
+			return n, fmt.Errorf("%s needs a value: %[1]s=VALUE", key)
+		case !takesValue && hasValue:
+			return n, fmt.Errorf("%s takes no value", key)
+		case key == "route":
+			var route fleet.FormRoute
+			route, err = parseRoute(value)
+			n.Routes = append(n.Routes, route)
+		case seen[key]:
+			return n, fmt.Errorf("%s is given twice; each network has a --network of its own", key)
+		case strings.Contains(value, "="):
+			return n, errors.New("put spaces between the words, as in 'vlan=20 label=storage-ip'")
+		case key == "card":
+			n.Cards = strings.Split(value, ",")
+		case texts[key] != nil:
+			*texts[key] = value
+		case numbers[key] != nil:
+			*numbers[key], err = wholeNumber(key, value)
+		default:
+			*switches[key] = true
+		}
+		if err != nil {
+			return n, err
+		}
+		seen[key] = true
+	}
+	return n, nil
+}
+
+func wholeNumber(name, text string) (int, error) {
+	number, err := strconv.Atoi(text)
+	if err != nil {
+		return 0, fmt.Errorf("%s %.40q is not a number", name, text)
+	}
+	return number, nil
+}

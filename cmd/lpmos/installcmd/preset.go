@@ -1,0 +1,125 @@
+package installcmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+func PresetCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "preset", Short: "Keep install settings under a name: image, disk, SSH keys, network"}
+	add := presetSave(node, true, &cobra.Command{Use: "add NAME", Short: "Create a preset; the first one becomes the default",
+		Example: "  lpmos preset add web --image debian-13 --ssh-keys team.pub --names 'web-{01..40}'\n" +
+			"  # On an NVMe disk, with a bond, a VLAN and the address from each machine's record\n" +
+			"  lpmos preset add db --image debian-13 --disk nvme --card 1,2 --bond 802.3ad --vlan 20 --static\n" +
+			"  # The system on two SSDs, and the hard disks as a RAID 6\n" +
+			"  lpmos preset add files --image debian-13 --mirror --disk ssd --data 'disks=hdd raid=6 mount=/srv'\n" +
+			"  # With a second network, whose address is in each machine's label storage-ip\n" +
+			"  lpmos preset add ceph --static --network 'card=3,4 bond=802.3ad mtu=9000 label=storage-ip'",
+		Long: "Saves the settings of an install under a name, for lpmos install --preset. The first preset becomes\n" +
+			"the default, which is used when an install names none."})
+	set := presetSave(node, false, &cobra.Command{Use: "set NAME", Short: "Change a preset",
+		Long: "Changes the settings that are given and keeps the others. An empty value, as in --user-data '',\n" +
+			"clears a setting, and --mirror=false and --fast-boot=false switch those off.\n\n" +
+			"Lists are replaced, not added to: --ssh-keys replaces all keys, --route all routes, --network all\n" +
+			"further networks, and --data all data disks. --network-config replaces all network settings.",
+		Example: "  lpmos preset set web --image debian-13\n" +
+			"  # Use it whenever an install names no preset\n" +
+			"  lpmos preset set web --default"})
+	list := cli.ListCommand(node, "List presets", (*client.Client).Presets, listPresets)
+	show := &cobra.Command{Use: "show NAME", Short: "Show one preset", Args: cli.Exactly(1, "a preset's name"),
+		Example: "  lpmos preset show web\n" +
+			"  # With its user data\n" +
+			"  lpmos preset show web --json",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			p, err := c.Preset(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showPreset(w, p) })
+		})}
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a preset; tasks made from it keep their settings", Args: cli.Exactly(1, "a preset's name"),
+		Example: "  lpmos preset delete web",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return deletePreset(node, cmd, c, args)
+		})}
+	cmd.AddCommand(add, set, list, show, remove)
+	return cmd
+}
+
+// presetSave completes add and set, which differ in whether the preset has to exist.
+func presetSave(node *cli.Node, create bool, cmd *cobra.Command) *cobra.Command {
+	var settings settingsFlags
+	var isDefault bool
+	settings.add(cmd)
+	cmd.Flags().BoolVar(&isDefault, "default", false, "use this preset when lpmos install names none")
+	cmd.Args = cli.Exactly(1, "a preset's name")
+	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		p, err := c.Preset(cmd.Context(), args[0])
+		switch {
+		case create && err == nil:
+			return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("preset %s already exists", p.Name)}, Hint: "lpmos preset set " + p.Name + " changes it"}
+		case create && client.StatusOf(err) == http.StatusNotFound:
+			p.Name = args[0]
+		case err != nil:
+			return err
+		}
+		setIfGiven(cmd, "default", &p.Default, isDefault)
+		if err := settings.apply(cmd, &p.Settings); err != nil {
+			return err
+		}
+		if p, err = c.PutPreset(cmd.Context(), p); err != nil {
+			return err
+		}
+		return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showPreset(w, p) })
+	})
+	return cmd
+}
+
+// listPresets has the last two columns only if a preset needs them.
+func listPresets(w io.Writer, all []types.Preset) {
+	names := []any{"NAME", "DEFAULT", "IMAGE", "DISK", "KEYS", "NAMES", "NETWORK"}
+	if slices.ContainsFunc(all, func(p types.Preset) bool { return p.Mirror || len(p.Data) > 0 }) {
+		names = append(names, "MIRROR", "DATA")
+	}
+	cli.Header(w, names...)
+	for _, p := range all {
+		var sets []string
+		for _, d := range p.Data {
+			sets = append(sets, view.DataText(d))
+		}
+		cells := []any{p.Name, cli.YesOrNo(p.Default), p.Image, p.Disk, len(p.SSHKeys), p.Names, view.NetworkText(p.Settings), cli.YesOrNo(p.Mirror), strings.Join(sets, "; ")}
+		cli.Row(w, cells[:len(names)]...)
+	}
+}
+
+func showPreset(w io.Writer, p types.Preset) {
+	cli.Row(w, "preset", p.Name)
+	cli.Row(w, "default", cli.YesOrNo(p.Default))
+	cli.Row(w, "image", p.Image)
+	cli.Row(w, "disk", cmp.Or(p.Disk, "the smallest that fits"))
+	showStorageSettings(w, p.Mirror, p.Data, p.OldData)
+	cli.OptionalRows(w, "erase others", string(p.EraseOthers))
+	cli.Row(w, "grow root", cli.YesOrNo(!p.KeepRoot))
+	showFastBootSetting(w, p.FastBoot)
+	cli.Row(w, "host names", cmp.Or(p.Names, "the machines' names"))
+	cli.OptionalRows(w, "ssh keys", cmp.Or(strings.Join(p.SSHKeys, "\n"), "none"))
+	cli.OptionalRows(w, "network", cmp.Or(p.NetworkConfig, strings.Join(view.NetworkLines(p.Network), "\n")))
+	if p.UserData != "" { // it may hold passwords
+		cli.Row(w, "user data", plain.Count(len(p.UserData), "byte")+"; --json shows it")
+	}
+	for _, warning := range p.Warnings {
+		cli.ProseRow(w, "WARNING", warning)
+	}
+}

@@ -1,0 +1,176 @@
+package installcmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/textfile"
+)
+
+// settingsFlags are the install settings that preset, install, reinstall and task create take.
+type settingsFlags struct {
+	given     fleet.Settings
+	osVersion string
+	others    string
+	storage   storageFlags
+	network   networkFlags
+	files     settingsFiles
+}
+
+func (s *settingsFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&s.given.Image, "image", "", "`name` of the image to install")
+	f.StringVar(&s.given.Image, "os", "", "the same as --image: a `name`, with or without the version")
+	f.StringVar(&s.osVersion, "os-version", "", "`version` of the image")
+	f.StringVar(&s.given.Disk, "disk", "", "`rule` for the disk to erase, such as 'ssd <1TB'; lpmos task create --help explains the rules")
+	s.storage.add(cmd)
+	f.BoolVar(&s.given.KeepRoot, "keep-root-size", false, "do not grow the root partition")
+	f.StringVar(&s.others, "erase-others", "", "also empty the machine's other disks, by this `method`: quick, clear or purge. In a preset, none switches that off")
+	f.Lookup("erase-others").NoOptDefVal = string(wire.EraseQuick)
+	f.StringVar(&s.given.Names, "names", "", "`pattern` for host names: 'web-{01..40}', or '{role}-{rack}-{unit}' from labels")
+	f.BoolVar(&s.given.FastBoot, "fast-boot", false, "start the new system by kexec, without a second self-test of the firmware. The review says where that is not possible")
+	s.files.add(cmd)
+	s.network.add(cmd)
+	cli.ListFlagsUnder(cmd, cli.SystemFlagsTitle, "image", "os", "os-version", "names", "ssh-keys", "user-data", "fast-boot")
+	cli.ListFlagsUnder(cmd, cli.DiskFlagsTitle, "disk", "mirror", "data", "old-data", "keep-data", "keep-root-size", "erase-others")
+	cli.ListFlagsUnder(cmd, cli.NetworkFlagsTitle, "network-config")
+	cli.ListFlagsUnder(cmd, cli.NetworkFlagsTitle, networkFormFlags...)
+}
+
+// apply changes the settings whose flags were given.
+func (s *settingsFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
+	s.files.keys = slices.DeleteFunc(s.files.keys, func(path string) bool { return path == "" }) // which clears them
+	var read fleet.Settings
+	if err := s.files.read(&read, cmd.ErrOrStderr()); err != nil {
+		return err
+	}
+	image := fleet.ImageName(s.given.Image, s.osVersion)
+	setIfGiven(cmd, "image", &to.Image, image)
+	setIfGiven(cmd, "os", &to.Image, image)
+	if s.osVersion != "" && s.given.Image == "" {
+		return &cli.UsageError{Err: errors.New("--os-version needs --os")}
+	}
+	setIfGiven(cmd, "disk", &to.Disk, s.given.Disk)
+	setIfGiven(cmd, "keep-root-size", &to.KeepRoot, s.given.KeepRoot)
+	if err := s.applyEraseOthers(cmd, to); err != nil {
+		return err
+	}
+	if err := s.storage.apply(cmd, to); err != nil {
+		return err
+	}
+	setIfGiven(cmd, "fast-boot", &to.FastBoot, s.given.FastBoot)
+	setIfGiven(cmd, "names", &to.Names, s.given.Names)
+	setIfGiven(cmd, "ssh-keys", &to.SSHKeys, read.SSHKeys)
+	setIfGiven(cmd, "user-data", &to.UserData, read.UserData)
+	if cmd.Flags().Changed("network-config") {
+		to.Network, to.NetworkConfig = nil, read.NetworkConfig
+	}
+	if !networkFormGiven(cmd) {
+		return nil
+	}
+	if to.NetworkConfig != "" {
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("a network configuration file cannot be combined with network flags such as --card or --vlan")},
+			Hint: "--network-config '' drops the file"}
+	}
+	if to.Network == nil {
+		to.Network = &fleet.NetworkForm{}
+	}
+	return s.network.apply(cmd, to.Network)
+}
+
+func (s *settingsFlags) applyEraseOthers(cmd *cobra.Command, to *fleet.Settings) (err error) {
+	if !cmd.Flags().Changed("erase-others") {
+		return nil
+	}
+	if s.others != "none" {
+		to.EraseOthers, err = eraseMethod("erase-others", s.others)
+		return err
+	}
+	// The node would read it as "use the preset's", and erase what was to be kept.
+	if cmd.Flag("preset") != nil {
+		return &cli.UsageError{Err: errors.New("--erase-others can replace a preset's setting but not clear it; use another preset")}
+	}
+	to.EraseOthers = ""
+	return nil
+}
+
+const anotherPresetHint = "name another preset with --preset; lpmos preset list shows them, and lpmos preset add plain makes an empty one"
+
+// overrides returns the settings that replace a preset's. The network flags change base, which may be nil.
+func (s *settingsFlags) overrides(cmd *cobra.Command, base *fleet.NetworkForm) (fleet.Settings, error) {
+	set := fleet.Settings{Network: base}
+	// The node reads an empty setting as "use the preset's", the opposite of what was asked for.
+	for _, name := range []string{"image", "os", "disk", "keep-root-size", "names", "ssh-keys", "user-data", "network-config"} {
+		if f := cmd.Flag(name); f.Changed && f.Value.String() == f.DefValue {
+			return set, &cli.UsageError{Err: fmt.Errorf("--%s can replace a preset's setting but not clear it; give a value or use another preset", name)}
+		}
+	}
+	if cmd.Flags().Changed("fast-boot") && !s.given.FastBoot {
+		return set, &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--fast-boot=false cannot switch off the fast boot of a preset or of an earlier install")}, Hint: anotherPresetHint}
+	}
+	if err := s.storage.refuseClearing(cmd); err != nil {
+		return set, err
+	}
+	err := s.apply(cmd, &set)
+	return set, err
+}
+
+func setIfGiven[T any](cmd *cobra.Command, flag string, field *T, value T) {
+	if cmd.Flags().Changed(flag) {
+		*field = value
+	}
+}
+
+// settingsFiles are the files that configure a system at its first boot.
+type settingsFiles struct {
+	userData, network string
+	keys              []string
+}
+
+func (f *settingsFiles) add(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&f.keys, "ssh-keys", nil, "`file` of the public keys that may log in, such as ~/.ssh/id_ed25519.pub; may be repeated")
+	cmd.Flags().StringVar(&f.userData, "user-data", "", "`file` of user data for cloud-init, an Ignition file, or a Talos machine configuration")
+	cmd.Flags().StringVar(&f.network, "network-config", "", "network configuration `file`: cloud-init version 1 or 2, or netplan (default: DHCP)")
+}
+
+// read loads the files. An empty one gets a hint: it may be intended, or left by a failed export.
+func (f settingsFiles) read(to *fleet.Settings, hints io.Writer) error {
+	empty := func(path string) { cli.Row(hints, "hint: "+path+" is empty") }
+	for _, path := range f.keys {
+		text, err := textfile.ReadFile(path)
+		if err != nil {
+			return fmt.Errorf("read SSH keys: %w", err)
+		}
+		keys := textfile.Lines(text)
+		if len(keys) == 0 {
+			empty(path)
+		}
+		to.SSHKeys = append(to.SSHKeys, keys...)
+	}
+	var err error
+	if f.userData != "" {
+		if to.UserData, err = textfile.ReadPacked(f.userData); err != nil {
+			return fmt.Errorf("read user data: %w", err)
+		}
+		if strings.TrimSpace(to.UserData) == "" {
+			empty(f.userData)
+		}
+	}
+	if f.network != "" {
+		if to.NetworkConfig, err = textfile.ReadFile(f.network); err != nil {
+			return fmt.Errorf("read the network configuration: %w", err)
+		}
+		if strings.TrimSpace(to.NetworkConfig) == "" {
+			empty(f.network)
+		}
+	}
+	return nil
+}

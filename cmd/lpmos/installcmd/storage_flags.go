@@ -1,0 +1,204 @@
+package installcmd
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// storageFlags are the mirror and the data disks on the command line.
+type storageFlags struct {
+	mirror, keep bool
+	data         []string
+	oldData      string
+}
+
+const dataWords = "disks=RULE, count=N, raid=0|1|5|6|10, fs=ext4|xfs, and either mount=PATH or volume=PATH,size=SIZE for each LVM volume"
+
+func (s *storageFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.BoolVar(&s.mirror, "mirror", false, "put the system on two disks, either of which boots. --disk then picks the pair, by a rule or as SERIAL,SERIAL")
+	f.StringArrayVar(&s.data, "data", nil, "a `set` of data disks, such as 'raid=1 mount=/srv' or 'disks=hdd,>4TB mount=/data/{n}'; may be repeated.\n"+
+		"Without disks= or count=, it erases all disks that are left. With LVM: 'raid=10 volume=/var/lib/docker,size=200GB volume=/srv'.\n"+
+		"Its words are "+dataWords)
+	f.StringVar(&s.oldData, "old-data", "", "`keep or erase` the data disks of an earlier install (default: a reinstall keeps them, an install erases those that it takes)")
+	f.BoolVar(&s.keep, "keep-data", false, "the same as --old-data keep")
+}
+
+// apply changes the settings whose flags were given.
+func (s *storageFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
+	data, err := parseEach("data", s.data, parseData)
+	if err != nil {
+		return err
+	}
+	old, err := s.chooseOldData(cmd)
+	if err != nil {
+		return err
+	}
+	setIfGiven(cmd, "mirror", &to.Mirror, s.mirror)
+	setIfGiven(cmd, "data", &to.Data, data)
+	setIfGiven(cmd, "old-data", &to.OldData, old)
+	setIfGiven(cmd, "keep-data", &to.OldData, old)
+	return nil
+}
+
+func (s *storageFlags) chooseOldData(cmd *cobra.Command) (fleet.OldData, error) {
+	old := fleet.OldData(s.oldData)
+	switch {
+	case old != "" && old != fleet.KeepData && old != fleet.EraseData:
+		return "", &cli.UsageError{Err: fmt.Errorf("--old-data takes keep or erase, not %.40q", old)}
+	case !cmd.Flags().Changed("keep-data"):
+		return old, nil
+	case !s.keep:
+		return "", &cli.UsageError{Err: errors.New("--keep-data takes no value; --old-data erase is its opposite")}
+	case old == fleet.EraseData:
+		return "", &cli.UsageError{Err: errors.New("--keep-data and --old-data erase contradict each other")}
+	}
+	return fleet.KeepData, nil
+}
+
+// refuseClearing is for settings that are laid over others. The node reads an empty one as "use the
+// preset's", and would erase the disks that were to be spared.
+func (s *storageFlags) refuseClearing(cmd *cobra.Command) error {
+	hasData := slices.ContainsFunc(s.data, func(text string) bool { return strings.TrimSpace(text) != "" })
+	switch {
+	case cmd.Flags().Changed("mirror") && !s.mirror:
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--mirror=false cannot switch off the mirror of a preset or of an earlier install")}, Hint: anotherPresetHint}
+	case cmd.Flags().Changed("data") && !hasData:
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--data can replace the data disks of a preset or of an earlier install, but not clear them")}, Hint: anotherPresetHint}
+	case cmd.Flags().Changed("old-data") && s.oldData == "":
+		return &cli.UsageError{Err: errors.New("--old-data takes keep or erase")}
+	}
+	return nil
+}
+
+// dataWord matches up to the next space that is not between quotation marks.
+var dataWord = regexp.MustCompile(`(?:[^\s"]|"(?:[^"\\]|\\.)*")+`)
+
+// parseData reads a set of data disks, as api.DataText writes it. The node checks that it makes sense.
+func parseData(text string) (d fleet.DataDisks, err error) {
+	if strings.Contains(dataWord.ReplaceAllString(text, ""), `"`) {
+		return d, errors.New("a quotation mark is missing")
+	}
+	seen := map[string]bool{}
+	for _, word := range dataWord.FindAllString(text, -1) {
+		key, value, err := cutDataWord(word)
+		if err != nil {
+			return d, err
+		}
+		if seen[key] && key != "volume" {
+			return d, fmt.Errorf("%s is given twice; each set of disks has a --data of its own", key)
+		}
+		seen[key] = true
+		if err := setDataWord(&d, key, value); err != nil {
+			return d, err
+		}
+	}
+	switch {
+	case seen["mount"] && seen["volume"]:
+		return d, errors.New("give either mount or volumes, as in 'volume=/var/lib/docker,size=200GB volume=/srv'")
+	case !seen["mount"] && !seen["volume"]:
+		return d, errors.New("say where it is mounted, as in 'raid=1 mount=/srv'")
+	}
+	return d, nil
+}
+
+// cutDataWord takes KEY=VALUE apart. The key may be singular or plural, or as in JSON.
+func cutDataWord(word string) (key, value string, err error) {
+	key, value, _ = strings.Cut(word, "=")
+	switch key {
+	case "disks", "count", "raid", "fs", "mount", "volume":
+	case "disk":
+		key = "disks"
+	case "filesystem":
+		key = "fs"
+	case "volumes":
+		key = "volume"
+	case "size":
+		return "", "", errors.New("a size belongs to a volume, as in volume=/srv,size=200GB; to choose disks by size, write 'disks=>4TB'")
+	default:
+		return "", "", fmt.Errorf("%.40q is not a word of data disks; there are %s. A rule has commas for spaces, as in 'disks=hdd,>4TB raid=1 mount=/srv'", key, dataWords)
+	}
+	// A rule's own quotation marks, as in disks=model="PM 983", stay.
+	unquoted, err := strconv.Unquote(value)
+	if err == nil && strings.HasPrefix(value, `"`) {
+		value = unquoted
+	}
+	if value == "" {
+		return "", "", fmt.Errorf("%s needs a value: %[1]s=VALUE", key)
+	}
+	return key, value, nil
+}
+
+// runOnWord finds a word that follows a comma in place of a space.
+var runOnWord = regexp.MustCompile(`,(disks?|count|raid|fs|mount|volume)=`)
+
+func setDataWord(d *fleet.DataDisks, key, value string) (err error) {
+	if key != "volume" && runOnWord.MatchString(value) {
+		return errors.New("put spaces between the words, as in 'raid=1 mount=/srv'")
+	}
+	switch key {
+	case "disks":
+		d.Disks = value
+	case "mount":
+		d.Mount = value
+	case "fs":
+		d.Filesystem, err = parseFilesystem(value)
+	case "raid":
+		d.RAID = wire.RAIDLevel("raid" + strings.TrimPrefix(value, "raid"))
+		if !slices.Contains([]wire.RAIDLevel{wire.RAID0, wire.RAID1, wire.RAID5, wire.RAID6, wire.RAID10}, d.RAID) {
+			return fmt.Errorf("raid is 0, 1, 5, 6 or 10, not %.40q; without it, the disks are used as they are", value)
+		}
+	case "count":
+		d.Count, err = strconv.Atoi(value)
+		if err != nil || d.Count < 1 {
+			return fmt.Errorf("count is a number of disks, as in count=2, not %.40q", value)
+		}
+	case "volume":
+		var volume fleet.DataVolume
+		volume, err = parseVolume(value)
+		d.Volumes = append(d.Volumes, volume)
+	}
+	return err
+}
+
+func parseFilesystem(text string) (string, error) {
+	if text != "ext4" && text != "xfs" {
+		return "", fmt.Errorf("fs is ext4 or xfs, not %.40q", text)
+	}
+	return text, nil
+}
+
+// parseVolume reads PATH,size=SIZE,fs=FS.
+func parseVolume(text string) (v fleet.DataVolume, err error) {
+	errForm := errors.New("write a volume as volume=/srv, and add ,size=200GB or ,size=30% or ,fs=xfs if needed")
+	parts := strings.Split(text, ",")
+	v.Mount = parts[0]
+	if !strings.HasPrefix(v.Mount, "/") || strings.ContainsAny(v.Mount, ":=") {
+		return v, errForm
+	}
+	for _, part := range parts[1:] {
+		key, value, _ := strings.Cut(part, "=")
+		switch {
+		case key == "size" && value != "" && v.Size == "":
+			v.Size = value
+		case key == "fs" && v.Filesystem == "":
+			v.Filesystem, err = parseFilesystem(value)
+		default:
+			err = errForm
+		}
+		if err != nil {
+			return v, err
+		}
+	}
+	return v, nil
+}

@@ -1,0 +1,397 @@
+package installcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func TaskCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "task", Short: "Follow, approve or retry the install or erase of one machine",
+		Long: "A task is one install or erase on one machine. Its plan names the disks that are erased, and nothing " +
+			"is erased until somebody approves that plan. lpmos install creates and approves tasks in one step.\n\n" +
+			"Where a command asks for TASK, give the name of the machine, the task's " +
+			"id, or the beginning of that id.\n\n" +
+			"A machine stands for its open task. For show, watch and retry, it stands for its latest task if none is open."}
+	cancel := taskVerb(node, "cancel", "Cancel a task; one that is running leaves its disks half written or half erased", (*client.Client).CancelTask)
+	cancel.Example = `  lpmos task cancel web-14
+  # Cancel the tasks of a rack, provided that it has at most 40 machines
+  lpmos task cancel --select rack=r7 --confirm 40`
+	cmd.AddCommand(taskList(node), taskShow(node), taskCreate(node), taskApprove(node), taskReject(node),
+		consent.WithSelect(node, cancel, "cancel the tasks of %s"),
+		consent.WithSelect(node, taskRetry(node), ""), consent.WithSelect(node, taskScan(node), ""),
+		taskDelete(node), taskWatch(node))
+	return cmd
+}
+
+func taskList(node *cli.Node) *cobra.Command {
+	var f client.TaskFilter
+	cmd := &cobra.Command{Use: "list", Short: "List tasks, newest first", Args: cobra.NoArgs,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
+			if f.MachineID != "" {
+				id, err := cli.MachineID(cmd.Context(), c, f.MachineID)
+				if err != nil && client.StatusOf(err) != http.StatusNotFound { // a forgotten machine may still have tasks
+					return err
+				}
+				f.MachineID = cmp.Or(id, f.MachineID)
+			}
+			tasks, err := c.Tasks(cmd.Context(), f)
+			if err != nil {
+				return err
+			}
+			if tasks == nil {
+				tasks = []types.Task{} // [] rather than null in JSON
+			}
+			return node.Print(cmd.OutOrStdout(), tasks, func(w io.Writer) {
+				cli.Header(w, "ID", "STATUS", "IMAGE", "MACHINE", "MAC", "CREATED", "DETAIL")
+				for _, t := range tasks {
+					machine := t.MachineName
+					if cli.IsArranged(w) { // the MAC may be left out
+						machine = cli.TaskMachine(t)
+					}
+					cli.Row(w, t.ID, t.Status, work(t.Image, t.Erase), machine, t.TargetMAC, cli.When(t.CreatedAt), t.PhaseText)
+				}
+			})
+		})}
+	cmd.Flags().StringVar(&f.Status, "status", "", "only tasks with this status")
+	cmd.Flags().StringVar(&f.RegionID, "region", "", "only tasks in this region")
+	cmd.Flags().StringVar(&f.MachineID, "machine", "", "only tasks for this machine (its id, name, MAC or serial)")
+	return cmd
+}
+
+func taskShow(node *cli.Node) *cobra.Command {
+	var whole bool
+	cmd := &cobra.Command{Use: "show TASK", Short: "Show one task with its plan and log", Args: cli.Exactly(1, cli.TaskArgument),
+		Example: `  lpmos task show web-14`,
+		RunE: node.WithTask(cli.OpenOrLatestTask, func(cmd *cobra.Command, c *client.Client, id string) error {
+			t, err := c.Task(cmd.Context(), id)
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { showTask(w, t, whole) })
+		})}
+	showUserDataFlag(cmd, &whole)
+	return cmd
+}
+
+// sources says where the bytes of an install came from.
+func sources(d wire.ProgressDetails) string {
+	var parts []string
+	if d.BytesFromNeighbours > 0 {
+		parts = append(parts, cli.Size(d.BytesFromNeighbours)+" from neighbours")
+	}
+	if d.BytesDownloaded > d.BytesFromNeighbours {
+		parts = append(parts, cli.Size(d.BytesDownloaded-d.BytesFromNeighbours)+" from a node")
+	}
+	if d.BytesKept > 0 {
+		parts = append(parts, cli.Size(d.BytesKept)+" already on the disk")
+	}
+	return strings.Join(parts, ", ")
+}
+
+func showTask(w io.Writer, t types.Task, wholeUserData bool) {
+	cli.Row(w, "task", t.ID)
+	// A problem or an error gets its own line below.
+	if t.PhaseText == t.Problem || t.Error != nil && t.PhaseText == t.Error.Message {
+		cli.Row(w, "status", t.Status)
+	} else {
+		cli.Row(w, "status", cli.JoinWords(string(t.Status), "("+t.PhaseText+")"))
+	}
+	cli.OptionalRows(w, "batch", t.BatchID)
+	showWork(w, t.Image, t.Erase, t.EraseDisks)
+	if t.Copies != nil && (t.Copies.Problem == "" || !strings.Contains(t.PhaseText, t.Copies.Problem)) {
+		imagecmd.ShowCopies(w, t.Copies)
+	}
+	cli.Row(w, "machine", cli.JoinWords(t.MachineName, t.TargetMAC))
+	showSettings(w, t.Settings, wholeUserData)
+	if p := t.Progress; p != nil {
+		if t.Erase == "" { // its status and its disks say it all
+			cli.Row(w, "progress", fmt.Sprintf("%.0f %% %s %s", p.Percentage, p.Stage, p.Message))
+		}
+		cli.OptionalRows(w, "sources", sources(p.Details))
+		showEmptying(w, t)
+	}
+	if t.Problem != "" {
+		cli.Row(w, "problem", t.Problem)
+	}
+	if t.Error != nil {
+		cli.Row(w, "error", t.Error.Message)
+		cli.OptionalRows(w, "details", t.Error.Details)
+		if t.Error.Code == wire.CodeDiskError && !t.Error.Replace {
+			cli.Row(w, "what to do", "replace the disk or choose another one, then retry")
+		}
+	}
+	for _, warning := range t.Warnings {
+		cli.ProseRow(w, "WARNING", warning)
+	}
+	if t.Approval != nil {
+		cli.Row(w, "decided", fmt.Sprintf("by %s at %s %s", t.Approval.People(), cli.When(t.Approval.At), t.Approval.Notes))
+	}
+	if approval := t.FirstApproval; approval != nil {
+		cli.Row(w, "first approval", fmt.Sprintf("by %s at %s; a second person has to approve it too", approval.By, cli.When(approval.At)))
+	}
+	if t.Status == wire.StatusNeedsReview {
+		cli.Row(w, "REVIEW", t.Review)
+	}
+	if t.Held != nil {
+		cli.Row(w, "HELD", t.Held.Reason+", since "+cli.When(t.Held.Since))
+	}
+	if t.CameUp != nil {
+		cli.Row(w, "came up", cli.JoinWords(cli.When(t.CameUp.At), "as", t.CameUp.Hostname, t.CameUp.IP))
+	}
+	ShowStart(w, t.MachineName, t.Start)
+	if len(t.Actions) > 0 {
+		cli.Row(w, "you can", strings.Join(t.Actions, ", "))
+	}
+	if t.Plan != nil {
+		fmt.Fprintln(w)
+		consent.ShowPlan(w, t.Plan, t.PlanHash)
+	}
+	fmt.Fprintln(w)
+	for _, l := range t.Logs {
+		cli.Row(w, cli.When(l.At), l.Text)
+	}
+}
+
+func taskCreate(node *cli.Node) *cobra.Command {
+	var req types.TaskRequest
+	var settings settingsFlags
+	var whole bool
+	net := fleet.NetworkConfig{}
+	cmd := &cobra.Command{Use: "create --machine MACHINE|--mac MAC --image NAME|--preset NAME", Short: "Request an install; it still has to be approved", Args: cobra.NoArgs,
+		Long: "Requests an install on one machine, which lpmos task approve then has to approve. lpmos install does both in one step, " +
+			"and for many machines.\n\n" +
+			"Without --disk, the smallest disk that fits is used. --disk takes a serial number, a WWN, a path such as " +
+			"/dev/disk/by-path/…, or a rule that suits many machines. A disk has to match all terms of a rule:\n\n" +
+			"  smallest, largest               which to take if several match; by default the smallest\n" +
+			"  nvme, ssd, hdd, sata, sas, usb  by kind; usb disks are used only if asked for\n" +
+			"  model=TEXT, vendor=TEXT         by name or part of it; * matches anything\n" +
+			"  <1TB, >=400GB, 400GB-1TB        by size\n" +
+			"  not                             before any term except smallest and largest\n\n" +
+			"The plan names the chosen disk, and the approval covers only that disk. With --mirror, a rule picks two disks that are " +
+			"alike, or SERIAL,SERIAL names them, and the approval covers both.\n\n" +
+			"User data may be compressed with gzip.",
+		Example: `  lpmos task create --machine web-01 --image debian-13 --ssh-keys team.pub
+  # For a machine that has not been seen yet, with the settings of a preset
+  lpmos task create --mac 52:54:00:12:34:56 --preset web --hostname web-02
+  # Choose the disk by a rule
+  lpmos task create --machine db-1 --preset db --disk 'ssd <1TB not usb'`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
+			if req.TargetMAC == "" && req.MachineID == "" {
+				return &cli.UsageError{Err: errors.New("say which machine: --mac or --machine")}
+			}
+			if settings.given.Image == "" && req.Preset == "" {
+				return &cli.UsageError{Err: errors.New("say what to install: --os, for example --os debian --os-version 12, or --preset")}
+			}
+			if req.Preset != "" {
+				if err := settings.storage.refuseClearing(cmd); err != nil {
+					return err
+				}
+				if req.Settings.Network, err = baseNetwork(cmd, c, types.BatchRequest{Preset: req.Preset}); err != nil {
+					return err
+				}
+			}
+			if err := settings.apply(cmd, &req.Settings); err != nil {
+				return err
+			}
+			// The task keeps system and version apart.
+			req.OSType, req.OSVersion, req.Settings.Image = settings.given.Image, settings.osVersion, ""
+			if req.MachineID != "" {
+				if req.MachineID, err = cli.MachineID(cmd.Context(), c, req.MachineID); err != nil {
+					return err
+				}
+			}
+			req.NetworkConfig = &net
+			if req.ShownPower, err = confirmNewTask(cmd, c, req); err != nil {
+				return err
+			}
+			t, err := c.CreateTask(cmd.Context(), req)
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { showTask(w, t, whole) })
+		})}
+	f := cmd.Flags()
+	f.StringVar(&req.TargetMAC, "mac", "", "MAC address of the machine, which need not be known yet")
+	f.StringVar(&req.MachineID, "machine", "", "a known machine: its id, name, MAC or serial")
+	f.StringVar(&req.RegionID, "region", "", "region of the task (the machine's if not given)")
+	f.StringVar(&net.Hostname, "hostname", "", "host name of the installed system, with its domain if it has one")
+	f.StringVar(&req.Preset, "preset", "", "take the settings that are not given from this preset")
+	restartFlag(cmd, &req.Restart)
+	consent.ConfirmFlag(cmd, consent.ShutDownMachines)
+	settings.add(cmd)
+	showUserDataFlag(cmd, &whole)
+	return cmd
+}
+
+// decided is a task after an approval. Approved lets a script see that a second one is still needed.
+type decided struct {
+	types.Task
+	Approved bool `json:"approved"`
+}
+
+func taskApprove(node *cli.Node) *cobra.Command {
+	var a consent.ApprovalFlags
+	var restart, whole bool
+	cmd := &cobra.Command{Use: "approve TASK", Short: "Approve a task's plan, which erases the disk",
+		Long: "Shows the plan and asks for the serial number of the disk to erase, or for its WWN or path if it has none. A script " +
+			"gives --yes instead, together with --expect-serial or --plan-hash.\n\n" +
+			"If a second person has to approve too, nothing is erased until they do, and the exit code is 6.",
+		Example: `  # Read the plan, and type the serial number of the disk
+  lpmos task approve web-14
+  # In a script
+  lpmos task approve web-14 --yes --expect-serial S4EVNX0M123456`,
+		Args: cli.Exactly(1, cli.TaskArgument),
+		RunE: node.WithTask(cli.OpenTask, func(cmd *cobra.Command, c *client.Client, id string) error {
+			t, err := c.ReviewTask(cmd.Context(), id, restart)
+			if err != nil {
+				return err
+			}
+			if t.Plan == nil {
+				return noPlan(t)
+			}
+			if a.ShowOnly {
+				return node.Print(cmd.OutOrStdout(), t.Plan, func(w io.Writer) {
+					consent.ShowPlan(w, t.Plan, t.PlanHash)
+					showSettings(w, t.Settings, whole)
+					imagecmd.ShowCopies(w, t.Copies)
+					ShowStart(w, t.MachineName, t.Start)
+					ShowWarnings(w, t.Warnings)
+				})
+			}
+			if s := t.Second; s != nil && !a.Yes && (s.First == "" || s.Refusal != "") {
+				cli.OptionalRows(cmd.ErrOrStderr(), "SECOND APPROVAL:", cmp.Or(s.Refusal, s.Text))
+			}
+			if !a.Yes && t.Copies != nil && t.Copies.Problem != "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), "the install will wait, because", t.Copies.Problem)
+			}
+			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { ShowStart(w, t.MachineName, t.Start) }); err != nil {
+				return err
+			}
+			if !a.Yes || whole {
+				if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { showSettings(w, t.Settings, whole) }); err != nil {
+					return err
+				}
+			}
+			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { ShowWarnings(w, t.Warnings) }); err != nil {
+				return err
+			}
+			if err := a.Check(cmd, t.Plan, t.PlanHash, "lpmos task approve "+t.ID+" --plan"); err != nil {
+				return err
+			}
+			if err := confirmLateTask(&a, cmd, c, t, restart); err != nil {
+				return err
+			}
+			shown, err := a.ConfirmRestart(cmd, c, t.MachineName, t.Start.Change(), t.Start.IsUnverified())
+			if err != nil {
+				return err
+			}
+			t, err = c.Decide(cmd.Context(), t.ID, types.Decision{ShownPower: shown, Approved: true, PlanHash: cmp.Or(a.PlanHash, t.PlanHash), ConfirmSerial: t.Confirm,
+				Disks: approvedDisks(t.Plan), Notes: a.Notes, Restart: restart})
+			if err != nil {
+				return err
+			}
+			err = node.Print(cmd.OutOrStdout(), decided{t, t.FirstApproval == nil}, func(w io.Writer) {
+				if t.FirstApproval != nil {
+					cli.Row(w, "first approval", t.ID, t.PhaseText+": nothing is erased until then")
+					return
+				}
+				cli.Row(w, "approved", t.ID, t.PhaseText)
+			})
+			if err == nil && t.FirstApproval != nil {
+				err = &cli.ExitStatus{Code: cli.ExitWaiting}
+			}
+			return err
+		})}
+	a.Add(cmd)
+	showUserDataFlag(cmd, &whole)
+	restartFlag(cmd, &restart)
+	return cmd
+}
+
+// approvedDisks is the number that the approval of a plan which empties disks or has storage has to give, and else 0.
+func approvedDisks(p *wire.Plan) int {
+	if p.Erasure == nil && p.Storage == nil {
+		return 0
+	}
+	return len(p.Disks())
+}
+
+func noPlan(t types.Task) error {
+	err := &cli.ConflictError{Err: fmt.Errorf("task %s has no plan to approve: %s", t.ID, cli.JoinWords(t.PhaseText, t.Problem))}
+	if t.Start == nil || t.Problem != "" {
+		return err
+	}
+	return &cli.Hinted{Err: err, Hint: t.MachineName + " is " + laterNote(t.Start)}
+}
+
+func taskReject(node *cli.Node) *cobra.Command {
+	var notes string
+	cmd := &cobra.Command{Use: "reject TASK", Short: "Reject a task's plan; the machine boots its own disk", Args: cli.Exactly(1, cli.TaskArgument),
+		Example: `  lpmos task reject web-14 --notes 'this is the wrong disk'`,
+		RunE: node.WithTask(cli.OpenTask, func(cmd *cobra.Command, c *client.Client, id string) error {
+			t, err := c.Decide(cmd.Context(), id, types.Decision{Notes: notes})
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { cli.Row(w, "rejected", t.ID) })
+		})}
+	cmd.Flags().StringVar(&notes, "notes", "", "note to store with the decision")
+	return cmd
+}
+
+// taskVerb is a command that does one thing to one task.
+func taskVerb(node *cli.Node, verb, short string, do func(*client.Client, context.Context, string) (types.Task, error)) *cobra.Command {
+	return &cobra.Command{Use: verb + " TASK", Short: short, Args: cli.Exactly(1, cli.TaskArgument),
+		RunE: node.WithTask(cli.OpenTask, func(cmd *cobra.Command, c *client.Client, id string) error {
+			t, err := do(c, cmd.Context(), id)
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { cli.Row(w, t.ID, t.Status, t.PhaseText) })
+		})}
+}
+
+func taskDelete(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "delete TASK", Short: "Delete a task", Args: cli.Exactly(1, cli.TaskArgument),
+		Example: `  lpmos task delete t-01kd3v7q8w5e2r9t4y6x1z0abc`,
+		RunE: node.WithTask(cli.OpenTask, func(cmd *cobra.Command, c *client.Client, id string) error {
+			if err := c.DeleteTask(cmd.Context(), id); err != nil {
+				return err
+			}
+			return node.Done(cmd.OutOrStdout(), "deleted", id)
+		})}
+}
+
+// taskWatch prints one line per event until it is interrupted.
+func taskWatch(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "watch [TASK…]", Short: "Print events as they happen (NDJSON with --json)",
+		Example: `  lpmos task watch web-14
+  # Print each new status of any task
+  lpmos task watch --jq 'select(.type == "status").task | "\(.machine_name) \(.status)"'`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			var ids []string
+			for _, word := range args {
+				id, err := cli.TaskID(cmd.Context(), c, word, cli.OpenOrLatestTask)
+				if err != nil {
+					return err
+				}
+				ids = append(ids, id)
+			}
+			return watch(cmd.Context(), c, node.JSON, ids, cmd.OutOrStdout())
+		})}
+}

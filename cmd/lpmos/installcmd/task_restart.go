@@ -1,0 +1,128 @@
+package installcmd
+
+import (
+	"cmp"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func restartFlag(cmd *cobra.Command, restart *bool) {
+	cmd.Flags().BoolVar(restart, "restart", false, "power the machine on, or restart it if it is running. You approve first, going by the disks that it reported last")
+}
+
+const advanceNote = "nothing is erased unless the agent finds the disk as shown"
+
+// ShowStart says how a machine gets to netboot, and how old the report is that its plan rests on.
+func ShowStart(w io.Writer, machine string, s *types.Start) {
+	if s == nil {
+		return
+	}
+	cli.Row(w, "START", machine+" "+s.Text)
+	if s.InAdvance {
+		cli.Row(w, "in advance", "its disks were last seen at "+cli.When(s.ReportedAt)+"; "+advanceNote)
+	}
+	if s.Later != "" {
+		cli.Row(w, "LATER", laterNote(s))
+	}
+}
+
+// laterNote says why a plan cannot be approved yet.
+func laterNote(s *types.Start) string {
+	switch {
+	case s == nil:
+		return "not running the agent; netboot it, then approve its plan"
+	case s.Later == "":
+		return "not running the agent; netboot it, then approve its plan, or give --restart to approve it now"
+	}
+	return "not running the agent, and " + s.Later + "; approve its plan once it has netbooted"
+}
+
+func taskRetry(node *cli.Node) *cobra.Command {
+	cmd := startingTask(node, cli.OpenOrLatestTask, "retry", "Try a task again that has failed or ended")
+	cmd.Long = "Opens a finished task again, which then needs a new approval. If the task is still open and its machine " +
+		"could not be started, the request to its BMC is repeated instead."
+	cmd.Example = `  lpmos task retry web-14
+  lpmos task retry --select state=failed`
+	return cmd
+}
+
+func taskScan(node *cli.Node) *cobra.Command {
+	cmd := startingTask(node, cli.OpenTask, "scan", "Have a waiting task's machine report its hardware again")
+	cmd.Example = `  # After a disk was replaced
+  lpmos task scan web-14 --restart`
+	return cmd
+}
+
+// startingTask is a command after which a task's machine may have to netboot.
+func startingTask(node *cli.Node, choice cli.TaskChoice, verb, short string) *cobra.Command {
+	var restart bool
+	cmd := &cobra.Command{Use: verb + " TASK", Short: short, Args: cli.Exactly(1, cli.TaskArgument),
+		RunE: node.WithTask(choice, func(cmd *cobra.Command, c *client.Client, id string) error {
+			shown, err := confirmStart(cmd, c, id, types.MachinesAction{Action: verb, Restart: restart})
+			if err != nil {
+				return err
+			}
+			t, err := c.StartTask(cmd.Context(), id, verb, restart, shown)
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { cli.Row(w, t.ID, t.Status, t.PhaseText) })
+		})}
+	restartFlag(cmd, &restart)
+	consent.ConfirmFlag(cmd, consent.ShutDownMachines)
+	return cmd
+}
+
+// confirmStart shows what an action does to a task's machine, and has a shutdown confirmed.
+func confirmStart(cmd *cobra.Command, c *client.Client, taskID string, action types.MachinesAction) (shown types.ShownPower, err error) {
+	t, err := c.ReviewTask(cmd.Context(), taskID, false)
+	if err != nil {
+		return shown, err
+	}
+	m, err := c.Machine(cmd.Context(), t.MachineID)
+	if t.MachineID == "" || err != nil || m.TaskID != t.ID { // the node says what is wrong, or counts for itself
+		if given, _ := cmd.Flags().GetInt("confirm"); cmd.Flag("confirm").Changed {
+			shown.Shutdowns = &given
+		}
+		return shown, nil
+	}
+	action.Machines = []string{m.ID}
+	plan, err := c.PlanAction(cmd.Context(), action)
+	if err != nil || plan.Machines[0].Effect == nil {
+		return shown, err
+	}
+	if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { consent.ShowEffects(w, plan.Machines, false) }); err != nil {
+		return shown, err
+	}
+	effect := plan.Machines[0].Effect
+	return consent.ConfirmRestart(cmd, c, m.Name, fleet.PowerChange(effect.Power), effect.IsUnverified())
+}
+
+// confirmNewTask has a shutdown confirmed that comes before any approval, since the machine has no plan yet.
+func confirmNewTask(cmd *cobra.Command, c *client.Client, req types.TaskRequest) (shown types.ShownPower, err error) {
+	if !req.Restart {
+		return shown, nil
+	}
+	p, err := c.Plan(cmd.Context(), req)
+	if err != nil {
+		return shown, err
+	}
+	if !p.Restart || p.Start.Change() != fleet.ChangeRestart {
+		return types.ShownPower{Shutdowns: new(0)}, nil
+	}
+	m, err := c.Machine(cmd.Context(), cmp.Or(req.MachineID, req.TargetMAC))
+	if err != nil {
+		return shown, err
+	}
+	if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { ShowStart(w, m.Name, p.Start) }); err != nil {
+		return shown, err
+	}
+	return consent.ConfirmRestart(cmd, c, m.Name, fleet.ChangeRestart, p.Start.Unverified)
+}

@@ -1,0 +1,2 @@
+// Package labcmd has the commands for the virtual rack.
+package labcmd

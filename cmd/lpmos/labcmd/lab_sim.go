@@ -1,0 +1,393 @@
+//go:build linux
+
+package labcmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/lab"
+	"github.com/lpmos/lpmos/appliance/lab/scenario"
+	"github.com/lpmos/lpmos/appliance/lab/sim"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/hostcmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot/pxeclient"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// fleetPlan is what "lab sim" passes to "lab fleet", which runs inside the rack.
+type fleetPlan struct {
+	Dir      string            `json:"dir"` // of the rack
+	Machines int               `json:"machines"`
+	Install  int               `json:"install"`
+	IDs      []fleet.IDs       `json:"ids"` // of declared machines, which a person approves
+	Disks    []sim.Disk        `json:"disks"`
+	Plants   []sim.Plant       `json:"plants"`
+	Image    string            `json:"image"`
+	Shapes   []pxeclient.Shape `json:"shapes"`
+	Stagger  time.Duration     `json:"stagger"`
+	Loss     float64           `json:"loss"`
+	Short    int64             `json:"short"`
+	Quick    bool              `json:"quick"`
+	BMC      bool              `json:"bmc"`
+	Unknown  bool              `json:"unknown"`
+	Seed     uint64            `json:"seed"`
+	Kill     string            `json:"kill"` // the node to kill, if any
+	Part     float64           `json:"part"`
+	After    time.Duration     `json:"after"`
+	Limit    time.Duration     `json:"limit"`
+}
+
+// fleetLine is a line of what "lab fleet" prints.
+type fleetLine struct {
+	Say    string      `json:"say,omitempty"`
+	Result *sim.Result `json:"result,omitempty"`
+}
+
+func labSim(node *cli.Node, dir *string) *cobra.Command {
+	p := fleetPlan{}
+	var nodes int
+	var kill, image, disks string
+	var shapes, plants []string
+	var shortMB float64
+	var expected bool
+	cmd := &cobra.Command{Use: "sim", Short: "Plug simulated machines into the rack, or time how a fleet boots",
+		Long: "Powers on simulated machines. They netboot as real firmware does and run the agent's own code, and\n" +
+			"their disks are files. They join the rack that lpmos lab up --fleet runs in --dir. If there is none,\n" +
+			"a temporary rack is built.\n\n" +
+			"With --bmc they stay until Ctrl-C, for you to install, switch and erase.\n\n" +
+			"Otherwise the command is a measurement. It prints how long each step took, and fails unless every\n" +
+			"machine reaches the agent and every installed machine boots from its own disk.",
+		Args: cobra.NoArgs,
+		Example: "  # Three machines to try things on\n" +
+			"  lpmos lab sim --bmc --machines 3\n" +
+			"  # The machines of your own host list, once it is imported on the rack\n" +
+			"  lpmos lab sim --expected\n" +
+			"  # Time how 100 machines boot and 10 of them are installed\n" +
+			"  lpmos image build sample\n" +
+			"  lpmos lab sim --machines 100 --install 10 --image sample=sample.raw",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			for _, s := range shapes {
+				p.Shapes = append(p.Shapes, pxeclient.Shape(s))
+			}
+			var err error
+			p.Disks, err = sim.ParseDisks(disks)
+			if err != nil {
+				return &cli.UsageError{Err: fmt.Errorf("--disks %s: %w", disks, err)}
+			}
+			p.Short = int64(shortMB * 1e6)
+			name, file, _ := strings.Cut(image, "=")
+			p.Image, p.BMC = name, p.BMC || p.Unknown || len(plants) > 0
+			running, err := lab.NewClient(*dir).State(cmd.Context())
+			if err == nil {
+				nodes = len(running.Nodes)
+			} else if p.BMC {
+				return &cli.Hinted{Err: err, Hint: "--bmc needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
+			} else if expected {
+				return &cli.Hinted{Err: err, Hint: "--expected needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
+			}
+			if p.BMC && !cmd.Flags().Changed("limit") {
+				p.Limit = math.MaxInt64
+			}
+			if err := p.check(file, nodes, kill); err != nil {
+				return &cli.UsageError{Err: err}
+			}
+			if expected {
+				if err := p.playExpected(cmd.Context(), running.Nodes[0]); err != nil {
+					return err
+				}
+			}
+			p.Plants, err = sim.ParsePlants(plants, p.Machines)
+			if err != nil {
+				return &cli.UsageError{Err: fmt.Errorf("--plant: %w", err)}
+			}
+			if (p.BMC || expected) && !node.JSON && cli.IsTerminal(cmd.OutOrStdout()) {
+				sayHowToReach(cmd.OutOrStdout(), running.Nodes[0])
+			}
+			f := &fleetRun{plan: p, file: file, out: cmd.OutOrStdout(), json: node.JSON}
+			return f.run(cmd.Context(), *dir, nodes)
+		}}
+	f := cmd.Flags()
+	f.IntVar(&p.Machines, "machines", 100, "number of machines")
+	f.IntVar(&p.Install, "install", 0, "install this many of them, on sparse files; needs --image")
+	f.StringVar(&disks, "disks", "1", "each machine's `disks`: how many, or a list such as nvme:1G,ssd:64M:used,hdd:64M; with --bmc you can erase them")
+	f.StringSliceVar(&plants, "plant", nil, "give a machine a fault for LPMOS to find, as `NUMBER=WHAT`, and go on as --bmc does. Machines are counted from 0. The faults are "+strings.Join(sim.PlantNames(), ", "))
+	f.BoolVar(&expected, "expected", false, "power on the machines declared on the running rack; they wait for you to install them")
+	f.BoolVar(&p.BMC, "bmc", false, "give them BMCs, and keep them on the running rack until Ctrl-C")
+	f.BoolVar(&p.Unknown, "unknown", false, "as --bmc, but the machines are off and unknown to the nodes, so that lpmos bmc discover can find them")
+	f.StringVar(&image, "image", "", "import this image to install, as `NAME=FILE`")
+	f.IntVar(&nodes, "nodes", 1, "number of nodes, unless a rack is already running")
+	f.StringSliceVar(&shapes, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn: bios, uefi, uefi-http, ipxe, ipxe-uefi")
+	f.DurationVar(&p.Stagger, "stagger", 0, "power them on over this period instead of all at once")
+	f.Float64Var(&p.Loss, "loss", 0, "drop this `fraction` of DHCP packets in each direction, for example 0.1")
+	f.StringVar(&kill, "kill-node", "", "kill a node for good, given as `[NAME@]WHEN`. WHEN is a delay such as 20s, or a share of the machines that have reported, such as 50%. NAME is n1 if not given")
+	f.Float64Var(&shortMB, "short", 0, "fetch only this many `MB` of the kernel and initramfs")
+	f.BoolVar(&p.Quick, "quick", false, "UEFI takes the first offer instead of collecting offers for four seconds")
+	f.Uint64Var(&p.Seed, "seed", 1, "seed of the random choices")
+	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "give up after this time")
+	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "disks", "firmware", "short", "quick")
+	cli.ListFlagsUnder(cmd, cli.FaultFlagsTitle, "plant", "loss", "kill-node")
+	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
+	cmd.MarkFlagsMutuallyExclusive("expected", "install", "unknown")
+	return cmd
+}
+
+// sayHowToReach matters because commands would otherwise go to this host's real node, if it has one.
+func sayHowToReach(w io.Writer, n lab.NodeState) {
+	_, _ = fmt.Fprintf(w, "Leave this running. To work with these machines, in another terminal:\n\n"+
+		"  export LPMOS_NODE= LPMOS_DATA_DIR=%s\n  lpmos machine list\n\nlpmos lab --help shows how to install one.\n\n", cli.SingleQuoted(n.DataDir()))
+}
+
+// shapesOf are the kinds of firmware that can be simulated.
+var shapesOf = []pxeclient.Shape{pxeclient.BIOS, pxeclient.UEFI, pxeclient.UEFIHTTP, pxeclient.IPXE, pxeclient.IPXEUEFI}
+
+// check validates the flags before anything is built.
+func (p *fleetPlan) check(file string, nodes int, kill string) error {
+	for _, s := range p.Shapes {
+		if !slices.Contains(shapesOf, s) {
+			return fmt.Errorf("--firmware %s: must be bios, uefi, uefi-http, ipxe or ipxe-uefi", s)
+		}
+	}
+	switch {
+	case p.Machines < 1 || p.Machines > 10000:
+		return fmt.Errorf("--machines %d: must be 1 to 10000", p.Machines)
+	case p.Install < 0 || p.Install > p.Machines:
+		return fmt.Errorf("--install %d: must be 0 to %d, the number of machines", p.Install, p.Machines)
+	case p.Install > 0 && file == "":
+		return errors.New("--install needs an image: --image NAME=FILE")
+	case p.Loss < 0 || p.Loss >= 1:
+		return fmt.Errorf("--loss %v: must be 0 or more and below 1", p.Loss)
+	}
+	if file != "" {
+		if _, err := os.Stat(file); err != nil {
+			return fmt.Errorf("--image: %w", err)
+		}
+	}
+	if kill == "" {
+		return nil
+	}
+	var err error
+	p.Kill, p.Part, p.After, err = parseKill(kill)
+	switch {
+	case err != nil:
+		return err
+	case nodes < 3:
+		return fmt.Errorf("--kill-node with %d node(s): a cluster needs three nodes to survive losing one (--nodes 3)", nodes)
+	}
+	return nil
+}
+
+// playExpected makes the fleet consist of the rack's machines that are declared and not seen yet.
+func (p *fleetPlan) playExpected(ctx context.Context, node lab.NodeState) error {
+	machines, err := client.AtTheNode(node.DataDir()).Machines(ctx)
+	if err != nil {
+		return err
+	}
+	for _, m := range machines {
+		if m.ReportedAt.IsZero() {
+			p.IDs = append(p.IDs, m.IDs)
+		}
+	}
+	if p.Machines, p.Install = len(p.IDs), len(p.IDs); p.Machines == 0 {
+		return &cli.Hinted{Err: errors.New("the rack expects no machines"), Hint: "declare some first: lpmos machine import FILE"}
+	}
+	return nil
+}
+
+// parseKill reads [NAME@]WHEN.
+func parseKill(s string) (name string, part float64, after time.Duration, err error) {
+	name, at, named := strings.Cut(s, "@")
+	if !named {
+		name, at = "n1", s
+	}
+	if percent, ok := strings.CutSuffix(at, "%"); ok {
+		part, err = strconv.ParseFloat(percent, 64)
+		part /= 100
+		if err == nil && (part <= 0 || part >= 1) {
+			err = errors.New("out of range")
+		}
+	} else if after, err = time.ParseDuration(at); err == nil && after <= 0 {
+		err = errors.New("out of range")
+	}
+	if err != nil || name == "" {
+		return "", 0, 0, fmt.Errorf("--kill-node %q: write 50%%, 20s or n2@50%%", s)
+	}
+	return name, part, after, nil
+}
+
+// fleetRun is the part of "lab sim" that runs outside the rack.
+type fleetRun struct {
+	plan   fleetPlan
+	file   string
+	out    io.Writer
+	json   bool
+	begun  time.Time
+	result *sim.Result
+	rest   []byte // an incomplete line
+}
+
+func (f *fleetRun) run(ctx context.Context, dir string, nodes int) error {
+	f.begun = time.Now()
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	f.plan.Dir = abs
+	rack := lab.NewClient(abs)
+	if _, err := rack.State(ctx); err != nil {
+		events := f.out
+		if f.json {
+			events = io.Discard
+		}
+		if _, err := hostcmd.RackBootImage(ctx, events); err != nil {
+			return err
+		}
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+		made, err := lab.Start(ctx, lab.Options{Dir: abs, Reset: true, Nodes: nodes, Simulated: true, Listen: "127.0.0.1:0", Out: events, NoRestart: true})
+		if err != nil {
+			return err
+		}
+		defer func() { stop(); _ = made.Wait() }()
+	}
+	if err := f.prepare(ctx, rack); err != nil {
+		return err
+	}
+	plan, err := json.Marshal(f.plan)
+	if err != nil {
+		return err
+	}
+	err = rack.Simulate(ctx, plan, f)
+	if f.plan.BMC && ctx.Err() != nil {
+		return nil // Ctrl-C is how such a fleet ends
+	}
+	if f.result != nil {
+		if f.json {
+			enc := json.NewEncoder(f.out)
+			enc.SetIndent("", "  ")
+			err = errors.Join(err, enc.Encode(f.result))
+		} else {
+			fmt.Fprintln(f.out)
+			f.result.Print(f.out)
+		}
+	}
+	return err
+}
+
+// prepare imports the image and, for a fleet that approves itself, turns off the second approval.
+func (f *fleetRun) prepare(ctx context.Context, rack *lab.Client) error {
+	if f.plan.Install == 0 && !f.plan.BMC || f.file == "" {
+		return nil
+	}
+	return scenario.NewFleetOperator(rack).Ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
+		if f.plan.IDs == nil && f.plan.Install > 0 {
+			if err := scenario.DropSecondApproval(ctx, c); err != nil {
+				return err
+			}
+		}
+		known, err := c.Images(ctx)
+		if err != nil {
+			return err
+		}
+		for _, i := range known {
+			if i.Name == f.plan.Image {
+				return nil
+			}
+		}
+		if _, err := (&imagecmd.Importing{Order: types.ImageOrder{Name: f.plan.Image}}).Run(ctx, c, f.file); err != nil && !scenario.RefusedAgain(err, again) {
+			return fmt.Errorf("import image %s: %w", f.plan.Image, err)
+		}
+		return nil
+	})
+}
+
+// Write takes the lines that the fleet prints.
+func (f *fleetRun) Write(p []byte) (int, error) {
+	f.rest = append(f.rest, p...)
+	for {
+		line, rest, whole := bytes.Cut(f.rest, []byte("\n"))
+		if !whole {
+			return len(p), nil
+		}
+		f.rest = rest
+		var l fleetLine
+		if err := json.Unmarshal(line, &l); err != nil {
+			return 0, fmt.Errorf("unexpected output from the fleet %.100q: %w", line, err)
+		}
+		if l.Result != nil {
+			f.result = l.Result
+		}
+		if l.Say != "" && !f.json {
+			fmt.Fprintf(f.out, "%8.1fs  fleet %s\n", time.Since(f.begun).Seconds(), l.Say)
+		}
+	}
+}
+
+// labFleet is the fleet itself, in the rack.
+func labFleet() *cobra.Command {
+	return &cobra.Command{Use: "fleet", Hidden: true, Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
+		var p fleetPlan
+		if err := json.NewDecoder(cmd.InOrStdin()).Decode(&p); err != nil {
+			return fmt.Errorf("read the fleet's plan: %w; this command is internal to lab sim", err)
+		}
+		ctx, cancel := context.WithTimeoutCause(cmd.Context(), p.Limit, fmt.Errorf("timed out after %s", p.Limit))
+		defer cancel()
+		var printing sync.Mutex
+		out := json.NewEncoder(cmd.OutOrStdout())
+		emit := func(l fleetLine) {
+			printing.Lock()
+			defer printing.Unlock()
+			_ = out.Encode(l) // the reader is gone, and ctx will end
+		}
+		rack := lab.NewClient(p.Dir)
+		o := scenario.NewFleetOperator(rack)
+		options := sim.Options{
+			Device: "eth0", Dir: filepath.Join(p.Dir, "machines"), Machines: p.Machines, Install: p.Install, Disks: p.Disks, Plants: p.Plants, Shapes: p.Shapes, Stagger: p.Stagger,
+			Loss: p.Loss, Short: p.Short, Quick: p.Quick, Seed: p.Seed, Servers: len(o.Processes(ctx)), Processes: o.Processes, Counters: o.Counters,
+			Approve: func(ctx context.Context, mac, hostname string) error { return o.Approve(ctx, p.Image, mac, hostname) },
+			Say:     func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
+		}
+		options.First = sim.FirstUnused(options.Dir)
+		if p.IDs != nil {
+			options.IDs, options.Approve = p.IDs, nil
+		}
+		if p.BMC {
+			bmcs, err := lab.OpenBMCs(p.Dir)
+			if err != nil {
+				return err
+			}
+			defer bmcs.Close()
+			options.AddBMC, options.StartOff = bmcs.Add, p.Unknown
+		}
+		if p.BMC && !p.Unknown {
+			if err := o.AddBMCNetwork(ctx); err != nil {
+				return err
+			}
+			options.Register = o.RegisterBMC
+		}
+		if p.Kill != "" {
+			options.Fault = &sim.Fault{Part: p.Part, After: p.After, What: "killing " + p.Kill,
+				Do: func(ctx context.Context) error { return rack.KillNode(ctx, p.Kill, false) }}
+		}
+		res, err := sim.Run(ctx, options)
+		emit(fleetLine{Result: &res})
+		return err
+	}}
+}

@@ -1,0 +1,111 @@
+package machinecmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func ExpectationCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "expectation", Aliases: []string{"expect"}, Short: "State what hardware machines should have",
+		Long: "An expectation says what hardware a group of machines should have, such as 256 GB of memory. A\n" +
+			"machine that falls short of it is not installed until somebody accepts that."}
+	var e types.Expectation
+	set := &cobra.Command{Use: "set NAME CONDITION… --select FILTER", Short: "Add or replace an expectation",
+		Long: "Saves conditions that each of the selected machines has to meet. lpmos machine check names the\n" +
+			"machines that do not, and nothing is installed on them until you run lpmos machine accept.\n\n" +
+			"Conditions are the terms of a filter. Quote those with <, > or * for the shell.\n\n" +
+			"  memory  memory=256G, dimms=16x16G\n" +
+			"  CPU     cores>=32\n" +
+			"  disks   disks=4, nvme=2x3.84T, ssd=2, hdd=0\n" +
+			"  cables  links=2x25G, speed>=10G, switch=leaf-*\n" +
+			"  health  health:good",
+		Example: "  lpmos expectation set web nvme=2 memory=256G links=2x25G --select rack=r7",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if len(args) < 2 || strings.TrimSpace(e.Select) == "" {
+				return &cli.UsageError{Err: errors.New("give a name, conditions such as nvme=2 memory=256G, and --select with the machines; '*' selects all")}
+			}
+			e.Name, e.Expect = args[0], conditions(args[1:])
+			saved, err := c.PutExpectation(cmd.Context(), e)
+			if err != nil {
+				return err
+			}
+			if saved.Machines == 0 {
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: no machine matches %q yet, so the expectation applies to none\n", saved.Select)
+			}
+			return node.Print(cmd.OutOrStdout(), saved, func(w io.Writer) { showExpectations(w, []types.Expectation{saved}) })
+		})}
+	consent.SelectFlag(set, &e.Select)
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an expectation", Args: cli.Exactly(1, "an expectation's name"),
+		Example: "  lpmos expectation delete web",
+		RunE:    node.Act("deleted", (*client.Client).DeleteExpectation)}
+	cmd.AddCommand(set, cli.ListCommand(node, "List expectations, and the machines that do not meet them", (*client.Client).Expectations, showExpectations), remove)
+	return cmd
+}
+
+// conditions joins the arguments, without the commas that people put between the items of a list.
+func conditions(args []string) string {
+	words := make([]string, len(args))
+	for i, arg := range args {
+		words[i] = strings.TrimSuffix(arg, ",")
+	}
+	return cli.JoinWords(words...)
+}
+
+func showExpectations(w io.Writer, all []types.Expectation) {
+	const most = 10
+	cli.Header(w, "NAME", "SELECT", "EXPECT", "MACHINES", "NOT MET BY")
+	for _, e := range all {
+		names := strings.Join(e.UnmetBy[:min(len(e.UnmetBy), most)], ", ")
+		if len(e.UnmetBy) > most {
+			names += fmt.Sprintf(" and %d more", len(e.UnmetBy)-most)
+		}
+		cli.Row(w, e.Name, e.Select, e.Expect, e.Machines, names)
+	}
+}
+
+func machineAccept(node *cli.Node) *cobra.Command {
+	var cancel bool
+	cmd := &cobra.Command{Use: "accept MACHINE", Short: "Let a machine be installed though its hardware is not as expected", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
+		Long: "Lets a machine be installed although it does not meet an expectation. This covers only what is wrong\n" +
+			"now: if the machine later falls short in another way, it is refused again.",
+		Example: "  lpmos machine accept web-17\n" +
+			"  # Take that back\n" +
+			"  lpmos machine accept web-17 --cancel",
+		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+			if cancel {
+				m, err := c.EndAcceptance(cmd.Context(), id)
+				if err != nil {
+					return err
+				}
+				return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { cli.Row(w, "no longer accepted", m.ID, m.Name) })
+			}
+			m, err := c.Machine(cmd.Context(), id)
+			if err != nil {
+				return err
+			}
+			var unmet []string
+			if m.Checkup != nil {
+				unmet = m.Checkup.Unmet
+			}
+			m, err = c.AcceptHardware(cmd.Context(), id, unmet)
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
+				for _, one := range unmet {
+					cli.Row(w, "accepted", m.Name, one)
+				}
+			})
+		})}
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "take the acceptance back")
+	return cmd
+}

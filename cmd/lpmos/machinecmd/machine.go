@@ -1,0 +1,234 @@
+package machinecmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/powercmd"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/checkup"
+)
+
+func MachineCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "machine", Short: "List and manage machines",
+		Long: "A machine is a server that a node has seen netboot, or that you have declared. Name one by its name,\n" +
+			"id, MAC or serial number. Many commands also take --select with a filter, which lpmos machine list\n" +
+			"--help explains.\n\n" +
+			"To put a system on a machine, use lpmos install."}
+	show := &cobra.Command{Use: "show MACHINE", Short: "Show one machine: record, hardware, disks, network activity", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
+		Example: `  lpmos machine show web-01
+  # Find the machine that has a network card
+  lpmos machine show 52:54:00:12:34:56`,
+		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+			m, err := c.Machine(cmd.Context(), id)
+			if err != nil {
+				return err
+			}
+			defer node.PointTo(cmd, cli.PageOfMachine(m))
+			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { showMachine(w, m) })
+		})}
+	var accept bool
+	settle := &cobra.Command{Use: "settle MACHINE", Short: "Resolve an id conflict: they are two machines, or with --accept the same one", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
+		Long: "A machine has an id conflict when hardware reports some of its ids (MACs, serial number, UUID) but differs in others. " +
+			"lpmos machine show prints the question. This command answers that they are two machines or, with --accept, that it is " +
+			"the same machine with parts replaced.",
+		Example: `  # They are two machines
+  lpmos machine settle web-01
+  # It is the same machine with a new mainboard
+  lpmos machine settle web-01 --accept`,
+		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+			m, err := c.Settle(cmd.Context(), id, accept)
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { cli.Row(w, "settled", m.ID, m.Name, m.PhaseText) })
+		})}
+	settle.Flags().BoolVar(&accept, "accept", false, "it is the same machine with parts replaced: store its new ids")
+	protect := machineVerb(node, "protect", "Protect a machine: nothing can be installed or erased on it", "protected",
+		func(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
+			return c.Protect(ctx, id, true)
+		})
+	unprotect := machineVerb(node, "unprotect", "Remove a machine's protection", "unprotected",
+		func(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
+			return c.Protect(ctx, id, false)
+		})
+	release := machineVerb(node, "release", "Let a machine netboot again after it was held because its agent never reported", "released", (*client.Client).Release)
+	protect.Example = `  lpmos machine protect db-1
+  lpmos machine protect --select role=db`
+	unprotect.Example = "  lpmos machine unprotect db-1"
+	release.Long = "Lets a machine netboot again after it was held because its agent never reported. If a fast boot has hung on the machine, " +
+		"its model may have fast boots again."
+	release.Example = "  lpmos machine release web-01"
+	cmd.AddCommand(machineList(node), show, machineBoot(node), powercmd.MachineConsole(node), settle, release, machineAddress(node),
+		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node),
+		consent.WithSelect(node, machineForget(node), "forget %s"), consent.WithSelect(node, protect, ""), consent.WithSelect(node, unprotect, "unprotect %s"),
+		installcmd.MachineErase(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), machineCheck(node), machineAccept(node))
+	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node))
+	return cmd
+}
+
+func approvedText(install *types.ApprovedInstall) string {
+	if install.Until.IsZero() {
+		return "its erase has begun"
+	}
+	return "still approved until " + cli.When(install.Until)
+}
+
+func machineForget(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "forget MACHINE", Short: "Forget a machine that has no open task", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
+		Long: "Forgets a machine's record, addresses and BMC settings. Its disks are not touched: lpmos machine erase empties them. If " +
+			"the machine netboots again, it is listed as a new one.\n\n" +
+			"The command asks for a confirmation only with --select.",
+		Example: `  lpmos machine forget web-01
+  # Forget a whole rack, provided that it has 40 machines
+  lpmos machine forget --select rack=r7 --confirm 40`,
+		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+			shown := id
+			if cli.IsTerminal(cmd.OutOrStdout()) && !node.JSON {
+				m, err := c.Machine(cmd.Context(), id)
+				if err != nil {
+					return err
+				}
+				shown = fmt.Sprintf("%s (%s)", strings.Map(cli.Harmless, m.Name), id)
+			}
+			if err := c.DeleteMachine(cmd.Context(), id); err != nil {
+				return err
+			}
+			return node.Done(cmd.OutOrStdout(), "forgotten", shown)
+		})}
+}
+
+// machineVerb is a command that does one thing to one machine, named by its id or
+// its name.
+func machineVerb(node *cli.Node, verb, short, done string, do func(*client.Client, context.Context, string) (types.Machine, error)) *cobra.Command {
+	return &cobra.Command{Use: verb + " MACHINE", Short: short, Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
+		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+			m, err := do(c, cmd.Context(), id)
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { cli.Row(w, done, m.ID, m.Name) })
+		})}
+}
+
+func upDown(link bool) string {
+	if link {
+		return "up"
+	}
+	return "down"
+}
+
+func showMachine(w io.Writer, m types.Machine) {
+	cli.Row(w, "machine", m.ID)
+	cli.Row(w, "name", m.Name)
+	cli.Row(w, "state", cli.JoinWords(string(m.Phase), "("+cli.MachineDetail(m, time.Now())+")"))
+	powercmd.ShowPower(w, m.Power)
+	cli.OptionalRows(w, "BMC", powercmd.IdentityText(m.Power))
+	powercmd.ShowPowerProblem(w, m.Power)
+	if install := m.ApprovedInstall; install != nil {
+		cli.Row(w, "APPROVED", approvedText(install)+": its next network boot erases "+strings.Join(install.Disks, ", "))
+	}
+	showRecord(w, m)
+	cli.Row(w, "serial", m.IDs.Serial)
+	cli.Row(w, "uuid", m.IDs.UUID)
+	cli.Row(w, "macs", strings.Join(m.IDs.MACs, ", "))
+	for _, mac := range slices.Sorted(maps.Keys(m.Assigned)) {
+		cli.Row(w, "address", m.Assigned[mac]+" ("+mac+"), assigned manually")
+	}
+	for _, mac := range slices.Sorted(maps.Keys(m.Addresses)) {
+		if m.Assigned[mac] == "" {
+			cli.Row(w, "address", m.Addresses[mac]+" ("+mac+")")
+		}
+	}
+	if m.IDConflict != "" {
+		cli.Row(w, "QUESTION", m.IDConflict)
+	}
+	for _, t := range m.Troubles {
+		cli.Row(w, "TROUBLE", t)
+	}
+	if m.PairingCode != "" {
+		cli.Row(w, "pairing", m.PairingCode)
+	}
+	if m.Stall != nil {
+		cli.Row(w, "STALLED", m.Stall.Text+", since "+cli.When(m.Stall.Since))
+		cli.Row(w, "what to do", m.Stall.Hint)
+	}
+	showStorageHealth(w, m.Storage)
+	if m.Held != nil {
+		cli.Row(w, "HELD", m.Held.Reason+", since "+cli.When(m.Held.Since))
+	}
+	if m.Protected {
+		cli.Row(w, "protected", "nothing can be installed on it")
+	}
+	if n := m.NextBoot; n != nil {
+		cli.Row(w, "next boot", fmt.Sprintf("profile %s, requested by %s, %s, until %s", n.Profile, n.By, n.Waits, cli.When(n.Expires)))
+		if n.Erases {
+			cli.Row(w, "may erase", fmt.Sprintf("disk %s, plan %s", n.Disk, n.PlanHash))
+		}
+	}
+	if e := m.EveryBoot; e != nil {
+		cli.Row(w, "every boot", fmt.Sprintf("profile %s, set by %s at %s", e.Profile, e.By, cli.When(e.At)))
+	}
+	if n := m.NotBooted; n != nil {
+		cli.Row(w, "NOT BOOTED", n.Reason)
+	}
+	if b := m.LastBoot; b != nil {
+		cli.Row(w, "last boot", fmt.Sprintf("profile %s, requested by %s, at %s", b.Profile, b.By, cli.When(b.At)))
+		if up := b.CameUp; up != nil {
+			cli.Row(w, "reported", cli.JoinWords(cli.When(up.At), "as", up.Hostname, up.IP))
+		}
+	}
+	if i := m.Installed; i != nil {
+		on := i.Disk.String()
+		if i.Storage != nil && i.Storage.Planned.Mirror != nil {
+			on = "a mirror" // its disks may have been replaced since
+		}
+		cli.Row(w, "installed", fmt.Sprintf("%s on %s at %s, came up %s", i.Image, on, cli.When(i.At), cli.When(i.CameUp)))
+	}
+	cli.OptionalRows(w, "fast boot", m.FastBootText)
+	if m.HungModel != "" {
+		cli.ProseRow(w, "no fast boot", "one has hung on this machine, so no "+m.HungModel+" gets another; to try again: lpmos machine release "+m.Name)
+	}
+	consent.ShowLayout(w, m.Layout)
+	if e := m.Erased; e != nil {
+		cli.Row(w, "erased", fmt.Sprintf("%s by method %s at %s, task %s", plain.Count(e.Disks, "disk"), e.Method, cli.When(e.At), e.TaskID))
+	}
+	if m.Login != nil {
+		cli.Row(w, "log in", m.Login.Text)
+	}
+	cli.Row(w, "reported", cli.When(m.ReportedAt))
+	if inv := m.Inventory; inv != nil {
+		cli.Row(w, "system", cli.JoinWords(inv.System.Vendor, inv.System.Product))
+		cli.Row(w, "firmware", cli.JoinWords(inv.Firmware.Mode, inv.Firmware.Vendor, inv.Firmware.Version))
+		cli.Row(w, "cpu", fmt.Sprintf("%s, %d sockets, %d cores, %d threads", inv.CPU.Model, inv.CPU.Sockets, inv.CPU.Cores, inv.CPU.Threads))
+		cli.Row(w, "memory", fmt.Sprintf("%s in %d modules", checkup.MemorySize(inv.Memory.TotalBytes), len(inv.Memory.DIMMs)))
+		for _, n := range inv.NICs {
+			cli.Row(w, "nic", fmt.Sprintf("%s %s %s, link %s", n.Name, n.MAC, n.Driver, upDown(n.Link)))
+		}
+		for _, d := range inv.Disks {
+			cli.Row(w, "disk", fmt.Sprintf("%s %s, %s, serial %s%s, %s", d.Name, d.Model, cli.Size(d.SizeBytes), d.Serial, consent.WWN(d.WWN), strings.Join(consent.Contents(d.Contents), "; ")))
+		}
+		for _, d := range inv.WithoutDriver() {
+			cli.Row(w, "NO DRIVER", d.Name()+": the agent does not see what is attached to it")
+		}
+	}
+	showCheckup(w, m.Checkup)
+	if len(m.Timeline) > 0 {
+		fmt.Fprintln(w)
+		for _, mo := range m.Timeline {
+			cli.Row(w, cli.When(mo.At), mo.Text)
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package machinecmd
+
+import (
+	"errors"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// machineAddress shows a machine's addresses, or assigns it one.
+func machineAddress(node *cli.Node) *cobra.Command {
+	var clear bool
+	var mac string
+	cmd := &cobra.Command{Use: "address MACHINE [ADDRESS|--clear]", Short: "Assign a machine a fixed address on every node, or show its addresses",
+		Long: "Assigns a known machine a fixed address. Every node hands it out from the machine's next request on.\n\n" +
+			"The address must be in a network where nodes lease addresses. It must lie outside the range for new machines, unless the " +
+			"machine has it already. After --clear, the machine gets an address from that range again.",
+		Example: `  # Show its addresses
+  lpmos machine address web-01
+  # Assign one, and take it away again
+  lpmos machine address web-01 10.0.0.51
+  lpmos machine address web-01 --clear`,
+		Args: func(_ *cobra.Command, args []string) error {
+			switch {
+			case len(args) == 0 || len(args) > 2:
+				return &cli.UsageError{Err: errors.New("give a machine's id, name or MAC, and optionally an address")}
+			case len(args) == 2 && clear:
+				return &cli.UsageError{Err: errors.New("give an address or --clear, not both")}
+			}
+			return nil
+		},
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			id, err := cli.MachineID(cmd.Context(), c, args[0])
+			if err != nil {
+				return err
+			}
+			var m types.Machine
+			switch {
+			case clear:
+				m, err = c.ClearAddress(cmd.Context(), id, mac)
+			case len(args) == 2:
+				m, err = c.AssignAddress(cmd.Context(), id, types.AddressRequest{Address: args[1], MAC: mac})
+			default:
+				m, err = c.Machine(cmd.Context(), id)
+			}
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
+				if len(m.Addresses)+len(m.Assigned) == 0 {
+					cli.Row(w, "none", m.ID, m.Name)
+				}
+				addresses(w, m)
+			})
+		})}
+	f := cmd.Flags()
+	f.BoolVar(&clear, "clear", false, "remove the assigned address")
+	f.StringVar(&mac, "mac", "", "the network card (default: the one it boots from); with --clear, only this card")
+	return cmd
+}
+
+// addresses lists a machine's addresses, manually assigned ones first. These replace the address that
+// the same card had kept.
+func addresses(w io.Writer, m types.Machine) {
+	for _, mac := range slices.Sorted(maps.Keys(m.Assigned)) {
+		cli.Row(w, "assigned", m.Assigned[mac], mac)
+	}
+	for _, mac := range slices.Sorted(maps.Keys(m.Addresses)) {
+		if m.Assigned[mac] == "" {
+			cli.Row(w, "kept", m.Addresses[mac], mac)
+		}
+	}
+}

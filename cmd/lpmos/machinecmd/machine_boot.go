@@ -1,0 +1,160 @@
+package machinecmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+// machineBoot requests a one-time boot into a profile.
+func machineBoot(node *cli.Node) *cobra.Command {
+	var req types.BootRequest
+	var a consent.ApprovalFlags
+	var cancel, everyTime bool
+	var filter string
+	cmd := &cobra.Command{Use: "boot MACHINE|--select FILTER PROFILE", Short: "Boot a machine into a profile, at its next netboot or every time",
+		Long: "Boots a machine into a profile once, at its next netboot. The request ends after an hour.\n\n" +
+			"If the profile can erase a disk, the command shows the plan and asks for the serial number of that disk, and the request " +
+			"ends when the approval expires. A script gives --yes instead, together with --expect-serial or --plan-hash. With " +
+			"--select, only profiles that erase nothing are allowed.\n\n" +
+			"With --every-time, the machine boots the profile at every netboot, in place of its disk. That lasts until you give " +
+			"--every-time --cancel or install the machine. The profile must erase nothing.",
+		Example: `  # Restart a machine into a rescue system
+  lpmos machine boot web-01 rescue --restart
+  # Take the request back
+  lpmos machine boot web-01 --cancel
+  # Run a whole rack from memory
+  lpmos machine boot --select rack=r7 live --every-time`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if everyTime { // --select with --cancel takes none
+				return nil
+			}
+			return cobra.RangeArgs(1, 2)(cmd, args)
+		},
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if everyTime {
+				if req.Restart || req.Disk != "" || len(req.AlsoDisks) > 0 || a != (consent.ApprovalFlags{}) {
+					return &cli.UsageError{Err: errors.New("--every-time erases and restarts nothing, and takes no flags except --select and --cancel")}
+				}
+				return bootEveryTime(cmd, c, node, args, filter, cancel)
+			}
+			if cmd.Flags().Changed("select") {
+				if cancel || req.Disk != "" || len(req.AlsoDisks) > 0 || a != (consent.ApprovalFlags{}) {
+					return &cli.UsageError{Err: errors.New("--select takes a profile and no other flags except --restart and --confirm")}
+				}
+				sel, err := cli.Selection(args[:len(args)-1], filter)
+				if err != nil {
+					return err
+				}
+				return consent.ActOnMachines(node, cmd, c, types.MachinesAction{Selection: sel, Action: "boot", Profile: args[len(args)-1], Restart: req.Restart})
+			}
+			if cancel != (len(args) == 1) {
+				return &cli.UsageError{Err: errors.New("give a machine and a profile (lpmos profile list), or a machine and --cancel")}
+			}
+			id, err := cli.MachineID(cmd.Context(), c, args[0])
+			if err != nil {
+				return err
+			}
+			if cancel {
+				m, err := c.CancelBoot(cmd.Context(), id)
+				if err != nil {
+					return err
+				}
+				return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { cli.Row(w, "cancelled", m.ID, m.Name) })
+			}
+			req.Profile, req.PlanHash, req.Notes = args[1], a.PlanHash, a.Notes
+			p, err := c.PreviewBoot(cmd.Context(), id, req.Profile, req.Disk, req.AlsoDisks...)
+			if err != nil {
+				return err
+			}
+			if p.Profile.Erases && p.Plan == nil {
+				return &cli.ConflictError{Err: fmt.Errorf("there is no plan to approve: %s", p.Problem)}
+			}
+			req.Restart = req.Restart || p.RestartAsked
+			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { showBootStart(w, args[0], p.Start, req.Restart) }); err != nil {
+				return err
+			}
+			if a.ShowOnly {
+				return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) {
+					if p.Plan == nil {
+						cli.Row(w, p.Profile.Name, "erases nothing")
+						return
+					}
+					consent.ShowPlan(w, p.Plan, p.PlanHash)
+					installcmd.ShowWarnings(w, p.Warnings)
+				})
+			}
+			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { installcmd.ShowWarnings(w, p.Warnings) }); err != nil {
+				return err
+			}
+			if p.Plan != nil {
+				if err := a.Check(cmd, p.Plan, p.PlanHash, "--plan"); err != nil {
+					return err
+				}
+				req.PlanHash = cmp.Or(a.PlanHash, p.PlanHash)
+				req.ConfirmSerial = p.Confirm
+				req.ShownPower, err = a.ConfirmRestart(cmd, c, args[0], bootChange(p.Start, req.Restart), p.Start.IsUnverified())
+			} else {
+				req.ShownPower, err = consent.ConfirmRestart(cmd, c, args[0], bootChange(p.Start, req.Restart), p.Start.IsUnverified())
+			}
+			if err != nil {
+				return err
+			}
+			req.Digest = p.Profile.Digest
+			m, err := c.AskBoot(cmd.Context(), id, req)
+			if err != nil {
+				return err
+			}
+			err = node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
+				text := m.PhaseText
+				if m.NextBoot != nil && m.Phase == view.PhaseQueued && !strings.Contains(text, "(until ") { // older nodes say it themselves
+					text += " (until " + m.NextBoot.Expires.UTC().Format("15:04 MST") + ")"
+				}
+				cli.Row(w, "requested", m.ID, m.Name, text)
+			})
+			if err == nil && p.Profile.Erases && m.Phase == view.PhaseWaiting {
+				err = &cli.ExitStatus{Code: cli.ExitWaiting}
+			}
+			return err
+		})}
+	f := cmd.Flags()
+	f.BoolVar(&cancel, "cancel", false, "cancel the one-time boot or, with --every-time, end that")
+	f.BoolVar(&everyTime, "every-time", false, "boot the profile at every netboot, for a machine that runs from memory")
+	f.StringVar(&req.Disk, "disk", "", "serial number, WWN or path of the disk that may be erased (the smallest that fits if not given)")
+	f.StringArrayVar(&req.AlsoDisks, "also-disk", nil, "a further `disk` that may be erased, for a profile that takes several; can be repeated")
+	f.BoolVar(&req.Restart, "restart", false, "restart the machine if it is running, and approve a plan from its last report")
+	consent.SelectFlag(cmd, &filter)
+	a.Add(cmd)
+	return cmd
+}
+
+// bootChange is what showBootStart has said about the power.
+func bootChange(s *types.Start, restart bool) fleet.PowerChange {
+	if s.Change() == fleet.ChangeRestart && !restart {
+		return fleet.ChangePowerOn
+	}
+	return s.Change()
+}
+
+// showBootStart is showStart for a preview, which assumes a restart.
+func showBootStart(w io.Writer, machine string, s *types.Start, restart bool) {
+	switch {
+	case s == nil:
+	case restart || s.How == types.StartPowerOn:
+		installcmd.ShowStart(w, machine, s)
+	case s.How == types.StartRestart:
+		cli.Row(w, "START", machine+" is not restarted unless --restart is given; it is powered on if it is off")
+	}
+}

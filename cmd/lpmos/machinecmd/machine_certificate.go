@@ -1,0 +1,239 @@
+package machinecmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/certificate"
+)
+
+func machineCertificate(node *cli.Node) *cobra.Command {
+	var number uint64
+	var output string
+	cmd := &cobra.Command{Use: "certificate MACHINE|--number N", Short: "Get the signed certificate of a machine's erase, to print or as JSON",
+		Long: "Writes the certificate of a machine's latest erase as a page to print, or with --json as JSON. At a terminal, the page " +
+			"is saved in the current directory.\n\n" +
+			"Name the machine by its name, id, MAC, serial number or asset tag, or by the serial number of a disk. Machines that were " +
+			"forgotten are found too.\n\n" +
+			"For TLS certificates, see lpmos node certificates and lpmos machine bmc --trust-certificates.",
+		Example: "  lpmos machine certificate web-1 --output web-1.html\n  lpmos machine certificate S4EVNX0M --json > web-1.json",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("number") {
+				return cli.Exactly(0, "a machine or --number, not both")(cmd, args)
+			}
+			return cli.Exactly(1, "one machine's name, id or serial, or a disk's serial; lpmos machine certificate export saves many")(cmd, args)
+		},
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			extension := strings.ToLower(filepath.Ext(output))
+			if extension == ".pdf" {
+				return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("a certificate is a page in HTML or a JSON file, not a PDF")},
+					Hint: "save it as .html and print that from a browser; keep the file, since only it is signed"}
+			}
+			if len(args) == 1 {
+				newest, err := newestCertificate(cmd, c, args[0])
+				if err != nil {
+					return err
+				}
+				number = newest.Number
+			}
+			asJSON := node.JSON || extension == ".json"
+			file, err := c.CertificateFile(cmd.Context(), number, !asJSON)
+			if err != nil {
+				return err
+			}
+			return deliverCertificate(node, cmd, file, output)
+		})}
+	cmd.Flags().Uint64Var(&number, "number", 0, "the certificate with this `number`, as lpmos machine certificate list shows it")
+	cmd.Flags().StringVarP(&output, "output", "o", "", "write it to this `file`, as JSON if the name ends in .json")
+	cmd.AddCommand(certificateList(node), certificateExport(node), certificateVerify(node))
+	return cmd
+}
+
+// newestCertificate refuses where the newest could be taken for more than it is.
+func newestCertificate(cmd *cobra.Command, c *client.Client, word string) (types.CertificateSummary, error) {
+	var none types.CertificateSummary
+	if strings.TrimSpace(word) == "" {
+		return none, &cli.UsageError{Err: errors.New("the machine's name is empty")}
+	}
+	list, err := findCertificates(cmd.Context(), c, word)
+	if err != nil {
+		return none, err
+	}
+	if len(list.Certificates) == 0 {
+		hint := "one is issued when an erase ends; lpmos machine certificate list shows all"
+		return none, &cli.Hinted{Err: cli.NotFound("there is no certificate for %q%s", word, droppedCertificates(list)), Hint: hint}
+	}
+	newest := list.Certificates[0]
+	switch {
+	case list.Ambiguous:
+		return none, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%q has stood for more than one machine", word)},
+			Hint: "give the machine's serial, or find the certificate with lpmos machine certificate list and give its --number"}
+	case newest.Result == fleet.ResultNone:
+		return none, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("machine %s has no certificate for its last erase: no disk was erased", newest.Machine.Name)},
+			Hint: fmt.Sprintf("lpmos machine certificate --number %d gives the record of what happened to each disk", newest.Number)}
+	case newest.UsedSince:
+		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: machine %s has been installed since this erase\n", newest.Machine.Name)
+	}
+	return newest, nil
+}
+
+// findCertificates lets the node look for the word first, since it also knows the machines that were forgotten.
+func findCertificates(ctx context.Context, c *client.Client, word string) (types.CertificateList, error) {
+	list, err := c.Certificates(ctx, word)
+	if err != nil || len(list.Certificates) > 0 {
+		return list, err
+	}
+	complete := cli.WholeMachineID
+	if cli.IsIDPrefix(word, cli.BatchIDs) {
+		complete = cli.WholeBatchID
+	}
+	id, err := complete(ctx, c, word)
+	if err != nil || id == word {
+		return list, err
+	}
+	return c.Certificates(ctx, id)
+}
+
+func droppedCertificates(list types.CertificateList) string {
+	if list.Dropped == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (%d were dropped, since the cluster keeps %d)", list.Dropped, list.Limit)
+}
+
+// deliverCertificate writes the file where it was asked for, and says what it holds.
+func deliverCertificate(n *cli.Node, cmd *cobra.Command, file []byte, path string) error {
+	read, err := certificate.Read(file)
+	if err != nil {
+		return fmt.Errorf("read the node's answer: %w", err)
+	}
+	e := &read.File.Certificate
+	if path == "" && !n.JSON && cli.IsTerminal(cmd.OutOrStdout()) {
+		path = certificate.FileName(e, "html")
+	}
+	if path == "" || path == "-" {
+		if e.Result != fleet.ResultSanitized {
+			_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "warning:", certificate.Statement(e))
+		}
+		_, err := cmd.OutOrStdout().Write(file)
+		return err
+	}
+	if err := saveCertificate(path, file); err != nil {
+		return err
+	}
+	return n.Print(cmd.OutOrStdout(), map[string]any{"saved": path, "number": e.Number, "result": e.Result}, func(w io.Writer) {
+		showCertificate(w, e)
+		cli.Row(w, "saved", path)
+	})
+}
+
+// saveCertificate never replaces a file that holds something else.
+func saveCertificate(path string, file []byte) error {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o644)
+	if errors.Is(err, fs.ErrExist) {
+		there, _ := readCertificateFile(path)
+		if bytes.Equal(there, file) {
+			return nil
+		}
+		return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists and holds something else", path)}, Hint: "give another name, or move it away"}
+	}
+	if err != nil {
+		return fmt.Errorf("save the certificate: %w", err)
+	}
+	_, err = f.Write(file)
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+func showCertificate(w io.Writer, e *fleet.EraseCertificate) {
+	cli.Row(w, "number", fmt.Sprintf("%d, %s", e.Number, strings.ToLower(certificate.Title(e))))
+	cli.Row(w, "machine", cli.JoinWords(e.Machine.Name, e.Machine.Serial))
+	cli.Row(w, "ended", cli.When(e.EndedAt))
+	cli.Row(w, "result", certificate.Statement(e))
+	for _, disks := range [][]fleet.CertifiedDisk{e.NotErased, e.Erased} {
+		for _, d := range disks {
+			cli.Row(w, "disk", fmt.Sprintf("%s (%s)  %s", d.String(), cli.Size(d.SizeBytes), certificate.Outcome(d)))
+		}
+	}
+	for _, place := range e.NotReached {
+		cli.Row(w, "not reached", place)
+	}
+}
+
+func certificateList(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "list [MACHINE|DISK|BATCH]", Short: "List the certificates of erases, newest first", Args: cobra.MaximumNArgs(1),
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			list, err := findCertificates(cmd.Context(), c, strings.Join(args, ""))
+			if err != nil {
+				return err
+			}
+			if list.Dropped > 0 {
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: the list is not complete%s\n", droppedCertificates(list))
+			}
+			return node.Print(cmd.OutOrStdout(), list.Certificates, func(w io.Writer) {
+				cli.Header(w, "NUMBER", "ENDED", "MACHINE", "SERIAL", "METHOD", "RESULT", "DISKS", "SINCE THEN")
+				for _, e := range list.Certificates {
+					cli.Row(w, e.Number, cli.When(e.EndedAt), e.Machine.Name, e.Machine.Serial, e.Method, e.Result,
+						fmt.Sprintf("%d of %d", e.Erased, e.Erased+e.NotErased), sinceErase(e))
+				}
+			})
+		})}
+}
+
+func sinceErase(e types.CertificateSummary) string {
+	switch {
+	case e.Forgotten:
+		return "forgotten"
+	case e.UsedSince:
+		return "installed"
+	}
+	return ""
+}
+
+func certificateExport(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "export DIR [MACHINE|DISK|BATCH]", Short: "Save certificates in a directory, each as a page and as JSON", Args: cobra.RangeArgs(1, 2),
+		Example: `  lpmos machine certificate export certificates
+  # Only those of one machine
+  lpmos machine certificate export certificates web-01`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			dir, word := args[0], strings.Join(args[1:], "")
+			list, err := findCertificates(cmd.Context(), c, word)
+			if err != nil {
+				return err
+			}
+			if word != "" && len(list.Certificates) == 0 {
+				return cli.NotFound("there is no certificate for %q%s", word, droppedCertificates(list))
+			}
+			if err := os.MkdirAll(dir, 0o755); err != nil {
+				return fmt.Errorf("export certificates: %w", err)
+			}
+			for _, e := range list.Certificates {
+				for _, extension := range []string{"html", "json"} {
+					file, err := c.CertificateFile(cmd.Context(), e.Number, extension == "html")
+					if err != nil {
+						return err
+					}
+					name := certificate.FileName(&fleet.EraseCertificate{Number: e.Number, Machine: e.Machine}, extension)
+					if err := saveCertificate(filepath.Join(dir, name), file); err != nil {
+						return err
+					}
+				}
+			}
+			return node.Print(cmd.OutOrStdout(), map[string]any{"exported": len(list.Certificates), "dir": dir}, func(w io.Writer) {
+				cli.Row(w, "exported "+plain.Count(len(list.Certificates), "certificate")+" to "+dir)
+			})
+		})}
+}

@@ -1,0 +1,151 @@
+package machinecmd
+
+import (
+	"crypto/x509"
+	"encoding/hex"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/appliance/trust"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/clustercmd"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/ui/certificate"
+)
+
+// maxCertificateFile is far more than a machine with the most disks needs.
+const maxCertificateFile = 16 << 20
+
+const fingerprintHint = "ask the cluster's owner for what lpmos node authority prints, and give it with --authority or LPMOS_AUTHORITY"
+
+// verifiedCertificate is a file whose signature holds.
+type verifiedCertificate struct {
+	Cluster     string                 `json:"cluster"`
+	Authority   string                 `json:"authority"`
+	Certificate fleet.EraseCertificate `json:"certificate"`
+}
+
+func certificateVerify(node *cli.Node) *cobra.Command {
+	var authorityFlag, audit string
+	cmd := &cobra.Command{Use: "verify FILE", Short: "Check a certificate's signature, without any node", Args: cli.Exactly(1, "one certificate, as a page or as JSON"),
+		Long: "Checks that no byte of the file was changed, and that it was signed by the cluster that --authority or LPMOS_AUTHORITY " +
+			"names. One of the two is required, because anybody can start a cluster and sign with it.\n\n" +
+			"A genuine certificate may still say that data remains, so read its result.",
+		Example: "  lpmos machine certificate verify web-1.html --authority 3f9c…\n  lpmos machine certificate verify web-1.json --authority lpmos-ca.pem --audit audit.ndjson",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			expected, err := cli.ReadAuthority(authorityFlag)
+			if err != nil {
+				return err
+			}
+			file, err := readCertificateFile(args[0])
+			if err != nil {
+				return fmt.Errorf("read the certificate: %w", err)
+			}
+			v, err := verifyCertificate(file)
+			if err != nil {
+				return refuseCertificate(args[0], file, err)
+			}
+			signed := fmt.Sprintf("it was signed by cluster %s (fingerprint %s) and is unchanged", v.Cluster, v.Authority)
+			if expected == "" {
+				return &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s is not verified: %s, but anybody can start a cluster", args[0], signed)}, Hint: fingerprintHint}
+			}
+			if !authorityIncludes(expected, v.Authority) {
+				return &cli.ConflictError{Err: fmt.Errorf("%s does not verify: %s, but that is not the authority that you gave", args[0], signed)}
+			}
+			if audit != "" {
+				if err := checkAuditOf(&v.Certificate, audit); err != nil {
+					return err
+				}
+			}
+			return node.Print(cmd.OutOrStdout(), v, func(w io.Writer) {
+				cli.Row(w, "verified", "unchanged, and signed by the authority that you gave")
+				cli.Row(w, "cluster", v.Cluster)
+				cli.Row(w, "fingerprint", v.Authority)
+				if audit != "" {
+					cli.Row(w, "audit", fmt.Sprintf("record %d holds this certificate's digest", v.Certificate.AuditSeq))
+				}
+				showCertificate(w, &v.Certificate)
+			})
+		}}
+	cmd.Flags().StringVar(&authorityFlag, "authority", "", "the `FINGERPRINT` or PEM file of the cluster that should have signed it, from lpmos node authority (LPMOS_AUTHORITY)")
+	cmd.Flags().StringVar(&audit, "audit", "", "also look for its record in this `file` from lpmos audit export")
+	return cmd
+}
+
+// refuseCertificate names the cause where it can, since most files that fail were only saved again.
+func refuseCertificate(path string, file []byte, err error) error {
+	damage := certificate.Damage(file)
+	if damage == "" {
+		return &cli.ConflictError{Err: fmt.Errorf("%s does not verify: %w", path, err)}
+	}
+	return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s does not verify: %s", path, damage)},
+		Hint: "the signature covers every byte; get the file again with lpmos machine certificate --output, and send it in a zip archive"}
+}
+
+func readCertificateFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }()
+	return io.ReadAll(io.LimitReader(f, maxCertificateFile))
+}
+
+// verifyCertificate checks the signature, and says whose it is.
+func verifyCertificate(file []byte) (verifiedCertificate, error) {
+	read, err := certificate.Read(file)
+	if err != nil {
+		return verifiedCertificate{}, err
+	}
+	cluster, sum, err := trust.CheckCertificate(read.Content, read.Signature, read.File.Key, read.File.Authority)
+	if err != nil {
+		return verifiedCertificate{}, err
+	}
+	return verifiedCertificate{Cluster: cluster, Authority: hex.EncodeToString(sum[:]), Certificate: read.File.Certificate}, nil
+}
+
+// authorityIncludes reports whether the authority is the fingerprint, or has a certificate with it.
+func authorityIncludes(a cli.Authority, fingerprint string) bool {
+	for block, rest := pem.Decode([]byte(a)); block != nil; block, rest = pem.Decode(rest) {
+		cert, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			continue
+		}
+		sum := trust.FingerprintOf(cert)
+		if hex.EncodeToString(sum[:]) == fingerprint {
+			return true
+		}
+	}
+	return string(a) == fingerprint
+}
+
+// checkAuditOf finds the certificate's record in an exported audit.
+func checkAuditOf(e *fleet.EraseCertificate, path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return fmt.Errorf("read the audit: %w", err)
+	}
+	defer func() { _ = f.Close() }()
+	records, err := clustercmd.ReadAudit(f)
+	if err == nil {
+		err = audit.Verify(records)
+	}
+	if err != nil {
+		return &cli.ConflictError{Err: fmt.Errorf("%s: %w", path, err)}
+	}
+	at := slices.IndexFunc(records, func(r *audit.Record) bool { return r.Seq == e.AuditSeq })
+	if at < 0 {
+		return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s does not have record %d", path, e.AuditSeq)}, Hint: "use an export from soon after the erase"}
+	}
+	if !e.RecordedIn(records[at]) {
+		return &cli.ConflictError{Err: errors.New(path + " has another record under the number that the certificate names")}
+	}
+	return nil
+}

@@ -1,0 +1,196 @@
+package machinecmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func machineCheck(node *cli.Node) *cobra.Command {
+	var order types.CheckOrder
+	var filter string
+	var asCSV, noTest bool
+	cmd := &cobra.Command{Use: "check MACHINE…|--select FILTER", Short: "Test memory, disks and link without writing anything, and compare the machines",
+		Long: "Tests the machines that wait in the agent, or that were asked to boot it. Other machines are shown with their last " +
+			"readings. Nothing is written, and no machine is restarted.\n\n" +
+			"The result is one table with their health, their cables, and how they differ from their siblings and from what is " +
+			"expected.\n\n" +
+			"The exit code is 1 if a machine is bad, not as expected or unlike its siblings. Otherwise it is 6 if a machine could not " +
+			"be tested, and 0 if all is well.\n\n" +
+			consent.FilterHelp,
+		Example: "  lpmos machine check --select rack=r7\n  lpmos machine check --select rack=r7 --no-test --csv > r7.csv",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+			order.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter)
+			switch {
+			case err != nil:
+				return err
+			case order.Seconds < fleet.MinCheckSeconds || order.Seconds > fleet.MaxCheckSeconds:
+				return &cli.UsageError{Err: fmt.Errorf("--seconds has to be %d to %d", fleet.MinCheckSeconds, fleet.MaxCheckSeconds)}
+			}
+			var t types.CheckTable
+			if noTest {
+				t, err = c.CheckTable(cmd.Context(), types.CheckQuery{Selection: order.Selection})
+			} else {
+				t, err = runCheck(cmd, c, order)
+			}
+			switch {
+			case err != nil:
+				return err
+			case len(t.Machines) == 0:
+				return consent.NoMatch(cmd.Context(), c, filter)
+			case asCSV:
+				_, err = cmd.OutOrStdout().Write(t.CSV())
+			default:
+				err = node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { showCheckTable(w, t) })
+			}
+			return cmp.Or(err, checkStatus(t))
+		})}
+	consent.SelectFlag(cmd, &filter)
+	cmd.Flags().IntVar(&order.Seconds, "seconds", api.DefaultCheckSeconds, "how long the test takes at most")
+	cmd.Flags().BoolVar(&noTest, "no-test", false, "only show what is known already")
+	cmd.Flags().BoolVar(&asCSV, "csv", false, "print the table as CSV")
+	return cmd
+}
+
+func checkStatus(t types.CheckTable) error {
+	switch {
+	case slices.ContainsFunc(t.Machines, types.Checkup.Named):
+		return &cli.ExitStatus{Code: cli.ExitError}
+	case slices.ContainsFunc(t.Machines, func(c types.Checkup) bool { return c.NotTested != "" }):
+		return &cli.ExitStatus{Code: cli.ExitWaiting}
+	}
+	return nil
+}
+
+// outagePatience is how long a check goes on asking when no node answers.
+const outagePatience = 2 * time.Minute
+
+// runCheck starts the test and waits for its results, at another node if this one fails. The nodes know
+// when to give up on a machine.
+func runCheck(cmd *cobra.Command, c *client.Client, order types.CheckOrder) (types.CheckTable, error) {
+	ctx, nodes := cmd.Context(), &cli.Ring{Named: c}
+	if view, err := c.Cluster(ctx); err == nil {
+		nodes.Learn(&view)
+	}
+	t, err := c.StartCheck(ctx, order)
+	if err != nil {
+		return t, err
+	}
+	query := types.CheckQuery{Tests: t.Tests}
+	for _, m := range t.Machines {
+		query.Machines = append(query.Machines, m.MachineID) // the test may change what a filter selects
+	}
+	said, answered := "", time.Now()
+	for text := awaitedText(t, order.Seconds); text != ""; text = awaitedText(t, order.Seconds) {
+		if text != said {
+			said = text
+			cli.Row(cmd.ErrOrStderr(), text)
+		}
+		if err := installcmd.NextPoll(ctx); err != nil {
+			return t, err
+		}
+		fresh, err := nodes.Asked().CheckTable(ctx, query)
+		refused := client.StatusOf(err) != 0 && client.StatusOf(err) < http.StatusInternalServerError
+		switch {
+		case err == nil:
+			t, answered = fresh, time.Now()
+		case refused || time.Since(answered) > outagePatience:
+			return t, &cli.Hinted{Err: err, Hint: "the test goes on; lpmos machine check --no-test shows its results"}
+		default:
+			nodes.Next()
+		}
+	}
+	return t, nil
+}
+
+// awaitedText says which results are still to come, or "".
+func awaitedText(t types.CheckTable, seconds int) string {
+	count := map[string]int{}
+	for _, m := range t.Machines {
+		count[m.Testing]++
+	}
+	var parts []string
+	if n := count[api.TestingRunning]; n > 0 {
+		parts = append(parts, fmt.Sprintf("testing %s, for %d s at most", plain.Count(n, "machine"), seconds))
+	}
+	if n := count[api.TestingAfterNetboot]; n > 0 {
+		parts = append(parts, "waiting for "+plain.Count(n, "machine")+" to netboot; the test goes ahead even if you interrupt this")
+	}
+	return strings.Join(parts, "; ")
+}
+
+func showCheckTable(w io.Writer, t types.CheckTable) {
+	cli.Header(w, "MACHINE", "RESULT", "MEMORY", "DISKS", "CABLES", "NODE LINK", "READ", "TESTED")
+	var untested consent.SharedNotes
+	for _, m := range t.Machines {
+		result := m.Cells.Result
+		if m.Named() {
+			result = strings.ToUpper(result)
+		}
+		cli.Row(w, m.Name, result, m.Cells.Memory, m.Cells.Disks, m.Cells.Cables, m.Cells.NodeLink, age(m.ReadAt, t.Time), age(m.TestedAt, t.Time))
+		if m.NotTested != "" {
+			untested.Add("NOT TESTED", m.NotTested, m.Name)
+		}
+	}
+	_, _ = fmt.Fprintln(w)
+	for _, m := range t.Machines {
+		for _, finding := range m.Cells.Findings {
+			cli.Row(w, m.Name, finding)
+		}
+	}
+	for _, n := range untested.Order {
+		cli.Row(w, n.Kind, strings.Join(untested.Machines[n], ", ")+": "+n.Text)
+	}
+	cli.Row(w, t.Summary)
+}
+
+func age(then, now time.Time) string {
+	switch d := now.Sub(then); {
+	case then.IsZero():
+		return "never"
+	case d < time.Minute:
+		return "just now"
+	case d < 2*time.Hour:
+		return fmt.Sprintf("%d min ago", d/time.Minute)
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%d h ago", d/time.Hour)
+	default:
+		return fmt.Sprintf("%d days ago", d/(24*time.Hour))
+	}
+}
+
+// showCheckup is the part of machine show about health and cables. c may be nil.
+func showCheckup(w io.Writer, c *types.Checkup) {
+	if c == nil || len(c.Lines)+len(c.Cells.Findings) == 0 {
+		return
+	}
+	dates := ""
+	if !c.ReadAt.IsZero() {
+		dates += ", read " + cli.When(c.ReadAt)
+	}
+	if !c.TestedAt.IsZero() {
+		dates += ", tested " + cli.When(c.TestedAt)
+	}
+	cli.Row(w, "health", c.Cells.Result+dates)
+	for _, line := range c.Lines {
+		cli.Row(w, " ", line.Part+": "+line.Text)
+	}
+	for _, finding := range c.Cells.Findings {
+		cli.Row(w, "FINDING", finding)
+	}
+}

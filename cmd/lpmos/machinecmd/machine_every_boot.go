@@ -1,0 +1,59 @@
+package machinecmd
+
+import (
+	"errors"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// bootEveryTime is machine boot with --every-time. It sets the profile, or ends that.
+func bootEveryTime(cmd *cobra.Command, c *client.Client, node *cli.Node, args []string, filter string, end bool) error {
+	selects := cmd.Flags().Changed("select")
+	machines, profile := args, ""
+	if !end && len(args) > 0 {
+		machines, profile = args[:len(args)-1], args[len(args)-1]
+	}
+	named := 1
+	if selects {
+		named = 0
+	}
+	if len(machines) != named || end != (profile == "") {
+		return &cli.UsageError{Err: errors.New("with --every-time, give a machine or --select, and then a profile or --cancel")}
+	}
+	if selects {
+		sel, err := cli.Selection(nil, filter)
+		if err != nil {
+			return err
+		}
+		action := types.MachinesAction{Selection: sel, Action: api.ActionBootEveryTime, Profile: profile}
+		if end {
+			action.Action = api.ActionEndEveryBoot
+		}
+		return consent.ActOnMachines(node, cmd, c, action)
+	}
+	id, err := cli.MachineID(cmd.Context(), c, machines[0])
+	if err != nil {
+		return err
+	}
+	if end {
+		m, err := c.EndEveryBoot(cmd.Context(), id)
+		if err != nil {
+			return err
+		}
+		return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { cli.Row(w, "ended", m.ID, m.Name) })
+	}
+	m, err := c.SetEveryBoot(cmd.Context(), id, types.EveryBootRequest{Profile: profile})
+	if err != nil {
+		return err
+	}
+	return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
+		cli.Row(w, "set", m.ID, m.Name, "boots profile "+profile+" every time, from its next netboot on")
+	})
+}

@@ -1,0 +1,57 @@
+package machinecmd
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/hostlist"
+)
+
+// maxRenamesShown keeps the question on one screen.
+const maxRenamesShown = 20
+
+// confirmRenames tries a list, and asks if it would rename known machines: one mistyped MAC is enough for
+// that. It returns the list to read again.
+func confirmRenames(cmd *cobra.Command, c *client.Client, list io.Reader, o client.ImportOptions) (io.Reader, error) {
+	data, err := io.ReadAll(io.LimitReader(list, hostlist.MaxBytes+1)) // the node refuses one that is too large
+	if err != nil {
+		return nil, err
+	}
+	o.DryRun = true
+	trial, err := c.ImportMachines(cmd.Context(), bytes.NewReader(data), o)
+	if err != nil {
+		return nil, err
+	}
+	renames := 0
+	for _, r := range trial.Rows {
+		if r.Renames == "" {
+			continue
+		}
+		renames++
+		if renames <= maxRenamesShown {
+			cli.Row(cmd.ErrOrStderr(), fmt.Sprintf("line %d renames %s to %s", r.Line, r.Renames, r.Name))
+		}
+	}
+	if renames == 0 {
+		return bytes.NewReader(data), nil
+	}
+	if renames > maxRenamesShown {
+		cli.Row(cmd.ErrOrStderr(), fmt.Sprintf("and %d more, which --dry-run lists", renames-maxRenamesShown))
+	}
+	cli.Row(cmd.ErrOrStderr(), "A row with the MAC or serial of a known machine is about that machine, whatever name it gives.")
+	answer, err := cli.PromptLine(cmd, "Type rename to import the list and rename "+plain.Count(renames, "machine")+": ")
+	if err != nil {
+		return nil, err
+	}
+	if answer != "rename" {
+		return nil, errors.New("that is not the word rename; nothing was imported")
+	}
+	return bytes.NewReader(data), nil
+}

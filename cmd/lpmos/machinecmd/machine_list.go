@@ -1,0 +1,140 @@
+package machinecmd
+
+import (
+	"cmp"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func machineList(node *cli.Node) *cobra.Command {
+	var filter string
+	cmd := &cobra.Command{Use: "list [FILTER…]", Short: "List machines, or those that match a filter",
+		Long: "Lists machines. At a terminal, the less important columns are left out until the table fits.\n\n" +
+			"--columns takes " + strings.Join(cli.MachineFieldNames(), ", ") + ", and the key of any label. " +
+			"For a label that is called like one of these, write label:KEY.\n\n" + consent.FilterHelp,
+		Example: `  lpmos machine list role=worker state=discovered
+  # Choose the columns; rack is a label
+  lpmos machine list --columns name,rack,memory,disks
+  # Only the names, for another command
+  lpmos machine list -q power=off
+  # A filter that begins with a minus needs --select
+  lpmos machine list --select '-rack=r7 note:"bad fan"'`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return listMachines(cmd, node, c, cli.JoinWords(append(args, filter)...))
+		})}
+	consent.SelectFlag(cmd, &filter)
+	return cmd
+}
+
+func listMachines(cmd *cobra.Command, node *cli.Node, c *client.Client, filter string) error {
+	ctx, view := cmd.Context(), node.List
+	matched, err := c.SelectMachines(ctx, filter)
+	if err != nil {
+		return err
+	}
+	if len(matched) == 0 && filter != "" {
+		view.Empty = ""
+		cli.Row(cmd.ErrOrStderr(), "hint: "+cmp.Or(consent.WhyNoMatch(ctx, c, filter), "no machine matches this filter"))
+	}
+	// Whether a name is unique and whether a label exists does not depend on the filter.
+	all := matched
+	if filter != "" && (view.Quiet || len(view.Columns) > 0) {
+		all, err = c.Machines(ctx)
+		if err != nil {
+			return err
+		}
+	}
+	if view.Quiet {
+		return cli.WriteLines(cmd.OutOrStdout(), MachineHandles(api.SortedByName(matched), all))
+	}
+	if len(view.Columns) == 0 {
+		return node.Print(cmd.OutOrStdout(), matched, func(w io.Writer) { cli.ShowMachines(w, matched) })
+	}
+	columns, err := chosenMachineColumns(view.Columns, all)
+	if err != nil {
+		return err
+	}
+	return node.Print(cmd.OutOrStdout(), matched, func(w io.Writer) { cli.ShowMachineColumns(w, matched, columns) })
+}
+
+// MachineHandles returns the name of each machine, or its id if a shell or another command could take the
+// name for something else.
+func MachineHandles(chosen, all []types.Machine) (handles []string) {
+	namesakes := map[string]int{}
+	for _, m := range all {
+		namesakes[strings.ToLower(m.Name)]++
+	}
+	for _, m := range chosen {
+		_, notMAC := wire.ParseMAC(m.Name)
+		isPlain := cli.ShellWord.MatchString(m.Name) && notMAC != nil && !cli.IsIDPrefix(m.Name, cli.MachineIDs)
+		if isPlain && namesakes[strings.ToLower(m.Name)] == 1 {
+			handles = append(handles, m.Name)
+		} else {
+			handles = append(handles, m.ID)
+		}
+	}
+	return handles
+}
+
+// chosenMachineColumns reads --columns. A bare label has to be on some machine, so that a misspelled field is
+// not taken for one.
+func chosenMachineColumns(names []string, all []types.Machine) (columns []cli.MachineColumn, err error) {
+	labels := labelKeys(all)
+	for _, name := range names {
+		name = strings.ToLower(strings.TrimSpace(name))
+		key, isLabel := strings.CutPrefix(name, "label:")
+		field := cli.MachineFieldIndex(name)
+		switch {
+		case field >= 0:
+			columns = append(columns, cli.MachineFields[field])
+		case isLabel && key != "", slices.Contains(labels, key):
+			columns = append(columns, cli.MachineColumn{Name: name, Value: func(m types.Machine) string { return labelValue(m, key) }})
+		default:
+			return nil, cli.UnknownColumn(name, machineColumnNames(all))
+		}
+	}
+	return columns, nil
+}
+
+// machineColumnNames returns all that --columns takes for these machines.
+func machineColumnNames(all []types.Machine) []string {
+	names := cli.MachineFieldNames()
+	for _, key := range labelKeys(all) {
+		if cli.MachineFieldIndex(key) >= 0 {
+			key = "label:" + key
+		}
+		names = append(names, key)
+	}
+	return names
+}
+
+// labelKeys are sorted and in lower case.
+func labelKeys(all []types.Machine) []string {
+	keys := map[string]bool{}
+	for _, m := range all {
+		for key := range m.Labels {
+			keys[strings.ToLower(key)] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(keys))
+}
+
+func labelValue(m types.Machine, key string) string {
+	for _, own := range slices.Sorted(maps.Keys(m.Labels)) {
+		if strings.EqualFold(own, key) {
+			return m.Labels[own]
+		}
+	}
+	return ""
+}

@@ -1,0 +1,53 @@
+package machinecmd
+
+import (
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func machineAcceptStorage(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "accept-storage MACHINE", Short: "Stop the alarm about an array or mount that was removed on purpose", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
+		Long: "Accepts the faults that the machine's system now reports about its storage, such as a planned array that is missing. Any " +
+			"other fault raises the alarm again.\n\n" +
+			"A lost disk cannot be accepted: replace it, or take it out of its arrays.",
+		Example: `  lpmos machine accept-storage db-1`,
+		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+			m, err := c.Machine(cmd.Context(), id)
+			if err != nil {
+				return err
+			}
+			var faults []string
+			if m.Storage != nil {
+				faults = m.Storage.Faults
+			}
+			m, err = c.AcceptStorage(cmd.Context(), id, faults)
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
+				for _, fault := range faults {
+					cli.Row(w, "accepted", m.Name, fault)
+				}
+			})
+		})}
+}
+
+// showStorageHealth prints nothing for nil.
+func showStorageHealth(w io.Writer, h *types.StorageHealth) {
+	switch {
+	case h == nil:
+		return
+	case h.Degraded():
+		cli.Row(w, "DEGRADED", h.Text+", since "+cli.When(h.Since))
+	default:
+		cli.Row(w, "storage", h.Text)
+	}
+	if h.Hint != "" {
+		cli.Row(w, "what to do", h.Hint)
+	}
+}

@@ -1,0 +1,2 @@
+// Package peoplecmd has the commands for signing in, users, sessions, tokens and the identity provider.
+package peoplecmd

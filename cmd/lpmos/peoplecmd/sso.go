@@ -1,0 +1,256 @@
+package peoplecmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/textfile"
+)
+
+func SSOCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "sso", Short: "Let people sign in through the company's identity provider"}
+	cmd.AddCommand(ssoShow(node), ssoSet(node), ssoCheck(node), ssoLocal(node), ssoRemove(node))
+	return cmd
+}
+
+func ssoShow(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "show", Short: "Show the identity provider, and the redirect addresses to register there", Args: cobra.NoArgs,
+		Example: "  lpmos sso show",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			status, err := c.SSO(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), status, func(w io.Writer) { printSSO(w, status) })
+		})}
+}
+
+func printSSO(w io.Writer, s types.SSOStatus) {
+	rows := func(name string, values []string) {
+		for _, value := range values {
+			cli.Row(w, name, value)
+		}
+	}
+	if s.Issuer == "" {
+		cli.Row(w, "issuer", "none; lpmos sso set names one")
+		rows("redirect address", s.RedirectURLs)
+		return
+	}
+	secret, local := "none", "off"
+	if s.HasSecret {
+		secret = "set"
+	}
+	if s.LocalAccounts {
+		local = "on"
+	}
+	cli.Row(w, "issuer", s.Issuer)
+	cli.Row(w, "client ID", s.ClientID)
+	cli.Row(w, "client secret", secret)
+	if s.CA != "" {
+		cli.Row(w, "authority", "its own")
+	}
+	if len(s.Scopes) > 0 {
+		cli.Row(w, "scopes", strings.Join(s.Scopes, " "))
+	}
+	if s.AskConsent {
+		cli.Row(w, "consent", "asked at each sign-in")
+	}
+	cli.Row(w, "groups claim", s.GroupsClaim)
+	rows("admin group", s.AdminGroups)
+	rows("operator group", s.OperatorGroups)
+	rows("viewer group", s.ViewerGroups)
+	cli.Row(w, "access lasts", fmt.Sprintf("%d min after the provider last confirmed a person", s.AccessMinutes))
+	cli.Row(w, "asked again", fmt.Sprintf("every %d s, if it gives refresh tokens", s.RecheckSeconds))
+	cli.Row(w, "local accounts", local)
+	rows("redirect address", s.RedirectURLs)
+}
+
+// ssoFlags are those of lpmos sso set.
+type ssoFlags struct {
+	types.SSOSettings
+	secretFile, caFile  string
+	askSecret, noSecret bool
+}
+
+func ssoSet(node *cli.Node) *cobra.Command {
+	var f ssoFlags
+	cmd := &cobra.Command{Use: "set", Short: "Set up the identity provider, or change its settings", Args: cobra.NoArgs,
+		Long: "Sets the OpenID Connect provider of the whole cluster. What is not given stays as it is, except\n" +
+			"that another issuer or client ID drops the client secret.\n\n" +
+			"A person gets the highest role that one of their groups gives, and without such a group no access.\n" +
+			"A group flag can be repeated. It replaces the groups of its role, and '' removes them.",
+		Example: "  lpmos sso set --issuer https://id.example.com --client-id racks --admin-group infra-leads\n" +
+			"  # If the provider has given LPMOS a secret\n" +
+			"  lpmos sso set --client-secret-file secret\n" +
+			"  # Later, let two more groups look\n" +
+			"  lpmos sso set --viewer-group support --viewer-group developers",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			before, err := c.SSO(cmd.Context())
+			if err != nil {
+				return err
+			}
+			change, err := f.change(cmd, before.SSOSettings)
+			if err != nil {
+				return err
+			}
+			status, err := c.PutSSO(cmd.Context(), change)
+			if err != nil {
+				return err
+			}
+			if before.HasSecret && !status.HasSecret && !f.noSecret {
+				_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "warning: the client secret was dropped with the old issuer or client ID; give it with --client-secret-file")
+			}
+			if status.Problem != "" {
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: it is saved, but nobody can sign in through it yet: %s\n", status.Problem)
+			}
+			return node.Print(cmd.OutOrStdout(), status, func(w io.Writer) { printSSO(w, status) })
+		})}
+	flags := cmd.Flags()
+	flags.StringVar(&f.Issuer, "issuer", "", "the provider's `URL`, exactly as it names itself")
+	flags.StringVar(&f.ClientID, "client-id", "", "the `ID` that the provider has for LPMOS")
+	flags.StringVar(&f.secretFile, "client-secret-file", "", "read the client secret from this `FILE`")
+	flags.BoolVar(&f.askSecret, "ask-client-secret", false, "ask for the client secret")
+	flags.BoolVar(&f.noSecret, "no-client-secret", false, "remove the client secret, for a public client")
+	flags.StringVar(&f.caFile, "ca-file", "", "trust only the authorities in this PEM `FILE` for the provider; '' trusts the host's")
+	flags.StringVar(&f.GroupsClaim, "groups-claim", "", "the `CLAIM` that holds a person's groups (at first: groups)")
+	flags.StringArrayVar(&f.AdminGroups, "admin-group", nil, "members of this `GROUP` are admins")
+	flags.StringArrayVar(&f.OperatorGroups, "operator-group", nil, "members of this `GROUP` are operators")
+	flags.StringArrayVar(&f.ViewerGroups, "viewer-group", nil, "members of this `GROUP` are viewers")
+	flags.StringSliceVar(&f.Scopes, "scope", nil, "ask for these `SCOPES` beside openid; '' chooses from what the provider offers")
+	flags.BoolVar(&f.AskConsent, "ask-consent", false, "send prompt=consent, which some providers need for a refresh token")
+	flags.IntVar(&f.AccessMinutes, "access-minutes", 0, "access ends this many `MINUTES` after the provider's last word, 1 to 720 (at first: 60)")
+	cmd.MarkFlagsMutuallyExclusive("client-secret-file", "ask-client-secret", "no-client-secret")
+	return cmd
+}
+
+// change returns the present settings with what the flags say.
+func (f ssoFlags) change(cmd *cobra.Command, present types.SSOSettings) (change types.SSOChange, err error) {
+	given := cmd.Flags().Changed
+	groups := func(flag string, wanted, now []string) []string {
+		if !given(flag) {
+			return now
+		}
+		return slices.DeleteFunc(wanted, func(group string) bool { return group == "" })
+	}
+	change.SSOSettings = present
+	change.Issuer, change.ClientID = cmp.Or(f.Issuer, present.Issuer), cmp.Or(f.ClientID, present.ClientID)
+	if change.Issuer == "" || change.ClientID == "" {
+		return change, &cli.UsageError{Err: errors.New("no identity provider is set up yet, so give --issuer, --client-id and a group for at least one role")}
+	}
+	change.GroupsClaim = cmp.Or(f.GroupsClaim, present.GroupsClaim)
+	change.AdminGroups = groups("admin-group", f.AdminGroups, present.AdminGroups)
+	change.OperatorGroups = groups("operator-group", f.OperatorGroups, present.OperatorGroups)
+	change.ViewerGroups = groups("viewer-group", f.ViewerGroups, present.ViewerGroups)
+	if given("scope") {
+		change.Scopes = strings.Fields(strings.Join(f.Scopes, " "))
+	}
+	if given("ask-consent") {
+		change.AskConsent = f.AskConsent
+	}
+	if given("access-minutes") {
+		if f.AccessMinutes < 1 || f.AccessMinutes > 720 {
+			return change, &cli.UsageError{Err: errors.New("--access-minutes must be from 1 to 720")}
+		}
+		change.AccessMinutes = f.AccessMinutes
+	}
+	if given("ca-file") {
+		change.CA = ""
+	}
+	if f.caFile != "" {
+		if change.CA, err = readFilled(f.caFile, "certificate authority"); err != nil {
+			return change, err
+		}
+	}
+	change.ClientSecret, err = f.secret(cmd)
+	return change, err
+}
+
+// secret returns nil if the secret is to stay.
+func (f ssoFlags) secret(cmd *cobra.Command) (*string, error) {
+	switch {
+	case f.noSecret:
+		return new(""), nil
+	case f.askSecret && !cli.IsTerminal(cmd.InOrStdin()):
+		return nil, &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot ask for the client secret: standard input is not a terminal")}, Hint: "give --client-secret-file"}
+	case f.askSecret:
+		secret, err := Password(cmd, "", "Client secret: ")
+		return &secret, err
+	case f.secretFile != "":
+		secret, err := readFilled(f.secretFile, "client secret")
+		if strings.Contains(secret, "\n") {
+			return nil, fmt.Errorf("read the client secret: %s has several lines; it should hold the secret alone", f.secretFile)
+		}
+		return &secret, err
+	}
+	return nil, nil
+}
+
+// readFilled reads a text file as any editor saves it, without the white space around its text.
+func readFilled(path, what string) (string, error) {
+	text, err := textfile.ReadFile(path)
+	if err != nil {
+		return "", fmt.Errorf("read the %s: %w", what, err)
+	}
+	text = strings.TrimSpace(text)
+	if text == "" {
+		return "", fmt.Errorf("read the %s: %s is empty", what, path)
+	}
+	return text, nil
+}
+
+func ssoCheck(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "check", Short: "Find out whether the node reaches the identity provider", Args: cobra.NoArgs,
+		Long:    "Has the node read the provider's description. Only a sign-in tries the client ID and the secret.",
+		Example: "  lpmos sso check",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			check, err := c.CheckSSO(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if check.Problem != "" {
+				return fmt.Errorf("node %s cannot use %s: %s", check.Node, check.Issuer, check.Problem)
+			}
+			return node.Print(cmd.OutOrStdout(), check, func(w io.Writer) {
+				_, _ = fmt.Fprintf(w, "node %s reaches %s, and asks for the scopes %s\n", check.Node, check.Issuer, strings.Join(check.Scopes, " "))
+			})
+		})}
+}
+
+func ssoLocal(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "local on|off", Short: "Switch local accounts on or off", Args: cli.Exactly(1, "on or off"), ValidArgs: []string{"on", "off"},
+		Long: "While local accounts are off, no password works. Their sessions end, and their API tokens are\n" +
+			"refused until they are on again. An admin has to have signed in through the provider first.\n\n" +
+			"The command line on a node's host, its API tokens and lpmos login-link always work.",
+		Example: "  lpmos sso local off",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if !slices.Contains(cmd.ValidArgs, args[0]) {
+				return &cli.UsageError{Err: fmt.Errorf("give on or off, not %q", args[0])}
+			}
+			status, err := c.SwitchLocalAccounts(cmd.Context(), args[0] == "on")
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), status, func(w io.Writer) { _, _ = fmt.Fprintln(w, "local accounts are", args[0]) })
+		})}
+}
+
+func ssoRemove(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "remove", Short: "Remove the identity provider, and switch local accounts on", Args: cobra.NoArgs,
+		Long:    "Everybody who has signed in through the provider loses access at once. Their accounts stay listed.",
+		Example: "  lpmos sso remove",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			if err := c.DeleteSSO(cmd.Context()); err != nil {
+				return err
+			}
+			return node.Done(cmd.OutOrStdout(), "removed", "the identity provider")
+		})}
+}

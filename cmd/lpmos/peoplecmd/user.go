@@ -1,0 +1,204 @@
+package peoplecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func UserCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "user", Short: "Manage users"}
+	cmd.AddCommand(userList(node), userAdd(node), userPasswd(node), userRole(node), userTie(node), userUntie(node),
+		&cobra.Command{Use: "disable NAME", Short: "Disable a user and end their sessions", Args: cli.Exactly(1, aUser),
+			Example: "  lpmos user disable ada",
+			RunE:    node.Act("disabled", setDisabled(true))},
+		&cobra.Command{Use: "enable NAME", Short: "Enable a disabled user", Args: cli.Exactly(1, aUser),
+			Example: "  lpmos user enable ada",
+			RunE:    node.Act("enabled", setDisabled(false))},
+		&cobra.Command{Use: "remove NAME", Short: "Remove a user with their sessions and API tokens", Args: cli.Exactly(1, aUser),
+			Example: "  lpmos user remove ada",
+			RunE:    node.Act("removed", (*client.Client).DeleteUser)})
+	return cmd
+}
+
+const aUser = "a user's name"
+
+func setDisabled(disabled bool) func(*client.Client, context.Context, string) error {
+	return func(c *client.Client, ctx context.Context, name string) error {
+		_, err := c.ChangeUser(ctx, name, types.UserChange{Disabled: &disabled})
+		return err
+	}
+}
+
+func userList(node *cli.Node) *cobra.Command {
+	return cli.ListCommand(node, "List the users", (*client.Client).Users, func(w io.Writer, all []types.User) {
+		// Scripts that know nothing of an identity provider get the columns that they know.
+		columns := []any{"NAME", "ROLE", "STATE", "SESSIONS", "CREATED", "CHANGED"}
+		if slices.ContainsFunc(all, func(u types.User) bool { return u.SSO != nil || u.TiedTo != "" }) {
+			columns = append(columns, "SIGN-IN")
+		}
+		cli.Header(w, columns...)
+		for _, u := range all {
+			state := "enabled"
+			switch {
+			case u.Disabled:
+				state = "disabled"
+			case u.Suspended:
+				state = "suspended"
+			}
+			cells := []any{u.Name, u.Role, state, u.Sessions, cli.When(u.CreatedAt), cli.When(u.ChangedAt), signInOf(u)}
+			cli.Row(w, cells[:len(columns)]...)
+		}
+	})
+}
+
+func userAdd(node *cli.Node) *cobra.Command {
+	var role, file string
+	cmd := &cobra.Command{Use: "add NAME", Short: "Create a user", Args: cli.Exactly(1, aUser),
+		Long: "Creates a user. The first user of a cluster has to be an admin.\n\n" +
+			"You are asked for the password, or it is read from a file. It cannot be an argument, because other\n" +
+			"users of this host could read it there.",
+		Example: "  lpmos user add ada --role admin\n" +
+			"  # In a script\n" +
+			"  lpmos user add grace --password-file pw",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			secret, err := NewPassword(cmd, file, "Password for "+args[0])
+			if err != nil {
+				return err
+			}
+			u, err := c.CreateUser(cmd.Context(), types.NewUser{Name: args[0], Role: role, Password: secret})
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), u, func(w io.Writer) { _, _ = fmt.Fprintf(w, "added %s (%s)\n", u.Name, u.Role) })
+		})}
+	cmd.Flags().StringVar(&role, "role", "operator", "viewer (read only), operator (creates and approves tasks) or admin (full access)")
+	cmd.Flags().StringVar(&file, "password-file", "", "read the password from the first line of this `FILE`")
+	return cmd
+}
+
+func userPasswd(node *cli.Node) *cobra.Command {
+	var file, oldFile string
+	cmd := &cobra.Command{Use: "passwd [NAME]", Short: "Change a user's password, or your own", Args: func(_ *cobra.Command, args []string) error {
+		if len(args) > 1 {
+			return &cli.UsageError{Err: errors.New("give one user's name, or none for your own password")}
+		}
+		return nil
+	},
+		Long:    "Changes a password and ends all of that user's sessions. Without a name, changes your own.",
+		Example: "  # Your own\n  lpmos user passwd\n  # Somebody else's, as an admin\n  lpmos user passwd grace",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if len(args) == 0 {
+				old, err := Password(cmd, oldFile, "Your current password: ")
+				if err != nil {
+					return err
+				}
+				secret, err := NewPassword(cmd, file, "Your new password")
+				if err != nil {
+					return err
+				}
+				if err := c.ChangePassword(cmd.Context(), types.NewPassword{Old: old, New: secret}); err != nil {
+					return err
+				}
+				return node.Print(cmd.OutOrStdout(), map[string]string{"changed": "password"}, func(w io.Writer) { _, _ = fmt.Fprintln(w, "changed; sign in again") })
+			}
+			secret, err := NewPassword(cmd, file, "New password for "+args[0])
+			if err != nil {
+				return err
+			}
+			if _, err := c.ChangeUser(cmd.Context(), args[0], types.UserChange{Password: &secret}); err != nil {
+				return err
+			}
+			return node.Done(cmd.OutOrStdout(), "changed", args[0])
+		})}
+	cmd.Flags().StringVar(&file, "password-file", "", "read the new password from the first line of this `FILE`")
+	cmd.Flags().StringVar(&oldFile, "old-password-file", "", "read your current password from the first line of this `FILE`")
+	return cmd
+}
+
+func userRole(node *cli.Node) *cobra.Command {
+	return &cobra.Command{Use: "role NAME ROLE", Short: "Change a user's role and end their sessions", Args: cli.Exactly(2, "a user's name and a role: viewer, operator or admin"),
+		Long: "Changes a user's role, and ends their sessions. The roles are:\n\n" +
+			"  viewer    only reads\n" +
+			"  operator  also creates and approves tasks\n" +
+			"  admin     may do everything",
+		Example: "  lpmos user role grace admin",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			u, err := c.ChangeUser(cmd.Context(), args[0], types.UserChange{Role: &args[1]})
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), u, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s is %s\n", u.Name, u.Role) })
+		})}
+}
+
+func SessionCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "session", Short: "See who is signed in, and end sessions"}
+	cmd.AddCommand(
+		cli.ListCommand(node, "List the sessions", (*client.Client).Sessions, func(w io.Writer, all []types.Session) {
+			cli.Header(w, "ID", "USER", "ROLE", "FROM", "STARTED", "LAST SEEN", "EXPIRES")
+			for _, v := range all {
+				cli.Row(w, v.ID, v.User, v.Role, v.From, cli.When(v.CreatedAt), cli.When(v.SeenAt), cli.When(v.ExpiresAt))
+			}
+		}),
+		&cobra.Command{Use: "end SESSION", Short: "End a session, on every node at once", Args: cli.Exactly(1, "a session's id"),
+			Example: "  # Find its id first\n" +
+				"  lpmos session list\n" +
+				"  lpmos session end SESSION",
+			RunE: node.Act("ended", (*client.Client).EndSession)})
+	return cmd
+}
+
+func TokenCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "token", Short: "Manage API tokens"}
+	var role string
+	var days int
+	create := &cobra.Command{Use: "create NAME", Short: "Create an API token; its key is shown only once", Args: cli.Exactly(1, "a name for the token"),
+		Long: "Creates a token with which a program uses the API, and prints its key. The key is shown only this\n" +
+			"once. Give it to lpmos as LPMOS_TOKEN, or to the API in the header Authorization: Bearer KEY.",
+		Example: "  # For monitoring, which only reads\n" +
+			"  lpmos token create prometheus --days 365\n" +
+			"  # For a pipeline that installs machines\n" +
+			"  lpmos token create ci --role operator",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			t, err := c.CreateAPIToken(cmd.Context(), types.NewAPIToken{Name: args[0], Role: role, Days: days})
+			if err != nil {
+				return err
+			}
+			if err := node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { _, _ = fmt.Fprintln(w, t.Key) }); err != nil || node.JSON {
+				return err
+			}
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "this key is shown only once and is valid until %s. Use it as LPMOS_TOKEN, or in the header Authorization: Bearer KEY\n", cli.When(t.ExpiresAt))
+			return nil
+		})}
+	create.Flags().StringVar(&role, "role", "viewer", "viewer, operator or admin")
+	create.Flags().IntVar(&days, "days", 90, "number of days the token is valid")
+	cmd.AddCommand(create,
+		cli.ListCommand(node, "List the API tokens", (*client.Client).APITokens, func(w io.Writer, all []types.APIToken) {
+			columns := []any{"NAME", "ID", "ROLE", "USER", "CREATED", "EXPIRES"}
+			if slices.ContainsFunc(all, func(t types.APIToken) bool { return t.Suspended }) {
+				columns = append(columns, "STATE")
+			}
+			cli.Header(w, columns...)
+			for _, t := range all {
+				state := "valid"
+				if t.Suspended {
+					state = "suspended"
+				}
+				cells := []any{t.Name, t.ID, t.Role, t.User, cli.When(t.CreatedAt), cli.When(t.ExpiresAt), state}
+				cli.Row(w, cells[:len(columns)]...)
+			}
+		}),
+		&cobra.Command{Use: "revoke TOKEN", Short: "Revoke an API token", Args: cli.Exactly(1, "a token's id or name"),
+			Example: "  lpmos token revoke ci",
+			RunE:    node.Act("revoked", (*client.Client).RevokeAPIToken)})
+	return cmd
+}

@@ -1,0 +1,2 @@
+// Package powercmd has the commands for BMCs, power and consoles.
+package powercmd

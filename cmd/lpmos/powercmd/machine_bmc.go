@@ -1,0 +1,285 @@
+package powercmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// bmcOptions are the flags of "machine bmc".
+type bmcOptions struct {
+	credentialFlags
+	certificateFlags
+	filter, trust           string
+	confirm, delete, noWait bool
+
+	account accountFlags
+}
+
+// bmcResult is a machine's BMC with what came of the last contact.
+type bmcResult struct {
+	MachineID string `json:"machine_id"`
+	Name      string `json:"name"`
+	types.MachineBMC
+	Power types.Power `json:"power"`
+}
+
+func MachineBMC(node *cli.Node) *cobra.Command {
+	var o bmcOptions
+	cmd := &cobra.Command{Use: "bmc MACHINE [ADDRESS]|--select FILTER", Short: "Show or set how a machine's BMC is reached (admins only)",
+		Long: "Shows the settings of a BMC, or changes them and waits until they have been tried. A BMC without a user and password of " +
+			"its own uses those of its network (see lpmos bmc-network). ADDRESS is one of these:\n\n" +
+			"  HOST                       an address or host name within a BMC network\n" +
+			"  ipmi://HOST                the same, but only with IPMI\n" +
+			"  redfish://HOST             the same, but only with Redfish\n" +
+			"  wol                        Wake-on-LAN, for a machine without a BMC\n" +
+			"  webhook+https://HOST/PATH  a program of yours, which switches a PDU or a virtual machine\n\n" +
+			"Requests to such a program are signed with the password.",
+		Example: `  # Set the address and the login of one BMC
+  lpmos machine bmc web-3 10.0.9.13 --user root --ask-password
+  # List the addresses that the machines of a rack report, and then use them
+  lpmos machine bmc --select rack=r7
+  lpmos machine bmc --select rack=r7 --use-reported
+  # Have accounts created on BMCs whose passwords you do not have
+  lpmos machine bmc --select rack=r7 --create-account
+  # Trust their new certificates after a firmware update
+  lpmos machine bmc --select rack=r7 --trust-certificates`,
+		Args: o.check,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if o.account.create {
+				return o.createAccounts(cmd, node, c, args)
+			}
+			if len(args) == 0 {
+				return o.runSelected(cmd, node, c)
+			}
+			return o.runOne(cmd, node, c, args)
+		})}
+	o.register(cmd)
+	o.registerCertificates(cmd)
+	o.account.register(cmd)
+	consent.SelectFlag(cmd, &o.filter)
+	cmd.Flags().BoolVar(&o.confirm, "use-reported", false, "show the address that the machine reports and ask whether to use it, unless one is set")
+	cmd.Flags().BoolVar(&o.confirm, "confirm", false, "the same as --use-reported; on this command it takes no number")
+	cmd.Flags().StringVar(&o.trust, "trust", "", "trust the certificate with this `fingerprint` instead of the pinned one. For a BMC that seems to belong to another machine, it takes the value that lpmos machine bmc shows")
+	cmd.Flags().BoolVar(&o.delete, "delete", false, "forget the BMC with its password and certificate")
+	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "do not wait until new settings have been tried")
+	return cmd
+}
+
+func (o *bmcOptions) check(cmd *cobra.Command, args []string) error {
+	if err := o.checkCertificateFlags(cmd, args); err != nil {
+		return err
+	}
+	given := cmd.Flags().Changed
+	switch {
+	case given("select") == (len(args) > 0) || len(args) > 2 || slices.Contains(args, ""):
+		return &cli.UsageError{Err: errors.New("give a machine, with or without its BMC's address, or --select FILTER")}
+	case given("trust") && o.trust == "": // an unset shell variable must not trust any certificate
+		return &cli.UsageError{Err: errors.New("--trust needs the fingerprint that lpmos machine bmc MACHINE shows")}
+	case given("select") && (o.delete || given("trust")):
+		return &cli.UsageError{Err: errors.New("--trust and --delete are for one machine at a time; a selection takes --trust-certificates")}
+	case o.confirm && len(args) == 2:
+		return &cli.UsageError{Err: errors.New("give an address or --use-reported (--confirm), not both")}
+	case o.delete && o.changes(cmd, args):
+		return &cli.UsageError{Err: errors.New("--delete cannot be combined with new settings")}
+	}
+	return o.account.check(cmd)
+}
+
+func (o *bmcOptions) changes(cmd *cobra.Command, args []string) bool {
+	return len(args) == 2 || o.confirm || o.trust != "" || o.given(cmd)
+}
+
+// setter asks its questions once, and returns what applies the flags to a machine.
+func (o *bmcOptions) setter(cmd *cobra.Command, c *client.Client, args []string, all []types.Machine) (_ func(id string) error, err error) {
+	var shown map[string]string
+	if o.confirm {
+		if shown, err = reviewClaims(cmd, c, all); err != nil {
+			return nil, err
+		}
+	}
+	user, secret, err := o.read(cmd)
+	return func(id string) error {
+		change := types.BMCChange{User: user, Password: secret}
+		if len(args) == 2 {
+			change.Address = &args[1]
+		}
+		if o.trust != "" {
+			change.Pin = &o.trust
+		}
+		if o.confirm {
+			if err := confirmBMC(cmd.Context(), c, id, shown[id]); err != nil || change == (types.BMCChange{}) {
+				return err
+			}
+		}
+		_, err := c.SetBMC(cmd.Context(), id, change)
+		return err
+	}, err
+}
+
+// reviewClaims has the admin read and accept the reported addresses, and returns them by machine.
+func reviewClaims(cmd *cobra.Command, c *client.Client, all []types.Machine) (map[string]string, error) {
+	shown := map[string]string{}
+	for _, m := range all {
+		b, err := c.BMC(cmd.Context(), m.ID)
+		if err != nil {
+			return nil, err
+		}
+		if b.Address == "" && b.Claimed != "" {
+			shown[m.ID] = b.Claimed
+			cli.Row(cmd.ErrOrStderr(), m.Name+" reports its BMC at "+b.Claimed)
+		}
+	}
+	if len(shown) == 0 {
+		return shown, nil
+	}
+	if !cli.IsTerminal(cmd.InOrStdin()) {
+		return nil, &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was changed")}, Hint: "name the address: lpmos machine bmc MACHINE ADDRESS"}
+	}
+	answer, err := cli.PromptLine(cmd, "\nType yes to send the BMC password there: ")
+	if err == nil && answer != "yes" {
+		err = errors.New("not confirmed; nothing was changed")
+	}
+	return shown, err
+}
+
+// confirmBMC leaves it to the node to take the reported address, because it refuses a suspicious one.
+func confirmBMC(ctx context.Context, c *client.Client, id, address string) error {
+	outcomes, err := c.ActOnMachines(ctx, types.MachinesAction{Action: "confirm_bmc", Selection: types.Selection{Machines: []string{id}}, BMCs: map[string]string{id: address}})
+	if len(outcomes) == 1 && outcomes[0].Problem != "" {
+		return &client.Error{Problem: *types.NewProblem(http.StatusConflict, outcomes[0].Problem)}
+	}
+	return err
+}
+
+func (o *bmcOptions) runOne(cmd *cobra.Command, node *cli.Node, c *client.Client, args []string) error {
+	ctx := cmd.Context()
+	id, err := cli.MachineID(ctx, c, args[0])
+	if err != nil {
+		return err
+	}
+	if o.delete {
+		if err := c.DeleteBMC(ctx, id); err != nil {
+			return err
+		}
+		return node.Print(cmd.OutOrStdout(), map[string]string{"deleted": id}, func(w io.Writer) { cli.Row(w, "deleted the BMC of "+args[0]) })
+	}
+	var tried powerResult
+	if o.changes(cmd, args) {
+		set, err := o.setter(cmd, c, args, []types.Machine{{ID: id, Name: args[0]}})
+		if err == nil {
+			err = set(id)
+		}
+		if err == nil && !o.noWait {
+			tried, err = awaitPower(cmd, c, id)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	m, err := c.Machine(ctx, id)
+	if err != nil {
+		return err
+	}
+	b, err := c.BMC(ctx, id)
+	if err != nil {
+		return err
+	}
+	r := bmcResult{m.ID, m.Name, b, m.Power}
+	return cmp.Or(node.Print(cmd.OutOrStdout(), r, func(w io.Writer) {
+		showBMC(w, r)
+		if tried.err() == nil {
+			ShowPowerProblem(w, r.Power)
+		}
+	}), tried.err())
+}
+
+func (o *bmcOptions) runSelected(cmd *cobra.Command, node *cli.Node, c *client.Client) error {
+	all, err := consent.Matching(cmd, c, o.filter)
+	if err != nil {
+		return err
+	}
+	if o.trustCertificates {
+		return o.trustSelected(cmd, node, c, all)
+	}
+	if o.changes(cmd, nil) {
+		set, err := o.setter(cmd, c, nil, all)
+		if err != nil {
+			return err
+		}
+		return powerEach(node, cmd, c, all, !o.noWait, set)
+	}
+	var results []bmcResult
+	for _, m := range all {
+		b, err := c.BMC(cmd.Context(), m.ID)
+		if err != nil {
+			return err
+		}
+		results = append(results, bmcResult{m.ID, m.Name, b, m.Power})
+	}
+	return node.Print(cmd.OutOrStdout(), results, func(w io.Writer) {
+		cli.Header(w, "NAME", "ADDRESS", "REPORTED", "USER", "POWER", "PROBLEM")
+		for _, r := range results {
+			cli.Row(w, r.Name, r.Address, r.Claimed, r.User, r.Power.State, r.Power.Problem)
+		}
+	})
+}
+
+// showBMCIdentity gives an admin what there is to compare, and the way to vouch for it if there is one.
+func showBMCIdentity(w io.Writer, r bmcResult) {
+	key := r.Vouch
+	switch {
+	case r.Power.Kind != "identity":
+		cli.OptionalRows(w, "identity", IdentityText(r.Power))
+	case r.Says != nil:
+		cli.Row(w, "IT DESCRIBES", r.Says.String())
+		key = r.SeenPin
+	default: // the cluster is being upgraded
+		cli.OptionalRows(w, "IT DESCRIBES", r.SeenPin)
+		key = r.SeenPin
+	}
+	if key == "" {
+		return
+	}
+	if r.Says != nil {
+		cli.OptionalRows(w, "its UUID", r.Says.UUID)
+		cli.OptionalRows(w, "its MACs", strings.Join(r.Says.MACs, ", "))
+	}
+	cli.Row(w, "if that is this machine", fmt.Sprintf("lpmos machine bmc %s --trust '%s'", r.MachineID, strings.ReplaceAll(key, "'", `'\''`)))
+}
+
+func showBMC(w io.Writer, r bmcResult) {
+	const fallback = "the network's default"
+	cli.Row(w, "machine", r.Name)
+	cli.Row(w, "address", cmp.Or(r.Address, "none"))
+	cli.OptionalRows(w, "reported address", r.Claimed)
+	if r.Address != "" && r.Power.Driver != "wol" {
+		if r.Power.Driver != "webhook" {
+			cli.Row(w, "user", cmp.Or(r.User, fallback))
+		}
+		cli.Row(w, "password", map[bool]string{true: "its own", false: fallback}[r.HasPassword])
+	}
+	ShowPower(w, r.Power)
+	showAccount(w, r.Power.Account)
+	cli.OptionalRows(w, "trusted certificate", r.Pin)
+	showBMCIdentity(w, r)
+	switch {
+	case r.SeenPin != "" && r.Power.Kind != "identity":
+		cli.Row(w, "NEW CERTIFICATE", r.SeenPin)
+		cli.Row(w, "to trust it", fmt.Sprintf("lpmos machine bmc %s --trust %s", r.MachineID, r.SeenPin))
+	case r.Address == "" && r.Claimed != "":
+		cli.Row(w, "to use it", fmt.Sprintf("lpmos machine bmc %s --confirm", r.MachineID))
+	}
+}

@@ -1,0 +1,110 @@
+package powercmd
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// certificateFlags make "machine bmc" trust the new certificates of a selection.
+type certificateFlags struct{ trustCertificates bool }
+
+func (f *certificateFlags) registerCertificates(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.trustCertificates, "trust-certificates", false, "with --select: show the certificates that have changed, and ask whether to trust them")
+	// On this command, --confirm is taken.
+	cmd.Flags().Int("count", 0, "with --trust-certificates: do not ask, provided that this is the `number` of certificates")
+}
+
+func (o *bmcOptions) checkCertificateFlags(cmd *cobra.Command, args []string) error {
+	given := cmd.Flags().Changed
+	switch {
+	case !o.trustCertificates && given("count"):
+		return &cli.UsageError{Err: errors.New("--count goes with --trust-certificates")}
+	case !o.trustCertificates:
+		return nil
+	case o.confirm:
+		return &cli.UsageError{Err: errors.New("--use-reported and --confirm are for reported addresses; give the number of certificates with --count")}
+	case !given("select"):
+		return &cli.UsageError{Err: errors.New("--trust-certificates needs --select FILTER; for one machine, use --trust FINGERPRINT")}
+	case o.delete || o.changes(cmd, args):
+		return &cli.UsageError{Err: errors.New("--trust-certificates cannot be combined with other changes")}
+	}
+	return nil
+}
+
+// trustSelected shows the new certificates, trusts exactly those, and waits until each BMC has been tried.
+func (o *bmcOptions) trustSelected(cmd *cobra.Command, node *cli.Node, c *client.Client, matched []types.Machine) error {
+	action := types.MachinesAction{Action: "trust_certificates", Certificates: map[string]types.CertificateChange{}}
+	for _, m := range matched {
+		action.Machines = append(action.Machines, m.ID)
+	}
+	plan, err := c.PlanAction(cmd.Context(), action)
+	if err != nil {
+		return err
+	}
+	action.Machines = nil
+	for _, outcome := range plan.Machines {
+		if outcome.Certificate != nil {
+			action.Machines = append(action.Machines, outcome.MachineID)
+			action.Certificates[outcome.MachineID] = *outcome.Certificate
+		}
+	}
+	count := len(action.Machines)
+	if err := showCertificates(cmd.ErrOrStderr(), plan.Machines, count); err != nil {
+		return err
+	}
+	if err := consent.ConfirmCountWith(cmd, "count", count, "trust "+plain.Count(count, "certificate")); err != nil {
+		return err
+	}
+	refusals := map[string]string{}
+	if count > 0 {
+		outcomes, err := c.ActOnMachines(cmd.Context(), action)
+		if err != nil {
+			return err
+		}
+		for _, outcome := range outcomes {
+			refusals[outcome.MachineID] = cmp.Or(outcome.Problem, outcome.LeftOut)
+		}
+	}
+	shown := slices.DeleteFunc(matched, func(m types.Machine) bool { return action.Certificates[m.ID].SeenPin == "" })
+	return powerEach(node, cmd, c, shown, !o.noWait, func(id string) error {
+		if refusals[id] != "" {
+			return &client.Error{Problem: *types.NewProblem(http.StatusConflict, refusals[id])}
+		}
+		return nil
+	})
+}
+
+func showCertificates(out io.Writer, plan []types.Outcome, count int) error {
+	err := cli.Table(out, func(w io.Writer) {
+		if count == 0 {
+			cli.Row(w, "there is no new certificate to trust")
+			return
+		}
+		cli.Row(w, "NAME", "ADDRESS", "TRUSTED", "NEW")
+		for _, o := range plan {
+			if change := o.Certificate; change != nil {
+				cli.Row(w, o.Name, change.Address, change.Pin, change.SeenPin)
+			}
+		}
+	})
+	for _, o := range plan {
+		if o.LeftOut != "" {
+			cli.Row(out, o.Name+" is left out: "+o.LeftOut)
+		}
+	}
+	if count > 0 {
+		cli.Row(out, "A reset or a firmware update changes a certificate, but so does another device at the address, which would then get the password.")
+	}
+	return err
+}

@@ -1,0 +1,362 @@
+package powercmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/appliance/power/bmc"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+var PowerVerbs = []string{"status", "on", "off", "cycle", "identify", "identify-off"}
+
+// powerResult is how a request ended for one machine.
+type powerResult struct {
+	MachineID string `json:"machine_id"`
+	Name      string `json:"name"`
+	types.Power
+}
+
+// powerOptions are the arguments and flags of "machine power".
+type powerOptions struct {
+	request types.PowerRequest
+	filter  string
+	noWait  bool
+}
+
+func MachinePower(node *cli.Node) *cobra.Command {
+	var o powerOptions
+	cmd := &cobra.Command{Use: "power MACHINE…|--select FILTER " + strings.Join(PowerVerbs, "|"), Short: "Switch machines on or off, restart them, or ask whether they are on",
+		Long: "Switches machines through their BMCs (see lpmos machine bmc), and waits until that is done. Ctrl-C only stops the " +
+			"waiting.\n\n" +
+			"The actions off and cycle ask the system to shut down, and cut the power if that takes longer than the policy allows. " +
+			"The action identify switches on the light at the front.\n\n" +
+			"If you name several machines or give --select, those that are out of service are left out, and protected ones are " +
+			"not shut down. Name such a machine alone to switch it.\n\n" +
+			"The exit code is 1 if the action failed for any machine.",
+		Example: `  # Restart a machine into a network boot
+  lpmos machine power web-3 cycle --netboot
+  # Switch off three machines
+  lpmos machine power web-1 web-2 web-3 off
+  # Switch on what is off in a rack
+  lpmos machine power --select 'rack=r7 power=off' on`,
+		Args: o.parse,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			names := args[:len(args)-1]
+			switch len(names) {
+			case 0:
+				return o.switchSelected(cmd, node, c)
+			case 1:
+				return o.switchOne(cmd, node, c, names[0])
+			}
+			return o.switchNamed(cmd, node, c, names)
+		})}
+	consent.SelectFlag(cmd, &o.filter)
+	consent.ConfirmFlag(cmd, "machines that off or cycle shuts down")
+	cmd.Flags().BoolVar(&o.request.CancelInstall, "cancel-install", false, "for on and cycle: cancel an approved install or erase that the start would carry out")
+	cmd.Flags().BoolVar(&o.request.Hard, "hard", false, "for off and cycle: cut the power without a shutdown")
+	cmd.Flags().BoolVar(&o.request.Netboot, "netboot", false, "for on and cycle: boot from the network this time")
+	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "return as soon as the node has accepted the request")
+	return cmd
+}
+
+func (o *powerOptions) parse(cmd *cobra.Command, args []string) error {
+	hasVerb := len(args) > 0 && slices.Contains(PowerVerbs, args[len(args)-1])
+	hasNames := len(args) > 1
+	if !hasVerb || hasNames == cmd.Flags().Changed("select") {
+		return &cli.UsageError{Err: fmt.Errorf("give machines or --select FILTER, and then one of %s", strings.Join(PowerVerbs, ", "))}
+	}
+	r := &o.request
+	r.Action = strings.ReplaceAll(args[len(args)-1], "-", "_")
+	switch {
+	case r.Hard && r.Action != "off" && r.Action != "cycle":
+		return &cli.UsageError{Err: errors.New("--hard is only for off and cycle")}
+	case r.Netboot && r.Action != "on" && r.Action != "cycle":
+		return &cli.UsageError{Err: errors.New("--netboot is only for on and cycle")}
+	case r.CancelInstall && !o.starts():
+		return &cli.UsageError{Err: errors.New("--cancel-install is only for on and cycle")}
+	}
+	return nil
+}
+
+func (o *powerOptions) switchOne(cmd *cobra.Command, node *cli.Node, c *client.Client, name string) error {
+	id, err := cli.MachineID(cmd.Context(), c, name)
+	if err != nil {
+		return err
+	}
+	m, err := c.Machine(cmd.Context(), id)
+	if err != nil {
+		return err
+	}
+	if err := o.confirmOne(cmd, c, m); err != nil {
+		return err
+	}
+	m, err = c.Power(cmd.Context(), id, o.requestFor(m.ApprovedInstall))
+	if err != nil {
+		return err
+	}
+	r := powerResult{m.ID, m.Name, m.Power}
+	if !o.noWait {
+		if r, err = awaitPower(cmd, c, id); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(node.Print(cmd.OutOrStdout(), r, func(w io.Writer) { cli.Row(w, r.Name, powerText(r.Power)) }), r.err())
+}
+
+func (o *powerOptions) starts() bool { return o.request.Action == "on" || o.request.Action == "cycle" }
+
+// question is what has to be confirmed, such as "restart %s". It is empty unless machines are shut down.
+func (o *powerOptions) question() string {
+	return map[string]string{"off": "power off %s", "cycle": "restart %s"}[o.request.Action]
+}
+
+// requestFor binds the request to the install, which may be nil, that was shown for its machine.
+func (o *powerOptions) requestFor(shown *types.ApprovedInstall) types.PowerRequest {
+	r := o.request
+	if o.question() != "" {
+		r.Shutdowns = new(1)
+	}
+	if o.starts() {
+		r.Erases = (&types.Effect{Install: shown}).ErasedPlan()
+	}
+	return r
+}
+
+// confirmOne says what switching a machine that was named leads to, and has that confirmed.
+func (o *powerOptions) confirmOne(cmd *cobra.Command, c *client.Client, m types.Machine) (err error) {
+	erases := o.starts() && m.ApprovedInstall != nil
+	err = cli.Table(cmd.ErrOrStderr(), func(w io.Writer) {
+		if m.OutOfService != "" && (o.starts() || o.question() != "") {
+			cli.Row(w, "WARNING", m.Name+" is out of service: "+m.OutOfService)
+		}
+		if m.Power.Unverified && o.question() != "" {
+			cli.Row(w, "WARNING", "the BMC of "+m.Name+" is "+IdentityText(m.Power))
+		}
+		if erases {
+			consent.ShowApprovedInstall(w, m.Name, m.ApprovedInstall, o.request.CancelInstall)
+		}
+	})
+	if err == nil && erases && !o.request.CancelInstall {
+		o.request.CancelInstall, err = consent.AskAboutInstalls(cmd, m.ApprovedInstall.Erase != "")
+	}
+	if err != nil || o.question() == "" || needsNoQuestion(cmd, m) {
+		return err
+	}
+	return consent.ConfirmShutdowns(cmd, c, 1, fmt.Sprintf(o.question(), m.Name))
+}
+
+// needsNoQuestion reports whether nothing runs on any of the machines, and their BMCs are surely theirs.
+// A number that was given is checked all the same.
+func needsNoQuestion(cmd *cobra.Command, machines ...types.Machine) bool {
+	mayRun := func(m types.Machine) bool { return !m.RunsNothing || m.Power.Unverified }
+	return !cmd.Flag("confirm").Changed && !slices.ContainsFunc(machines, mayRun)
+}
+
+func (o *powerOptions) switchSelected(cmd *cobra.Command, node *cli.Node, c *client.Client) error {
+	all, err := consent.Matching(cmd, c, o.filter)
+	if err != nil {
+		return err
+	}
+	_, err = o.switchAll(cmd, node, c, all)
+	return err
+}
+
+// switchNamed switches nothing unless every name is a machine's.
+func (o *powerOptions) switchNamed(cmd *cobra.Command, node *cli.Node, c *client.Client, names []string) error {
+	var named []types.Machine
+	for _, name := range names {
+		id, err := cli.MachineID(cmd.Context(), c, name)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(named, func(m types.Machine) bool { return m.ID == id }) {
+			continue
+		}
+		m, err := c.Machine(cmd.Context(), id)
+		if err != nil {
+			return err
+		}
+		named = append(named, m)
+	}
+	leftOut, err := o.switchAll(cmd, node, c, named)
+	if err == nil && leftOut > 0 {
+		return &cli.Hinted{Err: fmt.Errorf("left out %d of %s", leftOut, plain.Count(len(named), "machine")), Hint: "name such a machine alone to switch it"}
+	}
+	return err
+}
+
+// switchAll returns the number of machines that it has left out.
+func (o *powerOptions) switchAll(cmd *cobra.Command, node *cli.Node, c *client.Client, chosen []types.Machine) (leftOut int, err error) {
+	all := chosen
+	installs := map[string]*types.ApprovedInstall{}
+	if o.starts() || o.question() != "" {
+		if all, err = o.confirmSelected(cmd, c, chosen, installs); err != nil {
+			return 0, err
+		}
+	}
+	return len(chosen) - len(all), powerEach(node, cmd, c, all, !o.noWait, func(id string) error {
+		_, err := c.Power(cmd.Context(), id, o.requestFor(installs[id]))
+		return err
+	})
+}
+
+// confirmSelected returns the machines that are not left out, and notes the installs that it has shown.
+func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, matched []types.Machine, installs map[string]*types.ApprovedInstall) ([]types.Machine, error) {
+	action := types.MachinesAction{Action: "power_" + o.request.Action, Hard: o.request.Hard, Netboot: o.request.Netboot}
+	for _, m := range matched {
+		action.Machines = append(action.Machines, m.ID)
+	}
+	plan, err := c.PlanAction(cmd.Context(), action)
+	if err != nil {
+		return nil, err
+	}
+	leftOut := map[string]bool{}
+	for _, outcome := range plan.Machines {
+		leftOut[outcome.MachineID] = outcome.LeftOut != ""
+		if outcome.Effect != nil && outcome.Effect.Install != nil {
+			installs[outcome.MachineID] = outcome.Effect.Install
+		}
+	}
+	all := slices.DeleteFunc(slices.Clone(matched), func(m types.Machine) bool { return leftOut[m.ID] })
+	if o.question() != "" && len(all) > 0 {
+		err = cli.MachineTable(cmd.ErrOrStderr(), all)
+	}
+	if err == nil {
+		err = cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { consent.ShowEffects(w, plan.Machines, o.request.CancelInstall) })
+	}
+	if err == nil && len(installs) > 0 && !o.request.CancelInstall {
+		installsAny := slices.ContainsFunc(slices.Collect(maps.Values(installs)), func(i *types.ApprovedInstall) bool { return i.Erase == "" })
+		o.request.CancelInstall, err = consent.AskAboutInstalls(cmd, !installsAny)
+	}
+	if err != nil || o.question() == "" || needsNoQuestion(cmd, all...) {
+		return all, err
+	}
+	if given, _ := cmd.Flags().GetInt("confirm"); given == len(matched) {
+		return all, nil // it covers them, and is what releases have asked for
+	}
+	return all, consent.ConfirmCount(cmd, len(all), fmt.Sprintf(o.question(), plain.Count(len(all), "machine")))
+}
+
+// powerEach starts a request for every machine, and then prints how each has ended. One machine's
+// refusal does not stop the others.
+func powerEach(n *cli.Node, cmd *cobra.Command, c *client.Client, all []types.Machine, wait bool, start func(id string) error) (err error) {
+	results := make([]powerResult, len(all))
+	for i, m := range all {
+		r := powerResult{m.ID, m.Name, types.Power{Driver: m.Power.Driver, State: m.Power.State}}
+		switch err := start(m.ID); {
+		case err == nil:
+			r.Doing = "requested"
+		case slices.Contains([]int{http.StatusBadRequest, http.StatusNotFound, http.StatusConflict, http.StatusPreconditionFailed, http.StatusUnprocessableEntity}, client.StatusOf(err)):
+			r.Problem = err.Error()
+		default:
+			return fmt.Errorf("stopped at %s, after %d of %s: %w", m.Name, i, plain.Count(len(all), "machine"), err)
+		}
+		results[i] = r
+	}
+	var failures []powerResult
+	for i, r := range results {
+		if wait && r.Doing != "" {
+			if results[i], err = awaitPower(cmd, c, r.MachineID); err != nil {
+				return err
+			}
+		}
+		if results[i].err() != nil {
+			failures = append(failures, results[i])
+		}
+	}
+	err = n.Print(cmd.OutOrStdout(), results, func(w io.Writer) {
+		for _, r := range results {
+			if r.err() == nil {
+				cli.Row(w, r.Name, powerText(r.Power))
+			}
+		}
+		for _, r := range failures {
+			cli.Row(w, r.Name, cli.JoinWords("FAILED:", r.Problem+".", r.Hint))
+		}
+	})
+	if err == nil && len(failures) > 0 {
+		err = fmt.Errorf("failed for %d of %s", len(failures), plain.Count(len(all), "machine"))
+	}
+	return err
+}
+
+// awaitPower waits until a machine's request is over, and shows its steps on a terminal.
+func awaitPower(cmd *cobra.Command, c *client.Client, id string) (powerResult, error) {
+	for step := ""; ; {
+		m, err := c.Machine(cmd.Context(), id)
+		if err != nil || m.Power.Doing == "" {
+			return powerResult{m.ID, m.Name, m.Power}, err
+		}
+		if m.Power.Doing != step && cli.IsTerminal(cmd.ErrOrStderr()) {
+			step = m.Power.Doing
+			cli.Row(cmd.ErrOrStderr(), m.Name+": "+step)
+		}
+		select {
+		case <-cmd.Context().Done():
+			return powerResult{}, cmd.Context().Err()
+		case <-time.After(installcmd.PowerPoll):
+		}
+	}
+}
+
+// err is why the request failed, or nil if it has not.
+func (r powerResult) err() error {
+	if r.Problem == "" || r.Doing != "" {
+		return nil
+	}
+	err := errors.New(strings.Map(cli.Harmless, r.Name+": "+r.Problem))
+	if r.Hint == "" {
+		return err
+	}
+	return &cli.Hinted{Err: err, Hint: r.Hint}
+}
+
+func powerText(p types.Power) string {
+	text := p.State
+	if p.Light {
+		text += ", identify light on"
+	}
+	if p.Doing != "" {
+		text += "; " + p.Doing
+	}
+	return text
+}
+
+// ShowPower has nothing to say about a machine that is switched by hand.
+func ShowPower(w io.Writer, p types.Power) {
+	by := bmc.NameOf(p.Driver)
+	if p.Driver == "bmc" {
+		by = "its BMC has not answered yet"
+	}
+	if by != "" {
+		cli.Row(w, "power", powerText(p)+" ("+by+")")
+	}
+}
+
+// IdentityText says which machine the BMC describes, and whether that is known to be the right one.
+func IdentityText(p types.Power) string {
+	if !p.Unverified {
+		return p.Identity
+	}
+	return "not verified: nothing shows that what it switches (" + p.Identity + ") is this machine"
+}
+
+func ShowPowerProblem(w io.Writer, p types.Power) {
+	cli.OptionalRows(w, "POWER PROBLEM", p.Problem)
+	cli.OptionalRows(w, "what to do", p.Hint)
+}

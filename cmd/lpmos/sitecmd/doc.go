@@ -1,0 +1,2 @@
+// Package sitecmd has the commands that export a site and apply it.
+package sitecmd

@@ -1,0 +1,142 @@
+package sitecmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/site"
+)
+
+// applying is one run of lpmos apply.
+type applying struct {
+	paths                   []string
+	dryRun, prune, exitCode bool
+
+	cmd    *cobra.Command
+	client *client.Client
+	source *site.Source
+}
+
+func ApplyCommand(node *cli.Node) *cobra.Command {
+	var a applying
+	cmd := &cobra.Command{Use: "apply -f FILE|DIR", Short: "Make the cluster as a site's YAML files say",
+		Long: "Reads a site, such as lpmos export writes, and makes the cluster so. A directory stands for the\n" +
+			"*.yaml and *.yml files in and below it. The whole site is checked before anything changes.\n\n" +
+			"A field that was deleted from an object is cleared. Objects that the site does not have stay,\n" +
+			"unless you give --prune. No disk is ever erased and no machine is switched: machines whose\n" +
+			"installed settings differ from their presets are only listed as drifted.\n\n" +
+			"With --exit-code, the command exits with 7 if there are differences. Drift does not count.",
+		Example: "  # See what would change\n" +
+			"  lpmos apply -f site.yaml --dry-run\n" +
+			"  # Make it so, and remove what the site does not have\n" +
+			"  lpmos apply -f site/ --prune\n" +
+			"  # In a nightly job: has somebody changed the cluster by hand?\n" +
+			"  lpmos apply -f site/ --prune --dry-run --exit-code",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 || len(a.paths) == 0 {
+				return &cli.UsageError{Err: errors.New("give each file or directory of the site with -f")}
+			}
+			return nil
+		},
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			a.cmd, a.client = cmd, c
+			report, err := a.run()
+			if err != nil {
+				return err
+			}
+			if node.JSON {
+				err = cli.PrintJSON(cmd.OutOrStdout(), report)
+			} else {
+				showSiteWarnings(cmd.ErrOrStderr(), a.source, report)
+				_, err = io.WriteString(cmd.OutOrStdout(), siteReportText(report))
+			}
+			if err == nil && a.exitCode && len(report.Changes) > 0 {
+				return &cli.ExitStatus{Code: cli.ExitDiffers}
+			}
+			return err
+		})}
+	flags := cmd.Flags()
+	flags.StringArrayVarP(&a.paths, "file", "f", nil, "`file` or directory of the site, or - for standard input; may be repeated")
+	flags.BoolVar(&a.dryRun, "dry-run", false, "print the differences, and change nothing")
+	flags.BoolVar(&a.exitCode, "exit-code", false, "exit with 7 if there are differences")
+	flags.BoolVar(&a.prune, "prune", false, "remove the objects that the site does not have, of the kinds that it mentions")
+	return cmd
+}
+
+// run has the node check everything, then brings it what it lacks, and only then applies the site.
+func (a *applying) run() (report types.SiteReport, err error) {
+	if err := a.read(); err != nil {
+		return report, &cli.Hinted{Err: &cli.UsageError{Err: err}, Hint: nothingChanged}
+	}
+	ctx := a.cmd.Context()
+	checked, err := a.client.ApplySite(ctx, &a.source.Site, true, a.prune)
+	if err != nil {
+		return report, a.placed(err, nothingChanged)
+	}
+	if mistakes := a.checkUploads(checked.Needs); len(mistakes) > 0 {
+		return report, &cli.Hinted{Err: &cli.UsageError{Err: mistakes}, Hint: nothingChanged}
+	}
+	checked.DryRun = a.dryRun
+	if a.dryRun || len(checked.Changes) == 0 {
+		return checked, nil
+	}
+	for _, need := range checked.Needs {
+		if err := a.bring(need); err != nil {
+			return report, &cli.Hinted{Err: fmt.Errorf("%s: %w", a.source.PlaceOf(need.Path), err), Hint: onlyImagesChanged}
+		}
+	}
+	report, err = a.client.ApplySite(ctx, &a.source.Site, false, a.prune)
+	if err != nil {
+		return report, a.placed(err, onlyImagesChanged)
+	}
+	report.Changes = append(importsOf(checked), report.Changes...)
+	return report, nil
+}
+
+// importsOf returns the changes that imports bring about, and that the node no longer sees afterwards.
+func importsOf(checked types.SiteReport) []types.SiteChange {
+	imported := map[string]bool{}
+	for _, need := range checked.Needs {
+		imported[imageNameOf(need)] = true
+	}
+	return slices.DeleteFunc(checked.Changes, func(c types.SiteChange) bool { return c.Kind != "image" || !imported[c.Name] })
+}
+
+const (
+	nothingChanged    = "nothing was changed"
+	onlyImagesChanged = "images that were imported stay, and nothing else was changed; run the command again to go on"
+)
+
+func (a *applying) read() (err error) {
+	a.source, err = site.Read(a.paths, a.cmd.InOrStdin())
+	if err != nil {
+		return err
+	}
+	if mistakes := append(a.source.Resolve(os.Getenv), a.measureFiles()...); len(mistakes) > 0 {
+		return mistakes
+	}
+	return nil
+}
+
+// placed gives the mistakes that the node has found their places in the files.
+func (a *applying) placed(err error, hint string) error {
+	refusal, is := errors.AsType[*client.Error](err)
+	if !is || len(refusal.Errors) == 0 {
+		return err
+	}
+	var mistakes site.Mistakes
+	for _, e := range refusal.Errors {
+		mistakes = append(mistakes, site.Mistake{Place: a.source.PlaceOf(strings.TrimPrefix(e.Location, "body.")), Text: strings.Map(cli.Harmless, e.Message)})
+	}
+	refusal.Detail = mistakes.Error()
+	return &cli.Hinted{Err: refusal, Hint: hint}
+}

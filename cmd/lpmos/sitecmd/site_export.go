@@ -1,0 +1,195 @@
+package sitecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/images"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/site"
+)
+
+func ExportCommand(node *cli.Node) *cobra.Command {
+	var dir string
+	var schema bool
+	cmd := &cobra.Command{Use: "export", Short: "Write the whole site as YAML, to keep in git", Args: cobra.NoArgs,
+		Long: "Prints the policy, images, presets, profiles, expectations, BMC networks, webhooks and machines as\n" +
+			"one YAML file, which lpmos apply reads. It needs an admin.\n\n" +
+			"BMC passwords and the URLs and secrets of webhooks are never written: the site only names the files\n" +
+			"that would hold them. User data and answer files are written as they are.",
+		Example: "  lpmos export > site.yaml\n" +
+			"  # With the files of profiles and the images that were uploaded\n" +
+			"  lpmos export --dir site\n" +
+			"  # For an editor to check and complete a site\n" +
+			"  lpmos export --schema > site.schema.json"}
+	export := node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		text, err := c.ExportSite(cmd.Context())
+		if err != nil {
+			return err
+		}
+		exported, err := site.Parse(site.Input{Name: filepath.Join(dir, siteFileName), Data: text})
+		if err != nil && dir == "" && !node.JSON { // it can still be split or mended by hand
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: lpmos apply will refuse this export: %v\n", err)
+			_, err = cmd.OutOrStdout().Write(text)
+			return err
+		}
+		if err != nil {
+			return fmt.Errorf("read the node's export: %w", err)
+		}
+		warnOfSecrets(cmd.ErrOrStderr(), &exported.Site)
+		if dir != "" {
+			if err := saveSite(cmd.Context(), c, dir, text, &exported.Site); err != nil {
+				return err
+			}
+			return node.Done(cmd.OutOrStdout(), "exported", filepath.Join(dir, siteFileName))
+		}
+		warnOfUploads(cmd.ErrOrStderr(), &exported.Site)
+		if node.JSON {
+			return cli.PrintJSON(cmd.OutOrStdout(), exported.Site)
+		}
+		_, err = cmd.OutOrStdout().Write(text)
+		return err
+	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !schema {
+			return export(cmd, args)
+		}
+		if dir != "" {
+			return &cli.UsageError{Err: errors.New("give either --schema or --dir")}
+		}
+		_, err := cmd.OutOrStdout().Write(site.Schema())
+		return err
+	}
+	cmd.Flags().StringVar(&dir, "dir", "", "write site.yaml into this `directory`, with the files that were uploaded")
+	cmd.Flags().BoolVar(&schema, "schema", false, "print the JSON Schema of a site instead; this needs no node")
+	return cmd
+}
+
+const siteFileName = "site.yaml"
+
+// secretWords only raise a doubt: no pattern knows what is secret.
+var secretWords = regexp.MustCompile(`(?i)passw|rootpw|secret|token|private[ _]key|auth_?key|\bkey:|\$[56y]\$`)
+
+func warnOfSecrets(w io.Writer, s *site.Site) {
+	for _, p := range s.Presets {
+		if secretWords.MatchString(p.UserData + p.NetworkConfig) {
+			_, _ = fmt.Fprintf(w, "warning: preset %s may hold a secret; user_data_from keeps user data out of git\n", p.Name)
+		}
+	}
+	for _, p := range s.Profiles {
+		texts := p.Args + p.Script
+		for _, a := range p.Answers {
+			texts += a.Text
+		}
+		if secretWords.MatchString(texts) {
+			_, _ = fmt.Fprintf(w, "warning: profile %s may hold a secret; text_from keeps an answer file out of git\n", p.Name)
+		}
+	}
+}
+
+func warnOfUploads(w io.Writer, s *site.Site) {
+	var owners []string
+	for _, img := range s.Images {
+		if img.File != "" {
+			owners = append(owners, "image "+img.Name)
+		}
+	}
+	for _, p := range s.Profiles {
+		if len(p.AllFiles()) > 0 {
+			owners = append(owners, "profile "+p.Name)
+		}
+	}
+	if len(owners) > 0 {
+		_, _ = fmt.Fprintf(w, "note: another cluster also needs the uploaded files of %s; --dir writes them\n", strings.Join(owners, ", "))
+	}
+}
+
+// saveSite writes the site last, so that a complete one never names a file that is missing.
+func saveSite(ctx context.Context, c *client.Client, dir string, text []byte, s *site.Site) error {
+	root, err := openSiteDir(dir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }()
+	for _, img := range s.Images {
+		if img.File == "" {
+			continue
+		}
+		if err := saveStored(ctx, c, root, img.File, img.Digest, 0); err != nil {
+			return fmt.Errorf("save image %s: %w", img.Name, err)
+		}
+	}
+	for _, p := range s.Profiles {
+		stored, err := c.Profile(ctx, p.Name)
+		if err != nil {
+			return err
+		}
+		sizes := map[string]uint64{}
+		for _, f := range (&fleet.Profile{Kernel: stored.Kernel, Initrds: stored.Initrds, BIOS: stored.BIOS, UEFI: stored.UEFI, Files: stored.Files}).AllFiles() {
+			sizes[f.Name] = f.SizeBytes
+		}
+		for _, f := range p.AllFiles() {
+			if err := saveStored(ctx, c, root, f.File.File, f.Digest, int64(sizes[f.StoredName()])); err != nil {
+				return fmt.Errorf("save file %s of profile %s: %w", f.StoredName(), p.Name, err)
+			}
+		}
+	}
+	return root.WriteFile(siteFileName, text, 0o600)
+}
+
+// openSiteDir keeps the paths that a node sends within the directory.
+func openSiteDir(dir string) (*os.Root, error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return nil, err
+	}
+	return os.OpenRoot(dir)
+}
+
+// saveStored copies from the node's store, with holes for zeros. A size of 0 stands for a whole disk.
+func saveStored(ctx context.Context, c *client.Client, root *os.Root, name, digest string, size int64) error {
+	remote, err := images.OpenRemote(digest, func(path string) (io.ReadCloser, error) { return c.ImageData(ctx, path) })
+	if err != nil {
+		return err
+	}
+	if size == 0 {
+		size = remote.Size()
+	}
+	if err := root.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		return err
+	}
+	partial := name + ".partial"
+	f, err := root.OpenFile(partial, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(copyHeld(f, remote, size), f.Close()); err != nil {
+		return errors.Join(err, root.Remove(partial))
+	}
+	return root.Rename(partial, name)
+}
+
+func copyHeld(to *os.File, from *images.Remote, size int64) error {
+	buf := make([]byte, wire.ChunkBytes)
+	for at := int64(0); at < size; at += wire.ChunkBytes {
+		chunk := buf[:min(wire.ChunkBytes, size-at)]
+		held, err := from.Read(chunk, at)
+		if err == nil && held {
+			_, err = to.WriteAt(chunk, at)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return to.Truncate(size)
+}
