@@ -111,8 +111,10 @@ var layers = map[string][]string{
 		"appliance/lab appliance/doctor", "appliance/lab/sim", "appliance", "appliance/power/discover",
 		"appliance/backup appliance/bootevents appliance/cluster appliance/power/console appliance/power appliance/presence appliance/webhook", "appliance/host/datadir"},
 	"netboot":   {"netboot/bench", "netboot/pxeclient", "netboot", "netboot/stall", "netboot/lease netboot/tftp", "netboot/event"},
-	"ui":        {"ui", "ui/api/apitest ui/api/client", "ui/api"},
+	"ui":        {"ui", "ui/api/apitest ui/api/client", "ui/api", "ui/api/view", "ui/api/types"},
 	"consensus": {"consensus/chaos", "consensus"},
+	"cmd": {"cmd/lpmos/machinecmd cmd/lpmos/labcmd cmd/lpmos/sitecmd", "cmd/lpmos/powercmd", "cmd/lpmos/installcmd", "cmd/lpmos/hostcmd",
+		"cmd/lpmos/clustercmd cmd/lpmos/consent cmd/lpmos/imagecmd cmd/lpmos/peoplecmd", "cmd/lpmos/cli"},
 }
 
 func TestArrowsRunDownWithinARoom(t *testing.T) {
@@ -154,34 +156,51 @@ func TestTrustIsKeysAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestTheAgentLinksTheStandardLibraryOnly(t *testing.T) {
-	t.Parallel()
-	all := packages(t)
-	seen := map[string]bool{}
-	var visit func(pkg, from string)
-	visit = func(pkg, from string) {
-		if seen[pkg] {
-			return
-		}
-		seen[pkg] = true
-		p := all[pkg]
+// linked returns each package that a package of ours links, with one that imports it. Of other modules, it
+// names only what we import.
+func linked(t *testing.T, pkg string) map[string]string {
+	t.Helper()
+	all, importer := packages(t), map[string]string{}
+	for queue := []string{pkg}; len(queue) > 0; queue = queue[1:] {
+		p := all[queue[0]]
 		if p == nil {
-			t.Fatalf("%s imports %s, which is not there", from, pkg)
+			t.Fatalf("%s links %s, which is not there", pkg, queue[0])
 		}
 		for _, imported := range p.Imports {
 			inside, ours := strings.CutPrefix(imported, module+"/")
-			first, _, _ := strings.Cut(imported, "/")
-			switch {
-			case ours:
-				visit(inside, pkg)
-			case strings.Contains(first, "."):
-				t.Errorf("the agent links %s, by %s", imported, pkg)
+			if ours && importer[inside] == "" {
+				queue = append(queue, inside)
 			}
+			importer[inside] = queue[0]
 		}
 	}
-	visit("cmd/lpmos-agent", "the test")
-	if !seen["agent/wire"] {
+	return importer
+}
+
+func TestTheAgentLinksTheStandardLibraryOnly(t *testing.T) {
+	t.Parallel()
+	all := linked(t, "cmd/lpmos-agent")
+	for pkg, by := range all {
+		first, _, _ := strings.Cut(pkg, "/")
+		if strings.Contains(first, ".") {
+			t.Errorf("the agent links %s, by %s", pkg, by)
+		}
+	}
+	if all["agent/wire"] == "" {
 		t.Error("the agent does not link agent/wire: the test looks at the wrong things")
+	}
+}
+
+func TestTheClientLinksNoServer(t *testing.T) {
+	t.Parallel()
+	all := linked(t, "ui/api/client")
+	for _, server := range []string{"ui/api", "ui/api/view", "ui/auth", "consensus", "github.com/danielgtaylor/huma/v2"} {
+		if all[server] != "" {
+			t.Errorf("the client links %s, by %s", server, all[server])
+		}
+	}
+	if all["ui/api/types"] == "" {
+		t.Error("the client does not link ui/api/types: the test looks at the wrong things")
 	}
 }
 

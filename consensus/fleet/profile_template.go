@@ -252,7 +252,7 @@ func (p *Profile) names(variable string) (found bool) {
 
 // CheckValues says why the profile's templates cannot be filled in for the machine. Node and address
 // are not known until it boots.
-// Below LevelConsent its errors can end up in the audit, so they cannot be reworded there (level3_audit.go).
+// Below LevelConsent its errors can end up in the audit, so they cannot be reworded there (audit/level3.go).
 func (p *Profile) CheckValues(m *Machine, disks []wire.PlanDisk) error {
 	var why error
 	for _, text := range p.texts() {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -69,7 +68,7 @@ func (s *Server) getBatch(_ context.Context, in *batchID) (out *batchOut, _ erro
 }
 
 func noBatch(id string) error {
-	return types.NewProblem(http.StatusNotFound, "there is no batch "+view.Clip(id))
+	return types.NewProblem(http.StatusNotFound, "there is no batch "+clip(id))
 }
 
 func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequest }) (*reviewOut, error) {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -76,7 +75,7 @@ func (s *Server) catalog() ([]types.CatalogEntry, error) {
 }
 
 func noEntry(name string) error {
-	return types.NewProblem(http.StatusNotFound, "the catalogue has no "+view.Clip(name)+"; see lpmos image catalog")
+	return types.NewProblem(http.StatusNotFound, "the catalogue has no "+clip(name)+"; see lpmos image catalog")
 }
 
 func (s *Server) listCatalog(context.Context, *struct{}) (*struct{ Body types.CatalogList }, error) {

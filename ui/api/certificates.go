@@ -13,7 +13,6 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/certificate"
 )
@@ -125,7 +124,7 @@ func (s *Server) certificateAndKey(word string) (*fleet.EraseCertificate, certif
 		return nil, nil, types.NewProblem(http.StatusNotFound,
 			fmt.Sprintf("certificate %d was dropped, since the cluster keeps %d; an older backup has it", number, fleet.MaxCertificates))
 	case e == nil:
-		return nil, nil, types.NewProblem(http.StatusNotFound, "there is no certificate "+view.Clip(word))
+		return nil, nil, types.NewProblem(http.StatusNotFound, "there is no certificate "+clip(word))
 	case s.cfg.Signer == nil:
 		return nil, nil, types.NewProblem(http.StatusServiceUnavailable, "this node has no key to sign certificates with")
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/filter"
 )
@@ -114,7 +113,7 @@ func (s *Server) listExpectations(context.Context, *nothing) (*struct{ Body type
 func (s *Server) putExpectation(ctx context.Context, in *expectationIn) (*struct{ Body types.Expectation }, error) {
 	e := fleet.Expectation{Name: in.Name, Select: strings.TrimSpace(in.Body.Select), Expect: strings.TrimSpace(in.Body.Expect)}
 	if in.Body.Name != "" && in.Body.Name != in.Name {
-		return nil, fieldProblem("name", "the body names expectation "+view.Clip(in.Body.Name)+" and the path names "+in.Name+"; leave the name out of the body")
+		return nil, fieldProblem("name", "the body names expectation "+clip(in.Body.Name)+" and the path names "+in.Name+"; leave the name out of the body")
 	}
 	if _, err := filter.ParseExpectation(e.Expect); err != nil {
 		return nil, fieldProblem("expect", err.Error())

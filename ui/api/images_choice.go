@@ -37,7 +37,7 @@ func (s *Server) chooseImage(sp *fleet.Spec, m *fleet.Machine) error {
 		names[i] = img.Name
 	}
 	return fieldProblem("image", fmt.Sprintf("%d images fit %s: %s; give the full name of one as os_type (--os %s)",
-		len(fit), view.Clip(strings.TrimSpace(sp.OSType()+" "+sp.OSVersion)), strings.Join(names, ", "), names[0]))
+		len(fit), clip(strings.TrimSpace(sp.OSType()+" "+sp.OSVersion)), strings.Join(names, ", "), names[0]))
 }
 
 // askedSystem parses a short name such as "opensuse-leap-15.6", "rocky9" or "jammy". Anything longer

@@ -32,7 +32,7 @@ func decodeOrder(body []byte) (o types.ImageOrder, err error) {
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&o); err != nil {
-		return o, fieldProblem("", "the body is not a valid image request: "+view.Clip(err.Error()))
+		return o, fieldProblem("", "the body is not a valid image request: "+clip(err.Error()))
 	}
 	return o, nil
 }

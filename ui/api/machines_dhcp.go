@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -57,7 +56,7 @@ func (s *Server) objectToDHCP(ctx context.Context, e fleet.MachineEdit, r fleet.
 func adminsOptions(options map[string]string) string {
 	keys := slices.Sorted(maps.Keys(options))
 	keys = slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(operatorsOptions, key) })
-	return view.Clip(strings.Join(keys, ", "))
+	return clip(strings.Join(keys, ", "))
 }
 
 func changesIDs(r fleet.EditResult) bool {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
@@ -84,7 +83,7 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 		return types.HostImport{}, err
 	}
 	for i, row := range list.Rows {
-		r := types.HostRow{Line: row.Line, Column: row.Column, Outcome: types.Outcome{Name: view.Clip(row.Name), Result: "refused", Problem: row.Problem}}
+		r := types.HostRow{Line: row.Line, Column: row.Column, Outcome: types.Outcome{Name: clip(row.Name), Result: "refused", Problem: row.Problem}}
 		if row.Problem == "" {
 			r.Outcome, outcomes = outcomes[0], outcomes[1:]
 			r.Column = row.ColumnOf(r.Field)

@@ -7,7 +7,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 var (
@@ -29,11 +28,11 @@ func whyNoDisk(value string, m *fleet.Machine) string {
 	case strings.HasPrefix(value, "/dev/disk/by-"), settings.IsDiskRule(value), m != nil && m.Inventory != nil && planner.HasDisk(m.Inventory.Disks, value):
 		return ""
 	case strings.HasPrefix(value, "/dev/"), kernelDisk.MatchString(value):
-		return "disk " + view.Clip(value) + " was ignored: it may be another disk at the next boot; give a serial or a rule"
+		return "disk " + clip(value) + " was ignored: it may be another disk at the next boot; give a serial or a rule"
 	case strings.ContainsAny(value, "<>="): // a rule with a mistake, which is refused
 		return ""
 	case diskSize.MatchString(value), diskWord.MatchString(value):
-		return "disk " + view.Clip(value) + " was ignored: it describes a disk and names none; give a serial, or a rule such as ssd <1TB"
+		return "disk " + clip(value) + " was ignored: it describes a disk and names none; give a serial, or a rule such as ssd <1TB"
 	}
 	return ""
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -62,7 +61,7 @@ func declareBy(key string, e *fleet.MachineEdit) error {
 	case e.Name == "" && (e.Serial != "" || len(e.MACs) > 0):
 		e.Name = key
 	default:
-		return types.NewProblem(http.StatusNotFound, "there is no machine "+view.Clip(key)+"; to declare one, give its MAC or serial")
+		return types.NewProblem(http.StatusNotFound, "there is no machine "+clip(key)+"; to declare one, give its MAC or serial")
 	}
 	return nil
 }
@@ -120,7 +119,7 @@ func (s *Server) putMachines(ctx context.Context, records []types.MachineRecord,
 	var edits []fleet.MachineEdit
 	var rows []int
 	for i, r := range records {
-		out[i].Name = view.Clip(r.Name)
+		out[i].Name = clip(r.Name)
 		if e, err := s.editOf(ctx, r); err != nil {
 			refuseOutcome(&out[i], s.problem(err))
 		} else {

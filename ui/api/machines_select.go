@@ -106,9 +106,9 @@ func findMachine(st *fleet.State, key string) (*fleet.Machine, error) {
 	}
 	switch len(found) {
 	case 0:
-		return nil, types.NewProblem(http.StatusNotFound, "there is no machine "+view.Clip(key))
+		return nil, types.NewProblem(http.StatusNotFound, "there is no machine "+clip(key))
 	case 1:
 		return found[0], nil
 	}
-	return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%d machines %s %s; use a MAC or an ID, such as %s or %s", len(found), have, view.Clip(key), found[0].ID, found[1].ID))
+	return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%d machines %s %s; use a MAC or an ID, such as %s or %s", len(found), have, clip(key), found[0].ID, found[1].ID))
 }

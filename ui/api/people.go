@@ -10,7 +10,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -78,7 +77,7 @@ func (s *Server) userNamed(word string) (u *people.User, err error) {
 		}
 	})
 	if u == nil {
-		return nil, types.NewProblem(http.StatusNotFound, "there is no user "+view.Clip(word))
+		return nil, types.NewProblem(http.StatusNotFound, "there is no user "+clip(word))
 	}
 	return u, nil
 }
@@ -190,7 +189,7 @@ func (s *Server) endSession(ctx context.Context, in *userID) (*nothing, error) {
 		}
 	})
 	if !known {
-		return nil, types.NewProblem(http.StatusNotFound, "there is no session "+view.Clip(in.ID))
+		return nil, types.NewProblem(http.StatusNotFound, "there is no session "+clip(in.ID))
 	}
 	_, err := s.cfg.Cluster.Propose(ctx, fleet.EndSession{ID: in.ID, By: who(ctx)})
 	return nil, err
@@ -254,7 +253,7 @@ func (s *Server) deleteToken(ctx context.Context, in *userID) (*nothing, error) 
 	id := in.ID
 	if !exact && len(named) > 0 {
 		if id = named[0]; len(named) > 1 { // old data may have duplicate names
-			return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("there are %d tokens named %s: %s; choose one by its ID", len(named), view.Clip(in.ID), strings.Join(named, ", ")))
+			return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("there are %d tokens named %s: %s; choose one by its ID", len(named), clip(in.ID), strings.Join(named, ", ")))
 		}
 	}
 	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteAPIToken{ID: id, By: who(ctx)})

@@ -10,7 +10,6 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -66,12 +65,12 @@ func noPreset(st *fleet.State, name string) string {
 	for _, p := range st.Presets() {
 		have = append(have, p.Name)
 	}
-	return "there is no preset " + view.Clip(name) + "; there are: " + cmp.Or(strings.Join(have, ", "), "none")
+	return "there is no preset " + clip(name) + "; there are: " + cmp.Or(strings.Join(have, ", "), "none")
 }
 
 func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error) {
 	if in.Body.Name != "" && in.Body.Name != in.Name {
-		return nil, fieldProblem("name", "the body names preset "+view.Clip(in.Body.Name)+" and the path names "+in.Name+"; leave the name out of the body")
+		return nil, fieldProblem("name", "the body names preset "+clip(in.Body.Name)+" and the path names "+in.Name+"; leave the name out of the body")
 	}
 	set, err := s.checkSettings(in.Body.Settings)
 	if err == nil && set.Image != "" {
@@ -169,5 +168,5 @@ func (s *Server) imageNamed(name string) (string, error) {
 	case name == "":
 		return "", fieldProblem("image", "choose an image; there are: "+strings.Join(have, ", "))
 	}
-	return "", fieldProblem("image", "there is no image "+view.Clip(name)+"; there are: "+strings.Join(have, ", "))
+	return "", fieldProblem("image", "there is no image "+clip(name)+"; there are: "+strings.Join(have, ", "))
 }

@@ -11,10 +11,10 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // problem converts any error into a response. Unexpected errors are logged here, once, and their
@@ -119,13 +119,13 @@ func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 		p.Detail = "the list is empty; check that it was saved"
 	}
 	for i, e := range m.Errors {
-		if i == view.MaxErrors {
+		if i == maxErrors {
 			break
 		}
-		f := types.FieldError{Location: view.Clip(e.Location), Message: view.Clip(e.Message)}
+		f := types.FieldError{Location: clip(e.Location), Message: clip(e.Message)}
 		switch val := e.Value.(type) {
 		case string:
-			if len(val) <= view.MaxEcho && e.Location != "body" && !secret(e.Location) {
+			if len(val) <= maxEcho && e.Location != "body" && !secret(e.Location) {
 				f.Value = val
 			}
 		case bool, float64, int, int64:
@@ -172,3 +172,11 @@ type statusContext struct{ humaContext }
 
 func (c statusContext) SetStatus(status int) { c.humaContext.SetStatus(ownStatus(status)) }
 func (c statusContext) Unwrap() huma.Context { return c.humaContext }
+
+// Limits on how much of a refused request is echoed.
+const (
+	maxErrors = 10
+	maxEcho   = 200 // bytes of a value
+)
+
+func clip(s string) string { return plain.Clip(s, maxEcho) }

@@ -16,7 +16,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/textfile"
 )
@@ -127,7 +126,7 @@ func (s *Server) getProfile(ctx context.Context, in *profileName) (*profileOut, 
 	var p *fleet.Profile
 	s.cfg.Cluster.View(func(st *fleet.State) { p = st.Profile(in.Name) })
 	if p == nil {
-		return nil, types.NewProblem(http.StatusNotFound, "there is no profile "+view.Clip(in.Name))
+		return nil, types.NewProblem(http.StatusNotFound, "there is no profile "+clip(in.Name))
 	}
 	return &profileOut{profileView(p, auth.Operator.Met(auth.CallerOf(ctx)))}, nil
 }

@@ -161,10 +161,10 @@ func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
 	if rec.status == http.StatusMethodNotAllowed {
 		allow := rec.header.Get("Allow")
 		w.Header().Set("Allow", allow)
-		types.NewProblem(rec.status, fmt.Sprintf("%s does not allow %.20s; it allows %s", view.Clip(r.URL.Path), r.Method, allow)).WriteTo(w)
+		types.NewProblem(rec.status, fmt.Sprintf("%s does not allow %.20s; it allows %s", clip(r.URL.Path), r.Method, allow)).WriteTo(w)
 		return
 	}
-	types.NewProblem(http.StatusNotFound, "there is nothing at "+view.Clip(r.URL.Path)).WriteTo(w)
+	types.NewProblem(http.StatusNotFound, "there is nothing at "+clip(r.URL.Path)).WriteTo(w)
 }
 
 // statusRecorder keeps what the mux says and drops its text.

@@ -14,7 +14,6 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -66,7 +65,7 @@ func (s *Server) applySite(ctx context.Context, in *applySiteIn) (types.SiteRepo
 	body := json.NewDecoder(bytes.NewReader(in.RawBody))
 	body.DisallowUnknownFields()
 	if err := body.Decode(&want); err != nil {
-		return types.SiteReport{}, types.NewProblem(http.StatusBadRequest, "the body is not a site as JSON: "+view.Clip(err.Error()))
+		return types.SiteReport{}, types.NewProblem(http.StatusBadRequest, "the body is not a site as JSON: "+clip(err.Error()))
 	}
 	if reflect.ValueOf(want).IsZero() {
 		return types.SiteReport{}, types.NewProblem(http.StatusBadRequest, "the site is empty; GET /site gives one to begin with")

@@ -11,7 +11,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -57,7 +56,7 @@ func (p *sitePlan) putMachines() {
 	for i, want := range p.want.Machines {
 		old := known[i]
 		if first := listedAs[old]; old != nil && first != "" {
-			p.refuse(site.Item(machineKind.key, i)+".macs", "this is the same machine as %s; correct the MACs or the serial of one of the two", view.Clip(first))
+			p.refuse(site.Item(machineKind.key, i)+".macs", "this is the same machine as %s; correct the MACs or the serial of one of the two", clip(first))
 			continue
 		}
 		listedAs[old] = want.Name

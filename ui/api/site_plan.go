@@ -10,7 +10,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -244,9 +243,9 @@ func (p *sitePlan) secret(path string, r *site.Reference, stored string) string 
 	case r.Value != "":
 		return r.Value
 	case stored == "":
-		p.refuse(path, "%s is missing or empty, and the cluster does not have this secret; provide it", view.Clip(r.String()))
+		p.refuse(path, "%s is missing or empty, and the cluster does not have this secret; provide it", clip(r.String()))
 	default:
-		p.keptSecrets = append(p.keptSecrets, view.Clip(r.File+r.Env))
+		p.keptSecrets = append(p.keptSecrets, clip(r.File+r.Env))
 	}
 	return stored
 }
@@ -261,7 +260,7 @@ func (p *sitePlan) password(path string, r *site.Reference, stored people.Secret
 	case r.Value == "":
 		return people.Secret(p.secret(path, r, string(stored)))
 	case len(r.Value) > maxPassword || strings.ContainsAny(r.Value, "\r\n"):
-		p.refuse(path, "%s has to hold only the password: one line of at most %d bytes", view.Clip(r.String()), maxPassword)
+		p.refuse(path, "%s has to hold only the password: one line of at most %d bytes", clip(r.String()), maxPassword)
 	case bmcs == nil:
 		p.refuse(path, "this node controls no BMCs")
 	case !bmcs.Matches(stored, r.Value):

@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -20,7 +19,7 @@ func (p *sitePlan) putPresets() {
 	for i, want := range p.want.Presets {
 		path := site.Item(presetKind.key, i)
 		if want.Default && defaultName != "" {
-			p.refuse(path+".default", "preset %s is the default already; only one can be", view.Clip(defaultName))
+			p.refuse(path+".default", "preset %s is the default already; only one can be", clip(defaultName))
 		}
 		if want.Default {
 			defaultName = want.Name

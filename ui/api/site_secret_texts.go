@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -20,7 +19,7 @@ func withheld(from *site.Reference, verdict string, line int) string {
 		where = fmt.Sprintf(" in line %d", line)
 	}
 	return fmt.Sprintf("%s has %s%s; the reason could quote a secret, so it is only shown for a text that stands in the site itself",
-		view.Clip(from.String()), verdict, where)
+		clip(from.String()), verdict, where)
 }
 
 // withholdMistakes rewords those about a field whose text came from a reference, which may be nil.

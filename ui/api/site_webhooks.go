@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/site"
 )
 
@@ -71,7 +70,7 @@ func (p *sitePlan) putWebhookTarget(path string, want site.Webhook, old *fleet.W
 	}
 	if secret == "" {
 		_, secret = hooks.Seal(u.String())
-		p.warn(path, "webhook "+view.Clip(want.Name)+" gets a secret that nobody is shown; give secret if its receiver checks signatures")
+		p.warn(path, "webhook "+clip(want.Name)+" gets a secret that nobody is shown; give secret if its receiver checks signatures")
 	}
 	sealed, err := hooks.SealWith(u.String(), secret)
 	if err != nil {

@@ -88,7 +88,7 @@ func (s *Server) getWire(_ context.Context, in *wireMAC) (*struct{ Body types.Wi
 	}
 	seen := s.events(macs)
 	if m == nil && t == nil && len(seen) == 0 {
-		return nil, types.NewProblem(http.StatusNotFound, "no activity from "+view.Clip(in.MAC)+" on this cluster's networks, and no machine or task has that address")
+		return nil, types.NewProblem(http.StatusNotFound, "no activity from "+clip(in.MAC)+" on this cluster's networks, and no machine or task has that address")
 	}
 	w := types.Wire{SeenClient: types.SeenClient{MAC: mac, Stall: s.Presenter().StallOf(macs...)}, Timeline: view.Timeline(seen, m, t)}
 	if m != nil {

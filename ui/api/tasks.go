@@ -160,7 +160,7 @@ func etag(t *fleet.Task) string {
 }
 
 func noTask(id string) *types.Problem {
-	return types.NewProblem(http.StatusNotFound, "there is no task "+view.Clip(id))
+	return types.NewProblem(http.StatusNotFound, "there is no task "+clip(id))
 }
 
 func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
@@ -228,7 +228,7 @@ func (s *Server) result(id string, err error) (*taskOut, error) {
 	}
 	out := s.taskOut(s.findTask(id, false))
 	if out == nil {
-		return nil, types.NewProblem(http.StatusNotFound, "task "+view.Clip(id)+" has just been deleted")
+		return nil, types.NewProblem(http.StatusNotFound, "task "+clip(id)+" has just been deleted")
 	}
 	return out, nil
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -163,7 +162,7 @@ func (s *Server) webhook(name string) (*fleet.Webhook, error) {
 	var w *fleet.Webhook
 	s.cfg.Cluster.View(func(st *fleet.State) { w = st.Webhook(name) })
 	if w == nil {
-		return nil, types.NewProblem(http.StatusNotFound, "there is no webhook "+view.Clip(name))
+		return nil, types.NewProblem(http.StatusNotFound, "there is no webhook "+clip(name))
 	}
 	return w, nil
 }

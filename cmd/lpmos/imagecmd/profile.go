@@ -199,7 +199,7 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.Profile
 		}
 	}
 	f.useStoredNames(cmd.ErrOrStderr(), &w, own)
-	w.Answers = WithOwn(w.Answers, own, w.Args)
+	w.Answers = withOwn(w.Answers, own, w.Args)
 	if err := f.check(w); err != nil { // before gigabytes are sent
 		return types.Profile{}, err
 	}
@@ -209,9 +209,9 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.Profile
 	return c.PutProfile(cmd.Context(), w)
 }
 
-// WithOwn replaces built-in answer files with the user's. A single file with another name, which the
+// withOwn replaces built-in answer files with the user's. A single file with another name, which the
 // kernel command line does not mention, replaces the first: that is the one the installer requests.
-func WithOwn(built, own []fleet.AnswerFile, args string) []fleet.AnswerFile {
+func withOwn(built, own []fleet.AnswerFile, args string) []fleet.AnswerFile {
 	named := func(name string) int {
 		return slices.IndexFunc(built, func(b fleet.AnswerFile) bool { return b.Name == name })
 	}

@@ -90,7 +90,7 @@ func Losses(st *fleet.State, m *fleet.Machine, now fleet.Settings) (warnings []s
 		}
 	}
 	if len(lost) > 0 {
-		warnings = append(warnings, m.Name+" has SSH keys that this does not give: "+Clip(wordList(lost)))
+		warnings = append(warnings, m.Name+" has SSH keys that this does not give: "+plain.Clip(wordList(lost), maxKeyText))
 	}
 	return warnings
 }
@@ -111,5 +111,5 @@ func InstalledWith(st *fleet.State, m *fleet.Machine) *types.InstalledWith {
 	return &types.InstalledWith{Preset: sp.Preset, NetworkText: NetworkText(sp.Settings)}
 }
 
-// maxKeyText is how many bytes of a key's own text are shown.
+// maxKeyText is how many bytes of the text of keys are shown.
 const maxKeyText = 200

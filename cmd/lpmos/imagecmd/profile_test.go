@@ -1,4 +1,4 @@
-package consent
+package imagecmd
 
 import (
 	"regexp"
@@ -6,11 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images/debian"
-	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // The preseed that comes with LPMOS is a template that the fleet accepts, and names the disk.
@@ -83,21 +80,8 @@ func TestOwnAnswersTakeThePlaceOfBuiltInOnes(t *testing.T) {
 		"one that is named":   {built(), []fleet.AnswerFile{file("late.sh", "own")}, append(built(), file("late.sh", "own"))},
 		"where none is built": {nil, []fleet.AnswerFile{file("c.yaml", "own")}, []fleet.AnswerFile{file("c.yaml", "own")}},
 	} {
-		if got := imagecmd.WithOwn(c.built, c.own, "auto=true late={{answers}}late.sh"); !slices.Equal(got, c.want) {
+		if got := withOwn(c.built, c.own, "auto=true late={{answers}}late.sh"); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v", name, got)
 		}
-	}
-}
-
-// A disk without a serial number and a WWN is named by its path, for a profile as for a task.
-func TestADiskIsExpectedByItsPath(t *testing.T) {
-	t.Parallel()
-	plan := &wire.Plan{Erase: wire.PlanDisk{DiskID: wire.DiskID{Path: "pci-0000:00:1f.2-ata-1"}}}
-	p := types.BootPreview{Preview: types.Preview{Plan: plan}}
-	if err := (&ApprovalFlags{serial: plan.Erase.Path, Yes: true}).Check(nil, p.Plan, "", "--plan"); err != nil {
-		t.Error(err)
-	}
-	if err := (&ApprovalFlags{serial: "pci-0000:00:1f.2-ata-2", Yes: true}).Check(nil, p.Plan, "", "--plan"); err == nil {
-		t.Error("another path is taken")
 	}
 }
