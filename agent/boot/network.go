@@ -67,7 +67,7 @@ func (n *Network) Up(ctx context.Context) (*Lease, error) {
 	// Each card answers ARP only for its own address. Otherwise a card on the same link would attract
 	// another's packets, with no socket to receive them.
 	_ = os.WriteFile("/proc/sys/net/ipv4/conf/all/arp_ignore", []byte("1"), 0)
-	for began := time.Now(); ctx.Err() == nil; plain.Sleep(ctx, roundPause) {
+	for began := time.Now(); ctx.Err() == nil; _ = plain.Sleep(ctx, roundPause) {
 		if n.Rescan != nil {
 			n.Rescan()
 		}
@@ -151,7 +151,7 @@ func (n *Network) try(ctx context.Context, c *card, early bool) (*Lease, error) 
 // cards brings every Ethernet card up and returns them, the boot card first. That is
 // given some time to get a link.
 func (n *Network) cards(ctx context.Context) []*card {
-	for deadline := time.Now().Add(linkTime); ; plain.Sleep(ctx, 100*time.Millisecond) {
+	for deadline := time.Now().Add(linkTime); ; _ = plain.Sleep(ctx, 100*time.Millisecond) {
 		cards := n.look()
 		ready := slices.ContainsFunc(cards, func(c *card) bool { return c.link && (c.first || n.BootMAC == "") })
 		if ready || time.Now().After(deadline) || ctx.Err() != nil {

@@ -5,6 +5,7 @@ import (
 	"go/build"
 	"go/parser"
 	"go/token"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,14 +20,20 @@ var markedName = regexp.MustCompile(`(?:\{|\[!?)(\w+)`)
 
 // Every fact and phrase in the rules has a template, and gives it the arguments that it names.
 func TestEveryKindHasAWording(t *testing.T) {
-	p, err := build.ImportDir(".", 0)
-	if err != nil {
-		t.Fatal(err)
+	var rules []string
+	for _, folder := range []string{".", "people"} {
+		p, err := build.ImportDir(folder, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range p.GoFiles {
+			rules = append(rules, filepath.Join(folder, name))
+		}
 	}
 	templates := map[string]map[string]string{"Fact": audit.CurrentWording.Kinds, "Phrase": audit.CurrentWording.Phrases}
 	implied := map[string][]string{"Fact": {"by", "machine", "task", "batch"}}
 	seen := 0
-	for _, name := range p.GoFiles {
+	for _, name := range rules {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)

@@ -20,7 +20,7 @@ func names(pattern, text string) []string {
 func TestTheConceptsNameEveryStateAndStatus(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ heading, diagram, code, constant string }{
-		{"The states of a machine", "docs/machine-states.svg", "ui/api/view_phase.go", `\sPhase = "(\w+)"`},
+		{"The states of a machine", "docs/machine-states.svg", "ui/api/types/phase.go", `\sPhase = "(\w+)"`},
 		{"The statuses of a task", "docs/task-statuses.svg", "agent/wire/messages.go", `\sStatus = "(\w+)"`},
 	} {
 		want := names(c.constant, read(t, c.code))

@@ -42,7 +42,7 @@ var onlyAtLevelFirst = []string{"fleet.Machine.Dismissed"}
 // unsetIn913f219e lists the fields that 913f219e has, but not in its test data.
 var unsetIn913f219e = []string{
 	"fleet.Machine.Assigned", // level 4 moves these addresses into the records
-	"people.SSO.LocalOff",     // it would shut out the local accounts of the test data
+	"people.SSO.LocalOff",    // it would shut out the local accounts of the test data
 	"wire.DataPart.GUID",     // no rule sets it
 }
 
@@ -83,7 +83,7 @@ var addedIn913f219e = []string{
 	"fleet.Machine.CheckAsked",
 	"fleet.Machine.Accepted",
 	"fleet.State.expectations",
-	"fleet.State.sso",
+	"people.Directory.sso",
 	"people.User.Identity",
 	"people.User.RefreshToken",
 	"people.User.TiedTo",
