@@ -65,7 +65,7 @@ func TestNothingStartsAShell(t *testing.T) {
 					}
 				case "syscall.Exec":
 					// A node may re-exec itself with fewer privileges before it listens.
-					if pkg != "appliance" && pkg != "cmd/lpmos" {
+					if pkg != "appliance" && pkg != "cmd/lpmos/labcmd" {
 						t.Errorf("%s: %s.%s", at, of.Name, what.Sel.Name)
 					}
 				case "exec.Command", "exec.CommandContext":

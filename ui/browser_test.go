@@ -27,7 +27,6 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -333,36 +332,36 @@ func (r *rack) add(i int, phase types.Phase) {
 		r.Clock.Move(13100 * time.Millisecond)
 	}
 	r.report(i, wire.Contents{})
-	if phase == view.PhaseDiscovered {
+	if phase == types.PhaseDiscovered {
 		return
 	}
 	task, _ := r.do(fleet.CreateTask{ID: rackID("t", i), RegionID: "dc1", TargetMAC: rackMAC(i), PhoneToken: rackID("token", i),
 		Spec: fleet.Spec{Settings: fleet.Settings{Image: "debian-12"}, OSVersion: "12", Hostname: rackID("web", i)}}).(*fleet.Task)
-	if task == nil || phase == view.PhaseWaiting {
+	if task == nil || phase == types.PhaseWaiting {
 		return
 	}
 	if i == 1 {
 		r.Clock.Move(37 * time.Second)
 	}
 	r.do(fleet.DecideTask{TaskID: task.ID, Approved: true, PlanHash: task.PlanHash, By: "anna"})
-	if phase == view.PhaseQueued {
+	if phase == types.PhaseQueued {
 		return
 	}
 	r.do(fleet.StartInstall{TaskID: task.ID, Generation: 1, PlanHash: task.PlanHash, SessionHash: rackID("s", i)})
-	if phase == view.PhaseErasing {
+	if phase == types.PhaseErasing {
 		r.Cluster.Progress(task.ID, wire.Progress{Stage: wire.StagePartitioning, Percentage: float64(3 + i%15)})
 		return
 	}
 	r.do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: task.ID, Generation: 1, Progress: downloaded(20)}}})
 	switch phase {
-	case view.PhaseInstalling:
+	case types.PhaseInstalling:
 		r.Cluster.Progress(task.ID, downloaded(float64(20+i*7%40)))
-	case view.PhaseLost:
+	case types.PhaseLost:
 		r.lost.Store(rackID("m", i), true)
-	case view.PhaseFailed:
+	case types.PhaseFailed:
 		r.do(fleet.FinishInstall{TaskID: task.ID, Generation: 1, SessionHash: rackID("s", i),
 			Error: &wire.TaskError{Code: wire.CodeVerifyFailed, Message: "read at 1.2 GB: input/output error", Details: "sector 2344960 of sda"}})
-	case view.PhaseInstalled:
+	case types.PhaseInstalled:
 		r.finish(i)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // TestClientReadsEverything asks for all there is to see, over a real connection.
@@ -36,7 +35,7 @@ func TestClientReadsEverything(t *testing.T) {
 	if regions, err := c.Regions(ctx); err != nil || len(regions) != 2 || regions[0].Machines != 19 || regions[1].Nodes != 1 {
 		t.Errorf("the regions are %+v (%v)", regions, err)
 	}
-	if st, err := c.Stats(ctx); err != nil || st.Machines[view.PhaseFailed] != 3 {
+	if st, err := c.Stats(ctx); err != nil || st.Machines[types.PhaseFailed] != 3 {
 		t.Errorf("the counts are %+v (%v)", st, err)
 	}
 	if h, err := c.Health(ctx); err != nil || h.Status != "ok" || h.Version != "test" {

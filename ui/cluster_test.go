@@ -13,7 +13,6 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // realCluster is a consensus node as the API wants it.
@@ -57,7 +56,7 @@ func TestInstallSeenOverARealNode(t *testing.T) {
 	do(fleet.ReportMachine{NewID: "m-1", RegionID: "dc1", BootID: "b", SessionHash: "s", MAC: "52:54:00:00:00:01", IP: "10.77.0.100",
 		Inventory: wire.Inventory{System: wire.System{Serial: "LAB-1"}, NICs: []wire.NIC{{Name: "eth0", MAC: "52:54:00:00:00:01"}},
 			Disks: []wire.Disk{{Name: "vda", Serial: "D1", SizeBytes: 8e9, LogicalSector: 512}}}})
-	if f := e.until("hardware"); f.Machine.Phase != view.PhaseDiscovered {
+	if f := e.until("hardware"); f.Machine.Phase != types.PhaseDiscovered {
 		t.Errorf("a new machine is %s", f.Machine.Phase)
 	}
 	order := types.TaskRequest{MachineID: "m-1", OSType: "tiny"}
@@ -78,7 +77,7 @@ func TestInstallSeenOverARealNode(t *testing.T) {
 		t.Errorf("the new task is %+v", f.Task)
 	}
 	do(fleet.StartInstall{TaskID: task.ID, Generation: 1, PlanHash: plan.PlanHash, SessionHash: "s"})
-	if f := e.until("status"); f.Machine.Phase != view.PhaseErasing {
+	if f := e.until("status"); f.Machine.Phase != types.PhaseErasing {
 		t.Errorf("the machine is %s", f.Machine.Phase)
 	}
 	for _, p := range []wire.Progress{{Stage: wire.StagePartitioning, Percentage: 20}, {Stage: wire.StageDownloading, Percentage: 40}, {Stage: wire.StageInstalling, Percentage: 80}, {Stage: wire.StageConfiguring, Percentage: 99}} {
@@ -96,7 +95,7 @@ func TestInstallSeenOverARealNode(t *testing.T) {
 	do(fleet.FinishInstall{TaskID: task.ID, Generation: 1, SessionHash: "s"})
 	for {
 		if f := e.until("status"); f.Task.Status == wire.StatusCompleted {
-			if f.Machine.Phase != view.PhaseInstalled || f.Task.Progress == nil || f.Task.Progress.Percentage < 99 {
+			if f.Machine.Phase != types.PhaseInstalled || f.Task.Progress == nil || f.Task.Progress.Percentage < 99 {
 				t.Errorf("the machine is %s at %+v", f.Machine.Phase, f.Task.Progress)
 			}
 			break

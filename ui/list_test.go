@@ -17,7 +17,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // listed is any frame of the list view, read as the full views whose shapes it has.
@@ -77,7 +76,7 @@ func TestTheListComesInSlimParts(t *testing.T) {
 			t.Errorf("%d machines have come and %d are announced, of %d", len(machines), f.Coming, len(whole.Machines))
 		}
 	}
-	if len(machines) != len(whole.Machines) || len(tasks) != len(whole.Tasks) || machines[len(machines)-1].Phase != view.PhaseInstalled {
+	if len(machines) != len(whole.Machines) || len(tasks) != len(whole.Tasks) || machines[len(machines)-1].Phase != types.PhaseInstalled {
 		t.Errorf("%d machines and %d tasks came, the last machine %s", len(machines), len(tasks), machines[len(machines)-1].Phase)
 	}
 	node.Cluster.Progress("t-09", wire.Progress{Stage: wire.StageDownloading, Percentage: 50.12345, Message: "chunk 7"})

@@ -18,7 +18,6 @@ import (
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // newNode is a dashboard that really listens, and a client of it.
@@ -105,13 +104,13 @@ func TestSnapshotFirstThenWhatChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := e.until("task_created")
-	if f.TaskID != task.ID || f.Task == nil || f.Machine == nil || f.Machine.TaskID != task.ID || f.Machine.Phase != view.PhaseWaiting || f.Index <= snap.Index {
+	if f.TaskID != task.ID || f.Task == nil || f.Machine == nil || f.Machine.TaskID != task.ID || f.Machine.Phase != types.PhaseWaiting || f.Index <= snap.Index {
 		t.Errorf("the frame is %+v", f)
 	}
 	if _, err := c.Decide(t.Context(), task.ID, types.Decision{Approved: true, PlanHash: task.PlanHash}); err != nil {
 		t.Fatal(err)
 	}
-	if f := e.until("status"); f.Task.Status != wire.StatusApproved || f.Machine.Phase != view.PhaseQueued || f.Task.UserData != "" || f.Task.Hardware != nil {
+	if f := e.until("status"); f.Task.Status != wire.StatusApproved || f.Machine.Phase != types.PhaseQueued || f.Task.UserData != "" || f.Task.Hardware != nil {
 		t.Errorf("the frame is %+v", f.Task)
 	}
 	if f := e.until("stats"); f.Stats.Tasks[wire.StatusApproved] != 2 {
@@ -216,7 +215,7 @@ func TestProgressIsConflated(t *testing.T) {
 				t.Errorf("%s ran back from %v to %v", i.TaskID, last[i.TaskID], i.Progress.Percentage)
 			}
 			last[i.TaskID] = i.Progress.Percentage
-			if i.Phase != view.PhaseInstalling || !strings.HasPrefix(i.PhaseText, "downloading ") {
+			if i.Phase != types.PhaseInstalling || !strings.HasPrefix(i.PhaseText, "downloading ") {
 				t.Errorf("the item is %+v", i)
 			}
 		}
@@ -290,7 +289,7 @@ func TestLostIsToldWithoutAnEvent(t *testing.T) {
 	now := node.Clock.Move(3 * time.Minute)
 	for {
 		if f := e.until("machine"); f.MachineID == "m-09" {
-			if f.Machine.Phase != view.PhaseLost || !f.Machine.Lost {
+			if f.Machine.Phase != types.PhaseLost || !f.Machine.Lost {
 				t.Errorf("the machine is %s", f.Machine.Phase)
 			}
 			break
@@ -300,7 +299,7 @@ func TestLostIsToldWithoutAnEvent(t *testing.T) {
 	node.Clock.Move(time.Second)
 	for {
 		if f := e.until("machine"); f.MachineID == "m-09" {
-			if f.Machine.Phase != view.PhaseInstalling {
+			if f.Machine.Phase != types.PhaseInstalling {
 				t.Errorf("the machine that spoke again is %s", f.Machine.Phase)
 			}
 			return

@@ -35,7 +35,7 @@ func (p Printer) Line(depth int, r Result) {
 		fmt.Fprintf(p.Out, "%s       fix: %s\n", indent, r.Fix)
 	}
 	if r.Hidden > 0 && r.Verdict == Fail {
-		fmt.Fprintf(p.Out, "%s       %s below it skipped\n", indent, plain.Count(r.Hidden, "check"))
+		_, _ = fmt.Fprintf(p.Out, "%s       %s below it skipped\n", indent, plain.Count(r.Hidden, "check"))
 	}
 }
 
@@ -58,10 +58,10 @@ func (p Printer) End(r Report) {
 			fmt.Fprintf(p.Out, "fix:   %s\n", r.Cause.Fix)
 		}
 		if fails > 1 {
-			fmt.Fprintf(p.Out, "then check again: %s in total\n", plain.Count(fails, "failure"))
+			_, _ = fmt.Fprintf(p.Out, "then check again: %s in total\n", plain.Count(fails, "failure"))
 		}
 	case warns > 0:
-		fmt.Fprintf(p.Out, "no failures; %s to look at\n", plain.Count(warns, "warning"))
+		_, _ = fmt.Fprintf(p.Out, "no failures; %s to look at\n", plain.Count(warns, "warning"))
 	default:
 		fmt.Fprintln(p.Out, "all is well")
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -112,25 +111,25 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 		text    string
 		actions string // of the task, or of a machine without one
 	}{
-		{"expected", view.PhaseExpected, "", "install forget protect"},
-		{"lab-01", view.PhaseDiscovered, "ready to install", "install boot forget protect console"},
-		{"waiting", view.PhaseWaiting, "waits for you to approve", "approve reject cancel delete"},
-		{"too-small", view.PhaseWaiting, "no disk can take image debian-12", "scan reject cancel delete"},
-		{"ready", view.PhaseQueued, "restart it to begin the install", "cancel delete"},
-		{"booting", view.PhaseQueued, "netbooting", "cancel delete"},
-		{"approved", view.PhaseQueued, "approved, the agent is about to begin", "cancel"},
-		{"erasing", view.PhaseErasing, "erasing 12 %", "cancel"},
-		{"downloading", view.PhaseInstalling, "downloading 43 %", "cancel"},
-		{"verifying", view.PhaseInstalling, "verifying 71 %", "cancel"},
-		{"configuring", view.PhaseInstalling, "configuring 97 %", "cancel"},
-		{"written", view.PhaseInstalled, "written, waiting for first boot", "delete"},
-		{"web-1", view.PhaseInstalled, "came up as web-1", "delete"},
-		{"failed", view.PhaseFailed, "chunk 17 read back differs", "retry delete"},
-		{"interrupted", view.PhaseFailed, "interrupted while the disk was being written", "retry delete"},
-		{"rejected", view.PhaseDiscovered, "rejected by operator", "retry delete"},
-		{"cancelled", view.PhaseFailed, "the install was stopped and its disk will not boot", "retry delete"},
-		{"lab-18", view.PhaseWaiting, "reported with a MAC of this machine", "resolve forget protect console"},
-		{"lost", view.PhaseLost, "no response for 2 min while its disk was being written", "cancel"},
+		{"expected", types.PhaseExpected, "", "install forget protect"},
+		{"lab-01", types.PhaseDiscovered, "ready to install", "install boot forget protect console"},
+		{"waiting", types.PhaseWaiting, "waits for you to approve", "approve reject cancel delete"},
+		{"too-small", types.PhaseWaiting, "no disk can take image debian-12", "scan reject cancel delete"},
+		{"ready", types.PhaseQueued, "restart it to begin the install", "cancel delete"},
+		{"booting", types.PhaseQueued, "netbooting", "cancel delete"},
+		{"approved", types.PhaseQueued, "approved, the agent is about to begin", "cancel"},
+		{"erasing", types.PhaseErasing, "erasing 12 %", "cancel"},
+		{"downloading", types.PhaseInstalling, "downloading 43 %", "cancel"},
+		{"verifying", types.PhaseInstalling, "verifying 71 %", "cancel"},
+		{"configuring", types.PhaseInstalling, "configuring 97 %", "cancel"},
+		{"written", types.PhaseInstalled, "written, waiting for first boot", "delete"},
+		{"web-1", types.PhaseInstalled, "came up as web-1", "delete"},
+		{"failed", types.PhaseFailed, "chunk 17 read back differs", "retry delete"},
+		{"interrupted", types.PhaseFailed, "interrupted while the disk was being written", "retry delete"},
+		{"rejected", types.PhaseDiscovered, "rejected by operator", "retry delete"},
+		{"cancelled", types.PhaseFailed, "the install was stopped and its disk will not boot", "retry delete"},
+		{"lab-18", types.PhaseWaiting, "reported with a MAC of this machine", "resolve forget protect console"},
+		{"lost", types.PhaseLost, "no response for 2 min while its disk was being written", "cancel"},
 	} {
 		var m *types.Machine
 		for i := range snap.Machines {
@@ -158,7 +157,7 @@ func TestGalleryShowsEveryPhase(t *testing.T) {
 	all := 0
 	for phase, n := range snap.Stats.Machines {
 		all += n
-		if n == 0 && phase != view.PhaseErased { // the gallery also has to work below the level of erases
+		if n == 0 && phase != types.PhaseErased { // the gallery also has to work below the level of erases
 			t.Errorf("nobody is %s", phase)
 		}
 	}

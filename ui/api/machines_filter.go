@@ -8,7 +8,6 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/filter"
 )
 
@@ -38,7 +37,7 @@ func filterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 		Stalled: m.Stall != nil, Protected: m.Protected, Unseen: !m.UnseenSince.IsZero(),
 	}
 	f.Health, f.Hardware = cmp.Or(string(m.Health), "unknown"), m.Hardware
-	f.NeedsYou = f.Stalled || m.IDConflict != "" || m.Phase == view.PhaseWaiting || m.Phase == view.PhaseFailed || m.Phase == view.PhaseLost
+	f.NeedsYou = f.Stalled || m.IDConflict != "" || m.Phase == types.PhaseWaiting || m.Phase == types.PhaseFailed || m.Phase == types.PhaseLost
 	if m.Storage != nil {
 		f.Storage, f.NeedsYou = string(m.Storage.State), f.NeedsYou || m.Storage.Degraded()
 		for _, d := range m.Storage.Lost { // a replacement is in no inventory
@@ -55,7 +54,7 @@ func filterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 	}
 	if t != nil {
 		f.Task, f.Batch, f.Image = t.ID, t.BatchID, cmp.Or(f.Image, t.Spec.ImageName())
-		if m.Phase == view.PhaseWaiting || m.Phase == view.PhaseErasing || m.Phase == view.PhaseInstalling {
+		if m.Phase == types.PhaseWaiting || m.Phase == types.PhaseErasing || m.Phase == types.PhaseInstalling {
 			f.Image = t.Spec.ImageName()
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func TestAnEraseAsPeopleSeeIt(t *testing.T) {
@@ -59,19 +58,19 @@ func TestAnEraseAsPeopleSeeIt(t *testing.T) {
 		do(fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: id, Generation: 1, Progress: wire.Progress{Stage: wire.StageErasing, Percentage: 40, Disks: disks}}}})
 	}
 	advance()
-	want(view.PhaseErasing, "erasing 40 %, about 3 hours left")
+	want(types.PhaseErasing, "erasing 40 %, about 3 hours left")
 	disks[1].StillSeconds = 7200
 	advance()
-	want(view.PhaseErasing, "disk "+inv.Disks[1].Serial+" is stuck")
+	want(types.PhaseErasing, "disk "+inv.Disks[1].Serial+" is stuck")
 
 	disks[0].State, disks[1].State = wire.EraseDone, wire.EraseDone
 	do(fleet.FinishInstall{TaskID: id, Generation: 1, SessionHash: "s", Disks: disks})
-	if m := want(view.PhaseErased, "2 disks erased by method clear"); m["runs_nothing"] != true {
+	if m := want(types.PhaseErased, "2 disks erased by method clear"); m["runs_nothing"] != true {
 		t.Error("switching it off would need a question")
 	}
 	answer(t, s, "DELETE", "/api/v1/tasks/"+id, "", 204)
 	node.Clock.Move(time.Hour)
-	if m := want(view.PhaseErased, "2 disks erased"); m["runs_nothing"] != nil {
+	if m := want(types.PhaseErased, "2 disks erased"); m["runs_nothing"] != nil {
 		t.Error("its agent is silent, so something else may run on it")
 	}
 	if list := answer(t, s, "GET", "/api/v1/machines?phase=erased", "", 200); !strings.Contains(fmt.Sprint(list), "m-1") {
@@ -104,7 +103,7 @@ func TestAMachineWithDisksOfDataLeftIsNotErased(t *testing.T) {
 	do(fleet.FinishInstall{TaskID: id, Generation: 1, SessionHash: "s",
 		Disks: []wire.DiskErasure{{Disk: inv.Disks[0].ID(), Command: wire.CommandOverwrite, State: wire.EraseDone}}})
 	m := answer(t, s, "GET", "/api/v1/machines/m-1", "", 200)
-	if m["phase"] != string(view.PhaseDiscovered) || !strings.Contains(fmt.Sprint(m["phase_text"]), "1 disk with data kept") {
+	if m["phase"] != string(types.PhaseDiscovered) || !strings.Contains(fmt.Sprint(m["phase_text"]), "1 disk with data kept") {
 		t.Errorf("the machine is %s, %q", m["phase"], m["phase_text"])
 	}
 }

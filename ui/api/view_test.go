@@ -63,7 +63,7 @@ func TestWhoIsLost(t *testing.T) {
 		if got := present.Lost(m, task); got != c.want {
 			t.Errorf("%s: lost is %v, want %v", c.why, got, c.want)
 		}
-		if v := present.Machine(m, task); v.Lost != c.want || (v.Phase == view.PhaseLost) != c.want {
+		if v := present.Machine(m, task); v.Lost != c.want || (v.Phase == types.PhaseLost) != c.want {
 			t.Errorf("%s: the view says %v, %s", c.why, v.Lost, v.Phase)
 		}
 	}
@@ -104,11 +104,11 @@ func TestQuestionDoesNotHideAnInstall(t *testing.T) {
 		status wire.Status
 		want   types.Phase
 	}{
-		{wire.StatusInstalling, view.PhaseInstalling}, {wire.StatusPendingApproval, view.PhaseWaiting}, {wire.StatusCompleted, view.PhaseWaiting}, {wire.StatusFailed, view.PhaseWaiting},
+		{wire.StatusInstalling, types.PhaseInstalling}, {wire.StatusPendingApproval, types.PhaseWaiting}, {wire.StatusCompleted, types.PhaseWaiting}, {wire.StatusFailed, types.PhaseWaiting},
 	} {
 		m := &fleet.Machine{IDConflict: "which is it?"}
 		phase, text := view.MachinePhase(m, &fleet.Task{Status: c.status}, &wire.Progress{Stage: wire.StageDownloading, Percentage: 30})
-		if phase != c.want || phase == view.PhaseWaiting && text != m.IDConflict {
+		if phase != c.want || phase == types.PhaseWaiting && text != m.IDConflict {
 			t.Errorf("%s with a question is %s, %q; want %s", c.status, phase, text, c.want)
 		}
 	}
@@ -164,7 +164,7 @@ func TestAMachineWaitsForAPersonIfARefusedPasswordHidesItsPowerAfterARestore(t *
 	} {
 		m := &fleet.Machine{Power: fleet.Power{Shutdown: c.shutdown, Problem: &fleet.PowerProblem{Kind: c.problem}}}
 		phase, text := view.MachinePhase(m, nil, nil)
-		if (phase == view.PhaseWaiting) != c.waits {
+		if (phase == types.PhaseWaiting) != c.waits {
 			t.Errorf("%+v: %s, %q", c, phase, text)
 		}
 	}

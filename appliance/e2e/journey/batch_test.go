@@ -13,7 +13,6 @@ import (
 	"github.com/lpmos/lpmos/appliance/lab"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // delivery is a rack of simulated machines that are still off, with its host list.
@@ -56,7 +55,7 @@ func (d delivery) awaitAll(phase types.Phase) {
 
 // switchOn returns what waits until all machines are up, and checks their names, addresses and disks.
 func (d delivery) switchOn() (check func()) {
-	d.awaitAll(view.PhaseExpected)
+	d.awaitAll(types.PhaseExpected)
 	wait := d.start(d.lpmos("lab", "sim", "--dir", d.dir, "--expected", "--short", "1", "--quick"))
 	return func() {
 		wait()
@@ -78,7 +77,7 @@ func TestARackInThreeCommands(t *testing.T) {
 	n := fmt.Sprint(d.machines)
 	d.run(d.lpmos("machine", "import", d.list))
 	check := d.switchOn()
-	d.awaitAll(view.PhaseDiscovered)
+	d.awaitAll(types.PhaseDiscovered)
 	d.run(d.lpmos("policy", "set", "--cap", n))
 	if out := d.run(d.lpmos("install", "--select", "role=worker", "--confirm", n, "--wait")); !strings.Contains(out, n+" machines in ") {
 		t.Error("the closing sentence is missing")

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // dryRun shows a person what an action would do, and puts that into the request. A script asks for none.
@@ -36,7 +35,7 @@ func startConsent(p person, a types.MachinesAction, machineID, subject string) c
 }
 
 func (w *world) retry() {
-	w.startTask("retry", func(m types.Machine) bool { return hasTask(m) && m.Phase != view.PhaseInstalled })
+	w.startTask("retry", func(m types.Machine) bool { return hasTask(m) && m.Phase != types.PhaseInstalled })
 }
 
 func (w *world) scan() {

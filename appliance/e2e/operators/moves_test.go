@@ -6,7 +6,6 @@ import (
 
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // chooseMoves leaves some moves out of each sequence, so that the others meet more often.
@@ -99,7 +98,9 @@ func (w *world) forget() {
 
 func (w *world) cancel() {
 	p := w.somebody()
-	m, ok := w.choose(p, func(m types.Machine) bool { return m.NextBoot != nil || (hasTask(m) && m.Phase != view.PhaseInstalled) })
+	m, ok := w.choose(p, func(m types.Machine) bool {
+		return m.NextBoot != nil || (hasTask(m) && m.Phase != types.PhaseInstalled)
+	})
 	if !ok {
 		return
 	}

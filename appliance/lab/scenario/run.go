@@ -18,7 +18,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // Options say what is to happen on the rack.
@@ -309,7 +308,7 @@ func (s *run) machine(ctx context.Context, m *types.Machine) error {
 // install creates and approves an install of the first image on a waiting machine. The rack's disks
 // hold nobody's data.
 func (s *run) install(ctx context.Context, m *types.Machine) error {
-	if !s.AutoApprove || m.Phase != view.PhaseDiscovered || len(m.IDs.MACs) == 0 {
+	if !s.AutoApprove || m.Phase != types.PhaseDiscovered || len(m.IDs.MACs) == 0 {
 		return nil
 	}
 	if s.asked[m.ID] {

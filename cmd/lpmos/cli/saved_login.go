@@ -71,7 +71,7 @@ func (l SavedLogin) Write() error {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
-		os.Remove(f.Name())
+		_ = os.Remove(f.Name())
 		return fmt.Errorf("save the session: %w", err)
 	}
 	return nil

@@ -36,10 +36,10 @@ func Confirm(cmd *cobra.Command, prompt, what, untouched string, matches func(st
 
 // PromptLine asks for a line. One that is not ended with Enter counts as empty.
 func PromptLine(cmd *cobra.Command, prompt string) (string, error) {
-	fmt.Fprint(cmd.ErrOrStderr(), prompt)
+	_, _ = fmt.Fprint(cmd.ErrOrStderr(), prompt)
 	answer, err := ReadLine(cmd.Context(), cmd.InOrStdin())
 	if err != nil {
-		fmt.Fprintln(cmd.ErrOrStderr())
+		_, _ = fmt.Fprintln(cmd.ErrOrStderr())
 		answer = ""
 	}
 	return answer, cmd.Context().Err()

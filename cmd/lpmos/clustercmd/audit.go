@@ -45,7 +45,7 @@ func AuditCommand(node *cli.Node) *cobra.Command {
 				}
 			})
 			if n := len(all); n > 0 && n == filter.Limit && all[n-1].Seq > 1 && !node.JSON {
-				fmt.Fprintf(cmd.ErrOrStderr(), "hint: --before %d shows older records\n", all[n-1].Seq)
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "hint: --before %d shows older records\n", all[n-1].Seq)
 			}
 			return err
 		})}
@@ -124,7 +124,7 @@ func auditVerify(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("read the audit: %w", err)
 			}
-			defer f.Close()
+			defer func() { _ = f.Close() }()
 			records, err := ReadAudit(f)
 			if err == nil {
 				err = audit.Verify(records)

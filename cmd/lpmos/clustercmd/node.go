@@ -147,7 +147,7 @@ func showCluster(w io.Writer, v types.ClusterView, images []types.Image) {
 		}
 	}
 	for _, m := range v.Members {
-		fmt.Fprintln(w)
+		_, _ = fmt.Fprintln(w)
 		cli.Row(w, m.Name, fmt.Sprintf("%s in %s, %s", memberRole(m), m.Region, m.ID))
 		cli.Row(w, "  reachable", reached(m, v.Node))
 		if m.ID != v.Node {
@@ -252,7 +252,7 @@ func nodeIntroduce(node *cli.Node) *cobra.Command {
 				return err
 			}
 			return node.Print(cmd.OutOrStdout(), map[string]string{"introduced": args[0]}, func(w io.Writer) {
-				fmt.Fprintf(w, "the node at %s now knows where this one is; lpmos node list shows who is still missing\n", args[0])
+				_, _ = fmt.Fprintf(w, "the node at %s now knows where this one is; lpmos node list shows who is still missing\n", args[0])
 			})
 		})}
 }
@@ -341,7 +341,7 @@ func confirmRemove(cmd *cobra.Command, m types.Member) error {
 	if !cli.IsTerminal(cmd.InOrStdin()) {
 		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was removed")}, Hint: "give --yes"}
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "%s in %s (%s) will leave the cluster. To return, it has to join again with an empty data directory.\n", m.Name, m.Region, memberRole(m))
+	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s in %s (%s) will leave the cluster. To return, it has to join again with an empty data directory.\n", m.Name, m.Region, memberRole(m))
 	prompt := fmt.Sprintf("Type its name to remove it (%s): ", m.Name)
 	return cli.Confirm(cmd, prompt, "name", "nothing was removed", func(answer string) bool { return answer == m.Name })
 }

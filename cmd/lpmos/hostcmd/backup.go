@@ -61,7 +61,7 @@ func warnUnconfirmed(cmd *cobra.Command, c *client.Client) {
 	if v, err := c.Cluster(cmd.Context()); err == nil && v.Problem != "" {
 		why = v.Problem
 	}
-	fmt.Fprintln(cmd.ErrOrStderr(), "warning: the backup holds only what this node has.", why)
+	_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "warning: the backup holds only what this node has.", why)
 }
 
 func ShowBackup(w io.Writer, info backup.Info) {
@@ -104,7 +104,7 @@ func (b BackupFile) Fetch(ctx context.Context, c *client.Client) (info backup.In
 		return info, fmt.Errorf("write backup: %w", err)
 	}
 	defer func() {
-		part.Close() // already closed on success
+		_ = part.Close() // already closed on success
 		if err != nil {
 			err = errors.Join(err, os.Remove(part.Name()))
 		}

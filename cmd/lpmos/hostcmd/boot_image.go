@@ -40,7 +40,7 @@ func BootImageCommand(node *cli.Node) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "Saved in %s. If the node is running, restart it.\n", bootImageIn(dir))
+		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "Saved in %s. If the node is running, restart it.\n", bootImageIn(dir))
 		return show(cmd, nil)
 	}
 	cmd.AddCommand(bootImageExport(node, &dir),
@@ -77,7 +77,7 @@ func bootImageBuild(dataDir *string, stored func(*cobra.Command, error) error) *
 }
 
 func linesTo(w io.Writer) func(string, ...any) {
-	return func(format string, args ...any) { fmt.Fprintf(w, format+"\n", args...) }
+	return func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
 }
 
 func importBootImage(dataDir, file string) error {
@@ -85,7 +85,7 @@ func importBootImage(dataDir, file string) error {
 	if err != nil {
 		return &cli.Hinted{Err: err, Hint: "give a release's lpmos-boot-image_VERSION.zip, or a file from lpmos boot-image export"}
 	}
-	defer image.Close()
+	defer func() { _ = image.Close() }()
 	if image.Stamp != ownStamp() && bootimage.Check() == nil {
 		return &cli.ConflictError{Err: fmt.Errorf("%s, whose built-in one would be used instead; nothing was imported", otherBuild(image))}
 	}
@@ -97,7 +97,7 @@ func showBootImage(cmd *cobra.Command, node *cli.Node, dataDir string) error {
 	if err != nil {
 		return err
 	}
-	defer image.Close()
+	defer func() { _ = image.Close() }()
 	if err := bootimage.Damage(image); err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func bootImageExport(node *cli.Node, dataDir *string) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			defer image.Close()
+			defer func() { _ = image.Close() }()
 			switch info, err := os.Lstat(args[0]); {
 			case err == nil && !info.Mode().IsRegular():
 				return fmt.Errorf("%s is not a regular file; give the name of the file to write", args[0])
@@ -163,7 +163,7 @@ func bootImageExport(node *cli.Node, dataDir *string) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			defer root.Close()
+			defer func() { _ = root.Close() }()
 			if err := replaceIn(root, filepath.Base(args[0]), 0o644, func(f *os.File) error { return image.Export(f) }); err != nil {
 				return fmt.Errorf("write %s: %w", args[0], err)
 			}

@@ -35,7 +35,7 @@ func SetupCommand() *cobra.Command {
 			if asked {
 				verb = "restart" // it may be running without a network
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), "Starting the service …")
+			_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "Starting the service …")
 			if err := systemctl.Run(cmd.Context(), "enable"); err != nil {
 				return err
 			}
@@ -46,7 +46,7 @@ func SetupCommand() *cobra.Command {
 			if dir, err := config.DataDir(cli.ConfigFile(cmd), serviceEnv); err == nil {
 				demanded = offerConfirmShutdowns(cmd, client.AtTheNode(dir), asked && cli.IsTerminal(cmd.InOrStdin()))
 			}
-			fmt.Fprint(cmd.OutOrStdout(), "The node is running, and starts at every boot. Next:\n\n"+
+			_, _ = fmt.Fprint(cmd.OutOrStdout(), "The node is running, and starts at every boot. Next:\n\n"+
 				"  sudo lpmos login-link         a link that opens the dashboard\n"+
 				"  sudo lpmos setup-code         a code that creates the first administrator\n"+
 				"  sudo lpmos image catalog      the systems that lpmos image import fetches by name\n")

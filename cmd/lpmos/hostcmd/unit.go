@@ -18,5 +18,5 @@ func UnitCommand() *cobra.Command {
 			"bring their own.",
 		Example: "  lpmos unit | sudo tee /etc/systemd/system/lpmos.service\n" +
 			"  sudo lpmos setup",
-		Run: func(cmd *cobra.Command, _ []string) { fmt.Fprint(cmd.OutOrStdout(), systemd.Unit) }}
+		Run: func(cmd *cobra.Command, _ []string) { _, _ = fmt.Fprint(cmd.OutOrStdout(), systemd.Unit) }}
 }

@@ -100,7 +100,7 @@ func checkLoaders(paths []string) (arch string, err error) {
 		if err == nil {
 			p, err = efi.Read(f, st.Size())
 		}
-		switch f.Close(); {
+		switch _ = f.Close(); {
 		case err != nil:
 		case p.Arch == "":
 			err = errors.New("it is for an architecture that LPMOS does not boot")

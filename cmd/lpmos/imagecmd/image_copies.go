@@ -49,7 +49,7 @@ func awaitCopies(ctx context.Context, c *client.Client, img types.Image, progres
 	if progress == nil {
 		progress = io.Discard
 	}
-	defer fmt.Fprint(progress, cli.ClearLine)
+	defer func() { _, _ = fmt.Fprint(progress, cli.ClearLine) }()
 	last, moved := "", time.Now()
 	for img.Copies != nil && len(img.Copies.Incomplete) > 0 {
 		if img.Copies.Text != last {

@@ -83,7 +83,7 @@ func (in *Importing) send(ctx context.Context, c *client.Client, from string) (i
 	if err != nil {
 		return img, err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	if err := in.readSums(from); err != nil {
 		return img, err
 	}
@@ -194,7 +194,7 @@ func OpenImage(name string) (*os.File, error) {
 			Hint: "make its disk smaller, and grow it on the machine"}
 	}
 	if err != nil {
-		f.Close()
+		_ = f.Close()
 		return nil, err
 	}
 	return f, nil

@@ -152,7 +152,7 @@ func showBatch(w io.Writer, b types.Batch) {
 	cli.OptionalRows(w, "first approval", b.FirstBy)
 	showTimeSpent(w, b.TimeSpent)
 	cli.OptionalRows(w, "you can", strings.Join(b.Actions, ", "))
-	fmt.Fprintln(w)
+	_, _ = fmt.Fprintln(w)
 	showItems(w, b.Machines)
 }
 
@@ -208,13 +208,13 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 	case err != nil:
 		return err
 	case b.Waiting > 0 && !slices.Contains(b.Actions, "approve"):
-		fmt.Fprintf(cmd.ErrOrStderr(), "hint: netboot %s, then run lpmos batch approve %s\n", plain.Count(b.Waiting, "waiting machine"), b.ID)
+		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "hint: netboot %s, then run lpmos batch approve %s\n", plain.Count(b.Waiting, "waiting machine"), b.ID)
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	case b.Waiting > 0:
-		fmt.Fprintf(cmd.ErrOrStderr(), "hint: an approval is still needed for %s: lpmos batch approve %s\n", plain.Count(b.Waiting, "machine"), b.ID)
+		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "hint: an approval is still needed for %s: lpmos batch approve %s\n", plain.Count(b.Waiting, "machine"), b.ID)
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	case b.State != "done":
-		fmt.Fprintf(cmd.ErrOrStderr(), "hint: lpmos batch watch %s shows its progress\n", b.ID)
+		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "hint: lpmos batch watch %s shows its progress\n", b.ID)
 	case b.Erased > 0 && b.Erase != wire.EraseQuick:
 		_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "hint:", certificateHint(b))
 	}

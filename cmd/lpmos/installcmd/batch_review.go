@@ -145,7 +145,7 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 		}{review, ch.Confirm, ch.leftOut}
 		err := node.Print(cmd.OutOrStdout(), result, func(w io.Writer) {
 			r.show(w, review, ch)
-			fmt.Fprintf(w, "\ndry run: this would %s\n", ch.action())
+			_, _ = fmt.Fprintf(w, "\ndry run: this would %s\n", ch.action())
 		})
 		return cmp.Or(err, leftOutError(ch.leftOut))
 	}
@@ -166,7 +166,7 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(cmd.ErrOrStderr())
+	_, _ = fmt.Fprintln(cmd.ErrOrStderr())
 	if r.wait {
 		if b, err = awaitBatch(cmd, c, b, needsPerson); err != nil {
 			return err
@@ -189,10 +189,10 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 		_, _ = fmt.Fprintln(w)
 	case second.First != "":
 		cli.Row(w, "SECOND APPROVAL: "+cmp.Or(second.Refusal, second.First+" gave the first approval"))
-		fmt.Fprintln(w)
+		_, _ = fmt.Fprintln(w)
 	case second.Text != "" && ch.Confirm > second.After:
 		cli.Row(w, "SECOND APPROVAL: "+second.Text)
-		fmt.Fprintln(w)
+		_, _ = fmt.Fprintln(w)
 	}
 	if review.Erase != "" {
 		r.showErase(w, review)
@@ -202,7 +202,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 	cli.OptionalRows(w, "preset", review.Preset)
 	showReviewSettings(w, review, r.showUserData)
 	consent.ShowReviewLayouts(w, review)
-	fmt.Fprintln(w)
+	_, _ = fmt.Fprintln(w)
 	cli.Header(w, "MACHINE", "HOSTNAME", "ACTION", "DISK", "CONTENTS", "UNTOUCHED")
 	var notes consent.SharedNotes
 	for _, m := range review.Machines {

@@ -16,7 +16,6 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/consent"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // needsPerson reports whether nothing more happens in a batch until someone approves or sees to a BMC.
@@ -127,7 +126,7 @@ func (p *batchProgress) show(b types.Batch, machines []types.Machine) {
 		// Neither a new percentage nor the other disks, which have lines of their own, make a new step.
 		step, _, _ := strings.Cut(m.PhaseText, "; emptying ")
 		step = strings.TrimRight(step, "0123456789 %")
-		if b.Erase != "" && m.Phase == view.PhaseErasing {
+		if b.Erase != "" && m.Phase == types.PhaseErasing {
 			step = string(m.Phase) // its disks have lines of their own
 		}
 		p.once(m.ID, step, m.Name+": "+m.PhaseText)
@@ -143,7 +142,7 @@ func (p *batchProgress) show(b types.Batch, machines []types.Machine) {
 // as "ready to install", would say nothing about the erase.
 func sparedSystem(b types.Batch, m types.Machine) bool {
 	isDone := func(item types.BatchItem) bool { return item.MachineID == m.ID && item.State == "erased" }
-	keptState := m.Phase == view.PhaseDiscovered || m.Phase == view.PhaseInstalled
+	keptState := m.Phase == types.PhaseDiscovered || m.Phase == types.PhaseInstalled
 	return keptState && slices.ContainsFunc(b.Machines, isDone)
 }
 

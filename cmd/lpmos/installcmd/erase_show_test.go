@@ -6,7 +6,6 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 func TestAWatchSaysThatSomeDisksWereErased(t *testing.T) {
@@ -15,7 +14,7 @@ func TestAWatchSaysThatSomeDisksWereErased(t *testing.T) {
 		var out strings.Builder
 		p := batchProgress{out: &out, printed: map[string]string{}}
 		b := types.Batch{Erase: wire.EraseClear, Machines: []types.BatchItem{{MachineID: "m-1", State: state}}}
-		p.show(b, []types.Machine{{ID: "m-1", Name: "web-1", Phase: view.PhaseInstalled, PhaseText: "runs debian"}})
+		p.show(b, []types.Machine{{ID: "m-1", Name: "web-1", Phase: types.PhaseInstalled, PhaseText: "runs debian"}})
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%s: got %q, want %q", state, out.String(), want)
 		}

@@ -158,10 +158,10 @@ func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 		cli.Row(w, "you can", strings.Join(t.Actions, ", "))
 	}
 	if t.Plan != nil {
-		fmt.Fprintln(w)
+		_, _ = fmt.Fprintln(w)
 		consent.ShowPlan(w, t.Plan, t.PlanHash)
 	}
-	fmt.Fprintln(w)
+	_, _ = fmt.Fprintln(w)
 	for _, l := range t.Logs {
 		cli.Row(w, cli.When(l.At), l.Text)
 	}
@@ -277,7 +277,7 @@ func taskApprove(node *cli.Node) *cobra.Command {
 				cli.OptionalRows(cmd.ErrOrStderr(), "SECOND APPROVAL:", cmp.Or(s.Refusal, s.Text))
 			}
 			if !a.Yes && t.Copies != nil && t.Copies.Problem != "" {
-				fmt.Fprintln(cmd.ErrOrStderr(), "the install will wait, because", t.Copies.Problem)
+				_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "the install will wait, because", t.Copies.Problem)
 			}
 			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { ShowStart(w, t.MachineName, t.Start) }); err != nil {
 				return err

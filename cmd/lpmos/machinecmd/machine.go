@@ -226,7 +226,7 @@ func showMachine(w io.Writer, m types.Machine) {
 	}
 	showCheckup(w, m.Checkup)
 	if len(m.Timeline) > 0 {
-		fmt.Fprintln(w)
+		_, _ = fmt.Fprintln(w)
 		for _, mo := range m.Timeline {
 			cli.Row(w, cli.When(mo.At), mo.Text)
 		}

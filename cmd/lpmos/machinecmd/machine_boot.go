@@ -15,7 +15,6 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // machineBoot requests a one-time boot into a profile.
@@ -119,12 +118,12 @@ func machineBoot(node *cli.Node) *cobra.Command {
 			}
 			err = node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
 				text := m.PhaseText
-				if m.NextBoot != nil && m.Phase == view.PhaseQueued && !strings.Contains(text, "(until ") { // older nodes say it themselves
+				if m.NextBoot != nil && m.Phase == types.PhaseQueued && !strings.Contains(text, "(until ") { // older nodes say it themselves
 					text += " (until " + m.NextBoot.Expires.UTC().Format("15:04 MST") + ")"
 				}
 				cli.Row(w, "requested", m.ID, m.Name, text)
 			})
-			if err == nil && p.Profile.Erases && m.Phase == view.PhaseWaiting {
+			if err == nil && p.Profile.Erases && m.Phase == types.PhaseWaiting {
 				err = &cli.ExitStatus{Code: cli.ExitWaiting}
 			}
 			return err

@@ -43,7 +43,7 @@ func machineImport(node *cli.Node) *cobra.Command {
 				if err != nil {
 					return fmt.Errorf("read the host list: %w", err)
 				}
-				defer f.Close()
+				defer func() { _ = f.Close() }()
 				if info, err := f.Stat(); err == nil && info.IsDir() {
 					return &cli.UsageError{Err: fmt.Errorf("%s is a directory; give a file", args[0])}
 				}

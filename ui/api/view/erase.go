@@ -27,13 +27,13 @@ func erasePhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 	}
 	switch {
 	case t.Status == wire.StatusInstalling && p != nil:
-		return PhaseErasing, fmt.Sprintf("erasing %.0f %%", p.Percentage) + outlook(p.Disks)
+		return types.PhaseErasing, fmt.Sprintf("erasing %.0f %%", p.Percentage) + outlook(p.Disks)
 	case t.Status == wire.StatusCompleted:
-		return PhaseErased, plain.Count(len(t.DiskErasures()), "disk") + " erased by method " + string(t.Spec.Erase)
+		return types.PhaseErased, plain.Count(len(t.DiskErasures()), "disk") + " erased by method " + string(t.Spec.Erase)
 	case t.Status == wire.StatusInterrupted:
-		return PhaseFailed, "the erase was interrupted: " + leftText(t)
+		return types.PhaseFailed, "the erase was interrupted: " + leftText(t)
 	case t.Status == wire.StatusCancelled && !t.StartedAt.IsZero():
-		return PhaseDiscovered, "cancelled: " + leftText(t)
+		return types.PhaseDiscovered, "cancelled: " + leftText(t)
 	}
 	return "", ""
 }

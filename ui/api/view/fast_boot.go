@@ -17,9 +17,9 @@ func fastBootOf(m *fleet.Machine) *fleet.FastBoot {
 // withFastBoot replaces the phase of an installed machine that has been silent since its fast boot.
 func withFastBoot(m *fleet.Machine, phase types.Phase, text string) (types.Phase, string) {
 	switch f := fastBootOf(m); {
-	case f == nil || phase != PhaseInstalled:
+	case f == nil || phase != types.PhaseInstalled:
 	case f.NeedsPerson():
-		return PhaseWaiting, f.Sentence()
+		return types.PhaseWaiting, f.Sentence()
 	case f.State == fleet.FastBootRestarted:
 		return phase, f.Sentence()
 	}

@@ -237,9 +237,9 @@ func (l Presenter) UrgentFirst(p *Picture) []*fleet.Machine {
 			continue
 		}
 		switch phase, _ := l.Phase(m, p.Task(m.TaskID)); phase {
-		case PhaseWaiting, PhaseFailed, PhaseLost:
+		case types.PhaseWaiting, types.PhaseFailed, types.PhaseLost:
 			needs = append(needs, m)
-		case PhaseInstalled, PhaseErased, PhaseExpected:
+		case types.PhaseInstalled, types.PhaseErased, types.PhaseExpected:
 			rest = append(rest, m)
 		default:
 			active = append(active, m)

@@ -12,14 +12,14 @@ const newestTasks = 200
 
 // WriteArray adds a field to an open JSON object.
 func WriteArray[T any](w *bufio.Writer, name string, items []T, view func(T) any) error {
-	w.WriteString(`,"` + name + `":[`)
+	_, _ = w.WriteString(`,"` + name + `":[`)
 	for i, item := range items {
 		b, err := json.Marshal(view(item))
 		if err != nil {
 			return err
 		}
 		if i > 0 {
-			w.WriteByte(',')
+			_ = w.WriteByte(',')
 		}
 		if _, err := w.Write(b); err != nil {
 			return err

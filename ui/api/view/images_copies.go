@@ -82,7 +82,7 @@ func (l Presenter) ImageWait(m *fleet.Machine, t *fleet.Task) (types.Phase, stri
 		l.Copies.View(func(st *fleet.State) { files = st.ErasingFiles(next) })
 		for _, f := range files {
 			if c := CopiesOf(l.Copies.Status(), f); c.Problem != "" {
-				return PhaseWaiting, waits + c.Problem
+				return types.PhaseWaiting, waits + c.Problem
 			}
 		}
 	}
@@ -92,9 +92,9 @@ func (l Presenter) ImageWait(m *fleet.Machine, t *fleet.Task) (types.Phase, stri
 	switch c := l.Copies.ofTask(t); {
 	case c == nil:
 	case c.Problem != "":
-		return PhaseWaiting, waits + c.Problem
+		return types.PhaseWaiting, waits + c.Problem
 	case len(c.Complete) == 1 && len(c.Incomplete) > 0:
-		return PhaseQueued, "approved, waits up to a minute for a second copy of the image, which only " + c.Complete[0] + " has so far"
+		return types.PhaseQueued, "approved, waits up to a minute for a second copy of the image, which only " + c.Complete[0] + " has so far"
 	}
 	return "", ""
 }

@@ -27,11 +27,11 @@ func TestAnApprovedTaskSaysWhereItsImageIs(t *testing.T) {
 		phase  types.Phase
 		text   string
 	}{
-		{node("n1", true, 9), node("n2", true, 9), PhaseQueued, "about to begin"},
-		{node("n1", true, 9), node("n2", true, 3), PhaseQueued, "which only n1 has so far"},
-		{node("n1", false, 9), node("n2", true, 3), PhaseWaiting, "n1 (silent), n2 (3 of 9 chunks); start n1, or import the same file again: lpmos image import FILE --name big"},
-		{node("n1", false, 0), node("n2", true, 0), PhaseWaiting, "start n1, or import"},
-		{node("n1", true, 0), node("n2", true, 0), PhaseWaiting, "n2 (nothing); import"},
+		{node("n1", true, 9), node("n2", true, 9), types.PhaseQueued, "about to begin"},
+		{node("n1", true, 9), node("n2", true, 3), types.PhaseQueued, "which only n1 has so far"},
+		{node("n1", false, 9), node("n2", true, 3), types.PhaseWaiting, "n1 (silent), n2 (3 of 9 chunks); start n1, or import the same file again: lpmos image import FILE --name big"},
+		{node("n1", false, 0), node("n2", true, 0), types.PhaseWaiting, "start n1, or import"},
+		{node("n1", true, 0), node("n2", true, 0), types.PhaseWaiting, "n2 (nothing); import"},
 	} {
 		l := Presenter{Copies: &CopyFinder{Status: func() roster.Status { return roster.Status{Members: []roster.Member{tc.n1, tc.n2}} }}}
 		got := l.FullTask(task, m)

@@ -12,22 +12,8 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// The phases.
-const (
-	PhaseExpected   types.Phase = "expected"   // declared, and not seen yet
-	PhaseDiscovered types.Phase = "discovered" // seen, with no task
-	PhaseWaiting    types.Phase = "waiting"    // for a person
-	PhaseQueued     types.Phase = "queued"     // for the machine
-	PhaseErasing    types.Phase = "erasing"    // cannot be undone
-	PhaseInstalling types.Phase = "installing"
-	PhaseInstalled  types.Phase = "installed"
-	PhaseErased     types.Phase = "erased" // it has no system
-	PhaseFailed     types.Phase = "failed"
-	PhaseLost       types.Phase = "lost" // its agent is not responding
-)
-
 // Phases in the order of an install, the odd ones last.
-var phases = []types.Phase{PhaseExpected, PhaseDiscovered, PhaseWaiting, PhaseQueued, PhaseErasing, PhaseInstalling, PhaseInstalled, PhaseErased, PhaseFailed, PhaseLost}
+var phases = []types.Phase{types.PhaseExpected, types.PhaseDiscovered, types.PhaseWaiting, types.PhaseQueued, types.PhaseErasing, types.PhaseInstalling, types.PhaseInstalled, types.PhaseErased, types.PhaseFailed, types.PhaseLost}
 
 // Silence is how long an agent that should be talking may be quiet. It asks for
 // its approval every 25 s and reports progress more often.
@@ -36,57 +22,57 @@ const Silence = 90 * time.Second
 // TaskPhase returns a task's phase, given its latest progress, and a short description.
 func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 	if t.Held != nil {
-		return PhaseWaiting, heldText(t.Held)
+		return types.PhaseWaiting, heldText(t.Held)
 	}
 	if phase, text := erasePhase(t, p); text != "" {
 		return phase, text
 	}
 	switch t.Status {
 	case wire.StatusPending:
-		return PhaseQueued, "waiting for the machine to netboot"
+		return types.PhaseQueued, "waiting for the machine to netboot"
 	case wire.StatusReady:
-		return PhaseQueued, "restart it to begin the " + t.Spec.Work()
+		return types.PhaseQueued, "restart it to begin the " + t.Spec.Work()
 	case wire.StatusBooting:
-		return PhaseQueued, "netbooting"
+		return types.PhaseQueued, "netbooting"
 	case wire.StatusPendingApproval:
 		if t.Problem != "" {
-			return PhaseWaiting, t.Problem
+			return types.PhaseWaiting, t.Problem
 		}
 		if w := t.FirstApproval; w != nil {
-			return PhaseWaiting, "approved by " + w.By + "; a second person has to approve it too"
+			return types.PhaseWaiting, "approved by " + w.By + "; a second person has to approve it too"
 		}
-		return PhaseWaiting, "waits for you to approve"
+		return types.PhaseWaiting, "waits for you to approve"
 	case wire.StatusNeedsReview:
 		if t.Problem != "" {
-			return PhaseWaiting, t.Problem
+			return types.PhaseWaiting, t.Problem
 		}
 		if w := t.FirstApproval; w != nil {
-			return PhaseWaiting, "reviewed and approved by " + w.By + "; a second person has to approve it too"
+			return types.PhaseWaiting, "reviewed and approved by " + w.By + "; a second person has to approve it too"
 		}
-		return PhaseWaiting, "needs review: " + t.Review
+		return types.PhaseWaiting, "needs review: " + t.Review
 	case wire.StatusApproved:
 		if t.InAdvance {
-			return PhaseQueued, "approved, waiting for the machine to netboot"
+			return types.PhaseQueued, "approved, waiting for the machine to netboot"
 		}
-		return PhaseQueued, "approved, the agent is about to begin"
+		return types.PhaseQueued, "approved, the agent is about to begin"
 	case wire.StatusInstalling:
 		phase, text := installing(p)
 		return phase, text + othersText(p)
 	case wire.StatusCompleted:
-		return PhaseInstalled, InstalledText(t)
+		return types.PhaseInstalled, InstalledText(t)
 	case wire.StatusFailed:
 		if t.Error != nil {
-			return PhaseFailed, t.Error.Message
+			return types.PhaseFailed, t.Error.Message
 		}
-		return PhaseFailed, "failed"
+		return types.PhaseFailed, "failed"
 	case wire.StatusInterrupted:
-		return PhaseFailed, "interrupted while the disk was being written"
+		return types.PhaseFailed, "interrupted while the disk was being written"
 	case wire.StatusRejected:
-		return PhaseDiscovered, "rejected" + ByWhom(t.Approval)
+		return types.PhaseDiscovered, "rejected" + ByWhom(t.Approval)
 	case wire.StatusCancelled:
-		return PhaseDiscovered, "cancelled"
+		return types.PhaseDiscovered, "cancelled"
 	}
-	return PhaseDiscovered, string(t.Status)
+	return types.PhaseDiscovered, string(t.Status)
 }
 
 func heldText(h *fleet.Held) string { return "held: " + h.Reason }
@@ -100,7 +86,7 @@ func ByWhom(a *fleet.Approval) string {
 
 func installing(p *wire.Progress) (types.Phase, string) {
 	if p == nil {
-		return PhaseErasing, "about to erase"
+		return types.PhaseErasing, "about to erase"
 	}
 	percent := fmt.Sprintf(" %.0f %%", p.Percentage)
 	queued := ""
@@ -109,13 +95,13 @@ func installing(p *wire.Progress) (types.Phase, string) {
 	}
 	switch p.Stage {
 	case wire.StagePartitioning:
-		return PhaseErasing, cmp.Or(queued, "erasing"+percent)
+		return types.PhaseErasing, cmp.Or(queued, "erasing"+percent)
 	case wire.StageDownloading:
-		return PhaseInstalling, cmp.Or(queued, "downloading"+percent)
+		return types.PhaseInstalling, cmp.Or(queued, "downloading"+percent)
 	case wire.StageInstalling:
-		return PhaseInstalling, "verifying" + percent
+		return types.PhaseInstalling, "verifying" + percent
 	}
-	return PhaseInstalling, "configuring" + percent
+	return types.PhaseInstalling, "configuring" + percent
 }
 
 func InstalledText(t *fleet.Task) string {
@@ -139,20 +125,20 @@ func cameUpText(up *fleet.CameUp) string {
 // bootPhase is the phase of a machine with a boot request.
 func bootPhase(n *fleet.NextBoot) (types.Phase, string) {
 	if n.Erases && n.Approval == nil {
-		return PhaseWaiting, "profile " + n.Profile + ": " + n.Waits()
+		return types.PhaseWaiting, "profile " + n.Profile + ": " + n.Waits()
 	}
-	return PhaseQueued, "boots profile " + n.Profile + " once, " + n.Waits()
+	return types.PhaseQueued, "boots profile " + n.Profile + " once, " + n.Waits()
 }
 
 // MachinePhase returns a machine's phase and its description. That holds no time of day, which only
 // the reader's own clock can show.
 func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 	phase, text := workPhase(m, t, p)
-	idle := phase == PhaseDiscovered || phase == PhaseInstalled || phase == PhaseErased
+	idle := phase == types.PhaseDiscovered || phase == types.PhaseInstalled || phase == types.PhaseErased
 	switch {
-	case phase == PhaseDiscovered && m.Expected():
-		phase, text = PhaseExpected, "waiting for its first netboot"
-	case phase == PhaseInstalled && !m.UnseenSince().IsZero():
+	case phase == types.PhaseDiscovered && m.Expected():
+		phase, text = types.PhaseExpected, "waiting for its first netboot"
+	case phase == types.PhaseInstalled && !m.UnseenSince().IsZero():
 		text = "not seen on the network"
 	}
 	if idle && m.OutOfService != "" {
@@ -166,45 +152,45 @@ func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (types.Phas
 // workPhase derives a machine's phase from its task or, failing that, from its disk.
 func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 	if runsFromMemory(m, t) {
-		return PhaseInstalled, "boots profile " + m.EveryBoot.Profile + " every time"
+		return types.PhaseInstalled, "boots profile " + m.EveryBoot.Profile + " every time"
 	}
 	if m.Held != nil {
-		return PhaseWaiting, heldText(m.Held)
+		return types.PhaseWaiting, heldText(m.Held)
 	}
 	asked := m.NextBoot != nil && m.IDConflict == ""
 	if t != nil && t.Spec.OnlyErases() && t.Status == wire.StatusCompleted {
 		t = nil // it may have spared the system, so the machine itself tells
 	}
 	if t != nil && !asked && t.Status != wire.StatusRejected && t.Status != wire.StatusCancelled {
-		if phase, text := TaskPhase(t, p); m.IDConflict == "" || phase == PhaseErasing || phase == PhaseInstalling {
+		if phase, text := TaskPhase(t, p); m.IDConflict == "" || phase == types.PhaseErasing || phase == types.PhaseInstalling {
 			return phase, text
 		}
 	}
 	switch b := m.LastBoot; {
 	case m.IDConflict != "":
-		return PhaseWaiting, m.IDConflict
+		return types.PhaseWaiting, m.IDConflict
 	case m.NextBoot != nil:
 		return bootPhase(m.NextBoot)
 	case b != nil && b.Erases && b.CameUp != nil:
-		return PhaseInstalled, "was installed by profile " + b.Profile + ", and " + cameUpText(b.CameUp)
+		return types.PhaseInstalled, "was installed by profile " + b.Profile + ", and " + cameUpText(b.CameUp)
 	case b != nil && b.Erases:
-		return PhaseInstalling, "being installed by profile " + b.Profile + ", no report yet"
+		return types.PhaseInstalling, "being installed by profile " + b.Profile + ", no report yet"
 	case m.Unfinished && t != nil && t.Spec.OnlyErases() && !t.StartedAt.IsZero():
-		return PhaseFailed, "the erase was stopped: " + leftText(t)
+		return types.PhaseFailed, "the erase was stopped: " + leftText(t)
 	case m.Unfinished && m.HalfErased:
-		return PhaseFailed, "the erase was stopped, and data may be left on its disks"
+		return types.PhaseFailed, "the erase was stopped, and data may be left on its disks"
 	case m.Unfinished:
-		return PhaseFailed, "the install was stopped and its disk will not boot"
+		return types.PhaseFailed, "the install was stopped and its disk will not boot"
 	case m.Installed != nil:
-		return PhaseInstalled, "runs " + m.Installed.Image
+		return types.PhaseInstalled, "runs " + m.Installed.Image
 	case m.Erased != nil && m.Erased.Partial:
-		return PhaseDiscovered, erasedText(m.Erased)
+		return types.PhaseDiscovered, erasedText(m.Erased)
 	case m.Erased != nil:
-		return PhaseErased, erasedText(m.Erased)
+		return types.PhaseErased, erasedText(m.Erased)
 	case t != nil:
 		return TaskPhase(t, p)
 	}
-	return PhaseDiscovered, "ready to install"
+	return types.PhaseDiscovered, "ready to install"
 }
 
 // Lost reports whether the machine's agent should be talking to us and has

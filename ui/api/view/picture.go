@@ -67,7 +67,7 @@ func (l Presenter) Count(p *Picture) types.Stats {
 	}
 	for _, m := range p.Machines {
 		t := p.Task(m.TaskID)
-		phase := PhaseLost
+		phase := types.PhaseLost
 		if !l.Lost(m, t) {
 			// The log knows every change of stage, and phases need no more.
 			var progress *wire.Progress
@@ -84,7 +84,7 @@ func (l Presenter) Count(p *Picture) types.Stats {
 		if degraded {
 			st.Degraded++
 		}
-		if phase == PhaseWaiting || phase == PhaseFailed || phase == PhaseLost || degraded {
+		if phase == types.PhaseWaiting || phase == types.PhaseFailed || phase == types.PhaseLost || degraded {
 			st.NeedsYou++
 		}
 	}

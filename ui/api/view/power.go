@@ -83,24 +83,24 @@ func UnverifiedText(m *fleet.Machine) string {
 func withPower(m *fleet.Machine, t *fleet.Task, phase types.Phase, text string) (types.Phase, string) {
 	r, writing := m.Power.Request, t != nil && t.Status == wire.StatusInstalling
 	needed := m.NeedsNetboot(t)
-	idle := phase == PhaseExpected || phase == PhaseDiscovered || phase == PhaseInstalled || phase == PhaseErased
+	idle := phase == types.PhaseExpected || phase == types.PhaseDiscovered || phase == types.PhaseInstalled || phase == types.PhaseErased
 	switch {
 	case t.IsErasing() && m.IsOff():
-		return PhaseWaiting, "it went off while its disks were being erased; power it on, and the erase goes on"
+		return types.PhaseWaiting, "it went off while its disks were being erased; power it on, and the erase goes on"
 	case writing && m.IsOff():
-		return PhaseFailed, "it went off while its disk was being written; power it on, then retry"
+		return types.PhaseFailed, "it went off while its disk was being written; power it on, then retry"
 	case writing || m.IDConflict != "" || m.Held != nil:
 	case m.Power.Failed() != nil:
-		return PhaseFailed, failureText(m.Power)
+		return types.PhaseFailed, failureText(m.Power)
 	case r.Switches() && (r.For == "" || needed):
 		text = r.Doing()
 	case m.Power.StaysInDoubt() && (idle || needed):
-		return PhaseWaiting, "it may be off since the restore, and its BMC cannot be asked: " + m.Power.Problem.Text
+		return types.PhaseWaiting, "it may be off since the restore, and its BMC cannot be asked: " + m.Power.Problem.Text
 	case needed && m.IsOff():
-		return PhaseWaiting, "off; power it on to continue"
+		return types.PhaseWaiting, "off; power it on to continue"
 	case needed && m.NextBoot == nil && (t.Status != wire.StatusApproved || m.AgentDone):
 		text = startText(m, t)
-	case m.IsOff() && (phase == PhaseInstalled || phase == PhaseExpected) && m.OutOfService == "":
+	case m.IsOff() && (phase == types.PhaseInstalled || phase == types.PhaseExpected) && m.OutOfService == "":
 		text = "off"
 	case m.IsOff():
 		text = "off; " + text
@@ -164,7 +164,7 @@ func AddPower(v *types.BatchItem, st *fleet.State) {
 	if m == nil || t == nil || !t.Open() || !m.NeedsNetboot(t) {
 		return
 	}
-	_, v.Reason = withPower(m, t, PhaseQueued, v.Reason)
+	_, v.Reason = withPower(m, t, types.PhaseQueued, v.Reason)
 	switch {
 	case m.Power.Failed() != nil:
 		v.State, v.Reason = "failed", strings.TrimSpace(v.Reason+". "+failureHint(m, t))

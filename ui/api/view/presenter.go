@@ -59,7 +59,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 			v.Phase, v.PhaseText = phase, text
 		}
 		if m.Held != nil && t.Open() {
-			v.Phase, v.PhaseText = PhaseWaiting, heldText(m.Held)
+			v.Phase, v.PhaseText = types.PhaseWaiting, heldText(m.Held)
 		}
 	} else if t.Open() {
 		v.Stall = l.StallOf(t.TargetMAC)
@@ -192,7 +192,7 @@ func span(d time.Duration) string {
 // Phase returns a machine's phase and its description.
 func (l Presenter) Phase(m *fleet.Machine, t *fleet.Task) (types.Phase, string) {
 	if l.Lost(m, t) {
-		return PhaseLost, lostText(l.Now.Sub(l.LastHeard(m)), t)
+		return types.PhaseLost, lostText(l.Now.Sub(l.LastHeard(m)), t)
 	}
 	if phase, text := l.ImageWait(m, t); text != "" {
 		return phase, text
