@@ -504,7 +504,7 @@ func TestSecretsAreNotShown(t *testing.T) {
 		show(*v)
 	}
 	for _, v := range people.KeptCodes(&r.s.Directory) {
-		show(*v)
+		show(*r.s.Code(v.ID))
 	}
 	show(r.s.Audit(1000))
 	for _, text := range shown {
