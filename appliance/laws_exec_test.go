@@ -64,7 +64,7 @@ func TestNothingStartsAShell(t *testing.T) {
 						t.Errorf("%s: %s.%s of something else than itself", at, of.Name, what.Sel.Name)
 					}
 				case "syscall.Exec":
-					// A node may re-exec itself with fewer privileges before it listens.
+					// A node may re-exec itself with fewer privileges before it listens, and lpmos lab ssh becomes ssh.
 					if pkg != "appliance" && pkg != "cmd/lpmos/labcmd" {
 						t.Errorf("%s: %s.%s", at, of.Name, what.Sel.Name)
 					}

@@ -11,6 +11,7 @@ import (
 // Who begins a sentence about what a person did.
 func Who(by string) string { return cmp.Or(by, "somebody") }
 
+// Elapsed is such as "40 s" or "2 min 5 s".
 func Elapsed(d time.Duration) string {
 	s := max(0, d.Round(time.Second)/time.Second)
 	switch {
@@ -33,6 +34,7 @@ func Cut(s string) string {
 	return strings.ToValidUTF8(s[:MaxSentence-len("…")], "") + "…"
 }
 
+// QuoteOrNone puts a text in quotes, or says "none".
 func QuoteOrNone(s string) string {
 	if s == "" {
 		return "none"
@@ -40,6 +42,7 @@ func QuoteOrNone(s string) string {
 	return `"` + s + `"`
 }
 
+// JSON is for hashing and comparing values of our own types. It panics at one that cannot be encoded.
 func JSON(v any) string {
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -48,4 +51,5 @@ func JSON(v any) string {
 	return string(b)
 }
 
+// ShortHash is as much of a hash as people are shown.
 func ShortHash(hash string) string { return hash[:min(len(hash), 12)] }
