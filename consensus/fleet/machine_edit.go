@@ -93,7 +93,12 @@ func (s *State) CheckRecords() error { return s.CheckLevel(LevelRacks, "add or e
 // PlanEdit works out what an edit would do, and changes nothing.
 func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if s.level < LevelConsent {
-		e.Preset, e.DHCP, e.BMCPassword, e.OnlyTheseIDs = nil, nil, nil, false
+		e.DHCP, e.BMCPassword, e.OnlyTheseIDs = nil, nil, false
+	}
+	for _, f := range RecordFields {
+		if s.level < f.Level {
+			f.Give(&e, nil)
+		}
 	}
 	if e.Serial != "" && placeholderSerial(e.Serial) {
 		r.warn("serial %.60q identifies no machine and was ignored", e.Serial)

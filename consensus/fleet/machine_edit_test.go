@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -192,4 +194,25 @@ func FuzzAnEditTwiceChangesNothingMore(f *testing.F) {
 			t.Errorf("the repeat caused %v", r.events)
 		}
 	})
+}
+
+// A node of the release before would ignore the field, so the others have to.
+func TestAFieldOfARecordIsStoredOnlyFromItsLevel(t *testing.T) {
+	t.Parallel()
+	for _, f := range RecordFields {
+		if f.Level == 0 {
+			continue
+		}
+		text := slices.Concat(f.Choices, []string{"web"})[0]
+		e := MachineEdit{NewID: "m-1", MACs: []string{mac1}}
+		f.Give(&e, &text)
+		for level, want := range map[int]string{f.Level - 1: "", f.Level: text} {
+			s := NewState()
+			s.level = level
+			r := s.PlanEdit(e, time.Time{})
+			if r.Refusal != nil || f.Get(r.After) != want {
+				t.Errorf("%s at level %d: %+v, refusal %v", f.Key, level, r.After, r.Refusal)
+			}
+		}
+	}
 }

@@ -1,15 +1,9 @@
 package fleet
 
 import (
-	"cmp"
-	"maps"
-	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
-
-	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/consensus/fleet/audit"
-	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
 // MaxLabels is how many labels a machine can have.
@@ -39,135 +33,59 @@ func (r Record) IP() string {
 	return ip
 }
 
-// setRecord copies the edit's fields, except name and ids, and checks the result.
-func (m *Machine) setRecord(e MachineEdit) *Error {
-	for _, f := range []struct {
-		name     string
-		to, from *string
-		limit    int
-	}{
-		{"note", &m.Note, e.Note, maxNote},
-		{"out_of_service", &m.OutOfService, e.OutOfService, maxRecordText},
-		{"address", &m.Address, e.Address, maxRecordText},
-		{"gateway", &m.Gateway, e.Gateway, maxRecordText},
-		{"disk", &m.Disk, e.Disk, maxRecordText},
-		{"preset", &m.Preset, e.Preset, maxRecordText},
-		{"bmc", &m.BMC, e.BMC, maxRecordText},
-		{"bmc_user", &m.BMCUser, e.BMCUser, maxRecordText},
-	} {
-		if f.from == nil {
-			continue
-		}
-		if err := settings.CheckText(f.name, *f.from, f.limit); err != nil {
-			return err
-		}
-		*f.to = strings.TrimSpace(*f.from)
-	}
-	if e.DNS != nil {
-		m.DNS = append([]string(nil), *e.DNS...)
-	}
-	if _, err := settings.ParseDiskRule(m.Disk); err != nil {
-		return invalid("disk", "%v", err)
-	}
-	if m.Preset != "" && !plain.ValidName(m.Preset) {
-		return invalid("preset", "%.70q cannot be the name of a preset; see lpmos preset list", m.Preset)
-	}
-	if strings.ContainsAny(m.BMC, "@ ") {
-		return invalid("bmc", "give the BMC as an address, a host name or a URL, without user or password")
-	}
-	return cmp.Or(m.setLabels(e.Labels), m.setDHCP(e.DHCP), m.checkNetwork())
+// RecordFields are the fields of a record that hold one text, in the order of exports. The rules, the API,
+// host lists, sites, flags and the page all go by this table.
+var RecordFields = []RecordField{
+	{Key: "address", Name: "Address", Title: "Address", Help: "fixed address, such as 10.0.0.5 or 10.0.0.5/24"},
+	{Key: "gateway", Name: "Gateway", Title: "Gateway", Help: "default gateway, for presets with --static"},
+	{Key: "disk", Name: "Disk", Title: "Disk", Help: "disk to install on: a serial number, WWN, path or `rule`; overrides a preset's"},
+	{Key: "preset", Name: "Preset", Title: "Preset", Help: "`name` of the preset that lpmos reinstall uses for it", Level: LevelConsent},
+	{Key: "note", Name: "Note", Title: "Note", Help: "free text", limit: maxNote},
+	{Key: "out_of_service", Name: "OutOfService", Title: "Out of service", Help: "block installs on it, for this `reason`"},
+	{Key: "bmc", Name: "BMC", Title: "BMC", Help: "`address` of its BMC (admins only)", OfBMC: true},
+	{Key: "bmc_user", Name: "BMCUser", Title: "BMC user", Help: "user `name` at its BMC", OfBMC: true},
 }
 
-func (r *Record) setLabels(changes map[string]string) *Error {
-	labels := map[string]string{}
-	maps.Copy(labels, r.Labels)
-	for _, key := range slices.Sorted(maps.Keys(changes)) {
-		value := strings.TrimSpace(changes[key])
-		if value == "" && len(key) <= settings.MaxLabelKey {
-			delete(labels, key)
-			continue
-		}
-		if err := cmp.Or(settings.CheckLabelName(key), settings.CheckText("labels", value, maxRecordText)); err != nil {
-			return err
-		}
-		labels[key] = value
-	}
-	if len(labels) > maxLabels {
-		return invalid("labels", "the machine would have %d labels; the limit is %d", len(labels), maxLabels)
-	}
-	r.Labels = nilIfEmpty(labels)
-	return nil
+// RecordField describes one of RecordFields.
+type RecordField struct {
+	Key     string   // in JSON, YAML and CSV, and with dashes as a flag
+	Name    string   // in every struct that holds a record or an edit of one
+	Title   string   // on the page
+	Help    string   // of its flag
+	Choices []string // none if any text will do
+	Level   int      // from which the rules store it
+	OfBMC   bool     // so only admins set and see it
+
+	limit int // in bytes; 0 for maxRecordText
 }
 
-func nilIfEmpty(m map[string]string) map[string]string {
-	if len(m) == 0 {
-		return nil
-	}
-	return m
+// FurtherRecordFields have no place of their own in the audit, in machine show or on the page. They follow the others.
+func FurtherRecordFields() []RecordField {
+	return slices.DeleteFunc(slices.Clone(RecordFields), func(f RecordField) bool { return f.Level <= LevelConsent })
 }
 
-func (r Record) checkNetwork() *Error {
-	isHost := func(text string) bool {
-		addr, err := netip.ParseAddr(text)
-		return err == nil && addr.Is4() && addr.IsGlobalUnicast()
+// RecordFieldOf finds a field by its key.
+func RecordFieldOf(key string) (f RecordField, found bool) {
+	i := slices.IndexFunc(RecordFields, func(f RecordField) bool { return f.Key == key })
+	if i < 0 {
+		return f, false
 	}
-	prefix, err := netip.ParsePrefix(r.Address)
-	switch {
-	case r.Address != "" && (!isHost(r.IP()) || r.Address != r.IP() && err != nil):
-		return invalid("address", "%.60q is not a host's IPv4 address; write it as 10.0.0.5 or 10.0.0.5/24", r.Address)
-	case err == nil && plain.IsNetworkEnd(r.Address, prefix.Addr()):
-		return invalid("address", "%s is the network or broadcast address of %s", r.IP(), prefix.Masked())
-	case r.Gateway != "" && !isHost(r.Gateway):
-		return invalid("gateway", "%.60q is not a router's IPv4 address; write it as 10.0.0.1", r.Gateway)
-	case r.Gateway != "" && r.Gateway == r.IP():
-		return invalid("gateway", "%s cannot be both the machine's address and its gateway", r.Gateway)
-	case len(r.DNS) > maxNameServers:
-		return invalid("dns", "there are %d name servers; the limit is %d", len(r.DNS), maxNameServers)
-	}
-	for _, server := range r.DNS {
-		if addr, err := netip.ParseAddr(server); err != nil || addr.Zone() != "" {
-			return invalid("dns", "%.60q is not a name server's IP address; write it as 10.0.0.1", server)
-		}
-	}
-	return nil
+	return RecordFields[i], true
 }
 
-// recordChanges lists what an edit changes. It goes into the audit, so it leaves out the values
-// that only admins may see.
-func recordChanges(old, m *Machine) (changes []audit.Phrase) {
-	compare := func(field, was, is string) {
-		if was != is {
-			changes = append(changes, audit.Phrase{Kind: "field_changed", Args: audit.Args{"field": field, "from": was, "to": is}})
-		}
-	}
-	compare("name", old.Name, m.Name)
-	compare("mac", strings.Join(old.IDs.MACs, " "), strings.Join(m.IDs.MACs, " "))
-	compare("serial", old.IDs.Serial, m.IDs.Serial)
-	compare("address", old.Address, m.Address)
-	if old.Address != "" && m.Address != "" {
-		compare("address_card", old.AddressCard(), m.AddressCard())
-	}
-	if old.isReserved(m.IP()) && !m.isReserved(m.IP()) {
-		changes = append(changes, audit.Phrase{Kind: "address_adopted", Args: audit.Args{"address": m.IP()}})
-	}
-	compare("gateway", old.Gateway, m.Gateway)
-	compare("dns", strings.Join(old.DNS, " "), strings.Join(m.DNS, " "))
-	compare("disk", old.Disk, m.Disk)
-	compare("out_of_service", old.OutOfService, m.OutOfService)
-	compare("preset", old.Preset, m.Preset)
-	keys := slices.AppendSeq(slices.Collect(maps.Keys(old.Labels)), maps.Keys(m.Labels))
-	slices.Sort(keys)
-	for _, key := range slices.Compact(keys) {
-		if was, is := old.Labels[key], m.Labels[key]; was != is {
-			changes = append(changes, audit.Phrase{Kind: "label_changed", Args: audit.Args{"key": key, "from": was, "to": is}})
-		}
-	}
-	changes = append(changes, dhcpChanges(old.DHCP, m.DHCP)...)
-	if old.Note != m.Note {
-		changes = append(changes, audit.Phrase{Kind: "field_edited", Args: audit.Args{"field": "note"}})
-	}
-	if old.BMC != m.BMC || old.BMCUser != m.BMCUser {
-		changes = append(changes, audit.Phrase{Kind: "field_edited", Args: audit.Args{"field": "bmc"}})
-	}
-	return changes
+// Get returns the field's text. holder points to a struct with a record, such as a Machine or a host of a list.
+func (f RecordField) Get(holder any) string { return *f.in(holder).Addr().Interface().(*string) }
+
+// Set is the opposite of Get.
+func (f RecordField) Set(holder any, text string) { f.in(holder).SetString(text) }
+
+// Given returns the text that an edit gives the field, or nil if it leaves the field alone. edit points to
+// a MachineEdit, or to its like in the API.
+func (f RecordField) Given(edit any) *string { return f.in(edit).Interface().(*string) }
+
+// Give is the opposite of Given.
+func (f RecordField) Give(edit any, text *string) { f.in(edit).Set(reflect.ValueOf(text)) }
+
+func (f RecordField) in(holder any) reflect.Value {
+	return reflect.ValueOf(holder).Elem().FieldByName(f.Name)
 }

@@ -31,15 +31,17 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 		return nil, err
 	}
 	p, present := s.Picture(), s.Presenter()
+	isAdmin := auth.Admin.Met(auth.CallerOf(ctx))
 	hosts := make([]hostlist.Host, len(machines))
 	for i, m := range machines {
 		t := p.Task(m.TaskID)
 		phase, _ := present.Phase(m, t)
 		hosts[i] = hostlist.Host{Name: m.Name, MACs: cardFirst(m.IDs.MACs, m.AddressCard()), Serial: m.IDs.Serial,
-			Address: m.Address, Gateway: m.Gateway, DNS: m.DNS, Disk: m.Disk, Preset: m.Preset, Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService,
-			ID: m.ID, State: string(phase), Reachable: reachableAt(m, t)}
-		if auth.Admin.Met(auth.CallerOf(ctx)) {
-			hosts[i].BMC, hosts[i].BMCUser = m.BMC, m.BMCUser
+			DNS: m.DNS, Labels: m.Labels, ID: m.ID, State: string(phase), Reachable: reachableAt(m, t)}
+		for _, f := range fleet.RecordFields {
+			if isAdmin || !f.OfBMC {
+				f.Set(&hosts[i], f.Get(m))
+			}
 		}
 	}
 	file, err := hostlist.Write(in.Format, hosts, in.Domain)

@@ -129,15 +129,12 @@ func listedRecord(row hostlist.Row, m *fleet.Machine) types.MachineRecord {
 	if m != nil && row.ColumnOf("macs") == "ids.macs" { // the API's order says nothing about the address
 		row.MACs = cardFirst(row.MACs, m.AddressCard())
 	}
-	given := func(value string) *string {
-		if value == "" {
-			return nil
+	r := types.MachineRecord{Name: row.Name, MACs: row.MACs, Serial: row.Serial, Labels: row.Labels, BMCPassword: row.BMCPassword}
+	for _, f := range fleet.RecordFields {
+		if text := f.Get(&row.Host); text != "" {
+			f.Give(&r, &text)
 		}
-		return &value
 	}
-	r := types.MachineRecord{Name: row.Name, MACs: row.MACs, Serial: row.Serial, Labels: row.Labels,
-		Preset: given(row.Preset), Note: given(row.Note), OutOfService: given(row.OutOfService), Address: given(row.Address), Gateway: given(row.Gateway),
-		Disk: given(row.Disk), BMC: given(row.BMC), BMCUser: given(row.BMCUser), BMCPassword: row.BMCPassword}
 	if row.DNS != nil {
 		r.DNS = &row.DNS
 	}

@@ -46,6 +46,9 @@ func hostCells(r fleet.EditResult) []types.HostCell {
 	add(types.HostCell{Field: "preset"}, old.Preset, m.Preset)
 	add(types.HostCell{Field: "out_of_service"}, old.OutOfService, m.OutOfService)
 	add(types.HostCell{Field: "note"}, old.Note, m.Note)
+	for _, f := range fleet.FurtherRecordFields() {
+		add(types.HostCell{Field: f.Key}, f.Get(&old.Record), f.Get(&m.Record))
+	}
 	addHidden("bmc", strings.TrimSpace(old.BMC+" "+old.BMCUser), strings.TrimSpace(m.BMC+" "+m.BMCUser))
 	addHidden("bmc_password", string(old.Power.Password), string(m.Power.Password))
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(old.Labels)), maps.Keys(m.Labels))

@@ -39,7 +39,8 @@ func (s *Server) hideCells(o *types.Outcome, row hostlist.Row) {
 			o.Name = m.Name
 		}
 	})
-	mayQuote := false
+	field, _ := fleet.RecordFieldOf(o.Field)
+	mayQuote := field.Choices != nil
 	switch o.Field {
 	case "name":
 		mayQuote = !plain.ValidFQDN(row.Name) // otherwise it is another machine's

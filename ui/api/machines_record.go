@@ -69,19 +69,16 @@ func declareBy(key string, e *fleet.MachineEdit) error {
 // editOf normalises a record for the rules.
 func (s *Server) editOf(ctx context.Context, r types.MachineRecord) (fleet.MachineEdit, error) {
 	e := fleet.MachineEdit{NewID: s.newMachineID(), RegionID: s.cfg.Region, Name: strings.TrimSpace(r.Name), Serial: strings.TrimSpace(r.Serial),
-		OutOfService: r.OutOfService, Address: r.Address, Gateway: r.Gateway, DNS: r.DNS, Disk: r.Disk, Preset: r.Preset, BMC: r.BMC, BMCUser: r.BMCUser, Labels: map[string]string{}}
-	if (r.BMC != nil || r.BMCUser != nil) && !auth.Admin.Met(auth.CallerOf(ctx)) {
-		return e, types.NewProblem(http.StatusForbidden, "only an admin can set a machine's BMC")
+		DNS: r.DNS, Labels: map[string]string{}}
+	for _, f := range fleet.RecordFields {
+		given := f.Given(&r)
+		if err := s.checkRecordField(ctx, f, given); err != nil {
+			return e, err
+		}
+		f.Give(&e, given)
 	}
 	if err := s.checkBMCAddress("bmc", r.BMC); err != nil {
 		return e, err
-	}
-	if r.Preset != nil {
-		var err error
-		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelConsent, "name a machine's preset") })
-		if err != nil {
-			return e, err
-		}
 	}
 	if err := s.checkDHCPEdit(r.DHCP); err != nil {
 		return e, err
@@ -109,6 +106,18 @@ func (s *Server) editOf(ctx context.Context, r types.MachineRecord) (fleet.Machi
 	}
 	err := s.addBMCPassword(&e, r.BMCPassword)
 	return e, err
+}
+
+// checkRecordField refuses a value that the caller may not give, or that the cluster would not store yet.
+func (s *Server) checkRecordField(ctx context.Context, f fleet.RecordField, given *string) (err error) {
+	switch {
+	case given == nil:
+	case f.OfBMC && !auth.Admin.Met(auth.CallerOf(ctx)):
+		err = types.NewProblem(http.StatusForbidden, "only an admin can set a machine's BMC")
+	case *given != "" && f.Level > 0: // a site clears every field that it does not name, also during an upgrade
+		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(f.Level, "set a machine's "+f.Key) })
+	}
+	return err
 }
 
 func (s *Server) newMachineID() string { return "m-" + strings.TrimPrefix(s.cfg.NewID(), "t-") }

@@ -20,13 +20,18 @@ func siteMachine(m *fleet.Machine) *site.Machine {
 	if m == nil {
 		return nil
 	}
-	out := &site.Machine{Name: m.Name, MACs: cardFirst(m.IDs.MACs, m.AddressCard()), Serial: m.IDs.Serial, Gateway: m.Gateway, DNS: m.DNS,
-		DHCP: m.DHCP, Preset: m.Preset, Disk: m.Disk, Protected: m.Protected, OutOfService: m.OutOfService, Labels: m.Labels, BMC: m.BMC, Note: m.Note}
-	if !hasReservedAddress(m) {
-		out.Address = m.Address
+	out := &site.Machine{Name: m.Name, MACs: cardFirst(m.IDs.MACs, m.AddressCard()), Serial: m.IDs.Serial, DNS: m.DNS,
+		DHCP: m.DHCP, Protected: m.Protected, Labels: m.Labels}
+	for _, f := range fleet.RecordFields {
+		f.Set(out, f.Get(m))
 	}
-	if !hasMadeAccount(m) {
-		out.BMCUser, out.BMCPassword = m.BMCUser, secretFile(machineKind, m.Name+".bmc", string(m.Power.Password))
+	if hasReservedAddress(m) {
+		out.Address = ""
+	}
+	if hasMadeAccount(m) {
+		out.BMCUser = ""
+	} else {
+		out.BMCPassword = secretFile(machineKind, m.Name+".bmc", string(m.Power.Password))
 	}
 	return out
 }
@@ -147,11 +152,15 @@ func (p *sitePlan) protect(row int, id string, protected bool) {
 // machineEdit returns the edit that gives a machine, which may be new, exactly this record.
 func (p *sitePlan) machineEdit(path string, want site.Machine, known *fleet.Machine) (e fleet.MachineEdit, differs bool) {
 	old := cmp.Or(known, &fleet.Machine{})
-	record := types.MachineRecord{Name: want.Name, MACs: want.MACs, Serial: want.Serial, Note: &want.Note, OutOfService: &want.OutOfService,
-		Gateway: &want.Gateway, DNS: &want.DNS, Disk: &want.Disk, Preset: &want.Preset,
+	record := types.MachineRecord{Name: want.Name, MACs: want.MACs, Serial: want.Serial, DNS: &want.DNS,
 		Labels: replacing(old.Labels, want.Labels), DHCP: replacing(old.DHCP, want.DHCP)}
-	if want.Address != "" || siteMachine(old).Address != "" {
-		record.Address = &want.Address
+	for _, f := range fleet.RecordFields {
+		if !f.OfBMC { // see machineBMC
+			f.Give(&record, new(f.Get(&want)))
+		}
+	}
+	if want.Address == "" && siteMachine(old).Address == "" { // it may have one from a node's configuration
+		record.Address = nil
 	}
 	if want.Preset != "" && want.Preset != old.Preset && !p.hasPreset(want.Preset) {
 		p.refuse(path+".preset", "%s", noPreset(p.trial.state, want.Preset))

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 // column is the meaning of a column's name.
@@ -21,20 +23,18 @@ type column struct {
 var knownColumns = func() map[string]column {
 	known := map[string]column{}
 	for field, names := range map[string]string{
-		"name":           "hostname name fqdn dnsname host machinename servername nodename devicename computername systemname rechnername machine server node nom nombre",
-		"macs":           "pxemac pxemacaddress bootmac bootmacaddress bootinterfacemacaddress mac macs macaddress macaddresses idsmacs hwaddress hwaddr hardwareaddress hardwareethernet ethernetaddress physicaladdress adressemac",
-		"serial":         "servicetag svctag systemserial systemserialnumber systemsn serial serialnumber serialno serialnum sn idsserial hardwareinfosystemserial seriennummer numérodesérie",
-		"address":        "ipv4 ipv4address primaryip4 primaryipv4 primaryip4address ip ipaddress ipaddr primaryip staticip hostip fixedaddress ipadresse adresseip address",
-		"netmask":        "netmask subnetmask mask prefixlength prefixlen prefix cidr subnet netzmaske subnetzmaske",
-		"gateway":        "gateway defaultgateway gateway4 gw router routers",
-		"dns":            "dns dnsserver dnsservers nameserver nameservers domainnameservers dns1 primarydns dns2 secondarydns dns3",
-		"disk":           "installdisk bootdisk rootdisk osdisk disk",
-		"labels":         "labels label tags tagnames",
-		"note":           "note notes description comment comments remark remarks bemerkung kommentar",
-		"preset":         "preset",
-		"out_of_service": "outofservice",
-		"bmc":            "poweraddress powerparameterspoweraddress",
-		"bmc_user":       "poweruser powerparameterspoweruser",
+		"name":     "hostname name fqdn dnsname host machinename servername nodename devicename computername systemname rechnername machine server node nom nombre",
+		"macs":     "pxemac pxemacaddress bootmac bootmacaddress bootinterfacemacaddress mac macs macaddress macaddresses idsmacs hwaddress hwaddr hardwareaddress hardwareethernet ethernetaddress physicaladdress adressemac",
+		"serial":   "servicetag svctag systemserial systemserialnumber systemsn serial serialnumber serialno serialnum sn idsserial hardwareinfosystemserial seriennummer numérodesérie",
+		"address":  "ipv4 ipv4address primaryip4 primaryipv4 primaryip4address ip ipaddress ipaddr primaryip staticip hostip fixedaddress ipadresse adresseip address",
+		"netmask":  "netmask subnetmask mask prefixlength prefixlen prefix cidr subnet netzmaske subnetzmaske",
+		"gateway":  "gateway defaultgateway gateway4 gw router routers",
+		"dns":      "dns dnsserver dnsservers nameserver nameservers domainnameservers dns1 primarydns dns2 secondarydns dns3",
+		"disk":     "installdisk bootdisk rootdisk osdisk disk",
+		"labels":   "labels label tags tagnames",
+		"note":     "note notes description comment comments remark remarks bemerkung kommentar",
+		"bmc":      "poweraddress powerparameterspoweraddress",
+		"bmc_user": "poweruser powerparameterspoweruser",
 
 		"label rack":     "rack rackname cabinet",
 		"label unit":     "unit rackunit u ru positionu uposition rackposition position",
@@ -49,6 +49,11 @@ var knownColumns = func() map[string]column {
 		field, label, _ := strings.Cut(field, " ")
 		for rank, name := range strings.Fields(names) {
 			known[name] = column{field: field, label: label, rank: rank}
+		}
+	}
+	for _, f := range fleet.RecordFields {
+		if _, isListed := known[plainName(f.Key)]; !isListed {
+			known[plainName(f.Key)] = column{field: f.Key}
 		}
 	}
 	return known

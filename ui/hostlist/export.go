@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 // File is an exported list.
@@ -61,21 +62,28 @@ func Write(format string, hosts []Host, domain string) (File, error) {
 }
 
 func (w *writer) csv() {
-	rows := [][]string{{"name", "mac", "serial", "address", "gateway", "dns", "disk", "labels", "note", "out_of_service"}}
-	withBMC := slices.ContainsFunc(w.hosts, func(h Host) bool { return h.BMC+h.BMCUser != "" })
-	if withBMC {
-		rows[0] = append(rows[0], "bmc", "bmc_user")
+	header := []string{"name", "mac", "serial", "address", "gateway", "dns", "disk", "labels", "note", "out_of_service"}
+	if slices.ContainsFunc(w.hosts, func(h Host) bool { return h.BMC+h.BMCUser != "" }) {
+		header = append(header, "bmc", "bmc_user")
 	}
-	withPreset := slices.ContainsFunc(w.hosts, func(h Host) bool { return h.Preset != "" })
-	columns := len(rows[0])
-	if withPreset {
-		rows[0] = append(rows[0], "preset")
+	// Programs count on the columns above, so other fields follow, and only if a host has them.
+	for _, f := range fleet.RecordFields {
+		if !slices.Contains(header, f.Key) && slices.ContainsFunc(w.hosts, func(h Host) bool { return f.Get(&h) != "" }) {
+			header = append(header, f.Key)
+		}
 	}
+	rows := [][]string{header}
 	for _, h := range w.hosts {
-		row := []string{h.Name, strings.Join(h.MACs, " "), h.Serial, h.Address, h.Gateway, strings.Join(h.DNS, " "), h.Disk,
-			joinLabels(h.Labels), h.Note, h.OutOfService, h.BMC, h.BMCUser}
-		row = append(row[:columns], h.Preset)
-		rows = append(rows, row[:len(rows[0])])
+		cells := map[string]string{"name": h.Name, "mac": strings.Join(h.MACs, " "), "serial": h.Serial,
+			"dns": strings.Join(h.DNS, " "), "labels": joinLabels(h.Labels)}
+		for _, f := range fleet.RecordFields {
+			cells[f.Key] = f.Get(&h)
+		}
+		var row []string
+		for _, column := range header {
+			row = append(row, cells[column])
+		}
+		rows = append(rows, row)
 	}
 	_, _ = w.Write(Sheet(rows)) // a buffer cannot fail
 }
@@ -124,13 +132,17 @@ func (w *writer) yaml() {
 			labels = append(labels, yamlText(key)+": "+yamlText(h.Labels[key]))
 		}
 		fmt.Fprintf(w, "  - name: %s\n", yamlText(h.Name))
-		for _, c := range []cell{
-			{"macs", "[" + yamlText(h.MACs...) + "]"}, {"serial", yamlText(h.Serial)},
-			{"address", yamlText(h.Address)}, {"gateway", yamlText(h.Gateway)}, {"dns", "[" + yamlText(h.DNS...) + "]"},
-			{"disk", yamlText(h.Disk)}, {"preset", yamlText(h.Preset)}, {"labels", "{" + strings.Join(labels, ", ") + "}"},
-			{"note", yamlText(h.Note)}, {"out_of_service", yamlText(h.OutOfService)},
-			{"bmc", yamlText(h.BMC)}, {"bmc_user", yamlText(h.BMCUser)},
-		} {
+		cells := []cell{{"macs", "[" + yamlText(h.MACs...) + "]"}, {"serial", yamlText(h.Serial)}}
+		for _, f := range fleet.RecordFields {
+			cells = append(cells, cell{f.Key, yamlText(f.Get(&h))})
+			switch f.Key { // in the order of JSON
+			case "gateway":
+				cells = append(cells, cell{"dns", "[" + yamlText(h.DNS...) + "]"})
+			case "preset":
+				cells = append(cells, cell{"labels", "{" + strings.Join(labels, ", ") + "}"})
+			}
+		}
+		for _, c := range cells {
 			if c.value != `""` && c.value != "[]" && c.value != "{}" {
 				fmt.Fprintf(w, "    %s: %s\n", c.name, c.value)
 			}

@@ -6,11 +6,19 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 // Fields are what a column can be mapped to, besides "label:KEY" and Nothing.
-var Fields = []string{"name", "mac", "serial", "address", "netmask", "gateway", "dns", "disk", "preset", "labels", "note",
-	"out_of_service", "bmc", "bmc_user", "bmc_password"}
+var Fields = func() []string {
+	all := []string{"name", "mac", "serial", "address", "netmask", "gateway", "dns", "disk", "preset", "labels", "note",
+		"out_of_service", "bmc", "bmc_user", "bmc_password"}
+	for _, f := range fleet.FurtherRecordFields() {
+		all = append(all, f.Key)
+	}
+	return all
+}()
 
 // Nothing is what a column is mapped to that is not to be read.
 const Nothing = "-"

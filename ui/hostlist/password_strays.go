@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 // A password can stray into another column: cells slip, or a quotation mark swallows a row. It must
@@ -32,6 +34,9 @@ func Unquoted(field string) string {
 		"labels":  "a label has a name or a value that is not allowed, or there are too many",
 		"bmc":     "this is not a BMC address; write it like 10.0.0.5, bmc-7.example.com or ipmi://10.0.0.5",
 	}[field]
+	if f, _ := fleet.RecordFieldOf(field); f.Choices != nil {
+		problem = "this is none of " + strings.Join(f.Choices, ", ")
+	}
 	if problem == "" {
 		return ""
 	}
@@ -85,21 +90,17 @@ func (r *reader) guardPasswords() {
 
 // strayIn returns the field in which a row has one of the list's passwords, or "".
 func (r *reader) strayIn(row Row) string {
-	for _, f := range []struct {
+	type filled struct {
 		field  string
 		values []string
-	}{
-		{"name", []string{row.Name}},
-		{"serial", []string{row.Serial}},
-		{"disk", []string{row.Disk}},
-		{"preset", []string{row.Preset}},
-		{"note", append(strings.Split(row.Note, "; "), row.Note)},
-		{"out_of_service", []string{row.OutOfService}},
-		{"bmc", []string{row.BMC}},
-		{"bmc_user", []string{row.BMCUser}},
-		{"labels", row.labelCells},
-		{"label", slices.Collect(maps.Values(row.Labels))},
-	} {
+	}
+	all := []filled{{"name", []string{row.Name}}, {"serial", []string{row.Serial}}}
+	for _, f := range fleet.RecordFields {
+		all = append(all, filled{f.Key, []string{f.Get(&row.Host)}})
+	}
+	all = append(all, filled{"note", strings.Split(row.Note, "; ")}, filled{"labels", row.labelCells},
+		filled{"label", slices.Collect(maps.Values(row.Labels))})
+	for _, f := range all {
 		if slices.ContainsFunc(f.values, func(v string) bool { return r.passwords[v] }) {
 			return f.field
 		}

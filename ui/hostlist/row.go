@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 // cell is a value under the list's own name for it.
@@ -119,12 +120,6 @@ func (r *reader) set(row *Row, c cell) (err error) {
 		err = row.joinMask(v)
 	case "gateway":
 		row.Gateway, err = parseIP(v)
-	case "disk":
-		row.Disk = v
-	case "preset":
-		row.Preset = v
-	case "out_of_service":
-		row.OutOfService = v
 	case "bmc":
 		row.BMC = r.bmcAddress(v)
 	case "bmc_port":
@@ -133,8 +128,10 @@ func (r *reader) set(row *Row, c cell) (err error) {
 		if strings.Count(row.BMC, "/") <= 2 && row.BMC != "" && strings.HasPrefix(v, "/") {
 			row.BMC = "redfish://" + row.BMC[strings.LastIndex(row.BMC, "/")+1:] + v
 		}
-	case "bmc_user":
-		row.BMCUser = v
+	default:
+		if f, found := fleet.RecordFieldOf(col.field); found {
+			f.Set(&row.Host, v)
+		}
 	}
 	return err
 }

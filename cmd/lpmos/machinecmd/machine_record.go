@@ -13,6 +13,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -29,30 +30,24 @@ func (r *recordFlags) add(cmd *cobra.Command) {
 	f.StringSliceVar(&r.macs, "mac", nil, "MAC `address`; repeat it for more cards, the one that gets --address first")
 	f.StringVar(&r.serial, "serial", "", "serial number of the machine")
 	f.StringArrayVar(&r.labels, "label", nil, "a label as `KEY=VALUE`; may be repeated")
-	f.String("note", "", "free text")
-	f.String("out-of-service", "", "block installs on it, for this `reason`")
-	f.String("address", "", "fixed address, such as 10.0.0.5 or 10.0.0.5/24")
-	f.String("gateway", "", "default gateway, for presets with --static")
 	f.StringSliceVar(&r.dns, "dns", nil, "`addresses` of name servers, for presets with --static")
 	f.StringArrayVar(&r.dhcp, "dhcp", nil, "a DHCP option for this machine as `KEY=VALUE`, or KEY= to remove it; may be repeated. The keys are "+
 		"domain, search, ntp, routes, mtu, lease_time, and for admins next_server, boot_file, option.NUMBER. A comma or a plus separates several values")
-	f.String("disk", "", "disk to install on: a serial number, WWN, path or `rule`; overrides a preset's")
-	f.String("preset", "", "`name` of the preset that lpmos reinstall uses for it")
-	f.String("bmc", "", "`address` of its BMC (admins only)")
-	f.String("bmc-user", "", "user `name` at its BMC")
+	for _, field := range fleet.RecordFields {
+		f.String(flagOf(field), "", field.Help)
+	}
 }
+
+func flagOf(f fleet.RecordField) string { return strings.ReplaceAll(f.Key, "_", "-") }
 
 // record has only the fields whose flags were given, so the others keep their values.
 func (r *recordFlags) record(cmd *cobra.Command) (types.MachineRecord, error) {
-	given := func(name string) *string {
-		if !cmd.Flags().Changed(name) {
-			return nil
+	rec := types.MachineRecord{Serial: r.serial}
+	for _, field := range fleet.RecordFields {
+		if flag := cmd.Flag(flagOf(field)); flag.Changed {
+			field.Give(&rec, new(flag.Value.String()))
 		}
-		value := cmd.Flag(name).Value.String()
-		return &value
 	}
-	rec := types.MachineRecord{Serial: r.serial, Note: given("note"), OutOfService: given("out-of-service"),
-		Address: given("address"), Gateway: given("gateway"), Disk: given("disk"), Preset: given("preset"), BMC: given("bmc"), BMCUser: given("bmc-user")}
 	for _, typed := range r.macs {
 		mac, err := wire.ParseMAC(typed)
 		if err != nil {
@@ -197,6 +192,9 @@ func showRecord(w io.Writer, r types.Machine) {
 	}
 	cli.OptionalRows(w, "install on", r.Disk)
 	cli.OptionalRows(w, "preset", r.Preset)
+	for _, f := range fleet.FurtherRecordFields() {
+		cli.OptionalRows(w, strings.ToLower(f.Title), f.Get(&r.Record))
+	}
 	if with := r.InstalledWith; with != nil {
 		cli.OptionalRows(w, "installed from preset", with.Preset)
 		cli.Row(w, "installed network", with.NetworkText)

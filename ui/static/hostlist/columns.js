@@ -1,5 +1,6 @@
 // The columns of a host list, each with one of its values and a choice of what it holds.
 
+import { furtherFields } from '../client/record_fields.js';
 import { h } from '../lib/html.js';
 
 /** @typedef {{name: string, field?: string, example?: string, secret?: boolean}} Column */
@@ -9,6 +10,7 @@ const nothing = '-';
 const fields = new Map([[nothing, 'Not read'], ['name', 'Name'], ['mac', 'MAC'], ['serial', 'Serial'], ['address', 'Address'], ['netmask', 'Netmask'],
   ['gateway', 'Gateway'], ['dns', 'DNS'], ['disk', 'Disk'], ['preset', 'Preset'], ['label', 'A label'], ['labels', 'Several labels'], ['note', 'Note'],
   ['out_of_service', 'Out of service'], ['bmc', 'BMC'], ['bmc_user', 'BMC user'], ['bmc_password', 'BMC password']]);
+for (const { key, title } of furtherFields) fields.set(key, title);
 
 export class Columns {
   /** What the person has chosen, by column. @type {Map<string, string>} */ #chosen = new Map();

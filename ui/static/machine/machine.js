@@ -3,6 +3,7 @@
 // at the top; the rest is in tabs.
 
 import { api } from '../client/api.js';
+import { furtherFields } from '../client/record_fields.js';
 import { AuditList } from '../audit/list.js';
 import { disks, erasedDisks } from '../review/disks.js';
 import { CertificateCard } from '../erase/certificates.js';
@@ -159,7 +160,7 @@ export class Page {
     const batch = this.app.store.batches.get(t?.batch_id);
     const moments = (m ?? this.activity)?.timeline ?? [];
     this.show('task', [t?.id, t?.status, t?.updated_at, sources(t?.progress?.details), m?.installed, batch?.text, row.phase], () => taskCard(this, batch, now));
-    this.show('record', m && [m.labels, m.note, m.disk, m.preset, m.ids, m.last_boot, m.pairing_code, m.first_seen, why], () => m && detailsCard(this, now));
+    this.show('record', m && [m.labels, m.note, m.disk, m.preset, furtherFields.map(({ key }) => m[key]), m.ids, m.last_boot, m.pairing_code, m.first_seen, why], () => m && detailsCard(this, now));
     this.certificates.paint();
     this.show('layout', [m?.storage_layout, planned], () => [m?.storage_layout && card({ title: 'Layout' }, drawLayout(m.storage_layout)),
       planned && card({ title: 'Planned layout' }, drawLayout(planned))]);

@@ -1,6 +1,7 @@
 // The dialog that adds one machine, or edits what people have said about it.
 
 import { api, Refused } from '../client/api.js';
+import { furtherFields } from '../client/record_fields.js';
 import { show } from '../lib/dialogs.js';
 import { field, showError } from '../lib/fields.js';
 import { h } from '../lib/html.js';
@@ -51,7 +52,8 @@ function form(m) {
       entry('gateway', 'Gateway', m.gateway),
       entry('dns', 'DNS servers', m.dns?.join(', '), 'Separated by commas.'),
       entry('preset', 'Preset', m.preset, 'A reinstall uses it.'),
-      entry('disk', 'Install disk', m.disk, 'A serial number or a rule.')),
+      entry('disk', 'Install disk', m.disk, 'A serial number or a rule.'),
+      furtherFields.map(({ key, title, hint }) => entry(key, title, m[key], hint))),
     entry('dhcp', 'DHCP options', lines(m.dhcp), 'One per line, such as mtu=9000 or ntp=10.0.0.1+10.0.0.2. The keys are domain, search, ntp, routes, mtu and lease_time, and for admins next_server, boot_file and option.NUMBER.', 'textarea')),
   ];
 }
