@@ -28,7 +28,7 @@ type MachineEdit struct {
 	DHCP         map[string]string `json:",omitempty"` // likewise
 	DNS          *[]string         `json:",omitempty"`
 
-	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset *string `json:",omitempty"`
+	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset, BootsBy *string `json:",omitempty"`
 
 	BMCPassword *people.Secret `json:",omitempty"` // sealed
 

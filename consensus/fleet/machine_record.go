@@ -17,8 +17,9 @@ type Record struct {
 	Address      string            `json:"address,omitempty"`        // 10.0.0.5, or 10.0.0.5/24
 	Gateway      string            `json:"gateway,omitempty"`
 	DNS          []string          `json:"dns,omitempty"`
-	Disk         string            `json:"disk,omitempty"`   // as in Settings; it overrides a preset's
-	Preset       string            `json:"preset,omitempty"` // what a reinstall uses
+	Disk         string            `json:"disk,omitempty"`     // as in Settings; it overrides a preset's
+	Preset       string            `json:"preset,omitempty"`   // what a reinstall uses
+	BootsBy      string            `json:"boots_by,omitempty"` // empty means by the network
 	// OtherAddresses are those of its further cards, by MAC.
 	OtherAddresses map[string]string `json:"other_addresses,omitempty"`
 	// DHCP are its own DHCP options, as the flag --reservations writes them: mtu → 9000.
@@ -44,6 +45,8 @@ var RecordFields = []RecordField{
 	{Key: "out_of_service", Name: "OutOfService", Title: "Out of service", Help: "block installs on it, for this `reason`"},
 	{Key: "bmc", Name: "BMC", Title: "BMC", Help: "`address` of its BMC (admins only)", OfBMC: true},
 	{Key: "bmc_user", Name: "BMCUser", Title: "BMC user", Help: "user `name` at its BMC", OfBMC: true},
+	{Key: "boots_by", Name: "BootsBy", Title: "Boots by", Help: "the `way` it boots, network or virtual-media; LPMOS only records it",
+		Choices: []string{"network", "virtual-media"}, Level: LevelPlans},
 }
 
 // RecordField describes one of RecordFields.

@@ -44,6 +44,7 @@ type Host struct {
 	OutOfService string            `json:"out_of_service,omitempty"`
 	BMC          string            `json:"bmc,omitempty"`
 	BMCUser      string            `json:"bmc_user,omitempty"`
+	BootsBy      string            `json:"boots_by,omitempty"`
 
 	// These are only written, and only to the formats that cannot be read.
 	ID, State, Reachable string `json:"-"`

@@ -141,6 +141,7 @@ type Machine struct {
 	BMC          string            `json:"bmc,omitempty" doc:"The address of its BMC, or wol"`
 	BMCUser      string            `json:"bmc_user,omitempty"`
 	BMCPassword  *Reference        `json:"bmc_password,omitempty"`
+	BootsBy      string            `json:"boots_by,omitempty" doc:"network or virtual-media; it is only recorded"`
 	Note         string            `json:"note,omitempty"`
 }
 

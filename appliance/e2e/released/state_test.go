@@ -170,6 +170,7 @@ var newer = []string{
 	"wire.Plan.Findings",
 	"fleet.Task.Refusal",
 	"wire.TaskError.Replace",
+	"fleet.Record.BootsBy",
 }
 
 // exempt lists the other fields that need no value.

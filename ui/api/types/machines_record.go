@@ -22,6 +22,7 @@ type MachineRecord struct {
 	Preset       *string           `json:"preset,omitempty" doc:"The preset that a reinstall uses"`
 	BMC          *string           `json:"bmc,omitempty" doc:"The address of its BMC; for admins only"`
 	BMCUser      *string           `json:"bmc_user,omitempty"`
+	BootsBy      *string           `json:"boots_by,omitempty" doc:"network or virtual-media; it is only recorded"`
 
 	BMCPassword hostlist.Password `json:"-"` // only lists bring one
 }
