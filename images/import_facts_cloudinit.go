@@ -1,7 +1,6 @@
 package images
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/parser"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/ui/yamlfile"
 )
 
 // cloudInit notes whether the system has a cloud-init that will read the seed, and whom it gives the keys.
@@ -112,11 +111,8 @@ type cloudSetting struct {
 
 func (s cloudSetting) text() string { return strings.Join(s.values, " ") }
 
-// The limits of one file of settings are several times what the distributions' own files need.
-const (
-	maxCloudConfig = 32 << 10
-	maxOpeners     = 1000
-)
+// maxCloudConfig limits one file of settings to several times what the distributions' own files need.
+const maxCloudConfig = 32 << 10
 
 // readCloudConfig reads cloud.cfg and its drop-ins, of which the last one wins.
 func readCloudConfig(root fileTree) (cloudConfig, error) {
@@ -141,49 +137,36 @@ func readCloudConfig(root fileTree) (cloudConfig, error) {
 }
 
 // add takes the settings of one file. It works on the syntax tree, where no alias is expanded.
-func (c cloudConfig) add(path string, text []byte) (err error) {
-	notPlain := fmt.Errorf("%s is not plain YAML", path)
-	defer func() {
-		if recover() != nil { // the parser panics on some tags
-			err = notPlain
-		}
-	}()
-	// The parser's memory grows with the square of the depth, which cannot exceed this count by much.
-	openers := bytes.Count(text, []byte("[")) + bytes.Count(text, []byte("{")) + bytes.Count(text, []byte("- "))
-	if openers > maxOpeners {
-		return notPlain
+func (c cloudConfig) add(path string, text []byte) error {
+	roots, fault := yamlfile.Parse(string(text))
+	if fault != nil {
+		return fmt.Errorf("%s is not plain YAML", path)
 	}
-	file, err := parser.ParseBytes(text, 0, parser.AllowDuplicateMapKey())
-	if err != nil {
-		return notPlain
-	}
-	for _, doc := range file.Docs {
-		c.addMapping(path, "", doc.Body)
+	for _, root := range roots {
+		c.addMapping(path, "", root)
 	}
 	return nil
 }
 
-func (c cloudConfig) addMapping(path, prefix string, node ast.Node) {
-	mapping, ok := node.(*ast.MappingNode)
-	if !ok || strings.Count(prefix, ".") > 2 {
+func (c cloudConfig) addMapping(path, prefix string, node *yaml.Node) {
+	if node.Kind != yaml.MappingNode || strings.Count(prefix, ".") > 2 {
 		return
 	}
-	for _, pair := range mapping.Values {
-		key := prefix + pair.Key.GetToken().Value
-		c[key] = cloudSetting{scalars(pair.Value), path}
-		c.addMapping(path, key+".", pair.Value)
+	for pair := range slices.Chunk(node.Content, 2) {
+		key := prefix + pair[0].Value
+		c[key] = cloudSetting{scalars(pair[1]), path}
+		c.addMapping(path, key+".", pair[1])
 	}
 }
 
-func scalars(node ast.Node) (values []string) {
-	items := []ast.Node{node}
-	if list, ok := node.(*ast.SequenceNode); ok {
-		items = list.Values
+func scalars(node *yaml.Node) (values []string) {
+	items := []*yaml.Node{node}
+	if node.Kind == yaml.SequenceNode {
+		items = node.Content
 	}
 	for _, item := range items {
-		switch item.(type) {
-		case *ast.StringNode, *ast.BoolNode:
-			values = append(values, item.GetToken().Value)
+		if item.Kind == yaml.ScalarNode && (item.ShortTag() == "!!str" || item.ShortTag() == "!!bool") {
+			values = append(values, item.Value)
 		}
 	}
 	return values

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/goccy/go-yaml"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/lpmos/lpmos/ui/textfile"
 )
@@ -63,9 +63,9 @@ func remembering(file string, old []byte, interfaces []Interface) ([]byte, error
 	if slices.Contains(keys, "interfaces") {
 		return nil, fmt.Errorf("%s already lists interfaces", file)
 	}
-	added, err := yaml.MarshalWithOptions(struct {
+	added, err := yaml.Dump(struct {
 		Interfaces []Interface `yaml:"interfaces"`
-	}{interfaces}, yaml.IndentSequence(true))
+	}{interfaces}, yaml.WithCompactSeqIndent(false), yaml.WithLineWidth(-1))
 	if err != nil {
 		return nil, err
 	}

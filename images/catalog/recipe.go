@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml/ast"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/lpmos/lpmos/agent/plain"
 )
@@ -114,13 +114,13 @@ func (r *reader) fill(recipe fields, key string, values map[string]string) strin
 	})
 }
 
-func (r *reader) checkName(n ast.Node, name string) {
+func (r *reader) checkName(n *yaml.Node, name string) {
 	if !plain.ValidName(name) {
 		r.refuse(n, "%.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", name)
 	}
 }
 
-func (r *reader) pattern(n ast.Node, text string) *regexp.Regexp {
+func (r *reader) pattern(n *yaml.Node, text string) *regexp.Regexp {
 	pattern, err := regexp.Compile(text)
 	switch {
 	case err != nil:
@@ -142,7 +142,7 @@ func (r *reader) fingerprints(f fields) (all []string) {
 	return all
 }
 
-func (r *reader) hosts(list ast.Node) (all []string) {
+func (r *reader) hosts(list *yaml.Node) (all []string) {
 	for _, item := range r.list(list) {
 		host := r.text(item)
 		if host == "" || hostOf("https://"+host) != host {

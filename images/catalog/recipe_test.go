@@ -40,7 +40,7 @@ func TestAMistakeIsNamedWithItsLine(t *testing.T) {
 		{ownRecipe, "recipes: []", `1: expected a list`},
 		{"sums:", "summs:", `8: unknown key "summs"`},
 		{"    sums", "\tsums", `8: `},
-		{"SUMS\n", "SUMS\n    sums: again\n", `9: .*already defined`},
+		{"SUMS\n", "SUMS\n    sums: again\n", `9: .*given twice`},
 		{"    arch: {amd64: x86_64}\n", "", `2: this recipe lacks the key arch`},
 		{"amd64:", "riscv:", `4: unknown key "riscv"`},
 		{"name: gold", "name: Gold", `2: "Gold-1.10": use a-z`},

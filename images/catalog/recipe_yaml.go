@@ -1,14 +1,13 @@
 package catalog
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/parser"
+	"go.yaml.in/yaml/v4"
+
+	"github.com/lpmos/lpmos/ui/yamlfile"
 )
 
 // reader takes values from a file's syntax tree, which knows their lines and keeps 16.0 from becoming 16.
@@ -20,12 +19,12 @@ type reader struct {
 
 // fields is a YAML mapping.
 type fields struct {
-	node   ast.Node
-	values map[string]ast.Node
+	node   *yaml.Node
+	values map[string]*yaml.Node
 }
 
 // at returns a key's value, or the mapping itself if the key is missing.
-func (f fields) at(key string) ast.Node {
+func (f fields) at(key string) *yaml.Node {
 	if value := f.values[key]; value != nil {
 		return value
 	}
@@ -34,10 +33,10 @@ func (f fields) at(key string) ast.Node {
 
 func (f fields) has(key string) bool { return f.values[key] != nil }
 
-func (r *reader) refuse(n ast.Node, format string, args ...any) {
+func (r *reader) refuse(n *yaml.Node, format string, args ...any) {
 	line := 1
-	if n != nil && n.GetToken() != nil {
-		line = n.GetToken().Position.Line
+	if n != nil {
+		line = n.Line
 	}
 	r.refuseLine(line, fmt.Sprintf(format, args...))
 }
@@ -48,64 +47,58 @@ func (r *reader) refuseLine(line int, what string) {
 	}
 }
 
-func (r *reader) document(text []byte) ast.Node {
-	file, err := parser.ParseBytes([]byte(strings.TrimPrefix(string(text), "\ufeff")), 0)
-	var syntax yaml.Error
+func (r *reader) document(text []byte) *yaml.Node {
+	roots, fault := yamlfile.ParseLeniently(string(text), 1)
 	switch {
-	case errors.As(err, &syntax) && syntax.GetToken() != nil:
-		r.refuseLine(syntax.GetToken().Position.Line, syntax.GetMessage())
-	case err != nil:
-		r.refuseLine(1, err.Error())
-	case len(file.Docs) > 1:
-		r.refuse(file.Docs[1].Body, "a catalogue is one YAML document")
-	case len(file.Docs) == 1:
-		return file.Docs[0].Body
+	case fault != nil:
+		r.refuseLine(fault.Line, fault.Text)
+	case len(roots) > 1 && slices.ContainsFunc(roots[1:], func(n *yaml.Node) bool { return !yamlfile.IsNull(n) }):
+		r.refuse(roots[1], "a catalogue is one YAML document")
+	case len(roots) > 0:
+		return roots[0]
 	}
 	return nil
 }
 
-func (r *reader) mapping(n ast.Node, keys ...string) fields {
-	f := fields{node: n, values: map[string]ast.Node{}}
-	m, ok := n.(*ast.MappingNode)
-	if !ok {
+func (r *reader) mapping(n *yaml.Node, keys ...string) fields {
+	f := fields{node: n, values: map[string]*yaml.Node{}}
+	if n == nil || n.Kind != yaml.MappingNode {
 		r.refuse(n, "expected these keys with their values: %s", strings.Join(keys, ", "))
 		return f
 	}
-	for _, pair := range m.Values {
-		key := r.text(pair.Key)
+	withoutAliases := yamlfile.Walk{File: r.file, Follow: func(n *yaml.Node) *yaml.Node { return n }, Refuse: r.refuse}
+	for _, e := range withoutAliases.Entries(n) {
+		key := r.text(e.Key)
 		if !slices.Contains(keys, key) {
-			r.refuse(pair.Key, "unknown key %.40q; the keys here are %s", key, strings.Join(keys, ", "))
+			r.refuse(e.Key, "unknown key %.40q; the keys here are %s", key, strings.Join(keys, ", "))
 		}
-		f.values[key] = pair.Value
+		f.values[key] = e.Value
 	}
 	return f
 }
 
 // list returns nothing for a value that is missing.
-func (r *reader) list(n ast.Node) []ast.Node {
+func (r *reader) list(n *yaml.Node) []*yaml.Node {
 	if n == nil {
 		return nil
 	}
-	items, ok := n.(*ast.SequenceNode)
-	if !ok || len(items.Values) == 0 {
+	if n.Kind != yaml.SequenceNode || len(n.Content) == 0 {
 		r.refuse(n, "expected a list with at least one item")
 		return nil
 	}
-	return items.Values
+	return n.Content
 }
 
 // text returns "" for a value that is missing.
-func (r *reader) text(n ast.Node) string {
-	switch n := n.(type) {
-	case nil, *ast.NullNode:
-		return ""
-	case *ast.StringNode:
+func (r *reader) text(n *yaml.Node) string {
+	switch {
+	case n == nil:
+	case n.Kind != yaml.ScalarNode || n.Anchor != "" || n.Style&yaml.TaggedStyle != 0:
+		r.refuse(n, "expected text; put it in quotes if it begins with { [ * & or !")
+	case n.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0:
+		return strings.TrimSpace(n.Value)
+	case !yamlfile.IsNull(n):
 		return n.Value
-	case *ast.LiteralNode:
-		return strings.TrimSpace(n.Value.Value)
-	case *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode:
-		return n.GetToken().Value
 	}
-	r.refuse(n, "expected text; put it in quotes if it begins with { [ * & or !")
 	return ""
 }

@@ -180,15 +180,6 @@ func (r *reader) hasRuleBelow(path string) bool {
 	return false
 }
 
-func (r *reader) mapsPassword() bool {
-	for _, rule := range r.rules {
-		if rule.ours.field == "bmc_password" {
-			return true
-		}
-	}
-	return false
-}
-
 // example is a value of a column.
 type example struct {
 	value string

@@ -46,7 +46,7 @@ var lists = []listCase{
 	{"comma in a password", "mac,password,note\nM1,a,hunter2,", "2 !4", "quotation marks around"},
 	{"masks", "mask,mac,ip\n255.0.255.0,M1,10.0.0.5\n16,M2,10.0.0.6/24\n/24,M3,10.0.0.7", "2 !mask; 3 !mask; 4 M3 10.0.0.7/24", "contradicts"},
 
-	{"YAML", "base: &b\n  rack: 07\nmachines:\n- <<: *b\n  serial: 0012345\n  labels: {v: 1.10, ok: no}\n  macs:\n  - M1\n- name: \"open\n- {mac: 'M3', bmc: {address: h, password: hunter2}}\nother: 1", "4 M1 0012345 ok=no,rack=07,v=1.10; 9 !; 10 M3 h", "line 9, column 9"},
+	{"YAML", "base: &b\n  rack: 07\nmachines:\n- <<: *b\n  serial: 0012345\n  labels: {v: 1.10, ok: no}\n  macs:\n  - M1\n- name: \"open\n- {mac: 'M3', bmc: {address: h, password: hunter2}}\nother: 1", "4 M1 0012345 ok=no,rack=07,v=1.10; 9 !; 10 M3 h", "quoted scalar that begins in line 9"},
 	{"YAML by name", "---\nhosts:\n  a:\n    mac: M1\n  b: M2\n---\n- mac: M3", "3 a M1; 5 b M2; 7 M3", ""},
 	{"YAML of one", "name: a\nmac: M1\nnote: |\n  x\n  y\n", "1 a M1 x y", ""},
 	{"YAML without a dash", "- mac: M1\n  mac: M2\n- mac: M3", "1 !; 3 M3", "repeated on line 2"},

@@ -1,26 +1,21 @@
 package hostlist
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/lexer"
-	"github.com/goccy/go-yaml/parser"
-	"github.com/goccy/go-yaml/token"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/lpmos/lpmos/ui/textfile"
+	"github.com/lpmos/lpmos/ui/yamlfile"
 )
 
-const (
-	maxYAMLPiece  = 64 << 10
-	maxYAMLTokens = 6000
-)
+// maxYAMLPiece bounds the memory of a syntax tree, which is a hundred times the size of its text.
+const maxYAMLPiece = 64 << 10
 
 // piece is a part of the text that is parsed by itself (yaml_blocks.go).
 type piece struct {
@@ -31,7 +26,6 @@ type piece struct {
 type yamlParser struct {
 	*reader
 	text      string
-	hidesText bool // because it may be a password
 	anchors   map[string]node
 	firstLine int
 	lines     []string // of the piece
@@ -39,40 +33,36 @@ type yamlParser struct {
 }
 
 func (y *yamlParser) parse(p piece) (n node, err error) {
-	defer func() {
-		if recover() != nil { // the parser panics on some tags
-			err = fmt.Errorf("line %d: this is not valid YAML; check its tags", p.line)
-		}
-	}()
 	y.firstLine, y.lines, y.fault = p.line, strings.Split(p.text, "\n"), nil
-	tooLong := fmt.Errorf(`line %d: this part of the YAML is too long; put each host on lines of its own under "machines:"`, p.line)
-	if len(p.text) > maxYAMLPiece {
-		return n, tooLong
+	if len(p.text) > maxYAMLPiece || !y.spend(len(p.text)) {
+		return n, fmt.Errorf(`line %d: this part of the YAML is too long; put each host on lines of its own under "machines:"`, p.line)
 	}
 	if err := checkSpaces(p); err != nil {
 		return n, err
 	}
-	tokens := lexer.Tokenize(p.text)
-	if len(tokens) > maxYAMLTokens || !y.spend(len(tokens)*len(tokens)/4) {
-		return n, tooLong
+	roots, fault := yamlfile.ParseLeniently(p.text, p.line, yaml.WithPlugin(anyAlias{}))
+	if fault != nil {
+		return n, fmt.Errorf("line %d, column %d: %s", fault.Line, fault.Column, fault.Text)
 	}
-	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
-	if fault, ok := errors.AsType[yaml.Error](err); ok {
-		at, message := fault.GetToken().Position, fault.GetMessage()
-		if y.hidesText {
-			message = "this is not valid YAML" // the parser quotes what it has found
-		}
-		return n, fmt.Errorf("line %d, column %d: %.100s; check the indentation and the quotes", p.line+at.Line-1, at.Column, message)
-	} else if err != nil {
-		return n, fmt.Errorf("line %d: this is not valid YAML", p.line)
-	}
-	for _, doc := range file.Docs {
-		if doc.Body != nil {
-			n = y.convert(doc.Body)
-		}
+	for _, root := range roots {
+		n = y.convert(root)
 	}
 	n.line = p.line
 	return n, y.fault
+}
+
+// anyAlias makes the parser take every alias, since its anchor may be in an earlier piece. convert resolves it.
+type anyAlias struct{}
+
+func (a anyAlias) NewAliasDataContext(yaml.AliasDataServices) (yaml.AliasDataContext, error) {
+	return a, nil
+}
+func (anyAlias) BeginDocument() error                  { return nil }
+func (anyAlias) EndDocument() error                    { return nil }
+func (anyAlias) DefineAnchor(string, *yaml.Node) error { return nil }
+
+func (anyAlias) ResolveAlias(string) (*yaml.Node, bool, error) {
+	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"}, true, nil
 }
 
 // checkSpaces finds pasted spaces, which YAML would silently make part of a key.
@@ -90,35 +80,34 @@ func checkSpaces(p piece) error {
 	return nil
 }
 
-func (y *yamlParser) lineOf(n ast.Node) int { return y.firstLine + n.GetToken().Position.Line - 1 }
+func (y *yamlParser) lineOf(n *yaml.Node) int { return y.firstLine + n.Line - 1 }
 
-func (y *yamlParser) convert(from ast.Node) (n node) {
-	switch v := from.(type) {
-	case *ast.NullNode:
-	case *ast.TagNode:
-		n = y.convert(v.Value)
-	case *ast.AnchorNode:
-		n = y.convert(v.Value)
-		y.anchors[v.Name.GetToken().Value] = n
-	case *ast.AliasNode:
+func (y *yamlParser) convert(from *yaml.Node) (n node) {
+	y.spend(0)
+	switch from.Kind {
+	case yaml.AliasNode:
 		var known bool
-		if n, known = y.anchors[v.Value.GetToken().Value]; !known {
-			y.fault = fmt.Errorf("line %d: the alias has no anchor; put quotes around text that begins with *", y.lineOf(v))
+		n, known = y.anchors[from.Value]
+		if !known {
+			y.fault = fmt.Errorf("line %d: %s", y.lineOf(from), yamlfile.NoAnchor)
 		}
 		y.spendCopy(n)
-	case *ast.SequenceNode:
+	case yaml.SequenceNode:
 		n.isList = true
-		for _, item := range v.Values {
+		for _, item := range from.Content {
 			n.children = append(n.children, y.convert(item))
 		}
-	case *ast.MappingNode:
-		n = y.mapping(v.Values)
-	case *ast.LiteralNode:
-		n.text = v.Value.Value
-	default:
-		n.text = v.GetToken().Value
+	case yaml.MappingNode:
+		n = y.mapping(from)
+	case yaml.ScalarNode:
+		if !yamlfile.IsNull(from) {
+			n.text = from.Value
+		}
 	}
 	n.line = y.lineOf(from)
+	if from.Anchor != "" {
+		y.anchors[from.Anchor] = n
+	}
 	return n
 }
 
@@ -131,7 +120,7 @@ func (y *yamlParser) spendCopy(n node) {
 }
 
 // compareWithSource looks at how a key's value was written, and notes what YAML has taken from it.
-func (y *yamlParser) compareWithSource(n *node, value ast.Node) {
+func (y *yamlParser) compareWithSource(n *node, value *yaml.Node) {
 	at := n.line - y.firstLine
 	if at < 0 || at >= len(y.lines) {
 		return
@@ -142,39 +131,38 @@ func (y *yamlParser) compareWithSource(n *node, value ast.Node) {
 	}
 	_, written, hasColon := strings.Cut(afterKey, ":")
 	written = strings.TrimLeft(written, " \t")
-	switch v := value.(type) {
-	case *ast.TagNode:
-		n.losesText = v.Start.Value != "!!str"
-	case *ast.AnchorNode, *ast.LiteralNode:
+	switch {
+	case value.Style&yaml.TaggedStyle != 0, strings.HasPrefix(written, "!"):
+		n.losesText = !strings.HasPrefix(written, "!!str")
+	case value.Anchor != "", value.Style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0:
 		n.losesText = n.text == ""
-	case *ast.NullNode:
+	case yamlfile.IsNull(value):
 		n.isBareKey = !hasColon || !strings.HasPrefix(strings.TrimLeft(afterKey, ` "'`), ":")
 		n.losesText = tightComment.MatchString(written)
 	default:
 		rest, isPlain := strings.CutPrefix(written, n.text)
-		n.losesText = (isPlain && tightComment.MatchString(rest)) || y.isAltered(value)
+		n.losesText = (isPlain && tightComment.MatchString(rest)) || y.isFolded(value)
 	}
 }
 
-// isAltered finds text without quotes that is not in its line as the parser gives it, which drops tabs.
-func (y *yamlParser) isAltered(value ast.Node) bool {
-	t := value.GetToken()
-	at := t.Position.Line - 1
-	isPlain := t.Indicator == token.NotIndicator && at >= 0 && at < len(y.lines)
-	return isPlain && !strings.Contains(y.lines[at], t.Value)
+// isFolded finds text without quotes that goes on in the next line, which YAML joins with a space.
+func (y *yamlParser) isFolded(value *yaml.Node) bool {
+	isPlain := value.Kind == yaml.ScalarNode && value.Style == 0 && value.Line <= len(y.lines)
+	return isPlain && !strings.Contains(y.lines[value.Line-1], value.Value)
 }
 
 // tightComment is more likely the rest of a password than a remark.
 var tightComment = regexp.MustCompile(`^\s*#\S`)
 
-func (y *yamlParser) mapping(entries []*ast.MappingValueNode) node {
+func (y *yamlParser) mapping(from *yaml.Node) node {
 	n, has := node{isMap: true}, map[string]bool{}
 	var merged []node
-	for _, e := range entries {
-		switch child := y.convert(e.Value); {
-		case !e.Key.IsMergeKey():
-			child.key, child.line = y.convert(e.Key).text, y.lineOf(e.Key)
-			y.compareWithSource(&child, e.Value)
+	for pair := range slices.Chunk(from.Content, 2) {
+		key, value := pair[0], pair[1]
+		switch child := y.convert(value); {
+		case key.ShortTag() != "!!merge":
+			child.key, child.line = y.convert(key).text, y.lineOf(key)
+			y.compareWithSource(&child, value)
 			n.children, has[child.key] = append(n.children, child), true
 		case !child.isList:
 			merged = append(merged, child)

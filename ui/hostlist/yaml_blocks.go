@@ -9,7 +9,7 @@ import (
 )
 
 // YAML is cut by its indentation, and each host is parsed by itself. So a mistake in one spares the others,
-// and the parser, whose time can grow with the square of its input, only sees small pieces.
+// and no syntax tree is large.
 
 // maxWholeEntry is the size from which even a single host is cut into its keys.
 const maxWholeEntry = 2 << 10
@@ -31,7 +31,7 @@ var (
 )
 
 func (r *reader) readYAML(text string) error {
-	y := &yamlParser{reader: r, text: text, anchors: map[string]node{}, hidesText: mentionsPassword(text) || r.mapsPassword()}
+	y := &yamlParser{reader: r, text: text, anchors: map[string]node{}}
 	var docs []node
 	for _, lines := range y.documents() {
 		switch {

@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/lpmos/lpmos/ui/textfile"
+	"github.com/lpmos/lpmos/ui/yamlfile"
 )
 
 // ownKeys begins the keys at the top of a file that are ignored, so that anchors have a place.
@@ -21,14 +22,11 @@ type decoder struct {
 	file string
 }
 
-// entry is a key of a mapping with its value.
-type entry struct{ key, value *yaml.Node }
-
 func (d decoder) at(n *yaml.Node) Place { return Place{d.file, n.Line, n.Column} }
 
 // site adds what a document declares.
 func (d decoder) site(root *yaml.Node) {
-	if isNull(root) {
+	if yamlfile.IsNull(root) {
 		return
 	}
 	site := reflect.ValueOf(&d.Site).Elem()
@@ -36,8 +34,8 @@ func (d decoder) site(root *yaml.Node) {
 		d.refuse(d.at(root), "a site begins with keys such as machines: or presets:; lpmos machine import reads lists of hosts")
 		return
 	}
-	for _, e := range d.entries(root, 0) {
-		if strings.HasPrefix(e.key.Value, ownKeys) {
+	for _, e := range d.entries(root) {
+		if strings.HasPrefix(e.Key.Value, ownKeys) {
 			continue
 		}
 		k, known := d.keyOf(e, site.Type())
@@ -51,11 +49,11 @@ func (d decoder) site(root *yaml.Node) {
 		case to.Kind() == reflect.Pointer && to.IsNil():
 			to.Set(reflect.New(to.Type().Elem()))
 		case to.Kind() == reflect.Pointer:
-			d.refuse(d.at(e.key), "the %s is declared twice; it is also at %s", k.name, d.PlaceOf(k.name))
+			d.refuse(d.at(e.Key), "the %s is declared twice; it is also at %s", k.name, d.PlaceOf(k.name))
 			continue
 		}
-		d.value(e.value, to, k, k.name)
-		d.places[k.name] = d.at(e.key)
+		d.value(e.Value, to, k, k.name)
+		d.places[k.name] = d.at(e.Key)
 	}
 }
 
@@ -63,7 +61,7 @@ func (d decoder) site(root *yaml.Node) {
 func (d decoder) value(n *yaml.Node, to reflect.Value, k key, path string) {
 	d.places[path] = d.at(n)
 	n = d.follow(n)
-	if n == nil || isNull(n) {
+	if n == nil || yamlfile.IsNull(n) {
 		return
 	}
 	if strings.HasPrefix(n.Tag, "!") && !strings.HasPrefix(n.Tag, "!!") || n.Tag == "!!binary" {
@@ -112,60 +110,14 @@ func (d decoder) isExhausted() bool {
 	return d.values > maxValues || d.textBytes > maxTextBytes || len(d.mistakes) >= MaxMistakes
 }
 
-func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }
-
-// entries returns those of a mapping, followed by those that it merges and does not have itself.
-func (d decoder) entries(n *yaml.Node, depth int) (all []entry) {
-	var merged []entry
-	seen := map[string]*yaml.Node{}
-	for pair := range slices.Chunk(n.Content, 2) {
-		name := d.follow(pair[0])
-		switch {
-		case name == nil:
-			return nil
-		case name.Kind != yaml.ScalarNode:
-			d.refuse(d.at(name), "a key has to be a word; put a text that begins with { between quotes")
-		case name.ShortTag() == "!!merge":
-			merged = append(merged, d.merged(pair[1], depth+1)...)
-		case seen[name.Value] != nil:
-			d.refuse(d.at(pair[0]), "the key %.40q is given twice; it is also at %s", name.Value, d.at(seen[name.Value]))
-		default:
-			seen[name.Value] = name
-			all = append(all, entry{name, pair[1]})
-		}
-	}
-	for _, e := range merged {
-		if seen[e.key.Value] == nil {
-			seen[e.key.Value] = e.key
-			all = append(all, e)
-		}
-	}
-	return all
-}
-
-// merged returns the entries that the value of << brings.
-func (d decoder) merged(value *yaml.Node, depth int) (all []entry) {
-	const maxDepth = 16
-	n := d.follow(value)
-	switch {
-	case n == nil:
-	case depth > maxDepth:
-		d.refuse(d.at(value), "merges are nested more than %d deep, or one merges itself", maxDepth)
-	case n.Kind == yaml.MappingNode:
-		return d.entries(n, depth)
-	case n.Kind == yaml.SequenceNode:
-		for _, item := range n.Content {
-			all = append(all, d.merged(item, depth+1)...)
-		}
-	default:
-		d.refuse(d.at(value), "<< takes an alias of keys and values, such as *rack7")
-	}
-	return all
+func (d decoder) entries(mapping *yaml.Node) []yamlfile.Entry {
+	refuse := func(n *yaml.Node, format string, args ...any) { d.refuse(d.at(n), format, args...) }
+	return yamlfile.Walk{File: d.file, Follow: d.follow, Refuse: refuse}.Entries(mapping)
 }
 
 // keyOf finds an entry's key among those of a type, or refuses it.
-func (d decoder) keyOf(e entry, t reflect.Type) (key, bool) {
-	keys, word := keysOf(t), e.key.Value
+func (d decoder) keyOf(e yamlfile.Entry, t reflect.Type) (key, bool) {
+	keys, word := keysOf(t), e.Key.Value
 	if i := slices.IndexFunc(keys, func(k key) bool { return k.name == word }); i >= 0 {
 		return keys[i], true
 	}
@@ -173,11 +125,11 @@ func (d decoder) keyOf(e entry, t reflect.Type) (key, bool) {
 	odd := strings.IndexFunc(word, func(r rune) bool { return textfile.Lookalike(r) != "" })
 	switch {
 	case odd >= 0:
-		d.refuse(d.at(e.key), "this key has %s; type the line again", textfile.Lookalike([]rune(word[odd:])[0]))
+		d.refuse(d.at(e.Key), "this key has %s; type the line again", textfile.Lookalike([]rune(word[odd:])[0]))
 	case t == reflect.TypeFor[Reference](): // it may be the secret itself
-		d.refuse(d.at(e.key), "unknown key; write {file: PATH} or {env: VARIABLE}")
+		d.refuse(d.at(e.Key), "unknown key; write {file: PATH} or {env: VARIABLE}")
 	default:
-		d.refuse(d.at(e.key), "unknown key %.*q; %s", longest, word, unknownKey(word[:min(len(word), longest)], keys))
+		d.refuse(d.at(e.Key), "unknown key %.*q; %s", longest, word, unknownKey(word[:min(len(word), longest)], keys))
 	}
 	return key{}, false
 }
@@ -188,9 +140,9 @@ func (d decoder) object(n *yaml.Node, to reflect.Value, k key, path string) {
 		return
 	}
 	before := len(d.mistakes)
-	for _, e := range d.entries(n, 0) {
+	for _, e := range d.entries(n) {
 		if inner, known := d.keyOf(e, to.Type()); known {
-			d.value(e.value, inner.in(to), inner, path+"."+inner.name)
+			d.value(e.Value, inner.in(to), inner, path+"."+inner.name)
 		}
 	}
 	if len(d.mistakes) > before || d.isExhausted() {
@@ -228,7 +180,7 @@ func (d decoder) list(n *yaml.Node, to reflect.Value, k key, path string) {
 		if d.isExhausted() {
 			return
 		}
-		if isNull(item) || item.Kind == yaml.AliasNode && isNull(item.Alias) {
+		if yamlfile.IsNull(item) || item.Kind == yaml.AliasNode && yamlfile.IsNull(item.Alias) {
 			d.refuse(d.at(item), "this item of %s is empty", k.name)
 			continue
 		}
@@ -245,13 +197,13 @@ func (d decoder) pairs(n *yaml.Node, to reflect.Value, k key, path string) {
 		return
 	}
 	pairs := map[string]string{}
-	for _, e := range d.entries(n, 0) {
+	for _, e := range d.entries(n) {
 		var text string
-		d.value(e.value, reflect.ValueOf(&text).Elem(), key{name: "an entry of " + k.name}, path+"."+e.key.Value)
-		if isNull(e.value) { // as after {rack:a07}
-			d.refuse(d.at(e.key), "this entry of %s has no value; write NAME: VALUE, with a space after the colon", k.name)
+		d.value(e.Value, reflect.ValueOf(&text).Elem(), key{name: "an entry of " + k.name}, path+"."+e.Key.Value)
+		if yamlfile.IsNull(e.Value) { // as after {rack:a07}
+			d.refuse(d.at(e.Key), "this entry of %s has no value; write NAME: VALUE, with a space after the colon", k.name)
 		}
-		pairs[e.key.Value] = text
+		pairs[e.Key.Value] = text
 	}
 	to.Set(reflect.ValueOf(pairs))
 }

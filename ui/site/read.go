@@ -1,7 +1,6 @@
 package site
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -12,9 +11,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"go.yaml.in/yaml/v4"
-
 	"github.com/lpmos/lpmos/ui/textfile"
+	"github.com/lpmos/lpmos/ui/yamlfile"
 )
 
 // The folders of a site that hold what it refers to. Their YAML files are no part of it.
@@ -140,26 +138,18 @@ func (s *Source) parse(name, text string) {
 	if !s.checkCharacters(name, text) {
 		return
 	}
-	documents := yaml.NewDecoder(strings.NewReader(text))
-	for {
-		var document yaml.Node
-		err := documents.Decode(&document)
-		if errors.Is(err, io.EOF) {
-			return
-		}
-		if err != nil {
-			s.refuseSyntax(name, text, err)
-			return
-		}
-		for _, root := range document.Content {
-			decoder{s, name}.site(root)
-		}
+	roots, fault := yamlfile.Parse(text)
+	for _, root := range roots {
+		decoder{s, name}.site(root)
+	}
+	if fault != nil {
+		s.refuse(Place{name, fault.Line, fault.Column}, "%s", fault.Text)
 	}
 }
 
-// checkCharacters refuses what YAML does not allow anywhere, because the parser cannot tell the line.
+// checkCharacters refuses what YAML does not allow anywhere.
 func (s *Source) checkCharacters(name, text string) bool {
-	at := strings.IndexFunc(text, func(r rune) bool { return r != '\n' && r != '\t' && !isPrintable(r) })
+	at := strings.IndexFunc(text, func(r rune) bool { return r == '\r' || yamlfile.IsControl(r) })
 	if at < 0 {
 		return true
 	}
@@ -168,63 +158,4 @@ func (s *Source) checkCharacters(name, text string) bool {
 	place := Place{name, strings.Count(text[:at], "\n") + 1, utf8.RuneCountInString(text[lineStart:at]) + 1}
 	s.refuse(place, `remove the control character %U, or write it as \u%04X between double quotes`, r, r)
 	return false
-}
-
-// isPrintable is false for what YAML forbids, and for what some readers take for the end of a line.
-func isPrintable(r rune) bool {
-	isControl := r < ' ' || r >= 0x7f && r <= 0x9f
-	return !isControl && r != 0x2028 && r != 0x2029 && r != 0xfffe && r != 0xffff
-}
-
-// refuseSyntax names the likely cause, since the parser's own words seldom do.
-func (s *Source) refuseSyntax(name, text string, err error) {
-	fault, ok := errors.AsType[*yaml.LoadError](err)
-	if !ok {
-		s.refuse(Place{name, 1, 1}, "this is not valid YAML: %v", err)
-		return
-	}
-	at := Place{name, max(1, fault.Mark.Line), max(1, fault.Mark.Column)}
-	lines := strings.Split(text, "\n")
-	for _, number := range []int{at.Line, fault.ContextMark.Line, at.Line - 1} {
-		if number < 1 || number > len(lines) {
-			continue
-		}
-		if column, cause := leftInLine(lines[number-1]); cause != "" {
-			s.refuse(Place{name, number, column}, "%s", cause)
-			return
-		}
-	}
-	if strings.Contains(fault.Message, "unknown anchor") { // it would quote a password that begins with *
-		s.refuse(at, "no anchor has this name; put a text that begins with * between quotes")
-		return
-	}
-	context := ""
-	if begun := fault.ContextMark.Line; begun > 0 && begun != at.Line {
-		context = fmt.Sprintf(" %s that begins in line %d", fault.ContextMsg, begun)
-	}
-	s.refuse(at, "this is not valid YAML: %s%s; check the indentation and the quotes", fault.Message, context)
-}
-
-// leftInLine finds what editors, merges and pasting leave in a line.
-func leftInLine(line string) (column int, cause string) {
-	if strings.HasPrefix(line, "<<<<<<<") || strings.HasPrefix(line, "=======") || strings.HasPrefix(line, ">>>>>>>") {
-		return 1, "this is the mark of a merge conflict; resolve it first"
-	}
-	if strings.HasPrefix(line, "```") {
-		return 1, "this is the fence of a Markdown code block; remove it"
-	}
-	if key, _, found := strings.Cut(line, ":\u00a0"); found {
-		return utf8.RuneCountInString(key) + 2, "a no-break space (U+00A0) follows this colon; type the line again"
-	}
-	for i, r := range line {
-		switch {
-		case r == '\t':
-			return i + 1, "this line is indented with a tab, which YAML does not allow; use spaces"
-		case textfile.Lookalike(r) != "":
-			return i + 1, "this line begins with " + textfile.Lookalike(r) + "; type it again"
-		case r != ' ' && r != '-':
-			return 0, ""
-		}
-	}
-	return 0, ""
 }

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goccy/go-yaml"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api/client"

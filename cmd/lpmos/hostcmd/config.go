@@ -7,8 +7,8 @@ import (
 	"io"
 	"strings"
 
-	"github.com/goccy/go-yaml"
 	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/doctor"
@@ -103,9 +103,20 @@ func configShow(node *cli.Node) *cobra.Command {
 
 // configValues goes through YAML, which yields the file's keys, and option numbers as strings for JSON.
 func configValues(cfg config.Config) (values map[string]any, err error) {
-	text, err := yaml.Marshal(cfg)
-	if err == nil {
-		err = yaml.Unmarshal(text, &values)
+	var tree yaml.Node
+	if err := tree.Encode(cfg); err != nil {
+		return nil, err
 	}
+	keysAsText(&tree)
+	err = tree.Decode(&values)
 	return values, err
+}
+
+func keysAsText(n *yaml.Node) {
+	for i, inner := range n.Content {
+		if n.Kind == yaml.MappingNode && i%2 == 0 {
+			inner.Tag = "!!str"
+		}
+		keysAsText(inner)
+	}
 }

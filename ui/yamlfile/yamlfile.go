@@ -1,0 +1,105 @@
+// Package yamlfile parses the YAML that people write, and says in the same words for every kind of file
+// where and why it is not valid. It yields syntax trees, in which a value is still the text that was typed.
+package yamlfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/lpmos/lpmos/ui/textfile"
+)
+
+// Fault is the first place at which a text is not YAML. It quotes no value, since that may be a secret.
+type Fault struct {
+	Line, Column int // from 1
+	Text         string
+}
+
+// Parse returns the root of each document that comes before the first fault.
+func Parse(text string) (roots []*yaml.Node, fault *Fault) { return parse(text, 1) }
+
+func parse(text string, firstLine int, options ...yaml.Option) (roots []*yaml.Node, fault *Fault) {
+	masked := mask(text)
+	loader, err := yaml.NewLoader(strings.NewReader(masked), options...)
+	for err == nil {
+		var document yaml.Node
+		err = loader.Load(&document)
+		if masked != text {
+			unmask(&document)
+		}
+		roots = append(roots, document.Content...)
+	}
+	if errors.Is(err, io.EOF) {
+		return roots, nil
+	}
+	return roots, faultOf(text, firstLine-1, err)
+}
+
+// IsNull reports whether a node has no value, as after a bare key, or in a document of only comments.
+func IsNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }
+
+// IsControl is true for what YAML forbids, and for what some readers take for the end of a line.
+func IsControl(r rune) bool {
+	return r < ' ' && r != '\t' && r != '\n' && r != '\r' || r >= 0x7f && r <= 0x9f || r == 0x2028 || r == 0x2029 || r == 0xfffe || r == 0xffff
+}
+
+// faultOf names the likely cause, since the parser's own words seldom do.
+func faultOf(text string, linesAbove int, err error) *Fault {
+	found, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok {
+		return &Fault{linesAbove + 1, 1, fmt.Sprintf("this is not valid YAML: %v", err)}
+	}
+	line := max(1, found.Mark.Line)
+	fault := &Fault{Line: linesAbove + line, Column: max(1, found.Mark.Column)}
+	lines := strings.Split(text, "\n")
+	for _, number := range []int{line, found.ContextMark.Line, line - 1} {
+		if number < 1 || number > len(lines) {
+			continue
+		}
+		if column, cause := leftInLine(lines[number-1]); cause != "" {
+			return &Fault{linesAbove + number, column, cause}
+		}
+	}
+	if strings.Contains(found.Message, "unknown anchor") { // it would quote a password that begins with *
+		fault.Text = NoAnchor
+		return fault
+	}
+	context := ""
+	if begun := found.ContextMark.Line; begun > 0 && begun != line {
+		context = fmt.Sprintf(" %s that begins in line %d", found.ContextMsg, linesAbove+begun)
+	}
+	fault.Text = fmt.Sprintf("this is not valid YAML: %s%s; check the indentation and the quotes", found.Message, context)
+	return fault
+}
+
+// NoAnchor is said of an alias that leads nowhere.
+const NoAnchor = "no anchor has this name; put a text that begins with * between quotes"
+
+// leftInLine finds what editors, merges and pasting leave in a line.
+func leftInLine(line string) (column int, cause string) {
+	if strings.HasPrefix(line, "<<<<<<<") || strings.HasPrefix(line, "=======") || strings.HasPrefix(line, ">>>>>>>") {
+		return 1, "this is the mark of a merge conflict; resolve it first"
+	}
+	if strings.HasPrefix(line, "```") {
+		return 1, "this is the fence of a Markdown code block; remove it"
+	}
+	if key, _, found := strings.Cut(line, ":\u00a0"); found {
+		return utf8.RuneCountInString(key) + 2, "a no-break space (U+00A0) follows this colon; type the line again"
+	}
+	for i, r := range line {
+		switch {
+		case r == '\t':
+			return i + 1, "this line is indented with a tab, which YAML does not allow; use spaces"
+		case textfile.Lookalike(r) != "":
+			return i + 1, "this line begins with " + textfile.Lookalike(r) + "; type it again"
+		case r != ' ' && r != '-':
+			return 0, ""
+		}
+	}
+	return 0, ""
+}
