@@ -205,8 +205,7 @@ func (s *State) restoreMachine(v *Machine) error {
 	if err := putOnce("machine", s.machines, v.ID, v); err != nil {
 		return err
 	}
-	s.shared.inventory(v.Inventory)
-	s.shared.spec(v.KeptSpec)
+	s.shared.machine(v)
 	s.indexMachine(v)
 	return nil
 }
@@ -215,7 +214,7 @@ func (s *State) restoreTask(v *Task) error {
 	if err := putOnce("task", s.tasks, v.ID, v); err != nil {
 		return err
 	}
-	s.shared.firstBoot(v)
+	s.shared.task(v)
 	s.indexTask(v)
 	s.load.replace(nil, v)
 	return nil

@@ -21,6 +21,22 @@ type shared struct {
 // maxShared bounds each table, since unknown clients can make up strings. A full table is cleared.
 const maxShared = 16_384
 
+// machine interns all of a machine that was read from a snapshot.
+func (s *shared) machine(m *Machine) {
+	inv := m.Inventory
+	m.Inventory = nil
+	s.value(reflect.ValueOf(m).Elem())
+	m.Inventory = inv
+	s.inventory(inv)
+	s.spec(m.KeptSpec)
+}
+
+// task interns all of a task that was read from a snapshot.
+func (s *shared) task(t *Task) {
+	s.value(reflect.ValueOf(t).Elem())
+	s.firstBoot(t)
+}
+
 // inventory interns an inventory that no reader has seen yet.
 func (s *shared) inventory(inv *wire.Inventory) {
 	if inv == nil {
