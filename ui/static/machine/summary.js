@@ -23,7 +23,7 @@ export function detailsCard({ full: m, actions }, now) {
   return card({ title: 'Details', actions: actions.button('edit', { small: true }) }, facts([
     ['Labels', labels.length ? h('span.label-links', null, labels) : h('span.soft', null, 'none')], ['Note', m.note && h('span.typed', null, m.note)],
     ['Serial', mono(m.ids.serial)], ['MACs', !m.inventory && m.ids.macs?.length > 1 && mono(m.ids.macs.join(', '))],
-    ['Preset', m.preset], ['Install disk', m.disk], ...furtherFields.map(({ key, title }) => [title, m[key]]),
+    ['Preset', m.preset], ['Install disk', m.disk], ...furtherFields.map(({ key, title }) => /** @type {[string, any]} */ ([title, m[key]])),
     ['Pairing code', mono(m.pairing_code)], ['First seen', stamp(m.first_seen, now)],
     ['Last profile', boot && `Booted ${boot.profile} at ${stamp(boot.at, now)}, as requested by ${boot.by || 'somebody'}.${boot.disk ? ` It was allowed to erase ${bootDisks(boot)}.` : ''}`],
   ]));
