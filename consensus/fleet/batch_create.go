@@ -146,7 +146,7 @@ func (b CreateBatch) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	entries, err := b.entries(s, c)
-	if err != nil {
+	if err := cmp.Or(s.checkAnswered(c), err); err != nil {
 		return nil, err
 	}
 	if err := s.approveEntries(entries, b.OverCap, c); err != nil {

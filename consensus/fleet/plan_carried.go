@@ -83,6 +83,15 @@ func goesOnRegardless(c Command) bool {
 	return false
 }
 
+// checkAnswered refuses a command whose rule has asked for a plan that it does not carry.
+func (s *State) checkAnswered(c Command) error {
+	plans, isCarried := s.asked.(*carried)
+	if !isCarried || plans.missing == "" || goesOnRegardless(c) {
+		return nil
+	}
+	return refuse(Stale, "machine %s changed while its plan was made; try again", plans.missing)
+}
+
 // carried answers from a command's Plans.
 type carried struct {
 	plans, checks map[string]Answer // by input

@@ -138,12 +138,13 @@ func (s *State) applyRule(c Command) (any, error) {
 	if s.comesTooEarly(c.Body) {
 		return nil, errUpgrading()
 	}
-	plans, isCarried := s.asked.(*carried)
+	_, isCarried := s.asked.(*carried)
 	body, asks := c.Body.(asksForPlans)
-	if isCarried && asks && !goesOnRegardless(c) {
+	_, checksItself := c.Body.(CreateBatch) // so that a thousand tasks are not drafted twice
+	if isCarried && asks && !checksItself && !goesOnRegardless(c) {
 		body.askForPlans(s, c)
-		if plans.missing != "" {
-			return nil, refuse(Stale, "machine %s changed while its plan was made; try again", plans.missing)
+		if err := s.checkAnswered(c); err != nil {
+			return nil, err
 		}
 	}
 	return c.Body.apply(s, c)
