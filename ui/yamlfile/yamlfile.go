@@ -69,6 +69,10 @@ func faultOf(text string, linesAbove int, err error) *Fault {
 		fault.Text = NoAnchor
 		return fault
 	}
+	if strings.Contains(found.Message, "YAML tag") { // likewise, with !
+		fault.Text = "this is not valid YAML; put a text that begins with ! between quotes"
+		return fault
+	}
 	context := ""
 	if begun := found.ContextMark.Line; begun > 0 && begun != line {
 		context = fmt.Sprintf(" %s that begins in line %d", found.ContextMsg, linesAbove+begun)
