@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Released versions had a more lenient parser. What it read has to read the same today.
+// Files that work with a released version have some slips that YAML forbids. This file keeps them readable.
 
 // The parser knows no later version than 1.1. They differ in what values mean, which our readers decide themselves.
 var laterVersion = regexp.MustCompile(`(?m)^%YAML 1\.[2-9]`)

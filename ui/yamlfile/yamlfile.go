@@ -65,11 +65,12 @@ func faultOf(text string, linesAbove int, err error) *Fault {
 			return &Fault{linesAbove + number, column, cause}
 		}
 	}
-	if strings.Contains(found.Message, "unknown anchor") { // it would quote a password that begins with *
+	// For aliases and tags, the parser would quote from a password that begins with * or !.
+	switch {
+	case found.Stage == yaml.ComposerStage: // which only resolves aliases
 		fault.Text = NoAnchor
 		return fault
-	}
-	if strings.Contains(found.Message, "YAML tag") { // likewise, with !
+	case found.Stage == yaml.ScannerStage && characterAt(lines, found.ContextMark) == '!':
 		fault.Text = "this is not valid YAML; put a text that begins with ! between quotes"
 		return fault
 	}
@@ -79,6 +80,18 @@ func faultOf(text string, linesAbove int, err error) *Fault {
 	}
 	fault.Text = fmt.Sprintf("this is not valid YAML: %s%s; check the indentation and the quotes", found.Message, context)
 	return fault
+}
+
+// characterAt returns 0 for a place outside the text.
+func characterAt(lines []string, at yaml.Mark) rune {
+	if at.Line < 1 || at.Line > len(lines) {
+		return 0
+	}
+	line := []rune(lines[at.Line-1])
+	if at.Column < 1 || at.Column > len(line) {
+		return 0
+	}
+	return line[at.Column-1]
 }
 
 // NoAnchor is said of an alias that leads nowhere.
