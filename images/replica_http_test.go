@@ -180,8 +180,8 @@ func TestMachinesComeFirst(t *testing.T) {
 	to.replica.mu.Unlock()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	before := from.timesAsked("/x/chunk/")
-	if err := to.replica.copyChunk(ctx, first); !errors.Is(err, context.DeadlineExceeded) || from.timesAsked("/x/chunk/") != before {
+	// Only this chunk counts: the request for the second one may still be on its way.
+	if err := to.replica.copyChunk(ctx, first); !errors.Is(err, context.DeadlineExceeded) || from.timesAsked("/x/chunk/"+first) != 1 {
 		t.Errorf("copied while a machine waits: %v", err)
 	}
 }
