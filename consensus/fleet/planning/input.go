@@ -107,6 +107,8 @@ type Profile struct {
 type Advice struct {
 	Readings *wire.Readings
 	Checked  *wire.CheckResult
+	// BadDisks are those that are known to be failing.
+	BadDisks []wire.DiskID
 	// UsableBMC says that nothing is known that would keep its BMC from restarting it.
 	UsableBMC bool
 	// HungOn names the machine of the same model on which a fast boot has hung, and HungModel that model.
