@@ -92,7 +92,7 @@ func TestAFrozenOrLockedDiskIsLeftWhole(t *testing.T) {
 		fake.Faults = faults
 		whole := fake.Namespaces[0].Bytes()
 		err := new(boot).run(t, disksOf(t, fake, "ata", wire.CommandSanitizeBlock)...)
-		if codeOf(err) != wire.CodeEraseFailed || !strings.Contains(err.Error(), says) || !slices.Equal(fake.Namespaces[0].Bytes(), whole) {
+		if codeOf(err) != wire.CodeEraseFailed || namesFailingDisk(err) || !strings.Contains(err.Error(), says) || !slices.Equal(fake.Namespaces[0].Bytes(), whole) {
 			t.Errorf("%s: %v", says, err)
 		}
 	}

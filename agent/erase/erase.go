@@ -78,8 +78,10 @@ func Run(ctx context.Context, opt Options) error {
 	zeros := newZeros()
 	var running sync.WaitGroup
 	var commands []*command
+	var jobs []*job
 	for i, d := range opt.Disks {
 		j := &job{Disk: d, opt: opt, row: board.row(i), zeros: zeros}
+		jobs = append(jobs, j)
 		if d.Broken == nil && d.Drive != nil && NeedsDrive(d.Plan.Command) {
 			commands = withJob(commands, j)
 			continue
@@ -91,7 +93,16 @@ func Run(ctx context.Context, opt Options) error {
 	}
 	running.Wait()
 	stop()
-	return outcome(ctx, board.results())
+	return outcome(ctx, board.results(), failingDisks(jobs))
+}
+
+func failingDisks(jobs []*job) (disks []wire.DiskID) {
+	for _, j := range jobs {
+		if j.failing {
+			disks = append(disks, j.Plan.DiskID)
+		}
+	}
+	return disks
 }
 
 // withJob adds a disk to the command that erases it anyway, or else adds a command for it.
@@ -106,7 +117,7 @@ func withJob(commands []*command, j *job) []*command {
 }
 
 // outcome is the error for the disks that are not done.
-func outcome(ctx context.Context, results []wire.DiskErasure) error {
+func outcome(ctx context.Context, results []wire.DiskErasure, failing []wire.DiskID) error {
 	code := wire.CodeEraseFailed
 	var problems []string
 	for _, r := range results {
@@ -123,11 +134,12 @@ func outcome(ctx context.Context, results []wire.DiskErasure) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case len(problems) == 1:
-		return &wire.TaskError{Code: code, Message: problems[0]}
+		return &wire.TaskError{Code: code, Message: problems[0], Failing: failing}
 	}
 	return &wire.TaskError{
 		Code:    code,
 		Message: fmt.Sprintf("%d of %d disks are not erased: %s", len(problems), len(results), problems[0]),
 		Details: strings.Join(problems[1:], ". "),
+		Failing: failing,
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"syscall"
 
 	"github.com/lpmos/lpmos/agent/wire"
 )
@@ -14,6 +15,8 @@ type job struct {
 	opt   Options
 	row   row
 	zeros []byte // shared by all jobs, and never written to
+
+	failing bool // it has ended, and the disk is to blame
 }
 
 // keptError says that a disk has answered "done" and still holds data.
@@ -23,9 +26,19 @@ func (e *keptError) Error() string {
 	return "reported success, but " + e.evidence + "; do not trust it, and destroy it if its data must not leave"
 }
 
+// mediumError says that a write or a read has failed. An erase can also fail on a sound disk, which is locked or frozen.
+type mediumError struct{ error }
+
+func (e mediumError) Unwrap() error { return e.error }
+
+// blamesDisk leaves out a volume that is full or write-protected.
+func blamesDisk(err error) bool {
+	return errors.As(err, new(mediumError)) && !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EROFS)
+}
+
 // failure is the error of a disk that refused something. It continues a sentence that begins with the disk.
 func failure(did string, at int64, cause error) error {
-	return fmt.Errorf("%s at byte %d (%w); check its cable and retry, or destroy it", did, at, cause)
+	return mediumError{fmt.Errorf("%s at byte %d (%w); check its cable and retry, or destroy it", did, at, cause)}
 }
 
 // run does what needs no Drive.
@@ -68,6 +81,7 @@ func (j *job) finish(err error) {
 	if errors.As(err, &kept) {
 		state = wire.EraseKeptData
 	}
+	j.failing = kept != nil || blamesDisk(err)
 	problem := j.Name + " " + err.Error()
 	j.opt.Logf("%s", problem)
 	j.row.end(state, problem)

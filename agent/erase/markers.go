@@ -102,7 +102,7 @@ func (j *job) plant(ctx context.Context, m markers) error {
 		}
 		m.fill(want, place)
 		if !bytes.Equal(found, want) {
-			return fmt.Errorf("does not return what was written at byte %d, so no erase of it can be verified; destroy it if its data must not leave", place)
+			return mediumError{fmt.Errorf("does not return what was written at byte %d, so no erase of it can be verified; destroy it if its data must not leave", place)}
 		}
 	}
 	if err := j.checkOtherPaths(m); err != nil {

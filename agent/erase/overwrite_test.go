@@ -45,6 +45,11 @@ func TestMarkersAreSpreadAndBelongToOneTask(t *testing.T) {
 	}
 }
 
+func namesFailingDisk(err error) bool {
+	var failed *wire.TaskError
+	return errors.As(err, &failed) && len(failed.Failing) == 1
+}
+
 func TestADiskThatDropsWritesIsCaught(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -58,7 +63,7 @@ func TestADiskThatDropsWritesIsCaught(t *testing.T) {
 		for _, command := range []wire.EraseCommand{wire.CommandOverwrite, wire.CommandSignatures} {
 			fake := erasetest.New(2 * writeBytes)
 			fake.Namespaces[0].Write = func(off int64, p []byte) (bool, error) { return c.drops(off, p), nil }
-			if err := new(boot).run(t, disksOf(t, fake, "", command)...); codeOf(err) != c.code {
+			if err := new(boot).run(t, disksOf(t, fake, "", command)...); codeOf(err) != c.code || !namesFailingDisk(err) {
 				t.Errorf("%s, %s: %v", name, command, err)
 			}
 		}
@@ -76,7 +81,7 @@ func TestAnOverwriteGoesOnBehindABadPlace(t *testing.T) {
 	}
 	b := boot{now: racingClock()}
 	err := b.run(t, disksOf(t, fake, "", wire.CommandOverwrite)...)
-	if codeOf(err) != wire.CodeEraseFailed || !strings.Contains(err.Error(), "up to 8388608 bytes of data: it cannot be written at byte 8388608") {
+	if codeOf(err) != wire.CodeEraseFailed || !namesFailingDisk(err) || !strings.Contains(err.Error(), "up to 8388608 bytes of data: it cannot be written at byte 8388608") {
 		t.Error(err)
 	}
 	if !allZero(fake.Namespaces[0].Bytes()[2*writeBytes:]) || b.last.Disks[0].FlushedBytes != writeBytes {

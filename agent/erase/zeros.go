@@ -53,7 +53,7 @@ func (j *job) zero(s span) error {
 // flush puts what was written on the medium, and makes the next read come from there.
 func (j *job) flush() error {
 	if err := j.Device.Sync(); err != nil {
-		return fmt.Errorf("cannot flush its cache (%w); check its cable and retry, or destroy it", err)
+		return mediumError{fmt.Errorf("cannot flush its cache (%w); check its cable and retry, or destroy it", err)}
 	}
 	j.Device.DropCache()
 	return nil

@@ -40,6 +40,9 @@ func (t *target) diskFailed(cause error, did string, at int64) error {
 		Message: fmt.Sprintf("%s is failing: it %s; %s, then retry", diskName(t.cand), did, advice),
 		Replace: replace,
 	}
+	if replace {
+		failed.Failing = []wire.DiskID{t.cand.ID()}
+	}
 	if cause != nil {
 		failed.Details = cause.Error()
 	}
@@ -48,7 +51,20 @@ func (t *target) diskFailed(cause error, did string, at int64) error {
 
 // differs is the error for data that reads back differently.
 func (t *target) differs(at int64) error {
-	return fail(wire.CodeVerifyFailed, nil, "%s is failing: it does not return what was written at byte %d; replace it, then retry", diskName(t.cand), at)
+	return t.notReturned(nil, fmt.Sprintf("what was written at byte %d", at))
+}
+
+// notReturned is the error of a failed verification. cause may be nil.
+func (t *target) notReturned(cause error, what string) error {
+	failed := &wire.TaskError{
+		Code:    wire.CodeVerifyFailed,
+		Message: fmt.Sprintf("%s is failing: it does not return %s; replace it, then retry", diskName(t.cand), what),
+		Failing: []wire.DiskID{t.cand.ID()},
+	}
+	if cause != nil {
+		failed.Details = cause.Error()
+	}
+	return failed
 }
 
 // remedy tells a broken disk from one that cannot be reached or written by the errors

@@ -58,6 +58,8 @@ func TestADiskThatFailsIsNamed(t *testing.T) {
 			t.Errorf("%s: %v, want %q", c.name, told, c.want)
 		} else if told.Replace != c.replace {
 			t.Errorf("%s: Replace is %t, want %t", c.name, told.Replace, c.replace)
+		} else if blamed := len(told.Failing) == 1 && told.Failing[0] == g.Plan.Erase.DiskID; blamed != c.replace {
+			t.Errorf("%s: the failing disks are %v", c.name, told.Failing)
 		}
 	}
 }

@@ -82,7 +82,7 @@ func (in *installer) writeIgnition() error {
 	}
 	in.disk.DropCache()
 	if err := volume.Verify(files); err != nil {
-		return fail(wire.CodeVerifyFailed, err, "%s is failing: it does not return the Ignition file that was written; replace it, then retry", diskName(in.cand))
+		return in.notReturned(err, "the Ignition file that was written")
 	}
 	if _, err := in.disk.ReadAt(early, volume.Start); err != nil {
 		return in.diskFailed(err, cannotRead, volume.Start)

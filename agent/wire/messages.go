@@ -93,6 +93,8 @@ type TaskError struct {
 	// Replace comes with disk_error, if Message advises replacing the disk. Older agents never set it, and
 	// older nodes do not keep it, so no rule or digest may read it.
 	Replace bool `json:"replace,omitempty"`
+	// Failing are the disks that are to blame: they have failed a write, a read or a verification.
+	Failing []DiskID `json:"failing,omitempty"`
 }
 
 // Error makes TaskError an error.

@@ -44,6 +44,7 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		cleanError(req.Error)
+		req.Error.Failing = failingDisks(t.Plan, req.Error)
 		err = s.finish(r.Context(), t, fleet.FinishInstall{TaskID: t.ID, Generation: req.Generation, SessionHash: sessionOf(r), Error: req.Error}, req)
 	default:
 		problem(w, http.StatusBadRequest, "status: must be installing, completed or failed, not %.20q", req.Status)

@@ -16,12 +16,14 @@ type Expectation struct {
 	Expect string `json:"expect" maxLength:"2000" doc:"A filter that each of them has to match, such as: nvme=2 memory=256G links@25G=2"`
 }
 
-// Acceptance is a person's decision to use a machine that is not as expected.
+// Acceptance is a person's decision to use a machine that is bad, or not as expected.
 type Acceptance struct {
 	// Unmet are the shortfalls that were shown. Any other is not accepted.
 	Unmet []string  `json:"unmet"`
 	By    string    `json:"by"`
 	At    time.Time `json:"at"`
+	// Faults are those that were shown, until they are mended.
+	Faults []Fault `json:"faults,omitempty"`
 }
 
 type (
@@ -31,11 +33,14 @@ type (
 	// DeleteExpectation deletes an expectation.
 	DeleteExpectation struct{ Name string }
 
-	// AcceptHardware accepts a machine's shortfalls, in place of those accepted before. Without any, it takes
+	// AcceptHardware accepts a machine's shortfalls and faults, in place of those accepted before. Without any, it takes
 	// the acceptance back.
 	AcceptHardware struct {
 		MachineID string
 		Unmet     []string `json:",omitempty"`
+		Faults    []Fault  `json:",omitempty"`
+		// Shown are the words in which the person has read the faults, for the audit.
+		Shown []string `json:",omitempty"`
 	}
 )
 
@@ -76,16 +81,19 @@ func (b AcceptHardware) apply(s *State, c Command) (any, error) {
 	if old == nil {
 		return nil, refuse(NotFound, "there is no machine %.70s", b.MachineID)
 	}
-	if slices.Equal(old.AcceptedShortfalls(), b.Unmet) {
+	if s.level < LevelPlans {
+		b.Faults, b.Shown = nil, nil
+	}
+	if slices.Equal(old.AcceptedShortfalls(), b.Unmet) && slices.EqualFunc(old.AcceptedFaults(), b.Faults, Fault.equal) {
 		return nil, nil
 	}
 	m := *old
-	if len(b.Unmet) == 0 {
+	if len(b.Unmet)+len(b.Faults) == 0 {
 		m.Accepted = nil
 		s.recordMachine(c, &m, audit.Fact{Kind: "machine.acceptance_ended"})
 	} else {
-		m.Accepted = &Acceptance{Unmet: b.Unmet, By: c.Actor, At: c.At}
-		s.recordMachine(c, &m, audit.Fact{Kind: "machine.hardware_accepted", Args: audit.Args{"unmet": b.Unmet}})
+		m.Accepted = &Acceptance{Unmet: b.Unmet, Faults: b.Faults, By: c.Actor, At: c.At}
+		s.recordMachine(c, &m, audit.Fact{Kind: "machine.hardware_accepted", Args: audit.Args{"unmet": b.Unmet, "faults": b.Shown}})
 	}
 	s.putMachine(&m, EventMachine)
 	return nil, nil

@@ -110,6 +110,9 @@ func anyBody(t *rapid.T, r *rig) Body {
 		b := FinishInstall{TaskID: task, Generation: generation, SessionHash: session}
 		if rapid.Bool().Draw(t, "failed") {
 			b.Error = &wire.TaskError{Code: rapid.SampledFrom([]string{wire.CodeInternal, wire.CodePlanMismatch}).Draw(t, "code")}
+			if b.Error.Code == wire.CodeInternal {
+				b.Error.Failing = []wire.DiskID{sda().ID()}
+			}
 		}
 		return b
 	case 11:

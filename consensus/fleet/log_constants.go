@@ -26,6 +26,7 @@ const (
 	maxMachines       = 20_000 // any client on the network can report, so there has to be a limit
 	maxNetboots       = 5      // boots into the agent without a report before a machine is held
 	maxFormerSessions = 4
+	maxFailedDisks    = 256 // of one machine
 	maxClaims         = maxMachines
 	// claimRetention is how long a used claim code is remembered after it expires. Otherwise one
 	// node with a fast clock could drop it while the others still accept it.

@@ -37,7 +37,9 @@ type Machine struct {
 	Readings   *DatedReadings `json:"readings,omitempty"`
 	Checked    *DatedCheck    `json:"checked,omitempty"`
 	CheckAsked *CheckRequest  `json:"check_asked,omitempty"` // until it is answered
-	// Accepted lets it be installed though it is not as the site expects.
+	// FailedDisks are kept while a disk is away, too. The latest is last.
+	FailedDisks []FailedDisk `json:"failed_disks,omitempty"`
+	// Accepted lets it be installed though it is bad, or not as the site expects.
 	Accepted *Acceptance `json:"accepted,omitempty"`
 
 	// Addresses are the IPv4 addresses it keeps permanently, by MAC.
@@ -69,6 +71,8 @@ type Machine struct {
 
 	FirstSeen  time.Time `json:"first_seen"`
 	ReportedAt time.Time `json:"reported_at"`
+	// FirstReport is that of the same boot, if its agent has reported more than once.
+	FirstReport time.Time `json:"first_report,omitzero"`
 
 	TaskID    string     `json:"task_id,omitempty"` // the open task, else the last one
 	Installed *Installed `json:"installed,omitempty"`

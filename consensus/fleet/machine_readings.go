@@ -7,7 +7,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// Readings and checks are kept beside the inventory. No plan reads them, so they void no approval.
+// Readings and checks are kept beside the inventory. They only advise the planner, so they void no approval.
 
 // DatedReadings are an agent's readings, with the time at which they arrived.
 type DatedReadings struct {
@@ -20,6 +20,8 @@ type CheckRequest struct {
 	wire.Check
 	BootID string    `json:"boot_id,omitempty"` // empty while it waits for the machine to netboot
 	At     time.Time `json:"at"`
+	// FirstBoot says that it waits for a machine that has no MAC yet, and so can have no one-time boot.
+	FirstBoot bool `json:"first_boot,omitempty"`
 }
 
 // DatedCheck is the result of a test, with the time at which it arrived.
@@ -83,6 +85,8 @@ func (b AskCheck) apply(s *State, c Command) (any, error) {
 		switch {
 		case m.BootsAgentNext(c.At):
 			m.CheckAsked = &CheckRequest{Check: b.Check, At: c.At}
+		case s.level >= LevelPlans && m.NetbootsWithoutMAC():
+			m.CheckAsked = &CheckRequest{Check: b.Check, At: c.At, FirstBoot: true}
 		case m.CanBeChecked(s.tasks[m.TaskID]) && !m.Checking(c.At):
 			m.CheckAsked = &CheckRequest{Check: b.Check, BootID: m.BootID, At: c.At}
 		default:
@@ -130,10 +134,19 @@ func (m *Machine) Checking(at time.Time) bool {
 // BootsAgentNext reports whether somebody has asked for the machine to netboot into the agent.
 func (m *Machine) BootsAgentNext(at time.Time) bool { return m.asked(at) && m.NextBoot.Agent() }
 
-// ChecksAfterNetboot reports whether a test waits for that. A machine that has a system leaves the agent
+// NetbootsWithoutMAC reports whether a BMC is starting a machine that is known only by its serial. It will get the agent.
+func (m *Machine) NetbootsWithoutMAC() bool {
+	return len(m.IDs.MACs) == 0 && m.Power.Request != nil && m.Power.Request.Netboot
+}
+
+// ChecksAfterNetboot reports whether a test waits for either. A machine that has a system leaves the agent
 // right after its report, so there is no other time to ask.
 func (m *Machine) ChecksAfterNetboot(at time.Time) bool {
-	return m.CheckAsked != nil && m.CheckAsked.BootID == "" && m.BootsAgentNext(at)
+	asked := m.CheckAsked
+	if asked == nil || asked.BootID != "" {
+		return false
+	}
+	return m.BootsAgentNext(at) || asked.FirstBoot && at.Before(asked.At.Add(NextBootLife))
 }
 
 // beginCheck hands a test that waits for a netboot to the agent that has just reported.

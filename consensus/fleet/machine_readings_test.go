@@ -109,3 +109,28 @@ func TestACheckWaitsForABootIntoTheAgent(t *testing.T) {
 		t.Errorf("after the report, the request is %+v", m.CheckAsked)
 	}
 }
+
+func TestACheckWaitsForAMachineWithoutAMAC(t *testing.T) {
+	r := newRig(t)
+	r.must(RaiseLevel{Level: Level})
+	r.s.putMachine(&Machine{ID: "m1", Name: "new", IDs: IDs{Serial: "SER1"}, Power: Power{Request: &PowerRequest{Action: PowerOn, Netboot: true}}}, EventMachine)
+	b := report("boot-1")
+	b.Inventory.Version = 2
+	r.must(askCheck("c1", "m1"), b)
+	if m := r.machine("m1"); !m.Checking(r.at) {
+		t.Errorf("after its first report, the request is %+v", m.CheckAsked)
+	}
+}
+
+func TestTheFirstReportOfABootIsKept(t *testing.T) {
+	r, b := checkable(t, "boot-1")
+	first := r.machine("m1").ReportedAt
+	r.must(b, b)
+	if got := r.machine("m1").FirstReport; !got.Equal(first) {
+		t.Errorf("it is dated %v, want %v", got, first)
+	}
+	r.must(report("boot-2"))
+	if got := r.machine("m1").FirstReport; !got.IsZero() {
+		t.Errorf("it has outlived its boot: %v", got)
+	}
+}

@@ -88,6 +88,12 @@ func (b ReportMachine) tidied(level int) (ReportMachine, IDs) {
 func (s *State) takeReport(m *Machine, b ReportMachine, ids IDs, at time.Time) {
 	m.IDs, m.Shared, m.RegionID = ids, s.sharedOf(ids), b.RegionID
 	m.Inventory, m.InventoryHash = &b.Inventory, b.Inventory.Hash()
+	s.inheritFailedDisks(m)
+	if m.BootID != b.BootID {
+		m.FirstReport = time.Time{}
+	} else if m.FirstReport.IsZero() && s.level >= LevelPlans {
+		m.FirstReport = m.ReportedAt
+	}
 	m.displace(b.SessionHash)
 	m.BootID, m.SessionHash = b.BootID, b.SessionHash
 	m.AgentMAC, m.AgentIP, m.AgentDone, m.ReportedAt = b.MAC, b.IP, false, at

@@ -70,7 +70,7 @@ func (in *Installed) forPlanner() *planning.Installed {
 }
 
 func (s *State) adviceOn(m *Machine) planning.Advice {
-	a := planning.Advice{UsableBMC: m.hasUsableBMC()}
+	a := planning.Advice{UsableBMC: m.hasUsableBMC(), BadDisks: m.badDisks()}
 	if m.Readings != nil {
 		a.Readings = &m.Readings.Readings
 	}

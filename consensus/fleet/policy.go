@@ -33,6 +33,9 @@ type Policy struct {
 	// ConfirmShutdowns makes programs, too, give the number of running machines that a request shuts down.
 	// The API enforces it; each command then carries what was counted for its machine.
 	ConfirmShutdowns bool `json:"confirm_shutdowns,omitempty"`
+	// RefuseConcerns refuses an install that is known to be likely to go wrong, such as one on a bad machine, where
+	// there would only be a warning. The API enforces it.
+	RefuseConcerns bool `json:"refuse_concerns,omitempty"`
 
 	By        string    `json:"by,omitempty"` // who changed it last
 	ChangedAt time.Time `json:"changed_at,omitzero"`
@@ -57,6 +60,7 @@ type PutPolicy struct {
 	ApprovalLife     time.Duration `json:",omitempty"` // 0 keeps the current value; see CheckApprovalLife
 	Power            *PowerPolicy  `json:",omitempty"` // nil keeps the current values
 	ConfirmShutdowns *bool         `json:",omitempty"` // nil keeps the current value
+	RefuseConcerns   *bool         `json:",omitempty"` // nil keeps the current value
 	By               string
 	// IfChangedAt, if set, is the ChangedAt of the policy that the change was made from.
 	IfChangedAt *time.Time `json:",omitempty"`
@@ -101,6 +105,10 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 	if b.ConfirmShutdowns != nil && s.level >= LevelConsent {
 		confirmShutdowns = *b.ConfirmShutdowns
 	}
+	refuseConcerns := s.Policy().RefuseConcerns
+	if b.RefuseConcerns != nil && s.level >= LevelPlans {
+		refuseConcerns = *b.RefuseConcerns
+	}
 	switch power := cmp.Or(b.Power, &PowerPolicy{}); {
 	case power.Gap < 0 || power.Gap > maxPowerGap:
 		return nil, invalid("power_gap_seconds", "the gap between power-ons must be from 0 to 60 seconds")
@@ -121,7 +129,7 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 		life = b.ApprovalLife
 	}
 	s.policy = &Policy{ApprovalCap: b.ApprovalCap, ApprovalWindow: b.ApprovalWindow, SecondApprover: b.SecondApprover,
-		ApprovalLife: life, Power: cmp.Or(b.Power, s.Policy().Power), ConfirmShutdowns: confirmShutdowns, By: b.By, ChangedAt: c.At}
+		ApprovalLife: life, Power: cmp.Or(b.Power, s.Policy().Power), ConfirmShutdowns: confirmShutdowns, RefuseConcerns: refuseConcerns, By: b.By, ChangedAt: c.At}
 	p := s.Policy()
 	s.events = append(s.events, Event{Type: EventPolicy, Policy: &p})
 	var gap, softOff any // named only if they were set
@@ -129,7 +137,7 @@ func (b PutPolicy) apply(s *State, c Command) (any, error) {
 		gap, softOff = b.Power.Gap, b.Power.SoftOff
 	}
 	s.record(c, audit.Record{By: b.By}, audit.Fact{Kind: "policy.changed", Args: audit.Args{"cap": p.ApprovalCap, "window": p.ApprovalWindow, "second_approver": p.SecondApprover,
-		"approval_life": p.ApprovalLife, "power_gap": gap, "soft_off": softOff, "confirm_shutdowns": confirmShutdowns}})
+		"approval_life": p.ApprovalLife, "power_gap": gap, "soft_off": softOff, "confirm_shutdowns": confirmShutdowns, "refuse_concerns": refuseConcerns}})
 	return &p, nil
 }
 

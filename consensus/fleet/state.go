@@ -262,6 +262,7 @@ func (s *State) indexTask(t *Task) {
 }
 
 func (s *State) putMachine(m *Machine, event EventType) {
+	m.forgetMendedFaults()
 	old := s.machines[m.ID]
 	if old != nil {
 		s.unindexMachine(old)

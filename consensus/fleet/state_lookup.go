@@ -16,12 +16,13 @@ type keyKind int
 const (
 	keyName keyKind = iota
 	keySerial
-	keyShared   // an entry of Machine.Shared
-	keyLeft     // an address in Machine.Left
-	keyStorage  // Machine.StorageKey, while its system is there
-	keyFastBoot // Machine.FastBootKey
-	keyUnheard  // without a value; see Machine.isUnheard
-	keyHung     // the model in Machine.Hung
+	keyShared     // an entry of Machine.Shared
+	keyLeft       // an address in Machine.Left
+	keyStorage    // Machine.StorageKey, while its system is there
+	keyFastBoot   // Machine.FastBootKey
+	keyUnheard    // without a value; see Machine.isUnheard
+	keyHung       // the model in Machine.Hung
+	keyFailedDisk // a WWN in Machine.FailedDisks
 )
 
 func keyOf(kind keyKind, value string) lookupKey { return lookupKey{kind, strings.ToLower(value)} }
@@ -48,6 +49,11 @@ func (m *Machine) lookupKeys() []lookupKey {
 	}
 	if m.Hung != nil {
 		keys = append(keys, keyOf(keyHung, m.Hung.key()))
+	}
+	for _, f := range m.FailedDisks {
+		if f.Disk.WWN != "" {
+			keys = append(keys, keyOf(keyFailedDisk, f.Disk.WWN))
+		}
 	}
 	return keys
 }

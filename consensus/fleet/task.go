@@ -40,6 +40,9 @@ type Task struct {
 	Netboots int   `json:"netboots,omitempty"`
 	Held     *Held `json:"held,omitempty"`
 
+	// Faults are those that its machine was known to have when it started.
+	Faults []Fault `json:"faults,omitempty"`
+
 	// InstallBootID is the boot of the agent that won the compare-and-set.
 	InstallBootID string `json:"install_boot_id,omitempty"`
 	// WasUnfinished says that the disk may not boot whatever this install did: the

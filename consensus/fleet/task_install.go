@@ -66,6 +66,9 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	t.Status = wire.StatusInstalling
 	t.InstallBootID = m.BootID
 	t.StartedAt = c.At
+	if s.level >= LevelPlans {
+		t.Faults = m.Faults()
+	}
 	t.Progress = &wire.Progress{Stage: wire.StagePartitioning}
 	t.log(c.At, "the agent may erase "+disksText(t.Plan)+" now")
 	changed := *m
@@ -199,7 +202,10 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 	changed.Inventory = t.withEmptied(m.Inventory)
 	switch {
 	case b.Error != nil:
-		t.Status, t.Error = wire.StatusFailed, b.Error
+		t.Status, t.Error = wire.StatusFailed, taskErrorAtLevel(b.Error, s.level)
+		for _, disk := range t.Error.Failing {
+			changed.noteFailedDisk(FailedDisk{Disk: disk, At: c.At})
+		}
 		t.log(c.At, "failed: "+b.Error.Message)
 		if untouched(b.Error.Code) || b.Error.Untouched {
 			changed.Unfinished = m.Unfinished && (t.WasUnfinished || t.StartedAt.IsZero())

@@ -170,6 +170,13 @@ var newer = []string{
 	"wire.Plan.Findings",
 	"fleet.Task.Refusal",
 	"wire.TaskError.Replace",
+	"wire.TaskError.Failing",
+	"fleet.Machine.FailedDisks",
+	"fleet.Task.Faults",
+	"fleet.Machine.FirstReport",
+	"fleet.CheckRequest.FirstBoot",
+	"fleet.Acceptance.Faults",
+	"fleet.Policy.RefuseConcerns",
 	"fleet.Record.BootsBy",
 }
 

@@ -49,7 +49,7 @@ var CurrentWording = Wording{
 		"token.join_created":        "{by} created join token {id}, valid until {expires}",
 		"token.join_used":           "node {node} used join token {id}",
 
-		"policy.changed":      "{by} changed the policy: cap of {cap} in {window:minutes}; second approver: {second_approver}; approvals last {approval_life:minutes}[power_gap|; {power_gap:elapsed} between power-ons; {soft_off:elapsed} for a shutdown][confirm_shutdowns|; programs have to confirm shutdowns]",
+		"policy.changed":      "{by} changed the policy: cap of {cap} in {window:minutes}; second approver: {second_approver}; approvals last {approval_life:minutes}[power_gap|; {power_gap:elapsed} between power-ons; {soft_off:elapsed} for a shutdown][confirm_shutdowns|; programs have to confirm shutdowns][refuse_concerns|; installs that raise a concern are refused]",
 		"protection.set":      "{by} protected machine {machine}",
 		"protection.removed":  "{by} unprotected machine {machine}",
 		"webhook.set":         "{by} set webhook {webhook}, which sends changes to {host}",
@@ -67,7 +67,7 @@ var CurrentWording = Wording{
 
 		"expectation.saved":         "{by} saved expectation {expectation}: {expect:quoted} of the machines {select:quoted}",
 		"expectation.deleted":       "{by} deleted expectation {expectation}",
-		"machine.hardware_accepted": "{by} accepted hardware that is not as expected: {unmet:;}",
+		"machine.hardware_accepted": "{by} accepted hardware[unmet| that is not as expected: {unmet:;}][faults|, with these faults: {faults:;}]",
 		"machine.acceptance_ended":  "{by} no longer accepts hardware that is not as expected",
 
 		"bmc_network.logins_allowed": "{by} let a BMC password go to {hosts:#host} that a discovery had found",
