@@ -352,6 +352,9 @@ func (n *node) record() fleet.Node {
 	}
 	for _, s := range n.networks {
 		r.Networks = append(r.Networks, s.Prefix.String())
+		if s.NoProbe {
+			r.Unprobed = append(r.Unprobed, s.Prefix.String())
+		}
 	}
 	return r
 }

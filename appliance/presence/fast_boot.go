@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
@@ -142,24 +143,47 @@ func (w *FastBootWatcher) askedSince(m *fleet.Machine, since time.Time) (found f
 	return found
 }
 
-// knock asks at each address that the system may have, of a machine whose time is up.
+// knock asks at each address that the system may have, of a machine whose time is up. Silence counts only at an
+// address where its plan puts it.
 func (w *FastBootWatcher) knock(ctx context.Context, m unheard) fleet.Finding {
 	installedAt, _ := netip.ParseAddr(m.AgentIP)
-	planned, _ := netip.ParseAddr(m.IP())
-	addrs := slices.DeleteFunc(append(addresses(m.Machine, nil), planned), func(a netip.Addr) bool { return a == installedAt || !a.IsValid() })
-	for _, addr := range slices.Compact(addrs) {
-		_, answered := w.reach(ctx, addr)
-		if answered {
+	recorded, _ := netip.ParseAddr(m.IP())
+	planned := w.plannedAddresses(m.Machine, installedAt)
+	others := slices.Concat(planned, addresses(m.Machine, nil), []netip.Addr{recorded})
+	others = slices.DeleteFunc(others, func(a netip.Addr) bool { return a == installedAt || !a.IsValid() })
+	slices.SortFunc(others, netip.Addr.Compare)
+	isSilent := false
+	for _, addr := range append(slices.Compact(others), installedAt) {
+		asked, answered := w.reach(ctx, addr)
+		switch {
+		case answered && addr == installedAt: // it may be the agent's kernel that answers
+			return fleet.FoundDoubt
+		case answered:
 			return fleet.FoundSystem
+		case asked && slices.Contains(planned, addr):
+			isSilent = true
 		}
 	}
-	asked, answered := w.reach(ctx, installedAt)
 	// What the system sent while this node was down is lost, and only ARP can make up for that.
-	mayHaveMissed := w.started.After(m.Installed.At) && (!asked || m.network.Pinged)
-	if answered || mayHaveMissed { // at this address, it may be the agent's kernel that answers
+	mayHaveMissed := w.started.After(m.Installed.At) && m.network.Pinged
+	if !isSilent || mayHaveMissed {
 		return fleet.FoundDoubt
 	}
 	return fleet.FoundSilence
+}
+
+// plannedAddresses returns none if the task has been deleted.
+func (w *FastBootWatcher) plannedAddresses(m *fleet.Machine, installedAt netip.Addr) []netip.Addr {
+	var t *fleet.Task
+	w.Cluster.View(func(st *fleet.State) { t = st.Task(m.Installed.TaskID) })
+	if t == nil || t.Plan == nil {
+		return nil
+	}
+	at := planner.AddressesOf(t.Plan, m.Inventory.NICs, m.AgentMAC)
+	if at.AsAgent {
+		return append(at.Static, installedAt)
+	}
+	return at.Static
 }
 
 func (w *FastBootWatcher) reach(ctx context.Context, addr netip.Addr) (asked, answered bool) {

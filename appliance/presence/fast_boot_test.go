@@ -15,7 +15,7 @@ import (
 func (r *rack) Leads() bool { return true }
 
 // fastBooted has one machine with a BMC, at 10.1.0.1, whose agent has just started the new kernel.
-func fastBooted(t *testing.T) *rack {
+func fastBooted(t *testing.T, network string) *rack {
 	r := &rack{state: consensustest.Fleet(t, 1, 0)}
 	do := func(b fleet.Body) any {
 		result, err := r.Propose(t.Context(), b)
@@ -37,7 +37,7 @@ func fastBooted(t *testing.T) *rack {
 	consensustest.Install(0, 0, func(b fleet.Body) any {
 		switch b := b.(type) {
 		case fleet.CreateTask:
-			b.Spec.FastBoot = true
+			b.Spec.FastBoot, b.Spec.NetworkConfig = true, network
 			return do(b)
 		case fleet.FinishInstall:
 			b.FastBoot = &wire.FastBootResult{}
@@ -64,7 +64,7 @@ func TestWhatTheNetworkSaysAfterAFastBoot(t *testing.T) {
 		at    time.Duration // when that is recorded
 	}{
 		"nothing":                          {sight{}, fleet.FastBootRestarted, 5 * minute},
-		"nothing, and no probes":           {sight{noProbes: true}, fleet.FastBootRestarted, 5 * minute},
+		"nothing, and no probes":           {sight{noProbes: true}, fleet.FastBootSilent, 5 * minute},
 		"the system uses DHCP":             {sight{systemAt: minute}, fleet.FastBootRunning, minute},
 		"something answers":                {sight{answers: true}, fleet.FastBootSilent, 5 * minute},
 		"the firmware, and then nothing":   {sight{firmwareAt: minute}, fleet.FastBootSilent, 16 * minute},
@@ -76,7 +76,7 @@ func TestWhatTheNetworkSaysAfterAFastBoot(t *testing.T) {
 		"another node's network":           {sight{elsewhere: true}, fleet.FastBootStarted, 60 * minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r, began := fastBooted(t), time.Now()
+			r, began := fastBooted(t, ""), time.Now()
 			happened := func(at time.Duration, since time.Time) bool {
 				return at > 0 && time.Since(began) >= at && !began.Add(at).Before(since)
 			}
@@ -107,6 +107,41 @@ func TestWhatTheNetworkSaysAfterAFastBoot(t *testing.T) {
 			before, after := stateAt(c.at-knockEvery), stateAt(c.at+knockEvery)
 			if before != fleet.FastBootStarted || after != c.state || r.logged > 2 {
 				t.Errorf("%s: %s before %s and %s after it, in %d entries; want %s", name, before, c.at, after, r.logged, c.state)
+			}
+		})
+	}
+}
+
+func TestOnlySilenceAtAnAddressOfThePlanIsAHang(t *testing.T) {
+	const static = "version: 2\nethernets: {eth0: {addresses: [10.1.7.7/16]}}\n"
+	const vlan = "vlans: {storage: {id: 9, link: eth0, addresses: [172.16.9.7/24]}}\n"
+	served := netip.MustParsePrefix("10.1.0.0/16")
+	for name, c := range map[string]struct {
+		network, answersAt string
+		want               fleet.FastBootState
+	}{
+		"it answers":                       {static, "10.1.7.7", fleet.FastBootRunning},
+		"it does not":                      {static, "", fleet.FastBootRestarted},
+		"one of two addresses is in reach": {static + vlan, "", fleet.FastBootRestarted},
+		"none is in reach":                 {"version: 2\nethernets: {eth0: {}}\n" + vlan, "", fleet.FastBootSilent},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := fastBooted(t, c.network)
+			w := FastBootWatcher{
+				Cluster:  r,
+				Quorum:   func() bool { return true },
+				Networks: func() []Network { return []Network{{Prefix: served}} },
+				Contact:  func(string) time.Time { return time.Time{} },
+				Asked:    func(string, time.Time) (firmware, system bool) { return false, false },
+				Reach: func(_ context.Context, a netip.Addr) (asked, answered bool) {
+					return served.Contains(a), a.String() == c.answersAt
+				},
+			}
+			time.Sleep(6 * time.Minute)
+			w.round(t.Context())
+			got := r.state.Machines()[0].FastBoot()
+			if got.State != c.want || got.Hangs != (c.want == fleet.FastBootRestarted) {
+				t.Errorf("%s: %+v, want %s", name, got, c.want)
 			}
 		})
 	}

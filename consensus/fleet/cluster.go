@@ -69,6 +69,7 @@ type Node struct {
 	ClusterAddress string   `json:"cluster_address,omitempty"` // where other nodes reach it
 	BootURLs       []string `json:"boot_urls,omitempty"`       // http://IP:PORT of each interface it serves machines on
 	Networks       []string `json:"networks,omitempty"`        // the subnets it serves, in CIDR form
+	Unprobed       []string `json:"unprobed,omitempty"`        // those of them in which it may send no probes
 
 	// StandsBy says that a person made it a standby. Only SeatNode changes it.
 	StandsBy bool `json:"stands_by,omitempty"`

@@ -114,3 +114,34 @@ func TestAnApprovalBindsTheRestart(t *testing.T) {
 	r.staySilent()
 	r.wantFastBoot(FastBootSilent, "")
 }
+
+func TestAResetIsPlannedOnlyWhereANodeCanAsk(t *testing.T) {
+	t.Parallel()
+	const card = "version: 2\nethernets: {a: {match: {macaddress: '" + mac1 + "'}}}\n"
+	for name, c := range map[string]struct {
+		network  string
+		unprobed []string
+		resets   bool
+	}{
+		"DHCP":                     {resets: true},
+		"no probes":                {unprobed: []string{lan}},
+		"static":                   {network: "network: {version: 2, ethernets: {a: {addresses: [10.0.0.77/24]}}}", resets: true},
+		"an address with options":  {network: "ethernets: {a: {addresses: [{10.0.0.77/24: {label: x}}]}}", resets: true},
+		"version 1":                {network: "config: [{type: physical, name: a, subnets: [{type: static, address: 10.0.0.77}]}]", resets: true},
+		"DHCP on a bridged bond":   {network: card + "bonds: {b: {interfaces: [a]}}\nbridges: {c: {interfaces: [b], dhcp4: yes}}", resets: true},
+		"DHCP on a VLAN":           {network: card + "vlans: {v: {id: 5, link: a, dhcp4: true}}"},
+		"DHCP on another card":     {network: "ethernets: {a: {match: {macaddress: '02:00:00:00:00:99'}, dhcp4: true}}"},
+		"only its DNS is in reach": {network: "ethernets: {a: {addresses: [172.16.0.7/24], nameservers: {addresses: [10.0.0.1]}}}"},
+		"another node's network":   {network: "ethernets: {a: {addresses: [10.5.0.7/24]}}"},
+		"no network":               {network: "network: {config: disabled}"},
+	} {
+		r := switched(t)
+		r.must(PutNode{Node{ID: "n1", Networks: []string{lan}, Unprobed: c.unprobed}}, PutNode{Node{ID: "n2", Networks: []string{"10.5.0.0/24"}}})
+		r.must(fastImage(), fastReport("boot-2"), createWith("t1", Settings{FastBoot: true, NetworkConfig: c.network}))
+		p := finding.WordedPlan(r.task("t1").Plan)
+		note, _ := finding.FastBootNote(p)
+		if p.FastBoot == nil || p.RestartIfSilent != c.resets || strings.Contains(note, "no node can ask") == c.resets {
+			t.Errorf("%s: reset is %v, and the review says %q", name, p.RestartIfSilent, note)
+		}
+	}
+}

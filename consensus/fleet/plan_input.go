@@ -28,6 +28,9 @@ func (s *State) planInput(m *Machine, spec Spec, img *Image) planning.Input {
 	if m != nil {
 		in.Machine, in.Advice = m.ForPlanner(), s.adviceOn(m)
 	}
+	if m != nil && spec.FastBoot {
+		in.Advice.Reach = s.reachOf(m)
+	}
 	return in
 }
 

@@ -34,6 +34,7 @@ var aboutImage = Wording{
 	"nothing_grows":              "no partition grows: {note}",
 	"old_seed_relabelled":        "disk {name} ({disk}) holds old first-boot data[ in {partitions}]: its label is changed from cidata to cidata-old, so that the new system does not take it; nothing else on that disk is changed",
 	"old_seed_stays":             "disk {name} ({disk}) holds old first-boot data[ in {partitions}], and the new system may take its name, network and keys from there: {because}",
+	"not_reset_unasked":          "it is not reset, and somebody has to look at it, since no node can ask at an address of its plan whether it is alive",
 	"restarted_by_bmc":           "it is restarted once through its BMC, without a shutdown",
 	"restarted_by_hand":          "somebody has to restart it, since it has no usable BMC",
 	"root_grows":                 "{partition} grows from {size} to {grown}",

@@ -29,15 +29,29 @@ func planFastBoot(p *wire.Plan, in planning.Input) {
 		note(p, found("no_fast_boot", "because", why))
 		return
 	}
-	p.FastBoot, p.RestartIfSilent = img.Facts.Entry, in.Advice.UsableBMC
+	canAsk := canAskSystem(p, m, in.Advice.Reach)
+	p.FastBoot, p.RestartIfSilent = img.Facts.Entry, in.Advice.UsableBMC && canAsk
 	if approved != nil {
 		p.RestartIfSilent = approved.RestartIfSilent
 	}
 	ifSilent := found("restarted_by_hand")
-	if p.RestartIfSilent {
+	switch {
+	case p.RestartIfSilent:
 		ifSilent = found("restarted_by_bmc")
+	case in.Advice.UsableBMC && !canAsk:
+		ifSilent = found("not_reset_unasked")
 	}
 	note(p, found("fast_boot", "kernel", p.FastBoot.Kernel.Path, "silence", plain.Minutes(planning.FastBootSilence), "because", ifSilent))
+}
+
+// canAskSystem reports whether a node can ask at an address of the plan. If not, silence shows nothing. Where
+// that is not known yet, the node that watches the machine finds out.
+func canAskSystem(p *wire.Plan, m *planning.Machine, reach *planning.Reach) bool {
+	if reach == nil {
+		return true
+	}
+	at := AddressesOf(p, m.Inventory.NICs, m.AgentMAC)
+	return at.AsAgent && reach.Covers(reach.Agent) || slices.ContainsFunc(at.Static, reach.Covers)
 }
 
 // loaderRefused says why Secure Boot will not start the image's loader, or nil. After a fast boot, such a

@@ -111,6 +111,8 @@ type Advice struct {
 	BadDisks []wire.DiskID
 	// UsableBMC says that nothing is known that would keep its BMC from restarting it.
 	UsableBMC bool
+	// Reach is set for a fast boot, if it is known.
+	Reach *Reach
 	// HungOn names the machine of the same model on which a fast boot has hung, and HungModel that model.
 	HungOn, HungModel string
 }

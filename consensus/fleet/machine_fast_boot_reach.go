@@ -1,0 +1,33 @@
+package fleet
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+)
+
+// reachOf says where the nodes that would watch a machine after a fast boot can ask for it. Those are the nodes
+// on its agent's network. It is nil while no node has named its networks.
+func (s *State) reachOf(m *Machine) *planning.Reach {
+	agent, _ := netip.ParseAddr(m.AgentIP) // no network contains the zero address
+	reach, isKnown := planning.Reach{Agent: agent}, false
+	for _, n := range s.Nodes() {
+		var probed []netip.Prefix
+		watches := false
+		for _, text := range n.Networks {
+			network, _ := netip.ParsePrefix(text) // the zero prefix contains nothing
+			isKnown, watches = true, watches || network.Contains(agent)
+			if !slices.Contains(n.Unprobed, text) {
+				probed = append(probed, network)
+			}
+		}
+		if watches {
+			reach.Networks = append(reach.Networks, probed...)
+		}
+	}
+	if !isKnown {
+		return nil
+	}
+	return &reach
+}
