@@ -78,6 +78,7 @@ type CertifiedDisk struct {
 	MarkersLeft int               `json:"markers_left,omitempty"`
 	Status      string            `json:"status,omitempty" doc:"The disk's last answer, raw"`
 	Problem     string            `json:"problem,omitempty"`
+	LastSeen    time.Time         `json:"last_seen,omitzero" doc:"When the agent last reported on its erase, if the erase was cancelled or interrupted after that"`
 }
 
 // NotErasedReason says why a disk is not certified.
@@ -155,5 +156,6 @@ func (s *State) restoreCertificate(e *EraseCertificate) error {
 		return fmt.Errorf("certificate %d is out of order or appears twice", e.Number)
 	}
 	s.certificates = append(s.certificates, e)
+	s.indexCertificate(e)
 	return nil
 }

@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -37,6 +38,11 @@ func (s *State) certified(t *Task) bool {
 func (s *State) issueCertificate(t *Task, m *Machine, c Command) {
 	e := certificateOf(t, m)
 	e.Number = s.CertificatesIssued() + 1
+	if s.level >= LevelPlans && !t.isEndedByAgent() {
+		for i := range e.Erased {
+			e.Erased[i].LastSeen = t.lastHeard().UTC()
+		}
+	}
 	s.recordTask(c, t, "", audit.Fact{Kind: "task.certified", Args: audit.Args{"number": e.Number, "digest": e.Digest(), "sanitized": e.Sanitizes(),
 		"whole": e.Result == ResultSanitized}})
 	record := s.audit[len(s.audit)-1]
@@ -45,7 +51,25 @@ func (s *State) issueCertificate(t *Task, m *Machine, c Command) {
 		s.dropCertificate(c)
 	}
 	s.certificates = append(s.certificates, e)
+	s.indexCertificate(e)
+	if s.level >= LevelPlans {
+		s.addFirstCaveats(e, t, m)
+	}
 	s.events = append(s.events, Event{Type: EventCertificate, ID: t.ID, Certificate: e})
+}
+
+// isEndedByAgent reports whether the end of a task is the word of the agent that carried it out.
+func (t *Task) isEndedByAgent() bool {
+	wasStopped := t.Status == wire.StatusCancelled || t.Status == wire.StatusInterrupted
+	return !wasStopped && t.DisksHeardAt.Equal(t.FinishedAt)
+}
+
+// lastHeard is when the agent last said how far the task's disks are.
+func (t *Task) lastHeard() time.Time {
+	if t.DisksHeardAt.After(t.StartedAt) {
+		return t.DisksHeardAt
+	}
+	return t.StartedAt
 }
 
 // dropCertificate makes room. Records that certify nothing go first.
@@ -53,6 +77,8 @@ func (s *State) dropCertificate(c Command) {
 	i := max(0, slices.IndexFunc(s.certificates, func(e *EraseCertificate) bool { return !e.Sanitizes() }))
 	e := s.certificates[i]
 	s.certificates = slices.Delete(s.certificates, i, i+1)
+	s.unindexCertificate(e)
+	delete(s.caveats, caveatKey(e.Number))
 	s.record(c, audit.Record{Machine: e.Machine.ID, Serial: e.Machine.Serial},
 		audit.Fact{Kind: "machine.certificate_dropped", Args: audit.Args{"machine": e.Machine.Name, "number": e.Number, "limit": MaxCertificates}})
 }

@@ -38,6 +38,9 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 		if s.level < LevelConsent && b.Level >= LevelConsent {
 			s.adoptPowerOfLevel3()
 		}
+		if s.level < LevelPlans && b.Level >= LevelPlans {
+			s.adoptErasesOfLevel4()
+		}
 		s.level = b.Level
 		if s.level >= LevelConsent {
 			s.moveAssignedIntoRecords()

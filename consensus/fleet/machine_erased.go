@@ -20,6 +20,45 @@ type Erased struct {
 	Partial bool `json:"partial,omitempty"`
 	// NotReached counts the other places where data may remain; the task's plan names them.
 	NotReached int `json:"not_reached,omitempty"`
+	// Each says how far each disk of the last report has got, by this erase or by those just before it.
+	Each []ErasedDisk `json:"each,omitempty"`
+}
+
+// ErasedDisk is a disk of an erased machine.
+type ErasedDisk struct {
+	wire.DiskID
+	Method  wire.EraseMethod  `json:"method,omitempty" doc:"Absent if it was not erased, or has been written to since"`
+	Command wire.EraseCommand `json:"command,omitempty"`
+	At      time.Time         `json:"at,omitzero"`
+}
+
+// erasedDisks returns those of a completed task, and then those of the erase before it, which may be nil.
+func (t *Task) erasedDisks(earlier *Erased) (disks []ErasedDisk) {
+	for _, d := range t.Plan.Disks() {
+		disks = append(disks, ErasedDisk{DiskID: d.DiskID, Method: d.Command.Method(), Command: d.Command, At: t.FinishedAt})
+	}
+	if earlier != nil {
+		disks = append(disks, earlier.Each...)
+	}
+	return disks
+}
+
+// listErasedDisks gives each disk of the last report the first entry that is known of it, while that holds.
+func (m *Machine) listErasedDisks(known []ErasedDisk) {
+	erased := *m.Erased
+	erased.Each = nil
+	for _, d := range m.Inventory.Disks {
+		isThis := func(e ErasedDisk) bool { return e.DiskID == d.ID() }
+		i := slices.IndexFunc(known, isThis)
+		switch {
+		case slices.ContainsFunc(erased.Each, isThis): // another path to it
+		case i >= 0 && !isWrittenAfter(known[i].Command, d.Contents):
+			erased.Each = append(erased.Each, known[i])
+		case !planning.Remote(d):
+			erased.Each = append(erased.Each, ErasedDisk{DiskID: d.ID()})
+		}
+	}
+	m.Erased = &erased
 }
 
 // markErased records that the task has left the machine without a system.
@@ -50,4 +89,10 @@ func (m *Machine) holdsNewData() bool {
 func isRecognised(c wire.Contents) bool {
 	isNamed := func(signature string) bool { return signature != wire.UnknownData }
 	return c.Table != "" || c.Marker != nil || slices.ContainsFunc(c.Signatures, isNamed)
+}
+
+// isWrittenAfter reports whether a disk holds something that the command cannot have left there.
+func isWrittenAfter(command wire.EraseCommand, c wire.Contents) bool {
+	leavesNoise := command == wire.CommandFormatCrypto || command == wire.CommandSanitizeCrypto || command == wire.CommandSignatures
+	return isRecognised(c) || !leavesNoise && c.Unreadable == "" && !c.Blank()
 }

@@ -106,6 +106,9 @@ func (s *State) takeReport(m *Machine, b ReportMachine, ids IDs, at time.Time) {
 	if m.holdsNewData() {
 		m.Erased = nil
 	}
+	if m.Erased != nil && len(m.Erased.Each) > 0 {
+		m.listErasedDisks(m.Erased.Each)
+	}
 	m.Netboots, m.Held = 0, nil // the agent does start
 	m.beginCheck(at)
 }

@@ -45,6 +45,7 @@ type State struct {
 	expectations map[string]*Expectation
 
 	certificates []*EraseCertificate // oldest first
+	caveats      map[string]*Caveat  // by the number of their certificate
 
 	evidence []*Evidence // of tasks that are forgotten, oldest first
 
@@ -62,6 +63,8 @@ type State struct {
 
 	byKey map[lookupKey][]string // sorted ids of machines
 	load  taskLoad               // of the open tasks
+
+	byCertified map[string][]*EraseCertificate // by any id of the machine or of an erased disk
 
 	events []Event // of the entry being applied
 	// asked answers the rules' questions to the planner while a command is prepared or applied. Otherwise it is nil.
@@ -96,6 +99,7 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 		before := len(s.events)
 		s.asked = s.plannerFor(c)
 		result, err := s.once(index, c)
+		s.followCaveats(c, s.events[before:])
 		s.followErasures(c, s.events[before:])
 		s.followBMCAccounts(c, s.events[before:])
 		s.followFastBoots(c, s.events[before:])

@@ -23,6 +23,7 @@ func (s *State) detach() {
 		*index = ownMap(*index)
 	}
 	s.byKey = ownLists(s.byKey)
+	s.byCertified = ownMap(s.byCertified)
 }
 
 func (s *State) detachTasks() {

@@ -21,7 +21,7 @@ var collections = []collection{
 	inDirectory("api_token", people.KeptAPITokens, people.RestoreAPIToken),
 	inDirectory("code", people.KeptCodes, people.RestoreCode),
 	byName("node", func(s *State) *map[string]*Node { return &s.nodes }, func(v *Node) string { return v.ID }).
-		excusing("Address", "Version", "Level", "SeenAt", "ClusterAddress", "BootURLs", "Networks"),
+		excusing("Address", "Version", "Level", "SeenAt", "ClusterAddress", "BootURLs", "Networks", "Unprobed"),
 	byName("image", func(s *State) *map[string]*Image { return &s.images }, func(v *Image) string { return v.Name }),
 	inMap("profile", func(s *State) *map[string]*Profile { return &s.profiles }, (*State).restoreProfile),
 	byName("pool", func(s *State) *map[string]*Pool { return &s.pools }, func(v *Pool) string { return v.Network }),
@@ -44,6 +44,7 @@ var collections = []collection{
 	inList("evidence", func(s *State) *[]*Evidence { return &s.evidence }, (*State).restoreEvidence).
 		excusing("Error", "CameUp"),
 	inList("erased", func(s *State) *[]*EraseCertificate { return &s.certificates }, (*State).restoreCertificate),
+	inMap("caveat", func(s *State) *map[string]*Caveat { return &s.caveats }, (*State).restoreCaveat),
 	inRecords("audit", (*State).AuditTrail, (*State).restoreAuditRecord).detachedBy((*State).detachAudit),
 	inRecords("guard", (*State).policyRecords, (*State).restorePolicy).detachedBy((*State).detachApprovals),
 	inRecords("done", (*State).doneRecords, (*State).restoreDone).detachedBy((*State).detachDone).

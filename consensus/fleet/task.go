@@ -53,6 +53,8 @@ type Task struct {
 	Restored bool `json:"restored,omitempty"`
 	// Resumed counts the new boots in which an erase went on.
 	Resumed int `json:"resumed,omitempty"`
+	// DisksHeardAt is when its agent last reported on the disks that it empties.
+	DisksHeardAt time.Time `json:"disks_heard_at,omitzero"`
 	// PhoneToken is the secret of the URL the installed system reports to.
 	PhoneToken string  `json:"phone_token"`
 	CameUp     *CameUp `json:"came_up,omitempty"`

@@ -77,7 +77,11 @@ func (s *State) completeErase(t *Task, m *Machine, at time.Time) {
 	p.Percentage, p.Message = 100, "erased"
 	t.Status, t.Progress = wire.StatusCompleted, &p
 	if m.Unfinished { // set at the start, if the erase takes the system
+		earlier := m.Erased
 		m.markErased(t)
+		if s.level >= LevelPlans {
+			m.listErasedDisks(t.erasedDisks(earlier))
+		}
 	}
 	t.log(at, "erased "+plain.Count(len(p.Disks), "disk")+" by method "+string(t.Plan.Erasure.Method))
 }

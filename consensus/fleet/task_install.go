@@ -122,6 +122,7 @@ func (b Advance) apply(s *State, c Command) (any, error) {
 		p.Disks = old.WithReported(p.Disks)
 		t.Progress = &p
 		t.UpdatedAt = c.At
+		s.hearDisks(t, c.At)
 		t.logStuckDisks(old.DiskErasures(), c.At)
 		if old.Progress == nil || old.Progress.Stage != p.Stage {
 			t.log(c.At, string(p.Stage))
@@ -191,6 +192,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 		last := *t.Progress
 		last.Disks = t.WithReported(b.Disks)
 		t.Progress = &last
+		s.hearDisks(t, c.At)
 	}
 	if b.Error == nil {
 		if err := t.checkEmptied(); err != nil {

@@ -258,6 +258,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	t.FormerPlan, t.Problem, t.Refusal, t.InstallBootID = nil, "", nil, ""
 	t.ReportedAt, t.WasUnfinished = time.Time{}, false
 	t.StartedAt, t.FinishedAt = time.Time{}, time.Time{}
+	t.DisksHeardAt = time.Time{}
 	t.Restored, t.Resumed, t.Faults = false, 0, nil
 	t.log(c.At, "retried by "+b.By)
 	if m := s.attach(t, target); m != nil {

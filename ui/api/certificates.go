@@ -47,7 +47,7 @@ func (s *Server) listCertificates(_ context.Context, in *listCertificatesIn) (*s
 				list.NextBefore = list.Certificates[in.Limit-1].Number
 				break
 			}
-			list.Certificates = append(list.Certificates, summarizeCertificate(e, st.Machine(e.Machine.ID)))
+			list.Certificates = append(list.Certificates, summarizeCertificate(st, e))
 		}
 	})
 	return &struct{ Body types.CertificateList }{list}, nil
@@ -62,7 +62,7 @@ func searchCertificates(st *fleet.State, all []*fleet.EraseCertificate, word str
 		first = fleet.CertifiedMachine{ID: today.ID, Serial: today.IDs.Serial, UUID: today.IDs.UUID}
 	}
 	for _, e := range all {
-		isOfToday := today != nil && e.Machine.ID == today.ID
+		isOfToday := today != nil && st.IsCertificateOf(e, today)
 		if !isOfToday && !e.Names(word) {
 			continue
 		}
@@ -70,7 +70,7 @@ func searchCertificates(st *fleet.State, all []*fleet.EraseCertificate, word str
 		if first.ID == "" {
 			first = e.Machine
 		}
-		ambiguous = ambiguous || !sameHardware(first, e.Machine)
+		ambiguous = ambiguous || !isOfToday && !sameHardware(first, e.Machine)
 	}
 	return found, ambiguous
 }
@@ -81,11 +81,12 @@ func sameHardware(a, b fleet.CertifiedMachine) bool {
 	return a.ID == b.ID || (hasIDs && a.Serial == b.Serial && a.UUID == b.UUID)
 }
 
-// summarizeCertificate takes the machine as it is now, or nil.
-func summarizeCertificate(e *fleet.EraseCertificate, now *fleet.Machine) types.CertificateSummary {
+func summarizeCertificate(st *fleet.State, e *fleet.EraseCertificate) types.CertificateSummary {
+	caveat := st.CaveatOf(e)
 	return types.CertificateSummary{Number: e.Number, Result: e.Result, Title: certificate.Title(e), Statement: certificate.Statement(e),
 		Method: e.Method, Machine: e.Machine, Erased: len(e.Erased), NotErased: len(e.NotErased), TaskID: e.TaskID, EndedAt: e.EndedAt,
-		Forgotten: now == nil, UsedSince: now != nil && now.Installed != nil && now.Installed.At.After(e.EndedAt)}
+		Forgotten: st.Machine(e.Machine.ID) == nil, UsedSince: caveat != nil && caveat.Kind == fleet.CaveatInstalled,
+		Caveat: caveat, Warning: certificate.Warning(caveat)}
 }
 
 // certificateFile registers the route of one kind of file.
@@ -93,7 +94,8 @@ func (s *Server) certificateFile(path, summary, mediaType, extension string, sch
 	write func(*fleet.EraseCertificate, certificate.Signer) ([]byte, error)) {
 	s.raw(&huma.Operation{
 		OperationID: operationID(http.MethodGet, path), Method: http.MethodGet, Path: "/api/v1" + path, Tags: []string{"certificates"}, DefaultStatus: 200,
-		Summary: summary, Description: "The signature covers every byte, so store the answer as it is. lpmos machine certificate verify checks it.",
+		Summary: summary, Description: "The signature covers every byte, so store the answer as it is. lpmos machine certificate verify checks it. " +
+			"If the certificate may no longer be true of the disks, the header Lpmos-Caveat has the kind of its caveat.",
 		Parameters: []*huma.Param{{Name: "number", In: "path", Required: true, Schema: &huma.Schema{Type: huma.TypeInteger}}},
 		Responses:  map[string]*huma.Response{"200": {Description: "The file", Content: map[string]*huma.MediaType{mediaType: {Schema: schema}}}},
 	}, auth.Viewer, func(ctx huma.Context) {
@@ -107,6 +109,11 @@ func (s *Server) certificateFile(path, summary, mediaType, extension string, sch
 		if err != nil {
 			s.problem(err).WriteTo(w)
 			return
+		}
+		var caveat *fleet.Caveat
+		s.cfg.Cluster.View(func(st *fleet.State) { caveat = st.CaveatOf(e) })
+		if caveat != nil {
+			w.Header().Set("Lpmos-Caveat", string(caveat.Kind))
 		}
 		w.Header().Set("Content-Type", mediaType)
 		w.Header().Set("Content-Disposition", `attachment; filename="`+certificate.FileName(e, extension)+`"`)

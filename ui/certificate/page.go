@@ -169,6 +169,9 @@ func diskLines(d fleet.CertifiedDisk) []line {
 	if d.Command != "" {
 		lines = append(lines, line{"Command", command(d)}, line{"Verification", verification(d)}, line{"Raw status", d.Status})
 	}
+	if !d.LastSeen.IsZero() {
+		lines = append(lines, line{"Last seen", moment(d.LastSeen)})
+	}
 	if d.Problem != "" {
 		lines = append(lines, line{"Problem", d.Problem})
 	}

@@ -81,7 +81,11 @@ func Outcome(d fleet.CertifiedDisk) string {
 	if d.Achieved == "" {
 		return "NOT ERASED: " + cmp.Or(reasons[d.Why], string(d.Why))
 	}
-	return methods[d.Achieved] + ": " + command(d)
+	outcome := methods[d.Achieved] + ": " + command(d)
+	if !d.LastSeen.IsZero() {
+		outcome += ", as of " + moment(d.LastSeen)
+	}
+	return outcome
 }
 
 func command(d fleet.CertifiedDisk) string { return cmp.Or(commands[d.Command], string(d.Command)) }

@@ -101,6 +101,7 @@ var addedIn913f219e = []string{
 	"wire.Layout.GrowVolumes",
 	"wire.FirstBoot.Values",
 	"fleet.State.certificates",
+	"fleet.State.byCertified",
 	"fleet.Machine.AgentVersion",
 	"audit.Record.Kind",
 	"audit.Record.Args",
@@ -168,6 +169,11 @@ var addedIn913f219e = []string{
 // newer lists the fields that no release has, one to a line.
 var newer = []string{
 	"wire.Plan.Findings",
+	"fleet.State.caveats",
+	"fleet.Erased.Each",
+	"fleet.CertifiedDisk.LastSeen",
+	"fleet.Task.DisksHeardAt",
+	"fleet.Node.Unprobed",
 	"fleet.Task.Refusal",
 	"wire.TaskError.Replace",
 	"wire.TaskError.Failing",

@@ -30,7 +30,7 @@ var Listings = map[string]listing{
 	"machine list": machineListing,
 	"machine certificate list": {
 		shown: []string{"machine", "number", "ended", "serial", "method", "result", "disks", "since-then"},
-		spare: []string{"since-then", "serial", "disks", "method", "ended"},
+		spare: []string{"serial", "disks", "method", "ended"},
 		key:   "number",
 		Empty: "There are no such certificates. One is issued whenever lpmos machine erase has erased a machine.",
 	},

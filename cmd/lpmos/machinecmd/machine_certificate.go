@@ -55,7 +55,12 @@ func machineCertificate(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return deliverCertificate(node, cmd, file, output)
+			summary, err := c.CertificateSummary(cmd.Context(), number)
+			if err != nil {
+				return err
+			}
+			warnings := warnOfCaveats(cmd, summary)
+			return deliverCertificate(node, cmd, file, output, warnings)
 		})}
 	cmd.Flags().Uint64Var(&number, "number", 0, "the certificate with this `number`, as lpmos machine certificate list shows it")
 	cmd.Flags().StringVarP(&output, "output", "o", "", "write it to this `file`, as JSON if the name ends in .json")
@@ -85,8 +90,6 @@ func newestCertificate(cmd *cobra.Command, c *client.Client, word string) (types
 	case newest.Result == fleet.ResultNone:
 		return none, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("machine %s has no certificate for its last erase: no disk was erased", newest.Machine.Name)},
 			Hint: fmt.Sprintf("lpmos machine certificate --number %d gives the record of what happened to each disk", newest.Number)}
-	case newest.UsedSince:
-		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: machine %s has been installed since this erase\n", newest.Machine.Name)
 	}
 	return newest, nil
 }
@@ -116,7 +119,7 @@ func droppedCertificates(list types.CertificateList) string {
 }
 
 // deliverCertificate writes the file where it was asked for, and says what it holds.
-func deliverCertificate(n *cli.Node, cmd *cobra.Command, file []byte, path string) error {
+func deliverCertificate(n *cli.Node, cmd *cobra.Command, file []byte, path string, warnings []string) error {
 	read, err := certificate.Read(file)
 	if err != nil {
 		return fmt.Errorf("read the node's answer: %w", err)
@@ -135,7 +138,7 @@ func deliverCertificate(n *cli.Node, cmd *cobra.Command, file []byte, path strin
 	if err := saveCertificate(path, file); err != nil {
 		return err
 	}
-	return n.Print(cmd.OutOrStdout(), map[string]any{"saved": path, "number": e.Number, "result": e.Result}, func(w io.Writer) {
+	return n.Print(cmd.OutOrStdout(), map[string]any{"saved": path, "number": e.Number, "result": e.Result, "warnings": warnings}, func(w io.Writer) {
 		showCertificate(w, e)
 		cli.Row(w, "saved", path)
 	})
@@ -194,13 +197,36 @@ func certificateList(node *cli.Node) *cobra.Command {
 }
 
 func sinceErase(e types.CertificateSummary) string {
-	switch {
-	case e.Forgotten:
-		return "forgotten"
-	case e.UsedSince:
-		return "installed"
+	var events []string
+	if caveatOf(e) != nil {
+		events = append(events, string(caveatOf(e).Kind))
 	}
-	return ""
+	if e.Forgotten {
+		events = append(events, "forgotten")
+	}
+	return strings.Join(events, ",")
+}
+
+// caveatOf also understands nodes of earlier releases, which tell only of installs.
+func caveatOf(e types.CertificateSummary) *fleet.Caveat {
+	if e.Caveat == nil && e.UsedSince {
+		return &fleet.Caveat{Kind: fleet.CaveatInstalled, Machine: e.Machine.Name}
+	}
+	return e.Caveat
+}
+
+// warnOfCaveats names each certificate that may not be true of the disks now, and returns what it has said.
+func warnOfCaveats(cmd *cobra.Command, all ...types.CertificateSummary) []string {
+	warnings := []string{}
+	for _, e := range all {
+		if caveatOf(e) == nil {
+			continue
+		}
+		warning := fmt.Sprintf("%s (certificate %d of %s)", certificate.Warning(caveatOf(e)), e.Number, e.Machine.Name)
+		cli.Row(cmd.ErrOrStderr(), "warning: "+warning)
+		warnings = append(warnings, warning)
+	}
+	return warnings
 }
 
 func certificateExport(node *cli.Node) *cobra.Command {
@@ -220,6 +246,7 @@ func certificateExport(node *cli.Node) *cobra.Command {
 			if err := os.MkdirAll(dir, 0o755); err != nil {
 				return fmt.Errorf("export certificates: %w", err)
 			}
+			warnings := warnOfCaveats(cmd, list.Certificates...)
 			for _, e := range list.Certificates {
 				for _, extension := range []string{"html", "json"} {
 					file, err := c.CertificateFile(cmd.Context(), e.Number, extension == "html")
@@ -232,7 +259,7 @@ func certificateExport(node *cli.Node) *cobra.Command {
 					}
 				}
 			}
-			return node.Print(cmd.OutOrStdout(), map[string]any{"exported": len(list.Certificates), "dir": dir}, func(w io.Writer) {
+			return node.Print(cmd.OutOrStdout(), map[string]any{"exported": len(list.Certificates), "dir": dir, "warnings": warnings}, func(w io.Writer) {
 				cli.Row(w, "exported "+plain.Count(len(list.Certificates), "certificate")+" to "+dir)
 			})
 		})}

@@ -23,6 +23,16 @@ func (c *Client) Certificates(ctx context.Context, word string) (types.Certifica
 	}
 }
 
+// CertificateSummary returns a certificate's line of the list, or the zero value if there is none of that number.
+func (c *Client) CertificateSummary(ctx context.Context, number uint64) (types.CertificateSummary, error) {
+	query := map[string]string{"before": strconv.FormatUint(number+1, 10), "limit": "1"}
+	page, err := call[types.CertificateList](ctx, c, http.MethodGet, "certificates", nonEmpty(query), nil)
+	if err != nil || len(page.Certificates) == 0 || page.Certificates[0].Number != number {
+		return types.CertificateSummary{}, err
+	}
+	return page.Certificates[0], nil
+}
+
 // CertificateFile returns a signed certificate byte for byte: the page to print, or else JSON.
 func (c *Client) CertificateFile(ctx context.Context, number uint64, asPage bool) ([]byte, error) {
 	path := "certificates/" + strconv.FormatUint(number, 10)

@@ -20,7 +20,9 @@ type CertificateSummary struct {
 	TaskID    string                 `json:"task_id"`
 	EndedAt   time.Time              `json:"ended_at"`
 	Forgotten bool                   `json:"forgotten,omitempty" doc:"The machine is no longer in the fleet"`
-	UsedSince bool                   `json:"used_since,omitempty" doc:"The machine was installed afterwards"`
+	UsedSince bool                   `json:"used_since,omitempty" doc:"The machine was installed afterwards, wholly or in part"`
+	Caveat    *fleet.Caveat          `json:"caveat,omitempty" doc:"Why it may not be true of the disks now; the gravest reason, if there are several"`
+	Warning   string                 `json:"warning,omitempty" doc:"The caveat in words"`
 }
 
 // CertificateList has the newest first.

@@ -1,7 +1,9 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -87,8 +89,39 @@ func disksLeft(disks []wire.DiskErasure) (n int) {
 	return n
 }
 
+// methodsText counts the disks by how far they have got: "1 disk erased by method clear, 2 by method quick".
+func methodsText(e *fleet.Erased) string {
+	count := map[wire.EraseMethod]int{}
+	for _, d := range e.Each {
+		if d.Method != "" || !slices.Contains(e.Kept, d.DiskID) { // kept disks are counted apart
+			count[d.Method]++
+		}
+	}
+	if len(e.Each) == 0 { // the cluster has yet to finish its upgrade
+		count[e.Method] = e.Disks
+	}
+	text := ""
+	for _, method := range []wire.EraseMethod{wire.ErasePurge, wire.EraseClear, wire.EraseQuick} {
+		switch {
+		case count[method] == 0:
+		case text == "":
+			text = plain.Count(count[method], "disk") + " erased by method " + string(method)
+		default:
+			text += fmt.Sprintf(", %d by method %s", count[method], method)
+		}
+	}
+	text = cmp.Or(text, "no erased disk is left")
+	if count[wire.EraseQuick] > 0 {
+		text += ", which leaves the data readable"
+	}
+	if count[""] > 0 {
+		text += "; " + plain.Count(count[""], "disk") + " not erased"
+	}
+	return text
+}
+
 func erasedText(e *fleet.Erased) string {
-	text := plain.Count(e.Disks, "disk") + " erased by method " + string(e.Method)
+	text := methodsText(e)
 	if len(e.Kept) > 0 {
 		text += "; " + plain.Count(len(e.Kept), "disk") + " with data kept"
 	}

@@ -14,7 +14,7 @@ import { wideTable } from '../lib/sheet.js';
 import { plural, stamp } from '../lib/text.js';
 
 /**
- * @typedef {{number: number, result: string, statement: string, ended_at: string, forgotten?: boolean, used_since?: boolean,
+ * @typedef {{number: number, result: string, statement: string, ended_at: string, forgotten?: boolean, warning?: string,
  *   machine: {id: string, name: string, serial?: string}}} Summary
  * @typedef {{certificates: Summary[], next_before?: number, dropped: number, limit: number}} List
  */
@@ -25,14 +25,16 @@ const looks = { sanitized: ['erased', 'sanitized'], partial: ['waiting', 'partly
 /** @param {string} of @returns {Promise<List>} */
 const fetchList = (of) => call('GET', `/certificates?${new URLSearchParams(of ? { of } : {})}`);
 
-/** @param {any} frame */
-const tellsOfOne = (frame) => frame.audit?.kind === 'task.certified';
+const causes = ['task.certified', 'task.started', 'boot.started', 'boot.every_time_set', 'machine.forgotten', 'cluster.epoch_started'];
+
+/** Whether a frame may bring a certificate, or a warning about one. Disks move, so it can be of any machine. @param {any} frame */
+const tellsOfOne = (frame) => frame.type === 'hardware' || causes.includes(frame.audit?.kind);
 
 /** @param {Summary} c */
 function cells(c) {
   const link = (/** @type {string} */ path, /** @type {string} */ label) =>
     h('a.button.small', { href: `/api/v1/certificates/${c.number}${path}`, download: '', aria: { label: `${label}, number ${c.number}` } }, label);
-  return [h('div', null, state(...looks[c.result]), h('p.soft', null, c.statement), c.used_since && h('p.warn', null, 'The machine has been installed since.')),
+  return [h('div', null, state(...looks[c.result]), h('p.soft', null, c.statement), c.warning && h('p.warn', null, `This may no longer be true: ${c.warning}.`)),
     h('div.actions', null, link('/page', 'Page to print'), link('', 'JSON'))];
 }
 
@@ -43,7 +45,7 @@ export class CertificateCard {
   /** @param {any} app @param {string} id of the machine */
   constructor(app, id) {
     this.app = app;
-    const concerns = (/** @type {any} */ frame) => frame.audit?.machine === id && (tellsOfOne(frame) || frame.audit.kind === 'task.installed');
+    const concerns = (/** @type {any} */ frame) => tellsOfOne(frame) && (this.#all.length > 0 || frame.audit?.machine === id);
     this.stop = reloadOn(app.store, concerns, async () => {
       this.#all = await fetchList(id).then((list) => list.certificates, () => this.#all); // the page says when the node does not answer
       app.dirty();

@@ -1,0 +1,37 @@
+package fleet
+
+// adoptErasesOfLevel4 works out what was not stored below LevelPlans, as far as the state still shows it: the
+// caveats of certificates, and how far each disk of an erased machine has got.
+func (s *State) adoptErasesOfLevel4() {
+	for _, m := range s.Machines() {
+		for _, e := range s.certificatesNear(m) {
+			s.addCaveat(e, s.caveatInRecord(e, m))
+			if m.Erased != nil && m.Erased.TaskID == e.TaskID && m.Erased.At.Equal(e.EndedAt) {
+				s.adoptErasedDisks(m, e)
+			}
+		}
+	}
+	// Records of installs are there for forgotten machines too.
+	installs := map[string][]*Evidence{}
+	for _, e := range s.certificates {
+		id := e.Machine.ID
+		if installs[id] == nil {
+			installs[id] = s.Evidence(id)
+		}
+		for _, install := range installs[id] {
+			if install.Image != "" && install.StartedAt.After(e.EndedAt) {
+				s.addCaveat(e, &Caveat{Kind: CaveatInstalled, At: install.StartedAt, Machine: e.Machine.Name})
+			}
+		}
+	}
+}
+
+func (s *State) adoptErasedDisks(old *Machine, e *EraseCertificate) {
+	var disks []ErasedDisk
+	for _, d := range e.Erased {
+		disks = append(disks, ErasedDisk{DiskID: d.DiskID, Method: d.Achieved, Command: d.Command, At: e.EndedAt})
+	}
+	m := *old
+	m.listErasedDisks(disks)
+	s.putMachine(&m, EventMachine)
+}
