@@ -76,9 +76,21 @@ func OpenBMCs(dir string) (*BMCs, error) {
 // Close removes the control socket.
 func (b *BMCs) Close() error { return b.control.Close() }
 
+func bmcAddress(number int) netip.Addr {
+	return netip.AddrFrom4([4]byte{10, 79, byte((number + 1) >> 8), byte(number + 1)})
+}
+
+// BMCNetworksOf returns the parts of BMCNetwork, which is too large to scan, that have these machines' BMCs.
+func BMCNetworksOf(first, count int) (networks []netip.Prefix) {
+	for i := range count {
+		networks = append(networks, netip.PrefixFrom(bmcAddress(first+i), 24).Masked())
+	}
+	return slices.Compact(networks)
+}
+
 // Add serves the BMC of the machine with this number, counted from 0, until ctx ends.
 func (b *BMCs) Add(ctx context.Context, number int, name, mac string, config bmcsim.Config) error {
-	addr := netip.AddrFrom4([4]byte{10, 79, byte((number + 1) >> 8), byte(number + 1)})
+	addr := bmcAddress(number)
 	scheme := []string{"ipmi://", "redfish://"}[number%2]
 	c := &controller{Host: config.Host, state: BMCState{Machine: name, MAC: mac, Address: scheme + addr.String()}}
 	c.keys = []string{name, mac, strings.ToLower(config.Serial)}

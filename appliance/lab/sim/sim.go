@@ -44,6 +44,8 @@ type Options struct {
 	AddBMC func(ctx context.Context, number int, name, mac string, config bmcsim.Config) error
 	// StartOff leaves the machines off until their BMCs start them.
 	StartOff bool
+	// Ready, if set, is called once all machines and their BMCs are there.
+	Ready func()
 	// Register, if set, is called after a machine's first report, before Approve.
 	Register func(ctx context.Context, mac string) error
 	// BeforeWrite, if set, is called when an install is about to write to its disk, and may hold it up.
@@ -175,10 +177,13 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if o.Fault != nil {
 		all.Go(func() { r.fault(fleet) })
 	}
+	if o.Ready != nil {
+		o.Ready()
+	}
 	err = r.await(ctx)
 	took := time.Since(r.began)
 	switch {
-	case err != nil || o.AddBMC == nil:
+	case err != nil || o.AddBMC == nil || ctx.Err() != nil:
 	case o.Machines == 1:
 		o.Say("the machine has reported and now obeys its BMC; Ctrl-C stops it")
 	default:
@@ -199,10 +204,12 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	return res, err
 }
 
-// await returns when all goals are reached, and prints the progress meanwhile.
+// await returns when all goals are reached, and prints the progress meanwhile. Machines that start off wait
+// for a person, so it is no failure if they stay off.
 func (r *run) await(ctx context.Context) error {
 	tick := time.NewTicker(5 * time.Second)
 	defer tick.Stop()
+	said := 0
 	for {
 		r.mu.Lock()
 		changed, reported, up := r.changed, len(r.reported), len(r.up)
@@ -213,8 +220,16 @@ func (r *run) await(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-tick.C:
-			r.Say("%d of %d machines have reached the agent, %d of %d are installed; now at %s", reported, r.Machines, up, r.Install, r.atWork())
+			if !r.StartOff {
+				r.Say("%d of %d machines have reached the agent, %d of %d are installed; now at %s", reported, r.Machines, up, r.Install, r.atWork())
+			} else if reported > said {
+				said = reported
+				r.Say("%d of %d machines have reached the agent", reported, r.Machines)
+			}
 		case <-ctx.Done():
+			if r.StartOff {
+				return nil
+			}
 			return fmt.Errorf("%d of %d machines have reached the agent and %d of %d are installed; stuck at %s: %w", reported, r.Machines, up, r.Install, r.atWork(), context.Cause(ctx))
 		}
 	}

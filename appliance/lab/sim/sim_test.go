@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -224,5 +225,17 @@ func TestOptionsThatMakeNoSenseAreRefused(t *testing.T) {
 	}
 	if o, err := (Options{Machines: 1}).defaults(); err != nil || !slices.Equal(o.Shapes, []pxeclient.Shape{pxeclient.BIOS, pxeclient.UEFI}) {
 		t.Errorf("%v, %v", o.Shapes, err)
+	}
+}
+
+func TestOnlyMachinesThatStartOffMayStayOff(t *testing.T) {
+	t.Parallel()
+	ended, end := context.WithCancel(t.Context())
+	end()
+	for _, startOff := range []bool{false, true} {
+		r := &run{Options: Options{Machines: 2, StartOff: startOff}}
+		if err := r.await(ended); (err == nil) != startOff {
+			t.Errorf("starting off is %v, and the fleet ends with %v", startOff, err)
+		}
 	}
 }

@@ -141,7 +141,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.Float64Var(&shortMB, "short", 0, "fetch only this many `MB` of the kernel and initramfs")
 	f.BoolVar(&p.Quick, "quick", false, "UEFI takes the first offer instead of collecting offers for four seconds")
 	f.Uint64Var(&p.Seed, "seed", 1, "seed of the random choices")
-	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "give up after this time")
+	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "give up after this time; machines with BMCs have no limit unless you give one")
 	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "disks", "firmware", "short", "quick")
 	cli.ListFlagsUnder(cmd, cli.FaultFlagsTitle, "plant", "loss", "kill-node")
 	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
@@ -375,6 +375,14 @@ func labFleet() *cobra.Command {
 			}
 			defer bmcs.Close()
 			options.AddBMC, options.StartOff = bmcs.Add, p.Unknown
+		}
+		if p.Unknown {
+			options.Ready = func() {
+				options.Say("the machines are off and unknown to the nodes, and obey their BMCs; Ctrl-C stops them")
+				for _, network := range lab.BMCNetworksOf(options.First, p.Machines) {
+					options.Say("find them with: lpmos bmc discover %s --user %s (the password is %s)", network, lab.BMCUser, lab.BMCPassword)
+				}
+			}
 		}
 		if p.BMC && !p.Unknown {
 			if err := o.AddBMCNetwork(ctx); err != nil {

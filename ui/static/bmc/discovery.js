@@ -1,7 +1,7 @@
 // @ts-check
 // The dialog that finds the BMCs of a network: scan, agree to the hosts with the password, confirm one table.
 
-import { call, Refused } from '../client/api.js';
+import { api, call, Refused } from '../client/api.js';
 import { show } from '../lib/dialogs.js';
 import { field, showError, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
@@ -25,6 +25,24 @@ const counted = (n, noun) => `${n} ${noun}${n === 1 ? '' : 's'}`;
 
 /** @param {string} text */
 const words = (text) => text.split(/[\s,]+/).filter(Boolean);
+
+/** Of a network that is too large for one scan, returns the first 256 addresses. @param {string} network */
+function scannablePart(network) {
+  const [address, bits] = network.split('/');
+  return Number(bits) < 20 && address.includes('.') ? `${address}/24` : network;
+}
+
+/** Suggests the BMC networks, and fills an empty field if there is only one. @param {HTMLInputElement} input */
+async function offerStoredNetworks(input) {
+  /** @type {{network: string}[]} */
+  const stored = await api.bmcNetworks().then((list) => list.networks, () => []); // a network can still be typed
+  const networks = stored.map((n) => scannablePart(n.network));
+  input.after(h('datalist', { id: 'stored-networks' }, networks.map((value) => h('option', { value }))));
+  input.setAttribute('list', 'stored-networks');
+  if (networks.length !== 1 || input.value) return;
+  input.value = networks[0];
+  input.select();
+}
 
 /** @param {string} network to begin with */
 export function discoverBMCs(network) {
@@ -105,6 +123,7 @@ class DiscoveryDialog {
       if (scanned) this.#askAgreement(scanned);
     });
     network.focus();
+    offerStoredNetworks(network);
   }
 
   /**
