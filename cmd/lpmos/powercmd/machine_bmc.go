@@ -219,7 +219,7 @@ func (o *bmcOptions) runSelected(cmd *cobra.Command, node *cli.Node, c *client.C
 		if err != nil {
 			return err
 		}
-		return powerEach(node, cmd, c, all, !o.noWait, set)
+		return powerEach(node, cmd, c, all, !o.noWait, isIdle, set)
 	}
 	var results []bmcResult
 	for _, m := range all {

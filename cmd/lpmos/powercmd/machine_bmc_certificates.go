@@ -77,7 +77,7 @@ func (o *bmcOptions) trustSelected(cmd *cobra.Command, node *cli.Node, c *client
 		}
 	}
 	shown := slices.DeleteFunc(matched, func(m types.Machine) bool { return action.Certificates[m.ID].SeenPin == "" })
-	return powerEach(node, cmd, c, shown, !o.noWait, func(id string) error {
+	return powerEach(node, cmd, c, shown, !o.noWait, isIdle, func(id string) error {
 		if refusals[id] != "" {
 			return &client.Error{Problem: *types.NewProblem(http.StatusConflict, refusals[id])}
 		}

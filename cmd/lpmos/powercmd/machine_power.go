@@ -44,7 +44,8 @@ func MachinePower(node *cli.Node) *cobra.Command {
 		Long: "Switches machines through their BMCs (see lpmos machine bmc), and waits until that is done. Ctrl-C only stops the " +
 			"waiting.\n\n" +
 			"The actions off and cycle ask the system to shut down, and cut the power if that takes longer than the policy allows. " +
-			"The action identify switches on the light at the front.\n\n" +
+			"The action identify switches on the light at the front. While a machine is being switched, status " +
+			"answers at once, with the last reading and the current step.\n\n" +
 			"If you name several machines or give --select, those that are out of service are left out, and protected ones are " +
 			"not shut down. Name such a machine alone to switch it.\n\n" +
 			"The exit code is 1 if the action failed for any machine.",
@@ -111,7 +112,7 @@ func (o *powerOptions) switchOne(cmd *cobra.Command, node *cli.Node, c *client.C
 	}
 	r := powerResult{m.ID, m.Name, m.Power}
 	if !o.noWait {
-		if r, err = awaitPower(cmd, c, id); err != nil {
+		if r, err = awaitPowerUntil(cmd, c, id, o.isAnswered); err != nil {
 			return err
 		}
 	}
@@ -119,6 +120,11 @@ func (o *powerOptions) switchOne(cmd *cobra.Command, node *cli.Node, c *client.C
 }
 
 func (o *powerOptions) starts() bool { return o.request.Action == "on" || o.request.Action == "cycle" }
+
+// isAnswered does not keep a status waiting for an earlier request, which may take as long as a network boot.
+func (o *powerOptions) isAnswered(p types.Power) bool {
+	return isIdle(p) || o.request.Action == "status" && p.Switching
+}
 
 // question is what has to be confirmed, such as "restart %s". It is empty unless machines are shut down.
 func (o *powerOptions) question() string {
@@ -209,7 +215,7 @@ func (o *powerOptions) switchAll(cmd *cobra.Command, node *cli.Node, c *client.C
 			return 0, err
 		}
 	}
-	return len(chosen) - len(all), powerEach(node, cmd, c, all, !o.noWait, func(id string) error {
+	return len(chosen) - len(all), powerEach(node, cmd, c, all, !o.noWait, o.isAnswered, func(id string) error {
 		_, err := c.Power(cmd.Context(), id, o.requestFor(installs[id]))
 		return err
 	})
@@ -254,7 +260,7 @@ func (o *powerOptions) confirmSelected(cmd *cobra.Command, c *client.Client, mat
 
 // powerEach starts a request for every machine, and then prints how each has ended. One machine's
 // refusal does not stop the others.
-func powerEach(n *cli.Node, cmd *cobra.Command, c *client.Client, all []types.Machine, wait bool, start func(id string) error) (err error) {
+func powerEach(n *cli.Node, cmd *cobra.Command, c *client.Client, all []types.Machine, wait bool, isAnswered func(types.Power) bool, start func(id string) error) (err error) {
 	results := make([]powerResult, len(all))
 	for i, m := range all {
 		r := powerResult{m.ID, m.Name, types.Power{Driver: m.Power.Driver, State: m.Power.State}}
@@ -271,7 +277,7 @@ func powerEach(n *cli.Node, cmd *cobra.Command, c *client.Client, all []types.Ma
 	var failures []powerResult
 	for i, r := range results {
 		if wait && r.Doing != "" {
-			if results[i], err = awaitPower(cmd, c, r.MachineID); err != nil {
+			if results[i], err = awaitPowerUntil(cmd, c, r.MachineID, isAnswered); err != nil {
 				return err
 			}
 		}
@@ -297,9 +303,15 @@ func powerEach(n *cli.Node, cmd *cobra.Command, c *client.Client, all []types.Ma
 
 // awaitPower waits until a machine's request is over, and shows its steps on a terminal.
 func awaitPower(cmd *cobra.Command, c *client.Client, id string) (powerResult, error) {
+	return awaitPowerUntil(cmd, c, id, isIdle)
+}
+
+func isIdle(p types.Power) bool { return p.Doing == "" }
+
+func awaitPowerUntil(cmd *cobra.Command, c *client.Client, id string, isAnswered func(types.Power) bool) (powerResult, error) {
 	for step := ""; ; {
 		m, err := c.Machine(cmd.Context(), id)
-		if err != nil || m.Power.Doing == "" {
+		if err != nil || isAnswered(m.Power) {
 			return powerResult{m.ID, m.Name, m.Power}, err
 		}
 		if m.Power.Doing != step && cli.IsTerminal(cmd.ErrOrStderr()) {

@@ -12,6 +12,7 @@ type Power struct {
 	State     string    `json:"state" enum:"on,off,unknown"`
 	CheckedAt time.Time `json:"checked_at,omitzero" doc:"When the state was last recorded; polls that find no change are not"`
 	Doing     string    `json:"doing,omitempty" doc:"The current step, while a request runs"`
+	Switching bool      `json:"switching,omitempty" doc:"That request switches the machine, and keeps the state current meanwhile"`
 	Problem   string    `json:"problem,omitempty" doc:"Why the last request or poll failed"`
 	Hint      string    `json:"hint,omitempty" doc:"What to do about the problem"`
 	Kind      string    `json:"kind,omitempty" doc:"Of the problem: password, unreachable, certificate, override, busy, refused, setup, identity, timeout or netboot"`

@@ -60,7 +60,7 @@ func powerView(m *fleet.Machine) types.Power {
 		v.Driver = fleet.WakeOnLAN
 	}
 	if p.Request != nil {
-		v.Doing = p.Request.Doing()
+		v.Doing, v.Switching = p.Request.Doing(), p.Request.Switches()
 	} else if p.Problem != nil {
 		v.Problem, v.Hint, v.Kind = p.Problem.Text, p.Problem.Hint, p.Problem.Kind
 	}
