@@ -182,14 +182,18 @@ func (s *State) putBatch(b *Batch, c Command) {
 		b.FinishedAt = time.Time{}
 	} else if b.FinishedAt.IsZero() {
 		b.FinishedAt = c.At
-		s.record(c, audit.Record{Batch: b.ID, Result: "finished"}, b.outcome())
+		s.record(c, audit.Record{Batch: b.ID, Result: "finished"}, b.outcome(s.level))
 	}
 	s.batches[b.ID] = b
 	s.events = append(s.events, Event{Type: EventBatch, ID: b.ID, Batch: b})
 }
 
 // outcome says how a finished batch has ended.
-func (b *Batch) outcome() audit.Fact {
+func (b *Batch) outcome(level int) audit.Fact {
+	only := ""
+	if level >= LevelPlans && len(b.Items) == 1 {
+		only = b.Items[0].Name
+	}
 	var rest []audit.Phrase
 	add := func(p audit.Phrase) {
 		if p.Args["count"] != 0 {
@@ -202,7 +206,19 @@ func (b *Batch) outcome() audit.Fact {
 	add(audit.Phrase{Kind: "machines_left_out", Args: audit.Args{"count": b.Count(StepLeftOut)}})
 	done := b.Count(StepUp, StepSilent, StepErased)
 	return audit.Fact{Kind: "batch.finished", Args: audit.Args{"machines": len(b.Items), "done": done, "not_done": len(b.Items) - done,
-		"took": b.LastAt.Sub(b.StartedAt), "several": done > 1, "slowest": b.Slowest, "erase": b.Erase != "", "rest": rest}}
+		"took": b.LastAt.Sub(b.StartedAt), "several": done > 1, "slowest": b.Slowest, "erase": b.Erase != "", "rest": rest, "only": only}}
+}
+
+// Title says what the batch does, and to whom if that is one machine.
+func (b *Batch) Title() string {
+	title := "Install"
+	if b.Erase != "" {
+		title = "Erase"
+	}
+	if len(b.Items) == 1 && b.Items[0].Name != "" {
+		title += " of " + b.Items[0].Name
+	}
+	return title
 }
 
 // Summary describes the batch in one line.

@@ -109,6 +109,7 @@ type (
 		ConfirmSerial string      `json:",omitempty"`
 		CheckSerial   bool        `json:",omitempty"`
 		Disks         int         `json:",omitempty"` // how many were shown, if the plan empties any
+		OverCap       bool        `json:",omitempty"` // an admin lifts the policy's cap for this approval
 		Power         PowerChange `json:"-"`          // the command carries it
 	}
 
@@ -122,6 +123,7 @@ type (
 		ConfirmSerial string      `json:",omitempty"` // as in Decision
 		CheckSerial   bool        `json:",omitempty"`
 		Disks         int         `json:",omitempty"` // as in Decision
+		OverCap       bool        `json:",omitempty"` // as in Decision
 		Restart       bool        `json:",omitempty"` // as in Consent
 		Power         PowerChange `json:",omitempty"` // as it was shown
 	}

@@ -66,6 +66,8 @@ type Approval struct {
 	TiedTo string `json:"tied_to,omitempty"`
 	// ExpiresAt is when an unused approval expires.
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
+	// OverCap says that an admin lifted the policy's cap for it, outside a batch.
+	OverCap bool `json:"over_cap,omitempty"`
 	// First is who approved the same plan before, where it takes two people.
 	First string `json:"first,omitempty"`
 	// Shown is the hash of the plan that was approved in advance, once PlanHash is that of the new report.

@@ -26,14 +26,25 @@ func (s *State) approveOne(a *candidate, whySecond string, c Command) error {
 	if err := s.checkGuards(a); err != nil {
 		return err
 	}
+	overCap := a.decision.OverCap && s.level >= LevelPlans
+	if overCap {
+		if err := s.checkOverCap(c); err != nil {
+			return err
+		}
+		whySecond = ""
+	}
 	if err := s.sign(a, whySecond, c); err != nil {
 		return err
 	}
 	if a.consent.Approval != nil {
+		a.consent.Approval.OverCap = overCap
 		s.countApprovals(1, c.At)
 	}
 	return nil
 }
+
+// liftedCap reports whether the approval, which may be nil, was given over the cap.
+func (a *Approval) liftedCap() bool { return a != nil && a.OverCap }
 
 // sign adds a person's approval to a consent that has passed the guards. If it takes two people, the
 // first approval is kept until the second arrives.

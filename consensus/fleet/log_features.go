@@ -23,6 +23,9 @@ func (s *State) CheckFeatures(b Body) error {
 	if p, ok := b.(PutProfile); ok && p.Profile.Kind == ProfileProgram && p.Profile.Args != "" {
 		return s.CheckLevel(LevelConsent, "give a program --args")
 	}
+	if liftsCap(b) {
+		return s.CheckLevel(LevelPlans, "lift the cap outside a batch")
+	}
 	set := settingsIn(b)
 	if set.EmptiesDisks() {
 		return s.CheckLevel(LevelConsent, "empty disks")
@@ -41,6 +44,18 @@ func (s *State) CheckFeatures(b Body) error {
 		return nil
 	}
 	return refuse(Conflict, "to use %s, first upgrade these nodes: %s", feature, strings.Join(behind, ", "))
+}
+
+func liftsCap(b Body) bool {
+	switch b := b.(type) {
+	case CreateTask:
+		return b.Approve != nil && b.Approve.OverCap
+	case AskBoot:
+		return b.Approve != nil && b.Approve.OverCap
+	case DecideTask:
+		return b.OverCap
+	}
+	return false
 }
 
 // settingsIn returns the settings that a command has, if any.

@@ -199,7 +199,7 @@ func (n *NextBoot) requested() audit.Fact {
 		approvers = n.Approval.approvers()
 	}
 	return audit.Fact{Kind: "boot.requested", Args: audit.Args{"profile": n.Profile, "disks": disks, "approvers": approvers,
-		"needs_second": n.Erases && n.Approval == nil, "power": n.Power.allowed()}}
+		"needs_second": n.Erases && n.Approval == nil, "power": n.Power.allowed(), "over_cap": n.Approval.liftedCap()}}
 }
 
 // CheckBoot says why the machine cannot be asked to boot the profile now.

@@ -72,7 +72,8 @@ func (s *State) recordApproval(c Command, t *Task, by string) {
 	}
 	disks := t.Plan.DiskNames()
 	s.recordTask(c, t, by, audit.Fact{Kind: "task.approved", Args: audit.Args{"approvers": approvers, "disks": disks, "several": len(disks) > 1, "size": erasedBytes(t.Plan),
-		"image": t.Plan.Image.Name, "method": methodOf(t.Plan), "in_advance": t.InAdvance, "needs_second": !approved, "power": power}})
+		"image": t.Plan.Image.Name, "method": methodOf(t.Plan), "in_advance": t.InAdvance, "needs_second": !approved, "power": power,
+		"over_cap": t.Approval.liftedCap()}})
 }
 
 // Lapsed reports whether the task's approval has expired.

@@ -150,7 +150,7 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 	if !t.Undecided() {
 		return nil, refuse(Conflict, "task %s is %s: there is nothing to approve or reject", t.ID, t.Status)
 	}
-	decision := Decision{PlanHash: b.PlanHash, Notes: b.Notes, By: b.By, ConfirmSerial: b.ConfirmSerial, CheckSerial: b.CheckSerial, Disks: b.Disks, Power: b.Power}
+	decision := Decision{PlanHash: b.PlanHash, Notes: b.Notes, By: b.By, ConfirmSerial: b.ConfirmSerial, CheckSerial: b.CheckSerial, Disks: b.Disks, OverCap: b.OverCap, Power: b.Power}
 	if !b.Approved {
 		s.reject(t, decision, c)
 		return t, nil

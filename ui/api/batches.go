@@ -11,7 +11,7 @@ import (
 // BatchView is the view of a batch in lists.
 func BatchView(b *fleet.Batch) types.Batch {
 	undecided := b.Count(fleet.StepReview, fleet.StepSecond)
-	v := types.Batch{ID: b.ID, Image: b.Image, Erase: b.Erase, By: b.By, Text: b.Summary(), FirstBy: b.FirstBy, CreatedAt: b.CreatedAt, FinishedAt: b.FinishedAt,
+	v := types.Batch{ID: b.ID, Image: b.Image, Erase: b.Erase, By: b.By, Title: b.Title(), Text: b.Summary(), FirstBy: b.FirstBy, CreatedAt: b.CreatedAt, FinishedAt: b.FinishedAt,
 		Total: len(b.Items), Up: b.Count(fleet.StepUp), Erased: b.Count(fleet.StepErased), Waiting: undecided + b.Count(fleet.StepNetboot),
 		Failed: b.Count(fleet.StepFailed, fleet.StepCancelled, fleet.StepLeftOut)}
 	switch {

@@ -135,6 +135,7 @@ func (s *Server) second(ctx context.Context, st *fleet.State, n int, consents ..
 	}
 	v.Text = "a second person, who is an admin, has to approve too: " + why
 	caller, canSign := fleet.Command{}.AskedBy(fleet.OriginOf(ctx)), false
+	v.Until, v.MayLift = st.CapEnds(n, now), st.MayLiftCap(caller)
 	for _, consent := range consents {
 		v.Refusal = ""
 		if first := consent.ValidFirstApproval(now); first != nil {

@@ -286,7 +286,7 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body type
 		if err := cmp.Or(requirePlanHash(b.PlanHash), s.expectations().refuse(m, fleet.Settings{})); err != nil {
 			return nil, err
 		}
-		cmd.Approve = &fleet.Decision{PlanHash: b.PlanHash, Notes: b.Notes, By: who(ctx), ConfirmSerial: b.ConfirmSerial, CheckSerial: true}
+		cmd.Approve = &fleet.Decision{PlanHash: b.PlanHash, Notes: b.Notes, By: who(ctx), ConfirmSerial: b.ConfirmSerial, CheckSerial: true, OverCap: b.OverCap}
 	}
 	_, err = s.cfg.Cluster.Propose(ctx, cmd)
 	if erases && fleet.ErrorCode(err) == fleet.Precondition {

@@ -183,7 +183,7 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 		if err := cmp.Or(requirePlanHash(a.PlanHash), s.expectations().refuse(m, cmd.Spec.Settings)); err != nil {
 			return nil, err
 		}
-		cmd.Approve = &fleet.Decision{PlanHash: a.PlanHash, Notes: a.Notes, By: who(ctx), ConfirmSerial: a.ConfirmSerial, Disks: a.Disks, CheckSerial: true}
+		cmd.Approve = &fleet.Decision{PlanHash: a.PlanHash, Notes: a.Notes, By: who(ctx), ConfirmSerial: a.ConfirmSerial, Disks: a.Disks, CheckSerial: true, OverCap: a.OverCap}
 	}
 	_, err = s.cfg.Cluster.Propose(ctx, cmd)
 	if fleet.ErrorCode(err) == fleet.Precondition {
@@ -321,7 +321,7 @@ func (s *Server) decideTask(ctx context.Context, in *decideIn) (*taskOut, error)
 		return nil, err
 	}
 	_, err = s.cfg.Cluster.Propose(ctx, fleet.DecideTask{TaskID: in.ID, Power: power, Approved: in.Body.Approved, Restart: in.Body.Restart,
-		PlanHash: in.Body.PlanHash, Notes: in.Body.Notes, By: who(ctx), ConfirmSerial: in.Body.ConfirmSerial, Disks: in.Body.Disks, CheckSerial: true})
+		PlanHash: in.Body.PlanHash, Notes: in.Body.Notes, By: who(ctx), ConfirmSerial: in.Body.ConfirmSerial, Disks: in.Body.Disks, CheckSerial: true, OverCap: in.Body.OverCap})
 	if fleet.ErrorCode(err) == fleet.Precondition {
 		return nil, s.stale(err, in.Body.PlanHash, s.planOf(in.ID))
 	}

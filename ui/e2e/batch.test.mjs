@@ -99,6 +99,21 @@ describe('many machines', { concurrency: 2 }, () => {
     await sees(page, '#page', '190 MB from neighbours, 10.0 MB from a node, 500 MB already on the disk');
   });
 
+  test('the dialog of one machine says when the cap ends, and lifts it', async (t) => {
+    const node = await startNode({ machines: 2, phase: 'discovered' });
+    await setCap(node, 1);
+    const first = { machine_id: 'm-1', settings: { image: 'debian-12' } };
+    await node.api('tasks', { ...first, approve: { plan_hash: (await node.api('plan', first)).plan_hash } });
+    const page = await visit(t, node, '#/m/m-2');
+    await page.click('#page [data-act=install]');
+    await sees(page, 'dialog .second', /From .*, one person is enough again/);
+    await page.click('[data-do=over-cap]');
+    await sees(page, 'dialog .second', 'lifted for this approval only');
+    await page.click('dialog [data-confirm=erase]');
+    await page.waitForSelector('dialog[open]', { state: 'detached' });
+    assert.equal((await node.taskOf('m-2')).status, 'approved');
+  });
+
   test('a review follows what changes and approves only what is ticked', async (t) => {
     const node = await startNode({ machines: 7, phase: 'discovered' });
     await setCap(node, 2);
@@ -235,7 +250,7 @@ describe('many machines', { concurrency: 2 }, () => {
     await page.goto(`${node.url}#/`);
     await sees(page, 'tr[data-phase=failed]', /refuses the password.*still approved until .*\d\d:\d\d/);
     await page.click('tr [data-act=retry]');
-    await sees(page, '.effects', /this erases LAB-1-D1.*Shut down and restarted/);
+    await sees(page, '.effects', /this erases LAB-1-D1.*Will be shut down and restarted/);
     await page.click('dialog >> text=Retry and install');
     await page.waitForSelector('dialog', { state: 'detached' });
     assert.deepEqual(await switched(node), ['m-1']);

@@ -170,6 +170,7 @@ var addedIn913f219e = []string{
 var newer = []string{
 	"wire.Plan.Findings",
 	"fleet.State.caveats",
+	"fleet.Approval.OverCap",
 	"fleet.Erased.Each",
 	"fleet.CertifiedDisk.LastSeen",
 	"fleet.Task.DisksHeardAt",

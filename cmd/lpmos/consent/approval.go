@@ -20,7 +20,7 @@ import (
 // ApprovalFlags are the flags of the commands that approve erasing a disk.
 type ApprovalFlags struct {
 	PlanHash, serial, Notes string
-	Yes, ShowOnly           bool
+	Yes, ShowOnly, OverCap  bool
 }
 
 func (a *ApprovalFlags) Add(cmd *cobra.Command) {
@@ -29,6 +29,7 @@ func (a *ApprovalFlags) Add(cmd *cobra.Command) {
 	f.StringVar(&a.serial, "expect-serial", "", "serial number, WWN or path of the disk that may be erased; of several, with commas between them")
 	f.StringVar(&a.Notes, "notes", "", "note to store with the approval")
 	f.BoolVar(&a.Yes, "yes", false, "do not ask for confirmation")
+	f.BoolVar(&a.OverCap, "over-cap", false, "as an admin, lift the policy's cap for this approval only")
 	ConfirmFlag(cmd, ShutDownMachines)
 	f.BoolVar(&a.ShowOnly, "plan", false, "show the plan and change nothing")
 }

@@ -192,6 +192,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 		_, _ = fmt.Fprintln(w)
 	case second.Text != "" && ch.Confirm > second.After:
 		cli.Row(w, "SECOND APPROVAL: "+second.Text)
+		showWaysPastCap(w, second)
 		_, _ = fmt.Fprintln(w)
 	}
 	if review.Erase != "" {

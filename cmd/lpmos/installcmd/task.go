@@ -273,8 +273,9 @@ func taskApprove(node *cli.Node) *cobra.Command {
 					ShowWarnings(w, t.Warnings)
 				})
 			}
-			if s := t.Second; s != nil && !a.Yes && (s.First == "" || s.Refusal != "") {
+			if s := t.Second; s != nil && !a.Yes && !a.OverCap && (s.First == "" || s.Refusal != "") {
 				cli.OptionalRows(cmd.ErrOrStderr(), "SECOND APPROVAL:", cmp.Or(s.Refusal, s.Text))
+				showWaysPastCap(cmd.ErrOrStderr(), *s)
 			}
 			if !a.Yes && t.Copies != nil && t.Copies.Problem != "" {
 				_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "the install will wait, because", t.Copies.Problem)
@@ -301,7 +302,7 @@ func taskApprove(node *cli.Node) *cobra.Command {
 				return err
 			}
 			t, err = c.Decide(cmd.Context(), t.ID, types.Decision{ShownPower: shown, Approved: true, PlanHash: cmp.Or(a.PlanHash, t.PlanHash), ConfirmSerial: t.Confirm,
-				Disks: approvedDisks(t.Plan), Notes: a.Notes, Restart: restart})
+				Disks: approvedDisks(t.Plan), Notes: a.Notes, Restart: restart, OverCap: a.OverCap})
 			if err != nil {
 				return err
 			}

@@ -103,7 +103,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 					return err
 				}
 				req.PlanHash = cmp.Or(a.PlanHash, p.PlanHash)
-				req.ConfirmSerial = p.Confirm
+				req.ConfirmSerial, req.OverCap = p.Confirm, a.OverCap
 				req.ShownPower, err = a.ConfirmRestart(cmd, c, args[0], bootChange(p.Start, req.Restart), p.Start.IsUnverified())
 			} else {
 				req.ShownPower, err = consent.ConfirmRestart(cmd, c, args[0], bootChange(p.Start, req.Restart), p.Start.IsUnverified())

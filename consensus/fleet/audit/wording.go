@@ -101,7 +101,7 @@ var CurrentWording = Wording{
 		"machine.alarm":               "ALARM: machine {machine}: {reason}[suspended|; the approval of task {task} is suspended until someone reviews it]",
 
 		"task.created":            "{by} asked to [!method|install {image}][method|erase disks by method {method}][power|; {power:word}]",
-		"task.approved":           "{approvers:people} approved erasing {disks:disks} ({size:bytes}[several| in all])[image| and installing {image}][method|[image|, emptying the other disks] by method {method}][in_advance| in advance][needs_second|; a second person has to approve it too][power|; {power:word}]",
+		"task.approved":           "{approvers:people} approved erasing {disks:disks} ({size:bytes}[several| in all])[image| and installing {image}][method|[image|, emptying the other disks] by method {method}][in_advance| in advance][needs_second|; a second person has to approve it too][over_cap|; the cap was lifted for this approval][power|; {power:word}]",
 		"task.rejected":           "{by} rejected the plan",
 		"task.approval_confirmed": "the agent found {disks:disks} as it was approved in advance (plan {shown:short})",
 		"task.approval_expired":   "the approval by {approvers:and} expired unused",
@@ -127,9 +127,9 @@ var CurrentWording = Wording{
 		"batch.created":   "{by} asked to [!method|install {image} on {machines:#machine}][method|erase {machines:#machine} by method {method}][over_cap|; the cap was lifted for this approval][left_out|; {left_out} left out]",
 		"batch.approved":  "{by} approved erasing {disks:#disk} [!method|and installing {image}][method|by method {method}][needs_second|; a second person has to approve it too][over_cap|; the cap was lifted for this approval][left_out|; {left_out} left out]",
 		"batch.cancelled": "{by} cancelled batch {batch}",
-		"batch.finished":  "[done|[not_done|{done} of ]]{machines:#machine}[done|[erase| erased] in {took:elapsed}][several|, slowest {slowest}][rest|[done|;][!done|:] {rest}]",
+		"batch.finished":  "[only|the [erase|erase][!erase|install] of {only} has ended; ][done|[not_done|{done} of ]]{machines:#machine}[done|[erase| erased] in {took:elapsed}][several|, slowest {slowest}][rest|[done|;][!done|:] {rest}]",
 
-		"boot.requested":            "{by} requested a one-time boot into profile {profile}[!disks|, which erases nothing][disks| and approved erasing {disks:disks}[needs_second|; a second person has to approve it too][!needs_second| ({approvers:and})]][power|; {power:word}]",
+		"boot.requested":            "{by} requested a one-time boot into profile {profile}[!disks|, which erases nothing][disks| and approved erasing {disks:disks}[needs_second|; a second person has to approve it too][!needs_second| ({approvers:and})]][over_cap|; the cap was lifted for this approval][power|; {power:word}]",
 		"boot.approval_confirmed":   "the agent found {disks:disks} as it was approved in advance (plan {shown:short})",
 		"boot.started":              "booting into profile {profile}, as requested by {requester:who}[disks|, which may erase {disks:disks} now]",
 		"boot.came_up":              "the system started by profile {profile} reported as {hostname:quoted or none}[name_of|, which is machine {name_of}'s name, so it keeps its own]",

@@ -35,6 +35,9 @@ type Second struct {
 	Text    string `json:"text,omitempty" doc:"Names the policy and the command that changes it; absent if one person is enough"`
 	First   string `json:"first,omitempty" doc:"Who has given the first approval"`
 	Refusal string `json:"refusal,omitempty" doc:"Why the caller cannot give the second"`
+
+	Until   time.Time `json:"until,omitzero" doc:"From when one person is enough, unless more is approved; absent if waiting does not help"`
+	MayLift bool      `json:"may_lift,omitempty" doc:"The caller can approve alone with over_cap"`
 }
 
 // ReviewRow is one machine of a review.
@@ -119,6 +122,7 @@ type Batch struct {
 	By         string           `json:"by"`
 	State      string           `json:"state" enum:"waiting,running,done" doc:"waiting: for a person"`
 	Text       string           `json:"text" doc:"Such as: 40 machines in 6 min 12 s, slowest web-17"`
+	Title      string           `json:"title,omitempty" doc:"Install or Erase, with the name of its machine if it has only one"`
 	Total      int              `json:"total"`
 	Up         int              `json:"up"`
 	Erased     int              `json:"erased,omitempty"`

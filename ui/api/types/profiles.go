@@ -54,6 +54,7 @@ type BootRequest struct {
 	Disk          string   `json:"disk,omitempty" maxLength:"256" doc:"Serial or WWN of the disk that may be erased; the smallest that fits if not given"`
 	PlanHash      string   `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required if the profile erases"`
 	ConfirmSerial string   `json:"confirm_serial,omitempty" maxLength:"128" doc:"The last 4 characters of the plan's confirm, if it has one"`
+	OverCap       bool     `json:"over_cap,omitempty" doc:"An admin lifts the policy's cap for this approval only"`
 	Notes         string   `json:"notes,omitempty" maxLength:"4096"`
 	Restart       bool     `json:"restart,omitempty" doc:"Restart the machine if it is running; a plan is approved in advance"`
 	AlsoDisks     []string `json:"also_disks,omitempty" maxItems:"8" doc:"Further disks that may be erased, as disk"`

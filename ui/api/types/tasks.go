@@ -29,6 +29,7 @@ type TaskRequest struct {
 type TaskApproval struct {
 	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required"`
 	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"The last 4 characters of the plan's confirm, if it has one"`
+	OverCap       bool   `json:"over_cap,omitempty" doc:"An admin lifts the policy's cap for this approval only"`
 	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
 	Notes         string `json:"notes,omitempty" maxLength:"4096"`
 }
@@ -40,6 +41,7 @@ type Decision struct {
 	PlanHash string `json:"plan_hash,omitempty" maxLength:"64" doc:"The task's plan_hash as reviewed; required to approve"`
 	// ConfirmSerial shows that the approver knows which disk is erased.
 	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"The last 4 characters of the task's confirm, if it has one; needed to approve"`
+	OverCap       bool   `json:"over_cap,omitempty" doc:"An admin lifts the policy's cap for this approval only"`
 	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
 	Restart       bool   `json:"restart,omitempty" doc:"Approve in advance, and restart the machine"`
 	ShownPower

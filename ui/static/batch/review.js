@@ -3,7 +3,7 @@
 // are on the screen, by their hashes, and follows what changes while it is open.
 
 import { api } from '../client/api.js';
-import { notYours, policyText } from '../review/approval.js';
+import { capEnds, notYours, policyText } from '../review/approval.js';
 import { machines, showRefusals, someOf } from './actions.js';
 import { BatchSettings } from './settings.js';
 import { ReviewTable } from './table.js';
@@ -163,7 +163,7 @@ class ReviewDialog {
   paint() {
     const { review } = this, second = this.secondPerson();
     keep(this.second, second, () => second && h('div.note.offer', null,
-      h('p', null, h('b', null, second.headline), ' ', second.text, second.policy && policyText(second.policy)),
+      h('p', null, h('b', null, second.headline), ' ', second.text, second.policy && [policyText(second.policy), capEnds(second.until, this.app.store.now())]),
       second.mayLift && h('button.small', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.liftCap() }, 'Lift the cap for this batch only')));
     const does = review?.erase ? `The disks of each ticked machine are erased by method ${review.erase}.`
       : review?.storage_layouts ? `The disks of each ticked machine are erased as shown, and it gets the image ${review.image}.` : `Each ticked disk is erased and gets the image ${review?.image}.`;
@@ -193,7 +193,7 @@ class ReviewDialog {
    */
   secondPerson() {
     if (!this.review) return undefined;
-    const { after, text = '', first, refusal } = this.review.second;
+    const { after, text = '', first, refusal, until } = this.review.second;
     const ticked = this.ticks.rows((line) => line.ticked && line.row.plan_hash).length;
     // With nothing ticked yet, as when every disk holds data, it speaks of all rows.
     const all = this.ticks.rows((line) => line.row.plan_hash).length;
@@ -201,7 +201,7 @@ class ReviewDialog {
     const admin = this.app.socket.who?.role === 'admin';
     const mayLift = admin && this.policy.second_approver === 'cap';
     if (mayLift && this.overCap) return { headline: 'The cap is lifted for this batch only.', text: 'Your approval is enough. The policy stays as it is.', lifted: true };
-    if (!first) return { headline: 'This takes two people.', policy: text, mayLift, waits: true };
+    if (!first) return { headline: 'This takes two people.', policy: text, until, mayLift, waits: true };
     if (!refusal) return { headline: `${first} has approved this.`, text: 'Yours is the second approval, and erasing begins with it.' };
     return { headline: `${first} has approved this.`, text: notYours(refusal), mayLift, barred: true };
   }

@@ -4,7 +4,7 @@
 // for machines that have not been seen.
 
 import { api, Refused } from '../client/api.js';
-import { changedNote, Proof, secondNote, takenText } from '../review/approval.js';
+import { changedNote, Proof, SecondPerson, takenText } from '../review/approval.js';
 import { erasedDisks, planDisks } from '../review/disks.js';
 import { show } from '../lib/dialogs.js';
 import { sentence } from '../erase/words.js';
@@ -61,6 +61,7 @@ export class InstallDialog {
     this.notice = h('div');
     this.place = h('div', { aria: { live: 'polite' } });
     this.shown = h('div.split-shown');
+    this.second = new SecondPerson(() => app.store.now(), () => this.paint());
     this.proof = new Proof('To erase it', () => this.buttons(), () => this.go.click());
     this.later = h('button', { type: 'button', onclick: () => this.send(false) });
     this.go = h('button.danger', { type: 'button', data: { confirm: 'erase' }, onclick: () => this.send(true) });
@@ -244,15 +245,15 @@ export class InstallDialog {
   get plan() { return this.form && this.offer.restart ? null : this.offer.plan; }
 
   /** Why this user's approval would be refused, or "". */
-  get barred() { return this.offer.second?.refusal ?? ''; }
+  get barred() { return this.second.refusal(this.offer.second); }
 
   paint() {
     const o = this.offer, warnings = warningsOf(o);
     keep(this.notice, [this.moved, this.changed], () => [this.moved && h('p.note.bad', { role: 'alert' }, this.moved), changedNote(this.changed)]);
     this.place.hidden = Boolean(this.moved);
-    keep(this.place, [o.plan_hash, o.problem, o.restart, o.start, o.second, warnings, this.machineID], () => {
+    keep(this.place, [o.plan_hash, o.problem, o.restart, o.start, o.second, this.second.askedToLift, warnings, this.machineID], () => {
       const notes = [
-        this.plan && secondNote(o.second),
+        this.plan && this.second.note(o.second),
         o.problem && h('p.note', null, withCommand(o.problem)),
         o.start && startNote(this.machine()?.name ?? 'The machine', o.start, this.app.store.now()),
         o.plan && !this.plan && !o.start && restartSteps(this.machine()),
@@ -306,7 +307,7 @@ export class InstallDialog {
 
   buttons() {
     const why = this.app.why() || this.moved || this.barred;
-    const p = this.plan, first = this.offer.second?.after === 0 && !this.offer.second.first;
+    const p = this.plan, first = this.offer.second?.after === 0 && !this.offer.second.first && !this.second.isLifted(this.offer.second);
     this.go.hidden = !p;
     const disks = p && (p.also_erase ? plural(erasedDisks(p).length, 'disk', 'disks') : diskName(p.erase));
     const label = p && (first ? `Give the first approval to erase ${disks}` : startLabel(this.offer.start, `Erase ${disks}${p.image.name ? ` and install ${p.image.name}` : ''}`));
@@ -326,6 +327,7 @@ export class InstallDialog {
     this.busy = true;
     this.buttons();
     const hash = this.offer.plan_hash, confirm_serial = this.proof.typed;
+    const over_cap = this.second.isLifted(this.offer.second) || undefined;
     const disks = (this.plan?.erasure || this.plan?.storage) && erasedDisks(this.plan).length;
     // Only a restart that the dialog has announced for this machine is asked for.
     const start = this.offered === this.machineID ? this.offer.start : undefined;
@@ -333,8 +335,8 @@ export class InstallDialog {
     // A plan that is left for later switches nothing now.
     const consent = powerConsent(approve || !this.plan ? start : undefined);
     try {
-      if (this.action === 'approve') await api.decide(this.task.id, { approved: true, plan_hash: hash, confirm_serial, disks, ...consent });
-      else await api.create({ ...this.spec(), restart, ...consent, ...(approve ? { approve: { plan_hash: hash, confirm_serial, disks } } : {}) });
+      if (this.action === 'approve') await api.decide(this.task.id, { approved: true, plan_hash: hash, confirm_serial, disks, over_cap, ...consent });
+      else await api.create({ ...this.spec(), restart, ...consent, ...(approve ? { approve: { plan_hash: hash, confirm_serial, disks, over_cap } } : {}) });
       this.dialog.close();
     } catch (e) {
       this.busy = false;

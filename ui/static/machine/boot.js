@@ -3,7 +3,7 @@
 // shows which disk would be erased, and asks for the serial as for an install.
 
 import { api, Refused } from '../client/api.js';
-import { changedNote, Proof, secondNote, takenText } from '../review/approval.js';
+import { changedNote, Proof, SecondPerson, takenText } from '../review/approval.js';
 import { erasedDisks, planDisks } from '../review/disks.js';
 import { errorNote, show } from '../lib/dialogs.js';
 import { field } from '../lib/fields.js';
@@ -38,6 +38,7 @@ class BootDialog {
     this.everyTimeField = h('div', { hidden: true }, h('label.check', null, this.everyTime, 'Boot it every time, for a machine that runs from memory'));
     this.when = h('p.soft');
     this.notice = h('div');
+    this.second = new SecondPerson(() => app.store.now(), () => this.paint());
     this.proof = new Proof('To let it erase the disk', () => this.buttons(), () => this.go.click());
     this.go = h('button.primary', { type: 'button', disabled: true, data: { confirm: 'boot' }, onclick: () => this.send() }, 'Boot once');
     const follow = () => this.buttons();
@@ -123,9 +124,9 @@ class BootDialog {
     this.restartField.hidden = this.repeats || o?.start?.how !== 'restart';
     this.diskField.hidden = !o?.profile.erases;
     this.offerFurtherDisks(o?.plan?.also_erase ?? []);
-    keep(this.place, [o, this.changed, start], () => [
+    keep(this.place, [o, this.changed, start, this.second.askedToLift], () => [
       changedNote(this.changed),
-      o?.plan && [planDisks(o.plan, this.machine.installed), secondNote(o.second)],
+      o?.plan && [planDisks(o.plan, this.machine.installed), this.second.note(o.second)],
       o?.profile.text && !o.plan && h('p', null, h('b', null, `${o.profile.name}: `), o.profile.text),
       o && !o.profile.erases && h('p.note.info', null, 'It erases nothing by itself. Anyone at its console can do anything.'),
       o?.problem && h('p.note', null, o.problem),
@@ -144,7 +145,7 @@ class BootDialog {
     const o = this.offer, taken = takenText(this.app.store, this.machine.id);
     const ready = o && (o.plan || !o.profile.erases);
     keep(this.notice, taken, () => taken && h('p.note.bad', { role: 'alert' }, taken));
-    this.go.title = this.app.why() || taken || o?.second?.refusal || this.proof.missing;
+    this.go.title = this.app.why() || taken || this.second.refusal(o?.second) || this.proof.missing;
     this.go.disabled = Boolean(this.go.title) || this.busy || !ready;
   }
 
@@ -158,7 +159,8 @@ class BootDialog {
         await api.setEveryBoot(this.machine.id, { profile: o.profile.name, digest: o.profile.digest });
       } else {
         const restart = allowsRestart(this.start);
-        await api.boot(this.machine.id, { restart, ...powerConsent(this.start), profile: o.profile.name, digest: o.profile.digest, disk: this.disk.value || undefined, also_disks: this.alsoDisks, plan_hash: o.plan_hash || undefined, confirm_serial: this.proof.typed });
+        await api.boot(this.machine.id, { restart, ...powerConsent(this.start), profile: o.profile.name, digest: o.profile.digest, disk: this.disk.value || undefined, also_disks: this.alsoDisks, plan_hash: o.plan_hash || undefined, confirm_serial: this.proof.typed,
+          over_cap: this.second.isLifted(o.second) || undefined });
       }
       this.dialog.close();
     } catch (e) {

@@ -128,7 +128,7 @@ function needs(shown, total, waiting, problems) {
 function batches(recent, now) {
   if (!recent.length) return h('p.soft', null, 'None yet. Select several machines in ', h('a', { href: '#/' }, 'the list'), ' to install them with one approval.');
   return h('ul.entries.batches', null, recent.map((b) => h('li', { data: { phase: batchPhase(b) } },
-    h('i.sign', { aria: { hidden: 'true' } }), h('a', { href: `#/b/${encodeURIComponent(b.id)}` }, b.text),
+    h('i.sign', { aria: { hidden: 'true' } }), h('a', { href: `#/b/${encodeURIComponent(b.id)}` }, `${b.title} · ${b.text}`),
     h('span.soft', null, `${b.erase ? `erase, ${b.erase}` : b.image} · ${b.by} · ${stamp(b.created_at, now)}`))));
 }
 

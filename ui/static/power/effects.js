@@ -25,7 +25,7 @@ import { plural } from '../lib/text.js';
  * @property {(answer: any) => void} [done]
  */
 
-const powerWords = { restart: 'Shut down and restarted', power_off: 'Shut down', power_on: 'Powered on' };
+const powerWords = { restart: 'Will be shut down and restarted', power_off: 'Will be shut down', power_on: 'Will be powered on' };
 
 /** @param {string} action @param {Question} question */
 export function askWithEffects(action, question) {

@@ -3,7 +3,7 @@
 import { erasedDisks } from './disks.js';
 import { sentence } from '../erase/words.js';
 import { h, keep } from '../lib/html.js';
-import { contents, diskID, diskIDKind } from '../lib/text.js';
+import { contents, diskID, diskIDKind, stamp } from '../lib/text.js';
 
 /** The field for the end of a disk's serial, which a disk with data on it asks for. */
 export class Proof {
@@ -52,15 +52,48 @@ export function changedNote(changed) {
     h('p', null, 'Nothing was done, because the plan has changed. Review it again:'), h('ul', null, changed.map((c) => h('li', null, c))));
 }
 
-/**
- * Tells in advance that it takes two people.
- * @param {{after: number, text?: string, first?: string, refusal?: string}} [second]
- */
-export function secondNote(second) {
-  if (second?.after !== 0) return null;
-  const lead = second.first ? `${second.first} has approved this.` : 'Your approval alone will not start this.';
-  return h('div.note.second', null, h('p', null, h('b', null, lead)), h('p', null, second.refusal ? notYours(second.refusal) : policyText(second.text ?? '')));
+/** @typedef {{after: number, text?: string, first?: string, refusal?: string, until?: string, may_lift?: boolean}} Second */
+
+/** Tells in advance that it takes two people, and lets an admin lift the cap instead. */
+export class SecondPerson {
+  askedToLift = false;
+
+  /** @param {() => number} now @param {() => void} onlift */
+  constructor(now, onlift) {
+    this.now = now;
+    this.onlift = onlift;
+  }
+
+  /** @param {Second} [second] */
+  isLifted(second) { return this.askedToLift && Boolean(second?.may_lift); }
+
+  /** Why this user's approval would be refused, or "". @param {Second} [second] */
+  refusal(second) { return this.isLifted(second) ? '' : second?.refusal ?? ''; }
+
+  /** @param {Second} [second] */
+  note(second) {
+    if (second?.after !== 0) return null;
+    if (this.isLifted(second)) {
+      return h('div.note.second', { tabIndex: -1 }, h('p', null, h('b', null, 'The cap is lifted for this approval only.'), ' The policy stays as it is.'));
+    }
+    const lead = second.first ? `${second.first} has approved this.` : 'Your approval alone will not start this.';
+    const isSecond = second.first && !second.refusal;
+    return h('div.note.second', null, h('p', null, h('b', null, lead)),
+      h('p', null, second.refusal ? notYours(second.refusal) : policyText(second.text ?? ''), capEnds(second.until, this.now())),
+      second.may_lift && !isSecond && h('p', null,
+        h('button.small', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.#lift() }, 'Lift the cap for this approval only')));
+  }
+
+  /** The focus goes to the note and not to the main button, so that a second Enter erases nothing. */
+  #lift() {
+    this.askedToLift = true;
+    this.onlift();
+    /** @type {HTMLElement|null} */ (document.querySelector('dialog[open] .second'))?.focus();
+  }
 }
+
+/** @param {string|undefined} until @param {number} now */
+export const capEnds = (until, now) => until && ` From ${stamp(until, now)}, one person is enough again.`;
 
 /** @param {string} refusal the node's reason */
 export const notYours = (refusal) => `The second approval cannot be yours: ${refusal}.`;
