@@ -29,6 +29,9 @@ type Command struct {
 	ActorRole people.Role `json:"actor_role,omitempty"`
 	ByToken   bool        `json:"by_token,omitempty"`
 
+	// SiteRun is the number of the run that the command is a step of, or 0.
+	SiteRun uint64 `json:"site_run,omitempty"`
+
 	// Plans are those that the rule needs, from LevelPlans on; see State.Prepare.
 	Plans *Plans `json:"plans,omitempty"`
 

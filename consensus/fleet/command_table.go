@@ -127,6 +127,10 @@ var commandsOfLevel = map[int]map[string]Body{
 		"note_recheck":          NoteRecheck{},
 		"tie_user":              TieUser{},
 	},
+	LevelPlans: {
+		"begin_site": BeginSite{},
+		"stop_site":  StopSite{},
+	},
 }
 
 // appliedAtAnyLevel are the commands that releases handed to their rules before the cluster had reached their

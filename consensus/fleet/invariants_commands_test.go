@@ -27,6 +27,9 @@ func anyBody(t *rapid.T, r *rig) Body {
 	if rapid.IntRange(0, 29).Draw(t, "about a fast boot") == 29 {
 		return anyFastBootBody(t, r, machine)
 	}
+	if rapid.IntRange(0, 29).Draw(t, "about a site") == 29 {
+		return anySiteBody(t)
+	}
 	session, generation, hash := "nobody", uint64(0), "x"
 	if tk := r.s.Task(task); tk != nil {
 		generation, hash = tk.Generation, tk.PlanHash

@@ -172,6 +172,8 @@ func writeLog(t *testing.T, name string) {
 	do(PutPreset{Preset: Preset{Name: "web", Settings: Settings{Image: "checked"}}, DefaultAsGiven: true}) // it is the default no longer
 	do(PutMachines{[]MachineEdit{{MachineID: "left", Serial: "SER91", OnlyTheseIDs: true}}})
 	fastBootInLog(r, do)
+	do(BeginSite{ID: "nightly", NodeID: "n1", Steps: 2})
+	do(StopSite{Number: 1})
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

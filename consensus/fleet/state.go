@@ -44,6 +44,8 @@ type State struct {
 
 	expectations map[string]*Expectation
 
+	siteRun SiteRun
+
 	certificates []*EraseCertificate // oldest first
 	caveats      map[string]*Caveat  // by the number of their certificate
 
@@ -127,7 +129,7 @@ func (s *State) once(index uint64, c Command) (any, error) {
 			return nil, refuse(Uncertain, "it is no longer known whether this was already done; check before you try again")
 		}
 	}
-	result, err := s.applyRule(c)
+	result, err := s.applyInTurn(c)
 	if err != nil {
 		result = nil
 	}

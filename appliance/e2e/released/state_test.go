@@ -168,6 +168,15 @@ var addedIn913f219e = []string{
 
 // newer lists the fields that no release has, one to a line.
 var newer = []string{
+	"fleet.State.siteRun",
+	"fleet.SiteRun.Number",
+	"fleet.SiteRun.ID",
+	"fleet.SiteRun.NodeID",
+	"fleet.SiteRun.By",
+	"fleet.SiteRun.Steps",
+	"fleet.SiteRun.Done",
+	"fleet.SiteRun.At",
+	"fleet.SiteRun.Stopped",
 	"wire.Plan.Findings",
 	"fleet.State.caveats",
 	"fleet.Approval.OverCap",
