@@ -103,7 +103,22 @@ func (a asker) ask(ctx context.Context) (answer []config.Interface, answered boo
 	if err != nil {
 		return nil, false, err
 	}
+	a.sayWhatIsMissing(i)
 	return []config.Interface{i}, true, nil
+}
+
+// sayWhatIsMissing names what leases will lack. An install works without it, so nobody would notice before the
+// new system needs it.
+func (a asker) sayWhatIsMissing(in config.Interface) {
+	switch {
+	case in.Mode != "dhcp":
+	case in.Router == "":
+		_, _ = fmt.Fprintf(a.out, "Machines get no router and no DNS server, so they reach only this network.\n"+
+			"To change that, set router and dns for %s in the configuration.\n", in.Name)
+	default:
+		_, _ = fmt.Fprintf(a.out, "Machines get the router %s, but no DNS server.\n"+
+			"To change that, set dns for %s in the configuration.\n", in.Router, in.Name)
+	}
 }
 
 // show prints the interfaces, usable ones first, and returns how many are usable.

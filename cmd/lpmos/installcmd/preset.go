@@ -114,7 +114,11 @@ func showPreset(w io.Writer, p types.Preset) {
 	cli.Row(w, "grow root", cli.YesOrNo(!p.KeepRoot))
 	showFastBootSetting(w, p.FastBoot)
 	cli.Row(w, "host names", cmp.Or(p.Names, "the machines' names"))
-	cli.OptionalRows(w, "ssh keys", cmp.Or(strings.Join(p.SSHKeys, "\n"), "none"))
+	noKeys := "those of the default preset"
+	if p.Default {
+		noKeys = "none"
+	}
+	cli.OptionalRows(w, "ssh keys", cmp.Or(strings.Join(p.SSHKeys, "\n"), noKeys))
 	cli.OptionalRows(w, "network", cmp.Or(p.NetworkConfig, strings.Join(view.NetworkLines(p.Network), "\n")))
 	if p.UserData != "" { // it may hold passwords
 		cli.Row(w, "user data", plain.Count(len(p.UserData), "byte")+"; --json shows it")

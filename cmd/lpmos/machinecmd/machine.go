@@ -30,8 +30,14 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 	show := &cobra.Command{Use: "show MACHINE", Short: "Show one machine: record, hardware, disks, network activity", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
 		Example: `  lpmos machine show web-01
   # Find the machine that has a network card
-  lpmos machine show 52:54:00:12:34:56`,
-		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+  lpmos machine show 52:54:00:12:34:56
+  # Or a disk, by its serial number
+  lpmos machine show S4EVNX0R123456`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			id, err := machineOrOwnerOfDisk(cmd.Context(), c, args[0])
+			if err != nil {
+				return err
+			}
 			m, err := c.Machine(cmd.Context(), id)
 			if err != nil {
 				return err
@@ -90,7 +96,7 @@ func machineForget(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "forget MACHINE", Short: "Forget a machine that has no open task", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
 		Long: "Forgets a machine's record, addresses and BMC settings. Its disks are not touched: lpmos machine erase empties them. If " +
 			"the machine netboots again, it is listed as a new one.\n\n" +
-			"The command asks for a confirmation only with --select.",
+			"The command asks for a confirmation with --select, and on a terminal for a machine that is installed.",
 		Example: `  lpmos machine forget web-01
   # Forget a whole rack, provided that it has 40 machines
   lpmos machine forget --select rack=r7 --confirm 40`,
@@ -102,6 +108,13 @@ func machineForget(node *cli.Node) *cobra.Command {
 					return err
 				}
 				shown = fmt.Sprintf("%s (%s)", strings.Map(cli.Harmless, m.Name), id)
+				isInstalled := m.Installed != nil || m.Phase == types.PhaseInstalled
+				if isInstalled && cli.IsTerminal(cmd.InOrStdin()) {
+					err = consent.ConfirmCount(cmd, 1, "forget the installed machine "+shown+" with its addresses and BMC settings")
+				}
+				if err != nil {
+					return err
+				}
 			}
 			if err := c.DeleteMachine(cmd.Context(), id); err != nil {
 				return err

@@ -116,9 +116,10 @@ func showHostImport(w io.Writer, result types.HostImport) {
 
 func machineExport(node *cli.Node) *cobra.Command {
 	var o client.ExportOptions
-	cmd := &cobra.Command{Use: "export", Short: "Print machines as a host list, a hosts file or DNS records", Args: cobra.NoArgs,
-		Example: "  lpmos machine export > hosts.csv\n  lpmos machine export --format zone --domain example.org --select rack=r7",
-		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+	cmd := &cobra.Command{Use: "export [FILTER…]", Short: "Print machines as a host list, a hosts file or DNS records", Args: cobra.ArbitraryArgs,
+		Example: "  lpmos machine export > hosts.csv\n  lpmos machine export --format zone --domain example.org rack=r7",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			o.Select = cli.JoinWords(append(args, o.Select)...)
 			if node.JSON {
 				if cmd.Flags().Changed("format") && o.Format != "json" {
 					return &cli.UsageError{Err: errors.New("give --format or --json, not both")}

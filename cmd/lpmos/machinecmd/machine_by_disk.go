@@ -1,0 +1,39 @@
+package machinecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// machineOrOwnerOfDisk is cli.MachineID that also takes the serial of a disk. It is for commands that only read:
+// whoever names a disk does not mean to change its whole machine.
+func machineOrOwnerOfDisk(ctx context.Context, c *client.Client, word string) (string, error) {
+	id, noMachine := cli.MachineID(ctx, c, word)
+	_, looksLikeMAC := errors.AsType[*cli.UsageError](noMachine)
+	if client.StatusOf(noMachine) != http.StatusNotFound && !looksLikeMAC {
+		return id, noMachine
+	}
+	all, err := c.Machines(ctx)
+	if err != nil {
+		return "", err
+	}
+	owners := slices.DeleteFunc(slices.Clone(all), func(m types.Machine) bool {
+		return !slices.ContainsFunc(m.Summary.Disks, func(d types.DiskSummary) bool { return d.ID != "" && strings.EqualFold(d.ID, word) })
+	})
+	switch len(owners) {
+	case 0:
+		return "", noMachine
+	case 1:
+		return owners[0].ID, nil
+	}
+	return "", &cli.ConflictError{Err: fmt.Errorf("%d machines have reported disk %s: name one of them (%s)",
+		len(owners), word, strings.Join(MachineHandles(owners, all), ", "))}
+}
