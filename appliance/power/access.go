@@ -30,6 +30,12 @@ func (*Controller) CheckAddress(text string) error {
 	return err
 }
 
+// HostOf returns the name or IP address that is dialled for an address, or "".
+func (*Controller) HostOf(address string) string {
+	a, _ := bmc.ParseStoredAddress(address) // nothing is dialled for a wrong one
+	return a.Host
+}
+
 // DriverOf tells the API what it has to know about the driver that an address chooses.
 func (*Controller) DriverOf(address string) types.PowerDriver {
 	m := bmc.MethodOf(address)

@@ -21,6 +21,8 @@ type BMCs interface {
 	Matches(stored people.Secret, password string) bool
 	// CheckAddress says why text is not a BMC's address.
 	CheckAddress(text string) error
+	// HostOf returns the name or IP address that is dialled for an address, or "".
+	HostOf(address string) string
 	// DriverOf describes the driver that an address chooses.
 	DriverOf(address string) types.PowerDriver
 	// NewAccount returns the user and the sealed password of the account that a machine's agent is to create.

@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"reflect"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -21,6 +19,7 @@ import (
 type applySiteIn struct {
 	DryRun  bool   `query:"dry_run" doc:"Only say what would change"`
 	Prune   bool   `query:"prune" doc:"Remove the objects that the site does not have, of the kinds that it mentions"`
+	RunID   string `query:"run_id" maxLength:"64" doc:"Any text by which the caller recognises its run in GET /site/run"`
 	RawBody []byte `contentType:"application/octet-stream"`
 }
 
@@ -32,8 +31,9 @@ const maxSiteBody = 4 * site.MaxBytes
 
 func (s *Server) siteRoutes() {
 	route(s, http.MethodGet, "/site", 200, auth.Admin, "Export the site as YAML", s.exportSite)
+	route(s, http.MethodGet, "/site/run", 200, auth.Operator, "Get how far the latest application of a site has got", s.getSiteRun)
 
-	turn := make(chan struct{}, 1) // two sites would undo each other
+	turn := make(chan struct{}, 1) // among this node's requests; the log orders those of different nodes
 	op := huma.Operation{
 		OperationID: "post-site-apply", Method: http.MethodPost, Path: "/api/v1/site/apply", Tags: []string{"site"},
 		Summary: "Make the cluster as a site says",
@@ -73,76 +73,31 @@ func (s *Server) applySite(ctx context.Context, in *applySiteIn) (types.SiteRepo
 	if err := s.checkLevel("apply a site"); err != nil {
 		return types.SiteReport{}, err
 	}
-	plan := s.newSitePlan(ctx, &want, in.Prune)
-	if err := plan.make(); err != nil {
-		return types.SiteReport{}, err
-	}
-	report := plan.report
-	report.DryRun = in.DryRun
-	if in.DryRun || len(report.Changes) == 0 {
-		return report, nil
-	}
-	if len(report.Needs) > 0 {
-		return types.SiteReport{}, types.NewProblem(http.StatusConflict, report.Needs[0].Path+" has to be imported first; a dry run lists all that is needed")
-	}
-	return report, s.commitSite(ctx, plan.trial)
-}
-
-func (s *Server) commitSite(ctx context.Context, tried *trial) error {
-	steps := stepsOf(tried.commands)
-	for i, step := range steps {
-		err := s.commitStep(ctx, step)
+	for {
+		before, err := s.awaitOtherSites(ctx)
 		if err != nil {
-			p := s.problem(err)
-			p.Errors = nil // they are not about the site's paths
-			p.Detail = fmt.Sprintf("stopped at step %d of %d; the steps before it are done, and applying the site again does the rest: %s",
-				i+1, len(steps), p.Detail)
-			return p
+			return types.SiteReport{}, err
 		}
-	}
-	for _, digest := range tried.released {
-		if err := s.release(digest); err != nil {
-			return err
+		plan := s.newSitePlan(ctx, before, &want, in.Prune)
+		if err := plan.make(); err != nil {
+			return types.SiteReport{}, err
 		}
-	}
-	return nil
-}
-
-// stepsOf joins the protections that follow each other into one step. There is a command for each machine,
-// and a follower that waited for every one of them would take minutes for a large site.
-func stepsOf(commands []fleet.Body) (steps [][]fleet.Body) {
-	followsProtection := false
-	for _, command := range commands {
-		_, isProtection := command.(fleet.ProtectMachine)
-		if !isProtection || !followsProtection {
-			steps = append(steps, nil)
+		report := plan.report
+		report.DryRun = in.DryRun
+		if in.DryRun || len(report.Changes) == 0 {
+			return report, nil
 		}
-		last := len(steps) - 1
-		steps[last] = append(steps[last], command)
-		followsProtection = isProtection
+		if len(report.Needs) > 0 {
+			return types.SiteReport{}, types.NewProblem(http.StatusConflict, report.Needs[0].Path+" has to be imported first; a dry run lists all that is needed")
+		}
+		run, err := s.beginSite(ctx, plan, in.RunID)
+		if fleet.ErrorCode(err) == fleet.Precondition {
+			continue // another node was faster, so the differences are others now
+		}
+		if err != nil {
+			return types.SiteReport{}, err
+		}
+		// A caller who goes away is no reason to leave half a site.
+		return report, s.commitSite(context.WithoutCancel(ctx), plan.trial, run)
 	}
-	return steps
-}
-
-// commitStep proposes commands whose order does not matter.
-func (s *Server) commitStep(ctx context.Context, commands []fleet.Body) error {
-	const atOnce = 32
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(atOnce)
-	for _, command := range commands {
-		group.Go(func() error {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			answer, err := s.cfg.Cluster.Propose(ctx, command)
-			edited, _ := answer.([]fleet.EditResult)
-			for _, r := range edited {
-				if r.Refusal != nil { // somebody has changed the machine since the trial
-					return r.Refusal
-				}
-			}
-			return err
-		})
-	}
-	return group.Wait()
 }

@@ -57,8 +57,9 @@ func (p *sitePlan) pruneBMCNetworks() {
 		return network.String()
 	}
 	others := unlisted(p.before.BMCNetworks(), func(n *fleet.BMCNetwork) string { return n.Network.String() }, p.want.BMCNetworks, listedName)
-	p.pruneKind(bmcNetworkKind, p.want.BMCNetworks != nil, others, func(i int) error {
-		_, err := p.server.deleteBMCNetwork(p.ctx, &bmcNetworkIn{others[i]})
-		return err
+	staying := slices.DeleteFunc(p.trial.state.BMCNetworks(), func(n *fleet.BMCNetwork) bool { return slices.Contains(others, n.Network.String()) })
+	p.pruneKind(bmcNetworkKind, p.want.BMCNetworks != nil, others, func(i int) removal {
+		network := storedBMCNetwork(p.before, netip.MustParsePrefix(others[i]))
+		return removal{inUse: p.useOfBMCNetwork(network, staying), remove: p.proposing(fleet.DeleteBMCNetwork{Network: network.Network})}
 	})
 }

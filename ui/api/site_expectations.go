@@ -23,5 +23,22 @@ func (p *sitePlan) putExpectations() {
 
 func (p *sitePlan) pruneExpectations() {
 	others := unlisted(p.before.Expectations(), func(e *fleet.Expectation) string { return e.Name }, p.want.Expectations, func(e site.Expectation) string { return e.Name })
-	p.pruneKind(expectationKind, p.want.Expectations != nil, others, func(i int) error { return p.propose(fleet.DeleteExpectation{Name: others[i]}) })
+	p.pruneKind(expectationKind, p.want.Expectations != nil, others, func(i int) removal {
+		was := siteExpectation(p.before.Expectation(others[i]))
+		return removal{inUse: p.useOfExpectation(was.Name), cautions: site.Weakenings(was, nil), remove: p.proposing(fleet.DeleteExpectation{Name: was.Name})}
+	})
+}
+
+// escapes names the expectations that were about a machine, and are not about it with its new record.
+func (e expectations) escapes(old, m *fleet.Machine) (cautions []string) {
+	if len(e.all) == 0 {
+		return nil
+	}
+	was, is := e.subject(old), e.subject(m)
+	for _, one := range e.all {
+		if one.selects.Match(was) && !one.selects.Match(is) {
+			cautions = append(cautions, "expectation "+one.Name+" no longer checks its hardware")
+		}
+	}
+	return cautions
 }

@@ -169,14 +169,10 @@ func (p *sitePlan) plannedWithImage(img *fleet.Image) []string {
 
 func (p *sitePlan) pruneImages() {
 	others := unlisted(p.before.Images(), func(img *fleet.Image) string { return img.Name }, p.want.Images, func(img site.Image) string { return img.Name })
-	p.pruneKind(imageKind, p.want.Images != nil, others, func(i int) error {
-		for _, preset := range p.trial.state.Presets() {
-			meant := p.server.imagesMeant(preset.Image)
-			if preset.Image != "" && len(meant) == 1 && meant[0].Name == others[i] {
-				return fieldProblem("", "preset "+preset.Name+" names it")
-			}
-		}
-		_, err := p.server.deleteImage(p.ctx, &imageName{others[i]})
-		return err
+	p.pruneKind(imageKind, p.want.Images != nil, others, func(i int) removal {
+		return removal{inUse: p.useOfImage(others[i]), remove: func() error {
+			_, err := p.server.deleteImage(p.ctx, &imageName{others[i]})
+			return err
+		}}
 	})
 }

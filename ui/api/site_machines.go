@@ -53,6 +53,7 @@ func hasMadeAccount(m *fleet.Machine) bool {
 
 // putMachines prunes first, so that the names and addresses of those that go are free.
 func (p *sitePlan) putMachines() {
+	expected := p.server.expectations()
 	known := matchMachines(p.before, p.want.Machines)
 	p.pruneMachines(known)
 	var edits []fleet.MachineEdit
@@ -100,7 +101,7 @@ func (p *sitePlan) putMachines() {
 			p.protect(i, id, true)
 		}
 		was, is := known[i], p.trial.state.Machine(id)
-		noteChange(p, machineKind, site.Item(machineKind.key, i), is.Name, siteMachine(was), siteMachine(is), p.machineCautions(was, is)...)
+		noteChange(p, machineKind, site.Item(machineKind.key, i), is.Name, siteMachine(was), siteMachine(is), p.machineCautions(was, is, expected)...)
 	}
 }
 
@@ -222,16 +223,15 @@ func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine
 	return &password
 }
 
-// machineCautions says how a change lowers the guard of a machine, or what it does to an approval.
-func (p *sitePlan) machineCautions(old, m *fleet.Machine) (all []string) {
-	if old == nil {
+// machineCautions says what a machine's new record means for the presets, expectations and tasks around it.
+func (p *sitePlan) machineCautions(old, m *fleet.Machine, expected expectations) (all []string) {
+	switch old {
+	case m:
+		return nil
+	case nil:
 		old = &fleet.Machine{}
-	}
-	if old.Protected && !m.Protected {
-		all = append(all, "lifts the protection: the machine can be erased again")
-	}
-	if old.HasBMC() && old.BMC != m.BMC {
-		all = append(all, "forgets the certificate and the identity of the BMC at "+old.BMC)
+	default:
+		all = append(p.changesPreset(old, m), expected.escapes(old, m)...)
 	}
 	if keys := adminsOptions(replacing(old.DHCP, m.DHCP)); keys != "" {
 		all = append(all, "changes DHCP options that can choose what it boots: "+keys)
@@ -257,16 +257,13 @@ func (p *sitePlan) pruneMachines(known []*fleet.Machine) {
 	for i, m := range others {
 		names[i] = m.Name
 	}
-	p.pruneKind(machineKind, p.want.Machines != nil, names, func(i int) error {
+	p.pruneKind(machineKind, p.want.Machines != nil, names, func(i int) removal {
 		m := others[i]
-		if err := p.propose(fleet.DeleteMachine{MachineID: m.ID}); err != nil {
-			return err
+		r := removal{inUse: useOfMachine(m), cautions: site.Weakenings(siteMachine(m), nil), remove: p.proposing(fleet.DeleteMachine{MachineID: m.ID})}
+		if hasMadeAccount(m) {
+			r.cautions = append(r.cautions, "forgets the password of its BMC's account, which only the cluster knows")
 		}
-		// It would lose its address, and stop in the agent at its next network boot.
-		if m.Installed != nil {
-			return fieldProblem("", "it has an installed system; if it is really gone, run lpmos machine forget "+m.Name)
-		}
-		return nil
+		return r
 	})
 }
 

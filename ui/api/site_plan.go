@@ -52,9 +52,8 @@ const (
 	SiteRemove = "remove"
 )
 
-func (s *Server) newSitePlan(ctx context.Context, want *site.Site, prune bool) *sitePlan {
-	p := &sitePlan{ctx: ctx, want: want, prune: prune, needs: s.Routes(), report: types.SiteReport{Changes: []types.SiteChange{}}}
-	s.cfg.Cluster.View(func(st *fleet.State) { p.before = st.Clone() })
+func (s *Server) newSitePlan(ctx context.Context, before *fleet.State, want *site.Site, prune bool) *sitePlan {
+	p := &sitePlan{ctx: ctx, before: before, want: want, prune: prune, needs: s.Routes(), report: types.SiteReport{Changes: []types.SiteChange{}}}
 	p.server, p.trial = s.onTrial(p.before)
 	return p
 }
@@ -64,6 +63,9 @@ func (s *Server) newSitePlan(ctx context.Context, want *site.Site, prune bool) *
 func (p *sitePlan) make() error {
 	for _, twice := range p.want.DeclaredTwice() {
 		p.refuse(twice.Path, "%s is declared twice; it is also %s", twice.What, twice.FirstPath)
+	}
+	for _, text := range p.want.StillEncrypted() {
+		p.refuse(text.Path, "%s", text.Message)
 	}
 	p.checkAdminsParts()
 	if len(p.mistakes) > 0 {
@@ -93,6 +95,7 @@ func (p *sitePlan) make() error {
 	if len(p.keptSecrets) > 0 {
 		p.note("secrets that are not at hand stay as they are: %s", someOf(p.keptSecrets))
 	}
+	p.noteInterruption()
 	p.report.Drifted = p.server.drifted(p.trial.state)
 	return nil
 }
@@ -174,14 +177,16 @@ func (p *sitePlan) note(format string, args ...any) {
 	p.report.Notes = append(p.report.Notes, fmt.Sprintf(format, args...))
 }
 
-// noteChange reports how an object has changed, if it has. was is nil for a new one.
-func noteChange[T any](p *sitePlan, kind siteKind, path, name string, was, is *T, cautions ...string) {
+// noteChange reports how an object has changed, if it has. was is nil for a new one. The cautions are those
+// that the object alone does not tell.
+func noteChange[T site.Object[T]](p *sitePlan, kind siteKind, path, name string, was, is *T, cautions ...string) {
 	change := types.SiteChange{Kind: kind.name, Name: name, Action: SiteAdd, Cautions: cautions}
 	if was != nil {
 		change.Action, change.Fields = SiteEdit, site.Compare(was, is)
 		if len(change.Fields) == 0 {
 			return
 		}
+		change.Cautions = append(site.Weakenings(was, is), cautions...)
 	}
 	p.add(change, path, kind.putRoute)
 }
@@ -196,26 +201,6 @@ func (p *sitePlan) add(change types.SiteChange, path, route string) {
 func (p *sitePlan) mayUse(route string) bool {
 	need, exists := p.needs[strings.Replace(route, " ", " /api/v1", 1)]
 	return exists && need.Met(auth.CallerOf(p.ctx))
-}
-
-// pruneKind removes the objects that only the cluster has, or says why they stay. A kind that the site
-// does not mention is never pruned: the site may be only a part of the whole.
-func (p *sitePlan) pruneKind(kind siteKind, mentioned bool, others []string, remove func(i int) error) {
-	switch {
-	case len(others) == 0:
-	case mentioned && p.prune:
-		for i, name := range others {
-			if err := remove(i); err != nil {
-				p.refuse(kind.key, "%s %s is not in the site, but cannot be pruned: %s", kind.name, name, p.server.problem(err).Detail)
-				continue
-			}
-			p.add(types.SiteChange{Kind: kind.name, Name: name, Action: SiteRemove}, kind.key, kind.deleteRoute)
-		}
-	case mentioned:
-		p.note("%s that are not in the site stay without --prune: %s", kind.key, someOf(others))
-	case p.prune:
-		p.note("%s are not pruned, because the site has no key %[1]s: %s", kind.key, someOf(others))
-	}
 }
 
 // unlisted returns the names of the cluster's objects that the site does not have.

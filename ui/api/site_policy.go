@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -67,24 +66,6 @@ func (p *sitePlan) putPolicy() {
 	}
 	if !p.failed(policyKind.key, err) {
 		is := sitePolicy(p.trial.state)
-		noteChange(p, policyKind, policyKind.key, "", was, is, weakenings(was, is)...)
+		noteChange(p, policyKind, policyKind.key, "", was, is)
 	}
-}
-
-// weakenings says what one person can do under a new policy, and could not before.
-func weakenings(was, is *site.Policy) (all []string) {
-	strictness := []string{fleet.SecondNever, fleet.SecondOverCap, fleet.SecondAlways}
-	if slices.Index(strictness, is.SecondApprover) < slices.Index(strictness, was.SecondApprover) {
-		all = append(all, "weakens the policy: fewer erases need a second person")
-	}
-	if *is.ApprovalCap > *was.ApprovalCap || *is.ApprovalWindowMinutes < *was.ApprovalWindowMinutes {
-		all = append(all, "weakens the policy: one person can approve more erases in the same time")
-	}
-	if *is.ApprovalLifeMinutes > *was.ApprovalLifeMinutes {
-		all = append(all, "weakens the policy: approvals last longer")
-	}
-	if was.ConfirmShutdowns == ConfirmAlways && is.ConfirmShutdowns != ConfirmAlways {
-		all = append(all, "weakens the policy: programs no longer count the machines that they shut down")
-	}
-	return all
 }

@@ -49,7 +49,11 @@ func (p *sitePlan) takesDefault(is *site.Preset) []string {
 	if !is.Default || former == nil || former.Name == is.Name {
 		return nil
 	}
-	return []string{"becomes the default in place of " + former.Name + ": installs without SSH keys get those of " + is.Name}
+	cautions := []string{"becomes the default in place of " + former.Name + ": installs without SSH keys get those of " + is.Name}
+	for _, effect := range site.Weakenings(sitePreset(former), is) {
+		cautions = append(cautions, "where no preset is named, "+effect)
+	}
+	return cautions
 }
 
 func (p *sitePlan) putPreset(path string, want site.Preset) {
@@ -75,14 +79,19 @@ func (p *sitePlan) putPreset(path string, want site.Preset) {
 
 func (p *sitePlan) prunePresets() {
 	others := unlisted(p.before.Presets(), func(one *fleet.Preset) string { return one.Name }, p.want.Presets, func(one site.Preset) string { return one.Name })
-	users := map[string][]string{}
-	for _, m := range p.trial.state.Machines() {
-		users[m.Preset] = append(users[m.Preset], m.Name)
-	}
-	p.pruneKind(presetKind, p.want.Presets != nil, others, func(i int) error {
-		if machines := users[others[i]]; len(machines) > 0 {
-			return fieldProblem("", "it is the preset of "+someOf(machines))
-		}
-		return p.propose(fleet.DeletePreset{Name: others[i]})
+	p.pruneKind(presetKind, p.want.Presets != nil, others, func(i int) removal {
+		return removal{inUse: p.useOfPreset(others[i]), remove: p.proposing(fleet.DeletePreset{Name: others[i]})}
 	})
+}
+
+// changesPreset says how the settings that a machine's new record leads to are weaker than its former ones.
+func (p *sitePlan) changesPreset(old, m *fleet.Machine) (cautions []string) {
+	if old.Preset == m.Preset || old.Preset == "" && old.Installed == nil {
+		return nil
+	}
+	was, is := site.Preset{Settings: p.before.ReinstallSettings(old)}, site.Preset{Settings: p.trial.state.ReinstallSettings(m)}
+	for _, effect := range site.Weakenings(&was, &is) {
+		cautions = append(cautions, "with the change of its preset, "+effect)
+	}
+	return cautions
 }

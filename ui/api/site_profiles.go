@@ -122,17 +122,15 @@ func (p *sitePlan) putProfile(path string, want fleet.Profile) {
 	if p.failed(path, err) {
 		return
 	}
-	var cautions []string
-	if old != nil && old.Erases && !want.Erases {
-		cautions = append(cautions, "booting it no longer needs an approval")
-	}
-	noteChange(p, profileKind, path, want.Name, was, is, cautions...)
+	noteChange(p, profileKind, path, want.Name, was, is)
 }
 
 func (p *sitePlan) pruneProfiles() {
 	others := unlisted(p.before.MadeProfiles(), func(one *fleet.Profile) string { return one.Name }, p.want.Profiles, func(one site.Profile) string { return one.Name })
-	p.pruneKind(profileKind, p.want.Profiles != nil, others, func(i int) error {
-		_, err := p.server.deleteProfile(p.ctx, &profileName{others[i]})
-		return err
+	p.pruneKind(profileKind, p.want.Profiles != nil, others, func(i int) removal {
+		return removal{remove: func() error { // its rule refuses a profile that any machine has yet to load
+			_, err := p.server.deleteProfile(p.ctx, &profileName{others[i]})
+			return err
+		}}
 	})
 }

@@ -163,7 +163,7 @@ func TestSiteFieldsThatWereDeletedAreCleared(t *testing.T) {
 		t.Errorf("its own export changes %v", report.Changes)
 	}
 	bare := `
-policy:
+policy: {}
 presets: [{name: web, keep_root_size: true}, {name: db, disk: X}]
 profiles: [{name: shell, kind: script, script: "#!ipxe\n"}]
 expectations: [{name: all, select: "*", expect: nvme=1}]
@@ -222,9 +222,10 @@ func TestSitePrunesWithCare(t *testing.T) {
 	r.has(r.apply("machines: []", "").Notes, "stay without --prune: a, b")
 	r.refused("machines: []", "prune=true", 400, "machine a is protected")
 	r.refused("presets: []", "prune=true", 400, "it is the preset of a")
-	report := r.apply("webhooks: []\nbmc_networks:\nprofiles: []\nexpectations: []", "prune=true")
+	r.refused("bmc_networks: []", "prune=true", 400, "the BMCs of a")
+	report := r.apply("webhooks: []\nprofiles: []\nexpectations: []", "prune=true")
 	r.has(report.Notes, "machines are not pruned", "presets are not pruned")
-	r.has(r.export(), "webhooks: []", "bmc_networks: []", "profiles: []", "expectations: []", "name: b", "name: db")
+	r.has(r.export(), "webhooks: []", "profiles: []", "expectations: []", "name: b", "name: db")
 
 	r = gallerySiteRig(t)
 	r.refused("machines: []\nimages: []", "prune=true", 400, "machine web-1 is not in the site, but cannot be pruned: it has an installed system",
@@ -338,23 +339,6 @@ func TestSiteSaysWhichPresetIsTheDefaultNoLonger(t *testing.T) {
 	r.has(r.apply("presets: [{name: new, default: true, mirror: true}]", "").Changes, "the default in place of old")
 }
 
-func TestSiteProtectsItsMachinesInOneStep(t *testing.T) {
-	t.Parallel()
-	const text = "machines: [{name: a, serial: SA, protected: true}, {name: b, serial: SB, protected: true}, {name: c, serial: SC, protected: true}]"
-	r := newSiteRig(t)
-	whole := r.server
-	cfg := r.node.Config()
-	cfg.Cluster = &losingCluster{cfg.Cluster, 0}
-	r.server, _ = api.New(cfg)
-	_, _, mistakes := r.send(text, "")
-	r.has(mistakes, "step 1 of 2;")
-	r.server = whole
-	r.apply(text, "")
-	if protected := strings.Count(r.export(), "protected: true"); protected != 3 {
-		t.Errorf("%d machines are protected", protected)
-	}
-}
-
 // losingCluster takes so many commands, and then is cut off once.
 type losingCluster struct {
 	api.Cluster
@@ -376,7 +360,7 @@ func TestSiteGoesOnAfterAnInterruption(t *testing.T) {
 	for done := range 9 {
 		r := newSiteRig(t)
 		cfg := r.node.Config()
-		cfg.Cluster = &losingCluster{cfg.Cluster, done}
+		cfg.Cluster = &losingCluster{cfg.Cluster, 1 + done} // the first command begins the run
 		r.server, _ = api.New(cfg)
 		_, _, mistakes := r.send(fullSite, "")
 		r.has(mistakes, fmt.Sprintf("stopped at step %d of", done+1))
@@ -394,7 +378,7 @@ func BenchmarkSite(b *testing.B) {
 		text.WriteString("presets: [{name: web, mirror: true}]\nmachines:\n")
 		for i := range machines {
 			fmt.Fprintf(&text, "  # a comment\n  - name: web-%d\n    macs: [\"02:00:00:00:%02x:%02x\"]\n    address: 10.1.%[2]d.%[3]d/8\n    preset: web\n"+
-				"    protected: true\n    note:\n    labels: {rack: r%[2]d}\n    bmc: 10.2.%[2]d.%[3]d\n    bmc_password: {env: P}\n", i, i/250, i%250)
+				"    protected: true\n    note: new\n    labels: {rack: r%[2]d}\n    bmc: 10.2.%[2]d.%[3]d\n    bmc_password: {env: P}\n", i, i/250, i%250)
 		}
 		b.Run(fmt.Sprint(machines), func(b *testing.B) {
 			b.ReportAllocs()

@@ -85,5 +85,8 @@ func (p *sitePlan) putWebhookTarget(path string, want site.Webhook, old *fleet.W
 
 func (p *sitePlan) pruneWebhooks() {
 	others := unlisted(p.before.Webhooks(), func(w *fleet.Webhook) string { return w.Name }, p.want.Webhooks, func(w site.Webhook) string { return w.Name })
-	p.pruneKind(webhookKind, p.want.Webhooks != nil, others, func(i int) error { return p.propose(fleet.DeleteWebhook{Name: others[i]}) })
+	p.pruneKind(webhookKind, p.want.Webhooks != nil, others, func(i int) removal {
+		was := p.server.siteWebhook(p.before.Webhook(others[i]))
+		return removal{cautions: site.Weakenings(was, nil), remove: p.proposing(fleet.DeleteWebhook{Name: was.Name})}
+	})
 }

@@ -42,6 +42,11 @@ func (d decoder) site(root *yaml.Node) {
 		if !known {
 			continue
 		}
+		d.kindsRead++
+		if yamlfile.IsNull(resolved(e.Value)) {
+			d.refuseNoValue(e, k)
+			continue
+		}
 		to := k.in(site)
 		switch {
 		case to.Kind() == reflect.Slice && to.IsNil():
@@ -57,11 +62,44 @@ func (d decoder) site(root *yaml.Node) {
 	}
 }
 
+func resolved(n *yaml.Node) *yaml.Node {
+	if n.Kind == yaml.AliasNode {
+		return n.Alias
+	}
+	return n
+}
+
+// isLeftBlank reports whether nothing follows a key, or the | that begins its text.
+func isLeftBlank(n *yaml.Node) bool {
+	isQuoted := n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0
+	return n.Kind == yaml.ScalarNode && n.Value == "" && !isQuoted
+}
+
+// refuseNoValue refuses what a failed generator or an unset variable leaves. Taken for "none", it would lift a
+// protection, or have every machine pruned.
+func (d decoder) refuseNoValue(e yamlfile.Entry, k key) {
+	way := "give it one"
+	switch {
+	case k.field.Type.Kind() == reflect.Slice:
+		way = "write " + k.name + ": [] if there are none"
+	case k.field.Type == reflect.TypeFor[*Policy]():
+		way = "write " + k.name + ": {} for the defaults"
+	}
+	if !k.required {
+		way += ", or leave the key out"
+	}
+	d.refuse(d.at(e.Key), "%s has no value; %s", k.name, way)
+}
+
 // value reads the value of a key, or an item of it.
 func (d decoder) value(n *yaml.Node, to reflect.Value, k key, path string) {
 	d.places[path] = d.at(n)
 	n = d.follow(n)
 	if n == nil || yamlfile.IsNull(n) {
+		return
+	}
+	if n.Tag == "!vault" {
+		d.refuse(d.at(n), "%s", stillEncrypted(k.name, "Ansible Vault"))
 		return
 	}
 	if strings.HasPrefix(n.Tag, "!") && !strings.HasPrefix(n.Tag, "!!") || n.Tag == "!!binary" {
@@ -141,7 +179,12 @@ func (d decoder) object(n *yaml.Node, to reflect.Value, k key, path string) {
 	}
 	before := len(d.mistakes)
 	for _, e := range d.entries(n) {
-		if inner, known := d.keyOf(e, to.Type()); known {
+		inner, known := d.keyOf(e, to.Type())
+		switch {
+		case !known:
+		case isLeftBlank(resolved(e.Value)):
+			d.refuseNoValue(e, inner)
+		default:
 			d.value(e.Value, inner.in(to), inner, path+"."+inner.name)
 		}
 	}
@@ -180,7 +223,7 @@ func (d decoder) list(n *yaml.Node, to reflect.Value, k key, path string) {
 		if d.isExhausted() {
 			return
 		}
-		if yamlfile.IsNull(item) || item.Kind == yaml.AliasNode && yamlfile.IsNull(item.Alias) {
+		if yamlfile.IsNull(resolved(item)) {
 			d.refuse(d.at(item), "this item of %s is empty", k.name)
 			continue
 		}
@@ -200,7 +243,7 @@ func (d decoder) pairs(n *yaml.Node, to reflect.Value, k key, path string) {
 	for _, e := range d.entries(n) {
 		var text string
 		d.value(e.Value, reflect.ValueOf(&text).Elem(), key{name: "an entry of " + k.name}, path+"."+e.Key.Value)
-		if yamlfile.IsNull(e.Value) { // as after {rack:a07}
+		if yamlfile.IsNull(resolved(e.Value)) { // as after {rack:a07}
 			d.refuse(d.at(e.Key), "this entry of %s has no value; write NAME: VALUE, with a space after the colon", k.name)
 		}
 		pairs[e.Key.Value] = text

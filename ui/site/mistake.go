@@ -45,10 +45,13 @@ func (all Mistakes) Error() string {
 // Source is a site that was read, with the places of its parts.
 type Source struct {
 	Site
+	Gaps []Gap
+
 	places   map[string]Place // by path
 	mistakes Mistakes
 
 	values, textBytes int // that were read
+	kindsRead         int // keys at the top of the files
 }
 
 // PlaceOf finds the part with this path or, if the files do not have it, the nearest one around it.

@@ -3,11 +3,8 @@ package site
 import (
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"reflect"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -29,25 +26,30 @@ type Input struct {
 
 // Read reads a site from files and directories; - is stdin.
 func Read(paths []string, stdin io.Reader) (*Source, error) {
+	var files listing
+	for _, path := range paths {
+		if err := files.add(path); err != nil {
+			return nil, err
+		}
+	}
 	var inputs []Input
 	room := int64(MaxBytes)
-	for _, path := range paths {
-		names, err := filesAt(path)
+	for _, name := range files.read {
+		in, err := readInput(name, stdin, room+1)
 		if err != nil {
 			return nil, err
 		}
-		for _, name := range names {
-			in, err := readInput(name, stdin, room+1)
-			if err != nil {
-				return nil, err
-			}
-			inputs, room = append(inputs, in), room-int64(len(in.Data))
-			if room < 0 || len(inputs) > MaxFiles {
-				return nil, fmt.Errorf("with %s the site is too large: it may have %d MiB in %d files", in.Name, MaxBytes>>20, MaxFiles)
-			}
+		inputs, room = append(inputs, in), room-int64(len(in.Data))
+		if room < 0 || len(inputs) > MaxFiles {
+			return nil, fmt.Errorf("with %s the site is too large: it may have %d MiB in %d files", in.Name, MaxBytes>>20, MaxFiles)
 		}
 	}
-	return Parse(inputs...)
+	s, err := Parse(inputs...)
+	if err != nil {
+		return nil, err
+	}
+	s.Gaps = append(s.Gaps, files.gaps()...)
+	return s, nil
 }
 
 func readInput(name string, stdin io.Reader, most int64) (Input, error) {
@@ -62,52 +64,6 @@ func readInput(name string, stdin io.Reader, most int64) (Input, error) {
 	defer func() { _ = f.Close() }()
 	data, err := io.ReadAll(io.LimitReader(f, most))
 	return Input{name, data}, err
-}
-
-// filesAt returns a file itself, or the YAML files in and below a directory.
-func filesAt(path string) ([]string, error) {
-	info, err := os.Stat(path)
-	if path == "-" || err != nil || !info.IsDir() {
-		return []string{path}, nil // opening it says what is wrong
-	}
-	names, err := filesBelow(path, 0)
-	if err == nil && len(names) == 0 {
-		err = fmt.Errorf("the directory %s has no *.yaml or *.yml files", path)
-	}
-	return names, err
-}
-
-// filesBelow follows links: machines that were skipped in silence would be pruned.
-func filesBelow(dir string, depth int) (names []string, err error) {
-	const maxDepth = 16
-	if depth > maxDepth {
-		return nil, fmt.Errorf("%s is more than %d directories deep; look for a link that leads back", dir, maxDepth)
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	for _, entry := range entries {
-		name, path := entry.Name(), filepath.Join(dir, entry.Name())
-		if strings.HasPrefix(name, ".") || name == FilesFolder || name == SecretsFolder {
-			continue
-		}
-		isDir := entry.IsDir()
-		if entry.Type()&fs.ModeSymlink != 0 {
-			info, err := os.Stat(path)
-			isDir = err == nil && info.IsDir()
-		}
-		if isDir {
-			below, err := filesBelow(path, depth+1)
-			if err != nil {
-				return nil, err
-			}
-			names = append(names, below...)
-		} else if slices.Contains([]string{".yaml", ".yml"}, strings.ToLower(filepath.Ext(name))) {
-			names = append(names, path)
-		}
-	}
-	return names, nil
 }
 
 // Parse reads the files of a site strictly. What is wrong in their YAML is returned as Mistakes.
@@ -135,12 +91,20 @@ func Parse(inputs ...Input) (*Source, error) {
 
 // parse adds the documents of one file.
 func (s *Source) parse(name, text string) {
+	if tool := textfile.EncryptedWith([]byte(text)); tool != "" {
+		s.refuse(Place{name, 1, 1}, "%s", stillEncrypted("this file", tool))
+		return
+	}
 	if !s.checkCharacters(name, text) {
 		return
 	}
 	roots, fault := yamlfile.Parse(text)
+	before := s.kindsRead
 	for _, root := range roots {
 		decoder{s, name}.site(root)
+	}
+	if s.kindsRead == before {
+		s.Gaps = append(s.Gaps, Gap{name, "declares nothing; fill it, or leave it out"})
 	}
 	if fault != nil {
 		s.refuse(Place{name, fault.Line, fault.Column}, "%s", fault.Text)

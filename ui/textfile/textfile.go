@@ -111,6 +111,10 @@ func Clean(s string) string {
 
 // binaryKind names the kinds of file that are given in place of text.
 func binaryKind(data []byte) string {
+	isText := utf8.Valid(data) && bytes.IndexByte(data, 0) < 0
+	if tool := EncryptedWith(data); tool != "" && !isText {
+		return "still encrypted with " + tool
+	}
 	for _, k := range []struct{ start, kind string }{
 		{"\x1f\x8b", "compressed with gzip"},
 		{"\x1f\uFFFD", "compressed with gzip and corrupted by a text conversion"},

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
@@ -53,6 +55,9 @@ func ApplyCommand(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			for _, gap := range a.source.Gaps {
+				report.Notes = append(report.Notes, gap.String())
+			}
 			if node.JSON {
 				err = cli.PrintJSON(cmd.OutOrStdout(), report)
 			} else {
@@ -77,29 +82,67 @@ func (a *applying) run() (report types.SiteReport, err error) {
 	if err := a.read(); err != nil {
 		return report, &cli.Hinted{Err: &cli.UsageError{Err: err}, Hint: nothingChanged}
 	}
-	ctx := a.cmd.Context()
-	checked, err := a.client.ApplySite(ctx, &a.source.Site, true, a.prune)
+	checked, err := a.check()
 	if err != nil {
-		return report, a.placed(err, nothingChanged)
-	}
-	if mistakes := a.checkUploads(checked.Needs); len(mistakes) > 0 {
-		return report, &cli.Hinted{Err: &cli.UsageError{Err: mistakes}, Hint: nothingChanged}
+		return report, err
 	}
 	checked.DryRun = a.dryRun
 	if a.dryRun || len(checked.Changes) == 0 {
 		return checked, nil
 	}
-	for _, need := range checked.Needs {
-		if err := a.bring(need); err != nil {
-			return report, &cli.Hinted{Err: fmt.Errorf("%s: %w", a.source.PlaceOf(need.Path), err), Hint: onlyImagesChanged}
-		}
-	}
-	report, err = a.client.ApplySite(ctx, &a.source.Site, false, a.prune)
+	report, err = a.bringAndCommit(checked.Needs)
 	if err != nil {
-		return report, a.placed(err, onlyImagesChanged)
+		return report, err
 	}
 	report.Changes = append(importsOf(checked), report.Changes...)
 	return report, nil
+}
+
+// check is the dry run.
+func (a *applying) check() (types.SiteReport, error) {
+	checked, err := a.client.ApplySite(a.cmd.Context(), &a.source.Site, client.SiteOptions{DryRun: true, Prune: a.prune})
+	if err != nil {
+		return checked, a.placed(err, nothingChanged)
+	}
+	if mistakes := a.checkUploads(checked.Needs); len(mistakes) > 0 {
+		return checked, &cli.Hinted{Err: &cli.UsageError{Err: mistakes}, Hint: nothingChanged}
+	}
+	removed := slices.IndexFunc(checked.Changes, func(c types.SiteChange) bool { return c.Action == api.SiteRemove })
+	if len(a.source.Gaps) == 0 {
+		return checked, nil
+	}
+	if removed < 0 {
+		a.prune = false // nor may anything go that appears after this look
+		return checked, nil
+	}
+	first := checked.Changes[removed]
+	lines := []string{fmt.Sprintf("--prune would remove %s %s, but a part of the site may be missing:", first.Kind, first.Name)}
+	for _, gap := range a.source.Gaps {
+		lines = append(lines, strings.Map(cli.Harmless, gap.String()))
+	}
+	return checked, &cli.Hinted{Err: &cli.UsageError{Err: errors.New(strings.Join(lines, "\n"))}, Hint: nothingChanged}
+}
+
+// bringAndCommit imports again if another apply has replaced or pruned an image meanwhile. Imports can take hours,
+// so they do not wait for their turn, and giving up would leave this site's images in the other site.
+func (a *applying) bringAndCommit(needs []types.SiteNeed) (types.SiteReport, error) {
+	const tries = 3
+	for try := 1; ; try++ {
+		for _, need := range needs {
+			if err := a.bring(need); err != nil {
+				return types.SiteReport{}, &cli.Hinted{Err: fmt.Errorf("%s: %w", a.source.PlaceOf(need.Path), err), Hint: onlyImagesChanged}
+			}
+		}
+		report, err := a.commit()
+		if client.StatusOf(err) != http.StatusConflict || try == tries {
+			return report, a.placed(err, onlyImagesChanged)
+		}
+		again, checkErr := a.check()
+		if checkErr != nil || len(again.Needs) == 0 {
+			return report, err
+		}
+		needs = again.Needs
+	}
 }
 
 // importsOf returns the changes that imports bring about, and that the node no longer sees afterwards.

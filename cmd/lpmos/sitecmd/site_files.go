@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
+	"github.com/lpmos/lpmos/ui/textfile"
 )
 
 // measureFiles works out the digests by which the node tells whether it has the site's files already.
@@ -80,6 +81,12 @@ func measureFile(name string, file *site.File) error {
 		return err
 	}
 	defer func() { _ = f.Close() }()
+	// A profile may serve a file that its machines decrypt, but not one of a repository that is still locked.
+	start := make([]byte, 16)
+	n, _ := f.ReadAt(start, 0) // the digest meets the same error
+	if textfile.EncryptedWith(start[:n]) == textfile.GitCrypt {
+		return fmt.Errorf("the file %q is still encrypted with git-crypt; unlock the repository first", file.File)
+	}
 	digest, size, err := images.FileDigest(f)
 	if err != nil {
 		return err

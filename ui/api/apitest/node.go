@@ -86,6 +86,8 @@ func (bmcs) DriverOf(address string) types.PowerDriver {
 	return types.PowerDriver{Off: true, Light: true, Console: true}
 }
 
+func (bmcs) HostOf(address string) string { return strings.TrimPrefix(address, "redfish://") }
+
 func (b bmcs) Matches(stored people.Secret, password string) bool { return stored == b.Seal(password) }
 
 func (bmcs) NewAccount(*fleet.Machine) (string, people.Secret) { return "lpmos0a1b2c3d", "sealed" }

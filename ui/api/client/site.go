@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strconv"
 
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -23,13 +22,24 @@ func (c *Client) ExportSite(ctx context.Context) ([]byte, error) {
 	return c.readAll(res.Body)
 }
 
+// SiteRun tells how far the latest application of a site has got.
+func (c *Client) SiteRun(ctx context.Context) (types.SiteRun, error) {
+	return get[types.SiteRun](ctx, c, "site/run")
+}
+
+// SiteOptions are the parameters of POST /site/apply.
+type SiteOptions struct {
+	DryRun, Prune bool
+	RunID         string
+}
+
 // ApplySite makes the cluster as a site says, or tells what that would change.
-func (c *Client) ApplySite(ctx context.Context, s *site.Site, dryRun, prune bool) (report types.SiteReport, err error) {
+func (c *Client) ApplySite(ctx context.Context, s *site.Site, o SiteOptions) (report types.SiteReport, err error) {
 	body, err := json.Marshal(s)
 	if err != nil {
 		return report, fmt.Errorf("encode the site: %w", err)
 	}
-	query := url.Values{"dry_run": {strconv.FormatBool(dryRun)}, "prune": {strconv.FormatBool(prune)}}
+	query := nonEmpty(map[string]string{"dry_run": strconv.FormatBool(o.DryRun), "prune": strconv.FormatBool(o.Prune), "run_id": o.RunID})
 	err = c.send(ctx, http.MethodPost, "site/apply", query, "application/octet-stream", bytes.NewReader(body), &report)
 	return report, err
 }

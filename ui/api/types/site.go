@@ -1,6 +1,10 @@
 package types
 
-import "github.com/lpmos/lpmos/ui/site"
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/ui/site"
+)
 
 // SiteReport is the answer to POST /site/apply.
 type SiteReport struct {
@@ -33,4 +37,14 @@ type SiteNeed struct {
 	File    string        `json:"file,omitempty" doc:"The file to upload, as the site names it"`
 	Image   *ImageOrder   `json:"image,omitempty" doc:"For POST /images"`
 	Catalog *CatalogOrder `json:"catalog,omitempty" doc:"For POST /catalog/import"`
+}
+
+// SiteRun is the answer to GET /site/run. It has no steps if no site has been applied.
+type SiteRun struct {
+	ID      string    `json:"id,omitempty" doc:"The run_id of its request"`
+	By      string    `json:"by,omitempty"`
+	Steps   int       `json:"steps"`
+	Done    int       `json:"done" doc:"How many of the steps have been taken"`
+	At      time.Time `json:"at,omitzero" doc:"Of its latest step"`
+	Stopped bool      `json:"stopped,omitempty" doc:"Its node has given up. A node that is lost cannot say so"`
 }

@@ -1,0 +1,67 @@
+package sitecmd
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// commit has the node apply the site. It follows the steps meanwhile, because a node that dies cannot say how
+// far it got.
+func (a *applying) commit() (types.SiteReport, error) {
+	ctx, stop := context.WithCancel(a.cmd.Context())
+	defer stop()
+	options := client.SiteOptions{Prune: a.prune}
+	if _, err := a.client.SiteRun(ctx); err == nil { // an older node would refuse the id
+		options.RunID = rand.Text()
+	}
+	lastSeen := make(chan types.SiteRun, 1)
+	go func() { lastSeen <- a.follow(ctx, options.RunID) }()
+	report, err := a.client.ApplySite(ctx, &a.source.Site, options)
+	stop()
+	run := <-lastSeen
+	status := client.StatusOf(err)
+	if err != nil && (status == 0 || status == http.StatusBadGateway || status == http.StatusGatewayTimeout) {
+		return report, a.unanswered(err, run)
+	}
+	return report, err
+}
+
+// follow returns the last news of the run with this id, once the context has ended.
+func (a *applying) follow(ctx context.Context, id string) (last types.SiteRun) {
+	if id == "" {
+		return last
+	}
+	for {
+		select {
+		case <-ctx.Done():
+			return last
+		case <-time.After(50 * time.Millisecond):
+		}
+		run, err := a.client.SiteRun(ctx)
+		if err == nil && run.ID == id {
+			last = run
+		}
+	}
+}
+
+// unanswered says what is known of a run whose end was not heard. It does not wrap the cause, or the usual words
+// for that would take the place of these.
+func (a *applying) unanswered(cause error, run types.SiteRun) error {
+	what := cli.Unreachable(a.client, cause).Error()
+	if a.cmd.Context().Err() != nil {
+		what = "interrupted, but the node finishes a site that it has begun"
+	}
+	progress := "a part of the site may have been applied"
+	if run.Done > 0 {
+		progress = fmt.Sprintf("at least %d of the site's %d steps were applied", run.Done, run.Steps)
+	}
+	return &cli.Hinted{Err: fmt.Errorf("%s; %s", what, progress),
+		Hint: "through any node, --dry-run shows how far it got and what is left, and the same command does the rest"}
+}

@@ -1,0 +1,169 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// An object's own command removes much that is in use, because a person has named it. A site only fails to
+// mention it, so pruning asks more. Uses are judged by the state that the rest of the site leaves.
+
+// removal is an object that only the cluster has.
+type removal struct {
+	inUse    string // why it has to stay even if remove succeeds, or ""
+	cautions []string
+	remove   func() error
+}
+
+// pruneKind removes the objects with these names, or says why they stay. A kind that the site does not mention
+// is never pruned: the site may be only a part of the whole.
+func (p *sitePlan) pruneKind(kind siteKind, mentioned bool, others []string, removalOf func(i int) removal) {
+	switch {
+	case len(others) == 0:
+	case mentioned && p.prune:
+		for i, name := range others {
+			r := removalOf(i)
+			if err := r.remove(); err != nil {
+				r.inUse = p.server.problem(err).Detail
+			}
+			if r.inUse != "" {
+				p.refuse(kind.key, "%s %s is not in the site, but cannot be pruned: %s", kind.name, name, r.inUse)
+				continue
+			}
+			p.add(types.SiteChange{Kind: kind.name, Name: name, Action: SiteRemove, Cautions: r.cautions}, kind.key, kind.deleteRoute)
+		}
+	case mentioned:
+		p.note("%s that are not in the site stay without --prune: %s", kind.key, someOf(others))
+	case p.prune:
+		p.note("%s are not pruned, because the site has no key %[1]s: %s", kind.key, someOf(others))
+	}
+}
+
+// proposing returns a function that tries a command.
+func (p *sitePlan) proposing(body fleet.Body) func() error {
+	return func() error { return p.propose(body) }
+}
+
+// useOfMachine says what a machine is busy with. Forgotten, it would lose its address, and stop in the agent at
+// its next network boot.
+func useOfMachine(m *fleet.Machine) string {
+	var use string
+	switch last := m.LastBoot; {
+	case m.Installed != nil:
+		use = "it has an installed system"
+	case m.EveryBoot != nil:
+		use = "it boots profile " + m.EveryBoot.Profile + " every time"
+	case m.NextBoot != nil:
+		use = "it is due to boot profile " + m.NextBoot.Profile
+	case m.WrittenBy != "", last != nil && last.Erases && m.Erased == nil:
+		use = "a profile was booted to install it"
+	case runsProfile(m):
+		use = "it has booted profile " + last.Profile + ", and may still run it"
+	case m.Unfinished:
+		use = "its last install or erase did not finish"
+	case m.CheckAsked != nil:
+		use = "it is being checked"
+	case m.BMCAccount.IsOpen():
+		use = "its BMC is getting an account"
+	default:
+		return ""
+	}
+	return use + "; if it is really gone, run lpmos machine forget " + m.Name
+}
+
+// runsProfile reports whether the start of a profile that installs nothing is the latest news of a machine.
+func runsProfile(m *fleet.Machine) bool {
+	return m.LastBoot != nil && !m.LastBoot.Erases && m.LastBoot.At.After(m.ReportedAt)
+}
+
+func (p *sitePlan) useOfPreset(name string) string {
+	st := p.trial.state
+	users := p.machinesThat(func(m *fleet.Machine) bool {
+		installed, _ := st.InstalledWith(m)
+		task := st.Task(m.TaskID)
+		return cmp.Or(m.Preset, installed.Preset) == name || task != nil && task.Open() && task.Spec.Preset == name
+	})
+	if users != "" {
+		return "it is the preset of " + users + "; give them another, or run lpmos preset delete " + name
+	}
+	if preset := st.Preset(name); preset.Default && len(preset.SSHKeys) > 0 {
+		return "it is the default, so installs without SSH keys get its keys; make another the default, or run lpmos preset delete " + name
+	}
+	return ""
+}
+
+func (p *sitePlan) useOfImage(name string) string {
+	st := p.trial.state
+	for _, preset := range st.Presets() {
+		meant := p.server.imagesMeant(preset.Image)
+		if preset.Image != "" && len(meant) == 1 && meant[0].Name == name {
+			return "preset " + preset.Name + " names it"
+		}
+	}
+	users := p.machinesThat(func(m *fleet.Machine) bool {
+		return m.Installed != nil && m.Installed.Image == name && cmp.Or(st.ReinstallSettings(m).Image, name) == name
+	})
+	if users == "" {
+		return ""
+	}
+	return "a reinstall of " + users + " needs it; give them a preset with another image, or run lpmos image delete " + name
+}
+
+func (p *sitePlan) useOfExpectation(name string) string {
+	only := p.server.expectations()
+	only.all = slices.DeleteFunc(only.all, func(e parsedExpectation) bool { return e.Name != name })
+	barred := p.machinesThat(func(m *fleet.Machine) bool {
+		return slices.ContainsFunc(only.unmetBy(m), func(unmet string) bool { return !slices.Contains(m.AcceptedShortfalls(), unmet) })
+	})
+	if barred == "" {
+		return ""
+	}
+	return "it keeps " + barred + " from being installed; accept them, or run lpmos expectation delete " + name
+}
+
+// useOfBMCNetwork names the machines whose BMCs none of the networks that stay would serve.
+func (p *sitePlan) useOfBMCNetwork(network *fleet.BMCNetwork, staying []*fleet.BMCNetwork) string {
+	users := p.machinesThat(func(m *fleet.Machine) bool {
+		host := p.server.bmcHost(m)
+		if host == "" {
+			return false
+		}
+		needed := network.Network // only the node that dials knows where a name leads
+		if addr, err := netip.ParseAddr(host); err == nil {
+			needed = netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen())
+		}
+		needsPassword := m.Power.Password == "" && network.Password != ""
+		return network.Network.Overlaps(needed) && !slices.ContainsFunc(staying, func(n *fleet.BMCNetwork) bool {
+			return n.Network.Overlaps(needed) && n.Network.Bits() <= needed.Bits() && (n.Password != "" || !needsPassword)
+		})
+	})
+	if users == "" {
+		return ""
+	}
+	return fmt.Sprintf("the BMCs of %s may not be reached without it; if that is meant, run lpmos bmc-network delete %s", users, network.Network)
+}
+
+// bmcHost is empty for a machine whose power needs no BMC network.
+func (s *Server) bmcHost(m *fleet.Machine) string {
+	if m.BMC == "" || s.cfg.BMCs == nil {
+		return ""
+	}
+	return s.cfg.BMCs.HostOf(m.BMC)
+}
+
+// machinesThat names some of the machines that match, or is empty.
+func (p *sitePlan) machinesThat(match func(*fleet.Machine) bool) string {
+	var names []string
+	for _, m := range p.trial.state.Machines() {
+		if match(m) {
+			names = append(names, m.Name)
+		}
+	}
+	slices.SortFunc(names, compareNames)
+	return someOf(names)
+}

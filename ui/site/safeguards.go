@@ -1,0 +1,207 @@
+package site
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// safeguards says of every key of an object whether it guards against harm. One that does has a function, which
+// is asked when the key's value changes. It returns what can happen now, or "" if the change weakens nothing.
+// A key that guards nothing has nil. A test fails for a key that is missing.
+type safeguards[T any] map[string]func(was, is *T) string
+
+// Object is what a site declares.
+type Object[T any] interface{ safeguards() safeguards[T] }
+
+// Weakenings says how a change to an object weakens its safeguards. is is nil if the object is removed.
+func Weakenings[T Object[T]](was, is *T) (all []string) {
+	if is == nil {
+		is = new(T)
+	}
+	guards := (*was).safeguards()
+	from, to := reflect.ValueOf(was).Elem(), reflect.ValueOf(is).Elem()
+	for _, k := range keysOf(from.Type()) {
+		judge := guards[k.name]
+		if judge == nil || len(compare(k.name, k.in(from), k.in(to))) == 0 {
+			continue
+		}
+		effect := judge(was, is)
+		if effect != "" && !slices.Contains(all, effect) {
+			all = append(all, effect)
+		}
+	}
+	return all
+}
+
+// Both policies have all of their values, defaults too.
+func (Policy) safeguards() safeguards[Policy] {
+	const moreErases = "weakens the policy: one person can approve more erases in the same time"
+	return safeguards[Policy]{
+		"second_approver": func(was, is *Policy) string {
+			return when(falls(was.SecondApprover, is.SecondApprover, fleet.SecondAlways, fleet.SecondOverCap, fleet.SecondNever),
+				"weakens the policy: fewer erases need a second person")
+		},
+		"approval_cap": func(was, is *Policy) string {
+			return when(*is.ApprovalCap > *was.ApprovalCap, moreErases)
+		},
+		"approval_window_minutes": func(was, is *Policy) string {
+			return when(*is.ApprovalWindowMinutes < *was.ApprovalWindowMinutes, moreErases)
+		},
+		"approval_life_minutes": func(was, is *Policy) string {
+			return when(*is.ApprovalLifeMinutes > *was.ApprovalLifeMinutes, "weakens the policy: approvals last longer")
+		},
+		"power_gap_seconds": func(was, is *Policy) string {
+			return when(*is.PowerGapSeconds < *was.PowerGapSeconds, "weakens the policy: more machines are powered on at the same time")
+		},
+		"soft_off_seconds": func(was, is *Policy) string {
+			return when(*is.SoftOffSeconds < *was.SoftOffSeconds, "weakens the policy: systems have less time to shut down before their power is cut")
+		},
+		"confirm_shutdowns": func(was, _ *Policy) string {
+			return when(was.ConfirmShutdowns == "always", "weakens the policy: programs no longer count the machines that they shut down")
+		},
+	}
+}
+
+func (Image) safeguards() safeguards[Image] {
+	unverified := func(was, is *Image) string {
+		return when(was.Catalog+was.SHA256+was.SHA512 != "" && is.URL != "" && is.SHA256+is.SHA512 == "",
+			"its download is no longer compared with the publisher's checksum")
+	}
+	return safeguards[Image]{
+		"catalog": unverified, "sha256": unverified, "sha512": unverified,
+		"name": nil, "build": nil, "url": nil, "file": nil, "digest": nil, "os_type": nil, "os_version": nil,
+	}
+}
+
+func (Preset) safeguards() safeguards[Preset] {
+	return safeguards[Preset]{
+		"disk": func(was, _ *Preset) string { return otherDisk(was.Disk) },
+		"erase_others": func(was, is *Preset) string {
+			if was.EraseOthers == "" {
+				return "installs also erase the machine's other disks"
+			}
+			return when(falls(was.EraseOthers, is.EraseOthers, wire.ErasePurge, wire.EraseClear, wire.EraseQuick),
+				"more of the other disks' data stays readable after an install")
+		},
+		"mirror": func(_, is *Preset) string {
+			if is.Mirror {
+				return "installs erase a second disk, for the mirror"
+			}
+			return "new systems no longer survive the loss of a disk"
+		},
+		"data": func(_, is *Preset) string {
+			if len(is.Data) == 0 {
+				return "installs no longer set disks aside for data"
+			}
+			return "installs may erase other disks for data, or lay them out differently"
+		},
+		"old_data": func(_, is *Preset) string {
+			return when(is.OldData != fleet.KeepData, "installs erase the data disks of an earlier install")
+		},
+		"fast_boot": func(_, is *Preset) string {
+			return when(is.FastBoot, "a new system that gives no sign of life may be reset")
+		},
+		"name": nil, "default": nil, "image": nil, "keep_root_size": nil, "ssh_keys": nil, "user_data": nil, "user_data_from": nil,
+		"names": nil, "network": nil, "network_config": nil,
+	}
+}
+
+func (Profile) safeguards() safeguards[Profile] {
+	needsNoApproval := func(p *Profile) bool { return p.Erases != nil && !*p.Erases }
+	runs := func(was, is *Profile) string {
+		return when(needsNoApproval(was) && needsNoApproval(is), "changes what machines boot without an approval")
+	}
+	return safeguards[Profile]{
+		"erases": func(_, is *Profile) string {
+			return when(needsNoApproval(is), "booting it no longer needs an approval")
+		},
+		"kind": runs, "kernel": runs, "initrds": runs, "bios": runs, "uefi": runs, "files": runs, "args": runs, "script": runs, "answers": runs,
+		"name": nil, "text": nil,
+	}
+}
+
+// All terms of a filter have to match, so each further one narrows it.
+func (Expectation) safeguards() safeguards[Expectation] {
+	const effect = "machines that it would have barred may be installed"
+	return safeguards[Expectation]{
+		"select": func(was, is *Expectation) string {
+			return when(is.Select != "*" && !hasAll(strings.Fields(was.Select), strings.Fields(is.Select)), effect)
+		},
+		"expect": func(was, is *Expectation) string {
+			return when(!hasAll(strings.Fields(is.Expect), strings.Fields(was.Expect)), effect)
+		},
+		"name": nil,
+	}
+}
+
+func (BMCNetwork) safeguards() safeguards[BMCNetwork] {
+	return safeguards[BMCNetwork]{"network": nil, "user": nil, "password": nil}
+}
+
+func (Webhook) safeguards() safeguards[Webhook] {
+	return safeguards[Webhook]{
+		"url": func(was, is *Webhook) string {
+			return when(is.URL != nil && strings.HasPrefix(was.URL.Value, "https:") && !strings.HasPrefix(is.URL.Value, "https:"),
+				"changes are no longer encrypted on their way")
+		},
+		"events": func(was, is *Webhook) string {
+			getsAll := func(w *Webhook) bool { return len(w.Events) == 0 || slices.Contains(w.Events, fleet.AllEvents) }
+			return when(!getsAll(is) && (getsAll(was) || !hasAll(is.Events, was.Events)), "its receiver may be told of fewer events")
+		},
+		"name": func(_, _ *Webhook) string {
+			return "its receiver is told nothing more, not even what it has yet to get"
+		},
+		"secret": nil,
+	}
+}
+
+func (Machine) safeguards() safeguards[Machine] {
+	const otherHardware = "the hardware with the former ids is no longer kept from installs"
+	isBarred := func(m *Machine) bool { return m.Protected || m.OutOfService != "" }
+	return safeguards[Machine]{
+		"protected": func(was, _ *Machine) string {
+			return when(was.Protected, "lifts the protection: the machine can be erased again")
+		},
+		"out_of_service": func(_, is *Machine) string {
+			return when(is.OutOfService == "", "it is no longer out of service: the machine can be installed and powered on again")
+		},
+		"disk": func(was, _ *Machine) string { return otherDisk(was.Disk) },
+		"bmc": func(was, _ *Machine) string {
+			return when(was.BMC != "", "forgets the certificate and the identity of the BMC at "+was.BMC)
+		},
+		"macs": func(was, is *Machine) string {
+			return when(isBarred(was) && isBarred(is) && !hasAll(is.MACs, was.MACs), otherHardware)
+		},
+		"serial": func(was, is *Machine) string {
+			return when(isBarred(was) && isBarred(is) && was.Serial != "", otherHardware)
+		},
+		// These lead to the safeguards of presets, expectations and roles, and the node follows them there.
+		"preset": nil, "name": nil, "labels": nil, "dhcp": nil,
+
+		"address": nil, "gateway": nil, "dns": nil, "bmc_user": nil, "bmc_password": nil, "boots_by": nil, "note": nil,
+	}
+}
+
+func otherDisk(former string) string {
+	return when(former != "", "installs may erase a disk other than "+former)
+}
+
+func when(weakens bool, effect string) string {
+	if weakens {
+		return effect
+	}
+	return ""
+}
+
+// falls reports whether a value moves down a scale.
+func falls[V comparable](was, is V, strictestFirst ...V) bool {
+	return slices.Index(strictestFirst, is) > slices.Index(strictestFirst, was)
+}
+
+func hasAll(list, wanted []string) bool {
+	return !slices.ContainsFunc(wanted, func(one string) bool { return !slices.Contains(list, one) })
+}
