@@ -31,7 +31,7 @@ func (v *viewer) build(changes []*change) []types.Frame {
 			drawn[i] = pairOf(s, c.event)
 		}
 	})
-	present, out := v.hub.api.Presenter(), make([]types.Frame, 0, len(changes))
+	present, out := v.hub.api.PresenterFor(v.caller), make([]types.Frame, 0, len(changes))
 	for i, c := range changes {
 		e, d := c.event, drawn[i]
 		f := types.Frame{Type: string(e.Type), Index: e.Index, Time: present.Now, TaskID: e.TaskID, MachineID: e.MachineID, Name: e.Name}

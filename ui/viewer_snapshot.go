@@ -60,7 +60,7 @@ func (v *viewer) sendSnapshot(ctx context.Context, p *view.Picture) error {
 	v.mu.Unlock()
 	head := v.hub.api.SnapshotHead(p)
 	v.startFrom(head, v.hub.pulse().lost)
-	return v.stream(ctx, func(w *bufio.Writer) error { return v.hub.api.WriteSnapshot(w, head, p, keep) })
+	return v.stream(ctx, func(w *bufio.Writer) error { return v.hub.api.WriteSnapshot(w, v.caller, head, p, keep) })
 }
 
 // sendList sends the list's rows in parts, and then the rest of the snapshot.

@@ -215,7 +215,7 @@ func (s *Server) explain(plans []fleet.BatchPlan, d *batchDraft) {
 		if row == nil {
 			continue
 		}
-		err := row.err
+		err := withoutQuotes(row.err, row.machine)
 		if seen := s.plans.find(p.PlanHash); err == nil && seen != nil && row.task.Plan != nil && row.task.PlanHash != p.PlanHash {
 			err = fleet.PlanChanged(row.machine.Name, fleet.PlanChanges(seen, row.task.Plan))
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
+	"github.com/lpmos/lpmos/ui/auth"
 )
 
 // SnapshotHead is a snapshot without its machines and tasks.
@@ -28,8 +29,8 @@ func (s *Server) SnapshotHead(p *view.Picture) types.Snapshot {
 
 // WriteSnapshot writes head, with the machines and tasks that keep selects, as one line of JSON. It
 // encodes them one at a time, because the whole is 50 MB for 10,000 machines.
-func (s *Server) WriteSnapshot(w *bufio.Writer, head types.Snapshot, p *view.Picture, keep func(taskID, machineID string) bool) error {
-	present := s.Presenter()
+func (s *Server) WriteSnapshot(w *bufio.Writer, to auth.Caller, head types.Snapshot, p *view.Picture, keep func(taskID, machineID string) bool) error {
+	present := s.PresenterFor(to)
 	machines := slices.DeleteFunc(slices.Clone(p.Machines), func(m *fleet.Machine) bool { return !keep(m.TaskID, m.ID) })
 	tasks := slices.DeleteFunc(p.SnapshotTasks(), func(t *fleet.Task) bool { return !keep(t.ID, t.MachineID) })
 	b, err := json.Marshal(head)

@@ -57,7 +57,7 @@ func (s *Server) releaseMachine(ctx context.Context, in *machineID) (*struct{ Bo
 
 func (s *Server) releaseTask(ctx context.Context, in *taskID) (*taskOut, error) {
 	_, err := s.cfg.Cluster.Propose(ctx, fleet.ReleaseHold{TaskID: in.ID, By: who(ctx)})
-	return s.result(in.ID, err)
+	return s.result(ctx, in.ID, err)
 }
 
 func (s *Server) getPolicy(context.Context, *nothing) (*policyOut, error) {

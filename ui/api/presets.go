@@ -9,7 +9,10 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -31,10 +34,10 @@ func (s *Server) presetRoutes() {
 	route(s, http.MethodDelete, "/presets/{name}", 204, auth.Operator, "Delete a preset", s.deletePreset)
 }
 
-// presetFor hides the user data from viewers, since it may contain passwords and keys.
+// presetFor is what the caller may see of a preset.
 func presetFor(ctx context.Context, p fleet.Preset) types.Preset {
 	if !auth.Operator.Met(auth.CallerOf(ctx)) {
-		p.UserData = ""
+		p.Settings = view.WithoutSecrets(p.Settings)
 	}
 	return types.Preset{Preset: p}
 }
@@ -101,8 +104,25 @@ func (s *Server) presetWarnings(set fleet.Settings) ([]firstBootWarning, error) 
 		return nil, err
 	}
 	warnings, err := checkFirstBoot(fleet.SpecOf(set), s.systemOf(fleet.SpecOf(set))).on(nil, "")
+	warnings = append(warnings, s.mirrorWarnings(set)...)
 	// An install may bring keys of its own.
 	return slices.DeleteFunc(warnings, func(w firstBootWarning) bool { return w.text == noLogin }), err
+}
+
+// mirrorWarnings does not refuse, because the image can still be replaced by a prepared one.
+func (s *Server) mirrorWarnings(set fleet.Settings) []firstBootWarning {
+	if !set.Mirror || set.Image == "" {
+		return nil
+	}
+	meant := s.imagesMeant(set.Image)
+	if len(meant) != 1 {
+		return nil
+	}
+	err := planner.Check(planning.Input{Settings: fleet.Settings{Mirror: true}, Image: meant[0].ForPlanner()})
+	if err == nil {
+		return nil
+	}
+	return []firstBootWarning{{text: "installs with this preset will be refused: " + err.Error()}}
 }
 
 func (s *Server) deletePreset(ctx context.Context, in *presetName) (*nothing, error) {

@@ -142,6 +142,9 @@ func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 // secret reports whether a field must not be echoed: error responses end up in logs.
 func secret(location string) bool {
 	_, field, _ := strings.Cut(location, ".")
+	if strings.HasSuffix(field, "network_config") {
+		return true
+	}
 	for _, word := range []string{"user_data", "network_config.config", "password", "passphrase", "secret", "token", "code"} {
 		if strings.Contains(field, word) {
 			return true

@@ -186,6 +186,13 @@ func (s *Server) Presenter() view.Presenter {
 		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember, Copies: s.copies(), BMCs: s.cfg.BMCs}
 }
 
+// PresenterFor is Presenter, which shows only what a viewer may see, with all that this caller may.
+func (s *Server) PresenterFor(c auth.Caller) view.Presenter {
+	present := s.Presenter()
+	present.ShowsSecrets = auth.Operator.Met(c)
+	return present
+}
+
 // Picture of the fleet now.
 func (s *Server) Picture() (p *view.Picture) {
 	s.cfg.Cluster.View(func(st *fleet.State) { p = view.PictureOf(st) })

@@ -76,7 +76,7 @@ func (s *Server) taskRoutes() {
 	route(s, http.MethodPost, "/plan", 200, auth.Operator, "Preview what a task would erase and write", locatingErrors(s, s.preview))
 }
 
-func (s *Server) listTasks(_ context.Context, in *listTasksIn) (*struct{ Body types.TaskPage }, error) {
+func (s *Server) listTasks(ctx context.Context, in *listTasksIn) (*struct{ Body types.TaskPage }, error) {
 	var found fleet.TaskPage
 	machines := map[string]*fleet.Machine{}
 	s.cfg.Cluster.View(func(st *fleet.State) {
@@ -85,7 +85,7 @@ func (s *Server) listTasks(_ context.Context, in *listTasksIn) (*struct{ Body ty
 			machines[id] = st.Machine(id)
 		}
 	})
-	page, present := types.TaskPage{Tasks: []types.Task{}}, s.Presenter()
+	page, present := types.TaskPage{Tasks: []types.Task{}}, s.PresenterFor(auth.CallerOf(ctx))
 	for _, t := range found.Tasks() {
 		page.Tasks = append(page.Tasks, present.Task(t, machines[t.MachineID]))
 	}
@@ -97,12 +97,12 @@ func (s *Server) listTasks(_ context.Context, in *listTasksIn) (*struct{ Body ty
 
 func (s *Server) getTask(ctx context.Context, in *restartIn) (*taskOut, error) {
 	t, m := s.findTask(in.ID, in.Restart)
-	out := s.taskOut(t, m)
+	out := s.taskOut(ctx, t, m)
 	if out == nil {
 		return nil, noTask(in.ID)
 	}
 	if !auth.Operator.Met(auth.CallerOf(ctx)) {
-		out.Body.UserData, out.Body.Warnings, out.Body.Settings = "", nil, nil // it may contain passwords and keys
+		out.Body.Warnings, out.Body.Settings = nil, nil // they quote the user data and the network file
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if t.Undecided() {
@@ -126,11 +126,11 @@ func (s *Server) findTask(id string, restart bool) (t *fleet.Task, m *fleet.Mach
 }
 
 // taskOut is the full view of a task, or nil.
-func (s *Server) taskOut(t *fleet.Task, m *fleet.Machine) *taskOut {
+func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *taskOut {
 	if t == nil {
 		return nil
 	}
-	out := &taskOut{ETag: etag(t), Body: s.Presenter().FullTask(t, m)}
+	out := &taskOut{ETag: etag(t), Body: s.PresenterFor(auth.CallerOf(ctx)).FullTask(t, m)}
 	var img *fleet.Image
 	var lost []string
 	s.cfg.Cluster.View(func(st *fleet.State) { img, lost = st.Image(t.Spec.Image), view.Losses(st, m, t.Spec.Settings) })
@@ -194,7 +194,7 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 	if fleet.ErrorCode(err) == fleet.Conflict {
 		return nil, s.withOpenTask(err, cmd)
 	}
-	return s.result(cmd.ID, err)
+	return s.result(ctx, cmd.ID, err)
 }
 
 // powerOfNewTask is confirmedPower for a task that is created or retried. Unless it is approved at once,
@@ -222,11 +222,12 @@ func (s *Server) withOpenTask(refusal error, cmd fleet.CreateTask) *types.Proble
 }
 
 // result is the task after a command, or the command's refusal.
-func (s *Server) result(id string, err error) (*taskOut, error) {
+func (s *Server) result(ctx context.Context, id string, err error) (*taskOut, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := s.taskOut(s.findTask(id, false))
+	t, m := s.findTask(id, false)
+	out := s.taskOut(ctx, t, m)
 	if out == nil {
 		return nil, types.NewProblem(http.StatusNotFound, "task "+clip(id)+" has just been deleted")
 	}
@@ -325,7 +326,7 @@ func (s *Server) decideTask(ctx context.Context, in *decideIn) (*taskOut, error)
 	if fleet.ErrorCode(err) == fleet.Precondition {
 		return nil, s.stale(err, in.Body.PlanHash, s.planOf(in.ID))
 	}
-	return s.result(in.ID, err)
+	return s.result(ctx, in.ID, err)
 }
 
 // powerOfDecision checks an approval, and returns what it lets LPMOS do to the power.
@@ -368,7 +369,7 @@ func (s *Server) planOf(id string) (p *wire.Plan) {
 
 func (s *Server) cancelTask(ctx context.Context, in *taskID) (*taskOut, error) {
 	_, err := s.cfg.Cluster.Propose(ctx, fleet.CancelTask{TaskID: in.ID, By: who(ctx)})
-	return s.result(in.ID, err)
+	return s.result(ctx, in.ID, err)
 }
 
 func (s *Server) retryTask(ctx context.Context, in *startIn) (*taskOut, error) {
@@ -382,7 +383,7 @@ func (s *Server) retryTask(ctx context.Context, in *startIn) (*taskOut, error) {
 		return nil, err
 	}
 	_, err = s.cfg.Cluster.Propose(ctx, fleet.RetryTask{TaskID: in.ID, By: who(ctx), PhoneToken: s.cfg.NewToken(), Restart: in.Restart, Power: power})
-	return s.result(in.ID, err)
+	return s.result(ctx, in.ID, err)
 }
 
 func (s *Server) scanTask(ctx context.Context, in *startIn) (*taskOut, error) {
@@ -392,7 +393,7 @@ func (s *Server) scanTask(ctx context.Context, in *startIn) (*taskOut, error) {
 		return nil, err
 	}
 	_, err = s.cfg.Cluster.Propose(ctx, fleet.ScanAgain{TaskID: in.ID, Power: power})
-	return s.result(in.ID, err)
+	return s.result(ctx, in.ID, err)
 }
 
 func (s *Server) deleteTask(ctx context.Context, in *taskID) (*nothing, error) {

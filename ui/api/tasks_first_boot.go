@@ -2,12 +2,14 @@ package api
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/cloudinit"
 )
 
@@ -119,4 +121,17 @@ func lostCharacter(text string) []cloudinit.Warning {
 	}
 	line := strings.Count(text[:i], "\n") + 1
 	return []cloudinit.Warning{{Line: line, Text: fmt.Sprintf("line %d: a character was lost because the file was not saved as UTF-8", line)}}
+}
+
+// withoutQuotes rewords a fault of a machine's user data or network file for a place that viewers read.
+func withoutQuotes(err error, m *fleet.Machine) error {
+	p, isProblem := errors.AsType[*types.Problem](err)
+	if !isProblem || len(p.Errors) == 0 {
+		return err
+	}
+	file := map[string]string{"body.user_data": "user data", "body.network_config": "network configuration"}[p.Errors[0].Location]
+	if file == "" {
+		return err
+	}
+	return fmt.Errorf("machine %s cannot use its %s; the review of an install says why", m.Name, file)
 }

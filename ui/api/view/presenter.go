@@ -16,6 +16,8 @@ import (
 type Presenter struct {
 	Now     time.Time
 	Started time.Time // of this node; agents get time to reach it before they count as lost
+	// ShowsSecrets is set for a reader who may see the files that people bring.
+	ShowsSecrets bool
 	// Contact returns when a machine's agent was last heard from.
 	Contact func(machineID string) time.Time
 	// Latest gives the newest progress of a task, ahead of the log.
@@ -37,7 +39,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 		ID: t.ID, Generation: t.Generation, RegionID: t.RegionID, TargetMAC: t.TargetMAC, MachineID: t.MachineID,
 		OSType: t.Spec.OSType(), OSVersion: t.Spec.OSVersion, Image: t.Spec.Image, Tags: t.Spec.Tags,
 		BatchID: t.BatchID, Status: t.Status, Actions: t.Actions(), Restart: t.Restart, InAdvance: t.InAdvance,
-		Plan: withoutUserData(finding.WordedPlan(t.Plan)), PlanHash: t.PlanHash, Problem: t.Problem,
+		Plan: l.plan(t), PlanHash: t.PlanHash, Problem: t.Problem,
 		Confirm: fleet.Confirm(t.Plan), Review: t.Review, Held: t.Held, FirstApproval: t.FirstApproval,
 		Approval: t.Approval, Progress: l.Progress(t), Logs: t.Logs, Error: t.Error, CameUp: t.CameUp,
 		CreatedAt: t.CreatedAt, UpdatedAt: t.UpdatedAt, ReportedAt: t.ReportedAt, StartedAt: t.StartedAt, FinishedAt: t.FinishedAt,
@@ -46,7 +48,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 		v.Refusal = finding.Worded(t.Refusal)
 		v.Problem = v.Refusal.Text
 	}
-	v.DiskLayout, v.NetworkConfig = t.Spec.Groups()
+	v.DiskLayout, v.NetworkConfig = l.spec(t).Groups()
 	v.Erase, v.EraseDisks, v.EraseOthers = t.Spec.Erase, t.Spec.EraseDisks, t.Spec.EraseOthers
 	v.Emptying = diskProgress(t, v.Progress)
 	v.Phase, v.PhaseText = TaskPhase(t, v.Progress)
@@ -81,21 +83,10 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 // implemented.
 func tier(*fleet.Machine) int { return 0 }
 
-// withoutUserData hides the plan's user data, which may contain passwords and keys. The plan's hash
-// still covers it.
-func withoutUserData(p *wire.Plan) *wire.Plan {
-	if p == nil || p.FirstBoot.UserData == "" {
-		return p
-	}
-	shown := *p
-	shown.FirstBoot.UserData = "(not shown)"
-	return &shown
-}
-
 // FullTask is the view of one task.
 func (l Presenter) FullTask(t *fleet.Task, m *fleet.Machine) types.Task {
 	v := l.Task(t, m)
-	v.UserData, v.Copies, v.Layout = t.Spec.UserData, l.Copies.ofTask(t), LayoutOfPlan(t.Plan)
+	v.UserData, v.Copies, v.Layout = l.spec(t).UserData, l.Copies.ofTask(t), LayoutOfPlan(t.Plan)
 	if m != nil {
 		v.Hardware = m.Inventory
 	}
