@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -66,6 +67,8 @@ func useOfMachine(m *fleet.Machine) string {
 		use = "it has booted profile " + last.Profile + ", and may still run it"
 	case m.Unfinished:
 		use = "its last install or erase did not finish"
+	case m.Address != "" && m.AgentDone && m.Erased == nil && !m.Expected() && !planning.AllBlank(m.Inventory.Disks):
+		use = "it has booted a system of its own, and has the address " + m.IP()
 	case m.CheckAsked != nil:
 		use = "it is being checked"
 	case m.BMCAccount.IsOpen():
