@@ -31,7 +31,7 @@ func (d decoder) site(root *yaml.Node) {
 	}
 	site := reflect.ValueOf(&d.Site).Elem()
 	if root.Kind != yaml.MappingNode {
-		d.refuse(d.at(root), "a site begins with keys such as machines: or presets:; lpmos machine import reads lists of hosts")
+		d.refuseShape(root, "a site begins with keys such as machines: or presets:; lpmos machine import reads lists of hosts")
 		return
 	}
 	for _, e := range d.entries(root) {
@@ -89,6 +89,19 @@ func (d decoder) refuseNoValue(e yamlfile.Entry, k key) {
 		way += ", or leave the key out"
 	}
 	d.refuse(d.at(e.Key), "%s has no value; %s", k.name, way)
+}
+
+// refuseShape refuses what should have been keys or a list. An odd space after a colon or a dash makes a text
+// of those, and cannot be seen, so it is named instead.
+func (d decoder) refuseShape(n *yaml.Node, format string, args ...any) {
+	for i, r := range n.Value {
+		followsMark := strings.HasSuffix(n.Value[:i], ":") || n.Value[:i] == "-"
+		if followsMark && textfile.Lookalike(r) != "" {
+			d.refuse(d.at(n), "this line has %s; type it again", textfile.Lookalike(r))
+			return
+		}
+	}
+	d.refuse(d.at(n), format, args...)
 }
 
 // value reads the value of a key, or an item of it.
@@ -174,7 +187,7 @@ func (d decoder) keyOf(e yamlfile.Entry, t reflect.Type) (key, bool) {
 
 func (d decoder) object(n *yaml.Node, to reflect.Value, k key, path string) {
 	if n.Kind != yaml.MappingNode {
-		d.refuse(d.at(n), "%s takes keys and values here, such as %s: …", k.name, keysOf(to.Type())[0].name)
+		d.refuseShape(n, "%s takes keys and values here, such as %s: …", k.name, keysOf(to.Type())[0].name)
 		return
 	}
 	before := len(d.mistakes)
@@ -216,7 +229,7 @@ func (d decoder) reference(n *yaml.Node, to *Reference, k key, path string) {
 // list appends, because several files may have objects of one kind.
 func (d decoder) list(n *yaml.Node, to reflect.Value, k key, path string) {
 	if n.Kind != yaml.SequenceNode {
-		d.refuse(d.at(n), "%s takes a list: begin each item with a dash on a line of its own, or write [one, two]", k.name)
+		d.refuseShape(n, "%s takes a list: begin each item with a dash on a line of its own, or write [one, two]", k.name)
 		return
 	}
 	for _, item := range n.Content {
@@ -236,7 +249,7 @@ func (d decoder) list(n *yaml.Node, to reflect.Value, k key, path string) {
 
 func (d decoder) pairs(n *yaml.Node, to reflect.Value, k key, path string) {
 	if n.Kind != yaml.MappingNode {
-		d.refuse(d.at(n), "%s takes keys and values, such as {name: value}", k.name)
+		d.refuseShape(n, "%s takes keys and values, such as {name: value}", k.name)
 		return
 	}
 	pairs := map[string]string{}

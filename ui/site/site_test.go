@@ -58,6 +58,8 @@ func TestMistakesAreNamedWithTheirPlaces(t *testing.T) {
 		{"machines:\n  - {name: a, labels: {rack:a07}}", "s.yaml:2:24: this entry of labels has no value"},
 		{"```yaml\nmachines: []\n```", "s.yaml:1:1: this is the fence"},
 		{"policy:\n  approval_cap:\u00a020\n  second_approver: cap", "s.yaml:2:16: a no-break space"},
+		{"policy:\n  approval_cap:\u00a020", "s.yaml:2:3: this line has a no-break space"},
+		{"machines:\n  - name:\u00a0a", "s.yaml:2:5: this line has a no-break space"},
 		{"- name: a", "s.yaml:1:1: a site begins with keys"},
 		{"# nothing\n", "s.yaml:1:1: the site is empty"},
 		{"machines:\n  - &a {name: a, <<: *a}", "s.yaml:2:"},
