@@ -189,3 +189,16 @@ func TestErasedSaysHowFarEachDiskHasGot(t *testing.T) {
 	r.must(currentReport("boot-2", a), currentReport("boot-3", a, b))
 	want("A=quick B= ")
 }
+
+func TestARestoreCastsDoubtOnEarlierCertificates(t *testing.T) {
+	t.Parallel()
+	for _, level := range []int{LevelConsent, Level} {
+		r := clearedAt(t, level)
+		r.s.cluster = &Cluster{ID: "c1", Epoch: 1}
+		r.must(RaiseEpoch{Reason: "restored"})
+		r.eraseWith("t2", Settings{Erase: wire.EraseClear})
+		r.must(RaiseLevel{Level: Level})
+		r.wantCaveat(1, CaveatRestored)
+		r.wantCaveat(2, "")
+	}
+}

@@ -1,5 +1,7 @@
 package fleet
 
+import "github.com/lpmos/lpmos/consensus/fleet/audit"
+
 // adoptErasesOfLevel4 works out what was not stored below LevelPlans, as far as the state still shows it: the
 // caveats of certificates, and how far each disk of an erased machine has got.
 func (s *State) adoptErasesOfLevel4() {
@@ -9,6 +11,11 @@ func (s *State) adoptErasesOfLevel4() {
 			if m.Erased != nil && m.Erased.TaskID == e.TaskID && m.Erased.At.Equal(e.EndedAt) {
 				s.adoptErasedDisks(m, e)
 			}
+		}
+	}
+	for _, r := range s.AuditTrail() {
+		if r.Kind == "cluster.epoch_started" {
+			s.adoptRestore(r)
 		}
 	}
 	// Records of installs are there for forgotten machines too.
@@ -22,6 +29,15 @@ func (s *State) adoptErasesOfLevel4() {
 			if install.Image != "" && install.StartedAt.After(e.EndedAt) {
 				s.addCaveat(e, &Caveat{Kind: CaveatInstalled, At: install.StartedAt, Machine: e.Machine.Name})
 			}
+		}
+	}
+}
+
+// adoptRestore also covers an old backup that this build restores, since the level is raised only after that.
+func (s *State) adoptRestore(r *audit.Record) {
+	for _, e := range s.certificates {
+		if e.AuditSeq < r.Seq {
+			s.addCaveat(e, &Caveat{Kind: CaveatRestored, At: r.At})
 		}
 	}
 }

@@ -25,7 +25,7 @@ import { blank, plural, span, when } from '../lib/text.js';
  * @typedef {{machines?: string[], batch?: string, reinstall?: boolean, erase?: boolean}} Subject
  * @typedef {import('../review/layout.js').Layout & {machine_ids: string[]}} SharedLayout
  * @typedef {{image: string, erase?: string, preset?: string, machines: import('./ticks.js').ReviewRow[], warnings?: string[], settings?: import('../review/settings.js').Shown[],
- *   storage_layouts?: SharedLayout[], second: {after: number, recent: number, text?: string, first?: string, refusal?: string}}} Review
+ *   storage_layouts?: SharedLayout[], second: {after: number, recent: number, text?: string, first?: string, refusal?: string, until?: string}}} Review
  */
 
 const typingPause = 300;
@@ -189,7 +189,7 @@ class ReviewDialog {
 
   /**
    * What the policy means for the ticked rows, if anything.
-   * @returns {{headline: string, text?: string, policy?: string, mayLift?: boolean, lifted?: boolean, barred?: boolean, waits?: boolean}|undefined}
+   * @returns {{headline: string, text?: string, policy?: string, until?: string, mayLift?: boolean, lifted?: boolean, barred?: boolean, waits?: boolean}|undefined}
    */
   secondPerson() {
     if (!this.review) return undefined;
