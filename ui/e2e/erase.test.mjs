@@ -75,9 +75,16 @@ test('a machine is erased, and its certificate outlives it', async (t) => {
   await page.waitForSelector('[data-milestone=erased]');
   await shoot(page, 'done');
 
+  const warning = 'p.warn:has-text("This may no longer be true")';
+  await openTab(page, 'summary');
+  assert.equal(await page.locator(warning).count(), 0);
+  await node.run('report', { machine: 1, contents: { signatures: ['xfs'] } });
+  await page.waitForSelector(warning);
+
   await node.api('machines/m-1', undefined, 'DELETE');
   await page.click('a:text("Look for certificates")');
   await page.waitForSelector(`td:has-text("${name} forgotten")`);
+  await page.waitForSelector(warning);
   await assertAccessible(page, 'main');
   await shoot(page, 'certificates');
   const [download] = await Promise.all([page.waitForEvent('download'), page.click('a:text-is("Page to print")')]);
