@@ -141,7 +141,7 @@ func (h *hub) pulse() pulse {
 	return h.last
 }
 
-// lost says which machines and tasks are lost or stalled, and why.
+// lost says which machines and tasks are lost, stalled or barred by the site, and why.
 func (h *hub) lost(p *view.Picture) map[string]string {
 	present, lost := h.api.Presenter(), map[string]string{}
 	for _, m := range p.Machines {
@@ -149,6 +149,10 @@ func (h *hub) lost(p *view.Picture) map[string]string {
 			lost[m.ID] = present.Machine(m, t).PhaseText
 		} else if _, text := present.ImageWait(m, t); text != "" {
 			lost[m.ID] = text
+		}
+		// An expectation or the policy changes a verdict without an event of the machine.
+		if v := present.Verdict(m, p.Task(m.TaskID)); v.Has(types.ObstacleUnexpected) || v.Has(types.ObstaclePolicy) {
+			lost[m.ID] += "; " + v.Text
 		}
 		if stall := present.StallOf(m.IDs.MACs...); stall != nil {
 			lost[m.ID] += "; " + stall.ID + " since " + stall.At.String()

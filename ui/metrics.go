@@ -58,6 +58,9 @@ var (
 	descWatchers  = describe("feed_watchers", "Dashboards and scripts that follow the feed on this node.")
 	descFeedLag   = describe("feed_lag", "Changes not yet sent to the slowest watcher.")
 	descMachines  = describe("machines", "Machines by phase.", "phase")
+	descVerdicts  = describe("install_verdict_machines", "Machines by whether they can be installed: ready, concern, or what stands in the way.", "verdict")
+	descNeedy     = describe("machines_needing_person", "Machines that need a person.")
+	descBad       = describe("machines_bad", "Machines whose health is bad, accepted or not.")
 	descTasks     = describe("tasks", "Tasks by status.", "status")
 	descTransfers = describe("boot_transfers", "Running and queued transfers of kernels and initramfs.", "state")
 	descChunks    = describe("chunk_sent_bytes_total", "Bytes of images that this node has sent to installing machines.")
@@ -69,7 +72,7 @@ func (f figures) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descBuild, descTerm, descLeads, descApplied, descCommitted, descQuorum,
 		descPeerLag, descPeerTrip, descPeerClock, descPeerThere, descCertEnd, descCAEnd, descCommit, descFsync, descProgress,
 		descWatchers, descFeedLag, descMachines, descTasks, descNetboot, descTransfers, descChunks,
-		descStorage, descDiskLost, descStorageFaults} {
+		descStorage, descDiskLost, descStorageFaults, descVerdicts, descNeedy, descBad} {
 		out <- d
 	}
 }
@@ -104,6 +107,11 @@ func (f figures) Collect(out chan<- prometheus.Metric) {
 	gauge(descWatchers, float64(watchers))
 	gauge(descFeedLag, float64(lag))
 	stats := f.hub.pulse().stats
+	gauge(descNeedy, float64(stats.NeedsYou))
+	gauge(descBad, float64(stats.Bad))
+	for verdict, n := range stats.Verdicts {
+		gauge(descVerdicts, float64(n), verdict)
+	}
 	for phase, n := range stats.Machines {
 		gauge(descMachines, float64(n), string(phase))
 	}

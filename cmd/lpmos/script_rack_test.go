@@ -88,7 +88,7 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			do(apitest.StorageNote(m, map[string]wire.MemberState{"SSD-" + n + "-2": wire.MemberMissing}))
 		case "leaves":
 			do(fleet.LeaveAgent{SessionHash: session})
-		case "installs", "hangs", "fails":
+		case "installs", "hangs", "fails", "breaks":
 			var m *fleet.Machine
 			var t *fleet.Task
 			node.Cluster.View(func(s *fleet.State) { m, t = s.MachineByMAC(mac), s.Task(s.MachineByMAC(mac).TaskID) })
@@ -100,6 +100,9 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 			end := fleet.FinishInstall{TaskID: t.ID, Generation: t.Generation, SessionHash: session}
 			if args[0] == "fails" {
 				end.Error = &wire.TaskError{Code: wire.CodeVerifyFailed, Message: "chunk 17 differs"}
+			}
+			if args[0] == "breaks" {
+				end.Error = &wire.TaskError{Code: wire.CodeDiskError, Message: "its disk is failing", Failing: []wire.DiskID{t.Plan.Erase.DiskID}}
 			}
 			if t.Plan.FastBoot != nil {
 				end.FastBoot = &wire.FastBootResult{}

@@ -24,6 +24,7 @@ type draftRow struct {
 	machine  *fleet.Machine
 	task     *fleet.Task // without an ID if it is new; may be nil with err
 	warnings []string
+	concerns []string
 	err      error
 }
 

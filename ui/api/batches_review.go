@@ -46,6 +46,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	}
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
 	v.PlanHash, v.Restart, v.Warnings = t.PlanHash, !t.Undecided(), slices.Concat(row.warnings, view.Troubles(m))
+	v.Concerns = row.concerns
 	v.Start, v.ReadingsDue = s.startOf(m, t.Restart), readingsAreDue(m, s.cfg.Now())
 	plan := t.Plan
 	if img := st.Image(v.Image); v.Restart && m.Inventory != nil && (img != nil || t.Spec.OnlyErases()) {

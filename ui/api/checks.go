@@ -38,7 +38,7 @@ func (s *Server) startCheck(ctx context.Context, in *struct{ Body types.CheckOrd
 		switch {
 		case m.Checking(present.Now) && !agentIsGone(present, m):
 			tests = append(tests, m.CheckAsked.ID) // somebody else's serves as well
-		case m.BootsAgentNext(present.Now) || s.whyNoTest(present, m) == "":
+		case m.BootsAgentNext(present.Now) || m.NetbootsWithoutMAC() || s.whyNoTest(present, m) == "":
 			ask.MachineIDs = append(ask.MachineIDs, m.ID)
 		}
 	}
@@ -76,8 +76,10 @@ func (s *Server) checkTable(machines []*fleet.Machine, tests []string) types.Che
 	present, differences, expected := s.Presenter(), s.differences(), s.expectations()
 	table := types.CheckTable{Machines: make([]types.Checkup, len(machines)), Tests: tests, Time: present.Now}
 	for i, m := range machines {
-		c := checkupOf(m, differences[m.ID], expected.unmetBy(m), present.Now)
-		if c.Testing == TestingRunning && agentIsGone(present, m) {
+		t := s.latestTask(m)
+		c := checkupOf(m, differences[m.ID], expected.unmetBy(m, t), present.Now)
+		c.NeedsBoot = needsBootForCheck(present, m) && whyNoBootForCheck(m, t) == ""
+		if c.Testing == TestingRunning && agentIsGone(present, m) || c.Testing == TestingAfterNetboot && m.Power.Failed() != nil {
 			c.Testing = ""
 		}
 		tested := m.Checked != nil && slices.Contains(tests, m.Checked.ID)
@@ -95,7 +97,7 @@ func (s *Server) fullCheckup(m *fleet.Machine) *types.Checkup {
 	if m.Inventory == nil {
 		return nil
 	}
-	c := checkupOf(m, s.recentDifferences()[m.ID], s.expectations().unmetBy(m), s.cfg.Now())
+	c := checkupOf(m, s.recentDifferences()[m.ID], s.expectations().unmetBy(m, s.latestTask(m)), s.cfg.Now())
 	c.Lines = checkupLines(c)
 	return &c
 }
@@ -115,18 +117,31 @@ func (s *Server) whyNoTest(present view.Presenter, m *fleet.Machine) string {
 	switch {
 	case t != nil && (t.Status == wire.StatusApproved || t.Status == wire.StatusInstalling):
 		return "its task is " + string(t.Status) + "; wait for its end, or cancel it"
+	case m.Power.Failed() != nil && !m.RunsAgent():
+		return "it could not be started: " + m.Power.Failure().Text
+	case needsBootForCheck(present, m) && whyNoBootForCheck(m, t) == "":
+		return notInAgent(m) + "; LPMOS can start it for the test: lpmos machine check --restart"
 	case m.Expected():
 		return "it has never reported; let it netboot"
-	case m.IsOff():
-		return "it is off; " + getIntoAgent
-	case !m.RunsAgent():
-		return "it has left the agent; " + getIntoAgent
-	case agentIsGone(present, m):
-		return "its agent does not answer; " + getIntoAgent
+	case !m.RunsAgent() || agentIsGone(present, m):
+		return notInAgent(m) + "; " + getIntoAgent
 	case !m.KnowsChecks():
 		return "its agent is of an earlier release; restart the machine, and it netboots the current one"
 	}
 	return ""
+}
+
+// notInAgent says why no agent waits on a machine.
+func notInAgent(m *fleet.Machine) string {
+	switch {
+	case m.IsOff():
+		return "it is off"
+	case m.Expected():
+		return "it has never reported"
+	case !m.RunsAgent():
+		return "it has left the agent"
+	}
+	return "its agent does not answer"
 }
 
 func checkSummary(t types.CheckTable) string {

@@ -2,13 +2,13 @@ package api
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/checkup"
 	"github.com/lpmos/lpmos/ui/cloudinit"
 )
@@ -16,23 +16,51 @@ import (
 // What a review says about hardware is worked out whenever it is read, and is no part of the plan. So it
 // follows the readings, and the plan's hash does not.
 
-// hardwareWarnings name what is bad, the cables that do not fit the settings, and what is not as expected.
-// m may be nil. Call it outside Cluster.View.
-func (e expectations) hardwareWarnings(m *fleet.Machine, set fleet.Settings) []string {
+// judgement is the verdict on a machine, applied to one install or erase.
+type judgement struct {
+	warnings []string // what is bad, the cables that do not fit the settings, and what is not as expected
+	concerns []string
+	// refusal is for the obstacles that neither the rules of the log nor the planner see.
+	refusal error
+}
+
+// judge is judgeWith for a single machine, which may be nil. Call it outside Cluster.View.
+func (s *Server) judge(m *fleet.Machine, set fleet.Settings) judgement {
 	if m == nil {
-		return nil
+		return judgement{}
 	}
-	warnings := checkup.Faults(m)
+	return judgeWith(s.Presenter(), m, s.latestTask(m), set)
+}
+
+// latestTask is the machine's open or last task, or nil.
+func (s *Server) latestTask(m *fleet.Machine) (t *fleet.Task) {
+	s.cfg.Cluster.View(func(st *fleet.State) { t = st.Task(m.TaskID) })
+	return t
+}
+
+func judgeWith(present view.Presenter, m *fleet.Machine, latest *fleet.Task, set fleet.Settings) judgement {
+	var verdict types.InstallVerdict
+	if !set.OnlyErases() { // bad hardware has to be erased before it leaves
+		verdict = present.Verdict(m, latest)
+	}
+	j := judgement{warnings: checkup.Faults(m), concerns: verdict.Concerns}
 	if m.Readings != nil {
 		for _, bond := range bondsOf(m, set) {
-			warnings = append(warnings, bond.Misfits(m)...)
+			j.warnings = append(j.warnings, bond.Misfits(m)...)
 		}
 	}
-	unmet := e.unmetBy(m)
-	if len(unmet) > 0 && !set.OnlyErases() && !isAccepted(m, unmet) {
-		return append(warnings, unexpectedText(m, unmet))
+	if verdict.Has(types.ObstaclePolicy) {
+		j.warnings = append(j.warnings, untilAccepted(m, "the policy refuses a machine with a fault"))
+		j.refusal = types.NewProblem(http.StatusConflict, "the policy refuses machine "+m.Name+": "+untilAccepted(m, verdict.Concerns...))
 	}
-	return append(warnings, unmet...)
+	unmet := present.Standards.Unmet(m, latest)
+	if verdict.Has(types.ObstacleUnexpected) {
+		j.warnings = append(j.warnings, untilAccepted(m, unmet...))
+		j.refusal = types.NewProblem(http.StatusConflict, "machine "+m.Name+" is not as expected: "+untilAccepted(m, unmet...))
+	} else {
+		j.warnings = append(j.warnings, unmet...)
+	}
+	return j
 }
 
 func bondsOf(m *fleet.Machine, set fleet.Settings) []checkup.Bond {
@@ -46,48 +74,40 @@ func bondsOf(m *fleet.Machine, set fleet.Settings) []checkup.Bond {
 	return bonds
 }
 
-func isAccepted(m *fleet.Machine, unmet []string) bool {
-	return !slices.ContainsFunc(unmet, func(one string) bool { return !slices.Contains(m.AcceptedShortfalls(), one) })
+func untilAccepted(m *fleet.Machine, reasons ...string) string {
+	return strings.Join(reasons, "; ") + "; nothing is installed on it until somebody accepts that on its page, or with: lpmos machine accept " + m.Name
 }
 
-func unexpectedText(m *fleet.Machine, unmet []string) string {
-	return strings.Join(unmet, "; ") + "; nothing is installed on it until somebody accepts that on its page, or with: lpmos machine accept " + m.Name
-}
-
-// refuse keeps an install from being approved for a machine that is not as expected. Such a machine can
-// still be erased. m may be nil.
-func (e expectations) refuse(m *fleet.Machine, set fleet.Settings) error {
-	if m == nil || set.OnlyErases() {
-		return nil
+// faultsAtStart are the warnings that a task keeps after its end.
+func faultsAtStart(t *fleet.Task) (warnings []string) {
+	for _, fault := range checkup.Describe(t.Faults, nil) {
+		warnings = append(warnings, fault+" (known when the "+t.Spec.Work()+" began)")
 	}
-	unmet := e.unmetBy(m)
-	if isAccepted(m, unmet) {
-		return nil
-	}
-	return types.NewProblem(http.StatusConflict, "machine "+m.Name+" is not as expected: "+unexpectedText(m, unmet))
+	return warnings
 }
 
-// refuseUnexpected is refuse for a decision on a task.
-func (s *Server) refuseUnexpected(in *decideIn) error {
+// refuseByVerdict is the judgement's refusal for a decision on a task.
+func (s *Server) refuseByVerdict(in *decideIn) error {
 	t, m := s.findTask(in.ID, in.Body.Restart)
 	if t == nil || !in.Body.Approved {
 		return nil
 	}
-	return s.expectations().refuse(m, t.Spec.Settings)
+	return s.judge(m, t.Spec.Settings).refusal
 }
 
-// checkHardware leaves out the machines of a batch that are not as expected, and warns of the others. One that
+// checkHardware leaves out the machines of a batch that their verdict refuses, and warns of the others. One that
 // has to report again first stays, since it may have been mended.
 func (s *Server) checkHardware(d *batchDraft) {
-	expected := s.expectations()
+	present := s.Presenter()
 	for _, row := range d.rows {
 		if row.err != nil {
 			continue
 		}
+		j := judgeWith(present, row.machine, d.state.Task(row.machine.TaskID), row.task.Spec.Settings)
 		if row.task.PlanHash != "" {
-			row.err = expected.refuse(row.machine, row.task.Spec.Settings)
+			row.err = j.refusal
 		}
-		row.warnings = append(row.warnings, expected.hardwareWarnings(row.machine, row.task.Spec.Settings)...)
+		row.warnings, row.concerns = append(row.warnings, j.warnings...), j.concerns
 	}
 }
 

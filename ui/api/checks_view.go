@@ -42,7 +42,8 @@ func checkupOf(m *fleet.Machine, differences, unmet []string, now time.Time) typ
 	case m.ChecksAfterNetboot(now):
 		c.Testing = TestingAfterNetboot
 	}
-	if len(unmet) > 0 && isAccepted(m, unmet) {
+	c.FaultsAccepted = len(c.Faults) > 0 && len(m.UnacceptedFaults()) == 0
+	if len(unmet) > 0 && view.ShortfallsAccepted(m, unmet) {
 		c.Accepted = m.Accepted
 	}
 	switch {
@@ -52,7 +53,7 @@ func checkupOf(m *fleet.Machine, differences, unmet []string, now time.Time) typ
 	case len(differences) > 0:
 		c.Result = ResultDiffers
 	}
-	c.Cells = types.CheckupCells{Result: gradeWord(wire.Grade(c.Result)), Findings: checkupFindings(c)}
+	c.Cells = types.CheckupCells{Result: gradeWord(wire.Grade(c.Result)), Findings: checkupFindings(c, m.Accepted)}
 	if m.Inventory != nil {
 		c.Cells.Memory = checkup.MemorySize(checkup.Hardware(m).MemoryBytes) + " " + gradeWord(c.Memory.Grade)
 		c.Cells.Disks, c.Cells.Cables, c.Cells.NodeLink = disksCell(c.Disks), cablesCell(c.Cables), nodeLinkCell(c.NodeLink)
@@ -60,14 +61,17 @@ func checkupOf(m *fleet.Machine, differences, unmet []string, now time.Time) typ
 	return c
 }
 
-func checkupFindings(c types.Checkup) []string {
-	findings := slices.Clone(c.Faults)
-	for _, unmet := range c.Unmet {
-		if c.Accepted != nil {
-			unmet += " (accepted" + view.ByWhom(&fleet.Approval{By: c.Accepted.By}) + ")"
+func checkupFindings(c types.Checkup, acceptance *fleet.Acceptance) (findings []string) {
+	add := func(sentences []string, accepted bool) {
+		for _, sentence := range sentences {
+			if accepted {
+				sentence += " (accepted" + view.ByWhom(&fleet.Approval{By: acceptance.By}) + ")"
+			}
+			findings = append(findings, sentence)
 		}
-		findings = append(findings, unmet)
 	}
+	add(c.Faults, c.FaultsAccepted)
+	add(c.Unmet, c.Accepted != nil)
 	return append(findings, c.Differences...)
 }
 

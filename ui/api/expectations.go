@@ -10,6 +10,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
+	"github.com/lpmos/lpmos/ui/checkup"
 	"github.com/lpmos/lpmos/ui/filter"
 )
 
@@ -31,56 +32,8 @@ func (s *Server) expectationRoutes() {
 	route(s, http.MethodGet, "/expectations", 200, auth.Viewer, "List what hardware is expected of machines", s.listExpectations)
 	route(s, http.MethodPut, "/expectations/{name}", 200, auth.Operator, "Add or replace an expectation", s.putExpectation)
 	route(s, http.MethodDelete, "/expectations/{name}", 204, auth.Operator, "Delete an expectation", s.deleteExpectation)
-	route(s, http.MethodPost, "/machines/{id}/accept", 200, auth.Operator, "Accept a machine that is not as expected", s.acceptHardware)
+	route(s, http.MethodPost, "/machines/{id}/accept", 200, auth.Operator, "Accept a machine that is bad or not as expected", s.acceptHardware)
 	route(s, http.MethodDelete, "/machines/{id}/accept", 200, auth.Operator, "Take that acceptance back", s.endAcceptance)
-}
-
-// expectations are ready to be held against machines.
-type expectations struct {
-	all     []parsedExpectation
-	subject func(*fleet.Machine) filter.Machine
-}
-
-type parsedExpectation struct {
-	fleet.Expectation
-	selects, expects filter.Filter
-}
-
-// expectations returns the site's. Call it and its methods outside Cluster.View.
-func (s *Server) expectations() (e expectations) {
-	var stored []*fleet.Expectation
-	s.cfg.Cluster.View(func(st *fleet.State) { stored = st.Expectations() })
-	isLabel := func(key string) bool { return labelsOf(s.Picture().Machines)(key) } // seldom asked
-	for _, one := range stored {
-		// Both were read when they were stored.
-		selects, _ := filter.Parse(one.Select, isLabel)
-		expects, _ := filter.ParseExpectation(one.Expect)
-		e.all = append(e.all, parsedExpectation{*one, selects, expects})
-	}
-	present := s.Presenter()
-	e.subject = func(m *fleet.Machine) filter.Machine {
-		var t *fleet.Task
-		s.cfg.Cluster.View(func(st *fleet.State) { t = st.Task(m.TaskID) })
-		return filterSubject(present.Machine(m, t), t)
-	}
-	return e
-}
-
-// unmetBy says where a machine is not as expected. One that has never reported cannot be judged.
-func (e expectations) unmetBy(m *fleet.Machine) (unmet []string) {
-	if len(e.all) == 0 || m.Inventory == nil {
-		return nil
-	}
-	subject := e.subject(m)
-	for _, one := range e.all {
-		if !one.selects.Match(subject) {
-			continue
-		}
-		for _, term := range one.expects.Unmet(subject) {
-			unmet = append(unmet, one.Name+" expects "+term)
-		}
-	}
-	return unmet
 }
 
 func (s *Server) listExpectations(context.Context, *nothing) (*struct{ Body types.ExpectationList }, error) {
@@ -89,11 +42,12 @@ func (s *Server) listExpectations(context.Context, *nothing) (*struct{ Body type
 	for i, one := range e.all {
 		list[i].Expectation = one.Expectation
 	}
-	for _, m := range s.Picture().Machines {
+	p := s.Picture()
+	for _, m := range p.Machines {
 		if m.Inventory == nil || len(list) == 0 {
 			continue
 		}
-		subject := e.subject(m)
+		subject := e.subject(m, p.Task(m.TaskID))
 		for i, one := range e.all {
 			if !one.selects.Match(subject) {
 				continue
@@ -150,14 +104,26 @@ func (s *Server) acceptHardware(ctx context.Context, in *acceptIn) (*struct{ Bod
 	if err != nil {
 		return nil, err
 	}
-	unmet := s.expectations().unmetBy(m)
+	unmet, faults, shown := s.expectations().unmetBy(m, s.latestTask(m)), checkup.Faults(m), in.Body
 	switch {
-	case len(unmet) == 0:
-		return nil, types.NewProblem(http.StatusConflict, "there is nothing to accept: machine "+m.Name+" falls short of no expectation")
-	case !slices.Equal(unmet, in.Body.Unmet):
-		return nil, &fleet.Error{Code: fleet.Precondition, Message: "that is not how machine " + m.Name + " falls short now; look at it again", Changed: unmet}
+	case len(unmet) == 0 && len(faults) == 0:
+		return nil, types.NewProblem(http.StatusConflict, "there is nothing to accept: machine "+m.Name+" falls short of no expectation, and has no fault")
+	case len(unmet) == 0 && len(shown.Faults) == 0:
+		return nil, types.NewProblem(http.StatusConflict, "machine "+m.Name+" falls short of no expectation; to accept its faults, give those of its checkup")
+	case !slices.Equal(unmet, shown.Unmet), len(shown.Faults) > 0 && !slices.Equal(faults, shown.Faults):
+		return nil, &fleet.Error{Code: fleet.Precondition, Message: "that is not how machine " + m.Name + " falls short now; look at it again", Changed: slices.Concat(unmet, faults)}
 	}
-	return s.changeMachine(ctx, m.ID, func(id string) fleet.Body { return fleet.AcceptHardware{MachineID: id, Unmet: unmet} })
+	accept := fleet.AcceptHardware{MachineID: m.ID, Unmet: unmet, Faults: m.AcceptedFaults()}
+	if len(shown.Faults) > 0 {
+		accept.Faults, accept.Shown = m.Faults(), faults
+	}
+	if len(unmet) == 0 { // shortfalls can be accepted during an upgrade, too
+		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "accept a bad machine") })
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.changeMachine(ctx, m.ID, func(string) fleet.Body { return accept })
 }
 
 func (s *Server) endAcceptance(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {

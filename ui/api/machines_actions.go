@@ -25,6 +25,9 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 	if err != nil {
 		return nil, err
 	}
+	if a.Action == ActionBootForCheck && len(machines) > fleet.MaxBatch {
+		return nil, fieldProblem("select", fmt.Sprintf("%d machines can be checked at once, and %d are selected; narrow the selection", fleet.MaxBatch, len(machines)))
+	}
 	out := make([]types.Outcome, len(machines))
 	if a.Action == "edit" {
 		return &struct{ Body types.Outcomes }{types.Outcomes{Machines: out}}, s.editAll(ctx, machines, *a.Record, out)

@@ -31,6 +31,8 @@ func (s *Server) stepFor(ctx context.Context, a types.MachinesAction, m *fleet.M
 		planned = s.powerStep(ctx, a, m, t)
 	case a.Action == "retry" || a.Action == "scan" || a.Action == "boot":
 		planned = s.startStep(ctx, a, m, t)
+	case a.Action == ActionBootForCheck:
+		planned = s.checkBootStep(ctx, a, m, t)
 	case a.Action == actionCreateAccount:
 		return s.accountStep(a, m)
 	case a.Action == ActionBootEveryTime:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/filter"
 )
 
@@ -37,9 +38,9 @@ func filterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 		Stalled: m.Stall != nil, Protected: m.Protected, Unseen: !m.UnseenSince.IsZero(),
 	}
 	f.Health, f.Hardware = cmp.Or(string(m.Health), "unknown"), m.Hardware
-	f.NeedsYou = f.Stalled || m.IDConflict != "" || m.Phase == types.PhaseWaiting || m.Phase == types.PhaseFailed || m.Phase == types.PhaseLost
+	f.NeedsYou = view.Attention{Phase: m.Phase, Verdict: m.Verdict, InConflict: m.IDConflict != "", Stalled: f.Stalled, Degraded: m.Storage.Degraded()}.Needed()
 	if m.Storage != nil {
-		f.Storage, f.NeedsYou = string(m.Storage.State), f.NeedsYou || m.Storage.Degraded()
+		f.Storage = string(m.Storage.State)
 		for _, d := range m.Storage.Lost { // a replacement is in no inventory
 			f.Disks = append(f.Disks, d.ID)
 		}

@@ -67,6 +67,7 @@ func (s *Server) getPolicy(context.Context, *nothing) (*policyOut, error) {
 	return &policyOut{types.ErasePolicy{PolicyRequest: types.PolicyRequest{ApprovalCap: p.ApprovalCap, ApprovalWindowMinutes: int(p.ApprovalWindow.Minutes()), SecondApprover: p.SecondApprover,
 		PowerGapSeconds: new(int(power.Gap.Seconds())), SoftOffSeconds: new(int(power.SoftOff.Seconds())),
 		ConfirmShutdowns:    confirmShutdownsOf(p),
+		Concerns:            concernsOf(p),
 		ApprovalLifeMinutes: int(p.ApprovalLife.Minutes())}, By: p.By, ChangedAt: p.ChangedAt}}, nil
 }
 
@@ -89,8 +90,12 @@ func (s *Server) putPolicy(ctx context.Context, in *policyIn) (*policyOut, error
 	if err != nil {
 		return nil, err
 	}
+	refuseConcerns, err := s.changedConcerns(in.Body.Concerns)
+	if err != nil {
+		return nil, err
+	}
 	_, err = s.cfg.Cluster.Propose(ctx, fleet.PutPolicy{IfChangedAt: seen, ConfirmShutdowns: confirm, ApprovalLife: life, Power: s.changedPower(in.Body), ApprovalCap: in.Body.ApprovalCap,
-		ApprovalWindow: time.Duration(in.Body.ApprovalWindowMinutes) * time.Minute, SecondApprover: in.Body.SecondApprover, By: who(ctx)})
+		ApprovalWindow: time.Duration(in.Body.ApprovalWindowMinutes) * time.Minute, SecondApprover: in.Body.SecondApprover, RefuseConcerns: refuseConcerns, By: who(ctx)})
 	if err != nil {
 		return nil, err
 	}
@@ -118,6 +123,28 @@ func (s *Server) changedConfirmShutdowns(asked string) (*bool, error) {
 		return nil, nil
 	}
 	return new(asked == ConfirmAlways), s.checkLevel("have programs confirm shutdowns")
+}
+
+// The values of Concerns.
+const (
+	ConcernsWarn   = "warn"
+	ConcernsRefuse = "refuse"
+)
+
+func concernsOf(p fleet.Policy) string {
+	if p.RefuseConcerns {
+		return ConcernsRefuse
+	}
+	return ConcernsWarn
+}
+
+// changedConcerns returns nil unless the value changes, as changedPower does.
+func (s *Server) changedConcerns(asked string) (refuse *bool, err error) {
+	if asked == "" || asked == concernsOf(s.currentPolicy()) {
+		return nil, nil
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "refuse installs that raise a concern") })
+	return new(asked == ConcernsRefuse), err
 }
 
 // changedPower returns nil unless a value changes: clients send back what they have read, also during an upgrade.

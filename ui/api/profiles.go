@@ -256,7 +256,7 @@ func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*f
 		return p, refusedPreview(err), nil
 	}
 	v := types.Preview{Plan: finding.WordedPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
-	v.Warnings = s.expectations().hardwareWarnings(m, fleet.Settings{})
+	v.Warnings = s.judge(m, fleet.Settings{}).warnings
 	s.plans.remember(v.PlanHash, v.Plan)
 	return p, v, nil
 }
@@ -283,7 +283,7 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body type
 		}
 	})
 	if erases {
-		if err := cmp.Or(requirePlanHash(b.PlanHash), s.expectations().refuse(m, fleet.Settings{})); err != nil {
+		if err := cmp.Or(requirePlanHash(b.PlanHash), s.judge(m, fleet.Settings{}).refusal); err != nil {
 			return nil, err
 		}
 		cmd.Approve = &fleet.Decision{PlanHash: b.PlanHash, Notes: b.Notes, By: who(ctx), ConfirmSerial: b.ConfirmSerial, CheckSerial: true, OverCap: b.OverCap}

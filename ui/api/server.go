@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -35,6 +36,7 @@ type Server struct {
 	plans   planMemory
 
 	compared comparison
+	expected atomic.Pointer[expectations]
 
 	examining chan struct{} // allows one examination at a time
 }
@@ -183,7 +185,7 @@ func who(ctx context.Context) string { return auth.CallerOf(ctx).Name }
 // Presenter returns a presenter for the current moment.
 func (s *Server) Presenter() view.Presenter {
 	return view.Presenter{Now: s.cfg.Now(), Started: s.started, Contact: s.cfg.Contact.LastContact,
-		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember, Copies: s.copies(), BMCs: s.cfg.BMCs}
+		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember, Copies: s.copies(), BMCs: s.cfg.BMCs, Standards: s.standards()}
 }
 
 // PresenterFor is Presenter, which shows only what a viewer may see, with all that this caller may.

@@ -30,11 +30,11 @@ func (p *sitePlan) pruneExpectations() {
 }
 
 // escapes names the expectations that were about a machine, and are not about it with its new record.
-func (e expectations) escapes(old, m *fleet.Machine) (cautions []string) {
+func (e *expectations) escapes(old, m *fleet.Machine, t *fleet.Task) (cautions []string) {
 	if len(e.all) == 0 {
 		return nil
 	}
-	was, is := e.subject(old), e.subject(m)
+	was, is := e.subject(old, t), e.subject(m, t)
 	for _, one := range e.all {
 		if one.selects.Match(was) && !one.selects.Match(is) {
 			cautions = append(cautions, "expectation "+one.Name+" no longer checks its hardware")

@@ -224,14 +224,14 @@ func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine
 }
 
 // machineCautions says what a machine's new record means for the presets, expectations and tasks around it.
-func (p *sitePlan) machineCautions(old, m *fleet.Machine, expected expectations) (all []string) {
+func (p *sitePlan) machineCautions(old, m *fleet.Machine, expected *expectations) (all []string) {
 	switch old {
 	case m:
 		return nil
 	case nil:
 		old = &fleet.Machine{}
 	default:
-		all = append(p.changesPreset(old, m), expected.escapes(old, m)...)
+		all = append(p.changesPreset(old, m), expected.escapes(old, m, p.server.latestTask(m))...)
 	}
 	if keys := adminsOptions(replacing(old.DHCP, m.DHCP)); keys != "" {
 		all = append(all, "changes DHCP options that can choose what it boots: "+keys)

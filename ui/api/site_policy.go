@@ -12,7 +12,7 @@ import (
 // sitePolicy has every value, defaults too.
 func sitePolicy(st *fleet.State) *site.Policy {
 	p, power := st.Policy(), st.PowerPolicy()
-	return &site.Policy{SecondApprover: p.SecondApprover, ApprovalCap: new(p.ApprovalCap), ConfirmShutdowns: confirmShutdownsOf(p),
+	return &site.Policy{SecondApprover: p.SecondApprover, ApprovalCap: new(p.ApprovalCap), ConfirmShutdowns: confirmShutdownsOf(p), Concerns: concernsOf(p),
 		ApprovalWindowMinutes: new(int(p.ApprovalWindow / time.Minute)), ApprovalLifeMinutes: new(int(p.ApprovalLife / time.Minute)),
 		PowerGapSeconds: new(int(power.Gap / time.Second)), SoftOffSeconds: new(int(power.SoftOff / time.Second))}
 }
@@ -31,6 +31,9 @@ func withoutDefaults(p *site.Policy) *site.Policy {
 	if p.SecondApprover == defaults.SecondApprover {
 		p.SecondApprover = ""
 	}
+	if p.Concerns == defaults.Concerns {
+		p.Concerns = ""
+	}
 	if p.ConfirmShutdowns == defaults.ConfirmShutdowns {
 		p.ConfirmShutdowns = ""
 	}
@@ -44,6 +47,7 @@ func withDefaults(p site.Policy) *site.Policy {
 	}
 	p.SecondApprover = cmp.Or(p.SecondApprover, defaults.SecondApprover)
 	p.ConfirmShutdowns = cmp.Or(p.ConfirmShutdowns, defaults.ConfirmShutdowns)
+	p.Concerns = cmp.Or(p.Concerns, defaults.Concerns)
 	return &p
 }
 
@@ -60,7 +64,7 @@ func (p *sitePlan) putPolicy() {
 	life := cmp.Or(*want.ApprovalLifeMinutes, -1)
 	_, err := p.server.putPolicy(p.ctx, &policyIn{IfChangedAt: p.before.Policy().ChangedAt.Format(time.RFC3339Nano), Body: types.PolicyRequest{
 		ApprovalCap: *want.ApprovalCap, ApprovalWindowMinutes: *want.ApprovalWindowMinutes, SecondApprover: want.SecondApprover,
-		ApprovalLifeMinutes: life, PowerGapSeconds: want.PowerGapSeconds, SoftOffSeconds: want.SoftOffSeconds, ConfirmShutdowns: want.ConfirmShutdowns}})
+		ApprovalLifeMinutes: life, PowerGapSeconds: want.PowerGapSeconds, SoftOffSeconds: want.SoftOffSeconds, ConfirmShutdowns: want.ConfirmShutdowns, Concerns: want.Concerns}})
 	if refusal, is := err.(*fleet.Error); is && (refusal.Field == "approval_window" || refusal.Field == "approval_life") {
 		refusal.Field += "_minutes"
 	}

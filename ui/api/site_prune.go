@@ -9,6 +9,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // An object's own command removes much that is in use, because a person has named it. A site only fails to
@@ -118,10 +119,9 @@ func (p *sitePlan) useOfImage(name string) string {
 }
 
 func (p *sitePlan) useOfExpectation(name string) string {
-	only := p.server.expectations()
-	only.all = slices.DeleteFunc(only.all, func(e parsedExpectation) bool { return e.Name != name })
+	only := p.server.parseExpectations([]*fleet.Expectation{p.before.Expectation(name)})
 	barred := p.machinesThat(func(m *fleet.Machine) bool {
-		return slices.ContainsFunc(only.unmetBy(m), func(unmet string) bool { return !slices.Contains(m.AcceptedShortfalls(), unmet) })
+		return !view.ShortfallsAccepted(m, only.unmetBy(m, p.server.latestTask(m)))
 	})
 	if barred == "" {
 		return ""

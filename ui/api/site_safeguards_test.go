@@ -31,6 +31,7 @@ func TestSiteMarksWhatWeakensASafeguardAndNotTheWayBack(t *testing.T) {
 		{policy, "approval_life_minutes: 10", "", "last longer"},
 		{policy, "", "second_approver: never", "second person"},
 		{policy, "confirm_shutdowns: always", "", "no longer count"},
+		{policy, "concerns: refuse", "", "no longer refused"},
 		{preset, "old_data: keep", "old_data: erase", "erase the data disks"},
 		{preset, "old_data: keep", "", "erase the data disks"},
 		{preset, "", "erase_others: purge", "also erase"},

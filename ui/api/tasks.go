@@ -142,10 +142,12 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 		if err != nil {
 			warnings = append(warnings, err.Error())
 		}
-		out.Body.Warnings = slices.Concat(warnings, lost, s.expectations().hardwareWarnings(m, t.Spec.Settings))
+		out.Body.Warnings = slices.Concat(warnings, lost, s.judge(m, t.Spec.Settings).warnings)
 		if t.Status != wire.StatusBooting && t.Approval == nil {
 			out.Body.Start = s.startOf(m, t.Restart)
 		}
+	} else {
+		out.Body.Warnings = faultsAtStart(t)
 	}
 	return out
 }
@@ -180,7 +182,7 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 	}
 	cmd.ID, cmd.PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
 	if a := in.Body.Approve; a != nil {
-		if err := cmp.Or(requirePlanHash(a.PlanHash), s.expectations().refuse(m, cmd.Spec.Settings)); err != nil {
+		if err := cmp.Or(requirePlanHash(a.PlanHash), s.judge(m, cmd.Spec.Settings).refusal); err != nil {
 			return nil, err
 		}
 		cmd.Approve = &fleet.Decision{PlanHash: a.PlanHash, Notes: a.Notes, By: who(ctx), ConfirmSerial: a.ConfirmSerial, Disks: a.Disks, CheckSerial: true, OverCap: a.OverCap}
@@ -265,7 +267,7 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 		near, _ := st.CheckRoom(1, cmd.Spec) // a limit that is reached is the plan's problem
 		p.Warnings, p.Second = slices.Concat(warnings, near), s.second(ctx, st, 1)
 	})
-	p.Warnings = append(p.Warnings, s.expectations().hardwareWarnings(m, cmd.Spec.Settings)...)
+	p.Warnings = append(p.Warnings, s.judge(m, cmd.Spec.Settings).warnings...)
 	p.Start = s.startOf(m, cmd.Restart)
 	p.Settings = view.InstallSettings(cmd.Spec, img)
 	p.Restart = m == nil || !m.RunsAgent() && (p.Start == nil || !p.Start.InAdvance)
@@ -318,7 +320,7 @@ func (s *Server) decideTask(ctx context.Context, in *decideIn) (*taskOut, error)
 		}
 	}
 	power, err := s.powerOfDecision(in)
-	if err := cmp.Or(err, s.refuseUnexpected(in)); err != nil {
+	if err := cmp.Or(err, s.refuseByVerdict(in)); err != nil {
 		return nil, err
 	}
 	_, err = s.cfg.Cluster.Propose(ctx, fleet.DecideTask{TaskID: in.ID, Power: power, Approved: in.Body.Approved, Restart: in.Body.Restart,

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"time"
+
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -15,7 +17,7 @@ func (s *Server) startOf(m *fleet.Machine, restart bool) *types.Start {
 	if m.RunsAgent() {
 		return s.startOfSilentAgent(m, restart)
 	}
-	v := &types.Start{ReportedAt: m.ReportedAt}
+	v := &types.Start{ReportedAt: disksKnownAt(m)}
 	s.cfg.Cluster.View(func(st *fleet.State) { v.Later = st.NotInAdvance(m) })
 	v.InAdvance = restart && v.Later == ""
 	restart = restart && !m.Protected
@@ -42,6 +44,18 @@ func (s *Server) startOf(m *fleet.Machine, restart bool) *types.Start {
 		addDoubts(v, m)
 	}
 	return v
+}
+
+// disksKnownAt dates what is shown of the disks. An install or an erase changes that without a new report.
+func disksKnownAt(m *fleet.Machine) time.Time {
+	at := m.ReportedAt
+	if m.Installed != nil && m.Installed.At.After(at) {
+		at = m.Installed.At
+	}
+	if m.Erased != nil && m.Erased.At.After(at) {
+		at = m.Erased.At
+	}
+	return at
 }
 
 // addDoubts says what is wrong with the BMC that is to start the machine.

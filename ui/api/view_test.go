@@ -107,7 +107,7 @@ func TestQuestionDoesNotHideAnInstall(t *testing.T) {
 		{wire.StatusInstalling, types.PhaseInstalling}, {wire.StatusPendingApproval, types.PhaseWaiting}, {wire.StatusCompleted, types.PhaseWaiting}, {wire.StatusFailed, types.PhaseWaiting},
 	} {
 		m := &fleet.Machine{IDConflict: "which is it?"}
-		phase, text := view.MachinePhase(m, &fleet.Task{Status: c.status}, &wire.Progress{Stage: wire.StageDownloading, Percentage: 30})
+		phase, text := view.MachinePhase(m, &fleet.Task{Status: c.status}, &wire.Progress{Stage: wire.StageDownloading, Percentage: 30}, types.InstallVerdict{})
 		if phase != c.want || phase == types.PhaseWaiting && text != m.IDConflict {
 			t.Errorf("%s with a question is %s, %q; want %s", c.status, phase, text, c.want)
 		}
@@ -163,7 +163,7 @@ func TestAMachineWaitsForAPersonIfARefusedPasswordHidesItsPowerAfterARestore(t *
 		{fleet.NoShutdown, fleet.ProblemPassword, false},
 	} {
 		m := &fleet.Machine{Power: fleet.Power{Shutdown: c.shutdown, Problem: &fleet.PowerProblem{Kind: c.problem}}}
-		phase, text := view.MachinePhase(m, nil, nil)
+		phase, text := view.MachinePhase(m, nil, nil, types.InstallVerdict{})
 		if (phase == types.PhaseWaiting) != c.waits {
 			t.Errorf("%+v: %s, %q", c, phase, text)
 		}

@@ -98,3 +98,17 @@ func TestTimelineOfWhatIsNotKnown(t *testing.T) {
 		t.Errorf("milestones %v", got)
 	}
 }
+
+func TestALaterReportIsNotTimedAsTheAgentsStart(t *testing.T) {
+	first := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	again := first.Add(9 * time.Minute)
+	var marked []time.Time
+	for _, moment := range view.Timeline(nil, &fleet.Machine{FirstReport: first, ReportedAt: again}, &fleet.Task{ReportedAt: again}) {
+		if moment.Milestone == "agent" {
+			marked = append(marked, moment.At)
+		}
+	}
+	if len(marked) != 1 || !marked[0].Equal(first) {
+		t.Errorf("the agent has reported at %v, want %v", marked, first)
+	}
+}

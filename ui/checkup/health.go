@@ -85,17 +85,17 @@ func Disks(m *fleet.Machine) (disks []CheckedDisk) {
 	if m.Inventory == nil {
 		return nil
 	}
-	fixed := fixedDisks(m.Inventory)
+	fixed, faults := fixedDisks(m.Inventory), m.Faults()
 	for i := range m.Inventory.Disks {
 		d := &m.Inventory.Disks[i]
-		if checked := checkDisk(m, d); checked.Grade == wire.GradeBad || slices.Contains(fixed, d) {
+		if checked := checkDisk(m, d, faults); checked.Grade == wire.GradeBad || slices.Contains(fixed, d) {
 			disks = append(disks, checked)
 		}
 	}
 	return disks
 }
 
-func checkDisk(m *fleet.Machine, d *wire.Disk) CheckedDisk {
+func checkDisk(m *fleet.Machine, d *wire.Disk, faults []fleet.Fault) CheckedDisk {
 	id := d.ID()
 	c := CheckedDisk{Name: d.Name, ID: cmp.Or(id.String(), d.Name), Model: d.Model, Verdict: unread}
 	if m.Readings != nil {
@@ -110,6 +110,11 @@ func checkDisk(m *fleet.Machine, d *wire.Disk) CheckedDisk {
 		}
 	}
 	c.Verdict = c.withTrial(c.Test)
+	for _, f := range faults {
+		if f.Kind == fleet.FaultDiskWrite && f.Disk == id {
+			c.Verdict = c.withTrial(&wire.Trial{Grade: wire.GradeBad, Reason: reasonOf(f)})
+		}
+	}
 	return c
 }
 
@@ -144,39 +149,11 @@ func Cables(m *fleet.Machine) (cables []Cable) {
 	return cables
 }
 
-// Faults names everything that is bad, a sentence each.
-func Faults(m *fleet.Machine) (faults []string) {
-	add := func(what string, grade wire.Grade, reason string) {
-		if grade == wire.GradeBad {
-			faults = append(faults, what+" is "+Verdict{grade, reason}.String())
-		}
-	}
-	faults = lostSinceReport(m)
-	for _, d := range Disks(m) {
-		add("disk "+d.ID, d.Grade, d.Reason)
-	}
-	memory := Memory(m)
-	add("its memory", memory.Grade, memory.Reason)
-	for _, c := range Cables(m) {
-		add("the link of card "+c.MAC, c.Grade, c.Reason)
-	}
-	if m.Checked != nil {
-		add("its link to the node", m.Checked.Link.Grade, m.Checked.Link.Reason)
-	}
-	if m.Power.Critical {
-		faults = append(faults, "its BMC says that its health is Critical; the BMC's own log has the reason")
-	}
-	return faults
-}
-
 // Health is bad if anything is, and good if the memory and every disk are known to be.
 func Health(m *fleet.Machine) wire.Grade {
-	if m.Readings == nil && m.Checked == nil && !m.Power.Critical && len(lostSinceReport(m)) == 0 {
-		return wire.GradeUnknown
-	}
 	untold := func(d CheckedDisk) bool { return d.Grade != wire.GradeGood }
 	switch {
-	case len(Faults(m)) > 0:
+	case len(m.Faults()) > 0:
 		return wire.GradeBad
 	case Memory(m).Grade != wire.GradeGood || slices.ContainsFunc(Disks(m), untold):
 		return wire.GradeUnknown

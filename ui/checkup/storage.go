@@ -12,9 +12,23 @@ import (
 // LostDisks has a sentence for each disk that the arrays of a system lack.
 func LostDisks(st *fleet.Storage) (sentences []string) {
 	for _, d := range st.Lost() {
-		sentences = append(sentences, diskName(d.Disk)+" is lost: "+whatIsLeft(st, d.Arrays))
+		sentences = append(sentences, lostText(st, d.Disk))
 	}
 	return sentences
+}
+
+// lostText says what the loss of a disk means for the arrays. st may be nil.
+func lostText(st *fleet.Storage, disk wire.DiskID) string {
+	text := diskName(disk) + " is lost"
+	if st == nil {
+		return text
+	}
+	for _, d := range st.Lost() {
+		if d.Disk == disk {
+			return text + ": " + whatIsLeft(st, d.Arrays)
+		}
+	}
+	return text
 }
 
 // Rebuilds has a sentence for each disk that the arrays of a system are filling.
@@ -23,15 +37,6 @@ func Rebuilds(st *fleet.Storage) (sentences []string) {
 		sentences = append(sentences, diskName(d.Disk)+" is being filled: "+subject(d.Arrays, "is", "are")+" not whole yet")
 	}
 	return sentences
-}
-
-// lostSinceReport is LostDisks, unless the agent has seen the machine since. Its readings then know better.
-func lostSinceReport(m *fleet.Machine) []string {
-	st := m.Storage()
-	if st == nil || m.ReportedAt.After(st.ChangedAt) {
-		return nil
-	}
-	return LostDisks(st)
 }
 
 func diskName(id wire.DiskID) string {

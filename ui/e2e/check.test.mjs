@@ -46,6 +46,7 @@ test('a rack is checked, and a review follows the readings', async () => {
   await sees('p.note.bad', 'Health: disk');
 
   await node.api('expectations/web', { select: '*', expect: 'health:good' }, 'PUT');
+  await sees('.health', 'web expects health:good');
   await page.locator('.health [data-do=accept]').scrollIntoViewIfNeeded();
   await inspect(page, '.health', 'health');
   await page.click('.health [data-do=accept]');
@@ -73,4 +74,51 @@ test('a rack is checked, and a review follows the readings', async () => {
   const csv = await readFile(await download.path(), 'utf8');
   assert.equal(csv.match(/1 GB\/s/g).length, 4);
   assert.deepEqual(errors, []);
+});
+
+test('a bad machine needs a person and starts unticked, until it is accepted', async () => {
+  const node = await startNode({ machines: 3, phase: 'discovered' });
+  await read(node, 'm-2', 'bad');
+  const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+  const sees = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
+  await page.goto(`${node.url}#/overview`);
+  await sees('[data-part=needs]', 'worn');
+  await node.api('expectations/big', { select: 'id=m-3', expect: 'disks=99' }, 'PUT');
+  await sees('[data-part=health]', '1 machine is not as expected');
+  await inspect(page, '.overview', 'overview');
+
+  await page.goto(`${node.url}#/`);
+  await sees('tr[data-key="m/m-3"]', 'not as expected');
+  await node.api('expectations/big', undefined, 'DELETE');
+  await sees('tr[data-key="m/m-3"]', 'ready to install');
+  await page.check('th.c-pick input');
+  await actOnSelection(page, 'install');
+  await sees('dialog', '2 of 3 ticked · 1 not advised');
+  assert.equal(await page.isChecked('dialog [data-machine=m-2] input'), false);
+  await inspect(page, 'dialog', 'unticked');
+  await page.keyboard.press('Escape');
+
+  await page.goto(`${node.url}#/m/m-2/hardware`);
+  await page.click('.health [data-do=accept]');
+  await page.click('dialog [data-confirm]');
+  await sees('.health', 'out (accepted');
+  await page.goto(`${node.url}#/overview`);
+  await sees('[data-part=needs]', 'Nothing.');
+});
+
+test('a machine that is off is powered on and checked', async () => {
+  const node = await startNode({ machines: 1, phase: 'discovered' });
+  await node.api('bmc-networks', { network: '127.0.0.1/32', user: 'root', password: 'secret' }, 'PUT');
+  await node.api('machines/m-1/bmc', { address: '127.0.0.1' }, 'PUT');
+  await node.step('bmc-off', ['m-1']);
+  const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
+  await page.goto(`${node.url}#/m/m-1/hardware`);
+  await page.click('.health [data-do=check]');
+  await page.locator('dialog [data-do=power-on]').waitFor();
+  await inspect(page, 'dialog', 'off');
+  await page.click('dialog [data-do=power-on]');
+  await page.locator('dialog [data-power=power_on]').waitFor();
+  await page.click('dialog [data-confirm]');
+  await page.locator('dialog td', { hasText: 'Is tested when it netboots.' }).waitFor();
+  assert.equal((await node.api('machines/m-1')).next_boot.profile, 'agent');
 });

@@ -60,6 +60,9 @@ func (Policy) safeguards() safeguards[Policy] {
 		"soft_off_seconds": func(was, is *Policy) string {
 			return when(*is.SoftOffSeconds < *was.SoftOffSeconds, "weakens the policy: systems have less time to shut down before their power is cut")
 		},
+		"concerns": func(was, _ *Policy) string {
+			return when(was.Concerns == "refuse", "weakens the policy: installs that raise a concern are no longer refused")
+		},
 		"confirm_shutdowns": func(was, _ *Policy) string {
 			return when(was.ConfirmShutdowns == "always", "weakens the policy: programs no longer count the machines that they shut down")
 		},

@@ -45,6 +45,7 @@ type Policy struct {
 	PowerGapSeconds       *int   `json:"power_gap_seconds,omitempty" doc:"Between two machines being powered on"`
 	SoftOffSeconds        *int   `json:"soft_off_seconds,omitempty" doc:"How long a system has to shut down before its power is cut"`
 	ConfirmShutdowns      string `json:"confirm_shutdowns,omitempty" enum:"interactive,always" doc:"Whether programs, too, have to count the machines that they shut down"`
+	Concerns              string `json:"concerns,omitempty" enum:"warn,refuse" doc:"What becomes of an install that is likely to go wrong, such as one on a bad machine"`
 }
 
 // Image comes from the catalogue, a URL or a file.

@@ -23,7 +23,7 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showPolicy(w, p) })
 		})}
 	var limit, window, life, gap, softOff int
-	var second, confirmShutdowns string
+	var second, confirmShutdowns, concerns string
 	set := &cobra.Command{Use: "set", Short: "Change the policy; settings that are not given keep their values", Args: cobra.NoArgs,
 		Long: "Changes the settings that are given, and keeps the others. The defaults below are those of a new\n" +
 			"cluster.\n\n" +
@@ -59,7 +59,7 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 			if cmd.Flags().Changed("soft-off") {
 				p.SoftOffSeconds = &softOff
 			}
-			p.ConfirmShutdowns = confirmShutdowns
+			p.ConfirmShutdowns, p.Concerns = confirmShutdowns, concerns
 			if p, err = c.SetPolicy(cmd.Context(), p.PolicyRequest); err != nil {
 				return err
 			}
@@ -72,6 +72,7 @@ func PolicyCommand(node *cli.Node) *cobra.Command {
 	set.Flags().IntVar(&gap, "power-gap", 1, "`seconds` between two machines being powered on (0 to 60)")
 	set.Flags().IntVar(&softOff, "soft-off", 120, "`seconds` that a system has to shut down before its power is cut (0 to 1800)")
 	set.Flags().StringVar(&confirmShutdowns, "confirm-shutdowns", "", "`who` has to give the number of running machines that are shut down: interactive (only people) or always (scripts too)")
+	set.Flags().StringVar(&concerns, "concerns", "", "`what` to do about an install that is likely to go wrong, as on a bad machine: warn or refuse")
 	cmd.AddCommand(show, set)
 	return cmd
 }
@@ -87,6 +88,7 @@ func showPolicy(w io.Writer, p types.ErasePolicy) {
 		cli.Row(w, "soft off", fmt.Sprintf("%d s to shut down", *p.SoftOffSeconds))
 	}
 	cli.OptionalRows(w, "confirm shutdowns", p.ConfirmShutdowns)
+	cli.OptionalRows(w, "concerns", p.Concerns)
 	if p.By != "" {
 		cli.Row(w, "changed", fmt.Sprintf("by %s at %s", p.By, cli.When(p.ChangedAt)))
 	}

@@ -28,6 +28,8 @@ type nodeStatus struct {
 	Audit *fleet.AuditExtent `json:"audit,omitempty"`
 	// Degraded are the machines that have lost a disk, or whose storage has a fault.
 	Degraded []degradedMachine `json:"degraded,omitempty"`
+	// Bad are the other machines that need a person because of their health.
+	Bad []badMachine `json:"bad,omitempty"`
 }
 
 type degradedMachine struct {
@@ -82,6 +84,12 @@ func StatusCommand(node *cli.Node) *cobra.Command {
 					}
 				}
 			}
+			if s.Stats.Bad > 0 {
+				s.Bad, err = badMachines(cmd.Context(), c)
+				if err != nil {
+					return err
+				}
+			}
 			health := s.Cluster.Assess()
 			s.Health.Status = health.Status // a node of an older version always says ok
 			err = node.Print(cmd.OutOrStdout(), s, func(w io.Writer) { showStatus(w, s, health.Problems) })
@@ -120,6 +128,7 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	if more := len(s.Degraded) - shownDegraded; more > 0 {
 		cli.Row(w, "DEGRADED", fmt.Sprintf("%d more; see lpmos machine list is:degraded", more))
 	}
+	showVerdicts(w, s.Stats, s.Bad)
 	cli.Row(w, "tasks", Counts(s.Stats.Tasks))
 	cli.Row(w, "images", s.Stats.Images)
 	if s.Audit != nil && s.Audit.Dropped > 0 {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -74,9 +75,10 @@ func showExpectations(w io.Writer, all []types.Expectation) {
 
 func machineAccept(node *cli.Node) *cobra.Command {
 	var cancel bool
-	cmd := &cobra.Command{Use: "accept MACHINE", Short: "Let a machine be installed though its hardware is not as expected", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
-		Long: "Lets a machine be installed although it does not meet an expectation. This covers only what is wrong\n" +
-			"now: if the machine later falls short in another way, it is refused again.",
+	cmd := &cobra.Command{Use: "accept MACHINE", Short: "Accept a machine whose hardware is bad or not as expected", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
+		Long: "Accepts a machine as it is. One that does not meet an expectation can then be installed, and a bad one no longer needs " +
+			"a person. Disk rules still pass over its bad disks.\n\n" +
+			"This covers only what is wrong now: a new fault or shortfall has to be accepted again.",
 		Example: "  lpmos machine accept web-17\n" +
 			"  # Take that back\n" +
 			"  lpmos machine accept web-17 --cancel",
@@ -92,17 +94,22 @@ func machineAccept(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var unmet []string
+			var shown types.HardwareAcceptance
 			if m.Checkup != nil {
-				unmet = m.Checkup.Unmet
+				shown.Unmet = m.Checkup.Unmet
 			}
-			m, err = c.AcceptHardware(cmd.Context(), id, unmet)
+			if m.Checkup != nil && (len(m.Verdict.Concerns) > 0 || m.Checkup.FaultsAccepted) { // an older node says neither, and takes no faults
+				shown.Faults = m.Checkup.Faults
+			}
+			m, err = c.AcceptHardware(cmd.Context(), id, shown)
 			if err != nil {
 				return err
 			}
 			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
-				for _, one := range unmet {
-					cli.Row(w, "accepted", m.Name, one)
+				for _, one := range slices.Concat(shown.Unmet, shown.Faults) {
+					if !slices.Contains(m.Verdict.Concerns, one) { // as during an upgrade
+						cli.Row(w, "accepted", m.Name, one)
+					}
 				}
 			})
 		})}

@@ -2,6 +2,7 @@ package machinecmd
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -24,16 +25,18 @@ import (
 func machineCheck(node *cli.Node) *cobra.Command {
 	var order types.CheckOrder
 	var filter string
-	var asCSV, noTest bool
+	var asCSV, noTest, restart bool
 	cmd := &cobra.Command{Use: "check MACHINE…|--select FILTER", Short: "Test memory, disks and link without writing anything, and compare the machines",
 		Long: "Tests the machines that wait in the agent, or that were asked to boot it. Other machines are shown with their last " +
-			"readings. Nothing is written, and no machine is restarted.\n\n" +
+			"readings. Nothing is written.\n\n" +
+			"With --restart, the other machines are brought into the agent first: their BMCs power them on, or shut them down and " +
+			"restart them. A machine that has a system boots it again after the test.\n\n" +
 			"The result is one table with their health, their cables, and how they differ from their siblings and from what is " +
 			"expected.\n\n" +
 			"The exit code is 1 if a machine is bad, not as expected or unlike its siblings. Otherwise it is 6 if a machine could not " +
 			"be tested, and 0 if all is well.\n\n" +
 			consent.FilterHelp,
-		Example: "  lpmos machine check --select rack=r7\n  lpmos machine check --select rack=r7 --no-test --csv > r7.csv",
+		Example: "  lpmos machine check --select rack=r7\n  # Power on a delivery and check it\n  lpmos machine check --select state=expected --restart\n  lpmos machine check --select rack=r7 --no-test --csv > r7.csv",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 			order.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter)
 			switch {
@@ -41,6 +44,14 @@ func machineCheck(node *cli.Node) *cobra.Command {
 				return err
 			case order.Seconds < fleet.MinCheckSeconds || order.Seconds > fleet.MaxCheckSeconds:
 				return &cli.UsageError{Err: fmt.Errorf("--seconds has to be %d to %d", fleet.MinCheckSeconds, fleet.MaxCheckSeconds)}
+			case restart && noTest:
+				return &cli.UsageError{Err: errors.New("give --restart or --no-test, not both")}
+			}
+			if restart {
+				order.Selection, err = consent.StartMachines(cmd, c, types.MachinesAction{Selection: order.Selection, Action: api.ActionBootForCheck, Restart: true})
+				if err != nil {
+					return err
+				}
 			}
 			var t types.CheckTable
 			if noTest {
@@ -62,6 +73,8 @@ func machineCheck(node *cli.Node) *cobra.Command {
 		})}
 	consent.SelectFlag(cmd, &filter)
 	cmd.Flags().IntVar(&order.Seconds, "seconds", api.DefaultCheckSeconds, "how long the test takes at most")
+	cmd.Flags().BoolVar(&restart, "restart", false, "power on or restart the machines that are not in the agent")
+	consent.ConfirmFlag(cmd, consent.ShutDownMachines)
 	cmd.Flags().BoolVar(&noTest, "no-test", false, "only show what is known already")
 	cmd.Flags().BoolVar(&asCSV, "csv", false, "print the table as CSV")
 	return cmd

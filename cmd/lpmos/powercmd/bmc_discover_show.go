@@ -45,6 +45,7 @@ func (f *discoverFlags) store(cmd *cobra.Command, node *cli.Node, c *client.Clie
 		cli.Row(w, "stored "+summary)
 		if countAction(d, api.BMCIsNew) > 0 {
 			cli.Row(w, "to install the new ones: lpmos install --select "+selectionOf(d.Labels)+" --restart --wait-for-machines 20m --wait")
+			cli.Row(w, "to power them on and check them first: lpmos machine check --select "+selectionOf(d.Labels)+" --restart")
 		}
 	})
 	return cmp.Or(err, leftOutBMCs(d))

@@ -34,8 +34,9 @@ func (c *Client) DeleteExpectation(ctx context.Context, name string) error {
 }
 
 // AcceptHardware lets a machine be installed in spite of these shortfalls.
-func (c *Client) AcceptHardware(ctx context.Context, id string, unmet []string) (types.Machine, error) {
-	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, "accept"), nil, types.HardwareAcceptance{Unmet: append([]string{}, unmet...)})
+func (c *Client) AcceptHardware(ctx context.Context, id string, shown types.HardwareAcceptance) (types.Machine, error) {
+	shown.Unmet = append([]string{}, shown.Unmet...)
+	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, "accept"), nil, shown)
 }
 
 // EndAcceptance takes that back.

@@ -62,6 +62,7 @@ type ReviewRow struct {
 	Untouched    []DiskSummary  `json:"untouched,omitempty"`
 	Network      string         `json:"network_config,omitempty" doc:"The YAML that it gets"`
 	Warnings     []string       `json:"warnings,omitempty"`
+	Concerns     []string       `json:"concerns,omitempty" doc:"Why this install is likely to go wrong; the warnings say it too. The page leaves such a row unticked"`
 	FastBoot     bool           `json:"fast_boot,omitempty" doc:"It gets a fast boot"`
 	FastBootText string         `json:"fast_boot_text,omitempty" doc:"If one was asked for: how it goes, or why the machine gets none"`
 	Start        *Start         `json:"start,omitempty" doc:"Absent if its agent is waiting"`

@@ -18,11 +18,13 @@ type Checkup struct {
 	TestedAt  time.Time `json:"tested_at,omitzero"`
 	Testing   string    `json:"testing,omitempty" enum:"running,after_netboot" doc:"A test has been asked for, and is awaited"`
 	NotTested string    `json:"not_tested,omitempty" doc:"Why the test that was asked for has no result, and what to do"`
+	NeedsBoot bool      `json:"needs_boot,omitempty" doc:"It cannot be tested now, and the action boot_for_check would start it"`
 
-	Faults      []string          `json:"faults,omitempty" doc:"What is bad, as sentences"`
-	Unmet       []string          `json:"unmet,omitempty" doc:"Where it is not as the site expects"`
-	Accepted    *fleet.Acceptance `json:"accepted,omitempty" doc:"Who has accepted all of unmet"`
-	Differences []string          `json:"differences,omitempty" doc:"Where it differs from its siblings"`
+	Faults         []string          `json:"faults,omitempty" doc:"What is bad, as sentences"`
+	FaultsAccepted bool              `json:"faults_accepted,omitempty" doc:"Somebody has accepted all of faults"`
+	Unmet          []string          `json:"unmet,omitempty" doc:"Where it is not as the site expects"`
+	Accepted       *fleet.Acceptance `json:"accepted,omitempty" doc:"Who has accepted all of unmet"`
+	Differences    []string          `json:"differences,omitempty" doc:"Where it differs from its siblings"`
 
 	Memory   checkup.CheckedMemory `json:"memory"`
 	Disks    []checkup.CheckedDisk `json:"disks,omitempty"`

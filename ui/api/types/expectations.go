@@ -16,5 +16,6 @@ type ExpectationList struct {
 
 // HardwareAcceptance is the body of POST /machines/{id}/accept.
 type HardwareAcceptance struct {
-	Unmet []string `json:"unmet" doc:"The unmet of the machine's checkup, as it was shown"`
+	Unmet  []string `json:"unmet" doc:"The unmet of the machine's checkup, as it was shown"`
+	Faults []string `json:"faults,omitempty" doc:"The faults of its checkup, as they were shown. Without them, no further fault is accepted"`
 }

@@ -59,7 +59,9 @@ type Machine struct {
 	Timeline    []Moment        `json:"timeline,omitempty" doc:"Its history, oldest first; only when getting a single machine"`
 	Stall       *Stall          `json:"stall,omitempty" doc:"Why it is stalled"`
 
-	Health   wire.Grade       `json:"health" enum:"good,bad,unknown" doc:"By its last readings and test, and its BMC"`
+	Verdict InstallVerdict `json:"verdict,omitzero" required:"false" doc:"Why it cannot or should not be installed; absent if nothing speaks against that"`
+
+	Health   wire.Grade       `json:"health" enum:"good,bad,unknown" doc:"By its last readings and test, failed writes, and its BMC"`
 	Hardware *filter.Hardware `json:"hardware,omitempty" doc:"Its parts, as filters count them"`
 	Checkup  *Checkup         `json:"checkup,omitempty" doc:"Only in GET /machines/{id}, once it has reported"`
 

@@ -3,10 +3,10 @@ package types
 // MachinesAction is the body of POST /machines/actions.
 type MachinesAction struct {
 	Selection
-	Action  string         `json:"action" enum:"cancel,retry,scan,edit,protect,unprotect,boot,forget,power_on,power_off,power_cycle,confirm_bmc,trust_certificates,create_bmc_account,boot_every_time,end_every_boot"`
+	Action  string         `json:"action" enum:"cancel,retry,scan,edit,protect,unprotect,boot,forget,power_on,power_off,power_cycle,confirm_bmc,trust_certificates,create_bmc_account,boot_every_time,end_every_boot,boot_for_check"`
 	Record  *MachineRecord `json:"record,omitempty" doc:"For edit"`
 	Profile string         `json:"profile,omitempty" doc:"For boot and boot_every_time; one that erases nothing"`
-	Restart bool           `json:"restart,omitempty" doc:"For retry, scan and boot: restart machines that are running a system"`
+	Restart bool           `json:"restart,omitempty" doc:"For retry, scan, boot and boot_for_check: restart machines that are running a system"`
 	Hard    bool           `json:"hard,omitempty" doc:"For power_off and power_cycle"`
 	Netboot bool           `json:"netboot,omitempty" doc:"For power_on and power_cycle"`
 

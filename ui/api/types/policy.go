@@ -11,6 +11,7 @@ type PolicyRequest struct {
 	PowerGapSeconds       *int   `json:"power_gap_seconds,omitempty" minimum:"0" maximum:"60" doc:"Between two machines being powered on; omit it to keep the current value"`
 	SoftOffSeconds        *int   `json:"soft_off_seconds,omitempty" minimum:"0" maximum:"1800" doc:"How long a system has to shut down before its power is cut; omit it to keep the current value"`
 	ConfirmShutdowns      string `json:"confirm_shutdowns,omitempty" enum:"interactive,always" doc:"Who has to give the number of machines that a request shuts down: people at a terminal or on the page, or programs too; omit it to keep the current value"`
+	Concerns              string `json:"concerns,omitempty" enum:"warn,refuse" doc:"What becomes of an install that is likely to go wrong, such as one on a bad machine that nobody has accepted; omit it to keep the current value"`
 }
 
 // ErasePolicy limits how much one person can approve.

@@ -6,8 +6,10 @@ import "github.com/lpmos/lpmos/agent/wire"
 type Stats struct {
 	Machines map[Phase]int       `json:"machines" doc:"Count by phase"`
 	Tasks    map[wire.Status]int `json:"tasks" doc:"Count by status"`
-	NeedsYou int                 `json:"needs_you" doc:"Machines that wait for a person, failed, are lost or degraded"`
+	NeedsYou int                 `json:"needs_you" doc:"Machines that wait for a person, failed, are lost, stalled or degraded, or are bad and not accepted"`
 	Degraded int                 `json:"degraded,omitempty" doc:"Machines that have lost a disk, or whose storage has a fault"`
+	Bad      int                 `json:"bad,omitempty" doc:"Machines whose health is bad, accepted or not"`
+	Verdicts map[string]int      `json:"verdicts,omitempty" doc:"Count by whether they can be installed: ready, concern, or the first obstacle"`
 	Images   int                 `json:"images"`
 	Index    uint64              `json:"index" doc:"Log index of the last change"`
 	Node     string              `json:"node" doc:"The node that counted"`

@@ -12,7 +12,7 @@ type Start struct {
 	Text       string    `json:"text" doc:"Follows the machine's name, such as: is off: it will be powered on"`
 	InAdvance  bool      `json:"in_advance,omitempty" doc:"The plan can be approved now, from the last report"`
 	Later      string    `json:"later,omitempty" doc:"Why it cannot, even with restart"`
-	ReportedAt time.Time `json:"reported_at,omitzero" doc:"When the agent last saw the disks"`
+	ReportedAt time.Time `json:"reported_at,omitzero" doc:"When the agent last saw or wrote the disks"`
 	Unverified bool      `json:"unverified,omitempty" doc:"Its BMC may be another machine's, so a restart has to be counted"`
 	Unread     bool      `json:"unread,omitempty" doc:"Its BMC is being asked for the first time, so a later review will know more"`
 }

@@ -62,6 +62,9 @@ type listMachine struct {
 	Health   wire.Grade           `json:"health,omitempty"` // absent if unknown
 	Hardware *filter.Hardware     `json:"hardware,omitempty"`
 	Storage  *types.StorageHealth `json:"storage,omitempty"` // only if it is worth a mention
+
+	Verdict    types.InstallVerdict `json:"verdict,omitzero"` // only if it needs a person or is not as expected
+	Unfinished bool                 `json:"unfinished,omitempty"`
 }
 
 type listSummary struct {
@@ -155,7 +158,10 @@ func MachineForList(m types.Machine) *listMachine {
 		UnseenSince: toSecond(m.UnseenSince), ContactAt: toSecond(m.ContactAt), ReportedAt: toSecond(m.ReportedAt),
 		Summary: listSummary{Vendor: s.Vendor, Product: s.Product, Firmware: s.Firmware, Cores: s.Cores, Threads: s.Threads, MemoryBytes: s.MemoryBytes},
 	}
-	out.Hardware = m.Hardware
+	out.Hardware, out.Unfinished = m.Hardware, m.Unfinished
+	if m.Verdict.NeedsPerson || m.Verdict.Has(types.ObstacleUnexpected) {
+		out.Verdict = m.Verdict
+	}
 	if m.Storage.Notable() {
 		out.Storage = &types.StorageHealth{State: m.Storage.State, Text: m.Storage.Text, Lost: m.Storage.Lost}
 	}
@@ -232,14 +238,10 @@ const PartRows = 100
 func (l Presenter) UrgentFirst(p *Picture) []*fleet.Machine {
 	var needs, active, rest []*fleet.Machine
 	for _, m := range p.Machines {
-		if m.Storage().Degraded() {
+		switch a := l.attention(m, p.Task(m.TaskID)); {
+		case a.Needed():
 			needs = append(needs, m)
-			continue
-		}
-		switch phase, _ := l.Phase(m, p.Task(m.TaskID)); phase {
-		case types.PhaseWaiting, types.PhaseFailed, types.PhaseLost:
-			needs = append(needs, m)
-		case types.PhaseInstalled, types.PhaseErased, types.PhaseExpected:
+		case a.Phase == types.PhaseInstalled, a.Phase == types.PhaseErased, a.Phase == types.PhaseExpected:
 			rest = append(rest, m)
 		default:
 			active = append(active, m)

@@ -132,8 +132,8 @@ func bootPhase(n *fleet.NextBoot) (types.Phase, string) {
 
 // MachinePhase returns a machine's phase and its description. That holds no time of day, which only
 // the reader's own clock can show.
-func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (types.Phase, string) {
-	phase, text := workPhase(m, t, p)
+func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.InstallVerdict) (types.Phase, string) {
+	phase, text := workPhase(m, t, p, v)
 	idle := phase == types.PhaseDiscovered || phase == types.PhaseInstalled || phase == types.PhaseErased
 	switch {
 	case phase == types.PhaseDiscovered && m.Expected():
@@ -150,7 +150,7 @@ func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (types.Phas
 }
 
 // workPhase derives a machine's phase from its task or, failing that, from its disk.
-func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (types.Phase, string) {
+func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.InstallVerdict) (types.Phase, string) {
 	if runsFromMemory(m, t) {
 		return types.PhaseInstalled, "boots profile " + m.EveryBoot.Profile + " every time"
 	}
@@ -184,13 +184,14 @@ func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress) (types.Phase, 
 	case m.Installed != nil:
 		return types.PhaseInstalled, "runs " + m.Installed.Image
 	case m.Erased != nil && m.Erased.Partial:
-		return types.PhaseDiscovered, erasedText(m.Erased)
+		return types.PhaseDiscovered, withVerdict(erasedText(m.Erased), v)
 	case m.Erased != nil:
-		return types.PhaseErased, erasedText(m.Erased)
+		return types.PhaseErased, withVerdict(erasedText(m.Erased), v)
 	case t != nil:
-		return TaskPhase(t, p)
+		phase, text := TaskPhase(t, p)
+		return phase, withVerdict(text, v)
 	}
-	return types.PhaseDiscovered, "ready to install"
+	return types.PhaseDiscovered, idleText(m, v)
 }
 
 // Lost reports whether the machine's agent should be talking to us and has

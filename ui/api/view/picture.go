@@ -65,26 +65,21 @@ func (l Presenter) Count(p *Picture) types.Stats {
 	for _, phase := range phases {
 		st.Machines[phase] = 0
 	}
+	st.Verdicts = make(map[string]int, len(verdictSummaries))
+	for _, summary := range verdictSummaries {
+		st.Verdicts[summary] = 0
+	}
 	for _, m := range p.Machines {
-		t := p.Task(m.TaskID)
-		phase := types.PhaseLost
-		if !l.Lost(m, t) {
-			// The log knows every change of stage, and phases need no more.
-			var progress *wire.Progress
-			if t != nil {
-				progress = t.Progress
-			}
-			phase, _ = MachinePhase(m, t, progress)
-			if waits, text := l.ImageWait(m, t); text != "" {
-				phase = waits
-			}
-		}
-		st.Machines[phase]++
-		degraded := m.Storage().Degraded()
-		if degraded {
+		a := l.attention(m, p.Task(m.TaskID))
+		st.Machines[a.Phase]++
+		st.Verdicts[a.Verdict.Summary()]++
+		if a.Degraded {
 			st.Degraded++
 		}
-		if phase == types.PhaseWaiting || phase == types.PhaseFailed || phase == types.PhaseLost || degraded {
+		if len(a.Verdict.Concerns) > 0 || m.Accepted != nil && len(m.Faults()) > 0 {
+			st.Bad++
+		}
+		if a.Needed() {
 			st.NeedsYou++
 		}
 	}

@@ -26,6 +26,8 @@ type Presenter struct {
 	Stall func(mac string) *types.Stall
 	// Plan, if set, is called with every plan that is shown.
 	Plan func(hash string, p *wire.Plan)
+	// Standards, if set, are part of every verdict.
+	Standards Standards
 
 	Copies *CopyFinder
 	BMCs   interface {
@@ -124,7 +126,8 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	if m.Hung != nil {
 		v.HungModel = m.Hung.String()
 	}
-	v.Phase, v.PhaseText = l.Phase(m, t)
+	v.Verdict = l.Verdict(m, t)
+	v.Phase, v.PhaseText = l.phase(m, t, v.Verdict)
 	v.ApprovedInstall = ApprovedInstall(m, t, l.Now)
 	v.Stall = l.StallOf(m.IDs.MACs...)
 	if v.Addresses == nil {
@@ -182,6 +185,10 @@ func span(d time.Duration) string {
 
 // Phase returns a machine's phase and its description.
 func (l Presenter) Phase(m *fleet.Machine, t *fleet.Task) (types.Phase, string) {
+	return l.phase(m, t, l.Verdict(m, t))
+}
+
+func (l Presenter) phase(m *fleet.Machine, t *fleet.Task, v types.InstallVerdict) (types.Phase, string) {
 	if l.Lost(m, t) {
 		return types.PhaseLost, lostText(l.Now.Sub(l.LastHeard(m)), t)
 	}
@@ -192,7 +199,7 @@ func (l Presenter) Phase(m *fleet.Machine, t *fleet.Task) (types.Phase, string) 
 	if t != nil {
 		p = l.Progress(t)
 	}
-	return MachinePhase(m, t, p)
+	return MachinePhase(m, t, p, v)
 }
 
 // FullMachine is the view of one machine with its boot events.

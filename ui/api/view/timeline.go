@@ -26,12 +26,30 @@ func Timeline(seen []types.Sighting, m *fleet.Machine, t *fleet.Task) []types.Mo
 	if m != nil && (t == nil || !m.ReportedAt.Equal(t.ReportedAt)) && !m.ReportedAt.IsZero() {
 		out = append(out, types.Moment{At: m.ReportedAt, Source: "machine", Milestone: "agent", Text: "agent sent the hardware list"})
 	}
+	out = withFirstReport(out, m)
 	out = append(out, bootMoments(m)...)
 	out = append(out, powerMoments(m)...)
 	out = append(out, storageMoments(m)...)
 	slices.SortStableFunc(out, func(a, b types.Moment) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(rank(a), rank(b))) })
 	measure(out)
 	return out
+}
+
+// withFirstReport gives the milestone to the first report of a boot. An agent reports again when a task ends, and
+// the time until then is no part of its start.
+func withFirstReport(all []types.Moment, m *fleet.Machine) []types.Moment {
+	if m == nil || m.FirstReport.IsZero() {
+		return all
+	}
+	for i, moment := range all {
+		if moment.Milestone == "agent" && moment.At.After(m.FirstReport) {
+			all[i].Milestone = ""
+		}
+	}
+	if slices.ContainsFunc(all, func(moment types.Moment) bool { return moment.Milestone == "agent" && moment.At.Equal(m.FirstReport) }) {
+		return all
+	}
+	return append(all, types.Moment{At: m.FirstReport, Source: "machine", Milestone: "agent", Text: "agent sent the hardware list"})
 }
 
 // bootMoments are the lines about one-time boots.

@@ -1,7 +1,7 @@
 // @ts-check
 // The table of a review: one line for each machine, which unfolds to all its disks.
 
-import { atRisk, canTick } from './ticks.js';
+import { canTick, hasConcern, isSafe } from './ticks.js';
 import { h, keep } from '../lib/html.js';
 import { withCommand } from '../lib/prepare_command.js';
 import { diskDetails, erasedLines, kindOf } from '../review/details.js';
@@ -33,8 +33,8 @@ export class ReviewTable {
       onchange();
     };
     // Disks with data have a button of their own, so that "all" never includes them by accident.
-    this.all = h('input', { type: 'checkbox', aria: { label: 'Every machine without data to lose' }, onchange: () => this.tick((row) => !this.all.checked || !atRisk(row), this.all.checked) });
-    this.withData = h('button.small', { type: 'button', onclick: () => this.tick((row) => row.has_data, true) });
+    this.all = h('input', { type: 'checkbox', aria: { label: 'Every machine without data to lose' }, onchange: () => this.tick((row) => !this.all.checked || isSafe(row), this.all.checked) });
+    this.withData = h('button.small', { type: 'button', onclick: () => this.tick((row) => row.has_data && !hasConcern(row), true) });
     this.unfold = h('button.small.warn', { type: 'button', data: { do: 'warnings' }, onclick: () => this.#toggleWarnings() });
     this.counts = h('p.soft');
     this.body = h('tbody');
@@ -74,7 +74,7 @@ export class ReviewTable {
 
   /** Each row is a grid of its own, so the browser cannot find the widths that all need. @param {ReviewRow[]} rows */
   #sizeColumns(rows) {
-    const longest = rows.reduce((most, row) => Math.max(most, row.name.length + (renamed(row) ? row.hostname.length + 3 : 0)), 8);
+    const longest = rows.reduce((most, row) => Math.max(most, row.name.length + (renamed(row) ? row.hostname.length + 3 : 0) + (hasConcern(row) ? ' not advised'.length : 0)), 8);
     const bold = 1.15; // names are bold, and ch measures the regular weight
     this.el.style.setProperty('--name', `${Math.min(longest, 36) * bold}ch`);
     this.el.classList.toggle('with-power', rows.some((row) => row.start));
@@ -85,12 +85,14 @@ export class ReviewTable {
   #paintCounts(onlyErases) {
     const count = (/** @type {(line: import('./ticks.js').Line) => unknown} */ which) => this.ticks.rows(which).length;
     const total = this.ticks.lines.size, ticked = count((l) => l.ticked), blocked = count((l) => !canTick(l.row)), later = count((l) => l.row.restart);
-    const data = count((l) => l.row.has_data), spared = count((l) => l.row.has_data && !l.ticked);
+    const data = count((l) => l.row.has_data), spared = count((l) => l.row.has_data && !hasConcern(l.row) && !l.ticked);
+    const doubtful = count((l) => hasConcern(l.row));
     const unit = count((l) => l.row.emptied ?? l.row.used) ? 'machine' : 'disk';
     this.el.hidden = !total;
-    this.all.checked = ticked > 0 && ticked + blocked + count((l) => atRisk(l.row) && !l.ticked) === total;
+    this.all.checked = ticked > 0 && ticked + blocked + count((l) => canTick(l.row) && !isSafe(l.row) && !l.ticked) === total;
     this.all.indeterminate = ticked > 0 && ticked + blocked < total;
     this.counts.textContent = [`${ticked} of ${total} ticked`, data && plural(data, `${unit} holds data`, `${unit}s hold data`),
+      doubtful && `${doubtful} not advised`,
       blocked && `${blocked} cannot be ${onlyErases ? 'erased' : 'installed'}`,
       later && `${later} yet to netboot`].filter(Boolean).join(' · ');
     this.withData.hidden = spared < 2;
@@ -149,7 +151,7 @@ function usualDisks(rows) {
 /** @param {ReviewRow} row @param {HTMLElement} box @param {boolean} [changed] */
 function nameCell(row, box, changed) {
   return h('td', null, h('label.check', null, box, h('span', null, h('b', null, row.name),
-    renamed(row) && h('span.soft', null, ` → ${row.hostname}`), changed && h('b.warn', null, ' changed'))));
+    renamed(row) && h('span.soft', null, ` → ${row.hostname}`), changed && h('b.warn', null, ' changed'), hasConcern(row) && h('b.warn', { title: row.concerns?.join('; ') }, ' not advised'))));
 }
 
 /** @param {ReviewRow} row @param {boolean} differs from most machines in its disks @param {HTMLElement} fold */

@@ -9,7 +9,7 @@ import { shownPower } from '../review/start.js';
  *   erase?: import('../lib/text.js').Disk, contents?: string, has_data: boolean, restart?: boolean, warnings?: string[], start?: import('../review/start.js').Start,
  *   disks?: number, used?: Used[], emptied?: Emptied[], erasure?: {method: string, not_reached?: string[]}, notes?: string[], relabel?: {id: string, size_bytes: number}[],
  *   untouched?: {id: string, model: string, size_bytes: number, contents_text: string, kept_as?: string}[], network_config?: string,
- *   fast_boot?: boolean, fast_boot_text?: string}} ReviewRow
+ *   fast_boot?: boolean, fast_boot_text?: string, concerns?: string[]}} ReviewRow
  * @typedef {import('../lib/text.js').Disk & {command: string, contents_text: string}} Emptied
  * @typedef {import('../lib/text.js').Disk & {becomes: string, contents_text: string}} Used
  * @typedef {{row: ReviewRow, ticked: boolean, declined?: boolean, changed?: boolean}} Line
@@ -19,16 +19,19 @@ import { shownPower } from '../review/start.js';
 export const canTick = (row) => Boolean(row.plan_hash || row.restart);
 
 /** A running machine whose disks are unknown may have as much to lose as one with data. @param {ReviewRow} row */
-export const atRisk = (row) => row.has_data || (!row.plan_hash && shutsDown(row));
+const atRisk = (row) => row.has_data || (!row.plan_hash && shutsDown(row));
 
 /** @param {ReviewRow} row */
 const shutsDown = (row) => row.start?.how === 'restart';
 
-/** @param {ReviewRow} row */
-const isSafe = (row) => canTick(row) && !atRisk(row);
+/** Its install is likely to go wrong, so only its own box ticks it. @param {ReviewRow} row */
+export const hasConcern = (row) => Boolean(row.concerns?.length);
 
 /** @param {ReviewRow} row */
-const urgency = (row) => (row.has_data ? 0 : row.plan_hash ? 2 : 1);
+export const isSafe = (row) => canTick(row) && !atRisk(row) && !hasConcern(row);
+
+/** @param {ReviewRow} row */
+const urgency = (row) => (row.has_data || hasConcern(row) ? 0 : row.plan_hash ? 2 : 1);
 
 /** What a row says is lost. @param {ReviewRow} row */
 const lost = (row) => JSON.stringify([row.erase, row.used, row.emptied]);
@@ -56,7 +59,8 @@ export class Ticks {
       const line = { ticked: false, ...old, row };
       this.lines.set(row.machine_id, line);
       const newShutdown = old && shutsDown(row) && !shutsDown(old.row);
-      const sameDisk = old && !newShutdown && canTick(old.row) === canTick(row) && atRisk(old.row) === atRisk(row) && lost(old.row) === lost(row);
+      const newConcern = row.concerns?.some((concern) => !old?.row.concerns?.includes(concern));
+      const sameDisk = old && !newShutdown && !newConcern && canTick(old.row) === canTick(row) && atRisk(old.row) === atRisk(row) && lost(old.row) === lost(row);
       if (sameDisk && old.row.plan_hash === row.plan_hash && old.row.task_id === row.task_id && old.row.settings_hash === row.settings_hash) continue;
       differs = true;
       if (!asked || newShutdown) Object.assign(line, { ticked: false, changed: true });

@@ -201,7 +201,7 @@ class DiscoveryDialog {
     this.#step(content, `Store ${summary}`, async () => {
       await call('POST', `${this.#path}/confirm`, { changes: d.changes });
       const list = h('a', { href: '#/?q=state%3Dexpected', onclick: () => this.#dialog.close() }, 'Show the machines that have not reported yet');
-      this.#finish([h('p.note.good', { role: 'status' }, `Stored ${summary}.`), added > 0 && h('p', null, list)]);
+      this.#finish([h('p.note.good', { role: 'status' }, `Stored ${summary}.`), added > 0 && h('p', null, list, '. To power them on and check them, select them there and choose Actions → Check…')]);
     });
     lead.focus(); // not the button: a second Enter must not confirm what nobody has read
   }

@@ -13,7 +13,7 @@ const either = (m, t) => m === none ? t : m;
 /** @param {any} m */
 const addresses = (m) => [m.address?.split('/')[0], m.agent_ip, ...Object.values(m.assigned ?? none), ...Object.values(m.addresses ?? none)];
 /** @param {any} v */
-const needsYou = (v) => v.stall || v.question || v.storage?.state === 'degraded' || ['waiting', 'failed', 'lost'].includes(v.phase);
+const needsYou = (v) => v.stall || v.question || v.verdict?.needs_person || v.storage?.state === 'degraded' || ['waiting', 'failed', 'lost'].includes(v.phase);
 
 /** @type {Record<string, Field>} */
 export const fields = {

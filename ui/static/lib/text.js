@@ -10,7 +10,7 @@ export const text = {
   },
   phaseMeans: {
     expected: 'added, but not seen yet',
-    discovered: 'ready to install',
+    discovered: 'it has reported, and has no task',
     waiting: 'waiting for you',
     queued: 'waiting for the machine',
     erasing: 'disks are being erased',

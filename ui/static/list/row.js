@@ -42,7 +42,7 @@ export class Row {
     this.revision = ++Row.revision;
     this.name = m?.name || t?.network_config?.hostname || text.newMachineName(this.mac);
     this.phase = (m ?? t).phase;
-    this.group = this.question || this.stall || this.degraded ? 'needs' : groupOf[this.phase] ?? 'rest';
+    this.group = this.question || this.stall || this.degraded || this.bad ? 'needs' : groupOf[this.phase] ?? 'rest';
   }
 
   /** @returns {string} */
@@ -67,6 +67,10 @@ export class Row {
   get work() { return this.task?.erase ? 'erase' : 'install'; }
   /** Its system has lost a disk, or its storage has a fault. */
   get degraded() { return this.machine?.storage?.state === 'degraded'; }
+  /** It has a fault, and nobody has accepted that or taken it out of service. */
+  get bad() { return Boolean(this.machine?.verdict?.needs_person); }
+  /** What is on its disk, as opposed to what a task was to put there. @returns {string} */
+  get system() { return this.machine?.unfinished ? 'None' : this.machine?.installed?.image ?? ''; }
   get unseen() { return Boolean(this.machine?.unseen_since); }
   /** @returns {number} */
   get percent() { return this.task?.progress?.percentage ?? 0; }
@@ -86,10 +90,10 @@ export class Row {
   }
   /** What a person may do, according to the node. @returns {string[]} */
   get actions() { return [...new Set([...(this.task?.actions ?? []), ...(this.machine?.actions ?? [])])]; }
-  /** The obvious next action. Installing over a system is never that, whatever the phase. */
+  /** The obvious next action. Installing over a system, or against the node's verdict, is never that. */
   get button() {
     const action = primary.find((a) => this.actions.includes(a) && (a !== 'scan' || this.group === 'needs')) ?? '';
-    if (action && this.phase !== 'installed' && !(action === 'install' && this.machine?.installed)) return action;
+    if (action && this.phase !== 'installed' && !(action === 'install' && (this.machine?.installed || this.machine?.verdict))) return action;
     return this.stall && this.actions.includes('console') ? 'console' : '';
   }
 
@@ -117,9 +121,15 @@ export class Row {
 
   /** The state in a sentence. @param {number} now the node's time in ms @param {any} [who] the user */
   status(now, who) {
-    const says = [this.#situation(now), this.machine?.storage?.text, this.stillApproved(now)].filter(Boolean).join(' · ');
+    const says = [this.#situation(now), this.machine?.storage?.text, ...this.#unsaidConcerns(), this.stillApproved(now)].filter(Boolean).join(' · ');
     // The node tells everybody the same.
     return this.needs(who) ? says : says.replace('waits for you ', 'waits for someone ');
+  }
+
+  #unsaidConcerns() {
+    /** @type {string[]} */
+    const concerns = this.bad ? this.machine.verdict.concerns : [];
+    return concerns.filter((concern) => !this.says.includes(concern) && !this.machine.storage?.text?.includes(concern));
   }
 
   /** @param {number} now */

@@ -1,17 +1,18 @@
 // The condition of many machines in one table: health, cables, differences, and a test that writes nothing.
 
-import { call, Refused } from '../client/api.js';
+import { api, call, Refused } from '../client/api.js';
 import { errorNote, show } from '../lib/dialogs.js';
 import { follow } from '../client/follow.js';
 import { h, keep, state } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { wideTable } from '../lib/sheet.js';
 import { plural, stamp } from '../lib/text.js';
+import { askWithEffects } from '../power/effects.js';
 
 /**
  * @typedef {{result: string, memory: string, disks: string, cables: string, node_link: string, findings?: string[]}} Cells
  * @typedef {{machine_id: string, name: string, result: string, cells: Cells, read_at?: string, tested_at?: string, testing?: string, not_tested?: string,
- *   faults?: string[], unmet?: string[], accepted?: {by: string}, lines?: {part: string, text: string, bad?: boolean}[]}} Checkup
+ *   needs_boot?: boolean, faults?: string[], faults_accepted?: boolean, unmet?: string[], accepted?: {by: string}, lines?: {part: string, text: string, bad?: boolean}[]}} Checkup
  * @typedef {{machines: Checkup[], summary: string, tests?: string[]}} Table
  */
 
@@ -28,6 +29,21 @@ export function open(app, ids) {
   if (!document.querySelector('dialog[open]')) new CheckDialog(app, ids);
 }
 
+/** Starts the machines that are not in the agent, and then tests all. @param {any} app @param {string[]} ids @param {string[]} away */
+function askToPowerOn(app, ids, away) {
+  const request = { action: 'boot_for_check', machines: away, restart: true };
+  askWithEffects('boot_for_check', {
+    title: `Power on and check ${plural(away.length, 'machine', 'machines')}?`, button: 'Power on and check',
+    says: 'Each boots the agent and is tested. Nothing is written, and a machine that has a system boots it again afterwards.',
+    preview: () => api.actOnMachines({ ...request, dry_run: true }),
+    run: (consent) => api.actOnMachines({ ...request, ...consent, machines: Object.keys(consent.shown) }),
+    done: (answer) => {
+      const dialog = new CheckDialog(app, ids);
+      dialog.attempt(() => dialog.startAfterPowerOn(answer.machines));
+    },
+  });
+}
+
 class CheckDialog {
   /** @type {Table|undefined} */ table;
   /** The tests that were started here. @type {string[]|undefined} */ tests;
@@ -42,19 +58,21 @@ class CheckDialog {
     this.refusal = h('div');
     this.rows = h('div');
     this.go = h('button.primary', { type: 'button', disabled: true, data: { do: 'test' }, onclick: () => this.attempt(() => this.start()) }, 'Run the test');
+    this.power = h('button', { type: 'button', hidden: true, data: { do: 'power-on' }, onclick: () => this.powerOn() }, 'Power on and check…');
     const csv = h('button', { type: 'button', data: { do: 'csv' }, onclick: () => this.attempt(() => download(this.query())) }, 'Download CSV');
     const follower = follow(app.store, (frame) => this.ids.has(frame.machine_id) || frame.type === 'audit', () => this.load());
     const timer = setInterval(() => { if (this.testing()) follower.again(); }, lookAgain);
     this.follower = follower;
-    show({
-      title: `Check ${plural(ids.length, 'machine', 'machines')}`, cancel: 'Close', buttons: [csv, this.go],
-      body: [h('p.soft', null, 'The test covers memory, disks and the link to the node for a minute at most, on machines that wait in the agent. It writes nothing and restarts nothing. ', manual('checks')),
+    this.dialog = show({
+      title: `Check ${plural(ids.length, 'machine', 'machines')}`, cancel: 'Close', buttons: [csv, this.power, this.go],
+      body: [h('p.soft', null, 'The test covers memory, disks and the link to the node for a minute at most, on machines that wait in the agent. It writes nothing. ', manual('checks')),
         this.summary, this.unread, this.refusal, this.rows],
       closed: () => {
         follower.stop();
         clearInterval(timer);
       },
-    }).classList.add('checkup');
+    });
+    this.dialog.classList.add('checkup');
   }
 
   query() { return { machines: [...this.ids].filter((id) => this.app.store.machines.has(id)), tests: this.tests }; }
@@ -77,6 +95,21 @@ class CheckDialog {
     this.follower.again();
   }
 
+  /** The machines that have to be started before they can be tested. */
+  away() { return this.table?.machines.filter((c) => c.needs_boot).map((c) => c.machine_id) ?? []; }
+
+  powerOn() {
+    this.dialog.close();
+    askToPowerOn(this.app, [...this.ids], this.away());
+  }
+
+  /** @param {import('../power/effects.js').Outcome[]} outcomes */
+  async startAfterPowerOn(outcomes) {
+    await this.start();
+    const refused = outcomes.filter((o) => o.problem || o.left_out).map((o) => `${o.name}: ${o.problem || o.left_out}`);
+    if (refused.length) throw new Refused(0, { detail: 'Not every machine was started.', changed: refused });
+  }
+
   /** @param {() => Promise<void>} request */
   async attempt(request) {
     this.busy = true;
@@ -91,6 +124,9 @@ class CheckDialog {
     const { table } = this, testing = this.testing(), why = this.app.why();
     Object.assign(this.go, { disabled: Boolean(why) || this.busy || !table || table.machines.some((c) => c.testing === 'running'), title: why });
     if (!table) return;
+    const away = this.away().length, allAway = away > 0 && away === table.machines.length;
+    Object.assign(this.power, { hidden: !away, disabled: Boolean(why) || this.busy, title: why, className: allAway ? 'primary' : '' });
+    this.go.hidden = allAway;
     keep(this.summary, [table.summary, testing], () => [h('b', null, table.summary), testing > 0 && ` · waiting for the test of ${plural(testing, 'machine', 'machines')}…`]);
     const unfit = table.machines.some((c) => c.result === 'bad'), fit = table.machines.every((c) => c.result === 'good');
     this.summary.className = `note ${unfit ? 'bad' : fit ? 'good' : 'info'}`;

@@ -16,9 +16,10 @@ export function healthCard(app, c) {
   const dates = [c.read_at ? `read ${stamp(c.read_at, now)}` : 'Its agent has sent no readings.', c.tested_at && `tested ${stamp(c.tested_at, now)}`, c.testing && 'a test is awaited'];
   /** @type {[string, any][]} */
   const parts = (c.lines ?? []).map(({ part, text, bad }) => [part[0].toUpperCase() + part.slice(1), bad ? h('b.warn', null, text) : text]);
+  const unaccepted = (c.unmet && !c.accepted) || (c.faults && !c.faults_accepted);
   const actions = [h('button.small', { type: 'button', data: { do: 'check' }, onclick: () => openCheck(app, [c.machine_id]) }, 'Check…'),
-    c.unmet && !c.accepted && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept' }, onclick: () => askToAccept(c) }, 'Accept as it is…'),
-    c.accepted && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'end-acceptance' }, onclick: () => askToEndAcceptance(c) }, 'Take acceptance back…')];
+    unaccepted && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept' }, onclick: () => askToAccept(c) }, 'Accept as it is…'),
+    (c.accepted || c.faults_accepted) && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'end-acceptance' }, onclick: () => askToEndAcceptance(c) }, 'Take acceptance back…')];
   return card({ title: 'Health and cables', actions },
     h('div.actions', null, result(c), h('span.soft', null, dates.filter(Boolean).join(', '))),
     c.cells.findings && h(c.result === 'bad' ? 'div.note.bad' : 'div.note', null, c.cells.findings.map((finding) => h('p', null, finding))),
@@ -38,17 +39,17 @@ export function healthNote(c, href, said = '') {
 }
 
 /** @param {Checkup} c */
-function askToAccept({ machine_id: id, name, unmet = [] }) {
+function askToAccept({ machine_id: id, name, unmet = [], faults = [] }) {
   ask('accept', {
-    title: `Accept ${name} as it is?`, button: 'Accept', says: [...unmet, 'It can then be installed, unless it comes to fall short in another way.'],
-    run: () => call('POST', `/machines/${encodeURIComponent(id)}/accept`, { unmet }),
+    title: `Accept ${name} as it is?`, button: 'Accept', says: [...faults, ...unmet, 'It can then be installed like any other machine, until something else is wrong with it.'],
+    run: () => call('POST', `/machines/${encodeURIComponent(id)}/accept`, { unmet, faults }),
   });
 }
 
 /** @param {Checkup} c */
 function askToEndAcceptance({ machine_id: id, name }) {
   ask('end-acceptance', {
-    title: `No longer accept ${name} as it is?`, button: 'Take it back', says: 'No new install is approved for it while it falls short of an expectation.',
+    title: `No longer accept ${name} as it is?`, button: 'Take it back', says: 'No new install is approved for it while it falls short of an expectation, and it needs a person while it is bad.',
     run: () => call('DELETE', `/machines/${encodeURIComponent(id)}/accept`),
   });
 }

@@ -21,7 +21,7 @@ export function count(rows) {
   const phase = new Counter(), image = new Counter(), power = new Counter(), health = new Counter();
   /** @type {Row[]} */
   const needy = [];
-  let total = 0, degraded = 0;
+  let total = 0, degraded = 0, unexpected = 0;
   for (const row of rows) {
     total++;
     phase.add(row.phase);
@@ -29,10 +29,11 @@ export function count(rows) {
     power.add(row.machine?.power?.state || 'unknown');
     health.add(row.machine?.health ?? 'unknown');
     if (row.degraded) degraded++;
+    if (row.machine?.verdict?.obstacles?.includes('unexpected')) unexpected++;
     if (row.group === 'needs') needy.push(row);
   }
   return {
-    total, needy, degraded,
+    total, needy, degraded, unexpected,
     states: phases.map((p) => ({ label: p, count: phase.of(p), filter: `state:${p}`, tone: p })).filter((s) => s.count > 0),
     images: imageShares(image),
     power: [

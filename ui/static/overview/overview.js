@@ -62,9 +62,10 @@ export class Page {
     keep(parts.states, counts.states, () => states(counts.total, counts.states));
     keep(parts.images, counts.images, () => shares(counts.images));
     keep(parts.power, counts.power, () => shares(counts.power));
-    keep(parts.health, [counts.health, counts.degraded], () => [shares(counts.health),
+    keep(parts.health, [counts.health, counts.degraded, counts.unexpected], () => [shares(counts.health),
+      counts.unexpected > 0 && h('p.note', null, plural(counts.unexpected, 'machine is', 'machines are'), ' not as expected, and cannot be installed'),
       counts.degraded > 0 && h('p.note.bad', null, h('a', { href: listOf('is:degraded') }, plural(counts.degraded, 'machine has', 'machines have'), ' lost a disk or an array'))]);
-    const needy = mostUrgent(counts.needy).map((row) => ({ key: row.key, name: row.name, phase: row.stall || row.degraded ? 'failed' : row.phase, word: row.stall ? 'stalled' : row.state, says: row.status(store.now()) }));
+    const needy = mostUrgent(counts.needy).map((row) => ({ key: row.key, name: row.name, phase: row.stall || row.degraded || row.bad ? 'failed' : row.phase, word: troubleOf(row), says: row.status(store.now()) }));
     const problems = [...store.cluster?.problems ?? [], ...store.cluster?.alarms ?? []];
     const waiting = counts.states.find((s) => s.tone === 'waiting')?.count ?? 0;
     keep(parts.needs, [needy, counts.needy.length, waiting, problems], () => needs(needy, counts.needy.length, waiting, problems));
@@ -103,6 +104,12 @@ function states(total, all) {
 function shares(all) {
   return [bar(all), h('ul.legend', null, all.map((s) => h('li', { data: { phase: s.tone } },
     h(s.filter && s.count ? 'a' : 'span', { href: s.filter && s.count ? listOf(s.filter) : null }, h('span', null, s.label), h('b', null, number(s.count))))))];
+}
+
+/** Why a machine needs a person, in a word. @param {Row} row */
+function troubleOf(row) {
+  if (row.stall) return 'stalled';
+  return row.bad && ['expected', 'discovered', 'installed', 'erased'].includes(row.state) ? 'bad' : row.state;
 }
 
 /** What has gone wrong comes before what only waits. @param {Row[]} rows */

@@ -73,7 +73,7 @@ export class RackPanel {
   #details(row) {
     const { list } = this.app, m = row.machine;
     const facts = [
-      ['Try', row.stall?.hint], ['Address', row.ip, 'mono'], ['System', row.image], ['Power', m.power?.state], ['Health', m.health],
+      ['Try', row.stall?.hint], ['Address', row.ip, 'mono'], row.working ? ['Image', row.image] : ['System', row.system], ['Power', m.power?.state], ['Health', m.health],
       ['Hardware', hardware(row)], ['Model', m.summary?.product], ['Serial', m.ids?.serial, 'mono'], ['MAC', row.mac, 'mono'], ['Note', m.note],
     ].filter(([, value]) => value);
     keep(this.facts, facts, () => facts.map(([name, value, className]) => [h('dt', null, name), h('dd', { className }, value)]));

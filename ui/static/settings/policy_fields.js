@@ -26,6 +26,9 @@ export const approvalFields = [
   { name: 'approval_life_minutes', label: 'Life of an approval', range: [5, 1440], unit: 'minutes', lowerIsSafer: true,
     says: 'How long a new approval waits for its machine, so that one that is switched on next week is not erased.',
     risk: 'A machine that netboots long after its approval is still erased.' },
+  { name: 'concerns', label: 'Installs that raise a concern', choices: { warn: 'Warn', refuse: 'Refuse' },
+    says: 'What becomes of an install that is likely to go wrong, such as one on a bad machine that nobody has accepted.',
+    risk: 'A script can install a machine that is known to be bad.' },
 ];
 
 /** @type {Field[]} */

@@ -26,12 +26,12 @@ export class News {
       news.push({ says: `${b.state === 'done' ? 'Batch done' : 'Batch needs a review'}: ${b.text}.`, hash: `#/b/${b.id}` });
     }
     for (const row of store.rows.values()) {
-      const state = row.stall ? 'stalled' : row.state === 'degraded' ? row.state : row.phase, was = this.#was.get(row.key);
+      const state = stateOf(row), was = this.#was.get(row.key);
       if (row.group === 'needs' || row.group === 'working') is.set(row.key, state);
       if (state === was || (state === 'waiting' && is.get(row.task?.batch_id) === 'waiting')) continue;
       if (row.group === 'needs') needy.push(row);
       else if (was && row.task?.erase && row.task.status === 'completed' && !is.has(row.key)) erased.push(row);
-      else if (was && was !== 'degraded' && state === 'installed' && !row.task?.erase) installed.push(row);
+      else if (was && was !== 'degraded' && was !== 'bad' && state === 'installed' && !row.task?.erase) installed.push(row);
     }
     this.#was = is;
     const whom = needy.every((row) => row.needs(who)) ? 'you' : 'attention';
@@ -79,4 +79,11 @@ export function announceNews(app) {
     localStorage.setItem('notify', on ? 'on' : 'off');
     bell.setAttribute('aria-pressed', wanted());
   };
+}
+
+/** A change of this is news. A bad machine is announced once, and not at each stage of an install. @param {import('../list/row.js').Row} row */
+function stateOf(row) {
+  if (row.stall) return 'stalled';
+  if (row.state === 'degraded') return row.state;
+  return row.bad && !['waiting', 'failed', 'lost'].includes(row.phase) ? 'bad' : row.phase;
 }

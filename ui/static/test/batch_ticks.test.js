@@ -48,3 +48,12 @@ test('new settings keep a choice for the same disk, and never tick another disk 
   assert.equal(ticked(ticks), 'blank same');
   assert.ok(ticks.approval().plans.every((plan) => plan.plan_hash === 'second'));
 });
+
+test('a machine with a concern starts unticked, and a new concern takes its tick away', () => {
+  const worn = { concerns: ['its disk is worn out'] };
+  const ticks = review(row('good'), row('bad', worn));
+  assert.equal(ticked(ticks), 'good');
+  ticks.set(() => true, true);
+  ticks.take([row('good', worn), row('bad', worn)], false);
+  assert.equal(ticked(ticks), 'bad');
+});

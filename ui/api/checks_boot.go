@@ -1,0 +1,61 @@
+package api
+
+import (
+	"context"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+// ActionBootForCheck brings those machines into the agent that are not there, so that they can be tested.
+const ActionBootForCheck = "boot_for_check"
+
+// needsBootForCheck reports whether the machine neither waits in the agent nor is on its way there.
+func needsBootForCheck(present view.Presenter, m *fleet.Machine) bool {
+	if m.RunsAgent() && !agentIsGone(present, m) || m.NetbootsWithoutMAC() {
+		return false
+	}
+	starting := m.Power.Request.Switches() || m.Power.AwaitsNetboot() || m.Netboots > 0 && !m.IsOff()
+	return !starting || !m.BootsAgentNext(present.Now)
+}
+
+// whyNoBootForCheck is "" if a check may start the machine. It never starts one that is due to do something
+// else, which could be an approved erase. t may be nil.
+func whyNoBootForCheck(m *fleet.Machine, t *fleet.Task) string {
+	switch {
+	case t != nil && t.Open():
+		return "it has an open task"
+	case m.NextBoot != nil && !m.NextBoot.Agent():
+		return "it is due to boot profile " + m.NextBoot.Profile
+	case m.IDConflict != "":
+		return "it has an id conflict"
+	case m.Held != nil:
+		return "it is held; release it first"
+	case m.OutOfService != "":
+		return "it is out of service: " + m.OutOfService
+	case m.Protected:
+		return "it is protected"
+	case m.BMC == "":
+		return "it has no BMC set up"
+	}
+	return ""
+}
+
+func (s *Server) checkBootStep(ctx context.Context, a types.MachinesAction, m *fleet.Machine, t *fleet.Task) step {
+	if !needsBootForCheck(s.Presenter(), m) {
+		return step{nothing: "it is in the agent, or on its way there"}
+	}
+	if why := whyNoBootForCheck(m, t); why != "" {
+		return step{leftOut: why}
+	}
+	if len(m.IDs.MACs) > 0 && m.NextBoot == nil {
+		return s.startStep(ctx, types.MachinesAction{Action: "boot", Profile: "agent", Restart: a.Restart, Shown: a.Shown}, m, t)
+	}
+	// It gets the agent as it is, and lacks only the start.
+	start := types.MachinesAction{Action: "power_on", Netboot: true, Shown: a.Shown}
+	if s.startOf(m, a.Restart).Change() == fleet.ChangeRestart {
+		start.Action = "power_cycle"
+	}
+	return s.powerStep(ctx, start, m, t)
+}

@@ -1,0 +1,105 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/checkup"
+)
+
+// Standards are what a site demands of the machines that it installs.
+type Standards interface {
+	// Unmet says where a machine is not as expected. t is its open or last task, or nil.
+	Unmet(m *fleet.Machine, t *fleet.Task) []string
+	RefusesConcerns() bool
+}
+
+// verdictSummaries are all that InstallVerdict.Summary returns.
+var verdictSummaries = []string{types.VerdictReady, types.VerdictConcern, string(types.ObstacleIDConflict), string(types.ObstacleOutOfService),
+	string(types.ObstacleProtected), string(types.ObstacleBusy), string(types.ObstacleNoDisk), string(types.ObstacleUnexpected), string(types.ObstaclePolicy)}
+
+// Verdict says whether a machine can be installed, and why not. Lists, counts, reviews and approvals all ask here,
+// so that none knows less than another. t is its open or last task, or nil.
+func (l Presenter) Verdict(m *fleet.Machine, t *fleet.Task) (v types.InstallVerdict) {
+	v.Concerns = checkup.Describe(m.UnacceptedFaults(), m.Storage())
+	v.NeedsPerson = len(v.Concerns) > 0 && m.OutOfService == ""
+	concerns := strings.Join(v.Concerns, "; ")
+	bar := func(o types.Obstacle, text string) {
+		v.Obstacles, v.Text = append(v.Obstacles, o), cmp.Or(v.Text, text)
+	}
+	if m.IDConflict != "" {
+		bar(types.ObstacleIDConflict, "it has an id conflict")
+	}
+	if m.OutOfService != "" {
+		bar(types.ObstacleOutOfService, "out of service: "+m.OutOfService)
+	}
+	if m.Protected {
+		bar(types.ObstacleProtected, "protected from installs")
+	}
+	if t != nil && t.Open() {
+		bar(types.ObstacleBusy, "it has an open task")
+	} else if m.NextBoot != nil && !m.NextBoot.Lapsed(l.Now) {
+		bar(types.ObstacleBusy, "it is due to boot profile "+m.NextBoot.Profile)
+	}
+	if m.Inventory != nil && !slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool { return !d.ReadOnly }) {
+		bar(types.ObstacleNoDisk, "it has no disk to install on")
+	}
+	if l.Standards != nil {
+		if unmet := l.Standards.Unmet(m, t); !ShortfallsAccepted(m, unmet) {
+			bar(types.ObstacleUnexpected, "not as expected: "+strings.Join(unmet, "; "))
+		}
+		if concerns != "" && l.Standards.RefusesConcerns() {
+			bar(types.ObstaclePolicy, "the policy refuses installs: "+concerns)
+		}
+	}
+	v.Text = cmp.Or(v.Text, concerns)
+	return v
+}
+
+// ShortfallsAccepted reports whether a person has accepted each of them.
+func ShortfallsAccepted(m *fleet.Machine, unmet []string) bool {
+	return !slices.ContainsFunc(unmet, func(one string) bool { return !slices.Contains(m.AcceptedShortfalls(), one) })
+}
+
+// idleText describes a machine that nothing has been done with.
+func idleText(m *fleet.Machine, v types.InstallVerdict) string {
+	switch {
+	case v.Text != "":
+		return v.Text
+	case m.Accepted != nil && len(m.Faults()) > 0:
+		return "ready to install, with faults that were accepted"
+	}
+	return "ready to install"
+}
+
+// withVerdict adds what speaks against an install to the text of a machine that would otherwise look free.
+func withVerdict(text string, v types.InstallVerdict) string {
+	if v.Text == "" {
+		return text
+	}
+	return text + "; " + v.Text
+}
+
+// Attention is all that can make a machine need a person.
+type Attention struct {
+	Phase                         types.Phase
+	Verdict                       types.InstallVerdict
+	InConflict, Stalled, Degraded bool
+}
+
+// Needed decides for the count, the filter and the order of the list.
+func (a Attention) Needed() bool {
+	stuck := a.Phase == types.PhaseWaiting || a.Phase == types.PhaseFailed || a.Phase == types.PhaseLost
+	return stuck || a.Stalled || a.Degraded || a.Verdict.NeedsPerson || a.InConflict
+}
+
+func (l Presenter) attention(m *fleet.Machine, t *fleet.Task) Attention {
+	a := Attention{Verdict: l.Verdict(m, t), InConflict: m.IDConflict != "", Stalled: l.StallOf(m.IDs.MACs...) != nil, Degraded: m.Storage().Degraded()}
+	l.Latest = nil // the log knows every change of stage, and phases need no more
+	a.Phase, _ = l.phase(m, t, a.Verdict)
+	return a
+}
