@@ -75,8 +75,14 @@ func (m *Machine) graded(grade wire.Grade) (found []Fault) {
 			found = append(found, f)
 		}
 	}
-	for i := range m.Inventory.Disks {
-		id := m.Inventory.Disks[i].ID()
+	// Every count of the fleet comes here, and most machines have no bad disk to look for.
+	var disks []wire.Disk
+	if len(m.FailedDisks) > 0 || slices.ContainsFunc(read.Disks, func(h wire.DiskHealth) bool { return h.Grade == grade }) ||
+		slices.ContainsFunc(tested.Disks, func(t wire.DiskTrial) bool { return t.Grade == grade }) {
+		disks = m.Inventory.Disks
+	}
+	for i := range disks {
+		id := disks[i].ID()
 		for _, h := range read.Disks {
 			if h.Grade == grade && h.Disk == id {
 				add(Fault{Kind: FaultDiskReading, Disk: id, Reason: h.Reason})

@@ -53,8 +53,10 @@ func (s *Server) listMachines(ctx context.Context, in *listMachinesIn) (*struct{
 			continue
 		}
 		t := p.Task(m.TaskID)
-		if phase, _ := present.Phase(m, t); in.Phase != "" && string(phase) != in.Phase {
-			continue
+		if in.Phase != "" {
+			if phase, _ := present.Phase(m, t); string(phase) != in.Phase {
+				continue
+			}
 		}
 		if len(list.Machines) == in.Limit {
 			list.NextCursor = list.Machines[in.Limit-1].ID

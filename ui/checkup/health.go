@@ -151,11 +151,11 @@ func Cables(m *fleet.Machine) (cables []Cable) {
 
 // Health is bad if anything is, and good if the memory and every disk are known to be.
 func Health(m *fleet.Machine) wire.Grade {
-	untold := func(d CheckedDisk) bool { return d.Grade != wire.GradeGood }
+	untold := func(d *wire.Disk) bool { return checkDisk(m, d, nil).Grade != wire.GradeGood }
 	switch {
 	case len(m.Faults()) > 0:
 		return wire.GradeBad
-	case Memory(m).Grade != wire.GradeGood || slices.ContainsFunc(Disks(m), untold):
+	case m.Inventory == nil || Memory(m).Grade != wire.GradeGood || slices.ContainsFunc(fixedDisks(m.Inventory), untold):
 		return wire.GradeUnknown
 	}
 	return wire.GradeGood
