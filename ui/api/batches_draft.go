@@ -59,14 +59,14 @@ func (s *Server) draftNew(preset string, reinstall bool, asked fleet.Settings, p
 	if err != nil {
 		return nil, err
 	}
-	added := 0
+	var named []*fleet.BatchPlan // of each row
 	for i := range plans {
 		p, m := &plans[i], st.Machine(plans[i].MachineID)
 		if m == nil {
 			continue
 		}
 		row := &draftRow{machine: m, err: st.CheckJoin(m, d.settings, now)}
-		d.rows = append(d.rows, row)
+		d.rows, named = append(d.rows, row), append(named, p)
 		switch waiting := st.OpenTask(m); {
 		case row.err != nil:
 		case waiting != nil && !satisfies(waiting.Spec, asked):
@@ -81,9 +81,18 @@ func (s *Server) draftNew(preset string, reinstall bool, asked fleet.Settings, p
 		}
 		if row.err != nil {
 			p.Hostname = ""
-			continue
 		}
-		if row.task, _, row.err = st.Draft(fleet.CreateBatch{Settings: d.settings, Preset: d.preset, Reinstall: reinstall, Restart: restart}, *p, now); row.err == nil && row.task.ID == "" {
+	}
+	batch := fleet.CreateBatch{Settings: d.settings, Preset: d.preset, Reinstall: reinstall, Restart: restart}
+	sideBySide(len(d.rows), func(i int) {
+		row := d.rows[i]
+		if row.err == nil {
+			row.task, _, row.err = st.Draft(batch, *named[i], now)
+		}
+	})
+	added := 0
+	for _, row := range d.rows {
+		if row.err == nil && row.task.ID == "" {
 			added++
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -26,7 +27,7 @@ func decodeJSON(data []byte, v any) error {
 // CheckJSON refuses a document that two readers could understand in two ways or
 // that costs more to read than it can be worth: not UTF-8, a name given twice in
 // one object (RFC 8259 section 4), half a surrogate pair (section 8.2), more
-// than 25 levels or 10,000 tokens, or anything after its end.
+// than 25 levels or 25,000 tokens, or anything after its end.
 func CheckJSON(data []byte) error {
 	if !utf8.Valid(data) {
 		return errors.New("the JSON is not UTF-8")
@@ -34,73 +35,86 @@ func CheckJSON(data []byte) error {
 	if loneSurrogate(data) {
 		return errors.New("the JSON has half a surrogate pair in a string")
 	}
-	dec := json.NewDecoder(bytes.NewReader(data))
-	dec.UseNumber()
-	w := walker{dec: dec}
-	if err := w.value(0); err != nil {
+	if err := checkStructure(data); err != nil {
 		return err
 	}
-	if _, err := dec.Token(); err != io.EOF {
-		return errors.New("unexpected data after the end of the JSON")
-	}
-	return nil
+	return checkSyntax(data)
 }
 
-type walker struct {
-	dec    *json.Decoder
-	tokens int
-}
-
-func (w *walker) token() (json.Token, error) {
-	w.tokens++
-	if w.tokens > maxTokens {
-		return nil, fmt.Errorf("the JSON has more than %d tokens", maxTokens)
-	}
-	t, err := w.dec.Token()
-	if err == io.EOF {
-		err = io.ErrUnexpectedEOF
-	}
-	if err != nil {
-		return nil, fmt.Errorf("the JSON cannot be read at byte %d: %w", w.dec.InputOffset(), err)
-	}
-	return t, nil
-}
-
-// value reads one value; depth is bounded, so the recursion is.
-func (w *walker) value(depth int) error {
-	t, err := w.token()
-	if err != nil {
-		return err
-	}
-	d, ok := t.(json.Delim)
-	if !ok {
+func checkSyntax(data []byte) error {
+	if json.Valid(data) {
 		return nil
 	}
-	if depth >= maxDepth {
-		return fmt.Errorf("the JSON is more than %d levels deep", maxDepth)
+	err := json.NewDecoder(bytes.NewReader(data)).Decode(new(json.RawMessage))
+	if err == nil {
+		return errors.New("unexpected data after the end of the JSON")
 	}
-	var names map[string]bool
-	if d == '{' {
-		names = map[string]bool{}
+	syntax, isSyntax := errors.AsType[*json.SyntaxError](err)
+	if isSyntax {
+		return fmt.Errorf("the JSON cannot be read at byte %d: %w", syntax.Offset-1, err)
 	}
-	for w.dec.More() {
-		if names != nil {
-			t, err := w.token()
-			if err != nil {
-				return err
-			}
-			name, _ := t.(string)
+	return fmt.Errorf("the JSON cannot be read at byte %d: %w", len(data), io.ErrUnexpectedEOF)
+}
+
+// checkStructure counts tokens and levels, and compares names. It does without json.Decoder.Token, which takes
+// longer than decoding the document twice.
+func checkStructure(data []byte) error {
+	var open []map[string]bool // the names at each level
+	for tokens := 1; ; tokens++ {
+		data = bytes.TrimLeft(data, jsonSpace+",:")
+		if len(data) == 0 {
+			return nil
+		}
+		token := data[:tokenLength(data)]
+		data = bytes.TrimLeft(data[len(token):], jsonSpace)
+		opens := token[0] == '{' || token[0] == '['
+		switch {
+		case tokens > maxTokens:
+			return fmt.Errorf("the JSON has more than %d tokens", maxTokens)
+		case opens && len(open) == maxDepth:
+			return fmt.Errorf("the JSON is more than %d levels deep", maxDepth)
+		case opens:
+			open = append(open, map[string]bool{})
+		case len(open) == 0:
+			return nil // it is a single value, or no JSON
+		case token[0] == '}' || token[0] == ']':
+			open = open[:len(open)-1]
+		case bytes.HasPrefix(data, []byte(":")):
+			name, names := nameIn(token), open[len(open)-1]
 			if names[name] {
 				return fmt.Errorf("the JSON names %.80q twice in one object", name)
 			}
 			names[name] = true
 		}
-		if err := w.value(depth + 1); err != nil {
-			return err
+	}
+}
+
+const jsonSpace = " \t\r\n"
+
+// tokenLength measures the bracket, string or other value with which data begins.
+func tokenLength(data []byte) int {
+	if data[0] != '"' {
+		return max(1, len(data)-len(bytes.TrimLeftFunc(data, isInLiteral)))
+	}
+	for i := 1; i < len(data); i++ {
+		switch data[i] {
+		case '\\':
+			i++
+		case '"':
+			return i + 1
 		}
 	}
-	_, err = w.token()
-	return err
+	return len(data)
+}
+
+func isInLiteral(r rune) bool { return !strings.ContainsRune(jsonSpace+`,:{}[]"`, r) }
+
+func nameIn(token []byte) (name string) {
+	if !bytes.ContainsRune(token, '\\') {
+		return string(bytes.Trim(token, `"`))
+	}
+	_ = json.Unmarshal(token, &name) // checkSyntax reports the error
+	return name
 }
 
 // loneSurrogate looks for \uD800 to \uDFFF that is not a high one followed by a
