@@ -32,6 +32,8 @@ type Machine struct {
 	// Inventory is what its agent last reported; its hash is part of every plan.
 	Inventory     *wire.Inventory `json:"inventory,omitempty"`
 	InventoryHash string          `json:"inventory_hash,omitempty"`
+	// InventoryRevision counts its changes, which all go through State.setInventory.
+	InventoryRevision uint64 `json:"inventory_revision,omitempty"`
 
 	// Readings are the last that its agent sent, and Checked is its last test. Both outlast a restart.
 	Readings   *DatedReadings `json:"readings,omitempty"`

@@ -84,10 +84,19 @@ func (b ReportMachine) tidied(level int) (ReportMachine, IDs) {
 	return b, ids
 }
 
+// setInventory gives a copy of a machine another inventory, which makes the plans for the old one stale.
+func (s *State) setInventory(m *Machine, inv *wire.Inventory) {
+	m.Inventory = inv
+	if s.level >= LevelPlans {
+		m.InventoryRevision++
+	}
+}
+
 // takeReport puts what the agent has reported into a copy of its machine.
 func (s *State) takeReport(m *Machine, b ReportMachine, ids IDs, at time.Time) {
 	m.IDs, m.Shared, m.RegionID = ids, s.sharedOf(ids), b.RegionID
-	m.Inventory, m.InventoryHash = &b.Inventory, b.Inventory.Hash()
+	s.setInventory(m, &b.Inventory)
+	m.InventoryHash = b.Inventory.Hash()
 	s.inheritFailedDisks(m)
 	if m.BootID != b.BootID {
 		m.FirstReport = time.Time{}

@@ -46,7 +46,7 @@ func (img *Image) ForPlanner() *planning.Image {
 func (m *Machine) ForPlanner() *planning.Machine {
 	card := m.AddressCard()
 	p := &planning.Machine{ID: m.ID, Name: m.Name, UUID: m.IDs.UUID, Serial: m.IDs.Serial,
-		Inventory: m.Inventory, InventoryHash: m.InventoryHash, AgentMAC: m.AgentMAC, OldAgentWaits: m.OldAgentWaits(),
+		Inventory: m.Inventory, InventoryHash: m.InventoryHash, InventoryRevision: m.InventoryRevision, AgentMAC: m.AgentMAC, OldAgentWaits: m.OldAgentWaits(),
 		Labels: m.Labels, Address: cmp.Or(m.Address, m.assignedTo(card)), Gateway: m.Gateway, DNS: m.DNS, AddressCard: card, Leased: m.Addresses[card],
 		Installed: m.Installed.forPlanner(), Unfinished: m.Unfinished, Begun: m.Begun, Erased: m.Erased != nil}
 	if m.EveryBoot != nil {

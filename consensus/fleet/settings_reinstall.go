@@ -76,20 +76,22 @@ func (s *State) SpecFor(b CreateBatch, m *Machine) (Spec, error) {
 	if b.Settings.OnlyErases() {
 		return SpecOf(b.Settings), nil
 	}
-	base := Spec{Preset: b.Preset}
-	if b.Reinstall {
-		var err error
-		if base, err = s.ownSpec(m); err != nil {
-			return Spec{}, err
-		}
+	if !b.Reinstall {
+		spec := SpecOf(b.Settings)
+		spec.Preset, spec.Disk = b.Preset, cmp.Or(m.Disk, spec.Disk)
+		return spec, nil
+	}
+	base, err := s.ownSpec(m)
+	if err != nil {
+		return Spec{}, err
 	}
 	base.OldData = "" // only this request can have data erased
 	spec := SpecOf(b.Settings.Over(base.Settings))
-	if b.Reinstall && (len(spec.Data) > 0 || m.ForPlanner().HoldsDataSets()) {
+	if len(spec.Data) > 0 || m.ForPlanner().HoldsDataSets() {
 		spec.OldData = cmp.Or(spec.OldData, KeepData)
 	}
 	spec.Preset, spec.Disk = base.Preset, cmp.Or(m.Disk, spec.Disk)
-	if b.Reinstall && s.images[spec.Image] == nil {
+	if s.images[spec.Image] == nil {
 		return Spec{}, refuse(Conflict, "machine %s needs image %s, which is not in the store; import it, or choose another with --image", m.Name, cmp.Or(spec.Image, "(none named)"))
 	}
 	return spec, nil

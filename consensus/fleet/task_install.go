@@ -201,7 +201,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 	}
 	t.FinishedAt = c.At
 	changed := *m
-	changed.Inventory = t.withEmptied(m.Inventory)
+	s.setInventory(&changed, t.withEmptied(m.Inventory))
 	switch {
 	case b.Error != nil:
 		t.Status, t.Error = wire.StatusFailed, taskErrorAtLevel(b.Error, s.level)
@@ -222,7 +222,7 @@ func (b FinishInstall) apply(s *State, c Command) (any, error) {
 		s.complete(t, &changed, p, c.At)
 		t.log(c.At, "installed; the machine boots its own disk now")
 		changed.beginFastBoot(t, b, c.At)
-		changed.Inventory = s.withInstall(withSeedsRetired(changed.Inventory, t.Plan), t)
+		s.setInventory(&changed, s.withInstall(withSeedsRetired(changed.Inventory, t.Plan), t))
 	}
 	changed.AgentDone = b.Error == nil && !t.Spec.OnlyErases()
 	t.logLeft(c.At)

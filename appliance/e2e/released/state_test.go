@@ -184,6 +184,7 @@ var newer = []string{
 	"fleet.CertifiedDisk.LastSeen",
 	"fleet.Task.DisksHeardAt",
 	"fleet.Node.Unprobed",
+	"fleet.Machine.InventoryRevision",
 	"fleet.Task.Refusal",
 	"wire.TaskError.Replace",
 	"wire.TaskError.Failing",

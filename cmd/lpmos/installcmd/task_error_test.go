@@ -10,14 +10,14 @@ import (
 
 func TestTaskAdvisesAnotherDiskUnlessTheAgentHas(t *testing.T) {
 	t.Parallel()
-	for failure, want := range map[wire.TaskError]bool{
+	for failure, want := range map[*wire.TaskError]bool{
 		{Code: wire.CodeDiskError, Message: "disk sdb is write-protected"}:                 true,
 		{Code: wire.CodeDiskError, Message: "disk sdb (serial replaced-1) cannot be read"}: true,
 		{Code: wire.CodeDiskError, Message: "disk sdb is failing; swap it", Replace: true}: false,
 		{Code: wire.CodeImageError, Message: "the node cannot provide the image"}:          false,
 	} {
 		var out strings.Builder
-		showTask(&out, types.Task{Error: &failure}, false)
+		showTask(&out, types.Task{Error: failure}, false)
 		if strings.Contains(out.String(), "replace the disk or choose another one") != want {
 			t.Errorf("%+v: the advice should be there: %t\n%s", failure, want, &out)
 		}

@@ -35,7 +35,7 @@ func chooseDisk(disks []wire.Disk, want string, img *planning.Image, takenWhole 
 		return choice{}, err
 	}
 	disks, paths := onePath(disks)
-	named := slices.DeleteFunc(slices.Clone(disks), func(d wire.Disk) bool { return !isNamed(d, want) })
+	named := disksWhere(disks, func(d wire.Disk) bool { return isNamed(d, want) })
 	if len(named) > 1 {
 		return choice{}, &noDiskError{refused: invalid("disk", found("disk_name_ambiguous", "count", len(named), "name", want))}
 	}
@@ -52,7 +52,7 @@ func chooseDisk(disks []wire.Disk, want string, img *planning.Image, takenWhole 
 		}
 		return spans(d)
 	}
-	var fit []wire.Disk
+	fit := make([]wire.Disk, 0, len(disks))
 	var why []*wire.Finding
 	var spanning []wire.Disk
 	twins := map[wire.DiskID]int{}
@@ -146,7 +146,7 @@ func ListDisks(disks []wire.Disk) string {
 // Channel LUN. others maps it to the names of the rest. Cheap disks may share ids, so disks with
 // different contents stay separate.
 func onePath(disks []wire.Disk) (out []wire.Disk, others map[string][]string) {
-	others = map[string][]string{}
+	out, others = make([]wire.Disk, 0, len(disks)), map[string][]string{}
 	for _, d := range disks {
 		at := slices.IndexFunc(out, func(o wire.Disk) bool {
 			unread := o.Contents.Unreadable != "" || d.Contents.Unreadable != ""
@@ -256,4 +256,13 @@ func isNamed(d wire.Disk, want string) bool {
 // bySize orders disks from the smallest, and those of one size always in the same way.
 func bySize(a, b wire.Disk) int {
 	return cmp.Or(cmp.Compare(a.SizeBytes, b.SizeBytes), strings.Compare(a.WWN+"/"+a.Serial, b.WWN+"/"+b.Serial), strings.Compare(a.Path, b.Path))
+}
+
+func disksWhere(disks []wire.Disk, holds func(wire.Disk) bool) (those []wire.Disk) {
+	for _, d := range disks {
+		if holds(d) {
+			those = append(those, d)
+		}
+	}
+	return those
 }

@@ -42,9 +42,11 @@ type Machine struct {
 	Name          string          `json:"name"`
 	UUID          string          `json:"uuid,omitempty"`
 	Serial        string          `json:"serial,omitempty"`
-	Inventory     *wire.Inventory `json:"inventory,omitempty"` // nil if it has never reported
+	Inventory     *wire.Inventory `json:"-"` // nil if it has never reported
 	InventoryHash string          `json:"inventory_hash,omitempty"`
-	AgentMAC      string          `json:"agent_mac,omitempty"`
+	// InventoryRevision stands for Inventory in the digest. That is large, and older builds have kept less of it.
+	InventoryRevision uint64 `json:"inventory_revision,omitempty"`
+	AgentMAC          string `json:"agent_mac,omitempty"`
 	// OldAgentWaits says that the plan would be carried out by an agent that has been waiting since before the
 	// upgrade. It has to get its plans without the fields of wire.InventoryVersion 2.
 	OldAgentWaits bool `json:"old_agent_waits,omitempty"`
