@@ -28,6 +28,9 @@ type Node struct {
 	List *listView      // of a command that prints a list
 	Root *cobra.Command // has --config
 
+	// Connected, if set, is the client of every command. Tests use it to reach a node in their own process.
+	Connected *client.Client
+
 	needsSocket bool // no session or token can run the command
 }
 
@@ -42,6 +45,9 @@ const DefaultNode = "http://127.0.0.1:8080"
 // configured data_dir. That comes last so that a file on this host never redirects a signed-in user's
 // commands to another cluster, or runs them with more rights.
 func (n *Node) Client() (*client.Client, error) {
+	if n.Connected != nil {
+		return n.Connected, nil
+	}
 	if n.URL == "" {
 		if n.Root.Flag("config").Changed {
 			return n.configuredNode()
