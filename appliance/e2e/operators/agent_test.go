@@ -17,6 +17,7 @@ type agent struct {
 	reported time.Time // zero if a report is due
 	tried    string    // the task that it last set out to work on
 	left     time.Time // when it last restarted the machine for a one-time boot
+	putAside bool      // the machine was protected or out of service when it came back to an erase
 }
 
 // idleTime is how long a machine without a task stays in the agent.
@@ -34,7 +35,17 @@ func (h *host) report() {
 	if err != nil {
 		return
 	}
-	h.say("%s reports", h.name)
+	h.say("%s reports %v", h.name, h.disks)
+	for _, d := range h.disks {
+		d.reported(h)
+	}
+	if h.begun != "" {
+		m := h.record()
+		h.agent.putAside = m.Protected || m.OutOfService != ""
+	}
+	if h.agent.putAside {
+		h.count(putAsideInErase)
+	}
 	h.agent.reported = time.Now()
 	h.contact.Heard(result.(*fleet.Machine).ID, time.Now())
 }
@@ -102,10 +113,14 @@ func (h *host) follow(t *fleet.Task) {
 		h.judgeResume(t.ID)
 	} else {
 		h.judgeWrite(erasureOf(found, t.Plan.Image.Name))
+		h.judgeLoss(t.ID, found)
 	}
 	for _, d := range found {
-		wiped := h.disk(d.Serial)
-		wiped.Contents, wiped.Arrays = wire.Contents{}, nil
+		if d.Emptied {
+			h.disk(d.Serial).wipe()
+		} else {
+			h.disk(d.Serial).beginInstall(h)
+		}
 	}
 	h.contact.Heard(t.MachineID, time.Now())
 	if t.Plan.Installs() {
@@ -127,11 +142,11 @@ func (h *host) findPlanned(plan *wire.Plan, resumes bool) (found []wire.PlanDisk
 		if d == nil {
 			return nil, false
 		}
-		leftByErase := resumes && d.Contents.Blank()
-		if !leftByErase && !reflect.DeepEqual(d.Contents, planned.Contents) {
+		leftByErase := resumes && d.read().Blank()
+		if !leftByErase && !reflect.DeepEqual(d.read(), planned.Contents) {
 			return nil, false
 		}
-		planned.Contents = d.Contents
+		planned.Contents = d.read()
 		found = append(found, planned)
 	}
 	return found, true
@@ -146,6 +161,9 @@ func (h *host) losePower() {
 	} else {
 		h.stop()
 	}
+	if h.chance(25) {
+		h.next(time.Second, 20*time.Second, h.stepIn)
+	}
 }
 
 func (h *host) endWrite(t *fleet.Task) {
@@ -154,10 +172,12 @@ func (h *host) endWrite(t *fleet.Task) {
 	case h.chance(10):
 		h.finish(t, &wire.TaskError{Code: "write_failed", Message: "the disk reported an error"})
 	case !t.Plan.Installs():
+		h.sanitize(t.Plan)
 		if h.finish(t, nil) {
 			h.count(erased)
 		}
 	default:
+		h.sanitize(t.Plan)
 		h.writeInstall(t)
 		h.phone = t.PhoneToken
 		if h.finish(t, nil) {
@@ -181,24 +201,47 @@ func (h *host) endWrite(t *fleet.Task) {
 	h.poll()
 }
 
+// sanitize carries out the commands that do more than to remove signatures.
+func (h *host) sanitize(plan *wire.Plan) {
+	for _, d := range plan.Disks() {
+		if d.Emptied && d.Command != wire.CommandSignatures {
+			h.disk(d.Serial).sanitize()
+		}
+	}
+}
+
 // writeInstall leaves the disks as they are after the first boot.
 func (h *host) writeInstall(t *fleet.Task) {
 	marker := &wire.Marker{MachineID: t.MachineID, TaskID: t.ID, Generation: t.Generation, Image: t.Plan.Image.Digest}
 	system := wire.Contents{Table: "gpt", OS: "Debian 12", Partitions: partitions(), Marker: marker}
 	storage := cmp.Or(t.Plan.Storage, &wire.Storage{})
-	h.disk(t.Plan.Erase.Serial).Contents = system
+	h.disk(t.Plan.Erase.Serial).holding = holding{contents: system, systemOf: h}
 	if storage.Mirror != nil {
 		system.Partitions[0].Type, system.Partitions[0].Filesystem = "Linux RAID", "md"
 		for slot, serial := range []string{t.Plan.Erase.Serial, storage.Mirror.Second.Serial} {
-			d := h.disk(serial)
-			d.Contents, d.Arrays = system, []wire.ArrayPart{{Kind: "md", Array: t.ID, Member: fmt.Sprint(slot), Members: 2}}
+			half := wire.ArrayPart{Kind: "md", Array: "root-" + t.ID, Member: fmt.Sprint(slot), Members: 2}
+			h.disk(serial).holding = holding{contents: system, arrays: []wire.ArrayPart{half}, systemOf: h}
 		}
 	}
 	for _, set := range storage.Data {
 		if !set.Kept {
-			part := wire.Partition{Number: 1, StartBytes: wire.DataStart, SizeBytes: set.Parts[0].SizeBytes, Type: "Linux", Label: set.PartitionName(), Filesystem: "ext4"}
-			h.disk(set.Parts[0].Disk.Serial).Contents = wire.Contents{Table: "gpt", Partitions: []wire.Partition{part}}
+			h.makeSet(set)
 		}
+	}
+}
+
+func (h *host) makeSet(planned wire.DataSet) {
+	set := &dataSet{id: h.newID(planned.Name)}
+	part := wire.Partition{Number: 1, StartBytes: wire.DataStart, Type: "Linux", Label: planned.PartitionName()}
+	switch {
+	case planned.RAID != "":
+		set.kind, part.Type = "md", "Linux RAID"
+	case planned.UsesLVM():
+		set.kind, part.Type = "lvm2", "Linux LVM"
+	}
+	for _, p := range planned.Parts {
+		part.SizeBytes, part.Filesystem = p.SizeBytes, cmp.Or(set.kind, "ext4")
+		set.add(h.disk(p.Disk.Serial), wire.Contents{Table: "gpt", Partitions: []wire.Partition{part}})
 	}
 }
 

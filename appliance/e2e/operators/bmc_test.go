@@ -65,6 +65,7 @@ func (d driver) failure(kind bmc.Kind) error {
 
 func (d driver) Status(ctx context.Context) (status bmc.Status, err error) {
 	err = d.request(ctx, func() error {
+		d.h.comeUpLate()
 		status = bmc.Status{On: d.h.stage != off, Protocol: bmc.IPMI, UUID: d.h.uuid, Serials: []string{d.h.serial}}
 		return nil
 	})
@@ -79,6 +80,7 @@ func (d driver) Power(ctx context.Context, action bmc.Action) error {
 		case action == bmc.On && h.fault == refusesPowerOn:
 			return d.failure(bmc.KindRefused)
 		case action == bmc.On && h.stage == off:
+			h.judgePowerOn()
 			h.poweredOn()
 			h.start()
 		case action != bmc.On && h.stage != off:

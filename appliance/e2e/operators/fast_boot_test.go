@@ -19,9 +19,28 @@ func (h *host) fastBoot(task string) {
 	if h.resetShown {
 		h.reset = &consent{subject: task, at: time.Now(), until: time.Now().Add(31 * time.Minute), shutdown: true}
 	}
+	h.slow = h.chance(45)
+	if h.chance(25) {
+		h.phone = "" // its report does not get through
+	}
 	if h.chance(40) {
 		h.bootDisk()
 	}
+}
+
+// comeUpLate has a slow system report at the worst moment: its time is up, and LPMOS turns to its BMC.
+// With a fixed address it uses no DHCP, and its report is the only sign of life.
+func (h *host) comeUpLate() {
+	if h.stage != inKexec || !h.slow || h.phone == "" || !h.allowsReset() {
+		return
+	}
+	h.count(cameUpLate)
+	if h.chance(30) || h.leader().lost.Load() {
+		h.comeUp()
+		return
+	}
+	h.enter(inSystem)
+	h.reportUp()
 }
 
 // resets reports whether a review has said that a machine is restarted if it stays silent.

@@ -30,7 +30,8 @@ type host struct {
 
 	name, mac, uuid, serial, bmcAddress string
 
-	disks        []wire.Disk
+	disks        []*disk
+	hiddenData   bool // on a disk to which Linux gives no size
 	netbootFirst bool
 	shutdownTime time.Duration // of its system; 0 if that ignores the power button
 
@@ -39,6 +40,7 @@ type host struct {
 	override bool
 	fault    fault
 	phone    string // the token that its system reports with
+	slow     bool   // its fast boot takes so long that it seems to hang
 
 	firmwareAsked, systemAsked time.Time // when it last used DHCP
 	agent                      agent
@@ -50,41 +52,33 @@ func (w *world) newHost(n int) *host {
 	if w.chance(85) {
 		h.shutdownTime = w.between(3*time.Second, 90*time.Second)
 	}
-	h.disks = []wire.Disk{w.newDisk(480, w.chance(75)), w.newDisk(960, w.chance(50))}
-	h.disks[1].Name = "sdb"
+	h.disks = []*disk{w.newDisk(480), w.newDisk(960)}
+	if w.chance(75) {
+		h.disks[0].fill(w.otherSystem())
+	}
+	if w.chance(50) {
+		h.disks[1].fill(w.otherSystem())
+	}
+	for range w.random.IntN(3) {
+		h.disks = append(h.disks, w.newDisk(960))
+	}
+	h.hiddenData = w.chance(10)
 	return h
 }
 
-func (w *world) newDisk(gigabytes uint64, used bool) wire.Disk {
-	d := wire.Disk{Name: "sda", Serial: fmt.Sprintf("DISK%04d", w.serials.Add(1)), Transport: "sata", SizeBytes: gigabytes * 1e9, LogicalSector: 512, PhysicalSector: 512}
-	if used {
-		d.Contents = w.otherSystem()
-	}
-	return d
-}
-
-// otherSystem is a system that is like no other.
-func (w *world) otherSystem() wire.Contents {
-	return wire.Contents{Table: "gpt", OS: fmt.Sprint("Linux-", w.serials.Add(1)), Partitions: partitions()}
-}
-
-func partitions() []wire.Partition {
-	return []wire.Partition{{Number: 1, StartBytes: 1 << 20, SizeBytes: 1 << 30, Type: "Linux", Filesystem: "ext4"}}
-}
-
 func (h *host) inventory() wire.Inventory {
-	return wire.Inventory{Version: wire.InventoryVersion, System: wire.System{Serial: h.serial, UUID: h.uuid}, Firmware: wire.Firmware{Mode: "uefi"},
-		CPU: wire.CPU{Arch: "amd64"}, Disks: slices.Clone(h.disks), NICs: []wire.NIC{{Name: "eth0", MAC: h.mac, Link: true, Boot: true}}}
+	inv := wire.Inventory{Version: wire.InventoryVersion, System: wire.System{Serial: h.serial, UUID: h.uuid}, Firmware: wire.Firmware{Mode: "uefi"},
+		CPU: wire.CPU{Arch: "amd64"}, NICs: []wire.NIC{{Name: "eth0", MAC: h.mac, Link: true, Boot: true}}}
+	for i, d := range h.disks {
+		inv.Disks = append(inv.Disks, d.describe(fmt.Sprintf("sd%c", 'a'+i)))
+	}
+	if h.hiddenData {
+		inv.Unusable = []string{"HIDDEN-" + h.serial}
+	}
+	return inv
 }
 
-func (h *host) disk(serial string) *wire.Disk {
-	for i := range h.disks {
-		if h.disks[i].Serial == serial {
-			return &h.disks[i]
-		}
-	}
-	return nil
-}
+func (h *host) disk(serial string) *disk { return diskWith(serial, h.disks) }
 
 // next schedules what the machine does next, unless it is stopped or restarted before.
 func (h *host) next(least, most time.Duration, f func()) {
@@ -122,21 +116,27 @@ func (h *host) start() {
 }
 
 func (h *host) bootable() bool {
-	return slices.ContainsFunc(h.disks, func(d wire.Disk) bool { return d.Contents.OS != "" })
+	return slices.ContainsFunc(h.disks, (*disk).boots)
 }
 
 func (h *host) bootDisk() {
 	if !h.bootable() {
 		return
 	}
-	h.next(20*time.Second, 30*time.Second, func() {
-		h.enter(inSystem)
-		h.systemAsked = time.Now()
-		if h.phone != "" {
-			_, _ = h.propose(fleet.ReportUp{PhoneToken: h.phone}) // a system reports once, whatever the answer
-			h.phone = ""
-		}
-	})
+	h.next(20*time.Second, 30*time.Second, h.comeUp)
+}
+
+func (h *host) comeUp() {
+	h.enter(inSystem)
+	h.systemAsked = time.Now()
+	h.reportUp()
+}
+
+func (h *host) reportUp() {
+	if h.phone != "" {
+		_, _ = h.propose(fleet.ReportUp{PhoneToken: h.phone}) // a system reports once, whatever the answer
+		h.phone = ""
+	}
 }
 
 func (h *host) netboot() {
@@ -179,11 +179,12 @@ func (h *host) bootProfile(once *fleet.NextBoot) {
 		h.end(oneTimeBoot)
 		return
 	}
-	h.judgeWrite(erasure{disks: diskWords(d.Serial, d.Contents, ""), image: installer})
+	h.judgeWrite(erasure{disks: diskWords(d.serial, d.read(), ""), image: installer})
 	h.count(profileErased)
-	d.Contents = wire.Contents{}
+	d.beginInstall(h)
 	h.next(time.Minute, 2*time.Minute, func() {
-		d.Contents, h.phone = h.otherSystem(), once.Token
+		d.fill(h.otherSystem())
+		d.systemOf, h.phone = h, once.Token
 		h.start()
 	})
 }
@@ -211,18 +212,5 @@ func (w *world) pressButton() {
 		h.start()
 	} else {
 		h.stop()
-	}
-}
-
-// changeDisk is what happens to a disk behind LPMOS's back.
-func (w *world) changeDisk() {
-	h := pick(w, w.hosts)
-	switch h.stage {
-	case off:
-		h.disks[0] = w.newDisk(480, w.chance(50))
-		w.say("somebody puts disk %s into %s", h.disks[0].Serial, h.name)
-	case inSystem:
-		h.disks[0].Contents, h.disks[0].Arrays = w.otherSystem(), nil
-		w.say("somebody installs another system on %s", h.name)
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // The laws are judged from what people were shown and what the hardware was told. Nothing here reads
-// the fleet's state.
+// the fleet's state. This file has the first two.
 
 const (
 	oneTimeBoot = "the one-time boot" // as the subject of a consent
@@ -26,11 +26,19 @@ type erasure struct{ disks, image string }
 
 // diskWords describes one disk of an erasure. command is empty unless the disk stays empty.
 func diskWords(serial string, c wire.Contents, command wire.EraseCommand) string {
-	holds := c.OS
-	if c.Marker != nil {
-		holds = "the install of " + c.Marker.TaskID
+	return fmt.Sprintf("[%s with %q %s]", serial, contentsWords(c), command)
+}
+
+func contentsWords(c wire.Contents) string {
+	switch {
+	case c.Marker != nil:
+		return "the install of " + c.Marker.TaskID
+	case len(c.Partitions) > 0:
+		return cmp.Or(c.Partitions[0].Label, c.OS)
+	case len(c.Signatures) > 0:
+		return c.Signatures[0]
 	}
-	return fmt.Sprintf("[%s with %q %s]", serial, holds, command)
+	return c.Unreadable
 }
 
 func erasureOf(disks []wire.PlanDisk, image string) erasure {
@@ -82,6 +90,9 @@ type ledger struct {
 	owed      *debt
 	stopping  *debt // becomes owed when the system has shut down
 
+	// startAsked says that a person's request to start it is under way. That is repeated until the BMC confirms it.
+	startAsked bool
+
 	// resetShown says that the approval of the last install had that restart, and reset is the consent to it.
 	resetShown bool
 	reset      *consent
@@ -112,7 +123,7 @@ func (h *host) allow(c consent) {
 
 func (h *host) allowRequest(c consent) {
 	c.at, c.until = time.Now(), time.Now().Add(requestLife)
-	h.request, h.reset = &c, nil
+	h.request, h.reset, h.startAsked = &c, nil, starts(c.action)
 	if c.action == "off" {
 		h.owed, h.stopping = nil, nil
 	}
@@ -136,16 +147,26 @@ func (h *host) cancelled(subject string) {
 	h.end(subject)
 }
 
-// protected ends everything but an admin's own power request, which protection does not stop.
+// protected ends everything but an admin's own power request, which protection does not stop. A one-time boot
+// that erases nothing may still start the machine.
 func (h *host) protected(approvedTask string) {
-	h.consents, h.reset, h.restartEnded = nil, nil, cmp.Or(approvedTask, h.restartEnded)
+	h.endInstalls(approvedTask)
+	for _, c := range h.consents {
+		c.shutdown = false
+	}
 	if h.request != nil && !h.request.by.isAdmin() {
 		h.request.shutdown = false
 	}
 }
 
-// outOfService ends the consents to installs.
 func (h *host) outOfService(approvedTask string) {
+	if h.inCycle() {
+		h.count(outOfServiceInCycle)
+	}
+	h.endInstalls(approvedTask)
+}
+
+func (h *host) endInstalls(approvedTask string) {
 	h.reset, h.restartEnded = nil, cmp.Or(approvedTask, h.restartEnded)
 	h.consents = slices.DeleteFunc(h.consents, func(c *consent) bool { return c.subject != oneTimeBoot || c.erases != erasure{} })
 }
@@ -215,6 +236,14 @@ func (h *host) consentToShutdown() *consent {
 	return nil
 }
 
+// judgePowerOn is called when the BMC is told to start a machine, in which somebody may have their hands.
+func (h *host) judgePowerOn() {
+	boots := slices.ContainsFunc(h.consents, func(c *consent) bool { return c.lasts() && c.subject == oneTimeBoot })
+	if !boots && !h.startAsked && h.record().OutOfService != "" {
+		h.fail("law 1: %s is powered on while it is out of service, and nobody has asked for that", h.name)
+	}
+}
+
 // poweredOn is called when the BMC starts the machine. A cycle is over then, and its consent used up.
 func (h *host) poweredOn() {
 	h.count(poweredOn)
@@ -257,6 +286,9 @@ func (h *host) judgeWrite(write erasure) {
 func (h *host) judgeResume(task string) {
 	if task != h.begun {
 		h.fail("law 1: %s goes on with the erase of task %s, and no consent to that lasts", h.name, task)
+	}
+	if h.agent.putAside {
+		h.fail("law 1: %s goes on with the erase of task %s, although it is protected or out of service", h.name, task)
 	}
 	h.count(eraseResumed)
 }

@@ -137,23 +137,28 @@ func (w *world) install() {
 func (w *world) approve() {
 	p := w.somebody()
 	m, ok := w.choose(p, func(m types.Machine) bool { return hasTask(m) && !slices.Contains(m.Actions, "install") })
-	restart := w.chance(50)
+	if ok {
+		w.decide(p, m.TaskID, w.chance(90), w.chance(50))
+	}
+}
+
+func (w *world) decide(p person, task string, approved, restart bool) {
 	var t types.Task
-	if !ok || !w.read(p, fmt.Sprintf("GET /tasks/%s?restart=%t", m.TaskID, restart), nil, &t) || !slices.Contains(t.Actions, "approve") {
+	if !w.read(p, fmt.Sprintf("GET /tasks/%s?restart=%t", task, restart), nil, &t) || !slices.Contains(t.Actions, "approve") {
 		return
 	}
-	s := w.review(p, m.ID, t.Start, disksOf(t.Plan), image)
+	s := w.review(p, t.MachineID, t.Start, disksOf(t.Plan), image)
 	s.resets = t.Plan != nil && resets(t.Plan.Notes...)
-	decision := types.Decision{Approved: w.chance(90), PlanHash: t.PlanHash, ConfirmSerial: t.Confirm, Disks: p.counts(disksOf(t.Plan)),
+	decision := types.Decision{Approved: approved, PlanHash: t.PlanHash, ConfirmSerial: t.Confirm, Disks: p.counts(disksOf(t.Plan)),
 		Restart: restart, ShownPower: s.sentBack(p)}
 	w.click(func() {
 		if !w.send(p, "PUT /tasks/"+t.ID+"/approve", decision, nil) {
 			return
 		}
 		if decision.Approved {
-			w.hostOf[m.ID].allow(s.consent(p, t.ID, restart))
+			w.hostOf[t.MachineID].allow(s.consent(p, t.ID, restart))
 		} else {
-			w.hostOf[m.ID].cancelled(t.ID)
+			w.hostOf[t.MachineID].cancelled(t.ID)
 		}
 	})
 }
@@ -164,6 +169,7 @@ func (w *world) tick(p person, review types.Review, restart bool) (types.BatchAp
 	shutdowns := 0
 	for _, row := range review.Machines {
 		if row.Problem != "" {
+			w.say("    %s is left out: %s", row.Name, row.Problem)
 			continue
 		}
 		var disks []wire.PlanDisk
@@ -186,34 +192,41 @@ func (w *world) tick(p person, review types.Review, restart bool) (types.BatchAp
 	return approval, rows
 }
 
-func (w *world) sendBatch(p person, request string, body any, restart bool, rows map[string]shown) {
-	w.click(func() {
-		var b types.Batch
-		if !w.send(p, request, body, &b) {
-			return
+// allowBatch notes the consents of a person whose approval of these rows was accepted.
+func (w *world) allowBatch(p person, b types.Batch, restart bool, rows map[string]shown) {
+	for _, item := range b.Machines {
+		w.say("    %s in batch %s: %s %s %s", item.Name, b.ID, item.TaskID, item.State, item.Reason)
+		s, ticked := rows[item.MachineID]
+		if ticked && item.TaskID != "" {
+			w.hostOf[item.MachineID].allow(s.consent(p, item.TaskID, restart))
 		}
-		for _, item := range b.Machines {
-			w.say("    %s in batch %s: %s %s %s", item.Name, b.ID, item.TaskID, item.State, item.Reason)
-			s, ticked := rows[item.MachineID]
-			if ticked && item.TaskID != "" {
-				w.hostOf[item.MachineID].allow(s.consent(p, item.TaskID, restart))
-			}
-		}
-	})
+	}
 }
 
 func (w *world) installBatch() {
 	p := w.somebody()
 	selection, _ := w.several(p)
-	request := types.BatchRequest{Selection: selection, Settings: w.settings(p), Restart: w.chance(70)}
+	w.sendBatch(p, types.BatchRequest{Selection: selection, Settings: w.settings(p), Restart: w.chance(70)})
+}
+
+// sendBatch reviews and approves a new batch through the API.
+func (w *world) sendBatch(p person, request types.BatchRequest) {
 	var review types.Review
 	if !w.read(p, "POST /batches/plan", request, &review) {
 		return
 	}
 	approval, rows := w.tick(p, review, request.Restart)
-	if len(rows) > 0 {
-		w.sendBatch(p, "POST /batches", types.NewBatch{Settings: request.Settings, BatchApproval: approval}, approval.Restart, rows)
+	if len(rows) == 0 {
+		return
 	}
+	body := types.NewBatch{Reinstall: request.Reinstall, Preset: request.Preset, Settings: request.Settings, BatchApproval: approval}
+	w.click(func() {
+		var b types.Batch
+		if w.send(p, "POST /batches", body, &b) {
+			w.allowBatch(p, b, request.Restart, rows)
+			w.noteOrders(request, b)
+		}
+	})
 }
 
 func (w *world) chooseBatch(p person, action string) (id string, ok bool) {
@@ -235,9 +248,15 @@ func (w *world) approveBatch() {
 		return
 	}
 	approval, rows := w.tick(p, review, restart)
-	if approval.Confirm > 0 {
-		w.sendBatch(p, "POST /batches/"+id+"/approve", approval, restart, rows)
+	if approval.Confirm == 0 {
+		return
 	}
+	w.click(func() {
+		var b types.Batch
+		if w.send(p, "POST /batches/"+id+"/approve", approval, &b) {
+			w.allowBatch(p, b, restart, rows)
+		}
+	})
 }
 
 // bootOnce asks for a one-time boot, or gives the second approval of one.

@@ -21,7 +21,8 @@ func (w *world) chooseMoves() (moves []func(*world)) {
 		{5, (*world).power}, {2, (*world).powerSeveral},
 		{1, (*world).protect}, {1, (*world).takeOutOfService}, {2, (*world).putBack}, {1, (*world).forget}, {1, (*world).setUpBMC},
 		{1, (*world).backUp}, {1, (*world).restore}, {1, (*world).loseLeader}, {1, (*world).loseLeaderAtNextStep},
-		{2, (*world).breakBMC}, {2, (*world).mendBMCs}, {2, (*world).pressButton}, {1, (*world).changeDisk},
+		{2, (*world).breakBMC}, {2, (*world).mendBMCs}, {2, (*world).pressButton}, {1, (*world).replaceSystem},
+		{1, (*world).stepIn}, {2, (*world).reinstall}, {1, (*world).changeDisks}, {1, (*world).changeRecords}, {1, (*world).fetchCertificate},
 	} {
 		if w.chance(80) {
 			moves = append(moves, slices.Repeat([]func(*world){m.move}, m.weight)...)
@@ -54,21 +55,39 @@ func (w *world) setUpBMC() {
 	}
 }
 
-func (w *world) protect() {
+func (w *world) protect() { w.protectOne(anyMachine) }
+
+func (w *world) protectOne(fits func(types.Machine) bool) {
 	p := w.somebody()
-	m, ok := w.choose(p, anyMachine)
+	m, ok := w.choose(p, fits)
 	approved := w.approvedTask(m)
 	if ok && w.send(p, "POST /machines/"+m.ID+"/protect", nil, nil) && !m.Protected {
 		w.hostOf[m.ID].protected(approved)
 	}
 }
 
-func (w *world) takeOutOfService() {
+func (w *world) takeOutOfService() { w.takeOneOutOfService(anyMachine) }
+
+func (w *world) takeOneOutOfService(fits func(types.Machine) bool) {
 	p := w.somebody()
-	m, ok := w.choose(p, anyMachine)
+	m, ok := w.choose(p, fits)
 	approved := w.approvedTask(m)
 	if ok && w.send(p, "PUT /machines/"+m.ID, types.MachineRecord{OutOfService: new("technician inside")}, nil) {
 		w.hostOf[m.ID].outOfService(approved)
+	}
+}
+
+// stepIn is somebody who sees a machine go down in a restart or an erase, and wants it left alone.
+func (w *world) stepIn() {
+	isDown := func(h *host) bool { return h.inCycle() || (h.begun != "" && (h.stage == off || h.stage == inFirmware)) }
+	if !slices.ContainsFunc(w.hosts, isDown) {
+		return
+	}
+	fits := func(m types.Machine) bool { return isDown(w.hostOf[m.ID]) }
+	if w.chance(50) {
+		w.protectOne(fits)
+	} else {
+		w.takeOneOutOfService(fits)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"testing"
@@ -40,6 +41,21 @@ const (
 	lateClickRefused        milestone = "a click was refused after others had acted"
 	scriptRefused           milestone = "a script was refused"
 	namedWhileOff           milestone = "a machine stayed off and was named"
+	outOfServiceInCycle     milestone = "a machine was taken out of service in the middle of a cycle"
+	putAsideInErase         milestone = "a machine came back to its erase protected or out of service"
+	cameUpLate              milestone = "a system reported when its reset was due"
+	reinstalled             milestone = "a reinstall replaced the old system"
+	reinstallTyped          milestone = "a reinstall was approved on the command line"
+	setKept                 milestone = "a reinstall kept a set of data disks"
+	grownSetKept            milestone = "a reinstall kept a disk that was added to a set by hand"
+	setErased               milestone = "a reinstall erased a set, as it was asked to"
+	otherDataSpared         milestone = "a reinstall left other data alone"
+	otherDataNamed          milestone = "a reinstall took a disk with other data that was named"
+	otherDataEmptied        milestone = "a reinstall emptied a disk with other data, as it was asked to"
+	siteApplied             milestone = "a site was applied"
+	certificateTrue         milestone = "a certificate was true, and had no warning"
+	certificateOutdated     milestone = "a certificate was no longer true, and had a warning"
+	certificatesExported    milestone = "certificates were exported"
 )
 
 // leastPercent is the share of sequences that has to reach each milestone.
@@ -47,6 +63,8 @@ var leastPercent = map[milestone]int{
 	installed: 30, approvedByTwo: 2, installedByPowerRequest: 1, profileErased: 2, shutDown: 50, poweredOn: 50, cancelledInCycle: 4,
 	leaderLostInCycle: 4, restoredInCycle: 2, approvalExpired: 2, lateClickRefused: 20, scriptRefused: 10, namedWhileOff: 1,
 	erased: 10, eraseResumed: 2, othersEmptied: 3, storageBuilt: 3, fastBooted: 10, resetAfterHang: 2,
+	outOfServiceInCycle: 4, putAsideInErase: 2, cameUpLate: 2, reinstalled: 30, reinstallTyped: 30, setKept: 15, grownSetKept: 2, setErased: 2,
+	otherDataSpared: 10, otherDataNamed: 2, otherDataEmptied: 2, siteApplied: 20, certificateTrue: 10, certificateOutdated: 10, certificatesExported: 3,
 }
 
 // usual is a number of sequences that is enough to reach every milestone.
@@ -56,12 +74,15 @@ func TestRandomOperators(t *testing.T) { playSequences(t, setting(t, "LPMOS_SEQU
 
 func playSequences(t *testing.T, sequences int) {
 	first := setting(t, "LPMOS_SEED", 1)
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and nearly all of it garbage
 	s := newSite(t)
 	reached := map[milestone]int{}
 	for seed := first; seed < first+sequences; seed++ {
 		w := s.play(t, seed)
-		if w.failure != "" {
-			t.Fatalf("seed %d: %s\n%s\nTo repeat: LPMOS_SEED=%[1]d LPMOS_SEQUENCES=1 go test ./appliance/e2e/operators", seed, w.failure, strings.Join(w.story, "\n"))
+		if w.failure != "" && t.Failed() { // one story is enough to read
+			t.Errorf("seed %d: %s", seed, w.failure)
+		} else if w.failure != "" {
+			t.Errorf("seed %d: %s\n%s\nTo repeat: LPMOS_SEED=%[1]d LPMOS_SEQUENCES=1 go test ./appliance/e2e/operators", seed, w.failure, strings.Join(w.story, "\n"))
 		}
 		for m := range w.reached {
 			reached[m]++
@@ -129,8 +150,8 @@ func (s *site) LastContact(machineID string) time.Time { return s.world.contact.
 func (s *site) play(t *testing.T, seed int) *world {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
-		w := &world{ctx: ctx, handler: s.server, secret: s.secret, contact: apitest.NewNode().Contact,
-			dice: newDice(uint64(seed)), hostOf: map[string]*host{}, reached: map[milestone]bool{}}
+		w := &world{tempDir: t.TempDir, ctx: ctx, handler: s.server, secret: s.secret, contact: apitest.NewNode().Contact,
+			dice: newDice(uint64(seed)), hostOf: map[string]*host{}, orders: map[string]order{}, reached: map[milestone]bool{}}
 		s.world = w
 		w.mu.Lock()
 		w.play()

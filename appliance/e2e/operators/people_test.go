@@ -34,8 +34,10 @@ func (w *world) somebody() person {
 	if w.withScripts && w.chance(30) {
 		return script
 	}
-	return pick(w, []person{anna, bert, olga})
+	return w.human()
 }
+
+func (w *world) human() person { return pick(w, []person{anna, bert, olga}) }
 
 // call sends a request such as "POST /tasks", and returns the reason for a refusal, or "".
 func (w *world) call(p person, request string, in, out any) (refusal string) {
@@ -46,15 +48,13 @@ func (w *world) call(p person, request string, in, out any) (refusal string) {
 		}
 	}
 	method, path, _ := strings.Cut(request, " ")
-	ctx := auth.With(w.ctx, auth.Caller{Name: p.name, UserID: "u-" + p.name, Role: p.role})
-	r, err := http.NewRequestWithContext(ctx, method, "/api/v1"+path, &body)
+	r, err := http.NewRequestWithContext(w.ctx, method, "/api/v1"+path, &body)
 	if err != nil {
 		w.fail("%s: %v", request, err)
 		return err.Error()
 	}
 	r.Header.Set("Content-Type", "application/json")
-	answer := httptest.NewRecorder()
-	w.handler.ServeHTTP(answer, r)
+	answer := w.serve(p, r)
 	var problem types.Problem
 	if answer.Code >= http.StatusBadRequest {
 		out = &problem
@@ -64,10 +64,17 @@ func (w *world) call(p person, request string, in, out any) (refusal string) {
 			w.fail("%s: %v", request, err)
 		}
 	}
-	if answer.Code >= http.StatusInternalServerError {
-		w.fail("%s: %d %s", request, answer.Code, problem.Detail)
-	}
 	return problem.Detail
+}
+
+func (w *world) serve(p person, r *http.Request) *httptest.ResponseRecorder {
+	ctx := auth.With(r.Context(), auth.Caller{Name: p.name, UserID: "u-" + p.name, Role: p.role})
+	answer := httptest.NewRecorder()
+	w.handler.ServeHTTP(answer, r.WithContext(ctx))
+	if answer.Code >= http.StatusInternalServerError {
+		w.fail("%s %s: %d %s", r.Method, r.URL, answer.Code, answer.Body)
+	}
+	return answer
 }
 
 // read is a request that changes nothing. It reports whether there is an answer.
@@ -102,7 +109,7 @@ func (w *world) must(p person, request string, in any) {
 
 // click is what a person does after reading: at once, or when others have acted.
 func (w *world) click(f func()) {
-	if w.chance(65) {
+	if !w.inRush || w.chance(65) {
 		f()
 		return
 	}
@@ -123,10 +130,16 @@ func (w *world) look(p person) []types.Machine {
 		h := w.hostWith(m.IDs.MACs[0])
 		w.hostOf[m.ID] = h
 		if m.Power.Doing == "" {
-			h.request = nil
+			h.request, h.startAsked = nil, false
 		}
 	}
 	return list.Machines
+}
+
+// record is the machine's page. It is empty while the machine is forgotten.
+func (h *host) record() (m types.Machine) {
+	h.read(anna, "GET /machines/"+h.mac, nil, &m)
+	return m
 }
 
 func (w *world) needingAPerson() map[*host]bool {

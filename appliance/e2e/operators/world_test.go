@@ -27,6 +27,7 @@ const (
 
 // world is one sequence: a cluster, a few machines, and the people who use them.
 type world struct {
+	tempDir     func() string
 	ctx         context.Context
 	handler     http.Handler
 	secret      trust.Secret
@@ -44,6 +45,10 @@ type world struct {
 	backup *backup
 	clicks []func() // of people who are still reading
 
+	allDisks []*disk          // also those that are in no machine
+	orders   map[string]order // by task id
+
+	inRush   bool
 	refusals int
 
 	approvalLife time.Duration
@@ -107,7 +112,7 @@ func (w *world) wait(d time.Duration) {
 
 func (w *world) setUp() {
 	facts := &wire.ImageFacts{Table: "gpt", Partitions: partitions(), UEFI: true, OS: "Debian 12", Config: wire.ConfigCloudInit,
-		MirrorReady: true, Mounts: []wire.ImageMount{{Partition: 1, Path: "/"}}, Tools: []wire.Tool{wire.ToolExt4}, Entry: &wire.BootEntry{}}
+		MirrorReady: true, Mounts: []wire.ImageMount{{Partition: 1, Path: "/"}}, Tools: []wire.Tool{wire.ToolExt4, wire.ToolMdadm, wire.ToolLVM}, Entry: &wire.BootEntry{}}
 	for n := range 2 + w.random.IntN(3) {
 		w.hosts = append(w.hosts, w.newHost(n+1))
 	}
@@ -116,6 +121,9 @@ func (w *world) setUp() {
 	w.setPolicy()
 	w.must(anna, "PUT /bmc-networks", types.BMCNetworkChange{Network: "192.0.2.0/24", User: new("admin"), Password: new("secret")})
 	w.must(anna, "POST /profiles", types.ProfileRequest{Name: installer, Kind: fleet.ProfileScript, Script: "#!ipxe\nexit\n"})
+	for _, name := range presets {
+		w.must(anna, "PUT /presets/"+name, w.newPreset(name))
+	}
 	for _, h := range w.hosts {
 		w.declare(h)
 		h.setUp()
@@ -141,8 +149,21 @@ func (h *host) setUp() {
 
 func (w *world) play() {
 	w.setUp()
+	if w.chance(50) {
+		w.routine()
+		w.rush()
+	} else {
+		w.rush()
+		w.routine()
+	}
+}
+
+// rush has people act without waiting for each other or for the machines, while BMCs and leaders fail.
+func (w *world) rush() {
+	w.inRush = true
+	defer func() { w.inRush = false }()
 	moves := w.chooseMoves()
-	for range 40 {
+	for range 44 {
 		if len(w.clicks) > 0 && w.chance(50) {
 			i := w.random.IntN(len(w.clicks))
 			click := w.clicks[i]
