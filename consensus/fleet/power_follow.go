@@ -145,6 +145,9 @@ func (s *State) followMachine(old *Machine, c Command) {
 	}
 	if m.BMC != "" {
 		m.Power.endOutdated(n, c.At)
+		if s.level >= LevelPlans {
+			m.stopBringingBack()
+		}
 		onTrust := s.level >= LevelConsent && m.Power.Identity == nil
 		m.Power.startFor(n, agentLeft, onTrust, c.At)
 		m.bringBack(c.At)

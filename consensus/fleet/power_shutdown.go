@@ -73,6 +73,15 @@ func (m *Machine) bringBack(at time.Time) {
 	p.setRequest(&PowerRequest{Action: PowerOn, BringsBack: true, Step: PowerCheck, Expires: at.Add(powerRequestLife)})
 }
 
+// stopBringingBack ends the request of bringBack if the machine has been taken out of service since. That
+// request may wait for minutes, until the system has shut down.
+func (m *Machine) stopBringingBack() {
+	r := m.Power.Request
+	if r != nil && r.BringsBack && m.OutOfService != "" {
+		m.Power.setRequest(nil)
+	}
+}
+
 // dropPowerRequests ends all requests after a restore: they may have been carried out since the backup.
 func (s *State) dropPowerRequests(c Command) {
 	if s.level < LevelRacks {

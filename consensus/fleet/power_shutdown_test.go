@@ -50,3 +50,15 @@ func TestAMachineFoundOffStaysNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestAMachineTakenOutOfServiceOnItsWayBackStaysOff(t *testing.T) {
+	t.Parallel()
+	r := shutDown(t)
+	r.must(CancelTask{TaskID: "t1"})
+	r.wantPower(PowerOn)
+	r.must(PutMachines{[]MachineEdit{{MachineID: "m1", OutOfService: new("technician inside")}}})
+	r.wantPower("")
+	if r.power().Failed() == nil {
+		t.Error("nobody is told")
+	}
+}
