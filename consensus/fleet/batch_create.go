@@ -17,8 +17,10 @@ type (
 		RegionID string // for machines that have none
 		Settings Settings
 		Preset   string `json:",omitempty"` // where Settings came from
-		// Reinstall gives each machine its own settings, which Settings override.
-		Reinstall bool `json:",omitempty"`
+		// Reinstall gives each machine its own settings, or those of Preset. Settings override them, and those
+		// that Without names are switched off.
+		Reinstall bool     `json:",omitempty"`
+		Without   []string `json:",omitempty"`
 		Plans     []BatchPlan
 		Confirm   int  // the number of disks, as typed
 		Restart   bool `json:",omitempty"`
@@ -89,9 +91,9 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 		if t.Spec.Erase != b.Settings.Erase {
 			return nil, nil, errBusy(m.Name, t)
 		}
-		keeps := b.Reinstall && b.Settings.OldData != EraseData && m.ForPlanner().HoldsDataSets()
-		if keeps && t.Spec.OldData != KeepData {
-			return nil, nil, refuse(Conflict, "machine %s already has open task %s, which does not keep its data disks; cancel it first", m.Name, t.ID)
+		t, err := s.takeOver(b, m, t)
+		if err != nil {
+			return nil, nil, err
 		}
 		t = s.Replanned(t)
 		if b.Restart {

@@ -24,7 +24,7 @@ func (s *State) makePlan(m *Machine, spec Spec, img *Image, approved *wire.Plan)
 
 // planInput gathers what the planner knows. m and img may be nil.
 func (s *State) planInput(m *Machine, spec Spec, img *Image) planning.Input {
-	in := planning.Input{Settings: spec.Settings, Hostname: spec.Hostname, Image: img.ForPlanner()}
+	in := planning.Input{Settings: spec.Settings, Hostname: spec.Hostname, Image: img.ForPlanner(), Reinstall: spec.Reinstall}
 	if m != nil {
 		in.Machine, in.Advice = m.ForPlanner(), s.adviceOn(m)
 	}
@@ -47,8 +47,13 @@ func (m *Machine) ForPlanner() *planning.Machine {
 	card := m.AddressCard()
 	p := &planning.Machine{ID: m.ID, Name: m.Name, UUID: m.IDs.UUID, Serial: m.IDs.Serial,
 		Inventory: m.Inventory, InventoryHash: m.InventoryHash, InventoryRevision: m.InventoryRevision, AgentMAC: m.AgentMAC, OldAgentWaits: m.OldAgentWaits(),
-		Labels: m.Labels, Address: cmp.Or(m.Address, m.assignedTo(card)), Gateway: m.Gateway, DNS: m.DNS, AddressCard: card, Leased: m.Addresses[card],
+		Disk: m.Disk, Labels: m.Labels, Address: cmp.Or(m.Address, m.assignedTo(card)), Gateway: m.Gateway, DNS: m.DNS, AddressCard: card, Leased: m.Addresses[card],
 		Installed: m.Installed.forPlanner(), Unfinished: m.Unfinished, Begun: m.Begun, Erased: m.Erased != nil}
+	if m.LastBoot != nil && m.LastBoot.Disk != nil {
+		for _, d := range append([]wire.PlanDisk{*m.LastBoot.Disk}, m.LastBoot.AlsoDisks...) {
+			p.ProfileDisks = append(p.ProfileDisks, d.DiskID)
+		}
+	}
 	if m.EveryBoot != nil {
 		p.EveryBoot = m.EveryBoot.Profile
 	}

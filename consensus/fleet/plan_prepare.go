@@ -32,7 +32,11 @@ func (CurrentPlanner) Check(in planning.Input) error { return planner.Check(in) 
 // Make is planner.Make, except for an agent of the first release, which would hash that plan differently.
 func (CurrentPlanner) Make(in planning.Input) (wire.Plan, error) {
 	if in.Machine.OldAgentWaits && in.Machine.Inventory.Version < 1 {
-		return oldplanner.Make(in, LevelConsent)
+		p, err := oldplanner.Make(in, LevelConsent)
+		if err != nil {
+			return p, err
+		}
+		return p, planner.CheckLosses(in, &p)
 	}
 	return planner.Make(in)
 }

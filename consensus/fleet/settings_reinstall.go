@@ -3,6 +3,8 @@ package fleet
 import (
 	"cmp"
 	"slices"
+
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // InstalledWith returns how the machine's system was installed, if that is known. The task says so
@@ -45,18 +47,21 @@ func (s *shared) spec(sp *Spec) {
 	}
 }
 
-// ownSpec is what a reinstall gives the machine: the preset that its record names, or else what it was
-// installed with.
-func (s *State) ownSpec(m *Machine) (Spec, error) {
+// ownSpec is what a reinstall gives the machine: the preset that is asked for, or that its record names, or else
+// what it was installed with.
+func (s *State) ownSpec(m *Machine, asked string) (Spec, error) {
 	was, known := s.InstalledWith(m)
-	if m.Preset == "" {
+	if asked == "" && m.Preset == "" {
 		if !known {
 			return Spec{}, refuse(Conflict, "it is not known how machine %s was installed; use lpmos install, or name its preset: lpmos machine set %[1]s --preset NAME", m.Name)
 		}
 		was.EraseOthers = "" // the other disks have been put to use since
 		return Spec{Settings: was.Settings, Preset: was.Preset}, nil
 	}
-	p := s.presets[m.Preset]
+	p := s.presets[cmp.Or(asked, m.Preset)]
+	if p == nil && asked != "" {
+		return Spec{}, refuse(Conflict, "there is no preset %.70s any more; review machine %s again", asked, m.Name)
+	}
 	if p == nil {
 		return Spec{}, refuse(Conflict, "the record of machine %s names preset %s, which does not exist; add it, or name another: lpmos machine set %[1]s --preset NAME", m.Name, m.Preset)
 	}
@@ -66,7 +71,7 @@ func (s *State) ownSpec(m *Machine) (Spec, error) {
 
 // ReinstallSettings are those of ownSpec with the machine's own disk. They are empty if there are none.
 func (s *State) ReinstallSettings(m *Machine) Settings {
-	spec, _ := s.ownSpec(m)
+	spec, _ := s.ownSpec(m, "")
 	spec.Disk = cmp.Or(m.Disk, spec.Disk)
 	return spec.Settings
 }
@@ -81,12 +86,18 @@ func (s *State) SpecFor(b CreateBatch, m *Machine) (Spec, error) {
 		spec.Preset, spec.Disk = b.Preset, cmp.Or(m.Disk, spec.Disk)
 		return spec, nil
 	}
-	base, err := s.ownSpec(m)
+	if s.level < LevelPlans {
+		b.Preset, b.Without = "", nil
+	}
+	base, err := s.ownSpec(m, b.Preset)
 	if err != nil {
 		return Spec{}, err
 	}
 	base.OldData = "" // only this request can have data erased
-	spec := SpecOf(b.Settings.Over(base.Settings))
+	spec := SpecOf(b.Settings.Over(base.Without(b.Without)))
+	if s.level >= LevelPlans {
+		spec.Reinstall = b.reinstall()
+	}
 	if len(spec.Data) > 0 || m.ForPlanner().HoldsDataSets() {
 		spec.OldData = cmp.Or(spec.OldData, KeepData)
 	}
@@ -95,6 +106,38 @@ func (s *State) SpecFor(b CreateBatch, m *Machine) (Spec, error) {
 		return Spec{}, refuse(Conflict, "machine %s needs image %s, which is not in the store; import it, or choose another with --image", m.Name, cmp.Or(spec.Image, "(none named)"))
 	}
 	return spec, nil
+}
+
+func (b CreateBatch) reinstall() *planning.Reinstall {
+	asked := &planning.Reinstall{Disk: b.Settings.Disk}
+	for _, entry := range b.Settings.Data {
+		asked.DataDisks = append(asked.DataDisks, entry.Disks)
+	}
+	return asked
+}
+
+// takeOver returns a waiting task as the batch would have it. A reinstall holds it to its own limits, and refuses
+// one that asks to erase more.
+func (s *State) takeOver(b CreateBatch, m *Machine, t *Task) (*Task, error) {
+	if !b.Reinstall {
+		return t, nil
+	}
+	mustKeep := b.Settings.OldData != EraseData
+	keeps := t.Spec.OldData == KeepData || t.Spec.Reinstall != nil && t.Spec.OldData == ""
+	if mustKeep && !keeps && m.ForPlanner().HoldsDataSets() {
+		return nil, refuse(Conflict, "machine %s already has open task %s, which does not keep its data disks; cancel it first", m.Name, t.ID)
+	}
+	if s.level < LevelPlans {
+		return t, nil
+	}
+	own, _ := s.SpecFor(b, m) // the task has settings, so the machine needs none
+	erasesMore := mustKeep && t.Spec.OldData == EraseData || t.Spec.EraseOthers != "" && cmp.Or(b.Settings.EraseOthers, own.EraseOthers) == ""
+	if erasesMore || t.FirstApproval != nil { // an approved plan would stay as it is
+		return nil, refuse(Conflict, "machine %s already has open task %s, which may erase more than this reinstall; approve or cancel that one", m.Name, t.ID)
+	}
+	t = t.clone()
+	t.Spec.Reinstall, t.Spec.OldData = b.reinstall(), cmp.Or(t.Spec.OldData, b.Settings.OldData)
+	return t, nil
 }
 
 // checkShown refuses settings other than those that were reviewed, also where there is no plan yet.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // Spec is what a task installs on its machine. task_spec_stored.go has its JSON.
@@ -17,6 +18,8 @@ type Spec struct {
 	Preset string
 	// OSVersion is the end of the image's name, if it was asked for apart: 12 for debian-12.
 	OSVersion string
+	// Reinstall is set if the task may lose only the machine's old system.
+	Reinstall *planning.Reinstall
 }
 
 // ImageName is the name of the image that the spec asks for.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
 // storedSpec is a Spec as the log and snapshots hold it. Snapshot.Digest covers these bytes, so the
@@ -19,6 +21,8 @@ type storedSpec struct {
 
 	Preset   string   `json:"preset,omitempty"`
 	Settings Settings `json:"settings,omitzero"`
+
+	Reinstall *planning.Reinstall `json:"reinstall,omitempty"`
 }
 
 // DiskLayout holds the settings of the disk, as the JSON of a task groups them.
@@ -62,12 +66,12 @@ func (sp Spec) stored() storedSpec {
 	rest := sp.Settings
 	rest.Image, rest.Disk, rest.KeepRoot, rest.UserData = "", "", false, ""
 	rest.SSHKeys, rest.Network, rest.NetworkConfig = nil, nil, ""
-	st.Settings = rest
+	st.Settings, st.Reinstall = rest, sp.Reinstall
 	return st
 }
 
 func (st storedSpec) spec() Spec {
-	sp := Spec{Settings: st.Settings, Hostname: st.NetworkConfig.Hostname, Tags: st.Tags, Preset: st.Preset, OSVersion: st.OSVersion}
+	sp := Spec{Settings: st.Settings, Hostname: st.NetworkConfig.Hostname, Tags: st.Tags, Preset: st.Preset, OSVersion: st.OSVersion, Reinstall: st.Reinstall}
 	sp.Image, sp.UserData = ImageName(st.OSType, st.OSVersion), st.UserData
 	sp.Disk, sp.KeepRoot = st.DiskLayout.Disk, st.DiskLayout.KeepRoot
 	sp.SSHKeys, sp.Network, sp.NetworkConfig = st.NetworkConfig.SSHKeys, st.Network, st.NetworkConfig.Config
@@ -92,6 +96,9 @@ func storedField(field string) string {
 
 // atLevel drops what the nodes of a lower level do not read.
 func (sp Spec) atLevel(level int) Spec {
+	if level < LevelPlans {
+		sp.Reinstall = nil
+	}
 	if level >= LevelConsent {
 		return sp
 	}

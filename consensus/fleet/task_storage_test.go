@@ -235,7 +235,7 @@ func TestAReinstallKeepsData(t *testing.T) {
 		"RAID 0 lacks one":       {was: `{"raid":"0","mount":"/srv"}`, serials: "F", change: swapped, want: "!only 3 of its 4 disks are there"},
 		"LVM lacks one":          {was: `{"volumes":[{"mount":"/srv"}]}`, serials: "F", change: swapped, want: "!only 3 of its 4 disks are there"},
 		"all are new":            {was: raid10, serials: "CDEF", change: swapped, want: "A+B srv=newC+newD+newE+newF", warns: "made anew and empty"},
-		"all hold other things":  {was: raid10, serials: "CDEF", change: stranger, want: "!data is to be kept, but disk C"},
+		"all hold other things":  {was: raid10, serials: "CDEF", change: stranger, want: "!C: it is kept, because it is on record"},
 		"another machine's disk": {was: raid10, serials: "F", change: foreign, want: "!different sets of that name"},
 		"another level":          {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"6","mount":"/srv"}`)}, want: "!it is RAID 10 with ext4 at /srv, and the settings say RAID 6"},
 		"another file system":    {was: raid10, now: Settings{Data: dataOf(t, `{"raid":"10","filesystem":"xfs","mount":"/srv"}`)}, want: "!the settings say RAID 10 with xfs"},

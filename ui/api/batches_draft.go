@@ -9,6 +9,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // batchDraft is what an approval would do. The review shows it, and the approval works it out again.
@@ -16,6 +17,7 @@ type batchDraft struct {
 	state    *fleet.State // a copy, so that a thousand plans are not made under the lock
 	preset   string
 	settings fleet.Settings
+	without  []string
 	rows     []*draftRow
 	warnings []string
 }
@@ -35,23 +37,24 @@ func (s *Server) newDraft() *batchDraft {
 }
 
 // draftNew drafts a new batch, and fills in the host names that the plans lack.
-func (s *Server) draftNew(preset string, reinstall bool, asked fleet.Settings, plans []fleet.BatchPlan, restart bool) (*batchDraft, error) {
+func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*batchDraft, error) {
 	d, now := s.newDraft(), s.cfg.Now()
-	st := d.state
-	if err := st.CheckFeatures(fleet.CreateBatch{Settings: asked}); err != nil {
+	st, asked := d.state, req.Settings
+	d.without = req.Without
+	if err := cmp.Or(asked.CheckWithout(d.without), st.CheckFeatures(fleet.CreateBatch{Settings: asked})); err != nil {
 		return nil, err
 	}
 	choose := s.chooseSettings
-	if reinstall {
+	if req.Reinstall {
 		choose = s.chooseOverrides
 	}
 	if asked.OnlyErases() {
-		if err := checkEraseAlone(preset, reinstall); err != nil {
+		if err := checkEraseAlone(req.Preset, req.Reinstall); err != nil {
 			return nil, err
 		}
 		choose = s.chooseErase
 	}
-	asked, err := choose(d, preset, asked, plans)
+	asked, err := choose(d, req.Preset, asked, plans)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +72,7 @@ func (s *Server) draftNew(preset string, reinstall bool, asked fleet.Settings, p
 		d.rows, named = append(d.rows, row), append(named, p)
 		switch waiting := st.OpenTask(m); {
 		case row.err != nil:
-		case waiting != nil && !satisfies(waiting.Spec, asked):
+		case waiting != nil && !satisfies(waiting.Spec, asked, d.without):
 			row.err = fmt.Errorf("machine %s already has task %s, which %s with other settings; approve or cancel that one", m.Name, waiting.ID, waiting.Spec.Purpose())
 		case asked.OnlyErases(): // it keeps its name
 		case waiting != nil:
@@ -83,7 +86,7 @@ func (s *Server) draftNew(preset string, reinstall bool, asked fleet.Settings, p
 			p.Hostname = ""
 		}
 	}
-	batch := fleet.CreateBatch{Settings: d.settings, Preset: d.preset, Reinstall: reinstall, Restart: restart}
+	batch := fleet.CreateBatch{Settings: d.settings, Preset: d.preset, Reinstall: req.Reinstall, Without: d.without, Restart: req.Restart}
 	sideBySide(len(d.rows), func(i int) {
 		row := d.rows[i]
 		if row.err == nil {
@@ -112,11 +115,11 @@ func (s *Server) chooseSettings(d *batchDraft, preset string, asked fleet.Settin
 	}
 	st := d.state
 	d.preset = cmp.Or(preset, cmp.Or(st.DefaultPreset(), &fleet.Preset{}).Name)
-	if d.settings, err = s.withPreset(asked, d.preset); err != nil {
+	if d.settings, err = s.withPreset(asked, d.preset, d.without); err != nil {
 		return asked, err
 	}
 	if p := st.Preset(preset); p != nil && !p.Default {
-		asked = asked.Over(p.Settings)
+		asked = asked.Over(p.Without(d.without))
 	}
 	needsTask := func(p fleet.BatchPlan) bool {
 		m := st.Machine(p.MachineID)
@@ -143,8 +146,17 @@ func (s *Server) chooseOverrides(d *batchDraft, preset string, asked fleet.Setti
 	if err := d.state.CheckLevel(fleet.LevelConsent, "reinstall machines with their own settings"); err != nil {
 		return asked, err
 	}
-	if preset != "" {
-		return asked, fieldProblem("preset", "give either a preset or reinstall")
+	if preset != "" || len(d.without) > 0 {
+		if err := d.state.CheckLevel(fleet.LevelPlans, "give a reinstall a preset, or switch off one of its settings"); err != nil {
+			return asked, err
+		}
+	}
+	if preset != "" { // the rule takes all else from it
+		whole, err := s.withPreset(asked, preset, d.without)
+		if err != nil {
+			return asked, err
+		}
+		d.preset, asked.Image, asked.Names = preset, whole.Image, whole.Names
 	}
 	asked, err := s.checkSettings(asked)
 	if err == nil && asked.Image != "" {
@@ -168,12 +180,12 @@ func (s *Server) chooseErase(d *batchDraft, _ string, asked fleet.Settings, _ []
 }
 
 // satisfies reports whether a task has every setting that was asked for. Its host name is its own.
-func satisfies(sp fleet.Spec, asked fleet.Settings) bool {
+func satisfies(sp fleet.Spec, asked fleet.Settings, without []string) bool {
 	if sp.OnlyErases() || asked.OnlyErases() {
 		return sp.Erase == asked.Erase && slices.Equal(sp.EraseDisks, asked.EraseDisks)
 	}
 	asked.Names = ""
-	return reflect.DeepEqual(asked.Over(sp.Settings), sp.Settings)
+	return reflect.DeepEqual(asked.Over(sp.Without(without)), sp.Settings)
 }
 
 // draftWaiting drafts the approval of what waits for one in a batch.

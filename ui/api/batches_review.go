@@ -9,6 +9,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 )
@@ -72,6 +73,10 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 			v.Used = append(v.Used, types.UsedDisk{PlanDisk: disk, ContentsText: view.DiskText(m, disk.Contents), Becomes: v.DrawnLayout.Purpose(disk.DiskID)})
 		}
 	}
+	if t.Spec.Reinstall != nil {
+		oldSystem, otherData := planner.Losses(m.ForPlanner(), plan)
+		v.OldSystem, v.OtherData = diskIDs(oldSystem), diskIDs(otherData)
+	}
 	if !plan.Installs() {
 		v.Notes = plan.Notes
 	}
@@ -85,6 +90,13 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 		v.Relabel = append(v.Relabel, planDiskSummary(disk.PlanDisk))
 	}
 	return v
+}
+
+func diskIDs(disks []wire.Disk) (ids []wire.DiskID) {
+	for _, d := range disks {
+		ids = append(ids, d.ID())
+	}
+	return ids
 }
 
 func planDiskSummary(d wire.PlanDisk) types.DiskSummary {

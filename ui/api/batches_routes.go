@@ -83,7 +83,7 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequ
 	for i, m := range machines {
 		plans[i].MachineID = m.ID
 	}
-	d, err := s.draftNew(in.Body.Preset, in.Body.Reinstall, in.Body.Settings, plans, in.Body.Restart)
+	d, err := s.draftNew(in.Body, plans)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,8 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 	if err != nil {
 		return nil, err
 	}
-	d, err := s.draftNew(in.Body.Preset, in.Body.Reinstall, in.Body.Settings, plans, in.Body.Restart)
+	asked := types.BatchRequest{Preset: in.Body.Preset, Reinstall: in.Body.Reinstall, Settings: in.Body.Settings, Without: in.Body.Without, Restart: in.Body.Restart}
+	d, err := s.draftNew(asked, plans)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +109,7 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 		plans[i].TaskID, plans[i].PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
 	}
 	return s.proposeBatch(ctx, id, fleet.CreateBatch{ID: id, RegionID: s.cfg.Region, Settings: d.settings, Preset: d.preset, Reinstall: in.Body.Reinstall,
-		Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart, OverCap: in.Body.OverCap})
+		Without: d.without, Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart, OverCap: in.Body.OverCap})
 }
 
 func (s *Server) reviewBatch(ctx context.Context, in *restartIn) (*reviewOut, error) {

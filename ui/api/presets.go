@@ -99,7 +99,7 @@ func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error
 
 // presetWarnings are the warnings of a review that do not depend on the machine.
 func (s *Server) presetWarnings(set fleet.Settings) ([]firstBootWarning, error) {
-	set, err := s.withPreset(set, "")
+	set, err := s.withPreset(set, "", nil)
 	if err != nil {
 		return nil, err
 	}
@@ -151,15 +151,15 @@ func (s *Server) inSettings(location string, err error) error {
 
 // withPreset fills in settings from the named preset, if any. After that, missing keys are the default
 // preset's, and a missing image is the only one in the store.
-func (s *Server) withPreset(set fleet.Settings, name string) (_ fleet.Settings, err error) {
+func (s *Server) withPreset(set fleet.Settings, name string, without []string) (_ fleet.Settings, err error) {
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if p := st.Preset(name); p != nil {
-			set = set.Over(p.Settings)
+			set = set.Over(p.Without(without))
 		} else if name != "" {
 			err = fieldProblem("preset", noPreset(st, name))
 		}
 		if p := st.DefaultPreset(); p != nil {
-			set = set.Over(fleet.Settings{SSHKeys: p.SSHKeys})
+			set = set.Over(fleet.Settings{SSHKeys: p.SSHKeys}.Without(without))
 		}
 		if images := st.Images(); len(images) == 1 {
 			set.Image = cmp.Or(set.Image, images[0].Name)

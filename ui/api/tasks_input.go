@@ -38,7 +38,7 @@ func (s *Server) order(w types.TaskRequest) (cmd fleet.CreateTask, m *fleet.Mach
 	if spec.OnlyErases() {
 		err = checkEraseAlone(w.Preset, false)
 	} else {
-		err = s.completeInstall(&spec, known)
+		err = s.completeInstall(&spec, known, w.Without)
 	}
 	if err != nil {
 		return cmd, nil, err
@@ -48,9 +48,12 @@ func (s *Server) order(w types.TaskRequest) (cmd fleet.CreateTask, m *fleet.Mach
 }
 
 // completeInstall fills in what a request for an install leaves out.
-func (s *Server) completeInstall(spec *fleet.Spec, m *fleet.Machine) (err error) {
+func (s *Server) completeInstall(spec *fleet.Spec, m *fleet.Machine, without []string) (err error) {
+	if err := spec.CheckWithout(without); err != nil {
+		return err
+	}
 	spec.Disk = cmp.Or(spec.Disk, m.Disk)
-	if spec.Settings, err = s.withPreset(spec.Settings, spec.Preset); err != nil {
+	if spec.Settings, err = s.withPreset(spec.Settings, spec.Preset, without); err != nil {
 		return err
 	}
 	if err := s.chooseImage(spec, m); err != nil {

@@ -185,6 +185,7 @@ var newer = []string{
 	"fleet.Task.DisksHeardAt",
 	"fleet.Node.Unprobed",
 	"fleet.Machine.InventoryRevision",
+	"fleet.Spec.Reinstall",
 	"fleet.Task.Refusal",
 	"wire.TaskError.Replace",
 	"wire.TaskError.Failing",

@@ -38,10 +38,11 @@ func (r *reviewFlags) add(cmd *cobra.Command) {
 // choice is what is approved of a review, and what is not.
 type choice struct {
 	types.BatchApproval
-	withData  int // of the approved disks
-	restarts  int // machines that may be running
-	unplanned int // those of them that have no disk to approve yet
-	leftOut   []types.BatchItem
+	withData              int // of the approved disks
+	oldSystems, otherData int // of those, in a reinstall
+	restarts              int // machines that may be running
+	unplanned             int // those of them that have no disk to approve yet
+	leftOut               []types.BatchItem
 	// unverified says that one of the restarts could reach another machine.
 	unverified bool
 }
@@ -82,6 +83,8 @@ func (r *reviewFlags) choose(review types.Review) (ch choice) {
 		if m.PlanHash != "" {
 			ch.Confirm += max(m.Disks, 1)
 			ch.withData += disksWithData(m)
+			ch.oldSystems += len(m.OldSystem)
+			ch.otherData += len(m.OtherData)
 		}
 	}
 	ch.Shutdowns = new(ch.restarts)
@@ -125,7 +128,12 @@ func (ch choice) confirm(cmd *cobra.Command, c *client.Client) error {
 // action says what approving does, as in "erase 40 disks".
 func (ch choice) action() string {
 	text := "erase " + plain.Count(ch.Confirm, "disk")
-	if ch.withData > 0 {
+	switch {
+	case ch.otherData > 0:
+		text += fmt.Sprintf(" (%d with OTHER DATA)", ch.otherData)
+	case ch.withData > 0 && ch.withData == ch.oldSystems:
+		text += fmt.Sprintf(" (%d with the old system)", ch.oldSystems)
+	case ch.withData > 0:
 		text += fmt.Sprintf(" (%d with data)", ch.withData)
 	}
 	if ch.restarts > 0 {
@@ -230,7 +238,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 		cli.Row(w, m.Name, m.Hostname, imageDiskAction(action, m), erased, m.Contents+seen, strings.Join(kept, ", "))
 		showFurtherDisks(w, m, action)
 		for _, d := range m.Emptied {
-			cli.Row(w, " ", " ", diskAction(action, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; to be left empty ("+consent.CommandText(d.Command)+")", " ")
+			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; to be left empty ("+consent.CommandText(d.Command)+")", " ")
 		}
 	}
 	notes.Show(w, review.Warnings)
@@ -240,7 +248,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 func showFurtherDisks(w io.Writer, m types.ReviewRow, action string) {
 	for i, d := range m.Used {
 		if i > 0 {
-			cli.Row(w, " ", " ", diskAction(action, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; becomes "+d.Becomes, " ")
+			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; becomes "+d.Becomes, " ")
 		}
 	}
 	for _, d := range m.Untouched {

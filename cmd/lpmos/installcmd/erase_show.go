@@ -24,7 +24,7 @@ func (r *reviewFlags) showErase(w io.Writer, review types.Review) {
 			cli.Row(w, m.Name, action, "", "", "")
 		}
 		for _, d := range m.Emptied {
-			cli.Row(w, m.Name, diskAction(action, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+seenAt(m.Start), consent.CommandText(d.Command))
+			cli.Row(w, m.Name, diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+seenAt(m.Start), consent.CommandText(d.Command))
 		}
 		for _, d := range m.Untouched {
 			cli.Row(w, m.Name, "keep", cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), d.ContentsText, "")
@@ -48,9 +48,16 @@ func erasedName(m types.ReviewRow, d wire.PlanDisk) string {
 }
 
 // diskAction is the action of a machine for one of its disks, which may be blank though others are not.
-func diskAction(action string, d wire.PlanDisk) string {
-	if action == actionEraseData && d.Contents.Blank() {
+func diskAction(action string, m types.ReviewRow, d wire.PlanDisk) string {
+	switch {
+	case action != actionEraseData:
+		return action
+	case d.Contents.Blank():
 		return actionErase
+	case slices.Contains(m.OldSystem, d.DiskID):
+		return "erase its old system"
+	case slices.Contains(m.OtherData, d.DiskID):
+		return "ERASE OTHER DATA"
 	}
 	return action
 }
@@ -61,6 +68,9 @@ func imageDiskAction(action string, m types.ReviewRow) string {
 	isBlank := m.Erase != nil && m.Erase.Contents.Blank()
 	if action == actionEraseData && isBlank && (len(m.Emptied) > 0 || len(m.Used) > 1) {
 		return actionErase
+	}
+	if m.Erase != nil && !isBlank {
+		return diskAction(action, m, *m.Erase)
 	}
 	return action
 }

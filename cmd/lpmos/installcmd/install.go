@@ -42,7 +42,8 @@ func InstallCommand(node *cli.Node) *cobra.Command {
 func ReinstallCommand(node *cli.Node) *cobra.Command {
 	return installing(node, true, &cobra.Command{Use: "reinstall MACHINE…|--select FILTER", Short: "Install machines again, each with its own settings",
 		Long: "Works as lpmos install does, but each machine gets its own settings: the preset that its record names, or else the " +
-			"settings that it was installed with. Flags override them.\n\n" +
+			"settings that it was installed with. --preset takes their place, and flags override them.\n\n" +
+			"The new system goes where the old one is. A disk with other data is erased only if you name it, or give --erase-others.\n\n" +
 			"Data disks that LPMOS has made are kept and mounted again, even with --erase-data. To erase them too, give --old-data " +
 			"erase.\n\n" +
 			batchExitHelp + "\n\n" +
@@ -67,7 +68,11 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		if req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter); err != nil {
 			return err
 		}
-		req.Reinstall = reinstall && req.Preset == ""
+		req.Reinstall = reinstall
+		req.Without, err = settings.switchedOff(cmd)
+		if err != nil {
+			return err
+		}
 		base, err := baseNetwork(cmd, c, req)
 		if err != nil {
 			return err
@@ -106,7 +111,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 			if err := confirmLateReview(cmd, review, func() (types.Review, error) { return c.PlanBatch(cmd.Context(), req) }); err != nil {
 				return types.Batch{}, err
 			}
-			return c.CreateBatch(cmd.Context(), types.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, BatchApproval: a})
+			return c.CreateBatch(cmd.Context(), types.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, Without: req.Without, BatchApproval: a})
 		})
 	})
 	cmd.Flags().SortFlags = false
@@ -115,6 +120,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	flags.add(cmd)
 	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "before the review, wait this long at most for declared machines to netboot, such as 15m; --restart powers them on")
 	settings.add(cmd)
+	settings.addWithout(cmd)
 	return cmd
 }
 
@@ -144,7 +150,7 @@ func baseNetwork(cmd *cobra.Command, c *client.Client, req types.BatchRequest) (
 	if !networkFormGiven(cmd) {
 		return nil, nil
 	}
-	if !req.Reinstall {
+	if !req.Reinstall || req.Preset != "" {
 		all, err := c.Presets(cmd.Context())
 		for _, p := range all {
 			if p.Name == req.Preset || (req.Preset == "" && p.Default) {

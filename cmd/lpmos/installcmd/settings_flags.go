@@ -20,6 +20,7 @@ type settingsFlags struct {
 	given     fleet.Settings
 	osVersion string
 	others    string
+	without   []string
 	storage   storageFlags
 	network   networkFlags
 	files     settingsFiles
@@ -33,7 +34,7 @@ func (s *settingsFlags) add(cmd *cobra.Command) {
 	f.StringVar(&s.given.Disk, "disk", "", "`rule` for the disk to erase, such as 'ssd <1TB'; lpmos task create --help explains the rules")
 	s.storage.add(cmd)
 	f.BoolVar(&s.given.KeepRoot, "keep-root-size", false, "do not grow the root partition")
-	f.StringVar(&s.others, "erase-others", "", "also empty the machine's other disks, by this `method`: quick, clear or purge. In a preset, none switches that off")
+	f.StringVar(&s.others, "erase-others", "", "also empty the machine's other disks, by this `method`: quick, clear or purge; none switches that off")
 	f.Lookup("erase-others").NoOptDefVal = string(wire.EraseQuick)
 	f.StringVar(&s.given.Names, "names", "", "`pattern` for host names: 'web-{01..40}', or '{role}-{rack}-{unit}' from labels")
 	f.BoolVar(&s.given.FastBoot, "fast-boot", false, "start the new system by kexec, without a second self-test of the firmware. The review says where that is not possible")
@@ -90,31 +91,21 @@ func (s *settingsFlags) applyEraseOthers(cmd *cobra.Command, to *fleet.Settings)
 	if !cmd.Flags().Changed("erase-others") {
 		return nil
 	}
-	if s.others != "none" {
+	if s.others != "none" && s.others != "false" {
 		to.EraseOthers, err = eraseMethod("erase-others", s.others)
 		return err
-	}
-	// The node would read it as "use the preset's", and erase what was to be kept.
-	if cmd.Flag("preset") != nil {
-		return &cli.UsageError{Err: errors.New("--erase-others can replace a preset's setting but not clear it; use another preset")}
 	}
 	to.EraseOthers = ""
 	return nil
 }
 
-const anotherPresetHint = "name another preset with --preset; lpmos preset list shows them, and lpmos preset add plain makes an empty one"
-
 // overrides returns the settings that replace a preset's. The network flags change base, which may be nil.
 func (s *settingsFlags) overrides(cmd *cobra.Command, base *fleet.NetworkForm) (fleet.Settings, error) {
 	set := fleet.Settings{Network: base}
-	// The node reads an empty setting as "use the preset's", the opposite of what was asked for.
-	for _, name := range []string{"image", "os", "disk", "keep-root-size", "names", "ssh-keys", "user-data", "network-config"} {
+	for _, name := range []string{"image", "os", "disk", "names", "ssh-keys", "user-data", "network-config"} {
 		if f := cmd.Flag(name); f.Changed && f.Value.String() == f.DefValue {
-			return set, &cli.UsageError{Err: fmt.Errorf("--%s can replace a preset's setting but not clear it; give a value or use another preset", name)}
+			return set, errEmptyFlag(name)
 		}
-	}
-	if cmd.Flags().Changed("fast-boot") && !s.given.FastBoot {
-		return set, &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--fast-boot=false cannot switch off the fast boot of a preset or of an earlier install")}, Hint: anotherPresetHint}
 	}
 	if err := s.storage.refuseClearing(cmd); err != nil {
 		return set, err

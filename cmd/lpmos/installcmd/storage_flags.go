@@ -71,10 +71,8 @@ func (s *storageFlags) chooseOldData(cmd *cobra.Command) (fleet.OldData, error) 
 func (s *storageFlags) refuseClearing(cmd *cobra.Command) error {
 	hasData := slices.ContainsFunc(s.data, func(text string) bool { return strings.TrimSpace(text) != "" })
 	switch {
-	case cmd.Flags().Changed("mirror") && !s.mirror:
-		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--mirror=false cannot switch off the mirror of a preset or of an earlier install")}, Hint: anotherPresetHint}
 	case cmd.Flags().Changed("data") && !hasData:
-		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--data can replace the data disks of a preset or of an earlier install, but not clear them")}, Hint: anotherPresetHint}
+		return errEmptyFlag("data")
 	case cmd.Flags().Changed("old-data") && s.oldData == "":
 		return &cli.UsageError{Err: errors.New("--old-data takes keep or erase")}
 	}

@@ -205,6 +205,10 @@ func taskCreate(node *cli.Node) *cobra.Command {
 					return err
 				}
 			}
+			req.Without, err = settings.switchedOff(cmd)
+			if err != nil {
+				return err
+			}
 			if err := settings.apply(cmd, &req.Settings); err != nil {
 				return err
 			}
@@ -234,6 +238,7 @@ func taskCreate(node *cli.Node) *cobra.Command {
 	restartFlag(cmd, &req.Restart)
 	consent.ConfirmFlag(cmd, consent.ShutDownMachines)
 	settings.add(cmd)
+	settings.addWithout(cmd)
 	showUserDataFlag(cmd, &whole)
 	return cmd
 }

@@ -3,6 +3,7 @@ package finding
 // aboutDisks has the sentences about the choice of a disk.
 var aboutDisks = Wording{
 	"architecture_unknown":   "the partition table of image {image} does not say which processor it is for, and this is an arm64 machine",
+	"bad_disk_passed_over":   "disk {disk} is failing, and is passed over|; name it to use it all the same",
 	"bad_settings":           "{error}",
 	"behind_vmd":             "disk {name} is behind Intel VMD, and the kernel of image {image} ({kernel}) has no driver for that (vmd): it would not find {holds}|; switch VMD off in the firmware setup, or use another image",
 	"chosen_by_default":      "no disk selected; the {which} of {count} that fit will be used[: {disk}]",

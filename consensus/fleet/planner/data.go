@@ -23,7 +23,7 @@ func (l *layout) chooseData() error {
 			return invalid("data", why)
 		}
 	}
-	if l.settings.OldData == settings.KeepData {
+	if l.settings.keepsData() {
 		l.keepUndescribed()
 	}
 	for _, set := range l.sets {
@@ -86,8 +86,8 @@ func (l *layout) takeDisks(entry settings.DataDisks, kept []wire.Disk) (disks []
 		return nil, err
 	}
 	for _, d := range disks {
-		if l.settings.OldData == settings.KeepData && !l.machine.HoldsNothingToKeep(d) {
-			return nil, conflict(found("holds_foreign_data", "disk", diskLabel(d), "machine", l.machine.Name, "mount", entry.Label()))
+		if l.settings.keepsData() && !l.machine.HoldsNothingToKeep(d) {
+			return nil, conflict(orEmptyFirst(found("holds_foreign_data", "disk", diskLabel(d), "machine", l.machine.Name, "mount", entry.Label()), l.machine, d))
 		}
 	}
 	return disks, nil
@@ -96,7 +96,7 @@ func (l *layout) takeDisks(entry settings.DataDisks, kept []wire.Disk) (disks []
 func (l *layout) dataByName(entry settings.DataDisks, names []string, kept []wire.Disk) (disks []wire.Disk, err error) {
 	for _, name := range names {
 		d, err := l.find(name)
-		if len(kept) > 0 && (err != nil || planning.HasDisk(kept, d.ID())) {
+		if len(kept) > 0 && (err != nil || planning.HasDisk(kept, d.ID()) || l.keptFor[d.ID()] != nil) {
 			continue // a disk that was replaced has another name
 		}
 		if err != nil {
@@ -119,7 +119,7 @@ func (l *layout) dataByRule(entry settings.DataDisks, kept []wire.Disk) ([]wire.
 	var fit []wire.Disk
 	var passedOver, surprises []*wire.Finding
 	for _, d := range l.all {
-		if !rule.takes(d) {
+		if !rule.takes(d) || l.settings.avoids(d) {
 			continue
 		}
 		why := cmp.Or(l.whyTaken(d), unfitForData(d), l.whyNotByRule(d, rule))
@@ -155,9 +155,6 @@ func (l *layout) isIdle(d wire.Disk) bool {
 // pickDisks returns those of the disks that fit which the entry takes. With a count, these are the first that
 // are all alike, if there are enough. With "smallest" or "largest" and no count, they are all of that size.
 func pickDisks(entry settings.DataDisks, rule *diskRule, fit, kept []wire.Disk) []wire.Disk {
-	those := func(holds func(wire.Disk) bool) []wire.Disk {
-		return slices.DeleteFunc(slices.Clone(fit), func(d wire.Disk) bool { return !holds(d) })
-	}
 	switch {
 	case len(fit) == 0 || entry.Count == 0 && !rule.Single:
 		return fit
@@ -165,11 +162,11 @@ func pickDisks(entry settings.DataDisks, rule *diskRule, fit, kept []wire.Disk) 
 		return fit[:1]
 	case entry.Count == 0:
 		first := slices.Concat(kept, fit)[0]
-		return those(func(d wire.Disk) bool { return alikeInSize(d, first) })
+		return disksWhere(fit, func(d wire.Disk) bool { return alikeInSize(d, first) })
 	}
 	wanted := entry.Count - len(kept)
 	for _, first := range fit {
-		alike := those(func(d wire.Disk) bool { return alikeInSize(d, first) && kindOf(d) == kindOf(first) })
+		alike := disksWhere(fit, func(d wire.Disk) bool { return alikeInSize(d, first) && kindOf(d) == kindOf(first) })
 		if len(alike) >= wanted {
 			return alike[:wanted]
 		}

@@ -33,13 +33,15 @@ func (l *layout) keptDisksOf(set string, names []string) (disks []wire.Disk) {
 func (l *layout) keepSet(entry settings.DataDisks, n int, disks []wire.Disk) (wire.DataSet, error) {
 	set := wire.DataSet{Name: entry.SetName(n), Kept: true, RAID: entry.Level(), Volumes: entry.VolumesOf(n)}
 	cannot := func(why *wire.Finding) (wire.DataSet, error) {
-		return wire.DataSet{}, conflict(found("set_cannot_be_kept", "set", set.Name, "disks", listed(disks), "machine", l.machine.Name, "because", why))
+		f := found("set_cannot_be_kept", "set", set.Name, "disks", listed(disks), "machine", l.machine.Name, "because", why)
+		f.Hints = append(f.Hints, *found("leave_sets_alone"))
+		return wire.DataSet{}, conflict(orEmptyFirst(f, l.machine, disks...))
 	}
 	members, why := l.findMembers(&set, disks)
 	if why != nil {
 		return cannot(why)
 	}
-	if entry.Count > 0 && !entry.Numbered() && entry.Count != members.size {
+	if entry.Count > 0 && !entry.Numbered() && entry.Count != members.size && members.present == len(set.Parts) { // or it was grown by hand
 		return cannot(found("set_has_other_count", "disks", plain.Count(members.size, "disk"), "count", entry.Count))
 	}
 	was := l.machine.RecordedSet(set.Name, disks)
@@ -101,12 +103,15 @@ func (l *layout) findMembers(set *wire.DataSet, disks []wire.Disk) (members foun
 		set.Parts = append(set.Parts, wire.DataPart{Disk: d.ID(), SizeBytes: part.SizeBytes})
 	}
 	members.present = len(set.Parts)
+	for _, share := range l.addedByHand(signature, array, disks) { // the system finds these by the array's id
+		members.count(share)
+	}
 	if was := l.machine.RecordedSet(set.Name, disks); was != nil && members.size == 0 {
 		members.size = len(was.Parts)
 	}
 	members.size = max(members.size, members.present)
 	switch {
-	case members.present == 0:
+	case len(set.Parts) == 0:
 		return members, found("members_unrecognised")
 	case set.RAID == "" && !set.UsesLVM() && members.present > 1:
 		return members, found("several_sets_of_name")
@@ -116,6 +121,18 @@ func (l *layout) findMembers(set *wire.DataSet, disks []wire.Disk) (members foun
 		return members, found("members_missing", "present", members.present, "count", members.size)
 	}
 	return members, nil
+}
+
+// count adds a member that has no data partition.
+func (f *foundSet) count(share wire.ArrayPart) {
+	slot := slotOf(wire.Disk{Arrays: []wire.ArrayPart{share}})
+	if slices.Contains(f.slots, slot) {
+		return
+	}
+	f.present++
+	if slot >= 0 {
+		f.slots = append(f.slots, slot)
+	}
 }
 
 // isReadable reports whether the members that are there hold all data.
@@ -157,7 +174,7 @@ func (l *layout) warnOfMissing(set wire.DataSet, members foundSet) {
 // warnOfLostSet says so if a set that should be kept is on record, and none of its disks is found.
 func (l *layout) warnOfLostSet(name string, isMade bool) {
 	recorded := l.machine.RecordedDisksOf(name)
-	if l.settings.OldData != settings.KeepData || len(recorded) == 0 {
+	if !l.settings.keepsData() || len(recorded) == 0 {
 		return
 	}
 	if isMade {
@@ -174,7 +191,8 @@ func (l *layout) keepUndescribed() {
 		names = append(names, set.Name)
 	}
 	for _, d := range l.kept {
-		if name := planning.DataSetOn(d.Contents); !slices.Contains(names, name) {
+		name := planning.DataSetOn(d.Contents)
+		if name != "" && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
@@ -193,7 +211,7 @@ func (l *layout) keepUndescribed() {
 			l.warn(found("set_not_mounted", "set", name, "disks", listed(disks), "because", why))
 		}
 	}
-	if len(l.kept) == 0 && len(l.settings.Data) == 0 {
+	if len(l.kept) == 0 && len(l.settings.Data) == 0 && l.settings.OldData == settings.KeepData {
 		l.warn(found("nothing_to_keep"))
 	}
 }

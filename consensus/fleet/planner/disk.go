@@ -29,7 +29,7 @@ func (e *noDiskError) Unwrap() error { return e.refused }
 // the smallest that fits) skips disks that are removable, unreadable, on a storage network or part
 // of storage that spans disks. Read-only and indistinguishable disks are never written.
 // takenWhole reports whether a plan that installs on the disk erases all of the storage that it is part of.
-func chooseDisk(disks []wire.Disk, want string, img *planning.Image, takenWhole func(wire.Disk) bool) (choice, error) {
+func chooseDisk(disks []wire.Disk, want string, img *planning.Image, takenWhole, avoided func(wire.Disk) bool) (choice, error) {
 	rule, err := parseDiskRule(want)
 	if err != nil {
 		return choice{}, err
@@ -60,7 +60,7 @@ func chooseDisk(disks []wire.Disk, want string, img *planning.Image, takenWhole 
 		twins[d.ID()]++
 	}
 	for _, d := range disks {
-		if rule == nil && !isNamed(d, want) || rule != nil && !rule.takes(d) {
+		if rule == nil && !isNamed(d, want) || rule != nil && (!rule.takes(d) || avoided(d)) {
 			continue
 		}
 		reason := unfit(d, img)

@@ -102,7 +102,7 @@ func (l *layout) namedForSystem() (named []wire.Disk, err error) {
 // fitForSystem returns the disks that the rule may take, in its order, and why it may not take others.
 func (l *layout) fitForSystem(rule *diskRule, named []wire.Disk) (fit []wire.Disk, passedOver []*wire.Finding) {
 	for _, d := range otherDisks(l.all, named) {
-		if !rule.takes(d) {
+		if !rule.takes(d) || l.settings.avoids(d) {
 			continue
 		}
 		if why := cmp.Or(l.whyTaken(d), unfit(d, l.image), l.whyNotByRule(d, rule)); why != nil {
@@ -147,14 +147,17 @@ func (l *layout) noSystem(named, fit []wire.Disk) *wire.Finding {
 }
 
 // standings rank each disk by what it holds: the machine's old mirror is best, and its old data worst. A
-// rule that says smallest or largest goes before that.
+// rule that says smallest or largest goes before that. A reinstall stays on the old system's disks, unless its own
+// request has such a rule.
 func (l *layout) standings(rule *diskRule, fit []wire.Disk) []int {
 	standings := make([]int, len(fit))
 	for i, d := range fit {
 		switch {
+		case l.staysOn(d) && l.settings.reinstall.Disk == "":
+			standings[i] = 0
 		case rule.Single && !alikeInSize(d, fit[0]):
 			standings[i] = 2
-		case l.machine.InOldMirror(d):
+		case l.staysOn(d), l.settings.reinstall == nil && l.machine.InOldMirror(d):
 			standings[i] = 0
 		case l.machine.HoldsDataSet(d):
 			standings[i] = 2
@@ -168,7 +171,7 @@ func (l *layout) standings(rule *diskRule, fit []wire.Disk) []int {
 func (l *layout) singles(rule *diskRule, fit []wire.Disk) (candidates []systemDisks) {
 	for i, standing := range l.standings(rule, fit) {
 		c := systemDisks{disks: fit[i : i+1], rank: []int{standing}}
-		if len(fit) > 1 {
+		if len(fit) > 1 && !l.staysOn(fit[i]) {
 			c.warnings = []*wire.Finding{found("one_of_several", "count", len(fit))}
 		}
 		candidates = append(candidates, c)

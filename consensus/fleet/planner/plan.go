@@ -17,7 +17,13 @@ import (
 // spec is what is asked for one machine.
 type spec struct {
 	settings.Settings
-	Hostname string
+	Hostname  string
+	reinstall *planning.Reinstall // nil for an install
+	avoided   []wire.Disk         // see planOnSoundDisks
+}
+
+func specOf(in planning.Input) spec {
+	return spec{Settings: in.Settings, Hostname: in.Hostname, reinstall: in.Reinstall}
 }
 
 // Check refuses what cannot be installed whatever the machine's disks are. Without a machine, it judges the
@@ -42,12 +48,15 @@ func check(in planning.Input) error {
 
 // Make returns the plan, or a *refusal.Error that says why there is none.
 func Make(in planning.Input) (wire.Plan, error) {
-	p, err := makePlan(in)
-	return p, refusalOf(err)
+	p, err := planOnSoundDisks(in)
+	if err != nil {
+		return p, refusalOf(err)
+	}
+	return p, CheckLosses(in, &p)
 }
 
-func makePlan(in planning.Input) (wire.Plan, error) {
-	m, spec, img := in.Machine, spec{in.Settings, in.Hostname}, in.Image
+func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
+	m, img := in.Machine, in.Image
 	if in.Profile != nil {
 		return planProfile(m, spec, img, in.Profile)
 	}
@@ -124,7 +133,7 @@ func planInstall(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan
 	if img.Arch != "" && cpu != "" && img.Arch != cpu {
 		return wire.Plan{}, conflict(found("other_architecture", "image", img.Name, "image_arch", img.Arch, "machine", m.Name, "machine_arch", cpu))
 	}
-	chosen, err := chooseLayout(m, spec.Settings, img)
+	chosen, err := chooseLayout(m, spec, img)
 	if err != nil {
 		return wire.Plan{}, err
 	}

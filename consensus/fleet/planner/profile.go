@@ -14,7 +14,7 @@ func planProfile(m *planning.Machine, spec spec, img *planning.Image, profile *p
 	if err != nil {
 		return wire.Plan{}, err
 	}
-	if err := addDisks(&plan, m, spec.Disk, img, profile); err != nil {
+	if err := addDisks(&plan, m, spec, img, profile); err != nil {
 		return wire.Plan{}, err
 	}
 	if profile.NamesDisk {
@@ -27,8 +27,8 @@ func planProfile(m *planning.Machine, spec spec, img *planning.Image, profile *p
 
 // addDisks gives a plan the further disks that are asked for, or that the profile's templates refer to.
 // Those that nobody has named are chosen by the first disk's rule.
-func addDisks(plan *wire.Plan, m *planning.Machine, first string, img *planning.Image, p *planning.Profile) error {
-	count, wanted := p.Disks, p.AlsoDisks
+func addDisks(plan *wire.Plan, m *planning.Machine, spec spec, img *planning.Image, p *planning.Profile) error {
+	first, count, wanted := spec.Disk, p.Disks, p.AlsoDisks
 	if count > planning.MaxProfileDisks {
 		return invalid("disks", found("too_many_profile_disks", "most", planning.MaxProfileDisks))
 	}
@@ -44,7 +44,7 @@ func addDisks(plan *wire.Plan, m *planning.Machine, first string, img *planning.
 		free := slices.DeleteFunc(slices.Clone(m.Inventory.Disks), func(d wire.Disk) bool {
 			return slices.ContainsFunc(taken, func(t wire.PlanDisk) bool { return t.DiskID == d.ID() })
 		})
-		choice, err := chooseDisk(free, want, img, func(wire.Disk) bool { return false })
+		choice, err := chooseDisk(free, want, img, func(wire.Disk) bool { return false }, spec.avoids)
 		if err != nil {
 			cause := asRefused(err)
 			return &refused{code: cause.code, finding: found("profile_lacks_disks", "profile", p.Name, "count", count, "machine", m.Name, "disks", plain.Disks(plan.DiskNames()), "because", cause.finding)}

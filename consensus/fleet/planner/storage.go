@@ -17,12 +17,13 @@ import (
 // layout is the choice of the disks that an install uses.
 type layout struct {
 	machine  *planning.Machine
-	settings settings.Settings
+	settings spec
 	image    *planning.Image
-	all      []wire.Disk         // of the machine, each once
-	paths    map[string][]string // see onePath
-	kept     []wire.Disk         // with data of an earlier install
-	usable   []wire.Disk         // the others that are in the machine
+	all      []wire.Disk                   // of the machine, each once
+	paths    map[string][]string           // see onePath
+	kept     []wire.Disk                   // with data of an earlier install
+	keptFor  map[wire.DiskID]*wire.Finding // see keptDisks
+	usable   []wire.Disk                   // the others that are in the machine
 
 	system []wire.Disk // one, or the two of a mirror
 	data   []wire.Disk // that are erased for data
@@ -37,29 +38,23 @@ func (l *layout) note(f *wire.Finding) { l.notes = append(l.notes, f) }
 func (l *layout) warn(f *wire.Finding) { l.warnings = append(l.warnings, f) }
 
 // needsLayout reports whether more is at stake than one disk. A profile's image has no facts.
-func needsLayout(m *planning.Machine, set settings.Settings, img *planning.Image) bool {
-	return set.UsesStorage() || img.Facts != nil && m.HoldsOwnStorage()
+func needsLayout(m *planning.Machine, set spec, img *planning.Image) bool {
+	return set.reinstall != nil || set.UsesStorage() || img.Facts != nil && m.HoldsOwnStorage()
 }
 
 // chooseLayout finds the disks of an install.
-func chooseLayout(m *planning.Machine, set settings.Settings, img *planning.Image) (layout, error) {
+func chooseLayout(m *planning.Machine, set spec, img *planning.Image) (layout, error) {
 	if !needsLayout(m, set, img) {
-		c, err := chooseDisk(m.Inventory.Disks, set.Disk, img, takenWholeBy(m, set.EraseOthers))
+		c, err := chooseDisk(m.Inventory.Disks, set.Disk, img, takenWholeBy(m, set.EraseOthers), set.avoids)
 		return layout{system: []wire.Disk{c.disk}, notes: c.notes, warnings: c.warnings}, err
 	}
-	if err := checkStorageImage(set, img); err != nil {
+	if err := checkStorageImage(set.Settings, img); err != nil {
 		return layout{}, err
 	}
 	l := layout{machine: m, settings: set, image: img, all: distinctDisks(m.Inventory)}
 	_, l.paths = onePath(m.Inventory.Disks)
-	for _, d := range l.all {
-		switch {
-		case set.OldData == settings.KeepData && m.HoldsDataSet(d):
-			l.kept = append(l.kept, d)
-		case !planning.Remote(d) && !d.ReadOnly:
-			l.usable = append(l.usable, d)
-		}
-	}
+	l.kept, l.keptFor = keptDisks(m, set)
+	l.usable = disksWhere(otherDisks(l.all, l.kept), func(d wire.Disk) bool { return !planning.Remote(d) && !d.ReadOnly })
 	candidates, err := l.systemCandidates()
 	if err != nil {
 		return layout{}, err
@@ -88,7 +83,12 @@ func (l *layout) firstThatFits(candidates []systemDisks) (layout, error) {
 		if err := try.checkArrays(try.data, erased); err != nil {
 			return layout{}, err
 		}
+		if err := try.checkSystemKnown(erased); err != nil {
+			return layout{}, err
+		}
 		try.describeSystem()
+		try.warnOfReinstall(erased)
+		try.warnOfSpared()
 		return try, nil
 	}
 	return layout{}, first
@@ -110,6 +110,8 @@ func (l *layout) checkArrays(disks, erased []wire.Disk) error {
 		kind := l.storageBeyond(d, erased)
 		if planning.HasDisk(l.named, d.ID()) {
 			l.warnings = append(l.warnings, cautions(d, "disk "+d.ID().String(), kind)...)
+		} else if kind != "" && l.settings.reinstall != nil {
+			return conflict(found("old_storage_reaches_beyond", "disk", d.ID(), "machine", l.machine.Name, "storage", kind))
 		} else if kind != "" {
 			return conflict(found("storage_reaches_beyond", "disk", diskLabel(d), "machine", l.machine.Name, "storage", kind))
 		}
@@ -157,13 +159,13 @@ func (l *layout) find(name string) (wire.Disk, error) {
 func (l *layout) whyTaken(d wire.Disk) *wire.Finding {
 	switch {
 	case planning.HasDisk(l.kept, d.ID()):
-		return found("holds_kept_set", "set", planning.DataSetOn(d.Contents))
+		return l.whyKept(d)
 	case planning.HasDisk(l.system, d.ID()):
 		return found("gets_system")
 	case planning.HasDisk(l.data, d.ID()):
 		return found("taken_for_data")
 	}
-	return (&emptying{all: l.all}).whyUnwritable(d)
+	return cmp.Or((&emptying{all: l.all}).whyUnwritable(d), l.whyNotLost(d))
 }
 
 // whyNotByRule says why a disk that a rule matches has to be named, or nil.
@@ -171,6 +173,8 @@ func (l *layout) whyNotByRule(d wire.Disk, rule *diskRule) *wire.Finding {
 	switch {
 	case l.isNamedForData(d):
 		return found("named_for_data")
+	case l.staysOn(d) && len(l.system) == 0 && !isUnreadable(d):
+		return nil // somebody has chosen it before
 	case planning.Remote(d) && !planning.Networked(d):
 		return found("virtual_medium")
 	}
@@ -193,6 +197,7 @@ func (l *layout) tooFew(lack *wire.Finding, passedOver []*wire.Finding) error {
 	}
 	lack.Because = append(lack.Because, *detail)
 	err := conflict(lack)
+	err.hint(l.lostSystem()...)
 	err.hint(hiddenDisks(l.machine)...)
 	return err
 }

@@ -21,9 +21,17 @@ type Input struct {
 	Image    *Image            `json:"image,omitempty"`    // nil if the settings only erase
 	// Profile is set if a profile does the writing. Image then has its name and digest.
 	Profile *Profile `json:"profile,omitempty"`
+	// Reinstall is set if the plan may lose only the machine's old system.
+	Reinstall *Reinstall `json:"reinstall,omitempty"`
 	// Approved is the plan that somebody has already agreed to, or nil.
 	Approved *wire.Plan `json:"-"`
 	Advice   Advice     `json:"-"`
+}
+
+// Reinstall is what a reinstall's request has said itself, as opposed to a preset or the earlier install.
+type Reinstall struct {
+	Disk      string   `json:"disk,omitempty"`       // as in the settings
+	DataDisks []string `json:"data_disks,omitempty"` // of each entry for data disks
 }
 
 // Digest names the version of everything that a plan rests on.
@@ -51,6 +59,7 @@ type Machine struct {
 	// upgrade. It has to get its plans without the fields of wire.InventoryVersion 2.
 	OldAgentWaits bool `json:"old_agent_waits,omitempty"`
 
+	Disk    string            `json:"disk,omitempty"` // the name or rule in its record
 	Labels  map[string]string `json:"labels,omitempty"`
 	Address string            `json:"address,omitempty"` // 10.0.0.5, or 10.0.0.5/24
 	Gateway string            `json:"gateway,omitempty"`
@@ -61,6 +70,8 @@ type Machine struct {
 	EveryBoot   string `json:"every_boot,omitempty"` // the profile that it boots in place of its disk
 
 	Installed *Installed `json:"installed,omitempty"`
+	// ProfileDisks are those that a profile was given to install on since. They come with a new InventoryRevision.
+	ProfileDisks []wire.DiskID `json:"-"`
 	// Unfinished says that an install or an erase has left it unable to boot. Begun are the disks that it may
 	// have left half erased.
 	Unfinished bool          `json:"unfinished,omitempty"`

@@ -32,14 +32,14 @@ type Settings struct {
 	// EraseOthers is the method by which an install empties the machine's other disks.
 	EraseOthers wire.EraseMethod `json:"erase_others,omitempty"`
 	// Mirror puts the system on two disks. Disk then picks the pair.
-	Mirror bool `json:"mirror,omitempty" doc:"Put the system on two disks; disk then picks the pair. false does not override a preset"`
+	Mirror bool `json:"mirror,omitempty" doc:"Put the system on two disks; disk then picks the pair"`
 	// Data are the disks for data, chosen in this order from those that the system leaves.
 	Data []DataDisks `json:"data,omitempty" doc:"Sets of data disks, chosen in this order from the disks that the system leaves"`
 	// OldData says what becomes of data disks that an earlier install made. Without it an install erases
 	// them, and a reinstall keeps them.
 	OldData OldData `json:"old_data,omitempty" enum:"keep,erase" doc:"What becomes of the data disks of an earlier install. If absent, only a reinstall keeps them"`
 	// FastBoot has the agent start the new system by kexec, where the plan finds that possible.
-	FastBoot bool `json:"fast_boot,omitempty" doc:"Start the new system without a restart through the firmware, where that is possible. false does not override a preset"`
+	FastBoot bool `json:"fast_boot,omitempty" doc:"Start the new system without a restart through the firmware, where that is possible"`
 
 	// Erase is the method of a task that installs nothing. It excludes all settings above.
 	Erase wire.EraseMethod `json:"erase,omitempty"`

@@ -10,9 +10,10 @@ import (
 // BatchRequest is the body of POST /batches/plan.
 type BatchRequest struct {
 	Selection
-	Reinstall bool           `json:"reinstall,omitempty" doc:"In place of a preset, each machine gets the one that its record names, or else what it was installed with"`
+	Reinstall bool           `json:"reinstall,omitempty" doc:"Lose only the old system. Without a preset, each machine gets the one that its record names, or else what it was installed with"`
 	Preset    string         `json:"preset,omitempty" doc:"The default preset if absent"`
 	Settings  fleet.Settings `json:"settings,omitzero" required:"false" doc:"Each field that is set overrides the preset's"`
+	Without   []string       `json:"without,omitempty" maxItems:"32" doc:"Settings that are not taken from the preset or the earlier install, such as mirror or fast_boot"`
 	Restart   bool           `json:"restart,omitempty" doc:"As in POST /tasks"`
 }
 
@@ -53,6 +54,8 @@ type ReviewRow struct {
 	Erase        *wire.PlanDisk `json:"erase,omitempty"`
 	Contents     string         `json:"contents,omitempty" doc:"What is on that disk, in words"`
 	HasData      bool           `json:"has_data"`
+	OldSystem    []wire.DiskID  `json:"old_system,omitempty" doc:"Of a reinstall: the disks to erase that hold the machine's old system"`
+	OtherData    []wire.DiskID  `json:"other_data,omitempty" doc:"Of a reinstall: those that hold anything else"`
 	Disks        int            `json:"disks,omitempty" doc:"How many disks its plan erases"`
 	Used         []UsedDisk     `json:"used,omitempty" doc:"With a mirror or data disks: those of them that the install uses, beginning with erase"`
 	Emptied      []EmptiedDisk  `json:"emptied,omitempty" doc:"Those of them that stay empty"`
@@ -111,7 +114,8 @@ type ApprovedPlan struct {
 type NewBatch struct {
 	Preset    string         `json:"preset,omitempty"`
 	Settings  fleet.Settings `json:"settings,omitzero" required:"false"`
-	Reinstall bool           `json:"reinstall,omitempty" doc:"In place of a preset, each machine gets the one that its record names, or else what it was installed with"`
+	Reinstall bool           `json:"reinstall,omitempty" doc:"Lose only the old system. Without a preset, each machine gets the one that its record names, or else what it was installed with"`
+	Without   []string       `json:"without,omitempty" maxItems:"32" doc:"Settings that are not taken from the preset or the earlier install, such as mirror or fast_boot"`
 	BatchApproval
 }
 

@@ -14,6 +14,7 @@ type TaskRequest struct {
 	MachineID     string               `json:"machine_id,omitempty" maxLength:"253" doc:"An ID, name, MAC or serial"`
 	Preset        string               `json:"preset,omitempty" maxLength:"64" doc:"Fills in what the request leaves out"`
 	Settings      fleet.Settings       `json:"settings,omitzero" required:"false" doc:"As in a batch. os_type, disk_layout, network_config and user_data say the same in another way, and take precedence"`
+	Without       []string             `json:"without,omitempty" maxItems:"32" doc:"Settings that are not taken from the preset or the earlier install, such as mirror or fast_boot"`
 	OSType        string               `json:"os_type" required:"false" maxLength:"64" example:"debian" doc:"Defaults to the preset's image, or else the only one"`
 	OSVersion     string               `json:"os_version,omitempty" maxLength:"64" example:"12"`
 	DiskLayout    *fleet.DiskLayout    `json:"disk_layout,omitempty"`

@@ -40,13 +40,14 @@ export class BatchSettings {
 
   /** The preset's name, and the settings that differ from it. */
   request() {
-    return { preset: this.preset?.name, settings: this.form.differenceFrom(this.preset ?? {}) };
+    return { preset: this.preset?.name, settings: this.form.differenceFrom(this.preset ?? {}), without: this.form.switchedOff(this.preset ?? {}) };
   }
 
   /** Follows other people's changes of the presets, keeping what the reader has changed. @param {Preset[]} presets */
   take(presets) {
     if (JSON.stringify(presets) === JSON.stringify(this.presets)) return;
-    const { settings } = this.request();
+    const { settings: own, without = [] } = this.request();
+    const settings = { ...own, ...Object.fromEntries(without.map((key) => [key, undefined])) };
     this.presets = presets;
     this.#list((this.preset ?? presets.find((p) => p.default))?.name ?? '');
     this.#fill(settings.network ? { ...settings, network_config: '' } : settings);
@@ -70,7 +71,7 @@ export class BatchSettings {
     const { preset } = this, s = this.form.read();
     this.save.hidden = !s.ssh_keys || String(s.ssh_keys) === String(preset?.ssh_keys);
     this.save.textContent = preset ? `Save keys in the preset ${preset.name}` : 'Save keys as the default preset';
-    this.gist.textContent = [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`, (s.erase_others ?? preset?.erase_others) && 'erases the other disks',
+    this.gist.textContent = [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`, s.erase_others && 'erases the other disks',
       s.mirror && 'mirror', s.data && 'data disks', describeNetwork(s), (s.user_data ?? preset?.user_data) && 'user data', s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
   }
 

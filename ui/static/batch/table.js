@@ -4,7 +4,7 @@
 import { canTick, hasConcern, isSafe } from './ticks.js';
 import { h, keep } from '../lib/html.js';
 import { withCommand } from '../lib/prepare_command.js';
-import { diskDetails, erasedLines, kindOf } from '../review/details.js';
+import { diskDetails, erasedLines, kindOf, lossLabel } from '../review/details.js';
 import { remarksOf, said, sortRemarks } from '../review/remarks.js';
 import { bytes, diskID, plural } from '../lib/text.js';
 
@@ -17,6 +17,9 @@ const roomFor = 3;
 
 /** @type {Record<string, string>} */
 const powerWords = { restart: 'restart', power_on: 'power on', by_hand: 'by hand' };
+
+/** Whether a reinstall loses only the old system. @param {ReviewRow} row */
+const isRoutine = (row) => Boolean(row.old_system && !row.other_data);
 
 export class ReviewTable {
   /** @type {Map<string, Drawn>} */ drawn = new Map();
@@ -59,7 +62,7 @@ export class ReviewTable {
       fold.setAttribute('aria-expanded', String(open));
       fold.setAttribute('aria-label', [warnings, `Details of ${row.name}`].filter(Boolean).join('. '));
       keep(fold, warnings, () => warnings && h('span.badge.warn', null, warnings));
-      tr.className = row.problem ? 'has-problem' : row.has_data ? 'has-data' : '';
+      tr.className = row.problem ? 'has-problem' : row.has_data && !isRoutine(row) ? 'has-data' : '';
       const focused = [box, fold].find((el) => el === document.activeElement);
       keep(tr, [{ ...row, plan_hash: Boolean(row.plan_hash), network_config: '' }, Boolean(changed), open, remarks, differs],
         () => [nameCell(row, box, changed), lineCells(row, differs, fold), underLine(row, remarks, open, this.now())]);
@@ -169,7 +172,7 @@ function lineCells(row, differs, fold) {
   if (several) holds = holding.length ? `${holding.length} of ${lines.length}, ${[...new Set(holding.map((line) => line.holds))].join('; ')}` : 'all blank';
   return [
     h('td.review-disk', { data: { head: 'Erase' } }, disk, differs && h('span.badge.warn', { title: 'Most machines here lose another kind of disk.' }, 'differs')),
-    h('td', { data: { head: 'On it' } }, h('span.review-cut', { title: holds }, row.has_data && h('strong', null, 'Holds data: '), holds)),
+    h('td', { data: { head: 'On it' } }, h('span.review-cut', { title: holds }, row.has_data && lossLabel(row, isRoutine(row)), holds)),
     h('td.soft', { data: { head: 'Not touched' } }, staying(row)), power, more];
 }
 

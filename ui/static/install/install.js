@@ -168,6 +168,7 @@ export class InstallDialog {
       preset: this.value('preset') || undefined,
       ...(this.machineID ? { machine_id: this.machineID } : { target_mac: asMAC(this.value('target_mac')) }),
       settings: { ...this.settings.differenceFrom(this.preset), image: this.settings.image.value },
+      without: this.settings.switchedOff(this.preset),
       network_config: { hostname: this.value('network_config.hostname') || undefined },
     };
   }

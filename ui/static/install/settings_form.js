@@ -34,7 +34,7 @@ export class SettingsForm {
     this.second = h('select', null, options([['', 'the one that is most alike'], ...disks ?? []]));
     this.mirror = h('input', { type: 'checkbox', id: 'f-mirror', aria: { describedby: 'w-mirror' } });
     this.data = new DataForm();
-    this.others = h('select', null, options([['', ''], ...methods.map(([value, name]) => [value, `Erase them: ${name.toLowerCase()}`])]));
+    this.others = h('select', null, options([['', 'Leave them as they are'], ...methods.map(([value, name]) => [value, `Erase them: ${name.toLowerCase()}`])]));
     this.userData = textArea(3);
     this.keepRoot = h('input', { type: 'checkbox' });
     this.fastBoot = h('input', { type: 'checkbox', id: 'f-fast_boot', aria: { describedby: 'w-fast_boot' } });
@@ -65,13 +65,7 @@ export class SettingsForm {
     const rule = s.disk ?? 'the smallest that fits';
     if (this.disk.options) this.disk.options[0].text = rule;
     else this.disk.placeholder = rule;
-    this.others.options[0].text = s.erase_others ? `As in the preset (erase them: ${s.erase_others})` : 'Leave them as they are';
     this.userData.placeholder = s.user_data ? 'As in the preset' : '#cloud-config'; // it may hold keys and tokens
-    this.keepRoot.disabled = Boolean(s.keep_root_size);
-    this.mirror.disabled = Boolean(s.mirror);
-    this.mirror.title = s.mirror ? 'The preset has a mirror. To do without, choose another preset.' : '';
-    this.fastBoot.disabled = Boolean(s.fast_boot);
-    this.fastBoot.title = s.fast_boot ? 'The preset has a fast boot. To do without, choose another preset.' : '';
     this.data.fallBackTo(s);
   }
 
@@ -107,6 +101,13 @@ export class SettingsForm {
     const shown = this.read();
     if (!shown.network_config && (preset.network || preset.network_config)) shown.network ??= {}; // plain DHCP
     return Object.fromEntries(Object.entries(shown).filter(([key, value]) => value && JSON.stringify(value) !== JSON.stringify(preset[key])));
+  }
+
+  /** The names of a preset's settings that the reader has switched off. @param {Settings} preset */
+  switchedOff(preset) {
+    const shown = this.read();
+    const off = /** @type {const} */ (['mirror', 'fast_boot', 'keep_root_size', 'data', 'erase_others']).filter((key) => preset[key] && !shown[key]);
+    return off.length ? off : undefined;
   }
 
   /** @returns {Settings} */

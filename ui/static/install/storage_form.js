@@ -32,8 +32,6 @@ const removeButton = (label, onclick) => h('button.small', { type: 'button', onc
 
 export class DataForm {
   /** @type {SetFields[]} */ sets = [];
-  /** Whether a preset has data disks. They would come back if the last row were removed. */
-  inherits = false;
 
   constructor() {
     this.list = h('div.data-sets');
@@ -46,9 +44,7 @@ export class DataForm {
 
   /** @param {DataSettings} s */
   fallBackTo(s) {
-    this.inherits = Boolean(s.data?.length);
     this.old.options[0].text = s.old_data ? `As in the preset (${s.old_data} them)` : 'Keep them only in a reinstall';
-    this.#enable();
   }
 
   /** @param {DataSettings} s */
@@ -66,14 +62,6 @@ export class DataForm {
   #show(data) {
     this.sets = data.map((d, index) => new SetFields(index, d, () => this.#removeSet(index)));
     this.list.replaceChildren(...this.sets.map((set) => set.el));
-    this.#enable();
-  }
-
-  #enable() {
-    for (const { remove } of this.sets) {
-      remove.disabled = this.inherits && this.sets.length === 1;
-      remove.title = remove.disabled ? 'The preset has data disks. To do without, choose another preset.' : '';
-    }
   }
 
   #addSet() {

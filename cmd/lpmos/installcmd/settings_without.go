@@ -1,0 +1,52 @@
+package installcmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
+)
+
+// addWithout is for commands whose settings are laid over those of a preset or an earlier install.
+func (s *settingsFlags) addWithout(cmd *cobra.Command) {
+	cmd.Flags().StringSliceVar(&s.without, "without", nil, "`settings` of the preset or the earlier install to switch off: "+optionalFlags())
+	cli.ListFlagsUnder(cmd, cli.SystemFlagsTitle, "without")
+}
+
+func optionalFlags() string {
+	return strings.ReplaceAll(strings.Join(settings.Optional(), ", "), "_", "-")
+}
+
+func settingOf(flag string) string { return strings.ReplaceAll(strings.TrimSpace(flag), "-", "_") }
+
+// switchedOff returns the settings that --without names, and those whose own flag says no.
+func (s *settingsFlags) switchedOff(cmd *cobra.Command) (names []string, err error) {
+	for _, flag := range s.without {
+		if !slices.Contains(settings.Optional(), settingOf(flag)) {
+			return nil, &cli.UsageError{Err: fmt.Errorf("--without takes %s, not %.40q", optionalFlags(), flag)}
+		}
+		names = append(names, settingOf(flag))
+	}
+	for _, flag := range []string{"mirror", "fast-boot", "keep-root-size"} {
+		if cmd.Flags().Changed(flag) && cmd.Flag(flag).Value.String() == "false" {
+			names = append(names, settingOf(flag))
+		}
+	}
+	if s.others == "none" || s.others == "false" {
+		names = append(names, "erase_others")
+	}
+	return names, nil
+}
+
+// errEmptyFlag refuses an empty value, which may be a script's variable that was not set.
+func errEmptyFlag(flag string) error {
+	err := &cli.UsageError{Err: fmt.Errorf("--%s is empty; give it a value", flag)}
+	if !slices.Contains(settings.Optional(), settingOf(flag)) {
+		return err
+	}
+	return &cli.Hinted{Err: err, Hint: "--without " + flag + " switches that setting off"}
+}

@@ -1,0 +1,186 @@
+package fleet
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
+)
+
+func ownersFiles(d *wire.Disk) {
+	d.Contents, d.Arrays = wire.Contents{Signatures: []string{"ext4"}, OS: "unknown Linux"}, nil
+}
+
+func cannotBeRead(d *wire.Disk) {
+	d.Contents, d.Arrays = wire.Contents{Unreadable: "sector 0 cannot be read"}, nil
+}
+
+type diskChange func([]wire.Disk) []wire.Disk
+
+func plugged(more ...wire.Disk) diskChange {
+	return func(disks []wire.Disk) []wire.Disk { return slices.Concat(disks, more) }
+}
+
+func pulled(serial string) diskChange {
+	return func(disks []wire.Disk) []wire.Disk {
+		return slices.DeleteFunc(slices.Clone(disks), func(d wire.Disk) bool { return d.Serial == serial })
+	}
+}
+
+func altered(serial string, change func(*wire.Disk)) diskChange {
+	return func(disks []wire.Disk) []wire.Disk { return changedDisks(disks, serial, change) }
+}
+
+// erasedAndSaid returns the serials that a task erases, in order, and all that its plan or refusal says.
+func erasedAndSaid(task *Task) (erased, said string) {
+	if task.Plan == nil {
+		return "", task.Problem
+	}
+	worded := finding.WordedPlan(task.Plan)
+	return strings.Join(slices.Sorted(slices.Values(task.Plan.DiskNames())), ""), strings.Join(slices.Concat(worded.Warnings, worded.Notes), "\n")
+}
+
+func TestAReinstallLosesOnlyTheOldSystem(t *testing.T) {
+	t.Parallel()
+	onA, others := Settings{Disk: "A"}, Settings{EraseOthers: wire.EraseQuick}
+	numbered := Settings{Disk: "A", Data: dataOf(t, `{"disks":"hdd","mount":"/data/{n}"}`)}
+	array := Settings{Disk: "A", Data: dataOf(t, `{"disks":"hdd","raid":"1","mount":"/srv"}`)}
+	group := Settings{Disk: "A", Data: dataOf(t, `{"disks":"hdd","count":1,"volumes":[{"mount":"/srv"}]}`)}
+	inGroup := func(member string) func(*wire.Disk) {
+		return func(d *wire.Disk) {
+			d.Contents.Local, d.Arrays = nil, []wire.ArrayPart{{Kind: "lvm2", Array: "vg", Member: member, Members: 2}}
+			if d.Contents.Blank() {
+				d.Contents.Signatures = []string{"lvm2"}
+			}
+		}
+	}
+	wholeMember := func(d *wire.Disk) { d.Serial, d.Contents = "X", wire.Contents{Signatures: []string{"md"}} }
+	ofAnother := func(d *wire.Disk) { d.Contents.Marker = &wire.Marker{MachineID: "m2", TaskID: "t9", Issued: 1} }
+	unmarked := func(d *wire.Disk) { d.Contents.Marker, d.Contents.OS = nil, "Talos" }
+	used := altered("CD", ownersFiles)
+	for _, c := range []struct {
+		name             string
+		installed, asked Settings
+		preset           *Settings
+		changes          []diskChange
+		forgotten        bool
+		erases, says     string
+	}{
+		{name: "a smaller disk with data", changes: []diskChange{plugged(disk("X", 240, ownersFiles))}, erases: "A"},
+		{name: "a smaller blank disk", preset: &Settings{Disk: "smallest"}, changes: []diskChange{plugged(disk("X", 240))}, erases: "A"},
+		{name: "a preset without the disk", installed: Settings{Disk: "D"}, preset: &Settings{}, erases: "D"},
+		{name: "a rule of the request", asked: Settings{Disk: "largest", EraseOthers: wire.EraseQuick}, erases: "ACD", says: "moves from disk A"},
+		{name: "a lost marker", changes: []diskChange{altered("A", unmarked)}, erases: "A"},
+		{name: "only data is left", changes: []diskChange{pulled("A"), used}, says: "name it with --disk C"},
+		{name: "a dead system disk", changes: []diskChange{altered("A", cannotBeRead), used}, says: "disk A, which had the old system, cannot be read"},
+		{name: "a blank disk is left", changes: []diskChange{pulled("A"), altered("C", ownersFiles)}, erases: "D", says: "is gone"},
+		{name: "data that is named", asked: Settings{Disk: "C"}, changes: []diskChange{pulled("A"), used}, erases: "C", says: "data other than"},
+		{name: "data that a preset names", preset: &Settings{Disk: "C"}, changes: []diskChange{used}, says: "not known to be"},
+		{name: "data on the disk that was named once", installed: onA, changes: []diskChange{altered("A", ownersFiles)}, says: "not known to be"},
+		{name: "another machine's system", changes: []diskChange{altered("A", ofAnother), used}, says: "not known to be"},
+		{name: "a system without a record", preset: &Settings{}, forgotten: true, changes: []diskChange{altered("A", ofAnother)}, says: "may or may not be its own"},
+		{name: "a mirror beside data", asked: Settings{Mirror: true}, changes: []diskChange{used}, says: "a mirror needs two disks"},
+		{name: "other data is asked for", asked: others, changes: []diskChange{used}, erases: "ACD", says: "old system, on disks C and D"},
+
+		{name: "a preset that erases old data", installed: array, preset: &Settings{Data: array.Data, OldData: EraseData}, erases: "A", says: "is kept"},
+		{name: "sets without a record", installed: array, preset: &others, forgotten: true, erases: "A"},
+		{name: "an unreadable set", installed: numbered, asked: others, changes: []diskChange{altered("D", cannotBeRead)}, erases: "A", says: "on record for data set"},
+		{name: "an unreadable set without a record", installed: numbered, preset: &others, forgotten: true, changes: []diskChange{altered("D", cannotBeRead)}, erases: "A"},
+		{name: "vgextend", installed: group, asked: others, changes: []diskChange{altered("C", inGroup("0")), altered("D", inGroup("1"))}, erases: "A", says: "mounted again"},
+		{name: "vgextend beside a dead disk", installed: group, preset: &others, changes: []diskChange{altered("C", cannotBeRead), altered("D", inGroup("1"))}, erases: "A"},
+		{name: "mdadm --add", installed: array, asked: others, changes: []diskChange{altered("D", wholeMember)}, erases: "A", says: "added to data set srv"},
+		{name: "a used disk beside the sets", installed: numbered, changes: []diskChange{plugged(disk("X", 4000, spinning, ownersFiles))}, erases: "A", says: "--disk X --method quick"},
+		{name: "old data is asked for", installed: numbered, asked: Settings{OldData: EraseData}, changes: []diskChange{plugged(disk("X", 4000, spinning, ownersFiles))}, erases: "ACD"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			r, disks := runningWith(t, c.installed, fourDisks()[:3])
+			for _, change := range c.changes {
+				disks = change(disks)
+			}
+			r.must(currentReport("boot-9", disks...))
+			b := CreateBatch{Reinstall: true, Settings: c.asked}
+			if c.preset != nil {
+				b.Preset = "p"
+				r.must(PutPreset{Preset: Preset{Name: "p", Settings: c.preset.Over(Settings{Image: "debian-12"})}})
+			}
+			if c.forgotten {
+				m := *r.machine("m1")
+				m.Installed = nil
+				r.s.putMachine(&m, EventMachine)
+			}
+			task, _, err := r.s.Draft(b, BatchPlan{MachineID: "m1"}, r.at)
+			if err != nil {
+				t.Fatal(err)
+			}
+			erased, said := erasedAndSaid(task)
+			if erased != c.erases || !strings.Contains(said, c.says) || strings.Contains(said, "--old-data erase") {
+				t.Errorf("it erases %q and says:\n%s\nwant %q and %q", erased, said, c.erases, c.says)
+			}
+		})
+	}
+}
+
+func TestAReinstallKeepsSetsThatOnlyTheNextReportShows(t *testing.T) {
+	t.Parallel()
+	_, ofAnother := runningWith(t, Settings{Disk: "B", Data: dataOf(t, `{"disks":"hdd","mount":"/data/{n}"}`)}, fourDisks())
+	r, disks := runningWith(t, Settings{}, []wire.Disk{disk("A", 480)})
+	_, batch := r.reinstallWith("t1", Settings{EraseOthers: wire.EraseQuick})
+	r.must(batch, currentReport("boot-9", append(disks, ofAnother[0])...))
+	erased, said := erasedAndSaid(r.task("t1"))
+	if erased != "A" {
+		t.Errorf("it erases %q and says:\n%s", erased, said)
+	}
+}
+
+func TestAReinstallHoldsAWaitingTaskToItsLimits(t *testing.T) {
+	t.Parallel()
+	r, disks := runningWith(t, Settings{}, []wire.Disk{disk("A", 480)})
+	r.must(currentReport("boot-9", append(disks, disk("X", 240, ownersFiles))...), createWith("t1", Settings{}))
+	before, _ := erasedAndSaid(r.task("t1"))
+	_, batch := r.reinstallWith("t2", Settings{})
+	r.must(batch)
+	after, _ := erasedAndSaid(r.task("t1"))
+	if before != "X" || after != "A" {
+		t.Errorf("the install erased %q, and the reinstall %q", before, after)
+	}
+}
+
+func TestARulePassesOverABadDisk(t *testing.T) {
+	t.Parallel()
+	twins := []wire.Disk{disk("A", 480), disk("B", 480)}
+	for _, c := range []struct {
+		name        string
+		set         Settings
+		disks       []wire.Disk
+		bad, erases string
+	}{
+		{"by default", Settings{}, twins, "A", "B"},
+		{"the largest", Settings{Disk: "largest"}, twins, "A", "B"},
+		{"not if it is named", Settings{Disk: "A"}, twins, "A", "A"},
+		{"not for another bad one", Settings{}, twins, "AB", "A"},
+		{"not beyond the rule", Settings{Disk: "ssd"}, fourDisks()[:3], "A", "A"},
+		{"not at the cost of data", Settings{}, changedDisks(twins, "B", ownersFiles), "A", "A"},
+		{"past data to a blank disk", Settings{}, changedDisks(fourDisks(), "B", ownersFiles), "A", "C"},
+		{"among used twins", Settings{}, changedDisks(twins, "AB", ownersFiles), "A", "B"},
+		{"for a mirror", Settings{Mirror: true}, plugged(disk("E", 480), disk("F", 480))(twins), "AE", "BF"},
+		{"not if the mirror needs it", Settings{Mirror: true}, twins, "A", "AB"},
+		{"for data", Settings{Data: dataOf(t, `{"disks":"hdd","count":1,"mount":"/srv"}`)}, fourDisks(), "AC", "BD"},
+	} {
+		r := newRig(t)
+		r.must(RaiseLevel{Level: Level}, readyImage(), currentReport("boot-0", c.disks...))
+		in := r.s.planInput(r.machine("m1"), SpecOf(c.set), r.s.Image("debian-12"))
+		for _, d := range c.disks {
+			if strings.Contains(c.bad, d.Serial) {
+				in.Advice.BadDisks = append(in.Advice.BadDisks, d.ID())
+			}
+		}
+		p, err := CurrentPlanner{}.Make(in)
+		erased, said := erasedAndSaid(&Task{Consent: Consent{Plan: &p}})
+		if err != nil || erased != c.erases || strings.Contains(said, "disk A is failing") == strings.Contains(erased, "A") {
+			t.Errorf("%s: it erases %q, want %q (%v):\n%s", c.name, erased, c.erases, err, said)
+		}
+	}
+}

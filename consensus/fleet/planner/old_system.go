@@ -1,0 +1,90 @@
+package planner
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+)
+
+// This file tells a machine's old system from other data. In doubt it is other data.
+
+// Losses sorts the disks that a plan erases by what they hold. Those with nothing to lose are in neither list.
+func Losses(m *planning.Machine, p *wire.Plan) (oldSystem, otherData []wire.Disk) {
+	erased := erasedBy(p, m)
+	return disksWhere(erased, func(d wire.Disk) bool { return holdsOldSystem(m, d) }),
+		disksWhere(erased, func(d wire.Disk) bool { return holdsOtherData(m, d) })
+}
+
+func erasedBy(p *wire.Plan, m *planning.Machine) []wire.Disk {
+	planned := p.Disks()
+	return disksWhere(distinctDisks(m.Inventory), func(d wire.Disk) bool {
+		return slices.ContainsFunc(planned, func(erased wire.PlanDisk) bool { return erased.DiskID == d.ID() })
+	})
+}
+
+func holdsOtherData(m *planning.Machine, d wire.Disk) bool {
+	return !holdsNothing(m, d) && !holdsOldSystem(m, d)
+}
+
+// holdsNothing includes a disk that an unfinished install has wiped, and a data partition that was never used.
+func holdsNothing(m *planning.Machine, d wire.Disk) bool {
+	c := d.Contents
+	isUnused := len(c.Partitions) == 1 && planning.DataSetOn(c) != "" && !m.HoldsDataSet(d)
+	isWiped := c.NoHead && (m.HasBegunToErase(d) || m.Unfinished && slices.Contains(recordedSystemDisks(m), d.ID()))
+	return c.Blank() || c.Unreadable == "" && (isUnused || isWiped)
+}
+
+// holdsOldSystem includes a disk that was added to the system's mirror by hand.
+func holdsOldSystem(m *planning.Machine, d wire.Disk) bool {
+	if showsOldSystem(m, d) {
+		return true
+	}
+	if m.PlannedStorage().Mirror == nil || len(d.Arrays) == 0 || planning.DataSetOn(d.Contents) != "" {
+		return false
+	}
+	return slices.ContainsFunc(m.Inventory.Disks, func(half wire.Disk) bool {
+		isElsewhere := func(part wire.ArrayPart) bool {
+			return part.Kind != "md" || !planning.ShareArray(wire.Disk{Arrays: []wire.ArrayPart{part}}, half)
+		}
+		return showsOldSystem(m, half) && !slices.ContainsFunc(d.Arrays, isElsewhere)
+	})
+}
+
+// showsOldSystem asks the disk's marker before the record, which may be that of a backup.
+func showsOldSystem(m *planning.Machine, d wire.Disk) bool {
+	c := d.Contents
+	isRetired := func(p wire.Partition) bool { return strings.EqualFold(p.FSLabel, "cidata-old") }
+	isRecorded := slices.Contains(recordedSystemDisks(m), d.ID())
+	switch {
+	case planning.DataSetOn(c) != "":
+		return false
+	case slices.ContainsFunc(c.Partitions, isRetired):
+		// A later install has left this disk, and its owner may have put it to use. Or that install has failed.
+		return isRecorded && m.Unfinished && c.Marker != nil && c.Marker.MachineID == m.ID
+	case c.Marker != nil:
+		return c.Marker.MachineID == m.ID
+	}
+	// Installers leave no marker, and a system that partitions its disk anew loses it.
+	return isRecorded && holdsSomeSystem(d)
+}
+
+// holdsSomeSystem does not go by "unknown Linux", which the agent says of any Linux file system.
+func holdsSomeSystem(d wire.Disk) bool {
+	c := d.Contents
+	isForLoader := func(p wire.Partition) bool { return p.Type == "EFI system" || p.Type == "BIOS boot" }
+	isNamed := c.OS != "" && c.OS != "unknown Linux" && c.OS != "Windows" // likewise of any NTFS
+	return c.Marker != nil || isNamed || slices.ContainsFunc(c.Partitions, isForLoader)
+}
+
+func recordedSystemDisks(m *planning.Machine) []wire.DiskID {
+	mirror := m.PlannedStorage().Mirror
+	switch {
+	case m.Installed == nil:
+		return m.ProfileDisks
+	case mirror == nil:
+		return []wire.DiskID{m.Installed.Disk}
+	}
+	return []wire.DiskID{m.Installed.Disk, mirror.Second}
+}

@@ -1,0 +1,151 @@
+package planner
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
+)
+
+// A reinstall erases only disks that hold the machine's old system, are blank, were named, or belong to no kept
+// set and are asked for by EraseOthers.
+
+// keepsData does not depend on whether any data disks were known when the reinstall was asked for.
+func (sp spec) keepsData() bool {
+	return sp.OldData == settings.KeepData || sp.reinstall != nil && sp.OldData != settings.EraseData
+}
+
+// names reports whether a reinstall's request or the machine's record names the disk. A preset or the earlier
+// install does not count: whoever wrote those did not know what the disk holds now.
+func (sp spec) names(m *planning.Machine, d wire.Disk) bool {
+	if sp.reinstall == nil {
+		return false
+	}
+	var names []string
+	for _, want := range append([]string{m.Disk, sp.reinstall.Disk}, sp.reinstall.DataDisks...) {
+		names = slices.Concat(names, []string{want}, settings.DiskNames(want))
+	}
+	return slices.ContainsFunc(m.Inventory.Disks, func(path wire.Disk) bool { return path.ID() == d.ID() && hasName(path, names) })
+}
+
+// mayLose reports whether the plan may erase a disk that is not kept.
+func (sp spec) mayLose(m *planning.Machine, d wire.Disk) bool {
+	switch {
+	case sp.reinstall == nil || !holdsOtherData(m, d) || sp.names(m, d):
+		return true
+	case planning.Removable(d) || planning.Remote(d):
+		return false
+	}
+	return sp.EraseOthers != "" || !sp.keepsData() && setSharedBy(m, d) != ""
+}
+
+// whyNotLost says why a reinstall must not erase the disk, or nil.
+func (l *layout) whyNotLost(d wire.Disk) *wire.Finding {
+	switch {
+	case l.settings.mayLose(l.machine, d):
+		return nil
+	case len(l.system) > 0 || l.machine.Disk != "": // --disk with its name would not do
+		return orEmptyFirst(found("holds_other_data"), l.machine, d)
+	case l.settings.Mirror:
+		return found("twin_holds_data")
+	}
+	return found("holds_other_data_than_system", "disk", soleName(l.machine, d))
+}
+
+// orEmptyFirst adds the way on that erases these disks and no others.
+func orEmptyFirst(f *wire.Finding, m *planning.Machine, disks ...wire.Disk) *wire.Finding {
+	var names []string
+	for _, d := range disks {
+		names = append(names, soleName(m, d))
+	}
+	f.Hints = append(f.Hints, *found("empty_first", "machine", m.Name, "disks", strings.Join(names, " --disk ")))
+	return f
+}
+
+// soleName is a word for a shell that names only this disk. The namespaces of an NVMe device share its serial.
+func soleName(m *planning.Machine, d wire.Disk) string {
+	for _, name := range []string{d.Serial, d.WWN, d.Path} {
+		namesAnother := func(other wire.Disk) bool { return other.ID() != d.ID() && isNamed(other, name) }
+		if name != "" && !slices.ContainsFunc(m.Inventory.Disks, namesAnother) {
+			return shellWord(name)
+		}
+	}
+	return shellWord(d.ID().String())
+}
+
+func shellWord(text string) string {
+	if plain.IsWord(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// CheckLosses refuses the plan of a reinstall that erases more than it may, however its disks were chosen.
+func CheckLosses(in planning.Input, p *wire.Plan) error {
+	if in.Reinstall == nil {
+		return nil
+	}
+	m, sp := in.Machine, specOf(in)
+	kept, _ := keptDisks(m, sp)
+	for _, d := range erasedBy(p, m) {
+		if planning.HasDisk(kept, d.ID()) || !sp.mayLose(m, d) {
+			why := orEmptyFirst(found("holds_other_data"), m, d)
+			return refusalOf(conflict(found("cannot_be_erased", "disk", diskLabel(d), "machine", m.Name, "because", why)))
+		}
+	}
+	return nil
+}
+
+// staysOn reports whether the disk is the first choice for the system, because it has the old one.
+func (l *layout) staysOn(d wire.Disk) bool {
+	return l.settings.reinstall != nil && holdsOldSystem(l.machine, d)
+}
+
+// checkSystemKnown refuses to put a second system beside one that may be the machine's own.
+func (l *layout) checkSystemKnown(erased []wire.Disk) error {
+	m := l.machine
+	isMeant := func(d wire.Disk) bool { return l.staysOn(d) || l.settings.names(m, d) }
+	if l.settings.reinstall == nil || len(recordedSystemDisks(m)) > 0 || slices.ContainsFunc(l.all, isMeant) {
+		return nil
+	}
+	others := disksWhere(otherDisks(l.usable, erased), func(d wire.Disk) bool { return holdsSomeSystem(d) && !planning.Removable(d) })
+	if len(others) == 0 {
+		return nil
+	}
+	return conflict(found("system_not_on_record", "machine", m.Name, "disks", listed(others)))
+}
+
+// lostSystem says what has become of the old system of a reinstall, if it is on record and on no disk.
+func (l *layout) lostSystem() []*wire.Finding {
+	recorded := recordedSystemDisks(l.machine)
+	if l.settings.reinstall == nil || len(recorded) == 0 || slices.ContainsFunc(l.all, l.staysOn) {
+		return nil
+	}
+	at := slices.IndexFunc(l.all, func(d wire.Disk) bool { return d.ID() == recorded[0] })
+	switch {
+	case at < 0:
+		return []*wire.Finding{found("system_disk_gone", "disk", recorded[0])}
+	case l.all[at].Contents.Unreadable != "":
+		return []*wire.Finding{found("system_disk_unreadable", "disk", recorded[0])}
+	}
+	return []*wire.Finding{found("system_gone", "disk", recorded[0])}
+}
+
+// warnOfReinstall says whatever makes a reinstall more than routine.
+func (l *layout) warnOfReinstall(erased []wire.Disk) {
+	if l.settings.reinstall == nil {
+		return
+	}
+	lost := disksWhere(erased, func(d wire.Disk) bool { return holdsOtherData(l.machine, d) && !l.machine.HoldsDataSet(d) })
+	if len(lost) > 0 {
+		l.warnings = slices.Insert(l.warnings, 0, found("erases_other_data", "disks", listed(lost)))
+	}
+	old := disksWhere(l.all, l.staysOn)
+	if len(old) > 0 && !slices.ContainsFunc(l.system, l.staysOn) {
+		l.warn(found("system_moves", "disks", listed(old), "new", listed(l.system)))
+	}
+	l.warnings = append(l.warnings, l.lostSystem()...)
+}

@@ -1,0 +1,58 @@
+package settings
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet/refusal"
+)
+
+// A setting that is not set is taken from a preset or from the earlier install. So a request names those that
+// it wants to do without.
+
+// Optional returns the JSON names of the settings that can be switched off.
+func Optional() (names []string) {
+	for field := range reflect.TypeFor[Settings]().Fields() {
+		switch name := jsonName(field); name {
+		case "image", "old_data", "erase", "erase_disks": // these have no "off"
+		default:
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Without clears the settings that have these JSON names.
+func (set Settings) Without(names []string) Settings {
+	if slices.Contains(names, "network") { // in whichever way it was given
+		set.NetworkConfig = ""
+	}
+	if set.Mirror && slices.Contains(names, "mirror") && len(DiskNames(set.Disk)) == 2 {
+		set.Disk = DiskNames(set.Disk)[0]
+	}
+	for field, value := range reflect.ValueOf(&set).Elem().Fields() {
+		if slices.Contains(names, jsonName(field)) {
+			value.SetZero()
+		}
+	}
+	return set
+}
+
+// CheckWithout refuses names that are no optional settings, or that these settings give a value.
+func (set Settings) CheckWithout(names []string) error {
+	for _, name := range names {
+		if !slices.Contains(Optional(), name) {
+			return refusal.Field("without", "%.40q cannot be switched off; these can: %s", name, strings.Join(Optional(), ", "))
+		}
+		if asJSON(set.Without([]string{name})) != asJSON(set) {
+			return refusal.Field("without", "%s is both given and switched off", name)
+		}
+	}
+	return nil
+}
+
+func jsonName(field reflect.StructField) string {
+	name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+	return name
+}
