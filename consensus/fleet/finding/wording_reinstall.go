@@ -6,6 +6,7 @@ var aboutReinstall = Wording{
 	"erases_other_data":            "this erases data other than the machine's old system, on {disks}",
 	"holds_other_data":             "it holds data that is not known to be the machine's old system",
 	"holds_other_data_than_system": "it holds data that is not known to be the machine's old system|; if that may go, name it with --disk {disk}",
+	"cannot_be_read":               "{error}",
 	"empty_first":                  "|if the data there may go, erase it first: lpmos machine erase {machine} --disk {disks} --method quick",
 	"leave_sets_alone":             "|--without data leaves it as it is",
 	"kept_for_set":                 "it is kept, because {because}",

@@ -158,6 +158,8 @@ func (l *layout) find(name string) (wire.Disk, error) {
 // whyTaken says why a disk cannot get another part in the plan even if it is named, or nil.
 func (l *layout) whyTaken(d wire.Disk) *wire.Finding {
 	switch {
+	case planning.HasDisk(l.kept, d.ID()) && isUnreadable(d):
+		return found("cannot_be_read", "error", d.Contents.Unreadable)
 	case planning.HasDisk(l.kept, d.ID()):
 		return l.whyKept(d)
 	case planning.HasDisk(l.system, d.ID()):
