@@ -59,6 +59,15 @@ func TestAReinstallLosesOnlyTheOldSystem(t *testing.T) {
 	wholeMember := func(d *wire.Disk) { d.Serial, d.Contents = "X", wire.Contents{Signatures: []string{"md"}} }
 	ofAnother := func(d *wire.Disk) { d.Contents.Marker = &wire.Marker{MachineID: "m2", TaskID: "t9", Issued: 1} }
 	unmarked := func(d *wire.Disk) { d.Contents.Marker, d.Contents.OS = nil, "Talos" }
+	repartitioned := func(d *wire.Disk) {
+		d.Seeds, d.Contents.OS, d.Contents.Partitions = nil, "unknown Linux", []wire.Partition{{Number: 1, Type: "Linux", Filesystem: "ext4"}}
+	}
+	abandoned := func(d *wire.Disk) {
+		d.Contents = wire.Contents{Table: "gpt", OS: "Flatcar", Marker: &wire.Marker{MachineID: "m1", TaskID: "earlier", Issued: 1}}
+	}
+	wholeArray := func(d *wire.Disk) {
+		d.Contents.Signatures, d.Arrays = []string{"md"}, []wire.ArrayPart{{Kind: "md", Array: "second", Member: d.Serial, Members: 2}}
+	}
 	used := altered("CD", ownersFiles)
 	for _, c := range []struct {
 		name             string
@@ -73,6 +82,9 @@ func TestAReinstallLosesOnlyTheOldSystem(t *testing.T) {
 		{name: "a preset without the disk", installed: Settings{Disk: "D"}, preset: &Settings{}, erases: "D"},
 		{name: "a rule of the request", asked: Settings{Disk: "largest", EraseOthers: wire.EraseQuick}, erases: "ACD", says: "moves from disk A"},
 		{name: "a lost marker", changes: []diskChange{altered("A", unmarked)}, erases: "A"},
+		{name: "a marker that outlasts its system", changes: []diskChange{altered("A", repartitioned), used}, says: "no longer on disk A"},
+		{name: "the system before the last", changes: []diskChange{plugged(disk("X", 240, abandoned))}, erases: "A"},
+		{name: "half of a mirror", installed: Settings{Mirror: true}, preset: &Settings{}, says: "erase web1 --disk D --method"},
 		{name: "only data is left", changes: []diskChange{pulled("A"), used}, says: "name it with --disk C"},
 		{name: "a dead system disk", changes: []diskChange{altered("A", cannotBeRead), used}, says: "disk A, which had the old system, cannot be read"},
 		{name: "a blank disk is left", changes: []diskChange{pulled("A"), altered("C", ownersFiles)}, erases: "D", says: "is gone"},
@@ -90,6 +102,7 @@ func TestAReinstallLosesOnlyTheOldSystem(t *testing.T) {
 		{name: "an unreadable set without a record", installed: numbered, preset: &others, forgotten: true, changes: []diskChange{altered("D", cannotBeRead)}, erases: "A"},
 		{name: "vgextend", installed: group, asked: others, changes: []diskChange{altered("C", inGroup("0")), altered("D", inGroup("1"))}, erases: "A", says: "mounted again"},
 		{name: "vgextend beside a dead disk", installed: group, preset: &others, changes: []diskChange{altered("C", cannotBeRead), altered("D", inGroup("1"))}, erases: "A"},
+		{name: "an array that may extend a set", installed: array, preset: &others, forgotten: true, changes: []diskChange{plugged(disk("X", 240, wholeArray), disk("Y", 240, wholeArray))}, erases: "A"},
 		{name: "mdadm --add", installed: array, asked: others, changes: []diskChange{altered("D", wholeMember)}, erases: "A", says: "added to data set srv"},
 		{name: "a used disk beside the sets", installed: numbered, changes: []diskChange{plugged(disk("X", 4000, spinning, ownersFiles))}, erases: "A", says: "--disk X --method quick"},
 		{name: "old data is asked for", installed: numbered, asked: Settings{OldData: EraseData}, changes: []diskChange{plugged(disk("X", 4000, spinning, ownersFiles))}, erases: "ACD"},
@@ -167,6 +180,7 @@ func TestARulePassesOverABadDisk(t *testing.T) {
 		{"among used twins", Settings{}, changedDisks(twins, "AB", ownersFiles), "A", "B"},
 		{"for a mirror", Settings{Mirror: true}, plugged(disk("E", 480), disk("F", 480))(twins), "AE", "BF"},
 		{"not if the mirror needs it", Settings{Mirror: true}, twins, "A", "AB"},
+		{"not if a set would shrink", Settings{Disk: "C", Data: dataOf(t, `{"disks":"ssd","mount":"/data/{n}"}`)}, fourDisks(), "A", "ABC"},
 		{"for data", Settings{Data: dataOf(t, `{"disks":"hdd","count":1,"mount":"/srv"}`)}, fourDisks(), "AC", "BD"},
 	} {
 		r := newRig(t)

@@ -166,6 +166,11 @@ func (s *Server) chooseOverrides(d *batchDraft, preset string, asked fleet.Setti
 		return asked, s.inSettings("body.settings.", err)
 	}
 	d.settings = asked
+	p := d.state.Preset(preset)
+	if p != nil && !p.Default {
+		asked = asked.Over(p.Without(d.without))
+		asked.OldData = d.settings.OldData
+	}
 	return asked, nil
 }
 

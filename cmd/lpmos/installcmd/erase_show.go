@@ -57,7 +57,7 @@ func diskAction(action string, m types.ReviewRow, d wire.PlanDisk) string {
 	case slices.Contains(m.OldSystem, d.DiskID):
 		return "erase its old system"
 	case slices.Contains(m.OtherData, d.DiskID):
-		return "ERASE OTHER DATA"
+		return actionEraseData + " (other data)"
 	}
 	return action
 }

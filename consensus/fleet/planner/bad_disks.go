@@ -27,7 +27,12 @@ func planOnSoundDisks(in planning.Input) (wire.Plan, error) {
 			return other.ID() == d.ID() || !planning.HasDisk(used, other.ID()) && (isBad(other) || costsData)
 		})
 		sounder, err := makePlan(in, sp)
-		if err == nil && !planning.HasDisk(usedBy(&sounder, m), d.ID()) {
+		if err != nil || planning.HasDisk(usedBy(&sounder, m), d.ID()) {
+			continue
+		}
+		// Data disks become fewer only to give the system a sound one.
+		hadSystem := slices.ContainsFunc(planning.SystemDisksOf(&p), func(system wire.PlanDisk) bool { return system.DiskID == d.ID() })
+		if hadSystem || len(usedBy(&sounder, m)) == len(used) {
 			p = sounder
 		}
 	}

@@ -57,8 +57,11 @@ func whyMayBeInSet(m *planning.Machine, d wire.Disk) *wire.Finding {
 		return nil
 	}
 	// The agent does not look for LVM inside an array, so even a whole array may extend a volume group.
-	hasGroup := slices.ContainsFunc(sets, wire.DataSet.UsesLVM) ||
-		slices.ContainsFunc(all, func(member wire.Disk) bool { return m.HoldsDataSet(member) && spans(member) == "lvm2" })
+	mayBeInGroup := func(member wire.Disk) bool {
+		isRecorded := m.RecordedSet(planning.DataSetOn(member.Contents), []wire.Disk{member}) != nil
+		return m.HoldsDataSet(member) && spans(member) != "" && !isRecorded
+	}
+	hasGroup := slices.ContainsFunc(sets, wire.DataSet.UsesLVM) || slices.ContainsFunc(all, mayBeInGroup)
 	for _, kind := range planning.SpanningKinds(d) {
 		isPartial := (kind == "md" || kind == "lvm2") && !d.ArraysWithin(kind, all, nil)
 		if isPartial || kind == "md" && hasGroup {
@@ -90,7 +93,7 @@ func (l *layout) whyKept(d wire.Disk) *wire.Finding {
 	} else {
 		reason = found("kept_for_set", "because", reason)
 	}
-	if len(d.Arrays) > 0 { // erasing it could cost the data on other disks
+	if spans(d) != "" || isUnreadable(d) { // erasing it could cost the data on other disks
 		return reason
 	}
 	return orEmptyFirst(reason, l.machine, d)

@@ -225,6 +225,9 @@ func (l *layout) checkOldMirror(erased []wire.Disk) error {
 		l.warn(found("old_mirror_stays", "disks", listed(left)))
 		return nil
 	}
+	if l.settings.reinstall != nil {
+		return conflict(orEmptyFirst(found("old_half_outlasts_reinstall", "disks", listed(left), "machine", l.machine.Name), l.machine, left...))
+	}
 	if l.settings.Mirror {
 		return conflict(found("old_half_stays", "disks", listed(left), "machine", l.machine.Name, "disk", left[0].ID()))
 	}

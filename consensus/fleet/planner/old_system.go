@@ -55,27 +55,39 @@ func holdsOldSystem(m *planning.Machine, d wire.Disk) bool {
 // showsOldSystem asks the disk's marker before the record, which may be that of a backup.
 func showsOldSystem(m *planning.Machine, d wire.Disk) bool {
 	c := d.Contents
-	isRetired := func(p wire.Partition) bool { return strings.EqualFold(p.FSLabel, "cidata-old") }
 	isRecorded := slices.Contains(recordedSystemDisks(m), d.ID())
 	switch {
 	case planning.DataSetOn(c) != "":
 		return false
-	case slices.ContainsFunc(c.Partitions, isRetired):
+	case c.Marker == nil: // installers leave none, and a system that partitions its disk anew loses it
+		isInstallers := m.Installed == nil && c.Table == "mbr" // its loader needs no partition
+		return isRecorded && (holdsSomeSystem(d) || isInstallers)
+	case c.Marker.MachineID != m.ID:
+		return false
+	case isRetired(d):
 		// A later install has left this disk, and its owner may have put it to use. Or that install has failed.
-		return isRecorded && m.Unfinished && c.Marker != nil && c.Marker.MachineID == m.ID
-	case c.Marker != nil:
-		return c.Marker.MachineID == m.ID
+		return isRecorded && m.Unfinished
 	}
-	// Installers leave no marker, and a system that partitions its disk anew loses it.
-	return isRecorded && holdsSomeSystem(d)
+	hasLatest := func(d wire.Disk) bool {
+		return m.Installed != nil && d.Contents.Marker != nil && d.Contents.Marker.TaskID == m.Installed.TaskID && !isRetired(d)
+	}
+	return holdsSomeSystem(d) && (hasLatest(d) || !slices.ContainsFunc(m.Inventory.Disks, hasLatest))
 }
 
-// holdsSomeSystem does not go by "unknown Linux", which the agent says of any Linux file system.
+func isRetired(d wire.Disk) bool {
+	return slices.ContainsFunc(d.Contents.Partitions, func(p wire.Partition) bool { return strings.EqualFold(p.FSLabel, "cidata-old") })
+}
+
+// holdsSomeSystem does not go by "unknown Linux", which the agent says of any Linux file system, nor by "Windows",
+// which it says of any NTFS.
 func holdsSomeSystem(d wire.Disk) bool {
 	c := d.Contents
 	isForLoader := func(p wire.Partition) bool { return p.Type == "EFI system" || p.Type == "BIOS boot" }
-	isNamed := c.OS != "" && c.OS != "unknown Linux" && c.OS != "Windows" // likewise of any NTFS
-	return c.Marker != nil || isNamed || slices.ContainsFunc(c.Partitions, isForLoader)
+	isNamed := c.OS != "" && c.OS != "unknown Linux" && c.OS != "Windows"
+	// Without a seed, the marker is that of the install's journal. That is bound to the first sector, which on
+	// a GPT stays the same when somebody makes new partitions.
+	isMarked := c.Marker != nil && (len(planning.SeedsOf(d)) > 0 || c.Table == "mbr")
+	return isMarked || isNamed || slices.ContainsFunc(c.Partitions, isForLoader)
 }
 
 func recordedSystemDisks(m *planning.Machine) []wire.DiskID {

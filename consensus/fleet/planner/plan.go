@@ -135,7 +135,7 @@ func planInstall(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan
 	}
 	chosen, err := chooseLayout(m, spec, img)
 	if err != nil {
-		return wire.Plan{}, err
+		return wire.Plan{}, withRecordHint(err, m, spec)
 	}
 	disk := chosen.system[0]
 	p := wire.Plan{

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -25,7 +26,7 @@ func (sp spec) names(m *planning.Machine, d wire.Disk) bool {
 		return false
 	}
 	var names []string
-	for _, want := range append([]string{m.Disk, sp.reinstall.Disk}, sp.reinstall.DataDisks...) {
+	for _, want := range append([]string{cmp.Or(m.Disk, sp.reinstall.Disk)}, sp.reinstall.DataDisks...) {
 		names = slices.Concat(names, []string{want}, settings.DiskNames(want))
 	}
 	return slices.ContainsFunc(m.Inventory.Disks, func(path wire.Disk) bool { return path.ID() == d.ID() && hasName(path, names) })
@@ -47,7 +48,9 @@ func (l *layout) whyNotLost(d wire.Disk) *wire.Finding {
 	switch {
 	case l.settings.mayLose(l.machine, d):
 		return nil
-	case len(l.system) > 0 || l.machine.Disk != "": // --disk with its name would not do
+	case spans(d) != "":
+		return found("holds_spanning", "storage", spans(d))
+	case len(l.system) > 0:
 		return orEmptyFirst(found("holds_other_data"), l.machine, d)
 	case l.settings.Mirror:
 		return found("twin_holds_data")
@@ -57,6 +60,9 @@ func (l *layout) whyNotLost(d wire.Disk) *wire.Finding {
 
 // orEmptyFirst adds the way on that erases these disks and no others.
 func orEmptyFirst(f *wire.Finding, m *planning.Machine, disks ...wire.Disk) *wire.Finding {
+	if m.Installed != nil && (m.Unfinished || !m.HasInstalledDisk()) {
+		return f // the machine would then count as erased, and lose the record of its settings and sets
+	}
 	var names []string
 	for _, d := range disks {
 		names = append(names, soleName(m, d))
@@ -97,6 +103,16 @@ func CheckLosses(in planning.Input, p *wire.Plan) error {
 		}
 	}
 	return nil
+}
+
+// withRecordHint adds to a reinstall's refusal that --disk will not help, since the record comes first.
+func withRecordHint(err error, m *planning.Machine, sp spec) error {
+	if sp.reinstall == nil || m.Disk == "" {
+		return err
+	}
+	r := asRefused(err)
+	r.hint(found("record_chooses_disk", "machine", m.Name, "rule", m.Disk))
+	return r
 }
 
 // staysOn reports whether the disk is the first choice for the system, because it has the old one.
