@@ -144,7 +144,7 @@ func hardwareFor(m *fleet.Machine) *wire.Inventory {
 	}
 	inv.NICs[0].IP = cmp.Or(m.AssignedAddresses()[macs[0]], fmt.Sprintf("10.78.%d.%d", own[0], own[1]))
 	for n := range inv.Disks {
-		inv.Disks[n].Serial, inv.Disks[n].WWN = fmt.Sprintf("%s-D%d", inv.System.Serial, n+1), fmt.Sprintf("0x5002%x%02x", own[:5], n)
+		inv.Disks[n].Serial, inv.Disks[n].WWN = fmt.Sprintf("%s-D%d", inv.System.Serial, n+1), fmt.Sprintf("naa.5002%x%02x", own[:5], n)
 	}
 	return &inv
 }

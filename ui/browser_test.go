@@ -316,7 +316,7 @@ func rackReport(i int, first wire.Contents) fleet.ReportMachine {
 	inv.System.UUID, inv.System.Serial = fmt.Sprintf("4c4c4544-0035-4d10-8052-%012x", i), rackID("LAB", i)
 	inv.NICs = []wire.NIC{{Name: "eno1", MAC: rackMAC(i), IP: rackIP(i), Link: true, Boot: true}}
 	for n := range inv.Disks {
-		inv.Disks[n].Serial, inv.Disks[n].WWN = fmt.Sprintf("LAB-%d-D%d", i, n+1), fmt.Sprintf("0x5002538e%06x%02x", i, n)
+		inv.Disks[n].Serial, inv.Disks[n].WWN = fmt.Sprintf("LAB-%d-D%d", i, n+1), fmt.Sprintf("naa.5002538e%06x%02x", i, n)
 	}
 	inv.Disks[0].Contents = first
 	inv.Disks[1].Contents.Partitions[1].FSLabel = "keep-me"

@@ -102,18 +102,20 @@ func describeDisks(n int, disks []Disk) []wire.Disk {
 	var all []wire.Disk
 	var nvmes, others int
 	for i, disk := range disks {
-		d := wire.Disk{Model: "SIMDISK", Vendor: "Simulated", Serial: fmt.Sprintf("SIMD%05d", n), WWN: fmt.Sprintf("0x5000c5%02x%08x", i+1, n),
+		d := wire.Disk{Model: "SIMDISK", Firmware: "1.0", Serial: fmt.Sprintf("SIMD%05d", n), WWN: fmt.Sprintf("naa.5000c5%02x%08x", i+1, n),
 			Transport: "sata", Path: fmt.Sprintf("pci-0000:00:1f.2-ata-%d", i+1), SizeBytes: disk.Bytes, LogicalSector: 512, PhysicalSector: 4096}
 		if i > 0 {
 			d.Serial += string(rune('A' + i))
 		}
 		if disk.Kind == "hdd" {
 			d.Model, d.Transport, d.Rotational = "SIMHDD", "sas", true
+			d.Vendor = "SIM" // only SCSI disks name one, in up to eight letters
 			d.Path = fmt.Sprintf("pci-0000:20:00.0-sas-phy%d-lun-0", i)
 		}
 		if disk.Kind == "nvme" {
 			d.Name, d.Model, d.Transport = fmt.Sprintf("nvme%dn1", nvmes), "SIMNVME", "nvme"
 			d.Path = fmt.Sprintf("pci-0000:%02x:00.0-nvme-1", 0x40+i)
+			d.WWN = fmt.Sprintf("eui.002538%02x%08x", i+1, n)
 			nvmes++
 		} else {
 			d.Name = "sd" + string(rune('a'+others))
@@ -152,6 +154,7 @@ func (d diskFile) inspect(described *wire.Disk) {
 	}
 	defer func() { _ = f.Close() }()
 	described.Contents = inventory.Contents(f, int64(d.Bytes), described.LogicalSector)
+	described.Seeds = inventory.Seeds(f, int64(d.Bytes), described.Contents)
 	described.Arrays = inventory.Arrays(f, *described)
 }
 

@@ -39,7 +39,7 @@ func FuzzParseDisks(f *testing.F) {
 }
 
 func TestTheFirstDiskKeepsItsIdentity(t *testing.T) {
-	want := wire.Disk{Name: "sda", Model: "SIMDISK", Vendor: "Simulated", Serial: "SIMD00001", WWN: "0x5000c50100000001",
+	want := wire.Disk{Name: "sda", Model: "SIMDISK", Firmware: "1.0", Serial: "SIMD00001", WWN: "naa.5000c50100000001",
 		Transport: "sata", Path: "pci-0000:00:1f.2-ata-1", SizeBytes: 4 << 30, LogicalSector: 512, PhysicalSector: 4096}
 	if got := describeDisks(1, []Disk{defaultDisk})[0]; !reflect.DeepEqual(got, want) {
 		t.Errorf("the disk is %+v", got)
