@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/wwn"
 )
 
 // EraseCertificate records how an erase ended. It outlives its task and its machine, and never changes.
@@ -125,6 +126,9 @@ func (e *EraseCertificate) Names(word string) bool {
 	m := e.Machine
 	names := []string{m.ID, m.Name, m.Serial, m.UUID, m.AssetTag, m.MAC, e.TaskID, e.BatchID}
 	for _, d := range slices.Concat(e.Erased, e.NotErased) {
+		if wwn.Same(d.WWN, word) {
+			return true
+		}
 		names = append(names, d.Serial, d.WWN)
 	}
 	return word != "" && slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, word) })

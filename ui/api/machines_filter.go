@@ -49,6 +49,7 @@ func filterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 	f.Addresses = slices.AppendSeq(f.Addresses, maps.Values(m.Addresses))
 	for _, d := range m.Summary.Disks {
 		f.Disks = append(f.Disks, d.ID, d.Model)
+		f.WWNs = append(f.WWNs, d.WWN)
 	}
 	if m.Installed != nil {
 		f.Image = m.Installed.Image

@@ -25,7 +25,7 @@ var (
 // every row, which is no reason to refuse them all. m is nil for a machine that is not known.
 func whyNoDisk(value string, m *fleet.Machine) string {
 	switch {
-	case strings.HasPrefix(value, "/dev/disk/by-"), settings.IsDiskRule(value), m != nil && m.Inventory != nil && planner.HasDisk(m.Inventory.Disks, value):
+	case strings.HasPrefix(value, "/dev/disk/by-"), settings.IsDiskRule(settings.AsDiskRule(value)), m != nil && m.Inventory != nil && planner.HasDisk(m.Inventory.Disks, value):
 		return ""
 	case strings.HasPrefix(value, "/dev/"), kernelDisk.MatchString(value):
 		return "disk " + clip(value) + " was ignored: it may be another disk at the next boot; give a serial or a rule"

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -84,6 +85,9 @@ func (s *Server) editOf(ctx context.Context, r types.MachineRecord) (fleet.Machi
 		return e, err
 	}
 	e.DHCP = r.DHCP
+	if r.Disk != nil {
+		e.Disk = new(settings.TidyDisk(*r.Disk))
+	}
 	if r.Note != nil {
 		e.Note = new(strings.ReplaceAll(*r.Note, "\r\n", "\n"))
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/site"
 )
@@ -175,6 +176,7 @@ func (p *sitePlan) machineEdit(path string, want site.Machine, known *fleet.Mach
 	if known == nil || password != nil {
 		return e, true
 	}
+	want.Disk = settings.TidyDisk(want.Disk)
 	want.Protected, want.BMCPassword = old.Protected, siteMachine(old).BMCPassword
 	return e, len(site.Compare(siteMachine(old), &want)) > 0
 }

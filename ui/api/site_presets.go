@@ -64,6 +64,7 @@ func (p *sitePlan) putPreset(path string, want site.Preset) {
 		}
 		want.UserData, want.UserDataFrom = p.secret(path+".user_data_from", from, cmp.Or(old, &fleet.Preset{}).UserData), nil
 	}
+	want.Settings = want.WithTidyDisks()
 	if old != nil && len(site.Compare(sitePreset(old), &want)) == 0 {
 		return
 	}

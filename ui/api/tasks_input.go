@@ -156,6 +156,7 @@ func tidySettings(set fleet.Settings) (_ fleet.Settings, err error) {
 	if !printable(set.Disk, 256) {
 		return set, fieldProblem("disk", "disk has to be the serial number or WWN of a disk")
 	}
+	set = set.WithTidyDisks()
 	return set, settings.CheckDisk(set.Disk)
 }
 

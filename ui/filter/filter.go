@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/lpmos/lpmos/consensus/fleet/wwn"
 )
 
 const maxLength = 2000
@@ -164,6 +166,9 @@ func parseTerm(word string, known []field) (t term, err error) {
 		} else {
 			v.match = named(key, f, p, sign == "=" || f.whole)
 		}
+		if key == "" || key == "disk" {
+			v.match = orWWN(text, v.match)
+		}
 		t.values = append(t.values, v)
 	}
 	return t, nil
@@ -203,6 +208,17 @@ func named(key string, f field, p pattern, whole bool) func(*Machine) bool {
 		}
 		return false
 	}
+}
+
+// orWWN widens a test to the machines that have a disk with this WWN, if the text is one. A part of a WWN does not
+// count, or a few digits of a serial number would select other machines by chance.
+func orWWN(text string, test func(*Machine) bool) func(*Machine) bool {
+	digits := wwn.Digits(text)
+	if digits == "" {
+		return test
+	}
+	isMeant := func(reported string) bool { return wwn.Digits(reported) == digits }
+	return func(m *Machine) bool { return test(m) || slices.ContainsFunc(m.WWNs, isMeant) }
 }
 
 // anywhere looks for a bare word. One with a star has to cover a whole value, as in a shell.

@@ -13,6 +13,7 @@ type Machine struct {
 	Addresses                 []string // without prefix length
 	Vendor, Product, Firmware string
 	Disks                     []string // serials and models
+	WWNs                      []string
 	Image, Task, Batch        string
 	Power                     string // on, off or unknown
 	Labels                    map[string]string

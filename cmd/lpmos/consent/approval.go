@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
+	"github.com/lpmos/lpmos/consensus/fleet/wwn"
 	"github.com/lpmos/lpmos/ui/api/view"
 )
 
@@ -174,7 +175,7 @@ func idKind(d wire.DiskID) string {
 
 // IsDisk reports whether what somebody typed names the disk.
 func IsDisk(d wire.DiskID, typed string) bool {
-	return typed != "" && (typed == d.Serial || typed == d.WWN || typed == d.Path)
+	return typed != "" && (typed == d.Serial || typed == d.WWN || typed == d.Path || wwn.Same(d.WWN, typed))
 }
 
 func WWN(s string) string {

@@ -19,3 +19,13 @@ func TestADiskIsExpectedByItsPath(t *testing.T) {
 		t.Error("another path is taken")
 	}
 }
+
+func TestADiskIsConfirmedByAnySpellingOfItsWWN(t *testing.T) {
+	t.Parallel()
+	disk := wire.DiskID{Serial: "S1", WWN: "naa.5000c500a0b1c2d3"}
+	for typed, want := range map[string]bool{"0x5000C500A0B1C2D3": true, "0x5000c500a0b1c2d4": false, "0x5000c500": false} {
+		if IsDisk(disk, typed) != want {
+			t.Errorf("%q names the disk: want %t", typed, want)
+		}
+	}
+}

@@ -122,7 +122,7 @@ func cutDataWord(word string) (key, value string, err error) {
 	case "volumes":
 		key = "volume"
 	case "size":
-		return "", "", errors.New("a size belongs to a volume, as in volume=/srv,size=200GB; to choose disks by size, write 'disks=>4TB'")
+		return "", "", errors.New("a size belongs to a volume, as in volume=/srv,size=200GB; to choose disks by size, write disks=4TB or 'disks=>4TB'")
 	default:
 		return "", "", fmt.Errorf("%.40q is not a word of data disks; there are %s. A rule has commas for spaces, as in 'disks=hdd,>4TB raid=1 mount=/srv'", key, dataWords)
 	}

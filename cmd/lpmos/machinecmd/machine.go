@@ -31,7 +31,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 		Example: `  lpmos machine show web-01
   # Find the machine that has a network card
   lpmos machine show 52:54:00:12:34:56
-  # Or a disk, by its serial number
+  # Or a disk, by its serial number or WWN
   lpmos machine show S4EVNX0R123456`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			id, err := machineOrOwnerOfDisk(cmd.Context(), c, args[0])

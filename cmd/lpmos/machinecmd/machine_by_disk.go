@@ -9,11 +9,12 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet/wwn"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// machineOrOwnerOfDisk is cli.MachineID that also takes the serial of a disk. It is for commands that only read:
+// machineOrOwnerOfDisk is cli.MachineID that also takes the serial or WWN of a disk. It is for commands that only read:
 // whoever names a disk does not mean to change its whole machine.
 func machineOrOwnerOfDisk(ctx context.Context, c *client.Client, word string) (string, error) {
 	id, noMachine := cli.MachineID(ctx, c, word)
@@ -25,8 +26,11 @@ func machineOrOwnerOfDisk(ctx context.Context, c *client.Client, word string) (s
 	if err != nil {
 		return "", err
 	}
+	isMeant := func(d types.DiskSummary) bool {
+		return d.ID != "" && strings.EqualFold(d.ID, word) || wwn.Same(d.WWN, word)
+	}
 	owners := slices.DeleteFunc(slices.Clone(all), func(m types.Machine) bool {
-		return !slices.ContainsFunc(m.Summary.Disks, func(d types.DiskSummary) bool { return d.ID != "" && strings.EqualFold(d.ID, word) })
+		return !slices.ContainsFunc(m.Summary.Disks, isMeant)
 	})
 	switch len(owners) {
 	case 0:

@@ -38,6 +38,8 @@ var aboutDisks = Wording{
 	"removable":              "removable|; name it to use it",
 	"several_paths":          "{name} and {others} are paths to one disk, which is written through one of them",
 	"too_many_profile_disks": "a profile can take {most} disks at most",
+	"size_ambiguous":         "{size} fits one disk as {size}B and another as {size}iB, which is what lsblk means; this machine has {disks}|; write the unit in full",
+	"size_is_serial":         "{size} is the serial number of a disk of machine {machine}|; name all disks of the set, or write disks=size={size} to choose them by size",
 	"too_small":              "too small: {size}, needs {needed}",
 	"unidentified":           "has neither serial nor WWN, and its agent does not say where it is attached|: restart the machine",
 	"unidentified_level0":    "has neither serial nor WWN, so it could be mistaken for another",

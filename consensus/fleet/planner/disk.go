@@ -40,7 +40,7 @@ func chooseDisk(disks []wire.Disk, want string, img *planning.Image, takenWhole,
 		return choice{}, &noDiskError{refused: invalid("disk", found("disk_name_ambiguous", "count", len(named), "name", want))}
 	}
 	if len(named) == 0 && rule == nil {
-		return choice{}, &noDiskError{refused: invalid("disk", found("no_disk_named", "name", want, "disks", ListDisks(disks)))}
+		return choice{}, &noDiskError{refused: invalid("disk", found("no_disk_named", "name", want, "disks", ListDisksFor(want, disks)))}
 	}
 	if len(named) == 1 {
 		rule = nil
@@ -227,30 +227,6 @@ func spans(d wire.Disk) string {
 		return kinds[0]
 	}
 	return ""
-}
-
-// isNamed reports whether the words name this disk: by its serial number, its WWN, or
-// what udev calls it below /dev/disk.
-func isNamed(d wire.Disk, want string) bool {
-	if want == "" {
-		return false
-	}
-	if strings.EqualFold(d.Serial, want) || strings.EqualFold(d.WWN, want) || strings.EqualFold(d.Path, want) {
-		return true
-	}
-	if path, ok := strings.CutPrefix(want, "/dev/disk/by-path/"); ok {
-		return d.Path != "" && path == d.Path
-	}
-	id, ok := strings.CutPrefix(want, "/dev/disk/by-id/")
-	if !ok {
-		return false
-	}
-	p := planning.PlanDisk(d)
-	if path, err := planning.DiskPath(&p); err == nil && path == want {
-		return true
-	}
-	// ata-MODEL_SERIAL, nvme-MODEL_SERIAL, scsi-SVENDOR_MODEL_SERIAL (60-persistent-storage.rules)
-	return d.Serial != "" && strings.HasSuffix(id, "_"+strings.ReplaceAll(d.Serial, " ", "_"))
 }
 
 // bySize orders disks from the smallest, and those of one size always in the same way.

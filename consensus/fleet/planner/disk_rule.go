@@ -25,8 +25,15 @@ func parseDiskRule(want string) (*diskRule, error) {
 
 // HasDisk reports whether a name or a rule stands for one of the disks.
 func HasDisk(disks []wire.Disk, want string) bool {
-	rule, _ := parseDiskRule(want)
-	return slices.ContainsFunc(disks, func(d wire.Disk) bool { return isNamed(d, want) || rule != nil && rule.takes(d) })
+	if slices.ContainsFunc(disks, func(d wire.Disk) bool { return isNamed(d, want) }) {
+		return true
+	}
+	spelled, err := sizeRule(disks, want)
+	if err != nil {
+		return false
+	}
+	rule, _ := parseDiskRule(spelled)
+	return rule != nil && slices.ContainsFunc(disks, rule.takes)
 }
 
 // passes reports whether the disk passes the condition's test.
@@ -53,6 +60,9 @@ func passes(d wire.Disk, c settings.DiskCondition) bool {
 	case settings.SizeAtLeast:
 		return compareSize(d, c.Size) >= 0
 	case settings.SizeBetween:
+		if c.Size == c.UpTo {
+			return hasSize(d, c.Size)
+		}
 		return compareSize(d, c.Size) >= 0 && compareSize(d, c.UpTo) <= 0
 	}
 	return c.Test == settings.AnyDisk

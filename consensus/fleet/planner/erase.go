@@ -122,7 +122,7 @@ func (e *emptying) chooseNamed(wanted []string) error {
 			return conflict(found("kernel_name", "name", want, "machine", e.machine.Name, "disks", ListDisks(e.all)))
 		}
 		if len(matches) == 0 {
-			return conflict(found("no_disk_to_erase_matches", "machine", e.machine.Name, "rule", want, "disks", ListDisks(e.all)))
+			return conflict(found("no_disk_to_erase_matches", "machine", e.machine.Name, "rule", want, "disks", ListDisksFor(want, e.all)))
 		}
 		for _, d := range matches {
 			if why := e.whyUnwritable(d); why != nil {

@@ -48,6 +48,10 @@ func check(in planning.Input) error {
 
 // Make returns the plan, or a *refusal.Error that says why there is none.
 func Make(in planning.Input) (wire.Plan, error) {
+	in, err := withSizesAsRules(in)
+	if err != nil {
+		return wire.Plan{}, refusalOf(err)
+	}
 	p, err := planOnSoundDisks(in)
 	if err != nil {
 		return p, refusalOf(err)

@@ -148,7 +148,7 @@ func (l *layout) find(name string) (wire.Disk, error) {
 	}
 	switch len(matches) {
 	case 0:
-		return wire.Disk{}, conflict(found("no_such_disk", "machine", l.machine.Name, "name", name, "disks", ListDisks(l.all)))
+		return wire.Disk{}, conflict(found("no_such_disk", "machine", l.machine.Name, "name", name, "disks", ListDisksFor(name, l.all)))
 	case 1:
 		return matches[0], nil
 	}

@@ -115,7 +115,7 @@ func Server() wire.Inventory {
 			{Slot: "B1", SizeBytes: 32 << 30, Type: "DDR4", SpeedMTs: 2666, Manufacturer: "Samsung", Serial: "40D6D1A5", Part: "M393A4K40CB2"},
 		}},
 		Disks: []wire.Disk{
-			{Name: "sda", Model: "MZ7LH480HAHQ0D3", Vendor: "SAMSUNG", Serial: "S4EVNX0M902114", WWN: "5002538e40a1b2c3", Transport: "sata", SizeBytes: 480 * gb, LogicalSector: 512, PhysicalSector: 4096},
+			{Name: "sda", Model: "MZ7LH480HAHQ0D3", Vendor: "SAMSUNG", Serial: "S4EVNX0M902114", WWN: "naa.5002538e40a1b2c3", Transport: "sata", SizeBytes: 480 * gb, LogicalSector: 512, PhysicalSector: 4096},
 			{Name: "nvme0n1", Model: "Dell Ent NVMe P5500 RI", Serial: "PHAB1234001L1P9S", WWN: "eui.01000000010000005cd2e4a1b2c30051", Transport: "nvme", SizeBytes: 1920 * gb, LogicalSector: 512, PhysicalSector: 512,
 				Contents: wire.Contents{Table: "gpt", OS: "Debian 12", Partitions: []wire.Partition{
 					{Number: 1, StartBytes: 1 << 20, SizeBytes: 512 << 20, Type: "EFI system", Filesystem: "vfat"},

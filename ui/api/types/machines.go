@@ -101,6 +101,7 @@ type Summary struct {
 // DiskSummary is a disk on one line.
 type DiskSummary struct {
 	ID           string `json:"id" doc:"Serial, or else WWN"`
+	WWN          string `json:"wwn,omitempty" doc:"In the summary of a machine"`
 	Model        string `json:"model"`
 	SizeBytes    uint64 `json:"size_bytes"`
 	ContentsText string `json:"contents_text"`

@@ -80,6 +80,7 @@ type listSummary struct {
 type listDisk struct {
 	ID    string `json:"id"`
 	Model string `json:"model"`
+	WWN   string `json:"wwn,omitempty"`
 }
 
 type listTask struct {
@@ -169,7 +170,7 @@ func MachineForList(m types.Machine) *listMachine {
 		out.Health = m.Health
 	}
 	for _, d := range s.Disks {
-		out.Summary.Disks = append(out.Summary.Disks, listDisk{d.ID, d.Model})
+		out.Summary.Disks = append(out.Summary.Disks, listDisk{d.ID, d.Model, d.WWN})
 	}
 	if m.Power.Driver != "button" || m.Power.Account != nil {
 		out.Power = m.Power

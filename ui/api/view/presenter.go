@@ -229,7 +229,7 @@ func summary(m *fleet.Machine) types.Summary {
 		Disks: make([]types.DiskSummary, 0, len(inv.Disks)),
 	}
 	for _, d := range inv.Disks {
-		v.Disks = append(v.Disks, types.DiskSummary{ID: d.ID().String(), Model: d.Model, SizeBytes: d.SizeBytes, ContentsText: DiskText(m, d.Contents)})
+		v.Disks = append(v.Disks, types.DiskSummary{ID: d.ID().String(), WWN: d.WWN, Model: d.Model, SizeBytes: d.SizeBytes, ContentsText: DiskText(m, d.Contents)})
 	}
 	return v
 }

@@ -189,7 +189,8 @@ function term(word, rows, known) {
   const tests = patterns(rest).map((p) => {
     const text = p.join('*');
     if (!text.trim()) throw new Error(`a value is missing in "${word}"`);
-    const test = key ? named(key, field, matcher(p, key, sign === '=' || field?.whole)) : anywhere(p);
+    let test = key ? named(key, field, matcher(p, key, sign === '=' || field?.whole)) : anywhere(p);
+    if (!key || key === 'disk') test = orWWN(text, test);
     if (field?.choices) {
       if (!field.choices.some(matcher(p, key, true))) throw new Error(`"${start}${text}" is unknown; choose from ${field.choices.join(', ')}`);
     } else if (not && rows.length && !rows.some((r) => test(r.machine ?? none, r.task ?? none))) {
@@ -264,4 +265,17 @@ function withColons(s) {
   const pairs = s.match(/[0-9a-f]{1,2}/g) ?? [];
   if (/^([0-9a-f]{1,2}[-:. ]){5}[0-9a-f]{1,2}$/.test(s)) return pairs.map((pair) => pair.padStart(2, '0')).join(':');
   return /^(([0-9a-f]{2}[- ]){2,}|([0-9a-f]{4}[-.:])+|[0-9a-f]{6}[-:])?[0-9a-f]*$/.test(s) ? pairs.join(':') : s;
+}
+
+/** Widens a test to the owners of a WWN. @param {string} text @param {Test} test @returns {Test} */
+function orWWN(text, test) {
+  const digits = wwnDigits(text);
+  if (!digits) return test;
+  return (m, t) => test(m, t) || (m.summary?.disks ?? []).some((/** @type {any} */ d) => wwnDigits(d.wwn ?? '') === digits);
+}
+
+/** As in consensus/fleet/wwn. @param {string} text */
+function wwnDigits(text) {
+  const prefix = /^(\/dev\/disk\/by-id\/)?(wwn-|scsi-|nvme-|dm-uuid-mpath-|dm-name-)?(0x|naa\.|eui\.|uuid\.)?/;
+  return text.trim().toLowerCase().replace(prefix, '').replace(/[ :-]/g, '').match(/^[23]?((?:[0-9a-f]{8}){2,4})$/)?.[1];
 }
