@@ -55,6 +55,7 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 		if err := look.at(i, p); err != nil {
 			return facts, "", err
 		}
+		facts.UUIDs = append(facts.UUIDs, wire.VolumeUUIDs{Partition: p.Number, UUID: look.filesystems[p.Number].uuid, PartUUID: t.PartUUID(p)})
 	}
 	first := make([]byte, 440)
 	if _, err := io.ReadFull(io.NewSectionReader(r, 0, int64(len(first))), first); err != nil {
@@ -141,7 +142,7 @@ func (l *inspector) at(i int, p disk.Partition) error {
 	}
 	v := disk.Open(l.r, p.Start, p.Size)
 	part.Filesystem, part.FSLabel = v.Identify()
-	l.filesystems[p.Number] = superblock{rootfs.UUID(part.Filesystem, io.NewSectionReader(&l.budget, p.Start, p.Size)), v.FilesystemBytes()}
+	l.filesystems[p.Number] = superblock{v.UUID(part.Filesystem), v.FilesystemBytes()}
 	l.readLoaders(p, v)
 	trees, err := openTrees(part.Filesystem, io.NewSectionReader(&l.budget, p.Start, p.Size))
 	for _, tree := range trees {

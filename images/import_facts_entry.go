@@ -119,7 +119,7 @@ func (l *inspector) volumes(image io.ReaderAt) (list []*bootmenu.Volume) {
 func openVolume(device string, r *io.SectionReader) (v *bootmenu.Volume, kind string) {
 	raw := disk.Open(r, 0, r.Size())
 	kind, label := raw.Identify()
-	v = &bootmenu.Volume{Device: device, UUID: rootfs.UUID(kind, r), Label: label, Bytes: r}
+	v = &bootmenu.Volume{Device: device, UUID: raw.UUID(kind), Label: label, Bytes: r}
 	switch kind {
 	case "", "swap", "lvm2":
 		return v, kind

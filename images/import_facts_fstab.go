@@ -1,7 +1,6 @@
 package images
 
 import (
-	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -84,7 +83,7 @@ func (l *inspector) partitionOf(e fstabEntry) int {
 		case "LABEL":
 			named = e.value == l.facts.Partitions[i].FSLabel
 		case "PARTUUID":
-			named = strings.EqualFold(e.value, l.partUUID(p))
+			named = strings.EqualFold(e.value, l.table.PartUUID(p))
 		case "PARTLABEL":
 			named = e.value == p.Label
 		}
@@ -93,13 +92,6 @@ func (l *inspector) partitionOf(e fstabEntry) int {
 		}
 	}
 	return 0
-}
-
-func (l *inspector) partUUID(p disk.Partition) string {
-	if l.table.Kind == "mbr" {
-		return fmt.Sprintf("%08x-%02x", l.table.Signature, p.Number)
-	}
-	return p.Unique.String()
 }
 
 // mounts notes where the system mounts its partitions, in their order. A partition that is mounted

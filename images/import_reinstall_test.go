@@ -1,19 +1,23 @@
 package images
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/install"
 	"github.com/lpmos/lpmos/agent/inventory"
 	"github.com/lpmos/lpmos/agent/share"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/images/imagetest"
 )
 
 // An approval in advance compares an image's facts with what the agent finds on the installed disk, so
@@ -59,6 +63,20 @@ func TestAnInstalledDiskIsRecognisedByTheFactsOfItsImage(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestAnAgentFindsTheUUIDsThatTheImportRecords(t *testing.T) {
+	t.Parallel()
+	raw := imagetest.Ready(t, nil)
+	s := openStore(t, t.TempDir())
+	_, digest := mustImport(t, s, raw)
+	facts, _, err := s.Facts(digest)
+	check(t, err)
+	r := bytes.NewReader(raw)
+	found := inventory.UUIDs(r, wire.Disk{SizeBytes: uint64(len(raw)), LogicalSector: 512, Contents: inventory.Contents(r, r.Size(), 512)})
+	if !slices.Equal(found, facts.UUIDs) || len(found) != 3 || found[2].UUID != imagetest.RootUUID || found[1].PartUUID != disk.MakeGUID("esp").String() {
+		t.Errorf("the agent finds %+v, and the import %+v", found, facts.UUIDs)
 	}
 }
 

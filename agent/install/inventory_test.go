@@ -13,6 +13,7 @@ func init() {
 	install.Examine = func(r io.ReaderAt, d wire.Disk) wire.Disk {
 		d.Contents = inventory.Contents(r, int64(d.SizeBytes), d.LogicalSector)
 		d.Arrays = inventory.Arrays(r, d)
+		d.UUIDs = inventory.UUIDs(r, d)
 		return d
 	}
 }

@@ -44,6 +44,10 @@ func checkMirror(t *testing.T, s *server, image []byte, task string) {
 	if len(pair[0].Arrays) != 2 || !pair[0].ArraysWithin("md", pair, nil) || pair[0].ArraysWithin("md", pair[:1], pair[1:]) {
 		t.Fatalf("the inventory finds the arrays %v and %v", pair[0].Arrays, pair[1].Arrays)
 	}
+	root, twin := pair[0].UUIDs[2], pair[1].UUIDs[2]
+	if root.UUID == "" || root.UUID != twin.UUID || root.PartUUID == twin.PartUUID {
+		t.Fatalf("the inventory finds the UUIDs %v and %v", pair[0].UUIDs, pair[1].UUIDs)
+	}
 }
 
 // asDevice copies a part of a disk to a block device, since tools take a file's sectors for 512 bytes and

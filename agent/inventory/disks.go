@@ -124,6 +124,7 @@ func (m machine) disk(name string, said answer) wire.Disk {
 	d.Contents = m.contents(d)
 	d.Seeds = m.seeds(d)
 	d.Arrays = m.arrays(d)
+	d.UUIDs = m.uuids(d)
 	return d
 }
 

@@ -85,7 +85,7 @@ func keepControllers(inv *wire.Inventory) {
 }
 
 // fit drops the least useful details when a very large machine would make a report larger than a
-// node accepts: PCI devices, then the partitions of disks that have the most. The disks themselves
+// node accepts: UUIDs, PCI devices, then the partitions of disks that have the most. The disks themselves
 // always stay, and so do controllers without a driver.
 func fit(inv *wire.Inventory) {
 	size := 0
@@ -103,12 +103,14 @@ func fit(inv *wire.Inventory) {
 			size += diskCost + partitionCost*(len(inv.Disks[i].Contents.Partitions)+len(inv.Disks[i].Arrays))
 		}
 	}
+	fitUUIDs(inv.Disks, maxReport-size-pciCost*len(inv.PCI))
 }
 
 // Typical bytes of JSON, and how many a report may have: a node takes 256 KiB.
 const (
 	diskCost      = 650
 	partitionCost = 180
+	uuidsCost     = 120
 	pciCost       = 110
 	maxReport     = 200 << 10
 )

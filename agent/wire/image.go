@@ -62,6 +62,9 @@ type ImageFacts struct {
 	// LoaderSigners are the names in the signatures of the loader that UEFI firmware starts, as in
 	// BootEntry.Signers. An unsigned loader has none.
 	LoaderSigners []string `json:"loader_signers,omitempty"`
+
+	// UUIDs has an entry for each partition. It is empty below Version 3.
+	UUIDs []VolumeUUIDs `json:"uuids,omitempty"`
 }
 
 // SampleLabel names the first partition of the image for simulated machines. It must not begin with DataPrefix.
@@ -90,7 +93,7 @@ const (
 )
 
 // FactsVersion rises when the import learns to find more. Nodes then look at their images again.
-const FactsVersion = 2
+const FactsVersion = 3
 
 // Configurer is what gives a system its name, keys and network at its first boot. Empty means not known.
 type Configurer string

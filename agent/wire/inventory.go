@@ -114,6 +114,8 @@ type Disk struct {
 	// Arrays says which Linux RAID, LVM groups and ZFS pools the disk is part of; see ArraysWithin. Like
 	// Seeds, it is no part of Contents.
 	Arrays []ArrayPart `json:"arrays,omitempty"`
+	// UUIDs are those of its volumes, and no part of Contents either. Older agents report none.
+	UUIDs []VolumeUUIDs `json:"uuids,omitempty"`
 	// Erasing is nil if there is nothing to say.
 	Erasing *EraseOffer `json:"erasing,omitempty"`
 }

@@ -34,7 +34,10 @@ func (s *State) LacksFacts(img *Image) bool {
 	if img.Facts == nil {
 		return s.level >= LevelRacks
 	}
-	return s.level >= LevelConsent && img.Facts.Version < wire.FactsVersion
+	if s.level < LevelPlans {
+		return s.level >= LevelConsent && img.Facts.Version < factsVersionLevel4
+	}
+	return s.versionOf(img.Facts) < wire.FactsVersion
 }
 
 // CanDescribe reports whether the command would take effect now. It has to wait for as long as it
@@ -46,7 +49,7 @@ func (s *State) CanDescribe(b DescribeImage) bool {
 		return false
 	case s.level < LevelConsent:
 		return old.Facts == nil
-	case old.Facts != nil && old.Facts.Version >= b.Facts.Version:
+	case old.Facts != nil && s.versionOf(old.Facts) >= s.versionOf(&b.Facts):
 		return false
 	}
 	img := s.described(b)

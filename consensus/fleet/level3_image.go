@@ -7,8 +7,12 @@ func (s *State) factsAtLevel(f *wire.ImageFacts) *wire.ImageFacts {
 	switch {
 	case f == nil || s.level < LevelRacks:
 		return nil
-	case s.level >= LevelConsent:
+	case s.level >= LevelPlans:
 		return f
+	case s.level >= LevelConsent:
+		known := *f
+		known.UUIDs = nil
+		return &known
 	}
 	return &wire.ImageFacts{Table: f.Table, Partitions: f.Partitions, BIOS: f.BIOS, UEFI: f.UEFI,
 		Root: f.Root, Fixed: f.Fixed, NoSeed: f.NoSeed, Kernel: f.Kernel, Lacks: f.Lacks, OS: f.OS}

@@ -72,6 +72,9 @@ func (b ReportMachine) tidied(level int) (ReportMachine, IDs) {
 	if level < LevelConsent {
 		b.Inventory = withoutSeeds(b.Inventory)
 	}
+	if level < LevelPlans {
+		b.Inventory = withoutUUIDs(b.Inventory)
+	}
 	ids := IDsOf(b.Inventory)
 	b.MAC = strings.ToLower(b.MAC)
 	b.ClaimMAC = strings.ToLower(b.ClaimMAC)

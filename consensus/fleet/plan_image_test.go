@@ -52,6 +52,7 @@ func TestThePlanSaysWhatWillNotReachTheSystem(t *testing.T) {
 func describeAsFixed() DescribeImage {
 	img := imageConfiguredBy(wire.ConfigNone, "it has no cloud-init").Image
 	img.Facts.Root, img.Facts.Fixed = 0, "the system needs the room"
+	img.Facts.UUIDs = imageUUIDs()
 	return DescribeImage{Name: img.Name, Digest: img.Digest, Facts: *img.Facts, Arch: "amd64"}
 }
 

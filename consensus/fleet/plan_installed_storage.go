@@ -11,6 +11,44 @@ import (
 
 // withInstall returns the inventory as the agent would report it once the task's system has started.
 func (s *State) withInstall(inv *wire.Inventory, t *Task) *wire.Inventory {
+	inv = s.withInstalledContents(inv, t)
+	if inv == nil {
+		return nil
+	}
+	uuids := s.writtenUUIDs(t.Plan)
+	for _, system := range planning.SystemDisksOf(t.Plan) {
+		for i, d := range inv.Disks { // withContents has copied them
+			if d.ID() == system.DiskID {
+				inv.Disks[i].UUIDs = uuids
+			}
+		}
+	}
+	return inv
+}
+
+// writtenUUIDs returns those UUIDs of the plan's image that its system disks have too.
+func (s *State) writtenUUIDs(p *wire.Plan) []wire.VolumeUUIDs {
+	mirror := planning.PlannedMirror(p)
+	if mirror != nil && mirror.BySystem {
+		return nil // it makes its partitions and file systems anew
+	}
+	for _, img := range s.Images() {
+		if img.Digest != p.Image.Digest || img.Facts == nil || len(img.Facts.UUIDs) == 0 {
+			continue
+		}
+		uuids := slices.Clone(img.Facts.UUIDs)
+		for i, ids := range uuids {
+			isESP := func(part wire.Partition) bool { return part.Number == ids.Partition && part.Type == "EFI system" }
+			if mirror != nil || slices.ContainsFunc(img.Facts.Partitions, isESP) {
+				uuids[i].PartUUID = "" // the agent may have given it another
+			}
+		}
+		return uuids
+	}
+	return nil
+}
+
+func (s *State) withInstalledContents(inv *wire.Inventory, t *Task) *wire.Inventory {
 	system := s.written(t)
 	inv = withContents(inv, t.Plan.Erase.DiskID, system)
 	if inv == nil || t.Plan.Storage == nil {
@@ -19,7 +57,7 @@ func (s *State) withInstall(inv *wire.Inventory, t *Task) *wire.Inventory {
 	put := func(id wire.DiskID, c wire.Contents, arrays []wire.ArrayPart) {
 		for i := range inv.Disks { // withContents has copied them
 			if d := &inv.Disks[i]; d.ID() == id {
-				d.Contents, d.Seeds, d.Arrays = c, nil, arrays
+				d.Contents, d.Seeds, d.Arrays, d.UUIDs = c, nil, arrays, nil
 			}
 		}
 	}

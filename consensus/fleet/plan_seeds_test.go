@@ -44,7 +44,7 @@ func TestAnOldSeedIsRelabelledOrWarnedOf(t *testing.T) {
 	}{
 		"a partition":                   {func(found) {}, true, "disk sdb (DATA) holds old first-boot data in partition 5: its label is changed"},
 		"a whole disk":                  {func(f found) { f.Contents, f.Seeds = wholeISO, []int{0} }, true, "its label is changed"},
-		"beside a system":               {func(f found) { f.Inventory.Firmware.Mode, f.Contents.OS = "bios", "Debian" }, true, "the BIOS may start the old system"},
+		"beside a system":               {func(f found) { f.Inventory.Firmware.Mode, f.Contents.OS = "bios", "Debian" }, true, "the BIOS may start the old system on disk DATA in place of the new one on disk DISK-A"},
 		"read-only":                     {func(f found) { f.ReadOnly = true }, false, "it is read-only"},
 		"a stick":                       {func(f found) { f.Transport = "usb" }, false, "it is removable"},
 		"on a SAN":                      {func(f found) { f.Transport = "fc" }, false, "storage network"},

@@ -282,7 +282,7 @@ func withContents(inv *wire.Inventory, disk wire.DiskID, c wire.Contents) *wire.
 	out.Disks = slices.Clone(inv.Disks)
 	for i := range out.Disks {
 		if out.Disks[i].ID() == disk {
-			out.Disks[i].Contents, out.Disks[i].Seeds, out.Disks[i].Arrays = c, nil, nil
+			out.Disks[i].Contents, out.Disks[i].Seeds, out.Disks[i].Arrays, out.Disks[i].UUIDs = c, nil, nil, nil
 		}
 	}
 	return &out

@@ -25,9 +25,15 @@ var signedOnly = map[string]any{"kernel_args": "lockdown=integrity module.sig_en
 // installWith installs the image on the machine's first disk, as web-1 and with the team's key.
 func (r *rack) installWith(m lab.MachineState, image, userData string) (done task) {
 	r.t.Helper()
-	r.importImage("system", image)
 	r.powerOn(m.Name)
 	r.machineOf(m.MAC)
+	return r.installOnWaiting(m, image, userData)
+}
+
+// installOnWaiting is installWith for a machine whose agent has reported.
+func (r *rack) installOnWaiting(m lab.MachineState, image, userData string) task {
+	r.t.Helper()
+	r.importImage("system", image)
 	var made task
 	code, text := r.call("POST", "/api/v1/tasks", map[string]any{
 		"target_mac": m.MAC, "network_config": map[string]any{"hostname": "web-1"},
@@ -61,16 +67,21 @@ func TestIgnitionSetsUpCoreOS(t *testing.T) {
 	r.waitSerial(m.Name, `left to do: \[\]`, 0)
 }
 
-// The second disk holds the same image, and so a btrfs with the same UUID.
+// The second disk holds the same image, and so a btrfs with the same UUID. A plan refuses that, so the disk gets
+// it after the report, which shows only the same label.
 func TestIgnitionFileReachesFlatcar(t *testing.T) {
 	testkit.Need(t, "btrfs", "ignition-validate")
 	image := flatcarImage(t)
 	r := emptyRack(t, lab.Options{Disks: 2, DiskBytes: 256 << 20, NodeConfig: signedOnly})
 	m := r.state().Machines[0]
+	mustRun(t, "sgdisk", "-n1:200M:+4M", m.Disks[1].Path)
+	makeExt4(t, m.Disks[1].Path, "OEM", 200, 4, nil)
+	r.powerOn(m.Name)
+	r.machineOf(m.MAC)
 	mustRun(t, "dd", "if="+image, "of="+m.Disks[1].Path, "bs=1M", "conv=notrunc,sparse")
 	twin := hashFile(t, m.Disks[1].Path)
 	const own = "{ \"ignition\": {\"version\": \"3.2.0\"} }\n"
-	done := r.installWith(m, image, own)
+	done := r.installOnWaiting(m, image, own)
 	if err := r.c.PowerOff(r.ctx, m.Name); err != nil {
 		t.Fatal(err)
 	}

@@ -178,6 +178,8 @@ var newer = []string{
 	"fleet.SiteRun.At",
 	"fleet.SiteRun.Stopped",
 	"wire.Plan.Findings",
+	"wire.Disk.UUIDs",
+	"wire.ImageFacts.UUIDs",
 	"fleet.State.caveats",
 	"fleet.Approval.OverCap",
 	"fleet.Erased.Each",

@@ -156,6 +156,7 @@ func (d diskFile) inspect(described *wire.Disk) {
 	described.Contents = inventory.Contents(f, int64(d.Bytes), described.LogicalSector)
 	described.Seeds = inventory.Seeds(f, int64(d.Bytes), described.Contents)
 	described.Arrays = inventory.Arrays(f, *described)
+	described.UUIDs = inventory.UUIDs(f, *described)
 }
 
 // open creates the disk on first use.

@@ -85,6 +85,9 @@ func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 		return wire.Plan{}, err
 	}
 	warnOfErasedData(&p, m)
+	if err := checkUUIDs(&p, in); err != nil {
+		return wire.Plan{}, err
+	}
 	growVolumes(&p, m, img)
 	addOldSeeds(&p, m, img)
 	if spec.FastBoot {

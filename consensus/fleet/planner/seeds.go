@@ -41,7 +41,7 @@ func addOldSeeds(p *wire.Plan, m *planning.Machine, img *planning.Image) {
 		p.Untouched = slices.DeleteFunc(p.Untouched, func(u wire.PlanDisk) bool { return u.DiskID == d.ID() })
 		warn(p, found("old_seed_relabelled", "name", d.Name, "disk", d.ID(), "partitions", seedPlaces(seeds)))
 		if m.Inventory.Firmware.Mode == "bios" && d.Contents.OS != "" {
-			warn(p, found("bios_may_start_old_system", "name", d.Name, "disk", d.ID(), "system_disk", p.Erase.Name))
+			warn(p, found("bios_may_start_other_disk", "disk", d.ID(), "system_disk", p.Erase.DiskID, "machine", m.Name, "disk_flag", flagToErase(d, m)))
 		}
 	}
 	for _, drive := range m.Inventory.SeedDrives {

@@ -1,0 +1,12 @@
+package wire
+
+// VolumeUUIDs are the names by which a loader and a kernel search all disks for a volume. They are in lower
+// case, and empty if there is none or it is not known.
+type VolumeUUIDs struct {
+	Partition int    `json:"partition"`      // its number; 0 is the whole disk
+	UUID      string `json:"uuid,omitempty"` // of the file system, also of one inside a member of a Linux RAID
+	PartUUID  string `json:"partuuid,omitempty"`
+}
+
+// MaxVolumeUUIDs is for how many volumes of a disk they are reported.
+const MaxVolumeUUIDs = 32
