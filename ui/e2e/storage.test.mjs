@@ -85,10 +85,12 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   await page.waitForSelector('dialog tr:has-text("Kept as part of LVM on RAID 10")');
   await page.check('dialog tr[data-machine] input');
   await page.waitForSelector('dialog label:has-text("Type 2 to")');
+  assert.doesNotMatch(await page.innerText('dialog tr[data-machine]:has-text("Its old system")'), /Other data/);
   await inspect(page, 'dialog', 'reinstall');
   await page.selectOption('#f-old_data', 'erase');
   await page.waitForSelector('dialog :text("Kept as")', { state: 'detached' });
   assert.ok(!await page.isChecked('dialog tr[data-machine] input'), 'the tick was given for the system’s disks alone');
+  await page.waitForSelector('dialog tr.has-data:has-text("Other data")');
 });
 
 test('a preset keeps its disks through the editor, and a batch draws them once', async (t) => {
@@ -117,4 +119,18 @@ test('a preset keeps its disks through the editor, and a batch draws them once',
   await page.click(go);
   await page.waitForSelector('dialog', { state: 'detached' });
   assert.equal((await node.taskOf('m-11')).status, 'approved');
+});
+
+test('one install does without the mirror and the data disks of its preset', async (t) => {
+  const { node, page } = await visit(t, 2, '#/m/m-2');
+  await node.api('presets/files', { image: 'debian-13', mirror: true, data: [{ mount: '/data/{n}' }], default: true }, 'PUT');
+  await page.click('[data-act=install]');
+  await page.waitForSelector(`${go}:has-text("Erase 8 disks")`);
+  await page.click('dialog summary:has-text("More settings")');
+  await page.uncheck('#f-mirror');
+  await page.click('.data-set button:text-is("Remove")');
+  await page.waitForSelector('dialog .layout', { state: 'detached' });
+  await page.click(go);
+  await page.waitForSelector('dialog', { state: 'detached' });
+  assert.equal((await node.taskOf('m-2')).plan.also_erase, undefined);
 });
