@@ -2,8 +2,10 @@ package api
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
@@ -25,7 +27,7 @@ var (
 // every row, which is no reason to refuse them all. m is nil for a machine that is not known.
 func whyNoDisk(value string, m *fleet.Machine) string {
 	switch {
-	case strings.HasPrefix(value, "/dev/disk/by-"), settings.IsDiskRule(settings.AsDiskRule(value)), m != nil && m.Inventory != nil && planner.HasDisk(m.Inventory.Disks, value):
+	case strings.HasPrefix(value, "/dev/disk/by-"), settings.IsDiskRule(value), m != nil && isDiskOf(m, value):
 		return ""
 	case strings.HasPrefix(value, "/dev/"), kernelDisk.MatchString(value):
 		return "disk " + clip(value) + " was ignored: it may be another disk at the next boot; give a serial or a rule"
@@ -35,4 +37,17 @@ func whyNoDisk(value string, m *fleet.Machine) string {
 		return "disk " + clip(value) + " was ignored: it describes a disk and names none; give a serial, or a rule such as ssd <1TB"
 	}
 	return ""
+}
+
+// isDiskOf reports whether a value that is no rule stands for a disk of the machine. In a list, a bare size
+// describes the hardware, and as a rule it could put the system on a data disk. So it counts only if it is on record.
+func isDiskOf(m *fleet.Machine, value string) bool {
+	var disks []wire.Disk
+	if m.Inventory != nil {
+		disks = m.Inventory.Disks
+	}
+	if settings.IsDiskRule(settings.AsDiskRule(value)) {
+		return m.Disk == value || slices.ContainsFunc(disks, func(d wire.Disk) bool { return strings.EqualFold(d.Serial, value) })
+	}
+	return planner.HasDisk(disks, value)
 }

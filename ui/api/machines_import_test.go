@@ -99,11 +99,10 @@ func TestAValueThatNamesNoDiskIsNotStored(t *testing.T) {
 	_, s := recordGallery(t)
 	for warning, values := range map[string][]string{
 		"another disk at the next boot": {"/dev/sda", "sda", "SDA", "sdb1", "sdaa", "vda", "xvda", "hda", "nvme0n1", "nvme0", "mmcblk0", "md0", "sda sdb", "dev/sda"},
-		"describes a disk": {"2x960GB SSD", "2 x 1,92 TB NVMe", "2×480GB", "SSD-480GB", "480GBSSD", "2x SSD", "RAID1",
+		"describes a disk": {"480GB", "480 GB", "960G", "1.92TB", "2x960GB SSD", "2 x 1,92 TB NVMe", "2×480GB", "SSD-480GB", "480GBSSD", "2x SSD", "RAID1",
 			"BOSS-N1", "Samsung PM893", `2.5" SATA`, "auto"},
 		"": {"S3EVNX0K500480G", "SDA12345", "WD-WCC4N1234T", "PHYF830403RG480BGN", "BTYF01230GB1", "drive-scsi0", "0x5000c500a1b2c3d4", "eui.0025388b91b2c3d4", "QM 0001",
-			"pci-0000:00:1f.2-ata-1", "/dev/disk/by-id/ata-Samsung_SSD_860_500GB_S3Z1", "hdd", "nvme", "smallest ssd", "ssd <1TB", "400GB-1TB",
-			"480GB", "480 GB", "960G", "1.92TB", "size=480GB", "<= 1TB", "model=*BOSS*"},
+			"pci-0000:00:1f.2-ata-1", "/dev/disk/by-id/ata-Samsung_SSD_860_500GB_S3Z1", "hdd", "nvme", "smallest ssd", "ssd <1TB", "400GB-1TB", "size=480GB", "<= 1TB", "model=*BOSS*"},
 	} {
 		for _, value := range values {
 			list, _ := json.Marshal([]map[string]string{{"mac": "02:00:00:07:00:01", "disk": value}})
