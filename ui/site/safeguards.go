@@ -15,14 +15,14 @@ import (
 type safeguards[T any] map[string]func(was, is *T) string
 
 // Object is what a site declares.
-type Object[T any] interface{ safeguards() safeguards[T] }
+type Object[T any] interface{ Safeguards() safeguards[T] }
 
 // Weakenings says how a change to an object weakens its safeguards. is is nil if the object is removed.
 func Weakenings[T Object[T]](was, is *T) (all []string) {
 	if is == nil {
 		is = new(T)
 	}
-	guards := (*was).safeguards()
+	guards := (*was).Safeguards()
 	from, to := reflect.ValueOf(was).Elem(), reflect.ValueOf(is).Elem()
 	for _, k := range keysOf(from.Type()) {
 		judge := guards[k.name]
@@ -37,8 +37,8 @@ func Weakenings[T Object[T]](was, is *T) (all []string) {
 	return all
 }
 
-// Both policies have all of their values, defaults too.
-func (Policy) safeguards() safeguards[Policy] {
+// Safeguards expects that both policies have all of their values, defaults too.
+func (Policy) Safeguards() safeguards[Policy] {
 	const moreErases = "weakens the policy: one person can approve more erases in the same time"
 	return safeguards[Policy]{
 		"second_approver": func(was, is *Policy) string {
@@ -69,7 +69,7 @@ func (Policy) safeguards() safeguards[Policy] {
 	}
 }
 
-func (Image) safeguards() safeguards[Image] {
+func (Image) Safeguards() safeguards[Image] {
 	unverified := func(was, is *Image) string {
 		return when(was.Catalog+was.SHA256+was.SHA512 != "" && is.URL != "" && is.SHA256+is.SHA512 == "",
 			"its download is no longer compared with the publisher's checksum")
@@ -80,7 +80,7 @@ func (Image) safeguards() safeguards[Image] {
 	}
 }
 
-func (Preset) safeguards() safeguards[Preset] {
+func (Preset) Safeguards() safeguards[Preset] {
 	return safeguards[Preset]{
 		"disk": func(was, _ *Preset) string { return otherDisk(was.Disk) },
 		"erase_others": func(was, is *Preset) string {
@@ -113,7 +113,7 @@ func (Preset) safeguards() safeguards[Preset] {
 	}
 }
 
-func (Profile) safeguards() safeguards[Profile] {
+func (Profile) Safeguards() safeguards[Profile] {
 	needsNoApproval := func(p *Profile) bool { return p.Erases != nil && !*p.Erases }
 	runs := func(was, is *Profile) string {
 		return when(needsNoApproval(was) && needsNoApproval(is), "changes what machines boot without an approval")
@@ -128,7 +128,7 @@ func (Profile) safeguards() safeguards[Profile] {
 }
 
 // All terms of a filter have to match, so each further one narrows it.
-func (Expectation) safeguards() safeguards[Expectation] {
+func (Expectation) Safeguards() safeguards[Expectation] {
 	const effect = "machines that it would have barred may be installed"
 	return safeguards[Expectation]{
 		"select": func(was, is *Expectation) string {
@@ -141,11 +141,11 @@ func (Expectation) safeguards() safeguards[Expectation] {
 	}
 }
 
-func (BMCNetwork) safeguards() safeguards[BMCNetwork] {
+func (BMCNetwork) Safeguards() safeguards[BMCNetwork] {
 	return safeguards[BMCNetwork]{"network": nil, "user": nil, "password": nil}
 }
 
-func (Webhook) safeguards() safeguards[Webhook] {
+func (Webhook) Safeguards() safeguards[Webhook] {
 	return safeguards[Webhook]{
 		"url": func(was, is *Webhook) string {
 			return when(is.URL != nil && strings.HasPrefix(was.URL.Value, "https:") && !strings.HasPrefix(is.URL.Value, "https:"),
@@ -162,7 +162,7 @@ func (Webhook) safeguards() safeguards[Webhook] {
 	}
 }
 
-func (Machine) safeguards() safeguards[Machine] {
+func (Machine) Safeguards() safeguards[Machine] {
 	const otherHardware = "the hardware with the former ids is no longer kept from installs"
 	isBarred := func(m *Machine) bool { return m.Protected || m.OutOfService != "" }
 	return safeguards[Machine]{

@@ -7,7 +7,7 @@ import (
 
 func checkSafeguards[T Object[T]](t *testing.T, checked map[reflect.Type]bool) {
 	var object T
-	of, guards := reflect.TypeOf(object), object.safeguards()
+	of, guards := reflect.TypeOf(object), object.Safeguards()
 	checked[of] = true
 	for _, k := range keysOf(of) {
 		if _, says := guards[k.name]; !says {

@@ -74,6 +74,7 @@ func TestIgnitionFileReachesFlatcar(t *testing.T) {
 	image := flatcarImage(t)
 	r := emptyRack(t, lab.Options{Disks: 2, DiskBytes: 256 << 20, NodeConfig: signedOnly})
 	m := r.state().Machines[0]
+	mustRun(t, "truncate", "--size=256M", m.Disks[1].Path)
 	mustRun(t, "sgdisk", "-n1:200M:+4M", m.Disks[1].Path)
 	makeExt4(t, m.Disks[1].Path, "OEM", 200, 4, nil)
 	r.powerOn(m.Name)
