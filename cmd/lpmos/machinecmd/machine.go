@@ -217,7 +217,7 @@ func showMachine(w io.Writer, m types.Machine) {
 	consent.ShowLayout(w, m.Layout)
 	if e := m.Erased; e != nil {
 		cli.Row(w, "erased", fmt.Sprintf("%s by method %s at %s, task %s", plain.Count(e.Disks, "disk"), e.Method, cli.When(e.At), e.TaskID))
-		showErasedDisks(w, e.Each)
+		showErasedDisks(w, m.ErasedDisks)
 	}
 	if m.Login != nil {
 		cli.Row(w, "log in", m.Login.Text)

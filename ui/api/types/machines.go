@@ -22,27 +22,28 @@ type MachineList struct {
 
 // Machine is a machine as people and scripts see it.
 type Machine struct {
-	ID         string            `json:"id"`
-	Name       string            `json:"name"`
-	RegionID   string            `json:"region_id"`
-	IDs        fleet.IDs         `json:"ids"`
-	Addresses  map[string]string `json:"addresses" doc:"IPv4 addresses by MAC"`
-	Assigned   map[string]string `json:"assigned,omitempty" doc:"The addresses of its record that are served, by MAC; they take precedence"`
-	Phase      Phase             `json:"phase"`
-	PhaseText  string            `json:"phase_text"`
-	Actions    []string          `json:"actions"`
-	TaskID     string            `json:"task_id" doc:"Its open task, or else its last one"`
-	Installed  *fleet.Installed  `json:"installed"`
-	Erased     *fleet.Erased     `json:"erased,omitempty" doc:"Present while an erase has left it without a system"`
-	Protected  bool              `json:"protected" doc:"Nothing can be installed on it"`
-	Held       *fleet.Held       `json:"held" doc:"Why it is held back from starting the agent again"`
-	Unfinished bool              `json:"unfinished" doc:"An install started but did not finish, so the disk will not boot"`
-	IDConflict string            `json:"question" doc:"An ID conflict that a person has to resolve"`
-	Rival      *fleet.IDs        `json:"rival"`
-	FirstSeen  time.Time         `json:"first_seen" doc:"The zero time while it is only expected"`
-	ReportedAt time.Time         `json:"reported_at"`
-	AgentIP    string            `json:"agent_ip"`
-	TrustTier  int               `json:"trust_tier" doc:"How far its netboot can be trusted: 0 means only as far as the rack's network (see SECURITY.md)"`
+	ID          string             `json:"id"`
+	Name        string             `json:"name"`
+	RegionID    string             `json:"region_id"`
+	IDs         fleet.IDs          `json:"ids"`
+	Addresses   map[string]string  `json:"addresses" doc:"IPv4 addresses by MAC"`
+	Assigned    map[string]string  `json:"assigned,omitempty" doc:"The addresses of its record that are served, by MAC; they take precedence"`
+	Phase       Phase              `json:"phase"`
+	PhaseText   string             `json:"phase_text"`
+	Actions     []string           `json:"actions"`
+	TaskID      string             `json:"task_id" doc:"Its open task, or else its last one"`
+	Installed   *fleet.Installed   `json:"installed"`
+	Erased      *Erased            `json:"erased,omitempty" doc:"Present while an erase has left it without a system"`
+	ErasedDisks []fleet.ErasedDisk `json:"erased_disks,omitempty" doc:"With erased: how far each disk has got, by that erase or by those just before it"`
+	Protected   bool               `json:"protected" doc:"Nothing can be installed on it"`
+	Held        *fleet.Held        `json:"held" doc:"Why it is held back from starting the agent again"`
+	Unfinished  bool               `json:"unfinished" doc:"An install started but did not finish, so the disk will not boot"`
+	IDConflict  string             `json:"question" doc:"An ID conflict that a person has to resolve"`
+	Rival       *fleet.IDs         `json:"rival"`
+	FirstSeen   time.Time          `json:"first_seen" doc:"The zero time while it is only expected"`
+	ReportedAt  time.Time          `json:"reported_at"`
+	AgentIP     string             `json:"agent_ip"`
+	TrustTier   int                `json:"trust_tier" doc:"How far its netboot can be trusted: 0 means only as far as the rack's network (see SECURITY.md)"`
 	// PairingCode and Troubles are there when there is something to say.
 	PairingCode string          `json:"pairing_code,omitempty" doc:"Also shown on its console; compare the two before you approve"`
 	Troubles    []string        `json:"troubles,omitempty" doc:"Warnings about it, as sentences"`
@@ -106,4 +107,15 @@ type DiskSummary struct {
 	SizeBytes    uint64 `json:"size_bytes"`
 	ContentsText string `json:"contents_text"`
 	KeptAs       string `json:"kept_as,omitempty" doc:"In a review: what a data disk that is mounted again is"`
+}
+
+// Erased is the last erase of a machine; see fleet.Erased.
+type Erased struct {
+	TaskID     string           `json:"task_id"`
+	Method     wire.EraseMethod `json:"method"`
+	At         time.Time        `json:"at"`
+	Disks      int              `json:"disks"`
+	Kept       []wire.DiskID    `json:"kept,omitempty"`
+	Partial    bool             `json:"partial,omitempty"`
+	NotReached int              `json:"not_reached,omitempty"`
 }

@@ -130,3 +130,11 @@ func erasedText(e *fleet.Erased) string {
 	}
 	return text
 }
+
+// erased parts the last erase, which may be nil, from what is known of the disks now.
+func erased(e *fleet.Erased) (*types.Erased, []fleet.ErasedDisk) {
+	if e == nil {
+		return nil, nil
+	}
+	return &types.Erased{TaskID: e.TaskID, Method: e.Method, At: e.At, Disks: e.Disks, Kept: e.Kept, Partial: e.Partial, NotReached: e.NotReached}, e.Each
+}

@@ -114,12 +114,13 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 		ID: m.ID, Name: m.Name, RegionID: m.RegionID, IDs: m.IDs, Addresses: m.Addresses, Assigned: m.AssignedAddresses(),
 		Actions: append(m.Actions(t), powerActions...), Power: power, TaskID: m.TaskID, Record: m.Record, UnseenSince: m.UnseenSince(),
 		Protected: m.Protected, Held: m.Held,
-		Installed: m.Installed, Erased: m.Erased, Unfinished: m.Unfinished, IDConflict: m.IDConflict, Rival: m.Rival,
+		Installed: m.Installed, Unfinished: m.Unfinished, IDConflict: m.IDConflict, Rival: m.Rival,
 		FirstSeen: m.FirstSeen, ReportedAt: m.ReportedAt, AgentIP: m.AgentIP, ContactAt: l.contact(m),
 		Lost: l.Lost(m, t), RunsNothing: l.RunsNothing(m, t), Summary: summary(m),
 		TrustTier: tier(m), PairingCode: wire.PairingCode(m.SessionHash), Troubles: Troubles(m),
 	}
 	v.NextBoot, v.LastBoot, v.NotBooted = nextBoot(m.NextBoot), lastBoot(m.LastBoot), m.NotBooted
+	v.Erased, v.ErasedDisks = erased(m.Erased)
 	v.Health, v.Hardware = checkup.Health(m), checkup.Hardware(m)
 	v.EveryBoot, v.Storage = everyBoot(m.EveryBoot), StorageOf(m)
 	v.FastBootText = fastBootOf(m).Sentence()
