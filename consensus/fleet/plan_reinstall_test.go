@@ -58,7 +58,8 @@ func TestAReinstallLosesOnlyTheOldSystem(t *testing.T) {
 	}
 	wholeMember := func(d *wire.Disk) { d.Serial, d.Contents = "X", wire.Contents{Signatures: []string{"md"}} }
 	ofAnother := func(d *wire.Disk) { d.Contents.Marker = &wire.Marker{MachineID: "m2", TaskID: "t9", Issued: 1} }
-	unmarked := func(d *wire.Disk) { d.Contents.Marker, d.Contents.OS = nil, "Talos" }
+	unmarked := func(d *wire.Disk) { d.Contents.Marker, d.Contents.OS = nil, "Ubuntu" }
+	talos := func(d *wire.Disk) { d.Contents.Marker, d.Contents.Partitions[0].Label = nil, "META" }
 	repartitioned := func(d *wire.Disk) {
 		d.Seeds, d.Contents.OS, d.Contents.Partitions = nil, "unknown Linux", []wire.Partition{{Number: 1, Type: "Linux", Filesystem: "ext4"}}
 	}
@@ -81,7 +82,8 @@ func TestAReinstallLosesOnlyTheOldSystem(t *testing.T) {
 		{name: "a smaller blank disk", preset: &Settings{Disk: "smallest"}, changes: []diskChange{plugged(disk("X", 240))}, erases: "A"},
 		{name: "a preset without the disk", installed: Settings{Disk: "D"}, preset: &Settings{}, erases: "D"},
 		{name: "a rule of the request", asked: Settings{Disk: "largest", EraseOthers: wire.EraseQuick}, erases: "ACD", says: "moves from disk A"},
-		{name: "a lost marker", changes: []diskChange{altered("A", unmarked)}, erases: "A"},
+		{name: "Talos without its marker", changes: []diskChange{altered("A", talos)}, erases: "A"},
+		{name: "a system installed by hand", changes: []diskChange{altered("A", unmarked), used}, says: "name it with --disk A"},
 		{name: "a marker that outlasts its system", changes: []diskChange{altered("A", repartitioned), used}, says: "no longer on disk A"},
 		{name: "the system before the last", changes: []diskChange{plugged(disk("X", 240, abandoned))}, erases: "A"},
 		{name: "half of a mirror", installed: Settings{Mirror: true}, preset: &Settings{}, says: "erase web1 --disk D --method"},

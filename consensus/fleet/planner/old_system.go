@@ -59,9 +59,10 @@ func showsOldSystem(m *planning.Machine, d wire.Disk) bool {
 	switch {
 	case planning.DataSetOn(c) != "":
 		return false
-	case c.Marker == nil: // installers leave none, and a system that partitions its disk anew loses it
-		isInstallers := m.Installed == nil && c.Table == "mbr" // its loader needs no partition
-		return isRecorded && (holdsSomeSystem(d) || isInstallers)
+	case c.Marker == nil && m.Installed == nil: // a profile's installer leaves none
+		return isRecorded && (holdsSomeSystem(d) || c.Table == "mbr") // the loader of an MBR needs no partition
+	case c.Marker == nil:
+		return isRecorded && partitionsItself(m, d)
 	case c.Marker.MachineID != m.ID:
 		return false
 	case isRetired(d):
@@ -72,6 +73,16 @@ func showsOldSystem(m *planning.Machine, d wire.Disk) bool {
 		return m.Installed != nil && d.Contents.Marker != nil && d.Contents.Marker.TaskID == m.Installed.TaskID && !isRetired(d)
 	}
 	return holdsSomeSystem(d) && (hasLatest(d) || !slices.ContainsFunc(m.Inventory.Disks, hasLatest))
+}
+
+// partitionsItself reports whether the disk has a system that may have dropped its own marker: Fedora CoreOS on a
+// mirror, or Talos. Any other system without one was put there by somebody else.
+func partitionsItself(m *planning.Machine, d wire.Disk) bool {
+	mirror := m.PlannedStorage().Mirror
+	if mirror != nil && mirror.BySystem {
+		return holdsSomeSystem(d) && spans(d) == "md"
+	}
+	return slices.ContainsFunc(d.Contents.Partitions, func(p wire.Partition) bool { return p.Label == "META" })
 }
 
 func isRetired(d wire.Disk) bool {
