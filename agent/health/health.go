@@ -8,8 +8,6 @@ package health
 import (
 	"cmp"
 	"context"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,6 +15,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/diskcmd"
 	"github.com/lpmos/lpmos/agent/ethtool"
+	"github.com/lpmos/lpmos/agent/sysfs"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -29,7 +28,8 @@ type device interface {
 
 // Reader takes readings. It is safe for concurrent use.
 type Reader struct {
-	root        string // of /sys
+	root        string      // of /sys
+	through     sysfs.Files // takes the place of root, if it is not nil
 	open        func(name string) (device, error)
 	commonSpeed func(card string) int
 	now         func() time.Time
@@ -47,10 +47,34 @@ func NewReader() *Reader {
 	}
 }
 
+// Source is all that a Reader asks of a machine. Whatever is read in another way is missing from recordings.
+type Source struct {
+	Files sysfs.Files
+	// Open opens a disk by the kernel's name for it.
+	Open func(name string) (Device, error)
+	// CommonSpeed is as in package ethtool.
+	CommonSpeed func(card string) int
+}
+
+// Device is a disk that is open for commands.
+type Device = device
+
+// NewReaderOf returns a reader of the machine behind s.
+func NewReaderOf(s Source) *Reader {
+	return &Reader{through: s.Files, open: s.Open, commonSpeed: s.CommonSpeed, now: time.Now, patience: patience}
+}
+
+func (r *Reader) files() sysfs.Files {
+	if r.through != nil {
+		return r.through
+	}
+	return sysfs.Dir(r.root)
+}
+
 // Read grades what the inventory lists, with one port for each card, in their order. It may be called
 // every few seconds. Once ctx has ended, no more commands go to disks.
 func (r *Reader) Read(ctx context.Context, inv wire.Inventory) wire.Readings {
-	readings := wire.Readings{Disks: r.disks(ctx, inv.Disks), Memory: gradeMemory(inv.Memory, CountErrors(r.root))}
+	readings := wire.Readings{Disks: r.disks(ctx, inv.Disks), Memory: gradeMemory(inv.Memory, CountErrors(r.files()))}
 	for _, card := range inv.NICs {
 		readings.Ports = append(readings.Ports, r.port(card))
 	}
@@ -69,14 +93,19 @@ func verdict(faults []string, doubt string) (wire.Grade, string) {
 	return wire.GradeGood, ""
 }
 
+// folder is a directory whose files hold one value each.
+type folder struct {
+	files sysfs.Files
+	path  string
+}
+
 // text returns a file of one value, or "".
-func text(dir, name string) string {
-	data, _ := os.ReadFile(filepath.Join(dir, name))
-	return strings.TrimSpace(string(data))
+func text(dir folder, name string) string {
+	return strings.TrimSpace(string(dir.files.Bytes(dir.path+"/"+name, 4096)))
 }
 
 // number returns a file of one number that is not negative, or 0.
-func number(dir, name string) uint64 {
+func number(dir folder, name string) uint64 {
 	n, err := strconv.ParseUint(text(dir, name), 10, 64)
 	if err != nil {
 		return 0

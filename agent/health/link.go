@@ -2,7 +2,6 @@ package health
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -17,7 +16,7 @@ const (
 
 // port grades a card's link as it is now; the inventory's may be older.
 func (r *Reader) port(card wire.NIC) wire.Port {
-	dir := filepath.Join(r.root, "sys/class/net", card.Name)
+	dir := folder{r.files(), "sys/class/net/" + card.Name}
 	p := wire.Port{MAC: card.MAC, Link: text(dir, "carrier") == "1", Grade: wire.GradeUnknown}
 	if !p.Link {
 		p.Reason = "it has no link"

@@ -3,11 +3,11 @@ package health
 import (
 	"cmp"
 	"fmt"
-	"path/filepath"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/sysfs"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -24,17 +24,20 @@ type MemoryErrors struct {
 	Modules                []string // the labels of those with errors, if the driver knows them
 }
 
-// CountErrors reads the counters below root, which is "/" on a machine.
-func CountErrors(root string) MemoryErrors {
+// CountErrors reads the counters.
+func CountErrors(files sysfs.Files) MemoryErrors {
+	const dir = "sys/devices/system/edac/mc"
 	var e MemoryErrors
-	controllers, _ := filepath.Glob(filepath.Join(root, "sys/devices/system/edac/mc/mc[0-9]*"))
-	for _, controller := range controllers {
+	for _, name := range files.List(dir) {
+		if !strings.HasPrefix(name, "mc") {
+			continue
+		}
+		controller := folder{files, dir + "/" + name}
 		e.Counted = true
 		e.Corrected += number(controller, "ce_count")
 		e.Uncorrected += number(controller, "ue_count")
-		labels, _ := filepath.Glob(filepath.Join(controller, "*", "dimm_label"))
-		for _, label := range labels {
-			module := filepath.Dir(label)
+		for _, entry := range files.List(controller.path) {
+			module := folder{files, controller.path + "/" + entry}
 			if number(module, "dimm_ce_count")+number(module, "dimm_ue_count") > 0 {
 				e.Modules = append(e.Modules, disk.Clean(text(module, "dimm_label")))
 			}

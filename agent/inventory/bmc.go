@@ -14,14 +14,11 @@ func (m machine) bmc(tables []structure) *wire.BMC {
 	if s := first(tables, smbiosIPMI); s.data != nil {
 		announced = &wire.BMC{Interface: ipmiInterface(s.byteAt(4))}
 	}
-	if !m.live {
-		return announced
-	}
-	device, err := ipmi.Open()
+	device, done, err := m.probe.BMC()
 	if err != nil {
 		return announced
 	}
-	defer device.Close()
+	defer done()
 	found := ipmi.Describe(context.Background(), device)
 	if announced != nil {
 		found.Interface = announced.Interface

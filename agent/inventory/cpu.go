@@ -11,7 +11,7 @@ import (
 // cpu counts sockets, cores and threads in /sys, where each processor says which
 // package and core it belongs to, and takes the rest from /proc/cpuinfo.
 func (m machine) cpu() wire.CPU {
-	c := wire.CPU{Arch: arch}
+	c := wire.CPU{Arch: m.probe.Arch()}
 	sockets, cores := map[string]bool{}, map[string]bool{}
 	const dir = "sys/devices/system/cpu"
 	for _, name := range m.list(dir) {

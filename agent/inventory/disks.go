@@ -1,7 +1,6 @@
 package inventory
 
 import (
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -121,10 +120,8 @@ func (m machine) disk(name string, said answer) wire.Disk {
 		d.Contents.Unreadable = sanitizing
 		return d
 	}
-	d.Contents = m.contents(d)
-	d.Seeds = m.seeds(d)
-	d.Arrays = m.arrays(d)
-	d.UUIDs = m.uuids(d)
+	stored := m.probe.Stored(d)
+	d.Contents, d.Seeds, d.Arrays, d.UUIDs = stored.Contents, stored.Seeds, stored.Arrays, stored.UUIDs
 	return d
 }
 
@@ -173,16 +170,6 @@ func (m machine) transport(name string) string {
 		}
 	}
 	return ""
-}
-
-// contents opens the disk for reading and looks at it.
-func (m machine) contents(d wire.Disk) wire.Contents {
-	f, err := os.Open(m.path("dev/" + d.Name))
-	if err != nil {
-		return wire.Contents{Unreadable: clean(err.Error())}
-	}
-	defer func() { _ = f.Close() }()
-	return Contents(f, int64(d.SizeBytes), d.LogicalSector)
 }
 
 // naturally orders sda, sdb, sdaa and nvme2n1, nvme10n1 as people do.

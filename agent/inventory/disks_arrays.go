@@ -2,7 +2,6 @@ package inventory
 
 import (
 	"io"
-	"os"
 	"slices"
 
 	"github.com/lpmos/lpmos/agent/disk"
@@ -13,15 +12,6 @@ import (
 const maxArrayParts = 16
 
 var arrayKinds = []string{"lvm2", "md", "zfs"}
-
-func (m machine) arrays(d wire.Disk) []wire.ArrayPart {
-	f, err := os.Open(m.path("dev/" + d.Name))
-	if err != nil {
-		return nil
-	}
-	defer func() { _ = f.Close() }()
-	return Arrays(f, d)
-}
 
 // Arrays reads which arrays the volumes in the disk's Contents belong to. It returns nothing if it
 // cannot tell them all.

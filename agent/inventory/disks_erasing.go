@@ -59,7 +59,7 @@ var errNoCommands = errors.New("it takes no commands to erase itself")
 
 // Drive opens a disk of this machine, by the kernel's name for it, for commands.
 func (ds *Drives) Drive(name string) (*erase.Drive, error) {
-	return ds.drive(machine{live: true}, name)
+	return ds.drive(machineAt(""), name)
 }
 
 func (ds *Drives) open(m machine, name string) (Port, error) {

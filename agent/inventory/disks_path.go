@@ -2,7 +2,6 @@ package inventory
 
 import (
 	"fmt"
-	"os"
 	"path"
 	"strconv"
 	"strings"
@@ -12,8 +11,8 @@ import (
 // system (systemd, src/udev/udev-builtin-path_id.c). It is built from the disk upwards, and is
 // empty for buses without stable addresses.
 func (m machine) diskPath(name string) string {
-	link, err := os.Readlink(m.path("sys/block/" + name))
-	if err != nil {
+	link := m.target("sys/block/" + name)
+	if link == "" {
 		return ""
 	}
 	dir := path.Join("sys/block", link)

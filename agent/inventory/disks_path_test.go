@@ -58,7 +58,7 @@ func TestWhereDisksAreAttached(t *testing.T) {
 		}
 		disk := path.Base(at)
 		files["sys/block/"+disk] = "-> ../" + strings.TrimPrefix(at, "sys/")
-		if got := (machine{root: tree(t, files)}).diskPath(disk); got != tc.want {
+		if got := machineAt(tree(t, files)).diskPath(disk); got != tc.want {
 			t.Errorf("%s: %q, want %q", tc.name, got, tc.want)
 		}
 	}

@@ -2,9 +2,7 @@ package inventory
 
 import (
 	"io"
-	"os"
 	"strings"
-	"syscall"
 
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -26,33 +24,13 @@ func Seeds(r io.ReaderAt, size int64, c wire.Contents) (numbers []int) {
 	return numbers
 }
 
-func (m machine) seeds(d wire.Disk) []int {
-	f, err := os.Open(m.path("dev/" + d.Name))
-	if err != nil {
-		return nil // its contents say so
-	}
-	defer func() { _ = f.Close() }()
-	return Seeds(f, int64(d.SizeBytes), d.Contents)
-}
-
 // seedDrives names the optical drives with a seed in them. That is how hypervisors and the virtual
 // media of BMCs present one.
 func (m machine) seedDrives() (names []string) {
 	for _, name := range m.list("sys/block") {
-		if strings.HasPrefix(name, "sr") && m.holdsSeed(name) {
+		if strings.HasPrefix(name, "sr") && m.probe.HoldsSeed(name, int64(m.sectors(name))*512) {
 			names = append(names, clean(name))
 		}
 	}
 	return names
-}
-
-func (m machine) holdsSeed(drive string) bool {
-	// Without O_NONBLOCK, the kernel would close the tray and wait for a medium.
-	f, err := os.OpenFile(m.path("dev/"+drive), os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = f.Close() }()
-	size := int64(m.sectors(drive)) * 512
-	return disk.Open(&disk.Tolerant{R: f}, 0, size).IsSeed()
 }

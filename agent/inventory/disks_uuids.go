@@ -2,21 +2,11 @@ package inventory
 
 import (
 	"io"
-	"os"
 	"slices"
 
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/wire"
 )
-
-func (m machine) uuids(d wire.Disk) []wire.VolumeUUIDs {
-	f, err := os.Open(m.path("dev/" + d.Name))
-	if err != nil {
-		return nil // its contents say so
-	}
-	defer func() { _ = f.Close() }()
-	return UUIDs(f, d)
-}
 
 // UUIDs reads the UUIDs of the volumes in the disk's Contents.
 func UUIDs(r io.ReaderAt, d wire.Disk) (all []wire.VolumeUUIDs) {

@@ -7,13 +7,11 @@
 package inventory
 
 import (
-	"os"
 	"path/filepath"
-	"runtime"
-	"slices"
 	"strconv"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/agent/sysfs"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -37,11 +35,16 @@ type Options struct {
 	BootMAC string
 	// Drives asks the disks how they can erase themselves. If it is nil, they are sent no commands.
 	Drives *Drives
+	// Probe takes the place of what is below Root, if it is not nil.
+	Probe Probe
 }
 
 // Collect looks at the machine. What cannot be read is left empty.
 func Collect(o Options) wire.Inventory {
-	m := machine{root: o.Root, live: o.Root == "" || o.Root == "/"}
+	m := machineAt(o.Root)
+	if o.Probe != nil {
+		m.probe = o.Probe
+	}
 	tables := parseSMBIOS(m.bytes("sys/firmware/dmi/tables/DMI", 1<<20))
 	inv := wire.Inventory{
 		Version:  wire.InventoryVersion,
@@ -124,30 +127,17 @@ func clip[T any](list *[]T, n int, truncated *bool) {
 
 // machine reads files of one machine.
 type machine struct {
-	root string
-	live bool // ioctls make sense
+	root  string
+	probe Probe
 }
 
-func (m machine) path(name string) string { return filepath.Join(m.root, "/", name) }
+func machineAt(root string) machine { return machine{root: root, probe: Linux{sysfs.Dir(root)}} }
+
+// path is where Drives opens a device. Files are read through the probe only.
+func (m machine) path(name string) string { return sysfs.Dir(m.root).Path(name) }
 
 // bytes returns at most limit bytes of a file, nothing when it cannot be read.
-func (m machine) bytes(name string, limit int) []byte {
-	f, err := os.Open(m.path(name))
-	if err != nil {
-		return nil
-	}
-	defer func() { _ = f.Close() }()
-	buf := make([]byte, 0, min(limit, 4096))
-	for len(buf) < limit {
-		buf = slices.Grow(buf, 4096)
-		n, err := f.Read(buf[len(buf):min(cap(buf), limit)])
-		buf = buf[:len(buf)+n]
-		if err != nil || n == 0 {
-			break
-		}
-	}
-	return buf
-}
+func (m machine) bytes(name string, limit int) []byte { return m.probe.Bytes(name, limit) }
 
 // text returns a file of one value, cleaned.
 func (m machine) text(name string) string { return clean(string(m.bytes(name, 4096))) }
@@ -162,47 +152,31 @@ func (m machine) number(name string) int {
 }
 
 // exists reports whether a path is there.
-func (m machine) exists(name string) bool {
-	_, err := os.Stat(m.path(name))
-	return err == nil
-}
+func (m machine) exists(name string) bool { return m.probe.Exists(name) }
 
-// list returns the names in a directory, in natural order.
-func (m machine) list(name string) []string {
-	entries, err := os.ReadDir(m.path(name))
-	if err != nil {
-		return nil
-	}
-	names := make([]string, 0, len(entries))
-	for _, e := range entries {
-		names = append(names, e.Name())
-	}
-	return names
-}
+// list returns the names in a directory, sorted.
+func (m machine) list(name string) []string { return m.probe.List(name) }
 
 // link returns the last element a symbolic link points to.
 func (m machine) link(name string) string {
-	target, err := os.Readlink(m.path(name))
-	if err != nil {
+	target := m.target(name)
+	if target == "" {
 		return ""
 	}
 	return clean(filepath.Base(target))
 }
 
 // target returns all that a symbolic link points to.
-func (m machine) target(name string) string {
-	target, _ := os.Readlink(m.path(name))
-	return target
-}
+func (m machine) target(name string) string { return m.probe.Link(name) }
+
+// resolve returns a path with all its links followed, from the root: "sys/devices/pci0000:00/0000:00:03.0".
+func (m machine) resolve(name string) string { return m.probe.Resolve(name) }
 
 // clean sanitises a string from firmware.
 func clean(s string) string { return disk.Clean(s) }
 
-// arch is what the agent was built for, and so what the processor runs.
-const arch = runtime.GOARCH
-
 // Identity reads only the machine's identifiers.
 func Identity(root string) wire.System {
-	m := machine{root: root}
+	m := machineAt(root)
 	return m.system(parseSMBIOS(m.bytes("sys/firmware/dmi/tables/DMI", 1<<20)))
 }

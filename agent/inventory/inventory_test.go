@@ -293,7 +293,7 @@ func FuzzSMBIOS(f *testing.F) {
 				}
 			}
 		}
-		m := machine{root: "/nonexistent"}
+		m := machineAt("/nonexistent")
 		_ = m.system(tables)
 		_ = m.firmware(tables)
 		_ = m.bmc(tables)

@@ -1,12 +1,11 @@
 package inventory
 
 import (
+	"cmp"
 	"net"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/lpmos/lpmos/agent/ethtool"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -33,9 +32,7 @@ func (m machine) nics(bootMAC string) []wire.NIC {
 		if speed := m.number(d + "speed"); speed > 0 && speed < 10_000_000 {
 			n.SpeedMbps = speed
 		}
-		if m.live {
-			m.askCard(&n)
-		}
+		m.askCard(&n)
 		list = append(list, n)
 	}
 	return list
@@ -44,11 +41,7 @@ func (m machine) nics(bootMAC string) []wire.NIC {
 // pciAddress is the PCI function a device belongs to: itself, or the nearest one
 // above it (a virtio card is one step below its function).
 func (m machine) pciAddress(dev string) string {
-	real, err := filepath.EvalSymlinks(m.path(dev))
-	if err != nil {
-		return ""
-	}
-	parts := strings.Split(real, "/")
+	parts := strings.Split(m.resolve(dev), "/")
 	for _, part := range slices.Backward(parts) {
 		if isPCIAddress(part) {
 			return part
@@ -67,27 +60,7 @@ func isPCIAddress(s string) bool {
 
 // askCard asks the kernel what is not in /sys: firmware version and address.
 func (m machine) askCard(n *wire.NIC) {
-	if info, err := ethtool.Driver(n.Name); err == nil {
-		n.Firmware = clean(info.Firmware)
-		if n.Driver == "" {
-			n.Driver = clean(info.Name)
-		}
-		if n.Bus == "" {
-			n.Bus = clean(info.Bus)
-		}
-	}
-	ifc, err := net.InterfaceByName(n.Name)
-	if err != nil {
-		return
-	}
-	addrs, err := ifc.Addrs()
-	if err != nil {
-		return
-	}
-	for _, a := range addrs {
-		if ip, ok := a.(*net.IPNet); ok && ip.IP.To4() != nil {
-			n.IP = ip.IP.String()
-			return
-		}
-	}
+	card := m.probe.Card(n.Name)
+	n.Firmware, n.IP = clean(card.Firmware), clean(card.IP)
+	n.Driver, n.Bus = cmp.Or(n.Driver, clean(card.Driver)), cmp.Or(n.Bus, clean(card.Bus))
 }

@@ -16,6 +16,7 @@ import (
 	"unsafe"
 
 	"github.com/lpmos/lpmos/agent/health"
+	"github.com/lpmos/lpmos/agent/sysfs"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -51,7 +52,7 @@ type memoryTest struct {
 
 // tryMemory tests up to size bytes. Tests change them in between, which is called before each pass.
 func tryMemory(ctx context.Context, root string, size uint64, between func(blocks [][]byte)) wire.Trial {
-	before, began := health.CountErrors(root), time.Now()
+	before, began := health.CountErrors(sysfs.Dir(root)), time.Now()
 	m := &memoryTest{seed: rand.Uint64(), blocks: make([][]byte, size/blockSize)}
 	m.fill(ctx)
 	for _, inverted := range []bool{false, true} {
@@ -65,7 +66,7 @@ func tryMemory(ctx context.Context, root string, size uint64, between func(block
 	m.each(context.WithoutCancel(ctx), func(i int) { release(m.blocks[i]) })
 
 	// With ECC, a fault shows only here.
-	errors := health.CountErrors(root)
+	errors := health.CountErrors(sysfs.Dir(root))
 	errors.Corrected -= min(before.Corrected, errors.Corrected)
 	errors.Uncorrected -= min(before.Uncorrected, errors.Uncorrected)
 	switch {
