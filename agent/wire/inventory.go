@@ -17,8 +17,9 @@ type Inventory struct {
 	CPU            CPU                 `json:"cpu"`
 	Memory         Memory              `json:"memory"`
 	Disks          []Disk              `json:"disks"`
-	NICs           []NIC               `json:"nics"`
+	NICs           []NIC               `json:"nics"` // see Cards
 	PCI            []PCIDevice         `json:"pci,omitempty"`
+	PCILeftOut     int                 `json:"pci_left_out,omitempty"` // how many functions LimitPCI has dropped
 	BMC            *BMC                `json:"bmc,omitempty"`
 	TPM            *TPM                `json:"tpm,omitempty"`
 	Virtualization string              `json:"virtualization,omitempty"` // "kvm", "vmware", ...; empty on bare metal
@@ -60,7 +61,9 @@ type Firmware struct {
 
 // CPU is the processor topology.
 type CPU struct {
-	Model     string   `json:"model,omitempty"`
+	Model string `json:"model,omitempty"`
+	// Name is set where the kernel names no Model, as on arm64. Unlike Model, it is no part of the hash.
+	Name      string   `json:"name,omitempty"`
 	Arch      string   `json:"arch,omitempty"` // GOARCH
 	Sockets   int      `json:"sockets"`
 	Cores     int      `json:"cores"`   // over all sockets
@@ -74,7 +77,7 @@ type CPU struct {
 // Memory is what the machine has, in bytes, and the modules it sits on.
 type Memory struct {
 	TotalBytes uint64 `json:"total_bytes"`
-	DIMMs      []DIMM `json:"dimms,omitempty"`
+	DIMMs      []DIMM `json:"dimms,omitempty"` // see Modules
 }
 
 // DIMM is one memory module (SMBIOS type 17).
@@ -198,7 +201,8 @@ type NIC struct {
 	MAC       string `json:"mac"` // lower case, colons
 	Driver    string `json:"driver,omitempty"`
 	Firmware  string `json:"firmware,omitempty"`
-	Bus       string `json:"bus,omitempty"` // PCI address
+	Bus       string `json:"bus,omitempty"`        // PCI address
+	USBVendor string `json:"usb_vendor,omitempty"` // four hex digits
 	SpeedMbps int    `json:"speed_mbps,omitempty"`
 	Link      bool   `json:"link"`
 	IP        string `json:"ip,omitempty"`
@@ -232,7 +236,7 @@ func (d PCIDevice) Name() string {
 	if d.Storage() {
 		kind = "storage"
 	}
-	return kind + " controller " + d.Vendor + ":" + d.Device + " at " + d.Address
+	return kind + " controller " + d.ID() + " at " + d.Address
 }
 
 // Storage reports whether the function is a controller of disks.
