@@ -98,6 +98,10 @@ type Config struct {
 	// Test tries the memory and reads the disks for a check. It returns what it has when its context
 	// ends, which has a deadline. nil: only the link is tried.
 	Test func(context.Context, wire.Inventory) (memory wire.Trial, disks []wire.DiskTrial)
+
+	// Record makes a recording of the hardware, by its context's deadline. Its error is a clause for people.
+	// nil: the agent offers none.
+	Record func(context.Context) ([]byte, error)
 }
 
 // Outcome says why Run returned.
@@ -218,6 +222,11 @@ func (a *Agent) Run(ctx context.Context) (Outcome, error) {
 			}
 		case wire.VerdictCheck:
 			if err := a.runCheck(ctx, answer.Check); err != nil {
+				return "", err
+			}
+		case wire.VerdictRecord:
+			a.stopCheck()
+			if err := a.record(ctx); err != nil {
 				return "", err
 			}
 		default:

@@ -97,6 +97,9 @@ func (c *client) report(ctx context.Context) (wire.ReportResponse, error) {
 // approval is one long poll.
 func (c *client) approval(ctx context.Context) (resp wire.ApprovalResponse, err error) {
 	path := "/api/v1/agent/approval/" + url.PathEscape(c.cfg.MAC) + "?" + wire.ParamBMCAccounts + "=1"
+	if c.cfg.Record != nil {
+		path += "&" + wire.ParamRecordings + "=1"
+	}
 	err = c.withSession(ctx, query{method: "GET", path: path, into: &resp, limit: pollTime})
 	c.nodes.learn(resp.Nodes)
 	return resp, wrap("ask for approval", err)

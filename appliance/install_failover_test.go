@@ -43,6 +43,8 @@ type site struct {
 	digest  string
 	trust   *pintest.Cluster
 	claim   func(mac string, addr netip.Addr) (string, error)
+
+	recorders [3]*recorder
 }
 
 func newSite(t *testing.T) *site {
@@ -73,6 +75,8 @@ func newSite(t *testing.T) *site {
 				}
 				return urls
 			}})
+		s.recorders[i] = newRecorder(n, s.agents[i])
+		given[i].node.Store(&node{store: stores[i], agents: s.agents[i], recorder: s.recorders[i]})
 		mux := http.NewServeMux()
 		mux.Handle("/api/v1/agent/", s.agents[i].Handler())
 		mux.Handle("/up/", s.agents[i].Handler())

@@ -93,6 +93,7 @@ type node struct {
 	peers    *cluster.Peers
 	grants   *grantor
 	agents   *agents.Server
+	recorder *recorder
 	boot     *netboot.Server
 	events   *bootevents.Hub
 	hooks    *webhook.Sender
@@ -211,6 +212,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		Unseal:    func(password people.Secret) (string, error) { return n.power.Unseal(password) },
 		Asked:     n.asked,
 		Dashboard: n.dashboard, ReleaseAfter: cfg.ReleaseAfter, Now: time.Now, Logger: n.log})
+	n.recorder = newRecorder(state, n.agents)
 
 	c, err := n.netbootConfig()
 	if err != nil {
@@ -239,7 +241,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		API: api.Config{
 			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), Webhooks: n.hooks, BMCs: n.power, Discoverer: n.discover,
 			Catalog:   catalogAdapter{cfg.Catalog, cfg.CatalogMirror, imageAdapter{n.store, fetcher}},
-			Sightings: boot, Leases: boot, Contact: n.agents, Membership: memberAdapter{n.member}, Examine: examine,
+			Sightings: boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer, Sealer: n.member.Identity.Secret,
 			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
 		Static: static, Reload: reload, Manual: manual, Hosts: cfg.Hosts, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent})

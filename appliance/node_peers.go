@@ -17,8 +17,8 @@ type peerService struct {
 	node atomic.Pointer[node] // nil while it starts
 }
 
-// ServeHTTP serves boot events, consoles and image chunks. A starting node answers 503, because 404 would
-// mean that it lacks the chunk.
+// ServeHTTP serves boot events, consoles, recordings and image chunks. A starting node answers 503, because
+// 404 would mean that it lacks the chunk.
 func (p *peerService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch n := p.node.Load(); {
 	case n == nil:
@@ -27,6 +27,8 @@ func (p *peerService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		n.events.ServeHTTP(w, r)
 	case r.Method == http.MethodPost && r.URL.Path == console.Path:
 		n.consoles.ServeHTTP(w, r)
+	case r.Method == http.MethodPost && r.URL.Path == recordingPath:
+		n.recorder.ServeHTTP(w, r)
 	default:
 		n.store.PeerHandler().ServeHTTP(w, r)
 	}

@@ -53,6 +53,15 @@ func CheckRequest(public, signature string, exported []byte, method, uri string,
 	return SessionOf(pub), nil
 }
 
+// NamedSession is the session of the key that a request names, which proves nothing. It is "" for an invalid key.
+func NamedSession(public string) string {
+	pub, ok := unbase64(public, ed25519.PublicKeySize)
+	if !ok {
+		return ""
+	}
+	return SessionOf(pub)
+}
+
 // unbase64 decodes exactly n bytes in their canonical encoding.
 func unbase64(text string, n int) ([]byte, bool) {
 	if len(text) != base64.RawURLEncoding.EncodedLen(n) {

@@ -37,6 +37,7 @@ func (s *Server) approval(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 		res, until := s.verdict(mac, session, r)
+		res = s.withRecording(res, m, r)
 		if res.Verdict == wire.VerdictWait && s.isCutOff(r.Context()) {
 			res = elsewhere()
 		}

@@ -90,6 +90,8 @@ type Server struct {
 	contacts contacts
 	changes  changeBudget
 	checking chan struct{} // one per running leader check
+
+	recordings recordingRequests
 }
 
 // New makes a Server. Notify has to be called with the events of the feed.
@@ -101,8 +103,9 @@ func New(cfg Config) *Server {
 		cfg.BodyTime = 20 * time.Second
 	}
 	return &Server{cfg: cfg, log: cfg.Logger, checking: make(chan struct{}, maxChecking),
-		waiters:  waiters{held: map[string]chan struct{}{}},
-		contacts: contacts{here: map[string]time.Time{}, others: map[string]time.Time{}}}
+		waiters:    waiters{held: map[string]chan struct{}{}},
+		recordings: recordingRequests{open: map[string]*recordingRequest{}},
+		contacts:   contacts{here: map[string]time.Time{}, others: map[string]time.Time{}}}
 }
 
 // Handler serves /api/v1/agent/ and /up/ on the provisioning side.
@@ -117,6 +120,7 @@ func (s *Server) Handler() http.Handler {
 	agents.HandleFunc("POST /api/v1/agent/bmc-account", s.bmcAccount)
 	agents.HandleFunc("POST /api/v1/agent/readings", s.readings)
 	agents.HandleFunc("POST /api/v1/agent/check", s.checkResult)
+	agents.HandleFunc("POST "+wire.RecordingPath, s.recording)
 	agents.HandleFunc(CheckBytesRoute, s.checkBytes)
 	mux := http.NewServeMux()
 	mux.Handle("/api/v1/agent/", OverTLS(Alive(s.signed(agents))))

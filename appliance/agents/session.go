@@ -43,7 +43,7 @@ type sessionKey struct{}
 // authorise.
 func (s *Server) signed(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, ok := s.whole(w, r, maxReport)
+		body, ok := s.whole(w, r, s.bodyLimit(r))
 		if !ok {
 			return
 		}

@@ -26,7 +26,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 		{"This program", "version man unit sbom"},
 	},
 	"lpmos machine": {
-		{"Look", "list show console check"},
+		{"Look", "list show console check record"},
 		{"Keep records", "add import export set label rename address forget"},
 		{"Power and boot", "power boot bmc"},
 		{"Protect and erase", "protect unprotect erase certificate"},

@@ -125,7 +125,7 @@ type Contact interface {
 	LastContact(machineID string) time.Time
 }
 
-// Config configures a Server. ImageData, Catalog, Membership, Leases, BMCs, Discoverer, OnImport, Logger and Examine are optional.
+// Config configures a Server. ImageData, Catalog, Membership, Leases, BMCs, Discoverer, Recorder, OnImport, Logger and Examine are optional.
 type Config struct {
 	Cluster    Cluster
 	Images     Images
@@ -137,6 +137,7 @@ type Config struct {
 	Leases     Leases
 	BMCs       BMCs
 	Discoverer Discoverer
+	Recorder   Recorder
 
 	// Signer returns the key that signs the certificates of erases.
 	Signer func() (certificate.Signer, error)

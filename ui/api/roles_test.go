@@ -16,6 +16,7 @@ func TestAViewerOnlyReadsRecordsPresetsAndBatches(t *testing.T) {
 		"POST /machines/actions":          403,
 		"POST /machines/import":           403,
 		"POST /machines/x/power":          403,
+		"POST /machines/x/recording":      403,
 		"GET /presets":                    200,
 		"POST /checks":                    403,
 		"POST /checks/table":              400,

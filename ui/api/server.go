@@ -68,6 +68,7 @@ func New(cfg Config) (*Server, error) {
 	s.siteRoutes()
 	s.presetRoutes()
 	s.checkRoutes()
+	s.recordingRoutes()
 	s.expectationRoutes()
 	s.storageRoutes()
 	s.batchRoutes()

@@ -81,7 +81,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node),
 		consent.WithSelect(node, machineForget(node), "forget %s"), consent.WithSelect(node, protect, ""), consent.WithSelect(node, unprotect, "unprotect %s"),
 		installcmd.MachineErase(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), machineCheck(node), machineAccept(node))
-	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node))
+	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node), machineRecording(node))
 	return cmd
 }
 

@@ -59,7 +59,7 @@ func NewNodeAt(level int) *Node {
 // Config of an API backed by the node.
 func (n *Node) Config() api.Config {
 	return api.Config{
-		Cluster: n.Cluster, Images: n.Images, Catalog: n.Catalog, Sightings: n.Sightings, Contact: n.Contact, Membership: n.Membership, Leases: n.Leases, BMCs: bmcs{},
+		Cluster: n.Cluster, Images: n.Images, Catalog: n.Catalog, Sightings: n.Sightings, Contact: n.Contact, Membership: n.Membership, Leases: n.Leases, BMCs: bmcs{}, Recorder: recorder{},
 		Name: "n1", Region: "dc1", Version: "test", Signer: newSigner, Webhooks: webhooks{}, Sealer: Sealer{},
 		Now:      n.Clock.Now,
 		NewID:    func() string { return fmt.Sprintf("t-new%02d", n.ids.Add(1)) },

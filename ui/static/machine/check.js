@@ -1,6 +1,7 @@
 // The condition of many machines in one table: health, cables, differences, and a test that writes nothing.
 
 import { api, call, Refused } from '../client/api.js';
+import { download } from '../client/download.js';
 import { errorNote, show } from '../lib/dialogs.js';
 import { follow } from '../client/follow.js';
 import { h, keep, state } from '../lib/html.js';
@@ -59,7 +60,7 @@ class CheckDialog {
     this.rows = h('div');
     this.go = h('button.primary', { type: 'button', disabled: true, data: { do: 'test' }, onclick: () => this.attempt(() => this.start()) }, 'Run the test');
     this.power = h('button', { type: 'button', hidden: true, data: { do: 'power-on' }, onclick: () => this.powerOn() }, 'Power on and check…');
-    const csv = h('button', { type: 'button', data: { do: 'csv' }, onclick: () => this.attempt(() => download(this.query())) }, 'Download CSV');
+    const csv = h('button', { type: 'button', data: { do: 'csv' }, onclick: () => this.attempt(() => download('/checks/csv', { body: this.query() })) }, 'Download CSV');
     const follower = follow(app.store, (frame) => this.ids.has(frame.machine_id) || frame.type === 'audit', () => this.load());
     const timer = setInterval(() => { if (this.testing()) follower.again(); }, lookAgain);
     this.follower = follower;
@@ -142,14 +143,4 @@ function cells(c, now) {
   return [h('b', null, c.name), result(c), c.cells.memory, c.cells.disks, c.cells.cables.split(', ').map((cable) => h('p', null, cable)), c.cells.node_link,
     [h('p', null, stamp(c.read_at, now) || 'never'), c.tested_at && h('p.soft', null, `tested ${stamp(c.tested_at, now)}`)],
     [c.cells.findings?.map((finding) => h('p', null, finding)), c.testing && h('p.soft', null, waits), c.not_tested && h('p.warn', null, `Not tested: ${c.not_tested}`)]];
-}
-
-/** Fetches first, so that a refusal is shown and not saved. @param {object} query */
-async function download(query) {
-  const res = await fetch('/api/v1/checks/csv', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(query) }).catch(() => null);
-  if (!res) throw new Refused(0, { detail: 'The node could not be reached. Try again when the light at the top says live.' });
-  if (!res.ok) throw new Refused(res.status, await res.json().catch(() => null));
-  const href = URL.createObjectURL(await res.blob());
-  h('a', { href, download: 'check.csv' }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60000);
 }

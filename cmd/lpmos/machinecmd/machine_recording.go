@@ -1,0 +1,69 @@
+package machinecmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func machineRecording(node *cli.Node) *cobra.Command {
+	var output string
+	cmd := &cobra.Command{Use: "record MACHINE", Short: "Write what a machine's hardware answers to a file, for a bug report",
+		Long: "Has a machine that waits in the agent note what its firmware, disks, BMC, switches and kernel say, and saves that as a text " +
+			"file in the current directory. After a failed erase, the file also has the last commands to the disks. Nothing is " +
+			"written on the machine, and nothing is uploaded.\n\n" +
+			"The file holds no sector of a disk and no password. Serial numbers, MACs, addresses and names are replaced.\n\n" +
+			"To change what LPMOS has on record about a machine, use lpmos machine set.",
+		Example: "  lpmos machine record web-01\n  # Then try that hardware in the virtual rack\n" +
+			"  lpmos machine record web-01 --output r640.txt\n  lpmos lab sim --from r640.txt",
+		Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
+		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
+			path := cmp.Or(output, types.RecordingFileName(time.Now()))
+			if path == "-" && node.JSON {
+				return &cli.UsageError{Err: errors.New("a recording is text, not JSON: give --json or --output -, not both")}
+			}
+			if _, err := os.Lstat(path); err == nil && path != "-" { // said before the wait
+				return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists", path)}, Hint: "give another name with --output, or move it away"}
+			}
+			file, err := c.RecordMachine(cmd.Context(), id)
+			if err != nil {
+				return err
+			}
+			if path == "-" {
+				_, err := cmd.OutOrStdout().Write(file)
+				return err
+			}
+			if err := saveRecording(path, file); err != nil {
+				return &cli.Hinted{Err: fmt.Errorf("save the recording: %w", err), Hint: "name another file with --output, or - for standard output"}
+			}
+			return node.Print(cmd.OutOrStdout(), map[string]any{"saved": path, "bytes": len(file), "machine_id": id}, func(w io.Writer) {
+				cli.Row(w, "saved", path)
+				_, _ = fmt.Fprintln(w, "\nIt is text, in which serial numbers, MACs, addresses and names are replaced. Read it before you pass it on.\n"+
+					"To send it, attach it to a bug report; docs/tested.md#sending-a-recording says what to add.")
+			})
+		})}
+	cmd.Flags().StringVarP(&output, "output", "o", "", "write it to this `file`, or with - to standard output")
+	return cmd
+}
+
+// saveRecording replaces no file, and leaves no half one.
+func saveRecording(path string, file []byte) error {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(file)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
+}

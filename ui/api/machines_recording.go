@@ -1,0 +1,73 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+// Recorder reaches the agent of a machine, whichever node it waits at.
+type Recorder interface {
+	// Record waits for the agent's recording, for a few minutes at most.
+	Record(ctx context.Context, machineID string) (answer wire.Recording, answered bool)
+}
+
+func (s *Server) recordingRoutes() {
+	route(s, http.MethodPost, "/machines/{id}/recording", 200, auth.Operator,
+		"Have a machine that waits in the agent record what its hardware answers, and get that as a text file; nothing is written", s.recordMachine)
+}
+
+func (s *Server) recordMachine(ctx context.Context, in *machineID) (*exportHostsOut, error) {
+	m, err := s.machine(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	refuse := func(why string) error {
+		return types.NewProblem(http.StatusConflict, "cannot record machine "+m.Name+": "+why)
+	}
+	if why := s.whyNoRecording(m.ID); why != "" {
+		return nil, refuse(why)
+	}
+	answer, answered := s.cfg.Recorder.Record(ctx, m.ID)
+	if !answered {
+		return nil, refuse(cmp.Or(s.whyNoRecording(m.ID), "its agent does not answer, or waits at a node that is unreachable or of an earlier release; "+
+			"look at its console and at lpmos status, and try again"))
+	}
+	if answer.Refusal != "" {
+		return nil, refuse(answer.Refusal)
+	}
+	s.log.Info("machine recorded", "machine", m.Name, "bytes", len(answer.File))
+	return &exportHostsOut{"text/plain; charset=utf-8", `attachment; filename="` + types.RecordingFileName(s.cfg.Now()) + `"`, answer.File}, nil
+}
+
+// whyNoRecording says why the machine cannot be recorded now, and what to do, or "".
+func (s *Server) whyNoRecording(id string) string {
+	var m *fleet.Machine
+	var t *fleet.Task
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		m = st.Machine(id)
+		if m != nil {
+			t = st.OpenTask(m)
+		}
+	})
+	present := s.Presenter()
+	switch {
+	case m == nil:
+		return "it was forgotten meanwhile"
+	case s.cfg.Recorder == nil:
+		return "this node reaches no agents; ask another"
+	case t != nil && (t.Status == wire.StatusApproved || t.Status == wire.StatusInstalling):
+		return "its task is " + string(t.Status) + "; record it when that has ended"
+	case !m.RunsAgent() || agentIsGone(present, m):
+		return notInAgent(m) + "; boot it into the agent (lpmos machine boot " + m.Name + " agent --restart), " +
+			"or record it under its own Linux as docs/recordings.md describes"
+	case m.Checking(present.Now):
+		return "it is being tested; record it when that has ended"
+	}
+	return ""
+}
