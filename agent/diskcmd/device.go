@@ -137,11 +137,12 @@ func (d *Device) Send(c SCSICommand) (int, error) {
 func (h *sgHeader) refusal(sense []byte) error {
 	const driverHasSense = 0x08
 	driver := h.driverStatus & 0x0f &^ driverHasSense
-	parsed := ParseSense(sense[:min(int(h.senseLength), len(sense))])
+	sense = sense[:min(int(h.senseLength), len(sense))]
+	parsed := ParseSense(sense)
 	if h.status == 0 && h.hostStatus == 0 && driver == 0 && parsed.empty() {
 		return nil
 	}
-	return &SCSIError{Status: h.status, Host: h.hostStatus, Driver: driver, Sense: parsed}
+	return &SCSIError{Status: h.status, Host: h.hostStatus, Driver: driver, Sense: parsed, RawSense: string(sense)}
 }
 
 func (d *Device) ioctl(request uintptr, argument unsafe.Pointer) (uintptr, error) {

@@ -43,6 +43,7 @@ type SCSIError struct {
 	Status       byte
 	Host, Driver uint16 // not 0: the command or its answer was lost on the way
 	Sense        Sense
+	RawSense     string // the bytes that Sense was parsed from
 }
 
 // Lost reports whether the answer is the controller's or the kernel's, and not the disk's.

@@ -50,7 +50,8 @@ type port struct {
 
 type heard struct {
 	announcement
-	at time.Time
+	at    time.Time
+	frame string
 }
 
 // port is called with the lock held.
@@ -73,7 +74,7 @@ func (l *Listener) hear(card string, frame []byte) {
 	delete(p.heard, a.sender)
 	p.forget(time.Time{})
 	if len(p.heard) < maxSenders {
-		p.heard[a.sender] = heard{a, time.Now()}
+		p.heard[a.sender] = heard{a, time.Now(), string(frame)}
 	}
 }
 
