@@ -56,17 +56,65 @@ func (s NVMeStatus) Code() uint16 { return uint16(s) & 0x7ff }
 
 func (s NVMeStatus) Error() string {
 	text := fmt.Sprintf("NVMe status 0x%04x", uint16(s))
-	switch s.Code() {
-	case NVMeInvalidOpcode:
-		return text + " (unknown command)"
-	case NVMeInvalidField:
-		return text + " (invalid field)"
-	case NVMeSanitizeFailed:
-		return text + " (a sanitize has failed)"
-	case NVMeSanitizeInProgress:
-		return text + " (a sanitize is in progress)"
+	if meaning := s.meaning(); meaning != "" {
+		text += " (" + meaning + ")"
 	}
 	return text
+}
+
+// meaning knows the codes with which a controller may answer a format, a sanitize or a question.
+func (s NVMeStatus) meaning() string {
+	switch s.Code() {
+	case NVMeInvalidOpcode:
+		return "unknown command"
+	case NVMeInvalidField:
+		return "invalid field"
+	case 0x004:
+		return "data transfer error"
+	case 0x005:
+		return "aborted, the power is failing"
+	case 0x006:
+		return "internal error"
+	case 0x007, 0x008, 0x021, 0x371:
+		return "aborted"
+	case 0x00b:
+		return "invalid namespace or format"
+	case 0x00c:
+		return "command out of sequence"
+	case 0x015:
+		return "operation denied"
+	case NVMeSanitizeFailed:
+		return "a sanitize has failed"
+	case NVMeSanitizeInProgress:
+		return "a sanitize is in progress"
+	case 0x020, 0x182:
+		return "write-protected"
+	case 0x023:
+		return "prohibited by a lockdown"
+	case 0x024, 0x082:
+		return "not ready"
+	case 0x083:
+		return "reserved by another host"
+	case 0x084:
+		return "a format is in progress"
+	case 0x109:
+		return "unknown log page"
+	case 0x10a:
+		return "invalid format"
+	case 0x10b, 0x110, 0x111:
+		return "new firmware waits for a reset"
+	case 0x123:
+		return "its persistent memory region is enabled"
+	case 0x280:
+		return "write fault"
+	case 0x281:
+		return "unrecovered read error"
+	case 0x286:
+		return "access denied by a lock or the firmware"
+	case 0x370:
+		return "the path to it has failed"
+	}
+	return ""
 }
 
 // Identify returns the 4096 bytes of one of the structures that CNS names.
@@ -94,10 +142,11 @@ func LogPage(d NVMe, page byte, size int) ([]byte, error) {
 type Controller struct {
 	Serial, Model, Firmware string
 	Subsystem               string // its NQN, which all controllers of one device share; may be empty
-	OACS                    uint16 // optional admin commands: bit 1 format, 3 namespace management
+	OACS                    uint16 // optional admin commands: bit 0 security, 1 format, 3 namespace management
 	SANICAP                 uint32 // kinds of sanitize: bit 0 crypto, 1 block, 2 overwrite
 	FNA                     byte   // format: bits 0 and 1 take all namespaces, 2 crypto
 	Namespaces              uint32 // the highest possible number
+	UnallocatedBytes        uint64 // its capacity that is in no namespace, if it manages them
 }
 
 // IdentifyController asks a controller about itself.
@@ -113,6 +162,8 @@ func IdentifyController(d NVMe) (Controller, error) {
 		SANICAP:    binary.LittleEndian.Uint32(data[328:]),
 		Namespaces: binary.LittleEndian.Uint32(data[516:]),
 		FNA:        data[524],
+
+		UnallocatedBytes: binary.LittleEndian.Uint64(data[296:]),
 	}, nil
 }
 

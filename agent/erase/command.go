@@ -29,6 +29,10 @@ type command struct {
 
 func (c *command) run(ctx context.Context) {
 	err := c.erase(ctx)
+	if status, yes := c.fallsBack(ctx, err); yes {
+		c.fallBack(ctx, status)
+		return
+	}
 	for _, j := range c.jobs {
 		j.finish(err)
 	}
@@ -40,12 +44,18 @@ func (c *command) erase(ctx context.Context) error {
 			return j.keptBefore()
 		}
 	}
+	if slices.ContainsFunc(c.jobs, (*job).fellBack) {
+		return errFellBack
+	}
 	last, err := c.settle(ctx)
 	if err != nil {
 		return err
 	}
-	if c.wasDoneBefore(last) && c.verify() == nil {
+	if c.wasDoneBefore(last) && c.verify(ctx) == nil {
 		return c.each((*job).blankEnds)
+	}
+	for _, j := range c.jobs {
+		j.Before = wire.DiskErasure{} // it starts over
 	}
 	if err := c.checkOffer(); err != nil {
 		return err
@@ -66,7 +76,7 @@ func (c *command) erase(ctx context.Context) error {
 	if err := c.issue(ctx); err != nil {
 		return err
 	}
-	if err := c.verify(); err != nil {
+	if err := c.verify(ctx); err != nil {
 		return err
 	}
 	return c.each((*job).blankEnds)
@@ -104,12 +114,15 @@ func (c *command) wasDoneBefore(last sanitizeStatus) bool {
 
 func (c *command) checkOffer() error {
 	switch offer := c.drive.Offer; {
+	case offer.TCG:
+		return errors.New("is not erased: it encrypts itself and is locked (TCG); unlock it or revert it with the PSID on its label, then retry")
 	case offer.Locked:
 		return errors.New("is not erased: a password locks it; unlock it and retry, or destroy it")
 	case offer.Frozen && isSanitize(c.name):
-		return errors.New("is not erased: the firmware has frozen it, so it refuses a sanitize; switch that off in the firmware's setup or plug the disk in again, then retry")
+		err := errors.New("is not erased: the firmware has frozen it, so it refuses a sanitize; switch that off in the firmware's setup or plug the disk in again, then retry")
+		return &refusedError{err, "frozen by the firmware"}
 	case !slices.Contains(offer.Commands, c.name):
-		return fmt.Errorf("is not erased: it no longer offers %s, and nothing else was approved; retry the task to get a new plan", c.name)
+		return &refusedError{fmt.Errorf("is not erased: it no longer offers %s; retry the task to get a new plan", c.name), "no longer offered"}
 	}
 	return nil
 }
@@ -121,7 +134,7 @@ func (c *command) issue(ctx context.Context) error {
 	}
 	if err := c.drive.start(c.name); err != nil {
 		c.noteStatus(err.Error())
-		return fmt.Errorf("is not erased: it has refused %s (%w); retry, or destroy it", c.name, err)
+		return &refusedError{fmt.Errorf("is not erased: it has refused %s: %w; retry, or %s", c.name, err, useOverwrite), err.Error()}
 	}
 	if !isSanitize(c.name) {
 		c.noteStatus("NVMe status 0x0000")
@@ -132,9 +145,11 @@ func (c *command) issue(ctx context.Context) error {
 	case err != nil:
 		return err
 	case last.state == sanitizeFailed:
-		return fmt.Errorf("is not erased: its sanitize has failed (%s), and it may refuse all use until one succeeds; retry, or destroy it", last.raw)
+		err = fmt.Errorf("is not erased: its sanitize has failed (%s), and it may refuse all use until one succeeds; retry, or destroy it", last.raw)
+		return &refusedError{err, "failed: " + last.raw}
 	case last.state == sanitizeNever:
-		return fmt.Errorf("is not erased: it has accepted the sanitize, but knows of none (%s); destroy it if its data must not leave", last.raw)
+		err = fmt.Errorf("is not erased: it has accepted the sanitize, but knows of none (%s); %s, or destroy it", last.raw, useOverwrite)
+		return &refusedError{err, "never begun: " + last.raw}
 	}
 	return nil
 }
@@ -153,7 +168,8 @@ func (c *command) follow(ctx context.Context, patience int) (sanitizeStatus, err
 		}
 		switch {
 		case err != nil && silent == silentTicks:
-			return status, fmt.Errorf("does not say how its sanitize stands (%w), so it may hold its data; check its cable and retry, or destroy it", err)
+			problem := fmt.Errorf("does not say how its sanitize stands (%w); check its cable and retry, or %s", err, useOverwrite)
+			return status, &refusedError{problem, "no status: " + err.Error()}
 		case err != nil:
 			silent++
 		case status.state == sanitizeRunning:
@@ -182,12 +198,12 @@ func (c *command) noteStatus(raw string) {
 
 // verify expects only that the markers have changed: a disk may return anything after such a command.
 // It looks at all disks, so that each has its own count.
-func (c *command) verify() error {
+func (c *command) verify(ctx context.Context) error {
 	var first error
 	for _, j := range c.jobs {
 		err := j.regainSize()
 		if err == nil {
-			err = j.verify(j.scattered(), false)
+			err = j.verifyCommand(ctx)
 		}
 		if first == nil {
 			first = err

@@ -208,7 +208,8 @@ func TestADetachedNamespaceIsErasedOnlyIfItWasApproved(t *testing.T) {
 	t.Parallel()
 	fake := erasetest.New(mib, 2*mib)
 	fake.Namespaces[1].Detached = true
-	list, err := Namespaces(fake)
+	device, err := AskNVMeDevice(fake)
+	list := device.Namespaces
 	want := wire.DetachedNamespace{Device: "Fake NVMe FAKE1", Serial: "FAKE1", Number: 2, SizeBytes: 2 * mib}
 	if err != nil || len(list) != 2 || !list[0].Attached || list[1] != (Namespace{DetachedNamespace: want}) {
 		t.Fatalf("%+v, %v", list, err)
@@ -232,13 +233,17 @@ func FuzzAnswersOfDisks(f *testing.F) {
 	f.Add([]byte{0, 3, 0, 0, 1, 0, 0, 16, 0, 0, 0, 0, 0, 0, 8, 0, 0, 0, 0, 0, 0, 0, 2, 0})
 	f.Add([]byte{0x70, 3, 2, 0, 0, 0, 0, 10, 0, 0, 0, 0, 4, 0x1b, 0, 0x80, 0x40, 0})
 	f.Add(slices.Repeat([]byte{0xff}, 1024))
+	f.Add(slices.Repeat([]byte{0x01, 0x4d}, 256))                                          // ATA, with an HPA, an overlay and TCG
+	f.Add(slices.Concat([]byte{0, 0, 0, 60}, make([]byte, 44), []byte{0, 2, 0x10, 12, 7})) // locked by TCG
 	f.Fuzz(func(t *testing.T, answer []byte) {
 		p := parrot(answer)
 		if size, sector := OpenSCSI(p).Capacity(); size > 0 && size%uint64(sector) != 0 {
 			t.Errorf("%d bytes in sectors of %d", size, sector)
 		}
-		_, _ = OpenATA(p)
+		if drive, err := OpenATA(p); err == nil {
+			drive.HiddenSectors()
+		}
 		_, _ = OpenNVMe(p, 1)
-		_, _ = Namespaces(p)
+		_, _ = AskNVMeDevice(p)
 	})
 }

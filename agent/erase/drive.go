@@ -12,6 +12,9 @@ type Drive struct {
 	Offer wire.EraseOffer
 	// Sanitizing says that a sanitize was running then.
 	Sanitizing bool
+	// StatusAborted says that an ATA disk's last sanitize has failed, or that its controller blocks them all.
+	// Only in the first case does it refuse reads too.
+	StatusAborted bool
 
 	protocol
 	port any // the commands go there

@@ -27,11 +27,15 @@ const (
 	ataRunning = 1 << 14
 	ataFrozen  = 1 << 13
 
+	ataWordTrusted  = 48
 	ataWordSanitize = 59
 	ataWordSecurity = 128
 )
 
-type ata struct{ port diskcmd.SCSI }
+type ata struct {
+	port diskcmd.SCSI
+	id   *diskcmd.ATAIdentity
+}
 
 // OpenATA asks a SATA disk what it offers. It changes nothing.
 func OpenATA(port diskcmd.SCSI) (*Drive, error) {
@@ -39,9 +43,10 @@ func OpenATA(port diskcmd.SCSI) (*Drive, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := ata{port}
+	a := ata{port, id}
 	d := &Drive{protocol: a, port: port}
-	d.Offer.Locked = id.Bit(ataWordSecurity, 0) && id.Bit(ataWordSecurity, 2)
+	d.Offer.TCG = id.Bit(ataWordTrusted, 14) && id.Bit(ataWordTrusted, 0) && diskcmd.SCSILockedByTCG(port)
+	d.Offer.Locked = d.Offer.TCG || (id.Bit(ataWordSecurity, 0) && id.Bit(ataWordSecurity, 2))
 	if !id.Bit(ataWordSanitize, 12) {
 		return d, nil
 	}
@@ -51,11 +56,20 @@ func OpenATA(port diskcmd.SCSI) (*Drive, error) {
 		return d, nil // a sanitize that cannot be followed is not offered
 	}
 	d.Offer.Frozen = registers.Count&ataFrozen != 0
-	d.Sanitizing = status.state == sanitizeRunning
+	d.Sanitizing, d.StatusAborted = status.state == sanitizeRunning, status.state == sanitizeFailed
 	d.offerIf(id.Bit(ataWordSanitize, 14), wire.CommandSanitizeOverwrite)
 	d.offerIf(id.Bit(ataWordSanitize, 15), wire.CommandSanitizeBlock)
 	d.offerIf(id.Bit(ataWordSanitize, 13), wire.CommandSanitizeCrypto)
 	return d, nil
+}
+
+// HiddenSectors asks an ATA disk for its real size. Other disks hide none in that way.
+func (d *Drive) HiddenSectors() diskcmd.HiddenSectors {
+	a, isATA := d.protocol.(ata)
+	if !isATA {
+		return diskcmd.HiddenSectors{}
+	}
+	return diskcmd.AskHiddenSectors(a.port, a.id)
 }
 
 func (a ata) send(feature, count uint16, key uint64) (diskcmd.ATAResult, error) {
@@ -76,6 +90,9 @@ func (a ata) start(c wire.EraseCommand) (err error) {
 		_, err = a.send(ataFeatureCrypto, 0, ataKeyCrypto)
 	default:
 		err = fmt.Errorf("ATA has no command %q", c)
+	}
+	if isAborted(err) { // the bit that says "frozen" is lost in the fixed format of sense data
+		return fmt.Errorf("%w, as when frozen or blocked", err)
 	}
 	return err
 }

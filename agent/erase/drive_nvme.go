@@ -16,6 +16,7 @@ const (
 	nvmeSanitize    = 0x84
 	nvmeSanitizeLog = 0x81
 
+	oacsSecurity   = 1 << 0
 	oacsFormat     = 1 << 1
 	oacsNamespaces = 1 << 3
 
@@ -46,6 +47,8 @@ func OpenNVMe(port diskcmd.NVMe, namespace uint32) (*Drive, error) {
 	n := &nvme{port: port, controller: c, namespace: namespace}
 	d := &Drive{protocol: n, port: port}
 	d.Offer.Device = deviceName(c)
+	d.Offer.TCG = c.OACS&oacsSecurity != 0 && diskcmd.NVMeLockedByTCG(port)
+	d.Offer.Locked = d.Offer.TCG
 	formats := c.OACS&oacsFormat != 0
 	d.Offer.FormatsAll = formats && c.FNA&fnaAllNamespaces != 0
 	d.offerIf(formats, wire.CommandFormat)
@@ -142,17 +145,28 @@ type Namespace struct {
 	Attached bool
 }
 
-// Namespaces lists the namespaces of a controller's device. Only detached ones have a size.
-func Namespaces(port diskcmd.NVMe) ([]Namespace, error) {
+// NVMeDevice is how the capacity of a device is divided.
+type NVMeDevice struct {
+	Device     string      // as in wire.EraseOffer
+	Namespaces []Namespace // only detached ones have a size
+	// UnallocatedBytes are in no namespace. Deleting one need not erase it.
+	UnallocatedBytes uint64
+}
+
+// AskNVMeDevice asks a controller about its device. With an error, only Device may be known.
+func AskNVMeDevice(port diskcmd.NVMe) (NVMeDevice, error) {
 	c, err := diskcmd.IdentifyController(port)
 	if err != nil {
-		return nil, err
+		return NVMeDevice{}, err
 	}
+	device := NVMeDevice{Device: deviceName(c)}
 	attached, all, err := (&nvme{port: port, controller: c}).namespaces()
 	if err != nil {
-		return nil, err
+		return device, err
 	}
-	var list []Namespace
+	if c.OACS&oacsNamespaces != 0 {
+		device.UnallocatedBytes = c.UnallocatedBytes
+	}
 	seen := map[uint32]bool{}
 	for i, number := range append(attached, all...) {
 		if seen[number] {
@@ -166,7 +180,7 @@ func Namespaces(port diskcmd.NVMe) ([]Namespace, error) {
 			about, _ := diskcmd.IdentifyNamespace(port, diskcmd.CNSAllocatedNamespace, number)
 			ns.SizeBytes = about.SizeBytes
 		}
-		list = append(list, ns)
+		device.Namespaces = append(device.Namespaces, ns)
 	}
-	return list, nil
+	return device, nil
 }

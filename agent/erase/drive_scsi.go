@@ -28,7 +28,10 @@ func OpenSCSI(port diskcmd.SCSI) *Drive {
 	d.offerIf(s.supports(scsiActionOverwrite), wire.CommandSanitizeOverwrite)
 	d.offerIf(s.supports(scsiActionBlock), wire.CommandSanitizeBlock)
 	d.offerIf(s.supports(scsiActionCrypto), wire.CommandSanitizeCrypto)
+	d.Offer.TCG = diskcmd.SCSILockedByTCG(port)
+	d.Offer.Locked = d.Offer.TCG
 	if len(d.Offer.Commands) > 0 {
+		d.Offer.WriteAfter = s.writeAfter()
 		status, err := s.status()
 		d.Sanitizing = err == nil && status.state == sanitizeRunning
 	}
@@ -60,6 +63,23 @@ func (s scsi) supports(action byte) bool {
 	answer := make([]byte, 32)
 	n, err := s.send(diskcmd.SCSICommand{CDB: []byte{0xa3, 0x0c, oneWithAction, scsiSanitize, 0, action, 0, 0, 0, byte(len(answer)), 0, 0}, In: answer})
 	return err == nil && n >= 2 && answer[1]&7 == asInTheStandard
+}
+
+// writeAfter reads WABEREQ and WACEREQ in the page of block device characteristics. From 2 on, reads fail.
+func (s scsi) writeAfter() (commands []wire.EraseCommand) {
+	const inquiry, vital, characteristics = 0x12, 1, 0xb1
+	page := make([]byte, 64)
+	n, err := s.send(diskcmd.SCSICommand{CDB: []byte{inquiry, vital, characteristics, 0, byte(len(page)), 0}, In: page})
+	if err != nil || n < 8 || page[1] != characteristics {
+		return nil
+	}
+	if page[7]>>6 >= 2 {
+		commands = append(commands, wire.CommandSanitizeBlock)
+	}
+	if page[7]>>4&3 >= 2 {
+		commands = append(commands, wire.CommandSanitizeCrypto)
+	}
+	return commands
 }
 
 func (s scsi) start(c wire.EraseCommand) error {

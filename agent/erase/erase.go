@@ -1,4 +1,4 @@
-// Package erase empties disks, all at once, each with the one command that its plan names.
+// Package erase empties disks, all at once, each with the command that its plan names, or with the plan's fallback.
 //
 // It trusts no status. It writes markers all over a disk, reads them back, carries out the command, and
 // reads them again. Nothing can be kept on a disk that is being erased, so the markers derive from the
@@ -38,7 +38,7 @@ type Disk struct {
 	Device Device
 	// OtherPaths have the disk's WWN too. They are only read.
 	OtherPaths []Device
-	// Drive is needed for the commands that a disk carries out by itself. See CheckReach.
+	// Drive is needed for the commands that a disk carries out by itself; without it, only a fallback works. See CheckReach.
 	Drive *Drive
 	// Rescan has the kernel ask the disk for its size again. It may be nil.
 	Rescan func() error

@@ -52,6 +52,9 @@ func (j *job) run(ctx context.Context) error {
 		return j.removeSignatures(ctx)
 	case j.Plan.Command == wire.CommandOverwrite:
 		return j.overwrite(ctx)
+	case j.hasFallback():
+		j.turnToFallback("it takes no commands")
+		return j.overwrite(ctx)
 	}
 	return fmt.Errorf("is not erased: it takes no command %q, and nothing else was approved; retry the task to get a new plan", j.Plan.Command)
 }
@@ -71,8 +74,9 @@ func (j *job) finish(err error) {
 			j.opt.Logf("the kernel keeps the old partition table of %s for now: %v", j.Name, err)
 		}
 	}
+	ran := j.row.command()
 	if err == nil {
-		j.opt.Logf("%s is erased (%s)", j.Name, j.Plan.Command)
+		j.opt.Logf("%s is erased (%s)", j.Name, ran)
 		j.row.end(wire.EraseDone, "")
 		return
 	}
@@ -83,6 +87,9 @@ func (j *job) finish(err error) {
 	}
 	j.failing = kept != nil || blamesDisk(err)
 	problem := j.Name + " " + err.Error()
+	if kept != nil && NeedsDrive(ran) {
+		problem += ", or " + useOverwrite
+	}
 	j.opt.Logf("%s", problem)
 	j.row.end(state, problem)
 }

@@ -132,7 +132,7 @@ func (j *job) countLeft(m markers, wantZeros bool) (left int, err error) {
 	block := aligned(blockBytes, blockBytes)
 	for _, place := range m.places {
 		if _, err := j.Device.ReadAt(block, place); err != nil {
-			return 0, failure("cannot be read back", place, err)
+			return left, failure("cannot be read back", place, err)
 		}
 		if m.remains(block, place) || (wantZeros && !allZero(block)) {
 			left++
@@ -145,9 +145,14 @@ func (j *job) countLeft(m markers, wantZeros bool) (left int, err error) {
 func (j *job) verify(m markers, wantZeros bool) error {
 	j.row.enter(wire.EraseVerifying, len(m.places))
 	left, err := j.countLeft(m, wantZeros)
-	if err != nil {
+	if err != nil && left == 0 {
 		return err
 	}
+	return j.judge(m, left)
+}
+
+// judge records how many markers are left, and fails if any is.
+func (j *job) judge(m markers, left int) error {
 	j.row.change(func(e *wire.DiskErasure) { e.MarkersLeft = left })
 	if left > 0 {
 		return &keptError{fmt.Sprintf("%d of %d markers are still there", left, len(m.places))}

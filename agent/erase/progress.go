@@ -42,6 +42,9 @@ func newBoard(opt Options) *board {
 			e = wire.DiskErasure{State: wire.EraseMarking}
 		}
 		e.Disk, e.Command = d.Plan.DiskID, d.Plan.Command
+		if d.fellBack() {
+			e.Command, e.Status = d.Plan.Fallback, d.Before.Status
+		}
 		b.disks = append(b.disks, e)
 		b.paces = append(b.paces, pace{moved: b.now()})
 	}
@@ -178,10 +181,16 @@ func (r row) change(f func(*wire.DiskErasure)) {
 	r.update(func(e *wire.DiskErasure, _ *pace, _ time.Time) { f(e) })
 }
 
-// restart forgets all that was done to the disk.
+// command is the one that is carried out: the plan's, or its fallback.
+func (r row) command() (c wire.EraseCommand) {
+	r.change(func(e *wire.DiskErasure) { c = e.Command })
+	return c
+}
+
+// restart forgets all that was done to the disk, but not the answer that has led to a fallback.
 func (r row) restart() {
 	r.update(func(e *wire.DiskErasure, p *pace, now time.Time) {
-		*e = wire.DiskErasure{Disk: e.Disk, Command: e.Command, State: wire.EraseMarking}
+		*e = wire.DiskErasure{Disk: e.Disk, Command: e.Command, State: wire.EraseMarking, Status: e.Status}
 		*p = pace{moved: now}
 	})
 }

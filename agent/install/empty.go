@@ -136,6 +136,10 @@ func (in *installer) openDrive(e *emptied) {
 		return
 	}
 	drive, err := in.Drive(e.cand)
+	if err != nil && e.Plan.Fallback != "" {
+		in.logf("%s cannot be asked for %s: %v", e.Name, e.Plan.Command, err)
+		return
+	}
 	if err != nil {
 		e.Broken = fmt.Errorf("it cannot be asked for %s (%w); retry the task to get a new plan", e.Plan.Command, err)
 		return
@@ -163,7 +167,7 @@ func (in *installer) checkReach() error {
 func (in *installer) claimEmptied(want wire.PlanDisk, paths []Candidate) error {
 	e := &emptied{Disk: erase.Disk{Plan: want}}
 	for _, before := range in.Grant.Erased {
-		if before.Disk == want.DiskID && before.Command == want.Command {
+		if before.Disk == want.DiskID && want.Allows(before.Command) {
 			e.Before = before
 		}
 	}

@@ -11,8 +11,8 @@ import (
 // notDisks are virtual, RAM-backed and removable-media devices, which cannot be installed on.
 var notDisks = []string{"loop", "ram", "zram", "sr", "fd", "dm-", "md", "nbd", "mtdblock", "drbd", "bcache", "zd", "rbd"}
 
-// disks lists whole block devices with what is on them, and the namespaces that are none.
-func (m machine) disks(drives *Drives) ([]wire.Disk, []wire.DetachedNamespace) {
+// disks lists whole block devices with what is on them, and returns what they and their controllers have said.
+func (m machine) disks(drives *Drives) ([]wire.Disk, map[string]answer) {
 	names := slices.DeleteFunc(m.list("sys/block"), func(name string) bool { return !m.isDisk(name) })
 	slices.SortFunc(names, naturally)
 	answers := drives.ask(m, names)
@@ -24,7 +24,7 @@ func (m machine) disks(drives *Drives) ([]wire.Disk, []wire.DetachedNamespace) {
 		}
 	}
 	m.tellNamespacesApart(list)
-	return list, m.detached(answers)
+	return list, answers
 }
 
 // unusable names the fixed disks that are not listed because they have no size, as with sectors of 520
@@ -122,6 +122,10 @@ func (m machine) disk(name string, said answer) wire.Disk {
 	}
 	stored := m.probe.Stored(d)
 	d.Contents, d.Seeds, d.Arrays, d.UUIDs = stored.Contents, stored.Seeds, stored.Arrays, stored.UUIDs
+	if said.statusAborted && d.Contents.Unreadable == "" { // so no sanitize has failed, and the command is blocked
+		said.offer.Commands = nil
+		d.Erasing = m.erasing(name, said.offer)
+	}
 	return d
 }
 

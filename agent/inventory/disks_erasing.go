@@ -3,7 +3,6 @@ package inventory
 import (
 	"errors"
 	"io"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -47,11 +46,16 @@ type Drives struct {
 
 // answer is what a disk or an NVMe controller has said.
 type answer struct {
-	offer      wire.EraseOffer
-	sanitizing bool
-	sizeBytes  uint64 // of a disk that the kernel could not ask
-	sector     int
-	namespaces []erase.Namespace
+	answered bool
+
+	offer         wire.EraseOffer
+	sanitizing    bool
+	statusAborted bool
+	hidden        diskcmd.HiddenSectors
+	sizeBytes     uint64 // of a disk that the kernel could not ask
+	sector        int
+
+	nvme erase.NVMeDevice
 }
 
 // errNoCommands means that a disk is sent no commands: it has none, or what stands between may fake them.
@@ -87,7 +91,7 @@ func (ds *Drives) drive(m machine, name string) (drive *erase.Drive, err error) 
 	switch {
 	case m.transport(name) == "nvme":
 		drive, err = erase.OpenNVMe(port, uint32(m.number(dir+"nsid")))
-	case m.text(dir+"device/vendor") == "ATA":
+	case m.isATA(name):
 		drive, err = erase.OpenATA(port)
 	default:
 		drive = erase.OpenSCSI(port)
@@ -97,6 +101,8 @@ func (ds *Drives) drive(m machine, name string) (drive *erase.Drive, err error) 
 	}
 	return drive, err
 }
+
+func (m machine) isATA(name string) bool { return m.text("sys/block/"+name+"/device/vendor") == "ATA" }
 
 func (m machine) takesCommands(name string) bool {
 	transport := m.transport(name)
@@ -165,7 +171,7 @@ func (ds *Drives) askDisk(m machine, name string) answer {
 		return answer{}
 	}
 	defer func() { _ = drive.Close() }()
-	a := answer{offer: drive.Offer, sanitizing: drive.Sanitizing}
+	a := answer{answered: true, offer: drive.Offer, sanitizing: drive.Sanitizing, statusAborted: drive.StatusAborted, hidden: drive.HiddenSectors()}
 	// Also after the sanitize has ended or failed: the kernel does not ask again by itself.
 	if m.sectors(name) == 0 && len(drive.Offer.Commands) > 0 {
 		a.sizeBytes, a.sector = drive.Capacity()
@@ -179,15 +185,15 @@ func (ds *Drives) askController(m machine, name string) answer {
 		return answer{}
 	}
 	defer closePort(port)
-	namespaces, _ := erase.Namespaces(port)
-	return answer{namespaces: namespaces}
+	device, err := erase.AskNVMeDevice(port)
+	return answer{answered: err == nil, nvme: device}
 }
 
 // detached returns the namespaces that no controller of their device has attached.
 func (m machine) detached(answers map[string]answer) []wire.DetachedNamespace {
 	var all []erase.Namespace
 	for _, name := range m.list("sys/class/nvme") {
-		all = append(all, answers[name].namespaces...)
+		all = append(all, answers[name].nvme.Namespaces...)
 	}
 	var list []wire.DetachedNamespace
 	for _, n := range all {
@@ -204,51 +210,30 @@ func (m machine) detached(answers map[string]answer) []wire.DetachedNamespace {
 // erasing adds what the kernel knows to the disk's own answer.
 func (m machine) erasing(name string, offer wire.EraseOffer) *wire.EraseOffer {
 	offer.RAID, offer.Remote = m.raidDriver(name), m.remote(name)
+	offer.Zoned = m.text("sys/block/"+name+"/queue/zoned") == "host-managed"
 	saysNothing := len(offer.Commands) == 0 && offer.Device == "" && offer.RAID == ""
-	if saysNothing && !offer.Remote && !offer.Locked && !offer.Frozen {
+	if saysNothing && !offer.Remote && !offer.Locked && !offer.Frozen && !offer.Zoned {
 		return nil
 	}
 	return &offer
 }
 
-// remote recognises volumes of a SAN, and the virtual media of BMCs, which all call themselves so.
+// remote recognises volumes of a SAN, and the virtual media of BMCs.
 func (m machine) remote(name string) bool {
 	device := "sys/block/" + name + "/device/"
 	switch m.transport(name) {
 	case "fc", "iscsi":
 		return true
 	case "usb":
-		return strings.Contains(strings.ToLower(m.text(device+"vendor")+m.text(device+"model")), "virtual")
+		return isVirtualMedium(m.text(device+"vendor"), m.text(device+"model"))
 	}
 	return false
 }
 
-// raidDriver names the driver of the controller if the disk is one of its volumes, and not a disk that it
-// passes through. Most drivers keep the two on different SCSI channels.
-func (m machine) raidDriver(name string) string {
-	device := "sys/block/" + name + "/device"
-	address := strings.Split(m.link(device), ":") // host, channel, target, unit
-	if len(address) != 4 {
-		return ""
-	}
-	controller, _, _ := strings.Cut(m.target("sys/block/"+name), "/host"+address[0]+"/")
-	driver := m.link(path.Join("sys/block", controller, "driver"))
-	channel, vendor := address[1], m.text(device+"/vendor")
-	volume := false
-	switch driver {
-	case "megaraid_sas":
-		volume = channel != "0" && channel != "1"
-	case "aacraid":
-		volume = channel == "0"
-	case "mpt3sas", "mpt2sas", "mptsas", "mpi3mr":
-		volume = channel == "1"
-	case "hpsa", "smartpqi":
-		volume = m.text(device+"/raid_level") != "N/A"
-	case "3w-9xxx", "3w-sas", "3w-xxxx", "arcmsr":
-		volume = true
-	}
-	if !volume || vendor == "ATA" || vendor == "NVMe" {
-		return ""
-	}
-	return driver
+// isVirtualMedium knows the names of iLO, Cisco and the BMCs that run Linux; the others call theirs "virtual".
+// The vendor alone would not do: iLO also offers the machine's own SD card.
+func isVirtualMedium(vendor, model string) bool {
+	name := strings.ToLower(vendor + " " + model)
+	isILOs := strings.HasPrefix(model, "LUN ") && strings.Contains(model, " Media ")
+	return isILOs || strings.Contains(name, "virtual") || strings.Contains(name, "-mapped") || strings.Contains(name, "file-stor gadget")
 }

@@ -58,13 +58,17 @@ func Collect(o Options) wire.Inventory {
 		BMC:      m.bmc(tables),
 		TPM:      m.tpm(),
 	}
-	inv.Disks, inv.Detached = m.disks(o.Drives)
+	disks, answers := m.disks(o.Drives)
+	inv.Disks, inv.Detached = disks, m.detached(answers)
 	inv.Unusable = m.unusable(inv.Disks)
+	inv.Hidden = m.hidden(&inv, tables, answers)
+	inv.RepeatHidden()
 	inv.SeedDrives = m.seedDrives()
 	inv.Virtualization = m.virtualization(inv.System, inv.CPU.Model)
 	clip(&inv.Disks, maxDisks, &inv.Truncated)
 	clip(&inv.Detached, maxDisks, &inv.Truncated)
 	clip(&inv.Unusable, maxDisks, &inv.Truncated)
+	clip(&inv.Hidden, maxDisks, &inv.Truncated)
 	clip(&inv.NICs, maxNICs, &inv.Truncated)
 	if len(inv.PCI) > maxPCI {
 		keepControllers(&inv)

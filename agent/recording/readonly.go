@@ -39,6 +39,8 @@ func isNVMeQuestion(c diskcmd.NVMeCommand) bool {
 		return true
 	case diskcmd.NVMeGetLogPage: // reading some other logs clears them, or makes a new one
 		return byte(c.CDW10) == healthLog || byte(c.CDW10) == sanitizeLog
+	case diskcmd.NVMeSecurityReceive: // TCG's Level 0 Discovery, and no session's answer
+		return c.CDW10 == 0x01000100
 	}
 	return false
 }
@@ -57,6 +59,8 @@ func isSCSIQuestion(c diskcmd.SCSICommand) bool {
 		return c.CDB[1] == 0
 	case 0x9e: // READ CAPACITY (16)
 		return action == 0x10
+	case diskcmd.SCSISecurityProtocolIn: // TCG's Level 0 Discovery
+		return c.CDB[1] == 1 && c.CDB[2] == 0 && c.CDB[3] == 1
 	case 0xa3: // REPORT SUPPORTED OPERATION CODES
 		return action == 0x0c
 	case diskcmd.ATAPassThrough:

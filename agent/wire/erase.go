@@ -10,7 +10,7 @@ const (
 	ErasePurge EraseMethod = "purge" // also what only the disk itself can reach
 )
 
-// EraseCommand is what is done to one disk. A plan names it, and the agent does nothing else.
+// EraseCommand is what is done to one disk. A plan names it and any fallback, and the agent does nothing else.
 type EraseCommand string
 
 // The commands. Sanitize is that of NVMe, ATA or SCSI, and format is NVMe's.
@@ -43,6 +43,12 @@ type EraseOffer struct {
 	Frozen bool `json:"frozen,omitempty"`
 	// Locked says that a password keeps the disk from being read or written.
 	Locked bool `json:"locked,omitempty"`
+	// TCG says that the lock is that of a disk that encrypts itself.
+	TCG bool `json:"tcg,omitempty"`
+	// Zoned says that it takes writes only in order, so that no markers can be planted.
+	Zoned bool `json:"zoned,omitempty"`
+	// WriteAfter are the commands after which it cannot be read until it is written.
+	WriteAfter []EraseCommand `json:"write_after,omitempty"`
 	// Device is the same for the namespaces of one NVMe device. A sanitize erases all of them.
 	Device string `json:"device,omitempty"`
 	// FormatsAll says that a format, too, erases all namespaces of the device.
@@ -87,7 +93,7 @@ const (
 // since nothing can be kept on a disk that is being erased.
 type DiskErasure struct {
 	Disk        DiskID       `json:"disk"`
-	Command     EraseCommand `json:"command"`
+	Command     EraseCommand `json:"command"` // the plan's, or its fallback
 	State       EraseState   `json:"state"`
 	Percentage  float64      `json:"percentage"`
 	SecondsLeft int64        `json:"seconds_left,omitempty"` // 0: no estimate
@@ -97,7 +103,7 @@ type DiskErasure struct {
 	FlushedBytes uint64 `json:"flushed_bytes,omitempty"`
 	Markers      int    `json:"markers,omitempty"`      // how many were planted
 	MarkersLeft  int    `json:"markers_left,omitempty"` // how many were found afterwards
-	Status       string `json:"status,omitempty"`       // the disk's last answer, raw
+	Status       string `json:"status,omitempty"`       // the disk's last answer to its own command, raw
 	Problem      string `json:"problem,omitempty"`      // a sentence, if it has failed or kept data
 }
 

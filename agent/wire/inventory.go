@@ -26,16 +26,17 @@ type Inventory struct {
 	BootKeys       []string            `json:"boot_keys,omitempty"`      // names of the signers that Secure Boot trusts
 	SeedDrives     []string            `json:"seed_drives,omitempty"`    // optical drives whose medium is labelled cidata
 	Detached       []DetachedNamespace `json:"detached,omitempty"`
-	Unusable       []string            `json:"unusable,omitempty"`  // fixed disks to which the kernel gives no size, by model and serial
+	Unusable       []string            `json:"unusable,omitempty"`  // fixed disks to which the kernel gives no size, by model and serial; see UnusableDisks
+	Hidden         []HiddenStorage     `json:"hidden,omitempty"`    // agents before version 3 do not look
 	Truncated      bool                `json:"truncated,omitempty"` // the node dropped entries over its limits
 	// Version says which plans the agent understands: 0 only those without Layout.Grow, 1 none with
-	// FirstBoot.Values or a field that is as new, InventoryVersion all current ones. An agent drops the
-	// fields that it does not know, so it would get another hash and refuse the plan.
+	// FirstBoot.Values or a field that is as new, 2 none with PlanDisk.Fallback, InventoryVersion all current ones.
+	// An agent drops the fields that it does not know, so it would get another hash and refuse the plan.
 	Version int `json:"version,omitempty"`
 }
 
 // InventoryVersion is the version of agents of this build.
-const InventoryVersion = 2
+const InventoryVersion = 3
 
 // System identifies the computer as SMBIOS types 1, 2 and 3 give it.
 type System struct {

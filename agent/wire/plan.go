@@ -44,6 +44,13 @@ type PlanDisk struct {
 	Emptied bool `json:"emptied,omitempty"`
 	// Command is how a disk is Emptied.
 	Command EraseCommand `json:"command,omitempty"`
+	// Fallback is what is done to a disk that does not carry out Command.
+	Fallback EraseCommand `json:"fallback,omitempty"`
+}
+
+// Allows reports whether the disk may be emptied by the command.
+func (d PlanDisk) Allows(c EraseCommand) bool {
+	return c == d.Command || (c != "" && c == d.Fallback)
 }
 
 // Disks returns the disks that are erased. The first has a field of its own, because agents that know

@@ -37,6 +37,7 @@ func clean(req *wire.ReportRequest) {
 	inv.BootKeys = inv.BootKeys[:cap(len(inv.BootKeys), maxList)]
 	inv.Detached = inv.Detached[:cap(len(inv.Detached), maxList)]
 	inv.Unusable = inv.Unusable[:cap(len(inv.Unusable), maxDisks)]
+	inv.Hidden = inv.Hidden[:cap(len(inv.Hidden), maxDisks)]
 	inv.SeedDrives = inv.SeedDrives[:cap(len(inv.SeedDrives), maxDisks)]
 	for i := range inv.Disks {
 		inv.Disks[i].Seeds = inv.Disks[i].Seeds[:cap(len(inv.Disks[i].Seeds), 129)]
@@ -44,6 +45,7 @@ func clean(req *wire.ReportRequest) {
 		inv.Disks[i].UUIDs = inv.Disks[i].UUIDs[:cap(len(inv.Disks[i].UUIDs), wire.MaxVolumeUUIDs)]
 		if offer := inv.Disks[i].Erasing; offer != nil {
 			offer.Commands = offer.Commands[:cap(len(offer.Commands), 32)]
+			offer.WriteAfter = offer.WriteAfter[:cap(len(offer.WriteAfter), 32)]
 		}
 		c := &inv.Disks[i].Contents
 		c.Partitions = c.Partitions[:cap(len(c.Partitions), 128)]

@@ -1,6 +1,24 @@
 package fleet
 
-import "github.com/lpmos/lpmos/consensus/fleet/audit"
+import (
+	"slices"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
+
+// withoutHidden removes what nodes at LevelConsent would drop of what an inventory says about erasing.
+func withoutHidden(inv wire.Inventory) wire.Inventory {
+	inv.Hidden, inv.Disks = nil, slices.Clone(inv.Disks)
+	for i, d := range inv.Disks {
+		if d.Erasing != nil {
+			offer := *d.Erasing
+			offer.TCG, offer.Zoned, offer.WriteAfter = false, false, nil
+			inv.Disks[i].Erasing = &offer
+		}
+	}
+	return inv
+}
 
 // adoptErasesOfLevel4 works out what was not stored below LevelPlans, as far as the state still shows it: the
 // caveats of certificates, and how far each disk of an erased machine has got.

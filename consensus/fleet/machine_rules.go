@@ -74,6 +74,7 @@ func (b ReportMachine) tidied(level int) (ReportMachine, IDs) {
 	}
 	if level < LevelPlans {
 		b.Inventory = withoutUUIDs(b.Inventory)
+		b.Inventory = withoutHidden(b.Inventory)
 	}
 	ids := IDsOf(b.Inventory)
 	b.MAC = strings.ToLower(b.MAC)

@@ -5,6 +5,7 @@ package erasetest
 import (
 	"bytes"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"syscall"
 )
@@ -33,22 +34,40 @@ type Faults struct {
 	Slow    bool // it shows the old state twice more before a sanitize begins
 	// FixedSense has a controller pass on only the lower half of ATA's registers.
 	FixedSense bool
+
+	Refusing bool // it offers its commands, and refuses each
+	Blocked  bool // ATA: its controller aborts every sanitize command, also the question for the status
+	Ignoring bool // it accepts a sanitize, and begins none
+	Silent   bool // once it has accepted a sanitize, it no longer says how that stands
+	TCG      bool // it encrypts itself, and is locked
+	// WriteAfter has it refuse to read a sector, after any erase but an overwrite, until that is written.
+	WriteAfter bool
+	// Secretive has an ATA disk abort the questions for its real size.
+	Secretive bool
+}
+
+// Hidden is the room that a device has outside its namespaces. Only a sanitize erases it.
+type Hidden struct {
+	HPA, DCO    uint64 // ATA, in sectors
+	Unallocated uint64 // NVMe, in bytes
 }
 
 // Disk is one device. Set its fields before it is used, and later only in Change.
 type Disk struct {
 	Faults
-	State State
+	Hidden Hidden
+	State  State
 	// FormatsAll makes an NVMe format take all namespaces.
 	FormatsAll bool
 	// Namespaces are numbered from 1. ATA and SCSI disks have one.
 	Namespaces []*Namespace
 
-	mu       sync.Mutex
-	issued   []string
-	progress int // in quarters
-	delay    int
-	noise    bool // is what the running sanitize leaves
+	mu        sync.Mutex
+	issued    []string
+	progress  int // in quarters
+	delay     int
+	noise     bool // is what the running sanitize leaves
+	sanitized bool
 }
 
 // New returns a disk with namespaces of these sizes, full of Data.
@@ -74,9 +93,21 @@ func (d *Disk) Issued() []string {
 	return append([]string(nil), d.issued...)
 }
 
+// Sanitized reports whether a sanitize has really erased the whole device.
+func (d *Disk) Sanitized() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.sanitized
+}
+
+func (d *Disk) isSilent() bool { return d.Silent && len(d.issued) > 0 }
+
 func (d *Disk) begin(kind string) {
 	d.issued = append(d.issued, kind)
 	d.progress, d.noise = 0, kind == "crypto"
+	if d.Ignoring {
+		return
+	}
 	if d.Slow {
 		d.delay = 3
 		return
@@ -104,7 +135,7 @@ func (d *Disk) step() (progress uint16) {
 	case d.Failing:
 		d.State = Failed
 	default:
-		d.State = Done
+		d.State, d.sanitized = Done, d.sanitized || !d.Lying
 		for _, n := range d.Namespaces {
 			n.erase(d.noise)
 		}
@@ -120,17 +151,24 @@ type Namespace struct {
 	// Write, if set, sees each write first. It may refuse it, or have it dropped in silence.
 	Write func(off int64, p []byte) (drop bool, err error)
 
-	disk  *Disk
-	bytes []byte
+	disk      *Disk
+	bytes     []byte
+	unwritten []bool // by sector, after an erase with WriteAfter
 }
 
 func (n *Namespace) erase(noise bool) {
+	d := n.disk
 	switch {
-	case n.disk.Lying:
+	case d.Lying:
+		return
 	case noise:
-		_, _ = rand.NewChaCha8([32]byte{byte(len(n.disk.issued))}).Read(n.bytes)
+		_, _ = rand.NewChaCha8([32]byte{byte(len(d.issued))}).Read(n.bytes)
 	default:
 		clear(n.bytes)
+	}
+	n.unwritten = nil
+	if d.WriteAfter && !slices.Contains(d.issued, "overwrite") {
+		n.unwritten = slices.Repeat([]bool{true}, len(n.bytes)/512)
 	}
 }
 
@@ -147,22 +185,29 @@ func (n *Namespace) HoldsData() bool {
 }
 
 func (n *Namespace) refuses(p []byte, off int64) bool {
-	busy := n.disk.State == Running || n.disk.State == Failed
+	busy := n.disk.State == Running || n.disk.State == Failed || n.disk.TCG
 	outside := off < 0 || off+int64(len(p)) > int64(len(n.bytes))
 	return busy || outside || n.Unsized || off%512 != 0 || len(p)%512 != 0
+}
+
+func (n *Namespace) unwrittenAt(p []byte, off int64) []bool {
+	if n.unwritten == nil {
+		return nil
+	}
+	return n.unwritten[off/512:][:len(p)/512]
 }
 
 // ReadAt fails during a sanitize, and after one that has failed.
 func (n *Namespace) ReadAt(p []byte, off int64) (int, error) {
 	n.disk.mu.Lock()
 	defer n.disk.mu.Unlock()
-	if n.refuses(p, off) {
+	if n.refuses(p, off) || slices.Contains(n.unwrittenAt(p, off), true) {
 		return 0, syscall.EIO
 	}
 	return copy(p, n.bytes[off:]), nil
 }
 
-// WriteAt fails when ReadAt does.
+// WriteAt fails when ReadAt does, but takes the sectors that wait to be written.
 func (n *Namespace) WriteAt(p []byte, off int64) (int, error) {
 	if n.Write != nil {
 		if drop, err := n.Write(off, p); drop || err != nil {
@@ -174,6 +219,7 @@ func (n *Namespace) WriteAt(p []byte, off int64) (int, error) {
 	if n.refuses(p, off) {
 		return 0, syscall.EIO
 	}
+	clear(n.unwrittenAt(p, off))
 	return copy(n.bytes[off:], p), nil
 }
 
