@@ -95,7 +95,13 @@ type TaskError struct {
 	Replace bool `json:"replace,omitempty"`
 	// Failing are the disks that are to blame: they have failed a write, a read or a verification.
 	Failing []DiskID `json:"failing,omitempty"`
+	// Trace has the last commands to the disks with their raw status, and then the kernel's last lines. It is
+	// for people, and no rule may read it.
+	Trace []string `json:"trace,omitempty"`
 }
+
+// MaxTraceLines is the longest Trace of a TaskError. A recording has more.
+const MaxTraceLines = 12
 
 // Error makes TaskError an error.
 func (e *TaskError) Error() string { return e.Code + ": " + e.Message }

@@ -43,6 +43,7 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 			problem(w, http.StatusBadRequest, "error: a failure needs a reason")
 			return
 		}
+		req.Error.Trace = atMost(req.Error.Trace, wire.MaxTraceLines)
 		cleanError(req.Error)
 		req.Error.Failing = failingDisks(t.Plan, req.Error)
 		err = s.finish(r.Context(), t, fleet.FinishInstall{TaskID: t.ID, Generation: req.Generation, SessionHash: sessionOf(r), Error: req.Error}, req)

@@ -7,10 +7,10 @@ import (
 
 	"github.com/lpmos/lpmos/agent"
 	"github.com/lpmos/lpmos/agent/boot"
-	"github.com/lpmos/lpmos/agent/erase"
 	"github.com/lpmos/lpmos/agent/install"
 	"github.com/lpmos/lpmos/agent/inventory"
 	"github.com/lpmos/lpmos/agent/mount"
+	"github.com/lpmos/lpmos/agent/recording"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -22,6 +22,8 @@ type installer struct {
 	mac    string
 	drives *inventory.Drives
 	logf   func(format string, args ...any)
+	// recorded is the machine for its recordings, which get the last failure of a task.
+	recorded *recording.Machine
 }
 
 // Install writes the image the grant names to the disk it names, and empties the disks that it says.
@@ -30,13 +32,18 @@ func (i installer) Install(ctx context.Context, grant wire.Grant, allowed func()
 		OwnProcess: true,
 		Grant:      grant, Allowed: allowed, Source: src, BootMAC: i.mac, Report: report, Logf: i.logf,
 		Disks: i.candidates, Changed: i.tellChanged,
-		Drive:       func(c install.Candidate) (*erase.Drive, error) { return i.drives.Drive(c.Name) },
 		LoadDrivers: func(ctx context.Context, filesystem string) error { return loadDrivers(ctx, src, filesystem) },
 	}
 	if _, err := os.Stat(efiVars); err == nil {
 		opt.EFIVars = efiVars
 	}
-	if err := outcome(install.Run(ctx, opt), report); err != nil {
+	trace := follow(&opt)
+	err := outcome(install.Run(ctx, opt), report)
+	var failure *wire.TaskError
+	if errors.As(err, &failure) {
+		i.recorded.Failure, err = trace.failed(*failure)
+	}
+	if err != nil {
 		return err
 	}
 	if grant.Plan.Installs() {

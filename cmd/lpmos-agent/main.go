@@ -22,6 +22,7 @@ import (
 	"github.com/lpmos/lpmos/agent/ipmi"
 	"github.com/lpmos/lpmos/agent/kexec"
 	"github.com/lpmos/lpmos/agent/pin"
+	"github.com/lpmos/lpmos/agent/recording"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -239,7 +240,9 @@ func live(l bootState) {
 	mac := lease.MAC.String()
 
 	drives := new(inventory.Drives)
-	disks := installer{mac: mac, drives: drives, logf: con.Printf}
+	recorded := recording.ThisMachine(version)
+	recorded.BootMAC, recorded.Cables = mac, instruments.cables
+	disks := installer{mac: mac, drives: drives, logf: con.Printf, recorded: &recorded}
 	a, err := agent.New(agent.Config{
 		Nodes: cmd.Nodes, MAC: mac, BootMAC: cmd.MAC, IP: lease.Address.Addr().String(), Version: version, BootID: l.BootID,
 		Trust: trust, Claim: cmd.Claim, Key: key, ClockOff: l.ClockOff,
@@ -255,6 +258,7 @@ func live(l bootState) {
 		CreateBMCAccount: ipmi.CreateAccount,
 
 		Read: instruments.read, Test: instruments.test,
+		Record: func(ctx context.Context) ([]byte, error) { return recording.Make(ctx, recorded) },
 	})
 	if err != nil {
 		con.Printf("%v", err)

@@ -114,7 +114,7 @@ func anyBody(t *rapid.T, r *rig) Body {
 		if rapid.Bool().Draw(t, "failed") {
 			b.Error = &wire.TaskError{Code: rapid.SampledFrom([]string{wire.CodeInternal, wire.CodePlanMismatch}).Draw(t, "code")}
 			if b.Error.Code == wire.CodeInternal {
-				b.Error.Failing = []wire.DiskID{sda().ID()}
+				b.Error.Failing, b.Error.Trace = []wire.DiskID{sda().ID()}, []string{"sda: flush: errno 5"}
 			}
 		}
 		return b

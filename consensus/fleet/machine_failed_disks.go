@@ -58,6 +58,6 @@ func taskErrorAtLevel(e *wire.TaskError, level int) *wire.TaskError {
 		return e
 	}
 	known := *e
-	known.Failing = nil
+	known.Failing, known.Trace = nil, nil
 	return &known
 }

@@ -13,7 +13,7 @@ func (r *rig) failWrite(task string) {
 	r.must(create(task))
 	r.must(r.approve(task))
 	r.must(r.start(task))
-	r.must(r.finish(task, &wire.TaskError{Code: wire.CodeVerifyFailed, Message: "it differs", Failing: []wire.DiskID{sda().ID()}}))
+	r.must(r.finish(task, &wire.TaskError{Code: wire.CodeVerifyFailed, Message: "it differs", Failing: []wire.DiskID{sda().ID()}, Trace: []string{"sda: flush: errno 5"}}))
 }
 
 func (r *rig) wantBadDisks(when, machine string, want ...wire.DiskID) {
@@ -92,7 +92,7 @@ func TestNoFaultIsStoredBeforeItsLevel(t *testing.T) {
 	r.must(AcceptHardware{MachineID: "m1", Faults: r.machine("m1").Faults()},
 		PutPolicy{ApprovalCap: 1, ApprovalWindow: maxWindow, SecondApprover: SecondNever, RefuseConcerns: new(true)})
 	m, task := r.machine("m1"), r.task("t1")
-	if m.FailedDisks != nil || m.Accepted != nil || task.Faults != nil || task.Error.Failing != nil || r.s.Policy().RefuseConcerns {
+	if m.FailedDisks != nil || m.Accepted != nil || task.Faults != nil || task.Error.Failing != nil || task.Error.Trace != nil || r.s.Policy().RefuseConcerns {
 		t.Errorf("machine %+v, task %+v, policy %+v", m, task, r.s.Policy())
 	}
 }

@@ -134,6 +134,7 @@ func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 		if t.Error.Code == wire.CodeDiskError && !t.Error.Replace {
 			cli.Row(w, "what to do", "replace the disk or choose another one, then retry")
 		}
+		showTrace(w, t)
 	}
 	for _, warning := range t.Warnings {
 		cli.ProseRow(w, "WARNING", warning)
@@ -400,4 +401,17 @@ func taskWatch(node *cli.Node) *cobra.Command {
 			}
 			return watch(cmd.Context(), c, node.JSON, ids, cmd.OutOrStdout())
 		})}
+}
+
+// showTrace gives what the disks and the kernel said last before a task failed.
+func showTrace(w io.Writer, t types.Task) {
+	if len(t.Error.Trace) == 0 {
+		return
+	}
+	label := "last commands"
+	for _, line := range t.Error.Trace {
+		cli.Row(w, label, line)
+		label = " "
+	}
+	cli.Row(w, "to report it", "run lpmos machine record "+t.MachineName+" before the machine restarts")
 }

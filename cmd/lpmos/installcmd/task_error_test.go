@@ -23,3 +23,14 @@ func TestTaskAdvisesAnotherDiskUnlessTheAgentHas(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedTaskShowsItsLastCommandsAndHowToReportThem(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	showTask(&out, types.Task{MachineName: "web-1", Error: &wire.TaskError{Trace: []string{"sda: flush: errno 5", "kernel: I/O error"}}}, false)
+	for _, want := range []string{"sda: flush: errno 5", "kernel: I/O error", "lpmos machine record web-1"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%q is not in\n%s", want, &out)
+		}
+	}
+}

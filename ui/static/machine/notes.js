@@ -41,18 +41,20 @@ function faults(page, now) {
     m?.checkup && healthNote(m.checkup, page.href('hardware'), m.storage?.text),
     row.stall && stallNote({ ...row.stall, hint: advise(page, row.stall.hint) }, now, consoleLink(app, row.machine)),
     m?.unseen_since && power?.state !== 'off' && h('p.note.bad', null, `Its system last answered on the network at ${stamp(m.unseen_since, now)}. Check its power, its cable and its console.`),
-    (t?.error || (m?.unfinished && !row.working)) && failureNote(m, t),
+    (t?.error || (m?.unfinished && !row.working)) && failureNote(page),
     held && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'Held: '), `${held.reason}.`),
       h('p', null, `It has been waiting since ${stamp(held.since, now)}, as its screen shows. Check its console, then release it.`)),
   ];
 }
 
-/** @param {any} m @param {any} t */
-function failureNote(m, t) {
+/** @param {Page} page */
+function failureNote({ full: m, task: t, actions }) {
   const left = t?.erase ? 'Its erase did not finish: it does not boot, and may still hold data.' : 'Its disk holds an unfinished install and does not boot.';
   return h('div.note.bad', null,
     t?.error && h('p', null, h('b', null, t.error.message), ' ', h('span.mono.soft', null, [t.error.code, t.error.details].filter(Boolean).join(' · '))),
-    m?.unfinished && h('p', null, left));
+    m?.unfinished && h('p', null, left),
+    t?.error?.trace && h('details', null, h('summary', null, 'The last commands'), h('pre', { tabIndex: 0 }, t.error.trace.join('\n')),
+      h('p', null, 'To report this, record the machine before it restarts. ', actions.button('recording', { small: true }))));
 }
 
 /** @param {Page} page @param {number} now */
