@@ -60,6 +60,7 @@ func (r *Reader) disks(ctx context.Context, disks []wire.Disk) []wire.DiskHealth
 		questions = append(questions, r.question(asking, d))
 	}
 	var list []wire.DiskHealth
+	places := placesOf(r.files())
 	for i, q := range questions {
 		if !q.silent {
 			r.await(asking, q)
@@ -68,7 +69,7 @@ func (r *Reader) disks(ctx context.Context, disks []wire.Disk) []wire.DiskHealth
 		if !q.silent {
 			h = q.answer
 		}
-		h.Disk = disks[i].ID()
+		h.Disk, h.Place = disks[i].ID(), places.of(disks[i])
 		list = append(list, h)
 	}
 	return list
@@ -141,7 +142,7 @@ func (r *Reader) ask(ctx context.Context, d wire.Disk) wire.DiskHealth {
 	case d.Transport == "sata" || d.Vendor == "": // the inventory drops the vendor "ATA"
 		h = ataHealth(disk, d.Rotational)
 	default:
-		h = scsiHealth(disk)
+		h = scsiHealth(disk, d)
 	}
 	if offer.RAID != "" && h.Grade != wire.GradeBad {
 		h.Grade, h.Reason = wire.GradeUnknown, "it is a volume of a RAID controller ("+offer.RAID+"), which hides the health of its disks"
@@ -185,14 +186,3 @@ func (g guarded) Send(c diskcmd.SCSICommand) (int, error) {
 		}
 	}
 }
-
-// plausible returns a temperature, or nil for the values that stand for "no sensor".
-func plausible(celsius int) *int {
-	if celsius <= 0 || celsius > 150 {
-		return nil
-	}
-	return &celsius
-}
-
-// wornOut is the fault of flash that has taken all the writes that it is rated for.
-const wornOut = "its rated endurance is used up"

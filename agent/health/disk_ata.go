@@ -1,113 +1,151 @@
 package health
 
 import (
-	"encoding/binary"
+	"cmp"
 
 	"github.com/lpmos/lpmos/agent/diskcmd"
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-const (
-	ataSMART      = 0xb0
-	smartReadData = 0xd0
-	smartStatus   = 0xda
-	// In the LBA of every SMART command, and of the answer of a healthy disk.
-	smartSignature = 0xc24f00
-	smartFailing   = 0x2cf400
-)
-
-// The attributes whose meaning vendors agree on.
-const (
-	attrReallocated   = 5
-	attrPowerOnHours  = 9
-	attrUncorrectable = 187
-	attrAirflow       = 190
-	attrTemperature   = 194
-	attrPending       = 197
-	attrOffline       = 198 // sectors that the disk's own scan could not read
-)
-
-// ataHealth takes the disk's own verdict, and the attributes that show damage long before that changes.
+// ataHealth takes the disk's own verdict, and the figures that show damage long before that changes: those
+// of the standard where the disk has them, and else its maker's.
 func ataHealth(d diskcmd.SCSI, rotational bool) wire.DiskHealth {
 	id, err := diskcmd.IdentifyATA(d)
-	switch {
-	case err != nil:
+	if err != nil {
 		return refusedDisk(err)
+	}
+	const rotationRate, solidState = 217, 1
+	disk := ataDisk{model: id.Model(), flash: !rotational || id[rotationRate] == solidState}
+
+	var e evidence
+	switch {
 	case !id.Bit(82, 0):
-		return unknownDisk("it has no SMART")
+		e.doubt("it has no SMART")
 	case !id.Bit(85, 0):
-		return unknownDisk("its SMART is switched off")
-	}
-
-	var faults []string
-	doubt := ""
-	status, err := diskcmd.SendATA(d, diskcmd.ATACommand{Command: ataSMART, Feature: smartStatus, LBA: smartSignature, Registers: true})
-	switch answer := status.LBA & 0xffff00; {
-	case err != nil:
-		doubt = "its SMART status cannot be read (" + err.Error() + ")"
-	case answer == smartFailing:
-		faults = append(faults, "it predicts its own failure")
-	case answer != smartSignature:
-		doubt = "its SMART status cannot be read (the answer is neither yes nor no)"
-	}
-
-	raw := ataAttributes(d)
-	h := ataFigures(raw)
-	if unreadable := max(raw[attrPending], raw[attrOffline]); unreadable > 0 {
-		faults = append(faults, "it cannot read "+plain.Count(unreadable, "sector"))
-	}
-	// Flash replaces blocks as it ages, and its own verdict says when there are too many.
-	if rotational && raw[attrReallocated] > 0 {
-		faults = append(faults, "it has replaced "+plain.Count(raw[attrReallocated], "bad sector"))
-	}
-	if raw[attrUncorrectable] > 0 {
-		faults = append(faults, "it has had "+plain.Count(raw[attrUncorrectable], "media error"))
-	}
-	h.Grade, h.Reason = verdict(faults, doubt)
-	return h
-}
-
-// ataAttributes returns the raw values by attribute, without the upper bytes, where vendors keep
-// other things. It returns none if they cannot be trusted.
-func ataAttributes(d diskcmd.SCSI) map[byte]uint64 {
-	const first, size, count = 2, 12, 30
-	data := make([]byte, 512)
-	_, err := diskcmd.SendATA(d, diskcmd.ATACommand{Command: ataSMART, Feature: smartReadData, LBA: smartSignature, In: data})
-	if err != nil || diskcmd.Checksum(data) != 0 {
-		return nil
-	}
-	raw := map[byte]uint64{}
-	for i := range count {
-		entry := data[first+i*size:]
-		value := uint64(binary.LittleEndian.Uint32(entry[5:]))
-		switch id := entry[0]; id {
-		case attrAirflow, attrTemperature:
-			raw[id] = value & 0xff
-		case attrReallocated, attrUncorrectable:
-			raw[id] = value & 0xffff
-		case attrPowerOnHours, attrPending, attrOffline:
-			raw[id] = value & 0xffffff
+		e.doubt("its SMART is switched off")
+	default:
+		e.ataStatus(d)
+		disk.attributes, err = readAttributes(d)
+		if err != nil {
+			e.doubt("its SMART attributes cannot be read (" + err.Error() + ")")
 		}
 	}
-	return raw
+	disk.statistics, err = readStatistics(d, id)
+	if err != nil {
+		e.doubt("its device statistics cannot be read (" + err.Error() + ")")
+	}
+	if len(disk.attributes) == 0 && disk.statistics.uncorrectable == nil {
+		e.doubt("it gives no count of errors")
+	}
+
+	e.Celsius, e.PowerOnHours = disk.celsius(), disk.hours()
+	disk.judgeSectors(&e)
+	disk.judgeErrors(&e)
+	disk.judgeWear(&e)
+	return e.health()
 }
 
-func ataFigures(raw map[byte]uint64) wire.DiskHealth {
-	h := wire.DiskHealth{Celsius: plausible(int(raw[attrTemperature]))}
-	if h.Celsius == nil {
-		h.Celsius = plausible(int(raw[attrAirflow]))
+// ataStatus asks for the disk's own verdict.
+func (e *evidence) ataStatus(d diskcmd.SCSI) {
+	const failing = 0x2cf400
+	status, err := diskcmd.SendATA(d, diskcmd.ATACommand{Command: diskcmd.ATASMART, Feature: diskcmd.SMARTStatus, LBA: diskcmd.SMARTSignature, Registers: true})
+	answer := status.LBA & 0xffff00
+	switch {
+	case err != nil:
+		e.doubt("its SMART status cannot be read (" + err.Error() + ")")
+	case answer == failing:
+		e.fault("it predicts its own failure")
+	case answer != diskcmd.SMARTSignature:
+		e.doubt("its SMART status cannot be read (the answer is neither yes nor no)")
 	}
-	if hours, given := raw[attrPowerOnHours]; given {
-		h.PowerOnHours = &hours
+}
+
+// ataDisk is what an ATA disk has said about itself.
+type ataDisk struct {
+	model      string
+	flash      bool
+	attributes map[byte]attribute
+	statistics statistics
+}
+
+func (d ataDisk) celsius() *int {
+	return cmp.Or(plausible(int(byte(d.attributes[attrTemperature].raw))), plausible(int(byte(d.attributes[attrAirflow].raw))), d.statistics.celsius)
+}
+
+func (d ataDisk) hours() *uint64 {
+	// More than 30 years are minutes or seconds, or the 894,000 hours that an Intel 520 starts with.
+	const mostHours = 30 * 365 * 24
+	if hours := d.statistics.hours; hours != nil && *hours <= mostHours {
+		return hours
 	}
-	if errors, given := raw[attrUncorrectable]; given {
-		h.MediaErrors = &errors
+	a, given := d.attributes[attrPowerOnHours]
+	hours := a.raw & 0xffffff // some keep fractions of an hour above
+	if !given || hours > mostHours {
+		return nil
 	}
-	reallocated, hasReallocated := raw[attrReallocated]
-	pending, hasPending := raw[attrPending]
-	if hasReallocated || hasPending {
-		h.BadSectors = new(reallocated + pending)
+	return &hours
+}
+
+// judgeSectors prefers the attributes, which count physical sectors. The statistics count logical ones.
+func (d ataDisk) judgeSectors(e *evidence) {
+	pending := firstCount(d.count(attrPending, e), d.statistics.pending)
+	unreadable := max(orZero(pending), orZero(d.count(attrOffline, e)))
+	if unreadable > 0 {
+		e.fault("it cannot read " + plain.Count(unreadable, "sector"))
 	}
-	return h
+
+	replaced := d.statistics.reallocated
+	if a, given := d.attributes[attrReallocated]; given {
+		replaced = firstCount(new(a.raw&0xffff), replaced) // some keep the number of spare sectors above
+	}
+	if replaced != nil {
+		e.replacedSectors(*replaced, d.flash)
+	}
+	if pending != nil {
+		e.BadSectors = new(orZero(replaced) + *pending)
+	}
+}
+
+func (d ataDisk) judgeErrors(e *evidence) {
+	standard := d.statistics.uncorrectable
+	errors := firstCount(standard, d.count(attrUncorrectable, e))
+	switch {
+	case errors == nil:
+	case d.flash && standard != nil && *standard != *errors:
+		// It may count errors that the disk has made good from its own parity.
+		e.doubt(unclearAttribute(attrUncorrectable, *errors))
+		e.mediaErrors(*standard)
+	default:
+		e.mediaErrors(*errors)
+	}
+}
+
+func (d ataDisk) judgeWear(e *evidence) {
+	// The standard makes 255 stand for any greater wear, but the Intel 330 and 520 say so from their first day.
+	const saturated = 255
+	standard, makers := d.statistics.percentUsed, d.wearByMaker()
+	switch {
+	case standard != nil && *standard != saturated:
+		e.wear(*standard)
+	case makers != nil:
+		e.wear(*makers)
+	case standard != nil:
+		e.doubt("it gives its wear as 255 %, which some disks do whatever their state")
+	}
+}
+
+// firstCount returns a, unless that is nil or 0 and there is b.
+func firstCount(a, b *uint64) *uint64 {
+	if orZero(a) == 0 && b != nil {
+		return b
+	}
+	return a
+}
+
+func orZero(n *uint64) uint64 {
+	if n == nil {
+		return 0
+	}
+	return *n
 }

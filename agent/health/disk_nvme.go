@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 
 	"github.com/lpmos/lpmos/agent/diskcmd"
-	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -26,6 +25,9 @@ func nvmeHealth(d diskcmd.NVMe) wire.DiskHealth {
 	if err != nil {
 		return refusedDisk(err)
 	}
+	if isAll(log, 0) || isAll(log, 0xff) {
+		return unknownDisk("its SMART log is empty")
+	}
 	warnings, spare, leastSpare, used := log[0], log[3], log[4], int(log[5])
 	kelvin := int(binary.LittleEndian.Uint16(log[1:]))
 	hours, mediaErrors := binary.LittleEndian.Uint64(log[128:]), binary.LittleEndian.Uint64(log[160:])
@@ -33,19 +35,14 @@ func nvmeHealth(d diskcmd.NVMe) wire.DiskHealth {
 		warnings |= 1
 	}
 
-	var faults []string
+	var e evidence
 	for bit, fault := range nvmeWarnings {
 		if warnings>>bit&1 != 0 {
-			faults = append(faults, fault)
+			e.fault(fault)
 		}
 	}
-	if used >= 100 {
-		faults = append(faults, wornOut)
-	}
-	if mediaErrors > 0 {
-		faults = append(faults, "it has had "+plain.Count(mediaErrors, "media error"))
-	}
-	h := wire.DiskHealth{Celsius: plausible(kelvin - 273), PowerOnHours: &hours, PercentUsed: &used, MediaErrors: &mediaErrors}
-	h.Grade, h.Reason = verdict(faults, "")
-	return h
+	e.Celsius, e.PowerOnHours = plausible(kelvin-273), &hours
+	e.wear(used)
+	e.mediaErrors(mediaErrors)
+	return e.health()
 }

@@ -3,87 +3,115 @@ package health
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/lpmos/lpmos/agent/diskcmd"
-	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // Log pages.
 const (
-	pageList        = 0x00
-	pageWriteErrors = 0x02
-	pageReadErrors  = 0x03
-	pageTemperature = 0x0d
-	pageSolidState  = 0x11
-	pageBackground  = 0x15
-	pageExceptions  = 0x2f
+	pageList         = 0x00
+	pageWriteErrors  = 0x02
+	pageReadErrors   = 0x03
+	pageVerifyErrors = 0x05
+	pageTemperature  = 0x0d
+	pageSolidState   = 0x11
+	pageBackground   = 0x15
+	pageExceptions   = 0x2f
+	pageFactory      = 0x3e // Seagate's and Hitachi's own
 )
 
 // scsiHealth takes the disk's own verdict from the page "Informational Exceptions", and figures from
-// the other pages that it has.
-func scsiHealth(d diskcmd.SCSI) wire.DiskHealth {
-	pages, err := logSense(d, pageList)
+// the other pages that it has and from its list of grown defects.
+func scsiHealth(d diskcmd.SCSI, disk wire.Disk) wire.DiskHealth {
+	listed, err := logSense(d, pageList)
 	if err != nil {
 		return refusedDisk(err)
 	}
-	// Only listed pages are asked for: some firmware takes the others badly.
-	var listed [256]bool
-	for _, page := range pages {
-		listed[page] = true
-	}
-	parameter := func(page byte, code uint16) []byte {
-		if !listed[page] {
-			return nil
-		}
-		body, _ := logSense(d, page) // a page that is refused has no parameters
-		return logParameter(body, code)
-	}
+	log := scsiLog{d, listed}
 
-	var h wire.DiskHealth
-	faults, doubt := scsiException(parameter(pageExceptions, 0))
-	if p := parameter(pageTemperature, 0); len(p) >= 2 {
-		h.Celsius = plausible(int(p[1]))
-	}
-	if p := parameter(pageBackground, 0); len(p) >= 4 {
-		h.PowerOnHours = new(bigEndian(p[:4]) / 60)
-	}
-	if p := parameter(pageSolidState, 1); len(p) >= 4 {
-		h.PercentUsed = new(int(p[3]))
-		if *h.PercentUsed >= 100 {
-			faults = append(faults, wornOut)
+	var e evidence
+	needed := func(page byte, code uint16) []byte {
+		p, err := log.parameter(page, code)
+		if err != nil {
+			e.doubt(fmt.Sprintf("its log page 0x%02x cannot be read (%v)", page, err))
 		}
+		return p
+	}
+	e.scsiException(needed(pageExceptions, 0))
+	if p := needed(pageSolidState, 1); len(p) >= 4 {
+		e.wear(int(p[3]))
 	}
 	const uncorrected = 6
-	reads, writes := parameter(pageReadErrors, uncorrected), parameter(pageWriteErrors, uncorrected)
-	if len(reads)+len(writes) > 0 {
-		h.MediaErrors = new(bigEndian(reads) + bigEndian(writes))
-		if *h.MediaErrors > 0 {
-			faults = append(faults, "it has had "+plain.Count(*h.MediaErrors, "media error"))
-		}
+	reads, writes, verifies := needed(pageReadErrors, uncorrected), needed(pageWriteErrors, uncorrected), needed(pageVerifyErrors, uncorrected)
+	if len(reads)+len(writes)+len(verifies) > 0 {
+		e.mediaErrors(bigEndian(reads) + bigEndian(writes) + bigEndian(verifies))
 	}
-	h.Grade, h.Reason = verdict(faults, doubt)
-	return h
+	defects, err := diskcmd.GrownDefects(d)
+	switch {
+	case err == nil:
+		e.replacedSectors(defects, !disk.Rotational)
+	case disk.Rotational: // flash need not keep such a list
+		e.doubt("its list of grown defects cannot be read (" + err.Error() + ")")
+	}
+	e.Celsius, e.PowerOnHours = log.celsius(), log.hours(disk.Vendor)
+	return e.health()
 }
 
 // scsiException reads the sense code that the disk would raise.
-func scsiException(p []byte) (faults []string, doubt string) {
+func (e *evidence) scsiException(p []byte) {
 	const warning, prediction = 0x0b, 0x5d
 	if len(p) < 2 {
-		return nil, "it does not tell whether it expects to fail"
+		e.doubt("it does not tell whether it expects to fail")
+		return
 	}
 	code := fmt.Sprintf("(sense %02x/%02x)", p[0], p[1])
 	switch {
 	case p[0] == 0:
-		return nil, ""
 	case p[0] == prediction:
-		return []string{"it predicts its own failure " + code}, ""
+		e.fault("it predicts its own failure " + code)
 	case p[0] == warning && p[1] == 1:
-		return []string{"its temperature is outside its limits"}, ""
+		e.fault("its temperature is outside its limits")
 	case p[0] == warning:
-		return []string{"it reports a warning " + code}, ""
+		e.fault("it reports a warning " + code)
+	default:
+		e.doubt("it reports a state that has no known meaning " + code)
 	}
-	return nil, "it reports a state that has no known meaning " + code
+}
+
+// scsiLog reads only the pages that a disk lists: some firmware takes the others badly.
+type scsiLog struct {
+	disk   diskcmd.SCSI
+	listed []byte
+}
+
+// parameter is nil if the disk does not have it.
+func (l scsiLog) parameter(page byte, code uint16) ([]byte, error) {
+	if !slices.Contains(l.listed, page) {
+		return nil, nil
+	}
+	body, err := logSense(l.disk, page)
+	return logParameter(body, code), err
+}
+
+func (l scsiLog) celsius() *int {
+	p, _ := l.parameter(pageTemperature, 0) // no grade depends on it
+	if len(p) < 2 {
+		return nil
+	}
+	return plausible(int(p[1]))
+}
+
+func (l scsiLog) hours(vendor string) *uint64 {
+	minutes, _ := l.parameter(pageBackground, 0) // no grade depends on it
+	if len(minutes) < 4 && (vendor == "SEAGATE" || vendor == "HITACHI") {
+		minutes, _ = l.parameter(pageFactory, 0)
+	}
+	if len(minutes) < 4 {
+		return nil
+	}
+	return new(bigEndian(minutes[:4]) / 60)
 }
 
 // logSense returns the start of a log page without its header. All that is read here lies there.

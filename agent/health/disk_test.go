@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/diskcmd"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -15,7 +16,8 @@ var (
 	nvme     = wire.Disk{Name: "nvme0n1", Serial: "N", Transport: "nvme"}
 	hardDisk = wire.Disk{Name: "sda", Serial: "A", Transport: "sata", Rotational: true}
 	ssdOnHBA = wire.Disk{Name: "sdb", Serial: "B", Transport: "scsi"}
-	sas      = wire.Disk{Name: "sdc", Serial: "C", Transport: "sas", Vendor: "SEAGATE"}
+	sas      = wire.Disk{Name: "sdc", Serial: "C", Transport: "sas", Vendor: "SEAGATE", Rotational: true}
+	sasSSD   = wire.Disk{Name: "sdf", Serial: "F", Transport: "sas", Vendor: "ACME"}
 	volume   = wire.Disk{Name: "sdd", Serial: "D", Transport: "scsi", Vendor: "DELL", Erasing: &wire.EraseOffer{RAID: "megaraid_sas"}}
 )
 
@@ -31,6 +33,8 @@ func read(ctx context.Context, r *Reader, disks ...wire.Disk) []wire.DiskHealth 
 
 func TestGradesOfDisks(t *testing.T) {
 	const good, bad, unknown = wire.GradeGood, wire.GradeBad, wire.GradeUnknown
+	sound, noList := exception(0, 0), map[byte]error{0x37: illegal, 0xb7: illegal}
+	otherFormat := &diskcmd.SCSIError{Status: diskcmd.StatusCheckCondition, Sense: diskcmd.Sense{Key: diskcmd.KeyRecovered, ASC: 0x1c}}
 	for name, c := range map[string]struct {
 		disk   wire.Disk
 		fake   *fakeDisk
@@ -44,6 +48,7 @@ func TestGradesOfDisks(t *testing.T) {
 		"NVMe, worn":           {nvme, &fakeDisk{log: nvmeLog(map[int]byte{5: 100})}, bad, wornOut},
 		"NVMe, media errors":   {nvme, &fakeDisk{log: nvmeLog(map[int]byte{160: 2})}, bad, "2 media errors"},
 		"NVMe, logged refusal": {nvme, &fakeDisk{log: nvmeLog(map[int]byte{176: 9})}, good, ""},
+		"NVMe, all zeros":      {nvme, &fakeDisk{log: []byte{}}, unknown, "empty"},
 		"NVMe, refusing":       {nvme, &fakeDisk{}, unknown, "0x4002"},
 
 		"ATA":                        {hardDisk, &fakeDisk{isATA: true, status: 0xc24f00, attributes: raw{1: 1 << 30, 5: 7 << 32}}, good, ""},
@@ -53,21 +58,31 @@ func TestGradesOfDisks(t *testing.T) {
 		"ATA, media errors":          {hardDisk, &fakeDisk{isATA: true, status: 0xc24f00, attributes: raw{187: 3}}, bad, "3 media errors"},
 		"ATA, reallocated":           {hardDisk, &fakeDisk{isATA: true, status: 0xc24f00, attributes: raw{5: 2}}, bad, "replaced 2 bad sectors"},
 		"ATA, flash that has aged":   {ssdOnHBA, &fakeDisk{isATA: true, status: 0xc24f00, attributes: raw{5: 2}}, good, ""},
-		"ATA, garbled attributes":    {hardDisk, &fakeDisk{isATA: true, status: 0xc24f00, attributes: raw{197: 8}, garbled: true}, good, ""},
+		"ATA, garbled attributes":    {hardDisk, &fakeDisk{isATA: true, status: 0xc24f00, attributes: raw{197: 8}, garbled: true}, unknown, "checksum is wrong"},
 		"ATA, garbled status":        {hardDisk, &fakeDisk{isATA: true, status: 0x64add7}, unknown, "neither yes nor no"},
 		"ATA, SMART off":             {hardDisk, &fakeDisk{isATA: true, smartOff: true}, unknown, "switched off"},
 		"a good SSD behind MegaRAID": {ssdOnHBA, &fakeDisk{isATA: true, attributes: raw{5: 0, 197: 0}}, unknown, "the controller does not pass on"},
-		"a bad SSD behind MegaRAID":  {ssdOnHBA, &fakeDisk{isATA: true, attributes: raw{197: 5}}, bad, "5 sectors"},
+		"a bad SSD behind MegaRAID":  {ssdOnHBA, &fakeDisk{isATA: true, model: "INTEL SSD", attributes: raw{197: 5}}, bad, "5 sectors"},
 
-		"SCSI":                {sas, &fakeDisk{pages: exception(0, 0)}, good, ""},
-		"SCSI, after a reset": {sas, &fakeDisk{pages: exception(0, 0), news: 2}, good, ""},
-		"SCSI, endless news":  {sas, &fakeDisk{news: 1000}, unknown, "06/29/00"},
-		"SCSI, failing":       {sas, &fakeDisk{pages: exception(0x5d, 0x10)}, bad, "predicts its own failure (sense 5d/10)"},
-		"SCSI, hot":           {sas, &fakeDisk{pages: exception(0x0b, 1)}, bad, "temperature"},
-		"SCSI, no verdict":    {sas, &fakeDisk{pages: map[byte][]byte{}}, unknown, "whether it expects to fail"},
-		"SCSI, no log":        {sas, &fakeDisk{}, unknown, "05/20/00"},
-		"a RAID volume":       {volume, &fakeDisk{pages: exception(0, 0)}, unknown, "RAID controller (megaraid_sas)"},
-		"a failing volume":    {volume, &fakeDisk{pages: exception(0x5d, 0)}, bad, "predicts"},
+		"SCSI":                      {sas, &fakeDisk{pages: exception(0, 0)}, good, ""},
+		"SCSI, after a reset":       {sas, &fakeDisk{pages: exception(0, 0), news: 2}, good, ""},
+		"SCSI, endless news":        {sas, &fakeDisk{news: 1000}, unknown, "06/29/00"},
+		"SCSI, failing":             {sas, &fakeDisk{pages: exception(0x5d, 0x10)}, bad, "predicts its own failure (sense 5d/10)"},
+		"SCSI, hot":                 {sas, &fakeDisk{pages: exception(0x0b, 1)}, bad, "temperature"},
+		"SCSI, no verdict":          {sas, &fakeDisk{pages: map[byte][]byte{}}, unknown, "whether it expects to fail"},
+		"SCSI, no log":              {sas, &fakeDisk{}, unknown, "05/20/00"},
+		"SCSI, a refused page":      {sas, &fakeDisk{pages: map[byte][]byte{pageExceptions: sound[pageExceptions], pageReadErrors: nil}}, unknown, "page 0x03 cannot be read"},
+		"SCSI, a failed verify":     {sas, &fakeDisk{pages: map[byte][]byte{pageVerifyErrors: {0, 6, 2, 1, 4}}}, bad, "4 media errors"},
+		"SCSI, grown defects":       {sas, &fakeDisk{pages: sound, defects: []byte{0x0c, 1, 8}}, bad, "replaced 33 bad sectors"},
+		"SCSI, the short command":   {sas, &fakeDisk{pages: sound, defects: []byte{0x0c, 0, 8}, defectsFail: map[byte]error{0xb7: illegal}}, bad, "replaced 1 bad sector"},
+		"SCSI, its own format":      {sas, &fakeDisk{pages: sound, defects: []byte{0x08, 0, 12}, defectsFail: map[byte]error{0xb7: otherFormat}}, bad, "replaced 3 bad sectors"},
+		"SCSI, a vendor's format":   {sas, &fakeDisk{pages: sound, defects: []byte{0x0e, 0, 16}}, unknown, "cannot be counted"},
+		"SCSI, factory defects":     {sas, &fakeDisk{pages: sound, defects: []byte{0x1c, 9, 0}}, unknown, "another list"},
+		"SCSI, no list":             {sas, &fakeDisk{pages: sound, defectsFail: noList}, unknown, "grown defects cannot be read"},
+		"SCSI, flash with no list":  {sasSSD, &fakeDisk{pages: sound, defectsFail: noList}, good, ""},
+		"SCSI, flash that has aged": {sasSSD, &fakeDisk{pages: sound, defects: []byte{0x0c, 0, 80}}, good, ""},
+		"a RAID volume":             {volume, &fakeDisk{pages: exception(0, 0)}, unknown, "RAID controller (megaraid_sas)"},
+		"a failing volume":          {volume, &fakeDisk{pages: exception(0x5d, 0)}, bad, "predicts"},
 
 		"virtio":         {wire.Disk{Name: "vda", Transport: "virtio"}, nil, unknown, "this kind of disk"},
 		"USB":            {wire.Disk{Name: "sde", Transport: "usb"}, nil, unknown, "USB"},
@@ -95,13 +110,15 @@ func TestFiguresOfDisks(t *testing.T) {
 		nvme.Name:     {log: nvmeLog(nil)},
 		ssdOnHBA.Name: {isATA: true, status: 0xc24f00, attributes: raw{5: 2, 9: 77<<32 | 1234, 194: 45<<32 | 20<<16 | 31}},
 		sas.Name:      {pages: everyPage},
+		"sdg":         {pages: map[byte][]byte{pageFactory: {0, 0, 0, 4, 0, 0, 2, 0x58}}},
 	})
 	want := []string{
 		`"celsius":40,"power_on_hours":200,"percent_used":3,"media_errors":0}`,
 		`"celsius":31,"power_on_hours":1234,"bad_sectors":2}`,
-		`257 media errors","celsius":38,"power_on_hours":5,"percent_used":7,"media_errors":257}`,
+		`257 media errors","celsius":38,"power_on_hours":5,"percent_used":7,"media_errors":257,"bad_sectors":0}`,
+		`"power_on_hours":10,"bad_sectors":0}`,
 	}
-	for i, h := range read(t.Context(), r, nvme, ssdOnHBA, sas) {
+	for i, h := range read(t.Context(), r, nvme, ssdOnHBA, sas, wire.Disk{Name: "sdg", Vendor: "SEAGATE"}) {
 		if got, _ := json.Marshal(h); !strings.HasSuffix(string(got), want[i]) {
 			t.Errorf("got %s, want it to end in %s", got, want[i])
 		}
@@ -132,7 +149,7 @@ func TestADiskIsAskedOnceAMinute(t *testing.T) {
 func TestADiskThatHangsIsWaitedForOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wakes := make(chan struct{})
-		hanging := &fakeDisk{isATA: true, status: 0xc24f00, before: func() { <-wakes }}
+		hanging := &fakeDisk{isATA: true, status: 0xc24f00, attributes: raw{5: 0}, before: func() { <-wakes }}
 		r := readerOf(t, map[string]*fakeDisk{hardDisk.Name: hanging, nvme.Name: {log: nvmeLog(nil)}})
 		began := time.Now()
 		for range 3 {
@@ -156,7 +173,7 @@ func TestADiskThatHangsIsWaitedForOnce(t *testing.T) {
 func TestNoCommandFollowsAnInterruption(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, interrupt := context.WithCancel(t.Context())
-		disk := &fakeDisk{isATA: true, status: 0xc24f00, before: interrupt}
+		disk := &fakeDisk{isATA: true, status: 0xc24f00, attributes: raw{5: 0}, before: interrupt}
 		r := readerOf(t, map[string]*fakeDisk{hardDisk.Name: disk})
 		read(ctx, r, hardDisk)
 		synctest.Wait()
@@ -174,12 +191,23 @@ func FuzzAnswersOfDisks(f *testing.F) {
 		f.Add(body)
 	}
 	f.Add(nvmeLog(nil))
+	f.Add(statisticsPage(statisticsErrors, 0x08, given|3))
 	f.Fuzz(func(t *testing.T, answer []byte) {
 		disk := &fakeDisk{log: answer, pages: map[byte][]byte{}}
 		for page := range everyPage {
 			disk.pages[page] = answer
 		}
-		for _, h := range []wire.DiskHealth{nvmeHealth(disk), scsiHealth(disk)} {
+		if len(answer) >= 3 {
+			disk.defects = answer
+		}
+		ata := &fakeDisk{isATA: true, status: 0xc24f00, attributes: raw{}, statistics: map[byte][]byte{}}
+		for page := range byte(8) {
+			ata.statistics[page] = answer
+		}
+		for _, id := range []byte{5, 9, 187, 194, 197, 198} {
+			ata.attributes[id] = bigEndian(answer) >> 16
+		}
+		for _, h := range []wire.DiskHealth{nvmeHealth(disk), scsiHealth(disk, sas), ataHealth(ata, true), ataHealth(ata, false)} {
 			if (h.Grade == wire.GradeGood) != (h.Reason == "") {
 				t.Errorf("%s, because %q", h.Grade, h.Reason)
 			}

@@ -74,7 +74,7 @@ func (r *Reader) files() sysfs.Files {
 // Read grades what the inventory lists, with one port for each card, in their order. It may be called
 // every few seconds. Once ctx has ended, no more commands go to disks.
 func (r *Reader) Read(ctx context.Context, inv wire.Inventory) wire.Readings {
-	readings := wire.Readings{Disks: r.disks(ctx, inv.Disks), Memory: gradeMemory(inv.Memory, CountErrors(r.files()))}
+	readings := wire.Readings{Disks: r.disks(ctx, inv.Disks), Memory: gradeMemory(inv.Memory, inv.PCI, CountErrors(r.files()))}
 	for _, card := range inv.NICs {
 		readings.Ports = append(readings.Ports, r.port(card))
 	}

@@ -1,9 +1,13 @@
 package health
 
 import (
+	"cmp"
 	"encoding/binary"
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -15,14 +19,23 @@ var illegal = &diskcmd.SCSIError{Status: diskcmd.StatusCheckCondition, Sense: di
 
 // fakeDisk refuses what it has no answer for.
 type fakeDisk struct {
-	log        []byte          // NVMe
-	pages      map[byte][]byte // SCSI, without headers
+	log  []byte // NVMe
+	news int    // unit attentions that come first
+
+	pages       map[byte][]byte // SCSI, without headers; one that is nil is listed and refused
+	defects     []byte          // the flags of the list, and its length in two bytes; nil: an empty list
+	defectsFail map[byte]error  // by opcode
+
 	isATA      bool
+	model      string
 	smartOff   bool
-	status     uint64 // the LBA in the answer to SMART RETURN STATUS; 0: the controller drops it
-	attributes map[byte]uint64
-	garbled    bool // the attributes' checksum is wrong
-	news       int  // unit attentions that come first
+	status     uint64          // the LBA in the answer to SMART RETURN STATUS; 0: the controller drops it
+	attributes map[byte]uint64 // raw values
+	marks      map[byte]byte   // their values, if not 100
+	garbled    bool            // the attributes' checksum is wrong
+	statistics map[byte][]byte // pages; one that is nil is listed and refused
+	refuses    []byte          // ATA commands, and features of SMART
+	hangs      bool            // it must not be asked for the directory of its logs
 
 	before   func() // each command
 	commands atomic.Int32
@@ -55,6 +68,9 @@ func (f *fakeDisk) Send(c diskcmd.SCSICommand) (int, error) {
 	if command, isATA := diskcmd.ParseATACommand(c); isATA && f.isATA {
 		return len(c.In), f.ata(command)
 	}
+	if c.CDB[0] == 0x37 || c.CDB[0] == 0xb7 {
+		return f.defectList(c)
+	}
 	if c.CDB[0] != 0x4d || f.pages == nil {
 		return 0, illegal
 	}
@@ -64,16 +80,65 @@ func (f *fakeDisk) Send(c diskcmd.SCSICommand) (int, error) {
 		for listed := range f.pages {
 			body = append(body, listed)
 		}
+	} else if body == nil {
+		return 0, illegal
 	}
 	return copy(c.In, append([]byte{page, 0, byte(len(body) >> 8), byte(len(body))}, body...)), nil
 }
 
+func (f *fakeDisk) defectList(c diskcmd.SCSICommand) (int, error) {
+	list := f.defects
+	if list == nil {
+		list = []byte{0x0c, 0, 0}
+	}
+	header := []byte{0, list[0], list[1], list[2]}
+	if c.CDB[0] == 0xb7 {
+		header = []byte{0, list[0], 0, 0, 0, 0, list[1], list[2]}
+	}
+	return copy(c.In, header), f.defectsFail[c.CDB[0]]
+}
+
+func (f *fakeDisk) ataLog(log byte, first int, out []byte) error {
+	if log == 0 {
+		if f.hangs {
+			panic("the disk was asked for its directory")
+		}
+		if f.statistics != nil {
+			out[8] = 8
+		}
+		return nil
+	}
+	if log != 4 || f.statistics == nil {
+		return illegal
+	}
+	for i := range len(out) / 512 {
+		number := byte(first + i)
+		page, listed := f.statistics[number]
+		if !listed && number == 0 {
+			page = append([]byte{1, 0, 0, 0, 0, 0, 0, 0, byte(len(f.statistics) + 1), 0}, slices.Sorted(maps.Keys(f.statistics))...)
+		}
+		if listed && page == nil {
+			return illegal
+		}
+		copy(out[512*i:][:512], page)
+	}
+	return nil
+}
+
 func (f *fakeDisk) ata(c diskcmd.ATACommand) error {
-	isSMART := c.Command == 0xb0 && c.LBA == 0xc24f00
+	isSMART := c.Command == 0xb0 && c.LBA&^0xff == 0xc24f00 && !f.smartOff
 	switch {
+	case slices.Contains(f.refuses, c.Command) || isSMART && slices.Contains(f.refuses, byte(c.Feature)):
+		return illegal
+	case c.Command == 0x2f && c.Extended:
+		return f.ataLog(byte(c.LBA), int(c.LBA>>8), c.In)
+	case isSMART && c.Feature == 0xd5:
+		return f.ataLog(byte(c.LBA), 0, c.In)
 	case c.Command == diskcmd.ATAIdentify:
-		copy(c.In[54:], "DISK")
-		c.In[2*82] = 1
+		for i, letter := range []byte(fmt.Sprintf("%-40s", cmp.Or(f.model, "DISK"))) {
+			c.In[54+(i^1)] = letter
+		}
+		c.In[2*82], c.In[2*84] = 1, 0x21
 		if !f.smartOff {
 			c.In[2*85] = 1
 		}
@@ -85,7 +150,11 @@ func (f *fakeDisk) ata(c diskcmd.ATACommand) error {
 	case isSMART && c.Feature == 0xd0:
 		entry := c.In[2:]
 		for id, raw := range f.attributes {
-			entry[0] = id
+			mark, given := f.marks[id]
+			if !given {
+				mark = 100
+			}
+			entry[0], entry[3] = id, mark
 			binary.LittleEndian.PutUint64(entry[5:], raw)
 			entry = entry[12:]
 		}

@@ -3,6 +3,8 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
@@ -62,10 +64,10 @@ func (e MemoryErrors) String() string {
 	return said + " in " + strings.Join(e.Modules, ", ")
 }
 
-func gradeMemory(mem wire.Memory, errors MemoryErrors) wire.MemoryHealth {
+func gradeMemory(mem wire.Memory, pci []wire.PCIDevice, errors MemoryErrors) wire.MemoryHealth {
 	h := wire.MemoryHealth{Counted: errors.Counted, Corrected: errors.Corrected, Uncorrected: errors.Uncorrected}
 	var faults []string
-	missing, doubt := missingMemory(mem)
+	missing, doubt := missingMemory(mem, pci)
 	h.MissingBytes = missing
 	if missing > 0 && doubt == "" {
 		faults = append(faults, fmt.Sprintf("%d GiB of its modules are not in use", missing/gib))
@@ -79,7 +81,7 @@ func gradeMemory(mem wire.Memory, errors MemoryErrors) wire.MemoryHealth {
 
 // missingMemory returns how much of the modules the kernel does not have. With a doubt, that may be
 // as it should be.
-func missingMemory(mem wire.Memory) (missing uint64, doubt string) {
+func missingMemory(mem wire.Memory, pci []wire.PCIDevice) (missing uint64, doubt string) {
 	var sum, smallest uint64
 	allPlain := true
 	for _, module := range mem.DIMMs {
@@ -94,8 +96,8 @@ func missingMemory(mem wire.Memory) (missing uint64, doubt string) {
 		return 0, "the firmware does not list all memory modules"
 	}
 
-	// The kernel's tables of pages take a 64th. What firmware and graphics reserve is not known, but a
-	// fault takes a whole module away, and they take less.
+	// The kernel's tables of pages take a 64th. What the firmware reserves is not known, but a fault
+	// takes a whole module away, and the firmware takes less.
 	gap := sum - min(sum, mem.TotalBytes+sum/64)
 	if gap < max(smallest*3/4, gib) {
 		return 0, ""
@@ -106,10 +108,40 @@ func missingMemory(mem wire.Memory) (missing uint64, doubt string) {
 	switch {
 	case !allPlain:
 		return missing, unused + ", which may be persistent memory or a cache"
+	case missing <= mostForGraphics(mem, pci):
+		return missing, unused + ", which its integrated graphics may have reserved; see the firmware's settings"
 	case several && missing == sum/2:
 		return missing, unused + ", exactly half, as with mirroring or sparing; see the firmware's settings"
 	case several && missing == sum/4:
 		return missing, unused + ", exactly a quarter, as with sparing; see the firmware's settings"
 	}
 	return missing, ""
+}
+
+// mostForGraphics is how much memory the firmware may have given to graphics in the processor. It does
+// not tell how much it has.
+func mostForGraphics(mem wire.Memory, pci []wire.PCIDevice) uint64 {
+	const intel, amd, amdGraphics = "8086", "1022", "1002"
+	// Only processors with graphics have LPDDR, but for a few on Arm. It is soldered, so no module comes loose.
+	if slices.ContainsFunc(mem.DIMMs, func(m wire.DIMM) bool { return strings.HasPrefix(m.Type, "LPDDR") }) {
+		return math.MaxUint64
+	}
+	for _, d := range pci {
+		if !strings.HasPrefix(d.Class, "03") {
+			continue
+		}
+		// A card is behind a bridge, and shares its address with no part of the processor.
+		device, _, _ := strings.Cut(d.Address, ".")
+		onRootBus := strings.HasPrefix(device, "0000:00:")
+		besideProcessor := slices.ContainsFunc(pci, func(other wire.PCIDevice) bool {
+			return other.Vendor == amd && strings.HasPrefix(other.Address, device+".")
+		})
+		switch {
+		case d.Vendor == amdGraphics && (onRootBus || besideProcessor):
+			return math.MaxUint64
+		case d.Vendor == intel && onRootBus:
+			return 2 * gib // it borrows the rest from the running system
+		}
+	}
+	return 0
 }

@@ -38,9 +38,35 @@ func TestMissingMemory(t *testing.T) {
 		"no modules listed":      {nil, 16, unknown, 0},
 		"too few listed":         {modules(1, 16, "DDR4"), 31, unknown, 0},
 	} {
-		got := gradeMemory(wire.Memory{TotalBytes: uint64(c.total * gib), DIMMs: c.modules}, MemoryErrors{})
+		got := gradeMemory(wire.Memory{TotalBytes: uint64(c.total * gib), DIMMs: c.modules}, nil, MemoryErrors{})
 		if got.Grade != c.grade || got.MissingBytes != c.missing*gib {
 			t.Errorf("%s: %s (%s) with %d GiB missing", name, got.Grade, got.Reason, got.MissingBytes/gib)
+		}
+	}
+}
+
+func TestMemoryThatGraphicsReserveIsNoFault(t *testing.T) {
+	display := func(address, vendor string) wire.PCIDevice {
+		return wire.PCIDevice{Address: address, Vendor: vendor, Class: "030000"}
+	}
+	usb := wire.PCIDevice{Address: "0000:05:00.3", Vendor: "1022", Class: "0c0330"}
+	for name, c := range map[string]struct {
+		modules []wire.DIMM
+		total   float64
+		pci     []wire.PCIDevice
+		grade   wire.Grade
+	}{
+		"soldered":              {modules(4, 4, "LPDDR5"), 11.5, nil, wire.GradeUnknown},
+		"a Ryzen":               {modules(2, 8, "DDR4"), 7.6, []wire.PCIDevice{display("0000:05:00.0", "1002"), usb}, wire.GradeUnknown},
+		"an older AMD":          {modules(2, 2, "DDR3"), 1.9, []wire.PCIDevice{display("0000:00:01.0", "1002")}, wire.GradeUnknown},
+		"Intel takes 2 GiB":     {modules(4, 2, "DDR4"), 5.8, []wire.PCIDevice{display("0000:00:02.0", "8086")}, wire.GradeUnknown},
+		"Intel takes no 16 GiB": {modules(4, 16, "DDR4"), 46.8, []wire.PCIDevice{display("0000:00:02.0", "8086")}, wire.GradeBad},
+		"a card has its own":    {modules(4, 16, "DDR4"), 46.8, []wire.PCIDevice{display("0000:03:00.0", "1002"), usb}, wire.GradeBad},
+		"so has a BMC":          {modules(4, 16, "DDR4"), 46.8, []wire.PCIDevice{display("0000:00:03.0", "1a03")}, wire.GradeBad},
+	} {
+		got := gradeMemory(wire.Memory{TotalBytes: uint64(c.total * gib), DIMMs: c.modules}, c.pci, MemoryErrors{})
+		if got.Grade != c.grade || strings.Contains(got.Reason, "graphics") != (c.grade == wire.GradeUnknown) {
+			t.Errorf("%s: %s (%s)", name, got.Grade, got.Reason)
 		}
 	}
 }

@@ -30,6 +30,28 @@ type DiskHealth struct {
 	PercentUsed  *int    `json:"percent_used,omitempty"` // of its endurance
 	MediaErrors  *uint64 `json:"media_errors,omitempty"`
 	BadSectors   *uint64 `json:"bad_sectors,omitempty"` // reallocated or pending
+	// Place is no part of the inventory, so that a disk which is moved voids no approval.
+	Place DiskPlace `json:"place,omitzero"`
+}
+
+// DiskPlace is where a disk sits, as far as the kernel knows.
+type DiskPlace struct {
+	Bay       string `json:"bay,omitempty"`       // as the enclosure numbers it
+	Enclosure string `json:"enclosure,omitempty"` // its logical identifier, in hex
+	Slot      string `json:"slot,omitempty"`      // the PCIe slot of an NVMe disk, as the firmware names it
+}
+
+// String is "bay 3 of enclosure 0x500…" or "PCIe slot 7", or "" if nothing is known.
+func (p DiskPlace) String() string {
+	switch {
+	case p.Bay != "" && p.Enclosure != "":
+		return "bay " + p.Bay + " of enclosure " + p.Enclosure
+	case p.Bay != "":
+		return "bay " + p.Bay
+	case p.Slot != "":
+		return "PCIe slot " + p.Slot
+	}
+	return ""
 }
 
 // MemoryHealth compares the modules with what the kernel has, and counts errors.
