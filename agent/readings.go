@@ -165,7 +165,7 @@ func (r *readings) send(ctx context.Context, now wire.Readings) {
 func gist(r wire.Readings) string {
 	bare := wire.Readings{Memory: wire.MemoryHealth{Grade: r.Memory.Grade}}
 	for _, d := range r.Disks {
-		bare.Disks = append(bare.Disks, wire.DiskHealth{Disk: d.Disk, Grade: d.Grade})
+		bare.Disks = append(bare.Disks, wire.DiskHealth{Disk: d.Disk, Grade: d.Grade, Place: d.Place})
 	}
 	for _, p := range r.Ports {
 		p.Reason = ""

@@ -134,6 +134,8 @@ func cabledTo(port string) wire.Readings {
 func TestReadingsAreSentAfterAReportAndWhenTheyAreNews(t *testing.T) {
 	w := newWatched(t)
 	w.start()
+	inBay := diskAt(wire.GradeBad, 31)
+	inBay.Disks[0].Place.Bay = "3" // a shelf may answer after its disks
 	for i, step := range []struct {
 		now  wire.Readings
 		sent int
@@ -141,6 +143,7 @@ func TestReadingsAreSentAfterAReportAndWhenTheyAreNews(t *testing.T) {
 		{diskAt(wire.GradeGood, 30), 1},
 		{diskAt(wire.GradeGood, 31), 0},
 		{diskAt(wire.GradeBad, 31), 1},
+		{inBay, 1},
 		{cabledTo("1"), 1},
 		{cabledTo("1"), 0},
 		{cabledTo("2"), 1},

@@ -56,6 +56,24 @@ func TestReadingsStayOutOfTheLogOfOlderNodes(t *testing.T) {
 	}
 }
 
+func TestABayIsKeptOnceEveryNodeKnowsBays(t *testing.T) {
+	r := newRig(t)
+	session := r.checkable()
+	sent := wire.Readings{Disks: []wire.DiskHealth{{Grade: wire.GradeGood, Place: wire.DiskPlace{Bay: "3"}}}}
+	before := r.c.index
+	for range 2 {
+		r.post(session, "/api/v1/agent/readings", sent)
+	}
+	if got := r.theMachine().Readings.Disks[0].Place; got.Bay != "" || r.c.index != before+1 {
+		t.Errorf("with older nodes, the place is %q after %d entries", got, r.c.index-before)
+	}
+	r.propose(fleet.RaiseLevel{Level: fleet.LevelPlans})
+	r.post(session, "/api/v1/agent/readings", sent)
+	if got := r.theMachine().Readings.Disks[0].Place; got.Bay != "3" {
+		t.Errorf("after the upgrade, the place is %q", got)
+	}
+}
+
 func TestAFlappingCableCannotFloodTheLog(t *testing.T) {
 	r := newRig(t)
 	session := r.checkable()

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -57,11 +58,36 @@ func (b NoteReadings) apply(s *State, c Command) (any, error) {
 		return nil, nil
 	}
 	m := *old
-	m.Readings = &DatedReadings{At: c.At, Readings: b.Readings}
+	m.Readings = &DatedReadings{At: c.At, Readings: s.KeptReadings(b.Readings)}
 	s.shared.readings(&m)
 	s.putMachine(&m, EventMachine)
 	s.followReadings(&m)
 	return nil, nil
+}
+
+// KeptReadings are readings without the fields that older nodes of the cluster would drop.
+func (s *State) KeptReadings(r wire.Readings) wire.Readings {
+	if s.level >= LevelPlans {
+		return r
+	}
+	r.Disks = slices.Clone(r.Disks)
+	for i := range r.Disks {
+		r.Disks[i].Place = wire.DiskPlace{}
+	}
+	return r
+}
+
+// PlaceOf is where the machine's agent last saw a disk.
+func (m *Machine) PlaceOf(disk wire.DiskID) wire.DiskPlace {
+	if m.Readings == nil || !disk.Known() {
+		return wire.DiskPlace{}
+	}
+	for _, h := range m.Readings.Disks {
+		if h.Disk == disk && h.Place != (wire.DiskPlace{}) { // there may be several paths to a disk
+			return h.Place
+		}
+	}
+	return wire.DiskPlace{}
 }
 
 // readings interns readings that no reader has seen yet.

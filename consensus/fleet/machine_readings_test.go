@@ -65,6 +65,21 @@ func TestReadingsVoidNoApproval(t *testing.T) {
 	}
 }
 
+func TestThePlaceOfADiskIsStoredFromItsLevelOn(t *testing.T) {
+	readings := failingDisk()
+	readings.Disks[0].Place.Bay = "3"
+	for _, c := range []struct {
+		raise RaiseLevel
+		bay   string
+	}{{RaiseLevel{Level: LevelConsent}, ""}, {RaiseLevel{Level: LevelPlans}, "3"}} {
+		r, b := newRig(t), report("boot-1", sda())
+		r.must(c.raise, b, NoteReadings{SessionHash: b.SessionHash, Readings: readings})
+		if got := r.s.Machine("m1").PlaceOf(sda().ID()); got.Bay != c.bay {
+			t.Errorf("at level %d, the disk is in %q", c.raise.Level, got)
+		}
+	}
+}
+
 func TestACheckBelongsToOneBootAndEnds(t *testing.T) {
 	r, b := checkable(t, "boot-1")
 	r.must(askCheck("c1", "m1", "unknown"), askCheck("c2", "m1"), NoteCheck{SessionHash: b.SessionHash, Result: wire.CheckResult{ID: "c2"}})

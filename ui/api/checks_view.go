@@ -99,7 +99,7 @@ func cablesCell(cables []checkup.Cable) string {
 		}
 		text := c.Name
 		if n := c.Neighbour; n != nil {
-			text = n.Switch + " " + n.Port
+			text = n.Switch + " " + c.PortName
 		}
 		if c.SpeedMbps > 0 {
 			text += " (" + checkup.Speed(c.SpeedMbps) + ")"
@@ -137,7 +137,8 @@ func checkupLines(c types.Checkup) (lines []types.CheckupLine) {
 	}
 	add("memory", c.Memory.Grade, c.Memory.String(), memoryFigures(c.Memory.Reading), trialText(c.Memory.Test))
 	for _, d := range c.Disks {
-		add("disk "+d.ID, d.Grade, d.String(), diskFigures(d.Reading), trialText(d.Test))
+		add("disk "+d.ID, d.Grade, d.String(), diskFigures(d.Reading), trialText(d.Test), placeText(d.Reading))
+		lines[len(lines)-1].Disk = d.Name
 	}
 	for _, cable := range c.Cables {
 		add("cable "+cable.Name, cable.Grade, linkText(cable), neighbourText(cable))
@@ -162,6 +163,13 @@ func diskFigures(h *wire.DiskHealth) string {
 	figures := slices.Concat(figure(h.Celsius, "%d °C"), figure(h.PowerOnHours, "%d hours on"), figure(h.PercentUsed, "%d %% worn"),
 		figure(h.MediaErrors, "%d media errors"), figure(h.BadSectors, "%d bad sectors"))
 	return strings.Join(figures, ", ")
+}
+
+func placeText(h *wire.DiskHealth) string {
+	if h == nil || h.Place.String() == "" {
+		return ""
+	}
+	return "in " + h.Place.String()
 }
 
 func figure[T int | uint64](value *T, format string) []string {
@@ -211,8 +219,8 @@ func neighbourText(c checkup.Cable) string {
 	case n == nil:
 		return ""
 	}
-	text := "switch " + n.Switch + ", port " + n.Port
-	if n.Description != "" && n.Description != n.Port {
+	text := "switch " + n.Switch + ", port " + c.PortName
+	if n.Description != "" && n.Description != c.PortName {
 		text += " (" + n.Description + ")"
 	}
 	if n.VLAN != 0 {

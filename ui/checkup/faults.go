@@ -6,26 +6,43 @@ import (
 )
 
 // Faults names everything that is bad, a sentence for each part.
-func Faults(m *fleet.Machine) []string { return Describe(m.Faults(), m.Storage()) }
+func Faults(m *fleet.Machine) []string { return Describe(m.Faults(), m) }
 
-// Describe words faults, and takes those of one part together. st is nil for faults of the past.
-func Describe(faults []fleet.Fault, st *fleet.Storage) (sentences []string) {
-	last := ""
-	for _, f := range faults {
-		part := partOf(f)
-		switch {
-		case f.Kind == fleet.FaultDiskLost:
-			sentences = append(sentences, lostText(st, f.Disk))
-		case f.Kind == fleet.FaultBMC:
+// Describe words faults, and takes those of one part together. m is nil for faults of the past.
+func Describe(faults []fleet.Fault, m *fleet.Machine) (sentences []string) {
+	for len(faults) > 0 {
+		f, taken := faults[0], 1
+		switch f.Kind {
+		case fleet.FaultDiskLost:
+			sentences = append(sentences, lostText(m, f.Disk))
+		case fleet.FaultBMC:
 			sentences = append(sentences, "its BMC says that its health is Critical; the BMC's own log has the reason")
-		case part == last:
-			sentences[len(sentences)-1] += ", and " + reasonOf(f)
 		default:
-			sentences = append(sentences, part+" is "+Verdict{wire.GradeBad, reasonOf(f)}.String())
-			last = part
+			reasons := reasonOf(f)
+			for ; taken < len(faults) && isOfSamePart(f, faults[taken]); taken++ {
+				reasons += ", and " + reasonOf(faults[taken])
+			}
+			sentences = append(sentences, partOf(f)+" is "+Verdict{wire.GradeBad, reasons}.String()+whereToFind(m, f.Disk))
 		}
+		faults = faults[taken:]
 	}
 	return sentences
+}
+
+func isOfSamePart(f, next fleet.Fault) bool {
+	return next.Kind != fleet.FaultDiskLost && next.Kind != fleet.FaultBMC && partOf(next) == partOf(f)
+}
+
+// whereToFind ends a sentence about a disk that somebody has to pull. m may be nil.
+func whereToFind(m *fleet.Machine, disk wire.DiskID) string {
+	if m == nil {
+		return ""
+	}
+	place := m.PlaceOf(disk).String()
+	if place == "" {
+		return ""
+	}
+	return " (the disk is in " + place + ")"
 }
 
 func partOf(f fleet.Fault) string {

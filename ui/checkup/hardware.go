@@ -22,14 +22,19 @@ func Hardware(m *fleet.Machine) *filter.Hardware {
 	for _, d := range fixedDisks(inv) {
 		addPart(h, diskKind(d), d.SizeBytes)
 	}
+	var portNames []string
 	for _, c := range Cables(m) {
 		if c.Link && !leadsToBMC(inv, c.MAC) {
 			addPart(h, filter.KindLink, uint64(c.SpeedMbps))
 		}
 		if n := c.Neighbour; n != nil {
 			h.Switches, h.Ports = append(h.Switches, n.Switch), append(h.Ports, n.Port)
+			if c.PortName != n.Port {
+				portNames = append(portNames, c.PortName)
+			}
 		}
 	}
+	h.Ports = append(h.Ports, portNames...) // filters match either
 	slices.SortFunc(h.Parts, func(a, b filter.HardwareParts) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(b.Size, a.Size))
 	})

@@ -64,6 +64,7 @@ type CheckedMemory struct {
 type Cable struct {
 	Name string `json:"name"`
 	wire.Port
+	PortName string `json:"port_name,omitempty" doc:"What the switch's command line calls the neighbour's port"`
 }
 
 // fixedDisks leaves out sticks, a BMC's virtual media and disks on a storage network, which are no part of
@@ -138,11 +139,14 @@ func Cables(m *fleet.Machine) (cables []Cable) {
 		return nil
 	}
 	for _, nic := range m.Inventory.NICs {
-		c := Cable{nic.Name, wire.Port{MAC: nic.MAC, Link: nic.Link, SpeedMbps: max(nic.SpeedMbps, 0), Grade: wire.GradeUnknown}}
+		c := Cable{Name: nic.Name, Port: wire.Port{MAC: nic.MAC, Link: nic.Link, SpeedMbps: max(nic.SpeedMbps, 0), Grade: wire.GradeUnknown}}
 		if m.Readings != nil {
 			if i := slices.IndexFunc(m.Readings.Ports, func(p wire.Port) bool { return p.MAC == nic.MAC }); i >= 0 {
 				c.Port = m.Readings.Ports[i]
 			}
+		}
+		if c.Neighbour != nil {
+			c.PortName = PortName(c.Neighbour)
 		}
 		cables = append(cables, c)
 	}

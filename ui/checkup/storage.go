@@ -9,26 +9,26 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// LostDisks has a sentence for each disk that the arrays of a system lack.
-func LostDisks(st *fleet.Storage) (sentences []string) {
-	for _, d := range st.Lost() {
-		sentences = append(sentences, lostText(st, d.Disk))
+// LostDisks has a sentence for each disk that the arrays of the machine's system lack. It has to have storage.
+func LostDisks(m *fleet.Machine) (sentences []string) {
+	for _, d := range m.Storage().Lost() {
+		sentences = append(sentences, lostText(m, d.Disk))
 	}
 	return sentences
 }
 
-// lostText says what the loss of a disk means for the arrays. st may be nil.
-func lostText(st *fleet.Storage, disk wire.DiskID) string {
+// lostText says what the loss of a disk means for the arrays. m may be nil.
+func lostText(m *fleet.Machine, disk wire.DiskID) string {
 	text := diskName(disk) + " is lost"
-	if st == nil {
+	if m == nil || m.Storage() == nil {
 		return text
 	}
-	for _, d := range st.Lost() {
+	for _, d := range m.Storage().Lost() {
 		if d.Disk == disk {
-			return text + ": " + whatIsLeft(st, d.Arrays)
+			text += ": " + whatIsLeft(m.Storage(), d.Arrays)
 		}
 	}
-	return text
+	return text + whereToFind(m, disk)
 }
 
 // Rebuilds has a sentence for each disk that the arrays of a system are filling.

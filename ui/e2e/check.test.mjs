@@ -16,7 +16,7 @@ async function read(node, id, grade) {
   const { disks, nics } = (await node.api(`machines/${id}`)).inventory;
   const readings = {
     memory: { grade: 'good' },
-    disks: disks.map(({ wwn, serial, size_bytes }, i) => ({ disk: { wwn, serial, size_bytes }, celsius: 34, grade: i ? 'good' : grade, reason: i || grade === 'good' ? '' : 'it is <b>worn</b> out' })),
+    disks: disks.map(({ wwn, serial, size_bytes }, i) => ({ disk: { wwn, serial, size_bytes }, celsius: 34, percent_used: 7, place: { bay: `${i}` }, grade: i ? 'good' : grade, reason: i || grade === 'good' ? '' : 'it is <b>worn</b> out' })),
     ports: nics.map(({ mac }, i) => ({ mac, link: true, speed_mbps: 25000, grade: 'good', neighbour: { switch: `leaf-${i + 7}`, chassis: `${i}`, port: `Ethernet${id.slice(2)}` } })),
   };
   await node.step('readings', [id], { readings });
@@ -44,6 +44,11 @@ test('a rack is checked, and a review follows the readings', async () => {
   await sees('dialog .note', 'is bad: it is <b>worn</b> out');
   await page.keyboard.press('Escape');
   await sees('p.note.bad', 'Health: disk');
+  await page.goto(`${node.url}#/m/m-3/disks`);
+  await sees('.disk.failing', /^Bad.*it is <b>worn<\/b> out; 34 °C, 7 % worn; in bay 0/);
+  assert.equal(await page.locator('.disk.failing').count(), 1);
+  await inspect(page, '[data-panel=disks]', 'failing-disk');
+  await page.goto(`${node.url}#/m/m-3/hardware`);
 
   await node.api('expectations/web', { select: '*', expect: 'health:good' }, 'PUT');
   await sees('.health', 'web expects health:good');

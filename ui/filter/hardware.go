@@ -15,7 +15,7 @@ type Hardware struct {
 	Cores       int             `json:"cores"`
 	Parts       []HardwareParts `json:"parts,omitempty"`
 	Switches    []string        `json:"switches,omitempty" doc:"At the other end of its cables"`
-	Ports       []string        `json:"ports,omitempty" doc:"Of those switches"`
+	Ports       []string        `json:"ports,omitempty" doc:"Of those switches: their ids, and then the names of those whose id is not their name"`
 }
 
 // HardwareParts counts the parts of one kind and size.

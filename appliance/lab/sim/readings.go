@@ -80,6 +80,15 @@ func (m *machine) read(_ context.Context, inv wire.Inventory) wire.Readings {
 	r := wire.Readings{Memory: wire.MemoryHealth{Grade: wire.GradeGood, Counted: true}}
 	for i, d := range inv.Disks {
 		health := wire.DiskHealth{Disk: d.ID(), Grade: wire.GradeGood, Celsius: new(30 + m.n%9), PowerOnHours: new(uint64(12)), MediaErrors: new(uint64(0))}
+		if !d.Rotational {
+			health.PercentUsed = new(m.n % 3)
+		}
+		if d.Transport == "nvme" {
+			health.Place.Slot = strconv.Itoa(i + 1)
+		} else {
+			health.BadSectors = new(uint64(0))
+			health.Place = wire.DiskPlace{Bay: strconv.Itoa(i), Enclosure: fmt.Sprintf("0x5000c5ff%08x", m.n)}
+		}
 		if i == 0 && m.hw.failingDisk {
 			health.Grade, health.Reason, health.MediaErrors = wire.GradeBad, "it expects to fail soon", new(uint64(214))
 		}

@@ -21,6 +21,7 @@ var common = slices.Concat(drivers.Cards, drivers.Disks, []string{
 
 	// Disks behind their controllers.
 	"sd_mod", "sr_mod", "sg", "mmc_block",
+	"ses", // backplanes and shelves, which know the bay of each disk
 
 	// USB: disks, keyboards for the console, network sticks.
 	"xhci_pci", "ehci_pci", "ohci_pci", "usb_storage", "uas", "usbhid", "hid_generic", "cdc_ether", "cdc_ncm", "aqc111", "ax88179_178a", "r8152", "asix",

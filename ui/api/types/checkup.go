@@ -55,4 +55,5 @@ type CheckupLine struct {
 	Part string `json:"part"`
 	Text string `json:"text"`
 	Bad  bool   `json:"bad,omitempty"`
+	Disk string `json:"disk,omitempty" doc:"For a disk, its name in the inventory"`
 }

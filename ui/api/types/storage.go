@@ -30,6 +30,7 @@ type StorageHealth struct {
 type LostDisk struct {
 	ID     string   `json:"id" doc:"Serial, or else WWN or path; empty if none is known"`
 	Arrays []string `json:"arrays"`
+	Place  string   `json:"place,omitempty" doc:"The bay or slot in which the agent last saw it"`
 }
 
 // Degraded reports whether the storage needs a person. It may be nil.

@@ -22,9 +22,9 @@ func StorageOf(m *fleet.Machine) *types.StorageHealth {
 		return unreportedStorage(m.Installed)
 	}
 	h := &types.StorageHealth{Faults: st.Faults, Accepted: st.Accepted, Since: st.TroubleSince,
-		Text: strings.Join(slices.Concat(checkup.LostDisks(st), st.Faults, checkup.Rebuilds(st)), "; ")}
+		Text: strings.Join(slices.Concat(checkup.LostDisks(m), st.Faults, checkup.Rebuilds(st)), "; ")}
 	for _, d := range st.Lost() {
-		h.Lost = append(h.Lost, types.LostDisk{ID: d.Disk.String(), Arrays: d.Arrays})
+		h.Lost = append(h.Lost, types.LostDisk{ID: d.Disk.String(), Arrays: d.Arrays, Place: m.PlaceOf(d.Disk).String()})
 	}
 	switch {
 	case len(h.Lost) > 0:

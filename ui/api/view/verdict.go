@@ -25,7 +25,7 @@ var verdictSummaries = []string{types.VerdictReady, types.VerdictConcern, string
 // Verdict says whether a machine can be installed, and why not. Lists, counts, reviews and approvals all ask here,
 // so that none knows less than another. t is its open or last task, or nil.
 func (l Presenter) Verdict(m *fleet.Machine, t *fleet.Task) (v types.InstallVerdict) {
-	v.Concerns = checkup.Describe(m.UnacceptedFaults(), m.Storage())
+	v.Concerns = checkup.Describe(m.UnacceptedFaults(), m)
 	v.NeedsPerson = len(v.Concerns) > 0 && m.OutOfService == ""
 	concerns := strings.Join(v.Concerns, "; ")
 	bar := func(o types.Obstacle, text string) {

@@ -164,9 +164,9 @@ export class Page {
     this.certificates.paint();
     this.show('layout', [m?.storage_layout, planned], () => [m?.storage_layout && card({ title: 'Layout' }, drawLayout(m.storage_layout)),
       planned && card({ title: 'Planned layout' }, drawLayout(planned))]);
-    this.show('disks', [inv?.disks, dies, m?.installed], () => {
+    this.show('disks', [inv?.disks, dies, m?.installed, m?.checkup?.lines, m?.storage?.lost], () => {
       if (!inv) return notReported('disks');
-      return card({ title: 'Disks' }, inv.disks?.length ? disks(inv.disks, dies, m.installed) : h('p.soft', null, 'The agent found no disk.'));
+      return card({ title: 'Disks' }, inv.disks?.length ? disks(m, dies) : h('p.soft', null, 'The agent found no disk.'));
     });
     this.show('hardware', [m?.reported_at, m?.ids], () => inv && hardwareCard(m, now));
     this.show('noHardware', Boolean(inv), () => !inv && notReported('processors and memory'));

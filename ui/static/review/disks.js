@@ -32,14 +32,21 @@ export function segments(d) {
 }
 
 /**
+ * @typedef {object} Condition
+ * @property {string} trouble a word for a disk that has to be replaced, or ''
+ * @property {string} text its health, figures and bay
+ */
+
+/**
  * One disk.
  * @param {any} d a disk of an inventory or of a plan
  * @param {number} largest bytes of the largest disk beside it: it sets the scale
  * @param {"dies"|"relabelled"|"stays"|""} fate
  * @param {string} verdict
  * @param {any} installed the machine's last install
+ * @param {Condition} [condition]
  */
-function disk(d, largest, fate, verdict, installed) {
+function disk(d, largest, fate, verdict, installed, condition) {
   const bar = h('div.platter', { aria: { hidden: 'true' } }, segments(d).map((s) => {
     const share = s.size / d.size_bytes;
     const label = s.part ? s.part.fs_label || s.part.label || s.part.filesystem || s.part.type || '' : '';
@@ -50,21 +57,33 @@ function disk(d, largest, fate, verdict, installed) {
   // Half of the width tells the size, so that a small disk can still be read.
   bar.style.width = `${(50 + 50 * d.size_bytes / (largest || d.size_bytes)).toFixed(1)}%`;
   const facts = [d.transport, d.rotational && !virtual.includes(d.transport) ? 'rotating' : '', d.logical_sector > 512 ? `${d.logical_sector} B sectors` : '', d.removable ? 'removable' : '', d.read_only ? 'read-only' : '', d.name].filter(Boolean).join(' · ');
-  return h(`li.disk${fate ? '.' + fate : ''}`, null,
-    h('div.who', null, verdict && h('span.verdict', null, verdict), h('b', null, [bytes(d.size_bytes), d.model].filter(Boolean).join(' ')),
+  return h(`li.disk${fate ? '.' + fate : ''}${condition?.trouble ? '.failing' : ''}`, null,
+    h('div.who', null, condition?.trouble && h('span.trouble', null, condition.trouble), verdict && h('span.verdict', null, verdict), h('b', null, [bytes(d.size_bytes), d.model].filter(Boolean).join(' ')),
       d.serial && h('span.mono', null, d.serial), d.wwn && h('span.mono.soft', null, d.wwn),
       !d.serial && !d.wwn && d.path && h('span.mono', null, d.path), h('span.soft', null, facts)),
+    condition?.text && h('div.condition', null, condition.text),
     bar,
     h('div', { className: blank(d.contents) ? 'soft' : '' }, fate === 'dies' && !blank(d.contents) ? `On it now: ${contents(d.contents, installed)}` : contents(d.contents, installed)),
     d.contents?.partitions?.length ? h('ul.parts', null, d.contents.partitions.map((/** @type {any} */ p) => h('li', null, partition(p)))) : null);
 }
 
-/** All disks of a machine. @param {any[]} disks @param {any[]} [erased] those that the plan erases @param {any} [installed] */
-export function disks(disks, erased, installed) {
-  const largest = Math.max(...disks.map((d) => d.size_bytes));
-  return h('ul.disks', null, disks.map((d) => {
+/** What the readings and the installed system say about a disk. @param {any} m @param {any} d @returns {Condition} */
+function conditionOf(m, d) {
+  const line = m.checkup?.lines?.find((/** @type {any} */ l) => l.disk === d.name);
+  const lost = m.storage?.lost?.find((/** @type {any} */ l) => l.id === diskID(d));
+  const health = line ? `Health${lost ? ' when the agent last ran' : ''}: ${line.text}` : '';
+  if (lost) return { trouble: 'Lost', text: health };
+  return { trouble: line?.bad ? 'Bad' : '', text: health };
+}
+
+/** All disks of a machine. @param {any} m a machine with its inventory @param {any[]} [erased] those that the plan erases */
+export function disks(m, erased) {
+  /** @type {any[]} */
+  const all = m.inventory.disks;
+  const largest = Math.max(...all.map((d) => d.size_bytes));
+  return h('ul.disks', null, all.map((d) => {
     const dies = erased?.some((e) => (d.wwn || '') === (e.wwn || '') && diskID(d) === diskID(e) && d.size_bytes === e.size_bytes);
-    return disk(d, largest, dies ? 'dies' : '', dies ? 'To be erased' : '', installed);
+    return disk(d, largest, dies ? 'dies' : '', dies ? 'To be erased' : '', m.installed, conditionOf(m, d));
   }));
 }
 
