@@ -1,0 +1,171 @@
+package recording
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// search is the last look at a finished file. It trusts nothing that the stand-ins have learned or done: it takes
+// the originals from what the agent concluded, and reads the file as its receiver would.
+func search(file []byte, original *Recording, private Private) error {
+	h := haystackOf(file)
+	for _, n := range needlesOf(original, private) {
+		if h.has(n.value) {
+			return fmt.Errorf("%s could not be removed from the recording, so none was made; please report that, with the machine's model", n.what)
+		}
+	}
+	return nil
+}
+
+type needle struct{ what, value string }
+
+func needlesOf(r *Recording, private Private) (needles []needle) {
+	add := func(what string, values ...string) {
+		for _, value := range values {
+			// A short or ordinary word would be found in every file.
+			if isDistinctive(value) && !wire.Placeholder(value) && !strings.HasPrefix(value, "localhost") {
+				needles = append(needles, needle{what, value})
+			}
+		}
+	}
+	addAddress := func(what, text string) {
+		if addr, _ := netip.ParseAddr(text); addr.IsGlobalUnicast() {
+			needles = append(needles, needle{what, text})
+		}
+	}
+	add("a secret of the kernel's command line", private.Secrets...)
+	add("the host's name", private.Names...)
+	inv := r.Inventory
+	add("a serial number of the machine", inv.System.Serial, inv.System.BoardSerial, inv.System.ChassisSerial, inv.System.AssetTag)
+	if !wire.PlaceholderUUID(inv.System.UUID) {
+		add("the machine's UUID", inv.System.UUID)
+	}
+	for _, module := range inv.Memory.DIMMs {
+		add("the serial number of a memory module", module.Serial)
+	}
+	for _, d := range inv.Disks {
+		_, wwn, _ := strings.Cut(d.WWN, ".")
+		add("the serial number or WWN of disk "+d.Name, d.Serial, wwn)
+		for _, volume := range d.UUIDs {
+			add("a UUID on disk "+d.Name, volume.UUID, volume.PartUUID)
+		}
+	}
+	for _, namespace := range inv.Detached {
+		add("the serial number of an NVMe device", namespace.Serial)
+	}
+	for _, card := range inv.NICs {
+		add("the MAC of a network card", card.MAC)
+		addAddress("the address of a network card", card.IP)
+	}
+	if inv.BMC != nil {
+		add("the BMC's MAC", inv.BMC.MAC)
+		addAddress("the BMC's address", inv.BMC.IP)
+	}
+	for _, port := range r.Readings.Ports {
+		if port.Neighbour != nil {
+			add("the name of a switch", port.Neighbour.Switch, port.Neighbour.Chassis)
+		}
+	}
+	return needles
+}
+
+// haystack is all strings of a file, decoded, in the ways in which they can be read.
+type haystack struct {
+	raw      []string // as they are, and with their bytes swapped at even and at odd places
+	folded   []string // the same in lower case
+	squeezed string   // only letters and digits
+}
+
+func haystackOf(file []byte) haystack {
+	var all, squeezed []byte
+	decoder := json.NewDecoder(bytes.NewReader(file))
+	for {
+		token, err := decoder.Token()
+		if err != nil {
+			break
+		}
+		text, isText := token.(string)
+		if !isText {
+			continue
+		}
+		var data Data
+		if data.UnmarshalText([]byte(text)) != nil {
+			data = Data(text)
+		}
+		all = append(append(all, data...), 0, 0, '\n')
+		squeezed = append(append(squeezed, squeeze(string(data))...), '\n')
+	}
+	h := haystack{raw: []string{string(all), string(swapped(all)), string(swapped(all[1:]))}, squeezed: string(squeezed)}
+	for _, view := range h.raw {
+		h.folded = append(h.folded, fold(view))
+	}
+	return h
+}
+
+func fold(text string) string {
+	folded := []byte(text)
+	for i, c := range folded {
+		folded[i] = lower(c)
+	}
+	return string(folded)
+}
+
+// squeeze drops what may stand between the groups of a number, and the zeros of UTF-16.
+func squeeze(text string) string {
+	var kept []byte
+	for _, c := range []byte(text) {
+		if strings.IndexByte(":-._ \x00", c) < 0 {
+			kept = append(kept, lower(c))
+		}
+	}
+	return string(kept)
+}
+
+func (h haystack) has(value string) bool {
+	bare := squeeze(value)
+	binary, err := hex.DecodeString(bare)
+	if addr, notAddress := netip.ParseAddr(value); notAddress == nil {
+		return hasWord(h.folded[0], fold(value)) || h.hasBytes(addr.AsSlice())
+	}
+	switch {
+	case len(bare) < 10 && consistsOf(bare, digits): // it may be a part of any number
+		return hasWord(h.folded[0], value)
+	case err == nil && len(binary) >= 6 && !isRare(binary): // so may this, once all is squeezed
+		return strings.Contains(h.folded[0], fold(value))
+	case err == nil && len(binary) >= 6 && h.hasBytes(binary), err == nil && len(binary) == 16 && h.hasBytes(asGUID(binary)):
+		return true
+	case len(bare) >= 10 && strings.Contains(h.squeezed, bare), strings.Contains(h.squeezed, hex.EncodeToString([]byte(value))):
+		return true
+	}
+	return inAny(h.folded, fold(value))
+}
+
+func (h haystack) hasBytes(binary []byte) bool { return isRare(binary) && inAny(h.raw, string(binary)) }
+
+func inAny(views []string, value string) bool {
+	for _, view := range views {
+		if strings.Contains(view, value) {
+			return true
+		}
+	}
+	return false
+}
+
+func hasWord(text, word string) bool {
+	for from := 0; ; {
+		at := strings.Index(text[from:], word)
+		if at < 0 {
+			return false
+		}
+		if isWholeWord(text, from+at, from+at+len(word)) {
+			return true
+		}
+		from += at + 1
+	}
+}
