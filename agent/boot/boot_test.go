@@ -152,7 +152,7 @@ func (h *hardware) device(bus, name, modalias string) {
 	write(h.t, h.sys, "bus/"+bus+"/devices/"+name+"/modalias", modalias+"\n")
 }
 
-func (h *hardware) load(path string) error {
+func (h *hardware) load(path, _ string) error {
 	name := moduleName(path)
 	h.loaded = append(h.loaded, name)
 	if m := h.reveals[name]; m != "" {
@@ -163,7 +163,7 @@ func (h *hardware) load(path string) error {
 }
 
 func (h *hardware) drivers() *Drivers {
-	d, err := openDrivers(h.mods, h.sys, h.load)
+	d, err := openDrivers(h.mods, h.sys, "", h.load)
 	if err != nil {
 		h.t.Fatal(err)
 	}

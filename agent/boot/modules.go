@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"github.com/lpmos/lpmos/agent/kmsg"
 )
 
 // Drivers loads the kernel modules that the devices of this machine ask for.
@@ -20,27 +22,35 @@ type Drivers struct {
 	byName map[string]string   // name -> path
 	alias  []alias
 	sys    string // /sys
-	load   func(path string) error
+	load   func(path, parameters string) error
 	tried  map[string]bool // modules, by path
 	seen   map[string]bool // devices, by modalias
 	loaded int
+
+	parameters parameters
+	kernelLog  func() []kmsg.Record
 }
 
 // alias is a line of modules.alias: devices whose modalias matches the pattern are driven by the
 // module. The plain text before the first wildcard rules out most of the twenty thousand cheaply.
 type alias struct{ plain, pattern, name string }
 
-// OpenDrivers reads the lists under /lib/modules of the running kernel.
+// OpenDrivers reads the lists under /lib/modules of the running kernel, and its command line.
 func OpenDrivers() (*Drivers, error) {
 	release, err := os.ReadFile("/proc/sys/kernel/osrelease")
 	if err != nil {
 		return nil, fmt.Errorf("drivers: %w", err)
 	}
-	return openDrivers(filepath.Join("/lib/modules", strings.TrimSpace(string(release))), "/sys", finitModule)
+	cmdline, err := os.ReadFile("/proc/cmdline")
+	if err != nil {
+		return nil, fmt.Errorf("drivers: %w", err)
+	}
+	return openDrivers(filepath.Join("/lib/modules", strings.TrimSpace(string(release))), "/sys", string(cmdline), finitModule)
 }
 
-func openDrivers(dir, sys string, load func(string) error) (*Drivers, error) {
-	d := &Drivers{dir: dir, sys: sys, load: load, tried: map[string]bool{}, seen: map[string]bool{}}
+func openDrivers(dir, sys, cmdline string, load func(path, parameters string) error) (*Drivers, error) {
+	d := &Drivers{dir: dir, sys: sys, load: load, tried: map[string]bool{}, seen: map[string]bool{},
+		parameters: parseParameters(cmdline), kernelLog: kmsg.Read}
 	dep, err := os.Open(filepath.Join(dir, "modules.dep"))
 	if err != nil {
 		return nil, fmt.Errorf("drivers: %w", err)
@@ -152,6 +162,11 @@ func (d *Drivers) Load(name string, say Say) {
 	if !ok || d.tried[file] {
 		return
 	}
+	if d.parameters.forbid(moduleName(file)) {
+		d.tried[file] = true
+		say("drivers: %s is not loaded, since modprobe.blacklist names it", moduleName(file))
+		return
+	}
 	needs := d.deps[file]
 	for i := len(needs) - 1; i >= 0; i-- { // the furthest is needed first
 		d.loadFile(needs[i], say)
@@ -164,7 +179,7 @@ func (d *Drivers) loadFile(file string, say Say) {
 		return
 	}
 	d.tried[file] = true
-	err := d.load(filepath.Join(d.dir, file))
+	err := d.loadWithParameters(file, say)
 	switch {
 	case err == nil, errors.Is(err, syscall.EEXIST):
 		d.loaded++
@@ -174,4 +189,22 @@ func (d *Drivers) loadFile(file string, say Say) {
 	default:
 		say("drivers: %s: %v", moduleName(file), err)
 	}
+}
+
+// loadWithParameters does without them if the module refuses one: a typing error must not cost a machine its network.
+func (d *Drivers) loadWithParameters(file string, say Say) error {
+	module, path := moduleName(file), filepath.Join(d.dir, file)
+	given := d.parameters[module]
+	err := d.load(path, strings.Join(given, " "))
+	if len(given) == 0 {
+		return err
+	}
+	if isBadParameter(err) {
+		say("drivers: %s refuses %s (%v), and is loaded without parameters; correct kernel_args", module, strings.Join(given, " "), err)
+		return d.load(path, "")
+	}
+	for _, name := range unknownParameters(d.kernelLog(), module, given) {
+		say("drivers: %s has no parameter %s; correct kernel_args", module, name)
+	}
+	return err
 }

@@ -11,7 +11,7 @@ import (
 const compressedFile = 4
 
 // finitModule gives a module file to the kernel.
-func finitModule(path string) error {
+func finitModule(path, parameters string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err
@@ -21,7 +21,7 @@ func finitModule(path string) error {
 	if strings.HasSuffix(path, ".xz") {
 		flags = compressedFile
 	}
-	var params [1]byte // an empty C string
+	params := append([]byte(parameters), 0)
 	if _, _, errno := syscall.Syscall(sysFinitModule, f.Fd(), uintptr(unsafe.Pointer(&params[0])), flags); errno != 0 {
 		return errno
 	}

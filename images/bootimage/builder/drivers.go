@@ -48,5 +48,6 @@ var driversARM64 = []string{
 	"fsl_dpaa2_eth", "fsl_enetc", "sdhci_of_esdhc", "ahci_qoriq", // NXP
 	"genet", "sdhci_iproc", "pcie_brcmstb", "reset_raspberrypi", // Raspberry Pi 4
 	"dwmac_rk", "dwmac_sun8i", "dw_mmc_rockchip", "sdhci_of_arasan", "macb", "netsec", "ahci_platform",
+	"i2c_designware_platform", "i2c_thunderx", "i2c_xlp9xx", "i2c_tegra", // the buses on which ipmi_ssif finds the BMC
 	"sbsa_gwdt", "*_edac",
 }
