@@ -116,14 +116,15 @@ const (
 
 // Agent is one machine's agent.
 type Agent struct {
-	cfg         Config
-	node        *client
-	con         *Console
-	reason      string // last sentence shown while waiting
-	withSession string // hash of the inventory the node has
-	offers      int    // how many disks in it say how they can be erased
-	bmcAddress  string // in that inventory
-	id          string // of this machine, assigned by the node
+	cfg          Config
+	node         *client
+	con          *Console
+	reason       string // last sentence shown while waiting
+	withSession  string // hash of the inventory the node has
+	withAllCards string // the same as released nodes hash it
+	offers       int    // how many disks in it say how they can be erased
+	bmcAddress   string // in that inventory
+	id           string // of this machine, assigned by the node
 
 	readings *readings
 	checking *checkRun      // the latest check, or nil
@@ -249,7 +250,7 @@ func (a *Agent) report(ctx context.Context) error {
 	inv := a.cfg.Collect()
 	a.readings.saw(inv)
 	a.withSession, a.bmcAddress = inv.Hash(), bmcAddressOf(inv)
-	a.offers = countOffers(inv)
+	a.withAllCards, a.offers = inv.HashWithAllCards(), countOffers(inv)
 	a.node.setReport(wire.ReportRequest{
 		BootID: a.cfg.BootID, MAC: a.cfg.MAC, BootMAC: a.cfg.BootMAC, IP: a.cfg.IP, Version: a.cfg.Version, Inventory: inv,
 		Claim: a.cfg.Claim, ClockOff: a.cfg.ClockOff,
@@ -298,7 +299,7 @@ func (a *Agent) lookAgain(ctx context.Context) error {
 	if inv.Hash() == a.withSession {
 		return nil
 	}
-	a.con.Printf("the machine has changed (%d disks, %d network cards now); reporting again", len(inv.Disks), len(inv.NICs))
+	a.con.Printf("the machine has changed (%d disks, %d network cards now); reporting again", len(inv.Disks), len(inv.Cards()))
 	return a.report(ctx)
 }
 

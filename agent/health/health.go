@@ -75,7 +75,7 @@ func (r *Reader) files() sysfs.Files {
 // every few seconds. Once ctx has ended, no more commands go to disks.
 func (r *Reader) Read(ctx context.Context, inv wire.Inventory) wire.Readings {
 	readings := wire.Readings{Disks: r.disks(ctx, inv.Disks), Memory: gradeMemory(inv.Memory, inv.PCI, CountErrors(r.files()))}
-	for _, card := range inv.NICs {
+	for _, card := range inv.Cards() {
 		readings.Ports = append(readings.Ports, r.port(card))
 	}
 	return readings

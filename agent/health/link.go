@@ -2,7 +2,6 @@ package health
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -22,8 +21,8 @@ func (r *Reader) port(card wire.NIC) wire.Port {
 		p.Reason = "it has no link"
 		return p
 	}
-	// Such as the one to the BMC. They claim half duplex, and the speed of the bus.
-	if strings.HasPrefix(card.Driver, "cdc_") || card.Driver == "rndis_host" {
+	// These claim half duplex, and the speed of the bus.
+	if card.HasUSBClassDriver() {
 		p.Reason = "it is a link over USB, whose speed says nothing"
 		return p
 	}

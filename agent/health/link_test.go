@@ -27,7 +27,7 @@ func TestGradesOfLinks(t *testing.T) {
 		"a few of them":      {files{"statistics/rx_crc_errors": "3"}, "igb", 0, 1000, good, ""},
 		"few among many":     {files{"statistics/rx_crc_errors": "40", "statistics/rx_packets": "90000000"}, "igb", 0, 1000, good, ""},
 		"virtio":             {files{"speed": "-1", "duplex": "unknown"}, "virtio_net", 0, 0, unknown, "does not tell its speed"},
-		"the BMC's":          {files{"speed": "425", "duplex": "half"}, "cdc_ether", 0, 0, unknown, "USB"},
+		"a USB adapter":      {files{"speed": "425", "duplex": "half"}, "cdc_ether", 0, 0, unknown, "USB"},
 		"no cable":           {files{"carrier": "0"}, "igb", 0, 0, unknown, "no link"},
 	} {
 		r := readerOf(t, nil)
@@ -35,7 +35,7 @@ func TestGradesOfLinks(t *testing.T) {
 		dir := filepath.Join(r.root, "sys/class/net/eth0")
 		writeFiles(t, dir, files{"carrier": "1", "speed": "1000", "duplex": "full", "statistics/rx_packets": "5000"})
 		writeFiles(t, dir, c.files)
-		got := r.Read(t.Context(), wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: "m", Driver: c.driver}}}).Ports[0]
+		got := r.Read(t.Context(), wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: "m", Driver: c.driver, Boot: true}}}).Ports[0]
 		if got.MAC != "m" || got.SpeedMbps != c.speed || got.Grade != c.grade || !strings.Contains(got.Reason, c.reason) {
 			t.Errorf("%s: %+v", name, got)
 		}

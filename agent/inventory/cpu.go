@@ -10,7 +10,7 @@ import (
 
 // cpu counts sockets, cores and threads in /sys, where each processor says which
 // package and core it belongs to, and takes the rest from /proc/cpuinfo.
-func (m machine) cpu() wire.CPU {
+func (m machine) cpu(tables []structure) wire.CPU {
 	c := wire.CPU{Arch: m.probe.Arch()}
 	sockets, cores := map[string]bool{}, map[string]bool{}
 	const dir = "sys/devices/system/cpu"
@@ -33,20 +33,23 @@ func (m machine) cpu() wire.CPU {
 			c.NUMANodes++
 		}
 	}
-	m.cpuinfo(&c)
+	implementer, part := m.cpuinfo(&c)
+	if c.Model == "" {
+		c.Name = m.cpuName(tables, implementer, part)
+	}
 	if khz := m.number(dir + "/cpu0/cpufreq/cpuinfo_max_freq"); khz > 0 {
 		c.MHz = khz / 1000
 	}
 	return c
 }
 
-// cpuinfo reads the first processor's paragraph.
-func (m machine) cpuinfo(c *wire.CPU) {
+// cpuinfo reads the first processor's paragraph. On Arm, it returns the numbers that stand for a name.
+func (m machine) cpuinfo(c *wire.CPU) (implementer, part string) {
 	for line := range strings.Lines(string(m.bytes("proc/cpuinfo", 16<<10))) {
 		key, value, ok := strings.Cut(line, ":")
 		if !ok {
 			if strings.TrimSpace(line) == "" && c.Flags != nil {
-				return
+				break
 			}
 			continue
 		}
@@ -54,6 +57,10 @@ func (m machine) cpuinfo(c *wire.CPU) {
 		switch strings.TrimSpace(key) {
 		case "model name":
 			c.Model = clean(value)
+		case "CPU implementer":
+			implementer = clean(value)
+		case "CPU part":
+			part = clean(value)
 		case "microcode":
 			c.Microcode = clean(value)
 		case "cpu MHz":
@@ -64,6 +71,7 @@ func (m machine) cpuinfo(c *wire.CPU) {
 			c.Flags = flags(value)
 		}
 	}
+	return implementer, part
 }
 
 func flags(s string) []string {

@@ -38,13 +38,13 @@ func TestAFloodOfHardware(t *testing.T) {
 	}
 }
 
-func TestAControllerWithoutADriverOutlastsTruncation(t *testing.T) {
+func TestAControllerWithoutADriverOutlastsTooManyFunctions(t *testing.T) {
 	files := map[string]string{"sys/bus/pci/devices/0000:ff:00.0/class": "0x010400"}
 	for i := range maxPCI {
 		files[fmt.Sprintf("sys/bus/pci/devices/0000:%02x:%02x.0/class", i/32, i%32)] = "0x088000"
 	}
 	inv := Collect(Options{Root: tree(t, files)})
-	if len(inv.WithoutDriver()) != 1 || !inv.Truncated {
+	if len(inv.WithoutDriver()) != 1 || inv.Truncated {
 		t.Errorf("among too many functions: %v, truncated %v", inv.WithoutDriver(), inv.Truncated)
 	}
 	inv.Disks = make([]wire.Disk, maxReport/diskCost+1)

@@ -20,6 +20,7 @@ import (
 const (
 	maxDisks      = 256
 	maxNICs       = 64
+	fewestPCI     = 64 // however large the rest of a report is
 	maxPCI        = 512
 	maxDIMMs      = 256
 	maxPartitions = 128
@@ -51,7 +52,7 @@ func Collect(o Options) wire.Inventory {
 		System:   m.system(tables),
 		Firmware: m.firmware(tables),
 		BootKeys: m.bootKeys(),
-		CPU:      m.cpu(),
+		CPU:      m.cpu(tables),
 		Memory:   m.memory(tables),
 		NICs:     m.nics(o.BootMAC),
 		PCI:      m.pci(),
@@ -70,38 +71,22 @@ func Collect(o Options) wire.Inventory {
 	clip(&inv.Unusable, maxDisks, &inv.Truncated)
 	clip(&inv.Hidden, maxDisks, &inv.Truncated)
 	clip(&inv.NICs, maxNICs, &inv.Truncated)
-	if len(inv.PCI) > maxPCI {
-		keepControllers(&inv)
-	}
-	clip(&inv.PCI, maxPCI, &inv.Truncated)
+	inv.LimitPCI(maxPCI)
 	clip(&inv.Memory.DIMMs, maxDIMMs, &inv.Truncated)
 	fit(&inv)
 	return inv
 }
 
-// keepControllers drops the PCI functions that no disk and no port is attached to. A large server has
-// hundreds in its processors alone.
-func keepControllers(inv *wire.Inventory) {
-	var kept []wire.PCIDevice
-	for _, d := range inv.PCI {
-		if d.Storage() || d.Network() {
-			kept = append(kept, d)
-		}
-	}
-	inv.PCI, inv.Truncated = kept, true
-}
-
 // fit drops the least useful details when a very large machine would make a report larger than a
 // node accepts: UUIDs, PCI devices, then the partitions of disks that have the most. The disks themselves
-// always stay, and so do controllers without a driver.
+// always stay, and so do their controllers and the GPUs.
 func fit(inv *wire.Inventory) {
 	size := 0
 	for _, d := range inv.Disks {
 		size += diskCost + partitionCost*(len(d.Contents.Partitions)+len(d.Arrays))
 	}
 	if size+pciCost*len(inv.PCI) > maxReport {
-		inv.PCI, inv.Truncated = inv.WithoutDriver(), true
-		clip(&inv.PCI, maxNICs, &inv.Truncated)
+		inv.LimitPCI(max(fewestPCI, (maxReport-size)/pciCost))
 	}
 	for most := maxPartitions; size > maxReport && most > 4; most /= 2 {
 		size = 0

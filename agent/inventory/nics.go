@@ -3,6 +3,7 @@ package inventory
 import (
 	"cmp"
 	"net"
+	"path"
 	"slices"
 	"strings"
 
@@ -27,6 +28,9 @@ func (m machine) nics(bootMAC string) []wire.NIC {
 			Bus:    m.pciAddress(d + "device"),
 			Link:   m.text(d+"carrier") == "1",
 			Boot:   strings.EqualFold(mac.String(), bootMAC),
+		}
+		if n.HasUSBClassDriver() { // its device is one interface of the USB device
+			n.USBVendor = m.text(path.Dir(m.resolve(d+"device")) + "/idVendor")
 		}
 		// A card without a link says -1 or 4294967295.
 		if speed := m.number(d + "speed"); speed > 0 && speed < 10_000_000 {

@@ -18,13 +18,14 @@ type structure struct {
 
 // Types of structures that are read (DSP0134, section 7).
 const (
-	smbiosBIOS     = 0
-	smbiosSystem   = 1
-	smbiosBoard    = 2
-	smbiosChassis  = 3
-	smbiosMemory   = 17
-	smbiosIPMI     = 38
-	smbiosEndTable = 127
+	smbiosBIOS      = 0
+	smbiosSystem    = 1
+	smbiosBoard     = 2
+	smbiosChassis   = 3
+	smbiosProcessor = 4
+	smbiosMemory    = 17
+	smbiosIPMI      = 38
+	smbiosEndTable  = 127
 )
 
 // parseSMBIOS walks the table. A structure that does not fit ends the walk: what
@@ -227,6 +228,8 @@ func memoryType(b byte) string {
 	switch b {
 	case 0x07:
 		return "RAM"
+	case 0x08, 0x09, 0x0a, 0x0b, 0x0c: // ROM, flash and the kinds of EPROM
+		return wire.DIMMFlash
 	case 0x13:
 		return "DDR2"
 	case 0x18:

@@ -114,7 +114,7 @@ func conclude(ctx context.Context, s source, bootMAC string) (wire.Inventory, wi
 	drives := &inventory.Drives{Patience: patience, Open: func(device string) (inventory.Port, error) { return s.open(path.Base(device)) }}
 	inv := inventory.Collect(inventory.Options{Probe: s, Drives: drives, BootMAC: bootMAC})
 	readings := health.NewReaderOf(health.Source{Files: s, Open: s.open, CommonSpeed: s.commonSpeed}).Read(ctx, inv)
-	for i, card := range inv.NICs {
+	for i, card := range inv.Cards() {
 		port := &readings.Ports[i]
 		card.Link = port.Link
 		port.Neighbour, port.NoNeighbour = s.neighbour(card)

@@ -264,7 +264,13 @@ type TPM struct {
 // person approved and what is erased: who the machine is and which disks and
 // cards it has. Order of discovery, kernel names, link state and what is on
 // the disks do not take part (contents are in the plan itself).
-func (inv Inventory) Hash() string {
+func (inv Inventory) Hash() string { return inv.hashWith(inv.MACs()) }
+
+// HashWithAllCards is the hash of agents below InventoryVersion 3, and of the nodes that were released with them.
+// It differs from Hash only in counting a card that leads to the BMC.
+func (inv Inventory) HashWithAllCards() string { return inv.hashWith(inv.AllMACs()) }
+
+func (inv Inventory) hashWith(macs []string) string {
 	type identity struct {
 		UUID   string
 		Serial string
@@ -278,7 +284,7 @@ func (inv Inventory) Hash() string {
 		UUID:   strings.ToLower(inv.System.UUID),
 		Serial: inv.System.Serial,
 		Board:  inv.System.BoardSerial,
-		MACs:   inv.MACs(),
+		MACs:   macs,
 		CPU:    inv.CPU.Model,
 	}
 	for _, d := range inv.Memory.DIMMs {
@@ -304,10 +310,14 @@ func (id DiskID) before(other DiskID) bool {
 	return cmp.Or(strings.Compare(id.WWN, other.WWN), strings.Compare(id.Serial, other.Serial), cmp.Compare(id.SizeBytes, other.SizeBytes)) < 0
 }
 
-// MACs returns every hardware address, lower case and sorted.
-func (inv Inventory) MACs() []string {
-	var macs []string
-	for _, n := range inv.NICs {
+// MACs returns the addresses of the machine's own cards, lower case and sorted.
+func (inv Inventory) MACs() []string { return macsOf(inv.Cards()) }
+
+// AllMACs is MACs with those of cards that lead to the BMC.
+func (inv Inventory) AllMACs() []string { return macsOf(inv.NICs) }
+
+func macsOf(cards []NIC) (macs []string) {
+	for _, n := range cards {
 		if n.MAC != "" {
 			macs = append(macs, strings.ToLower(n.MAC))
 		}

@@ -22,11 +22,11 @@ func newInstruments() instruments {
 
 func (i instruments) read(ctx context.Context, inv wire.Inventory) wire.Readings {
 	idle := inv.Disks != nil
-	for _, card := range inv.NICs {
+	for _, card := range inv.Cards() {
 		_ = boot.LinkUp(card.Name) // for cards that came late; one that stays down has no link
 	}
 	readings := i.health.Read(ctx, inv)
-	for n, card := range inv.NICs {
+	for n, card := range inv.Cards() {
 		port := &readings.Ports[n]
 		card.Link = port.Link
 		port.Neighbour, port.NoNeighbour = i.cables.Describe(card, idle && ctx.Err() == nil)

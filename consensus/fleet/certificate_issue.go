@@ -36,7 +36,7 @@ func (s *State) certified(t *Task) bool {
 }
 
 func (s *State) issueCertificate(t *Task, m *Machine, c Command) {
-	e := certificateOf(t, m)
+	e := s.certificateOf(t, m)
 	e.Number = s.CertificatesIssued() + 1
 	if s.level >= LevelPlans && !t.isEndedByAgent() {
 		for i := range e.Erased {
@@ -83,7 +83,7 @@ func (s *State) dropCertificate(c Command) {
 		audit.Fact{Kind: "machine.certificate_dropped", Args: audit.Args{"machine": e.Machine.Name, "number": e.Number, "limit": MaxCertificates}})
 }
 
-func certificateOf(t *Task, m *Machine) *EraseCertificate {
+func (s *State) certificateOf(t *Task, m *Machine) *EraseCertificate {
 	var inv wire.Inventory
 	if m.Inventory != nil {
 		inv = *m.Inventory
@@ -95,7 +95,7 @@ func certificateOf(t *Task, m *Machine) *EraseCertificate {
 		TaskID: t.ID, BatchID: t.BatchID, PlanHash: t.PlanHash, Image: t.Plan.Image.Name, AgentVersion: m.AgentVersion,
 		StartedAt: t.StartedAt.UTC(), EndedAt: t.FinishedAt.UTC(),
 	}
-	if !placeholderSerial(inv.System.AssetTag) {
+	if !s.isPlaceholder(inv.System.AssetTag) {
 		e.Machine.AssetTag = inv.System.AssetTag
 	}
 	if a := t.Approval; a != nil {

@@ -40,6 +40,7 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 		}
 		if s.level < LevelPlans && b.Level >= LevelPlans {
 			s.adoptErasesOfLevel4()
+			s.adoptIDsOfLevel4()
 		}
 		s.level = b.Level
 		if s.level >= LevelConsent {

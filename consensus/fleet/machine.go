@@ -166,43 +166,13 @@ func IDsOf(inv wire.Inventory) IDs {
 // CleanIDs drops the placeholders that vendors leave in place of a number, which identify nothing.
 func CleanIDs(uuid, serial string) IDs {
 	ids := IDs{UUID: strings.ToLower(uuid), Serial: serial}
-	if PlaceholderUUID(ids.UUID) {
+	if wire.PlaceholderUUID(ids.UUID) {
 		ids.UUID = ""
 	}
-	if placeholderSerial(ids.Serial) {
+	if wire.Placeholder(ids.Serial) {
 		ids.Serial = ""
 	}
 	return ids
-}
-
-// PlaceholderUUID reports whether a SMBIOS UUID is one that firmware ships on
-// many boards at once, or none at all.
-func PlaceholderUUID(uuid string) bool {
-	u := strings.ToLower(strings.TrimSpace(uuid))
-	digits := strings.ReplaceAll(u, "-", "")
-	if len(digits) != 32 || strings.Trim(digits, "0123456789abcdef") != "" || strings.Count(digits, digits[:1]) == 32 {
-		return true
-	}
-	switch u {
-	case "03000200-0400-0500-0006-000700080009", // AMI's sample value
-		"00020003-0004-0005-0006-000700080009", // the same in the other byte order
-		"12345678-1234-5678-90ab-cddeefaabbcc",
-		"12345678-1234-1234-1234-123456789abc",
-		"01234567-89ab-cdef-0123-456789abcdef",
-		"4c4c4544-0000-2010-8020-80c04f202020": // Dell without a service tag
-		return true
-	}
-	return false
-}
-
-func placeholderSerial(s string) bool {
-	switch strings.ToLower(strings.TrimSpace(s)) {
-	case "", "0", "00000000", "123456789", "0123456789", "none", "n/a", "not specified", "not available",
-		"unknown", "default string", "system serial number", "serial number", "to be filled by o.e.m.",
-		"to be filled by o.e.m", "oem", "empty", "invalid":
-		return true
-	}
-	return false
 }
 
 // displace moves the current session to FormerSessions to make way for a new one.

@@ -100,7 +100,7 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 			f.Give(&e, nil)
 		}
 	}
-	if e.Serial != "" && placeholderSerial(e.Serial) {
+	if e.Serial != "" && s.isPlaceholder(e.Serial) {
 		r.warn("serial %.60q identifies no machine and was ignored", e.Serial)
 		e.Serial = ""
 	}

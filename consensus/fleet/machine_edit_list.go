@@ -49,7 +49,7 @@ func (s *State) PlanList(edits []MachineEdit, at time.Time, object func(MachineE
 // findHeirs lets each row take what the row of another machine gives up.
 func (p *listPlan) findHeirs() {
 	for row, e := range slices.Backward(p.edits) {
-		if placeholderSerial(e.Serial) {
+		if p.before.isPlaceholder(e.Serial) {
 			e.Serial = ""
 		}
 		if m, _ := p.before.editTarget(e); m != nil {

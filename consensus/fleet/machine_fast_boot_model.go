@@ -28,10 +28,11 @@ func (o Model) String() string {
 
 func (o Model) key() string { return o.Vendor + "\n" + o.Product + "\n" + o.Firmware }
 
-// model takes the board's name where whoever built the machine has given it none.
+// model takes the board's name where whoever built the machine has given it none. Hangs are stored
+// by this name, so it stays as it was released.
 func (m *Machine) model() Model {
 	system, version := m.Inventory.System, m.Inventory.Firmware.Version
-	if placeholderSerial(system.Product) || strings.EqualFold(system.Product, "System Product Name") {
+	if placeholderOfLevel4(system.Product) || strings.EqualFold(system.Product, "System Product Name") {
 		return Model{Vendor: system.BoardVendor, Product: system.BoardProduct, Firmware: version}
 	}
 	return Model{Vendor: system.Vendor, Product: system.Product, Firmware: version}

@@ -48,8 +48,15 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	s.takeReport(m, b, ids, c.At)
 	s.useClaim(b, m, c)
 
-	t := s.taskOfReport(m)
+	found := s.taskOfReport(m)
+	t := s.followHash(known, m, found)
 	s.putMachine(m, EventHardware)
+	if t != nil {
+		s.recordNewHash(c, m, &found.Consent, &t.Consent)
+	}
+	if m.NextBoot != nil {
+		s.recordNewHash(c, m, &known.NextBoot.Consent, &m.NextBoot.Consent)
+	}
 	if m.NextBoot != nil && t != nil && t.Open() {
 		m = s.dropBoot(m, c, "", audit.Fact{Kind: "boot.replaced", Args: audit.Args{"new_task": t.ID, "profile": m.NextBoot.Profile}})
 	}
@@ -77,6 +84,9 @@ func (b ReportMachine) tidied(level int) (ReportMachine, IDs) {
 		b.Inventory = withoutHidden(b.Inventory)
 	}
 	ids := IDsOf(b.Inventory)
+	if level < LevelPlans {
+		b.Inventory, ids = withoutDeviceFacts(b.Inventory), idsOfLevel4(b.Inventory)
+	}
 	b.MAC = strings.ToLower(b.MAC)
 	b.ClaimMAC = strings.ToLower(b.ClaimMAC)
 	for _, mac := range []string{b.MAC, strings.ToLower(b.BootMAC), b.ClaimMAC} {
@@ -100,7 +110,7 @@ func (s *State) setInventory(m *Machine, inv *wire.Inventory) {
 func (s *State) takeReport(m *Machine, b ReportMachine, ids IDs, at time.Time) {
 	m.IDs, m.Shared, m.RegionID = ids, s.sharedOf(ids), b.RegionID
 	s.setInventory(m, &b.Inventory)
-	m.InventoryHash = b.Inventory.Hash()
+	m.InventoryHash = s.hashOf(&b.Inventory)
 	s.inheritFailedDisks(m)
 	if m.BootID != b.BootID {
 		m.FirstReport = time.Time{}

@@ -19,7 +19,7 @@ func (s *State) MakePlan(m *Machine, spec Spec, img *Image) (wire.Plan, error) {
 func (s *State) makePlan(m *Machine, spec Spec, img *Image, approved *wire.Plan) (wire.Plan, error) {
 	in := s.planInput(m, spec, img)
 	in.Approved = approved
-	return s.planner().Make(in)
+	return s.plan(in)
 }
 
 // planInput gathers what the planner knows. m and img may be nil.

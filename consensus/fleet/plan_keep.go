@@ -39,6 +39,9 @@ func (k keeper) keep(in planning.Input, fresh *wire.Plan, refused error) *wire.P
 	}
 	earlier := in
 	earlier.Machine = old.ForPlanner()
+	if sameHardware(old.Inventory, in.Machine.Inventory) {
+		earlier.Machine.InventoryHash = in.Machine.InventoryHash
+	}
 	was, wasRefused := k.Planner.Make(earlier)
 	if refused != nil || wasRefused != nil {
 		// A refusal does not say what the other disks mean for the plan, so they have to be as they were.

@@ -74,6 +74,7 @@ func (b ReportMachine) askForPlans(s *State, c Command) {
 		return
 	}
 	s.takeReport(&m, b, ids, c.At)
+	t = s.followHash(known, &m, t)
 	s.askForBootPlan(&m, m.NextBoot)
 	if plansTask {
 		s.replan(t.clone(), &m)

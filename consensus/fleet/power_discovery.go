@@ -86,7 +86,7 @@ func (b AdoptBMCs) store(s *State, c Command) error {
 
 // AdoptBMC stores one row. Outside the rules, it is for trying rows on a Clone.
 func (s *State) AdoptBMC(b AdoptBMCs, found FoundBMC, c Command) (*Machine, error) {
-	found.Identity = found.Identity.Clean()
+	found.Identity = found.Identity.cleanOf(s.isPlaceholder)
 	before, err := s.machineOfRow(b, found, c.At)
 	if err != nil {
 		return nil, err

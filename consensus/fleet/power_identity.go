@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // An address says nothing about whose BMC answers there: rows get swapped, and DHCP hands addresses on.
@@ -42,11 +44,13 @@ type Verdict struct {
 func (v Verdict) Allows() bool { return v.Match == MatchVerified || v.Match == MatchUnverified }
 
 // Clean drops placeholders and repeats, and bounds what a BMC can put into the log.
-func (id BMCIdentity) Clean() BMCIdentity {
+func (id BMCIdentity) Clean() BMCIdentity { return id.cleanOf(wire.Placeholder) }
+
+func (id BMCIdentity) cleanOf(isPlaceholder func(string) bool) BMCIdentity {
 	out := BMCIdentity{UUID: CleanIDs(id.UUID, "").UUID, Model: clipID(id.Model), SharedSerial: id.SharedSerial}
 	for _, serial := range id.Serials {
 		serial = clipID(serial)
-		if !placeholderSerial(serial) && !hasSerial(out.Serials, serial) && len(out.Serials) < maxBMCSerials {
+		if !isPlaceholder(serial) && !hasSerial(out.Serials, serial) && len(out.Serials) < maxBMCSerials {
 			out.Serials = append(out.Serials, serial)
 		}
 	}

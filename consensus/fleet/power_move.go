@@ -29,7 +29,7 @@ func (b MoveBMC) apply(s *State, c Command) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	seen := m.Power.CompleteIdentity(b.Identity.Clean())
+	seen := m.Power.CompleteIdentity(b.Identity.cleanOf(s.isPlaceholder))
 	if m.BMC != b.From || !m.Power.CanBeFollowed() {
 		return nil, refuse(Conflict, "the BMC of machine %s has been changed", m.Name)
 	}

@@ -116,7 +116,7 @@ func (s *State) BootPlan(m *Machine, p *Profile, n *NextBoot) (wire.Plan, error)
 	in := s.planInput(m, Spec{Settings: Settings{Disk: n.Disk, KeepRoot: true}}, &Image{Name: p.planName(), Digest: p.Digest})
 	in.Profile = &planning.Profile{Name: p.Name, Disks: max(p.diskCount(), 1+len(n.AlsoDisks)), AlsoDisks: n.AlsoDisks, NamesDisk: p.names("disk") || p.names("disk_id")}
 	in.Approved = n.approvedPlan()
-	plan, err := s.planner().Make(in)
+	plan, err := s.plan(in)
 	if err != nil {
 		return wire.Plan{}, err
 	}

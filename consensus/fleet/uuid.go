@@ -3,6 +3,8 @@ package fleet
 import (
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // SameUUID reports whether two UUIDs name one machine. BMCs and firmware disagree about the order
@@ -14,7 +16,7 @@ func SameUUID(a, b string) bool {
 
 // uuidOrders writes a UUID in each order of bytes. It returns nil for a placeholder.
 func uuidOrders(text string) (orders []string) {
-	if PlaceholderUUID(text) {
+	if wire.PlaceholderUUID(text) {
 		return nil
 	}
 	uuid := dashUUID(strings.ReplaceAll(strings.ToLower(strings.TrimSpace(text)), "-", ""))

@@ -95,6 +95,7 @@ var CurrentWording = Wording{
 		"machine.many_reserved":       "node {node} updated {count:#record} from its reservations: {machines}",
 		"machine.held":                "machine {machine} is held: {reason}",
 		"machine.released":            "{by} let machine {machine} netboot again",
+		"machine.plan_rehashed":       "plan {former:short} of machine {machine} is now called {now:short}: the hardware is the same, and the BMC's USB card does not count",
 		"machine.ids_accepted":        "{by} confirmed that the conflicting report came from this machine",
 		"machine.ids_rejected":        "{by} said that the conflicting report came from another machine",
 		"machine.told_apart":          "{by} said that this is another machine than {other}",

@@ -101,7 +101,7 @@ func findCards(m *planning.Machine, rules []string) (cards []wire.NIC, err error
 			i = slices.IndexFunc(nics, func(n wire.NIC) bool { return n.MAC == mac })
 		}
 		if i < 0 || i >= len(nics) {
-			return nil, conflict(found("no_such_card", "machine", m.Name, "card", card, "count", plain.Count(len(nics), "card"), "cards", strings.Join(m.Inventory.MACs(), ", ")))
+			return nil, conflict(found("no_such_card", "machine", m.Name, "card", card, "count", plain.Count(len(nics), "card"), "cards", strings.Join(m.Inventory.AllMACs(), ", ")))
 		}
 		if slices.Contains(cards, nics[i]) {
 			return nil, conflict(found("card_named_twice", "card", nics[i].MAC, "machine", m.Name))

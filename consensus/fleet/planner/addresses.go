@@ -33,7 +33,7 @@ func AddressesOf(p *wire.Plan, cards []wire.NIC, agentMAC string) (found SystemA
 		file = file.get("network")
 	}
 	// The system's names for cards are not known, so one without a MAC is the agent's only if no other has a link.
-	hasOtherLink := slices.ContainsFunc(cards, func(n wire.NIC) bool { return n.Link && n.MAC != agentMAC })
+	hasOtherLink := slices.ContainsFunc(cards, func(n wire.NIC) bool { return n.Link && n.MAC != agentMAC && !n.LeadsToBMC() })
 	onAgentsCard := map[string]bool{}
 	for _, d := range slices.Concat(devicesOfVersion1(file), devicesOfVersion2(file)) {
 		isAgentsCard := d.isCard && (strings.EqualFold(d.mac, agentMAC) || d.mac == "" && !hasOtherLink)

@@ -107,7 +107,7 @@ func lacking(inv *wire.Inventory, p *wire.Plan, f *wire.ImageFacts, img *plannin
 	}
 	var cards []string
 	works := false
-	for _, n := range inv.NICs {
+	for _, n := range inv.Cards() {
 		if lacks(n.Driver) {
 			cards = append(cards, n.Name+" ("+n.Driver+")")
 		} else if n.Link {

@@ -80,9 +80,9 @@ func networksOf(f *settings.NetworkForm, m *planning.Machine) []settings.FormNet
 // CardsByPlace returns the network cards in the order of their places. Places follow the PCI addresses,
 // since the kernel's order can change from one boot to the next.
 func CardsByPlace(inv *wire.Inventory) []wire.NIC {
-	nics := slices.DeleteFunc(slices.Clone(inv.NICs), func(n wire.NIC) bool { return !plain.ValidMAC(n.MAC) })
+	nics := slices.DeleteFunc(inv.Cards(), func(n wire.NIC) bool { return !plain.ValidMAC(n.MAC) })
 	slices.SortStableFunc(nics, func(a, b wire.NIC) int {
-		const last = "~" // for cards that are not on the PCI bus, such as a BMC's
+		const last = "~" // for cards that are not on the PCI bus
 		return cmp.Or(cmp.Compare(cmp.Or(a.Bus, last), cmp.Or(b.Bus, last)), cmp.Compare(a.MAC, b.MAC))
 	})
 	return nics
