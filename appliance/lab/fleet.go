@@ -25,12 +25,15 @@ const fleetPort = "fleet0"
 // fleetCard is the hardware address of every fleet's own card.
 const fleetCard = "52:54:02:77:00:02"
 
+// maxFleetPlan has room for the inventories of some hundred recorded machines.
+const maxFleetPlan = 32 << 20
+
 // endTrailer carries the fleet's error, after all its output.
 const endTrailer = "Lab-Fleet-End"
 
 // simulate runs the fleet that the request's body describes.
 func (r *rack) simulate(w http.ResponseWriter, req *http.Request) {
-	plan, err := io.ReadAll(io.LimitReader(req.Body, maxRequest))
+	plan, err := io.ReadAll(http.MaxBytesReader(w, req.Body, maxFleetPlan))
 	switch {
 	case err != nil:
 		reply(w, nil, badRequest{err})

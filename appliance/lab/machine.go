@@ -27,6 +27,7 @@ type Machine struct {
 	Networks  string `json:"networks"` // as in Options
 	BMC       bool   `json:"bmc,omitempty"`
 	BMCSocket string `json:"bmc_socket,omitempty"`
+	USBMAC    string `json:"usb_mac,omitempty"` // of its USB network card, if it has one
 	RTC       string `json:"rtc,omitempty"`
 	DiskFirst bool   `json:"disk_first,omitempty"` // BIOS only: UEFI keeps its boot order in its variables
 	Disks     []Disk `json:"disks"`                // in slot order
@@ -40,8 +41,8 @@ type Disk struct {
 	Path   string `json:"path"`          // absolute, a raw file; made sparse when missing
 	Bytes  int64  `json:"bytes"`         // used when the file is made
 	Serial string `json:"serial"`        // letters, digits, - and _; at most 20; virtio disks may have none
-	Bus    string `json:"bus"`           // "virtio", "nvme", "ahci" or "scsi"
-	WWN    string `json:"wwn,omitempty"` // 0x and 16 digits; ahci and scsi only
+	Bus    string `json:"bus"`           // "virtio", "nvme", "ahci", "scsi", or "megaraid" for SCSI behind that controller
+	WWN    string `json:"wwn,omitempty"` // 0x and 16 digits; not for virtio and nvme
 	// Namespace, from 1, makes NVMe disks with the same serial parts of one device.
 	Namespace int `json:"namespace,omitempty"`
 	// Detached says that the namespace is not attached, and so no disk.
@@ -100,6 +101,9 @@ func machines(o Options) []Machine {
 		if i == 0 {
 			m.BMCSocket = o.BMCSocket
 		}
+		if o.USBCard {
+			m.USBMAC = fmt.Sprintf("52:54:00:79:00:%02x", n)
+		}
 		m.SelfTestSeconds = o.SelfTestSeconds
 		m.HTTPSBoot = o.HTTPSBoot && m.Firmware == "uefi"
 		m.SecureBoot = o.SecureBoot && m.Firmware == "uefi"
@@ -126,7 +130,7 @@ func machines(o Options) []Machine {
 }
 
 // maxDisks is the number of slots by bus; q35's AHCI controller has six ports.
-var maxDisks = map[string]int{"virtio": 8, "nvme": 8, "scsi": 8, "ahci": 6}
+var maxDisks = map[string]int{"virtio": 8, "nvme": 8, "scsi": 8, "megaraid": 8, "ahci": 6}
 
 var (
 	// 20 characters is what virtio-blk, ATA and NVMe have room for.
@@ -139,7 +143,7 @@ func validateDisks(disks []Disk) error {
 	for i, d := range disks {
 		switch {
 		case maxDisks[d.Bus] == 0:
-			return fmt.Errorf("disk %d: bus %q: must be virtio, nvme, ahci or scsi", i, d.Bus)
+			return fmt.Errorf("disk %d: bus %q: must be virtio, nvme, ahci, scsi or megaraid", i, d.Bus)
 		case i >= maxDisks[d.Bus]:
 			return fmt.Errorf("disk %d: bus %s has room for %d", i, d.Bus, maxDisks[d.Bus])
 		case !filepath.IsAbs(d.Path) || strings.ContainsRune(d.Path, ','):
@@ -149,7 +153,7 @@ func validateDisks(disks []Disk) error {
 		case !diskSerial.MatchString(d.Serial) && !(d.Serial == "" && d.Bus == "virtio"):
 			return fmt.Errorf("disk %d: serial %q: must be 1 to 20 letters, digits, - or _, and only virtio disks may have none", i, d.Serial)
 		case d.WWN != "" && (!diskWWN.MatchString(d.WWN) || d.Bus == "virtio" || d.Bus == "nvme"):
-			return fmt.Errorf("disk %d: wwn %q: must be 0x and 16 digits, on ahci or scsi", i, d.WWN)
+			return fmt.Errorf("disk %d: wwn %q: must be 0x and 16 digits, on ahci, scsi or megaraid", i, d.WWN)
 		case (d.Namespace != 0 || d.Detached) && (d.Bus != "nvme" || d.Namespace < 1):
 			return fmt.Errorf("disk %d: namespace %d: must be 1 or more, on nvme", i, d.Namespace)
 		case slices.ContainsFunc(disks[:i], func(o Disk) bool { return o.Path == d.Path }):

@@ -137,12 +137,15 @@ func nicArgs(m Machine) (a []string) {
 		}
 		a = append(a, "-netdev", fmt.Sprintf("tap,id=net%d,ifname=%s,script=no,downscript=no", i, c.tap), "-device", device)
 	}
+	if m.USBMAC != "" { // a hub with one port leads nowhere
+		a = append(a, "-device", "qemu-xhci,id=usb", "-netdev", "hubport,id=usbnet,hubid=0", "-device", "usb-net,bus=usb.0,netdev=usbnet,mac="+m.USBMAC)
+	}
 	return a
 }
 
 func diskArgs(m Machine) []string {
 	var a []string
-	scsi := false
+	scsi, megaraid := false, false
 	for i, d := range m.Disks {
 		// The rack's disks may be lost with the host, so nobody waits for its fsync.
 		drive := fmt.Sprintf("file=%s,format=raw,if=none,id=disk%d,cache=unsafe,discard=unmap", d.Path, i)
@@ -166,6 +169,12 @@ func diskArgs(m Machine) []string {
 				scsi = true
 			}
 			device = "scsi-hd,bus=scsi0.0," + device
+		case "megaraid":
+			if !megaraid {
+				a = append(a, "-device", "megasas,id=raid0")
+				megaraid = true
+			}
+			device = "scsi-hd,bus=raid0.0," + device
 		default:
 			device = "virtio-blk-pci," + device
 		}

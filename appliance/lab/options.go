@@ -65,6 +65,7 @@ type Options struct {
 	NIC       string   // "virtio", "e1000" or "e1000e"; default virtio
 	Networks  []string // assigned in turn: "rack", "far" (another network, behind a router) or "rack+far"; default rack
 	BMC       bool     // let the machines' own systems find a BMC on a KCS port; it is not the one on the network
+	USBCard   bool     // give each machine a second network card, on USB and with nothing behind it
 	BMCSocket string   // a Unix socket at which a simulator answers the first machine's KCS port, in the protocol of OpenIPMI's ipmi_sim
 	RTC       string   // the machines' clock at power-on as QEMU's -rtc base takes it, such as 1970-01-01; default now
 
@@ -75,7 +76,7 @@ type Options struct {
 
 	Disks     int    // per machine, default 1; at most 8, on ahci 6
 	DiskBytes int64  // size of each, sparse; default 8 GiB
-	DiskBus   string // "virtio", "nvme", "ahci" or "scsi"; default virtio
+	DiskBus   string // "virtio", "nvme", "ahci", "scsi" or "megaraid"; default virtio
 	NoSerials bool   // virtio disks without serial numbers, as Proxmox and libvirt make them
 
 	ExternalDHCP bool           // a real dnsmasq assigns the addresses and the nodes run in mode proxy
@@ -183,7 +184,7 @@ func (o Options) validate() error {
 	if o.PathMTU != ethernetMTU {
 		oneOf("path MTU below 1500 with nic", o.NIC, "e1000")
 	}
-	oneOf("disk bus", o.DiskBus, "virtio", "nvme", "ahci", "scsi")
+	oneOf("disk bus", o.DiskBus, "virtio", "nvme", "ahci", "scsi", "megaraid")
 	if o.NoSerials && o.DiskBus != "virtio" {
 		errs = append(errs, fmt.Errorf("disk bus %q: only virtio disks may have no serial number", o.DiskBus))
 	}

@@ -177,9 +177,11 @@ func (d diskFile) open() (*os.File, error) {
 	return f, nil
 }
 
+const oldSignature = "XFSB"
+
 // writeOldData writes the signature of XFS and, where a quick erase leaves them, lines that grep can look for.
 func (d diskFile) writeOldData(f *os.File) error {
-	if _, err := f.WriteAt([]byte("XFSB"), 0); err != nil {
+	if _, err := f.WriteAt([]byte(oldSignature), 0); err != nil {
 		return err
 	}
 	_, err := f.WriteAt(bytes.Repeat([]byte("the last owner's data\n"), 1000), int64(d.Bytes/2))

@@ -19,6 +19,8 @@ type hardware struct {
 	inv   wire.Inventory
 	uuid  [16]byte   // as SMBIOS keeps it
 	files []diskFile // of inv.Disks, if anything can be written to them
+	// recorded is nil unless the machine is the copy of a Model.
+	recorded *wire.Readings
 	ailments
 }
 
@@ -71,7 +73,9 @@ func (h *hardware) collect() wire.Inventory {
 func (h *hardware) look() []wire.Disk {
 	disks := slices.Clone(h.inv.Disks)
 	for i, file := range h.files {
-		file.inspect(&disks[i])
+		if h.recorded == nil || !file.hasOldData() {
+			file.inspect(&disks[i])
+		}
 	}
 	return disks
 }
@@ -88,14 +92,18 @@ func (h *hardware) candidates() ([]install.Candidate, error) {
 
 // install is what cmd/lpmos-agent does on a machine, on files.
 func (h *hardware) install(ctx context.Context, grant wire.Grant, allowed func() error, src agent.Source, mac string, report func(wire.Progress)) error {
-	err := install.Run(ctx, install.Options{
+	opt := install.Options{
 		Grant: grant, Allowed: allowed, Source: src, BootMAC: mac, Report: report,
 		LoadDrivers: func(_ context.Context, filesystem string) error {
 			return &wire.TaskError{Code: wire.CodeBootSetup, Message: "this simulated machine cannot write the Ignition file: " +
 				"the simulation has to run as root, on a kernel with loop devices and " + filesystem}
 		},
 		Disks: h.candidates,
-	})
+	}
+	if h.recorded != nil {
+		h.keepSparse(&opt)
+	}
+	err := install.Run(ctx, opt)
 	if !errors.Is(err, install.ErrInstalled) {
 		return err
 	}

@@ -33,6 +33,8 @@ const (
 	stepUp        = "approval → up"
 )
 
+const agentVersion = "simulated"
+
 // machine is one of the fleet.
 type machine struct {
 	r     *run
@@ -68,9 +70,16 @@ func (r *run) newMachine(i int) *machine {
 	m.card = r.ether.newCard(mac, r.Short, &r.bytes)
 	m.card.late = func(d time.Duration) { r.fig.add(stepLate, d, 0, nil) }
 	m.hw = newHardware(i, mac, m.shape, r.Disks)
+	files := diskFiles(r.Dir, i, r.Disks)
+	if len(r.Models) > 0 {
+		model := r.Models[(i-r.First)%len(r.Models)]
+		m.shape = model.shape()
+		m.hw.become(model, i, mac)
+		files = recordedFiles(r.Dir, i, m.hw.inv.Disks)
+	}
 	m.hw.inv.System.Serial = cmp.Or(ids.Serial, m.hw.inv.System.Serial)
 	if m.install || r.allHaveFiles() {
-		m.hw.files = diskFiles(r.Dir, i, r.Disks)
+		m.hw.files = files
 	}
 	m.hw.plant(r.Plants, i-r.First)
 	return m
@@ -234,11 +243,11 @@ func (m *machine) agent(ctx context.Context, cmdline string) error {
 	m.enter("report")
 	begun := time.Now()
 	a, err := agent.New(agent.Config{
-		Nodes: cmd.Nodes, MAC: m.mac.String(), BootMAC: cmd.MAC, IP: lease.Addr.Addr().String(), Version: "simulated",
+		Nodes: cmd.Nodes, MAC: m.mac.String(), BootMAC: cmd.MAC, IP: lease.Addr.Addr().String(), Version: agentVersion,
 		Trust: pin.NewVerifier(cmd.Pin, clock), Claim: cmd.Claim,
 		Collect: m.hw.collect, Installer: m, Rand: m.random, Dial: m.dial,
 		Listen: func() (net.Listener, error) { return net.Listen("tcp4", lease.Addr.Addr().String()+":0") }, CacheBytes: m.r.cacheBytes(),
-		Read: m.read, ReadEvery: time.Minute, Test: m.test,
+		Read: m.readings, ReadEvery: time.Minute, Test: m.test, Record: m.record,
 		LoadKernel: func(wire.DiskID, wire.BootEntry) error { return nil },
 		Reported:   func(string) { m.reported(ctx, begun) },
 	})

@@ -34,6 +34,8 @@ type Options struct {
 	Seed     uint64            // for all randomness
 	Servers  int               // DHCP servers that have to answer before any machine powers on
 
+	// Models, if any, are assigned in turn, in place of Disks, Plants and Shapes.
+	Models []Model
 	// IDs gives the first machines a MAC, a serial or both in place of their own.
 	IDs []fleet.IDs
 

@@ -112,7 +112,7 @@ func labUp(dir *string) *cobra.Command {
 	f.StringSliceVar(&o.Firmware, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn")
 	f.IntVar(&o.Disks, "disks", 1, "disks in each machine")
 	f.Int64Var(&diskGB, "disk-size", 8, "size of each disk in `GiB`; its file takes only the space that is written")
-	f.StringVar(&o.DiskBus, "disk-bus", "virtio", "how the disks are attached: virtio, nvme, ahci or scsi")
+	f.StringVar(&o.DiskBus, "disk-bus", "virtio", "how the disks are attached: virtio, nvme, ahci, scsi or megaraid")
 	f.StringVar(&o.NIC, "nic", "virtio", "`model` of the network card: virtio, e1000 or e1000e")
 	f.StringVar(&o.CPUModel, "cpu", "max", "`model` of the processor if there is no KVM: max runs every system, "+lab.QuickCPU+" is much faster")
 	f.IntVar(&o.MemoryMB, "memory", 1024, "memory of each machine in `MB`")

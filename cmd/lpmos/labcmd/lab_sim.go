@@ -40,6 +40,7 @@ type fleetPlan struct {
 	IDs      []fleet.IDs       `json:"ids"` // of declared machines, which a person approves
 	Disks    []sim.Disk        `json:"disks"`
 	Plants   []sim.Plant       `json:"plants"`
+	Models   []sim.Model       `json:"models"`
 	Image    string            `json:"image"`
 	Shapes   []pxeclient.Shape `json:"shapes"`
 	Stagger  time.Duration     `json:"stagger"`
@@ -65,7 +66,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	p := fleetPlan{}
 	var nodes int
 	var kill, image, disks string
-	var shapes, plants []string
+	var shapes, plants, recordings []string
 	var shortMB float64
 	var expected bool
 	cmd := &cobra.Command{Use: "sim", Short: "Plug simulated machines into the rack, or time how a fleet boots",
@@ -80,6 +81,8 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			"  lpmos lab sim --bmc --machines 3\n" +
 			"  # The machines of your own host list, once it is imported on the rack\n" +
 			"  lpmos lab sim --expected\n" +
+			"  # A real machine, as lpmos machine record has saved it\n" +
+			"  lpmos lab sim --from r640.txt\n" +
 			"  # Time how 100 machines boot and 10 of them are installed\n" +
 			"  lpmos image build sample\n" +
 			"  lpmos lab sim --machines 100 --install 10 --image sample=sample.raw",
@@ -92,12 +95,24 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			if err != nil {
 				return &cli.UsageError{Err: fmt.Errorf("--disks %s: %w", disks, err)}
 			}
+			for _, path := range recordings {
+				model, err := sim.ReadModel(path)
+				if err != nil {
+					return &cli.UsageError{Err: fmt.Errorf("--from %s: %w", path, err)}
+				}
+				p.Models = append(p.Models, model)
+			}
+			if len(recordings) > 0 && !cmd.Flags().Changed("machines") {
+				p.Machines = len(recordings)
+			}
 			p.Short = int64(shortMB * 1e6)
 			name, file, _ := strings.Cut(image, "=")
-			p.Image, p.BMC = name, p.BMC || p.Unknown || len(plants) > 0
+			p.Image, p.BMC = name, p.BMC || p.Unknown || len(plants) > 0 || len(recordings) > 0 && p.Install == 0
 			running, err := lab.NewClient(*dir).State(cmd.Context())
 			if err == nil {
 				nodes = len(running.Nodes)
+			} else if len(recordings) > 0 && p.BMC {
+				return &cli.Hinted{Err: err, Hint: "--from needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
 			} else if p.BMC {
 				return &cli.Hinted{Err: err, Hint: "--bmc needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
 			} else if expected {
@@ -129,6 +144,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.IntVar(&p.Install, "install", 0, "install this many of them, on sparse files; needs --image")
 	f.StringVar(&disks, "disks", "1", "each machine's `disks`: how many, or a list such as nvme:1G,ssd:64M:used,hdd:64M; with --bmc you can erase them")
 	f.StringSliceVar(&plants, "plant", nil, "give a machine a fault for LPMOS to find, as `NUMBER=WHAT`, and go on as --bmc does. Machines are counted from 0. The faults are "+strings.Join(sim.PlantNames(), ", "))
+	f.StringArrayVar(&recordings, "from", nil, "make a machine of the recording in this `file`, or with --machines several, and go on as --bmc does unless you give --install. It can be repeated")
 	f.BoolVar(&expected, "expected", false, "power on the machines declared on the running rack; they wait for you to install them")
 	f.BoolVar(&p.BMC, "bmc", false, "give them BMCs, and keep them on the running rack until Ctrl-C")
 	f.BoolVar(&p.Unknown, "unknown", false, "as --bmc, but the machines are off and unknown to the nodes, so that lpmos bmc discover can find them")
@@ -142,10 +158,13 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.BoolVar(&p.Quick, "quick", false, "UEFI takes the first offer instead of collecting offers for four seconds")
 	f.Uint64Var(&p.Seed, "seed", 1, "seed of the random choices")
 	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "give up after this time; machines with BMCs have no limit unless you give one")
-	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "disks", "firmware", "short", "quick")
+	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "from", "disks", "firmware", "short", "quick")
 	cli.ListFlagsUnder(cmd, cli.FaultFlagsTitle, "plant", "loss", "kill-node")
 	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
 	cmd.MarkFlagsMutuallyExclusive("expected", "install", "unknown")
+	for _, invented := range []string{"disks", "firmware", "plant"} {
+		cmd.MarkFlagsMutuallyExclusive("from", invented)
+	}
 	return cmd
 }
 
@@ -359,7 +378,7 @@ func labFleet() *cobra.Command {
 		rack := lab.NewClient(p.Dir)
 		o := scenario.NewFleetOperator(rack)
 		options := sim.Options{
-			Device: "eth0", Dir: filepath.Join(p.Dir, "machines"), Machines: p.Machines, Install: p.Install, Disks: p.Disks, Plants: p.Plants, Shapes: p.Shapes, Stagger: p.Stagger,
+			Device: "eth0", Dir: filepath.Join(p.Dir, "machines"), Machines: p.Machines, Install: p.Install, Disks: p.Disks, Plants: p.Plants, Models: p.Models, Shapes: p.Shapes, Stagger: p.Stagger,
 			Loss: p.Loss, Short: p.Short, Quick: p.Quick, Seed: p.Seed, Servers: len(o.Processes(ctx)), Processes: o.Processes, Counters: o.Counters,
 			Approve: func(ctx context.Context, mac, hostname string) error { return o.Approve(ctx, p.Image, mac, hostname) },
 			Say:     func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
