@@ -140,6 +140,11 @@ build/agent/lpmos-agent build/agent/lpmos-agent-arm64: $(AGENT_FILES) go.mod | b
 	$(GO) $(BUILD) -tags nethttpomithttp2 -ldflags "-s -w -X main.version=$(AGENT_VERSION)" -o $@ ./cmd/lpmos-agent
 	@size=$$(stat -c %s $@); echo "$@: $$size bytes"; test $$size -le 9500000 || { echo "the agent is larger than 9500000 bytes" >&2; exit 1; }
 
+# With the planner, which says on a running Linux what a node would choose. No size limit holds, since it is not booted.
+.PHONY: bin/lpmos-agent-preview
+bin/lpmos-agent-preview: | build/tools/.ready
+	$(GO) $(BUILD) -tags nethttpomithttp2,preview -ldflags "-s -w -X main.version=$(VERSION)" -o $@ ./cmd/lpmos-agent
+
 # An agent that came out with the same bytes leaves the old one in place, and so the boot image.
 bin/lpmos-agent bin/lpmos-agent-arm64: bin/%: build/agent/%
 	@cmp -s $< $@ || install -D $< $@

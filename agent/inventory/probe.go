@@ -84,11 +84,11 @@ func (l Linux) BMC() (ipmi.BMC, func(), error) {
 	if !l.live() {
 		return nil, nil, errors.ErrUnsupported
 	}
-	device, err := ipmi.Open()
+	device, err := ipmi.OpenForQuestions()
 	if err != nil {
 		return nil, nil, err
 	}
-	return device, device.Close, nil
+	return ipmi.ReadOnly(device), device.Close, nil
 }
 
 // Stored implements Probe.

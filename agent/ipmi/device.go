@@ -45,8 +45,13 @@ type response struct {
 }
 
 // Open fails if the kernel has found no BMC.
-func Open() (*Device, error) {
-	fd, err := syscall.Open(devicePath, syscall.O_RDWR|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
+func Open() (*Device, error) { return open(syscall.O_RDWR) }
+
+// OpenForQuestions opens the device for reading. The kernel takes any command all the same, so see ReadOnly.
+func OpenForQuestions() (*Device, error) { return open(syscall.O_RDONLY) }
+
+func open(mode int) (*Device, error) {
+	fd, err := syscall.Open(devicePath, mode|syscall.O_NONBLOCK|syscall.O_CLOEXEC, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -55,8 +55,8 @@ type Private struct {
 func ThisMachine(version string) Machine {
 	m := Machine{
 		Version: version, Origin: OriginAgent, Probe: inventory.Linux{}, CommonSpeed: ethtool.CommonSpeed,
-		Open:      func(name string) (inventory.Port, error) { return diskcmd.Open("/dev/" + name) },
-		KernelLog: func() []string { return kmsg.Lines(kmsg.Read(), maxKernelLines) },
+		Open:      openForQuestions,
+		KernelLog: func() []string { return kmsg.Lines(kmsg.Read(), MaxKernelLines) },
 	}
 	host, _ := os.Hostname()
 	short, _, _ := strings.Cut(host, ".")
@@ -70,8 +70,16 @@ func ThisMachine(version string) Machine {
 	return m
 }
 
-// maxKernelLines holds the start of a large server.
-const maxKernelLines = 5000
+func openForQuestions(name string) (inventory.Port, error) {
+	device, err := diskcmd.Open("/dev/" + name)
+	if err != nil {
+		return nil, err
+	}
+	return ReadOnly(device), nil
+}
+
+// MaxKernelLines holds the start of a large server.
+const MaxKernelLines = 5000
 
 // Make records the machine, and returns the anonymous file. No task may be using the disks.
 func Make(ctx context.Context, m Machine) ([]byte, error) {

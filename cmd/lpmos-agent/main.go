@@ -2,7 +2,7 @@
 // installed. It runs from RAM, shows a node what the machine is, and does what a
 // person has approved there.
 //
-// On a running Linux system it prints the inventory it would report.
+// On a running Linux system it only reads: see tool.go.
 package main
 
 import (
@@ -21,6 +21,7 @@ import (
 	"github.com/lpmos/lpmos/agent/inventory"
 	"github.com/lpmos/lpmos/agent/ipmi"
 	"github.com/lpmos/lpmos/agent/kexec"
+	"github.com/lpmos/lpmos/agent/kmsg"
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/recording"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -43,7 +44,7 @@ const kernelLoaded = 4
 const stopTime = 10 * time.Minute
 
 func main() {
-	if os.Getpid() == 1 {
+	if os.Getpid() == 1 && !isTool(os.Args[1:]) {
 		firstProcess()
 	}
 	if os.Getenv(handedVar) != "" && os.Getppid() == 1 {
@@ -52,40 +53,6 @@ func main() {
 	}
 	os.Exit(tool(os.Args[1:]))
 }
-
-// tool is what the program does on a running system.
-func tool(args []string) int {
-	switch strings.Join(args, " ") {
-	case "--version":
-		fmt.Println("lpmos-agent", version)
-	case "--inventory":
-		b, err := json.MarshalIndent(inventory.Collect(inventory.Options{Drives: new(inventory.Drives)}), "", "  ")
-		if err != nil {
-			fmt.Fprintln(os.Stderr, "error:", err)
-			return 1
-		}
-		fmt.Println(string(b))
-	case "", "-h", "--help":
-		fmt.Print(usage)
-	default:
-		fmt.Fprintf(os.Stderr, "error: unknown argument %q\nhint: see lpmos-agent --help\n", strings.Join(args, " "))
-		return 2
-	}
-	return 0
-}
-
-const usage = `lpmos-agent installs bare-metal machines; an LPMOS node boots it over the network.
-
-  lpmos-agent --inventory   print this machine's hardware as JSON (root sees more)
-  lpmos-agent --version     print the version
-
-As process 1 it reads the kernel command line:
-  lpmos.node=URL    the node to report to, https; up to three
-  lpmos.pin=HEX     the SHA-256 of the public key of the cluster's authority
-  lpmos.claim=CODE  begins this boot's session
-  lpmos.mac=MAC     the interface the machine booted from
-  lpmos.time=N      the node's time in seconds since 1970
-`
 
 // firstProcess prepares the machine and keeps an agent running. It never returns: the kernel
 // panics when its first process ends, so the work is done in a second one that may crash, or be
@@ -226,6 +193,7 @@ func live(l bootState) {
 	instruments := newInstruments() // before the links come up
 	defer instruments.cables.Close()
 
+	unheard := time.AfterFunc(unheardTime, func() { showKernelLog(con.Printf, kmsg.Read()) })
 	trust := pin.NewVerifier(cmd.Pin, clock)
 	network := boot.Network{BootMAC: cmd.MAC, Nodes: cmd.Nodes, Trust: trust, Rand: rand.Uint32, Say: con.Printf, Rescan: rescan}
 	lease, err := network.Up(ctx)
@@ -246,8 +214,10 @@ func live(l bootState) {
 	a, err := agent.New(agent.Config{
 		Nodes: cmd.Nodes, MAC: mac, BootMAC: cmd.MAC, IP: lease.Address.Addr().String(), Version: version, BootID: l.BootID,
 		Trust: trust, Claim: cmd.Claim, Key: key, ClockOff: l.ClockOff,
-		// Only now has a verified node vouched for this time.
-		Trusted: func() { boot.SetClock(clock(), con.Printf) },
+		Trusted: func() {
+			unheard.Stop()
+			boot.SetClock(clock(), con.Printf) // only now has a verified node vouched for this time
+		},
 		Collect: func() wire.Inventory {
 			rescan()
 			return inventory.Collect(inventory.Options{BootMAC: mac, Drives: drives})

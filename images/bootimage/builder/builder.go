@@ -19,6 +19,7 @@ import (
 
 	"github.com/lpmos/lpmos/images/bootimage"
 	"github.com/lpmos/lpmos/images/debian"
+	"github.com/lpmos/lpmos/images/drivers"
 )
 
 // sizeLimit is what a machine fetches of kernel and initramfs together, in bytes:
@@ -41,7 +42,7 @@ type arch struct {
 	loaders        []loader
 }
 
-var amd64 = arch{debian: "amd64", drivers: slices.Concat(common, driversAMD64), kernel: bootimage.Kernel, initrd: bootimage.Initrd, limit: sizeLimit, loaders: []loader{
+var amd64 = arch{debian: "amd64", drivers: drivers.OfAgent("amd64"), kernel: bootimage.Kernel, initrd: bootimage.Initrd, limit: sizeLimit, loaders: []loader{
 	{bootimage.Undionly, "ipxe", "usr/lib/ipxe/undionly.kpxe"},
 	{bootimage.SNPOnly, "ipxe", "usr/lib/ipxe/snponly.efi"},
 	{bootimage.IPXE, "ipxe", "boot/ipxe.efi"}, // the one in usr/lib is an absolute link, into this host
@@ -51,7 +52,7 @@ var amd64 = arch{debian: "amd64", drivers: slices.Concat(common, driversAMD64), 
 }}
 
 // Debian has no iPXE for arm64. The kernel alone is 42 MiB.
-var arm64 = arch{debian: "arm64", drivers: slices.Concat(common, driversARM64), kernel: bootimage.KernelARM64, initrd: bootimage.InitrdARM64, packed: true, limit: 2 * sizeLimit, loaders: []loader{
+var arm64 = arch{debian: "arm64", drivers: drivers.OfAgent("arm64"), kernel: bootimage.KernelARM64, initrd: bootimage.InitrdARM64, packed: true, limit: 2 * sizeLimit, loaders: []loader{
 	{bootimage.ShimARM64, "shim-signed", "usr/lib/shim/shimaa64.efi.signed"},
 	{bootimage.GRUBARM64, "grub-efi-arm64-signed", "usr/lib/grub/arm64-efi-signed/grubnetaa64.efi.signed"},
 }}

@@ -1,14 +1,18 @@
-package builder
+package drivers
 
-import (
-	"slices"
+import "slices"
 
-	"github.com/lpmos/lpmos/images/drivers"
-)
+// OfAgent returns the modules that the boot image has for an architecture, as patterns of names.
+func OfAgent(arch string) []string {
+	if arch == "arm64" {
+		return slices.Concat(common, agentARM64)
+	}
+	return slices.Concat(common, agentAMD64)
+}
 
 // common are the modules of the agent's kernel, as patterns of names; dependencies are added. The
 // agent loads those the machine's devices ask for. These are for machines of any architecture.
-var common = slices.Concat(drivers.Cards, drivers.Disks, []string{
+var common = slices.Concat(Cards, Disks, []string{
 	// Virtual machines.
 	"virtio", "virtio_ring", "virtio_pci", "virtio_mmio", "virtio_console", "virtio_rng", "hv_vmbus", "pci_hyperv",
 
@@ -33,14 +37,14 @@ var common = slices.Concat(drivers.Cards, drivers.Disks, []string{
 	"nvme_fabrics", "watchdog",
 })
 
-// driversAMD64 are those that only x86 machines need.
-var driversAMD64 = append(slices.Clone(drivers.OnlyAMD64), "uhci_hcd", "i8042", "tpm_tis", "i2c_i801", "i2c_piix4", "iTCO_wdt",
+// agentAMD64 are those that only x86 machines need.
+var agentAMD64 = append(slices.Clone(OnlyAMD64), "uhci_hcd", "i8042", "tpm_tis", "i2c_i801", "i2c_piix4", "iTCO_wdt",
 	"marvell10g", "dp83867", // on boards with dwmac_intel
 	"*_edac", // memory controllers, which count errors
 )
 
-// driversARM64 are those of arm64 boards: network ports and disks on the SoC, and their bus glue.
-var driversARM64 = []string{
+// agentARM64 are those of arm64 boards: network ports and disks on the SoC, and their bus glue.
+var agentARM64 = []string{
 	"hns3", "hclge", "hns_dsaf", "hns_enet_drv", "hisi_sas_v3_hw", "hisi_sas_v2_hw", // Huawei Kunpeng
 	"xgene_enet", "xgene_enet_v2", "ahci_xgene", // Ampere, Applied Micro
 	"nicvf", "nicpf", "thunder_bgx", "thunder_xcv", // Cavium, Marvell

@@ -1,0 +1,130 @@
+package survey
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// printer words an inventory and its readings.
+type printer struct{ out io.Writer }
+
+func (p printer) line(format string, args ...any) { _, _ = fmt.Fprintf(p.out, format+"\n", args...) }
+
+// row prints the facts that are known, after a heading.
+func (p printer) row(heading string, facts ...string) {
+	if facts = slices.DeleteFunc(facts, func(fact string) bool { return fact == "" }); len(facts) > 0 {
+		p.line("  %-11s %s", heading, strings.Join(facts, ", "))
+	}
+}
+
+// labelled is "serial 123", or "" without a value.
+func labelled(label, value string) string {
+	if value == "" {
+		return ""
+	}
+	return label + " " + value
+}
+
+func when(condition bool, fact string) string {
+	if condition {
+		return fact
+	}
+	return ""
+}
+
+func words(parts ...string) string {
+	return strings.Join(strings.Fields(strings.Join(parts, " ")), " ")
+}
+
+func verdict(grade wire.Grade, reason string) string {
+	word := "could not tell"
+	switch grade {
+	case wire.GradeGood:
+		return "good"
+	case wire.GradeBad:
+		word = "BAD"
+	}
+	return word + labelled(":", reason)
+}
+
+func (p printer) machine(inv wire.Inventory, readings wire.Readings) {
+	sys, firmware, cpu := inv.System, inv.Firmware, inv.CPU
+	p.line("What LPMOS would see")
+	p.row("machine", words(sys.Vendor, sys.Product), labelled("serial", sys.Serial), labelled("virtual, on", inv.Virtualization))
+	p.row("firmware", words(strings.ToUpper(firmware.Mode), firmware.Version), when(firmware.SecureBoot, "Secure Boot"))
+	p.row("processor", cmp.Or(cpu.Model, cpu.Name), cpu.Arch, plain.Count(cpu.Sockets, "socket"), plain.Count(cpu.Cores, "core"))
+	modules := len(inv.Memory.Modules())
+	p.row("memory", fmt.Sprintf("%.1f GiB", float64(inv.Memory.TotalBytes)/(1<<30)), when(modules > 0, plain.Count(modules, "module")),
+		verdict(readings.Memory.Grade, readings.Memory.Reason))
+	for _, gpu := range inv.GPUs() {
+		p.row("GPU", words(gpu.GPUMaker(), gpu.ID(), "at", gpu.Address))
+	}
+	p.bmc(inv.BMC)
+
+	p.line("\nDisks")
+	p.row("", when(len(inv.Disks) == 0, "none"))
+	for i, d := range inv.Disks {
+		p.disk(d, readings.Disks[i])
+	}
+	for _, name := range inv.UnusableDisks() {
+		p.row("UNUSABLE", name, "to which the kernel gives no size")
+	}
+	for _, hidden := range inv.Hidden {
+		p.row("HIDDEN", "disk "+hidden.Place())
+	}
+
+	p.line("\nNetwork cards")
+	p.row("", when(len(inv.NICs) == 0, "none"))
+	for _, card := range inv.NICs {
+		p.row(card.Name, card.MAC, labelled("driver", card.Driver), when(card.LeadsToBMC(), "a link to the BMC, which counts as no card"))
+		for _, port := range readings.Ports {
+			if port.MAC == card.MAC && !card.LeadsToBMC() {
+				p.port(port)
+			}
+		}
+	}
+}
+
+func (p printer) bmc(b *wire.BMC) {
+	switch {
+	case b == nil:
+		p.row("BMC", "none")
+	case b.Firmware == "":
+		p.row("BMC", b.Interface, "it does not answer; that needs root, and the modules ipmi_devintf and ipmi_si or ipmi_ssif")
+	default:
+		p.row("BMC", b.Interface, "firmware "+b.Firmware, b.IP, b.MAC)
+	}
+}
+
+func (p printer) disk(d wire.Disk, h wire.DiskHealth) {
+	p.row(d.Name, words(d.Vendor, d.Model), plain.Bytes(d.SizeBytes), d.Transport, labelled("serial", d.Serial), h.Place.String(), when(d.Removable, "removable"))
+	c := d.Contents
+	p.row("", when(c.Blank(), "empty"), labelled("unreadable:", c.Unreadable), c.OS,
+		when(len(c.Partitions) > 0, plain.Count(len(c.Partitions), "partition")), strings.Join(c.Signatures, ", "))
+	var figures []string
+	if h.PercentUsed != nil {
+		figures = append(figures, fmt.Sprintf("%d %% of its endurance used", *h.PercentUsed))
+	}
+	if h.PowerOnHours != nil {
+		figures = append(figures, plain.Count(*h.PowerOnHours, "hour"))
+	}
+	p.row("", append(figures, "health "+verdict(h.Grade, h.Reason))...)
+}
+
+func (p printer) port(port wire.Port) {
+	if !port.Link {
+		p.row("", "no link, or switched off")
+		return
+	}
+	p.row("", when(port.SpeedMbps > 0, fmt.Sprintf("%d Mbit/s", port.SpeedMbps)), "link "+verdict(port.Grade, port.Reason))
+	if n := port.Neighbour; n != nil {
+		p.row("", "switch "+n.Switch, "port "+n.Port)
+	}
+	p.row("", labelled("no switch is heard:", port.NoNeighbour))
+}

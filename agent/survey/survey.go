@@ -1,0 +1,168 @@
+// Package survey shows what LPMOS would make of a machine that runs another Linux, and records it. It is safe on a
+// server in production: disks and BMC get only questions, no driver is loaded, and no link is changed.
+package survey
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/inventory"
+	"github.com/lpmos/lpmos/agent/kmsg"
+	"github.com/lpmos/lpmos/agent/lldp"
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/recording"
+	"github.com/lpmos/lpmos/agent/sysfs"
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// Survey is one look at a machine.
+type Survey struct {
+	Machine recording.Machine
+	IsRoot  bool
+	Preview Preview // nil in the boot image's build, which has no planner
+}
+
+// Preview prints what a node would do with the machine.
+type Preview func(w io.Writer, inv wire.Inventory, readings wire.Readings, devices []Device)
+
+// Device is a controller of disks or a network card, with the kernel module that drives it here, if any.
+type Device struct{ Name, Module string }
+
+// ThisMachine returns the machine as the boot image would find it.
+func ThisMachine(version string) recording.Machine {
+	m := recording.ThisMachine(version)
+	m.Origin = recording.OriginLinux
+	m.Probe = unconfigured{Probe: m.Probe, permanentMAC: permanentMAC}
+	m.KernelLog = func() []string { return kmsg.Lines(aboutHardware(kmsg.Read()), recording.MaxKernelLines) }
+	return m
+}
+
+// aboutHardware drops what a server in use logs of its work: packets, programs, users and file systems.
+func aboutHardware(records []kmsg.Record) []kmsg.Record {
+	// These drivers do not say which device they speak of.
+	drivers := []string{"ata", "ahci", "nvme", "scsi", "mpt", "mpi3mr", "mega", "EDAC", "mce:", "ipmi", "IPMI", "DMI:", "I/O error", "critical "}
+	return slices.DeleteFunc(records, func(r kmsg.Record) bool {
+		return !r.OfDevice && !slices.ContainsFunc(drivers, func(name string) bool { return strings.HasPrefix(r.Text, name) })
+	})
+}
+
+// announceEvery is how often switches send LLDP unless told otherwise, and a little more.
+const announceEvery = 35 * time.Second
+
+// Listen waits until a switch has been heard on every card with a link, or until all should have been. The caller
+// closes the listener, which is nil if the machine cannot listen.
+func Listen(ctx context.Context, probe inventory.Probe, progress io.Writer) *lldp.Listener {
+	if !probe.Exists("proc/net/packet") { // the socket would load a module
+		return nil
+	}
+	listener := lldp.ListenOnly()
+	isSilent := func(card string) bool {
+		return text(probe, "sys/class/net/"+card+"/carrier") == "1" && len(listener.Frames(card)) == 0
+	}
+	_, _ = fmt.Fprintln(progress, "Listening for the switches, for 35 seconds at most; --no-lldp skips this.")
+	ctx, cancel := context.WithTimeout(ctx, announceEvery)
+	defer cancel()
+	for slices.ContainsFunc(probe.List("sys/class/net"), isSilent) {
+		if plain.Sleep(ctx, time.Second) != nil {
+			break
+		}
+	}
+	return listener
+}
+
+// CheckFile refuses a name that is taken, before the survey has cost any time.
+func CheckFile(name string) error {
+	_, err := os.Lstat(name)
+	if err == nil {
+		return fmt.Errorf("%s exists, and is not overwritten; name a new file after --record", name)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// Run prints the survey, and writes the recording into a new file.
+func (s Survey) Run(ctx context.Context, out io.Writer, file string) error {
+	r := recording.Take(ctx, s.Machine)
+	p := printer{out}
+	if !s.IsRoot {
+		p.line("NOT ROOT: serial numbers, memory modules, the disks' contents, health and erase commands, the BMC and the")
+		p.line("switches cannot be read, so much below is missing or wrong. Run this with sudo.\n")
+	}
+	p.machine(r.Inventory, r.Readings)
+	if s.Preview != nil {
+		s.Preview(out, r.Inventory, r.Readings, devices(s.Machine.Probe, r.Inventory))
+	} else {
+		p.line("\nThis is the boot image's build, which has no room for the planner. To see what LPMOS would choose and")
+		p.line("fail to drive, use a release's lpmos-agent_VERSION_linux_%s.", r.Inventory.CPU.Arch)
+	}
+
+	anonymous, err := r.Anonymous(s.Machine.Private)
+	if err != nil {
+		return err
+	}
+	if err := writeNew(file, anonymous); err != nil {
+		return fmt.Errorf("the recording cannot be written: %w", err)
+	}
+	p.line("\nNothing was changed. The recording is in %s. Unlike the lines above, it has stand-ins for", file)
+	p.line("serial numbers, addresses and names. It is text: read it before you send it.")
+	return nil
+}
+
+// writeNew writes to nothing that is there, which might be a disk.
+func writeNew(name string, data []byte) error {
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	if err := errors.Join(err, f.Close()); err != nil {
+		_ = os.Remove(name)
+		return err
+	}
+	return nil
+}
+
+// devices lists what the boot image needs a driver for.
+func devices(files sysfs.Files, inv wire.Inventory) (list []Device) {
+	const fibreChannel = "0c04"
+	for _, d := range inv.PCI {
+		module := moduleOf(files, "sys/bus/pci/devices/"+d.Address)
+		switch {
+		case d.Storage() || d.Network():
+			list = append(list, Device{d.Name(), module})
+		case strings.HasPrefix(d.Class, fibreChannel):
+			list = append(list, Device{"Fibre Channel controller " + d.ID() + " at " + d.Address, module})
+		}
+	}
+	for _, card := range inv.Cards() {
+		device := "sys/class/net/" + card.Name + "/device"
+		if lastElement(files.Resolve(device)) != card.Bus { // on USB, or in the processor
+			list = append(list, Device{"network card " + card.Name, moduleOf(files, device)})
+		}
+	}
+	return list
+}
+
+// moduleOf goes by the driver's name if that is built into the kernel.
+func moduleOf(files sysfs.Files, device string) string {
+	module := files.Link(device + "/driver/module")
+	if module == "" {
+		module = files.Link(device + "/driver")
+	}
+	return strings.ReplaceAll(lastElement(module), "-", "_")
+}
+
+func lastElement(name string) string { return name[strings.LastIndexByte(name, '/')+1:] }
+
+func text(files sysfs.Files, name string) string {
+	return strings.TrimSpace(string(files.Bytes(name, 4096)))
+}

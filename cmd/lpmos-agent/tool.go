@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/inventory"
+	"github.com/lpmos/lpmos/agent/recording"
+	"github.com/lpmos/lpmos/agent/survey"
+)
+
+const usage = `lpmos-agent installs bare-metal machines; an LPMOS node boots it over the network.
+On a running Linux it only reads, and needs no node:
+
+  lpmos-agent --record [FILE]   show what LPMOS would see, choose and fail to drive here, and
+                                write an anonymous recording to FILE (` + defaultFile + `)
+              --no-lldp         with --record: do not wait 35 seconds for the switches
+  lpmos-agent --inventory       print this machine's hardware as JSON
+  lpmos-agent --version         print the version
+
+Run it as root, or it sees much less.
+
+As process 1 it reads the kernel command line:
+  lpmos.node=URL    the node to report to, https; up to three
+  lpmos.pin=HEX     the SHA-256 of the public key of the cluster's authority
+  lpmos.claim=CODE  begins this boot's session
+  lpmos.mac=MAC     the interface the machine booted from
+  lpmos.time=N      the node's time in seconds since 1970
+`
+
+const defaultFile = "lpmos-recording.json"
+
+// tool is what the program does on a running system.
+func tool(args []string) int {
+	var err error
+	switch strings.Join(args, " ") {
+	case "--version":
+		fmt.Println("lpmos-agent", version)
+	case "--inventory":
+		err = printInventory()
+	case "", "-h", "--help":
+		fmt.Print(usage)
+	default:
+		asked, valid := parseRecord(args)
+		if !valid {
+			fmt.Fprintf(os.Stderr, "error: unknown argument %q\nhint: see lpmos-agent --help\n", strings.Join(args, " "))
+			return 2
+		}
+		err = record(asked)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "error:", err)
+		return 1
+	}
+	return 0
+}
+
+// isTool tells the first process of a container from that of a machine, which gets no such argument.
+func isTool(args []string) bool {
+	return len(args) > 0 && strings.HasPrefix(args[0], "--") && args[0] != "--"
+}
+
+func printInventory() error {
+	open := recording.ThisMachine(version).Open
+	drives := &inventory.Drives{Open: func(device string) (inventory.Port, error) { return open(path.Base(device)) }}
+	b, err := json.MarshalIndent(inventory.Collect(inventory.Options{Drives: drives}), "", "  ")
+	if err != nil {
+		return err
+	}
+	fmt.Println(string(b))
+	return nil
+}
+
+// recordArgs are those of --record.
+type recordArgs struct {
+	file   string
+	noLLDP bool
+}
+
+func parseRecord(args []string) (asked recordArgs, valid bool) {
+	asked.file = defaultFile
+	files := 0
+	for _, arg := range args {
+		switch {
+		case arg == "--record":
+			valid = true
+		case arg == "--no-lldp":
+			asked.noLLDP = true
+		case arg == "" || arg[0] == '-':
+			return asked, false
+		default:
+			asked.file = arg
+			files++
+		}
+	}
+	return asked, valid && files <= 1
+}
+
+func record(asked recordArgs) error {
+	if err := survey.CheckFile(asked.file); err != nil {
+		return err
+	}
+	ctx := context.Background()
+	s := survey.Survey{Machine: survey.ThisMachine(version), IsRoot: os.Geteuid() == 0, Preview: printPreview}
+	if s.IsRoot && !asked.noLLDP {
+		if listener := survey.Listen(ctx, s.Machine.Probe, os.Stderr); listener != nil {
+			defer listener.Close()
+			s.Machine.Cables = listener
+		}
+	}
+	return s.Run(ctx, os.Stdout, asked.file)
+}
