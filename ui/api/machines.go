@@ -82,15 +82,14 @@ func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body
 	}
 	v := withBMC(ctx, s.Presenter().FullMachine(m, t, s.events(m.IDs.MACs)), m)
 	v.InstalledWith, v.Login = with, login.login(m)
-	v.CardPlaces = cardPlaces(m.Inventory)
+	if inv := m.Inventory; inv != nil {
+		v.CardPlaces, v.Modules = cardPlaces(inv), inv.Memory.Modules()
+	}
 	return &struct{ Body types.Machine }{v}, nil
 }
 
-// cardPlaces numbers the cards from 1. inv may be nil.
+// cardPlaces numbers the cards from 1.
 func cardPlaces(inv *wire.Inventory) map[string]int {
-	if inv == nil {
-		return nil
-	}
 	places := map[string]int{}
 	for i, card := range planner.CardsByPlace(inv) {
 		places[card.MAC] = cmp.Or(places[card.MAC], i+1)

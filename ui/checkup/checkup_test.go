@@ -63,6 +63,37 @@ func differencesOf(groups ...some) string {
 	return strings.Join(all, "\n")
 }
 
+func gpus(n int) func(*fleet.Machine) {
+	return func(m *fleet.Machine) {
+		m.Inventory.PCI = slices.Repeat([]wire.PCIDevice{{Vendor: "10de", Device: "2330", Class: "030200"}}, n)
+	}
+}
+
+func TestAMissingGPUIsNamed(t *testing.T) {
+	t.Parallel()
+	for have, want := range map[int]string{7: "7", 1: "1", 0: "no GPU"} {
+		if got := differencesOf(some{11, gpus(8)}, some{1, gpus(have)}); got != "11 of 12 have 8 GPUs of type NVIDIA 10de:2330; web-12 has "+want {
+			t.Errorf("with %d: %q", have, got)
+		}
+	}
+}
+
+func TestWhatABMCAndTheFirmwareAddIsNoDifference(t *testing.T) {
+	t.Parallel()
+	clutter := func(m *fleet.Machine) {
+		inv := m.Inventory
+		inv.NICs = append(inv.NICs, wire.NIC{MAC: "c", Driver: "cdc_ether", Firmware: "CDC", Link: true})
+		inv.PCI = []wire.PCIDevice{{Vendor: "1a03", Device: "2000", Class: "030000"}}
+		inv.Memory.DIMMs = append(inv.Memory.DIMMs, wire.DIMM{SizeBytes: 16 << 20, SpeedMTs: 33})
+	}
+	if got := differencesOf(some{11, usual}, some{1, clutter}); got != "" {
+		t.Error(got)
+	}
+	if got, want := fmt.Sprint(Hardware(server(1, clutter))), fmt.Sprint(Hardware(server(1))); got != want {
+		t.Errorf("a filter sees %s, want %s", got, want)
+	}
+}
+
 func TestOneOfTwelveIsNamed(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]func(*fleet.Machine){

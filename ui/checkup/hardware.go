@@ -15,8 +15,8 @@ func Hardware(m *fleet.Machine) *filter.Hardware {
 	if inv == nil {
 		return nil
 	}
-	h := &filter.Hardware{MemoryBytes: installedMemory(inv), Cores: inv.CPU.Cores}
-	for _, dimm := range inv.Memory.DIMMs {
+	h := &filter.Hardware{MemoryBytes: installedMemory(inv), Cores: inv.CPU.Cores, Arch: inv.CPU.Arch}
+	for _, dimm := range inv.Memory.Modules() {
 		addPart(h, filter.KindDIMM, dimm.SizeBytes)
 	}
 	for _, d := range fixedDisks(inv) {
@@ -24,7 +24,7 @@ func Hardware(m *fleet.Machine) *filter.Hardware {
 	}
 	var portNames []string
 	for _, c := range Cables(m) {
-		if c.Link && !leadsToBMC(inv, c.MAC) {
+		if c.Link {
 			addPart(h, filter.KindLink, uint64(c.SpeedMbps))
 		}
 		if n := c.Neighbour; n != nil {
@@ -38,7 +38,7 @@ func Hardware(m *fleet.Machine) *filter.Hardware {
 	slices.SortFunc(h.Parts, func(a, b filter.HardwareParts) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(b.Size, a.Size))
 	})
-	h.Switches = slices.Compact(h.Switches)
+	h.Switches, h.GPUs = slices.Compact(h.Switches), countGPUs(inv)
 	return h
 }
 
@@ -52,17 +52,22 @@ func addPart(h *filter.Hardware, kind string, size uint64) {
 	h.Parts = append(h.Parts, filter.HardwareParts{Kind: kind, Count: 1, Size: size})
 }
 
-// leadsToBMC recognises the card that a BMC offers its host over USB, whose link is no cable.
-func leadsToBMC(inv *wire.Inventory, mac string) bool {
-	return slices.ContainsFunc(inv.NICs, func(n wire.NIC) bool {
-		return n.MAC == mac && !n.Boot && slices.Contains([]string{"cdc_ether", "cdc_eem", "cdc_ncm", "rndis_host"}, n.Driver)
-	})
+func countGPUs(inv *wire.Inventory) (kinds []filter.GPUs) {
+	for _, d := range inv.GPUs() {
+		i := slices.IndexFunc(kinds, func(g filter.GPUs) bool { return g.ID == d.ID() })
+		if i < 0 {
+			i, kinds = len(kinds), append(kinds, filter.GPUs{Maker: d.GPUMaker(), ID: d.ID()})
+		}
+		kinds[i].Count++
+	}
+	slices.SortFunc(kinds, func(a, b filter.GPUs) int { return cmp.Compare(a.ID, b.ID) })
+	return kinds
 }
 
 // installedMemory is the sum of the modules or, if the firmware lists none, what the kernel has, rounded
 // up for what it keeps to itself.
 func installedMemory(inv *wire.Inventory) (bytes uint64) {
-	for _, dimm := range inv.Memory.DIMMs {
+	for _, dimm := range inv.Memory.Modules() {
 		bytes += dimm.SizeBytes
 	}
 	const gib = 1 << 30

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -25,17 +26,13 @@ func ModelOf(m *fleet.Machine) Model {
 		return Model{}
 	}
 	s := m.Inventory.System
-	if s.Product == "" || isPlaceholder(s.Product) {
-		if s.BoardProduct == "" || isPlaceholder(s.BoardProduct) {
+	if wire.PlaceholderProduct(s.Product) {
+		if wire.PlaceholderProduct(s.BoardProduct) {
 			return Model{}
 		}
 		return Model{vendor: s.BoardVendor, board: s.BoardProduct}
 	}
 	return Model{vendor: s.Vendor, product: s.Product}
-}
-
-func isPlaceholder(product string) bool {
-	return slices.Contains([]string{"to be filled by o.e.m.", "default string", "system product name", "super server", "not specified"}, strings.ToLower(product))
 }
 
 // sibling is a machine with its traits.

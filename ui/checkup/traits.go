@@ -23,6 +23,7 @@ type build struct {
 	memory     stock
 	disks      stock
 	cards      stock
+	gpus       stock
 }
 
 // stock is a number of parts, and what they are.
@@ -32,18 +33,19 @@ type stock struct {
 	kinds string // the text without its numbers
 }
 
-func (b build) stocks() [3]stock { return [3]stock{b.memory, b.disks, b.cards} }
+func (b build) stocks() [4]stock { return [4]stock{b.memory, b.disks, b.cards, b.gpus} }
 
 // traitsOf describes a machine that has reported. A trait that is not known is left out.
 func traitsOf(m *fleet.Machine) (build, []trait) {
-	inv, h := m.Inventory, Hardware(m)
+	inv, h, cards := m.Inventory, Hardware(m), m.Inventory.Cards()
 	b := build{
 		processors: strconv.Itoa(inv.CPU.Sockets) + " × " + cmp.Or(inv.CPU.Model, "CPU") + " with " + plain.Count(inv.CPU.Cores, "core"),
 		memory:     stockOf(h, MemorySize(h.MemoryBytes)+" of memory", filter.KindDIMM),
 		disks:      stockOf(h, "no disk", filter.KindNVMe, filter.KindSSD, filter.KindHDD),
-		cards:      stock{count: len(inv.NICs), text: plain.Count(len(inv.NICs), "network port")},
+		cards:      stock{count: len(cards), text: plain.Count(len(cards), "network port")},
+		gpus:       stockOfGPUs(h.GPUs),
 	}
-	traits := []trait{{"processors", b.processors}, {"memory", b.memory.text}, {"disks", b.disks.text}, {"cards", b.cards.text}}
+	traits := []trait{{"processors", b.processors}, {"memory", b.memory.text}, {"disks", b.disks.text}, {"cards", b.cards.text}, {"gpus", b.gpus.text}}
 	if m.Readings != nil { // at the time of a report, links may still be coming up
 		traits = append(traits, trait{"links", stockOf(h, "no link", filter.KindLink).text})
 	}
@@ -51,11 +53,12 @@ func traitsOf(m *fleet.Machine) (build, []trait) {
 		traits = append(traits, trait{"threads", plain.Count(inv.CPU.Threads/inv.CPU.Cores, "thread") + " per core"})
 	}
 	var settings versions
+	settings.add("processors called", inv.CPU.Name) // no part of the build, since released agents give none
 	settings.add("BIOS", inv.Firmware.Version)
 	if inv.BMC != nil {
 		settings.add("BMC firmware", inv.BMC.Firmware)
 	}
-	for _, dimm := range inv.Memory.DIMMs {
+	for _, dimm := range inv.Memory.Modules() {
 		if dimm.SpeedMTs > 0 {
 			settings.add("DIMMs at", strconv.Itoa(dimm.SpeedMTs)+" MT/s")
 		}
@@ -63,7 +66,7 @@ func traitsOf(m *fleet.Machine) (build, []trait) {
 	for _, d := range fixedDisks(inv) {
 		settings.add(strings.TrimSpace(d.Model+" disks with firmware"), d.Firmware)
 	}
-	for _, nic := range inv.NICs {
+	for _, nic := range cards {
 		settings.add(strings.TrimSpace(nic.Driver+" cards with firmware"), nic.Firmware)
 	}
 	return b, append(traits, settings.traits()...)
@@ -82,6 +85,18 @@ func stockOf(h *filter.Hardware, none string, kinds ...string) (s stock) {
 		}
 	}
 	s.text = cmp.Or(strings.Join(texts, " and "), none)
+	return s
+}
+
+// stockOfGPUs words them: "8 GPUs of type NVIDIA 10de:2330".
+func stockOfGPUs(kinds []filter.GPUs) (s stock) {
+	var texts []string
+	for _, g := range kinds {
+		s.count += g.Count
+		s.kinds += g.ID
+		texts = append(texts, plain.Count(g.Count, "GPU")+" of type "+g.Name())
+	}
+	s.text = cmp.Or(strings.Join(texts, " and "), "no GPU")
 	return s
 }
 

@@ -19,10 +19,10 @@ func ParseExpectation(query string) (Filter, error) {
 const expectationExample = "nvme=2 memory=256G links=2x25G"
 
 // expectable are the fields other than quantities that say something about hardware.
-var expectable = []string{"health", "switch", "port", "vendor", "disk", "firmware"}
+var expectable = []string{"gpu", "arch", "health", "switch", "port", "vendor", "disk", "firmware"}
 
 func errNoHardware(word string) error {
-	return fmt.Errorf(`"%s" says nothing about hardware; write conditions like %s, with memory, dimms, cores, disks, nvme, ssd, hdd, links, speed, %s`,
+	return fmt.Errorf(`"%s" says nothing about hardware; write conditions like %s, with memory, dimms, cores, disks, nvme, ssd, hdd, links, speed, gpus, %s`,
 		word, expectationExample, strings.Join(expectable, ", "))
 }
 

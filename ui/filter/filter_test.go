@@ -28,7 +28,12 @@ func TestAnExpectationSaysWhatIsThereInstead(t *testing.T) {
 	if got := strings.Join(f.Unmet(m), "; "); err != nil || got != want {
 		t.Errorf("got %q, %v", got, err)
 	}
-	for _, query := range []string{"", "2 NVMe", "nvmes=2", "memory=256", "health=fine", "rack=r7", "name=web", "memory>"} {
+	m.Hardware.Arch, m.Hardware.GPUs = "arm64", []GPUs{{7, "NVIDIA", "10de:2330"}}
+	f, err = ParseExpectation("gpus>0 gpus=8 gpu=nvidia arch=amd64")
+	if got := strings.Join(f.Unmet(m), "; "); err != nil || got != "gpus=8, but it has 7x10de:2330; arch=amd64, but it has arm64" {
+		t.Errorf("got %q, %v", got, err)
+	}
+	for _, query := range []string{"", "gpus=8xnvida", "arch=x86", "2 NVMe", "nvmes=2", "memory=256", "health=fine", "rack=r7", "name=web", "memory>"} {
 		if _, err := ParseExpectation(query); err == nil {
 			t.Errorf("%q was accepted", query)
 		}

@@ -13,6 +13,8 @@ import (
 type Hardware struct {
 	MemoryBytes uint64          `json:"memory_bytes" doc:"The sum of its modules"`
 	Cores       int             `json:"cores"`
+	Arch        string          `json:"arch,omitempty" doc:"amd64 or arm64"`
+	GPUs        []GPUs          `json:"gpus,omitempty" doc:"And other accelerators; never the display of a BMC"`
 	Parts       []HardwareParts `json:"parts,omitempty"`
 	Switches    []string        `json:"switches,omitempty" doc:"At the other end of its cables"`
 	Ports       []string        `json:"ports,omitempty" doc:"Of those switches: their ids, and then the names of those whose id is not their name"`
@@ -47,11 +49,12 @@ var (
 	linkSpeeds  = scale{units: map[string]float64{"m": 1, "g": 1e3}}
 )
 
-// quantity is a field that holds a number. It has either kinds, whose parts it counts, or an amount.
+// quantity is a field that holds a number. It counts the parts of some kinds, or GPUs, or it has an amount.
 type quantity struct {
 	scale   scale
 	example string
 	kinds   []string
+	gpus    bool
 	amount  func(*Hardware) uint64 // 0 if unknown
 }
 
@@ -64,6 +67,7 @@ var quantities = map[string]quantity{
 	"nvme":   {scale: diskSizes, example: "2 or 2x960G", kinds: []string{KindNVMe}},
 	"ssd":    {scale: diskSizes, example: "2 or 2x960G", kinds: []string{KindNVMe, KindSSD}},
 	"hdd":    {scale: diskSizes, example: "2 or 2x8T", kinds: []string{KindHDD}},
+	"gpus":   {example: "8 or 8xnvidia", gpus: true},
 	"links":  {scale: linkSpeeds, example: "2 or 2x25G", kinds: []string{KindLink}},
 }
 
@@ -134,6 +138,9 @@ func (q quantity) test(sign, text string) func(*Hardware) bool {
 		return nil
 	}
 	want, _ := strconv.Atoi(m[1]) // nine digits fit
+	if q.gpus {
+		return testGPUs(sign, want, m[2])
+	}
 	size, sized := q.scale.read(m[2])
 	if m[2] != "" && !sized {
 		return nil
@@ -154,6 +161,9 @@ func (q quantity) test(sign, text string) func(*Hardware) bool {
 func (q quantity) describe(h *Hardware) string {
 	if h == nil {
 		return "none"
+	}
+	if q.gpus {
+		return describeGPUs(h)
 	}
 	var parts []string
 	if q.amount != nil && q.amount(h) > 0 {
@@ -205,6 +215,13 @@ func switches(m *Machine) (names []string) {
 		}
 	}
 	return names
+}
+
+func arch(m *Machine) []string {
+	if m.Hardware == nil {
+		return nil
+	}
+	return []string{m.Hardware.Arch}
 }
 
 func switchPorts(m *Machine) []string {

@@ -69,6 +69,8 @@ var hardwareFields = []field{
 	{name: "health", noLabel: true, whole: true, choices: []string{"good", "bad", "unknown"}, values: func(m *Machine) []string { return []string{m.Health} }},
 	{name: "switch", noLabel: true, whole: true, values: switches},
 	{name: "port", noLabel: true, whole: true, values: switchPorts},
+	{name: "gpu", noLabel: true, whole: true, values: gpuNames},
+	{name: "arch", noLabel: true, whole: true, choices: []string{"amd64", "arm64"}, values: arch},
 }
 
 // fieldNamed returns the zero field if there is none.

@@ -1,6 +1,7 @@
 package machinecmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -226,9 +227,15 @@ func showMachine(w io.Writer, m types.Machine) {
 	if inv := m.Inventory; inv != nil {
 		cli.Row(w, "system", cli.JoinWords(inv.System.Vendor, inv.System.Product))
 		cli.Row(w, "firmware", cli.JoinWords(inv.Firmware.Mode, inv.Firmware.Vendor, inv.Firmware.Version))
-		cli.Row(w, "cpu", fmt.Sprintf("%s, %d sockets, %d cores, %d threads", inv.CPU.Model, inv.CPU.Sockets, inv.CPU.Cores, inv.CPU.Threads))
-		cli.Row(w, "memory", fmt.Sprintf("%s in %d modules", checkup.MemorySize(inv.Memory.TotalBytes), len(inv.Memory.DIMMs)))
-		for _, n := range inv.NICs {
+		cli.Row(w, "cpu", fmt.Sprintf("%s, %d sockets, %d cores, %d threads", cmp.Or(inv.CPU.Model, inv.CPU.Name), inv.CPU.Sockets, inv.CPU.Cores, inv.CPU.Threads))
+		cli.Row(w, "memory", fmt.Sprintf("%s in %d modules", checkup.MemorySize(inv.Memory.TotalBytes), len(inv.Memory.Modules())))
+		cli.OptionalRows(w, "arch", inv.CPU.Arch)
+		if m.Hardware != nil {
+			for _, g := range m.Hardware.GPUs {
+				cli.Row(w, "gpu", fmt.Sprintf("%d x %s", g.Count, g.Name()))
+			}
+		}
+		for _, n := range inv.Cards() {
 			cli.Row(w, "nic", fmt.Sprintf("%s %s %s, link %s", n.Name, n.MAC, n.Driver, upDown(n.Link)))
 		}
 		for _, d := range inv.Disks {

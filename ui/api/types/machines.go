@@ -56,6 +56,7 @@ type Machine struct {
 	EveryBoot   *EveryBoot      `json:"every_boot,omitempty" doc:"The profile that it boots every time"`
 	Summary     Summary         `json:"summary"`
 	Inventory   *wire.Inventory `json:"inventory,omitempty" doc:"Only when getting a single machine"`
+	Modules     []wire.DIMM     `json:"memory_modules,omitempty" doc:"The DIMMs of the inventory that are memory, and no flash chip; only when getting a single machine"`
 	Sightings   []Sighting      `json:"sightings,omitempty" doc:"Only when getting a single machine"`
 	Timeline    []Moment        `json:"timeline,omitempty" doc:"Its history, oldest first; only when getting a single machine"`
 	Stall       *Stall          `json:"stall,omitempty" doc:"Why it is stalled"`

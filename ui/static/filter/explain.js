@@ -95,7 +95,8 @@ function hardwareValues(key, machine) {
 
 /** Says what a machine has, as a filter would write it. @param {string} key @param {Hardware} hardware */
 function describe(key, hardware) {
-  const { scale, amount, kinds = [] } = quantities[key];
+  const { scale, amount, gpus, kinds = [] } = quantities[key];
+  if (gpus) return (hardware.gpus ?? []).map((g) => `${g.count}x${g.id}`).join(' and ') || 'none';
   if (amount) return amount(hardware) > 0 ? write(scale, amount(hardware)) : 'none';
   const parts = (hardware.parts ?? []).filter((part) => kinds.includes(part.kind));
   return parts.map((part) => part.size ? `${part.count}x${write(scale, part.size)}` : `${part.count}`).join(' and ') || 'none';

@@ -55,7 +55,8 @@ function disks(m) {
 // The fields about hardware, as in ui/filter/hardware.go.
 
 /** @typedef {{kind: string, count: number, size: number}} Parts */
-/** @typedef {{memory_bytes: number, cores: number, parts?: Parts[], switches?: string[], ports?: string[]}} Hardware */
+/** @typedef {{count: number, maker?: string, id: string}} GPUs */
+/** @typedef {{memory_bytes: number, cores: number, arch?: string, gpus?: GPUs[], parts?: Parts[], switches?: string[], ports?: string[]}} Hardware */
 /** @typedef {{health?: string, hardware?: Hardware}} Machine */
 /** @typedef {{units: Record<string, number>, tolerance: number}} Scale */
 
@@ -64,6 +65,8 @@ export const hardwareFields = {
   health: { noLabel: true, whole: true, choices: ['good', 'bad', 'unknown'], values: (m) => [m.health ?? 'unknown'] },
   switch: { noLabel: true, whole: true, values: (m) => (m.hardware?.switches ?? []).flatMap((name) => [name, name.split('.')[0]]) },
   port: { noLabel: true, whole: true, values: (m) => m.hardware?.ports ?? [] },
+  gpu: { noLabel: true, whole: true, values: (m) => (m.hardware?.gpus ?? []).flatMap((g) => [g.maker ?? '', g.id]) },
+  arch: { noLabel: true, whole: true, choices: ['amd64', 'arm64'], values: (m) => [m.hardware?.arch ?? ''] },
 };
 
 /** @type {Scale} */
@@ -75,11 +78,12 @@ const diskSizes = { units: { m: 1e6, g: 1e9, t: 1e12 }, tolerance: 0.03 };
 /** @type {Scale} */
 const linkSpeeds = { units: { m: 1, g: 1e3 }, tolerance: 0 };
 
-/** @type {Record<string, {scale: Scale, example: string, kinds?: string[], amount?: (h: Hardware) => number}>} */
+/** @type {Record<string, {scale: Scale, example: string, kinds?: string[], gpus?: boolean, amount?: (h: Hardware) => number}>} */
 export const quantities = {
   cores: { scale: plain, example: '32', amount: (h) => h.cores },
   dimms: { scale: memorySizes, example: '16 or 16x32G', kinds: ['dimm'] },
   disks: { scale: diskSizes, example: '2 or 2x960G', kinds: ['nvme', 'ssd', 'hdd'] },
+  gpus: { scale: plain, example: '8 or 8xnvidia', gpus: true },
   hdd: { scale: diskSizes, example: '2 or 2x8T', kinds: ['hdd'] },
   links: { scale: linkSpeeds, example: '2 or 2x25G', kinds: ['link'] },
   memory: { scale: memorySizes, example: '256G', amount: (h) => h.memory_bytes },
@@ -115,7 +119,7 @@ function holds(scale, have, sign, want) {
  * @returns {(hardware: Hardware) => boolean}
  */
 function quantityTest(key, sign, text) {
-  const { scale, example, kinds = [], amount } = quantities[key];
+  const { scale, example, kinds = [], gpus, amount } = quantities[key];
   const unreadable = () => new Error(`cannot read "${key}${sign}${text}"; write ${key} like ${example}`);
   if (amount) {
     const want = read(scale, text);
@@ -123,6 +127,11 @@ function quantityTest(key, sign, text) {
     return (h) => amount(h) > 0 && holds(scale, amount(h), sign, want);
   }
   const [, count, sizeText] = text.match(/^(\d{1,9})(?:[x×](.+))?$/) ?? [];
+  if (gpus) {
+    if (!count || !/^(nvidia|amd|intel|[0-9a-f]{4}:[0-9a-f]{4})?$/.test(sizeText ?? '')) throw unreadable();
+    const isMeant = (/** @type {GPUs} */ g) => !sizeText || sizeText === g.id || sizeText === g.maker?.toLowerCase();
+    return (h) => holds(plain, (h.gpus ?? []).filter(isMeant).reduce((sum, g) => sum + g.count, 0), sign, Number(count));
+  }
   const size = sizeText ? read(scale, sizeText) : 0;
   if (!count || Number.isNaN(size)) throw unreadable();
   const counts = (/** @type {Parts} */ p) => kinds.includes(p.kind) && (!sizeText || holds(scale, p.size, '=', size));

@@ -37,6 +37,8 @@ export const fieldFacets = [
   { title: 'Model', start: 'vendor=', values: (r) => [r.machine?.summary?.product] },
   { title: 'Memory', start: 'memory:', values: memory },
   { title: 'Cores', start: 'cores:', values: (r) => [String(r.machine?.hardware?.cores || '')] },
+  { title: 'GPU', start: 'gpu:', values: (r) => [...new Set((r.machine?.hardware?.gpus ?? []).map((/** @type {any} */ g) => g.maker ?? g.id))] },
+  { title: 'Architecture', start: 'arch:', values: (r) => [r.machine?.hardware?.arch] },
   { title: 'Firmware', start: 'firmware:', values: (r) => [r.machine?.summary?.firmware] },
   { title: 'Switch', start: 'switch:', values: (r) => r.machine?.hardware?.switches ?? [] },
 ];

@@ -13,10 +13,11 @@ export function hardwareCard(m, now) {
   return card({ title: 'Hardware' }, withoutDriver(inv.pci ?? []), facts([
     ['System', [s.vendor, s.product].filter(Boolean).join(' ')], ['Serial', mono(s.serial)], ['UUID', mono(m.ids.uuid || s.uuid)], ['Board', [s.board_vendor, s.board_product, s.board_serial].filter(Boolean).join(' ')],
     ['Chassis', mono(s.chassis_serial)], ['Asset tag', s.asset_tag],
-    ['CPU', c.model], ['', c.threads && [plural(c.sockets, 'socket', 'sockets'), plural(c.cores, 'core', 'cores'), plural(c.threads, 'thread', 'threads'), c.numa_nodes > 1 && `${c.numa_nodes} NUMA nodes`, c.microcode && `microcode ${c.microcode}`].filter(Boolean).join(', ')],
+    ['CPU', c.model || c.name], ['', c.threads && [c.arch, plural(c.sockets, 'socket', 'sockets'), plural(c.cores, 'core', 'cores'), plural(c.threads, 'thread', 'threads'), c.numa_nodes > 1 && `${c.numa_nodes} NUMA nodes`, c.microcode && `microcode ${c.microcode}`].filter(Boolean).join(', ')],
+    ['GPUs', m.hardware?.gpus?.map((/** @type {any} */ g) => [g.count, '×', g.maker, g.id].filter(Boolean).join(' ')).join(', ')],
     ['Memory', memory(inv.memory?.total_bytes)], ['Firmware', [f.mode?.toUpperCase(), f.vendor, f.version, f.date].filter(Boolean).join(' ') + (f.secure_boot ? ', secure boot on' : '')],
     ['BMC', inv.bmc && [inv.bmc.interface, inv.bmc.firmware, inv.bmc.ip].filter(Boolean).join(', ')], ['TPM', inv.tpm && `${inv.tpm.version} ${inv.tpm.description ?? ''}`],
-    ['PCI', inv.pci?.length && plural(inv.pci.length, 'function', 'functions')], ['Virtual', inv.virtualization],
+    ['PCI', inv.pci?.length && plural(inv.pci.length + (inv.pci_left_out ?? 0), 'function', 'functions')], ['Virtual', inv.virtualization],
     ['Trust', `tier ${m.trust_tier}${m.trust_tier === 0 ? ": relies only on the rack's network" : ''}`],
     ['Reported', stamp(m.reported_at, now)],
   ]), inv.truncated && h('p.note', null, 'It reported more than the node keeps; the lists are truncated.'));
@@ -32,9 +33,9 @@ function withoutDriver(pci) {
   return lines.length > 0 ? h('div.note', null, lines) : null;
 }
 
-/** @param {{dimms: any[]}} mem */
-export function memoryCard(mem) {
-  return card({ title: 'Memory modules' }, wideTable(['Slot', 'Size', 'Type', 'Part'], mem.dimms.map((d) => [
+/** @param {any[]} modules */
+export function memoryCard(modules) {
+  return card({ title: 'Memory modules' }, wideTable(['Slot', 'Size', 'Type', 'Part'], modules.map((d) => [
     d.slot, memory(d.size_bytes) || 'unknown', [d.type, d.speed_mts && `${d.speed_mts} MT/s`].filter(Boolean).join(' '), [d.manufacturer, d.part].filter(Boolean).join(' ')])));
 }
 
@@ -43,11 +44,13 @@ export function networkCard(m, task) {
   /** @type {Record<string, number>} */
   const places = m.card_places ?? {};
   /** @type {any[]} */
-  const nics = m.inventory.nics.toSorted((/** @type {any} */ a, /** @type {any} */ b) => places[a.mac] - places[b.mac]);
-  const rows = nics.map((n) => [h('b', null, n.name), places[n.mac], mono(n.mac), n.link ? speed(n.speed_mbps) : h('span.soft', null, 'down'), n.driver,
+  const nics = m.inventory.nics;
+  const own = nics.filter((n) => places[n.mac]).sort((a, b) => places[a.mac] - places[b.mac]);
+  const notes = nics.filter((n) => !places[n.mac]).map((n) => h('p.soft', null, `${n.name} (${n.mac}) is the BMC's link over USB, and does not count as a card.`));
+  const rows = own.map((n) => [h('b', null, n.name), places[n.mac], mono(n.mac), n.link ? speed(n.speed_mbps) : h('span.soft', null, 'down'), n.driver,
     [addressText(m, task, n.mac), ' ', n.boot && h('span.badge', null, 'boot card')]]);
   const says = ['A preset names the cards of a bond by their place, since names differ from one system to the next. ', manual('networks')];
-  return card({ title: 'Network cards', says }, wideTable(['Name', 'Place', 'MAC', 'Link', 'Driver', 'Address'], rows));
+  return card({ title: 'Network cards', says }, wideTable(['Name', 'Place', 'MAC', 'Link', 'Driver', 'Address'], rows), notes);
 }
 
 /** @param {number} [mbps] */
