@@ -192,8 +192,9 @@ func (s *standIns) label(label string) string {
 
 func (s *standIns) readings(r *wire.Readings) {
 	for i := range r.Disks {
-		id := &r.Disks[i].Disk
+		id, place := &r.Disks[i].Disk, &r.Disks[i].Place
 		id.Serial, id.WWN = s.serial(id.Serial), s.wwn(id.WWN)
+		place.Enclosure = s.wwn(place.Enclosure)
 	}
 	for i := range r.Ports {
 		p := &r.Ports[i]

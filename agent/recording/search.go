@@ -67,6 +67,9 @@ func needlesOf(r *Recording, private Private) (needles []needle) {
 		add("the BMC's MAC", inv.BMC.MAC)
 		addAddress("the BMC's address", inv.BMC.IP)
 	}
+	for _, d := range r.Readings.Disks {
+		add("the id of an enclosure", strings.TrimPrefix(d.Place.Enclosure, "0x"))
+	}
 	for _, port := range r.Readings.Ports {
 		if port.Neighbour != nil {
 			add("the name of a switch", port.Neighbour.Switch, port.Neighbour.Chassis)
