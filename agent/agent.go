@@ -122,7 +122,7 @@ type Agent struct {
 	reason       string // last sentence shown while waiting
 	withSession  string // hash of the inventory the node has
 	withAllCards string // the same as released nodes hash it
-	offers       int    // how many disks in it say how they can be erased
+	answers      int    // see countAnswers
 	bmcAddress   string // in that inventory
 	id           string // of this machine, assigned by the node
 
@@ -250,7 +250,7 @@ func (a *Agent) report(ctx context.Context) error {
 	inv := a.cfg.Collect()
 	a.readings.saw(inv)
 	a.withSession, a.bmcAddress = inv.Hash(), bmcAddressOf(inv)
-	a.withAllCards, a.offers = inv.HashWithAllCards(), countOffers(inv)
+	a.withAllCards, a.answers = inv.HashWithAllCards(), countAnswers(inv)
 	a.node.setReport(wire.ReportRequest{
 		BootID: a.cfg.BootID, MAC: a.cfg.MAC, BootMAC: a.cfg.BootMAC, IP: a.cfg.IP, Version: a.cfg.Version, Inventory: inv,
 		Claim: a.cfg.Claim, ClockOff: a.cfg.ClockOff,
@@ -292,7 +292,7 @@ func (a *Agent) lookAgain(ctx context.Context) error {
 		a.con.Printf("the BMC has a new address; reporting again")
 		return a.report(ctx)
 	}
-	if countOffers(inv) > a.offers && inv.Hash() == a.withSession {
+	if countAnswers(inv) > a.answers && inv.Hash() == a.withSession {
 		a.con.Printf("a disk has answered late how it can be erased; reporting again")
 		return a.report(ctx)
 	}
@@ -303,7 +303,13 @@ func (a *Agent) lookAgain(ctx context.Context) error {
 	return a.report(ctx)
 }
 
-func countOffers(inv wire.Inventory) (n int) {
+// countAnswers grows when a disk answers late how it can be erased, or what it hides.
+func countAnswers(inv wire.Inventory) (n int) {
+	for _, h := range inv.Hidden {
+		if h.Unanswered() {
+			n--
+		}
+	}
 	for _, d := range inv.Disks {
 		if d.Erasing != nil {
 			n++

@@ -56,10 +56,8 @@ func (d *Drive) Close() error {
 
 func isSanitize(c wire.EraseCommand) bool { return c.Method() == wire.ErasePurge }
 
-// NeedsDrive reports whether the command is one that a disk carries out by itself.
-func NeedsDrive(c wire.EraseCommand) bool {
-	return isSanitize(c) || c == wire.CommandFormat || c == wire.CommandFormatCrypto
-}
+// NeedsDrive reports whether a Disk with this command needs its Drive.
+func NeedsDrive(c wire.EraseCommand) bool { return c.IsDisksOwn() }
 
 // Knows reports whether this agent can carry out the command.
 func Knows(c wire.EraseCommand) bool {

@@ -44,10 +44,11 @@ func disksOf(t *testing.T, fake *erasetest.Disk, protocol string, command wire.E
 // boot is one run of an erase.
 type boot struct {
 	// cut, if set, ends the run at the first progress that it accepts. last is that one, as after a power cut.
-	cut  func(wire.Progress) bool
-	now  func() time.Time
-	last wire.Progress
-	end  wire.Progress // the very last
+	cut      func(wire.Progress) bool
+	afterCut func()
+	now      func() time.Time
+	last     wire.Progress
+	end      wire.Progress // the very last
 }
 
 func (b *boot) run(t *testing.T, disks ...Disk) error {
@@ -62,6 +63,9 @@ func (b *boot) run(t *testing.T, disks ...Disk) error {
 		b.last = p
 		if b.cut != nil && b.cut(p) {
 			cancel()
+			if b.afterCut != nil {
+				b.afterCut()
+			}
 		}
 	}})
 }

@@ -35,6 +35,11 @@ func (c EraseCommand) Method() EraseMethod {
 	return EraseQuick
 }
 
+// IsDisksOwn reports whether the command is one that a disk carries out by itself.
+func (c EraseCommand) IsDisksOwn() bool {
+	return c.Method() == ErasePurge || c == CommandFormat || c == CommandFormatCrypto
+}
+
 // EraseOffer is what a disk says about erasing itself. Any disk that can be written takes
 // CommandSignatures and CommandOverwrite without offering them.
 type EraseOffer struct {

@@ -3,7 +3,7 @@ package wire
 // Finding is something that a planner tells the person who approves, or its reason to make no plan.
 type Finding struct {
 	Kind     string            `json:"kind" doc:"What was found, such as old_mirror_stays. Later versions add kinds"`
-	Severity Severity          `json:"severity,omitempty" enum:"note,warning,refusal" doc:"Absent within another finding"`
+	Severity Severity          `json:"severity,omitempty" enum:"note,warning,not_reached,refusal" doc:"Absent within another finding"`
 	Args     map[string]string `json:"args,omitempty"`
 	Because  []Finding         `json:"because,omitempty" doc:"Its reasons"`
 	Hints    []Finding         `json:"hints,omitempty" doc:"What else may help"`
@@ -20,5 +20,7 @@ type Severity string
 const (
 	SeverityNote    Severity = "note"
 	SeverityWarning Severity = "warning"
-	SeverityRefusal Severity = "refusal"
+	// SeverityNotReached is for a place where data may remain. Its sentence is in Erasure.NotReached, and not among the warnings.
+	SeverityNotReached Severity = "not_reached"
+	SeverityRefusal    Severity = "refusal"
 )

@@ -2,6 +2,9 @@ package wire
 
 import "slices"
 
+// VersionHidden is the first Inventory.Version of agents that look for hidden places, and know PlanDisk.Fallback.
+const VersionHidden = 3
+
 // HiddenKind is a way in which a machine can hold data outside the disks that Linux shows.
 type HiddenKind string
 
@@ -59,14 +62,11 @@ func (h HiddenStorage) Place() string {
 }
 
 // RepeatHidden lists the hidden places among the Unusable disks too. Nodes and clusters that do not know Hidden
-// would otherwise certify the whole machine. A SATA disk that they would sanitize hides nothing from them.
+// would otherwise certify the whole machine.
 func (inv *Inventory) RepeatHidden() {
 	for _, h := range inv.Hidden {
-		sanitizes := func(d Disk) bool {
-			return h.Device == "" && h.Within(d) && d.Erasing != nil && len(d.Erasing.Commands) > 0 && !d.Erasing.Frozen
-		}
-		if !slices.ContainsFunc(inv.Disks, sanitizes) && !slices.Contains(inv.Unusable, h.Place()) {
-			inv.Unusable = append(slices.Clip(inv.Unusable), h.Place())
+		if !slices.Contains(inv.Unusable, h.Place()) {
+			inv.Unusable = append(inv.Unusable, h.Place())
 		}
 	}
 }

@@ -74,10 +74,11 @@ type CertifiedDisk struct {
 
 	Achieved    wire.EraseMethod  `json:"achieved,omitempty" doc:"Absent if it was not erased"`
 	Why         NotErasedReason   `json:"why,omitempty" enum:"kept_data,failed,unfinished,unverified,installed,not_in_plan" doc:"Why it was not erased"`
-	Command     wire.EraseCommand `json:"command,omitempty"`
+	Command     wire.EraseCommand `json:"command,omitempty" doc:"The command that ran"`
+	InsteadOf   wire.EraseCommand `json:"instead_of,omitempty" doc:"The command that the disk did not carry out, if it got the plan's fallback"`
 	Markers     int               `json:"markers,omitempty" doc:"How many were written before, and looked for afterwards"`
 	MarkersLeft int               `json:"markers_left,omitempty"`
-	Status      string            `json:"status,omitempty" doc:"The disk's last answer, raw"`
+	Status      string            `json:"status,omitempty" doc:"The disk's last answer to its own command, raw"`
 	Problem     string            `json:"problem,omitempty"`
 	LastSeen    time.Time         `json:"last_seen,omitzero" doc:"When the agent last reported on its erase, if the erase was cancelled or interrupted after that"`
 }

@@ -125,6 +125,9 @@ func (s *State) certificateOf(t *Task, m *Machine) *EraseCertificate {
 			e.NotErased = append(e.NotErased, d)
 		}
 	}
+	if s.level >= LevelPlans {
+		e.NotReached = slices.Concat(e.NotReached, e.placesBeyondPlan(inv))
+	}
 	e.Result = e.sumUp(t.Status == wire.StatusCompleted && !inv.Truncated)
 	return e
 }
@@ -157,7 +160,7 @@ func mediaOf(d wire.Disk) string {
 	return MediaFlash
 }
 
-// judge takes what the agent last said of the disk. It certifies only the approved command, checked by markers.
+// judge takes what the agent last said of the disk. It certifies only the approved command or its fallback, checked by markers.
 func (d *CertifiedDisk) judge(planned wire.PlanDisk, p *wire.Progress) {
 	if !planned.Emptied {
 		d.Why = WhyInstalled
@@ -173,7 +176,10 @@ func (d *CertifiedDisk) judge(planned wire.PlanDisk, p *wire.Progress) {
 	}
 	d.Command, d.Markers, d.MarkersLeft = planned.Command, last.Markers, last.MarkersLeft
 	d.Status, d.Problem = plain.Cut(last.Status), plain.Cut(last.Problem)
-	achieved := planned.Command.Method()
+	if planned.Fallback != "" && last.Command == planned.Fallback {
+		d.Command, d.InsteadOf = planned.Fallback, planned.Command
+	}
+	achieved := d.Command.Method()
 	checked := last.Markers > 0 || achieved == wire.EraseQuick
 	switch {
 	case last.State == wire.EraseKeptData || last.MarkersLeft > 0:
@@ -182,7 +188,7 @@ func (d *CertifiedDisk) judge(planned wire.PlanDisk, p *wire.Progress) {
 		d.Why = WhyFailed
 	case last.State != wire.EraseDone:
 		d.Why = WhyUnfinished
-	case last.Command != planned.Command || !checked:
+	case last.Command != d.Command || !checked:
 		d.Why = WhyUnverified
 	default:
 		d.Achieved = achieved

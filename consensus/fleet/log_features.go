@@ -27,6 +27,9 @@ func (s *State) CheckFeatures(b Body) error {
 		return s.CheckLevel(LevelPlans, "lift the cap outside a batch")
 	}
 	set := settingsIn(b)
+	if set.EraseCommand != "" {
+		return s.CheckLevel(LevelPlans, "choose the command of an erase")
+	}
 	if set.EmptiesDisks() {
 		return s.CheckLevel(LevelConsent, "empty disks")
 	}

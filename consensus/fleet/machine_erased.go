@@ -34,8 +34,8 @@ type ErasedDisk struct {
 
 // erasedDisks returns those of a completed task, and then those of the erase before it, which may be nil.
 func (t *Task) erasedDisks(earlier *Erased) (disks []ErasedDisk) {
-	for _, d := range t.Plan.Disks() {
-		disks = append(disks, ErasedDisk{DiskID: d.DiskID, Method: d.Command.Method(), Command: d.Command, At: t.FinishedAt})
+	for _, d := range t.DiskErasures() {
+		disks = append(disks, ErasedDisk{DiskID: d.Disk, Method: d.Command.Method(), Command: d.Command, At: t.FinishedAt})
 	}
 	if earlier != nil {
 		disks = append(disks, earlier.Each...)

@@ -55,9 +55,10 @@ type Choice struct {
 
 // ChosenDisk is a disk by its place in the inventory.
 type ChosenDisk struct {
-	Place   int               `json:"place"`
-	Command wire.EraseCommand `json:"command,omitempty"` // if it is emptied
-	Seeds   []int             `json:"seeds,omitempty"`   // if it is relabelled
+	Place    int               `json:"place"`
+	Command  wire.EraseCommand `json:"command,omitempty"` // if it is emptied
+	Fallback wire.EraseCommand `json:"fallback,omitempty"`
+	Seeds    []int             `json:"seeds,omitempty"` // if it is relabelled
 }
 
 // The findings of the rules themselves.
@@ -177,6 +178,13 @@ func (c *Choice) emptiesAsAsked(set Settings) bool {
 		if d.Command != "" {
 			emptied++
 		}
+		mayFallBack := d.Command.IsDisksOwn() && cmp.Or(set.Erase, set.EraseOthers) == wire.EraseClear
+		if d.Fallback != "" && (d.Fallback != wire.CommandOverwrite || !mayFallBack) {
+			return false
+		}
+		if set.EraseCommand != "" && d.Command != set.EraseCommand {
+			return false
+		}
 	}
 	switch {
 	case c.Erasure == nil:
@@ -203,7 +211,7 @@ func (c *Choice) plan(in planning.Input) wire.Plan {
 		FastBoot: c.FastBoot, RestartIfSilent: c.RestartIfSilent, Findings: slices.Clone(c.Findings), Notes: c.Notes, Warnings: c.Warnings}
 	for i, chosen := range c.Erase {
 		d := planning.PlanDisk(disks[chosen.Place])
-		d.Emptied, d.Command = chosen.Command != "", chosen.Command
+		d.Emptied, d.Command, d.Fallback = chosen.Command != "", chosen.Command, chosen.Fallback
 		if i == 0 {
 			p.Erase = d
 		} else {

@@ -32,7 +32,7 @@ func planChanges(old, new *wire.Plan) []audit.Phrase {
 	add(plain.JSON(wire.WithoutNames(old.Untouched)) != plain.JSON(wire.WithoutNames(new.Untouched)), audit.Phrase{Kind: "other_disks_changed"})
 	sameSeeds := plain.JSON(wire.SeedDisksWithoutNames(old.Relabel)) == plain.JSON(wire.SeedDisksWithoutNames(new.Relabel))
 	add(!sameSeeds || !slices.Equal(old.SeedsLeft, new.SeedsLeft), audit.Phrase{Kind: "old_seeds_changed"})
-	sameCommand := !sameDisk || old.Erase.Command == new.Erase.Command
+	sameCommand := !sameDisk || (old.Erase.Command == new.Erase.Command && old.Erase.Fallback == new.Erase.Fallback)
 	add(!sameCommand || plain.JSON(old.Erasure) != plain.JSON(new.Erasure), audit.Phrase{Kind: "erasure_changed"})
 	add(plain.JSON(old.Storage) != plain.JSON(new.Storage), audit.Phrase{Kind: "storage_changed"})
 	add(old.Image.Digest != new.Image.Digest, audit.Phrase{Kind: "image_replaced", Args: audit.Args{"image": new.Image.Name}})

@@ -20,6 +20,9 @@ func (k keeper) Make(in planning.Input) (wire.Plan, error) {
 	if in.Approved == nil || err == nil && fresh.Hash() == in.Approved.Hash() {
 		return fresh, err
 	}
+	if kept := k.keepForNewerAgent(in); kept != nil {
+		return *kept, nil
+	}
 	if kept := k.keep(in, &fresh, err); kept != nil {
 		return *kept, nil
 	}
@@ -82,7 +85,7 @@ func carriedOver(approved *wire.Plan, m *planning.Machine) *wire.Plan {
 			return nil
 		}
 		erased[i] = planning.PlanDisk(d)
-		erased[i].Emptied, erased[i].Command = was.Emptied, was.Command
+		erased[i].Emptied, erased[i].Command, erased[i].Fallback = was.Emptied, was.Command, was.Fallback
 	}
 	p.Erase, p.AlsoErase = erased[0], erased[1:]
 	for _, was := range approved.Relabel {

@@ -60,6 +60,9 @@ func (s *State) planner() Planner {
 // Prepare then has to be called again, for a command with a new id.
 func (s *State) Prepare(c Command, p Planner) Command {
 	c.Plans = nil
+	if report, isReport := c.Body.(ReportMachine); isReport && s.level < LevelPlans {
+		c.Body = s.withoutRefusedCommands(report)
+	}
 	if _, asks := c.Body.(asksForPlans); !asks || s.level < LevelPlans {
 		return c
 	}
@@ -134,7 +137,7 @@ func choiceIn(p *wire.Plan, in planning.Input) *Choice {
 	c := &Choice{SeedsLeft: p.SeedsLeft, Erasure: p.Erasure, Storage: p.Storage, Layout: p.Layout, FirstBoot: p.FirstBoot,
 		FastBoot: p.FastBoot, RestartIfSilent: p.RestartIfSilent, Findings: p.Findings, Notes: p.Notes, Warnings: p.Warnings}
 	for _, d := range p.Disks() {
-		c.Erase = append(c.Erase, ChosenDisk{Place: placeOf(d), Command: d.Command})
+		c.Erase = append(c.Erase, ChosenDisk{Place: placeOf(d), Command: d.Command, Fallback: d.Fallback})
 	}
 	for _, d := range p.Relabel {
 		c.Relabel = append(c.Relabel, ChosenDisk{Place: placeOf(d.PlanDisk), Seeds: d.Seeds})

@@ -37,6 +37,9 @@ func checkAllowed(set Settings, m *Machine) error {
 // settingsAtLevel drops what the nodes of a lower level do not read.
 func settingsAtLevel(set Settings, level int) Settings {
 	set.Network = networkAtLevel(set.Network, level)
+	if level < LevelPlans {
+		set.EraseCommand = ""
+	}
 	if level < LevelConsent {
 		set.Erase, set.EraseDisks, set.EraseOthers = "", nil, ""
 		set.Mirror, set.Data, set.OldData = false, nil, ""

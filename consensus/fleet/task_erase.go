@@ -67,7 +67,7 @@ func (t *Task) checkEmptied() error {
 }
 
 func (t *Task) isEmptiedAsPlanned(d wire.DiskErasure) bool {
-	asPlanned := func(planned wire.PlanDisk) bool { return planned.DiskID == d.Disk && planned.Command == d.Command }
+	asPlanned := func(planned wire.PlanDisk) bool { return planned.DiskID == d.Disk && planned.Allows(d.Command) }
 	return d.State == wire.EraseDone && d.MarkersLeft == 0 && slices.ContainsFunc(t.Plan.Disks(), asPlanned)
 }
 
@@ -136,13 +136,13 @@ func (t *Task) DiskText(d wire.DiskErasure) string {
 	case d.State == wire.EraseDone && d.Command == wire.CommandSignatures:
 		return "its tables and signatures are removed; the data can still be recovered"
 	case d.State == wire.EraseDone:
-		return "erased and verified"
+		return "erased and verified" + t.fallbackText(d)
 	case d.State == wire.EraseKeptData:
 		return "NOT ERASED: " + cmp.Or(d.Problem, "it answered that it was done, and still holds its data")
 	case d.State == wire.EraseFailed:
 		return "NOT ERASED: " + cmp.Or(d.Problem, "the command failed")
 	case t.Open():
-		return runningText(d)
+		return runningText(d) + t.fallbackText(d)
 	case t.changedNothing():
 		return "NOT ERASED: nothing was written to it"
 	case d.State == wire.EraseMarking:
@@ -157,10 +157,22 @@ func (t *Task) DiskText(d wire.DiskErasure) string {
 	return "NOT ERASED: it was stopped on the way, and may hold most of its data"
 }
 
+// fallbackText follows the text of a disk that has got its plan's fallback.
+func (t *Task) fallbackText(d wire.DiskErasure) string {
+	for _, planned := range t.Plan.Disks() {
+		if planned.DiskID == d.Disk && planned.Fallback != "" && planned.Fallback == d.Command {
+			return fmt.Sprintf("; it did not carry out %s: %s", planned.Command, d.Status)
+		}
+	}
+	return ""
+}
+
 func runningText(d wire.DiskErasure) string {
 	switch {
 	case d.State == wire.EraseMarking:
 		return "planting markers"
+	case d.State == wire.EraseVerifying && d.Command.IsDisksOwn() && d.FlushedBytes > 0:
+		return fmt.Sprintf("writing zeros, so that it can be read again: %d %%", int(d.Percentage))
 	case d.State == wire.EraseVerifying:
 		return "verifying"
 	case d.StillSeconds > 0:

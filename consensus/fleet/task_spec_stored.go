@@ -97,7 +97,7 @@ func storedField(field string) string {
 // atLevel drops what the nodes of a lower level do not read.
 func (sp Spec) atLevel(level int) Spec {
 	if level < LevelPlans {
-		sp.Reinstall = nil
+		sp.Reinstall, sp.EraseCommand = nil, ""
 	}
 	if level >= LevelConsent {
 		return sp

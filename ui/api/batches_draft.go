@@ -187,7 +187,7 @@ func (s *Server) chooseErase(d *batchDraft, _ string, asked fleet.Settings, _ []
 // satisfies reports whether a task has every setting that was asked for. Its host name is its own.
 func satisfies(sp fleet.Spec, asked fleet.Settings, without []string) bool {
 	if sp.OnlyErases() || asked.OnlyErases() {
-		return sp.Erase == asked.Erase && slices.Equal(sp.EraseDisks, asked.EraseDisks)
+		return sp.Erase == asked.Erase && sp.EraseCommand == asked.EraseCommand && slices.Equal(sp.EraseDisks, asked.EraseDisks)
 	}
 	asked.Names = ""
 	return reflect.DeepEqual(asked.Over(sp.Without(without)), sp.Settings)

@@ -169,6 +169,9 @@ func diskLines(d fleet.CertifiedDisk) []line {
 	if d.Command != "" {
 		lines = append(lines, line{"Command", command(d)}, line{"Verification", verification(d)}, line{"Raw status", d.Status})
 	}
+	if d.InsteadOf != "" {
+		lines = append(lines, line{"Not carried out", cmp.Or(commands[d.InsteadOf], string(d.InsteadOf))})
+	}
 	if !d.LastSeen.IsZero() {
 		lines = append(lines, line{"Last seen", moment(d.LastSeen)})
 	}

@@ -82,6 +82,9 @@ func Outcome(d fleet.CertifiedDisk) string {
 		return "NOT ERASED: " + cmp.Or(reasons[d.Why], string(d.Why))
 	}
 	outcome := methods[d.Achieved] + ": " + command(d)
+	if d.InsteadOf != "" {
+		outcome += ", as a fallback"
+	}
 	if !d.LastSeen.IsZero() {
 		outcome += ", as of " + moment(d.LastSeen)
 	}

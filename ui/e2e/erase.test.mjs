@@ -60,11 +60,17 @@ test('a machine is erased, and its certificate outlives it', async (t) => {
   assert.equal(await page.locator('dialog .verdict:text-is("Will be erased by overwriting")').count(), disks.length);
   assert.ok(await page.isDisabled(go), 'a disk holds data');
   await assertAccessible(page, 'dialog');
+
+  await page.selectOption('#f-erase_command', 'sanitize_crypto');
+  await page.waitForSelector('dialog :text("cannot be erased by sanitize_crypto")');
+  await page.selectOption('#f-erase_command', 'overwrite');
+  await page.waitForSelector(`${go}:text-is("Erase ${disks.length} disks")`);
   await page.fill('#proof', disks[1].serial.slice(-4));
   await shoot(page, 'review');
   await page.click(go);
   await page.waitForSelector('dialog', { state: 'detached' });
 
+  assert.equal((await node.taskOf('m-1')).erase_command, 'overwrite');
   await node.step('erase-progress', ['m-1']);
   await page.waitForSelector('.erase-progress li:has-text("60 %, about 3 hours left")');
   await shoot(page, 'progress');

@@ -17,7 +17,7 @@ type key struct {
 }
 
 // notInPresets are the settings that only a task can have.
-var notInPresets = []string{"erase", "erase_disks"}
+var notInPresets = []string{"erase", "erase_disks", "erase_command"}
 
 // keysByType holds the keys of every struct in a site, in order.
 var keysByType = sync.OnceValue(func() map[reflect.Type][]key {

@@ -39,12 +39,15 @@ func TestErasingEveryKindOfDisk(t *testing.T) {
 	}
 	want := map[string]wire.EraseCommand{"NVME1": wire.CommandFormat, "SATA1": wire.CommandOverwrite, "SCSI1": wire.CommandOverwrite}
 	for _, d := range done.Plan.Disks() {
-		if d.Command != want[d.Serial] {
-			t.Errorf("%s got %s", d.Serial, d.Command)
+		if d.Command != want[d.Serial] || (d.Fallback == wire.CommandOverwrite) != (d.Serial == "NVME1") {
+			t.Errorf("%s got %s, with the fallback %q", d.Serial, d.Command, d.Fallback)
 		}
 	}
 	if notReached := strings.Join(done.Plan.Erasure.NotReached, "\n"); !strings.Contains(notReached, "namespace 3 of NVMe device NVME1") {
 		t.Errorf("not reached: %q", notReached)
+	}
+	if hidden := r.machineOf(m.MAC).Inventory.Hidden; len(hidden) > 0 {
+		t.Errorf("plain controllers and disks are said to hide %+v", hidden)
 	}
 	r.waitSerial(m.Name, `waiting: .*erased`, 0)
 	after := r.machineOf(m.MAC)

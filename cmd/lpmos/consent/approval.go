@@ -105,6 +105,11 @@ func areDisks(disks []wire.PlanDisk, typed string) bool {
 
 // ShowPlan shows what is erased and what is kept, like the dashboard's dialog.
 func ShowPlan(w io.Writer, p *wire.Plan, hash string) {
+	if p.Erasure != nil {
+		for _, sentence := range p.Erasure.NotReached {
+			cli.ProseRow(w, "NOT REACHED", sentence)
+		}
+	}
 	layout := view.LayoutOfPlan(p)
 	for _, disk := range p.Disks() {
 		cli.Row(w, "ERASE", diskLine(disk))
@@ -112,7 +117,7 @@ func ShowPlan(w io.Writer, p *wire.Plan, hash string) {
 			cli.Row(w, " ", "  "+line)
 		}
 		if disk.Emptied {
-			cli.Row(w, " ", "  to be left empty ("+CommandText(disk.Command)+")")
+			cli.Row(w, " ", "  to be left empty ("+HowText(disk)+")")
 		} else if layout != nil {
 			cli.Row(w, " ", "  becomes "+layout.Purpose(disk.DiskID))
 		}
@@ -136,9 +141,6 @@ func ShowPlan(w io.Writer, p *wire.Plan, hash string) {
 	noteLabel := "layout"
 	if p.Erasure != nil {
 		noteLabel = "note"
-		for _, sentence := range p.Erasure.NotReached {
-			cli.ProseRow(w, "NOT REACHED", sentence)
-		}
 	}
 	fastBoot, notes := finding.FastBootNote(p)
 	for _, note := range notes {
@@ -215,6 +217,14 @@ func TaskNoun(erase wire.EraseMethod) string {
 		return "erase"
 	}
 	return "install"
+}
+
+// HowText says what a plan does to a disk that it empties.
+func HowText(d wire.PlanDisk) string {
+	if d.Fallback == "" {
+		return CommandText(d.Command)
+	}
+	return CommandText(d.Command) + ", or else " + CommandText(d.Fallback)
 }
 
 // CommandText says what a command does to a disk.

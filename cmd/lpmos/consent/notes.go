@@ -32,10 +32,22 @@ func (s *SharedNotes) Show(w io.Writer, warnings []string) {
 	if len(s.Order)+len(warnings) > 0 {
 		_, _ = fmt.Fprintln(w)
 	}
-	for _, n := range s.Order {
-		cli.ProseRow(w, n.Kind, strings.Join(s.Machines[n], ", ")+": "+n.Text)
-	}
+	s.showRows(w)
 	for _, warning := range warnings {
 		cli.ProseRow(w, "WARNING", warning)
+	}
+}
+
+// ShowFirst prints the notes above a review.
+func (s *SharedNotes) ShowFirst(w io.Writer) {
+	s.showRows(w)
+	if len(s.Order) > 0 {
+		_, _ = fmt.Fprintln(w)
+	}
+}
+
+func (s *SharedNotes) showRows(w io.Writer) {
+	for _, n := range s.Order {
+		cli.ProseRow(w, n.Kind, strings.Join(s.Machines[n], ", ")+": "+n.Text)
 	}
 }

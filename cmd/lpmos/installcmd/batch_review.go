@@ -191,6 +191,7 @@ func leftOutError(leftOut []types.BatchItem) error {
 }
 
 func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
+	showNotReached(w, review)
 	switch second := review.Second; {
 	case r.overCap && second.Text != "":
 		cli.Row(w, "OVER THE CAP: no second person is asked for this approval")
@@ -238,7 +239,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 		cli.Row(w, m.Name, m.Hostname, imageDiskAction(action, m), erased, m.Contents+seen, strings.Join(kept, ", "))
 		showFurtherDisks(w, m, action)
 		for _, d := range m.Emptied {
-			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; to be left empty ("+consent.CommandText(d.Command)+")", " ")
+			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; to be left empty ("+consent.HowText(d.PlanDisk)+")", " ")
 		}
 	}
 	notes.Show(w, review.Warnings)
@@ -288,11 +289,6 @@ func (r *reviewFlags) noteRow(notes *consent.SharedNotes, m types.ReviewRow) (ac
 	}
 	for _, warning := range m.Warnings {
 		notes.Add("WARNING", warning, m.Name)
-	}
-	if m.Erasure != nil {
-		for _, sentence := range m.Erasure.NotReached {
-			notes.Add("NOT REACHED", sentence, m.Name)
-		}
 	}
 	return action
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -21,11 +22,13 @@ const eraseHelp = "Shows which disks would be erased and how, and asks for their
 	"  purge  has each disk sanitize itself, spare areas included\n\n" +
 	"Use quick so that Ceph or ZFS take the disks. With purge, a machine is left out if one of its disks cannot sanitize " +
 	"itself.\n\n" +
+	"With clear, a disk that refuses its own command is overwritten instead, and the certificate says so. --command gives every " +
+	"disk one command in place of its best: overwrite, format, format_crypto, sanitize_block, sanitize_crypto or sanitize_overwrite.\n\n" +
 	"The exit code is 6 if a person still has to approve. Otherwise it is 1 if a machine was left out or was not erased."
 
 func MachineErase(node *cli.Node) *cobra.Command {
 	var req types.BatchRequest
-	var filter, method string
+	var filter, method, command string
 	var yes bool
 	var flags reviewFlags
 	cmd := &cobra.Command{Use: "erase MACHINE…|--select FILTER", Short: "Empty the disks of machines, with one review and one approval",
@@ -35,13 +38,19 @@ func MachineErase(node *cli.Node) *cobra.Command {
   # See what would happen to a rack
   lpmos machine erase --select rack=7 --method purge --dry-run
   # Free 12 hard disks for Ceph, without a question
-  lpmos machine erase osd-1 --method quick --disk hdd --confirm 12`}
+  lpmos machine erase osd-1 --method quick --disk hdd --confirm 12
+  # Overwrite a disk whose own command cannot be trusted
+  lpmos machine erase web-3 --disk S4EVNX0N812345 --command overwrite`}
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter); err != nil {
 			return err
 		}
 		if req.Settings.Erase, err = eraseMethod("method", method); err != nil {
 			return err
+		}
+		req.Settings.EraseCommand = wire.EraseCommand(command)
+		if err := settings.CheckEraseCommand(req.Settings.Erase, req.Settings.EraseCommand); err != nil {
+			return &cli.UsageError{Err: err}
 		}
 		req.Restart = flags.restart
 		review, err := planWithBMCs(cmd.Context(), c, req)
@@ -65,6 +74,7 @@ func MachineErase(node *cli.Node) *cobra.Command {
 	consent.SelectFlag(cmd, &filter)
 	f.StringVar(&method, "method", string(wire.EraseClear), "how thoroughly: `quick, clear or purge`")
 	f.StringArrayVar(&req.Settings.EraseDisks, "disk", nil, "erase only this `disk`: a serial number, WWN or path, or all that a rule such as 'hdd >4TB' takes; can be repeated")
+	f.StringVar(&command, "command", "", "erase every disk by this `command`, such as overwrite, and not by the best that it offers")
 	flags.add(cmd)
 	f.BoolVar(&yes, "yes", false, "do not ask, if --disk names every disk by its serial number, WWN or path")
 	// They come with the flags of an install, and change nothing here.

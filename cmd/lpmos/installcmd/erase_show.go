@@ -12,6 +12,19 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
+// showNotReached begins a review with the places where data may remain, since they decide what the erase is worth.
+func showNotReached(w io.Writer, review types.Review) {
+	var notes consent.SharedNotes
+	for _, m := range review.Machines {
+		if m.Erasure != nil {
+			for _, sentence := range m.Erasure.NotReached {
+				notes.Add("NOT REACHED", sentence, m.Name)
+			}
+		}
+	}
+	notes.ShowFirst(w)
+}
+
 // showErase is the table of a review that installs nothing. It has a line for each disk.
 func (r *reviewFlags) showErase(w io.Writer, review types.Review) {
 	cli.Row(w, "method", review.Erase)
@@ -24,7 +37,7 @@ func (r *reviewFlags) showErase(w io.Writer, review types.Review) {
 			cli.Row(w, m.Name, action, "", "", "")
 		}
 		for _, d := range m.Emptied {
-			cli.Row(w, m.Name, diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+seenAt(m.Start), consent.CommandText(d.Command))
+			cli.Row(w, m.Name, diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+seenAt(m.Start), consent.HowText(d.PlanDisk))
 		}
 		for _, d := range m.Untouched {
 			cli.Row(w, m.Name, "keep", cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), d.ContentsText, "")

@@ -113,6 +113,7 @@ func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 	}
 	cli.OptionalRows(w, "batch", t.BatchID)
 	showWork(w, t.Image, t.Erase, t.EraseDisks)
+	cli.OptionalRows(w, "command", string(t.EraseCommand))
 	if t.Copies != nil && (t.Copies.Problem == "" || !strings.Contains(t.PhaseText, t.Copies.Problem)) {
 		imagecmd.ShowCopies(w, t.Copies)
 	}

@@ -28,9 +28,11 @@ func WordedPlan(p *wire.Plan) *wire.Plan {
 	for _, f := range p.Findings {
 		f = *Worded(&f)
 		worded.Findings = append(worded.Findings, f)
-		if f.Severity == wire.SeverityNote {
+		switch f.Severity {
+		case wire.SeverityNote:
 			worded.Notes = append(worded.Notes, f.Text)
-		} else {
+		case wire.SeverityNotReached:
+		default:
 			worded.Warnings = append(worded.Warnings, f.Text)
 		}
 	}
@@ -56,7 +58,7 @@ func WarningsBesideDisk(p *wire.Plan) (warnings []string) {
 	}
 	called := map[string]string{"chosen_by_rule": "the disk", "chosen_by_default": ""}
 	for _, f := range p.Findings {
-		if f.Severity == wire.SeverityNote {
+		if f.Severity == wire.SeverityNote || f.Severity == wire.SeverityNotReached {
 			continue
 		}
 		if name, namesDisk := called[f.Kind]; namesDisk {

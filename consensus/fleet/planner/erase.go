@@ -8,12 +8,13 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
 )
 
 // This file chooses the disks that a plan empties. erase_command.go chooses how, and
-// erase_notes.go tells the approver what that achieves.
+// erase_notes.go and erase_hidden.go tell the approver what that achieves.
 
 // planErase makes the plan of a task that installs nothing.
 func planErase(m *planning.Machine, set settings.Settings) (wire.Plan, error) {
@@ -21,7 +22,7 @@ func planErase(m *planning.Machine, set settings.Settings) (wire.Plan, error) {
 		return wire.Plan{}, conflict(found("not_reported", "machine", m.Name))
 	}
 	disks := distinctDisks(m.Inventory)
-	e := emptying{machine: m, method: set.Erase, all: disks, named: len(set.EraseDisks) > 0}
+	e := emptying{machine: m, method: set.Erase, command: set.EraseCommand, all: disks, named: len(set.EraseDisks) > 0}
 	if e.named {
 		if err := e.chooseNamed(set.EraseDisks); err != nil {
 			return wire.Plan{}, err
@@ -81,9 +82,10 @@ func othersOf(m *planning.Machine, method wire.EraseMethod, installedOn, kept []
 type emptying struct {
 	machine     *planning.Machine
 	method      wire.EraseMethod
-	all         []wire.Disk // of the machine, each once
-	named       bool        // a person has said which
-	installedOn []wire.Disk // get the image or become data disks, if there is an install
+	command     wire.EraseCommand // if a person has chosen one
+	all         []wire.Disk       // of the machine, each once
+	named       bool              // a person has said which
+	installedOn []wire.Disk       // get the image or become data disks, if there is an install
 
 	chosen      []wire.Disk
 	skipped     []*wire.Finding // about disks that are erased only when named
@@ -166,6 +168,8 @@ func (e *emptying) whyUnwritable(d wire.Disk) *wire.Finding {
 	switch {
 	case d.ReadOnly:
 		return found("is_read_only")
+	case planning.OfferOf(d).Zoned:
+		return found("is_zoned")
 	case !d.ID().Known():
 		return found("is_unidentified")
 	case slices.ContainsFunc(e.all, isTwin):
@@ -175,7 +179,7 @@ func (e *emptying) whyUnwritable(d wire.Disk) *wire.Finding {
 }
 
 func (e *emptying) whyNone() []*wire.Finding {
-	reasons := slices.Concat(e.unreachable, e.skipped, unusableDisks(e.machine.Inventory), controllersWithoutDriver(e.machine.Inventory))
+	reasons := slices.Concat(e.unreachable, e.skipped, unusableDisks(e.machine.Inventory), controllersWithoutDriver(e.machine.Inventory), e.hiddenNotReached(nil))
 	if len(reasons) == 0 {
 		return []*wire.Finding{found("no_disks_found")}
 	}
@@ -195,13 +199,19 @@ func (e *emptying) addTo(p *wire.Plan) ([]wire.PlanDisk, error) {
 			return nil, err
 		}
 		disk := planning.PlanDisk(d)
-		disk.Emptied, disk.Command = true, command
+		disk.Emptied, disk.Command, disk.Fallback = true, command, e.fallbackFor(command)
 		emptied = append(emptied, disk)
 		p.Untouched = slices.DeleteFunc(p.Untouched, func(u wire.PlanDisk) bool { return u.DiskID == d.ID() })
 	}
-	p.Erasure = e.erasure(emptied)
+	p.Erasure = &wire.Erasure{Method: e.method, Detached: e.detachedTaken(emptied)}
+	notReached := e.notReached(emptied, p.Erasure.Detached)
+	for _, f := range notReached {
+		p.Erasure.NotReached = append(p.Erasure.NotReached, finding.Text(*f))
+	}
+	addFindings(p, wire.SeverityNotReached, notReached)
 	note(p, e.notes(emptied)...)
 	warn(p, e.warnings(p.Erasure)...)
+	warn(p, e.hiddenFromFallback(emptied)...)
 	return emptied, nil
 }
 

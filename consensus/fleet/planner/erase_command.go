@@ -2,6 +2,7 @@ package planner
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
@@ -26,8 +27,17 @@ func bestOffered(d wire.Disk, commands []wire.EraseCommand) wire.EraseCommand {
 
 // commandFor chooses the best command that achieves the method on the disk. It never settles for less.
 func (e *emptying) commandFor(d wire.Disk) (wire.EraseCommand, error) {
+	if planning.OfferOf(d).TCG {
+		return "", conflict(found("disk_locked_by_tcg", "disk", diskLabel(d), "machine", e.machine.Name))
+	}
 	if planning.OfferOf(d).Locked {
 		return "", conflict(found("disk_locked", "disk", diskLabel(d), "machine", e.machine.Name))
+	}
+	if e.command != "" {
+		if why := e.whyNotChosen(d); why != nil {
+			return "", conflict(found("cannot_take_command", "disk", diskLabel(d), "machine", e.machine.Name, "command", e.command, "because", why))
+		}
+		return e.command, nil
 	}
 	switch e.method {
 	case wire.EraseQuick:
@@ -41,9 +51,43 @@ func (e *emptying) commandFor(d wire.Disk) (wire.EraseCommand, error) {
 	return bestOffered(d, sanitizeCommands), nil
 }
 
+// fallbackFor names what is done if a disk does not carry out the command. An overwrite would not achieve a purge,
+// and an older agent would get another hash of the plan.
+func (e *emptying) fallbackFor(command wire.EraseCommand) wire.EraseCommand {
+	if e.method != wire.EraseClear || !command.IsDisksOwn() || e.machine.Inventory.Version < wire.VersionHidden {
+		return ""
+	}
+	return wire.CommandOverwrite
+}
+
+// whyNotChosen says why the disk cannot get the command that a person has chosen, or nil.
+func (e *emptying) whyNotChosen(d wire.Disk) *wire.Finding {
+	offer, kept := planning.OfferOf(d), e.keptNamespaces(d)
+	offered := []string{string(wire.CommandOverwrite)}
+	for _, command := range slices.Concat(formatCommands, sanitizeCommands) {
+		if slices.Contains(offer.Commands, command) && !isIndirect(d) {
+			offered = append(offered, string(command))
+		}
+	}
+	switch {
+	case !slices.Contains(offered, string(e.command)):
+		return found("command_not_offered", "offered", strings.Join(offered, ", "))
+	case offer.Frozen && e.command.Method() == wire.ErasePurge:
+		return found("is_frozen")
+	case takesDevice(d, e.command) && len(kept) > 0:
+		return found("command_takes_device", "disk", diskLabel(kept[0]))
+	}
+	return nil
+}
+
+// isIndirect reports whether something stands before the disk that may drop or fake a command.
+func isIndirect(d wire.Disk) bool {
+	return planning.OfferOf(d).RAID != "" || planning.Remote(d) || d.Transport == "usb"
+}
+
 func (e *emptying) clearCommand(d wire.Disk) wire.EraseCommand {
 	offer := planning.OfferOf(d)
-	if offer.RAID != "" || planning.Remote(d) || d.Transport == "usb" { // what stands between may drop or fake a command
+	if isIndirect(d) {
 		return wire.CommandOverwrite
 	}
 	// Whoever names disks has not asked for the detached namespaces, and clear can do without taking them.

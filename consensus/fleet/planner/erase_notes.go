@@ -9,38 +9,39 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
-// erasure says how far the commands reach. emptied are the chosen disks, in their order.
-func (e *emptying) erasure(emptied []wire.PlanDisk) *wire.Erasure {
-	out, notReached := &wire.Erasure{Method: e.method}, slices.Clone(e.unreachable)
+// detachedTaken returns the detached namespaces that the commands erase too. emptied are the chosen disks, in their order.
+func (e *emptying) detachedTaken(emptied []wire.PlanDisk) (taken []wire.DetachedNamespace) {
 	for i, d := range e.chosen {
-		if driver := planning.OfferOf(d).RAID; driver != "" {
-			notReached = append(notReached, found("raid_disks_not_reached", "disk", diskLabel(d), "driver", driver))
-		}
 		if takesDevice(d, emptied[i].Command) {
-			out.Detached = append(out.Detached, e.detachedOf(d)...)
+			taken = append(taken, e.detachedOf(d)...)
 		}
 	}
-	slices.SortFunc(out.Detached, byNamespace)
-	out.Detached = slices.Compact(out.Detached)
+	slices.SortFunc(taken, byNamespace)
+	return slices.Compact(taken)
+}
+
+// notReached names the places where data may remain. Their sentences are hashed with the plan.
+func (e *emptying) notReached(emptied []wire.PlanDisk, taken []wire.DetachedNamespace) []*wire.Finding {
 	inv := e.machine.Inventory
-	for _, namespace := range slices.SortedFunc(slices.Values(inv.Detached), byNamespace) {
-		if !slices.Contains(out.Detached, namespace) {
-			notReached = append(notReached, found("detached_not_reached", "namespace", namespaceLabel(namespace)))
+	findings := slices.Concat(e.hiddenNotReached(emptied), e.unreachable)
+	for _, d := range e.chosen {
+		if driver := planning.OfferOf(d).RAID; driver != "" && !hasRAIDController(inv, driver) {
+			findings = append(findings, found("raid_disks_not_reached", "disk", diskLabel(d), "driver", driver))
 		}
 	}
-	notReached = append(notReached, unusableDisks(inv)...)
-	notReached = append(notReached, controllersWithoutDriver(inv)...)
+	for _, namespace := range slices.SortedFunc(slices.Values(inv.Detached), byNamespace) {
+		if !slices.Contains(taken, namespace) {
+			findings = append(findings, found("detached_not_reached", "namespace", namespaceLabel(namespace)))
+		}
+	}
+	findings = slices.Concat(findings, unusableDisks(inv), controllersWithoutDriver(inv))
 	if inv.Truncated {
-		notReached = append(notReached, found("report_cut"))
+		findings = append(findings, found("report_cut"))
 	}
-	for _, f := range notReached {
-		out.NotReached = append(out.NotReached, finding.Text(*f))
-	}
-	return out
+	return findings
 }
 
 func byNamespace(a, b wire.DetachedNamespace) int {
@@ -52,7 +53,7 @@ func namespaceLabel(n wire.DetachedNamespace) string {
 }
 
 func unusableDisks(inv *wire.Inventory) (findings []*wire.Finding) {
-	for _, disk := range inv.Unusable {
+	for _, disk := range inv.UnusableDisks() {
 		findings = append(findings, found("unusable_not_reached", "disk", cmp.Or(disk, "without a name")))
 	}
 	return findings
@@ -95,7 +96,27 @@ func (e *emptying) notes(emptied []wire.PlanDisk) []*wire.Finding {
 	if estimate := e.estimate(emptied); estimate != nil {
 		notes = append(notes, estimate)
 	}
+	var longestFallback time.Duration
+	for i, d := range e.chosen {
+		if isWrittenAfter(d, emptied[i].Command) {
+			notes = append(notes, found("written_afterwards", "disk", diskLabel(d)))
+		}
+		if emptied[i].Fallback != "" {
+			longestFallback = max(longestFallback, timeToWrite(d))
+		}
+	}
+	if longestFallback > 0 {
+		notes = append(notes, found("falls_back", "time", plain.Roughly(longestFallback)))
+	}
 	return notes
+}
+
+func isWrittenAfter(d wire.Disk, command wire.EraseCommand) bool {
+	return slices.Contains(planning.OfferOf(d).WriteAfter, command)
+}
+
+func timeToWrite(d wire.Disk) time.Duration {
+	return time.Duration(d.SizeBytes/usualSpeed(d)+1) * time.Second
 }
 
 // estimate says how long the slowest disk may take, since all are erased at once.
@@ -103,10 +124,11 @@ func (e *emptying) estimate(emptied []wire.PlanDisk) *wire.Finding {
 	var longest time.Duration
 	untold := false
 	for i, d := range e.chosen {
-		switch emptied[i].Command {
-		case wire.CommandSignatures:
-		case wire.CommandOverwrite, wire.CommandSanitizeOverwrite:
-			longest = max(longest, time.Duration(d.SizeBytes/usualSpeed(d)+1)*time.Second)
+		command := emptied[i].Command
+		switch {
+		case command == wire.CommandSignatures:
+		case command == wire.CommandOverwrite, command == wire.CommandSanitizeOverwrite, isWrittenAfter(d, command):
+			longest = max(longest, timeToWrite(d))
 		default:
 			untold = true
 		}
@@ -151,6 +173,9 @@ func (e *emptying) warnings(erasure *wire.Erasure) []*wire.Finding {
 	}
 	if e.machine.Inventory.Version < 2 && e.method == wire.EraseClear {
 		add(found("offers_unknown"))
+	}
+	if e.machine.Inventory.Version < wire.VersionHidden && e.method != wire.EraseQuick && len(e.installedOn) == 0 {
+		add(found("hidden_not_asked"))
 	}
 	return warnings
 }

@@ -36,15 +36,35 @@ func (set Settings) CheckErase() error {
 		if len(set.EraseDisks) > 0 {
 			return refusal.Field("erase_disks", "erase_disks needs erase, the method: quick, clear or purge")
 		}
+		if set.EraseCommand != "" {
+			return refusal.Field("erase_command", "erase_command needs erase, the method: clear or purge")
+		}
 		return nil
 	}
 	if err := checkMethod("erase", set.Erase); err != nil {
 		return err
 	}
-	if asJSON(set) != asJSON(Settings{Erase: set.Erase, EraseDisks: set.EraseDisks}) {
+	if asJSON(set) != asJSON(Settings{Erase: set.Erase, EraseDisks: set.EraseDisks, EraseCommand: set.EraseCommand}) {
 		return refusal.Field("erase", "an erase installs nothing, so it takes no other setting than erase_disks; to install and empty the other disks, use erase_others")
 	}
+	if err := CheckEraseCommand(set.Erase, set.EraseCommand); err != nil {
+		return err
+	}
 	return checkEraseDisks(set.EraseDisks)
+}
+
+// CheckEraseCommand refuses a chosen command that does not achieve the method. It may be empty.
+func CheckEraseCommand(method wire.EraseMethod, command wire.EraseCommand) error {
+	switch {
+	case command == "":
+	case command != wire.CommandOverwrite && !command.IsDisksOwn():
+		return refusal.Field("erase_command", "there is no command %.40q to choose; there are overwrite, format, format_crypto, sanitize_block, sanitize_crypto and sanitize_overwrite", command)
+	case method == wire.EraseQuick:
+		return refusal.Field("erase_command", "method quick only removes signatures; to erase by %s, use method %s", command, command.Method())
+	case method == wire.ErasePurge && command.Method() != wire.ErasePurge:
+		return refusal.Field("erase_command", "%s does not purge a disk; choose a sanitize, or use method clear", command)
+	}
+	return nil
 }
 
 func checkMethod(field string, method wire.EraseMethod) error {

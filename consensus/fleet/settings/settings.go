@@ -45,6 +45,8 @@ type Settings struct {
 	Erase wire.EraseMethod `json:"erase,omitempty"`
 	// EraseDisks are serials, WWNs, paths or rules. Without them, all disks in the machine are erased.
 	EraseDisks []string `json:"erase_disks,omitempty"`
+	// EraseCommand is what each of those disks gets. Without it, that is the best one that the disk offers.
+	EraseCommand wire.EraseCommand `json:"erase_command,omitempty" doc:"The command for every disk of an erase, such as overwrite or sanitize_crypto. If absent, each gets the best that it offers"`
 }
 
 // String names the image only, because user data may hold secrets.

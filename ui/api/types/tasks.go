@@ -85,6 +85,7 @@ type Task struct {
 	Image         string              `json:"image" doc:"Name of the image"`
 	Erase         wire.EraseMethod    `json:"erase,omitempty" doc:"The method, if it installs nothing and only erases"`
 	EraseDisks    []string            `json:"erase_disks,omitempty" doc:"The disks that an erase was asked for; absent for all"`
+	EraseCommand  wire.EraseCommand   `json:"erase_command,omitempty" doc:"The command that was chosen for them, if any"`
 	EraseOthers   wire.EraseMethod    `json:"erase_others,omitempty" doc:"The method by which an install empties the other disks"`
 	DiskLayout    fleet.DiskLayout    `json:"disk_layout"`
 	NetworkConfig fleet.NetworkConfig `json:"network_config"`

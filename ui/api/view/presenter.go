@@ -52,6 +52,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 	}
 	v.DiskLayout, v.NetworkConfig = l.spec(t).Groups()
 	v.Erase, v.EraseDisks, v.EraseOthers = t.Spec.Erase, t.Spec.EraseDisks, t.Spec.EraseOthers
+	v.EraseCommand = t.Spec.EraseCommand
 	v.Emptying = diskProgress(t, v.Progress)
 	v.Phase, v.PhaseText = TaskPhase(t, v.Progress)
 	if m != nil {

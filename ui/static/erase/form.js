@@ -1,8 +1,8 @@
 // @ts-check
 // The settings of an erase: how thoroughly, and which disks.
 
-import { methods } from './words.js';
-import { field, textArea } from '../lib/fields.js';
+import { choosable, methods, sentence } from './words.js';
+import { field, options, textArea } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { styles } from '../lib/styles.js';
 import { contents, diskName } from '../lib/text.js';
@@ -34,7 +34,12 @@ export class EraseForm {
     const choice = h('div.erase-disks', { hidden: true }, distinct.length
       ? distinct.map((d, i) => h('label.check', null, this.boxes[i], h('span', null, `${diskName(d)} `, h('span.soft', null, `(${contents(d.contents, installed)})`))))
       : field('erase_disks', 'Disks', this.rules, 'A serial, a WWN or a rule on each line: nvme, hdd, ssd <1TB, not model=BOSS'));
-    const oninput = () => {
+    /** @type {HTMLSelectElement} */
+    this.command = h('select');
+    this.commandField = field('erase_command', 'Command', this.command);
+    this.#offerCommands();
+    const oninput = (/** @type {Event} */ event) => {
+      if (event.target !== this.command) this.#offerCommands();
       choice.hidden = !this.some.checked;
       changed();
     };
@@ -42,7 +47,18 @@ export class EraseForm {
       h('fieldset', null, h('legend', null, 'Method'),
         methods.map(([, name, means], i) => h('label.check', null, this.methods[i], h('span', null, h('b', null, name), ' ', h('span.soft', null, means))))),
       h('fieldset', null, h('legend', null, 'Which disks'),
-        h('div.erase-which', null, h('label.check', null, radio('which', 'all', true), 'All'), h('label.check', null, this.some, 'Only some')), choice));
+        h('div.erase-which', null, h('label.check', null, radio('which', 'all', true), 'All'), h('label.check', null, this.some, 'Only some')), choice),
+      this.commandField);
+  }
+
+  get #method() { return this.methods.find((input) => input.checked)?.value; }
+
+  /** Lists the commands that achieve the method, and keeps the chosen one if it is among them. */
+  #offerCommands() {
+    const chosen = this.command.value, commands = choosable(this.#method);
+    this.command.replaceChildren(...options([['', 'The best that each disk offers'], ...commands.map(([value, text]) => [value, sentence(text)])]));
+    this.command.value = commands.some(([value]) => value === chosen) ? chosen : '';
+    this.commandField.hidden = !commands.length;
   }
 
   /** @returns {string[]} */
@@ -56,6 +72,6 @@ export class EraseForm {
 
   /** The settings as the API takes them. */
   read() {
-    return { erase: this.methods.find((input) => input.checked)?.value, erase_disks: this.some.checked ? this.#named() : undefined };
+    return { erase: this.#method, erase_disks: this.some.checked ? this.#named() : undefined, erase_command: this.command.value || undefined };
   }
 }

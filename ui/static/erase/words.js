@@ -17,5 +17,14 @@ const commands = {
 /** What is done to a disk. @param {string} command */
 export const commandText = (command) => commands[command] ?? command;
 
+/** What a plan does to a disk that it empties. @param {{command: string, fallback?: string}} d */
+export const howText = (d) => commandText(d.command) + (d.fallback ? `, or else by ${commandText(d.fallback)}` : '');
+
+/** The commands that a person can choose for a method: value and text. @param {string} [method] */
+export function choosable(method) {
+  if (method === 'quick') return [];
+  return Object.entries(commands).filter(([command]) => (method === 'purge' ? command.startsWith('sanitize') : command !== 'signatures'));
+}
+
 /** The node's messages begin in lower case. @param {string} message */
 export const sentence = (message) => message.charAt(0).toUpperCase() + message.slice(1);

@@ -1,6 +1,6 @@
 // What a line of a review unfolds to: each disk of the machine, with what is on it and what becomes of it.
 
-import { commandText } from '../erase/words.js';
+import { howText } from '../erase/words.js';
 import { h } from '../lib/html.js';
 import { lastSeen } from './start.js';
 import { blank, bytes, diskID } from '../lib/text.js';
@@ -26,7 +26,7 @@ export function erasedLines({ erase, used, emptied = [], disks, contents, has_da
     const system = line(erase, contents, 'Erased, gets the image');
     lines.push(emptied.length ? system : { ...system, hasData });
   }
-  return [...lines, ...emptied.map((d) => line(d, d.contents_text, `Erased by ${commandText(d.command)}`))];
+  return [...lines, ...emptied.map((d) => line(d, d.contents_text, `Erased by ${howText(d)}`))];
 }
 
 /** @param {ReviewRow} row @returns {DiskLine[]} */

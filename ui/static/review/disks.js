@@ -2,7 +2,7 @@
 // Disks drawn to scale, with their contents. The worst mistake of this kind
 // of tool is the wrong disk, so each is named by what is printed on it.
 
-import { commandText, sentence } from '../erase/words.js';
+import { howText, sentence } from '../erase/words.js';
 import { h } from '../lib/html.js';
 import { purposeOf } from './layout.js';
 import { styles } from '../lib/styles.js';
@@ -91,7 +91,7 @@ export function disks(m, erased) {
 export const erasedDisks = (plan) => [plan.erase, ...plan.also_erase ?? []];
 
 /**
- * The disks of a plan: those to erase, kept data disks, those to relabel, then the untouched ones, folded if they are many.
+ * The disks of a plan: what it does not reach, those to erase, kept data disks, those to relabel, then the untouched ones, folded if they are many.
  * @param {any} plan @param {any} [installed] @param {import('./layout.js').Layout} [layout]
  */
 export function planDisks(plan, installed, layout) {
@@ -100,13 +100,14 @@ export function planDisks(plan, installed, layout) {
   const kept = others.filter((/** @type {any} */ d) => purposeOf(layout, d));
   const stay = others.filter((/** @type {any} */ d) => !kept.includes(d)).map((/** @type {any} */ d) => disk(d, largest, 'stays', 'Not touched', installed));
   const fate = (/** @type {any} */ d) => {
-    if (d.emptied) return `Will be erased by ${commandText(d.command)}`;
+    if (d.emptied) return `Will be erased by ${howText(d)}`;
     if (layout) return `Will be erased and becomes ${purposeOf(layout, d)}`;
     return plan.erasure ? 'Will be erased and gets the image' : 'Will be erased';
   };
   const notReached = plan.erasure?.not_reached ?? [];
-  return h('ul.disks', null, erasedDisks(plan).map((d) => disk(d, largest, 'dies', fate(d), installed)),
+  return h('ul.disks', null,
     notReached.length > 0 && h('li.note.bad', null, h('p', null, h('b', null, 'Not reached, so data may remain:')), notReached.map((/** @type {string} */ place) => h('p', null, sentence(place)))),
+    erasedDisks(plan).map((d) => disk(d, largest, 'dies', fate(d), installed)),
     kept.map((/** @type {any} */ d) => disk(d, largest, 'stays', `Kept as ${purposeOf(layout, d)}`, installed)),
     relabelled.map((/** @type {any} */ d) => disk(d, largest, 'relabelled', 'Its label cidata is changed', installed)),
     stay.length < 2 ? stay : h('li', null, h('details', null, h('summary', null, `${stay.length} other disks are not touched`), h('ul.disks', null, stay))));

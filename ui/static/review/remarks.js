@@ -9,6 +9,7 @@ import { sentence } from '../erase/words.js';
  * @property {string} text
  * @property {boolean} warns
  * @property {boolean} follows the text goes on from the machine's name, as in "is off"
+ * @property {boolean} [first] it is about a place where data may remain, and comes before all others
  */
 /** @typedef {Remark & {rows: ReviewRow[]}} Shared */
 
@@ -20,15 +21,15 @@ function listed(rows) {
 
 /** @param {ReviewRow} row @returns {Remark[]} */
 export function remarksOf(row) {
-  const warnings = [...row.erasure?.not_reached?.map((place) => `not reached, so data may remain: ${place}`) ?? [], ...row.warnings ?? []];
-  const remarks = [...new Set(warnings)].map((text) => {
+  const notReached = [...new Set(row.erasure?.not_reached)].map((place) => ({ text: `not reached, so data may remain: ${place}`, warns: true, follows: false, first: true }));
+  const remarks = [...new Set(row.warnings)].map((text) => {
     const follows = text.startsWith(`${row.name} `);
     return { text: follows ? text.slice(row.name.length + 1) : text, warns: true, follows };
   });
   if (row.start) remarks.unshift({ text: row.start.text, warns: row.start.how === 'restart', follows: true });
   if (row.fast_boot_text) remarks.push({ text: row.fast_boot_text, warns: !row.fast_boot, follows: false });
   if (row.restart) remarks.push({ text: 'only gets a task for now: approve its disk once it has netbooted', warns: false, follows: true });
-  return remarks;
+  return [...notReached, ...remarks];
 }
 
 /**
@@ -54,7 +55,10 @@ export function sortRemarks(rows) {
     if (whose.length > 1 || rows.length === 1) shared.push({ ...remark, rows: whose });
     else own.set(id, [...own.get(id) ?? [], remark]);
   }
-  return { shared, own };
+  // What is not reached in one machine alone stands in its line, which may be far down.
+  const apart = rows.filter((row) => own.get(row.machine_id)?.some((remark) => remark.first));
+  if (apart.length) shared.push({ text: 'may keep data in a place that is not reached, as its line says', warns: true, follows: true, first: true, rows: apart });
+  return { shared: [...shared.filter((remark) => remark.first), ...shared.filter((remark) => !remark.first)], own };
 }
 
 /** Names some of a review's machines in the shortest way, or returns "" for all. @param {ReviewRow[]} some @param {ReviewRow[]} all */
