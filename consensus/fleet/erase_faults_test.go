@@ -54,7 +54,7 @@ var diskFaults = []diskFault{
 	{"refusing to flush", false, func(d *faultyDisk) { d.refusesFlush.Store(true) }},
 }
 
-// The steps at which a fault can begin, or the power go. The last three are states of the erase.
+// The steps at which a fault can begin, or the power go. The others are states of the erase.
 const (
 	beforeReport  wire.EraseState = "before the report"
 	afterApproval wire.EraseState = "after the approval"
@@ -238,7 +238,7 @@ func (b *eraseBench) falsehood(e *EraseCertificate) string {
 }
 
 func namesAWayOn(reason string) bool {
-	ways := []string{"retry", "destroy", "--command overwrite", "use method clear", "unlock"}
+	ways := []string{"retry", "destroy", "--command overwrite", "use method clear", "choose another command", "unlock"}
 	return slices.ContainsFunc(ways, func(way string) bool { return strings.Contains(reason, way) })
 }
 
