@@ -10,7 +10,7 @@ const VerdictRecord Verdict = "record"
 const RecordingPath = "/api/v1/agent/recording"
 
 // MaxRecordingBytes is the largest file that a node passes on.
-const MaxRecordingBytes = 16 << 20
+const MaxRecordingBytes = 8 << 20
 
 // MaxRecordingJSON bounds a Recording as JSON, which has the file in base64.
 const MaxRecordingJSON = MaxRecordingBytes/3*4 + 4096

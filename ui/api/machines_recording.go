@@ -19,7 +19,7 @@ type Recorder interface {
 
 func (s *Server) recordingRoutes() {
 	route(s, http.MethodPost, "/machines/{id}/recording", 200, auth.Operator,
-		"Have a machine that waits in the agent record what its hardware answers, and get that as a text file; nothing is written", s.recordMachine)
+		"Have a machine that waits in the agent record what its hardware answers, and get that as a file; nothing is written", s.recordMachine)
 }
 
 func (s *Server) recordMachine(ctx context.Context, in *machineID) (*exportHostsOut, error) {
@@ -42,7 +42,7 @@ func (s *Server) recordMachine(ctx context.Context, in *machineID) (*exportHosts
 		return nil, refuse(answer.Refusal)
 	}
 	s.log.Info("machine recorded", "machine", m.Name, "bytes", len(answer.File))
-	return &exportHostsOut{"text/plain; charset=utf-8", `attachment; filename="` + types.RecordingFileName(s.cfg.Now()) + `"`, answer.File}, nil
+	return &exportHostsOut{"application/json", `attachment; filename="` + types.RecordingFileName(s.cfg.Now()) + `"`, answer.File}, nil
 }
 
 // whyNoRecording says why the machine cannot be recorded now, and what to do, or "".

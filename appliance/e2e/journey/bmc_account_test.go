@@ -81,6 +81,22 @@ func (r *rack) startIPMISim(dir string) {
 	r.await("ipmi_sim answers", func() bool { return r.ipmitool("admin", "secret", "mc", "info").Run() == nil })
 }
 
+// listenForKCS returns a directory for the simulator, and the socket for a machine's KCS port.
+func listenForKCS(t *testing.T) (string, *net.UnixListener) {
+	testkit.Need(t, "ipmitool", "ipmi_sim", "busybox")
+	dir, err := os.MkdirTemp("", "lpmos-bmc-") // short: a socket's name has a limit
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	kcs, err := net.ListenUnix("unix", &net.UnixAddr{Name: filepath.Join(dir, "kcs")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = kcs.Close() })
+	return dir, kcs
+}
+
 // plugKCS connects the machine's KCS port with the simulator, which listens in another namespace.
 func (r *rack) plugKCS(l *net.UnixListener) {
 	conn, err := l.AcceptUnix()
@@ -134,17 +150,7 @@ func (r *rack) wantNowhere(password, machine string) {
 
 func TestTheAgentCreatesAnAccountOnItsBMC(t *testing.T) {
 	t.Parallel()
-	testkit.Need(t, "ipmitool", "ipmi_sim", "busybox")
-	dir, err := os.MkdirTemp("", "lpmos-bmc-") // short: a socket's name has a limit
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	kcs, err := net.ListenUnix("unix", &net.UnixAddr{Name: filepath.Join(dir, "kcs")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = kcs.Close() })
+	dir, kcs := listenForKCS(t)
 	r := emptyRack(t, lab.Options{BMCSocket: kcs.Addr().String()})
 	r.startIPMISim(dir)
 	users := func() []string {

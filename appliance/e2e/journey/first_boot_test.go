@@ -171,8 +171,12 @@ type sshTarget struct {
 func (s sshTarget) run(key sshKey, command string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, "nsenter", "--target", strconv.Itoa(s.pid), "--net",
-		"ssh", "-F", "none", "-i", key.file, "-o", "IdentitiesOnly=yes", "-o", "IdentityAgent=none", "-o", "BatchMode=yes", "-o", "LogLevel=ERROR",
-		"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "debian@"+s.address, command).CombinedOutput()
+	out, err := s.command(ctx, key, command).CombinedOutput()
 	return strings.TrimSpace(string(out)), err
+}
+
+func (s sshTarget) command(ctx context.Context, key sshKey, command string) *exec.Cmd {
+	return exec.CommandContext(ctx, "nsenter", "--target", strconv.Itoa(s.pid), "--net",
+		"ssh", "-F", "none", "-i", key.file, "-o", "IdentitiesOnly=yes", "-o", "IdentityAgent=none", "-o", "BatchMode=yes", "-o", "LogLevel=ERROR",
+		"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "debian@"+s.address, command)
 }

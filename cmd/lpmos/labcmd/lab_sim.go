@@ -82,7 +82,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			"  # The machines of your own host list, once it is imported on the rack\n" +
 			"  lpmos lab sim --expected\n" +
 			"  # A real machine, as lpmos machine record has saved it\n" +
-			"  lpmos lab sim --from r640.txt\n" +
+			"  lpmos lab sim --from r640.json\n" +
 			"  # Time how 100 machines boot and 10 of them are installed\n" +
 			"  lpmos image build sample\n" +
 			"  lpmos lab sim --machines 100 --install 10 --image sample=sample.raw",

@@ -18,19 +18,16 @@ import (
 func machineRecording(node *cli.Node) *cobra.Command {
 	var output string
 	cmd := &cobra.Command{Use: "record MACHINE", Short: "Write what a machine's hardware answers to a file, for a bug report",
-		Long: "Has a machine that waits in the agent note what its firmware, disks, BMC, switches and kernel say, and saves that as a text " +
+		Long: "Has a machine that waits in the agent note what its firmware, disks, BMC, switches and kernel say, and saves that as a JSON " +
 			"file in the current directory. After a failed erase, the file also has the last commands to the disks. Nothing is " +
 			"written on the machine, and nothing is uploaded.\n\n" +
 			"The file holds no sector of a disk and no password. Serial numbers, MACs, addresses and names are replaced.\n\n" +
 			"To change what LPMOS has on record about a machine, use lpmos machine set.",
 		Example: "  lpmos machine record web-01\n  # Then try that hardware in the virtual rack\n" +
-			"  lpmos machine record web-01 --output r640.txt\n  lpmos lab sim --from r640.txt",
+			"  lpmos machine record web-01 --output r640.json\n  lpmos lab sim --from r640.json",
 		Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
 		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			path := cmp.Or(output, types.RecordingFileName(time.Now()))
-			if path == "-" && node.JSON {
-				return &cli.UsageError{Err: errors.New("a recording is text, not JSON: give --json or --output -, not both")}
-			}
 			if _, err := os.Lstat(path); err == nil && path != "-" { // said before the wait
 				return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists", path)}, Hint: "give another name with --output, or move it away"}
 			}
