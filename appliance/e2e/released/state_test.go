@@ -202,6 +202,7 @@ var newer = []string{
 	"fleet.Task.Refusal",
 	"wire.TaskError.Replace",
 	"wire.TaskError.Failing",
+	"wire.TaskError.Trace",
 	"fleet.Machine.FailedDisks",
 	"fleet.Task.Faults",
 	"fleet.Machine.FirstReport",
