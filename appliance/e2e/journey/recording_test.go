@@ -336,7 +336,7 @@ func TestRecordedMachinesJoinTheRack(t *testing.T) {
 	r.until(installing.ID, "comes up", cameUp)
 	r.until(r.erase(second.ID, "--confirm", "3"), "completes", completed)
 	r.await("the erased disks are blank", func() bool {
-		return !slices.ContainsFunc(r.machineOf("52:54:01:77:00:02").Inventory.Disks, func(d wire.Disk) bool { return !d.Contents.Blank() })
+		return !slices.ContainsFunc(r.machineOf("52:54:01:77:00:02").Inventory.Disks, func(d wire.Disk) bool { return !d.Removable && !d.Contents.Blank() })
 	})
 	if second.Inventory.Disks[2].Contents.Blank() {
 		t.Error("the copy's used disk was blank before its erase")

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,7 +17,6 @@ import (
 
 // Limits of a machine's disks. The files are sparse.
 const (
-	diskBytes    = 4 << 30 // unless a size is given
 	minDiskBytes = 16 << 20
 	maxDiskBytes = 8 << 40
 	maxDisks     = 26 // sda to sdz
@@ -32,9 +32,13 @@ type Disk struct {
 	Used  bool   `json:"used"` // it has a file system's signature and some data
 }
 
-var defaultDisk = Disk{Kind: "ssd", Bytes: diskBytes}
+var defaultDisk = Disk{Kind: "ssd", Bytes: soldAs(5)}
 
-// ParseDisks reads a number of disks, or a list such as "nvme:1G,hdd:64M:used,hdd".
+// soldAs returns the bytes of a disk with so many gigabytes on its label (IDEMA's standard LBA1-03). It has a
+// little more, and no whole number of megabytes.
+func soldAs(gigabytes uint64) uint64 { return (21_168 + 1_953_504*gigabytes) * 512 }
+
+// ParseDisks reads a number of disks, or a list such as "nvme:480GB,hdd:64M:used,hdd".
 func ParseDisks(text string) ([]Disk, error) {
 	words := strings.Split(text, ",")
 	count, err := strconv.Atoi(text)
@@ -71,13 +75,17 @@ func (d *Disk) set(word string) error {
 		return nil
 	}
 	units := map[string]uint64{"m": 1 << 20, "mib": 1 << 20, "g": 1 << 30, "gib": 1 << 30, "t": 1 << 40, "tib": 1 << 40}
+	labels := map[string]uint64{"gb": 1, "tb": 1000}
 	digits := strings.TrimRight(word, "mgtib")
-	unit := units[word[len(digits):]]
+	unit, label := units[word[len(digits):]], labels[word[len(digits):]]
 	number, err := strconv.ParseUint(digits, 10, 23)
-	if err != nil || unit == 0 {
-		return fmt.Errorf("%q is not ssd, hdd, nvme, used or a size such as 64M or 2G", word)
+	if err != nil || unit == 0 && label == 0 {
+		return fmt.Errorf("%q is not ssd, hdd, nvme, used or a size such as 64M, 2G or 480GB", word)
 	}
 	d.Bytes = number * unit
+	if label > 0 && number > 0 {
+		d.Bytes = soldAs(number * label)
+	}
 	if d.Bytes < minDiskBytes || d.Bytes > maxDiskBytes {
 		return fmt.Errorf("%q: a disk has 16M to 8T", word)
 	}
@@ -124,6 +132,19 @@ func describeDisks(n int, disks []Disk) []wire.Disk {
 		all = append(all, d)
 	}
 	return all
+}
+
+// virtualCD is the image of a CD that somebody has left in the BMC, which offers it as a USB disk.
+func virtualCD(others []wire.Disk, controller string) wire.Disk {
+	name := "sdaa"
+	for letter := 'z'; letter >= 'a'; letter-- {
+		if !slices.ContainsFunc(others, func(d wire.Disk) bool { return d.Name == "sd"+string(letter) }) {
+			name = "sd" + string(letter)
+		}
+	}
+	return wire.Disk{Name: name, Vendor: "SIM", Model: "Virtual CD", Serial: "VIRTUALCD", Transport: "usb", Path: "pci-" + controller + "-usb-0:1:1.0-scsi-0:0:0:0",
+		SizeBytes: 631 << 20, LogicalSector: 512, PhysicalSector: 512, Removable: true, ReadOnly: true,
+		Contents: wire.Contents{Signatures: []string{"iso9660"}}, Erasing: &wire.EraseOffer{Remote: true}}
 }
 
 // diskFile is the file behind a disk.

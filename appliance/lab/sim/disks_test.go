@@ -14,9 +14,10 @@ func TestDisksAreRead(t *testing.T) {
 	for text, want := range map[string][]Disk{
 		"1":                          {defaultDisk},
 		"3":                          {defaultDisk, defaultDisk, defaultDisk},
+		"480GB,4TB":                  {{Kind: "ssd", Bytes: 480_103_981_056}, {Kind: "ssd", Bytes: 4_000_787_030_016}},
 		"64M":                        {{Kind: "ssd", Bytes: 64 << 20}},
-		"NVMe:1GiB, used:hdd,8T:ssd": {{Kind: "nvme", Bytes: 1 << 30}, {Kind: "hdd", Bytes: diskBytes, Used: true}, {Kind: "ssd", Bytes: 8 << 40}},
-		"":                           nil, "0": nil, "-1": nil, "27": nil, "ssd,": nil, "tape": nil, "1M": nil, "9T": nil, "64,64": nil, "16777217T": nil,
+		"NVMe:1GiB, used:hdd,8T:ssd": {{Kind: "nvme", Bytes: 1 << 30}, {Kind: "hdd", Bytes: defaultDisk.Bytes, Used: true}, {Kind: "ssd", Bytes: 8 << 40}},
+		"":                           nil, "0": nil, "-1": nil, "27": nil, "ssd,": nil, "tape": nil, "1M": nil, "9T": nil, "0GB": nil, "9TB": nil, "64,64": nil, "16777217T": nil,
 	} {
 		got, err := ParseDisks(text)
 		if !slices.Equal(got, want) || (err == nil) != (want != nil) {
@@ -40,7 +41,7 @@ func FuzzParseDisks(f *testing.F) {
 
 func TestTheFirstDiskKeepsItsIdentity(t *testing.T) {
 	want := wire.Disk{Name: "sda", Model: "SIMDISK", Firmware: "1.0", Serial: "SIMD00001", WWN: "naa.5000c50100000001",
-		Transport: "sata", Path: "pci-0000:00:1f.2-ata-1", SizeBytes: 4 << 30, LogicalSector: 512, PhysicalSector: 4096}
+		Transport: "sata", Path: "pci-0000:00:1f.2-ata-1", SizeBytes: 5_011_808_256, LogicalSector: 512, PhysicalSector: 4096}
 	if got := describeDisks(1, []Disk{defaultDisk})[0]; !reflect.DeepEqual(got, want) {
 		t.Errorf("the disk is %+v", got)
 	}
@@ -52,7 +53,7 @@ func TestEachDiskReportsWhatItsFileHolds(t *testing.T) {
 	h := newHardware(1, macA, pxeclient.UEFI, disks)
 	h.files = diskFiles(dir, 1, disks)
 	blank := func() (each []bool) {
-		for _, d := range h.collect().Disks {
+		for _, d := range h.collect().Disks[:len(disks)] {
 			each = append(each, d.Contents.Blank())
 		}
 		return each

@@ -15,10 +15,11 @@ import (
 )
 
 // hardware is a simulated two-socket server. Machines differ only in their ids, and in what is planted.
+// Like a real one, it lists things that are not what they seem; see addClutter.
 type hardware struct {
 	inv   wire.Inventory
 	uuid  [16]byte   // as SMBIOS keeps it
-	files []diskFile // of inv.Disks, if anything can be written to them
+	files []diskFile // of the first of inv.Disks, if anything can be written to them
 	// recorded is nil unless the machine is the copy of a Model.
 	recorded *wire.Readings
 	ailments
@@ -59,7 +60,48 @@ func newHardware(n int, mac net.HardwareAddr, shape pxeclient.Shape, disks []Dis
 	for f := range 12 {
 		h.inv.PCI = append(h.inv.PCI, wire.PCIDevice{Address: fmt.Sprintf("0000:%02x:00.0", f), Vendor: "1af4", Device: fmt.Sprintf("10%02x", f), Class: "020000", Driver: "simnic"})
 	}
+	h.addClutter(n)
 	return h
+}
+
+// addClutter adds a BMC's network card, display and virtual CD, and the firmware's flash chip. The card's MAC is
+// the machine's own and stays, so that released nodes can tell the machines apart too.
+func (h *hardware) addClutter(n int) {
+	const usb = "0000:00:14.0"
+	mac := net.HardwareAddr{0x02, 0x54, 0x0b, 0x77, byte(n >> 8), byte(n)}
+	h.inv.NICs = append(h.inv.NICs, wire.NIC{Name: "usb0", MAC: mac.String(), Driver: "cdc_ether", Bus: usb, USBVendor: "046b", Link: true})
+	h.inv.PCI = append(h.inv.PCI, wire.PCIDevice{Address: usb, Vendor: "8086", Device: "a1af", Class: "0c0330", Driver: "xhci_hcd"},
+		wire.PCIDevice{Address: "0000:0c:00.0", Vendor: "1a03", Device: "2000", Class: "030000"})
+	h.inv.Disks = append(h.inv.Disks, virtualCD(h.inv.Disks, usb))
+	flash := wire.DIMM{Slot: "SYSTEM ROM", SizeBytes: 32 << 20, Type: wire.DIMMFlash, SpeedMTs: 33, Manufacturer: "Simulated"}
+	h.inv.Memory.DIMMs = slices.Insert(h.inv.Memory.DIMMs, 0, flash)
+}
+
+// MaxGPUs is how many fit into a machine.
+const MaxGPUs = 16
+
+func (h *hardware) addGPUs(count int) {
+	for i := range count {
+		h.inv.PCI = append(h.inv.PCI, wire.PCIDevice{Address: fmt.Sprintf("0000:%02x:00.0", 0x80+i), Vendor: "10de", Device: "2330", Class: "030200"})
+	}
+}
+
+// removeGPU takes out one GPU, if there is any.
+func (h *hardware) removeGPU() {
+	i := slices.IndexFunc(h.inv.PCI, wire.PCIDevice.IsGPU)
+	if i >= 0 {
+		h.inv.PCI = slices.Delete(h.inv.PCI, i, i+1)
+	}
+}
+
+// removeDisk takes out the last of its own disks.
+func (h *hardware) removeDisk() {
+	for i, d := range slices.Backward(h.inv.Disks) {
+		if !d.Removable {
+			h.inv.Disks, h.files = slices.Delete(h.inv.Disks, i, i+1), h.files[:min(len(h.files), i)]
+			return
+		}
+	}
 }
 
 // collect returns the agent's inventory.

@@ -81,6 +81,7 @@ func (r *run) newMachine(i int) *machine {
 	if m.install || r.allHaveFiles() {
 		m.hw.files = files
 	}
+	m.hw.addGPUs(r.GPUs)
 	m.hw.plant(r.Plants, i-r.First)
 	return m
 }

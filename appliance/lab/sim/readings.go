@@ -30,10 +30,8 @@ var plants = map[string]func(*hardware){
 		h.inv.Memory.TotalBytes -= h.inv.Memory.DIMMs[last].SizeBytes
 		h.inv.Memory.DIMMs = h.inv.Memory.DIMMs[:last]
 	},
-	"no-disk": func(h *hardware) {
-		h.inv.Disks = h.inv.Disks[:len(h.inv.Disks)-1]
-		h.files = h.files[:min(len(h.files), len(h.inv.Disks))]
-	},
+	"no-disk":         (*hardware).removeDisk,
+	"no-gpu":          (*hardware).removeGPU,
 	"no-cable":        func(h *hardware) { h.inv.NICs[1].Link, h.inv.NICs[1].SpeedMbps = false, 0 },
 	"slow-link":       func(h *hardware) { h.inv.NICs[1].SpeedMbps = 1000 },
 	"old-bios":        func(h *hardware) { h.inv.Firmware.Version = "0.9" },
@@ -79,6 +77,9 @@ const portsPerSwitch = 48
 func (m *machine) read(_ context.Context, inv wire.Inventory) wire.Readings {
 	r := wire.Readings{Memory: wire.MemoryHealth{Grade: wire.GradeGood, Counted: true}}
 	for i, d := range inv.Disks {
+		if d.Removable {
+			continue
+		}
 		health := wire.DiskHealth{Disk: d.ID(), Grade: wire.GradeGood, Celsius: new(30 + m.n%9), PowerOnHours: new(uint64(12)), MediaErrors: new(uint64(0))}
 		if !d.Rotational {
 			health.PercentUsed = new(m.n % 3)
@@ -94,7 +95,7 @@ func (m *machine) read(_ context.Context, inv wire.Inventory) wire.Readings {
 		}
 		r.Disks = append(r.Disks, health)
 	}
-	for i, nic := range inv.NICs {
+	for i, nic := range inv.Cards() {
 		port := wire.Port{MAC: nic.MAC, Link: nic.Link, SpeedMbps: nic.SpeedMbps, Grade: wire.GradeUnknown}
 		if nic.Link {
 			name := fmt.Sprint("leaf-", m.n/portsPerSwitch*2+i+1)
@@ -112,6 +113,9 @@ func (m *machine) test(_ context.Context, inv wire.Inventory) (memory wire.Trial
 		memory.Grade, memory.Reason = wire.GradeBad, "what was read back differs from what was written"
 	}
 	for i, d := range inv.Disks {
+		if d.Removable {
+			continue
+		}
 		trial := wire.Trial{Grade: wire.GradeGood, Bytes: min(d.SizeBytes, 1<<30), BytesPerSecond: 5e8}
 		if i == 0 && m.hw.unreadableDisk {
 			trial.Grade, trial.Reason = wire.GradeBad, "a part of it cannot be read"

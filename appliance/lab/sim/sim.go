@@ -24,7 +24,8 @@ type Options struct {
 	Machines int               // how many
 	First    int               // the number of the first one, from which its MAC and serial numbers follow
 	Install  int               // how many are installed; the others wait in the agent
-	Disks    []Disk            // of each machine; default one SSD of 4 GiB
+	Disks    []Disk            // of each machine; default one SSD of 5 GB
+	GPUs     int               // of each machine
 	Plants   []Plant           // what is wrong with some of them
 	Shapes   []pxeclient.Shape // assigned in turn; default bios, uefi
 	Stagger  time.Duration     // the period over which they power on; 0: all at once
@@ -167,7 +168,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 			inv := m.hw.inv
 			config := bmcsim.Config{Host: power, UUID: inv.System.UUID, Serial: inv.System.Serial, UEFI: inv.Firmware.Mode == "uefi"}
 			config.Model = inv.System.Product
-			for _, card := range inv.NICs {
+			for _, card := range inv.Cards() {
 				config.MACs = append(config.MACs, card.MAC)
 			}
 			if err := o.AddBMC(fleet, m.n, m.name(), m.mac.String(), config); err != nil {

@@ -39,6 +39,7 @@ type fleetPlan struct {
 	Install  int               `json:"install"`
 	IDs      []fleet.IDs       `json:"ids"` // of declared machines, which a person approves
 	Disks    []sim.Disk        `json:"disks"`
+	GPUs     int               `json:"gpus"`
 	Plants   []sim.Plant       `json:"plants"`
 	Models   []sim.Model       `json:"models"`
 	Image    string            `json:"image"`
@@ -133,6 +134,9 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			if err != nil {
 				return &cli.UsageError{Err: fmt.Errorf("--plant: %w", err)}
 			}
+			if p.GPUs == 0 && slices.ContainsFunc(p.Plants, func(plant sim.Plant) bool { return plant.What == "no-gpu" }) {
+				return &cli.UsageError{Err: errors.New("--plant: no-gpu takes one GPU away, and the machines have none; add --gpus 8")}
+			}
 			if (p.BMC || expected) && !node.JSON && cli.IsTerminal(cmd.OutOrStdout()) {
 				sayHowToReach(cmd.OutOrStdout(), running.Nodes[0])
 			}
@@ -142,7 +146,8 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f := cmd.Flags()
 	f.IntVar(&p.Machines, "machines", 100, "number of machines")
 	f.IntVar(&p.Install, "install", 0, "install this many of them, on sparse files; needs --image")
-	f.StringVar(&disks, "disks", "1", "each machine's `disks`: how many, or a list such as nvme:1G,ssd:64M:used,hdd:64M; with --bmc you can erase them")
+	f.StringVar(&disks, "disks", "1", "each machine's `disks`: how many, or a list such as nvme:480GB,ssd:64M:used,hdd:64M; with --bmc you can erase them")
+	f.IntVar(&p.GPUs, "gpus", 0, "number of GPUs in each machine")
 	f.StringSliceVar(&plants, "plant", nil, "give a machine a fault for LPMOS to find, as `NUMBER=WHAT`, and go on as --bmc does. Machines are counted from 0. The faults are "+strings.Join(sim.PlantNames(), ", "))
 	f.StringArrayVar(&recordings, "from", nil, "make a machine of the recording in this `file`, or with --machines several, and go on as --bmc does unless you give --install. It can be repeated")
 	f.BoolVar(&expected, "expected", false, "power on the machines declared on the running rack; they wait for you to install them")
@@ -158,11 +163,11 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.BoolVar(&p.Quick, "quick", false, "UEFI takes the first offer instead of collecting offers for four seconds")
 	f.Uint64Var(&p.Seed, "seed", 1, "seed of the random choices")
 	f.DurationVar(&p.Limit, "limit", 10*time.Minute, "give up after this time; machines with BMCs have no limit unless you give one")
-	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "from", "disks", "firmware", "short", "quick")
+	cli.ListFlagsUnder(cmd, cli.MachineFlagsTitle, "from", "disks", "gpus", "firmware", "short", "quick")
 	cli.ListFlagsUnder(cmd, cli.FaultFlagsTitle, "plant", "loss", "kill-node")
 	cmd.MarkFlagsMutuallyExclusive("expected", "machines")
 	cmd.MarkFlagsMutuallyExclusive("expected", "install", "unknown")
-	for _, invented := range []string{"disks", "firmware", "plant"} {
+	for _, invented := range []string{"disks", "gpus", "firmware", "plant"} {
 		cmd.MarkFlagsMutuallyExclusive("from", invented)
 	}
 	return cmd
@@ -191,6 +196,8 @@ func (p *fleetPlan) check(file string, nodes int, kill string) error {
 		return fmt.Errorf("--install %d: must be 0 to %d, the number of machines", p.Install, p.Machines)
 	case p.Install > 0 && file == "":
 		return errors.New("--install needs an image: --image NAME=FILE")
+	case p.GPUs < 0 || p.GPUs > sim.MaxGPUs:
+		return fmt.Errorf("--gpus %d: must be 0 to %d", p.GPUs, sim.MaxGPUs)
 	case p.Loss < 0 || p.Loss >= 1:
 		return fmt.Errorf("--loss %v: must be 0 or more and below 1", p.Loss)
 	}
@@ -378,7 +385,7 @@ func labFleet() *cobra.Command {
 		rack := lab.NewClient(p.Dir)
 		o := scenario.NewFleetOperator(rack)
 		options := sim.Options{
-			Device: "eth0", Dir: filepath.Join(p.Dir, "machines"), Machines: p.Machines, Install: p.Install, Disks: p.Disks, Plants: p.Plants, Models: p.Models, Shapes: p.Shapes, Stagger: p.Stagger,
+			Device: "eth0", Dir: filepath.Join(p.Dir, "machines"), Machines: p.Machines, Install: p.Install, Disks: p.Disks, GPUs: p.GPUs, Plants: p.Plants, Models: p.Models, Shapes: p.Shapes, Stagger: p.Stagger,
 			Loss: p.Loss, Short: p.Short, Quick: p.Quick, Seed: p.Seed, Servers: len(o.Processes(ctx)), Processes: o.Processes, Counters: o.Counters,
 			Approve: func(ctx context.Context, mac, hostname string) error { return o.Approve(ctx, p.Image, mac, hostname) },
 			Say:     func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },

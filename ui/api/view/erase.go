@@ -9,6 +9,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -120,15 +121,24 @@ func methodsText(e *fleet.Erased) string {
 	return text
 }
 
-func erasedText(e *fleet.Erased) string {
+func erasedText(m *fleet.Machine) string {
+	e := m.Erased
 	text := methodsText(e)
-	if len(e.Kept) > 0 {
-		text += "; " + plain.Count(len(e.Kept), "disk") + " with data kept"
+	kept := slices.DeleteFunc(slices.Clone(e.Kept), func(id wire.DiskID) bool { return isVirtualMedium(m, id) })
+	if len(kept) > 0 {
+		text += "; " + plain.Count(len(kept), "disk") + " with data kept"
 	}
 	if e.NotReached > 0 {
 		text += "; " + plain.Count(e.NotReached, "place") + " not reached"
 	}
 	return text
+}
+
+// isVirtualMedium recognises a file that the BMC offers as a disk, which is not in the machine.
+func isVirtualMedium(m *fleet.Machine, id wire.DiskID) bool {
+	return m.Inventory != nil && slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool {
+		return d.ID() == id && planning.Remote(d) && !planning.Networked(d)
+	})
 }
 
 // erased parts the last erase, which may be nil, from what is known of the disks now.

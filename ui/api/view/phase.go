@@ -184,9 +184,9 @@ func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.Instal
 	case m.Installed != nil:
 		return types.PhaseInstalled, "runs " + m.Installed.Image
 	case m.Erased != nil && m.Erased.Partial:
-		return types.PhaseDiscovered, withVerdict(erasedText(m.Erased), v)
+		return types.PhaseDiscovered, withVerdict(erasedText(m), v)
 	case m.Erased != nil:
-		return types.PhaseErased, withVerdict(erasedText(m.Erased), v)
+		return types.PhaseErased, withVerdict(erasedText(m), v)
 	case t != nil:
 		phase, text := TaskPhase(t, p)
 		return phase, withVerdict(text, v)

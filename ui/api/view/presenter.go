@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -226,8 +227,8 @@ func summary(m *fleet.Machine) types.Summary {
 		return types.Summary{Disks: []types.DiskSummary{}}
 	}
 	v := types.Summary{
-		Vendor: inv.System.Vendor, Product: inv.System.Product, CPU: inv.CPU.Model, Cores: inv.CPU.Cores, Threads: inv.CPU.Threads,
-		MemoryBytes: inv.Memory.TotalBytes, NICs: len(inv.NICs), Firmware: inv.Firmware.Mode,
+		Vendor: inv.System.Vendor, Product: inv.System.Product, CPU: cmp.Or(inv.CPU.Model, inv.CPU.Name), Cores: inv.CPU.Cores, Threads: inv.CPU.Threads,
+		MemoryBytes: inv.Memory.TotalBytes, NICs: len(inv.Cards()), Firmware: inv.Firmware.Mode,
 		Disks: make([]types.DiskSummary, 0, len(inv.Disks)),
 	}
 	for _, d := range inv.Disks {
