@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -256,5 +257,32 @@ func TestTwoDisksWithOneWWNDoNotPassForOne(t *testing.T) {
 	}
 	if _, err := eraseOn(t.Context(), eraseGrant(plan), nil, first, second); err != nil {
 		t.Errorf("with two paths to one disk: %v", err)
+	}
+}
+
+func TestADiskThatCannotBeAskedIsOverwrittenOnceIfItsPlanHasAFallback(t *testing.T) {
+	t.Parallel()
+	c, plan := usedDisk(t, 0, mib, wire.CommandFormat)
+	plan.Fallback = wire.CommandOverwrite
+	g, reached := eraseGrant(plan), []wire.EraseState(nil)
+	noDrive := func(o *Options) {
+		o.Drive = func(Candidate) (*erase.Drive, error) { return nil, os.ErrPermission }
+	}
+	last, err := eraseOn(t.Context(), g, noDrive, c)
+	if err != nil || dataLeft(t, c) != 0 || last.Disks[0].Command != wire.CommandOverwrite {
+		t.Fatalf("%v: %+v", err, last.Disks)
+	}
+	// The power goes before the node hears of the end.
+	g.Erased, c.Contents = last.Disks, wire.Contents{}
+	_, err = eraseOn(t.Context(), g, func(o *Options) {
+		noDrive(o)
+		o.Report = func(p wire.Progress) {
+			for _, d := range p.Disks {
+				reached = append(reached, d.State)
+			}
+		}
+	}, c)
+	if err != nil || slices.Contains(reached, wire.EraseMarking) {
+		t.Errorf("%v, by way of %q", err, reached)
 	}
 }

@@ -166,3 +166,19 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestThePageSaysWhichCommandRan(t *testing.T) {
+	t.Parallel()
+	e := sample()
+	d := &e.Erased[0]
+	d.Achieved, d.Command, d.InsteadOf = wire.EraseClear, wire.CommandOverwrite, wire.CommandSanitizeBlock
+	page, err := Page(e, newKey(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"Clear: overwrite of every addressable sector, as a fallback", "Not carried out</dt><dd><bdi>sanitize, block erase"} {
+		if !strings.Contains(string(page), want) {
+			t.Errorf("the page lacks %q", want)
+		}
+	}
+}

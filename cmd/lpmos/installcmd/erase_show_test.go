@@ -32,3 +32,15 @@ func TestABlankDiskIsNotSaidToHoldTheDataOfAnother(t *testing.T) {
 		t.Errorf("a disk with data: %q", got)
 	}
 }
+
+func TestAReviewBeginsWithWhatIsNotReached(t *testing.T) {
+	t.Parallel()
+	disk := wire.PlanDisk{DiskID: wire.DiskID{Serial: "A"}, Emptied: true, Command: wire.CommandFormat, Fallback: wire.CommandOverwrite}
+	row := types.ReviewRow{Name: "web-1", PlanHash: "hash", Emptied: []types.EmptiedDisk{{PlanDisk: disk}}, Erasure: &wire.Erasure{NotReached: []string{"a controller"}}}
+	var out strings.Builder
+	new(reviewFlags).show(&out, types.Review{Erase: wire.EraseClear, Machines: []types.ReviewRow{row}}, choice{})
+	text := out.String()
+	if !strings.HasPrefix(text, "NOT REACHED") || strings.Count(text, "web-1: a controller") != 1 || !strings.Contains(text, "format with erase, or else overwrite") {
+		t.Error(text)
+	}
+}
