@@ -38,6 +38,7 @@ var doneByThePage = map[string][2]string{
 
 	"machine accept":         {"machine/health.js", "/accept`"},
 	"machine accept-storage": {"machine/storage.js", "/accept-storage`"},
+	"machine record":         {"machine/recording.js", "/recording`"},
 	"machine add":            {"machine/record.js", "api.putMachine("},
 	"machine address":        {"machine/record.js", "'address'"},
 	"machine bmc":            {"bmc/bmc.js", "api.putBMC("},

@@ -93,6 +93,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/expectations":                 "GET HEAD",
 		"/api/v1/expectations/none":            "PUT DELETE",
 		"/api/v1/machines/m-99/accept-storage": "POST",
+		"/api/v1/machines/m-99/recording":      "POST",
 		"/api/v1/machines/m-99/accept":         "POST DELETE",
 		"/api/v1/presets":                      "GET HEAD",
 		"/api/v1/presets/none":                 "GET HEAD PUT DELETE",
