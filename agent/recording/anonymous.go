@@ -28,7 +28,9 @@ func (r *Recording) Anonymous(private Private) ([]byte, error) {
 		s.host(name)
 	}
 	s.places(&anonymous)
-	rewrite(reflect.ValueOf(&anonymous), s.learnIDs)
+	for _, part := range []any{&anonymous.Inventory, &anonymous.Readings, anonymous.Answers} { // logs are full of other long numbers
+		rewrite(reflect.ValueOf(part), s.learnIDs)
+	}
 	s.draw()
 	s.places(&anonymous)
 	s.sweepSectors(anonymous.Answers)
@@ -125,6 +127,7 @@ func (s *standIns) inventory(inv *wire.Inventory) {
 	}
 	for i := range inv.Hidden {
 		h := &inv.Hidden[i]
+		s.serial(serialOfHidden(*h))
 		h.Name, h.Device = s.beside(h.Name), s.beside(h.Device)
 		h.Disk.Serial, h.Disk.WWN = s.serial(h.Disk.Serial), s.wwn(h.Disk.WWN)
 	}
@@ -138,6 +141,14 @@ func (s *standIns) inventory(inv *wire.Inventory) {
 	for i, signer := range inv.BootKeys {
 		inv.BootKeys[i] = s.signer(signer)
 	}
+}
+
+// serialOfHidden returns the serial number of an NVMe device that shows no disk, which ends its name.
+func serialOfHidden(h wire.HiddenStorage) string {
+	if h.Kind != wire.HiddenNoNamespace {
+		return ""
+	}
+	return h.Name[strings.LastIndexByte(h.Name, ' ')+1:]
 }
 
 // beside takes a name that has a serial number in it, as after a model.

@@ -62,11 +62,11 @@ func (s *standIns) smbiosStructure(structure []byte, texts [][]byte) {
 		return
 	}
 	uuid := structure[8:24]
-	if hex.EncodeToString(uuid) == essence(s.systemUUID) { // before SMBIOS 2.6
+	inOrder := asGUID(uuid)
+	if hex.EncodeToString(inOrder) != essence(s.systemUUID) { // before SMBIOS 2.6
 		s.binaryID(uuid)
 		return
 	}
-	inOrder := asGUID(uuid)
 	s.binaryID(inOrder)
 	copy(uuid, asGUID(inOrder))
 }

@@ -47,6 +47,12 @@ func (s *standIns) learnFromProse(text string) {
 			s.replace(serial, kindSerial, inProse)
 		}
 	}
+	for _, word := range strings.Fields(inLowerCase) { // who has built the kernel, and the names of storage on the network
+		isBuilder := strings.Contains(word, "@") && strings.Contains(text, "Linux version")
+		if isBuilder || strings.Contains(word, "qn.") {
+			s.replace(strings.Trim(word, `"(),`), kindName, inProse)
+		}
+	}
 	for _, afterScheme := range strings.Split(text, "://")[1:] {
 		host := firstWord(afterScheme, " :/[\"")
 		if _, err := netip.ParseAddr(host); err != nil {
@@ -64,6 +70,9 @@ func firstWord(text, ends string) string {
 
 // learnIDs finds WWNs and MACs in any value, as in a disk's path or in the name enx525400123456. It changes nothing.
 func (s *standIns) learnIDs(text string) string {
+	if strings.HasPrefix(text, "nvme.") { // its hex is a model's name; see madeUpWWID
+		return text
+	}
 	eachWord(text, func(word string) {
 		number := strings.TrimPrefix(word, "0x")
 		isNamedByMAC := len(word) == 15 && (word[:3] == "enx" || word[:3] == "wlx")

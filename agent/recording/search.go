@@ -59,6 +59,9 @@ func needlesOf(r *Recording, private Private) (needles []needle) {
 	for _, namespace := range inv.Detached {
 		add("the serial number of an NVMe device", namespace.Serial)
 	}
+	for _, hidden := range inv.Hidden {
+		add("the serial number of an NVMe device", serialOfHidden(hidden))
+	}
 	for _, card := range inv.NICs {
 		add("the MAC of a network card", card.MAC)
 		addAddress("the address of a network card", card.IP)

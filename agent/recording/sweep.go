@@ -47,7 +47,9 @@ func (s *standIns) addBinaryForms(essence string, o *original) {
 }
 
 // isRare reports whether some bytes are unlikely to be anything else. Pages of counters are full of 02 00 00 00 00 01.
-func isRare(id []byte) bool { return len(id)-strings.Count(string(id), "\x00") >= 4 }
+func isRare(id []byte) bool {
+	return len(id)-strings.Count(string(id), "\x00")-strings.Count(string(id), "\xff") >= 4
+}
 
 // asGUID returns a UUID with its first three fields little-endian, as firmware stores it, or the reverse.
 func asGUID(uuid []byte) []byte {
