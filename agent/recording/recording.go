@@ -17,6 +17,8 @@ const (
 	Format = 1
 	// MaxBytes is the size of the largest file.
 	MaxBytes = 8 << 20
+	// maxEntries of a directory bound the time of a replay, which compares each disk with every other.
+	maxEntries = 4096
 )
 
 // Origin says where a recording was made.
@@ -100,6 +102,13 @@ func Parse(file []byte) (*Recording, error) {
 	var r Recording
 	if err := json.Unmarshal(file, &r); err != nil {
 		return nil, fmt.Errorf("the recording is damaged: %w", err)
+	}
+	if r.Answers != nil {
+		for name, entries := range r.Answers.Dirs {
+			if len(entries) > maxEntries {
+				return nil, fmt.Errorf("the recording's directory %.80q has more than %d entries", name, maxEntries)
+			}
+		}
 	}
 	return &r, nil
 }

@@ -258,7 +258,7 @@ func TestOrdinaryWordsAsNamesBreakNothing(t *testing.T) {
 		m.PCI("0000:00:02.0", "1000:005d", "010400", "megaraid_sas")
 		m.Interface("eth0", m.PCI("0000:00:03.0", "8086:159b", "020000", "ice"), "02:00:00:00:00:01")
 		recorded := m.Recorded()
-		recorded.Private.Names = []string{word, "storage"}
+		recorded.Private.Names = []string{word, "storage", "example-processor"}
 		file, err := recording.Make(t.Context(), recorded)
 		r := parse(t, file, err)
 		wantSame(t, "the replay with "+word, asJSON(r.Replay()), asJSON(r.Inventory, r.Readings))
@@ -321,8 +321,9 @@ func TestParseSaysWhatIsWrong(t *testing.T) {
 		`{"lpmos_recording":1`:  "not a whole one",
 		`{"disks":[]}`:          "not a recording",
 		`{"lpmos_recording":2}`: "use a newer",
-		`{"lpmos_recording":1,"answers":{"files":{"a":"%{100}"}}}`: "damaged",
-		strings.Repeat(" ", recording.MaxBytes+1):                  "larger",
+		`{"lpmos_recording":1,"answers":{"files":{"a":"%{100}"}}}`:                                      "damaged",
+		`{"lpmos_recording":1,"answers":{"directories":{"a":[""` + strings.Repeat(`,""`, 4096) + `]}}}`: "more than",
+		strings.Repeat(" ", recording.MaxBytes+1):                                                       "larger",
 	} {
 		if _, err := recording.Parse([]byte(file)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.60q: %v", file, err)
@@ -337,6 +338,8 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Add(file)
 	f.Add([]byte(`{"lpmos_recording":1,"answers":{"directories":{"sys/block":["sda"]},"files":{"sys/block/sda/size":"8"},"disks":{"sda":null},"cards":{"a":null},"bmc":[{"command":{"ipmi":"06 01"},"length":-1}]}}`))
+	f.Add([]byte(`{"lpmos_recording":1,"answers":{"directories":{"sys/block":["a"]},"files":{"sys/block/a/size":"8"},"links":{"sys/block/a":"../devices/a",
+		"sys/devices/a/subsystem":"pci","sys/devices/subsystem":"pci","sys/subsystem":"pci","subsystem":"pci"}}}`))
 	f.Fuzz(func(_ *testing.T, file []byte) {
 		if r, err := recording.Parse(file); err == nil {
 			r.Replay()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/lpmos/lpmos/agent/diskcmd"
@@ -71,12 +72,19 @@ func (p player) Bytes(name string, limit int) []byte {
 
 func (p player) Arch() string                         { return p.answers.Arch }
 func (p player) List(name string) []string            { return slices.Clone(p.answers.Dirs[key(name)]) }
-func (p player) Link(name string) string              { return p.answers.Links[key(name)] }
 func (p player) Resolve(name string) string           { return p.answers.Resolved[key(name)] }
 func (p player) Exists(name string) bool              { return p.answers.Present[key(name)] }
 func (p player) Card(name string) inventory.Card      { return p.card(name).Card }
 func (p player) commonSpeed(card string) int          { return p.card(card).CommonSpeed }
 func (p player) HoldsSeed(drive string, _ int64) bool { return p.disk(drive).HoldsSeed }
+
+// Link knows none outside sys, so that a walk up the tree ends whatever the file says.
+func (p player) Link(name string) string {
+	if !strings.HasPrefix(key(name), "sys/") {
+		return ""
+	}
+	return p.answers.Links[key(name)]
+}
 
 func (p player) Stored(d wire.Disk) inventory.Stored {
 	stored := p.disk(d.Name).Stored

@@ -16,31 +16,42 @@ import (
 func search(file []byte, original *Recording, private Private) error {
 	h := haystackOf(file)
 	for _, n := range needlesOf(original, private) {
-		if h.has(n.value) {
+		if n.isName && inAny(h.folded, fold(n.value)) || !n.isName && h.has(n.value) {
 			return fmt.Errorf("%s could not be removed from the recording, so none was made; please report that, with the machine's model", n.what)
 		}
 	}
 	return nil
 }
 
-type needle struct{ what, value string }
+type needle struct {
+	what, value string
+	// isName asks for this spelling alone: a host poweredge-r740 is not found in the model "PowerEdge R740".
+	isName bool
+}
 
 func needlesOf(r *Recording, private Private) (needles []needle) {
 	add := func(what string, values ...string) {
 		for _, value := range values {
 			// A short or ordinary word would be found in every file.
 			if isDistinctive(value) && !wire.Placeholder(value) && !strings.HasPrefix(value, "localhost") {
-				needles = append(needles, needle{what, value})
+				needles = append(needles, needle{what: what, value: value})
 			}
+		}
+	}
+	addName := func(what string, names ...string) {
+		first := len(needles)
+		add(what, names...)
+		for i := first; i < len(needles); i++ {
+			needles[i].isName = strings.ContainsAny(fold(needles[i].value), "ghijklmnopqrstuvwxyz") // and so no MAC or address
 		}
 	}
 	addAddress := func(what, text string) {
 		if addr, _ := netip.ParseAddr(text); addr.IsGlobalUnicast() {
-			needles = append(needles, needle{what, text})
+			needles = append(needles, needle{what: what, value: text})
 		}
 	}
 	add("a secret of the kernel's command line", private.Secrets...)
-	add("the host's name", private.Names...)
+	addName("the host's name", private.Names...)
 	inv := r.Inventory
 	add("a serial number of the machine", inv.System.Serial, inv.System.BoardSerial, inv.System.ChassisSerial, inv.System.AssetTag)
 	if !wire.PlaceholderUUID(inv.System.UUID) {
@@ -75,7 +86,7 @@ func needlesOf(r *Recording, private Private) (needles []needle) {
 	}
 	for _, port := range r.Readings.Ports {
 		if port.Neighbour != nil {
-			add("the name of a switch", port.Neighbour.Switch, port.Neighbour.Chassis)
+			addName("the name of a switch", port.Neighbour.Switch, port.Neighbour.Chassis)
 		}
 	}
 	return needles
