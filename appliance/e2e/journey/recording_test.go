@@ -118,23 +118,26 @@ func TestAGuestIsRecorded(t *testing.T) {
 		}
 	}
 
-	r.failedEraseIsRecorded(guest.Name, m.ID, disks[0].Serial, planted)
+	r.failedEraseIsRecorded(guest, m.ID, disks[0].Serial, planted)
 }
 
 // failedEraseIsRecorded takes the first disk away in the middle of its overwrite.
-func (r *rack) failedEraseIsRecorded(guest, machineID, serial string, planted []string) {
-	from := r.lines(guest)
-	r.run(r.lpmos("machine", "boot", machineID, "agent"))
-	_, err := r.c.QMP(r.ctx, guest, "system_reset", nil)
+func (r *rack) failedEraseIsRecorded(guest lab.MachineState, machineID, serial string, planted []string) {
+	var made task
+	r.mustCall("POST", "/api/v1/tasks", map[string]any{"target_mac": guest.MAC, "settings": map[string]any{"erase": "clear", "erase_disks": []string{serial}}}, &made)
+	erasing, from := made.ID, r.lines(guest.Name)
+	_, err := r.c.QMP(r.ctx, guest.Name, "system_reset", nil)
 	r.do(err)
-	r.waitSerial(guest, `waiting: `, from)
-	r.limitFirstDisk(guest)
-	erasing := r.erase(machineID, "--disk", serial, "--confirm", "1")
+	r.waitSerial(guest.Name, `waiting: nobody has approved`, from)
+	r.limitFirstDisk(guest.Name)
+	approval := r.task(erasing).approval()
+	approval["disks"] = 1
+	r.mustCall("PUT", "/api/v1/tasks/"+erasing+"/approve", approval, nil)
 	r.until(erasing, "has flushed a part", hasFlushed)
 	if out, err := r.lpmos("machine", "record", machineID, "--output", "-").CombinedOutput(); err == nil || !bytes.Contains(out, []byte("its task is installing")) {
 		r.t.Errorf("during the erase, a recording gives %v: %.300s", err, out)
 	}
-	_, err = r.c.QMP(r.ctx, guest, "human-monitor-command", map[string]string{"command-line": "drive_del disk0"})
+	_, err = r.c.QMP(r.ctx, guest.Name, "human-monitor-command", map[string]string{"command-line": "drive_del disk0"})
 	r.do(err)
 	r.until(erasing, "fails", func(now task) bool { return now.Status == wire.StatusFailed })
 	shown := r.run(r.lpmos("task", "show", erasing))
