@@ -64,10 +64,17 @@ func (s *Server) whyNoRecording(id string) string {
 	case t != nil && (t.Status == wire.StatusApproved || t.Status == wire.StatusInstalling):
 		return "its task is " + string(t.Status) + "; record it when that has ended"
 	case !m.RunsAgent() || agentIsGone(present, m):
-		return notInAgent(m) + "; boot it into the agent (lpmos machine boot " + m.Name + " agent --restart), " +
-			"or record it under its own Linux as docs/recordings.md describes"
+		return notInAgent(m) + "; " + wayToRecord(m)
 	case m.Checking(present.Now):
 		return "it is being tested; record it when that has ended"
 	}
 	return ""
+}
+
+// wayToRecord is for a machine that is not in the agent. One that has a system would leave it right after its report.
+func wayToRecord(m *fleet.Machine) string {
+	if m.Installed != nil {
+		return "record it under its own Linux, or netboot it with a task that nobody approves; docs/recordings.md describes both"
+	}
+	return "boot it into the agent (lpmos machine boot " + m.Name + " agent --restart), or record it under its own Linux as docs/recordings.md describes"
 }
