@@ -111,7 +111,7 @@ class CheckDialog {
     if (refused.length) throw new Refused(0, { detail: 'Not every machine was started.', changed: refused });
   }
 
-  /** @param {() => Promise<void>} request */
+  /** @param {() => Promise<unknown>} request */
   async attempt(request) {
     this.busy = true;
     this.refusal.replaceChildren();
