@@ -311,16 +311,22 @@ func (id DiskID) before(other DiskID) bool {
 }
 
 // MACs returns the addresses of the machine's own cards, lower case and sorted.
-func (inv Inventory) MACs() []string { return macsOf(inv.Cards()) }
+func (inv Inventory) MACs() []string { return inv.macsWithout(NIC.LeadsToBMC) }
 
 // AllMACs is MACs with those of cards that lead to the BMC.
-func (inv Inventory) AllMACs() []string { return macsOf(inv.NICs) }
+func (inv Inventory) AllMACs() []string {
+	return inv.macsWithout(func(NIC) bool { return false })
+}
 
-func macsOf(cards []NIC) (macs []string) {
-	for _, n := range cards {
-		if n.MAC != "" {
+func (inv Inventory) macsWithout(leftOut func(NIC) bool) []string {
+	macs := make([]string, 0, len(inv.NICs))
+	for _, n := range inv.NICs {
+		if n.MAC != "" && !leftOut(n) {
 			macs = append(macs, strings.ToLower(n.MAC))
 		}
+	}
+	if len(macs) == 0 {
+		return nil // hashes have this as null
 	}
 	slices.Sort(macs)
 	return slices.Compact(macs)

@@ -30,6 +30,7 @@ func (s *State) planInput(m *Machine, spec Spec, img *Image) planning.Input {
 	}
 	if m != nil && spec.FastBoot {
 		in.Advice.Reach = s.reachOf(m)
+		in.Advice.HungOn, in.Advice.HungModel = s.hangOfModel(m)
 	}
 	return in
 }
@@ -85,11 +86,17 @@ func (s *State) adviceOn(m *Machine) planning.Advice {
 	if m.Checked != nil {
 		a.Checked = &m.Checked.CheckResult
 	}
-	if m.Inventory == nil {
-		return a
-	}
-	if hung := s.only(keyHung, m.model().key()); hung != nil {
-		a.HungOn, a.HungModel = hung.Name, hung.Hung.String()
-	}
 	return a
+}
+
+// hangOfModel names the machine of m's model on which a fast boot has hung, and that model. Both may be empty.
+func (s *State) hangOfModel(m *Machine) (machine, model string) {
+	if m.Inventory == nil {
+		return "", ""
+	}
+	hung := s.only(keyHung, m.model().key())
+	if hung == nil {
+		return "", ""
+	}
+	return hung.Name, hung.Hung.String()
 }

@@ -126,6 +126,6 @@ type Advice struct {
 	UsableBMC bool
 	// Reach is set for a fast boot, if it is known.
 	Reach *Reach
-	// HungOn names the machine of the same model on which a fast boot has hung, and HungModel that model.
+	// For a fast boot, HungOn names the machine of the same model on which one has hung, and HungModel that model.
 	HungOn, HungModel string
 }
