@@ -106,7 +106,7 @@ test('a bad machine needs a person and starts unticked, until it is accepted', a
   await page.goto(`${node.url}#/m/m-2/hardware`);
   await page.click('.health [data-do=accept]');
   await page.click('dialog [data-confirm]');
-  await sees('.health', 'out (accepted');
+  await sees('.health', 'out (the disk is in bay 0) (accepted');
   await page.goto(`${node.url}#/overview`);
   await sees('[data-part=needs]', 'Nothing.');
 });
