@@ -39,7 +39,8 @@ async function startRunning(machines) {
   for (let i = 1; i <= machines; i++) {
     await rack.api(`machines/m-${i}`, { name: `k8s-worker-r07-u${i}` }, 'PUT');
     await rack.api(`machines/m-${i}/bmc`, { address: `10.77.1.${i}` }, 'PUT');
-    await rack.step('report', [`m-${i}`], { contents });
+    const marker = { machine_id: `m-${i}`, task_id: `t-${i}`, generation: 1, image: '' };
+    await rack.step('report', [`m-${i}`], { contents: { ...contents, marker } });
     await rack.step('bmc-off', [`m-${i}`]); // which ends its agent
     await rack.step('bmc-answers', [`m-${i}`]);
   }
