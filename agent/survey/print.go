@@ -18,7 +18,8 @@ func (p printer) line(format string, args ...any) { _, _ = fmt.Fprintf(p.out, fo
 
 // row prints the facts that are known, after a heading.
 func (p printer) row(heading string, facts ...string) {
-	if facts = slices.DeleteFunc(facts, func(fact string) bool { return fact == "" }); len(facts) > 0 {
+	facts = slices.DeleteFunc(facts, func(fact string) bool { return fact == "" })
+	if len(facts) > 0 {
 		p.line("  %-11s %s", heading, strings.Join(facts, ", "))
 	}
 }
