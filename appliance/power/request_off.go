@@ -16,9 +16,8 @@ func (j *job) powerOff(ctx context.Context, r fleet.PowerRequest) error {
 	if !j.isOn() {
 		return nil
 	}
-	if j.resumesTooLate(r) {
-		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "the shutdown was interrupted, and somebody may have started the machine since",
-			Hint: "Power it off or cycle it, if that is still wanted."}
+	if err := j.checkInTime(r); err != nil {
+		return err
 	}
 	if err := j.checkNotShared(); err != nil {
 		return err
@@ -107,15 +106,18 @@ func (j *job) check(ctx context.Context, action bmc.Action) error {
 	return err
 }
 
-// resumesTooLate reports whether a system may have come up since a shutdown was interrupted.
-func (j *job) resumesTooLate(r fleet.PowerRequest) bool {
-	if r.Step == fleet.PowerCheck {
-		return false
+// checkInTime refuses to stop a system that may have come up since the request was allowed.
+func (j *job) checkInTime(r fleet.PowerRequest) error {
+	switch {
+	// If a restart was allowed, it has been used to reach the agent.
+	case r.AgentLeft && !j.heardFromAgent():
+		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "its agent left a while ago, and its installed system may have started since",
+			Hint: "Restart it, if that is still wanted: lpmos machine power " + j.m.Name + " cycle --netboot"}
+	case r.Step > fleet.PowerCheck && time.Since(j.m.Power.CheckedAt) > j.policy().SoftOff+j.waits.change:
+		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "the shutdown was interrupted, and somebody may have started the machine since",
+			Hint: "Power it off or cycle it, if that is still wanted."}
 	}
-	if r.AgentLeft && r.Action == fleet.PowerOn { // nobody has allowed a system to be shut down
-		return !j.heardFromAgent()
-	}
-	return time.Since(j.m.Power.CheckedAt) > j.policy().SoftOff+j.waits.change
+	return nil
 }
 
 // awaitShutdown lets a system that is on its way down get there, so that it can be started. It cuts no power.

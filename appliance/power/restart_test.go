@@ -57,3 +57,16 @@ func TestAFirmwareJobKeepsAMachineRunning(t *testing.T) {
 	r.cycle(h)
 	r.want(h, "", "busy")
 }
+
+func TestASystemThatMayHaveStartedAfterTheAgentIsLeftRunning(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1, func(*Controller) {}) // its agents were last heard from long ago
+	h := r.add("redfish", true)
+	r.do(fleet.LeaveAgent{SessionHash: r.machine(h).SessionHash})
+	r.do(fleet.AskBoot{ID: "b1", MachineID: h.id, Profile: "rescue", Token: "t", Restart: true, Power: fleet.ChangeRestart})
+	const restart = "button off netboot"
+	r.want(h, restart, "")
+	consensustest.Server(r.count, r.do)
+	r.do(fleet.LeaveAgent{SessionHash: r.machine(h).SessionHash})
+	r.want(h, restart, fleet.ProblemTimeout)
+}

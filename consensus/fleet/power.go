@@ -131,6 +131,9 @@ type PowerRequest struct {
 	OnTrust bool `json:"on_trust,omitempty"`
 	// AfterFastBoot says that it restarts a machine that has been silent since its fast boot.
 	AfterFastBoot bool `json:"after_fast_boot,omitempty"`
+	// CutBarred says that the machine has been protected since a person asked. The request may finish what the
+	// system does by itself, but cuts no power, even if the protection is removed again.
+	CutBarred bool `json:"cut_barred,omitempty"`
 }
 
 // Doing says what is happening.

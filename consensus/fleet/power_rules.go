@@ -103,7 +103,17 @@ func (s *State) CheckPower(b AskPower, c Command) error {
 
 func (r *PowerRequest) repeatedBy(again *PowerRequest) bool {
 	same := r.Action == again.Action && r.Hard == again.Hard && r.Netboot == again.Netboot
-	return same && r.byPerson()
+	return same && r.byPerson() && !r.CutBarred
+}
+
+// barCut follows the protecting of a machine.
+func (p *Power) barCut() {
+	r := p.Request
+	if r == nil || !r.cuts() || !r.byPerson() || r.ByAdmin {
+		return
+	}
+	p.Request = new(*r)
+	p.Request.CutBarred = true
 }
 
 // handOver keeps what a person's request inherits from the one before it.
@@ -190,6 +200,8 @@ func (s *State) checkCut(m *Machine, r *PowerRequest, at time.Time) *Error {
 		return refuse(Conflict, "%v", m.refuseInstalling())
 	case m.Protected && !r.ByAdmin:
 		return refuse(Conflict, "machine %s is protected, so only an admin can power it off or cycle it", m.Name)
+	case r.CutBarred:
+		return refuse(Conflict, "machine %s was protected after that was asked for; power it off or cycle it again, if that is still wanted", m.Name)
 	}
 	return nil
 }

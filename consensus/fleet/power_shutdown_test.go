@@ -62,3 +62,18 @@ func TestAMachineTakenOutOfServiceOnItsWayBackStaysOff(t *testing.T) {
 		t.Error("nobody is told")
 	}
 }
+
+func TestProtectionEndsAnOperatorsCutForGood(t *testing.T) {
+	t.Parallel()
+	r, off := switched(t), AskPower{MachineID: "m1", Action: PowerOff}
+	r.must(off)
+	r.must(r.powerStep(PowerShutDown), ProtectMachine{MachineID: "m1", Protected: true}, ProtectMachine{MachineID: "m1"})
+	r.must(r.powerStep(PowerCut))
+	r.wantPower("")
+	if !r.power().Problem.Is(ProblemRefused) {
+		t.Errorf("the problem is %+v", r.power().Problem)
+	}
+	r.must(off)
+	r.must(r.powerStep(PowerCut))
+	r.wantPower(PowerOff)
+}

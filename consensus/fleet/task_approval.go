@@ -180,6 +180,9 @@ func (b ProtectMachine) apply(s *State, c Command) (any, error) {
 	}
 	m := *old
 	m.Protected = b.Protected
+	if b.Protected && s.level >= LevelPlans {
+		m.Power.barCut()
+	}
 	s.putMachine(&m, EventMachine)
 	did := audit.Fact{Kind: "protection.removed"}
 	if b.Protected {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -162,10 +163,12 @@ type backup struct {
 	knownOff map[*host]bool
 	hasBMC   map[*host]bool
 	approved map[*host]string // the task
+	orders   map[string]order // a reinstall that takes a task over later is undone by the restore
 }
 
 func (w *world) backUp() {
-	b := &backup{at: time.Now(), snapshot: w.snapshot(), knownOff: map[*host]bool{}, hasBMC: map[*host]bool{}, approved: map[*host]string{}}
+	b := &backup{at: time.Now(), snapshot: w.snapshot(), knownOff: map[*host]bool{}, hasBMC: map[*host]bool{}, approved: map[*host]string{},
+		orders: maps.Clone(w.orders)}
 	for _, m := range w.look(anna) {
 		h := w.hostOf[m.ID]
 		b.knownOff[h], b.hasBMC[h] = m.Power.State == "off", m.Power.Driver != "button"
@@ -190,6 +193,7 @@ func (w *world) restore() {
 	for _, h := range w.hosts {
 		h.restored(w.backup)
 	}
+	w.orders = maps.Clone(w.backup.orders)
 	w.electFrom(w.backup.snapshot, fleet.RaiseEpoch{Reason: "restored from a backup", By: "anna"})
 }
 

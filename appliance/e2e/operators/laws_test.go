@@ -171,10 +171,12 @@ func (h *host) endInstalls(approvedTask string) {
 	h.consents = slices.DeleteFunc(h.consents, func(c *consent) bool { return c.subject != oneTimeBoot || c.erases != erasure{} })
 }
 
-// forgotten hands a machine over to the person, if the list had told them that it needs one.
+// forgotten hands a machine over to the person, if the list had told them that it needs one. A shutdown that a
+// restore has taken from the log is forgiven too: only the BMC could tell of it, and that is forgotten as well.
 func (h *host) forgotten(wasNamed bool) {
 	h.consents, h.request, h.reset = nil, nil, nil
-	if wasNamed {
+	d := cmp.Or(h.owed, h.stopping)
+	if wasNamed || (d != nil && d.restored) {
 		h.owed, h.stopping = nil, nil
 	}
 }
