@@ -47,14 +47,12 @@ func (d DIMM) IsFlash() bool {
 	return d.Type == DIMMFlash || d.SizeBytes > 0 && d.SizeBytes < smallestModule
 }
 
-// Modules returns the DIMMs that are memory.
-func (m Memory) Modules() (modules []DIMM) {
-	for _, d := range m.DIMMs {
-		if !d.IsFlash() {
-			modules = append(modules, d)
-		}
+// Modules returns the DIMMs that are memory. The result is only for reading.
+func (m Memory) Modules() []DIMM {
+	if !slices.ContainsFunc(m.DIMMs, DIMM.IsFlash) {
+		return m.DIMMs
 	}
-	return modules
+	return slices.DeleteFunc(slices.Clone(m.DIMMs), DIMM.IsFlash)
 }
 
 // consoleDisplays only show a console. Each is a PCI vendor, or a vendor and a device.

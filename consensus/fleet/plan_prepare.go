@@ -1,9 +1,11 @@
 package fleet
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
+	"maps"
 	"slices"
+	"sync"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
@@ -16,7 +18,7 @@ import (
 // first, has its own planner answer what the rule asks, and sends the answers along (plan_carried.go). So nodes
 // with different planners keep the same state. This file runs before the log, and can change without a level.
 
-// Planner makes plans. Its errors are refusals.
+// Planner makes plans. Its errors are refusals. It is asked for several machines of a batch at once.
 type Planner interface {
 	// Check refuses what cannot be installed whatever the machine's disks are.
 	Check(planning.Input) error
@@ -66,12 +68,12 @@ func (s *State) Prepare(c Command, p Planner) Command {
 	if _, asks := c.Body.(asksForPlans); !asks || s.level < LevelPlans {
 		return c
 	}
-	r := &recorder{planner: keeper{p, s}, answered: map[string]bool{}}
+	r := &recorder{planner: keeper{p, s}, answers: map[question]Answer{}}
 	trial, logged := *s, asLogged(c)
 	trial.asked = r
 	logged.Body.(asksForPlans).askForPlans(&trial, logged)
 	if len(r.answers) > 0 {
-		c.Plans = &Plans{Answers: r.answers}
+		c.Plans = &Plans{Answers: r.inOrder()}
 	}
 	return c
 }
@@ -91,9 +93,14 @@ func asLogged(c Command) Command {
 
 // recorder notes what a planner answers.
 type recorder struct {
-	planner  Planner
-	answers  []Answer
-	answered map[string]bool
+	planner Planner
+	mu      sync.Mutex
+	answers map[question]Answer
+}
+
+type question struct {
+	input   string
+	ofCheck bool
 }
 
 func (r *recorder) Check(in planning.Input) error {
@@ -115,9 +122,14 @@ func (r *recorder) Make(in planning.Input) (wire.Plan, error) {
 }
 
 func (r *recorder) add(a Answer) {
-	if key := fmt.Sprint(a.Input, a.OfCheck); !r.answered[key] {
-		r.answered[key], r.answers = true, append(r.answers, a)
-	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.answers[question{a.Input, a.OfCheck}] = a
+}
+
+// inOrder returns the answers in an order that does not depend on which came first.
+func (r *recorder) inOrder() []Answer {
+	return slices.SortedFunc(maps.Values(r.answers), func(a, b Answer) int { return cmp.Compare(a.Input, b.Input) })
 }
 
 func refusalIn(err error) *Refusal {

@@ -38,9 +38,7 @@ func (b CreateBatch) askForPlans(s *State, c Command) {
 	if b.check(s) != nil {
 		return
 	}
-	for _, p := range b.Plans {
-		_, _, _ = s.Draft(b, p, c.At)
-	}
+	SideBySide(len(b.Plans), func(i int) { _, _, _ = s.Draft(b, b.Plans[i], c.At) })
 	_ = s.checkSpec(SpecOf(b.Settings))
 }
 

@@ -87,7 +87,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 		}
 	}
 	batch := fleet.CreateBatch{Settings: d.settings, Preset: d.preset, Reinstall: req.Reinstall, Without: d.without, Restart: req.Restart}
-	sideBySide(len(d.rows), func(i int) {
+	fleet.SideBySide(len(d.rows), func(i int) {
 		row := d.rows[i]
 		if row.err == nil {
 			row.task, _, row.err = st.Draft(batch, *named[i], now)

@@ -19,7 +19,7 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	v := types.Review{Preset: d.preset, Erase: d.settings.Erase, Machines: make([]types.ReviewRow, len(d.rows))}
 	var approvable []*fleet.Task
 	var images []string
-	sideBySide(len(d.rows), func(i int) { v.Machines[i] = s.reviewRow(d.state, d.rows[i]) })
+	fleet.SideBySide(len(d.rows), func(i int) { v.Machines[i] = s.reviewRow(d.state, d.rows[i]) })
 	for i, row := range d.rows {
 		if row.err == nil {
 			images = append(images, v.Machines[i].Image)

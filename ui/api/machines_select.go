@@ -39,7 +39,7 @@ func (s *Server) selected(sel types.Selection) (chosen []*fleet.Machine, err err
 
 // matching returns the machines that match a filter, in the picture's order, or else why none does.
 func (s *Server) matching(p *view.Picture, query string) (out []*fleet.Machine, whyNone string, err error) {
-	if query == "" {
+	if query == "" || (query == "*" && len(p.Machines) > 0) {
 		return p.Machines, "", nil
 	}
 	f, err := filter.Parse(query, labelsOf(p.Machines))
@@ -47,9 +47,12 @@ func (s *Server) matching(p *view.Picture, query string) (out []*fleet.Machine, 
 		return nil, "", fieldProblem("select", err.Error())
 	}
 	present, subjects := s.Presenter(), make([]filter.Machine, len(p.Machines))
+	fleet.SideBySide(len(p.Machines), func(i int) {
+		t := p.Task(p.Machines[i].TaskID)
+		subjects[i] = filterSubject(present.Machine(p.Machines[i], t), t)
+	})
 	for i, m := range p.Machines {
-		t := p.Task(m.TaskID)
-		if subjects[i] = filterSubject(present.Machine(m, t), t); f.Match(subjects[i]) {
+		if f.Match(subjects[i]) {
 			out = append(out, m)
 		}
 	}

@@ -18,8 +18,11 @@ func addOldSeeds(p *wire.Plan, m *planning.Machine, img *planning.Image) {
 	if f := img.Facts; f != nil && (f.Config.Ignition() || f.Config == wire.ConfigTalosMetal) {
 		return // it reads no seed
 	}
-	disks, _ := onePath(m.Inventory.Disks)
-	slices.SortStableFunc(disks, bySize)
+	var disks []wire.Disk
+	if slices.ContainsFunc(m.Inventory.Disks, mayHoldSeed) {
+		disks, _ = onePath(m.Inventory.Disks)
+		slices.SortStableFunc(disks, bySize)
+	}
 	var left []string
 	for _, d := range disks {
 		if slices.ContainsFunc(p.Disks(), func(erased wire.PlanDisk) bool { return erased.DiskID == d.ID() }) {
@@ -51,6 +54,10 @@ func addOldSeeds(p *wire.Plan, m *planning.Machine, img *planning.Image) {
 	if !m.OldAgentWaits {
 		p.SeedsLeft = left
 	}
+}
+
+func mayHoldSeed(d wire.Disk) bool {
+	return len(planning.SeedsOf(d)) > 0 || hasUnlistedSeed(d.Contents) || isOneSeedlikeVolume(d.Contents)
 }
 
 func isOneSeedlikeVolume(c wire.Contents) bool {

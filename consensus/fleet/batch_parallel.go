@@ -1,13 +1,13 @@
-package api
+package fleet
 
 import (
 	"runtime"
 	"sync"
 )
 
-// sideBySide calls draft with each number below n, on all processors. Drafts only read the state, so those of a
-// batch need not wait for each other.
-func sideBySide(n int, draft func(i int)) {
+// SideBySide calls draft with each number below n, on all processors. Drafts and views only read the state, so
+// those of a thousand machines need not wait for each other.
+func SideBySide(n int, draft func(i int)) {
 	var group sync.WaitGroup
 	workers := min(runtime.GOMAXPROCS(0), n)
 	panics := make([]any, workers)
@@ -22,7 +22,7 @@ func sideBySide(n int, draft func(i int)) {
 	group.Wait()
 	for _, cause := range panics {
 		if cause != nil {
-			panic(cause) // here it ends one request, and not the node
+			panic(cause) // to the caller, who may recover
 		}
 	}
 }
