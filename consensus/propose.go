@@ -122,7 +122,7 @@ func (n *Node) prepare(c fleet.Command) fleet.Command {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	c.Since = n.machine().Index()
-	return n.machine().Prepare(c, n.cfg.Planner)
+	return n.machine().PrepareWith(c, n.cfg.Planner, SideBySide)
 }
 
 // commitCommand proposes a command until it is applied. Every attempt carries the same id, by which the

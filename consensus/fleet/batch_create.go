@@ -200,14 +200,12 @@ func (b CreateBatch) entries(s *State, c Command) ([]*batchEntry, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries := make([]*batchEntry, len(b.Plans))
-	SideBySide(len(entries), func(i int) {
-		e := &batchEntry{BatchPlan: b.Plans[i], place: i}
-		e.task, e.machine, e.err = s.Draft(b, e.BatchPlan, c.At)
-		entries[i] = e
-	})
+	var entries []*batchEntry
 	added := 0
-	for _, e := range entries {
+	for i, p := range b.Plans {
+		e := &batchEntry{BatchPlan: p, place: i}
+		entries = append(entries, e)
+		e.task, e.machine, e.err = s.Draft(b, p, c.At)
 		if e.err == nil {
 			e.err = s.checkEntry(e)
 		}
@@ -215,7 +213,7 @@ func (b CreateBatch) entries(s *State, c Command) ([]*batchEntry, error) {
 			continue
 		}
 		if !b.Settings.OnlyErases() {
-			e.err = names.Take(e.machine, cmp.Or(e.Hostname, e.machine.Name))
+			e.err = names.Take(e.machine, cmp.Or(p.Hostname, e.machine.Name))
 		}
 		if e.err == nil {
 			added++

@@ -3,7 +3,6 @@ package fleet
 import (
 	"cmp"
 	"slices"
-	"sync"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
@@ -97,10 +96,8 @@ func (s *State) checkAnswered(c Command) error {
 // carried answers from a command's Plans.
 type carried struct {
 	plans, checks map[string]Answer // by input
-
-	mu      sync.Mutex // the machines of a batch are drafted side by side
-	missing string     // of the machines for which there was no answer, the name that sorts last
-	shared  *shared
+	missing       string            // the name of a machine for which there was no answer
+	shared        *shared
 }
 
 func newCarried(plans *Plans, shared *shared) *carried {
@@ -136,16 +133,12 @@ func (c *carried) Make(in planning.Input) (wire.Plan, error) {
 	case a.Refusal != nil:
 		return wire.Plan{}, a.Refusal.asError()
 	case a.Choice == nil:
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.missing = max(c.missing, in.Machine.Name)
+		c.missing = in.Machine.Name
 		return wire.Plan{}, errPlan(planMissing, in.Machine)
 	case !a.Choice.isSound(in):
 		return wire.Plan{}, errPlan(planUnsound, in.Machine)
 	}
 	p := a.Choice.plan(in)
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.shared.findings(p.Findings)
 	return p, nil
 }

@@ -1,11 +1,8 @@
 package fleet
 
 import (
-	"cmp"
 	"errors"
-	"maps"
 	"slices"
-	"sync"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
@@ -18,7 +15,7 @@ import (
 // first, has its own planner answer what the rule asks, and sends the answers along (plan_carried.go). So nodes
 // with different planners keep the same state. This file runs before the log, and can change without a level.
 
-// Planner makes plans. Its errors are refusals. It is asked for several machines of a batch at once.
+// Planner makes plans. Its errors are refusals. It may be asked for several machines of a batch at once.
 type Planner interface {
 	// Check refuses what cannot be installed whatever the machine's disks are.
 	Check(planning.Input) error
@@ -61,6 +58,16 @@ func (s *State) planner() Planner {
 // changed for one of them by the time that the command is applied, it is refused as Stale and nothing changes.
 // Prepare then has to be called again, for a command with a new id.
 func (s *State) Prepare(c Command, p Planner) Command {
+	return s.PrepareWith(c, p, func(n int, draft func(i int)) {
+		for i := range n {
+			draft(i)
+		}
+	})
+}
+
+// PrepareWith is Prepare for a caller that has several processors. each calls draft with every number below n, in
+// any order, and returns when all are done.
+func (s *State) PrepareWith(c Command, p Planner, each func(n int, draft func(i int))) Command {
 	c.Plans = nil
 	if report, isReport := c.Body.(ReportMachine); isReport && s.level < LevelPlans {
 		c.Body = s.withoutRefusedCommands(report)
@@ -68,12 +75,12 @@ func (s *State) Prepare(c Command, p Planner) Command {
 	if _, asks := c.Body.(asksForPlans); !asks || s.level < LevelPlans {
 		return c
 	}
-	r := &recorder{planner: keeper{p, s}, answers: map[question]Answer{}}
+	r := &recorder{planner: keeper{p, s}, each: each}
 	trial, logged := *s, asLogged(c)
 	trial.asked = r
 	logged.Body.(asksForPlans).askForPlans(&trial, logged)
 	if len(r.answers) > 0 {
-		c.Plans = &Plans{Answers: r.inOrder()}
+		c.Plans = &Plans{Answers: distinct(r.answers)}
 	}
 	return c
 }
@@ -94,13 +101,23 @@ func asLogged(c Command) Command {
 // recorder notes what a planner answers.
 type recorder struct {
 	planner Planner
-	mu      sync.Mutex
-	answers map[question]Answer
+	each    func(n int, draft func(i int))
+	answers []Answer
 }
 
-type question struct {
-	input   string
-	ofCheck bool
+// askEach has each of n machines ask through a recorder of its own, so that none waits for another. It is for
+// Prepare alone: a command that uses it checks its answers in its own rule, as CreateBatch does.
+func (s *State) askEach(n int, ask func(s *State, i int)) {
+	all := s.asked.(*recorder)
+	parts := make([]recorder, n)
+	all.each(n, func(i int) {
+		trial := *s
+		parts[i].planner, trial.asked = all.planner, &parts[i]
+		ask(&trial, i)
+	})
+	for _, part := range parts {
+		all.answers = append(all.answers, part.answers...)
+	}
 }
 
 func (r *recorder) Check(in planning.Input) error {
@@ -121,15 +138,17 @@ func (r *recorder) Make(in planning.Input) (wire.Plan, error) {
 	return p, nil
 }
 
-func (r *recorder) add(a Answer) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.answers[question{a.Input, a.OfCheck}] = a
-}
+func (r *recorder) add(a Answer) { r.answers = append(r.answers, a) }
 
-// inOrder returns the answers in an order that does not depend on which came first.
-func (r *recorder) inOrder() []Answer {
-	return slices.SortedFunc(maps.Values(r.answers), func(a, b Answer) int { return cmp.Compare(a.Input, b.Input) })
+// distinct keeps the first answer to each question.
+func distinct(answers []Answer) []Answer {
+	answered := make(map[Answer]bool, len(answers))
+	return slices.DeleteFunc(answers, func(a Answer) bool {
+		question := Answer{Input: a.Input, OfCheck: a.OfCheck}
+		isRepeat := answered[question]
+		answered[question] = true
+		return isRepeat
+	})
 }
 
 func refusalIn(err error) *Refusal {

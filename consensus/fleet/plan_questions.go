@@ -38,7 +38,7 @@ func (b CreateBatch) askForPlans(s *State, c Command) {
 	if b.check(s) != nil {
 		return
 	}
-	SideBySide(len(b.Plans), func(i int) { _, _, _ = s.Draft(b, b.Plans[i], c.At) })
+	s.askEach(len(b.Plans), func(s *State, i int) { _, _, _ = s.Draft(b, b.Plans[i], c.At) })
 	_ = s.checkSpec(SpecOf(b.Settings))
 }
 

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -87,7 +88,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 		}
 	}
 	batch := fleet.CreateBatch{Settings: d.settings, Preset: d.preset, Reinstall: req.Reinstall, Without: d.without, Restart: req.Restart}
-	fleet.SideBySide(len(d.rows), func(i int) {
+	consensus.SideBySide(len(d.rows), func(i int) {
 		row := d.rows[i]
 		if row.err == nil {
 			row.task, _, row.err = st.Draft(batch, *named[i], now)

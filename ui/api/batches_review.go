@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
@@ -19,7 +20,7 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	v := types.Review{Preset: d.preset, Erase: d.settings.Erase, Machines: make([]types.ReviewRow, len(d.rows))}
 	var approvable []*fleet.Task
 	var images []string
-	fleet.SideBySide(len(d.rows), func(i int) { v.Machines[i] = s.reviewRow(d.state, d.rows[i]) })
+	consensus.SideBySide(len(d.rows), func(i int) { v.Machines[i] = s.reviewRow(d.state, d.rows[i]) })
 	for i, row := range d.rows {
 		if row.err == nil {
 			images = append(images, v.Machines[i].Image)

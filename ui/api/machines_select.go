@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -47,7 +48,7 @@ func (s *Server) matching(p *view.Picture, query string) (out []*fleet.Machine, 
 		return nil, "", fieldProblem("select", err.Error())
 	}
 	present, subjects := s.Presenter(), make([]filter.Machine, len(p.Machines))
-	fleet.SideBySide(len(p.Machines), func(i int) {
+	consensus.SideBySide(len(p.Machines), func(i int) {
 		t := p.Task(p.Machines[i].TaskID)
 		subjects[i] = filterSubject(present.Machine(p.Machines[i], t), t)
 	})
