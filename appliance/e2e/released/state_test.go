@@ -213,6 +213,7 @@ var newer = []string{
 	"fleet.Acceptance.Faults",
 	"fleet.Policy.RefuseConcerns",
 	"fleet.Record.BootsBy",
+	"fleet.PowerRequest.CutBarred",
 }
 
 // exempt lists the other fields that need no value.
