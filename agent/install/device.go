@@ -119,7 +119,9 @@ func (d *fileDevice) Close() error {
 	if d.direct != nil {
 		d.direct.Close()
 	}
-	return d.f.Close() // drops the claim and the lock
+	// Closing alone would leave the lock with a program that is just being started (flock(2)).
+	_ = syscall.Flock(int(d.f.Fd()), syscall.LOCK_UN)
+	return d.f.Close() // drops the claim
 }
 
 // canDirect reports whether a transfer may bypass the page cache.

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"go.yaml.in/yaml/v4"
@@ -276,5 +277,24 @@ func TestTheChecklistKnowsARackByItsRange(t *testing.T) {
 	}
 	if !strings.Contains(string(checklist), "rackRange = '"+fleetRange+"'") {
 		t.Errorf("rackRange in checklist.js has to be %s", fleetRange)
+	}
+}
+
+// A program that another goroutine is just starting has a copy of every open file, the lock among them.
+func TestARackIsFreeAlthoughACopyOfItsLockIsOpen(t *testing.T) {
+	dir := t.TempDir()
+	for range 2 {
+		lock, err := lockRack(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		copied, err := syscall.Dup(int(lock.Fd()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = syscall.Close(copied) })
+		if err := lock.Close(); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

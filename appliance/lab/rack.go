@@ -15,6 +15,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/flock"
 )
 
 // takedownLimit is how long the inner process may take to clean up. Then it is killed, and the kernel
@@ -27,7 +29,7 @@ type Rack struct {
 	nodes []Node
 	start time.Time
 	cmd   *exec.Cmd
-	lock  *os.File
+	lock  *flock.File
 	gone  chan struct{}
 	err   error
 }
@@ -146,7 +148,7 @@ func (r *Rack) launch(ctx context.Context, o Options) error {
 	r.cmd.Stdin = bytes.NewReader(plan)
 	var complaint strings.Builder
 	r.cmd.Stdout, r.cmd.Stderr = o.Out, &complaint
-	r.cmd.ExtraFiles = append([]*os.File{readyEnd, r.lock}, listeners...)
+	r.cmd.ExtraFiles = append([]*os.File{readyEnd, r.lock.File}, listeners...)
 	r.cmd.SysProcAttr = namespaceAttr(os.Geteuid(), os.Getegid())
 	if err := startChild(r.cmd); err != nil {
 		return fmt.Errorf("enter a new network namespace: %w (in a container, allow unprivileged user namespaces or CAP_SYS_ADMIN)", err)

@@ -9,16 +9,17 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
+
+	"github.com/lpmos/lpmos/consensus/flock"
 )
 
 const lockName = "lab.lock"
 
 func socketPath(dir string) string { return filepath.Join(dir, "lab.sock") }
 
-// lockRack creates and locks the rack's directory. The lock lasts as long as any process holds the
-// returned file.
-func lockRack(dir string) (*os.File, error) {
+// lockRack creates and locks the rack's directory. The lock lasts until it is closed, or every process
+// that has its file has ended.
+func lockRack(dir string) (*flock.File, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("rack directory: %w", err)
 	}
@@ -36,10 +37,11 @@ func lockRack(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("rack lock: %w", err)
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	lock, err := flock.Lock(f)
+	if err != nil {
 		owner, _ := io.ReadAll(io.LimitReader(f, 32))
 		f.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
+		if errors.Is(err, flock.ErrHeld) {
 			return nil, fmt.Errorf("a rack is already running in %s (process %s): stop it first or choose another directory", dir, strings.TrimSpace(string(owner)))
 		}
 		return nil, fmt.Errorf("rack lock: %w", err)
@@ -49,10 +51,10 @@ func lockRack(dir string) (*os.File, error) {
 		_, err = fmt.Fprintf(f, "%d\n", os.Getpid())
 	}
 	if err != nil {
-		f.Close()
+		_ = lock.Close()
 		return nil, fmt.Errorf("rack lock: %w", err)
 	}
-	return f, nil
+	return lock, nil
 }
 
 // prepare lays out the directories, the nodes' configurations and the UEFI
