@@ -101,22 +101,28 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 		}
 		return t, nil, nil
 	}
-	spec, err := s.SpecFor(b, m)
+	spec, err := s.DraftSpec(b, p, m)
 	if err != nil {
 		return nil, nil, err
 	}
+	t := newTask(CreateTask{ID: p.TaskID, RegionID: cmp.Or(m.RegionID, b.RegionID), TargetMAC: m.TargetMAC(), Spec: spec, PhoneToken: p.PhoneToken, Restart: b.Restart}, at)
+	return t, s.attach(t, m), nil
+}
+
+// DraftSpec returns what Draft would have a new task of the machine install.
+func (s *State) DraftSpec(b CreateBatch, p BatchPlan, m *Machine) (Spec, error) {
+	spec, err := s.SpecFor(b, m)
+	if err != nil {
+		return Spec{}, err
+	}
 	if err := p.checkShown(m, spec); err != nil {
-		return nil, nil, err
+		return Spec{}, err
 	}
 	if p.Hostname != m.Name && !spec.OnlyErases() {
 		spec.Hostname = p.Hostname
 	}
 	// This much can be said before the machine has reported.
-	if err := s.planner().Check(s.planInput(m, spec, s.images[spec.Image])); err != nil {
-		return nil, nil, err
-	}
-	t := newTask(CreateTask{ID: p.TaskID, RegionID: cmp.Or(m.RegionID, b.RegionID), TargetMAC: m.TargetMAC(), Spec: spec, PhoneToken: p.PhoneToken, Restart: b.Restart}, at)
-	return t, s.attach(t, m), nil
+	return spec, s.planner().Check(s.planInput(m, spec, s.images[spec.Image]))
 }
 
 // Replanned returns a copy of the task. If it is undecided, its plan follows the machine's record and

@@ -38,8 +38,23 @@ func (b CreateBatch) askForPlans(s *State, c Command) {
 	if b.check(s) != nil {
 		return
 	}
-	s.askEach(len(b.Plans), func(s *State, i int) { _, _, _ = s.Draft(b, b.Plans[i], c.At) })
+	s.askEach(len(b.Plans), func(s *State, i int) { b.askForRow(s, b.Plans[i], c) })
 	_ = s.checkSpec(SpecOf(b.Settings))
+}
+
+// askForRow asks what Draft will. For a waiting agent without a task that is one plan, and nothing has to be
+// built or hashed to learn so.
+func (b CreateBatch) askForRow(s *State, p BatchPlan, c Command) {
+	m := s.machines[p.MachineID]
+	if m == nil || !m.RunsAgent() || s.OpenTask(m) != nil {
+		_, _, _ = s.Draft(b, p, c.At)
+		return
+	}
+	spec, err := s.DraftSpec(b, p, m)
+	img := s.images[spec.ImageName()]
+	if err == nil && (img != nil || spec.OnlyErases()) {
+		_, _ = s.makePlan(m, spec, img, nil)
+	}
 }
 
 func (d DecideBatch) askForPlans(s *State, _ Command) {

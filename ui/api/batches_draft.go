@@ -91,7 +91,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 	consensus.SideBySide(len(d.rows), func(i int) {
 		row := d.rows[i]
 		if row.err == nil {
-			row.task, _, row.err = st.Draft(batch, *named[i], now)
+			row.task, row.err = s.plans.draft(st, batch, *named[i], now)
 		}
 	})
 	added := 0

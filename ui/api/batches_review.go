@@ -25,8 +25,8 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 		if row.err == nil {
 			images = append(images, v.Machines[i].Image)
 		}
-		if hash := v.Machines[i].PlanHash; hash != "" {
-			s.plans.remember(hash, row.task.Plan)
+		if v.Machines[i].PlanHash != "" {
+			s.plans.rememberDraft(d.state, row.machine, row.task)
 			approvable = append(approvable, row.task)
 		}
 	}
@@ -49,6 +49,9 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
 	v.PlanHash, v.Restart, v.Warnings = t.PlanHash, !t.Undecided(), slices.Concat(row.warnings, view.Troubles(m))
 	v.Concerns = row.concerns
+	if !t.Spec.OnlyErases() {
+		v.SettingsHash = t.Spec.Hash()
+	}
 	v.Start, v.ReadingsDue = s.startOf(m, t.Restart), readingsAreDue(m, s.cfg.Now())
 	plan := t.Plan
 	if img := st.Image(v.Image); v.Restart && m.Inventory != nil && (img != nil || t.Spec.OnlyErases()) {
@@ -181,12 +184,11 @@ func notSecond(st *fleet.State, first *fleet.Approval, caller fleet.Command) str
 func showSettings(v *types.Review, d *batchDraft) {
 	shown := map[string]bool{}
 	for i, row := range d.rows {
-		if row.err != nil || row.task.Spec.OnlyErases() {
+		hash := v.Machines[i].SettingsHash
+		if hash == "" {
 			continue
 		}
 		sp := row.task.Spec
-		hash := sp.Hash()
-		v.Machines[i].SettingsHash = hash
 		v.Machines[i].Warnings = append(v.Machines[i].Warnings, view.Losses(d.state, row.machine, sp.Settings)...)
 		if !shown[hash] {
 			shown[hash] = true

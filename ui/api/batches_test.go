@@ -128,6 +128,18 @@ func TestABatchFromReviewToCancel(t *testing.T) {
 	r.ask("GET /batches", "", 200, b.ID, `!"machines"`)
 }
 
+// The machine is as it was reviewed, so only these keep the review's draft from standing in for a new one.
+func TestAnApprovalNamesAChangedRequestOrImage(t *testing.T) {
+	r := newBatchRack(t, 1)
+	review := r.ask("POST /batches/plan", wholeRack, 200)
+	renamed := r.tick(review)
+	renamed.Plans[0].Hostname = "db-7"
+	r.ask("POST /batches", renamed, 412, "the first-boot settings")
+	r.putOwnImage("tiny", "", "", "")
+	r.ask("POST /batches", r.tick(review), 412, "image")
+	r.create(r.tick(r.ask("POST /batches/plan", wholeRack, 200)), "1 installing")
+}
+
 func TestOneSecondPersonServesTheWholeBatch(t *testing.T) {
 	r := newBatchRack(t, 12)
 	a := r.tick(r.ask("POST /batches/plan", wholeRack, 200, `"after":10`, "cap of 10 in 10 minutes", "lpmos policy set --cap 12"))

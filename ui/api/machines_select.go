@@ -100,8 +100,11 @@ func (s *Server) machine(key string) (m *fleet.Machine, err error) {
 
 // findMachine finds a machine by ID, MAC, name or serial, in that order: 404 for none, 409 for several.
 func findMachine(st *fleet.State, key string) (*fleet.Machine, error) {
+	if m := st.Machine(key); m != nil {
+		return m, nil
+	}
 	mac, _ := wire.ParseMAC(key) // no machine has the empty MAC
-	if m := cmp.Or(st.Machine(key), st.MachineByMAC(mac)); m != nil {
+	if m := st.MachineByMAC(mac); m != nil {
 		return m, nil
 	}
 	found, have := st.MachinesByName(key), "are called"

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,10 +19,13 @@ const (
 
 // decodeJSON is json.Unmarshal for documents from outside.
 func decodeJSON(data []byte, v any) error {
-	if err := CheckJSON(data); err != nil {
+	if err := checkBeyondSyntax(data); err != nil {
 		return err
 	}
-	return json.Unmarshal(data, v)
+	if err := json.Unmarshal(data, v); err != nil {
+		return cmp.Or(checkSyntax(data), err)
+	}
+	return nil
 }
 
 // CheckJSON refuses a document that two readers could understand in two ways or
@@ -29,16 +33,20 @@ func decodeJSON(data []byte, v any) error {
 // one object (RFC 8259 section 4), half a surrogate pair (section 8.2), more
 // than 25 levels or 25,000 tokens, or anything after its end.
 func CheckJSON(data []byte) error {
+	if err := checkBeyondSyntax(data); err != nil {
+		return err
+	}
+	return checkSyntax(data)
+}
+
+func checkBeyondSyntax(data []byte) error {
 	if !utf8.Valid(data) {
 		return errors.New("the JSON is not UTF-8")
 	}
 	if loneSurrogate(data) {
 		return errors.New("the JSON has half a surrogate pair in a string")
 	}
-	if err := checkStructure(data); err != nil {
-		return err
-	}
-	return checkSyntax(data)
+	return checkStructure(data)
 }
 
 func checkSyntax(data []byte) error {

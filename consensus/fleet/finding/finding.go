@@ -47,10 +47,19 @@ func New(kind string, pairs ...any) *wire.Finding {
 			if f.Args == nil {
 				f.Args = map[string]string{}
 			}
-			f.Args[fmt.Sprint(pair[0])] = fmt.Sprint(value)
+			f.Args[asText(pair[0])] = asText(value)
 		}
 	}
 	return f
+}
+
+// asText is fmt.Sprint, without its copy of a string.
+func asText(value any) string {
+	text, isText := value.(string)
+	if isText {
+		return text
+	}
+	return fmt.Sprint(value)
 }
 
 // Includes reports whether the finding or one of its reasons is of the kind.
