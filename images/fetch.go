@@ -80,18 +80,27 @@ func transport(dialer *net.Dialer) *http.Transport {
 // bytes.
 func stay(next *http.Request, via []*http.Request) error {
 	if next.URL.Host != via[0].URL.Host {
-		return &strayed{fmt.Sprintf("redirected from %s to another host, %.80s", via[0].URL.Host, next.URL.Host)}
+		return &strayed{fmt.Sprintf("redirected from %s to another host, %.80s", via[0].URL.Host, next.URL.Host), next.URL.Scheme == "https"}
 	}
 	if via[len(via)-1].URL.Scheme == "https" && next.URL.Scheme != "https" {
-		return &strayed{"redirected from https to http"}
+		return &strayed{how: "redirected from https to http"}
 	}
 	return wander(next, via)
 }
 
 // strayed is a redirect that was not followed.
-type strayed struct{ how string }
+type strayed struct {
+	how     string
+	byHTTPS bool
+}
 
 func (e *strayed) Error() string { return e.how }
+
+// LeftHost reports whether Open has refused a redirect that it would follow to one of its ownHosts.
+func LeftHost(err error) bool {
+	refused, ok := errors.AsType[*strayed](err)
+	return ok && refused.byHTTPS
+}
 
 // wander follows redirects to any host, as a mirror's: the bytes are checked.
 func wander(next *http.Request, via []*http.Request) error {

@@ -38,7 +38,7 @@ type Entry struct {
 	signature    string // of sums if there is such a list, or else of image
 	keys         string
 	fingerprints []string
-	redirects    []string // hosts to which the image may be redirected although nothing verifies it
+	redirects    []string // hosts to which a file may be redirected although nothing verifies it
 	mirror       string
 }
 

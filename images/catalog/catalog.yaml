@@ -40,7 +40,7 @@ recipes:
     title: Rocky Linux {version}
     os: rocky
     variant: GenericCloud-Base
-    note: Its console is the serial port, and it has no linux-firmware.
+    note: Its console is the serial port, and it has no linux-firmware. On amd64, version 10 needs a processor of level x86-64-v3.
     releases:
       - {version: 10, fingerprints: [FC226859C0860BF0DDB95B085B106C736FEDFC85]}
       - {version: 9, fingerprints: [21CB256AE16FC54C6E652949702D426D350D275D]}
@@ -56,11 +56,26 @@ recipes:
     title: AlmaLinux {version}
     os: almalinux
     variant: GenericCloud
-    note: On amd64, version 10 needs a processor of level x86-64-v3.
+    note: On amd64, version 10 needs a processor of level x86-64-v3; older ones take alma-10-v2.
     releases:
       - {version: 10, fingerprints: [EE6DB7B98F5BF5EDD9DA0DE5DEE5C11CC2A1E572]}
       - {version: 9, fingerprints: [BF18AC2876178908D6E71267D36CB86CB86B3716]}
     arch: {amd64: x86_64, arm64: aarch64}
+    index: https://repo.almalinux.org/almalinux/{version}/cloud/{arch}/images/CHECKSUM
+    build: 'AlmaLinux-{version}-GenericCloud-(\d[\d.]*-[\d.]+)\.{arch}\.qcow2'
+    image: AlmaLinux-{version}-GenericCloud-{build}.{arch}.qcow2
+    sums: CHECKSUM
+    signature: CHECKSUM.asc
+    keys: https://repo.almalinux.org/almalinux/RPM-GPG-KEY-AlmaLinux-{version}
+
+  - name: alma-{version}-v2
+    title: AlmaLinux {version} for x86-64-v2
+    os: almalinux
+    variant: GenericCloud
+    note: It is for processors without AVX2, such as Xeon E5 v1 and v2.
+    releases:
+      - {version: 10, fingerprints: [EE6DB7B98F5BF5EDD9DA0DE5DEE5C11CC2A1E572]}
+    arch: {amd64: x86_64_v2}
     index: https://repo.almalinux.org/almalinux/{version}/cloud/{arch}/images/CHECKSUM
     build: 'AlmaLinux-{version}-GenericCloud-(\d[\d.]*-[\d.]+)\.{arch}\.qcow2'
     image: AlmaLinux-{version}-GenericCloud-{build}.{arch}.qcow2
@@ -90,6 +105,7 @@ recipes:
     variant: Minimal-VM Cloud
     note: NVMe disks and many network cards need kernel-default.
     releases:
+      - {version: 16.1}
       - {version: 16.0}
     arch: {amd64: x86_64, arm64: aarch64}
     index: https://download.opensuse.org/distribution/leap/{version}/appliances/?jsontable
@@ -111,6 +127,7 @@ recipes:
     signature: flatcar_production_image.bin.bz2.sig
     keys: https://www.flatcar.org/security/image-signing-key/Flatcar_Image_Signing_Key.asc
     fingerprints: [F88CFEDEFF29A5B4D9523864E25D9AED0593B34A]
+    redirects: [flatcar.cdn.cncf.io]
 
   - name: fedora-coreos
     title: Fedora CoreOS
@@ -123,17 +140,28 @@ recipes:
     image: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/{build}/{arch}/fedora-coreos-{build}-metal.{arch}.raw.xz
     signature: fedora-coreos-{build}-metal.{arch}.raw.xz.sig
     keys: https://fedoraproject.org/fedora.gpg
-    # Each build is signed with the key of the Fedora release that it is made of: 45, 44.
-    fingerprints: [4F50A6114CD5C6976A7F1179655A4B02F577861E, 36F612DCF27F7D1A48A835E4DBFCF71C6D9F90A6]
+    # Each build is signed with the key of the Fedora release that it is made of: 46, 45, 44.
+    fingerprints: [D924B10D3E810DABDD8B56B596E7E91491211FCE, 4F50A6114CD5C6976A7F1179655A4B02F577861E, 36F612DCF27F7D1A48A835E4DBFCF71C6D9F90A6]
 
   - name: talos
     title: Talos
     os: talos
     variant: nocloud
-    note: It has no system extensions.
+    note: It has no system extensions, and does not start under Secure Boot.
     arch: {amd64: amd64, arm64: arm64}
     index: https://factory.talos.dev/versions
     build: '"(v\d+\.\d+\.\d+)"'
     # The long number names the factory's default schematic.
     image: https://factory.talos.dev/image/376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba/{build}/nocloud-{arch}.raw.xz
+    redirects: [assets.factory.talos.dev]
+
+  - name: talos-secureboot
+    title: Talos for Secure Boot
+    os: talos
+    variant: nocloud
+    note: It needs UEFI firmware that has been given the key of Sidero Labs.
+    arch: {amd64: amd64, arm64: arm64}
+    index: https://factory.talos.dev/versions
+    build: '"(v\d+\.\d+\.\d+)"'
+    image: https://factory.talos.dev/image/376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba/{build}/nocloud-{arch}-secureboot.raw.xz
     redirects: [assets.factory.talos.dev]

@@ -46,7 +46,7 @@ func Fetch(ctx context.Context, fetcher *images.Fetcher, e Entry, build string, 
 	}
 	body, size, err := fetcher.Open(ctx, f.at.image, images.DefaultMaxBytes, check != nil, e.redirects...)
 	if err != nil {
-		return Proof{}, fmt.Errorf("the image could not be fetched (%w)", err)
+		return Proof{}, notFetched("the image", err)
 	}
 	defer func() { _ = body.Close() }()
 	if check == nil {
@@ -110,7 +110,7 @@ func (f *fetch) fetchSigning(ctx context.Context) error {
 	}
 	f.keys = pinnedKeys(file, f.entry.fingerprints)
 	if len(f.keys) == 0 {
-		return fmt.Errorf("the key file on %s does not hold the key that the catalogue trusts, %s", hostOf(f.at.keys), strings.Join(f.entry.fingerprints, " or "))
+		return fmt.Errorf("the key file on %s does not hold the key that the catalogue trusts, %s; %s", hostOf(f.at.keys), strings.Join(f.entry.fingerprints, " or "), ifNewKey)
 	}
 	if f.entry.signature != inline {
 		f.signature, err = download(ctx, f.fetcher, "the signature", f.at.signature, maxKeys, true)
@@ -119,7 +119,7 @@ func (f *fetch) fetchSigning(ctx context.Context) error {
 }
 
 func (f *fetch) fetchDigest(ctx context.Context) error {
-	list, err := download(ctx, f.fetcher, "the checksum list", f.at.sums, images.MaxSums, f.signed())
+	list, err := download(ctx, f.fetcher, "the checksum list", f.at.sums, images.MaxSums, f.signed(), f.entry.redirects...)
 	if err != nil {
 		return err
 	}
@@ -176,14 +176,18 @@ func (f *fetch) proof() Proof {
 		p.Verified = fmt.Sprintf("the image's signature by the key %s", f.signer)
 		p.Unverified = "that this build is the newest: no signature of the index was checked"
 	case f.digest != "":
-		p.Verified = fmt.Sprintf("the image's %s, against %s, which came over HTTPS from %s", f.hash, fileOf(f.at.sums), hostOf(f.at.sums))
+		p.Verified = fmt.Sprintf("the image's %s, against %s, which came over HTTPS from %s", f.hash, fileOf(f.at.sums), f.hostsOf(f.at.sums))
 		p.Unverified = "who made it: no signature was checked, so whoever controls that server could change both"
 	default:
-		hosts := append([]string{hostOf(f.at.image)}, f.entry.redirects...)
-		p.Verified = "only that it came over HTTPS from " + strings.Join(hosts, " or ")
+		p.Verified = "only that it came over HTTPS from " + f.hostsOf(f.at.image)
 		p.Unverified = "who made it, and its content: no signature and no digest were checked"
 	}
 	return p
+}
+
+// hostsOf names the servers that a file may have come from if nothing verifies it.
+func (f *fetch) hostsOf(address string) string {
+	return strings.Join(append([]string{hostOf(address)}, f.entry.redirects...), " or ")
 }
 
 func fileOf(address string) string {

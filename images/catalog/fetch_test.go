@@ -2,6 +2,7 @@ package catalog_test
 
 import (
 	"bytes"
+	"crypto"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -106,8 +107,8 @@ func TestEveryRecipeFindsAndVerifiesItsNewestBuild(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, catalogtest.NewKey(0))
 	entries := s.entries()
-	if len(entries) != 30 || s.Requests() != 0 {
-		t.Fatalf("%d entries were listed with %d requests, want 30 with none", len(entries), s.Requests())
+	if len(entries) != 35 || s.Requests() != 0 {
+		t.Fatalf("%d entries were listed with %d requests, want 35 with none", len(entries), s.Requests())
 	}
 	for _, e := range entries {
 		kept, build, proof, err := s.fetch(e.Name)
@@ -128,16 +129,19 @@ func TestEveryRecipeFindsAndVerifiesItsNewestBuild(t *testing.T) {
 }
 
 const (
-	almaFolder  = "repo.almalinux.org/almalinux/9/cloud/x86_64/images/"
-	almaImage   = almaFolder + "AlmaLinux-9-GenericCloud-9.10-20261102.x86_64.qcow2"
-	almaKey     = "repo.almalinux.org/almalinux/RPM-GPG-KEY-AlmaLinux-9"
-	debianSums  = "cloud.debian.org/images/cloud/trixie/20261201-2650/SHA512SUMS"
-	fedoraSums  = "dl.fedoraproject.org/pub/fedora/linux/releases/44/Cloud/x86_64/images/Fedora-Cloud-44-1.10-x86_64-CHECKSUM"
-	flatcarDisk = "stable.release.flatcar-linux.net/amd64-usr/4593.2.1/flatcar_production_image.bin.bz2"
-	flatcarKey  = "www.flatcar.org/security/image-signing-key/Flatcar_Image_Signing_Key.asc"
-	rockySums   = "dl.rockylinux.org/pub/rocky/9/images/x86_64/Rocky-9-GenericCloud-Base-9.10-20261125.0.x86_64.qcow2.CHECKSUM"
-	talosDisk   = catalogtest.TalosImages + "v1.14.10/nocloud-amd64.raw.xz"
-	talosIndex  = "factory.talos.dev/versions"
+	almaFolder   = "repo.almalinux.org/almalinux/9/cloud/x86_64/images/"
+	almaImage    = almaFolder + "AlmaLinux-9-GenericCloud-9.10-20261102.x86_64.qcow2"
+	almaKey      = "repo.almalinux.org/almalinux/RPM-GPG-KEY-AlmaLinux-9"
+	debianSums   = "cloud.debian.org/images/cloud/trixie/20261201-2650/SHA512SUMS"
+	fedoraSums   = "dl.fedoraproject.org/pub/fedora/linux/releases/44/Cloud/x86_64/images/Fedora-Cloud-44-1.10-x86_64-CHECKSUM"
+	flatcarDisk  = "stable.release.flatcar-linux.net/amd64-usr/4593.2.1/flatcar_production_image.bin.bz2"
+	flatcarKey   = "www.flatcar.org/security/image-signing-key/Flatcar_Image_Signing_Key.asc"
+	rockySums    = "dl.rockylinux.org/pub/rocky/9/images/x86_64/Rocky-9-GenericCloud-Base-9.10-20261125.0.x86_64.qcow2.CHECKSUM"
+	flatcarIndex = "stable.release.flatcar-linux.net/amd64-usr/current/version.txt"
+	suseSums     = "download.opensuse.org/distribution/leap/16.0/appliances/Leap-16.0-Minimal-VM.x86_64-Cloud-Build18.101.qcow2.sha256"
+	suseKey      = "download.opensuse.org/distribution/leap/16.0/repo/oss/repodata/repomd.xml.key"
+	talosDisk    = catalogtest.TalosImages + "v1.14.10/nocloud-amd64.raw.xz"
+	talosIndex   = "factory.talos.dev/versions"
 )
 
 func put(path, content string) func(*site) { return func(s *site) { s.Put(path, []byte(content)) } }
@@ -156,13 +160,13 @@ func overHTTP(s *site) {
 	s.mirror = plain.URL
 }
 
-// toOwnHost redirects Talos' image to a server that its recipe names.
-func toOwnHost(start func(http.Handler) *httptest.Server) func(*site) {
+// toOwnHost redirects a file to a server that takes the place of a host in its recipe.
+func toOwnHost(path, named string, start func(http.Handler) *httptest.Server) func(*site) {
 	return func(s *site) {
-		to := s.elsewhere(talosDisk, start)
-		s.Redirect(talosDisk, to)
+		to := s.elsewhere(path, start)
+		s.Redirect(path, to)
 		_, host, _ := strings.Cut(to, "://")
-		s.recipes = bytes.Replace(s.recipes, []byte("assets.factory.talos.dev"), []byte(`"`+host+`"`), 1)
+		s.recipes = bytes.Replace(s.recipes, []byte(named), []byte(`"`+host+`"`), 1)
 	}
 }
 
@@ -176,9 +180,10 @@ func TestWhatCannotBeVerifiedIsNotKept(t *testing.T) {
 		"another form":    {"talos", put(talosIndex, "<html>We have moved</html>"), "has changed its form"},
 		"no index":        {"talos", func(s *site) { s.Put(talosIndex, nil) }, "the index could not be fetched .*404"},
 		"no internet":     {"talos", func(s *site) { s.server.Close() }, "the index could not be fetched .*refused"},
-		"index elsewhere": {"talos", redirect(talosIndex), "the index .*redirected .* to another host"},
+		"index elsewhere": {"talos", redirect(talosIndex), "the index .*redirected .* to another host.*add it to the recipe's redirects"},
 		"image elsewhere": {"talos", redirect(talosDisk), "the image .*redirected .* to another host"},
-		"own host, http":  {"talos", toOwnHost(httptest.NewServer), "the image .*redirected"},
+		"own host, http":  {"talos", toOwnHost(talosDisk, "assets.factory.talos.dev", httptest.NewServer), "the image .*redirected"},
+		"index by http":   {"flatcar", toOwnHost(flatcarIndex, "flatcar.cdn.cncf.io", httptest.NewServer), "the index .*redirected"},
 		"list elsewhere":  {"debian-13", redirect(debianSums), "the checksum list .*redirected"},
 		"image by http":   {"talos", overHTTP, "plain http"},
 		"list by http":    {"debian-13", overHTTP, "plain http"},
@@ -199,7 +204,7 @@ func TestWhatCannotBeVerifiedIsNotKept(t *testing.T) {
 			other := catalogtest.NewKey(0)
 			s.Put(flatcarKey, append(s.Key.Public(), other.Public()...))
 			s.Put(flatcarDisk+".sig", other.Sign(s.File(flatcarDisk)))
-		}, "not one that the catalogue trusts"},
+		}, "not one that the catalogue trusts.*fingerprints in a catalogue of your own"},
 		"revoked key": {"alma-9", func(s *site) {
 			if err := s.Key.RevokeKey(packet.KeyCompromised, "", s.Key.Config); err != nil {
 				s.t.Fatal(err)
@@ -213,7 +218,7 @@ func TestWhatCannotBeVerifiedIsNotKept(t *testing.T) {
 			}
 			s.Put(flatcarKey, s.Key.Public())
 			s.Put(flatcarDisk+".sig", s.Key.Sign(s.File(flatcarDisk)))
-		}, "has expired"},
+		}, "has expired.*keys in a catalogue of your own"},
 		"the signed list of another image": {"rocky-9", func(s *site) {
 			other := strings.ReplaceAll(rockySums, "x86_64", "aarch64")
 			for _, suffix := range []string{".CHECKSUM", ".CHECKSUM.asc", ""} {
@@ -257,7 +262,12 @@ func TestWhatIsVerifiedMayComeFromAnywhere(t *testing.T) {
 		"a mirror's image":         {"alma-9", redirect(almaImage)},
 		"a mirror's signed list":   {"rocky-9", redirect(rockySums)},
 		"a signed image by http":   {"flatcar", overHTTP},
-		"the publisher's own host": {"talos", toOwnHost(httptest.NewTLSServer)},
+		"the publisher's own host": {"talos", toOwnHost(talosDisk, "assets.factory.talos.dev", httptest.NewTLSServer)},
+		"an index on that host":    {"flatcar", toOwnHost(flatcarIndex, "flatcar.cdn.cncf.io", httptest.NewTLSServer)},
+		"a list on that host": {"debian-13", func(s *site) {
+			s.recipes = bytes.Replace(s.recipes, []byte("sums: SHA512SUMS"), []byte("sums: SHA512SUMS\n    redirects: [cdn.example.org]"), 1)
+			toOwnHost(debianSums, "cdn.example.org", httptest.NewTLSServer)(s)
+		}},
 		"the second armoured key": {"alma-9", func(s *site) {
 			s.Put(almaKey, append(catalogtest.Armour(openpgp.PublicKeyType, catalogtest.NewKey(0).Public()), s.File(almaKey)...))
 		}},
@@ -323,6 +333,19 @@ func TestGnuPGAgrees(t *testing.T) {
 			t.Errorf("%s: %+v: %v", name, proof, err)
 		}
 	}
+
+	suse := newSite(t, catalogtest.NewRSAKey(0))
+	old := catalogtest.Armour(openpgp.SignatureType, suse.Key.SignV3(suse.File(suseSums), crypto.SHA512))
+	suse.Put(suseSums+".asc", old)
+	if err := os.WriteFile(filepath.Join(home, "old.asc"), old, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	gpg(suse.File(suseKey), "--import")
+	gpg(suse.File(suseSums), "--verify", filepath.Join(home, "old.asc"), "-")
+	if _, _, _, err := suse.fetch("opensuse-16.0"); err != nil {
+		t.Errorf("a signature of version 3: %v", err)
+	}
+
 	s.Put(flatcarDisk+".sig", gpg(s.File(flatcarDisk), "--detach-sign", "--digest-algo", "SHA1"))
 	if kept, _, _, err := s.fetch("flatcar"); kept != nil || !strings.Contains(fmt.Sprint(err), "SHA-1, which can be forged") {
 		t.Errorf("a signature with SHA-1: kept %d bytes with the error %v", len(kept), err)

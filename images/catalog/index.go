@@ -27,17 +27,18 @@ var (
 type Finder struct {
 	Fetcher *images.Fetcher
 
-	address string
-	index   []byte
-	err     error
+	address   string
+	redirects []string
+	index     []byte
+	err       error
 }
 
 // Newest asks an entry's index for its newest build.
 func (f *Finder) Newest(ctx context.Context, e Entry) (string, error) {
 	address := e.locate("").index
-	if address != f.address {
-		f.address = address
-		f.index, f.err = download(ctx, f.Fetcher, "the index", address, maxIndex, false)
+	if address != f.address || !slices.Equal(e.redirects, f.redirects) {
+		f.address, f.redirects = address, e.redirects
+		f.index, f.err = download(ctx, f.Fetcher, "the index", address, maxIndex, false, e.redirects...)
 	}
 	if f.err != nil {
 		return "", f.err
@@ -74,16 +75,24 @@ func compareNumbers(a, b string) int {
 	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 }
 
-// download reads a small file. One that is checked afterwards may come from a mirror.
-func download(ctx context.Context, fetcher *images.Fetcher, what, address string, maxBytes uint64, checked bool) ([]byte, error) {
-	body, _, err := fetcher.Open(ctx, address, maxBytes, checked)
+// download reads a small file. One that is checked afterwards may come from a mirror, and any other only
+// from the publisher's ownHosts.
+func download(ctx context.Context, fetcher *images.Fetcher, what, address string, maxBytes uint64, checked bool, ownHosts ...string) ([]byte, error) {
+	body, _, err := fetcher.Open(ctx, address, maxBytes, checked, ownHosts...)
 	if err != nil {
-		return nil, fmt.Errorf("%s could not be fetched (%w)", what, err)
+		return nil, notFetched(what, err)
 	}
 	defer func() { _ = body.Close() }()
 	text, err := io.ReadAll(body)
 	if err != nil {
-		return nil, fmt.Errorf("%s could not be fetched (%w)", what, err)
+		return nil, notFetched(what, err)
 	}
 	return text, nil
+}
+
+func notFetched(what string, err error) error {
+	if images.LeftHost(err) {
+		return fmt.Errorf("%s could not be fetched (%w); if that host is the publisher's, add it to the recipe's redirects %s", what, err, inOwnCatalog)
+	}
+	return fmt.Errorf("%s could not be fetched (%w)", what, err)
 }

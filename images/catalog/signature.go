@@ -2,12 +2,14 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ProtonMail/go-crypto/openpgp"
 	"github.com/ProtonMail/go-crypto/openpgp/armor"
@@ -65,29 +67,56 @@ func splitInline(file []byte) (text, signature []byte, ok bool) {
 	return block.Bytes, signature, err == nil
 }
 
-// verify checks a detached signature, and returns the fingerprint of the key that made it. what names
-// the signed file in errors.
-func verify(what string, signed io.Reader, signature []byte, keys openpgp.EntityList) (fingerprint string, err error) {
-	packets := bytes.Join(packetsOf(signature), nil)
+// inOwnCatalog ends the advice for a publisher who has changed something since this build was made.
+const inOwnCatalog = "in a catalogue of your own (docs/catalog.md)"
+
+const ifNewKey = "if the publisher has announced a new key, put it into the recipe's keys and fingerprints " + inOwnCatalog
+
+var errUnreadable = errors.New("no signature that can be read")
+
+// signing says how a signature was made. signer is nil unless it fits the signed file.
+type signing struct {
+	issuer uint64
+	hash   crypto.Hash
+	signer *openpgp.Entity
+}
+
+// checkPackets checks a signature of any version.
+func checkPackets(signed io.Reader, packets []byte, keys openpgp.EntityList) (signing, error) {
+	old := readV3(packets)
+	if old != nil {
+		signer, err := old.check(signed, keys, time.Now())
+		return signing{old.issuer, old.hash, signer}, err
+	}
 	first, err := packet.Read(bytes.NewReader(packets))
 	claimed, ok := first.(*packet.Signature)
 	if err != nil || !ok || claimed.IssuerKeyId == nil {
-		return "", fmt.Errorf("the signature of %s is not an OpenPGP signature that can be read", what)
+		return signing{}, errUnreadable
 	}
-	made, signer, err := openpgp.VerifyDetachedSignature(keys, signed, bytes.NewReader(packets), nil)
+	verified, signer, err := openpgp.VerifyDetachedSignature(keys, signed, bytes.NewReader(packets), nil)
+	return signing{*claimed.IssuerKeyId, cmp.Or(verified, claimed).Hash, signer}, err
+}
+
+// verify checks a detached signature, and returns the fingerprint of the key that made it. what names
+// the signed file in errors.
+func verify(what string, signed io.Reader, signature []byte, keys openpgp.EntityList) (fingerprint string, err error) {
+	made, err := checkPackets(signed, bytes.Join(packetsOf(signature), nil), keys)
 	switch {
+	case errors.Is(err, errUnreadable):
+		return "", fmt.Errorf("the signature of %s is not an OpenPGP signature that can be read", what)
 	case errors.Is(err, pgperrors.ErrUnknownIssuer):
-		return "", fmt.Errorf("%s is signed by the key %016X, which is not one that the catalogue trusts for it", what, *claimed.IssuerKeyId)
+		return "", fmt.Errorf("%s is signed by the key %016X, which is not one that the catalogue trusts for it; %s", what, made.issuer, ifNewKey)
 	case errors.Is(err, pgperrors.ErrKeyRevoked):
-		return "", fmt.Errorf("%s is signed by the key %s, which has been revoked", what, fingerprintOf(signer))
+		return "", fmt.Errorf("%s is signed by the key %s, which has been revoked", what, fingerprintOf(made.signer))
 	case errors.Is(err, pgperrors.ErrKeyExpired):
-		return "", fmt.Errorf("%s is signed by the key %s, which has expired, unless this node's clock is wrong", what, fingerprintOf(signer))
+		return "", fmt.Errorf("%s is signed by the key %s, which has expired, unless this node's clock is wrong; "+
+			"if the publisher has renewed it elsewhere, put that URL into the recipe's keys %s", what, fingerprintOf(made.signer), inOwnCatalog)
 	case errors.Is(err, pgperrors.ErrSignatureExpired):
 		return "", fmt.Errorf("the signature of %s has expired or is not valid yet, unless this node's clock is wrong", what)
 	case err != nil:
 		return "", fmt.Errorf("the signature of %s is wrong: the file is not the one that was signed", what)
-	case slices.Contains(brokenHashes, made.Hash):
-		return "", fmt.Errorf("the signature of %s uses %s, which can be forged", what, made.Hash)
+	case slices.Contains(brokenHashes, made.hash):
+		return "", fmt.Errorf("the signature of %s uses %s, which can be forged", what, made.hash)
 	}
-	return fingerprintOf(signer), nil
+	return fingerprintOf(made.signer), nil
 }

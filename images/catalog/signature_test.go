@@ -2,6 +2,7 @@ package catalog_test
 
 import (
 	"bytes"
+	"crypto"
 	"testing"
 
 	"github.com/ProtonMail/go-crypto/openpgp"
@@ -16,6 +17,8 @@ func FuzzSignature(f *testing.F) {
 	f.Add(key.Public(), key.Sign(text))
 	f.Add(catalogtest.Armour(openpgp.PublicKeyType, key.Public()), catalogtest.Armour(openpgp.SignatureType, key.Sign(text)))
 	f.Add(key.Public(), key.SignInline(text))
+	old := catalogtest.NewRSAKey(0)
+	f.Add(old.Public(), old.SignV3(text, crypto.SHA512))
 	f.Fuzz(func(t *testing.T, keyFile, signature []byte) {
 		// Each process of a run has its own key, so pin those of the file as well.
 		pins := []string{key.Fingerprint()}

@@ -34,7 +34,8 @@ type platform struct {
 // the recipes, which it is there to check.
 func (p *Publisher) publishAll(disk func(name string) []byte) {
 	ubuntu, coreOS := object{}, object{}
-	var fedora, suse []object
+	var fedora []object
+	suse := map[string][]object{}
 	for _, on := range []platform{
 		{p, "amd64", "x86_64", disk},
 		{p, "arm64", "aarch64", func(system string) []byte { return disk(system + "-arm64") }},
@@ -49,14 +50,20 @@ func (p *Publisher) publishAll(disk func(name string) []byte) {
 			on.alma(version)
 		}
 		fedora = slices.Concat(fedora, on.fedora("44"), on.fedora("45"))
-		suse = append(suse, on.openSUSE()...)
+		for _, version := range []string{"16.0", "16.1"} {
+			suse[version] = append(suse[version], on.openSUSE(version)...)
+		}
 		coreOS[on.machine] = on.coreOS()
 		on.flatcar()
 		p.Put(TalosImages+Newest["talos"]+"/nocloud-"+on.arch+".raw.xz", on.disk("talos"))
+		p.Put(TalosImages+Newest["talos"]+"/nocloud-"+on.arch+"-secureboot.raw.xz", on.disk("talos-secureboot"))
 	}
+	platform{p, "amd64", "x86_64_v2", func(system string) []byte { return disk(system + "-v2") }}.alma("10")
 	p.putJSON("cloud-images.ubuntu.com/releases/streams/v1/com.ubuntu.cloud:released:download.json", object{"format": "products:1.0", "products": ubuntu})
 	p.putJSON("fedoraproject.org/releases.json", fedora)
-	p.putJSON("download.opensuse.org/distribution/leap/16.0/appliances/", object{"data": suse})
+	for version, listing := range suse {
+		p.putJSON("download.opensuse.org/distribution/leap/"+version+"/appliances/", object{"data": listing})
+	}
 	p.putJSON("builds.coreos.fedoraproject.org/streams/stable.json", object{"stream": "stable", "architectures": coreOS})
 	p.putJSON("factory.talos.dev/versions", []string{"v1.9.5", "v1.14.9", Newest["talos"], "v1.15.0-alpha.1"})
 
@@ -65,6 +72,7 @@ func (p *Publisher) publishAll(disk func(name string) []byte) {
 		"dl.rockylinux.org/pub/rocky/RPM-GPG-KEY-Rocky-9", "dl.rockylinux.org/pub/rocky/RPM-GPG-KEY-Rocky-10",
 		"repo.almalinux.org/almalinux/RPM-GPG-KEY-AlmaLinux-9", "repo.almalinux.org/almalinux/RPM-GPG-KEY-AlmaLinux-10",
 		"download.opensuse.org/distribution/leap/16.0/repo/oss/repodata/repomd.xml.key",
+		"download.opensuse.org/distribution/leap/16.1/repo/oss/repodata/repomd.xml.key",
 		"www.flatcar.org/security/image-signing-key/Flatcar_Image_Signing_Key.asc"} {
 		p.Put(path, Armour(openpgp.PublicKeyType, p.Key.Public()))
 	}
@@ -151,9 +159,9 @@ func (p platform) fedora(version string) (releases []object) {
 	return releases
 }
 
-func (p platform) openSUSE() (listing []object) {
-	disk, folder := p.disk("opensuse-16.0"), "download.opensuse.org/distribution/leap/16.0/appliances/"
-	name := func(end string) string { return "Leap-16.0-Minimal-VM." + p.machine + "-" + end + ".qcow2" }
+func (p platform) openSUSE(version string) (listing []object) {
+	disk, folder := p.disk("opensuse-"+version), "download.opensuse.org/distribution/leap/"+version+"/appliances/"
+	name := func(end string) string { return "Leap-" + version + "-Minimal-VM." + p.machine + "-" + end + ".qcow2" }
 	file := name("Cloud-Build" + Newest["opensuse"])
 	for _, link := range []string{name("Cloud-Build18.95"), file, name("Cloud"), name("kvm-and-xen-Build19.1")} {
 		listing = append(listing, object{"name": link, "mtime": 1797000000})

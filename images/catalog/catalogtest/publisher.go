@@ -3,7 +3,11 @@ package catalogtest
 
 import (
 	"bytes"
+	"crypto"
+	"crypto/rand"
+	"encoding/binary"
 	"fmt"
+	"math/big"
 	"net/http"
 	"regexp"
 	"sync"
@@ -90,9 +94,14 @@ type Key struct {
 }
 
 // NewKey makes a key that expires after life, or never if that is 0.
-func NewKey(life time.Duration) *Key {
+func NewKey(life time.Duration) *Key { return newKey(packet.PubKeyAlgoEdDSA, life) }
+
+// NewRSAKey is NewKey for SignV3, and takes much longer.
+func NewRSAKey(life time.Duration) *Key { return newKey(packet.PubKeyAlgoRSA, life) }
+
+func newKey(algorithm packet.PublicKeyAlgorithm, life time.Duration) *Key {
 	yesterday := time.Now().Add(-24 * time.Hour)
-	config := &packet.Config{Algorithm: packet.PubKeyAlgoEdDSA, Time: func() time.Time { return yesterday }, KeyLifetimeSecs: uint32(life.Seconds())}
+	config := &packet.Config{Algorithm: algorithm, RSABits: 1024, Time: func() time.Time { return yesterday }, KeyLifetimeSecs: uint32(life.Seconds())}
 	entity, err := openpgp.NewEntity("Publisher", "", "images@example.org", config)
 	must(err)
 	return &Key{entity, config}
@@ -113,6 +122,24 @@ func (k *Key) Sign(content []byte) []byte {
 	var out bytes.Buffer
 	must(openpgp.DetachSign(&out, k.Entity, bytes.NewReader(content), k.Config))
 	return out.Bytes()
+}
+
+// SignV3 returns a detached signature of version 3 (RFC 4880 §5.2.2), which GnuPG 2 verifies but cannot write.
+func (k *Key) SignV3(content []byte, hash crypto.Hash) []byte {
+	key, _ := k.SigningKey(k.Config.Now())
+	trailer := binary.BigEndian.AppendUint32([]byte{byte(packet.SigTypeBinary)}, uint32(k.Config.Now().Unix()))
+	h := hash.New()
+	h.Write(content)
+	h.Write(trailer)
+	digest := h.Sum(nil)
+	signed, err := key.PrivateKey.PrivateKey.(crypto.Signer).Sign(rand.Reader, digest, hash)
+	must(err)
+	value := new(big.Int).SetBytes(signed)
+	hashID := map[crypto.Hash]byte{crypto.SHA1: 2, crypto.SHA256: 8, crypto.SHA512: 10}[hash]
+	body := binary.BigEndian.AppendUint64(append([]byte{3, 5}, trailer...), key.PublicKey.KeyId)
+	body = append(body, byte(packet.PubKeyAlgoRSA), hashID, digest[0], digest[1])
+	body = append(binary.BigEndian.AppendUint16(body, uint16(value.BitLen())), value.Bytes()...)
+	return append(binary.BigEndian.AppendUint16([]byte{0x89}, uint16(len(body))), body...)
 }
 
 // SignInline returns a text with its signature around it.
