@@ -161,8 +161,10 @@ func (s *system) identify() error {
 	}
 
 	selinux := text(files, "etc/selinux/config")
-	if setting(selinux, "SELINUX") != "disabled" {
-		s.policy = setting(selinux, "SELINUXTYPE")
+	policy := setting(selinux, "SELINUXTYPE")
+	// Debian's policycoreutils writes the configuration although no policy is installed.
+	if setting(selinux, "SELINUX") != "disabled" && hasFile(files, fileContexts(policy)) {
+		s.policy = policy
 	}
 	if s.policy != "" && !s.has("setfiles") {
 		return errors.New("it uses SELinux but lacks setfiles, which labels new files; add policycoreutils to it")

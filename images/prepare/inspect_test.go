@@ -16,7 +16,7 @@ func TestWhatCannotBePreparedIsRefusedByName(t *testing.T) {
 		"it is Arch Linux, and only":     {"etc/os-release": "PRETTY_NAME='Arch Linux'\nID=arch\n"},
 		"OSTree":                         {"ostree/deploy/fedora-coreos/": "-"},
 		"neither amd64 nor arm64":        {"bin/sh": "#!/bin/busybox sh, and more"},
-		"lacks setfiles":                 {"etc/selinux/config": "SELINUX=enforcing\nSELINUXTYPE=targeted\n"},
+		"lacks setfiles":                 {fileContexts("targeted"): "-", "etc/selinux/config": "SELINUX=enforcing\nSELINUXTYPE=targeted\n"},
 		"does not start with GRUB":       {"boot/grub/grub.cfg": ""},
 		"kernel 6.1 has no raid1 driver": {"lib/modules/6.1/modules.dep": "kernel/drivers/md/raid10.ko:\n"},
 		"no kernel":                      {"boot/vmlinuz-6.1": ""},

@@ -71,6 +71,9 @@ func installPackages(c *chroot, sys *system, o Options) error {
 	if len(packages) == 0 {
 		return nil
 	}
+	if err := lendAuthorities(c, sys, o.authorities); err != nil {
+		return err
+	}
 	lent := map[string]string{}
 	for _, name := range []string{"etc/resolv.conf", "etc/hosts"} {
 		content, err := os.ReadFile("/" + name)
@@ -105,7 +108,8 @@ func installPackages(c *chroot, sys *system, o Options) error {
 }
 
 func unreachable(err error) error {
-	return fmt.Errorf("%w\nIf its package sources cannot be reached from here, set http_proxy and https_proxy, or give others with --sources", err)
+	return fmt.Errorf("%w\nIf its package sources cannot be reached from here, set http_proxy and https_proxy, "+
+		"name your proxy's certificate authority in SSL_CERT_FILE, or give other sources with --sources", err)
 }
 
 func installWithAPT(c *chroot, sys *system, o Options, env, packages []string) error {
@@ -119,6 +123,11 @@ func installWithAPT(c *chroot, sys *system, o Options, env, packages []string) e
 	apt := []string{"apt-get", "-q", "-y", "-o", "Dir::State::lists=/tmp/apt/lists", "-o", "Dir::Cache=/tmp/apt/cache", "-o", "Dir::Log=/tmp/apt/log",
 		"-o", "Acquire::Languages=none", "-o", "APT::Update::Error-Mode=any", "-o", "DPkg::Use-Pty=0", "-o", "DPkg::Options::=--force-confold",
 		"-o", "DPkg::Path=/run/lpmos/bin:" + searchPath}
+	if c.exists(lentBundle) {
+		// apt reads this before the image's settings, so an authority that those name still counts.
+		err = errors.Join(err, c.write("run/lpmos/apt.conf", `Acquire::https::CaInfo "/`+lentBundle+"\";\n", 0o644))
+		env = append(env, "APT_CONFIG=/run/lpmos/apt.conf")
+	}
 	sources := string(o.Sources)
 	if o.Sources == nil && sys.lacksSources() {
 		sources = fmt.Sprintf(debianSources, sys.codename)
@@ -144,8 +153,11 @@ func installWithAPT(c *chroot, sys *system, o Options, env, packages []string) e
 	return err
 }
 
-func installWithDNF(c *chroot, _ *system, o Options, env, packages []string) error {
+func installWithDNF(c *chroot, sys *system, o Options, env, packages []string) error {
 	dnf := []string{"dnf", "-y", "--setopt=cachedir=/tmp/dnf", "--setopt=logdir=/tmp/dnf-log", "--setopt=install_weak_deps=False"}
+	if c.exists(lentBundle) && !strings.Contains(text(sys.root.files, "etc/dnf/dnf.conf"), "\nsslcacert") {
+		dnf = append(dnf, "--setopt=sslcacert=/"+lentBundle)
+	}
 	if o.Sources != nil {
 		err := c.write("run/lpmos/repos/lpmos.repo", string(o.Sources), 0o644)
 		if err != nil {

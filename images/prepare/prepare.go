@@ -34,6 +34,8 @@ type Options struct {
 	Sources []byte
 	// Log is told each step before it is taken.
 	Log func(format string, args ...any)
+
+	authorities string // that this host trusts
 }
 
 // The contents of the work directory.
@@ -59,6 +61,7 @@ func Run(ctx context.Context, src *Disk, work string, o Options) (string, error)
 		return "", err
 	}
 	o.Log("this is %s; its programs will run as root on this host", sys.name)
+	o.authorities = hostAuthorities() // a relative name would not be found from the work directory
 	packages := sys.missingPackages(o)
 	if len(packages) > 0 {
 		o.Log("it needs %s, so %s must be reachable", strings.Join(packages, ", "), sys.sourcesName(o))
@@ -122,18 +125,27 @@ func change(c *chroot, sys *system, lay *layout, o Options) error {
 			return err
 		}
 	}
-	return relabel(c, sys, o)
+	return relabel(c, sys, lay, o)
 }
 
 // relabel gives new files their SELinux labels. A kernel without the image's policy leaves them unlabelled.
-func relabel(c *chroot, sys *system, o Options) error {
+func relabel(c *chroot, sys *system, lay *layout, o Options) error {
 	if sys.policy == "" {
 		return nil
 	}
 	o.Log("setting SELinux labels")
 	// Without -m, setfiles skips every mount on a host that has no SELinux.
-	return c.run("setfiles", "-m", "-F", "-e", "/dev", "-e", "/proc", "-e", "/run", "-e", "/sys", "-e", "/tmp",
-		"/etc/selinux/"+sys.policy+"/contexts/files/file_contexts", "/")
+	setfiles := []string{"setfiles", "-m", "-F", "-e", "/dev", "-e", "/proc", "-e", "/run", "-e", "/sys", "-e", "/tmp", "/" + fileContexts(sys.policy)}
+	for _, p := range lay.parts {
+		if p.mount != "" && p.fs.mountable() { // setfiles crosses no mount point
+			setfiles = append(setfiles, p.mount)
+		}
+	}
+	return c.run(setfiles...)
+}
+
+func fileContexts(policy string) string {
+	return "etc/selinux/" + policy + "/contexts/files/file_contexts"
 }
 
 func size(n int64) string { return plain.Bytes(uint64(n)) }

@@ -135,6 +135,7 @@ func TestRedHatIsPrepared(t *testing.T) {
 		"etc/os-release":                   "ID=\"almalinux\"\nID_LIKE=\"rhel centos fedora\"\n",
 		"etc/fstab":                        "LABEL=boot /boot ext4 defaults 0 0\nUUID=0A1B-2C3D /boot/efi vfat defaults 0 2\n",
 		"etc/selinux/config":               "SELINUX=enforcing\nSELINUXTYPE=targeted\n",
+		fileContexts("targeted"):           "-",
 		"etc/kernel/cmdline":               "root=/dev/vda4 ro\n",
 		"etc/grub.d/10_reset_boot_success": "echo save_env boot_success",
 		"lib/modules/5.14/modules.dep":     "kernel/drivers/md/raid1.ko.xz:\n",
@@ -154,12 +155,39 @@ func TestRedHatIsPrepared(t *testing.T) {
 	must(t, err)
 	byUUID := "root=UUID=" + sys.root.fs.uuid
 	wantIn(t, sys.root.files, "calls", "reposdir=/run/lpmos/repos install mdadm util-linux efibootmgr lvm2 xfsprogs e2fsprogs\n[local]\n",
-		"/etc/selinux/targeted/contexts/files/file_contexts /\n"+wire.MirrorMark)
+		"/etc/selinux/targeted/contexts/files/file_contexts /boot /\n"+wire.MirrorMark)
 	wantIn(t, sys.root.files, "etc/grub.d/10_reset_boot_success", "Emptied")
 	wantIn(t, sys.root.files, "etc/kernel/cmdline", byUUID+" ro")
 	wantIn(t, sys.mountedAt("/boot").files, "initramfs-5.14.img", "rd.auto=1", `hostonly="no"`)
 	wantExactly(t, sys.mountedAt("/boot").files, contents{"grub2/grub.cfg": quiet, "loader/entries/a.conf": "options " + byUUID + " rd.auto=1 ro\n"})
 	wantExactly(t, sys.esp().files, contents{"EFI/almalinux/grub.cfg": quiet})
+}
+
+func TestThePackageManagerTrustsWhatHostAndImageTrust(t *testing.T) {
+	t.Chdir(contents{"proxy.pem": "of the proxy"}.writeTo(t, t.TempDir()))
+	t.Setenv("SSL_CERT_FILE", "proxy.pem")
+	manager := fake("cat $APT_CONFIG /" + lentBundle + " >>/calls")
+	for option, files := range map[string]contents{
+		`CaInfo "/`:   {"usr/bin/apt-get": manager},
+		"sslcacert=/": {"usr/bin/dnf": manager, "etc/os-release": "ID=fedora\n"},
+	} {
+		files[bundles[0]] = "of the image"
+		result, err := prepared(t.Context(), t, makeImage(t, part{number: 1, mib: 320, code: "8300", dir: runnable(t, fakeDebian.with(files))}), Options{Data: true})
+		must(t, err)
+		sys, err := inspect(openDisk(t, result), Options{})
+		must(t, err)
+		wantIn(t, sys.root.files, "calls", option+lentBundle, "of the proxy\n", "of the image\n")
+		wantExactly(t, sys.root.files, contents{bundles[0]: "of the image", lentBundle: ""})
+	}
+}
+
+func TestSELinuxWithoutAPolicyIsOff(t *testing.T) {
+	files := smallDebian.with(contents{"etc/selinux/config": "SELINUX=permissive\nSELINUXTYPE=default\n", "sbin/setfiles": "-"})
+	sys, err := inspect(openDisk(t, makeImage(t, rootPart(t, 1, files))), Options{})
+	must(t, err)
+	if sys.policy != "" {
+		t.Errorf("its files would be labelled by the policy %s", sys.policy)
+	}
 }
 
 func TestVarIsSplitOffWithItsOwnersAndLinks(t *testing.T) {

@@ -1,0 +1,34 @@
+package prepare
+
+import "os"
+
+// bundles are where the Debian family, the Red Hat family and SUSE keep the certificates that they trust.
+var bundles = []string{"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/ca-bundle.pem"}
+
+// lentBundle lies in /run, so it never reaches the disk. The image's own bundle is not replaced, because a
+// package may write that anew.
+const lentBundle = "run/lpmos/authorities.pem"
+
+// lendAuthorities writes lentBundle: what the image trusts and what this host does, such as the authority of a
+// proxy that opens HTTPS. It writes nothing if the host trusts none.
+func lendAuthorities(c *chroot, sys *system, ofHost string) error {
+	if ofHost == "" {
+		return nil
+	}
+	all := ofHost
+	for _, name := range bundles {
+		all += text(sys.root.files, name) + "\n"
+	}
+	return c.write(lentBundle, all, 0o644)
+}
+
+// hostAuthorities returns the certificates that this host trusts. As in OpenSSL, a file that is missing has none.
+func hostAuthorities() (all string) {
+	for _, name := range append([]string{os.Getenv("SSL_CERT_FILE")}, bundles...) {
+		content, _ := os.ReadFile(name)
+		if len(content) > 0 {
+			all += string(content) + "\n"
+		}
+	}
+	return all
+}
