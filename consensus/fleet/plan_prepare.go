@@ -3,7 +3,7 @@ package fleet
 import (
 	"errors"
 	"slices"
-	"unicode/utf8"
+	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
@@ -89,7 +89,7 @@ func (s *State) PrepareWith(c Command, p Planner, each func(n int, draft func(i 
 // asLogged returns the command as nodes will read it. JSON changes some texts, and with them the digest of an input.
 func asLogged(c Command) Command {
 	batch, isBatch := c.Body.(CreateBatch)
-	if !isBatch || slices.ContainsFunc(batch.Plans, func(p BatchPlan) bool { return !utf8.ValidString(p.Hostname) }) {
+	if !isBatch || slices.ContainsFunc(batch.Plans, func(p BatchPlan) bool { return strings.ToValidUTF8(p.Hostname, "") != p.Hostname }) {
 		return throughJSON(c)
 	}
 	// Of a batch's many rows only the host names reach the planner, and JSON leaves valid UTF-8 alone.
