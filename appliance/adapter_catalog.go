@@ -23,7 +23,7 @@ func (c catalogAdapter) Entries() ([]types.CatalogEntry, error) {
 	views := make([]types.CatalogEntry, len(entries))
 	for i, e := range entries {
 		views[i] = types.CatalogEntry{Name: e.Name, System: e.System, Title: e.Title, OSType: e.OS, OSVersion: e.Version,
-			Arch: e.Arch, Variant: e.Variant, Note: e.Note, Host: e.Host(), Check: e.Check()}
+			Arch: e.Arch, Variant: e.Variant, Note: e.Note, Metal: e.Metal, Host: e.Host(), Check: e.Check()}
 	}
 	return views, err
 }

@@ -21,7 +21,7 @@ type ImageFacts struct {
 	// NoSeed says why the partition table has no room for the first-boot data.
 	NoSeed string `json:"no_seed,omitempty"`
 
-	// Kernel is the release of its newest kernel, and Lacks are the drivers of disk controllers and
+	// Kernel is the release of the kernel that it starts, and Lacks are the drivers of disk controllers and
 	// network cards that it has no module for, by the names that the agent's inventory gives them.
 	// Lacks is also empty where they could not be listed; see Unchecked.
 	Kernel string   `json:"kernel,omitempty"`
@@ -63,8 +63,40 @@ type ImageFacts struct {
 	// BootEntry.Signers. An unsigned loader has none.
 	LoaderSigners []string `json:"loader_signers,omitempty"`
 
-	// UUIDs has an entry for each partition. It is empty below Version 3.
+	// UUIDs has an entry for each partition. It and the fields below are empty below Version 3.
 	UUIDs []VolumeUUIDs `json:"uuids,omitempty"`
+
+	// CPULevel is the level of x86-64 that its first programs are marked as needing, if that is above 1.
+	CPULevel int `json:"cpu_level,omitempty"`
+	// Drivers are those of Kernel, sorted by name; none if they could not be listed. The API leaves them out.
+	Drivers []Driver `json:"drivers,omitempty" hidden:"true"`
+	// Initramfs is nil if it could not be found or read.
+	Initramfs *Initramfs `json:"initramfs,omitempty"`
+	// Preparation is nil if it is not known.
+	Preparation *Preparation `json:"preparation,omitempty"`
+}
+
+// WithoutDrivers returns the facts without their one large part. f may be nil.
+func (f *ImageFacts) WithoutDrivers() *ImageFacts {
+	if f == nil || f.Drivers == nil {
+		return f
+	}
+	small := *f
+	small.Drivers = nil
+	return &small
+}
+
+// Initramfs is what a system does before it has mounted its root. Driver.InInitramfs says which drivers it has.
+type Initramfs struct {
+	GrowsRoot bool `json:"grows_root,omitempty"`
+}
+
+// Preparation says what "lpmos image prepare" can do for an image. Each text is its reason to refuse.
+type Preparation struct {
+	NoPackages string `json:"no_packages,omitempty"`
+	NoMetal    string `json:"no_metal,omitempty"`
+	NoMirror   string `json:"no_mirror,omitempty"`
+	ForMetal   bool   `json:"for_metal,omitempty"` // it has been prepared with --for-metal
 }
 
 // SampleLabel names the first partition of the image for simulated machines. It must not begin with DataPrefix.

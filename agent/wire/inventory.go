@@ -217,6 +217,8 @@ type PCIDevice struct {
 	Device  string `json:"device"` // four hex digits
 	Class   string `json:"class"`  // six hex digits
 	Driver  string `json:"driver,omitempty"`
+	// Subsystem is the board's own vendor and device, as 1028:1f47. Only storage and network controllers have it.
+	Subsystem string `json:"subsystem,omitempty"`
 }
 
 // WithoutDriver returns the storage and network controllers that the agent cannot use. What is attached

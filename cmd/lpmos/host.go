@@ -31,7 +31,7 @@ var hostCommands = []struct{ path, short, where string }{
 	{"recover", "Go on with one node after most are lost", nodeHost},
 	{"lab", "Try LPMOS on a virtual rack", linuxHost},
 	{"image build", "Build an image from Debian packages", linuxHost},
-	{"image prepare", "Make an image ready for a mirror or for data disks", linuxHost},
+	{"image prepare", "Make an image ready for servers, a mirror or data disks", linuxHost},
 }
 
 // addStandIns adds for each of them a command that says where to run it, whatever follows its name.

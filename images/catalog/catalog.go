@@ -30,6 +30,7 @@ type Entry struct {
 	Arch    string // a GOARCH value
 	Variant string
 	Note    string
+	Metal   []string // the packages that it needs on a server
 
 	index        string
 	build        *regexp.Regexp

@@ -8,9 +8,11 @@ recipes:
     title: Debian {version}
     os: debian
     variant: generic
-    note: Cards that need firmware files also need the packages of non-free-firmware.
+    note: Cards that need firmware files get them from lpmos image prepare --for-metal.
+    metal: ['linux-image-{arch}', firmware-bnx2, firmware-bnx2x, firmware-qlogic, firmware-realtek, firmware-misc-nonfree]
+    metal_amd64: [intel-microcode, amd64-microcode]
     releases:
-      - {version: 13, codename: trixie}
+      - {version: 13, codename: trixie, metal: [firmware-intel-misc]}
       - {version: 12, codename: bookworm}
     arch: {amd64: amd64, arm64: arm64}
     index: https://cloud.debian.org/images/cloud/{codename}/latest/debian-{version}-generic-{arch}.json
@@ -22,7 +24,9 @@ recipes:
     title: Ubuntu {version}
     os: ubuntu
     variant: server-cloudimg
-    note: Newer network cards and RAID controllers need linux-generic and linux-firmware.
+    note: Newer network cards and RAID controllers need lpmos image prepare --for-metal.
+    metal: [linux-image-generic, linux-firmware]
+    metal_amd64: [intel-microcode, amd64-microcode]
     releases:
       - {version: 26.04, codename: resolute}
       - {version: 24.04, codename: noble}
@@ -41,6 +45,8 @@ recipes:
     os: rocky
     variant: GenericCloud-Base
     note: Its console is the serial port, and it has no linux-firmware. On amd64, version 10 needs a processor of level x86-64-v3.
+    metal: [kernel, linux-firmware]
+    metal_amd64: [microcode_ctl]
     releases:
       - {version: 10, fingerprints: [FC226859C0860BF0DDB95B085B106C736FEDFC85]}
       - {version: 9, fingerprints: [21CB256AE16FC54C6E652949702D426D350D275D]}
@@ -57,6 +63,8 @@ recipes:
     os: almalinux
     variant: GenericCloud
     note: On amd64, version 10 needs a processor of level x86-64-v3; older ones take alma-10-v2.
+    metal: [kernel, linux-firmware]
+    metal_amd64: [microcode_ctl]
     releases:
       - {version: 10, fingerprints: [EE6DB7B98F5BF5EDD9DA0DE5DEE5C11CC2A1E572]}
       - {version: 9, fingerprints: [BF18AC2876178908D6E71267D36CB86CB86B3716]}
@@ -73,6 +81,8 @@ recipes:
     os: almalinux
     variant: GenericCloud
     note: It is for processors without AVX2, such as Xeon E5 v1 and v2.
+    metal: [kernel, linux-firmware]
+    metal_amd64: [microcode_ctl]
     releases:
       - {version: 10, fingerprints: [EE6DB7B98F5BF5EDD9DA0DE5DEE5C11CC2A1E572]}
     arch: {amd64: x86_64_v2}
@@ -87,7 +97,9 @@ recipes:
     title: Fedora {version}
     os: fedora
     variant: Cloud-Base-Generic
-    note: Many servers need kernel-modules and linux-firmware.
+    note: Many servers need lpmos image prepare --for-metal.
+    metal: [kernel, kernel-modules, linux-firmware, qed-firmware]
+    metal_amd64: [microcode_ctl, amd-ucode-firmware]
     releases:
       - {version: 45, fingerprints: [4F50A6114CD5C6976A7F1179655A4B02F577861E]}
       - {version: 44, fingerprints: [36F612DCF27F7D1A48A835E4DBFCF71C6D9F90A6]}
@@ -103,7 +115,9 @@ recipes:
     title: openSUSE Leap {version}
     os: opensuse
     variant: Minimal-VM Cloud
-    note: NVMe disks and many network cards need kernel-default.
+    note: NVMe disks and many network cards need lpmos image prepare --for-metal.
+    metal: [kernel-default, kernel-firmware-all]
+    metal_amd64: [ucode-intel, ucode-amd]
     releases:
       - {version: 16.1}
       - {version: 16.0}

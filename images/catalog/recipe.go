@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"fmt"
 	"net/url"
 	"regexp"
 	"slices"
@@ -14,7 +15,7 @@ import (
 
 var (
 	recipeKeys = []string{"name", "title", "os", "variant", "note", "releases", "arch",
-		"index", "build", "image", "sums", "signature", "keys", "fingerprints", "redirects"}
+		"index", "build", "image", "sums", "signature", "keys", "fingerprints", "redirects", "metal", "metal_amd64"}
 	architectures = []string{"amd64", "arm64"}
 
 	placeholder     = regexp.MustCompile(`\{[a-z_]+\}`)
@@ -55,7 +56,7 @@ func (r *reader) entries(recipe fields) (all []Entry) {
 	}
 	var releases []fields
 	for _, item := range r.list(recipe.values["releases"]) {
-		releases = append(releases, r.mapping(item, "version", "codename", "fingerprints"))
+		releases = append(releases, r.mapping(item, "version", "codename", "fingerprints", "metal"))
 	}
 	if len(releases) == 0 {
 		releases = []fields{{}}
@@ -94,6 +95,10 @@ func (r *reader) entry(recipe, release fields, arch, word string) Entry {
 	e.build = r.pattern(recipe.at("build"), fill("build"))
 	e.fingerprints = slices.Concat(r.fingerprints(recipe), r.fingerprints(release))
 	e.redirects = r.hosts(recipe.values["redirects"])
+	e.Metal = slices.Concat(r.packages(recipe.values["metal"], word), r.packages(release.values["metal"], word))
+	if arch == "amd64" {
+		e.Metal = append(e.Metal, r.packages(recipe.values["metal_amd64"], word)...)
+	}
 	r.checkAddresses(recipe, e)
 	r.checkSigning(recipe, e)
 	return e
@@ -138,6 +143,29 @@ func (r *reader) fingerprints(f fields) (all []string) {
 			r.refuse(item, "a fingerprint is all 40 or 64 hex digits of a primary key, as gpg --fingerprint shows them")
 		}
 		all = append(all, digits)
+	}
+	return all
+}
+
+// packageName allows a version after the name, but nothing that a package manager takes for an option or a removal.
+var packageName = regexp.MustCompile(`^[A-Za-z0-9]([\w.+:~=-]{0,126}[\w+])?$`)
+
+// CheckPackage refuses what cannot be the name of a package.
+func CheckPackage(name string) error {
+	if !packageName.MatchString(name) {
+		return fmt.Errorf("%.80q is not the name of a package", name)
+	}
+	return nil
+}
+
+func (r *reader) packages(list *yaml.Node, arch string) (all []string) {
+	for _, item := range r.list(list) {
+		name := strings.ReplaceAll(r.text(item), "{arch}", arch)
+		err := CheckPackage(name)
+		if err != nil {
+			r.refuse(item, "%v", err)
+		}
+		all = append(all, name)
 	}
 	return all
 }

@@ -102,6 +102,10 @@ func (c *chroot) open(work string, lay *layout) (err error) {
 			return err
 		}
 	}
+	err = c.mountSubvolumes(lay.root)
+	if err != nil {
+		return err
+	}
 	return errors.Join(
 		c.mount("/dev", rootDir+"/dev", "", unix.MS_BIND, ""),
 		c.mount("run", rootDir+"/run", "tmpfs", 0, "mode=755"),
@@ -158,13 +162,14 @@ func (c *chroot) growExt(p *placed) error {
 }
 
 func (c *chroot) mountVolume(p *placed, at string) error {
-	options := "noinit_itable" // the machine does that, and the image stays sparse
-	if p.fs.kind == "xfs" {
+	kind, options := p.fs.kind, ""
+	switch {
+	case p.fs.isExt():
+		kind, options = "ext4", "noinit_itable" // the machine does that, and the image stays sparse
+	case kind == "xfs":
 		options = "nouuid" // the host may run from the same image
-	}
-	kind := p.fs.kind
-	if p.fs.isExt() {
-		kind = "ext4"
+	case p.subvolume != "":
+		options = "subvol=" + p.subvolume
 	}
 	err := c.mount(device(p), at, kind, unix.MS_NOATIME, options)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/images/rootfs"
 )
 
-// filesystem is what the superblock of a partition says. Only ext, xfs and FAT have more than kind and label.
+// filesystem is what the superblock of a partition says. Only ext, xfs, btrfs and FAT have more than kind and label.
 type filesystem struct {
 	kind, label string
 	uuid        string // as blkid prints it
@@ -20,7 +20,7 @@ type filesystem struct {
 func (f filesystem) isExt() bool { return strings.HasPrefix(f.kind, "ext") }
 
 // mountable reports whether it can hold /, /boot or /var of a prepared image.
-func (f filesystem) mountable() bool { return f.isExt() || f.kind == "xfs" }
+func (f filesystem) mountable() bool { return f.isExt() || f.kind == "xfs" || f.kind == "btrfs" }
 
 func readFilesystem(r *io.SectionReader) (filesystem, error) {
 	var f filesystem
@@ -29,7 +29,11 @@ func readFilesystem(r *io.SectionReader) (filesystem, error) {
 	if err != nil || !f.mountable() && f.kind != "vfat" {
 		return f, err
 	}
-	b, err := readAt(r, 0, 2048)
+	superblock := int64(0)
+	if f.kind == "btrfs" {
+		superblock = 64 << 10
+	}
+	b, err := readAt(r, superblock, 2048)
 	if err != nil {
 		return f, err
 	}
@@ -38,6 +42,11 @@ func readFilesystem(r *io.SectionReader) (filesystem, error) {
 	switch f.kind {
 	case "xfs": // struct xfs_dsb in Linux, fs/xfs/libxfs/xfs_format.h
 		block, blocks, free = uint64(be.Uint32(b[4:])), be.Uint64(b[8:]), be.Uint64(b[144:])
+		f.uuid = formatUUID(b[32:48])
+	case "btrfs": // struct btrfs_super_block in Linux, include/uapi/linux/btrfs_tree.h
+		// What is free within the chunks for metadata is of no use to files, so only what no chunk has counts.
+		block, blocks = 1, le.Uint64(b[209:])
+		free = blocks - min(le.Uint64(b[217:]), blocks)
 		f.uuid = formatUUID(b[32:48])
 	case "vfat": // Microsoft's FAT specification, section 3
 		block, blocks = uint64(le.Uint16(b[11:])), uint64(le.Uint16(b[19:]))

@@ -38,6 +38,9 @@ func checkHost(sys *system, lay *layout, o Options, work string) error {
 		return errors.New("its GRUB menu is on the EFI system partition, which needs mcopy; install the package mtools")
 	}
 	need := int64(workBytes)
+	if o.mayChangeKernel() {
+		need += kernelFree
+	}
 	for _, p := range lay.parts {
 		need += p.fs.bytes - p.fs.free
 		if p.grows() && p.fs.isExt() && !onHost("resize2fs") {

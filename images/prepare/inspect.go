@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"slices"
 	"strings"
 
@@ -16,14 +17,20 @@ type family int
 const (
 	debian family = iota + 1
 	redHat
+	suse
 )
 
 // partition is one of the original image.
 type partition struct {
 	disk.Partition
 	fs    filesystem
-	files tree   // nil unless it is ext, xfs or FAT
+	files tree   // nil unless it is ext, xfs, btrfs or FAT
 	mount string // where the system mounts it, if it does
+
+	// Of btrfs: all its files, the subvolume that is mounted there, and the further ones, with parents first.
+	top        tree
+	subvolume  string
+	subvolumes []mount
 }
 
 // system is what an image holds.
@@ -38,7 +45,8 @@ type system struct {
 	arch     string // GOARCH
 	fstab    string
 	policy   string   // of SELinux; empty if that is off
-	kernels  []string // releases
+	like     []string // its ID, and those of the systems that it is like
+	version  string
 }
 
 // inspect finds the system of an image, or says why the image cannot be prepared.
@@ -60,10 +68,25 @@ func inspect(src *Disk, o Options) (*system, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Mirror {
-		err = sys.checkBoot()
+	return sys, sys.check(o)
+}
+
+// check refuses the options that this system cannot have.
+func (s *system) check(o Options) error {
+	onBtrfs := slices.IndexFunc(s.parts, func(p *partition) bool { return p.mount != "" && p.fs.kind == "btrfs" })
+	switch {
+	case (o.Mirror || o.Var) && onBtrfs >= 0:
+		return fmt.Errorf("its %s is on btrfs; --mirror and --var need ext4 or xfs", cmp.Or(strings.TrimSuffix(s.parts[onBtrfs].mount, "/"), "root"))
+	case o.Mirror && s.family == suse:
+		return fmt.Errorf("it is %s, and only the Debian and the Red Hat family can be set up for a mirror", s.name)
+	case (o.Mirror || o.ForMetal) && !s.hasGRUB():
+		return errors.New("it does not start with GRUB, the only loader that can be set up for a mirror or another kernel")
+	case o.ForMetal && len(s.guestFlavours()) > 0 && !s.has("grub-mkconfig"):
+		return errors.New("it lacks grub-mkconfig, which would put another kernel into its menu")
+	case o.Mirror && !o.ForMetal:
+		return s.checkKernels()
 	}
-	return sys, err
+	return nil
 }
 
 func (s *system) readPartitions(src *Disk) error {
@@ -87,7 +110,9 @@ func (s *system) readPartitions(src *Disk) error {
 		p := &partition{Partition: entry}
 		r := io.NewSectionReader(src, p.Start, p.Size)
 		p.fs, err = readFilesystem(r)
-		if err == nil && p.fs.bytes > 0 {
+		if err == nil && p.fs.kind == "btrfs" {
+			p.files, p.top, err = openBtrfs(r)
+		} else if err == nil && p.fs.bytes > 0 {
 			p.files, err = openTree(p.fs.kind, r)
 		}
 		if err != nil {
@@ -125,12 +150,12 @@ func (s *system) findRoot() error {
 	for _, p := range s.parts {
 		switch p.fs.kind {
 		case "ntfs", "bitlocker":
-			return errors.New("it is Windows, and only Linux of the Debian and Red Hat families can be prepared")
+			return errors.New("it is Windows, and only Linux can be prepared")
 		case "lvm2":
 			return errors.New("its root is on LVM" + instead)
 		case "luks":
 			return errors.New("its root is encrypted" + instead)
-		case "btrfs", "zfs":
+		case "zfs":
 			return errors.New("its root is on " + p.fs.kind + instead)
 		}
 	}
@@ -147,9 +172,12 @@ func (s *system) identify() error {
 		s.family = debian
 	case (slices.Contains(like, "fedora") || slices.Contains(like, "rhel")) && s.has("dnf"):
 		s.family = redHat
+	case slices.Contains(like, "suse") && s.has("zypper"):
+		s.family = suse
 	default:
-		return fmt.Errorf("it is %s, and only the Debian family (with apt) and the Red Hat family (with dnf) can be prepared", s.name)
+		return fmt.Errorf("it is %s, and only the families of Debian, Red Hat and SUSE can be prepared; they need apt, dnf or zypper", s.name)
 	}
+	s.like, s.version = like, setting(release, "VERSION_ID")
 	if setting(release, "ID") == "debian" {
 		s.codename = setting(release, "VERSION_CODENAME")
 	}
@@ -193,6 +221,9 @@ func (s *system) findMounts() error {
 	s.fstab = text(s.root.files, "etc/fstab")
 	for line := range strings.Lines(s.fstab) {
 		m, ok := parseMount(line)
+		if ok && m.path == "/" {
+			s.root.subvolume = m.subvolume()
+		}
 		if !ok || m.path == "/" || !m.onDevice() {
 			continue
 		}
@@ -204,14 +235,20 @@ func (s *system) findMounts() error {
 			return fmt.Errorf("its fstab names %q, which is none of its partitions", m.source)
 		}
 		p := s.parts[at]
+		if p == s.root && p.top != nil && m.subvolume() != "" {
+			m.path = path.Join("/", m.path)
+			p.subvolumes = append(p.subvolumes, m)
+			continue
+		}
 		known := p.ESP() && p.fs.kind == "vfat" && (m.path == "/boot/efi" || m.path == "/efi") ||
 			p.fs.mountable() && (m.path == "/boot" || m.path == "/var")
 		if !known || p.mount != "" || s.mountedAt(m.path) != nil {
 			return fmt.Errorf("its fstab uses partition %d (%s) as %q; only an EFI system partition, and /, /boot and /var on ext4 or xfs, can be prepared",
 				p.Number, cmp.Or(p.fs.kind, "empty"), m.path)
 		}
-		p.mount = m.path
+		p.mount, p.subvolume = m.path, m.subvolume()
 	}
+	slices.SortFunc(s.root.subvolumes, func(a, b mount) int { return cmp.Compare(a.path, b.path) })
 	// systemd finds an ESP that fstab leaves out by its partition, which on a mirror is one half.
 	at := slices.IndexFunc(s.parts, func(p *partition) bool { return p.ESP() && p.fs.kind == "vfat" })
 	if at >= 0 && s.esp() == nil {
@@ -237,25 +274,32 @@ func (s *system) inBoot(name string) bool {
 	if boot != nil {
 		return hasFile(boot.files, name)
 	}
+	for _, m := range s.root.subvolumes {
+		if m.path == "/boot" {
+			return hasFile(s.root.top, m.subvolume()+"/"+name)
+		}
+	}
 	return hasFile(s.root.files, "boot/"+name)
 }
 
-// checkBoot finds the kernels, and refuses a system that could not be made to start from an array.
-func (s *system) checkBoot() error {
-	if !s.inBoot("grub/grub.cfg") && !s.inBoot("grub2/grub.cfg") && len(s.menusOnESP()) == 0 {
-		return errors.New("it does not start with GRUB, the only loader that can be set up for a mirror")
-	}
+func (s *system) hasGRUB() bool {
+	return s.inBoot("grub/grub.cfg") || s.inBoot("grub2/grub.cfg") || len(s.menusOnESP()) > 0
+}
+
+// checkKernels refuses a system that could not be made to start from an array.
+func (s *system) checkKernels() error {
+	hasKernel := false
 	for _, release := range names(s.root.files, "lib/modules") {
 		if !s.inBoot("vmlinuz-" + release) {
 			continue
 		}
 		dir := "lib/modules/" + release
 		if !strings.Contains(text(s.root.files, dir+"/modules.dep")+text(s.root.files, dir+"/modules.builtin"), "/raid1.ko") {
-			return fmt.Errorf("its kernel %s has no raid1 driver; use the publisher's image with the generic kernel", disk.Clean(release))
+			return fmt.Errorf("its kernel %s has no raid1 driver, which --for-metal would add", disk.Clean(release))
 		}
-		s.kernels = append(s.kernels, release)
+		hasKernel = true
 	}
-	if len(s.kernels) == 0 {
+	if !hasKernel {
 		return errors.New("it has no kernel in /boot")
 	}
 	return nil

@@ -32,7 +32,6 @@ func TestWhatCannotBePreparedIsRefusedByName(t *testing.T) {
 		"Windows":   {head: "\xeb\x52\x90NTFS    "},
 		"encrypted": {head: "LUKS\xba\xbe"},
 		"on LVM":    {head: strings.Repeat("\x00", 512) + "LABELONE" + strings.Repeat("\x00", 16) + "LVM2 001"},
-		"on btrfs":  {head: strings.Repeat("\x00", 0x10040) + "_BHRfS_M"},
 		"Talos":     {head: "-", label: "META"},
 	} {
 		p.number, p.mib, p.code = 1, 1, "8300"

@@ -20,9 +20,15 @@ const (
 	// A file system with less than minFree grows by growth, for packages and a larger initramfs.
 	minFree = 256 * mib
 	growth  = 512 * mib
+	// What a full kernel and all firmware files need free. Those of Ubuntu take about 1 GB.
+	kernelFree     = 1536 * mib
+	kernelFreeBoot = 512 * mib
 	// minVar keeps mkfs from choosing the small journal and groups of a small file system.
 	minVar = 4 * gib
 )
+
+// growMounted has the commands that grow a mounted file system. ext grows before it is mounted.
+var growMounted = map[string][]string{"xfs": {"xfs_growfs"}, "btrfs": {"btrfs", "filesystem", "resize", "max"}}
 
 // placed is a partition of the prepared image.
 type placed struct {
@@ -50,6 +56,10 @@ func arrange(sys *system, o Options) (*layout, error) {
 		if p.mount != "" && p.fs.mountable() && p.fs.free < minFree {
 			p.fsBytes = roundUp(p.fs.bytes, mib) + growth
 		}
+		free := map[string]int64{"/": kernelFree, "/boot": kernelFreeBoot}[p.mount]
+		if o.mayChangeKernel() && p.fs.free < free {
+			p.fsBytes = max(p.fsBytes, roundUp(p.fs.bytes+free-p.fs.free, growth))
+		}
 		if old == sys.root {
 			lay.root = p
 		}
@@ -70,8 +80,9 @@ func arrange(sys *system, o Options) (*layout, error) {
 			p.Start = roundUp(end, mib)
 		}
 		end = p.End()
-		if p.grows() && p.fs.kind == "xfs" && !sys.has("xfs_growfs") {
-			return nil, fmt.Errorf("its %s has to grow, but it lacks the program xfs_growfs", p.mount)
+		grow := growMounted[p.fs.kind]
+		if p.grows() && grow != nil && !sys.has(grow[0]) {
+			return nil, fmt.Errorf("its %s has to grow, but it lacks the program %s", p.mount, grow[0])
 		}
 	}
 	lay.size = roundUp(end+mib, wire.ChunkBytes) // the last MiB is for the backup GPT

@@ -56,28 +56,6 @@ func makeMirrorReady(c *chroot, sys *system, lay *layout, o Options) error {
 	return c.write(strings.TrimPrefix(wire.MirrorMark, "/"), "lpmos image prepare made this system ready to start from a mirror.\n", 0o644)
 }
 
-// makeInitramfs makes the file for one kernel, and checks that it can start an array.
-func makeInitramfs(c *chroot, sys *system, o Options, release, file string) error {
-	o.Log("making the initramfs of %s", release)
-	build, list := []string{"update-initramfs", "-c", "-k", release}, "lsinitramfs"
-	if sys.family == redHat || sys.has("dracut") && !sys.has("mkinitramfs") {
-		build, list = []string{"dracut", "--force", "--no-hostonly", file, release}, "lsinitrd"
-	}
-	err := c.run(build...)
-	if err != nil {
-		return err
-	}
-	content, err := c.output(nil, list, file)
-	if err != nil {
-		return err
-	}
-	builtIn := strings.Contains(text(sys.root.files, "lib/modules/"+release+"/modules.builtin"), "/raid1.ko")
-	if !strings.Contains(content, "bin/mdadm") || !builtIn && !strings.Contains(content, "/raid1.ko") {
-		return fmt.Errorf("%s left mdadm or the raid1 driver out of %s; remove the image's setting that omits them", build[0], file)
-	}
-	return nil
-}
-
 // rootArgument matches the root in a kernel's command line.
 var rootArgument = regexp.MustCompile(`([\s"'=]|^)root=((?:PARTUUID=|PARTLABEL=|/dev/)[^\s"']+)`)
 

@@ -11,11 +11,8 @@ func mirrorDebian(c *chroot, sys *system, o Options) error {
 			return err
 		}
 	}
-	for _, release := range sys.kernels {
-		err := makeInitramfs(c, sys, o, release, "/boot/initrd.img-"+release)
-		if err != nil {
-			return err
-		}
+	if err := renewInitramfs(c, sys, o); err != nil {
+		return err
 	}
 	// LPMOS's own debian-12 has a fixed menu, and no package that would update the loader.
 	if sys.has("grub-mkconfig") {

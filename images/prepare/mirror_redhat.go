@@ -18,11 +18,8 @@ func mirrorRedHat(c *chroot, sys *system, lay *layout, o Options) error {
 			return err
 		}
 	}
-	for _, release := range sys.kernels {
-		err := makeInitramfs(c, sys, o, release, "/boot/initramfs-"+release+".img")
-		if err != nil {
-			return err
-		}
+	if err := renewInitramfs(c, sys, o); err != nil {
+		return err
 	}
 
 	o.Log("setting up GRUB")

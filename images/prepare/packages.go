@@ -8,10 +8,11 @@ import (
 	"strings"
 )
 
-// missingPackages returns the packages whose programs the options need and the system lacks.
+// missingPackages returns the packages whose programs the options need and the system lacks, and those that
+// the options name.
 func (s *system) missingPackages(o Options) (packages []string) {
 	need := func(program, inDebian, inRedHat string) {
-		name := map[family]string{debian: inDebian, redHat: inRedHat}[s.family]
+		name := map[family]string{debian: inDebian, redHat: inRedHat, suse: inRedHat}[s.family]
 		if !s.has(program) && !slices.Contains(packages, name) {
 			packages = append(packages, name)
 		}
@@ -32,7 +33,10 @@ func (s *system) missingPackages(o Options) (packages []string) {
 		need("mkfs.xfs", "xfsprogs", "xfsprogs")
 		need("mkfs.ext4", "e2fsprogs", "e2fsprogs")
 	}
-	return packages
+	if o.ForMetal {
+		packages = append(packages, s.metalPackages(o)...)
+	}
+	return append(packages, o.Packages...)
 }
 
 // debianSources are for a Debian that has none, because cloud-init writes them at the first boot.
@@ -90,9 +94,9 @@ func installPackages(c *chroot, sys *system, o Options) error {
 			}
 		}
 	}
-	install := installWithDNF
+	install := map[family]func(c *chroot, sys *system, o Options, env, packages []string) error{
+		debian: installWithAPT, redHat: installWithDNF, suse: installWithZypper}[sys.family]
 	if sys.family == debian {
-		install = installWithAPT
 		lent["usr/sbin/policy-rc.d"] = "#!/bin/sh\nexit 101\n" // no service may start
 	}
 	// A package's script may make up a machine ID, which every machine would then share.
@@ -132,6 +136,9 @@ func installWithAPT(c *chroot, sys *system, o Options, env, packages []string) e
 	if o.Sources == nil && sys.lacksSources() {
 		sources = fmt.Sprintf(debianSources, sys.codename)
 	}
+	if o.ForMetal {
+		sources = sys.withFirmware(sources)
+	}
 	if sources != "" {
 		name := "run/lpmos/sources.list"
 		if strings.Contains(sources, "URIs:") {
@@ -150,10 +157,23 @@ func installWithAPT(c *chroot, sys *system, o Options, env, packages []string) e
 	}
 	o.Log("installing %s", strings.Join(packages, ", "))
 	_, err = c.output(env, slices.Concat(apt, []string{"install", "--no-install-recommends", "--no-remove"}, packages)...)
+	flavours := sys.guestFlavours()
+	if err != nil || !o.ForMetal || len(flavours) == 0 {
+		return err
+	}
+	o.Log("removing its kernel for virtual machines")
+	_, err = c.output(env, append(apt, "purge", "^linux-image-.*("+strings.Join(flavours, "|")+").*$")...)
 	return err
 }
 
 func installWithDNF(c *chroot, sys *system, o Options, env, packages []string) error {
+	// Without this file, a new kernel's entry gets the arguments of the running one (kernel-install(8)).
+	if o.mayChangeKernel() && !c.exists("etc/kernel/cmdline") && strings.Contains(c.entryArguments(), "root=") {
+		err := c.write("etc/kernel/cmdline", c.entryArguments(), 0o644)
+		if err != nil {
+			return err
+		}
+	}
 	dnf := []string{"dnf", "-y", "--setopt=cachedir=/tmp/dnf", "--setopt=logdir=/tmp/dnf-log", "--setopt=install_weak_deps=False"}
 	if c.exists(lentBundle) && !strings.Contains(text(sys.root.files, "etc/dnf/dnf.conf"), "\nsslcacert") {
 		dnf = append(dnf, "--setopt=sslcacert=/"+lentBundle)
@@ -172,5 +192,32 @@ func installWithDNF(c *chroot, sys *system, o Options, env, packages []string) e
 	}
 	o.Log("installing %s", strings.Join(packages, ", "))
 	_, err = c.output(env, slices.Concat(dnf, []string{"install"}, packages)...)
+	return err
+}
+
+func installWithZypper(c *chroot, _ *system, o Options, env, packages []string) error {
+	zypper := []string{"zypper", "--non-interactive", "--cache-dir", "/tmp/zypp"}
+	env = append(env, "ZYPP_LOGFILE=/tmp/zypper.log")
+	if c.exists(lentBundle) {
+		env = append(env, "SSL_CERT_FILE=/"+lentBundle)
+	}
+	if o.Sources != nil {
+		err := c.write("run/lpmos/repos/lpmos.repo", string(o.Sources), 0o644)
+		if err != nil {
+			return err
+		}
+		zypper = append(zypper, "--reposd-dir", "/run/lpmos/repos")
+	}
+	o.Log("fetching the lists of packages")
+	_, err := c.output(env, append(zypper, "refresh")...)
+	if err != nil {
+		return unreachable(err)
+	}
+	o.Log("installing %s", strings.Join(packages, ", "))
+	install := slices.Concat(zypper, []string{"install", "--no-recommends", "--"}, packages)
+	if slices.Contains(packages, "kernel-default") && c.run("/usr/bin/rpm", "-q", "kernel-default-base") == nil {
+		install = append(install, "-kernel-default-base") // the two conflict
+	}
+	_, err = c.output(env, install...)
 	return err
 }

@@ -1,4 +1,4 @@
-// Package prepare makes a disk image ready for a mirror and for data disks. It reads the image without
+// Package prepare makes a disk image ready for servers, a mirror and data disks. It reads the image without
 // mounting it and refuses what it cannot do. It then copies the image into a new layout, and runs the
 // image's own package manager and tools in that copy. The original is only read.
 package prepare
@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/images/catalog"
 )
 
 const (
@@ -28,6 +29,10 @@ type Options struct {
 	Mirror bool
 	Data   bool // add the tools for data disks
 	Var    bool // make /var the last partition
+	// ForMetal adds what the system's recipe says that a server needs. Recipes come before the built-in ones.
+	ForMetal bool
+	Recipes  []catalog.Entry
+	Packages []string // further ones
 	// RootBytes is the size of the root partition in front of /var; 0 for DefaultRootBytes.
 	RootBytes int64
 	// Sources replaces the image's package sources while it is prepared: a sources.list or a .repo file.
@@ -37,6 +42,9 @@ type Options struct {
 
 	authorities string // that this host trusts
 }
+
+// mayChangeKernel reports whether the packages may bring a kernel, drivers or firmware.
+func (o Options) mayChangeKernel() bool { return o.ForMetal || len(o.Packages) > 0 }
 
 // The contents of the work directory.
 const (
@@ -95,8 +103,8 @@ func Run(ctx context.Context, src *Disk, work string, o Options) (string, error)
 // change does everything that needs the image mounted.
 func change(c *chroot, sys *system, lay *layout, o Options) error {
 	for _, p := range lay.parts {
-		if p.grows() && p.fs.kind == "xfs" { // ext has grown before it was mounted
-			err := c.run("xfs_growfs", p.mount)
+		if p.grows() && growMounted[p.fs.kind] != nil {
+			err := c.run(append(growMounted[p.fs.kind], p.mount)...)
 			if err != nil {
 				return err
 			}
@@ -115,15 +123,22 @@ func change(c *chroot, sys *system, lay *layout, o Options) error {
 			return err
 		}
 	}
-	err := installPackages(c, sys, o)
-	if err != nil {
-		return err
-	}
-	if o.Mirror {
-		err = makeMirrorReady(c, sys, lay, o)
+	if o.ForMetal {
+		err := setUpForMetal(c, sys)
 		if err != nil {
 			return err
 		}
+	}
+	err := installPackages(c, sys, o)
+	switch {
+	case err != nil:
+	case o.Mirror:
+		err = makeMirrorReady(c, sys, lay, o)
+	case o.mayChangeKernel() && sys.hasGRUB():
+		err = renewBoot(c, sys, lay, o)
+	}
+	if err != nil {
+		return err
 	}
 	return relabel(c, sys, lay, o)
 }
@@ -140,6 +155,9 @@ func relabel(c *chroot, sys *system, lay *layout, o Options) error {
 		if p.mount != "" && p.fs.mountable() { // setfiles crosses no mount point
 			setfiles = append(setfiles, p.mount)
 		}
+	}
+	for _, sub := range lay.root.subvolumes {
+		setfiles = append(setfiles, sub.path)
 	}
 	return c.run(setfiles...)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
+	"github.com/lpmos/lpmos/images/catalog"
 	"github.com/lpmos/lpmos/images/prepare"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/textfile"
@@ -31,15 +32,18 @@ type preparing struct {
 
 func ImagePrepare(node *cli.Node) *cobra.Command {
 	var p preparing
-	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Make an image ready for a mirror or for data disks", Args: cli.Exactly(1, "an image's name, or a file and --out"),
-		Long: "Adds to an image what it needs to start from a mirror of two disks, or to use data disks. This works\n" +
-			"for the Debian and the Red Hat family. The result can still be installed on one plain disk.\n\n" +
+	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Make an image ready for servers, a mirror or data disks", Args: cli.Exactly(1, "an image's name, or a file and --out"),
+		Long: "Adds to an image what it needs to run on a server, to start from a mirror of two disks, or to use\n" +
+			"data disks. This works for the Debian and the Red Hat family, and except for the mirror also for SUSE.\n" +
+			"The result can still be installed on one plain disk.\n\n" +
 			"A copy of the image is prepared on this host, and then imported under the same name. With --out, a\n" +
 			"file is prepared and no node is needed.\n\n" +
 			"You have to be root, on a host that has loop devices, is of the image's architecture and can reach\n" +
 			"its package sources. The image's own programs run as root on this host, so prepare only images that\n" +
 			"you trust.",
 		Example: "  sudo lpmos image prepare debian-13 --mirror\n" +
+			"  # Add the drivers and firmware of servers, and a package\n" +
+			"  sudo lpmos image prepare ubuntu-24.04 --for-metal --package ipmitool\n" +
 			"  # Keep the original, and prepare for data disks and a separate /var too\n" +
 			"  sudo lpmos image prepare alma-9 --mirror --data --var --as alma-9-storage\n" +
 			"  # From one file to another\n" +
@@ -65,6 +69,8 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), map[string]string{"file": p.out}, func(w io.Writer) { cli.Row(w, p.out) })
 		}}
 	f := cmd.Flags()
+	f.BoolVar(&p.ForMetal, "for-metal", false, "add what a server needs: the full kernel, firmware and microcode")
+	f.StringSliceVar(&p.Packages, "package", nil, "add the package of this `name`; may be repeated")
 	f.BoolVar(&p.Mirror, "mirror", false, "make it start from a mirror of two disks")
 	f.BoolVar(&p.Data, "data", false, "add the tools for data disks: mdadm, lvm2, xfsprogs and e2fsprogs")
 	f.BoolVar(&p.Var, "var", false, "make /var a partition of its own, which grows at the install in place of the root")
@@ -77,14 +83,20 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 
 func (p *preparing) readFlags() error {
 	switch {
-	case !p.Mirror && !p.Data && !p.Var:
-		return &cli.UsageError{Err: errors.New("say what to prepare the image for: --mirror, --data or --var")}
+	case !p.Mirror && !p.Data && !p.Var && !p.ForMetal && len(p.Packages) == 0:
+		return &cli.UsageError{Err: errors.New("say what to prepare the image for: --for-metal, --package, --mirror, --data or --var")}
 	case p.out != "" && p.as != "":
 		return &cli.UsageError{Err: errors.New("give --as for an image of the cluster or --out for a file, not both")}
 	case p.as != "" && !plain.ValidName(p.as):
 		return &cli.UsageError{Err: fmt.Errorf("--as %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.as)}
 	case p.rootSize != "" && !p.Var:
 		return &cli.UsageError{Err: errors.New("--root-size needs --var; without it the root grows to the end of the disk")}
+	}
+	for _, name := range p.Packages {
+		err := catalog.CheckPackage(name)
+		if err != nil {
+			return &cli.UsageError{Err: fmt.Errorf("--package: %w", err)}
+		}
 	}
 	if p.rootSize != "" {
 		n, ok := settings.ParseSize(strings.ToLower(p.rootSize))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/images"
+	"github.com/lpmos/lpmos/images/catalog"
 	"github.com/lpmos/lpmos/images/prepare"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -34,6 +35,12 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 		return types.Image{}, &cli.Hinted{Err: fmt.Errorf("fetch image %s: %w", name, err),
 			Hint: "this needs an admin, a node that is as new as this command, and a whole copy; see lpmos image show " + name}
 	}
+	if p.ForMetal {
+		p.Recipes, err = recipesOf(ctx, c)
+		if err != nil {
+			return types.Image{}, err
+		}
+	}
 	order := types.ImageOrder{Name: cmp.Or(p.as, name), OSType: original.OSType, OSVersion: original.OSVersion}
 	var prepared types.Image
 	keep := func(result string) error {
@@ -52,6 +59,15 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 	// /tmp is often in memory.
 	err = p.run(ctx, name, &prepare.Disk{Size: remote.Size(), Read: remote.Read}, cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), keep)
 	return prepared, err
+}
+
+// recipesOf returns what the node's catalogue, which may be the site's own, says that servers need.
+func recipesOf(ctx context.Context, c *client.Client) (recipes []catalog.Entry, err error) {
+	entries, err := c.Catalog(ctx)
+	for _, e := range entries {
+		recipes = append(recipes, catalog.Entry{OS: e.OSType, Version: e.OSVersion, Arch: e.Arch, Metal: e.Metal})
+	}
+	return recipes, err
 }
 
 // uploadSparse compresses a disk on its way, because most of it is zeros.

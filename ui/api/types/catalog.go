@@ -12,6 +12,7 @@ type CatalogEntry struct {
 	Arch      string         `json:"arch" doc:"A GOARCH value"`
 	Variant   string         `json:"variant,omitempty" doc:"Which of the publisher's images it is"`
 	Note      string         `json:"note,omitempty"`
+	Metal     []string       `json:"metal,omitempty" doc:"The packages that lpmos image prepare --for-metal adds"`
 	Host      string         `json:"host" doc:"The server that is asked for the newest build"`
 	Check     string         `json:"check" doc:"How a build is verified, in a few words"`
 	Images    []CatalogImage `json:"images,omitempty" doc:"Those that were imported from it"`

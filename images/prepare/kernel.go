@@ -1,0 +1,92 @@
+package prepare
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+)
+
+// kernels are the releases that the system has now.
+func (c *chroot) kernels() (releases []string) {
+	folders, _ := fs.ReadDir(c.files.FS(), "lib/modules")
+	for _, folder := range folders {
+		if c.exists("boot/vmlinuz-"+folder.Name()) || c.exists("boot/Image-"+folder.Name()) {
+			releases = append(releases, folder.Name())
+		}
+	}
+	return releases
+}
+
+// renewBoot makes the system start with the kernel, drivers and firmware that packages have brought.
+func renewBoot(c *chroot, sys *system, lay *layout, o Options) error {
+	err := renewInitramfs(c, sys, o)
+	if err != nil {
+		return err
+	}
+	program, menu := "grub-mkconfig", "boot/grub/grub.cfg"
+	if sys.family == suse {
+		program, menu = "grub2-mkconfig", "boot/grub2/grub.cfg"
+	}
+	if sys.family == redHat || !sys.has(program) { // that family's kernels write their own entries
+		return nil
+	}
+	o.Log("setting up GRUB")
+	err = c.run(program, "-o", "/"+menu)
+	if err != nil {
+		return err
+	}
+	// Settings that ask for the partition's GUID get the device, which here is no partition.
+	return c.edit(menu, strings.NewReplacer("root="+device(lay.root), "root=PARTUUID="+lay.root.Unique.String()).Replace)
+}
+
+func renewInitramfs(c *chroot, sys *system, o Options) error {
+	if len(c.kernels()) == 0 {
+		return errors.New("it has no kernel in /boot")
+	}
+	for _, release := range c.kernels() {
+		err := makeInitramfs(c, sys, o, release)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// makeInitramfs makes the file for one kernel. For a mirror, it checks that this can start an array.
+func makeInitramfs(c *chroot, sys *system, o Options, release string) error {
+	o.Log("making the initramfs of %s", release)
+	file := fmt.Sprintf(map[family]string{debian: "/boot/initrd.img-%s", redHat: "/boot/initramfs-%s.img", suse: "/boot/initrd-%s"}[sys.family], release)
+	build, list := []string{"update-initramfs", "-c", "-k", release}, "lsinitramfs"
+	if sys.family != debian || sys.has("dracut") && !sys.has("mkinitramfs") {
+		build, list = []string{"dracut", "--force", "--no-hostonly", file, release}, "lsinitrd"
+	}
+	err := c.run(build...)
+	if err != nil || !o.Mirror {
+		return err
+	}
+	content, err := c.output(nil, list, file)
+	if err != nil {
+		return err
+	}
+	builtIn, _ := c.files.ReadFile("lib/modules/" + release + "/modules.builtin")
+	if !strings.Contains(content, "bin/mdadm") || !strings.Contains(content+string(builtIn), "/raid1.ko") {
+		return fmt.Errorf("%s left mdadm or the raid1 driver out of %s; remove the image's setting that omits them", build[0], file)
+	}
+	return nil
+}
+
+// entryArguments are those of the first boot loader entry, or "".
+func (c *chroot) entryArguments() string {
+	entries, _ := fs.Glob(c.files.FS(), "boot/loader/entries/*.conf")
+	for _, name := range entries {
+		entry, _ := c.files.ReadFile(name)
+		for line := range strings.Lines(string(entry)) {
+			arguments, found := strings.CutPrefix(line, "options ")
+			if found {
+				return arguments
+			}
+		}
+	}
+	return ""
+}
