@@ -59,7 +59,7 @@ func (i imageAdapter) Import(ctx context.Context, r io.Reader, o api.ImportOptio
 	if err != nil {
 		return api.ImportedImage{}, err
 	}
-	facts, arch, err := i.store.Facts(digest)
+	facts, arch, err := imageFacts(i.store, digest)
 	if err != nil {
 		return api.ImportedImage{}, err
 	}

@@ -2,12 +2,15 @@ package appliance
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images"
+	"github.com/lpmos/lpmos/images/prepare"
 )
 
 // describeAgain is how often the node looks for images that lack facts.
@@ -60,10 +63,20 @@ func undescribed(cluster *consensus.Node) (list []*fleet.Image) {
 }
 
 func inspectImage(store *images.Store, img *fleet.Image, log *slog.Logger) *fleet.DescribeImage {
-	facts, arch, err := store.Facts(img.Digest)
+	facts, arch, err := imageFacts(store, img.Digest)
 	if err != nil {
 		log.Warn("could not inspect an image; plans for it will show less detail", "image", img.Name, "err", err)
 		return nil
 	}
 	return &fleet.DescribeImage{Digest: img.Digest, Facts: facts, Arch: arch}
+}
+
+// imageFacts asks the code that prepares images what it would refuse, so that no advice leads there.
+func imageFacts(store *images.Store, digest string) (facts wire.ImageFacts, arch string, err error) {
+	facts, arch, err = store.Facts(digest)
+	if err != nil {
+		return facts, arch, err
+	}
+	err = store.Examine(digest, func(image io.ReaderAt, size int64) { facts.Preparation = prepare.Possible(image, size) })
+	return facts, arch, err
 }

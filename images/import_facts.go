@@ -31,6 +31,19 @@ func (s *Store) Facts(digest string) (facts wire.ImageFacts, arch string, err er
 	return s.factsOf(m)
 }
 
+// Examine lets f read an image whose chunks are here, as far as any sound system needs. Its error is one of the store.
+func (s *Store) Examine(digest string, f func(image io.ReaderAt, size int64)) error {
+	m, err := s.Manifest(digest)
+	if err != nil {
+		return err
+	}
+	recent := new(recentChunks)
+	defer recent.drop()
+	budget := &rootfs.Budget{R: &fileReader{ctx: context.Background(), from: s, recent: recent, manifest: m}}
+	f(budget, int64(m.SizeBytes))
+	return budget.Err()
+}
+
 func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 	recent := new(recentChunks)
 	defer recent.drop()
@@ -77,6 +90,7 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 	facts.Var, facts.Tools = look.varPartition(), look.tools()
 	facts.NoMirror = disk.Clean(look.whyNoMirror())
 	facts.MirrorReady = facts.NoMirror == ""
+	facts.CPULevel = look.cpuLevel()
 	err = look.bootEntry(arch)
 	return facts, arch, cmp.Or(err, look.budget.Err())
 }
@@ -117,6 +131,7 @@ type inspector struct {
 	loaders  loaders
 	systems  []int    // partitions (by place in the table) on which a system was seen
 	system   fileTree // the root of the first of them
+	modules  fileTree // the tree in which the modules of facts.Kernel were found
 	unread   string   // why a partition that may hold the root could not be read
 	words    []string // of the kernel lines in boot menus
 	setup    string   // what lays out the disk when the system first starts

@@ -1,6 +1,7 @@
 package images
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"io/fs"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/images/bootmenu"
 	"github.com/lpmos/lpmos/images/drivers"
 )
 
@@ -45,12 +47,30 @@ func (l *inspector) readKernel(tree fileTree) {
 		if err != nil {
 			f.Unchecked = disk.Clean("its list of kernel modules could not be read: " + err.Error())
 		} else if len(modules) > 0 {
-			f.Lacks, f.Unchecked = lacks(modules), ""
+			l.modules, f.Lacks, f.Unchecked = tree, lacks(modules), ""
 		}
 		return
 	}
 	if found := releases(tree, "", "vmlinuz-"); len(found) > 0 {
 		f.Kernel = cmp.Or(f.Kernel, disk.Clean(found[0]))
+	}
+}
+
+// followKernel turns to the kernel that the loader starts, which need not be the newest.
+func (l *inspector) followKernel(kernel bootmenu.File) {
+	if l.modules == nil {
+		return
+	}
+	head, _ := kernel.Files.ReadFile(kernel.Path, 64<<10) // the path may be a link, but a bzImage names its release
+	for _, release := range releases(l.modules, "lib/modules", "") {
+		if !strings.HasSuffix(kernel.Path, "-"+release) && !bytes.Contains(head, []byte(release+" (")) {
+			continue
+		}
+		modules, err := modulesIn(l.modules, "lib/modules/"+release)
+		if err == nil && len(modules) > 0 {
+			l.facts.Kernel, l.facts.Lacks = disk.Clean(release), lacks(modules)
+		}
+		return
 	}
 }
 
@@ -70,10 +90,25 @@ func releases(tree fileTree, dir, prefix string) (found []string) {
 	return found
 }
 
-// modulesIn returns the names of a kernel's modules. modules.dep has a line for each, modules.builtin for
+// module is one of a kernel.
+type module struct {
+	path    string // below the kernel's folder
+	builtIn bool
+}
+
+// moduleAt returns the name of the module that a file is, or "".
+func moduleAt(path string) string {
+	name, _, isModule := strings.Cut(path[strings.LastIndex(path, "/")+1:], ".ko")
+	if !isModule {
+		return ""
+	}
+	return wire.ModuleName(name)
+}
+
+// modulesIn returns a kernel's modules by name. modules.dep has a line for each, modules.builtin for
 // what is in the kernel itself: paths that end in .ko, perhaps with a compression suffix.
-func modulesIn(tree fileTree, dir string) (map[string]bool, error) {
-	modules := map[string]bool{}
+func modulesIn(tree fileTree, dir string) (map[string]module, error) {
+	modules := map[string]module{}
 	for _, file := range []string{"modules.dep", "modules.builtin"} {
 		b, err := tree.ReadFile(dir+"/"+file, 8<<20)
 		if err != nil {
@@ -81,9 +116,9 @@ func modulesIn(tree fileTree, dir string) (map[string]bool, error) {
 		}
 		for line := range strings.Lines(string(b)) {
 			path, _, _ := strings.Cut(strings.TrimSpace(line), ":")
-			name, _, ko := strings.Cut(path[strings.LastIndex(path, "/")+1:], ".ko")
-			if ko {
-				modules[strings.ReplaceAll(name, "-", "_")] = true
+			name := moduleAt(path)
+			if name != "" {
+				modules[name] = module{path, file == "modules.builtin"}
 			}
 		}
 	}
@@ -111,9 +146,9 @@ func newer(a, b string) bool {
 }
 
 // lacks are the drivers of servers' disks and network cards that are not among the modules.
-func lacks(modules map[string]bool) (out []string) {
+func lacks(modules map[string]module) (out []string) {
 	for _, d := range slices.Concat(drivers.Disks, drivers.Cards, drivers.OnlyAMD64) {
-		if !modules[d] {
+		if modules[d].path == "" {
 			out = append(out, d)
 		}
 	}

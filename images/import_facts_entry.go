@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/images/rootfs"
 )
 
-// bootEntry notes what the image's loader starts, for a fast boot. Its error is one of the store.
+// bootEntry notes what the image's loader starts, and the drivers of that. Its error is one of the store.
 func (l *inspector) bootEntry(arch string) error {
 	// This has a budget of its own, so that a system with many files does not use it up beforehand.
 	budget := &rootfs.Budget{R: l.r}
@@ -25,7 +25,11 @@ func (l *inspector) bootEntry(arch string) error {
 	}
 	entry, err := l.defaultEntry(img, esp, loader)
 	if err == nil {
+		l.followKernel(entry.Kernel)
+		l.listDrivers(l.readInitramfs(entry.Initrds))
 		l.facts.Entry, err = locateEntry(img, entry)
+	} else {
+		l.listDrivers(l.findInitramfs(img.Volumes))
 	}
 	if err != nil {
 		l.facts.NoEntry = disk.Clean(err.Error())

@@ -21,6 +21,10 @@ type Target struct {
 	// SeedLast gives it the last free entry of a GPT, and not the first.
 	SeedLast bool
 
+	// Fence, if it is not empty, names an empty partition that a GPT gets right behind its last one.
+	Fence   string
+	FenceID GUID
+
 	// Grow is the number of the partition that gets GrowTo bytes; 0 for none. GrowLast
 	// is the older way: the last partition, up to the seed, if its type is Linux's.
 	Grow     int
@@ -174,6 +178,11 @@ func (f *Fitted) fitGPT(t *Table, w Target) error {
 		}
 		g.setEntry(slot, seed)
 	}
+	if w.Fence != "" {
+		if err := g.addFence(w, seed.first); err != nil {
+			return err
+		}
+	}
 	if w.DiskID != (GUID{}) && !f.windows && !slices.Contains(firstBootIDs, g.id()) {
 		copy(g.header[gptDiskGUID:], w.DiskID[:])
 	}
@@ -190,6 +199,30 @@ func (f *Fitted) fitGPT(t *Table, w Target) error {
 		{f.BackupOff, int64(len(f.Backup)), "backup GPT"},
 	}
 	f.fixProtective(sectors)
+	return nil
+}
+
+// typeLinuxReserved is a type that no system mounts or formats by itself.
+var typeLinuxReserved = mustGUID("8da63339-0007-60c0-c436-083ac8230908")
+
+// addFence takes the last free entry, so that partitions which the owner adds get their usual numbers. The fence
+// ends at a whole MiB. seed is the seed's first sector.
+func (g *gpt) addFence(w Target, seed uint64) error {
+	fence, slot := gptEntry{kind: typeLinuxReserved, unique: w.FenceID, name: w.Fence}, -1
+	for i := range g.count() {
+		e, used := g.entry(i)
+		if !used {
+			slot = i
+		} else if e.name != SeedName {
+			fence.first = max(fence.first, e.last+1)
+		}
+	}
+	perMiB := 1 << 20 / uint64(g.sector)
+	fence.last = (fence.first/perMiB+1)*perMiB - 1
+	if slot < 0 || fence.last >= seed {
+		return errors.New("the image's GPT has no room for the partition that keeps its root from growing")
+	}
+	g.setEntry(slot, fence)
 	return nil
 }
 

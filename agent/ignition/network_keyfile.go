@@ -3,6 +3,7 @@ package ignition
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
@@ -71,20 +72,41 @@ func keyfileDevice(f *networkFile, l wire.Link) {
 }
 
 func keyfileAddresses(f *networkFile, l wire.Link) {
+	v4, v6 := ofFamily(l, false), ofFamily(l, true)
 	f.section("ipv4")
-	if !hasAddress(l) {
-		f.set("method", "disabled")
-		f.section("ipv6")
-		f.set("method", "disabled")
-		return
-	}
-	if l.DHCP {
+	switch {
+	case l.DHCP:
 		f.set("method", "auto")
 		f.set("route-metric", l.DHCPMetric)
-	} else {
+		keyfileFamily(f, v4)
+	case hasAddress(v4):
 		f.set("method", "manual")
 		f.set("route-metric", staticMetric)
+		keyfileFamily(f, v4)
+	default:
+		f.set("method", "disabled")
 	}
+	f.section("ipv6")
+	switch {
+	case !hasAddress(l):
+		f.set("method", "disabled")
+		return
+	case hasAddress(v6): // with auto, a link without router advertisements would fail
+		f.set("method", "manual")
+	default:
+		f.set("method", "auto")
+	}
+	keyfileFamily(f, v6)
+}
+
+// ofFamily returns a link's addresses, routes and name servers of one version of IP.
+func ofFamily(l wire.Link, ipv6 bool) wire.Link {
+	isOther := func(address string) bool { return strings.Contains(address, ":") != ipv6 }
+	return wire.Link{Addresses: slices.DeleteFunc(slices.Clone(l.Addresses), isOther), DNS: slices.DeleteFunc(slices.Clone(l.DNS), isOther),
+		Routes: slices.DeleteFunc(slices.Clone(l.Routes), func(r wire.LinkRoute) bool { return isOther(r.To) })}
+}
+
+func keyfileFamily(f *networkFile, l wire.Link) {
 	for i, address := range l.Addresses {
 		f.set(fmt.Sprint("address", i+1), address)
 	}
@@ -98,16 +120,7 @@ func keyfileAddresses(f *networkFile, l wire.Link) {
 			f.set(key+"_options", "onlink=true")
 		}
 	}
-	var dns4, dns6 string
-	for _, server := range l.DNS {
-		if strings.Contains(server, ":") {
-			dns6 += server + ";"
-		} else {
-			dns4 += server + ";"
-		}
+	if len(l.DNS) > 0 {
+		f.set("dns", strings.Join(l.DNS, ";")+";")
 	}
-	f.set("dns", dns4)
-	f.section("ipv6")
-	f.set("method", "auto")
-	f.set("dns", dns6)
 }

@@ -9,7 +9,7 @@ const reportScriptPath = "/etc/lpmos/report-up"
 const reportUnit = `[Unit]
 Description=Tell LPMOS that this system has come up
 ConditionPathExists=` + reportScriptPath + `
-After=network.target
+After=network.target sshd-keygen.target sshd-keygen.service
 
 [Service]
 ExecStart=/bin/sh ` + reportScriptPath + `
@@ -27,8 +27,13 @@ func reportScript(homes []string) string {
 	}
 	return `tries=0
 while [ "$tries" -lt 120 ]; do
+	set --
+	for kind in ed25519 ecdsa rsa; do
+		key=/etc/ssh/ssh_host_${kind}_key.pub
+		[ ! -r "$key" ] || set -- "$@" --data-urlencode "pub_key_$kind@$key"
+	done
 	for home in ` + strings.Join(quoted, " ") + `; do
-		if curl --silent --fail --globoff --noproxy '*' --max-time 5 --output /dev/null --data-urlencode "hostname=$(uname -n)" "$home"; then
+		if curl --silent --fail --globoff --noproxy '*' --max-time 5 --output /dev/null --data-urlencode "hostname=$(uname -n)" "$@" "$home"; then
 			rm -f "$0"
 			exit 0
 		fi

@@ -40,7 +40,8 @@ func seedFiles(g wire.Grant, bootMAC string) []disk.File {
 		if bootMAC != "" {
 			match = "macaddress: " + quote(strings.ToLower(bootMAC))
 		}
-		network = "version: 2\nethernets:\n  lpmos:\n    match: {" + match + "}\n    dhcp4: true\n"
+		// networkd would name itself by a DUID, and get another address than the agent from many DHCP servers.
+		network = "version: 2\nethernets:\n  lpmos:\n    match: {" + match + "}\n    dhcp4: true\n    dhcp-identifier: mac\n"
 	}
 	return []disk.File{
 		{Name: "meta-data", Data: []byte(metaData(g))},
@@ -93,8 +94,14 @@ func vendorData(g wire.Grant) string {
 		}
 		config += "phone_home:\n" +
 			"  url: " + quote(homes[0]) + "\n" +
-			"  post: [instance_id, hostname]\n" +
+			"  post: [instance_id, hostname, pub_key_ed25519, pub_key_ecdsa, pub_key_rsa]\n" +
 			"  tries: " + fmt.Sprint(tries) + "\n"
+	}
+	if strings.Contains(fb.Hostname, ".") { // in the Debian family, only /etc/hosts knows the domain
+		config += "manage_etc_hosts: localhost\n"
+	}
+	if g.Plan.Layout.KeepRoot { // not "mode: off", which would also stop the devices that the user data names
+		config += "growpart: {devices: []}\n"
 	}
 	config = cloudConfig(config + keepOrder)
 

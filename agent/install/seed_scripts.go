@@ -113,9 +113,10 @@ func upScript(instance string, homes []string) string {
 # Tells a node of LPMOS that this system has come up from its own disk.
 ` + onlyIfNeeded + `python=$(command -v python3 || echo /usr/libexec/platform-python)
 "$python" - >/dev/null 2>&1 <<'EOF'
-import os, socket, time, urllib.parse, urllib.request
+import glob, os, socket, time, urllib.parse, urllib.request
 homes = ` + quoteAll(homes) + `
-word = urllib.parse.urlencode({"instance_id": ` + quote(instance) + `, "hostname": socket.gethostname(), "fqdn": socket.getfqdn()}).encode()
+keys = {"pub_key_" + name.split("_")[2]: open(name, "rb").read() for name in glob.glob("/etc/ssh/ssh_host_*_key.pub") if os.access(name, os.R_OK)}
+word = urllib.parse.urlencode({"instance_id": ` + quote(instance) + `, "hostname": socket.gethostname(), "fqdn": socket.getfqdn(), **keys}).encode()
 direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 for attempt in range(60):
     for home in homes:

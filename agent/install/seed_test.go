@@ -33,8 +33,8 @@ func TestSeedDocuments(t *testing.T) {
 	for name, want := range map[string]string{
 		"meta-data":      "instance-id: \"task-1-3\"\nlocal-hostname: \"node1\"\npublic-keys: [\"ssh-ed25519 AAAA \\\"me\\\"\"]\n",
 		"user-data":      "#cloud-config\nhostname: \"node1\"\nssh_authorized_keys:\n  - \"ssh-ed25519 AAAA \\\"me\\\"\"\n",
-		"vendor-data":    "#cloud-config\nphone_home:\n  url: \"http://10.0.0.1/up/tok\"\n  post: [instance_id, hostname]\n  tries: 20\n" + keepOrder,
-		"network-config": "version: 2\nethernets:\n  lpmos:\n    match: {macaddress: \"52:54:00:aa:00:01\"}\n    dhcp4: true\n",
+		"vendor-data":    "#cloud-config\nphone_home:\n  url: \"http://10.0.0.1/up/tok\"\n  post: [instance_id, hostname, pub_key_ed25519, pub_key_ecdsa, pub_key_rsa]\n  tries: 20\n" + keepOrder,
+		"network-config": "version: 2\nethernets:\n  lpmos:\n    match: {macaddress: \"52:54:00:aa:00:01\"}\n    dhcp4: true\n    dhcp-identifier: mac\n",
 		PhoneHomeName:    "http://10.0.0.1/up/tok\n",
 	} {
 		if docs[name] != want {

@@ -68,6 +68,9 @@ func planTable(first []byte, w tableSpec) (table, error) {
 		NoSeed: w.layout.NoSeed, SeedID: newGUID("seed", w.marker),
 		DiskID: newGUID("disk", w.marker), SeedLast: w.layout.SeedLast,
 	}
+	if w.layout.Fence {
+		target.Fence, target.FenceID = wire.FenceLabel, newGUID("fence", w.marker)
+	}
 	if g := w.layout.Grow; g != nil {
 		target.Grow, target.GrowTo = g.Partition, int64(g.ToBytes)
 	} else {

@@ -66,19 +66,32 @@ func (m machine) virtualization(sys wire.System, cpu string) string {
 	return ""
 }
 
+// subsystem returns the ids by which some drivers tell the boards with one chip apart.
+func (m machine) subsystem(dir string) string {
+	vendor, device := m.text(dir+"/subsystem_vendor"), m.text(dir+"/subsystem_device")
+	if vendor == "" || device == "" {
+		return ""
+	}
+	return strings.TrimPrefix(vendor, "0x") + ":" + strings.TrimPrefix(device, "0x")
+}
+
 // pci lists the functions on the bus.
 func (m machine) pci() []wire.PCIDevice {
 	var list []wire.PCIDevice
 	const dir = "sys/bus/pci/devices"
 	for _, addr := range m.list(dir) {
 		d := dir + "/" + addr
-		list = append(list, wire.PCIDevice{
+		dev := wire.PCIDevice{
 			Address: clean(addr),
 			Vendor:  strings.TrimPrefix(m.text(d+"/vendor"), "0x"),
 			Device:  strings.TrimPrefix(m.text(d+"/device"), "0x"),
 			Class:   strings.TrimPrefix(m.text(d+"/class"), "0x"),
 			Driver:  m.link(d + "/driver"),
-		})
+		}
+		if dev.Storage() || dev.Network() {
+			dev.Subsystem = m.subsystem(d)
+		}
+		list = append(list, dev)
 	}
 	return list
 }

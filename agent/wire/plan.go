@@ -91,7 +91,20 @@ type Layout struct {
 	NoSeed bool `json:"no_seed,omitempty"`
 	// SeedLast gives the seed partition the highest number. Ignition files ask for the ones after the image's.
 	SeedLast bool `json:"seed_last,omitempty"`
+	// KeepRoot tells cloud-init not to grow the root. Fence puts an empty partition right behind the image's last,
+	// for a system that grows it before it can be told anything. Both need agents of VersionKeepRoot.
+	KeepRoot bool `json:"keep_root,omitempty"`
+	Fence    bool `json:"fence,omitempty"`
 }
+
+// FenceLabel is the GPT name of the partition of Layout.Fence.
+const FenceLabel = "LPMOS-FENCE"
+
+// The first Inventory.Version of agents that know Layout.KeepRoot, and of those that give Ignition links with IPv6.
+const (
+	VersionKeepRoot = 3
+	VersionIPv6     = 3
+)
 
 // Growth is a partition that is made larger than it is in the image.
 type Growth struct {

@@ -195,9 +195,11 @@ func (s *Server) leaveSwarm(t *fleet.Task) {
 // token matters; the body is optional.
 func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 	hostname := ""
+	var hostKeys []string
 	if body, err := s.body(w, r, maxSmall); err == nil {
 		if form, err := url.ParseQuery(string(body)); err == nil {
 			hostname, _, _ = strings.Cut(form.Get("hostname"), ".") // some systems send their FQDN
+			hostKeys = hostKeysIn(form)
 		}
 	}
 	if !plain.ValidHostname(hostname) {
@@ -230,7 +232,7 @@ func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 	if s.hasNetbooted(fastBooted) { // a system without cloud-init does not say which boot this is
 		_ = s.noteBoot(r.Context(), fastBooted, true) // the report matters more, and meets the same error
 	}
-	word := fleet.ReportUp{PhoneToken: token, Hostname: hostname, IP: ip}
+	word := fleet.ReportUp{PhoneToken: token, Hostname: hostname, IP: ip, HostKeys: hostKeys}
 	res, err := s.cfg.Cluster.Propose(r.Context(), word)
 	// Commit it later, like the install result before it.
 	if waiting != nil {

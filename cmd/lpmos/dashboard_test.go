@@ -106,6 +106,7 @@ var doneByThePage = map[string][2]string{
 	"setup-code": {"lib/text.js", "run lpmos setup-code"}, // the sign-in page asks for it
 
 	// These only save a file.
+	"image fits":          {"images/fits.js", "api.imageFits("},
 	"inventory":           {"list/export.js", "ansible"},
 	"machine certificate": {"erase/certificates.js", "/page"},
 	"machine export":      {"list/export.js", "/machines/export"},

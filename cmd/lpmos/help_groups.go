@@ -27,7 +27,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 	},
 	"lpmos machine": {
 		{"Look", "list show console check record"},
-		{"Keep records", "add import export set label rename address forget"},
+		{"Keep records", "add import export known-hosts set label rename address forget"},
 		{"Power and boot", "power boot bmc"},
 		{"Protect and erase", "protect unprotect erase certificate"},
 		{"Answer a warning", "accept accept-storage release settle"},

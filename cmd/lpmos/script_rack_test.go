@@ -48,6 +48,12 @@ func rackCommand(ts *testscript.TestScript, _ bool, args []string) {
 		do(fleet.PutImage{Image: apitest.ReadyImage()})
 		return
 	}
+	if args[0] == "unfit" {
+		img := apitest.ReadyImage()
+		img.Name, img.Facts.UEFI = "unfit", false
+		do(fleet.PutImage{Image: img})
+		return
+	}
 	if args[0] == "watch" {
 		begin(ts, args[1], args[2:])
 		return

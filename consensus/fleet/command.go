@@ -161,6 +161,7 @@ type (
 		PhoneToken string
 		Hostname   string
 		IP         string
+		HostKeys   []string `json:",omitempty"` // as in Installed
 	}
 
 	// CancelTask stops a task; an install that runs leaves its disk unfinished.

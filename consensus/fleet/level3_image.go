@@ -11,7 +11,7 @@ func (s *State) factsAtLevel(f *wire.ImageFacts) *wire.ImageFacts {
 		return f
 	case s.level >= LevelConsent:
 		known := *f
-		known.UUIDs = nil
+		known.UUIDs, known.CPULevel, known.Drivers, known.Initramfs, known.Preparation = nil, 0, nil, nil, nil
 		return &known
 	}
 	return &wire.ImageFacts{Table: f.Table, Partitions: f.Partitions, BIOS: f.BIOS, UEFI: f.UEFI,

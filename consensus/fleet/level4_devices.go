@@ -44,6 +44,10 @@ func withoutDeviceFacts(inv wire.Inventory) wire.Inventory {
 	for i := range inv.NICs {
 		inv.NICs[i].USBVendor = ""
 	}
+	inv.PCI = slices.Clone(inv.PCI)
+	for i := range inv.PCI {
+		inv.PCI[i].Subsystem = ""
+	}
 	return inv
 }
 

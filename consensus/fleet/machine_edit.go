@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -28,7 +29,7 @@ type MachineEdit struct {
 	DHCP         map[string]string `json:",omitempty"` // likewise
 	DNS          *[]string         `json:",omitempty"`
 
-	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset, BootsBy *string `json:",omitempty"`
+	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset, BootsBy, Address6, Gateway6 *string `json:",omitempty"`
 
 	BMCPassword *people.Secret `json:",omitempty"` // sealed
 
@@ -117,7 +118,7 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 		r.Refusal = refuse(Conflict, "machine %s is protected, so its MACs and serial cannot be changed; an admin can unprotect it: lpmos machine unprotect %[1]s", m.Name)
 		return r
 	}
-	if r.Refusal = cmp.Or(s.setName(&m, e, &r), m.setRecord(e)); r.Refusal != nil {
+	if r.Refusal = cmp.Or(s.setName(&m, e, &r), m.setRecord(e), m.checkIPv6()); r.Refusal != nil {
 		return r
 	}
 	if r.Refusal = s.setAddress(&m, old, e, at); r.Refusal != nil {
@@ -140,6 +141,18 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	r.After = &m
 	s.listChanges(&r)
 	return r
+}
+
+func (m *Machine) checkIPv6() *Error {
+	_, isHost := settings.ParseHost6(m.Address6, 128)
+	gateway, _ := netip.ParseAddr(m.Gateway6)
+	switch {
+	case m.Address6 != "" && !isHost:
+		return invalid("address6", "%.60q is not a host's IPv6 address; write it as 2001:db8::5 or 2001:db8::5/64", m.Address6)
+	case m.Gateway6 != "" && !settings.IsRouter6(gateway):
+		return invalid("gateway6", "%.60q is not a router's IPv6 address; write it as 2001:db8::1 or fe80::1", m.Gateway6)
+	}
+	return nil
 }
 
 // listChanges compares Before with After, unless the edit is refused.

@@ -204,6 +204,9 @@ func TestAFieldOfARecordIsStoredOnlyFromItsLevel(t *testing.T) {
 			continue
 		}
 		text := slices.Concat(f.Choices, []string{"web"})[0]
+		if strings.HasSuffix(f.Key, "6") {
+			text = "2001:db8::5"
+		}
 		e := MachineEdit{NewID: "m-1", MACs: []string{mac1}}
 		f.Give(&e, &text)
 		for level, want := range map[int]string{f.Level - 1: "", f.Level: text} {

@@ -20,6 +20,8 @@ type Record struct {
 	Disk         string            `json:"disk,omitempty"`     // as in Settings; it overrides a preset's
 	Preset       string            `json:"preset,omitempty"`   // what a reinstall uses
 	BootsBy      string            `json:"boots_by,omitempty"` // empty means by the network
+	Address6     string            `json:"address6,omitempty"` // 2001:db8::5, or 2001:db8::5/64
+	Gateway6     string            `json:"gateway6,omitempty"`
 	// OtherAddresses are those of its further cards, by MAC.
 	OtherAddresses map[string]string `json:"other_addresses,omitempty"`
 	// DHCP are its own DHCP options, as the flag --reservations writes them: mtu → 9000.
@@ -47,6 +49,8 @@ var RecordFields = []RecordField{
 	{Key: "bmc_user", Name: "BMCUser", Title: "BMC user", Help: "user `name` at its BMC", OfBMC: true},
 	{Key: "boots_by", Name: "BootsBy", Title: "Boots by", Help: "the `way` it boots, network or virtual-media; LPMOS only records it",
 		Choices: []string{"network", "virtual-media"}, Level: LevelPlans},
+	{Key: "address6", Name: "Address6", Title: "IPv6 address", Help: "IPv6 `address` for presets with --ipv6, such as 2001:db8::5/64", Level: LevelPlans},
+	{Key: "gateway6", Name: "Gateway6", Title: "IPv6 gateway", Help: "`address` of the IPv6 gateway, for presets with --ipv6", Level: LevelPlans},
 }
 
 // RecordField describes one of RecordFields.

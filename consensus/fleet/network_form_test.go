@@ -79,6 +79,7 @@ vlans:
     id: 30
     link: bond1
     dhcp4: true
+    dhcp-identifier: mac
     dhcp4-overrides: {route-metric: 2003}
 `
 	spec := Spec{Settings: Settings{Network: formOf(t, twoBonds)}}

@@ -46,7 +46,7 @@ func TestAPlanHasAFastBootOrSaysWhyNot(t *testing.T) {
 		"no seed":                    {change: func(f facts, _ machine) { f.NoSeed = "it is full" }, whyNot: "cannot report"},
 		"a released agent":           {change: func(_ facts, m machine) { m.Version = 1 }, whyNot: "before the upgrade"},
 		"no loader for the firmware": {change: func(f facts, _ machine) { f.UEFI = false }, whyNot: "only once"},
-		"an unsigned kernel":         {secureBoot: true, change: func(f facts, _ machine) { f.Entry.Signers = nil }, whyNot: "kernel of image debian-12 is not signed"},
+		"an unsigned kernel":         {secureBoot: true, change: func(f facts, _ machine) { f.Entry.Signers = nil }, whyNot: "kernel of image debian-12 is not signed", warns: true},
 		"another vendor's kernel":    {secureBoot: true, change: func(f facts, _ machine) { f.Entry.Signers = []string{"Canonical"} }, whyNot: "signed by Canonical"},
 		"an unsigned loader":         {secureBoot: true, change: func(f facts, _ machine) { f.LoaderSigners = nil }, whyNot: "loader of image debian-12 is not signed", warns: true},
 		"a stranger's loader":        {secureBoot: true, change: func(f facts, _ machine) { f.LoaderSigners = []string{"Eve"} }, whyNot: "signed by Eve", warns: true},

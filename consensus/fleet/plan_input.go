@@ -49,7 +49,7 @@ func (m *Machine) ForPlanner() *planning.Machine {
 	p := &planning.Machine{ID: m.ID, Name: m.Name, UUID: m.IDs.UUID, Serial: m.IDs.Serial,
 		Inventory: m.Inventory, InventoryHash: m.InventoryHash, InventoryRevision: m.InventoryRevision, AgentMAC: m.AgentMAC, OldAgentWaits: m.OldAgentWaits(),
 		Disk: m.Disk, Labels: m.Labels, Address: cmp.Or(m.Address, m.assignedTo(card)), Gateway: m.Gateway, DNS: m.DNS, AddressCard: card, Leased: m.Addresses[card],
-		Installed: m.Installed.forPlanner(), Unfinished: m.Unfinished, Begun: m.Begun, Erased: m.Erased != nil}
+		Address6: m.Address6, Gateway6: m.Gateway6, Installed: m.Installed.forPlanner(), Unfinished: m.Unfinished, Begun: m.Begun, Erased: m.Erased != nil}
 	if m.LastBoot != nil && m.LastBoot.Disk != nil {
 		for _, d := range append([]wire.PlanDisk{*m.LastBoot.Disk}, m.LastBoot.AlsoDisks...) {
 			p.ProfileDisks = append(p.ProfileDisks, d.DiskID)

@@ -76,10 +76,13 @@ func unseenByAgent(found wire.Contents) bool {
 	})
 }
 
-// systemPartitions returns a copy without the partition that holds the first-boot data.
+// systemPartitions returns a copy without the partition that holds the first-boot data, and without a fence.
+// No plan below LevelPlans makes one.
 func systemPartitions(all []wire.Partition) []wire.Partition {
 	return slices.DeleteFunc(slices.Clone(all), func(p wire.Partition) bool {
-		return p.Filesystem == "vfat" && strings.EqualFold(p.FSLabel, "cidata") && p.SizeBytes <= planning.SeedBytes
+		isSeed := p.Filesystem == "vfat" && strings.EqualFold(p.FSLabel, "cidata")
+		isFence := p.Filesystem == "" && p.Label == wire.FenceLabel
+		return (isSeed || isFence) && p.SizeBytes <= planning.SeedBytes
 	})
 }
 

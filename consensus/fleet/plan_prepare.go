@@ -31,7 +31,8 @@ func (CurrentPlanner) Check(in planning.Input) error { return planner.Check(in) 
 
 // Make is planner.Make, except for an agent of the first release, which would hash that plan differently.
 func (CurrentPlanner) Make(in planning.Input) (wire.Plan, error) {
-	if in.Machine.OldAgentWaits && in.Machine.Inventory.Version < 1 {
+	hasIPv6 := in.Settings.Network != nil && in.Settings.Network.HasIPv6() // that planner would drop it, where this one refuses
+	if in.Machine.OldAgentWaits && in.Machine.Inventory.Version < 1 && !hasIPv6 {
 		m, inv := *in.Machine, *in.Machine.Inventory
 		inv.NICs = inv.Cards() // that planner would count a BMC's
 		m.Inventory, in.Machine = &inv, &m

@@ -1,6 +1,10 @@
 package fleet
 
-import "github.com/lpmos/lpmos/consensus/fleet/settings"
+import (
+	"slices"
+
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
+)
 
 // What people ask of an install or an erase.
 type (
@@ -8,6 +12,7 @@ type (
 	NetworkForm    = settings.NetworkForm
 	FormNetwork    = settings.FormNetwork
 	NetworkOptions = settings.NetworkOptions
+	FormIPv6       = settings.FormIPv6
 	FormRoute      = settings.FormRoute
 	DataDisks      = settings.DataDisks
 	DataVolume     = settings.DataVolume
@@ -50,11 +55,17 @@ func settingsAtLevel(set Settings, level int) Settings {
 
 // networkAtLevel does the same for a form, which may be nil.
 func networkAtLevel(f *NetworkForm, level int) *NetworkForm {
-	if f == nil || level >= LevelConsent {
+	if f == nil || level >= LevelPlans {
 		return f
 	}
 	known := *f
-	known.NetworkOptions, known.More = NetworkOptions{}, nil
+	known.IPv6, known.More = nil, slices.Clone(f.More)
+	for i := range known.More {
+		known.More[i].IPv6 = nil
+	}
+	if level < LevelConsent {
+		known.NetworkOptions, known.More = NetworkOptions{}, nil
+	}
 	return &known
 }
 
@@ -63,6 +74,8 @@ func NetworkLevel(f *NetworkForm) int {
 	switch {
 	case f == nil:
 		return LevelFirst
+	case f.HasIPv6():
+		return LevelPlans
 	case f.HasOptions():
 		return LevelConsent
 	}

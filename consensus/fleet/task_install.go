@@ -354,6 +354,9 @@ func (b ReportUp) apply(s *State, c Command) (any, error) {
 		changed := *m
 		in := *m.Installed
 		in.CameUp = c.At
+		if s.level >= LevelPlans {
+			in.HostKeys = b.HostKeys
+		}
 		changed.Installed = &in
 		s.putMachine(&changed, EventMachine)
 	}

@@ -97,13 +97,13 @@ func storedField(field string) string {
 // atLevel drops what the nodes of a lower level do not read.
 func (sp Spec) atLevel(level int) Spec {
 	if level < LevelPlans {
-		sp.Reinstall, sp.EraseCommand = nil, ""
+		sp.Reinstall, sp.EraseCommand, sp.Network = nil, "", networkAtLevel(sp.Network, level)
 	}
 	if level >= LevelConsent {
 		return sp
 	}
 	st := sp.stored()
-	st.Preset, st.Settings, st.Network = "", Settings{}, networkAtLevel(st.Network, level)
+	st.Preset, st.Settings = "", Settings{}
 	return st.spec()
 }
 

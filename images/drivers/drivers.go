@@ -22,3 +22,10 @@ var Disks = []string{
 
 // OnlyAMD64 are more of both, which kernels for arm64 do not have.
 var OnlyAMD64 = []string{"vmw_pvscsi", "forcedeth", "arcmsr", "isci", "vmd", "dwmac_intel", "mana"}
+
+// WithFirmware are the drivers that depend on files in /lib/firmware, each with the module that names those.
+// Many others ask for files too, such as tg3 and qla2xxx, but the cards in servers run without them.
+var WithFirmware = map[string]string{
+	"bnx2": "bnx2", "bnx2x": "bnx2x", "qede": "qed", "ice": "ice", "nfp": "nfp",
+	"bna": "bna", "myri10ge": "myri10ge", "aic94xx": "aic94xx", "qla1280": "qla1280",
+}

@@ -66,6 +66,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 		return v
 	}
 	plan = finding.WordedPlan(plan)
+	v.Concerns = slices.Concat(v.Concerns, finding.Concerns(plan))
 	v.Erase, v.Contents, v.HasData = &plan.Erase, view.DiskText(m, plan.Erase.Contents), plan.LosesData()
 	v.Network, v.FastBoot = plan.FirstBoot.NetworkConfig, plan.FastBoot != nil
 	v.FastBootText, v.AllNotes = finding.FastBootNote(plan)

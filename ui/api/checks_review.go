@@ -1,11 +1,14 @@
 package api
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -92,7 +95,26 @@ func (s *Server) refuseByVerdict(in *decideIn) error {
 	if t == nil || !in.Body.Approved {
 		return nil
 	}
-	return s.judge(m, t.Spec.Settings).refusal
+	return cmp.Or(s.judge(m, t.Spec.Settings).refusal, refuseByOutlook(s.Presenter(), m, t.Plan))
+}
+
+// refuseByOutlook applies the policy to a plan whose system will not come back. The machine and the plan may be nil.
+func refuseByOutlook(present view.Presenter, m *fleet.Machine, p *wire.Plan) error {
+	concerns := finding.Concerns(p)
+	if m == nil || len(concerns) == 0 || !present.Standards.RefusesConcerns() {
+		return nil
+	}
+	return types.NewProblem(http.StatusConflict, "the policy refuses this install on machine "+m.Name+": "+strings.Join(concerns, "; "))
+}
+
+// refuseNewTask is refuseByVerdict for a task that is approved as it is created.
+func (s *Server) refuseNewTask(cmd fleet.CreateTask, m *fleet.Machine) error {
+	present, refusal := s.Presenter(), s.judge(m, cmd.Spec.Settings).refusal
+	if refusal != nil || !present.Standards.RefusesConcerns() {
+		return refusal
+	}
+	preview, _ := s.planFor(cmd, m) // without a plan, the rules refuse it
+	return refuseByOutlook(present, m, preview.Plan)
 }
 
 // checkHardware leaves out the machines of a batch that their verdict refuses, and warns of the others. One that
@@ -105,7 +127,7 @@ func (s *Server) checkHardware(d *batchDraft) {
 		}
 		j := judgeWith(present, row.machine, d.state.Task(row.machine.TaskID), row.task.Spec.Settings)
 		if row.task.PlanHash != "" {
-			row.err = j.refusal
+			row.err = cmp.Or(j.refusal, refuseByOutlook(present, row.machine, row.task.Plan))
 		}
 		row.warnings, row.concerns = append(row.warnings, j.warnings...), j.concerns
 	}

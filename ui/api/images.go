@@ -23,6 +23,7 @@ import (
 func (s *Server) imageRoutes() {
 	route(s, http.MethodGet, "/images", 200, auth.Viewer, "List images", s.listImages)
 	route(s, http.MethodDelete, "/images/{name}", 204, auth.Admin, "Delete an image", s.deleteImage)
+	route(s, http.MethodGet, "/images/{name}/fits", 200, auth.Viewer, "Say on which machines an image will come back", s.imageFits)
 	s.imageDataRoutes()
 
 	reg := s.api.OpenAPI().Components.Schemas

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/cloudinit"
@@ -19,8 +20,9 @@ type loginSource struct {
 	spec   fleet.Spec
 	task   *fleet.Task // that installed it; may be nil
 	// earlier says that an earlier version installed it, whose seed let a list of users replace the default one.
-	earlier bool
-	sample  bool
+	earlier  bool
+	sample   bool
+	hostKeys []string
 }
 
 // loginSourceOf returns nil unless the machine's disk holds the system that LPMOS installed.
@@ -29,7 +31,7 @@ func loginSourceOf(st *fleet.State, m *fleet.Machine) *loginSource {
 	if in == nil || m.Unfinished || m.WrittenBy != "" {
 		return nil
 	}
-	src := &loginSource{config: in.Config, user: in.User, task: st.Task(in.TaskID)}
+	src := &loginSource{config: in.Config, user: in.User, hostKeys: in.HostKeys, task: st.Task(in.TaskID)}
 	src.spec, _ = st.InstalledWith(m)
 	if f := st.FactsOf(in.Digest); f != nil && in.Config == "" {
 		src.sample = f.IsSample()
@@ -45,10 +47,7 @@ func (src *loginSource) login(m *fleet.Machine) *types.Login {
 	if src == nil {
 		return nil
 	}
-	l := &types.Login{Address: reachableAt(m, src.task), Text: view.OwnLogin(src.config)}
-	if src.task != nil && src.task.CameUp != nil && !src.fixedAddress(m) {
-		l.Address = cmp.Or(src.task.CameUp.IP, l.Address)
-	}
+	l := &types.Login{Address: src.address(m), Text: view.OwnLogin(src.config), Fingerprints: fingerprints(src.hostKeys)}
 	if src.sample {
 		l.Text = view.SampleLogin
 	}
@@ -61,6 +60,16 @@ func (src *loginSource) login(m *fleet.Machine) *types.Login {
 		l.Text += " (the name of the user is not known)"
 	}
 	return l
+}
+
+func (src *loginSource) address(m *fleet.Machine) string {
+	if src.spec.Network != nil && src.spec.Network.OnlyIPv6() {
+		return cmp.Or(planner.StaticAddresses(src.spec.Network, m.ForPlanner())...)
+	}
+	if src.task != nil && src.task.CameUp != nil && !src.fixedAddress(m) {
+		return cmp.Or(src.task.CameUp.IP, reachableAt(m, src.task))
+	}
+	return reachableAt(m, src.task)
 }
 
 // fixedAddress reports whether the system has the address of the machine's record: it was given it, or

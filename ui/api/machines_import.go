@@ -48,6 +48,7 @@ func (s *Server) hostListRoutes() {
 		}
 		return &struct{ Body types.HostImport }{out}, nil
 	})
+	route(s, http.MethodGet, "/known-hosts", 200, auth.Viewer, "List the SSH host keys of installed machines", s.knownHosts)
 	route(s, http.MethodGet, "/machines/export", 200, auth.Viewer, "Export machines as a list, or for DHCP, DNS or Ansible", s.exportHosts)
 }
 

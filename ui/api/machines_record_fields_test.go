@@ -17,7 +17,7 @@ func sampleOf(f fleet.RecordField) string {
 	if f.Choices != nil {
 		return f.Choices[len(f.Choices)-1]
 	}
-	return cmp.Or(map[string]string{"address": "10.9.0.5/24", "gateway": "10.9.0.1", "bmc": "10.9.9.5"}[f.Key], "some-"+strings.ToLower(f.Name))
+	return cmp.Or(map[string]string{"address": "10.9.0.5/24", "gateway": "10.9.0.1", "bmc": "10.9.9.5", "address6": "2001:db8::5/64", "gateway6": "fe80::1"}[f.Key], "some-"+strings.ToLower(f.Name))
 }
 
 // withEveryField returns a node with the machine "full", whose record has the sample of each field.

@@ -182,7 +182,7 @@ func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
 	}
 	cmd.ID, cmd.PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
 	if a := in.Body.Approve; a != nil {
-		if err := cmp.Or(requirePlanHash(a.PlanHash), s.judge(m, cmd.Spec.Settings).refusal); err != nil {
+		if err := cmp.Or(requirePlanHash(a.PlanHash), s.refuseNewTask(cmd, m)); err != nil {
 			return nil, err
 		}
 		cmd.Approve = &fleet.Decision{PlanHash: a.PlanHash, Notes: a.Notes, By: who(ctx), ConfirmSerial: a.ConfirmSerial, Disks: a.Disks, CheckSerial: true, OverCap: a.OverCap}

@@ -344,7 +344,7 @@ describe('many machines', { concurrency: 2 }, () => {
   test('further networks are edited, and what is not touched stays', async (t) => {
     const node = await startNode({ machines: 0 });
     const storage = { cards: ['3', '4'], bond: '802.3ad', vlan: 20, label: 'storage-ip', prefix: 24, mtu: 9000, hash: 'layer3+4',
-      routes: [{ to: '10.2.0.0/16', via: '10.9.0.1', metric: 5, on_link: true }] };
+      routes: [{ to: '10.2.0.0/16', via: '10.9.0.1', metric: 5, on_link: true }], ipv6: { label: 'storage-ip6', prefix: 112, gateway: 'fe80::1' } };
     const network = { cards: ['1'], bond: '802.3ad', static: true, lacp_rate: 'fast', on_link: true, metric: 9, more: [{ vlan: 7, dhcp: true }, storage] };
     await node.api('presets/ceph', { network }, 'PUT');
     const page = await visit(t, node, '#/presets');
@@ -358,8 +358,9 @@ describe('many machines', { concurrency: 2 }, () => {
     await sees(page, '[id="w-network.more[1].vlan"]', 'already has VLAN 20');
     await inspect(page, 'networks');
     await page.fill('[id="f-network.more[1].vlan"]', '21');
+    await page.selectOption('[id="f-network.ipv6.only"]', 'beside');
     await page.keyboard.press('Enter');
     await sees(page, '[data-preset=ceph]', 'backup-ip');
-    assert.deepEqual((await node.api('presets/ceph')).network, { ...network, more: [storage, { vlan: 21, label: 'backup-ip' }] });
+    assert.deepEqual((await node.api('presets/ceph')).network, { ...network, ipv6: {}, more: [storage, { vlan: 21, label: 'backup-ip' }] });
   });
 });

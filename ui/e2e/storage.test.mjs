@@ -134,3 +134,13 @@ test('one install does without the mirror and the data disks of its preset', asy
   await page.waitForSelector('dialog', { state: 'detached' });
   assert.equal((await node.taskOf('m-2')).plan.also_erase, undefined);
 });
+
+test('an image’s page says on which machines it will come back', async (t) => {
+  const { page } = await visit(t, 3, '#/images/debian-13');
+  await page.waitForSelector('.image-fits tr:has-text("could not tell") a[href="#/m/m-3"]');
+  await inspect(page, '.image-fits', 'fits');
+  await page.getByLabel('Machines to compare').fill('disks<3');
+  await page.keyboard.press('Enter');
+  await page.waitForSelector('.image-fits a[href="#/m/m-3"]', { state: 'detached' });
+  await page.waitForSelector('.image-fits a[href="#/m/m-1"]');
+});

@@ -45,6 +45,8 @@ type Host struct {
 	BMC          string            `json:"bmc,omitempty"`
 	BMCUser      string            `json:"bmc_user,omitempty"`
 	BootsBy      string            `json:"boots_by,omitempty"`
+	Address6     string            `json:"address6,omitempty"`
+	Gateway6     string            `json:"gateway6,omitempty"`
 
 	// These are only written, and only to the formats that cannot be read.
 	ID, State, Reachable string `json:"-"`

@@ -143,6 +143,8 @@ type Machine struct {
 	BMCUser      string            `json:"bmc_user,omitempty"`
 	BMCPassword  *Reference        `json:"bmc_password,omitempty"`
 	BootsBy      string            `json:"boots_by,omitempty" doc:"network or virtual-media; it is only recorded"`
+	Address6     string            `json:"address6,omitempty" doc:"Its static IPv6 address, with or without a prefix length"`
+	Gateway6     string            `json:"gateway6,omitempty"`
 	Note         string            `json:"note,omitempty"`
 }
 

@@ -212,7 +212,9 @@ var newer = []string{
 	"fleet.CheckRequest.FirstBoot",
 	"fleet.Acceptance.Faults",
 	"fleet.Policy.RefuseConcerns",
-	"fleet.Record.BootsBy",
+	"fleet.Record.BootsBy", "fleet.Record.Address6", "fleet.Record.Gateway6", "settings.NetworkOptions.IPv6",
+	"wire.ImageFacts.CPULevel", "wire.ImageFacts.Drivers", "wire.ImageFacts.Initramfs", "wire.ImageFacts.Preparation",
+	"wire.Layout.KeepRoot", "wire.Layout.Fence", "wire.PCIDevice.Subsystem", "fleet.Installed.HostKeys",
 	"fleet.PowerRequest.CutBarred",
 }
 

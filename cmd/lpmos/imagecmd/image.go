@@ -49,7 +49,7 @@ func ImageCommand(node *cli.Node) *cobra.Command {
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return deleteImage(node, cmd, c, args)
 		})}
-	cmd.AddCommand(list, show, imageCatalog(node), imageImport(node), remove)
+	cmd.AddCommand(list, show, imageFits(node), imageCatalog(node), imageImport(node), remove)
 	return cmd
 }
 
@@ -168,6 +168,8 @@ func showImage(w io.Writer, i types.Image) {
 	if i.Facts != nil {
 		showFacts(w, i.Facts)
 	}
+	cli.OptionalRows(w, "lacks firmware", strings.Join(i.LacksFirmware, ", "))
+	cli.OptionalRows(w, "processor", i.Processor)
 	ShowCopies(w, i.Copies)
 	cli.Row(w, "used by", i.UsedBy)
 	cli.Row(w, "source", i.Source)

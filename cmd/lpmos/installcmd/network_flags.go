@@ -1,6 +1,7 @@
 package installcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,6 +18,8 @@ import (
 type networkFlags struct {
 	form         fleet.NetworkForm
 	routes, more []string
+	hasIPv6      bool
+	ipv6         fleet.FormIPv6
 }
 
 func (n *networkFlags) add(cmd *cobra.Command) {
@@ -33,6 +36,11 @@ func (n *networkFlags) add(cmd *cobra.Command) {
 	f.StringVar(&n.form.Gateway, "gateway", "", "`address` of the default gateway, with --static")
 	f.BoolVar(&n.form.OnLink, "on-link", false, "allow a gateway outside the prefix; a /32 does not need this")
 	f.IntVar(&n.form.Metric, "metric", 0, "`metric` of the default route")
+	f.BoolVar(&n.hasIPv6, "ipv6", false, "also configure the IPv6 address in each machine's record; the other flags for IPv6 imply this")
+	f.BoolVar(&n.ipv6.Only, "ipv6-only", false, "configure no IPv4 address")
+	f.StringVar(&n.ipv6.Label, "ipv6-label", "", "take the IPv6 address from the label with this `key`")
+	f.IntVar(&n.ipv6.Prefix, "ipv6-prefix", 0, "prefix `length` for IPv6 addresses without one (default 64)")
+	f.StringVar(&n.ipv6.Gateway, "ipv6-gateway", "", "`address` of the default gateway for IPv6")
 	f.StringSliceVar(&n.form.DNS, "dns", nil, "`addresses` of name servers")
 	f.StringArrayVar(&n.routes, "route", nil, "a `route`, such as '10.2.0.0/16 via 10.0.0.254 metric 50'; may be repeated")
 	f.StringArrayVar(&n.more, "network", nil, "a further `network`, such as 'card=3,4 bond=802.3ad vlan=20 label=storage-ip prefix=24'; may be repeated.\n"+
@@ -41,10 +49,11 @@ func (n *networkFlags) add(cmd *cobra.Command) {
 		"Its words are "+networkWords)
 }
 
-const networkWords = "card, bond, lacp-rate, hash, vlan, mtu, link-mtu, label, dhcp, prefix, gateway, on-link, metric, route=TO,via=ROUTER"
+const networkWords = "card, bond, lacp-rate, hash, vlan, mtu, link-mtu, label, dhcp, prefix, gateway, on-link, metric, route=TO,via=ROUTER, " +
+	"ipv6, ipv6-label, ipv6-prefix, ipv6-gateway"
 
 var networkFormFlags = []string{"card", "bond", "lacp-rate", "hash", "vlan", "mtu", "link-mtu", "static", "prefix", "gateway", "on-link", "metric",
-	"dns", "route", "network"}
+	"dns", "route", "network", "ipv6", "ipv6-only", "ipv6-label", "ipv6-prefix", "ipv6-gateway"}
 
 func networkFormGiven(cmd *cobra.Command) bool {
 	return slices.ContainsFunc(networkFormFlags, cmd.Flags().Changed)
@@ -75,6 +84,24 @@ func (n *networkFlags) apply(cmd *cobra.Command, to *fleet.NetworkForm) error {
 	setIfGiven(cmd, "dns", &to.DNS, n.form.DNS)
 	setIfGiven(cmd, "route", &to.Routes, routes)
 	setIfGiven(cmd, "network", &to.More, more)
+	return n.applyIPv6(cmd, to)
+}
+
+func (n *networkFlags) applyIPv6(cmd *cobra.Command, to *fleet.NetworkForm) error {
+	hasDetails, switchedOff := n.ipv6 != fleet.FormIPv6{}, cmd.Flags().Changed("ipv6") && !n.hasIPv6
+	switch {
+	case switchedOff && hasDetails:
+		return &cli.UsageError{Err: errors.New("--ipv6=false contradicts the other flags for IPv6")}
+	case switchedOff:
+		to.IPv6 = nil
+	case n.hasIPv6 || hasDetails || to.IPv6 != nil:
+		ipv6 := *cmp.Or(to.IPv6, &fleet.FormIPv6{})
+		setIfGiven(cmd, "ipv6-only", &ipv6.Only, n.ipv6.Only)
+		setIfGiven(cmd, "ipv6-label", &ipv6.Label, n.ipv6.Label)
+		setIfGiven(cmd, "ipv6-prefix", &ipv6.Prefix, n.ipv6.Prefix)
+		setIfGiven(cmd, "ipv6-gateway", &ipv6.Gateway, n.ipv6.Gateway)
+		to.IPv6 = &ipv6
+	}
 	return nil
 }
 
@@ -128,9 +155,12 @@ func parseRoute(text string) (r fleet.FormRoute, err error) {
 
 // parseNetwork reads a further network. Its words are the flags of the first one.
 func parseNetwork(text string) (n fleet.FormNetwork, err error) {
-	texts := map[string]*string{"bond": &n.Bond, "lacp-rate": &n.LACPRate, "hash": &n.Hash, "label": &n.Label, "gateway": &n.Gateway}
-	numbers := map[string]*int{"vlan": &n.VLAN, "mtu": &n.MTU, "link-mtu": &n.LinkMTU, "prefix": &n.Prefix, "metric": &n.Metric}
-	switches := map[string]*bool{"dhcp": &n.DHCP, "on-link": &n.OnLink}
+	var hasIPv6 bool
+	var ipv6 fleet.FormIPv6
+	texts := map[string]*string{"bond": &n.Bond, "lacp-rate": &n.LACPRate, "hash": &n.Hash, "label": &n.Label, "gateway": &n.Gateway,
+		"ipv6-label": &ipv6.Label, "ipv6-gateway": &ipv6.Gateway}
+	numbers := map[string]*int{"vlan": &n.VLAN, "mtu": &n.MTU, "link-mtu": &n.LinkMTU, "prefix": &n.Prefix, "metric": &n.Metric, "ipv6-prefix": &ipv6.Prefix}
+	switches := map[string]*bool{"dhcp": &n.DHCP, "on-link": &n.OnLink, "ipv6": &hasIPv6, "ipv6-only": &ipv6.Only}
 	seen := map[string]bool{}
 	for word := range strings.FieldsSeq(text) {
 		key, value, hasValue := strings.Cut(word, "=")
@@ -169,6 +199,9 @@ func parseNetwork(text string) (n fleet.FormNetwork, err error) {
 			return n, err
 		}
 		seen[key] = true
+	}
+	if hasIPv6 || ipv6 != (fleet.FormIPv6{}) {
+		n.IPv6 = &ipv6
 	}
 	return n, nil
 }

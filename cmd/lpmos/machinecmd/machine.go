@@ -79,7 +79,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 		"its model may have fast boots again."
 	release.Example = "  lpmos machine release web-01"
 	cmd.AddCommand(machineList(node), show, machineBoot(node), powercmd.MachineConsole(node), settle, release, machineAddress(node),
-		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node),
+		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node), machineKnownHosts(node),
 		consent.WithSelect(node, machineForget(node), "forget %s"), consent.WithSelect(node, protect, ""), consent.WithSelect(node, unprotect, "unprotect %s"),
 		installcmd.MachineErase(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), machineCheck(node), machineAccept(node))
 	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node), machineRecording(node))
@@ -222,6 +222,9 @@ func showMachine(w io.Writer, m types.Machine) {
 	}
 	if m.Login != nil {
 		cli.Row(w, "log in", m.Login.Text)
+		for _, fingerprint := range m.Login.Fingerprints {
+			cli.Row(w, "host key", fingerprint)
+		}
 	}
 	cli.Row(w, "reported", cli.When(m.ReportedAt))
 	if inv := m.Inventory; inv != nil {

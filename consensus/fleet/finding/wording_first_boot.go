@@ -2,6 +2,8 @@ package finding
 
 // aboutFirstBoot has the sentences about the network, user data and their variables.
 var aboutFirstBoot = Wording{
+	"agent_without_ipv6":                   "the agent that has last reported for machine {machine} is too old to give this system an IPv6 address|; netboot the machine again",
+	"cannot_report_over_ipv6":              "the system gets no IPv4 address, so it cannot tell a node that it is up, nor send its SSH host keys or the state of its disks",
 	"address_on_two_networks":              "machine {machine} would have the address {address} on networks {network} and {other_network}|; correct its label {label}",
 	"address_without_prefix":               "the address of machine {machine} has no prefix length|; write it like {address}/24, or set one for the network",
 	"bond_of_one_card":                     "card {card} becomes a bond of one card, because Talos cannot put a VLAN on a card that it finds by its MAC",
@@ -25,6 +27,8 @@ var aboutFirstBoot = Wording{
 	"no_address_label":                     "machine {machine} has no label {label}, which holds its address on a further network|; set it: lpmos machine set {machine} --label {label}=ADDRESS",
 	"no_gateway":                           "no gateway is set, so the system will reach only its own network",
 	"no_ignition_partition":                "image {image} has no partition {partition} with ext4 or btrfs to take the Ignition file|: use the publisher's image for bare metal, or install it with a profile",
+	"no_ipv6_address":                      "machine {machine} has no IPv6 address|; give it one: lpmos machine set {machine} --address6 ADDRESS",
+	"no_ipv6_host":                         "{value:.60q}[ in label {label}] of machine {machine} is not a host's IPv6 address|; write it as 2001:db8::5 or 2001:db8::5/64",
 	"no_link":                              "network card {card} has no link|; check its cable",
 	"no_name_server":                       "no DNS server is set, so the system will not resolve names",
 	"no_such_card":                         "machine {machine} has no network card {card}; it has {count}: {cards}",

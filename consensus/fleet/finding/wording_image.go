@@ -2,6 +2,7 @@ package finding
 
 // aboutImage has the sentences about an image on a machine, and its start.
 var aboutImage = Wording{
+	"agent_cannot_keep_root":     "the agent that has last reported is too old to prevent that|; netboot the machine again",
 	"approved_without_fast_boot": "the plan was approved without one",
 	"bios_may_start_old_system":  "the BIOS may start the old system on disk {name} ({disk}), which would then take the new name and keys|; put disk {system_disk} before it in the boot order",
 	"bios_may_start_other_disk":  "the BIOS may start the old system on disk {disk} in place of the new one on disk {system_disk}, and it would take the new name and keys|; do not reorder the disks in the BIOS, since the node starts a disk by its number; if the old system starts, remove its disk[, or empty it: lpmos machine erase {machine} {disk_flag} --method quick]",
@@ -31,6 +32,7 @@ var aboutImage = Wording{
 	"no_kexec_in_old_agent":      "its agent has been waiting since before the upgrade (netboot the machine again)",
 	"no_kexec_on_arm64":          "the agent's kernel for arm64 cannot start another one",
 	"no_loader_for_firmware":     "image {image} has no loader for this firmware, so its system would run only once",
+	"no_room_for_fence":          "only a GPT with a free entry can prevent that|; put the file /etc/growroot-disabled into image {image}",
 	"no_room_for_seed":           "image {image} has no room for first-boot data ({note}): the system gets no host name, keys or network settings, and will not report when it is up",
 	"no_uefi_loader":             "this machine boots with UEFI, and image {image} has no loader for it: it would not start unless its firmware can be set to BIOS (CSM)",
 	"nothing_grows":              "no partition grows: {note}",
@@ -41,6 +43,8 @@ var aboutImage = Wording{
 	"restarted_by_hand":          "somebody has to restart it, since it has no usable BMC",
 	"root_grows":                 "{partition} grows from {size} to {grown}",
 	"root_has_no_room":           "{partition} stays at {size}: the disk has no more room",
+	"root_is_fenced":             "a small, empty partition behind it ({label}) keeps the system from growing it|; delete that to let it grow",
+	"root_may_grow":              "{partition} is written with {size}, but the system may grow it when it starts: {because}",
 	"root_stays":                 "{partition} stays at {size}, as asked",
 	"same_image_stays":           "disk {name} ({disk}) holds an install of the same image, which may boot instead of the new one|; wipe or remove it",
 	"same_root_label":            "disk {name} ({disk}) has a file system labelled {label}, like the root of image {image}: a system that finds its root by label may mount the old one",

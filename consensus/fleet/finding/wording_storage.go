@@ -13,6 +13,8 @@ var aboutStorage = Wording{
 	"data_needs_cloud_init":         "data disks need cloud-init, and image {image} has none|; describe them in its own configuration, as user data",
 	"data_needs_nocloud":            "data disks need cloud-init, and none that reads NoCloud was found in image {image}|; use the publisher's cloud image",
 	"data_needs_seed":               "data disks need first-boot data, and image {image} has no room for it ({note})|; choose another image",
+	"cannot_be_mirrored":            "image {image} cannot be mirrored: {note}|; install it on one disk or on a RAID controller's volume, or choose another image",
+	"data_tools_cannot_be_added":    "image {image} lacks {tools} for the data disks at {mount}, and LPMOS cannot add any ({note})|; choose an image that has them",
 	"data_needs_tools":              "image {image} lacks {tools} for the data disks at {mount}|; add the tools with lpmos image prepare {image} --data",
 	"disk_unfit_for_data":           "disk {disk} of machine {machine} cannot be used for {mount}: {because}",
 	"disk_unfit_for_system":         "disk {disk} of machine {machine} cannot take image {image}: {because}",

@@ -285,6 +285,9 @@ func whyNotMounted(set wire.DataSet, img *planning.Image) *wire.Finding {
 			lacking = append(lacking, string(tool))
 		}
 	}
+	if len(lacking) > 0 && f.Preparation != nil && f.Preparation.NoPackages != "" {
+		return found("data_tools_cannot_be_added", "image", img.Name, "tools", strings.Join(lacking, " and "), "mount", set.Volumes[0].Mount, "note", f.Preparation.NoPackages)
+	}
 	if len(lacking) > 0 {
 		return found("data_needs_tools", "image", img.Name, "tools", strings.Join(lacking, " and "), "mount", set.Volumes[0].Mount)
 	}

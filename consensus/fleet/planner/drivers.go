@@ -9,21 +9,8 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
-// warnOfDrivers names the controllers that hide disks or ports from the agent, and so from the choice
-// of a disk. It also checks the image for the one driver that lacking does not look at.
-func warnOfDrivers(p *wire.Plan, inv *wire.Inventory, img *planning.Image) {
-	warn(p, withoutDriver(inv.WithoutDriver())...)
-	if img.Facts == nil || !slices.Contains(img.Facts.Lacks, "vmd") {
-		return
-	}
-	for _, d := range disksInUse(p) {
-		if behindVMD(inv, d.DiskID) {
-			warn(p, found("behind_vmd", "name", d.Name, "image", img.Name, "kernel", img.Facts.Kernel, "holds", d.holds))
-		}
-	}
-}
-
-// withoutDriver returns a finding about the storage controllers and one about the network controllers.
+// withoutDriver returns a finding about the storage controllers and one about the network controllers that
+// hide disks or ports from the agent.
 func withoutDriver(devices []wire.PCIDevice) (findings []*wire.Finding) {
 	var storage, network []string
 	for _, d := range devices {
@@ -53,17 +40,4 @@ func withDriverHint(err error, m *planning.Machine) error {
 // hiddenDisks says so if the machine has storage controllers without a driver.
 func hiddenDisks(m *planning.Machine) []*wire.Finding {
 	return withoutDriver(slices.DeleteFunc(m.Inventory.WithoutDriver(), wire.PCIDevice.Network))
-}
-
-// behindVMD reports whether the disk's path leads through Intel's Volume Management Device.
-func behindVMD(inv *wire.Inventory, id wire.DiskID) bool {
-	for _, d := range inv.Disks {
-		leadsToDisk := func(dev wire.PCIDevice) bool {
-			return dev.Driver == "vmd" && strings.Contains(d.Path, "pci-"+dev.Address+"-")
-		}
-		if d.ID() == id && slices.ContainsFunc(inv.PCI, leadsToDisk) {
-			return true
-		}
-	}
-	return false
 }

@@ -14,11 +14,8 @@ import (
 // model or BMC since an approval changes nothing, since the approval would be void.
 func planFastBoot(p *wire.Plan, in planning.Input) {
 	m, img, approved := in.Machine, in.Image, in.Approved
-	untrusted := loaderRefused(m.Inventory, img)
-	if untrusted != nil {
-		warn(p, found("secure_boot_refuses", "because", untrusted))
-	}
-	why := cmp.Or(untrusted, imageBarsFastBoot(p, img), machineBarsFastBoot(m, img))
+	// A system whose loader is refused would run once, and never start again.
+	why := cmp.Or(loaderRefused(m.Inventory, img), imageBarsFastBoot(p, img), machineBarsFastBoot(m, img))
 	if why == nil && (approved == nil || approved.FastBoot == nil) {
 		why = modelBarsFastBoot(in.Advice)
 	}
@@ -52,21 +49,6 @@ func canAskSystem(p *wire.Plan, m *planning.Machine, reach *planning.Reach) bool
 	}
 	at := AddressesOf(p, m.Inventory.NICs, m.AgentMAC)
 	return at.AsAgent && reach.Covers(reach.Agent) || slices.ContainsFunc(at.Static, reach.Covers)
-}
-
-// loaderRefused says why Secure Boot will not start the image's loader, or nil. After a fast boot, such a
-// system would run once and never start again.
-func loaderRefused(inv *wire.Inventory, img *planning.Image) *wire.Finding {
-	f := img.Facts
-	switch {
-	case !inv.Firmware.SecureBoot || f == nil || f.Entry == nil || !f.UEFI:
-		return nil
-	case len(f.LoaderSigners) == 0:
-		return found("loader_unsigned", "image", img.Name)
-	case !shareName(f.LoaderSigners, planning.Trusted) && !shareName(f.LoaderSigners, inv.BootKeys):
-		return found("loader_untrusted", "image", img.Name, "signers", strings.Join(f.LoaderSigners, ", "))
-	}
-	return nil
 }
 
 // imageBarsFastBoot says why no machine can start the image that way, or nil. A system that cannot report

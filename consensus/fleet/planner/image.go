@@ -35,9 +35,6 @@ func explainImage(p *wire.Plan, img *planning.Image) {
 	if f.Config == wire.ConfigCloudInit && !p.Layout.NoSeed {
 		note(p, defaultUser(f.User))
 	}
-	if f.Unchecked != "" {
-		note(p, found("drivers_unchecked", "image", img.Name, "note", f.Unchecked))
-	}
 }
 
 func defaultUser(user string) *wire.Finding {

@@ -13,7 +13,7 @@ import (
 )
 
 // layOut says what becomes of the image's partitions on the disk.
-func layOut(p *wire.Plan, want settings.Settings, img *planning.Image) {
+func layOut(p *wire.Plan, m *planning.Machine, want settings.Settings, img *planning.Image) {
 	f := img.Facts
 	if f == nil { // imported without facts, or a profile
 		p.Layout.GrowRoot = !want.KeepRoot
@@ -36,13 +36,42 @@ func layOut(p *wire.Plan, want settings.Settings, img *planning.Image) {
 	grown := wire.SeedStart(room, f.Table, p.Erase.LogicalSector) - root.StartBytes
 	switch {
 	case want.KeepRoot:
-		note(p, found("root_stays", "partition", partition(root), "size", plain.Bytes(root.SizeBytes)))
+		keepRoot(p, m, img, root)
 	case grown <= root.SizeBytes:
 		note(p, found("root_has_no_room", "partition", partition(root), "size", plain.Bytes(root.SizeBytes)))
 	default:
 		p.Layout.GrowRoot = true
 		p.Layout.Grow = &wire.Growth{Partition: root.Number, FromBytes: root.SizeBytes, ToBytes: grown}
 		note(p, found("root_grows", "partition", partition(root), "size", plain.Bytes(root.SizeBytes), "grown", plain.Bytes(grown)))
+	}
+}
+
+// keepRoot holds the partition's size against the system's own growing, or says that it cannot.
+func keepRoot(p *wire.Plan, m *planning.Machine, img *planning.Image, root wire.Partition) {
+	f, size := img.Facts, plain.Bytes(root.SizeBytes)
+	mayGrow := func(why *wire.Finding) {
+		warn(p, found("root_may_grow", "partition", partition(root), "size", size, "because", why))
+	}
+	growsEarly := f.Config != wire.ConfigNone // unless its initramfs shows otherwise
+	if f.Initramfs != nil {
+		growsEarly = f.Initramfs.GrowsRoot
+	}
+	needsFence := growsEarly || f.Config == wire.ConfigCloudInit && p.Layout.NoSeed
+	switch {
+	case f.Version == 0, f.IsSample():
+	case f.Var != 0 || planning.PlannedMirror(p) != nil: // growpart grows only a root on a plain partition
+	case m.Inventory.Version < wire.VersionKeepRoot:
+		mayGrow(found("agent_cannot_keep_root"))
+		return
+	case needsFence && (f.Table != "gpt" || p.Layout.NoSeed):
+		mayGrow(found("no_room_for_fence", "image", img.Name))
+		return
+	default:
+		p.Layout.KeepRoot, p.Layout.Fence = true, needsFence
+	}
+	note(p, found("root_stays", "partition", partition(root), "size", size))
+	if p.Layout.Fence {
+		note(p, found("root_is_fenced", "label", wire.FenceLabel))
 	}
 }
 
@@ -69,12 +98,6 @@ func doubts(m *planning.Machine, p *wire.Plan, img *planning.Image) (out []*wire
 	if f == nil {
 		return out
 	}
-	switch {
-	case inv.Firmware.Mode == "uefi" && !f.UEFI:
-		add(found("no_uefi_loader", "image", img.Name))
-	case inv.Firmware.Mode == "bios" && !f.BIOS:
-		add(found("no_bios_loader", "image", img.Name))
-	}
 	if label := rootLabel(f); label != "" {
 		for _, d := range p.Untouched {
 			same := func(part wire.Partition) bool { return part.FSLabel == label }
@@ -83,7 +106,7 @@ func doubts(m *planning.Machine, p *wire.Plan, img *planning.Image) (out []*wire
 			}
 		}
 	}
-	return append(out, lacking(inv, p, f, img)...)
+	return out
 }
 
 // rootLabel is the label of the image's root file system, if it is known.
@@ -96,77 +119,29 @@ func rootLabel(f *wire.ImageFacts) string {
 	return ""
 }
 
-// lacking names the drivers that the image's kernel would need on this machine and
-// does not have: kernels for clouds leave out most.
-func lacking(inv *wire.Inventory, p *wire.Plan, f *wire.ImageFacts, img *planning.Image) (out []*wire.Finding) {
-	lacks := func(driver string) bool { return driver != "" && slices.Contains(f.Lacks, driver) }
-	for _, d := range disksInUse(p) {
-		if driver := controller(inv, d.DiskID); lacks(driver) {
-			out = append(out, found("image_lacks_disk_driver", "image", img.Name, "kernel", f.Kernel, "name", d.Name, "driver", driver, "holds", d.holds))
-		}
-	}
-	var cards []string
-	works := false
-	for _, n := range inv.Cards() {
-		if lacks(n.Driver) {
-			cards = append(cards, n.Name+" ("+n.Driver+")")
-		} else if n.Link {
-			works = true
-		}
-	}
-	if len(cards) > 0 {
-		lack := found("image_lacks_card_driver", "image", img.Name, "kernel", f.Kernel, "cards", strings.Join(cards, ", "))
-		if !works {
-			lack = found("image_lacks_network", "image", img.Name, "kernel", f.Kernel, "cards", strings.Join(cards, ", "))
-		}
-		out = append(out, lack)
-	}
-	return out
-}
-
-// controller is the driver of what the disk is attached to.
-func controller(inv *wire.Inventory, id wire.DiskID) string {
-	for _, d := range inv.Disks {
-		if d.ID() != id {
-			continue
-		}
-		// "pci-0000:00:1f.2-ata-1" names the controller by its address; of several the
-		// last is the nearest to the disk.
-		driver := ""
-		for _, part := range strings.Split(d.Path, "-") {
-			for _, dev := range inv.PCI {
-				if dev.Address == part {
-					driver = dev.Driver
-				}
-			}
-		}
-		return driver
-	}
-	return ""
-}
-
 // diskInUse is a disk that the installed system has to find, and what for.
 type diskInUse struct {
 	wire.PlanDisk
-	holds string
+	holds  string
+	isData bool
 }
 
 func disksInUse(p *wire.Plan) (disks []diskInUse) {
 	if p.Storage == nil {
-		return []diskInUse{{p.Erase, "its root"}}
+		return []diskInUse{{p.Erase, "its root", false}}
 	}
 	for _, d := range planning.SystemDisksOf(p) {
 		holds := "its root"
 		if p.Storage.Mirror != nil {
 			holds = "that half of its mirror"
 		}
-		disks = append(disks, diskInUse{d, holds})
+		disks = append(disks, diskInUse{d, holds, false})
 	}
 	all := slices.Concat(p.AlsoErase, p.Untouched)
 	for _, set := range p.Storage.Data {
 		for _, part := range set.Parts {
 			at := slices.IndexFunc(all, func(d wire.PlanDisk) bool { return d.DiskID == part.Disk })
-			disks = append(disks, diskInUse{all[at], "that data disk"})
+			disks = append(disks, diskInUse{all[at], "that data disk", true})
 		}
 	}
 	return disks

@@ -20,6 +20,8 @@ func checkMirrorImage(img *planning.Image) error {
 		return checkMirrorBySystem(img)
 	case img.Facts != nil && img.Facts.MirrorReady:
 		return nil
+	case img.Facts != nil && img.Facts.Preparation != nil && img.Facts.Preparation.NoMirror != "":
+		return invalid("mirror", found("cannot_be_mirrored", "image", img.Name, "note", img.Facts.Preparation.NoMirror))
 	case img.Facts != nil && img.Facts.NoMirror != "":
 		why = found("import_found", "note", img.Facts.NoMirror)
 	case img.Facts != nil:

@@ -22,6 +22,10 @@ type plannedNetwork struct {
 
 // planNetwork works out the network of a machine that has reported.
 func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Image) (p plannedNetwork, err error) {
+	agentIsTooOld := m.OldAgentWaits || img.System() == wire.ConfigCoreOS && m.Inventory.Version < wire.VersionIPv6
+	if f.HasIPv6() && agentIsTooOld {
+		return p, conflict(found("agent_without_ipv6", "machine", m.Name))
+	}
 	networks := networksOf(f, m)
 	macs, nics := make([][]string, len(networks)), make([][]wire.NIC, len(networks))
 	for place, n := range networks {
@@ -56,7 +60,10 @@ func planNetwork(f *settings.NetworkForm, m *planning.Machine, img *planning.Ima
 	if f.Static && !p.hasDefaultRoute() {
 		p.warnings = append(p.warnings, found("no_gateway"))
 	}
-	if f.Static && len(m.DNS)+len(f.DNS) == 0 && !slices.ContainsFunc(p.links, usesDHCP) {
+	if f.HasIPv6() && !slices.ContainsFunc(p.links, hasIPv4) {
+		p.warnings = append(p.warnings, found("cannot_report_over_ipv6"))
+	}
+	if (f.Static || f.OnlyIPv6()) && len(m.DNS)+len(f.DNS) == 0 && !slices.ContainsFunc(p.links, usesDHCP) {
 		p.warnings = append(p.warnings, found("no_name_server"))
 	}
 	p.warnings = append(p.warnings, droppedParts(p.links, img)...)
@@ -68,11 +75,18 @@ func errFormOn(m *planning.Machine, err error) error {
 	return conflict(found("networks_do_not_fit", "machine", m.Name, "error", err))
 }
 
-// networksOf is Networks with the gateway of the machine's record.
+// networksOf is Networks with the gateways of the machine's record.
 func networksOf(f *settings.NetworkForm, m *planning.Machine) []settings.FormNetwork {
 	networks := f.Networks()
 	if f.Static {
 		networks[0].Gateway = cmp.Or(m.Gateway, f.Gateway)
+	}
+	for i, n := range networks {
+		if n.IPv6 != nil && n.IPv6.Label == "" {
+			own := *n.IPv6
+			own.Gateway = cmp.Or(m.Gateway6, own.Gateway)
+			networks[i].IPv6 = &own
+		}
 	}
 	return networks
 }
@@ -153,6 +167,10 @@ func isBond(l wire.Link) bool   { return l.Bond != nil }
 func isVLAN(l wire.Link) bool   { return l.VLAN != nil }
 func usesDHCP(l wire.Link) bool { return l.DHCP }
 
+func hasIPv4(l wire.Link) bool {
+	return l.DHCP || slices.ContainsFunc(l.Addresses, func(address string) bool { return !strings.Contains(address, ":") })
+}
+
 func linksWhere(links []wire.Link, is func(wire.Link) bool) []wire.Link {
 	return slices.DeleteFunc(slices.Clone(links), func(l wire.Link) bool { return !is(l) })
 }
@@ -173,20 +191,22 @@ func addressingOf(f *settings.NetworkForm, m *planning.Machine) ([]wire.Link, er
 	taken := map[netip.Addr]int{}
 	for place, n := range networks {
 		link := wire.Link{DHCP: n.DHCP, DHCPMetric: n.DHCPMetric(place)}
-		var address netip.Prefix
-		var err error
-		if n.IsStatic(place) {
-			address, err = addressOf(n, m)
-			if err != nil {
-				return nil, err
+		addresses, err := addressesOn(n, place, m)
+		if err != nil {
+			return nil, err
+		}
+		for _, address := range addresses {
+			label := n.Label
+			if address.Addr().Is6() {
+				label = cmp.Or(n.IPv6.Label, "address6")
 			}
 			if other, isTaken := taken[address.Addr()]; isTaken {
-				return nil, conflict(found("address_on_two_networks", "machine", m.Name, "address", address.Addr(), "network", other+1, "other_network", place+1, "label", n.Label))
+				return nil, conflict(found("address_on_two_networks", "machine", m.Name, "address", address.Addr(), "network", other+1, "other_network", place+1, "label", label))
 			}
 			taken[address.Addr()] = place
-			link.Addresses = []string{address.String()}
+			link.Addresses = append(link.Addresses, address.String())
 		}
-		link.Routes, err = routesFrom(n, m, address)
+		link.Routes, err = routesFrom(n, m, addresses)
 		if err != nil {
 			return nil, err
 		}
@@ -202,7 +222,41 @@ func addressingOf(f *settings.NetworkForm, m *planning.Machine) ([]wire.Link, er
 	return links, nil
 }
 
-// addressOf returns the machine's address on a static network.
+// addressesOn returns the static addresses that the machine has on a network, and an error if it lacks one.
+func addressesOn(n settings.FormNetwork, place int, m *planning.Machine) (addresses []netip.Prefix, lacking error) {
+	add := func(address netip.Prefix, err error) {
+		lacking = cmp.Or(lacking, err)
+		if err == nil {
+			addresses = append(addresses, address)
+		}
+	}
+	if n.IsStatic(place) {
+		add(addressOf(n, m))
+	}
+	if n.IPv6 != nil {
+		add(address6Of(n.IPv6, m))
+	}
+	return addresses, lacking
+}
+
+func address6Of(form *settings.FormIPv6, m *planning.Machine) (netip.Prefix, error) {
+	text := m.Address6
+	if form.Label != "" {
+		text = m.Labels[form.Label]
+	}
+	address, isHost := settings.ParseHost6(text, cmp.Or(form.Prefix, 64))
+	switch {
+	case text == "" && form.Label != "":
+		return address, conflict(found("no_address_label", "machine", m.Name, "label", form.Label))
+	case text == "":
+		return address, conflict(found("no_ipv6_address", "machine", m.Name))
+	case !isHost:
+		return address, conflict(found("no_ipv6_host", "machine", m.Name, "label", form.Label, "value", text))
+	}
+	return address, nil
+}
+
+// addressOf returns the machine's IPv4 address on a static network.
 func addressOf(n settings.FormNetwork, m *planning.Machine) (netip.Prefix, error) {
 	if n.Label != "" {
 		return addressInLabel(n, m)
@@ -242,15 +296,22 @@ func addressInLabel(n settings.FormNetwork, m *planning.Machine) (netip.Prefix, 
 	return address, nil
 }
 
-// routesFrom returns the network's routes for a machine with that address, which is not valid with DHCP.
+// routesFrom returns the network's routes for a machine with those static addresses.
 // A gateway outside the prefix is most often a typing error, so it takes a /32 or the word on-link.
-func routesFrom(n settings.FormNetwork, m *planning.Machine, address netip.Prefix) (routes []wire.LinkRoute, err error) {
+func routesFrom(n settings.FormNetwork, m *planning.Machine, addresses []netip.Prefix) (routes []wire.LinkRoute, err error) {
 	for _, r := range n.AllRoutes() {
 		via, _ := netip.ParseAddr(r.Via) // checked with the form or the record
-		outside := address.IsValid() && !address.Contains(via)
+		var address netip.Prefix         // not valid with DHCP
+		for _, own := range addresses {
+			if own.Addr().Is6() == via.Is6() {
+				address = own
+			}
+		}
+		isOnEveryLink := via.Is6() && via.IsLinkLocalUnicast()
+		outside := address.IsValid() && !address.Contains(via) && !isOnEveryLink
 		mayBeOutside := r.OnLink || address.IsSingleIP()
 		switch {
-		case via == address.Addr(), outside && !settings.IsRouter(via):
+		case via == address.Addr(), outside && !settings.IsRouter(via) && !settings.IsRouter6(via):
 			return nil, conflict(found("gateway_unreachable", "machine", m.Name, "gateway", via, "address", address))
 		case outside && !mayBeOutside:
 			return nil, conflict(found("gateway_outside_prefix", "machine", m.Name, "gateway", via, "address", address))
@@ -267,10 +328,8 @@ func StaticAddresses(f *settings.NetworkForm, m *planning.Machine) (addresses []
 		return nil
 	}
 	for place, n := range f.Networks() {
-		if !n.IsStatic(place) {
-			continue
-		}
-		if address, err := addressOf(n, m); err == nil {
+		own, _ := addressesOn(n, place, m)
+		for _, address := range own {
 			addresses = append(addresses, address.Addr().String())
 		}
 	}

@@ -287,3 +287,29 @@ func checkNetworkd(r rendered, l wire.Link) {
 	r.drops(file, "bond=")
 	r.drops(file, "vlan=")
 }
+
+func TestRenderersTakeIPv6(t *testing.T) {
+	testkit.Need(t, "cloud-init", "/lib/netplan/generate")
+	for _, ipv4 := range []string{"dhcp", "static", "none"} {
+		m, dir := sixCards(), t.TempDir()
+		m.Address6, m.DNS = "2001:db8::5", []string{"2001:db8::53"}
+		form := &settings.NetworkForm{Static: ipv4 == "static"}
+		form.IPv6 = &settings.FormIPv6{Gateway: "fe80::1", Only: ipv4 == "none"}
+		form.Routes = []settings.FormRoute{{To: "fd00:9::/48", Via: "fd00:1::1", OnLink: true}}
+		if err := os.WriteFile(dir+"/network-config", []byte(networkYAML(LinksOn(form, m))), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		out, err := exec.Command("sh", "-ec", `/usr/bin/python3 -B testdata/net_convert.py "$0"; /lib/netplan/generate --root-dir "$0/netplan"`, dir).CombinedOutput()
+		if err != nil || strings.Contains(string(out), "WARNING") {
+			t.Fatalf("%s: %v\n%s", ipv4, err, out)
+		}
+		for _, renderer := range []string{"netplan/run", "eni", "sysconfig", "network-manager", "networkd"} {
+			written := fmt.Sprint(readRendered(t, dir+"/"+renderer).files)
+			for _, want := range []string{"2001:db8::5/64", "fe80::1", "fd00:9::/48", "2001:db8::53"} {
+				if !strings.Contains(written, want) {
+					t.Errorf("with IPv4 %s, %s lacks %s:\n%s", ipv4, renderer, want, written)
+				}
+			}
+		}
+	}
+}

@@ -41,7 +41,7 @@ vlans:
 		address, want string
 	}{
 		{settings.NetworkForm{Cards: []string{"1", "2"}, Bond: "802.3ad", VLAN: 100, Static: true, Prefix: 24, Gateway: "192.0.2.1", DNS: []string{"192.0.2.53"}}, "192.0.2.5", bonded},
-		{settings.NetworkForm{}, "", "00:01\"}\n    dhcp4: true\n[]"},
+		{settings.NetworkForm{}, "", "00:01\"}\n    dhcp4: true\n    dhcp-identifier: mac\n[]"},
 		{settings.NetworkForm{Cards: []string{"525400000002"}}, "", "00:02\"}\n    dhcp4"},
 		{settings.NetworkForm{Cards: []string{"3"}}, "", "has no network card 3; it has 2 cards"},
 		{settings.NetworkForm{Cards: []string{"eth0"}}, "", "give boot, a place"},

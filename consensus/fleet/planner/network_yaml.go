@@ -48,7 +48,7 @@ func addressingYAML(l wire.Link) (config string) {
 		config += fmt.Sprintf("    mtu: %d\n", l.MTU)
 	}
 	if l.DHCP {
-		config += "    dhcp4: true\n"
+		config += "    dhcp4: true\n    dhcp-identifier: mac\n" // as the agent did, so that the address stays
 	}
 	if l.DHCPMetric != 0 {
 		config += fmt.Sprintf("    dhcp4-overrides: {route-metric: %d}\n", l.DHCPMetric)
@@ -75,6 +75,11 @@ func routesYAML(routes []wire.LinkRoute) []string {
 	var toGateways, others []string
 	for _, r := range routes {
 		route := fmt.Sprintf("to: %s, via: %q", r.To, r.Via)
+		toGateway := fmt.Sprintf(`{to: %s/32, via: "0.0.0.0", scope: link}`, r.Via)
+		if strings.Contains(r.Via, ":") {
+			route = fmt.Sprintf("to: %q, via: %q", r.To, r.Via)
+			toGateway = fmt.Sprintf(`{to: "%s/128", via: "::", scope: link}`, r.Via)
+		}
 		if r.Metric != 0 {
 			route += fmt.Sprint(", metric: ", r.Metric)
 		}
@@ -82,7 +87,6 @@ func routesYAML(routes []wire.LinkRoute) []string {
 			route += ", on-link: true"
 		}
 		others = append(others, "{"+route+"}")
-		toGateway := fmt.Sprintf(`{to: %s/32, via: "0.0.0.0", scope: link}`, r.Via)
 		if r.OnLink && !slices.Contains(toGateways, toGateway) {
 			toGateways = append(toGateways, toGateway)
 		}

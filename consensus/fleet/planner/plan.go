@@ -90,6 +90,7 @@ func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 	}
 	growVolumes(&p, m, img)
 	addOldSeeds(&p, m, img)
+	addOutlook(&p, m, spec.Settings, img)
 	if spec.FastBoot {
 		planFastBoot(&p, in)
 	}
@@ -124,7 +125,7 @@ func planDisks(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan, 
 	if err != nil {
 		return p, withDriverHint(err, m)
 	}
-	warnOfDrivers(&p, m.Inventory, img)
+	warn(&p, withoutDriver(m.Inventory.WithoutDriver())...)
 	if m.EveryBoot != "" {
 		warn(&p, found("every_boot_ends", "profile", m.EveryBoot))
 	}
@@ -172,7 +173,7 @@ func planInstall(m *planning.Machine, spec spec, img *planning.Image) (wire.Plan
 	note(&p, chosen.notes...)
 	warn(&p, chosen.warnings...)
 	chosen.addTo(&p)
-	layOut(&p, spec.Settings, img)
+	layOut(&p, m, spec.Settings, img)
 	if spec.EraseOthers != "" {
 		if err := emptyOthers(&p, m, spec.EraseOthers, chosen); err != nil {
 			return wire.Plan{}, err

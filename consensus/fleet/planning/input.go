@@ -36,6 +36,11 @@ type Reinstall struct {
 
 // Digest names the version of everything that a plan rests on.
 func (in Input) Digest() string {
+	if in.Image != nil && in.Image.Facts != nil && in.Image.Facts.Drivers != nil {
+		img := *in.Image
+		img.Facts = img.Facts.WithoutDrivers() // they follow from its digest and the facts' version
+		in.Image = &img
+	}
 	h := sha256.New()
 	_ = json.NewEncoder(h).Encode(in) // the state and the log hold the same values as JSON
 	if in.Approved != nil {
@@ -64,6 +69,9 @@ type Machine struct {
 	Address string            `json:"address,omitempty"` // 10.0.0.5, or 10.0.0.5/24
 	Gateway string            `json:"gateway,omitempty"`
 	DNS     []string          `json:"dns,omitempty"`
+	// Address6 and Gateway6 are the same for IPv6.
+	Address6 string `json:"address6,omitempty"`
+	Gateway6 string `json:"gateway6,omitempty"`
 	// AddressCard is the MAC that Address belongs to, and Leased the address that this card keeps from a lease.
 	AddressCard string `json:"address_card,omitempty"`
 	Leased      string `json:"leased,omitempty"`

@@ -51,9 +51,12 @@ type NetworkOptions struct {
 	OnLink   bool        `json:"on_link,omitempty" doc:"The gateway may be outside the prefix. A /32 needs no such permission"`
 	Metric   int         `json:"metric,omitempty" doc:"Of the default route through the gateway, or of the routes from DHCP"`
 	Routes   []FormRoute `json:"routes,omitempty"`
+
+	// This needs level 5.
+	IPv6 *FormIPv6 `json:"ipv6,omitempty" doc:"Gives each machine a static IPv6 address"`
 }
 
-// FormRoute is an IPv4 route.
+// FormRoute is a route. One for IPv6 needs FormIPv6.
 type FormRoute struct {
 	To     string `json:"to" doc:"A network, an address, or default"`
 	Via    string `json:"via"`
@@ -70,7 +73,7 @@ func (f *NetworkForm) HasOptions() bool {
 
 // Networks lists the first network and the further ones.
 func (f *NetworkForm) Networks() []FormNetwork {
-	first := FormNetwork{Cards: f.Cards, Bond: f.Bond, VLAN: f.VLAN, DHCP: !f.Static, Prefix: f.Prefix, Gateway: f.Gateway, NetworkOptions: f.NetworkOptions}
+	first := FormNetwork{Cards: f.Cards, Bond: f.Bond, VLAN: f.VLAN, DHCP: !f.Static && !f.OnlyIPv6(), Prefix: f.Prefix, Gateway: f.Gateway, NetworkOptions: f.NetworkOptions}
 	return append([]FormNetwork{first}, f.More...)
 }
 
@@ -90,9 +93,12 @@ func (f *NetworkForm) Check() error {
 	if len(f.More) >= maxFormNetworks {
 		return refusal.Field("network.more", "there are %d networks; the limit is %d", len(f.More)+1, maxFormNetworks)
 	}
+	if f.OnlyIPv6() && (f.Static || f.Gateway != "" || f.Prefix != 0) {
+		return refusal.Field("network.ipv6.only", "a network with IPv6 alone has no static IPv4 address, gateway or prefix length")
+	}
 	networks := f.Networks()
 	for place, n := range networks {
-		if err := cmp.Or(n.checkBond(place), n.checkAddressing(place), n.checkCards(place), n.checkOptions(place), n.checkRoutes(place)); err != nil {
+		if err := cmp.Or(n.checkBond(place), n.checkAddressing(place), n.checkCards(place), n.checkOptions(place), n.checkIPv6(place), n.checkRoutes(place)); err != nil {
 			return err
 		}
 	}
@@ -140,9 +146,9 @@ func errBondMode(place int) error {
 	return networkFault(place, "bond", "a bond of several cards needs one of these modes: %s", strings.Join(bondModes, ", "))
 }
 
-// IsStatic reports whether the machine's record or a label gives the network its address.
+// IsStatic reports whether the machine's record or a label gives the network its IPv4 address.
 func (n FormNetwork) IsStatic(place int) bool {
-	return n.Label != "" || (place == 0 && !n.DHCP)
+	return n.Label != "" || (place == 0 && !n.DHCP && !n.OnlyIPv6())
 }
 
 func (n FormNetwork) checkAddressing(place int) error {
@@ -216,7 +222,7 @@ func plainCard(rule string) string {
 
 func (n FormNetwork) checkOptions(place int) error {
 	isMTU := func(mtu int) bool { return mtu == 0 || (mtu >= minMTU && mtu <= maxMTU) }
-	hasDefaultRoute := place == 0 || n.DHCP || n.Gateway != ""
+	hasDefaultRoute := place == 0 || n.DHCP || n.Gateway != "" || n.IPv6 != nil
 	switch {
 	case !isMTU(n.MTU):
 		return networkFault(place, "mtu", "MTU %d: use a number from %d to %d", n.MTU, minMTU, maxMTU)
@@ -230,7 +236,7 @@ func (n FormNetwork) checkOptions(place int) error {
 		return networkFault(place, "metric", "metric %d: use a number from 0 to %d", n.Metric, maxMetric)
 	case n.Metric != 0 && !hasDefaultRoute:
 		return networkFault(place, "metric", "a metric needs a gateway or DHCP; other routes have their own")
-	case n.OnLink && (n.DHCP || !hasDefaultRoute):
+	case n.OnLink && n.IPv6 == nil && (n.DHCP || !hasDefaultRoute):
 		return networkFault(place, "on_link", "on-link needs a static address and a gateway")
 	}
 	return nil
@@ -243,15 +249,21 @@ func (n FormNetwork) checkRoutes(place int) error {
 	for _, r := range n.Routes {
 		to := r.Destination()
 		via, _ := netip.ParseAddr(r.Via)
+		isIPv6 := n.IPv6 != nil && to.Addr().Is6()
 		switch {
-		case !to.Addr().Is4():
+		case !isIPv6 && to.Addr().Is6():
+			return networkFault(place, "routes", "route to %.50q: give an IPv4 network such as 10.2.0.0/16, or give the network an IPv6 address", r.To)
+		case !to.IsValid():
 			return networkFault(place, "routes", "route to %.50q: give an IPv4 network such as 10.2.0.0/16, or default", r.To)
 		case to != to.Masked():
 			return networkFault(place, "routes", "route to %s: write the network as %s", to, to.Masked())
-		case !IsRouter(via):
+		case isIPv6 && !IsRouter6(via):
+			return networkFault(place, "routes", "route to %s: %.50q is not a router's IPv6 address; write it as %[1]s via fe80::1", r.To, r.Via)
+		case !isIPv6 && !IsRouter(via):
 			return networkFault(place, "routes", "route to %s: %.50q is not a router's IPv4 address; write it as %[1]s via 10.0.0.1", r.To, r.Via)
 		case r.Metric < 0 || r.Metric > maxMetric:
 			return networkFault(place, "routes", "route to %s: use a metric from 0 to %d", r.To, maxMetric)
+		case isIPv6:
 		case !n.DHCP && !n.IsStatic(place):
 			return networkFault(place, "routes", "the route to %s needs an address: use DHCP, or name the label that holds one", r.To)
 		case r.OnLink && n.DHCP:
@@ -268,8 +280,12 @@ const DefaultRoute = "0.0.0.0/0"
 func (r FormRoute) Destination() netip.Prefix {
 	text := r.To
 	switch {
+	case text == "default" && strings.Contains(r.Via, ":"):
+		text = DefaultRoute6
 	case text == "default":
 		text = DefaultRoute
+	case !strings.Contains(text, "/") && strings.Contains(text, ":"):
+		text += "/128"
 	case !strings.Contains(text, "/"):
 		text += "/32"
 	}
@@ -277,12 +293,15 @@ func (r FormRoute) Destination() netip.Prefix {
 	return to
 }
 
-// AllRoutes are the route through the gateway, if there is one, and the others.
-func (n FormNetwork) AllRoutes() []FormRoute {
-	if n.Gateway == "" {
-		return n.Routes
+// AllRoutes are those through its gateways, and the others.
+func (n FormNetwork) AllRoutes() (routes []FormRoute) {
+	if n.Gateway != "" {
+		routes = append(routes, FormRoute{To: DefaultRoute, Via: n.Gateway, Metric: n.Metric, OnLink: n.OnLink})
 	}
-	return append([]FormRoute{{To: DefaultRoute, Via: n.Gateway, Metric: n.Metric, OnLink: n.OnLink}}, n.Routes...)
+	if n.IPv6 != nil && n.IPv6.Gateway != "" {
+		routes = append(routes, FormRoute{To: DefaultRoute6, Via: n.IPv6.Gateway, Metric: n.Metric, OnLink: n.OnLink})
+	}
+	return append(routes, n.Routes...)
 }
 
 // DHCPMetric is the metric of the routes that the network gets by DHCP; 0 leaves it to the system. Those
@@ -314,7 +333,7 @@ func CheckDistinctRoutes(networks []FormNetwork) error {
 			switch {
 			case seen[k] == "":
 				seen[k] = r.Via
-			case k.to == DefaultRoute:
+			case k.to == DefaultRoute || k.to == DefaultRoute6:
 				return networkFault(place, "metric", "two default routes have metric %d, via %s and via %s; give one a higher metric, or route only some networks through it", r.Metric, seen[k], r.Via)
 			default:
 				return networkFault(place, "routes", "two routes to %s have metric %d, via %s and via %s; give one a higher metric", k.to, r.Metric, seen[k], r.Via)

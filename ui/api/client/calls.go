@@ -158,6 +158,18 @@ func (c *Client) SetPolicy(ctx context.Context, p types.PolicyRequest) (types.Er
 	return call[types.ErasePolicy](ctx, c, http.MethodPut, "policy", nil, p)
 }
 
+// ImageFits says on which of the machines that match a filter an image will come back.
+func (c *Client) ImageFits(ctx context.Context, name, filter string) (fits types.ImageFits, err error) {
+	err = c.request(ctx, http.MethodGet, segment("images", name)+"/fits", nonEmpty(map[string]string{"select": filter}), nil, &fits)
+	return fits, err
+}
+
+// KnownHosts returns the SSH host keys of the installed machines that match a filter.
+func (c *Client) KnownHosts(ctx context.Context, filter string) (hosts types.KnownHosts, err error) {
+	err = c.request(ctx, http.MethodGet, "known-hosts", nonEmpty(map[string]string{"select": filter}), nil, &hosts)
+	return hosts, err
+}
+
 // Images lists every image.
 func (c *Client) Images(ctx context.Context) ([]types.Image, error) {
 	l, err := get[types.ImageList](ctx, c, "images")

@@ -33,5 +33,24 @@ type Image struct {
 	FastBoot    string           `json:"fast_boot,omitempty" doc:"Whether it can be started by a fast boot, in words"`
 	Copies      *Copies          `json:"copies,omitempty" doc:"Which nodes have it; not on the socket, whose cluster frames say the same"`
 
+	LacksFirmware []string `json:"lacks_firmware,omitempty" doc:"The drivers that it has without the firmware files that they depend on"`
+	Processor     string   `json:"processor,omitempty" doc:"The level that it needs, such as x86-64-v3; absent if any will do"`
+
 	Origin *fleet.ImageOrigin `json:"origin,omitempty" doc:"Only if it came from the catalogue"`
+}
+
+// ImageFits says on which machines an image will come back.
+type ImageFits struct {
+	Image    string     `json:"image"`
+	Machines []ImageFit `json:"machines" doc:"Those on which it will not come first"`
+	WhyNone  string     `json:"why_none,omitempty" doc:"Why the filter matches no machine"`
+}
+
+// ImageFit is the verdict for one machine.
+type ImageFit struct {
+	MachineID string `json:"machine_id"`
+	Name      string `json:"name"`
+	Verdict   string `json:"verdict" enum:"will_come_back,will_not_come_back,could_not_tell"`
+	Why       string `json:"why,omitempty" doc:"The reasons, in words"`
+	WayOn     string `json:"way_on,omitempty" doc:"The part of them that says what to do"`
 }

@@ -5,4 +5,19 @@ type Login struct {
 	User    string `json:"user,omitempty" doc:"Absent if it is not known, or there is none"`
 	Address string `json:"address,omitempty"`
 	Text    string `json:"text" doc:"The ssh command, or why there is none"`
+
+	Fingerprints []string `json:"fingerprints,omitempty" doc:"Of the SSH host keys that its first boot has reported, each after the key's type"`
+}
+
+// KnownHosts are the SSH host keys of installed machines.
+type KnownHosts struct {
+	Machines []KnownHost `json:"machines"`
+	WhyNone  string      `json:"why_none,omitempty" doc:"Why the filter matches no machine"`
+}
+
+// KnownHost is one of them.
+type KnownHost struct {
+	Name  string   `json:"name"`
+	Hosts []string `json:"hosts" doc:"Its names and addresses"`
+	Keys  []string `json:"keys,omitempty" doc:"Absent if it has reported none"`
 }

@@ -23,6 +23,8 @@ type MachineRecord struct {
 	BMC          *string           `json:"bmc,omitempty" doc:"The address of its BMC; for admins only"`
 	BMCUser      *string           `json:"bmc_user,omitempty"`
 	BootsBy      *string           `json:"boots_by,omitempty" doc:"network or virtual-media; it is only recorded"`
+	Address6     *string           `json:"address6,omitempty" doc:"Its static IPv6 address, with or without a prefix length"`
+	Gateway6     *string           `json:"gateway6,omitempty"`
 
 	BMCPassword hostlist.Password `json:"-"` // only lists bring one
 }

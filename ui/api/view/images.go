@@ -1,6 +1,11 @@
 package view
 
-import "github.com/lpmos/lpmos/agent/wire"
+import (
+	"fmt"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
+)
 
 // imageFastBoot says whether an image can be started by a fast boot. It is empty if nobody has looked.
 func imageFastBoot(f *wire.ImageFacts) string {
@@ -32,8 +37,29 @@ func mirrorText(f *wire.ImageFacts) string {
 		return "not possible: Flatcar starts from one disk only"
 	case f.Config.Talos():
 		return "not from an image: Talos has to install itself on it, with a profile"
+	case f.Preparation != nil && f.Preparation.NoMirror != "" && f.OS != "":
+		return "not ready: it cannot be mirrored, because " + f.Preparation.NoMirror
 	case f.NoMirror != "":
 		return "not ready: " + f.NoMirror
 	}
 	return ""
+}
+
+func lacksFirmware(f *wire.ImageFacts) (drivers []string) {
+	if f == nil {
+		return nil
+	}
+	for _, d := range f.Drivers {
+		if d.LacksFirmware != "" {
+			drivers = append(drivers, d.Name)
+		}
+	}
+	return drivers
+}
+
+func processorText(f *wire.ImageFacts) string {
+	if f == nil || planner.CPULevelOf(f) < 2 {
+		return ""
+	}
+	return fmt.Sprint("x86-64-v", planner.CPULevelOf(f))
 }

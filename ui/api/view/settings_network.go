@@ -53,6 +53,8 @@ func NetworkLines(form *fleet.NetworkForm) (lines []string) {
 		switch {
 		case n.DHCP:
 			text = "DHCP"
+		case n.IPv6 != nil && !n.IsStatic(place):
+			text = "no IPv4"
 		case place == 0:
 			text = "static"
 		case n.Label != "":
@@ -76,6 +78,12 @@ func NetworkLines(form *fleet.NetworkForm) (lines []string) {
 		add(n.Gateway != "" || n.OnLink, ", gateway ", cmp.Or(n.Gateway, "of the record"))
 		add(n.OnLink, " on-link")
 		add(n.Metric != 0, ", metric ", n.Metric)
+		if n.IPv6 != nil {
+			add(n.IPv6.Label == "", ", static IPv6")
+			add(n.IPv6.Label != "", ", IPv6 from label ", n.IPv6.Label)
+			add(n.IPv6.Prefix != 0, " /", n.IPv6.Prefix)
+			add(n.IPv6.Gateway != "", ", gateway ", n.IPv6.Gateway)
+		}
 		for _, r := range n.Routes {
 			add(true, ", route ", r.To, " via ", r.Via)
 			add(r.Metric != 0, " metric ", r.Metric)
@@ -132,6 +140,7 @@ func networkParts(set fleet.Settings) (parts []string) {
 		add(n.VLAN != 0, "VLAN ", n.VLAN)
 		add(place == 0 && form.Static, "a static address")
 		add(n.Label != "", "the address in label ", n.Label, where)
+		add(n.IPv6 != nil, "an IPv6 address", where)
 		add(place > 0 && n.DHCP, "DHCP", where)
 		add(place > 0 && n.Gateway != "", "gateway ", n.Gateway)
 		add(n.LACPRate != "", "LACP rate ", n.LACPRate, where)

@@ -109,6 +109,7 @@ export const api = {
   cancelBatch: (/** @type {string} */ b) => call('POST', `/batches/${id(b)}/cancel`),
   policy: () => call('GET', '/policy'),
   fetchImage: (/** @type {any} */ body) => call('POST', '/images', body),
+  imageFits: (/** @type {string} */ name, /** @type {string} */ select) => call('GET', `/images/${id(name)}/fits?${new URLSearchParams({ select })}`),
   removeImage: (/** @type {string} */ name) => call('DELETE', `/images/${id(name)}`),
 
   /**

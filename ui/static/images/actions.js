@@ -10,22 +10,30 @@ import { imageUsers } from '../install/settings_users.js';
 import { open as addImage } from './import.js';
 
 /** The items of its menu. @param {any} app @param {any} image */
-export function imageItems(app, { name }) {
-  const why = app.why('admin');
+export function imageItems(app, { name, facts }) {
+  const why = app.why('admin'), refusals = facts?.preparation ?? {};
   return [
     { label: 'Replace…', hint: 'Import another file or URL under this name', act: 'replace', why, run: () => addImage(app, name) },
-    { label: 'Prepare for a mirror…', hint: 'Or for data disks, on the command line', act: 'prepare', run: () => showPrepare(name) },
+    { label: 'Prepare…', hint: 'For servers, a mirror or data disks', act: 'prepare', run: () => showPrepare(name, refusals) },
     rule,
     { label: 'Delete…', hint: 'Installed machines are not affected', act: 'delete', risky: true, why, run: () => remove(app, name) },
   ];
 }
 
-/** @param {string} name */
-function showPrepare(name) {
+/** @param {string} name @param {{no_metal?: string, no_mirror?: string, no_packages?: string}} refusals */
+function showPrepare(name, refusals) {
+  if (refusals.no_packages) {
+    showHowTo(`Prepare ${name}`, [[`This image cannot be prepared: ${refusals.no_packages}.`]]);
+    return;
+  }
+  const prepare = `sudo lpmos image prepare ${quote(name)}`;
   showHowTo(`Prepare ${name}`, [
-    ['This changes the image so that it starts from a mirror of two disks. It still installs on one.', `sudo lpmos image prepare ${quote(name)} --mirror`],
-    ['This adds the tools for data disks.', `sudo lpmos image prepare ${quote(name)} --data`],
-    [['Both run the image’s own programs as root, so prepare only images that you trust. ', manual('image-prepare')]]]);
+    refusals.no_mirror ? [`It cannot be mirrored: ${refusals.no_mirror}.`]
+      : ['This changes the image so that it starts from a mirror of two disks. It still installs on one.', `${prepare} --mirror`],
+    refusals.no_metal ? [`It cannot get another kernel: ${refusals.no_metal}.`]
+      : ['This adds the kernel, firmware and microcode that servers need.', `${prepare} --for-metal`],
+    ['This adds the tools for data disks.', `${prepare} --data`],
+    [['These run the image’s own programs as root, so prepare only images that you trust. ', manual('image-prepare')]]]);
 }
 
 /** @param {any} app @param {string} name */

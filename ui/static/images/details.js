@@ -9,6 +9,7 @@ import { redraw } from '../lib/redraw.js';
 import { facts, mono, wideTable } from '../lib/sheet.js';
 import { bytes, stamp } from '../lib/text.js';
 import { imageItems } from './actions.js';
+import { Fits } from './fits.js';
 import { holds } from './progress.js';
 import { copyOn, firmware, isFresh, noCopyNote, systemName } from './words.js';
 
@@ -22,12 +23,14 @@ export class Details {
     this.app = app;
     this.name = name;
     this.usage = usage;
+    this.fits = new Fits(name);
   }
 
   paint() {
     const { store } = this.app, image = store.images.get(this.name);
     redraw(this.el, [image, store.known], () => store.known && (image ? this.#sections(image) : this.#missing()));
     if (!image) return;
+    this.fits.follow(image);
     const members = store.cluster?.members ?? [], now = store.now();
     redraw(this.#use, this.usage.of(image.name), () => this.usage.inWords(image.name));
     redraw(this.#copies, members.map((/** @type {any} */ m) => [m.name, m.reachable, copyOn(m, image), isFresh(image, now)]), () => [
@@ -53,7 +56,8 @@ export class Details {
           card({ title: 'Source' }, facts([
             ['From', image.source], ['Build', origin?.build], ['Verified', origin?.verified], ['Not verified', origin?.unverified],
             ['Imported', stamp(image.created_at, this.app.store.now())], ['Digest', command(image.digest)]])),
-          card({ title: 'Copies', says: `The image is ${bytes(image.size_bytes)}. Each node stores it in ${bytes(image.stored_bytes)}.` }, this.#copies)))];
+          card({ title: 'Copies', says: `The image is ${bytes(image.size_bytes)}. Each node stores it in ${bytes(image.stored_bytes)}.` }, this.#copies))),
+      this.fits.el];
   }
 }
 
@@ -66,6 +70,7 @@ function systemFacts(image) {
     ['Log in as', f.user ? h('b.mono', null, image.login) : image.login], ['Configured by', image.configured_by],
     ['Architecture', image.arch], ['Boots on', firmware(image)], ['Kernel', mono(f.kernel)],
     ['Lacks drivers', f.lacks?.length && h('span.warn', null, f.lacks.join(', '))], ['Drivers not checked', f.unchecked],
+    ['Lacks firmware for', image.lacks_firmware && h('span.warn', null, image.lacks_firmware.join(', '))], ['Processor', image.processor],
     ['Made for', image.sector_bytes && `disks with ${image.sector_bytes}-byte sectors`], ['Does not grow', f.fixed], ['No first-boot data', f.no_seed],
     ['Mirror', image.mirror], ['Data tools', f.tools?.join(', ')], ['Fast boot', image.fast_boot],
   ];

@@ -1,13 +1,14 @@
 // @ts-check
-// The fields of the network form that most people do not need: MTU, options of a bond, routes and further networks.
+// The fields of the network form that most people do not need: MTU, options of a bond, IPv6, routes and further networks.
 
 import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 
 /** @typedef {{to: string, via: string, metric?: number|string, on_link?: boolean}} Route */
+/** @typedef {{label?: string, prefix?: number|string, gateway?: string, only?: boolean}} IPv6 */
 /**
  * @typedef {{mtu?: number|string, link_mtu?: number|string, lacp_rate?: string, hash?: string, on_link?: boolean,
- *   metric?: number|string, routes?: Route[]}} Options
+ *   metric?: number|string, routes?: Route[], ipv6?: IPv6}} Options
  * @typedef {Options & {cards?: string[], bond?: string, vlan?: number|string, dhcp?: boolean, label?: string,
  *   prefix?: number|string, gateway?: string}} Further
  */
@@ -46,6 +47,39 @@ function readRoute(line) {
   return { to, via: rest.join(' ').replace(/^via /, ''), metric: metric || undefined, on_link: onLink || undefined };
 }
 
+/** A network's static IPv6 address. */
+class IPv6Fields {
+  /** @param {string} name as the API calls it */
+  constructor(name) {
+    this.use = h('select', null, options([['', 'None'], ['beside', 'Beside IPv4'], ['only', 'Without IPv4']]));
+    this.label = textInput({ placeholder: 'from its record' });
+    this.prefix = numberInput('64');
+    this.gateway = textInput({ placeholder: 'from its record' });
+    this.details = [field(`${name}.label`, 'IPv6 from label', this.label), field(`${name}.prefix`, 'IPv6 prefix', this.prefix),
+      field(`${name}.gateway`, 'IPv6 gateway', this.gateway)];
+    this.fields = [field(`${name}.only`, 'Static IPv6', this.use), ...this.details];
+  }
+
+  /** @param {IPv6} [ipv6] */
+  write(ipv6) {
+    const use = ipv6?.only ? 'only' : 'beside';
+    this.use.value = ipv6 ? use : '';
+    this.label.value = ipv6?.label ?? '';
+    this.prefix.value = String(ipv6?.prefix ?? '');
+    this.gateway.value = ipv6?.gateway ?? '';
+  }
+
+  /** @returns {IPv6|undefined} */
+  read() {
+    if (!this.use.value) return undefined;
+    return { label: value(this.label), prefix: number(value(this.prefix)?.replace('/', '')), gateway: value(this.gateway), only: this.use.value === 'only' || undefined };
+  }
+
+  enable() {
+    for (const detail of this.details) detail.hidden = !this.use.value;
+  }
+}
+
 /** What the first network and the further ones have in common. */
 export class OptionFields {
   /** @param {string} name of the network, as the API calls it */
@@ -56,13 +90,14 @@ export class OptionFields {
     this.hash = choice('default', ['layer2', 'layer2+3', 'layer3+4', 'encap2+3', 'encap3+4']);
     this.onLink = h('select', null, options([['', 'In the prefix'], ['yes', 'On-link']]));
     this.metric = numberInput('automatic');
+    this.ipv6 = new IPv6Fields(`${name}.ipv6`);
     this.routes = textArea(1);
     this.routes.placeholder = '10.2.0.0/16 via 10.0.0.254 metric 50';
     const routes = field(`${name}.routes`, 'Routes, one per line', this.routes);
     routes.classList.add('wide');
     this.fields = [field(`${name}.mtu`, 'MTU', this.mtu), field(`${name}.link_mtu`, 'MTU beneath the VLAN', this.linkMTU),
       field(`${name}.lacp_rate`, 'LACP rate', this.lacpRate), field(`${name}.hash`, 'Transmit hash', this.hash),
-      field(`${name}.on_link`, 'The gateway is', this.onLink), field(`${name}.metric`, 'Default route’s metric', this.metric), routes];
+      field(`${name}.on_link`, 'The gateway is', this.onLink), field(`${name}.metric`, 'Default route’s metric', this.metric), ...this.ipv6.fields, routes];
   }
 
   /** @param {Options} n */
@@ -73,6 +108,7 @@ export class OptionFields {
     this.hash.value = n.hash ?? '';
     this.onLink.value = n.on_link ? 'yes' : '';
     this.metric.value = String(n.metric ?? '');
+    this.ipv6.write(n.ipv6);
     this.routes.value = n.routes?.map(routeText).join('\n') ?? '';
   }
 
@@ -82,6 +118,7 @@ export class OptionFields {
     return {
       mtu: number(value(this.mtu)), link_mtu: number(value(this.linkMTU)), lacp_rate: value(this.lacpRate), hash: value(this.hash),
       on_link: value(this.onLink) ? true : undefined, metric: number(value(this.metric)), routes: routes.length ? routes : undefined,
+      ipv6: this.ipv6.read(),
     };
   }
 
@@ -89,7 +126,8 @@ export class OptionFields {
   enable(bond, isStatic) {
     this.lacpRate.disabled = bond !== '802.3ad';
     this.hash.disabled = !hashingModes.includes(bond ?? '');
-    this.onLink.disabled = !isStatic;
+    this.onLink.disabled = !isStatic && !this.ipv6.read();
+    this.ipv6.enable();
     this.routes.rows = this.routes.value.split('\n').length;
   }
 }

@@ -26,13 +26,15 @@ export function describeNetwork({ network: n = {}, network_config }) {
 /** @param {Further} n */
 function addressOf(n) {
   if (n.label) return `address from label ${n.label}`;
-  return n.dhcp ? 'DHCP' : 'no address';
+  return n.dhcp ? 'DHCP' : `no ${n.ipv6 ? 'IPv4' : 'address'}`;
 }
 
 /** @param {Further} n @param {string} address @param {string[]} [dns] */
 function describeOne(n, address, dns) {
   const cards = n.cards?.join(', ');
-  return [address, cards && (n.bond ? `${n.bond} bond of cards ${cards}` : `card ${cards}`), n.lacp_rate && `LACP ${n.lacp_rate}`,
+  const ipv6 = n.ipv6 && `IPv6 address from ${n.ipv6.label ? `label ${n.ipv6.label}` : 'the machine’s record'}`;
+  return [n.ipv6?.only ? 'no IPv4' : address, ipv6, n.ipv6?.gateway && `gateway ${n.ipv6.gateway}`,
+    cards && (n.bond ? `${n.bond} bond of cards ${cards}` : `card ${cards}`), n.lacp_rate && `LACP ${n.lacp_rate}`,
     n.hash && `hash ${n.hash}`, n.link_mtu && `link MTU ${n.link_mtu}`, n.vlan && `VLAN ${n.vlan}`, n.mtu && `MTU ${n.mtu}`,
     n.gateway && `gateway ${n.gateway}`, n.on_link && 'on-link', n.metric && `metric ${n.metric}`,
     ...(n.routes ?? []).map((r) => `route ${routeText(r)}`), dns && `DNS ${dns.join(', ')}`].filter(Boolean).join(' · ');
@@ -64,7 +66,7 @@ export class NetworkForm {
     this.add = h('button.small', { type: 'button', onclick: () => this.#addNetwork() }, 'Add a network');
     this.rest = h('fieldset.rest', { aria: { label: 'More about the network' } },
       h('div.network-fields', null, this.options.fields), this.furtherList, h('div', null, this.add));
-    this.more = h('details', null, h('summary', null, 'MTU, routes and further networks'), this.rest);
+    this.more = h('details', null, h('summary', null, 'IPv6, MTU, routes and further networks'), this.rest);
     /** @type {HTMLElement} */
     this.el = h('div.network-form', { oninput: () => this.#enable() }, this.form,
       field('network_config', 'Or as YAML', this.yaml, 'cloud-init, version 2. Anything typed here replaces the form.'), this.more);

@@ -3,7 +3,7 @@
 
 import { command } from './command.js';
 
-const prepare = /((?:sudo )?lpmos image prepare [\w.+@-]+(?: --[a-z]+)+)/;
+const prepare = /((?:sudo )?lpmos image prepare [\w.+@-]+(?: --[a-z-]+(?: NAME)?)+)/;
 
 /** The message, with its command set apart and a button that copies it. @param {string} [message] @returns {(string|HTMLElement)[]} */
 export function withCommand(message = '') {

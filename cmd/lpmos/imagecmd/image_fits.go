@@ -1,0 +1,35 @@
+package imagecmd
+
+import (
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+func imageFits(node *cli.Node) *cobra.Command {
+	var filter string
+	cmd := &cobra.Command{Use: "fits NAME", Short: "Say on which machines an image will come back", Args: cli.Exactly(1, "an image's name"),
+		Long: "Compares an image's loader, programs and drivers with what each machine has last reported. It changes\n" +
+			"nothing.",
+		Example: "  lpmos image fits debian-13 --select rack=r7",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			fits, err := c.ImageFits(cmd.Context(), args[0], filter)
+			if err != nil {
+				return err
+			}
+			cli.OptionalRows(cmd.ErrOrStderr(), "hint:", fits.WhyNone)
+			return node.Print(cmd.OutOrStdout(), fits, func(w io.Writer) {
+				cli.Header(w, "MACHINE", "VERDICT", "WHY")
+				for _, m := range fits.Machines {
+					cli.Row(w, m.Name, strings.ReplaceAll(m.Verdict, "_", " "), m.Why)
+				}
+			})
+		})}
+	consent.SelectFlag(cmd, &filter)
+	return cmd
+}

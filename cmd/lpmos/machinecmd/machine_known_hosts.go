@@ -1,0 +1,43 @@
+package machinecmd
+
+import (
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+func machineKnownHosts(node *cli.Node) *cobra.Command {
+	var filter string
+	cmd := &cobra.Command{Use: "known-hosts [FILTER…]", Short: "Print the SSH host keys of installed machines", Args: cobra.ArbitraryArgs,
+		Long: "Prints a known_hosts file with the keys that each system has reported at its first boot. That report\n" +
+			"travels without TLS, so it is as trustworthy as the rack's network.",
+		Example: "  lpmos machine known-hosts > rack_hosts\n  lpmos machine known-hosts rack=r7 > r7_hosts",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			list, err := c.KnownHosts(cmd.Context(), cli.JoinWords(append(args, filter)...))
+			if err != nil {
+				return err
+			}
+			if node.JSON {
+				return cli.PrintJSON(cmd.OutOrStdout(), list)
+			}
+			cli.OptionalRows(cmd.ErrOrStderr(), "hint:", list.WhyNone)
+			var file strings.Builder
+			for _, m := range list.Machines {
+				if len(m.Keys) == 0 {
+					cli.Row(cmd.ErrOrStderr(), "WARNING: machine "+m.Name+" has reported no host key")
+				}
+				for _, key := range m.Keys {
+					file.WriteString(strings.Join(m.Hosts, ",") + " " + key + "\n")
+				}
+			}
+			_, err = io.WriteString(cmd.OutOrStdout(), file.String())
+			return err
+		})}
+	consent.SelectFlag(cmd, &filter)
+	return cmd
+}

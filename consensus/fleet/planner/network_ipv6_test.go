@@ -1,0 +1,49 @@
+package planner
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
+)
+
+func TestTheFormTakesIPv6(t *testing.T) {
+	t.Parallel()
+	type form = *settings.NetworkForm
+	type machine = *planning.Machine
+	for want, change := range map[string]func(form, machine){
+		"dhcp-identifier: mac\n" + `    addresses: ["2001:db8::5/64"]`: func(form, machine) {},
+		`["10.0.0.5/24","2001:db8::5/112"]`:                            func(f form, m machine) { f.Static, m.Address, f.IPv6.Prefix = true, "10.0.0.5/24", 112 },
+		"}\n    addresses:":                                            func(f form, _ machine) { f.IPv6.Only = true },
+		"cannot tell a node that it is up":                             func(f form, _ machine) { f.IPv6.Only = true },
+		`[{to: "::/0", via: "fe80::2"}]`:                               func(f form, m machine) { f.IPv6.Gateway, m.Gateway6 = "fe80::1", "fe80::2" },
+		`[{to: "::/0", via: "fe80::3"}]`:                               func(f form, _ machine) { f.Routes = []settings.FormRoute{{To: "default", Via: "fe80::3"}} },
+		`via: "fd00::1", on-link: true`:                                func(f form, _ machine) { f.IPv6.Gateway, f.OnLink = "fd00::1", true },
+		`["fd00::7/48"]`:                                               func(f form, m machine) { f.IPv6.Label, m.Labels = "v6", map[string]string{"v6": "FD00:0::7/48"} },
+
+		"cannot reach":                func(f form, _ machine) { f.IPv6.Gateway = "fd00::1" },
+		"--address6 ADDRESS":          func(_ form, m machine) { m.Address6 = "" },
+		"not a host's IPv6":           func(_ form, m machine) { m.Address6 = "2001:db8::" },
+		"in label v6":                 func(f form, m machine) { f.IPv6.Label, m.Labels = "v6", map[string]string{"v6": "10.0.0.5"} },
+		"not a router's IPv6":         func(f form, _ machine) { f.IPv6.Gateway = "fe80::1%eth0" },
+		"write it as fd00::/8 via fe": func(f form, _ machine) { f.Routes = []settings.FormRoute{{To: "fd00::/8", Via: "10.0.0.1"}} },
+		"give the network an IPv6": func(f form, _ machine) {
+			f.IPv6, f.Routes = nil, []settings.FormRoute{{To: "fd00::/8", Via: "fe80::1"}}
+		},
+		"IPv6 alone":       func(f form, _ machine) { f.IPv6.Only, f.Static = true, true },
+		"at least 1280":    func(f form, _ machine) { f.MTU = 1000 },
+		"networks 1 and 2": func(f form, _ machine) { f.More = []settings.FormNetwork{{VLAN: 2, NetworkOptions: f.NetworkOptions}} },
+	} {
+		p, f := newPairing(), &settings.NetworkForm{}
+		p.Settings.Network, f.IPv6, p.Machine.Address6 = f, &settings.FormIPv6{}, "2001:db8::5"
+		change(f, p.Machine)
+		plan, said := p.plan()
+		if err := f.Check(); err != nil {
+			plan.FirstBoot.NetworkConfig, said = "", err.Error()
+		}
+		if !strings.Contains(plan.FirstBoot.NetworkConfig+said, want) {
+			t.Errorf("want %q in\n%s%s", want, plan.FirstBoot.NetworkConfig, said)
+		}
+	}
+}

@@ -1,0 +1,143 @@
+package planner
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+	"github.com/lpmos/lpmos/consensus/fleet/settings"
+)
+
+// outlook says whether an image's system will come back on a machine. That the agent runs there proves little:
+// it has its own loader, kernel and firmware files.
+type outlook struct {
+	m   *planning.Machine
+	img *planning.Image
+
+	obstacles []*wire.Finding // why it will not
+	unknowns  []*wire.Finding // why that cannot be told
+	warnings  []*wire.Finding // what it would come back without
+}
+
+// addOutlook gives a plan its verdict.
+func addOutlook(p *wire.Plan, m *planning.Machine, set settings.Settings, img *planning.Image) {
+	if img.Facts == nil {
+		return
+	}
+	o := outlookOf(m, set, img, disksInUse(p))
+	switch {
+	case len(o.obstacles) > 0:
+		warn(p, o.verdict())
+	case img.Facts.IsSample():
+	case img.Facts.Version >= 3 || img.Facts.Unchecked != "": // nodes are about to look at older facts again
+		note(p, o.verdict())
+	}
+	warn(p, o.warnings...)
+}
+
+// Fits returns the verdict that an install without settings would get, whatever the machine is doing now.
+func Fits(m *planning.Machine, img *planning.Image) *wire.Finding {
+	switch {
+	case m.Inventory == nil:
+		return found("could_not_tell", "because", found("hardware_unknown"))
+	case img.Facts == nil:
+		return found("could_not_tell", "because", found("loader_not_examined", "image", img.Name))
+	}
+	p, err := planInstall(m, spec{}, img)
+	if err == nil {
+		return outlookOf(m, settings.Settings{}, img, disksInUse(&p)).verdict()
+	}
+	refusal := asRefused(err).finding
+	if refusal.Kind == "other_architecture" {
+		return found("will_not_come_back", "because", refusal)
+	}
+	o := outlookOf(m, settings.Settings{}, img, nil)
+	o.unknown(refusal)
+	return o.verdict()
+}
+
+func outlookOf(m *planning.Machine, set settings.Settings, img *planning.Image, disks []diskInUse) *outlook {
+	o := &outlook{m: m, img: img}
+	o.checkLoader()
+	o.checkProcessor()
+	switch {
+	case img.Facts.Unchecked != "":
+		o.unknown(found("drivers_unchecked", "image", img.Name, "note", img.Facts.Unchecked))
+	case len(img.Facts.Drivers) == 0:
+		o.unknown(found("devices_unchecked", "image", img.Name))
+	}
+	o.checkDisks(disks)
+	o.checkCards(set)
+	return o
+}
+
+func (o *outlook) obstacle(f *wire.Finding) { o.obstacles = append(o.obstacles, f) }
+
+func (o *outlook) unknown(f *wire.Finding) { o.unknowns = append(o.unknowns, f) }
+
+func (o *outlook) verdict() *wire.Finding {
+	switch {
+	case len(o.obstacles) > 0:
+		return found("will_not_come_back", "because", withoutRepeatedHints(o.obstacles))
+	case len(o.unknowns) > 0:
+		return found("could_not_tell", "because", withoutRepeatedHints(o.unknowns))
+	}
+	return found("will_come_back")
+}
+
+// withoutRepeatedHints leaves a hint to the last of the reasons that share it.
+func withoutRepeatedHints(reasons []*wire.Finding) []*wire.Finding {
+	given := map[string]bool{}
+	for _, reason := range slices.Backward(reasons) {
+		reason.Hints = slices.DeleteFunc(reason.Hints, func(hint wire.Finding) bool { return given[hint.Kind] })
+		for _, hint := range reason.Hints {
+			given[hint.Kind] = true
+		}
+	}
+	return reasons
+}
+
+func (o *outlook) checkLoader() {
+	f, firmware, name := o.img.Facts, o.m.Inventory.Firmware, o.img.Name
+	refused := loaderRefused(o.m.Inventory, o.img)
+	switch {
+	case firmware.Mode == "uefi" && !f.UEFI:
+		o.obstacle(found("no_uefi_loader", "image", name))
+	case firmware.Mode == "bios" && !f.BIOS:
+		o.obstacle(found("no_bios_loader", "image", name))
+	case !firmware.SecureBoot:
+	case refused != nil:
+		o.obstacle(found("secure_boot_refuses", "because", refused))
+	case !knowsSigners(f):
+		o.unknown(found("loader_not_examined", "image", name))
+	case f.Entry != nil && len(f.Entry.Signers) == 0: // a signed loader checks the kernel
+		o.obstacle(found("secure_boot_refuses", "because", found("kernel_unsigned", "image", name)))
+	}
+}
+
+func knowsSigners(f *wire.ImageFacts) bool { return f.Version >= 2 || f.Entry != nil }
+
+// loaderRefused says why Secure Boot will not start the image's loader, or nil.
+func loaderRefused(inv *wire.Inventory, img *planning.Image) *wire.Finding {
+	f := img.Facts
+	switch {
+	case !inv.Firmware.SecureBoot || f == nil || !knowsSigners(f) || !f.UEFI:
+		return nil
+	case len(f.LoaderSigners) == 0:
+		return found("loader_unsigned", "image", img.Name)
+	case !shareName(f.LoaderSigners, firmwareKeys(inv)):
+		return found("loader_untrusted", "image", img.Name, "signers", strings.Join(f.LoaderSigners, ", "))
+	}
+	return nil
+}
+
+// firmwareKeys assumes Microsoft's authorities only if the machine has named none of them. Many a firmware has
+// that of 2011 and not that of 2023.
+func firmwareKeys(inv *wire.Inventory) []string {
+	microsofts := slices.DeleteFunc(slices.Clone(planning.Trusted), func(name string) bool { return name == agentKernelCA })
+	if shareName(inv.BootKeys, microsofts) {
+		return inv.BootKeys
+	}
+	return append(microsofts, inv.BootKeys...)
+}

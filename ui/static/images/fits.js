@@ -1,0 +1,69 @@
+// @ts-check
+// On which machines an image will come back.
+
+import { api } from '../client/api.js';
+import { textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { manual } from '../lib/manual.js';
+import { card } from '../lib/page.js';
+import { withCommand } from '../lib/prepare_command.js';
+import { wideTable } from '../lib/sheet.js';
+
+/** @typedef {{machine_id: string, name: string, verdict: string, why?: string}} Fit */
+
+const mostNames = 12;
+
+export class Fits {
+  #filter = textInput({ placeholder: 'All machines, or a filter such as rack=r7', aria: { label: 'Machines to compare' } });
+  #result = h('div', { aria: { live: 'polite' } });
+  #compared = '';
+  #requests = 0;
+
+  /** @param {string} name of the image */
+  constructor(name) {
+    this.name = name;
+    const onsubmit = (/** @type {Event} */ event) => {
+      event.preventDefault();
+      this.#load();
+    };
+    this.el = card({ title: 'Will it come back?', says: ['The image is compared with what each machine has last reported. ', manual('image-fits')] },
+      h('div.image-fits', null, h('form', { onsubmit }, this.#filter, h('button', { type: 'submit' }, 'Compare')), this.#result));
+  }
+
+  /** Compares again once the image has been replaced or looked at anew. @param {any} image */
+  follow(image) {
+    const version = `${image.digest} ${image.facts?.version}`;
+    if (version === this.#compared) return;
+    this.#compared = version;
+    this.#load();
+  }
+
+  async #load() {
+    this.#requests += 1;
+    const request = this.#requests;
+    const shown = await api.imageFits(this.name, this.#filter.value).then(table, (e) => h('p.warn', null, e.message));
+    if (request === this.#requests) this.#result.replaceChildren(shown);
+  }
+}
+
+/** Machines with the same answer share a row. @param {{machines: Fit[], why_none?: string}} fits */
+function table({ machines, why_none }) {
+  if (machines.length === 0) return h('p.soft', null, why_none || 'There are no machines to compare it with.');
+  /** @type {Map<string, Fit[]>} */
+  const groups = new Map();
+  for (const m of machines) {
+    const key = `${m.verdict} ${m.why}`, group = groups.get(key) ?? [];
+    group.push(m);
+    groups.set(key, group);
+  }
+  return wideTable(['Verdict', 'Machines', 'Why'], [...groups.values()].map((group) => {
+    const { verdict, why } = group[0];
+    return [h(verdict === 'will_not_come_back' ? 'b.warn' : 'span', null, verdict.replaceAll('_', ' ')), names(group), why && withCommand(why)];
+  }));
+}
+
+/** @param {Fit[]} group */
+function names(group) {
+  const links = group.slice(0, mostNames).map((m, i) => [i > 0 && ', ', h('a', { href: `#/m/${encodeURIComponent(m.machine_id)}` }, m.name)]);
+  return [links, group.length > mostNames && ` and ${group.length - mostNames} more`];
+}
