@@ -164,13 +164,17 @@ image-debian: build/images/debian-12.raw ## a small, real Debian 12 with cloud-i
 build/images/debian-12-lvm.raw: appliance/e2e/journey/testdata/make-lvm-image build/images/debian-12.raw
 	$^ $@
 
-build/images/cloud.raw build/images/dracut.raw: build/images/%.raw: appliance/e2e/journey/testdata/make-cloud-image | build/tools/mkroot
+build/images/cloud.raw build/images/dracut.raw build/images/trixie.raw: build/images/%.raw: appliance/e2e/journey/testdata/make-cloud-image | build/tools/mkroot
 	@mkdir -p $(@D)
 	$< $* $@
 
 build/images/cloud-ready.raw build/images/dracut-ready.raw: %-ready.raw: %.raw $(PREPARE_FILES) | bin/lpmos
 	rm -f $@
 	bin/lpmos image prepare $< --mirror --out $@
+
+build/images/trixie-ready.raw: build/images/trixie.raw $(PREPARE_FILES) | bin/lpmos
+	rm -f $@
+	bin/lpmos image prepare $< --mirror --for-metal --package tree --out $@
 
 # Only root can make the files of other users.
 build/images/debian-12.raw: $(IMAGE_FILES) | bin/lpmos
