@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/images"
-	"github.com/lpmos/lpmos/images/prepare"
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 // describeAgain is how often the node looks for images that lack facts.
@@ -71,12 +71,12 @@ func inspectImage(store *images.Store, img *fleet.Image, log *slog.Logger) *flee
 	return &fleet.DescribeImage{Digest: img.Digest, Facts: facts, Arch: arch}
 }
 
-// imageFacts asks the code that prepares images what it would refuse, so that no advice leads there.
+// imageFacts adds what lpmos image prepare would refuse, so that no advice leads there.
 func imageFacts(store *images.Store, digest string) (facts wire.ImageFacts, arch string, err error) {
 	facts, arch, err = store.Facts(digest)
 	if err != nil {
 		return facts, arch, err
 	}
-	err = store.Examine(digest, func(image io.ReaderAt, size int64) { facts.Preparation = prepare.Possible(image, size) })
+	err = store.Examine(digest, func(image io.ReaderAt, size int64) { facts.Preparation = examine.Preparation(image, size) })
 	return facts, arch, err
 }

@@ -1,6 +1,10 @@
 package prepare
 
-import "os"
+import (
+	"os"
+
+	"github.com/lpmos/lpmos/images/examine"
+)
 
 // bundles are where the Debian family, the Red Hat family and SUSE keep the certificates that they trust.
 var bundles = []string{"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/ca-bundle.pem"}
@@ -11,13 +15,13 @@ const lentBundle = "run/lpmos/authorities.pem"
 
 // lendAuthorities writes lentBundle: what the image trusts and what this host does, such as the authority of a
 // proxy that opens HTTPS. It writes nothing if the host trusts none.
-func lendAuthorities(c *chroot, sys *system, ofHost string) error {
+func lendAuthorities(c *chroot, sys *examine.System, ofHost string) error {
 	if ofHost == "" {
 		return nil
 	}
 	all := ofHost
 	for _, name := range bundles {
-		all += text(sys.root.files, name) + "\n"
+		all += examine.Text(sys.Root.Files, name) + "\n"
 	}
 	return c.write(lentBundle, all, 0o644)
 }

@@ -2,7 +2,11 @@
 
 package prepare
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/lpmos/lpmos/images/examine"
+)
 
 // Fedora's cloud image has its root, /boot and /var as subvolumes. The host's kernel needs btrfs.
 func TestPackagesReachTheSubvolumesOfBtrfs(t *testing.T) {
@@ -17,10 +21,10 @@ for name in boot root var; do btrfs subvolume create top/$name; done
 cp -a "$1/." top/root; mv top/root/boot/* top/boot; umount top
 dd if=volume of="$0" bs=1M seek=1 conv=notrunc`, image, dir, t.TempDir())
 	wantOnlyNoMirror(t, image, "its root is on btrfs")
-	root := preparedSystem(t, image, Options{ForMetal: true}).root
-	wantIn(t, root.files, "calls", "install kernel kernel-modules")
-	wantExactly(t, root.top, contents{"var/installed": "root=LABEL=f rootflags=subvol=root\n", "boot/initramfs-6.1.img": "new\n"})
-	if root.fs.bytes < kernelFree {
-		t.Errorf("it has grown to only %d bytes", root.fs.bytes)
+	root := preparedSystem(t, image, Options{ForMetal: true}).Root
+	wantIn(t, root.Files, "calls", "install kernel kernel-modules")
+	wantExactly(t, root.Top, contents{"var/installed": "root=LABEL=f rootflags=subvol=root\n", "boot/initramfs-6.1.img": "new\n"})
+	if root.FS.Bytes < examine.KernelFree {
+		t.Errorf("it has grown to only %d bytes", root.FS.Bytes)
 	}
 }

@@ -91,12 +91,12 @@ func (c *chroot) open(work string, lay *layout) (err error) {
 		}
 	}
 	for _, p := range lay.parts {
-		if p.mount != "/boot" && p.mount != "/var" {
+		if p.Mount != "/boot" && p.Mount != "/var" {
 			continue
 		}
 		err = c.addDevice(p)
 		if err == nil && p != lay.newVar {
-			err = c.mountVolume(p, rootDir+p.mount)
+			err = c.mountVolume(p, rootDir+p.Mount)
 		}
 		if err != nil {
 			return err
@@ -139,14 +139,14 @@ func (c *chroot) addDevice(p *placed) error {
 		return err
 	}
 	c.loops = append(c.loops, loop)
-	if p.grows() && p.fs.isExt() {
+	if p.grows() && p.FS.IsExt() {
 		err = c.growExt(p)
 		if err != nil {
-			return fmt.Errorf("enlarge %s, for which this host's e2fsprogs must be as new as the image's: %w", p.mount, err)
+			return fmt.Errorf("enlarge %s, for which this host's e2fsprogs must be as new as the image's: %w", p.Mount, err)
 		}
 	}
 	// GRUB names the root by UUID only if it finds this link.
-	return os.Symlink(device(p), path.Join("/dev/disk/by-uuid", p.fs.uuid))
+	return os.Symlink(device(p), path.Join("/dev/disk/by-uuid", p.FS.UUID))
 }
 
 // growExt makes a file system fill its device before it is mounted. To grow a mounted one takes a
@@ -162,18 +162,18 @@ func (c *chroot) growExt(p *placed) error {
 }
 
 func (c *chroot) mountVolume(p *placed, at string) error {
-	kind, options := p.fs.kind, ""
+	kind, options := p.FS.Kind, ""
 	switch {
-	case p.fs.isExt():
+	case p.FS.IsExt():
 		kind, options = "ext4", "noinit_itable" // the machine does that, and the image stays sparse
 	case kind == "xfs":
 		options = "nouuid" // the host may run from the same image
-	case p.subvolume != "":
-		options = "subvol=" + p.subvolume
+	case p.Subvolume != "":
+		options = "subvol=" + p.Subvolume
 	}
 	err := c.mount(device(p), at, kind, unix.MS_NOATIME, options)
 	if err != nil {
-		return fmt.Errorf("this host's kernel cannot mount partition %d (%s), and dmesg may say why; an image can need a newer kernel: %w", p.Number, p.fs.kind, err)
+		return fmt.Errorf("this host's kernel cannot mount partition %d (%s), and dmesg may say why; an image can need a newer kernel: %w", p.Number, p.FS.Kind, err)
 	}
 	c.volumes = append(c.volumes, at)
 	return nil

@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/disk"
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 func threeMounts() *layout {
 	at := func(path, kind, uuid string, of disk.GUID) *placed {
-		return &placed{partition: partition{Partition: disk.Partition{Kind: of}, mount: path, fs: filesystem{kind: kind, uuid: uuid}}}
+		return &placed{Volume: examine.Volume{Partition: disk.Partition{Kind: of}, Mount: path, FS: examine.Filesystem{Kind: kind, UUID: uuid}}}
 	}
 	v := at("/var", "xfs", "v", disk.TypeLinux)
 	return &layout{parts: []*placed{at("/boot/efi", "vfat", "E-E", disk.TypeESP), at("/", "xfs", "r", disk.TypeLinux), v}, newVar: v}
@@ -27,13 +28,13 @@ func TestFstabNamesFileSystemsByUUID(t *testing.T) {
 
 func TestFstabsWaysToNameAPartition(t *testing.T) {
 	t.Parallel()
-	p := &partition{Partition: disk.Partition{Number: 15, Label: "EFI System", Unique: disk.TypeESP}, fs: filesystem{label: "UEFI", uuid: "0A1B-2C3D"}}
+	p := &examine.Volume{Partition: disk.Partition{Number: 15, Label: "EFI System", Unique: disk.TypeESP}, FS: examine.Filesystem{Label: "UEFI", UUID: "0A1B-2C3D"}}
 	for source, want := range map[string]bool{
 		"UUID=0A1B-2C3D": true, `LABEL="UEFI"`: true, "PARTUUID=" + disk.TypeESP.String(): true, `PARTLABEL=EFI\040System`: true,
 		"/dev/disk/by-label/UEFI": true, "/dev/vda15": true, "/dev/nvme0n1p15": true,
 		"/dev/vdb15": false, "/dev/vda1": false, "UUID=UEFI": false, "ID=": false,
 	} {
-		if (mount{source: source}).names(p) != want {
+		if (examine.Mount{Source: source}).Names(p) != want {
 			t.Errorf("%s: want %v", source, want)
 		}
 	}

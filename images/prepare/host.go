@@ -12,13 +12,15 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 // workBytes is about what package lists, packages and an unpacked initramfs take.
 const workBytes = 2 * gib
 
 // checkHost says what this host lacks to prepare the system.
-func checkHost(sys *system, lay *layout, o Options, work string) error {
+func checkHost(sys *examine.System, lay *layout, o Options, work string) error {
 	if os.Geteuid() != 0 {
 		return errors.New("only root can mount it and run its programs; run the command with sudo")
 	}
@@ -31,20 +33,20 @@ func checkHost(sys *system, lay *layout, o Options, work string) error {
 		return fmt.Errorf("this host has no loop devices (%w); run modprobe loop, or leave the container", err)
 	}
 	_ = control.Close() // nothing was written
-	if sys.arch != runtime.GOARCH && !emulates(sys.arch) {
-		return fmt.Errorf("its programs are for %s; prepare it on such a host, or install qemu-user-static on this one", sys.arch)
+	if sys.Arch != runtime.GOARCH && !emulates(sys.Arch) {
+		return fmt.Errorf("its programs are for %s; prepare it on such a host, or install qemu-user-static on this one", sys.Arch)
 	}
-	if o.Mirror && len(sys.menusOnESP()) > 0 && !onHost("mcopy") {
+	if o.Mirror && len(sys.MenusOnESP()) > 0 && !onHost("mcopy") {
 		return errors.New("its GRUB menu is on the EFI system partition, which needs mcopy; install the package mtools")
 	}
 	need := int64(workBytes)
 	if o.mayChangeKernel() {
-		need += kernelFree
+		need += examine.KernelFree
 	}
 	for _, p := range lay.parts {
-		need += p.fs.bytes - p.fs.free
-		if p.grows() && p.fs.isExt() && !onHost("resize2fs") {
-			return fmt.Errorf("its %s has to grow, which needs resize2fs; install the package e2fsprogs", p.mount)
+		need += p.FS.Bytes - p.FS.Free
+		if p.grows() && p.FS.IsExt() && !onHost("resize2fs") {
+			return fmt.Errorf("its %s has to grow, which needs resize2fs; install the package e2fsprogs", p.Mount)
 		}
 	}
 	var st unix.Statfs_t

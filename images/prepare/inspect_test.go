@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 func TestWhatCannotBePreparedIsRefusedByName(t *testing.T) {
@@ -16,7 +18,7 @@ func TestWhatCannotBePreparedIsRefusedByName(t *testing.T) {
 		"it is Arch Linux, and only":     {"etc/os-release": "PRETTY_NAME='Arch Linux'\nID=arch\n"},
 		"OSTree":                         {"ostree/deploy/fedora-coreos/": "-"},
 		"neither amd64 nor arm64":        {"bin/sh": "#!/bin/busybox sh, and more"},
-		"lacks setfiles":                 {fileContexts("targeted"): "-", "etc/selinux/config": "SELINUX=enforcing\nSELINUXTYPE=targeted\n"},
+		"lacks setfiles":                 {examine.FileContexts("targeted"): "-", "etc/selinux/config": "SELINUX=enforcing\nSELINUXTYPE=targeted\n"},
 		"does not start with GRUB":       {"boot/grub/grub.cfg": ""},
 		"kernel 6.1 has no raid1 driver": {"lib/modules/6.1/modules.dep": "kernel/drivers/md/raid10.ko:\n"},
 		"no kernel":                      {"boot/vmlinuz-6.1": ""},
@@ -54,9 +56,9 @@ func TestOnlyMissingPackagesAreInstalled(t *testing.T) {
 	tool(t, "qemu-img", "convert", "-O", "qcow2", raw, raw+".qcow2")
 	sys, err := inspect(openDisk(t, raw+".qcow2"), Options{})
 	must(t, err)
-	got := sys.missingPackages(Options{Mirror: true, Data: true})
-	if !slices.Equal(got, []string{"fdisk", "efibootmgr", "lvm2", "xfsprogs"}) || !sys.lacksSources() {
-		t.Errorf("it would install %v, from %s", got, sys.sourcesName(Options{}))
+	got := missingPackages(sys, Options{Mirror: true, Data: true})
+	if !slices.Equal(got, []string{"fdisk", "efibootmgr", "lvm2", "xfsprogs"}) || !lacksSources(sys) {
+		t.Errorf("it would install %v, from %s", got, sourcesName(sys, Options{}))
 	}
 }
 
@@ -66,10 +68,10 @@ func TestSuperblocksAreReadAsBlkidReadsThem(t *testing.T) {
 		name := filepath.Join(t.TempDir(), "volume")
 		tool(t, "truncate", "-s", "315M", name)
 		tool(t, append(mkfs, name)...)
-		got, err := readFilesystem(io.NewSectionReader(openDisk(t, name), 0, 315*mib))
+		got, err := examine.ReadFilesystem(io.NewSectionReader(openDisk(t, name), 0, 315*mib))
 		must(t, err)
 		uuid := strings.TrimSpace(tool(t, "blkid", "-p", "-s", "UUID", "-o", "value", name))
-		if got.uuid != uuid || got.bytes != 315*mib || got.mountable() && (got.free < 200*mib || got.free >= got.bytes) {
+		if got.UUID != uuid || got.Bytes != 315*mib || got.Mountable() && (got.Free < 200*mib || got.Free >= got.Bytes) {
 			t.Errorf("%v: got %+v, want 315 MiB with the UUID %s", mkfs, got, uuid)
 		}
 	}
@@ -83,8 +85,8 @@ func FuzzReadFilesystem(f *testing.F) {
 	f.Fuzz(func(t *testing.T, head []byte) {
 		volume := make([]byte, 8192)
 		copy(volume, head)
-		fs, err := readFilesystem(io.NewSectionReader(bytes.NewReader(volume), 0, 8192))
-		if err == nil && (fs.bytes > 8192 || fs.free < 0 || fs.free > fs.bytes) {
+		fs, err := examine.ReadFilesystem(io.NewSectionReader(bytes.NewReader(volume), 0, 8192))
+		if err == nil && (fs.Bytes > 8192 || fs.Free < 0 || fs.Free > fs.Bytes) {
 			t.Errorf("got %+v", fs)
 		}
 	})

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
+
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 // kernels are the releases that the system has now.
@@ -19,16 +21,16 @@ func (c *chroot) kernels() (releases []string) {
 }
 
 // renewBoot makes the system start with the kernel, drivers and firmware that packages have brought.
-func renewBoot(c *chroot, sys *system, lay *layout, o Options) error {
+func renewBoot(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	err := renewInitramfs(c, sys, o)
 	if err != nil {
 		return err
 	}
 	program, menu := "grub-mkconfig", "boot/grub/grub.cfg"
-	if sys.family == suse {
+	if sys.Family == examine.SUSE {
 		program, menu = "grub2-mkconfig", "boot/grub2/grub.cfg"
 	}
-	if sys.family == redHat || !sys.has(program) { // that family's kernels write their own entries
+	if sys.Family == examine.RedHat || !sys.Has(program) { // that family's kernels write their own entries
 		return nil
 	}
 	o.Log("setting up GRUB")
@@ -40,7 +42,7 @@ func renewBoot(c *chroot, sys *system, lay *layout, o Options) error {
 	return c.edit(menu, strings.NewReplacer("root="+device(lay.root), "root=PARTUUID="+lay.root.Unique.String()).Replace)
 }
 
-func renewInitramfs(c *chroot, sys *system, o Options) error {
+func renewInitramfs(c *chroot, sys *examine.System, o Options) error {
 	if len(c.kernels()) == 0 {
 		return errors.New("it has no kernel in /boot")
 	}
@@ -54,11 +56,11 @@ func renewInitramfs(c *chroot, sys *system, o Options) error {
 }
 
 // makeInitramfs makes the file for one kernel. For a mirror, it checks that this can start an array.
-func makeInitramfs(c *chroot, sys *system, o Options, release string) error {
+func makeInitramfs(c *chroot, sys *examine.System, o Options, release string) error {
 	o.Log("making the initramfs of %s", release)
-	file := fmt.Sprintf(map[family]string{debian: "/boot/initrd.img-%s", redHat: "/boot/initramfs-%s.img", suse: "/boot/initrd-%s"}[sys.family], release)
+	file := fmt.Sprintf(map[examine.Family]string{examine.Debian: "/boot/initrd.img-%s", examine.RedHat: "/boot/initramfs-%s.img", examine.SUSE: "/boot/initrd-%s"}[sys.Family], release)
 	build, list := []string{"update-initramfs", "-c", "-k", release}, "lsinitramfs"
-	if sys.family != debian || sys.has("dracut") && !sys.has("mkinitramfs") {
+	if sys.Family != examine.Debian || sys.Has("dracut") && !sys.Has("mkinitramfs") {
 		build, list = []string{"dracut", "--force", "--no-hostonly", file, release}, "lsinitrd"
 	}
 	err := c.run(build...)

@@ -11,33 +11,25 @@ import (
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/images"
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 const (
 	// room is what a partition gets behind its file system. It is more than wire.MirrorRoom so that
 	// partitions stay aligned with the chunks of the store.
 	room = 4 * mib
-	// A file system with less than minFree grows by growth, for packages and a larger initramfs.
-	minFree = 256 * mib
-	growth  = 512 * mib
-	// What a full kernel and all firmware files need free. Those of Ubuntu take about 1 GB.
-	kernelFree     = 1536 * mib
-	kernelFreeBoot = 512 * mib
 	// minVar keeps mkfs from choosing the small journal and groups of a small file system.
 	minVar = 4 * gib
 )
 
-// growMounted has the commands that grow a mounted file system. ext grows before it is mounted.
-var growMounted = map[string][]string{"xfs": {"xfs_growfs"}, "btrfs": {"btrfs", "filesystem", "resize", "max"}}
-
 // placed is a partition of the prepared image.
 type placed struct {
-	partition
+	examine.Volume
 	old     disk.Partition // where it was; empty for a new one
 	fsBytes int64          // what its file system is to have
 }
 
-func (p *placed) grows() bool { return p.old.Size > 0 && p.fsBytes > p.fs.bytes }
+func (p *placed) grows() bool { return p.old.Size > 0 && p.fsBytes > p.FS.Bytes }
 
 // layout is the disk of the prepared image.
 type layout struct {
@@ -49,18 +41,11 @@ type layout struct {
 }
 
 // arrange enlarges the partitions that need it, and moves those behind them.
-func arrange(sys *system, o Options) (*layout, error) {
-	lay := &layout{table: sys.table}
-	for _, old := range sys.parts {
-		p := &placed{partition: *old, old: old.Partition, fsBytes: old.fs.bytes}
-		if p.mount != "" && p.fs.mountable() && p.fs.free < minFree {
-			p.fsBytes = roundUp(p.fs.bytes, mib) + growth
-		}
-		free := map[string]int64{"/": kernelFree, "/boot": kernelFreeBoot}[p.mount]
-		if o.mayChangeKernel() && p.fs.free < free {
-			p.fsBytes = max(p.fsBytes, roundUp(p.fs.bytes+free-p.fs.free, growth))
-		}
-		if old == sys.root {
+func arrange(sys *examine.System, o Options) (*layout, error) {
+	lay := &layout{table: sys.Table}
+	for _, old := range sys.Parts {
+		p := &placed{Volume: *old, old: old.Partition, fsBytes: old.BytesWithRoom(o.mayChangeKernel())}
+		if old == sys.Root {
 			lay.root = p
 		}
 		lay.parts = append(lay.parts, p)
@@ -73,16 +58,15 @@ func arrange(sys *system, o Options) (*layout, error) {
 	}
 	end := int64(0)
 	for _, p := range lay.parts {
-		if p.mount != "" && p.Size < p.fsBytes+wire.MirrorRoom {
+		if p.Mount != "" && p.Size < p.fsBytes+wire.MirrorRoom {
 			p.Size = roundUp(p.fsBytes, mib) + room
 		}
 		if p.Start < end {
 			p.Start = roundUp(end, mib)
 		}
 		end = p.End()
-		grow := growMounted[p.fs.kind]
-		if p.grows() && grow != nil && !sys.has(grow[0]) {
-			return nil, fmt.Errorf("its %s has to grow, but it lacks the program %s", p.mount, grow[0])
+		if err := sys.CheckGrowth(&p.Volume); p.grows() && err != nil {
+			return nil, err
 		}
 	}
 	lay.size = roundUp(end+mib, wire.ChunkBytes) // the last MiB is for the backup GPT
@@ -94,8 +78,8 @@ func arrange(sys *system, o Options) (*layout, error) {
 }
 
 // addVar gives the root its final size, and plans a last partition for /var unless there is one.
-func (l *layout) addVar(sys *system, rootBytes int64) error {
-	root, existing := l.root, sys.mountedAt("/var")
+func (l *layout) addVar(sys *examine.System, rootBytes int64) error {
+	root, existing := l.root, sys.MountedAt("/var")
 	least := max(root.Size, root.fsBytes+wire.MirrorRoom)
 	if rootBytes != 0 && roundUp(rootBytes, mib) < least {
 		return fmt.Errorf("its root cannot shrink; give a --root-size of at least %dMiB", roundUp(least, mib)/mib)
@@ -108,21 +92,21 @@ func (l *layout) addVar(sys *system, rootBytes int64) error {
 		root.fsBytes = max(root.fsBytes, root.Size-room)
 	}
 	if existing != nil {
-		if existing != sys.parts[len(sys.parts)-1] {
+		if existing != sys.Parts[len(sys.Parts)-1] {
 			return fmt.Errorf("its /var is already partition %d, which cannot grow because it is not the last", existing.Number)
 		}
 		return nil
 	}
-	if !sys.has("mkfs." + root.fs.kind) {
-		return fmt.Errorf("it lacks the program mkfs.%s, which makes the file system for /var", root.fs.kind)
+	if !sys.Has("mkfs." + root.FS.Kind) {
+		return fmt.Errorf("it lacks the program mkfs.%s, which makes the file system for /var", root.FS.Kind)
 	}
-	v := &placed{fsBytes: max(minVar, roundUp(root.fs.bytes-root.fs.free, gib)+gib)}
+	v := &placed{fsBytes: max(minVar, roundUp(root.FS.Bytes-root.FS.Free, gib)+gib)}
 	v.Number = 1
 	for slices.ContainsFunc(l.parts, func(p *placed) bool { return p.Number == v.Number }) {
 		v.Number++
 	}
-	v.Kind, v.Label, v.Unique = disk.TypeLinux, "var", disk.MakeGUID("partition of /var beside "+root.fs.uuid)
-	v.mount, v.fs = "/var", filesystem{kind: root.fs.kind, uuid: disk.MakeGUID("/var beside " + root.fs.uuid).String()}
+	v.Kind, v.Label, v.Unique = disk.TypeLinux, "var", disk.MakeGUID("partition of /var beside "+root.FS.UUID)
+	v.Mount, v.FS = "/var", examine.Filesystem{Kind: root.FS.Kind, UUID: disk.MakeGUID("/var beside " + root.FS.UUID).String()}
 	l.parts, l.newVar = append(l.parts, v), v
 	return nil
 }
@@ -133,7 +117,7 @@ func (l *layout) write(ctx context.Context, f *os.File, src *Disk) error {
 	if err != nil {
 		return err
 	}
-	first, err := readAt(src, 0, l.table.Sector)
+	first, err := examine.ReadAt(src, 0, l.table.Sector)
 	if err != nil {
 		return err
 	}
@@ -141,8 +125,8 @@ func (l *layout) write(ctx context.Context, f *os.File, src *Disk) error {
 	for _, p := range l.parts {
 		entries = append(entries, p.Partition)
 		n := p.old.Size
-		if p.mount != "" {
-			n = p.fs.bytes // what lies behind it could look like an array's superblock
+		if p.Mount != "" {
+			n = p.FS.Bytes // what lies behind it could look like an array's superblock
 		}
 		err = src.copyTo(ctx, f, p.Start, p.old.Start, n)
 		if err == nil && p.Kind == disk.TypeBIOSBoot {
@@ -167,7 +151,7 @@ func followGRUB(f *os.File, bootCode []byte, p *placed) error {
 	}
 	core += shift
 	le.PutUint64(bootCode[coreAt:], core)
-	head, err := readAt(f, int64(core)*sector, sector)
+	head, err := examine.ReadAt(f, int64(core)*sector, sector)
 	if err != nil {
 		return err
 	}

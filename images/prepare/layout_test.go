@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 // rearranged copies an image into the layout for the options.
@@ -60,9 +61,9 @@ func TestPublishersLayoutsGetRoomAndStillBoot(t *testing.T) {
 			d := openDisk(t, result)
 			sys, err := inspect(d, Options{})
 			must(t, err)
-			for i, p := range sys.parts {
-				if p.fs != lay.parts[i].fs || p.fs.kind != "" && p.Size < lay.parts[i].fsBytes+wire.MirrorRoom {
-					t.Errorf("partition %d has %d bytes and %+v, which was %+v", p.Number, p.Size, p.fs, lay.parts[i].fs)
+			for i, p := range sys.Parts {
+				if p.FS != lay.parts[i].FS || p.FS.Kind != "" && p.Size < lay.parts[i].fsBytes+wire.MirrorRoom {
+					t.Errorf("partition %d has %d bytes and %+v, which was %+v", p.Number, p.Size, p.FS, lay.parts[i].FS)
 				}
 			}
 			got := loadGRUB(t, d)
@@ -80,7 +81,7 @@ func plantGRUB(t *testing.T, image string) {
 	f, err := os.OpenFile(image, os.O_WRONLY, 0)
 	must(t, err)
 	le := binary.LittleEndian
-	for _, p := range sys.parts {
+	for _, p := range sys.Parts {
 		if p.Type != "BIOS boot" {
 			continue
 		}
@@ -101,7 +102,7 @@ func plantGRUB(t *testing.T, image string) {
 
 func loadGRUB(t *testing.T, d *Disk) string {
 	sector := func(number []byte) []byte {
-		b, err := readAt(d, int64(binary.LittleEndian.Uint64(number))*512, 512)
+		b, err := examine.ReadAt(d, int64(binary.LittleEndian.Uint64(number))*512, 512)
 		must(t, err)
 		return b
 	}

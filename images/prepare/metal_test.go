@@ -6,14 +6,15 @@ import (
 	"testing"
 
 	"github.com/lpmos/lpmos/images/catalog"
+	"github.com/lpmos/lpmos/images/examine"
 )
 
-func preparedSystem(t *testing.T, image string, o Options) *system {
+func preparedSystem(t *testing.T, image string, o Options) *examine.System {
 	t.Helper()
 	result, err := prepared(t.Context(), t, image, o)
 	must(t, err)
 	d := openDisk(t, result)
-	if Possible(d, d.Size).ForMetal != o.ForMetal {
+	if examine.Preparation(d, d.Size).ForMetal != o.ForMetal {
 		t.Error("the import would not know whether it is prepared for servers")
 	}
 	sys, err := inspect(d, Options{})
@@ -30,9 +31,9 @@ func TestTheFullKernelReplacesTheOneForClouds(t *testing.T) {
 		"usr/sbin/grub-mkconfig":                fake("echo linux root=/dev/image-1 ro >$2"),
 	}))
 	sys := preparedSystem(t, makeImage(t, part{number: 1, mib: 32, code: "8300", dir: dir}), Options{ForMetal: true, Packages: []string{"ipmitool"}})
-	wantIn(t, sys.root.files, "calls", "--no-remove linux-image-amd64 firmware-bnx2 ", "amd64-microcode ipmitool\n", "purge ^linux-image-.*(cloud)", "update-initramfs -c -k 6.2")
-	wantExactly(t, sys.root.files, contents{
-		"boot/grub/grub.cfg":                    "linux root=PARTUUID=" + sys.root.Unique.String() + " ro\n",
+	wantIn(t, sys.Root.Files, "calls", "--no-remove linux-image-amd64 firmware-bnx2 ", "amd64-microcode ipmitool\n", "purge ^linux-image-.*(cloud)", "update-initramfs -c -k 6.2")
+	wantExactly(t, sys.Root.Files, contents{
+		"boot/grub/grub.cfg":                    "linux root=PARTUUID=" + sys.Root.Unique.String() + " ro\n",
 		"etc/apt/sources.list":                  "deb http://a/main bookworm main non-free-firmware # b\n# deb http://a bookworm main\ndeb http://a bookworm main non-free-firmware\n",
 		"etc/apt/sources.list.d/debian.sources": "URIs: http://a\nComponents: main non-free-firmware contrib\n\nComponents: main non-free-firmware",
 	})
@@ -44,14 +45,14 @@ func TestSUSEGetsPackagesButNoMirror(t *testing.T) {
 		"usr/bin/zypper": fake(""), "usr/bin/rpm": fake(""), "usr/bin/dracut": fake(""), "usr/sbin/grub2-mkconfig": fake(""),
 	}))})
 	wantOnlyNoMirror(t, image, "it is Leap")
-	wantIn(t, preparedSystem(t, image, Options{ForMetal: true}).root.files, "calls",
+	wantIn(t, preparedSystem(t, image, Options{ForMetal: true}).Root.Files, "calls",
 		"-- kernel-default ", " -kernel-default-base\n", "--no-hostonly /boot/initrd-6.1 6.1", "grub2-mkconfig -o /boot/grub2/grub.cfg")
 }
 
 func wantOnlyNoMirror(t *testing.T, image, why string) {
 	t.Helper()
 	d := openDisk(t, image)
-	can := Possible(d, d.Size)
+	can := examine.Preparation(d, d.Size)
 	if can.NoMetal+can.NoPackages != "" || !strings.HasPrefix(can.NoMirror, why) {
 		t.Errorf("want only a mirror refused, because %s: %+v", why, can)
 	}
@@ -67,7 +68,7 @@ func TestTheNearestRecipeSaysWhatAServerNeeds(t *testing.T) {
 		{"centos rhel fedora", "9", "amd64", "linux-firmware", "qed-firmware"},
 		{"almalinux rhel", "9.6", "amd64", "own", "kernel"},
 	} {
-		got := (&system{like: strings.Fields(c.like), version: c.version, arch: c.arch}).metalPackages(own)
+		got := metalPackages(&examine.System{Like: strings.Fields(c.like), Version: c.version, Arch: c.arch}, own)
 		if !slices.Contains(got, c.has) || slices.Contains(got, c.lacks) {
 			t.Errorf("%+v: %q", c, got)
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 // files holds what is put into images.
@@ -29,7 +30,7 @@ func (c *chroot) add(file, name string, mode fs.FileMode) error {
 var arrayLine = regexp.MustCompile(`(?m)^ARRAY.*\n?([ \t].*\n?)*`)
 
 // makeMirrorReady makes the system start from whatever arrays it finds itself on, or from a plain disk.
-func makeMirrorReady(c *chroot, sys *system, lay *layout, o Options) error {
+func makeMirrorReady(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	const units, timer = "etc/systemd/system/", "lpmos-degraded-arrays.timer"
 	withoutArrays := func(conf string) string { return arrayLine.ReplaceAllString(conf, "") }
 	err := errors.Join(
@@ -45,7 +46,7 @@ func makeMirrorReady(c *chroot, sys *system, lay *layout, o Options) error {
 	if err != nil {
 		return err
 	}
-	if sys.family == debian {
+	if sys.Family == examine.Debian {
 		err = mirrorDebian(c, sys, o)
 	} else {
 		err = mirrorRedHat(c, sys, lay, o)

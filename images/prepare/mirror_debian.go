@@ -1,8 +1,12 @@
 package prepare
 
-import "errors"
+import (
+	"errors"
 
-func mirrorDebian(c *chroot, sys *system, o Options) error {
+	"github.com/lpmos/lpmos/images/examine"
+)
+
+func mirrorDebian(c *chroot, sys *examine.System, o Options) error {
 	if c.exists("etc/initramfs-tools") {
 		err := errors.Join(
 			c.add("initramfs.conf", "etc/initramfs-tools/conf.d/zz-lpmos-mirror", 0o644),
@@ -15,7 +19,7 @@ func mirrorDebian(c *chroot, sys *system, o Options) error {
 		return err
 	}
 	// LPMOS's own debian-12 has a fixed menu, and no package that would update the loader.
-	if sys.has("grub-mkconfig") {
+	if sys.Has("grub-mkconfig") {
 		o.Log("setting up GRUB")
 		err := setUpDebianGRUB(c)
 		if err != nil {

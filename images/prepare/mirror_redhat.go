@@ -7,11 +7,13 @@ import (
 	"os"
 	"regexp"
 	"strings"
+
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 // mirrorRedHat edits the boot menus in place. grub2-mkconfig would choose between BIOS and UEFI by this
 // host. The family's packages never run grub2-install, so that needs no wrapper.
-func mirrorRedHat(c *chroot, sys *system, lay *layout, o Options) error {
+func mirrorRedHat(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	if !c.exists("etc/mdadm.conf") {
 		err := c.write("etc/mdadm.conf", "MAILADDR root\n", 0o644) // mdmonitor does not start without the file
 		if err != nil {
@@ -23,7 +25,7 @@ func mirrorRedHat(c *chroot, sys *system, lay *layout, o Options) error {
 	}
 
 	o.Log("setting up GRUB")
-	fix := func(menu string) string { return fixRedHatMenu(menu, sys.root.fs.uuid) }
+	fix := func(menu string) string { return fixRedHatMenu(menu, sys.Root.FS.UUID) }
 	entries, err := fs.Glob(c.files.FS(), "boot/loader/entries/*.conf")
 	for _, name := range append(entries, "boot/grub2/grub.cfg", "etc/kernel/cmdline", "etc/default/grub") {
 		err = errors.Join(err, c.edit(name, fix))
@@ -38,11 +40,11 @@ func mirrorRedHat(c *chroot, sys *system, lay *layout, o Options) error {
 	// Release 8 keeps the kernel's arguments in grubenv, which may be a link to the ESP.
 	env, _ := c.files.ReadFile("boot/grub2/grubenv")
 	err = checkRoot("grubenv", string(env))
-	for _, name := range sys.menusOnESP() {
-		files := sys.esp().files
+	for _, name := range sys.MenusOnESP() {
+		files := sys.ESP().Files
 		err = errors.Join(err,
-			checkRoot("grubenv", text(files, strings.TrimSuffix(name, "grub.cfg")+"grubenv")),
-			writeToESP(c, lay, name, fix(text(files, name))))
+			checkRoot("grubenv", examine.Text(files, strings.TrimSuffix(name, "grub.cfg")+"grubenv")),
+			writeToESP(c, lay, name, fix(examine.Text(files, name))))
 	}
 	return err
 }
@@ -61,21 +63,6 @@ func fixRedHatMenu(menu, rootUUID string) string {
 	return bootSuccess.ReplaceAllString(menu, "$1$2")
 }
 
-// menusOnESP returns the whole menus on the ESP, as release 8 has them. Later ones only point to /boot there.
-func (s *system) menusOnESP() (menus []string) {
-	esp := s.esp()
-	if s.family != redHat || esp == nil {
-		return nil
-	}
-	for _, vendor := range names(esp.files, "EFI") {
-		name := "EFI/" + vendor + "/grub.cfg"
-		if strings.Contains(text(esp.files, name), "### BEGIN /etc/grub.d/") {
-			menus = append(menus, name)
-		}
-	}
-	return menus
-}
-
 // writeToESP uses the host's mtools, so that its kernel needs no FAT driver.
 func writeToESP(c *chroot, lay *layout, name, content string) error {
 	const temporary = "esp-file"
@@ -84,7 +71,7 @@ func writeToESP(c *chroot, lay *layout, name, content string) error {
 		return err
 	}
 	for _, p := range lay.parts {
-		if !p.ESP() || p.mount == "" {
+		if !p.ESP() || p.Mount == "" {
 			continue
 		}
 		err = runOnHost(c.ctx, "mcopy", "-o", "-i", fmt.Sprintf("%s@@%d", imageFile, p.Start), temporary, "::/"+name)

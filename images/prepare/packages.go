@@ -6,14 +6,16 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 // missingPackages returns the packages whose programs the options need and the system lacks, and those that
 // the options name.
-func (s *system) missingPackages(o Options) (packages []string) {
+func missingPackages(s *examine.System, o Options) (packages []string) {
 	need := func(program, inDebian, inRedHat string) {
-		name := map[family]string{debian: inDebian, redHat: inRedHat, suse: inRedHat}[s.family]
-		if !s.has(program) && !slices.Contains(packages, name) {
+		name := map[examine.Family]string{examine.Debian: inDebian, examine.RedHat: inRedHat, examine.SUSE: inRedHat}[s.Family]
+		if !s.Has(program) && !slices.Contains(packages, name) {
 			packages = append(packages, name)
 		}
 	}
@@ -24,7 +26,7 @@ func (s *system) missingPackages(o Options) (packages []string) {
 		// lpmos-disks replace uses these two.
 		need("sfdisk", "fdisk", "util-linux")
 		need("efibootmgr", "efibootmgr", "efibootmgr")
-		if !s.has("update-initramfs") {
+		if !s.Has("update-initramfs") {
 			need("dracut", "initramfs-tools", "dracut")
 		}
 	}
@@ -34,7 +36,7 @@ func (s *system) missingPackages(o Options) (packages []string) {
 		need("mkfs.ext4", "e2fsprogs", "e2fsprogs")
 	}
 	if o.ForMetal {
-		packages = append(packages, s.metalPackages(o)...)
+		packages = append(packages, metalPackages(s, o)...)
 	}
 	return append(packages, o.Packages...)
 }
@@ -46,32 +48,32 @@ deb http://deb.debian.org/debian-security %[1]s-security main
 `
 
 // lacksSources reports whether it is a Debian without package sources.
-func (s *system) lacksSources() bool {
-	if s.codename == "" {
+func lacksSources(s *examine.System) bool {
+	if s.Codename == "" {
 		return false
 	}
-	all := text(s.root.files, "etc/apt/sources.list")
-	for _, name := range names(s.root.files, "etc/apt/sources.list.d") {
-		all += "\n" + text(s.root.files, "etc/apt/sources.list.d/"+name)
+	all := examine.Text(s.Root.Files, "etc/apt/sources.list")
+	for _, name := range examine.Names(s.Root.Files, "etc/apt/sources.list.d") {
+		all += "\n" + examine.Text(s.Root.Files, "etc/apt/sources.list.d/"+name)
 	}
 	return !slices.ContainsFunc(strings.Split(all, "\n"), func(line string) bool {
 		return strings.HasPrefix(line, "deb ") || strings.HasPrefix(line, "URIs:")
 	})
 }
 
-func (s *system) sourcesName(o Options) string {
+func sourcesName(s *examine.System, o Options) string {
 	switch {
 	case o.Sources != nil:
 		return "the servers in --sources"
-	case s.lacksSources():
+	case lacksSources(s):
 		return "deb.debian.org"
 	}
 	return "its package sources"
 }
 
 // installPackages lends the image this host's way to the network while its package manager runs.
-func installPackages(c *chroot, sys *system, o Options) error {
-	packages := sys.missingPackages(o)
+func installPackages(c *chroot, sys *examine.System, o Options) error {
+	packages := missingPackages(sys, o)
 	if len(packages) == 0 {
 		return nil
 	}
@@ -94,9 +96,9 @@ func installPackages(c *chroot, sys *system, o Options) error {
 			}
 		}
 	}
-	install := map[family]func(c *chroot, sys *system, o Options, env, packages []string) error{
-		debian: installWithAPT, redHat: installWithDNF, suse: installWithZypper}[sys.family]
-	if sys.family == debian {
+	install := map[examine.Family]func(c *chroot, sys *examine.System, o Options, env, packages []string) error{
+		examine.Debian: installWithAPT, examine.RedHat: installWithDNF, examine.SUSE: installWithZypper}[sys.Family]
+	if sys.Family == examine.Debian {
 		lent["usr/sbin/policy-rc.d"] = "#!/bin/sh\nexit 101\n" // no service may start
 	}
 	// A package's script may make up a machine ID, which every machine would then share.
@@ -116,7 +118,7 @@ func unreachable(err error) error {
 		"name your proxy's certificate authority in SSL_CERT_FILE, or give other sources with --sources", err)
 }
 
-func installWithAPT(c *chroot, sys *system, o Options, env, packages []string) error {
+func installWithAPT(c *chroot, sys *examine.System, o Options, env, packages []string) error {
 	// Package scripts would make the initramfs and the menu several times, before their settings are there.
 	const idle = "#!/bin/sh\n"
 	err := errors.Join(c.write("run/lpmos/bin/update-initramfs", idle, 0o755), c.write("run/lpmos/bin/update-grub", idle, 0o755))
@@ -133,11 +135,11 @@ func installWithAPT(c *chroot, sys *system, o Options, env, packages []string) e
 		env = append(env, "APT_CONFIG=/run/lpmos/apt.conf")
 	}
 	sources := string(o.Sources)
-	if o.Sources == nil && sys.lacksSources() {
-		sources = fmt.Sprintf(debianSources, sys.codename)
+	if o.Sources == nil && lacksSources(sys) {
+		sources = fmt.Sprintf(debianSources, sys.Codename)
 	}
 	if o.ForMetal {
-		sources = sys.withFirmware(sources)
+		sources = withFirmware(sys, sources)
 	}
 	if sources != "" {
 		name := "run/lpmos/sources.list"
@@ -157,7 +159,7 @@ func installWithAPT(c *chroot, sys *system, o Options, env, packages []string) e
 	}
 	o.Log("installing %s", strings.Join(packages, ", "))
 	_, err = c.output(env, slices.Concat(apt, []string{"install", "--no-install-recommends", "--no-remove"}, packages)...)
-	flavours := sys.guestFlavours()
+	flavours := sys.GuestFlavours()
 	if err != nil || !o.ForMetal || len(flavours) == 0 {
 		return err
 	}
@@ -166,7 +168,7 @@ func installWithAPT(c *chroot, sys *system, o Options, env, packages []string) e
 	return err
 }
 
-func installWithDNF(c *chroot, sys *system, o Options, env, packages []string) error {
+func installWithDNF(c *chroot, sys *examine.System, o Options, env, packages []string) error {
 	// Without this file, a new kernel's entry gets the arguments of the running one (kernel-install(8)).
 	if o.mayChangeKernel() && !c.exists("etc/kernel/cmdline") && strings.Contains(c.entryArguments(), "root=") {
 		err := c.write("etc/kernel/cmdline", c.entryArguments(), 0o644)
@@ -175,7 +177,7 @@ func installWithDNF(c *chroot, sys *system, o Options, env, packages []string) e
 		}
 	}
 	dnf := []string{"dnf", "-y", "--setopt=cachedir=/tmp/dnf", "--setopt=logdir=/tmp/dnf-log", "--setopt=install_weak_deps=False"}
-	if c.exists(lentBundle) && !strings.Contains(text(sys.root.files, "etc/dnf/dnf.conf"), "\nsslcacert") {
+	if c.exists(lentBundle) && !strings.Contains(examine.Text(sys.Root.Files, "etc/dnf/dnf.conf"), "\nsslcacert") {
 		dnf = append(dnf, "--setopt=sslcacert=/"+lentBundle)
 	}
 	if o.Sources != nil {
@@ -195,7 +197,7 @@ func installWithDNF(c *chroot, sys *system, o Options, env, packages []string) e
 	return err
 }
 
-func installWithZypper(c *chroot, _ *system, o Options, env, packages []string) error {
+func installWithZypper(c *chroot, _ *examine.System, o Options, env, packages []string) error {
 	zypper := []string{"zypper", "--non-interactive", "--cache-dir", "/tmp/zypp"}
 	env = append(env, "ZYPP_LOGFILE=/tmp/zypper.log")
 	if c.exists(lentBundle) {

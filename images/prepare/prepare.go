@@ -6,7 +6,6 @@ package prepare
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/images/catalog"
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 const (
@@ -68,17 +68,17 @@ func Run(ctx context.Context, src *Disk, work string, o Options) (string, error)
 	if err != nil {
 		return "", err
 	}
-	o.Log("this is %s; its programs will run as root on this host", sys.name)
+	o.Log("this is %s; its programs will run as root on this host", sys.Name)
 	o.authorities = hostAuthorities() // a relative name would not be found from the work directory
-	packages := sys.missingPackages(o)
+	packages := missingPackages(sys, o)
 	if len(packages) > 0 {
-		o.Log("it needs %s, so %s must be reachable", strings.Join(packages, ", "), sys.sourcesName(o))
+		o.Log("it needs %s, so %s must be reachable", strings.Join(packages, ", "), sourcesName(sys, o))
 	}
 
 	o.Log("copying the image, %s", size(lay.size))
 	for _, p := range lay.parts {
 		if p.grows() {
-			o.Log("%s grows from %s to %s", p.mount, size(p.fs.bytes), size(p.fsBytes))
+			o.Log("%s grows from %s to %s", p.Mount, size(p.FS.Bytes), size(p.fsBytes))
 		}
 	}
 	name := filepath.Join(work, imageFile)
@@ -100,11 +100,20 @@ func Run(ctx context.Context, src *Disk, work string, o Options) (string, error)
 	return name, nil
 }
 
+// inspect finds the system of an image, or says why it cannot be prepared in that way.
+func inspect(src *Disk, o Options) (*examine.System, error) {
+	sys, err := examine.Find(io.NewSectionReader(src, 0, src.Size))
+	if err != nil {
+		return nil, err
+	}
+	return sys, sys.Check(examine.Purpose{Mirror: o.Mirror, Var: o.Var, ForMetal: o.ForMetal})
+}
+
 // change does everything that needs the image mounted.
-func change(c *chroot, sys *system, lay *layout, o Options) error {
+func change(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	for _, p := range lay.parts {
-		if p.grows() && growMounted[p.fs.kind] != nil {
-			err := c.run(append(growMounted[p.fs.kind], p.mount)...)
+		if p.grows() && examine.GrowMounted[p.FS.Kind] != nil {
+			err := c.run(append(examine.GrowMounted[p.FS.Kind], p.Mount)...)
 			if err != nil {
 				return err
 			}
@@ -118,7 +127,7 @@ func change(c *chroot, sys *system, lay *layout, o Options) error {
 		}
 	}
 	if o.Mirror || lay.newVar != nil {
-		err := c.write("etc/fstab", rewriteFstab(sys.fstab, lay), 0o644)
+		err := c.write("etc/fstab", rewriteFstab(sys.Fstab, lay), 0o644)
 		if err != nil {
 			return err
 		}
@@ -134,7 +143,7 @@ func change(c *chroot, sys *system, lay *layout, o Options) error {
 	case err != nil:
 	case o.Mirror:
 		err = makeMirrorReady(c, sys, lay, o)
-	case o.mayChangeKernel() && sys.hasGRUB():
+	case o.mayChangeKernel() && sys.HasGRUB():
 		err = renewBoot(c, sys, lay, o)
 	}
 	if err != nil {
@@ -144,38 +153,24 @@ func change(c *chroot, sys *system, lay *layout, o Options) error {
 }
 
 // relabel gives new files their SELinux labels. A kernel without the image's policy leaves them unlabelled.
-func relabel(c *chroot, sys *system, lay *layout, o Options) error {
-	if sys.policy == "" {
+func relabel(c *chroot, sys *examine.System, lay *layout, o Options) error {
+	if sys.Policy == "" {
 		return nil
 	}
 	o.Log("setting SELinux labels")
 	// Without -m, setfiles skips every mount on a host that has no SELinux.
-	setfiles := []string{"setfiles", "-m", "-F", "-e", "/dev", "-e", "/proc", "-e", "/run", "-e", "/sys", "-e", "/tmp", "/" + fileContexts(sys.policy)}
+	setfiles := []string{"setfiles", "-m", "-F", "-e", "/dev", "-e", "/proc", "-e", "/run", "-e", "/sys", "-e", "/tmp", "/" + examine.FileContexts(sys.Policy)}
 	for _, p := range lay.parts {
-		if p.mount != "" && p.fs.mountable() { // setfiles crosses no mount point
-			setfiles = append(setfiles, p.mount)
+		if p.Mount != "" && p.FS.Mountable() { // setfiles crosses no mount point
+			setfiles = append(setfiles, p.Mount)
 		}
 	}
-	for _, sub := range lay.root.subvolumes {
-		setfiles = append(setfiles, sub.path)
+	for _, sub := range lay.root.Subvolumes {
+		setfiles = append(setfiles, sub.Path)
 	}
 	return c.run(setfiles...)
-}
-
-func fileContexts(policy string) string {
-	return "etc/selinux/" + policy + "/contexts/files/file_contexts"
 }
 
 func size(n int64) string { return plain.Bytes(uint64(n)) }
 
 func roundUp(n, unit int64) int64 { return (n + unit - 1) / unit * unit }
-
-// readAt returns n bytes, all of them or an error.
-func readAt(r io.ReaderAt, off int64, n int) ([]byte, error) {
-	b := make([]byte, n)
-	_, err := io.ReadFull(io.NewSectionReader(r, off, int64(n)), b)
-	if err != nil {
-		return nil, fmt.Errorf("read the image at byte %d: %w", off, err)
-	}
-	return b, nil
-}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 // These tests do not run in parallel: a program that another test is starting holds every open file for
@@ -79,20 +80,20 @@ func wantDetached(t *testing.T, work string) {
 	})
 }
 
-func wantIn(t *testing.T, files tree, name string, want ...string) {
+func wantIn(t *testing.T, files examine.Tree, name string, want ...string) {
 	t.Helper()
 	for _, w := range want {
-		if !strings.Contains(text(files, name), w) {
-			t.Errorf("%s lacks %q:\n%s", name, w, text(files, name))
+		if !strings.Contains(examine.Text(files, name), w) {
+			t.Errorf("%s lacks %q:\n%s", name, w, examine.Text(files, name))
 		}
 	}
 }
 
-func wantExactly(t *testing.T, files tree, want contents) {
+func wantExactly(t *testing.T, files examine.Tree, want contents) {
 	t.Helper()
 	for name, content := range want {
-		if text(files, name) != content {
-			t.Errorf("%s holds %q, want %q", name, text(files, name), content)
+		if examine.Text(files, name) != content {
+			t.Errorf("%s holds %q, want %q", name, examine.Text(files, name), content)
 		}
 	}
 }
@@ -103,7 +104,7 @@ func TestDebianIsPreparedAndKeepsNothingOfTheHost(t *testing.T) {
 	must(t, err)
 	sys, err := inspect(openDisk(t, result), Options{Mirror: true})
 	must(t, err)
-	root := sys.root.files
+	root := sys.Root.Files
 	wantIn(t, root, "calls", "--no-remove mdadm fdisk efibootmgr\n", "policy 101", "bookworm-security", "update-initramfs -c -k 6.1", "--add /usr/sbin/grub-install")
 	wantIn(t, root, "usr/sbin/grub-install", "--no-nvram")
 	wantIn(t, root, "etc/systemd/system/sysinit.target.wants/lpmos-degraded-arrays.timer", "OnActiveSec")
@@ -112,19 +113,19 @@ func TestDebianIsPreparedAndKeepsNothingOfTheHost(t *testing.T) {
 	wantExactly(t, root, contents{
 		"seen": "/dev/image-1\n", "resolver": string(resolver),
 		"etc/resolv.conf": "", "etc/hosts": "", "usr/sbin/policy-rc.d": "", "etc/machine-id": "uninitialized\n", "etc/mdadm.conf": "MAILADDR root\n",
-		"boot/grub/grub.cfg": "linux root=UUID=" + sys.root.fs.uuid + "\n",
-		"etc/fstab":          "UUID=" + sys.root.fs.uuid + " / ext4 defaults 0 1\nUUID=0A1B-2C3D /boot/efi vfat umask=0077,nofail 0 2\n",
+		"boot/grub/grub.cfg": "linux root=UUID=" + sys.Root.FS.UUID + "\n",
+		"etc/fstab":          "UUID=" + sys.Root.FS.UUID + " / ext4 defaults 0 1\nUUID=0A1B-2C3D /boot/efi vfat umask=0077,nofail 0 2\n",
 	})
-	if sys.root.fs.free < minFree {
-		t.Errorf("the root did not grow: %+v", sys.root.fs)
+	if sys.Root.FS.Free < examine.MinFree {
+		t.Errorf("the root did not grow: %+v", sys.Root.FS)
 	}
 
 	again, err := prepared(t.Context(), t, result, Options{Mirror: true})
 	must(t, err)
 	second, err := inspect(openDisk(t, again), Options{Mirror: true})
 	must(t, err)
-	if second.fstab != sys.fstab || second.root.Partition != sys.root.Partition || strings.Count(text(second.root.files, "calls"), "apt-get") != 2 {
-		t.Errorf("preparing again gave %+v and\n%s%s", second.root.Partition, second.fstab, text(second.root.files, "calls"))
+	if second.Fstab != sys.Fstab || second.Root.Partition != sys.Root.Partition || strings.Count(examine.Text(second.Root.Files, "calls"), "apt-get") != 2 {
+		t.Errorf("preparing again gave %+v and\n%s%s", second.Root.Partition, second.Fstab, examine.Text(second.Root.Files, "calls"))
 	}
 }
 
@@ -135,7 +136,7 @@ func TestRedHatIsPrepared(t *testing.T) {
 		"etc/os-release":                   "ID=\"almalinux\"\nID_LIKE=\"rhel centos fedora\"\n",
 		"etc/fstab":                        "LABEL=boot /boot ext4 defaults 0 0\nUUID=0A1B-2C3D /boot/efi vfat defaults 0 2\n",
 		"etc/selinux/config":               "SELINUX=enforcing\nSELINUXTYPE=targeted\n",
-		fileContexts("targeted"):           "-",
+		examine.FileContexts("targeted"):   "-",
 		"etc/kernel/cmdline":               "root=/dev/vda4 ro\n",
 		"etc/grub.d/10_reset_boot_success": "echo save_env boot_success",
 		"lib/modules/5.14/modules.dep":     "kernel/drivers/md/raid1.ko.xz:\n",
@@ -153,14 +154,14 @@ func TestRedHatIsPrepared(t *testing.T) {
 	must(t, err)
 	sys, err := inspect(openDisk(t, result), Options{Mirror: true})
 	must(t, err)
-	byUUID := "root=UUID=" + sys.root.fs.uuid
-	wantIn(t, sys.root.files, "calls", "reposdir=/run/lpmos/repos install mdadm util-linux efibootmgr lvm2 xfsprogs e2fsprogs\n[local]\n",
+	byUUID := "root=UUID=" + sys.Root.FS.UUID
+	wantIn(t, sys.Root.Files, "calls", "reposdir=/run/lpmos/repos install mdadm util-linux efibootmgr lvm2 xfsprogs e2fsprogs\n[local]\n",
 		"/etc/selinux/targeted/contexts/files/file_contexts /boot /\n"+wire.MirrorMark)
-	wantIn(t, sys.root.files, "etc/grub.d/10_reset_boot_success", "Emptied")
-	wantIn(t, sys.root.files, "etc/kernel/cmdline", byUUID+" ro")
-	wantIn(t, sys.mountedAt("/boot").files, "initramfs-5.14.img", "rd.auto=1", `hostonly="no"`)
-	wantExactly(t, sys.mountedAt("/boot").files, contents{"grub2/grub.cfg": quiet, "loader/entries/a.conf": "options " + byUUID + " rd.auto=1 ro\n"})
-	wantExactly(t, sys.esp().files, contents{"EFI/almalinux/grub.cfg": quiet})
+	wantIn(t, sys.Root.Files, "etc/grub.d/10_reset_boot_success", "Emptied")
+	wantIn(t, sys.Root.Files, "etc/kernel/cmdline", byUUID+" ro")
+	wantIn(t, sys.MountedAt("/boot").Files, "initramfs-5.14.img", "rd.auto=1", `hostonly="no"`)
+	wantExactly(t, sys.MountedAt("/boot").Files, contents{"grub2/grub.cfg": quiet, "loader/entries/a.conf": "options " + byUUID + " rd.auto=1 ro\n"})
+	wantExactly(t, sys.ESP().Files, contents{"EFI/almalinux/grub.cfg": quiet})
 }
 
 func TestThePackageManagerTrustsWhatHostAndImageTrust(t *testing.T) {
@@ -176,8 +177,8 @@ func TestThePackageManagerTrustsWhatHostAndImageTrust(t *testing.T) {
 		must(t, err)
 		sys, err := inspect(openDisk(t, result), Options{})
 		must(t, err)
-		wantIn(t, sys.root.files, "calls", option+lentBundle, "of the proxy\n", "of the image\n")
-		wantExactly(t, sys.root.files, contents{bundles[0]: "of the image", lentBundle: ""})
+		wantIn(t, sys.Root.Files, "calls", option+lentBundle, "of the proxy\n", "of the image\n")
+		wantExactly(t, sys.Root.Files, contents{bundles[0]: "of the image", lentBundle: ""})
 	}
 }
 
@@ -185,8 +186,8 @@ func TestSELinuxWithoutAPolicyIsOff(t *testing.T) {
 	files := smallDebian.with(contents{"etc/selinux/config": "SELINUX=permissive\nSELINUXTYPE=default\n", "sbin/setfiles": "-"})
 	sys, err := inspect(openDisk(t, makeImage(t, rootPart(t, 1, files))), Options{})
 	must(t, err)
-	if sys.policy != "" {
-		t.Errorf("its files would be labelled by the policy %s", sys.policy)
+	if sys.Policy != "" {
+		t.Errorf("its files would be labelled by the policy %s", sys.Policy)
 	}
 }
 
@@ -202,11 +203,11 @@ func TestVarIsSplitOffWithItsOwnersAndLinks(t *testing.T) {
 
 	sys, err := inspect(openDisk(t, result), Options{})
 	must(t, err)
-	v := sys.mountedAt("/var")
-	if v != sys.parts[1] || sys.root.Size != 400*mib || len(names(sys.root.files, "var")) > 0 || !hasFile(sys.root.files, "etc/growroot-disabled") {
-		t.Fatalf("/var is %+v, and the root %+v with %v in /var", v, sys.root, names(sys.root.files, "var"))
+	v := sys.MountedAt("/var")
+	if v != sys.Parts[1] || sys.Root.Size != 400*mib || len(examine.Names(sys.Root.Files, "var")) > 0 || !examine.HasFile(sys.Root.Files, "etc/growroot-disabled") {
+		t.Fatalf("/var is %+v, and the root %+v with %v in /var", v, sys.Root, examine.Names(sys.Root.Files, "var"))
 	}
-	wantIn(t, v.files, "lib/db/b", "rows")
+	wantIn(t, v.Files, "lib/db/b", "rows")
 	inode := tool(t, "debugfs", "-R", "stat lib/db/a", fmt.Sprintf("%s?offset=%d", result, v.Start))
 	if !regexp.MustCompile(`(?s)User: +70 +Group: +71.*Links: 2.*user.kept`).MatchString(inode) {
 		t.Error(inode)

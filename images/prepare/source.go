@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lpmos/lpmos/images/diskfile"
+	"github.com/lpmos/lpmos/images/examine"
 )
 
 // Disk is an image to be prepared.
@@ -29,7 +30,7 @@ func OpenFile(f *os.File) (*Disk, error) {
 	if !info.Mode().IsRegular() {
 		return nil, errors.New("it is not a regular file")
 	}
-	head, err := readAt(f, 0, int(min(info.Size(), 4096)))
+	head, err := examine.ReadAt(f, 0, int(min(info.Size(), 4096)))
 	if err != nil {
 		return nil, err
 	}

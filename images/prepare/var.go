@@ -8,16 +8,16 @@ import (
 // splitVar moves /var to its new partition, and leaves that mounted.
 func splitVar(c *chroot, p *placed) error {
 	// The image's own mkfs chooses features that its kernel knows.
-	mkfs := []string{"mkfs." + p.fs.kind, "-q", "-L", "var", "-U", p.fs.uuid, device(p)}
-	if p.fs.kind == "xfs" {
-		mkfs = []string{"mkfs.xfs", "-q", "-L", "var", "-m", "uuid=" + p.fs.uuid, device(p)}
+	mkfs := []string{"mkfs." + p.FS.Kind, "-q", "-L", "var", "-U", p.FS.UUID, device(p)}
+	if p.FS.Kind == "xfs" {
+		mkfs = []string{"mkfs.xfs", "-q", "-L", "var", "-m", "uuid=" + p.FS.UUID, device(p)}
 	}
 	err := c.run(mkfs...)
 	if err != nil {
 		return err
 	}
 	// The mount ends with the command.
-	err = c.run("sh", "-ec", `mkdir /run/var; mount -n -t "$1" "$2" /run/var; cp -a /var/. /run/var; umount -n /run/var`, "sh", p.fs.kind, device(p))
+	err = c.run("sh", "-ec", `mkdir /run/var; mount -n -t "$1" "$2" /run/var; cp -a /var/. /run/var; umount -n /run/var`, "sh", p.FS.Kind, device(p))
 	if err != nil {
 		return err
 	}

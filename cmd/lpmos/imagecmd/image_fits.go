@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
-	"github.com/lpmos/lpmos/cmd/lpmos/consent"
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
@@ -30,6 +29,6 @@ func imageFits(node *cli.Node) *cobra.Command {
 				}
 			})
 		})}
-	consent.SelectFlag(cmd, &filter)
+	cmd.Flags().StringVar(&filter, "select", "", "only the machines that match this `filter`, such as rack=r7")
 	return cmd
 }

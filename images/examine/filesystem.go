@@ -1,53 +1,54 @@
-package prepare
+package examine
 
 import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/disk"
 	"github.com/lpmos/lpmos/images/rootfs"
 )
 
-// filesystem is what the superblock of a partition says. Only ext, xfs, btrfs and FAT have more than kind and label.
-type filesystem struct {
-	kind, label string
-	uuid        string // as blkid prints it
-	bytes, free int64
+// Filesystem is what the superblock of a partition says. Only ext, xfs, btrfs and FAT have more than kind and label.
+type Filesystem struct {
+	Kind, Label string
+	UUID        string // as blkid prints it
+	Bytes, Free int64
 }
 
-func (f filesystem) isExt() bool { return strings.HasPrefix(f.kind, "ext") }
+func (f Filesystem) IsExt() bool { return strings.HasPrefix(f.Kind, "ext") }
 
-// mountable reports whether it can hold /, /boot or /var of a prepared image.
-func (f filesystem) mountable() bool { return f.isExt() || f.kind == "xfs" || f.kind == "btrfs" }
+// Mountable reports whether it can hold /, /boot or /var of a prepared image.
+func (f Filesystem) Mountable() bool { return f.IsExt() || f.Kind == "xfs" || f.Kind == "btrfs" }
 
-func readFilesystem(r *io.SectionReader) (filesystem, error) {
-	var f filesystem
+func ReadFilesystem(r *io.SectionReader) (Filesystem, error) {
+	var f Filesystem
 	var err error
-	f.kind, f.label, err = disk.Identify(r, 0, r.Size())
-	if err != nil || !f.mountable() && f.kind != "vfat" {
+	f.Kind, f.Label, err = disk.Identify(r, 0, r.Size())
+	if err != nil || !f.Mountable() && f.Kind != "vfat" {
 		return f, err
 	}
 	superblock := int64(0)
-	if f.kind == "btrfs" {
+	if f.Kind == "btrfs" {
 		superblock = 64 << 10
 	}
-	b, err := readAt(r, superblock, 2048)
+	b, err := ReadAt(r, superblock, 2048)
 	if err != nil {
 		return f, err
 	}
 	le, be := binary.LittleEndian, binary.BigEndian
 	var block, blocks, free uint64
-	switch f.kind {
+	switch f.Kind {
 	case "xfs": // struct xfs_dsb in Linux, fs/xfs/libxfs/xfs_format.h
 		block, blocks, free = uint64(be.Uint32(b[4:])), be.Uint64(b[8:]), be.Uint64(b[144:])
-		f.uuid = formatUUID(b[32:48])
+		f.UUID = formatUUID(b[32:48])
 	case "btrfs": // struct btrfs_super_block in Linux, include/uapi/linux/btrfs_tree.h
 		// What is free within the chunks for metadata is of no use to files, so only what no chunk has counts.
 		block, blocks = 1, le.Uint64(b[209:])
 		free = blocks - min(le.Uint64(b[217:]), blocks)
-		f.uuid = formatUUID(b[32:48])
+		f.UUID = formatUUID(b[32:48])
 	case "vfat": // Microsoft's FAT specification, section 3
 		block, blocks = uint64(le.Uint16(b[11:])), uint64(le.Uint16(b[19:]))
 		if blocks == 0 {
@@ -57,7 +58,7 @@ func readFilesystem(r *io.SectionReader) (filesystem, error) {
 		if le.Uint16(b[22:]) == 0 { // FAT32
 			serial = b[67:]
 		}
-		f.uuid = fmt.Sprintf("%04X-%04X", le.Uint16(serial[2:]), le.Uint16(serial))
+		f.UUID = fmt.Sprintf("%04X-%04X", le.Uint16(serial[2:]), le.Uint16(serial))
 	default: // Linux, Documentation/filesystems/ext4/super.rst
 		s := b[1024:]
 		block, blocks, free = 1024<<min(le.Uint32(s[0x18:]), 16), uint64(le.Uint32(s[0x4:])), uint64(le.Uint32(s[0xc:]))
@@ -66,12 +67,12 @@ func readFilesystem(r *io.SectionReader) (filesystem, error) {
 			blocks |= uint64(le.Uint32(s[0x150:])) << 32
 			free |= uint64(le.Uint32(s[0x158:])) << 32
 		}
-		f.uuid = formatUUID(s[0x68:0x78])
+		f.UUID = formatUUID(s[0x68:0x78])
 	}
 	if block == 0 || blocks == 0 || blocks > uint64(r.Size())/block {
-		return f, fmt.Errorf("its %s file system does not fit in it", f.kind)
+		return f, fmt.Errorf("its %s file system does not fit in it", f.Kind)
 	}
-	f.bytes, f.free = int64(blocks*block), int64(min(free, blocks)*block)
+	f.Bytes, f.Free = int64(blocks*block), int64(min(free, blocks)*block)
 	return f, nil
 }
 
@@ -79,14 +80,14 @@ func formatUUID(b []byte) string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-// tree is the files of a file system that is not mounted.
-type tree interface {
+// Tree is the files of a file system that is not mounted.
+type Tree interface {
 	ReadFile(path string, limit int64) ([]byte, error)
 	List(path string) ([]disk.Entry, error)
 }
 
 // openTree opens an ext, xfs or FAT file system.
-func openTree(kind string, r *io.SectionReader) (tree, error) {
+func openTree(kind string, r *io.SectionReader) (Tree, error) {
 	switch kind {
 	case "xfs":
 		return rootfs.XFS(r)
@@ -96,19 +97,19 @@ func openTree(kind string, r *io.SectionReader) (tree, error) {
 	return disk.Open(r, 0, r.Size()).Ext()
 }
 
-// text returns a small file, or nothing if it cannot be read.
-func text(t tree, path string) string {
-	b, _ := t.ReadFile(path, 4*mib)
+// Text returns a small file, or nothing if it cannot be read.
+func Text(t Tree, path string) string {
+	b, _ := t.ReadFile(path, 4<<20)
 	return string(b)
 }
 
-func hasFile(t tree, path string) bool {
+func HasFile(t Tree, path string) bool {
 	_, err := t.ReadFile(path, 1)
 	return err == nil
 }
 
-// names lists a folder. One that cannot be read is empty.
-func names(t tree, dir string) (all []string) {
+// Names lists a folder. One that cannot be read is empty.
+func Names(t Tree, dir string) (all []string) {
 	list, _ := t.List(dir)
 	for _, e := range list {
 		all = append(all, e.Name)
@@ -125,4 +126,24 @@ func setting(file, key string) (value string) {
 		}
 	}
 	return value
+}
+
+// openBtrfs returns the subvolume that holds a system, or else the default one, and the top of all.
+func openBtrfs(r io.ReaderAt) (files, top Tree, err error) {
+	all, err := rootfs.Btrfs(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	at := slices.IndexFunc(all, func(subvolume *rootfs.FS) bool { return osRelease(subvolume) != "" })
+	return all[max(at, 0)], all[len(all)-1], nil
+}
+
+// ReadAt returns n bytes, all of them or an error.
+func ReadAt(r io.ReaderAt, off int64, n int) ([]byte, error) {
+	b := make([]byte, n)
+	_, err := io.ReadFull(io.NewSectionReader(r, off, int64(n)), b)
+	if err != nil {
+		return nil, fmt.Errorf("read the image at byte %d: %w", off, err)
+	}
+	return b, nil
 }
