@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -110,17 +111,29 @@ func TestANodeThatHangsIsSilent(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ready, hang, hangs, ended := make(chan struct{}), make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	node := teller(t, map[string]string{"NOTIFY_SOCKET": socket, "WATCHDOG_USEC": "2000"})
-	go func() { ended <- node.Run(ctx, ready, func() { close(hangs); <-hang }) }()
+	// Run may ask again before it sees that it has been canceled.
+	hangOnce := sync.OnceFunc(func() { close(hangs); <-hang })
+	go func() { ended <- node.Run(ctx, ready, hangOnce) }()
 	close(ready)
 	told()
 	<-hangs
+	// Datagrams arrive in order, so a beat that was sent without an answer would come before this one.
+	const mark = "STATUS=hanging"
+	if err := node.tell(mark); err != nil {
+		t.Error(err)
+	}
+	if got := told(); got != mark {
+		t.Errorf("it told %s while it hung", got)
+	}
 	cancel()
 	close(hang)
-	// Nothing was sent while it hung: the next message came later.
-	if got := told(); got != "WATCHDOG=1" && got != "STOPPING=1" {
-		t.Errorf("it told %s", got)
+	last := told()
+	for last == "WATCHDOG=1" {
+		last = told()
 	}
-	<-ended
+	if err := <-ended; last != "STOPPING=1" || err != nil {
+		t.Errorf("at the end it told %s: %v", last, err)
+	}
 }
 
 func TestNobodyWantsToKnow(t *testing.T) {
