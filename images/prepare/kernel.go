@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"regexp"
 	"strings"
 
 	"github.com/lpmos/lpmos/images/examine"
@@ -38,8 +39,15 @@ func renewBoot(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	if err != nil {
 		return err
 	}
-	// Settings that ask for the partition's GUID get the device, which here is no partition.
-	return c.edit(menu, strings.NewReplacer("root="+device(lay.root), "root=PARTUUID="+lay.root.Unique.String()).Replace)
+	return c.edit(menu, func(text string) string { return withRootGUID(text, lay.root.Unique.String()) })
+}
+
+// unknownRoot is what GRUB's 10_linux writes where the settings ask for the GUID of the root's partition, as those
+// of Debian's cloud images do. In the chroot the root is no partition, so it names an empty GUID or the device.
+var unknownRoot = regexp.MustCompile(`(\sroot=)(?:PARTUUID=|/dev/image-\d+)(\s|$)`)
+
+func withRootGUID(menu, guid string) string {
+	return unknownRoot.ReplaceAllString(menu, "${1}PARTUUID="+guid+"${2}")
 }
 
 func renewInitramfs(c *chroot, sys *examine.System, o Options) error {
