@@ -15,6 +15,8 @@ async function tap(key, until) {
   for (const end = Date.now() + patience; !await screen(until).count();) {
     assert.ok(Date.now() < end, `${key} did not lead to ${until}`);
     await page.keyboard.press(key, { delay: 400 });
+    // On a busy host, iPXE can take the last byte of an arrow key for a letter, and begins to edit.
+    if (await screen('Ctrl-C - discard changes').count()) await page.keyboard.press('Control+c');
   }
 }
 
