@@ -3,6 +3,8 @@ package appliance
 import (
 	"crypto/sha256"
 	"fmt"
+	"github.com/lpmos/lpmos/appliance/power/console"
+	"github.com/lpmos/lpmos/consensus"
 
 	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
@@ -28,4 +30,25 @@ func (a consoleAdapter) Settings(machineID string) (settings string) {
 		settings = string(sum.Sum(nil))
 	})
 	return settings
+}
+
+// forgetConsoles keeps from the next holder of a machine what the last has typed and seen. If events were missed, it
+// forgets the consoles of all machines in pools.
+func forgetConsoles(state *consensus.Node, consoles *console.Hub, events []fleet.Event) {
+	var ids []string
+	for _, e := range events {
+		if e.Machine.PoolState() == fleet.PoolFree {
+			ids = append(ids, e.MachineID)
+		}
+	}
+	if events == nil {
+		state.View(func(st *fleet.State) {
+			for _, p := range st.MachinePools() {
+				ids = append(ids, p.Machines...)
+			}
+		})
+	}
+	for _, id := range ids {
+		consoles.Forget(id)
+	}
 }

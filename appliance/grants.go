@@ -125,6 +125,7 @@ func (g *grantor) lapse(ctx context.Context) {
 		}
 		expired = append(expired, s.LapsedBMCAccounts(time.Now())...)
 		expired = append(expired, s.OverdueBatches(time.Now())...)
+		expired = append(expired, s.LostCables(time.Now())...)
 	})
 	for _, body := range expired {
 		if _, err := g.cluster.Propose(ctx, body); err != nil {

@@ -34,6 +34,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/appliance/power/discover"
 	"github.com/lpmos/lpmos/appliance/presence"
+	"github.com/lpmos/lpmos/appliance/steward"
 	"github.com/lpmos/lpmos/appliance/traffic"
 	"github.com/lpmos/lpmos/appliance/webhook"
 	"github.com/lpmos/lpmos/consensus"
@@ -293,6 +294,12 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	})
 	group.Go(func() error { return n.grants.run(ctx) })
 	group.Go(func() error { return followFeed(ctx, state, n.agents.Notify) })
+	group.Go(func() error {
+		return followFeed(ctx, state, func(events []fleet.Event) { forgetConsoles(state, n.consoles, events) })
+	})
+	duties := &steward.Steward{Cluster: state, Every: 250 * time.Millisecond, NewTaskID: newTaskID, Drain: n.hooks.Drain, Log: n.log,
+		Probe: steward.Prober{Elsewhere: n.hooks.Transport}.Probe, ClockIsOff: func() bool { return clockIsOff(state.Status().Members) }}
+	group.Go(func() error { return duties.Run(ctx) })
 	group.Go(func() error { return n.https.run(ctx) })
 	group.Go(func() error { return n.power.Run(ctx) })
 	group.Go(func() error { return n.discover.Run(ctx) })

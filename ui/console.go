@@ -8,10 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"time"
 
 	"github.com/coder/websocket"
 
+	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -76,7 +76,7 @@ func (v consoleViewer) run(r *http.Request) error {
 	defer cancel(nil)
 	go func() { cancel(v.forwardKeys(ctx, req)) }()
 	go func() { cancel(v.line.keepAlive(ctx, pingEvery)) }()
-	go func() { cancel(v.whileSignedIn(ctx)) }()
+	go func() { cancel(v.whileAllowed(ctx, id)) }()
 	err = v.cfg.Consoles.Watch(ctx, req, func(f types.ConsoleFrame) error { return v.send(ctx, f) })
 	return cmp.Or(context.Cause(ctx), err)
 }
@@ -100,8 +100,8 @@ func (v consoleViewer) forwardKeys(ctx context.Context, req types.ConsoleRequest
 		if err != nil {
 			return err
 		}
-		if !v.auth().StillValid(v.caller) {
-			return errSignedOut
+		if err := v.checkAllowed(ctx, req.MachineID); err != nil {
+			return err
 		}
 		if req.Agent || req.Dump {
 			continue
@@ -115,13 +115,19 @@ func (v consoleViewer) forwardKeys(ctx context.Context, req types.ConsoleRequest
 	}
 }
 
-func (v consoleViewer) whileSignedIn(ctx context.Context) error {
-	for v.auth().StillValid(v.caller) {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(v.limits.Slow):
+func (v consoleViewer) whileAllowed(ctx context.Context, machineID string) error {
+	for plain.Sleep(ctx, v.limits.Slow) == nil {
+		if err := v.checkAllowed(ctx, machineID); err != nil {
+			return err
 		}
 	}
-	return errSignedOut
+	return ctx.Err()
+}
+
+// checkAllowed ends a console with its viewer's session, and with their hold on the machine.
+func (v consoleViewer) checkAllowed(ctx context.Context, machineID string) error {
+	if !v.auth().StillValid(v.caller) {
+		return errSignedOut
+	}
+	return v.api.CheckUse(auth.With(ctx, v.caller), machineID)
 }

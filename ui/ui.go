@@ -99,7 +99,7 @@ func New(cfg Config) (*UI, error) {
 	mux.Handle("GET /api/v1/events", auth.Viewer, http.HandlerFunc(h.events))
 	mux.Handle("/api/v1/events", auth.Anyone, readOnly{})
 	mux.Handle("GET /ws", auth.Viewer, http.HandlerFunc(h.socket))
-	mux.Handle("GET /api/v1/machines/{id}/console", auth.Operator, consoleSockets{h, make(chan struct{}, h.limits.Viewers)})
+	mux.Handle("GET /api/v1/machines/{id}/console", auth.Holder, consoleSockets{h, make(chan struct{}, h.limits.Viewers)})
 	mux.Handle("GET /metrics", auth.Viewer, figures)
 	mux.Handle("/metrics", auth.Anyone, readOnly{})
 	mux.Handle("GET "+auth.CallbackPath, auth.Anyone, http.HandlerFunc(api.ServeCallback))

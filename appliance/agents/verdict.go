@@ -75,6 +75,8 @@ func (s *Server) orderForTask(r *http.Request, m *fleet.Machine, t *fleet.Task, 
 	switch {
 	case t.InAdvance || t.Restored: // no grant is signed from an old report
 		return orderTo(wire.VerdictReport, "task "+t.ID+" needs a new report")
+	case t.Status == wire.StatusApproved && t.WaitsForTurn:
+		return waitFor(untilWoken, "task %s is approved, and waits for its turn in batch %s", t.ID, t.BatchID)
 	case t.Status == wire.StatusApproved || continues:
 		return s.orderToInstall(r, m, t, cluster)
 	case t.Status == wire.StatusNeedsReview:

@@ -61,6 +61,15 @@ func (s *Sender) Test(ctx context.Context, w *fleet.Webhook, by string) (int, er
 	return s.post(ctx, w.Sealed, "test_"+rand.Text(), test)
 }
 
+// Drain asks once whether a machine of a roll may be shut down, and returns nil if so. Repeats have the same id.
+func (s *Sender) Drain(ctx context.Context, w *fleet.Webhook, question *fleet.Change) error {
+	status, err := s.post(ctx, w.Sealed, "drain_"+question.TaskID, question)
+	if status == http.StatusAccepted {
+		return errors.New("it is still at work")
+	}
+	return err
+}
+
 // Seal makes a signing key for a URL. It returns both encrypted for the log, and the key for the receiver.
 func (s *Sender) Seal(url string) (sealed []byte, secret string) {
 	key := make([]byte, keyBytes)

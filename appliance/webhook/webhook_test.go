@@ -218,3 +218,24 @@ func TestADeletedOrChangedWebhookGetsNoFurtherRequest(t *testing.T) {
 		})
 	}
 }
+
+func TestADrainIsAskedUnderOneIDUntilItIsDone(t *testing.T) {
+	t.Parallel()
+	answers := make(chan int, 1)
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("webhook-id") != "drain_t-1" || r.Header.Get("webhook-signature") == "" {
+			t.Errorf("its header is %v", r.Header)
+		}
+		w.WriteHeader(<-answers)
+	}))
+	defer receiver.Close()
+	s := &Sender{Secret: trust.NewSecret(), Transport: receiver.Client().Transport}
+	sealed, _ := s.Seal(receiver.URL)
+	for status, agrees := range map[int]bool{200: true, 204: true, 202: false, 409: false, 500: false} {
+		answers <- status
+		err := s.Drain(t.Context(), &fleet.Webhook{Sealed: sealed}, &fleet.Change{Type: fleet.DrainEvent, TaskID: "t-1"})
+		if (err == nil) != agrees {
+			t.Errorf("%d: %v", status, err)
+		}
+	}
+}

@@ -44,7 +44,8 @@ func completeValues(root *cobra.Command, node *cli.Node) {
 	presets := namesAt(node, (*client.Client).Presets, func(p types.Preset) string { return p.Name })
 	profiles := namesAt(node, (*client.Client).Profiles, func(p types.Profile) string { return p.Name })
 	users := namesAt(node, (*client.Client).Users, func(u types.User) string { return u.Name })
-	roles := oneOf("viewer", "operator", "admin")
+	pools := namesAt(node, (*client.Client).Pools, func(p types.MachinePool) string { return p.Name })
+	roles := oneOf("viewer", "holder", "operator", "admin")
 
 	// The keys are flags, or arguments as the usage line has them. One that begins with a command or its
 	// group applies only there.
@@ -54,6 +55,7 @@ func completeValues(root *cobra.Command, node *cli.Node) {
 		"image NAME": images, "--image": images, "task --os": images,
 		"image SYSTEM": systems, "install --image": installable, "reinstall --image": installable, "image --arch": oneOf("amd64", "arm64"),
 		"preset NAME": presets, "--preset": presets,
+		"pool NAME": pools, "--pool": pools, "pool --add": machines, "pool --remove": machines, "pool --method": oneOf("clear", "purge"),
 		"user NAME": users, "login-link --user": users, "ROLE": roles, "--role": roles,
 
 		"SESSION":              namesAt(node, (*client.Client).Sessions, func(s types.Session) string { return s.ID }),

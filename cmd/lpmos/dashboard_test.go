@@ -28,6 +28,17 @@ var doneByThePage = map[string][2]string{
 	"batch cancel":  {"batch/batch.js", "api.cancelBatch("},
 	"batch reject":  {"batch/batch.js", "api.rejectBatch("},
 
+	"batch pause":  {"batch/roll.js", "'pause'"},
+	"batch resume": {"batch/roll.js", "'resume'"},
+
+	"pool add":         {"pools/edit.js", "call('PUT'"},
+	"pool set":         {"pools/edit.js", "call('PUT'"},
+	"pool delete":      {"pools/edit.js", "call('DELETE'"},
+	"pool approve":     {"pools/approve.js", "/approve`"},
+	"machine allocate": {"pools/hold.js", "/allocate`"},
+	"machine extend":   {"pools/hold.js", "/extend`"},
+	"machine return":   {"pools/hold.js", "/return`"},
+
 	"task approve": {"install/install.js", "api.decide("},
 	"task cancel":  {"lib/dialogs.js", "api.cancel("},
 	"task create":  {"install/install.js", "api.create("},
@@ -115,7 +126,7 @@ var doneByThePage = map[string][2]string{
 // changesNoCluster is true of commands that only print, and of those that are about the lab or this program.
 func changesNoCluster(cmd *cobra.Command) bool {
 	name := cli.SubcommandPath(cmd)
-	others := []string{"api", "audit", "image catalog", "man", "node authority", "sbom", "unit", "webhook events"}
+	others := []string{"api", "audit", "image catalog", "machine history", "man", "node authority", "sbom", "unit", "webhook events"}
 	return onlyReads(cmd) || slices.Contains(others, name) || strings.HasPrefix(name, "lab ")
 }
 

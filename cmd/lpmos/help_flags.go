@@ -10,8 +10,8 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
-var flagTitles = []string{cli.OwnFlagsTitle, cli.SystemFlagsTitle, cli.MachineFlagsTitle, cli.DiskFlagsTitle, cli.NetworkFlagsTitle, cli.FaultFlagsTitle,
-	cli.OutputFlagsTitle, cli.ConfigFlagsTitle, cli.GlobalFlagsTitle}
+var flagTitles = []string{cli.OwnFlagsTitle, cli.SystemFlagsTitle, cli.MachineFlagsTitle, cli.DiskFlagsTitle, cli.NetworkFlagsTitle, cli.RollFlagsTitle,
+	cli.FaultFlagsTitle, cli.OutputFlagsTitle, cli.ConfigFlagsTitle, cli.GlobalFlagsTitle}
 
 type flagSection struct {
 	title string

@@ -14,7 +14,7 @@ import (
 var commandGroups = map[string][]struct{ title, names string }{
 	"lpmos": {
 		{"Start here", "up setup doctor status login-link lab"},
-		{"Machines and installs", "machine install reinstall watch batch task"},
+		{"Machines and installs", "machine install reinstall watch batch task pool"},
 		{"What is installed", "image preset profile"},
 		{"A site in git", "export apply"},
 		{"Hardware and network", "bmc bmc-network expectation lease"},
@@ -26,7 +26,8 @@ var commandGroups = map[string][]struct{ title, names string }{
 		{"This program", "version man unit sbom"},
 	},
 	"lpmos machine": {
-		{"Look", "list show console check record"},
+		{"Look", "list show history console check record"},
+		{"Take from a pool", "allocate extend return"},
 		{"Keep records", "add import export known-hosts set label rename address forget"},
 		{"Power and boot", "power boot bmc"},
 		{"Protect and erase", "protect unprotect erase certificate"},

@@ -19,6 +19,7 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/machinecmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/peoplecmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/poolcmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/powercmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/sitecmd"
 )
@@ -90,7 +91,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.PersistentFlags().StringVar(&node.URL, "node", os.Getenv("LPMOS_NODE"), "`address` of the node to work with (LPMOS_NODE); if not given, the one on this host")
 	root.PersistentFlags().BoolVar(&node.JSON, "json", false, "print results and errors as JSON")
 	root.AddCommand(versionCommand(node),
-		installcmd.InstallCommand(node), installcmd.ReinstallCommand(node), installcmd.BatchCommand(node), installcmd.PresetCommand(node), machinecmd.ExpectationCommand(node), machinecmd.InventoryCommand(node), clustercmd.WebhookCommand(node), powercmd.BMCNetworkCommand(node), powercmd.BMCGroupCommand(node),
+		installcmd.InstallCommand(node), installcmd.ReinstallCommand(node), installcmd.BatchCommand(node), installcmd.PresetCommand(node), machinecmd.ExpectationCommand(node), poolcmd.PoolCommand(node), machinecmd.InventoryCommand(node), clustercmd.WebhookCommand(node), powercmd.BMCNetworkCommand(node), powercmd.BMCGroupCommand(node),
 		installcmd.TaskCommand(node), machinecmd.MachineCommand(node), clustercmd.LeaseCommand(node), machinecmd.WatchCommand(node), imagecmd.ImageCommand(node), imagecmd.ProfileCommand(node), imagecmd.BootFileCommand(node), clustercmd.NodeCommand(node), clustercmd.FirmwareCACommand(node), withList(clustercmd.AuditCommand(node)), clustercmd.PolicyCommand(node), clustercmd.StatusCommand(node),
 		peoplecmd.LoginCommand(node), peoplecmd.LogoutCommand(node), peoplecmd.UserCommand(node), peoplecmd.SessionCommand(node), peoplecmd.TokenCommand(node), peoplecmd.SSOCommand(node),
 		hostcmd.BackupCommand(node), hostcmd.SupportCommand(node), sbomCommand(), manCommand())

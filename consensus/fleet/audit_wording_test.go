@@ -44,6 +44,9 @@ func TestEveryKindHasAWording(t *testing.T) {
 				continue
 			}
 			seen++
+			if strings.HasPrefix(kind, "allocation.") {
+				given = append(given, "pool", "holder", "group", "purpose", "until") // by recordAllocation
+			}
 			template := templates[typeName][kind]
 			if template == "" {
 				t.Errorf("%s: %s %s has no wording in audit/wording.go", name, typeName, kind)

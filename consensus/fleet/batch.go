@@ -22,7 +22,9 @@ type Batch struct {
 	By    string           `json:"by"`
 	Items []BatchItem      `json:"items"`
 	// Steps has one Step per item. It is kept apart from them so that a change copies little.
-	Steps   []Step `json:"steps"`
+	Steps []Step `json:"steps"`
+	// Roll is nil unless it takes a few machines at a time.
+	Roll    *Roll  `json:"roll,omitempty"`
 	FirstBy string `json:"first_by,omitempty"` // who has approved, while a second person is needed
 
 	Slowest     string        `json:"slowest,omitempty"` // host name
@@ -80,6 +82,10 @@ func (b *Batch) Count(steps ...Step) (n int) {
 func (b *Batch) clone() *Batch {
 	c := *b
 	c.Steps = slices.Clone(b.Steps)
+	if b.Roll != nil {
+		c.Roll = new(*b.Roll)
+		c.Roll.Turns = slices.Clone(b.Roll.Turns)
+	}
 	return &c
 }
 
@@ -106,7 +112,7 @@ func (b *Batch) stepOf(t *Task) Step {
 		return StepUp
 	case t.Silent:
 		return StepSilent
-	case t.Plan.Layout.NoSeed || b.Steps[t.BatchPlace] == StepSilent: // without a seed it cannot know where to report
+	case t.Plan.Layout.NoSeed && b.Roll == nil || b.Steps[t.BatchPlace] == StepSilent: // without a seed it cannot know where to report
 		return StepSilent
 	}
 	return StepWritten
@@ -134,7 +140,7 @@ func (b *Batch) follow(t *Task, at time.Time, level int) {
 		b.StartedAt, b.LastAt = cmp.Or(b.StartedAt, at), at
 		began := cmp.Or(t.StartedAt, at)
 		if level >= LevelConsent && t.Approval != nil { // as the total of TimeSpent
-			began = t.Approval.At
+			began = t.allowedAt()
 		}
 		if took := at.Sub(began); took >= b.SlowestTook {
 			b.Slowest, b.SlowestTook = cmp.Or(t.Plan.FirstBoot.Hostname, b.Items[t.BatchPlace].Name), took
@@ -178,7 +184,8 @@ func (s *State) putBatch(b *Batch, c Command) {
 	if b.Count(StepSecond) == 0 {
 		b.FirstBy = ""
 	}
-	if b.Count(StepNetboot, StepReview, StepSecond, StepInstall, StepWritten) > 0 {
+	isProbing := s.followRoll(b, c)
+	if isProbing || b.Count(StepNetboot, StepReview, StepSecond, StepInstall, StepWritten) > 0 {
 		b.FinishedAt = time.Time{}
 	} else if b.FinishedAt.IsZero() {
 		b.FinishedAt = c.At
@@ -245,9 +252,12 @@ func (b *Batch) Summary() string {
 		add(StepSecond, "waiting for a second person")
 		add(StepReview, "waiting for approval")
 		add(StepNetboot, "yet to netboot")
-		if b.Erase != "" {
+		switch {
+		case b.Erase != "":
 			add(StepInstall, "erasing")
-		} else {
+		case b.Roll != nil:
+			parts = append(parts, b.rollingParts()...)
+		default:
 			add(StepInstall, "installing")
 		}
 		add(StepErased, "erased")
@@ -264,8 +274,25 @@ func (b *Batch) Summary() string {
 	return head + join + strings.Join(parts, ", ")
 }
 
+// rollingParts tells the machines that are being installed from those that are only approved.
+func (b *Batch) rollingParts() (parts []string) {
+	waiting := 0
+	for i, step := range b.Steps {
+		if step == StepInstall && b.Roll.Turns[i].Stage == TurnWaiting {
+			waiting++
+		}
+	}
+	if waiting > 0 {
+		parts = append(parts, fmt.Sprint(waiting, " waiting for a turn"))
+	}
+	if n := b.Count(StepInstall) - waiting; n > 0 {
+		parts = append(parts, fmt.Sprint(n, " installing"))
+	}
+	return parts
+}
+
 func (s *State) restoreBatch(b *Batch) error {
-	if len(b.Steps) != len(b.Items) || len(s.batches) == maxBatches {
+	if len(b.Steps) != len(b.Items) || b.Roll != nil && len(b.Roll.Turns) != len(b.Items) || len(s.batches) == maxBatches {
 		return fmt.Errorf("batch %.64q is incomplete or exceeds the limit", b.ID)
 	}
 	return putOnce("batch", s.batches, b.ID, b)

@@ -25,6 +25,8 @@ type (
 		Confirm   int  // the number of disks, as typed
 		Restart   bool `json:",omitempty"`
 		OverCap   bool `json:",omitempty"` // an admin lifts the policy's cap for this approval
+		// Roll has the machines installed a few at a time, in the order of Plans.
+		Roll *RollPlan `json:",omitempty"`
 	}
 
 	// BatchPlan is what a person has approved for one machine.
@@ -165,6 +167,9 @@ func (b CreateBatch) apply(s *State, c Command) (any, error) {
 		s.events = append(s.events, Event{Type: EventBatchDeleted, ID: obsolete})
 	}
 	batch := &Batch{ID: b.ID, Erase: b.Settings.Erase, By: c.Actor, CreatedAt: c.At, Steps: slices.Repeat([]Step{StepLeftOut}, len(entries))}
+	if b.Roll != nil {
+		batch.Roll = &Roll{RollPlan: *b.Roll, Turns: slices.Repeat([]Turn{{Stage: TurnWaiting}}, len(entries))}
+	}
 	var images []string
 	for _, e := range entries {
 		item := BatchItem{MachineID: e.MachineID, Name: e.MachineID}
@@ -197,6 +202,11 @@ func (b CreateBatch) check(s *State) error {
 		}
 		ids[p.TaskID] = true
 	}
+	if b.Roll != nil {
+		if err := b.Roll.Check(b.Settings); err != nil {
+			return err
+		}
+	}
 	return cmp.Or(CheckPlans(b.Plans, b.Confirm), b.Settings.Check())
 }
 
@@ -212,9 +222,13 @@ func (b CreateBatch) entries(s *State, c Command) ([]*batchEntry, error) {
 		e := &batchEntry{BatchPlan: p, place: i}
 		entries = append(entries, e)
 		e.task, e.machine, e.err = s.Draft(b, p, c.At)
+		if e.err == nil && b.Roll != nil {
+			e.err = s.CheckRolls(s.machines[p.MachineID], e.task)
+		}
 		if e.err == nil {
 			e.err = s.checkEntry(e)
 		}
+		e.err = cmp.Or(s.CheckUse(s.machines[p.MachineID], c), e.err)
 		if e.err != nil || e.machine == nil {
 			continue
 		}

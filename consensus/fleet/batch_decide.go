@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -23,7 +24,10 @@ type DecideBatch struct {
 const (
 	BatchApprove = "approve"
 	BatchCancel  = "cancel"
-	BatchReject  = "reject"  // what waits for an approval
+	BatchReject  = "reject" // what waits for an approval
+	BatchPause   = "pause"
+	BatchResume  = "resume"
+	BatchSkip    = "skip"    // resume without the machines that have failed
 	batchGiveUp  = "give_up" // on written systems that are overdue
 )
 
@@ -48,6 +52,8 @@ func (d DecideBatch) apply(s *State, c Command) (any, error) {
 		return s.cancelBatch(old.clone(), c), nil
 	case d.Action == BatchReject && s.level >= LevelConsent:
 		return s.rejectBatch(old.clone(), c)
+	case s.level >= LevelPlans && slices.Contains([]string{BatchPause, BatchResume, BatchSkip}, d.Action):
+		return s.steerRoll(old.clone(), d.Action, c)
 	case d.Action == batchGiveUp && old.overdue(c.At):
 		return s.giveUp(old.clone(), c), nil
 	case d.Action == BatchCancel || d.Action == batchGiveUp:
@@ -79,7 +85,7 @@ func (d DecideBatch) approve(s *State, b *Batch, c Command) (*Batch, error) {
 		e := &batchEntry{BatchPlan: p, place: place}
 		e.task = s.Approvable(b.Items[place], d.Restart)
 		if e.task != nil {
-			e.err = s.checkEntry(e)
+			e.err = cmp.Or(s.CheckUse(s.machines[p.MachineID], c), s.checkEntry(e))
 		} else {
 			e.err = refuse(Conflict, "machine %s is not waiting for an approval", b.Items[place].Name)
 		}
@@ -150,7 +156,7 @@ func (s *State) checkEntry(e *batchEntry) error {
 func (s *State) approveEntries(entries []*batchEntry, overCap bool, c Command) error {
 	var tasks []*Task
 	for _, e := range entries {
-		if e.err == nil && e.approval != nil {
+		if e.err == nil && e.approval != nil && !s.IsHoldersWork(e.task.Plan, c) {
 			tasks = append(tasks, e.task)
 		}
 	}
@@ -191,7 +197,7 @@ func (s *State) approveEntry(e *batchEntry, whySecond string, c Command) error {
 		s.allowStart(e.task, e.Power, c)
 		return nil
 	}
-	if err := s.sign(e.approval, whySecond, c); err != nil {
+	if err := s.signWork(e.approval, whySecond, c); err != nil {
 		return err
 	}
 	e.task.followApproval(whySecond, c.At)
@@ -228,7 +234,7 @@ func (s *State) checkOverCap(c Command) error {
 
 // storeEntries stores the tasks and the batch. The audit gets a record for each disk and one for all.
 func (s *State) storeEntries(b *Batch, entries []*batchEntry, overCap bool, c Command) {
-	var stored, signed, approved, disks int
+	var stored, signed, approved, counted, disks int
 	for _, e := range entries {
 		if e.err != nil {
 			b.Items[e.place].Reason = plain.Cut(e.err.Error())
@@ -237,6 +243,7 @@ func (s *State) storeEntries(b *Batch, entries []*batchEntry, overCap bool, c Co
 		stored++
 		t := e.task
 		t.BatchID, t.BatchPlace, b.Items[e.place].Reason = b.ID, e.place, ""
+		t.joinRoll(b)
 		if e.machine != nil {
 			s.putMachine(e.machine, EventMachine)
 			s.putTask(t, EventTaskCreated)
@@ -254,13 +261,19 @@ func (s *State) storeEntries(b *Batch, entries []*batchEntry, overCap bool, c Co
 		if t.Status == wire.StatusApproved {
 			approved++
 		}
+		if t.Status == wire.StatusApproved && t.Approval.Pool == "" {
+			counted++
+		}
 	}
-	s.countApprovals(approved, c.At)
+	s.countApprovals(counted, c.At)
 	leftOut := len(entries) - stored
 	did := audit.Fact{Kind: "batch.approved", Args: audit.Args{"disks": disks, "image": b.Image, "method": b.Erase, "needs_second": approved < signed, "over_cap": overCap, "left_out": leftOut}}
 	if signed == 0 {
 		did = audit.Fact{Kind: "batch.created", Args: audit.Args{"image": b.Image, "method": b.Erase, "machines": stored, "over_cap": overCap, "left_out": leftOut}}
 	}
 	s.record(c, audit.Record{Batch: b.ID}, did)
+	if r := b.Roll; r != nil {
+		s.record(c, audit.Record{Batch: b.ID}, audit.Fact{Kind: "batch.rolls", Args: audit.Args{"at_a_time": r.AtATime, "life": r.Life, "drain": r.Drain}})
+	}
 	s.putBatch(b, c)
 }

@@ -19,7 +19,10 @@ func (s *State) Cancellable(b *Batch) bool {
 
 // cancelBatch cancels every open task, running installs too, and ends the batch.
 func (s *State) cancelBatch(b *Batch, c Command) *Batch {
-	for _, item := range b.Items {
+	for i, item := range b.Items {
+		if b.Roll.isAt(i) {
+			b.Roll.Turns[i].Stage = TurnOver
+		}
 		if old := s.tasks[item.TaskID]; old != nil && old.Open() {
 			t := old.clone()
 			s.cancel(t, plain.Who(c.Actor), c)

@@ -56,6 +56,7 @@ func (s *State) issueCertificate(t *Task, m *Machine, c Command) {
 		s.addFirstCaveats(e, t, m)
 	}
 	s.events = append(s.events, Event{Type: EventCertificate, ID: t.ID, Certificate: e})
+	s.followCertificate(e, t, m, c)
 }
 
 // isEndedByAgent reports whether the end of a task is the word of the agent that carried it out.

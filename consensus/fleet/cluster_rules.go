@@ -57,6 +57,7 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 			voided++
 		}
 	}
+	s.endPoolApprovals()
 	s.dropPowerRequests(c)
 	s.dropBMCAccounts(c)
 	s.changePeople(c).EndCredentials()

@@ -24,10 +24,11 @@ type Command struct {
 	From  string `json:"from,omitempty"`
 	Actor string `json:"actor,omitempty"`
 
-	// ActorID, ActorRole and ByToken describe the caller further: see Origin.
+	// ActorID, ActorRole, ByToken and TokenName describe the caller further: see Origin.
 	ActorID   string      `json:"actor_id,omitempty"`
 	ActorRole people.Role `json:"actor_role,omitempty"`
 	ByToken   bool        `json:"by_token,omitempty"`
+	TokenName string      `json:"token_name,omitempty"`
 
 	// SiteRun is the number of the run that the command is a step of, or 0.
 	SiteRun uint64 `json:"site_run,omitempty"`

@@ -130,6 +130,21 @@ var commandsOfLevel = map[int]map[string]Body{
 	LevelPlans: {
 		"begin_site": BeginSite{},
 		"stop_site":  StopSite{},
+
+		"put_machine_pool":    PutMachinePool{},
+		"delete_machine_pool": DeleteMachinePool{},
+		"approve_pool":        ApprovePool{},
+		"allocate":            Allocate{},
+		"extend_allocation":   ExtendAllocation{},
+		"expire_allocation":   ExpireAllocation{},
+		"return_machine":      ReturnMachine{},
+		"erase_returned":      EraseReturned{},
+
+		"begin_round": BeginRound{},
+		"note_turn":   NoteTurn{},
+
+		"accept_missing_disks": AcceptMissingDisks{},
+		"note_lost_cables":     NoteLostCables{},
 	},
 }
 

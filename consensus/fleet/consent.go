@@ -68,6 +68,8 @@ type Approval struct {
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 	// OverCap says that an admin lifted the policy's cap for it, outside a batch.
 	OverCap bool `json:"over_cap,omitempty"`
+	// Pool names the pool whose approval this one rests on, so that it does not count toward the cap.
+	Pool string `json:"pool,omitempty"`
 	// First is who approved the same plan before, where it takes two people.
 	First string `json:"first,omitempty"`
 	// Shown is the hash of the plan that was approved in advance, once PlanHash is that of the new report.
@@ -155,7 +157,7 @@ func (s *State) withdraw(c *Consent) {
 func (m *Machine) ApprovedErase(t *Task, at time.Time) *Consent {
 	var c *Consent
 	switch {
-	case t != nil && t.Status == wire.StatusApproved:
+	case t != nil && t.Status == wire.StatusApproved && !t.WaitsForTurn:
 		c = &t.Consent
 	case t.IsErasing() && m.IsOff():
 		return &t.Consent // its approval does not expire

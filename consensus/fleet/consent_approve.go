@@ -33,10 +33,10 @@ func (s *State) approveOne(a *candidate, whySecond string, c Command) error {
 		}
 		whySecond = ""
 	}
-	if err := s.sign(a, whySecond, c); err != nil {
+	if err := s.signWork(a, whySecond, c); err != nil {
 		return err
 	}
-	if a.consent.Approval != nil {
+	if a.consent.Approval != nil && a.consent.Approval.Pool == "" {
 		a.consent.Approval.OverCap = overCap
 		s.countApprovals(1, c.At)
 	}
@@ -45,6 +45,14 @@ func (s *State) approveOne(a *candidate, whySecond string, c Command) error {
 
 // liftedCap reports whether the approval, which may be nil, was given over the cap.
 func (a *Approval) liftedCap() bool { return a != nil && a.OverCap }
+
+// pool is the Pool of an approval that may be nil.
+func (a *Approval) pool() string {
+	if a == nil {
+		return ""
+	}
+	return a.Pool
+}
 
 // sign adds a person's approval to a consent that has passed the guards. If it takes two people, the
 // first approval is kept until the second arrives.

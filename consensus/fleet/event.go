@@ -40,6 +40,8 @@ const (
 
 	EventExpectation        EventType = "expectation"
 	EventExpectationDeleted EventType = "expectation_deleted"
+	EventMachinePool        EventType = "machine_pool"
+	EventMachinePoolDeleted EventType = "machine_pool_deleted"
 
 	EventCertificate EventType = "certificate" // an erase has ended
 
@@ -85,6 +87,7 @@ type Event struct {
 	Batch   *Batch      `json:"-"`
 
 	Expectation *Expectation `json:"-"`
+	MachinePool *MachinePool `json:"-"`
 
 	Evidence *Evidence          `json:"-"`
 	User     *people.User       `json:"-"`

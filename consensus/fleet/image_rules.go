@@ -1,6 +1,8 @@
 package fleet
 
 import (
+	"cmp"
+
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
@@ -52,8 +54,14 @@ func (s *State) noteSystem(t *Task, in *Installed) {
 	if f := s.FactsOf(in.Digest); f != nil {
 		in.Config, in.User = f.Config, f.User
 	}
-	unreached := t.Plan.Layout.NoSeed && !in.Config.Ignition() && !in.Config.Talos()
-	t.Silent = unreached || in.Config.Silent()
+	t.Silent = s.StaysSilent(t.Plan)
+}
+
+// StaysSilent reports whether the system that a plan installs has no way to say that it is up.
+func (s *State) StaysSilent(p *wire.Plan) bool {
+	config := cmp.Or(s.FactsOf(p.Image.Digest), &wire.ImageFacts{}).Config
+	unreached := p.Layout.NoSeed && !config.Ignition() && !config.Talos()
+	return unreached || config.Silent()
 }
 
 // FactsOf returns the facts of the image that has this digest, or nil.

@@ -30,6 +30,9 @@ func anyBody(t *rapid.T, r *rig) Body {
 	if rapid.IntRange(0, 29).Draw(t, "about a site") == 29 {
 		return anySiteBody(t)
 	}
+	if r.s.level >= LevelPlans && rapid.IntRange(0, 9).Draw(t, "about day two") == 9 {
+		return anyDayTwoBody(t, r, machine)
+	}
 	session, generation, hash := "nobody", uint64(0), "x"
 	if tk := r.s.Task(task); tk != nil {
 		generation, hash = tk.Generation, tk.PlanHash

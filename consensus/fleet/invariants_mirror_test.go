@@ -23,6 +23,7 @@ type mirror struct {
 	batches  map[string]*Batch
 
 	expectations map[string]*Expectation
+	machinePools map[string]*MachinePool
 
 	certificates []*EraseCertificate
 
@@ -36,8 +37,8 @@ type mirror struct {
 func newMirror() *mirror {
 	return &mirror{policy: NewState().Policy(), profiles: map[string]*Profile{}, tasks: map[string]*Task{}, machines: map[string]*Machine{}, images: map[string]*Image{},
 		nodes: map[string]*Node{}, tokens: map[string]*Token{}, pools: map[string]*Pool{}, presets: map[string]*Preset{}, batches: map[string]*Batch{},
-		expectations: map[string]*Expectation{},
-		users:        map[string]*people.User{}, sessions: map[string]*people.Session{}, apiTokens: map[string]*people.APIToken{}, codes: map[string]*people.OneUseCode{}}
+		expectations: map[string]*Expectation{}, machinePools: map[string]*MachinePool{},
+		users: map[string]*people.User{}, sessions: map[string]*people.Session{}, apiTokens: map[string]*people.APIToken{}, codes: map[string]*people.OneUseCode{}}
 }
 
 func mirrorOf(s *State) *mirror {
@@ -47,7 +48,7 @@ func mirrorOf(s *State) *mirror {
 	}
 	m := &mirror{profiles: s.profiles, tasks: tasks, machines: s.machines, images: s.images, nodes: s.nodes, cluster: s.cluster,
 		tokens: s.tokens, pools: s.pools, leader: s.leader, audit: s.audit, policy: s.Policy(), sso: people.KeptSSO(&s.Directory), presets: s.presets, batches: s.batches,
-		expectations: s.expectations,
+		expectations: s.expectations, machinePools: s.machinePools,
 		certificates: s.certificates, evidence: s.evidence,
 		users: map[string]*people.User{}, sessions: map[string]*people.Session{}, apiTokens: map[string]*people.APIToken{}, codes: map[string]*people.OneUseCode{}}
 	for _, v := range s.Users() {
@@ -93,6 +94,10 @@ func (m *mirror) see(ev Event) {
 		m.presets[ev.Name] = ev.Preset
 	case EventPresetDeleted:
 		delete(m.presets, ev.Name)
+	case EventMachinePool:
+		m.machinePools[ev.Name] = ev.MachinePool
+	case EventMachinePoolDeleted:
+		delete(m.machinePools, ev.Name)
 	case EventExpectation:
 		m.expectations[ev.Name] = ev.Expectation
 	case EventExpectationDeleted:

@@ -134,6 +134,25 @@ const (
 	accountLife = 10 * time.Minute // for the agent's answer
 )
 
+// Pools of machines.
+const (
+	maxMachinePools = 256
+	MaxAllocation   = 3650 * 24 * time.Hour
+	maxNotice       = 24 * time.Hour // between the warning and the end of an allocation
+)
+
+// Rolling batches.
+const (
+	MaxRollLife   = 7 * 24 * time.Hour
+	restartMargin = 15 * time.Minute // that an approval must have left when its machine is shut down
+)
+
+// Changes of hardware.
+const (
+	maxHistory = 100         // per machine
+	linkWait   = time.Minute // for a link to come up
+)
+
 // Address pools.
 const (
 	poolBlocks  = 16                       // per range, if it is large enough

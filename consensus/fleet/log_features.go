@@ -23,6 +23,12 @@ func (s *State) CheckFeatures(b Body) error {
 	if p, ok := b.(PutProfile); ok && p.Profile.Kind == ProfileProgram && p.Profile.Args != "" {
 		return s.CheckLevel(LevelConsent, "give a program --args")
 	}
+	if batch, ok := b.(CreateBatch); ok && batch.Roll != nil {
+		return s.CheckLevel(LevelPlans, "install a few machines at a time")
+	}
+	if givesHolderRole(b) {
+		return s.CheckLevel(LevelPlans, "give the role holder")
+	}
 	if liftsCap(b) {
 		return s.CheckLevel(LevelPlans, "lift the cap outside a batch")
 	}

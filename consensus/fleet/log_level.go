@@ -23,6 +23,7 @@ const (
 	// LevelConsent has approvals that bind several disks and the power, and audit records without sentences.
 	LevelConsent = 4
 	// LevelPlans has plans that are made before the log and carried in it, with findings in place of sentences.
+	// It also has pools of machines, rolling batches and the history of hardware.
 	LevelPlans = 5
 
 	// Level is the highest level that this build supports.

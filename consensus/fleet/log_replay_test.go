@@ -174,6 +174,8 @@ func writeLog(t *testing.T, name string) {
 	fastBootInLog(r, do)
 	do(BeginSite{ID: "nightly", NodeID: "n1", Steps: 2})
 	do(StopSite{Number: 1})
+	poolInLog(r, do)
+	historyInLog(r, do)
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

@@ -44,6 +44,18 @@ type Machine struct {
 	// Accepted lets it be installed though it is bad, or not as the site expects.
 	Accepted *Acceptance `json:"accepted,omitempty"`
 
+	// History is how its hardware has changed, oldest first.
+	History []HardwareChange `json:"history,omitempty"`
+	// MissingDisks have left it with data, and nobody has accounted for them yet.
+	MissingDisks []wire.DiskID `json:"missing_disks,omitempty"`
+	// UnheardCables were known, and its latest readings lack their link or their switch.
+	UnheardCables []Cable `json:"unheard_cables,omitempty"`
+
+	// Membership is nil outside pools.
+	Membership *Membership `json:"membership,omitempty"`
+	// HoldersData says that its disks may have a holder's data, however they look. It outlasts the membership.
+	HoldersData bool `json:"holders_data,omitempty"`
+
 	// Addresses are the IPv4 addresses it keeps permanently, by MAC.
 	Addresses map[string]string `json:"addresses,omitempty"`
 	// Assigned are the addresses that people set below LevelConsent, by MAC. Read AssignedAddresses instead.
@@ -312,7 +324,7 @@ func (m *Machine) Actions(t *Task) (can []string) {
 	if m.EveryBoot != nil {
 		can = append(can, "end_every_boot")
 	}
-	if t == nil || !t.Open() || m.IDConflict != "" {
+	if m.Membership == nil && (t == nil || !t.Open() || m.IDConflict != "") {
 		can = append(can, "forget")
 	}
 	return append(can, "protect")

@@ -66,7 +66,7 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 		d.LocalDrive, d.OtherDrives = drives[0], drives[1:]
 	}
 	switch {
-	case t != nil:
+	case t != nil && !t.WaitsForTurn:
 		d.Action, d.Reason = BootAgent, "task "+t.ID+" is "+string(t.Status)
 	case m.asked(now) && !m.NextBoot.Ready(now):
 		d.Action, d.Reason = BootAgent, "its disks are checked again before profile "+m.NextBoot.Profile+" may erase one"

@@ -136,6 +136,10 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if m.Preset != old.Preset && m.Preset != "" && s.presets[m.Preset] == nil {
 		r.warn("there is no preset %s yet; add it before you reinstall the machine", m.Preset)
 	}
+	if m.Name != old.Name && m.Allocation() != nil { // unlike the name of an install, this one lasts
+		m.Membership = m.memberCopy().Membership
+		m.Allocation().FormerName = m.Name
+	}
 	s.followBMC(&m, old)
 	s.setBMCPassword(&m, old, e.BMCPassword, at, &r)
 	r.After = &m

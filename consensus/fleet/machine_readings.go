@@ -60,6 +60,7 @@ func (b NoteReadings) apply(s *State, c Command) (any, error) {
 	m := *old
 	m.Readings = &DatedReadings{At: c.At, Readings: s.KeptReadings(b.Readings)}
 	s.shared.readings(&m)
+	s.followCables(old, &m, c)
 	s.putMachine(&m, EventMachine)
 	s.followReadings(&m)
 	return nil, nil

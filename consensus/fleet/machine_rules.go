@@ -47,6 +47,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	interrupted := m.BootID != "" && m.BootID != b.BootID
 	s.takeReport(m, b, ids, c.At)
 	s.useClaim(b, m, c)
+	s.followHardware(known, m, c)
 
 	found := s.taskOfReport(m)
 	t := s.followHash(known, m, found)
@@ -275,6 +276,9 @@ func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 	}
 	if m.Protected {
 		return nil, refuse(Conflict, "machine %s is protected, so it cannot be forgotten; an admin can unprotect it: lpmos machine unprotect %s", m.Name, m.Name)
+	}
+	if m.Membership != nil {
+		return nil, refuse(Conflict, "%s", m.inPoolText())
 	}
 	if s.level >= LevelConsent && m.Power.Request.isSwitching() {
 		return nil, refuse(Conflict, "machine %s is busy %s, and might stay off; forget it when that is done", m.Name, m.Power.Request.Step)

@@ -15,6 +15,7 @@ type Origin struct {
 	ActorID   string      `json:"actor_id,omitempty"`   // of the user, or LocalName; a token's is its owner's
 	ActorRole people.Role `json:"actor_role,omitempty"` // at the time
 	ByToken   bool        `json:"by_token,omitempty"`   // a program asked, not a person
+	TokenName string      `json:"token_name,omitempty"` // which is the group that it holds machines for
 
 	SiteRun uint64 `json:"-"` // as in Command
 }
@@ -22,7 +23,7 @@ type Origin struct {
 // AskedBy returns the command with its origin set.
 func (c Command) AskedBy(o Origin) Command {
 	c.Actor, c.From, c.ActorID, c.ActorRole, c.ByToken = o.Name, o.From, o.ActorID, o.ActorRole, o.ByToken
-	c.SiteRun = o.SiteRun
+	c.TokenName, c.SiteRun = o.TokenName, o.SiteRun
 	return c
 }
 

@@ -95,6 +95,9 @@ func (s *State) CheckPower(b AskPower, c Command) error {
 	if err != nil {
 		return err
 	}
+	if err := s.CheckUse(m, c); err != nil {
+		return err
+	}
 	if err := s.checkPowerRequest(m, b.request(c), c.At); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 
@@ -53,6 +54,9 @@ func (s *State) Namer(pattern string) (*Namer, error) {
 	}
 	for _, m := range s.machines {
 		add(m.Name, m.ID)
+		if a := m.Allocation(); a != nil {
+			add(a.FormerName, m.ID)
+		}
 	}
 	for _, t := range s.tasks {
 		if t.Open() && t.Spec.Hostname != "" {
@@ -79,6 +83,16 @@ func (n *Namer) Take(m *Machine, name string) error {
 func (n *Namer) free(m *Machine, name string) bool {
 	owner, taken := n.owners[strings.ToLower(name)]
 	return !taken || owner == m.ID
+}
+
+// Check says why Next would fail for the machine, and takes no name.
+func (n *Namer) Check(m *Machine) error {
+	defer func(next map[[2]string]int) { n.next = next }(maps.Clone(n.next))
+	name, err := n.Next(m)
+	if err == nil && !strings.EqualFold(name, m.Name) {
+		delete(n.owners, strings.ToLower(name))
+	}
+	return err
 }
 
 // Next returns the machine's own name if that fits the pattern, and else takes the first free one.

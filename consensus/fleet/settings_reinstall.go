@@ -162,6 +162,9 @@ func (s *State) checkReinstall(entries []*batchEntry, added int) error {
 
 // settingsAtLevel drops what the nodes of a lower level do not read.
 func (b CreateBatch) settingsAtLevel(level int) CreateBatch {
+	if level < LevelPlans {
+		b.Roll = nil
+	}
 	if level >= LevelConsent {
 		return b
 	}

@@ -43,6 +43,7 @@ type State struct {
 	bmcNetworks map[string]*BMCNetwork
 
 	expectations map[string]*Expectation
+	machinePools map[string]*MachinePool
 
 	siteRun SiteRun
 
@@ -143,6 +144,9 @@ func (s *State) once(index uint64, c Command) (any, error) {
 func (s *State) applyRule(c Command) (any, error) {
 	if s.comesTooEarly(c.Body) {
 		return nil, errUpgrading()
+	}
+	if err := s.checkActor(c); err != nil {
+		return nil, err
 	}
 	_, isCarried := s.asked.(*carried)
 	body, asks := c.Body.(asksForPlans)

@@ -20,6 +20,11 @@ type Task struct {
 	Status     wire.Status `json:"status"`
 
 	Consent
+	// Holder is who held its machine when it was created, if anybody did.
+	Holder *Holder `json:"holder,omitempty"`
+	// WaitsForTurn keeps it from doing anything in a rolling batch, until TurnAt.
+	WaitsForTurn bool      `json:"waits_for_turn,omitempty"`
+	TurnAt       time.Time `json:"turn_at,omitzero"`
 	// NotStarted says that its machine could not be started; see Machine.Power.
 	NotStarted bool `json:"not_started,omitempty"`
 
@@ -102,6 +107,9 @@ func (t *Task) Undecided() bool {
 // WantsBoot reports whether the task waits for its machine and not for a person, so that a machine
 // that is not running the agent should netboot now.
 func (t *Task) WantsBoot() bool {
+	if t.WaitsForTurn {
+		return false
+	}
 	return t.Status == wire.StatusPending || t.Status == wire.StatusReady || t.Status == wire.StatusApproved
 }
 
@@ -141,7 +149,7 @@ func (t *Task) Actions() []string {
 // ended drops the fields that only an open task needs.
 func (t *Task) ended() {
 	t.FormerPlan, t.FirstApproval, t.Power, t.Held = nil, nil, nil, nil
-	t.InAdvance, t.NotStarted = false, false
+	t.InAdvance, t.NotStarted, t.WaitsForTurn = false, false, false
 }
 
 // clone returns a copy to modify. It shares Logs until log appends.

@@ -73,7 +73,7 @@ func (s *State) recordApproval(c Command, t *Task, by string) {
 	disks := t.Plan.DiskNames()
 	s.recordTask(c, t, by, audit.Fact{Kind: "task.approved", Args: audit.Args{"approvers": approvers, "disks": disks, "several": len(disks) > 1, "size": erasedBytes(t.Plan),
 		"image": t.Plan.Image.Name, "method": methodOf(t.Plan), "in_advance": t.InAdvance, "needs_second": !approved, "power": power,
-		"over_cap": t.Approval.liftedCap()}})
+		"over_cap": t.Approval.liftedCap(), "pool": t.Approval.pool()}})
 }
 
 // Lapsed reports whether the task's approval has expired.
@@ -182,6 +182,7 @@ func (b ProtectMachine) apply(s *State, c Command) (any, error) {
 	m.Protected = b.Protected
 	if b.Protected && s.level >= LevelPlans {
 		m.Power.barCut()
+		m.forgetWarning()
 	}
 	s.putMachine(&m, EventMachine)
 	did := audit.Fact{Kind: "protection.removed"}

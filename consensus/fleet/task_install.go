@@ -49,6 +49,9 @@ func (b StartInstall) apply(s *State, c Command) (any, error) {
 	if t.Status != wire.StatusApproved {
 		return nil, refuse(Conflict, "task %s is %s, not approved", t.ID, t.Status)
 	}
+	if t.WaitsForTurn {
+		return nil, refuse(Conflict, "task %s waits for its turn in batch %s", t.ID, t.BatchID)
+	}
 	if t.InAdvance {
 		return nil, refuse(Conflict, "task %s was approved in advance; machine %s has to report its disks first", t.ID, m.Name)
 	}

@@ -68,6 +68,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 		}
 		t.Status = wire.StatusPendingApproval
 	}
+	s.approveReturn(t, m, c)
 	t.UpdatedAt = at
 	s.putTask(t, EventStatus)
 	return m

@@ -107,6 +107,9 @@ func (s *State) attach(t *Task, old *Machine) *Machine {
 		m.Name = h
 	}
 	t.MachineID = m.ID
+	if a := m.Allocation(); a != nil && t.Holder == nil {
+		t.Holder = new(a.Holder)
+	}
 	t.Status = wire.StatusReady
 	if m.Expected() {
 		t.Status = wire.StatusPending // it is only declared, so there is nothing to restart
@@ -260,6 +263,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	t.StartedAt, t.FinishedAt = time.Time{}, time.Time{}
 	t.DisksHeardAt = time.Time{}
 	t.Restored, t.Resumed, t.Faults = false, 0, nil
+	t.joinRoll(s.batches[t.BatchID])
 	t.log(c.At, "retried by "+b.By)
 	if m := s.attach(t, target); m != nil {
 		s.putMachine(m, EventMachine)

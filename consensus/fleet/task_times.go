@@ -23,9 +23,9 @@ func (s *State) startTimesOf(m *Machine) *StartTimes {
 	switch old := m.StartTimes; {
 	case old == nil:
 		return &StartTimes{}
-	case old.Netbooted.After(t.Approval.At):
+	case old.Netbooted.After(t.allowedAt()):
 		return nil
-	case old.PoweredOn.After(t.Approval.At):
+	case old.PoweredOn.After(t.allowedAt()):
 		return &StartTimes{PoweredOn: old.PoweredOn}
 	}
 	return &StartTimes{} // the old ones are those of an earlier approval
@@ -70,14 +70,14 @@ func (t *Task) TimeSpent() map[TimePart]time.Duration {
 	if t.Status != wire.StatusCompleted || t.Approval == nil || t.StartedAt.IsZero() {
 		return nil
 	}
-	spent, reached := map[TimePart]time.Duration{}, t.Approval.At
+	spent, reached := map[TimePart]time.Duration{}, t.allowedAt()
 	end := func(part TimePart, at time.Time) {
 		took := max(0, at.Sub(reached)).Truncate(time.Millisecond) // the clocks of two nodes may differ
 		spent[part] = took
 		spent[TimeTotal] += took
 		reached = reached.Add(took)
 	}
-	beforeWrite := func(at time.Time) bool { return at.After(t.Approval.At) && !at.After(t.StartedAt) }
+	beforeWrite := func(at time.Time) bool { return at.After(t.allowedAt()) && !at.After(t.StartedAt) }
 
 	var start StartTimes
 	if t.StartTimes != nil {

@@ -16,6 +16,8 @@ import (
 const (
 	// AllEvents is the choice of a webhook that is sent every change.
 	AllEvents = "all"
+	// DrainEvent is no change but the question of a roll. Only a webhook that names it is asked.
+	DrainEvent = "roll.drain"
 	// MaxEventWords is how many words a choice may have.
 	MaxEventWords = 64
 
@@ -36,7 +38,8 @@ func EventGroups() []EventGroup {
 	return []EventGroup{
 		{"failures", "An install, an erase or a power request fails, a disk is lost, or an alarm is raised",
 			[]string{"audit:task.failed", "task.interrupted", "audit:task.held", "audit:machine.held", "audit:power.failed",
-				"audit:bmc.account_failed", "audit:machine.disk_lost", "audit:machine.storage_fault", "audit:machine.alarm"}},
+				"audit:bmc.account_failed", "audit:machine.disk_lost", "audit:machine.storage_fault", "audit:machine.alarm",
+				"audit:machine.disk_left", "audit:batch.stopped", "audit:allocation.not_freed"}},
 		{"finished", "An install or an erase has finished; one request for each machine",
 			[]string{"audit:task.installed", "audit:task.found_installed", "audit:task.erased", "audit:boot.came_up"}},
 		{"batches", "A batch has ended; one request for all of its machines",
@@ -45,6 +48,10 @@ func EventGroups() []EventGroup {
 			[]string{"task.pending_approval", "task.needs_review"}},
 		{"inventory", "A machine is added, changed or forgotten, or reports its hardware",
 			[]string{"machine.*"}},
+		{"hardware", "A part of a machine comes, goes or changes",
+			[]string{"audit:machine.hardware_changed"}},
+		{"pools", "A machine is allocated, extended, returned or free again, or its time is about to end",
+			[]string{"audit:allocation.*"}},
 		{"security", "Somebody signs in, or users, tokens, the policy, a protection or webhooks change",
 			[]string{"audit:session.*", "audit:sign_in.*", "audit:user.*", "audit:token.*", "audit:policy.*", "audit:protection.*", "audit:webhook.*"}},
 	}
@@ -52,7 +59,7 @@ func EventGroups() []EventGroup {
 
 // ChangeTypes lists the types that a Change can have.
 func ChangeTypes() []string {
-	types := slices.AppendSeq([]string{"task.came_up", "batch.finished"}, maps.Values(changeTypes))
+	types := slices.AppendSeq([]string{"task.came_up", "batch.finished", DrainEvent}, maps.Values(changeTypes))
 	for _, status := range []wire.Status{wire.StatusPending, wire.StatusReady, wire.StatusBooting, wire.StatusPendingApproval,
 		wire.StatusNeedsReview, wire.StatusApproved, wire.StatusInstalling, wire.StatusCompleted, wire.StatusFailed,
 		wire.StatusRejected, wire.StatusCancelled, wire.StatusInterrupted} {

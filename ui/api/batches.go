@@ -24,6 +24,7 @@ func BatchView(b *fleet.Batch) types.Batch {
 	default:
 		v.State, v.Actions = "waiting", []string{"cancel"}
 	}
+	addRollState(&v, b)
 	return v
 }
 
@@ -64,6 +65,7 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 	}
 	view.AddPower(&v, st)
 	view.AddFastBoot(&v, st.Machine(item.MachineID))
+	addTurn(&v, b, i)
 	return v
 }
 

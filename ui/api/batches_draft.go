@@ -19,6 +19,7 @@ type batchDraft struct {
 	preset   string
 	settings fleet.Settings
 	without  []string
+	roll     *fleet.RollPlan
 	rows     []*draftRow
 	warnings []string
 }
@@ -202,6 +203,9 @@ func (s *Server) draftWaiting(id string, restart bool) (*batchDraft, error) {
 		return nil, noBatch(id)
 	}
 	d.settings.Image, d.settings.Erase = b.Image, b.Erase
+	if b.Roll != nil {
+		d.roll = &b.Roll.RollPlan
+	}
 	for _, item := range b.Items {
 		m, t := d.state.Machine(item.MachineID), d.state.Approvable(item, restart)
 		if m == nil || t == nil {

@@ -18,6 +18,7 @@ import (
 // review is the view of a draft.
 func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	v := types.Review{Preset: d.preset, Erase: d.settings.Erase, Machines: make([]types.ReviewRow, len(d.rows))}
+	d.checkHolders(actorOf(ctx))
 	var approvable []*fleet.Task
 	var images []string
 	consensus.SideBySide(len(d.rows), func(i int) { v.Machines[i] = s.reviewRow(d.state, d.rows[i]) })
@@ -34,6 +35,7 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	v.Image = cmp.Or(strings.Join(slices.Compact(images), ", "), d.settings.Image)
 	v.Warnings = append(takeCommonWarnings(v.Machines), d.warnings...)
 	showSettings(&v, d)
+	showRoll(&v, d.roll)
 	v.Layouts = view.SharedLayouts(v.Machines)
 	v.Second = s.secondForTasks(ctx, d.state, approvable...)
 	return v
@@ -41,7 +43,7 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 
 func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	m, t := row.machine, row.task
-	v := types.ReviewRow{MachineID: m.ID, Name: m.Name, Hostname: m.Name}
+	v := types.ReviewRow{MachineID: m.ID, Name: m.Name, Hostname: m.Name, Allocation: view.Allocation(m.Allocation())}
 	if row.err != nil {
 		v.Problem = row.err.Error()
 		return v
@@ -128,6 +130,11 @@ func takeCommonWarnings(rows []types.ReviewRow) (common []string) {
 
 // secondForTasks is second for tasks of one batch, or of none.
 func (s *Server) secondForTasks(ctx context.Context, st *fleet.State, tasks ...*fleet.Task) types.Second {
+	asked := len(tasks)
+	tasks = slices.DeleteFunc(slices.Clone(tasks), func(t *fleet.Task) bool { return st.IsHoldersWork(t.Plan, actorOf(ctx)) })
+	if asked > 0 && len(tasks) == 0 {
+		return types.Second{After: -1}
+	}
 	var consents []*fleet.Consent
 	for _, t := range tasks {
 		consents = append(consents, &t.Consent)
@@ -152,7 +159,7 @@ func (s *Server) second(ctx context.Context, st *fleet.State, n int, consents ..
 		return v
 	}
 	v.Text = "a second person, who is an admin, has to approve too: " + why
-	caller, canSign := fleet.Command{}.AskedBy(fleet.OriginOf(ctx)), false
+	caller, canSign := actorOf(ctx), false
 	v.Until, v.MayLift = st.CapEnds(n, now), st.MayLiftCap(caller)
 	for _, consent := range consents {
 		v.Refusal = ""

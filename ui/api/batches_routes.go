@@ -27,14 +27,14 @@ type (
 )
 
 func (s *Server) batchRoutes() {
-	route(s, http.MethodPost, "/batches/plan", 200, auth.Operator, "Preview what installing or erasing many machines would erase and write", s.planBatch)
-	route(s, http.MethodPost, "/batches", 201, auth.Operator, "Create a batch and approve its plans", s.createBatch)
+	route(s, http.MethodPost, "/batches/plan", 200, auth.Holder, "Preview what installing or erasing many machines would erase and write", s.planBatch)
+	route(s, http.MethodPost, "/batches", 201, auth.Holder, "Create a batch and approve its plans", s.createBatch)
 	route(s, http.MethodGet, "/batches", 200, auth.Viewer, "List batches, newest first", s.listBatches)
 	route(s, http.MethodGet, "/batches/{id}", 200, auth.Viewer, "Get a batch with its machines", s.getBatch)
-	route(s, http.MethodGet, "/batches/{id}/review", 200, auth.Operator, "Review what waits for an approval in a batch", s.reviewBatch)
-	route(s, http.MethodPost, "/batches/{id}/approve", 200, auth.Operator, "Approve plans that wait in a batch", s.approveBatch)
-	route(s, http.MethodPost, "/batches/{id}/cancel", 200, auth.Operator, "Cancel the open tasks of a batch", s.cancelBatch)
-	route(s, http.MethodPost, "/batches/{id}/reject", 200, auth.Operator, "Reject the plans that wait in a batch", s.rejectBatch)
+	route(s, http.MethodGet, "/batches/{id}/review", 200, auth.Holder, "Review what waits for an approval in a batch", s.reviewBatch)
+	route(s, http.MethodPost, "/batches/{id}/approve", 200, auth.Holder, "Approve plans that wait in a batch", s.approveBatch)
+	route(s, http.MethodPost, "/batches/{id}/cancel", 200, auth.Holder, "Cancel the open tasks of a batch", s.cancelBatch)
+	route(s, http.MethodPost, "/batches/{id}/reject", 200, auth.Holder, "Reject the plans that wait in a batch", s.rejectBatch)
 }
 
 func (s *Server) listBatches(context.Context, *nothing) (*struct{ Body types.BatchList }, error) {
@@ -87,6 +87,9 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequ
 	if err != nil {
 		return nil, err
 	}
+	if err := d.addRoll(ctx, in.Body.Roll); err != nil {
+		return nil, err
+	}
 	return &reviewOut{s.review(ctx, d)}, nil
 }
 
@@ -100,6 +103,9 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 	if err != nil {
 		return nil, err
 	}
+	if err := d.addRoll(ctx, in.Body.Roll); err != nil {
+		return nil, err
+	}
 	s.explain(plans, d)
 	if err := s.confirmBatch(plans, d, in.Body.BatchApproval); err != nil {
 		return nil, err
@@ -109,7 +115,7 @@ func (s *Server) createBatch(ctx context.Context, in *struct{ Body types.NewBatc
 		plans[i].TaskID, plans[i].PhoneToken = s.cfg.NewID(), s.cfg.NewToken()
 	}
 	return s.proposeBatch(ctx, id, fleet.CreateBatch{ID: id, RegionID: s.cfg.Region, Settings: d.settings, Preset: d.preset, Reinstall: in.Body.Reinstall,
-		Without: d.without, Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart, OverCap: in.Body.OverCap})
+		Roll: d.roll, Without: d.without, Plans: plans, Confirm: in.Body.Confirm, Restart: in.Body.Restart, OverCap: in.Body.OverCap})
 }
 
 func (s *Server) reviewBatch(ctx context.Context, in *restartIn) (*reviewOut, error) {

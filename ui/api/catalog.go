@@ -36,7 +36,7 @@ type NewestBuild struct {
 func (s *Server) catalogRoutes() {
 	route(s, http.MethodGet, "/catalog", 200, auth.Viewer, "List the systems that can be imported by name; nothing is fetched", s.listCatalog)
 	route(s, http.MethodPost, "/catalog/check", 200, auth.Operator, "Ask publishers for their newest builds", s.checkCatalog)
-	route(s, http.MethodPost, "/catalog/choose", 200, auth.Operator, "Tell which image a name means for some machines; nothing is fetched", s.chooseFromCatalog)
+	route(s, http.MethodPost, "/catalog/choose", 200, auth.Holder, "Tell which image a name means for some machines; nothing is fetched", s.chooseFromCatalog)
 	route(s, http.MethodPost, "/catalog/import", 200, auth.Admin, "Fetch, verify and import the newest build of a system", s.importFromCatalog)
 }
 

@@ -35,7 +35,7 @@ func (s *Server) machineRoutes() {
 	route(s, http.MethodGet, "/machines", 200, auth.Viewer, "List machines", s.listMachines)
 	route(s, http.MethodGet, "/machines/{id}", 200, auth.Viewer, "Get a machine with its hardware and boot events", s.getMachineWithCheckup)
 	route(s, http.MethodPut, "/machines/{id}", 200, auth.Operator, "Declare a machine, or change its record", s.putMachine)
-	route(s, http.MethodPost, "/machines/actions", 200, auth.Operator, "Do one thing to many machines", s.actOnMachines)
+	route(s, http.MethodPost, "/machines/actions", 200, auth.Holder, "Do one thing to many machines", s.actOnMachines)
 	route(s, http.MethodDelete, "/machines/{id}", 204, auth.Operator, "Forget a machine", s.deleteMachine)
 	route(s, http.MethodPost, "/machines/{id}/settle", 200, auth.Operator, "Resolve an ID conflict", s.settle)
 }

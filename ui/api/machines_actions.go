@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -88,6 +90,8 @@ func (s *Server) checkAction(ctx context.Context, a types.MachinesAction) error 
 	var profile *fleet.Profile
 	s.cfg.Cluster.View(func(st *fleet.State) { profile = st.Profile(a.Profile) })
 	switch {
+	case !isHoldersAction(a.Action) && !auth.Operator.Met(auth.CallerOf(ctx)):
+		return types.NewProblem(http.StatusForbidden, "only an operator or admin can do this")
 	case a.Action == "unprotect" && !auth.Admin.Met(auth.CallerOf(ctx)):
 		return types.NewProblem(http.StatusForbidden, "only an admin can unprotect machines")
 	case a.Action == "confirm_bmc" && !auth.Admin.Met(auth.CallerOf(ctx)):
@@ -108,6 +112,11 @@ func (s *Server) checkAction(ctx context.Context, a types.MachinesAction) error 
 		return fieldProblem("profile", "profile "+profile.Name+" erases a disk, so it has to be approved for each machine: lpmos machine boot")
 	}
 	return nil
+}
+
+// isHoldersAction reports whether the rules keep the action to the caller's own machines.
+func isHoldersAction(action string) bool {
+	return strings.HasPrefix(action, "power_") || slices.Contains([]string{"cancel", "retry", "scan"}, action)
 }
 
 // commandFor returns the command for an action that switches nothing, or nil if there is nothing to do.

@@ -51,6 +51,12 @@ func filterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 		f.Disks = append(f.Disks, d.ID, d.Model)
 		f.WWNs = append(f.WWNs, d.WWN)
 	}
+	if m.Pool != nil {
+		f.Pool, f.PoolState = m.Pool.Pool, string(m.Pool.State)
+	}
+	if a := m.Pool.Held(); a != nil {
+		f.Holder = a.Holder.Name
+	}
 	if m.Installed != nil {
 		f.Image = m.Installed.Image
 	}

@@ -61,7 +61,7 @@ func (s *Server) matching(p *view.Picture, query string) (out []*fleet.Machine, 
 		return nil, "", fieldProblem("select", err.Error())
 	}
 	if len(out) == 0 {
-		return nil, f.Explain(subjects), nil
+		return nil, cmp.Or(whereDiskWas(query, p.Machines), f.Explain(subjects)), nil
 	}
 	return out, "", nil
 }

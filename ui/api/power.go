@@ -44,7 +44,7 @@ type bmcNetworkIn struct {
 }
 
 func (s *Server) powerRoutes() {
-	route(s, http.MethodPost, "/machines/{id}/power", 200, auth.Operator, "Switch or check a machine's power; the outcome follows in its power field", s.askPower)
+	route(s, http.MethodPost, "/machines/{id}/power", 200, auth.Holder, "Switch or check a machine's power; the outcome follows in its power field", s.askPower)
 	route(s, http.MethodGet, "/machines/{id}/bmc", 200, auth.Admin, "Get a machine's BMC settings", s.getBMC)
 	route(s, http.MethodPut, "/machines/{id}/bmc", 200, auth.Admin, "Change a machine's BMC settings, and try them", s.putBMC)
 	route(s, http.MethodDelete, "/machines/{id}/bmc", 204, auth.Admin, "Forget a machine's BMC", s.deleteBMC)

@@ -72,6 +72,9 @@ func New(cfg Config) (*Server, error) {
 	s.expectationRoutes()
 	s.storageRoutes()
 	s.batchRoutes()
+	s.rollRoutes()
+	s.poolRoutes()
+	s.historyRoutes()
 	s.webhookRoutes()
 	s.addressRoutes()
 	s.policyRoutes()
@@ -192,7 +195,7 @@ func (s *Server) Presenter() view.Presenter {
 // PresenterFor is Presenter, which shows only what a viewer may see, with all that this caller may.
 func (s *Server) PresenterFor(c auth.Caller) view.Presenter {
 	present := s.Presenter()
-	present.ShowsSecrets = auth.Operator.Met(c)
+	present.Reader = view.Reader{Role: c.Role, Holders: s.holdersOf(c)}
 	return present
 }
 

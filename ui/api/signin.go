@@ -52,7 +52,7 @@ func requestOf(ctx context.Context) *http.Request {
 func (s *Server) WhoIs(c auth.Caller) types.Who {
 	sso := s.auth.SSO()
 	return types.Who{Name: c.Name, Role: c.Role, Account: c.HasAccount(), Setup: !s.auth.HasUsers(),
-		Provider: auth.ProviderName(sso.Issuer), BySSO: c.BySSO, LocalOff: sso.LocalOff}
+		Provider: auth.ProviderName(sso.Issuer), BySSO: c.BySSO, LocalOff: sso.LocalOff, Holders: s.holdersOf(c)}
 }
 
 func (s *Server) whoAmI(ctx context.Context, _ *struct{}) (*struct{ Body types.Who }, error) {

@@ -14,7 +14,7 @@ func (s *Server) exportSite(context.Context, *nothing) (*exportHostsOut, error) 
 	var st *fleet.State
 	s.cfg.Cluster.View(func(now *fleet.State) { st = now.Clone() })
 	machines := st.Machines()
-	slices.SortStableFunc(machines, func(a, b *fleet.Machine) int { return compareNames(a.Name, b.Name) })
+	slices.SortStableFunc(machines, func(a, b *fleet.Machine) int { return compareNames(a.OwnName(), b.OwnName()) })
 	file := site.Write(&site.Site{
 		Policy:       withoutDefaults(sitePolicy(st)),
 		Images:       exported(st.Images(), s.siteImage),
@@ -24,6 +24,7 @@ func (s *Server) exportSite(context.Context, *nothing) (*exportHostsOut, error) 
 		BMCNetworks:  exported(st.BMCNetworks(), siteBMCNetwork),
 		Webhooks:     exported(st.Webhooks(), s.siteWebhook),
 		Machines:     exported(machines, siteMachine),
+		Pools:        sitePools(st),
 	})
 	return &exportHostsOut{"application/yaml", `attachment; filename="site.yaml"`, file}, nil
 }

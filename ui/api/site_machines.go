@@ -21,7 +21,7 @@ func siteMachine(m *fleet.Machine) *site.Machine {
 	if m == nil {
 		return nil
 	}
-	out := &site.Machine{Name: m.Name, MACs: cardFirst(m.IDs.MACs, m.AddressCard()), Serial: m.IDs.Serial, DNS: m.DNS,
+	out := &site.Machine{Name: m.OwnName(), MACs: cardFirst(m.IDs.MACs, m.AddressCard()), Serial: m.IDs.Serial, DNS: m.DNS,
 		DHCP: m.DHCP, Protected: m.Protected, Labels: m.Labels}
 	for _, f := range fleet.RecordFields {
 		f.Set(out, f.Get(m))
@@ -32,7 +32,7 @@ func siteMachine(m *fleet.Machine) *site.Machine {
 	if hasMadeAccount(m) {
 		out.BMCUser = ""
 	} else {
-		out.BMCPassword = secretFile(machineKind, m.Name+".bmc", string(m.Power.Password))
+		out.BMCPassword = secretFile(machineKind, m.OwnName()+".bmc", string(m.Power.Password))
 	}
 	return out
 }
@@ -161,6 +161,9 @@ func (p *sitePlan) machineEdit(path string, want site.Machine, known *fleet.Mach
 			f.Give(&record, new(f.Get(&want)))
 		}
 	}
+	if want.Name == old.OwnName() { // its holder may have given it another
+		record.Name = old.Name
+	}
 	if want.Address == "" && siteMachine(old).Address == "" { // it may have one from a node's configuration
 		record.Address = nil
 	}
@@ -279,6 +282,9 @@ func (p *sitePlan) checkPower() {
 	for _, m := range p.trial.state.Machines() {
 		old := cmp.Or(p.before.Machine(m.ID), &fleet.Machine{})
 		path := cmp.Or(paths[m.Name], bmcNetworkKind.key)
+		if p.trial.state.EraseIsDue(m) && !p.before.EraseIsDue(old) {
+			p.refuse(path, "after this change, its pool would restart and erase machine %s, which applying a site never does; make this change with its own command", m.Name)
+		}
 		switch was, is := old.Power.Request, m.Power.Request; {
 		case is.Switches() && is != was:
 			p.refuse(path, "after this change, the install or boot that waits for machine %s would switch it, which applying a site never does; "+

@@ -40,6 +40,7 @@ var (
 	presetKind      = siteKind{"preset", "presets", "PUT /presets/{name}", "DELETE /presets/{name}"}
 	profileKind     = siteKind{"profile", "profiles", "POST /profiles", "DELETE /profiles/{name}"}
 	expectationKind = siteKind{"expectation", "expectations", "PUT /expectations/{name}", "DELETE /expectations/{name}"}
+	poolKind        = siteKind{"pool", "pools", "PUT /pools/{name}", "DELETE /pools/{name}"}
 	bmcNetworkKind  = siteKind{"bmc_network", "bmc_networks", "PUT /bmc-networks", "DELETE /bmc-networks"}
 	webhookKind     = siteKind{"webhook", "webhooks", "PUT /webhooks/{name}", "DELETE /webhooks/{name}"}
 	machineKind     = siteKind{"machine", "machines", "PUT /machines/{id}", "DELETE /machines/{id}"}
@@ -75,7 +76,9 @@ func (p *sitePlan) make() error {
 	p.putPresets()
 	p.putProfiles()
 	p.putBMCNetworks()
+	p.emptyPools()
 	p.putMachines()
+	p.putPools()
 	p.putExpectations()
 	p.putPolicy()
 	p.putWebhooks()

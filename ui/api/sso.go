@@ -37,7 +37,7 @@ func (s *Server) getSSO(ctx context.Context, _ *nothing) (*ssoOut, error) {
 	p := s.auth.SSO()
 	return &ssoOut{types.SSOStatus{
 		SSOSettings: types.SSOSettings{Issuer: p.Issuer, ClientID: p.ClientID, CA: p.CA, Scopes: p.Scopes, AskConsent: p.AskConsent, GroupsClaim: p.GroupsClaim,
-			AdminGroups: p.Admins, OperatorGroups: p.Operators, ViewerGroups: p.Viewers, AccessMinutes: int(p.AccessLife.Minutes())},
+			AdminGroups: p.Admins, OperatorGroups: p.Operators, HolderGroups: p.Holders, ViewerGroups: p.Viewers, AccessMinutes: int(p.AccessLife.Minutes())},
 		HasSecret: p.ClientSecret != "", LocalAccounts: !p.LocalOff, RecheckSeconds: int(p.RecheckEvery().Seconds()), RedirectURLs: s.redirectURLs(ctx),
 	}}, nil
 }
@@ -81,7 +81,7 @@ func (s *Server) putSSO(ctx context.Context, in *struct{ Body types.SSOChange })
 		}
 	}
 	put := fleet.PutSSO{KeepSecret: b.ClientSecret == nil, SSO: people.SSO{Issuer: b.Issuer, ClientID: b.ClientID, CA: b.CA, Scopes: b.Scopes, AskConsent: b.AskConsent,
-		GroupsClaim: cmp.Or(b.GroupsClaim, defaultGroupsClaim), Admins: b.AdminGroups, Operators: b.OperatorGroups, Viewers: b.ViewerGroups,
+		GroupsClaim: cmp.Or(b.GroupsClaim, defaultGroupsClaim), Admins: b.AdminGroups, Operators: b.OperatorGroups, Holders: b.HolderGroups, Viewers: b.ViewerGroups,
 		AccessLife: time.Duration(cmp.Or(b.AccessMinutes, defaultAccessMinutes)) * time.Minute}}
 	if b.ClientSecret != nil {
 		put.SSO.ClientSecret = s.auth.SealClientSecret(*b.ClientSecret)

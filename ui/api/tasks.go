@@ -66,14 +66,14 @@ type decideIn struct {
 
 func (s *Server) taskRoutes() {
 	route(s, http.MethodGet, "/tasks", 200, auth.Viewer, "List tasks, newest first", s.listTasks)
-	route(s, http.MethodPost, "/tasks", 201, auth.Operator, "Create a task, and optionally approve it", locatingErrors(s, s.createTask))
+	route(s, http.MethodPost, "/tasks", 201, auth.Holder, "Create a task, and optionally approve it", locatingErrors(s, s.createTask))
 	route(s, http.MethodGet, "/tasks/{id}", 200, auth.Viewer, "Get a task", s.getTask)
 	route(s, http.MethodDelete, "/tasks/{id}", 204, auth.Operator, "Delete a task", s.deleteTask)
-	route(s, http.MethodPut, "/tasks/{id}/approve", 200, auth.Operator, "Approve or reject what a task would erase", s.decideTask)
-	route(s, http.MethodPost, "/tasks/{id}/cancel", 200, auth.Operator, "Cancel a task", s.cancelTask)
-	route(s, http.MethodPost, "/tasks/{id}/retry", 200, auth.Operator, "Retry a task that has ended, or the failed start of its machine", s.retryTask)
-	route(s, http.MethodPost, "/tasks/{id}/scan", 200, auth.Operator, "Have a waiting task's machine report its hardware again", s.scanTask)
-	route(s, http.MethodPost, "/plan", 200, auth.Operator, "Preview what a task would erase and write", locatingErrors(s, s.preview))
+	route(s, http.MethodPut, "/tasks/{id}/approve", 200, auth.Holder, "Approve or reject what a task would erase", s.decideTask)
+	route(s, http.MethodPost, "/tasks/{id}/cancel", 200, auth.Holder, "Cancel a task", s.cancelTask)
+	route(s, http.MethodPost, "/tasks/{id}/retry", 200, auth.Holder, "Retry a task that has ended, or the failed start of its machine", s.retryTask)
+	route(s, http.MethodPost, "/tasks/{id}/scan", 200, auth.Holder, "Have a waiting task's machine report its hardware again", s.scanTask)
+	route(s, http.MethodPost, "/plan", 200, auth.Holder, "Preview what a task would erase and write", locatingErrors(s, s.preview))
 }
 
 func (s *Server) listTasks(ctx context.Context, in *listTasksIn) (*struct{ Body types.TaskPage }, error) {
@@ -101,9 +101,6 @@ func (s *Server) getTask(ctx context.Context, in *restartIn) (*taskOut, error) {
 	if out == nil {
 		return nil, noTask(in.ID)
 	}
-	if !auth.Operator.Met(auth.CallerOf(ctx)) {
-		out.Body.Warnings, out.Body.Settings = nil, nil // they quote the user data and the network file
-	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		if t.Undecided() {
 			out.Body.Second = new(s.secondForTasks(ctx, st, t))
@@ -130,7 +127,8 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 	if t == nil {
 		return nil
 	}
-	out := &taskOut{ETag: etag(t), Body: s.PresenterFor(auth.CallerOf(ctx)).FullTask(t, m)}
+	present := s.PresenterFor(auth.CallerOf(ctx))
+	out := &taskOut{ETag: etag(t), Body: present.FullTask(t, m)}
 	var img *fleet.Image
 	var lost []string
 	s.cfg.Cluster.View(func(st *fleet.State) { img, lost = st.Image(t.Spec.Image), view.Losses(st, m, t.Spec.Settings) })
@@ -148,6 +146,9 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 		}
 	} else {
 		out.Body.Warnings = faultsAtStart(t)
+	}
+	if !present.ShowsSecretsOf(t) {
+		out.Body.Warnings, out.Body.Settings = nil, nil // they quote the user data and the network file
 	}
 	return out
 }
@@ -252,6 +253,9 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 	if err != nil {
 		return nil, err
 	}
+	if err := s.CheckUse(ctx, cmp.Or(m, &fleet.Machine{}).ID); err != nil {
+		return nil, err
+	}
 	found, err := checkFirstBoot(cmd.Spec, s.systemOf(cmd.Spec)).on(m, cmd.Spec.Hostname)
 	if err != nil {
 		return nil, err
@@ -265,7 +269,7 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		img, warnings = st.Image(cmd.Spec.Image), append(warnings, view.Losses(st, m, cmd.Spec.Settings)...)
 		near, _ := st.CheckRoom(1, cmd.Spec) // a limit that is reached is the plan's problem
-		p.Warnings, p.Second = slices.Concat(warnings, near), s.second(ctx, st, 1)
+		p.Warnings, p.Second = slices.Concat(warnings, near), s.secondForTasks(ctx, st, &fleet.Task{Consent: fleet.Consent{Plan: p.Plan}})
 	})
 	p.Warnings = append(p.Warnings, s.judge(m, cmd.Spec.Settings).warnings...)
 	p.Start = s.startOf(m, cmd.Restart)

@@ -121,7 +121,7 @@ func (a *Authenticator) byToken(hash people.Secret, from string) Caller {
 		case s.Suspended(t, now):
 			c.Suspended = true
 		default:
-			c = Caller{Name: "token " + t.Name, Role: t.Role, From: from, UserID: t.UserID, Token: t.ID, secret: hash}
+			c = Caller{Name: "token " + t.Name, Role: t.Role, From: from, UserID: t.UserID, Token: t.ID, TokenName: t.Name, secret: hash}
 		}
 	})
 	return c

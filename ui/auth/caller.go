@@ -15,11 +15,12 @@ type Caller struct {
 	Role people.Role // "" for nobody
 	From string      // address, or "socket"
 
-	UserID  string // the account, or a token's owner
-	Session string // its ID, if a session was used
-	Token   string // its ID, if an API token was used
-	Local   bool   // holds the node's data directory
-	BySSO   bool   // has a session, as a user of the identity provider
+	UserID    string // the account, or a token's owner
+	Session   string // its ID, if a session was used
+	Token     string // its ID, if an API token was used
+	TokenName string
+	Local     bool // holds the node's data directory
+	BySSO     bool // has a session, as a user of the identity provider
 
 	Suspended bool // is not signed in, because the owner of its token has no access now
 
@@ -40,6 +41,11 @@ func (c Caller) personID() string {
 	return c.UserID
 }
 
+// Origin is what the log is told about the caller.
+func (c Caller) Origin() fleet.Origin {
+	return fleet.Origin{Name: c.Name, From: c.From, ActorID: c.personID(), ActorRole: c.Role, ByToken: c.Token != "", TokenName: c.TokenName}
+}
+
 // atTheNode is the caller on the local socket. Anyone who can open it can also change the node's
 // files, so nothing is withheld.
 var atTheNode = Caller{Name: people.LocalName, Role: people.Admin, From: "socket", Local: true}
@@ -55,7 +61,7 @@ func CallerOf(ctx context.Context) Caller {
 // With sets the caller, whose name then goes into the log with every command.
 func With(ctx context.Context, c Caller) context.Context {
 	if c.SignedIn() {
-		ctx = fleet.WithOrigin(ctx, fleet.Origin{Name: c.Name, From: c.From, ActorID: c.personID(), ActorRole: c.Role, ByToken: c.Token != ""})
+		ctx = fleet.WithOrigin(ctx, c.Origin())
 	}
 	return context.WithValue(ctx, callerKey{}, c)
 }

@@ -13,8 +13,10 @@ type Need string
 
 // The needs. A route has exactly one.
 const (
-	Anyone   Need = "anyone" // including anonymous callers
-	Viewer   Need = "viewer"
+	Anyone Need = "anyone" // including anonymous callers
+	Viewer Need = "viewer"
+	// Holder is for routes whose rules keep that role to its own machines.
+	Holder   Need = "holder"
 	Operator Need = "operator"
 	Admin    Need = "admin"
 	// Local requires the node's local socket.
@@ -28,7 +30,7 @@ func (n Need) Met(c Caller) bool {
 	switch n {
 	case Anyone, Inside:
 		return true
-	case Viewer, Operator, Admin:
+	case Viewer, Holder, Operator, Admin:
 		return c.Role != "" && c.Role.AtLeast(people.Role(n))
 	case Local:
 		return c.Local
@@ -52,7 +54,7 @@ func NewMux(refuse func(w http.ResponseWriter, r *http.Request, need Need)) *Mux
 // Need declares what a pattern requires. Call it before HandleFunc.
 func (m *Mux) Need(pattern string, need Need) {
 	switch need {
-	case Anyone, Viewer, Operator, Admin, Local, Inside:
+	case Anyone, Viewer, Holder, Operator, Admin, Local, Inside:
 		m.needs[pattern] = need
 	default:
 		panic(fmt.Sprintf("auth: route %q has the unknown need %q", pattern, need))

@@ -249,7 +249,7 @@ func whyNoRole(settings people.SSO, who provider.Person) string {
 	for _, role := range []struct {
 		name   people.Role
 		groups []string
-	}{{people.Viewer, settings.Viewers}, {people.Operator, settings.Operators}, {people.Admin, settings.Admins}} {
+	}{{people.Viewer, settings.Viewers}, {people.Holder, settings.Holders}, {people.Operator, settings.Operators}, {people.Admin, settings.Admins}} {
 		if len(role.groups) > 0 {
 			choices = append(choices, fmt.Sprintf("%s (%s)", strings.Join(role.groups, " or "), role.name))
 		}

@@ -17,6 +17,7 @@ type Machine struct {
 	Image, Task, Batch        string
 	Power                     string // on, off or unknown
 	Labels                    map[string]string
+	Pool, PoolState, Holder   string
 	Note, OutOfService        string
 	Health                    string    // good, bad or unknown
 	Storage                   string    // the state of its arrays and data disks, if it has any
@@ -61,7 +62,7 @@ var fields = []field{
 	{name: "batch", whole: true, values: func(m *Machine) []string { return []string{m.Batch} }},
 	{name: "region", whole: true, values: func(m *Machine) []string { return []string{m.Region} }},
 	{name: "needs", whole: true, choices: []string{"you"}, values: func(m *Machine) []string { return []string{flag(m.NeedsYou, "you")} }},
-	{name: "is", bare: opaque, whole: true, choices: []string{"stalled", "protected", "out-of-service", "unseen", "degraded", "rebuilding", "unreported"}, values: flags},
+	{name: "is", bare: opaque, whole: true, choices: []string{"stalled", "protected", "out-of-service", "unseen", "degraded", "rebuilding", "unreported", "free", "held", "returning"}, values: flags},
 }
 
 // hardwareFields are the fields about hardware that hold text. Those with numbers are the quantities.
@@ -71,6 +72,9 @@ var hardwareFields = []field{
 	{name: "port", noLabel: true, whole: true, values: switchPorts},
 	{name: "gpu", noLabel: true, whole: true, values: gpuNames},
 	{name: "arch", noLabel: true, whole: true, choices: []string{"amd64", "arm64"}, values: arch},
+	// These are as late as those, and so yield to labels in the same way.
+	{name: "pool", noLabel: true, whole: true, values: func(m *Machine) []string { return []string{m.Pool} }},
+	{name: "holder", noLabel: true, whole: true, values: func(m *Machine) []string { return []string{m.Holder} }},
 }
 
 // fieldNamed returns the zero field if there is none.
@@ -99,7 +103,7 @@ func labels(m *Machine) (out []string) {
 
 func flags(m *Machine) []string {
 	return []string{flag(m.Stalled, "stalled"), flag(m.Protected, "protected"), flag(m.OutOfService != "", "out-of-service"), flag(m.Unseen, "unseen"),
-		flag(m.Storage != "planned" && m.Storage != "whole", m.Storage)}
+		flag(m.Storage != "planned" && m.Storage != "whole", m.Storage), flag(m.PoolState != "unavailable", m.PoolState)}
 }
 
 func flag(set bool, name string) string {

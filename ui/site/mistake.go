@@ -103,6 +103,9 @@ func (s *Site) DeclaredTwice() (found []Twice) {
 	for i, one := range s.BMCNetworks {
 		note("BMC network", one.Network, "bmc_networks", i)
 	}
+	for i, one := range s.Pools {
+		note("pool", one.Name, "pools", i)
+	}
 	for i, one := range s.Webhooks {
 		note("webhook", one.Name, "webhooks", i)
 	}

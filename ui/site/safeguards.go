@@ -141,6 +141,18 @@ func (Expectation) Safeguards() safeguards[Expectation] {
 	}
 }
 
+func (Pool) Safeguards() safeguards[Pool] {
+	return safeguards[Pool]{
+		"method": func(_, is *Pool) string {
+			return when(is.Erase == string(wire.EraseClear), "machines are erased less thoroughly between holders")
+		},
+		"machines": func(was, is *Pool) string {
+			return when(!hasAll(is.Machines, was.Machines), "any operator can use the machines that leave the pool")
+		},
+		"name": nil, "longest_hours": nil,
+	}
+}
+
 func (BMCNetwork) Safeguards() safeguards[BMCNetwork] {
 	return safeguards[BMCNetwork]{"network": nil, "user": nil, "password": nil}
 }

@@ -28,6 +28,7 @@ func TestEveryKeySaysWhetherItIsASafeguard(t *testing.T) {
 	checkSafeguards[Preset](t, checked)
 	checkSafeguards[Profile](t, checked)
 	checkSafeguards[Expectation](t, checked)
+	checkSafeguards[Pool](t, checked)
 	checkSafeguards[BMCNetwork](t, checked)
 	checkSafeguards[Webhook](t, checked)
 	checkSafeguards[Machine](t, checked)

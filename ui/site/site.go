@@ -34,6 +34,7 @@ type Site struct {
 	BMCNetworks  []BMCNetwork  `json:"bmc_networks,omitzero" doc:"The networks in which BMCs may be contacted"`
 	Webhooks     []Webhook     `json:"webhooks,omitzero" doc:"The URLs that are told about changes"`
 	Machines     []Machine     `json:"machines,omitzero" doc:"The records of the machines"`
+	Pools        []Pool        `json:"pools,omitzero" doc:"The machines that are handed out. Applying them approves nothing"`
 }
 
 // Policy holds the values that differ from the defaults.
@@ -108,6 +109,14 @@ type Expectation struct {
 	Name   string `json:"name" site:"required"`
 	Select string `json:"select" site:"required" doc:"A filter for the machines that it is about"`
 	Expect string `json:"expect" site:"required" doc:"A filter that each of them has to match"`
+}
+
+// Pool is a pool of machines.
+type Pool struct {
+	Name         string   `json:"name" site:"required"`
+	Erase        string   `json:"method,omitempty" enum:"clear,purge" doc:"How machines are erased between holders; clear if absent"`
+	LongestHours *int     `json:"longest_hours,omitempty" doc:"How far ahead the end of an allocation may lie"`
+	Machines     []string `json:"machines,omitempty" doc:"Their names"`
 }
 
 // BMCNetwork is a network of BMCs, with the account of those that have none of their own.

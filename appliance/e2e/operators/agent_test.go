@@ -38,6 +38,7 @@ func (h *host) report() {
 	h.say("%s reports %v", h.name, h.disks)
 	for _, d := range h.disks {
 		d.reported(h)
+		d.reportedIn = h
 	}
 	if h.begun != "" {
 		m := h.record()
@@ -109,9 +110,12 @@ func (h *host) follow(t *fleet.Task) {
 		return
 	}
 	h.enter(writing)
-	if resumes {
+	switch {
+	case h.tenancy != nil:
+		h.judgePoolWrite(t)
+	case resumes:
 		h.judgeResume(t.ID)
-	} else {
+	default:
 		h.judgeWrite(erasureOf(found, t.Plan.Image.Name))
 		h.judgeLoss(t.ID, found)
 	}
@@ -161,7 +165,7 @@ func (h *host) losePower() {
 	} else {
 		h.stop()
 	}
-	if h.chance(25) {
+	if h.tenancy == nil && h.chance(25) {
 		h.next(time.Second, 20*time.Second, h.stepIn)
 	}
 }
@@ -169,7 +173,7 @@ func (h *host) losePower() {
 func (h *host) endWrite(t *fleet.Task) {
 	h.contact.Heard(t.MachineID, time.Now())
 	switch {
-	case h.chance(10):
+	case h.disksFail(h):
 		h.finish(t, &wire.TaskError{Code: "write_failed", Message: "the disk reported an error"})
 	case !t.Plan.Installs():
 		h.sanitize(t.Plan)

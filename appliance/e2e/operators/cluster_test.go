@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/power"
+	"github.com/lpmos/lpmos/appliance/steward"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -104,6 +105,25 @@ func (w *world) elect(state *fleet.State, first ...fleet.Body) {
 	controller := power.Simulated(cfg, w.openBMC, 2*time.Second)
 	w.controllers.Go(func() { _ = controller.Run(ctx) })
 	w.watchFastBoots(ctx, n)
+	if w.hasSteward {
+		w.startSteward(ctx, n)
+	}
+}
+
+func (w *world) startSteward(ctx context.Context, n *node) {
+	unless := func(refused *string, name string) error {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if name == *refused {
+			return errors.New("not yet")
+		}
+		return nil
+	}
+	s := &steward.Steward{Cluster: n, Every: w.between(2*time.Second, 3*time.Second), Log: slog.New(slog.DiscardHandler),
+		NewTaskID: func() string { return w.newID("t") }, ClockIsOff: func() bool { return false },
+		Drain: func(_ context.Context, _ *fleet.Webhook, c *fleet.Change) error { return unless(&w.undrained, c.Name) },
+		Probe: func(_ context.Context, _ string, t steward.Target) error { return unless(&w.unready, t.Name) }}
+	w.controllers.Go(func() { _ = s.Run(ctx) })
 }
 
 func (w *world) snapshot() []byte {

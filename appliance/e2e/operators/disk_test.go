@@ -19,6 +19,10 @@ type disk struct {
 
 	// dataSeen has the machines in which LPMOS has seen data that can still be recovered from it.
 	dataSeen map[*host]bool
+	// lastHolder may have data on it, which only an erase removes. reportedIn is nil until an agent has seen where it is.
+	lastHolder string
+	hadHolder  bool
+	reportedIn *host
 }
 
 // holding is what is on a disk, and whose it is.
@@ -127,4 +131,7 @@ func (d *disk) beginInstall(h *host) {
 	d.dataSeen[h] = true
 }
 
-func (d *disk) sanitize() { clear(d.dataSeen) }
+func (d *disk) sanitize() {
+	clear(d.dataSeen)
+	d.lastHolder = ""
+}

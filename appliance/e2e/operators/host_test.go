@@ -27,6 +27,7 @@ type host struct {
 	*world
 	ledger
 	dice
+	tenancy *tenancy // nil outside a pool
 
 	name, mac, uuid, serial, bmcAddress string
 

@@ -206,7 +206,7 @@ func (h *host) judgeShutdown() (lostPower func()) {
 	c := h.consentToShutdown()
 	// The agent has restarted the machine for a one-time boot, and nothing runs on it yet.
 	restarting := h.stage == inFirmware && time.Since(h.agent.left) < time.Minute
-	if c == nil && !restarting {
+	if c == nil && !restarting && !h.tenancy.allowsShutdown() {
 		h.fail("law 1: %s is switched off while it is %s, and no consent to that lasts", h.name, h.stage)
 	}
 	h.count(shutDown)

@@ -9,3 +9,5 @@ import (
 )
 
 func TestManyRandomOperators(t *testing.T) { playSequences(t, testkit.Scaled(t, 10_000)) }
+
+func TestManyRandomHolders(t *testing.T) { playHolders(t, testkit.Scaled(t, 10_000)) }

@@ -73,12 +73,17 @@ const usual = 300
 func TestRandomOperators(t *testing.T) { playSequences(t, setting(t, "LPMOS_SEQUENCES", usual)) }
 
 func playSequences(t *testing.T, sequences int) {
+	playAll(t, sequences, usual, (*world).play, leastPercent)
+}
+
+// playAll demands the milestones if there are enough sequences.
+func playAll(t *testing.T, sequences, enough int, story func(*world), leastPercent map[milestone]int) {
 	first := setting(t, "LPMOS_SEED", 1)
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is small, and nearly all of it garbage
 	s := newSite(t)
 	reached := map[milestone]int{}
 	for seed := first; seed < first+sequences; seed++ {
-		w := s.play(t, seed)
+		w := s.play(t, seed, story)
 		if w.failure != "" && t.Failed() { // one story is enough to read
 			t.Errorf("seed %d: %s", seed, w.failure)
 		} else if w.failure != "" {
@@ -90,7 +95,7 @@ func playSequences(t *testing.T, sequences int) {
 	}
 	for m, percent := range leastPercent {
 		t.Logf("in %5d of %d sequences, %s", reached[m], sequences, m)
-		if sequences >= usual && reached[m]*100 < percent*sequences {
+		if sequences >= enough && reached[m]*100 < percent*sequences {
 			t.Errorf("only in %d of %d sequences %s; want %d %%", reached[m], sequences, m, percent)
 		}
 	}
@@ -147,14 +152,15 @@ func (s *site) View(f func(*fleet.State)) { s.world.leader().View(f) }
 
 func (s *site) LastContact(machineID string) time.Time { return s.world.contact.LastContact(machineID) }
 
-func (s *site) play(t *testing.T, seed int) *world {
+func (s *site) play(t *testing.T, seed int, story func(*world)) *world {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		w := &world{tempDir: t.TempDir, ctx: ctx, handler: s.server, secret: s.secret, contact: apitest.NewNode().Contact,
 			dice: newDice(uint64(seed)), hostOf: map[string]*host{}, orders: map[string]order{}, reached: map[milestone]bool{}}
 		s.world = w
 		w.mu.Lock()
-		w.play()
+		w.disksFail = func(h *host) bool { return h.chance(10) }
+		story(w)
 		stop()
 		w.mu.Unlock()
 		w.controllers.Wait()

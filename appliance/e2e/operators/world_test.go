@@ -54,6 +54,10 @@ type world struct {
 	approvalLife time.Duration
 	twoPeople    bool
 	withScripts  bool
+	hasSteward   bool
+	disksFail    func(*host) bool
+	// The machines for which the webhook and the service of a roll say no.
+	undrained, unready string
 
 	story   []string
 	failure string
@@ -113,8 +117,10 @@ func (w *world) wait(d time.Duration) {
 func (w *world) setUp() {
 	facts := &wire.ImageFacts{Table: "gpt", Partitions: partitions(), UEFI: true, OS: "Debian 12", Config: wire.ConfigCloudInit,
 		MirrorReady: true, Mounts: []wire.ImageMount{{Partition: 1, Path: "/"}}, Tools: []wire.Tool{wire.ToolExt4, wire.ToolMdadm, wire.ToolLVM}, Entry: &wire.BootEntry{}}
-	for n := range 2 + w.random.IntN(3) {
-		w.hosts = append(w.hosts, w.newHost(n+1))
+	if w.hosts == nil {
+		for n := range 2 + w.random.IntN(3) {
+			w.hosts = append(w.hosts, w.newHost(n+1))
+		}
 	}
 	w.elect(fleet.NewState(), fleet.RaiseLevel{Level: fleet.Level}, fleet.PutCluster{Cluster: fleet.Cluster{ID: "c-1"}},
 		fleet.PutImage{Image: fleet.Image{Name: image, OSType: "debian", OSVersion: "12", Digest: strings.Repeat("ab", 32), SizeBytes: 2e9, Sector: 512, Facts: facts}})

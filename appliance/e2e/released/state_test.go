@@ -216,6 +216,9 @@ var newer = []string{
 	"wire.ImageFacts.CPULevel", "wire.ImageFacts.Drivers", "wire.ImageFacts.Initramfs", "wire.ImageFacts.Preparation",
 	"wire.Layout.KeepRoot", "wire.Layout.Fence", "wire.PCIDevice.Subsystem", "fleet.Installed.HostKeys",
 	"fleet.PowerRequest.CutBarred",
+	"fleet.State.machinePools", "fleet.Machine.Membership", "fleet.Machine.HoldersData", "fleet.Task.Holder", "fleet.Approval.Pool", "people.SSO.Holders",
+	"fleet.Batch.Roll", "fleet.Task.WaitsForTurn", "fleet.Task.TurnAt",
+	"fleet.Machine.History", "fleet.Machine.MissingDisks", "fleet.Machine.UnheardCables",
 }
 
 // exempt lists the other fields that need no value.

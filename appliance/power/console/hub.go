@@ -82,6 +82,15 @@ func (h *Hub) AgentLines(machineID string, lines []string) {
 	}
 }
 
+// Forget drops what a machine has shown on its serial console.
+func (h *Hub) Forget(machineID string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if e := h.records.byKey[key{machineID, api.ConsoleSerial}]; e != nil {
+		h.records.remove(e)
+	}
+}
+
 func (h *Hub) record(k key, output []byte) {
 	if len(output) == 0 {
 		return

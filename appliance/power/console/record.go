@@ -87,8 +87,12 @@ func (rs *records) add(k key, output []byte) {
 	r.add(output)
 	rs.bytes += cap(r.output)
 	for rs.bytes > maxRecords {
-		oldest := rs.order.Remove(rs.order.Back()).(*record)
-		delete(rs.byKey, oldest.key)
-		rs.bytes -= recordBytes + cap(oldest.output)
+		rs.remove(rs.order.Back())
 	}
+}
+
+func (rs *records) remove(e *list.Element) {
+	r := rs.order.Remove(e).(*record)
+	delete(rs.byKey, r.key)
+	rs.bytes -= recordBytes + cap(r.output)
 }

@@ -1,32 +1,19 @@
 package cli
 
 import (
-	"crypto/sha256"
-	"crypto/tls"
 	"crypto/x509"
-	"encoding/hex"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
-	"strings"
 
-	"github.com/lpmos/lpmos/appliance/trust"
+	"github.com/lpmos/lpmos/ui/api/client"
 )
 
-// Authority is what a node's certificate has to be issued by: a fingerprint in hex, certificates in PEM
-// or, if empty, this host's trust store.
-type Authority string
-
-// maxAuthorityFile is several times the size of a distribution's whole trust store.
-const maxAuthorityFile = 4 << 20
+// Authority is what a node's certificate has to be issued by.
+type Authority = client.Authority
 
 const authorityHint = "run lpmos node authority on the node and set LPMOS_AUTHORITY to what it prints; " +
 	"for a node with its own tls_cert, set it to the issuer's PEM file"
-
-var errOtherAuthority = errors.New("its certificate authority is not the expected one")
 
 // ReadAuthority reads a fingerprint or a PEM file: the flag's, or else that of LPMOS_AUTHORITY.
 func ReadAuthority(flag string) (Authority, error) {
@@ -34,14 +21,7 @@ func ReadAuthority(flag string) (Authority, error) {
 	if flag == "" {
 		source, word = "LPMOS_AUTHORITY", os.Getenv("LPMOS_AUTHORITY")
 	}
-	if word == "" {
-		return "", nil
-	}
-	digits := strings.Join(strings.Fields(strings.ReplaceAll(word, ":", "")), "")
-	if sum, err := hex.DecodeString(digits); err == nil && len(sum) == sha256.Size {
-		return Authority(hex.EncodeToString(sum)), nil
-	}
-	a, err := readCertificates(word)
+	a, err := client.ReadAuthority(word)
 	if err != nil {
 		return "", &Hinted{fmt.Errorf("%s %.100q is neither a fingerprint of 64 hex digits nor a PEM file: %w", source, word, Cause(err)),
 			"on the node, lpmos node authority prints the fingerprint, and with --pem the file"}
@@ -49,93 +29,12 @@ func ReadAuthority(flag string) (Authority, error) {
 	return a, nil
 }
 
-// readCertificates keeps only the certificates of a file, which may hold a private key too.
-func readCertificates(path string) (Authority, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxAuthorityFile))
-	if err != nil {
-		return "", err
-	}
-	var certs []byte
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == "CERTIFICATE" {
-			certs = append(certs, pem.EncodeToMemory(block)...)
-		}
-	}
-	if !x509.NewCertPool().AppendCertsFromPEM(certs) {
-		return "", errors.New("it holds no certificate")
-	}
-	return Authority(certs), nil
-}
-
-// HTTP returns a client that trusts only this authority.
-func (a Authority) HTTP() *http.Client {
-	if a == "" {
-		return http.DefaultClient
-	}
-	if roots := x509.NewCertPool(); roots.AppendCertsFromPEM([]byte(a)) {
-		return httpWith(&tls.Config{RootCAs: roots})
-	}
-	return Pinned(string(a), nil)
-}
-
-func httpWith(config *tls.Config) *http.Client {
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig = config
-	return &http.Client{Transport: transport}
-}
-
-// Pinned trusts only the certificate authority with this fingerprint. seen, if set, gets the node's chain
-// before it is verified.
-func Pinned(fingerprint string, seen func([]*x509.Certificate) error) *http.Client {
-	return httpWith(&tls.Config{
-		MinVersion: tls.VersionTLS13,
-		// Verified below: crypto/tls identifies roots by certificate, but people compare key hashes.
-		InsecureSkipVerify: true,
-		VerifyConnection: func(s tls.ConnectionState) error {
-			if seen != nil {
-				if err := seen(s.PeerCertificates); err != nil {
-					return err
-				}
-			}
-			if err := verifyChain(s.PeerCertificates, s.ServerName, fingerprint); err != nil {
-				return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
-			}
-			return nil
-		},
-	})
-}
-
-// verifyChain checks that a chain ends at the authority and is for this name.
-func verifyChain(chain []*x509.Certificate, name, fingerprint string) error {
-	roots, between := x509.NewCertPool(), x509.NewCertPool()
-	found := false
-	for _, c := range chain[1:] {
-		sum := trust.FingerprintOf(c)
-		if hex.EncodeToString(sum[:]) == fingerprint {
-			roots.AddCert(c)
-			found = true
-		} else {
-			between.AddCert(c)
-		}
-	}
-	if !found {
-		return errOtherAuthority
-	}
-	_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: between, DNSName: name})
-	return err
-}
-
 // untrusted explains why a node's certificate was refused.
 func untrusted(address string, why error) error {
 	hint := authorityHint
 	var invalid x509.CertificateInvalidError
 	switch {
-	case errors.Is(why, errOtherAuthority):
+	case errors.Is(why, client.ErrOtherAuthority):
 		hint = "check the address. If it is another cluster or a restored one, sign in again, or " + authorityHint
 	case errors.As(why, new(x509.HostnameError)):
 		hint = "use a name that the certificate covers, or add this one to hosts in the node's configuration"

@@ -19,6 +19,7 @@ const (
 	SystemFlagsTitle  = "System Flags"
 	DiskFlagsTitle    = "Disk Flags"
 	NetworkFlagsTitle = "Network Flags"
+	RollFlagsTitle    = "Rolling Flags"
 	FaultFlagsTitle   = "Fault Flags"
 	MachineFlagsTitle = "Machine Flags"
 	OutputFlagsTitle  = "Output Flags"

@@ -39,8 +39,46 @@ func MachineDetail(m types.Machine, now time.Time) string {
 	default:
 		text += fmt.Sprintf("; not seen for %d min", max(1, unseen/time.Minute))
 	}
+	if m.Verdict.Unsettled != "" && !strings.Contains(text, m.Verdict.Unsettled) {
+		text += "; " + m.Verdict.Unsettled
+	}
 	return text
 }
+
+// AllocationText says who holds a machine, for what and for how long.
+func AllocationText(a *types.Allocation) string {
+	text := fmt.Sprintf("%s, for %q, since %s", a.Holder, a.Purpose, When(a.Since))
+	if !a.Until.IsZero() {
+		text += ", until " + When(a.Until)
+	}
+	return text
+}
+
+// MemberText says how a machine stands in its pool. m may be nil.
+func MemberText(m *types.PoolMember) string {
+	switch {
+	case m == nil:
+		return ""
+	case m.Held() != nil:
+		return "held in pool " + m.Pool + " by " + AllocationText(m.Allocation)
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%s in pool %s: %s", m.State, m.Pool, m.Problem), ": ")
+}
+
+// PoolFields came after labels could have their names, so --columns takes such a label first.
+var PoolFields = []MachineColumn{
+	{"pool", func(m types.Machine) string { return cmp.Or(m.Pool, &types.PoolMember{}).Pool }},
+	{"holder", func(m types.Machine) string {
+		if m.Pool != nil && m.Pool.Held() == nil {
+			return "(" + string(m.Pool.State) + ")"
+		}
+		return heldOrNone(m).Holder.Name
+	}},
+	{"purpose", func(m types.Machine) string { return heldOrNone(m).Purpose }},
+	{"until", func(m types.Machine) string { return When(heldOrNone(m).Until) }},
+}
+
+func heldOrNone(m types.Machine) *types.Allocation { return cmp.Or(m.Pool.Held(), &types.Allocation{}) }
 
 func firstMAC(m *types.Machine) string {
 	if len(m.IDs.MACs) == 0 {
@@ -64,7 +102,7 @@ func MachineTable(w io.Writer, all []types.Machine) error {
 	return view.write(w, func(w io.Writer) { ShowMachines(w, all) })
 }
 
-// ShowMachines has a column for labels only if there are any.
+// ShowMachines has columns for labels and pools only if there are any.
 func ShowMachines(w io.Writer, all []types.Machine) {
 	names := []string{"id", "name", "state", "serial", "mac", "address", "detail"}
 	if IsArranged(w) {
@@ -76,6 +114,9 @@ func ShowMachines(w io.Writer, all []types.Machine) {
 	var columns []MachineColumn
 	for _, name := range names {
 		columns = append(columns, MachineFields[MachineFieldIndex(name)])
+	}
+	if slices.ContainsFunc(all, func(m types.Machine) bool { return m.Pool != nil }) {
+		columns = append(columns, PoolFields...)
 	}
 	ShowMachineColumns(w, all, columns)
 }

@@ -17,8 +17,8 @@ type listing struct {
 }
 
 var machineListing = listing{
-	shown: []string{"name", "state", "image", "power", "address", "serial", "mac", "detail", "labels", "id"},
-	spare: []string{"id", "mac", "serial", "labels", "address", "detail", "power", "image"},
+	shown: []string{"name", "state", "pool", "holder", "purpose", "until", "image", "power", "address", "serial", "mac", "detail", "labels", "id"},
+	spare: []string{"id", "mac", "serial", "labels", "pool", "address", "detail", "power", "image", "until", "purpose"},
 	key:   "id",
 	Empty: "There are no machines yet. Netboot one on a network that a node serves, or declare some with lpmos machine import.",
 }
@@ -76,6 +76,11 @@ var Listings = map[string]listing{
 		spare: []string{"size"},
 		key:   "arch",
 		Empty: "No loaders were added, so machines with Secure Boot use Debian's shim and GRUB. lpmos boot-file add replaces them.",
+	},
+	"pool list": {
+		spare: []string{"method", "longest"},
+		key:   "name",
+		Empty: "There are no pools yet. lpmos pool add makes one, from which people can take machines.",
 	},
 	"expectation list": {
 		spare: []string{"machines", "select", "expect"},

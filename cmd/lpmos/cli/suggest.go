@@ -44,6 +44,7 @@ var synonyms = [][]string{
 	{"show", "view", "get", "info", "describe", "inspect", "status"},
 	{"add", "create", "new", "import", "upload"},
 	{"delete", "remove", "rm", "del", "forget", "revoke"},
+	{"allocate", "take", "acquire", "reserve", "claim"},
 	{"set", "edit", "update", "change"},
 	{"check", "validate", "test"},
 	{"up", "start"},

@@ -24,7 +24,7 @@ const currentBatchHelp = "BATCH is an id or its beginning. Without it, the open 
 func BatchCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "batch", Short: "Follow, approve or cancel the installs and erases that were started together",
 		Long: "A batch is the tasks that one lpmos install or lpmos machine erase has started, one for each\n" +
-			"machine. These commands follow, approve, reject or cancel them together."}
+			"machine. These commands follow, approve, pause, reject or cancel them together."}
 	list := cli.ListCommand(node, "List batches, newest first", (*client.Client).Batches, func(w io.Writer, all []types.Batch) {
 		cli.Header(w, "ID", "STATE", "IMAGE", "BY", "CREATED", "DETAIL")
 		for _, b := range all {
@@ -49,7 +49,7 @@ func BatchCommand(node *cli.Node) *cobra.Command {
 			}
 			return reportBatch(cmd, node, b, nil)
 		})}
-	cmd.AddCommand(list, show, batchApprove(node), batchReject(node), batchCancel(node), watch)
+	cmd.AddCommand(list, show, batchApprove(node), batchReject(node), batchPause(node), batchResume(node), batchCancel(node), watch)
 	return cmd
 }
 
@@ -207,6 +207,8 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 	switch {
 	case err != nil:
 		return err
+	case b.Roll != nil && b.Roll.Paused:
+		return pausedError(cmd, b)
 	case b.Waiting > 0 && !slices.Contains(b.Actions, "approve"):
 		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "hint: netboot %s, then run lpmos batch approve %s\n", plain.Count(b.Waiting, "waiting machine"), b.ID)
 		return &cli.ExitStatus{Code: cli.ExitWaiting}

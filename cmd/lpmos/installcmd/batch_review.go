@@ -190,26 +190,32 @@ func leftOutError(leftOut []types.BatchItem) error {
 	return fmt.Errorf("%s left out", plain.Count(len(leftOut), "machine"))
 }
 
-func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
+// ShowPreface begins a review with what an erase will not reach, and with what the policy says to n approvals.
+func ShowPreface(w io.Writer, review types.Review, overCap bool, n int) {
 	showNotReached(w, review)
 	switch second := review.Second; {
-	case r.overCap && second.Text != "":
+	case overCap && second.Text != "":
 		cli.Row(w, "OVER THE CAP: no second person is asked for this approval")
 		_, _ = fmt.Fprintln(w)
 	case second.First != "":
 		cli.Row(w, "SECOND APPROVAL: "+cmp.Or(second.Refusal, second.First+" gave the first approval"))
 		_, _ = fmt.Fprintln(w)
-	case second.Text != "" && ch.Confirm > second.After:
+	case second.Text != "" && n > second.After:
 		cli.Row(w, "SECOND APPROVAL: "+second.Text)
 		showWaysPastCap(w, second)
 		_, _ = fmt.Fprintln(w)
 	}
+}
+
+func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
+	ShowPreface(w, review, r.overCap, ch.Confirm)
 	if review.Erase != "" {
 		r.showErase(w, review)
 		return
 	}
 	cli.Row(w, "image", review.Image)
 	cli.OptionalRows(w, "preset", review.Preset)
+	cli.OptionalRows(w, "roll", review.RollText)
 	showReviewSettings(w, review, r.showUserData)
 	consent.ShowReviewLayouts(w, review)
 	_, _ = fmt.Fprintln(w)
@@ -283,6 +289,9 @@ func (r *reviewFlags) noteRow(notes *consent.SharedNotes, m types.ReviewRow) (ac
 		if s.InAdvance {
 			notes.Add("IN ADVANCE", advanceNote, m.Name)
 		}
+	}
+	if m.Allocation != nil {
+		notes.Add("HOLDER", cli.AllocationText(m.Allocation), m.Name)
 	}
 	if m.FastBootText != "" && r.whyNot(m) == "" {
 		notes.Add("BOOT", m.FastBootText, m.Name)

@@ -23,7 +23,17 @@ func needsPerson(b types.Batch) bool {
 	busy := func(m types.BatchItem) bool { // a written system has a reason once it is no longer expected
 		return m.State == "running" || m.State == "written" && m.Reason == ""
 	}
-	return !slices.ContainsFunc(b.Machines, busy)
+	rollsOn := b.Roll != nil && b.State == "running" // even between two rounds
+	return !rollsOn && !slices.ContainsFunc(b.Machines, busy)
+}
+
+// FollowBatch shows progress until the batch is done, or only a person can move it on.
+func FollowBatch(cmd *cobra.Command, c *client.Client, id string) error {
+	b, err := c.Batch(cmd.Context(), id)
+	if err == nil {
+		_, err = awaitBatch(cmd, c, b, needsPerson)
+	}
+	return err
 }
 
 // awaitBatch shows progress on standard error until the batch is done or enough says so. It polls,

@@ -50,6 +50,9 @@ func ReinstallCommand(node *cli.Node) *cobra.Command {
 			consent.FilterHelp,
 		Example: `  # Restart a machine, and install it as it was installed before
   lpmos reinstall db-1 --restart --erase-data --wait
+  # Two at a time, and the next when those answer on port 443
+  lpmos reinstall --select role=web --restart --erase-data \
+    --at-a-time 2 --ready 443
   # See what a newer system would mean for all database servers
   lpmos reinstall --select role=db --image debian-13 --dry-run`})
 }
@@ -61,11 +64,16 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	var patience time.Duration
 	var settings settingsFlags
 	var flags reviewFlags
+	var rolling rollFlags
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if err := checkMethodArgument(cmd, args); err != nil {
 			return err
 		}
 		if req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter); err != nil {
+			return err
+		}
+		req.Roll, err = rolling.read(cmd)
+		if err != nil {
 			return err
 		}
 		req.Reinstall = reinstall
@@ -111,7 +119,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 			if err := confirmLateReview(cmd, review, func() (types.Review, error) { return c.PlanBatch(cmd.Context(), req) }); err != nil {
 				return types.Batch{}, err
 			}
-			return c.CreateBatch(cmd.Context(), types.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, Without: req.Without, BatchApproval: a})
+			return c.CreateBatch(cmd.Context(), types.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, Roll: review.Roll, Without: req.Without, BatchApproval: a})
 		})
 	})
 	cmd.Flags().SortFlags = false
@@ -119,9 +127,31 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset to take the settings from")
 	flags.add(cmd)
 	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "before the review, wait this long at most for declared machines to netboot, such as 15m; --restart powers them on")
+	rolling.add(cmd)
 	settings.add(cmd)
 	settings.addWithout(cmd)
 	return cmd
+}
+
+// OptionalInstall gives another command the settings of an install. The function that it returns reads them, and
+// returns nil if none was given.
+func OptionalInstall(cmd *cobra.Command) func(*client.Client) (*types.AllocationInstall, error) {
+	var install types.AllocationInstall
+	var settings settingsFlags
+	cmd.Flags().StringVar(&install.Preset, "preset", "", "install them with the preset of this `name`")
+	settings.add(cmd)
+	return func(c *client.Client) (*types.AllocationInstall, error) {
+		base, err := baseNetwork(cmd, c, types.BatchRequest{Preset: install.Preset})
+		if err != nil {
+			return nil, err
+		}
+		install.Settings, err = settings.overrides(cmd, base)
+		if err != nil || reflect.ValueOf(install).IsZero() {
+			return nil, err
+		}
+		install.Without, err = settings.switchedOff(cmd)
+		return &install, err
+	}
 }
 
 // firstReadingTime is how long a review with restarts waits for BMCs that have only just been entered.

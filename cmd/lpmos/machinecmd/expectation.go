@@ -74,7 +74,7 @@ func showExpectations(w io.Writer, all []types.Expectation) {
 }
 
 func machineAccept(node *cli.Node) *cobra.Command {
-	var cancel bool
+	var cancel, missingDisks bool
 	cmd := &cobra.Command{Use: "accept MACHINE", Short: "Accept a machine whose hardware is bad or not as expected", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
 		Long: "Accepts a machine as it is. One that does not meet an expectation can then be installed, and a bad one no longer needs " +
 			"a person. Disk rules still pass over its bad disks.\n\n" +
@@ -93,6 +93,9 @@ func machineAccept(node *cli.Node) *cobra.Command {
 			m, err := c.Machine(cmd.Context(), id)
 			if err != nil {
 				return err
+			}
+			if missingDisks {
+				return acceptMissingDisks(cmd, node, c, m)
 			}
 			var shown types.HardwareAcceptance
 			if m.Checkup != nil {
@@ -114,5 +117,7 @@ func machineAccept(node *cli.Node) *cobra.Command {
 			})
 		})}
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "take the acceptance back")
+	cmd.Flags().BoolVar(&missingDisks, "missing-disks", false, "instead, say that you know what has become of the disks that left it with data")
+	cmd.MarkFlagsMutuallyExclusive("cancel", "missing-disks")
 	return cmd
 }

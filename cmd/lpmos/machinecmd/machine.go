@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/consent"
 	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/poolcmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/powercmd"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -35,7 +36,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
   # Or a disk, by its serial number or WWN
   lpmos machine show S4EVNX0R123456`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			id, err := machineOrOwnerOfDisk(cmd.Context(), c, args[0])
+			id, err := machineOrOwnerOfDisk(cmd, c, args[0])
 			if err != nil {
 				return err
 			}
@@ -76,13 +77,14 @@ func MachineCommand(node *cli.Node) *cobra.Command {
   lpmos machine protect --select role=db`
 	unprotect.Example = "  lpmos machine unprotect db-1"
 	release.Long = "Lets a machine netboot again after it was held because its agent never reported. If a fast boot has hung on the machine, " +
-		"its model may have fast boots again."
+		"its model may have fast boots again.\n\nTo hand a machine back to its pool, use lpmos machine return."
 	release.Example = "  lpmos machine release web-01"
 	cmd.AddCommand(machineList(node), show, machineBoot(node), powercmd.MachineConsole(node), settle, release, machineAddress(node),
 		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node), machineKnownHosts(node),
 		consent.WithSelect(node, machineForget(node), "forget %s"), consent.WithSelect(node, protect, ""), consent.WithSelect(node, unprotect, "unprotect %s"),
 		installcmd.MachineErase(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), machineCheck(node), machineAccept(node))
-	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node), machineRecording(node))
+	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node), machineRecording(node), machineHistory(node))
+	cmd.AddCommand(poolcmd.MachineAllocate(node), poolcmd.MachineExtend(node), poolcmd.MachineReturn(node))
 	return cmd
 }
 
@@ -148,6 +150,7 @@ func showMachine(w io.Writer, m types.Machine) {
 	cli.Row(w, "machine", m.ID)
 	cli.Row(w, "name", m.Name)
 	cli.Row(w, "state", cli.JoinWords(string(m.Phase), "("+cli.MachineDetail(m, time.Now())+")"))
+	cli.OptionalRows(w, "pool", cli.MemberText(m.Pool))
 	powercmd.ShowPower(w, m.Power)
 	cli.OptionalRows(w, "BMC", powercmd.IdentityText(m.Power))
 	powercmd.ShowPowerProblem(w, m.Power)
@@ -180,6 +183,7 @@ func showMachine(w io.Writer, m types.Machine) {
 		cli.Row(w, "what to do", m.Stall.Hint)
 	}
 	showStorageHealth(w, m.Storage)
+	showHistory(w, m)
 	if m.Held != nil {
 		cli.Row(w, "HELD", m.Held.Reason+", since "+cli.When(m.Held.Since))
 	}

@@ -1,12 +1,13 @@
 package machinecmd
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet/wwn"
@@ -16,7 +17,8 @@ import (
 
 // machineOrOwnerOfDisk is cli.MachineID that also takes the serial or WWN of a disk. It is for commands that only read:
 // whoever names a disk does not mean to change its whole machine.
-func machineOrOwnerOfDisk(ctx context.Context, c *client.Client, word string) (string, error) {
+func machineOrOwnerOfDisk(cmd *cobra.Command, c *client.Client, word string) (string, error) {
+	ctx := cmd.Context()
 	id, noMachine := cli.MachineID(ctx, c, word)
 	_, looksLikeMAC := errors.AsType[*cli.UsageError](noMachine)
 	if client.StatusOf(noMachine) != http.StatusNotFound && !looksLikeMAC {
@@ -34,7 +36,13 @@ func machineOrOwnerOfDisk(ctx context.Context, c *client.Client, word string) (s
 	})
 	switch len(owners) {
 	case 0:
-		return "", noMachine
+		was, _ := c.FindDisk(ctx, word) // an older node keeps no history
+		if len(was.Places) == 0 {
+			return "", noMachine
+		}
+		last := was.Places[0]
+		cli.Row(cmd.ErrOrStderr(), "disk "+word+" is in no machine; it was last in "+last.Name+", which reported without it at "+cli.When(last.At))
+		return last.MachineID, nil
 	case 1:
 		return owners[0].ID, nil
 	}

@@ -21,7 +21,7 @@ func machineList(node *cli.Node) *cobra.Command {
 	var filter string
 	cmd := &cobra.Command{Use: "list [FILTER…]", Short: "List machines, or those that match a filter",
 		Long: "Lists machines. At a terminal, the less important columns are left out until the table fits.\n\n" +
-			"--columns takes " + strings.Join(cli.MachineFieldNames(), ", ") + ", and the key of any label. " +
+			"--columns takes " + strings.Join(cli.MachineFieldNames(), ", ") + ", pool, holder, purpose, until, and the key of any label. " +
 			"For a label that is called like one of these, write label:KEY.\n\n" + consent.FilterHelp,
 		Example: `  lpmos machine list role=worker state=discovered
   # Choose the columns; rack is a label
@@ -95,11 +95,14 @@ func chosenMachineColumns(names []string, all []types.Machine) (columns []cli.Ma
 		name = strings.ToLower(strings.TrimSpace(name))
 		key, isLabel := strings.CutPrefix(name, "label:")
 		field := cli.MachineFieldIndex(name)
+		ofPool := slices.IndexFunc(cli.PoolFields, func(c cli.MachineColumn) bool { return c.Name == name })
 		switch {
 		case field >= 0:
 			columns = append(columns, cli.MachineFields[field])
 		case isLabel && key != "", slices.Contains(labels, key):
 			columns = append(columns, cli.MachineColumn{Name: name, Value: func(m types.Machine) string { return labelValue(m, key) }})
+		case ofPool >= 0:
+			columns = append(columns, cli.PoolFields[ofPool])
 		default:
 			return nil, cli.UnknownColumn(name, machineColumnNames(all))
 		}

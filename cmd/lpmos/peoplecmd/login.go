@@ -89,7 +89,7 @@ func LoginCommand(node *cli.Node) *cobra.Command {
 func askAuthority(cmd *cobra.Command, address string) (cli.Authority, error) {
 	errLooked := errors.New("looked")
 	var chain []*x509.Certificate
-	look := cli.Pinned("", func(c []*x509.Certificate) error { chain = c; return errLooked })
+	look := client.Pinned("", func(c []*x509.Certificate) error { chain = c; return errLooked })
 	ctx, cancel := context.WithTimeout(cmd.Context(), 10*time.Second)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodHead, address, nil)

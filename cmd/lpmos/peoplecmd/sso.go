@@ -67,6 +67,7 @@ func printSSO(w io.Writer, s types.SSOStatus) {
 	cli.Row(w, "groups claim", s.GroupsClaim)
 	rows("admin group", s.AdminGroups)
 	rows("operator group", s.OperatorGroups)
+	rows("holder group", s.HolderGroups)
 	rows("viewer group", s.ViewerGroups)
 	cli.Row(w, "access lasts", fmt.Sprintf("%d min after the provider last confirmed a person", s.AccessMinutes))
 	cli.Row(w, "asked again", fmt.Sprintf("every %d s, if it gives refresh tokens", s.RecheckSeconds))
@@ -124,6 +125,7 @@ func ssoSet(node *cli.Node) *cobra.Command {
 	flags.StringVar(&f.GroupsClaim, "groups-claim", "", "the `CLAIM` that holds a person's groups (at first: groups)")
 	flags.StringArrayVar(&f.AdminGroups, "admin-group", nil, "members of this `GROUP` are admins")
 	flags.StringArrayVar(&f.OperatorGroups, "operator-group", nil, "members of this `GROUP` are operators")
+	flags.StringArrayVar(&f.HolderGroups, "holder-group", nil, "members of this `GROUP` are holders")
 	flags.StringArrayVar(&f.ViewerGroups, "viewer-group", nil, "members of this `GROUP` are viewers")
 	flags.StringSliceVar(&f.Scopes, "scope", nil, "ask for these `SCOPES` beside openid; '' chooses from what the provider offers")
 	flags.BoolVar(&f.AskConsent, "ask-consent", false, "send prompt=consent, which some providers need for a refresh token")
@@ -149,6 +151,7 @@ func (f ssoFlags) change(cmd *cobra.Command, present types.SSOSettings) (change 
 	change.GroupsClaim = cmp.Or(f.GroupsClaim, present.GroupsClaim)
 	change.AdminGroups = groups("admin-group", f.AdminGroups, present.AdminGroups)
 	change.OperatorGroups = groups("operator-group", f.OperatorGroups, present.OperatorGroups)
+	change.HolderGroups = groups("holder-group", f.HolderGroups, present.HolderGroups)
 	change.ViewerGroups = groups("viewer-group", f.ViewerGroups, present.ViewerGroups)
 	if given("scope") {
 		change.Scopes = strings.Fields(strings.Join(f.Scopes, " "))

@@ -80,7 +80,7 @@ func userAdd(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), u, func(w io.Writer) { _, _ = fmt.Fprintf(w, "added %s (%s)\n", u.Name, u.Role) })
 		})}
-	cmd.Flags().StringVar(&role, "role", "operator", "viewer (read only), operator (creates and approves tasks) or admin (full access)")
+	cmd.Flags().StringVar(&role, "role", "operator", "viewer (read only), holder (uses machines from pools), operator (creates and approves tasks) or admin (full access)")
 	cmd.Flags().StringVar(&file, "password-file", "", "read the password from the first line of this `FILE`")
 	return cmd
 }
@@ -125,7 +125,7 @@ func userPasswd(node *cli.Node) *cobra.Command {
 }
 
 func userRole(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "role NAME ROLE", Short: "Change a user's role and end their sessions", Args: cli.Exactly(2, "a user's name and a role: viewer, operator or admin"),
+	return &cobra.Command{Use: "role NAME ROLE", Short: "Change a user's role and end their sessions", Args: cli.Exactly(2, "a user's name and a role: viewer, holder, operator or admin"),
 		Long: "Changes a user's role, and ends their sessions. The roles are:\n\n" +
 			"  viewer    only reads\n" +
 			"  operator  also creates and approves tasks\n" +
@@ -179,7 +179,7 @@ func TokenCommand(node *cli.Node) *cobra.Command {
 			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "this key is shown only once and is valid until %s. Use it as LPMOS_TOKEN, or in the header Authorization: Bearer KEY\n", cli.When(t.ExpiresAt))
 			return nil
 		})}
-	create.Flags().StringVar(&role, "role", "viewer", "viewer, operator or admin")
+	create.Flags().StringVar(&role, "role", "viewer", "viewer, holder, operator or admin")
 	create.Flags().IntVar(&days, "days", 90, "number of days the token is valid")
 	cmd.AddCommand(create,
 		cli.ListCommand(node, "List the API tokens", (*client.Client).APITokens, func(w io.Writer, all []types.APIToken) {

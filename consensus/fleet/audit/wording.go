@@ -31,7 +31,7 @@ var CurrentWording = Wording{
 		"user.sso_withdrawn":        "user {user} lost access, and their API tokens are suspended: {reason}; sessions ended: {sessions}",
 		"user.tied":                 "{by} tied local account {user} to {to}: they count as one person",
 		"user.untied":               "{by} untied local account {user}: it counts as a person of its own",
-		"policy.sso_set":            "{by} set the identity provider {issuer}, client {client:quoted}, with roles from the claim {claim:quoted}[admins|; admins: {admins}][operators|; operators: {operators}][viewers|; viewers: {viewers}]; access lasts {access_life:minutes}[secret_changed|; the client secret changed][ca_changed|; the certificate authority changed]",
+		"policy.sso_set":            "{by} set the identity provider {issuer}, client {client:quoted}, with roles from the claim {claim:quoted}[admins|; admins: {admins}][operators|; operators: {operators}][holders|; holders: {holders}][viewers|; viewers: {viewers}]; access lasts {access_life:minutes}[secret_changed|; the client secret changed][ca_changed|; the certificate authority changed]",
 		"policy.sso_removed":        "{by} removed the identity provider {issuer}[local_was_off|, which switched local accounts on]",
 		"policy.local_accounts_off": "{by} switched local accounts off, and their API tokens are suspended; sessions ended: {sessions}",
 		"policy.local_accounts_on":  "{by} switched local accounts on",
@@ -48,6 +48,27 @@ var CurrentWording = Wording{
 		"token.login_link_created":  "{by} created a login link for {user}, valid until {expires}",
 		"token.join_created":        "{by} created join token {id}, valid until {expires}",
 		"token.join_used":           "node {node} used join token {id}",
+
+		"policy.pool_saved":    "{by} saved pool {pool}, which erases by method {method}[hours| and hands out machines for at most {hours:#hour}][added|; added: {added}][removed|; removed: {removed}]",
+		"policy.pool_deleted":  "{by} deleted pool {pool}",
+		"policy.pool_approved": "{approvers:people} approved that pool {pool} and its holders erase {disks:disks} of machine {machine}[erases|, beginning now][over_cap|, over the cap][needs_second|; a second person has to approve too]",
+		"allocation.made":      "{by} allocated machine {machine} of pool {pool} to [group|group ]{holder} for {purpose:quoted}[until|, until {until}]",
+		"allocation.extended":  "{by} let [group|group ]{holder} keep machine {machine} [until|until {until}][!until|without an end]",
+		"allocation.ending":    "machine {machine}, which [group|group ]{holder} holds for {purpose:quoted}, will be erased at {until}; to keep it: lpmos machine extend {machine} --until TIME",
+		"allocation.expired":   "the time of [group|group ]{holder} with machine {machine} has ended, so it goes back to pool {pool}",
+		"allocation.returned":  "{by} returned machine {machine} to pool {pool}",
+		"allocation.freed":     "machine {machine} is free in pool {pool}, with certificate {number}",
+		"allocation.not_freed": "machine {machine} is not handed out: certificate {number} does not cover all that was approved for pool {pool}",
+
+		"batch.rolls":        "batch {batch} takes {at_a_time:#machine} at a time[drain|, each when webhook {drain} has agreed]; its approval lasts {life:minutes}",
+		"batch.machine_back": "machine {machine} is back from its turn in batch {batch}",
+		"batch.stopped":      "batch {batch} has stopped at machine {machine}; no further machine is shut down",
+		"batch.paused":       "{by} paused batch {batch}",
+		"batch.resumed":      "{by} resumed batch {batch}[skipped|, without {skipped}]",
+
+		"machine.hardware_changed":    "the hardware of machine {machine} has changed: {changes:;}",
+		"machine.disk_left":           "disk {disk} has left machine {machine} without having been erased",
+		"machine.disks_accounted_for": "{by} accounted for {disks:disks}, which had left machine {machine}",
 
 		"policy.changed":      "{by} changed the policy: cap of {cap} in {window:minutes}; second approver: {second_approver}; approvals last {approval_life:minutes}[power_gap|; {power_gap:elapsed} between power-ons; {soft_off:elapsed} for a shutdown][confirm_shutdowns|; programs have to confirm shutdowns][refuse_concerns|; installs that raise a concern are refused]",
 		"protection.set":      "{by} protected machine {machine}",
@@ -102,7 +123,7 @@ var CurrentWording = Wording{
 		"machine.alarm":               "ALARM: machine {machine}: {reason}[suspended|; the approval of task {task} is suspended until someone reviews it]",
 
 		"task.created":            "{by} asked to [!method|install {image}][method|erase disks by method {method}][power|; {power:word}]",
-		"task.approved":           "{approvers:people} approved erasing {disks:disks} ({size:bytes}[several| in all])[image| and installing {image}][method|[image|, emptying the other disks] by method {method}][in_advance| in advance][needs_second|; a second person has to approve it too][over_cap|; the cap was lifted for this approval][power|; {power:word}]",
+		"task.approved":           "{approvers:people} approved erasing {disks:disks} ({size:bytes}[several| in all])[image| and installing {image}][method|[image|, emptying the other disks] by method {method}][in_advance| in advance][needs_second|; a second person has to approve it too][over_cap|; the cap was lifted for this approval][power|; {power:word}][pool|, under the approval of pool {pool}]",
 		"task.rejected":           "{by} rejected the plan",
 		"task.approval_confirmed": "the agent found {disks:disks} as it was approved in advance (plan {shown:short})",
 		"task.approval_expired":   "the approval by {approvers:and} expired unused",
@@ -162,6 +183,15 @@ var CurrentWording = Wording{
 	},
 
 	Phrases: map[string]string{
+		"part_came":     "{part:word} {name} is new ({is})",
+		"part_went":     "{part:word} {name} is gone ({was})[had_data|, and may hold data]",
+		"part_changed":  "{part:word}[name| {name}] changed from {was} to {is}",
+		"part.dimm":     "memory module",
+		"part.cpu":      "CPU",
+		"part.gpu":      "GPU",
+		"part.cable":    "the cable of",
+		"part.firmware": "the firmware of",
+
 		"role_changed":     "changed the role of user {user} to {role}",
 		"password_changed": "changed the password of user {user}",
 		"user_disabled":    "disabled user {user}",

@@ -15,11 +15,12 @@ type Role string
 // The roles. Each includes the ones before it.
 const (
 	Viewer   Role = "viewer"   // read only, without secrets
+	Holder   Role = "holder"   // takes machines from pools, and uses those
 	Operator Role = "operator" // creates, approves and cancels tasks
 	Admin    Role = "admin"    // users, tokens, images, nodes, backups
 )
 
-var roles = []Role{Viewer, Operator, Admin}
+var roles = []Role{Viewer, Holder, Operator, Admin}
 
 // Valid reports whether it is a role at all.
 func (r Role) Valid() bool { return slices.Contains(roles, r) }

@@ -24,6 +24,7 @@ type SSO struct {
 	GroupsClaim string   `json:"groups_claim,omitempty"`
 	Admins      []string `json:"admins,omitempty"`
 	Operators   []string `json:"operators,omitempty"`
+	Holders     []string `json:"holders,omitempty"`
 	Viewers     []string `json:"viewers,omitempty"`
 
 	// AccessLife is how long a person has access after the provider last confirmed them.
@@ -36,7 +37,7 @@ type SSO struct {
 func (d *Directory) SSO() SSO { return *cmp.Or(d.sso, &SSO{}) }
 
 // Groups returns every group that gives a role.
-func (p SSO) Groups() []string { return slices.Concat(p.Viewers, p.Operators, p.Admins) }
+func (p SSO) Groups() []string { return slices.Concat(p.Viewers, p.Holders, p.Operators, p.Admins) }
 
 // Matching returns those of a person's groups that give a role, sorted.
 func (p SSO) Matching(groups []string) (matching []string) {
@@ -57,6 +58,8 @@ func (p SSO) RoleOf(groups []string) Role {
 		return Admin
 	case slices.ContainsFunc(p.Operators, isMember):
 		return Operator
+	case slices.ContainsFunc(p.Holders, isMember):
+		return Holder
 	case slices.ContainsFunc(p.Viewers, isMember):
 		return Viewer
 	}
@@ -147,7 +150,7 @@ func (b PutSSO) Apply(c *Change) (any, error) {
 		}
 	}
 	c.Journal.Record(audit.Record{By: c.Actor}, audit.Fact{Kind: "policy.sso_set", Args: audit.Args{"issuer": p.Issuer, "client": p.ClientID, "claim": p.GroupsClaim,
-		"admins": p.Admins, "operators": p.Operators, "viewers": p.Viewers, "access_life": p.AccessLife,
+		"admins": p.Admins, "operators": p.Operators, "holders": p.Holders, "viewers": p.Viewers, "access_life": p.AccessLife,
 		"secret_changed": p.ClientSecret != old.ClientSecret, "ca_changed": p.CA != old.CA}})
 	for _, u := range c.confirmedUsers() {
 		if sameClient {

@@ -18,7 +18,7 @@ const (
 	Conflict     Code = "conflict"     // not in this state
 	Precondition Code = "precondition" // what was approved is not what is there now
 	Uncertain    Code = "uncertain"    // repeated too late to know whether it was done before
-	Forbidden    Code = "forbidden"    // not for this role; never from a rule
+	Forbidden    Code = "forbidden"    // not for this role, or not for this holder
 	Stale        Code = "stale"        // the command lacks a plan for the state as it is; its node makes that and tries again
 )
 

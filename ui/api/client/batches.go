@@ -68,3 +68,8 @@ func (c *Client) CancelBatch(ctx context.Context, id string) (types.Batch, error
 func (c *Client) RejectBatch(ctx context.Context, id string) (types.Batch, error) {
 	return call[types.Batch](ctx, c, http.MethodPost, segment("batches", id, "reject"), nil, nil)
 }
+
+// SteerBatch pauses or resumes a rolling batch. The action is fleet.BatchPause, BatchResume or BatchSkip.
+func (c *Client) SteerBatch(ctx context.Context, id, action string) (types.Batch, error) {
+	return call[types.Batch](ctx, c, http.MethodPost, segment("batches", id, action), nil, nil)
+}

@@ -3,7 +3,9 @@ package client
 import (
 	"context"
 	"net/http"
+	"net/url"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -47,4 +49,14 @@ func (c *Client) EndAcceptance(ctx context.Context, id string) (types.Machine, e
 // AcceptStorage says that these faults of a machine's storage are meant.
 func (c *Client) AcceptStorage(ctx context.Context, id string, faults []string) (types.Machine, error) {
 	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", id, "accept-storage"), nil, types.StorageAcceptance{Faults: append([]string{}, faults...)})
+}
+
+// FindDisk says where the disk with a serial number or WWN is, and where it has been.
+func (c *Client) FindDisk(ctx context.Context, id string) (types.DiskWhereabouts, error) {
+	return call[types.DiskWhereabouts](ctx, c, http.MethodGet, "disks", url.Values{"id": {id}}, nil)
+}
+
+// AcceptMissingDisks accounts for disks that have left a machine with data.
+func (c *Client) AcceptMissingDisks(ctx context.Context, machine string, disks []wire.DiskID) (types.Machine, error) {
+	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", machine, "accept-missing-disks"), nil, types.MissingDisks{Disks: disks})
 }

@@ -15,6 +15,7 @@ type BatchRequest struct {
 	Settings  fleet.Settings `json:"settings,omitzero" required:"false" doc:"Each field that is set overrides the preset's"`
 	Without   []string       `json:"without,omitempty" maxItems:"32" doc:"Settings that are not taken from the preset or the earlier install, such as mirror or fast_boot"`
 	Restart   bool           `json:"restart,omitempty" doc:"As in POST /tasks"`
+	Roll      *Roll          `json:"roll,omitempty"`
 }
 
 // Review is the table that a person checks before approving a batch.
@@ -27,6 +28,8 @@ type Review struct {
 	Layouts  []SharedLayout   `json:"storage_layouts,omitempty" doc:"Those of the rows with a mirror or data disks, each once"`
 	Warnings []string         `json:"warnings,omitempty" doc:"Those that apply to every machine"`
 	Second   Second           `json:"second"`
+	Roll     *Roll            `json:"roll,omitempty" doc:"With its defaults filled in"`
+	RollText string           `json:"roll_text,omitempty"`
 }
 
 // Second tells in advance whether a second person has to approve.
@@ -51,6 +54,7 @@ type ReviewRow struct {
 	TaskID       string         `json:"task_id,omitempty" doc:"The task that it already has, whose settings apply"`
 	PlanHash     string         `json:"plan_hash,omitempty" doc:"Absent if there is a problem, or if it has to netboot first"`
 	Problem      string         `json:"problem,omitempty"`
+	Allocation   *Allocation    `json:"allocation,omitempty" doc:"Present if somebody holds it"`
 	Erase        *wire.PlanDisk `json:"erase,omitempty"`
 	Contents     string         `json:"contents,omitempty" doc:"What is on that disk, in words"`
 	HasData      bool           `json:"has_data"`
@@ -116,6 +120,7 @@ type NewBatch struct {
 	Settings  fleet.Settings `json:"settings,omitzero" required:"false"`
 	Reinstall bool           `json:"reinstall,omitempty" doc:"Lose only the old system. Without a preset, each machine gets the one that its record names, or else what it was installed with"`
 	Without   []string       `json:"without,omitempty" maxItems:"32" doc:"Settings that are not taken from the preset or the earlier install, such as mirror or fast_boot"`
+	Roll      *Roll          `json:"roll,omitempty"`
 	BatchApproval
 }
 
@@ -134,7 +139,8 @@ type Batch struct {
 	Failed     int              `json:"failed" doc:"Failed, cancelled or left out"`
 	Waiting    int              `json:"waiting" doc:"For an approval, or to be netbooted"`
 	FirstBy    string           `json:"first_by,omitempty" doc:"Who has approved, while a second person is needed"`
-	Actions    []string         `json:"actions" doc:"approve, reject, cancel"`
+	Actions    []string         `json:"actions" doc:"approve, reject, cancel, and for a roll pause, resume and skip"`
+	Roll       *RollState       `json:"roll,omitempty"`
 	Machines   []BatchItem      `json:"machines,omitempty" doc:"Not in lists or on the socket"`
 	TimeSpent  []TimeSpent      `json:"time_spent,omitempty" doc:"Where the time of the written or erased machines went, in order, with the total last. Not in lists or on the socket"`
 	CreatedAt  time.Time        `json:"created_at"`
@@ -168,4 +174,20 @@ type TimeSpent struct {
 	MedianMS  int64          `json:"median_ms"`
 	SlowestMS int64          `json:"slowest_ms"`
 	Slowest   string         `json:"slowest" doc:"The name of the machine that took longest"`
+}
+
+// ApprovalOf approves rows of a review as they are, with their data and their restarts.
+func ApprovalOf(rows []ReviewRow) BatchApproval {
+	a := BatchApproval{Restart: true, Shutdowns: new(0)}
+	for _, row := range rows {
+		a.Plans = append(a.Plans, ApprovedPlan{MachineID: row.MachineID, Hostname: row.Hostname, SettingsHash: row.SettingsHash, PlanHash: row.PlanHash,
+			HasData: row.HasData, Disks: row.Disks, Power: row.Start.Change()})
+		if row.PlanHash != "" {
+			a.Confirm += row.Disks
+		}
+		if row.Start.Change() == fleet.ChangeRestart {
+			*a.Shutdowns++
+		}
+	}
+	return a
 }

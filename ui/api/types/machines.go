@@ -78,6 +78,10 @@ type Machine struct {
 	CardPlaces    map[string]int `json:"card_places,omitempty" doc:"By MAC, the places by which a network form names the cards; only when getting a single machine"`
 	Login         *Login         `json:"login,omitempty" doc:"Only when getting a single machine that is installed"`
 
+	Pool         *PoolMember   `json:"pool,omitempty" doc:"Present if it is in a pool"`
+	History      []PartChange  `json:"history,omitempty" doc:"How its hardware has changed, oldest first; only when getting a single machine"`
+	MissingDisks []wire.DiskID `json:"missing_disks,omitempty" doc:"Disks that have left it with data, until somebody accounts for them"`
+
 	fleet.Record
 	Power           Power            `json:"power"`
 	ApprovedInstall *ApprovedInstall `json:"approved_install,omitempty" doc:"What a start of the machine would carry out"`

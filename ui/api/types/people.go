@@ -10,7 +10,7 @@ import (
 type User struct {
 	ID        string      `json:"id"`
 	Name      string      `json:"name"`
-	Role      people.Role `json:"role" enum:"viewer,operator,admin"`
+	Role      people.Role `json:"role" enum:"viewer,holder,operator,admin"`
 	Disabled  bool        `json:"disabled"`
 	CreatedAt time.Time   `json:"created_at"`
 	ChangedAt time.Time   `json:"changed_at"`
@@ -38,13 +38,13 @@ type UserList struct {
 // NewUser is the body of POST /users.
 type NewUser struct {
 	Name     string `json:"name" maxLength:"64"`
-	Role     string `json:"role" enum:"viewer,operator,admin"`
+	Role     string `json:"role" enum:"viewer,holder,operator,admin"`
 	Password string `json:"password" maxLength:"1024"`
 }
 
 // UserChange is the body of PATCH /users/{id}; absent fields are unchanged.
 type UserChange struct {
-	Role     *string `json:"role,omitempty" enum:"viewer,operator,admin"`
+	Role     *string `json:"role,omitempty" enum:"viewer,holder,operator,admin"`
 	Disabled *bool   `json:"disabled,omitempty" doc:"Ends every session at once, on every node"`
 	Password *string `json:"password,omitempty" maxLength:"1024" doc:"Ends every session, too"`
 }
@@ -53,7 +53,7 @@ type UserChange struct {
 type APIToken struct {
 	ID        string      `json:"id"`
 	Name      string      `json:"name"`
-	Role      people.Role `json:"role" enum:"viewer,operator,admin"`
+	Role      people.Role `json:"role" enum:"viewer,holder,operator,admin"`
 	By        string      `json:"by" doc:"Who created it"`
 	User      string      `json:"user" doc:"Its owner, with whose account it is deleted; empty if it was created on the node's host"`
 	CreatedAt time.Time   `json:"created_at"`
@@ -70,7 +70,7 @@ type APITokenList struct {
 type Session struct {
 	ID        string      `json:"id"`
 	User      string      `json:"user" doc:"The user's name; local for a login link without an account"`
-	Role      people.Role `json:"role" enum:"viewer,operator,admin"`
+	Role      people.Role `json:"role" enum:"viewer,holder,operator,admin"`
 	From      string      `json:"from" doc:"The address it was opened from"`
 	Own       bool        `json:"own" doc:"Whether this request used it"`
 	CreatedAt time.Time   `json:"created_at"`
@@ -86,7 +86,7 @@ type SessionList struct {
 // NewAPIToken is the body of POST /tokens.
 type NewAPIToken struct {
 	Name string `json:"name" maxLength:"64"`
-	Role string `json:"role" enum:"viewer,operator,admin"`
+	Role string `json:"role" enum:"viewer,holder,operator,admin"`
 	Days int    `json:"days,omitempty" minimum:"1" maximum:"366" doc:"Days until it expires; 90 by default"`
 }
 

@@ -3,16 +3,18 @@ package types
 import (
 	"time"
 
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 // Who describes the caller.
 type Who struct {
 	Name string      `json:"name" doc:"Empty if not signed in"`
-	Role people.Role `json:"role" enum:"viewer,operator,admin" doc:"Empty if not signed in"`
+	Role people.Role `json:"role" enum:"viewer,holder,operator,admin" doc:"Empty if not signed in"`
 	// Account says whether there is a password to change.
-	Account bool `json:"account" doc:"A person with an account, and not a login link, a token or the node's own socket"`
-	Setup   bool `json:"setup" doc:"No accounts exist yet; the setup code creates the first"`
+	Account bool           `json:"account" doc:"A person with an account, and not a login link, a token or the node's own socket"`
+	Holders []fleet.Holder `json:"holders,omitempty" doc:"The person and the groups whose machines the caller may use"`
+	Setup   bool           `json:"setup" doc:"No accounts exist yet; the setup code creates the first"`
 
 	Provider string `json:"provider,omitempty" doc:"The host of the identity provider, if one is set up"`
 	BySSO    bool   `json:"by_sso,omitempty" doc:"The account is the identity provider's, and has no password here"`

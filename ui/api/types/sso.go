@@ -10,6 +10,7 @@ type SSOSettings struct {
 	GroupsClaim    string   `json:"groups_claim,omitempty" maxLength:"512" doc:"groups by default"`
 	AdminGroups    []string `json:"admin_groups,omitempty" maxItems:"100"`
 	OperatorGroups []string `json:"operator_groups,omitempty" maxItems:"100"`
+	HolderGroups   []string `json:"holder_groups,omitempty" maxItems:"100"`
 	ViewerGroups   []string `json:"viewer_groups,omitempty" maxItems:"100"`
 	AccessMinutes  int      `json:"access_minutes,omitempty" minimum:"1" maximum:"720" doc:"How long a person has access after the provider last confirmed them; 60 by default"`
 }

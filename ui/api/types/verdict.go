@@ -8,6 +8,7 @@ type InstallVerdict struct {
 	Obstacles   []Obstacle `json:"obstacles,omitempty" doc:"Why no new install is possible: id_conflict, out_of_service, protected, busy, no_disk, unexpected or policy"`
 	Concerns    []string   `json:"concerns,omitempty" doc:"Why an install is likely to go wrong, as sentences. They stop it only if the policy says so"`
 	Text        string     `json:"text,omitempty" doc:"The first obstacle or else the concerns, in words"`
+	Unsettled   string     `json:"unsettled,omitempty" doc:"What else needs a person, and stops no install: a disk that left with data, or a pool that cannot go on"`
 	NeedsPerson bool       `json:"needs_person,omitempty" doc:"Somebody has to mend it, accept it or take it out of service"`
 }
 

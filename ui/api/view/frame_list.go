@@ -65,6 +65,7 @@ type listMachine struct {
 
 	Verdict    types.InstallVerdict `json:"verdict,omitzero"` // only if it needs a person or is not as expected
 	Unfinished bool                 `json:"unfinished,omitempty"`
+	Pool       *types.PoolMember    `json:"pool,omitempty"`
 }
 
 type listSummary struct {
@@ -159,7 +160,7 @@ func MachineForList(m types.Machine) *listMachine {
 		UnseenSince: toSecond(m.UnseenSince), ContactAt: toSecond(m.ContactAt), ReportedAt: toSecond(m.ReportedAt),
 		Summary: listSummary{Vendor: s.Vendor, Product: s.Product, Firmware: s.Firmware, Cores: s.Cores, Threads: s.Threads, MemoryBytes: s.MemoryBytes},
 	}
-	out.Hardware, out.Unfinished = m.Hardware, m.Unfinished
+	out.Hardware, out.Unfinished, out.Pool = m.Hardware, m.Unfinished, m.Pool
 	if m.Verdict.NeedsPerson || m.Verdict.Has(types.ObstacleUnexpected) {
 		out.Verdict = m.Verdict
 	}

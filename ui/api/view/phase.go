@@ -31,6 +31,9 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 	case wire.StatusPending:
 		return types.PhaseQueued, "waiting for the machine to netboot"
 	case wire.StatusReady:
+		if t.InAdvance {
+			return types.PhaseQueued, "waiting for a new report of its disks"
+		}
 		return types.PhaseQueued, "restart it to begin the " + t.Spec.Work()
 	case wire.StatusBooting:
 		return types.PhaseQueued, "netbooting"
@@ -51,6 +54,9 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 		}
 		return types.PhaseWaiting, "needs review: " + t.Review
 	case wire.StatusApproved:
+		if t.WaitsForTurn {
+			return types.PhaseQueued, "approved, waiting for its turn"
+		}
 		if t.InAdvance {
 			return types.PhaseQueued, "approved, waiting for the machine to netboot"
 		}

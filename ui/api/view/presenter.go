@@ -17,8 +17,7 @@ import (
 type Presenter struct {
 	Now     time.Time
 	Started time.Time // of this node; agents get time to reach it before they count as lost
-	// ShowsSecrets is set for a reader who may see the files that people bring.
-	ShowsSecrets bool
+	Reader
 	// Contact returns when a machine's agent was last heard from.
 	Contact func(machineID string) time.Time
 	// Latest gives the newest progress of a task, ahead of the log.
@@ -130,6 +129,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 		v.HungModel = m.Hung.String()
 	}
 	v.Verdict = l.Verdict(m, t)
+	v.Pool, v.MissingDisks = l.Member(m, t, v.Verdict), m.MissingDisks
 	v.Phase, v.PhaseText = l.phase(m, t, v.Verdict)
 	v.ApprovedInstall = ApprovedInstall(m, t, l.Now)
 	v.Stall = l.StallOf(m.IDs.MACs...)
@@ -210,6 +210,9 @@ func (l Presenter) FullMachine(m *fleet.Machine, t *fleet.Task, events []types.S
 	v := l.Machine(m, t)
 	v.Inventory, v.Sightings, v.Timeline = m.Inventory, events, Timeline(events, m, t)
 	v.Layout = layoutOfMachine(m)
+	for _, h := range m.History {
+		v.History = append(v.History, types.PartChange{HardwareChange: h, Text: h.Sentence()})
+	}
 	return v
 }
 

@@ -56,7 +56,8 @@ func (l Presenter) Verdict(m *fleet.Machine, t *fleet.Task) (v types.InstallVerd
 			bar(types.ObstaclePolicy, "the policy refuses installs: "+concerns)
 		}
 	}
-	v.Text = cmp.Or(v.Text, concerns)
+	v.Unsettled = l.unsettled(m, t)
+	v.Text, v.NeedsPerson = cmp.Or(v.Text, concerns, v.Unsettled), v.NeedsPerson || v.Unsettled != ""
 	return v
 }
 

@@ -1,0 +1,62 @@
+package steward
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const probeTime = 5 * time.Second
+
+// Target is a machine whose new system is to answer.
+type Target struct{ Name, Address string }
+
+// Prober asks new systems whether they are ready.
+type Prober struct {
+	// Elsewhere carries the requests for URLs that name a host, and decides which addresses may be dialled.
+	Elsewhere http.RoundTripper
+}
+
+// Probe returns nil if the port takes a connection, or the URL answers with a status of 2xx. Its error is shown
+// to viewers, so it holds nothing of the URL or the answer but the status.
+func (p Prober) Probe(ctx context.Context, ready string, target Target) error {
+	check, err := types.ParseReady(ready, target.Name, target.Address)
+	if err != nil {
+		return errors.New("the machine has no name or address that fits the URL")
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTime)
+	defer cancel()
+	if check.URL.Scheme == "tcp" {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", check.URL.Host)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	}
+	transport := p.Elsewhere
+	if check.AtMachine { // which has only just made its certificate, and is sent nothing
+		transport = &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, check.URL.String(), nil)
+	if err != nil {
+		return errors.New("the URL cannot be requested")
+	}
+	resp, err := transport.RoundTrip(req)
+	if refused, ok := errors.AsType[*net.OpError](err); ok {
+		return refused
+	}
+	if err != nil {
+		return errors.New("it gave no valid answer")
+	}
+	_ = resp.Body.Close()
+	if resp.StatusCode/100 != 2 {
+		return fmt.Errorf("it answered %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+	}
+	return nil
+}

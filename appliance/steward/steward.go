@@ -1,0 +1,91 @@
+// Package steward does what pools and rolling batches need done while nobody asks: it ends allocations, starts the
+// erase of returned machines, and gives the machines of a roll their turns. It keeps nothing that is not in the log,
+// and the rules check each of its commands again, so a new leader simply goes on.
+package steward
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// Cluster is what a Steward needs of the consensus node.
+type Cluster interface {
+	Leads() bool
+	View(f func(*fleet.State))
+	Propose(ctx context.Context, body fleet.Body) (any, error)
+}
+
+// Steward is one node's part.
+type Steward struct {
+	Cluster   Cluster
+	Every     time.Duration // between two looks at the state
+	NewTaskID func() string
+	// ClockIsOff keeps a node from ending everybody's time by mistake.
+	ClockIsOff func() bool
+	// Drain and Probe return nil once a machine may be shut down, and once its new system answers.
+	Drain func(context.Context, *fleet.Webhook, *fleet.Change) error
+	Probe func(ctx context.Context, ready string, target Target) error
+	Log   *slog.Logger
+
+	asking sync.Map // the turns that a goroutine is at
+}
+
+// Run works until ctx ends.
+func (s *Steward) Run(ctx context.Context) error {
+	var askers sync.WaitGroup
+	defer askers.Wait()
+	for plain.Sleep(ctx, s.Every) == nil {
+		for _, q := range s.questions() {
+			_, isBusy := s.asking.LoadOrStore(q.note, nil)
+			if !isBusy {
+				askers.Go(func() {
+					defer s.asking.Delete(q.note)
+					s.ask(ctx, q)
+				})
+			}
+		}
+		if s.Cluster.Leads() {
+			s.proposeAll(ctx, s.due(time.Now()))
+		}
+	}
+	return nil
+}
+
+func (s *Steward) due(now time.Time) (commands []fleet.Body) {
+	var expiries []fleet.Body
+	s.Cluster.View(func(st *fleet.State) {
+		for _, p := range st.MachinePools() {
+			for _, m := range st.Members(p) {
+				if m.ExpiryIsDue(now) {
+					expiries = append(expiries, fleet.ExpireAllocation{MachineID: m.ID})
+				}
+				if st.EraseIsDue(m) {
+					commands = append(commands, fleet.EraseReturned{MachineID: m.ID, TaskID: s.NewTaskID()})
+				}
+			}
+		}
+		for _, b := range st.Rolls() {
+			if len(st.NextRound(b, now)) > 0 {
+				commands = append(commands, fleet.BeginRound{BatchID: b.ID})
+			}
+		}
+	})
+	if len(expiries) > 0 && !s.ClockIsOff() {
+		commands = append(commands, expiries...)
+	}
+	return commands
+}
+
+func (s *Steward) proposeAll(ctx context.Context, commands []fleet.Body) {
+	for _, body := range commands {
+		if _, err := s.Cluster.Propose(ctx, body); err != nil {
+			s.Log.Debug("could not move a pool or a roll on; will retry", "which", body, "err", err)
+			return
+		}
+	}
+}

@@ -1,0 +1,166 @@
+package poolcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const untilHelp = "when the machines are returned and erased: a `time` from now such as 3d or 8h, or one such as '2027-01-15 18:00'"
+
+func MachineAllocate(node *cli.Node) *cobra.Command {
+	var req types.AllocationRequest
+	var pool string
+	var wait bool
+	cmd := &cobra.Command{Use: "allocate --for TEXT", Short: "Take free machines from a pool, and install them if you like", Args: cobra.NoArgs,
+		Long: "Takes --count free machines, or none. Until they are returned, only you and admins can install, erase or switch them.\n\n" +
+			"With --preset or any other setting of an install, they are installed without a further question, and --wait prints how to log in.\n\n" +
+			"Asking again with the same --for and --select gives the same machines, and installs none of them again. To get more, raise --count.",
+		Example: `  lpmos machine allocate --pool lab --for 'kernel tests' --until 3d
+  # Two large machines, installed and ready for ssh
+  lpmos machine allocate --count 2 --select 'memory>=256G' \
+    --for benchmarks --preset web --wait`}
+	f := cmd.Flags()
+	f.SortFlags = false
+	f.StringVar(&pool, "pool", "", "`name` of the pool, if there are several")
+	f.IntVar(&req.Count, "count", 1, "the `number` of machines")
+	f.StringVar(&req.Select, "select", "", "only machines that match this `filter`, such as 'memory>=256G'")
+	f.StringVar(&req.Purpose, "for", "", "a `text` that tells others what they are used for")
+	f.String("until", "", untilHelp)
+	f.StringVar(&req.Group, "group", "", "hold them for the group of this `name`, and not for yourself")
+	f.BoolVar(&wait, "wait", false, "show progress until they are up")
+	readInstall := installcmd.OptionalInstall(cmd)
+	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
+		if strings.TrimSpace(req.Purpose) == "" || req.Count < 1 {
+			return &cli.UsageError{Err: errors.New("say with --for what the machines are for, and ask for at least one")}
+		}
+		req.AllocationEnd, err = endIn(cmd)
+		if err != nil {
+			return err
+		}
+		req.Install, err = readInstall(c)
+		if err != nil {
+			return err
+		}
+		name, err := choosePool(cmd.Context(), c, pool)
+		if err != nil {
+			return err
+		}
+		got, err := c.Allocate(cmd.Context(), name, req)
+		if err != nil {
+			return err
+		}
+		return report(cmd, node, c, got, wait && req.Install != nil)
+	})
+	return cmd
+}
+
+func choosePool(ctx context.Context, c *client.Client, named string) (string, error) {
+	if named != "" {
+		return named, nil
+	}
+	all, err := c.Pools(ctx)
+	switch {
+	case err != nil:
+		return "", err
+	case len(all) == 0:
+		return "", cli.NotFound("there is no pool yet; an admin makes one with lpmos pool add")
+	case len(all) > 1:
+		return "", &cli.UsageError{Err: errors.New("there are several pools; name one of lpmos pool list with --pool")}
+	}
+	return all[0].Name, nil
+}
+
+// endIn reads --until. A time from now is left to the node's clock.
+func endIn(cmd *cobra.Command) (types.AllocationEnd, error) {
+	if !cmd.Flags().Changed("until") {
+		return types.AllocationEnd{}, nil
+	}
+	text := cmd.Flag("until").Value.String()
+	var span cli.Span
+	if span.Set(text) == nil && span.Duration >= time.Second {
+		return types.AllocationEnd{Seconds: int(span.Seconds())}, nil
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", "2006-01-02T15:04", time.DateOnly} {
+		at, err := time.ParseInLocation(layout, text, time.Local)
+		if err != nil {
+			continue
+		}
+		if layout == time.DateOnly { // nobody expects to lose a machine as that day begins
+			at = at.AddDate(0, 0, 1).Add(-time.Second)
+		}
+		return types.AllocationEnd{Until: at}, nil
+	}
+	return types.AllocationEnd{}, &cli.UsageError{Err: fmt.Errorf("cannot read --until %.60q; write it as 3d, 8h, 2027-01-15 or '2027-01-15 18:00'", text)}
+}
+
+func report(cmd *cobra.Command, node *cli.Node, c *client.Client, got types.Allocated, wait bool) error {
+	notes := cmd.ErrOrStderr()
+	if got.Earlier > 0 {
+		cli.Row(notes, "you already had "+plain.Count(got.Earlier, "machine")+" for this; lpmos machine extend changes their time")
+	}
+	for _, warning := range got.Warnings {
+		cli.Row(notes, "warning: "+warning)
+	}
+	var failure error
+	if wait {
+		failure = awaitLogins(cmd, c, &got)
+	}
+	if got.Problem != "" {
+		failure = fmt.Errorf("you hold these machines, but not all are being installed: %s", got.Problem)
+	}
+	err := node.Print(cmd.OutOrStdout(), got, func(w io.Writer) { showHeld(w, got.Machines) })
+	if len(got.Batches) > 0 && !wait {
+		cli.Row(notes, "hint: the same command with --wait follows the install, and prints how to log in")
+	}
+	return cmp.Or(err, failure)
+}
+
+// awaitLogins follows the installs, and reads the machines anew.
+func awaitLogins(cmd *cobra.Command, c *client.Client, got *types.Allocated) error {
+	for _, id := range got.Batches {
+		if err := installcmd.FollowBatch(cmd, c, id); err != nil {
+			return err
+		}
+	}
+	var missing []string
+	for i, old := range got.Machines {
+		m, err := c.Machine(cmd.Context(), old.ID)
+		if err != nil {
+			return err
+		}
+		got.Machines[i] = m
+		if m.Login == nil || m.Installed.CameUp.IsZero() {
+			missing = append(missing, m.Name)
+		}
+	}
+	if len(missing) > 0 {
+		return fmt.Errorf("%s did not come up, and you still hold them; lpmos machine show says why", strings.Join(missing, ", "))
+	}
+	return nil
+}
+
+func showHeld(w io.Writer, machines []types.Machine) {
+	cli.Header(w, "MACHINE", "HOLDER", "UNTIL", "LOGIN")
+	for _, m := range machines {
+		login := "(" + m.PhaseText + ")"
+		if m.Login != nil {
+			login = m.Login.Text
+		}
+		if a := m.Pool.Held(); a != nil {
+			cli.Row(w, m.Name, a.Holder.String(), cli.When(a.Until), login)
+		}
+	}
+}

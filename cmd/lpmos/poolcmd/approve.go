@@ -1,0 +1,129 @@
+package poolcmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+type approveFlags struct{ eraseData, dryRun, overCap bool }
+
+func poolApprove(node *cli.Node) *cobra.Command {
+	var f approveFlags
+	cmd := &cobra.Command{Use: "approve NAME", Short: "Approve once that a pool and its holders erase these disks", Args: cli.Exactly(1, "a pool's name"),
+		Long: "Shows the disks of the machines that are new in the pool or whose disks have changed, and asks for their number. From then " +
+			"on, whoever holds such a machine installs and erases it without asking, and every return shuts it down and erases it.\n\n" +
+			"A machine that may hold data has to be erased before anybody gets it, and is left out unless you give --erase-data.\n\n" +
+			"The exit code is 6 if a second person has to approve too, and 1 if a machine was left out.",
+		Example: `  lpmos pool approve lab
+  # In a script, provided that these are 40 disks
+  lpmos pool approve lab --erase-data --confirm 40`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error { return f.run(cmd, node, c, args[0]) })}
+	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the review and change nothing")
+	cmd.Flags().BoolVar(&f.eraseData, "erase-data", false, "shut down and erase at once the machines that may hold data")
+	cmd.Flags().BoolVar(&f.overCap, "over-cap", false, "lift the policy's cap for this approval only")
+	consent.ConfirmFlag(cmd, "disks")
+	return cmd
+}
+
+func (f *approveFlags) whyNot(m types.ReviewRow) string {
+	if m.HasData && !f.eraseData {
+		return "it may hold data, and has to be erased first; --erase-data includes it"
+	}
+	return m.Problem
+}
+
+func (f *approveFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, name string) error {
+	review, err := c.ReviewPool(cmd.Context(), name)
+	if err != nil {
+		return err
+	}
+	if len(review.Machines) == 0 {
+		return node.Done(cmd.OutOrStdout(), "already approved", name)
+	}
+	chosen := slices.DeleteFunc(slices.Clone(review.Machines), func(m types.ReviewRow) bool { return f.whyNot(m) != "" })
+	approval := types.ApprovalOf(chosen)
+	approval.OverCap = f.overCap
+	if f.dryRun {
+		return node.Print(cmd.OutOrStdout(), review, func(w io.Writer) {
+			f.show(w, review, len(chosen))
+			_, _ = fmt.Fprintf(w, "\ndry run: with --confirm %d, this would %s\n", approval.Confirm, action(name, approval))
+		})
+	}
+	if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { f.show(w, review, len(chosen)) }); err != nil {
+		return err
+	}
+	if len(chosen) == 0 {
+		return errors.New("every machine was left out; nothing was changed")
+	}
+	if err := consent.ConfirmCount(cmd, approval.Confirm, action(name, approval)); err != nil {
+		return err
+	}
+	p, err := c.ApprovePool(cmd.Context(), name, approval)
+	if err != nil {
+		return err
+	}
+	_, _ = fmt.Fprintln(cmd.ErrOrStderr())
+	err = printCounts(cmd, node, p)
+	waits := func(m types.PoolMachine) bool {
+		return m.Unapproved && slices.ContainsFunc(chosen, func(row types.ReviewRow) bool { return row.MachineID == m.ID })
+	}
+	switch {
+	case slices.ContainsFunc(p.Machines, waits):
+		cli.Row(cmd.ErrOrStderr(), "hint: a second admin has to approve too: lpmos pool approve "+name)
+		return &cli.ExitStatus{Code: cli.ExitWaiting}
+	case len(chosen) < len(review.Machines):
+		return fmt.Errorf("%s left out", plain.Count(len(review.Machines)-len(chosen), "machine"))
+	}
+	return err
+}
+
+func action(pool string, a types.BatchApproval) string {
+	text := "let pool " + pool + " erase " + plain.Count(a.Confirm, "disk") + " from now on"
+	atOnce := slices.DeleteFunc(slices.Clone(a.Plans), func(p types.ApprovedPlan) bool { return !p.HasData })
+	if len(atOnce) > 0 {
+		text += ", and ERASE " + plain.Count(len(atOnce), "machine") + " now"
+	}
+	return text
+}
+
+func (f *approveFlags) show(w io.Writer, review types.Review, chosen int) {
+	installcmd.ShowPreface(w, review, f.overCap, chosen)
+	cli.Header(w, "MACHINE", "ACTION", "DISK", "CONTENTS", "HOW")
+	var notes consent.SharedNotes
+	for _, m := range review.Machines {
+		action := "approve"
+		if why := f.whyNot(m); why != "" {
+			action = "leave out"
+			notes.Add("LEFT OUT", why, m.Name)
+		} else if m.HasData {
+			action = "ERASE NOW"
+		}
+		if m.Start != nil && f.eraseData {
+			notes.Add("START", m.Start.Text, m.Name)
+		}
+		if m.Allocation != nil {
+			notes.Add("HOLDER", cli.AllocationText(m.Allocation), m.Name)
+		}
+		for _, d := range m.Emptied {
+			cli.Row(w, m.Name, action, cli.JoinWords(d.String(), cli.Size(d.SizeBytes), d.Model), d.ContentsText, consent.HowText(d.PlanDisk))
+		}
+		for _, d := range m.Untouched {
+			cli.Row(w, m.Name, "NEVER ERASED", cli.JoinWords(d.ID, cli.Size(d.SizeBytes), d.Model), d.ContentsText, "")
+		}
+		for _, warning := range m.Warnings {
+			notes.Add("WARNING", warning, m.Name)
+		}
+	}
+	notes.Show(w, review.Warnings)
+}

@@ -1,0 +1,164 @@
+// Package poolcmd has the commands that make pools of machines, and those by which people take machines from
+// them and hand them back.
+package poolcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func PoolCommand(node *cli.Node) *cobra.Command {
+	cmd := &cobra.Command{Use: "pool", Short: "Let people take machines and hand them back",
+		Long: "A pool is a set of machines that people and programs take for a time. An admin adds it, and approves once that " +
+			"whoever holds a machine may install and erase it. Between two holders, every machine is erased.\n\n" +
+			"To get a machine, use lpmos machine allocate; to hand it back, lpmos machine return."}
+	show := &cobra.Command{Use: "show NAME", Short: "Show which machines of a pool are free, and who holds the others", Args: cli.Exactly(1, "a pool's name"),
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			p, err := c.Pool(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showPool(w, p) })
+		})}
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a pool; its machines stay as they are", Args: cli.Exactly(1, "a pool's name"),
+		Example: "  lpmos pool delete lab", RunE: node.Act("deleted", (*client.Client).DeletePool)}
+	cmd.AddCommand(cli.ListCommand(node, "List pools", (*client.Client).Pools, showPools), show, poolAdd(node), poolSet(node), poolApprove(node), remove)
+	return cmd
+}
+
+// poolFlags are those of pool add and pool set.
+type poolFlags struct {
+	filter, erase string
+	longest       cli.Span
+}
+
+func (f *poolFlags) add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.filter, "select", "", "add the machines that match this `filter` now")
+	cmd.Flags().StringVar(&f.erase, "method", "", "the `method` of the erase between two holders: clear (the default) or purge")
+	cmd.Flags().Var(&f.longest, "longest", "hand machines out for at most this `time`, such as 14d; 0 for no limit")
+}
+
+// save applies the flags to a pool, and stores it.
+func (f *poolFlags) save(cmd *cobra.Command, node *cli.Node, c *client.Client, name string, change types.PoolChange) error {
+	if f.longest.Duration%time.Hour != 0 {
+		return &cli.UsageError{Err: errors.New("give --longest in whole hours or days, such as 8h or 14d")}
+	}
+	if cmd.Flags().Changed("longest") {
+		change.LongestHours = int(f.longest.Hours())
+	}
+	change.Erase = cmp.Or(wire.EraseMethod(f.erase), change.Erase)
+	if cmd.Flags().Changed("select") {
+		matching, err := consent.Matching(cmd, c, f.filter)
+		if err != nil {
+			return err
+		}
+		for _, m := range matching {
+			change.Machines = append(change.Machines, m.ID)
+		}
+	}
+	p, err := c.PutPool(cmd.Context(), name, change)
+	if err != nil {
+		return err
+	}
+	err = printCounts(cmd, node, p)
+	if slices.ContainsFunc(p.Machines, isUnapproved) {
+		cli.Row(cmd.ErrOrStderr(), "hint: new machines are handed out once you have approved their disks: lpmos pool approve "+p.Name)
+	}
+	return err
+}
+
+func isUnapproved(m types.PoolMachine) bool { return m.Unapproved }
+
+func poolAdd(node *cli.Node) *cobra.Command {
+	var flags poolFlags
+	cmd := &cobra.Command{Use: "add NAME MACHINE…|--select FILTER", Short: "Add a pool of these machines",
+		Long: "Adds a pool, and erases nothing. It hands out its machines after lpmos pool approve.\n\n" +
+			"A filter is read only now: a machine that matches it later does not join.",
+		Example: `  lpmos pool add lab lab-01 lab-02 lab-03
+  # A whole rack, for two weeks at a time
+  lpmos pool add lab --select rack=r7 --longest 14d`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if len(args) == 0 || len(args) == 1 && flags.filter == "" {
+				return &cli.UsageError{Err: errors.New("give the pool's name, and its machines or --select")}
+			}
+			_, err := c.Pool(cmd.Context(), args[0])
+			if err == nil {
+				return &cli.ConflictError{Err: fmt.Errorf("pool %s exists already; lpmos pool set changes it", args[0])}
+			}
+			if client.StatusOf(err) != http.StatusNotFound {
+				return err
+			}
+			return flags.save(cmd, node, c, args[0], types.PoolChange{Machines: args[1:]})
+		})}
+	flags.add(cmd)
+	return cmd
+}
+
+func poolSet(node *cli.Node) *cobra.Command {
+	var flags poolFlags
+	var joining, leaving []string
+	cmd := &cobra.Command{Use: "set NAME", Short: "Change a pool's machines or settings", Args: cli.Exactly(1, "a pool's name"),
+		Example: `  lpmos pool set lab --add lab-04 --remove lab-01
+  lpmos pool set lab --method purge`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			p, err := c.Pool(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			for _, name := range leaving {
+				m, err := c.Machine(cmd.Context(), name)
+				if err != nil {
+					return err
+				}
+				if m.Pool == nil || m.Pool.Pool != p.Name {
+					return cli.NotFound("machine %s is not in pool %s", m.Name, p.Name)
+				}
+				p.Machines = slices.DeleteFunc(p.Machines, func(member types.PoolMachine) bool { return member.ID == m.ID })
+			}
+			change := types.PoolChange{Erase: p.Erase, LongestHours: p.LongestHours, Machines: append([]string{}, joining...)}
+			for _, m := range p.Machines {
+				change.Machines = append(change.Machines, m.ID)
+			}
+			return flags.save(cmd, node, c, p.Name, change)
+		})}
+	cmd.Flags().StringSliceVar(&joining, "add", nil, "add these `machines`")
+	cmd.Flags().StringSliceVar(&leaving, "remove", nil, "take these `machines` out")
+	flags.add(cmd)
+	return cmd
+}
+
+func printCounts(cmd *cobra.Command, node *cli.Node, p types.MachinePool) error {
+	return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showPools(w, []types.MachinePool{p}) })
+}
+
+func showPools(w io.Writer, all []types.MachinePool) {
+	cli.Header(w, "NAME", "FREE", "HELD", "RETURNING", "UNAVAILABLE", "METHOD", "LONGEST")
+	for _, p := range all {
+		longest := cli.Span{Duration: time.Duration(p.LongestHours) * time.Hour}
+		cli.Row(w, p.Name, p.Count(types.MemberFree), p.Count(types.MemberHeld), p.Count(types.MemberReturning), p.Count(types.MemberUnavailable), p.Erase, longest.String())
+	}
+}
+
+func showPool(w io.Writer, p types.MachinePool) {
+	cli.Header(w, "MACHINE", "STATE", "HOLDER", "SINCE", "UNTIL", "DETAIL")
+	for _, m := range p.Machines {
+		if a := m.Held(); a != nil {
+			cli.Row(w, m.Name, m.State, a.Holder.String(), cli.When(a.Since), cli.When(a.Until), a.Purpose)
+		} else {
+			cli.Row(w, m.Name, m.State, "", "", "", m.Problem)
+		}
+	}
+}

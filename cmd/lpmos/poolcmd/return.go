@@ -1,0 +1,143 @@
+package poolcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// members returns the machines that are named or selected, which all have to be in a pool.
+func members(cmd *cobra.Command, c *client.Client, names []string, filter string) (all []types.Machine, _ error) {
+	chosen, err := cli.NamedOrSelected(cmd.Context(), c, names, filter)
+	if err == nil && filter != "" {
+		all, err = consent.Matching(cmd, c, filter)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range chosen.Machines {
+		m, err := c.Machine(cmd.Context(), name)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(all, func(other types.Machine) bool { return other.ID == m.ID }) {
+			all = append(all, m)
+		}
+	}
+	for _, m := range all {
+		if m.Pool == nil {
+			return nil, &cli.ConflictError{Err: fmt.Errorf("machine %s is in no pool; nothing was changed", m.Name)}
+		}
+	}
+	return all, nil
+}
+
+// each goes on after a refusal, and returns the machines that were changed.
+func each(all []types.Machine, change func(types.Machine) (types.Machine, error)) ([]types.Machine, error) {
+	changed := []types.Machine{}
+	var refusals []error
+	for _, old := range all {
+		m, err := change(old)
+		if err == nil {
+			changed = append(changed, m)
+		}
+		refusals = append(refusals, err)
+	}
+	return changed, errors.Join(refusals...)
+}
+
+func MachineExtend(node *cli.Node) *cobra.Command {
+	var filter string
+	cmd := &cobra.Command{Use: "extend MACHINE…|--select FILTER", Short: "Keep machines of a pool for longer",
+		Long:    "Gives machines that you hold a new end. Without --until, you keep them for as long as their pool allows.",
+		Example: "  lpmos machine extend lab-01 --until 7d",
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			end, err := endIn(cmd)
+			if err != nil {
+				return err
+			}
+			all, err := members(cmd, c, args, filter)
+			if err != nil {
+				return err
+			}
+			changed, err := each(all, func(m types.Machine) (types.Machine, error) { return c.Extend(cmd.Context(), m.ID, end) })
+			if len(changed) == 0 {
+				return err
+			}
+			return cmp.Or(node.Print(cmd.OutOrStdout(), changed, func(w io.Writer) { showHeld(w, changed) }), err)
+		})}
+	consent.SelectFlag(cmd, &filter)
+	cmd.Flags().String("until", "", untilHelp)
+	return cmd
+}
+
+func MachineReturn(node *cli.Node) *cobra.Command {
+	var filter string
+	var wait bool
+	cmd := &cobra.Command{Use: "return MACHINE…|--select FILTER", Short: "Hand machines back to their pool, which erases them",
+		Long: "Shuts the machines down, erases all of their disks, and gives them their old names. Each is free again once its erase has " +
+			"a certificate.\n\n" +
+			"If that erase has failed, an admin starts it again with the same command.",
+		Example: `  lpmos machine return lab-01
+  # In a script, provided that these are two machines
+  lpmos machine return --select holder=ci --confirm 2 --wait`,
+		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			all, err := members(cmd, c, args, filter)
+			if err != nil {
+				return err
+			}
+			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { showMembers(w, all) }); err != nil {
+				return err
+			}
+			if err := consent.ConfirmCount(cmd, len(all), "shut down and ERASE "+plain.Count(len(all), "machine")); err != nil {
+				return err
+			}
+			changed, err := each(all, func(m types.Machine) (types.Machine, error) {
+				return c.Return(cmd.Context(), m.ID, cmp.Or(m.Pool.Held(), &types.Allocation{}).ID)
+			})
+			if len(changed) == 0 {
+				return err
+			}
+			if wait {
+				var stuck error
+				changed, stuck = each(changed, func(m types.Machine) (types.Machine, error) { return awaitFree(cmd.Context(), c, m) })
+				err = errors.Join(err, stuck)
+			}
+			return cmp.Or(node.Print(cmd.OutOrStdout(), changed, func(w io.Writer) { showMembers(w, changed) }), err)
+		})}
+	consent.SelectFlag(cmd, &filter)
+	consent.ConfirmFlag(cmd, "machines")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until they are erased")
+	return cmd
+}
+
+func awaitFree(ctx context.Context, c *client.Client, m types.Machine) (_ types.Machine, err error) {
+	for m.Pool != nil && m.Pool.State == types.MemberReturning {
+		if m.Pool.Problem != "" {
+			return m, fmt.Errorf("machine %s is returned, but needs a person: %s", m.Name, m.Pool.Problem)
+		}
+		if err := installcmd.NextPoll(ctx); err != nil {
+			return m, err
+		}
+		m, err = c.Machine(ctx, m.ID)
+	}
+	return m, err
+}
+
+func showMembers(w io.Writer, all []types.Machine) {
+	for _, m := range all {
+		cli.Row(w, m.Name, cli.MemberText(m.Pool))
+	}
+}

@@ -1,0 +1,191 @@
+package fleet
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
+
+// A rolling batch is approved as a whole, and carried out in rounds. A task that waits for its turn asks for no
+// power, gets no grant, and leaves its machine to boot its own disk. Every turn is in the log, so any leader goes on.
+
+// RollPlan is how a batch rolls, as its review has shown it.
+type RollPlan struct {
+	AtATime int `json:"at_a_time"`
+	// Drain names a webhook that has to agree before each machine is shut down.
+	Drain string `json:"drain,omitempty"`
+	// Ready is a port or a URL that has to answer for each new system. The rules do not read it.
+	Ready string `json:"ready,omitempty"`
+	// Patience is how long each of those two may take, and Life is how long the approvals last.
+	Patience time.Duration `json:"patience"`
+	Life     time.Duration `json:"life"`
+}
+
+// Roll is how far a rolling batch has come.
+type Roll struct {
+	RollPlan
+	Turns []Turn `json:"turns"` // one for each item
+	// Paused is set by a person or by a failure. No further machine is shut down until a person resumes.
+	Paused bool `json:"paused,omitempty"`
+}
+
+// Turn is one machine's part in a roll.
+type Turn struct {
+	Stage TurnStage `json:"stage"`
+	Since time.Time `json:"since,omitzero"`
+	// Late says that the webhook or the new system has not answered in time, and LastAnswer what came instead.
+	Late       bool   `json:"late,omitempty"`
+	LastAnswer string `json:"last_answer,omitempty"`
+}
+
+// TurnStage is how far a turn has come. Its values are stored.
+type TurnStage string
+
+// The stages, in order.
+const (
+	TurnWaiting  TurnStage = "waiting"
+	TurnDraining TurnStage = "draining"
+	TurnDown     TurnStage = "down"
+	TurnProbing  TurnStage = "probing"
+	TurnOver     TurnStage = "over"
+)
+
+// Check refuses a plan that is out of bounds, or not for these settings.
+func (p RollPlan) Check(set Settings) error {
+	switch {
+	case set.OnlyErases():
+		return invalid("roll", "an erase cannot roll, since its machines do not come back")
+	case p.AtATime < 1 || p.AtATime > MaxBatch:
+		return invalid("roll.at_a_time", "a roll takes 1 to %d machines at a time", MaxBatch)
+	case p.Life < minApprovalLife || p.Life > MaxRollLife:
+		return invalid("roll.within_seconds", "the approval of a roll must last between 5 minutes and 7 days")
+	case p.Patience < time.Second || p.Patience > maxApprovalLife:
+		return invalid("roll.patience_seconds", "a roll waits between 1 second and 24 hours for an answer")
+	}
+	return nil
+}
+
+// isAt reports whether the machine at that place is out of use for the roll, which may be nil.
+func (r *Roll) isAt(place int) bool {
+	return r != nil && r.Turns[place].Stage != TurnWaiting && r.Turns[place].Stage != TurnOver
+}
+
+// Failures returns the places of the machines whose turn has gone wrong.
+func (b *Batch) Failures() (places []int) {
+	for i, step := range b.Steps {
+		if !b.Roll.isAt(i) {
+			continue
+		}
+		turn := b.Roll.Turns[i]
+		goesOn := step == StepInstall || step == StepWritten || turn.Stage == TurnProbing
+		if turn.Late || !goesOn {
+			places = append(places, i)
+		}
+	}
+	return places
+}
+
+// followRoll moves the turns on with their tasks, and pauses at a failure. It reports whether a new system has
+// yet to answer.
+func (s *State) followRoll(b *Batch, c Command) (isProbing bool) {
+	r := b.Roll
+	if r == nil {
+		return false
+	}
+	for i, step := range b.Steps {
+		switch {
+		case r.Turns[i].Stage != TurnDown:
+		case r.Ready != "" && (step == StepUp || step == StepSilent):
+			r.Turns[i] = Turn{Stage: TurnProbing, Since: c.At}
+		case step == StepUp:
+			s.endTurn(b, i, c)
+		}
+		isProbing = isProbing || r.Turns[i].Stage == TurnProbing
+	}
+	failures := b.Failures()
+	if len(failures) > 0 && !r.Paused {
+		r.Paused = true
+		s.recordTurn(b, failures[0], c, audit.Fact{Kind: "batch.stopped"})
+	}
+	return isProbing
+}
+
+func (s *State) endTurn(b *Batch, place int, c Command) {
+	b.Roll.Turns[place] = Turn{Stage: TurnOver, Since: c.At}
+	b.Steps[place] = StepUp // also if its system only answers, and does not report
+	s.recordTurn(b, place, c, audit.Fact{Kind: "batch.machine_back"})
+}
+
+func (s *State) recordTurn(b *Batch, place int, c Command, f audit.Fact) {
+	item := b.Items[place]
+	s.record(c, audit.Record{Batch: b.ID, Machine: item.MachineID}, f.With("machine", item.Name))
+}
+
+// joinRoll changes a task that is approved or retried in a batch, which may be nil.
+func (t *Task) joinRoll(b *Batch) {
+	if b == nil || b.Roll == nil {
+		return
+	}
+	stage := b.Roll.Turns[t.BatchPlace].Stage
+	t.WaitsForTurn = stage == TurnWaiting || stage == TurnDraining
+	if t.Approval != nil {
+		t.Approval.ExpiresAt = t.Approval.At.Add(b.Roll.Life)
+	}
+}
+
+// CheckRolls refuses a roll a machine that would be shut down only to wait for a person.
+func (s *State) CheckRolls(m *Machine, t *Task) error {
+	if t.Undecided() {
+		return nil
+	}
+	why := cmp.Or(s.NotInAdvance(m), "it has to be restarted, which takes --restart")
+	return refuse(Precondition, "machine %s cannot be approved before its turn: %s", m.Name, why)
+}
+
+// steerRoll carries out BatchPause, BatchResume or BatchSkip.
+func (s *State) steerRoll(b *Batch, action string, c Command) (*Batch, error) {
+	r := b.Roll
+	if r == nil || !b.FinishedAt.IsZero() {
+		return nil, refuse(Conflict, "batch %s is not rolling, so it cannot be paused or resumed", b.ID)
+	}
+	if r.Paused == (action == BatchPause) {
+		return b, nil
+	}
+	r.Paused = action == BatchPause
+	if r.Paused {
+		s.record(c, audit.Record{Batch: b.ID}, audit.Fact{Kind: "batch.paused"})
+		s.putBatch(b, c)
+		return b, nil
+	}
+	var skipped []string
+	if action == BatchSkip {
+		skipped = s.skipFailures(b, c)
+	}
+	for i, turn := range r.Turns {
+		if r.isAt(i) {
+			r.Turns[i] = Turn{Stage: turn.Stage, Since: c.At}
+		}
+	}
+	if failures := b.Failures(); len(failures) > 0 {
+		return nil, refuse(Conflict, "machine %s has not come back; see to it first, or go on without it: lpmos batch resume %s --skip-failed", b.Items[failures[0]].Name, b.ID)
+	}
+	s.record(c, audit.Record{Batch: b.ID}, audit.Fact{Kind: "batch.resumed", Args: audit.Args{"skipped": skipped}})
+	s.putBatch(b, c)
+	return b, nil
+}
+
+// skipFailures cancels what is left of the failed turns, so that none of them goes on beside a later round.
+func (s *State) skipFailures(b *Batch, c Command) (names []string) {
+	for _, i := range b.Failures() {
+		if old := s.tasks[b.Items[i].TaskID]; old != nil && old.Open() {
+			t := old.clone()
+			s.cancel(t, plain.Who(c.Actor), c)
+			b.follow(t, c.At, s.level)
+		}
+		b.Roll.Turns[i].Stage = TurnOver
+		names = append(names, b.Items[i].Name)
+	}
+	return names
+}

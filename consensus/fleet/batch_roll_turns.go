@@ -1,0 +1,117 @@
+package fleet
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// The commands by which nodes move a roll on. Each does nothing unless it is due, so repeats do no harm.
+type (
+	// BeginRound gives the next machines their turn.
+	BeginRound struct{ BatchID string }
+
+	// NoteTurn says that the webhook has agreed or the new system has answered. With a Problem, it says that
+	// this has not happened within the roll's patience.
+	NoteTurn struct {
+		BatchID string
+		Place   int
+		Stage   TurnStage
+		Problem string `json:",omitempty"`
+	}
+)
+
+// Rolls are the rolling batches that have yet to finish, oldest first.
+func (s *State) Rolls() []*Batch {
+	return slices.DeleteFunc(s.Batches(), func(b *Batch) bool { return b.Roll == nil || !b.FinishedAt.IsZero() })
+}
+
+// NextRound returns the places of the machines whose turn it is now. b may be nil.
+func (s *State) NextRound(b *Batch, at time.Time) (places []int) {
+	if b == nil || b.Roll == nil || b.Roll.Paused {
+		return nil
+	}
+	for i, item := range b.Items {
+		if b.Roll.isAt(i) {
+			return nil
+		}
+		t := s.tasks[item.TaskID]
+		if t == nil || !t.WaitsForTurn || len(places) == b.Roll.AtATime {
+			continue
+		}
+		if !t.mayGoDown(at) {
+			return nil // the order that was shown holds
+		}
+		places = append(places, i)
+	}
+	return places
+}
+
+// mayGoDown reports whether the task, which may be nil, has an approval that will outlast its machine's restart.
+func (t *Task) mayGoDown(at time.Time) bool {
+	return t != nil && t.Status == wire.StatusApproved && !t.Lapsed(at.Add(min(restartMargin, t.Approval.life()/2)))
+}
+
+func (r BeginRound) apply(s *State, c Command) (any, error) {
+	places := s.NextRound(s.batches[r.BatchID], c.At)
+	if len(places) == 0 {
+		return nil, nil
+	}
+	b := s.batches[r.BatchID].clone()
+	for _, i := range places {
+		b.Roll.Turns[i] = Turn{Stage: TurnDraining, Since: c.At}
+		if b.Roll.Drain == "" {
+			s.takeDown(b, i, c)
+		}
+	}
+	s.putBatch(b, c)
+	return nil, nil
+}
+
+func (s *State) takeDown(b *Batch, place int, c Command) {
+	b.Roll.Turns[place] = Turn{Stage: TurnDown, Since: c.At}
+	t := s.tasks[b.Items[place].TaskID].clone()
+	t.WaitsForTurn, t.TurnAt = false, c.At
+	t.log(c.At, "its turn has come")
+	s.putTask(t, EventStatus)
+}
+
+// AwaitsAnswer reports whether the webhook or the new system is to be asked about the machine at that place.
+func (s *State) AwaitsAnswer(b *Batch, place int, at time.Time) bool {
+	turn := b.Roll.Turns[place]
+	drains := turn.Stage == TurnDraining && !b.Roll.Paused && s.tasks[b.Items[place].TaskID].mayGoDown(at)
+	return !turn.Late && (drains || turn.Stage == TurnProbing)
+}
+
+func (n NoteTurn) apply(s *State, c Command) (any, error) {
+	b := s.batches[n.BatchID]
+	if b == nil || b.Roll == nil || n.Place < 0 || n.Place >= len(b.Items) {
+		return nil, nil
+	}
+	b = b.clone()
+	turn := &b.Roll.Turns[n.Place]
+	switch {
+	case turn.Stage != n.Stage || !s.AwaitsAnswer(b, n.Place, c.At):
+		return nil, nil
+	case n.Problem != "" && c.At.Sub(turn.Since) < b.Roll.Patience:
+		return nil, nil // it has been resumed since
+	case n.Problem != "":
+		turn.Late, turn.LastAnswer = true, plain.Cut(n.Problem)
+	case turn.Stage == TurnDraining:
+		s.takeDown(b, n.Place, c)
+	default:
+		s.endTurn(b, n.Place, c)
+	}
+	s.putBatch(b, c)
+	return nil, nil
+}
+
+// allowedAt is when an approved task could begin.
+func (t *Task) allowedAt() time.Time {
+	if t.TurnAt.After(t.Approval.At) {
+		return t.TurnAt
+	}
+	return t.Approval.At
+}

@@ -1,0 +1,254 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
+
+// Allocation says who has a machine of a pool.
+type Allocation struct {
+	ID      string    `json:"id"`  // of the request that made it
+	Key     string    `json:"key"` // the same for that request and its repeats
+	Holder  Holder    `json:"holder"`
+	Purpose string    `json:"purpose"`
+	Since   time.Time `json:"since"`
+	Until   time.Time `json:"until,omitzero"`
+	// Notice is how long before Until the holder is warned.
+	Notice time.Duration `json:"notice,omitempty"`
+	Warned bool          `json:"warned,omitempty"`
+	// FormerName is what the machine is called again when it is returned.
+	FormerName string `json:"former_name"`
+}
+
+type (
+	// Allocate sees to it that a holder has Count machines under Key, or changes nothing. It takes the first
+	// of Candidates that are still free, since the rules read no filters. Allocated finds them afterwards.
+	Allocate struct {
+		ID, Pool, Key, Purpose string
+		Group                  string `json:",omitempty"`
+		Count                  int
+		Candidates             []string  `json:",omitempty"`
+		Until                  time.Time `json:",omitzero"`
+		// TakeOver gives ID to the machines that the holder has already, so that a return under the earlier
+		// id no longer reaches them.
+		TakeOver bool `json:",omitempty"`
+	}
+
+	// ExtendAllocation sets another end. The zero time is the latest that the pool allows.
+	ExtendAllocation struct {
+		MachineID string
+		Until     time.Time `json:",omitzero"`
+	}
+
+	// ExpireAllocation warns a holder or returns their machine, if it is time for that.
+	ExpireAllocation struct{ MachineID string }
+)
+
+// Allocation is nil unless the machine, which may be nil, is held.
+func (m *Machine) Allocation() *Allocation {
+	if m.PoolState() != PoolHeld {
+		return nil
+	}
+	return m.Membership.Allocation
+}
+
+// OwnName is the machine's name, unless a holder has given it another for a time.
+func (m *Machine) OwnName() string {
+	if a := m.Allocation(); a != nil {
+		return a.FormerName
+	}
+	return m.Name
+}
+
+// CheckHandOut says why a member that nobody holds or returns cannot be handed out. t is its latest task, or nil.
+func (m *Machine) CheckHandOut(t *Task) error {
+	switch {
+	case m.NeedsPoolApproval():
+		return refuse(Conflict, "its disks wait for an admin's approval: lpmos pool approve %s", m.Membership.Pool)
+	case m.Protected:
+		return refuse(Conflict, "it is protected")
+	case m.OutOfService != "":
+		return refuse(Conflict, "it is out of service")
+	case m.IDConflict != "":
+		return refuse(Conflict, "it has an id conflict")
+	case t != nil && t.Open(), m.NextBoot != nil, m.EveryBoot != nil:
+		return refuse(Conflict, "it is busy with a task or a boot")
+	case m.HoldersData || m.IsUsed():
+		return refuse(Conflict, "its disks may have been written to; an admin can have it erased with lpmos machine return")
+	}
+	return nil
+}
+
+// HolderFor returns who would hold what the actor of c allocates. group may be empty.
+func (s *State) HolderFor(group string, c Command) (Holder, error) {
+	own, wanted := s.HoldersOf(c), Holder{Name: group}
+	switch {
+	case group == "":
+		return own[0], nil
+	case c.isUnrestricted() || slices.Contains(own, wanted):
+		return wanted, nil
+	}
+	return Holder{}, refuse(Forbidden, "%s is not in group %.70q; only the groups that give a role count, and an API token is in the group of its name", c.Actor, group)
+}
+
+// Allocated returns the machines of a pool that a holder has under a key, those that were taken first at the front.
+func (s *State) Allocated(p *MachinePool, h Holder, key string) []*Machine {
+	held := slices.DeleteFunc(s.Members(p), func(m *Machine) bool {
+		a := m.Allocation()
+		return a == nil || a.Key != key || !a.Holder.Is(h)
+	})
+	slices.SortStableFunc(held, func(a, b *Machine) int { return a.Allocation().Since.Compare(b.Allocation().Since) })
+	return held
+}
+
+func (b Allocate) check() error {
+	switch {
+	case b.Count < 1 || b.Count > MaxBatch:
+		return invalid("count", "allocate 1 to %d machines, not %d", MaxBatch, b.Count)
+	case b.Purpose == "" || len(b.Purpose) > maxRecordText:
+		return invalid("purpose", "say what the machines are for, in at most %d bytes", maxRecordText)
+	case b.ID == "" || b.Key == "":
+		return invalid("key", "an allocation needs an id and a key")
+	}
+	return nil
+}
+
+func (b Allocate) apply(s *State, c Command) (any, error) {
+	p := s.machinePools[b.Pool]
+	if p == nil {
+		return nil, NoPool(b.Pool)
+	}
+	holder, err := s.HolderFor(b.Group, c)
+	made := Allocation{ID: b.ID, Key: b.Key, Holder: holder, Purpose: b.Purpose, Since: c.At}
+	if err := cmp.Or(err, b.check(), made.setEnd(b.Until, p, c.At)); err != nil {
+		return nil, err
+	}
+	held := s.Allocated(p, holder, b.Key)
+	for _, m := range held {
+		if err := s.CheckUse(m, c); err != nil {
+			return nil, err
+		}
+	}
+	missing := max(0, b.Count-len(held))
+	free := s.freeAmong(p, b.Candidates)
+	if len(free) < missing {
+		return nil, refuse(Conflict, "nothing was allocated: %s more of pool %s would have to be free and fit", plain.Count(missing-len(free), "machine"), p.Name)
+	}
+	for _, old := range free[:missing] {
+		m := old.memberCopy()
+		made.FormerName = m.Name
+		m.Membership.State, m.Membership.Allocation, m.HoldersData = PoolHeld, new(made), true
+		s.putMachine(m, EventMachine)
+		s.recordAllocation(c, m, audit.Fact{Kind: "allocation.made"})
+	}
+	if b.TakeOver {
+		for _, old := range held {
+			m := old.memberCopy()
+			m.Membership.Allocation.ID = b.ID
+			s.putMachine(m, EventMachine)
+		}
+	}
+	return nil, nil
+}
+
+func (s *State) freeAmong(p *MachinePool, ids []string) (free []*Machine) {
+	for _, id := range ids {
+		m := s.machines[id]
+		if m.PoolState() == PoolFree && m.Membership.Pool == p.Name && m.CheckHandOut(s.OpenTask(m)) == nil && !slices.Contains(free, m) {
+			free = append(free, m)
+		}
+	}
+	return free
+}
+
+// setEnd has the holder warned when a quarter of the time is left, or maxNotice.
+func (a *Allocation) setEnd(until time.Time, p *MachinePool, now time.Time) error {
+	if until.IsZero() && p.Longest > 0 {
+		until = now.Add(p.Longest)
+	}
+	longest := cmp.Or(p.Longest, MaxAllocation)
+	a.Until, a.Notice, a.Warned = until.UTC(), 0, false
+	switch {
+	case until.IsZero():
+		return nil
+	case !until.After(now):
+		return invalid("until", "that time has passed; give one in the future, such as 3d")
+	case until.After(now.Add(longest)):
+		return invalid("until", "pool %s hands out machines for at most %s; you can extend that before it ends", p.Name, plain.Count(int(longest.Hours()), "hour"))
+	}
+	a.Notice = min(until.Sub(now)/4, maxNotice)
+	return nil
+}
+
+func (s *State) recordAllocation(c Command, m *Machine, f audit.Fact) {
+	f = f.With("pool", m.Membership.Pool)
+	if a := m.Membership.Allocation; a != nil {
+		f = f.With("holder", a.Holder.Name).With("group", a.Holder.UserID == "").With("purpose", a.Purpose)
+		if !a.Until.IsZero() {
+			f = f.With("until", a.Until)
+		}
+	}
+	s.recordMachine(c, m, f)
+}
+
+func (b ExtendAllocation) apply(s *State, c Command) (any, error) {
+	old := s.machines[b.MachineID]
+	if old == nil {
+		return nil, refuse(NotFound, "there is no machine %.70s", b.MachineID)
+	}
+	if old.Allocation() == nil {
+		return nil, refuse(Conflict, "nobody holds machine %s, so there is nothing to extend", old.Name)
+	}
+	m := old.memberCopy()
+	if err := m.Allocation().setEnd(b.Until, s.machinePools[m.Membership.Pool], c.At); err != nil {
+		return nil, err
+	}
+	s.putMachine(m, EventMachine)
+	s.recordAllocation(c, m, audit.Fact{Kind: "allocation.extended"})
+	return nil, nil
+}
+
+// ExpiryIsDue reports whether ExpireAllocation would do anything to the machine, which may be nil.
+func (m *Machine) ExpiryIsDue(at time.Time) bool {
+	a := m.Allocation()
+	switch {
+	case a == nil || a.Until.IsZero() || m.Protected || m.Membership.Approval == nil:
+		return false
+	case a.Warned:
+		return !at.Before(a.Until)
+	}
+	return !at.Before(a.Until.Add(-a.Notice))
+}
+
+func (b ExpireAllocation) apply(s *State, c Command) (any, error) {
+	old := s.machines[b.MachineID]
+	if !old.ExpiryIsDue(c.At) {
+		return nil, nil
+	}
+	if old.Allocation().Warned {
+		s.recordAllocation(c, old, audit.Fact{Kind: "allocation.expired"})
+		s.beginReturn(old, c)
+		return nil, nil
+	}
+	m := old.memberCopy()
+	a := m.Allocation()
+	a.Warned = true
+	if a.Until.Sub(c.At) < a.Notice/2 { // the machine was protected, or no node was running
+		a.Until = c.At.Add(a.Notice)
+	}
+	s.putMachine(m, EventMachine)
+	s.recordAllocation(c, m, audit.Fact{Kind: "allocation.ending"})
+	return nil, nil
+}
+
+// forgetWarning changes a copy of a machine that stops expiring, so that its holder is warned anew when that ends.
+func (m *Machine) forgetWarning() {
+	if m.Allocation() != nil {
+		m.Membership = m.memberCopy().Membership
+		m.Allocation().Warned = false
+	}
+}

@@ -1,0 +1,168 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+const (
+	defaultPatience = 15 * time.Minute
+	// roundTime is what an approval allows for a round: two self-tests of a slow server, and the install.
+	roundTime = time.Hour
+)
+
+func (s *Server) rollRoutes() {
+	steer := func(action, summary string) {
+		route(s, http.MethodPost, "/batches/{id}/"+action, 200, auth.Holder, summary, func(ctx context.Context, in *batchID) (*batchOut, error) {
+			return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: action})
+		})
+	}
+	steer(fleet.BatchPause, "Shut down no further machine of a rolling batch")
+	steer(fleet.BatchResume, "Go on with a rolling batch, if no machine of it is still failed")
+	steer(fleet.BatchSkip, "Go on with a rolling batch without the machines that have failed")
+}
+
+// addRoll checks what a draft is asked to do a few at a time, and fills in the defaults. asked may be nil.
+func (d *batchDraft) addRoll(ctx context.Context, asked *types.Roll) error {
+	if asked == nil {
+		return nil
+	}
+	d.roll = &fleet.RollPlan{AtATime: asked.AtATime, Drain: asked.Drain, Ready: strings.TrimSpace(asked.Ready),
+		Patience: cmp.Or(time.Duration(asked.PatienceSeconds)*time.Second, defaultPatience)}
+	round := roundTime
+	for _, wait := range []string{d.roll.Drain, d.roll.Ready} {
+		if wait != "" {
+			round += d.roll.Patience
+		}
+	}
+	rounds := max(1, (len(d.rows)+asked.AtATime-1)/asked.AtATime)
+	d.roll.Life = cmp.Or(time.Duration(asked.WithinSeconds)*time.Second, min(time.Duration(rounds)*round, fleet.MaxRollLife))
+	for _, row := range d.rows {
+		if row.err == nil {
+			row.err = d.state.CheckRolls(row.machine, row.task)
+		}
+		if row.err == nil && d.roll.Ready == "" && d.state.StaysSilent(row.task.Plan) {
+			row.err = fmt.Errorf("the system of image %s does not report that it is up; give the roll a port or a URL to wait for (--ready)", row.task.Spec.Image)
+		}
+	}
+	return cmp.Or(d.state.CheckFeatures(fleet.CreateBatch{Roll: d.roll}), d.roll.Check(d.settings), checkReady(ctx, d.roll.Ready), checkDrain(ctx, d.state, d.roll.Drain))
+}
+
+func checkReady(ctx context.Context, ready string) error {
+	if ready == "" {
+		return nil
+	}
+	check, err := types.ParseReady(ready, "name", "192.0.2.1")
+	if err != nil {
+		return fieldProblem("roll.ready", err.Error())
+	}
+	if !check.AtMachine && !auth.Admin.Met(auth.CallerOf(ctx)) {
+		return types.NewProblem(http.StatusForbidden, "only an admin can have another host asked than the machine itself; write its host as {address}")
+	}
+	return nil
+}
+
+// checkDrain wants a webhook that knows the question. Any other would say yes to everything.
+func checkDrain(ctx context.Context, st *fleet.State, name string) error {
+	w := st.Webhook(name)
+	switch {
+	case name == "":
+		return nil
+	case !auth.Operator.Met(auth.CallerOf(ctx)): // a holder chooses the names that it would be sent
+		return types.NewProblem(http.StatusForbidden, "only an operator or admin can have a webhook drain machines")
+	case w == nil || !slices.Contains(w.Events, fleet.DrainEvent):
+		return fieldProblem("roll.drain", fmt.Sprintf("there is no webhook %s that drains; an admin can add one: lpmos webhook add %[1]s URL --events %s", clip(name), fleet.DrainEvent))
+	}
+	return nil
+}
+
+// showRoll adds a roll, which may be nil, to a review.
+func showRoll(v *types.Review, p *fleet.RollPlan) {
+	if p == nil {
+		return
+	}
+	v.Roll = &types.Roll{AtATime: p.AtATime, Ready: p.Ready, Drain: p.Drain, PatienceSeconds: int(p.Patience.Seconds()), WithinSeconds: int(p.Life.Seconds())}
+	v.RollText = plain.Count(p.AtATime, "machine") + " at a time, in the order shown. "
+	if p.Drain != "" {
+		v.RollText += "Each is shut down when webhook " + p.Drain + " has agreed. "
+	}
+	v.RollText += "The next start when the last have come up"
+	if strings.Contains(p.Ready, "://") {
+		v.RollText += " and " + p.Ready + " answers"
+	} else if p.Ready != "" {
+		v.RollText += " and answer on port " + p.Ready
+	}
+	life := strings.TrimSuffix(strings.TrimSuffix(plain.Elapsed(p.Life), " 0 s"), " 0 min")
+	v.RollText += ". The first failure stops it. The approval lasts " + life + "."
+}
+
+// addRollState says in the view of a batch whether it rolls on.
+func addRollState(v *types.Batch, b *fleet.Batch) {
+	if b.Roll == nil {
+		return
+	}
+	v.Roll = &types.RollState{AtATime: b.Roll.AtATime}
+	failures := b.Failures()
+	for i, turn := range b.Roll.Turns {
+		if b.Steps[i] == fleet.StepUp && (turn.Stage == fleet.TurnProbing || turn.Late) {
+			v.Up--
+		}
+	}
+	switch {
+	case v.State == "done":
+	case len(failures) > 0:
+		i := failures[0]
+		v.Roll.Paused, v.Roll.Failure = true, b.Items[i].Name+": "+cmp.Or(lateText(b, i), "it has not come back")
+		v.State, v.Text = "waiting", v.Text+"; stopped at "+v.Roll.Failure
+		v.Actions = append(v.Actions, fleet.BatchResume, fleet.BatchSkip)
+	case b.Roll.Paused:
+		v.Roll.Paused, v.State, v.Text = true, "waiting", v.Text+"; paused"
+		v.Actions = append(v.Actions, fleet.BatchResume)
+	default:
+		if v.Waiting == 0 {
+			v.State = "running"
+		}
+		v.Actions = append(v.Actions, fleet.BatchPause)
+	}
+}
+
+func lateText(b *fleet.Batch, place int) string {
+	turn := b.Roll.Turns[place]
+	switch {
+	case !turn.Late:
+		return ""
+	case b.Steps[place] == fleet.StepUp || b.Steps[place] == fleet.StepSilent:
+		return "its new system is not ready: " + turn.LastAnswer
+	}
+	return "webhook " + b.Roll.Drain + " has not agreed: " + turn.LastAnswer
+}
+
+// addTurn corrects the view of a machine of a batch by its turn.
+func addTurn(v *types.BatchItem, b *fleet.Batch, place int) {
+	if b.Roll == nil {
+		return
+	}
+	turn, isApproved := b.Roll.Turns[place], b.Steps[place] == fleet.StepInstall
+	switch {
+	case turn.Late:
+		v.State, v.Reason = "failed", lateText(b, place)
+	case turn.Stage == fleet.TurnProbing:
+		v.State, v.Reason = "running", "waiting until its new system is ready"
+	case isApproved && turn.Stage == fleet.TurnWaiting:
+		v.State, v.Reason = "waiting", "waiting for its turn"
+	case isApproved && turn.Stage == fleet.TurnDraining && b.Roll.Paused:
+		v.State, v.Reason = "waiting", "it may have been drained, and is shut down when the batch is resumed"
+	case isApproved && turn.Stage == fleet.TurnDraining:
+		v.Reason = "waiting for webhook " + b.Roll.Drain + " to drain it"
+	}
+}

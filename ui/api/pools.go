@@ -1,0 +1,203 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+type poolName struct {
+	Name string `path:"name" maxLength:"64"`
+}
+
+// poolIn is a request with a body about one pool.
+type poolIn[T any] struct {
+	Name string `path:"name" maxLength:"64"`
+	Body T
+}
+
+type poolOut struct{ Body types.MachinePool }
+
+func (s *Server) poolRoutes() {
+	route(s, http.MethodGet, "/pools", 200, auth.Viewer, "List the pools of machines", s.listPools)
+	route(s, http.MethodGet, "/pools/{name}", 200, auth.Viewer, "Get a pool with its machines", s.getPool)
+	route(s, http.MethodPut, "/pools/{name}", 200, auth.Admin, "Add or replace a pool; this approves nothing", s.putPool)
+	route(s, http.MethodDelete, "/pools/{name}", 204, auth.Admin, "Delete a pool", s.deletePool)
+	route(s, http.MethodGet, "/pools/{name}/review", 200, auth.Admin, "Review the disks that wait for a pool's approval; has_data marks the machines that are erased at once", s.reviewPool)
+	route(s, http.MethodPost, "/pools/{name}/approve", 200, auth.Admin, "Approve that a pool and its holders erase those disks", s.approvePool)
+	route(s, http.MethodPost, "/pools/{name}/allocate", 200, auth.Holder, "Take machines from a pool, all or none", s.allocate)
+	route(s, http.MethodPost, "/machines/{id}/extend", 200, auth.Holder, "Keep a machine until another time", s.extendAllocation)
+	route(s, http.MethodPost, "/machines/{id}/return", 200, auth.Holder, "Hand a machine back to its pool, which shuts it down and erases it", s.returnMachine)
+}
+
+func (s *Server) listPools(context.Context, *nothing) (*struct{ Body types.PoolList }, error) {
+	var pools []*fleet.MachinePool
+	s.cfg.Cluster.View(func(st *fleet.State) { pools = st.MachinePools() })
+	list := types.PoolList{Pools: []types.MachinePool{}}
+	for _, p := range pools {
+		v, err := s.pool(p.Name)
+		if err == nil { // or it has just been deleted
+			list.Pools = append(list.Pools, v)
+		}
+	}
+	return &struct{ Body types.PoolList }{list}, nil
+}
+
+func (s *Server) getPool(_ context.Context, in *poolName) (*poolOut, error) {
+	v, err := s.pool(in.Name)
+	return &poolOut{v}, err
+}
+
+func (s *Server) pool(name string) (types.MachinePool, error) {
+	var p *fleet.MachinePool
+	var members []*fleet.Machine
+	tasks := map[string]*fleet.Task{}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		p = st.MachinePool(name)
+		if p == nil {
+			return
+		}
+		members = membersByName(st, p)
+		for _, m := range members {
+			tasks[m.ID] = st.Task(m.TaskID)
+		}
+	})
+	if p == nil {
+		return types.MachinePool{}, fleet.NoPool(name)
+	}
+	v, present := types.MachinePool{Name: p.Name, Erase: p.Erase, LongestHours: int(p.Longest.Hours()), Machines: []types.PoolMachine{}}, s.Presenter()
+	for _, m := range members {
+		t := tasks[m.ID]
+		v.Machines = append(v.Machines, types.PoolMachine{ID: m.ID, Name: m.Name, PoolMember: *present.Member(m, t, present.Verdict(m, t))})
+	}
+	return v, nil
+}
+
+func membersByName(st *fleet.State, p *fleet.MachinePool) []*fleet.Machine {
+	members := st.Members(p)
+	slices.SortStableFunc(members, func(a, b *fleet.Machine) int { return compareNames(a.OwnName(), b.OwnName()) })
+	return members
+}
+
+func (s *Server) putPool(ctx context.Context, in *poolIn[types.PoolChange]) (_ *poolOut, err error) {
+	var p fleet.MachinePool
+	s.cfg.Cluster.View(func(st *fleet.State) { p, err = poolOf(st, in.Name, in.Body) })
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutMachinePool{Pool: p}); err != nil {
+		return nil, err
+	}
+	return s.getPool(ctx, &poolName{in.Name})
+}
+
+// poolOf returns a pool as it would be stored.
+func poolOf(st *fleet.State, name string, c types.PoolChange) (p fleet.MachinePool, err error) {
+	if c.LongestHours < 0 || c.LongestHours > int(fleet.MaxAllocation.Hours()) {
+		return p, fieldProblem("longest_hours", "the longest time of a pool is between one hour and ten years")
+	}
+	p = fleet.MachinePool{Name: name, Erase: cmp.Or(c.Erase, wire.EraseClear), Longest: time.Duration(c.LongestHours) * time.Hour}
+	p.Machines, err = memberIDs(st, name, c.Machines)
+	return p, cmp.Or(st.CheckLevel(fleet.LevelPlans, "use pools"), err)
+}
+
+// memberIDs returns the sorted ids of the machines that it finds, and an error if that is not all. The pool's members
+// answer to their own names, whatever their holders call them.
+func memberIDs(st *fleet.State, pool string, keys []string) (ids []string, first error) {
+	byOwnName := map[string]string{}
+	for _, m := range st.Members(cmp.Or(st.MachinePool(pool), &fleet.MachinePool{})) {
+		byOwnName[m.OwnName()] = m.ID
+	}
+	for _, key := range keys {
+		m, err := findMachine(st, cmp.Or(byOwnName[key], key))
+		if err == nil {
+			ids = append(ids, m.ID)
+		} else if first == nil {
+			first = fieldProblem("machines", err.Error())
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids), first
+}
+
+func (s *Server) deletePool(ctx context.Context, in *poolName) (*nothing, error) {
+	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteMachinePool{Name: in.Name})
+	return nil, err
+}
+
+func (s *Server) reviewPool(ctx context.Context, in *poolName) (*reviewOut, error) {
+	st := s.newDraft().state
+	p := st.MachinePool(in.Name)
+	if p == nil {
+		return nil, fleet.NoPool(in.Name)
+	}
+	v := types.Review{Erase: p.Erase, Machines: []types.ReviewRow{}}
+	var consents []*fleet.Consent
+	for _, m := range membersByName(st, p) {
+		isStuck := m.Membership.EraseTask != "" && st.OpenTask(m) == nil // more may be out of reach than was approved
+		if !m.NeedsPoolApproval() && !isStuck {
+			continue
+		}
+		t := st.DraftMember(m)
+		row := s.memberRow(st, m, t)
+		v.Machines = append(v.Machines, row)
+		if row.Problem == "" {
+			consents = append(consents, &t.Consent)
+		}
+	}
+	v.Warnings = takeCommonWarnings(v.Machines)
+	v.Second = s.second(ctx, st, max(len(consents), st.AwaitingSecond(p, s.cfg.Now())), consents...)
+	return &reviewOut{v}, nil
+}
+
+func (s *Server) memberRow(st *fleet.State, m *fleet.Machine, t *fleet.Task) types.ReviewRow {
+	draft := &draftRow{machine: m, task: t, err: st.CheckMember(m)}
+	if t.Problem != "" {
+		draft.err = errors.New(t.Problem)
+	}
+	row := s.reviewRow(st, draft)
+	row.HasData, row.Notes = draft.err == nil && st.IsErasedOnApproval(m), nil
+	if !row.HasData {
+		row.Start = nil
+	}
+	if m.Allocation() != nil {
+		row.Warnings = append(row.Warnings, "its holder keeps it, and can read all that is on these disks; to have them erased, return it first")
+	}
+	if !m.HasBMC() {
+		row.Warnings = append(row.Warnings, "it has no BMC, so somebody has to restart it each time that it is returned")
+	}
+	if doubt := view.UnverifiedText(m); doubt != "" {
+		row.Warnings = append(row.Warnings, doubt)
+	}
+	return row
+}
+
+func (s *Server) approvePool(ctx context.Context, in *poolIn[types.BatchApproval]) (*poolOut, error) {
+	plans, err := s.approvedPlans(in.Body)
+	if err != nil {
+		return nil, err
+	}
+	var shutdowns shutdownCount
+	for _, p := range plans {
+		m, _ := s.machine(p.MachineID) // the rule refuses one that is gone
+		if p.HasData && s.startOf(m, true).Change() == fleet.ChangeRestart {
+			shutdowns.add(m)
+		}
+	}
+	if err := s.checkShutdowns(shutdowns, in.Body.Shutdowns); err != nil {
+		return nil, err
+	}
+	if _, err := s.cfg.Cluster.Propose(ctx, fleet.ApprovePool{Name: in.Name, Plans: plans, Confirm: in.Body.Confirm, OverCap: in.Body.OverCap}); err != nil {
+		return nil, err
+	}
+	return s.getPool(ctx, &poolName{in.Name})
+}

@@ -1,0 +1,33 @@
+package types
+
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// PartChange is a line of a machine's history.
+type PartChange struct {
+	fleet.HardwareChange
+	Text string `json:"text"`
+}
+
+// MissingDisks is the body of POST /machines/{id}/accept-missing-disks.
+type MissingDisks struct {
+	Disks []wire.DiskID `json:"disks" maxItems:"100" doc:"From the machine's missing_disks"`
+}
+
+// DiskWhereabouts is the answer to GET /disks.
+type DiskWhereabouts struct {
+	Places []DiskStay `json:"places" doc:"The latest first"`
+}
+
+// DiskStay is a machine that has, or has had, a disk.
+type DiskStay struct {
+	MachineID string    `json:"machine_id"`
+	Name      string    `json:"name"`
+	Gone      bool      `json:"gone,omitempty"`
+	At        time.Time `json:"at" doc:"When the machine last reported it or, if it is gone, first reported without it"`
+	HadData   bool      `json:"had_data,omitempty"`
+}

@@ -1,0 +1,54 @@
+package types
+
+import (
+	"errors"
+	"net/netip"
+	"net/url"
+	"strconv"
+	"strings"
+)
+
+// Roll has a batch take a few machines at a time, in the order of its plans.
+type Roll struct {
+	AtATime         int    `json:"at_a_time" minimum:"1" maximum:"1000"`
+	Ready           string `json:"ready,omitempty" maxLength:"500" doc:"A port of each machine, or a URL with {address} or {name}, that has to answer before the next machines start. Only an admin can name another host than {address}"`
+	Drain           string `json:"drain,omitempty" maxLength:"64" doc:"A webhook with the event roll.drain, which has to agree before each machine is shut down"`
+	PatienceSeconds int    `json:"patience_seconds,omitempty" minimum:"0" maximum:"86400" doc:"How long each of those two may take; 900 if absent"`
+	WithinSeconds   int    `json:"within_seconds,omitempty" minimum:"0" maximum:"604800" doc:"How long the approval lasts. Send back what the review has said"`
+}
+
+// RollState is how far a rolling batch has come.
+type RollState struct {
+	AtATime int    `json:"at_a_time"`
+	Paused  bool   `json:"paused,omitempty" doc:"No further machine is shut down until somebody resumes"`
+	Failure string `json:"failure,omitempty" doc:"What has stopped it"`
+}
+
+// ReadyCheck is the Ready of a roll for one machine.
+type ReadyCheck struct {
+	URL       *url.URL // with the scheme tcp for a port
+	AtMachine bool
+}
+
+// ParseReady fills in a machine's name and address.
+func ParseReady(ready, name, address string) (ReadyCheck, error) {
+	unreadable := errors.New("give a port such as 22, or a URL such as http://{address}:8080/healthz")
+	ip, err := netip.ParseAddr(address)
+	if err != nil {
+		return ReadyCheck{}, err
+	}
+	port, err := strconv.ParseUint(ready, 10, 16)
+	if err == nil && port > 0 {
+		return ReadyCheck{&url.URL{Scheme: "tcp", Host: netip.AddrPortFrom(ip, uint16(port)).String()}, true}, nil
+	}
+	host := address
+	if ip.Is6() {
+		host = "[" + address + "]"
+	}
+	filled := strings.NewReplacer("{name}", url.PathEscape(name), "{address}", host).Replace(ready)
+	u, err := url.Parse(filled)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || strings.ContainsAny(filled, "{} ") {
+		return ReadyCheck{}, unreadable
+	}
+	return ReadyCheck{u, strings.HasPrefix(ready[len(u.Scheme):], "://{address}") && u.Hostname() == address}, nil
+}

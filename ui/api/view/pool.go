@@ -1,0 +1,100 @@
+package view
+
+import (
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// startWait is how long a returned machine may take to reach the agent before it needs a person.
+const startWait = time.Hour
+
+// Member is nil outside pools. t is the machine's open or last task, or nil.
+func (l Presenter) Member(m *fleet.Machine, t *fleet.Task, verdict types.InstallVerdict) *types.PoolMember {
+	in := m.Membership
+	if in == nil {
+		return nil
+	}
+	v := &types.PoolMember{Pool: in.Pool, Unapproved: m.NeedsPoolApproval(), Listed: in.State == fleet.PoolListed, Allocation: Allocation(in.Allocation)}
+	switch in.State {
+	case fleet.PoolHeld:
+		v.State = types.MemberHeld
+	case fleet.PoolReturning:
+		v.State, v.Problem = types.MemberReturning, l.returnProblem(m, t)
+	default:
+		v.State, v.Problem = types.MemberFree, whyUnavailable(m, t, verdict)
+		if v.Problem != "" {
+			v.State = types.MemberUnavailable
+		}
+	}
+	return v
+}
+
+// Allocation is the view of one, which may be nil.
+func Allocation(a *fleet.Allocation) *types.Allocation {
+	if a == nil {
+		return nil
+	}
+	return &types.Allocation{ID: a.ID, Holder: a.Holder, Purpose: a.Purpose, Since: a.Since, Until: a.Until, Ending: a.Warned}
+}
+
+// whyUnavailable adds to the rule's reasons those that only a node can see. Nobody is handed a bad machine.
+func whyUnavailable(m *fleet.Machine, t *fleet.Task, verdict types.InstallVerdict) string {
+	if err := m.CheckHandOut(t); err != nil {
+		return err.Error()
+	}
+	if verdict.Summary() != types.VerdictReady {
+		return verdict.Text
+	}
+	return ""
+}
+
+// returnProblem says why a returning machine will not come free by itself, or "".
+func (l Presenter) returnProblem(m *fleet.Machine, t *fleet.Task) string {
+	in := m.Membership
+	again := "; an admin can start it again: lpmos machine return " + m.Name
+	switch {
+	case t.IsErasing() && (m.IsOff() || l.Lost(m, t)):
+		return "it has gone silent during its erase; restart it, and the erase goes on"
+	case t.IsErasing():
+		return ""
+	case m.NeedsPoolApproval() || m.IsPutAside() || m.IDConflict != "":
+		return m.CheckHandOut(t).Error()
+	case in.EraseTask == "":
+		return ""
+	case t != nil && t.Status == wire.StatusCompleted && t.Spec.OnlyErases():
+		return "its certificate does not cover all that was approved; look at it with lpmos machine certificate " + m.Name + ", then run lpmos pool approve " + in.Pool
+	case t == nil || !t.Open():
+		return "its erase did not finish" + again
+	case t.Undecided():
+		return "its erase waits for an admin: lpmos task show " + t.ID
+	case t.NotStarted || m.Held != nil || l.Now.Sub(t.UpdatedAt) > startWait:
+		return "it has not started for its erase" + again
+	case !m.HasBMC() && m.NeedsNetboot(t):
+		return "it has no BMC, so somebody has to restart it for its erase"
+	}
+	return ""
+}
+
+// unsettled says what a person has to see to, though it stops no install, or "".
+func (l Presenter) unsettled(m *fleet.Machine, t *fleet.Task) string {
+	state := m.PoolState()
+	switch {
+	case len(m.MissingDisks) > 0:
+		var names []string
+		for _, id := range m.MissingDisks {
+			names = append(names, id.String())
+		}
+		return plain.Disks(names) + " left without an erase"
+	case state == "" || state == fleet.PoolListed || m.OutOfService != "":
+		return ""
+	case state == fleet.PoolReturning:
+		return l.returnProblem(m, t)
+	case m.NeedsPoolApproval() || state == fleet.PoolFree && m.HoldersData:
+		return m.CheckHandOut(t).Error()
+	}
+	return ""
+}
