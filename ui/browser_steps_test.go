@@ -33,6 +33,12 @@ func (r *rack) step(key string, a rackArgs) {
 	case m != nil && a.Step == "report":
 		r.netboot(m, a.Contents)
 		return
+	case m != nil && a.Step == "pull-disk":
+		opened := *m
+		opened.Inventory = new(*m.Inventory)
+		opened.Inventory.Disks = m.Inventory.Disks[:1]
+		r.netboot(&opened, wire.Contents{})
+		return
 	case m != nil && a.Step == "readings":
 		inv := *m.Inventory
 		inv.Version = wire.InventoryVersion

@@ -41,6 +41,7 @@ import (
 //go:embed static/network
 //go:embed static/overview
 //go:embed static/power
+//go:embed static/pools
 //go:embed static/presets
 //go:embed static/rack
 //go:embed static/review

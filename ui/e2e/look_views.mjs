@@ -57,6 +57,13 @@ const running = once(async () => {
   return node;
 });
 
+/** A pool that waits for its approval. pools.mjs takes pictures of one that is in use. */
+const pooled = once(async () => {
+  const node = await startNode({ machines: 3, phase: 'discovered' });
+  await node.api('pools/lab', { machines: ['m-1', 'm-2', 'm-3'], erase: 'clear' }, 'PUT');
+  return node;
+});
+
 const rows = 'tr[data-key]';
 const page = (at, ready = '#page .card', node = busy) => ({ node, at, ready });
 const selectAll = (p) => p.check('th.c-pick input');
@@ -94,6 +101,7 @@ export const views = {
   erase: dialog(page('#/m/m-31'), (p) => act(p, 'erase'), 'dialog .disk'),
   review: dialog(page('#/', rows, running), async (p) => { await selectAll(p); await actOnSelection(p, 'install'); }, 'dialog tbody tr'),
   batch: { ...page('#/overview', '[data-part=batches] a'), then: async (p) => { await p.click('[data-part=batches] a'); await p.waitForSelector('#page table'); } },
+  pools: page('#/pools', '#page table', pooled),
   images: page('#/images', '#catalog button'),
   presets: page('#/presets', '[data-preset]'),
   network: page('#/network', '#page table'),

@@ -5,11 +5,12 @@ import { Socket, Store } from './client/feed.js';
 import { Header } from './shell/header.js';
 import { listenForKeys } from './shell/keys.js';
 import { List } from './list/list.js';
+import { holds } from './list/row.js';
 import { announceNews } from './shell/news.js';
 import { Router } from './router.js';
 import { text } from './lib/text.js';
 
-const ranks = ['viewer', 'operator', 'admin'];
+const ranks = ['viewer', 'holder', 'operator', 'admin'];
 
 /** Actions that need more than a plain question. @type {Record<string, string>} */
 const dialogOf = { retry: 'batch/actions', scan: 'batch/actions', install: 'install/install', approve: 'install/install', create: 'install/install', erase: 'erase/erase', boot: 'machine/boot', resolve: 'machine/identity', settle: 'machine/identity' };
@@ -63,11 +64,18 @@ export class App {
     return this.cutOff ? text.noMajority : '';
   };
 
+  /** The same about installing, erasing or switching one machine. @param {any} machine */
+  whyNotUse = (machine) => {
+    const { who } = this.socket, pool = machine?.pool;
+    if (!pool || pool.only_listed) return this.why();
+    return this.why('holder') || (holds(who, pool) || who?.role === 'admin' ? '' : 'Only its holder or an admin can use this machine.');
+  };
+
   /** Every change opens a dialog that says what will happen. @param {string} action @param {import('./list/row.js').Row|null} row */
   act = (action, row) => {
     const module = action === 'approve' && row?.task.erase ? 'erase/erase' : dialogOf[action] ?? 'lib/dialogs';
     if (action === 'console') this.go(`#/console/${row?.machine.id}`);
-    else if (!this.why()) this.dialog(module, (m) => m.open(this, action, row));
+    else if (!this.why('holder')) this.dialog(module, (m) => m.open(this, action, row));
   };
 
   /** Loads a module and lets it open its dialog, unless one is open. @param {string} name @param {(module: any) => void} open */

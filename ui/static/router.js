@@ -10,6 +10,7 @@ const places = new Map([
   ['t', ['machine/machine', 'fleet', 'Task']],
   ['console', ['console/console', 'fleet', 'Console']],
   ['b', ['batch/batch', 'fleet', 'Batch']],
+  ['pools', ['pools/pools', 'pools', 'Pools']],
   ['images', ['images/images', 'images', 'Images']],
   ['presets', ['presets/presets', 'presets', 'Presets']],
   ['network', ['network/network', 'network', 'Network']],

@@ -9,6 +9,7 @@ import { h, keep, state, table } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { menu, rule } from '../lib/menu.js';
 import { pageHead } from '../lib/page.js';
+import { rollSteps } from './roll.js';
 import { timeCard } from './time.js';
 import { downloads } from '../install/sources.js';
 import { styles } from '../lib/styles.js';
@@ -108,13 +109,13 @@ export class Page {
 
   /** What moves the batch on, the most urgent first. @returns {import('../lib/menu.js').Item[]} */
   nextSteps() {
-    const { app, id } = this, why = app.why(), steps = [];
+    const { app, id } = this, why = app.why('holder'), steps = [];
     const failed = this.items.filter((item) => item.state === 'failed' && this.row(item)?.actions.includes('retry')).map((item) => item.machine_id);
     if (this.batch.actions.includes('approve')) {
       steps.push({ label: 'Review…', act: 'approve', why, run: () => app.dialog('batch/review', (/** @type {any} */ review) => review.open(app, { batch: id })) });
     }
     if (failed.length) steps.push({ label: `Retry ${machines(failed.length)}…`, hint: 'Run the failed tasks again', act: 'retry', why, run: () => run(app, 'retry', failed) });
-    return steps;
+    return [...steps, ...rollSteps({ id, actions: this.batch.actions }, why)];
   }
 
   paintMain() {
@@ -125,7 +126,7 @@ export class Page {
 
   /** @returns {import('../lib/menu.js').Items} */
   menuItems() {
-    const { id, batch: { actions, erase } } = this, why = this.app.why(), tasks = erase ? 'erases' : 'installs';
+    const { id, batch: { actions, erase } } = this, why = this.app.why('holder'), tasks = erase ? 'erases' : 'installs';
     const reject = () => ask('reject', {
       title: `Reject the ${tasks} that wait for an approval?`, button: 'Reject', says: 'Nothing is written. Their tasks stay and can be retried.', run: () => api.rejectBatch(id),
     });

@@ -5,6 +5,7 @@
 import { api } from '../client/api.js';
 import { capEnds, notYours, policyText } from '../review/approval.js';
 import { machines, showRefusals, someOf } from './actions.js';
+import { rollFields } from './roll.js';
 import { BatchSettings } from './settings.js';
 import { ReviewTable } from './table.js';
 import { diskCount, Ticks } from './ticks.js';
@@ -24,7 +25,7 @@ import { blank, plural, span, when } from '../lib/text.js';
 /**
  * @typedef {{machines?: string[], batch?: string, reinstall?: boolean, erase?: boolean}} Subject
  * @typedef {import('../review/layout.js').Layout & {machine_ids: string[]}} SharedLayout
- * @typedef {{image: string, erase?: string, preset?: string, machines: import('./ticks.js').ReviewRow[], warnings?: string[], settings?: import('../review/settings.js').Shown[],
+ * @typedef {{image: string, erase?: string, roll?: object, roll_text?: string, preset?: string, machines: import('./ticks.js').ReviewRow[], warnings?: string[], settings?: import('../review/settings.js').Shown[],
  *   storage_layouts?: SharedLayout[], second: {after: number, recent: number, text?: string, first?: string, refusal?: string, until?: string}}} Review
  */
 
@@ -63,6 +64,7 @@ class ReviewDialog {
     this.oldData.oninput = () => this.edited();
     this.oldDataField = field('old_data', 'Data disks', this.oldData);
     this.oldDataField.hidden = true;
+    this.roll = this.ids.length > 1 && !this.erase ? rollFields(() => this.edited()) : undefined;
     this.shown = h('div.split-shown', { id: 'shown' });
     this.layouts = h('div');
     this.second = h('div', { id: 'second', aria: { live: 'polite' } });
@@ -90,7 +92,7 @@ class ReviewDialog {
     this.dialog = show({
       title: this.title(), cancel: 'Close',
       body: split([this.second, this.warnings, this.wrong, this.refusal, this.table.el, this.layouts],
-        [this.erase?.el, this.reinstall && this.oldDataField, this.shown], { settingsFirst: true }),
+        [this.erase?.el, this.reinstall && this.oldDataField, this.roll?.el, this.shown], { settingsFirst: true }),
       buttons: [this.reject, h('div.review-count', null, this.prompt, this.typed), this.shutdownsField, this.go],
       closed: () => {
         this.follower.stop();
@@ -129,7 +131,7 @@ class ReviewDialog {
   /** @param {import('../install/settings_form.js').Preset[]} presets */
   addSettings(presets) {
     this.settings = new BatchSettings(this.app.store, this.ids, presets, { changed: () => this.edited(), failed: (e) => showError(this.dialog, this.wrong, e) });
-    this.shown.before(this.settings.main, this.settings.more);
+    (this.roll?.el ?? this.shown).before(this.settings.main, this.settings.more);
     const reinstall = () => open(this.app, { machines: this.ids, reinstall: true });
     if (this.ids.some((id) => this.app.store.machines.get(id)?.installed?.image)) this.settings.main.before(reinstallButton(reinstall));
   }
@@ -145,9 +147,9 @@ class ReviewDialog {
       const request = this.erase ? { settings: this.erase.read() } : this.reinstall ? { reinstall: true, settings: { old_data: this.oldData.value || undefined } } : this.settings?.request();
       const known = this.ids.filter((id) => this.app.store.machines.has(id));
       /** @type {Review} */
-      const review = await (this.batch ? api.reviewBatch(this.batch) : api.planBatch({ ...request, machines: known, restart: true }));
+      const review = await (this.batch ? api.reviewBatch(this.batch) : api.planBatch({ ...request, machines: known, roll: this.roll?.read(), restart: true }));
       if (edits !== this.edits || this.busy) return;
-      if (this.ticks.take(review.machines, edits !== this.answered)) this.clearNumbers();
+      if (this.ticks.take(review.machines, edits !== this.answered, Boolean(this.batch && review.roll))) this.clearNumbers();
       Object.assign(this, { review, request, answered: edits, failed: false });
       this.settings?.form.network.preview(review.machines.find((row) => row.network_config)?.network_config);
       showError(this.dialog, this.wrong);
@@ -170,7 +172,8 @@ class ReviewDialog {
     const about = this.batch && review && (review.machines.length ? does : 'Nothing in this batch waits for an approval.');
     const rows = this.ticks.rows(() => true), remarks = sharedRemarks(rows, review?.warnings ?? []);
     const reports = rows.filter((row) => row.start?.in_advance).map((row) => when(row.start?.reported_at));
-    keep(this.warnings, [about, reports, remarks], () => [about && h('p', null, about),
+    keep(this.warnings, [about, reports, remarks, review?.roll_text], () => [about && h('p', null, about),
+      review?.roll_text && h('p.note.info', null, review.roll_text),
       remarks.length > 0 && h(remarks.some((r) => r.warns) ? 'div.note' : 'div.note.info', null, remarks.map((r) => h('p', null, r.names && h('b', null, `${r.names}: `), r.text))),
       reports.length > 0 && h('p.soft', null, `Disks are shown as last reported, up to ${span(this.app.store.now() - Math.min(...reports))} ago. ${checkedAgain}`)]);
     const notes = commonNotes(review?.machines ?? []);
@@ -209,7 +212,7 @@ class ReviewDialog {
   paintFooter() {
     const { plans, confirm, shutdowns } = this.ticks.approval(), second = this.secondPerson();
     const withData = this.ticks.rows((line) => line.ticked).reduce((sum, row) => sum + disksWithData(row), 0);
-    const why = this.app.why() || (second?.barred ? 'Waiting for a second person.' : '');
+    const why = this.app.why('holder') || (second?.barred ? 'Waiting for a second person.' : '');
     const stale = this.failed || this.edits !== this.answered;
     const idle = plans.length ? 'Nothing is erased yet.' : 'No disk is ticked.';
     // Where both numbers are the same, it is typed once.
@@ -219,7 +222,7 @@ class ReviewDialog {
     keep(this.shutdownsPrompt, shutdowns, () => ['Type ', h('b', null, shutdowns), ` to shut down ${running}`]);
     this.shutdownsField.hidden = shutdowns < 2 || both || Boolean(why);
     this.reject.hidden = !this.app.store.batches.get(this.batch)?.actions?.includes('reject');
-    this.reject.disabled = Boolean(this.app.why()) || this.busy;
+    this.reject.disabled = Boolean(this.app.why('holder')) || this.busy;
     this.typed.hidden = !confirm || Boolean(second?.barred);
     this.table.el.setAttribute('aria-busy', String(stale));
     const onlyTasks = !confirm && plans.length > 0;
@@ -265,13 +268,13 @@ class ReviewDialog {
     const approval = { ...this.ticks.approval(), over_cap: lifted };
     const restart = this.ticks.rows((line) => line.ticked && allowsRestart(line.row.start)).length > 0 || undefined;
     /** @type {{id: string, machines?: import('./batch.js').Item[]}} */
-    const batch = await (this.batch ? api.approveBatch(this.batch, approval) : api.createBatch({ ...this.request, ...approval, restart }));
+    const batch = await (this.batch ? api.approveBatch(this.batch, approval) : api.createBatch({ ...this.request, ...approval, restart, roll: this.review?.roll }));
     this.dialog.close();
     this.app.clearSelection();
     this.app.go(`#/?q=${encodeURIComponent(`batch=${batch.id}`)}`);
     const sent = (batch.machines ?? []).filter((item) => this.ticks.lines.get(item.machine_id)?.ticked);
     showRefusals(sent.map(({ machine_id, name, state, reason }) => {
-      const stuck = state === 'waiting' && !waits && this.ticks.lines.get(machine_id)?.row.plan_hash;
+      const stuck = state === 'waiting' && !this.review?.roll && !waits && this.ticks.lines.get(machine_id)?.row.plan_hash;
       return { name, problem: stuck || state === 'left_out' ? reason : '' };
     }));
   }

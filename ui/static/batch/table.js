@@ -5,6 +5,7 @@ import { canTick, hasConcern, isSafe } from './ticks.js';
 import { h, keep } from '../lib/html.js';
 import { withCommand } from '../lib/prepare_command.js';
 import { diskDetails, erasedLines, kindOf, lossLabel } from '../review/details.js';
+import { heldText } from '../pools/words.js';
 import { remarksOf, said, sortRemarks } from '../review/remarks.js';
 import { bytes, diskID, plural } from '../lib/text.js';
 
@@ -65,7 +66,7 @@ export class ReviewTable {
       tr.className = row.problem ? 'has-problem' : row.has_data && !isRoutine(row) ? 'has-data' : '';
       const focused = [box, fold].find((el) => el === document.activeElement);
       keep(tr, [{ ...row, plan_hash: Boolean(row.plan_hash), network_config: '' }, Boolean(changed), open, remarks, differs],
-        () => [nameCell(row, box, changed), lineCells(row, differs, fold), underLine(row, remarks, open, this.now())]);
+        () => [nameCell(row, box, changed), lineCells(row, differs, fold), holderLine(row, this.now()), underLine(row, remarks, open, this.now())]);
       focused?.focus({ preventScroll: true });
     }
     this.#sizeColumns(rows);
@@ -156,6 +157,9 @@ function nameCell(row, box, changed) {
   return h('td', null, h('label.check', null, box, h('span', null, h('b', null, row.name),
     renamed(row) && h('span.soft', null, ` → ${row.hostname}`), changed && h('b.warn', null, ' changed'), hasConcern(row) && h('b.warn', { title: row.concerns?.join('; ') }, ' not advised'))));
 }
+
+/** @param {ReviewRow} row @param {number} now */
+const holderLine = (row, now) => row.allocation && h('td.review-under', null, heldText(row.allocation, now));
 
 /** @param {ReviewRow} row @param {boolean} differs from most machines in its disks @param {HTMLElement} fold */
 function lineCells(row, differs, fold) {

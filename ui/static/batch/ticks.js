@@ -5,7 +5,7 @@
 import { shownPower } from '../review/start.js';
 
 /**
- * @typedef {{machine_id: string, name: string, hostname: string, task_id?: string, plan_hash?: string, settings_hash?: string, problem?: string,
+ * @typedef {{machine_id: string, name: string, allocation?: import('../pools/words.js').Allocation, hostname: string, task_id?: string, plan_hash?: string, settings_hash?: string, problem?: string,
  *   erase?: import('../lib/text.js').Disk, contents?: string, has_data: boolean, old_system?: import('../lib/text.js').Disk[], other_data?: import('../lib/text.js').Disk[], restart?: boolean, warnings?: string[], start?: import('../review/start.js').Start,
  *   disks?: number, used?: Used[], emptied?: Emptied[], erasure?: {method: string, not_reached?: string[]}, notes?: string[], relabel?: {id: string, size_bytes: number}[],
  *   untouched?: {id: string, model: string, size_bytes: number, contents_text: string, kept_as?: string}[], network_config?: string,
@@ -47,14 +47,15 @@ export class Ticks {
    * Takes the node's newest answer.
    * @param {ReviewRow[]} rows
    * @param {boolean} asked whether it answers new settings of the reader's, as the first one does
+   * @param {boolean} [ordered] whether the rows have their order already, as in a roll
    * @returns {boolean} whether any plan differs
    */
-  take(rows, asked) {
+  take(rows, asked, ordered) {
     const here = new Set(rows.map((row) => row.machine_id));
     const gone = [...this.lines.values()].filter(({ row }) => !here.has(row.machine_id))
       .map(({ row: { machine_id, name } }) => ({ machine_id, name, hostname: '', has_data: false, problem: 'it no longer waits for this approval' }));
     let differs = false;
-    for (const row of /** @type {ReviewRow[]} */ ([...rows, ...gone]).sort((a, b) => urgency(a) - urgency(b))) {
+    for (const row of /** @type {ReviewRow[]} */ ([...rows, ...gone]).sort((a, b) => (ordered ? 0 : urgency(a) - urgency(b)))) {
       const old = this.lines.get(row.machine_id);
       const line = { ticked: false, ...old, row };
       this.lines.set(row.machine_id, line);

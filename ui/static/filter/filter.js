@@ -8,6 +8,7 @@ const opaque = 4;
 export const none = {};
 const states = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'erased', 'failed', 'lost'];
 const storageStates = ['degraded', 'rebuilding', 'unreported'];
+const poolStates = ['free', 'held', 'returning'];
 /** A task speaks for a machine that has not been seen. @type {(m: any, t: any) => any} */
 const either = (m, t) => m === none ? t : m;
 /** @param {any} m */
@@ -38,9 +39,9 @@ export const fields = {
   region: { whole: true, values: (m, t) => [either(m, t).region_id] },
   needs: { whole: true, choices: ['you'], values: (m, t) => [needsYou(either(m, t)) && 'you'] },
   is: {
-    bare: opaque, whole: true, choices: ['stalled', 'protected', 'out-of-service', 'unseen', ...storageStates],
+    bare: opaque, whole: true, choices: ['stalled', 'protected', 'out-of-service', 'unseen', ...storageStates, ...poolStates],
     values: (m, t) => [either(m, t).stall && 'stalled', m.protected && 'protected', m.out_of_service && 'out-of-service', m.unseen_since && 'unseen',
-      storageStates.includes(m.storage?.state) && m.storage.state],
+      storageStates.includes(m.storage?.state) && m.storage.state, poolStates.includes(m.pool?.state) && m.pool.state],
   },
 };
 
@@ -57,7 +58,7 @@ function disks(m) {
 /** @typedef {{kind: string, count: number, size: number}} Parts */
 /** @typedef {{count: number, maker?: string, id: string}} GPUs */
 /** @typedef {{memory_bytes: number, cores: number, arch?: string, gpus?: GPUs[], parts?: Parts[], switches?: string[], ports?: string[]}} Hardware */
-/** @typedef {{health?: string, hardware?: Hardware}} Machine */
+/** @typedef {{health?: string, hardware?: Hardware, pool?: any}} Machine */
 /** @typedef {{units: Record<string, number>, tolerance: number}} Scale */
 
 /** @type {Record<string, {values: (m: Machine) => string[], whole: boolean, noLabel: boolean, choices?: string[]}>} */
@@ -67,6 +68,8 @@ export const hardwareFields = {
   port: { noLabel: true, whole: true, values: (m) => m.hardware?.ports ?? [] },
   gpu: { noLabel: true, whole: true, values: (m) => (m.hardware?.gpus ?? []).flatMap((g) => [g.maker ?? '', g.id]) },
   arch: { noLabel: true, whole: true, choices: ['amd64', 'arm64'], values: (m) => [m.hardware?.arch ?? ''] },
+  pool: { noLabel: true, whole: true, values: (m) => [m.pool?.pool ?? ''] },
+  holder: { noLabel: true, whole: true, values: (m) => [m.pool?.state === 'held' ? m.pool.allocation.holder.name : ''] },
 };
 
 /** @type {Scale} */

@@ -13,6 +13,7 @@ import { h, keep } from '../lib/html.js';
 import { allowsRestart, powerConsent, startLabel, startNote } from '../review/start.js';
 import { drawLayout } from '../review/layout.js';
 import { withCommand } from '../lib/prepare_command.js';
+import { heldText } from '../pools/words.js';
 import { askForImage, split } from '../review/split.js';
 import { SettingsForm } from './settings_form.js';
 import { reinstallButton, settingsFacts } from '../review/settings.js';
@@ -74,7 +75,8 @@ export class InstallDialog {
     app.socket.addEventListener('link', this.onframe);
     this.dialog = show({
       title: this.title(row?.name), cancel: 'Close', buttons: [action === 'approve' ? null : this.later, this.go].filter(Boolean),
-      body: split([this.target, this.notice, this.place, this.proof.element, this.wrong], [this.form, this.shown]),
+      body: split([this.target, machine?.pool?.state === 'held' && h('p.note.info', null, `${heldText(machine.pool.allocation, app.store.now())}.`),
+        this.notice, this.place, this.proof.element, this.wrong], [this.form, this.shown]),
       closed: () => {
         app.store.removeEventListener('frame', this.onframe);
         app.socket.removeEventListener('link', this.onframe);
@@ -307,7 +309,7 @@ export class InstallDialog {
   }
 
   buttons() {
-    const why = this.app.why() || this.moved || this.barred;
+    const why = this.app.why('holder') || this.moved || this.barred;
     const p = this.plan, first = this.offer.second?.after === 0 && !this.offer.second.first && !this.second.isLifted(this.offer.second);
     this.go.hidden = !p;
     const disks = p && (p.also_erase ? plural(erasedDisks(p).length, 'disk', 'disks') : diskName(p.erase));

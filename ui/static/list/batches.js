@@ -78,7 +78,7 @@ function line(app, id) {
     const share = Math.min(1, Math.max(written, b.up, b.erased ?? 0) / Math.max(1, b.total - b.failed));
     setAttrs(track, { 'aria-valuenow': String(Math.round(share * 100)) }).hidden = b.state === 'done' || b.waiting === b.total;
     fill.style.transform = `scaleX(${share})`;
-    review.hidden = !b.actions?.includes('approve') || Boolean(app.why() || secondBar(b.first_by, app.socket.who));
+    review.hidden = !b.actions?.includes('approve') || Boolean(app.why('holder') || secondBar(b.first_by, app.socket.who));
   };
   return { li, update };
 }

@@ -1,7 +1,7 @@
 // The columns of the machine list: header, cell and sort order. list/widths.js decides which are shown, and how wide.
 
 import { h, keep } from '../lib/html.js';
-import { memory, rate, secondBar, span, text } from '../lib/text.js';
+import { memory, rate, secondBar, span, stamp, text } from '../lib/text.js';
 
 /** @typedef {import('./row.js').Row} Row */
 /**
@@ -45,6 +45,7 @@ const columns = [
   { id: 'name', title: 'Machine', always: true, least: 90, ...value((r) => r.name), cell: nameCell },
   { id: 'state', title: 'State', always: true, least: 98, cell: stateCell, order: urgency },
   { id: 'doing', title: 'Status', always: true, least: 200, live: true, cell: statusCell },
+  { id: 'holder', title: 'Holder', ...value(holder) },
   { id: 'image', title: 'Image', ...value((r) => r.image) },
   { id: 'ip', title: 'Address', classes: 'soft code', ...value((r) => r.ip) },
   { id: 'power', title: 'Power', classes: 'soft', ...value((r) => r.machine?.power?.state ?? '') },
@@ -70,6 +71,13 @@ export const findColumn = (id) => allColumns([id.replace('label:', '')]).find((c
 export function hardware(row) {
   const s = row.machine?.summary ?? {}, disks = s.disks?.length;
   return [s.threads && `${s.cores || s.threads} c`, memory(s.memory_bytes), disks && `${disks} ${disks > 1 ? 'disks' : 'disk'}`].filter(Boolean).join(' · ');
+}
+
+/** @param {Row} row */
+function holder(row) {
+  const { pool, state, allocation: a } = row.machine?.pool ?? {};
+  if (state !== 'held') return pool ? `${state} in ${pool}` : '';
+  return `${a.holder.name}: ${a.purpose.replace(/(?<=^.{30}).+/u, '…')}${a.until ? `, until ${stamp(a.until, Date.now())}` : ''}`;
 }
 
 /** Only what needs a person can have a long label. Two letters stand for the button's padding. @param {Row} row */

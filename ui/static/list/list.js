@@ -196,7 +196,9 @@ export class List {
   #whyEmpty() {
     const { store } = this.app, query = this.look.q, reason = h('p', { id: 'why-empty' });
     if (!store.coming) import('../filter/explain.js').then(({ explain }) => setText(reason, explain(query, store.rows.values())), () => {});
-    return reason;
+    const disk = h('p');
+    import('./lost_disk.js').then(({ showWhereDiskWas }) => showWhereDiskWas(disk, query, store.now())).catch(() => {});
+    return [reason, disk];
   }
 }
 

@@ -93,7 +93,7 @@ export class Row {
   /** The obvious next action. Installing over a system, or against the node's verdict, is never that. */
   get button() {
     const action = primary.find((a) => this.actions.includes(a) && (a !== 'scan' || this.group === 'needs')) ?? '';
-    if (action && this.phase !== 'installed' && !(action === 'install' && (this.machine?.installed || this.machine?.verdict))) return action;
+    if (action && this.phase !== 'installed' && !(action === 'install' && (this.machine?.installed || this.machine?.verdict || (this.machine?.pool && !this.machine.pool.only_listed)))) return action;
     return this.stall && this.actions.includes('console') ? 'console' : '';
   }
 
@@ -128,7 +128,7 @@ export class Row {
 
   #unsaidConcerns() {
     /** @type {string[]} */
-    const concerns = this.bad ? this.machine.verdict.concerns : [];
+    const concerns = this.bad ? [...this.machine.verdict.concerns ?? [], this.machine.verdict.unsettled ?? ''] : [];
     return concerns.filter((concern) => !this.says.includes(concern) && !this.machine.storage?.text?.includes(concern));
   }
 
@@ -146,4 +146,10 @@ export class Row {
     const value = this.machine?.labels?.[key];
     return typeof value === 'string' ? value : ''; // "constructor" is a valid key
   }
+}
+
+/** Whether the user holds a member of a pool. @param {any} who @param {any} member @returns {boolean} */
+export function holds(who, member) {
+  const holder = member?.state === 'held' && member.allocation.holder;
+  return Boolean(holder && who?.holders?.some((/** @type {any} */ own) => own.user_id === holder.user_id && (own.user_id || own.name === holder.name)));
 }

@@ -76,13 +76,13 @@ export class SelectionBar {
     return actions.map((item) => {
       const { act, role } = item;
       if (!act) return item;
-      return allowed.has(act) && { ...item, why: why(role), run: () => selection.run(act) };
+      return allowed.has(act) && { ...item, why: why(/^(power_|retry|scan|cancel|erase)/.test(act) ? 'holder' : role), run: () => selection.run(act) };
     });
   }
 
   paint() {
     const { list, store, why } = this.app, { selection } = list;
-    const state = selection.version + why();
+    const state = selection.version + why('holder');
     if (state === this.#painted) return;
     this.#painted = state;
     $('selection').hidden = !selection.size;
@@ -91,10 +91,10 @@ export class SelectionBar {
     const shown = selection.shown().length, hidden = selection.size - shown;
     const matching = list.lines.rows.filter((r) => r.machine).length;
     setText(this.count, `${shown.toLocaleString('en')} selected`);
-    setText(this.remark, `${hidden ? ` · ${hidden.toLocaleString('en')} more hidden by the filter and left out.` : ''} ${why()}`);
+    setText(this.remark, `${hidden ? ` · ${hidden.toLocaleString('en')} more hidden by the filter and left out.` : ''} ${why('holder')}`);
     setText(this.all, `Select all ${matching.toLocaleString('en')}${list.look.q ? ' that match' : ''}`);
     this.all.hidden = shown === matching || store.coming > 0;
     this.install.hidden = this.more.hidden = shown === 0;
-    this.install.disabled = Boolean(why());
+    this.install.disabled = Boolean(why('holder'));
   }
 }

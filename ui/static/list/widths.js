@@ -98,7 +98,7 @@ export class Widths {
   /** @param {Column[]} all @param {string[]} keys of labels @param {number} room @param {string} sorted */
   #affordable(all, keys, room, sorted) {
     const labels = keys.filter((key) => key !== 'height').map((key) => `label:${key}`);
-    const wanted = [sorted, 'image', 'ip', ...labels.slice(0, 2), 'hw'];
+    const wanted = [sorted, 'holder', 'image', 'ip', ...labels.slice(0, 2), 'hw'];
     const spare = ['serial', ...labels.slice(2, 4), 'seen', 'mac'];
     const taken = all.filter((c) => c.always);
     for (const id of [...wanted, ...spare]) {

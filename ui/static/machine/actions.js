@@ -31,6 +31,8 @@ const words = {
   forget: ['Forget machine…', 'Remove its record, and leave its disks alone'],
   erase: ['Erase disks…', 'Empty its disks, and get a certificate'],
 };
+/** What only its holder or an admin does with a machine of a pool. */
+const uses = /^(install|reinstall|erase|approve|reject|cancel|retry|scan|power_.*|identify|console|extend|return)$/;
 const risky = ['erase', 'delete', 'forget'];
 
 /** @type {Record<string, ['on'|'off'|'cycle', string, string]>} */
@@ -43,7 +45,7 @@ const switches = {
 // A "-" is a line between groups.
 const powerMenu = ['power_on', 'power_off', 'power_cycle', '-', 'boot', 'cancel_boot', 'end_every_boot', '-', 'identify', 'power_status', 'set_up_power'];
 const moreMenu = ['release', 'resolve', 'settle', 'approve', 'retry', 'scan', 'install', 'reinstall', '-', 'reject', 'cancel', 'delete', '-',
-  'edit', 'recording', 'service', 'protect', 'unprotect', '-', 'erase', 'forget'];
+  'edit', 'recording', 'service', 'protect', 'unprotect', '-', 'extend', 'return', 'erase', 'forget'];
 
 export class Actions {
   #main = h('span.main-action');
@@ -93,7 +95,7 @@ export class Actions {
     const { row } = this.page;
     const item = row && (this.#offered(name) || (row.machine && (this.#ofRecord(name) || this.#ofPower(name) || this.#ofBMC(name))));
     if (!item) return null;
-    return { ...item, act: name, why: this.app.why() || item.why };
+    return { ...item, act: name, why: (uses.test(name) ? this.app.whyNotUse(row.machine) : this.app.why()) || item.why };
   }
 
   /** @param {string} name @returns {Item|false} */
@@ -118,6 +120,13 @@ export class Actions {
         return row.actions.includes('install') && Boolean(full?.installed_with || full?.preset) && {
           label: 'Reinstall…', hint: 'With its earlier settings, or its own preset',
           run: () => app.dialog('batch/review', (/** @type {any} */ m) => m.open(app, { machines: [machine.id], reinstall: true })),
+        };
+      case 'extend':
+        return machine.pool?.state === 'held' && { label: 'Extend…', hint: 'Keep it for longer', run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.extend(machine)) };
+      case 'return':
+        return Boolean(machine.pool) && !machine.pool.only_listed && {
+          label: 'Return…', hint: 'Have its pool erase it, and hand it out again', risky: true,
+          run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.handBack({ ...machine, ...machine.pool })),
         };
       case 'service':
         if (machine.out_of_service) return { label: 'Put back in service…', hint: 'Allow installs again', run: () => app.dialog('list/service', (/** @type {any} */ m) => m.putBack(app, [machine.id])) };

@@ -16,6 +16,7 @@ import { headline, situation, strip } from './head.js';
 import { notes } from './notes.js';
 import { Progress } from './progress.js';
 import { detailsCard, earlierTasks, rawData, taskCard, taskLog } from './summary.js';
+import { historyCard } from './history.js';
 import { addressingCard, hardwareCard, memoryCard, networkCard } from './hardware.js';
 import { healthCard } from './health.js';
 import { PowerCards } from './power.js';
@@ -60,7 +61,7 @@ export class Page {
     const panels = {
       summary: [h('div.two', null, part('task'), part('record')), this.certificates.el],
       disks: [part('layout'), part('disks')],
-      hardware: [h('div.two', null, part('hardware'), h('div.stack', null, part('health', 'div.health'), part('memory'))), part('noHardware')],
+      hardware: [h('div.two', null, part('hardware'), h('div.stack', null, part('health', 'div.health'), part('changes'), part('memory'))), part('noHardware')],
       network: [part('nics'), part('addressing')],
       power: this.power.el,
       timeline: [part('timeline'), this.log],
@@ -137,7 +138,7 @@ export class Page {
     this.show('strip', [row.ip, row.mac, row.machine?.power, m && [m.login, m.installed, m.erased, m.unfinished, m.every_boot, m.summary, m.assigned], t?.came_up, t?.image], () => strip(this, now));
     this.show('notes', [row.stall, row.phase, row.machine?.power, row.machine?.approved_install, row.actions, row.says === t?.problem, this.problem, this.bmc, this.app.why(),
       m && [m.unfinished, m.next_boot, m.every_boot, m.not_booted, m.held, m.troubles, m.out_of_service, m.unseen_since, m.checkup?.result, m.checkup?.cells.findings, m.storage,
-        m.fast_boot_text, m.hung_model],
+        m.fast_boot_text, m.hung_model, m.pool, m.missing_disks],
       t && [t.error, t.held, t.review, t.first_word, t.second, t.problem, t.status, t.plan_hash]], () => notes(this, now));
     this.progress.paint(row, t, now);
     this.erase.paint(t);
@@ -169,6 +170,7 @@ export class Page {
       return card({ title: 'Disks' }, inv.disks?.length ? disks(m, dies) : h('p.soft', null, 'The agent found no disk.'));
     });
     this.show('hardware', [m?.reported_at, m?.ids], () => inv && hardwareCard(m, now));
+    this.show('changes', [Boolean(inv), m?.history], () => inv && historyCard(m.history, now));
     this.show('noHardware', Boolean(inv), () => !inv && notReported('processors and memory'));
     this.show('health', [m?.checkup, why], () => m?.checkup && healthCard(this.app, m.checkup));
     this.show('memory', m?.memory_modules, () => m?.memory_modules?.length && memoryCard(m.memory_modules));

@@ -7,6 +7,8 @@ import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
 import { linked, manual } from '../lib/manual.js';
 import { healthNote } from './health.js';
+import { missingNote } from './history.js';
+import { heldText } from '../pools/words.js';
 import { storageNote } from './storage.js';
 import { withCommand } from '../lib/prepare_command.js';
 import { diskName, localTimes, plural, stamp, text } from '../lib/text.js';
@@ -26,8 +28,8 @@ export function advise(page, advice) {
 
 /** @param {Page} page @param {number} now */
 export function notes(page, now) {
-  const why = page.app.why();
-  return [page.problem && h('p.note.bad', null, page.problem), faults(page, now), taskNotes(page, now), machineNotes(page, now), why && h('p.soft', null, why)];
+  const why = page.app.whyNotUse(page.row.machine);
+  return [page.problem && h('p.note.bad', null, page.problem), faults(page, now), poolNote(page, now), taskNotes(page, now), machineNotes(page, now), why && h('p.soft', null, why)];
 }
 
 /** @param {Page} page @param {number} now */
@@ -37,6 +39,7 @@ function faults(page, now) {
     power?.problem && h('div.note.bad.power-problem', { role: 'alert' }, h('p', null, h('b', null, power.problem)),
       power.hint && h('p', null, h('b', null, `${text.whatToDo}: `), advise(page, power.hint)),
       h('p.soft', null, manual('power#when-it-fails'))),
+    m?.missing_disks && missingNote(app, m),
     m?.storage && storageNote(app, m),
     m?.checkup && healthNote(m.checkup, page.href('hardware'), m.storage?.text),
     row.stall && stallNote({ ...row.stall, hint: advise(page, row.stall.hint) }, now, consoleLink(app, row.machine)),
@@ -45,6 +48,15 @@ function faults(page, now) {
     held && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'Held: '), `${held.reason}.`),
       h('p', null, `It has been waiting since ${stamp(held.since, now)}, as its screen shows. Check its console, then release it.`)),
   ];
+}
+
+/** @param {Page} page @param {number} now */
+function poolNote({ full: m, actions }, now) {
+  if (!m?.pool) return null;
+  const { pool, state, problem, allocation } = m.pool, held = state === 'held';
+  const says = held ? heldText(allocation, now) : [sentence(state), problem].filter(Boolean).join(': ');
+  return h(problem || (held && allocation.ending) ? 'p.note' : 'p.note.info', null, h('a', { href: '#/pools' }, `Pool ${pool}`), `. ${says}. `,
+    actions.button('extend', { small: true }), ' ', (held || problem) && actions.button('return', { small: true }));
 }
 
 /** @param {Page} page */

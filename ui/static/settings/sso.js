@@ -72,7 +72,7 @@ function providerCard(view) {
 
 /** @param {any} sso */
 function rolesCard(sso) {
-  const rows = ['admin', 'operator', 'viewer'].map((role) => {
+  const rows = ['admin', 'operator', 'holder', 'viewer'].map((role) => {
     const groups = sso[`${role}_groups`] ?? [];
     return [named(roles[role].label), groups.length > 0 ? groups.map((/** @type {string} */ group) => h('p', null, group)) : h('span.soft', null, 'nobody')];
   });

@@ -17,7 +17,7 @@ export function editProvider(sso, done) {
   const client = textInput({ value: sso.client_id, required: true, maxLength: 512 });
   const secret = textInput({ type: 'password', autocomplete: 'new-password', maxLength: 4096 });
   const noSecret = h('input', { type: 'checkbox' }), consent = h('input', { type: 'checkbox', checked: Boolean(sso.ask_consent) });
-  const [admins, operators, viewers] = [sso.admin_groups, sso.operator_groups, sso.viewer_groups].map((groups) => textArea((groups ?? []).join('\n'), 2));
+  const [admins, operators, holders, viewers] = [sso.admin_groups, sso.operator_groups, sso.holder_groups, sso.viewer_groups].map((groups) => textArea((groups ?? []).join('\n'), 2));
   const claim = textInput({ value: sso.groups_claim ?? 'groups', required: true, maxLength: 512 });
   const minutes = textInput({ type: 'number', required: true, min: 1, max: 720, value: sso.access_minutes ?? 60 });
   const scopes = textInput({ value: (sso.scopes ?? []).join(' ') }), ca = textArea(sso.ca ?? '', 3);
@@ -28,7 +28,7 @@ export function editProvider(sso, done) {
       field('issuer', 'Issuer', issuer, 'Exactly as the provider names itself.'),
       h('div.profile-parts', null, field('client_id', 'Client ID', client), field('client_secret', 'Client secret', secret, secretHint)),
       h('div.role-groups', null, field('admin_groups', 'Groups of admins', admins, 'One on each line.'),
-        field('operator_groups', 'Groups of operators', operators), field('viewer_groups', 'Groups of viewers', viewers)),
+        field('operator_groups', 'Groups of operators', operators), field('holder_groups', 'Groups of holders', holders), field('viewer_groups', 'Groups of viewers', viewers)),
       h('div.profile-parts', null, field('groups_claim', 'Claim with the groups', claim),
         field('access_minutes', 'Access lasts (minutes)', minutes, 'After the provider last confirmed a person.')),
       h('details', null, h('summary', null, 'Certificate authority, scopes and consent'), h('div.inside-more', null,
@@ -39,7 +39,7 @@ export function editProvider(sso, done) {
     ],
     save: () => call('PUT', '/sso', {
       issuer: issuer.value.trim(), client_id: client.value.trim(), client_secret: noSecret.checked ? '' : secret.value.trim() || undefined,
-      admin_groups: linesOf(admins), operator_groups: linesOf(operators), viewer_groups: linesOf(viewers), groups_claim: claim.value.trim(),
+      admin_groups: linesOf(admins), operator_groups: linesOf(operators), holder_groups: linesOf(holders), viewer_groups: linesOf(viewers), groups_claim: claim.value.trim(),
       access_minutes: minutes.valueAsNumber, ca: ca.value.trim(), scopes: scopes.value.split(/[\s,]+/).filter(Boolean), ask_consent: consent.checked,
     }),
   });

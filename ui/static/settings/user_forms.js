@@ -10,6 +10,7 @@ import { openForm, option } from './parts.js';
 /** @type {Record<string, {label: string, may: string}>} */
 export const roles = {
   viewer: { label: 'Viewer', may: 'Sees machines, images, the cluster and the audit, and changes nothing.' },
+  holder: { label: 'Holder', may: 'Takes machines from pools, and installs, erases and switches only those.' },
   operator: { label: 'Operator', may: 'Installs, erases and switches machines, and keeps their records and presets.' },
   admin: { label: 'Admin', may: 'Does everything, including images, BMCs, nodes, users and the policy.' },
 };

@@ -71,7 +71,7 @@ function userItems(view, user) {
   const disable = () => ask('settings', { title: `Disable ${user.name}?`, button: 'Disable', danger: true, says: stop, done, run: () => api.changeUser(user.id, { disabled: true }) });
   const remove = () => ask('settings', { title: `Remove ${user.name}?`, button: 'Remove', danger: true, says: [stop, afterwards], done, run: () => api.removeUser(user.id) });
   return [
-    { label: 'Change role…', hint: 'Viewer, operator or admin', why, run: () => changeRole(user, done) },
+    { label: 'Change role…', hint: 'Viewer, holder, operator or admin', why, run: () => changeRole(user, done) },
     { label: 'Set password…', hint: 'For one that was forgotten', why, run: () => setPassword(user, done) },
     ...(!user.sso && (others.length > 0 || user.tied_to) ? [tie] : []),
     rule,

@@ -1,5 +1,6 @@
 // What every page has: the bar at the top, the banner, and the tab's title and icon.
 
+import { holds } from '../list/row.js';
 import { $, setAttrs, setText } from '../list/columns.js';
 import { h, keep } from '../lib/html.js';
 import { clock, text } from '../lib/text.js';
@@ -7,6 +8,8 @@ import { clock, text } from '../lib/text.js';
 const themes = ['', 'light', 'dark'];
 
 export class Header {
+  /** Warns of the user's machines whose time is about to end. */
+  #ending = '';
   #warning = { says: '', until: 0 };
   #icon = '';
   #wasLive = false;
@@ -72,6 +75,8 @@ export class Header {
     $('link').title = socket.link === 'offline' ? text.offlineNow : `${socket.node} ${socket.version}`.trim();
     $('now').hidden = wait <= 0;
     setText($('who-name'), socket.who?.name ?? '');
+    const ending = [...store.machines.values()].filter((m) => m.pool?.allocation?.ending && holds(socket.who, m.pool)).map((m) => m.name);
+    this.#ending = ending.length ? `Your time is nearly up, so LPMOS will soon erase ${ending.slice(0, 5).join(', ')}${ending.length > 5 ? ' and more' : ''}.` : '';
     $('who').hidden = !socket.who;
     for (const id of ['new-task', 'import', 'add']) Object.assign($(id), { disabled: Boolean(why()), title: why() });
   }
@@ -87,11 +92,12 @@ export class Header {
       if (c.quorum || c.problem) lines.push(...c.problems ?? [c.problem]);
       lines.push(cutOff && text.heardAt(clock(c.heard_at)), ...c.alarms ?? []);
     }
+    lines.push(this.#ending);
     const says = lines.filter(Boolean).join('\n'), unserved = socket.live && this.app.servesNothing;
     document.body.classList.toggle('old', socket.live && cutOff);
     $('banner').toggleAttribute('hidden', !says && !unserved);
     const page = socket.live && (c?.problem ? '/manual/doctor#cluster' : c?.alarms?.length > 0 && '/manual/doctor#alarms');
-    keep($('banner'), [says, others, unserved], () => [says, says && page && h('a', { href: page, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
+    keep($('banner'), [says, others, unserved], () => [says, this.#ending && h('a', { href: '#/pools' }, 'Extend'), says && page && h('a', { href: page, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
       unserved && h('p', null, h('b', null, 'No network is served,'), ' so no machine can boot from LPMOS.', h('a', { href: '#/network' }, 'Serve a network'))]);
   }
 

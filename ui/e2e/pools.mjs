@@ -1,0 +1,101 @@
+// An admin makes a pool, and a holder takes two machines, rolls them, is warned, extends and returns.
+// appliance/e2e/journey/pool_test.go runs it against a real node with three simulated machines:
+//
+//   node pools.mjs SCREENSHOT_DIR ADMINS_LINK HOLDERS_LINK
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { launch } from './browser.mjs';
+
+/** @typedef {import('playwright-core').Page} Page */
+
+const [shots, adminsLink, holdersLink] = process.argv.slice(2);
+const axe = await readFile(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+const browser = await launch();
+/** @type {string[]} */
+const faults = [];
+
+/** @param {string} link */
+async function signIn(link) {
+  const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
+  page.setDefaultTimeout(90_000);
+  page.on('pageerror', (e) => faults.push(String(e)));
+  await page.goto(link);
+  await page.waitForSelector('body[data-link=live]', { state: 'attached' });
+  await page.click('.places [data-place=pools]');
+  return page;
+}
+
+/** @param {Page} page @param {string|RegExp} name */
+const press = (page, name) => page.getByRole('button', { name, exact: true }).click();
+/** @param {Page} page @param {string|RegExp} text */
+const sees = (page, text) => page.getByText(text).locator('visible=true').first().waitFor();
+/** @param {Page} page @param {string} field @param {string} text */
+const fill = (page, field, text) => page.fill(`dialog [data-field="${field}"] input`, text);
+
+/** @param {Page} page @param {string} name */
+async function look(page, name) {
+  await page.screenshot({ path: `${shots}/pools-${name}.png`, animations: 'disabled' });
+  await page.evaluate(axe);
+  faults.push(...await page.evaluate(`axe.run().then((found) => found.violations.map((v) => "${name}: " + v.id + v.nodes[0].html))`));
+}
+
+const admin = await signIn(adminsLink), holder = await signIn(holdersLink);
+try {
+  await press(admin, 'Add a pool');
+  await fill(admin, 'name', 'lab');
+  await fill(admin, 'select', '*');
+  await press(admin, 'Save pool');
+  await sees(admin, 'Type 3 to approve 3 disks');
+  await look(admin, 'approval');
+  await admin.fill('#count', '3');
+  await press(admin, 'Approve');
+
+  await sees(holder, '3 free, 0 held');
+  await press(holder, 'Allocate machines…');
+  await fill(holder, 'count', '2');
+  await fill(holder, 'purpose', '<img src=x> load tests');
+  await holder.selectOption('dialog [data-field=preset] select', 'Image tiny');
+  await look(holder, 'allocate');
+  await press(holder, 'Allocate');
+  await sees(admin, 'Held by hana for “<img src=x> load tests”');
+  await sees(holder, 'came up as sim00000');
+  await sees(holder, 'came up as sim00001');
+  await holder.keyboard.press('Escape'); // the warning that nobody can log in
+
+  await holder.click('.places [data-place=fleet]');
+  for (const name of ['sim00000', 'sim00001']) await holder.getByLabel(`Select ${name}`).click();
+  await look(holder, 'list');
+  await holder.click('#selection [data-do=install]');
+  await fill(holder, 'roll.at_a_time', '1');
+  await sees(holder, '1 machine at a time');
+  for (const box of await holder.locator('dialog tbody input[type=checkbox]').all()) await box.check();
+  await holder.fill('#count', '2');
+  await look(holder, 'roll');
+  await holder.click('dialog [data-confirm]');
+  await sees(holder, 'waiting for its turn');
+
+  await holder.click('.places [data-place=pools]');
+  await press(holder, 'Extend… sim00000');
+  await press(holder, 'Extend');
+  await sees(admin, /load tests”, since .*, until/);
+  await holder.evaluate(() => fetch('/api/v1/machines/sim00001/extend', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: '{"seconds": 40}' }));
+  await sees(holder, 'will soon erase sim00001');
+  await look(holder, 'mine');
+  await holder.getByRole('link', { name: 'sim00000' }).first().click();
+  await holder.waitForSelector('[data-act=return]');
+  await look(holder, 'machine');
+  await holder.click('[data-act=return]');
+  await fill(holder, 'name', 'sim00000');
+  await press(holder, 'Return and erase');
+  await sees(admin, '3 free, 0 held');
+  await admin.setViewportSize({ width: 390, height: 800 });
+  await look(admin, 'phone');
+  assert.deepEqual(faults, []);
+} catch (e) {
+  await Promise.all([admin, holder].map((page, i) => page.screenshot({ path: `${shots}/pools-failed-${i}.png` })));
+  console.log(faults);
+  throw e;
+} finally {
+  await browser.close();
+}

@@ -1,0 +1,62 @@
+// The one approval of a pool: its machines with their disks, and the number of those, typed.
+
+import { call } from '../client/api.js';
+import { ask, show } from '../lib/dialogs.js';
+import { textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { openWith, stackingTable } from '../lib/sheet.js';
+import { diskName, plural } from '../lib/text.js';
+import { policyText } from '../review/approval.js';
+import { option } from '../settings/parts.js';
+
+/** @param {import('../settings/view.js').View} view @param {string} name */
+export function review(view, name) {
+  const path = `/pools/${encodeURIComponent(name)}`;
+  return openWith([call('GET', `${path}/review`)], (/** @type {any[]} */ [shown]) => {
+    /** @type {{row: any, box: HTMLInputElement}[]} */
+    const lines = shown.machines.map((/** @type {any} */ row) => ({ row, box: h('input', { type: 'checkbox', disabled: Boolean(row.problem), checked: !row.problem && !row.has_data }) }));
+    const ticked = () => lines.filter(({ box }) => box.checked).map(({ row }) => row);
+    const typed = textInput({ id: 'count', inputMode: 'numeric' }), prompt = h('label', { htmlFor: 'count' }), alone = h('input', { type: 'checkbox' });
+    const recount = () => {
+      typed.value = '';
+      prompt.textContent = promptFor(ticked());
+    };
+    recount();
+    ask('pool', {
+      title: `Approve the disks of pool ${name}?`, button: 'Approve', danger: true, wide: true,
+      says: `From now on, whoever holds one of these machines may install and erase it without asking. Every return shuts it down, and erases it by method ${shown.erase}.`,
+      body: [secondNote(shown.second, alone), shown.warnings?.map((/** @type {string} */ warning) => h('p.note', null, `Each machine: ${warning}`)),
+        h('div', { oninput: recount }, stackingTable(['Machine', 'Disks', 'Now'], lines.map(cells))), h('div.field', null, prompt, typed)],
+      run: () => call('POST', `${path}/approve`, {
+        plans: ticked().map(({ machine_id, plan_hash, has_data, disks }) => ({ machine_id, plan_hash, has_data, disks })),
+        confirm: Number(typed.value) || 0, shutdowns: ticked().filter((row) => row.start?.how === 'restart').length, over_cap: alone.checked,
+      }),
+      done: (/** @type {import('./words.js').Pool} */ pool) => {
+        view.reload();
+        const waits = pool.machines.some((m) => m.unapproved && ticked().some((row) => row.machine_id === m.id));
+        if (waits) show({ title: 'Approved as the first of two', narrow: true, cancel: 'Close', body: h('p', null, 'A second admin has to review the disks of this pool too.') });
+      },
+    });
+  });
+}
+
+/** @param {{disks: number, has_data: boolean}[]} rows */
+function promptFor(rows) {
+  const disks = rows.reduce((sum, row) => sum + row.disks, 0), atOnce = rows.filter((row) => row.has_data).length;
+  if (disks === 0) return 'No machine is ticked.';
+  return `Type ${disks} to approve ${plural(disks, 'disk', 'disks')}${atOnce ? `, and to erase ${plural(atOnce, 'machine', 'machines')} now` : ''}`;
+}
+
+/** @param {{text?: string, first?: string, refusal?: string, may_lift?: boolean}} second @param {HTMLInputElement} alone */
+function secondNote({ text, first, refusal, may_lift: mayLift }, alone) {
+  const says = first ? refusal ?? `${first} has approved this, and yours is the second approval.` : ['This takes two people. ', text && policyText(text)];
+  return text && h('div.note', null, h('p', null, says), mayLift && option(alone, 'Lift the cap for this approval only', 'The policy stays as it is.'));
+}
+
+/** @param {{row: any, box: HTMLInputElement}} line */
+function cells({ row, box }) {
+  const disks = row.emptied?.map((/** @type {any} */ d) => h('p', null, diskName(d), ' ', h('span.soft', null, d.contents_text)));
+  const cautions = [...row.untouched?.map((/** @type {any} */ d) => `${d.id} is never erased`) ?? [], ...row.erasure?.not_reached ?? [], ...row.warnings ?? []];
+  const now = row.has_data ? h('b.warn', null, `Erased at once${row.start ? `. It ${row.start.text}` : ''}`) : 'Nothing is erased';
+  return [h('label.check', null, box, h('b', null, row.name)), h('div', null, disks, cautions.map((caution) => h('p.warn', null, caution))), row.problem ?? now];
+}

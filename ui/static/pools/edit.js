@@ -1,0 +1,56 @@
+// Adding, changing and deleting a pool. None of that approves anything.
+
+import { call } from '../client/api.js';
+import { ask } from '../lib/dialogs.js';
+import { field, options, textArea, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { openForm, refusal, replacing } from '../settings/parts.js';
+import { review } from './approve.js';
+
+/** @typedef {import('./words.js').Pool} Pool */
+/** @typedef {import('../settings/view.js').View} View */
+
+/** @param {Pool} [pool] */
+const gist = (pool) => pool && [pool.erase, pool.longest_hours, pool.machines.map((m) => m.id)];
+
+/** The ids of the machines that a filter selects. @param {string} filter @returns {Promise<string[]>} */
+async function matching(filter) {
+  if (!filter) return [];
+  const found = await call('GET', `/machines?${new URLSearchParams({ select: filter, limit: '1000' })}`);
+  if (found.next_cursor) throw refusal('select', 'A pool has at most 1,000 machines.');
+  if (found.machines.length === 0) throw refusal('select', found.why_none ?? 'No machine matches this filter.');
+  return found.machines.map((/** @type {{id: string}} */ m) => m.id);
+}
+
+/** @param {View} view @param {Pool} [old] */
+export function edit(view, old) {
+  const name = textInput({ value: old?.name, required: true, disabled: Boolean(old), autocapitalize: 'none', maxLength: 64 });
+  const names = textArea(3), select = textInput({ maxLength: 2000, placeholder: 'rack=r7' });
+  const erase = h('select', null, options([['clear', 'Clear: works with every disk'], ['purge', 'Purge: needs disks that can sanitize themselves']]));
+  const longest = textInput({ type: 'number', min: 1, max: 87600, value: old?.longest_hours });
+  names.value = old?.machines.map((m) => m.name).join(' ') ?? '';
+  erase.value = old?.erase ?? 'clear';
+  const check = replacing('pool', gist(old));
+  openForm({
+    title: old ? `Change the pool ${old.name}` : 'Add a pool', button: 'Save pool', wide: true,
+    body: [field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'), field('machines', 'Machines', names, 'Their names, with spaces between them.'),
+      field('select', 'Also add those that match', select, 'A filter, which is read only now. * means all.'),
+      field('erase', 'Erase between holders', erase), field('longest_hours', 'Longest time, in hours', longest, 'Leave it empty for no limit.')],
+    save: async () => {
+      const chosenName = name.value.trim(), { pools } = await call('GET', '/pools');
+      check(chosenName, gist(pools.find((/** @type {Pool} */ pool) => pool.name === chosenName)));
+      const named = names.value.split(/[\s,]+/).filter(Boolean).map((/** @type {string} */ word) => old?.machines.find((m) => m.name === word)?.id ?? word);
+      const machines = [...named, ...await matching(select.value.trim())];
+      return call('PUT', `/pools/${encodeURIComponent(chosenName)}`, { machines, erase: erase.value, longest_hours: Number(longest.value) });
+    },
+    done: (/** @type {Pool} */ pool) => pool.machines.some((m) => m.unapproved) && review(view, pool.name),
+  });
+}
+
+/** @param {View} view @param {Pool} pool */
+export function remove(view, pool) {
+  ask('settings', {
+    title: `Delete the pool ${pool.name}?`, button: 'Delete pool', danger: true, says: 'Its approval ends, and operators can use its machines like any other.',
+    run: () => call('DELETE', `/pools/${encodeURIComponent(pool.name)}`), done: view.reload,
+  });
+}

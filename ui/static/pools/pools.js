@@ -1,0 +1,88 @@
+// The user's own machines, and the free, held and returning ones of each pool.
+
+import { call } from '../client/api.js';
+import { h } from '../lib/html.js';
+import { manual } from '../lib/manual.js';
+import { card, empty, pageHead } from '../lib/page.js';
+import { stackingTable } from '../lib/sheet.js';
+import { plural, stamp } from '../lib/text.js';
+import { hardware } from '../list/columns.js';
+import { holds } from '../list/row.js';
+import { View } from '../settings/view.js';
+import { review } from './approve.js';
+import { edit, remove } from './edit.js';
+import { allocate, extend, handBack } from './hold.js';
+import { heldText, holderName } from './words.js';
+
+/** @typedef {import('./words.js').Pool} Pool */
+/** @typedef {import('./words.js').Member} Member */
+
+/** @type {Record<string, string>} */
+const badges = { free: 'span.badge.good', held: 'span.badge', returning: 'span.badge.warn', unavailable: 'span.badge.warn' };
+
+export class Page extends View {
+  /** @param {HTMLElement} root @param {any} app */
+  constructor(root, app) {
+    const fetch = async () => {
+      /** @type {{pools: Pool[]}} */
+      const { pools } = await call('GET', '/pools');
+      // What a machine is doing belongs to the data, so that the page is drawn again when that changes.
+      for (const m of pools.flatMap((pool) => pool.machines)) m.says = app.store.find(m.id)?.says;
+      return pools;
+    };
+    const sheet = h('article.sheet');
+    root.replaceChildren(sheet);
+    super(sheet, app, { role: 'holder', subjects: ['allocation', 'policy'], every: 3000, fetch, draw });
+  }
+}
+
+/** @param {View} view */
+function draw(view) {
+  /** @type {Pool[]} */
+  const pools = view.data, { app } = view;
+  const add = isAdmin(view) && view.button(pools.length ? 'button' : 'button.primary', 'Add a pool', () => edit(view));
+  const head = { title: 'Pools', says: ['Take a machine for a time. It is erased when you hand it back. ', manual('pools')] };
+  if (pools.length === 0) {
+    return [pageHead(head), h('section.card', null, empty('No pools yet', 'An admin chooses the machines, and approves once that whoever holds one may install and erase it.', add))];
+  }
+  const take = view.button('button.primary', 'Allocate machines…', () => allocate(app, pools));
+  const mine = pools.flatMap((pool) => pool.machines).filter((m) => holds(app.socket.who, m));
+  return [pageHead({ ...head, actions: [take, add] }), myMachines(view, mine), pools.map((pool) => poolCard(view, pool))];
+}
+
+/** @param {View} view */
+const isAdmin = (view) => view.app.socket.who.role === 'admin';
+/** @param {Member} m */
+const link = (m) => h('a', { href: `#/m/${m.id}` }, h('b', null, m.name));
+
+/** @param {View} view @param {Member[]} mine */
+function myMachines(view, mine) {
+  const rows = mine.map((m) => {
+    const { holder, purpose, until, ending } = m.allocation;
+    const end = until ? stamp(until, view.app.store.now()) : 'no end';
+    return [link(m), m.says, holder.user_id ? purpose : `${purpose} (${holderName(holder)})`, ending ? h('span.badge.warn', null, `will be erased at ${end}`) : end,
+      h('div.actions', null, view.button('button.small', 'Extend…', () => extend(m), m.name), view.button('button.small', 'Return…', () => handBack(m), m.name))];
+  });
+  return card({ title: 'My machines' }, rows.length ? stackingTable(['Machine', 'Status', 'For', 'Until', ''], rows) : h('p.soft', null, 'You hold no machine.'));
+}
+
+/** @param {View} view @param {Pool} pool */
+function poolCard(view, pool) {
+  const { store } = view.app;
+  const counts = Object.keys(badges).map((state) => `${pool.machines.filter((m) => m.state === state).length} ${state}`);
+  const longest = pool.longest_hours ? `, and handed out for at most ${plural(pool.longest_hours, 'hour', 'hours')}` : '';
+  const unapproved = pool.machines.some((m) => m.unapproved || (m.state === 'returning' && m.problem));
+  const actions = isAdmin(view) && [unapproved && view.button('button', 'Review disks…', () => review(view, pool.name), pool.name), view.menu(pool.name, [
+    { label: 'Change…', hint: 'Its machines and settings', run: () => edit(view, pool) },
+    { label: 'Delete…', hint: 'Its machines stay as they are', risky: true, run: () => remove(view, pool) }])];
+  const rows = pool.machines.map((m) => [link(m), h(badges[m.state], null, m.state), h('span.soft', null, store.find(m.id) && hardware(store.find(m.id))), detail(m, store.now())]);
+  return card({ title: `Pool ${pool.name}`, says: `${counts.join(', ')}. Erased by method ${pool.erase}${longest}.`, actions },
+    stackingTable(['Machine', 'State', 'Hardware', 'Details'], rows));
+}
+
+/** @param {Member} m @param {number} now */
+function detail(m, now) {
+  if (m.state === 'held') return heldText(m.allocation, now);
+  if (m.unapproved) return 'An admin has yet to approve its disks';
+  return m.problem || (m.state === 'returning' ? m.says : '');
+}
