@@ -91,7 +91,13 @@ check: ## in two minutes: format, vet, staticcheck, golangci-lint and short test
 test: ## what every change has to pass: linters, rules, packets, the main journey in a browser, installs on BIOS and UEFI
 	@$(IN_ROOT) .ci/test
 
-test-system: ## the tests with browsers, QEMU and other people's programs; RUN=Mirror picks a subject; it goes on where it was ended
+# Debian has no OpenTofu, and one system test needs it. Without it, only that test fails.
+build/tools/tofu:
+	@mkdir -p $(@D)
+	@if command -v tofu >/dev/null; then cp -L "$$(command -v tofu)" $@; \
+	elif command -v micromamba >/dev/null; then micromamba create -qy -p $(CURDIR)/$@.env -c conda-forge opentofu && cp $@.env/bin/tofu $@; fi
+
+test-system: build/tools/tofu ## the tests with browsers, QEMU and other people's programs; RUN=Mirror picks a subject; it goes on where it was ended
 	@$(PREPARED) $(GO) run ./appliance/testkit/tier -run "$$RUN" system
 
 soak: ## faults, kills, random operators and fuzzing, for hours; SIZE=10 runs a tenth, and RUN=Fuzz picks a subject
@@ -120,7 +126,7 @@ build/test-packages/%/SHA256SUMS: bin/lpmos $(wildcard appliance/host/packaging/
 
 build: bin/lpmos ## the node's binary, bin/lpmos, with the boot image in it
 
-packages: boot-image ## .deb, .rpm, tarball and container image for amd64 and arm64, clients for macOS and Windows, an SBOM and sums, in build/packages
+packages: boot-image ## .deb, .rpm, tarball and container image for amd64 and arm64, clients for macOS and Windows, the Terraform provider, an SBOM and sums, in build/packages
 	$(PACK) build/packages $(VERSION) $(addprefix linux/,$(ARCHES)) $(CLIENTS)
 
 release: ## the packages of the tagged commit, built twice and compared, in build/release; KEY=FINGERPRINT or KEY=FILE signs them and adds an apt repository

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	tf "github.com/hashicorp/terraform-plugin-framework/types"
+)
+
+// appliance/e2e/journey runs the provider under OpenTofu.
+
+func TestNoArgumentCanHaveADefault(t *testing.T) {
+	var resp resource.SchemaResponse
+	new(machineResource).Schema(t.Context(), resource.SchemaRequest{}, &resp)
+	if problems := resp.Schema.ValidateImplementation(t.Context()); problems.HasError() {
+		t.Fatal(problems)
+	}
+	for name, attribute := range resp.Schema.Attributes {
+		if attribute.IsOptional() && attribute.IsComputed() {
+			t.Errorf("the provider can fill in %s, so an upgrade could replace machines", name)
+		}
+	}
+}
+
+func TestWhatReplacesAMachine(t *testing.T) {
+	stored := machine{Pool: tf.StringValue("lab"), Name: tf.StringValue("web-1"), UserData: tf.StringValue("#cloud-config"), SSHKeys: tf.ListNull(tf.StringType)}
+	for name, c := range map[string]struct {
+		change   func(*machine)
+		replaces bool
+	}{
+		"nothing":                 {func(*machine) {}, false},
+		"a default, spelled out":  {func(m *machine) { m.Mirror, m.Disk, m.SSHKeys = tf.BoolValue(false), tf.StringValue(""), listOf(nil) }, false},
+		"what leaves no trace":    {func(m *machine) { m.FastBoot, m.Purpose = tf.BoolValue(true), tf.StringValue("tests") }, false},
+		"another key":             {func(m *machine) { m.SSHKeys = listOf([]string{"ssh-ed25519 AAAA"}) }, true},
+		"no more user data":       {func(m *machine) { m.UserData = tf.StringNull() }, true},
+		"user data not yet known": {func(m *machine) { m.UserData = tf.StringUnknown() }, true},
+	} {
+		planned, imported := stored, stored
+		c.change(&planned)
+		imported.Imported = tf.BoolValue(true)
+		if changed := stored.replacedBy(planned); len(changed) > 0 != c.replaces {
+			t.Errorf("%s: it is replaced for %v", name, changed)
+		}
+		if changed := imported.replacedBy(planned); len(changed) > 0 {
+			t.Errorf("%s: an imported machine is replaced for %v", name, changed)
+		}
+		if isSame := planned.key() == stored.key(); isSame == c.replaces {
+			t.Errorf("%s: that the key stays is %v", name, isSame)
+		}
+	}
+}

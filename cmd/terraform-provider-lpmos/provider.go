@@ -1,0 +1,83 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/hashicorp/terraform-plugin-framework/datasource"
+	"github.com/hashicorp/terraform-plugin-framework/provider"
+	"github.com/hashicorp/terraform-plugin-framework/provider/schema"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	tf "github.com/hashicorp/terraform-plugin-framework/types"
+
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+type lpmosProvider struct{}
+
+type providerConfig struct {
+	Nodes     []string  `tfsdk:"nodes"`
+	Token     tf.String `tfsdk:"token"`
+	Authority tf.String `tfsdk:"authority"`
+}
+
+func (lpmosProvider) Metadata(_ context.Context, _ provider.MetadataRequest, resp *provider.MetadataResponse) {
+	resp.TypeName, resp.Version = "lpmos", version
+}
+
+func (lpmosProvider) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider.SchemaResponse) {
+	resp.Schema.Attributes = map[string]schema.Attribute{
+		"nodes":     schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "The addresses of nodes, which are tried in turn. LPMOS_NODE if absent."},
+		"token":     schema.StringAttribute{Optional: true, Sensitive: true, Description: "An API token with the role holder. LPMOS_TOKEN if absent."},
+		"authority": schema.StringAttribute{Optional: true, Description: "The cluster's fingerprint, or a PEM file. LPMOS_AUTHORITY if absent."},
+	}
+}
+
+func (lpmosProvider) Configure(ctx context.Context, req provider.ConfigureRequest, resp *provider.ConfigureResponse) {
+	var config providerConfig
+	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
+	if resp.Diagnostics.HasError() {
+		return
+	}
+	c, err := config.connect()
+	if err != nil {
+		resp.Diagnostics.AddError("The provider lpmos is not set up", err.Error())
+		return
+	}
+	resp.ResourceData, resp.DataSourceData = c, c
+}
+
+func (p providerConfig) connect() (*cluster, error) {
+	if len(p.Nodes) == 0 {
+		p.Nodes = strings.Fields(os.Getenv("LPMOS_NODE"))
+	}
+	token := cmp.Or(p.Token.ValueString(), os.Getenv("LPMOS_TOKEN"))
+	if len(p.Nodes) == 0 || token == "" {
+		return nil, errors.New("give it nodes and a token, or set LPMOS_NODE and LPMOS_TOKEN; an admin makes a token with lpmos token create NAME --role holder")
+	}
+	authority, err := client.ReadAuthority(cmp.Or(p.Authority.ValueString(), os.Getenv("LPMOS_AUTHORITY")))
+	if err != nil {
+		return nil, fmt.Errorf("the authority is neither what lpmos node authority prints nor a PEM file: %w", err)
+	}
+	c := &cluster{}
+	for _, address := range p.Nodes {
+		node, err := client.New(address, authority.HTTP())
+		if err != nil {
+			return nil, err
+		}
+		c.nodes = append(c.nodes, node.With(client.Key{Token: token}))
+	}
+	return c, nil
+}
+
+func (lpmosProvider) Resources(context.Context) []func() resource.Resource {
+	return []func() resource.Resource{func() resource.Resource { return &machineResource{} }}
+}
+
+func (lpmosProvider) DataSources(context.Context) []func() datasource.DataSource {
+	return []func() datasource.DataSource{func() datasource.DataSource { return &machinesSource{} }}
+}
