@@ -18,6 +18,7 @@ func (r *rack) installOnHalves(m *fleet.Machine) {
 	inv.Version = wire.InventoryVersion
 	inv.Disks = []wire.Disk{{Name: "sda", Serial: "HALF-1", SizeBytes: 480e9, LogicalSector: 512}, {Name: "sdb", Serial: "HALF-2", SizeBytes: 480e9, LogicalSector: 512}}
 	r.do(fleet.ReportMachine{RegionID: m.RegionID, BootID: m.BootID, SessionHash: m.SessionHash, MAC: m.AgentMAC, IP: m.AgentIP, Inventory: inv})
+	r.do(fleet.AcceptMissingDisks{MachineID: m.ID, Disks: []wire.DiskID{m.Inventory.Disks[1].ID()}}) // the old one with data
 	t, _ := r.do(fleet.CreateTask{ID: "t-halves", TargetMAC: m.AgentMAC, Spec: fleet.SpecOf(fleet.Settings{Image: "halves", Mirror: true}), PhoneToken: "halves"}).(*fleet.Task)
 	r.do(fleet.DecideTask{TaskID: t.ID, Approved: true, PlanHash: t.PlanHash, By: "anna", Disks: 2})
 	r.step(m.ID, rackArgs{Step: "up"})

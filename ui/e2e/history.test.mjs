@@ -15,7 +15,7 @@ test('the serial of a disk that is gone leads to its machine, where it is accoun
   await node.step('pull-disk', ['m-2']);
   await sees('#chips [data-filter="needs:you"]', '1');
 
-  await page.fill('#filter', 'LAB-2-D2');
+  await page.fill('#q', 'LAB-2-D2');
   await page.getByText('Disk LAB-2-D2 was last in').getByRole('link').click();
   await sees('[data-panel=hardware] tr', /disk LAB-2-D2 is gone.*may hold data/);
   if (process.env.LPMOS_SHOTS) await page.screenshot({ path: `${process.env.LPMOS_SHOTS}/history.png` });
