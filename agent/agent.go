@@ -81,6 +81,9 @@ type Config struct {
 	Dial      func(ctx context.Context, network, address string) (net.Conn, error) // nil: TCP
 	Silence   time.Duration                                                        // fail over when a node sends nothing for this long; 0: 5 s
 
+	Heard   func()          // optional; called whenever a node has served a request
+	SetTime func(time.Time) // optional; called if the answer to a report has the node's time
+
 	Listen     func() (net.Listener, error) // opens the port that neighbours fetch chunks from, for one install; nil: none are served
 	CacheBytes int                          // memory for the chunks that are served; the rest is read from the disk
 
@@ -259,6 +262,9 @@ func (a *Agent) report(ctx context.Context) error {
 		resp, err := a.node.report(ctx)
 		if err == nil {
 			a.id = resp.MachineID
+			if resp.Time != 0 && a.cfg.SetTime != nil {
+				a.cfg.SetTime(time.Unix(resp.Time, 0))
+			}
 			a.readings.wake()
 			a.con.Printf("reported to %s: this is machine %s", a.node.base(), resp.MachineID)
 			if a.cfg.Reported != nil {

@@ -227,6 +227,9 @@ func (c *client) once(ctx context.Context, node string, q query) error {
 	if resp.StatusCode/100 != 2 {
 		return failure(resp)
 	}
+	if c.cfg.Heard != nil {
+		c.cfg.Heard()
+	}
 	data, err := io.ReadAll(io.LimitReader(resp.Body, maxReply))
 	if err != nil {
 		return fmt.Errorf("read the reply: %w", err)

@@ -20,6 +20,10 @@ type Cmdline struct {
 	Pin   pin.Pin   // lpmos.pin=HEX: of the cluster's authority; zero if there is none, or a bad one
 	Claim string    // lpmos.claim=CODE: which begins the agent's session
 
+	Door     wire.Door     // lpmos.door=: empty after a netboot
+	Uplink   wire.Uplink   // counts only with a Door
+	Patience time.Duration // lpmos.patience=SECONDS: how long such an agent goes without a node; 0 if not given
+
 	badPin error // why Pin is zero
 }
 
@@ -35,6 +39,9 @@ func (c Cmdline) Check() error {
 		return errors.New("the kernel command line has no lpmos.node=https://ADDRESS, so there is no node to talk to")
 	case c.Time.IsZero():
 		return errors.New("the kernel command line has no lpmos.time, and the machine's own clock cannot be trusted")
+	}
+	if err := c.Uplink.Check(); err != nil {
+		return fmt.Errorf("the network on the kernel command line: %w", err)
 	}
 	return nil
 }
@@ -67,6 +74,13 @@ func ParseCmdline(line string) Cmdline {
 			if sec, err := strconv.ParseInt(value, 10, 64); err == nil && sec > 0 && sec < 1<<40 {
 				c.Time = time.Unix(sec, 0)
 			}
+		case "lpmos.door":
+			c.Door = wire.Door(value)
+		case "lpmos.patience":
+			seconds, _ := strconv.ParseUint(value, 10, 16)
+			c.Patience = time.Duration(seconds) * time.Second
+		default:
+			c.Uplink.TakeArg(key, value)
 		}
 	}
 	return c

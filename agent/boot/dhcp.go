@@ -68,7 +68,7 @@ type Lease struct {
 
 // String formats the lease for the console.
 func (l *Lease) String() string {
-	s := fmt.Sprintf("%s has address %s from %s", l.Interface, l.Address, l.Server)
+	s := fmt.Sprintf("%s has address %s from %s", l.Interface, l.Address, l.origin())
 	if l.MTU != 0 {
 		s += fmt.Sprintf(", MTU %d", l.MTU)
 	}

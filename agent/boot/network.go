@@ -13,6 +13,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
 // Network finds the card that leads to a node, gets the machine an address there and
@@ -23,6 +24,8 @@ type Network struct {
 	Trust   *pin.Verifier // tells a node from another host with the same address
 	Rand    func() uint32 // transaction ids
 	Say     Say
+	// Uplink narrows the search to some cards, may put a bond or a VLAN on them, and may take the place of DHCP.
+	Uplink wire.Uplink
 	// Rescan is called before each round, to load drivers of late devices.
 	Rescan func()
 
@@ -117,7 +120,7 @@ func (n *Network) try(ctx context.Context, c *card, early bool) (*Lease, error) 
 	if c.first {
 		waits = bootWaits
 	}
-	l, err := n.acquire(ctx, c.Interface, waits)
+	l, err := n.address(ctx, c.Interface, waits)
 	if errors.Is(err, errSilent) {
 		err = fmt.Errorf("%w; the switch port may not be forwarding yet (spanning tree takes 30 s); otherwise check its VLAN", err)
 	}
@@ -134,7 +137,7 @@ func (n *Network) try(ctx context.Context, c *card, early bool) (*Lease, error) 
 		if c.first {
 			advice = "; is the node running, and is a firewall or VLAN blocking it?"
 		}
-		err = fmt.Errorf("has address %s from %s, but no node answers there: %s (%w)%s", l.Address, l.Server, strings.Join(n.Nodes, ", "), err, advice)
+		err = fmt.Errorf("has address %s from %s, but no node answers there: %s (%w)%s", l.Address, l.origin(), strings.Join(n.Nodes, ", "), err, advice)
 	case early && !c.first && !n.isNear(l):
 		// The claim code is only valid in the network that the machine booted in.
 		err = errors.New("a node answers there, but behind a router; giving the boot card more time")
@@ -170,11 +173,11 @@ func (n *Network) look() []*card {
 	if isCard == nil {
 		isCard = hasHardware
 	}
+	all = slices.DeleteFunc(all, func(c net.Interface) bool {
+		return c.Flags&net.FlagLoopback != 0 || len(c.HardwareAddr) != 6 || !isCard(c.Name)
+	})
 	var cards []*card
-	for _, c := range all {
-		if c.Flags&net.FlagLoopback != 0 || len(c.HardwareAddr) != 6 || !isCard(c.Name) {
-			continue
-		}
+	for _, c := range n.uplinks(all) {
 		if c.Flags&net.FlagUp == 0 {
 			if err := LinkUp(c.Name); err != nil {
 				n.tell("network: %s does not come up: %v", c.Name, err)

@@ -68,7 +68,9 @@ func request(iface string) (r ifreq, err error) {
 }
 
 // LinkUp switches an interface on.
-func LinkUp(iface string) error {
+func LinkUp(iface string) error { return switchLink(iface, true) }
+
+func switchLink(iface string, up bool) error {
 	r, err := request(iface)
 	if err != nil {
 		return err
@@ -76,7 +78,11 @@ func LinkUp(iface string) error {
 	if err := ioctl(syscall.SIOCGIFFLAGS, unsafe.Pointer(&r)); err != nil {
 		return err
 	}
-	*(*uint16)(unsafe.Pointer(&r.data[0])) |= syscall.IFF_UP
+	flags := (*uint16)(unsafe.Pointer(&r.data[0]))
+	*flags &^= syscall.IFF_UP
+	if up {
+		*flags |= syscall.IFF_UP
+	}
 	return ioctl(syscall.SIOCSIFFLAGS, unsafe.Pointer(&r))
 }
 

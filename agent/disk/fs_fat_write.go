@@ -7,18 +7,21 @@ import (
 	"unicode/utf16"
 )
 
-// File is a file of the root directory.
+// File is a file of a new volume.
 type File struct {
 	Name string // any characters a long name may have, at most 255
 	Data []byte
+	// Folder is empty for the root, or a path such as EFI/BOOT. With one, all names are short ones in upper case.
+	Folder string
 }
 
 const (
-	fatRootEntries = 128
-	fatDirEntry    = 32
-	fatLongName    = 0x0f
-	fatVolumeLabel = 0x08
-	fatArchive     = 0x20
+	fatRootEntries  = 128
+	fatDirEntry     = 32
+	fatLongName     = 0x0f
+	fatVolumeLabel  = 0x08
+	fatSubdirectory = 0x10
+	fatArchive      = 0x20
 	// fatClusters12 is the number of clusters at which a volume becomes FAT16 (Microsoft's FAT
 	// specification 1.03, "FAT type determination").
 	fatClusters12 = 4085
@@ -26,7 +29,7 @@ const (
 )
 
 // MakeFAT returns a FAT12 or FAT16 volume of size bytes in sectors of sector bytes, named label,
-// holding files in its root directory. hidden is the number of sectors before the volume on its
+// holding files. hidden is the number of sectors before the volume on its
 // disk, serial the volume's number. The bytes depend only on the arguments: files carry the first
 // date FAT knows.
 func MakeFAT(size, sector int, hidden uint32, label string, serial uint32, files []File) ([]byte, error) {
@@ -76,15 +79,15 @@ func MakeFAT(size, sector int, hidden uint32, label string, serial uint32, files
 	vol[510], vol[511] = 0x55, 0xaa
 
 	f := fatVolume{
-		bits: bits,
-		fat:  vol[sector:][:fatSectors*sector],
-		root: vol[(1+2*fatSectors)*sector:][:rootSectors*sector],
-		data: vol[dataStart*sector:], cluster: cluster * sector, clusters: clusters,
+		bits:    bits,
+		fat:     vol[sector:][:fatSectors*sector],
+		folders: map[string]*fatFolder{"": {free: vol[(1+2*fatSectors)*sector:][:rootSectors*sector]}},
+		data:    vol[dataStart*sector:], cluster: cluster * sector, clusters: clusters,
 	}
 	f.set(0, 0xfff8)
 	f.set(1, 0xffff)
 	f.next = 2
-	f.dirEntry(padName(label, 11), fatVolumeLabel, 0, 0)
+	f.folders[""].dirEntry(padName(label, 11), fatVolumeLabel, 0, 0)
 	for i, file := range files {
 		if err := f.add(i, file); err != nil {
 			return nil, err
@@ -98,12 +101,46 @@ func MakeFAT(size, sector int, hidden uint32, label string, serial uint32, files
 type fatVolume struct {
 	bits     int
 	fat      []byte
-	root     []byte
-	data     []byte // of cluster 2 and on
-	cluster  int    // bytes
+	folders  map[string]*fatFolder // by their paths
+	data     []byte                // of cluster 2 and on
+	cluster  int                   // bytes
 	clusters int
 	next     int // the first free cluster
-	entries  int // used in the root directory
+}
+
+// fatFolder is a directory being filled.
+type fatFolder struct {
+	first uint16 // its cluster; 0 for the root
+	free  []byte
+}
+
+func (d *fatFolder) nextEntry() []byte {
+	e := d.free[:fatDirEntry]
+	d.free = d.free[fatDirEntry:]
+	return e
+}
+
+// folder finds a directory, or makes it of one cluster.
+func (f *fatVolume) folder(name string) (*fatFolder, error) {
+	if f.folders[name] != nil {
+		return f.folders[name], nil
+	}
+	slash := strings.LastIndexByte(name, '/')
+	parent, err := f.folder(name[:max(slash, 0)])
+	if err != nil {
+		return nil, err
+	}
+	if f.next >= f.clusters+2 || len(parent.free) == 0 {
+		return nil, fmt.Errorf("%s does not fit on the volume", name)
+	}
+	d := &fatFolder{first: uint16(f.next), free: f.data[(f.next-2)*f.cluster:][:f.cluster]}
+	f.set(f.next, 0xffff)
+	f.next++
+	d.dirEntry(padName(".", 11), fatSubdirectory, d.first, 0)
+	d.dirEntry(padName("..", 11), fatSubdirectory, parent.first, 0)
+	parent.dirEntry(padName(name[slash+1:], 11), fatSubdirectory, d.first, 0)
+	f.folders[name] = d
+	return d, nil
 }
 
 // set writes an entry of the table.
@@ -123,12 +160,16 @@ func (f *fatVolume) set(n int, v uint16) {
 	}
 }
 
-// add stores a file. Its short name is made from its number: everything that
+// add stores a file. In the root, its short name is made from its number: everything that
 // reads the seed knows long names, and so two never clash.
 func (f *fatVolume) add(number int, file File) error {
 	long := utf16.Encode([]rune(file.Name))
 	if len(long) == 0 || len(long) > 255 || strings.ContainsAny(file.Name, "\"*/:<>?\\|\x00") {
 		return fmt.Errorf("%.80q is not a valid file name", file.Name)
+	}
+	d, err := f.folder(file.Folder)
+	if err != nil {
+		return err
 	}
 	need := (len(file.Data) + f.cluster - 1) / f.cluster
 	if f.next+need > f.clusters+2 {
@@ -145,17 +186,22 @@ func (f *fatVolume) add(number int, file File) error {
 		f.next += need
 	}
 	parts := (len(long) + 12) / 13
-	if f.entries+parts+1 > fatRootEntries {
+	if (parts+1)*fatDirEntry > len(d.free) {
 		return fmt.Errorf("%s: the directory is full", file.Name)
 	}
 	short := padName(fmt.Sprintf("LPMOS~%d", number+1), 11)
-	f.longName(long, parts, shortSum(short))
-	f.dirEntry(short, fatArchive, uint16(first), uint32(len(file.Data)))
+	if file.Folder == "" {
+		d.longName(long, parts, shortSum(short))
+	} else {
+		base, extension, _ := strings.Cut(file.Name, ".")
+		short = append(padName(base, 8), padName(extension, 3)...)
+	}
+	d.dirEntry(short, fatArchive, uint16(first), uint32(len(file.Data)))
 	return nil
 }
 
 // longName writes the parts of a long name, the last of them first.
-func (f *fatVolume) longName(name []uint16, parts int, sum byte) {
+func (d *fatFolder) longName(name []uint16, parts int, sum byte) {
 	// The name ends in a zero when there is room for one, then all ones.
 	padded := make([]uint16, parts*13)
 	copy(padded, name)
@@ -163,8 +209,7 @@ func (f *fatVolume) longName(name []uint16, parts int, sum byte) {
 		padded[i] = 0xffff
 	}
 	for p := parts; p >= 1; p-- {
-		e := f.root[f.entries*fatDirEntry:][:fatDirEntry]
-		f.entries++
+		e := d.nextEntry()
 		e[0] = byte(p)
 		if p == parts {
 			e[0] |= 0x40
@@ -183,10 +228,9 @@ func (f *fatVolume) longName(name []uint16, parts int, sum byte) {
 	}
 }
 
-func (f *fatVolume) dirEntry(short []byte, attr byte, first uint16, size uint32) {
+func (d *fatFolder) dirEntry(short []byte, attr byte, first uint16, size uint32) {
 	const firstDay = 0<<9 | 1<<5 | 1 // 1980-01-01
-	e := f.root[f.entries*fatDirEntry:][:fatDirEntry]
-	f.entries++
+	e := d.nextEntry()
 	copy(e, short)
 	e[11] = attr
 	le := binary.LittleEndian

@@ -52,6 +52,7 @@ func ucs2(s string) []byte {
 type bootOption struct {
 	name    string
 	network bool
+	disk    bool // it is active, and names a partition
 }
 
 // parseLoadOption reads the description and device path of an EFI_LOAD_OPTION;
@@ -62,6 +63,7 @@ func parseLoadOption(b []byte) (o bootOption, ok bool) {
 	}
 	le := binary.LittleEndian
 	pathLen := int(le.Uint16(b[4:]))
+	isActive := b[0]&1 != 0
 	b = b[6:]
 	var name []rune
 	for {
@@ -87,6 +89,9 @@ func parseLoadOption(b []byte) (o bootOption, ok bool) {
 		// Messaging nodes: MAC address, IPv4, IPv6, URI.
 		if path[0] == 3 && (path[1] == 11 || path[1] == 12 || path[1] == 13 || path[1] == 24) {
 			o.network = true
+		}
+		if isActive && path[0] == 4 && path[1] == 1 {
+			o.disk = true
 		}
 		path = path[n:]
 	}

@@ -17,7 +17,7 @@ func (m machine) nics(bootMAC string) []wire.NIC {
 	const dir = "sys/class/net/"
 	for _, name := range m.list(dir) {
 		d := dir + name + "/"
-		mac, err := net.ParseMAC(m.text(d + "address"))
+		mac, err := net.ParseMAC(cmp.Or(m.text(d+"bonding_slave/perm_hwaddr"), m.text(d+"address"))) // the cards of a bond all show one
 		if err != nil || len(mac) != 6 || allBytes(mac, 0) || !m.exists(d+"device") {
 			continue
 		}

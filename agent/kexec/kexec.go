@@ -40,9 +40,28 @@ func Load(disk io.ReaderAt, entry wire.BootEntry) error {
 	if len(entry.Initrds) == 0 {
 		flags = noInitramfs
 	}
-	args := []byte(entry.Args + "\x00") // the length counts the NUL
-	_, _, errno := syscall.Syscall6(sysKexecFileLoad, kernel.Fd(), initrd.Fd(), uintptr(len(args)), uintptr(unsafe.Pointer(&args[0])), flags, 0)
-	return explain(errno, entry.Kernel.Path)
+	return explain(load(kernel, initrd, entry.Args, flags), entry.Kernel.Path)
+}
+
+// LoadFiles is Load for files that nobody has open for writing. The error is the kernel's own.
+func LoadFiles(kernel, initrd *os.File, args string) error {
+	errno := load(kernel, initrd, args, 0)
+	if errno != 0 {
+		return errno
+	}
+	return nil
+}
+
+func load(kernel, initrd *os.File, args string, flags uintptr) syscall.Errno {
+	line := []byte(args + "\x00") // the length counts the NUL
+	_, _, errno := syscall.Syscall6(sysKexecFileLoad, kernel.Fd(), initrd.Fd(), uintptr(len(line)), uintptr(unsafe.Pointer(&line[0])), flags, 0)
+	return errno
+}
+
+// Unload drops the loaded kernel, so that the next restart is an ordinary one.
+func Unload() {
+	const unload = 1                                                    // KEXEC_FILE_UNLOAD
+	_, _, _ = syscall.Syscall6(sysKexecFileLoad, 0, 0, 0, 0, unload, 0) // whoever could load it can do this
 }
 
 // Start leaves this kernel for the loaded one. It returns only if the kernel refuses.

@@ -144,6 +144,8 @@ type ReportResponse struct {
 	// Nodes are the base URLs of the nodes this machine may turn to, the one that
 	// answers first, then the others, best first.
 	Nodes []string `json:"nodes,omitempty"`
+	// Time is the node's, in seconds since 1970. Only an agent with an Uplink is told, since its own may be hours old.
+	Time int64 `json:"time,omitempty"`
 }
 
 // Verdict is what a waiting agent is to do.

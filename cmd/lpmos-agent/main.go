@@ -2,7 +2,7 @@
 // installed. It runs from RAM, shows a node what the machine is, and does what a
 // person has approved there.
 //
-// On a running Linux system it only reads: see tool.go.
+// On a running Linux system it is a tool: see tool.go.
 package main
 
 import (
@@ -33,7 +33,7 @@ var version = "dev"
 // handedVar says that process 1 has passed the boot state on descriptor 3.
 const handedVar = "LPMOS_AGENT"
 
-// untrusted is the agent's exit code when it can verify no node.
+// untrusted is the agent's exit code when it can verify no node, or its one code is refused.
 const untrusted = 3
 
 // kernelLoaded is the agent's exit code when the machine is to start the new system by kexec.
@@ -77,12 +77,12 @@ func firstProcess() {
 		err := run(l)
 		switch {
 		case err == nil:
-			boot.RebootForever(con.Printf)
+			restart(con)
 		case errors.Is(err, errFastBoot):
 			con.Printf("starting the new system's kernel")
 			refusal := kexec.Start()
 			con.Printf("kexec has failed: %v", refusal)
-			boot.RebootForever(con.Printf)
+			restart(con)
 		case errors.Is(err, errUntrusted):
 			stop(con)
 		}
@@ -93,9 +93,13 @@ func firstProcess() {
 
 // stop ends a boot in which no node can be verified. The reason is already on the console.
 func stop(con *agent.Console) {
-	con.Printf("nothing was changed on this machine; it reboots in %s, or you can power-cycle it", stopTime)
-	time.Sleep(stopTime)
-	boot.RebootForever(con.Printf)
+	wait := stopTime
+	if commandLine().Door != "" {
+		wait = readingTime
+	}
+	con.Printf("nothing was changed on this machine; it reboots in %s, or you can power-cycle it", wait)
+	time.Sleep(wait)
+	restart(con)
 }
 
 func commandLine() boot.Cmdline {
@@ -177,13 +181,18 @@ func live(l bootState) {
 	con := agent.NewConsole(boot.Consoles(), time.Now)
 	cmd, key := commandLine(), ed25519.NewKeyFromSeed(l.Seed)
 	clock := boot.Clock(cmd.Time)
+	var entered *door // nil after a netboot
+	if cmd.Door != "" {
+		entered = openDoor(cmd, con)
+		clock = entered.now
+	}
 
 	rescan := func() {}
 	if drivers, err := boot.OpenDrivers(); err != nil {
 		con.Printf("%v; continuing with the kernel's built-in drivers", err)
 	} else {
 		con.Printf("drivers: %d loaded", drivers.Coldplug(con.Printf))
-		for _, name := range []string{"ipmi_si", "ipmi_devintf", "efivarfs"} { // no device asks for these
+		for _, name := range append(uplinkDrivers(cmd.Uplink), "ipmi_si", "ipmi_devintf", "efivarfs") { // no device asks for these
 			drivers.Load(name, con.Printf)
 		}
 		rescan = func() { drivers.Coldplug(con.Printf) }
@@ -195,7 +204,7 @@ func live(l bootState) {
 
 	unheard := time.AfterFunc(unheardTime, func() { showKernelLog(con.Printf, kmsg.Read()) })
 	trust := pin.NewVerifier(cmd.Pin, clock)
-	network := boot.Network{BootMAC: cmd.MAC, Nodes: cmd.Nodes, Trust: trust, Rand: rand.Uint32, Say: con.Printf, Rescan: rescan}
+	network := boot.Network{BootMAC: cmd.MAC, Nodes: cmd.Nodes, Trust: trust, Rand: rand.Uint32, Say: con.Printf, Rescan: rescan, Uplink: cmd.Uplink}
 	lease, err := network.Up(ctx)
 	if err != nil {
 		con.Printf("%v", err)
@@ -211,12 +220,14 @@ func live(l bootState) {
 	recorded := recording.ThisMachine(version)
 	recorded.BootMAC, recorded.Cables = mac, instruments.cables
 	disks := installer{mac: mac, drives: drives, logf: con.Printf, recorded: &recorded}
-	a, err := agent.New(agent.Config{
+	cfg := agent.Config{
 		Nodes: cmd.Nodes, MAC: mac, BootMAC: cmd.MAC, IP: lease.Address.Addr().String(), Version: version, BootID: l.BootID,
 		Trust: trust, Claim: cmd.Claim, Key: key, ClockOff: l.ClockOff,
 		Trusted: func() {
 			unheard.Stop()
-			boot.SetClock(clock(), con.Printf) // only now has a verified node vouched for this time
+			if entered == nil {
+				boot.SetClock(clock(), con.Printf) // only now has a verified node vouched for this time
+			}
 		},
 		Collect: func() wire.Inventory {
 			rescan()
@@ -229,7 +240,11 @@ func live(l bootState) {
 
 		Read: instruments.read, Test: instruments.test,
 		Record: func(ctx context.Context) ([]byte, error) { return recording.Make(ctx, recorded) },
-	})
+	}
+	if entered != nil {
+		entered.adapt(&cfg)
+	}
+	a, err := agent.New(cfg)
 	if err != nil {
 		con.Printf("%v", err)
 		os.Exit(1)
@@ -240,6 +255,9 @@ func live(l bootState) {
 	switch {
 	case errors.As(err, &nobody):
 		con.Printf("STOPPED: %v", nobody)
+		os.Exit(untrusted)
+	case errors.Is(err, agent.ErrClaim) && entered != nil:
+		con.Printf("STOPPED: %v", err)
 		os.Exit(untrusted)
 	case errors.Is(err, agent.ErrClaim):
 		con.Printf("%v; rebooting to get a new claim code", err)

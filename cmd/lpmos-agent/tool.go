@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/agent/inventory"
 	"github.com/lpmos/lpmos/agent/recording"
 	"github.com/lpmos/lpmos/agent/survey"
+	"github.com/lpmos/lpmos/agent/takeover"
 )
 
 const usage = `lpmos-agent installs bare-metal machines; an LPMOS node boots it over the network.
@@ -22,7 +23,7 @@ On a running Linux it only reads, and needs no node:
   lpmos-agent --inventory       print this machine's hardware as JSON
   lpmos-agent --version         print the version
 
-Run it as root, or it sees much less.
+Run it as root, or it sees much less. lpmos install --ssh runs it with --takeover.
 
 As process 1 it reads the kernel command line:
   lpmos.node=URL    the node to report to, https; up to three
@@ -30,6 +31,7 @@ As process 1 it reads the kernel command line:
   lpmos.claim=CODE  begins this boot's session
   lpmos.mac=MAC     the interface the machine booted from
   lpmos.time=N      the node's time in seconds since 1970
+  lpmos.door=WAY    it was not netbooted; docs/without-pxe.md has the words for its network
 `
 
 const defaultFile = "lpmos-recording.json"
@@ -42,6 +44,8 @@ func tool(args []string) int {
 		fmt.Println("lpmos-agent", version)
 	case "--inventory":
 		err = printInventory()
+	case "--takeover":
+		err = takeover.Serve(takeover.ThisSystem(survey.ThisMachine(version).Probe, questions()), os.Stdin, os.Stdout)
 	case "", "-h", "--help":
 		fmt.Print(usage)
 	default:
@@ -64,10 +68,14 @@ func isTool(args []string) bool {
 	return len(args) > 0 && strings.HasPrefix(args[0], "--") && args[0] != "--"
 }
 
-func printInventory() error {
+// questions reaches the disks with commands that change nothing.
+func questions() *inventory.Drives {
 	open := recording.ThisMachine(version).Open
-	drives := &inventory.Drives{Open: func(device string) (inventory.Port, error) { return open(path.Base(device)) }}
-	b, err := json.MarshalIndent(inventory.Collect(inventory.Options{Drives: drives}), "", "  ")
+	return &inventory.Drives{Open: func(device string) (inventory.Port, error) { return open(path.Base(device)) }}
+}
+
+func printInventory() error {
+	b, err := json.MarshalIndent(inventory.Collect(inventory.Options{Drives: questions()}), "", "  ")
 	if err != nil {
 		return err
 	}

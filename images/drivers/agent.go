@@ -23,6 +23,8 @@ var common = slices.Concat(Cards, Disks, []string{
 	// Cards that Debian 12's own kernel, 6.1, does not have. Images are not checked for them.
 	"idpf", "ionic",
 
+	"bonding", "8021q", // loaded only for an uplink that has them
+
 	// Disks behind their controllers.
 	"sd_mod", "sr_mod", "sg", "mmc_block",
 	"ses", // backplanes and shelves, which know the bay of each disk

@@ -1,0 +1,184 @@
+// Package takeover has a running Linux hand its machine to the boot image, by a clean shutdown and kexec. All that
+// can be checked is checked before that. It writes to no disk: the agent that comes up asks for a grant like any other.
+package takeover
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/pin"
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/transport"
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// System is the running Linux.
+type System interface {
+	// Check says why it cannot be taken over at all.
+	Check() error
+	Inventory() wire.Inventory
+	// Uplink describes the link that leads from one of its addresses to a node.
+	Uplink(from, node netip.Addr) (wire.Uplink, error)
+	// TryKernel loads a kernel and drops it again.
+	TryKernel(kernel, initrd *os.File) error
+	// StartKernel returns when the shutdown has begun. After an error, no kernel is loaded.
+	StartKernel(kernel, initrd *os.File, args string) error
+}
+
+// session keeps the boot image between the review and the approval.
+type session struct {
+	system         System
+	kernel, initrd *os.File
+}
+
+// Serve answers requests until its input ends, or the system is on its way down.
+func Serve(system System, in io.Reader, out io.Writer) error {
+	s := &session{system: system}
+	defer s.dropFiles()
+	if _, err := fmt.Fprintln(out, wire.TakeoverGreeting); err != nil {
+		return err
+	}
+	requests, answers := json.NewDecoder(in), json.NewEncoder(out)
+	for {
+		var req wire.TakeoverRequest
+		err := requests.Decode(&req)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		answer, refusal := s.answer(req)
+		if refusal != nil {
+			answer = wire.TakeoverAnswer{Refusal: refusal.Error()}
+		}
+		err = answers.Encode(answer)
+		if err != nil || refusal == nil && req.Start != nil {
+			return err
+		}
+	}
+}
+
+func (s *session) answer(req wire.TakeoverRequest) (a wire.TakeoverAnswer, err error) {
+	if err := s.system.Check(); err != nil {
+		return a, err
+	}
+	a.Inventory = s.system.Inventory()
+	a.Hostname, _ = os.Hostname() // it only suggests a name
+	if err := s.findNode(req, &a); err != nil {
+		return a, err
+	}
+	if req.Start == nil {
+		return a, s.system.TryKernel(s.kernel, s.initrd)
+	}
+	if err := compare(*req.Start, a.Inventory); err != nil {
+		return a, err
+	}
+	return a, s.system.StartKernel(s.kernel, s.initrd, req.Start.Args)
+}
+
+// compare spares a shutdown after which the approval would be void.
+func compare(approved wire.TakeoverStart, inv wire.Inventory) error {
+	if inv.Hash() != approved.InventoryHash {
+		return errors.New("this is not the machine that was approved, or its hardware has changed since")
+	}
+	for _, was := range approved.Disks {
+		isSame := func(d wire.Disk) bool {
+			return d.ID() == was.DiskID && plain.JSON(d.Contents) == plain.JSON(was.Contents)
+		}
+		if !slices.ContainsFunc(inv.Disks, isSame) {
+			return fmt.Errorf("disk %s no longer holds what was shown in the review", was.DiskID)
+		}
+	}
+	if inv.Uplink.Args() != approved.Uplink.Args() {
+		return fmt.Errorf("its network has changed since the review, and is now %s", inv.Uplink)
+	}
+	return nil
+}
+
+// findNode notes in the answer the first node that answers over a link which the agent can set up again.
+func (s *session) findNode(req wire.TakeoverRequest, a *wire.TakeoverAnswer) error {
+	cluster, err := pin.Parse(req.Pin)
+	if err != nil {
+		return err
+	}
+	trust := pin.NewVerifier(cluster, func() time.Time { return time.Unix(req.Time, 0) })
+	var faults []string
+	for _, node := range req.Nodes {
+		from, to, err := s.visit(trust, node, a.Inventory.CPU.Arch)
+		var uplink wire.Uplink
+		if err == nil {
+			uplink, err = s.system.Uplink(from, to)
+		}
+		if err == nil {
+			a.Node, a.IP, a.Inventory.Uplink = node, from.String(), &uplink
+			return nil
+		}
+		faults = append(faults, node+": "+err.Error())
+	}
+	return fmt.Errorf("the agent would reach no node from there (%s); check its routes and firewalls, or use a medium", strings.Join(faults, "; "))
+}
+
+// visit has a node prove itself, fetches the boot image if that is not here yet, and returns both addresses.
+func (s *session) visit(trust *pin.Verifier, node, arch string) (from, to netip.Addr, err error) {
+	const silence = 20 * time.Second
+	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: silence}, "tcp4", strings.TrimPrefix(node, "https://"), trust.Config())
+	if err != nil {
+		return from, to, err
+	}
+	from, to = addrOf(conn.LocalAddr()), addrOf(conn.RemoteAddr())
+	_ = conn.Close()
+	if s.initrd != nil {
+		return from, to, nil
+	}
+	client := transport.New(trust.Config(), silence, nil)
+	defer client.Close()
+	s.dropFiles() // both have to come from one node
+	s.kernel, err = fetch(client, node+wire.KexecPath+arch+"/kernel")
+	if err == nil {
+		s.initrd, err = fetch(client, node+wire.KexecPath+arch+"/initrd")
+	}
+	return from, to, err
+}
+
+func addrOf(a net.Addr) netip.Addr { return a.(*net.TCPAddr).AddrPort().Addr().Unmap() }
+
+// fetch returns a file in memory that has no name, so that nothing is left behind however this process ends.
+func fetch(client *transport.Client, url string) (*os.File, error) {
+	resp, err := client.Do(context.Background(), nil, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("it has no boot image for this machine (%s)", resp.Status)
+	}
+	out, err := os.CreateTemp("/dev/shm", "lpmos")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = out.Close() }() // the kernel refuses a file that is open for writing
+	if err := os.Remove(out.Name()); err != nil {
+		return nil, err
+	}
+	if _, err := io.Copy(out, resp.Body); err != nil {
+		return nil, err
+	}
+	return os.Open(fmt.Sprint("/proc/self/fd/", out.Fd()))
+}
+
+func (s *session) dropFiles() {
+	_, _ = s.kernel.Close(), s.initrd.Close() // either may be nil
+	s.kernel, s.initrd = nil, nil
+}

@@ -1,0 +1,147 @@
+package takeover
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+const netDir = "sys/class/net/"
+
+func (l linux) Uplink(from, node netip.Addr) (wire.Uplink, error) {
+	names, namesErr := readLinkNames()
+	addresses, addressErr := names.addresses()
+	routes, routeErr := names.routes()
+	if err := errors.Join(namesErr, addressErr, routeErr); err != nil {
+		return wire.Uplink{}, fmt.Errorf("read its network: %w", err)
+	}
+	return l.describe(addresses, routes, from, node)
+}
+
+// describe refuses what it cannot carry over, since the agent would come up without a network.
+func (l linux) describe(addresses []address, routes []route, from, node netip.Addr) (u wire.Uplink, err error) {
+	if from == node {
+		return u, errors.New("that node runs on this very machine")
+	}
+	way := bestRoute(routes, node)
+	place := slices.IndexFunc(addresses, func(a address) bool { return a.prefix.Addr() == from && a.link == way.link })
+	if place < 0 {
+		return u, fmt.Errorf("no plain route leads there from %s, and routing rules or several next hops cannot be carried over", from)
+	}
+	if err := l.descend(way.link, &u); err != nil {
+		return u, err
+	}
+	for i, other := range addresses {
+		comesBack := other.leased && other.link == way.link
+		if i != place && !comesBack && l.leadsToCard(other.link) && len(u.LeftBehind) < wire.MaxUplinkList {
+			u.LeftBehind = append(u.LeftBehind, other.prefix.String()+" on "+other.link)
+		}
+	}
+	if addresses[place].leased {
+		return u, u.Check()
+	}
+	u.Address, u.DNS = addresses[place].prefix.String(), l.nameServers()
+	mtu, _ := strconv.Atoi(l.text(netDir + way.link + "/mtu"))
+	if mtu != 1500 {
+		u.MTU = mtu
+	}
+	// Of the further routes, only that to the node is kept. Others come and go with containers and routing daemons.
+	usual := slices.IndexFunc(routes, func(r route) bool { return r.link == way.link && r.to.Bits() == 0 && r.via.IsValid() })
+	if usual >= 0 {
+		u.Gateway = routes[usual].via.String()
+	}
+	if way.via.IsValid() && way.to.Bits() > 0 {
+		u.Routes = []wire.LinkRoute{{To: way.to.String(), Via: way.via.String()}}
+	}
+	return u, u.Check()
+}
+
+func bestRoute(routes []route, to netip.Addr) (best route) {
+	for _, r := range routes {
+		if r.to.Contains(to) && r.to.Bits() > best.to.Bits() {
+			best = r
+		}
+	}
+	return best
+}
+
+// descend notes what lies beneath a link, down to its cards. A bridge is left out, since it serves guests that the
+// new system does not have.
+func (l linux) descend(link string, u *wire.Uplink) error {
+	dir, lower := netDir+link+"/", l.beneath(link)
+	_, vlan, isVLAN := strings.Cut(l.text("proc/net/vlan/"+link), "VID:")
+	switch {
+	case l.isCard(link):
+		u.Cards = append(u.Cards, l.text(dir+"address"))
+		return nil
+	case u.Bond != "": // only cards can be in one
+	case isVLAN && u.VLAN == 0 && len(lower) == 1:
+		_, err := fmt.Sscan(vlan, &u.VLAN)
+		return cmp.Or(err, l.descend(lower[0], u))
+	case l.probe.Exists(dir+"bridge") && len(lower) == 1:
+		return l.descend(lower[0], u)
+	case l.probe.Exists(dir + "bonding"):
+		return l.descendBond(dir, lower, u)
+	}
+	return fmt.Errorf("the way there is through %s, but only a card, a bond, one VLAN and a bridge with one such port can be carried over", link)
+}
+
+func (l linux) descendBond(dir string, members []string, u *wire.Uplink) error {
+	u.Bond, _, _ = strings.Cut(l.text(dir+"bonding/mode"), " ")
+	hash, _, _ := strings.Cut(l.text(dir+"bonding/xmit_hash_policy"), " ")
+	if hash != "layer2" {
+		u.Hash = hash
+	}
+	for _, member := range members {
+		if err := l.descend(member, u); err != nil {
+			return err
+		}
+	}
+	// Switches and DHCP servers know the machine by the bond's MAC.
+	lender := slices.Index(u.Cards, l.text(dir+"address"))
+	if lender > 0 {
+		u.Cards[0], u.Cards[lender] = u.Cards[lender], u.Cards[0]
+	}
+	return nil
+}
+
+// isCard is false of virtual functions and radios, which the agent cannot set up.
+func (l linux) isCard(link string) bool {
+	has := func(name string) bool { return l.probe.Exists(netDir + link + "/" + name) }
+	return has("device") && !has("device/physfn") && !has("wireless")
+}
+
+func (l linux) leadsToCard(link string) bool { return l.isCard(link) || len(l.beneath(link)) > 0 }
+
+// beneath returns the links directly below one, without those of guests and containers.
+func (l linux) beneath(link string) (lower []string) {
+	for _, entry := range l.probe.List(netDir + link) {
+		name, isLower := strings.CutPrefix(entry, "lower_")
+		if isLower && l.leadsToCard(name) {
+			lower = append(lower, name)
+		}
+	}
+	return lower
+}
+
+// nameServers looks behind the stub of systemd-resolved.
+func (l linux) nameServers() (servers []string) {
+	const mostUsed = 3 // MAXNS of resolv.conf(5)
+	for line := range strings.Lines(l.text("etc/resolv.conf") + "\n" + l.text("run/systemd/resolve/resolv.conf")) {
+		words := strings.Fields(line)
+		if len(words) < 2 || words[0] != "nameserver" {
+			continue
+		}
+		addr, _ := netip.ParseAddr(words[1])
+		if addr.Is4() && !addr.IsLoopback() && !slices.Contains(servers, words[1]) && len(servers) < mostUsed {
+			servers = append(servers, words[1])
+		}
+	}
+	return servers
+}

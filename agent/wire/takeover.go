@@ -1,0 +1,47 @@
+package wire
+
+// Door is a way into the agent that needs no netboot. Its values are stored, and stand on command lines.
+type Door string
+
+// The doors.
+const (
+	DoorMedium       Door = "medium"        // a person has inserted it
+	DoorVirtualMedia Door = "virtual-media" // the BMC has
+	DoorSSH          Door = "ssh"           // the running system has started the agent by kexec
+)
+
+// IsMedium reports whether the firmware has booted an ISO.
+func (d Door) IsMedium() bool { return d == DoorMedium || d == DoorVirtualMedia }
+
+// KexecPath is where a node has ARCH/kernel and ARCH/initrd for a running system, over TLS.
+const KexecPath = "/kexec/"
+
+// The command line and "lpmos-agent --takeover" talk in lines of JSON, through ssh. The agent begins with
+// TakeoverGreeting, and then answers each request.
+const TakeoverGreeting = "lpmos-agent takeover 1"
+
+// TakeoverRequest has the agent look at the machine, and check that it could start the boot image there.
+type TakeoverRequest struct {
+	Nodes []string `json:"nodes"`
+	Pin   string   `json:"pin"`
+	Time  int64    `json:"time"` // the node's, in seconds since 1970
+	// Start, if set, has it shut the system down and do so.
+	Start *TakeoverStart `json:"start,omitempty"`
+}
+
+// TakeoverStart is what has been approved.
+type TakeoverStart struct {
+	InventoryHash string     `json:"inventory_hash"`
+	Disks         []PlanDisk `json:"disks"`
+	Uplink        Uplink     `json:"uplink"`
+	Args          string     `json:"args"` // the kernel's command line, with the code
+}
+
+// TakeoverAnswer has either a Refusal, after which nothing has changed, or the rest.
+type TakeoverAnswer struct {
+	Refusal   string    `json:"refusal,omitempty"`
+	Hostname  string    `json:"hostname,omitempty"`
+	IP        string    `json:"ip,omitempty"`
+	Node      string    `json:"node,omitempty"` // that has answered
+	Inventory Inventory `json:"inventory"`
+}

@@ -1,0 +1,132 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/lpmos/lpmos/agent"
+	"github.com/lpmos/lpmos/agent/boot"
+	"github.com/lpmos/lpmos/agent/install"
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// An agent that was not netbooted may be far from any person, and no node decides its machine's next boot. So it
+// gives the machine back to its old system when it reaches no node.
+
+const (
+	// usualPatience outlasts a switch port that is slow to forward, and the restart of a node.
+	usualPatience = 5 * time.Minute
+	// readingTime is how long such an agent's last words stay on the console.
+	readingTime = 10 * time.Second
+	// stayFile tells an agent that is restarted after a crash that there is no way back.
+	stayFile = "/run/lpmos-stays"
+)
+
+// retreat leaves the agent when no node has been heard for a while, until it is called off.
+type retreat struct {
+	patience time.Duration
+	marker   string
+	timer    *time.Timer
+	mu       sync.Mutex // held while leaving, so that no write begins then
+}
+
+func newRetreat(patience time.Duration, marker string, leave func()) *retreat {
+	r := &retreat{patience: patience, marker: marker}
+	r.timer = time.AfterFunc(patience, func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if _, err := os.Stat(marker); err != nil {
+			leave()
+		}
+	})
+	return r
+}
+
+func (r *retreat) postpone() { r.timer.Reset(r.patience) }
+
+func (r *retreat) callOff() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return os.WriteFile(r.marker, nil, 0o600)
+}
+
+// stayingInstaller calls the retreat off before the first write.
+type stayingInstaller struct {
+	agent.Installer
+	retreat *retreat
+}
+
+func (i stayingInstaller) Install(ctx context.Context, grant wire.Grant, allowed func() error, src agent.Source, report func(wire.Progress)) error {
+	beforeWriting := func() error {
+		if err := allowed(); err != nil {
+			return err
+		}
+		return i.retreat.callOff()
+	}
+	return i.Installer.Install(ctx, grant, beforeWriting, src, report)
+}
+
+// door is what differs for an agent that was not netbooted.
+type door struct {
+	cmd     boot.Cmdline
+	con     *agent.Console
+	retreat *retreat
+	written func() time.Time // by the command line, which may be hours old
+	age     atomic.Int64
+}
+
+func openDoor(cmd boot.Cmdline, con *agent.Console) *door {
+	patience := cmp.Or(cmd.Patience, usualPatience)
+	return &door{cmd: cmd, con: con, written: boot.Clock(cmd.Time), retreat: newRetreat(patience, stayFile, func() {
+		con.Printf("no node has answered for %s; no disk was changed, and the machine goes back to its own system", patience)
+		os.Exit(0)
+	})}
+}
+
+func (d *door) now() time.Time { return d.written().Add(time.Duration(d.age.Load())) }
+
+func (d *door) adapt(cfg *agent.Config) {
+	uplink, collect := d.cmd.Uplink, cfg.Collect
+	if len(uplink.Cards) == 0 {
+		uplink.Cards = []string{cfg.MAC}
+	}
+	cfg.Collect = func() wire.Inventory {
+		inv := collect()
+		inv.Uplink = &uplink
+		return inv
+	}
+	cfg.ClockOff, cfg.Heard = 0, d.retreat.postpone
+	cfg.SetTime = func(node time.Time) {
+		d.age.Store(int64(node.Sub(d.written())))
+		boot.SetClock(node, d.con.Printf)
+	}
+	cfg.Installer = stayingInstaller{cfg.Installer, d.retreat}
+	if d.cmd.Door.IsMedium() { // its code is spent, and the machine may have no system to go back to
+		cfg.Reported = func(string) { _ = d.retreat.callOff() }
+	}
+}
+
+// uplinkDrivers are those that no device asks for.
+func uplinkDrivers(u wire.Uplink) (names []string) {
+	if u.Bond != "" {
+		names = append(names, "bonding")
+	}
+	if u.VLAN != 0 {
+		names = append(names, "8021q")
+	}
+	return names
+}
+
+// restart never returns.
+func restart(con *agent.Console) {
+	if commandLine().Door.IsMedium() {
+		if err := install.SkipMediumOnce(efiVars); err != nil {
+			con.Printf("the firmware may boot this medium again, so take it out: %v", err)
+		}
+	}
+	boot.RebootForever(con.Printf)
+}
