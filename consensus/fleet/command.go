@@ -76,6 +76,9 @@ type (
 		Renew        bool      `json:",omitempty"`
 		ClockOff     int64     `json:",omitempty"` // seconds that the machine's clock was ahead
 		AgentVersion string    `json:",omitempty"`
+
+		// Ticket takes the place of Claim for an agent that was not netbooted. TicketOf is its machine.
+		Ticket, TicketOf string `json:",omitempty"`
 	}
 
 	// LeaveAgent records that the agent with this session was told to boot the local disk, so new

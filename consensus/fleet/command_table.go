@@ -145,6 +145,10 @@ var commandsOfLevel = map[int]map[string]Body{
 
 		"accept_missing_disks": AcceptMissingDisks{},
 		"note_lost_cables":     NoteLostCables{},
+
+		"issue_ticket":   IssueTicket{},
+		"end_ticket":     EndTicket{},
+		"survey_machine": SurveyMachine{},
 	},
 }
 

@@ -176,6 +176,7 @@ func writeLog(t *testing.T, name string) {
 	do(StopSite{Number: 1})
 	poolInLog(r, do)
 	historyInLog(r, do)
+	ticketInLog(do)
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

@@ -78,6 +78,9 @@ type Machine struct {
 	// disk. Its session stays valid for retries, but it no longer waits for work.
 	AgentDone bool `json:"agent_done,omitempty"`
 
+	// Ticket is the latest for an agent that is not netbooted.
+	Ticket *Ticket `json:"ticket,omitempty"`
+
 	// Doubled is when a second agent last reported as this machine.
 	Doubled time.Time `json:"doubled,omitzero"`
 	// ClockOff is how many seconds its clock was ahead of the node's at startup, 0 if negligible.

@@ -15,6 +15,7 @@ func (s *State) reachOf(m *Machine) *planning.Reach {
 	for _, n := range s.Nodes() {
 		var probed []netip.Prefix
 		watches := false
+		isKnown = isKnown || n.Level >= LevelPlans && len(n.BootURLs) > 0 // in mode direct it names no network
 		for _, text := range n.Networks {
 			network, _ := netip.ParsePrefix(text) // the zero prefix contains nothing
 			isKnown, watches = true, watches || network.Contains(agent)

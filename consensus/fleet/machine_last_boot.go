@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,6 +27,8 @@ type ProfileBoot struct {
 	AlsoDisks []wire.PlanDisk `json:"also_disks,omitempty"`
 	PlanHash  string          `json:"plan_hash,omitempty"`
 	CameUp    *CameUp         `json:"came_up,omitempty"`
+	// HostKeys are those of that report, as in Installed.
+	HostKeys []string `json:"host_keys,omitempty"`
 }
 
 // Disks are those that the profile was allowed to erase.
@@ -157,6 +160,9 @@ func (s *State) AnswerFor(token, name, node, addr string, at time.Time) (text st
 	case once && tooLate:
 		return "", m, refuse(NotFound, "machine %s booted profile %s too long ago to fetch its answer files", m.Name, b.Profile)
 	}
+	if p.Kind == ProfileRescue && name == RescueKeysFile {
+		return strings.Join(s.RescueKeys(m), "\n"), m, nil
+	}
 	for _, a := range p.Answers {
 		if a.Name == name {
 			text, err = p.Expand(a.Text, m, Values{Node: node, MAC: b.MAC, Addr: addr, Token: token}, s.WithPaths(m, b.Disks()))
@@ -164,6 +170,18 @@ func (s *State) AnswerFor(token, name, node, addr string, at time.Time) (text st
 		}
 	}
 	return "", m, refuse(NotFound, "profile %s has no answer file %.64q", p.Name, name)
+}
+
+// RescueKeysFile is the one answer file of the rescue system.
+const RescueKeysFile = "authorized_keys"
+
+// RescueKeys are the SSH keys that a reinstall would give the machine, or else those of the default preset.
+func (s *State) RescueKeys(m *Machine) []string {
+	installed, _ := s.InstalledWith(m)
+	if s.Preset(m.Preset) == nil && len(installed.SSHKeys) > 0 {
+		return installed.SSHKeys
+	}
+	return cmp.Or(s.Preset(m.Preset), s.DefaultPreset(), &Preset{}).SSHKeys
 }
 
 // AwaitsInstaller reports whether a profile was handed its disk, and neither the new system nor the
@@ -197,6 +215,9 @@ func (s *State) bootUp(b ReportUp, c Command) (any, error) {
 	}
 	m, boot := *old, *old.LastBoot
 	boot.CameUp = &CameUp{At: c.At, Hostname: b.Hostname, IP: b.IP}
+	if s.level >= LevelPlans {
+		boot.HostKeys = b.HostKeys
+	}
 	m.LastBoot = &boot
 	nameOf := ""
 	switch other := s.named(b.Hostname); {

@@ -47,7 +47,7 @@ var RecordFields = []RecordField{
 	{Key: "out_of_service", Name: "OutOfService", Title: "Out of service", Help: "block installs on it, for this `reason`"},
 	{Key: "bmc", Name: "BMC", Title: "BMC", Help: "`address` of its BMC (admins only)", OfBMC: true},
 	{Key: "bmc_user", Name: "BMCUser", Title: "BMC user", Help: "user `name` at its BMC", OfBMC: true},
-	{Key: "boots_by", Name: "BootsBy", Title: "Boots by", Help: "the `way` it boots, network or virtual-media; LPMOS only records it",
+	{Key: "boots_by", Name: "BootsBy", Title: "Boots by", Help: "the `way` that its BMC boots it into the agent: network or virtual-media",
 		Choices: []string{"network", "virtual-media"}, Level: LevelPlans},
 	{Key: "address6", Name: "Address6", Title: "IPv6 address", Help: "IPv6 `address` for presets with --ipv6, such as 2001:db8::5/64", Level: LevelPlans},
 	{Key: "gateway6", Name: "Gateway6", Title: "IPv6 gateway", Help: "`address` of the IPv6 gateway, for presets with --ipv6", Level: LevelPlans},

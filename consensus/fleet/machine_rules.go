@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -22,7 +23,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	known, question := s.identify(&ids, b)
-	if err := s.checkRenewal(b, known); err != nil {
+	if err := cmp.Or(s.checkRenewal(b, known), s.checkTicketOf(b, known, c.At)); err != nil {
 		return nil, err
 	}
 	if question != "" {
@@ -47,6 +48,7 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	interrupted := m.BootID != "" && m.BootID != b.BootID
 	s.takeReport(m, b, ids, c.At)
 	s.useClaim(b, m, c)
+	m.useTicket(b.Ticket)
 	s.followHardware(known, m, c)
 
 	found := s.taskOfReport(m)
@@ -83,6 +85,7 @@ func (b ReportMachine) tidied(level int) (ReportMachine, IDs) {
 	if level < LevelPlans {
 		b.Inventory = withoutUUIDs(b.Inventory)
 		b.Inventory = withoutHidden(b.Inventory)
+		b.Inventory.Uplink, b.Ticket = nil, ""
 	}
 	ids := IDsOf(b.Inventory)
 	if level < LevelPlans {

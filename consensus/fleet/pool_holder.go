@@ -120,6 +120,8 @@ func (s *State) checkActor(c Command) error {
 		return machine(b.MachineID)
 	case ResolveIDConflict:
 		return machine(b.MachineID)
+	case IssueTicket:
+		return machine(b.MachineID)
 	case ExtendAllocation:
 		return machine(b.MachineID)
 	case DecideBatch:

@@ -177,7 +177,7 @@ func TestAHolderIsAlwaysWarnedInTime(t *testing.T) {
 	r.is(PoolReturning)
 }
 
-// anyDayTwoBody draws a command about a pool, a roll or the history of a machine.
+// anyDayTwoBody draws a command about a pool, a roll, a ticket or the history of a machine.
 func anyDayTwoBody(t *rapid.T, r *rig, machine string) Body {
 	fresh := fmt.Sprintf("%04d", r.index)
 	take := allocation("a"+fresh, r.at.Add(20*time.Second))
@@ -190,7 +190,8 @@ func anyDayTwoBody(t *rapid.T, r *rig, machine string) Body {
 	}
 	return rapid.SampledFrom([]Body{PutMachinePool{MachinePool{Name: "lab", Erase: wire.EraseClear, Machines: []string{machine}}}, approval, take,
 		EraseReturned{machine, "t" + fresh}, ReturnMachine{MachineID: machine}, ExpireAllocation{machine}, ExtendAllocation{MachineID: machine}, DeleteMachinePool{"lab"},
-		BeginRound{batch}, NoteTurn{BatchID: batch, Stage: TurnProbing}, AcceptMissingDisks{machine, m.MissingDisks}, NoteLostCables{machine}}).Draw(t, "command")
+		BeginRound{batch}, NoteTurn{BatchID: batch, Stage: TurnProbing}, AcceptMissingDisks{machine, m.MissingDisks}, NoteLostCables{machine},
+		ticket(machine, "k"), EndTicket{machine, "k"}, surveyOf(currentReport(fresh))}).Draw(t, "command")
 }
 
 // poolInLog adds to a kept log a machine's round through a pool, in which its holder installs it by a roll.

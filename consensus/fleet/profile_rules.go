@@ -90,6 +90,8 @@ func (p *Profile) fits(m *Machine, s *State) error {
 	switch f, arch := m.Inventory.Firmware, m.Inventory.CPU.Arch; {
 	case p.Kind == ProfileAgent:
 		return nil // the agent has already run there
+	case p.Kind == ProfileRescue && s.level >= LevelPlans:
+		return nil // it has the agent's kernel
 	case p.BuiltIn() && arch != "" && arch != "amd64":
 		return refuse(Conflict, "machine %s has an %s processor, and profile %s is for amd64 only", m.Name, arch, p.Name)
 	case f.SecureBoot && s.level >= LevelRacks:

@@ -109,6 +109,7 @@ var CurrentWording = Wording{
 		"machine.added":               "{by} added machine {machine}: {changes}",
 		"machine.changed":             "{by} changed machine {machine}: {changes}",
 		"machine.many_edited":         "{by} added {added} and changed {changed} machines: {machines}",
+		"machine.code_issued":         "a code was issued that starts the agent once without a netboot ({door})",
 		"machine.forgotten":           "{by} forgot the machine",
 		"machine.address_assigned":    "{by} assigned machine {machine} the address {address} on card {mac}",
 		"machine.address_removed":     "{by} removed the address assigned to machine {machine}",
@@ -119,6 +120,7 @@ var CurrentWording = Wording{
 		"machine.plan_rehashed":       "plan {former:short} of machine {machine} is now called {now:short}: the hardware is the same, and the BMC's USB card does not count",
 		"machine.ids_accepted":        "{by} confirmed that the conflicting report came from this machine",
 		"machine.ids_rejected":        "{by} said that the conflicting report came from another machine",
+		"machine.surveyed":            "{by} had the hardware read on the running system",
 		"machine.told_apart":          "{by} said that this is another machine than {other}",
 		"machine.alarm":               "ALARM: machine {machine}: {reason}[suspended|; the approval of task {task} is suspended until someone reviews it]",
 

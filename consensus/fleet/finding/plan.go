@@ -71,3 +71,13 @@ func WarningsBesideDisk(p *wire.Plan) (warnings []string) {
 	}
 	return warnings
 }
+
+// UplinkNote returns what a worded plan says about a system that is not netbooted, or "".
+func UplinkNote(p *wire.Plan) string {
+	for _, f := range p.Findings {
+		if f.Kind == "no_netboot" {
+			return f.Text
+		}
+	}
+	return ""
+}

@@ -73,11 +73,13 @@ func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 	if spec.OnlyErases() {
 		return planErase(m, spec.Settings)
 	}
+	m, spec = withUplink(m, spec)
 	p, err := planWithNetwork(m, spec, img)
 	if err != nil {
 		return p, withEraseOthersHint(withSectorHint(err, img), m)
 	}
 	explainImage(&p, img)
+	explainUplink(&p, in)
 	if err := planSystem(&p, m, spec, img); err != nil {
 		return wire.Plan{}, err
 	}

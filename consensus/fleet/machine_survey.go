@@ -1,0 +1,101 @@
+package fleet
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
+
+// SurveyMachine records what the agent has read on a running system, so that a plan can be approved in advance.
+// Nothing is erased on its word: the booted agent reports again. The result is a *Machine.
+type SurveyMachine struct {
+	MachineID string `json:",omitempty"` // if set, it has to be this machine
+	// A machine that is new gets NewID, and Name or else Hostname if that is free. With a Name, it has to be new.
+	NewID, Name, Hostname string
+	RegionID, IP          string
+	Inventory             wire.Inventory
+}
+
+func (b SurveyMachine) apply(s *State, c Command) (any, error) {
+	uplink := b.Inventory.Uplink
+	if uplink == nil || len(uplink.Cards) == 0 {
+		return nil, invalid("inventory.uplink", "a survey needs the card that leads to the node")
+	}
+	report, ids := ReportMachine{RegionID: b.RegionID, MAC: uplink.Cards[0], IP: b.IP, Inventory: b.Inventory}.tidied(s.level)
+	known, question := s.identify(&ids, report)
+	if err := cmp.Or(b.checkWhich(s, known), s.CheckUse(known, c), s.checkIdle(known)); err != nil {
+		return nil, err
+	}
+	if question != "" {
+		return nil, s.raiseIDConflict(known.ID, question, ids, report, c)
+	}
+	m := &Machine{ID: b.NewID, Name: b.nameFor(s, ids)}
+	if known != nil {
+		*m = *known
+		report.RegionID = cmp.Or(known.RegionID, b.RegionID)
+	} else if err := s.checkNewMachine(b.NewID); err != nil {
+		return nil, err
+	}
+	if t := s.taskWaitingFor(ids.MACs); t != nil {
+		return nil, errSurveyWithTask(m, t)
+	}
+	if m.Expected() {
+		m.FirstSeen = c.At
+	}
+	s.shared.inventory(&report.Inventory)
+	check := m.CheckAsked // it waits for an agent that can run it
+	s.takeReport(m, report, ids, c.At)
+	m.AgentDone, m.CheckAsked, m.FirstReport = true, check, time.Time{}
+	s.followHardware(known, m, c)
+	s.putMachine(m, EventHardware)
+	s.recordMachine(c, m, audit.Fact{Kind: "machine.surveyed"})
+	return m, nil
+}
+
+func (b SurveyMachine) nameFor(s *State, ids IDs) string {
+	short, _, _ := strings.Cut(b.Hostname, ".")
+	name := cmp.Or(b.Name, hostnameFrom(short))
+	if name == "" || name == "localhost" || s.named(name) != nil {
+		return s.firstName(b.NewID, ids)
+	}
+	return name
+}
+
+// checkWhich refuses a host that is another machine than the person takes it for. found may be nil.
+func (b SurveyMachine) checkWhich(s *State, found *Machine) error {
+	meant := s.machines[b.MachineID]
+	switch {
+	case b.MachineID != "" && meant == nil:
+		return refuse(NotFound, "there is no machine %s", b.MachineID)
+	case meant != nil && found == nil:
+		return refuse(Conflict, "that host is not machine %s: it has other MACs and another serial number", meant.Name)
+	case meant != nil && found != meant:
+		return refuse(Conflict, "that host is machine %s, not %s", found.Name, meant.Name)
+	case b.Name != "" && found != nil:
+		return refuse(Conflict, "that host is machine %s, not %.64s", found.Name, b.Name)
+	case b.Name != "" && (!plain.ValidHostname(b.Name) || s.named(b.Name) != nil):
+		return invalid("name", "a new machine cannot be called %.64q; use a host name that is free", b.Name)
+	}
+	return nil
+}
+
+// checkIdle keeps a survey from changing what a plan rests on. m may be nil.
+func (s *State) checkIdle(m *Machine) error {
+	switch {
+	case m == nil:
+		return nil
+	case s.OpenTask(m) != nil:
+		return errSurveyWithTask(m, s.OpenTask(m))
+	case m.NextBoot != nil:
+		return refuse(Conflict, "machine %s is to boot %s; cancel that first: lpmos machine boot %[1]s --cancel", m.Name, m.NextBoot.Profile)
+	}
+	return nil
+}
+
+func errSurveyWithTask(m *Machine, t *Task) error {
+	return refuse(Conflict, "machine %s has an open task; cancel it first: lpmos task cancel %s", m.Name, t.ID)
+}

@@ -1,0 +1,128 @@
+package fleet
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
+
+// MaxTicketLife stays below the day by which the certificates of nodes are backdated. A medium judges them by the
+// time at which it was made.
+const MaxTicketLife = 20 * time.Hour
+
+// Ticket lets one agent that was not netbooted report as a machine. It holds no secret: its code is derived from
+// its ID with the cluster's. It has all that a medium is made of, so that its bytes stay the same.
+type Ticket struct {
+	ID      string      `json:"id"`
+	Door    wire.Door   `json:"door"`
+	Arch    string      `json:"arch"`
+	Uplink  wire.Uplink `json:"uplink"`
+	Nodes   []string    `json:"nodes"`
+	At      time.Time   `json:"at"`
+	Expires time.Time   `json:"expires"`
+	// Allocation is that of the machine when it was issued. A ticket does not outlast a change of hands.
+	Allocation string `json:"allocation,omitempty"`
+	Used       bool   `json:"used,omitempty"`
+}
+
+type (
+	// IssueTicket takes the place of the machine's earlier ticket. The result is a *Machine.
+	IssueTicket struct {
+		MachineID, ID string
+		Door          wire.Door
+		Arch          string
+		Uplink        wire.Uplink
+		Nodes         []string
+		Life          time.Duration
+	}
+
+	// EndTicket says that a BMC no longer has the ticket's medium.
+	EndTicket struct{ MachineID, ID string }
+)
+
+func (b IssueTicket) apply(s *State, c Command) (any, error) {
+	old := s.machines[b.MachineID]
+	switch {
+	case old == nil:
+		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
+	case b.Life < time.Minute || b.Life > MaxTicketLife:
+		return nil, invalid("valid_seconds", "a code lasts between 1 minute and 20 hours")
+	case b.Door == wire.DoorSSH && !s.AwaitsTakeover(old, c.At):
+		return nil, refuse(Conflict, "machine %s has no approved task that may shut it down now", old.Name)
+	case b.Door != wire.DoorVirtualMedia && old.HasVirtualMedium() && old.Power.Request != nil:
+		return nil, refuse(Conflict, "the BMC of machine %s is booting it from a medium; wait for that, or cancel it", old.Name)
+	}
+	m := *old
+	m.Ticket = &Ticket{ID: b.ID, Door: b.Door, Arch: b.Arch, Uplink: b.Uplink, Nodes: b.Nodes, At: c.At, Expires: c.At.Add(b.Life), Allocation: m.allocationID()}
+	s.putMachine(&m, EventMachine)
+	s.recordMachine(c, &m, audit.Fact{Kind: "machine.code_issued", Args: audit.Args{"door": string(b.Door)}})
+	return &m, nil
+}
+
+func (b EndTicket) apply(s *State, _ Command) (any, error) {
+	old := s.machines[b.MachineID]
+	if old != nil && old.Ticket != nil && old.Ticket.ID == b.ID {
+		m := *old
+		m.Ticket = nil
+		s.putMachine(&m, EventMachine)
+	}
+	return nil, nil
+}
+
+// AwaitsTakeover reports whether the machine's system may be shut down for its task now.
+func (s *State) AwaitsTakeover(m *Machine, at time.Time) bool {
+	t := s.tasks[m.TaskID]
+	return t.mayGoDown(at) && t.InAdvance && !t.WaitsForTurn && !m.IsPutAside()
+}
+
+// BootsByVirtualMedia reports whether its record has the BMC insert a medium in place of a netboot.
+func (m *Machine) BootsByVirtualMedia() bool { return m.BootsBy == string(wire.DoorVirtualMedia) }
+
+// HasVirtualMedium reports whether its BMC may hold a medium of ours.
+func (m *Machine) HasVirtualMedium() bool {
+	return m.Ticket != nil && m.Ticket.Door == wire.DoorVirtualMedia
+}
+
+func (m *Machine) allocationID() string {
+	return cmp.Or(m.Allocation(), &Allocation{}).ID
+}
+
+// CheckTicket says why the ticket with that id lets no agent in. m may be nil.
+func (m *Machine) CheckTicket(id string, at time.Time) error {
+	const wayOn = "; take the medium out, or make another with lpmos machine medium"
+	switch {
+	case m == nil || m.Ticket == nil || m.Ticket.ID != id || m.Ticket.Allocation != m.allocationID():
+		return refuse(Precondition, "its code has been replaced or withdrawn"+wayOn)
+	case m.Ticket.Used:
+		return refuse(Precondition, "its code has been used, and works only once"+wayOn)
+	case at.After(m.Ticket.Expires):
+		return refuse(Precondition, "its code has expired"+wayOn)
+	}
+	return nil
+}
+
+// checkTicketOf refuses a report whose ticket is not that of the machine which it describes. known may be nil.
+func (s *State) checkTicketOf(b ReportMachine, known *Machine, at time.Time) error {
+	owner := s.machines[b.TicketOf]
+	isRepeat := known != nil && known == owner && known.SessionHash == b.SessionHash
+	if b.Ticket == "" || isRepeat {
+		return nil
+	}
+	if err := owner.CheckTicket(b.Ticket, at); err != nil {
+		return err
+	}
+	if known != owner {
+		return refuse(Precondition, "its code is for machine %s, whose MACs and serial number this machine does not have; make a medium for this one", owner.Name)
+	}
+	return nil
+}
+
+func (m *Machine) useTicket(id string) {
+	if m.Ticket != nil && m.Ticket.ID == id {
+		used := *m.Ticket
+		used.Used = true
+		m.Ticket = &used
+	}
+}
