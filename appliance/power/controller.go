@@ -48,6 +48,8 @@ type Config struct {
 	Booting, Crowded func(machineID string)
 	// Leased, if set, lists the addresses that this node has leased. A search for BMCs begins with them.
 	Leased func() []netip.Addr
+	// Medium returns the URL at which the BMC with that address finds a medium for its machine.
+	Medium func(ctx context.Context, machineID string, bmc netip.Addr) (url string, err error)
 }
 
 // Controller switches machines.
@@ -78,6 +80,7 @@ type waits struct {
 	trial    time.Duration // for an override while the machine is still on
 	agent    time.Duration // for a waiting agent to show that it is there; it asks every 25 s
 	netboot  time.Duration // large servers test their memory for many minutes
+	medium   time.Duration // the same, and a BMC may read 50 kB a second
 	search   time.Duration // between two searches of a network for missing BMCs, at least
 }
 
@@ -87,7 +90,7 @@ func New(cfg Config) *Controller {
 		pace: rate.NewLimiter(ProbesPerSecond, 1), pinAt: bmc.PinAt,
 		waits: waits{scan: 200 * time.Millisecond, poll: 2 * time.Minute, status: 2 * time.Second, change: 2 * time.Minute,
 			persist: 2 * time.Minute, invited: time.Minute, search: time.Minute,
-			override: 20 * time.Second, trial: 15 * time.Second, agent: 40 * time.Second, netboot: 15 * time.Minute}}
+			override: 20 * time.Second, trial: 15 * time.Second, agent: 40 * time.Second, netboot: 15 * time.Minute, medium: 40 * time.Minute}}
 }
 
 // Simulated returns a controller for machines that exist only in memory. It opens every driver through open,
@@ -198,7 +201,8 @@ func (c *Controller) stopOutdated(workers map[string]*worker) (machines []*fleet
 
 func (w *worker) pollDue(m *fleet.Machine, now time.Time) bool {
 	untried := m.Power.State == "" && m.Power.Problem == nil && m.Power.Seq != w.seq
-	return m.HasBMC() && (untried || now.After(w.nextPoll))
+	toEject := m.HasVirtualMedium() && m.Power.Seq != w.seq
+	return m.HasBMC() && (untried || toEject || now.After(w.nextPoll))
 }
 
 // giveTurns lets one machine at a time go on. It waits first, since the previous leader may just

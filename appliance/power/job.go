@@ -134,6 +134,9 @@ func (j *job) look(ctx context.Context) error {
 	if ctx.Err() == nil && bmc.KindOf(err) != bmc.KindBusy { // a console may hold its only session
 		j.record(ctx, err)
 	}
+	if err == nil && j.leads != 0 && j.m.HasVirtualMedium() && j.m.Power.Request == nil {
+		j.ejectMedium(ctx)
+	}
 	return err
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -92,10 +93,13 @@ func (j *job) agentWillDo(ctx context.Context, r fleet.PowerRequest) bool {
 // prepareRestart leaves a system running until it is known that the BMC takes the network boot, and it
 // is nearly the machine's turn.
 func (j *job) prepareRestart(ctx context.Context, r fleet.PowerRequest) error {
+	if err := j.keepTrying(ctx, j.waits.persist, func() error { return j.insertMedium(ctx, r) }); err != nil {
+		return err
+	}
 	// Some BMCs take the override only while the machine is off, so other errors do not count.
 	trial, cancel := context.WithTimeout(ctx, j.waits.trial)
 	defer cancel()
-	if err := j.override(trial, r); bmc.KindOf(err) == bmc.KindOverride || bmc.KindOf(err) == bmc.KindPassword {
+	if err := j.override(trial, r); slices.Contains([]bmc.Kind{bmc.KindOverride, bmc.KindMedium, bmc.KindPassword}, bmc.KindOf(err)) {
 		return err
 	}
 	if j.hasPlace {
@@ -215,6 +219,9 @@ func (j *job) await(ctx context.Context, turns <-chan struct{}) error {
 }
 
 func (j *job) override(ctx context.Context, r fleet.PowerRequest) error {
+	if j.usesMedium(r) {
+		return j.bootMediumOnce(ctx, r)
+	}
 	if !r.Netboot || !j.method().Can.Netboot {
 		return nil
 	}
@@ -348,6 +355,9 @@ func (j *job) awaitNetboot(ctx context.Context) (outcome string, err error) {
 		return "", err
 	}
 	since := j.m.Power.Request.StartedAt
+	if j.m.BootsByVirtualMedia() && j.m.HasBMC() {
+		return "", j.awaitMediumBoot(ctx, since)
+	}
 	for time.Since(since) < j.waits.netboot && plain.Sleep(ctx, j.waits.status) == nil {
 		fromDisk := false
 		for _, mac := range j.m.IDs.MACs {

@@ -19,6 +19,7 @@ const (
 	KindBusy        Kind = "busy"
 	KindRefused     Kind = "refused"
 	KindIdentity    Kind = "identity"
+	KindMedium      Kind = "medium"
 	// KindNoShutdown answers SoftOff if the BMC says that it has none. Nothing else lets the power be cut early.
 	KindNoShutdown Kind = "no_shutdown"
 )
@@ -93,6 +94,7 @@ func (t Target) clean(text string) string {
 		text = strings.ReplaceAll(text, t.Password, "***")
 	}
 	text = strings.ReplaceAll(text, t.Addr.Unmap().String(), "***")
+	text = mediumName.ReplaceAllString(text, "***")
 	return strings.TrimSuffix(oneLine(text), ".")
 }
 

@@ -67,7 +67,7 @@ func (d *redfishDriver) Power(ctx context.Context, action Action) error {
 func (d *redfishDriver) NetbootOnce(ctx context.Context, mode BootMode) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.explain(ctx, "set a network boot", d.netbootOnce(ctx, mode))
+	return d.explain(ctx, "set a network boot", d.bootOnce(ctx, "Pxe", mode))
 }
 
 func (d *redfishDriver) Identify(ctx context.Context, on bool) error {

@@ -12,9 +12,9 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 )
 
-// netbootOnce tries the system itself first. Writing to its pending settings instead loses
+// bootOnce tries the system itself first. Writing to its pending settings instead loses
 // the override on iDRAC 7 to 9, but is the only way on iDRAC 10 and AMI boards.
-func (d *redfishDriver) netbootOnce(ctx context.Context, known BootMode) error {
+func (d *redfishDriver) bootOnce(ctx context.Context, target string, known BootMode) error {
 	system, err := d.get(ctx, d.system)
 	if err != nil {
 		return err
@@ -22,13 +22,13 @@ func (d *redfishDriver) netbootOnce(ctx context.Context, known BootMode) error {
 	mode := modeFor(system, known)
 	named := mode != system.Boot.Mode || d.forgetsMode(system)
 
-	err = d.setBoot(ctx, d.system, mode, named)
+	err = d.setBoot(ctx, d.system, target, mode, named)
 	pending := system.Settings.SettingsObject.Path
 	if pending == "" && mentions(err, "FutureStateURI") {
 		pending = strings.TrimSuffix(d.system, "/") + "/SD"
 	}
 	if pending != "" && notWritable(err) {
-		err = d.setBoot(ctx, pending, mode, named)
+		err = d.setBoot(ctx, pending, target, mode, named)
 	}
 	if notWritable(err) {
 		return &Error{Kind: KindOverride, Text: "the BMC refused the boot override: " + d.words(err), Hint: hintOverride}
@@ -58,9 +58,9 @@ func (d *redfishDriver) forgetsMode(system resource) bool {
 }
 
 // setBoot writes the override to one resource. A mode that was left out is named after all if the BMC misses it.
-func (d *redfishDriver) setBoot(ctx context.Context, path, mode string, named bool) error {
-	plain := bootOverride{Enabled: "Once", Target: "Pxe"}
-	full := bootOverride{Enabled: "Once", Target: "Pxe", Mode: mode}
+func (d *redfishDriver) setBoot(ctx context.Context, path, target, mode string, named bool) error {
+	plain := bootOverride{Enabled: "Once", Target: target}
+	full := bootOverride{Enabled: "Once", Target: target, Mode: mode}
 	if mode == "" {
 		_, err := d.writeBoot(ctx, path, plain)
 		return err
@@ -95,13 +95,13 @@ func (d *redfishDriver) writeBoot(ctx context.Context, path string, want bootOve
 		case err != nil:
 			return shown, err
 		case refusal != nil && got.Boot.Target == want.Target && got.Boot.fulfils(want): // iDRAC 8 may refuse it and set it all the same
-			return got.Boot, nil
+			return got.Boot.bootOverride, nil
 		case refusal != nil:
 			return shown, refusal
 		case got.Boot.fulfils(want):
-			return got.Boot, nil
+			return got.Boot.bootOverride, nil
 		case try == 2:
-			return got.Boot, errIgnored(d.target.clean(fmt.Sprintln(got.Boot.Enabled, got.Boot.Target, got.Boot.Mode)))
+			return got.Boot.bootOverride, errIgnored(d.target.clean(fmt.Sprintln(got.Boot.Enabled, got.Boot.Target, got.Boot.Mode)))
 		}
 		if err := plain.Sleep(ctx, d.patience.pause); err != nil {
 			return shown, err
@@ -113,9 +113,9 @@ func (d *redfishDriver) writeBoot(ctx context.Context, path string, want bootOve
 // entry in place of Pxe, and sushy-tools calls every override Continuous.
 func (b bootOverride) fulfils(want bootOverride) bool {
 	enabled := b.Enabled == "Once" || b.Enabled == "Continuous"
-	network := slices.Contains([]string{"Pxe", "UefiTarget", "UefiBootNext"}, b.Target)
+	rightTarget := slices.Contains([]string{want.Target, "UefiTarget", "UefiBootNext"}, b.Target)
 	rightMode := want.Mode == "" || b.Mode == "" || b.Mode == want.Mode
-	return enabled && network && rightMode
+	return enabled && rightTarget && rightMode
 }
 
 // notWritable reports whether a change was refused for its content or its place.

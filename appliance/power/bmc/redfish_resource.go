@@ -29,7 +29,11 @@ type resource struct {
 	Status                  struct{ Health, HealthRollup string }
 	EthernetInterfaces      link
 	SystemType, PowerState  string
-	Boot                    bootOverride
+	Boot                    struct {
+		bootOverride
+		Targets []string `json:"BootSourceOverrideTarget@Redfish.AllowableValues"`
+	}
+	VirtualMedia            link // also of a Manager
 	IndicatorLED            string
 	LocationIndicatorActive *bool
 	Settings                struct{ SettingsObject link } `json:"@Redfish.Settings"`
@@ -38,8 +42,16 @@ type resource struct {
 		Sessions           link // of the ServiceRoot
 	}
 	Actions struct {
-		Reset resetAction `json:"#ComputerSystem.Reset"`
+		Reset  resetAction `json:"#ComputerSystem.Reset"`
+		Insert action      `json:"#VirtualMedia.InsertMedia"`
+		Eject  action      `json:"#VirtualMedia.EjectMedia"`
+		Oem    map[string]action
 	}
+
+	// VirtualMedia
+	MediaTypes       []string
+	Image, ImageName string
+	Inserted         bool
 
 	// EthernetInterface
 	MACAddress, PermanentMACAddress string
@@ -88,6 +100,8 @@ type bootOverride struct {
 	Target  string `json:"BootSourceOverrideTarget"`
 	Mode    string `json:"BootSourceOverrideMode,omitempty"`
 }
+
+type action struct{ Target string }
 
 type resetAction struct {
 	Target string

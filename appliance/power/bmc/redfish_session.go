@@ -184,7 +184,7 @@ func (s *redfishSession) patch(ctx context.Context, link string, change any) err
 		}
 		answer, err := s.send(ctx, http.MethodPatch, link, header, change)
 		if err == nil {
-			return s.awaitTask(ctx, answer)
+			return s.awaitTask(ctx, answer, maxTaskReads)
 		}
 		if try == 3 || httpStatus(err) != http.StatusPreconditionFailed {
 			return err

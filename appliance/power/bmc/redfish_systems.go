@@ -154,7 +154,7 @@ func keep(all []resource, wanted func(resource) bool) []resource {
 	return slices.DeleteFunc(slices.Clone(all), func(r resource) bool { return !wanted(r) })
 }
 
-func (r resource) canBoot() bool { return r.Boot != (bootOverride{}) }
+func (r resource) canBoot() bool { return r.Boot.bootOverride != (bootOverride{}) }
 
 // isMachine is false for a board that is listed as a system, and may bear its host's serial number.
 func (r resource) isMachine() bool {

@@ -101,12 +101,12 @@ func (s *redfishSession) readTask(ctx context.Context, link string) (running boo
 }
 
 // awaitTask gives the task behind an answer a short while to end.
-func (s *redfishSession) awaitTask(ctx context.Context, answer *reply) error {
+func (s *redfishSession) awaitTask(ctx context.Context, answer *reply, reads int) error {
 	link, failure := taskOf(answer)
 	if link == "" {
 		return failure
 	}
-	for range maxTaskReads {
+	for range reads {
 		running, failure := s.readTask(ctx, link)
 		if !running {
 			return failure

@@ -40,7 +40,9 @@ type Config struct {
 	UEFI           bool          // such a machine ignores an override that asks for a BIOS boot
 	Delay          time.Duration // of the fault "slow"; 30 s if zero
 	SharedKey      bool          // its certificate has the key of all others with this setting
-	Elsewhere      string        // HOST:PORT for the faults "redirects-away" and "links-away"
+	// BootMedium, if set, gives the BMC virtual media. It takes the place of Host.PowerOn for a start from them.
+	BootMedium func(*io.SectionReader) error
+	Elsewhere  string // HOST:PORT for the faults "redirects-away" and "links-away"
 }
 
 // BMC is one machine's controller. Both protocols show the same state.
@@ -55,6 +57,7 @@ type BMC struct {
 	mu         sync.Mutex
 	override   override
 	light      bool
+	slots      [2]medium
 	struck     map[string]bool
 	sessions   map[string]*session // of Redfish, by token
 	resetTask  resetTask
@@ -67,6 +70,7 @@ type BMC struct {
 // override says how the machine starts next.
 type override struct {
 	network, uefi, persistent bool
+	target                    string    // of a start from a CD
 	futile                    bool      // it is shown, and the firmware does not follow it
 	expires                   time.Time // zero for never
 }
@@ -88,16 +92,17 @@ func New(config Config) *BMC {
 // State is what can be seen of a BMC from inside.
 type State struct {
 	Light      bool
-	Sessions   int // open now
-	Logins     int // attempts so far
-	ModesNamed int // Redfish overrides that have named a boot mode
+	Sessions   int  // open now
+	Logins     int  // attempts so far
+	Inserted   bool // a medium is in one of its drives
+	ModesNamed int  // Redfish overrides that have named a boot mode
 }
 
 // State returns the current state.
 func (b *BMC) State() State {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return State{Light: b.light, Sessions: len(b.sessions) + b.ipmi.Sessions.Count(), Logins: int(b.logins.Load()), ModesNamed: b.modesNamed}
+	return State{Light: b.light, Inserted: b.slots != [2]medium{}, Sessions: len(b.sessions) + b.ipmi.Sessions.Count(), Logins: int(b.logins.Load()), ModesNamed: b.modesNamed}
 }
 
 func (b *BMC) password() string {
@@ -131,6 +136,10 @@ func (b *BMC) powerOn() error {
 	o := b.override
 	expired := !o.expires.IsZero() && (time.Now().After(o.expires) || b.has("valid-bit-expires"))
 	b.override.network, b.override.expires = o.network && o.persistent && !expired, time.Time{}
+	b.override.target = ""
+	if disc := b.discFor(o); disc != nil {
+		return b.config.BootMedium(disc)
+	}
 	return b.config.Host.PowerOn(o.network && !o.futile && !expired && (o.uefi || !b.config.UEFI) && !b.has("loses-override"))
 }
 

@@ -1,6 +1,7 @@
 package bmcsim
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -35,6 +36,9 @@ type request struct {
 	IndicatorLED            string
 	LocationIndicatorActive *bool
 	Boot                    *bootRequest
+	Image, ImportBuffer     string
+
+	all object // nil without a body
 }
 
 type answer struct {
@@ -86,7 +90,9 @@ func (b *BMC) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	var body request
-	err := json.NewDecoder(io.LimitReader(r.Body, 64<<10)).Decode(&body)
+	var text bytes.Buffer
+	err := json.NewDecoder(io.TeeReader(io.LimitReader(r.Body, 64<<10), &text)).Decode(&body)
+	_ = json.Unmarshal(text.Bytes(), &body.all) // err has the same fault
 	overlaps := b.requests.Add(1) > 1
 	b.delay(r.Context())
 
@@ -140,6 +146,10 @@ func (b *BMC) route(header http.Header, r *http.Request, body request) answer {
 		return refuse(http.StatusInternalServerError, "InternalError", "The request failed due to an internal error.")
 	case r.Method == http.MethodGet:
 		return b.get(header, path, r.URL.RawQuery)
+	case strings.HasPrefix(path, b.mediaPath()+"/"):
+		return b.changeMedium(r, path, body)
+	case r.Method == http.MethodPost && path == importPath && b.has("media-dell"):
+		return b.importSettings(body.ImportBuffer)
 	case r.Method == http.MethodPatch:
 		return b.patch(path, r.Header.Get("If-Match"), body)
 	case r.Method == http.MethodPost && path == resetPath:

@@ -3,6 +3,7 @@ package bmcsim
 import (
 	"net/http"
 	"slices"
+	"strings"
 )
 
 type bootRequest struct {
@@ -61,7 +62,7 @@ func (b *BMC) patchBoot(path string, boot bootRequest) answer {
 		return refuse(http.StatusBadRequest, "UnableToModifyDuringSystemPOST", "The value cannot be changed during POST.")
 	case boot.Mode != "" && (b.has("no-mode") || b.has("read-only-mode")):
 		return readOnly("BootSourceOverrideMode")
-	case !slices.Contains([]string{"", "None", "Pxe"}, boot.Target):
+	case boot.Target != "" && !slices.Contains(b.bootTargets(), boot.Target):
 		return refuse(http.StatusBadRequest, "PropertyValueNotInList", "The boot target is not in the list of acceptable values.")
 	}
 
@@ -72,6 +73,7 @@ func (b *BMC) patchBoot(path string, boot bootRequest) answer {
 	b.setOverride(override{
 		futile:     (boot.Mode != "" && b.has("mode-is-a-job")) || (boot.Mode == "" && b.has("insists-on-mode")),
 		network:    boot.Target == "Pxe" && (boot.Enabled == "Once" || boot.Enabled == "Continuous"),
+		target:     either(strings.HasSuffix(boot.Target, "Cd") && boot.Enabled != "Disabled", boot.Target, ""),
 		persistent: boot.Enabled == "Continuous",
 		uefi:       boot.Mode == "UEFI" || boot.Mode == "" && b.override.uefi && !b.has("needs-mode"),
 	})

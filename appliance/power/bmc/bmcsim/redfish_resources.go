@@ -20,12 +20,16 @@ func (b *BMC) get(header http.Header, at, query string) answer {
 	if body == nil {
 		return notFound()
 	}
+	b.addMedia(at, body)
 	body["@odata.id"], body["Id"] = at, path.Base(at)
 	if body["Name"] == nil {
 		body["Name"] = path.Base(at)
 	}
 	if b.has("paged") {
 		keepPage(body, at, query)
+	}
+	if b.has("media-by-patch") {
+		header.Set("Allow", "GET, PATCH")
 	}
 	header.Set("ETag", b.etag())
 	return answer{http.StatusOK, body}
@@ -123,7 +127,7 @@ func (b *BMC) resource(at string) object {
 			return object{"MACAddress": strings.ToUpper(mac)}
 		}
 	}
-	return nil
+	return b.mediaResource(at)
 }
 
 const cardsPath = systemPath + "/EthernetInterfaces"
@@ -152,7 +156,7 @@ func (b *BMC) system() object {
 	if b.has("powering-off") && b.config.Host.IsOn() {
 		system["PowerState"] = "PoweringOff"
 	}
-	if b.has("mode-is-a-job") {
+	if b.has("mode-is-a-job") || b.has("media-dell") {
 		system["Manufacturer"], system["SKU"] = "Dell Inc.", b.config.Serial
 	}
 	if b.has("insists-on-mode") {
@@ -175,7 +179,10 @@ func (b *BMC) system() object {
 
 func (b *BMC) boot(o override) object {
 	boot := object{"BootSourceOverrideEnabled": "Disabled", "BootSourceOverrideTarget": "None"}
-	boot["BootSourceOverrideTarget@Redfish.AllowableValues"] = []string{"None", "Pxe"}
+	boot["BootSourceOverrideTarget@Redfish.AllowableValues"] = b.bootTargets()
+	if o.target != "" && o.target != dellTarget {
+		boot["BootSourceOverrideEnabled"], boot["BootSourceOverrideTarget"] = "Once", o.target
+	}
 	if o.network {
 		boot["BootSourceOverrideEnabled"] = either(o.persistent || b.has("shows-continuous"), "Continuous", "Once")
 		boot["BootSourceOverrideTarget"] = either(b.has("uefi-target"), "UefiTarget", either(b.has("boot-next"), "UefiBootNext", "Pxe"))

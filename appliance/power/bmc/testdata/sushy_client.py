@@ -15,6 +15,13 @@ with sushy.auth.SessionAuth(user, password) as session:
             sushy.BootSourceOverrideEnabled.ONCE,
             sushy.BootSourceOverrideMode.UEFI,
         )
+    elif action.startswith("http://"):
+        drives = system.managers[0].virtual_media.get_members()
+        drive = next(d for d in drives if sushy.VirtualMediaType.CD in d.media_types)
+        drive.insert_media(action)
+        system.set_system_boot_options(sushy.BootSource.CD, sushy.BootSourceOverrideEnabled.ONCE)
+        system.reset_system(sushy.ResetType.ON)
+        drive.eject_media()
     elif action == "identify":
         system.set_indicator_led(sushy.IndicatorLED.BLINKING)
     else:

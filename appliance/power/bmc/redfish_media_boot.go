@@ -1,0 +1,54 @@
+package bmc
+
+import (
+	"context"
+	"slices"
+	"strings"
+)
+
+func (d *redfishDriver) BootMediumOnce(ctx context.Context) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	err := d.bootMediumOnce(ctx)
+	if KindOf(err) == KindOverride {
+		err = &Error{Kind: KindMedium, Text: "the BMC does not take a boot from its virtual CD", Hint: "Insert the ISO of lpmos machine medium by hand, and choose it in the boot menu."}
+	}
+	return d.explain(ctx, "set a boot from the medium", err)
+}
+
+func (d *redfishDriver) bootMediumOnce(ctx context.Context) error {
+	system, err := d.get(ctx, d.system)
+	if err != nil {
+		return err
+	}
+	if system.isDell() && len(system.Links.ManagedBy) > 0 {
+		manager, err := d.get(ctx, system.Links.ManagedBy[0].Path)
+		if err != nil {
+			return err
+		}
+		for name, a := range manager.Actions.Oem { // what comes before the dot changes with the firmware
+			if strings.HasSuffix(name, ".ImportSystemConfiguration") {
+				return d.bootDellMedium(ctx, a)
+			}
+		}
+	}
+	target := "Cd"
+	if slices.Contains(system.Boot.Targets, "UsbCd") { // on Supermicro, Cd is a real drive
+		target = "UsbCd"
+	}
+	return d.bootOnce(ctx, target, ModeUEFI)
+}
+
+// bootDellMedium sets two attributes of the iDRAC, on which Cd is a real drive too. Its parser takes no white space.
+func (d *redfishDriver) bootDellMedium(ctx context.Context, importing action) error {
+	const settings = `<SystemConfiguration><Component FQDD="iDRAC.Embedded.1"><Attribute Name="ServerBoot.1#BootOnce">Enabled</Attribute>` +
+		`<Attribute Name="ServerBoot.1#FirstBootDevice">VCD-DVD</Attribute></Component></SystemConfiguration>`
+	send := func(target any) error {
+		return d.act(ctx, importing, map[string]any{"ImportBuffer": settings, "ShareParameters": map[string]any{"Target": target}})
+	}
+	err := send("ALL")
+	if notWritable(err) { // newer firmware wants a list
+		return send([]string{"ALL"})
+	}
+	return err
+}

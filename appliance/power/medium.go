@@ -1,0 +1,83 @@
+package power
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/appliance/power/bmc"
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// Where a machine's record says so, a medium takes the place of the network boot. The agent's report ends the
+// request, and the poll after that ejects the medium, as it does after a failure.
+
+func (j *job) usesMedium(r fleet.PowerRequest) bool { return r.Netboot && j.m.BootsByVirtualMedia() }
+
+// insertMedium does nothing if the request needs none.
+func (j *job) insertMedium(ctx context.Context, r fleet.PowerRequest) error {
+	drive, hasDrive := j.driver.(bmc.VirtualMedia)
+	refuse := func(why string) error {
+		return &bmc.Error{Kind: bmc.KindMedium, Text: "it boots by virtual media, but " + why,
+			Hint: "Change that, or have it netboot: lpmos machine set " + j.m.Name + " --boots-by network"}
+	}
+	switch {
+	case !j.usesMedium(r):
+		return nil
+	case !hasDrive:
+		return refuse("its BMC is not reached over Redfish")
+	case bootModeOf(j.m) == bmc.ModeBIOS:
+		return refuse("the medium needs UEFI, and the machine boots with a BIOS")
+	case j.m.NextBoot != nil && !j.m.NextBoot.Agent():
+		return refuse("profile " + j.m.NextBoot.Profile + " needs a netboot")
+	}
+	url, err := j.Medium(ctx, j.m.ID, j.addr)
+	if refusal, isRefusal := errors.AsType[*fleet.Error](err); isRefusal {
+		return refuse(refusal.Message)
+	}
+	if err != nil {
+		return errOvertaken
+	}
+	return drive.Insert(ctx, url)
+}
+
+func (j *job) bootMediumOnce(ctx context.Context, r fleet.PowerRequest) error {
+	err := j.insertMedium(ctx, r)
+	if err == nil {
+		err = j.driver.(bmc.VirtualMedia).BootMediumOnce(ctx)
+	}
+	if r.NetbootOptional && bmc.KindOf(err) == bmc.KindMedium {
+		return nil
+	}
+	return err
+}
+
+// awaitMediumBoot returns only if no agent reports.
+func (j *job) awaitMediumBoot(ctx context.Context, since time.Time) error {
+	if err := plain.Sleep(ctx, j.waits.medium-time.Since(since)); err != nil {
+		return err
+	}
+	network := "its network"
+	if j.m.Ticket != nil {
+		network = j.m.Ticket.Uplink.String()
+	}
+	return &bmc.Error{Kind: fleet.ProblemNetboot,
+		Text: fmt.Sprintf("the machine was powered on for a medium, but no agent reported within %.0f minutes", j.waits.medium.Minutes()),
+		Hint: "Look at its console. If the medium did not start, check that the BMC reaches the node. Otherwise check that " + network + " leads there."}
+}
+
+// ejectMedium leaves a failure to the next poll.
+func (j *job) ejectMedium(ctx context.Context) {
+	var err error
+	if drive, hasDrive := j.driver.(bmc.VirtualMedia); hasDrive {
+		err = drive.Eject(ctx)
+	}
+	if err == nil {
+		_, err = j.Cluster.Propose(ctx, fleet.EndTicket{MachineID: j.m.ID, ID: j.m.Ticket.ID})
+	}
+	if err != nil && ctx.Err() == nil {
+		j.Log.Warn("the medium is still in the BMC's drive; will try again", "machine", j.m.Name, "reason", err)
+	}
+}
