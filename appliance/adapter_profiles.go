@@ -110,6 +110,10 @@ func fillIn(p *fleet.Profile, machine *fleet.Machine, m netboot.Machine, node ne
 		return base + fleet.FilePath + f.Digest + "/" + f.Name
 	}
 	out := netboot.Profile{Name: p.Name, Kind: netboot.ProfileKind(p.Kind), Kernel: url(p.Kernel), BIOS: url(p.BIOS), UEFI: url(p.UEFI)}
+	if p.Kind == fleet.ProfileRescue {
+		out.Args = "lpmos.keys=" + base + fleet.AnswerPath + token + "/" + fleet.RescueKeysFile + " lpmos.up=" + base + "/up/" + token
+		return out, nil
+	}
 	for _, f := range p.Initrds {
 		at := url(&f)
 		if strings.HasSuffix(f.Name, isoSuffix) {

@@ -12,6 +12,7 @@ import (
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/agents"
+	"github.com/lpmos/lpmos/appliance/door"
 	"github.com/lpmos/lpmos/appliance/traffic"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/netboot"
@@ -31,6 +32,8 @@ func (n *node) machineHandler(link *traffic.Link) http.Handler {
 	mux.Handle(agents.CheckBytesRoute, link.Chunks(n.chunks.Apply(n.agents.Handler())))
 	mux.Handle("/manifest/", agents.OverTLS(agents.Alive(images)))
 	mux.Handle("GET "+wire.DriverPath, agents.OverTLS(driversHandler(n.bootImage())))
+	mux.Handle("GET "+door.MediumPath, link.Boot(http.HandlerFunc(n.doors.ServeMedium)))
+	mux.Handle(door.KexecRoute, agents.OverTLS(link.Boot(http.HandlerFunc(n.doors.ServeKexec))))
 	return mux
 }
 
@@ -61,6 +64,24 @@ func (c claimAdapter) read(code string) (agents.Claim, error) {
 		return agents.Claim{}, err
 	}
 	return agents.Claim{ID: got.ID, MAC: net.HardwareAddr(got.MAC[:]).String(), IP: got.IP, Expires: got.Expires}, nil
+}
+
+// readCode takes the code of a ticket or of a netboot.
+func (n *node) readCode(code string) (agents.Claim, error) {
+	machineID, ticketID, isTicket := n.doors.ReadCode(code)
+	if isTicket {
+		return agents.Claim{Ticket: ticketID, TicketOf: machineID}, nil
+	}
+	return claimAdapter{n.member.Identity.Claims()}.read(code)
+}
+
+func (n *node) newDoors() *door.Service {
+	id := n.member.Identity
+	s := &door.Service{Cluster: n.member.Node, Key: id.Secret.Derive("lpmos ticket"), Pin: pin.Of(id.CA).String(), Others: n.peers.Nodes, Files: n.boot.Agent}
+	for _, l := range n.bootPorts {
+		s.Own = append(s.Own, netip.MustParseAddrPort(l.Addr().String()))
+	}
+	return s
 }
 
 // bootTrust sets the values in boot scripts by which an agent recognises its cluster.

@@ -75,7 +75,9 @@ func (n *node) findNetworks() error {
 		if err != nil {
 			return err
 		}
-		n.networks = append(n.networks, all...)
+		if i.Mode != netboot.ModeDirect { // where the node neither answers DHCP nor sends probes
+			n.networks = append(n.networks, all...)
+		}
 		for _, s := range all {
 			n.chunks.AddNetwork(s.Prefix, c.UplinkLimitOf(s.Prefix))
 			if s.SeenClient { // machines behind relays use the address of the interface

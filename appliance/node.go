@@ -27,6 +27,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/bootevents"
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/door"
 	"github.com/lpmos/lpmos/appliance/host/datadir"
 	"github.com/lpmos/lpmos/appliance/host/memory"
 	"github.com/lpmos/lpmos/appliance/host/systemd"
@@ -96,6 +97,7 @@ type node struct {
 	agents   *agents.Server
 	recorder *recorder
 	boot     *netboot.Server
+	doors    *door.Service
 	events   *bootevents.Hub
 	hooks    *webhook.Sender
 	power    *power.Controller
@@ -208,7 +210,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	}
 	n.agents = agents.New(agents.Config{
 		Cluster: state, Scheduler: schedulerAdapter{scheduler}, Region: cfg.Region, Nodes: n.peers.NodesOf,
-		Claim: claimAdapter{n.member.Identity.Claims()}.read, SameNetwork: n.peers.SameNetwork, Sign: n.grants.sign, Ready: imageCheck(state, n.replica),
+		Claim: n.readCode, SameNetwork: n.peers.SameNetwork, Sign: n.grants.sign, Ready: imageCheck(state, n.replica),
 		Lines:     func(id string, lines []string) { n.consoles.AgentLines(id, lines) }, // consoles need power, which needs agents
 		Unseal:    func(password people.Secret) (string, error) { return n.power.Unseal(password) },
 		Asked:     n.asked,
@@ -223,6 +225,8 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		return err
 	}
 
+	n.doors = n.newDoors()
+
 	static, reload := ui.Static(), false
 	if cfg.UIDir != "" {
 		static, reload = os.DirFS(cfg.UIDir), true
@@ -232,7 +236,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		manual = n.process.Manual
 	}
 	boot := netbootAdapter{n.events, n.boot, n.limits, n.interfaces}
-	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: n.asked, Leased: boot.leased, Log: n.log})
+	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: n.asked, Leased: boot.leased, Medium: n.doors.VirtualMedium, Log: n.log})
 	n.discover = &discover.Service{Power: n.power, Region: cfg.Region, NewID: newMachineID}
 	fetcher := images.NewFetcher(cfg.FetchPrefixes())
 	n.hooks = &webhook.Sender{Cluster: state, Secret: n.member.Identity.Secret, Transport: fetcher.Transport(), Guard: fetcher.Refuses, Log: n.log}
@@ -242,7 +246,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		API: api.Config{
 			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), Webhooks: n.hooks, BMCs: n.power, Discoverer: n.discover,
 			Catalog:   catalogAdapter{cfg.Catalog, cfg.CatalogMirror, imageAdapter{n.store, fetcher}},
-			Sightings: boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Membership: memberAdapter{n.member}, Examine: examine,
+			Sightings: boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Doors: n.doors, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer, Sealer: n.member.Identity.Secret,
 			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
 		Static: static, Reload: reload, Manual: manual, Hosts: cfg.Hosts, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent})

@@ -132,7 +132,7 @@ func LoadFiles(fsys fs.FS) (*Files, error) {
 	f := &Files{byName: make(map[string]file)}
 	var missing []string
 	required := []string{pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.FileKernel, pxe.FileInitrd}
-	optional := []string{pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileStub, pxe.FileRescue, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI}
+	optional := []string{pxe.LoaderShimARM64, pxe.LoaderGRUBARM64, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileStub, pxe.FileRescue, pxe.FileRescueARM64, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI}
 	for _, name := range slices.Concat(required, optional) {
 		switch opened, err := openFile(fsys, name); {
 		case err == nil:

@@ -17,6 +17,7 @@ type Mode string
 const (
 	ModeDHCP    Mode = "dhcp"    // be the network's DHCP server
 	ModeProxy   Mode = "proxy"   // leave addresses to another DHCP server and add only what to boot
+	ModeDirect  Mode = "direct"  // no DHCP and no TFTP: only the boot port, for agents that are not netbooted
 	ModeObserve Mode = "observe" // answer nothing, show everything
 	ModeOff     Mode = "off"
 )

@@ -252,9 +252,9 @@ func realFiles(t *testing.T, more ...string) *Files {
 	fsys := fstest.MapFS{}
 	for name, path := range map[string]string{
 		pxe.LoaderBIOS: "/usr/lib/ipxe/undionly.kpxe", pxe.LoaderUEFI: "/usr/lib/ipxe/snponly.efi", pxe.LoaderUEFIAll: "/usr/lib/ipxe/ipxe.efi",
-		pxe.LoaderShim: filepath.Join(assets, pxe.LoaderShim), pxe.LoaderGRUB: filepath.Join(assets, pxe.LoaderGRUB),
+		pxe.LoaderShim: filepath.Join(assets, pxe.LoaderShim), pxe.LoaderGRUB + packedSuffix: filepath.Join(assets, pxe.LoaderGRUB+packedSuffix),
 		pxe.FileStub: filepath.Join(assets, pxe.FileStub), pxe.FileKernel: filepath.Join(assets, pxe.FileKernel), pxe.FileInitrd: filepath.Join(assets, pxe.FileInitrd),
-		pxe.LoaderShimARM64: filepath.Join(assets, pxe.LoaderShimARM64), pxe.LoaderGRUBARM64: filepath.Join(assets, pxe.LoaderGRUBARM64),
+		pxe.LoaderShimARM64: filepath.Join(assets, pxe.LoaderShimARM64), pxe.LoaderGRUBARM64 + packedSuffix: filepath.Join(assets, pxe.LoaderGRUBARM64+packedSuffix),
 		pxe.FileKernelARM64 + packedSuffix: filepath.Join(assets, pxe.FileKernelARM64+packedSuffix), pxe.FileInitrdARM64: filepath.Join(assets, pxe.FileInitrdARM64),
 	} {
 		b, err := os.ReadFile(path)

@@ -79,11 +79,7 @@ type agentScript struct {
 
 // cmdline is the kernel's command line.
 func (a agentScript) cmdline() string {
-	words := a.Files.consoles
-	if strings.Contains(a.KernelArgs, "console=ttyS") {
-		// The kernel only uses the first serial console of each type.
-		words = strings.Replace(words, " console=ttyS0,115200", "", 1)
-	}
+	words := a.Files.consolesBeside(a.KernelArgs)
 	for _, node := range a.nodes() {
 		words += " lpmos.node=https://" + node.String()
 	}
@@ -212,7 +208,8 @@ func ValidateKernelArgs(args string) error {
 	}
 	for _, word := range strings.Fields(args) {
 		key, _, _ := strings.Cut(word, "=")
-		if word == "--" || strings.HasPrefix(key, "lpmos.") || key == "initrd" || key == "init" || key == "rdinit" {
+		isOurs := strings.HasPrefix(key, "lpmos.") && key != "lpmos.patience"
+		if word == "--" || isOurs || key == "initrd" || key == "init" || key == "rdinit" {
 			return fmt.Errorf("kernel_args: %q may not be set here", word)
 		}
 	}

@@ -87,7 +87,7 @@ func (grub) profile(p Profile, node netip.AddrPort, title string, _ ...int) stri
 	var start string
 	switch {
 	case p.Kind == ProfileRescue:
-		start = grubKernel(file(pxe.FileKernel), []string{file(pxe.FileInitrd), file(pxe.FileRescue)}, "rdinit=/rescue "+consoles)
+		start = grubKernel(p.rescue(file))
 	case p.Kind == ProfileMemtest:
 		start = grubProgram(file(pxe.FileMemtestUEFI) + " console=ttyS0,115200")
 	case p.Kind == ProfileKernel:

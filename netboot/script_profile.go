@@ -78,6 +78,7 @@ type Profile struct {
 	UEFI    string
 
 	EveryTime bool
+	cpu       string // of the machine
 }
 
 // URL prefixes below BootPath.
@@ -87,10 +88,13 @@ const (
 	profileAnswers = "answer/"
 )
 
-// consoles sends our kernel's output to the screen and the first serial port.
-const consoles = "console=tty0 console=ttyS0,115200"
+// rescue returns what starts the rescue system. file makes a loader's address of a name.
+func (p Profile) rescue(file func(name string) string) (kernel string, initrds []string, args string) {
+	files, _ := agentFor(p.cpu)
+	return file(files.kernel), []string{file(files.initrd), file(files.rescue)}, strings.TrimSpace("rdinit=/rescue " + files.consoles + " " + p.Args)
+}
 
-// profile falls back to the disk. The built-in profiles are x86-64 only, which iPXE itself checks.
+// profile falls back to the disk. The memory test is for x86-64 only, which iPXE itself checks.
 func (ipxe) profile(p Profile, node netip.AddrPort, title string, drives ...int) string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "#!ipxe\necho LPMOS: booting profile %s, %s. %s\n", p.Name, howOften(p.EveryTime), title)
@@ -102,8 +106,8 @@ func (ipxe) profile(p Profile, node netip.AddrPort, title string, drives ...int)
 	s.WriteString("imgfree\n")
 	switch p.Kind {
 	case ProfileRescue:
-		s.WriteString(notOnARM)
-		ipxeKernel(&s, file(pxe.FileKernel), []string{file(pxe.FileInitrd), file(pxe.FileRescue)}, "rdinit=/rescue "+consoles, p.Shim)
+		kernel, initrds, args := p.rescue(file)
+		ipxeKernel(&s, kernel, initrds, args, p.Shim)
 	case ProfileMemtest:
 		s.WriteString(notOnARM)
 		fmt.Fprintf(&s, `iseq ${platform} efi && goto uefi ||
@@ -174,6 +178,7 @@ func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Dec
 		if p, err = s.profiles.Take(ctx, m, d, ask.node); err == nil {
 			s.stats.add("script.profile")
 			p.Shim, p.EveryTime = s.shim(m, d, ask.node), d.BootRequest.EveryTime
+			p.cpu = cpuOf(ask.built)
 			d.Reason = "profile " + p.Name + ", " + d.Reason
 			return in.profile(p, ask.node, title(d), d.drives()...), d
 		}

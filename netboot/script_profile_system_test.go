@@ -27,6 +27,7 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 		{"uefi into memtest", qemu{uefi: true}, ProfileMemtest, `Memtest86\+ v6`},
 		{"secure boot into rescue", qemu{uefi: true, secure: true}, ProfileRescue, `(?s)LPMOS rescue: a shell in memory.*rescue:/# .*network: eth0 has address 10\.77\.0\.\d+`},
 		{"secure boot into a kernel", qemu{uefi: true, secure: true}, ProfileKernel, `(?s)Command line: \S+ "a=b c;d" console=ttyS0.*LPMOS rescue: a shell in memory`},
+		{"arm64 into rescue", qemu{uefi: true, arm64: true}, ProfileRescue, `SSH lets root in.*SHA256:`},
 		{"arm64 into a kernel", qemu{uefi: true, arm64: true}, ProfileKernel, `Kernel command line: \S+ "a=b c;d" console=ttyAMA0`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -35,7 +36,7 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 			}
 			w := newEthernet(t)
 			s := newSetup(t, ModeDHCP)
-			s.cfg.Files = realFiles(t, pxe.FileRescue, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI)
+			s.cfg.Files = realFiles(t, pxe.FileRescue, pxe.FileRescueARM64, pxe.FileMemtestBIOS, pxe.FileMemtestUEFI)
 			s.cfg.Now = time.Now
 			const files = "http://10.77.0.1:80/boot/file/"
 			p := s.asks(Profile{Name: string(c.kind), Kind: c.kind, Kernel: files + "aa/linux", Initrds: []string{files + "bb/initrd", files + "cc/rescue"}, Args: `a="b c;d" console=ttyS0 rdinit=/rescue`})
@@ -43,6 +44,9 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 			if c.machine.arm64 {
 				p.profile.Args = `a="b c;d" console=ttyAMA0`
 				parts["aa"], parts["bb"] = pxe.FileKernelARM64, pxe.FileInitrdARM64
+			}
+			if c.kind == ProfileRescue {
+				p.profile.Args, p.files["dd"] = "lpmos.keys="+files+"dd/keys", "a key"
 			}
 			for digest, name := range parts {
 				f, _ := s.cfg.Files.find(name)

@@ -113,9 +113,9 @@ func New(cfg Config) (*Server, error) {
 	seen := make(map[string]bool)
 	for _, in := range cfg.Interfaces {
 		switch in.Mode {
-		case ModeDHCP, ModeProxy, ModeObserve, ModeOff, "":
+		case ModeDHCP, ModeProxy, ModeDirect, ModeObserve, ModeOff, "":
 		default:
-			return nil, fmt.Errorf("interface %s: mode %q: want dhcp, proxy, observe or off", in.Name, in.Mode)
+			return nil, fmt.Errorf("interface %s: mode %q: want dhcp, proxy, direct, observe or off", in.Name, in.Mode)
 		}
 		if seen[in.Name] {
 			return nil, fmt.Errorf("interface %s is listed twice", in.Name)
@@ -287,7 +287,7 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 		}
 	}()
 	for _, in := range s.cfg.Interfaces {
-		if in.Mode == ModeOff || in.Mode == "" {
+		if in.Mode == ModeOff || in.Mode == ModeDirect || in.Mode == "" {
 			continue
 		}
 		l, err := findLink(in)

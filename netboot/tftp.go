@@ -116,7 +116,7 @@ func (t *tftpFiles) find(name string, from netip.Addr) (file *io.SectionReader, 
 	name = strings.TrimLeft(name, "/")
 	switch name {
 	case pxe.LoaderBIOS, pxe.LoaderUEFI, pxe.LoaderUEFIAll, pxe.LoaderShim, pxe.LoaderGRUB, pxe.LoaderShimARM64, pxe.LoaderGRUBARM64,
-		pxe.FileKernel, pxe.FileInitrd, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileRescue, pxe.FileMemtestUEFI: // these for GRUB, which has no HTTP
+		pxe.FileKernel, pxe.FileInitrd, pxe.FileKernelARM64, pxe.FileInitrdARM64, pxe.FileRescue, pxe.FileRescueARM64, pxe.FileMemtestUEFI: // these for GRUB, which has no HTTP
 		f, ok := t.files.find(name)
 		if !ok {
 			return nil, nil, false

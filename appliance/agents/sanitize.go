@@ -51,9 +51,19 @@ func clean(req *wire.ReportRequest) {
 		c.Partitions = c.Partitions[:cap(len(c.Partitions), 128)]
 		c.Signatures = c.Signatures[:cap(len(c.Signatures), 32)]
 	}
+	if inv.Uplink != nil && inv.Uplink.Check() != nil { // no agent of ours sends such a one
+		inv.Uplink = nil
+	}
 	if cleanStrings(reflect.ValueOf(req).Elem()) {
 		inv.Truncated = true
 	}
+}
+
+// CleanInventory treats an inventory like that of a report.
+func CleanInventory(inv wire.Inventory) wire.Inventory {
+	req := wire.ReportRequest{Inventory: inv}
+	clean(&req)
+	return req.Inventory
 }
 
 func cleanError(e *wire.TaskError) { cleanStrings(reflect.ValueOf(e).Elem()) }

@@ -179,6 +179,7 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request) {
 		NewID: "m-" + strings.ToLower(ulid.Make().String()), RegionID: s.cfg.Region,
 		BootID: req.BootID, SessionHash: sessionOf(r), MAC: mac.String(), BootMAC: bootMAC, IP: ip, Inventory: req.Inventory,
 		Claim: claim.ID, ClaimMAC: claim.MAC, ClaimExpires: claim.Expires, Renew: renew, ClockOff: req.ClockOff, AgentVersion: req.Version,
+		Ticket: claim.Ticket, TicketOf: claim.TicketOf,
 	})
 	if err != nil {
 		s.refuseReport(w, r, claim, err)
@@ -187,7 +188,11 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request) {
 	m := res.(*fleet.Machine)
 	s.contacts.touch(m.ID, s.cfg.Now())
 	s.log.Info("machine reported", "machine", m.Name, "mac", mac.String(), "ip", ip, "disks", len(req.Inventory.Disks))
-	answer(w, wire.ReportResponse{MachineID: m.ID, Nodes: s.nodes(r)})
+	resp := wire.ReportResponse{MachineID: m.ID, Nodes: s.nodes(r)}
+	if req.Inventory.Uplink != nil {
+		resp.Time = s.cfg.Now().Unix()
+	}
+	answer(w, resp)
 }
 
 // addressOf returns the request's source address, which the machine then keeps; the address that it

@@ -2,6 +2,7 @@ package agents
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,9 @@ type Claim struct {
 	MAC     string // lower case, colons
 	IP      netip.Addr
 	Expires time.Time
+
+	// The code of a fleet.Ticket has only these, and is valid from any network.
+	Ticket, TicketOf string
 }
 
 // OverTLS refuses what did not come over TLS.
@@ -109,6 +113,9 @@ func (s *Server) admit(r *http.Request, req wire.ReportRequest, bootMAC string) 
 	if c, err = s.cfg.Claim(req.Claim); err != nil {
 		return refuse(err.Error())
 	}
+	if c.Ticket != "" {
+		return false, c, s.checkTicket(r.Context(), c)
+	}
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	switch mac := strings.ToLower(req.MAC); {
 	case err != nil || !s.isNear(c.IP, from.Addr().Unmap()):
@@ -119,6 +126,15 @@ func (s *Server) admit(r *http.Request, req wire.ReportRequest, bootMAC string) 
 		return refuse("its claim code has expired; restart the machine")
 	}
 	return false, c, nil
+}
+
+// checkTicket keeps a medium that was left in its drive out of the log.
+func (s *Server) checkTicket(ctx context.Context, c Claim) (refusal error) {
+	behind := s.lookUp(ctx, func(st *fleet.State) bool {
+		refusal = st.Machine(c.TicketOf).CheckTicket(c.Ticket, s.cfg.Now())
+		return refusal == nil
+	})
+	return cmp.Or(behind, refusal)
 }
 
 // isNear reports whether a code issued to one address may be used from another. Firmware and agent

@@ -43,7 +43,7 @@ func (i Interface) check() error {
 		if i.Range == "" {
 			return fmt.Errorf("interface %s: mode dhcp needs a range, for example 10.0.0.100-10.0.0.199", i.Name)
 		}
-	case "proxy", "observe", "off":
+	case "proxy", "direct", "observe", "off":
 		if i.Range != "" {
 			return fmt.Errorf("interface %s: a range is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
 		}
@@ -66,9 +66,9 @@ func (i Interface) check() error {
 			}
 		}
 	case "":
-		return fmt.Errorf("interface %s needs a mode: dhcp (assign addresses), proxy (alongside another DHCP server), observe (answer nothing) or off", i.Name)
+		return fmt.Errorf("interface %s needs a mode: dhcp (assign addresses), proxy (alongside another DHCP server), direct (no netboot), observe (answer nothing) or off", i.Name)
 	default:
-		return fmt.Errorf("interface %s: unknown mode %q; use dhcp, proxy, observe or off", i.Name, i.Mode)
+		return fmt.Errorf("interface %s: unknown mode %q; use dhcp, proxy, direct, observe or off", i.Name, i.Mode)
 	}
 	_, err := i.Netboot()
 	return err
@@ -157,7 +157,7 @@ func addresses(all []string) (out []netip.Addr, err error) {
 // settings documents the keys of interfaces and networks, in the order of the reference file and of
 // flags. The YAML tags of Interface and Network decide which of the two has a key, and its type.
 var settings = []struct{ name, example, doc string }{
-	{"mode", "dhcp", "dhcp (assign addresses from range), proxy (work alongside another DHCP server), observe (answer nothing, show everything) or off."},
+	{"mode", "dhcp", "dhcp (assign addresses from range), proxy (work alongside another DHCP server), direct (no netboot: only media and --ssh), observe (answer nothing, show everything) or off."},
 	{"range", "10.0.0.100-10.0.0.199", "Addresses for unknown machines; known ones keep theirs. For mode dhcp."},
 	{"router", "10.0.0.1", "Default gateway (option 3). Give several as a list, the preferred one first."},
 	{"dns", "[10.0.0.1]", "Name servers (option 6). In this and the other lists, a comma or a plus separates the values: 10.0.0.1+10.0.0.2."},
@@ -193,7 +193,7 @@ func interfaceReference() string {
 }
 
 // Answers reports whether the node answers machines on this interface, and does not only observe them.
-func (i Interface) Answers() bool { return i.Mode == "dhcp" || i.Mode == "proxy" }
+func (i Interface) Answers() bool { return i.Mode == "dhcp" || i.Mode == "proxy" || i.Mode == "direct" }
 
 // ServesNetwork reports whether machines can boot from a node with this configuration.
 func (c Config) ServesNetwork() bool { return slices.ContainsFunc(c.Interfaces, Interface.Answers) }

@@ -38,8 +38,10 @@ func (h *Host) interfaces() []Check {
 		}
 		here = append(here,
 			n.check("port-boot", n.bootPort),
-			n.check("firewall", n.firewall),
-			n.check("other-dhcp", n.otherServers))
+			n.check("firewall", n.firewall))
+		if n.in.Mode != netboot.ModeDirect {
+			here = append(here, n.check("other-dhcp", n.otherServers))
+		}
 		link := n.check("link", n.carrier)
 		address := n.check("address", n.address)
 		address.Under = here

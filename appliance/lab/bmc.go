@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -40,6 +41,9 @@ type BMCState struct {
 	PowerOffs int      `json:"power_offs"`
 	Shutdowns int      `json:"shutdowns"` // presses of the power button
 	Logins    int      `json:"logins"`    // attempts, with any password
+
+	MediumBoots int  `json:"medium_boots,omitempty"` // those of PowerOns that were from virtual media
+	Inserted    bool `json:"inserted,omitempty"`
 }
 
 // BMCs serves the BMCs of a rack. They have a control socket of their own because they run where
@@ -95,6 +99,13 @@ func (b *BMCs) Add(ctx context.Context, number int, name, mac string, config bmc
 	c := &controller{Host: config.Host, state: BMCState{Machine: name, MAC: mac, Address: scheme + addr.String()}}
 	c.keys = []string{name, mac, strings.ToLower(config.Serial)}
 	config.Host, config.User, config.Password = c, BMCUser, BMCPassword
+	if boot := config.BootMedium; boot != nil {
+		config.BootMedium = func(disc *io.SectionReader) error {
+			c.count(&c.state.PowerOns)
+			c.count(&c.state.MediumBoots)
+			return boot(disc)
+		}
+	}
 	c.bmc = bmcsim.New(config)
 	c.life = ctx
 	if err := c.serveAt(addr); err != nil {
@@ -198,7 +209,8 @@ func (c *controller) snapshot() BMCState {
 	c.mu.Lock()
 	state := c.state
 	c.mu.Unlock()
-	state.Power, state.Logins = c.IsOn(), c.bmc.State().Logins
+	inside := c.bmc.State()
+	state.Power, state.Logins, state.Inserted = c.IsOn(), inside.Logins, inside.Inserted
 	return state
 }
 

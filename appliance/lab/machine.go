@@ -41,7 +41,7 @@ type Disk struct {
 	Path   string `json:"path"`          // absolute, a raw file; made sparse when missing
 	Bytes  int64  `json:"bytes"`         // used when the file is made
 	Serial string `json:"serial"`        // letters, digits, - and _; at most 20; virtio disks may have none
-	Bus    string `json:"bus"`           // "virtio", "nvme", "ahci", "scsi", or "megaraid" for SCSI behind that controller
+	Bus    string `json:"bus"`           // "virtio", "nvme", "ahci", "scsi", or "megaraid" for SCSI behind that controller; "cd" or "stick" for a medium
 	WWN    string `json:"wwn,omitempty"` // 0x and 16 digits; not for virtio and nvme
 	// Namespace, from 1, makes NVMe disks with the same serial parts of one device.
 	Namespace int `json:"namespace,omitempty"`
@@ -62,11 +62,15 @@ type card struct{ tap, mac, bridge string }
 // cards returns the machine's network cards; it boots from the first.
 func (m Machine) cards() []card {
 	first := card{m.Tap, m.MAC, bridgeName}
+	second := card{m.Tap + "far", strings.Replace(m.MAC, ":77:", ":78:", 1), farBridge}
 	switch m.Networks {
 	case onFar:
 		first.bridge = farBridge
 	case twoNets:
-		return []card{first, {m.Tap + "far", strings.Replace(m.MAC, ":77:", ":78:", 1), farBridge}}
+		return []card{first, second}
+	case remote:
+		first.bridge = farBridge
+		return []card{first, second}
 	}
 	return []card{first}
 }
@@ -130,7 +134,7 @@ func machines(o Options) []Machine {
 }
 
 // maxDisks is the number of slots by bus; q35's AHCI controller has six ports.
-var maxDisks = map[string]int{"virtio": 8, "nvme": 8, "scsi": 8, "megaraid": 8, "ahci": 6}
+var maxDisks = map[string]int{"virtio": 8, "nvme": 8, "scsi": 8, "megaraid": 8, "ahci": 6, "cd": 6, "stick": 8}
 
 var (
 	// 20 characters is what virtio-blk, ATA and NVMe have room for.

@@ -43,7 +43,7 @@ func emulatedCPU(m Machine) string {
 func chipset(m Machine) string {
 	// Without graphics SeaBIOS, its option ROMs and OVMF talk to the serial port.
 	options := "q35,graphics=off,smbus=off"
-	if !slices.ContainsFunc(m.Disks, func(d Disk) bool { return d.Bus == "ahci" }) {
+	if !slices.ContainsFunc(m.Disks, func(d Disk) bool { return d.Bus == "ahci" || d.Bus == "cd" }) {
 		options += ",sata=off"
 	}
 	return options
@@ -146,6 +146,7 @@ func nicArgs(m Machine) (a []string) {
 func diskArgs(m Machine) []string {
 	var a []string
 	scsi, megaraid := false, false
+	hasMedium := slices.ContainsFunc(m.Disks, func(d Disk) bool { return d.Bus == "cd" || d.Bus == "stick" })
 	for i, d := range m.Disks {
 		// The rack's disks may be lost with the host, so nobody waits for its fsync.
 		drive := fmt.Sprintf("file=%s,format=raw,if=none,id=disk%d,cache=unsafe,discard=unmap", d.Path, i)
@@ -157,12 +158,21 @@ func diskArgs(m Machine) []string {
 		if d.Serial != "" {
 			device += ",serial=" + d.Serial
 		}
-		device += bootIndex(m, i+2)
+		if hasMedium { // the firmware then boots the drives in their order, whatever the agent has told it
+			device += fmt.Sprintf(",bootindex=%d", i+2)
+		} else {
+			device += bootIndex(m, i+2)
+		}
 		switch d.Bus {
 		case "nvme":
 			device = "nvme," + device
 		case "ahci":
 			device = fmt.Sprintf("ide-hd,bus=ide.%d,%s", i, device)
+		case "cd":
+			drive, device = drive+",media=cdrom,readonly=on", fmt.Sprintf("ide-cd,bus=ide.%d,%s", i, device)
+		case "stick":
+			a = append(a, "-device", fmt.Sprintf("qemu-xhci,id=usb%d", i))
+			device = fmt.Sprintf("usb-storage,bus=usb%d.0,removable=on,%s", i, device)
 		case "scsi":
 			if !scsi {
 				a = append(a, "-device", "virtio-scsi-pci,id=scsi0")

@@ -11,6 +11,7 @@ import (
 const (
 	onRack  = "rack"
 	onFar   = "far"
+	remote  = "remote"   // has two cards in the far network, where no DHCP server answers it
 	twoNets = "rack+far" // boots on the rack's network, and has a second card in the far one
 )
 
@@ -32,11 +33,11 @@ func farArgs(dir string, mtu int) []string {
 
 // hasFar says whether a machine has a card in the far network.
 func hasFar(machines []Machine) bool {
-	return slices.ContainsFunc(machines, func(m Machine) bool { return m.Networks == onFar || m.Networks == twoNets })
+	return slices.ContainsFunc(machines, func(m Machine) bool { return m.Networks == onFar || m.Networks == twoNets || m.Networks == remote })
 }
 
 // startFar runs the router, which lives as long as its dnsmasq.
-func startFar(dir string, mtu int, ended func(error)) (*externalDHCP, error) {
+func startFar(dir string, machines []Machine, mtu int, ended func(error)) (*externalDHCP, error) {
 	cable, err := plug("router0", farUplink+"/24")
 	if err != nil {
 		return nil, fmt.Errorf("start the router: %w", err)
@@ -57,7 +58,15 @@ func startFar(dir string, mtu int, ended func(error)) (*externalDHCP, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start the router: %w", err)
 	}
-	return runDNSMasq(cable, dnsmasqLog(dir, "far"), farArgs(dir, mtu), ended)
+	args := farArgs(dir, mtu)
+	for _, m := range machines {
+		for _, c := range m.cards() {
+			if m.Networks == remote {
+				args = append(args, "--dhcp-host="+c.mac+",ignore")
+			}
+		}
+	}
+	return runDNSMasq(cable, dnsmasqLog(dir, "far"), args, ended)
 }
 
 // toFar adds a route to the far network.

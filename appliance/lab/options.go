@@ -63,7 +63,7 @@ type Options struct {
 	CPUs      int      // default 2, or 1 if the host has fewer than two cores for each machine
 	CPUModel  string   // what QEMU emulates when it has no KVM: QuickCPU, or one of its own models; default max
 	NIC       string   // "virtio", "e1000" or "e1000e"; default virtio
-	Networks  []string // assigned in turn: "rack", "far" (another network, behind a router) or "rack+far"; default rack
+	Networks  []string // assigned in turn: "rack", "far" (another network, behind a router), "rack+far" or "remote" (far, without DHCP); default rack
 	BMC       bool     // let the machines' own systems find a BMC on a KCS port; it is not the one on the network
 	USBCard   bool     // give each machine a second network card, on USB and with nothing behind it
 	BMCSocket string   // a Unix socket at which a simulator answers the first machine's KCS port, in the protocol of OpenIPMI's ipmi_sim
@@ -177,7 +177,7 @@ func (o Options) validate() error {
 		oneOf("firmware", f, "bios", "uefi")
 	}
 	for _, n := range o.Networks {
-		oneOf("networks", n, onRack, onFar, twoNets)
+		oneOf("networks", n, onRack, onFar, twoNets, remote)
 	}
 	oneOf("nic", o.NIC, "virtio", "e1000", "e1000e")
 	inRange("path MTU", int64(o.PathMTU), 576, ethernetMTU)

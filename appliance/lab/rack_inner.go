@@ -102,7 +102,7 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 		r.say("dhcp", "dnsmasq assigns %s", externalRange)
 	}
 	if hasFar(r.Machines) {
-		far, err := startFar(r.Dir, r.PathMTU, fail)
+		far, err := startFar(r.Dir, r.Machines, r.PathMTU, fail)
 		if err != nil {
 			return err
 		}

@@ -49,6 +49,7 @@ var doneByThePage = map[string][2]string{
 
 	"machine accept":         {"machine/health.js", "/accept`"},
 	"machine accept-storage": {"machine/storage.js", "/accept-storage`"},
+	"machine medium":         {"machine/medium.js", "/medium`"},
 	"machine record":         {"machine/recording.js", "/recording`"},
 	"machine add":            {"machine/record.js", "api.putMachine("},
 	"machine address":        {"machine/record.js", "'address'"},

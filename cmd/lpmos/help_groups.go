@@ -29,7 +29,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 		{"Look", "list show history console check record"},
 		{"Take from a pool", "allocate extend return"},
 		{"Keep records", "add import export known-hosts set label rename address forget"},
-		{"Power and boot", "power boot bmc"},
+		{"Power and boot", "power boot medium bmc"},
 		{"Protect and erase", "protect unprotect erase certificate"},
 		{"Answer a warning", "accept accept-storage release settle"},
 	},

@@ -61,6 +61,7 @@ var commandPages = map[string]string{
 	"lpmos machine import":      "docs/host-lists.md",
 	"lpmos machine list":        "docs/filter.md",
 	"lpmos machine power":       "docs/power.md",
+	"lpmos machine medium":      "docs/medium.md",
 	"lpmos machine record":      "docs/recordings.md",
 	"lpmos node":                "docs/cluster.md",
 	"lpmos policy":              "docs/machines.md#what-protects-data",

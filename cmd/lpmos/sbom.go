@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -108,12 +109,15 @@ func writeSBOM(w io.Writer, info *debug.BuildInfo, files []bootimage.Source) err
 	return out.Encode(b)
 }
 
-// partComponents describes the firmware in an initramfs.
+// partComponents describes the firmware and the programs in an initramfs.
 func partComponents(parts []bootimage.Part) (components []bomComponent) {
 	for _, p := range parts {
 		c := bomComponent{Type: "firmware", Name: p.Package, Version: p.Version, Copyright: p.Copyright,
-			PURL:   "pkg:deb/debian/" + p.Package + "@" + url.PathEscape(p.Version) + "?arch=all",
+			PURL:   "pkg:deb/debian/" + p.Package + "@" + url.PathEscape(p.Version) + "?arch=" + cmp.Or(p.Architecture, "all"),
 			Hashes: []bomHash{{"SHA-256", p.PackageSHA256}}}
+		if p.Architecture != "" {
+			c.Type = "library"
+		}
 		if p.License != "" {
 			c.Licenses = []bomLicenseChoice{{bomLicense{Name: p.License, Text: bomText{p.LicenseText}}}}
 		}

@@ -25,6 +25,8 @@ func agentCommand() {
 	var err error
 	if len(os.Args) == 5 && os.Args[1] == "simulate" {
 		err = simulateMachine(os.Args[2], os.Args[3], os.Args[4])
+	} else if len(os.Args) > 2 && os.Args[1] == "ssh" {
+		err = playHost(os.Args[len(os.Args)-2])
 	} else {
 		err = sendReport(os.Args[1:])
 	}

@@ -44,6 +44,7 @@ import (
 //	ready-image FILE     make a disk image that is ready for a mirror (script_storage_test.go)
 //	receiver FILE        take webhooks (script_storage_test.go)
 //	simulate [DISKS [PLANT]] a simulated machine behind the interface rack0 (script_catalog_test.go)
+//	agent ssh …          be ssh and the Linux behind it (script_ssh_test.go)
 //	agent report …       be the agent of a machine (script_agent_test.go)
 func TestScripts(t *testing.T) { runScripts(t, "testdata") }
 

@@ -113,10 +113,11 @@ func (i *Image) Export(w io.Writer) error {
 	if HasARM64(i) {
 		names = append(names, NamesARM64()...)
 	}
-	for _, s := range driversAmong(i.Sources) {
+	for _, s := range optionalAmong(i.Sources) {
 		names = append(names, s.File)
 	}
 	for _, name := range names {
+		name = storedAs(i, name)
 		data, err := fs.ReadFile(i, name)
 		if err != nil {
 			return err

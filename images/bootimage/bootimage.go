@@ -24,7 +24,7 @@ const (
 	SNPOnly  = "snponly.efi"       // iPXE over the UEFI network card's own driver
 	IPXE     = "ipxe.efi"          // iPXE for UEFI with drivers of its own
 	Shim     = "shimx64.efi"       // for Secure Boot: signed by Microsoft
-	GRUB     = "grubx64.efi"       // what shim starts: GRUB that boots from the network, signed by Debian
+	GRUB     = "grubx64.efi.zst"   // what shim starts: GRUB that boots from the network, signed by Debian
 	Stub     = "linuxx64.efi.stub" // systemd's, which starts the kernel that is put into it: for HTTPS boot
 	Kernel   = "vmlinuz"
 	Initrd   = "initrd"
@@ -33,7 +33,7 @@ const (
 	// The same for arm64. Debian ships this kernel uncompressed, at four times the size, so it is
 	// compressed here.
 	ShimARM64   = "shimaa64.efi"
-	GRUBARM64   = "grubaa64.efi"
+	GRUBARM64   = "grubaa64.efi.zst"
 	KernelARM64 = "vmlinuz-arm64.zst"
 	InitrdARM64 = "initrd-arm64"
 )
@@ -45,7 +45,9 @@ func Names() []string {
 
 // NamesARM64 lists the files that are present, all or none, if arm64 packages were available at
 // build time.
-func NamesARM64() []string { return []string{ShimARM64, GRUBARM64, KernelARM64, InitrdARM64} }
+func NamesARM64() []string {
+	return []string{ShimARM64, GRUBARM64, KernelARM64, InitrdARM64}
+}
 
 // Source says where a file came from. It is part of SOURCES.json.
 type Source struct {
@@ -62,13 +64,14 @@ type Source struct {
 	Parts []Part `json:"parts,omitempty"`
 }
 
-// Part is files of one origin and under one license: firmware, or a module that was given to the build.
+// Part is files of one origin and under one license: firmware, a tool of the rescue system, or a module that was given to the build.
 // Files that were given by their path have neither a package nor a known license.
 type Part struct {
 	Package       string     `json:"package,omitempty"`
 	Version       string     `json:"version,omitempty"`
 	PackageSHA256 string     `json:"package_sha256,omitempty"`
-	License       string     `json:"license,omitempty"` // as the package names it
+	Architecture  string     `json:"architecture,omitempty"` // of programs
+	License       string     `json:"license,omitempty"`      // as the package names it
 	Copyright     string     `json:"copyright,omitempty"`
 	LicenseText   string     `json:"license_text,omitempty"`
 	Files         []PartFile `json:"files"`
@@ -97,10 +100,19 @@ func Check() error {
 	return nil
 }
 
+// storedAs allows for the boot image of an earlier release, whose GRUB is not packed.
+func storedAs(files fs.FS, name string) string {
+	unpacked := strings.TrimSuffix(name, ".zst")
+	if _, err := fs.Stat(files, unpacked); err == nil {
+		return unpacked
+	}
+	return name
+}
+
 func check(files fs.FS) error {
 	var missing []string
 	for _, name := range append(Names(), Sources) {
-		if st, err := fs.Stat(files, name); err != nil || st.Size() == 0 {
+		if st, err := fs.Stat(files, storedAs(files, name)); err != nil || st.Size() == 0 {
 			missing = append(missing, name)
 		}
 	}
@@ -128,10 +140,11 @@ func Damage(files fs.FS) error {
 	if want[KernelARM64] != "" || HasARM64(files) {
 		names = append(names, NamesARM64()...)
 	}
-	for _, s := range driversAmong(list) {
+	for _, s := range optionalAmong(list) {
 		names = append(names, s.File)
 	}
 	for _, name := range names {
+		name = storedAs(files, name)
 		f, err := files.Open(name)
 		if err != nil {
 			return fmt.Errorf("the boot image is damaged: %v", err)

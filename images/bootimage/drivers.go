@@ -35,3 +35,8 @@ func Drivers(files fs.FS) map[string]string {
 func driversAmong(sources []Source) []Source {
 	return slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return !slices.Contains(DriversNames(), s.File) })
 }
+
+// optionalAmong returns the files that a boot image has only if its list names them.
+func optionalAmong(sources []Source) []Source {
+	return append(driversAmong(sources), slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return s.File != RescueARM64 })...)
+}

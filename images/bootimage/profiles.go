@@ -8,5 +8,8 @@ const (
 	MemtestUEFI = "memtest.efi" // the same as a program for UEFI
 )
 
-// profileNames are the names above.
+// RescueARM64 is missing from the boot image of an earlier release.
+const RescueARM64 = "rescue-arm64"
+
+// profileNames are those that every boot image has.
 func profileNames() []string { return []string{Rescue, MemtestBIOS, MemtestUEFI} }

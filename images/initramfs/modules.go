@@ -227,7 +227,7 @@ func (m *Modules) AddTo(a *Archive, files []string) error {
 	own := map[string]bool{} // names of the kernel's own modules
 	var dep, alias bytes.Buffer
 	for _, file := range files {
-		data, err := m.readStored(file)
+		data, err := m.ReadStored(file)
 		if err != nil {
 			return err
 		}
@@ -277,7 +277,8 @@ func (m *Modules) staysPacked(file string) bool {
 	return m.KeepXZ && !added && path.Ext(file) == ".xz"
 }
 
-func (m *Modules) readStored(file string) ([]byte, error) {
+// ReadStored returns a module as AddTo stores it.
+func (m *Modules) ReadStored(file string) ([]byte, error) {
 	if m.staysPacked(file) {
 		return os.ReadFile(filepath.Join(m.dir, file))
 	}

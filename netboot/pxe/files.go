@@ -34,6 +34,7 @@ const (
 	FileInitrdARM64 = "initrd-arm64"
 
 	// The built-in profiles; see images/bootimage.
+	FileRescueARM64 = "rescue-arm64"
 	FileRescue      = "rescue"
 	FileMemtestBIOS = "memtest.bin"
 	FileMemtestUEFI = "memtest.efi"

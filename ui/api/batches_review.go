@@ -72,6 +72,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	v.Erase, v.Contents, v.HasData = &plan.Erase, view.DiskText(m, plan.Erase.Contents), plan.LosesData()
 	v.Network, v.FastBoot = plan.FirstBoot.NetworkConfig, plan.FastBoot != nil
 	v.FastBootText, v.AllNotes = finding.FastBootNote(plan)
+	v.UplinkText = finding.UplinkNote(plan)
 	v.Disks, v.Erasure, v.DrawnLayout = len(plan.Disks()), plan.Erasure, view.LayoutOfPlan(plan)
 	for _, disk := range plan.Disks() {
 		if disk.Emptied {

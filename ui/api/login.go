@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -90,4 +91,19 @@ func (src *loginSource) sshUser() string {
 		return names[0]
 	}
 	return ""
+}
+
+// rescueLogin is nil once the machine is known to have left the rescue system.
+func rescueLogin(m *fleet.Machine, events []types.Sighting) *types.Login {
+	b := m.LastBoot
+	if b == nil || b.Profile != string(fleet.ProfileRescue) || b.CameUp == nil {
+		return nil
+	}
+	isLaterBoot := func(e types.Sighting) bool { return e.Step == "script" && e.At.After(b.CameUp.At) }
+	if m.IsOff() || m.ReportedAt.After(b.At) || slices.ContainsFunc(events, isLaterBoot) {
+		return nil
+	}
+	// The alias keeps this boot's host key apart from that of the installed system, at the same address.
+	line := fmt.Sprintf("ssh -o HostKeyAlias=rescue-%s-%d root@%s", m.Name, b.At.Unix(), b.CameUp.IP)
+	return &types.Login{User: "root", Address: b.CameUp.IP, Text: line, Fingerprints: fingerprints(b.HostKeys)}
 }

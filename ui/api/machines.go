@@ -80,8 +80,9 @@ func (s *Server) getMachine(ctx context.Context, in *machineID) (_ *struct{ Body
 	if err != nil {
 		return nil, err
 	}
-	v := withBMC(ctx, s.Presenter().FullMachine(m, t, s.events(m.IDs.MACs)), m)
-	v.InstalledWith, v.Login = with, login.login(m)
+	events := s.events(m.IDs.MACs)
+	v := withBMC(ctx, s.Presenter().FullMachine(m, t, events), m)
+	v.InstalledWith, v.Login, v.Rescue = with, login.login(m), rescueLogin(m, events)
 	if inv := m.Inventory; inv != nil {
 		v.CardPlaces, v.Modules = cardPlaces(inv), inv.Memory.Modules()
 	}

@@ -69,6 +69,7 @@ func New(cfg Config) (*Server, error) {
 	s.presetRoutes()
 	s.checkRoutes()
 	s.recordingRoutes()
+	s.doorRoutes()
 	s.expectationRoutes()
 	s.storageRoutes()
 	s.batchRoutes()

@@ -60,6 +60,9 @@ func disksKnownAt(m *fleet.Machine) time.Time {
 
 // addDoubts says what is wrong with the BMC that is to start the machine.
 func addDoubts(v *types.Start, m *fleet.Machine) {
+	if m.BootsByVirtualMedia() && m.HasBMC() {
+		v.Text += " (its BMC inserts a medium)"
+	}
 	v.Unverified = m.BMCUnverified()
 	v.Unread = m.HasBMC() && m.Power.State == "" && m.Power.Problem == nil
 	if p := m.Power.Problem; p != nil {

@@ -20,21 +20,22 @@ import (
 // login is one install, from its approval until SSH lets a person in.
 type login struct {
 	total     time.Duration
+	toAgent   time.Duration // of a running machine, until its agent has reported
 	write     time.Duration
 	loader    time.Duration // for GRUB to read the kernel, and for the kernel to unpack itself
 	firstBoot time.Duration // by the system's own clock, which starts after that
 	bytes     int64         // of the image on the wire
 }
 
-// One machine with a server's self-test gets Debian 12 in three ways, beside the limit: the image on the
-// wire and then the system's own first boot. make bench-install runs it.
+// One machine with a server's self-test gets Debian 12 in several ways, beside the limit: the image on the
+// wire and then the system's own first boot, from the start of its kernel. make bench-install runs it.
 func BenchmarkLoginBesideTheLimit(b *testing.B) {
 	// The emulated core is some 25 times slower than a real one, so this stands for a gigabit.
 	link := cmp.Or(os.Getenv("LPMOS_LINK"), "40mbit")
 	rate, selfTest := bitsPerSecond(b, link), selfTestSeconds(b)
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 3, ' ', 0)
 	row := func(format string, args ...any) { _, _ = fmt.Fprintf(table, format+"\n", args...) }
-	row("from approval to SSH login, %s, a self-test of %d s\tseconds\twrite\tloader\tfirst boot\ttimes the limit", link, selfTest)
+	row("from approval to SSH login, %s, a self-test of %d s\tseconds\tto the agent\twrite\tMB sent\tloader\tfirst boot\ttimes the limit", link, selfTest)
 	var ratios []string
 	for _, firmware := range strings.Split(cmp.Or(os.Getenv("LPMOS_FIRMWARE"), "bios,uefi"), ",") {
 		o := lab.Options{Firmware: []string{firmware}, SecureBoot: true, SelfTestSeconds: selfTest, NodeConfig: shimAtOnce}
@@ -50,17 +51,25 @@ func BenchmarkLoginBesideTheLimit(b *testing.B) {
 		if restart.total == 0 { // it has failed, or was not asked for
 			continue
 		}
-		fast := measure("fast", func(b *bench, key sshKey) login { return b.untilLogin(key, true) })
-		limit := limitOf(restart, fast, rate)
+		var running runningLogins
+		fast := measure("fast", func(b *bench, key sshKey) login {
+			first := b.untilLogin(key, true)
+			running = b.reinstallRunning(key)
+			return first
+		})
+		limit := limitOf(rate, restart, fast, running.overSSH, running.ontoBlank, running.byBMC)
 		add := func(text string, l login) {
 			if l.total > 0 {
-				row("%s: %s\t%.1f\t%.1f\t%.1f\t%.1f\t%.2f", name, text, l.total.Seconds(), l.write.Seconds(), l.loader.Seconds(), l.firstBoot.Seconds(),
-					l.total.Seconds()/limit.total.Seconds())
+				row("%s: %s\t%.1f\t%.1f\t%.1f\t%d\t%.1f\t%.1f\t%.2f", name, text, l.total.Seconds(), l.toAgent.Seconds(), l.write.Seconds(), l.bytes/1e6,
+					l.loader.Seconds(), l.firstBoot.Seconds(), l.total.Seconds()/limit.total.Seconds())
 			}
 		}
 		add("the limit", limit)
 		add("LPMOS with --fast-boot", fast)
 		add("LPMOS with a restart", restart)
+		add("running, --ssh --fast-boot", running.overSSH)
+		add("running, --ssh --fast-boot, onto a blank disk", running.ontoBlank)
+		add("running, by its BMC with --fast-boot", running.byBMC)
 		if firmware == "bios" { // Secure Boot does not start a kernel profile
 			add("wget | zstd -d | dd with a restart", measure("pipeline", (*bench).ddUntilLogin))
 		}
@@ -74,11 +83,14 @@ func BenchmarkLoginBesideTheLimit(b *testing.B) {
 	}
 }
 
-// limitOf takes the quicker of the two first boots, so that a slow moment of the host cannot raise the limit.
-func limitOf(restart, fast login, bitsPerSecond float64) login {
+// limitOf takes the quickest of the first boots, so that a slow moment of the host cannot raise the limit.
+func limitOf(bitsPerSecond float64, restart login, others ...login) login {
 	wire := time.Duration(float64(restart.bytes) * 8 / bitsPerSecond * float64(time.Second))
-	firstBoot := min(restart.firstBoot, cmp.Or(fast.firstBoot, restart.firstBoot))
-	return login{total: wire + restart.loader + firstBoot, write: wire, loader: restart.loader, firstBoot: firstBoot}
+	firstBoot := restart.firstBoot
+	for _, l := range others {
+		firstBoot = min(firstBoot, cmp.Or(l.firstBoot, firstBoot))
+	}
+	return login{total: wire + firstBoot, write: wire, bytes: restart.bytes, firstBoot: firstBoot}
 }
 
 // bitsPerSecond reads a rate as tc takes it.

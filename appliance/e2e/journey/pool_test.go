@@ -26,11 +26,12 @@ import (
 )
 
 // lendingRack starts simulated machines with BMCs and small disks, and waits until all are known to be on.
-func lendingRack(t *testing.T, nodes, machines int) *rack {
+func lendingRack(t *testing.T, nodes, machines int, simFlags ...string) *rack {
 	r := newRack(t, lab.Options{Nodes: nodes, Simulated: true})
 	r.everyNodeHolds("tiny")
 	r.run(r.lpmos("policy", "set", "--second-approver", "cap", "--cap", "10"))
 	sim := r.lpmos("lab", "sim", "--dir", r.dir, "--bmc", "--quick", "--short", "0.1", "--machines", fmt.Sprint(machines), "--install", "0", "--disks", "ssd:99M")
+	sim.Args = append(sim.Args, simFlags...)
 	sim.Stdout = testWriter{t}
 	wait := r.start(sim)
 	t.Cleanup(func() {

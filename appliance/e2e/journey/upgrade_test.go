@@ -69,6 +69,7 @@ func releasedBuild(t *testing.T, release string) string {
 	thisBuild(t) // for its boot files
 	err := shell(`cd "$1"; git -C "$2" archive "$3" | tar x
 		cp "$2"/images/bootimage/assets/* images/bootimage/assets
+		zstd -q -d --rm images/bootimage/assets/grub*.zst
 		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$3" -o "$4.new" ./cmd/lpmos
 		mv "$4.new" "$4"`, t.TempDir(), repository(t), release, binary)
 	if err != nil {
@@ -171,7 +172,7 @@ func (h *host) tryNewFeatures(behind ...*host) {
 	for _, command := range []string{
 		"lpmos profile add plain-$N --erases no --bios $ASSETS/memtest.bin",
 		"lpmos profile add braces-$N --erases no --kernel $ASSETS/memtest.bin --args 'format={{.Names}}'",
-		"lpmos boot-file add $ASSETS/shimx64.efi $ASSETS/grubx64.efi",
+		"zstd -qdf $ASSETS/grubx64.efi.zst -o grubx64.efi && lpmos boot-file add $ASSETS/shimx64.efi grubx64.efi",
 		"lpmos task create --mac 02:01:00:00:00:0$N --os tiny --disk 'ssd <1TB'",
 		"lpmos task create --mac 02:02:00:00:00:0$N --os tiny --hostname web$N.example.org",
 		"lpmos policy set --approval-life 3$N",

@@ -243,10 +243,17 @@ func (m *machine) agent(ctx context.Context, cmdline string) error {
 	}
 	m.enter("report")
 	begun := time.Now()
+	collect := func() wire.Inventory {
+		inv := m.hw.collect()
+		if cmd.Door != "" { // it has only DHCP, whatever the medium says
+			inv.Uplink = &wire.Uplink{Cards: []string{m.mac.String()}}
+		}
+		return inv
+	}
 	a, err := agent.New(agent.Config{
 		Nodes: cmd.Nodes, MAC: m.mac.String(), BootMAC: cmd.MAC, IP: lease.Addr.Addr().String(), Version: agentVersion,
 		Trust: pin.NewVerifier(cmd.Pin, clock), Claim: cmd.Claim,
-		Collect: m.hw.collect, Installer: m, Rand: m.random, Dial: m.dial,
+		Collect: collect, Installer: m, Rand: m.random, Dial: m.dial,
 		Listen: func() (net.Listener, error) { return net.Listen("tcp4", lease.Addr.Addr().String()+":0") }, CacheBytes: m.r.cacheBytes(),
 		Read: m.readings, ReadEvery: time.Minute, Test: m.test, Record: m.record,
 		LoadKernel: func(wire.DiskID, wire.BootEntry) error { return nil },

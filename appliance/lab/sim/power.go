@@ -24,6 +24,10 @@ func (s *supply) IsOn() bool {
 }
 
 func (s *supply) PowerOn(netboot bool) error {
+	return s.start(func(ctx context.Context) { s.run(ctx, netboot) })
+}
+
+func (s *supply) start(run func(context.Context)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.cut != nil || s.fleet.Err() != nil {
@@ -31,7 +35,7 @@ func (s *supply) PowerOn(netboot bool) error {
 	}
 	ctx, cut := context.WithCancel(s.fleet)
 	s.cut = cut
-	s.running.Go(func() { s.run(ctx, netboot) })
+	s.running.Go(func() { run(ctx) })
 	return nil
 }
 

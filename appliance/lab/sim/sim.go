@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -168,6 +169,9 @@ func Run(ctx context.Context, o Options) (Result, error) {
 			inv := m.hw.inv
 			config := bmcsim.Config{Host: power, UUID: inv.System.UUID, Serial: inv.System.Serial, UEFI: inv.Firmware.Mode == "uefi"}
 			config.Model = inv.System.Product
+			config.BootMedium = func(disc *io.SectionReader) error {
+				return power.start(func(ctx context.Context) { m.runFromMedium(ctx, disc) })
+			}
 			for _, card := range inv.Cards() {
 				config.MACs = append(config.MACs, card.MAC)
 			}

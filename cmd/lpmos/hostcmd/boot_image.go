@@ -125,6 +125,9 @@ func showBootImage(cmd *cobra.Command, node *cli.Node, dataDir string) error {
 func showParts(w io.Writer, sources []bootimage.Source) {
 	shown := map[bootimage.PartFile]bool{}
 	for _, s := range sources {
+		if s.File == bootimage.Rescue || s.File == bootimage.RescueARM64 { // --json has its libraries
+			continue
+		}
 		for _, part := range s.Parts {
 			for _, f := range part.Files {
 				if len(shown) == 0 {

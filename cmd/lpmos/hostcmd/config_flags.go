@@ -35,6 +35,7 @@ func firstClause(k config.Key) string {
 const interfaceUsage = "A `network` to serve; may be repeated. It is one of:\n" +
 	"NAME,mode=proxy beside the network's own DHCP server\n" +
 	"NAME,mode=dhcp,range=FIRST-LAST,router=IP,dns=IP+IP to hand out addresses\n" +
+	"NAME,mode=direct without DHCP and PXE, for media and --ssh\n" +
 	"NAME,mode=observe to listen without answering"
 
 // configValueNames name the values of the keys whose last word does not say what they take.

@@ -22,6 +22,8 @@ import (
 // reviewFlags are the flags of the commands that approve erasing many disks.
 type reviewFlags struct {
 	showUserData, eraseData, dryRun, wait, restart, overCap bool
+
+	ssh *takeover // nil without --ssh
 }
 
 func (r *reviewFlags) add(cmd *cobra.Command) {
@@ -87,7 +89,10 @@ func (r *reviewFlags) choose(review types.Review) (ch choice) {
 			ch.otherData += len(m.OtherData)
 		}
 	}
-	ch.Shutdowns = new(ch.restarts)
+	ch.Shutdowns = new(ch.restarts) // through BMCs
+	if r.ssh != nil {
+		ch.restarts = len(ch.Plans)
+	}
 	return ch
 }
 
@@ -144,6 +149,9 @@ func (ch choice) action() string {
 
 // run shows a review, has it confirmed, passes it to approve and reports the result.
 func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, review types.Review, approve func(types.BatchApproval) (types.Batch, error)) error {
+	if r.ssh != nil {
+		r.ssh.amend(&review)
+	}
 	ch := r.choose(review)
 	if r.dryRun {
 		result := struct {
@@ -175,6 +183,12 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 		return err
 	}
 	_, _ = fmt.Fprintln(cmd.ErrOrStderr())
+	if r.ssh != nil {
+		b, err = r.ssh.start(b)
+		if err != nil {
+			return err
+		}
+	}
 	if r.wait {
 		if b, err = awaitBatch(cmd, c, b, needsPerson); err != nil {
 			return err
@@ -292,6 +306,9 @@ func (r *reviewFlags) noteRow(notes *consent.SharedNotes, m types.ReviewRow) (ac
 	}
 	if m.Allocation != nil {
 		notes.Add("HOLDER", cli.AllocationText(m.Allocation), m.Name)
+	}
+	if m.UplinkText != "" && r.whyNot(m) == "" {
+		notes.Add("NO PXE", m.UplinkText, m.Name)
 	}
 	if m.FastBootText != "" && r.whyNot(m) == "" {
 		notes.Add("BOOT", m.FastBootText, m.Name)

@@ -36,7 +36,9 @@ func InstallCommand(node *cli.Node) *cobra.Command {
   # Start the new system without a second self-test of the firmware
   lpmos install web-2 --fast-boot --wait
   # Restart a running machine, and replace what it has
-  lpmos install web-3 --restart --erase-data --wait`})
+  lpmos install web-3 --restart --erase-data --wait
+  # Replace the Linux of any server that you can log in to
+  lpmos install --ssh root@192.0.2.10 --image debian-13 --erase-data --wait`})
 }
 
 func ReinstallCommand(node *cli.Node) *cobra.Command {
@@ -50,6 +52,8 @@ func ReinstallCommand(node *cli.Node) *cobra.Command {
 			consent.FilterHelp,
 		Example: `  # Restart a machine, and install it as it was installed before
   lpmos reinstall db-1 --restart --erase-data --wait
+  # The same without a self-test of the firmware, and without a BMC
+  lpmos reinstall db-1 --ssh debian@{address} --fast-boot --erase-data --wait
   # Two at a time, and the next when those answer on port 443
   lpmos reinstall --select role=web --restart --erase-data \
     --at-a-time 2 --ready 443
@@ -60,7 +64,7 @@ func ReinstallCommand(node *cli.Node) *cobra.Command {
 // installing completes install and reinstall, which differ in where the settings come from.
 func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Command {
 	var req types.BatchRequest
-	var filter string
+	var filter, host string
 	var patience time.Duration
 	var settings settingsFlags
 	var flags reviewFlags
@@ -69,10 +73,17 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		if err := checkMethodArgument(cmd, args); err != nil {
 			return err
 		}
-		if req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter); err != nil {
+		req.Roll, err = rolling.read(cmd)
+		if err != nil {
 			return err
 		}
-		req.Roll, err = rolling.read(cmd)
+		if cmd.Flags().Changed("ssh") {
+			flags.restart, flags.ssh = true, newTakeover(cmd, c)
+			defer flags.ssh.close()
+			req.Selection, err = flags.ssh.survey(host, args, filter)
+		} else {
+			req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter)
+		}
 		if err != nil {
 			return err
 		}
@@ -127,6 +138,9 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset to take the settings from")
 	flags.add(cmd)
 	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "before the review, wait this long at most for declared machines to netboot, such as 15m; --restart powers them on")
+	cmd.Flags().StringVar(&host, "ssh", "", "start the agent from the Linux that runs on `[USER@]HOST`, without PXE or a self-test; for several machines, write {address} or {name}")
+	cmd.MarkFlagsMutuallyExclusive("ssh", "restart")
+	cmd.MarkFlagsMutuallyExclusive("ssh", "wait-for-machines")
 	rolling.add(cmd)
 	settings.add(cmd)
 	settings.addWithout(cmd)

@@ -83,7 +83,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node), machineKnownHosts(node),
 		consent.WithSelect(node, machineForget(node), "forget %s"), consent.WithSelect(node, protect, ""), consent.WithSelect(node, unprotect, "unprotect %s"),
 		installcmd.MachineErase(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), machineCheck(node), machineAccept(node))
-	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node), machineRecording(node), machineHistory(node))
+	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node), machineRecording(node), machineMedium(node), machineHistory(node))
 	cmd.AddCommand(poolcmd.MachineAllocate(node), poolcmd.MachineExtend(node), poolcmd.MachineReturn(node))
 	return cmd
 }
@@ -205,6 +205,10 @@ func showMachine(w io.Writer, m types.Machine) {
 	if b := m.LastBoot; b != nil {
 		cli.Row(w, "last boot", fmt.Sprintf("profile %s, requested by %s, at %s", b.Profile, b.By, cli.When(b.At)))
 		if up := b.CameUp; up != nil {
+			if m.Rescue != nil {
+				cli.Row(w, "rescue", m.Rescue.Text)
+				cli.Row(w, "rescue key", strings.Join(m.Rescue.Fingerprints, ", "))
+			}
 			cli.Row(w, "reported", cli.JoinWords(cli.When(up.At), "as", up.Hostname, up.IP))
 		}
 	}

@@ -37,12 +37,13 @@ type arch struct {
 	debian         string // its name, which is also Go's
 	drivers        []string
 	kernel, initrd string // the files
-	packed         bool   // the kernel is packed here, since Debian does not
-	limit          int    // of kernel and initramfs, in bytes
+	rescue         string
+	packed         bool // the kernel is packed here, since Debian does not
+	limit          int  // of kernel and initramfs, in bytes
 	loaders        []loader
 }
 
-var amd64 = arch{debian: "amd64", drivers: drivers.OfAgent("amd64"), kernel: bootimage.Kernel, initrd: bootimage.Initrd, limit: sizeLimit, loaders: []loader{
+var amd64 = arch{debian: "amd64", drivers: drivers.OfAgent("amd64"), kernel: bootimage.Kernel, initrd: bootimage.Initrd, rescue: bootimage.Rescue, limit: sizeLimit, loaders: []loader{
 	{bootimage.Undionly, "ipxe", "usr/lib/ipxe/undionly.kpxe"},
 	{bootimage.SNPOnly, "ipxe", "usr/lib/ipxe/snponly.efi"},
 	{bootimage.IPXE, "ipxe", "boot/ipxe.efi"}, // the one in usr/lib is an absolute link, into this host
@@ -52,7 +53,7 @@ var amd64 = arch{debian: "amd64", drivers: drivers.OfAgent("amd64"), kernel: boo
 }}
 
 // Debian has no iPXE for arm64. The kernel alone is 42 MiB.
-var arm64 = arch{debian: "arm64", drivers: drivers.OfAgent("arm64"), kernel: bootimage.KernelARM64, initrd: bootimage.InitrdARM64, packed: true, limit: 2 * sizeLimit, loaders: []loader{
+var arm64 = arch{debian: "arm64", drivers: drivers.OfAgent("arm64"), kernel: bootimage.KernelARM64, initrd: bootimage.InitrdARM64, rescue: bootimage.RescueARM64, packed: true, limit: 2 * sizeLimit, loaders: []loader{
 	{bootimage.ShimARM64, "shim-signed", "usr/lib/shim/shimaa64.efi.signed"},
 	{bootimage.GRUBARM64, "grub-efi-arm64-signed", "usr/lib/grub/arm64-efi-signed/grubnetaa64.efi.signed"},
 }}
@@ -108,8 +109,11 @@ func (b *build) run(ctx context.Context, out string) error {
 		if err := b.addAgent(ctx, a, all[i]); err != nil {
 			return err
 		}
+		if err := b.addRescue(ctx, a, kernels[i]); err != nil {
+			return err
+		}
 	}
-	if err := addProfiles(ctx, amd64.from(b.packages), &b.set); err != nil {
+	if err := addMemtests(ctx, amd64.from(b.packages), &b.set); err != nil {
 		return err
 	}
 	return b.set.write(out)
@@ -161,6 +165,9 @@ func (b *build) fetch(ctx context.Context, a arch) (*kernel, error) {
 			return nil, &unavailable{err}
 		}
 		data, err := os.ReadFile(filepath.Join(tree, l.path))
+		if err == nil && filepath.Ext(l.name) == ".zst" {
+			data, err = pack(data)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("package %s: %w", l.pkg, err)
 		}
@@ -211,13 +218,13 @@ func (b *build) addAgent(ctx context.Context, a arch, c contents) error {
 	return nil
 }
 
-// pack compresses a kernel reproducibly.
-func pack(kernel []byte) ([]byte, error) {
+// pack compresses a file reproducibly.
+func pack(data []byte) ([]byte, error) {
 	zw, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression), zstd.WithEncoderConcurrency(1))
 	if err != nil {
 		return nil, err
 	}
-	return zw.EncodeAll(kernel, nil), nil
+	return zw.EncodeAll(data, nil), nil
 }
 
 // fileSet is the files to be written and where they came from.
@@ -240,7 +247,8 @@ func (s *fileSet) write(dir string) error {
 	if err := os.Remove(list); err != nil && !os.IsNotExist(err) {
 		return err
 	}
-	for _, name := range slices.Concat(bootimage.NamesARM64(), bootimage.DriversNames()) {
+	others := []string{bootimage.RescueARM64, "grubx64.efi", "grubaa64.efi"} // earlier builds did not pack GRUB
+	for _, name := range slices.Concat(bootimage.NamesARM64(), bootimage.DriversNames(), others) {
 		if _, ok := s.data[name]; ok {
 			continue
 		}

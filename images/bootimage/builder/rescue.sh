@@ -1,8 +1,8 @@
 #!/bin/busybox sh
 # The first process of the rescue system: it mounts what the kernel serves, loads the
 # drivers of the machine's devices, asks for addresses and gives a shell on every
-# console. It mounts no disk and writes nothing.
-export PATH=/bin HOME=/ TERM=linux PS1='rescue:\w# '
+# console, and over SSH. It mounts no disk and writes nothing.
+export PATH=/sbin:/bin HOME=/ TERM=linux PS1='rescue:\w# '
 /bin/busybox --install -s /bin
 mount -t proc proc /proc
 mount -t sysfs sysfs /sys
@@ -25,6 +25,49 @@ for pass in 1 2 3; do
   sleep 1
 done
 
+# Loading these assembles no array, and activates no volume.
+for module in /lib/rescue/*; do
+  insmod "$module" 2>/dev/null
+done
+for name in pvs vgs lvs pvscan vgscan lvscan vgchange lvchange; do
+  ln -s lvm "/sbin/$name"
+done
+ln -s e2fsck /sbin/fsck.ext4
+ln -s /proc/mounts /etc/mtab
+mkdir -p /etc/lvm /etc/dropbear /root/.ssh /run/lock /mnt
+echo 'activation { udev_sync = 0 udev_rules = 0 monitoring = 0 }' >/etc/lvm/lvm.conf
+echo 'root:*:0:0:root:/root:/bin/sh' >/etc/passwd
+echo 'root:x:0:' >/etc/group
+echo "PS1='$PS1'" >/etc/profile
+
+# say prints a line on every console.
+say() {
+  for tty in $(cat /sys/class/tty/console/active); do
+    [ "$tty" = tty0 ] && tty=tty1
+    echo "$1" >"/dev/$tty"
+  done
+}
+
+# argument prints the value of a word of the kernel's command line.
+argument() {
+  tr ' ' '\n' </proc/cmdline | sed -n "s/^lpmos\.$1=//p"
+}
+
+# The node has the keys, and is told the host key, which is new in every boot.
+serve_ssh() {
+  until timeout 20 wget -q -O /root/.ssh/authorized_keys "$(argument keys)"; do sleep 2; done
+  if ! [ -s /root/.ssh/authorized_keys ]; then
+    say "SSH is off, because this machine's preset has no SSH keys."
+    return
+  fi
+  dropbearkey -t ed25519 -f /etc/dropbear/key >/etc/dropbear/key.txt
+  dropbear -s -r /etc/dropbear/key || return
+  say "SSH lets root in with the preset's keys. $(grep Fingerprint /etc/dropbear/key.txt)"
+  key=$(grep '^ssh-' /etc/dropbear/key.txt | cut -d ' ' -f 2 | sed 's/+/%2B/g')
+  until timeout 20 wget -q -O /dev/null --post-data "hostname=rescue&pub_key_ed25519=ssh-ed25519+$key" "$(argument up)"; do sleep 10; done
+}
+[ -n "$(argument keys)" ] && serve_ssh 2>/dev/null &
+
 for card in /sys/class/net/*; do
   card=${card##*/}
   [ "$card" = lo ] && continue
@@ -44,6 +87,7 @@ for tty in $(cat /sys/class/tty/console/active); do
     echo
     echo "LPMOS rescue: a shell in memory. No disk is mounted, and nothing was written."
     echo "\"ip address\" shows the network, \"lsscsi\" and /sys/block the disks. \"reboot\" boots the machine's own disk."
+    echo "mdadm, lvm, e2fsck and xfs_repair are here."
   } >"/dev/$tty"
   console "$tty" &
 done

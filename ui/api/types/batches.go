@@ -72,6 +72,7 @@ type ReviewRow struct {
 	Concerns     []string       `json:"concerns,omitempty" doc:"Why this install is likely to go wrong; the warnings say it too. The page leaves such a row unticked"`
 	FastBoot     bool           `json:"fast_boot,omitempty" doc:"It gets a fast boot"`
 	FastBootText string         `json:"fast_boot_text,omitempty" doc:"If one was asked for: how it goes, or why the machine gets none"`
+	UplinkText   string         `json:"uplink_text,omitempty" doc:"If it was not netbooted: how its system boots, and with which network"`
 	Start        *Start         `json:"start,omitempty" doc:"Absent if its agent is waiting"`
 	Restart      bool           `json:"restart,omitempty" doc:"It has to netboot before its plan can be approved"`
 	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"It has only just reported, so a later review will know its health"`

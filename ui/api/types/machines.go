@@ -76,6 +76,7 @@ type Machine struct {
 	Layout        *StorageLayout `json:"storage_layout,omitempty" doc:"Of an installed system with a mirror or data disks; only when getting a single machine"`
 	InstalledWith *InstalledWith `json:"installed_with,omitempty" doc:"Only when getting a single machine"`
 	CardPlaces    map[string]int `json:"card_places,omitempty" doc:"By MAC, the places by which a network form names the cards; only when getting a single machine"`
+	Rescue        *Login         `json:"rescue,omitempty" doc:"Only when getting a single machine whose last netboot was into the rescue system"`
 	Login         *Login         `json:"login,omitempty" doc:"Only when getting a single machine that is installed"`
 
 	Pool         *PoolMember   `json:"pool,omitempty" doc:"Present if it is in a pool"`

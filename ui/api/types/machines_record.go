@@ -22,7 +22,7 @@ type MachineRecord struct {
 	Preset       *string           `json:"preset,omitempty" doc:"The preset that a reinstall uses"`
 	BMC          *string           `json:"bmc,omitempty" doc:"The address of its BMC; for admins only"`
 	BMCUser      *string           `json:"bmc_user,omitempty"`
-	BootsBy      *string           `json:"boots_by,omitempty" doc:"network or virtual-media; it is only recorded"`
+	BootsBy      *string           `json:"boots_by,omitempty" doc:"How its BMC boots it into the agent: network or virtual-media"`
 	Address6     *string           `json:"address6,omitempty" doc:"Its static IPv6 address, with or without a prefix length"`
 	Gateway6     *string           `json:"gateway6,omitempty"`
 

@@ -30,7 +30,7 @@ type Transfers struct {
 // Interface is a network the node boots machines on.
 type Interface struct {
 	Name    string `json:"name"`
-	Mode    string `json:"mode"` // "dhcp", "proxy", "observe" or "off"
+	Mode    string `json:"mode"` // "dhcp", "proxy", "direct", "observe" or "off"
 	Address string `json:"address,omitempty"`
 	Range   string `json:"range,omitempty"` // of the addresses given out
 	// BehindRelays is the subnet, if it is reached through DHCP relays.

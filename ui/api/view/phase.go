@@ -169,7 +169,7 @@ func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.Instal
 	}
 	if t != nil && !asked && t.Status != wire.StatusRejected && t.Status != wire.StatusCancelled {
 		if phase, text := TaskPhase(t, p); m.IDConflict == "" || phase == types.PhaseErasing || phase == types.PhaseInstalling {
-			return phase, text
+			return phase, cmp.Or(takeoverText(m, t), text)
 		}
 	}
 	switch b := m.LastBoot; {

@@ -60,7 +60,7 @@ func powerView(m *fleet.Machine) types.Power {
 		v.Driver = fleet.WakeOnLAN
 	}
 	if p.Request != nil {
-		v.Doing, v.Switching = p.Request.Doing(), p.Request.Switches()
+		v.Doing, v.Switching = powerDoing(m), p.Request.Switches()
 	} else if p.Problem != nil {
 		v.Problem, v.Hint, v.Kind = p.Problem.Text, p.Problem.Hint, p.Problem.Kind
 	}
@@ -93,7 +93,7 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase types.Phase, text string) 
 	case m.Power.Failed() != nil:
 		return types.PhaseFailed, failureText(m.Power)
 	case r.Switches() && (r.For == "" || needed):
-		text = r.Doing()
+		text = powerDoing(m)
 	case m.Power.StaysInDoubt() && (idle || needed):
 		return types.PhaseWaiting, "it may be off since the restore, and its BMC cannot be asked: " + m.Power.Problem.Text
 	case needed && m.IsOff():

@@ -45,7 +45,7 @@ const switches = {
 // A "-" is a line between groups.
 const powerMenu = ['power_on', 'power_off', 'power_cycle', '-', 'boot', 'cancel_boot', 'end_every_boot', '-', 'identify', 'power_status', 'set_up_power'];
 const moreMenu = ['release', 'resolve', 'settle', 'approve', 'retry', 'scan', 'install', 'reinstall', '-', 'reject', 'cancel', 'delete', '-',
-  'edit', 'recording', 'service', 'protect', 'unprotect', '-', 'extend', 'return', 'erase', 'forget'];
+  'edit', 'medium', 'recording', 'service', 'protect', 'unprotect', '-', 'extend', 'return', 'erase', 'forget'];
 
 export class Actions {
   #main = h('span.main-action');
@@ -114,6 +114,8 @@ export class Actions {
     switch (name) {
       case 'edit':
         return { label: 'Edit…', hint: 'Name, labels, note and addresses', run: () => app.dialog('machine/record', (/** @type {any} */ m) => m.open(app, machine)) };
+      case 'medium':
+        return { label: 'Make a boot medium…', hint: 'An ISO that starts the agent without PXE', run: () => app.dialog('machine/medium', (/** @type {any} */ m) => m.open(machine)) };
       case 'recording':
         return Boolean(full?.inventory) && { label: 'Record hardware…', hint: 'Download what it answers, for a bug report', run: () => app.dialog('machine/recording', (/** @type {any} */ m) => m.open(machine)) };
       case 'reinstall':

@@ -34,7 +34,8 @@ export function strip({ row, full: m, task }, now) {
   return h('dl.card.strip', null,
     powerCell(row.machine?.power),
     cell('Address', address || none('None yet'), row.mac && h('span.mono', null, row.mac)),
-    systemCell(m, now), hardwareCell(m), m.login && loginCell(m.login));
+    systemCell(m, now), hardwareCell(m), m.login && loginCell(m.login),
+    m.rescue && cell('Rescue system', command(m.rescue.text), m.rescue.fingerprints?.join(', ')));
 }
 
 /** @param {string} name @param {any} value @param {any} [more] */

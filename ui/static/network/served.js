@@ -9,10 +9,10 @@ import { mono, wideTable } from '../lib/sheet.js';
 /** @typedef {{name: string, mode: string, address?: string, range?: string, behind_relays?: string}} Interface */
 
 /** @type {Record<string, string>} */
-const modes = { dhcp: 'assigns addresses and boots machines', proxy: 'boots machines alongside another DHCP server', observe: 'only listens', off: 'not in use' };
+const modes = { dhcp: 'assigns addresses and boots machines', proxy: 'boots machines alongside another DHCP server', direct: 'serves machines that start from a medium or over SSH', observe: 'only listens', off: 'not in use' };
 
 /** @param {Interface} i */
-const bootsMachines = (i) => i.mode === 'dhcp' || i.mode === 'proxy';
+const bootsMachines = (i) => ['dhcp', 'proxy', 'direct'].includes(i.mode);
 
 /** @param {Interface[]} interfaces @param {{name: string, networks?: string[]}[]} others the other nodes */
 export function served(interfaces, others) {

@@ -150,8 +150,8 @@ function firstMachines(rows) {
 
 /** @param {{name: string, mode: string, range?: string}[]} interfaces */
 function served(interfaces) {
-  const lines = interfaces.filter((i) => i.mode === 'dhcp' || i.mode === 'proxy')
-    .map((i) => (i.mode === 'dhcp' ? `${i.name} gives addresses` : `${i.name}, beside your DHCP server`));
+  const lines = interfaces.filter((i) => ['dhcp', 'proxy', 'direct'].includes(i.mode))
+    .map((i) => (i.mode === 'dhcp' ? `${i.name} gives addresses` : `${i.name}, ${i.mode === 'proxy' ? 'beside your DHCP server' : 'without netboot'}`));
   return [...new Set(lines)].join('; ') || 'another node serves one';
 }
 

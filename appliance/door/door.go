@@ -1,0 +1,137 @@
+// Package door starts the agent on machines that do not netboot. It issues their tickets, and makes of a ticket a
+// code, a kernel's command line and a medium. The rules are in package fleet.
+package door
+
+import (
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot"
+)
+
+// Cluster is what a Service needs of the consensus node.
+type Cluster interface {
+	Propose(ctx context.Context, body fleet.Body) (any, error)
+	View(func(*fleet.State))
+}
+
+// Service is one node's part.
+type Service struct {
+	Cluster Cluster
+	Key     [32]byte // the same on every node
+	Pin     string
+	// Own are this node's boot ports, and Others returns the base URLs of the other nodes, best first.
+	Own    []netip.AddrPort
+	Others func(own netip.AddrPort) []string
+	Files  func(arch string) (netboot.Agent, bool)
+
+	volumes sync.Map // architecture → []byte
+}
+
+func refuse(format string, args ...any) error {
+	return &fleet.Error{Code: fleet.Conflict, Message: fmt.Sprintf(format, args...)}
+}
+
+// code is the ticket's secret. It is short, because some BMCs take no path of more than 128 characters.
+func (s *Service) code(machineID, ticketID string) string {
+	h := hmac.New(sha256.New, s.Key[:])
+	h.Write([]byte(machineID + "_" + ticketID))
+	return fmt.Sprintf("%s_%s_%.16x", machineID, ticketID, h.Sum(nil))
+}
+
+// ReadCode says which ticket a code is for, if this cluster has made it.
+func (s *Service) ReadCode(code string) (machineID, ticketID string, genuine bool) {
+	machineID, rest, _ := strings.Cut(code, "_")
+	ticketID, _, _ = strings.Cut(rest, "_")
+	return machineID, ticketID, hmac.Equal([]byte(code), []byte(s.code(machineID, ticketID)))
+}
+
+// nodesFor lists the base URLs that a host may try, best first. Its address need not be known.
+func (s *Service) nodesFor(host netip.Addr) ([]string, error) {
+	var best netip.AddrPort
+	var nodes []string
+	if len(s.Own) > 0 {
+		source := sourceFor(host)
+		best = s.Own[max(0, slices.IndexFunc(s.Own, func(own netip.AddrPort) bool { return own.Addr() == source }))]
+		nodes = []string{"https://" + best.String()}
+	}
+	nodes = append(nodes, s.Others(best)...)
+	for _, own := range s.Own {
+		if own != best {
+			nodes = append(nodes, "https://"+own.String())
+		}
+	}
+	if len(nodes) == 0 {
+		return nil, refuse("no node listens for machines; name an interface that they can reach, which needs no DHCP: lpmos up --interface NAME,mode=direct")
+	}
+	return nodes, nil
+}
+
+// sourceFor asks the routing table from which address this host reaches another. It sends nothing.
+func sourceFor(host netip.Addr) (source netip.Addr) {
+	if !host.IsValid() {
+		return source
+	}
+	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(host, 9)))
+	if err != nil {
+		return source
+	}
+	defer func() { _ = conn.Close() }()
+	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
+}
+
+func (s *Service) files(arch string) (netboot.Agent, error) {
+	files, found := s.Files(arch)
+	if !found {
+		return files, refuse("this node's boot image has no agent for %.20q; see lpmos boot-image show", arch)
+	}
+	return files, nil
+}
+
+// Issue completes the command and commits it. A node that it names comes first, if that is one.
+func (s *Service) Issue(ctx context.Context, b fleet.IssueTicket) (*fleet.Machine, error) {
+	if err := b.Uplink.Check(); err != nil {
+		return nil, &fleet.Error{Code: fleet.Invalid, Field: "uplink", Message: "the agent cannot use that network: " + err.Error()}
+	}
+	address, _ := netip.ParsePrefix(b.Uplink.Address)
+	nodes, noNodes := s.nodesFor(address.Addr())
+	_, noFiles := s.files(b.Arch)
+	if err := cmp.Or(noNodes, noFiles); err != nil {
+		return nil, err
+	}
+	named := slices.DeleteFunc(b.Nodes, func(node string) bool { return !slices.Contains(nodes, node) })
+	b.ID, b.Nodes = strings.ToLower(rand.Text()[:12]), wire.Nodes(named, nodes)
+	result, err := s.Cluster.Propose(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	return result.(*fleet.Machine), nil
+}
+
+// Args is the kernel's command line for the machine's ticket.
+func (s *Service) Args(m *fleet.Machine) string {
+	t := m.Ticket
+	line := fmt.Sprintf("lpmos.door=%s lpmos.time=%d lpmos.pin=%s lpmos.claim=%s", t.Door, t.At.Unix(), s.Pin, s.code(m.ID, t.ID))
+	for _, node := range t.Nodes {
+		line += " lpmos.node=" + node
+	}
+	if len(t.Uplink.Cards) > 0 {
+		line += " lpmos.mac=" + t.Uplink.Cards[0]
+	}
+	if t.Door == wire.DoorSSH {
+		line += " panic=10" // back to the old system
+	}
+	files, _ := s.Files(t.Arch)
+	return line + t.Uplink.Args() + " " + files.Args
+}

@@ -1,0 +1,30 @@
+package door
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
+)
+
+// mediumLife leaves time to write a stick and carry it there, or for a slow BMC.
+const mediumLife = 6 * time.Hour
+
+// Draft works out the ticket of a medium from what is known of a machine, which may be nil.
+func (*Service) Draft(st *fleet.State, m *fleet.Machine, door wire.Door) (fleet.IssueTicket, error) {
+	if m == nil {
+		return fleet.IssueTicket{}, refuse("the machine has been forgotten")
+	}
+	b := fleet.IssueTicket{MachineID: m.ID, Door: door, Arch: cmp.Or(m.Labels["arch"], "amd64"), Life: mediumLife}
+	if m.Inventory != nil {
+		b.Arch = cmp.Or(m.Inventory.CPU.Arch, b.Arch)
+	}
+	form := cmp.Or(st.Preset(m.Preset), st.DefaultPreset(), &fleet.Preset{}).Network
+	if t := st.OpenTask(m); t != nil && !t.Spec.OnlyErases() {
+		form = t.Spec.Network
+	}
+	b.Uplink = planner.UplinkFor(m.ForPlanner(), form)
+	return b, st.CheckLevel(fleet.LevelPlans, "boot machines from a medium")
+}

@@ -1,0 +1,54 @@
+package door
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/netip"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/agents"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/images/initramfs"
+)
+
+// KexecRoute is that of ServeKexec.
+const KexecRoute = "GET " + wire.KexecPath + "{arch}/{file}"
+
+// ServeKexec gives a running system the boot image, which is no secret.
+func (s *Service) ServeKexec(w http.ResponseWriter, r *http.Request) {
+	files, _ := s.Files(r.PathValue("arch"))
+	file := map[string]*io.SectionReader{"kernel": files.Kernel, "initrd": files.Initrd}[r.PathValue("file")]
+	if file == nil {
+		http.NotFound(w, r)
+		return
+	}
+	http.ServeContent(w, r, "", time.Time{}, file)
+}
+
+// Agent returns the program of the boot image. So a running system is read by the very code that will compare
+// the machine with its plan.
+func (s *Service) Agent(arch string) ([]byte, error) {
+	files, err := s.files(arch)
+	if err != nil {
+		return nil, err
+	}
+	return initramfs.ReadFile(files.Initrd, "init")
+}
+
+// Directions tell that program where the nodes are.
+func (s *Service) Directions() (wire.TakeoverRequest, error) {
+	nodes, err := s.nodesFor(netip.Addr{})
+	return wire.TakeoverRequest{Nodes: nodes, Pin: s.Pin, Time: time.Now().Unix()}, err
+}
+
+// Survey records what it has found, which is trusted no more than a report.
+func (s *Service) Survey(ctx context.Context, b fleet.SurveyMachine) (*fleet.Machine, error) {
+	b.Inventory = agents.CleanInventory(b.Inventory)
+	result, err := s.Cluster.Propose(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	return result.(*fleet.Machine), nil
+}

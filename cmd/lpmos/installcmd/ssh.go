@@ -1,0 +1,211 @@
+package installcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/consent"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// hostsAtOnce is how many hosts are read at one time. So many keep their connection over the review.
+const hostsAtOnce = 8
+
+// takeover is what --ssh adds to an install: it reads the hosts before the review, and starts the agent on each
+// after the approval. Keys stay with the person's ssh.
+type takeover struct {
+	cmd    *cobra.Command
+	client *client.Client
+	hosts  map[string]*sshHost // by the id of their machine
+	// unread are the machines that the review leaves out.
+	unread []types.ReviewRow
+	agents map[string]func() ([]byte, error) // by architecture
+
+	login    sync.Mutex // ssh may ask at the terminal
+	printing sync.Mutex
+}
+
+// sshHost is one running system.
+type sshHost struct {
+	destination   string
+	machine, name string // both are empty for a host that was given alone, until it has been read
+	session       *sshSession
+	node          string // that it reaches
+	err           error
+}
+
+func newTakeover(cmd *cobra.Command, c *client.Client) *takeover {
+	t := &takeover{cmd: cmd, client: c, hosts: map[string]*sshHost{}, agents: map[string]func() ([]byte, error){}}
+	for _, arch := range []string{"amd64", "arm64"} {
+		t.agents[arch] = sync.OnceValues(func() ([]byte, error) { return c.TakeoverAgent(cmd.Context(), arch) })
+	}
+	return t
+}
+
+func (t *takeover) close() {
+	for _, h := range t.hosts {
+		h.session.close()
+	}
+}
+
+func (t *takeover) say(h *sshHost, text string) {
+	t.printing.Lock()
+	defer t.printing.Unlock()
+	cli.Row(t.cmd.ErrOrStderr(), time.Now().Format(time.TimeOnly)+"  "+cmp.Or(h.name, h.destination)+": "+text)
+}
+
+// hostsFor fills in the destination for each machine that is meant.
+func (t *takeover) hostsFor(ctx context.Context, pattern string, names []string, filter string) (hosts []*sshHost, err error) {
+	if pattern == "" || strings.HasPrefix(pattern, "-") || strings.HasSuffix(pattern, "@") {
+		return nil, &cli.UsageError{Err: errors.New("--ssh needs a host, such as root@192.0.2.10 or admin@{address}")}
+	}
+	isPattern := strings.Contains(pattern, "{address}") || strings.Contains(pattern, "{name}")
+	if !isPattern && filter == "" && len(names) <= 1 {
+		name := strings.Join(names, "")
+		id, err := cli.WholeMachineID(ctx, t.client, name)
+		return []*sshHost{{destination: pattern, machine: id, name: name}}, err
+	}
+	machines, err := t.machinesFor(ctx, names, filter)
+	if len(machines) > 1 && !isPattern {
+		return nil, &cli.UsageError{Err: errors.New("several machines cannot be one host; write it with {address} or {name}, as in --ssh root@{address}")}
+	}
+	for _, m := range machines {
+		address := cmp.Or(m.IP(), m.AgentIP)
+		if m.Login != nil { // where its system has come up
+			address = cmp.Or(m.Login.Address, address)
+		}
+		h := &sshHost{destination: strings.NewReplacer("{name}", m.Name, "{address}", address).Replace(pattern), machine: m.ID, name: m.Name}
+		if address == "" && strings.Contains(pattern, "{address}") {
+			h.err = errors.New("its address is not known; give it one: lpmos machine set " + m.Name + " --address ADDRESS")
+		}
+		hosts = append(hosts, h)
+	}
+	return hosts, err
+}
+
+func (t *takeover) machinesFor(ctx context.Context, names []string, filter string) (machines []types.Machine, err error) {
+	selection, err := cli.NamedOrSelected(ctx, t.client, names, filter)
+	if err != nil {
+		return nil, err
+	}
+	if filter != "" {
+		matches, err := t.client.SelectMachines(ctx, filter)
+		if err == nil && len(matches) == 0 {
+			err = consent.NoMatch(ctx, t.client, filter)
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range matches {
+			selection.Machines = append(selection.Machines, m.ID)
+		}
+	}
+	for _, name := range selection.Machines {
+		m, err := t.client.Machine(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(machines, func(other types.Machine) bool { return other.ID == m.ID }) {
+			machines = append(machines, m)
+		}
+	}
+	return machines, nil
+}
+
+// survey has the node record every host, and returns the machines of those that can be taken over.
+func (t *takeover) survey(pattern string, names []string, filter string) (read types.Selection, err error) {
+	ctx := t.cmd.Context()
+	hosts, err := t.hostsFor(ctx, pattern, names, filter)
+	if err != nil {
+		return read, err
+	}
+	look, err := t.client.BeginTakeover(ctx)
+	if err != nil {
+		return read, err
+	}
+	var group errgroup.Group
+	group.SetLimit(hostsAtOnce)
+	for i, h := range hosts {
+		group.Go(func() error {
+			if h.err == nil {
+				h.err = t.read(ctx, h, look.Request)
+			}
+			if h.err != nil || i >= hostsAtOnce {
+				h.session.close()
+			}
+			return h.err
+		})
+	}
+	failure := group.Wait()
+	for _, h := range hosts {
+		if h.err != nil {
+			t.unread = append(t.unread, types.ReviewRow{MachineID: h.machine, Name: h.name, Problem: h.err.Error()})
+			continue
+		}
+		t.hosts[h.machine], read.Machines = h, append(read.Machines, h.machine)
+	}
+	if failure != nil && len(read.Machines) == 0 {
+		for _, h := range hosts[1:] {
+			t.say(h, h.err.Error())
+		}
+		return read, fmt.Errorf("nothing was changed on %s: %w", hosts[0].destination, hosts[0].err)
+	}
+	return read, nil
+}
+
+func (t *takeover) read(ctx context.Context, h *sshHost, request []byte) error {
+	t.say(h, "reading its hardware and its network")
+	if err := t.connect(ctx, h); err != nil {
+		return err
+	}
+	answer, line, err := h.session.ask(request)
+	if err != nil {
+		return err
+	}
+	m, err := t.client.Survey(ctx, types.Survey{Machine: h.machine, Answer: []byte(line)})
+	if err == nil {
+		h.machine, h.name, h.node = m.ID, m.Name, answer.Node
+	}
+	return err
+}
+
+func (t *takeover) connect(ctx context.Context, h *sshHost) error {
+	if h.session.isOpen() {
+		return nil
+	}
+	t.login.Lock()
+	session, arch, err := dialSSH(ctx, h.destination)
+	t.login.Unlock()
+	if err != nil {
+		return err
+	}
+	h.session = session
+	agent, err := t.agents[arch]()
+	if err != nil {
+		return err
+	}
+	return session.run(agent)
+}
+
+// amend has a review say how its machines are started. So the approval allows their BMCs nothing.
+func (t *takeover) amend(review *types.Review) {
+	for i := range review.Machines {
+		row := &review.Machines[i]
+		if row.PlanHash == "" {
+			row.Problem = cmp.Or(row.Problem, "its disks cannot be approved while it runs; use --restart")
+		}
+		row.Start = &types.Start{How: types.StartByHand, Text: "is running: it will be shut down over SSH, and start the agent without its firmware"}
+	}
+	review.Machines = append(review.Machines, t.unread...)
+}

@@ -1,0 +1,140 @@
+package installcmd
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// remoteScript says which agent the host needs, takes it from standard input, and runs it as root. It prefers a place
+// in memory, and test -x fails where that is mounted noexec. It has no character that fish or csh would change.
+const remoteScript = `for dir in /dev/shm /run /tmp /var/tmp "$HOME"; do ` +
+	`file=$(mktemp "$dir/lpmos-agent.XXXXXX" 2>/dev/null) || continue; chmod 700 "$file"; test -x "$file" && break; rm -f "$file"; done; ` +
+	`clean() { rm -f "$file"; }; trap clean EXIT; trap exit HUP PIPE TERM; ` +
+	`echo; echo "` + systemLine + `$(uname -s -m)"; read size && head -c "$size" >"$file" && test $(wc -c <"$file") = "$size" || exit; ` +
+	`if test "$(id -u)" = 0; then "$file" --takeover; else sudo -n "$file" --takeover; fi`
+
+const (
+	systemLine = "lpmos-system: "
+	// answerTime is for a look at many disks, and for the boot image on a slow line.
+	answerTime = 15 * time.Minute
+)
+
+// sshSession is the agent on a running system, behind the person's own ssh.
+type sshSession struct {
+	host   string
+	in     io.WriteCloser
+	out    *bufio.Scanner
+	stop   context.CancelFunc
+	stderr lastWords
+	ended  chan struct{}
+}
+
+// errConnection means that it is unknown whether a request has been carried out.
+var errConnection = errors.New("the connection has ended")
+
+// dialSSH returns once the host has let the person in, with its architecture.
+func dialSSH(ctx context.Context, host string) (s *sshSession, arch string, err error) {
+	ctx, stop := context.WithCancel(ctx)
+	s = &sshSession{host: host, stop: stop, ended: make(chan struct{})}
+	ssh := exec.CommandContext(ctx, "ssh", "-T", "-o", "ConnectTimeout=30", "-o", "ServerAliveInterval=15", "--", host, "sh -c '"+remoteScript+"'")
+	out, outEnd := io.Pipe()
+	context.AfterFunc(ctx, func() { _ = out.Close() })
+	ssh.Stdout, ssh.Stderr, ssh.WaitDelay = outEnd, &s.stderr, time.Second // a ControlMaster may keep the pipes
+	s.in, err = ssh.StdinPipe()
+	if err := cmp.Or(err, ssh.Start()); err != nil {
+		stop()
+		return nil, "", fmt.Errorf("--ssh needs OpenSSH's client: %w", err)
+	}
+	go func() {
+		_ = ssh.Wait() // what it has printed says more
+		close(s.ended)
+		_ = outEnd.Close()
+	}()
+	s.out = bufio.NewScanner(out)
+	s.out.Buffer(nil, 1<<20)
+	system, err := s.await(systemLine)
+	arch = map[string]string{"Linux x86_64": "amd64", "Linux aarch64": "arm64"}[strings.TrimPrefix(system, systemLine)]
+	if arch == "" {
+		s.close()
+		return nil, "", cmp.Or(err, fmt.Errorf("it runs %.60q, and the agent needs Linux on x86_64 or aarch64", strings.TrimPrefix(system, systemLine)))
+	}
+	return s, arch, nil
+}
+
+// await returns the next line that begins so. Login scripts may print others.
+func (s *sshSession) await(prefix string) (string, error) {
+	defer time.AfterFunc(answerTime, s.stop).Stop()
+	last := ""
+	for s.out.Scan() {
+		if strings.HasPrefix(s.out.Text(), prefix) {
+			return s.out.Text(), nil
+		}
+		last = cmp.Or(s.out.Text(), last) // cloud images tell root here which user to take
+	}
+	s.close()
+	said := strings.Join(strings.Fields(plain.Cut(last)+" "+string(s.stderr)), " ")
+	return "", fmt.Errorf("ssh %s: %w: %q", s.host, errConnection, said)
+}
+
+func (s *sshSession) run(agent []byte) error {
+	// A write fails only with the connection, which await reports.
+	_, _ = fmt.Fprintln(s.in, len(agent))
+	_, _ = s.in.Write(agent)
+	_, err := s.await(wire.TakeoverGreeting)
+	return err
+}
+
+// ask also returns the answer as it came, since the node may know more of its fields than this client.
+func (s *sshSession) ask(request []byte) (answer wire.TakeoverAnswer, line string, err error) {
+	_, _ = fmt.Fprintf(s.in, "%s\n", request)
+	line, err = s.await("{")
+	if err == nil {
+		err = json.Unmarshal([]byte(line), &answer)
+	}
+	if answer.Refusal != "" {
+		err = errors.New(answer.Refusal)
+	}
+	return answer, line, err
+}
+
+// isOpen is false of nil.
+func (s *sshSession) isOpen() bool {
+	if s == nil {
+		return false
+	}
+	select {
+	case <-s.ended:
+		return false
+	default:
+		return true
+	}
+}
+
+// close does nothing to nil. The agent ends with its input, and its file is removed.
+func (s *sshSession) close() {
+	if s != nil {
+		_ = s.in.Close()
+		s.stop()
+		<-s.ended
+	}
+}
+
+// lastWords keeps the end of what is written to it.
+type lastWords []byte
+
+func (w *lastWords) Write(p []byte) (int, error) {
+	all := append(*w, p...)
+	*w = all[max(0, len(all)-400):]
+	return len(p), nil
+}

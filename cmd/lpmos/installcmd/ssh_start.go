@@ -1,0 +1,155 @@
+package installcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const (
+	// arrivalTime is for a slow shutdown, and for an agent that looks for a node until it gives up.
+	arrivalTime = 15 * time.Minute
+	// nodeTime is how long the node may be away, as for a restart or an election.
+	nodeTime = time.Minute
+)
+
+// start takes each machine of a batch over when its task allows it, and returns when all run the agent or have failed.
+// A task that cannot be started is cancelled, so that no approval is left for some later netboot.
+func (t *takeover) start(b types.Batch) (types.Batch, error) {
+	ctx := t.cmd.Context()
+	// A roll stops at a failure, and nothing would start the machines that wait.
+	waiting, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	var group sync.WaitGroup
+	for _, item := range b.Machines {
+		h := t.hosts[item.MachineID]
+		if h == nil || item.TaskID == "" || item.State == "left_out" {
+			continue
+		}
+		group.Go(func() {
+			h.err = t.shutDown(ctx, waiting, h, item.TaskID)
+			if h.err == nil {
+				h.err = t.awaitAgent(ctx, item.TaskID)
+			}
+			if h.err != nil {
+				t.say(h, h.err.Error()+"; "+t.withdraw(ctx, item.TaskID))
+			}
+		})
+	}
+	if b.Roll != nil {
+		go func() { giveUp(t.awaitFailure(waiting, b.ID)) }()
+	}
+	group.Wait()
+	now, err := t.client.Batch(ctx, b.ID)
+	for i, item := range now.Machines {
+		if h := t.hosts[item.MachineID]; h != nil && h.err != nil {
+			now.Machines[i].Reason = h.err.Error()
+		}
+	}
+	return now, err
+}
+
+func (t *takeover) awaitFailure(ctx context.Context, batch string) error {
+	for NextPoll(ctx) == nil {
+		b, err := t.client.Batch(ctx, batch)
+		if err == nil && b.Roll.Failure != "" {
+			return errors.New("the roll has stopped at " + b.Roll.Failure)
+		}
+	}
+	return nil
+}
+
+// shutDown returns nil if the system is on its way into the agent, or may be.
+func (t *takeover) shutDown(ctx, waiting context.Context, h *sshHost, task string) error {
+	defer func() { h.session.close() }()
+	request, err := t.awaitTurn(waiting, h, task)
+	if err == nil {
+		err = t.connect(ctx, h)
+	}
+	if err != nil {
+		return fmt.Errorf("it was left running: %w", err)
+	}
+	_, _, err = h.session.ask(request)
+	if errors.Is(err, errConnection) {
+		// The shutdown may have been quicker than the answer. If the host still lets us in, it has not begun.
+		t.say(h, "the connection has ended without an answer; trying again")
+		if t.connect(ctx, h) == nil && t.lacksAgent(ctx, task) {
+			_, _, err = h.session.ask(request)
+		}
+	}
+	if err != nil && !errors.Is(err, errConnection) {
+		return fmt.Errorf("it was left running: %w", err)
+	}
+	t.say(h, "waiting for its system to shut down, and for the agent")
+	return nil
+}
+
+func (t *takeover) awaitTurn(ctx context.Context, h *sshHost, task string) (request []byte, err error) {
+	for said := ""; ; {
+		step, err := insist(ctx, func() (types.Takeover, error) {
+			return t.client.StartTakeover(ctx, task, types.TakeoverAsk{Node: h.node})
+		})
+		if err != nil || step.Request != nil {
+			return step.Request, cmp.Or(context.Cause(ctx), err)
+		}
+		if step.Waits != said {
+			said = step.Waits
+			t.say(h, "keep this command running; it waits for "+said)
+		}
+		if NextPoll(ctx) != nil {
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// awaitAgent fails only if the node is sure that none has come. Otherwise the install goes on without this command.
+func (t *takeover) awaitAgent(ctx context.Context, id string) error {
+	for end := time.Now().Add(arrivalTime); time.Now().Before(end); {
+		if !t.lacksAgent(ctx, id) || NextPoll(ctx) != nil {
+			return nil
+		}
+	}
+	return fmt.Errorf("no agent has reported within %s, and no disk was changed. An agent that reaches no node restarts into the old system; "+
+		"if that does not answer, reset the machine", plain.Minutes(arrivalTime))
+}
+
+func (t *takeover) lacksAgent(ctx context.Context, id string) bool {
+	task, err := insist(ctx, func() (types.Task, error) { return t.client.Task(ctx, id) })
+	return err == nil && task.InAdvance && task.Status == wire.StatusApproved
+}
+
+// withdraw cancels a task, also after Ctrl-C, and says how that went.
+func (t *takeover) withdraw(ctx context.Context, id string) string {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.Silence)
+	defer cancel()
+	task, err := t.client.Task(ctx, id)
+	if err == nil && (!task.InAdvance || task.Status == wire.StatusCancelled) { // it may have netbooted meanwhile
+		return "its task is " + string(task.Status)
+	}
+	if _, err := t.client.CancelTask(ctx, id); err != nil {
+		return "its task may still be approved, so run lpmos task cancel " + id
+	}
+	return "its task is cancelled"
+}
+
+// insist repeats a request while the node is away.
+func insist[T any](ctx context.Context, request func() (T, error)) (T, error) {
+	for end := time.Now().Add(nodeTime); ; {
+		answer, err := request()
+		status := client.StatusOf(err)
+		isAway := err != nil && (status == 0 || status >= http.StatusInternalServerError)
+		if !isAway || time.Now().After(end) || NextPoll(ctx) != nil {
+			return answer, err
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+
+	"github.com/lpmos/lpmos/agent/boot"
+	"github.com/lpmos/lpmos/agent/takeover"
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// playedHost is a running Linux, whose name ends in its number. Only its kernel and its hardware are played.
+// A file such as cut-at-login, refuse-at-try or pause-at-start has that happen once, at that step.
+type playedHost struct {
+	name  string
+	looks int
+}
+
+func playHost(name string) error {
+	h, in := &playedHost{name: name}, bufio.NewReader(os.Stdin)
+	_ = h.reach("login")
+	fmt.Println("Welcome!\nlpmos-system: Linux x86_64")
+	var size int
+	_, err := fmt.Fscanln(in, &size)
+	_ = h.reach("upload")
+	magic, _ := in.Peek(4)
+	if err != nil || string(magic) != "\x7fELF" {
+		return fmt.Errorf("no program has come: %v", err)
+	}
+	_, _ = in.Discard(size)
+	return takeover.Serve(h, in, os.Stdout)
+}
+
+func (h *playedHost) reach(step string) error {
+	switch {
+	case os.Remove("cut-at-"+step) == nil:
+		os.Exit(255)
+	case os.Remove("refuse-at-"+step) == nil:
+		return errors.New("the kernel says no")
+	case os.Remove("pause-at-"+step) == nil: // between two named pipes
+		_ = os.WriteFile("paused", nil, 0)
+		_, _ = os.ReadFile("resume")
+	}
+	return nil
+}
+
+func (h *playedHost) Check() error {
+	h.looks++
+	return h.reach(fmt.Sprint("look", h.looks))
+}
+
+func (h *playedHost) mac() string { return "52:54:00:aa:cc:0" + h.name[len(h.name)-1:] }
+
+func (h *playedHost) changed(what string) bool {
+	return h.looks == 2 && os.Remove("change-"+what) == nil
+}
+
+func (h *playedHost) Inventory() wire.Inventory {
+	disk := wire.Disk{Name: "sda", Serial: "DISK-" + h.name, SizeBytes: 8 << 30, LogicalSector: 512, PhysicalSector: 512, Contents: wire.Contents{Table: "gpt", OS: "Old"}}
+	if h.changed("hardware") {
+		disk.Serial = "ANOTHER"
+	}
+	if h.changed("contents") {
+		disk.Contents.OS = "Precious"
+	}
+	return wire.Inventory{Version: wire.InventoryVersion, System: wire.System{Serial: "SN-" + h.name}, CPU: wire.CPU{Arch: "amd64"},
+		NICs: []wire.NIC{{Name: "eth0", MAC: h.mac(), Link: true}}, Disks: []wire.Disk{disk}}
+}
+
+func (h *playedHost) Uplink(_, _ netip.Addr) (wire.Uplink, error) {
+	u := wire.Uplink{Cards: []string{h.mac()}, Address: "192.0.2." + h.name[len(h.name)-1:] + "/32", Gateway: "198.51.100.1", LeftBehind: []string{"2001:db8::1/64 on eth0"}}
+	if h.changed("network") {
+		u.VLAN = 7
+	}
+	return u, nil
+}
+
+func (h *playedHost) TryKernel(_, _ *os.File) error { return h.reach("try") }
+
+func (h *playedHost) StartKernel(_, _ *os.File, args string) error {
+	if err := h.reach("start"); err != nil {
+		return err
+	}
+	cmd := boot.ParseCmdline(args)
+	report := wire.ReportRequest{BootID: "after-kexec", MAC: cmd.MAC, IP: "192.0.2.1", Claim: cmd.Claim, Inventory: h.Inventory()}
+	report.Inventory.Uplink = &cmd.Uplink
+	return errors.Join(cmd.Check(), os.WriteFile("down-"+h.name, nil, 0o600), postReport(cmd, report, new(wire.ReportResponse)), h.reach("answer"))
+}

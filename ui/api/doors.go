@@ -1,0 +1,177 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+// Doors start the agent on machines that do not netboot.
+type Doors interface {
+	// Draft says what a medium for the machine would have.
+	Draft(st *fleet.State, m *fleet.Machine, door wire.Door) (fleet.IssueTicket, error)
+	// Issue returns the machine with its new ticket, of which Medium and Args make an ISO and a kernel's command line.
+	Issue(ctx context.Context, b fleet.IssueTicket) (*fleet.Machine, error)
+	Medium(m *fleet.Machine) (*io.SectionReader, error)
+	Args(m *fleet.Machine) string
+
+	// Agent is the program for a running Linux, Directions its first request, and Survey takes its answer.
+	Agent(arch string) ([]byte, error)
+	Directions() (wire.TakeoverRequest, error)
+	Survey(ctx context.Context, b fleet.SurveyMachine) (*fleet.Machine, error)
+}
+
+// takeoverLife is enough for the slowest shutdown.
+const takeoverLife = 2 * time.Hour
+
+type takeoverOut struct{ Body types.Takeover }
+
+func (s *Server) doorRoutes() {
+	route(s, http.MethodGet, "/machines/{id}/medium", 200, auth.Operator, "See what a machine's medium would be made of", s.draftMedium)
+	route(s, http.MethodPost, "/machines/{id}/medium", 200, auth.Operator, "Get an ISO that starts the agent on a machine, once; it ends the machine's earlier one", s.makeMedium)
+	route(s, http.MethodGet, "/takeover", 200, auth.Operator, "Get the request that has the agent read a running Linux", s.beginTakeover)
+	route(s, http.MethodGet, "/takeover/agent", 200, auth.Operator, "Get the agent for a running Linux", s.takeoverAgent)
+	route(s, http.MethodPost, "/takeover/survey", 200, auth.Operator, "Record what the agent has read on a running Linux", s.survey)
+	route(s, http.MethodPost, "/tasks/{id}/takeover", 200, auth.Operator, "Get the request that has a running Linux start the agent for an approved task", s.startTakeover)
+}
+
+func (s *Server) checkDoors() (err error) {
+	if s.cfg.Doors == nil {
+		return types.NewProblem(http.StatusConflict, "this node has no boot image; ask another")
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "start machines without a netboot") })
+	return err
+}
+
+func (s *Server) mediumFor(key string) (b fleet.IssueTicket, err error) {
+	m, err := s.machine(key)
+	err = cmp.Or(err, s.checkDoors())
+	if err == nil {
+		s.cfg.Cluster.View(func(st *fleet.State) { b, err = s.cfg.Doors.Draft(st, m, wire.DoorMedium) })
+	}
+	return b, err
+}
+
+func (s *Server) draftMedium(_ context.Context, in *machineID) (*struct{ Body types.Medium }, error) {
+	b, err := s.mediumFor(in.ID)
+	return &struct{ Body types.Medium }{types.Medium{Uplink: &b.Uplink, Arch: b.Arch, ValidSeconds: int(b.Life.Seconds())}}, err
+}
+
+func (s *Server) makeMedium(ctx context.Context, in *machineIn[types.Medium]) (*exportHostsOut, error) {
+	b, err := s.mediumFor(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	b.Uplink, b.Arch = *cmp.Or(in.Body.Uplink, &b.Uplink), cmp.Or(in.Body.Arch, b.Arch)
+	b.Life, b.Uplink.LeftBehind = cmp.Or(time.Duration(in.Body.ValidSeconds)*time.Second, b.Life), nil
+	b.Uplink.Cards = slices.Clone(b.Uplink.Cards) // they may be the state's
+	for i, card := range b.Uplink.Cards {
+		mac, _ := wire.ParseMAC(card)
+		b.Uplink.Cards[i] = cmp.Or(mac, card)
+	}
+	m, err := s.cfg.Doors.Issue(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	medium, err := s.cfg.Doors.Medium(m)
+	if err != nil {
+		return nil, err
+	}
+	iso := make([]byte, medium.Size())
+	_, err = io.ReadFull(medium, iso)
+	return &exportHostsOut{"application/octet-stream", `attachment; filename="` + types.MediumFileName(m.Name) + `"`, iso}, err
+}
+
+func (s *Server) beginTakeover(context.Context, *struct{}) (*takeoverOut, error) {
+	if err := s.checkDoors(); err != nil {
+		return nil, err
+	}
+	req, err := s.cfg.Doors.Directions()
+	return &takeoverOut{types.Takeover{Request: []byte(plain.JSON(req))}}, err
+}
+
+func (s *Server) takeoverAgent(_ context.Context, in *struct {
+	Arch string `query:"arch" enum:"amd64,arm64" default:"amd64"`
+}) (*exportHostsOut, error) {
+	if err := s.checkDoors(); err != nil {
+		return nil, err
+	}
+	program, err := s.cfg.Doors.Agent(in.Arch)
+	return &exportHostsOut{"application/octet-stream", `attachment; filename="lpmos-agent"`, program}, err
+}
+
+func (s *Server) survey(ctx context.Context, in *struct{ Body types.Survey }) (*struct{ Body types.Machine }, error) {
+	if err := s.checkDoors(); err != nil {
+		return nil, err
+	}
+	var found wire.TakeoverAnswer
+	err := json.Unmarshal(in.Body.Answer, &found)
+	if err != nil || net.ParseIP(found.IP) == nil {
+		return nil, fieldProblem("answer", "this is no answer of lpmos-agent --takeover")
+	}
+	b := fleet.SurveyMachine{NewID: s.newMachineID(), Hostname: plain.Cut(found.Hostname), RegionID: s.cfg.Region, IP: found.IP, Inventory: found.Inventory}
+	meant, err := s.machine(in.Body.Machine)
+	problem, _ := errors.AsType[*types.Problem](err)
+	switch {
+	case in.Body.Machine == "":
+	case err == nil:
+		b.MachineID = meant.ID
+	case problem != nil && problem.Status == http.StatusNotFound:
+		b.Name = in.Body.Machine
+	default:
+		return nil, err
+	}
+	m, err := s.cfg.Doors.Survey(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	return s.getMachine(ctx, &machineID{ID: m.ID})
+}
+
+func (s *Server) startTakeover(ctx context.Context, in *struct {
+	ID   string `path:"id" maxLength:"64"`
+	Body types.TakeoverAsk
+}) (*takeoverOut, error) {
+	var t *fleet.Task
+	var m *fleet.Machine
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		t = st.Task(in.ID)
+		if t != nil {
+			m = st.Machine(t.MachineID)
+		}
+	})
+	switch {
+	case m == nil:
+		return nil, types.NewProblem(http.StatusNotFound, "there is no task "+clip(in.ID)+" of a known machine")
+	case !t.Open() || !t.InAdvance || t.Plan == nil || m.Inventory.Uplink == nil:
+		return nil, types.NewProblem(http.StatusConflict, "task "+t.ID+" is "+string(t.Status)+", and does not wait for a running system")
+	case t.Undecided():
+		return &takeoverOut{types.Takeover{Waits: "an approval: lpmos task approve " + t.ID}}, nil
+	case t.WaitsForTurn:
+		return &takeoverOut{types.Takeover{Waits: "its turn"}}, nil
+	}
+	if err := s.checkDoors(); err != nil {
+		return nil, err
+	}
+	m, err := s.cfg.Doors.Issue(ctx, fleet.IssueTicket{MachineID: m.ID, Door: wire.DoorSSH, Arch: m.Inventory.CPU.Arch, Uplink: *m.Inventory.Uplink,
+		Nodes: []string{in.Body.Node}, Life: takeoverLife})
+	if err != nil {
+		return nil, err
+	}
+	req, err := s.cfg.Doors.Directions()
+	req.Nodes = m.Ticket.Nodes
+	req.Start = &wire.TakeoverStart{InventoryHash: t.Plan.InventoryHash, Disks: t.Plan.Disks(), Uplink: m.Ticket.Uplink, Args: s.cfg.Doors.Args(m)}
+	return &takeoverOut{types.Takeover{Request: []byte(plain.JSON(req))}}, err
+}

@@ -1,0 +1,62 @@
+// An ISO that starts the agent on one machine, without PXE or DHCP.
+
+import { call } from '../client/api.js';
+import { download } from '../client/download.js';
+import { errorNote, show } from '../lib/dialogs.js';
+import { field, options, textInput } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { manual } from '../lib/manual.js';
+
+const bondModes = ['802.3ad', 'active-backup', 'balance-rr', 'balance-xor', 'balance-tlb', 'balance-alb', 'broadcast'];
+
+/** @param {HTMLInputElement} input */
+const listIn = (input) => input.value.split(/[\s,]+/).filter(Boolean);
+
+/** @param {{id: string, name: string}} machine */
+export async function open({ id, name }) {
+  const path = `/machines/${encodeURIComponent(id)}/medium`;
+  const title = `Boot medium for ${name}`;
+  try {
+    showForm(title, path, await call('GET', path));
+  } catch (e) {
+    show({ title, narrow: true, cancel: 'Close', buttons: [], body: [errorNote(e)] });
+  }
+}
+
+/** @param {string} title @param {string} path @param {{uplink: Record<string, any>, arch: string, valid_seconds: number}} draft */
+function showForm(title, path, draft) {
+  const known = draft.uplink;
+  const [address, gateway, dns, vlan, cards] = ['address', 'gateway', 'dns', 'vlan', 'cards'].map((key) => textInput({ value: String(known[key] ?? '') }));
+  const bond = h('select', null, options([['', 'None'], ...bondModes.map((mode) => [mode, mode])]));
+  const arch = h('select', null, options([['amd64', 'x86-64'], ['arm64', 'arm64']]));
+  bond.value = known.bond ?? '';
+  arch.value = draft.arch;
+  const outcome = h('div', { role: 'status' });
+  const go = h('button.primary', { type: 'button', data: { do: 'medium' }, onclick: make }, 'Download ISO');
+  show({
+    title, narrow: true, cancel: 'Close', buttons: [go],
+    body: [h('p', null, 'UEFI boots it as a CD or from a stick, and the machine then waits in the agent. Nothing is erased without an approval.'),
+      h('p', null, `The file is a secret. It works once, within ${draft.valid_seconds / 3600} hours, and ends this machine's earlier medium. `, manual('medium')),
+      field('address', 'Address', address, 'Such as 192.0.2.10/24. Leave it empty for DHCP.'), field('gateway', 'Gateway', gateway), field('dns', 'Name servers', dns),
+      h('details', { open: Boolean(known.vlan || known.bond) }, h('summary', null, 'VLAN, bond and processor'),
+        field('vlan', 'Tagged VLAN', vlan), field('cards', 'Cards', cards, 'Their MACs. Without any, each card is tried.'), field('bond', 'Bond', bond), field('arch', 'Processor', arch)),
+      outcome],
+  });
+
+  async function make() {
+    const uplink = {
+      ...known, address: address.value.trim(), gateway: gateway.value.trim(), dns: listIn(dns), cards: listIn(cards), bond: bond.value,
+      vlan: Number.isInteger(Number(vlan.value)) ? Number(vlan.value) : -1, // the node says what is allowed
+      routes: address.value.trim() === known.address ? known.routes : undefined,
+    };
+    go.disabled = true;
+    try {
+      const file = await download(path, { body: { uplink, arch: arch.value } });
+      outcome.replaceChildren(h('p.note.info', null, `${file} is among your downloads. Boot the machine from it, and then choose Install.`));
+    } catch (e) {
+      outcome.replaceChildren(errorNote(e));
+    }
+    outcome.scrollIntoView({ block: 'nearest' });
+    go.disabled = false;
+  }
+}
