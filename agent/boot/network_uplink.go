@@ -112,12 +112,16 @@ func makeVLAN(parent string, id int) (*net.Interface, error) {
 }
 
 // address gives an interface the uplink's address, or else one from DHCP.
-func (n *Network) address(ctx context.Context, c net.Interface, waits []time.Duration) (*Lease, error) {
-	if n.Uplink.Address == "" {
-		return n.acquire(ctx, c, waits)
+func (n *Network) address(ctx context.Context, c net.Interface, waits []time.Duration) (l *Lease, err error) {
+	static, _ := netip.ParsePrefix(n.Uplink.Address)
+	l = &Lease{Interface: c.Name, MAC: c.HardwareAddr, Address: static}
+	if !static.IsValid() {
+		l, err = n.acquire(ctx, c, waits)
+		if err != nil || len(n.Uplink.Routes) == 0 {
+			return l, err
+		}
 	}
 	// Cmdline.Check has passed these.
-	l := &Lease{Interface: c.Name, MAC: c.HardwareAddr, Address: netip.MustParsePrefix(n.Uplink.Address)}
 	for _, r := range n.Uplink.AllRoutes() {
 		l.Routes = append(l.Routes, Route{To: netip.MustParsePrefix(r.To).Masked(), Via: netip.MustParseAddr(r.Via)})
 	}

@@ -16,9 +16,10 @@ type address struct {
 
 // route is one of the main table of IPv4.
 type route struct {
-	link string // empty if it has several next hops, or one of IPv6
-	to   netip.Prefix
-	via  netip.Addr
+	link   string // empty if it has several next hops, or one of IPv6
+	to     netip.Prefix
+	via    netip.Addr
+	leased bool // its protocol is DHCP
 }
 
 // dump calls each with the header and the attributes of every entry of a table (rtnetlink(7)).
@@ -72,13 +73,13 @@ func (names linkNames) addresses() (all []address, err error) {
 func (names linkNames) routes() (all []route, err error) {
 	const otherFamilyVia = 18 // RTA_VIA
 	err = dump(syscall.RTM_GETROUTE, syscall.AF_INET, func(header []byte, attributes map[uint16][]byte) {
-		bits, table, kind := header[1], header[4], header[7]
+		bits, table, protocol, kind := header[1], header[4], header[5], header[7]
 		if table != syscall.RT_TABLE_MAIN || kind != syscall.RTN_UNICAST {
 			return
 		}
 		var to [4]byte
 		copy(to[:], attributes[syscall.RTA_DST])
-		r := route{to: netip.PrefixFrom(netip.AddrFrom4(to), int(bits))}
+		r := route{to: netip.PrefixFrom(netip.AddrFrom4(to), int(bits)), leased: protocol == syscall.RTPROT_DHCP}
 		r.via, _ = netip.AddrFromSlice(attributes[syscall.RTA_GATEWAY])
 		if attributes[otherFamilyVia] == nil {
 			r.link = names[string(attributes[syscall.RTA_OIF])]

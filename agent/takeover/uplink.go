@@ -43,7 +43,11 @@ func (l linux) describe(addresses []address, routes []route, from, node netip.Ad
 			u.LeftBehind = append(u.LeftBehind, other.prefix.String()+" on "+other.link)
 		}
 	}
-	if addresses[place].leased {
+	// Of the further routes, only that to the node is kept. Others come and go with containers and routing daemons.
+	if way.via.IsValid() && way.to.Bits() > 0 && !way.leased {
+		u.Routes = []wire.LinkRoute{{To: way.to.String(), Via: way.via.String()}}
+	}
+	if addresses[place].leased || way.leased {
 		return u, u.Check()
 	}
 	u.Address, u.DNS = addresses[place].prefix.String(), l.nameServers()
@@ -51,13 +55,9 @@ func (l linux) describe(addresses []address, routes []route, from, node netip.Ad
 	if mtu != 1500 {
 		u.MTU = mtu
 	}
-	// Of the further routes, only that to the node is kept. Others come and go with containers and routing daemons.
 	usual := slices.IndexFunc(routes, func(r route) bool { return r.link == way.link && r.to.Bits() == 0 && r.via.IsValid() })
 	if usual >= 0 {
 		u.Gateway = routes[usual].via.String()
-	}
-	if way.via.IsValid() && way.to.Bits() > 0 {
-		u.Routes = []wire.LinkRoute{{To: way.to.String(), Via: way.via.String()}}
 	}
 	return u, u.Check()
 }

@@ -40,7 +40,7 @@ func TestTheNetworkIsCarriedOverOrRefused(t *testing.T) {
 	prefix, addr, l := netip.MustParsePrefix, netip.MustParseAddr, server(t)
 	addresses := []address{{"vmbr0", prefix("10.0.0.5/24"), false}, {"eno3", prefix("192.0.2.7/32"), false}, {"eno3", prefix("10.3.0.9/24"), true},
 		{"wg0", prefix("10.9.0.2/24"), false}, {"docker0", prefix("172.17.0.1/16"), false}}
-	routes := []route{{"eno3", prefix("0.0.0.0/0"), addr("198.51.100.1")}, {"vmbr0", prefix("10.1.0.0/16"), addr("10.0.0.1")},
+	routes := []route{{"eno3", prefix("0.0.0.0/0"), addr("198.51.100.1"), false}, {"vmbr0", prefix("10.1.0.0/16"), addr("10.0.0.1"), false},
 		{link: "wg0", to: prefix("10.9.0.0/24")}, {to: prefix("10.8.0.0/24")}}
 	for _, c := range []struct{ from, node, want string }{
 		{"10.0.0.5", "10.1.0.1", " card=02:00:00:00:00:02 card=02:00:00:00:00:01 bond=802.3ad hash=layer3+4 vlan=30 mtu=9000 address=10.0.0.5/24 route=10.1.0.0/16,10.0.0.1" +

@@ -50,7 +50,7 @@ func (u Uplink) Check() error {
 		return errors.New("an MTU is a number from 576 to 65535")
 	case u.Address != "" && (!address.Addr().Is4() || !address.Addr().IsGlobalUnicast() || address.Bits() == 0):
 		return fmt.Errorf("%.40q is not an IPv4 address with its prefix length, such as 10.0.0.5/24", u.Address)
-	case u.Address == "" && (u.Gateway != "" || len(u.Routes) > 0):
+	case u.Address == "" && u.Gateway != "":
 		return errors.New("a gateway needs an address")
 	}
 	return u.checkLists()

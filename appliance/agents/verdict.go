@@ -141,7 +141,8 @@ func (s *Server) orderToLeave(m *fleet.Machine, t *fleet.Task, boot fleet.BootDe
 				t.ID, t.Error.Message, left.Round(time.Second), s.cfg.Dashboard)
 		}
 	}
-	if t != nil || m.Installed != nil {
+	hasJustCome := m.CameByHand() && (t == nil || t.FinishedAt.Before(m.ReportedAt))
+	if (t != nil || m.Installed != nil) && !hasJustCome {
 		return orderTo(wire.VerdictReboot, boot.Reason)
 	}
 	left := m.ReportedAt.Add(s.cfg.ReleaseAfter).Sub(s.cfg.Now())

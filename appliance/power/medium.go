@@ -16,16 +16,13 @@ import (
 
 func (j *job) usesMedium(r fleet.PowerRequest) bool { return r.Netboot && j.m.BootsByVirtualMedia() }
 
-// insertMedium does nothing if the request needs none.
-func (j *job) insertMedium(ctx context.Context, r fleet.PowerRequest) error {
+func (j *job) insertMedium(ctx context.Context) error {
 	drive, hasDrive := j.driver.(bmc.VirtualMedia)
 	refuse := func(why string) error {
 		return &bmc.Error{Kind: bmc.KindMedium, Text: "it boots by virtual media, but " + why,
 			Hint: "Change that, or have it netboot: lpmos machine set " + j.m.Name + " --boots-by network"}
 	}
 	switch {
-	case !j.usesMedium(r):
-		return nil
 	case !hasDrive:
 		return refuse("its BMC is not reached over Redfish")
 	case bootModeOf(j.m) == bmc.ModeBIOS:
@@ -44,7 +41,7 @@ func (j *job) insertMedium(ctx context.Context, r fleet.PowerRequest) error {
 }
 
 func (j *job) bootMediumOnce(ctx context.Context, r fleet.PowerRequest) error {
-	err := j.insertMedium(ctx, r)
+	err := j.insertMedium(ctx)
 	if err == nil {
 		err = j.driver.(bmc.VirtualMedia).BootMediumOnce(ctx)
 	}

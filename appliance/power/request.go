@@ -93,13 +93,7 @@ func (j *job) agentWillDo(ctx context.Context, r fleet.PowerRequest) bool {
 // prepareRestart leaves a system running until it is known that the BMC takes the network boot, and it
 // is nearly the machine's turn.
 func (j *job) prepareRestart(ctx context.Context, r fleet.PowerRequest) error {
-	if err := j.keepTrying(ctx, j.waits.persist, func() error { return j.insertMedium(ctx, r) }); err != nil {
-		return err
-	}
-	// Some BMCs take the override only while the machine is off, so other errors do not count.
-	trial, cancel := context.WithTimeout(ctx, j.waits.trial)
-	defer cancel()
-	if err := j.override(trial, r); slices.Contains([]bmc.Kind{bmc.KindOverride, bmc.KindMedium, bmc.KindPassword}, bmc.KindOf(err)) {
+	if err := j.tryOverride(ctx, r); err != nil {
 		return err
 	}
 	if j.hasPlace {
@@ -120,6 +114,26 @@ func (j *job) prepareRestart(ctx context.Context, r fleet.PowerRequest) error {
 		}
 	}
 	j.hasPlace = true
+	return nil
+}
+
+// tryOverride returns the errors that would also come after the shutdown. Some BMCs take the override only while
+// the machine is off, so others do not count.
+func (j *job) tryOverride(ctx context.Context, r fleet.PowerRequest) error {
+	limit := j.waits.trial
+	if j.usesMedium(r) {
+		limit = j.waits.persist // on a Dell it is a job
+		err := j.keepTrying(ctx, limit, func() error { return j.insertMedium(ctx) })
+		if err != nil && !r.NetbootOptional {
+			return err
+		}
+	}
+	trial, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := j.override(trial, r)
+	if slices.Contains([]bmc.Kind{bmc.KindOverride, bmc.KindMedium, bmc.KindPassword}, bmc.KindOf(err)) {
+		return err
+	}
 	return nil
 }
 

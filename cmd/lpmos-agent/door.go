@@ -105,7 +105,7 @@ func (d *door) adapt(cfg *agent.Config) {
 		boot.SetClock(node, d.con.Printf)
 	}
 	cfg.Installer = stayingInstaller{cfg.Installer, d.retreat}
-	if d.cmd.Door.IsMedium() { // its code is spent, and the machine may have no system to go back to
+	if d.cmd.Door == wire.DoorMedium { // its code is spent, and a person would have to bring another
 		cfg.Reported = func(string) { _ = d.retreat.callOff() }
 	}
 }

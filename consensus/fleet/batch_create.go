@@ -25,6 +25,8 @@ type (
 		Confirm   int  // the number of disks, as typed
 		Restart   bool `json:",omitempty"`
 		OverCap   bool `json:",omitempty"` // an admin lifts the policy's cap for this approval
+		// OverSSH is that of its new tasks.
+		OverSSH bool `json:",omitempty"`
 		// Roll has the machines installed a few at a time, in the order of Plans.
 		Roll *RollPlan `json:",omitempty"`
 	}
@@ -108,6 +110,7 @@ func (s *State) Draft(b CreateBatch, p BatchPlan, at time.Time) (*Task, *Machine
 		return nil, nil, err
 	}
 	t := newTask(CreateTask{ID: p.TaskID, RegionID: cmp.Or(m.RegionID, b.RegionID), TargetMAC: m.TargetMAC(), Spec: spec, PhoneToken: p.PhoneToken, Restart: b.Restart}, at)
+	t.OverSSH = b.OverSSH && s.level >= LevelPlans
 	return t, s.attach(t, m), nil
 }
 

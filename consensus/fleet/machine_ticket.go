@@ -24,7 +24,8 @@ type Ticket struct {
 	Expires time.Time   `json:"expires"`
 	// Allocation is that of the machine when it was issued. A ticket does not outlast a change of hands.
 	Allocation string `json:"allocation,omitempty"`
-	Used       bool   `json:"used,omitempty"`
+	// UsedBy is the boot whose agent has come in with it.
+	UsedBy string `json:"used_by,omitempty"`
 }
 
 type (
@@ -74,7 +75,7 @@ func (b EndTicket) apply(s *State, _ Command) (any, error) {
 // AwaitsTakeover reports whether the machine's system may be shut down for its task now.
 func (s *State) AwaitsTakeover(m *Machine, at time.Time) bool {
 	t := s.tasks[m.TaskID]
-	return t.mayGoDown(at) && t.InAdvance && !t.WaitsForTurn && !m.IsPutAside()
+	return t.mayGoDown(at) && t.OverSSH && !t.WaitsForTurn && !m.IsPutAside() && !m.Power.Request.Switches()
 }
 
 // BootsByVirtualMedia reports whether its record has the BMC insert a medium in place of a netboot.
@@ -95,7 +96,7 @@ func (m *Machine) CheckTicket(id string, at time.Time) error {
 	switch {
 	case m == nil || m.Ticket == nil || m.Ticket.ID != id || m.Ticket.Allocation != m.allocationID():
 		return refuse(Precondition, "its code has been replaced or withdrawn"+wayOn)
-	case m.Ticket.Used:
+	case m.Ticket.UsedBy != "":
 		return refuse(Precondition, "its code has been used, and works only once"+wayOn)
 	case at.After(m.Ticket.Expires):
 		return refuse(Precondition, "its code has expired"+wayOn)
@@ -122,7 +123,26 @@ func (s *State) checkTicketOf(b ReportMachine, known *Machine, at time.Time) err
 func (m *Machine) useTicket(id string) {
 	if m.Ticket != nil && m.Ticket.ID == id {
 		used := *m.Ticket
-		used.Used = true
+		used.UsedBy = m.BootID
 		m.Ticket = &used
 	}
+}
+
+// CameByHand reports whether a person has booted its agent from a medium.
+func (m *Machine) CameByHand() bool {
+	return m.Ticket != nil && m.Ticket.Door == wire.DoorMedium && m.BootID != "" && m.Ticket.UsedBy == m.BootID
+}
+
+// uplinkAfter returns the uplink that counts after a report. An approval in advance has shown the new system's
+// network, which stays by whichever way LPMOS brings the agent up. Only a person's medium says something newer.
+func (s *State) uplinkAfter(known *Machine, b ReportMachine) *wire.Uplink {
+	if known == nil || known.Expected() || b.Ticket != "" && known.Ticket != nil && known.Ticket.Door == wire.DoorMedium {
+		return b.Inventory.Uplink
+	}
+	t := s.OpenTask(known)
+	wasShown := t != nil && t.InAdvance && t.Status == wire.StatusApproved && !t.Spec.OnlyErases()
+	if wasShown || known.BootID == b.BootID {
+		return known.Inventory.Uplink
+	}
+	return b.Inventory.Uplink
 }

@@ -75,7 +75,7 @@ func (s *State) needOf(m *Machine) need {
 	}
 	n := need{NeedKey: NeedKey{id: fmt.Sprint(t.ID, "/", t.Generation)}, allows: ChangeNone}
 	power, expires := s.powerOfTask(t)
-	if power == nil {
+	if power == nil || t.OverSSH {
 		return n
 	}
 	n.allows, n.expires = power.Change, expires

@@ -22,6 +22,8 @@ type Task struct {
 	Consent
 	// Holder is who held its machine when it was created, if anybody did.
 	Holder *Holder `json:"holder,omitempty"`
+	// OverSSH says that a command line starts the agent from the running system. So no approval lets the BMC do it too.
+	OverSSH bool `json:"over_ssh,omitempty"`
 	// WaitsForTurn keeps it from doing anything in a rolling batch, until TurnAt.
 	WaitsForTurn bool      `json:"waits_for_turn,omitempty"`
 	TurnAt       time.Time `json:"turn_at,omitzero"`
@@ -149,7 +151,7 @@ func (t *Task) Actions() []string {
 // ended drops the fields that only an open task needs.
 func (t *Task) ended() {
 	t.FormerPlan, t.FirstApproval, t.Power, t.Held = nil, nil, nil, nil
-	t.InAdvance, t.NotStarted, t.WaitsForTurn = false, false, false
+	t.InAdvance, t.NotStarted, t.WaitsForTurn, t.OverSSH = false, false, false, false
 }
 
 // clone returns a copy to modify. It shares Logs until log appends.

@@ -14,7 +14,7 @@ func (s *State) reportToTask(old *Task, m *Machine, newBoot bool, c Command) *Ma
 	t.MachineID, t.ReportedAt = m.ID, at
 	t.TargetMAC = cmp.Or(t.TargetMAC, m.AgentMAC) // a machine declared by its serial had none
 	t.Netboots, t.Held, t.InAdvance = 0, nil, false
-	t.Restart, t.Power = false, nil // the machine is there, and a later restart needs a new consent
+	t.Restart, t.Power, t.OverSSH = false, nil, false // the machine is there, and a later restart needs a new consent
 	if newBoot && !t.IsErasing() {
 		t.noteRewritten(m) // an install does not outlast a restart
 	}

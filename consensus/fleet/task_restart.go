@@ -94,7 +94,7 @@ func (b ScanAgain) apply(s *State, c Command) (any, error) {
 	if m.RunsAgent() && b.Power != ChangeRestart {
 		t.InAdvance = true // the agent is asked for a new report
 	} else {
-		t.Consent = Consent{Restart: b.Power == ChangeRestart}
+		t.Consent, t.OverSSH = Consent{Restart: b.Power == ChangeRestart}, false
 		t.Status, t.Problem, t.Refusal, t.Review = wire.StatusReady, "", nil, ""
 		s.allowStart(t, b.Power, c)
 		m.AgentDone = true

@@ -73,6 +73,9 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	v.Network, v.FastBoot = plan.FirstBoot.NetworkConfig, plan.FastBoot != nil
 	v.FastBootText, v.AllNotes = finding.FastBootNote(plan)
 	v.UplinkText = finding.UplinkNote(plan)
+	if v.UplinkText != "" {
+		v.AllNotes = slices.DeleteFunc(slices.Clone(v.AllNotes), func(note string) bool { return note == v.UplinkText })
+	}
 	v.Disks, v.Erasure, v.DrawnLayout = len(plan.Disks()), plan.Erasure, view.LayoutOfPlan(plan)
 	for _, disk := range plan.Disks() {
 		if disk.Emptied {
@@ -191,7 +194,7 @@ func notSecond(st *fleet.State, first *fleet.Approval, caller fleet.Command) str
 
 // showSettings adds the settings of the rows to a review, each once.
 func showSettings(v *types.Review, d *batchDraft) {
-	shown := map[string]bool{}
+	shown, keepsUplink := map[string]bool{}, map[string]bool{}
 	for i, row := range d.rows {
 		hash := v.Machines[i].SettingsHash
 		if hash == "" {
@@ -199,6 +202,7 @@ func showSettings(v *types.Review, d *batchDraft) {
 		}
 		sp := row.task.Spec
 		v.Machines[i].Warnings = append(v.Machines[i].Warnings, view.Losses(d.state, row.machine, sp.Settings)...)
+		keepsUplink[hash] = keepsUplink[hash] || view.KeepsUplink(row.machine, sp.Settings)
 		if !shown[hash] {
 			shown[hash] = true
 			v.Settings = append(v.Settings, view.SettingsView(sp, d.state.Image(sp.Image)))
@@ -207,5 +211,8 @@ func showSettings(v *types.Review, d *batchDraft) {
 	notes := view.SharedNotes(v.Machines)
 	for i := range v.Settings {
 		v.Settings[i].Notes = notes[v.Settings[i].Hash]
+		if keepsUplink[v.Settings[i].Hash] {
+			v.Settings[i].NetworkText = "as it is now, on a machine that came in without PXE; otherwise DHCP"
+		}
 	}
 }

@@ -155,7 +155,7 @@ func (s *Server) startTakeover(ctx context.Context, in *struct {
 	switch {
 	case m == nil:
 		return nil, types.NewProblem(http.StatusNotFound, "there is no task "+clip(in.ID)+" of a known machine")
-	case !t.Open() || !t.InAdvance || t.Plan == nil || m.Inventory.Uplink == nil:
+	case !t.Open() || !t.OverSSH || t.Plan == nil || m.Inventory.Uplink == nil:
 		return nil, types.NewProblem(http.StatusConflict, "task "+t.ID+" is "+string(t.Status)+", and does not wait for a running system")
 	case t.Undecided():
 		return &takeoverOut{types.Takeover{Waits: "an approval: lpmos task approve " + t.ID}}, nil

@@ -132,7 +132,7 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 	var img *fleet.Image
 	var lost []string
 	s.cfg.Cluster.View(func(st *fleet.State) { img, lost = st.Image(t.Spec.Image), view.Losses(st, m, t.Spec.Settings) })
-	out.Body.Settings = view.InstallSettings(t.Spec, img)
+	out.Body.Settings = view.InstallSettings(t.Spec, img, m)
 	if t.Open() {
 		// The machine may have reported since, and a task of an earlier release may hold what is refused now.
 		found, err := checkFirstBoot(t.Spec, img.System()).on(m, t.Spec.Hostname)
@@ -273,7 +273,7 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 	})
 	p.Warnings = append(p.Warnings, s.judge(m, cmd.Spec.Settings).warnings...)
 	p.Start = s.startOf(m, cmd.Restart)
-	p.Settings = view.InstallSettings(cmd.Spec, img)
+	p.Settings = view.InstallSettings(cmd.Spec, img, m)
 	p.Restart = m == nil || !m.RunsAgent() && (p.Start == nil || !p.Start.InAdvance)
 	return &struct{ Body types.Preview }{p}, nil
 }

@@ -18,11 +18,14 @@ func (s *Server) startOf(m *fleet.Machine, restart bool) *types.Start {
 		return s.startOfSilentAgent(m, restart)
 	}
 	v := &types.Start{ReportedAt: disksKnownAt(m)}
-	s.cfg.Cluster.View(func(st *fleet.State) { v.Later = st.NotInAdvance(m) })
+	var open *fleet.Task
+	s.cfg.Cluster.View(func(st *fleet.State) { v.Later, open = st.NotInAdvance(m), st.OpenTask(m) })
 	v.InAdvance = restart && v.Later == ""
 	restart = restart && !m.Protected
 	on := m.Power.State == fleet.PowerOn
 	switch {
+	case open != nil && open.OverSSH:
+		v.How, v.Text = types.StartByHand, types.StartOverSSH
 	case m.BMC == "" && m.Expected():
 		v.How, v.Text = types.StartByHand, "has no BMC set up: somebody has to press its power button"
 	case m.BMC == "":
@@ -62,6 +65,8 @@ func disksKnownAt(m *fleet.Machine) time.Time {
 func addDoubts(v *types.Start, m *fleet.Machine) {
 	if m.BootsByVirtualMedia() && m.HasBMC() {
 		v.Text += " (its BMC inserts a medium)"
+	} else if m.Inventory != nil && m.Inventory.Uplink != nil {
+		v.Text += " (it has to netboot, though it last came in without PXE)"
 	}
 	v.Unverified = m.BMCUnverified()
 	v.Unread = m.HasBMC() && m.Power.State == "" && m.Power.Problem == nil

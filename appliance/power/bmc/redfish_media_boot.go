@@ -10,7 +10,7 @@ func (d *redfishDriver) BootMediumOnce(ctx context.Context) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	err := d.bootMediumOnce(ctx)
-	if KindOf(err) == KindOverride {
+	if KindOf(err) == KindOverride || notWritable(err) {
 		err = &Error{Kind: KindMedium, Text: "the BMC does not take a boot from its virtual CD", Hint: "Insert the ISO of lpmos machine medium by hand, and choose it in the boot menu."}
 	}
 	return d.explain(ctx, "set a boot from the medium", err)

@@ -157,7 +157,7 @@ func notNow(err error) bool {
 	case http.StatusConflict, http.StatusLocked, http.StatusServiceUnavailable, http.StatusTooManyRequests:
 		return true
 	}
-	return mentions(err, "InvalidOperationForSystemState", "UnableToModifyDuringSystemPOST", "SYS518",
+	return mentions(err, "InvalidOperationForSystemState", "UnableToModifyDuringSystemPOST", "SYS518", "RAC0679", "LC068",
 		"ServiceTemporarilyUnavailable", "ResourceInUse", "ResourceNotReady")
 }
 

@@ -130,7 +130,8 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 			if err := confirmLateReview(cmd, review, func() (types.Review, error) { return c.PlanBatch(cmd.Context(), req) }); err != nil {
 				return types.Batch{}, err
 			}
-			return c.CreateBatch(cmd.Context(), types.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, Roll: review.Roll, Without: req.Without, BatchApproval: a})
+			return c.CreateBatch(cmd.Context(), types.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, Roll: review.Roll, Without: req.Without,
+				OverSSH: flags.ssh != nil, BatchApproval: a})
 		})
 	})
 	cmd.Flags().SortFlags = false

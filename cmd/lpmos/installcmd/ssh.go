@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/consent"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -130,16 +131,12 @@ func (t *takeover) survey(pattern string, names []string, filter string) (read t
 	if err != nil {
 		return read, err
 	}
-	look, err := t.client.BeginTakeover(ctx)
-	if err != nil {
-		return read, err
-	}
 	var group errgroup.Group
 	group.SetLimit(hostsAtOnce)
 	for i, h := range hosts {
 		group.Go(func() error {
 			if h.err == nil {
-				h.err = t.read(ctx, h, look.Request)
+				h.err = t.read(ctx, h)
 			}
 			if h.err != nil || i >= hostsAtOnce {
 				h.session.close()
@@ -164,12 +161,9 @@ func (t *takeover) survey(pattern string, names []string, filter string) (read t
 	return read, nil
 }
 
-func (t *takeover) read(ctx context.Context, h *sshHost, request []byte) error {
+func (t *takeover) read(ctx context.Context, h *sshHost) error {
 	t.say(h, "reading its hardware and its network")
-	if err := t.connect(ctx, h); err != nil {
-		return err
-	}
-	answer, line, err := h.session.ask(request)
+	answer, line, err := t.look(ctx, h)
 	if err != nil {
 		return err
 	}
@@ -178,6 +172,18 @@ func (t *takeover) read(ctx context.Context, h *sshHost, request []byte) error {
 		h.machine, h.name, h.node = m.ID, m.Name, answer.Node
 	}
 	return err
+}
+
+// look has the agent do all but start.
+func (t *takeover) look(ctx context.Context, h *sshHost) (answer wire.TakeoverAnswer, line string, err error) {
+	step, err := t.client.BeginTakeover(ctx)
+	if err == nil {
+		err = t.connect(ctx, h)
+	}
+	if err != nil {
+		return answer, "", err
+	}
+	return h.session.ask(step.Request)
 }
 
 func (t *takeover) connect(ctx context.Context, h *sshHost) error {
@@ -198,14 +204,14 @@ func (t *takeover) connect(ctx context.Context, h *sshHost) error {
 	return session.run(agent)
 }
 
-// amend has a review say how its machines are started. So the approval allows their BMCs nothing.
+// amend has a review say how its machines are started.
 func (t *takeover) amend(review *types.Review) {
 	for i := range review.Machines {
 		row := &review.Machines[i]
 		if row.PlanHash == "" {
 			row.Problem = cmp.Or(row.Problem, "its disks cannot be approved while it runs; use --restart")
 		}
-		row.Start = &types.Start{How: types.StartByHand, Text: "is running: it will be shut down over SSH, and start the agent without its firmware"}
+		row.Start = &types.Start{How: types.StartByHand, Text: types.StartOverSSH}
 	}
 	review.Machines = append(review.Machines, t.unread...)
 }

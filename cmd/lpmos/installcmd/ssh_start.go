@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os/signal"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -26,7 +28,8 @@ const (
 // start takes each machine of a batch over when its task allows it, and returns when all run the agent or have failed.
 // A task that cannot be started is cancelled, so that no approval is left for some later netboot.
 func (t *takeover) start(b types.Batch) (types.Batch, error) {
-	ctx := t.cmd.Context()
+	ctx, stop := signal.NotifyContext(t.cmd.Context(), syscall.SIGHUP) // a terminal that is closed
+	defer stop()
 	// A roll stops at a failure, and nothing would start the machines that wait.
 	waiting, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
@@ -72,26 +75,39 @@ func (t *takeover) awaitFailure(ctx context.Context, batch string) error {
 // shutDown returns nil if the system is on its way into the agent, or may be.
 func (t *takeover) shutDown(ctx, waiting context.Context, h *sshHost, task string) error {
 	defer func() { h.session.close() }()
-	request, err := t.awaitTurn(waiting, h, task)
-	if err == nil {
-		err = t.connect(ctx, h)
-	}
-	if err != nil {
-		return fmt.Errorf("it was left running: %w", err)
-	}
-	_, _, err = h.session.ask(request)
-	if errors.Is(err, errConnection) {
+	sent, err := t.sendStart(ctx, waiting, h, task)
+	if sent && errors.Is(err, errConnection) && ctx.Err() == nil {
 		// The shutdown may have been quicker than the answer. If the host still lets us in, it has not begun.
 		t.say(h, "the connection has ended without an answer; trying again")
 		if t.connect(ctx, h) == nil && t.lacksAgent(ctx, task) {
-			_, _, err = h.session.ask(request)
+			_, err = t.sendStart(ctx, waiting, h, task)
 		}
 	}
-	if err != nil && !errors.Is(err, errConnection) {
+	isUnanswered := sent && errors.Is(err, errConnection)
+	switch {
+	case isUnanswered && ctx.Err() != nil:
+		return errors.New("the command has ended; if the shutdown had begun, the machine restarts into its old system")
+	case err != nil && !isUnanswered:
 		return fmt.Errorf("it was left running: %w", err)
 	}
 	t.say(h, "waiting for its system to shut down, and for the agent")
 	return nil
+}
+
+func (t *takeover) sendStart(ctx, waiting context.Context, h *sshHost, task string) (sent bool, err error) {
+	request, err := t.awaitTurn(waiting, h, task)
+	if err == nil && !h.session.isOpen() {
+		// A login and the boot image may take minutes, in which the task can be cancelled.
+		if _, _, err := t.look(ctx, h); err != nil {
+			return false, err
+		}
+		request, err = t.awaitTurn(waiting, h, task)
+	}
+	if err != nil {
+		return false, err
+	}
+	_, _, err = h.session.ask(request)
+	return true, err
 }
 
 func (t *takeover) awaitTurn(ctx context.Context, h *sshHost, task string) (request []byte, err error) {

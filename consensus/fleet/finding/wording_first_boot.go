@@ -28,6 +28,7 @@ var aboutFirstBoot = Wording{
 	"addresses_left_behind":                "the new system does not get the running one's other addresses: {addresses}|; to keep them, give the install a network",
 	"no_netboot":                           "the new system boots from its disk by itself, without a netboot, and {because}",
 	"uplink_address_lost":                  "the machine is reached at {address}, but the network of these settings does not give it that address",
+	"recorded_address_unused":              "the new system keeps address {address}, though the machine's record says {recorded}|; --static gives it that one",
 	"uplink_kept":                          "keeps this network: {uplink}",
 	"uplink_replaced":                      "gets the network of the settings in place of {uplink}",
 	"no_gateway":                           "no gateway is set, so the system will reach only its own network",

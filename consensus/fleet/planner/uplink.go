@@ -22,7 +22,7 @@ func uplinkOf(m *planning.Machine) *wire.Uplink {
 // without an address.
 func withUplink(m *planning.Machine, s spec) (*planning.Machine, spec) {
 	u := uplinkOf(m)
-	if u == nil || s.Network != nil || s.NetworkConfig != "" || u.Address == "" && u.Bond == "" && u.VLAN == 0 {
+	if u == nil || s.Network != nil || s.NetworkConfig != "" || u.Address == "" && u.Bond == "" && u.VLAN == 0 && len(u.Routes) == 0 {
 		return m, s
 	}
 	s.Network = &settings.NetworkForm{Cards: u.Cards, Bond: u.Bond, VLAN: u.VLAN, Static: u.Address != "", DNS: u.DNS,
@@ -31,7 +31,7 @@ func withUplink(m *planning.Machine, s spec) (*planning.Machine, spec) {
 		s.Network.Routes = append(s.Network.Routes, settings.FormRoute{To: r.To, Via: r.Via, OnLink: true})
 	}
 	own := *m
-	own.Address, own.Gateway, own.AddressCard = cmp.Or(u.Address, m.Address), u.Gateway, m.AgentMAC
+	own.Address, own.Gateway, own.AddressCard = cmp.Or(u.Address, m.Address), u.Gateway, cmp.Or(u.Cards...)
 	return &own, s
 }
 
@@ -41,15 +41,19 @@ func explainUplink(p *wire.Plan, in planning.Input) {
 	if u == nil {
 		return
 	}
+	address, _, _ := strings.Cut(u.Address, "/")
+	recorded, _, _ := strings.Cut(in.Machine.Address, "/")
 	if form == nil && in.Settings.NetworkConfig == "" {
 		note(p, found("no_netboot", "because", found("uplink_kept", "uplink", u.String())))
+		if address != "" && recorded != "" && address != recorded {
+			warn(p, found("recorded_address_unused", "address", address, "recorded", recorded))
+		}
 		if len(u.LeftBehind) > 0 {
 			warn(p, found("addresses_left_behind", "addresses", strings.Join(u.LeftBehind, ", ")))
 		}
 		return
 	}
 	note(p, found("no_netboot", "because", found("uplink_replaced", "uplink", u.String())))
-	address, _, _ := strings.Cut(u.Address, "/")
 	if form != nil && address != "" && !slices.Contains(StaticAddresses(form, in.Machine), address) {
 		warn(p, found("uplink_address_lost", "address", address))
 	}

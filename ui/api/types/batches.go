@@ -121,6 +121,7 @@ type NewBatch struct {
 	Settings  fleet.Settings `json:"settings,omitzero" required:"false"`
 	Reinstall bool           `json:"reinstall,omitempty" doc:"Lose only the old system. Without a preset, each machine gets the one that its record names, or else what it was installed with"`
 	Without   []string       `json:"without,omitempty" maxItems:"32" doc:"Settings that are not taken from the preset or the earlier install, such as mirror or fast_boot"`
+	OverSSH   bool           `json:"over_ssh,omitempty" doc:"The caller starts the agents by POST /tasks/{id}/takeover, so no BMC does"`
 	Roll      *Roll          `json:"roll,omitempty"`
 	BatchApproval
 }

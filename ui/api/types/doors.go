@@ -28,3 +28,6 @@ type Takeover struct {
 	Request []byte `json:"request,omitempty" doc:"The line for lpmos-agent --takeover"`
 	Waits   string `json:"waits,omitempty" doc:"What the task waits for, if there is no request yet"`
 }
+
+// StartOverSSH is the text of such a machine's Start.
+const StartOverSSH = "is running: it will be shut down over SSH, and start the agent without its firmware"

@@ -57,6 +57,9 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 		if t.WaitsForTurn {
 			return types.PhaseQueued, "approved, waiting for its turn"
 		}
+		if t.OverSSH {
+			return types.PhaseQueued, "approved, the agent is being started over SSH"
+		}
 		if t.InAdvance {
 			return types.PhaseQueued, "approved, waiting for the machine to netboot"
 		}
@@ -169,7 +172,7 @@ func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.Instal
 	}
 	if t != nil && !asked && t.Status != wire.StatusRejected && t.Status != wire.StatusCancelled {
 		if phase, text := TaskPhase(t, p); m.IDConflict == "" || phase == types.PhaseErasing || phase == types.PhaseInstalling {
-			return phase, cmp.Or(takeoverText(m, t), text)
+			return phase, text
 		}
 	}
 	switch b := m.LastBoot; {

@@ -186,3 +186,11 @@ func powerMoments(m *fleet.Machine) (out []types.Moment) {
 	}
 	return out
 }
+
+// powerDoing says what the machine's power request is at.
+func powerDoing(m *fleet.Machine) string {
+	if m.Power.Request.Step == fleet.PowerNetboot && m.HasVirtualMedium() {
+		return "booting from its BMC's medium"
+	}
+	return m.Power.Request.Doing()
+}

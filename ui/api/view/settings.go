@@ -32,12 +32,21 @@ func SettingsView(sp fleet.Spec, img *fleet.Image) types.SettingsView {
 	return v
 }
 
-// InstallSettings is settingsView, or nil for a spec that installs nothing.
-func InstallSettings(sp fleet.Spec, img *fleet.Image) *types.SettingsView {
+// InstallSettings is settingsView, or nil for a spec that installs nothing. m may be nil.
+func InstallSettings(sp fleet.Spec, img *fleet.Image, m *fleet.Machine) *types.SettingsView {
 	if sp.OnlyErases() {
 		return nil
 	}
-	return new(SettingsView(sp, img))
+	v := SettingsView(sp, img)
+	if KeepsUplink(m, sp.Settings) {
+		v.NetworkText = "as it has now: " + m.Inventory.Uplink.String()
+	}
+	return &v
+}
+
+// KeepsUplink reports whether the machine, which may be nil, gets the network that it came in by, and not plain DHCP.
+func KeepsUplink(m *fleet.Machine, s fleet.Settings) bool {
+	return m != nil && m.Inventory != nil && m.Inventory.Uplink != nil && s.Network == nil && s.NetworkConfig == ""
 }
 
 func keyView(line string) types.KeyView {
@@ -74,6 +83,9 @@ func Losses(st *fleet.State, m *fleet.Machine, now fleet.Settings) (warnings []s
 		return nil
 	}
 	if loss := networkLoss(m.Name, was.Settings, now); loss != "" {
+		if KeepsUplink(m, now) {
+			loss = m.Name + " was installed with a network of its own; this keeps only the link to the node"
+		}
 		warnings = append(warnings, loss)
 	}
 	if was.UserData != "" && now.UserData == "" {
