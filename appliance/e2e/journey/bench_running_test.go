@@ -27,14 +27,14 @@ func (b *bench) reinstallRunning(key sshKey) (l runningLogins) {
 func (b *bench) reinstallUntilLogin(key sshKey, flags ...string) login {
 	mac := b.machine.MAC
 	b.inGuest(mac, key, "systemctl is-system-running --wait; touch old-system")
-	from := len(b.console(b.machine.Name))
+	from := b.lines(b.machine.Name)
 	b.run(b.overSSH(key, append([]string{"reinstall", mac, "--fast-boot", "--erase-data"}, flags...)...))
 	done := b.until(b.matches("*")[0].TaskID, "completes", completed)
 	reported := b.matches("*")[0].ReportedAt
 	l := b.loginSince(done.Approval.At, key)
 	l.toAgent, l.write, l.bytes = reported.Sub(done.Approval.At), done.FinishedAt.Sub(reported), int64(done.details().BytesDownloaded)
 	b.inGuest(mac, key, "test ! -e old-system")
-	for _, step := range []string{"Stopping", "Linux version", "Run /init", `drivers: \d+ loaded`, "has address", "reported to"} {
+	for _, step := range []string{"Linux version", "Run /init", `drivers: \d+ loaded`, "has address", "reported to"} {
 		b.t.Logf("%5.1f s  %s", b.waitSerial(b.machine.Name, step, from).At.Sub(done.Approval.At).Seconds(), step)
 	}
 	return l

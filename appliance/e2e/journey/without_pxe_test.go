@@ -48,7 +48,7 @@ func TestWithoutPXEFromACDAndThenOverSSHOnATaggedBond(t *testing.T) {
 
 	// The firmware prefers the CD, which is still there.
 	_, _ = r.awaitLogin(m.MAC, key).run(key, "touch new-system; sudo systemctl reboot") // the connection may end first
-	r.waitSerial(m.Name, "its code has been replaced", running)
+	r.waitSerial(m.Name, "its code has been replaced", 0)
 	r.inGuest(m.MAC, key, "test -e new-system && test ! -e old-system")
 }
 
@@ -76,7 +76,7 @@ func TestWithoutPXEFromAStickAndThenOverSSHThroughTrouble(t *testing.T) {
 	r.inGuest(m.MAC, key, "systemctl is-system-running --wait; test -e old-system")
 
 	// The node and the command are killed during the shutdown.
-	from, cmd, node := len(r.console(m.Name)), reinstall(), r.state().Nodes[0].Name
+	from, cmd, node := r.lines(m.Name), reinstall(), r.state().Nodes[0].Name
 	cmd.Stderr = testWriter{t}
 	r.do(cmd.Start())
 	r.waitSerial(m.Name, "Starting new kernel", from)
