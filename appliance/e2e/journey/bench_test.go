@@ -63,7 +63,7 @@ func newBench(b *testing.B, link string, o lab.Options) *bench {
 	r.powerOn("m1")
 	m := r.state().Machines[0]
 	r.skipSelfTest(m)
-	r.do(shell(`nsenter -b "$1" -n tc qdisc add dev "$2" root tbf rate "$3" burst 256kb latency 50ms`, strconv.Itoa(m.PID), m.Tap, link))
+	r.do(shell(`nsenter -t "$1" -n tc qdisc add dev "$2" root tbf rate "$3" burst 256kb latency 50ms`, strconv.Itoa(m.PID), m.Tap, link))
 	r.machineOf(m.MAC)
 	return &bench{r, m, image}
 }
