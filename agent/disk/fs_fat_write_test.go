@@ -17,13 +17,13 @@ func TestFATIsReadByOthers(t *testing.T) {
 	big := make([]byte, 300_001)
 	_, _ = rand.NewChaCha8([32]byte{5}).Read(big)
 	files := []File{
-		{"meta-data", []byte("instance-id: x\n")},
-		{"empty", nil},
-		{"exactly 13 ch", []byte("13")},
-		{"Grüße 世界.txt", []byte("unicode")},
-		{long, []byte("long")},
-		{"big", big},
-		{"lpmos.json", []byte("{}")},
+		{"meta-data", []byte("instance-id: x\n"), ""},
+		{"empty", nil, ""},
+		{"exactly 13 ch", []byte("13"), ""},
+		{"Grüße 世界.txt", []byte("unicode"), ""},
+		{long, []byte("long"), ""},
+		{"big", big, ""},
+		{"lpmos.json", []byte("{}"), ""},
 	}
 	for _, c := range []struct{ size, sector int }{
 		{4 * mib, 512}, {4 * mib, 4096}, {mib, 512}, {8 * mib, 512}, {32 * mib, 512}, {32 * mib, 4096}, {130 * mib, 512},
@@ -62,11 +62,11 @@ func TestFATRefuses(t *testing.T) {
 		name  string
 		files []File
 	}{
-		{"too many bytes", []File{{"a", make([]byte, 3*mib)}, {"b", make([]byte, 2*mib)}}},
+		{"too many bytes", []File{{"a", make([]byte, 3*mib), ""}, {"b", make([]byte, 2*mib), ""}}},
 		{"too many files", many},
-		{"no name", []File{{"", nil}}},
-		{"a path", []File{{"a/b", nil}}},
-		{"an endless name", []File{{strings.Repeat("x", 256), nil}}},
+		{"no name", []File{{"", nil, ""}}},
+		{"a path", []File{{"a/b", nil, ""}}},
+		{"an endless name", []File{{strings.Repeat("x", 256), nil, ""}}},
 	} {
 		if _, err := MakeFAT(4*mib, 512, 0, "X", 1, c.files); err == nil {
 			t.Errorf("%s: no error", c.name)
@@ -84,7 +84,7 @@ func FuzzMakeFAT(f *testing.F) {
 		if sector%2 == 1 {
 			size = 4096
 		}
-		a, err := MakeFAT(mib, size, 0, name, 1, []File{{name, data}, {name, data}})
+		a, err := MakeFAT(mib, size, 0, name, 1, []File{{name, data, ""}, {name, data, ""}})
 		if err == nil && len(data) > 0 && bytes.Count(a, data) < 2 {
 			t.Error("the data is not on the volume twice")
 		}
