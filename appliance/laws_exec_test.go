@@ -20,6 +20,10 @@ var starters = []string{"appliance/lab", "appliance/lab/netns", "appliance/testk
 // inImage is the one file that starts a shell: the image's own, in its chroot, with a constant script.
 const inImage = "images/prepare/chroot.go"
 
+// overSSH are the two ends of install --ssh. The command line starts the person's ssh with a constant script, and
+// the agent on that running Linux starts systemctl with constant words. A booted agent reaches neither.
+var overSSH = []string{"cmd/lpmos/installcmd/ssh_session.go", "agent/takeover/linux.go"}
+
 // No input can be executed, because nothing is: node and agent code starts no program, and nothing
 // calls a shell of the host.
 func TestNothingStartsAShell(t *testing.T) {
@@ -37,7 +41,7 @@ func TestNothingStartsAShell(t *testing.T) {
 			}
 			for _, imported := range file.Imports {
 				path, _ := strconv.Unquote(imported.Path.Value)
-				if (path == "os/exec" || path == "plugin") && !slices.Contains(starters, pkg) {
+				if (path == "os/exec" || path == "plugin") && !slices.Contains(starters, pkg) && !slices.Contains(overSSH, pkg+"/"+name) {
 					t.Errorf("%s/%s imports %s", pkg, name, path)
 				}
 			}

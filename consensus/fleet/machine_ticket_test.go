@@ -74,8 +74,9 @@ func ticketInLog(do func(Body)) {
 
 func TestAnApprovalForSSHKeepsItsNetworkAndStartsNoBMC(t *testing.T) {
 	for _, overSSH := range []bool{false, true} {
-		r := newRig(t)
-		r.must(RaiseLevel{Level: Level}, debian(), surveyOf(rackReport(1, sda())))
+		r, reported := newRig(t), rackReport(1, sda())
+		reported.Inventory.Version = wire.InventoryVersion
+		r.must(RaiseLevel{Level: Level}, debian(), surveyOf(reported))
 		batch := CreateBatch{ID: "b", Settings: Settings{Image: "debian-12"}, Restart: true, OverSSH: overSSH, Confirm: 1,
 			Plans: []BatchPlan{{MachineID: "m1", TaskID: "t1", PhoneToken: "token", Power: ChangeRestart}}}
 		draft, _, err := r.s.Draft(batch, batch.Plans[0], r.at)
@@ -87,9 +88,9 @@ func TestAnApprovalForSSHKeepsItsNetworkAndStartsNoBMC(t *testing.T) {
 		if allows := r.s.needOf(r.machine("m1")).allows; (allows == ChangeNone) != overSSH {
 			t.Errorf("over SSH is %v, and the BMC may do %q", overSSH, allows)
 		}
-		r.must(rackReport(1, sda()), rackReport(1, sda())) // by a netboot
+		r.must(reported, reported) // by a netboot
 		if task := r.task("t1"); task.Status != wire.StatusApproved || !strings.Contains(task.Plan.FirstBoot.NetworkConfig, "192.0.2.9/24") {
-			t.Errorf("the task is %s, with the network %q", task.Status, task.Plan.FirstBoot.NetworkConfig)
+			t.Errorf("the task is %s (%s), with the network %q", task.Status, task.Review, task.Plan.FirstBoot.NetworkConfig)
 		}
 	}
 }

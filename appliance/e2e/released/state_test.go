@@ -219,6 +219,7 @@ var newer = []string{
 	"fleet.State.machinePools", "fleet.Machine.Membership", "fleet.Machine.HoldersData", "fleet.Task.Holder", "fleet.Approval.Pool", "people.SSO.Holders",
 	"fleet.Batch.Roll", "fleet.Task.WaitsForTurn", "fleet.Task.TurnAt",
 	"fleet.Machine.History", "fleet.Machine.MissingDisks", "fleet.Machine.UnheardCables",
+	"fleet.Machine.Ticket", "fleet.Task.OverSSH", "fleet.ProfileBoot.HostKeys", "wire.Inventory.Uplink",
 }
 
 // exempt lists the other fields that need no value.
