@@ -72,6 +72,18 @@ func (b EndTicket) apply(s *State, _ Command) (any, error) {
 	return nil, nil
 }
 
+// expireTickets follows a restore, since a code may have been used or replaced after the backup. The tickets
+// stay, so that BMCs still eject their media.
+func (s *State) expireTickets() {
+	for _, old := range s.Machines() {
+		if old.Ticket != nil {
+			m, expired := *old, *old.Ticket
+			expired.Expires, m.Ticket = time.Time{}, &expired
+			s.putMachine(&m, EventMachine)
+		}
+	}
+}
+
 // AwaitsTakeover reports whether the machine's system may be shut down for its task now.
 func (s *State) AwaitsTakeover(m *Machine, at time.Time) bool {
 	t := s.tasks[m.TaskID]

@@ -46,6 +46,14 @@ func TestATicketLetsOneAgentOfItsMachineIn(t *testing.T) {
 	}
 }
 
+func TestATicketDoesNotOutlastARestore(t *testing.T) {
+	r, own := newRig(t), rackReport(1, sda())
+	r.s.putCluster(&Cluster{ID: "c"})
+	r.must(RaiseLevel{Level: Level}, own, ticket("m1", "k"), RaiseEpoch{Reason: "restored"})
+	r.refused(Precondition, withTicket(own, "a", "m1", "k"))
+	r.must(ticket("m1", "new"), withTicket(own, "b", "m1", "new"))
+}
+
 func TestATicketDoesNotOutlastItsHolder(t *testing.T) {
 	returned := Machine{Ticket: &Ticket{ID: "k", Allocation: "a1", Expires: time.Unix(9, 0)}}
 	if returned.CheckTicket("k", time.Unix(1, 0)) == nil {
