@@ -22,7 +22,7 @@ const inImage = "images/prepare/chroot.go"
 
 // overSSH are the two ends of install --ssh. The command line starts the person's ssh with a constant script, and
 // the agent on that running Linux starts systemctl with constant words. A booted agent reaches neither.
-var overSSH = []string{"cmd/lpmos/installcmd/ssh_session.go", "agent/takeover/linux.go"}
+var overSSH = map[string]string{"cmd/lpmos/installcmd/ssh_session.go": `"ssh"`, "agent/takeover/linux.go": `"systemctl"`}
 
 // No input can be executed, because nothing is: node and agent code starts no program, and nothing
 // calls a shell of the host.
@@ -41,7 +41,7 @@ func TestNothingStartsAShell(t *testing.T) {
 			}
 			for _, imported := range file.Imports {
 				path, _ := strconv.Unquote(imported.Path.Value)
-				if (path == "os/exec" || path == "plugin") && !slices.Contains(starters, pkg) && !slices.Contains(overSSH, pkg+"/"+name) {
+				if (path == "os/exec" || path == "plugin") && !slices.Contains(starters, pkg) && overSSH[pkg+"/"+name] == "" {
 					t.Errorf("%s/%s imports %s", pkg, name, path)
 				}
 			}
@@ -74,6 +74,10 @@ func TestNothingStartsAShell(t *testing.T) {
 					}
 				case "exec.Command", "exec.CommandContext":
 					calls++
+					program, _ := call.Args[strings.Count(what.Sel.Name, "Context")].(*ast.BasicLit)
+					if only := overSSH[pkg+"/"+name]; only != "" && (program == nil || program.Value != only) {
+						t.Errorf("%s may start only %s", at, only)
+					}
 					for _, arg := range call.Args {
 						lit, _ := arg.(*ast.BasicLit)
 						if lit == nil || lit.Kind != token.STRING {

@@ -2,7 +2,7 @@ package machinecmd
 
 import (
 	"cmp"
-	"fmt"
+	"errors"
 	"io"
 	"os"
 	"time"
@@ -49,7 +49,11 @@ func machineMedium(node *cli.Node) *cobra.Command {
 				return c.MakeMedium(cmd.Context(), id, medium, cmd.OutOrStdout())
 			}
 			path := cmp.Or(output, types.MediumFileName(m.Name))
-			if err := saveSecret(path, func(w io.Writer) error { return c.MakeMedium(cmd.Context(), id, medium, w) }); err != nil {
+			err = saveNew(path, 0o600, func(w io.Writer) error { return c.MakeMedium(cmd.Context(), id, medium, w) })
+			if errors.Is(err, os.ErrExist) {
+				return &cli.Hinted{Err: err, Hint: "name a new file with --output"}
+			}
+			if err != nil {
 				return err
 			}
 			expires := time.Now().Add(time.Duration(medium.ValidSeconds) * time.Second)
@@ -102,17 +106,4 @@ func override[T any](given bool, field *T, value T) {
 	if given {
 		*field = value
 	}
-}
-
-// saveSecret replaces no file, which might be a disk, and leaves no half one.
-func saveSecret(path string, write func(io.Writer) error) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o600)
-	if err != nil {
-		return &cli.Hinted{Err: fmt.Errorf("save the medium: %w", err), Hint: "name a new file with --output"}
-	}
-	if err := cmp.Or(write(f), f.Close()); err != nil {
-		_ = os.Remove(path)
-		return err
-	}
-	return nil
 }

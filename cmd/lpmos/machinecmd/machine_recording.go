@@ -2,7 +2,6 @@ package machinecmd
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -39,7 +38,11 @@ func machineRecording(node *cli.Node) *cobra.Command {
 				_, err := cmd.OutOrStdout().Write(file)
 				return err
 			}
-			if err := saveRecording(path, file); err != nil {
+			write := func(w io.Writer) error {
+				_, err := w.Write(file)
+				return err
+			}
+			if err := saveNew(path, 0o644, write); err != nil {
 				return &cli.Hinted{Err: fmt.Errorf("save the recording: %w", err), Hint: "name another file with --output, or - for standard output"}
 			}
 			return node.Print(cmd.OutOrStdout(), map[string]any{"saved": path, "bytes": len(file), "machine_id": id}, func(w io.Writer) {
@@ -50,17 +53,4 @@ func machineRecording(node *cli.Node) *cobra.Command {
 		})}
 	cmd.Flags().StringVarP(&output, "output", "o", "", "write it to this `file`, or with - to standard output")
 	return cmd
-}
-
-// saveRecording replaces no file, and leaves no half one.
-func saveRecording(path string, file []byte) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_EXCL, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(file)
-	if err := errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	return nil
 }
