@@ -13,7 +13,7 @@ test('the serial of a disk that is gone leads to its machine, where it is accoun
   page.on('pageerror', (e) => errors.push(String(e)));
   await page.goto(node.url);
   await node.step('pull-disk', ['m-2']);
-  await sees('#chips [data-filter="needs:you"]', '1');
+  await sees('#chips [data-filter="needs:attention"]', '1');
 
   await page.fill('#q', 'LAB-2-D2');
   await page.getByText('Disk LAB-2-D2 was last in').getByRole('link').click();

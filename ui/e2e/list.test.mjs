@@ -206,7 +206,7 @@ test('a batch is one line, and its end a notification for those who asked', asyn
   await see(`${row(3)} .stalled`);
   await page.clock.fastForward(5000);
   await see('#batches [aria-valuenow="25"]');
-  await see('#polite:has-text("lab-3 needs you")');
+  await see('#polite:has-text("lab-3 needs attention")');
   await page.click('#notify');
   await node.step('up', ['m-1', 'm-2']);
   const { text } = await node.api(`batches/${id}`);

@@ -29,7 +29,7 @@ test('the list and the page name the lost disk', async () => {
 
   await node.step('storage', ['m-2'], arrays('HALF-1', ''));
   await sees('tr[data-state=degraded]', 'disk HALF-2 is lost: root runs on one disk');
-  await sees('#chips [data-filter="needs:you"]', '1');
+  await sees('#chips [data-filter="needs:attention"]', '1');
   await shoot('lost-disk-list');
   await page.click('#chips [data-filter="is:degraded"]');
   await page.locator('tr[data-key="m/m-1"]').waitFor({ state: 'detached' });

@@ -282,7 +282,7 @@ test('a machine is added before it arrives, but not twice', async () => {
   await sees('#w-macs', 'already belongs to machine lab-5');
   await fill('macs', '52-54-00-AA-00-01');
   await page.keyboard.press('Enter');
-  await sees('.headline', 'new-1expected');
+  await sees('.headline', 'new-1declared');
   await sees('dd', '52:54:00:aa:00:01');
   await node.step('report', ['new-1']);
   await tab('disks');

@@ -52,7 +52,7 @@ test('an empty node opens on a checklist that ticks itself, up to an installed m
   assert.deepEqual([preset.name, preset.names, preset.ssh_keys], ['base', 'web-{1..9}', [key]], 'the default preset keeps what it had');
 
   await node.api('machines/spare', { name: 'spare', macs: ['52:54:00:aa:00:01'] }, 'PUT');
-  await page.waitForSelector('.figures a:has-text("expected")');
+  await page.waitForSelector('.figures a:has-text("declared")');
   assert.deepEqual(await ticked(page), ['network', 'image', 'key'], 'a machine on paper has not booted');
   await node.run('add', { machine: 1, phase: 'discovered' });
   await page.click('[data-step=install] [open] button:text("Install lab-1")');

@@ -173,7 +173,7 @@ test('a webhook is added with its events, tested, changed and deleted', async ()
 
 test('a profile is made of files, and a change keeps those that stay', async () => {
   await tab('profiles');
-  await page.click('text=Add a profile');
+  await page.click('text=Add a boot profile');
   await page.fill('#f-name', 'tool');
   await page.setInputFiles('#f-kernel', file('vmlinuz (1)', 'kernel'));
   await page.setInputFiles('#f-initrds', [file('a.img', 'first'), file('b.img', 'second'), file('c.img', 'third')]);

@@ -113,7 +113,7 @@ func (t term) valuesOf(m *Machine) (values []string) {
 	if f.values != nil && !f.noLabel {
 		values = slices.Clone(f.values(m))
 		if f.choices != nil {
-			return values
+			return shownValues(t.key, values)
 		}
 	}
 	for key, value := range m.Labels {

@@ -154,11 +154,16 @@ func parseTerm(word string, known []field) (t term, err error) {
 	}
 	for _, p := range patterns(rest) {
 		text := strings.Join(p, "*")
+		same, isSynonym := synonyms[key+":"+text]
+		if isSynonym {
+			t.values = append(t.values, value{text: key + sign + text, choice: true, match: named(same.field, fieldNamed(same.field), pattern{same.value}, true)})
+			continue
+		}
 		switch {
 		case strings.TrimSpace(text) == "":
 			return t, fmt.Errorf(`a value is missing in "%s"`, word)
 		case f.choices != nil && !slices.ContainsFunc(f.choices, p.match):
-			return t, fmt.Errorf(`"%s" is unknown; choose from %s`, key+sign+text, strings.Join(f.choices, ", "))
+			return t, fmt.Errorf(`"%s" is unknown; choose from %s`, key+sign+text, strings.Join(shownValues(key, f.choices), ", "))
 		}
 		v := value{text: key + sign + text, choice: f.choices != nil}
 		if key == "" {

@@ -17,7 +17,7 @@ const places = new Map([
   ['w', ['network/unknown', 'network', 'Unknown machine']],
   ['c', ['cluster/cluster', 'c', 'Cluster']],
   ['doctor', ['cluster/doctor', 'c', 'Checks']],
-  ['a', ['audit/audit', 'a', 'Audit']],
+  ['a', ['audit/audit', 'a', 'Audit log']],
   ['certificates', ['erase/certificates', 'a', 'Certificates']],
   ['settings', ['settings/settings', 'settings', 'Settings']],
   ['u', ['access/access', '', 'Access']],

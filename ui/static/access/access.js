@@ -39,7 +39,7 @@ function draw(view) {
   const role = h('p', null, h('span.badge', null, roles[who.role].label), ' ', roles[who.role].may,
     tokens && !noAccounts && [' Other people’s accounts are under ', h('a', { href: '#/settings/users' }, 'Users and tokens'), '.']);
   if (!who.account) {
-    const says = ['You signed in with a one-time link, and the audit calls you “local”.', noAccounts && ' Nobody has an account yet: create yours, so that you can sign in again.'];
+    const says = ['You signed in with a one-time link, and the audit log calls you “local”.', noAccounts && ' Nobody has an account yet: create yours, so that you can sign in again.'];
     const actions = noAccounts && view.button('button.primary', 'Create the first account', () => addUser(true, view.reload));
     return card({ title: who.name, says, actions }, role);
   }

@@ -29,13 +29,13 @@ function kindOptions(kinds) {
 }
 
 function showVerify() {
-  showHowTo('Verify the audit', [
-    ['Save the audit with Export all, or with this command.', 'lpmos audit export audit.ndjson'],
+  showHowTo('Verify the audit log', [
+    ['Save the audit log with Export all, or with this command.', 'lpmos audit export audit.ndjson'],
     [['This checks that nothing in the file was changed, removed or reordered. ', manual('audit#verifying')], 'lpmos audit verify audit.ndjson']]);
 }
 
 export class Page {
-  title = 'Audit';
+  title = 'Audit log';
 
   /** @param {HTMLElement} root @param {any} app */
   constructor(root, app) {
@@ -55,10 +55,10 @@ export class Page {
       this.timer = setTimeout(() => this.search(), 250);
     };
     root.replaceChildren(h('article.sheet', null,
-      auditHead('entries', ['The audit records who did what, in a chain that shows any later change. ', manual('audit')], [
+      auditHead('entries', ['The audit log records who did what, in a chain that shows any later change. ', manual('audit')], [
         h('button', { type: 'button', onclick: showVerify }, 'Verify…'), h('a.button', { href: '/api/v1/audit/export', download: '' }, 'Export all')]),
       h('section.card', null,
-        h('div.audit-filters', { role: 'search', aria: { label: 'Audit' }, oninput }, labelled.map(([label, input]) => field(input.name, label, input))),
+        h('div.audit-filters', { role: 'search', aria: { label: 'Audit log' }, oninput }, labelled.map(([label, input]) => field(input.name, label, input))),
         this.entries),
       this.dropped));
     addEventListener('hashchange', this.readAddress);
@@ -72,7 +72,7 @@ export class Page {
     this.offerKinds(this.kind.value);
     if (!summary.dropped) return;
     this.dropped.hidden = false;
-    this.dropped.textContent = `Old entries were dropped (${summary.dropped.toLocaleString('en')}). The audit is complete since ${stamp(summary.complete_since, this.app.store.now())}; ` +
+    this.dropped.textContent = `Old entries were dropped (${summary.dropped.toLocaleString('en')}). The audit log is complete since ${stamp(summary.complete_since, this.app.store.now())}; ` +
       'entries about people, tokens, policy and protection are kept longer.';
   }
 

@@ -101,7 +101,7 @@ const questions = {
     return {
       title: `Boot ${which} once into…`, button: 'Boot once', request: () => ({ profile: choice.value, restart: restart.chosen() }),
       says: 'Applies to each machine’s next netboot within an hour. Those that are off and have a BMC are powered on.',
-      body: [field('profile', 'Profile', choice, 'A profile that may erase is approved on each machine’s page.'), restart.el],
+      body: [field('profile', 'Boot profile', choice, 'A boot profile that may erase is approved on each machine’s page.'), restart.el],
     };
   },
 };

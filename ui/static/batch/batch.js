@@ -136,7 +136,7 @@ export class Page {
     return [
       ...this.nextSteps().slice(1), rule,
       { label: 'Show in the list', hint: 'Its machines, to filter and select', href: `#/?q=${encodeURIComponent(`batch=${id}`)}` },
-      { label: 'Audit', hint: 'Who approved what, and when', href: `#/a?batch=${encodeURIComponent(id)}` },
+      { label: 'Audit log', hint: 'Who approved what, and when', href: `#/a?batch=${encodeURIComponent(id)}` },
       erase && { label: 'Certificates', hint: 'One for each erased machine', href: `#/certificates/${encodeURIComponent(id)}` }, rule,
       actions.includes('reject') && { label: 'Reject…', hint: 'Say no to the plans that wait. What is approved goes on.', act: 'reject', why, run: reject },
       actions.includes('cancel') && { label: 'Cancel the rest…', hint: 'Stop every unfinished task, also those that are writing', act: 'cancel', why, risky: true, run: cancel },

@@ -1,6 +1,6 @@
 // Says why a filter matches no machine, in the words of ui/filter/explain.go. It is loaded when that happens.
 
-import { fields, hardwareFields, none, oneSlip, parse, quantities, wordsOf } from './filter.js';
+import { fields, hardwareFields, none, oneSlip, parse, quantities, wordsOf, shownValues } from './filter.js';
 
 /** @typedef {{machine: any, task: any}} Row */
 /** @typedef {import('./filter.js').Hardware} Hardware */
@@ -82,7 +82,7 @@ function sortedSet(values) {
 function textValues(key, { machine, task }) {
   const field = Object.hasOwn(fields, key) ? fields[key] : undefined;
   const own = field?.values(machine ?? none, task ?? none) ?? [];
-  if (field?.choices) return own;
+  if (field?.choices) return shownValues(key, own);
   const labels = Object.entries(machine?.labels ?? none).filter(([name]) => name.toLowerCase() === key);
   return [...own, ...labels.map(([, value]) => value)];
 }

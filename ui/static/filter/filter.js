@@ -7,6 +7,8 @@
 const opaque = 4;
 export const none = {};
 const states = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'erased', 'failed', 'lost'];
+/** The words that people see, with the field and value that they stand for. They count only if they are written out. */
+const synonyms = new Map([['state:declared', ['state', 'expected']], ['state:degraded', ['is', 'degraded']], ['needs:attention', ['needs', 'you']]]);
 const storageStates = ['degraded', 'rebuilding', 'unreported'];
 const poolStates = ['free', 'held', 'returning'];
 /** A task speaks for a machine that has not been seen. @type {(m: any, t: any) => any} */
@@ -201,10 +203,12 @@ function term(word, rows, known) {
   const tests = patterns(rest).map((p) => {
     const text = p.join('*');
     if (!text.trim()) throw new Error(`a value is missing in "${word}"`);
+    const [sameKey, sameValue] = synonyms.get(`${key}:${text}`) ?? [];
+    if (sameKey) return named(sameKey, fields[sameKey], matcher([sameValue], sameKey, true));
     let test = key ? named(key, field, matcher(p, key, sign === '=' || field?.whole)) : anywhere(p);
     if (!key || key === 'disk') test = orWWN(text, test);
     if (field?.choices) {
-      if (!field.choices.some(matcher(p, key, true))) throw new Error(`"${start}${text}" is unknown; choose from ${field.choices.join(', ')}`);
+      if (!field.choices.some(matcher(p, key, true))) throw new Error(`"${start}${text}" is unknown; choose from ${shownValues(key, field.choices).join(', ')}`);
     } else if (not && rows.length && !rows.some((r) => test(r.machine ?? none, r.task ?? none))) {
       throw new Error(`"-${start}${text}" excludes no machine; correct it or leave it out`);
     }
@@ -290,4 +294,13 @@ function orWWN(text, test) {
 function wwnDigits(text) {
   const prefix = /^(\/dev\/disk\/by-id\/)?(wwn-|scsi-|nvme-|dm-uuid-mpath-|dm-name-)?(0x|naa\.|eui\.|uuid\.)?/;
   return text.trim().toLowerCase().replace(prefix, '').replace(/[ :-]/g, '').match(/^[23]?((?:[0-9a-f]{8}){2,4})$/)?.[1];
+}
+
+/** Puts values of a field into the words that people see. @param {string} key @param {string[]} values */
+export function shownValues(key, values) {
+  const words = new Map();
+  for (const [term, [field, value]] of synonyms) {
+    if (field === key && term.startsWith(`${key}:`)) words.set(value, term.slice(key.length + 1));
+  }
+  return values.map((value) => words.get(value) ?? value);
 }

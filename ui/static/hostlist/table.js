@@ -10,7 +10,7 @@ import { linked } from '../lib/manual.js';
  */
 
 /** The titles of the fields, in the order of their columns. The name heads its row. */
-const fields = new Map([['macs', 'MAC'], ['serial', 'Serial'], ['address', 'Address'], ['address_card', 'Card with the address'], ['gateway', 'Gateway'],
+const fields = new Map([['macs', 'MAC'], ['serial', 'Serial'], ['address', 'Address'], ['address_card', 'NIC with the address'], ['gateway', 'Gateway'],
   ['dns', 'DNS'], ['disk', 'Disk'], ['preset', 'Preset'], ['bmc', 'BMC'], ['bmc_password', 'BMC password'], ['out_of_service', 'Out of service'], ['note', 'Note']]);
 for (const { key, title } of furtherFields) fields.set(key, title);
 const monospaced = new Set(['macs', 'serial', 'address', 'address_card', 'gateway', 'dns']);

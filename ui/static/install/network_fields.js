@@ -154,7 +154,7 @@ export class FurtherFields {
     /** @type {HTMLElement} */
     this.el = h('fieldset.network-fields', null,
       h('legend', null, title, ' ', h('button.small', { type: 'button', onclick: remove, aria: { label: `Remove ${title.toLowerCase()}` } }, 'Remove')),
-      field(`${name}.cards`, 'Network cards', this.cards), field(`${name}.bond`, 'Bond mode', this.bond), field(`${name}.vlan`, 'VLAN', this.vlan),
+      field(`${name}.cards`, 'NICs', this.cards), field(`${name}.bond`, 'Bond mode', this.bond), field(`${name}.vlan`, 'VLAN', this.vlan),
       field(`${name}.dhcp`, 'Address', this.address), field(`${name}.label`, 'Label with the address', this.label),
       field(`${name}.prefix`, 'Prefix length', this.prefix), field(`${name}.gateway`, 'Gateway', this.gateway), this.options.fields);
   }

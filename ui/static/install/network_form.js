@@ -56,8 +56,8 @@ export class NetworkForm {
     this.dnsField = field('network.dns', 'DNS servers', this.dns, 'With a static address, a machine has only those of its record, or else these.');
     this.yaml = textArea(9);
     this.form = h('fieldset.first', { aria: { label: 'Network' } },
-      field('network.cards', 'Network cards', this.cards, 'boot, a MAC, or places (1, 2), which a machine’s Network tab shows'),
-      field('network.bond', 'Bond mode', this.bond, 'For two or more cards'),
+      field('network.cards', 'NICs', this.cards, 'boot, a MAC, or places (1, 2), which a machine’s Network tab shows'),
+      field('network.bond', 'Bond mode', this.bond, 'For two or more NICs'),
       field('network.vlan', 'VLAN', this.vlan), field('network.static', 'Address', this.address),
       field('network.prefix', 'Prefix length', this.prefix), field('network.gateway', 'Gateway', this.gateway),
       this.dnsField);
@@ -69,7 +69,7 @@ export class NetworkForm {
     this.more = h('details', null, h('summary', null, 'IPv6, MTU, routes and further networks'), this.rest);
     /** @type {HTMLElement} */
     this.el = h('div.network-form', { oninput: () => this.#enable() }, this.form,
-      field('network_config', 'Or as YAML', this.yaml, 'cloud-init, version 2. Anything typed here replaces the form.'), this.more);
+      field('network_config', 'Or as YAML', this.yaml, 'cloud-init, version 2. Anything typed here replaces the network settings above.'), this.more);
     this.write({});
     this.preview();
   }

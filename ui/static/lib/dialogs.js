@@ -5,7 +5,7 @@ import { api, Refused } from '../client/api.js';
 import { h, state } from './html.js';
 import { linked, manual } from './manual.js';
 import { phases } from '../list/row.js';
-import { text } from './text.js';
+import { text, phaseWord } from './text.js';
 
 let serial = 0;
 
@@ -41,7 +41,7 @@ export function errorNote(e) {
 /** @type {Record<string, (row: any) => Question>} */
 const questions = {
   reject: (r) => ({
-    title: `Reject the ${r.work} of ${r.name}?`, button: 'Reject', says: 'You say no to this plan, and the audit records that. Nothing is written, and the machine boots its own disk. The task is kept, and can be retried.',
+    title: `Reject the ${r.work} of ${r.name}?`, button: 'Reject', says: 'You say no to this plan, and the audit log records that. Nothing is written, and the machine boots its own disk. The task is kept, and can be retried.',
     run: () => api.decide(r.task.id, { approved: false, plan_hash: r.task.plan_hash || undefined }),
   }),
   retry: (r) => ({ // of a task whose machine has not been seen
@@ -57,7 +57,7 @@ const questions = {
     title: `Cancel the task for ${r.name}?`, button: 'Cancel task', cancel: 'Go back', says: 'The task stops, and its approval ends if it has one. Nothing has been written. The task is kept, and can be retried.', run: () => api.cancel(r.task.id),
   }),
   delete: (r) => ({
-    title: `Delete the task for ${r.name}?`, button: 'Delete task', says: 'The task and its log are removed for good, so it cannot be retried. The machine, its disks and the audit are not touched.', run: () => api.remove(r.task.id),
+    title: `Delete the task for ${r.name}?`, button: 'Delete task', says: 'The task and its log are removed for good, so it cannot be retried. The machine, its disks and the audit log are not touched.', run: () => api.remove(r.task.id),
   }),
   forget: (r) => ({
     title: `Forget ${r.name}?`, button: 'Forget machine', says: 'Its record and its reserved address are deleted. Its disks are not touched, and certificates of its erases are kept. If it netboots again, it appears as a new machine.',
@@ -72,7 +72,7 @@ const questions = {
     run: () => api.cancelBoot(r.machine.id),
   }),
   end_every_boot: (r) => ({
-    title: `Stop booting a profile every time on ${r.name}?`, button: 'Stop', cancel: 'Go back', says: 'It keeps running. At its next netboot it boots its own disk, or the agent if its disks are empty.',
+    title: `Stop using a boot profile every time on ${r.name}?`, button: 'Stop', cancel: 'Go back', says: 'It keeps running. At its next netboot it boots its own disk, or the agent if its disks are empty.',
     run: () => api.endEveryBoot(r.machine.id),
   }),
   protect: (r) => ({
@@ -128,7 +128,7 @@ export function help() {
     body: [
       h('div.two', { tabIndex: 0, role: 'group', aria: { label: 'Keys and states' } },
         h('table.plain', null, h('caption.vh', null, 'Keys'), h('tbody', null, text.keys.map(([k, what]) => h('tr', null, h('td', null, keyCaps(k)), h('td', null, what))))),
-        h('table.plain', null, h('caption.vh', null, 'States'), h('tbody', null, phases.map((p) => h('tr', null, h('td', null, state(p)), h('td', null, text.phaseMeans[p])))))),
+        h('table.plain', null, h('caption.vh', null, 'States'), h('tbody', null, phases.map((p) => h('tr', null, h('td', null, state(p, phaseWord(p))), h('td', null, text.phaseMeans[p])))))),
       h('p.soft', null, text.filterHelp, ' ', manual('filter')),
     ],
   });

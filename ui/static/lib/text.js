@@ -4,10 +4,6 @@
 
 export const text = {
   title: 'LPMOS',
-  phase: {
-    expected: 'expected', discovered: 'discovered', waiting: 'waiting', queued: 'queued', erasing: 'erasing',
-    installing: 'installing', installed: 'installed', erased: 'erased', failed: 'failed', lost: 'lost',
-  },
   phaseMeans: {
     expected: 'added, but not seen yet',
     discovered: 'it has reported, and has no task',
@@ -15,7 +11,7 @@ export const text = {
     queued: 'waiting for the machine',
     erasing: 'disks are being erased',
     installing: 'the disk is being written',
-    installed: 'runs from its own disk, or from a profile that it boots every time',
+    installed: 'runs from its own disk, or from a boot profile that it boots every time',
     erased: 'an erase has left it without a system',
     failed: 'stopped with an error',
     lost: 'its agent is not responding',
@@ -72,7 +68,7 @@ export const text = {
   timeline: {
     title: 'Timeline', slowest: 'slowest', waited: 'waiting for approval', every: 'All events', before: 'Earlier boots',
     asks: 'first request', address: 'got address', loader: 'got loader', ipxe: 'iPXE started', script: 'got boot script', kernel: 'got kernel', initrd: 'got agent',
-    agent: 'agent reported', task: 'task created', approved: 'approved', erasing: 'erasing', downloading: 'writing', installing: 'verifying', configuring: 'made bootable', written: 'written', erased: 'erased', failed: 'failed', up: 'came up',
+    agent: 'agent reported', task: 'task created', approved: 'approved', erasing: 'erasing', downloading: 'downloading', installing: 'verifying', configuring: 'made bootable', written: 'written', erased: 'erased', failed: 'failed', up: 'came up',
     stalled: 'stalled', 'goes-on': 'resumed',
   },
   activity: { none: 'No machine has been seen on the network since this node started.', unknown: 'No agent has reported from it yet.' },
@@ -84,7 +80,7 @@ export const text = {
   empty: {
     loading: 'Loading…',
     log: 'Nothing has happened yet.',
-    audit: 'The audit is empty.',
+    audit: 'The audit log is empty.',
     timeline: 'This node has seen no boot events from it since the node started.',
   },
   keys: [
@@ -223,3 +219,6 @@ export function partition(p) {
   const label = p.fs_label || p.label;
   return [`${p.number}.`, bytes(p.size_bytes), p.filesystem || p.type, label && `“${label}”`].filter(Boolean).join(' ');
 }
+
+/** What people call a phase. "Expected" would sound like the expectations of hardware. @param {string} phase */
+export const phaseWord = (phase) => (phase === 'expected' ? 'declared' : phase);

@@ -44,7 +44,7 @@ const columns = [
   { id: 'pick', title: 'Select', always: true, least: 16, cell: pickCell },
   { id: 'name', title: 'Machine', always: true, least: 90, ...value((r) => r.name), cell: nameCell },
   { id: 'state', title: 'State', always: true, least: 98, cell: stateCell, order: urgency },
-  { id: 'doing', title: 'Status', always: true, least: 200, live: true, cell: statusCell },
+  { id: 'doing', title: 'Detail', always: true, least: 200, live: true, cell: statusCell },
   { id: 'holder', title: 'Holder', ...value(holder) },
   { id: 'image', title: 'Image', ...value((r) => r.image) },
   { id: 'ip', title: 'Address', classes: 'soft code', ...value((r) => r.ip) },

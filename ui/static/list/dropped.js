@@ -30,7 +30,7 @@ function explainISO(file) {
     body: [
       h('p', null, h('b', null, file.name), ' cannot be written to a disk. Most systems also come as a disk image, which installs faster: ',
         h('a', { href: '#/images', onclick: () => dialog.close() }, 'choose one under Images'), '.'),
-      h('p', null, 'To boot machines into the installer on this ISO, make a profile of it. ', manual('profiles#an-installer-from-its-iso-image')),
+      h('p', null, 'To boot machines into the installer on this ISO, make a boot profile of it. ', manual('profiles#an-installer-from-its-iso-image')),
       command(`lpmos profile add installer --from-iso ${quote(path)}`),
     ],
   });

@@ -1,5 +1,6 @@
 // What the filter menu offers, and how a tick changes the filter's text. No DOM.
 
+import { phaseWord } from '../lib/text.js';
 import { filterValue, natural } from './columns.js';
 import { parse } from '../filter/filter.js';
 import { phases } from './row.js';
@@ -29,7 +30,7 @@ function memory({ machine }) {
 
 /** @type {Facet[]} */
 export const fieldFacets = [
-  { title: 'State', start: 'state:', values: (r) => [r.phase], order: phases },
+  { title: 'State', start: 'state:', values: (r) => [phaseWord(r.phase)], order: phases.map(phaseWord) },
   { title: 'Condition', start: 'is:', values: marks },
   { title: 'Image', start: 'image=', values: (r) => [r.image] },
   { title: 'Power', start: 'power:', values: (r) => [r.machine?.power?.state || 'unknown'], order: ['on', 'off', 'unknown'] },

@@ -14,7 +14,7 @@ import { phases, Row } from './row.js';
  */
 
 /** @type {Record<string, string>} */
-const titles = { needs: 'Needs you', others: 'Needs someone else', fresh: 'New machines', working: 'In progress', expected: 'Expected', erased: 'Erased', rest: 'Installed' };
+const titles = { needs: 'Needs attention', others: 'Needs attention from someone else', fresh: 'Discovered', working: 'In progress', expected: 'Declared', erased: 'Erased', rest: 'Installed' };
 const groups = Object.keys(titles);
 
 /** @param {string} a @param {string} b */
@@ -101,16 +101,15 @@ export function groupBy(rows, keyOf) {
   return out;
 }
 
-/** Counts rows by phase and by what is wrong, and finds running installs and label keys. @param {Map<string, Row>} all @param {any} [who] the user */
-export function tally(all, who) {
+/** Counts rows by phase and by what is wrong, and finds running installs and label keys. @param {Map<string, Row>} all */
+export function tally(all) {
   /** @type {Record<string, number>} */
-  const counts = { all: all.size, needs: 0, yours: 0, stalled: 0, unseen: 0, degraded: 0, ...Object.fromEntries(phases.map((p) => [p, 0])) };
+  const counts = { all: all.size, needs: 0, stalled: 0, unseen: 0, degraded: 0, ...Object.fromEntries(phases.map((p) => [p, 0])) };
   /** @type {Row[]} */ const working = [];
   /** @type {Set<string>} */ const labels = new Set();
   for (const row of all.values()) {
     counts[row.phase]++;
     if (row.group === 'needs') counts.needs++;
-    if (row.needs(who)) counts.yours++;
     if (row.stall) counts.stalled++;
     if (row.unseen) counts.unseen++;
     if (row.degraded) counts.degraded++;

@@ -7,14 +7,14 @@ import { Lines, tally } from './lines.js';
 import { acceptFiles } from './drop.js';
 import { phases } from './row.js';
 import { Selection } from './selection.js';
-import { plural, text } from '../lib/text.js';
+import { plural, text, phaseWord } from '../lib/text.js';
 
 /** @typedef {{q: string, sort: string, group: string, view: string}} Look What the address says. */
 
 /** For each chip: its count in the tally, its filter and its word. */
 const chips = [
-  ['all', '', 'all'], ['needs', 'needs:you', ''], ['stalled', 'is:stalled', 'stalled'], ['degraded', 'is:degraded', 'degraded'],
-  ...phases.map((p) => [p, `state:${p}`, p]), ['unseen', 'is:unseen', 'not seen'],
+  ['all', '', 'all'], ['needs', 'needs:attention', ''], ['stalled', 'is:stalled', 'stalled'], ['degraded', 'is:degraded', 'degraded'],
+  ...phases.map((p) => [p, `state:${phaseWord(p)}`, phaseWord(p)]), ['unseen', 'is:unseen', 'not seen'],
 ];
 
 /** Ordering and counting visit every row, so they rest for this many ms per row: a second at 10,000. */
@@ -147,8 +147,8 @@ export class List {
   }
 
   #count() {
-    const { store, socket } = this.app, { q } = this.look;
-    if (this.#counted !== store.shape) this.tally = tally(store.rows, socket.who);
+    const { store } = this.app, { q } = this.look;
+    if (this.#counted !== store.shape) this.tally = tally(store.rows);
     this.#counted = store.shape;
     this.#loading = store.coming > 0;
     chips.forEach(([key, filter], i) => {
@@ -156,8 +156,8 @@ export class List {
       setAttrs(chip, { href: this.hash({ q: on ? '' : filter }), 'aria-current': String(on) }).hidden = !n && !on && key !== 'all';
       setText(chip.querySelector('b'), n.toLocaleString('en'));
     });
-    const { needs, yours } = this.tally.counts;
-    setText($('chips').querySelector('[data-phase=needs] span'), `${needs === 1 ? 'needs' : 'need'} ${yours === needs ? 'you' : 'attention'}`);
+    const { needs } = this.tally.counts;
+    setText($('chips').querySelector('[data-phase=needs] span'), `${needs === 1 ? 'needs' : 'need'} attention`);
   }
 
   #order() {

@@ -36,7 +36,7 @@ function groupItems(list) {
   const by = (/** @type {string} */ group) => () => list.change({ group, sort: '' });
   const labels = [...list.tally.labels].sort();
   return [
-    { label: 'State', hint: 'What needs a person comes first', run: by('') },
+    { label: 'State', hint: 'What needs attention comes first', run: by('') },
     rule,
     ...labels.map((key) => ({ label: key, run: by(key) })),
     labels.length === 0 && { label: 'A label', why: 'No machine has a label yet.' },

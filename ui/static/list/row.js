@@ -1,6 +1,6 @@
 // One entry of the machine list, and what follows from the node's views of it. No DOM.
 
-import { secondBar, span, stamp, text, when } from '../lib/text.js';
+import { secondBar, span, stamp, text, when, phaseWord } from '../lib/text.js';
 
 export const phases = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'erased', 'failed', 'lost'];
 
@@ -108,7 +108,7 @@ export class Row {
     if (this.question) return 'question';
     if (this.phase === 'installed' && this.unseen) return 'not seen';
     if (this.phase === 'installed' && this.degraded) return 'degraded';
-    return this.written ? 'written' : this.phase;
+    return this.written ? 'written' : phaseWord(this.phase);
   }
 
   /** Says for how long a start would erase the machine, or "". @param {number} now */

@@ -15,7 +15,7 @@ const actions = [
   { act: 'scan', label: 'Scan again…', hint: 'Have the disks reported anew' },
   { act: 'cancel', label: 'Cancel tasks…', hint: 'Stop the installs and erases that are open' },
   { act: 'check', label: 'Check…', hint: 'Health, cables and differences in one table' },
-  { act: 'boot', label: 'Boot once…', hint: 'Start a rescue system or another profile' },
+  { act: 'boot', label: 'Boot once…', hint: 'Start a rescue system or another boot profile' },
   rule,
   { act: 'power_on', label: 'Power on…' },
   { act: 'power_off', label: 'Power off…' },

@@ -20,12 +20,12 @@ const words = {
   release: ['Release…', 'Let it netboot again'],
   resolve: ['Resolve…', 'Say whether this is one machine or two'],
   settle: ['Resolve…', 'Say whether this is one machine or two'],
-  boot: ['Boot once…', 'Start a rescue system or another profile'],
+  boot: ['Boot once…', 'Start a rescue system or another boot profile'],
   cancel_boot: ['Cancel one-time boot…', 'It then boots as it did before'],
   end_every_boot: ['Stop booting every time…', 'It then boots its own disk'],
   protect: ['Protect…', 'Refuse every install and erase'],
   unprotect: ['Unprotect…', 'Allow installs and erases again'],
-  reject: ['Reject…', 'Say no to the plan, which the audit records'],
+  reject: ['Reject…', 'Say no to the plan, which the audit log records'],
   cancel: ['Cancel task…', 'Stop the task, and keep it for a retry'],
   delete: ['Delete task…', 'Remove the task and its log for good'],
   forget: ['Forget machine…', 'Remove its record, and leave its disks alone'],
@@ -152,7 +152,7 @@ export class Actions {
         if (power?.light) return can(name) && { label: 'Stop identifying', hint: 'Switch the light at its front off', run: () => send('identify_off') };
         return can(name) && { label: 'Identify', hint: 'Switch the light at its front on', run: () => send('identify') };
       case 'power_status':
-        return can('identify') && { label: 'Check now', hint: 'Ask its BMC whether it is on', run: () => send('status') };
+        return can('identify') && { label: 'Power status', hint: 'Ask its BMC whether it is on', run: () => send('status') };
       case 'set_up_power':
         return { label: 'Power settings', hint: (power?.driver ?? 'button') === 'button' ? 'It has no BMC, so LPMOS cannot switch it' : 'Its BMC, and what that says', href: this.page.href('power') };
       case 'console':

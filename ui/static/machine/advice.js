@@ -7,7 +7,7 @@ const commands = [
   [/lpmos machine bmc \S+ --trust \S+/, 'trust'],
   [/lpmos machine bmc(?: [\w.-]*\w)?(?: ADDRESS| --user \S+| --ask-password| --password-file FILE)*/, 'bmc'],
   [/lpmos machine power \S+ on\b/, 'power_on'],
-  [/lpmos machine power \S+ cycle(?: --hard| --netboot)*/, 'power_cycle'],
+  [/lpmos machine power \S+ (?:restart|cycle)(?: --hard| --netboot)*/, 'power_cycle'],
   [/lpmos machine boot \S+ agent/, 'boot_agent'],
   [/lpmos task retry [\w-]+/, 'retry'],
 ];

@@ -47,7 +47,7 @@ class BootDialog {
     this.dialog = show({
       title: `Boot ${machine.name} into…`, cancel: 'Close', buttons: [this.go],
       body: split([this.notice, this.place, this.proof.element, this.wrong],
-        [h('div.field', null, h('label', { htmlFor: 'f-profile' }, 'Profile'), this.choice), this.diskField, this.furtherDisks, this.everyTimeField, this.restartField, this.when]),
+        [h('div.field', null, h('label', { htmlFor: 'f-profile' }, 'Boot profile'), this.choice), this.diskField, this.furtherDisks, this.everyTimeField, this.restartField, this.when]),
       closed: () => {
         app.socket.removeEventListener('link', follow);
         app.store.removeEventListener('frame', follow);

@@ -46,11 +46,11 @@ export function networkCard(m, task) {
   /** @type {any[]} */
   const nics = m.inventory.nics;
   const own = nics.filter((n) => places[n.mac]).sort((a, b) => places[a.mac] - places[b.mac]);
-  const notes = nics.filter((n) => !places[n.mac]).map((n) => h('p.soft', null, `${n.name} (${n.mac}) is the BMC's link over USB, and does not count as a card.`));
+  const notes = nics.filter((n) => !places[n.mac]).map((n) => h('p.soft', null, `${n.name} (${n.mac}) is the BMC's link over USB, and does not count as a NIC.`));
   const rows = own.map((n) => [h('b', null, n.name), places[n.mac], mono(n.mac), n.link ? speed(n.speed_mbps) : h('span.soft', null, 'down'), n.driver,
-    [addressText(m, task, n.mac), ' ', n.boot && h('span.badge', null, 'boot card')]]);
-  const says = ['A preset names the cards of a bond by their place, since names differ from one system to the next. ', manual('networks')];
-  return card({ title: 'Network cards', says }, wideTable(['Name', 'Place', 'MAC', 'Link', 'Driver', 'Address'], rows), notes);
+    [addressText(m, task, n.mac), ' ', n.boot && h('span.badge', null, 'boot NIC')]]);
+  const says = ['A preset names the NICs of a bond by their place, since names differ from one system to the next. ', manual('networks')];
+  return card({ title: 'NICs', says }, wideTable(['Name', 'Place', 'MAC', 'Link', 'Driver', 'Address'], rows), notes);
 }
 
 /** @param {number} [mbps] */
@@ -63,7 +63,7 @@ export function addressingCard(m, edit) {
   return card({ title: 'Addresses', actions: edit }, facts([
     ['Fixed address', m.address || h('span.soft', null, 'none')], ['Gateway', m.gateway], ['DNS', m.dns?.join(', ')], ['DHCP options', options.length > 0 && options],
     ['Installed with', m.installed_with?.network_text],
-    ['For another card', further && command(`lpmos machine address ${quote(m.name)} ADDRESS --mac ${quote(further)}`)],
+    ['For another NIC', further && command(`lpmos machine address ${quote(m.name)} ADDRESS --mac ${quote(further)}`)],
   ]));
 }
 

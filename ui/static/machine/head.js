@@ -57,7 +57,7 @@ function systemCell(m, now) {
   if (m.unfinished) return cell('System', none('None'), 'its disk is not finished');
   if (m.every_boot) return cell('System', m.every_boot.profile, 'booted from the network');
   if (m.erased) return cell('System', none('None'), 'it was erased');
-  if (m.installed) return cell('System', m.installed.image, m.login ? `installed ${stamp(m.installed.at, now)}` : 'a profile may have replaced it');
+  if (m.installed) return cell('System', m.installed.image, m.login ? `installed ${stamp(m.installed.at, now)}` : 'a boot profile may have replaced it');
   const found = m.inventory?.disks?.find((/** @type {any} */ d) => d.contents?.os)?.contents.os;
   if (found) return cell('System', found, 'found on its disk');
   return cell('System', none(m.inventory ? 'None found' : 'Not known'));

@@ -13,7 +13,7 @@ import { stamp } from '../lib/text.js';
 /** @param {any} app @param {Checkup} c */
 export function healthCard(app, c) {
   const now = app.store.now(), why = app.why();
-  const dates = [c.read_at ? `read ${stamp(c.read_at, now)}` : 'Its agent has sent no readings.', c.tested_at && `tested ${stamp(c.tested_at, now)}`, c.testing && 'a test is awaited'];
+  const dates = [c.read_at ? `read ${stamp(c.read_at, now)}` : 'Its agent has sent no health data.', c.tested_at && `tested ${stamp(c.tested_at, now)}`, c.testing && 'a test is awaited'];
   /** @type {[string, any][]} */
   const parts = (c.lines ?? []).map(({ part, text, bad }) => [part[0].toUpperCase() + part.slice(1), bad ? h('b.warn', null, text) : text]);
   const unaccepted = (c.unmet && !c.accepted) || (c.faults && !c.faults_accepted);
@@ -49,7 +49,7 @@ function askToAccept({ machine_id: id, name, unmet = [], faults = [] }) {
 /** @param {Checkup} c */
 function askToEndAcceptance({ machine_id: id, name }) {
   ask('end-acceptance', {
-    title: `No longer accept ${name} as it is?`, button: 'Take it back', says: 'No new install is approved for it while it falls short of an expectation, and it needs a person while it is bad.',
+    title: `No longer accept ${name} as it is?`, button: 'Take it back', says: 'No new install is approved for it while it falls short of an expectation, and it needs attention while it is bad.',
     run: () => call('DELETE', `/machines/${encodeURIComponent(id)}/accept`),
   });
 }

@@ -17,7 +17,7 @@ export function historyCard(history, now) {
 export function missingNote(app, { id, missing_disks: disks }) {
   const names = disks.map(diskID).join(', '), why = app.why();
   const onclick = () => ask('accept-missing', {
-    title: `Do you know what has become of ${names}?`, button: 'Accept', says: 'The audit records that you have accounted for this.',
+    title: `Do you know what has become of ${names}?`, button: 'Accept', says: 'The audit log records that you have accounted for this.',
     run: () => call('POST', `/machines/${id}/accept-missing-disks`, { disks }),
   });
   return h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, `${names} left this machine without an erase, and may hold data.`)),

@@ -20,7 +20,7 @@ export function open(_app, _action, row) {
       title: `One machine or two: ${m.name}`, cancel: 'Decide later',
       body: [question, m.rival && comparison(m.ids, m.rival), m.question && h('div.pair', null,
         answer(true, m.inventory ? 'Same machine, parts replaced' : 'Same machine, listed wrongly', `${m.name} takes the new IDs and keeps its name, labels and history.`),
-        answer(false, 'Two machines', `${m.name} stays as it is, and the other is listed as a machine of its own${sameCard ? ', once it netboots from a card that only it has' : ''}.`)), problem],
+        answer(false, 'Two machines', `${m.name} stays as it is, and the other is listed as a machine of its own${sameCard ? ', once it netboots from a NIC that only it has' : ''}.`)), problem],
     });
   });
 }

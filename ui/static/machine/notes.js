@@ -111,7 +111,7 @@ function machineNotes({ app, row, full: m, actions }, now) {
       `set by ${always.by || 'somebody'} at ${stamp(always.at, now)}. A one-time boot goes first, and an install ends it.`),
     m.fast_boot_text && fastBootNote(app, m),
     m.hung_model && h('div.note.info', null, h('p', null, `A fast boot has hung on this machine, so no ${m.hung_model} gets another. To try again:`),
-      command(`lpmos machine release ${quote(m.name)}`)),
+      command(`lpmos machine resolve ${quote(m.name)} fast-boot`)),
     m.not_booted && h('p.note', null, `${sentence(m.not_booted.reason)}.`),
     m.troubles?.map((/** @type {string} */ trouble) => h('p.note', null, localTimes(trouble, now))),
   ];

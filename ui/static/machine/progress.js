@@ -4,7 +4,7 @@ import { h, keep } from '../lib/html.js';
 import { bytes, duration, rate, when } from '../lib/text.js';
 
 /** @type {Record<string, string>} */
-export const stages = { partitioning: 'erasing', downloading: 'writing', installing: 'verifying', configuring: 'making bootable' };
+export const stages = { partitioning: 'erasing', downloading: 'downloading', installing: 'verifying', configuring: 'making bootable' };
 
 export class Progress {
   #fill = h('i');

@@ -42,7 +42,7 @@ function form(m) {
       entry('name', 'Name', m.name, 'Its host name at the next install.'),
       entry('address', 'Fixed address', m.address, 'Optional: 10.0.0.5 or 10.0.0.5/24.')),
     !m.inventory && h('div.pair', null,
-      entry('macs', 'MAC addresses', m.ids?.macs.join(', '), 'Separated by commas, the boot card first.'),
+      entry('macs', 'MAC addresses', m.ids?.macs.join(', '), 'Separated by commas, the boot NIC first.'),
       entry('serial', 'Serial number', m.ids?.serial, 'Either this or a MAC address is enough.')),
     h('div.pair', null,
       entry('labels', 'Labels', lines(m.labels), 'One per line, such as rack=r7 or unit=12.', 'textarea'),

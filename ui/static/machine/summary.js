@@ -25,7 +25,7 @@ export function detailsCard({ full: m, actions }, now) {
     ['Serial', mono(m.ids.serial)], ['MACs', !m.inventory && m.ids.macs?.length > 1 && mono(m.ids.macs.join(', '))],
     ['Preset', m.preset], ['Install disk', m.disk], ...furtherFields.map(({ key, title }) => /** @type {[string, any]} */ ([title, m[key]])),
     ['Pairing code', mono(m.pairing_code)], ['First seen', stamp(m.first_seen, now)],
-    ['Last profile', boot && `Booted ${boot.profile} at ${stamp(boot.at, now)}, as requested by ${boot.by || 'somebody'}.${boot.disk ? ` It was allowed to erase ${bootDisks(boot)}.` : ''}`],
+    ['Last boot profile', boot && `Booted ${boot.profile} at ${stamp(boot.at, now)}, as requested by ${boot.by || 'somebody'}.${boot.disk ? ` It was allowed to erase ${bootDisks(boot)}.` : ''}`],
   ]));
 }
 

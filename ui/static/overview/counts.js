@@ -1,5 +1,6 @@
 // How many machines there are of each kind, each with the filter that lists them. No DOM.
 
+import { phaseWord } from '../lib/text.js';
 import { phases } from '../list/row.js';
 
 /** @typedef {import('../list/row.js').Row} Row */
@@ -34,7 +35,7 @@ export function count(rows) {
   }
   return {
     total, needy, degraded, unexpected,
-    states: phases.map((p) => ({ label: p, count: phase.of(p), filter: `state:${p}`, tone: p })).filter((s) => s.count > 0),
+    states: phases.map((p) => ({ label: phaseWord(p), count: phase.of(p), filter: `state:${phaseWord(p)}`, tone: p })).filter((s) => s.count > 0),
     images: imageShares(image),
     power: [
       { label: 'On', count: power.of('on'), filter: 'power:on', tone: 'installed' },

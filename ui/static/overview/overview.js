@@ -32,7 +32,7 @@ export class Page {
     this.fleet = h('div.overview', null,
       h('section.card.states', { aria: { label: 'Machines by state' } }, parts.states),
       h('div.stack', null,
-        card({ title: 'Needs a person' }, parts.needs),
+        card({ title: 'Needs attention' }, parts.needs),
         card({ title: 'Recent batches' }, parts.batches),
         card({ title: 'Nodes', actions: h('a', { href: '#/c' }, 'Cluster') }, parts.nodes)),
       h('div.stack.kinds', null, card({ title: 'Images' }, parts.images), card({ title: 'Power' }, parts.power), card({ title: 'Health' }, parts.health)));
@@ -96,7 +96,7 @@ function states(total, all) {
   return [
     h('div.figures', null,
       h('a.total', { href: '#/' }, h('b', null, number(total)), h('span', null, total === 1 ? 'machine' : 'machines')),
-      all.map((s) => h('a', { href: listOf(s.filter ?? '') }, h('b', null, number(s.count)), state(s.tone)))),
+      all.map((s) => h('a', { href: listOf(s.filter ?? '') }, h('b', null, number(s.count)), state(s.tone, s.label)))),
     bar(all)];
 }
 
@@ -109,7 +109,7 @@ function shares(all) {
 /** Why a machine needs a person, in a word. @param {Row} row */
 function troubleOf(row) {
   if (row.stall) return 'stalled';
-  return row.bad && ['expected', 'discovered', 'installed', 'erased'].includes(row.state) ? 'bad' : row.state;
+  return row.bad && ['declared', 'discovered', 'installed', 'erased'].includes(row.state) ? 'bad' : row.state;
 }
 
 /** What has gone wrong comes before what only waits. @param {Row[]} rows */
@@ -127,7 +127,7 @@ function needs(shown, total, waiting, problems) {
   return [
     problems.map((says) => h('p.note', null, linked(says))),
     h('ul.entries.needy', null, shown.map((m) => h('li', null, h('a', { href: `#/${m.key}` }, m.name), state(m.phase, m.word), h('span.soft', null, m.says)))),
-    total > shown.length && h('p.actions.more', null, h('a', { href: listOf('needs:you') }, `Show all ${number(total)}`),
+    total > shown.length && h('p.actions.more', null, h('a', { href: listOf('needs:attention') }, `Show all ${number(total)}`),
       waiting > 0 && h('a', { href: listOf('state:waiting') }, plural(waiting, 'waits', 'wait'), ' for an approval'))];
 }
 

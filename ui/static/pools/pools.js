@@ -63,7 +63,7 @@ function myMachines(view, mine) {
     return [link(m), m.says, holder.user_id ? purpose : `${purpose} (${holderName(holder)})`, ending ? h('span.badge.warn', null, `will be erased at ${end}`) : end,
       h('div.actions', null, view.button('button.small', 'Extend…', () => extend(m), m.name), view.button('button.small', 'Return…', () => handBack(m), m.name))];
   });
-  return card({ title: 'My machines' }, rows.length ? stackingTable(['Machine', 'Status', 'For', 'Until', ''], rows) : h('p.soft', null, 'You hold no machine.'));
+  return card({ title: 'My machines' }, rows.length ? stackingTable(['Machine', 'Detail', 'For', 'Until', ''], rows) : h('p.soft', null, 'You hold no machine.'));
 }
 
 /** @param {View} view @param {Pool} pool */

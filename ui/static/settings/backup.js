@@ -10,11 +10,11 @@ export function open(root) {
   const file = `lpmos-${new Date().toLocaleDateString('en-CA')}.age`;
   root.append(
     card({ title: 'Back up', says: ['A backup holds secrets, so it is made by a command that encrypts it. Run it on a node’s host. ', manual('backup#back-up')] },
-      howTo('Save the cluster’s state', 'Machines, tasks, users, settings and the audit go into one file. Keep its passphrase somewhere else.',
+      howTo('Save the cluster’s state', 'Machines, tasks, users, settings and the audit log go into one file. Keep its passphrase somewhere else.',
         `sudo lpmos backup ${file}`),
       howTo('Keep the cluster’s secret, once', 'It is not in a backup. It lies in the data directory, shown here at its default. Without it a restored cluster has a new identity, and no BMC passwords or webhooks.',
         'sudo install -m 600 /var/lib/lpmos/trust/secret lpmos-secret'),
-      h('p.soft.afterword', null, 'Images, the files of profiles and the configuration file are not in a backup either. The runbook has ', manual('runbook#back-up-by-timer', 'a daily timer'), '.')),
+      h('p.soft.afterword', null, 'Images, the files of boot profiles and the configuration file are not in a backup either. The runbook has ', manual('runbook#back-up-by-timer', 'a daily timer'), '.')),
     card({ title: 'Keep the site in git', says: ['Machines, presets, images and these settings can be kept as YAML. Applying it never erases a disk or switches a machine. ', manual('site')] },
       howTo('Write the site to a file', 'BMC passwords and the secrets of webhooks are left out. User data is not, so read it before you commit it.', 'lpmos export > site.yaml'),
       howTo('Apply a change of the file', 'The first command only shows the differences.', 'lpmos apply -f site.yaml --dry-run', 'lpmos apply -f site.yaml')),

@@ -20,7 +20,7 @@ function configurationCard() {
 function bootImageCard() {
   return card({ title: 'Boot image', says: ['The small system in which machines report their hardware and are installed. Each node has its own. ', manual('boot-image')] },
     howTo('See what it holds', 'Its files, with the packages that they come from.', 'sudo lpmos boot-image show'),
-    howTo('Add a driver or firmware', ['For a network card or a disk that is not found. ', manual('drivers')], 'sudo lpmos boot-image build --module NAME --firmware PACKAGE'),
+    howTo('Add a driver or firmware', ['For a NIC or a disk that is not found. ', manual('drivers')], 'sudo lpmos boot-image build --module NAME --firmware PACKAGE'),
     howTo('Bring it to another node', 'Export it here, and import the file there.', 'sudo lpmos boot-image export boot-image.zip', 'sudo lpmos boot-image import boot-image.zip'));
 }
 

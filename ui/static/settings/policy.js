@@ -145,7 +145,7 @@ class PolicyForm {
       title: weaker ? 'Weaken the policy?' : 'Replace another admin’s change?', button: weaker ? 'Weaken the policy' : 'Replace it', danger: true,
       body: doubtful.map((s) => h('div.note', null,
         h('b', null, `${s.field.label}: from ${inWords(s.field, s.stored)} to ${inWords(s.field, s.value)}`), h('p', null, s.doubts.join(' ')))),
-      says: 'This holds for everybody until an admin changes it again. The audit records it.',
+      says: 'This holds for everybody until an admin changes it again. The audit log records it.',
       run: () => this.#put(values, seen),
     });
   }

@@ -83,7 +83,7 @@ export function editProfile(old, done) {
 
   const check = replacing('profile', versionOf(old));
   openForm({
-    title: old ? `Change the profile ${old.name}` : 'Add a profile', button: 'Save profile', wide: true, done,
+    title: old ? `Change the boot profile ${old.name}` : 'Add a boot profile', button: 'Save boot profile', wide: true, done,
     body: [h('div.pair', null, field('name', 'Name', name), field('kind', 'Kind', kind)), field('text', 'Description', text),
       option(erases, 'It may write to a disk', 'Then booting it needs an approval, like an install. Untick this only if you are sure that it writes nothing.'),
       h('div.profile-parts', null, parts.map((part) => part.el)), h('p', null, manual('profiles', 'Variables and examples')), status],

@@ -44,15 +44,15 @@ function profilesCard(view) {
       !profile.built_in && profileActions(view, profile)];
   });
   const says = ['What a machine can boot in place of its disk. You choose one on the machine’s page. ', manual('profiles')];
-  return card({ title: 'Profiles', says, actions: view.button('button.primary', 'Add a profile', () => editProfile(undefined, view.reload)) },
-    stackingTable(['Profile', 'Kind', 'Disks', 'Size', ''], rows));
+  return card({ title: 'Boot profiles', says, actions: view.button('button.primary', 'Add a boot profile', () => editProfile(undefined, view.reload)) },
+    stackingTable(['Boot profile', 'Kind', 'Disks', 'Size', ''], rows));
 }
 
 /** @param {View} view @param {any} profile */
 function profileActions(view, { name }) {
   const whole = (/** @type {(profile: any) => void} */ use) => openWith([call('GET', pathOf(name))], ([profile]) => use(profile));
   const remove = () => ask('settings', {
-    title: `Remove the profile ${name}?`, button: 'Remove profile', danger: true,
+    title: `Remove the boot profile ${name}?`, button: 'Remove boot profile', danger: true,
     says: 'Its files are deleted from the nodes. Systems that it has installed are not touched.', run: () => call('DELETE', pathOf(name)), done: view.reload,
   });
   return h('div.actions', null,
@@ -66,7 +66,7 @@ function profileActions(view, { name }) {
 function showDetails(app, profile) {
   const files = filesOf(profile);
   const templates = [{ name: 'Command line', text: profile.args }, { name: 'Script', text: profile.script }, ...profile.answers ?? []];
-  const dialog = show({ title: `Profile ${profile.name}`, cancel: 'Close', body: [
+  const dialog = show({ title: `Boot profile ${profile.name}`, cancel: 'Close', body: [
     facts([
       ['Description', profile.text],
       ['Kind', kinds[profile.kind]],

@@ -14,7 +14,7 @@ const entries = [
   { id: 'users', label: 'Users and tokens' },
   { id: 'sso', label: 'Single sign-on' },
   { id: 'webhooks', label: 'Webhooks' },
-  { id: 'profiles', label: 'Profiles' },
+  { id: 'profiles', label: 'Boot profiles' },
   { id: 'expectations', label: 'Expectations' },
   { id: 'trust', label: 'Trust' },
   { id: 'backup', label: 'Backup' },

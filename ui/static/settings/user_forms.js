@@ -9,7 +9,7 @@ import { openForm, option } from './parts.js';
 
 /** @type {Record<string, {label: string, may: string}>} */
 export const roles = {
-  viewer: { label: 'Viewer', may: 'Sees machines, images, the cluster and the audit, and changes nothing.' },
+  viewer: { label: 'Viewer', may: 'Sees machines, images, the cluster and the audit log, and changes nothing.' },
   holder: { label: 'Holder', may: 'Takes machines from pools, and installs, erases and switches only those.' },
   operator: { label: 'Operator', may: 'Installs, erases and switches machines, and keeps their records and presets.' },
   admin: { label: 'Admin', may: 'Does everything, including images, BMCs, nodes, users and the policy.' },
@@ -73,7 +73,7 @@ export function addToken(done) {
   const days = textInput({ type: 'number', required: true, min: 1, max: 366, value: 90 });
   openForm({
     title: 'Create an API token', button: 'Create token',
-    body: [h('div.pair', null, field('name', 'Name', name, 'The audit shows it.'), field('days', 'Valid for (days)', days)), role.el],
+    body: [h('div.pair', null, field('name', 'Name', name, 'The audit log shows it.'), field('days', 'Valid for (days)', days)), role.el],
     save: () => api.addToken({ name: name.value.trim(), role: role.read(), days: days.valueAsNumber }),
     done: (token) => {
       done();

@@ -35,7 +35,7 @@ function usersCard(view) {
   const head = { title: 'Users', says: [`People sign in ${how}. Their role says what they may do. `, manual('access#roles')] };
   if (users.length === 0) {
     return card(head, empty('Nobody has an account yet',
-      'A login link lets you in once, and the audit calls you “local”. With an account you can sign in again, under your own name.',
+      'A login link lets you in once, and the audit log calls you “local”. With an account you can sign in again, under your own name.',
       view.button('button.primary', 'Create the first account', () => addUser(true, view.reload))));
   }
   const rows = users.map((/** @type {any} */ user) => [
@@ -63,7 +63,7 @@ function stateOf(user) {
 /** @param {View} view @param {any} user @returns {import('../lib/menu.js').Item[]} */
 function userItems(view, user) {
   const done = view.reload, stop = 'The account’s sessions and API tokens stop working immediately, on every node.';
-  const afterwards = user.sso ? 'The next sign-in through the provider makes the account again. To keep somebody out, disable it.' : 'The audit keeps the name.';
+  const afterwards = user.sso ? 'The next sign-in through the provider makes the account again. To keep somebody out, disable it.' : 'The audit log keeps the name.';
   const why = user.sso ? 'The identity provider decides this.' : '';
   const others = view.data.users.filter((/** @type {any} */ other) => other.sso);
   const tie = { label: 'Same person as…', hint: 'For plans that take two people', run: () => tieUser(user, others, done) };

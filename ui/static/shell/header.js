@@ -57,7 +57,7 @@ export class Header {
     const { store: { cluster }, list, router } = this.app;
     const needs = list.tally.counts.needs + (cluster?.problems?.length ?? 0) + (cluster?.alarms?.length ?? 0);
     setText($('needs'), list.tally.counts.needs.toLocaleString('en'));
-    setAttrs($('needs'), { title: `${list.tally.counts.needs} need a person` }).hidden = !list.tally.counts.needs;
+    setAttrs($('needs'), { title: `${list.tally.counts.needs} need attention` }).hidden = !list.tally.counts.needs;
     const title = `${needs ? `(${needs}) ` : ''}${router.title} – ${text.title}`;
     if (document.title !== title) document.title = title;
     const icon = needs ? 'icon-needs.svg' : 'icon.svg';

@@ -34,9 +34,8 @@ export class News {
       else if (was && was !== 'degraded' && was !== 'bad' && state === 'installed' && !row.task?.erase) installed.push(row);
     }
     this.#was = is;
-    const whom = needy.every((row) => row.needs(who)) ? 'you' : 'attention';
-    if (needy.length === 1) news.push({ says: `${needy[0].name} needs ${whom}: ${needy[0].status(store.now(), who)}`, hash: `#/${needy[0].key}` });
-    if (needy.length > 1) news.push({ says: `${names(needy)} need ${whom}.`, hash: '#/?q=needs:you' });
+    if (needy.length === 1) news.push({ says: `${needy[0].name} needs attention: ${needy[0].status(store.now(), who)}`, hash: `#/${needy[0].key}` });
+    if (needy.length > 1) news.push({ says: `${names(needy)} need attention.`, hash: '#/?q=needs:attention' });
     if (installed.length) news.push({ says: `Installed: ${names(installed)}.` });
     if (erased.length) news.push({ says: `Erased: ${names(erased)}.` });
     return news;

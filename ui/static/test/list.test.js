@@ -25,7 +25,7 @@ const seeded = (seed) => (n) => (seed = seed * 48271 % 2147483647) % n;
 test('what needs a person comes first, also under a label, and numbers sort as numbers', () => {
   const labels = { rack: 'r10' };
   const all = fleet(row('w10', { labels }), row('W9', { labels: { rack: 'r9' } }), row('w011'), row('x', { phase: 'failed', labels }), row('y', { stall: {} }));
-  assert.deepEqual(listed(all), ['Needs you', 'y', 'x', 'New machines', 'W9', 'w10', 'w011']);
+  assert.deepEqual(listed(all), ['Needs attention', 'y', 'x', 'Discovered', 'W9', 'w10', 'w011']);
   assert.deepEqual(listed(all, { group: 'rack' }), ['rack r9', 'W9', 'rack r10', 'x', 'w10', 'No rack label', 'y', 'w011']);
   assert.deepEqual(listed(all, { sort: '-name' }), ['y', 'x', 'w011', 'w10', 'W9']);
   assert.equal(listed(all, { group: 'constructor' })[0], 'No constructor label');
@@ -105,7 +105,7 @@ test('news is told once, and a waiting batch speaks for its machines', () => {
   const news = new News(), told = () => news.read(store).map((n) => n.says);
   assert.deepEqual(told(), ['Batch needs a review: 3 wait.']);
   for (const r of rows) change(r, { phase: 'failed' });
-  assert.deepEqual(told(), ['a and 2 other machines need you.']);
+  assert.deepEqual(told(), ['a and 2 other machines need attention.']);
   assert.deepEqual(told(), []);
 });
 

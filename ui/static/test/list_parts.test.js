@@ -58,11 +58,11 @@ test('a file is told by its ending, its size or its first bytes', async () => {
 test('only those who can do something are told that they are needed', () => {
   const seenBy = (name, role) => {
     const all = fleet(row('a', { phase: 'waiting' }, { first_word: { by: 'otto' } }), row('b', { phase: 'failed' })), who = { name, role };
-    return [tally(all, who).counts.yours, ...new Lines({}).update(all, true, who).items.map((item) => item.title ?? item.name)];
+    return [tally(all).counts.needs, ...new Lines({}).update(all, true, who).items.map((item) => item.title ?? item.name)];
   };
-  assert.deepEqual(seenBy('anna', 'admin'), [2, 'Needs you', 'a', 'b']);
-  assert.deepEqual(seenBy('otto', 'admin'), [1, 'Needs you', 'b', 'Needs someone else', 'a']);
-  assert.deepEqual(seenBy('vera', 'viewer'), [0, 'Needs someone else', 'a', 'b']);
+  assert.deepEqual(seenBy('anna', 'admin'), [2, 'Needs attention', 'a', 'b']);
+  assert.deepEqual(seenBy('otto', 'admin'), [2, 'Needs attention', 'b', 'Needs attention from someone else', 'a']);
+  assert.deepEqual(seenBy('vera', 'viewer'), [2, 'Needs attention from someone else', 'a', 'b']);
   assert.equal(row('a', { phase: 'waiting', phase_text: 'waits for you to approve' }).status(0, { role: 'viewer' }), 'waits for someone to approve');
 });
 
