@@ -7,13 +7,15 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// addAliases lets people guess: ls lists, and rm, delete and remove all remove, whatever a command calls
+// addAliases lets people guess: ls lists, add adds, and rm, delete and remove all remove, whatever a command calls
 // that. What can be listed can also be named in the plural.
 func addAliases(parent *cobra.Command) {
 	for _, cmd := range parent.Commands() {
 		switch {
 		case cmd.Name() == "list":
 			addAlias(cmd, "ls")
+		case slices.Contains([]string{"create", "import"}, cmd.Name()), cmd.CommandPath() == "lpmos expectation set":
+			addAlias(cmd, "add")
 		case removes(cmd):
 			addAlias(cmd, "rm", "delete", "remove")
 		case onlyGroups(cmd) && subcommand(cmd, "list") != nil:

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/clustercmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/machinecmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/powercmd"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -38,6 +39,7 @@ func completeValues(root *cobra.Command, node *cli.Node) {
 		return view.Members, err
 	}, func(m types.Member) string { return m.Name })
 	batches := namesAt(node, (*client.Client).Batches, func(b types.Batch) string { return b.ID })
+	batchesAndMachines := func(ctx context.Context) []string { return append(batches(ctx), machines(ctx)...) }
 	images := namesAt(node, (*client.Client).Images, func(i types.Image) string { return i.Name })
 	systems := namesAt(node, (*client.Client).Catalog, func(e types.CatalogEntry) string { return e.System })
 	installable := func(ctx context.Context) []string { return append(images(ctx), systems(ctx)...) }
@@ -50,8 +52,8 @@ func completeValues(root *cobra.Command, node *cli.Node) {
 	// The keys are flags, or arguments as the usage line has them. One that begins with a command or its
 	// group applies only there.
 	values := map[string]candidates{
-		"MACHINE": machines, "MAC|MACHINE": machines, "--machine": machines,
-		"TASK": tasksAndMachines, "NODE": nodes, "PROFILE": profiles, "BATCH": batches, "--batch": batches,
+		"MACHINE": machines, "MACHINE|BATCH|TASK": batchesAndMachines, "WARNING": oneOf(machinecmd.WarningKinds...), "--machine": machines,
+		"TASK": tasksAndMachines, "NODE": nodes, "PROFILE": profiles, "BATCH": batchesAndMachines, "--batch": batches,
 		"image NAME": images, "--image": images, "task --os": images,
 		"image SYSTEM": systems, "install --image": installable, "reinstall --image": installable, "image --arch": oneOf("amd64", "arm64"),
 		"preset NAME": presets, "--preset": presets,
@@ -92,7 +94,11 @@ func completeCommand(cmd *cobra.Command, find func(key string) candidates) {
 		completeCommand(sub, find)
 	}
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if list := find("--" + f.Name); list != nil {
+		if cmd.Hidden { // a copy shares its flags with the original, which knows their values
+			return
+		}
+		list := find("--" + f.Name)
+		if list != nil {
 			_ = cmd.RegisterFlagCompletionFunc(f.Name, list.complete) // fails only if the flag has its own
 		}
 	})

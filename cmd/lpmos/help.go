@@ -12,16 +12,17 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
-// Help is as wide as the terminal, within these limits. Without a terminal it is as wide as it may be.
+// Help is as wide as the terminal, within these limits.
 const (
 	narrowestHelp = 40
 	widestHelp    = 100
+	pipedHelp     = 80
 )
 
 // printHelp is the help function of every command.
 func printHelp(cmd *cobra.Command, _ []string) {
 	out := cmd.OutOrStdout()
-	_, _ = fmt.Fprint(out, helpText(cmd, helpWidth(out), cli.Colourful(out)))
+	_, _ = fmt.Fprint(out, helpText(cmd, &helpPage{width: helpWidth(out), bold: cli.Colourful(out), piped: !cli.IsTerminal(out)}))
 	page := pageOfCommand(cmd)
 	if page != "" && cli.IsTerminal(out) {
 		cli.Row(out)
@@ -32,18 +33,17 @@ func printHelp(cmd *cobra.Command, _ []string) {
 func helpWidth(w io.Writer) int {
 	file, ok := w.(*os.File)
 	if !ok {
-		return widestHelp
+		return pipedHelp
 	}
 	columns := cli.TerminalColumns(file)
 	if columns == 0 {
-		return widestHelp
+		return pipedHelp
 	}
 	return min(max(columns, narrowestHelp), widestHelp)
 }
 
 // helpText is a command's page of help.
-func helpText(cmd *cobra.Command, width int, bold bool) string {
-	p := &helpPage{width: width, bold: bold}
+func helpText(cmd *cobra.Command, p *helpPage) string {
 	p.prose(cmp.Or(cmd.Long, cmd.Short+"."))
 
 	p.section("Usage")
@@ -106,6 +106,15 @@ func (p *helpPage) commands(cmd *cobra.Command) {
 			p.entry("  "+sub.Name(), nameWidth+4, sub.Short)
 		}
 	}
+	others := otherCommandsOf(cmd)
+	if !p.piped || len(others) == 0 {
+		return
+	}
+	p.line(" ")
+	p.line(" Other spellings")
+	for _, sub := range others {
+		p.entry("  "+sub.Name(), max(nameWidth, len(sub.Name()))+4, "see "+sub.Annotations[taughtAnnotation])
+	}
 }
 
 // widestFlag limits the column of flags. A longer flag has its text on the next line.
@@ -123,6 +132,15 @@ func (p *helpPage) flags(cmd *cobra.Command) {
 		for _, f := range section.flags {
 			p.entry("  "+cli.FlagLabel(f), cmp.Or(column, widestFlag)+4, flagText(f))
 		}
+	}
+	others := otherFlagsOf(cmd)
+	if !p.piped || len(others) == 0 {
+		return
+	}
+	p.section("Other Spellings")
+	for _, f := range others {
+		const column = 16
+		p.entry("  --"+f.Name, column, "see "+f.Annotations[taughtAnnotation][0])
 	}
 }
 

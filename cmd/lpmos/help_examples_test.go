@@ -52,7 +52,7 @@ func TestWrongExamplesAreFound(t *testing.T) {
 	t.Parallel()
 	for _, example := range []string{
 		"lpmos machine lsit", "lpmos machine", "sudo lpmos up --colour", "lpmos image delete a b", "lpmos policy set --cap many",
-		"lpmos lab up --demo --fleet", "cat f | lpmos image import > out", "A=$(lpmos token create)",
+		"lpmos lab up --demo --fleet", "cat f | lpmos image import > out", "A=$(lpmos token add)",
 	} {
 		if calls := exampleCalls(example); len(calls) != 1 || parseCall(calls[0]) == nil {
 			t.Errorf("%s passes as %q", example, calls)

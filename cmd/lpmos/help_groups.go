@@ -14,7 +14,7 @@ import (
 var commandGroups = map[string][]struct{ title, names string }{
 	"lpmos": {
 		{"Start here", "up setup doctor status login-link lab"},
-		{"Machines and installs", "machine install reinstall watch batch task pool"},
+		{"Machines and installs", "machine install reinstall erase watch batch task pool"},
 		{"What is installed", "image preset profile"},
 		{"A site in git", "export apply"},
 		{"Hardware and network", "bmc bmc-network expectation lease"},
@@ -28,15 +28,16 @@ var commandGroups = map[string][]struct{ title, names string }{
 	"lpmos machine": {
 		{"Look", "list show history console check record"},
 		{"Take from a pool", "allocate extend return"},
-		{"Keep records", "add import export known-hosts set label rename address forget"},
+		{"Keep records", "add import export known-hosts set rename forget"},
 		{"Power and boot", "power boot medium bmc"},
-		{"Protect and erase", "protect unprotect erase certificate"},
-		{"Answer a warning", "accept accept-storage release settle"},
+		{"Protect data", "protect unprotect certificate"},
+		{"Answer a warning", "resolve"},
+		{"Advanced", "address"},
 	},
 	"lpmos task": {
-		{"Look", "list show watch"},
-		{"Request and decide", "create approve reject"},
-		{"Repair and clean up", "retry scan cancel delete"},
+		{"Look", "list show"},
+		{"Decide", "approve reject retry cancel"},
+		{"Advanced", "create scan delete"},
 	},
 	"lpmos node": {
 		{"Look", "list status"},

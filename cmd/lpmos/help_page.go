@@ -13,6 +13,7 @@ type helpPage struct {
 	text  strings.Builder
 	width int
 	bold  bool
+	piped bool // so that other spellings are listed too
 }
 
 func (p *helpPage) line(text string) { p.text.WriteString(text + "\n") }
@@ -32,11 +33,14 @@ func (p *helpPage) section(title string) {
 // flow fills lines with the words of text. The first line begins with first, the others with indent.
 func (p *helpPage) flow(first, indent, text string) {
 	for i, line := range cli.FillLines(strings.Fields(text), p.width-cli.TextWidth(first), p.width-cli.TextWidth(indent)) {
+		start := indent
 		if i == 0 {
-			p.line(first + line)
-		} else {
-			p.line(indent + line)
+			start = first
 		}
+		if strings.TrimSpace(start) == "" { // a long word moves to the left
+			start = start[:min(len(start), max(0, p.width-cli.TextWidth(line)))]
+		}
+		p.line(start + line)
 	}
 }
 
@@ -96,31 +100,10 @@ func (p *helpPage) examples(text string) {
 			continue
 		}
 		p.flow("  # ", "  # ", comment)
-		p.command(words)
-	}
-}
-
-// command continues a long command with backslashes, and keeps each flag with its value.
-func (p *helpPage) command(words []string) {
-	if len(words) == 0 {
-		return
-	}
-	if whole := "  " + strings.Join(words, " "); cli.TextWidth(whole) <= p.width {
-		p.line(whole)
-		return
-	}
-	const indent, more = "      ", " \\"
-	room := p.width - len(indent) - len(more)
-	var parts []string
-	for len(words) > 0 {
-		n := 1
-		if len(words) > 1 && words[0][0] == '-' && words[1][0] != '-' && cli.TextWidth(words[0]+" "+words[1]) <= room {
-			n = 2
+		if len(words) > 0 {
+			p.line(cli.FoldCommand(words, p.width))
 		}
-		parts = append(parts, strings.Join(words[:n], " "))
-		words = words[n:]
 	}
-	p.line("  " + strings.Join(cli.FillLines(parts, p.width-2-len(more), room), more+"\n"+indent))
 }
 
 // exampleWord is a word of a shell, with its quotes. A quote that is never closed counts as a letter.

@@ -35,11 +35,11 @@ func helpOf(t *testing.T, args ...string) string {
 	return stdout.String()
 }
 
-func TestNoLineOfHelpIsOver100Columns(t *testing.T) {
+func TestNoLineOfHelpIsOver80Columns(t *testing.T) {
 	t.Parallel()
 	for _, cmd := range everyCommand() {
 		for line := range strings.SplitSeq(helpOf(t, strings.Fields(cmd.CommandPath())[1:]...), "\n") {
-			if cli.TextWidth(line) > 100 || strings.ContainsAny(line, "\t\x1b") {
+			if cli.TextWidth(line) > 80 || strings.ContainsAny(line, "\t\x1b") {
 				t.Errorf("%s --help has a line of %d columns: %q", cmd.CommandPath(), cli.TextWidth(line), line)
 			}
 		}
@@ -49,7 +49,7 @@ func TestNoLineOfHelpIsOver100Columns(t *testing.T) {
 func TestHelpFitsANarrowTerminal(t *testing.T) {
 	t.Parallel()
 	for _, cmd := range everyCommand() {
-		for line := range strings.SplitSeq(helpText(cmd, 60, false), "\n") {
+		for line := range strings.SplitSeq(helpText(cmd, &helpPage{width: 60}), "\n") {
 			words, _ := splitExample(strings.TrimSuffix(line, `\`))
 			if cli.TextWidth(line) > 60 && len(words) != 1 {
 				t.Errorf("%s --help could break this line: %q", cmd.CommandPath(), line)
@@ -65,7 +65,7 @@ func TestHelpIsAsWideAsTheTerminal(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = screen.Close() }()
-	for columns, want := range map[uint16]int{0: 100, 10: 40, 72: 72, 250: 100} {
+	for columns, want := range map[uint16]int{0: 80, 10: 40, 72: 72, 250: 100} {
 		if err := unix.IoctlSetWinsize(int(screen.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: columns}); err != nil {
 			t.Fatal(err)
 		}
@@ -93,7 +93,7 @@ func TestLongListsOfCommandsAreInGroups(t *testing.T) {
 func TestHelpListsEveryCommandAndFlag(t *testing.T) {
 	t.Parallel()
 	for _, cmd := range everyCommand() {
-		text := helpText(cmd, widestHelp, false)
+		text := helpText(cmd, &helpPage{width: widestHelp})
 		_, list, _ := strings.Cut(text, "Available Commands:\n")
 		list, _, _ = strings.Cut(list, "\n\n")
 		for _, sub := range cli.Documented(cmd) {
@@ -112,7 +112,7 @@ func TestHelpListsEveryCommandAndFlag(t *testing.T) {
 func TestOwnFlagsComeFirst(t *testing.T) {
 	t.Parallel()
 	for command, want := range map[string]string{
-		"doctor":  `\nFlags:\n  --listen-for DURATION .*\n\nConfiguration Flags:\n(?s:.*)--boot-port PORT (?s:.*)\nGlobal Flags:\n`,
+		"doctor":  `\nFlags:\n  --listen-for DURATION .*\n.*\n\nConfiguration Flags:\n(?s:.*)--boot-port PORT (?s:.*)\nGlobal Flags:\n`,
 		"install": `(?s)\nFlags:\n.*--dry-run.*\nSystem Flags:\n  --image .*\nDisk Flags:\n  --disk .*\nNetwork Flags:\n.*--vlan .*\nGlobal Flags:\n`,
 	} {
 		if got := helpOf(t, command); !regexp.MustCompile(want).MatchString(got) {
@@ -162,7 +162,7 @@ Flags:
 Global Flags:
   -h, --help  show this help
 `
-	if diff := cmp.Diff(want, helpText(cmd, 50, false)); diff != "" {
+	if diff := cmp.Diff(want, helpText(cmd, &helpPage{width: 50})); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -55,7 +55,7 @@ var commandPages = map[string]string{
 	"lpmos machine certificate": "docs/certificates.md",
 	"lpmos machine check":       "docs/checks.md",
 	"lpmos machine console":     "docs/console.md",
-	"lpmos machine erase":       "docs/erase.md",
+	"lpmos erase":               "docs/erase.md",
 	"lpmos machine known-hosts": "docs/first-boot.md",
 	"lpmos machine export":      "docs/host-lists.md",
 	"lpmos machine import":      "docs/host-lists.md",

@@ -28,6 +28,8 @@ import (
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root := rootCommand(stdout, stderr)
 	root.SetArgs(args)
+	ctx, call := cli.NewCall(ctx, args)
+	defer call.PrintOffer(stderr)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return cli.ExitOK
@@ -91,12 +93,13 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.PersistentFlags().StringVar(&node.URL, "node", os.Getenv("LPMOS_NODE"), "`address` of the node to work with (LPMOS_NODE); if not given, the one on this host")
 	root.PersistentFlags().BoolVar(&node.JSON, "json", false, "print results and errors as JSON")
 	root.AddCommand(versionCommand(node),
-		installcmd.InstallCommand(node), installcmd.ReinstallCommand(node), installcmd.BatchCommand(node), installcmd.PresetCommand(node), machinecmd.ExpectationCommand(node), poolcmd.PoolCommand(node), machinecmd.InventoryCommand(node), clustercmd.WebhookCommand(node), powercmd.BMCNetworkCommand(node), powercmd.BMCGroupCommand(node),
+		installcmd.InstallCommand(node), installcmd.ReinstallCommand(node), installcmd.EraseCommand(node), installcmd.BatchCommand(node), installcmd.PresetCommand(node), machinecmd.ExpectationCommand(node), poolcmd.PoolCommand(node), machinecmd.InventoryCommand(node), clustercmd.WebhookCommand(node), powercmd.BMCNetworkCommand(node), powercmd.BMCGroupCommand(node),
 		installcmd.TaskCommand(node), machinecmd.MachineCommand(node), clustercmd.LeaseCommand(node), machinecmd.WatchCommand(node), imagecmd.ImageCommand(node), imagecmd.ProfileCommand(node), imagecmd.BootFileCommand(node), clustercmd.NodeCommand(node), clustercmd.FirmwareCACommand(node), withList(clustercmd.AuditCommand(node)), clustercmd.PolicyCommand(node), clustercmd.StatusCommand(node),
 		peoplecmd.LoginCommand(node), peoplecmd.LogoutCommand(node), peoplecmd.UserCommand(node), peoplecmd.SessionCommand(node), peoplecmd.TokenCommand(node), peoplecmd.SSOCommand(node),
 		hostcmd.BackupCommand(node), hostcmd.SupportCommand(node), sbomCommand(), manCommand())
 	root.AddCommand(peoplecmd.WhoamiCommand(node), apiCommand(node), sitecmd.ExportCommand(node), sitecmd.ApplyCommand(node))
 	addHostCommands(root, node)
+	addOtherSpellings(root)
 	cli.AddOutputFlags(root, node)
 	completeValues(root, node)
 	root.InitDefaultHelpCmd()

@@ -27,6 +27,7 @@ import (
 //	up FLAGS…         start a node; go on when it is ready
 //	up stop              stop it; it must exit cleanly
 //	exits CODE PROG …    run a program that has to end with this code
+//	carry-out CODE       give a shell the command that a dry run has ended with; it has to end with this code
 //	disk FILE [SEED]     make a disk image with a partition table
 //	backup FILE SECRET   make a backup of a cluster that is gone (backup_test.go)
 //	member DIR ADDRESS   make the directory of one of two nodes (backup_test.go)
@@ -56,13 +57,14 @@ func runScripts(t *testing.T, dir string) {
 		Dir:   dir,
 		Setup: setUp,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"up":    up,
-			"exits": exits,
-			"disk":  disk,
-			"keep":  keep,
-			"fleet": fleetCommand,
-			"rack":  rackCommand,
-			"bmc":   bmcCommand,
+			"up":        up,
+			"exits":     exits,
+			"disk":      disk,
+			"keep":      keep,
+			"carry-out": carryOut,
+			"fleet":     fleetCommand,
+			"rack":      rackCommand,
+			"bmc":       bmcCommand,
 
 			"certificate": makeCertificate,
 			"terminal":    terminalCommand,
@@ -148,6 +150,14 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if code != want {
 		ts.Fatalf("it ended with %d, want %d", code, want)
 	}
+}
+
+func carryOut(ts *testscript.TestScript, neg bool, args []string) {
+	_, command, found := strings.Cut(ts.ReadFile("stderr"), "to carry it out:\n")
+	if !found {
+		ts.Fatalf("the dry run has offered no command")
+	}
+	exits(ts, neg, append(args, "sh", "-c", command))
 }
 
 func keep(ts *testscript.TestScript, neg bool, args []string) {

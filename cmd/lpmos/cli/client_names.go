@@ -25,7 +25,7 @@ import (
 // What the ids of each kind begin with.
 const (
 	MachineIDs = "m-"
-	taskIDs    = "t-"
+	TaskIDs    = "t-"
 	BatchIDs   = "b-"
 )
 
@@ -163,13 +163,13 @@ func TaskID(ctx context.Context, c *client.Client, word string, choice TaskChoic
 		return id, err
 	}
 	missing := &Hinted{NotFound("there is no task %s", word), "no machine has that name either; lpmos task list shows the tasks"}
-	return "", withPrefixHint(missing, word, taskIDs)
+	return "", withPrefixHint(missing, word, TaskIDs)
 }
 
 // searchTasks returns "" if the word is neither a MAC with a task nor the beginning of a task's id.
 func searchTasks(ctx context.Context, c *client.Client, word string, choice TaskChoice) (string, error) {
 	mac, notMAC := wire.ParseMAC(word)
-	if notMAC != nil && !IsIDPrefix(word, taskIDs) {
+	if notMAC != nil && !IsIDPrefix(word, TaskIDs) {
 		return "", nil
 	}
 	all, err := c.Tasks(ctx, client.TaskFilter{})
@@ -213,15 +213,43 @@ func chooseTask(own []types.Task, machine string, choice TaskChoice) (string, er
 	return own[0].ID, nil
 }
 
-// FindBatch takes a batch's id or its beginning.
-func FindBatch(ctx context.Context, c *client.Client, word string) (types.Batch, error) {
+// FindBatch takes a batch's id, its beginning, or a machine.
+func FindBatch(cmd *cobra.Command, c *client.Client, word string) (types.Batch, error) {
+	ctx := cmd.Context()
 	id, err := WholeBatchID(ctx, c, word)
 	if err != nil {
 		return types.Batch{}, err
 	}
-	b, err := c.Batch(ctx, id)
+	b, noBatch := c.Batch(ctx, id)
+	if client.StatusOf(noBatch) != http.StatusNotFound {
+		return b, noBatch
+	}
+	machine, err := MachineID(ctx, c, word)
 	if client.StatusOf(err) == http.StatusNotFound {
-		return b, withPrefixHint(err, word, BatchIDs)
+		return b, withPrefixHint(noBatch, word, BatchIDs)
+	}
+	if err != nil {
+		return b, err
+	}
+	return batchOfMachine(cmd, c, machine, word)
+}
+
+// batchOfMachine says if the batch has other machines, since whoever names one may not think of them.
+func batchOfMachine(cmd *cobra.Command, c *client.Client, machine, word string) (b types.Batch, err error) {
+	id, err := taskOfMachine(cmd.Context(), c, machine, word, OpenOrLatestTask)
+	if err != nil {
+		return b, err
+	}
+	t, err := c.Task(cmd.Context(), id)
+	if err != nil {
+		return b, err
+	}
+	if t.BatchID == "" {
+		return b, &Hinted{NotFound("the task of machine %s is in no batch", word), "to see it: lpmos task show " + id}
+	}
+	b, err = c.Batch(cmd.Context(), t.BatchID)
+	if err == nil && b.Total > 1 {
+		Row(cmd.ErrOrStderr(), fmt.Sprintf("note: %s stands for all %d machines of batch %s", word, b.Total, b.ID))
 	}
 	return b, err
 }
@@ -256,7 +284,7 @@ func CurrentBatch(cmd *cobra.Command, c *client.Client) (types.Batch, error) {
 		return types.Batch{}, err
 	}
 	if len(all) == 0 {
-		return types.Batch{}, &Hinted{NotFound("there is no batch yet"), "lpmos install and lpmos machine erase each start one"}
+		return types.Batch{}, &Hinted{NotFound("there is no batch yet"), "lpmos install and lpmos erase each start one"}
 	}
 	open := slices.DeleteFunc(slices.Clone(all), func(b types.Batch) bool { return b.State == "done" })
 	if len(open) == 0 {

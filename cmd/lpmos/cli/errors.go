@@ -63,10 +63,10 @@ type Failure struct {
 func Report(w io.Writer, err error) int {
 	f := FailureOf(err)
 	if f.Error != "" {
-		_, _ = fmt.Fprintf(w, "error: %s\n", f.Error)
+		_, _ = fmt.Fprintf(Folded(w), "error: %s\n", f.Error)
 	}
 	if f.Hint != "" {
-		_, _ = fmt.Fprintf(w, "hint: %s\n", f.Hint)
+		_, _ = fmt.Fprintf(Folded(w), "hint: %s\n", f.Hint)
 	}
 	return f.ExitCode
 }

@@ -67,7 +67,7 @@ func flagHint(cmd *cobra.Command, typed string) string {
 	if slices.Contains([]string{"o", "ojson", "oyaml", "owide", "output", "format"}, name) && cmd.Flag("columns") != nil {
 		return "--json prints JSON, --jq picks from it, and --columns chooses the columns of the table"
 	}
-	if slices.Contains([]string{"o", "ojson", "output"}, name) && cmd.Flag("out") == nil {
+	if slices.Contains([]string{"o", "ojson", "output"}, name) && cmd.Flag("output") == nil {
 		return "--json prints JSON, and --jq picks from it"
 	}
 	if slices.Contains([]string{"l", "selector"}, name) && cmd.Flag("select") != nil {

@@ -16,6 +16,22 @@ import (
 	"github.com/lpmos/lpmos/ui/checkup"
 )
 
+// PhaseWord is what people call a phase. "Expected" would sound like the expectations of hardware.
+func PhaseWord(phase types.Phase) string {
+	if phase == types.PhaseExpected {
+		return "declared"
+	}
+	return string(phase)
+}
+
+// StateWord is a machine's state for people, as the dashboard has it.
+func StateWord(m types.Machine) string {
+	if m.Phase == types.PhaseInstalled && m.Storage.Degraded() {
+		return "degraded"
+	}
+	return PhaseWord(m.Phase)
+}
+
 // MachineDetail is a machine's phase in words, with whatever is wrong with it.
 func MachineDetail(m types.Machine, now time.Time) string {
 	text := m.PhaseText
@@ -133,6 +149,9 @@ func ShowMachineColumns(w io.Writer, all []types.Machine, columns []MachineColum
 	for _, m := range all {
 		for i, column := range columns {
 			cells[i] = column.Value(m)
+			if column.Name == "state" && ForPerson(w) {
+				cells[i] = StateWord(m)
+			}
 		}
 		Row(w, cells...)
 	}

@@ -35,13 +35,13 @@ func PrintJSON(w io.Writer, v any) error {
 	return enc.Encode(v)
 }
 
-// Table aligns the rows that human writes. At a terminal, those below a header are wrapped to its width.
+// Table aligns the rows that human writes. At a terminal, they are wrapped to its width.
 func Table(w io.Writer, human func(w io.Writer)) error {
 	width := tableWidth(w)
 	if width == 0 {
 		return aligned(w, human)
 	}
-	var s sheet
+	s := sheet{atTerminal: true}
 	human(&s)
 	return s.writeTo(w, width)
 }
@@ -56,10 +56,12 @@ func aligned(w io.Writer, human func(w io.Writer)) error {
 // Row writes one line of a table.
 func Row(w io.Writer, cells ...any) {
 	texts := CellTexts(cells)
-	if s, arranged := w.(*sheet); arranged && s.addRow(texts) {
+	s, arranged := w.(*sheet)
+	if arranged {
+		s.addRow(texts)
 		return
 	}
-	_, _ = fmt.Fprintln(w, strings.Join(texts, "\t"))
+	_, _ = fmt.Fprintln(Folded(w), strings.Join(texts, "\t"))
 }
 
 // CellTexts makes cells harmless: they hold text from files and machines, which must not control the terminal.
@@ -87,6 +89,13 @@ func OptionalRows(w io.Writer, name, text string) {
 		Row(w, name, cmp.Or(strings.TrimRight(line, "\r\n"), " "))
 		name = " "
 	}
+}
+
+// VerbatimRows is OptionalRows for what people copy, such as keys and user data. Its lines are never folded.
+func VerbatimRows(w io.Writer, name, text string) {
+	var rows strings.Builder
+	OptionalRows(&rows, name, text)
+	_, _ = io.WriteString(w, rows.String())
 }
 
 func When(t time.Time) string {

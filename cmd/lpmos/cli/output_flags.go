@@ -91,6 +91,9 @@ func checkOutputFlags(cmd *cobra.Command, node *Node, list *listView) error {
 	if asCSV {
 		forms = append(forms, "--csv")
 	}
+	if list != nil && given("format") && cmd.Flag("format").Value.String() == "csv" && !asCSV {
+		forms = append(forms, "--format")
+	}
 	if list != nil && given("columns") {
 		if len(list.Columns) == 0 {
 			return errors.New("--columns needs the name of at least one column")

@@ -23,7 +23,7 @@ var machineListing = listing{
 	Empty: "There are no machines yet. Netboot one on a network that a node serves, or declare some with lpmos machine import.",
 }
 
-var auditListing = listing{shown: []string{"when", "what"}, Empty: "The audit has no such records."}
+var auditListing = listing{shown: []string{"when", "what"}, Empty: "The audit log has no such records."}
 
 // Listings has the commands that print a list. Each begins its table with header.
 var Listings = map[string]listing{
@@ -32,7 +32,7 @@ var Listings = map[string]listing{
 		shown: []string{"machine", "number", "ended", "serial", "method", "result", "disks", "since-then"},
 		spare: []string{"serial", "disks", "method", "ended"},
 		key:   "number",
-		Empty: "There are no such certificates. One is issued whenever lpmos machine erase has erased a machine.",
+		Empty: "There are no such certificates. One is issued whenever lpmos erase has erased a machine.",
 	},
 	"machine check": {spare: []string{"read", "node-link", "tested"}},
 	"task list": {
@@ -44,7 +44,7 @@ var Listings = map[string]listing{
 	"batch list": {
 		spare: []string{"by", "created", "image", "detail"},
 		key:   "id",
-		Empty: "There are no batches yet. lpmos install and lpmos machine erase each start one.",
+		Empty: "There are no batches yet. lpmos install and lpmos erase each start one.",
 	},
 	"lease list": {
 		spare: []string{"node", "until", "detail", "mac"},
@@ -70,7 +70,7 @@ var Listings = map[string]listing{
 	"profile list": {
 		spare: []string{"created-by", "kind", "description"},
 		key:   "name",
-		Empty: "There are no profiles yet. lpmos profile add --help shows how to make one.",
+		Empty: "There are no boot profiles yet. lpmos profile add --help shows how to make one.",
 	},
 	"boot-file list": {
 		spare: []string{"size"},
@@ -109,7 +109,7 @@ var Listings = map[string]listing{
 	"token list": {
 		spare: []string{"created", "id", "user", "expires"},
 		key:   "id",
-		Empty: "There are no API tokens yet. lpmos token create makes one.",
+		Empty: "There are no API tokens yet. lpmos token add makes one.",
 	},
 	"webhook list": {
 		spare: []string{"missed", "waiting", "host"},
@@ -133,7 +133,7 @@ func (v listView) write(w io.Writer, human func(io.Writer)) error {
 	if width == 0 && !asked {
 		return aligned(w, human)
 	}
-	var s sheet
+	s := sheet{atTerminal: width > 0}
 	human(&s)
 	g := s.firstGrid()
 	switch {

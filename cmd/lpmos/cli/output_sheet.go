@@ -6,22 +6,21 @@ import (
 	"io"
 	"slices"
 	"strings"
-
-	"github.com/mattn/go-runewidth"
 )
 
 // sheet collects what a command prints, so that its tables can be arranged before they are written. It is
 // only used at a terminal, or with --columns or --quiet: other output is what scripts have always got.
 type sheet struct {
-	parts []*sheetPart
+	parts      []*sheetPart
+	atTerminal bool
 }
 
 // sheetPart is either a table with a header, or the text between such tables.
 type sheetPart struct {
 	grid *Grid
 	text bytes.Buffer
-	// prose has the sentences that end lines of text and may be wrapped, by the index of the line.
-	prose map[int]string
+	// rows are the indexes of the lines that may be folded. Other text is for copying, such as keys and scripts.
+	rows map[int]bool
 }
 
 // IsArranged reports whether what is written to w is arranged afterwards. A list may then offer more
@@ -29,6 +28,12 @@ type sheetPart struct {
 func IsArranged(w io.Writer) bool {
 	_, arranged := w.(*sheet)
 	return arranged
+}
+
+// ForPerson reports whether what is written to w goes to a terminal. Programs keep the words that they know.
+func ForPerson(w io.Writer) bool {
+	s, arranged := w.(*sheet)
+	return arranged && s.atTerminal
 }
 
 // Header begins a table. The rows that follow belong to it as long as they have as many cells.
@@ -44,24 +49,36 @@ func Header(w io.Writer, names ...any) {
 // Write adds text, which ends the table before it.
 func (s *sheet) Write(b []byte) (int, error) {
 	if len(s.parts) == 0 || s.last().grid != nil {
-		s.parts = append(s.parts, &sheetPart{})
+		s.parts = append(s.parts, &sheetPart{rows: map[int]bool{}})
 	}
 	return s.last().text.Write(b)
 }
 
 func (s *sheet) last() *sheetPart { return s.parts[len(s.parts)-1] }
 
-// addRow reports whether the cells continue a table.
-func (s *sheet) addRow(cells []string) bool {
-	if len(s.parts) == 0 {
-		return false
+// addRow continues a table if the cells fit it, and else adds a line of text.
+func (s *sheet) addRow(cells []string) {
+	if len(s.parts) > 0 {
+		g := s.last().grid
+		if g != nil && len(g.Names) == len(cells) {
+			g.Rows = append(g.Rows, cells)
+			return
+		}
 	}
-	g := s.last().grid
-	if g == nil || len(g.Names) != len(cells) {
-		return false
+	_, _ = fmt.Fprintln(foldedText{s}, strings.Join(cells, "\t"))
+}
+
+// foldedText adds lines to a sheet that are folded once they have been aligned.
+type foldedText struct{ *sheet }
+
+func (f foldedText) Write(b []byte) (int, error) {
+	n, err := f.sheet.Write(b)
+	part := f.last()
+	end := bytes.Count(part.text.Bytes(), []byte("\n"))
+	for i := end - bytes.Count(b, []byte("\n")); i < end; i++ {
+		part.rows[i] = true
 	}
-	g.Rows = append(g.Rows, cells)
-	return true
+	return n, err
 }
 
 // firstGrid returns nil if there is no table.
@@ -90,40 +107,18 @@ func (s *sheet) writeTo(w io.Writer, width int) error {
 	return nil
 }
 
-// writeText aligns the text, and continues each long sentence below its own beginning.
+// writeText aligns the text, and folds its rows.
 func (p *sheetPart) writeText(w io.Writer, width int) error {
-	var text, out strings.Builder
+	var text strings.Builder
 	_ = aligned(&text, func(w io.Writer) { _, _ = p.text.WriteTo(w) }) // writing to memory does not fail
-	for i, line := range strings.SplitAfter(text.String(), "\n") {
-		sentence, isProse := p.prose[i]
-		label := strings.TrimSuffix(line, sentence+"\n")
-		indent := runewidth.StringWidth(label)
-		if !isProse || width-indent < narrowProse {
-			out.WriteString(line)
-			continue
+	lines := strings.Split(text.String(), "\n")
+	for i, line := range lines {
+		if p.rows[i] && width > 0 {
+			lines[i] = fold(line, width)
 		}
-		lines := FillLines(strings.Fields(sentence), width-indent, width-indent)
-		out.WriteString(label + strings.Join(lines, "\n"+strings.Repeat(" ", indent)) + "\n")
 	}
-	_, err := io.WriteString(w, out.String())
+	_, err := io.WriteString(w, strings.Join(lines, "\n"))
 	return err
-}
-
-// ProseRow is a row with a sentence, which a terminal gets wrapped. Other rows are never wrapped, because
-// people copy keys and user data from them.
-func ProseRow(w io.Writer, label, sentence string) {
-	cells := CellTexts([]any{label, sentence})
-	_, _ = fmt.Fprintln(w, strings.Join(cells, "\t"))
-	s, arranged := w.(*sheet)
-	if !arranged {
-		return
-	}
-	part := s.last()
-	if part.prose == nil {
-		part.prose = map[int]string{}
-	}
-	line := bytes.Count(part.text.Bytes(), []byte("\n")) - 1
-	part.prose[line] = cells[1]
 }
 
 // Grid is a table with a header.

@@ -12,8 +12,8 @@ import (
 var firstWords = []struct{ words, hint string }{
 	{"start serve server run daemon init enable", "sudo lpmos setup starts a node as a service; lpmos up runs one in this terminal"},
 	{"stop down shutdown kill disable", "sudo systemctl stop lpmos stops the service; Ctrl-C stops lpmos up"},
-	{"restart", "sudo systemctl restart lpmos restarts the service; lpmos machine power MACHINE cycle restarts a machine"},
-	{"reboot", "lpmos machine power MACHINE cycle restarts a machine"},
+	{"restart", "sudo systemctl restart lpmos restarts the service; for a machine, run lpmos machine power MACHINE restart"},
+	{"reboot", "for a machine, run lpmos machine power MACHINE restart"},
 	{"reload", "sudo systemctl reload lpmos, or SIGHUP, makes a node read its configuration again"},
 	{"log logs journal tail events", "journalctl -u lpmos shows the service's log, lpmos watch MACHINE a machine's boot, and lpmos audit who did what"},
 	{"health healthz ready ping info state stats", "lpmos status shows a running node's health; lpmos doctor checks its host"},
@@ -24,7 +24,7 @@ var firstWords = []struct{ words, hint string }{
 	{"check test validate diagnose debug", "lpmos config check checks the configuration, lpmos doctor this host; lpmos support writes a file for a bug report"},
 	{"cluster join", "lpmos node list shows the cluster; lpmos node token prints the command that adds a node"},
 	{"dashboard ui web open browse", "sudo lpmos login-link prints a link that opens the dashboard"},
-	{"deploy provision reinstall", "lpmos install MACHINE installs a system on a machine"},
+	{"deploy provision", "lpmos install MACHINE installs a system on a machine"},
 	{"get describe view", "the noun comes first, as in lpmos machine list or lpmos machine show MACHINE"},
 	{"auth", "lpmos login signs in, lpmos whoami shows who you are, and lpmos logout signs out"},
 	{"ssh", "lpmos machine show MACHINE has the ssh command of an installed machine; lpmos machine console MACHINE opens its console"},
@@ -34,7 +34,7 @@ var firstWords = []struct{ words, hint string }{
 // laterWords are the same for words that follow a noun.
 var laterWords = []struct{ group, words, hint string }{
 	{"machine", "log logs events", "lpmos watch MACHINE follows its boot, lpmos machine console MACHINE shows its console, and lpmos audit --machine MACHINE who did what"},
-	{"machine", "install provision deploy", "lpmos install MACHINE installs a system on a machine"},
+	{"machine", "provision deploy", "lpmos install MACHINE installs a system on a machine"},
 	{"lab", "down stop destroy", "Ctrl-C in the terminal of lpmos lab up stops the rack"},
 }
 

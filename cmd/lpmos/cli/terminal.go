@@ -36,7 +36,7 @@ func Confirm(cmd *cobra.Command, prompt, what, untouched string, matches func(st
 
 // PromptLine asks for a line. One that is not ended with Enter counts as empty.
 func PromptLine(cmd *cobra.Command, prompt string) (string, error) {
-	_, _ = fmt.Fprint(cmd.ErrOrStderr(), prompt)
+	_, _ = fmt.Fprint(Notes(cmd), prompt)
 	answer, err := ReadLine(cmd.Context(), cmd.InOrStdin())
 	if err != nil {
 		_, _ = fmt.Fprintln(cmd.ErrOrStderr())

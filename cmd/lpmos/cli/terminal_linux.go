@@ -41,7 +41,7 @@ func ReadHidden(cmd *cobra.Command, in *os.File, prompt string) (string, error) 
 	if err := unix.IoctlSetTermios(fd, unix.TCSETS, &hidden); err != nil {
 		return "", fmt.Errorf("turn off echo: %w", err)
 	}
-	_, _ = fmt.Fprint(cmd.ErrOrStderr(), prompt)
+	_, _ = fmt.Fprint(Notes(cmd), prompt)
 	line, err := ReadLine(cmd.Context(), in)
 	_, _ = fmt.Fprintln(cmd.ErrOrStderr()) // the user's newline was not echoed
 	return line, errors.Join(err, cmd.Context().Err(), unix.IoctlSetTermios(fd, unix.TCSETS, before))

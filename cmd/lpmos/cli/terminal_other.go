@@ -32,7 +32,7 @@ func ReadHidden(cmd *cobra.Command, in *os.File, prompt string) (string, error) 
 	if err != nil {
 		return "", fmt.Errorf("turn off echo: %w", err)
 	}
-	_, _ = fmt.Fprint(cmd.ErrOrStderr(), prompt)
+	_, _ = fmt.Fprint(Notes(cmd), prompt)
 	line, err := awaitLine(cmd.Context(), func() (string, error) {
 		typed, err := term.ReadPassword(fd)
 		return string(typed), err

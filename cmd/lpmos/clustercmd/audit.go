@@ -45,7 +45,7 @@ func AuditCommand(node *cli.Node) *cobra.Command {
 				}
 			})
 			if n := len(all); n > 0 && n == filter.Limit && all[n-1].Seq > 1 && !node.JSON {
-				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "hint: --before %d shows older records\n", all[n-1].Seq)
+				_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: --before %d shows older records\n", all[n-1].Seq)
 			}
 			return err
 		})}
@@ -81,7 +81,7 @@ func auditKinds(node *cli.Node) *cobra.Command {
 func auditExport(node *cli.Node) *cobra.Command {
 	var force, stored bool
 	cmd := &cobra.Command{Use: "export FILE", Short: "Write the whole audit to a file, one JSON document per line", Args: cli.Exactly(1, "the file to write, or - for standard output"),
-		Long: "Writes the audit, oldest record first. Each record holds the hash of the previous one. So an export, or just its last " +
+		Long: "Writes the audit log, oldest record first. Each record holds the hash of the previous one. So an export, or just its last " +
 			"hash, proves later that nothing up to that point was changed.",
 		Example: `  lpmos audit export audit.ndjson`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -101,7 +101,7 @@ func auditExport(node *cli.Node) *cobra.Command {
 				return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists; nothing was written", args[0])}, Hint: "give another name, or --force to overwrite it"}
 			}
 			if err != nil {
-				return fmt.Errorf("export the audit: %w", err)
+				return fmt.Errorf("export the audit log: %w", err)
 			}
 			if err := errors.Join(export(cmd.Context(), f), f.Sync(), f.Close()); err != nil {
 				return err
@@ -122,7 +122,7 @@ func auditVerify(node *cli.Node) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := os.Open(args[0])
 			if err != nil {
-				return fmt.Errorf("read the audit: %w", err)
+				return fmt.Errorf("read the audit log: %w", err)
 			}
 			defer func() { _ = f.Close() }()
 			records, err := ReadAudit(f)
@@ -155,7 +155,7 @@ const lastingRecords = "records about people, tokens, policy and protection"
 func warnOfOtherWording(w io.Writer, records []*audit.Record) {
 	for _, r := range records {
 		if now := r.Sentence(); r.What != "" && r.What != now {
-			_, _ = fmt.Fprintf(w, "warning: record %d is worded as %q; this version reads it as %q\n", r.Seq, r.What, now)
+			_, _ = fmt.Fprintf(cli.Folded(w), "warning: record %d is worded as %q; this version reads it as %q\n", r.Seq, r.What, now)
 		}
 	}
 }

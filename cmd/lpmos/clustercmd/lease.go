@@ -54,7 +54,7 @@ func leaseExport(node *cli.Node) *cobra.Command {
 			"  csv      one line per address, with a header\n" +
 			"  dnsmasq  a file for dnsmasq's dhcp-hostsfile: MAC,ADDRESS,NAME\n" +
 			"  isc      host declarations for dhcpd.conf\n\n" +
-			"The formats dnsmasq and isc list the kept, reserved and lent addresses whose MAC is known. A card that is moving to " +
+			"The formats dnsmasq and isc list the kept, reserved and lent addresses whose MAC is known. A NIC that is moving to " +
 			"another address is listed once, with the new one.",
 		Example: `  lpmos lease export --format dnsmasq > hosts.dhcp`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {

@@ -49,7 +49,7 @@ func nodeToken(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if !node.JSON {
-				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "run this on the new node before %s; it works once\n", cli.When(t.ExpiresAt))
+				_, _ = fmt.Fprintf(cli.Notes(cmd), "run this on the new node before %s; it works once\n", cli.When(t.ExpiresAt))
 				warnOfLoopback(cmd.ErrOrStderr(), t.Address)
 			}
 			return nil
@@ -62,7 +62,7 @@ func warnOfLoopback(w io.Writer, address string) {
 	if host != "localhost" && !net.ParseIP(host).IsLoopback() {
 		return
 	}
-	_, _ = fmt.Fprintf(w, "warning: %s is a loopback address, so this command works on no other host\n"+
+	_, _ = fmt.Fprintf(cli.Folded(w), "warning: %s is a loopback address, so this command works on no other host\n"+
 		"hint: set cluster_listen: IP:4747 in this node's configuration (%s), with an\n"+
 		"      address that the new host can reach; restart the node, and run lpmos node token again\n"+
 		"hint: for a trial on this host, give the new node a directory and ports of its own by adding\n"+
@@ -252,7 +252,7 @@ func nodeIntroduce(node *cli.Node) *cobra.Command {
 				return err
 			}
 			return node.Print(cmd.OutOrStdout(), map[string]string{"introduced": args[0]}, func(w io.Writer) {
-				_, _ = fmt.Fprintf(w, "the node at %s now knows where this one is; lpmos node list shows who is still missing\n", args[0])
+				_, _ = fmt.Fprintf(cli.Folded(w), "the node at %s now knows where this one is; lpmos node list shows who is still missing\n", args[0])
 			})
 		})}
 }
@@ -341,7 +341,7 @@ func confirmRemove(cmd *cobra.Command, m types.Member) error {
 	if !cli.IsTerminal(cmd.InOrStdin()) {
 		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was removed")}, Hint: "give --yes"}
 	}
-	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s in %s (%s) will leave the cluster. To return, it has to join again with an empty data directory.\n", m.Name, m.Region, memberRole(m))
+	_, _ = fmt.Fprintf(cli.Notes(cmd), "%s in %s (%s) will leave the cluster. To return, it has to join again with an empty data directory.\n", m.Name, m.Region, memberRole(m))
 	prompt := fmt.Sprintf("Type its name to remove it (%s): ", m.Name)
 	return cli.Confirm(cmd, prompt, "name", "nothing was removed", func(answer string) bool { return answer == m.Name })
 }

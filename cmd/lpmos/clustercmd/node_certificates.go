@@ -83,7 +83,7 @@ func nodeRenew(node *cli.Node) *cobra.Command {
 				return err
 			}
 			return node.Print(cmd.OutOrStdout(), nodeCertificate{ID: m.ID, Name: m.Name, ExpiresAt: r.ExpiresAt}, func(w io.Writer) {
-				_, _ = fmt.Fprintf(w, "renewed the certificate of %s; it expires %s\n", m.Name, cli.When(r.ExpiresAt))
+				_, _ = fmt.Fprintf(cli.Folded(w), "renewed the certificate of %s; it expires %s\n", m.Name, cli.When(r.ExpiresAt))
 			})
 		})}
 }

@@ -121,7 +121,11 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	if len(s.Interfaces) == 0 {
 		cli.Row(w, "network", "none configured (use --interface)")
 	}
-	cli.Row(w, "machines", Counts(s.Stats.Machines))
+	machines, needs := Counts(s.Stats.Machines), "needs you"
+	if cli.ForPerson(w) {
+		machines, needs = phaseCounts(s.Stats.Machines), "needs attention"
+	}
+	cli.Row(w, "machines", machines)
 	for _, m := range s.Degraded[:min(len(s.Degraded), shownDegraded)] {
 		cli.Row(w, "DEGRADED", m.Name+": "+m.Storage.Text)
 	}
@@ -134,7 +138,7 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	if s.Audit != nil && s.Audit.Dropped > 0 {
 		cli.Row(w, "audit", fmt.Sprintf("old records were dropped (%d); it is complete since %s; lpmos audit export saves the rest", s.Audit.Dropped, cli.When(s.Audit.CompleteSince)))
 	}
-	cli.Row(w, "needs you", needsYou)
+	cli.Row(w, needs, needsYou)
 }
 
 // networkLine describes a served network in one line.
@@ -144,6 +148,14 @@ func networkLine(i types.Interface) string {
 		where = i.BehindRelays + " behind relays"
 	}
 	return cli.JoinWords(i.Name, i.Mode, where, i.Range)
+}
+
+func phaseCounts(phases map[types.Phase]int) string {
+	words := map[string]int{}
+	for phase, n := range phases {
+		words[cli.PhaseWord(phase)] = n
+	}
+	return Counts(words)
 }
 
 // Counts lists the counts that are not zero.

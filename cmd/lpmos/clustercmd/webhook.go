@@ -76,10 +76,10 @@ func webhookAdd(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if hook.Problem != "" {
-				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: nothing will be sent to %s: %s\n", hook.Host, hook.Problem)
+				_, _ = fmt.Fprintf(cli.Notes(cmd), "warning: nothing will be sent to %s: %s\n", hook.Host, hook.Problem)
 			}
 			return node.Print(cmd.OutOrStdout(), hook, func(w io.Writer) {
-				_, _ = fmt.Fprintf(w, "%s\nThis secret verifies their signatures, and is not shown again:\n%s\n", whatIsSent(hook), hook.Secret)
+				_, _ = fmt.Fprintf(cli.Folded(w), "%s\nThis secret verifies their signatures, and is not shown again:\n%s\n", whatIsSent(hook), hook.Secret)
 			})
 		})}
 	cmd.Flags().StringSliceVar(&given, "events", nil, eventsUsage)
@@ -157,7 +157,7 @@ func webhookEvents(node *cli.Node) *cobra.Command {
 					cli.Row(w, group.Name, group.Text)
 				}
 				_, _ = fmt.Fprintf(w, "\nTypes of changes:\n  %s\n", strings.Join(events.Types, "\n  "))
-				_, _ = fmt.Fprintln(w, "\nOne kind of audit record is audit:KIND; lpmos audit kinds lists them.")
+				_, _ = fmt.Fprintln(cli.Folded(w), "\nOne kind of audit record is audit:KIND; lpmos audit kinds lists them.")
 			})
 		})}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/consensus/fleet/wwn"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -28,11 +29,11 @@ func (a *ApprovalFlags) Add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&a.PlanHash, "plan-hash", "", "approve only the plan with this hash")
 	f.StringVar(&a.serial, "expect-serial", "", "serial number, WWN or path of the disk that may be erased; of several, with commas between them")
-	f.StringVar(&a.Notes, "notes", "", "note to store with the approval")
+	f.StringVar(&a.Notes, "note", "", "note to store with the approval")
 	f.BoolVar(&a.Yes, "yes", false, "do not ask for confirmation")
 	f.BoolVar(&a.OverCap, "over-cap", false, "as an admin, lift the policy's cap for this approval only")
 	ConfirmFlag(cmd, ShutDownMachines)
-	f.BoolVar(&a.ShowOnly, "plan", false, "show the plan and change nothing")
+	f.BoolVar(&a.ShowOnly, "dry-run", false, "show the plan and change nothing")
 }
 
 // Check makes sure that the user knows which disk is erased, by flags or at the terminal. The node
@@ -75,6 +76,18 @@ func (a *ApprovalFlags) Check(cmd *cobra.Command, plan *wire.Plan, hash, howToSh
 	return cli.Confirm(cmd, prompt, "number of disks", "nothing was approved", func(answer string) bool { return answer == strconv.Itoa(n) })
 }
 
+// Confirmation returns the flags that approve a plan and its change of power without a question. hash is empty if
+// nothing is erased.
+func Confirmation(hash string, change fleet.PowerChange) (flags []string) {
+	if hash != "" {
+		flags = append(flags, "--yes", "--plan-hash", hash)
+	}
+	if change == fleet.ChangeRestart {
+		flags = append(flags, "--confirm", "1")
+	}
+	return flags
+}
+
 // disksToName returns the disks whose serials are asked for. If that leaves some out, all are counted too.
 func disksToName(plan *wire.Plan) []wire.PlanDisk {
 	disks := plan.Disks()
@@ -107,7 +120,7 @@ func areDisks(disks []wire.PlanDisk, typed string) bool {
 func ShowPlan(w io.Writer, p *wire.Plan, hash string) {
 	if p.Erasure != nil {
 		for _, sentence := range p.Erasure.NotReached {
-			cli.ProseRow(w, "NOT REACHED", sentence)
+			cli.Row(w, "NOT REACHED", sentence)
 		}
 	}
 	layout := view.LayoutOfPlan(p)
@@ -144,13 +157,13 @@ func ShowPlan(w io.Writer, p *wire.Plan, hash string) {
 	}
 	fastBoot, notes := finding.FastBootNote(p)
 	for _, note := range notes {
-		cli.ProseRow(w, noteLabel, note)
+		cli.Row(w, noteLabel, note)
 	}
 	if fastBoot != "" {
-		cli.ProseRow(w, "BOOT", fastBoot)
+		cli.Row(w, "BOOT", fastBoot)
 	}
 	for _, warning := range p.Warnings {
-		cli.ProseRow(w, "note", warning)
+		cli.Row(w, "note", warning)
 	}
 	cli.Row(w, "plan", hash)
 }

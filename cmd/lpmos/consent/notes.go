@@ -34,7 +34,7 @@ func (s *SharedNotes) Show(w io.Writer, warnings []string) {
 	}
 	s.showRows(w)
 	for _, warning := range warnings {
-		cli.ProseRow(w, "WARNING", warning)
+		cli.Row(w, "WARNING", warning)
 	}
 }
 
@@ -48,6 +48,6 @@ func (s *SharedNotes) ShowFirst(w io.Writer) {
 
 func (s *SharedNotes) showRows(w io.Writer) {
 	for _, n := range s.Order {
-		cli.ProseRow(w, n.Kind, strings.Join(s.Machines[n], ", ")+": "+n.Text)
+		cli.Row(w, n.Kind, strings.Join(s.Machines[n], ", ")+": "+n.Text)
 	}
 }

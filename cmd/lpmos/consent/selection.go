@@ -26,8 +26,8 @@ const FilterHelp = `A filter is a list of terms, all of which have to match:
   disk:S4EV     a field contains this text
   web           this text appears anywhere
   -rack=r7      the term does not match
-  state=failed  also expected, discovered, waiting, installing, installed and more
-  is:protected  also is:stalled, is:unseen, is:degraded, is:out-of-service and needs:you
+  state=failed  also declared, discovered, waiting, installing, installed, degraded and more
+  is:protected  also is:stalled, is:unseen, is:out-of-service and needs:attention
   is:free       also is:held, is:returning, pool=lab and holder=anna
   power=off     also power=on and power=unknown
   memory>128G   also cores>=32, disks=4, nvme=2x960G, links=2x25G, health:bad, switch=leaf-7`

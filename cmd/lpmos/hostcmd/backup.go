@@ -61,7 +61,7 @@ func warnUnconfirmed(cmd *cobra.Command, c *client.Client) {
 	if v, err := c.Cluster(cmd.Context()); err == nil && v.Problem != "" {
 		why = v.Problem
 	}
-	_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "warning: the backup holds only what this node has.", why)
+	_, _ = fmt.Fprintln(cli.Notes(cmd), "warning: the backup holds only what this node has.", why)
 }
 
 func ShowBackup(w io.Writer, info backup.Info) {

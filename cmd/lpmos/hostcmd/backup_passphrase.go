@@ -40,7 +40,7 @@ func (p *PassphraseFlag) Choose(cmd *cobra.Command) (backup.Passphrase, error) {
 		}
 		if err == nil && cli.Marked(string(chosen)) {
 			// Keep the mark: existing backups made with this file need it.
-			fmt.Fprintf(cmd.ErrOrStderr(), "hint: %s begins with a byte-order mark, which becomes part of the passphrase, so typing it will not work\n", file)
+			_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: %s begins with a byte-order mark, which becomes part of the passphrase, so typing it will not work\n", file)
 		}
 		return chosen, err
 	}

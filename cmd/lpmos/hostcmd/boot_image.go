@@ -40,7 +40,7 @@ func BootImageCommand(node *cli.Node) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "Saved in %s. If the node is running, restart it.\n", bootImageIn(dir))
+		_, _ = fmt.Fprintf(cli.Notes(cmd), "Saved in %s. If the node is running, restart it.\n", bootImageIn(dir))
 		return show(cmd, nil)
 	}
 	cmd.AddCommand(bootImageExport(node, &dir),
@@ -77,7 +77,7 @@ func bootImageBuild(dataDir *string, stored func(*cobra.Command, error) error) *
 }
 
 func linesTo(w io.Writer) func(string, ...any) {
-	return func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
+	return func(format string, args ...any) { _, _ = fmt.Fprintf(cli.Folded(w), format+"\n", args...) }
 }
 
 func importBootImage(dataDir, file string) error {

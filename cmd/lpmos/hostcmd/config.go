@@ -56,7 +56,7 @@ func configCheck(node *cli.Node) *cobra.Command {
 			return misfit
 		}
 		if misfit != nil {
-			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", misfit)
+			_, _ = fmt.Fprintln(cli.Notes(cmd), "warning:", misfit)
 			verdict += ", but a node would not start with it on this host"
 		}
 		return node.Print(cmd.OutOrStdout(), map[string]bool{"valid": true, "fits_host": misfit == nil}, func(w io.Writer) { _, _ = fmt.Fprintln(w, verdict) })

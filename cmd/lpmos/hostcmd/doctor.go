@@ -35,7 +35,7 @@ func DoctorCommand(node *cli.Node) *cobra.Command {
 			"  # Check an interface before a node serves it\n" +
 			"  sudo lpmos doctor --interface eth1,mode=proxy",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			p := doctor.Printer{Out: cmd.OutOrStdout(), Colour: cli.Colourful(cmd.OutOrStdout())}
+			p := doctor.Printer{Out: cli.Folded(cmd.OutOrStdout()), Colour: cli.Colourful(cmd.OutOrStdout())}
 			onResult := p.Line
 			if node.JSON {
 				onResult = nil

@@ -45,7 +45,7 @@ func RecoverCommand(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), map[string]any{"node_id": id, "index": index}, func(w io.Writer) {
 				cli.Row(w, "recovered", "node "+id+" is a cluster of its own, at entry "+fmt.Sprint(index))
-				cli.Row(w, "next", "lpmos up --data-dir "+r.DataDir+"; then lpmos token create for each program, and lpmos node token for each other node")
+				cli.Row(w, "next", "lpmos up --data-dir "+r.DataDir+"; then lpmos token add for each program, and lpmos node token for each other node")
 			})
 		}}
 	cmd.Flags().StringVar(&r.DataDir, "data-dir", "", "`DIR` of the surviving node")

@@ -66,9 +66,9 @@ func RestoreCommand(node *cli.Node) *cobra.Command {
 
 // showEnded lists what does not survive a restore or a recovery; see fleet.RaiseEpoch.
 func showEnded(w io.Writer, newIdentity bool) {
-	cli.Row(w, "cancelled", "every unused approval and every pending boot into a profile")
+	cli.Row(w, "cancelled", "every unused approval and every pending boot into a boot profile")
 	cli.Row(w, "sessions", "all end: sign in again, or run lpmos login-link")
-	cli.Row(w, "API tokens", "all end: give monitoring and scripts new ones with lpmos token create")
+	cli.Row(w, "API tokens", "all end: give monitoring and scripts new ones with lpmos token add")
 	if newIdentity {
 		cli.Row(w, "join tokens", "all end")
 	} else {

@@ -88,6 +88,6 @@ func saveReport(n *cli.Node, out io.Writer, r *support.Report, file string) erro
 		for _, section := range slices.Sorted(maps.Keys(r.Missing)) {
 			cli.Row(w, "missing", section+": "+r.Missing[section])
 		}
-		_, _ = fmt.Fprintln(w, "\nIt shows host names, addresses and serial numbers. Read it before you pass it on.")
+		_, _ = fmt.Fprintln(cli.Folded(w), "\nIt shows host names, addresses and serial numbers. Read it before you pass it on.")
 	})
 }

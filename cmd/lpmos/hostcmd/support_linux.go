@@ -27,7 +27,7 @@ func hostCollector(cmd *cobra.Command) func(*support.Report) {
 func collectHere(cmd *cobra.Command, r *support.Report, h *doctor.Host) {
 	ctx := cmd.Context()
 	if cli.IsTerminal(cmd.ErrOrStderr()) {
-		_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "Checking this host and its networks …")
+		_, _ = fmt.Fprintln(cli.Notes(cmd), "Checking this host and its networks …")
 	}
 	kernel, err := os.ReadFile("/proc/sys/kernel/osrelease")
 	r.Add("host", map[string]any{"kernel": strings.TrimSpace(string(kernel)), "arch": runtime.GOARCH, "cpus": runtime.NumCPU(), "uid": os.Geteuid()}, err)

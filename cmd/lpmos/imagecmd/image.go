@@ -32,7 +32,7 @@ func ImageCommand(node *cli.Node) *cobra.Command {
 		}
 		for _, i := range all {
 			if i.Copies != nil && i.Copies.Problem != "" {
-				_, _ = fmt.Fprintln(w, "PROBLEM:", i.Copies.Problem)
+				_, _ = fmt.Fprintln(cli.Folded(w), "PROBLEM:", i.Copies.Problem)
 			}
 		}
 	})

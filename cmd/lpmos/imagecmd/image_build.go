@@ -39,14 +39,14 @@ func ImageBuild(node *cli.Node) *cobra.Command {
 			}
 			start := time.Now()
 			err := osimage.Build(cmd.Context(), args[0], sector, out, func(format string, a ...any) {
-				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%6.1fs  %s\n", time.Since(start).Seconds(), fmt.Sprintf(format, a...))
+				_, _ = fmt.Fprintf(cli.Notes(cmd), "%6.1fs  %s\n", time.Since(start).Seconds(), fmt.Sprintf(format, a...))
 			})
 			if err != nil {
 				return err
 			}
 			return node.Print(cmd.OutOrStdout(), map[string]string{"file": out}, func(w io.Writer) { _, _ = fmt.Fprintln(w, out) })
 		}}
-	cmd.Flags().StringVar(&out, "out", "", "`file` to write (NAME.raw if not given)")
+	cmd.Flags().StringVarP(&out, "output", "o", "", "`file` to write (NAME.raw if not given)")
 	cmd.Flags().IntVar(&sector, "sector", 512, "sector size of the target disks in `bytes`: 512, or 4096, which only UEFI can boot")
 	return cmd
 }

@@ -35,12 +35,12 @@ func sayCopies(w io.Writer, img types.Image) {
 	complete := strings.Join(c.Complete, ", ")
 	switch {
 	case len(c.Incomplete) > 0:
-		fmt.Fprintf(w, "only on %s so far, and being copied to %s; keep the file until lpmos image list shows a second copy\n", complete, strings.Join(c.Incomplete, ", "))
+		_, _ = fmt.Fprintf(cli.Folded(w), "only on %s so far, and being copied to %s; keep the file until lpmos image list shows a second copy\n", complete, strings.Join(c.Incomplete, ", "))
 	case len(c.Complete)+len(c.Silent) > 1:
-		fmt.Fprintf(w, "complete on %s\n", complete)
+		_, _ = fmt.Fprintf(cli.Folded(w), "complete on %s\n", complete)
 	}
 	for _, name := range c.Silent {
-		fmt.Fprintf(w, "%s is silent and gets its copy when it is back\n", name)
+		_, _ = fmt.Fprintf(cli.Folded(w), "%s is silent and gets its copy when it is back\n", name)
 	}
 }
 

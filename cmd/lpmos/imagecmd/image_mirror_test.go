@@ -21,7 +21,7 @@ func TestAnImageSaysWhetherItTakesAMirror(t *testing.T) {
 		{&ready, "at /var (grows to the end of the disk)"},
 		{&wire.ImageFacts{NoMirror: "it has no mdadm"}, "not ready: it has no mdadm"},
 		{&wire.ImageFacts{Config: wire.ConfigCoreOS, NoMirror: "x"}, "the system makes it"},
-		{&wire.ImageFacts{Config: wire.ConfigTalos, NoMirror: "x"}, "with a profile"},
+		{&wire.ImageFacts{Config: wire.ConfigTalos, NoMirror: "x"}, "with a boot profile"},
 	} {
 		image := view.Image(&fleet.Image{Facts: c.facts}, 0)
 		var shown strings.Builder

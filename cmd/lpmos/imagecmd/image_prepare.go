@@ -32,11 +32,11 @@ type preparing struct {
 
 func ImagePrepare(node *cli.Node) *cobra.Command {
 	var p preparing
-	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Make an image ready for servers, a mirror or data disks", Args: cli.Exactly(1, "an image's name, or a file and --out"),
+	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Make an image ready for servers, a mirror or data disks", Args: cli.Exactly(1, "an image's name, or a file and --output"),
 		Long: "Adds to an image what it needs to run on a server, to start from a mirror of two disks, or to use\n" +
 			"data disks. This works for the Debian and the Red Hat family, and except for the mirror also for SUSE.\n" +
 			"The result can still be installed on one plain disk.\n\n" +
-			"A copy of the image is prepared on this host, and then imported under the same name. With --out, a\n" +
+			"A copy of the image is prepared on this host, and then imported under the same name. With --output, a\n" +
 			"file is prepared and no node is needed.\n\n" +
 			"You have to be root, on a host that has loop devices, is of the image's architecture and can reach\n" +
 			"its package sources. The image's own programs run as root on this host, so prepare only images that\n" +
@@ -47,7 +47,7 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 			"  # Keep the original, and prepare for data disks and a separate /var too\n" +
 			"  sudo lpmos image prepare alma-9 --mirror --data --var --as alma-9-storage\n" +
 			"  # From one file to another\n" +
-			"  sudo lpmos image prepare noble.img --mirror --out noble-ready.raw",
+			"  sudo lpmos image prepare noble.img --mirror --output noble-ready.raw",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := p.readFlags()
 			if err != nil {
@@ -56,7 +56,7 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 			start := time.Now()
 			p.Log = func(format string, a ...any) {
 				if !node.JSON {
-					_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%6.1fs  %s\n", time.Since(start).Seconds(), fmt.Sprintf(format, a...))
+					_, _ = fmt.Fprintf(cli.Notes(cmd), "%6.1fs  %s\n", time.Since(start).Seconds(), fmt.Sprintf(format, a...))
 				}
 			}
 			if p.out == "" {
@@ -76,7 +76,7 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 	f.BoolVar(&p.Var, "var", false, "make /var a partition of its own, which grows at the install in place of the root")
 	f.StringVar(&p.rootSize, "root-size", "", "with --var: the `size` of the root (default 16GB)")
 	f.StringVar(&p.as, "as", "", "import the result under this `name`, and keep the original")
-	f.StringVar(&p.out, "out", "", "prepare a file, and write the raw disk to this new `file`")
+	f.StringVarP(&p.out, "output", "o", "", "prepare a file, and write the raw disk to this new `file`")
 	f.StringVar(&p.sources, "sources", "", "take packages from the sources in this `file` (a sources.list or a .repo file) instead of the image's")
 	return cmd
 }
@@ -86,7 +86,7 @@ func (p *preparing) readFlags() error {
 	case !p.Mirror && !p.Data && !p.Var && !p.ForMetal && len(p.Packages) == 0:
 		return &cli.UsageError{Err: errors.New("say what to prepare the image for: --for-metal, --package, --mirror, --data or --var")}
 	case p.out != "" && p.as != "":
-		return &cli.UsageError{Err: errors.New("give --as for an image of the cluster or --out for a file, not both")}
+		return &cli.UsageError{Err: errors.New("give --as for an image of the cluster or --output for a file, not both")}
 	case p.as != "" && !plain.ValidName(p.as):
 		return &cli.UsageError{Err: fmt.Errorf("--as %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.as)}
 	case p.rootSize != "" && !p.Var:
@@ -120,7 +120,7 @@ func (p *preparing) readFlags() error {
 
 func (p *preparing) byName(cmd *cobra.Command, node *cli.Node, args []string) error {
 	if !plain.ValidName(args[0]) {
-		return &cli.UsageError{Err: fmt.Errorf("%q is not the name of an image; to prepare a file, give --out too", args[0])}
+		return &cli.UsageError{Err: fmt.Errorf("%q is not the name of an image; to prepare a file, give --output too", args[0])}
 	}
 	return node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		img, err := p.stored(cmd.Context(), c, args[0])
@@ -142,7 +142,7 @@ func (p *preparing) byName(cmd *cobra.Command, node *cli.Node, args []string) er
 func (p *preparing) file(ctx context.Context, name string) error {
 	_, err := os.Lstat(p.out)
 	if err == nil {
-		return &cli.ConflictError{Err: fmt.Errorf("%s exists; remove it, or give another --out", p.out)}
+		return &cli.ConflictError{Err: fmt.Errorf("%s exists; remove it, or give another --output", p.out)}
 	}
 	f, err := OpenImage(name)
 	if err != nil {

@@ -26,7 +26,7 @@ func (p *preparing) stored(ctx context.Context, c *client.Client, name string) (
 	if err != nil {
 		_, noFile := os.Stat(name)
 		if noFile == nil {
-			err = &cli.Hinted{Err: err, Hint: "to prepare the file of that name, give --out too"}
+			err = &cli.Hinted{Err: err, Hint: "to prepare the file of that name, give --output too"}
 		}
 		return types.Image{}, err
 	}

@@ -24,10 +24,10 @@ import (
 )
 
 func ProfileCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "profile", Short: "Keep installers and tools that a machine can boot in place of its disk",
-		Long: "A profile is something that a machine can boot from the network in place of its disk, such as a\n" +
+	cmd := &cobra.Command{Use: "profile", Short: "Keep boot profiles: installers and tools that boot in place of a disk",
+		Long: "A boot profile is something that a machine can boot from the network in place of its disk, such as a\n" +
 			"distribution's own installer or a memory test. lpmos machine boot has a machine boot one."}
-	list := cli.ListCommand(node, "List profiles", (*client.Client).Profiles, func(w io.Writer, all []types.Profile) {
+	list := cli.ListCommand(node, "List boot profiles", (*client.Client).Profiles, func(w io.Writer, all []types.Profile) {
 		cli.Header(w, "NAME", "KIND", "ERASES", "CREATED BY", "DESCRIPTION")
 		for _, p := range all {
 			by := p.By
@@ -37,7 +37,7 @@ func ProfileCommand(node *cli.Node) *cobra.Command {
 			cli.Row(w, p.Name, p.Kind, cli.YesOrNo(p.Erases), by, p.Text)
 		}
 	})
-	show := &cobra.Command{Use: "show PROFILE", Short: "Show one profile with its templates", Args: cli.Exactly(1, "a profile's name"),
+	show := &cobra.Command{Use: "show PROFILE", Short: "Show one boot profile with its templates", Args: cli.Exactly(1, "a boot profile's name"),
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			p, err := c.Profile(cmd.Context(), args[0])
 			if err != nil {
@@ -45,7 +45,7 @@ func ProfileCommand(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showProfile(w, p) })
 		})}
-	remove := &cobra.Command{Use: "remove PROFILE", Short: "Remove a profile that no machine is waiting to boot", Args: cli.Exactly(1, "a profile's name"),
+	remove := &cobra.Command{Use: "remove PROFILE", Short: "Remove a boot profile that no machine is waiting to boot", Args: cli.Exactly(1, "a boot profile's name"),
 		Example: "  lpmos profile remove ubuntu",
 		RunE:    node.Act("removed", (*client.Client).DeleteProfile)}
 	cmd.AddCommand(list, show, profileAdd(node), remove)
@@ -71,7 +71,7 @@ func showProfile(w io.Writer, p types.Profile) {
 		file("initrd", &p.Initrds[i])
 	}
 	if p.Args != "" {
-		cli.Row(w, "args", p.Args)
+		cli.VerbatimRows(w, "args", p.Args)
 	}
 	file("bios", p.BIOS)
 	file("uefi", p.UEFI)
@@ -111,8 +111,8 @@ func profileAdd(node *cli.Node) *cobra.Command {
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
 		fmt.Fprintf(&known, "  {{%s}}%s%s\n", name, strings.Repeat(" ", 12-len(name)), vars[name])
 	}
-	cmd := &cobra.Command{Use: "add NAME", Short: "Create a profile from an installer ISO, a kernel, an iPXE script or a program",
-		Long: "Creates a profile from one of these:\n\n" +
+	cmd := &cobra.Command{Use: "add NAME", Short: "Create a boot profile from an installer ISO, a kernel, an iPXE script or a program",
+		Long: "Creates a boot profile from one of these:\n\n" +
 			"  --from-iso      the installer of Ubuntu Server, Debian, Fedora and the Red Hat family, Proxmox VE or openSUSE\n" +
 			"  --from-debian   Debian's installer packages\n" +
 			"  --kernel        a kernel, with --initrd and --args\n" +
@@ -245,7 +245,7 @@ func (f *profileFiles) check(w types.ProfileRequest) error {
 		p.Files = append(p.Files, *file(path))
 	}
 	if err := fleet.CheckProfile(p); err != nil {
-		return &cli.Hinted{Err: &cli.UsageError{Err: err}, Hint: "lpmos profile add --help lists the parts of a profile and the template variables"}
+		return &cli.Hinted{Err: &cli.UsageError{Err: err}, Hint: "lpmos profile add --help lists the parts of a boot profile and the template variables"}
 	}
 	return nil
 }
@@ -273,7 +273,7 @@ func packageCache(cmd *cobra.Command) (debian.Cache, error) {
 		return debian.Cache{}, fmt.Errorf("find the package cache: %w", err)
 	}
 	return debian.Cache{Dir: filepath.Join(cache, "lpmos", "packages"), Log: func(format string, a ...any) {
-		fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", a...)
+		_, _ = fmt.Fprintf(cli.Notes(cmd), format+"\n", a...)
 	}}, nil
 }
 

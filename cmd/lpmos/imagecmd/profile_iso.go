@@ -30,7 +30,7 @@ func (f *profileFiles) iso(cmd *cobra.Command, w *types.ProfileRequest, own []fl
 	case errors.Is(err, iso9660.ErrNotISO):
 		return nil, &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s: %w", f.fromISO, err)}, Hint: "use lpmos image import for disk images, and --kernel for kernels"}
 	case err != nil:
-		return nil, &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s: %w", f.fromISO, err)}, Hint: "lpmos profile add --help lists the other sources of a profile"}
+		return nil, &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s: %w", f.fromISO, err)}, Hint: "lpmos profile add --help lists the other sources of a boot profile"}
 	}
 	keys, err := f.keys()
 	if err != nil {
@@ -45,7 +45,7 @@ func (f *profileFiles) iso(cmd *cobra.Command, w *types.ProfileRequest, own []fl
 		return nil, &cli.UsageError{Err: err}
 	}
 	if f.rootPassword == "" && len(keys) == 0 && len(own) == 0 {
-		fmt.Fprintln(cmd.ErrOrStderr(), "note: nobody can log in to the installed system unless you give --ssh-keys or --root-password")
+		_, _ = fmt.Fprintln(cli.Notes(cmd), "note: nobody can log in to the installed system unless you give --ssh-keys or --root-password")
 	}
 	for _, a := range answers {
 		w.Answers = append(w.Answers, fleet.AnswerFile(a))

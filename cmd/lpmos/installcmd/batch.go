@@ -19,12 +19,14 @@ import (
 
 const batchExitHelp = "The exit code is 6 if a person still has to approve. Otherwise it is 1 if a machine was left out or did not come up."
 
-const currentBatchHelp = "BATCH is an id or its beginning. Without it, the open batch is meant, or the latest if none is open."
+const currentBatchHelp = "BATCH is an id, its beginning, or a machine of the batch. Without it, the open batch is meant, or the latest if none is open."
 
 func BatchCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "batch", Short: "Follow, approve or cancel the installs and erases that were started together",
-		Long: "A batch is the tasks that one lpmos install or lpmos machine erase has started, one for each\n" +
-			"machine. These commands follow, approve, pause, reject or cancel them together."}
+	cmd := &cobra.Command{Use: "batch", Short: "Show, approve or cancel the installs and erases that were started together",
+		Long: "A batch is the tasks that one lpmos install or lpmos erase has started, one for each\n" +
+			"machine. These commands show, approve, pause, reject or cancel them together, and lpmos watch follows them.\n\n" +
+			"Where a command asks for BATCH, give its id, the beginning of that id, or a machine. A machine stands for the whole batch " +
+			"of its open or latest task."}
 	list := cli.ListCommand(node, "List batches, newest first", (*client.Client).Batches, func(w io.Writer, all []types.Batch) {
 		cli.Header(w, "ID", "STATE", "IMAGE", "BY", "CREATED", "DETAIL")
 		for _, b := range all {
@@ -42,18 +44,23 @@ func BatchCommand(node *cli.Node) *cobra.Command {
 			currentBatchHelp,
 		Example: `  lpmos batch watch
   lpmos batch watch b-01kd3v7q8w`,
-		RunE: withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
-			b, err := awaitBatch(cmd, c, b, func(types.Batch) bool { return false })
-			if err != nil {
-				return err
-			}
-			return reportBatch(cmd, node, b, nil)
-		})}
+		RunE: WatchBatch(node)}
 	cmd.AddCommand(list, show, batchApprove(node), batchReject(node), batchPause(node), batchResume(node), batchCancel(node), watch)
 	return cmd
 }
 
-// withBatch is with for a command whose argument is a batch's id. If the command can do without one, it gets
+// WatchBatch follows the batch that the argument names, or else the current one.
+func WatchBatch(node *cli.Node) func(*cobra.Command, []string) error {
+	return withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
+		b, err := awaitBatch(cmd, c, b, func(types.Batch) bool { return false })
+		if err != nil {
+			return err
+		}
+		return reportBatch(cmd, node, b, nil)
+	})
+}
+
+// withBatch is with for a command whose argument names a batch. If the command can do without one, it gets
 // the current batch.
 func withBatch(n *cli.Node, f func(*cobra.Command, *client.Client, types.Batch) error) func(*cobra.Command, []string) error {
 	return n.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -62,7 +69,7 @@ func withBatch(n *cli.Node, f func(*cobra.Command, *client.Client, types.Batch) 
 		if len(args) == 0 {
 			b, err = cli.CurrentBatch(cmd, c)
 		} else {
-			b, err = cli.FindBatch(cmd.Context(), c, args[0])
+			b, err = cli.FindBatch(cmd, c, args[0])
 		}
 		if err != nil {
 			return err
@@ -73,7 +80,7 @@ func withBatch(n *cli.Node, f func(*cobra.Command, *client.Client, types.Batch) 
 
 func batchApprove(node *cli.Node) *cobra.Command {
 	var flags reviewFlags
-	cmd := &cobra.Command{Use: "approve BATCH", Short: "Review and approve the plans that wait in a batch", Args: cli.Exactly(1, "a batch's id"),
+	cmd := &cobra.Command{Use: "approve BATCH", Short: "Review and approve the plans that wait in a batch", Args: cli.Exactly(1, "a batch's id, or one of its machines"),
 		Long: "Shows the plans that wait in a batch, and asks for the number of disks. A plan waits if it needs a second person, if it " +
 			"has changed, or if its machine netbooted after the first review.\n\n" +
 			batchExitHelp,
@@ -100,7 +107,7 @@ func batchApprove(node *cli.Node) *cobra.Command {
 }
 
 func batchReject(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "reject BATCH", Short: "Reject the plans that wait in a batch; what is approved goes on", Args: cli.Exactly(1, "a batch's id"),
+	return &cobra.Command{Use: "reject BATCH", Short: "Reject the plans that wait in a batch; what is approved goes on", Args: cli.Exactly(1, "a batch's id, or one of its machines"),
 		Example: `  lpmos batch reject b-01kd3v7q8w`,
 		RunE: withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
 			b, err := c.RejectBatch(cmd.Context(), b.ID)
@@ -112,7 +119,7 @@ func batchReject(node *cli.Node) *cobra.Command {
 }
 
 func batchCancel(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "cancel BATCH", Short: "Cancel a batch's open tasks; running ones leave their disks half written or half erased", Args: cli.Exactly(1, "a batch's id"),
+	cmd := &cobra.Command{Use: "cancel BATCH", Short: "Cancel a batch's open tasks; running ones leave their disks half written or half erased", Args: cli.Exactly(1, "a batch's id, or one of its machines"),
 		Example: `  lpmos batch cancel b-01kd3v7q8w`,
 		RunE: withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
 			open := itemsIn(b, "waiting", "running")
@@ -210,15 +217,15 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 	case b.Roll != nil && b.Roll.Paused:
 		return pausedError(cmd, b)
 	case b.Waiting > 0 && !slices.Contains(b.Actions, "approve"):
-		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "hint: netboot %s, then run lpmos batch approve %s\n", plain.Count(b.Waiting, "waiting machine"), b.ID)
+		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: netboot %s, then run lpmos batch approve %s\n", plain.Count(b.Waiting, "waiting machine"), b.ID)
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	case b.Waiting > 0:
-		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "hint: an approval is still needed for %s: lpmos batch approve %s\n", plain.Count(b.Waiting, "machine"), b.ID)
+		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: an approval is still needed for %s: lpmos batch approve %s\n", plain.Count(b.Waiting, "machine"), b.ID)
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	case b.State != "done":
-		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "hint: lpmos batch watch %s shows its progress\n", b.ID)
+		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: lpmos watch %s shows its progress\n", b.ID)
 	case b.Erased > 0 && b.Erase != wire.EraseQuick:
-		_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "hint:", certificateHint(b))
+		_, _ = fmt.Fprintln(cli.Notes(cmd), "hint:", certificateHint(b))
 	}
 	if len(bad) > 0 && b.Erase != "" {
 		return fmt.Errorf("%d of %s could not be erased; lpmos task show says what is left on each disk", len(bad), plain.Count(b.Total, "machine"))

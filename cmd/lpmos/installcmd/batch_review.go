@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -130,6 +131,16 @@ func (ch choice) confirm(cmd *cobra.Command, c *client.Client) error {
 	return consent.ConfirmThroughBMCs(cmd, c, n, ch.action(), ch.unverified, ch.Confirm)
 }
 
+// confirmation returns the flag that confirm takes. There is none if the real run waits for machines whose disks
+// nobody has seen yet.
+func (ch choice) confirmation(cmd *cobra.Command) []string {
+	unseen := slices.ContainsFunc(ch.Plans, func(p types.ApprovedPlan) bool { return p.PlanHash == "" })
+	if unseen && cmd.Flags().Changed("wait-for-machines") {
+		return nil
+	}
+	return []string{"--confirm", strconv.Itoa(ch.Confirm + ch.unplanned)}
+}
+
 // action says what approving does, as in "erase 40 disks".
 func (ch choice) action() string {
 	text := "erase " + plain.Count(ch.Confirm, "disk")
@@ -161,8 +172,12 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 		}{review, ch.Confirm, ch.leftOut}
 		err := node.Print(cmd.OutOrStdout(), result, func(w io.Writer) {
 			r.show(w, review, ch)
-			_, _ = fmt.Fprintf(w, "\ndry run: this would %s\n", ch.action())
+			cli.Row(w)
+			cli.Row(w, "dry run: this would "+ch.action())
 		})
+		if len(ch.Plans) > 0 {
+			node.OfferCommand(cmd, ch.confirmation(cmd)...)
+		}
 		return cmp.Or(err, leftOutError(ch.leftOut))
 	}
 	if second := review.Second; second.Refusal != "" && !r.overCap {

@@ -56,7 +56,7 @@ func batchPause(node *cli.Node) *cobra.Command {
 
 func batchResume(node *cli.Node) *cobra.Command {
 	var skip bool
-	cmd := &cobra.Command{Use: "resume BATCH", Short: "Go on with a rolling batch after a pause or a failure", Args: cli.Exactly(1, "a batch's id"),
+	cmd := &cobra.Command{Use: "resume BATCH", Short: "Go on with a rolling batch after a pause or a failure", Args: cli.Exactly(1, "a batch's id, or one of its machines"),
 		Long: "Goes on with a batch that was started with --at-a-time. A machine that has failed still counts as down, so retry its task " +
 			"first, or give --skip-failed.",
 		Example: "  lpmos batch resume b-01kd3v7q8w",

@@ -26,7 +26,7 @@ const eraseHelp = "Shows which disks would be erased and how, and asks for their
 	"disk one command in place of its best: overwrite, format, format_crypto, sanitize_block, sanitize_crypto or sanitize_overwrite.\n\n" +
 	"The exit code is 6 if a person still has to approve. Otherwise it is 1 if a machine was left out or was not erased."
 
-func MachineErase(node *cli.Node) *cobra.Command {
+func EraseCommand(node *cli.Node) *cobra.Command {
 	var req types.BatchRequest
 	var filter, method, command string
 	var yes bool
@@ -34,13 +34,13 @@ func MachineErase(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "erase MACHINE…|--select FILTER", Short: "Empty the disks of machines, with one review and one approval",
 		Long: eraseHelp + "\n\n" + consent.FilterHelp,
 		Example: `  # Restart a machine into the agent, erase all its disks, and wait for the end
-  lpmos machine erase web-3 --restart --wait
+  lpmos erase web-3 --restart --wait
   # See what would happen to a rack
-  lpmos machine erase --select rack=7 --method purge --dry-run
+  lpmos erase --select rack=7 --method purge --dry-run
   # Free 12 hard disks for Ceph, without a question
-  lpmos machine erase osd-1 --method quick --disk hdd --confirm 12
+  lpmos erase osd-1 --method quick --disk hdd --confirm 12
   # Overwrite a disk whose own command cannot be trusted
-  lpmos machine erase web-3 --disk S4EVNX0N812345 --command overwrite`}
+  lpmos erase web-3 --disk S4EVNX0N812345 --command overwrite`}
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter); err != nil {
 			return err

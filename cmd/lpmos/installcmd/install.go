@@ -23,6 +23,7 @@ func InstallCommand(node *cli.Node) *cobra.Command {
 			"unless you give --erase-data.\n\n" +
 			"Settings come from the preset, and flags override them. If the node lacks the --image and lpmos image catalog lists it, " +
 			"it is fetched first.\n\n" +
+			diskRulesHelp + "\n\n" +
 			batchExitHelp + "\n\n" +
 			consent.FilterHelp,
 		Example: `  # Install one machine, and wait until it is up

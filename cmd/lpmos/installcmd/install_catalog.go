@@ -27,6 +27,7 @@ func provideImage(n *cli.Node, cmd *cobra.Command, c *client.Client, name string
 	case choice.Fetch == nil:
 		return false, nil
 	case dryRun:
+		n.OfferCommand(cmd) // no disk was shown, so it has to ask
 		return true, sayWouldFetch(n, cmd, choice)
 	}
 	return false, fetchForInstall(n, cmd, c, *choice.Fetch)

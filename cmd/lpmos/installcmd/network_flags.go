@@ -24,13 +24,13 @@ type networkFlags struct {
 
 func (n *networkFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringSliceVar(&n.form.Cards, "card", nil, "network `cards` to configure, each as a position counted from 1, a MAC, or boot for the one that the machine netboots with")
-	f.StringVar(&n.form.Bond, "bond", "", "bond the cards in this `mode`, such as 802.3ad or active-backup")
+	f.StringSliceVar(&n.form.Cards, "card", nil, "`NICs` to configure, each as a position counted from 1, a MAC, or boot for the one that the machine netboots with")
+	f.StringVar(&n.form.Bond, "bond", "", "bond the NICs in this `mode`, such as 802.3ad or active-backup")
 	f.StringVar(&n.form.LACPRate, "lacp-rate", "", "LACP `rate` of an 802.3ad bond: slow or fast")
 	f.StringVar(&n.form.Hash, "hash", "", "transmit hash `policy` of the bond, such as layer3+4")
 	f.IntVar(&n.form.VLAN, "vlan", 0, "VLAN `id`; 0 for none")
-	f.IntVar(&n.form.MTU, "mtu", 0, "MTU in `bytes` of the cards, the bond and the VLAN")
-	f.IntVar(&n.form.LinkMTU, "link-mtu", 0, "MTU in `bytes` of the cards and the bond, if other VLANs on them need more than --mtu")
+	f.IntVar(&n.form.MTU, "mtu", 0, "MTU in `bytes` of the NICs, the bond and the VLAN")
+	f.IntVar(&n.form.LinkMTU, "link-mtu", 0, "MTU in `bytes` of the NICs and the bond, if other VLANs on them need more than --mtu")
 	f.BoolVar(&n.form.Static, "static", false, "configure the address in each machine's record; --static=false uses DHCP")
 	f.IntVar(&n.form.Prefix, "prefix", 0, "prefix `length` for addresses that are recorded without one, with --static")
 	f.StringVar(&n.form.Gateway, "gateway", "", "`address` of the default gateway, with --static")
@@ -45,7 +45,7 @@ func (n *networkFlags) add(cmd *cobra.Command) {
 	f.StringArrayVar(&n.routes, "route", nil, "a `route`, such as '10.2.0.0/16 via 10.0.0.254 metric 50'; may be repeated")
 	f.StringArrayVar(&n.more, "network", nil, "a further `network`, such as 'card=3,4 bond=802.3ad vlan=20 label=storage-ip prefix=24'; may be repeated.\n"+
 		"label= names the label that holds each machine's address there; write dhcp in its place for DHCP. "+
-		"Without card=, it shares the cards of the network before it.\n"+
+		"Without card=, it shares the NICs of the network before it.\n"+
 		"Its words are "+networkWords)
 }
 

@@ -118,12 +118,16 @@ func showPreset(w io.Writer, p types.Preset) {
 	if p.Default {
 		noKeys = "none"
 	}
-	cli.OptionalRows(w, "ssh keys", cmp.Or(strings.Join(p.SSHKeys, "\n"), noKeys))
-	cli.OptionalRows(w, "network", cmp.Or(p.NetworkConfig, strings.Join(view.NetworkLines(p.Network), "\n")))
+	cli.VerbatimRows(w, "ssh keys", cmp.Or(strings.Join(p.SSHKeys, "\n"), noKeys))
+	if p.NetworkConfig != "" {
+		cli.VerbatimRows(w, "network", p.NetworkConfig)
+	} else {
+		cli.OptionalRows(w, "network", strings.Join(view.NetworkLines(p.Network), "\n"))
+	}
 	if p.UserData != "" { // it may hold passwords
 		cli.Row(w, "user data", plain.Count(len(p.UserData), "byte")+"; --json shows it")
 	}
 	for _, warning := range p.Warnings {
-		cli.ProseRow(w, "WARNING", warning)
+		cli.Row(w, "WARNING", warning)
 	}
 }

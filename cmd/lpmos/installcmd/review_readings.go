@@ -36,7 +36,7 @@ func planWithReadings(ctx context.Context, c *client.Client, req types.BatchRequ
 
 func ShowWarnings(w io.Writer, warnings []string) {
 	for _, warning := range warnings {
-		cli.ProseRow(w, "WARNING", warning)
+		cli.Row(w, "WARNING", warning)
 	}
 }
 

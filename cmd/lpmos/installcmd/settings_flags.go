@@ -15,6 +15,16 @@ import (
 	"github.com/lpmos/lpmos/ui/textfile"
 )
 
+const diskRulesHelp = "Without --disk, the smallest disk that fits is used. --disk takes a serial number, a WWN, a path such as " +
+	"/dev/disk/by-path/…, or a rule that suits many machines. A disk has to match all terms of a rule:\n\n" +
+	"  smallest, largest               which to take if several match; by default the smallest\n" +
+	"  nvme, ssd, hdd, sata, sas, usb  by kind; usb disks are used only if asked for\n" +
+	"  model=TEXT, vendor=TEXT         by name or part of it; * matches anything\n" +
+	"  <1TB, >=400GB, 400GB-1TB        by size\n" +
+	"  not                             before any term except smallest and largest\n\n" +
+	"The plan names the chosen disk, and the approval covers only that disk. With --mirror, a rule picks two disks that are " +
+	"alike, or SERIAL,SERIAL names them, and the approval covers both."
+
 // settingsFlags are the install settings that preset, install, reinstall and task create take.
 type settingsFlags struct {
 	given     fleet.Settings
@@ -31,7 +41,7 @@ func (s *settingsFlags) add(cmd *cobra.Command) {
 	f.StringVar(&s.given.Image, "image", "", "`name` of the image to install")
 	f.StringVar(&s.given.Image, "os", "", "the same as --image: a `name`, with or without the version")
 	f.StringVar(&s.osVersion, "os-version", "", "`version` of the image")
-	f.StringVar(&s.given.Disk, "disk", "", "`rule` for the disk to erase, such as 'ssd <1TB'; lpmos task create --help explains the rules")
+	f.StringVar(&s.given.Disk, "disk", "", "`rule` for the disk to erase, such as 'ssd <1TB'; lpmos install --help explains the rules")
 	s.storage.add(cmd)
 	f.BoolVar(&s.given.KeepRoot, "keep-root-size", false, "do not grow the root partition")
 	f.StringVar(&s.others, "erase-others", "", "also empty the machine's other disks, by this `method`: quick, clear or purge; none switches that off")

@@ -37,11 +37,11 @@ func showSettings(w io.Writer, s *types.SettingsView, whole bool) {
 	showStorageSettings(w, s.Mirror, s.Data, s.OldData)
 	cli.OptionalRows(w, "erase others", string(s.EraseOthers))
 	showFastBootSetting(w, s.FastBoot)
-	cli.ProseRow(w, "log in as", s.Login)
+	cli.Row(w, "log in as", s.Login)
 	cli.Row(w, "network", s.NetworkText)
 	if whole {
-		cli.OptionalRows(w, " ", s.NetworkConfig)
-		cli.OptionalRows(w, "user data", s.UserData)
+		cli.VerbatimRows(w, " ", s.NetworkConfig)
+		cli.VerbatimRows(w, "user data", s.UserData)
 		return
 	}
 	if s.UserData != "" {
@@ -96,7 +96,7 @@ func showReviewSettings(w io.Writer, review types.Review, whole bool) {
 		}
 		showSettings(w, &s, whole)
 		for _, note := range s.Notes {
-			cli.ProseRow(w, "note", note)
+			cli.Row(w, "note", note)
 		}
 	}
 }

@@ -21,12 +21,12 @@ import (
 )
 
 func TaskCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "task", Short: "Follow, approve or retry the install or erase of one machine",
+	cmd := &cobra.Command{Use: "task", Short: "Show, approve or retry the install or erase of one machine",
 		Long: "A task is one install or erase on one machine. Its plan names the disks that are erased, and nothing " +
 			"is erased until somebody approves that plan. lpmos install creates and approves tasks in one step.\n\n" +
 			"Where a command asks for TASK, give the name of the machine, the task's " +
 			"id, or the beginning of that id.\n\n" +
-			"A machine stands for its open task. For show, watch and retry, it stands for its latest task if none is open."}
+			"A machine stands for its open task. For show and retry, it stands for its latest task if none is open."}
 	cancel := taskVerb(node, "cancel", "Cancel a task; one that is running leaves its disks half written or half erased", (*client.Client).CancelTask)
 	cancel.Example = `  lpmos task cancel web-14
   # Cancel the tasks of a rack, provided that it has at most 40 machines
@@ -138,7 +138,7 @@ func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 		showTrace(w, t)
 	}
 	for _, warning := range t.Warnings {
-		cli.ProseRow(w, "WARNING", warning)
+		cli.Row(w, "WARNING", warning)
 	}
 	if t.Approval != nil {
 		cli.Row(w, "decided", fmt.Sprintf("by %s at %s %s", t.Approval.People(), cli.When(t.Approval.At), t.Approval.Notes))
@@ -177,15 +177,7 @@ func taskCreate(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "create --machine MACHINE|--mac MAC --image NAME|--preset NAME", Short: "Request an install; it still has to be approved", Args: cobra.NoArgs,
 		Long: "Requests an install on one machine, which lpmos task approve then has to approve. lpmos install does both in one step, " +
 			"and for many machines.\n\n" +
-			"Without --disk, the smallest disk that fits is used. --disk takes a serial number, a WWN, a path such as " +
-			"/dev/disk/by-path/…, or a rule that suits many machines. A disk has to match all terms of a rule:\n\n" +
-			"  smallest, largest               which to take if several match; by default the smallest\n" +
-			"  nvme, ssd, hdd, sata, sas, usb  by kind; usb disks are used only if asked for\n" +
-			"  model=TEXT, vendor=TEXT         by name or part of it; * matches anything\n" +
-			"  <1TB, >=400GB, 400GB-1TB        by size\n" +
-			"  not                             before any term except smallest and largest\n\n" +
-			"The plan names the chosen disk, and the approval covers only that disk. With --mirror, a rule picks two disks that are " +
-			"alike, or SERIAL,SERIAL names them, and the approval covers both.\n\n" +
+			diskRulesHelp + "\n\n" +
 			"User data may be compressed with gzip.",
 		Example: `  lpmos task create --machine web-01 --image debian-13 --ssh-keys team.pub
   # For a machine that has not been seen yet, with the settings of a preset
@@ -197,7 +189,7 @@ func taskCreate(node *cli.Node) *cobra.Command {
 				return &cli.UsageError{Err: errors.New("say which machine: --mac or --machine")}
 			}
 			if settings.given.Image == "" && req.Preset == "" {
-				return &cli.UsageError{Err: errors.New("say what to install: --os, for example --os debian --os-version 12, or --preset")}
+				return &cli.UsageError{Err: errors.New("say what to install: --image, for example --image debian-13, or --preset")}
 			}
 			if req.Preset != "" {
 				if err := settings.storage.refuseClearing(cmd); err != nil {
@@ -272,6 +264,7 @@ func taskApprove(node *cli.Node) *cobra.Command {
 				return noPlan(t)
 			}
 			if a.ShowOnly {
+				node.OfferCommand(cmd, consent.Confirmation(t.PlanHash, t.Start.Change())...)
 				return node.Print(cmd.OutOrStdout(), t.Plan, func(w io.Writer) {
 					consent.ShowPlan(w, t.Plan, t.PlanHash)
 					showSettings(w, t.Settings, whole)
@@ -285,7 +278,7 @@ func taskApprove(node *cli.Node) *cobra.Command {
 				showWaysPastCap(cmd.ErrOrStderr(), *s)
 			}
 			if !a.Yes && t.Copies != nil && t.Copies.Problem != "" {
-				_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "the install will wait, because", t.Copies.Problem)
+				_, _ = fmt.Fprintln(cli.Notes(cmd), "the install will wait, because", t.Copies.Problem)
 			}
 			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { ShowStart(w, t.MachineName, t.Start) }); err != nil {
 				return err
@@ -298,7 +291,7 @@ func taskApprove(node *cli.Node) *cobra.Command {
 			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { ShowWarnings(w, t.Warnings) }); err != nil {
 				return err
 			}
-			if err := a.Check(cmd, t.Plan, t.PlanHash, "lpmos task approve "+t.ID+" --plan"); err != nil {
+			if err := a.Check(cmd, t.Plan, t.PlanHash, "lpmos task approve "+t.ID+" --dry-run"); err != nil {
 				return err
 			}
 			if err := confirmLateTask(&a, cmd, c, t, restart); err != nil {
@@ -350,7 +343,7 @@ func noPlan(t types.Task) error {
 func taskReject(node *cli.Node) *cobra.Command {
 	var notes string
 	cmd := &cobra.Command{Use: "reject TASK", Short: "Reject a task's plan; the machine boots its own disk", Args: cli.Exactly(1, cli.TaskArgument),
-		Example: `  lpmos task reject web-14 --notes 'this is the wrong disk'`,
+		Example: `  lpmos task reject web-14 --note 'this is the wrong disk'`,
 		RunE: node.WithTask(cli.OpenTask, func(cmd *cobra.Command, c *client.Client, id string) error {
 			t, err := c.Decide(cmd.Context(), id, types.Decision{Notes: notes})
 			if err != nil {
@@ -358,7 +351,7 @@ func taskReject(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { cli.Row(w, "rejected", t.ID) })
 		})}
-	cmd.Flags().StringVar(&notes, "notes", "", "note to store with the decision")
+	cmd.Flags().StringVar(&notes, "note", "", "note to store with the decision")
 	return cmd
 }
 
@@ -391,17 +384,22 @@ func taskWatch(node *cli.Node) *cobra.Command {
 		Example: `  lpmos task watch web-14
   # Print each new status of any task
   lpmos task watch --jq 'select(.type == "status").task | "\(.machine_name) \(.status)"'`,
-		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			var ids []string
-			for _, word := range args {
-				id, err := cli.TaskID(cmd.Context(), c, word, cli.OpenOrLatestTask)
-				if err != nil {
-					return err
-				}
-				ids = append(ids, id)
+		RunE: WatchTasks(node)}
+}
+
+// WatchTasks follows the tasks that the arguments name, or else everything.
+func WatchTasks(node *cli.Node) func(*cobra.Command, []string) error {
+	return node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
+		var ids []string
+		for _, word := range args {
+			id, err := cli.TaskID(cmd.Context(), c, word, cli.OpenOrLatestTask)
+			if err != nil {
+				return err
 			}
-			return watch(cmd.Context(), c, node.JSON, ids, cmd.OutOrStdout())
-		})}
+			ids = append(ids, id)
+		}
+		return watch(cmd.Context(), c, node.JSON, ids, cmd.OutOrStdout())
+	})
 }
 
 // showTrace gives what the disks and the kernel said last before a task failed.

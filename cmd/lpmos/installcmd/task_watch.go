@@ -52,7 +52,7 @@ func watch(ctx context.Context, c *client.Client, asJSON bool, tasks []string, o
 
 func printLines(out io.Writer, at time.Time, lines []string) error {
 	for _, line := range lines {
-		if _, err := fmt.Fprintf(out, "%s  %s\n", at.Local().Format("15:04:05"), line); err != nil {
+		if _, err := fmt.Fprintf(cli.Folded(out), "%s  %s\n", at.Local().Format("15:04:05"), line); err != nil {
 			return err
 		}
 	}

@@ -76,7 +76,7 @@ func labUp(dir *string) *cobra.Command {
 					return &cli.UsageError{Err: fmt.Errorf("--image %q: write NAME=FILE", i)}
 				}
 				if _, err := os.Stat(file); err != nil {
-					return &cli.Hinted{Err: fmt.Errorf("image %s: %w", name, err), Hint: "lpmos image build debian-12 --out FILE builds one"}
+					return &cli.Hinted{Err: fmt.Errorf("image %s: %w", name, err), Hint: "lpmos image build debian-12 --output FILE builds one"}
 				}
 				s.Images = append(s.Images, scenario.Image{Name: name, File: file})
 			}
@@ -113,13 +113,13 @@ func labUp(dir *string) *cobra.Command {
 	f.IntVar(&o.Disks, "disks", 1, "disks in each machine")
 	f.Int64Var(&diskGB, "disk-size", 8, "size of each disk in `GiB`; its file takes only the space that is written")
 	f.StringVar(&o.DiskBus, "disk-bus", "virtio", "how the disks are attached: virtio, nvme, ahci, scsi or megaraid")
-	f.StringVar(&o.NIC, "nic", "virtio", "`model` of the network card: virtio, e1000 or e1000e")
+	f.StringVar(&o.NIC, "nic", "virtio", "`model` of the NIC: virtio, e1000 or e1000e")
 	f.StringVar(&o.CPUModel, "cpu", "max", "`model` of the processor if there is no KVM: max runs every system, "+lab.QuickCPU+" is much faster")
 	f.IntVar(&o.MemoryMB, "memory", 1024, "memory of each machine in `MB`")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:8080", "`address` of the first node's dashboard on this host; the others use the following ports. At a terminal, a free port is chosen if the default is taken")
 	f.BoolVar(&o.Simulated, "fleet", false, "start no virtual machines, and make room for the simulated ones of lpmos lab sim")
 	f.BoolVar(&o.ExternalDHCP, "external-dhcp", false, "have dnsmasq hand out the addresses, with the nodes in mode proxy")
-	f.BoolVar(&o.NativePXE, "native-pxe", false, "UEFI machines use their firmware's own PXE (TFTP) instead of the card's iPXE")
+	f.BoolVar(&o.NativePXE, "native-pxe", false, "UEFI machines use their firmware's own PXE (TFTP) instead of the NIC's iPXE")
 	f.StringVar(&o.RTC, "rtc", "", "`date` that the machines' clocks show at power-on, for example 1970-01-01")
 	f.IntVar(&o.SelfTestSeconds, "self-test", 0, "`seconds` that the firmware takes at every start, as a real server's does")
 	f.StringArrayVar(&images, "image", nil, "import this image, as `NAME=FILE`; may be repeated")

@@ -22,7 +22,7 @@ func ExpectationCommand(node *cli.Node) *cobra.Command {
 	var e types.Expectation
 	set := &cobra.Command{Use: "set NAME CONDITION… --select FILTER", Short: "Add or replace an expectation",
 		Long: "Saves conditions that each of the selected machines has to meet. lpmos machine check names the\n" +
-			"machines that do not, and nothing is installed on them until you run lpmos machine accept.\n\n" +
+			"machines that do not, and nothing is installed on them until you run lpmos machine resolve.\n\n" +
 			"Conditions are the terms of a filter. Quote those with <, > or * for the shell.\n\n" +
 			"  memory  memory=256G, dimms=16x16G\n" +
 			"  CPU     cores>=32\n" +
@@ -40,7 +40,7 @@ func ExpectationCommand(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if saved.Machines == 0 {
-				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: no machine matches %q yet, so the expectation applies to none\n", saved.Select)
+				_, _ = fmt.Fprintf(cli.Notes(cmd), "warning: no machine matches %q yet, so the expectation applies to none\n", saved.Select)
 			}
 			return node.Print(cmd.OutOrStdout(), saved, func(w io.Writer) { showExpectations(w, []types.Expectation{saved}) })
 		})}
@@ -77,18 +77,14 @@ func machineAccept(node *cli.Node) *cobra.Command {
 	var cancel, missingDisks bool
 	cmd := &cobra.Command{Use: "accept MACHINE", Short: "Accept a machine whose hardware is bad or not as expected", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
 		Long: "Accepts a machine as it is. One that does not meet an expectation can then be installed, and a bad one no longer needs " +
-			"a person. Disk rules still pass over its bad disks.\n\n" +
+			"attention. Disk rules still pass over its bad disks.\n\n" +
 			"This covers only what is wrong now: a new fault or shortfall has to be accepted again.",
 		Example: "  lpmos machine accept web-17\n" +
 			"  # Take that back\n" +
 			"  lpmos machine accept web-17 --cancel",
 		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			if cancel {
-				m, err := c.EndAcceptance(cmd.Context(), id)
-				if err != nil {
-					return err
-				}
-				return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { cli.Row(w, "no longer accepted", m.ID, m.Name) })
+				return endAcceptance(cmd, node, c, id)
 			}
 			m, err := c.Machine(cmd.Context(), id)
 			if err != nil {
@@ -97,27 +93,39 @@ func machineAccept(node *cli.Node) *cobra.Command {
 			if missingDisks {
 				return acceptMissingDisks(cmd, node, c, m)
 			}
-			var shown types.HardwareAcceptance
-			if m.Checkup != nil {
-				shown.Unmet = m.Checkup.Unmet
-			}
-			if m.Checkup != nil && (len(m.Verdict.Concerns) > 0 || m.Checkup.FaultsAccepted) { // an older node says neither, and takes no faults
-				shown.Faults = m.Checkup.Faults
-			}
-			m, err = c.AcceptHardware(cmd.Context(), id, shown)
-			if err != nil {
-				return err
-			}
-			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
-				for _, one := range slices.Concat(shown.Unmet, shown.Faults) {
-					if !slices.Contains(m.Verdict.Concerns, one) { // as during an upgrade
-						cli.Row(w, "accepted", m.Name, one)
-					}
-				}
-			})
+			return acceptHardware(cmd, node, c, m)
 		})}
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "take the acceptance back")
 	cmd.Flags().BoolVar(&missingDisks, "missing-disks", false, "instead, say that you know what has become of the disks that left it with data")
 	cmd.MarkFlagsMutuallyExclusive("cancel", "missing-disks")
 	return cmd
+}
+
+func endAcceptance(cmd *cobra.Command, node *cli.Node, c *client.Client, id string) error {
+	m, err := c.EndAcceptance(cmd.Context(), id)
+	if err != nil {
+		return err
+	}
+	return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { cli.Row(w, "no longer accepted", m.ID, m.Name) })
+}
+
+func acceptHardware(cmd *cobra.Command, node *cli.Node, c *client.Client, m types.Machine) error {
+	var shown types.HardwareAcceptance
+	if m.Checkup != nil {
+		shown.Unmet = m.Checkup.Unmet
+	}
+	if m.Checkup != nil && (len(m.Verdict.Concerns) > 0 || m.Checkup.FaultsAccepted) { // an older node says neither, and takes no faults
+		shown.Faults = m.Checkup.Faults
+	}
+	m, err := c.AcceptHardware(cmd.Context(), m.ID, shown)
+	if err != nil {
+		return err
+	}
+	return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
+		for _, one := range slices.Concat(shown.Unmet, shown.Faults) {
+			if !slices.Contains(m.Verdict.Concerns, one) { // as during an upgrade
+				cli.Row(w, "accepted", m.Name, one)
+			}
+		}
+	})
 }

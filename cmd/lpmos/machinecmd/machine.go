@@ -15,7 +15,6 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/consent"
-	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/poolcmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/powercmd"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -28,7 +27,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 		Long: "A machine is a server that a node has seen netboot, or that you have declared. Name one by its name,\n" +
 			"id, MAC or serial number. Many commands also take --select with a filter, which lpmos machine list\n" +
 			"--help explains.\n\n" +
-			"To put a system on a machine, use lpmos install."}
+			"To put a system on a machine, use lpmos install. To empty its disks, use lpmos erase."}
 	show := &cobra.Command{Use: "show MACHINE", Short: "Show one machine: record, hardware, disks, network activity", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
 		Example: `  lpmos machine show web-01
   # Find the machine that has a network card
@@ -57,11 +56,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
   # It is the same machine with a new mainboard
   lpmos machine settle web-01 --accept`,
 		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
-			m, err := c.Settle(cmd.Context(), id, accept)
-			if err != nil {
-				return err
-			}
-			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { cli.Row(w, "settled", m.ID, m.Name, m.PhaseText) })
+			return settleAs(accept)(cmd, node, c, types.Machine{ID: id})
 		})}
 	settle.Flags().BoolVar(&accept, "accept", false, "it is the same machine with parts replaced: store its new ids")
 	protect := machineVerb(node, "protect", "Protect a machine: nothing can be installed or erased on it", "protected",
@@ -82,7 +77,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 	cmd.AddCommand(machineList(node), show, machineBoot(node), powercmd.MachineConsole(node), settle, release, machineAddress(node),
 		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node), machineKnownHosts(node),
 		consent.WithSelect(node, machineForget(node), "forget %s"), consent.WithSelect(node, protect, ""), consent.WithSelect(node, unprotect, "unprotect %s"),
-		installcmd.MachineErase(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), machineCheck(node), machineAccept(node))
+		machineResolve(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), machineCheck(node), machineAccept(node))
 	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node), machineRecording(node), machineMedium(node), machineHistory(node))
 	cmd.AddCommand(poolcmd.MachineAllocate(node), poolcmd.MachineExtend(node), poolcmd.MachineReturn(node))
 	return cmd
@@ -97,7 +92,7 @@ func approvedText(install *types.ApprovedInstall) string {
 
 func machineForget(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "forget MACHINE", Short: "Forget a machine that has no open task", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
-		Long: "Forgets a machine's record, addresses and BMC settings. Its disks are not touched: lpmos machine erase empties them. If " +
+		Long: "Forgets a machine's record, addresses and BMC settings. Its disks are not touched: lpmos erase empties them. If " +
 			"the machine netboots again, it is listed as a new one.\n\n" +
 			"The command asks for a confirmation with --select, and on a terminal for a machine that is installed.",
 		Example: `  lpmos machine forget web-01
@@ -147,13 +142,20 @@ func upDown(link bool) string {
 }
 
 func showMachine(w io.Writer, m types.Machine) {
+	state := string(m.Phase)
+	if cli.ForPerson(w) {
+		state = cli.StateWord(m)
+		showAttention(w, m)
+	}
 	cli.Row(w, "machine", m.ID)
 	cli.Row(w, "name", m.Name)
-	cli.Row(w, "state", cli.JoinWords(string(m.Phase), "("+cli.MachineDetail(m, time.Now())+")"))
+	cli.Row(w, "state", cli.JoinWords(state, "("+cli.MachineDetail(m, time.Now())+")"))
+	if !cli.ForPerson(w) { // programs expect the id in the first line
+		showTroubles(w, m)
+	}
 	cli.OptionalRows(w, "pool", cli.MemberText(m.Pool))
 	powercmd.ShowPower(w, m.Power)
 	cli.OptionalRows(w, "BMC", powercmd.IdentityText(m.Power))
-	powercmd.ShowPowerProblem(w, m.Power)
 	if install := m.ApprovedInstall; install != nil {
 		cli.Row(w, "APPROVED", approvedText(install)+": its next network boot erases "+strings.Join(install.Disks, ", "))
 	}
@@ -169,24 +171,13 @@ func showMachine(w io.Writer, m types.Machine) {
 			cli.Row(w, "address", m.Addresses[mac]+" ("+mac+")")
 		}
 	}
-	if m.IDConflict != "" {
-		cli.Row(w, "QUESTION", m.IDConflict)
-	}
-	for _, t := range m.Troubles {
-		cli.Row(w, "TROUBLE", t)
-	}
 	if m.PairingCode != "" {
 		cli.Row(w, "pairing", m.PairingCode)
 	}
-	if m.Stall != nil {
-		cli.Row(w, "STALLED", m.Stall.Text+", since "+cli.When(m.Stall.Since))
-		cli.Row(w, "what to do", m.Stall.Hint)
+	if !m.Storage.Degraded() {
+		showStorageHealth(w, m.Storage)
 	}
-	showStorageHealth(w, m.Storage)
 	showHistory(w, m)
-	if m.Held != nil {
-		cli.Row(w, "HELD", m.Held.Reason+", since "+cli.When(m.Held.Since))
-	}
 	if m.Protected {
 		cli.Row(w, "protected", "nothing can be installed on it")
 	}
@@ -198,9 +189,6 @@ func showMachine(w io.Writer, m types.Machine) {
 	}
 	if e := m.EveryBoot; e != nil {
 		cli.Row(w, "every boot", fmt.Sprintf("profile %s, set by %s at %s", e.Profile, e.By, cli.When(e.At)))
-	}
-	if n := m.NotBooted; n != nil {
-		cli.Row(w, "NOT BOOTED", n.Reason)
 	}
 	if b := m.LastBoot; b != nil {
 		cli.Row(w, "last boot", fmt.Sprintf("profile %s, requested by %s, at %s", b.Profile, b.By, cli.When(b.At)))
@@ -221,7 +209,7 @@ func showMachine(w io.Writer, m types.Machine) {
 	}
 	cli.OptionalRows(w, "fast boot", m.FastBootText)
 	if m.HungModel != "" {
-		cli.ProseRow(w, "no fast boot", "one has hung on this machine, so no "+m.HungModel+" gets another; to try again: lpmos machine release "+m.Name)
+		cli.Row(w, "no fast boot", "one has hung on this machine, so no "+m.HungModel+" gets another; to try again: lpmos machine resolve "+m.Name+" fast-boot")
 	}
 	consent.ShowLayout(w, m.Layout)
 	if e := m.Erased; e != nil {
@@ -257,10 +245,22 @@ func showMachine(w io.Writer, m types.Machine) {
 		}
 	}
 	showCheckup(w, m.Checkup)
-	if len(m.Timeline) > 0 {
-		_, _ = fmt.Fprintln(w)
-		for _, mo := range m.Timeline {
-			cli.Row(w, cli.When(mo.At), mo.Text)
-		}
+	showTimeline(w, m)
+}
+
+// showTimeline gives a terminal only the end, since a whole boot would push everything else off the screen.
+func showTimeline(w io.Writer, m types.Machine) {
+	const most = 2
+	moments := m.Timeline
+	if len(moments) == 0 {
+		return
+	}
+	cli.Row(w)
+	if cli.ForPerson(w) && len(moments) > most {
+		cli.Row(w, plain.Count(len(moments)-most, "earlier step"), "lpmos watch "+cli.ShellQuoted(m.Name))
+		moments = moments[len(moments)-most:]
+	}
+	for _, moment := range moments {
+		cli.Row(w, cli.When(moment.At), moment.Text)
 	}
 }

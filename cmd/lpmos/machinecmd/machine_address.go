@@ -17,14 +17,14 @@ import (
 func machineAddress(node *cli.Node) *cobra.Command {
 	var clear bool
 	var mac string
-	cmd := &cobra.Command{Use: "address MACHINE [ADDRESS|--clear]", Short: "Assign a machine a fixed address on every node, or show its addresses",
-		Long: "Assigns a known machine a fixed address. Every node hands it out from the machine's next request on.\n\n" +
+	cmd := &cobra.Command{Use: "address MACHINE [ADDRESS|--clear]", Short: "Give each NIC of a machine a fixed address of its own",
+		Long: "Assigns a known machine a fixed address. Every node hands it out from the machine's next request on. For a machine with one address, use lpmos machine set --address.\n\n" +
 			"The address must be in a network where nodes lease addresses. It must lie outside the range for new machines, unless the " +
 			"machine has it already. After --clear, the machine gets an address from that range again.",
 		Example: `  # Show its addresses
   lpmos machine address web-01
   # Assign one, and take it away again
-  lpmos machine address web-01 10.0.0.51
+  lpmos machine address web-01 10.0.1.51 --mac 52:54:00:12:34:57
   lpmos machine address web-01 --clear`,
 		Args: func(_ *cobra.Command, args []string) error {
 			switch {
@@ -61,7 +61,7 @@ func machineAddress(node *cli.Node) *cobra.Command {
 		})}
 	f := cmd.Flags()
 	f.BoolVar(&clear, "clear", false, "remove the assigned address")
-	f.StringVar(&mac, "mac", "", "the network card (default: the one it boots from); with --clear, only this card")
+	f.StringVar(&mac, "mac", "", "the NIC (default: the one it boots from); with --clear, only this NIC")
 	return cmd
 }
 

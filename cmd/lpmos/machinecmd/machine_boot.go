@@ -23,11 +23,11 @@ func machineBoot(node *cli.Node) *cobra.Command {
 	var a consent.ApprovalFlags
 	var cancel, everyTime bool
 	var filter string
-	cmd := &cobra.Command{Use: "boot MACHINE|--select FILTER PROFILE", Short: "Boot a machine into a profile, at its next netboot or every time",
-		Long: "Boots a machine into a profile once, at its next netboot. The request ends after an hour.\n\n" +
+	cmd := &cobra.Command{Use: "boot MACHINE|--select FILTER PROFILE", Short: "Boot a machine into a boot profile, at its next netboot or every time",
+		Long: "Boots a machine into a boot profile once, at its next netboot. The request ends after an hour.\n\n" +
 			"If the profile can erase a disk, the command shows the plan and asks for the serial number of that disk, and the request " +
 			"ends when the approval expires. A script gives --yes instead, together with --expect-serial or --plan-hash. With " +
-			"--select, only profiles that erase nothing are allowed.\n\n" +
+			"--select, only boot profiles that erase nothing are allowed.\n\n" +
 			"With --every-time, the machine boots the profile at every netboot, in place of its disk. That lasts until you give " +
 			"--every-time --cancel or install the machine. The profile must erase nothing.",
 		Example: `  # Restart a machine into a rescue system
@@ -51,7 +51,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 			}
 			if cmd.Flags().Changed("select") {
 				if cancel || req.Disk != "" || len(req.AlsoDisks) > 0 || a != (consent.ApprovalFlags{}) {
-					return &cli.UsageError{Err: errors.New("--select takes a profile and no other flags except --restart and --confirm")}
+					return &cli.UsageError{Err: errors.New("--select takes a boot profile and no other flags except --restart and --confirm")}
 				}
 				sel, err := cli.Selection(args[:len(args)-1], filter)
 				if err != nil {
@@ -59,8 +59,11 @@ func machineBoot(node *cli.Node) *cobra.Command {
 				}
 				return consent.ActOnMachines(node, cmd, c, types.MachinesAction{Selection: sel, Action: "boot", Profile: args[len(args)-1], Restart: req.Restart})
 			}
+			if cancel && a.ShowOnly && !cmd.Flags().Changed("plan") { // releases have ignored --plan here
+				return &cli.UsageError{Err: errors.New("--cancel has no dry run; nothing was changed")}
+			}
 			if cancel != (len(args) == 1) {
-				return &cli.UsageError{Err: errors.New("give a machine and a profile (lpmos profile list), or a machine and --cancel")}
+				return &cli.UsageError{Err: errors.New("give a machine and a boot profile (lpmos profile list), or a machine and --cancel")}
 			}
 			id, err := cli.MachineID(cmd.Context(), c, args[0])
 			if err != nil {
@@ -86,6 +89,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if a.ShowOnly {
+				node.OfferCommand(cmd, consent.Confirmation(p.PlanHash, bootChange(p.Start, req.Restart))...)
 				return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) {
 					if p.Plan == nil {
 						cli.Row(w, p.Profile.Name, "erases nothing")
@@ -99,7 +103,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if p.Plan != nil {
-				if err := a.Check(cmd, p.Plan, p.PlanHash, "--plan"); err != nil {
+				if err := a.Check(cmd, p.Plan, p.PlanHash, "--dry-run"); err != nil {
 					return err
 				}
 				req.PlanHash = cmp.Or(a.PlanHash, p.PlanHash)
@@ -132,7 +136,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 	f.BoolVar(&cancel, "cancel", false, "cancel the one-time boot or, with --every-time, end that")
 	f.BoolVar(&everyTime, "every-time", false, "boot the profile at every netboot, for a machine that runs from memory")
 	f.StringVar(&req.Disk, "disk", "", "serial number, WWN or path of the disk that may be erased (the smallest that fits if not given)")
-	f.StringArrayVar(&req.AlsoDisks, "also-disk", nil, "a further `disk` that may be erased, for a profile that takes several; can be repeated")
+	f.StringArrayVar(&req.AlsoDisks, "also-disk", nil, "a further `disk` that may be erased, for a boot profile that takes several; can be repeated")
 	f.BoolVar(&req.Restart, "restart", false, "restart the machine if it is running, and approve a plan from its last report")
 	consent.SelectFlag(cmd, &filter)
 	a.Add(cmd)

@@ -130,7 +130,7 @@ func deliverCertificate(n *cli.Node, cmd *cobra.Command, file []byte, path strin
 	}
 	if path == "" || path == "-" {
 		if e.Result != fleet.ResultSanitized {
-			_, _ = fmt.Fprintln(cmd.ErrOrStderr(), "warning:", certificate.Statement(e))
+			_, _ = fmt.Fprintln(cli.Notes(cmd), "warning:", certificate.Statement(e))
 		}
 		_, err := cmd.OutOrStdout().Write(file)
 		return err
@@ -184,7 +184,7 @@ func certificateList(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if list.Dropped > 0 {
-				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: the list is not complete%s\n", droppedCertificates(list))
+				_, _ = fmt.Fprintf(cli.Notes(cmd), "warning: the list is not complete%s\n", droppedCertificates(list))
 			}
 			return node.Print(cmd.OutOrStdout(), list.Certificates, func(w io.Writer) {
 				cli.Header(w, "NUMBER", "ENDED", "MACHINE", "SERIAL", "METHOD", "RESULT", "DISKS", "SINCE THEN")

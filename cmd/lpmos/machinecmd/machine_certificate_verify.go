@@ -130,7 +130,7 @@ func authorityIncludes(a cli.Authority, fingerprint string) bool {
 func checkAuditOf(e *fleet.EraseCertificate, path string) error {
 	f, err := os.Open(path)
 	if err != nil {
-		return fmt.Errorf("read the audit: %w", err)
+		return fmt.Errorf("read the audit log: %w", err)
 	}
 	defer func() { _ = f.Close() }()
 	records, err := clustercmd.ReadAudit(f)

@@ -24,11 +24,11 @@ import (
 
 func machineCheck(node *cli.Node) *cobra.Command {
 	var order types.CheckOrder
-	var filter string
+	var filter, format string
 	var asCSV, noTest, restart bool
 	cmd := &cobra.Command{Use: "check MACHINE…|--select FILTER", Short: "Test memory, disks and link without writing anything, and compare the machines",
 		Long: "Tests the machines that wait in the agent, or that were asked to boot it. Other machines are shown with their last " +
-			"readings. Nothing is written.\n\n" +
+			"health data. Nothing is written.\n\n" +
 			"With --restart, the other machines are brought into the agent first: their BMCs power them on, or shut them down and " +
 			"restart them. A machine that has a system boots it again after the test.\n\n" +
 			"The result is one table with their health, their cables, and how they differ from their siblings and from what is " +
@@ -36,7 +36,7 @@ func machineCheck(node *cli.Node) *cobra.Command {
 			"The exit code is 1 if a machine is bad, not as expected or unlike its siblings. Otherwise it is 6 if a machine could not " +
 			"be tested, and 0 if all is well.\n\n" +
 			consent.FilterHelp,
-		Example: "  lpmos machine check --select rack=r7\n  # Power on a delivery and check it\n  lpmos machine check --select state=expected --restart\n  lpmos machine check --select rack=r7 --no-test --csv > r7.csv",
+		Example: "  lpmos machine check --select rack=r7\n  # Power on a delivery and check it\n  lpmos machine check --select state=declared --restart\n  lpmos machine check --select rack=r7 --no-test --format csv > r7.csv",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 			order.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter)
 			switch {
@@ -44,6 +44,8 @@ func machineCheck(node *cli.Node) *cobra.Command {
 				return err
 			case order.Seconds < fleet.MinCheckSeconds || order.Seconds > fleet.MaxCheckSeconds:
 				return &cli.UsageError{Err: fmt.Errorf("--seconds has to be %d to %d", fleet.MinCheckSeconds, fleet.MaxCheckSeconds)}
+			case format != "table" && format != "csv":
+				return &cli.UsageError{Err: fmt.Errorf("--format takes table or csv, not %q", format)}
 			case restart && noTest:
 				return &cli.UsageError{Err: errors.New("give --restart or --no-test, not both")}
 			}
@@ -64,7 +66,7 @@ func machineCheck(node *cli.Node) *cobra.Command {
 				return err
 			case len(t.Machines) == 0:
 				return consent.NoMatch(cmd.Context(), c, filter)
-			case asCSV:
+			case asCSV || format == "csv":
 				_, err = cmd.OutOrStdout().Write(t.CSV())
 			default:
 				err = node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { showCheckTable(w, t) })
@@ -76,6 +78,8 @@ func machineCheck(node *cli.Node) *cobra.Command {
 	cmd.Flags().BoolVar(&restart, "restart", false, "power on or restart the machines that are not in the agent")
 	consent.ConfirmFlag(cmd, consent.ShutDownMachines)
 	cmd.Flags().BoolVar(&noTest, "no-test", false, "only show what is known already")
+	cmd.Flags().StringVar(&format, "format", "table", "print the result as `table or csv`")
+	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"table", "csv"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	cmd.Flags().BoolVar(&asCSV, "csv", false, "print the table as CSV")
 	return cmd
 }

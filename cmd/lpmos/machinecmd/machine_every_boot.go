@@ -25,7 +25,7 @@ func bootEveryTime(cmd *cobra.Command, c *client.Client, node *cli.Node, args []
 		named = 0
 	}
 	if len(machines) != named || end != (profile == "") {
-		return &cli.UsageError{Err: errors.New("with --every-time, give a machine or --select, and then a profile or --cancel")}
+		return &cli.UsageError{Err: errors.New("with --every-time, give a machine or --select, and then a boot profile or --cancel")}
 	}
 	if selects {
 		sel, err := cli.Selection(nil, filter)

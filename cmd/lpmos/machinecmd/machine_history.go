@@ -12,7 +12,7 @@ import (
 )
 
 func machineHistory(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "history MACHINE", Short: "Show which disks, memory, cards, cables and firmware have changed", Args: cli.Exactly(1, "a machine's name, or a disk's serial number"),
+	return &cobra.Command{Use: "history MACHINE", Short: "Show which disks, memory, NICs, cables and firmware have changed", Args: cli.Exactly(1, "a machine's name, or a disk's serial number"),
 		Long: "Shows the parts that came, went or changed, oldest first. LPMOS notices that whenever the machine boots the agent.\n\n" +
 			"A disk's serial number or WWN stands for the machine that has the disk, or had it last.",
 		Example: `  lpmos machine history web-01
@@ -40,9 +40,6 @@ func machineHistory(node *cli.Node) *cobra.Command {
 // showHistory adds the latest changes to machine show.
 func showHistory(w io.Writer, m types.Machine) {
 	const most = 3
-	for _, id := range m.MissingDisks {
-		cli.Row(w, "MISSING DISK", id.String()+" left without an erase; once you know where it is: lpmos machine accept "+m.Name+" --missing-disks")
-	}
 	for _, h := range m.History[max(0, len(m.History)-most):] {
 		cli.Row(w, "changed", cli.When(h.At)+": "+h.Text)
 	}

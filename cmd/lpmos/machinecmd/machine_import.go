@@ -65,6 +65,9 @@ func machineImport(node *cli.Node) *cobra.Command {
 					"; --unknown-as-labels keeps them as labels, and --column THEIRS=ours reads one as a field")
 			}
 			err = node.Print(cmd.OutOrStdout(), result, func(w io.Writer) { showHostImport(w, result) })
+			if o.DryRun && result.Added+result.Changed > 0 {
+				node.OfferCommand(cmd, renameConfirmation(result)...)
+			}
 			if err == nil && result.Refused > 0 {
 				err = &cli.Hinted{Err: fmt.Errorf("%s: %s refused", args[0], plain.Count(result.Refused, "row")), Hint: "correct the list and import all of it again"}
 			}

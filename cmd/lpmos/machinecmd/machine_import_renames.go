@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/hostlist"
 )
 
@@ -54,4 +56,12 @@ func confirmRenames(cmd *cobra.Command, c *client.Client, list io.Reader, o clie
 		return nil, errors.New("that is not the word rename; nothing was imported")
 	}
 	return bytes.NewReader(data), nil
+}
+
+// renameConfirmation returns the flag that answers confirmRenames, if that would ask.
+func renameConfirmation(trial types.HostImport) []string {
+	if slices.ContainsFunc(trial.Rows, func(r types.HostRow) bool { return r.Renames != "" }) {
+		return []string{"--yes"}
+	}
+	return nil
 }

@@ -27,7 +27,7 @@ type recordFlags struct {
 
 func (r *recordFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringSliceVar(&r.macs, "mac", nil, "MAC `address`; repeat it for more cards, the one that gets --address first")
+	f.StringSliceVar(&r.macs, "mac", nil, "MAC `address`; repeat it for more NICs, the one that gets --address first")
 	f.StringVar(&r.serial, "serial", "", "serial number of the machine")
 	f.StringArrayVar(&r.labels, "label", nil, "a label as `KEY=VALUE`; may be repeated")
 	f.StringSliceVar(&r.dns, "dns", nil, "`addresses` of name servers, for presets with --static")
@@ -76,7 +76,7 @@ func (r *recordFlags) record(cmd *cobra.Command) (types.MachineRecord, error) {
 func machineAdd(node *cli.Node) *cobra.Command {
 	var flags recordFlags
 	cmd := &cobra.Command{Use: "add NAME --mac MAC|--serial SERIAL", Short: "Declare a machine before it arrives", Args: cli.Exactly(1, "a name for the machine"),
-		Long: "Declares a machine. It is listed as expected until it netboots. If a machine with this MAC or serial number is already " +
+		Long: "Declares a machine. It is listed as declared until it netboots. If a machine with this MAC or serial number is already " +
 			"known, its name and record are updated.",
 		Example: "  lpmos machine add web-01 --mac 52:54:00:12:34:56 --address 10.0.0.51/24 --label role=web,rack=r7",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -110,9 +110,9 @@ func machineAdd(node *cli.Node) *cobra.Command {
 func machineSet(node *cli.Node) *cobra.Command {
 	var flags recordFlags
 	var filter string
-	cmd := &cobra.Command{Use: "set MACHINE…|--select FILTER", Short: "Change machines' records, or take them out of service",
-		Long:    "Changes the fields that are given and keeps the others. An empty value, as in --note '', clears a field.",
-		Example: "  lpmos machine set web-17 --out-of-service 'fan 2 is broken'\n  lpmos machine set --select rack=r7 --gateway 10.0.7.1",
+	cmd := &cobra.Command{Use: "set MACHINE…|--select FILTER", Short: "Change machines' labels, addresses and notes, or take them out of service",
+		Long:    "Changes the fields that are given and keeps the others. An empty value, as in --note '', clears a field, and --label KEY= removes a label. lpmos machine bmc sets how its BMC is reached.",
+		Example: "  lpmos machine set web-01 --address 10.0.0.51 --label rack=r7,unit=12\n  lpmos machine set web-17 --out-of-service 'fan 2 is broken'\n  lpmos machine set --select rack=r7 --gateway 10.0.7.1",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			rec, err := flags.record(cmd)
 			if err != nil {

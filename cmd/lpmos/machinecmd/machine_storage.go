@@ -21,20 +21,24 @@ func machineAcceptStorage(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var faults []string
-			if m.Storage != nil {
-				faults = m.Storage.Faults
-			}
-			m, err = c.AcceptStorage(cmd.Context(), id, faults)
-			if err != nil {
-				return err
-			}
-			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
-				for _, fault := range faults {
-					cli.Row(w, "accepted", m.Name, fault)
-				}
-			})
+			return acceptStorage(cmd, node, c, m)
 		})}
+}
+
+func acceptStorage(cmd *cobra.Command, node *cli.Node, c *client.Client, m types.Machine) error {
+	var faults []string
+	if m.Storage != nil {
+		faults = m.Storage.Faults
+	}
+	m, err := c.AcceptStorage(cmd.Context(), m.ID, faults)
+	if err != nil {
+		return err
+	}
+	return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
+		for _, fault := range faults {
+			cli.Row(w, "accepted", m.Name, fault)
+		}
+	})
 }
 
 // showStorageHealth prints nothing for nil.

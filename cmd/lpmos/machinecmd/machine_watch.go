@@ -19,21 +19,6 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// WatchCommand follows one machine from its first DISCOVER on.
-func WatchCommand(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "watch MAC|MACHINE", Short: "Follow one machine as it boots, and see why it stalls",
-		Long: "Prints each step of a machine, from its first network request to its running system. Past steps come first, and then new " +
-			"ones as they happen. If the MAC has not been seen yet, the command waits for it.\n\n" +
-			"Any node reports what the whole cluster sees. With --json, each line is a JSON document.",
-		Example: `  lpmos watch web-01
-  lpmos watch 52:54:00:12:34:56`,
-		Args: cli.Exactly(1, "a machine's MAC, id or name"),
-		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			w := &machineWatch{cmd: cmd, out: cmd.OutOrStdout(), json: node.JSON, printed: map[momentKey]bool{}, nodes: &cli.Ring{Named: c}}
-			return w.run(cmd.Context(), args[0])
-		})}
-}
-
 // machineWatch prints each moment of a machine's timeline once.
 type machineWatch struct {
 	cmd   *cobra.Command
@@ -79,7 +64,7 @@ func (w *machineWatch) run(ctx context.Context, name string) error {
 	if seen, err := w.catchUp(ctx); err != nil {
 		return err
 	} else if !seen && !w.json {
-		fmt.Fprintf(w.out, "%s has not been seen yet; waiting for its first request (Ctrl-C to stop)\n", w.macs[0])
+		_, _ = fmt.Fprintf(cli.Folded(w.out), "%s has not been seen yet; waiting for its first request (Ctrl-C to stop)\n", w.macs[0])
 	}
 	return cli.FollowAt(ctx, w.nodes, func(u client.Update) error {
 		if u.Snapshot == nil && !w.concerns(u.Frame) {
@@ -156,11 +141,11 @@ func (w *machineWatch) print(m types.Moment) error {
 	if m.Node != "" {
 		text += " (at node " + m.Node + ")"
 	}
-	if _, err := fmt.Fprintf(w.out, "%s %9s  %s\n", m.At.Local().Format("15:04:05"), took, text); err != nil {
+	if _, err := fmt.Fprintf(cli.Folded(w.out), "%s %9s  %s\n", m.At.Local().Format("15:04:05"), took, text); err != nil {
 		return err
 	}
 	if m.Hint != "" {
-		if _, err := fmt.Fprintf(w.out, "%18s  what to do: %s\n", "", m.Hint); err != nil {
+		if _, err := fmt.Fprintf(cli.Folded(w.out), "%18s  what to do: %s\n", "", m.Hint); err != nil {
 			return err
 		}
 	}

@@ -116,7 +116,7 @@ func askAuthority(cmd *cobra.Command, address string) (cli.Authority, error) {
 			Hint: "give --authority with the fingerprint that lpmos node authority prints on the node"}
 	}
 	out := cmd.ErrOrStderr()
-	_, _ = fmt.Fprintf(out, "This host does not know the node's certificate authority:\n\n  %s\n\nIs it the one that lpmos node authority prints on the node? Type yes or no: ", sum)
+	_, _ = fmt.Fprintf(cli.Folded(out), "This host does not know the node's certificate authority:\n\n  %s\n\nIs it the one that lpmos node authority prints on the node? Type yes or no: ", sum)
 	answer, err := cli.ReadLine(cmd.Context(), cmd.InOrStdin())
 	if err != nil || answer != "yes" {
 		return "", errors.New("not signed in")
@@ -131,7 +131,7 @@ func askName(cmd *cobra.Command, name string) (string, error) {
 	if !cli.IsTerminal(cmd.InOrStdin()) {
 		return "", &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot ask for a name: standard input is not a terminal")}, Hint: "give --name and --password-file"}
 	}
-	_, _ = fmt.Fprint(cmd.ErrOrStderr(), "Name: ")
+	_, _ = fmt.Fprint(cli.Notes(cmd), "Name: ")
 	return cli.ReadLine(cmd.Context(), cmd.InOrStdin())
 }
 

@@ -161,13 +161,13 @@ func TokenCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "token", Short: "Manage API tokens"}
 	var role string
 	var days int
-	create := &cobra.Command{Use: "create NAME", Short: "Create an API token; its key is shown only once", Args: cli.Exactly(1, "a name for the token"),
+	create := &cobra.Command{Use: "add NAME", Short: "Create an API token; its key is shown only once", Args: cli.Exactly(1, "a name for the token"),
 		Long: "Creates a token with which a program uses the API, and prints its key. The key is shown only this\n" +
 			"once. Give it to lpmos as LPMOS_TOKEN, or to the API in the header Authorization: Bearer KEY.",
 		Example: "  # For monitoring, which only reads\n" +
-			"  lpmos token create prometheus --days 365\n" +
+			"  lpmos token add prometheus --days 365\n" +
 			"  # For a pipeline that installs machines\n" +
-			"  lpmos token create ci --role operator",
+			"  lpmos token add ci --role operator",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			t, err := c.CreateAPIToken(cmd.Context(), types.NewAPIToken{Name: args[0], Role: role, Days: days})
 			if err != nil {
@@ -176,7 +176,7 @@ func TokenCommand(node *cli.Node) *cobra.Command {
 			if err := node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { _, _ = fmt.Fprintln(w, t.Key) }); err != nil || node.JSON {
 				return err
 			}
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "this key is shown only once and is valid until %s. Use it as LPMOS_TOKEN, or in the header Authorization: Bearer KEY\n", cli.When(t.ExpiresAt))
+			_, _ = fmt.Fprintf(cli.Notes(cmd), "this key is shown only once and is valid until %s. Use it as LPMOS_TOKEN, or in the header Authorization: Bearer KEY\n", cli.When(t.ExpiresAt))
 			return nil
 		})}
 	create.Flags().StringVar(&role, "role", "viewer", "viewer, holder, operator or admin")

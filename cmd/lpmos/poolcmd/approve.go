@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -55,9 +56,13 @@ func (f *approveFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client,
 	approval := types.ApprovalOf(chosen)
 	approval.OverCap = f.overCap
 	if f.dryRun {
+		if len(chosen) > 0 {
+			node.OfferCommand(cmd, "--confirm", strconv.Itoa(approval.Confirm))
+		}
 		return node.Print(cmd.OutOrStdout(), review, func(w io.Writer) {
 			f.show(w, review, len(chosen))
-			_, _ = fmt.Fprintf(w, "\ndry run: with --confirm %d, this would %s\n", approval.Confirm, action(name, approval))
+			cli.Row(w)
+			cli.Row(w, fmt.Sprintf("dry run: with --confirm %d, this would %s", approval.Confirm, action(name, approval)))
 		})
 	}
 	if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { f.show(w, review, len(chosen)) }); err != nil {

@@ -126,7 +126,7 @@ func MachineReturn(node *cli.Node) *cobra.Command {
 func awaitFree(ctx context.Context, c *client.Client, m types.Machine) (_ types.Machine, err error) {
 	for m.Pool != nil && m.Pool.State == types.MemberReturning {
 		if m.Pool.Problem != "" {
-			return m, fmt.Errorf("machine %s is returned, but needs a person: %s", m.Name, m.Pool.Problem)
+			return m, fmt.Errorf("machine %s is returned, but needs attention: %s", m.Name, m.Pool.Problem)
 		}
 		if err := installcmd.NextPoll(ctx); err != nil {
 			return m, err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -121,6 +122,9 @@ func (f *discoverFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client
 	}
 	if d, err = awaitDiscovery(cmd, c, d); err != nil {
 		return err
+	}
+	if f.dryRun && d.Changes > 0 {
+		node.OfferCommand(cmd, "--confirm-hosts", strconv.Itoa(len(login.Hosts)), "--confirm", strconv.Itoa(d.Changes))
 	}
 	return f.store(cmd, node, c, d)
 }

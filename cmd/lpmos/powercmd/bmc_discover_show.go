@@ -58,7 +58,7 @@ func selectionOf(labels map[string]string) string {
 			return key + "=" + labels[key]
 		}
 	}
-	return "state=expected"
+	return "state=declared"
 }
 
 func showDiscovered(w io.Writer, d types.BMCDiscovery) {

@@ -22,7 +22,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-var PowerVerbs = []string{"status", "on", "off", "cycle", "identify", "identify-off"}
+var PowerVerbs = []string{"status", "on", "off", "restart", "identify", "identify-off"}
 
 // powerResult is how a request ended for one machine.
 type powerResult struct {
@@ -43,21 +43,21 @@ func MachinePower(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "power MACHINE…|--select FILTER " + strings.Join(PowerVerbs, "|"), Short: "Switch machines on or off, restart them, or ask whether they are on",
 		Long: "Switches machines through their BMCs (see lpmos machine bmc), and waits until that is done. Ctrl-C only stops the " +
 			"waiting.\n\n" +
-			"The actions off and cycle ask the system to shut down, and cut the power if that takes longer than the policy allows. " +
+			"The actions off and restart ask the system to shut down, and cut the power if that takes longer than the policy allows. " +
 			"The action identify switches on the light at the front. While a machine is being switched, status " +
 			"answers at once, with the last reading and the current step.\n\n" +
 			"If you name several machines or give --select, those that are out of service are left out, and protected ones are " +
 			"not shut down. Name such a machine alone to switch it.\n\n" +
 			"The exit code is 1 if the action failed for any machine.",
 		Example: `  # Restart a machine into a network boot
-  lpmos machine power web-3 cycle --netboot
+  lpmos machine power web-3 restart --netboot
   # Switch off three machines
   lpmos machine power web-1 web-2 web-3 off
   # Switch on what is off in a rack
   lpmos machine power --select 'rack=r7 power=off' on`,
 		Args: o.parse,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			names := args[:len(args)-1]
+			names, _ := namesAndAction(args)
 			switch len(names) {
 			case 0:
 				return o.switchSelected(cmd, node, c)
@@ -67,29 +67,45 @@ func MachinePower(node *cli.Node) *cobra.Command {
 			return o.switchNamed(cmd, node, c, names)
 		})}
 	consent.SelectFlag(cmd, &o.filter)
-	consent.ConfirmFlag(cmd, "machines that off or cycle shuts down")
-	cmd.Flags().BoolVar(&o.request.CancelInstall, "cancel-install", false, "for on and cycle: cancel an approved install or erase that the start would carry out")
-	cmd.Flags().BoolVar(&o.request.Hard, "hard", false, "for off and cycle: cut the power without a shutdown")
-	cmd.Flags().BoolVar(&o.request.Netboot, "netboot", false, "for on and cycle: boot from the network this time")
+	consent.ConfirmFlag(cmd, "machines that off or restart shuts down")
+	cmd.Flags().BoolVar(&o.request.CancelInstall, "cancel-install", false, "for on and restart: cancel an approved install or erase that the start would carry out")
+	cmd.Flags().BoolVar(&o.request.Hard, "hard", false, "for off and restart: cut the power without a shutdown")
+	cmd.Flags().BoolVar(&o.request.Netboot, "netboot", false, "for on and restart: boot from the network this time")
 	cmd.Flags().BoolVar(&o.noWait, "no-wait", false, "return as soon as the node has accepted the request")
 	return cmd
 }
 
+// powerActions are the API's names for the verbs.
+var powerActions = map[string]string{"status": "status", "on": "on", "off": "off", "restart": "cycle", "cycle": "cycle",
+	"identify": "identify", "identify-off": "identify_off"}
+
+// namesAndAction takes the verb from the end or else from the beginning, so a machine may be named like one.
+func namesAndAction(args []string) (names []string, action string) {
+	if len(args) == 0 {
+		return nil, ""
+	}
+	last := len(args) - 1
+	if powerActions[args[last]] != "" {
+		return args[:last], powerActions[args[last]]
+	}
+	return args[1:], powerActions[args[0]]
+}
+
 func (o *powerOptions) parse(cmd *cobra.Command, args []string) error {
-	hasVerb := len(args) > 0 && slices.Contains(PowerVerbs, args[len(args)-1])
-	hasNames := len(args) > 1
-	if !hasVerb || hasNames == cmd.Flags().Changed("select") {
+	names, action := namesAndAction(args)
+	hasNames := len(names) > 0
+	if action == "" || hasNames == cmd.Flags().Changed("select") {
 		return &cli.UsageError{Err: fmt.Errorf("give machines or --select FILTER, and then one of %s", strings.Join(PowerVerbs, ", "))}
 	}
 	r := &o.request
-	r.Action = strings.ReplaceAll(args[len(args)-1], "-", "_")
+	r.Action = action
 	switch {
 	case r.Hard && r.Action != "off" && r.Action != "cycle":
-		return &cli.UsageError{Err: errors.New("--hard is only for off and cycle")}
+		return &cli.UsageError{Err: errors.New("--hard is only for off and restart")}
 	case r.Netboot && r.Action != "on" && r.Action != "cycle":
-		return &cli.UsageError{Err: errors.New("--netboot is only for on and cycle")}
+		return &cli.UsageError{Err: errors.New("--netboot is only for on and restart")}
 	case r.CancelInstall && !o.starts():
-		return &cli.UsageError{Err: errors.New("--cancel-install is only for on and cycle")}
+		return &cli.UsageError{Err: errors.New("--cancel-install is only for on and restart")}
 	}
 	return nil
 }

@@ -62,7 +62,10 @@ func ApplyCommand(node *cli.Node) *cobra.Command {
 				err = cli.PrintJSON(cmd.OutOrStdout(), report)
 			} else {
 				showSiteWarnings(cmd.ErrOrStderr(), a.source, report)
-				_, err = io.WriteString(cmd.OutOrStdout(), siteReportText(report))
+				_, err = io.WriteString(cli.Folded(cmd.OutOrStdout()), siteReportText(report))
+			}
+			if a.dryRun && len(report.Changes) > 0 {
+				node.OfferCommand(cmd)
 			}
 			if err == nil && a.exitCode && len(report.Changes) > 0 {
 				return &cli.ExitStatus{Code: cli.ExitDiffers}

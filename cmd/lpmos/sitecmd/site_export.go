@@ -40,7 +40,7 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 		}
 		exported, err := site.Parse(site.Input{Name: filepath.Join(dir, siteFileName), Data: text})
 		if err != nil && dir == "" && !node.JSON { // it can still be split or mended by hand
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: lpmos apply will refuse this export: %v\n", err)
+			_, _ = fmt.Fprintf(cli.Notes(cmd), "warning: lpmos apply will refuse this export: %v\n", err)
 			_, err = cmd.OutOrStdout().Write(text)
 			return err
 		}
@@ -84,7 +84,7 @@ var secretWords = regexp.MustCompile(`(?i)passw|rootpw|secret|token|private[ _]k
 func warnOfSecrets(w io.Writer, s *site.Site) {
 	for _, p := range s.Presets {
 		if secretWords.MatchString(p.UserData + p.NetworkConfig) {
-			_, _ = fmt.Fprintf(w, "warning: preset %s may hold a secret; user_data_from keeps user data out of git\n", p.Name)
+			_, _ = fmt.Fprintf(cli.Folded(w), "warning: preset %s may hold a secret; user_data_from keeps user data out of git\n", p.Name)
 		}
 	}
 	for _, p := range s.Profiles {
@@ -93,7 +93,7 @@ func warnOfSecrets(w io.Writer, s *site.Site) {
 			texts += a.Text
 		}
 		if secretWords.MatchString(texts) {
-			_, _ = fmt.Fprintf(w, "warning: profile %s may hold a secret; text_from keeps an answer file out of git\n", p.Name)
+			_, _ = fmt.Fprintf(cli.Folded(w), "warning: profile %s may hold a secret; text_from keeps an answer file out of git\n", p.Name)
 		}
 	}
 }
@@ -111,7 +111,7 @@ func warnOfUploads(w io.Writer, s *site.Site) {
 		}
 	}
 	if len(owners) > 0 {
-		_, _ = fmt.Fprintf(w, "note: another cluster also needs the uploaded files of %s; --dir writes them\n", strings.Join(owners, ", "))
+		_, _ = fmt.Fprintf(cli.Folded(w), "note: another cluster also needs the uploaded files of %s; --dir writes them\n", strings.Join(owners, ", "))
 	}
 }
 

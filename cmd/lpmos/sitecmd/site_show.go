@@ -15,7 +15,7 @@ import (
 
 func showSiteWarnings(w io.Writer, source *site.Source, report types.SiteReport) {
 	for _, warning := range report.Warnings {
-		_, _ = fmt.Fprintf(w, "warning: %s: %s\n", source.PlaceOf(warning.Path), strings.Map(cli.Harmless, warning.Text))
+		_, _ = fmt.Fprintf(cli.Folded(w), "warning: %s: %s\n", source.PlaceOf(warning.Path), strings.Map(cli.Harmless, warning.Text))
 	}
 }
 

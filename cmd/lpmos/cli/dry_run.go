@@ -1,0 +1,107 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// Call is one run of the program. It keeps the command that a dry run offers, which has to come after any error.
+type Call struct {
+	args    []string
+	offered []string // quoted for a shell
+}
+
+type callKey struct{}
+
+// NewCall returns the context in which to run the command with these arguments.
+func NewCall(ctx context.Context, args []string) (context.Context, *Call) {
+	call := &Call{args: args}
+	return context.WithValue(ctx, callKey{}, call), call
+}
+
+// PrintOffer ends a dry run, and prints nothing after any other command.
+func (c *Call) PrintOffer(w io.Writer) {
+	if c.offered == nil {
+		return
+	}
+	title := "to carry it out:"
+	if slices.Contains(c.offered, "-") {
+		title = "to carry it out, with the same standard input:"
+	}
+	_, _ = fmt.Fprintf(w, "%s\n%s\n", title, FoldCommand(c.offered, tableWidth(w)))
+}
+
+// onlyForDryRuns are the flags that an offered command leaves out.
+var onlyForDryRuns = []string{"--dry-run", "--plan", "--exit-code"}
+
+// OfferCommand has a dry run end with the command that carries it out. confirmation is the flags and values that
+// answer its questions. They replace those of the same names that were given.
+func (n *Node) OfferCommand(cmd *cobra.Command, confirmation ...string) {
+	call, _ := cmd.Context().Value(callKey{}).(*Call)
+	if call == nil || n.JSON {
+		return
+	}
+	words := strings.Fields(cmd.CommandPath())
+	if os.Geteuid() == 0 && os.Getenv("SUDO_USER") != "" {
+		words = slices.Insert(words, 0, "sudo")
+	}
+	args := cmd.Flags().Args()
+	flags := append(typedFlags(cmd, call.args, slices.Concat(onlyForDryRuns, confirmation)), confirmation...)
+	if cmd.ArgsLenAtDash() < 0 {
+		words = slices.Concat(words, args, flags)
+	} else {
+		words = slices.Concat(words, flags, []string{"--"}, args)
+	}
+	for _, word := range words {
+		call.offered = append(call.offered, ShellQuoted(word))
+	}
+}
+
+// typedFlags reads the arguments again, because a parsed list or duration does not print as it was typed.
+func typedFlags(cmd *cobra.Command, args, leftOut []string) (words []string) {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	flags.AddFlagSet(cmd.Flags())
+	_ = flags.ParseAll(args, func(f *pflag.Flag, value string) error { // they have been parsed before
+		name := "--" + f.Name
+		switch {
+		case slices.Contains(leftOut, name):
+		case f.NoOptDefVal == "":
+			words = append(words, name, withoutSecrets(f.Name, value))
+		case f.NoOptDefVal == value:
+			words = append(words, name)
+		default:
+			words = append(words, name+"="+value)
+		}
+		return nil
+	})
+	return words
+}
+
+// withoutSecrets cleans the addresses among the flags. All other secrets are in files, or are asked for.
+func withoutSecrets(flag, value string) string {
+	if flag == "node" {
+		value, _, _ = strings.Cut(value, "#") // the code of a login link
+	}
+	return passwordInURL.ReplaceAllString(value, "${1}PASSWORD@")
+}
+
+var (
+	passwordInURL = regexp.MustCompile(`^(https?://[^/:]*:)[^/]*@`)
+	needsNoQuotes = regexp.MustCompile(`^[\w./-][\w.,:/@%+=-]*$`)
+)
+
+// ShellQuoted makes a text one word for a shell, with quotes only if it needs them.
+func ShellQuoted(text string) string {
+	if needsNoQuotes.MatchString(text) {
+		return text
+	}
+	return SingleQuoted(text)
+}

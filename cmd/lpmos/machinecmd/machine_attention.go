@@ -1,0 +1,67 @@
+package machinecmd
+
+import (
+	"io"
+	"strings"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/powercmd"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+// showAttention begins machine show with all that a person has to see to. It prints nothing if all is well.
+func showAttention(w io.Writer, m types.Machine) {
+	var rows strings.Builder
+	showReasons(&rows, m)
+	if rows.Len() == 0 {
+		return
+	}
+	cli.Row(w, "Needs attention")
+	showReasons(w, m)
+	if len(warningsOf(m, false)) > 0 {
+		cli.Row(w, "to answer", "lpmos machine resolve "+cli.ShellQuoted(m.Name))
+	}
+	cli.Row(w)
+}
+
+// showReasons adds to the troubles what the state and the health say further down.
+func showReasons(w io.Writer, m types.Machine) {
+	stuck := view.Attention{Phase: m.Phase}.Needed()
+	if stuck && m.IDConflict == "" && m.Held == nil {
+		cli.Row(w, strings.ToUpper(string(m.Phase)), m.PhaseText)
+	}
+	if m.OutOfService == "" {
+		cli.OptionalRows(w, "HARDWARE", strings.Join(unaccepted(m), "\n"))
+	}
+	if len(m.MissingDisks) == 0 {
+		cli.OptionalRows(w, "POOL", m.Verdict.Unsettled)
+	}
+	showTroubles(w, m)
+}
+
+func showTroubles(w io.Writer, m types.Machine) {
+	powercmd.ShowPowerProblem(w, m.Power)
+	if m.IDConflict != "" {
+		cli.Row(w, "QUESTION", m.IDConflict)
+	}
+	for _, t := range m.Troubles {
+		cli.Row(w, "TROUBLE", t)
+	}
+	if m.Stall != nil {
+		cli.Row(w, "STALLED", m.Stall.Text+", since "+cli.When(m.Stall.Since))
+		cli.Row(w, "what to do", m.Stall.Hint)
+	}
+	if m.Held != nil {
+		cli.Row(w, "HELD", m.Held.Reason+", since "+cli.When(m.Held.Since))
+	}
+	if m.Storage.Degraded() {
+		showStorageHealth(w, m.Storage)
+	}
+	for _, id := range m.MissingDisks {
+		cli.Row(w, "MISSING DISK", id.String()+" left without an erase; once you know where it is: lpmos machine resolve "+m.Name+" missing-disks")
+	}
+	if m.NotBooted != nil {
+		cli.Row(w, "NOT BOOTED", m.NotBooted.Reason)
+	}
+}

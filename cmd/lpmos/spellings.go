@@ -1,0 +1,154 @@
+package main
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+)
+
+// Each job has one spelling that is taught. The others, which releases had or people guess, keep working. Completion,
+// manual pages and the help at a terminal leave them out. Piped help names them last, because programs look there
+// for what this version takes.
+
+// taughtAnnotation holds what is taught in place of a command or a flag.
+const taughtAnnotation = "lpmos-taught"
+
+// otherCommands says what is taught in their place. One that has no code of its own is a copy of that.
+var otherCommands = map[string]string{
+	"batch watch":            "watch",
+	"machine accept":         "machine resolve",
+	"machine accept-storage": "machine resolve",
+	"machine erase":          "erase",
+	"machine install":        "install",
+	"machine label":          "machine set --label",
+	"machine reinstall":      "reinstall",
+	"machine release":        "machine resolve",
+	"machine settle":         "machine resolve",
+	"machine watch":          "watch",
+	"power":                  "machine power",
+	"task watch":             "watch",
+	"token create":           "token add",
+}
+
+// flagAliases are taken by every command that has the taught flag, and no flag of its own by the other name.
+var flagAliases = []struct{ other, taught, value string }{
+	{other: "plan", taught: "dry-run"},
+	{other: "hostname", taught: "names"},
+	{other: "notes", taught: "note"},
+	{other: "out", taught: "output"},
+	{other: "csv", taught: "format", value: "csv"},
+}
+
+// otherFlags have code of their own. They are hidden in the commands that also have the flag beside.
+var otherFlags = []struct{ other, beside, taught string }{
+	{"os", "image", "--image"},
+	{"os-version", "image", "--image"},
+	{"keep-data", "old-data", "--old-data keep"},
+	{"csv", "format", "--format csv"},
+	{"confirm", "use-reported", "--use-reported"},
+	{"bmc", "in-service", "lpmos machine bmc"},
+	{"bmc-user", "in-service", "lpmos machine bmc"},
+}
+
+func addOtherSpellings(root *cobra.Command) {
+	for path, taught := range otherCommands {
+		cmd, missing := commandAt(root, path)
+		if missing != "" {
+			original, _ := commandAt(root, taught)
+			cmd = addCopy(cmd, missing, original)
+		}
+		cmd.Hidden = true
+		cmd.Annotations = map[string]string{taughtAnnotation: "lpmos " + taught}
+	}
+	addOtherFlags(root)
+}
+
+// commandAt follows a path as far as it exists, and returns the name at which it has stopped.
+func commandAt(cmd *cobra.Command, path string) (found *cobra.Command, missing string) {
+	for name := range strings.FieldsSeq(path) {
+		sub := subcommand(cmd, name)
+		if sub == nil {
+			return cmd, name
+		}
+		cmd = sub
+	}
+	return cmd, ""
+}
+
+// addCopy shares the original's code and flags, so the copy asks for the same confirmations.
+func addCopy(parent *cobra.Command, name string, original *cobra.Command) *cobra.Command {
+	cmd := &cobra.Command{Use: name + strings.TrimPrefix(original.Use, original.Name()),
+		Short: original.Short, Long: original.Long, Example: original.Example, Args: original.Args, RunE: original.RunE}
+	cmd.Flags().AddFlagSet(original.Flags())
+	parent.AddCommand(cmd)
+	return cmd
+}
+
+func addOtherFlags(cmd *cobra.Command) {
+	for _, sub := range cmd.Commands() {
+		addOtherFlags(sub)
+	}
+	flags := cmd.Flags()
+	for _, f := range otherFlags {
+		if flags.Lookup(f.other) != nil && flags.Lookup(f.beside) != nil {
+			hideFlag(cmd, f.other, f.taught)
+		}
+	}
+	for _, alias := range flagAliases {
+		taught := flags.Lookup(alias.taught)
+		if taught == nil || flags.Lookup(alias.other) != nil {
+			continue
+		}
+		if alias.value != "" && alias.value != taught.DefValue { // such as the formats of a certificate
+			continue
+		}
+		other := flags.VarPF(flagAlias{taught.Value, flags, alias.taught, alias.value}, alias.other, "", taught.Usage)
+		other.NoOptDefVal = taught.NoOptDefVal
+		if alias.value != "" {
+			other.NoOptDefVal = alias.value
+		}
+		hideFlag(cmd, alias.other, cli.JoinWords("--"+alias.taught, alias.value))
+	}
+}
+
+func hideFlag(cmd *cobra.Command, name, taught string) {
+	cmd.Flags().Lookup(name).Hidden = true
+	cli.AnnotateFlag(cmd, name, taughtAnnotation, taught)
+}
+
+// flagAlias sets the taught flag, which then counts as given.
+type flagAlias struct {
+	pflag.Value
+	flags        *pflag.FlagSet
+	taught, only string
+}
+
+func (a flagAlias) Set(value string) error {
+	if a.only != "" && value != a.only {
+		return errors.New("it takes no value")
+	}
+	return a.flags.Set(a.taught, value)
+}
+
+// otherCommandsOf returns the subcommands that work, but are not taught.
+func otherCommandsOf(parent *cobra.Command) (others []*cobra.Command) {
+	for _, cmd := range parent.Commands() {
+		if cmd.Annotations[taughtAnnotation] != "" {
+			others = append(others, cmd)
+		}
+	}
+	return others
+}
+
+func otherFlagsOf(cmd *cobra.Command) (others []*pflag.Flag) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Annotations[taughtAnnotation] != nil {
+			others = append(others, f)
+		}
+	})
+	return others
+}
