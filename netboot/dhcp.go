@@ -237,7 +237,7 @@ func (r *responder) inform(ctx context.Context, req request) (reply, bool) {
 func (r *responder) decline(req request) (reply, bool) {
 	r.stats.add("dhcp.decline")
 	if fixed, ok := r.fixed(req.machine.MAC); ok && fixed == req.requested && r.ours(req, req.serverID) {
-		return r.drop(req, "decline of a kept address", "declined "+fixed.String()+", its reserved address, because it is in use. Find the other host (ip neigh, the switch's MAC table), or assign another address with lpmos machine address")
+		return r.drop(req, "decline of a kept address", "declined "+fixed.String()+", its reserved address, because it is in use. Find the other host (ip neigh, the switch's MAC table), or assign another address with lpmos machine set --address")
 	}
 	if !r.ours(req, req.serverID) || !r.leases.Decline(req.machine.MAC, req.requested) {
 		return r.drop(req, "decline not ours", "")

@@ -221,7 +221,7 @@ func (r *reservations) alarms() (out []string) {
 			names = append(names, o.Name)
 		}
 		addr := list.byID[id]
-		out = append(out, fmt.Sprintf("%d machines claim the address %s, which is reserved for %s: %s; %s, which was seen first, has it. Reserve it by MAC, or assign the others an address with lpmos machine address",
+		out = append(out, fmt.Sprintf("%d machines claim the address %s, which is reserved for %s: %s; %s, which was seen first, has it. Reserve it by MAC, or assign the others an address with lpmos machine set --address",
 			len(owners), addr, clip(list.configured[addr]), strings.Join(names, ", "), owners[0].Name))
 	}
 	return out

@@ -137,7 +137,7 @@ func (ipxe) local(title string, drives ...int) string {
 func (ipxe) hold(node netip.AddrPort, title string) string {
 	return fmt.Sprintf(`#!ipxe
 echo LPMOS: HELD. %s
-echo LPMOS: release it on the dashboard or with lpmos machine release. Asking again every minute.
+echo LPMOS: release it on the dashboard or with lpmos machine resolve. Asking again every minute.
 :again
 sleep 60
 chain --replace http://%s%s%s || goto again

@@ -149,7 +149,7 @@ func (grub) local(title string, _ ...int) string {
 func (grub) hold(_ netip.AddrPort, title string) string {
 	return fmt.Sprintf(`set held=1
 echo "LPMOS: HELD. %s"
-echo "LPMOS: release it on the dashboard or with lpmos machine release. Asking again every minute."
+echo "LPMOS: release it on the dashboard or with lpmos machine resolve. Asking again every minute."
 sleep 60
 `, title)
 }

@@ -16,7 +16,7 @@ import (
 
 const goldenHold = `#!ipxe
 echo LPMOS: HELD. web1: it does not start
-echo LPMOS: release it on the dashboard or with lpmos machine release. Asking again every minute.
+echo LPMOS: release it on the dashboard or with lpmos machine resolve. Asking again every minute.
 :again
 sleep 60
 chain --replace http://10.77.0.1:80/boot/script || goto again

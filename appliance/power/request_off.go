@@ -112,7 +112,7 @@ func (j *job) checkInTime(r fleet.PowerRequest) error {
 	// If a restart was allowed, it has been used to reach the agent.
 	case r.AgentLeft && !j.heardFromAgent():
 		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "its agent left a while ago, and its installed system may have started since",
-			Hint: "Restart it, if that is still wanted: lpmos machine power " + j.m.Name + " cycle --netboot"}
+			Hint: "Restart it, if that is still wanted: lpmos machine power " + j.m.Name + " restart --netboot"}
 	case r.Step > fleet.PowerCheck && time.Since(j.m.Power.CheckedAt) > j.policy().SoftOff+j.waits.change:
 		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "the shutdown was interrupted, and somebody may have started the machine since",
 			Hint: "Power it off or cycle it, if that is still wanted."}
@@ -137,5 +137,5 @@ func (j *job) awaitShutdown(ctx context.Context) error {
 			Hint: "Check that its system is running. Then clear this: lpmos machine power " + j.m.Name + " on"}
 	}
 	return &bmc.Error{Kind: fleet.ProblemTimeout, Text: fmt.Sprintf("the BMC has shown it as powering off for %.0f s", limit.Seconds()),
-		Hint: "Look at its console, or restart it: lpmos machine power " + j.m.Name + " cycle --hard"}
+		Hint: "Look at its console, or restart it: lpmos machine power " + j.m.Name + " restart --hard"}
 }

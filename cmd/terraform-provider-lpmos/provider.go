@@ -57,7 +57,7 @@ func (p providerConfig) connect() (*cluster, error) {
 	}
 	token := cmp.Or(p.Token.ValueString(), os.Getenv("LPMOS_TOKEN"))
 	if len(p.Nodes) == 0 || token == "" {
-		return nil, errors.New("give it nodes and a token, or set LPMOS_NODE and LPMOS_TOKEN; an admin makes a token with lpmos token create NAME --role holder")
+		return nil, errors.New("give it nodes and a token, or set LPMOS_NODE and LPMOS_TOKEN; an admin makes a token with lpmos token add NAME --role holder")
 	}
 	authority, err := client.ReadAuthority(cmp.Or(p.Authority.ValueString(), os.Getenv("LPMOS_AUTHORITY")))
 	if err != nil {

@@ -187,7 +187,7 @@ func TestAnInstallEmptiesTheOtherDisks(t *testing.T) {
 		"never less":       {[]wire.Disk{plainDisk("A"), plainDisk("B")}, "purge", "B (100 GB) of machine ser1 cannot be purged"},
 		"a mirror":         {[]wire.Disk{raidMember("A", 2), raidMember("B", 2)}, "quick", "A= B=signatures"},
 		"a mirror, kept":   {[]wire.Disk{raidMember("A", 2), raidMember("B", 2)}, "", "--erase-others empties all of its disks"},
-		"a member missing": {[]wire.Disk{raidMember("A", 3), raidMember("B", 3)}, "quick", "lpmos machine erase ser1 --method quick"},
+		"a member missing": {[]wire.Disk{raidMember("A", 3), raidMember("B", 3)}, "quick", "lpmos erase ser1 --method quick"},
 		"a member outside": {[]wire.Disk{raidMember("A", 3), raidMember("B", 3), lun}, "quick", "--erase-others takes only"},
 	} {
 		p, err := planWith(t, currentReport("boot-1", c.disks...), Settings{Image: "debian-12", EraseOthers: c.method})

@@ -29,7 +29,7 @@ func (b ReturnMachine) apply(s *State, c Command) (any, error) {
 		return nil, refuse(NotFound, "there is no machine %.70s", b.MachineID)
 	}
 	if !m.isPooled() {
-		return nil, refuse(Conflict, "machine %s was not handed out by a pool; to erase it: lpmos machine erase %[1]s", m.Name)
+		return nil, refuse(Conflict, "machine %s was not handed out by a pool; to erase it: lpmos erase %[1]s", m.Name)
 	}
 	last := cmp.Or(m.Membership.Allocation, &Allocation{})
 	if b.AllocationID != "" && b.AllocationID != last.ID {

@@ -196,7 +196,7 @@ func (s *State) checkPowerRequest(m *Machine, r *PowerRequest, at time.Time) *Er
 func (s *State) checkCut(m *Machine, r *PowerRequest, at time.Time) *Error {
 	switch t := s.tasks[m.TaskID]; {
 	case t.IsErasing() && !r.Netboot:
-		return refuse(Conflict, "machine %s is erasing its disks; wait for task %s, or cancel it first. If the machine hangs, restart it and the erase goes on: lpmos machine power %[1]s cycle --netboot", m.Name, t.ID)
+		return refuse(Conflict, "machine %s is erasing its disks; wait for task %s, or cancel it first. If the machine hangs, restart it and the erase goes on: lpmos machine power %[1]s restart --netboot", m.Name, t.ID)
 	case t != nil && t.Status == wire.StatusInstalling && !t.IsErasing():
 		return refuse(Conflict, "machine %s is writing its disk; wait for task %s, or cancel it first", m.Name, t.ID)
 	case m.installing(at):

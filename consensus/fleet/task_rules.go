@@ -144,7 +144,7 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 	if b.Approved && b.Restart && s.level >= LevelRacks {
 		t = s.WithRestart(t)
 		if t.Status == wire.StatusApproved && !t.Restart {
-			return nil, refuse(Conflict, "task %s is already approved, without a restart; restart its machine: lpmos machine power %s cycle", t.ID, t.MachineID)
+			return nil, refuse(Conflict, "task %s is already approved, without a restart; restart its machine: lpmos machine power %s restart", t.ID, t.MachineID)
 		}
 	}
 	if b.repeats(t) {

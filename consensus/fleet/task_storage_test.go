@@ -227,7 +227,7 @@ func TestAReinstallKeepsData(t *testing.T) {
 		"by any rule":            {was: raid10, now: Settings{Disk: "smallest"}, want: keptSrv},
 		"from erase-others":      {was: raid10, now: Settings{EraseOthers: wire.EraseQuick}, want: keptSrv},
 		"from a name":            {was: raid10, now: Settings{Disk: "A,C"}, want: "!holds data set srv, which is kept"},
-		"not if told to erase":   {was: raid10, now: Settings{OldData: EraseData}, want: "A+B srv=C+D+E+F", warns: "erases the data of an earlier install (srv) on disks C, D, E and F; to keep it, use --keep-data"},
+		"not if told to erase":   {was: raid10, now: Settings{OldData: EraseData}, want: "A+B srv=C+D+E+F", warns: "erases the data of an earlier install (srv) on disks C, D, E and F; to keep it, use --old-data keep"},
 		"a half is replaced":     {was: raid10, serials: "A", change: swapped, now: Settings{Disk: "smallest"}, want: "B+newA kept srv=C+D+E+F"},
 		"a member is missing":    {was: raid10, serials: "D", change: swapped, want: "A+B kept srv=C+E+F", warns: "only 3 of its 4 disks"},
 		"one of each pair":       {was: raid10, serials: "DE", change: swapped, want: "A+B kept srv=C+F", warns: "only 2 of its 4 disks"},
@@ -335,7 +335,7 @@ func TestAnInstallOnAMachineWithOldStorage(t *testing.T) {
 		"beside the old mirror":    {Settings{Mirror: true, Disk: "hdd"}, false, "C+D", "the mirror of an earlier install stays on disks A and B"},
 		"across the old mirror":    {Settings{Mirror: true, Disk: "A,C"}, false, "!disk B of machine web1 would keep half", ""},
 		"data is not touched":      {Settings{Mirror: true}, false, "A+B", ""},
-		"data is erased":           {Settings{Mirror: true, Data: srvMirror}, false, "A+B srv=C+D", "to keep it, use --keep-data"},
+		"data is erased":           {Settings{Mirror: true, Data: srvMirror}, false, "A+B srv=C+D", "to keep it, use --old-data keep"},
 		"keep without a record":    {Settings{Mirror: true, OldData: KeepData}, true, "A+B", "is not mounted: its layout is not on record; describe it with --data"},
 		"keep as it is described":  {Settings{Mirror: true, OldData: KeepData, Data: srvMirror}, true, "A+B kept srv=C+D", "not on record"},
 	} {

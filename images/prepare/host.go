@@ -56,7 +56,7 @@ func checkHost(sys *examine.System, lay *layout, o Options, work string) error {
 	}
 	free := int64(st.Bavail) * int64(st.Bsize)
 	if free < need {
-		return fmt.Errorf("it needs %s in %s, where %s are free; make room, or choose another place with --out or TMPDIR",
+		return fmt.Errorf("it needs %s in %s, where %s are free; make room, or choose another place with --output or TMPDIR",
 			size(need), filepath.Dir(work), size(free))
 	}
 	return nil

@@ -78,7 +78,7 @@ func bondsOf(m *fleet.Machine, set fleet.Settings) []checkup.Bond {
 }
 
 func untilAccepted(m *fleet.Machine, reasons ...string) string {
-	return strings.Join(reasons, "; ") + "; nothing is installed on it until somebody accepts that on its page, or with: lpmos machine accept " + m.Name
+	return strings.Join(reasons, "; ") + "; nothing is installed on it until somebody accepts that on its page, or with: lpmos machine resolve " + m.Name
 }
 
 // faultsAtStart are the warnings that a task keeps after its end.

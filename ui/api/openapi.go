@@ -48,7 +48,7 @@ func newDocument() *huma.OpenAPI {
 		Servers:  []*huma.Server{{URL: "/", Description: "The node that serves this document. Any node of the cluster will do"}},
 		Security: []map[string][]string{{"token": {}}, {"session": {}}},
 		Components: &huma.Components{Schemas: newRegistry(), SecuritySchemes: map[string]*huma.SecurityScheme{
-			"token": {Type: "http", Scheme: "bearer", Description: "The key that lpmos token create prints"},
+			"token": {Type: "http", Scheme: "bearer", Description: "The key that lpmos token add prints"},
 			"session": {Type: "apiKey", In: "cookie", Name: "__Host-lpmos",
 				Description: "Set by POST /api/v1/session. Over plain HTTP on loopback the cookie has another name"},
 		}},

@@ -7,7 +7,7 @@ var aboutReinstall = Wording{
 	"holds_other_data":             "it holds data that is not known to be the machine's old system",
 	"holds_other_data_than_system": "it holds data that is not known to be the machine's old system|; if that may go, name it with --disk {disk}",
 	"cannot_be_read":               "{error}",
-	"empty_first":                  "|if the data there may go, erase it first: lpmos machine erase {machine} --disk {disks} --method quick",
+	"empty_first":                  "|if the data there may go, erase it first: lpmos erase {machine} --disk {disks} --method quick",
 	"leave_sets_alone":             "|--without data leaves it as it is",
 	"kept_for_set":                 "it is kept, because {because}",
 	"old_half_outlasts_reinstall":  "{disks} of machine {machine} would keep half of the old mirror, which may start in place of the new system|; use both halves for a mirror, or take that one out",

@@ -92,7 +92,7 @@ func warnsOfUUIDs(p *wire.Plan, d wire.Disk) bool {
 	})
 }
 
-// flagToErase returns the flag with which lpmos machine erase takes this disk and no other. It is empty if the disk
+// flagToErase returns the flag with which lpmos erase takes this disk and no other. It is empty if the disk
 // cannot be emptied, or may be another machine's.
 func flagToErase(d wire.Disk, m *planning.Machine) string {
 	isOwnInstall := d.Contents.Marker != nil && d.Contents.Marker.MachineID == m.ID

@@ -36,7 +36,7 @@ func mirrorText(f *wire.ImageFacts) string {
 	case f.Config == wire.ConfigFlatcar:
 		return "not possible: Flatcar starts from one disk only"
 	case f.Config.Talos():
-		return "not from an image: Talos has to install itself on it, with a profile"
+		return "not from an image: Talos has to install itself on it, with a boot profile"
 	case f.Preparation != nil && f.Preparation.NoMirror != "" && f.OS != "":
 		return "not ready: it cannot be mirrored, because " + f.Preparation.NoMirror
 	case f.NoMirror != "":

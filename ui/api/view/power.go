@@ -126,7 +126,7 @@ func failureHint(m *fleet.Machine, t *fleet.Task) string {
 	case t != nil && t.NotStarted:
 		return "To try again: lpmos task retry " + t.ID
 	case failure.Stopped.Action == fleet.PowerCycle:
-		return "To try again: lpmos machine power " + m.Name + " cycle"
+		return "To try again: lpmos machine power " + m.Name + " restart"
 	}
 	return "To start it: lpmos machine power " + m.Name + " on"
 }
