@@ -98,11 +98,7 @@ func (f fleetAdapter) BootServed(ctx context.Context, m netboot.Machine, d netbo
 
 func (f fleetAdapter) Address(mac string) (netip.Addr, bool) {
 	var text string
-	f.cluster.View(func(s *fleet.State) {
-		if m := s.MachineByMAC(mac); m != nil {
-			text = m.AddressOf(mac)
-		}
-	})
+	f.cluster.View(func(s *fleet.State) { text = addressOf(s, mac, f.now()) })
 	addr, err := netip.ParseAddr(text)
 	return addr, err == nil
 }
@@ -124,7 +120,9 @@ func (f fleetAdapter) owners(ids []string) map[string][]netboot.Owner {
 
 func (f fleetAdapter) Taken(addr netip.Addr) bool {
 	taken := false
-	f.cluster.View(func(s *fleet.State) { taken = s.MachineByAddress(addr.String()) != nil })
+	f.cluster.View(func(s *fleet.State) {
+		taken = s.MachineByAddress(addr.String()) != nil || s.LongLease(addr.String(), f.now()) != nil
+	})
 	return taken
 }
 

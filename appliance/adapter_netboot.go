@@ -51,6 +51,9 @@ func (s netbootAdapter) Interfaces() []types.Interface {
 			if n.SeenClient && n.Addr.IsValid() {
 				one.Address = n.Addr.String()
 			}
+			if n.PermanentLease > 0 {
+				one.PermanentLeaseTime = n.PermanentLease.String()
+			}
 			if !n.SeenClient {
 				one.BehindRelays = n.Prefix.String()
 			}

@@ -11,13 +11,17 @@ import (
 // record returns what netboot needs of a machine's record.
 func (f fleetAdapter) record(mac string) netboot.Record {
 	var m *fleet.Machine
-	f.cluster.View(func(s *fleet.State) { m = s.MachineByMAC(mac) })
+	leasedToAnother := false
+	f.cluster.View(func(s *fleet.State) {
+		m = s.MachineByMAC(mac)
+		leasedToAnother = m != nil && s.LeaseOfAnother(m.Reserved[mac].Address, m, f.now()) != nil
+	})
 	if m == nil {
 		return netboot.Record{}
 	}
 	reserved := m.Reserved[mac]
 	shared := netboot.Reservation{Machine: mac, Options: machineOptions(reserved.DHCP)}
-	if reserved.Address != "" {
+	if reserved.Address != "" && !leasedToAnother {
 		shared.Addr, _ = netip.ParseAddr(reserved.Address) // the rules have checked it
 	}
 	return netboot.Record{Options: machineOptions(m.DHCP), Shared: shared}

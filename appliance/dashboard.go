@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/trust"
@@ -84,12 +86,29 @@ func dashboardTLS(cfg config.Config, m *cluster.Member, addr net.Addr, log *slog
 			return nil, err
 		}
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"}, GetCertificate: shown.get}, nil
+	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"}, GetCertificate: shown.get, GetConfigForClient: warnOfOldTLS(log)}, nil
+}
+
+// warnOfOldTLS explains a failed handshake, of which a proxy shows only 502. nginx before 1.23.4 does not
+// offer TLS 1.3 to a backend by default.
+func warnOfOldTLS(log *slog.Logger) func(*tls.ClientHelloInfo) (*tls.Config, error) {
+	seldom := &rate.Sometimes{Interval: time.Minute}
+	return func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if !slices.Contains(hello.SupportedVersions, tls.VersionTLS13) {
+			seldom.Do(func() {
+				log.Warn("a client of the dashboard does not offer TLS 1.3; if it is nginx, set proxy_ssl_protocols TLSv1.3", "from", hello.Conn.RemoteAddr())
+			})
+		}
+		return nil, nil
+	}
 }
 
 // dashboardHosts are the names and addresses people may reach this node by.
 func dashboardHosts(cfg config.Config, addr net.Addr) []string {
 	hosts := append([]string{"localhost", "127.0.0.1", "::1"}, cfg.Hosts...)
+	if cfg.Public() != nil {
+		hosts = append(hosts, cfg.Public().Hostname())
+	}
 	if name, err := os.Hostname(); err == nil {
 		hosts = append(hosts, strings.ToLower(name))
 	}

@@ -110,10 +110,13 @@ func portError(key, addr string, err error) error {
 	return fmt.Errorf("%s: %w", key, err)
 }
 
-// dashboardURL returns the dashboard's URL, with its first configured name or else an address; it
+// dashboardURL returns public_url, or the dashboard's own URL with its first configured name or else an address; it
 // would refuse any other name. If it listens on all addresses, that of the first served network is
 // preferred.
 func dashboardURL(addr net.Addr, cfg config.Config) string {
+	if cfg.Public() != nil {
+		return cfg.Public().String()
+	}
 	tcp, ok := addr.(*net.TCPAddr)
 	if !ok || tcp.IP.IsLoopback() || len(cfg.Hosts) == 0 && !tcp.IP.IsUnspecified() {
 		return scheme(addr.String()) + addr.String()

@@ -249,7 +249,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 			Sightings: boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Doors: n.doors, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer, Sealer: n.member.Identity.Secret,
 			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
-		Static: static, Reload: reload, Manual: manual, Hosts: cfg.Hosts, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent})
+		Static: static, Reload: reload, Manual: manual, Hosts: cfg.Hosts, Proxy: ui.Proxy{Public: cfg.Public(), Trusted: cfg.Proxies()}, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent})
 	if err != nil {
 		return errors.Join(err, n.boot.Close()) // otherwise its Run closes it
 	}
@@ -386,7 +386,7 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 	}
 	known := fleetAdapter{state, time.Now}
 	c = netboot.Config{
-		Interfaces: n.interfaces, DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers,
+		Interfaces: n.interfaces, DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers, LongLeases: &longLeases{cluster: state, now: time.Now},
 		Fleet: known, Owners: known.owners, Record: known.record, Profiles: profileAdapter{state, n.replica, time.Now}, Journey: machineStates{state, n.agents}.of,
 		KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
 	if c.Reservations, err = cfg.NetbootReservations(); err != nil {

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -178,6 +179,7 @@ func (w *Watcher) offer(events []fleet.Event) bool {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.queue = slices.Grow(w.queue, min(len(events), w.limit))
 	for _, ev := range events {
 		if at, ok := w.lastLive[ev.TaskID]; ev.Live && ok {
 			w.queue[at] = ev

@@ -13,7 +13,7 @@ func eventually(t *testing.T, check func() error) {
 	passes(t, testkit.Wait{}, check)
 }
 
-func passes(t *testing.T, wait testkit.Wait, check func() error) {
+func passes(t testing.TB, wait testkit.Wait, check func() error) {
 	t.Helper()
 	var err error
 	wait.Explain = func() string { return err.Error() }

@@ -28,7 +28,8 @@ type responder struct {
 	leases         *lease.Store
 	fleet          Fleet
 	reserved       *reservations
-	peers          Peers // nil: this node is alone
+	peers          Peers      // nil: this node is alone
+	long           LongLeases // may be nil
 	files          *Files
 	profiles       Profiles // nil: there are none
 	loaders        *loaders
@@ -154,7 +155,7 @@ func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (re
 		if fixed != addr {
 			return r.nak(req, "another address is reserved for you"), true
 		}
-		return r.lease(ctx, req, dhcpv4.MessageTypeAck, addr), true
+		return r.ackFixed(ctx, req, addr)
 	}
 	if !addr.IsValid() {
 		return r.nak(req, "that address is not available"), true
@@ -175,7 +176,7 @@ func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (re
 // silent: a peer may still answer, and a NAK would end the lease early.
 func (r *responder) renew(ctx context.Context, req request, addr netip.Addr) (reply, bool) {
 	if _, ok := r.fixed(req.machine.MAC); ok {
-		return r.lease(ctx, req, dhcpv4.MessageTypeAck, addr), true
+		return r.ackFixed(ctx, req, addr)
 	}
 	return r.commit(ctx, req, addr, func(err error) (reply, bool) {
 		if errors.Is(err, lease.ErrHeld) {
@@ -269,7 +270,10 @@ func (r *responder) release(req request) (reply, bool) {
 func (r *responder) lease(ctx context.Context, req request, kind dhcpv4.MessageType, addr netip.Addr) reply {
 	fw := req.machine.Firmware
 	p := newReply(req, kind, r.link.addr)
-	setLease(p, addr, r.leaseFor(req))
+	setLease(p, addr, r.leaseFor(req), r.longLease(req, addr))
+	if kind == dhcpv4.MessageTypeAck && r.long != nil && req.fromSystem() {
+		r.long.Took(req.machine.MAC, netip.PrefixFrom(addr, r.link.subnet.Bits()))
+	}
 	if kind == dhcpv4.MessageTypeAck && req.client.IsValid() {
 		p.ClientIPAddr = req.client.AsSlice()
 	}

@@ -18,6 +18,9 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 	if !fw.Netboots() {
 		return "", ""
 	}
+	if r.unlisted(req) {
+		return r.fileForUnlisted(req), " and nothing to boot"
+	}
 	d := r.fleet.Decide(ctx, req.machine)
 	action := d.Action
 	if action == pxe.BootNothing {

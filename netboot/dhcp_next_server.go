@@ -7,7 +7,8 @@ import (
 )
 
 // A network's next server boots the devices that this node has no loader for, such as phones and
-// switches. A reservation or a record can name one too; this node then never boots that machine.
+// switches, and with OnlyListed the machines that are not listed.
+// A reservation or a record can name one too; this node then never boots that machine.
 
 // options returns the network's options with the machine's own on top.
 func (r *responder) options(req request) Options {
@@ -17,6 +18,9 @@ func (r *responder) options(req request) Options {
 // elsewhere reports whether another server boots the machine.
 func (r *responder) elsewhere(req request) bool {
 	if r.reserved.optionsFor(req.machine.MAC).NextServer.IsValid() {
+		return true
+	}
+	if r.link.Options.NextServer.IsValid() && r.unlisted(req) {
 		return true
 	}
 	fw := req.machine.Firmware

@@ -12,7 +12,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
 
-// Lease times. The cluster relies on none reaching two hours, after which it reassigns an address.
+// Lease times. Unless it has a record of the lease, the cluster relies on none reaching two hours, after which it reassigns an address.
 const (
 	leaseBooting = 10 * time.Minute // to firmware and loaders, which never renew
 	LeaseUsual   = time.Hour        // to the agent and to systems, unless Options say otherwise
@@ -90,10 +90,10 @@ func newReply(req request, kind dhcpv4.MessageType, server netip.Addr) *dhcpv4.D
 	return p
 }
 
-// setLease adds the address and the lease times.
-func setLease(p *dhcpv4.DHCPv4, addr netip.Addr, d time.Duration) {
+// setLease adds the address and the lease times. A long lease is renewed as soon as one of d.
+func setLease(p *dhcpv4.DHCPv4, addr netip.Addr, d, long time.Duration) {
 	p.YourIPAddr = addr.AsSlice()
-	p.Options[optLeaseTime] = seconds(d)
+	p.Options[optLeaseTime] = seconds(max(d, long))
 	p.Options[optRenewal] = seconds(d / 2)
 	p.Options[optRebinding] = seconds(d * 7 / 8)
 }

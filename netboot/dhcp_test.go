@@ -324,7 +324,7 @@ func TestOptionsSuitTheClient(t *testing.T) {
 		req, _ := parseRequest(rom(0, map[uint8][]byte{61: long, 82: long}).bytes(), netip.AddrPort{})
 		req.relay = netip.MustParseAddr("10.77.0.3")
 		p := newReply(req, offer, netip.MustParseAddr("10.77.0.1"))
-		setLease(p, netip.MustParseAddr("10.77.0.100"), time.Hour)
+		setLease(p, netip.MustParseAddr("10.77.0.100"), time.Hour, 0)
 		s.responder(s.link).describe(p, req)
 		return p
 	}(), minReplySize)

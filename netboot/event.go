@@ -24,6 +24,9 @@ func (r *responder) recordStep(req request, step event.Step, file, text string) 
 	if file == "" && fw.Netboots() && fw.Stage != pxe.StageIPXE && r.loader(fw) == "" {
 		ev.End, ev.Firmware = event.EndNoLoader, fw.String()
 	}
+	if r.unlisted(req) { // without a step, nobody waits for the next one
+		ev.Step, ev.Text = "", text+" ("+notListed+")"
+	}
 	r.events.Add(ev)
 }
 

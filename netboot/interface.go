@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lpmos/lpmos/netboot/lease"
 )
@@ -34,6 +35,10 @@ type Interface struct {
 	BesideOtherServer bool
 	// NoProbe skips the check whether a new address is in use before it is offered.
 	NoProbe bool
+	// OnlyListed gives machines without a record or a task nothing to boot.
+	OnlyListed bool
+	// PermanentLease is the lease time of systems with a permanent address. With 0, they get what others get.
+	PermanentLease time.Duration
 
 	Options  Options   // what else machines are told
 	Networks []Network // others that the interface leads to

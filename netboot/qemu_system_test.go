@@ -78,7 +78,7 @@ func ranWithAGuest(t *testing.T) bool {
 }
 
 // awaitGuest waits for a check to pass, for as long as the guest's console shows progress.
-func awaitGuest(t *testing.T, console string, check func() error) {
+func awaitGuest(t testing.TB, console string, check func() error) {
 	t.Helper()
 	written := func() int64 {
 		info, err := os.Stat(console)
@@ -91,7 +91,7 @@ func awaitGuest(t *testing.T, console string, check func() error) {
 	passes(t, testkit.Wait{Patience: testkit.Patience + time.Minute, Every: 50 * time.Millisecond, Progress: written}, check)
 }
 
-func awaitConsole(t *testing.T, console, pattern string) {
+func awaitConsole(t testing.TB, console, pattern string) {
 	t.Helper()
 	awaitGuest(t, console, func() error { return consoleSays(console, pattern) })
 }
@@ -204,7 +204,7 @@ func (w *ethernet) power(m qemu) (serial string, off func()) {
 }
 
 // biosDisk is a disk whose boot sector writes a word to the serial port.
-func biosDisk(t *testing.T) string {
+func biosDisk(t testing.TB) string {
 	sector := make([]byte, 1<<20)
 	code := []byte{
 		0x31, 0xc0, 0x8e, 0xd8, // ds = 0
@@ -224,7 +224,7 @@ func biosDisk(t *testing.T) string {
 
 // uefiDisk is a disk with an EFI program to start: iPXE, because it is there, or shim,
 // because it is signed, or there for arm64.
-func uefiDisk(t *testing.T, m qemu) string {
+func uefiDisk(t testing.TB, m qemu) string {
 	testkit.Need(t, "mkfs.vfat", "mmd", "mcopy")
 	program, name := "/usr/lib/ipxe/ipxe.efi", "BOOTX64.EFI"
 	switch {
@@ -247,7 +247,7 @@ func uefiDisk(t *testing.T, m qemu) string {
 	return path
 }
 
-func realFiles(t *testing.T, more ...string) *Files {
+func realFiles(t testing.TB, more ...string) *Files {
 	t.Helper()
 	fsys := fstest.MapFS{}
 	for name, path := range map[string]string{

@@ -22,6 +22,7 @@ type scripts struct {
 	bound          *pathBindings
 	leasedTo       func(netip.Addr) string // the MAC of the machine that this node has leased the address to, or ""
 	assignsIn      func(netip.Addr) bool   // whether this node assigns addresses in that network
+	onlyListedAt   func(netip.Addr) bool
 	pin            string
 	claim          func(mac string, addr netip.Addr) (string, error)
 	unknownClients *unknownClients
@@ -80,14 +81,17 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 		m.Firmware.Platform = "bios"
 	}
 	d := s.fleet.Decide(ctx, m)
+	sentHere := false
 	switch {
 	case d.Counted:
 		s.unknownClients.forget(mac)
+	case s.onlyListedAt(ask.node.Addr()): // another DHCP server has sent it here
+		d.Action, d.Reason, sentHere = pxe.BootLocal, notListed, true
 	case d.Action == pxe.BootAgent && !ask.head && s.unknownClients.held(mac, s.now()):
 		// No task needs it, and it may be a production server.
 		d.Action, d.Reason = pxe.BootLocal, unknownClientTried
 	}
-	wanted := d.Action == pxe.BootAgent // if so, DHCP would offer GRUB again after a restart
+	wanted := sentHere || d.Action == pxe.BootAgent // if so, DHCP would offer GRUB again after a restart
 	m.Firmware.CPU = cpuOf(ask.built)
 	if d.Action == pxe.BootAgent && !s.files.hasAgent(m.Firmware.CPU) {
 		d.Action, d.Reason = pxe.BootLocal, "this node has no agent for "+m.Firmware.CPU+" machines"

@@ -84,7 +84,7 @@ func TestRealFirmwareBootsAProfileOnce(t *testing.T) {
 }
 
 // moreFiles adds files of the assets' folder.
-func moreFiles(t *testing.T, fsys fstest.MapFS, names ...string) {
+func moreFiles(t testing.TB, fsys fstest.MapFS, names ...string) {
 	t.Helper()
 	for _, name := range names {
 		b, err := os.ReadFile(filepath.Join(assets, name))

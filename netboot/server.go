@@ -43,6 +43,7 @@ type Config struct {
 
 	Profiles     Profiles      // optional: what machines may be booted into once
 	Peers        Peers         // optional: the other nodes of the cluster
+	LongLeases   LongLeases    // optional: without it, every lease is short
 	Reservations []Reservation // optional
 	// Owners (optional) finds known machines by lower-case UUID or serial number, oldest first.
 	Owners func(ids []string) map[string][]Owner
@@ -221,7 +222,7 @@ func (s *Server) FirmwareHandler() http.Handler {
 func (s *Server) scripts() *scripts {
 	return &scripts{
 		fleet: s.cfg.Fleet, files: s.cfg.Files, profiles: s.cfg.Profiles, peers: s.cfg.Peers, kernelArgs: s.cfg.KernelArgs,
-		paths: s.paths(), bound: &s.bound, leasedTo: s.leasedTo, assignsIn: s.assignsIn, pin: s.cfg.Pin, claim: s.cfg.Claim,
+		paths: s.paths(), bound: &s.bound, leasedTo: s.leasedTo, assignsIn: s.assignsIn, onlyListedAt: s.onlyListedAt, pin: s.cfg.Pin, claim: s.cfg.Claim,
 		unknownClients: &s.unknownClients, loaders: &s.loaders, restarts: &s.restarts, warnings: &s.scriptWarnings,
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}
@@ -243,20 +244,16 @@ func (s *Server) leasedTo(addr netip.Addr) string {
 
 // assignsIn reports whether this node is the DHCP server of the address's network.
 func (s *Server) assignsIn(addr netip.Addr) bool {
-	for _, in := range s.cfg.Interfaces {
-		if in.Mode != ModeDHCP {
-			continue
-		}
-		if own, err := s.cfg.network(in.Name); err == nil && own.Masked().Contains(addr) {
-			return true
-		}
-		for _, n := range in.Networks {
-			if n.Prefix.Contains(addr) {
-				return true
-			}
-		}
+	return slices.ContainsFunc(s.cfg.Interfaces, func(in Interface) bool { return in.Mode == ModeDHCP && s.leadsTo(in, addr) })
+}
+
+// leadsTo reports whether the address is in one of the interface's networks.
+func (s *Server) leadsTo(in Interface, addr netip.Addr) bool {
+	own, err := s.cfg.network(in.Name)
+	if err == nil && own.Masked().Contains(addr) {
+		return true
 	}
-	return false
+	return slices.ContainsFunc(in.Networks, func(n Network) bool { return n.Prefix.Contains(addr) })
 }
 
 // Run opens all ports before it answers any packet, then serves until ctx ends and returns nil. It can
@@ -378,7 +375,7 @@ func (s *Server) responder(l link) *responder {
 		leases: s.leases, fleet: unknownClientFleet{s.cfg.Fleet, &s.unknownClients, s.cfg.Now}, reserved: s.reserved, peers: s.cfg.Peers,
 		files: s.cfg.Files, profiles: s.cfg.Profiles, loaders: &s.loaders, uefiLoader: s.cfg.UEFILoader, httpsHost: s.cfg.HTTPSHost,
 		tries: &s.tries, unknownClients: &s.newcomers, waiting: &s.waiting, warnings: &s.dhcpWarnings,
-		shortages: &s.shortages, noMAC: &s.noMAC,
+		shortages: &s.shortages, noMAC: &s.noMAC, long: s.cfg.LongLeases,
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}
 }

@@ -20,7 +20,7 @@ import (
 )
 
 // startDnsmasq runs dnsmasq beside the node.
-func startDnsmasq(t *testing.T, w *ethernet, path string, more ...string) (stop func()) {
+func startDnsmasq(t testing.TB, w *ethernet, path string, more ...string) (stop func()) {
 	t.Helper()
 	return startBeside(t, w, []string{"sockets bound exclusively", "DHCP, IP range"}, append([]string{path, "-d", "--port=0", "--conf-file=/dev/null", "--interface=d1", "--bind-interfaces",
 		"--dhcp-range=10.77.0.200,10.77.0.220,255.255.255.0,1h", "--no-ping", "--dhcp-leasefile=" + filepath.Join(t.TempDir(), "leases"),
@@ -44,7 +44,7 @@ func startKea(t *testing.T, w *ethernet) (stop func()) {
 
 // startBeside runs a server in a namespace of its own, at 10.77.0.2 on d1, until it says
 // one of the strings that show it is up.
-func startBeside(t *testing.T, w *ethernet, up []string, args ...string) (stop func()) {
+func startBeside(t testing.TB, w *ethernet, up []string, args ...string) (stop func()) {
 	t.Helper()
 	pid := testkit.NewNetwork(t).PID
 	w.run("ip", "link", "add", "d0", "type", "veth", "peer", "name", "d1")

@@ -33,6 +33,7 @@ func (h *hub) events(w http.ResponseWriter, r *http.Request) {
 	defer h.leave(v)
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold events back
 	err = v.run(ctx, since)
 	h.log.Debug("viewer left", slog.String("address", r.RemoteAddr), slog.Any("error", err))
 }

@@ -1,13 +1,18 @@
 package ui
 
 import (
+	"cmp"
 	"mime"
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -18,10 +23,14 @@ import (
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; " +
 	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 
+// adviceEvery is how often the log says that a proxy is set up wrongly.
+const adviceEvery = 10 * time.Minute
+
 // guard is the handler that secure returns.
 type guard struct {
 	http.Handler
-	hosts atomic.Pointer[[]string] // lower case
+	public *url.URL                 // may be nil
+	hosts  atomic.Pointer[[]string] // lower case
 }
 
 // SetHosts replaces Config.Hosts while the dashboard is being served.
@@ -42,8 +51,9 @@ func secure(cfg Config, next http.Handler) *guard {
 		types.NewProblem(http.StatusForbidden, "cross-site request refused; use this node's own dashboard").WriteTo(w)
 	}))
 	inner := cross.Handler(noForms(next))
-	g := &guard{}
+	g := &guard{public: cfg.Proxy.Public}
 	g.setHosts(cfg.Hosts)
+	seldom := &rate.Sometimes{Interval: adviceEvery}
 	g.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", policy)
@@ -53,15 +63,30 @@ func secure(cfg Config, next http.Handler) *guard {
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		// An unknown name may be another site's, pointed at this node (DNS rebinding). An IP address cannot
 		// be.
-		if !ourHost(r.Host, *g.hosts.Load()) {
-			types.NewProblem(http.StatusMisdirectedRequest, "this node does not answer to that name; use its address, or add the name to its configuration").WriteTo(w)
+		named := g.answersTo(r)
+		if cfg.Proxy.hasPassedOn(r) {
+			r = cfg.Proxy.unwrap(r)
+		}
+		advice := proxyAdvice(r)
+		if advice != "" {
+			seldom.Do(func() {
+				cfg.API.Logger.Warn("a request seems to come through a proxy that is not set up for the dashboard", "next", advice)
+			})
+		}
+		if !named {
+			types.NewProblem(http.StatusMisdirectedRequest, "this node does not answer to that name; "+
+				cmp.Or(advice, "use its own address, or add the name to hosts in its configuration")).WriteTo(w)
 			return
 		}
 		if auth.Exposed(r) {
 			toTLS(w, r)
 			return
 		}
-		if r.TLS != nil {
+		if signInWouldGoAstray(r) {
+			refuseOrigin(w, r)
+			return
+		}
+		if auth.Encrypted(r) {
 			h.Set("Strict-Transport-Security", "max-age=31536000")
 		}
 		inner.ServeHTTP(w, r)
@@ -83,6 +108,10 @@ func noForms(next http.Handler) http.Handler {
 // toTLS handles plain HTTP from another host. Pages are redirected. Requests that may carry
 // credentials are refused, so that the sender learns that they were unencrypted.
 func toTLS(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("X-Forwarded-Proto") == "https" { // a redirect would go round in circles
+		types.NewProblem(http.StatusUpgradeRequired, withAdvice("this node takes plain HTTP only from its own host and from proxies that it trusts", r)).WriteTo(w)
+		return
+	}
 	if writes(r.Method) || r.Header.Get("Authorization") != "" {
 		types.NewProblem(http.StatusUpgradeRequired, "use https to reach this node from other hosts; this request was sent in the clear, so change any password or token it contained").WriteTo(w)
 		return
@@ -102,6 +131,15 @@ func formType(header string) bool {
 	return kind == "text/plain" || kind == "multipart/form-data" || kind == "application/x-www-form-urlencoded"
 }
 
+// answersTo reports whether a request names this node by a configured name, or by the address at which it has arrived.
+func (g *guard) answersTo(r *http.Request) bool {
+	name := (&url.URL{Host: r.Host}).Hostname()
+	own, isTCP := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	isOwn := isTCP && own.IP.Equal(net.ParseIP(name))
+	isPublic := g.public != nil && strings.EqualFold(name, g.public.Hostname())
+	return isOwn || isPublic || ourHost(r.Host, *g.hosts.Load())
+}
+
 // ourHost reports whether a Host header names this node.
 func ourHost(host string, hosts []string) bool {
 	name := host
@@ -118,9 +156,5 @@ func ourHost(host string, hosts []string) bool {
 
 // ourOrigin reports whether the Origin header is present and exactly this node's.
 func ourOrigin(r *http.Request) bool {
-	scheme := "http://"
-	if r.TLS != nil {
-		scheme = "https://"
-	}
-	return strings.EqualFold(r.Header.Get("Origin"), scheme+r.Host)
+	return strings.EqualFold(r.Header.Get("Origin"), auth.Origin(r))
 }

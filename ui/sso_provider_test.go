@@ -33,9 +33,11 @@ type fakeProvider struct {
 
 type providerHabits struct {
 	claims, userInfo map[string]any // beside or in place of the usual ones
+	accessToken      string
 	alg              string
 	down             bool
 	removed          bool
+	dexStatus        int  // of its invalid_request
 	quotes           bool // fails, and repeats what it was sent
 	noRefreshToken   bool
 	noSecondIDToken  bool
@@ -99,8 +101,11 @@ func (p *fakeProvider) tokens(r *http.Request) (int, map[string]any) {
 	if _, secret, _ := r.BasicAuth(); secret != "client-secret" {
 		return http.StatusUnauthorized, map[string]any{"error": "invalid_client"}
 	}
+	if p.dexStatus != 0 {
+		return p.dexStatus, map[string]any{"error": "invalid_request"}
+	}
 	if p.quotes {
-		return http.StatusBadRequest, map[string]any{"error": "invalid_request", "error_description": "cannot use " + r.FormValue("refresh_token") + " with client-secret"}
+		return http.StatusInternalServerError, map[string]any{"error": "invalid_request", "error_description": "cannot use " + r.FormValue("refresh_token") + " with client-secret"}
 	}
 	refreshing := r.FormValue("grant_type") == "refresh_token"
 	good := oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) == p.asked.Get("code_challenge")
@@ -111,7 +116,7 @@ func (p *fakeProvider) tokens(r *http.Request) (int, map[string]any) {
 	if !good || p.removed {
 		return http.StatusBadRequest, map[string]any{"error": "invalid_grant"}
 	}
-	answer := map[string]any{"access_token": "access", "token_type": "Bearer"}
+	answer := map[string]any{"access_token": cmp.Or(p.accessToken, "access"), "token_type": "Bearer"}
 	if !p.noRefreshToken {
 		answer["refresh_token"] = fmt.Sprint("refresh-", p.refreshes)
 	}

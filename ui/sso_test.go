@@ -3,6 +3,7 @@ package ui
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"log/slog"
@@ -122,7 +123,10 @@ func TestWhatAProviderSaysDecidesTheRole(t *testing.T) {
 		"the highest role":    {providerHabits{claims: claims{"groups": []string{"staff", "leads", "infra"}}}, people.Admin, ""},
 		"one string":          {providerHabits{claims: claims{"groups": "infra"}}, people.Operator, ""},
 		"from userinfo":       {providerHabits{claims: claims{"groups": nil}, userInfo: claims{"groups": []string{"staff"}}}, people.Viewer, ""},
-		"no matching group":   {providerHabits{claims: claims{"groups": []string{"Leads", "leads2"}}}, "", "staff (viewer), infra (operator), leads (admin)"},
+		"no matching group":   {providerHabits{claims: claims{"groups": []string{"Leads", "leads2"}}}, "", `has \"Leads\", \"leads2\"`},
+		"roles as keys":       {providerHabits{claims: claims{"groups": claims{"infra": claims{"1": "example.org"}, "leads": false}}}, people.Operator, ""},
+		"object IDs":          {providerHabits{claims: claims{"groups": "0a1b2c3d-1111-2222-3333-444455556666"}}, "", "object IDs"},
+		"in the access token": {providerHabits{claims: claims{"groups": nil}, accessToken: "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"groups":"leads"}`)) + ".x"}, "", "only in the access token"},
 		"no claim":            {providerHabits{claims: claims{"groups": nil}}, "", "sent no claim"},
 		"too many groups":     {providerHabits{claims: overage}, "", "so many groups"},
 		"another's userinfo":  {providerHabits{claims: claims{"groups": nil}, userInfo: claims{"sub": "other", "groups": "leads"}}, "", "about somebody else"},
@@ -141,7 +145,7 @@ func TestWhatAProviderSaysDecidesTheRole(t *testing.T) {
 		c.provider.behave(test.providerHabits)
 		res := c.finish(c.begin(""))
 		role, said := c.roleOf("Cookie", cookiesOf(res)), text(t, res)
-		if role != test.role || !strings.Contains(said, test.says) {
+		if role != test.role || !strings.Contains(said, test.says) || strings.Contains(said, "infra") {
 			t.Errorf("%s: role %q, and %s", name, role, said)
 		}
 	}
@@ -206,16 +210,18 @@ func TestAccessFollowsTheProvider(t *testing.T) {
 	infra := claims{"groups": "infra"}
 	silentUserInfo := providerHabits{claims: claims{"groups": nil}, userInfo: claims{"sub": "other"}}
 	for name, steps := range map[string][]step{
-		"at work":          {{}, {providerHabits{}, 90, "admin/admin"}},
-		"another group":    {{}, {providerHabits{claims: infra}, 5, "operator/operator"}, {providerHabits{}, 5, "admin/operator"}},
-		"no group":         {{}, {providerHabits{claims: claims{"groups": nil}}, 5, "/"}},
-		"removed":          {{}, {providerHabits{removed: true}, 5, "/"}, {providerHabits{}, 5, "/"}},
-		"another subject":  {{}, {providerHabits{claims: claims{"sub": "other"}}, 5, "/"}},
-		"down":             {{}, {providerHabits{down: true}, 55, "admin/admin"}, {providerHabits{down: true}, 5, "/"}, {providerHabits{}, 5, "admin/admin"}},
-		"half an answer":   {{}, {silentUserInfo, 10, "admin/admin"}, {providerHabits{claims: infra}, 5, "operator/operator"}},
-		"userinfo alone":   {{}, {providerHabits{noSecondIDToken: true, userInfo: infra}, 5, "operator/operator"}},
-		"never any groups": {{}, {providerHabits{noSecondIDToken: true}, 55, "admin/admin"}, {providerHabits{}, 5, "/"}},
-		"no refresh token": {{providerHabits: providerHabits{noRefreshToken: true}}, {providerHabits{}, 55, "admin/admin"}, {providerHabits{}, 5, "/"}},
+		"at work":             {{}, {providerHabits{}, 90, "admin/admin"}},
+		"another group":       {{}, {providerHabits{claims: infra}, 5, "operator/operator"}, {providerHabits{}, 5, "admin/operator"}},
+		"no group":            {{}, {providerHabits{claims: claims{"groups": nil}}, 5, "/"}},
+		"removed":             {{}, {providerHabits{removed: true}, 5, "/"}, {providerHabits{}, 5, "/"}},
+		"revoked at Dex":      {{}, {providerHabits{dexStatus: 400}, 5, "/"}},
+		"Dex's backend fails": {{}, {providerHabits{dexStatus: 500}, 5, "admin/admin"}},
+		"another subject":     {{}, {providerHabits{claims: claims{"sub": "other"}}, 5, "/"}},
+		"down":                {{}, {providerHabits{down: true}, 55, "admin/admin"}, {providerHabits{down: true}, 5, "/"}, {providerHabits{}, 5, "admin/admin"}},
+		"half an answer":      {{}, {silentUserInfo, 10, "admin/admin"}, {providerHabits{claims: infra}, 5, "operator/operator"}},
+		"userinfo alone":      {{}, {providerHabits{noSecondIDToken: true, userInfo: infra}, 5, "operator/operator"}},
+		"never any groups":    {{}, {providerHabits{noSecondIDToken: true}, 55, "admin/admin"}, {providerHabits{}, 5, "/"}},
+		"no refresh token":    {{providerHabits: providerHabits{noRefreshToken: true}}, {providerHabits{}, 55, "admin/admin"}, {providerHabits{}, 5, "/"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCompany(t)
@@ -340,5 +346,46 @@ func TestSettingTheProvider(t *testing.T) {
 	}
 	if said := text(t, c.ask("GET", "/api/v1/users", "", "Authorization", "Bearer "+token.Key)); !strings.Contains(said, "token is suspended") {
 		t.Errorf("a local account's token got %s", said)
+	}
+}
+
+func TestATrialShowsNearMissesToAdminsAlone(t *testing.T) {
+	c := newCompany(t)
+	c.settings.GroupsClaim = "resource_access.lpmos.example.org.roles"
+	c.configure()
+	c.provider.behave(providerHabits{claims: claims{"resource_access": claims{"lpmos.example.org": claims{"roles": []string{"/eu/Leads", "staff"}}}}})
+	ticket := answerOf[types.SSOTestTicket](t, c.ask("POST", "/api/v1/sso/tests", "", "Cookie", c.admin)).Ticket
+	start := func(ticket string) *http.Response {
+		return c.ask("POST", "/api/v1/sso/start", asText(types.SSOStart{Test: ticket}))
+	}
+	res := start(ticket)
+	address, err := url.Parse(answerOf[types.SSOStarted](t, res).URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if cookiesOf(c.finish(types.SSOAnswer{State: c.provider.visit(address), Code: "code"}, cookiesOf(res))) != "" {
+		t.Error("a trial has signed somebody in")
+	}
+	got := answerOf[types.SSOTest](t, c.ask("GET", "/api/v1/sso/tests/"+ticket, "", "Cookie", c.admin))
+	if got.Role != "viewer" || len(got.Claims) == 0 || !strings.Contains(strings.Join(got.Notes, " "), `"/eu/Leads" came, and "leads" is set`) {
+		t.Errorf("the result is %+v", got)
+	}
+	if c.status("GET", "/api/v1/sso/tests/"+ticket, "", "Cookie", c.session("otto")) != 403 || start("made-up").StatusCode != 403 {
+		t.Error("somebody who is no admin has a trial")
+	}
+	c.node.Clock.Move(16 * time.Minute)
+	if start(ticket).StatusCode != 403 {
+		t.Error("an old ticket works")
+	}
+}
+
+func TestTheAuditSaysThatAClaimWentMissing(t *testing.T) {
+	c := newCompany(t)
+	c.signIn()
+	c.provider.behave(providerHabits{claims: claims{"groups": nil}})
+	c.pass(5)
+	said := text(t, c.ask("GET", "/api/v1/audit", "", "Cookie", c.admin))
+	if !strings.Contains(said, "sent no claim groups") {
+		t.Error(said)
 	}
 }

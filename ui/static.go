@@ -158,7 +158,7 @@ func (s *static) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	f := s.find(r.URL.Path)
 	if f == nil {
-		http.Error(w, "page not found", http.StatusNotFound)
+		http.Error(w, "page not found; the dashboard is at /, and a proxy cannot put it below a path", http.StatusNotFound)
 		return
 	}
 	f.ServeHTTP(w, r)

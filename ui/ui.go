@@ -33,8 +33,9 @@ type Config struct {
 	// Manual, if set, holds the sources of the manual by their paths in the repository.
 	Manual fs.FS
 	// Hosts are the names and addresses people reach this node by, without port.
-	// Loopback ones always work. If there are none, any IP address is taken too.
+	// Its own addresses always work. If there are none, any IP address is taken too.
 	Hosts  []string
+	Proxy  Proxy
 	Limits Limits
 	// Consoles, if set, reaches the consoles of machines.
 	Consoles api.Consoles
@@ -99,6 +100,7 @@ func New(cfg Config) (*UI, error) {
 	mux.Handle("GET /api/v1/events", auth.Viewer, http.HandlerFunc(h.events))
 	mux.Handle("/api/v1/events", auth.Anyone, readOnly{})
 	mux.Handle("GET /ws", auth.Viewer, http.HandlerFunc(h.socket))
+	mux.Handle("POST /ws/why", auth.Viewer, http.HandlerFunc(explainSocket))
 	mux.Handle("GET /api/v1/machines/{id}/console", auth.Holder, consoleSockets{h, make(chan struct{}, h.limits.Viewers)})
 	mux.Handle("GET /metrics", auth.Viewer, figures)
 	mux.Handle("/metrics", auth.Anyone, readOnly{})

@@ -27,6 +27,8 @@ type Config struct {
 	TLSCert         string        `yaml:"tls_cert"`
 	TLSKey          string        `yaml:"tls_key"`
 	Hosts           []string      `yaml:"hosts"`
+	PublicURL       string        `yaml:"public_url"`
+	TrustedProxies  []string      `yaml:"trusted_proxies"`
 	BootPort        int           `yaml:"boot_port"`
 	Interfaces      []Interface   `yaml:"interfaces"`
 	Reservations    []Reservation `yaml:"reservations"`
@@ -120,6 +122,9 @@ func (c Config) check(lenient bool) error {
 		return fault("catalog_mirror", "this is not the URL of a folder; write it as https://mirror.example.org/images")
 	}
 	if err := checkListen(c.Listen); err != nil && !(lenient && c.Listen == "") {
+		return err
+	}
+	if err := c.checkProxy(); err != nil {
 		return err
 	}
 	if err := c.checkCluster(); err != nil {

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/lease"
@@ -20,9 +22,11 @@ type Interface struct {
 	UplinkLimit    int      `yaml:"uplink_limit,omitempty"` // megabytes per second; 0 for no limit
 	NetworkOptions `yaml:",inline"`
 
-	BesideOtherServer bool      `yaml:"beside_other_server,omitempty"`
-	NoProbe           bool      `yaml:"no_probe,omitempty"`
-	Networks          []Network `yaml:"networks,omitempty"`
+	PermanentLeaseTime string    `yaml:"permanent_lease_time,omitempty"`
+	OnlyListed         bool      `yaml:"only_listed,omitempty"`
+	BesideOtherServer  bool      `yaml:"beside_other_server,omitempty"`
+	NoProbe            bool      `yaml:"no_probe,omitempty"`
+	Networks           []Network `yaml:"networks,omitempty"`
 }
 
 // Network is an additional network behind an interface.
@@ -52,6 +56,9 @@ func (i Interface) check() error {
 		}
 		if i.NoProbe {
 			return fmt.Errorf("interface %s: no_probe is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
+		}
+		if i.PermanentLeaseTime != "" {
+			return fmt.Errorf("interface %s: permanent_lease_time is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
 		}
 		opts := []NetworkOptions{i.NetworkOptions}
 		for _, n := range i.Networks {
@@ -86,9 +93,13 @@ func (i Interface) UplinkLimitOf(network netip.Prefix) int {
 
 // Netboot converts the interface for package netboot.
 func (i Interface) Netboot() (netboot.Interface, error) {
-	n := netboot.Interface{Name: i.Name, Mode: netboot.Mode(i.Mode), BesideOtherServer: i.BesideOtherServer, NoProbe: i.NoProbe}
+	n := netboot.Interface{Name: i.Name, Mode: netboot.Mode(i.Mode), BesideOtherServer: i.BesideOtherServer, NoProbe: i.NoProbe, OnlyListed: i.OnlyListed}
 	var err error
 	fault := func(err error) error { return fmt.Errorf("interface %s: %w", i.Name, err) }
+	n.PermanentLease, err = parsePermanentLease(i.PermanentLeaseTime)
+	if err != nil {
+		return n, fault(err)
+	}
 	own := Network{Range: i.Range, Router: i.Router, DNS: i.DNS, UplinkLimit: i.UplinkLimit, NetworkOptions: i.NetworkOptions}
 	if n.Range, n.Router, n.DNS, n.Options, err = own.netboot(); err != nil {
 		return n, fault(err)
@@ -135,6 +146,23 @@ func (n Network) netboot() (r lease.Range, router netip.Addr, dns []netip.Addr, 
 	return
 }
 
+// parsePermanentLease reads a duration that may be in days. An empty one is 0.
+func parsePermanentLease(text string) (time.Duration, error) {
+	if text == "" {
+		return 0, nil
+	}
+	d, err := time.ParseDuration(text)
+	if number, inDays := strings.CutSuffix(text, "d"); inDays {
+		var days uint64
+		days, err = strconv.ParseUint(number, 10, 8)
+		d = time.Duration(days) * 24 * time.Hour
+	}
+	if err != nil || d < 2*time.Hour || d > netboot.PermanentLeaseMost {
+		return 0, fmt.Errorf("permanent_lease_time %.40q: must be 2h to 30d; write it as 36h or 7d", text)
+	}
+	return d, nil
+}
+
 func address(s string) (netip.Addr, error) {
 	a, err := netip.ParseAddr(s)
 	if err != nil || !a.Is4() {
@@ -167,7 +195,9 @@ var settings = []struct{ name, example, doc string }{
 	{"routes", "[10.8.0.0/16 via 10.0.0.254]", "Static routes (options 121 and 249); the default route is added automatically."},
 	{"mtu", "1500", "The network's MTU (option 26)."},
 	{"options", `{150: "ip:10.0.0.1", 224: "text:rack 7"}`, "Any other option by its number; a value starts with text:, ip:, hex:, u8:, u16:, u32: or flag:. Separate several addresses after ip: with a comma or a plus. As a flag: option.150=ip:10.0.0.1+10.0.0.2."},
-	{"lease_time", "1h", "Lease time for operating systems, 1m to 90m, in mode dhcp. A longer lease could outlast the time after which the cluster reassigns an address. Firmware and loaders always get 10 minutes, because they never release their address."},
+	{"lease_time", "1h", "Lease time for operating systems, 1m to 90m, in mode dhcp. For longer ones, see permanent_lease_time. Firmware and loaders always get 10 minutes, because they never release their address."},
+	{"permanent_lease_time", "7d", "Lease time for the systems of known machines, which have permanent addresses: 2h to 30d, in mode dhcp, on all networks of the interface. They keep their addresses for that long without any node. By default they get lease_time."},
+	{"only_listed", "false", "Netboot only machines that have a record or a task. All others go on to their own disks, or to next_server. Set it on every node that serves the network."},
 	{"next_server", "10.0.0.9", "Another TFTP server, for devices that LPMOS does not boot: phones and switches that fetch their configuration, or boards with no loader here (siaddr, option 66). In mode dhcp. LPMOS still boots all other machines; to hand one of them to that server, set next_server in its reservation."},
 	{"boot_file", "boot.img", "The file they load from next_server (option 67)."},
 	{"uplink_limit", "0", "Limit for sending images from this node to the machines of this network, in megabytes per second; 0 for no limit. With a limit, they share images only with each other."},

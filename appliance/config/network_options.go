@@ -80,7 +80,7 @@ func (t NetworkOptions) netboot() (o netboot.Options, err error) {
 			return o, fmt.Errorf("lease_time %.40q is not a duration; write it as 30m or 1h", t.LeaseTime)
 		}
 		if o.LeaseTime < netboot.LeaseLeast || o.LeaseTime > netboot.LeaseMost {
-			return o, fmt.Errorf("lease_time %s: must be 1m to 90m, because a withdrawn address can be reassigned after two hours", t.LeaseTime)
+			return o, fmt.Errorf("lease_time %s: must be 1m to 90m, because a withdrawn address can be reassigned after two hours; permanent_lease_time gives known machines longer leases", t.LeaseTime)
 		}
 	}
 	if t.NextServer != "" {

@@ -52,6 +52,7 @@ func Checks(h *Host) []Check {
 				{ID: "cluster", Look: h.cluster},
 				{ID: "alarms", Look: h.alarms},
 				{ID: "shutdowns", Look: h.shutdowns},
+				{ID: "leases", Look: h.leases},
 			}},
 			{ID: "privileges", Look: h.privileges},
 			{ID: "clock", Look: h.clock},

@@ -93,7 +93,7 @@ func (h *Host) adoptInterfaces() {
 	for _, i := range served.Interfaces {
 		// An interface is listed once for each of its networks, its own first.
 		if !seen[i.Name] {
-			h.Config.Interfaces = append(h.Config.Interfaces, config.Interface{Name: i.Name, Mode: i.Mode, Range: i.Range})
+			h.Config.Interfaces = append(h.Config.Interfaces, config.Interface{Name: i.Name, Mode: i.Mode, Range: i.Range, PermanentLeaseTime: i.PermanentLeaseTime})
 		}
 		seen[i.Name] = true
 	}
@@ -148,6 +148,30 @@ func (h *Host) shutdowns(context.Context) Finding {
 		return ok("scripts can shut down machines without saying how many; recommended: lpmos policy set --confirm-shutdowns always")
 	}
 	return skip("the node does not say whether scripts have to confirm shutdowns")
+}
+
+// leases warns if the loss of one node would soon take installed machines off the network.
+func (h *Host) leases(context.Context) Finding {
+	var short []string
+	assigns := false
+	for _, in := range h.Config.Interfaces {
+		assigns = assigns || in.Mode == "dhcp"
+		if in.Mode == "dhcp" && in.PermanentLeaseTime == "" {
+			short = append(short, in.Name)
+		}
+	}
+	switch {
+	case !assigns:
+		return skip("it assigns no addresses")
+	case len(short) == 0:
+		return ok("installed machines get long leases, which outlast the node")
+	case h.node.view != nil && len(h.node.view.Members) > 1:
+		return ok("leases are short; they outlast this node only where another serves the same network")
+	}
+	found := warn("set permanent_lease_time: 7d for that interface, or add two nodes",
+		"this is the only node, and leases on %s are short: if it stops, installed machines lose their addresses within 90 minutes", strings.Join(short, " and "))
+	found.Advice = true
+	return found
 }
 
 // alarms reports the network problems that the node has seen since it started.

@@ -21,6 +21,8 @@ type Finding struct {
 	Verdict Verdict `json:"verdict"`
 	Reason  string  `json:"reason"`
 	Fix     string  `json:"fix,omitempty"` // the command that fixes it, or what to change where
+	// Advice is a warning about a default. It changes neither the verdict of the report nor the exit code.
+	Advice bool `json:"-"`
 }
 
 // Check is one check, with those that depend on it.
@@ -106,7 +108,7 @@ func (r *Report) note(one Result) {
 	switch {
 	case one.Verdict == Fail && r.Cause == nil:
 		r.Verdict, r.Cause = Fail, &Cause{one.ID, one.Of, one.Finding}
-	case one.Verdict == Warn && r.Verdict == OK:
+	case one.Verdict == Warn && !one.Advice && r.Verdict == OK:
 		r.Verdict = Warn
 	}
 }

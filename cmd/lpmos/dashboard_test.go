@@ -99,6 +99,7 @@ var doneByThePage = map[string][2]string{
 	"sso local":          {"settings/sso.js", "'/sso/local-accounts'"},
 	"sso remove":         {"settings/sso.js", "call('DELETE', '/sso')"},
 	"sso check":          {"settings/sso.js", "'/sso/check'"},
+	"sso test":           {"settings/sso.js", "'/sso/tests'"},
 	"sso set":            {"settings/sso_form.js", "call('PUT', '/sso'"},
 	"user tie":           {"settings/sso_form.js", "/tie`"},
 	"user untie":         {"settings/sso_form.js", "/tie`"},

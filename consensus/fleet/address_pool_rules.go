@@ -40,6 +40,7 @@ func (b ClaimPool) apply(s *State, c Command) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.dropExpiredLeases(c.At) // a node claims once an hour
 	p := &Pool{Network: b.Network}
 	old := s.pools[b.Network]
 	if old != nil {

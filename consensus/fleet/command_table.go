@@ -149,6 +149,9 @@ var commandsOfLevel = map[int]map[string]Body{
 		"issue_ticket":   IssueTicket{},
 		"end_ticket":     EndTicket{},
 		"survey_machine": SurveyMachine{},
+
+		"extend_lease": ExtendLease{},
+		"end_lease":    EndLease{},
 	},
 }
 

@@ -9,6 +9,9 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
+// MaxMachines is how many machines a cluster can know.
+const MaxMachines = maxMachines
+
 // Machine is a bare-metal computer.
 type Machine struct {
 	ID       string `json:"id"`

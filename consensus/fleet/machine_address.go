@@ -123,6 +123,9 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 			return refuse(Conflict, "%s is assigned to another card of the machine, %s; unassign it there first", text, card)
 		}
 	}
+	if l := s.LeaseOfAnother(text, m, now); l != nil {
+		return refuse(Conflict, "%s", l.waitText())
+	}
 	if other := s.leftBy(text, m, now); other != nil {
 		until := other.Left[text].Add(leaseGrace)
 		return refuse(Conflict, "%s was unassigned from machine %s, which may use it until %s; wait, or forget that machine if it is gone", text, other.Name, until.UTC().Format("15:04 MST"))

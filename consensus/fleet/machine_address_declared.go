@@ -53,7 +53,7 @@ func (s *State) mayServe(m *Machine, node string, at time.Time) bool {
 		return false // its card is missing, which must not cost another card its address
 	}
 	pool, block := s.poolOf(ip)
-	if pool == nil || s.leftBy(ip, m, at) != nil {
+	if pool == nil || s.leftBy(ip, m, at) != nil || s.LeaseOfAnother(ip, m, at) != nil {
 		return false
 	}
 	return block == nil || block.Free(at) || block.Lends(node) || m.cardWith(m.Addresses) != ""
@@ -66,6 +66,9 @@ func (s *State) whyNotServed(m *Machine, at time.Time) string {
 	}
 	if pool, _ := s.poolOf(m.IP()); pool == nil {
 		return "the address is only recorded: no node leases addresses in its network"
+	}
+	if l := s.LeaseOfAnother(m.IP(), m, at); l != nil {
+		return "the address is not served yet: " + l.waitText()
 	}
 	if other := s.leftBy(m.IP(), m, at); other != nil {
 		return "machine " + other.Name + " may still be using the address, so it is served from " +

@@ -88,6 +88,8 @@ func (s *State) BootAt(mac string, now time.Time) BootDecision {
 		d.Action, d.Reason = BootLocal, "profile "+m.WrittenBy+" was booted to install it"
 	case m.Erased != nil:
 		d.Action, d.Reason = BootAgent, "it was erased by task "+m.Erased.TaskID
+	case m.BootsBy == bootsByDisk:
+		d.Action, d.Reason = BootLocal, "it runs a system of its own, and has no task"
 	case m.Expected():
 		d.Action, d.Reason = BootAgent, "it is expected: the agent lists its hardware and changes nothing"
 	case planning.AllBlank(m.Inventory.Disks):

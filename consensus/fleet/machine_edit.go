@@ -36,6 +36,9 @@ type MachineEdit struct {
 	// OnlyTheseIDs takes the serial or the MACs from a machine that has never reported, if only the other is given.
 	OnlyTheseIDs bool `json:",omitempty"`
 
+	// Adopt is for a server that runs already: it is protected, and boots its own disk.
+	Adopt bool `json:",omitempty"`
+
 	// The ids of the machines that give up Name and Address for this one. PlanList fills them in.
 	NameFrom, AddressFrom string `json:",omitempty"`
 }
@@ -74,14 +77,17 @@ func (b PutMachines) apply(s *State, c Command) (any, error) {
 	if len(b.Edits) > MaxEdits {
 		return nil, invalid("", "one command can change %d machines at most", MaxEdits)
 	}
-	var results, changed []EditResult
+	results := slices.Grow([]EditResult(nil), len(b.Edits))
+	changed := make([]EditResult, 0, len(b.Edits))
+	s.events = slices.Grow(s.events, len(b.Edits))
 	h := newHandover(s)
 	for _, e := range b.Edits {
 		r := h.put(e, c, nil)
-		results = append(results, r)
 		if len(r.Changes) > 0 {
 			changed = append(changed, r)
 		}
+		r.changes = nil // only the audit needs them, and they are most of a long list's memory
+		results = append(results, r)
 	}
 	changed = append(changed, h.finish(c)...)
 	s.noteEdits(changed, c)
@@ -140,11 +146,31 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 		m.Membership = m.memberCopy().Membership
 		m.Allocation().FormerName = m.Name
 	}
+	if e.Adopt && s.level >= LevelPlans {
+		r.Refusal = s.adoptRunning(&m)
+		if r.Refusal != nil {
+			return r
+		}
+	}
 	s.followBMC(&m, old)
 	s.setBMCPassword(&m, old, e.BMCPassword, at, &r)
 	r.After = &m
 	s.listChanges(&r)
 	return r
+}
+
+// adoptRunning protects a machine. Unlike ProtectMachine it calls nothing off, since a list may name one by mistake.
+func (s *State) adoptRunning(m *Machine) *Error {
+	switch {
+	case len(m.IDs.MACs) == 0:
+		return invalid("macs", "a running server is recognised by its MAC when it netboots; give one")
+	case s.OpenTask(m) != nil || m.NextBoot != nil || slices.ContainsFunc(m.IDs.MACs, func(mac string) bool { return s.TaskForMAC(mac) != nil }):
+		return refuse(Conflict, "machine %s has a task or a boot request; cancel that before you adopt it", m.Name)
+	}
+	m.Protected, m.BootsBy = true, cmp.Or(m.BootsBy, bootsByDisk)
+	m.Power.barCut()
+	m.forgetWarning()
+	return nil
 }
 
 func (m *Machine) checkIPv6() *Error {
@@ -159,12 +185,15 @@ func (m *Machine) checkIPv6() *Error {
 	return nil
 }
 
+// NoMachine is what a new machine is compared with. Like every machine, it is never changed.
+var NoMachine = &Machine{}
+
 // listChanges compares Before with After, unless the edit is refused.
 func (s *State) listChanges(r *EditResult) {
 	if r.After == nil {
 		return
 	}
-	old := cmp.Or(r.Before, &Machine{})
+	old := cmp.Or(r.Before, NoMachine)
 	r.changes, r.Changes = append(recordChanges(old, r.After), bmcPasswordChanges(old, r.After)...), nil
 	for _, change := range r.changes {
 		r.Changes = append(r.Changes, s.wordPhrase(change))

@@ -105,6 +105,7 @@ func (p *listPlan) try(at time.Time, object func(MachineEdit, EditResult) *Error
 			}
 			return object(e, r)
 		})
+		r.changes, trial.state.events = nil, trial.state.events[:0] // nobody reads those of a trial
 		p.results[row] = r
 		if r.Refusal == nil {
 			taken[r.After.ID] = row

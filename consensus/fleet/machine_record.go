@@ -47,8 +47,8 @@ var RecordFields = []RecordField{
 	{Key: "out_of_service", Name: "OutOfService", Title: "Out of service", Help: "block installs on it, for this `reason`"},
 	{Key: "bmc", Name: "BMC", Title: "BMC", Help: "`address` of its BMC (admins only)", OfBMC: true},
 	{Key: "bmc_user", Name: "BMCUser", Title: "BMC user", Help: "user `name` at its BMC", OfBMC: true},
-	{Key: "boots_by", Name: "BootsBy", Title: "Boots by", Help: "the `way` that its BMC boots it into the agent: network or virtual-media",
-		Choices: []string{"network", "virtual-media"}, Level: LevelPlans},
+	{Key: "boots_by", Name: "BootsBy", Title: "Boots by", Help: "the `way` that it boots: network, virtual-media (its BMC inserts the agent), or disk (as network, but it starts the agent only when asked)",
+		Choices: []string{"network", "virtual-media", bootsByDisk}, Level: LevelPlans},
 	{Key: "address6", Name: "Address6", Title: "IPv6 address", Help: "IPv6 `address` for presets with --ipv6, such as 2001:db8::5/64", Level: LevelPlans},
 	{Key: "gateway6", Name: "Gateway6", Title: "IPv6 gateway", Help: "`address` of the IPv6 gateway, for presets with --ipv6", Level: LevelPlans},
 }
@@ -67,9 +67,9 @@ type RecordField struct {
 }
 
 // FurtherRecordFields have no place of their own in the audit, in machine show or on the page. They follow the others.
-func FurtherRecordFields() []RecordField {
-	return slices.DeleteFunc(slices.Clone(RecordFields), func(f RecordField) bool { return f.Level <= LevelConsent })
-}
+func FurtherRecordFields() []RecordField { return furtherRecordFields }
+
+var furtherRecordFields = slices.DeleteFunc(slices.Clone(RecordFields), func(f RecordField) bool { return f.Level <= LevelConsent })
 
 // RecordFieldOf finds a field by its key.
 func RecordFieldOf(key string) (f RecordField, found bool) {
@@ -94,5 +94,14 @@ func (f RecordField) Given(edit any) *string { return f.in(edit).Interface().(*s
 func (f RecordField) Give(edit any, text *string) { f.in(edit).Set(reflect.ValueOf(text)) }
 
 func (f RecordField) in(holder any) reflect.Value {
+	m, isMachine := holder.(*Machine)
+	if isMachine && !f.OfBMC {
+		holder = &m.Record // reflect is many times slower at finding a field of an embedded struct
+	}
 	return reflect.ValueOf(holder).Elem().FieldByName(f.Name)
 }
+
+const bootsByDisk = "disk"
+
+// IsAdopted reports whether the machine has never reported, and its record says that it runs a system of its own.
+func (m *Machine) IsAdopted() bool { return m.Expected() && m.BootsBy == bootsByDisk }

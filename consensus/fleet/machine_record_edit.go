@@ -131,6 +131,9 @@ func recordChanges(old, m *Machine) (changes []audit.Phrase) {
 		}
 	}
 	changes = append(changes, dhcpChanges(old.DHCP, m.DHCP)...)
+	if m.Protected && !old.Protected {
+		changes = append(changes, audit.Phrase{Kind: "now_protected"})
+	}
 	if old.Note != m.Note {
 		changes = append(changes, audit.Phrase{Kind: "field_edited", Args: audit.Args{"field": "note"}})
 	}

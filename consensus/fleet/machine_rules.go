@@ -212,6 +212,9 @@ func (s *State) keepAddress(m *Machine, mac, ip string, at time.Time) map[string
 	if owner := s.byAddress[ip]; owner != "" && owner != m.ID {
 		return m.Addresses
 	}
+	if s.LeaseOfAnother(ip, m, at) != nil {
+		return m.Addresses
+	}
 	if m.Addresses[mac] == ip || m.assignedTo(mac) != "" {
 		// An assigned address takes precedence, but the earlier one stays reserved: a node that is behind
 		// may still hand it out.

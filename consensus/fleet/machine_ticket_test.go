@@ -78,6 +78,7 @@ func ticketInLog(do func(Body)) {
 	do(ticket("m95", "k"))
 	do(withTicket(rackReport(95, sda()), "medium", "m95", "k"))
 	do(EndTicket{"m95", "k"})
+	leaseInLog(do)
 }
 
 func TestAnApprovalForSSHKeepsItsNetworkAndStartsNoBMC(t *testing.T) {

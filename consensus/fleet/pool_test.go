@@ -191,7 +191,7 @@ func anyDayTwoBody(t *rapid.T, r *rig, machine string) Body {
 	return rapid.SampledFrom([]Body{PutMachinePool{MachinePool{Name: "lab", Erase: wire.EraseClear, Machines: []string{machine}}}, approval, take,
 		EraseReturned{machine, "t" + fresh}, ReturnMachine{MachineID: machine}, ExpireAllocation{machine}, ExtendAllocation{MachineID: machine}, DeleteMachinePool{"lab"},
 		BeginRound{batch}, NoteTurn{BatchID: batch, Stage: TurnProbing}, AcceptMissingDisks{machine, m.MissingDisks}, NoteLostCables{machine},
-		ticket(machine, "k"), EndTicket{machine, "k"}, surveyOf(currentReport(fresh))}).Draw(t, "command")
+		ticket(machine, "k"), EndTicket{machine, "k"}, anyLeaseCommand(t), surveyOf(currentReport(fresh))}).Draw(t, "command")
 }
 
 // poolInLog adds to a kept log a machine's round through a pool, in which its holder installs it by a roll.

@@ -45,6 +45,8 @@ type State struct {
 	expectations map[string]*Expectation
 	machinePools map[string]*MachinePool
 
+	longLeases map[string]*LongLease // by address
+
 	siteRun SiteRun
 
 	certificates []*EraseCertificate // oldest first
@@ -66,6 +68,8 @@ type State struct {
 
 	byKey map[lookupKey][]string // sorted ids of machines
 	load  taskLoad               // of the open tasks
+
+	leasedTo map[string][]string // MAC → the sorted addresses of its long leases
 
 	byCertified map[string][]*EraseCertificate // by any id of the machine or of an erased disk
 

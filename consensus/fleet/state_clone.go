@@ -23,6 +23,7 @@ func (s *State) detach() {
 		*index = ownMap(*index)
 	}
 	s.byKey = ownLists(s.byKey)
+	s.leasedTo = ownMap(s.leasedTo)
 	s.byCertified = ownMap(s.byCertified)
 }
 

@@ -42,6 +42,7 @@ var collections = []collection{
 	byName("bmc_net", func(s *State) *map[string]*BMCNetwork { return &s.bmcNetworks }, func(v *BMCNetwork) string { return v.Network.String() }),
 	byName("expect", func(s *State) *map[string]*Expectation { return &s.expectations }, func(v *Expectation) string { return v.Name }),
 	inMap("machine_pool", func(s *State) *map[string]*MachinePool { return &s.machinePools }, (*State).restoreMachinePool),
+	inMap("long_lease", func(s *State) *map[string]*LongLease { return &s.longLeases }, (*State).putLease),
 	inRecords("site_run", (*State).siteRunRecords, (*State).restoreSiteRun),
 	inList("evidence", func(s *State) *[]*Evidence { return &s.evidence }, (*State).restoreEvidence).
 		excusing("Error", "CameUp"),

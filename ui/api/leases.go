@@ -55,6 +55,11 @@ func (s *Server) listLeases(_ context.Context, in *listLeasesIn) (*struct{ Body 
 				list.Leases = append(list.Leases, types.Lease{Address: addr, State: LeaseKept, MAC: mac, MachineID: m.ID, Machine: m.Name, Why: "assigned manually"})
 			}
 		}
+		for _, l := range st.LongLeases() {
+			if !st.IsRenewed(l) && s.cfg.Now().Before(l.FreeAt()) {
+				list.Leases = append(list.Leases, restingLease(st, l))
+			}
+		}
 		for _, l := range lent {
 			if l.State == LeaseReserved && st.MachineByAddress(l.Address) != nil {
 				continue // already listed
@@ -86,7 +91,18 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 		return nil, types.NewProblem(http.StatusBadRequest, fmt.Sprintf("%.60q is not an IPv4 address", in.Address))
 	}
 	var owner *fleet.Machine
-	s.cfg.Cluster.View(func(st *fleet.State) { owner = st.MachineByAddress(addr.String()) })
+	var resting *types.Lease
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		owner = st.MachineByAddress(addr.String())
+		long := st.LongLease(addr.String(), s.cfg.Now())
+		if long != nil && !st.IsRenewed(long) {
+			resting = new(restingLease(st, long))
+		}
+	})
+	if resting != nil { // every node knows this one
+		_, err := s.cfg.Cluster.Propose(ctx, fleet.EndLease{MAC: resting.MAC, Address: resting.Address, ByHand: true})
+		return &struct{ Body types.Lease }{*resting}, err
+	}
 	if owner != nil {
 		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%s is assigned to machine %s; forget the machine to free it", addr, owner.Name))
 	}
@@ -105,6 +121,15 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 		slog.String("by", c.Name), slog.String("from", c.From))
 	was.Node = s.cfg.Name
 	return &struct{ Body types.Lease }{was}, nil
+}
+
+// restingLease is a long lease of an address that its card is no longer meant to have.
+func restingLease(st *fleet.State, l *fleet.LongLease) types.Lease {
+	row := types.Lease{Address: l.Address, State: LeaseResting, MAC: l.MAC, Until: l.FreeAt(), Why: "its long lease may still be in use"}
+	if m := st.MachineByMAC(l.MAC); m != nil {
+		row.MachineID, row.Machine = m.ID, m.Name
+	}
+	return row
 }
 
 func parsed(addr string) netip.Addr {

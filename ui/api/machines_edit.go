@@ -54,7 +54,7 @@ func (s *Server) applyEdits(ctx context.Context, edits []fleet.MachineEdit, dryR
 	handsOver := handovers(edits, results)
 	// Those that change nothing are sent too, because this node's state may be behind.
 	for next := 0; next < len(edits); {
-		var cmd fleet.PutMachines
+		cmd := fleet.PutMachines{Edits: make([]fleet.MachineEdit, 0, min(len(edits)-next, fleet.MaxEdits))}
 		var rows []int
 		first := next
 		for size := 0; next < len(edits) && len(rows) < fleet.MaxEdits && size < editBytes; next++ {

@@ -18,6 +18,7 @@ import (
 type importHostsIn struct {
 	DryRun          bool     `query:"dry_run" doc:"Only say what would change"`
 	UnknownAsLabels bool     `query:"unknown_as_labels"`
+	Adopt           bool     `query:"adopt" doc:"The machines run already: protect them, and have them boot their own disks"`
 	Cells           bool     `query:"cells" doc:"List the values of each host, for a table"`
 	Column          []string `query:"column,explode" doc:"THEIRS=ours, once for each column that is to be read as a field, as label:KEY, or with - not at all"`
 	RawBody         []byte   `contentType:"application/octet-stream"`
@@ -58,9 +59,15 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 	if err != nil {
 		return types.HostImport{}, unreadableList(err)
 	}
-	out := types.HostImport{Format: list.Format, DryRun: in.DryRun, Columns: hostColumns(list.Columns), UnknownColumns: list.UnknownColumns,
-		Warnings: list.Warnings, Rows: []types.HostRow{}}
-	var records []types.MachineRecord
+	if in.Adopt {
+		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "adopt machines") })
+		if err != nil {
+			return types.HostImport{}, err
+		}
+	}
+	out := types.HostImport{Format: list.Format, DryRun: in.DryRun, Adopts: in.Adopt, Columns: hostColumns(list.Columns), UnknownColumns: list.UnknownColumns,
+		Warnings: list.Warnings, Rows: make([]types.HostRow, 0, len(list.Rows))}
+	records := make([]types.MachineRecord, 0, len(list.Rows))
 	known := make([]*fleet.Machine, len(list.Rows))
 	diskWarnings := make([]string, len(list.Rows))
 	for i, row := range list.Rows {
@@ -73,7 +80,9 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 			row.Disk = ""
 		}
 		if row.Problem == "" {
-			records = append(records, listedRecord(row, known[i]))
+			record := listedRecord(row, known[i])
+			record.Adopt = in.Adopt
+			records = append(records, record)
 		}
 	}
 	if withoutBMC {

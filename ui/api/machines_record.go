@@ -70,7 +70,7 @@ func declareBy(key string, e *fleet.MachineEdit) error {
 // editOf normalises a record for the rules.
 func (s *Server) editOf(ctx context.Context, r types.MachineRecord) (fleet.MachineEdit, error) {
 	e := fleet.MachineEdit{NewID: s.newMachineID(), RegionID: s.cfg.Region, Name: strings.TrimSpace(r.Name), Serial: strings.TrimSpace(r.Serial),
-		DNS: r.DNS, Labels: map[string]string{}}
+		DNS: r.DNS, Adopt: r.Adopt, Labels: map[string]string{}}
 	for _, f := range fleet.RecordFields {
 		given := f.Given(&r)
 		if err := s.checkRecordField(ctx, f, given); err != nil {
@@ -129,7 +129,7 @@ func (s *Server) newMachineID() string { return "m-" + strings.TrimPrefix(s.cfg.
 // putMachines returns one outcome per record, in order.
 func (s *Server) putMachines(ctx context.Context, records []types.MachineRecord, dryRun bool) ([]types.Outcome, error) {
 	out := make([]types.Outcome, len(records))
-	var edits []fleet.MachineEdit
+	edits := make([]fleet.MachineEdit, 0, len(records))
 	var rows []int
 	for i, r := range records {
 		out[i].Name = clip(r.Name)

@@ -124,6 +124,8 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/machines/m-99/bmc":                  "GET HEAD PUT DELETE",
 		"/api/v1/machines/m-99/power":                "POST",
 		"/api/v1/sso":                                "GET HEAD PUT DELETE",
+		"/api/v1/sso/tests":                          "POST",
+		"/api/v1/sso/tests/none":                     "GET HEAD",
 		"/api/v1/sso/check":                          "POST",
 		"/api/v1/sso/local-accounts":                 "PUT",
 		"/api/v1/sso/start":                          "POST",

@@ -57,7 +57,10 @@ func (p *sitePlan) putMachines() {
 	expected := p.server.expectations()
 	known := matchMachines(p.before, p.want.Machines)
 	p.pruneMachines(known)
-	var edits []fleet.MachineEdit
+	if !p.hasRoomFor(known) {
+		return
+	}
+	edits := make([]fleet.MachineEdit, 0, len(known))
 	var rows []int
 	listedAs := map[*fleet.Machine]string{}
 	for i, want := range p.want.Machines {
@@ -104,6 +107,20 @@ func (p *sitePlan) putMachines() {
 		was, is := known[i], p.trial.state.Machine(id)
 		noteChange(p, machineKind, site.Item(machineKind.key, i), is.Name, siteMachine(was), siteMachine(is), p.machineCautions(was, is, expected)...)
 	}
+}
+
+// hasRoomFor refuses once what the rules would refuse for each machine too many. New machines are nil.
+func (p *sitePlan) hasRoomFor(known []*fleet.Machine) bool {
+	total := len(p.trial.state.Machines())
+	for _, m := range known {
+		if m == nil {
+			total++
+		}
+	}
+	if total > fleet.MaxMachines {
+		p.refuse(machineKind.key, "with this site the cluster would have %d machines, and the limit is %d; forget those that are gone, or use --prune", total, fleet.MaxMachines)
+	}
+	return total <= fleet.MaxMachines
 }
 
 // matchMachines finds the cluster's machine for each of the site's, or nil. Hardware counts before names,
@@ -153,7 +170,7 @@ func (p *sitePlan) protect(row int, id string, protected bool) {
 
 // machineEdit returns the edit that gives a machine, which may be new, exactly this record.
 func (p *sitePlan) machineEdit(path string, want site.Machine, known *fleet.Machine) (e fleet.MachineEdit, differs bool) {
-	old := cmp.Or(known, &fleet.Machine{})
+	old := cmp.Or(known, fleet.NoMachine)
 	record := types.MachineRecord{Name: want.Name, MACs: want.MACs, Serial: want.Serial, DNS: &want.DNS,
 		Labels: replacing(old.Labels, want.Labels), DHCP: replacing(old.DHCP, want.DHCP)}
 	for _, f := range fleet.RecordFields {
@@ -234,7 +251,7 @@ func (p *sitePlan) machineCautions(old, m *fleet.Machine, expected *expectations
 	case m:
 		return nil
 	case nil:
-		old = &fleet.Machine{}
+		old = fleet.NoMachine
 	default:
 		all = append(p.changesPreset(old, m), expected.escapes(old, m, p.server.latestTask(m))...)
 	}

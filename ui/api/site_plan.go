@@ -68,6 +68,9 @@ func (p *sitePlan) make() error {
 	for _, text := range p.want.StillEncrypted() {
 		p.refuse(text.Path, "%s", text.Message)
 	}
+	if len(p.want.Machines) > fleet.MaxMachines {
+		p.refuse(machineKind.key, "%s", site.TooManyMachines(len(p.want.Machines)))
+	}
 	p.checkAdminsParts()
 	if len(p.mistakes) > 0 {
 		return p.refusal()

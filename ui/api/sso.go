@@ -27,6 +27,8 @@ func (s *Server) ssoRoutes() {
 	route(s, http.MethodPut, "/sso", 200, auth.Admin, "Set the identity provider", s.putSSO)
 	route(s, http.MethodDelete, "/sso", 204, auth.Admin, "Remove the identity provider, and switch local accounts on", s.deleteSSO)
 	route(s, http.MethodPost, "/sso/check", 200, auth.Admin, "Contact the identity provider from this node", s.checkSSO)
+	route(s, http.MethodPost, "/sso/tests", 200, auth.Admin, "Begin a test of a sign-in", s.beginSSOTest)
+	route(s, http.MethodGet, "/sso/tests/{id}", 200, auth.Admin, "Show the claims of a test, and the role that they give", s.getSSOTest)
 	route(s, http.MethodPut, "/sso/local-accounts", 200, auth.Admin, "Switch local accounts on or off", s.switchLocalAccounts)
 	route(s, http.MethodPut, "/users/{id}/tie", 200, auth.Admin, "Count a local account and a user of the identity provider as one person", s.tieUser)
 	route(s, http.MethodPost, "/sso/start", 200, auth.Anyone, "Begin a sign-in through the identity provider", s.startSSO)
@@ -110,9 +112,13 @@ func (s *Server) contactProvider(ctx context.Context) types.SSOCheck {
 	return check
 }
 
+func errNoProvider() error {
+	return types.NewProblem(http.StatusConflict, "no identity provider is set up; do that with lpmos sso set")
+}
+
 func (s *Server) checkSSO(ctx context.Context, _ *nothing) (*struct{ Body types.SSOCheck }, error) {
 	if s.auth.SSO().Issuer == "" {
-		return nil, types.NewProblem(http.StatusConflict, "no identity provider is set up; do that with lpmos sso set")
+		return nil, errNoProvider()
 	}
 	return &struct{ Body types.SSOCheck }{s.contactProvider(ctx)}, nil
 }

@@ -19,7 +19,7 @@ type ssoFinishedOut struct {
 }
 
 func (s *Server) startSSO(ctx context.Context, in *struct{ Body types.SSOStart }) (*ssoStartedOut, error) {
-	url, cookie, err := s.auth.StartSSO(ctx, requestOf(ctx), in.Body.Challenge)
+	url, cookie, err := s.auth.StartSSO(ctx, requestOf(ctx), in.Body.Challenge, in.Body.Test)
 	if p := authProblem(err); p != nil {
 		return nil, p
 	}
@@ -36,6 +36,10 @@ func (s *Server) finishSSO(ctx context.Context, in *struct{ Body types.SSOAnswer
 		return nil, err
 	}
 	cookies := []http.Cookie{*s.auth.AttemptCookie(r, in.Body.State, "")}
+	if admitted.Trial != nil {
+		test := ssoTestOf(*admitted.Trial)
+		return &ssoFinishedOut{cookies, types.SSOFinished{Name: test.Name, Test: &test}}, nil
+	}
 	if admitted.Secret != "" {
 		cookies = append(cookies, *s.auth.Cookie(r, admitted.Secret))
 	}

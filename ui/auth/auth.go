@@ -64,6 +64,7 @@ type Authenticator struct {
 	waiting map[string]int       // logins under way, by address
 	queued  int
 
+	trials   map[string]Trial    // by ticket
 	unstored []fleet.NoteRecheck // answers of the provider that the cluster has not taken yet
 
 	failed      map[string]people.FailedLogins // since the last report, by name
@@ -74,7 +75,7 @@ type Authenticator struct {
 
 // New returns an Authenticator.
 func New(cfg Config) *Authenticator {
-	return &Authenticator{cfg: cfg, hasher: newHasher(), byName: newLimits(loginsPerMinute), byAddress: newLimits(triesPerMinute), bySSO: newLimits(ssoPerMinute),
+	return &Authenticator{cfg: cfg, trials: map[string]Trial{}, hasher: newHasher(), byName: newLimits(loginsPerMinute), byAddress: newLimits(triesPerMinute), bySSO: newLimits(ssoPerMinute),
 		touched: map[string]time.Time{}, waiting: map[string]int{}, failed: map[string]people.FailedLogins{}, reportAfter: reportSoon}
 }
 

@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"net"
 	"net/http"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -13,7 +12,7 @@ const secureCookie = "__Host-lpmos"
 // CookieName is the name of the session cookie. Over plain HTTP, which is only served on loopback, it
 // includes the cluster's ID: cookies ignore ports, and one host may run several test clusters.
 func (a *Authenticator) CookieName(r *http.Request) string {
-	if r.TLS != nil {
+	if Encrypted(r) {
 		return secureCookie
 	}
 	id := "00000000"
@@ -27,18 +26,9 @@ func (a *Authenticator) CookieName(r *http.Request) string {
 
 // Cookie gives a browser its session, or with an empty secret takes it away.
 func (a *Authenticator) Cookie(r *http.Request, secret string) *http.Cookie {
-	c := &http.Cookie{Name: a.CookieName(r), Value: secret, Path: "/", HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode}
+	c := &http.Cookie{Name: a.CookieName(r), Value: secret, Path: "/", HttpOnly: true, Secure: Encrypted(r), SameSite: http.SameSiteStrictMode}
 	if secret == "" {
 		c.MaxAge = -1
 	}
 	return c
-}
-
-// Exposed reports whether a request came in the clear from elsewhere.
-func Exposed(r *http.Request) bool {
-	if r.TLS != nil {
-		return false
-	}
-	tcp, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
-	return ok && !tcp.IP.IsLoopback()
 }

@@ -31,6 +31,7 @@ const (
 // The purposes of sealed values.
 const (
 	forAttempt      = "sso attempt"
+	forTrial        = "sso trial"
 	forClientSecret = "sso client secret"
 	forRefreshToken = "sso refresh token"
 )
@@ -54,6 +55,7 @@ type attempt struct {
 	provider.Attempt
 	Issuer, ClientID string
 	Challenge        string // of the terminal that the sign-in is for
+	Trial            string // its ticket
 	ExpiresAt        time.Time
 }
 
@@ -64,6 +66,7 @@ type Answer struct{ State, Code, Issuer, Error, Description string }
 type Admission struct {
 	User         *people.User
 	Secret, Code string
+	Trial        *Trial // in place of all the others
 }
 
 // SSO returns the settings of the identity provider.
@@ -79,14 +82,6 @@ func ProviderName(issuer string) string {
 		return issuer
 	}
 	return u.Host
-}
-
-// Origin is the address at which a request has reached the node. The listener has checked its host.
-func Origin(r *http.Request) string {
-	if r.TLS != nil {
-		return "https://" + r.Host
-	}
-	return "http://" + r.Host
 }
 
 // SealClientSecret encrypts the client secret for the log.
@@ -139,13 +134,16 @@ func (a *Authenticator) reach(ctx context.Context, from string, settings people.
 
 // StartSSO returns the address at the provider that a browser goes to, and the cookie that it needs when
 // it comes back. With a terminal's challenge, the sign-in ends in a code for that terminal.
-func (a *Authenticator) StartSSO(ctx context.Context, r *http.Request, challenge string) (string, *http.Cookie, error) {
+func (a *Authenticator) StartSSO(ctx context.Context, r *http.Request, challenge, trial string) (string, *http.Cookie, error) {
+	if trial != "" && !a.isTicket(trial) {
+		return "", nil, &Denied{http.StatusForbidden, "this link is incomplete or has expired; lpmos sso test prints another"}
+	}
 	settings := a.SSO()
 	p, err := a.reach(ctx, AddressOf(r), settings)
 	if err != nil {
 		return "", nil, err
 	}
-	begun := attempt{provider.NewAttempt(Origin(r) + CallbackPath), settings.Issuer, settings.ClientID, challenge, a.cfg.Now().Add(attemptLife)}
+	begun := attempt{provider.NewAttempt(Origin(r) + CallbackPath), settings.Issuer, settings.ClientID, challenge, trial, a.cfg.Now().Add(attemptLife)}
 	text, err := json.Marshal(begun)
 	if err != nil {
 		return "", nil, err
@@ -179,11 +177,12 @@ func (a *Authenticator) attemptOf(r *http.Request, state string) (begun attempt,
 // FinishSSO turns the provider's answer into a session, or into a code for a terminal.
 func (a *Authenticator) FinishSSO(ctx context.Context, r *http.Request, answer Answer) (Admission, error) {
 	from, settings := AddressOf(r), a.SSO()
+	begun, ok := a.attemptOf(r, answer.State)
 	deny := func(format string, args ...any) (Admission, error) {
+		a.endTrial(begun.Trial, Trial{Done: true, Problem: fmt.Sprintf(format, args...)})
 		a.failure(from, "identity provider")
 		return Admission{}, &Denied{http.StatusForbidden, fmt.Sprintf(format, args...)}
 	}
-	begun, ok := a.attemptOf(r, answer.State)
 	switch {
 	case !ok:
 		return deny("this sign-in was not begun in this browser, is already over, or took more than %.0f minutes; sign in again", attemptLife.Minutes())
@@ -202,6 +201,11 @@ func (a *Authenticator) FinishSSO(ctx context.Context, r *http.Request, answer A
 	if err != nil {
 		a.cfg.Logger.Warn("a sign-in through the identity provider failed", "from", from, "err", err)
 		return deny("you are not signed in: %v", err)
+	}
+	if begun.Trial != "" {
+		result := judgeTrial(settings, who, refreshToken)
+		a.endTrial(begun.Trial, result)
+		return Admission{Trial: &result}, nil
 	}
 	return a.admit(ctx, from, settings, begun, who, refreshToken)
 }
@@ -224,7 +228,9 @@ func (a *Authenticator) admit(ctx context.Context, from string, settings people.
 	}
 	admitted.User, _ = out.(*people.User)
 	if admitted.User == nil {
-		return Admission{}, &Denied{http.StatusForbidden, whyNoRole(settings, who)}
+		why := append([]string{whatCame(settings.GroupsClaim, who)}, nearMisses(settings, who)...)
+		a.cfg.Logger.Warn("a sign-in through the identity provider gives no role", "user", who.Name, "from", from, "why", strings.Join(why, "; "))
+		return Admission{}, &Denied{http.StatusForbidden, whyNoRole(settings.GroupsClaim, who)}
 	}
 	if begun.Challenge == "" {
 		return admitted, nil
@@ -233,32 +239,6 @@ func (a *Authenticator) admit(ctx context.Context, from string, settings people.
 	_, err = a.cfg.Cluster.Propose(fleet.WithOrigin(ctx, fleet.Origin{Name: admitted.User.Name, From: from}), fleet.CreateCode{ID: NewID("c-"),
 		Kind: people.CodeLogin, UserID: admitted.User.ID, SecretHash: terminalCodeHash(admitted.Code, begun.Challenge), ExpiresAt: a.cfg.Now().Add(LinkLife).UTC()})
 	return admitted, err
-}
-
-// whyNoRole tells a person what to ask for.
-func whyNoRole(settings people.SSO, who provider.Person) string {
-	known := "you have no role here"
-	if who.Name != "" {
-		known = "the identity provider knows you as " + who.Name + ", but " + known
-	}
-	if who.TooManyGroups {
-		return known + ": you are in so many groups that it has left them all out. " +
-			"Ask its administrator to send only the groups that are assigned to this application, or to use application roles"
-	}
-	var choices []string
-	for _, role := range []struct {
-		name   people.Role
-		groups []string
-	}{{people.Viewer, settings.Viewers}, {people.Holder, settings.Holders}, {people.Operator, settings.Operators}, {people.Admin, settings.Admins}} {
-		if len(role.groups) > 0 {
-			choices = append(choices, fmt.Sprintf("%s (%s)", strings.Join(role.groups, " or "), role.name))
-		}
-	}
-	ask := known + ". Ask to be added to one of these groups: " + strings.Join(choices, ", ")
-	if !who.HasClaim {
-		return fmt.Sprintf("%s. If you are in one already, tell an admin that the provider sent no claim %q", ask, settings.GroupsClaim)
-	}
-	return ask
 }
 
 // NewTerminalKey returns a secret that stays in a terminal, and the challenge that goes into its link. The

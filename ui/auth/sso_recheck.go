@@ -95,6 +95,8 @@ func (a *Authenticator) recheck(ctx context.Context, p *provider.Provider, setti
 	switch {
 	case err == nil:
 		note.Outcome, note.Groups = people.RecheckConfirmed, settings.Matching(who.Groups)
+		// Keycloak and Entra ID leave out an empty claim, so a missing one has to end access.
+		a.cfg.Cluster.View(func(s *fleet.State) { note.NoClaim = !who.HasClaim && s.Level() >= fleet.LevelPlans })
 	case errors.Is(err, provider.ErrRefused):
 		note.Outcome = people.RecheckRefused
 	}

@@ -42,8 +42,11 @@ export class Company {
     else this.#answer(req, res);
   });
 
-  /** @param {string[]} redirects */
-  constructor(redirects) { this.redirects = redirects; }
+  /** @param {string[]} redirects @param {number} [port] */
+  constructor(redirects, port = 0) {
+    this.redirects = redirects;
+    this.#port = port;
+  }
 
   async start() {
     await once(this.#server.listen(this.#port, '127.0.0.1'), 'listening');

@@ -160,16 +160,29 @@ test('people sign in at either node, and their groups give their roles', async (
   await live(ada);
 });
 
-test('without a matching group there is no role, and the page says what to ask for', async (t) => {
+test('without a matching group there is no role, and the page says what came', async (t) => {
   const page = await visit(t, two.base);
   await page.waitForSelector('#sso');
   await usable(page);
   await signIn(page, '');
   assert.match(await refusal(page), /did not sign you in.*access_denied/);
   await signIn(page, 'id-nina');
-  assert.match(await refusal(page), /knows you as nina.*staff or guests \(viewer\), infra \(operator\), leads \(admin\)/);
+  assert.match(await refusal(page), /knows you as nina.*has "sales"/);
+  assert.doesNotMatch(await refusal(page), /leads/);
   assert.equal((await whoIs(page)).name, '');
   assert.doesNotMatch(await lpmos(one, 'user', 'list'), /nina/);
+});
+
+test('lpmos sso test shows the claims and the role, and signs nobody in', async (t) => {
+  const trial = await start(one.data, ['sso', 'test'], '#test=');
+  const printed = trial.child.stdout.toArray();
+  const page = await visit(t, /http:\S+/.exec(trial.said)?.[0] ?? '');
+  await signIn(page, 'id-vera');
+  await page.waitForSelector('text=This sign-in gives the role viewer');
+  await usable(page);
+  assert.match((await printed).join(''), /groups = \["staff"\].*role\s+viewer/s);
+  assert.equal((await whoIs(page)).name, '');
+  assert.doesNotMatch(await lpmos(one, 'user', 'list'), /vera/);
 });
 
 test('an expired or foreign token is refused', async (t) => {

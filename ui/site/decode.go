@@ -151,7 +151,7 @@ func (d decoder) follow(n *yaml.Node) *yaml.Node {
 	d.values++
 	d.textBytes += len(n.Value)
 	if d.isExhausted() {
-		d.refuse(at, "the site is too large: with its aliases written out, it may have %d keys and values and %d MiB of text", maxValues, maxTextBytes>>20)
+		d.refuse(at, "the site is too large: it may have %d keys and values and %d MiB of text, counting what aliases repeat", maxValues, maxTextBytes>>20)
 		return nil
 	}
 	return n
@@ -230,6 +230,9 @@ func (d decoder) reference(n *yaml.Node, to *Reference, k key, path string) {
 func (d decoder) list(n *yaml.Node, to reflect.Value, k key, path string) {
 	if n.Kind != yaml.SequenceNode {
 		d.refuseShape(n, "%s takes a list: begin each item with a dash on a line of its own, or write [one, two]", k.name)
+		return
+	}
+	if path == "machines" && !d.hasRoomFor(len(n.Content), d.at(n)) {
 		return
 	}
 	for _, item := range n.Content {

@@ -50,8 +50,9 @@ type Source struct {
 	places   map[string]Place // by path
 	mistakes Mistakes
 
-	values, textBytes int // that were read
-	kindsRead         int // keys at the top of the files
+	values, textBytes int  // that were read
+	kindsRead         int  // keys at the top of the files
+	overfull          bool // it has too many machines
 }
 
 // PlaceOf finds the part with this path or, if the files do not have it, the nearest one around it.

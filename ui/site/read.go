@@ -95,7 +95,7 @@ func (s *Source) parse(name, text string) {
 		s.refuse(Place{name, 1, 1}, "%s", stillEncrypted("this file", tool))
 		return
 	}
-	if !s.checkCharacters(name, text) {
+	if !s.checkCharacters(name, text) || !s.hasRoomFor(dashedMachines(text), Place{name, 1, 1}) {
 		return
 	}
 	roots, fault := yamlfile.Parse(text)

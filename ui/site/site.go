@@ -151,7 +151,7 @@ type Machine struct {
 	BMC          string            `json:"bmc,omitempty" doc:"The address of its BMC, or wol"`
 	BMCUser      string            `json:"bmc_user,omitempty"`
 	BMCPassword  *Reference        `json:"bmc_password,omitempty"`
-	BootsBy      string            `json:"boots_by,omitempty" doc:"How its BMC boots it into the agent: network or virtual-media"`
+	BootsBy      string            `json:"boots_by,omitempty" doc:"network, virtual-media (its BMC inserts the agent), or disk (as network, but it starts the agent only when asked)"`
 	Address6     string            `json:"address6,omitempty" doc:"Its static IPv6 address, with or without a prefix length"`
 	Gateway6     string            `json:"gateway6,omitempty"`
 	Note         string            `json:"note,omitempty"`

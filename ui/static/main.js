@@ -129,12 +129,20 @@ app.socket.addEventListener('doubt', async (/** @type {any} */ e) => {
   if (e.detail) { signedOut(text.signIn.ended); return; }
   const form = await signInForm();
   if (form && !await form.signedIn()) signedOut(app.store.known ? text.signIn.ended : '');
+  else if (form && !app.store.known) {
+    const why = await import('./access/proxy.js').then((proxy) => proxy.whyOffline(), () => '');
+    app.header.whyOffline = why;
+  }
 });
 for (const event of ['online', 'focus', 'visibilitychange']) {
   addEventListener(event, () => { if (event === 'online' || !document.hidden) app.socket.nudge(); });
 }
 
 async function begin() {
+  if (location.pathname.lastIndexOf('/') > 0) {
+    (await import('./access/proxy.js')).refusePath();
+    return;
+  }
   // A login link: its code is used and leaves the address at once.
   const code = /^#login=(.+)$/.exec(location.hash)?.[1];
   if (code) {
@@ -142,10 +150,10 @@ async function begin() {
     const { redeem } = await import('./access/signin.js');
     if (!await redeem(decodeURIComponent(code))) return;
   }
-  const [, step, value] = /^#(sso|terminal)=(.*)$/.exec(location.hash) ?? [];
+  const [, step, value] = /^#(sso|terminal|test)=(.*)$/.exec(location.hash) ?? [];
   if (step) {
     const sso = await import('./access/signin_sso.js');
-    if (!await (step === 'sso' ? sso.finish(value) : sso.forTerminal(value))) return;
+    if (!await { sso: sso.finish, terminal: sso.forTerminal, test: sso.forTest }[step]?.(value)) return;
   }
   app.socket.connect();
   app.router.route();
@@ -162,4 +170,4 @@ function welcome() {
 }
 begin();
 // The link of lpmos login may be pasted into a tab that shows this node already.
-addEventListener('hashchange', () => { if (location.hash.startsWith('#terminal=')) location.reload(); });
+addEventListener('hashchange', () => { if (/^#(terminal|test)=/.test(location.hash)) location.reload(); });

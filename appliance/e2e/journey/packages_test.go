@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// lpmos setup at a terminal, with its two answers.
+	// lpmos setup at a terminal, with the two answers that scripts give.
 	answerSetup = `printf 'eno1\ndhcp\n' | script -qec 'lpmos setup' /dev/null`
 	// The version of the process, which need not be that of the file.
 	runningVersion = `/proc/$(systemctl show -P MainPID lpmos)/exe --version`
@@ -48,6 +48,7 @@ func (d *debianRoot) lifeOfTheDeb() {
 	d.run("! lpmos setup", "names no network")
 	d.run(notServing)
 	d.run(answerSetup, "The node is running")
+	d.run("grep -v ^# /etc/lpmos/lpmos.yaml", "permanent_lease_time: 7d")
 	d.run("systemctl is-enabled lpmos; lpmos login-link; lpmos setup-code; lpmos image import --name tiny /root/tiny.raw")
 	d.installMachine(0, func() {})
 

@@ -187,7 +187,7 @@ var newer = []string{
 	"wire.DiskPlace.Enclosure",
 	"wire.DiskPlace.Slot",
 	"wire.ImageFacts.UUIDs",
-	"fleet.State.caveats",
+	"fleet.State.caveats", "fleet.State.longLeases", "fleet.State.leasedTo",
 	"fleet.Approval.OverCap",
 	"fleet.Erased.Each",
 	"fleet.CertifiedDisk.LastSeen",

@@ -18,7 +18,7 @@ import (
 
 func SetupCommand() *cobra.Command {
 	return &cobra.Command{Use: "setup", Short: "Run a node as a service, after asking which network it serves", Args: cobra.NoArgs,
-		Long: "Asks which network to serve and how, unless " + cli.DefaultConfig + " says so already, and saves\n" +
+		Long: "Asks which network to serve, how, and for which machines, unless " + cli.DefaultConfig + " says so already, and saves\n" +
 			"the answers there. Then it starts the systemd service lpmos, now and at every boot.\n" +
 			"After those questions it also asks whether scripts have to confirm how many machines they shut down.\n\n" +
 			"A new node starts a cluster of its own. To add it to an existing one, run lpmos up --join first.",

@@ -31,6 +31,8 @@ func machineImport(node *cli.Node) *cobra.Command {
 		Example: `  # See what a spreadsheet would change, and then import it
   lpmos machine import rack7.xlsx --dry-run
   lpmos machine import rack7.xlsx
+  # Take over servers that run already, without restarting them
+  lpmos machine import dhcpd.conf --adopt
   # Keep columns that LPMOS does not know as labels
   lpmos machine import hosts.csv --unknown-as-labels
   # Say what the columns of another tool's table hold
@@ -60,6 +62,9 @@ func machineImport(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return importError(args[0], err)
 			}
+			if o.Adopt && !result.Adopts {
+				return &cli.Hinted{Err: errors.New("the node is too old for --adopt: it has read the list, but protects none of its machines"), Hint: "upgrade the node, and import the list again"}
+			}
 			if len(result.UnknownColumns) > 0 && !o.UnknownAsLabels {
 				cli.Row(cmd.ErrOrStderr(), "hint: ignored columns: "+strings.Join(result.UnknownColumns, ", ")+
 					"; --unknown-as-labels keeps them as labels, and --column THEIRS=ours reads one as a field")
@@ -72,6 +77,7 @@ func machineImport(node *cli.Node) *cobra.Command {
 		})}
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what would change, and change nothing")
 	cmd.Flags().BoolVar(&o.UnknownAsLabels, "unknown-as-labels", false, "turn unknown columns into labels")
+	cmd.Flags().BoolVar(&o.Adopt, "adopt", false, "the machines run already: protect them, and have them boot their own disks")
 	cmd.Flags().StringArrayVar(&o.Columns, "column", nil, "read a column as a field, as in `THEIRS=ours`; repeat it for more")
 	cmd.Flags().BoolVar(&yes, "yes", false, "rename machines without asking")
 	return cmd

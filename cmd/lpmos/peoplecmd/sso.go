@@ -18,7 +18,7 @@ import (
 
 func SSOCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "sso", Short: "Let people sign in through the company's identity provider"}
-	cmd.AddCommand(ssoShow(node), ssoSet(node), ssoCheck(node), ssoLocal(node), ssoRemove(node))
+	cmd.AddCommand(ssoShow(node), ssoSet(node), ssoCheck(node), ssoTest(node), ssoLocal(node), ssoRemove(node))
 	return cmd
 }
 
@@ -212,7 +212,7 @@ func readFilled(path, what string) (string, error) {
 
 func ssoCheck(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "check", Short: "Find out whether the node reaches the identity provider", Args: cobra.NoArgs,
-		Long:    "Has the node read the provider's description. Only a sign-in tries the client ID and the secret.",
+		Long:    "Has the node read the provider's description. lpmos sso test also tries the client ID and the secret.",
 		Example: "  lpmos sso check",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			check, err := c.CheckSSO(cmd.Context())

@@ -67,6 +67,9 @@ func (a Args) values(toStore bool) values {
 }
 
 func valueOf(arg any, toStore bool) any {
+	if _, isText := arg.(string); isText && !toStore {
+		return arg
+	}
 	switch arg := arg.(type) {
 	case Prose:
 		if toStore {

@@ -35,7 +35,7 @@ func (w *Wording) OfRecord(r *Record, f Fact) string {
 func (w *Wording) OfFact(f Fact) string { return w.fill(w.Kinds[f.Kind], f.Args.quoted()) }
 
 // OfPhrase words a phrase.
-func (w *Wording) OfPhrase(p Phrase) string { return w.text(valueOf(p, false)) }
+func (w *Wording) OfPhrase(p Phrase) string { return w.fill(w.Phrases[p.Kind], p.Args.values(false)) }
 
 // OfPhrases words each of them.
 func (w *Wording) OfPhrases(all []Phrase) []string { return w.texts(valueOf(all, false)) }
@@ -82,6 +82,7 @@ func (w *Wording) sentence(r *Record, kind string, given values) string {
 // fill fills in a template. What it puts in is never read as a template itself.
 func (w *Wording) fill(template string, v values) string {
 	var out strings.Builder
+	out.Grow(len(template))
 	for template != "" {
 		var text, mark string
 		text, mark, template = nextMark(template)

@@ -26,6 +26,8 @@ type (
 		Token   Secret
 		Outcome RecheckOutcome
 		Groups  []string `json:",omitempty"`
+		// NoClaim says that the claim with the groups was missing. Nodes below level 5 must not be sent it.
+		NoClaim bool `json:",omitempty"`
 		// RefreshToken, sealed, is the one to use next time. Without one nobody asks again.
 		RefreshToken Secret `json:",omitempty"`
 	}
@@ -90,6 +92,8 @@ func (b NoteRecheck) Apply(c *Change) (any, error) {
 	case old == nil: // signed in again, or deleted
 	case len(b.RefreshToken) > maxSealedToken:
 		return nil, refusal.Field("", "the refresh token of user %s is too long", old.Name)
+	case b.Outcome == RecheckConfirmed && b.NoClaim:
+		c.withdrawAccess(old, audit.Phrase{Kind: "no_claim", Args: audit.Args{"claim": c.SSO().GroupsClaim}})
 	case b.Outcome == RecheckConfirmed:
 		c.regroup(old.confirmed(b.RefreshToken, c.At), b.Groups)
 	case b.Outcome == RecheckRefused:

@@ -23,14 +23,17 @@ func (c *Client) ActOnMachines(ctx context.Context, a types.MachinesAction) ([]t
 
 // ImportOptions say how a host list is imported.
 type ImportOptions struct {
-	DryRun, UnknownAsLabels bool
-	Columns                 []string // each as THEIRS=ours
+	DryRun, UnknownAsLabels, Adopt bool
+	Columns                        []string // each as THEIRS=ours
 }
 
 // ImportMachines sends a host list. The node works out its format and encoding.
 func (c *Client) ImportMachines(ctx context.Context, list io.Reader, o ImportOptions) (result types.HostImport, err error) {
 	q := url.Values{"dry_run": {strconv.FormatBool(o.DryRun)}, "unknown_as_labels": {strconv.FormatBool(o.UnknownAsLabels)}}
 	q["column"] = o.Columns
+	if o.Adopt {
+		q.Set("adopt", "true")
+	}
 	err = c.send(ctx, http.MethodPost, "machines/import", q, "application/octet-stream", list, &result)
 	return result, err
 }

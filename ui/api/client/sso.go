@@ -28,6 +28,16 @@ func (c *Client) CheckSSO(ctx context.Context) (types.SSOCheck, error) {
 	return call[types.SSOCheck](ctx, c, http.MethodPost, "sso/check", nil, nil)
 }
 
+// BeginSSOTest returns the ticket for a test of a sign-in.
+func (c *Client) BeginSSOTest(ctx context.Context) (types.SSOTestTicket, error) {
+	return call[types.SSOTestTicket](ctx, c, http.MethodPost, "sso/tests", nil, nil)
+}
+
+// SSOTest returns what has come of it so far.
+func (c *Client) SSOTest(ctx context.Context, ticket string) (types.SSOTest, error) {
+	return get[types.SSOTest](ctx, c, segment("sso/tests", ticket))
+}
+
 // SwitchLocalAccounts switches passwords on or off.
 func (c *Client) SwitchLocalAccounts(ctx context.Context, enabled bool) (types.SSOStatus, error) {
 	return call[types.SSOStatus](ctx, c, http.MethodPut, "sso/local-accounts", nil, types.LocalAccounts{Enabled: enabled})

@@ -2,6 +2,7 @@ package types
 
 // HostImport is the answer to POST /machines/import, whose body is the file itself.
 type HostImport struct {
+	Adopts         bool         `json:"adopts,omitempty" doc:"The machines are adopted, as was asked"`
 	Format         string       `json:"format"`
 	DryRun         bool         `json:"dry_run"`
 	Added          int          `json:"added"`

@@ -22,11 +22,12 @@ type MachineRecord struct {
 	Preset       *string           `json:"preset,omitempty" doc:"The preset that a reinstall uses"`
 	BMC          *string           `json:"bmc,omitempty" doc:"The address of its BMC; for admins only"`
 	BMCUser      *string           `json:"bmc_user,omitempty"`
-	BootsBy      *string           `json:"boots_by,omitempty" doc:"How its BMC boots it into the agent: network or virtual-media"`
+	BootsBy      *string           `json:"boots_by,omitempty" doc:"network, virtual-media (its BMC inserts the agent), or disk (as network, but it starts the agent only when asked)"`
 	Address6     *string           `json:"address6,omitempty" doc:"Its static IPv6 address, with or without a prefix length"`
 	Gateway6     *string           `json:"gateway6,omitempty"`
 
 	BMCPassword hostlist.Password `json:"-"` // only lists bring one
+	Adopt       bool              `json:"-"` // only an import asks for that
 }
 
 // Outcome says what a request did to one of many machines.

@@ -48,3 +48,25 @@ type LocalAccounts struct {
 type UserTie struct {
 	To string `json:"to" maxLength:"64" doc:"The id or name of a user of the identity provider; empty unties"`
 }
+
+// SSOTestTicket begins a test of a sign-in.
+type SSOTestTicket struct {
+	Ticket string `json:"ticket" doc:"Open the dashboard with #test=TICKET within 15 minutes"`
+}
+
+// SSOTest is what the provider has sent in a test, and what it would give.
+type SSOTest struct {
+	Done    bool       `json:"done" doc:"Whether a browser has come back from the provider"`
+	Problem string     `json:"problem,omitempty" doc:"Why the provider has vouched for nobody"`
+	Name    string     `json:"name,omitempty"`
+	Role    string     `json:"role,omitempty" doc:"Absent if no group gives one"`
+	Notes   []string   `json:"notes,omitempty"`
+	Claims  []SSOClaim `json:"claims,omitempty"`
+}
+
+// SSOClaim is one claim as it came.
+type SSOClaim struct {
+	In    string `json:"in" enum:"id_token,userinfo"`
+	Name  string `json:"name"`
+	Value string `json:"value" doc:"As JSON"`
+}

@@ -3,6 +3,7 @@ package types
 // SSOStart is the body of POST /sso/start.
 type SSOStart struct {
 	Challenge string `json:"challenge,omitempty" pattern:"^[0-9a-f]{32}$" patternDescription:"the whole link that lpmos login has printed" doc:"Makes it a sign-in for a terminal: the first 32 hex digits of the SHA-256 of its verifier"`
+	Test      string `json:"test,omitempty" maxLength:"200" doc:"Makes it a test, which signs nobody in: the ticket from POST /sso/tests"`
 }
 
 // SSOStarted says where the browser goes next.
@@ -21,6 +22,7 @@ type SSOAnswer struct {
 
 // SSOFinished is a sign-in that has succeeded.
 type SSOFinished struct {
-	Name string `json:"name"`
-	Code string `json:"code,omitempty" doc:"For the terminal that began the sign-in; the browser then gets no session"`
+	Name string   `json:"name"`
+	Code string   `json:"code,omitempty" doc:"For the terminal that began the sign-in; the browser then gets no session"`
+	Test *SSOTest `json:"test,omitempty" doc:"For a test; the browser then gets no session"`
 }

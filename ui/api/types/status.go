@@ -35,4 +35,6 @@ type Interface struct {
 	Range   string `json:"range,omitempty"` // of the addresses given out
 	// BehindRelays is the subnet, if it is reached through DHCP relays.
 	BehindRelays string `json:"behind_relays,omitempty"`
+
+	PermanentLeaseTime string `json:"permanent_lease_time,omitempty" doc:"Of machines with a permanent address, as in 168h0m0s; absent if they get ordinary leases"`
 }

@@ -145,6 +145,8 @@ func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.Ins
 	phase, text := workPhase(m, t, p, v)
 	idle := phase == types.PhaseDiscovered || phase == types.PhaseInstalled || phase == types.PhaseErased
 	switch {
+	case phase == types.PhaseDiscovered && m.IsAdopted():
+		phase, text = types.PhaseExpected, "adopted: it boots its own disk"
 	case phase == types.PhaseDiscovered && m.Expected():
 		phase, text = types.PhaseExpected, "waiting for its first netboot"
 	case phase == types.PhaseInstalled && !m.UnseenSince().IsZero():

@@ -2,6 +2,10 @@ package provider
 
 import (
 	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"maps"
+	"slices"
 	"strings"
 )
 
@@ -17,6 +21,13 @@ type Person struct {
 	HasClaim bool
 	// TooManyGroups says that the provider left the groups out, as Entra ID does beyond 200.
 	TooManyGroups bool
+	// Unverified says that addresses stand in for groups, and that the provider does not vouch for this one.
+	Unverified bool
+	// InAccessToken says that only the access token has the claim, as is Keycloak's default for roles.
+	InAccessToken bool
+
+	// IDToken and UserInfo are the claims as they came. UserInfo is nil if it was not needed.
+	IDToken, UserInfo map[string]any
 }
 
 // claimSet holds the claims of an ID token or of userinfo.
@@ -27,17 +38,28 @@ func (c claimSet) text(name string) string {
 	return text
 }
 
-// find returns the claim of that name, or else follows its dots, as in realm_access.roles.
+// find returns the claim of that name, or else follows its dots, as in realm_access.roles. A key may have dots
+// too, as the ID of a client has in Keycloak's resource_access.
 func (c claimSet) find(name string) any {
 	if value, ok := c[name]; ok {
 		return value
 	}
-	var value any = map[string]any(c)
-	for key := range strings.SplitSeq(name, ".") {
-		object, _ := value.(map[string]any)
-		value = object[key]
+	for dot := strings.LastIndex(name, "."); dot >= 0; dot = strings.LastIndex(name[:dot], ".") {
+		object, isObject := c[name[:dot]].(map[string]any)
+		if isObject {
+			return claimSet(object).find(name[dot+1:])
+		}
 	}
-	return value
+	return nil
+}
+
+// unverifiedClaims reads an access token that happens to be a JWT. It is not meant for us, so it gives no role.
+func unverifiedClaims(token string) (claims claimSet) {
+	_, rest, _ := strings.Cut(token, ".")
+	payload, _, _ := strings.Cut(rest, ".")
+	text, _ := base64.RawURLEncoding.DecodeString(payload)
+	_ = json.Unmarshal(text, &claims) // any other token has no claims
+	return claims
 }
 
 func (c claimSet) person(subject, groupsClaim string) Person {
@@ -52,10 +74,18 @@ func (c claimSet) person(subject, groupsClaim string) Person {
 				who.Groups = append(who.Groups, group)
 			}
 		}
+	case map[string]any: // Zitadel's roles are keys
+		who.HasClaim = true
+		for _, group := range slices.Sorted(maps.Keys(value)) {
+			details, _ := value[group].(map[string]any)
+			if details != nil || value[group] == true {
+				who.Groups = append(who.Groups, group)
+			}
+		}
 	}
 	// Where addresses stand in for groups, people must not get a role by typing somebody else's.
 	if groupsClaim == "email" && c["email_verified"] != true && c["email_verified"] != "true" {
-		who.Groups = nil
+		who.Groups, who.Unverified = nil, who.HasClaim
 	}
 	elsewhere, _ := c["_claim_names"].(map[string]any)
 	who.TooManyGroups = !who.HasClaim && (elsewhere[groupsClaim] != nil || groupsClaim == "groups" && c["hasgroups"] == true)

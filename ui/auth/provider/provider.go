@@ -42,6 +42,9 @@ func Discover(ctx context.Context, settings people.SSO, secret string, now func(
 	}
 	remote, err := oidc.NewProvider(oidc.ClientContext(ctx, client), settings.Issuer)
 	if mismatch, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
+		if strings.Contains(mismatch.Discovered, "{tenantid}") { // Entra ID's common and organizations
+			return nil, fmt.Errorf("this issuer stands for many tenants; use %.200q with your tenant's ID in place of {tenantid}", mismatch.Discovered)
+		}
 		return nil, fmt.Errorf("the provider calls itself %.200q; the issuer has to be exactly that", mismatch.Discovered)
 	}
 	if err != nil {
@@ -131,6 +134,7 @@ func (p *Provider) Redeem(ctx context.Context, a Attempt, code string) (who Pers
 		return who, "", errors.New("the ID token was made for another sign-in: its nonce differs")
 	}
 	who, err = p.describe(ctx, id.Subject, claims, tokens)
+	who.InAccessToken = !who.HasClaim && unverifiedClaims(tokens.AccessToken).find(p.settings.GroupsClaim) != nil
 	return who, tokens.RefreshToken, err
 }
 
@@ -140,7 +144,7 @@ func (p *Provider) Recheck(ctx context.Context, subject, refreshToken string) (w
 	ctx = oidc.ClientContext(ctx, p.client)
 	tokens, err := p.oauth.TokenSource(ctx, &oauth2.Token{RefreshToken: refreshToken}).Token()
 	answer, answered := errors.AsType[*oauth2.RetrieveError](err)
-	if answered && slices.Contains([]string{"invalid_grant", "access_denied", "interaction_required"}, answer.ErrorCode) {
+	if answered && isRefusal(answer) {
 		return who, "", ErrRefused
 	}
 	if err != nil {
@@ -162,6 +166,18 @@ func (p *Provider) Recheck(ctx context.Context, subject, refreshToken string) (w
 	}
 	who, err = p.describe(ctx, subject, claims, tokens)
 	return who, tokens.RefreshToken, err
+}
+
+// isRefusal tells a refresh token that is no longer honoured from a provider that is down or set up wrongly.
+func isRefusal(answer *oauth2.RetrieveError) bool {
+	switch answer.ErrorCode {
+	case "invalid_grant", "access_denied", "interaction_required":
+		return true
+	case "invalid_request", "invalid_token", "token_inactive", "login_required", "consent_required":
+		// Dex says invalid_request of a revoked token, and with status 500 also when its own backend is down.
+		return slices.Contains([]int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden}, answer.Response.StatusCode)
+	}
+	return false
 }
 
 func rawIDToken(tokens *oauth2.Token) string {
@@ -195,6 +211,7 @@ func (p *Provider) verify(ctx context.Context, tokens *oauth2.Token) (*oidc.IDTo
 // describe reads the person from the ID token's claims, and asks userinfo for what they lack.
 func (p *Provider) describe(ctx context.Context, subject string, claims claimSet, tokens *oauth2.Token) (Person, error) {
 	who := claims.person(subject, p.settings.GroupsClaim)
+	who.IDToken = claims
 	knowsGroups := who.HasClaim || who.TooManyGroups
 	if knowsGroups && who.Name != "" || p.remote.UserInfoEndpoint() == "" {
 		return who, nil
@@ -206,11 +223,12 @@ func (p *Provider) describe(ctx context.Context, subject string, claims claimSet
 	case err != nil:
 		return who, err
 	}
+	who.UserInfo = more.UserInfo
 	if who.Name == "" {
 		who.Name = more.Name
 	}
 	if !knowsGroups {
-		who.Groups, who.HasClaim = more.Groups, more.HasClaim
+		who.Groups, who.HasClaim, who.Unverified = more.Groups, more.HasClaim, more.Unverified
 	}
 	return who, nil
 }
@@ -227,7 +245,9 @@ func (p *Provider) userInfo(ctx context.Context, subject string, tokens *oauth2.
 	if err := info.Claims(&claims); err != nil {
 		return Person{}, fmt.Errorf("read the provider's userinfo: %w", err)
 	}
-	return claims.person(subject, p.settings.GroupsClaim), nil
+	who := claims.person(subject, p.settings.GroupsClaim)
+	who.UserInfo = claims
+	return who, nil
 }
 
 // tokenError words a failure of the token endpoint, without the body of its answer. Some providers quote what

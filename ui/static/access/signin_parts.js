@@ -26,13 +26,13 @@ export const placeKey = 'lpmos-place';
 
 /**
  * The button that leads to the provider.
- * @param {string} provider its host @param {HTMLElement} wrong where a failure is shown @param {string} [challenge] of a terminal
+ * @param {string} provider its host @param {HTMLElement} wrong where a failure is shown @param {{challenge?: string, test?: string}} [purpose] of a terminal, or of a test
  */
-export function providerButton(provider, wrong, challenge) {
+export function providerButton(provider, wrong, purpose = {}) {
   const onclick = async () => {
     wrong.replaceChildren();
     try {
-      const { url } = await call('POST', '/sso/start', { challenge });
+      const { url } = await call('POST', '/sso/start', purpose);
       sessionStorage.setItem(placeKey, location.hash);
       location.assign(url);
     } catch (e) {

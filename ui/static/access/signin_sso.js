@@ -14,12 +14,15 @@ export async function finish(query) {
   const given = new URLSearchParams(query);
   const answer = Object.fromEntries(['state', 'code', 'iss', 'error', 'error_description'].map((name) => [name, given.get(name) ?? '']));
   try {
-    const { name, code } = await call('POST', '/sso/finish', answer);
-    if (!code) return true;
-    showCode(name, code);
+    const { name, code, test } = await call('POST', '/sso/finish', answer);
+    if (test) showTest(test);
+    else if (code) showCode(name, code);
+    else return true;
   } catch (e) {
     const challenge = /^#terminal=(.*)$/.exec(place)?.[1];
-    await (challenge ? forTerminal(challenge, reason(e)) : open(reason(e), true));
+    const test = /^#test=(.*)$/.exec(place)?.[1];
+    if (test) await forTest(test, reason(e));
+    else await (challenge ? forTerminal(challenge, reason(e)) : open(reason(e), true));
   }
   return false;
 }
@@ -30,7 +33,7 @@ export async function forTerminal(challenge, failure) {
   const wrong = h('div', { role: 'alert' }, failure && h('p.note.bad', null, failure));
   frame('Sign in a terminal', h('div.inside-more', null,
     h('p', null, 'Go on only if you have just run ', h('code', null, 'lpmos login'), ' yourself. You get a code to enter there.'),
-    wrong, providerButton(provider ?? 'the identity provider', wrong, challenge)));
+    wrong, providerButton(provider ?? 'the identity provider', wrong, { challenge })));
   document.getElementById('sso')?.focus();
 }
 
@@ -40,4 +43,22 @@ function showCode(name, code) {
     h('p', null, 'Enter it in the terminal where ', h('code', null, 'lpmos login'), ' is waiting. It works once, within ten minutes.'),
     h('div', { id: 'terminal-code' }, command(code)),
     h('p.note', null, `That terminal will act as ${name}. If somebody else has sent you the link, do not give them the code.`)));
+}
+
+/** The page behind the link that lpmos sso test prints. @param {string} test @param {string} [failure] */
+export async function forTest(test, failure) {
+  const { provider } = await call('GET', '/session').catch(() => ({}));
+  const wrong = h('div', { role: 'alert' }, failure && h('p.note.bad', null, failure));
+  frame('Test a sign-in', h('div.inside-more', null,
+    h('p', null, 'You and the admin who made this link will see what the provider says about you. Nobody is signed in to LPMOS.'),
+    wrong, providerButton(provider ?? 'the identity provider', wrong, { test })));
+  document.getElementById('sso')?.focus();
+}
+
+/** @param {{role?: string, notes?: string[], claims?: {in: string, name: string, value: string}[]}} test */
+function showTest({ role, notes = [], claims = [] }) {
+  frame(role ? `This sign-in gives the role ${role}` : 'This sign-in gives no role', h('div.inside-more', { id: 'sso-test' },
+    notes.map((note) => h('p.note', null, reason(note))),
+    claims.map((claim) => h('p', null, h('span.soft', null, `${claim.in}: `), h('code', null, `${claim.name} = ${claim.value}`))),
+    h('p', null, h('a', { href: '/' }, 'To the dashboard'))));
 }

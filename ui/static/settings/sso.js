@@ -48,6 +48,14 @@ async function check() {
       body: h('p', null, `A sign-in asks for the scopes ${found.scopes.join(', ')}. Only a sign-in tries the client ID and the secret.`) });
 }
 
+async function test() {
+  try {
+    location.hash = `#test=${(await call('POST', '/sso/tests')).ticket}`;
+  } catch (e) {
+    show({ title: 'The test cannot begin', cancel: 'Close', body: h('p.note.bad', null, /** @type {Error} */ (e).message) });
+  }
+}
+
 /** @param {number} count @param {string} unit */
 const counted = (count, unit) => `${count} ${unit}${count === 1 ? '' : 's'}`;
 
@@ -60,6 +68,7 @@ function providerCard(view) {
   });
   const more = menu('More', () => [
     { label: 'Check the connection', hint: 'This node reads the provider’s description', run: check },
+    { label: 'Test a sign-in', hint: 'Shows the claims, and the role that they give', run: test },
     rule,
     { label: 'Remove…', hint: 'Its users lose access', risky: true, why: view.why, run: remove },
   ], { name: 'More for the provider' });

@@ -8,6 +8,8 @@ import { clock, text } from '../lib/text.js';
 const themes = ['', 'light', 'dark'];
 
 export class Header {
+  /** Why this page has never had a socket, if that is known. */
+  whyOffline = '';
   /** Warns of the user's machines whose time is about to end. */
   #ending = '';
   #warning = { says: '', until: 0 };
@@ -84,7 +86,7 @@ export class Header {
   /** Problems of the cluster and network alarms, or where to go when this node is lost. */
   #banner() {
     const { socket, store, cutOff } = this.app, c = store.cluster;
-    const lines = [Date.now() < this.#warning.until && this.#warning.says];
+    const lines = [Date.now() < this.#warning.until && this.#warning.says, !store.known && this.whyOffline];
     const others = !socket.live && c && store.clock() - store.heard > 3000 ? elsewhere(c) : [];
     if (others.length) lines.push(text.elsewhere(socket.node));
     if (socket.live && c) {

@@ -1,0 +1,93 @@
+package appliance
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
+	"github.com/lpmos/lpmos/netboot/lease"
+)
+
+// endLeaseTime bounds the proposal that ends a lease. If it fails, the card's next renewal makes another.
+const endLeaseTime = 5 * time.Second
+
+// longLeases keeps netboot's leases of days in the log.
+type longLeases struct {
+	cluster  *consensus.Node
+	now      func() time.Time
+	underWay singleflight.Group // by address: a repeated packet waits for the proposal of the first
+}
+
+func (l *longLeases) Until(mac string, addr netip.Addr) (until time.Time) {
+	l.cluster.View(func(s *fleet.State) {
+		kept := s.LongLease(addr.String(), l.now())
+		if kept != nil && kept.MAC == mac {
+			until = kept.Until
+		}
+	})
+	return until
+}
+
+func (l *longLeases) Extend(ctx context.Context, wanted lease.Lease) (err error) {
+	extend := fleet.ExtendLease{MAC: wanted.MAC, Address: wanted.Addr.String(), Until: wanted.Until}
+	inRecord := false
+	l.cluster.View(func(s *fleet.State) {
+		inRecord = s.IsRenewed(&fleet.LongLease{MAC: extend.MAC, Address: extend.Address})
+		err = s.CheckLevel(fleet.LevelPlans, "give long leases")
+	})
+	if err != nil || !inRecord {
+		return err
+	}
+	return l.propose(ctx, extend.Address, extend)
+}
+
+func (l *longLeases) Took(mac string, addr netip.Prefix) {
+	var former []string
+	l.cluster.View(func(s *fleet.State) {
+		for _, kept := range s.LongLeasesOf(mac) {
+			// A card's VLANs have its MAC, so an address in another network may still be in use.
+			was, _ := netip.ParseAddr(kept.Address) // the rules have checked it
+			if was != addr.Addr() && addr.Contains(was) && !s.IsRenewed(kept) {
+				former = append(former, kept.Address)
+			}
+		}
+	})
+	for _, ip := range former {
+		go l.end(mac, ip)
+	}
+}
+
+func (l *longLeases) end(mac, ip string) {
+	// A node that is cut off has the old record, and could give the card its old address again.
+	if slices.ContainsFunc(l.cluster.Status().Members, func(m roster.Member) bool { return !m.Reachable }) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), endLeaseTime)
+	defer cancel()
+	_ = l.propose(ctx, ip, fleet.EndLease{MAC: mac, Address: ip})
+}
+
+func (l *longLeases) propose(ctx context.Context, ip string, body fleet.Body) error {
+	_, err, _ := l.underWay.Do(ip, func() (any, error) { return l.cluster.Propose(ctx, body) })
+	return err
+}
+
+// addressOf is the address that DHCP gives a card, or "". A machine that was forgotten keeps its address while
+// its long lease lasts, unless a record asks for it.
+func addressOf(s *fleet.State, mac string, now time.Time) string {
+	if m := s.MachineByMAC(mac); m != nil {
+		return m.AddressOf(mac)
+	}
+	for _, kept := range s.LongLeasesOf(mac) {
+		if now.Before(kept.Until) && s.MachineByAddress(kept.Address) == nil {
+			return kept.Address
+		}
+	}
+	return ""
+}

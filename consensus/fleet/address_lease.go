@@ -1,0 +1,136 @@
+package fleet
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
+
+// An ordinary lease ends within leaseGrace, so the log need not know of it. A lease of days is in the log before
+// a node gives it, and no node gives one that ends later. It keeps its address from other machines whatever
+// becomes of the record, of the machine, or of that node.
+
+// LongLease says how long a card may go on using an address without asking again.
+type LongLease struct {
+	Address   string    `json:"address"`
+	MAC       string    `json:"mac"`
+	MachineID string    `json:"machine_id"`
+	Until     time.Time `json:"until"`
+}
+
+// FreeAt is when another machine may have the address. It allows for clocks that differ, and for an ordinary
+// lease that was given at the last moment.
+func (l *LongLease) FreeAt() time.Time { return l.Until.Add(leaseGrace) }
+
+// ExtendLease lets nodes lease a card's permanent address until a time.
+type ExtendLease struct {
+	MAC, Address string
+	Until        time.Time
+}
+
+func (b ExtendLease) apply(s *State, c Command) (any, error) {
+	m := s.MachineByMAC(b.MAC)
+	if m == nil || b.Address == "" || m.AddressOf(b.MAC) != b.Address || s.LeaseOfAnother(b.Address, m, c.At) != nil {
+		return nil, refuse(Conflict, "%.40s is not the permanent address of %.40s", b.Address, b.MAC)
+	}
+	l := &LongLease{Address: b.Address, MAC: b.MAC, MachineID: m.ID, Until: b.Until.UTC()}
+	if old := s.longLeases[b.Address]; old != nil {
+		if old.Until.After(l.Until) {
+			l.Until = old.Until
+		}
+		s.dropLease(old)
+	}
+	return nil, s.putLease(l)
+}
+
+// EndLease frees an address before its long lease has run out. Either the card has taken another address, or a
+// person says that it no longer uses this one.
+type EndLease struct {
+	MAC, Address string
+	ByHand       bool `json:",omitempty"`
+}
+
+func (b EndLease) apply(s *State, c Command) (any, error) {
+	l := s.longLeases[b.Address]
+	if l == nil || l.MAC != b.MAC {
+		return nil, nil
+	}
+	if s.IsRenewed(l) {
+		return nil, refuse(Conflict, "%s is still the address of %s", l.Address, l.MAC)
+	}
+	s.dropLease(l)
+	if b.ByHand {
+		s.record(c, audit.Record{By: c.Actor, Machine: l.MachineID}, audit.Fact{Kind: "machine.lease_released", Args: audit.Args{"address": l.Address, "mac": l.MAC}})
+	}
+	return nil, nil
+}
+
+// LongLease returns the long lease that may still last on an address, or nil.
+func (s *State) LongLease(ip string, now time.Time) *LongLease {
+	l := s.longLeases[ip]
+	if l == nil || !now.Before(l.FreeAt()) {
+		return nil
+	}
+	return l
+}
+
+// LeaseOfAnother returns the long lease that keeps an address from a machine, or nil.
+func (s *State) LeaseOfAnother(ip string, m *Machine, now time.Time) *LongLease {
+	l := s.LongLease(ip, now)
+	if l == nil || l.MachineID == m.ID || m.IDs.has(l.MAC) {
+		return nil
+	}
+	return l
+}
+
+// LongLeases returns all of them, with those that have run out in the last hour.
+func (s *State) LongLeases() []*LongLease { return sorted(s.longLeases) }
+
+// LongLeasesOf returns those of one card.
+func (s *State) LongLeasesOf(mac string) (all []*LongLease) {
+	for _, ip := range s.leasedTo[mac] {
+		all = append(all, s.longLeases[ip])
+	}
+	return all
+}
+
+// IsRenewed reports whether the lease is of the address that its card is meant to have.
+func (s *State) IsRenewed(l *LongLease) bool {
+	m := s.MachineByMAC(l.MAC)
+	return m != nil && m.AddressOf(l.MAC) == l.Address
+}
+
+// waitText says how an address becomes free.
+func (l *LongLease) waitText() string {
+	return l.MAC + " may use " + l.Address + " until " + l.FreeAt().Format("2006-01-02 15:04 MST") +
+		", unless it takes another address first; if it no longer does, run lpmos lease release " + l.Address
+}
+
+func (s *State) putLease(l *LongLease) error {
+	if _, err := netip.ParseAddr(l.Address); err != nil {
+		return err
+	}
+	if err := putOnce("long_lease", s.longLeases, l.Address, l); err != nil {
+		return err
+	}
+	s.leasedTo[l.MAC] = slices.Sorted(slices.Values(slices.Concat(s.leasedTo[l.MAC], []string{l.Address})))
+	return nil
+}
+
+func (s *State) dropLease(l *LongLease) {
+	delete(s.longLeases, l.Address)
+	s.leasedTo[l.MAC] = without(s.leasedTo[l.MAC], l.Address)
+	if len(s.leasedTo[l.MAC]) == 0 {
+		delete(s.leasedTo, l.MAC)
+	}
+}
+
+func (s *State) dropExpiredLeases(now time.Time) {
+	for ip, l := range s.longLeases {
+		if s.LongLease(ip, now) == nil {
+			s.dropLease(l)
+		}
+	}
+}

@@ -1,0 +1,69 @@
+package fleet
+
+import (
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+const (
+	leasedCard, nextCard = "52:54:00:09:00:01", "52:54:00:09:00:02"
+	leasedAddress        = "10.9.0.5"
+)
+
+var leaseEnd = time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func withLeasedAddress(id, mac string) PutMachines {
+	return PutMachines{[]MachineEdit{{NewID: id, MACs: []string{mac}, Address: new(leasedAddress)}}}
+}
+
+// leaseBeforeForgetting gives a machine a long lease, and forgets it.
+func leaseBeforeForgetting() []Body {
+	return []Body{PutNode{Node: Node{ID: "n9", Name: "n9", Level: Level}}, ClaimPool{NodeID: "n9", Network: "10.9.0.0/24", First: "10.9.0.100", Last: "10.9.0.199"},
+		withLeasedAddress("m91", leasedCard), ExtendLease{leasedCard, leasedAddress, leaseEnd}, DeleteMachine{MachineID: "m91"}}
+}
+
+func anyLeaseCommand(t *rapid.T) Body {
+	return rapid.SampledFrom([]Body{ExtendLease{leasedCard, leasedAddress, leaseEnd}, EndLease{MAC: leasedCard, Address: leasedAddress}}).Draw(t, "lease")
+}
+
+func leaseInLog(do func(Body)) {
+	for _, b := range leaseBeforeForgetting() {
+		do(b)
+	}
+	do(withLeasedAddress("m92", nextCard))
+	do(EndLease{leasedCard, leasedAddress, true})
+	do(ServeAddresses{"n9", []string{leasedAddress}})
+	do(ExtendLease{nextCard, leasedAddress, leaseEnd})
+}
+
+func TestALongLeaseKeepsItsAddressFromOthers(t *testing.T) {
+	r := newRig(t)
+	r.must(RaiseLevel{Level: Level})
+	r.must(leaseBeforeForgetting()...)
+	serve := ServeAddresses{"n9", []string{leasedAddress}}
+	r.must(withLeasedAddress("m92", nextCard), serve, EndLease{MAC: nextCard, Address: leasedAddress})
+	r.refused(Conflict, AssignAddress{MachineID: "m92", Address: leasedAddress})
+	r.refused(Conflict, ExtendLease{nextCard, leasedAddress, leaseEnd})
+	if r.machine("m92").AddressOf(nextCard) != "" || r.s.AwaitingAddress("n9", leaseEnd) != nil {
+		t.Error("the address is served while the lease lasts")
+	}
+	if r.s.AwaitingAddress("n9", leaseEnd.Add(leaseGrace)) == nil {
+		t.Error("the address is not served after the lease")
+	}
+	r.must(EndLease{leasedCard, leasedAddress, true}, serve, ExtendLease{nextCard, leasedAddress, leaseEnd}, ExtendLease{nextCard, leasedAddress, time.Time{}})
+	r.refused(Conflict, EndLease{nextCard, leasedAddress, true})
+	if r.s.LongLease(leasedAddress, leaseEnd) == nil {
+		t.Error("a lease was shortened")
+	}
+}
+
+func TestAnAdoptedServerIsProtectedAndBootsItsDisk(t *testing.T) {
+	r := newRig(t)
+	r.must(RaiseLevel{Level: Level}, PutMachines{[]MachineEdit{
+		{NewID: "m1", MACs: []string{leasedCard}, Adopt: true}, {NewID: "m2", MACs: []string{nextCard}}, {NewID: "m3", Serial: "SN3X99", Adopt: true}}})
+	if !r.machine("m1").Protected || r.s.Boot(leasedCard).Action != BootLocal || r.s.Boot(nextCard).Action != BootAgent || r.s.Machine("m3") != nil {
+		t.Errorf("the machines are %+v", r.s.Machines())
+	}
+}

@@ -1,0 +1,35 @@
+package netboot
+
+import (
+	"context"
+	"net/netip"
+
+	"github.com/lpmos/lpmos/netboot/pxe"
+)
+
+// notListed is why a machine gets nothing to boot on an interface with OnlyListed.
+const notListed = "only listed machines netboot here; lpmos machine add lists it by its MAC"
+
+// unlisted reports whether the request is from firmware that this interface leaves alone.
+func (r *responder) unlisted(req request) bool {
+	return r.link.OnlyListed && req.machine.Firmware.Netboots() && !r.fleet.Decide(context.Background(), req.machine).Counted
+}
+
+// fileForUnlisted is the quickest way to the next entry of the boot order. Firmware that is given no file asks again
+// for up to a minute, while iPXE gives up at once. Beside another server, that one decides, as it did before.
+func (r *responder) fileForUnlisted(req request) string {
+	if r.link.Mode == ModeProxy || req.machine.Firmware.Stage == pxe.StageIPXE {
+		return ""
+	}
+	return r.where(req, pxe.LoaderNone)
+}
+
+// onlyListedAt reports whether the address is behind an interface with OnlyListed.
+func (s *Server) onlyListedAt(addr netip.Addr) bool {
+	for _, in := range s.cfg.Interfaces {
+		if in.OnlyListed && s.leadsTo(in, addr) {
+			return true
+		}
+	}
+	return false
+}
