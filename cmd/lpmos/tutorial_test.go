@@ -134,28 +134,37 @@ func TestWhatMayVaryInTheTutorial(t *testing.T) {
 }
 
 // The commands for real racks cannot be run here, but they can be parsed.
-func TestTheFirstPagesShowCommandsThatExist(t *testing.T) {
+func TestTheManualShowsCommandsThatExist(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"tutorial.md", "concepts.md"} {
+	pages, err := filepath.Glob("../../docs/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	calls := 0
+	for _, page := range pages {
+		name := filepath.Base(page)
 		unquoted := strings.ReplaceAll(readPage(t, name), "\n> ", "\n")
-		calls := 0
 		for _, block := range codeBlock.FindAllStringSubmatch(unquoted, -1) {
 			if block[2] != "sh" {
 				continue
 			}
-			for _, args := range exampleCalls(block[3]) {
+			// Elsewhere in a line, lpmos may be the name of a user or of the service.
+			for _, line := range lpmosLine.FindAllString(strings.ReplaceAll(block[3], "\\\n", ""), -1) {
+				command, _, _ := strings.Cut(line, " # ")
 				calls++
-				err := parseCall(args)
+				err := parseCall(exampleCalls(command)[0])
 				if err != nil {
-					t.Errorf("docs/%s has lpmos %s: %v", name, strings.Join(args, " "), err)
+					t.Errorf("docs/%s has %s: %v", name, command, err)
 				}
 			}
 		}
-		if calls == 0 {
-			t.Errorf("no command was found in docs/%s", name)
-		}
+	}
+	if calls < 100 {
+		t.Errorf("only %d commands were found", calls)
 	}
 }
+
+var lpmosLine = regexp.MustCompile(`(?m)^(sudo )?lpmos .*`)
 
 func readPage(t *testing.T, name string) string {
 	t.Helper()

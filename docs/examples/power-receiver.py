@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Switches machines for LPMOS by running commands. docs/power-webhook.md explains it.
+"""Switches machines for LPMOS by running commands. docs/power.md#machines-without-a-bmc explains it.
 
 usage: power-receiver.py CONFIG.json
 """

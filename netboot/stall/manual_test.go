@@ -14,7 +14,7 @@ import (
 	"github.com/lpmos/lpmos/netboot/event"
 )
 
-var update = flag.Bool("update", false, "rewrite the tables in docs/not-booting.md")
+var update = flag.Bool("update", false, "rewrite the tables in docs/troubleshooting.md")
 
 // checkManual compares the manual's tables with what the rules say: a section for each rules_*.go,
 // a heading for each stall, to which messages link, and a row for each distinct hint.
@@ -36,7 +36,7 @@ func checkManual(t *testing.T, found []event.Stall) {
 	var tables strings.Builder
 	listed := map[string]bool{}
 	for _, section := range sections {
-		fmt.Fprintf(&tables, "\n## %s\n", section)
+		fmt.Fprintf(&tables, "\n## Stalls: %s\n", strings.ToLower(section))
 		for _, id := range regexp.MustCompile(`\bID: +"(.*?)"`).FindAllStringSubmatch(read("rules_"+strings.ToLower(section)+".go"), -1) {
 			if !listed[id[1]] {
 				fmt.Fprintf(&tables, "\n### `%s`\n\n| example message | what to do |\n|---|---|\n", id[1])
@@ -53,7 +53,7 @@ func checkManual(t *testing.T, found []event.Stall) {
 		}
 	}
 
-	const path, begin, end = "../../docs/not-booting.md", "<!-- generated: go test ./netboot/stall -update -->\n", "\n<!-- end of generated tables -->"
+	const path, begin, end = "../../docs/troubleshooting.md", "<!-- generated: go test ./netboot/stall -update -->\n", "\n<!-- end of generated tables -->"
 	head, rest, _ := strings.Cut(read(path), begin)
 	have, tail, ok := strings.Cut(rest, end)
 	switch {

@@ -23,7 +23,8 @@ func TestTheConceptsNameEveryStateAndStatus(t *testing.T) {
 		{"The states of a machine", "docs/machine-states.svg", "ui/api/types/phase.go", `\sPhase = "(\w+)"`},
 		{"The statuses of a task", "docs/task-statuses.svg", "agent/wire/messages.go", `\sStatus = "(\w+)"`},
 	} {
-		want := names(c.constant, read(t, c.code))
+		shown := strings.ReplaceAll(read(t, c.code), `"expected"`, `"declared"`) // only programs see the former
+		want := names(c.constant, shown)
 		if len(want) < 10 {
 			t.Fatalf("%s has only %v", c.code, want)
 		}

@@ -37,7 +37,7 @@ var servedPages = sync.OnceValues(func() (map[string]string, error) {
 func allPages(t *testing.T) map[string]string {
 	t.Helper()
 	pages, err := servedPages()
-	if err != nil || len(pages) < 50 {
+	if err != nil || len(pages) < 40 {
 		t.Fatalf("%d pages: %v", len(pages), err)
 	}
 	return pages
@@ -131,7 +131,7 @@ func TestNoHeadingHasAnIDOfTheDashboard(t *testing.T) {
 
 // The ways in which the dashboard and messages name a page. The groups are its name and its anchor.
 var (
-	namedInText   = regexp.MustCompile(`\bdocs/([a-z-]+)\.md(#[\w-]+)?`)
+	namedInText   = regexp.MustCompile(`\bdocs/([a-z/-]+)\.md(#[\w-]+)?`)
 	namedInScript = regexp.MustCompile("(?:\\bmanual\\(['`]|['\"`]/manual/)([a-z-]*)(#[\\w-]+)?")
 )
 
