@@ -14,7 +14,8 @@ import (
 // manual nobody reads spends nothing on it.
 type manualFiles struct {
 	pages  manual.Manual
-	static *static // has the manual's stylesheet and script
+	index  func() (*manual.Index, error) // made at its first use
+	static *static                       // has the manual's stylesheet and script
 	log    *slog.Logger
 
 	mu       sync.Mutex
@@ -25,16 +26,60 @@ func newManualFiles(cfg Config, files *static) http.Handler {
 	if cfg.Manual == nil {
 		return files
 	}
-	return &manualFiles{pages: manual.Manual{Sources: cfg.Manual, Version: cfg.API.Version}, static: files, log: cfg.API.Logger, rendered: map[string]*file{}}
+	pages := manual.Manual{Sources: cfg.Manual, Version: cfg.API.Version}
+	return &manualFiles{pages: pages, index: sync.OnceValues(pages.Index), static: files, log: cfg.API.Logger, rendered: map[string]*file{}}
 }
 
 func (m *manualFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	asset := m.static.find(r.URL.Path)
-	if asset != nil {
+	switch {
+	case asset != nil:
 		asset.ServeHTTP(w, r)
+	case r.URL.Path == manual.SearchAddress:
+		m.serveSearch(w, r)
+	case r.URL.Query().Has("section"):
+		m.serveSection(w, r)
+	default:
+		m.servePage(w, r)
+	}
+}
+
+func (m *manualFiles) serveSearch(w http.ResponseWriter, r *http.Request) {
+	index, err := m.index()
+	if err != nil {
+		m.fail(w, manual.SearchAddress, err)
 		return
 	}
+	results := index.Search(r.URL.Query().Get("q"))
+	w.Header().Set("Content-Type", results.Type)
+	_, _ = w.Write(results.Body) // nobody to tell
+}
+
+// serveSection answers static/manual/moved.js, which asks where a heading has gone.
+func (m *manualFiles) serveSection(w http.ResponseWriter, r *http.Request) {
+	index, err := m.index()
+	if err != nil {
+		m.fail(w, manual.Root, err)
+		return
+	}
+	address, found := index.Locate(r.URL.Path, r.URL.Query().Get("section"))
+	if !found {
+		m.servePage(w, r)
+		return
+	}
+	http.Redirect(w, r, address, http.StatusFound)
+}
+
+func (m *manualFiles) fail(w http.ResponseWriter, address string, err error) {
+	m.log.Error("cannot render a page of the manual", "page", address, "err", err)
+	http.Error(w, "this page of the manual cannot be shown; the node's log says why", http.StatusInternalServerError)
+}
+
+func (m *manualFiles) servePage(w http.ResponseWriter, r *http.Request) {
 	address, found := m.pages.Find(r.URL.Path)
+	if !found {
+		address, found = manual.Moved(r.URL.Path)
+	}
 	if found && address != r.URL.Path {
 		http.Redirect(w, r, address, http.StatusFound)
 		return
@@ -42,8 +87,7 @@ func (m *manualFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f, err := m.render(address)
 	switch {
 	case err != nil:
-		m.log.Error("cannot render a page of the manual", "page", address, "err", err)
-		http.Error(w, "this page of the manual cannot be shown; the node's log says why", http.StatusInternalServerError)
+		m.fail(w, address, err)
 	case found:
 		f.ServeHTTP(w, r)
 	default:

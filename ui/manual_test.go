@@ -24,7 +24,7 @@ func TestTheManualIsServedToAnyone(t *testing.T) {
 	opened := 0
 	sources := countedFS{opened: &opened, files: fstest.MapFS{
 		"docs/index.md":         {Data: []byte("# Contents")},
-		"docs/lab.md":           {Data: []byte("# The rack")},
+		"docs/lab.md":           {Data: []byte("# The rack\n## BMCs\nThey switch power.")},
 		"docs/examples/rack.sh": {Data: []byte("<script>")},
 	}}
 	_, u := newUI(t, func(c *Config) { c.Static, c.Manual = Static(), sources })
@@ -42,6 +42,10 @@ func TestTheManualIsServedToAnyone(t *testing.T) {
 		{"GET", "/manual/examples/rack.sh", http.StatusOK, "text/plain", "<script>"},
 		{"GET", "/manual/manual.css", http.StatusOK, "text/css", ".manual-side"},
 		{"GET", "/manual/nothing", http.StatusNotFound, "text/html", "No such page</h1>"},
+		{"GET", "/manual/search?q=power", http.StatusOK, "text/html", `href="/manual/lab#bmcs"`},
+		{"GET", "/manual/sso", http.StatusFound, "text/html", `"/manual/access?from=sso"`},
+		{"GET", "/manual/lab?section=the-demo", http.StatusFound, "text/html", `"/manual/lab#bmcs"`},
+		{"GET", "/manual/nothing?section=bmcs", http.StatusNotFound, "text/html", "No such page</h1>"},
 		{"POST", "/manual/lab", http.StatusMethodNotAllowed, "application/problem+json", "read-only"},
 	} {
 		res := get(u, c.method, c.path)

@@ -23,13 +23,33 @@ test('a stall leads to its heading in the manual, and the manual back to the das
   await manual.waitForSelector('body[data-link=live]', { state: 'attached' });
 });
 
+test('a question leads to its section, and so does a former address', async () => {
+  const node = await startNode({ noImages: true });
+  const page = await browser.newPage();
+  await page.goto(`${node.url}manual/`);
+  await page.fill('[role=search] input', 'How do I run without internet?');
+  await page.keyboard.press('Enter');
+  await page.click('.manual-results a');
+  await page.waitForSelector('h2:target:text("Run without internet")');
+  for (const [former, now] of [
+    ['sso', 'access#single-sign-on'],
+    ['not-booting#loader-silent', 'troubleshooting#loader-silent'],
+    ['machines#what-protects-data', 'safeguards'],
+    ['install#ports', 'before-you-deploy#ports-to-open'],
+    ['power#no-such-heading', 'power'],
+  ]) {
+    await page.goto(`${node.url}manual/${former}`, { waitUntil: 'commit' });
+    await page.waitForFunction((want) => location.href === want, `${node.url}manual/${now}`);
+  }
+});
+
 test('pages take the stored theme, fit a phone, break no rule of the policy and pass axe', async () => {
   const node = await startNode({ noImages: true });
   const page = await browser.newPage();
   const complaints = [];
   page.on('console', (message) => complaints.push(message.text()));
   await page.goto(`${node.url}manual/`);
-  for (const [name, width, theme] of [['', 1440, 'dark'], ['tutorial', 390, 'light'], ['concepts', 390, 'dark'], ['concepts', 1920, 'light']]) {
+  for (const [name, width, theme] of [['', 1440, 'dark'], ['tutorial', 390, 'light'], ['concepts', 390, 'dark'], ['before-you-deploy', 1920, 'light'], ['search?q=lease', 390, 'light'], ['search?q=lease', 1440, 'dark']]) {
     await page.evaluate((chosen) => localStorage.setItem('theme', chosen), theme);
     await page.setViewportSize({ width, height: 900 });
     await page.goto(`${node.url}manual/${name}`);

@@ -114,6 +114,9 @@ func (d *document) words(node ast.Node) string {
 			value = util.ResolveEntityNames(util.UnescapePunctuations(value))
 		}
 		all = append(all, value...)
+		if piece.SoftLineBreak() {
+			all = append(all, ' ')
+		}
 	}
 	return string(all)
 }

@@ -14,10 +14,11 @@ type frame struct {
 	version  string
 	groups   []group
 	headings []heading
+	query    string // in the search field
 	article  string // HTML
 }
 
-// The script is no module, so that it sets the theme before anything is painted.
+// theme.js is no module, so that it sets the theme before anything is painted.
 const frameHTML = `<!doctype html>
 <html lang="en">
 <head>
@@ -29,6 +30,7 @@ const frameHTML = `<!doctype html>
 <link rel="stylesheet" href="/style.css">
 <link rel="stylesheet" href="/manual/manual.css">
 <script src="/manual/theme.js"></script>
+<script src="/manual/moved.js"></script>
 </head>
 <body class="manual">
 <header class="manual-side">
@@ -36,6 +38,7 @@ const frameHTML = `<!doctype html>
 <a class="brand" href="/manual/"><span class="mark" aria-hidden="true"></span>LPMOS <small>Manual</small></a>
 <a class="manual-contents" href="/manual/">Contents</a>
 <a class="manual-back" href="/">Dashboard</a>
+<form role="search" action="/manual/search"><input type="search" name="q" value="%s" placeholder="Search the manual" aria-label="Search the manual"></form>
 <nav aria-label="Pages">
 %s</nav>
 <p class="manual-version">%s</p>
@@ -57,7 +60,7 @@ func (f frame) html() []byte {
 	if f.version != "" {
 		version = "Version " + f.version
 	}
-	return fmt.Appendf(nil, frameHTML, html.EscapeString(title), f.pages(), html.EscapeString(version), f.article, f.neighbours(), f.outline())
+	return fmt.Appendf(nil, frameHTML, html.EscapeString(title), html.EscapeString(f.query), f.pages(), html.EscapeString(version), f.article, f.neighbours(), f.outline())
 }
 
 func (f frame) isHere(e entry) bool { return e.address == f.address }
