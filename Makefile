@@ -112,7 +112,7 @@ look: ## pictures of every view at three widths in both themes, in build/look, e
 clients: ## run the DHCP, TFTP and HTTP clients of others against this server, and write netboot/CLIENTS.md
 	@$(PREPARED) $(GO) generate -tags system ./netboot
 
-bmc-table: ## try the BMC drivers and the simulated BMC with other people's programs, and write the table in docs/bmcs.md
+bmc-table: ## try the BMC drivers and the simulated BMC with other people's programs, and write the table in docs/tested.md
 	@$(PREPARED) $(GO) generate -tags system ./appliance/power/bmc
 
 build/test-packages/root.tar: appliance/host/packaging/testdata/mkroot | build/tools/mkroot

@@ -1432,7 +1432,7 @@ replace() {
 	choose_group "$wanted"
 	[ -z "$mirror" ] || [ "$group" != root ] || is_system=true
 	if [ $is_system = true ] && [ "$mirror" = system ]; then
-		die "this system has made its mirror itself, with a separate ESP on each disk; see \"Fedora CoreOS\" in docs/replace-disk.md of LPMOS"
+		die "this system has made its mirror itself, with a separate ESP on each disk; see \"Fedora CoreOS\" in docs/raid.md#replace-a-disk of LPMOS"
 	fi
 	if [ $is_system = true ]; then
 		for one in $system_arrays; do # or the new disk would lack it, and the old one may have the only copy

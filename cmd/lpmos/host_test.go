@@ -31,13 +31,13 @@ func TestTheClientStandsInForEveryHostCommand(t *testing.T) {
 	if !slices.Equal(onLinux, elsewhere) {
 		t.Errorf("addHostCommands adds\n%q, but hostCommands lists\n%q", onLinux, elsewhere)
 	}
-	page, err := os.ReadFile("../../docs/client.md")
+	page, err := os.ReadFile("../../docs/command-line.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range onLinux {
 		if !strings.Contains(string(page), "`"+path+"`") {
-			t.Errorf("docs/client.md does not list %s", path)
+			t.Errorf("docs/command-line.md does not list %s", path)
 		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 func TestOnlyATerminalIsPointedToTheManual(t *testing.T) {
 	t.Parallel()
 	for command, want := range map[string]string{
-		"lpmos preset add --help --node https://127.0.0.1:1": "\nmanual: https://127.0.0.1:1/manual/presets\n",
-		"lpmos policy --help":                                "\nmanual: /manual/machines#what-protects-data on the dashboard of any node\n",
+		"lpmos preset add --help --node https://127.0.0.1:1": "\nmanual: https://127.0.0.1:1/manual/installing#presets\n",
+		"lpmos policy --help":                                "\nmanual: /manual/safeguards on the dashboard of any node\n",
 		"! lpmos upgrade":                                    "\nmanual: /manual/upgrade on the dashboard of any node\n",
 		"! lpmos upgrade --json":                             "",
 		"lpmos upgrade 2>&1 | cat":                           "",
@@ -48,11 +48,11 @@ func TestARefusalLeadsToItsPage(t *testing.T) {
 	}
 	refusal := func(status int, text string) error { return &client.Error{Problem: *types.NewProblem(status, text)} }
 	for err, want := range map[error]string{
-		refusal(http.StatusConflict, "the plan has changed"):           "docs/batches.md",
-		refusal(http.StatusConflict, "as docs/mirrors.md#talos shows"): "docs/mirrors.md#talos",
-		refusal(http.StatusForbidden, "only admins may"):               "docs/access.md#roles",
-		refusal(http.StatusNotFound, "there is no such batch"):         "",
-		errors.New("connection refused"):                               "",
+		refusal(http.StatusConflict, "the plan has changed"):                      "docs/installing.md",
+		refusal(http.StatusConflict, "as docs/ignition-and-talos.md#talos shows"): "docs/ignition-and-talos.md#talos",
+		refusal(http.StatusForbidden, "only admins may"):                          "docs/access.md#roles",
+		refusal(http.StatusNotFound, "there is no such batch"):                    "",
+		errors.New("connection refused"):                                          "",
 	} {
 		got := pageOfError(cmd, err)
 		if got != want {

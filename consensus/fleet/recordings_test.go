@@ -22,7 +22,7 @@ import (
 )
 
 // TestRecordedMachines takes each recording through inventory, health, planner, erase and certificate, and compares
-// the outcome with the text beside it. docs/recordings.md says how to add one.
+// the outcome with the text beside it. docs/development/testing.md says how to add one.
 func TestRecordedMachines(t *testing.T) {
 	t.Parallel()
 	files, _ := filepath.Glob("../../agent/recording/testdata/machines/*.json")

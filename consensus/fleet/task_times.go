@@ -45,7 +45,7 @@ func (s *State) timeNetboot(m *Machine, at time.Time) {
 	}
 }
 
-// TimePart names a part of the time between a task's approval and its end. docs/batches.md defines them.
+// TimePart names a part of the time between a task's approval and its end. docs/installing.md defines them.
 type TimePart string
 
 // The parts.

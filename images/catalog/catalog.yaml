@@ -1,4 +1,4 @@
-# The systems that lpmos image import and lpmos install know by name. docs/catalog.md explains each key.
+# The systems that lpmos image import and lpmos install know by name. docs/formats.md#catalogue-recipes explains each key.
 #
 # A recipe says where its publisher lists the builds (index) and how a build is spelled there (build).
 # The highest one is the newest. In the other values, {version} and {codename} are those of the release,

@@ -68,7 +68,7 @@ func splitInline(file []byte) (text, signature []byte, ok bool) {
 }
 
 // inOwnCatalog ends the advice for a publisher who has changed something since this build was made.
-const inOwnCatalog = "in a catalogue of your own (docs/catalog.md)"
+const inOwnCatalog = "in a catalogue of your own (docs/formats.md#catalogue-recipes)"
 
 const ifNewKey = "if the publisher has announced a new key, put it into the recipe's keys and fingerprints " + inOwnCatalog
 

@@ -74,7 +74,7 @@ func (s *Server) whyNoRecording(id string) string {
 // wayToRecord is for a machine that is not in the agent. One that has a system would leave it right after its report.
 func wayToRecord(m *fleet.Machine) string {
 	if m.Installed != nil {
-		return "record it under its own Linux, or netboot it with a task that nobody approves; docs/recordings.md describes both"
+		return "record it under its own Linux, or netboot it with a task that nobody approves; docs/troubleshooting.md#record-a-machines-hardware describes both"
 	}
-	return "boot it into the agent (lpmos machine boot " + m.Name + " agent --restart), or record it under its own Linux as docs/recordings.md describes"
+	return "boot it into the agent (lpmos machine boot " + m.Name + " agent --restart), or record it under its own Linux as docs/troubleshooting.md#record-a-machines-hardware describes"
 }

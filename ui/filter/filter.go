@@ -1,4 +1,4 @@
-// Package filter is the language that selects machines (docs/filter.md). ui/static/filter/filter.js is the
+// Package filter is the language that selects machines (docs/command-line.md#filters). ui/static/filter/filter.js is the
 // same for the page, and testdata/cases.json holds both to the same answers.
 //
 // A filter chooses disks to erase, so a mistake is an error or matches nothing. It is never skipped.

@@ -1,5 +1,5 @@
 // Package hostlist reads and writes lists of machines as people and other programs keep them
-// (docs/host-lists.md). Each format's reader only finds named cells; row.go gives them their meaning.
+// (docs/formats.md#host-lists). Each format's reader only finds named cells; row.go gives them their meaning.
 package hostlist
 
 import (

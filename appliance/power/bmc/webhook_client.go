@@ -190,7 +190,7 @@ func parseHookAnswer(body []byte) (hookAnswer, error) {
 }
 
 func errOddAnswer(fault string) error {
-	return &Error{Kind: KindRefused, Text: "the receiver's answer is not valid: " + fault, Hint: "Correct the receiver; docs/power-webhook.md describes the answers."}
+	return &Error{Kind: KindRefused, Text: "the receiver's answer is not valid: " + fault, Hint: "Correct the receiver; docs/api.md#the-protocol-of-power-webhooks describes the answers."}
 }
 
 // explainStatus deals with answers that are not signed. None of them can have the power cut.

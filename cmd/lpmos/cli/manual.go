@@ -11,19 +11,19 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-func PageOfStall(id string) string { return "docs/not-booting.md#" + id }
+func PageOfStall(id string) string { return "docs/troubleshooting.md#" + id }
 
 // PageOfMachine returns the page that explains what is wrong with a machine, or "".
 func PageOfMachine(m types.Machine) string {
 	switch {
 	case m.IDConflict != "":
-		return "docs/machine-records.md#one-machine-or-two"
+		return "docs/inventory.md#one-machine-or-two"
 	case m.Stall != nil:
 		return PageOfStall(m.Stall.ID)
 	case m.Power.Problem != "":
-		return "docs/power.md#when-it-fails"
+		return "docs/power.md#when-power-control-fails"
 	case m.Storage.Degraded():
-		return "docs/lost-disks.md"
+		return "docs/raid.md#when-a-disk-fails"
 	}
 	return ""
 }
@@ -32,9 +32,9 @@ func PageOfMachine(m types.Machine) string {
 func PageOfStatus(problems []string, cluster *types.ClusterView) string {
 	switch {
 	case len(problems) > 0:
-		return "docs/doctor.md#cluster"
+		return "docs/troubleshooting.md#cluster"
 	case cluster != nil && len(cluster.Alarms) > 0:
-		return "docs/doctor.md#alarms"
+		return "docs/troubleshooting.md#alarms"
 	}
 	return ""
 }

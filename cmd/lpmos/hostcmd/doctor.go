@@ -94,7 +94,7 @@ func examine(ctx context.Context, cfg config.Config, bootFiles fs.FS) types.Doct
 // pageOfReport returns the part of the manual about the check that doctor has found to be the cause.
 func pageOfReport(r doctor.Report) string {
 	if r.Cause == nil {
-		return "docs/doctor.md"
+		return "docs/troubleshooting.md#check-the-node"
 	}
-	return "docs/doctor.md#" + r.Cause.ID
+	return "docs/troubleshooting.md#" + r.Cause.ID
 }

@@ -48,7 +48,7 @@ func machineRecording(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), map[string]any{"saved": path, "bytes": len(file), "machine_id": id}, func(w io.Writer) {
 				cli.Row(w, "saved", path)
 				_, _ = fmt.Fprintln(w, "\nIt is text, in which serial numbers, MACs, addresses and names are replaced. Read it before you pass it on.\n"+
-					"To send it, attach it to a bug report; docs/tested.md#sending-a-recording says what to add.")
+					"To send it, attach it to a bug report; docs/troubleshooting.md#record-a-machines-hardware says what to add.")
 			})
 		})}
 	cmd.Flags().StringVarP(&output, "output", "o", "", "write it to this `file`, or with - to standard output")

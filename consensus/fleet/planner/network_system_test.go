@@ -120,7 +120,7 @@ func (r rendered) has(set bool, file string, text ...any) {
 	}
 }
 
-// drops holds the table in docs/networks.md to what the renderer does.
+// drops holds the table in docs/formats.md to what the renderer does.
 func (r rendered) drops(file, text string) {
 	r.Helper()
 	if strings.Contains(strings.ToLower(r.files[file]), text) {

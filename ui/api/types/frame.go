@@ -26,7 +26,7 @@ const (
 // Frame is one JSON document from node to viewer, other than the snapshot. Type determines which
 // fields are set. The viewer has every change up to Index and resumes from there.
 type Frame struct {
-	Type      string         `json:"type" doc:"Such as hello, task_created, status, machine or progress; docs/events.md lists the fields of each. Ignore types that you do not know"`
+	Type      string         `json:"type" doc:"Such as hello, task_created, status, machine or progress; docs/api.md#the-event-stream lists the fields of each. Ignore types that you do not know"`
 	Index     uint64         `json:"index,omitempty"`
 	Time      time.Time      `json:"time"`
 	TaskID    string         `json:"task_id,omitempty"`

@@ -18,7 +18,7 @@ type Sighting struct {
 
 // Stall is why a machine makes no progress, as far as the network shows.
 type Stall struct {
-	ID    string    `json:"id" doc:"Such as loader-silent; docs/not-booting.md lists them all"`
+	ID    string    `json:"id" doc:"Such as loader-silent; docs/troubleshooting.md#why-a-machine-does-not-boot lists them all"`
 	Text  string    `json:"text" doc:"The reason in a sentence"`
 	Hint  string    `json:"hint" doc:"What to do"`
 	Since time.Time `json:"since" doc:"When the machine last made progress"`

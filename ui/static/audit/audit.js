@@ -31,7 +31,7 @@ function kindOptions(kinds) {
 function showVerify() {
   showHowTo('Verify the audit', [
     ['Save the audit with Export all, or with this command.', 'lpmos audit export audit.ndjson'],
-    [['This checks that nothing in the file was changed, removed or reordered. ', manual('audit#verifying')], 'lpmos audit verify audit.ndjson']]);
+    [['This checks that nothing in the file was changed, removed or reordered. ', manual('access#verify-an-export')], 'lpmos audit verify audit.ndjson']]);
 }
 
 export class Page {
@@ -55,7 +55,7 @@ export class Page {
       this.timer = setTimeout(() => this.search(), 250);
     };
     root.replaceChildren(h('article.sheet', null,
-      auditHead('entries', ['The audit records who did what, in a chain that shows any later change. ', manual('audit')], [
+      auditHead('entries', ['The audit records who did what, in a chain that shows any later change. ', manual('access#the-audit-log')], [
         h('button', { type: 'button', onclick: showVerify }, 'Verify…'), h('a.button', { href: '/api/v1/audit/export', download: '' }, 'Export all')]),
       h('section.card', null,
         h('div.audit-filters', { role: 'search', aria: { label: 'Audit' }, oninput }, labelled.map(([label, input]) => field(input.name, label, input))),

@@ -35,6 +35,6 @@ export function timeCard(spent, items) {
       h('div.batch-took', null, h('span', null, took(p.median_ms)), h('span', { aria: { hidden: 'true' } }, bar))];
     return several ? [...cells, [h('span', null, took(p.slowest_ms)), ' ', h('a', { href: `#/m/${id}` }, p.slowest)]] : cells;
   });
-  return card({ title: 'Where the time went', actions: manual('batches#where-the-time-went', 'How it is measured') },
+  return card({ title: 'Where the time went', actions: manual('installing#where-the-time-went', 'How it is measured') },
     table(several ? ['Part', 'Median', 'Slowest'] : ['Part', 'Time'], rows));
 }

@@ -111,7 +111,7 @@ class DiscoveryDialog {
     const [redfish, ipmi] = ['443', '623'].map((placeholder) => textInput({ placeholder, pattern: '[0-9, ]*' }));
     const portsHint = 'One or several; 0 leaves the protocol out.';
     this.#step([
-      h('p', null, 'The scan asks each address for Redfish and IPMI. It sends no user and no password. ', manual('bmc-discovery')),
+      h('p', null, 'The scan asks each address for Redfish and IPMI. It sends no user and no password. ', manual('power#discover-a-racks-bmcs')),
       field('network', 'Network', network, '4096 addresses at most, which is a /20.'),
       h('details', null, h('summary', null, 'Other ports'),
         h('div.pair', null, field('redfish_ports', 'Redfish ports', redfish, portsHint), field('ipmi_ports', 'IPMI ports', ipmi, portsHint))),

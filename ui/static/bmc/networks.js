@@ -43,7 +43,7 @@ export class BMCNetworks {
     const why = this.app.why('admin'), { who } = this.app.socket;
     const mayNot = Boolean(who) && who.role !== 'admin';
     redraw(this.el, [this.#networks, this.#problem, why, mayNot], () => card({
-      title: 'BMC networks', says: ['A BMC is contacted only if its address is in one of these networks. ', manual('bmc-discovery')],
+      title: 'BMC networks', says: ['A BMC is contacted only if its address is in one of these networks. ', manual('power#discover-a-racks-bmcs')],
       actions: [button('button', 'Add a BMC network…', why, () => edit()), button('button.primary', 'Discover BMCs…', why, () => discoverBMCs(''))],
     }, this.#problem && h('p.note.bad', null, this.#problem), mayNot ? h('p.soft', null, text.mayNot('admin')) : this.#table(why)));
   }

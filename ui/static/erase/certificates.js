@@ -61,7 +61,7 @@ export class CertificateCard {
 
 function showVerify() {
   showHowTo('Verify a certificate', [
-    [['Download it as JSON. This checks its signature, and needs no node. ', manual('certificates#verify-one')], 'lpmos machine certificate verify web-1.json']]);
+    [['Download it as JSON. This checks its signature, and needs no node. ', manual('erase#verify-one')], 'lpmos machine certificate verify web-1.json']]);
 }
 
 function showExport() {
@@ -77,7 +77,7 @@ export class Page {
     this.search = textInput({ type: 'search', value: word, maxLength: 300, oninput: () => this.loader.reload() });
     this.list = h('div', { aria: { live: 'polite' } });
     root.replaceChildren(h('article.sheet', null,
-      auditHead('certificates', ['Each erase leaves a certificate that the cluster signs, and keeps after the machine is forgotten. ', manual('certificates')], [
+      auditHead('certificates', ['Each erase leaves a certificate that the cluster signs, and keeps after the machine is forgotten. ', manual('erase#certificates-of-erasure')], [
         h('button', { type: 'button', onclick: showVerify }, 'Verify…'), h('button', { type: 'button', onclick: showExport }, 'Export all…')]),
       h('section.card', null,
         h('div.certificate-search', { role: 'search' }, field('of', 'Machine or disk', this.search, 'A whole name, serial number, asset tag or MAC')), this.list)));

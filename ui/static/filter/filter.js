@@ -1,4 +1,4 @@
-// The filter language (docs/filter.md). It mirrors the Go package ui/filter, which explains the rules
+// The filter language (docs/command-line.md#filters). It mirrors the Go package ui/filter, which explains the rules
 // and whose table of cases judges both. It reads the API's views in place and keeps nothing per row.
 
 /** @typedef {(machine: any, task: any) => boolean} Test */

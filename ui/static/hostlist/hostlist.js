@@ -32,7 +32,7 @@ class ImportDialog {
   constructor() {
     this.picker = h('input', { type: 'file', hidden: true, onchange: () => this.choose(this.picker.files[0]) });
     this.name = h('b', null, 'Drop a list of hosts here');
-    this.help = h('p.soft', null, 'A spreadsheet or CSV with columns such as hostname, mac, ip and labels; YAML or JSON; or the hosts of dnsmasq, ISC dhcpd or Kea. You see what would change before anything does. ', manual('host-lists'));
+    this.help = h('p.soft', null, 'A spreadsheet or CSV with columns such as hostname, mac, ip and labels; YAML or JSON; or the hosts of dnsmasq, ISC dhcpd or Kea. You see what would change before anything does. ', manual('inventory#import-a-host-list'));
     this.pick = h('button', { type: 'button', onclick: () => this.picker.click() }, 'Choose a file…');
     this.zone = h('div.file-zone', null, this.name, this.pick, this.help, this.picker);
     this.asLabels = h('input', { type: 'checkbox', onchange: () => this.send(true) });

@@ -33,7 +33,7 @@ function showPrepare(name, refusals) {
     refusals.no_metal ? [`It cannot get another kernel: ${refusals.no_metal}.`]
       : ['This adds the kernel, firmware and microcode that servers need.', `${prepare} --for-metal`],
     ['This adds the tools for data disks.', `${prepare} --data`],
-    [['These run the image’s own programs as root, so prepare only images that you trust. ', manual('image-prepare')]]]);
+    [['These run the image’s own programs as root, so prepare only images that you trust. ', manual('images#prepare-an-image')]]]);
 }
 
 /** @param {any} app @param {string} name */

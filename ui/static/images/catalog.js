@@ -34,7 +34,7 @@ export class Catalog {
     this.outcome = h('div', { role: 'status' });
     this.failures = h('div');
     this.tiles = h('ul.catalog-tiles');
-    const says = ['With one click the node fetches the newest build from its publisher. ', manual('catalog', 'What is verified')];
+    const says = ['With one click the node fetches the newest build from its publisher. ', manual('images#from-the-catalogue', 'What is verified')];
     this.el = card({ title: 'Choose a system from the catalogue', says, actions: this.archs }, h('div.catalog-news', null, this.outcome, this.failures), this.tiles);
     this.el.id = 'catalog';
     this.load();
@@ -130,7 +130,7 @@ export class Catalog {
     };
     return h('div.note.bad', { role: 'alert' }, h('p', null, !problem.startsWith(entry.name) && `${entry.name}: `, linked(problem)),
       problem.includes('could not be fetched') && h('p', null, h('b', null, `If this node has no way to ${entry.host}, `),
-        `download ${entry.title} on another computer and add the file here. Or give the node `, manual('images#proxies-and-private-cas', 'a proxy'), ' or ', manual('catalog#your-own-mirror', 'a mirror of your own'), '.'),
+        `download ${entry.title} on another computer and add the file here. Or give the node `, manual('images#http-proxies-and-private-cas', 'a proxy'), ' or ', manual('images#your-own-mirror', 'a mirror of your own'), '.'),
       h('div.actions', null,
         h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick: () => addImage(this.app, entry.name) }, `Add a file as ${entry.name}…`),
         h('button.small.quiet', { type: 'button', onclick: dismiss, aria: { label: `Dismiss ${entry.name}` } }, 'Dismiss')));

@@ -26,7 +26,7 @@ export class Fits {
       event.preventDefault();
       this.#load();
     };
-    this.el = card({ title: 'Will it come back?', says: ['The image is compared with what each machine has last reported. ', manual('image-fits')] },
+    this.el = card({ title: 'Will it come back?', says: ['The image is compared with what each machine has last reported. ', manual('images#will-the-system-come-back')] },
       h('div.image-fits', null, h('form', { onsubmit }, this.#filter, h('button', { type: 'submit' }, 'Compare')), this.#result));
   }
 

@@ -129,7 +129,7 @@ export function help() {
       h('div.two', { tabIndex: 0, role: 'group', aria: { label: 'Keys and states' } },
         h('table.plain', null, h('caption.vh', null, 'Keys'), h('tbody', null, text.keys.map(([k, what]) => h('tr', null, h('td', null, keyCaps(k)), h('td', null, what))))),
         h('table.plain', null, h('caption.vh', null, 'States'), h('tbody', null, phases.map((p) => h('tr', null, h('td', null, state(p)), h('td', null, text.phaseMeans[p])))))),
-      h('p.soft', null, text.filterHelp, ' ', manual('filter')),
+      h('p.soft', null, text.filterHelp, ' ', manual('command-line#filters')),
     ],
   });
   dialog.classList.add('shortcuts');

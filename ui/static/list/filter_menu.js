@@ -61,7 +61,7 @@ export function filterMenu({ list, store }) {
     h('div.panes', null,
       h('fieldset.facets', null, h('legend.vh', null, 'Filter by'), fields.map(tab), labels.length > 0 && h('p.legend', null, 'Labels'), labels.map(tab)),
       values),
-    h('footer', null, manual('filter', 'How to write filters'), clear));
+    h('footer', null, manual('command-line#filters', 'How to write filters'), clear));
   show(first);
   reflect();
   return el;

@@ -49,7 +49,7 @@ export function networkCard(m, task) {
   const notes = nics.filter((n) => !places[n.mac]).map((n) => h('p.soft', null, `${n.name} (${n.mac}) is the BMC's link over USB, and does not count as a card.`));
   const rows = own.map((n) => [h('b', null, n.name), places[n.mac], mono(n.mac), n.link ? speed(n.speed_mbps) : h('span.soft', null, 'down'), n.driver,
     [addressText(m, task, n.mac), ' ', n.boot && h('span.badge', null, 'boot card')]]);
-  const says = ['A preset names the cards of a bond by their place, since names differ from one system to the next. ', manual('networks')];
+  const says = ['A preset names the cards of a bond by their place, since names differ from one system to the next. ', manual('first-boot#static-addresses-bonds-and-vlans')];
   return card({ title: 'Network cards', says }, wideTable(['Name', 'Place', 'MAC', 'Link', 'Driver', 'Address'], rows), notes);
 }
 

@@ -36,7 +36,7 @@ function showForm(title, path, draft) {
   show({
     title, narrow: true, cancel: 'Close', buttons: [go],
     body: [h('p', null, 'UEFI boots it as a CD or from a stick, and the machine then waits in the agent. Nothing is erased without an approval.'),
-      h('p', null, `The file is a secret. It works once, within ${draft.valid_seconds / 3600} hours, and ends this machine's earlier medium. `, manual('medium')),
+      h('p', null, `The file is a secret. It works once, within ${draft.valid_seconds / 3600} hours, and ends this machine's earlier medium. `, manual('without-pxe#boot-from-a-medium')),
       field('address', 'Address', address, 'Such as 192.0.2.10/24. Leave it empty for DHCP.'), field('gateway', 'Gateway', gateway), field('dns', 'Name servers', dns),
       h('details', { open: Boolean(known.vlan || known.bond) }, h('summary', null, 'VLAN, bond and processor'),
         h('div.inside-more', null, field('vlan', 'Tagged VLAN', vlan), field('cards', 'Cards', cards, 'Their MACs. Without any, each card is tried.'), field('bond', 'Bond', bond), field('arch', 'Processor', arch))),

@@ -38,7 +38,7 @@ function faults(page, now) {
   return [
     power?.problem && h('div.note.bad.power-problem', { role: 'alert' }, h('p', null, h('b', null, power.problem)),
       power.hint && h('p', null, h('b', null, `${text.whatToDo}: `), advise(page, power.hint)),
-      h('p.soft', null, manual('power#when-it-fails'))),
+      h('p.soft', null, manual('power#when-power-control-fails'))),
     m?.missing_disks && missingNote(app, m),
     m?.storage && storageNote(app, m),
     m?.checkup && healthNote(m.checkup, page.href('hardware'), m.storage?.text),
@@ -94,7 +94,7 @@ function planText({ plan, erase, image }) {
 function fastBootNote(app, m) {
   const silent = m.installed.fast_boot.state === 'silent', toConsole = silent && consoleLink(app, m);
   return h(silent ? 'p.note.bad' : 'p.note.info', { id: 'fast-boot' }, h('b', null, 'Fast boot: '), `${m.name} ${m.fast_boot_text}. `,
-    manual('fast-boot', 'About fast boots'), toConsole && [' · ', toConsole]);
+    manual('installing#fast-boot-kexec', 'About fast boots'), toConsole && [' · ', toConsole]);
 }
 
 /** @param {Page} page @param {number} now */

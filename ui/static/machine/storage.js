@@ -26,7 +26,7 @@ export function storageNote(app, { id, name, storage }) {
   return h('div.note.bad.storage', { role: 'alert' },
     h('p', null, h('b', null, says)),
     h('p', null, h('b', null, 'What to do: '), withItsCommand(hint)),
-    h('p.soft', null, `Since ${stamp(storage.since, app.store.now())}. `, manual('lost-disks'), ' ',
+    h('p.soft', null, `Since ${stamp(storage.since, app.store.now())}. `, manual('raid#when-a-disk-fails'), ' ',
       faults && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept-storage' }, onclick: () => askToAccept(id, name, faults) }, 'This is meant…')));
 }
 

@@ -34,7 +34,7 @@ export function taskCard({ task: t, full: m }, batch, now) {
   if (!t && m?.installed) return card({ title: 'Installed' }, facts([['Image', m.installed.image], ['Since', stamp(m.installed.at, now)]]));
   if (!t) {
     return h('section.card', null, empty('No task yet',
-      ['An install or an erase is shown here, with who approved it. Nothing is erased before you have seen which disk it is. ', manual('machines', 'How machines are installed')]));
+      ['An install or an erase is shown here, with who approved it. Nothing is erased before you have seen which disk it is. ', manual('installing', 'How machines are installed')]));
   }
   const firstBoot = t.plan?.first_boot ?? t.network_config ?? {}, { approval } = t;
   const took = when(t.finished_at) - when(t.started_at);

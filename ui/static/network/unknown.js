@@ -19,7 +19,7 @@ export class Page {
     this.card = h('div');
     const head = pageHead({
       crumb: h('a.crumb', { href: '#/network' }, '← Network'), title: h('span.headline', null, h('span.mono', null, mac), h('span.badge', null, 'unknown machine')),
-      says: [`${text.activity.unknown} `, manual('not-booting', 'Why a machine does not boot')],
+      says: [`${text.activity.unknown} `, manual('troubleshooting#why-a-machine-does-not-boot', 'Why a machine does not boot')],
     });
     root.replaceChildren(h('article.sheet.machine', null, head, this.notes, this.card));
     this.leave = reloadOn(app.store, (f) => f.type === 'sighting' && f.mac === mac || f.machine?.ids?.macs?.includes(mac), () => this.load()).stop;

@@ -188,7 +188,7 @@ function bootHelp(why) {
     h('div.actions', null,
       h('a.button', { href: '#/network' }, 'Watch the network'),
       h('button', { type: 'button', disabled: Boolean(why), title: why, onclick: importList }, 'Import a host list…'),
-      manual('not-booting', 'Why a machine does not boot'))];
+      manual('troubleshooting#why-a-machine-does-not-boot', 'Why a machine does not boot'))];
 }
 
 /** @param {App} app @param {Row|undefined} row @param {boolean} hasImage */
@@ -198,7 +198,7 @@ function installHelp(app, row, hasImage) {
   const link = h('a', { href: `#/${row.key}` }, row.name);
   if (row.machine?.installed && !row.written) {
     return [h('p', null, 'Its page says how to log in. For a whole rack, select its machines in the list and approve once.'),
-      h('div.actions', null, h('a.button.primary', { href: `#/${row.key}` }, `Open ${row.name}`), h('a', { href: '#/settings/users' }, 'Give people accounts'), manual('batches', 'Install a rack'))];
+      h('div.actions', null, h('a.button.primary', { href: `#/${row.key}` }, `Open ${row.name}`), h('a', { href: '#/settings/users' }, 'Give people accounts'), manual('installing', 'Install a rack'))];
   }
   if (row.button !== 'install') return h('p', null, link, `: ${row.status(app.store.now())}`);
   const why = app.why() || (hasImage ? '' : 'First choose a system.');

@@ -32,7 +32,7 @@ export class Page {
     this.add = h('button.primary', { type: 'button', disabled: true, onclick: () => edit(app, { name: '', default: !this.presets?.length }) }, 'New preset');
     this.wrong = h('div');
     this.list = h('div.presets');
-    const says = ['A preset is a named set of install settings. The default one is used unless you choose another. ', manual('presets')];
+    const says = ['A preset is a named set of install settings. The default one is used unless you choose another. ', manual('installing#presets')];
     root.replaceChildren(h('article.sheet.many', null, pageHead({ title: 'Presets', says, actions: this.add }), this.wrong, this.list));
     this.leave = follow(app.store, (f) => f.type.startsWith('preset'), () => this.load()).stop;
   }

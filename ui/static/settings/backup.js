@@ -9,7 +9,7 @@ import { howTo } from './parts.js';
 export function open(root) {
   const file = `lpmos-${new Date().toLocaleDateString('en-CA')}.age`;
   root.append(
-    card({ title: 'Back up', says: ['A backup holds secrets, so it is made by a command that encrypts it. Run it on a node’s host. ', manual('backup#back-up')] },
+    card({ title: 'Back up', says: ['A backup holds secrets, so it is made by a command that encrypts it. Run it on a node’s host. ', manual('cluster#back-up')] },
       howTo('Save the cluster’s state', 'Machines, tasks, users, settings and the audit go into one file. Keep its passphrase somewhere else.',
         `sudo lpmos backup ${file}`),
       howTo('Keep the cluster’s secret, once', 'It is not in a backup. It lies in the data directory, shown here at its default. Without it a restored cluster has a new identity, and no BMC passwords or webhooks.',
@@ -18,7 +18,7 @@ export function open(root) {
     card({ title: 'Keep the site in git', says: ['Machines, presets, images and these settings can be kept as YAML. Applying it never erases a disk or switches a machine. ', manual('site')] },
       howTo('Write the site to a file', 'BMC passwords and the secrets of webhooks are left out. User data is not, so read it before you commit it.', 'lpmos export > site.yaml'),
       howTo('Apply a change of the file', 'The first command only shows the differences.', 'lpmos apply -f site.yaml --dry-run', 'lpmos apply -f site.yaml')),
-    card({ title: 'After a loss', says: ['Both end all sessions, API tokens and unused approvals. Other nodes have to join again. ', manual('backup#after-a-restore-or-a-recovery')] },
+    card({ title: 'After a loss', says: ['Both end all sessions, API tokens and unused approvals. Other nodes have to join again. ', manual('cluster#after-a-restore-or-a-recovery')] },
       howTo('All nodes are lost', 'This makes a new cluster of one node from a backup. Run it before that node is started.',
         `sudo lpmos restore ${file} --secret lpmos-secret`),
       howTo('Most nodes are lost, and one is left', 'Back that node up and stop it. It then goes on alone, and the lost ones have to stay off.',

@@ -62,7 +62,7 @@ function edit(view, old) {
     body: [field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'),
       field('select', 'Machines', select, 'A filter, as in the list of machines. Choose by something that lasts, such as a label; * means all.'),
       field('expect', 'Conditions', expect, 'Such as memory=256G, dimms=16x16G, cores>=32, nvme=2x3.84T, hdd=0, links=2x25G or health:good.'),
-      h('p', null, manual('filter#hardware', 'All fields about hardware'))],
+      h('p', null, manual('command-line#hardware', 'All fields about hardware'))],
     save: async () => {
       const chosenName = name.value.trim();
       const { expectations } = await call('GET', '/expectations');

@@ -78,7 +78,7 @@ class PolicyForm {
     this.bar = h('div.actions.save-bar', null, this.save, this.discard, this.status);
     this.form = h('form.settings-tab', { hidden: true, oninput: () => this.paint(), onsubmit: (/** @type {Event} */ e) => this.#submit(e) },
       h('div.two', null,
-        card({ title: 'Approvals', says: ['No disk is erased without one. ', manual('machines#what-protects-data')] }, approvals.map((s) => s.el)),
+        card({ title: 'Approvals', says: ['No disk is erased without one. ', manual('safeguards')] }, approvals.map((s) => s.el)),
         card({ title: 'Power', says: ['How machines are switched through their BMCs. ', manual('power')] }, power.map((s) => s.el))),
       this.wrong, this.bar);
     root.append(this.unread, this.form);

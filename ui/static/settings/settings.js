@@ -36,7 +36,7 @@ export class Page {
     this.title = `${entry.label} – Settings`;
     const nav = tabs('Settings', entries.map((e) => ({ ...e, href: `#/settings/${e.id}` })));
     const body = h('div.settings-tab', { data: { settings: entry.id } });
-    const says = ['Rules and access for the whole cluster. What a single node serves is in its ', manual('configuration', 'configuration file'), '.'];
+    const says = ['Rules and access for the whole cluster. What a single node serves is in its ', manual('install#change-the-configuration', 'configuration file'), '.'];
     root.replaceChildren(h('article.sheet.settings', null, pageHead({ title: 'Settings', says }), nav.el, this.#welcome, body));
     nav.mark(entry.id);
     this.#open(app, entry.id, body);

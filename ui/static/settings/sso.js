@@ -27,7 +27,7 @@ const redirects = (sso) => howTo('Redirect addresses', 'Register each at the pro
 
 /** @param {View} view */
 function noProvider(view) {
-  return card({ title: 'Identity provider', says: ['People can sign in with their company account, by OpenID Connect. ', manual('sso')] },
+  return card({ title: 'Identity provider', says: ['People can sign in with their company account, by OpenID Connect. ', manual('access#single-sign-on')] },
     empty('No provider is set up', 'With one, roles come from its groups, it brings the second factor, and whoever leaves the company loses access here.',
       view.button('button.primary', 'Set up a provider', () => edit(view))),
     redirects(view.data));
@@ -66,7 +66,7 @@ function providerCard(view) {
   const client = [sso.has_secret ? 'with a secret' : 'without a secret', sso.ca && 'its own certificate authority'].filter(Boolean).join(', ');
   const every = sso.recheck_seconds % 60 === 0 ? counted(sso.recheck_seconds / 60, 'minute') : counted(sso.recheck_seconds, 'second');
   const access = named(counted(sso.access_minutes, 'minute'), `after the provider’s last word; it is asked every ${every}`);
-  return card({ title: 'Identity provider', says: ['People sign in with their company account, by OpenID Connect. ', manual('sso')], actions: [more, view.button('button.primary', 'Edit', () => edit(view))] },
+  return card({ title: 'Identity provider', says: ['People sign in with their company account, by OpenID Connect. ', manual('access#single-sign-on')], actions: [more, view.button('button.primary', 'Edit', () => edit(view))] },
     stackingTable(['Issuer', 'Client', 'Access lasts'], [[named(sso.issuer), named(sso.client_id, client), access]]), redirects(sso));
 }
 

@@ -89,7 +89,7 @@ export function tokensCard(view, title, tokens) {
   const rows = tokens.map((/** @type {any} */ token) => [
     named(token.name, token.suspended && 'suspended with its owner'), roleName(token.role), token.user || h('span.soft', null, 'local'), stamp(token.expires_at, view.app.store.now()),
     h('div.actions', null, view.button('button.small', 'Revoke…', () => revoke(token), token.name))]);
-  const says = ['Scripts and monitoring use a token in place of a password. ', manual('access#programs')];
+  const says = ['Scripts and monitoring use a token in place of a password. ', manual('access#add-or-revoke-an-api-token')];
   return card({ title, says, actions: view.button('button', 'Create an API token', () => addToken(view.reload)) },
     rows.length > 0 ? stackingTable(['Name', 'Role', 'Owner', 'Expires', ''], rows) : h('p.soft', null, 'There are none yet.'));
 }

@@ -36,7 +36,7 @@ function eventsField(groups, chosen = []) {
   const ticks = groups.map((group) => h('input', { type: 'checkbox', value: group.name, checked: chosen.includes(group.name) }));
   const others = textInput({ value: chosen.filter((word) => !groups.some((group) => group.name === word)).join(', '), placeholder: 'task.came_up, audit:image.*' });
   const othersField = field('events', 'Other events', others, 'Types of changes and kinds of audit records. ');
-  othersField.querySelector('.hint')?.append(manual('webhooks#choose-the-events', 'See the list'));
+  othersField.querySelector('.hint')?.append(manual('api#choose-the-events', 'See the list'));
   const choices = h('div.event-groups', { hidden: all.checked }, groups.map((group, i) => option(ticks[i], group.name, group.text)), othersField);
   const el = h('fieldset', { onchange: () => { choices.hidden = all.checked; } }, h('legend.label', null, 'Events'),
     option(all, 'Everything', 'For a program that keeps its own records. One install is about 20 requests.'),
@@ -99,7 +99,7 @@ function showSecret(hook, done) {
   done();
   const test = tester(hook, 'Send a test');
   show({ title: `The secret of ${hook.name}`, cancel: 'Close', buttons: [test.button], body: [
-    hook.problem && h('p.note.bad', { role: 'alert' }, `The webhook is stored, but nothing will be sent to it: ${hook.problem}. `, manual('webhooks#where-a-node-may-connect')),
+    hook.problem && h('p.note.bad', { role: 'alert' }, `The webhook is stored, but nothing will be sent to it: ${hook.problem}. `, manual('images#where-a-node-may-connect')),
     h('p', null, 'The receiver verifies the signatures with it. Copy it now: it is shown only once.'),
     command(hook.secret ?? ''), test.result] });
 }

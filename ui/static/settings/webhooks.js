@@ -23,7 +23,7 @@ export function open(root, app) {
 function draw(view) {
   /** @type {Webhook[]} */
   const hooks = view.data.webhooks;
-  const head = { title: 'Webhooks', says: ['Each is sent a signed request for every event that you choose for it. ', manual('webhooks')] };
+  const head = { title: 'Webhooks', says: ['Each is sent a signed request for every event that you choose for it. ', manual('api#webhooks')] };
   const add = view.button('button.primary', 'Add a webhook', () => addWebhook(view.reload));
   if (hooks.length === 0) {
     return card(head, empty('No webhooks yet', 'Let a chat bot hear of failed installs, or keep an inventory system up to date.', add));
