@@ -23,7 +23,7 @@ func TestTheManualIsServedToAnyone(t *testing.T) {
 	t.Parallel()
 	opened := 0
 	sources := countedFS{opened: &opened, files: fstest.MapFS{
-		"docs/index.md":         {Data: []byte("# Contents")},
+		"docs/index.md":         {Data: []byte("# Contents\n## Try\n| page |\n|---|\n| [Rack](lab.md) |")},
 		"docs/lab.md":           {Data: []byte("# The rack\n## BMCs\nThey switch power.")},
 		"docs/examples/rack.sh": {Data: []byte("<script>")},
 	}}

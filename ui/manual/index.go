@@ -32,30 +32,30 @@ type posting struct {
 	weight  float64
 }
 
-// Index reads all pages, which takes a moment.
+// Index reads all pages that the contents list, which takes a moment.
 func (m Manual) Index() (*Index, error) {
-	x := &Index{version: m.Version, addresses: map[string]bool{}, postings: map[string][]posting{}}
-	err := fs.WalkDir(m.Sources, ".", func(source string, _ fs.DirEntry, err error) error {
-		if err != nil || path.Ext(source) != ".md" {
-			return err
-		}
-		markdown, err := fs.ReadFile(m.Sources, source)
-		if err != nil {
-			return err
-		}
-		doc := m.parse(source, markdown)
-		if source == indexSource {
-			x.groups = doc.groups()
-		}
-		for _, s := range doc.sections(source) {
-			x.addresses[s.address] = true
-			if source != indexSource && s.text != "" { // the contents name everything, and answer nothing
+	markdown, err := fs.ReadFile(m.Sources, indexSource)
+	if err != nil {
+		return nil, err
+	}
+	contents := m.parse(indexSource, markdown)
+	x := &Index{version: m.Version, groups: contents.groups(), addresses: map[string]bool{}, postings: map[string][]posting{}}
+	for _, s := range contents.sections(indexSource) {
+		x.addresses[s.address] = true // but not searched: the contents name everything, and answer nothing
+	}
+	for _, g := range x.groups {
+		for _, e := range g.entries {
+			source, _ := m.sourceOf(e.address)
+			markdown, err := fs.ReadFile(m.Sources, source)
+			if err != nil {
+				return nil, err
+			}
+			for _, s := range m.parse(source, markdown).sections(source) {
 				x.add(s)
 			}
 		}
-		return nil
-	})
-	return x, err
+	}
+	return x, nil
 }
 
 // The weights of a term. Its repeats in the text add up to less than 1, as in BM25.
@@ -66,15 +66,19 @@ const (
 )
 
 func (x *Index) add(s section) {
+	x.addresses[s.address] = true
+	if s.text == "" {
+		return
+	}
 	terms := termsOf(s.text)
 	weights := map[string]float64{}
-	for _, term := range terms {
+	for _, term := range withPairs(terms) {
 		weights[term]++
 	}
 	for term, count := range weights {
 		weights[term] = count / (count + 0.6 + 0.6*float64(len(terms))/usualTerms)
 	}
-	for _, term := range termsOf(s.heading) {
+	for _, term := range withPairs(termsOf(s.heading)) {
 		weights[term] += headingWeight
 	}
 	for _, term := range termsOf(s.page) {

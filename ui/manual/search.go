@@ -46,7 +46,7 @@ func (x *Index) Search(query string) Content {
 // find returns the best sections first. One need not have every term, since people ask in their own words.
 func (x *Index) find(terms []string) []section {
 	scores := map[int]float64{}
-	for _, term := range slices.Compact(slices.Sorted(slices.Values(terms))) {
+	for _, term := range slices.Compact(slices.Sorted(slices.Values(withPairs(terms)))) {
 		for _, p := range x.postings[term] {
 			score := p.weight * x.rarity(term)
 			if !x.sections[p.section].forOperators {

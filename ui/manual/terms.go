@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -24,6 +25,15 @@ func termsOf(text string) []string {
 		}
 	}
 	return terms
+}
+
+// withPairs adds a term for each two neighbours, so that a phrase counts for more than its words.
+func withPairs(terms []string) []string {
+	all := slices.Clone(terms)
+	for i := 1; i < len(terms); i++ {
+		all = append(all, terms[i-1]+" "+terms[i])
+	}
+	return all
 }
 
 // stem makes the usual forms of an English word equal, such as erase, erases, erased and erasing.
