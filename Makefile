@@ -210,7 +210,7 @@ bench-install: ## one machine in QEMU, beside dd and Debian's installer, and fro
 	@$(PREPARED) env LPMOS_LINK=$(LINK) LPMOS_SELF_TEST=$(SELF_TEST) LPMOS_FIRMWARE=$(FIRMWARE) \
 	  $(GO) test -timeout 3h -tags system -v -run '^$$' -benchtime 1x -bench "./$$(tr , '|' <<<'($(PARTS))')" ./appliance/e2e/journey
 
-bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: restart, memory, backup, restore, lists
+bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: restart, memory, backup, restore, lists; and imports of 2,000 and 20,000
 	$(GO) test -timeout 30m -tags system -v -run '^$$' -benchtime 1x -bench . ./appliance/bench/scale $(ARGS)
 
 reproducible: build/tools/.ready ## build everything twice, in two places and without a cache, and compare every byte

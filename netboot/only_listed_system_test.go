@@ -34,7 +34,7 @@ func TestRealFirmwareThatIsNotListedBootsItsDisk(t *testing.T) {
 	s, _ := w.startOnlyListed(ModeDHCP)
 	for mac, uefi := range map[string]bool{macA: false, macB: true} {
 		w.timeToDisk(uefi)
-		if !s.told(mac, notListed) || s.told(mac, "was told") {
+		if !s.told(mac, notListed) || s.told(mac, "was told to") {
 			t.Errorf("the node has seen %+v", s.Events().Of(mac))
 		}
 	}

@@ -51,7 +51,9 @@ async function works() {
   await page.waitForSelector('tr[data-phase=installed]');
   await page.goto(`${base}/#/console/${key.slice(2)}`);
   await page.getByText('Connected to the serial console').waitFor();
-  await page.locator('.screen', { hasText: /\w/ }).waitFor();
+  await page.click('.output');
+  await page.keyboard.type('hello');
+  await page.locator('.screen', { hasText: 'hello' }).waitFor();
 }
 
 async function explains() {
