@@ -8,6 +8,8 @@ import { clock, text } from '../lib/text.js';
 const themes = ['', 'light', 'dark'];
 
 export class Header {
+  /** Why this page has never had a socket, if that is known. */
+  whyOffline = '';
   /** Warns of the user's machines whose time is about to end. */
   #ending = '';
   #warning = { says: '', until: 0 };
@@ -84,7 +86,7 @@ export class Header {
   /** Problems of the cluster and network alarms, or where to go when this node is lost. */
   #banner() {
     const { socket, store, cutOff } = this.app, c = store.cluster;
-    const lines = [Date.now() < this.#warning.until && this.#warning.says];
+    const lines = [Date.now() < this.#warning.until && this.#warning.says, !store.known && this.whyOffline];
     const others = !socket.live && c && store.clock() - store.heard > 3000 ? elsewhere(c) : [];
     if (others.length) lines.push(text.elsewhere(socket.node));
     if (socket.live && c) {
@@ -96,7 +98,7 @@ export class Header {
     const says = lines.filter(Boolean).join('\n'), unserved = socket.live && this.app.servesNothing;
     document.body.classList.toggle('old', socket.live && cutOff);
     $('banner').toggleAttribute('hidden', !says && !unserved);
-    const page = socket.live && (c?.problem ? '/manual/doctor#cluster' : c?.alarms?.length > 0 && '/manual/doctor#alarms');
+    const page = socket.live && (c?.problem ? '/manual/troubleshooting#cluster' : c?.alarms?.length > 0 && '/manual/troubleshooting#alarms');
     keep($('banner'), [says, others, unserved], () => [says, this.#ending && h('a', { href: '#/pools' }, 'Extend'), says && page && h('a', { href: page, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
       unserved && h('p', null, h('b', null, 'No network is served,'), ' so no machine can boot from LPMOS.', h('a', { href: '#/network' }, 'Serve a network'))]);
   }
