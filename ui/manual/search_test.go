@@ -26,7 +26,7 @@ func TestANewcomersQuestionsAreAnsweredInTheFirstThreeResults(t *testing.T) {
 		section, says string
 		questions     []string
 	}{
-		{deploy + "what-happens-when-lpmos-is-down", "lease", []string{"What happens to my servers if LPMOS is down?", "outage"}},
+		{deploy + "what-happens-when-lpmos-is-down", "lease", []string{"What happens to my servers if LPMOS is down?", "outage", "what if the lpmos server crashes"}},
 		{"install#behind-a-reverse-proxy", "trusted_proxies", []string{"Can I put it behind a reverse proxy?", "public_url"}},
 		{"access#add-or-revoke-an-api-token", "token revoke", []string{"How do I revoke a leaked token, or reset a password?", "token expired"}},
 		{"access#reset-a-password-or-lock-somebody-out", "user passwd", []string{"How do I revoke a leaked token, or reset a password?", "forgot admin password"}},
@@ -37,7 +37,7 @@ func TestANewcomersQuestionsAreAnsweredInTheFirstThreeResults(t *testing.T) {
 		{"inventory#adopt-running-servers", "--adopt", []string{"How do I move over from one, or adopt running servers?"}},
 		{deploy + "how-large-a-node-has-to-be", "cores", []string{"How large must a node be?", "hardware requirements", "how much RAM and CPU"}},
 		{deploy + "run-without-internet", "image import", []string{"How do I run without internet?", "air gap", "offline"}},
-		{deploy + "what-is-there-and-what-is-missing", "NetBox", []string{"What is not there?", "does it have DNS, tenants or BIOS settings", "netbox"}},
+		{deploy + "what-is-there-and-what-is-missing", "NetBox", []string{"What is not there?", "does it have DNS, tenants or BIOS settings", "netbox", "does it do BIOS updates"}},
 		{"safeguards", "--over-cap", []string{"second person", "--over-cap"}},
 		{deploy + "who-supports-it", "commercial support", []string{"Who supports it?", "commercial support"}},
 	} {
