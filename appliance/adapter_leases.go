@@ -82,6 +82,9 @@ func (l *longLeases) propose(ctx context.Context, ip string, body fleet.Body) er
 // its long lease lasts, unless a record asks for it.
 func addressOf(s *fleet.State, mac string, now time.Time) string {
 	if m := s.MachineByMAC(mac); m != nil {
+		if s.LeaseOfAnother(m.AddressOf(mac), m, now) != nil {
+			return ""
+		}
 		return m.AddressOf(mac)
 	}
 	for _, kept := range s.LongLeasesOf(mac) {

@@ -47,7 +47,7 @@ func (s netbootAdapter) Interfaces() []types.Interface {
 			networks = []netboot.ServedNetwork{{Interface: i, SeenClient: true}} // it is shown without its address
 		}
 		for _, n := range networks {
-			one := types.Interface{Name: n.Name, Mode: string(n.Mode), Range: n.Range.String()}
+			one := types.Interface{Name: n.Name, Mode: string(n.Mode), Range: n.Range.String(), OnlyListed: n.OnlyListed}
 			if n.SeenClient && n.Addr.IsValid() {
 				one.Address = n.Addr.String()
 			}

@@ -12,12 +12,18 @@ import (
 func (f fleetAdapter) record(mac string) netboot.Record {
 	var m *fleet.Machine
 	leasedToAnother := false
+	var own netip.Addr
 	f.cluster.View(func(s *fleet.State) {
 		m = s.MachineByMAC(mac)
+		for _, l := range s.LongLeasesOf(mac) {
+			if m == nil && s.MachineByAddress(l.Address) == nil {
+				own, _ = netip.ParseAddr(l.Address) // the rules have checked it
+			}
+		}
 		leasedToAnother = m != nil && s.LeaseOfAnother(m.Reserved[mac].Address, m, f.now()) != nil
 	})
-	if m == nil {
-		return netboot.Record{}
+	if m == nil { // a forgotten machine's own lease is no reason to keep its reservation from it
+		return netboot.Record{Shared: netboot.Reservation{Addr: own}}
 	}
 	reserved := m.Reserved[mac]
 	shared := netboot.Reservation{Machine: mac, Options: machineOptions(reserved.DHCP)}

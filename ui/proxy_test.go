@@ -48,6 +48,7 @@ func TestAProxyThatIsSetUpWronglyIsToldWhatToSet(t *testing.T) {
 		says                string
 	}{
 		{"/ws/why", "Host", "127.0.0.1:8080", 204, ""},
+		{"/ws/why", "Origin", "https://lpmos.example.org:443", 204, ""},
 		{"/ws/why", "From", "10.0.0.9:1", 403, "add 10.0.0.9 to trusted_proxies"},
 		{"/api/v1/sso/start", "From", "10.0.0.9:1", 403, "public_url"},
 		{"/ws/why", "X-Forwarded-Proto", "", 403, "has to send X-Forwarded-Proto"},

@@ -75,7 +75,7 @@ func secure(cfg Config, next http.Handler) *guard {
 		}
 		if !named {
 			types.NewProblem(http.StatusMisdirectedRequest, "this node does not answer to that name; "+
-				cmp.Or(advice, "use its own address, or add the name to hosts in its configuration")).WriteTo(w)
+				cmp.Or(advice, "use its own address, or add the name to hosts in its configuration; a proxy has to pass Host on")).WriteTo(w)
 			return
 		}
 		if auth.Exposed(r) {
@@ -156,5 +156,6 @@ func ourHost(host string, hosts []string) bool {
 
 // ourOrigin reports whether the Origin header is present and exactly this node's.
 func ourOrigin(r *http.Request) bool {
-	return strings.EqualFold(r.Header.Get("Origin"), auth.Origin(r))
+	page := r.Header.Get("Origin") // the command line keeps a port that browsers leave out
+	return strings.EqualFold(page, auth.Origin(r)) || auth.IsThroughProxy(r) && strings.EqualFold(page, auth.Origin(r)+":443")
 }

@@ -363,8 +363,9 @@ func TestATrialShowsNearMissesToAdminsAlone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if cookiesOf(c.finish(types.SSOAnswer{State: c.provider.visit(address), Code: "code"}, cookiesOf(res))) != "" {
-		t.Error("a trial has signed somebody in")
+	res = c.finish(types.SSOAnswer{State: c.provider.visit(address), Code: "code"}, cookiesOf(res))
+	if cookiesOf(res) != "" || strings.Contains(text(t, res), "leads") {
+		t.Error("a trial has signed somebody in, or named a group of admins")
 	}
 	got := answerOf[types.SSOTest](t, c.ask("GET", "/api/v1/sso/tests/"+ticket, "", "Cookie", c.admin))
 	if got.Role != "viewer" || len(got.Claims) == 0 || !strings.Contains(strings.Join(got.Notes, " "), `"/eu/Leads" came, and "leads" is set`) {

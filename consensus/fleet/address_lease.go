@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -14,10 +15,11 @@ import (
 
 // LongLease says how long a card may go on using an address without asking again.
 type LongLease struct {
-	Address   string    `json:"address"`
-	MAC       string    `json:"mac"`
-	MachineID string    `json:"machine_id"`
-	Until     time.Time `json:"until"`
+	Address string    `json:"address"`
+	MAC     string    `json:"mac"`
+	Until   time.Time `json:"until"`
+	// Length is how far it was last extended.
+	Length time.Duration `json:"length"`
 }
 
 // FreeAt is when another machine may have the address. It allows for clocks that differ, and for an ordinary
@@ -35,7 +37,7 @@ func (b ExtendLease) apply(s *State, c Command) (any, error) {
 	if m == nil || b.Address == "" || m.AddressOf(b.MAC) != b.Address || s.LeaseOfAnother(b.Address, m, c.At) != nil {
 		return nil, refuse(Conflict, "%.40s is not the permanent address of %.40s", b.Address, b.MAC)
 	}
-	l := &LongLease{Address: b.Address, MAC: b.MAC, MachineID: m.ID, Until: b.Until.UTC()}
+	l := &LongLease{Address: b.Address, MAC: b.MAC, Until: b.Until.UTC(), Length: b.Until.Sub(c.At)}
 	if old := s.longLeases[b.Address]; old != nil {
 		if old.Until.After(l.Until) {
 			l.Until = old.Until
@@ -61,8 +63,17 @@ func (b EndLease) apply(s *State, c Command) (any, error) {
 		return nil, refuse(Conflict, "%s is still the address of %s", l.Address, l.MAC)
 	}
 	s.dropLease(l)
+	if m := s.MachineByMAC(l.MAC); m != nil && !m.Left[l.Address].IsZero() { // it has no short lease either
+		next := *m
+		next.Left = maps.Clone(m.Left)
+		delete(next.Left, l.Address)
+		if len(next.Left) == 0 {
+			next.Left = nil
+		}
+		s.putMachine(&next, EventMachine)
+	}
 	if b.ByHand {
-		s.record(c, audit.Record{By: c.Actor, Machine: l.MachineID}, audit.Fact{Kind: "machine.lease_released", Args: audit.Args{"address": l.Address, "mac": l.MAC}})
+		s.record(c, audit.Record{By: c.Actor}, audit.Fact{Kind: "machine.lease_released", Args: audit.Args{"address": l.Address, "mac": l.MAC}})
 	}
 	return nil, nil
 }
@@ -79,7 +90,7 @@ func (s *State) LongLease(ip string, now time.Time) *LongLease {
 // LeaseOfAnother returns the long lease that keeps an address from a machine, or nil.
 func (s *State) LeaseOfAnother(ip string, m *Machine, now time.Time) *LongLease {
 	l := s.LongLease(ip, now)
-	if l == nil || l.MachineID == m.ID || m.IDs.has(l.MAC) {
+	if l == nil || m.IDs.has(l.MAC) {
 		return nil
 	}
 	return l
@@ -133,4 +144,37 @@ func (s *State) dropExpiredLeases(now time.Time) {
 			s.dropLease(l)
 		}
 	}
+}
+
+// dropLeasesOfReplacedCards follows a person's word that the machine now has these ids.
+func (s *State) dropLeasesOfReplacedCards(m *Machine, ids IDs) {
+	for _, mac := range m.IDs.MACs {
+		for _, l := range s.LongLeasesOf(mac) {
+			if !ids.has(mac) {
+				s.dropLease(l)
+			}
+		}
+	}
+}
+
+// prolongLeases follows a restore, since each lease may have been renewed after the backup.
+func (s *State) prolongLeases(now time.Time) {
+	for ip, old := range s.longLeases {
+		l := *old
+		l.Until = now.Add(l.Length).UTC()
+		if l.Until.After(old.Until) {
+			s.longLeases[ip] = &l
+		}
+	}
+}
+
+// staticAddressIsFree is a guard of approvals: a static network asks no node for its address.
+func staticAddressIsFree(s *State, a *candidate) error {
+	if !a.static || a.machine == nil {
+		return nil
+	}
+	if l := s.LeaseOfAnother(a.machine.IP(), a.machine, time.Time{}); l != nil {
+		return refuse(Conflict, "machine %s cannot have its static address yet: %s", a.machine.Name, l.waitText())
+	}
+	return nil
 }

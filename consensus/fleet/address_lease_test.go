@@ -67,3 +67,32 @@ func TestAnAdoptedServerIsProtectedAndBootsItsDisk(t *testing.T) {
 		t.Errorf("the machines are %+v", r.s.Machines())
 	}
 }
+
+func TestARecordWithAnotherMACWaitsForItsAddress(t *testing.T) {
+	r := newRig(t)
+	r.must(RaiseLevel{Level: Level})
+	r.must(leaseBeforeForgetting()[:4]...)
+	r.must(PutMachines{[]MachineEdit{{MachineID: "m91", MACs: []string{nextCard}}}})
+	install := &candidate{machine: r.machine("m91"), static: true}
+	if install.machine.AddressOf(nextCard) != "" || staticAddressIsFree(r.s, install) == nil {
+		t.Error("the new card gets the address")
+	}
+	r.must(EndLease{leasedCard, leasedAddress, true}, ServeAddresses{"n9", []string{leasedAddress}})
+	if r.machine("m91").AddressOf(nextCard) != leasedAddress || staticAddressIsFree(r.s, install) != nil {
+		t.Error("it still waits")
+	}
+}
+
+func TestAReleasedLeaseFreesItsAddressAtOnce(t *testing.T) {
+	r := newRig(t)
+	r.must(RaiseLevel{Level: Level})
+	r.must(leaseBeforeForgetting()[:4]...)
+	r.s.prolongLeases(leaseEnd)
+	if r.s.LongLease(leasedAddress, leaseEnd.Add(2*leaseGrace)) == nil {
+		t.Error("a restored lease ends when the backup says")
+	}
+	r.must(AssignAddress{MachineID: "m91", Address: "10.9.0.6"}, EndLease{leasedCard, leasedAddress, true}, withLeasedAddress("m92", nextCard))
+	if r.machine("m92").AddressOf(nextCard) != leasedAddress {
+		t.Error("the next machine still waits")
+	}
+}

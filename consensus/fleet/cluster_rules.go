@@ -61,6 +61,7 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 	s.dropPowerRequests(c)
 	s.dropBMCAccounts(c)
 	s.expireTickets()
+	s.prolongLeases(c.At)
 	s.changePeople(c).EndCredentials()
 	s.record(c, audit.Record{By: b.By}, audit.Fact{Kind: "cluster.epoch_started", Args: audit.Args{"epoch": cl.Epoch, "reason": b.Reason, "cancelled": voided}})
 	if b.NewIdentity {

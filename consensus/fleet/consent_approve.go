@@ -16,6 +16,7 @@ type candidate struct {
 	consent  *Consent
 	decision Decision
 	row      *BatchPlan // if it is one of a batch
+	static   bool       // its system gets the address of the record without DHCP
 
 	problem    string     // why there is no plan
 	formerPlan *wire.Plan // to say what has changed

@@ -24,6 +24,7 @@ var guards = []struct {
 	{LevelConsent, disksAreCounted},
 	{LevelConsent, sparesProtectedStorage},
 	{LevelConsent, furtherDisksAreKnown},
+	{LevelPlans, staticAddressIsFree},
 }
 
 func (s *State) checkGuards(a *candidate) error {

@@ -147,6 +147,9 @@ func (s *State) setAddress(m, old *Machine, e MachineEdit, at time.Time) *Error 
 
 // serveAddress assigns the declared address to its card, unless it has to wait for a node.
 func (s *State) serveAddress(m *Machine, at time.Time) {
+	if s.LeaseOfAnother(m.IP(), m, at) != nil { // an edit has given the record another MAC
+		m.ServedOn = ""
+	}
 	if m.servedCard() != "" || s.mayServe(m, "", at) {
 		s.assign(m, m.AddressCard(), m.IP(), at)
 	}

@@ -130,7 +130,7 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if r.Refusal = s.setAddress(&m, old, e, at); r.Refusal != nil {
 		return r
 	}
-	if why := s.whyNotServed(&m, at); why != "" && m.IP() != old.IP() {
+	if why := s.whyNotServed(&m, at); why != "" && (m.IP() != old.IP() || s.LeaseOfAnother(m.IP(), &m, at) != nil) {
 		r.warn("%s", why)
 	}
 	if t := s.OpenTask(&m); t != nil && m.Disk != old.Disk && m.Disk != t.Spec.Disk {
@@ -147,7 +147,7 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 		m.Allocation().FormerName = m.Name
 	}
 	if e.Adopt && s.level >= LevelPlans {
-		r.Refusal = s.adoptRunning(&m)
+		r.Refusal = s.adoptRunning(&m, &r)
 		if r.Refusal != nil {
 			return r
 		}
@@ -160,14 +160,23 @@ func (s *State) PlanEdit(e MachineEdit, at time.Time) (r EditResult) {
 }
 
 // adoptRunning protects a machine. Unlike ProtectMachine it calls nothing off, since a list may name one by mistake.
-func (s *State) adoptRunning(m *Machine) *Error {
+func (s *State) adoptRunning(m *Machine, r *EditResult) *Error {
 	switch {
 	case len(m.IDs.MACs) == 0:
 		return invalid("macs", "a running server is recognised by its MAC when it netboots; give one")
 	case s.OpenTask(m) != nil || m.NextBoot != nil || slices.ContainsFunc(m.IDs.MACs, func(mac string) bool { return s.TaskForMAC(mac) != nil }):
 		return refuse(Conflict, "machine %s has a task or a boot request; cancel that before you adopt it", m.Name)
 	}
-	m.Protected, m.BootsBy = true, cmp.Or(m.BootsBy, bootsByDisk)
+	if !m.BootsByVirtualMedia() {
+		m.BootsBy = bootsByDisk
+	}
+	if m.BootsByVirtualMedia() && m.Expected() || m.EveryBoot != nil || m.Unfinished || m.Erased != nil {
+		r.warn("it is protected, but would not boot its own disk after a netboot; see lpmos machine show %s", m.Name)
+	}
+	if m.Address == "" && len(m.Addresses) == 0 && len(s.pools) > 0 {
+		r.warn("it has no address here, so a node's DHCP would give it a new one")
+	}
+	m.Protected = true
 	m.Power.barCut()
 	m.forgetWarning()
 	return nil

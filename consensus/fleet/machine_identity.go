@@ -189,6 +189,7 @@ func (s *State) takeIDs(m *Machine, ids IDs, card string, at time.Time) error {
 	if other := s.byUUID[ids.UUID]; other != "" && other != m.ID {
 		return refuse(Conflict, "UUID %s belongs to machine %s; forget that one first", ids.UUID, s.machines[other].Name)
 	}
+	s.dropLeasesOfReplacedCards(m, ids)
 	m.IDs, m.Shared = ids, s.sharedOf(ids)
 	if s.level >= LevelRacks {
 		had := m.AddressOf(card)

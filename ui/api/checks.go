@@ -121,7 +121,7 @@ func (s *Server) whyNoTest(present view.Presenter, m *fleet.Machine) string {
 		return "it could not be started: " + m.Power.Failure().Text
 	case needsBootForCheck(present, m) && whyNoBootForCheck(m, t) == "":
 		return notInAgent(m) + "; LPMOS can start it for the test: lpmos machine check --restart"
-	case m.Expected():
+	case m.Expected() && !m.IsAdopted():
 		return "it has never reported; let it netboot"
 	case !m.RunsAgent() || agentIsGone(present, m):
 		return notInAgent(m) + "; " + getIntoAgent

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -94,7 +95,7 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 	var resting *types.Lease
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		owner = st.MachineByAddress(addr.String())
-		long := st.LongLease(addr.String(), s.cfg.Now())
+		long := st.LongLease(addr.String(), time.Time{}) // also one that has run out
 		if long != nil && !st.IsRenewed(long) {
 			resting = new(restingLease(st, long))
 		}

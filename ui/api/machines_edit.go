@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"sync"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/cloudinit"
 )
 
@@ -20,6 +22,14 @@ const (
 // edit tries the edits and then, unless this is a dry run, commits those that passed.
 func (s *Server) edit(ctx context.Context, edits []fleet.MachineEdit, dryRun bool) ([]fleet.EditResult, error) {
 	results, err := s.applyEdits(ctx, edits, dryRun)
+	onlyListed := sync.OnceValue(func() bool {
+		return s.cfg.Sightings != nil && slices.ContainsFunc(s.cfg.Sightings.Interfaces(), func(i types.Interface) bool { return i.OnlyListed })
+	})
+	for i, r := range results {
+		if r.After != nil && len(r.After.IDs.MACs) == 0 && onlyListed() {
+			results[i].Warnings = append(slices.Clip(r.Warnings), "give it a MAC: without one it cannot netboot where only listed machines do")
+		}
+	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		for i, r := range results {
 			if systemKeepsNetwork(st, r) {

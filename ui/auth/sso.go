@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -204,7 +205,9 @@ func (a *Authenticator) FinishSSO(ctx context.Context, r *http.Request, answer A
 	}
 	if begun.Trial != "" {
 		result := judgeTrial(settings, who, refreshToken)
-		a.endTrial(begun.Trial, result)
+		forAdmin := result
+		forAdmin.Notes = slices.Concat(result.Notes, nearMisses(settings, who))
+		a.endTrial(begun.Trial, forAdmin)
 		return Admission{Trial: &result}, nil
 	}
 	return a.admit(ctx, from, settings, begun, who, refreshToken)

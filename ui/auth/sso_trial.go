@@ -62,7 +62,6 @@ func judgeTrial(settings people.SSO, who provider.Person, refreshToken string) T
 	} else {
 		t.Notes = append(t.Notes, "the groups that count are "+quoted(settings.Matching(who.Groups)))
 	}
-	t.Notes = append(t.Notes, nearMisses(settings, who)...)
 	if refreshToken == "" {
 		t.Notes = append(t.Notes, "no refresh token came, so a person who is removed keeps access until --access-minutes have passed")
 	}

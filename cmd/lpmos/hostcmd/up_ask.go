@@ -47,7 +47,7 @@ func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, 
 	if len(cfg.Interfaces) > 0 || from["interfaces"] != "default" || !cli.IsTerminal(cmd.InOrStdin()) {
 		return nil
 	}
-	a := asker{out: cmd.ErrOrStderr(), grey: cli.Colourful(cmd.ErrOrStderr()), joins: joins, forService: cmd.Name() == "setup", candidates: doctor.Candidates,
+	a := asker{out: cli.Notes(cmd), grey: cli.Colourful(cmd.ErrOrStderr()), joins: joins, forService: cmd.Name() == "setup", candidates: doctor.Candidates,
 		read: func(ctx context.Context) (string, error) { return cli.ReadLine(ctx, cmd.InOrStdin()) },
 		servers: func(ctx context.Context, name string) ([]netboot.DHCPServer, error) {
 			return netboot.FindServers(ctx, name, 5*time.Second)

@@ -28,7 +28,7 @@ func ssoTest(node *cli.Node) *cobra.Command {
 				return err
 			}
 			dashboard = cmp.Or(dashboard, cli.DashboardOf(cmd.Context(), c), cli.DefaultNode)
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "Open this link in a browser, on any computer, and sign in:\n\n  %s/#test=%s\n\n", strings.TrimSuffix(dashboard, "/"), begun.Ticket)
+			_, _ = fmt.Fprintf(cli.Notes(cmd), "Open this link in a browser, on any computer, and sign in:\n\n  %s/#test=%s\n\n", strings.TrimSuffix(dashboard, "/"), begun.Ticket)
 			test, err := awaitSSOTest(cmd.Context(), c, begun.Ticket)
 			if err != nil {
 				return err

@@ -35,7 +35,7 @@ func (c *Client) BeginSSOTest(ctx context.Context) (types.SSOTestTicket, error) 
 
 // SSOTest returns what has come of it so far.
 func (c *Client) SSOTest(ctx context.Context, ticket string) (types.SSOTest, error) {
-	return get[types.SSOTest](ctx, c, segment("sso/tests", ticket))
+	return get[types.SSOTest](ctx, c, segment("sso", "tests", ticket))
 }
 
 // SwitchLocalAccounts switches passwords on or off.

@@ -36,5 +36,6 @@ type Interface struct {
 	// BehindRelays is the subnet, if it is reached through DHCP relays.
 	BehindRelays string `json:"behind_relays,omitempty"`
 
+	OnlyListed         bool   `json:"only_listed,omitempty" doc:"Only machines that are known by their MAC netboot here"`
 	PermanentLeaseTime string `json:"permanent_lease_time,omitempty" doc:"Of machines with a permanent address, as in 168h0m0s; absent if they get ordinary leases"`
 }

@@ -77,8 +77,8 @@ func (c claimSet) person(subject, groupsClaim string) Person {
 	case map[string]any: // Zitadel's roles are keys
 		who.HasClaim = true
 		for _, group := range slices.Sorted(maps.Keys(value)) {
-			details, _ := value[group].(map[string]any)
-			if details != nil || value[group] == true {
+			grantedBy, _ := value[group].(map[string]any)
+			if len(grantedBy) > 0 || value[group] == true {
 				who.Groups = append(who.Groups, group)
 			}
 		}
