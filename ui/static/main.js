@@ -153,7 +153,8 @@ async function begin() {
   const [, step, value] = /^#(sso|terminal|test)=(.*)$/.exec(location.hash) ?? [];
   if (step) {
     const sso = await import('./access/signin_sso.js');
-    if (!await { sso: sso.finish, terminal: sso.forTerminal, test: sso.forTest }[step]?.(value)) return;
+    const page = step === 'test' ? sso.forTest : sso.forTerminal;
+    if (!await (step === 'sso' ? sso.finish(value) : page(value))) return;
   }
   app.socket.connect();
   app.router.route();
