@@ -353,7 +353,7 @@ func TestATrialShowsNearMissesToAdminsAlone(t *testing.T) {
 	c := newCompany(t)
 	c.settings.GroupsClaim = "resource_access.lpmos.example.org.roles"
 	c.configure()
-	c.provider.behave(providerHabits{claims: claims{"resource_access": claims{"lpmos.example.org": claims{"roles": []string{"/eu/Leads", "staff"}}}}})
+	c.provider.behave(providerHabits{claims: claims{"groups": nil, "resource_access": claims{"lpmos.example.org": claims{"roles": []string{"/eu/Leads", "staff"}}}}})
 	ticket := answerOf[types.SSOTestTicket](t, c.ask("POST", "/api/v1/sso/tests", "", "Cookie", c.admin)).Ticket
 	start := func(ticket string) *http.Response {
 		return c.ask("POST", "/api/v1/sso/start", asText(types.SSOStart{Test: ticket}))
