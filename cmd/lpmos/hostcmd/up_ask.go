@@ -48,7 +48,13 @@ func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, 
 		return nil
 	}
 	a := asker{out: cli.Notes(cmd), grey: cli.Colourful(cmd.ErrOrStderr()), joins: joins, forService: cmd.Name() == "setup", candidates: doctor.Candidates,
-		read: func(ctx context.Context) (string, error) { return cli.ReadLine(ctx, cmd.InOrStdin()) },
+		read: func(ctx context.Context) (string, error) {
+			line, err := cli.ReadLine(ctx, cmd.InOrStdin())
+			if err != nil { // a terminal reports its end only once, so a later question would wait for ever
+				cmd.SetIn(strings.NewReader(""))
+			}
+			return line, err
+		},
 		servers: func(ctx context.Context, name string) ([]netboot.DHCPServer, error) {
 			return netboot.FindServers(ctx, name, 5*time.Second)
 		},
