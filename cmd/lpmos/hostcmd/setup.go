@@ -20,14 +20,15 @@ func SetupCommand() *cobra.Command {
 	return &cobra.Command{Use: "setup", Short: "Run a node as a service, after asking which network it serves", Args: cobra.NoArgs,
 		Long: "Asks which network to serve, how, and for which machines, unless " + cli.DefaultConfig + " says so already, and saves\n" +
 			"the answers there. Then it starts the systemd service lpmos, now and at every boot.\n" +
-			"After those questions it also asks whether scripts have to confirm how many machines they shut down.\n\n" +
+			"With those questions it also asks whether scripts have to confirm how many machines they shut down.\n\n" +
 			"A new node starts a cluster of its own. To add it to an existing one, run lpmos up --join first.",
 		Example: "  sudo lpmos setup",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := checkService(cmd.Context(), cli.ConfigFile(cmd)); err != nil {
 				return err
 			}
-			asked, err := configureService(cmd)
+			var answers serviceAnswers
+			asked, err := configureService(cmd, &answers)
 			if err != nil {
 				return err
 			}
@@ -44,7 +45,7 @@ func SetupCommand() *cobra.Command {
 			}
 			demanded := false
 			if dir, err := config.DataDir(cli.ConfigFile(cmd), serviceEnv); err == nil {
-				demanded = offerConfirmShutdowns(cmd, client.AtTheNode(dir), asked && cli.IsTerminal(cmd.InOrStdin()))
+				demanded = saveConfirmShutdowns(cmd, client.AtTheNode(dir), answers.confirmShutdowns)
 			}
 			_, _ = fmt.Fprint(cmd.OutOrStdout(), "The node is running, and starts at every boot. Next:\n\n"+
 				"  sudo lpmos login-link         a link that opens the dashboard\n"+
@@ -78,7 +79,7 @@ func checkService(ctx context.Context, file string) error {
 }
 
 // configureService makes sure that the configuration file fits this host and lists interfaces, if only as none.
-func configureService(cmd *cobra.Command) (asked bool, err error) {
+func configureService(cmd *cobra.Command, answers *serviceAnswers) (asked bool, err error) {
 	load := func() (config.Config, config.Origins, error) {
 		return config.Load(cli.ConfigFile(cmd), serviceEnv, nil)
 	}
@@ -89,7 +90,7 @@ func configureService(cmd *cobra.Command) (asked bool, err error) {
 	if err != nil || from["interfaces"] != "default" {
 		return false, err
 	}
-	if err := askForNetwork(cmd, &cfg, from, false); err != nil {
+	if err := askForNetwork(cmd, &cfg, from, false, answers); err != nil {
 		return false, err
 	}
 	if _, from, err = load(); err == nil && from["interfaces"] == "default" {

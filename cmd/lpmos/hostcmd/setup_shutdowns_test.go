@@ -4,7 +4,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/iotest"
 
 	"github.com/spf13/cobra"
 
@@ -31,55 +30,42 @@ func nodeAtLevel(t *testing.T, level int) (*client.Client, *httptest.Server) {
 	return c, server
 }
 
-func answerOffer(t *testing.T, c *client.Client, mayAsk bool, typed string) (demanded bool, shown string) {
+func saveAnswerAboutShutdowns(t *testing.T, c *client.Client, wanted bool) (demanded bool, shown string) {
 	var out strings.Builder
 	cmd := &cobra.Command{}
 	cmd.SetContext(t.Context())
-	cmd.SetIn(iotest.OneByteReader(strings.NewReader(typed))) // like a terminal, it gives no more than a line
 	cmd.SetErr(&out)
-	demanded = offerConfirmShutdowns(cmd, c, mayAsk)
+	demanded = saveConfirmShutdowns(cmd, c, wanted)
 	return demanded, out.String()
 }
 
-func TestSetupOffersToConfirmShutdowns(t *testing.T) {
+func TestSetupSavesThatShutdownsAreConfirmed(t *testing.T) {
 	t.Parallel()
-	for typed, want := range map[string]bool{
-		"\n": true, "Yes\n": true, "what?\ny\n": true,
-		"no\n": false, "": false, "y": false, "a\nb\nc\ny\n": false,
-	} {
-		c, _ := nodeAtLevel(t, fleet.Level)
-		demanded, shown := answerOffer(t, c, true, typed)
+	c, _ := nodeAtLevel(t, fleet.Level)
+	// A later no leaves the policy as it is.
+	for i, step := range []struct{ answer, want bool }{{false, false}, {true, true}, {false, true}} {
+		demanded, shown := saveAnswerAboutShutdowns(t, c, step.answer)
 		p, err := c.Policy(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		stored := p.ConfirmShutdowns == api.ConfirmAlways
-		if demanded != want || stored != want || p.ApprovalCap != 10 {
-			t.Errorf("after %q it reports %v, and the policy is %+v:\n%s", typed, demanded, p, shown)
+		if demanded != step.want || stored != step.want || p.ApprovalCap != 10 || (shown != "") != step.answer {
+			t.Errorf("in step %d it reports %v, and the policy is %+v:\n%s", i, demanded, p, shown)
 		}
-	}
-}
-
-func TestSetupOffersOnlyWhatItMayAndIsMissing(t *testing.T) {
-	t.Parallel()
-	c, _ := nodeAtLevel(t, fleet.Level)
-	if demanded, shown := answerOffer(t, c, false, "yes\n"); demanded || shown != "" {
-		t.Errorf("where it may not ask: %v, %q", demanded, shown)
-	}
-	answerOffer(t, c, true, "yes\n")
-	if demanded, shown := answerOffer(t, c, true, "no\n"); !demanded || shown != "" {
-		t.Errorf("where the policy has it: %v, %q", demanded, shown)
 	}
 }
 
 func TestSetupGoesOnWithoutThePolicy(t *testing.T) {
 	t.Parallel()
 	c, server := nodeAtLevel(t, fleet.LevelRacks)
-	if demanded, shown := answerOffer(t, c, true, "yes\n"); demanded || !strings.Contains(shown, "the policy was not changed") {
+	demanded, shown := saveAnswerAboutShutdowns(t, c, true)
+	if demanded || !strings.Contains(shown, "the policy was not changed") {
 		t.Errorf("in a cluster that is being upgraded: %v, %q", demanded, shown)
 	}
 	server.Close()
-	if demanded, shown := answerOffer(t, c, true, "yes\n"); demanded || shown != "" {
+	demanded, shown = saveAnswerAboutShutdowns(t, c, true)
+	if demanded || !strings.Contains(shown, "the policy was not changed") {
 		t.Errorf("without an answer from the node: %v, %q", demanded, shown)
 	}
 }

@@ -64,7 +64,7 @@ func UpCommand() *cobra.Command {
 					return fmt.Errorf("read the token from standard input: %w", err)
 				}
 			}
-			if err := askForNetwork(cmd, &cfg, from, len(args) > 0); err != nil {
+			if err := askForNetwork(cmd, &cfg, from, len(args) > 0, nil); err != nil {
 				return err
 			}
 			log, level := logger(cmd.ErrOrStderr(), cfg)

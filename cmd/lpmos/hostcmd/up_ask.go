@@ -27,9 +27,9 @@ import (
 // the first answer, and then only on the chosen interface.
 type asker struct {
 	out        io.Writer
-	grey       bool // grey out the interfaces that cannot be served
-	joins      bool // the node joins a cluster, which may already serve the network
-	forService bool // the node is there to stay
+	grey       bool            // grey out the interfaces that cannot be served
+	joins      bool            // the node joins a cluster, which may already serve the network
+	service    *serviceAnswers // if set, the questions of lpmos setup follow
 	read       func(context.Context) (string, error)
 	candidates func() ([]doctor.Candidate, error)
 	servers    func(ctx context.Context, name string) ([]netboot.DHCPServer, error)
@@ -43,18 +43,12 @@ var errNoAnswer = errors.New("no valid answer; nothing was started")
 
 // askForNetwork asks if there is a terminal and no interface is configured, and saves the answers so
 // that it asks only once.
-func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, joins bool) error {
+func askForNetwork(cmd *cobra.Command, cfg *config.Config, from config.Origins, joins bool, service *serviceAnswers) error {
 	if len(cfg.Interfaces) > 0 || from["interfaces"] != "default" || !cli.IsTerminal(cmd.InOrStdin()) {
 		return nil
 	}
-	a := asker{out: cli.Notes(cmd), grey: cli.Colourful(cmd.ErrOrStderr()), joins: joins, forService: cmd.Name() == "setup", candidates: doctor.Candidates,
-		read: func(ctx context.Context) (string, error) {
-			line, err := cli.ReadLine(ctx, cmd.InOrStdin())
-			if err != nil { // a terminal reports its end only once, so a later question would wait for ever
-				cmd.SetIn(strings.NewReader(""))
-			}
-			return line, err
-		},
+	a := asker{out: cli.Notes(cmd), grey: cli.Colourful(cmd.ErrOrStderr()), joins: joins, service: service, candidates: doctor.Candidates,
+		read: func(ctx context.Context) (string, error) { return cli.ReadLine(ctx, cmd.InOrStdin()) },
 		servers: func(ctx context.Context, name string) ([]netboot.DHCPServer, error) {
 			return netboot.FindServers(ctx, name, 5*time.Second)
 		},
@@ -91,7 +85,7 @@ func saveAnswer(cmd *cobra.Command, answer []config.Interface) error {
 	return nil
 }
 
-// ask asks both questions. answered is false if there is nothing to choose from.
+// ask asks the questions. answered is false if there is nothing to choose from.
 func (a asker) ask(ctx context.Context) (answer []config.Interface, answered bool, err error) {
 	all, err := a.candidates()
 	if err != nil {
@@ -103,39 +97,21 @@ func (a asker) ask(ctx context.Context) (answer []config.Interface, answered boo
 		return nil, false, nil
 	}
 	c, none, err := a.whichOne(ctx, all[:fit])
-	if err != nil || none {
-		return nil, none, err
+	if err != nil {
+		return nil, false, err
+	}
+	if none {
+		return nil, true, a.askForService(ctx, nil)
 	}
 	i, err := a.whichMode(ctx, c)
 	if err != nil {
 		return nil, false, err
 	}
-	if a.forService {
-		if err := a.spareRunningServers(ctx, &i); err != nil {
-			return nil, false, err
-		}
+	if err := a.askForService(ctx, &i); err != nil {
+		return nil, false, err
 	}
 	a.sayWhatIsMissing(i)
 	return []config.Interface{i}, true, nil
-}
-
-// spareRunningServers asks whether unknown machines netboot, and gives known ones leases that outlast the node.
-func (a asker) spareRunningServers(ctx context.Context, in *config.Interface) error {
-	_, _ = fmt.Fprint(a.out, "\n  all     discover every machine that netboots; one that has a system waits\n"+
-		"          ten minutes in the agent the first time, and nothing is erased\n"+
-		"  listed  only machines that you add or import; choose this if servers\n          in production netboot on this network\n\n")
-	err := a.question(ctx, "Which machines should this node netboot?", "all", func(answer string) bool {
-		in.OnlyListed = answer == "listed"
-		return in.OnlyListed || answer == "all"
-	})
-	if err == errNoAnswer { // the input has ended: a script may give only the first two answers
-		err = nil
-	}
-	if err == nil && in.Mode == "dhcp" {
-		in.PermanentLeaseTime = "7d"
-		_, _ = fmt.Fprintln(a.out, "Installed machines keep their addresses for 7 days without a node.")
-	}
-	return err
 }
 
 // sayWhatIsMissing names what leases will lack. An install works without it, so nobody would notice before the

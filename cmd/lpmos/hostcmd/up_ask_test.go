@@ -9,11 +9,9 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"testing/iotest"
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/doctor"
-	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/lease"
 )
@@ -124,17 +122,5 @@ func lineOf(r io.Reader) (string, error) {
 			return strings.TrimSpace(string(line)), nil
 		}
 		line = append(line, b[0])
-	}
-}
-
-func TestSetupAsksWhichMachinesNetboot(t *testing.T) {
-	for answers, listed := range map[string]bool{"what\nlisted\n": true, "\n": false, "": false} {
-		typed := iotest.OneByteReader(strings.NewReader(answers))
-		a := asker{out: t.Output(), read: func(ctx context.Context) (string, error) { return cli.ReadLine(ctx, typed) }}
-		in := config.Interface{Mode: "dhcp"}
-		err := a.spareRunningServers(t.Context(), &in)
-		if err != nil || in.OnlyListed != listed || in.PermanentLeaseTime != "7d" {
-			t.Errorf("%q: %+v, %v", answers, in, err)
-		}
 	}
 }

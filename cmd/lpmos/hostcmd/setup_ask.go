@@ -1,0 +1,74 @@
+//go:build linux
+
+package hostcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/lpmos/lpmos/appliance/config"
+)
+
+// serviceAnswers are the answers to lpmos setup that take effect once the node runs.
+type serviceAnswers struct {
+	confirmShutdowns bool
+}
+
+// askForService asks what only lpmos setup asks; in is nil if the node serves no network.
+// Scripts answer by position and may stop after any answer, so a new question goes last.
+func (a asker) askForService(ctx context.Context, in *config.Interface) error {
+	if a.service == nil {
+		return nil
+	}
+	confirm, inputEnded := a.whetherToConfirmShutdowns(ctx)
+	a.service.confirmShutdowns = confirm
+	if in == nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if !inputEnded { // a terminal reports its end only once, so another question would wait for ever
+		if err := a.whichMachines(ctx, in); err != nil {
+			return err
+		}
+	}
+	if in.Mode == "dhcp" {
+		in.PermanentLeaseTime = "7d"
+		_, _ = fmt.Fprintln(a.out, "Installed machines keep their addresses for 7 days without a node.")
+	}
+	return nil
+}
+
+// whetherToConfirmShutdowns takes Enter for yes, and the end of the input for no.
+func (a asker) whetherToConfirmShutdowns(ctx context.Context) (confirm, inputEnded bool) {
+	_, _ = fmt.Fprint(a.out, "\nBefore running machines are shut down, people are asked for their number.\n")
+	for range tries {
+		_, _ = fmt.Fprint(a.out, "Should scripts and API clients have to give it, too? Recommended; yes or no [yes]: ")
+		answer, err := a.read(ctx)
+		if err != nil {
+			_, _ = fmt.Fprintln(a.out)
+			return false, true
+		}
+		switch strings.ToLower(answer) {
+		case "", "y", "yes":
+			return true, false
+		case "n", "no":
+			return false, false
+		}
+	}
+	return false, false
+}
+
+// whichMachines asks whether unknown machines netboot. They do if the input ends.
+func (a asker) whichMachines(ctx context.Context, in *config.Interface) error {
+	_, _ = fmt.Fprint(a.out, "\n  all     discover every machine that netboots; one that has a system waits\n"+
+		"          ten minutes in the agent the first time, and nothing is erased\n"+
+		"  listed  only machines that you add or import; choose this if servers\n          in production netboot on this network\n\n")
+	err := a.question(ctx, "Which machines should this node netboot?", "all", func(answer string) bool {
+		in.OnlyListed = answer == "listed"
+		return in.OnlyListed || answer == "all"
+	})
+	if err == errNoAnswer { // after wrong answers it comes wrapped, and stays an error
+		return nil
+	}
+	return err
+}

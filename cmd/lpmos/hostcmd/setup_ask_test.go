@@ -1,0 +1,68 @@
+package hostcmd
+
+import (
+	"context"
+	"io"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/lpmos/lpmos/appliance/doctor"
+	"github.com/lpmos/lpmos/netboot"
+	"github.com/lpmos/lpmos/netboot/lease"
+)
+
+// setupThatReads is the asker of lpmos setup on a host with one quiet network.
+func setupThatReads(t *testing.T, answers []string) asker {
+	ended := false
+	return asker{out: io.Discard, service: &serviceAnswers{},
+		candidates: func() ([]doctor.Candidate, error) {
+			return []doctor.Candidate{{Name: "eno1", Address: netip.MustParsePrefix("10.0.0.1/24")}}, nil
+		},
+		servers: func(context.Context, string) ([]netboot.DHCPServer, error) { return nil, nil },
+		hosts:   func(context.Context, string, lease.Range) ([]netip.Addr, error) { return nil, nil },
+		read: func(context.Context) (string, error) {
+			if ended {
+				t.Error("it reads past the end of the input, where a terminal would wait for ever")
+			}
+			if len(answers) == 0 {
+				ended = true
+				return "", io.EOF
+			}
+			next := answers[0]
+			answers = answers[1:]
+			return next, nil
+		}}
+}
+
+func TestSetupTakesAnswersInTheOrderThatScriptsGive(t *testing.T) {
+	t.Parallel()
+	type outcome struct {
+		confirm, onlyListed, refused bool
+		leaseTime                    string
+	}
+	for typed, want := range map[string]outcome{
+		"eno1,dhcp":               {leaseTime: "7d"},
+		"eno1,dhcp,":              {confirm: true, leaseTime: "7d"},
+		"eno1,dhcp,Yes":           {confirm: true, leaseTime: "7d"},
+		"eno1,dhcp,no,listed":     {onlyListed: true, leaseTime: "7d"},
+		"eno1,proxy,no":           {},
+		"eno1,proxy,a,b,c":        {},
+		"eno1,proxy,,":            {confirm: true},
+		"eno1,proxy,eh?,y,listed": {confirm: true, onlyListed: true},
+		"eno1,proxy,no,a,b,c":     {refused: true},
+		"none,yes":                {confirm: true},
+	} {
+		t.Run(typed, func(t *testing.T) {
+			a := setupThatReads(t, strings.Split(typed, ","))
+			interfaces, _, err := a.ask(t.Context())
+			got := outcome{confirm: a.service.confirmShutdowns, refused: err != nil}
+			for _, in := range interfaces {
+				got.onlyListed, got.leaseTime = in.OnlyListed, in.PermanentLeaseTime
+			}
+			if got != want {
+				t.Errorf("got %+v (%v), want %+v", got, err, want)
+			}
+		})
+	}
+}
