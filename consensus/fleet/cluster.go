@@ -73,4 +73,6 @@ type Node struct {
 
 	// StandsBy says that a person made it a standby. Only SeatNode changes it.
 	StandsBy bool `json:"stands_by,omitempty"`
+	// Neighbors are the nodes whose subnets overlap this node's. Only NoteSharing adds to them.
+	Neighbors []Neighbor `json:"neighbors,omitempty"`
 }

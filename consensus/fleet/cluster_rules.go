@@ -169,6 +169,7 @@ func (b RemoveNode) apply(s *State, c Command) (any, error) {
 		freed = freed.Add(-cutOffGrace)
 	}
 	s.freePools(n.ID, freed)
+	s.pruneNeighbors()
 	s.record(c, audit.Record{By: b.By, Node: n.ID}, audit.Fact{Kind: "cluster.node_removed", Args: audit.Args{"node": name}})
 	return nil, nil
 }
@@ -218,10 +219,17 @@ func (b PutNode) apply(s *State, c Command) (any, error) {
 	old := s.nodes[n.ID]
 	known := old != nil
 	n.StandsBy = known && old.StandsBy
+	n.Neighbors = nil
+	if known {
+		n.Neighbors = old.Neighbors
+	}
 	s.nodes[n.ID] = &n
 	s.events = append(s.events, Event{Type: EventNode, ID: n.ID, Name: n.Name, Node: &n})
 	if !known {
 		s.record(c, audit.Record{Node: n.ID}, audit.Fact{Kind: "node.joined", Args: audit.Args{"node": s.nodeName(n.ID)}})
 	}
-	return &n, nil
+	if len(n.Neighbors) > 0 {
+		s.pruneNeighbors()
+	}
+	return s.nodes[n.ID], nil
 }

@@ -153,6 +153,9 @@ var commandsOfLevel = map[int]map[string]Body{
 		"extend_lease": ExtendLease{},
 		"end_lease":    EndLease{},
 	},
+	LevelHosts: {
+		"note_sharing": NoteSharing{},
+	},
 }
 
 // appliedAtAnyLevel are the commands that releases handed to their rules before the cluster had reached their

@@ -52,7 +52,14 @@ func anyBody(t *rapid.T, r *rig) Body {
 		if rapid.IntRange(0, 3).Draw(t, "seat") == 0 {
 			return SeatNode{ID: node, StandsBy: rapid.Bool().Draw(t, "stands by"), By: "ann"}
 		}
-		return PutNode{Node{ID: node, Level: r.s.level}}
+		if r.s.level < LevelHosts {
+			return PutNode{Node{ID: node, Level: r.s.level}}
+		}
+		const subnet = "10.0.0.0/24"
+		if rapid.Bool().Draw(t, "sharing") {
+			return NoteSharing{NodeID: node, Subnet: subnet, OtherID: "n1", OtherSubnet: subnet, Sharing: oneOf(t, "how", SharingSame, SharingSeparate)}
+		}
+		return PutNode{Node{ID: node, Level: r.s.level, Networks: oneOf(t, "networks", nil, []string{subnet})}}
 	case 1:
 		b := debian()
 		facts := wire.ImageFacts{Table: "gpt", Root: 1, Partitions: []wire.Partition{{Number: 1, StartBytes: 1 << 20, SizeBytes: gb}}}

@@ -95,6 +95,11 @@ func writeLog(t *testing.T, name string) {
 	do(NoteDelivery{Name: "chat", Delivered: 40, Problem: "it answered 503"})
 	do(DeleteWebhook{Name: "old"})
 
+	const subnet = "10.4.0.0/24"
+	do(PutNode{Node{ID: "site-a", Level: Level, Networks: []string{subnet}}})
+	do(PutNode{Node{ID: "site-b", Level: Level, Networks: []string{subnet}}})
+	do(NoteSharing{NodeID: "site-a", Subnet: subnet, OtherID: "site-b", OtherSubnet: subnet, Sharing: SharingSeparate})
+
 	do(PutPolicy{ApprovalCap: 9, ApprovalWindow: time.Hour, SecondApprover: SecondNever, Power: &PowerPolicy{Gap: 5 * time.Second}})
 	do(PutBMCNetwork{Network: bmcNet})
 	do(DeleteBMCNetwork{bmcNet})

@@ -56,6 +56,9 @@ func (s *State) mayServe(m *Machine, node string, at time.Time) bool {
 	if pool == nil || s.leftBy(ip, m, at) != nil || s.LeaseOfAnother(ip, m, at) != nil {
 		return false
 	}
+	if s.level >= LevelHosts && node != "" && block != nil && !block.FreedAt.IsZero() {
+		return true // the block has no owner to ask, so the only node on the network answers for it
+	}
 	return block == nil || block.Free(at) || block.Lends(node) || m.cardWith(m.Addresses) != ""
 }
 

@@ -242,6 +242,7 @@ var addedIn3afa03ff = []string{
 // newer lists the fields that no release has, one to a line.
 var newer = []string{
 	"fleet.Machine.Classification",
+	"fleet.Node.Neighbors",
 	"fleet.PowerRequest.SwitchedAt",
 	"wire.Inventory.SBATLevel",
 	"wire.Disk.RevokedBootloaders",
