@@ -7,8 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
-	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -28,7 +26,7 @@ const (
 // bmcUplink is the card behind which nodes find the BMCs of QEMU machines.
 const bmcUplink = "10.77.0.254/24"
 
-func bmcSocketPath(dir string) string { return filepath.Join(dir, "bmc.sock") }
+func bmcSocketPath(dir string, site Site) string { return filepath.Join(dir, site.file("bmc")+".sock") }
 
 // BMCState is a BMC, and what it has done to its machine.
 type BMCState struct {
@@ -46,9 +44,10 @@ type BMCState struct {
 	Inserted    bool `json:"inserted,omitempty"`
 }
 
-// BMCs serves the BMCs of a rack. They have a control socket of their own because they run where
+// BMCs serves the BMCs of one site. They have a control socket of their own because they run where
 // their machines do: in the rack's process, or in that of a simulated fleet.
 type BMCs struct {
+	site    Site
 	control *http.Server
 	inside  func(func() error) error // runs a function in their network namespace
 
@@ -56,17 +55,17 @@ type BMCs struct {
 	all []*controller
 }
 
-// OpenBMCs gives the calling thread's network namespace all addresses of BMCNetwork, and opens the
-// control socket in the rack's directory.
-func OpenBMCs(dir string) (*BMCs, error) {
-	if err := ip([]string{"route add local " + BMCNetwork + " dev lo"}); err != nil {
+// OpenBMCs gives the calling thread's network namespace all addresses of a site's BMC network, and opens
+// the control socket in the rack's directory.
+func OpenBMCs(dir string, site Site) (*BMCs, error) {
+	if err := ip([]string{"route add local " + site.BMCNetwork() + " dev lo"}); err != nil {
 		return nil, err
 	}
-	l, err := listenSocket(bmcSocketPath(dir))
+	l, err := listenSocket(bmcSocketPath(dir, site))
 	if err != nil {
 		return nil, err
 	}
-	b := &BMCs{inside: func(f func() error) error { return f() }}
+	b := &BMCs{site: site, inside: func(f func() error) error { return f() }}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /bmcs", func(w http.ResponseWriter, _ *http.Request) { reply(w, b.states(), nil) })
 	mux.HandleFunc("GET /bmcs/{machine}", b.serveOne)
@@ -80,21 +79,25 @@ func OpenBMCs(dir string) (*BMCs, error) {
 // Close removes the control socket.
 func (b *BMCs) Close() error { return b.control.Close() }
 
-func bmcAddress(number int) netip.Addr {
-	return netip.AddrFrom4([4]byte{10, 79, byte((number + 1) >> 8), byte(number + 1)})
+func (s Site) bmcAddress(number int) netip.Addr {
+	if number >= s.FirstMachine() { // QEMU machines are numbered across all sites
+		number -= s.FirstMachine()
+	}
+	network := netip.MustParsePrefix(s.BMCNetwork()).Addr().As4()
+	return netip.AddrFrom4([4]byte{network[0], network[1], byte((number + 1) >> 8), byte(number + 1)})
 }
 
-// BMCNetworksOf returns the parts of BMCNetwork, which is too large to scan, that have these machines' BMCs.
-func BMCNetworksOf(first, count int) (networks []netip.Prefix) {
+// BMCNetworksOf returns the parts of the BMC network, which is too large to scan, that have these machines' BMCs.
+func (s Site) BMCNetworksOf(first, count int) (networks []netip.Prefix) {
 	for i := range count {
-		networks = append(networks, netip.PrefixFrom(bmcAddress(first+i), 24).Masked())
+		networks = append(networks, netip.PrefixFrom(s.bmcAddress(first+i), 24).Masked())
 	}
 	return slices.Compact(networks)
 }
 
 // Add serves the BMC of the machine with this number, counted from 0, until ctx ends.
 func (b *BMCs) Add(ctx context.Context, number int, name, mac string, config bmcsim.Config) error {
-	addr := bmcAddress(number)
+	addr := b.site.bmcAddress(number)
 	scheme := []string{"ipmi://", "redfish://"}[number%2]
 	c := &controller{Host: config.Host, state: BMCState{Machine: name, MAC: mac, Address: scheme + addr.String()}}
 	c.keys = []string{name, mac, strings.ToLower(config.Serial)}
@@ -212,33 +215,4 @@ func (c *controller) snapshot() BMCState {
 	inside := c.bmc.State()
 	state.Power, state.Logins, state.Inserted = c.IsOn(), inside.Logins, inside.Inserted
 	return state
-}
-
-// BMCs returns the BMCs of all machines.
-func (c *Client) BMCs(ctx context.Context) (all []BMCState, err error) {
-	err = c.callBMCs(ctx, http.MethodGet, "/bmcs", nil, &all)
-	return all, err
-}
-
-// BMC returns the BMC of the machine with this name, MAC or serial.
-func (c *Client) BMC(ctx context.Context, machine string) (s BMCState, err error) {
-	err = c.callBMCs(ctx, http.MethodGet, "/bmcs/"+url.PathEscape(machine), nil, &s)
-	return s, err
-}
-
-// SetBMCFaults replaces the faults of a machine's BMC. Package bmcsim names them.
-func (c *Client) SetBMCFaults(ctx context.Context, machine string, faults ...string) error {
-	return c.callBMCs(ctx, http.MethodPut, "/bmcs/"+url.PathEscape(machine)+"/faults", faults, nil)
-}
-
-func (c *Client) callBMCs(ctx context.Context, method, path string, in, out any) error {
-	if _, err := os.Stat(bmcSocketPath(c.dir)); err != nil {
-		if _, err := c.State(ctx); err != nil {
-			return err
-		}
-		return fmt.Errorf("the rack in %s has no BMCs: start a fleet with lpmos lab sim --bmc", c.dir)
-	}
-	bmcs := clientAt(c.dir, bmcSocketPath(c.dir))
-	defer bmcs.http.CloseIdleConnections()
-	return bmcs.call(ctx, method, path, in, out)
 }

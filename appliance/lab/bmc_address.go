@@ -2,11 +2,9 @@ package lab
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"strings"
 )
 
@@ -38,9 +36,4 @@ func (b *BMCs) serveSwap(w http.ResponseWriter, req *http.Request) {
 	one.unplug()
 	other.unplug()
 	reply(w, nil, b.inside(func() error { return errors.Join(one.serveAt(second), other.serveAt(first)) }))
-}
-
-// SwapBMCs gives the BMCs of two machines each other's address.
-func (c *Client) SwapBMCs(ctx context.Context, machine, other string) error {
-	return c.callBMCs(ctx, http.MethodPost, "/bmcs/"+url.PathEscape(machine)+"/swap/"+url.PathEscape(other), nil, nil)
 }

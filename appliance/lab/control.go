@@ -26,6 +26,7 @@ type State struct {
 	Simulated bool           `json:"simulated,omitempty"`
 	Nodes     []NodeState    `json:"nodes"`
 	Machines  []MachineState `json:"machines"`
+	Sites     []SiteState    `json:"sites,omitempty"`
 }
 
 // The states of a node.
@@ -43,6 +44,7 @@ type NodeState struct {
 	PID     int      `json:"pid,omitempty"`      // 0 while it is dead
 	Cut     bool     `json:"cut,omitempty"`      // disconnected
 	CutFrom []string `json:"cut_from,omitempty"` // names of nodes it does not reach
+	Limit   Rate     `json:"limit,omitempty"`    // of its WAN link
 }
 
 // Well reports whether the node is running without an injected fault.
@@ -137,6 +139,7 @@ func (c *control) routes() http.Handler {
 	ofNode("POST /nodes/{name}/pause", func(n *node, _ *http.Request) (any, error) { return nil, n.pause() })
 	ofNode("POST /nodes/{name}/cut", func(n *node, _ *http.Request) (any, error) { return nil, n.pull() })
 	ofNode("POST /nodes/{name}/cut/{other}", c.cutPair)
+	ofNode("POST /nodes/{name}/limit", limitNode)
 	ofNode("POST /nodes/{name}/heal", func(n *node, _ *http.Request) (any, error) { return nil, c.rack.heal(n) })
 	ofMachine("POST /machines/{name}/on", func(g *guest, _ *http.Request) (any, error) { return nil, g.PowerOn(false) })
 	ofMachine("POST /machines/{name}/off", func(g *guest, _ *http.Request) (any, error) { g.off(); return nil, nil })
@@ -243,7 +246,11 @@ func reply(w http.ResponseWriter, answer any, err error) {
 func (r *rack) state() State {
 	s := State{Dir: r.Dir, PID: os.Getpid(), Accel: r.Accel, Started: r.Start, Simulated: r.Simulated}
 	for _, n := range r.nodes {
-		s.Nodes = append(s.Nodes, n.state())
+		now := n.state()
+		s.Nodes = append(s.Nodes, now)
+		if n.Site != 0 {
+			s.Sites = append(s.Sites, r.siteState(now))
+		}
 	}
 	for _, g := range r.guests {
 		m, run, since := g.state()

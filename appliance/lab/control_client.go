@@ -137,8 +137,8 @@ func (c *Client) PauseNode(ctx context.Context, name string) error {
 	return c.node(ctx, name, "pause", nil)
 }
 
-// CutNode disconnects a node from the other nodes and the machines. Its dashboard stays reachable from
-// the host.
+// CutNode disconnects a node from the other nodes and the machines. In a lab with sites it cuts only the
+// WAN link, and the node keeps its machines. Its dashboard stays reachable from the host.
 func (c *Client) CutNode(ctx context.Context, name string) error {
 	return c.node(ctx, name, "cut", nil)
 }

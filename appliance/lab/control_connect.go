@@ -32,7 +32,7 @@ func (c *Client) Connect(ctx context.Context, to netip.AddrPort, in io.Reader, o
 	return err
 }
 
-// connect serves Client.Connect from the first node's address.
+// connect serves Client.Connect from the address of a node at the same site.
 func (r *rack) connect(w http.ResponseWriter, req *http.Request) {
 	stream := http.NewResponseController(w)
 	if err := stream.EnableFullDuplex(); err != nil {
@@ -46,7 +46,7 @@ func (r *rack) connect(w http.ResponseWriter, req *http.Request) {
 		return
 	}
 	var conn *net.TCPConn
-	err = r.nodes[0].cable.inside(func() (err error) {
+	err = r.nodeNear(to.Addr()).cable.inside(func() (err error) {
 		conn, err = (&net.Dialer{Timeout: connectLimit}).DialTCP(req.Context(), "tcp", netip.AddrPort{}, to)
 		return err
 	})

@@ -12,9 +12,12 @@
 // machines and a network with room for thousands: [Client.Simulate] runs "lpmos lab fleet" on one more
 // cable (see lab/sim).
 //
+// With Options.Sites, each node has a bridge of its own, with its machines, their BMCs and a fleet (see
+// [Site]). The nodes talk to each other over a second cable, the WAN link, which can be cut and limited.
+//
 //	DIR/lab.lock               held while the rack lives
 //	DIR/lab.sock               control socket, see Client
-//	DIR/bmc.sock               the same for the machines' BMCs, see BMCs
+//	DIR/bmc.sock               the same for the machines' BMCs, see BMCs; bmcN.sock for site N
 //	DIR/node-NAME/             lpmos.yaml, node.log, joined and the node's data
 //	DIR/machines/NAME/         disks, UEFI variables, serial.log, serial.timed.log, qemu.log
 package lab

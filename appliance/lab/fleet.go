@@ -9,6 +9,8 @@ import (
 	"io"
 	"net/http"
 	"os/exec"
+	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 )
@@ -18,9 +20,6 @@ import (
 
 // errFleet is one fleet too many, or a rack without room for one.
 var errFleet = errors.New("there is no room for a fleet")
-
-// fleetPort is the near end of a fleet's cable.
-const fleetPort = "fleet0"
 
 // fleetCard is the hardware address of every fleet's own card.
 const fleetCard = "52:54:02:77:00:02"
@@ -34,25 +33,31 @@ const endTrailer = "Lab-Fleet-End"
 // simulate runs the fleet that the request's body describes.
 func (r *rack) simulate(w http.ResponseWriter, req *http.Request) {
 	plan, err := io.ReadAll(http.MaxBytesReader(w, req.Body, maxFleetPlan))
+	number, siteErr := strconv.Atoi(cmp.Or(req.URL.Query().Get("site"), "0"))
+	site := Site(number)
 	switch {
 	case err != nil:
 		reply(w, nil, badRequest{err})
 		return
+	case siteErr != nil || !slices.Contains(SitesOf(r.Nodes), site):
+		reply(w, nil, badRequest{errors.New("the fleet needs one of this lab's sites; lpmos lab status lists them")})
+		return
 	case !r.Simulated:
 		reply(w, nil, fmt.Errorf("%w: its network has only a hundred addresses; lpmos lab sim builds its own rack", errFleet))
 		return
-	case !r.fleet.TryLock():
+	case !r.fleets[site].TryLock():
 		reply(w, nil, fmt.Errorf("%w: another one is running", errFleet))
 		return
 	}
-	defer r.fleet.Unlock()
-	cable, err := plug(fleetPort, fleetPrefix)
+	defer r.fleets[site].Unlock()
+	port := site.device("fleet")
+	cable, err := site.plug(port, fleetPrefix)
 	if err != nil {
 		reply(w, nil, err)
 		return
 	}
 	// The kernel would remove it only after a delay, and the next fleet needs the name.
-	defer func() { _ = ip([]string{"link del " + fleetPort}) }()
+	defer func() { _ = ip([]string{"link del " + port}) }()
 	// The nodes' ARP caches still hold the previous fleet's MAC.
 	err = cable.inside(func() error { return ip([]string{"link set " + cableEnd + " address " + fleetCard}) })
 	if err != nil {
@@ -93,7 +98,12 @@ func (f flushed) Write(p []byte) (int, error) {
 // Simulate boots a simulated fleet on the rack's network: it runs "lab fleet" in its own namespace,
 // with plan as input and out as output, and returns its error. The fleet stops when ctx ends.
 func (c *Client) Simulate(ctx context.Context, plan []byte, out io.Writer) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://rack/simulate", bytes.NewReader(plan))
+	return c.SimulateAt(ctx, 0, plan, out)
+}
+
+// SimulateAt is Simulate on the boot network of a site. Each site has room for one fleet.
+func (c *Client) SimulateAt(ctx context.Context, site Site, plan []byte, out io.Writer) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, fmt.Sprint("http://rack/simulate?site=", site), bytes.NewReader(plan))
 	if err != nil {
 		return fmt.Errorf("rack: %w", err)
 	}

@@ -32,6 +32,7 @@ type Machine struct {
 	DiskFirst bool   `json:"disk_first,omitempty"` // BIOS only: UEFI keeps its boot order in its variables
 	Disks     []Disk `json:"disks"`                // in slot order
 
+	Site            Site `json:"site,omitempty"`
 	SecureBoot      bool `json:"secure_boot,omitempty"`
 	SelfTestSeconds int  `json:"self_test_seconds,omitempty"`
 }
@@ -61,7 +62,7 @@ type card struct{ tap, mac, bridge string }
 
 // cards returns the machine's network cards; it boots from the first.
 func (m Machine) cards() []card {
-	first := card{m.Tap, m.MAC, bridgeName}
+	first := card{m.Tap, m.MAC, m.Site.bridge()}
 	second := card{m.Tap + "far", strings.Replace(m.MAC, ":77:", ":78:", 1), farBridge}
 	switch m.Networks {
 	case onFar:
@@ -101,6 +102,7 @@ func machines(o Options) []Machine {
 			Networks: o.Networks[i%len(o.Networks)],
 			BMC:      o.BMC,
 			RTC:      o.RTC,
+			Site:     o.siteOf(i),
 		}
 		if i == 0 {
 			m.BMCSocket = o.BMCSocket

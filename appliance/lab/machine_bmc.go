@@ -12,19 +12,22 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 )
 
-// startBMCs gives every QEMU machine a BMC. They share one cable.
-func (r *rack) startBMCs(ctx context.Context) (bmcs *BMCs, err error) {
-	cable, err := plug("bmc0", bmcUplink)
+// startBMCs gives every QEMU machine of a site a BMC. They share one cable.
+func (r *rack) startBMCs(ctx context.Context, site Site) (bmcs *BMCs, err error) {
+	cable, err := site.plug(site.device("bmc"), bmcUplink)
 	if err != nil {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = cable.ns.Close() })
 	err = cable.inside(func() (err error) {
-		if bmcs, err = OpenBMCs(r.Dir); err != nil {
+		if bmcs, err = OpenBMCs(r.Dir, site); err != nil {
 			return err
 		}
 		bmcs.inside = cable.inside
 		for i, m := range r.Machines {
+			if m.Site != site {
+				continue
+			}
 			config := bmcsim.Config{Host: r.guests[i], UUID: m.UUID, Serial: m.Serial, UEFI: m.Firmware == "uefi"}
 			if err := bmcs.Add(ctx, i, m.Name, m.MAC, config); err != nil {
 				return errors.Join(err, bmcs.Close())
@@ -35,10 +38,10 @@ func (r *rack) startBMCs(ctx context.Context) (bmcs *BMCs, err error) {
 	return bmcs, err
 }
 
-// toBMCs adds a route to the BMCs, through the card with this prefix.
-func (c *cable) toBMCs(uplink string) error {
+// toBMCs adds a route to the site's BMCs, through the card with this prefix.
+func (c *cable) toBMCs(site Site, uplink string) error {
 	card, _, _ := strings.Cut(uplink, "/")
-	return c.inside(func() error { return ip([]string{"route add " + BMCNetwork + " via " + card}) })
+	return c.inside(func() error { return ip([]string{site.renumber("route add " + BMCNetwork + " via " + card)}) })
 }
 
 // IsOn implements bmcsim.Host.

@@ -8,16 +8,11 @@ import (
 )
 
 // networkCommands are the lines for "ip -batch" that create loopback, the bridge and a tap for every
-// machine; nodes are plugged in afterwards. Without stp_state 0 and forward_delay 0, a port blocks
-// for 15 seconds after power-on, longer than firmware waits for an offer.
+// machine; nodes are plugged in afterwards.
 func networkCommands(machines []Machine) []string {
-	lines := []string{
-		"link set lo up",
-		"link add " + bridgeName + " type bridge stp_state 0 forward_delay 0 mcast_snooping 0",
-		"link set " + bridgeName + " up",
-	}
+	lines := append([]string{"link set lo up"}, bridgeCommands(Site(0).bridge())...)
 	if hasFar(machines) {
-		lines = append(lines, "link add "+farBridge+" type bridge stp_state 0 forward_delay 0 mcast_snooping 0", "link set "+farBridge+" up")
+		lines = append(lines, bridgeCommands(farBridge)...)
 	}
 	for _, m := range machines {
 		for _, c := range m.cards() {
@@ -27,6 +22,12 @@ func networkCommands(machines []Machine) []string {
 		}
 	}
 	return lines
+}
+
+// bridgeCommands create a bridge. Without stp_state 0 and forward_delay 0, a port blocks for 15 seconds
+// after power-on, longer than firmware waits for an offer.
+func bridgeCommands(name string) []string {
+	return []string{"link add " + name + " type bridge stp_state 0 forward_delay 0 mcast_snooping 0", "link set " + name + " up"}
 }
 
 // ip runs commands of iproute2 in one go and stops at the first that fails. The

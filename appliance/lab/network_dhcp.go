@@ -14,9 +14,9 @@ const externalRange = "10.77.0.50-10.77.0.99"
 const externalPrefix = "10.77.0.9/24"
 
 // rackArgs configure a plain DHCP server without netboot, like the one a site already has.
-func rackArgs(dir string) []string {
-	return append(dnsmasqArgs(dir, "dnsmasq"), "--interface="+cableEnd,
-		"--dhcp-range=10.77.0.50,10.77.0.99,1h", "--dhcp-option=option:router", "--dhcp-option=option:dns-server")
+func rackArgs(dir string, s Site) []string {
+	return append(dnsmasqArgs(dir, s.file("dnsmasq")), "--interface="+cableEnd,
+		s.renumber("--dhcp-range=10.77.0.50,10.77.0.99,1h"), "--dhcp-option=option:router", "--dhcp-option=option:dns-server")
 }
 
 // dnsmasqArgs are those of any DHCP server in the rack.
@@ -38,14 +38,14 @@ type externalDHCP struct {
 
 func dnsmasqLog(dir, name string) string { return filepath.Join(dir, name+".log") }
 
-// startDHCP runs dnsmasq on the rack's network and calls ended when it exits.
-func startDHCP(dir string, ended func(error)) (*externalDHCP, error) {
-	cable, err := plug("dhcp0", externalPrefix)
+// startDHCP runs dnsmasq on a site's boot network and calls ended when it exits.
+func startDHCP(dir string, s Site, ended func(error)) (*externalDHCP, error) {
+	cable, err := s.plug(s.device("dhcp"), externalPrefix)
 	if err != nil {
 		return nil, fmt.Errorf("start dnsmasq: %w", err)
 	}
 	defer cable.ns.Close() // dnsmasq holds it
-	return runDNSMasq(cable, dnsmasqLog(dir, "dnsmasq"), rackArgs(dir), ended)
+	return runDNSMasq(cable, dnsmasqLog(dir, s.file("dnsmasq")), rackArgs(dir, s), ended)
 }
 
 func runDNSMasq(cable *cable, logFile string, args []string, ended func(error)) (*externalDHCP, error) {

@@ -38,7 +38,7 @@ func hasFar(machines []Machine) bool {
 
 // startFar runs the router, which lives as long as its dnsmasq.
 func startFar(dir string, machines []Machine, mtu int, ended func(error)) (*externalDHCP, error) {
-	cable, err := plug("router0", farUplink+"/24")
+	cable, err := Site(0).plug("router0", farUplink+"/24")
 	if err != nil {
 		return nil, fmt.Errorf("start the router: %w", err)
 	}

@@ -19,7 +19,7 @@ func TestANarrowPath(t *testing.T) {
 		var ends [2]net.PacketConn
 		var addresses [2]net.Addr
 		for i, address := range []string{"10.77.0.1", "10.77.0.2"} {
-			c, err := plug("end"+address[8:], address+"/24")
+			c, err := Site(0).plug("end"+address[8:], address+"/24")
 			if err != nil {
 				return err
 			}

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -16,12 +17,18 @@ type Node struct {
 	Name   string `json:"name"` // n1, n2, ...
 	Region string `json:"region"`
 	Dir    string `json:"dir"`
-	IP     string `json:"ip"`  // on the rack's network, for machines and other nodes
+	IP     string `json:"ip"`  // on the boot network, for machines and, without sites, for other nodes
 	URL    string `json:"url"` // the dashboard on the host
+	Site   Site   `json:"site,omitempty"`
+	WAN    string `json:"wan,omitempty"` // its address for other nodes in a lab with sites
 }
 
+func (n Node) clusterIP() string { return cmp.Or(n.WAN, n.IP) }
+
 // ClusterAddress is where other nodes reach this one.
-func (n Node) ClusterAddress() string { return net.JoinHostPort(n.IP, strconv.Itoa(clusterPort)) }
+func (n Node) ClusterAddress() string {
+	return net.JoinHostPort(n.clusterIP(), strconv.Itoa(clusterPort))
+}
 
 // Log is the node's log file, across restarts.
 func (n Node) Log() string { return filepath.Join(n.Dir, "node.log") }
@@ -50,6 +57,11 @@ func nodes(o Options) []Node {
 			Dir:    filepath.Join(o.Dir, "node-"+name),
 			IP:     fmt.Sprintf("10.77.0.%d", i+1),
 		}
+		if site := o.siteOf(i); site != 0 {
+			list[i].Site = site
+			list[i].IP = site.renumber("10.77.0.1")
+			list[i].WAN = site.wanAddress()
+		}
 	}
 	return list
 }
@@ -57,9 +69,9 @@ func nodes(o Options) []Node {
 // nodeConfig is a node of the rack as configuration. The rack leads nowhere, so
 // its machines are given no router and no name server.
 func nodeConfig(o Options, n Node) ([]byte, error) {
-	iface := map[string]any{"name": cableEnd, "mode": "dhcp", "range": NodeRange}
+	iface := map[string]any{"name": cableEnd, "mode": "dhcp", "range": n.Site.renumber(NodeRange)}
 	if o.Simulated {
-		iface["range"] = fleetRange
+		iface["range"] = n.Site.renumber(fleetRange)
 	}
 	if o.ExternalDHCP {
 		iface = map[string]any{"name": cableEnd, "mode": "proxy"}

@@ -27,8 +27,9 @@ type node struct {
 	Node
 	binary   string
 	listener *os.File // becomes fd 3; ours stays open, so that it outlives every run
-	cable    *cable
-	restart  bool // start it again when it dies by itself
+	cable    *cable   // to its boot network
+	uplink   *cable   // to the other nodes: the WAN link, or else the same cable
+	restart  bool     // start it again when it dies by itself
 	say      func(format string, args ...any)
 	now      func() time.Time
 	hopeless func(error) // called when it keeps dying
@@ -38,7 +39,8 @@ type node struct {
 	run     *nodeRun
 	timer   *time.Timer // the pending restart
 	crashes int
-	cut     bool            // its cable is pulled
+	cut     bool            // its uplink is pulled
+	limit   Rate            // of its WAN link
 	lost    map[string]Node // the nodes it is cut off from, by name
 }
 
@@ -194,15 +196,19 @@ func (n *node) pause() error {
 
 func (n *node) notRunning() error { return fmt.Errorf("%s is not running: %w", n.Name, errState) }
 
-// pull disconnects the node.
+// pull disconnects the node from the other nodes.
 func (n *node) pull() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if err := n.cable.pull(); err != nil {
+	if err := n.uplink.pull(); err != nil {
 		return err
 	}
 	n.cut = true
-	n.say("cut off")
+	if n.Site == 0 {
+		n.say("cut off")
+	} else {
+		n.say("WAN link cut")
+	}
 	return nil
 }
 
@@ -210,7 +216,7 @@ func (n *node) pull() error {
 func (n *node) block(other Node) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if err := n.cable.block(other.IP); err != nil {
+	if err := n.uplink.block(other.clusterIP()); err != nil {
 		return err
 	}
 	n.lost[other.Name] = other
@@ -229,7 +235,7 @@ func (n *node) unblockLocked(other Node) error {
 	if _, lost := n.lost[other.Name]; !lost {
 		return nil
 	}
-	if err := n.cable.unblock(other.IP); err != nil {
+	if err := n.uplink.unblock(other.clusterIP()); err != nil {
 		return err
 	}
 	delete(n.lost, other.Name)
@@ -247,7 +253,7 @@ func (n *node) heal() error {
 		}
 	}
 	if n.cut {
-		if err := n.cable.push(); err != nil {
+		if err := n.uplink.push(); err != nil {
 			return err
 		}
 		n.cut = false
@@ -266,7 +272,7 @@ func (n *node) heal() error {
 func (n *node) state() NodeState {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	s := NodeState{Node: n.Node, Log: n.Log(), State: NodeDead, Cut: n.cut, CutFrom: slices.Sorted(maps.Keys(n.lost))}
+	s := NodeState{Node: n.Node, Log: n.Log(), State: NodeDead, Cut: n.cut, Limit: n.limit, CutFrom: slices.Sorted(maps.Keys(n.lost))}
 	if n.run != nil {
 		s.PID, s.State = n.run.cmd.Process.Pid, NodeRunning
 		if n.run.paused {

@@ -16,9 +16,8 @@ import (
 )
 
 // The rack's network. It is private to the namespace, so it may be the same in
-// every rack on a host.
+// every rack on a host. Site.renumber gives the addresses of the other sites.
 const (
-	bridgeName = "rack0"
 	// NodeRange is what the nodes assign in mode dhcp.
 	NodeRange = "10.77.0.100-10.77.0.199"
 	// fleetRange replaces it for a simulated fleet, where all of 10.77 is one network. Split among three
@@ -50,6 +49,9 @@ type Options struct {
 
 	Nodes   int      // 1 to 5, one cluster; default 1
 	Regions []string // assigned in turn; default dc1
+	// Sites, 1 to 5, is that many nodes, each with its own region, boot network and BMC network, joined by a
+	// WAN. Regions names them, by default dc1, dc2 and so on. Machines are assigned to the sites in turn.
+	Sites int
 
 	// Simulated is a rack without machines, on a network with room for thousands:
 	// Client.Simulate plays them. It needs no QEMU.
@@ -99,7 +101,7 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	o.Dir = dir
 	// sun_path holds 108 bytes, and a longer name fails with a bare EINVAL.
-	if n := len(socketPath(dir)); n > 107 {
+	if n := max(len(socketPath(dir)), len(bmcSocketPath(dir, o.siteOf(0)))); n > 107 {
 		return o, fmt.Errorf("rack directory %s: name too long for a control socket, shorten it by %d characters", dir, n-107)
 	}
 	// QEMU's option parser reads a comma as the end of a value.
@@ -115,7 +117,7 @@ func (o Options) withDefaults() (Options, error) {
 		o.Out = io.Discard
 	}
 	o.Listen = cmp.Or(o.Listen, "127.0.0.1:8080")
-	o.Nodes = cmp.Or(o.Nodes, 1)
+	o.Nodes = cmp.Or(o.Nodes, o.Sites, 1)
 	if !o.Simulated {
 		o.Machines = cmp.Or(o.Machines, 1)
 	}
@@ -133,7 +135,7 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	o.PathMTU = cmp.Or(o.PathMTU, ethernetMTU)
 	if len(o.Regions) == 0 {
-		o.Regions = []string{"dc1"}
+		o.Regions = o.defaultRegions()
 	}
 	return o, o.validate()
 }
@@ -148,6 +150,9 @@ func coresEach(hostCores, machines int) int {
 }
 
 func (o Options) validate() error {
+	if err := o.validateSites(); err != nil {
+		return err
+	}
 	var errs []error
 	inRange := func(name string, v, low, high int64) {
 		if v < low || v > high {

@@ -3,6 +3,7 @@ package lab
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -47,6 +48,12 @@ func TestBadOptionsAreNamed(t *testing.T) {
 		"last port":         {Options{Dir: "/r", Listen: ":65534", Nodes: 3}, "n3"},
 		"nodes":             {Options{Dir: "/r", Nodes: 6}, "nodes 6"},
 		"regions":           {Options{Dir: "/r", Regions: []string{"dc1", ""}}, "region needs a name"},
+		"sites":             {Options{Dir: "/r", Sites: 6}, "sites 6: must be 1 to 5"},
+		"negative sites":    {Options{Dir: "/r", Sites: -1}, "sites -1: must be 1 to 5"},
+		"sites and nodes":   {Options{Dir: "/r", Sites: 3, Nodes: 2}, "each site has exactly one node"},
+		"too few regions":   {Options{Dir: "/r", Sites: 3, Regions: []string{"a", "b"}}, "a region of its own"},
+		"a region twice":    {Options{Dir: "/r", Sites: 2, Regions: []string{"a", "a"}}, "a region of its own"},
+		"sites and router":  {Options{Dir: "/r", Sites: 2, Networks: []string{"far"}}, "on its boot network"},
 		"serials":           {Options{Dir: "/r", DiskBus: "nvme", NoSerials: true}, "may have no serial number"},
 		"networks":          {Options{Dir: "/r", Networks: []string{"rack", "moon"}}, `"moon"`},
 		"path":              {Options{Dir: "/r", PathMTU: 500}, "path MTU 500"},
@@ -275,8 +282,14 @@ func TestTheChecklistKnowsARackByItsRange(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(checklist), "rackRange = '"+fleetRange+"'") {
-		t.Errorf("rackRange in checklist.js has to be %s", fleetRange)
+	found := regexp.MustCompile(`rackRange = /(.+)/;`).FindSubmatch(checklist)
+	if found == nil {
+		t.Fatal("checklist.js has no rackRange")
+	}
+	for site := range Site(maxNodes + 1) {
+		if want := site.renumber(fleetRange); !regexp.MustCompile(string(found[1])).MatchString(want) {
+			t.Errorf("rackRange in checklist.js is %s, which does not match %s", found[1], want)
+		}
 	}
 }
 

@@ -45,7 +45,7 @@ type rack struct {
 	guests []*guest
 	stop   context.CancelFunc
 
-	fleet    sync.Mutex // held by the one simulated fleet
+	fleets   [maxNodes + 1]sync.Mutex // by site, held by its one simulated fleet
 	printing sync.Mutex
 	out      io.Writer
 }
@@ -90,16 +90,23 @@ func Inner(ctx context.Context) error {
 
 // serve builds everything up in order and takes it down in reverse.
 func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *os.File) error {
-	if err := ip(networkCommands(r.Machines)); err != nil {
+	sites := SitesOf(r.Nodes)
+	network := networkCommands(r.Machines)
+	if sites[0] != 0 {
+		network = append(siteCommands(sites), network...)
+	}
+	if err := ip(network); err != nil {
 		return err
 	}
 	if r.ExternalDHCP {
-		dhcp, err := startDHCP(r.Dir, fail)
-		if err != nil {
-			return err
+		for _, site := range sites {
+			dhcp, err := startDHCP(r.Dir, site, fail)
+			if err != nil {
+				return err
+			}
+			defer dhcp.close()
+			r.say("dhcp", "dnsmasq assigns %s", site.renumber(externalRange))
 		}
-		defer dhcp.close()
-		r.say("dhcp", "dnsmasq assigns %s", externalRange)
 	}
 	if hasFar(r.Machines) {
 		far, err := startFar(r.Dir, r.Machines, r.PathMTU, fail)
@@ -116,15 +123,22 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 		r.guests = append(r.guests, g)
 	}
 	for i, n := range r.Nodes {
-		cable, err := plug("node"+strconv.Itoa(i+1), n.IP+r.mask())
+		cable, err := n.Site.plug("node"+strconv.Itoa(i+1), n.IP+r.mask())
 		if err != nil {
 			return err
 		}
-		if err := r.reach(cable); err != nil {
+		if err := r.reach(cable, n.Site); err != nil {
 			return err
 		}
+		uplink := cable
+		if n.Site != 0 {
+			uplink, err = plugWAN(n, cable)
+			if err != nil {
+				return err
+			}
+		}
 		r.nodes = append(r.nodes, &node{
-			Node: n, binary: r.Binary, listener: os.NewFile(uintptr(listenerFD+i), "listener"), cable: cable,
+			Node: n, binary: r.Binary, listener: os.NewFile(uintptr(listenerFD+i), "listener"), cable: cable, uplink: uplink,
 			restart: r.Restart, now: time.Now, hopeless: fail, lost: map[string]Node{},
 			say: func(format string, args ...any) { r.say(n.Name, format, args...) },
 		})
@@ -133,11 +147,13 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 	defer r.powerOff() // machines first: none should see its node go away
 
 	if !r.Simulated {
-		bmcs, err := r.startBMCs(ctx)
-		if err != nil {
-			return err
+		for _, site := range sites {
+			bmcs, err := r.startBMCs(ctx, site)
+			if err != nil {
+				return err
+			}
+			defer func() { _ = bmcs.Close() }()
 		}
-		defer bmcs.Close()
 	}
 	l, err := listenSocket(socketPath(r.Dir))
 	if err != nil {
@@ -153,11 +169,11 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 }
 
 // reach sets up the routes and the MTU between a node and the machines.
-func (r *rack) reach(node *cable) (err error) {
+func (r *rack) reach(node *cable, site Site) (err error) {
 	if r.Simulated {
-		err = errors.Join(node.toFleet(), node.toBMCs(fleetPrefix))
+		err = errors.Join(node.toFleet(site), node.toBMCs(site, fleetPrefix))
 	} else {
-		err = node.toBMCs(bmcUplink)
+		err = node.toBMCs(site, bmcUplink)
 	}
 	if err == nil && hasFar(r.Machines) {
 		err = node.toFar()
@@ -201,12 +217,20 @@ func (r *rack) guest(name string) *guest {
 	return r.guests[i]
 }
 
+// node finds a node by its name, or by that of its site.
 func (r *rack) node(name string) (*node, error) {
 	i := slices.IndexFunc(r.nodes, func(n *node) bool { return n.Name == name })
-	if i < 0 {
+	if i >= 0 {
+		return r.nodes[i], nil
+	}
+	if r.nodes[0].Site == 0 {
 		return nil, fmt.Errorf("node %q: %w", name, os.ErrNotExist)
 	}
-	return r.nodes[i], nil
+	site, err := r.state().Site(name)
+	if err != nil {
+		return nil, badRequest{err}
+	}
+	return r.nodes[site.Number-1], nil
 }
 
 // heal undoes a node's faults, including blocks on the other nodes.
@@ -243,7 +267,7 @@ func (r *rack) say(who, format string, args ...any) {
 }
 
 func listenSocket(path string) (net.Listener, error) {
-	// The rack is locked and runs one fleet at most, so a socket that is still there has no owner.
+	// The rack is locked and runs at most one fleet per site, so a socket that is still there has no owner.
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("control socket: %w", err)
 	}

@@ -48,7 +48,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 	"lpmos lab": {
 		{"Run a rack", "up sim status"},
 		{"Use its machines", "on off reset ssh bmc"},
-		{"Make its nodes fail", "kill pause cut heal"},
+		{"Make its nodes fail", "kill pause cut limit heal"},
 	},
 }
 

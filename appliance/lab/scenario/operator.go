@@ -35,6 +35,14 @@ func NewFleetOperator(rack *lab.Client) *Operator {
 	return &Operator{rack: rack, limit: loadedLimit}
 }
 
+// Prefer has the operator work at this node while it is healthy.
+func (o *Operator) Prefer(node string) *Operator {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.at = node
+	return o
+}
+
 // Ask calls f with a healthy node, and retries while nodes are unavailable. again tells f that an
 // earlier attempt may have succeeded.
 func (o *Operator) Ask(ctx context.Context, f func(ctx context.Context, c *client.Client, again bool) error) error {
@@ -168,11 +176,11 @@ func (o *Operator) Counters(ctx context.Context) map[string]map[string]uint64 {
 	return all
 }
 
-// AddBMCNetwork lets the nodes contact the rack's BMCs.
-func (o *Operator) AddBMCNetwork(ctx context.Context) error {
+// AddBMCNetwork lets the nodes contact a site's BMCs.
+func (o *Operator) AddBMCNetwork(ctx context.Context, site lab.Site) error {
 	user, password := lab.BMCUser, lab.BMCPassword
 	return o.Ask(ctx, func(ctx context.Context, c *client.Client, _ bool) error {
-		if _, err := c.PutBMCNetwork(ctx, types.BMCNetworkChange{Network: lab.BMCNetwork, User: &user, Password: &password}); err != nil {
+		if _, err := c.PutBMCNetwork(ctx, types.BMCNetworkChange{Network: site.BMCNetwork(), User: &user, Password: &password}); err != nil {
 			return fmt.Errorf("add the rack's BMC network: %w", err)
 		}
 		return nil

@@ -117,8 +117,10 @@ func (s *run) drive(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := s.operator.AddBMCNetwork(ctx); err != nil {
-		return err
+	for _, site := range lab.SitesOf(s.rack.Nodes()) {
+		if err := s.operator.AddBMCNetwork(ctx, site); err != nil {
+			return err
+		}
 	}
 	state, err := s.rack.Client().State(ctx)
 	if err != nil {

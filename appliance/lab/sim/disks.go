@@ -92,13 +92,14 @@ func (d *Disk) set(word string) error {
 	return nil
 }
 
-// FirstUnused returns the number after the last machine that has a disk in dir. Nodes send an
-// installed machine to its disk and not to the agent, so a later fleet has to leave those out.
-func FirstUnused(dir string) (first int) {
+// FirstUnused returns the number after the last machine that has a disk in dir, of those that are numbered
+// from first to last. Nodes send an installed machine to its disk and not to the agent, so a later fleet has
+// to leave those out.
+func FirstUnused(dir string, first, last int) int {
 	files, _ := os.ReadDir(dir) // it does not exist before the first install
 	for _, f := range files {
 		var n int
-		if _, err := fmt.Sscanf(f.Name(), diskName, &n); err == nil {
+		if _, err := fmt.Sscanf(f.Name(), diskName, &n); err == nil && n <= last {
 			first = max(first, n+1)
 		}
 	}

@@ -81,7 +81,7 @@ func TestEachDiskReportsWhatItsFileHolds(t *testing.T) {
 	if err != nil || all[0].Path != filepath.Join(dir, "sim1.raw") || all[2].Path != filepath.Join(dir, "sim1-3.raw") || all[2].Name != "sdb" {
 		t.Errorf("%+v, %v", all, err)
 	}
-	if got := FirstUnused(dir); got != 2 {
+	if got := FirstUnused(dir, 0, 9999); got != 2 {
 		t.Errorf("the next fleet begins with %d", got)
 	}
 }

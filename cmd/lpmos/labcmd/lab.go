@@ -46,7 +46,7 @@ func LabCommand(node *cli.Node) *cobra.Command {
 		labDo(dir, "reset MACHINE", "Press a machine's reset button", (*lab.Client).Reset),
 		labSSH(dir), labConnect(dir), labBMC(node, dir), labKill(dir), labSim(node, dir), labFleet(),
 		labDo(dir, "pause NODE", "Freeze a node; heal resumes it", (*lab.Client).PauseNode),
-		labDo(dir, "cut NODE", "Disconnect a node from the network; heal reconnects it", (*lab.Client).CutNode),
+		labCut(dir), labLimit(dir),
 		labDo(dir, "heal NODE", "Undo kill, pause and cut: restart, resume and reconnect a node", (*lab.Client).HealNode),
 		&cobra.Command{Use: "inner", Hidden: true, Args: cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error { return lab.Inner(cmd.Context()) }})
@@ -62,12 +62,16 @@ func labUp(dir *string) *cobra.Command {
 		Long: "Builds a private network with one or more nodes, and virtual machines with real firmware, BMCs and\n" +
 			"empty disks. It prints a link to the dashboard. The virtual machines need QEMU; with --fleet there\n" +
 			"are none, and lpmos lab sim adds simulated ones.\n\n" +
+			"With --sites, each node has its own region, and a boot network and a BMC network that no other node\n" +
+			"can reach. The machines are spread over the sites. A WAN joins the nodes; see lpmos lab cut and limit.\n\n" +
 			"This host's network is not touched. Ctrl-C removes everything except the files in --dir, which stay\n" +
 			"until the next start.", Args: cobra.NoArgs,
 		Example: "  # A rack for simulated machines\n" +
 			"  lpmos lab up --fleet\n" +
 			"  # Three nodes and two virtual machines, with an image to install\n" +
-			"  lpmos lab up --nodes 3 --machines 2 --image tiny=tiny.raw",
+			"  lpmos lab up --nodes 3 --machines 2 --image tiny=tiny.raw\n" +
+			"  # Three sites, with one virtual machine each\n" +
+			"  lpmos lab up --sites 3 --machines 3",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s := scenario.Options{Out: cmd.OutOrStdout(), AutoApprove: autoApprove, UntilUp: untilUp, Demo: demo, Commands: labCommands{}}
 			for _, i := range images {
@@ -85,6 +89,9 @@ func labUp(dir *string) *cobra.Command {
 			}
 			if demo && len(s.Images) == 0 {
 				return &cli.UsageError{Err: fmt.Errorf("--demo needs an image to install: --image NAME=FILE")}
+			}
+			if err := applySites(cmd, &o); err != nil {
+				return err
 			}
 			o.Dir, o.Out, o.DiskBytes, o.Reset = *dir, cmd.OutOrStdout(), diskGB<<30, true
 			if o.Simulated {
@@ -111,6 +118,7 @@ func labUp(dir *string) *cobra.Command {
 	f := cmd.Flags()
 	f.IntVar(&o.Nodes, "nodes", 1, "number of nodes, 1 to 5")
 	f.StringSliceVar(&o.Regions, "regions", []string{"dc1"}, "the nodes' `regions`, assigned in turn")
+	f.IntVar(&o.Sites, "sites", 0, "number of sites, 1 to 5, each with one node and its own networks; --regions names them")
 	f.IntVar(&o.Machines, "machines", 1, "number of machines")
 	f.StringSliceVar(&o.Firmware, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn")
 	f.IntVar(&o.Disks, "disks", 1, "disks in each machine")
@@ -172,6 +180,7 @@ func labStatus(node *cli.Node, dir *string) *cobra.Command {
 				for _, m := range s.Machines {
 					cli.Row(w, m.Name, m.Firmware, m.MAC, "power "+labPower(m.Power), m.SerialLog)
 				}
+				printSites(w, s)
 			})
 		}}
 }

@@ -34,7 +34,8 @@ import (
 
 // fleetPlan is what "lab sim" passes to "lab fleet", which runs inside the rack.
 type fleetPlan struct {
-	Dir      string            `json:"dir"` // of the rack
+	Dir      string            `json:"dir"`           // of the rack
+	Site     lab.SiteState     `json:"site,omitzero"` // in a lab with sites
 	Machines int               `json:"machines"`
 	Install  int               `json:"install"`
 	IDs      []fleet.IDs       `json:"ids"` // of declared machines, which a person approves
@@ -66,7 +67,7 @@ type fleetLine struct {
 func labSim(node *cli.Node, dir *string) *cobra.Command {
 	p := fleetPlan{}
 	var nodes int
-	var kill, image, disks string
+	var kill, image, disks, site string
 	var shapes, plants, recordings []string
 	var shortMB float64
 	var expected bool
@@ -80,6 +81,8 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 		Args: cobra.NoArgs,
 		Example: "  # Three machines to try things on\n" +
 			"  lpmos lab sim --bmc --machines 3\n" +
+			"  # The same at the second site of lpmos lab up --fleet --sites 3\n" +
+			"  lpmos lab sim --bmc --machines 3 --site dc2\n" +
 			"  # The machines of your own host list, once it is imported on the rack\n" +
 			"  lpmos lab sim --expected\n" +
 			"  # A real machine, as lpmos machine record has saved it\n" +
@@ -112,6 +115,8 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			running, err := lab.NewClient(*dir).State(cmd.Context())
 			if err == nil {
 				nodes = len(running.Nodes)
+			} else if cmd.Flags().Changed("site") {
+				return &cli.Hinted{Err: err, Hint: "--site needs a running rack: run lpmos lab up --fleet --sites 3 in another terminal, in this directory"}
 			} else if len(recordings) > 0 && p.BMC {
 				return &cli.Hinted{Err: err, Hint: "--from needs a running rack: run lpmos lab up --fleet in another terminal, in this directory"}
 			} else if p.BMC {
@@ -125,8 +130,11 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 			if err := p.check(file, nodes, kill); err != nil {
 				return &cli.UsageError{Err: err}
 			}
+			if err := p.chooseSite(running, site); err != nil {
+				return &cli.UsageError{Err: err}
+			}
 			if expected {
-				if err := p.playExpected(cmd.Context(), running.Nodes[0]); err != nil {
+				if err := p.playExpected(cmd.Context(), p.localNode(running)); err != nil {
 					return err
 				}
 			}
@@ -138,7 +146,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 				return &cli.UsageError{Err: errors.New("--plant: no-gpu takes one GPU away, and the machines have none; add --gpus 8")}
 			}
 			if (p.BMC || expected) && !node.JSON && cli.IsTerminal(cmd.OutOrStdout()) {
-				sayHowToReach(cmd.OutOrStdout(), running.Nodes[0])
+				sayHowToReach(cmd.OutOrStdout(), p.localNode(running))
 			}
 			f := &fleetRun{plan: p, file: file, out: cmd.OutOrStdout(), json: node.JSON}
 			return f.run(cmd.Context(), *dir, nodes)
@@ -154,6 +162,7 @@ func labSim(node *cli.Node, dir *string) *cobra.Command {
 	f.BoolVar(&p.BMC, "bmc", false, "give them BMCs, and keep them on the running rack until Ctrl-C")
 	f.BoolVar(&p.Unknown, "unknown", false, "as --bmc, but the machines are off and unknown to the nodes, so that lpmos bmc discover can find them")
 	f.StringVar(&image, "image", "", "import this image to install, as `NAME=FILE`")
+	f.StringVar(&site, "site", "", "`name` of the site at which the machines stand, on a rack with sites; the first if not given")
 	f.IntVar(&nodes, "nodes", 1, "number of nodes, unless a rack is already running")
 	f.StringSliceVar(&shapes, "firmware", []string{"bios", "uefi"}, "the machines' `firmware`, assigned in turn: bios, uefi, uefi-http, ipxe, ipxe-uefi")
 	f.DurationVar(&p.Stagger, "stagger", 0, "power them on over this period instead of all at once")
@@ -220,21 +229,27 @@ func (p *fleetPlan) check(file string, nodes int, kill string) error {
 	return nil
 }
 
-// playExpected makes the fleet consist of the rack's machines that are declared and not seen yet.
+// playExpected makes the fleet consist of the rack's machines that are declared and not seen yet. At a site,
+// it takes only those of the site's region.
 func (p *fleetPlan) playExpected(ctx context.Context, node lab.NodeState) error {
 	machines, err := client.AtTheNode(node.DataDir()).Machines(ctx)
 	if err != nil {
 		return err
 	}
 	for _, m := range machines {
-		if m.ReportedAt.IsZero() {
+		here := p.Site.Number == 0 || m.RegionID == p.Site.Name
+		if here && m.ReportedAt.IsZero() {
 			p.IDs = append(p.IDs, m.IDs)
 		}
 	}
-	if p.Machines, p.Install = len(p.IDs), len(p.IDs); p.Machines == 0 {
-		return &cli.Hinted{Err: errors.New("the rack expects no machines"), Hint: "declare some first: lpmos machine import FILE"}
+	if p.Machines, p.Install = len(p.IDs), len(p.IDs); p.Machines > 0 {
+		return nil
 	}
-	return nil
+	none := errors.New("the rack expects no machines")
+	if p.Site.Number != 0 {
+		none = fmt.Errorf("the rack expects no machines in region %s", p.Site.Name)
+	}
+	return &cli.Hinted{Err: none, Hint: "declare some first: lpmos machine import FILE"}
 }
 
 // parseKill reads [NAME@]WHEN.
@@ -306,7 +321,7 @@ func (f *fleetRun) run(ctx context.Context, dir string, nodes int) error {
 	if err != nil {
 		return err
 	}
-	err = rack.Simulate(ctx, plan, f)
+	err = rack.SimulateAt(ctx, f.plan.Site.Number, plan, f)
 	if f.plan.BMC && ctx.Err() != nil {
 		return nil // Ctrl-C is how such a fleet ends
 	}
@@ -328,7 +343,7 @@ func (f *fleetRun) prepare(ctx context.Context, rack *lab.Client) error {
 	if f.plan.Install == 0 && !f.plan.BMC || f.file == "" {
 		return nil
 	}
-	return scenario.NewFleetOperator(rack).Ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
+	return scenario.NewFleetOperator(rack).Prefer(f.plan.Site.Node).Ask(ctx, func(ctx context.Context, c *client.Client, again bool) error {
 		if f.plan.IDs == nil && f.plan.Install > 0 {
 			if err := scenario.DropSecondApproval(ctx, c); err != nil {
 				return err
@@ -389,19 +404,22 @@ func labFleet() *cobra.Command {
 			_ = out.Encode(l) // the reader is gone, and ctx will end
 		}
 		rack := lab.NewClient(p.Dir)
-		o := scenario.NewFleetOperator(rack)
+		site := p.Site.Number
+		o := scenario.NewFleetOperator(rack).Prefer(p.Site.Node)
 		options := sim.Options{
 			Device: "eth0", Dir: filepath.Join(p.Dir, "machines"), Machines: p.Machines, Install: p.Install, Disks: p.Disks, GPUs: p.GPUs, Plants: p.Plants, Models: p.Models, Shapes: p.Shapes, Stagger: p.Stagger,
 			Loss: p.Loss, Short: p.Short, Quick: p.Quick, Seed: p.Seed, Servers: len(o.Processes(ctx)), Processes: o.Processes, Counters: o.Counters,
 			Approve: func(ctx context.Context, mac, hostname string) error { return o.Approve(ctx, p.Image, mac, hostname) },
 			Say:     func(format string, args ...any) { emit(fleetLine{Say: fmt.Sprintf(format, args...)}) },
 		}
-		options.First = sim.FirstUnused(options.Dir)
+		if err := p.place(&options); err != nil {
+			return err
+		}
 		if p.IDs != nil {
 			options.IDs, options.Approve = p.IDs, nil
 		}
 		if p.BMC {
-			bmcs, err := lab.OpenBMCs(p.Dir)
+			bmcs, err := lab.OpenBMCs(p.Dir, site)
 			if err != nil {
 				return err
 			}
@@ -411,13 +429,13 @@ func labFleet() *cobra.Command {
 		if p.Unknown {
 			options.Ready = func() {
 				options.Say("the machines are off and unknown to the nodes, and obey their BMCs; Ctrl-C stops them")
-				for _, network := range lab.BMCNetworksOf(options.First, p.Machines) {
+				for _, network := range site.BMCNetworksOf(options.First, p.Machines) {
 					options.Say("find them with: lpmos bmc discover %s --user %s (the password is %s)", network, lab.BMCUser, lab.BMCPassword)
 				}
 			}
 		}
 		if p.BMC && !p.Unknown {
-			if err := o.AddBMCNetwork(ctx); err != nil {
+			if err := o.AddBMCNetwork(ctx, site); err != nil {
 				return err
 			}
 			options.Register = o.RegisterBMC

@@ -13,7 +13,7 @@ import { FirstKey } from './first_key.js';
 /** @typedef {import('../list/row.js').Row} Row */
 
 /** The addresses that only a node of lpmos lab up --fleet gives out (fleetRange in appliance/lab). */
-const rackRange = '10.77.64.0-10.77.127.255';
+const rackRange = /^10\.(77|10[1-5])\.64\.0-10\.(77|10[1-5])\.127\.255$/;
 
 export class Checklist {
   /** @type {{name: string, mode: string, range?: string}[]} of this node */ #interfaces = [];
@@ -102,7 +102,7 @@ export class Checklist {
     keep(this.says, open.length, () => (open.length ? `${plural(open.length, 'step is', 'steps are')} left. Steps tick themselves.` : 'All done.'));
     this.image.paint();
     this.key.paint();
-    const virtual = this.#interfaces.some((i) => i.range === rackRange);
+    const virtual = this.#interfaces.some((i) => rackRange.test(i.range ?? ''));
     const helped = Boolean(virtual ? done.image : done.boot);
     keep(this.rack, [virtual, helped], () => (helped ? '' : rackHelp(virtual)));
     keep(this.boot, [virtual, why()], () => (virtual ? simulateHelp() : bootHelp(why())));
