@@ -50,12 +50,12 @@ func withOptionalTLS(l net.Listener, id *trust.Identity) net.Listener {
 // claimAdapter creates claim codes for netboot and parses them for the agents' server.
 type claimAdapter struct{ claims trust.Claims }
 
-func (c claimAdapter) make(mac string, addr netip.Addr) (string, error) {
+func (c claimAdapter) make(mac string, addr netip.Addr, now time.Time) (string, error) {
 	hw, err := net.ParseMAC(mac)
 	if err != nil || len(hw) != 6 {
 		return "", fmt.Errorf("claim code for MAC %.40q: %w", mac, err)
 	}
-	return c.claims.New([6]byte(hw), addr, time.Now())
+	return c.claims.New([6]byte(hw), addr, now)
 }
 
 func (c claimAdapter) read(code string) (agents.Claim, error) {
@@ -84,9 +84,10 @@ func (n *node) newDoors() *bootmedia.Service {
 	return s
 }
 
-// bootTrust sets the values in boot scripts by which an agent recognises its cluster.
+// bootTrust sets the values in boot scripts by which an agent recognises its cluster. cfg.Now has to be set.
 func bootTrust(id *trust.Identity, cfg *netboot.Config) {
 	cfg.Pin = pin.Of(id.CA).String()
-	cfg.Claim = claimAdapter{id.Claims()}.make
+	claims, now := claimAdapter{id.Claims()}, cfg.Now
+	cfg.Claim = func(mac string, addr netip.Addr) (string, error) { return claims.make(mac, addr, now()) }
 	cfg.PathKey = id.Secret.Derive("lpmos boot path")
 }

@@ -74,7 +74,7 @@ func TestClaimsOfANodeAreReadByAnother(t *testing.T) {
 	one := claimAdapter{(&trust.Identity{Node: "one", Secret: secret}).Claims()}
 	two := claimAdapter{(&trust.Identity{Node: "two", Secret: secret}).Claims()}
 	at := netip.MustParseAddr("10.77.0.9")
-	code, err := one.make("52:54:00:00:00:01", at)
+	code, err := one.make("52:54:00:00:00:01", at, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func TestClaimsOfANodeAreReadByAnother(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	for _, mac := range []string{"", "x", "00:01:02:03:04:05:06:07"} {
-		if code, err := one.make(mac, at); err == nil {
+		if code, err := one.make(mac, at, time.Now()); err == nil {
 			t.Errorf("a code for MAC %q: %s", mac, code)
 		}
 	}

@@ -56,6 +56,7 @@ func bootPort(t *testing.T, s *connLimits, fileBytes int) (address string) {
 		t.Fatal(err)
 	}
 	cfg := netboot.Config{DataDir: t.TempDir(), BootPort: 80, Files: files, Fleet: knows{}, Log: slog.New(slog.DiscardHandler)}
+	cfg.Now = time.Now
 	bootTrust(id, &cfg)
 	boot, err := netboot.New(cfg)
 	if err != nil {

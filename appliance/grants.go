@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"sync"
 	"time"
 
@@ -16,7 +15,6 @@ import (
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/certificate"
 )
 
@@ -81,7 +79,7 @@ func (g *grantor) make(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	key, err := ca.NewGrantKey(time.Now())
+	key, err := ca.NewGrantKey(g.cluster.Now())
 	if err != nil {
 		return err
 	}
@@ -112,20 +110,18 @@ func (g *grantor) run(ctx context.Context) error {
 const lapseCheck = 15 * time.Second
 
 func (g *grantor) lapse(ctx context.Context) {
-	if clockIsOff(g.cluster.Status().Members) {
-		return // it would cancel every approval in the cluster
-	}
+	now := g.cluster.Now()
 	var expired []fleet.Body
 	g.cluster.View(func(s *fleet.State) {
-		for _, b := range s.LapsedBoots(time.Now()) {
+		for _, b := range s.LapsedBoots(now) {
 			expired = append(expired, b)
 		}
-		for _, id := range s.LapsedTasks(time.Now()) {
+		for _, id := range s.LapsedTasks(now) {
 			expired = append(expired, fleet.LapseApproval{TaskID: id})
 		}
-		expired = append(expired, s.LapsedBMCAccounts(time.Now())...)
-		expired = append(expired, s.OverdueBatches(time.Now())...)
-		expired = append(expired, s.LostCables(time.Now())...)
+		expired = append(expired, s.LapsedBMCAccounts(now)...)
+		expired = append(expired, s.OverdueBatches(now)...)
+		expired = append(expired, s.LostCables(now)...)
 	})
 	for _, body := range expired {
 		if _, err := g.cluster.Propose(ctx, body); err != nil {
@@ -133,17 +129,4 @@ func (g *grantor) lapse(ctx context.Context) {
 			return
 		}
 	}
-}
-
-// clockIsOff reports whether this node's clock is more than a minute away from that of at least half the reachable nodes.
-func clockIsOff(members []roster.Member) bool {
-	agree, differ := 0, 0
-	for _, m := range members {
-		if m.Reachable && math.Abs(m.ClockOff) > 60 {
-			differ++
-		} else if m.Reachable {
-			agree++
-		}
-	}
-	return differ >= agree
 }

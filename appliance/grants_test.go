@@ -21,7 +21,6 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/images"
 )
 
@@ -135,7 +134,7 @@ func TestNoNodeGrantsWhatIsNotApproved(t *testing.T) {
 	mac := machine.mac
 	g.propose(fleet.PutImage{Image: fleet.Image{Name: "tiny", OSType: "tiny", Digest: fmt.Sprintf("%064d", 1), SizeBytes: 64 << 20, Sector: 512}})
 	report := func() {
-		code, err := (claimAdapter{g.id.Claims()}).make(mac, netip.MustParseAddr("127.0.0.1"))
+		code, err := (claimAdapter{g.id.Claims()}).make(mac, netip.MustParseAddr("127.0.0.1"), time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -237,16 +236,5 @@ func TestAClustersGrantsAreOfOneKey(t *testing.T) {
 		if string(signed.Certificate) != string(first) {
 			t.Errorf("node %d signs with another key", i+1)
 		}
-	}
-}
-
-func TestOnlyTheNodeWithTheOddClockLeavesApprovalsAlone(t *testing.T) {
-	t.Parallel()
-	same, off := roster.Member{Reachable: true, ClockOff: 1}, roster.Member{Reachable: true, ClockOff: -86400}
-	if clockIsOff([]roster.Member{same}) || clockIsOff([]roster.Member{same, same, off}) {
-		t.Error("a good clock counts as off")
-	}
-	if !clockIsOff([]roster.Member{same, off, off}) || !clockIsOff([]roster.Member{same, off, {}}) {
-		t.Error("a clock that nobody confirms counts as good")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"maps"
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/consensus"
@@ -55,6 +56,10 @@ func (s replicaAdapter) Wanted() (out []images.Want) {
 			}
 		}
 	})
+	awaited := awaitedImages(s.Node)
+	for i := range out {
+		out[i].Priority = awaited[out[i].Digest]
+	}
 	return out
 }
 
@@ -68,9 +73,17 @@ func newReplicator(cfg config.Config, cluster *consensus.Node, store *images.Sto
 		Store: store, Fleet: replicaAdapter{cluster}, Self: cluster.ID(), BytesPerSecond: limit, Log: log})
 }
 
-// feedReplicator wakes the replicator when the fleet's images or profiles change.
+// feedReplicator wakes the replicator when the fleet's images or profiles change, or the order of copying does.
 func feedReplicator(ctx context.Context, cluster *consensus.Node, r *images.Replicator) error {
+	var awaited map[string]images.Priority
 	return followFeed(ctx, cluster, func(events []fleet.Event) {
+		if needsMissingImage(events, r) {
+			current := awaitedImages(cluster)
+			if !maps.Equal(current, awaited) {
+				r.Wake()
+			}
+			awaited = current
+		}
 		if events == nil {
 			r.Wake()
 		}

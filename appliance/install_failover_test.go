@@ -51,7 +51,9 @@ func newSite(t *testing.T) *site {
 	t.Helper()
 	s := &site{t: t, trust: pintest.New(t), grants: granttest.New(t, time.Now)}
 	claims := (&trust.Identity{Node: "n", Secret: trust.NewSecret()}).Claims()
-	s.claim = claimAdapter{claims}.make
+	s.claim = func(mac string, addr netip.Addr) (string, error) {
+		return claimAdapter{claims}.make(mac, addr, time.Now())
+	}
 	log := slog.New(slog.DiscardHandler)
 	var stores [3]*images.Store
 	var given [3]peerService

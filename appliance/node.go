@@ -79,6 +79,7 @@ type node struct {
 	member   *cluster.Member
 	store    *images.Store
 	replica  *images.Replicator
+	hold     *shutdownHold
 
 	// openPorts
 	limits                *connLimits
@@ -162,6 +163,7 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 		return err
 	}
 	n.replica = newReplicator(n.cfg, n.member.Node, n.store, n.log)
+	n.hold = newShutdownHold(n.member.Node)
 	return nil
 }
 
@@ -214,7 +216,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		Lines:     func(id string, lines []string) { n.consoles.AgentLines(id, lines) }, // consoles need power, which needs agents
 		Unseal:    func(password people.Secret) (string, error) { return n.power.Unseal(password) },
 		Asked:     n.asked,
-		Dashboard: n.dashboard, ReleaseAfter: cfg.ReleaseAfter, Now: time.Now, Logger: n.log})
+		Dashboard: n.dashboard, ReleaseAfter: cfg.ReleaseAfter, Now: state.Now, Logger: n.log})
 	n.recorder = newRecorder(state, n.agents)
 
 	c, err := n.netbootConfig()
@@ -241,6 +243,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	fetcher := images.NewFetcher(cfg.FetchPrefixes())
 	n.hooks = &webhook.Sender{Cluster: state, Secret: n.member.Identity.Secret, Transport: fetcher.Transport(), Guard: fetcher.Refuses, Log: n.log}
 	n.consoles = console.New(state, consoleAdapter{n.power})
+	n.power.Hold, n.power.Now = n.hold.holdsPower, state.Now
 	n.power.Booting, n.power.Crowded = n.consoles.RecordBoot, n.consoles.Yield
 	n.page, err = ui.New(ui.Config{
 		API: api.Config{
@@ -248,7 +251,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 			Catalog:   catalogAdapter{cfg.Catalog, cfg.CatalogMirror, imageAdapter{n.store, fetcher}},
 			Sightings: boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Doors: n.doors, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer, Sealer: n.member.Identity.Secret,
-			Now: time.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
+			Now: state.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
 		Static: static, Reload: reload, Manual: manual, Hosts: cfg.Hosts, Proxy: ui.Proxy{Public: cfg.Public(), Trusted: cfg.Proxies()}, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent})
 	if err != nil {
 		return errors.Join(err, n.boot.Close()) // otherwise its Run closes it
@@ -302,7 +305,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 		return followFeed(ctx, state, func(events []fleet.Event) { forgetConsoles(state, n.consoles, events) })
 	})
 	duties := &reconciler.Steward{Cluster: state, Every: 250 * time.Millisecond, NewTaskID: newTaskID, Drain: n.hooks.Drain, Log: n.log,
-		Probe: reconciler.Prober{Elsewhere: n.hooks.Transport}.Probe, ClockIsOff: func() bool { return clockIsOff(state.Status().Members) }}
+		Probe: reconciler.Prober{Elsewhere: n.hooks.Transport}.Probe, Now: state.Now, Hold: n.hold.holdsTask}
 	group.Go(func() error { return duties.Run(ctx) })
 	group.Go(func() error { return n.https.run(ctx) })
 	group.Go(func() error { return n.power.Run(ctx) })
@@ -384,10 +387,11 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 	if err != nil && serves {
 		return c, err
 	}
-	known := fleetAdapter{state, time.Now}
+	known := fleetAdapter{state, state.Now}
 	c = netboot.Config{
-		Interfaces: n.interfaces, DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers, LongLeases: &longLeases{cluster: state, now: time.Now},
-		Fleet: known, Owners: known.owners, Record: known.record, Profiles: profileAdapter{state, n.replica, time.Now}, Journey: machineStates{state, n.agents}.of,
+		Interfaces: n.interfaces, DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers, LongLeases: &longLeases{cluster: state, now: state.Now},
+		Fleet: withReleased{known, n.agents.Released}, Owners: known.owners, Record: known.record, Profiles: profileAdapter{state, n.replica, state.Now}, Journey: machineStates{state, n.agents}.of,
+		Now:        state.Now,
 		KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
 	if c.Reservations, err = cfg.NetbootReservations(); err != nil {
 		return c, err

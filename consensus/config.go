@@ -69,7 +69,10 @@ type Config struct {
 	// Planner makes the plans of the commands that this node proposes. Default fleet.CurrentPlanner.
 	Planner fleet.Planner
 
-	Now func() time.Time // default time.Now
+	// Now is this node's clock, which may be wrong; Node.Now is the cluster's. Monotonic is never set, and only its
+	// differences count. A test that lets a week pass on all nodes advances both. Both default to time.Now.
+	Now       func() time.Time
+	Monotonic func() time.Time
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -91,6 +94,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.Now == nil {
 		c.Now = time.Now
+	}
+	if c.Monotonic == nil {
+		c.Monotonic = time.Now
 	}
 	return c, nil
 }

@@ -87,7 +87,7 @@ func (l *outbox) take(now time.Time) (m liveMessage, due bool) {
 
 // sendLive sends the news to all reachable peers. The others get it later, from the log.
 func (n *Node) sendLive() {
-	now, progress := n.cfg.Now(), n.news.take()
+	now, progress := n.Now(), n.news.take()
 	var contacts map[string]time.Time
 	if n.cfg.Contacts != nil && now.Sub(n.news.contactsAt).Abs() >= contactsEvery {
 		contacts, n.news.contactsAt = n.cfg.Contacts(n.news.contactsAt), now
@@ -123,7 +123,7 @@ func (n *Node) answerLive(w http.ResponseWriter, r *http.Request) {
 		n.advance(it, false)
 	}
 	if n.cfg.Heard != nil {
-		now := n.cfg.Now()
+		now := n.Now()
 		for id, ago := range n.ofMachines(m.Contacts) {
 			// A contact in the future would keep the machine alive until then.
 			n.cfg.Heard(id, now.Add(-max(0, ago)))

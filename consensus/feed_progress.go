@@ -102,7 +102,7 @@ func (n *Node) advance(it fleet.AdvanceItem, own bool) {
 		return
 	}
 	n.progress.ahead[it.TaskID] = it
-	now := n.cfg.Now().UTC()
+	now := n.Now().UTC()
 	if own && t.WantsLogged(it.Progress, now) {
 		n.progress.dirty[it.TaskID] = struct{}{}
 	}

@@ -86,6 +86,7 @@ func (n *Node) preview() (restored bool, err error) {
 		return false, err
 	}
 	n.state, n.next = r.state, r.base
+	n.clocks.noteReplay(r)
 	n.feed.reset(r.state.Index())
 	snaps, err := n.disk.snaps.List()
 	return len(snaps) > 0 && snaps[0].ID == n.disk.base.ID, err

@@ -84,6 +84,7 @@ func (n *Node) Introduce(address string) error {
 func (n *Node) greet(id, address string) (status peerStatus, err error) {
 	ctx, cancel := context.WithTimeout(n.ctx, pollTimeout)
 	defer cancel()
+	asked := n.clocks.monotonic()
 	switch err := n.ask(ctx, http.MethodGet, address, "/status", hello{n.claim(), n.cfg.Network.Address()}, &status); {
 	case err != nil:
 		return status, err
@@ -95,6 +96,9 @@ func (n *Node) greet(id, address string) (status peerStatus, err error) {
 		return status, ErrDuplicate
 	case id != "" && status.ID != id:
 		return status, fmt.Errorf("node %s answers at its address", n.nameOf(status.ID))
+	}
+	if status.ID != n.dir.id {
+		n.clocks.note(status.ID, status.Time, asked)
 	}
 	// Judged here and now, because hellos may overtake each other.
 	if _, ok := status.YouWere.Advance(n.claim()); !ok && !n.outdated.Swap(true) {

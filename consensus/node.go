@@ -50,6 +50,7 @@ type Node struct {
 	queue    chan proposal
 	waiters  waiters
 	deferred *deferred
+	clocks   *clocks
 
 	followers followers // who accepts this node as leader (verify_voters.go)
 
@@ -103,6 +104,7 @@ func Open(cfg Config) (*Node, error) {
 		failed: make(chan error, 1), brokenDown: make(chan struct{}),
 	}
 	n.ctx, n.stop = context.WithCancel(context.Background())
+	n.clocks = newClocks(cfg.Monotonic)
 	n.closeOnce = sync.OnceValue(n.close)
 	n.health = &diskHealth{dir: dir.path, deadline: writeDeadline, free: freeBytes, failed: n.cannotStore, stop: n.ctx.Done()}
 	if cfg.Network != nil {
@@ -141,6 +143,7 @@ func (n *Node) start() (err error) {
 	n.every(time.Second, n.proposeDeferred)
 	if n.cfg.Network != nil {
 		n.serveCalls()
+		n.every(time.Second, n.watchClock)
 		n.every(pollEvery, n.pollPeers)
 		n.every(time.Second, func() { _ = n.saveHistory() }) // a failing disk is reported by the log's own writes
 		n.every(checkpointEvery, n.proposeCheckpoint)

@@ -18,7 +18,7 @@ import (
 // proposeTimeout is how long the node's own commands may take.
 const proposeTimeout = 10 * time.Second
 
-// Propose puts a command into the log, with this node's time and a new id. Any node takes it and
+// Propose puts a command into the log, with the cluster's time and a new id. Any node takes it and
 // forwards it to the leader. Without an error, the command is on disk on a majority and applied here,
 // and the result is that of its rule. A *fleet.Error is the rule's refusal, and nothing has changed.
 // ErrNotReady means that the command was not taken, ErrUncertain that it may still be.
@@ -81,7 +81,7 @@ func (n *Node) whyStopped() error {
 
 // newCommand gives a body an id and the time.
 func (n *Node) newCommand(body fleet.Body) fleet.Command {
-	return fleet.Command{ID: newID(), At: n.cfg.Now(), Body: body}
+	return fleet.Command{ID: newID(), At: n.Now(), Body: body}
 }
 
 func newID() string { return strings.ToLower(ulid.MustNew(ulid.Now(), rand.Reader).String()) }
@@ -99,6 +99,9 @@ func (n *Node) commit(ctx context.Context, body fleet.Body) (any, error) {
 		return nil, notReady(err)
 	}
 	for try := 1; ; try++ {
+		if err := n.checkClock(ctx, body); err != nil {
+			return nil, err
+		}
 		c := n.prepare(n.newCommand(body).AskedBy(fleet.OriginOf(ctx)))
 		if try == planTries {
 			c.Plans = cmp.Or(c.Plans, &fleet.Plans{})
@@ -106,6 +109,8 @@ func (n *Node) commit(ctx context.Context, body fleet.Body) (any, error) {
 		}
 		o, err := n.commitCommand(ctx, c)
 		switch {
+		case isClockError(err) && !errors.Is(err, ErrUncertain) && try < planTries:
+			n.surveyClocks(ctx) // the leader may have newer samples
 		case err != nil:
 			return nil, err
 		case fleet.ErrorCode(o.err) != fleet.Stale:

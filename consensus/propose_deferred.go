@@ -15,8 +15,20 @@ import (
 // deferredFile holds machines' reports while the node cannot reach a majority, one command per line.
 const deferredFile = "deferred"
 
-// maxDeferred bounds it: more machines than a region installs at once.
-const maxDeferred = 10_000
+// maxDeferred bounds it. The ends of installs have room beyond that, for two reports from every machine that a cluster
+// can have: an agent does not reboot until its result is stored.
+const (
+	maxDeferred     = 10_000
+	maxDeferredEnds = maxDeferred + 2*20_000
+)
+
+func deferredLimit(body fleet.Body) int {
+	switch body.(type) {
+	case fleet.Advance, fleet.FinishInstall:
+		return maxDeferredEnds
+	}
+	return maxDeferred
+}
 
 // deferred are commands that wait for a majority. They record facts (a finished install, a system that
 // came up), so they can be proposed late and more than once.
@@ -81,7 +93,7 @@ func (n *Node) Defer(body fleet.Body) error {
 			return nil // a repeat
 		}
 	}
-	if len(d.list) >= maxDeferred {
+	if len(d.list) >= deferredLimit(body) {
 		return fmt.Errorf("%d reports are already waiting for a majority", len(d.list))
 	}
 	d.list = append(d.list, n.newCommand(body))

@@ -39,6 +39,8 @@ func (n *Node) forward(entry []byte) error {
 		return nil
 	case status == http.StatusInsufficientStorage:
 		return ErrNoSpace
+	case status == http.StatusPreconditionFailed:
+		return ClockError{err.Error()}
 	case status/100 == 4, errors.As(err, new(dialError)):
 		return notReady(err)
 	}
@@ -50,16 +52,20 @@ func (n *Node) answerPropose(w http.ResponseWriter, r *http.Request) {
 		n.answerFramed(w, r)
 	} else if entry, err := io.ReadAll(r.Body); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
-	} else if status, reason := n.appendForPeer(entry); status != http.StatusOK {
+	} else if status, reason := n.appendForPeer(peerOf(r), entry); status != http.StatusOK {
 		http.Error(w, reason, status)
 	}
 }
 
 // appendForPeer appends the entry of another node and returns the outcome as an HTTP status.
-func (n *Node) appendForPeer(entry []byte) (status int, reason string) {
+func (n *Node) appendForPeer(peer string, entry []byte) (status int, reason string) {
 	// An entry that cannot be decoded would stop every node that applies it.
-	if _, err := fleet.DecodeEntry(entry); err != nil {
+	commands, err := fleet.DecodeEntry(entry)
+	if err != nil {
 		return http.StatusConflict, err.Error()
+	}
+	if err := n.checkEntryTime(peer, commands); err != nil {
+		return http.StatusPreconditionFailed, err.Error()
 	}
 	switch err := n.append(entry); {
 	case err == nil:

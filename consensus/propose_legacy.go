@@ -82,7 +82,10 @@ func (n *Node) answerFramed(w http.ResponseWriter, r *http.Request) {
 		if err != nil || !n.mayTalk(peerOf(r)) {
 			return
 		}
-		status, reason := n.appendForPeer(entry)
+		status, reason := n.appendForPeer(peerOf(r), entry)
+		if status == http.StatusPreconditionFailed { // frames have no status for a wrong clock
+			status = http.StatusConflict
+		}
 		head := [17]byte{byte(slices.Index(framedStatus, status))}
 		answer = appendFrame(head[:], []byte(reason[:min(len(reason), maxReason)]))
 	}

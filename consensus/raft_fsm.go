@@ -26,6 +26,7 @@ func (f fsm) Apply(l *raft.Log) any {
 		n.breakdown(fmt.Errorf("%w (entry %d): %w", ErrApply, l.Index, err))
 	} else if n.broken == nil && l.Index > n.machine().Index() {
 		n.apply(l.Index, cmds)
+		n.clocks.noteLog(cmds[len(cmds)-1].At)
 	}
 	n.overtake()
 	n.move()

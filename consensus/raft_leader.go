@@ -82,7 +82,7 @@ func (n *Node) retry(ctx context.Context, try func(leader raft.ServerID, address
 		id, address, changed := n.leader.now()
 		err := errors.New("there is no leader")
 		if id != "" {
-			if err = try(id, string(address)); err == nil || fleet.ErrorCode(err) != "" {
+			if err = try(id, string(address)); err == nil || fleet.ErrorCode(err) != "" || isClockError(err) {
 				return err
 			}
 		}

@@ -37,7 +37,7 @@ func (n *Node) Status() roster.Status {
 	}
 	slices.SortFunc(st.Members, func(a, b roster.Member) int { return strings.Compare(a.Name+a.ID, b.Name+b.ID) })
 	st.Removed = n.removed()
-	st.Problem = n.problem(st)
+	st.Problem = cmp.Or(n.problem(st), n.clockProblem())
 	return st
 }
 

@@ -37,7 +37,18 @@ type Want struct {
 	Digest      string
 	Name        string // for people
 	StoredBytes uint64 // of its chunks as they are stored; 0 when not known
+	Priority    Priority
 }
+
+// Priority orders the copying of images.
+type Priority int
+
+// The priorities, lowest first.
+const (
+	Background Priority = iota
+	Planned             // a machine of this node has a task for the image
+	Awaited             // that task is approved, so the copy is not throttled
+)
 
 // Fleet is what replication needs from the cluster.
 type Fleet interface {
@@ -194,6 +205,13 @@ func (r *Replicator) Waiting() map[string]string {
 	return out
 }
 
+// LacksSpace reports whether an image is incomplete because this node's disk is full.
+func (r *Replicator) LacksSpace(digest string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.waiting[digest].noSpace
+}
+
 // pullLoop keeps scanning for missing data.
 func (r *Replicator) pullLoop(ctx context.Context) {
 	pause := r.opts.Retry
@@ -233,6 +251,8 @@ func (r *Replicator) pullAll(ctx context.Context) (whole, moved bool) {
 	whole = true
 	wanted := r.settle()
 	r.dropWaiting(wanted)
+	wanted = slices.Clone(wanted)
+	slices.SortStableFunc(wanted, func(a, b Want) int { return cmp.Compare(b.Priority, a.Priority) })
 	for _, w := range wanted {
 		n, err := r.pull(ctx, w)
 		moved = moved || n > 0

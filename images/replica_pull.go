@@ -36,7 +36,7 @@ func (r *Replicator) pull(ctx context.Context, w Want) (arrived int, err error) 
 				if !ok {
 					return
 				}
-				job.ended(r.copyChunk(ctx, name))
+				job.ended(r.copyChunk(ctx, name, w.Priority))
 			}
 		})
 	}
@@ -57,8 +57,12 @@ func (r *Replicator) shift(digest string, names []string) []string {
 }
 
 // copyChunk fetches one chunk in the background: after everything that somebody
-// waits for, and no faster than is allowed.
-func (r *Replicator) copyChunk(ctx context.Context, name string) error {
+// waits for, and no faster than is allowed. Neither applies if an install waits for the image.
+func (r *Replicator) copyChunk(ctx context.Context, name string, priority Priority) error {
+	if priority == Awaited {
+		_, err := r.chunkFlight(name, true).wait(ctx)
+		return err
+	}
 	r.mu.Lock()
 	noUrgent := r.noUrgent
 	r.mu.Unlock()

@@ -7,5 +7,5 @@
 // Any node answers any agent. Before it says that a session or task is unknown, or grants permission
 // to erase, a node catches up with the leader. A node without a majority sends agents to other nodes
 // and starts no install. It lets running installs finish, and stores their results until they can be
-// committed.
+// committed. It keeps the agents whose reports it cannot record in memory, and sends servers back to their own disks.
 package agents

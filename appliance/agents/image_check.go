@@ -17,18 +17,20 @@ func (s *Server) imageReady(ctx context.Context, t *fleet.Task) error {
 	if s.cfg.Ready == nil || t.Plan == nil || !t.Plan.Installs() || !t.Open() || t.Status == wire.StatusInstalling {
 		return nil
 	}
-	return s.cfg.Ready(ctx, fleet.ImageContent(t.Plan.Image.Name, t.Plan.Image.Digest))
+	var m *fleet.Machine
+	s.cfg.Cluster.View(func(st *fleet.State) { m = st.Machine(t.MachineID) })
+	return s.cfg.Ready(ctx, m, fleet.ImageContent(t.Plan.Image.Name, t.Plan.Image.Digest))
 }
 
 // profileReady says why a profile that may erase has to wait for its files.
-func (s *Server) profileReady(ctx context.Context, next *fleet.NextBoot) error {
+func (s *Server) profileReady(ctx context.Context, m *fleet.Machine) error {
 	if s.cfg.Ready == nil {
 		return nil
 	}
 	var files []fleet.Content
-	s.cfg.Cluster.View(func(st *fleet.State) { files = st.ErasingFiles(next) })
+	s.cfg.Cluster.View(func(st *fleet.State) { files = st.ErasingFiles(m.NextBoot) })
 	for _, f := range files {
-		if err := s.cfg.Ready(ctx, f); err != nil {
+		if err := s.cfg.Ready(ctx, m, f); err != nil {
 			return err
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // losable returns a switch that makes every image and file unavailable.
 func (r *rig) losable() *atomic.Bool {
 	var lost atomic.Bool
-	r.s.cfg.Ready = func(_ context.Context, c fleet.Content) error {
+	r.s.cfg.Ready = func(_ context.Context, _ *fleet.Machine, c fleet.Content) error {
 		if lost.Load() {
 			return errors.New("nobody has " + c.Title)
 		}

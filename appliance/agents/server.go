@@ -1,6 +1,7 @@
 package agents
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -54,8 +55,8 @@ type Config struct {
 	// Nodes returns the base URLs of the fallback nodes, best first, for a machine that reached this node
 	// at the given URL. Nil means none.
 	Nodes func(own string) []string
-	// Ready says why no disk may be erased for an image or file yet. If nil, nothing waits.
-	Ready func(context.Context, fleet.Content) error
+	// Ready says why no disk of a machine may be erased for an image or file yet. If nil, nothing waits.
+	Ready func(context.Context, *fleet.Machine, fleet.Content) error
 	// Sign signs grants with the cluster's grant key.
 	Sign func(wire.Grant) (wire.SignedGrant, error)
 	// Unseal decrypts the password of a BMC account.
@@ -88,6 +89,7 @@ type Server struct {
 	log      *slog.Logger
 	waiters  waiters
 	contacts contacts
+	waiting  waitingAgents
 	changes  changeBudget
 	checking chan struct{} // one per running leader check
 
@@ -104,6 +106,7 @@ func New(cfg Config) *Server {
 	}
 	return &Server{cfg: cfg, log: cfg.Logger, checking: make(chan struct{}, maxChecking),
 		waiters:    waiters{held: map[string]chan struct{}{}},
+		waiting:    waitingAgents{byMAC: map[string]*waitingAgent{}},
 		recordings: recordingRequests{open: map[string]*recordingRequest{}},
 		contacts:   contacts{here: map[string]time.Time{}, others: map[string]time.Time{}}}
 }
@@ -169,12 +172,19 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request) {
 		bootMAC = b.String()
 	}
 	clean(&req)
+	ip := addressOf(r, req.IP)
 	renew, claim, err := s.admit(r, req, bootMAC)
-	if err != nil {
+	refuse := func(err error) {
+		if notReady(err) {
+			report := unrecorded{session: sessionOf(r), mac: mac.String(), ip: ip, claim: claim, inventory: req.Inventory}
+			err = cmp.Or(s.keepWaiting(report), err)
+		}
 		s.refuseReport(w, r, claim, err)
+	}
+	if err != nil {
+		refuse(err)
 		return
 	}
-	ip := addressOf(r, req.IP)
 	res, err := s.cfg.Cluster.Propose(r.Context(), fleet.ReportMachine{
 		NewID: "m-" + strings.ToLower(ulid.Make().String()), RegionID: s.cfg.Region,
 		BootID: req.BootID, SessionHash: sessionOf(r), MAC: mac.String(), BootMAC: bootMAC, IP: ip, Inventory: req.Inventory,
@@ -182,10 +192,11 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request) {
 		Ticket: claim.Ticket, TicketOf: claim.TicketOf,
 	})
 	if err != nil {
-		s.refuseReport(w, r, claim, err)
+		refuse(err)
 		return
 	}
 	m := res.(*fleet.Machine)
+	s.waiting.forget(cmp.Or(claim.MAC, mac.String()))
 	s.contacts.touch(m.ID, s.cfg.Now())
 	s.log.Info("machine reported", "machine", m.Name, "mac", mac.String(), "ip", ip, "disks", len(req.Inventory.Disks))
 	resp := wire.ReportResponse{MachineID: m.ID, Nodes: s.nodes(r)}

@@ -95,23 +95,27 @@ func sessionOf(r *http.Request) string {
 var errNotAccepted = errors.New("this boot is not accepted")
 
 // admit decides whether a report continues a session or starts one with a claim code. A client with
-// neither causes no log entry.
+// neither causes no log entry. Without quorum, it returns a netboot's genuine claim together with the error.
 func (s *Server) admit(r *http.Request, req wire.ReportRequest, bootMAC string) (renew bool, c Claim, err error) {
-	err = s.lookUp(r.Context(), func(st *fleet.State) bool {
+	behind := s.lookUp(r.Context(), func(st *fleet.State) bool {
 		renew = st.MachineBySession(sessionOf(r)) != nil
 		return renew
 	})
-	if err != nil || renew {
-		return renew, c, err
+	if renew {
+		return true, c, nil
 	}
 	refuse := func(why string) (bool, Claim, error) {
-		return false, Claim{}, fmt.Errorf("%w: %s", errNotAccepted, why)
+		// A node that is behind may just not know the session yet.
+		return false, Claim{}, cmp.Or(behind, fmt.Errorf("%w: %s", errNotAccepted, why))
 	}
 	if s.cfg.Claim == nil || req.Claim == "" {
 		return refuse("it has no claim code and no session; restart the machine")
 	}
 	if c, err = s.cfg.Claim(req.Claim); err != nil {
 		return refuse(err.Error())
+	}
+	if c.Ticket != "" && behind != nil {
+		return false, c, behind
 	}
 	if c.Ticket != "" {
 		return false, c, s.checkTicket(r.Context(), c)
@@ -122,6 +126,10 @@ func (s *Server) admit(r *http.Request, req wire.ReportRequest, bootMAC string) 
 		return refuse("its claim code was given to " + c.IP.String() + ", but it connects from another network; restart the machine")
 	case c.MAC == "" || c.MAC != mac && c.MAC != bootMAC:
 		return refuse("its claim code was given to the machine with MAC " + c.MAC + "; restart the machine")
+	case behind != nil:
+		return false, c, behind
+	case s.cfg.Now().After(c.Expires) && s.waiting.presentedInTime(sessionOf(r), c):
+		c.Expires = s.cfg.Now().Add(time.Minute) // only the outage has delayed it
 	case s.cfg.Now().After(c.Expires):
 		return refuse("its claim code has expired; restart the machine")
 	}

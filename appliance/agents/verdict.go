@@ -116,7 +116,7 @@ func (s *Server) orderToInstall(r *http.Request, m *fleet.Machine, t *fleet.Task
 }
 
 func (s *Server) orderForProfile(r *http.Request, m *fleet.Machine, boot fleet.BootDecision) order {
-	if err := s.profileReady(r.Context(), m.NextBoot); err != nil {
+	if err := s.profileReady(r.Context(), m); err != nil {
 		return waitFor(imageAgain, "profile %s is approved, but nothing is erased yet: %v", boot.Once.Profile, err)
 	}
 	return orderTo(wire.VerdictReboot, "it will boot profile "+boot.Once.Profile+", "+boot.Reason)

@@ -75,6 +75,9 @@ type eventBatch struct {
 // Elsewhere in c.
 func NewServer(c netboot.Config) (*netboot.Server, *Hub, error) {
 	s := &Hub{life: time.Now().UnixNano(), now: time.Now, subscribers: map[int]func(types.Sighting){}, others: map[string]*peer{}}
+	if c.Now != nil {
+		s.now = c.Now
+	}
 	c.OnEvent, c.Elsewhere = s.publish, s.elsewhere
 	var err error
 	s.server, err = netboot.New(c)

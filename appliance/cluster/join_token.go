@@ -24,7 +24,7 @@ func (m *Member) NewToken(ctx context.Context, by string) (token string, expires
 	if err != nil {
 		return "", time.Time{}, err
 	}
-	expires = time.Now().Add(tokenLife).UTC()
+	expires = m.Now().Add(tokenLife).UTC()
 	if _, err := m.Propose(ctx, fleet.CreateToken{ID: t.ID, SecretHash: t.SecretHash(), ExpiresAt: expires, By: by}); err != nil {
 		return "", time.Time{}, err
 	}

@@ -76,7 +76,7 @@ func Open(ctx context.Context, cfg config.Config, inv Invitation, listener net.L
 	}
 	close(m.opened)
 	// Older peers refuse a certificate that is out of date. KeepCertificate reports a failure.
-	_ = m.renewIfDue(time.Now())
+	_ = m.renewIfDue(m.Now())
 	var running context.Context
 	running, m.stop = context.WithCancel(context.WithoutCancel(ctx))
 	m.watching.Go(func() { m.watch(running) })
@@ -172,7 +172,9 @@ func (m *Member) Address() string { return m.network.Address() }
 
 // Joins returns the connections of nodes that ask to join, and the handler that answers them.
 func (m *Member) Joins() (net.Listener, http.Handler) {
-	return m.network.Joins(), newJoinServer(m, m.Identity, m.listens, m.log)
+	server := newJoinServer(m, m.Identity, m.listens, m.log)
+	server.now = m.Now
+	return m.network.Joins(), server
 }
 
 // Register records this node in the log, and raises the log's level once all nodes support it.

@@ -26,7 +26,7 @@ const (
 func (m *Member) KeepCertificate(ctx context.Context) error {
 	var logged time.Time
 	for {
-		if err := m.renewIfDue(time.Now()); err != nil && time.Since(logged) > time.Hour {
+		if err := m.renewIfDue(m.Now()); err != nil && time.Since(logged) > time.Hour {
 			m.log.Error("cannot renew this node's certificate; run lpmos doctor", "ends", m.Identity.Certificate().Leaf.NotAfter, "err", err)
 			logged = time.Now()
 		}
@@ -67,7 +67,7 @@ type renewal struct {
 }
 
 func (m *Member) renewOnRequest() renewal {
-	if err := m.renew(time.Now()); err != nil {
+	if err := m.renew(m.Now()); err != nil {
 		return renewal{Error: err.Error() + "; run lpmos doctor on its host"}
 	}
 	return renewal{Expires: m.Identity.Certificate().Leaf.NotAfter}

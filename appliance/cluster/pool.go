@@ -18,8 +18,7 @@ const (
 	statusEvery    = time.Second      // who is alive
 	syncEvery      = 10 * time.Second // catch up with the leader
 	syncTime       = 5 * time.Second
-	claimEvery     = time.Hour        // a claim that changes nothing costs a log entry
-	maxClockSkew   = 10 * time.Minute // beyond this, the node takes over no expired blocks
+	claimEvery     = time.Hour // a claim that changes nothing costs a log entry
 	yieldTime      = 10 * time.Second
 	beginEvery     = 100 * time.Millisecond
 	firstClaimTime = 3 * time.Second // how long DHCP waits for the first claim
@@ -53,7 +52,7 @@ type PoolKeeper struct {
 
 // NewPoolKeeper returns a keeper for the networks that this node serves.
 func NewPoolKeeper(cluster *consensus.Node, boot *netboot.Server, n *Peers, log *slog.Logger) *PoolKeeper {
-	return &PoolKeeper{cluster: cluster, boot: boot, peers: n, now: time.Now, log: log, claimed: map[netip.Prefix]time.Time{}}
+	return &PoolKeeper{cluster: cluster, boot: boot, peers: n, now: cluster.Now, log: log, claimed: map[netip.Prefix]time.Time{}}
 }
 
 // Claim makes the first claims as soon as this node is registered. It gives up after a moment, because
@@ -137,7 +136,7 @@ func (k *PoolKeeper) reconcile(ctx context.Context) {
 // takable returns the blocks that are now free and fall to this node.
 func (k *PoolKeeper) takable(p *fleet.Pool) (places []int) {
 	network, err := netip.ParsePrefix(p.Network)
-	if err != nil || !k.leasesOn(network) || !k.clockIsRight() {
+	if err != nil || !k.leasesOn(network) {
 		return nil
 	}
 	self, alive := k.peers.Answering(network, netboot.ModeDHCP)
@@ -156,17 +155,6 @@ func (k *PoolKeeper) leasesOn(network netip.Prefix) bool {
 		}
 	}
 	return false
-}
-
-// clockIsRight compares this node's clock with its peers': a clock that has jumped must not decide
-// that their leases have expired.
-func (k *PoolKeeper) clockIsRight() bool {
-	for _, m := range k.cluster.Status().Members {
-		if off := time.Duration(m.ClockOff * float64(time.Second)); m.Reachable && m.ID != k.cluster.ID() && off.Abs() > maxClockSkew {
-			return false
-		}
-	}
-	return true
 }
 
 func (k *PoolKeeper) allClaimed() bool {

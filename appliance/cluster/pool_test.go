@@ -152,18 +152,6 @@ func TestWhatANodeTakesOver(t *testing.T) {
 	if got := n.keeper.takable(p); got != nil {
 		t.Errorf("takes %v of a network it does not serve", got)
 	}
-	p.Network = rack.String()
-	n.keeper.cluster = offClock{n.keeper.cluster}
-	if got := n.keeper.takable(p); got != nil {
-		t.Errorf("takes %v by a clock that is far off the others'", got)
-	}
-}
-
-// offClock is a cluster whose other node has a skewed clock.
-type offClock struct{ poolCluster }
-
-func (o offClock) Status() roster.Status {
-	return roster.Status{Members: []roster.Member{{ID: "other", Reachable: true, ClockOff: -90_000}}}
 }
 
 // The agreed state is read every ten seconds, or within a second or two when an address is waiting on

@@ -46,6 +46,10 @@ type Config struct {
 	// Booting, if set, is called before a BMC powers a machine on. Crowded, if set, is called when a BMC
 	// has no free session, so that a console can give up its own. Neither may block.
 	Booting, Crowded func(machineID string)
+	// Now is the cluster's time. If nil, this node's clock is used.
+	Now func() time.Time
+	// Hold, if set, reports whether a machine's request has to wait before it begins.
+	Hold func(*fleet.Machine) bool
 	// Leased, if set, lists the addresses that this node has leased. A search for BMCs begins with them.
 	Leased func() []netip.Addr
 	// Medium returns the URL at which the BMC with that address finds a medium for its machine.
@@ -113,6 +117,14 @@ func (c *Controller) Run(ctx context.Context) error {
 	return nil
 }
 
+// since is time.Since for a time from the state or from another node.
+func (c *Controller) since(t time.Time) time.Duration {
+	if c.Now == nil {
+		return time.Since(t)
+	}
+	return c.Now().Sub(t)
+}
+
 // term returns the term in which this node leads, or 0.
 func (c *Controller) term() uint64 {
 	var leader fleet.Leader
@@ -168,6 +180,9 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 			if w == nil { // spread out, so that a new leader does not poll every BMC at once
 				w = &worker{nextPoll: now.Add(c.firstPoll(m))}
 				workers[m.ID] = w
+			}
+			if c.Hold != nil && c.Hold(m) {
+				continue
 			}
 			if w.cancel == nil && (m.Power.Request != nil || polls < maxPolls && w.pollDue(m, now)) {
 				start(w, m)

@@ -53,7 +53,7 @@ func (j *job) bootMediumOnce(ctx context.Context, r fleet.PowerRequest) error {
 
 // awaitMediumBoot returns only if no agent reports.
 func (j *job) awaitMediumBoot(ctx context.Context, since time.Time) error {
-	if err := plain.Sleep(ctx, j.waits.medium-time.Since(since)); err != nil {
+	if err := plain.Sleep(ctx, j.waits.medium-j.since(since)); err != nil {
 		return err
 	}
 	network := "its network"

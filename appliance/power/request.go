@@ -80,7 +80,7 @@ func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, er
 	return j.awaitNetboot(ctx)
 }
 
-func (j *job) heardFromAgent() bool { return time.Since(j.Contact(j.m.ID)) < j.waits.agent }
+func (j *job) heardFromAgent() bool { return j.since(j.Contact(j.m.ID)) < j.waits.agent }
 
 // agentWillDo reports whether the network boot is wanted only to get the agent running, which it is.
 func (j *job) agentWillDo(ctx context.Context, r fleet.PowerRequest) bool {
@@ -372,7 +372,7 @@ func (j *job) awaitNetboot(ctx context.Context) (outcome string, err error) {
 	if j.m.BootsByVirtualMedia() && j.m.HasBMC() {
 		return "", j.awaitMediumBoot(ctx, since)
 	}
-	for time.Since(since) < j.waits.netboot && plain.Sleep(ctx, j.waits.status) == nil {
+	for j.since(since) < j.waits.netboot && plain.Sleep(ctx, j.waits.status) == nil {
 		fromDisk := false
 		for _, mac := range j.m.IDs.MACs {
 			firmware, system := j.Asked(mac, since)

@@ -113,7 +113,7 @@ func (j *job) checkInTime(r fleet.PowerRequest) error {
 	case r.AgentLeft && !j.heardFromAgent():
 		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "its agent left a while ago, and its installed system may have started since",
 			Hint: "Restart it, if that is still wanted: lpmos machine power " + j.m.Name + " restart --netboot"}
-	case r.Step > fleet.PowerCheck && time.Since(j.m.Power.CheckedAt) > j.policy().SoftOff+j.waits.change:
+	case r.Step > fleet.PowerCheck && j.since(j.m.Power.CheckedAt) > j.policy().SoftOff+j.waits.change:
 		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "the shutdown was interrupted, and somebody may have started the machine since",
 			Hint: "Power it off or cycle it, if that is still wanted."}
 	}

@@ -6,6 +6,8 @@ package reconciler
 import (
 	"context"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,8 +27,9 @@ type Steward struct {
 	Cluster   Cluster
 	Every     time.Duration // between two looks at the state
 	NewTaskID func() string
-	// ClockIsOff keeps a node from ending everybody's time by mistake.
-	ClockIsOff func() bool
+	Now       func() time.Time // the cluster's time
+	// Hold, if set, reports whether a task's machine has to keep running, so that its round cannot begin.
+	Hold func(taskID string) bool
 	// Drain and Probe return nil once a machine may be shut down, and once its new system answers.
 	Drain func(context.Context, *fleet.Webhook, *fleet.Change) error
 	Probe func(ctx context.Context, ready string, target Target) error
@@ -50,19 +53,19 @@ func (s *Steward) Run(ctx context.Context) error {
 			}
 		}
 		if s.Cluster.Leads() {
-			s.proposeAll(ctx, s.due(time.Now()))
+			s.proposeAll(ctx, s.due(s.Now()))
 		}
 	}
 	return nil
 }
 
 func (s *Steward) due(now time.Time) (commands []fleet.Body) {
-	var expiries []fleet.Body
+	rounds := map[string][]string{} // the tasks of the next round, by batch
 	s.Cluster.View(func(st *fleet.State) {
 		for _, p := range st.MachinePools() {
 			for _, m := range st.Members(p) {
 				if m.ExpiryIsDue(now) {
-					expiries = append(expiries, fleet.ExpireAllocation{MachineID: m.ID})
+					commands = append(commands, fleet.ExpireAllocation{MachineID: m.ID})
 				}
 				if st.EraseIsDue(m) {
 					commands = append(commands, fleet.EraseReturned{MachineID: m.ID, TaskID: s.NewTaskID()})
@@ -70,13 +73,15 @@ func (s *Steward) due(now time.Time) (commands []fleet.Body) {
 			}
 		}
 		for _, b := range st.Rolls() {
-			if len(st.NextRound(b, now)) > 0 {
-				commands = append(commands, fleet.BeginRound{BatchID: b.ID})
+			for _, place := range st.NextRound(b, now) {
+				rounds[b.ID] = append(rounds[b.ID], b.Items[place].TaskID)
 			}
 		}
 	})
-	if len(expiries) > 0 && !s.ClockIsOff() {
-		commands = append(commands, expiries...)
+	for _, batch := range slices.Sorted(maps.Keys(rounds)) {
+		if s.Hold == nil || !slices.ContainsFunc(rounds[batch], s.Hold) {
+			commands = append(commands, fleet.BeginRound{BatchID: batch})
+		}
 	}
 	return commands
 }

@@ -27,7 +27,7 @@ func (s *Steward) questions() (all []question) {
 	s.Cluster.View(func(st *fleet.State) {
 		for _, b := range st.Rolls() {
 			for i, turn := range b.Roll.Turns {
-				if st.AwaitsAnswer(b, i, time.Now()) && (leads || turn.Stage == fleet.TurnProbing) {
+				if st.AwaitsAnswer(b, i, s.Now()) && (leads || turn.Stage == fleet.TurnProbing) {
 					all = append(all, s.questionAbout(st, b, i))
 				}
 			}
@@ -63,7 +63,7 @@ func addressOf(m *fleet.Machine, t *fleet.Task) string {
 
 func (s *Steward) ask(ctx context.Context, q question) {
 	err := q.put(ctx)
-	if err != nil && (time.Now().Before(q.deadline) || !s.Cluster.Leads()) {
+	if err != nil && (s.Now().Before(q.deadline) || !s.Cluster.Leads()) {
 		_ = plain.Sleep(ctx, askAgain)
 		return
 	}

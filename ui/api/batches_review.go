@@ -34,6 +34,7 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	slices.Sort(images)
 	v.Image = cmp.Or(strings.Join(slices.Compact(images), ", "), d.settings.Image)
 	v.Warnings = append(takeCommonWarnings(v.Machines), d.warnings...)
+	v.ImageWaits = s.imageWaits(d)
 	showSettings(&v, d)
 	showRoll(&v, d.roll)
 	v.Layouts = view.SharedLayouts(v.Machines)

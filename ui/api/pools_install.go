@@ -89,7 +89,7 @@ func (s *Server) installAsReviewed(ctx context.Context, install types.Allocation
 	if err != nil {
 		return nil, err
 	}
-	warnings = review.Body.Warnings
+	warnings = slices.Concat(review.Body.Warnings, review.Body.ImageWaits)
 	for _, row := range review.Body.Machines {
 		if row.Problem != "" {
 			return nil, types.NewProblem(http.StatusConflict, row.Problem)

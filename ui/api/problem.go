@@ -22,6 +22,7 @@ import (
 func (s *Server) problem(err error) *types.Problem {
 	var p *types.Problem
 	var refused *fleet.Error
+	var clock consensus.ClockError
 	switch {
 	case errors.As(err, &p):
 		return p
@@ -39,6 +40,8 @@ func (s *Server) problem(err error) *types.Problem {
 		return types.NewProblem(http.StatusServiceUnavailable, "the change may have been made; check before you try again"+wayOut(err))
 	case errors.Is(err, consensus.ErrNoSpace):
 		return types.NewProblem(http.StatusInsufficientStorage, consensus.ErrNoSpace.Error())
+	case errors.As(err, &clock):
+		return types.NewProblem(http.StatusServiceUnavailable, "nothing was done. "+clock.Message)
 	case errors.Is(err, consensus.ErrCutOff):
 		return notNow("this node cannot reach a majority of the cluster, so nothing was done" + wayOut(err))
 	case errors.Is(err, consensus.ErrNotReady):

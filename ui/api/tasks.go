@@ -306,7 +306,7 @@ func (s *Server) planFor(cmd fleet.CreateTask, m *fleet.Machine) (types.Preview,
 	}
 	p := types.Preview{Plan: finding.WordedPlan(&plan), Layout: view.LayoutOfPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
 	if plan.Installs() {
-		p.Copies = s.copies().OfImage(plan.Image.Name, plan.Image.Digest)
+		p.Copies = s.copies().OfPlan(m, &plan)
 	}
 	s.plans.remember(p.PlanHash, p.Plan)
 	return p, nil

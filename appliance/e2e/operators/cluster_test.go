@@ -120,7 +120,8 @@ func (w *world) startSteward(ctx context.Context, n *node) {
 		return nil
 	}
 	s := &reconciler.Steward{Cluster: n, Every: w.between(2*time.Second, 3*time.Second), Log: slog.New(slog.DiscardHandler),
-		NewTaskID: func() string { return w.newID("t") }, ClockIsOff: func() bool { return false },
+		NewTaskID: func() string { return w.newID("t") }, Now: time.Now,
+		Hold:  func(string) bool { return unless(&w.uncopied, "image") != nil },
 		Drain: func(_ context.Context, _ *fleet.Webhook, c *fleet.Change) error { return unless(&w.undrained, c.Name) },
 		Probe: func(_ context.Context, _ string, t reconciler.Target) error { return unless(&w.unready, t.Name) }}
 	w.controllers.Go(func() { _ = s.Run(ctx) })

@@ -181,6 +181,19 @@ func TestARollWaitsForTheDrainAndForTheService(t *testing.T) {
 	})
 }
 
+func TestARollBeginsNoRoundWhileItsImageIsCopied(t *testing.T) {
+	playRoll(t, func(r *roll) {
+		r.uncopied = "image"
+		r.approve(&types.Roll{AtATime: 10})
+		r.expect(strings.Repeat("o", 20), 0)
+		r.mu.Lock()
+		r.uncopied = ""
+		r.mu.Unlock()
+		r.await("the end", r.isDone)
+		r.expect(strings.Repeat("N", 20), 10)
+	})
+}
+
 func TestARollShutsNothingDownThatItsApprovalWouldNotOutlast(t *testing.T) {
 	playRoll(t, func(r *roll) {
 		r.approve(&types.Roll{AtATime: 2, WithinSeconds: 1800})

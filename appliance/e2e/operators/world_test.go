@@ -58,6 +58,7 @@ type world struct {
 	disksFail    func(*host) bool
 	// The machines for which the webhook and the service of a roll say no.
 	undrained, unready string
+	uncopied           string // "image" while the site lacks it
 
 	story   []string
 	failure string

@@ -24,6 +24,9 @@ func ShowCopies(w io.Writer, c *types.Copies) {
 	if c.Problem != "" {
 		cli.Row(w, "PROBLEM", c.Problem)
 	}
+	if c.Wait != "" {
+		cli.Row(w, "WARNING", c.Wait)
+	}
 }
 
 // sayCopies tells whether the other nodes, if there are any, have a new image.

@@ -301,7 +301,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 		}
 		showOtherDisks(w, m)
 	}
-	notes.Show(w, review.Warnings)
+	notes.Show(w, slices.Concat(review.Warnings, review.ImageWaits))
 }
 
 // showFurtherDisks has a line for the second disk of a mirror, and for each data disk.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -83,8 +84,29 @@ func pollBatch(ctx context.Context, c *client.Client, id string) (types.Batch, [
 type batchProgress struct {
 	cmd     *cobra.Command
 	out     io.Writer
-	printed map[string]string // the last step, by subject
-	settled map[string]string // by task: the state in the batch in which its disks have nothing more to say
+	printed map[string]string     // the last step, by subject
+	settled map[string]string     // by task: the state in the batch in which its disks have nothing more to say
+	queued  map[string]queuedLine // by machine
+}
+
+// queuedLine is the last line about a queued machine, without its digits.
+type queuedLine struct {
+	words string
+	at    time.Time
+}
+
+// isRecount reports whether only a figure has changed within the last minute, as it does while an image is copied.
+func (p *batchProgress) isRecount(m types.Machine) bool {
+	words := strings.Join(strings.FieldsFunc(m.PhaseText, unicode.IsDigit), "")
+	last := p.queued[m.ID]
+	if last.words == words && time.Since(last.at) < time.Minute {
+		return true
+	}
+	if p.queued == nil {
+		p.queued = map[string]queuedLine{}
+	}
+	p.queued[m.ID] = queuedLine{words, time.Now()}
+	return false
 }
 
 // followDisks shows the disks that the batch's tasks empty. A request that fails is made again at the next poll.
@@ -131,6 +153,9 @@ func (p *batchProgress) show(b types.Batch, machines []types.Machine) {
 		}
 		if sparedSystem(b, m) {
 			p.once(m.ID, "spared", m.Name+": the chosen disks are erased; the others were kept")
+			continue
+		}
+		if m.Phase == types.PhaseQueued && p.isRecount(m) {
 			continue
 		}
 		// Neither a new percentage nor the other disks, which have lines of their own, make a new step.

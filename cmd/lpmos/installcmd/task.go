@@ -280,6 +280,9 @@ func taskApprove(node *cli.Node) *cobra.Command {
 			if !a.Yes && t.Copies != nil && t.Copies.Problem != "" {
 				_, _ = fmt.Fprintln(cli.Notes(cmd), "the install will wait, because", t.Copies.Problem)
 			}
+			if t.Copies != nil && t.Copies.Wait != "" {
+				_, _ = fmt.Fprintln(cli.Notes(cmd), t.Copies.Wait)
+			}
 			if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { ShowStart(w, t.MachineName, t.Start) }); err != nil {
 				return err
 			}

@@ -37,6 +37,8 @@ type Review struct {
 	Second   Second           `json:"second"`
 	Roll     *Roll            `json:"roll,omitempty" doc:"With its defaults filled in"`
 	RollText string           `json:"roll_text,omitempty"`
+
+	ImageWaits []string `json:"image_waits,omitempty" doc:"Which machines wait until their image is at their site, and how far each copy is"`
 }
 
 // Second tells in advance whether a second person has to approve.

@@ -7,4 +7,5 @@ type Copies struct {
 	Silent     []string `json:"silent,omitempty" doc:"Nodes that do not answer"`
 	Text       string   `json:"text" doc:"What each node has, on one line"`
 	Problem    string   `json:"problem,omitempty" doc:"Why no install of it can begin, and what to do"`
+	Wait       string   `json:"wait,omitempty" doc:"Of an install: that it waits until the image is at the machine's site, and how far the copy is"`
 }

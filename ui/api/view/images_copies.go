@@ -3,6 +3,7 @@ package view
 import (
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -53,6 +54,9 @@ func CopiesOf(st roster.Status, of fleet.Content) *types.Copies {
 type CopyFinder struct {
 	View   func(func(*fleet.State))
 	Status func() roster.Status
+
+	sourcesOnce sync.Once
+	sources     []imageSource
 }
 
 func (f *CopyFinder) OfImage(name, digest string) *types.Copies {
@@ -62,18 +66,34 @@ func (f *CopyFinder) OfImage(name, digest string) *types.Copies {
 	return CopiesOf(f.Status(), fleet.ImageContent(name, digest))
 }
 
+// OfPlan finds the image of an install that has not begun, and says whether it would wait. m may be nil.
+func (f *CopyFinder) OfPlan(m *fleet.Machine, p *wire.Plan) *types.Copies {
+	c := f.OfImage(p.Image.Name, p.Image.Digest)
+	if c == nil || c.Problem != "" {
+		return c
+	}
+	if wait := f.LocalWait(m, planImage(p)); wait != "" {
+		c.Wait = ReviewWait(m.Name, wait)
+	}
+	return c
+}
+
+func planImage(p *wire.Plan) fleet.Content { return fleet.ImageContent(p.Image.Name, p.Image.Digest) }
+
 // ofTask finds the image of an open task that has a plan.
-func (f *CopyFinder) ofTask(t *fleet.Task) *types.Copies {
+func (f *CopyFinder) ofTask(t *fleet.Task, m *fleet.Machine) *types.Copies {
 	if t.Plan == nil || !t.Plan.Installs() || !t.Open() {
 		return nil
 	}
-	return f.OfImage(t.Plan.Image.Name, t.Plan.Image.Digest)
+	if t.Status == wire.StatusInstalling {
+		return f.OfImage(t.Plan.Image.Name, t.Plan.Image.Digest)
+	}
+	return f.OfPlan(m, t.Plan)
 }
 
-// ImageWait returns the phase of a machine whose approved install or profile waits for copies. The text
+// ImageWait returns the phase of a machine whose install or profile waits for copies. The text
 // is empty if it does not.
 func (l Presenter) ImageWait(m *fleet.Machine, t *fleet.Task) (types.Phase, string) {
-	const waits = "approved, but nothing is erased while "
 	if l.Copies == nil || m.Held != nil || m.IDConflict != "" {
 		return "", ""
 	}
@@ -81,20 +101,66 @@ func (l Presenter) ImageWait(m *fleet.Machine, t *fleet.Task) (types.Phase, stri
 		var files []fleet.Content
 		l.Copies.View(func(st *fleet.State) { files = st.ErasingFiles(next) })
 		for _, f := range files {
-			if c := CopiesOf(l.Copies.Status(), f); c.Problem != "" {
-				return types.PhaseWaiting, waits + c.Problem
+			if phase, text := l.approvedWait(m, f); text != "" {
+				return phase, text
 			}
 		}
 	}
-	if t == nil || t.Status != wire.StatusApproved {
+	if t == nil || !t.Open() || t.Status == wire.StatusInstalling {
 		return "", ""
 	}
-	switch c := l.Copies.ofTask(t); {
-	case c == nil:
-	case c.Problem != "":
-		return types.PhaseWaiting, waits + c.Problem
-	case len(c.Complete) == 1 && len(c.Incomplete) > 0:
+	if t.Plan == nil || !t.Plan.Installs() {
+		return l.restartWait(m, t)
+	}
+	image := planImage(t.Plan)
+	if t.Status != wire.StatusApproved {
+		return l.unapprovedWait(m, t, image)
+	}
+	if phase, text := l.approvedWait(m, image); text != "" {
+		return phase, text
+	}
+	if c := CopiesOf(l.Copies.Status(), image); len(c.Complete) == 1 && len(c.Incomplete) > 0 {
 		return types.PhaseQueued, "approved, waits up to a minute for a second copy of the image, which only " + c.Complete[0] + " has so far"
 	}
 	return "", ""
+}
+
+func (l Presenter) approvedWait(m *fleet.Machine, of fleet.Content) (types.Phase, string) {
+	if problem := CopiesOf(l.Copies.Status(), of).Problem; problem != "" {
+		return types.PhaseWaiting, "approved, but nothing is erased while " + problem
+	}
+	if wait := l.Copies.LocalWait(m, of); wait != "" {
+		return types.PhaseQueued, "approved, waits until " + wait
+	}
+	return "", ""
+}
+
+// unapprovedWait is what a task shows before its approval, or after that has expired during the wait.
+func (l Presenter) unapprovedWait(m *fleet.Machine, t *fleet.Task, image fleet.Content) (types.Phase, string) {
+	if t.Status != wire.StatusPendingApproval || t.Problem != "" || t.FirstApproval != nil {
+		return l.restartWait(m, t)
+	}
+	wait := l.Copies.LocalWait(m, image)
+	if wait == "" {
+		return "", ""
+	}
+	return types.PhaseWaiting, "waits for you to approve; an approval can expire before " + wait + ", so approve it after that"
+}
+
+// restartWait is for a server that keeps running although its task allows a restart.
+func (l Presenter) restartWait(m *fleet.Machine, t *fleet.Task) (types.Phase, string) {
+	r := m.Power.Request
+	if r == nil || r.For == "" || r.Action != fleet.PowerCycle || r.Step != fleet.PowerCheck || t.Spec.OnlyErases() {
+		return "", ""
+	}
+	var img *fleet.Image
+	l.Copies.View(func(st *fleet.State) { img = st.Image(t.Spec.ImageName()) })
+	if img == nil {
+		return "", ""
+	}
+	wait := l.Copies.LocalWait(m, fleet.ImageContent(img.Name, img.Digest))
+	if wait == "" {
+		return "", ""
+	}
+	return types.PhaseQueued, "keeps running until " + wait
 }

@@ -21,7 +21,7 @@ func TestAnApprovedTaskSaysWhereItsImageIs(t *testing.T) {
 	}
 	task := &fleet.Task{ID: "t", Status: wire.StatusApproved, Consent: fleet.Consent{Plan: &wire.Plan{}}}
 	task.Plan.Image.Name, task.Plan.Image.Digest = "big", "d"
-	m := &fleet.Machine{TaskID: "t"}
+	m := &fleet.Machine{TaskID: "t", RegionID: "dc1"}
 	for _, tc := range []struct {
 		n1, n2 roster.Member
 		phase  types.Phase
@@ -33,7 +33,7 @@ func TestAnApprovedTaskSaysWhereItsImageIs(t *testing.T) {
 		{node("n1", false, 0), node("n2", true, 0), types.PhaseWaiting, "start n1, or import"},
 		{node("n1", true, 0), node("n2", true, 0), types.PhaseWaiting, "n2 (nothing); import"},
 	} {
-		l := Presenter{Copies: &CopyFinder{Status: func() roster.Status { return roster.Status{Members: []roster.Member{tc.n1, tc.n2}} }}}
+		l := Presenter{Copies: &CopyFinder{View: func(f func(*fleet.State)) { f(fleet.NewState()) }, Status: func() roster.Status { return roster.Status{Members: []roster.Member{tc.n1, tc.n2}} }}}
 		got := l.FullTask(task, m)
 		if got.Phase != tc.phase || !strings.Contains(got.PhaseText, tc.text) || l.Machine(m, task).PhaseText != got.PhaseText {
 			t.Errorf("%s: %s, %q; want %s, %q", got.Copies.Text, got.Phase, got.PhaseText, tc.phase, tc.text)

@@ -90,7 +90,7 @@ func tier(*fleet.Machine) int { return 0 }
 // FullTask is the view of one task.
 func (l Presenter) FullTask(t *fleet.Task, m *fleet.Machine) types.Task {
 	v := l.Task(t, m)
-	v.UserData, v.Copies, v.Layout = l.spec(t).UserData, l.Copies.ofTask(t), LayoutOfPlan(t.Plan)
+	v.UserData, v.Copies, v.Layout = l.spec(t).UserData, l.Copies.ofTask(t, m), LayoutOfPlan(t.Plan)
 	v.DiskContents = PlanContents(m, t.Plan)
 	if m != nil {
 		v.Hardware = m.Inventory

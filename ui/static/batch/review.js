@@ -28,7 +28,7 @@ import { plural, span, when } from '../lib/text.js';
  * @typedef {{machines?: string[], batch?: string, erase?: boolean}} Subject
  * @typedef {import('../review/layout.js').Layout & {machine_ids: string[]}} SharedLayout
  * @typedef {{image: string, erase?: string, roll?: object, roll_text?: string, preset?: string, machines: import('./ticks.js').ReviewRow[], warnings?: string[], settings?: import('../review/settings.js').Shown[],
- *   storage_layouts?: SharedLayout[], second: {after: number, recent: number, reason?: string, first?: string, refusal?: string, until?: string}}} Review
+ *   image_waits?: string[], storage_layouts?: SharedLayout[], second: {after: number, recent: number, reason?: string, first?: string, refusal?: string, until?: string}}} Review
  */
 
 const typingPause = 300;
@@ -169,7 +169,8 @@ class ReviewDialog {
     const about = this.batch && review && (review.machines.length ? does : 'Nothing in this batch waits for an approval.');
     const rows = this.ticks.rows(() => true), remarks = sharedRemarks(rows, review?.warnings ?? []);
     const reports = rows.filter((row) => row.start?.in_advance).map((row) => when(row.start?.reported_at));
-    keep(this.warnings, [about, reports, remarks, review?.roll_text], () => [about && h('p', null, about),
+    keep(this.warnings, [about, reports, remarks, review?.roll_text, review?.image_waits], () => [about && h('p', null, about),
+      ...(review?.image_waits ?? []).map((text) => h('p.note', null, text)),
       review?.roll_text && h('p.note.info', null, review.roll_text),
       remarks.length > 0 && h(remarks.some((r) => r.warns) ? 'div.note' : 'div.note.info', null, remarks.map((r) => h('p', null, r.names && h('b', null, `${r.names}: `), r.text))),
       reports.length > 0 && h('p.soft', null, `Disks are shown as last reported, up to ${span(this.app.store.now() - Math.min(...reports))} ago. ${checkedAgain}`)]);

@@ -411,5 +411,6 @@ const warningsNote = (warnings) => warnings.length > 0 && h('div.note', null, pa
 
 /** What to know beside the plan. @param {any} answer a preview or a task @returns {string[]} */
 function warningsOf({ warnings = [], copies }) {
+  if (copies?.wait) return [copies.wait, ...warnings];
   return copies?.problem ? [`The install will wait, because ${copies.problem}`, ...warnings] : warnings;
 }

@@ -1,0 +1,96 @@
+package appliance
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+const (
+	// copiesAge is how long one look at the copies is used. The leader asks about each machine several times a second.
+	copiesAge = 500 * time.Millisecond
+	// restartTime is how long a large server may take to get from its OS into the agent.
+	restartTime = 15 * time.Minute
+)
+
+// shutdownHold keeps a server running until the image for its reinstall is at its site.
+type shutdownHold struct {
+	view   func(func(*fleet.State))
+	finder func() *view.CopyFinder
+	now    func() time.Time
+
+	mu       sync.Mutex
+	copies   *view.CopyFinder
+	lookedAt time.Time
+	held     map[string]time.Time // by task: the expiry of the approval that had to wait
+}
+
+func newShutdownHold(cluster *consensus.Node) *shutdownHold {
+	finder := func() *view.CopyFinder { return copyFinder(cluster) }
+	return &shutdownHold{view: cluster.View, finder: finder, now: cluster.Now, held: map[string]time.Time{}}
+}
+
+// holdsPower reports whether a machine's power request has to wait. Only a restart for a task does, before it has begun.
+func (h *shutdownHold) holdsPower(m *fleet.Machine) bool {
+	r := m.Power.Request
+	if r == nil || r.For == "" || r.Action != fleet.PowerCycle || r.Step != fleet.PowerCheck {
+		return false
+	}
+	if m.IsOff() || m.Power.Shutdown != fleet.NoShutdown || m.NextBoot != nil {
+		return false
+	}
+	return h.holdsTask(m.TaskID)
+}
+
+// holdsTask reports whether the task's machine has to keep running.
+func (h *shutdownHold) holdsTask(id string) bool {
+	var t *fleet.Task
+	var m *fleet.Machine
+	var image fleet.Content
+	h.view(func(st *fleet.State) {
+		t = st.Task(id)
+		if t != nil && t.Open() {
+			m, image = st.Machine(t.MachineID), imageOf(st, t)
+		}
+	})
+	if image.Digest == "" {
+		return false
+	}
+	now := h.now()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.copies == nil || time.Since(h.lookedAt) > copiesAge {
+		h.copies, h.lookedAt = h.finder(), time.Now()
+		maps.DeleteFunc(h.held, func(_ string, expiry time.Time) bool { return now.After(expiry.Add(time.Hour)) })
+	}
+	waits := h.copies.LocalWait(m, image) != ""
+	if t.Approval == nil {
+		return waits
+	}
+	expiry := t.Approval.ExpiresAt
+	if waits {
+		h.held[id] = expiry
+		return true
+	}
+	// If the wait has used up the approval, it would expire during the restart and leave the server down.
+	margin := min(restartTime, expiry.Sub(t.Approval.At)/2)
+	return h.held[id].Equal(expiry) && now.Add(margin).After(expiry)
+}
+
+// imageOf returns the image that a task installs, or the zero value.
+func imageOf(st *fleet.State, t *fleet.Task) fleet.Content {
+	if t.Spec.OnlyErases() {
+		return fleet.Content{}
+	}
+	if t.Plan != nil {
+		return fleet.ImageContent(t.Plan.Image.Name, t.Plan.Image.Digest)
+	}
+	if img := st.Image(t.Spec.ImageName()); img != nil {
+		return fleet.ImageContent(img.Name, img.Digest)
+	}
+	return fleet.Content{}
+}

@@ -1,0 +1,45 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+// imageWaits says which machines of a draft would wait for their image, with one text for each copy.
+func (s *Server) imageWaits(d *batchDraft) (texts []string) {
+	copies := s.copies()
+	var waits []string
+	names := map[string][]string{} // by wait
+	for _, row := range d.rows {
+		if row.err != nil || row.task.Spec.OnlyErases() {
+			continue
+		}
+		img := d.state.Image(row.task.Spec.ImageName())
+		if img == nil {
+			continue
+		}
+		wait := copies.LocalWait(row.machine, fleet.ImageContent(img.Name, img.Digest))
+		if wait == "" {
+			continue
+		}
+		if names[wait] == nil {
+			waits = append(waits, wait)
+		}
+		names[wait] = append(names[wait], row.machine.Name)
+	}
+	for _, wait := range waits {
+		texts = append(texts, view.ReviewWait(firstNames(names[wait]), wait))
+	}
+	return texts
+}
+
+func firstNames(names []string) string {
+	const most = 3
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
