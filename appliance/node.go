@@ -211,7 +211,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		scheduler.Share(n.locate, n.log)
 	}
 	n.agents = agents.New(agents.Config{
-		Cluster: state, Scheduler: schedulerAdapter{scheduler}, Region: cfg.Region, Nodes: n.peers.NodesOf,
+		Cluster: state, Scheduler: schedulerAdapter{scheduler}, Region: cfg.Region, NodeID: state.ID(), Nodes: n.peers.NodesOf,
 		Claim: n.readCode, SameNetwork: n.peers.SameNetwork, Sign: n.grants.sign, Ready: imageCheck(state, n.replica),
 		Lines:     func(id string, lines []string) { n.consoles.AgentLines(id, lines) }, // consoles need power, which needs agents
 		Unseal:    func(password people.Secret) (string, error) { return n.power.Unseal(password) },

@@ -52,6 +52,7 @@ type Config struct {
 	Cluster   Cluster
 	Scheduler Scheduler
 	Region    string
+	NodeID    string
 	// Nodes returns the base URLs of the fallback nodes, best first, for a machine that reached this node
 	// at the given URL. Nil means none.
 	Nodes func(own string) []string
@@ -186,7 +187,7 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	res, err := s.cfg.Cluster.Propose(r.Context(), fleet.ReportMachine{
-		NewID: "m-" + strings.ToLower(ulid.Make().String()), RegionID: s.cfg.Region,
+		NewID: "m-" + strings.ToLower(ulid.Make().String()), RegionID: s.cfg.Region, NodeID: s.cfg.NodeID,
 		BootID: req.BootID, SessionHash: sessionOf(r), MAC: mac.String(), BootMAC: bootMAC, IP: ip, Inventory: req.Inventory,
 		Claim: claim.ID, ClaimMAC: claim.MAC, ClaimExpires: claim.Expires, Renew: renew, ClockOff: req.ClockOff, AgentVersion: req.Version,
 		Ticket: claim.Ticket, TicketOf: claim.TicketOf,

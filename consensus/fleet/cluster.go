@@ -71,6 +71,9 @@ type Node struct {
 	Networks       []string `json:"networks,omitempty"`        // the subnets it serves, in CIDR form
 	Unprobed       []string `json:"unprobed,omitempty"`        // those of them in which it may send no probes
 
+	// Subnets are the addresses of its host, such as 10.0.9.1/24, one per subnet. Only NoteSubnets changes them.
+	Subnets []string `json:"subnets,omitempty"`
+
 	// StandsBy says that a person made it a standby. Only SeatNode changes it.
 	StandsBy bool `json:"stands_by,omitempty"`
 	// Neighbors are the nodes whose subnets overlap this node's. Only NoteSharing adds to them.

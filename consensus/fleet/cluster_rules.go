@@ -223,8 +223,10 @@ func (b PutNode) apply(s *State, c Command) (any, error) {
 	if known {
 		n.Neighbors = old.Neighbors
 	}
+	n.Subnets = s.subnetsOf(n.ID)
 	s.nodes[n.ID] = &n
 	s.events = append(s.events, Event{Type: EventNode, ID: n.ID, Name: n.Name, Node: &n})
+	s.followNode(&n, old)
 	if !known {
 		s.record(c, audit.Record{Node: n.ID}, audit.Fact{Kind: "node.joined", Args: audit.Args{"node": s.nodeName(n.ID)}})
 	}

@@ -76,6 +76,7 @@ type (
 		Renew        bool      `json:",omitempty"`
 		ClockOff     int64     `json:",omitempty"` // seconds that the machine's clock was ahead
 		AgentVersion string    `json:",omitempty"`
+		NodeID       string    `json:",omitempty"` // the node that the agent has contacted
 
 		// Ticket takes the place of Claim for an agent that was not netbooted. TicketOf is its machine.
 		Ticket, TicketOf string `json:",omitempty"`

@@ -155,6 +155,7 @@ var commandsOfLevel = map[int]map[string]Body{
 	},
 	LevelHosts: {
 		"note_sharing": NoteSharing{},
+		"note_subnets": NoteSubnets{},
 	},
 }
 

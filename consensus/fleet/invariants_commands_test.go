@@ -55,6 +55,9 @@ func anyBody(t *rapid.T, r *rig) Body {
 		if r.s.level < LevelHosts {
 			return PutNode{Node{ID: node, Level: r.s.level}}
 		}
+		if rapid.IntRange(0, 3).Draw(t, "subnets") == 0 {
+			return NoteSubnets{NodeID: node, Subnets: []string{"10.0.9.1/24"}}
+		}
 		const subnet = "10.0.0.0/24"
 		if rapid.Bool().Draw(t, "sharing") {
 			return NoteSharing{NodeID: node, Subnet: subnet, OtherID: "n1", OtherSubnet: subnet, Sharing: oneOf(t, "how", SharingSame, SharingSeparate)}

@@ -99,6 +99,7 @@ func writeLog(t *testing.T, name string) {
 	do(PutNode{Node{ID: "site-a", Level: Level, Networks: []string{subnet}}})
 	do(PutNode{Node{ID: "site-b", Level: Level, Networks: []string{subnet}}})
 	do(NoteSharing{NodeID: "site-a", Subnet: subnet, OtherID: "site-b", OtherSubnet: subnet, Sharing: SharingSeparate})
+	do(NoteSubnets{NodeID: "site-a", Subnets: []string{"10.4.9.1/24"}})
 
 	do(PutPolicy{ApprovalCap: 9, ApprovalWindow: time.Hour, SecondApprover: SecondNever, Power: &PowerPolicy{Gap: 5 * time.Second}})
 	do(PutBMCNetwork{Network: bmcNet})

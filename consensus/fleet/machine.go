@@ -93,6 +93,8 @@ type Machine struct {
 
 	FirstSeen  time.Time `json:"first_seen"`
 	ReportedAt time.Time `json:"reported_at"`
+	// ReportedTo is the ID of the node that took the last report. It tells apart two sites with one region and subnet.
+	ReportedTo string `json:"reported_to,omitempty"`
 	// FirstReport is that of the same boot, if its agent has reported more than once.
 	FirstReport time.Time `json:"first_report,omitzero"`
 

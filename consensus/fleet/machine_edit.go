@@ -29,7 +29,7 @@ type MachineEdit struct {
 	DHCP         map[string]string `json:",omitempty"` // likewise
 	DNS          *[]string         `json:",omitempty"`
 
-	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset, BootsBy, Address6, Gateway6 *string `json:",omitempty"`
+	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset, BootsBy, Address6, Gateway6, Region *string `json:",omitempty"`
 
 	BMCPassword *people.Secret `json:",omitempty"` // sealed
 
@@ -156,6 +156,7 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 		}
 	}
 	s.followBMC(&m, old)
+	s.followRegionEdit(&m, old, e, &r)
 	s.setBMCPassword(&m, old, e.BMCPassword, at, &r)
 	r.After = &m
 	s.listChanges(&r)

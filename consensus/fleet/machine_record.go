@@ -22,6 +22,8 @@ type Record struct {
 	BootsBy      string            `json:"boots_by,omitempty"` // empty means by the network
 	Address6     string            `json:"address6,omitempty"` // 2001:db8::5, or 2001:db8::5/64
 	Gateway6     string            `json:"gateway6,omitempty"`
+	// Region is the region that somebody has set. Machine.RegionID is the one that applies.
+	Region string `json:"region,omitempty"`
 	// OtherAddresses are those of its further cards, by MAC.
 	OtherAddresses map[string]string `json:"other_addresses,omitempty"`
 	// DHCP are its own DHCP options, as the flag --reservations writes them: mtu → 9000.
@@ -51,6 +53,7 @@ var RecordFields = []RecordField{
 		Choices: []string{"network", "virtual-media", bootsByDisk}, Level: LevelPlans},
 	{Key: "address6", Name: "Address6", Title: "IPv6 address", Help: "IPv6 `address` for presets with --ipv6, such as 2001:db8::5/64", Level: LevelPlans},
 	{Key: "gateway6", Name: "Gateway6", Title: "IPv6 gateway", Help: "`address` of the IPv6 gateway, for presets with --ipv6", Level: LevelPlans},
+	{Key: "region", Name: "Region", Title: "Region", Help: "`name` of its region; if empty, the region follows its address", Level: LevelHosts, limit: maxRegion},
 }
 
 // RecordField describes one of RecordFields.

@@ -121,7 +121,10 @@ func (s *State) setInventory(m *Machine, inv *wire.Inventory) {
 
 // takeReport puts what the agent has reported into a copy of its machine.
 func (s *State) takeReport(m *Machine, b ReportMachine, ids IDs, at time.Time) {
-	m.IDs, m.Shared, m.RegionID = ids, s.sharedOf(ids), b.RegionID
+	m.IDs, m.Shared, m.RegionID = ids, s.sharedOf(ids), cmp.Or(m.Region, b.RegionID)
+	if s.level >= LevelHosts {
+		m.ReportedTo = cmp.Or(b.NodeID, m.ReportedTo)
+	}
 	s.setInventory(m, &b.Inventory)
 	m.Classification = b.Classification
 	m.InventoryHash = s.hashOf(m)

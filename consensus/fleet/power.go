@@ -43,6 +43,9 @@ type Power struct {
 	Identity *BMCIdentity `json:"identity,omitempty"`
 	// Trusted says that an admin has seen Identity, and vouches for it where no id can.
 	Trusted bool `json:"trusted,omitempty"`
+
+	// Route says from where the BMC has answered. It is nil below LevelHosts.
+	Route *BMCRoute `json:"route,omitempty"`
 }
 
 // PowerReading is what a BMC has answered.

@@ -73,6 +73,7 @@ func (b PutBMC) apply(s *State, c Command) (any, error) {
 		return nil, err
 	}
 	s.followBMC(m, old)
+	s.followRegion(m)
 	p.Password = *cmp.Or(b.Password, &p.Password)
 	if b.Pin != nil {
 		if err := m.trust(*b.Pin, old.Power.Problem, s.overrules(b, old)); err != nil {

@@ -33,7 +33,8 @@ type FoundBMC struct {
 	Address    string
 	Reading    PowerReading
 	Identity   BMCIdentity
-	OwnAccount bool `json:",omitempty"` // the account is not that of its network
+	OwnAccount bool      `json:",omitempty"` // the account is not that of its network
+	Route      *BMCRoute `json:",omitempty"`
 
 	MachineID string
 	Was       string   `json:",omitempty"` // the address that a known machine had
@@ -108,6 +109,7 @@ func (s *State) adoptBMC(b AdoptBMCs, found FoundBMC, c Command) (*Machine, erro
 	}
 	p.Password, p.Identity = password, identity
 	p.Pin, p.Protocol = found.Reading.Pin, found.Reading.Protocol
+	s.setRoute(&m, found.Route)
 	if found.NewName == "" {
 		s.goOnAfterMove(&m, c.At)
 	} else {

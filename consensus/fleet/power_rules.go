@@ -34,6 +34,7 @@ type (
 		Outcome   string        `json:",omitempty"` // for the timeline, with PowerDone
 		Identity  *BMCIdentity  `json:",omitempty"` // if it is the first, or adds to the one that is kept
 		Cut       CutReason     `json:",omitzero"`  // for the timeline, with PowerCut
+		Route     *BMCRoute     `json:",omitempty"` // if it is the first, or has changed
 	}
 
 	// OpenConsole records in the audit that a person has opened a machine's console.

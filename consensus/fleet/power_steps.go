@@ -26,6 +26,7 @@ func (b NotePower) apply(s *State, c Command) (any, error) {
 	p.takeReading(b.Reading)
 	p.Identity = cmp.Or(b.Identity, p.Identity)
 	p.CheckedAt = c.At
+	s.setRoute(m, b.Route)
 	if m.IsOff() && m.RunsAgent() {
 		m.AgentDone = true
 	}

@@ -130,7 +130,7 @@ func (r *reader) column(name string) column {
 		c = r.meetSecret(name, c)
 	case c.isMapped && c.field == "":
 		c.isPassword = namesPassword(name)
-	case r.unknownAsLabels && !c.isMapped && (c.field == "address6" || c.field == "gateway6"):
+	case r.unknownAsLabels && !c.isMapped && (c.field == "address6" || c.field == "gateway6" || c.field == "region"):
 		// Released builds make labels of these, which templates may use.
 		r.warn("column %.60q became a label; to fill the record instead, assign it to the field %s", name, c.field)
 		c = column{field: "label", label: labelKey(name), rank: len(knownColumns)}

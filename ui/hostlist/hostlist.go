@@ -47,6 +47,7 @@ type Host struct {
 	BootsBy      string            `json:"boots_by,omitempty"`
 	Address6     string            `json:"address6,omitempty"`
 	Gateway6     string            `json:"gateway6,omitempty"`
+	Region       string            `json:"region,omitempty"`
 
 	// These are only written, and only to the formats that cannot be read.
 	ID, State, Reachable string `json:"-"`

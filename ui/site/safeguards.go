@@ -197,7 +197,7 @@ func (Machine) Safeguards() safeguards[Machine] {
 		// These lead to the safeguards of presets, expectations and roles, and the node follows them there.
 		"preset": nil, "name": nil, "labels": nil, "dhcp": nil,
 
-		"address": nil, "gateway": nil, "dns": nil, "bmc_user": nil, "bmc_password": nil, "boots_by": nil, "address6": nil, "gateway6": nil, "note": nil,
+		"address": nil, "gateway": nil, "dns": nil, "bmc_user": nil, "bmc_password": nil, "boots_by": nil, "address6": nil, "gateway6": nil, "region": nil, "note": nil,
 	}
 }
 

@@ -154,6 +154,7 @@ type Machine struct {
 	BootsBy      string            `json:"boots_by,omitempty" doc:"network, virtual-media (its BMC inserts the agent), or disk (as network, but it starts the agent only when asked)"`
 	Address6     string            `json:"address6,omitempty" doc:"Its static IPv6 address, with or without a prefix length"`
 	Gateway6     string            `json:"gateway6,omitempty"`
+	Region       string            `json:"region,omitempty" doc:"Its region. If empty, the region follows its address"`
 	Note         string            `json:"note,omitempty"`
 }
 

@@ -241,6 +241,7 @@ var addedIn3afa03ff = []string{
 
 // newer lists the fields that no release has, one to a line.
 var newer = []string{
+	"fleet.Record.Region", "fleet.Machine.ReportedTo", "fleet.Power.Route", "fleet.Node.Subnets",
 	"fleet.Machine.Classification",
 	"fleet.Node.Neighbors",
 	"fleet.PowerRequest.SwitchedAt",

@@ -5,6 +5,7 @@ type BMCDiscoveryRequest struct {
 	Network      string `json:"network" maxLength:"64" doc:"Such as 10.0.9.0/24, with 4096 addresses at most"`
 	RedfishPorts []int  `json:"redfish_ports,omitempty" maxItems:"256" doc:"443 if absent; 0 alone leaves Redfish out"`
 	IPMIPorts    []int  `json:"ipmi_ports,omitempty" maxItems:"256" doc:"623 if absent; 0 alone leaves IPMI out"`
+	Region       string `json:"region,omitempty" maxLength:"64" doc:"The region whose node scans. If absent, the node that reaches the network does"`
 }
 
 // BMCDiscovery is a search for BMCs, and what has come of it so far.
@@ -16,6 +17,9 @@ type BMCDiscovery struct {
 	Total   int    `json:"total"`
 	Rate    int    `json:"rate" doc:"Probes per second; a probe is one port of one address"`
 	User    string `json:"user,omitempty" doc:"Of the account that is stored for the network, if there is one with a password"`
+	Node    string `json:"node,omitempty" doc:"The name of the node that scans, unless the cluster has only one"`
+	Region  string `json:"region,omitempty" doc:"That node's region, which new machines get"`
+	Problem string `json:"problem,omitempty" doc:"Why the scan is incomplete"`
 
 	Hosts []DiscoveredHost `json:"hosts"`
 

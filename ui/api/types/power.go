@@ -15,7 +15,7 @@ type Power struct {
 	Switching bool      `json:"switching,omitempty" doc:"That request switches the machine, and keeps the state current meanwhile"`
 	Problem   string    `json:"problem,omitempty" doc:"Why the last request or poll failed"`
 	Hint      string    `json:"hint,omitempty" doc:"What to do about the problem"`
-	Kind      string    `json:"kind,omitempty" doc:"Of the problem: password, unreachable, certificate, override, busy, refused, setup, identity, timeout or netboot"`
+	Kind      string    `json:"kind,omitempty" doc:"Of the problem: password, unreachable, disconnected, certificate, override, busy, refused, setup, identity, timeout or netboot"`
 	Light     bool      `json:"light,omitempty" doc:"The identify light was switched on"`
 
 	Identity   string `json:"identity,omitempty" doc:"The model and serial number that the BMC gives"`
