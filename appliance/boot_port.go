@@ -77,7 +77,7 @@ func (n *node) readCode(code string) (agents.Claim, error) {
 
 func (n *node) newDoors() *bootmedia.Service {
 	id := n.member.Identity
-	s := &bootmedia.Service{Cluster: n.member.Node, Key: id.Secret.Derive("lpmos ticket"), Pin: pin.Of(id.CA).String(), Others: n.peers.Nodes, Files: n.boot.Agent}
+	s := &bootmedia.Service{Cluster: n.member.Node, Key: id.Secret.Derive("lpmos ticket"), Pin: pin.Of(id.CA).String(), Others: n.peers.Nodes, AtSite: n.bootURLsAtSite, Files: n.boot.Agent}
 	for _, l := range n.bootPorts {
 		s.Own = append(s.Own, netip.MustParseAddrPort(l.Addr().String()))
 	}

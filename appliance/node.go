@@ -36,6 +36,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/power/discover"
 	"github.com/lpmos/lpmos/appliance/presence"
 	"github.com/lpmos/lpmos/appliance/reconciler"
+	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/appliance/traffic"
 	"github.com/lpmos/lpmos/appliance/webhook"
 	"github.com/lpmos/lpmos/consensus"
@@ -101,6 +102,7 @@ type node struct {
 	doors    *bootmedia.Service
 	events   *bootevents.Hub
 	hooks    *webhook.Sender
+	relay    *relay.Router
 	power    *power.Controller
 	discover *discover.Service
 	consoles *console.Hub
@@ -238,7 +240,8 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		manual = n.process.Manual
 	}
 	boot := netbootAdapter{n.events, n.boot, n.limits, n.interfaces}
-	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: n.asked, Leased: boot.leased, Medium: n.doors.VirtualMedium, Log: n.log})
+	n.relay = n.newRelay(boot)
+	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: n.asked, Leased: boot.leased, Medium: n.doors.VirtualMedium, Relay: n.relay, Log: n.log})
 	n.discover = &discover.Service{Power: n.power, Region: cfg.Region, NewID: newMachineID}
 	fetcher := images.NewFetcher(cfg.FetchPrefixes())
 	n.hooks = &webhook.Sender{Cluster: state, Secret: n.member.Identity.Secret, Transport: fetcher.Transport(), Guard: fetcher.Refuses, Log: n.log}
@@ -304,17 +307,18 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error {
 		return followFeed(ctx, state, func(events []fleet.Event) { forgetConsoles(state, n.consoles, events) })
 	})
-	duties := &reconciler.Steward{Cluster: state, Every: 250 * time.Millisecond, NewTaskID: newTaskID, Drain: n.hooks.Drain, Log: n.log,
+	duties := &reconciler.Steward{Cluster: state, Every: 250 * time.Millisecond, NewTaskID: newTaskID, Drain: n.hooks.Drain, Topology: n.relay.Topology, Log: n.log,
 		Probe: reconciler.Prober{Elsewhere: n.hooks.Transport}.Probe, Now: state.Now, Hold: n.hold.holdsTask}
 	group.Go(func() error { return duties.Run(ctx) })
 	group.Go(func() error { return n.https.run(ctx) })
+	group.Go(func() error { return n.relay.Run(ctx) })
 	group.Go(func() error { return n.power.Run(ctx) })
 	group.Go(func() error { return n.discover.Run(ctx) })
-	systems := presence.Watcher{Cluster: state, RollCall: n.boot.RollCall(), Networks: n.watchedNetworks}
+	systems := presence.Watcher{Cluster: state, RollCall: n.boot.RollCall(), Topology: n.relay.Topology, Networks: n.watchedNetworks}
 	group.Go(func() error { return systems.Run(ctx) })
-	talos := presence.TalosWatcher{Cluster: state, Networks: n.watchedNetworks, Dial: new(net.Dialer).DialContext}
+	talos := presence.TalosWatcher{Cluster: state, Topology: n.relay.Topology, Networks: n.watchedNetworks, Dial: new(net.Dialer).DialContext}
 	group.Go(func() error { return talos.Run(ctx) })
-	fastBoots := presence.FastBootWatcher{Cluster: state, Quorum: func() bool { return state.Status().Quorum }, Networks: n.watchedNetworks,
+	fastBoots := presence.FastBootWatcher{Cluster: state, Quorum: func() bool { return state.Status().Quorum }, Topology: n.relay.Topology, Networks: n.watchedNetworks,
 		Contact: n.agents.LastContact, Asked: n.asked, Reach: n.boot.RollCall().Reach}
 	group.Go(func() error { return fastBoots.Run(ctx) })
 	links := make([]traffic.Link, len(n.addrs)) // each address has one port of either kind

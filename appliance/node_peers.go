@@ -2,12 +2,14 @@ package appliance
 
 import (
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/bootevents"
 	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/appliance/presence"
+	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/roster"
 )
 
@@ -29,6 +31,8 @@ func (p *peerService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		n.consoles.ServeHTTP(w, r)
 	case r.Method == http.MethodPost && r.URL.Path == recordingPath:
 		n.recorder.ServeHTTP(w, r)
+	case strings.HasPrefix(r.URL.Path, relay.Prefix):
+		n.relay.ServeHTTP(w, r)
 	default:
 		n.store.PeerHandler().ServeHTTP(w, r)
 	}

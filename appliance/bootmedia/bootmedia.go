@@ -34,6 +34,8 @@ type Service struct {
 	// Own are this node's boot ports, and Others returns the base URLs of the other nodes, best first.
 	Own    []netip.AddrPort
 	Others func(own netip.AddrPort) []string
+	// AtSite, if set, returns the base URLs of the nodes at a machine's site, unless this node is one of them.
+	AtSite func(machineID string) []string
 	Files  func(arch string) (netboot.Agent, bool)
 
 	volumes sync.Map // architecture → []byte
@@ -79,6 +81,15 @@ func (s *Service) nodesFor(host netip.Addr) ([]string, error) {
 	return nodes, nil
 }
 
+// BootURL returns the base URL at which a BMC reads media from this node, or "" if this node has no boot port.
+func (s *Service) BootURL(bmc netip.Addr) string {
+	if len(s.Own) == 0 {
+		return ""
+	}
+	nodes, _ := s.nodesFor(bmc) // this node is the first
+	return wire.PlainURL(nodes[0])
+}
+
 // sourceFor asks the routing table from which address this host reaches another. It sends nothing.
 func sourceFor(host netip.Addr) (source netip.Addr) {
 	if !host.IsValid() {
@@ -110,6 +121,9 @@ func (s *Service) Issue(ctx context.Context, b fleet.IssueTicket) (*fleet.Machin
 	_, noFiles := s.files(b.Arch)
 	if err := cmp.Or(noNodes, noFiles); err != nil {
 		return nil, err
+	}
+	if s.AtSite != nil {
+		nodes = append(s.AtSite(b.MachineID), nodes...)
 	}
 	named := slices.DeleteFunc(b.Nodes, func(node string) bool { return !slices.Contains(nodes, node) })
 	b.ID, b.Nodes = strings.ToLower(rand.Text()[:12]), wire.Nodes(named, nodes)

@@ -55,21 +55,26 @@ func (c *Controller) Console(ctx context.Context, machineID string) (io.ReadWrit
 	}
 	if p := j.m.Power; p.State == "" || p.Problem != nil { // not known to be this machine's BMC
 		if err := j.look(ctx); err != nil {
-			return nil, err
+			return nil, j.nameNode(err)
 		}
 	}
 	t, err := j.target(ctx)
 	if err != nil {
-		return nil, err
+		return nil, j.nameNode(err)
 	}
 	if stored, ok := c.refusals.Load(machineID); ok {
 		if last := stored.(refusal); last.seq == j.m.Power.Seq && last.network == j.network {
 			return nil, last.err
 		}
 	}
-	console, err := bmc.OpenConsole(ctx, t, func(d bmc.Driver) error { // the address may have passed on since the last poll
+	check := func(d bmc.Driver) error { // the address may have passed on since the last poll
 		j.cards, j.askedCards = nil, false
 		_, err := j.identify(ctx, d)
+		return err
+	}
+	var console io.ReadWriteCloser
+	err = j.tryNodes(ctx, t, func(t bmc.Target) (err error) {
+		console, err = bmc.OpenConsole(ctx, t, check)
 		return err
 	})
 	if bmc.KindOf(err) == fleet.ProblemIdentity {
@@ -77,7 +82,7 @@ func (c *Controller) Console(ctx context.Context, machineID string) (io.ReadWrit
 		j.record(ctx, err)
 	}
 	if bmc.KindOf(err) != bmc.KindPassword {
-		return console, err
+		return console, j.nameNode(err)
 	}
 	c.refusals.Store(machineID, refusal{j.m.Power.Seq, j.network, err})
 	// An account that may not use IPMI can still be good for Redfish.
@@ -147,11 +152,15 @@ func (j *job) userFlag() string {
 	return ""
 }
 
-func (c *Controller) resolve(ctx context.Context, host string) ([]netip.Addr, error) {
+// resolve asks the DNS of the machine's site first. This node's DNS may still be the only one that knows the name.
+func (j *job) resolve(ctx context.Context, host string) ([]netip.Addr, error) {
 	if addr, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{addr}, nil
 	}
+	if addrs := j.resolveAtSite(ctx); len(addrs) > 0 {
+		return addrs, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	return c.lookup(ctx, "ip", host)
+	return j.lookup(ctx, "ip", host)
 }

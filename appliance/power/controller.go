@@ -7,7 +7,6 @@ import (
 	"errors"
 	"hash/crc32"
 	"log/slog"
-	"net"
 	"net/netip"
 	"sync"
 	"time"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
+	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -54,6 +54,8 @@ type Config struct {
 	Leased func() []netip.Addr
 	// Medium returns the URL at which the BMC with that address finds a medium for its machine.
 	Medium func(ctx context.Context, machineID string, bmc netip.Addr) (url string, err error)
+	// Relay chooses the node that contacts each BMC. Without it, this node contacts all.
+	Relay *relay.Router
 }
 
 // Controller switches machines.
@@ -66,10 +68,12 @@ type Controller struct {
 
 	sessions chan struct{} // one per open session
 	refusals sync.Map      // machine ID → refusal
+	// refusedSubstitutes keeps a password from being repeated at a device that may not be the machine's BMC.
+	refusedSubstitutes sync.Map // machine ID → Power.Seq
 
-	pace      *rate.Limiter                                // of probes
-	pinAt     func(context.Context, netip.AddrPort) string // nil if BMCs are not followed
-	refusedAt sync.Map                                     // netip.Addr → when a BMC was sought there, and the login refused
+	pace      *rate.Limiter                                            // of probes
+	pinAt     func(context.Context, bmc.Dialer, netip.AddrPort) string // nil if BMCs are not followed
+	refusedAt sync.Map                                                 // siteAddr → when a BMC was sought there, and the login refused
 }
 
 // waits are the controller's times.
@@ -90,7 +94,10 @@ type waits struct {
 
 // New returns a controller, which acts once it is Run.
 func New(cfg Config) *Controller {
-	return &Controller{Config: cfg, open: bmc.Open, lookup: net.DefaultResolver.LookupNetIP, sessions: make(chan struct{}, maxSessions),
+	if cfg.Relay == nil {
+		cfg.Relay = relay.Direct(cfg.Cluster)
+	}
+	return &Controller{Config: cfg, open: bmc.Open, lookup: cfg.Relay.LookupHere, sessions: make(chan struct{}, maxSessions),
 		pace: rate.NewLimiter(ProbesPerSecond, 1), pinAt: bmc.PinAt,
 		waits: waits{scan: 200 * time.Millisecond, poll: 2 * time.Minute, status: 2 * time.Second, change: 2 * time.Minute,
 			persist: 2 * time.Minute, invited: time.Minute, search: time.Minute,

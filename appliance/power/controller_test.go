@@ -153,6 +153,7 @@ func TestWakeOnLANStaysOnServedNetworks(t *testing.T) {
 				sent <- fmt.Sprint(to, " for ", len(t.MACs), " cards")
 				t.Broadcasts[i] = netip.MustParseAddr("127.0.0.1")
 			}
+			t.Dial = nil
 			t.Port = card.LocalAddr().(*net.UDPAddr).Port
 			return bmc.Open(ctx, t)
 		}

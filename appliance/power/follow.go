@@ -36,7 +36,7 @@ func (j *job) followSwap(ctx context.Context, failure error) bool {
 	kind := bmc.KindOf(failure)
 	taken := kind == bmc.KindCertificate || kind == fleet.ProblemIdentity
 	own, ok := followedPlace(j.m)
-	if !taken || !ok || !j.canMove() {
+	if !taken || !ok || !j.canMove() || j.via.step.NeedsProof {
 		return false
 	}
 	var swapped []sighting
@@ -87,7 +87,11 @@ func (j *job) strayAt(ctx context.Context, own bmc.Place, addr netip.Addr) *flee
 		return nil
 	}
 	if own.Protocol == bmc.Redfish {
-		pin := j.pinAt(ctx, netip.AddrPortFrom(addr, own.At.Port()))
+		via, ok := j.searchRoute(j.m, own.At.Addr())
+		if !ok {
+			return nil
+		}
+		pin := j.pinAt(ctx, via.path.Dial, netip.AddrPortFrom(addr, own.At.Port()))
 		candidates = slices.DeleteFunc(candidates, func(m *fleet.Machine) bool { return pin == "" || m.Power.Pin != pin })
 		if len(candidates) == 0 {
 			return nil
@@ -142,18 +146,24 @@ func (c *Controller) identityAt(ctx context.Context, s sighting) (fleet.BMCIdent
 	if !sameNetwork || takesAnyKey {
 		return fleet.BMCIdentity{}, false
 	}
+	via, ok := c.searchRoute(s.m, t.Addr)
+	if !ok {
+		return fleet.BMCIdentity{}, false
+	}
 	t.Addr = s.addr
-	done, err := c.takeTurnAt(ctx, t)
+	t.Dial = via.path.Dial
+	host := siteAddr{via.site, netip.AddrPortFrom(s.addr, 0)}
+	done, err := c.takeTurnAt(ctx, via.site, t)
 	if err != nil {
 		return fleet.BMCIdentity{}, false
 	}
 	defer done()
-	if at, ok := c.refusedAt.Load(s.addr); ok && time.Since(at.(time.Time)) < refusalLife {
+	if at, ok := c.refusedAt.Load(host); ok && time.Since(at.(time.Time)) < refusalLife {
 		return fleet.BMCIdentity{}, false
 	}
 	d, err := c.open(ctx, t)
 	if bmc.KindOf(err) == bmc.KindPassword {
-		c.refusedAt.Store(s.addr, time.Now())
+		c.refusedAt.Store(host, time.Now())
 	}
 	if err != nil {
 		return fleet.BMCIdentity{}, false

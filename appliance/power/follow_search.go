@@ -18,12 +18,14 @@ const maxSearchPauses = 60
 type area struct {
 	network netip.Prefix
 	port    uint16
+	nodeID  string // that searches
 }
 
 // missing is a machine whose Redfish BMC has a key of its own, and no longer answers at its address.
 type missing struct {
 	m     *fleet.Machine
 	place bmc.Place
+	via   attempt
 }
 
 // search is the last one in an area.
@@ -67,7 +69,7 @@ func (c *Controller) searchMissing(ctx context.Context) {
 func (c *Controller) missingByArea() map[area][]missing {
 	// The systems of one BMC have one certificate, but never the same path.
 	type key struct{ pin, system string }
-	holders, areas := map[key]int{}, map[area][]missing{}
+	holders, byNetwork := map[key]int{}, map[area][]missing{}
 	c.Cluster.View(func(s *fleet.State) {
 		machines := s.SwitchedMachines()
 		var lost []missing
@@ -76,7 +78,7 @@ func (c *Controller) missingByArea() map[area][]missing {
 				continue
 			}
 			if place, ok := followedPlace(m); ok && place.Protocol == bmc.Redfish && m.Power.Pin != "" {
-				lost = append(lost, missing{m, place})
+				lost = append(lost, missing{m: m, place: place})
 			}
 		}
 		if len(lost) == 0 {
@@ -89,11 +91,24 @@ func (c *Controller) missingByArea() map[area][]missing {
 		for _, one := range lost {
 			network := s.BMCNetworkOf(one.place.At.Addr())
 			if network != nil && holders[key{one.m.Power.Pin, one.place.System}] == 1 {
-				where := area{network.Network, one.place.At.Port()}
-				areas[where] = append(areas[where], one)
+				where := area{network: network.Network, port: one.place.At.Port()}
+				byNetwork[where] = append(byNetwork[where], one)
 			}
 		}
 	})
+
+	// Each BMC is looked for only from its own site.
+	areas := map[area][]missing{}
+	for where, lost := range byNetwork {
+		for _, one := range lost {
+			via, ok := c.searchRoute(one.m, one.place.At.Addr())
+			if ok {
+				one.via = via
+				where.nodeID = via.path.Node().ID
+				areas[where] = append(areas[where], one)
+			}
+		}
+	}
 	return areas
 }
 
@@ -103,13 +118,17 @@ func (c *Controller) searchArea(ctx context.Context, where area, all []missing) 
 	for _, one := range all {
 		left = append(left, one.place.At.Addr())
 	}
+	path := all[0].via.path
+	if !path.IsLocal() {
+		left = append(left, path.Leased(ctx, where.network)...)
+	}
 	addrs := c.AddressesOf(where.network, where.network, left...)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var mu sync.Mutex // guards found
 	found := map[string]bool{}
 	c.Sweep(ctx, len(addrs), func(i int) {
-		pin := c.pinAt(ctx, netip.AddrPortFrom(addrs[i], where.port))
+		pin := c.pinAt(ctx, path.Dial, netip.AddrPortFrom(addrs[i], where.port))
 		for _, one := range all {
 			if one.m.Power.Pin != pin || one.place.At.Addr() == addrs[i] || !c.move(ctx, sighting{one.m, addrs[i]}) {
 				continue
@@ -130,9 +149,11 @@ func (c *Controller) searchArea(ctx context.Context, where area, all []missing) 
 func (c *Controller) moveDisplaced(ctx context.Context, taken netip.Addr, by missing) {
 	var machines []*fleet.Machine
 	c.Cluster.View(func(s *fleet.State) { machines = s.SwitchedMachines() })
+	topology := c.Relay.Topology()
 	for _, m := range machines {
 		place, ok := followedPlace(m)
-		if ok && place.At.Addr() == taken && m.Power.Pin != by.m.Power.Pin && m.BMCUser == by.m.BMCUser {
+		displaced := ok && place.At.Addr() == taken && m.Power.Pin != by.m.Power.Pin && m.BMCUser == by.m.BMCUser
+		if displaced && !topology.IsElsewhere(m, taken, by.via.path.Node()) {
 			c.move(ctx, sighting{m, by.place.At.Addr()})
 		}
 	}

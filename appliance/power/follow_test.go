@@ -203,7 +203,7 @@ func TestTheSearchForADeadBMCSlowsDown(t *testing.T) {
 	ends := make(chan time.Time, 100)
 	s := newSegment(t, bmc.Redfish, false, func(c *Controller) {
 		c.waits.search = pause
-		c.pinAt = func(_ context.Context, at netip.AddrPort) string {
+		c.pinAt = func(_ context.Context, _ bmc.Dialer, at netip.AddrPort) string {
 			if at.Addr() == last.Load() {
 				ends <- time.Now()
 			}

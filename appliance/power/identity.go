@@ -27,6 +27,9 @@ func (j *job) identify(ctx context.Context, d bmc.Driver) (fleet.PowerReading, e
 	if !verdict.Allows() {
 		return fleet.PowerReading{}, j.refuseIdentity(verdict)
 	}
+	if err := j.checkProof(seen, verdict); err != nil {
+		return fleet.PowerReading{}, err
+	}
 	j.status = status
 	reading := fleet.PowerReading{State: fleet.PowerOff, Protocol: status.Protocol, Pin: status.Pin,
 		Verified: verdict.Match == fleet.MatchVerified, Critical: status.Health == "Critical"}
@@ -86,7 +89,7 @@ func (j *job) checkNotShared() error {
 	var all []*fleet.Machine
 	j.Cluster.View(func(s *fleet.State) { all = s.SwitchedMachines() })
 	for _, other := range all {
-		if other.ID != j.m.ID && bmc.SameAddress(other.BMC, j.m.BMC) {
+		if other.ID != j.m.ID && bmc.SameAddress(other.BMC, j.m.BMC) && !j.isAtAnotherSite(other) {
 			return &bmc.Error{Kind: fleet.ProblemIdentity, Text: "machine " + other.Name + " has the same BMC address, and the BMC does not show whose it is",
 				Hint: "An admin can correct the wrong one: lpmos machine bmc MACHINE ADDRESS"}
 		}

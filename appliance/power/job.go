@@ -23,6 +23,8 @@ type job struct {
 
 	addr    netip.Addr
 	network *fleet.BMCNetwork
+	via     attempt         // the last that has worked, or else the one whose error is reported
+	route   *fleet.BMCRoute // once the BMC has answered
 	driver  bmc.Driver
 	queue   chan struct{}
 	reading fleet.PowerReading
@@ -43,6 +45,10 @@ func (j *job) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return j.tryNodes(ctx, t, func(t bmc.Target) error { return j.connectTo(ctx, t) })
+}
+
+func (j *job) connectTo(ctx context.Context, t bmc.Target) error {
 	stored, _ := j.queues.LoadOrStore(j.queueKey(t), make(chan struct{}, 1))
 	queue := stored.(chan struct{})
 	select {
@@ -96,7 +102,7 @@ func (j *job) fellBackToIPMI() bool {
 // queueKey says with whom a job takes turns. One receiver of webhooks serves many machines at once.
 func (j *job) queueKey(t bmc.Target) any {
 	if j.method().Sessions {
-		return netip.AddrPortFrom(t.Addr, uint16(t.Port))
+		return siteAddr{j.via.site, netip.AddrPortFrom(t.Addr, uint16(t.Port))}
 	}
 	return j.m.ID
 }
@@ -146,7 +152,7 @@ func (j *job) record(ctx context.Context, err error) {
 	was, is := cmp.Or(p.Problem, &fleet.PowerProblem{}), cmp.Or(problem, &fleet.PowerProblem{})
 	urgent := problem.Is(fleet.ProblemPassword) || problem.Is(fleet.ProblemIdentity)
 	news := (was.Kind != is.Kind || was.Seen != is.Seen) && (p.Failed() == nil || urgent)
-	if problem == nil && (p.AwaitsReading() || j.learnedMore()) {
+	if problem == nil && (p.AwaitsReading() || j.learnedMore() || j.newRoute() != nil) {
 		news = true
 	}
 	outdated := false // the network's password may have been corrected meanwhile
@@ -163,7 +169,7 @@ func (j *job) problemOf(err error) *fleet.PowerProblem {
 	if old := j.m.Power.Problem; old.Is(fleet.ProblemPassword) { // it was not tried again
 		return &fleet.PowerProblem{Kind: old.Kind, Text: old.Text, Hint: old.Hint, Network: old.Network}
 	}
-	e, ok := errors.AsType[*bmc.Error](err)
+	e, ok := errors.AsType[*bmc.Error](j.nameNode(err))
 	if !ok { // its text may hold the address
 		e = &bmc.Error{Kind: bmc.KindUnreachable, Text: "the connection to the BMC failed", Hint: "Try again."}
 	}
@@ -185,6 +191,7 @@ func (j *job) problemOf(err error) *fleet.PowerProblem {
 func (j *job) note(ctx context.Context, n fleet.NotePower) error {
 	n.MachineID, n.Seq, n.Term, n.Reading = j.m.ID, j.m.Power.Seq, j.leads, j.reading
 	n.Identity = j.newIdentity()
+	n.Route = j.newRoute()
 	result, err := j.Cluster.Propose(ctx, n)
 	if err != nil {
 		return errOvertaken

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -37,7 +38,28 @@ func (j *job) insertMedium(ctx context.Context) error {
 	if err != nil {
 		return errOvertaken
 	}
+	url, err = j.atBMCsSite(ctx, url)
+	if err != nil {
+		return err
+	}
 	return drive.Insert(ctx, url)
+}
+
+// atBMCsSite makes a medium's URL name the node that reaches the BMC. Any node serves any medium, once it has
+// applied the ticket.
+func (j *job) atBMCsSite(ctx context.Context, medium string) (string, error) {
+	if j.via.path == nil || j.via.path.IsLocal() {
+		return medium, nil
+	}
+	_, bootURL, err := j.via.path.Reach(ctx, j.addr)
+	if err != nil {
+		return "", &bmc.Error{Kind: bmc.KindUnreachable, Text: err.Error()}
+	}
+	parsed, err := url.Parse(medium)
+	if err != nil || bootURL == "" { // that node has no boot port
+		return medium, err
+	}
+	return bootURL + parsed.RequestURI(), nil
 }
 
 func (j *job) bootMediumOnce(ctx context.Context, r fleet.PowerRequest) error {

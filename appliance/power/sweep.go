@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/lpmos/lpmos/appliance/power/bmc"
+	"github.com/lpmos/lpmos/appliance/relay"
 )
 
 // The limits of a search for BMCs. Every silent address costs a broadcast, which each BMC's small processor
@@ -65,8 +66,8 @@ func isHost(addr netip.Addr, subnet netip.Prefix) bool {
 }
 
 // takeTurnAt waits until none of this node's requests and polls has a session at the target.
-func (c *Controller) takeTurnAt(ctx context.Context, t bmc.Target) (done func(), err error) {
-	stored, _ := c.queues.LoadOrStore(netip.AddrPortFrom(t.Addr, uint16(t.Port)), make(chan struct{}, 1))
+func (c *Controller) takeTurnAt(ctx context.Context, site string, t bmc.Target) (done func(), err error) {
+	stored, _ := c.queues.LoadOrStore(siteAddr{site, netip.AddrPortFrom(t.Addr, uint16(t.Port))}, make(chan struct{}, 1))
 	queue := stored.(chan struct{})
 	select {
 	case queue <- struct{}{}:
@@ -77,11 +78,17 @@ func (c *Controller) takeTurnAt(ctx context.Context, t bmc.Target) (done func(),
 }
 
 // Survey logs in at a host that an admin has agreed to, which need not be in a BMC network yet.
-func (c *Controller) Survey(ctx context.Context, t bmc.Target) (bmc.Survey, error) {
-	done, err := c.takeTurnAt(ctx, t)
+func (c *Controller) Survey(ctx context.Context, from *relay.Node, t bmc.Target) (bmc.Survey, error) {
+	done, err := c.takeTurnAt(ctx, c.Relay.Topology().SiteKey(t.Addr, from), t)
 	if err != nil {
 		return bmc.Survey{}, err
 	}
 	defer done()
-	return bmc.TakeSurvey(ctx, t)
+	path := c.Relay.Path(relay.ForDiscovery, from)
+	t.Dial = path.Dial
+	survey, err := bmc.TakeSurvey(ctx, t)
+	if failure := path.Failure(); err != nil && failure != nil {
+		return survey, errDisconnected(failure)
+	}
+	return survey, err
 }

@@ -2,11 +2,12 @@ package power
 
 import (
 	"context"
-	"encoding/binary"
+	"errors"
+	"net"
 	"net/netip"
-	"slices"
 
 	"github.com/lpmos/lpmos/appliance/power/bmc"
+	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -16,7 +17,11 @@ func (j *job) wakeUp(ctx context.Context, r fleet.PowerRequest) (outcome string,
 		return "", nil
 	}
 	method := j.method()
-	driver, err := j.open(ctx, bmc.Target{Protocol: method.Protocol, Broadcasts: j.broadcasts(), MACs: j.m.IDs.MACs})
+	t, err := j.wakeTarget()
+	if err != nil {
+		return "", err
+	}
+	driver, err := j.open(ctx, t)
 	if err != nil {
 		return "", err
 	}
@@ -36,22 +41,25 @@ func (j *job) wakeUp(ctx context.Context, r fleet.PowerRequest) (outcome string,
 	return "the " + method.Name + " packet was sent", nil
 }
 
-// broadcasts returns the broadcast addresses of the networks that nodes serve in the machine's region.
-func (j *job) broadcasts() (out []netip.Addr) {
-	var nodes []*fleet.Node
-	j.Cluster.View(func(s *fleet.State) { nodes = s.Nodes() })
-	for _, n := range nodes {
-		for _, text := range n.Networks {
-			p, err := netip.ParsePrefix(text)
-			if err != nil || !p.Addr().Is4() || n.RegionID != j.m.RegionID {
-				continue
-			}
-			last := p.Addr().As4()
-			binary.BigEndian.PutUint32(last[:], binary.BigEndian.Uint32(last[:])|^uint32(0)>>p.Bits())
-			if addr := netip.AddrFrom4(last); !slices.Contains(out, addr) {
-				out = append(out, addr)
-			}
-		}
+// wakeTarget has each packet sent by a node on the network that it is for.
+func (j *job) wakeTarget() (bmc.Target, error) {
+	broadcasts, err := j.Relay.Topology().ChooseBroadcasts(j.m)
+	if err != nil {
+		return bmc.Target{}, errNoSite(err)
 	}
-	return out
+	t := bmc.Target{Protocol: j.method().Protocol, MACs: j.m.IDs.MACs}
+	paths := map[netip.Addr]*relay.Path{}
+	for _, b := range broadcasts {
+		t.Broadcasts = append(t.Broadcasts, b.Addr)
+		paths[b.Addr] = j.Relay.Path(relay.ForWake, b.Nodes...)
+	}
+	t.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		to, err := netip.ParseAddrPort(address)
+		if err != nil || paths[to.Addr()] == nil {
+			return nil, errors.New("no node was chosen for the broadcast address")
+		}
+		j.via = attempt{path: paths[to.Addr()]}
+		return j.via.path.Dial(ctx, network, address)
+	}
+	return t, nil
 }

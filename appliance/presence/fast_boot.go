@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
@@ -24,8 +25,10 @@ type FastBootWatcher struct {
 	}
 	// Quorum reports whether this node can reach a majority.
 	Quorum func() bool
-	// Networks are as in Watcher. The leader watches the machines on networks that no node serves.
+	// Networks are as in Watcher. A machine on a network that no node serves is watched by one node of its site,
+	// or else by the leader.
 	Networks func() []Network
+	Topology relay.Source
 	// Contact and Asked are as in power.Config.
 	Contact func(machineID string) time.Time
 	Asked   func(mac string, since time.Time) (firmware, system bool)
@@ -82,12 +85,13 @@ func (w *FastBootWatcher) list() (machines []unheard) {
 		return nil
 	}
 	networks := w.Networks()
+	topology := w.Topology.Get()
 	for _, m := range all {
 		installedAt, _ := netip.ParseAddr(m.AgentIP)
 		i := slices.IndexFunc(networks, func(n Network) bool { return n.Prefix.Contains(installedAt) })
-		if i >= 0 {
+		if i >= 0 && topology.MayProbe(m, installedAt) {
 			machines = append(machines, unheard{m, networks[i]})
-		} else if w.Cluster.Leads() && !isServed(installedAt, nodes) {
+		} else if i < 0 && !isServed(installedAt, nodes) && topology.Watches(m, installedAt, w.Cluster.Leads()) {
 			machines = append(machines, unheard{Machine: m})
 		}
 	}

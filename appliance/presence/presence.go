@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -31,6 +32,8 @@ type Watcher struct {
 	// Networks returns those that this node watches now. Only one node watches each, or two with
 	// different views would keep contradicting each other.
 	Networks func() []Network
+	// Topology keeps this node from watching the machines of another site with the same subnet.
+	Topology relay.Source
 
 	systems map[string]*system // by task
 }
@@ -78,6 +81,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 // list brings the set of systems up to date.
 func (w *Watcher) list() {
 	networks, before := w.Networks(), w.systems
+	topology := w.Topology.Get()
 	w.systems = map[string]*system{}
 	w.Cluster.View(func(st *fleet.State) {
 		for _, m := range st.Machines() {
@@ -86,7 +90,7 @@ func (w *Watcher) list() {
 			}
 			addrs := addresses(m, st.Task(m.Installed.TaskID))
 			i := slices.IndexFunc(networks, func(n Network) bool { return len(addrs) > 0 && n.Prefix.Contains(addrs[0]) })
-			if i < 0 {
+			if i < 0 || !topology.MayProbe(m, addrs[0]) {
 				continue
 			}
 			s := before[m.Installed.TaskID]

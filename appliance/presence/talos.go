@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
@@ -31,6 +32,7 @@ type TalosWatcher struct {
 	}
 	// Networks are as in Watcher. A machine is watched by the node that watches where it was installed.
 	Networks func() []Network
+	Topology relay.Source
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
@@ -69,6 +71,7 @@ func (w *TalosWatcher) round(ctx context.Context, now time.Time, withStale bool)
 
 func (w *TalosWatcher) list(now time.Time, withStale bool) (systems []awaited) {
 	networks := w.Networks()
+	topology := w.Topology.Get()
 	w.Cluster.View(func(st *fleet.State) {
 		for _, m := range st.Machines() {
 			t := st.AwaitedTalos(m)
@@ -77,6 +80,9 @@ func (w *TalosWatcher) list(now time.Time, withStale bool) (systems []awaited) {
 			}
 			installedAt, _ := netip.ParseAddr(m.AgentIP)
 			if !slices.ContainsFunc(networks, func(n Network) bool { return n.Prefix.Contains(installedAt) }) {
+				continue
+			}
+			if !topology.MayProbe(m, installedAt) {
 				continue
 			}
 			addrs := addresses(m, nil)

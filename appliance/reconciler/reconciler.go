@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -33,7 +34,9 @@ type Steward struct {
 	// Drain and Probe return nil once a machine may be shut down, and once its new system answers.
 	Drain func(context.Context, *fleet.Webhook, *fleet.Change) error
 	Probe func(ctx context.Context, ready string, target Target) error
-	Log   *slog.Logger
+	// Topology says which machines this node probes.
+	Topology relay.Source
+	Log      *slog.Logger
 
 	asking sync.Map // the turns that a goroutine is at
 }

@@ -4,24 +4,36 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"net/netip"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // askAgain is the pause after a webhook or a new system has not said yes.
 const askAgain = 5 * time.Second
+
+// siteGrace lets the nodes at a machine's site report a timeout, with its reason, before the leader does.
+const siteGrace = 3 * askAgain
+
+var errSiteSilent = errors.New("no node at its site has reported an answer; see lpmos status for a disconnected site")
 
 // question is what a roll waits to hear about one machine.
 type question struct {
 	note     fleet.NoteTurn
 	deadline time.Time
 	put      func(context.Context) error
+
+	probed *fleet.Machine // nil unless the question is a probe
+	addr   netip.Addr     // that is probed; invalid for a host name
 }
 
-// questions returns those for this node. Only the leader drains, but all nodes probe, since the leader may stand
-// on another network than the machine.
+// questions returns those for this node. Only the leader drains. The nodes at a machine's site probe it, since
+// the leader may have no route there, or another device at that address.
 func (s *Steward) questions() (all []question) {
 	leads := s.Cluster.Leads()
 	s.Cluster.View(func(st *fleet.State) {
@@ -33,7 +45,44 @@ func (s *Steward) questions() (all []question) {
 			}
 		}
 	})
-	return all
+	if len(all) == 0 {
+		return nil
+	}
+	return forThisSite(s.Topology.Get(), leads, all)
+}
+
+func forThisSite(topology *relay.Topology, leads bool, all []question) (own []question) {
+	for _, q := range all {
+		if q.probed == nil {
+			if leads {
+				own = append(own, q)
+			}
+			continue
+		}
+		role := topology.ProbeRole(q.probed, q.addr)
+		if role != relay.SiteProbe {
+			q.deadline = q.deadline.Add(siteGrace)
+		}
+		switch {
+		case role == relay.NoProbe && !leads:
+			continue
+		case role == relay.NoProbe:
+			q.put = func(context.Context) error { return errSiteSilent }
+		case len(topology.Nodes) > 1:
+			q.put = namingNode(topology.Own().Name, q.put)
+		}
+		own = append(own, q)
+	}
+	return own
+}
+
+func namingNode(name string, put func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if err := put(ctx); err != nil {
+			return fmt.Errorf("%w (tried from node %s)", err, name)
+		}
+		return nil
+	}
 }
 
 func (s *Steward) questionAbout(st *fleet.State, b *fleet.Batch, place int) question {
@@ -50,7 +99,22 @@ func (s *Steward) questionAbout(st *fleet.State, b *fleet.Batch, place int) ques
 		}
 		return s.Drain(ctx, hook, &fleet.Change{Type: fleet.DrainEvent, At: turn.Since, By: b.By, Name: m.Name, MachineID: m.ID, TaskID: t.ID, BatchID: b.ID})
 	}
-	return question{fleet.NoteTurn{BatchID: b.ID, Place: place, Stage: turn.Stage}, turn.Since.Add(b.Roll.Patience), put}
+	q := question{note: fleet.NoteTurn{BatchID: b.ID, Place: place, Stage: turn.Stage}, deadline: turn.Since.Add(b.Roll.Patience), put: put}
+	if m != nil && t != nil && turn.Stage == fleet.TurnProbing {
+		q.probed = m
+		q.addr = probedAddress(b.Roll.Ready, m, t)
+	}
+	return q
+}
+
+// probedAddress returns the invalid address if the check names a host.
+func probedAddress(ready string, m *fleet.Machine, t *fleet.Task) netip.Addr {
+	check, err := types.ParseReady(ready, m.Name, addressOf(m, t))
+	if err != nil {
+		return netip.Addr{}
+	}
+	addr, _ := netip.ParseAddr(check.URL.Hostname())
+	return addr
 }
 
 // addressOf is where the new system has reported from or, if it does not report, where it should be.
@@ -63,7 +127,7 @@ func addressOf(m *fleet.Machine, t *fleet.Task) string {
 
 func (s *Steward) ask(ctx context.Context, q question) {
 	err := q.put(ctx)
-	if err != nil && (s.Now().Before(q.deadline) || !s.Cluster.Leads()) {
+	if err != nil && s.Now().Before(q.deadline) {
 		_ = plain.Sleep(ctx, askAgain)
 		return
 	}

@@ -12,7 +12,7 @@ import (
 
 // Discoverer searches networks for BMCs. A discovery is known only to the node that runs it.
 type Discoverer interface {
-	Start(network netip.Prefix, redfishPorts, ipmiPorts []uint16) (types.BMCDiscovery, error)
+	Start(network netip.Prefix, region string, redfishPorts, ipmiPorts []uint16) (types.BMCDiscovery, error)
 	Get(id string) (types.BMCDiscovery, error)
 	LogIn(ctx context.Context, id string, login types.BMCLogin) (types.BMCDiscovery, error)
 	Confirm(ctx context.Context, id string, changes int) (types.BMCDiscovery, error)
@@ -84,7 +84,7 @@ func (s *Server) startDiscovery(_ context.Context, in *struct{ Body types.BMCDis
 	if err := s.checkLevel("discover BMCs"); err != nil {
 		return nil, err
 	}
-	return s.discover(func(d Discoverer) (types.BMCDiscovery, error) { return d.Start(network, redfish, ipmi) })
+	return s.discover(func(d Discoverer) (types.BMCDiscovery, error) { return d.Start(network, in.Body.Region, redfish, ipmi) })
 }
 
 func parsePorts(field string, numbers []int, usual uint16) (ports []uint16, err error) {

@@ -8,9 +8,20 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"time"
 )
+
+// Dialer connects to an IP address and port over "tcp" or "udp". A nil Dialer connects from this host.
+type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
+
+func (d Dialer) dial(ctx context.Context, network string, to netip.AddrPort) (net.Conn, error) {
+	if d == nil {
+		return new(net.Dialer).DialContext(ctx, network, to.String())
+	}
+	return d(ctx, network, to.String())
+}
 
 // Target is a BMC and the account to use there.
 type Target struct {
@@ -19,6 +30,8 @@ type Target struct {
 	Port     int // 0 means the Method's
 	// Broadcasts take the place of Addr for a Method without a host.
 	Broadcasts []netip.Addr
+	// Dial opens every connection to the target.
+	Dial Dialer
 
 	User, Password string
 

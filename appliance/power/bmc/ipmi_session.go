@@ -60,7 +60,7 @@ func loginWith(ctx context.Context, t Target, p patience, suite types.CipherSuit
 	if err != nil {
 		return nil, err
 	}
-	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(addr))
+	conn, err := t.Dial.dial(ctx, "udp", addr)
 	if err != nil {
 		return nil, errNoIPMI()
 	}

@@ -23,13 +23,14 @@ const maxAnswer = 1 << 20
 // transport carries requests to one address, with a pin, limits and a kept connection.
 type transport struct {
 	addr     netip.AddrPort
+	dialer   Dialer
 	patience patience
 	http     *http.Transport
 	pin      atomic.Pointer[string]
 }
 
 func newTransport(target Target, p patience) *transport {
-	t := &transport{addr: target.addrPort(Redfish), patience: p}
+	t := &transport{addr: target.addrPort(Redfish), dialer: target.Dial, patience: p}
 	if target.Pin != "" {
 		t.pin.Store(&target.Pin)
 	}
@@ -51,16 +52,23 @@ func (t *transport) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	for _, suite := range tls.CipherSuites() {
 		suites = append(suites, suite.ID)
 	}
-	dialer := tls.Dialer{
-		NetDialer: &net.Dialer{Timeout: t.patience.contact}, // includes the handshake
-		Config: &tls.Config{
-			InsecureSkipVerify: true, // self-signed, and the clock may be wrong: the pin decides
-			VerifyConnection:   t.checkPin,
-			MinVersion:         tls.VersionTLS10,
-			CipherSuites:       suites,
-		},
+	ctx, cancel := context.WithTimeout(ctx, t.patience.contact) // includes the handshake
+	defer cancel()
+	raw, err := t.dialer.dial(ctx, "tcp", t.addr)
+	if err != nil {
+		return nil, err
 	}
-	return dialer.DialContext(ctx, "tcp", t.addr.String())
+	conn := tls.Client(raw, &tls.Config{
+		InsecureSkipVerify: true, // self-signed, and the clock may be wrong: the pin decides
+		VerifyConnection:   t.checkPin,
+		MinVersion:         tls.VersionTLS10,
+		CipherSuites:       suites,
+	})
+	if err := conn.HandshakeContext(ctx); err != nil {
+		_ = raw.Close()
+		return nil, err
+	}
+	return conn, nil
 }
 
 // checkPin is part of every handshake, so nothing is sent to a BMC that fails it.

@@ -3,7 +3,6 @@ package bmc
 import (
 	"context"
 	"encoding/json"
-	"net"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -22,8 +21,8 @@ type Greeting struct {
 }
 
 // PinAt returns the pin of the certificate at an address, or "" if there is none. It sends no request.
-func PinAt(ctx context.Context, at netip.AddrPort) string {
-	t := newTransport(Target{Addr: at.Addr(), Port: int(at.Port())}, searchPatience())
+func PinAt(ctx context.Context, dial Dialer, at netip.AddrPort) string {
+	t := newTransport(Target{Addr: at.Addr(), Port: int(at.Port()), Dial: dial}, searchPatience())
 	conn, err := t.dial(ctx, "", "")
 	if err != nil {
 		return ""
@@ -33,8 +32,8 @@ func PinAt(ctx context.Context, at netip.AddrPort) string {
 }
 
 // GreetRedfish reads the service root, and reports whether there is one.
-func GreetRedfish(ctx context.Context, at netip.AddrPort) (Greeting, bool) {
-	t := newTransport(Target{Addr: at.Addr(), Port: int(at.Port())}, searchPatience())
+func GreetRedfish(ctx context.Context, dial Dialer, at netip.AddrPort) (Greeting, bool) {
+	t := newTransport(Target{Addr: at.Addr(), Port: int(at.Port()), Dial: dial}, searchPatience())
 	defer t.http.CloseIdleConnections()
 	s := redfishSession{transport: t, client: &http.Client{Transport: t, CheckRedirect: checkRedirect}}
 	answer, err := s.request(ctx, http.MethodGet, rootPath, nil, nil)
@@ -74,8 +73,8 @@ func describeRoot(body []byte) string {
 }
 
 // GreetIPMI asks which logins a BMC takes, and reports whether one has answered.
-func GreetIPMI(ctx context.Context, at netip.AddrPort) (Greeting, bool) {
-	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(at))
+func GreetIPMI(ctx context.Context, dial Dialer, at netip.AddrPort) (Greeting, bool) {
+	conn, err := dial.dial(ctx, "udp", at)
 	if err != nil {
 		return Greeting{}, false
 	}

@@ -22,7 +22,7 @@ func TestAConsoleIsNotOpenedWhereTheIPMIPortIsAnotherBMCs(t *testing.T) {
 		unplug, err := forwarded.Plug(t.Context(), home.Addr(), home.Port(), home.Port())
 		must(t, err)
 		t.Cleanup(unplug)
-		if _, answers := GreetIPMI(t.Context(), home); !answers {
+		if _, answers := GreetIPMI(t.Context(), nil, home); !answers {
 			t.Fatal("the BMC does not answer")
 		}
 		listener, err := net.Listen("tcp", "127.0.0.1:0")

@@ -24,30 +24,30 @@ func openWake(_ context.Context, t Target, _ patience) (*wakeDriver, error) {
 }
 
 // Power wakes each of the machine's cards, since any may be the one that listens.
-func (d *wakeDriver) Power(_ context.Context, action Action) error {
+func (d *wakeDriver) Power(ctx context.Context, action Action) error {
 	if action != On {
 		return errUnable(action.phrase())
 	}
 	sent := false
 	for _, broadcast := range d.target.Broadcasts {
 		for _, mac := range d.target.MACs {
-			if wake(netip.AddrPortFrom(broadcast, d.target.port(WakeOnLAN)), mac) == nil {
+			if d.wake(ctx, netip.AddrPortFrom(broadcast, d.target.port(WakeOnLAN)), mac) == nil {
 				sent = true
 			}
 		}
 	}
 	if !sent {
-		return &Error{Kind: KindUnreachable, Text: "the leader reaches no boot network to send the Wake-on-LAN packet to", Hint: "Press the machine's power button."}
+		return &Error{Kind: KindUnreachable, Text: "no node reaches a boot network to send the Wake-on-LAN packet to", Hint: "Press the machine's power button."}
 	}
 	return nil
 }
 
-func wake(to netip.AddrPort, card string) error {
+func (d *wakeDriver) wake(ctx context.Context, to netip.AddrPort, card string) error {
 	mac, err := net.ParseMAC(card)
 	if err != nil || len(mac) != 6 {
 		return errors.New("not an Ethernet address")
 	}
-	conn, err := net.ListenUDP("udp4", nil)
+	conn, err := d.target.Dial.dial(ctx, "udp", to)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func wake(to netip.AddrPort, card string) error {
 
 	packet := append(bytes.Repeat([]byte{0xff}, 6), bytes.Repeat(mac, 16)...)
 	for range 3 { // a lost packet would go unnoticed
-		if _, err := conn.WriteToUDPAddrPort(packet, to); err != nil {
+		if _, err := conn.Write(packet); err != nil {
 			return err
 		}
 	}

@@ -57,8 +57,9 @@ func newHookClient(t Target, p patience) (*hookClient, error) {
 	}
 	c.http = &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { // the name is not resolved again
-			dialer := net.Dialer{Timeout: p.contact}
-			return dialer.DialContext(ctx, "tcp", addr.String())
+			ctx, cancel := context.WithTimeout(ctx, p.contact)
+			defer cancel()
+			return t.Dial.dial(ctx, "tcp", addr)
 		},
 		TLSClientConfig:        &tls.Config{InsecureSkipVerify: true, VerifyConnection: c.checkPin}, // the pin decides
 		TLSHandshakeTimeout:    p.contact,

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/power"
+	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -28,7 +29,7 @@ const (
 // Service runs a node's discoveries. It implements api.Discoverer.
 type Service struct {
 	Power  *power.Controller
-	Region string        // of new machines
+	Region string        // of new machines, unless another node finds them
 	NewID  func() string // for them
 
 	mu      sync.Mutex // guards open, and all that is in it
@@ -40,6 +41,8 @@ type Service struct {
 type discovery struct {
 	types.BMCDiscovery
 	network netip.Prefix
+	from    *relay.Node // that scans and logs in
+	chosen  bool        // the admin has named its region
 	hosts   []host
 	adopt   fleet.AdoptBMCs // what BMCs shows
 	busy    bool            // a step is being written to the log

@@ -89,7 +89,7 @@ func (r *rig) await(id, state string) (d types.BMCDiscovery) {
 }
 
 func (r *rig) scan() types.BMCDiscovery {
-	d, err := r.Start(r.network, []uint16{port}, []uint16{port})
+	d, err := r.Start(r.network, "", []uint16{port}, []uint16{port})
 	r.check(err)
 	return r.await(d.ID, api.DiscoveryScanned)
 }
@@ -177,7 +177,7 @@ func TestThePasswordGoesOnlyToWhatWasListed(t *testing.T) {
 func TestAnEndedDiscoveryIsGone(t *testing.T) {
 	r := newRig(t, server(1), server(2))
 	r.check(r.bmcs[0].SetFaults("silent"))
-	d, err := r.Start(r.network, []uint16{port}, []uint16{port})
+	d, err := r.Start(r.network, "", []uint16{port}, []uint16{port})
 	r.check(err)
 	r.check(r.End(d.ID))
 	r.working.Wait()

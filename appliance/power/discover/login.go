@@ -44,7 +44,7 @@ func (s *Service) LogIn(ctx context.Context, id string, login types.BMCLogin) (t
 	if err != nil {
 		return types.BMCDiscovery{}, err
 	}
-	adopt := fleet.AdoptBMCs{RegionID: s.Region, Labels: login.Labels}
+	adopt := fleet.AdoptBMCs{RegionID: cmp.Or(d.Region, s.Region), Labels: login.Labels}
 	s.Power.Cluster.View(func(st *fleet.State) { err = s.chooseAccounts(st, d, login, visits, &adopt) })
 	if err != nil {
 		return types.BMCDiscovery{}, err
@@ -138,7 +138,7 @@ func (s *Service) read(d *discovery, visits []*visit, adopt fleet.AdoptBMCs) {
 			}
 			t := v.place.Target()
 			t.User, t.Password, t.Pin = v.user, v.password, v.Pin
-			v.survey, v.err = s.Power.Survey(d.ctx, t)
+			v.survey, v.err = s.Power.Survey(d.ctx, d.from, t)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			d.Done++
@@ -152,7 +152,7 @@ func (s *Service) read(d *discovery, visits []*visit, adopt fleet.AdoptBMCs) {
 
 	var state *fleet.State
 	s.Power.Cluster.View(func(st *fleet.State) { state = st.Clone() })
-	rows := makeTable(state, visits, &adopt, s.NewID)
+	rows := makeTable(state, visits, &adopt, s.NewID, site{s.Power.Relay.Topology(), d.from, d.chosen})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d.State, d.BMCs, d.adopt = api.DiscoveryRead, rows, adopt

@@ -2,11 +2,13 @@ package discover
 
 import (
 	"cmp"
+	"context"
 	"net/netip"
 	"slices"
 
 	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
+	"github.com/lpmos/lpmos/appliance/relay"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -26,10 +28,15 @@ func byAddress(a, b host) int {
 }
 
 // Start begins the scan.
-func (s *Service) Start(network netip.Prefix, redfishPorts, ipmiPorts []uint16) (types.BMCDiscovery, error) {
+func (s *Service) Start(network netip.Prefix, region string, redfishPorts, ipmiPorts []uint16) (types.BMCDiscovery, error) {
 	var known *fleet.BMCNetwork
 	s.Power.Cluster.View(func(st *fleet.State) { known = networkAround(st, network) })
 	probes, err := s.probesOf(network, known, redfishPorts, ipmiPorts)
+	if err != nil {
+		return types.BMCDiscovery{}, err
+	}
+	topology := s.Power.Relay.Topology()
+	scanners, err := chooseScanners(topology, network, region)
 	if err != nil {
 		return types.BMCDiscovery{}, err
 	}
@@ -39,13 +46,15 @@ func (s *Service) Start(network netip.Prefix, redfishPorts, ipmiPorts []uint16) 
 	if err != nil {
 		return types.BMCDiscovery{}, err
 	}
+	d.chosen = region != ""
+	d.scanFrom(topology, scanners[0])
 	d.Total = len(probes)
 	if known != nil && known.Password != "" {
 		d.User = known.User
 	}
 	// Several ports of a protocol lead to several BMCs, as behind port forwarding.
 	oneEach := len(redfishPorts) == 1 && len(ipmiPorts) == 1
-	s.working.Go(func() { s.scan(d, probes, oneEach) })
+	s.working.Go(func() { s.scan(d, topology, scanners, probes, oneEach) })
 	return d.view(), nil
 }
 
@@ -89,24 +98,50 @@ func (s *Service) probesOf(network netip.Prefix, known *fleet.BMCNetwork, redfis
 	return probes, nil
 }
 
-func (s *Service) scan(d *discovery, probes []bmc.Place, oneEach bool) {
-	s.Power.Sweep(d.ctx, len(probes), func(i int) {
-		place, greet := probes[i], bmc.GreetRedfish
-		if place.Protocol == bmc.IPMI {
-			greet = bmc.GreetIPMI
+// scan tries one site after the other, until BMCs answer at one.
+func (s *Service) scan(d *discovery, topology *relay.Topology, scanners []*relay.Node, probes []bmc.Place, oneEach bool) {
+	for _, n := range scanners {
+		path := s.Power.Relay.Path(relay.ForDiscovery, n)
+		if len(scanners) > 1 && lacksRoute(d.ctx, path, probes[0].At.Addr()) {
+			continue
 		}
-		greeting, answers := greet(d.ctx, place.At)
+		s.mu.Lock()
+		d.scanFrom(topology, n)
+		s.mu.Unlock()
+		if s.sweep(d, path, probes, oneEach) {
+			break
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(d.hosts) == 0 {
+		d.scanFrom(topology, scanners[0])
+	}
+	s.Power.Cluster.View(func(st *fleet.State) { recognise(st, d.hosts, site{topology, d.from, d.chosen}) })
+	d.Done = d.Total
+	d.State = api.DiscoveryScanned
+}
+
+// sweep reports whether any host has answered. It stops if the node that scans can no longer be asked.
+func (s *Service) sweep(d *discovery, path *relay.Path, probes []bmc.Place, oneEach bool) (found bool) {
+	ctx, stop := context.WithCancel(d.ctx)
+	defer stop()
+	s.Power.Sweep(ctx, len(probes), func(i int) {
+		place := probes[i]
+		greeting, answers, err := path.Greet(ctx, place)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		d.Done++
+		if err != nil && ctx.Err() == nil {
+			d.Problem = err.Error()
+			stop()
+		}
 		if answers {
+			found = true
 			d.addHost(host{types.DiscoveredHost{Address: place.String(), Says: greeting.Says, Pin: greeting.Pin}, place}, oneEach)
 		}
 	})
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.Power.Cluster.View(func(st *fleet.State) { recognise(st, d.hosts) })
-	d.State = api.DiscoveryScanned
+	return found
 }
 
 // addHost prefers Redfish where a BMC speaks both protocols: it can be pinned, and lists the network cards.
@@ -121,17 +156,17 @@ func (d *discovery) addHost(h host, oneEach bool) {
 }
 
 // recognise marks the hosts that need no login, and those that must not get one.
-func recognise(st *fleet.State, hosts []host) {
+func recognise(st *fleet.State, hosts []host, at site) {
 	working := map[netip.Addr][]*fleet.Machine{}
 	for _, m := range st.Machines() {
-		if place, ok := bmc.PlaceOf(m); ok && hasWorkingBMC(m) {
+		if place, ok := bmc.PlaceOf(m); ok && hasWorkingBMC(m) && at.mayHave(m, place) {
 			working[place.At.Addr()] = append(working[place.At.Addr()], m)
 		}
 	}
 	for i := range hosts {
 		h := &hosts[i]
 		addr := h.place.At.Addr()
-		if m := st.MachineByAddress(addr.String()); m != nil {
+		if m := st.MachineByAddress(addr.String()); m != nil && !at.topology.IsOtherDevice(m, addr, at.node) {
 			h.Problem = "it is the address of machine " + m.Name + " itself, whose system could collect the password"
 		}
 		for _, m := range working[addr] {

@@ -35,12 +35,12 @@ func (r *row) assign(action string, m *fleet.Machine) {
 
 // makeTable decides what becomes of each system, and puts what is to be stored into adopt.
 // It changes st, which has to be a clone.
-func makeTable(st *fleet.State, visits []*visit, adopt *fleet.AdoptBMCs, newID func() string) (table []types.DiscoveredBMC) {
+func makeTable(st *fleet.State, visits []*visit, adopt *fleet.AdoptBMCs, newID func() string, at site) (table []types.DiscoveredBMC) {
 	var rows []*row
 	for _, v := range visits {
 		rows = append(rows, v.rows()...)
 	}
-	onRecord := recordsOf(st)
+	onRecord := recordsOf(st, at)
 	for _, r := range rows {
 		if r.Action == "" {
 			r.match(st, onRecord)
@@ -55,6 +55,7 @@ func makeTable(st *fleet.State, visits []*visit, adopt *fleet.AdoptBMCs, newID f
 			r.declare(st, newID())
 		}
 		if r.Action == api.BMCIsNew || r.Action == api.BMCIsSet {
+			r.found.Route = at.routeTo(st.Machine(r.MachineID), r.place)
 			r.try(st, adopt)
 		}
 		table = append(table, r.DiscoveredBMC)
@@ -108,10 +109,10 @@ type records struct {
 	byIdentity map[string][]*fleet.Machine
 }
 
-func recordsOf(st *fleet.State) records {
+func recordsOf(st *fleet.State, at site) records {
 	all := records{map[bmc.Place][]*fleet.Machine{}, map[string][]*fleet.Machine{}}
 	for _, m := range st.Machines() {
-		if place, ok := bmc.PlaceOf(m); ok {
+		if place, ok := bmc.PlaceOf(m); ok && at.mayHave(m, place) {
 			all.byPlace[anyProtocol(place)] = append(all.byPlace[anyProtocol(place)], m)
 		}
 		if m.Power.CanBeFollowed() {

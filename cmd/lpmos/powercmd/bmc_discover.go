@@ -69,6 +69,7 @@ func discoverCommand(node *cli.Node) *cobra.Command {
 	flags.BoolVar(&f.all, "all", false, "also log in at BMCs that a machine uses already")
 	flags.IntSliceVar(&f.request.RedfishPorts, "redfish-port", nil, "`ports` to try in place of 443; 0 leaves Redfish out")
 	flags.IntSliceVar(&f.request.IPMIPorts, "ipmi-port", nil, "`ports` to try in place of 623; 0 leaves IPMI out")
+	flags.StringVar(&f.request.Region, "region", "", "scan from this `region`, if the network exists at several sites")
 	flags.BoolVar(&f.scanOnly, "scan-only", false, "list the hosts that answer, and send no password")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "log in and show the table, but store nothing")
 	flags.Int("confirm-hosts", 0, "do not ask, provided that this is the `number` of hosts that are sent the password")
@@ -90,6 +91,12 @@ func (f *discoverFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client
 	cli.Row(cmd.ErrOrStderr(), fmt.Sprintf("scanning %s with %s, %d a second; no user or password is sent", d.Network, plain.Count(d.Total, "probe"), d.Rate))
 	if d, err = awaitDiscovery(cmd, c, d); err != nil {
 		return err
+	}
+	if d.Problem != "" {
+		return fmt.Errorf("the scan of %s is incomplete: %s", d.Network, d.Problem)
+	}
+	if d.Node != "" {
+		cli.Row(cmd.ErrOrStderr(), fmt.Sprintf("scanned from node %s in region %s", d.Node, d.Region))
 	}
 	if len(d.Hosts) == 0 {
 		return &cli.Hinted{Err: cli.NotFound("no BMC answers in %s", d.Network), Hint: "check that the node can reach that network; --redfish-port and --ipmi-port try other ports"}

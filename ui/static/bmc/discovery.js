@@ -15,6 +15,7 @@ await styles('network/network.css');
 /** @typedef {{address: string, model?: string, serial?: string, macs?: string[], power?: string, action: string, machine?: string, note?: string}} Row */
 /**
  * @typedef {{id: string, network: string, state: string, done: number, total: number, rate: number, user?: string,
+ *   node?: string, region?: string, problem?: string,
  *   hosts: Host[], bmcs: Row[], changes: number, adds_network?: boolean, labels?: Record<string, string>}} Discovery
  */
 
@@ -109,14 +110,18 @@ class DiscoveryDialog {
     this.#begin(1);
     const network = textInput({ value, required: true, placeholder: '10.0.9.0/24' });
     const [redfish, ipmi] = ['443', '623'].map((placeholder) => textInput({ placeholder, pattern: '[0-9, ]*' }));
+    const region = textInput({});
     const portsHint = 'One or several; 0 leaves the protocol out.';
     this.#step([
       h('p', null, 'The scan asks each address for Redfish and IPMI. It sends no user and no password. ', manual('power#discover-a-racks-bmcs')),
       field('network', 'Network', network, '4096 addresses at most, which is a /20.'),
       h('details', null, h('summary', null, 'Other ports'),
         h('div.pair', null, field('redfish_ports', 'Redfish ports', redfish, portsHint), field('ipmi_ports', 'IPMI ports', ipmi, portsHint))),
+      h('details', null, h('summary', null, 'Another site'),
+        field('region', 'Region', region, 'Needed only if the network exists at several sites.')),
     ], 'Scan', async () => {
-      const request = { network: network.value.trim(), redfish_ports: words(redfish.value).map(Number), ipmi_ports: words(ipmi.value).map(Number) };
+      const request = { network: network.value.trim(), region: region.value.trim(),
+        redfish_ports: words(redfish.value).map(Number), ipmi_ports: words(ipmi.value).map(Number) };
       const started = await call('POST', '/bmc-discoveries', request);
       this.#path = `/bmc-discoveries/${started.id}`;
       const scanned = await this.#follow(started);
@@ -149,6 +154,10 @@ class DiscoveryDialog {
 
   /** @param {Discovery} d */
   #askAgreement(d) {
+    if (d.problem) {
+      this.#finish([h('p', null, `The scan of ${d.network} is incomplete: ${d.problem}.`)]);
+      return;
+    }
     if (d.hosts.length === 0) {
       this.#finish([h('p', null, `No BMC answers in ${d.network}. Check that this node can reach that network.`)]);
       return;
@@ -167,7 +176,7 @@ class DiscoveryDialog {
     const password = h('input', { type: 'password', autocomplete: 'new-password', required: !d.user });
     const labels = textInput({ placeholder: 'rack=r7' });
     this.#step([
-      h('p', null, `${counted(d.hosts.length, 'host')} answered in ${d.network}. The password goes only to those that are ticked, once to each. Untick any that you do not expect.`),
+      h('p', null, `${counted(d.hosts.length, 'host')} answered in ${d.network}${d.node ? `, at node ${d.node} in region ${d.region}` : ''}. The password goes only to those that are ticked, once to each. Untick any that you do not expect.`),
       stackingTable(['Host', 'It says', 'Certificate', 'Note'], d.hosts.map((host, i) => [
         h('label.check', null, ticks[i], mono(host.address)), host.says, mono(host.pin?.slice(0, 16) ?? ''),
         host.problem ?? (host.machine && `the BMC of ${host.machine} already`)])),
