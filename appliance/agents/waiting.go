@@ -64,7 +64,7 @@ type waitingAgents struct {
 	sweptAt time.Time
 }
 
-// sweep frees what is kept of agents that have gone. w.mu is held.
+// sweep frees the inventories of agents that have gone, and their places if those are needed. w.mu is held.
 func (w *waitingAgents) sweep(now time.Time) {
 	if now.Sub(w.sweptAt).Abs() < time.Second {
 		return
@@ -76,7 +76,8 @@ func (w *waitingAgents) sweep(now time.Time) {
 			return false
 		}
 		w.dropInventory(a)
-		return a.ReleaseAt.IsZero() || (isFull && now.Sub(a.HeardAt) > rebootTime)
+		mayReturn := !a.ReleaseAt.IsZero() && now.Sub(a.HeardAt) <= rebootTime
+		return isFull && !mayReturn
 	})
 }
 
