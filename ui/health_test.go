@@ -21,8 +21,10 @@ func TestHealthIsTheSameEverywhere(t *testing.T) {
 		status, public, problem string
 	}{
 		"healthy":     {func(*apitest.Membership) {}, 200, "ok", "", ""},
-		"dead node":   {(*apitest.Membership).Silence, 200, "degraded", "n3 has been unreachable since 20", "another voter. Start n3"},
-		"no majority": {(*apitest.Membership).CutOff, 503, "no_majority", "lpmos recover", "n2 has been unreachable"},
+		"dead node":   {(*apitest.Membership).Silence, 200, "degraded", "n3 has been unreachable since 20", "another voter. Check its WAN link, and that it is running. If it is gone for good, run lpmos node remove n3"},
+		"no majority": {(*apitest.Membership).CutOff, 503, "no_majority", "disconnected (no quorum). Check the WAN link first", "n2 has been unreachable"},
+		"lagging": {set(func(s *roster.Status) { s.Members[1].Lagging, s.Members[1].Problem = true, "it is lagging" }),
+			200, "degraded", "Node n2 is lagging", "n2: it is lagging"},
 		"election":    {set(func(s *roster.Status) { s.Quorum = false }), 503, "no_leader", "no leader", "no leader"},
 		"removed":     {set(func(s *roster.Status) { s.Removed = true }), 503, "removed", "was removed", "was removed"},
 		"clock":       {set(func(s *roster.Status) { s.Members[1].ClockOff = -600 }), 200, "degraded", "n2", "timedatectl"},

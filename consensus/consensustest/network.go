@@ -12,13 +12,14 @@ import (
 	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
-// Network connects the nodes of one test, and can cut nodes off.
+// Network connects the nodes of one test, and can cut and throttle their links.
 // Nodes say who they are and are believed: trust is tested elsewhere.
 type Network struct {
-	isolated sync.Map // by node id: a channel that Heal closes
-	ids      sync.Map // by address
-	pipes    sync.Map // by address
-	tcp      bool
+	faults sync.Map // by fault: a channel that is closed when it ends
+	links  sync.Map // of *link, by node id
+	ids    sync.Map // by address
+	pipes  sync.Map // by address
+	tcp    bool
 }
 
 // NewNetwork is a network in memory, without nodes.
@@ -26,30 +27,6 @@ func NewNetwork() *Network { return &Network{} }
 
 // NewTCPNetwork is a network on loopback, for nodes in several processes and for benchmarks.
 func NewTCPNetwork() *Network { return &Network{tcp: true} }
-
-// Isolate cuts a node off from all others. Data in flight waits, as it does with TCP.
-func (w *Network) Isolate(id string) { w.isolated.LoadOrStore(id, make(chan struct{})) }
-
-// Heal reconnects all nodes.
-func (w *Network) Heal() {
-	for id, healed := range w.isolated.Range {
-		w.isolated.Delete(id)
-		close(healed.(chan struct{}))
-	}
-}
-
-// wait blocks while one of the nodes is isolated.
-func (w *Network) wait(ctx context.Context, ids ...any) error {
-	for _, id := range ids {
-		if healed, ok := w.isolated.Load(id); ok {
-			select {
-			case <-healed.(chan struct{}):
-			case <-ctx.Done():
-			}
-		}
-	}
-	return ctx.Err()
-}
 
 // Port is a node's place on the network. It is a peernet.Network.
 type Port struct {
@@ -138,8 +115,10 @@ func (p *Port) Accept(kind peernet.Kind) (net.Conn, string, error) {
 
 // Dial connects to a node. An isolated one shows only as a timeout.
 func (p *Port) Dial(ctx context.Context, address string, kind peernet.Kind) (net.Conn, error) {
-	to, _ := p.net.ids.Load(address)
-	if err := p.net.wait(ctx, p.id, to); err != nil {
+	known, _ := p.net.ids.Load(address)
+	to, _ := known.(string)
+	faults := []fault{isolated(p.id), isolated(to), cut(p.id, to), blocked(to)}
+	if err := p.net.wait(ctx, faults...); err != nil {
 		return nil, err
 	}
 	c, err := p.net.dial(p.ctx, address)
@@ -150,23 +129,30 @@ func (p *Port) Dial(ctx context.Context, address string, kind peernet.Kind) (net
 	_, err = fmt.Fprintln(c, kind, p.id)
 	ours, theirs := net.Pipe()
 	context.AfterFunc(p.ctx, func() { _ = theirs.Close() })
-	go p.relay(c, theirs, to)
-	go p.relay(theirs, c, to)
+	go p.relay(c, theirs, faults, p.net.link(p.id), p.net.link(to))
+	go p.relay(theirs, c, faults, p.net.link(to), p.net.link(p.id))
 	return ours, err
 }
 
-func (p *Port) relay(dst, src net.Conn, peer any) {
+func (p *Port) relay(dst, src net.Conn, faults []fault, from, to *link) {
 	defer dst.Close()
 	for b := make([]byte, 32<<10); ; {
 		n, err := src.Read(b)
 		if inBubble() {
 			time.Sleep(time.Millisecond) // or a writer that never pauses would stop the clock
 		}
-		if err != nil || p.net.wait(p.ctx, p.id, peer) != nil {
+		if err != nil {
 			return
 		}
-		if _, err := dst.Write(b[:n]); err != nil {
-			return
+		for rest := b[:n]; len(rest) > 0; {
+			if p.net.wait(p.ctx, faults...) != nil {
+				return
+			}
+			size := carry(p.ctx, len(rest), &from.up, &to.down)
+			if _, err := dst.Write(rest[:size]); err != nil {
+				return
+			}
+			rest = rest[size:]
 		}
 	}
 }

@@ -4,6 +4,13 @@ package roster
 
 import "time"
 
+// Every refusal without quorum begins with Disconnected, and includes StillWorks.
+const (
+	Disconnected = "this site is disconnected (no quorum)"
+	StillWorks   = "DHCP, netboot, running installs, read-only sign-in and emergency access for root on this node " +
+		"still work; new installs, erases and other changes have to wait."
+)
+
 // Status is how the cluster looks from one node. It is local knowledge, so a node that is cut off
 // still answers.
 type Status struct {
@@ -19,6 +26,7 @@ type Status struct {
 	// empty when all is well.
 	Problem string   `json:"problem,omitempty"`
 	Removed bool     `json:"removed,omitempty"` // this node was removed from the cluster
+	Split   bool     `json:"split,omitempty"`   // a recovery or restore has left a second cluster running
 	Members []Member `json:"members"`           // sorted by name, this node among them
 }
 
@@ -40,7 +48,13 @@ type Member struct {
 	ClockOff  float64   `json:"clock_off_seconds"`  // its clock minus ours
 	Problem   string    `json:"problem,omitempty"`  // in its own words
 	Described Described `json:"described,omitzero"` // what it says of itself
+
+	Lagging  bool `json:"lagging,omitempty"`   // it has lacked committed entries for several seconds
+	NoLeader bool `json:"no_leader,omitempty"` // it answers this node, but does not hear from the leader
 }
+
+// InSync reports whether the node can be counted on to acknowledge the next change.
+func (m Member) InSync() bool { return m.Reachable && !m.Lagging && !m.NoLeader }
 
 // Described is what a node reports about itself apart from Raft.
 type Described struct {

@@ -69,6 +69,7 @@ func viewCluster(st roster.Status) types.ClusterView {
 // clusterSummary says how many nodes there are, which leads, and how many more voters may fail.
 func clusterSummary(st roster.Status) string {
 	voters, up, upVoters, leads := 0, 0, 0, "no leader"
+	lagging := 0
 	for _, m := range st.Members {
 		if m.Voter {
 			voters++
@@ -76,7 +77,10 @@ func clusterSummary(st roster.Status) string {
 		if m.Reachable {
 			up++
 		}
-		if m.Voter && m.Reachable {
+		if m.Lagging {
+			lagging++
+		}
+		if m.Voter && m.InSync() {
 			upVoters++
 		}
 		if m.ID == st.Leader {
@@ -86,9 +90,14 @@ func clusterSummary(st roster.Status) string {
 	if len(st.Members) == 1 {
 		return "single node: if it is lost, so is all its data"
 	}
-	text := fmt.Sprintf("%d nodes, %d reachable, %s, %s", len(st.Members), up, plain.Count(voters, "voter"), leads)
+	text := fmt.Sprintf("%d nodes, %d reachable, ", len(st.Members), up)
+	if lagging > 0 {
+		text += fmt.Sprintf("%d lagging, ", lagging)
+	}
+	text += plain.Count(voters, "voter") + ", " + leads
 	switch spare := upVoters - (voters/2 + 1); {
-	case spare == 0:
+	case st.Leader == "": // the problem says why
+	case spare <= 0:
 		text += ". The cluster cannot afford to lose a voter."
 	case spare > 0:
 		text += ". The cluster survives losing " + plain.Count(spare, "voter") + "."
@@ -124,7 +133,7 @@ func memberActions(m roster.Member, voters int) []string {
 	}
 	if voters > 1 {
 		// For the leader this means stepping down.
-		if m.Leader || m.Reachable {
+		if m.Leader || m.InSync() {
 			out = append(out, "transfer")
 		}
 		out = append(out, "demote", "remove")

@@ -70,6 +70,8 @@ func TestClusterInOneSentence(t *testing.T) {
 	}{
 		{func(*roster.Status) {}, "3 nodes, 3 reachable, 3 voters, n1 leads. The cluster survives losing 1 voter."},
 		{func(s *roster.Status) { s.Members[2].Reachable = false }, "3 nodes, 2 reachable, 3 voters, n1 leads. The cluster cannot afford to lose a voter."},
+		{func(s *roster.Status) { s.Members[2].Lagging = true }, "3 nodes, 3 reachable, 1 lagging, 3 voters, n1 leads. The cluster cannot afford to lose a voter."},
+		{func(s *roster.Status) { s.Members[2].NoLeader = true }, "3 nodes, 3 reachable, 3 voters, n1 leads. The cluster cannot afford to lose a voter."},
 		{func(s *roster.Status) { s.Members[1].Voter, s.Members[2].Voter = false, false }, "3 nodes, 3 reachable, 1 voter, n1 leads. The cluster cannot afford to lose a voter."},
 		{func(s *roster.Status) {
 			s.Leader, s.Members[1].Reachable, s.Members[2].Reachable = "", false, false

@@ -6,6 +6,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 // The values of Health.Status. Changes can be made in the first two only.
@@ -61,8 +63,9 @@ func (v *ClusterView) Assess() Assessment {
 	case v.Removed:
 		stuck(HealthRemoved, "This node was removed from the cluster.")
 		return a // the others no longer answer it, which says nothing about them
-	case !v.Quorum && len(v.Members) > 0 && v.spareVoters() < 0:
-		stuck(HealthNoMajority, "This node has no majority. Start the unreachable nodes. If that is impossible, see lpmos recover --help.")
+	case !v.Quorum && len(v.Members) > 0 && v.spareVoters(isReachable) < 0:
+		stuck(HealthNoMajority, "This site is disconnected (no quorum). Check the WAN link first, then that the other "+
+			"nodes are running. "+roster.StillWorks)
 	case !v.Quorum:
 		stuck(HealthNoLeader, "Nothing can be changed while there is no leader.")
 	case v.Problem != "":
@@ -73,6 +76,8 @@ func (v *ClusterView) Assess() Assessment {
 		case !m.Reachable:
 			a.add(unreachableSince(m)+v.unreachableAdvice(m), unreachableSince(m))
 		case m.ID == v.Node && m.Problem != "" && v.Problem != "": // already listed
+		case m.Lagging:
+			a.add(warningsOf(m), "Node "+m.Name+" is lagging.")
 		case len(m.Warnings) > 0:
 			a.add(warningsOf(m), needsAttention("Node "+m.Name))
 		}
@@ -86,13 +91,15 @@ func (v *ClusterView) Assess() Assessment {
 	return a
 }
 
-// spareVoters is how many more voters are reachable than a majority needs.
-func (v *ClusterView) spareVoters() int {
+func isReachable(m roster.Member) bool { return m.Reachable }
+
+// spareVoters is how many more voters count than a quorum needs.
+func (v *ClusterView) spareVoters(counts func(roster.Member) bool) int {
 	voters, up := 0, 0
 	for _, m := range v.Members {
 		if m.Voter {
 			voters++
-			if m.Reachable {
+			if counts(m.Member) {
 				up++
 			}
 		}
@@ -118,10 +125,10 @@ func (v *ClusterView) unreachableAdvice(m Member) (advice string) {
 	if !v.Quorum { // no node can be removed now
 		return advice
 	}
-	if m.Voter && v.spareVoters() <= 0 {
+	if m.Voter && v.spareVoters(roster.Member.InSync) <= 0 {
 		advice += " The cluster cannot afford to lose another voter."
 	}
-	return advice + fmt.Sprintf(" Start %s, or if it is gone for good, run lpmos node remove %[1]s.", m.Name)
+	return advice + fmt.Sprintf(" Check its WAN link, and that it is running. If it is gone for good, run lpmos node remove %s.", m.Name)
 }
 
 func warningsOf(m Member) string {
