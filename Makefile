@@ -54,7 +54,7 @@ PREPARE_FILES := $(call sources,./images/prepare)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo first-look node-packages sim check lint test ci test-system soak look build agent boot-image images image-debian bench bench-raft bench-scale bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release clean
+.PHONY: help run demo first-look node-packages sim check lint test ci test-system soak look build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release clean
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{ printf "%-14s %s\n", $$1, $$2 }'
@@ -203,6 +203,10 @@ bench: ## figures of the parts, and of a browser that 1,000 machines reach throu
 
 bench-raft: ## three nodes beside three etcd on the same disk: updates a second, latency, processor time
 	@$(IN_SYSTEM) $(GO) run -C appliance/bench/raft .
+
+bench-wan: build ## nodes across a WAN: idle traffic, failover, and 10 MB over 1 Mbit/s; OLD=BINARY measures an earlier release beside it; ARGS=-h lists the options; half an hour
+	$(GO) build -o build/bench-wan ./appliance/bench/wan
+	@$(IN_SYSTEM) build/bench-wan -old "$(OLD)" $(ARGS)
 
 bench-netboot: build ## TFTP, DHCP, HTTP and boots beside the servers that others use, in one run; PARTS=dhcp,http for some of it; a quarter of an hour
 	$(GO) build -o build/bench-netboot ./netboot/bench

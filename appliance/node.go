@@ -156,7 +156,7 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 	}
 	n.member, err = cluster.Open(ctx, n.cfg, inv, l, consensus.Config{
 		Name: n.cfg.Name, Region: n.cfg.Region, Version: n.version, Logger: n.log, Heartbeat: n.cfg.ElectionTimeout,
-		Calls: &n.forPeers, Describe: n.forPeers.describe, Contacts: n.forPeers.contacts, Heard: n.forPeers.contacted})
+		Calls: &n.forPeers, Describe: n.forPeers.describe, News: n.forPeers.news, Contacts: n.forPeers.contacts, Heard: n.forPeers.contacted})
 	if err != nil {
 		return err
 	}

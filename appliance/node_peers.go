@@ -55,6 +55,14 @@ func (p *peerService) describe() (d roster.Described) {
 	return d
 }
 
+// news changes with every boot event of this node.
+func (p *peerService) news() int64 {
+	if n := p.node.Load(); n != nil {
+		return n.events.Version()
+	}
+	return 0
+}
+
 // contacts reports which agents have contacted this node.
 func (p *peerService) contacts(since time.Time) map[string]time.Time {
 	if n := p.node.Load(); n != nil {

@@ -39,6 +39,9 @@ type Config struct {
 	// may be nil.
 	Calls    http.Handler
 	Describe func() roster.Described
+	// News, if set, returns a number that changes whenever this node has something new below /x/. Peers get it
+	// from Node.News, and need not ask while it stays the same.
+	News func() int64
 	// Contacts, if set, returns the machines whose agents contacted this node since a given time. Heard
 	// receives those of other nodes.
 	Contacts func(since time.Time) map[string]time.Time

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 var (
@@ -18,7 +20,7 @@ var (
 
 	// ErrCutOff says that no majority of the cluster is in reach: nothing was
 	// taken, and nothing new can be decided until it is. It is an ErrNotReady.
-	ErrCutOff = fmt.Errorf("this node cannot reach a majority of the cluster, so nothing new can be decided here: %w", ErrNotReady)
+	ErrCutOff = fmt.Errorf("%s: %w", roster.Disconnected, ErrNotReady)
 
 	// ErrNoSpace says that the disk has no room for the log.
 	ErrNoSpace = errors.New("the disk of this node has no room for its log: nothing can be written until space is freed; machines still boot")
@@ -75,10 +77,10 @@ func uncertain(why error) error {
 
 // CutOffError is an ErrCutOff with the way out.
 type CutOffError struct {
-	Advice string // whole sentences; empty during a long election
+	Advice string // whole sentences: the cause, the fix, and what still works
 }
 
 func (e CutOffError) Unwrap() error { return ErrCutOff }
 func (e CutOffError) Error() string {
-	return strings.TrimSpace("this node cannot reach a majority of the cluster. " + e.Advice)
+	return strings.TrimSpace(roster.Disconnected + ". " + e.Advice)
 }

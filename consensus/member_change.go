@@ -174,6 +174,9 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 		if n.peers.get(c.ID).status.Filling {
 			return fmt.Errorf("%w: %s cannot vote until it has caught up", ErrNotReady, name)
 		}
+		if n.stillLags(c.ID) {
+			return refused("%s is lagging; promote it when lpmos node list shows that it has caught up", name)
+		}
 		f = n.raft.AddVoter(s.ID, s.Address, 0, memberTime)
 	case opDemote:
 		// Record the choice first, or reconcileMembers would promote the node again.
@@ -191,6 +194,8 @@ func (n *Node) changeHere(ctx context.Context, c change) error {
 			return refused("%s is a standby and cannot lead; promote it first", name)
 		case n.voters() == 1:
 			return refused("there is no other voting node to lead; promote one first (lpmos node promote NODE)")
+		case n.stillLags(c.ID): // Raft would take no command until it has caught up
+			return refused("%s is lagging; it can lead when lpmos node list shows that it has caught up", name)
 		}
 		if err := n.handOver(c.ID); err != nil {
 			return refused("could not transfer leadership: %v", err)

@@ -47,22 +47,37 @@ func (n *Node) addressOf(id string) string {
 	return cmp.Or(string(s.Address), recent(&n.peers.moved, id, movedFor))
 }
 
+func (n *Node) hello() hello { return hello{n.claim(), n.cfg.Network.Address()} }
+
 func (n *Node) answerStatus(w http.ResponseWriter, r *http.Request) {
 	var h hello
 	if r.ContentLength != 0 && !decode(w, r, &h) {
 		return
 	}
-	status, id, current := n.ownStatus(), peerOf(r), false
-	if s, member := n.server(id); member && h.Address != "" && id != n.dir.id {
-		if known := string(s.Address); h.Address != known && n.runsAt(r.Context(), id, known, h.Lineage) {
-			status.YouRunAt = known
-			n.peers.duplicates.Store(id, sighted{h.Address, time.Now()})
-			n.log.Error("ALARM: a node was started twice, from copies of one data directory", "node", n.nameOf(id), "address", known, "copy", h.Address)
-		} else if status.YouWere, current = n.past.note(id, h.Claim); current { // an old copy must not displace the original
-			n.peers.moved.Store(id, sighted{h.Address, time.Now()})
-		}
+	reply(w, n.hear(r.Context(), peerOf(r), h))
+}
+
+// hear takes a peer's hello, and returns the answer.
+func (n *Node) hear(ctx context.Context, id string, h hello) peerStatus {
+	status := n.ownStatus()
+	s, member := n.server(id)
+	if !member || h.Address == "" || id == n.dir.id {
+		return status
 	}
-	reply(w, status)
+	if known := string(s.Address); h.Address != known && n.runsAt(ctx, id, known, h.Lineage) {
+		status.YouRunAt = known
+		n.peers.duplicates.Store(id, sighted{h.Address, time.Now()})
+		n.log.Error("ALARM: a node was started twice, from copies of one data directory", "node", n.nameOf(id), "address", known, "copy", h.Address)
+		return status
+	}
+	were, current := n.past.note(id, h.Claim)
+	if current { // an old copy must not displace the original
+		n.peers.moved.Store(id, sighted{h.Address, time.Now()})
+		n.peers.hellos.Store(id, h)
+		status.Digests = digestOf(h.lasting()) + "/" + digestOf(status.with(pulse{}))
+	}
+	status.YouWere = were
+	return status
 }
 
 // runsAt reports whether another process with this id answers at the address.
@@ -82,10 +97,11 @@ func (n *Node) Introduce(address string) error {
 
 // greet sends a hello to an address, where the node with the given id, or any, has to answer.
 func (n *Node) greet(id, address string) (status peerStatus, err error) {
-	ctx, cancel := context.WithTimeout(n.ctx, pollTimeout)
+	ctx, cancel := context.WithTimeout(n.ctx, n.peers.get(id).timeout())
 	defer cancel()
 	asked := n.clocks.monotonic()
-	switch err := n.ask(ctx, http.MethodGet, address, "/status", hello{n.claim(), n.cfg.Network.Address()}, &status); {
+	status, err = n.exchange(ctx, id, address)
+	switch {
 	case err != nil:
 		return status, err
 	case !n.mayTalk(status.ID): // one that was given up in a recovery still counts us in

@@ -3,22 +3,15 @@ package consensus
 import (
 	"fmt"
 	"log/slog"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/lpmos/lpmos/consensus/fleet"
 )
-
-// deadAfter is how long a node may be unreachable before it is removed from the cluster.
-const deadAfter = 72 * time.Hour
 
 // reconcileMembers makes the leader carry out the next step that the rules of member_voters.go ask for.
 func (n *Node) reconcileMembers() {
 	if !n.Leads() {
-		n.ledSince = time.Now()
 		return
 	}
 	n.changing <- struct{}{}
@@ -26,11 +19,7 @@ func (n *Node) reconcileMembers() {
 	if err := n.recordMoves(); err != nil {
 		n.log.Warn("could not record the new address of a node", "error", err)
 	}
-	dead := deadAfter
-	if time.Since(n.ledSince) < time.Hour {
-		dead = math.MaxInt64 // after a long outage, the missing node may be about to start
-	}
-	s, ok := nextStep(time.Now(), n.voterStates(), n.cfg.SettleAfter, dead)
+	s, ok := nextStep(time.Now(), n.voterStates(), n.cfg.SettleAfter)
 	if !ok {
 		return
 	}
@@ -52,13 +41,8 @@ func (n *Node) carryOut(s step) error {
 		return n.await(n.raft.AddVoter(at.ID, at.Address, 0, memberTime))
 	case demote:
 		return n.await(n.raft.DemoteVoter(at.ID, 0, memberTime))
-	case yield:
-		return n.handOver(s.id)
 	}
-	if err := n.record(n.ctx, fleet.RemoveNode{ID: s.id, By: "the cluster: " + s.why}); err != nil { // first, as in changeHere
-		return err
-	}
-	return n.await(n.raft.RemoveServer(at.ID, 0, memberTime))
+	return n.handOver(s.id)
 }
 
 // voterStates are the members as the rules see them.
@@ -73,6 +57,12 @@ func (n *Node) voterStates() []voterState {
 			x.leader, x.up = true, true
 		} else {
 			x.up, x.since, x.filling, x.behind = p.up, p.since, p.status.Filling, goal-min(goal, p.status.LastLog)
+			if l := n.peers.lagOf(x.id); p.up {
+				x.up = !l.lagging
+				if l.since.After(x.since) {
+					x.since = l.since
+				}
+			}
 		}
 		out = append(out, x)
 	}

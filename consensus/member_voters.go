@@ -13,9 +13,8 @@ import (
 //     a larger majority without surviving more failures.
 //   - They are spread over regions, so that losing one loses as few as possible.
 //   - A node votes once it has been in reach for a while and has caught up. A
-//     voter that is out of reach is replaced when there is somebody to replace it.
-//   - A node that has been unreachable for long is removed, unless the reachable
-//     voters would then not be a majority.
+//     voter that is out of reach or lagging is replaced when there is somebody to replace it.
+//   - No node is ever removed: its site may only be disconnected.
 //   - A person's choice overrides these rules.
 
 // voterState is a member as the rules see it.
@@ -23,7 +22,7 @@ type voterState struct {
 	id, region string
 	voter      bool
 	leader     bool
-	up         bool      // it answers
+	up         bool      // it answers, and is not lagging
 	since      time.Time // since when it does or does not
 	behind     uint64    // entries its log lacks
 	filling    bool      // it is catching up and refuses to vote
@@ -35,7 +34,6 @@ type stepKind string
 const (
 	promote stepKind = "promote"
 	demote  stepKind = "demote"
-	remove  stepKind = "remove"
 	yield   stepKind = "hand over to"
 )
 
@@ -63,7 +61,7 @@ func votersFor(n int) int {
 }
 
 // nextStep is what to do now; ok is false when the members are in order.
-func nextStep(now time.Time, members []voterState, settle, dead time.Duration) (s step, ok bool) {
+func nextStep(now time.Time, members []voterState, settle time.Duration) (s step, ok bool) {
 	var voters, candidates []voterState
 	willing := 0
 	for _, x := range members {
@@ -79,14 +77,6 @@ func nextStep(now time.Time, members []voterState, settle, dead time.Duration) (
 		}
 	}
 	in := byRegion(voters)
-	// The longest silent first, whether it votes or not.
-	gone := slices.Clone(members)
-	slices.SortFunc(gone, func(a, b voterState) int { return a.since.Compare(b.since) })
-	for _, x := range gone {
-		if !x.up && !x.leader && now.Sub(x.since) >= dead && enough(voters, x.id) {
-			return step{remove, x.id, "it has been unreachable for " + now.Sub(x.since).Round(time.Minute).String()}, true
-		}
-	}
 	want := votersFor(willing)
 	// The leader is never demoted, so it hands over first.
 	if i := slices.IndexFunc(members, func(x voterState) bool { return x.leader && x.standsBy }); i >= 0 {
@@ -109,7 +99,7 @@ func nextStep(now time.Time, members []voterState, settle, dead time.Duration) (
 		for _, v := range voters {
 			switch {
 			case !v.up && now.Sub(v.since) >= settle:
-				return step{promote, best.id, "it replaces an unreachable voter"}, true
+				return step{promote, best.id, "it replaces a voter that is unreachable or lagging"}, true
 			case in[v.region]-in[best.region] >= 2:
 				return step{promote, best.id, "its region has fewer voters"}, true
 			case v.standsBy:

@@ -18,8 +18,6 @@ func carryOut(members []voterState, s step) []voterState {
 		members[at].voter = true
 	case demote:
 		members[at].voter = false
-	case remove:
-		members = slices.Delete(members, at, at+1)
 	case yield:
 		for i := range members {
 			members[i].leader = i == at
@@ -55,7 +53,7 @@ func TestTheRulesForVotersComeToAnEnd(t *testing.T) {
 		first := fmt.Sprintf("%+v", members)
 		var steps []step
 		for {
-			s, ok := nextStep(now, members, 10*time.Second, 72*time.Hour)
+			s, ok := nextStep(now, members, 10*time.Second)
 			if !ok {
 				break
 			}

@@ -24,6 +24,8 @@ import (
 //	POST /live      progress and contacts of machines, ahead of the log
 //	POST /member    a change of the members, to the leader
 //	GET  /status    the status of the node
+//	GET  /pulse/…   the same in short, while little changes (member_pulse.go)
+//	POST /split     whether a recovery has left two clusters (recover_split.go)
 //	     /x/…       calls of other packages
 //
 // Peers are trusted, but the size of their requests is limited.
@@ -100,12 +102,14 @@ func (n *Node) serveCalls() {
 	mux.HandleFunc("POST /live", n.answerLive)
 	mux.HandleFunc("POST /member", n.answerMember)
 	mux.HandleFunc("GET /status", n.answerStatus)
+	mux.HandleFunc("GET /pulse/{hello}/{status}/{committed}/{last}", n.answerPulse)
+	mux.HandleFunc("POST /split", n.answerSplit)
 	if n.cfg.Calls != nil {
 		mux.Handle("/x/", n.cfg.Calls)
 	}
 	n.callServer = http.Server{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if !n.mayTalk(peerOf(r)) && r.URL.Path != "/member" {
+			if !n.mayTalk(peerOf(r)) && r.URL.Path != "/member" && r.URL.Path != "/split" {
 				status := http.StatusForbidden
 				if r.URL.Path == "/status" && n.leader.lost().IsZero() && n.mayVote() {
 					status = http.StatusGone // our list of members is current
@@ -140,6 +144,10 @@ func (n *Node) ask(ctx context.Context, method, to, path string, body, into any)
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+to+path, r)
 	if err != nil {
 		return err
+	}
+	req.Header.Set("User-Agent", "") // leaves it out
+	if req.ContentLength > writeStep {
+		req.Body = n.transfers.watch(req.Body)
 	}
 	resp, err := n.caller.Do(req)
 	if err != nil {

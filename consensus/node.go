@@ -59,12 +59,13 @@ type Node struct {
 	copied   atomic.Bool   // its directory is a copy, of unknown age so far (data_history.go)
 	outdated atomic.Bool   // a peer has seen it further; it stays out of Raft until it is demoted
 	epochDue atomic.Bool   // the next entry has to raise the epoch (restore_epoch.go)
-	ledSince time.Time     // belongs to reconcileMembers
 	leading  atomic.Uint64 // the term in which this node leads and has applied all earlier entries
 
 	caller     *http.Client // nil without a network
 	callServer http.Server
 	peers      peers
+	transfers  transfers
+	splits     splits
 	past       past
 	checkpoint atomic.Pointer[checkpoint]
 	changing   chan struct{} // full while the leader changes the members
@@ -145,6 +146,11 @@ func (n *Node) start() (err error) {
 		n.serveCalls()
 		n.every(time.Second, n.watchClock)
 		n.every(pollEvery, n.pollPeers)
+		n.every(pollEvery, func() { // apart from the polls, which must not wait for a node to catch up
+			n.regainVote()
+			n.becomeReady()
+		})
+		n.every(splitCheckEvery, n.lookForSplit)
 		n.every(time.Second, func() { _ = n.saveHistory() }) // a failing disk is reported by the log's own writes
 		n.every(checkpointEvery, n.proposeCheckpoint)
 		n.every(liveEvery, n.sendLive)

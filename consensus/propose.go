@@ -15,7 +15,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-// proposeTimeout is how long the node's own commands may take.
+// proposeTimeout is how long a command waits for a leader, or for any progress of the log.
 const proposeTimeout = 10 * time.Second
 
 // Propose puts a command into the log, with the cluster's time and a new id. Any node takes it and
@@ -23,9 +23,9 @@ const proposeTimeout = 10 * time.Second
 // and the result is that of its rule. A *fleet.Error is the rule's refusal, and nothing has changed.
 // ErrNotReady means that the command was not taken, ErrUncertain that it may still be.
 //
-// Propose waits out an election for as long as the context and proposeTimeout allow. It returns
-// ErrCutOff at once when there has been no leader for a while. The caller's identity
-// (fleet.WithOrigin) is logged with the command.
+// Propose waits out an election for as long as the context and proposeTimeout allow, and a slow link for as
+// long as data moves. It returns ErrCutOff at once when there has been no leader for a while. The caller's
+// identity (fleet.WithOrigin) is logged with the command.
 func (n *Node) Propose(ctx context.Context, body fleet.Body) (any, error) {
 	if !n.enter() {
 		return nil, n.whyStopped()
@@ -93,7 +93,7 @@ const planTries = 5
 // node has applied the refused command, so it is no longer behind.
 func (n *Node) commit(ctx context.Context, body fleet.Body) (any, error) {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
+	ctx, cancel := n.untilStalled(ctx)
 	defer cancel()
 	if err := ctx.Err(); err != nil {
 		return nil, notReady(err)
@@ -143,7 +143,10 @@ func (n *Node) commitCommand(ctx context.Context, c fleet.Command) (outcome, err
 	applied := n.waiters.add(c.ID)
 	defer n.waiters.drop(c.ID)
 	var o outcome
-	err = n.retry(ctx, func(raft.ServerID, string) (err error) {
+	// Progress prolongs an attempt, but is no reason to repeat one that fails.
+	attempts, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
+	err = n.retry(attempts, func(raft.ServerID, string) (err error) {
 		o, err = n.submit(ctx, proposal{raw, make(chan error, 1)}, applied)
 		if errors.Is(err, ErrUncertain) {
 			c.Retry = true

@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -24,10 +23,10 @@ func (n *Node) forward(entry []byte) error {
 	case string(id) == n.dir.id:
 		return n.append(entry)
 	}
-	ctx, cancel := context.WithCancel(n.ctx)
+	ctx, cancel := n.untilStalled(n.ctx)
 	defer cancel()
 	go func() { // do not wait for a leader that has been replaced
-		_ = plain.SleepUntilWoken(ctx, proposeTimeout, changed)
+		_ = plain.SleepUntilWoken(ctx, longestPropose, changed)
 		cancel()
 	}()
 	err := n.ask(ctx, http.MethodPost, string(address), "/propose", entry, nil)

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 // leaderView is the leader as far as this node knows.
@@ -97,16 +99,15 @@ func (n *Node) retry(ctx context.Context, try func(leader raft.ServerID, address
 
 // unavailable returns the reason why there is no point in waiting for a leader, or nil.
 func (n *Node) unavailable() error {
-	lost := n.leader.lost()
 	switch {
 	case n.ctx.Err() != nil:
 		return notReady(n.whyStopped())
-	case lost.IsZero() || time.Since(lost) < max(4*n.cfg.Heartbeat, leaderlessLimit):
+	case !n.isLeaderless():
 		return nil
 	case errors.Is(n.health.state(), ErrNoSpace):
 		return ErrNoSpace
 	}
-	return CutOffError{n.wayOut()}
+	return CutOffError{cmp.Or(n.wayOut(), "The voters have not elected a leader yet. "+electionAdvice+" "+roster.StillWorks)}
 }
 
 // lead prepares this node for each term in which it is elected.

@@ -2,10 +2,12 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // raftLogger hands the Raft library's lines to slog, one level quieter than it
@@ -20,15 +22,25 @@ func newRaftLogger(l *slog.Logger) hclog.Logger {
 	return &raftLogger{Logger: hclog.NewNullLogger(), to: l.With("part", "raft")}
 }
 
-// silence lists what the library logs over and over about an unreachable node. member_peers.go logs
-// that once, by name. Failed snapshots are not listed, because the fault may be local.
+// silence lists what the library logs over and over about an unreachable node. member_peers.go and
+// member_lag.go log that once, by name. Failed snapshots are not listed, because the fault may be local.
 var silence = []string{"failed to heartbeat to", "failed to appendEntries to", "failed to contact", "failed to make requestVote RPC",
 	"failed to get previous log", "appendEntries rejected, sending older logs", "heartbeat timeout reached, starting election",
 	"Election timeout reached, restarting election", "failed to decode incoming command", "failed to accept connection"}
 
+// isAboutAnAbsentNode recognises the attempts to send a snapshot to a node that has been away for long. They are
+// repeated every ten seconds for as long as its site is disconnected.
+func isAboutAnAbsentNode(msg string, args []any) bool {
+	return slices.ContainsFunc(args, func(arg any) bool {
+		err, _ := arg.(error)
+		compacted := msg == "failed to get log" && errors.Is(err, raft.ErrLogNotFound)
+		return compacted || errors.As(err, new(dialError))
+	})
+}
+
 func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
 	to := slog.LevelDebug
-	if slices.Contains(silence, msg) {
+	if slices.Contains(silence, msg) || isAboutAnAbsentNode(msg, args) {
 		level = hclog.Debug
 	}
 	switch level {

@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -15,23 +14,21 @@ import (
 	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
-// rpcTime bounds one call of Raft to another node; sending a snapshot may take
-// longer, by its size.
-const rpcTime = 5 * time.Second
-
 // transport is Raft's transport over a Network. It keeps a node that is catching up from
 // voting: it may have voted and acknowledged entries before it lost its log.
 type transport struct {
 	*raft.NetworkTransport
 	n    *Node
 	rpcs chan raft.RPC
+	told *told
 }
 
 func newTransport(n *Node, rc *raft.Config, started <-chan struct{}) transport {
-	t := transport{n: n, rpcs: make(chan raft.RPC)}
+	t := transport{n: n, rpcs: make(chan raft.RPC), told: &told{}}
 	s := stream{listener{n.cfg.Network, peernet.KindRaft}, n, started}
 	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: s, MaxPool: 3, Timeout: rpcTime, Logger: rc.Logger, ServerAddressProvider: s,
+		// There is no Timeout, because callerConn sets the deadlines.
+		Stream: s, MaxPool: 3, Logger: rc.Logger, ServerAddressProvider: s,
 		// With pipelining, connection faults can leave a follower behind for good (hashicorp/raft
 		// issue 612), and a leader whose disk hangs never steps down (issue 503).
 		MaxRPCsInFlight: 1, MsgpackUseNewTimeFormat: true,
@@ -81,16 +78,6 @@ func (t transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, req *
 	return t.NetworkTransport.RequestPreVote(id, to, req, resp)
 }
 
-// AppendEntries notes who accepts this node as leader. Heartbeats take this way, too.
-func (t transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	sent := time.Now()
-	err := t.NetworkTransport.AppendEntries(id, to, req, resp)
-	if err == nil && resp.Success {
-		t.n.followers.note(id, acceptance{term: req.Term, sent: sent})
-	}
-	return err
-}
-
 // Consumer returns the requests that Raft may see.
 func (t transport) Consumer() <-chan raft.RPC { return t.rpcs }
 
@@ -133,41 +120,23 @@ func (s stream) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 }
 
 // Dial connects to a member.
-func (s stream) Dial(id raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+func (s stream) Dial(id raft.ServerAddress, _ time.Duration) (net.Conn, error) {
 	if !s.running() || !s.n.mayTalk(string(id)) {
 		return nil, net.ErrClosed
 	}
 	address := s.n.addressOf(string(id))
 	if _, err := s.n.greet(string(id), address); err != nil {
-		return nil, err
+		return nil, dialError{err}
 	}
-	ctx, cancel := context.WithTimeout(s.n.ctx, timeout)
+	ctx, cancel := context.WithTimeout(s.n.ctx, rpcTime)
 	defer cancel()
 	c, err := s.network.Dial(ctx, address, s.kind)
-	return raftConn{c, s.n, func() error { return nil }}, err
+	if err != nil {
+		return nil, dialError{err}
+	}
+	return &callerConn{Conn: raftConn{c, s.n, func() error { return nil }}}, nil
 }
 
 func (s stream) running() bool {
 	return plain.SleepUntilWoken(s.n.ctx, math.MaxInt64, s.started) == nil
-}
-
-// raftConn carries nothing before the peer was greeted, or while this node is outdated.
-type raftConn struct {
-	net.Conn
-	n     *Node
-	greet func() error
-}
-
-func (c raftConn) Read(b []byte) (int, error) {
-	if err := c.greet(); err != nil || c.n.outdated.Load() {
-		return 0, cmp.Or(err, errCatchingUp)
-	}
-	return c.Conn.Read(b)
-}
-
-func (c raftConn) Write(b []byte) (int, error) {
-	if c.n.outdated.Load() {
-		return 0, errCatchingUp
-	}
-	return c.Conn.Write(b)
 }

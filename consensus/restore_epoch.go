@@ -43,6 +43,9 @@ func (n *Node) raiseEpoch() error {
 	if err := json.Unmarshal(b, &e); err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrCorrupt, n.dir.file(epochFile), err)
 	}
+	if err := n.rememberFormerMembers(); err != nil {
+		return err
+	}
 	if commands := n.epochCommands(e); len(commands) > 0 {
 		entry, err := fleet.EncodeEntry(commands)
 		if err != nil {

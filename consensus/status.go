@@ -3,7 +3,6 @@ package consensus
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -32,16 +31,20 @@ func (n *Node) Status() roster.Status {
 		st.HeardAt = n.raft.LastContact()
 	}
 	n.View(func(s *fleet.State) { st.Applied = s.Index() })
+	newest := max(st.Applied, n.newestIndex())
 	for _, s := range n.servers() {
-		st.Members = append(st.Members, n.member(s, st))
+		st.Members = append(st.Members, n.member(s, st, newest))
 	}
 	slices.SortFunc(st.Members, func(a, b roster.Member) int { return strings.Compare(a.Name+a.ID, b.Name+b.ID) })
 	st.Removed = n.removed()
+	if st.Quorum {
+		_, st.Split = n.knownSplit()
+	}
 	st.Problem = cmp.Or(n.problem(st), n.clockProblem())
 	return st
 }
 
-func (n *Node) member(s raft.Server, st roster.Status) roster.Member {
+func (n *Node) member(s raft.Server, st roster.Status, newest uint64) roster.Member {
 	id := string(s.ID)
 	record, p := n.recordOf(id), n.peers.get(id)
 	if id == n.dir.id {
@@ -52,13 +55,30 @@ func (n *Node) member(s raft.Server, st roster.Status) roster.Member {
 	} else if errors.Is(p.err, peernet.ErrOtherCluster) {
 		p.status.Problem = "a node of another cluster has its address; if its disk was replaced, run lpmos node remove " + cmp.Or(record.Name, id) + " and lpmos node token"
 	}
-	return roster.Member{
+	m := roster.Member{
 		ID: id, Address: string(s.Address), Voter: s.Suffrage == raft.Voter, Leader: id == st.Leader,
 		Name: cmp.Or(record.Name, id), Region: record.RegionID, Version: record.Version, Dashboard: record.Address,
 		Reachable: p.up, SeenAt: p.at, RoundTrip: p.trip.Seconds() * 1000, ClockOff: p.offset.Seconds(),
-		Applied: p.status.Applied, Lag: st.Applied - min(st.Applied, p.status.Applied),
+		Applied: p.status.Applied, Lag: newest - min(newest, p.status.Applied),
 		Problem: p.status.Problem, Described: p.status.Described,
 	}
+	switch {
+	case !st.Quorum || !p.up:
+	case p.status.Leaderless:
+		m.NoLeader = true
+		m.Problem = cmp.Or(m.Problem, "it does not hear from the leader, "+n.nameOf(st.Leader)+
+			"; check the WAN link and the firewall between the two")
+	case n.peers.lagOf(id).lagging:
+		m.Lagging = true
+		m.Problem = cmp.Or(m.Problem, "it is lagging; if it does not catch up, check its WAN link and its disk")
+	}
+	return m
+}
+
+// isLeaderless reports whether this node has had no leader for longer than an election takes.
+func (n *Node) isLeaderless() bool {
+	lost := n.leader.lost()
+	return !lost.IsZero() && time.Since(lost) >= max(4*n.cfg.Heartbeat, leaderlessLimit)
 }
 
 // removed reports whether this node is out of the cluster, by its own log or by the word of a member.
@@ -70,56 +90,4 @@ func (n *Node) removed() bool {
 // NotMember reports whether Introduce failed because the other node does not count this one as a member.
 func NotMember(err error) bool {
 	return statusOf(err) == http.StatusGone || statusOf(err) == http.StatusForbidden
-}
-
-// wayOut says what to do about a node that has no leader.
-func (n *Node) wayOut() string {
-	var down []string
-	usable := 0
-	for _, s := range n.servers() {
-		switch p := n.peers.get(string(s.ID)); {
-		case s.Suffrage != raft.Voter:
-		case string(s.ID) != n.dir.id && !p.up:
-			down = append(down, n.nameOf(string(s.ID)))
-		case string(s.ID) == n.dir.id && n.mayVote(), p.up && !p.status.Filling:
-			usable++
-		}
-	}
-	switch slices.Sort(down); {
-	case n.removed():
-		return "This node was removed from the cluster. To bring it back, stop it, empty its data directory, run lpmos node token on another node, and run the command that it prints here."
-	case usable > n.voters()/2, n.voters() == 0:
-		return ""
-	case len(down) == 0:
-		return "Too many nodes run on old copies of their data. Stop all nodes and run lpmos recover on the one with the newest data."
-	}
-	moved := ""
-	if self, ok := n.server(n.dir.id); ok && !slices.Contains(n.raft.GetConfiguration().Configuration().Servers, self) {
-		moved = " This node has a new address; if the others have too, run lpmos node introduce ADDRESS here, with the new address of one of them."
-	}
-	return fmt.Sprintf("Only %d of %d voters can vote. Start %s.%s If that is impossible, see lpmos recover --help.", usable, n.voters(), strings.Join(down, " or "), moved)
-}
-
-// problem says what this node cannot do now, and what to do about it.
-func (n *Node) problem(st roster.Status) string {
-	lost, disk := n.leader.lost(), n.health.state()
-	switch {
-	case st.Removed:
-		return n.wayOut()
-	case st.Role == "stopped":
-		return "This node has stopped. Known machines still boot, but nothing can be changed here."
-	case disk != nil && lost.IsZero():
-		return "This node cannot write its log (" + disk.Error() + "). The other nodes are not affected."
-	case disk != nil:
-		return "Nothing can be written: " + disk.Error() + "."
-	case n.outdated.Load():
-		return "The data directory of this node was put back from an older copy. It catches up as soon as the other nodes have a leader. " + n.wayOut()
-	case lost.IsZero() || time.Since(lost) < leaderlessLimit:
-		return ""
-	case n.wayOut() == "":
-		return fmt.Sprintf("The nodes have had no leader for %s; they are electing one.", time.Since(lost).Round(time.Second))
-	case n.copied.Load():
-		return "The data directory of this node is a copy and may be out of date, so it cannot vote yet. " + n.wayOut()
-	}
-	return "This node has no majority. Known machines still boot and running installs continue, but nothing can be approved or erased. " + n.wayOut()
 }

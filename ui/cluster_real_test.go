@@ -167,7 +167,7 @@ func TestRealNodeCutOff(t *testing.T) {
 		nodes.Isolate(alone)
 		for {
 			// First there is no leader; then the node reports that none can be elected.
-			if v := e.until(types.FrameCluster).Cluster; strings.Contains(v.Problem, "no majority") {
+			if v := e.until(types.FrameCluster).Cluster; strings.Contains(v.Problem, "disconnected") {
 				if v.Quorum || v.HeardAt.IsZero() {
 					t.Errorf("it says %q, quorum %v, as of %v", v.Problem, v.Quorum, v.HeardAt)
 				}

@@ -50,6 +50,8 @@ var (
 	descPeerTrip  = describe("raft_peer_round_trip_seconds", "How long a node takes to answer.", "peer", "name")
 	descPeerClock = describe("raft_peer_clock_offset_seconds", "A peer's clock minus this node's.", "peer", "name")
 	descPeerThere = describe("raft_peer_reachable", "1 while a node answers.", "peer", "name")
+	descLagging   = describe("raft_peer_lagging", "1 while a reachable node lacks committed entries, or hears no leader.", "peer", "name")
+	descSplit     = describe("cluster_split", "1 while a recovery or restore has left a second cluster running.")
 	descCertEnd   = describe("certificate_expiry_timestamp_seconds", "When a node's certificate expires.", "peer", "name")
 	descCAEnd     = describe("authority_expiry_timestamp_seconds", "When the cluster's certificate authority expires.")
 	descCommit    = describe("commit_seconds", "Time to commit and apply commands proposed on this node.")
@@ -72,7 +74,7 @@ func (f figures) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descBuild, descTerm, descLeads, descApplied, descCommitted, descQuorum,
 		descPeerLag, descPeerTrip, descPeerClock, descPeerThere, descCertEnd, descCAEnd, descCommit, descFsync, descProgress,
 		descWatchers, descFeedLag, descMachines, descTasks, descNetboot, descTransfers, descChunks,
-		descStorage, descDiskLost, descStorageFaults, descVerdicts, descNeedy, descBad} {
+		descLagging, descSplit, descStorage, descDiskLost, descStorageFaults, descVerdicts, descNeedy, descBad} {
 		out <- d
 	}
 }
@@ -135,6 +137,7 @@ func collectCluster(st roster.Status, gauge func(*prometheus.Desc, float64, ...s
 	gauge(descApplied, float64(st.Applied))
 	gauge(descCommitted, float64(st.Committed))
 	gauge(descQuorum, oneIf(st.Quorum))
+	gauge(descSplit, oneIf(st.Split))
 	for _, m := range st.Members {
 		if end := m.Described.CertificateExpires; !end.IsZero() {
 			gauge(descCertEnd, float64(end.Unix()), m.ID, m.Name)
@@ -147,6 +150,7 @@ func collectCluster(st roster.Status, gauge func(*prometheus.Desc, float64, ...s
 		gauge(descPeerTrip, m.RoundTrip/1000, m.ID, m.Name)
 		gauge(descPeerClock, m.ClockOff, m.ID, m.Name)
 		gauge(descPeerThere, oneIf(m.Reachable), m.ID, m.Name)
+		gauge(descLagging, oneIf(m.Lagging || m.NoLeader), m.ID, m.Name)
 	}
 }
 

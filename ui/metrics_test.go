@@ -81,6 +81,8 @@ func TestMetricsTellHowTheNodeIs(t *testing.T) {
 		{"lpmos_raft_applied_index", nil, 1204},
 		{"lpmos_raft_commit_index", nil, 1204},
 		{"lpmos_raft_quorum", nil, 1},
+		{"lpmos_cluster_split", nil, 0},
+		{"lpmos_raft_peer_lagging", []string{"peer=n-2"}, 0},
 		{"lpmos_raft_peer_lag_entries", []string{"peer=n-3", "name=n3"}, 412},
 		{"lpmos_raft_peer_round_trip_seconds", []string{"peer=n-2"}, 0.0004},
 		{"lpmos_raft_peer_clock_offset_seconds", []string{"peer=n-3"}, 3.2},

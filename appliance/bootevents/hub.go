@@ -1,6 +1,6 @@
 // Package bootevents merges the boot events of all nodes. Events stay in the memory of the node
-// that saw them and never enter the log. Nodes poll each other every second, so that every
-// dashboard shows them all.
+// that saw them and never enter the log. A node fetches those of a peer whenever the peer's
+// status shows that there are new ones, so that every dashboard shows them all.
 package bootevents
 
 import (
@@ -27,11 +27,13 @@ import (
 const Path = "/x/wire"
 
 const (
-	pollEvery     = time.Second
-	pollTimeout   = 2 * time.Second
-	staleAfter    = 15 * time.Second // then the stalls of an unreachable peer are ignored
-	sameStall     = 20 * time.Second // reports of a stall that are closer than this count as one
-	backlog       = 2048             // events kept for peers that fall behind
+	lookEvery     = 500 * time.Millisecond // for peers with new events
+	pollEvery     = time.Second            // for a peer of an older version, which does not say when it has any
+	stallsEvery   = 5 * time.Second        // for a peer with stalls, whose texts change without an event
+	pollTimeout   = 5 * time.Second        // without progress: a batch may take longer on a thin link
+	staleAfter    = 15 * time.Second       // then the stalls of an unreachable peer are ignored
+	sameStall     = 20 * time.Second       // reports of a stall that are closer than this count as one
+	backlog       = 2048                   // events kept for peers that fall behind
 	maxBatchBytes = 8 << 20
 	maxMachines   = 4096 // per peer
 	maxPerMachine = 48
@@ -61,6 +63,7 @@ type peer struct {
 	stalls map[string]event.Stalled // by MAC
 	heard  time.Time
 	asking bool
+	asked  time.Time
 }
 
 // eventBatch is the response to a poll.
@@ -154,7 +157,7 @@ func (s *Hub) news(life, told string) eventBatch {
 
 // PollPeers asks the other nodes until ctx ends.
 func (s *Hub) PollPeers(ctx context.Context, cluster *consensus.Node) error {
-	tick := time.NewTicker(pollEvery)
+	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
 	var all sync.WaitGroup
 	defer all.Wait()
@@ -171,18 +174,41 @@ func (s *Hub) PollPeers(ctx context.Context, cluster *consensus.Node) error {
 			}
 			members[m.ID] = true
 			client, base, err := cluster.Call(m.ID)
-			if !m.Reachable || err != nil || !s.begin(m.ID, m.Name) {
+			if !m.Reachable || err != nil || !s.isDue(m.ID, cluster.News(m.ID)) || !s.begin(m.ID, m.Name) {
 				continue
 			}
 			all.Go(func() {
 				defer s.end(m.ID)
-				ctx, cancel := context.WithTimeout(ctx, pollTimeout)
-				defer cancel()
-				_ = s.ask(ctx, client, base, m.ID) // retried in a second; unreachable peers are reported elsewhere
+				_ = s.ask(ctx, client, base, m.ID) // it stays due; unreachable peers are reported elsewhere
 			})
 		}
 		s.keepOnly(members)
 	}
+}
+
+// Version changes with every local event, and with every start. It is never 0.
+func (s *Hub) Version() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.life + int64(s.seq)
+}
+
+// isDue reports whether a peer has to be polled, given the Version that it last announced, or 0.
+func (s *Hub) isDue(id string, version int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o := s.others[id]
+	if o == nil {
+		return true
+	}
+	waited := s.now().Sub(o.asked) + lookEvery/2 // ticks are not exact
+	switch {
+	case version == 0:
+		return waited >= pollEvery
+	case version != o.life+int64(o.seq):
+		return true
+	}
+	return len(o.stalls) > 0 && waited >= stallsEvery
 }
 
 // begin marks a peer as being polled. It returns false if the previous poll is still running.
@@ -198,6 +224,7 @@ func (s *Hub) begin(id, name string) bool {
 		return false
 	}
 	o.asking, o.name = true, name
+	o.asked = s.now()
 	return true
 }
 
@@ -229,6 +256,10 @@ func (s *Hub) ask(ctx context.Context, client *http.Client, base, id string) err
 	}
 	q := url.Values{"life": {strconv.FormatInt(o.life, 10)}, "told": {strconv.FormatUint(o.seq, 10)}}
 	s.mu.Unlock()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stalled := time.AfterFunc(pollTimeout, cancel)
+	defer stalled.Stop()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+Path+"?"+q.Encode(), nil)
 	if err != nil {
 		return err
@@ -242,11 +273,22 @@ func (s *Hub) ask(ctx context.Context, client *http.Client, base, id string) err
 		return fmt.Errorf("poll node %s for boot events: %s", id, resp.Status)
 	}
 	var n eventBatch
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxBatchBytes)).Decode(&n); err != nil {
+	if err := json.NewDecoder(io.LimitReader(progressReader{resp.Body, stalled}, maxBatchBytes)).Decode(&n); err != nil {
 		return fmt.Errorf("poll node %s for boot events: %w", id, err)
 	}
 	s.take(o, n)
 	return nil
+}
+
+// progressReader restarts a timeout with every read.
+type progressReader struct {
+	io.Reader
+	stalled *time.Timer
+}
+
+func (r progressReader) Read(b []byte) (int, error) {
+	r.stalled.Reset(pollTimeout)
+	return r.Reader.Read(b)
 }
 
 // take stores a peer's batch and passes it to subscribers.

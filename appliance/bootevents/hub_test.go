@@ -183,3 +183,34 @@ func TestOtherNodesShareWhatIsKept(t *testing.T) {
 		t.Errorf("%d events of one of four nodes are kept, want at most %d", n, maxEvents/4)
 	}
 }
+
+func TestAPeerIsPolledOnlyWhenItMayHaveNews(t *testing.T) {
+	t.Parallel()
+	a, b := newHub(t), newHub(t)
+	now := time.Now()
+	b.now = func() time.Time { return now }
+	poll := func(stalls ...event.Stalled) {
+		b.begin("a", "node-a")
+		batch := a.news("", "")
+		batch.Stalls = stalls
+		b.take(b.others["a"], batch)
+		b.end("a")
+	}
+	check := func(what string, after time.Duration, version int64, want bool) {
+		t.Helper()
+		now = now.Add(after)
+		if got := b.isDue("a", version); got != want {
+			t.Errorf("%s: due is %v, want %v", what, got, want)
+		}
+	}
+	check("never polled", 0, a.Version(), true)
+	poll()
+	check("an older version, just polled", lookEvery, 0, false)
+	check("an older version, a second later", lookEvery, 0, true)
+	check("nothing new for an hour", time.Hour, a.Version(), false)
+	saw(a, "52:54:00:00:00:0a", "new", now)
+	check("a new event", 0, a.Version(), true)
+	poll(event.Stalled{MAC: "52:54:00:00:00:0a"})
+	check("a stall that was just fetched", time.Second, a.Version(), false)
+	check("a stall, before it goes stale", stallsEvery, a.Version(), true)
+}

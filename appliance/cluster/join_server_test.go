@@ -229,7 +229,7 @@ func TestWhoIsNotLetIn(t *testing.T) {
 		{name: "an older version", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Level = 0 }, status: 409, want: "upgrade it and join again", unused: true},
 		{name: "a name of two lines", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Name = "n2\nlevel=ERROR" }, status: 400, want: "unprintable characters", unused: true},
 		{name: "no key", before: func(_ *testing.T, _ *joinFixture, r *joinRequest) { r.Request = nil }, status: 400, want: "certificate request cannot be read", unused: true},
-		{name: "no majority", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.gate.broken = consensus.ErrCutOff }, status: 503, want: "no node can join right now: this node cannot reach a majority"},
+		{name: "no majority", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) { p.gate.broken = consensus.ErrCutOff }, status: 503, want: "no node can join right now: this site is disconnected"},
 		{name: "a disk that broke", before: func(_ *testing.T, p *joinFixture, _ *joinRequest) {
 			p.gate.broken = fmt.Errorf("disk 7 smells of smoke")
 		}, status: 500, want: "something went wrong at node n1; see its log"},

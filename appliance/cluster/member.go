@@ -20,6 +20,7 @@ import (
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/peernet"
+	"github.com/lpmos/lpmos/consensus/roster"
 )
 
 const (
@@ -65,7 +66,7 @@ func Open(ctx context.Context, cfg config.Config, inv Invitation, listener net.L
 		c.Name = cfg.Name
 	}
 	m.network = peernet.NewTLS(peernet.TLSConfig{Listener: listener, Address: cmp.Or(cfg.ClusterAddress, listener.Addr().String()), Cluster: m.Identity.Cluster, CA: m.Identity.CA,
-		Certificate: m.Identity.Certificate, NodeOf: trust.NodeOf, Now: time.Now, Logger: c.Logger})
+		Certificate: m.Identity.Certificate, NodeOf: trust.NodeOf, Now: time.Now, Logger: c.Logger, QueueDelay: c.Heartbeat / 4})
 	c.Dir, c.NodeID, c.Network = datadir.Raft(cfg.DataDir), m.Identity.Node, m.network
 	// Only a cluster's founder starts a new log. Any other node without one waits for the cluster's: a
 	// second log would split the cluster.
@@ -132,11 +133,17 @@ func (m *Member) awaitState(ctx context.Context) error {
 			return fmt.Errorf("wait for the log: %w", err)
 		case known != "" && m.Status().Removed: // watch logs it
 			return nil
+		case m.Status().Quorum && !m.HasCaughtUp(): // the beginning of the log is no state to serve
+			m.log.Info("receiving the cluster's state, which takes a while over a slow link", "entries", m.Status().Applied)
+			continue
 		case known != "" && m.Status().Problem != "":
 			m.log.Warn("this node serves its last known state", "problem", m.Status().Problem)
 			return nil
+		case known != "" && m.Status().Quorum:
+			m.log.Info("this node serves its last known state while it catches up")
+			return nil
 		case known != "":
-			m.log.Warn("a majority of the cluster is unreachable; this node serves its last known state, and nothing can be changed until a majority is back")
+			m.log.Warn(roster.Disconnected + "; this node serves its last known state. " + roster.StillWorks)
 			return nil
 		}
 		m.log.Info("waiting for the cluster to send its state; it never will if this node was removed or the other nodes are permanently gone", "cluster", m.Identity.Cluster, "node", m.Identity.Node)

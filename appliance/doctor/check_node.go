@@ -127,7 +127,7 @@ func (h *Host) cluster(context.Context) Finding {
 	case v == nil:
 		return skip("it is not in a cluster")
 	case a.Status == types.HealthNoMajority:
-		return fail("start the unreachable nodes; if they are gone for good, see lpmos recover --help", "%s", problems)
+		return fail("check the WAN link, then that the other nodes are running; only if they are lost for good, see lpmos recover --help", "%s", problems)
 	case a.Status == types.HealthRemoved:
 		return fail("lpmos node token on another node", "%s", problems)
 	case !a.Ready():

@@ -1,6 +1,7 @@
 package peernet
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -28,7 +29,7 @@ const (
 	joinsOpen = 32
 )
 
-// TLSConfig is what a TLS network needs; all of it but Address is required.
+// TLSConfig is what a TLS network needs; all of it but Address and QueueDelay is required.
 type TLSConfig struct {
 	Listener net.Listener // of TCP; closed with the network
 	Address  string       // where other nodes reach this one; default the listener's
@@ -41,6 +42,8 @@ type TLSConfig struct {
 	NodeOf func(*x509.Certificate) (node, cluster string, err error)
 	Now    func() time.Time
 	Logger *slog.Logger
+	// QueueDelay is how long the data of one connection may hold up other traffic on a thin link. Default 125 ms.
+	QueueDelay time.Duration
 }
 
 // TLS is the network of real nodes: TLS 1.3, with certificates of the cluster's authority on both
@@ -63,6 +66,7 @@ type TLS struct {
 
 // NewTLS begins to listen.
 func NewTLS(cfg TLSConfig) *TLS {
+	cfg.QueueDelay = cmp.Or(cfg.QueueDelay, defaultQueueDelay)
 	t := &TLS{cfg: cfg, roots: x509.NewCertPool(), refusals: refusals{log: cfg.Logger, now: cfg.Now},
 		arrivals: map[Kind]chan *tlsConn{}, stop: make(chan struct{}), conns: map[*tlsConn]struct{}{}}
 	t.roots.AddCert(cfg.CA)
@@ -106,7 +110,7 @@ func (t *TLS) greet(raw net.Conn) {
 	ctx, cancel := context.WithTimeout(context.Background(), handshakeLimit)
 	defer cancel()
 	noticeDeath(raw)
-	conn := tls.Server(raw, t.serverConfig())
+	conn := tls.Server(pace(raw, t.cfg.QueueDelay), t.serverConfig())
 	if err := conn.HandshakeContext(ctx); err != nil {
 		raw.Close()
 		if !t.isClosed() && !errors.Is(err, io.EOF) { // a check that the port is open, as at every join, is no refusal
@@ -165,7 +169,7 @@ func (t *TLS) Dial(ctx context.Context, address string, kind Kind) (net.Conn, er
 		}
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
-	conn := tls.Client(raw, t.clientConfig(kind))
+	conn := tls.Client(pace(raw, t.cfg.QueueDelay), t.clientConfig(kind))
 	if err := conn.HandshakeContext(ctx); err != nil {
 		raw.Close()
 		return nil, fmt.Errorf("connect to %s: %w", address, handshakeError(err))

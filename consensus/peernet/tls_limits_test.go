@@ -195,7 +195,7 @@ func TestADeadPeerIsNoticed(t *testing.T) {
 
 func tcpOption(t *testing.T, c net.Conn, option int) (value int) {
 	t.Helper()
-	raw, err := c.(interface{ NetConn() net.Conn }).NetConn().(*net.TCPConn).SyscallConn()
+	raw, err := c.(interface{ NetConn() net.Conn }).NetConn().(syscall.Conn).SyscallConn()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,14 @@ import (
 // ErrOtherCluster means that the other end is a node of another cluster.
 var ErrOtherCluster = errors.New("it belongs to another cluster")
 
+// OtherClusterError is an ErrOtherCluster with what the other end claims to be.
+type OtherClusterError struct{ Node, Cluster string }
+
+func (e OtherClusterError) Unwrap() error { return ErrOtherCluster }
+func (e OtherClusterError) Error() string {
+	return fmt.Sprintf("%v: it is node %s of cluster %s", ErrOtherCluster, e.Node, e.Cluster)
+}
+
 // serverConfig lets members in by their certificate, and new nodes without one
 // where they can do nothing but join.
 func (t *TLS) serverConfig() *tls.Config {
@@ -66,7 +74,7 @@ func (t *TLS) proven(cs tls.ConnectionState, usage x509.ExtKeyUsage) error {
 		return err
 	}
 	if cluster != t.cfg.Cluster {
-		return fmt.Errorf("%w: it is node %s of cluster %s, and this is cluster %s", ErrOtherCluster, node, cluster, t.cfg.Cluster)
+		return fmt.Errorf("%w, and this is cluster %s", OtherClusterError{node, cluster}, t.cfg.Cluster)
 	}
 	// Dates are ignored. Every node can sign certificates, so expiry would keep out only honest nodes
 	// with a wrong clock. What revokes a node is its removal from the members.

@@ -14,7 +14,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no majority, so no install can start there. Run lpmos status on it."
+          summary: "{{ $labels.instance }} is disconnected, so no install can start there. Check its WAN link, and run lpmos status on it."
 
       - alert: LPMOSPeerUnreachable
         expr: min by (cluster, name) (lpmos_raft_peer_reachable) == 0
@@ -22,6 +22,26 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Another node cannot reach {{ $labels.name }}. Run lpmos node list."
+
+      - alert: LPMOSPeerStaysAway
+        expr: max by (cluster, name) (lpmos_raft_peer_reachable and on (cluster, instance) lpmos_raft_quorum == 1) == 0
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} has been away for a day. If it is gone for good, run lpmos node remove {{ $labels.name }}."
+
+      - alert: LPMOSPeerLagging
+        expr: max by (cluster, name) (lpmos_raft_peer_lagging) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} does not keep up with the leader. Check its WAN link and its disk."
+
+      - alert: LPMOSTwoClusters
+        expr: max by (cluster) (lpmos_cluster_split) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "A recovery or restore has left two clusters running. Run lpmos status, and stop one of them."
 
       - alert: LPMOSFrequentElections
         expr: max by (cluster) (changes(lpmos_raft_term[15m])) > 4

@@ -1,5 +1,5 @@
 # promtool test rules alerts_test.yml
-# Each alert is silent after 20 minutes and fires after 30.
+# Each alert is silent after 20 minutes and fires after 30, unless it waits for a day.
 rule_files: [alerts.yml]
 tests:
   - interval: 1m
@@ -24,7 +24,7 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: {severity: critical, job: lpmos, cluster: dc1, instance: n1}
-            exp_annotations: {summary: "n1 has no majority, so no install can start there. Run lpmos status on it."}
+            exp_annotations: {summary: "n1 is disconnected, so no install can start there. Check its WAN link, and run lpmos status on it."}
 
   - interval: 1m
     input_series:
@@ -39,6 +39,44 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: dc1, name: n3}
             exp_annotations: {summary: "Another node cannot reach n3. Run lpmos node list."}
+
+  - interval: 5m
+    input_series:
+      - series: lpmos_raft_quorum{cluster="dc1", instance="n1"}
+        values: 1x320
+      - series: lpmos_raft_peer_reachable{cluster="dc1", instance="n1", name="n3"}
+        values: 0x320
+      - series: lpmos_raft_quorum{cluster="dc1", instance="n3"}
+        values: 0x320
+      - series: lpmos_raft_peer_reachable{cluster="dc1", instance="n3", name="n1"}
+        values: 0x320
+    alert_rule_test:
+      - {alertname: LPMOSPeerStaysAway, eval_time: 23h, exp_alerts: []}
+      - alertname: LPMOSPeerStaysAway
+        eval_time: 25h
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc1, name: n3}
+            exp_annotations: {summary: "n3 has been away for a day. If it is gone for good, run lpmos node remove n3."}
+
+  - interval: 1m
+    input_series:
+      - series: lpmos_raft_peer_lagging{cluster="dc1", instance="n1", name="n3"}
+        values: 0x17 1x20
+      - series: lpmos_cluster_split{cluster="dc1", instance="n1"}
+        values: 0x25 1x15
+    alert_rule_test:
+      - {alertname: LPMOSPeerLagging, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSPeerLagging
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: dc1, name: n3}
+            exp_annotations: {summary: "n3 does not keep up with the leader. Check its WAN link and its disk."}
+      - {alertname: LPMOSTwoClusters, eval_time: 20m, exp_alerts: []}
+      - alertname: LPMOSTwoClusters
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: dc1}
+            exp_annotations: {summary: "A recovery or restore has left two clusters running. Run lpmos status, and stop one of them."}
 
   - interval: 1m
     input_series:

@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
@@ -43,7 +44,7 @@ func (s *Server) problem(err error) *types.Problem {
 	case errors.As(err, &clock):
 		return types.NewProblem(http.StatusServiceUnavailable, "nothing was done. "+clock.Message)
 	case errors.Is(err, consensus.ErrCutOff):
-		return notNow("this node cannot reach a majority of the cluster, so nothing was done" + wayOut(err))
+		return notNow(roster.Disconnected + ", so nothing was done" + wayOut(err))
 	case errors.Is(err, consensus.ErrNotReady):
 		return notNow("this node cannot accept changes now, so nothing was done; try again")
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
@@ -60,7 +61,7 @@ func wayOut(err error) string {
 	case errors.As(err, &cut) && cut.Advice != "":
 		return ". " + cut.Advice
 	case errors.Is(err, consensus.ErrCutOff):
-		return ". Start the nodes that lpmos status lists as unreachable. If that is impossible, see lpmos recover --help."
+		return ". Check the WAN link first, then the nodes that lpmos status lists as unreachable. " + roster.StillWorks
 	}
 	return ""
 }

@@ -51,11 +51,11 @@ func TestTroubleSaysWhetherToRepeat(t *testing.T) {
 		"gone before it":      {fmt.Errorf("%w: %w", consensus.ErrNotReady, context.Canceled), "nothing was done; try again", "2", 0},
 		"gone during it":      {fmt.Errorf("%w: %w", consensus.ErrUncertain, context.DeadlineExceeded), "the change may have been made; check before you try again", "", 0},
 		"leader lost":         {fmt.Errorf("%w: leadership lost", consensus.ErrUncertain), "the change may have been made; check before you try again", "", 0},
-		"cut off":             {consensus.ErrCutOff, "cannot reach a majority of the cluster, so nothing was done", "2", 0},
+		"cut off":             {consensus.ErrCutOff, "this site is disconnected (no quorum), so nothing was done", "2", 0},
 		"cut off during it":   {fmt.Errorf("%w: %w", consensus.ErrUncertain, consensus.ErrCutOff), "the change may have been made; check before you try again", "", 0},
 		"advice":              {consensus.CutOffError{Advice: "Start n2."}, "nothing was done. Start n2.", "2", 0},
 		"advice during it":    {fmt.Errorf("%w: %w", consensus.ErrUncertain, consensus.CutOffError{Advice: "Start n2."}), "try again. Start n2.", "", 0},
-		"no advice yet":       {consensus.CutOffError{}, "lpmos recover --help", "2", 0},
+		"no advice yet":       {consensus.CutOffError{}, "Check the WAN link first", "2", 0},
 		"disk full":           {consensus.ErrNoSpace, "no room for its log", "", http.StatusInsufficientStorage},
 		"disk full during it": {fmt.Errorf("%w: %w", consensus.ErrUncertain, consensus.ErrNoSpace), "the change may have been made; check before you try again", "", 0},
 	} {

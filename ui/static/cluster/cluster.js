@@ -99,8 +99,9 @@ export class Page {
       h('b', { title: m.id }, link ? h('a', { href: m.dashboard }, m.name) : m.name), h('div.soft.mono', null, m.address)]);
     setText(region, m.region);
     keep(role, roleOf(m), () => roleSign(roleOf(m)));
-    keep(reached, [here, silent, silent && since, m.warnings], () => [
-      silent ? state('lost', since) : state('installed', here ? words.here : words.reached),
+    const trouble = (silent && since) || (m.lagging && 'lagging') || (m.no_leader && 'disconnected');
+    keep(reached, [here, trouble, m.warnings], () => [
+      trouble ? state('lost', trouble) : state('installed', here ? words.here : words.reached),
       m.warnings.map((/** @type {string} */ w) => h('div.warn', null, w))]);
     setText(behind, plural(m.lag, 'entry', 'entries'));
     setText(trip, here || silent ? '' : `${m.round_trip_ms.toFixed(1)} ms`);

@@ -1,0 +1,90 @@
+// Wanbench measures a cluster whose nodes are joined by a WAN: idle traffic, failover, and catching up over a thin
+// link. Nodes are real processes, each in a network namespace of its own, and tc limits the link. With -old, an
+// earlier binary is measured beside this one. It needs root. Run it with "make bench-wan".
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// build is a binary under test.
+type build struct{ label, path string }
+
+type options struct {
+	builds []build // the new one last
+
+	nodes      int
+	idleFor    time.Duration
+	rounds     int
+	megabytes  float64
+	kbit       int
+	queue      time.Duration
+	loseVoter  bool
+	election   time.Duration
+	congestion string
+	keep       bool
+}
+
+var parts = map[string]func(context.Context, options) error{
+	"idle": idle, "failover": failover, "backlog": backlog, "snapshot": snapshot, "mixed": mixed,
+}
+
+func main() {
+	if err := run(); err != nil {
+		fmt.Fprintln(os.Stderr, "bench-wan:", err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
+	var o options
+	newer := flag.String("new", "bin/lpmos", "the binary to measure")
+	older := flag.String("old", "", "an earlier binary to measure beside it")
+	chosen := flag.String("parts", "idle,failover,backlog,snapshot", "what to measure; also mixed, for a cluster of both binaries")
+	flag.IntVar(&o.nodes, "nodes", 12, "size of the idle cluster")
+	flag.DurationVar(&o.idleFor, "idle-for", time.Minute, "how long idle traffic is counted")
+	flag.IntVar(&o.rounds, "rounds", 20, "failovers of each kind, for each binary")
+	flag.Float64Var(&o.megabytes, "megabytes", 10, "size of the backlog")
+	flag.IntVar(&o.kbit, "kbit", 1000, "rate of the thin link, in kbit/s")
+	flag.DurationVar(&o.queue, "queue", 200*time.Millisecond, "how long the thin link queues packets before it drops them")
+	flag.BoolVar(&o.loseVoter, "lose-voter", false, "kill the third voter, so that quorum depends on the thin link")
+	flag.DurationVar(&o.election, "election-timeout", 500*time.Millisecond, "election_timeout of all nodes")
+	flag.StringVar(&o.congestion, "congestion", "cubic", "TCP congestion control of the nodes")
+	flag.BoolVar(&o.keep, "keep", false, "keep the nodes' directories and logs")
+	flag.Parse()
+	if o.nodes < 2 || o.nodes > 250 || o.rounds < 1 || o.kbit < 1 || o.megabytes <= 0 || o.idleFor <= 0 {
+		return errors.New("-nodes must be from 2 to 250, and all other numbers positive")
+	}
+	for _, b := range []build{{"old", *older}, {"new", *newer}} {
+		if b.path == "" {
+			continue
+		}
+		path, err := filepath.Abs(b.path)
+		if err != nil {
+			return err
+		}
+		o.builds = append(o.builds, build{b.label, path})
+	}
+	names := strings.Split(*chosen, ",")
+	for _, name := range names {
+		if parts[name] == nil {
+			return fmt.Errorf("there is no part %q; see -h", name)
+		}
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	for _, name := range names {
+		if err := parts[name](ctx, o); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
