@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/lab/sim"
@@ -23,6 +24,42 @@ type restarted struct {
 	mac     string
 	ordered int // installs and erases
 	test    selfTest
+	writes  writeGate
+}
+
+// writeGate can hold a machine's install at its first write.
+type writeGate struct {
+	mu              sync.Mutex
+	closed, holding bool
+}
+
+func (g *writeGate) hold()    { g.set(true) }
+func (g *writeGate) release() { g.set(false) }
+
+func (g *writeGate) set(closed bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.closed = closed
+	g.holding = false
+}
+
+func (g *writeGate) isHolding() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.holding
+}
+
+// pass returns when the gate is open or ctx has ended.
+func (g *writeGate) pass(ctx context.Context) {
+	for {
+		g.mu.Lock()
+		closed := g.closed
+		g.holding = closed
+		g.mu.Unlock()
+		if !closed || !pause(ctx, 50*time.Millisecond) {
+			return
+		}
+	}
 }
 
 // selfTest is a machine whose firmware can be kept from booting, so that an approval in advance has to wait.
@@ -32,6 +69,7 @@ type selfTest struct {
 	mu               sync.Mutex
 	held             bool
 	testing, netboot bool
+	offs             int
 }
 
 func (t *selfTest) IsOn() bool {
@@ -54,7 +92,14 @@ func (t *selfTest) PowerOff() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.testing = false
+	t.offs++
 	return t.Host.PowerOff()
+}
+
+func (t *selfTest) powerOffs() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.offs
 }
 
 func (t *selfTest) PressButton() error { return t.PowerOff() }
@@ -77,7 +122,7 @@ func (t *selfTest) release() error {
 }
 
 // newRestarted returns once the machine waits in the agent and the cluster knows its BMC.
-func (s *site) newRestarted(number int) *restarted {
+func (s *site) newRestarted(number int, disks ...sim.Disk) *restarted {
 	s.Helper()
 	listener, err := net.Listen("tcp", "10.0.0.250:0")
 	s.must(err)
@@ -86,6 +131,7 @@ func (s *site) newRestarted(number int) *restarted {
 	macs := make(chan string, 1)
 	m := &restarted{site: s}
 	o := sim.Options{Device: "eth0", Dir: s.hosts[0].root + "/disks", First: 1000 + number, Machines: 1, Short: 64 << 10, Quick: true, Say: s.say,
+		Disks: disks, BeforeWrite: func(string) { m.writes.pass(s.Context()) },
 		AddBMC: func(ctx context.Context, _ int, _, mac string, config bmcsim.Config) error {
 			config.User, config.Password = "root", loopbackPassword
 			m.test.Host, config.Host = config.Host, &m.test
@@ -111,6 +157,52 @@ func (s *site) newRestarted(number int) *restarted {
 	first.run(fmt.Sprintf("echo '%s' | lpmos bmc-network add 10.0.0.0/24 --user root --password-file /dev/stdin; lpmos machine bmc %s redfish://%s",
 		loopbackPassword, m.mac, listener.Addr()))
 	return m
+}
+
+// newLabelled returns machines with a label, and with disks that are small enough to overwrite.
+func (s *site) newLabelled(label string, first, count int) (machines []*restarted) {
+	s.Helper()
+	disks, err := sim.ParseDisks("ssd:99M")
+	s.must(err)
+	for i := range count {
+		m := s.newRestarted(first+i, disks...)
+		s.hosts[0].run("lpmos machine set " + m.mac + " --label " + label)
+		machines = append(machines, m)
+	}
+	return machines
+}
+
+// tasks are the machine's tasks as a host sees them.
+func (m *restarted) tasks(h *host) []types.Task {
+	m.Helper()
+	all, err := h.Tasks(m.Context(), client.TaskFilter{})
+	m.must(err)
+	return slices.DeleteFunc(all, func(t types.Task) bool { return t.TargetMAC != m.mac })
+}
+
+// awaitHeldWrite waits until an install has begun and stands at the machine's closed gate.
+func (m *restarted) awaitHeldWrite() {
+	m.Helper()
+	m.await(m.mac+" is about to be written", func(context.Context) error {
+		if !m.writes.isHolding() {
+			return errors.New("no install has begun")
+		}
+		return nil
+	})
+}
+
+// awaitUp waits until every node knows that an install has come up at its first attempt.
+func (m *restarted) awaitUp(task string) {
+	m.Helper()
+	for _, h := range m.hosts {
+		m.await(h.name+" knows that "+m.mac+" has come up", func(ctx context.Context) error {
+			t, err := h.Task(ctx, task)
+			if err == nil && (t.CameUp == nil || t.Generation != 1) {
+				return fmt.Errorf("task %s is %s in generation %d: %v", t.ID, t.Status, t.Generation, t.Logs)
+			}
+			return err
+		})
+	}
 }
 
 // install approves the next install at a host, and does not wait for it.

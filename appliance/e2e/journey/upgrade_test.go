@@ -23,9 +23,9 @@ import (
 // releases are the commits whose nodes run in one cluster with this build's.
 var releases = []string{"49fb182", "23ec394", "913f219e", "3afa03ff"}
 
-// A cluster of each release is upgraded node by node, under writes and installs. On the way one
-// node is killed and one goes back. LPMOS_UPGRADES is the number of rounds; LPMOS_SEED repeats the
-// choices of a round.
+// A cluster of each release is upgraded node by node, under writes and installs and, if the release has
+// them, pool allocations and a rollout. On the way one node is killed and one goes back. LPMOS_UPGRADES
+// is the number of rounds; LPMOS_SEED repeats the choices of a round.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, release := range releases {
@@ -104,14 +104,23 @@ func upgradeOnce(t *testing.T, release, old string) {
 	}{{order[0], current}, {order[1], current}, {back, old}, {order[2], current}, {back, current}}
 	last := len(steps) - 1
 	killAfter := random.IntN(last)
+	var pool *busyPool
+	var rollout *slowRollout
+	if slices.Index(releases, release) >= slices.Index(releases, "3afa03ff") {
+		pool = l.newBusyPool()
+		rollout = l.newSlowRollout(len(steps))
+	}
 	var finishInstall func()
-	var inAdvance []func()
+	var unfinished []func()
 	for i, step := range steps {
 		h := l.hosts[step.host]
 		if erased != nil {
 			erased.install(h)
 			erased.awaitTasks()
-			inAdvance = []func(){reinstalled.approveInAdvance(h, reinstalled.install), erased.approveInAdvance(h, erased.erase)}
+			unfinished = []func(){reinstalled.approveInAdvance(h, reinstalled.install), erased.approveInAdvance(h, erased.erase)}
+		}
+		if pool != nil {
+			unfinished = append(unfinished, pool.begin(h), rollout.begin())
 		}
 		l.say("%s changes to %s", h.name, filepath.Base(step.binary))
 		l.interrupt(h, syscall.SIGTERM, 1)
@@ -129,7 +138,7 @@ func upgradeOnce(t *testing.T, release, old string) {
 			withBMC.awaitTasks()
 		}
 		if i < last { // the last ones wait for the new rules
-			for _, finish := range inAdvance {
+			for _, finish := range unfinished {
 				finish()
 			}
 		}
@@ -159,8 +168,11 @@ func upgradeOnce(t *testing.T, release, old string) {
 		return err
 	})
 	finishInstall()
-	for _, finish := range inAdvance {
+	for _, finish := range unfinished {
 		finish()
+	}
+	if rollout != nil {
+		rollout.verify()
 	}
 	l.hosts[back].tryNewFeatures()
 	l.verify()
