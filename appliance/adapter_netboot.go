@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/bootevents"
+	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/netboot"
 	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -18,10 +19,11 @@ type netbootAdapter struct {
 	server     *netboot.Server
 	limits     *connLimits // counts the connections that never reached the server
 	interfaces []netboot.Interface
+	peers      *cluster.Peers
 }
 
 func (s netbootAdapter) Alarms() []string {
-	out := s.server.Alarms()
+	out := append(s.server.Alarms(), s.peers.Alarms()...)
 	if alarm := s.limits.alarm(time.Now()); alarm != "" {
 		out = append(out, alarm)
 	}

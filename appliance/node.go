@@ -95,6 +95,7 @@ type node struct {
 
 	// openServers
 	peers    *cluster.Peers
+	sharing  *cluster.SharingWatcher
 	grants   *grantor
 	agents   *agents.Server
 	recorder *recorder
@@ -229,6 +230,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		return err
 	}
 
+	n.sharing = cluster.NewSharingWatcher(state, n.boot, n.log)
 	n.doors = n.newDoors()
 
 	static, reload := ui.Static(), false
@@ -239,7 +241,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	if n.process != nil {
 		manual = n.process.Manual
 	}
-	boot := netbootAdapter{n.events, n.boot, n.limits, n.interfaces}
+	boot := netbootAdapter{n.events, n.boot, n.limits, n.interfaces, n.peers}
 	n.relay = n.newRelay(boot)
 	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: n.asked, Leased: boot.leased, Medium: n.doors.VirtualMedium, Relay: n.relay, Log: n.log})
 	n.discover = &discover.Service{Power: n.power, Region: cfg.Region, NewID: newMachineID}
@@ -302,6 +304,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 		group.Go(func() error { return pools.ShareReservations(ctx, n.reservationsByMAC, n.boot.AddressConflict) })
 		return n.boot.Run(ctx)
 	})
+	group.Go(func() error { return n.sharing.Run(ctx) })
 	group.Go(func() error { return n.grants.run(ctx) })
 	group.Go(func() error { return followFeed(ctx, state, n.agents.Notify) })
 	group.Go(func() error {
@@ -395,7 +398,7 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 	c = netboot.Config{
 		Interfaces: n.interfaces, DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers, LongLeases: &longLeases{cluster: state, now: state.Now},
 		Fleet: withReleased{known, n.agents.Released}, Owners: known.owners, Record: known.record, Profiles: profileAdapter{state, n.replica, state.Now}, Journey: machineStates{state, n.agents}.of,
-		Now:        state.Now,
+		Now: state.Now, LeaseClock: time.Now, NodeID: state.ID(),
 		KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
 	if c.Reservations, err = cfg.NetbootReservations(); err != nil {
 		return c, err

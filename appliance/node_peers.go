@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/bootevents"
+	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/appliance/presence"
 	"github.com/lpmos/lpmos/appliance/relay"
@@ -27,6 +28,8 @@ func (p *peerService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this node is starting", http.StatusServiceUnavailable)
 	case r.Method == http.MethodGet && r.URL.Path == bootevents.Path:
 		n.events.ServeHTTP(w, r)
+	case r.Method == http.MethodGet && r.URL.Path == cluster.ListeningPath:
+		n.sharing.ServeHTTP(w, r)
 	case r.Method == http.MethodPost && r.URL.Path == console.Path:
 		n.consoles.ServeHTTP(w, r)
 	case r.Method == http.MethodPost && r.URL.Path == recordingPath:

@@ -29,6 +29,7 @@ type responder struct {
 	fleet          Fleet
 	reserved       *reservations
 	peers          Peers      // nil: this node is alone
+	neighbors      *neighbors // nil: other nodes are not looked for on the wire
 	long           LongLeases // may be nil
 	files          *Files
 	profiles       Profiles // nil: there are none
@@ -55,6 +56,9 @@ func (r *responder) decide(ctx context.Context, req request) (reply, bool) {
 	r.reserved.saw(req.machine)
 	r.loaders.saw(req.machine)
 	r, known := r.forRequest(req)
+	if known {
+		r.neighbors.hearProbe(req, r.link.subnet)
+	}
 	if !known || r.foreign(req) {
 		return r.drop(req, "another network", "")
 	}
@@ -94,8 +98,13 @@ func (r *responder) foreign(req request) bool {
 		return false
 	}
 	from := sender(req)
-	return req.relay.IsValid() && slices.ContainsFunc(r.networks, func(n link) bool { return n.addr == from }) ||
-		from.IsValid() && !from.IsUnspecified() && slices.Contains(nodeAddrs(r.peers), from)
+	if req.relay.IsValid() && slices.ContainsFunc(r.networks, func(n link) bool { return n.addr == from }) {
+		return true
+	}
+	if !from.IsValid() || from.IsUnspecified() {
+		return false
+	}
+	return slices.Contains(nodeAddrs(r.peers), from) || slices.Contains(r.neighbors.addresses(), from)
 }
 
 // request tells the four states of a REQUEST apart by which fields are set
@@ -112,6 +121,7 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 		// client.
 		r.tries.forget(req.who())
 		r.recordElsewhere(req)
+		r.neighbors.overhear(req, r.link.subnet)
 		return r.drop(req, "other server", "")
 
 	case req.serverID.IsValid(): // selecting
@@ -125,6 +135,9 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 			}
 			return r.nak(req, "that address is on another network"), true
 		}
+		if r.mayAdopt(mac, req.requested) {
+			return r.adopt(ctx, req, req.requested)
+		}
 		have, known := r.binding(mac)
 		if !known || have != req.requested && !r.authoritative(mac, req.requested) {
 			// Possibly another server's client: RFC 2131 requires silence.
@@ -136,6 +149,9 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 		return r.renew(ctx, req, have)
 
 	case req.client.IsValid(): // renewing (unicast) or rebinding (broadcast)
+		if r.mayAdopt(mac, req.client) {
+			return r.adopt(ctx, req, req.client)
+		}
 		have, known := r.binding(mac)
 		if !req.unicast && (!known || have != req.client && !r.authoritative(mac, req.client)) {
 			return r.drop(req, "unknown client", "")
@@ -160,7 +176,7 @@ func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (re
 	if !addr.IsValid() {
 		return r.nak(req, "that address is not available"), true
 	}
-	return r.commit(ctx, req, addr, func(err error) (reply, bool) {
+	return r.commit(ctx, req, addr, r.terms(), func(err error) (reply, bool) {
 		switch {
 		case !slices.ContainsFunc(r.networks, func(n link) bool { return n.addr == req.serverID }) && !r.authoritative(mac, addr):
 			// The relay stands in for all nodes (RFC 5107), and another has offered this.
@@ -172,25 +188,30 @@ func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (re
 	})
 }
 
-// renew is grant for a machine that has the address. A node that has been cut off for too long stays
-// silent: a peer may still answer, and a NAK would end the lease early.
+// renew is grant for a machine that has the address.
 func (r *responder) renew(ctx context.Context, req request, addr netip.Addr) (reply, bool) {
 	if _, ok := r.fixed(req.machine.MAC); ok {
 		return r.ackFixed(ctx, req, addr)
 	}
-	return r.commit(ctx, req, addr, func(err error) (reply, bool) {
+	return r.commit(ctx, req, addr, r.terms(), r.refuseRenewal(req))
+}
+
+// refuseRenewal stays silent unless another machine has the address: a peer may still answer, and a NAK would end
+// the lease early.
+func (r *responder) refuseRenewal(req request) func(error) (reply, bool) {
+	return func(err error) (reply, bool) {
 		if errors.Is(err, lease.ErrHeld) {
 			return r.nak(req, "that address belongs to another machine"), true
 		}
 		return r.drop(req, "not this node's to lend", "")
-	})
+	}
 }
 
 // commit leases addr and acknowledges it once it is on disk, or refuses it.
-func (r *responder) commit(ctx context.Context, req request, addr netip.Addr, refuse func(error) (reply, bool)) (reply, bool) {
-	until := r.now().Add(r.leaseFor(req))
+func (r *responder) commit(ctx context.Context, req request, addr netip.Addr, terms lease.Terms, refuse func(error) (reply, bool)) (reply, bool) {
+	until := r.leases.Now().Add(r.leaseFor(req))
 	return reply{later: func(ready func(finish)) {
-		r.leases.Grant(req.machine.MAC, addr, until, r.terms(), func(new lease.Granted, err error) {
+		r.leases.Grant(req.machine.MAC, addr, until, terms, func(new lease.Granted, err error) {
 			ready(func() (reply, bool) {
 				if err != nil {
 					return r.notGranted(req, addr, err, refuse)

@@ -5,31 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"time"
-
-	"github.com/lpmos/lpmos/netboot/lease"
 )
-
-// choose finds the address to offer.
-func (r *responder) choose(req request) (netip.Addr, bool) {
-	if fixed, ok := r.fixed(req.machine.MAC); ok {
-		return fixed, true
-	}
-	return r.leases.Offer(req.machine.MAC, r.terms(), req.requested)
-}
-
-// terms says what this node may lease now: the whole range if it is alone, otherwise its share.
-func (r *responder) terms() lease.Terms {
-	now := r.now()
-	t := lease.Terms{From: []lease.Range{r.link.Range}, Keeps: r.link.Range.Contains, Usable: r.available, Heard: now}
-	if r.peers == nil {
-		return t
-	}
-	share := r.peers.Share(r.link.subnet)
-	if share.Stale(now) {
-		return lease.Terms{Keeps: func(netip.Addr) bool { return false }, Usable: r.available}
-	}
-	return lease.Terms{From: share.Open(), Keeps: share.Contains, Usable: r.available, Heard: share.Heard}
-}
 
 // hearSoon asks for a sync with the cluster, which frees recently ended leases (Terms.Heard).
 func (r *responder) hearSoon() {
@@ -40,7 +16,7 @@ func (r *responder) hearSoon() {
 
 // poolName describes the addresses that unknown clients draw from.
 func (r *responder) poolName() string {
-	if r.peers == nil {
+	if r.peers == nil || r.standing().isOnlyNode() {
 		return r.link.Range.String()
 	}
 	return "this node's share of " + r.link.Range.String()
@@ -53,7 +29,7 @@ func (r *responder) authoritative(mac string, addr netip.Addr) bool {
 		return true
 	}
 	_, known := r.fixed(mac)
-	return known || r.peers.Share(r.link.subnet).Contains(addr)
+	return known || (r.peers.Share(r.link.subnet).Contains(addr) && !r.leases.HeldElsewhere(mac, addr))
 }
 
 // binding is the address that the machine may believe it has: its fixed one, or its lease.
@@ -74,13 +50,16 @@ func (r *responder) has(mac string, addr netip.Addr) bool {
 		return fixed == addr
 	}
 	held, ok := r.leases.Of(mac)
-	return ok && held.Addr == addr && r.now().Before(held.Until)
+	return ok && held.Addr == addr && r.leases.Now().Before(held.Until)
 }
 
-// fixed is a known machine's permanent address, if it is in this network.
+// fixed is a known machine's permanent address, if it is in this network. It waits while another client has it.
 func (r *responder) fixed(mac string) (netip.Addr, bool) {
 	a, ok := r.fleet.Address(mac)
-	return a, ok && r.link.usable(a)
+	if !ok || !r.link.usable(a) {
+		return a, false
+	}
+	return a, !r.link.Range.Contains(a) || !r.leases.ProvisionallyHeld(a, mac)
 }
 
 // available reports whether an unknown client may have addr.

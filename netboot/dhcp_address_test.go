@@ -153,5 +153,5 @@ func (c *fakeClock) now() time.Time {
 
 // wholeRange are the terms of a node without peers.
 func wholeRange(r lease.Range) lease.Terms {
-	return lease.Terms{From: []lease.Range{r}, Keeps: r.Contains, Usable: func(netip.Addr) bool { return true }, Heard: time.Unix(1700000000, 0)}
+	return lease.Terms{From: []lease.Range{r}, Usable: func(netip.Addr) bool { return true }, Heard: time.Unix(1700000000, 0)}
 }

@@ -2,6 +2,7 @@ package netboot
 
 import (
 	"context"
+	"errors"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
@@ -36,12 +37,24 @@ func (r *responder) discover(ctx context.Context, req request) (reply, bool) {
 	if why := r.pauseReason(); why != "" && unknown && !r.behindRelay(req) {
 		return r.dropPaused(req, why)
 	}
-	if r.prober(req) == nil || known {
+	if known || !r.mayWait(req) {
 		return r.offer(ctx, req, unknown)
 	}
 	return reply{later: func(ready func(finish)) {
 		go ready(func() (reply, bool) { return r.offer(ctx, req, unknown) })
 	}}, true
+}
+
+// mayWait reports whether an offer may have to wait for a probe, or for other nodes to show themselves.
+func (r *responder) mayWait(req request) bool {
+	if r.prober(req) != nil {
+		return true
+	}
+	if r.neighbors == nil {
+		return false
+	}
+	share := r.peers.Share(r.link.subnet)
+	return len(r.networks) > 1 || len(share.Spare) > 0 || !share.IsSynced(r.leases.Now())
 }
 
 // offer finds an address for a DISCOVER, which may need a probe.
@@ -59,19 +72,22 @@ func (r *responder) offer(ctx context.Context, req request, unknown bool) (reply
 			r.probe, r.echo = nil, nil
 		}
 	}
-	addr, ok := r.unused(ctx, req)
-	if !ok && !req.relay.IsValid() {
+	addr, err := r.unused(ctx, req)
+	if errors.Is(err, errProbesBusy) {
+		return r.drop(req, "probes busy", "")
+	}
+	if err != nil && !req.relay.IsValid() {
 		// Any other network on the same segment will do.
 		for _, n := range r.attached() {
 			if other := r.at(n); n.subnet != r.link.subnet && !known {
-				if addr, ok = other.unused(ctx, req); ok {
+				if addr, err = other.unused(ctx, req); err == nil {
 					r = other
 					break
 				}
 			}
 		}
 	}
-	if !ok {
+	if err != nil {
 		r.hearSoon()
 		return r.noAddress(req, r.shortages.note(r.link.subnet, r.now(), r.shortage))
 	}

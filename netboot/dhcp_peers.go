@@ -44,7 +44,7 @@ func (s *Server) Yield(self string, pool []lease.PoolBlock) []int {
 	if s.yields.last == nil {
 		s.yields.last = map[lease.Range]time.Time{}
 	}
-	now := s.cfg.Now()
+	now := s.leases.Now()
 	var places []int
 	for i, b := range pool {
 		if b.Owner != self {

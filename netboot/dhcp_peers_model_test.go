@@ -22,7 +22,7 @@ import (
 // The model: several nodes serve one network, each with its own book and its own
 // view of what was agreed on; the nodes are cut off from each other, fall behind,
 // forget, come and go, while machines ask whichever of them hears them. Time and
-// randomness are simulated. The rules of the pool are the real ones.
+// randomness are simulated. The rules of the pool and the hellos are the real ones.
 
 const (
 	modelNetwork  = "10.77.0.0/24"
@@ -49,17 +49,31 @@ type model struct {
 	machines []*modelMachine
 	replies  map[string]int
 
+	rules
+	broken string // what went wrong
+
+	// For stories.
+	calm      bool // no accidents
+	noQuorum  bool
+	noProbe   bool // for nodes that start
+	busy      bool // probes are skipped
+	strangers int
+}
+
+// rules choose what protects the leases.
+type rules struct {
+	// silent machines answer no probe, so only shares and hellos keep nodes apart. No node then loses what
+	// it knows: none is powered off while its leases last, and a restart keeps its state.
+	silent   bool
 	careless mistake
-	broken   string // what went wrong
 }
 
 // mistake is a plausible bug in the code, which the model must catch.
 type mistake string
 
 const (
-	restartsTrusting mistake = "a node that starts trusts the state it finds"
-	lendsOnAlone     mistake = "a node lends on for as long as it is cut off"
-	yieldsInUse      mistake = "a node yields blocks that are in use"
+	hearsNoHello mistake = "a node does not hear the others on its wire"
+	skipsProbes  mistake = "a node takes every address for unused"
 )
 
 type hold struct {
@@ -74,19 +88,22 @@ type lateCommand struct {
 
 // modelNode is one node.
 type modelNode struct {
-	m       *model
-	id      string
-	addr    netip.Addr
-	member  bool
-	group   int // those of one group reach each other
-	state   *fleet.State
-	applied int
-	heard   time.Time
-	disk    map[string]lease.Lease
-	server  *Server
-	r       *responder
-	known   *fleet.Pool // of which blocks are
-	blocks  []lease.PoolBlock
+	m        *model
+	id       string
+	addr     netip.Addr
+	member   bool
+	off      bool
+	group    int // those of one group reach each other
+	state    *fleet.State
+	applied  int
+	heard    time.Time
+	disk     map[string]lease.Lease
+	server   *Server
+	r        *responder
+	known    *fleet.Pool // of which blocks are
+	blocks   []lease.PoolBlock
+	share    lease.Share
+	sharedAt int // applied+1 when share was worked out
 }
 
 // modelMachine is one machine.
@@ -109,19 +126,67 @@ func (n *modelNode) start() {
 		n.disk[l.MAC] = l
 		done(nil)
 	}, slices.Collect(maps.Values(n.disk))...)
-	if n.m.careless != restartsTrusting {
-		n.heard = time.Time{}
-	}
+	n.heard = time.Time{}
 	n.server = &Server{
-		cfg:    Config{BootPort: 80, Fleet: n, Peers: n, Log: slog.New(slog.DiscardHandler), Now: clock},
-		leases: book, events: event.NewLog(1, 1, nil),
+		cfg:    Config{NodeID: n.id, BootPort: 80, Fleet: n, Peers: n, Log: slog.New(slog.DiscardHandler), Now: clock},
+		leases: book, reserved: noReservations(n, book), events: event.NewLog(1, 1, nil),
 	}
-	in := Interface{Name: "br0", Mode: ModeDHCP, Range: modelRange}
-	l, err := newLink(in, 1, net.HardwareAddr{2, 0, 0, 0, 0, 1}, netip.PrefixFrom(n.addr, 24))
+	in := Interface{Name: "br0", Mode: ModeDHCP, Range: modelRange, NoProbe: n.m.noProbe}
+	port, err := n.server.Attach(Wire{
+		Interface: in, Addr: netip.PrefixFrom(n.addr, 24), MAC: net.HardwareAddr{2, 0, 0, 0, 0, 1}, Broadcast: n.broadcast, Probe: n.m.probe,
+	})
 	if err != nil {
 		n.m.t.Fatal(err)
 	}
-	n.r = n.server.responder(l)
+	n.r = port.r
+	n.r.neighbors.sleep = func(context.Context, time.Duration) {} // answers come at once
+	n.r.neighbors.tick()
+}
+
+func noReservations(f Fleet, book *lease.Store) *reservations {
+	r, _ := reserve(f, nil, nil, book, book.Now) // an empty list is valid
+	return r
+}
+
+func (m *model) running() []*modelNode {
+	return slices.DeleteFunc(slices.Clone(m.nodes), func(n *modelNode) bool { return n.off })
+}
+
+func (n *modelNode) broadcast(packet []byte) {
+	for _, o := range n.m.nodes {
+		if o != n && !o.off && n.m.careless != hearsNoHello {
+			o.r.neighbors.hear(packet)
+		}
+	}
+}
+
+func (m *model) probe(_ context.Context, a netip.Addr) string {
+	if m.busy {
+		return notProbed
+	}
+	if h := m.holds[a]; !m.silent && m.careless != skipsProbes && m.now.Before(h.until) {
+		return h.mac
+	}
+	return ""
+}
+
+// pass lets time pass. Of the hellos in between, only the first and the last are sent.
+func (m *model) pass(d time.Duration) {
+	running := m.running()
+	for _, n := range running {
+		n.r.neighbors.tick()
+	}
+	m.now = m.now.Add(d)
+	for _, n := range running {
+		for _, o := range n.r.neighbors.segments[0].signed {
+			if slices.ContainsFunc(running, func(r *modelNode) bool { return r.id == o.node }) {
+				o.heard = o.heard.Add(d)
+			}
+		}
+	}
+	for _, n := range running {
+		n.r.neighbors.tick()
+	}
 }
 
 // The node as its responder's Fleet and Peers.
@@ -135,10 +200,18 @@ func (n *modelNode) Taken(a netip.Addr) bool                             { retur
 func (n *modelNode) HearSoon() {}
 
 func (n *modelNode) Share(netip.Prefix) lease.Share {
-	if n.m.careless == lendsOnAlone && !n.heard.IsZero() {
-		n.heard = n.m.now
+	if n.sharedAt != n.applied+1 {
+		n.sharedAt = n.applied + 1
+		n.share = lease.ShareOf(n.id, n.pool(), n.heard)
+		n.share.Spare, n.share.Sole = lease.SpareOf(n.id, modelRange, n.pool(), func(other string) lease.Relation {
+			if n.state.Sharing(n.id, other, netip.MustParsePrefix(modelNetwork)) == fleet.SharingSame {
+				return lease.Sharing
+			}
+			return lease.Unmet
+		})
 	}
-	return lease.ShareOf(n.id, n.pool(), n.heard)
+	n.share.Heard = n.heard
+	return n.share
 }
 
 func (n *modelNode) Answering(netip.Prefix, Mode) (self string, alive []string) {
@@ -197,7 +270,7 @@ func (n *modelNode) quorum() bool {
 			with++
 		}
 	}
-	return n.member && 2*with > all
+	return n.member && !n.m.noQuorum && 2*with > all
 }
 
 // agree puts a command into the log.
@@ -221,7 +294,7 @@ func (n *modelNode) propose(b fleet.Body) error {
 	switch {
 	case !n.quorum():
 		return fmt.Errorf("cut off")
-	case n.m.chance(5):
+	case !n.m.calm && n.m.chance(5):
 		n.m.late = append(n.m.late, lateCommand{c, n.m.now.Add(time.Duration(n.m.r.IntN(10_000)) * time.Millisecond)})
 		return fmt.Errorf("no answer")
 	}
@@ -242,20 +315,13 @@ func (n *modelNode) verify() {
 func (n *modelNode) keep() {
 	n.verify()
 	places := n.server.Yield(n.id, n.pool())
-	if n.m.careless == yieldsInUse {
-		for i, b := range n.pool() {
-			if b.Owner == n.id && b.Wanted != "" && !slices.Contains(places, i) {
-				places = append(places, i)
-			}
-		}
-	}
 	if len(places) > 0 {
 		_ = n.propose(fleet.YieldPool{NodeID: n.id, Network: modelNetwork, Blocks: places})
 	}
 	var free []int
 	if p := n.state.Pool(modelNetwork); p != nil {
 		for i, b := range p.Blocks {
-			if b.Free(n.m.now) {
+			if b.Free(n.m.now) && !n.server.Contested(n.r.link.subnet, n.pool()[i].Range) {
 				free = append(free, i)
 			}
 		}
@@ -264,12 +330,27 @@ func (n *modelNode) keep() {
 		_ = n.propose(fleet.TakePool{NodeID: n.id, Network: modelNetwork, Blocks: free})
 	}
 	if n.m.chance(5) {
-		_ = n.propose(fleet.ClaimPool{NodeID: n.id, Network: modelNetwork, First: modelRange.First.String(), Last: modelRange.Last.String()})
+		n.claim()
+	}
+	for _, o := range n.server.Listening()[0].Neighbors {
+		if o.Present && n.state.Node(o.NodeID) != nil && n.state.Sharing(n.id, o.NodeID, o.Subnet) != fleet.SharingSame {
+			_ = n.propose(fleet.NoteSharing{NodeID: n.id, Subnet: modelNetwork, OtherID: o.NodeID, OtherSubnet: modelNetwork, Sharing: fleet.SharingSame})
+		}
 	}
 }
 
-// restart restarts the node's process. It must replay everything since its last snapshot.
+func (n *modelNode) claim() {
+	_ = n.propose(fleet.ClaimPool{NodeID: n.id, Network: modelNetwork, First: modelRange.First.String(), Last: modelRange.Last.String()})
+}
+
+// restart restarts the node's process. It may have to replay everything since its last snapshot.
 func (n *modelNode) restart() {
+	n.off = false
+	if n.m.silent || n.m.calm {
+		n.start()
+		return
+	}
+	n.sharedAt = 0
 	at := 0
 	for length := range n.m.saved {
 		if length <= n.applied && length > at && n.m.chance(50) {
@@ -292,11 +373,13 @@ func (m *model) join() {
 	m.named++
 	n := &modelNode{m: m, id: fmt.Sprintf("n%d", m.named), addr: netip.AddrFrom4([4]byte{10, 77, 0, byte(100 + m.named%100)}),
 		member: true, state: fleet.NewState(), disk: map[string]lease.Lease{}}
-	n.start()
 	m.nodes = append(m.nodes, n)
-	if err := m.agree(fleet.Command{At: m.now, Body: fleet.PutNode{Node: fleet.Node{ID: n.id, Name: n.id}}}); err != nil {
+	record := fleet.Node{ID: n.id, Name: n.id, Networks: []string{modelNetwork}}
+	if err := m.agree(fleet.Command{At: m.now, Body: fleet.PutNode{Node: record}}); err != nil {
 		m.t.Fatal(err)
 	}
+	n.catchUp(len(m.log))
+	n.start()
 }
 
 // leave removes a node, which need not notice: it goes on as if it were cut off.
@@ -308,7 +391,7 @@ func (m *model) leave() {
 		}
 	}
 	i := slices.IndexFunc(members, (*modelNode).quorum)
-	if len(members) < 4 || i < 0 {
+	if len(members) < 2 || i < 0 {
 		return
 	}
 	gone := members[m.r.IntN(len(members))]
@@ -316,9 +399,17 @@ func (m *model) leave() {
 		return
 	}
 	gone.member = false
-	if len(m.nodes) > 6 { // the first of those that were removed is switched off
-		state := slices.IndexFunc(m.nodes, func(n *modelNode) bool { return !n.member })
-		m.nodes = slices.Delete(m.nodes, state, state+1)
+}
+
+// scrap powers off the first of the removed nodes for good.
+func (m *model) scrap() {
+	i := slices.IndexFunc(m.nodes, func(n *modelNode) bool { return !n.member })
+	if i < 0 {
+		return
+	}
+	m.nodes = slices.Delete(m.nodes, i, i+1)
+	if m.silent {
+		m.pass(LeaseMost)
 	}
 }
 
@@ -326,11 +417,11 @@ func (m *model) leave() {
 func (m *model) world() {
 	switch {
 	case m.chance(70):
-		m.now = m.now.Add(time.Duration(m.r.IntN(20_000)) * time.Millisecond)
+		m.pass(time.Duration(m.r.IntN(20_000)) * time.Millisecond)
 	case m.chance(5):
-		m.now = m.now.Add(time.Duration(m.r.IntN(90)) * time.Minute)
+		m.pass(time.Duration(m.r.IntN(90)) * time.Minute)
 	case m.chance(0.5):
-		m.now = m.now.Add(time.Duration(m.r.IntN(30)) * time.Hour)
+		m.pass(time.Duration(m.r.IntN(30)) * time.Hour)
 	}
 	m.late = slices.DeleteFunc(m.late, func(l lateCommand) bool {
 		if m.now.Before(l.at) {
@@ -341,6 +432,10 @@ func (m *model) world() {
 	})
 	n := m.nodes[m.r.IntN(len(m.nodes))]
 	switch {
+	case n.off:
+		if m.chance(1) {
+			n.restart()
+		}
 	case m.chance(10):
 		n.keep()
 	case m.chance(10):
@@ -357,26 +452,38 @@ func (m *model) world() {
 		}
 	case m.chance(0.1):
 		n.restart()
-	case m.chance(0.03):
+	case m.chance(0.1):
+		n.off = !m.silent
+	case m.chance(0.1) && len(m.nodes) < 5:
 		m.join()
-	case m.chance(0.03):
+	case m.chance(0.2):
 		m.leave()
+	case m.chance(0.2):
+		m.scrap()
 	}
 }
 
-func newModel(t *testing.T, r *rand.Rand, careless mistake) *model {
+func emptyModel(t *testing.T, r *rand.Rand, rules rules) *model {
 	m := &model{t: t, r: r, now: time.Unix(1_700_000_000, 0).UTC(), truth: fleet.NewState(), saved: map[int][]byte{},
-		holds: map[netip.Addr]hold{}, replies: map[string]int{}, careless: careless}
+		holds: map[netip.Addr]hold{}, replies: map[string]int{}, rules: rules}
+	if err := m.agree(fleet.Command{At: m.now, Body: fleet.RaiseLevel{Level: fleet.Level}}); err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func newModel(t *testing.T, r *rand.Rand, rules rules) *model {
+	m := emptyModel(t, r, rules)
 	for i := range modelMachines {
 		hw := net.HardwareAddr{0x52, 0x54, 0, 0, 1, byte(i)}
 		m.machines = append(m.machines, &modelMachine{mac: hw.String(), hw: hw})
 	}
-	for range 3 {
+	for range 1 + r.IntN(3) {
 		m.join()
 	}
 	for _, n := range m.nodes {
 		n.verify()
-		_ = n.propose(fleet.ClaimPool{NodeID: n.id, Network: modelNetwork, First: modelRange.First.String(), Last: modelRange.Last.String()})
+		n.claim()
 	}
 	return m
 }

@@ -18,7 +18,7 @@ func TestTheModelNoticesMistakes(t *testing.T) {
 	t.Parallel()
 	testkit.Slow(t)
 	seed := modelChance(t)
-	for _, wrong := range []mistake{restartsTrusting, lendsOnAlone, yieldsInUse} {
+	for _, wrong := range []rules{{silent: true, careless: hearsNoHello}, {careless: skipsProbes}} {
 		found := ""
 		for i := 0; i < 100 && found == ""; i++ {
 			m := newModel(t, rand.New(rand.NewPCG(seed, uint64(i))), wrong)
@@ -26,8 +26,8 @@ func TestTheModelNoticesMistakes(t *testing.T) {
 			found = m.broken
 		}
 		if found == "" {
-			t.Errorf("%s, and two million exchanges show nothing", wrong)
+			t.Errorf("%s, and two million exchanges show nothing", wrong.careless)
 		}
-		t.Logf("%s: %s", wrong, found)
+		t.Logf("%s: %s", wrong.careless, found)
 	}
 }

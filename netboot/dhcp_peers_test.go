@@ -26,6 +26,9 @@ func (m *model) ask(p modelPacket, to []*modelNode) (answers []modelAnswer) {
 		m.t.Fatalf("dropped: %s", drop)
 	}
 	for _, n := range to {
+		if n.off || !slices.Contains(m.nodes, n) {
+			continue // since the DISCOVER
+		}
 		req.unicast = p.to == n.addr
 		if out, ok := n.r.answer(context.Background(), req); ok {
 			a := parseAnswer(out.packet)
@@ -112,7 +115,7 @@ func (m *model) exchange() {
 		k.addr = netip.Addr{}
 	}
 	var hear []*modelNode
-	for _, n := range m.nodes {
+	for _, n := range m.running() {
 		if m.chance(85) {
 			hear = append(hear, n)
 		}
@@ -130,7 +133,7 @@ func (m *model) exchange() {
 		}
 		if m.chance(5) { // it takes its time
 			m.world()
-			m.now = m.now.Add(time.Duration(m.r.IntN(120)) * time.Second)
+			m.pass(time.Duration(m.r.IntN(120)) * time.Second)
 		}
 		o := offers[m.r.IntN(len(offers))]
 		p.kind, p.requested, p.server = dhcpv4.MessageTypeRequest, o.addr, o.server
@@ -141,7 +144,12 @@ func (m *model) exchange() {
 	case m.chance(40): // renewing
 		p.kind, p.client, p.to = dhcpv4.MessageTypeRequest, k.addr, k.server
 		hear = slices.DeleteFunc(hear, func(n *modelNode) bool { return n.addr != k.server })
-		m.take(k, m.ask(p, hear))
+		answers := m.ask(p, hear)
+		isRenewed := len(answers) == 1 && answers[0].kind == dhcpv4.MessageTypeAck
+		if m.silent && len(hear) == 1 && !isRenewed {
+			m.broken = fmt.Sprintf("%s loses %s although %s runs: got %v, want an ACK", k.mac, k.addr, hear[0].id, answers)
+		}
+		m.take(k, answers)
 	case m.chance(30): // rebinding
 		p.kind, p.client = dhcpv4.MessageTypeRequest, k.addr
 		m.take(k, m.ask(p, hear))
@@ -159,7 +167,7 @@ func (m *model) exchange() {
 			b.Address = netip.AddrFrom4([4]byte{10, 77, 0, 200 + k.hw[5]}).String()
 		}
 		_ = m.nodes[m.r.IntN(len(m.nodes))].propose(b)
-	case m.chance(3): // its agent reports, and it becomes a known machine
+	case m.chance(3) && !m.silent: // its agent reports, and it becomes a known machine
 		n := m.nodes[m.r.IntN(len(m.nodes))]
 		if k.until.Sub(m.now) > time.Minute && n.propose(m.report(k)) == nil {
 			k.known = true
@@ -194,7 +202,7 @@ func modelChance(t *testing.T) uint64 {
 }
 
 // An address is never leased to two machines at once, whatever nodes know of each
-// other.
+// other, and no machine loses its lease while its node runs.
 func TestNoTwoNodesLeaseOneAddress(t *testing.T) {
 	t.Parallel()
 	runModel(t, 10_000)
@@ -204,7 +212,7 @@ func TestNoTwoNodesLeaseOneAddress(t *testing.T) {
 const enough = 200_000
 
 func runModel(t *testing.T, exchanges int) {
-	const each = 20_000
+	const each = 5_000
 	if s := os.Getenv(modelCount); s != "" {
 		var err error
 		if exchanges, err = strconv.Atoi(s); err != nil {
@@ -215,7 +223,7 @@ func runModel(t *testing.T, exchanges int) {
 	begin := time.Now()
 	answers, deeds := map[string]int{}, map[string]int{}
 	for done := 0; done < exchanges; done += each {
-		m := newModel(t, rand.New(rand.NewPCG(seed, uint64(done))), "")
+		m := newModel(t, rand.New(rand.NewPCG(seed, uint64(done))), rules{silent: done/each%2 == 1})
 		if m.run(min(each, exchanges-done)); m.broken != "" {
 			t.Fatal(m.broken)
 		}

@@ -34,6 +34,16 @@ type reply struct {
 // finish makes a reply; false means that there is none.
 type finish func() (reply, bool)
 
+// wait is the reply when it may be sent.
+func (out reply) wait(ok bool) (reply, bool) {
+	if !ok || out.later == nil {
+		return out, ok
+	}
+	made := make(chan finish, 1)
+	out.later(func(f finish) { made <- f })
+	return (<-made)()
+}
+
 // destination is where a reply goes. When hw is set the client has no address
 // yet and cannot answer ARP: the frame is addressed to its card by hand.
 type destination struct {

@@ -201,7 +201,7 @@ func (r *reservations) Address(mac string) (netip.Addr, bool) {
 	// That the machine's own record has it from a reservation is no reason to wait.
 	taken := r.Fleet.Taken(addr) && r.recordOf(mac).Shared.Addr != addr
 	held, lent := r.leases.At(addr)
-	lentToAnother := lent && held.MAC != mac && r.now().Before(held.Until)
+	lentToAnother := lent && held.MAC != mac && r.leases.Now().Before(held.Until)
 	if taken || lentToAnother {
 		return kept, known
 	}

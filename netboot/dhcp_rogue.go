@@ -37,7 +37,8 @@ const (
 // otherServers watches one link for DHCP servers outside the cluster.
 type otherServers struct {
 	link   link
-	peers  Peers // nil: this node is alone
+	peers  Peers      // nil: this node is alone
+	heard  *neighbors // may be nil
 	events *event.Log
 	stats  *counters
 	log    *slog.Logger
@@ -223,7 +224,9 @@ func (o *otherServers) forget(now time.Time) {
 }
 
 // nodes are the addresses of the other nodes.
-func (o *otherServers) nodes() []netip.Addr { return nodeAddrs(o.peers) }
+func (o *otherServers) nodes() []netip.Addr {
+	return slices.Concat(nodeAddrs(o.peers), o.heard.addresses())
+}
 
 // alarm is what is wrong with a server, in a sentence; empty if nothing is.
 func (o *otherServers) alarm(k otherServer) string {

@@ -124,7 +124,7 @@ const proberID = "\x00lpmos "
 // sender is the node named in a probe, or else the packet's source.
 func sender(req request) netip.Addr {
 	if text, ok := strings.CutPrefix(string(req.pkt.Options[optClientID]), proberID); ok {
-		a, _ := netip.ParseAddr(text)
+		a, _ := netip.ParseAddr(strings.TrimSuffix(text, queryMark))
 		return a
 	}
 	return req.from.Addr()

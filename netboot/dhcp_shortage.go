@@ -1,8 +1,10 @@
 package netboot
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 )
@@ -63,10 +65,17 @@ func (s *shortages) alarms(now time.Time) []string {
 // shortage explains what the addresses are used for.
 func (r *responder) shortage() string {
 	terms := r.terms()
-	if len(terms.From) == 0 {
-		return fmt.Sprintf("no address is left for new machines on %s: this node has no share of %s; it gets one when it reaches the other nodes", r.link.Name, r.link.Range)
+	usable := slices.Concat(terms.From, terms.Spare)
+	limitation := r.limitation()
+	if len(usable) == 0 {
+		limitation = cmp.Or(limitation, "the range belongs to nodes that this node has not reached yet; see lpmos node list")
+		return fmt.Sprintf("no address is left for new machines on %s: this node can lease none of %s: %s", r.link.Name, r.link.Range, limitation)
 	}
 	kept := func(a netip.Addr) bool { return !r.available(a) }
-	return fmt.Sprintf("no address is left for new machines on %s in %s: %s; enlarge the range, or free an address (lpmos lease list, lpmos lease release ADDRESS)",
-		r.link.Name, r.poolName(), r.leases.Usage(terms.From, terms.Heard, kept))
+	text := fmt.Sprintf("no address is left for new machines on %s in %s: %s; enlarge the range, or free an address (lpmos lease list, lpmos lease release ADDRESS)",
+		r.link.Name, r.poolName(), r.leases.Usage(usable, terms.Heard, kept))
+	if limitation != "" {
+		text += "; " + limitation
+	}
+	return text
 }

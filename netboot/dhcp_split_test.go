@@ -221,7 +221,7 @@ func TestANodeLeasesFromItsShare(t *testing.T) {
 		{"another's client starts again, which had one here long ago", mine, 2 * time.Hour, nil, packet{kind: reqst, opts: map[uint8][]byte{50: ip4("10.77.0.160")}}, ""},
 		{"one starts again with an address of the share that is not its own", mine, 0, nil, packet{kind: reqst, opts: map[uint8][]byte{50: ip4("10.77.0.121")}}, "NAK"},
 		{"a newcomer, the others were not heard since the start", nil, 0, deaf, packet{kind: discover}, ""},
-		{"a renewal, the others were not heard since the start", mine, 0, deaf, packet{kind: reqst, ciaddr: "10.77.0.120", unicast: true}, ""},
+		{"a renewal, the others were not heard since the start", mine, 0, deaf, packet{kind: reqst, ciaddr: "10.77.0.120", unicast: true}, "ACK 10.77.0.120"},
 		{"a newcomer, the others were not heard for a day", nil, 24*time.Hour + time.Second, nil, packet{kind: discover}, ""},
 		{"a newcomer, the others were heard less than a day ago", nil, 24 * time.Hour, nil, packet{kind: discover}, "OFFER 10.77.0.110"},
 		{"an address that was another's, not heard since", []packet{selecting(macA, "10.77.0.120")}, 2 * time.Hour, nil, selecting(macB, "10.77.0.120"), "NAK"},

@@ -338,13 +338,3 @@ func (r *responder) answer(ctx context.Context, req request) (reply, bool) {
 	out, ok := r.decide(ctx, req)
 	return out.wait(ok)
 }
-
-// wait is the reply when it may be sent.
-func (out reply) wait(ok bool) (reply, bool) {
-	if !ok || out.later == nil {
-		return out, ok
-	}
-	made := make(chan finish, 1)
-	out.later(func(f finish) { made <- f })
-	return (<-made)()
-}

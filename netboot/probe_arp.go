@@ -3,6 +3,7 @@ package netboot
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -29,6 +30,16 @@ const (
 	arpWaiters = 128                    // DISCOVERs that may wait for a probe
 	arpKept    = 1024                   // answers remembered
 	arpTries   = 8                      // addresses tried for one DISCOVER
+	spareTries = 64                     // the same beyond the share, where a removed node's clients are expected
+)
+
+// notProbed takes the place of the card when a probe was skipped.
+const notProbed = "not probed"
+
+// Why no address is offered.
+var (
+	errNoAddress  = errors.New("no address is left")
+	errProbesBusy = errors.New("the address needs a probe, and too many are running")
 )
 
 // prober checks whether addresses are in use: by ARP locally, by ping behind relays (probe_icmp.go).
@@ -68,7 +79,7 @@ func newARPProber(l link, send func([]byte, net.HardwareAddr) error, stats *coun
 	return p
 }
 
-// ask probes an address and returns the MAC that uses it, or "" if it is free or was not probed.
+// ask probes an address and returns the MAC that uses it, "" if it is free, or notProbed.
 func (p *prober) ask(ctx context.Context, addr netip.Addr) (card string) {
 	p.mu.Lock()
 	if at, ok := p.free[addr]; ok && p.now().Sub(at) < arpGood {
@@ -80,7 +91,7 @@ func (p *prober) ask(ctx context.Context, addr netip.Addr) (card string) {
 		if len(p.asking) >= arpAtOnce || !p.rate.allow(p.now(), time.Second, arpASecond) {
 			p.mu.Unlock()
 			p.stats.add(p.kind + ".not asked")
-			return ""
+			return notProbed
 		}
 		q = &arpQuestion{done: make(chan struct{})}
 		p.asking[addr] = q
@@ -92,7 +103,7 @@ func (p *prober) ask(ctx context.Context, addr netip.Addr) (card string) {
 	select {
 	case <-q.done:
 	case <-ctx.Done():
-		return ""
+		return notProbed
 	}
 	return q.card
 }
@@ -247,31 +258,65 @@ func (r *responder) prober(req request) func(context.Context, netip.Addr) string
 }
 
 // unused finds an address that no host uses, blocking those in use. A machine's previous address is
-// not probed.
-func (r *responder) unused(ctx context.Context, req request) (addr netip.Addr, ok bool) {
+// not probed, unless it is beyond the share or the node has no quorum.
+func (r *responder) unused(ctx context.Context, req request) (netip.Addr, error) {
 	mac := req.machine.MAC
-	for range arpTries {
-		addr, ok = r.choose(req)
-		probe := r.prober(req)
-		if !ok || probe == nil {
-			return addr, ok
-		}
-		if fixed, known := r.fixed(mac); known && fixed == addr {
-			return addr, true
-		}
-		if held, had := r.leases.Of(mac); had && held.Addr == addr {
-			return addr, true
-		}
-		card := probe(ctx, addr)
-		if card == "" || card == mac || !r.leases.InUse(addr, card) {
-			return addr, true
-		}
-		who := "the card " + card
-		if card == lease.Pinged {
-			who = card
-		}
-		r.record(req, fmt.Sprintf("was not offered %s: %s uses it without a lease", addr, who))
-		r.warn(req, "a host without a lease uses an address in the range; the address is blocked for a while", "addr", addr, "card", card, "for", lease.RestTime)
+	if fixed, known := r.fixed(mac); known {
+		return fixed, nil
 	}
-	return netip.Addr{}, false
+	probe := r.prober(req)
+	for tried, most := 0, arpTries; tried < most; tried++ {
+		terms := r.terms()
+		addr, ok := r.leases.Offer(mac, terms, req.requested)
+		if !ok {
+			break
+		}
+		held, _ := r.leases.Of(mac)
+		if held.Addr == addr && r.leases.Now().Before(held.Until) {
+			return addr, nil
+		}
+		isSpare := !lease.Within(terms.From, addr)
+		isUnsure := isSpare || terms.Unsynced
+		var waitForNodes func(context.Context)
+		if isUnsure {
+			waitForNodes = r.neighbors.ask(r.link.subnet)
+		}
+		card := notProbed
+		if probe != nil && (isUnsure || held.Addr != addr) {
+			card = probe(ctx, addr)
+		}
+		// Until all earlier leases have come up for renewal, only the probe protects them.
+		needsProbe := isSpare && !r.standing().settled
+		switch {
+		case card == notProbed && needsProbe:
+			r.leases.Withdraw(mac, addr)
+			return netip.Addr{}, errProbesBusy
+		case card == "" || card == notProbed || card == mac:
+		case needsProbe:
+			r.leases.Block(addr, card)
+			most = spareTries
+			continue
+		case r.leases.InUse(addr, card):
+			r.reportSquatter(req, addr, card)
+			continue
+		}
+		if !isUnsure {
+			return addr, nil
+		}
+		waitForNodes(ctx)
+		if r.leases.Allows(mac, addr, r.terms()) {
+			return addr, nil
+		}
+		r.leases.Withdraw(mac, addr)
+	}
+	return netip.Addr{}, errNoAddress
+}
+
+func (r *responder) reportSquatter(req request, addr netip.Addr, card string) {
+	who := "the card " + card
+	if card == lease.Pinged {
+		who = card
+	}
+	r.record(req, fmt.Sprintf("was not offered %s: %s uses it without a lease", addr, who))
+	r.warn(req, "a host without a lease uses an address in the range; the address is blocked for a while", "addr", addr, "card", card, "for", lease.RestTime)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/netip"
 	"path/filepath"
@@ -41,6 +42,7 @@ type Config struct {
 	// PathKey signs boot paths. It is the same on all nodes.
 	PathKey [32]byte
 
+	NodeID       string        // optional: with Peers, the node looks for other nodes on its networks
 	Profiles     Profiles      // optional: what machines may be booted into once
 	Peers        Peers         // optional: the other nodes of the cluster
 	LongLeases   LongLeases    // optional: without it, every lease is short
@@ -59,6 +61,7 @@ type Config struct {
 	Journey         func(mac string) stall.MachineState // optional: what the fleet knows about a machine, from memory
 	Elsewhere       func(mac string) []event.Event      // optional: what other nodes have seen of a machine
 	Now             func() time.Time                    // optional: time.Now
+	LeaseClock      func() time.Time                    // optional: Now. It measures short leases, and must not jump; time.Now does not
 
 	look    time.Duration                           // initial search for other servers; 0: lookFirst, negative: none
 	network func(name string) (netip.Prefix, error) // nil: InterfaceNetwork
@@ -91,8 +94,10 @@ type Server struct {
 	crowded        alarm // TFTP is at its limit
 	ready          chan struct{}
 
-	mu     sync.Mutex
-	others []*otherServers // one per link
+	mu        sync.Mutex
+	others    []*otherServers // one per link
+	neighbors []*neighbors    // likewise
+	leasing   []*responder    // of the links in mode dhcp that have neighbors
 }
 
 // New checks the configuration and opens the lease store, which Close or Run closes.
@@ -126,13 +131,19 @@ func New(cfg Config) (*Server, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
+	if cfg.LeaseClock == nil {
+		cfg.LeaseClock = cfg.Now
+	}
+	if len(cfg.NodeID) > helloMaxID {
+		return nil, fmt.Errorf("node id %.80q is longer than %d bytes", cfg.NodeID, helloMaxID)
+	}
 	if cfg.look == 0 {
 		cfg.look = lookFirst
 	}
 	if cfg.network == nil {
 		cfg.network = InterfaceNetwork
 	}
-	leases, err := lease.Open(filepath.Join(cfg.DataDir, "leases.db"), cfg.Now)
+	leases, err := lease.Open(filepath.Join(cfg.DataDir, "leases.db"), cfg.LeaseClock)
 	if err != nil {
 		return nil, err
 	}
@@ -187,6 +198,9 @@ func (s *Server) Alarms() []string {
 	out := append(s.shortages.alarms(s.cfg.Now()), s.reserved.alarms()...)
 	out = append(out, s.noMAC.texts(s.cfg.Now())...)
 	out = append(out, s.crowded.texts(s.cfg.Now())...)
+	for _, n := range s.allNeighbors() {
+		out = append(out, n.alarms()...)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, o := range s.others {
@@ -199,10 +213,19 @@ func (s *Server) Alarms() []string {
 func (s *Server) LeaseTable() []lease.Holding {
 	table := s.leases.Table()
 	if s.cfg.Peers != nil {
-		table = lease.RestingSince(s.cfg.Peers.Share(netip.Prefix{}).Heard, table)
+		heard := s.cfg.Peers.Share(netip.Prefix{}).Heard
+		table = lease.RestingSince(table, func(addr netip.Addr) time.Time {
+			if r, ok := s.onlyNodeAt(addr); ok {
+				return r.terms().Heard
+			}
+			return heard
+		})
 	}
 	return append(table, s.reserved.table()...)
 }
+
+// LeaseTime is the time by Config.LeaseClock.
+func (s *Server) LeaseTime() time.Time { return s.leases.Now() }
 
 // FreeLease ends a lease or unblocks an address, at an operator's request.
 func (s *Server) FreeLease(addr netip.Addr) (lease.Holding, error) { return s.leases.Free(addr) }
@@ -236,7 +259,7 @@ func (s *Server) leasedTo(addr netip.Addr) string {
 	if fixed, ok := s.cfg.Fleet.Address(mac); ok && fixed == addr {
 		return mac
 	}
-	if held, ok := s.leases.Of(mac); ok && held.Addr == addr && s.cfg.Now().Before(held.Until) {
+	if held, ok := s.leases.Of(mac); ok && held.Addr == addr && s.leases.Now().Before(held.Until) {
 		return mac
 	}
 	return ""
@@ -320,6 +343,11 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 			}
 			services = append(services, probes...)
 		}
+		hellos, err := s.openHellos(l, r, others, &opened)
+		if err != nil {
+			return nil, err
+		}
+		services = append(services, hellos...)
 		ports := map[int]answerFunc{dhcpServerPort: r.decide}
 		if l.Mode == ModeProxy {
 			ports = map[int]answerFunc{dhcpServerPort: r.proxyOffer, proxyServerPort: r.proxyBoot}
@@ -367,6 +395,45 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 		}
 	}
 	return services, nil
+}
+
+// openHellos opens the socket on which nodes find each other, and adds it to opened.
+func (s *Server) openHellos(l link, r *responder, others *otherServers, opened *[]io.Closer) ([]func(context.Context) error, error) {
+	if s.cfg.NodeID == "" || s.cfg.Peers == nil {
+		return nil, nil
+	}
+	raw, err := openUDPTo(l, helloPort)
+	if err != nil {
+		return nil, err
+	}
+	*opened = append(*opened, raw)
+	send := func(packet []byte) {
+		if err := raw.send(packet, broadcastCard); err != nil {
+			s.stats.add("dhcp.hello failed")
+		}
+	}
+	n := s.watchNeighbors(l, send, func() bool { return hasCarrier(l.index) })
+	r.neighbors = n
+	others.mu.Lock() // Alarms may be reading it
+	others.heard = n
+	others.mu.Unlock()
+	others.also = n.hearReply
+	s.noteLeasing(r)
+	hear := func(packet []byte, _ net.HardwareAddr) { n.hear(packet) }
+	return []func(context.Context) error{
+		func(ctx context.Context) error {
+			return raw.listen(ctx, "other nodes on "+l.Name, &s.stats, s.cfg.Log, hear)
+		},
+		func(ctx context.Context) error { n.run(ctx); return nil },
+	}, nil
+}
+
+func (s *Server) noteLeasing(r *responder) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r.link.Mode == ModeDHCP {
+		s.leasing = append(s.leasing, r)
+	}
 }
 
 func (s *Server) responder(l link) *responder {

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -30,11 +31,17 @@ type Peers struct {
 	pools map[netip.Prefix]poolShare // cache
 }
 
-// poolShare caches this node's blocks of a pool, which every packet needs. Pools in the state are
-// immutable, so the pointer identifies the version.
+// poolShare caches this node's share of a pool, which every packet needs.
 type poolShare struct {
-	pool   *fleet.Pool
-	blocks []lease.Block
+	shareSource
+	share lease.Share
+}
+
+// shareSource is what a share depends on. Values in the state are immutable, so a pointer identifies a version.
+type shareSource struct {
+	pool  *fleet.Pool
+	node  *fleet.Node
+	level int
 }
 
 // NewPeers returns the peers of a node that serves the given networks.
@@ -95,15 +102,16 @@ func (n *Peers) Nodes(own netip.AddrPort) []string {
 			region = me.RegionID
 		}
 		for _, o := range st.Nodes() {
-			if o.ID == n.self || len(o.BootURLs) == 0 {
+			urls := n.reachableURLs(st, o)
+			if o.ID == n.self || len(urls) == 0 {
 				continue
 			}
-			c := choice{url: o.BootURLs[0], name: o.Name + o.ID}
+			c := choice{url: urls[0], name: o.Name + o.ID}
 			if o.RegionID != region {
 				c.rank++
 			}
 			near := false
-			for _, u := range o.BootURLs {
+			for _, u := range urls {
 				if at, err := netip.ParseAddrPort(strings.TrimPrefix(u, "http://")); err == nil && !near && network.Contains(at.Addr()) {
 					c.url, near = u, true
 				}
@@ -126,6 +134,17 @@ func (n *Peers) Nodes(own netip.AddrPort) []string {
 	return urls
 }
 
+// reachableURLs are a node's boot URLs, without those whose address means another host on this node's networks.
+func (n *Peers) reachableURLs(st *fleet.State, o *fleet.Node) []string {
+	if len(o.Neighbors) == 0 {
+		return o.BootURLs
+	}
+	return slices.DeleteFunc(slices.Clone(o.BootURLs), func(u string) bool {
+		at, err := netip.ParseAddrPort(strings.TrimPrefix(u, "http://"))
+		return err == nil && st.Sharing(n.self, o.ID, netip.PrefixFrom(at.Addr().Unmap(), 32)) == fleet.SharingSeparate
+	})
+}
+
 // Addresses returns all addresses at which peers serve machines.
 func (n *Peers) Addresses() (out []netip.Addr) {
 	n.view(func(st *fleet.State) {
@@ -133,7 +152,7 @@ func (n *Peers) Addresses() (out []netip.Addr) {
 			if o.ID == n.self {
 				continue
 			}
-			for _, u := range o.BootURLs {
+			for _, u := range n.reachableURLs(st, o) {
 				if at, err := netip.ParseAddrPort(strings.TrimPrefix(u, "http://")); err == nil {
 					out = append(out, at.Addr().Unmap())
 				}
@@ -166,7 +185,7 @@ func (n *Peers) SameNetwork(a, b netip.Addr) (same bool) {
 }
 
 // Answering returns the reachable nodes that lease addresses on the network or, in proxy mode, those
-// that serve it without leasing.
+// that serve it without leasing. Nodes at other sites with the same subnet are left out.
 func (n *Peers) Answering(network netip.Prefix, mode netboot.Mode) (self string, alive []string) {
 	name := network.String()
 	n.view(func(st *fleet.State) {
@@ -177,11 +196,15 @@ func (n *Peers) Answering(network netip.Prefix, mode netboot.Mode) (self string,
 			}
 		}
 		for _, o := range st.Nodes() {
-			if leases[o.ID] == (mode == netboot.ModeDHCP) && slices.Contains(o.Networks, name) && n.isAlive(o.ID) {
+			if leases[o.ID] == (mode == netboot.ModeDHCP) && slices.Contains(o.Networks, name) && n.isAlive(o.ID) &&
+				st.Sharing(n.self, o.ID, network) != fleet.SharingSeparate {
 				alive = append(alive, o.ID)
 			}
 		}
 	})
+	if _, leases := n.leasing(network); leases && mode == netboot.ModeDHCP && len(alive) == 0 {
+		alive = []string{n.self} // it needs no share while it is the only node
+	}
 	return n.self, alive
 }
 
@@ -190,19 +213,64 @@ func (n *Peers) Share(network netip.Prefix) lease.Share {
 	n.mu.Lock()
 	heard := n.heard // read first: it must not be newer than the pool
 	n.mu.Unlock()
-	var pool *fleet.Pool
-	n.view(func(st *fleet.State) { pool = st.Pool(network.String()) })
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	known, ok := n.pools[network]
-	if !ok || known.pool != pool {
-		known = poolShare{pool, lease.ShareOf(n.self, poolBlocks(pool), heard).Blocks}
-		if n.pools == nil {
-			n.pools = map[netip.Prefix]poolShare{}
+	var share lease.Share
+	n.view(func(st *fleet.State) {
+		source := shareSource{pool: st.Pool(network.String()), node: st.Node(n.self), level: st.Level()}
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		known, ok := n.pools[network]
+		if !ok || known.shareSource != source {
+			known = poolShare{source, n.shareIn(st, network)}
+			if n.pools == nil {
+				n.pools = map[netip.Prefix]poolShare{}
+			}
+			n.pools[network] = known
 		}
-		n.pools[network] = known
+		share = known.share
+	})
+	share.Heard = heard
+	return share
+}
+
+func (n *Peers) shareIn(st *fleet.State, network netip.Prefix) lease.Share {
+	blocks := poolBlocks(st.Pool(network.String()))
+	share := lease.ShareOf(n.self, blocks, time.Time{})
+	served, ok := n.leasing(network)
+	if !ok {
+		return share
 	}
-	return lease.Share{Blocks: known.blocks, Heard: heard}
+	share.Spare, share.Sole = lease.SpareOf(n.self, served.Range, blocks, func(other string) lease.Relation {
+		switch sharing := st.Sharing(n.self, other, network); {
+		case sharing == fleet.SharingSeparate:
+			return lease.Separate
+		case sharing == fleet.SharingSame, !served.SeenClient, st.Level() < fleet.LevelHosts:
+			return lease.Sharing
+		}
+		return lease.Unmet
+	})
+	return share
+}
+
+// leasing returns a network on which this node is the DHCP server.
+func (n *Peers) leasing(network netip.Prefix) (netboot.ServedNetwork, bool) {
+	for _, s := range n.served {
+		if s.Prefix == network && s.Mode == netboot.ModeDHCP {
+			return s, true
+		}
+	}
+	return netboot.ServedNetwork{}, false
+}
+
+// Alarms names the separate networks whose subnets overlap. Every node of the cluster reports them.
+func (n *Peers) Alarms() (out []string) {
+	n.view(func(st *fleet.State) {
+		for _, o := range st.Overlaps() {
+			out = append(out, fmt.Sprintf("overlapping subnets: node %s serves %s and node %s serves %s, but on separate networks, "+
+				"so one address can mean two hosts; give one site another subnet or, if this should be one network, check its switches and VLANs",
+				o.Node.Name, o.Subnet, o.Other.Name, o.OtherSubnet))
+		}
+	})
+	return out
 }
 
 // poolBlocks is a pool in netboot's terms.

@@ -33,18 +33,24 @@ type poolCluster interface {
 	Status() roster.Status
 }
 
+// poolServer is what it needs of netboot.Server.
+type poolServer interface {
+	Yield(self string, pool []lease.PoolBlock) []int
+	Contested(subnet netip.Prefix, block lease.Range) bool
+	Vouches(ctx context.Context, addr netip.Addr, macs []string) bool
+	LeaseTime() time.Time
+}
+
 // PoolKeeper claims this node's share of the addresses on each network where it is the DHCP server,
 // yields blocks to nodes that want them, and takes over those of removed nodes. The fleet has the
 // rules; it decides when. Without shares, a node cut off from the majority could not lease addresses
 // to unknown clients.
 type PoolKeeper struct {
 	cluster poolCluster
-	boot    interface {
-		Yield(self string, pool []lease.PoolBlock) []int
-	}
-	peers *Peers
-	now   func() time.Time
-	log   *slog.Logger
+	boot    poolServer
+	peers   *Peers
+	now     func() time.Time // for times of the log
+	log     *slog.Logger
 
 	claimed map[netip.Prefix]time.Time
 	level   int // of the cluster before those claims
@@ -77,7 +83,7 @@ func (k *PoolKeeper) Claim(ctx context.Context) {
 func (k *PoolKeeper) Run(ctx context.Context) error {
 	look := time.NewTicker(statusEvery)
 	defer look.Stop()
-	kept, soon := k.now(), false
+	kept, soon := time.Now(), false
 	for {
 		select {
 		case <-ctx.Done():
@@ -85,14 +91,14 @@ func (k *PoolKeeper) Run(ctx context.Context) error {
 		case <-look.C:
 		case <-k.peers.soon:
 			soon = true
-			if k.now().Sub(kept) < statusEvery {
+			if time.Since(kept) < statusEvery {
 				continue // unknown clients may ask for it with every packet; the next tick is near
 			}
 		}
 		k.peers.setAlive(k.cluster.Status())
-		if since := k.now().Sub(kept); since >= syncEvery || soon && since >= statusEvery || !k.allClaimed() {
+		if since := time.Since(kept); since >= syncEvery || soon && since >= statusEvery || !k.allClaimed() {
 			k.reconcile(ctx)
-			kept, soon = k.now(), false
+			kept, soon = time.Now(), false
 		}
 	}
 }
@@ -100,12 +106,12 @@ func (k *PoolKeeper) Run(ctx context.Context) error {
 // reconcile catches up with the leader, then claims, yields and takes blocks. Whatever fails is
 // retried next time.
 func (k *PoolKeeper) reconcile(ctx context.Context) {
-	began := k.now()
+	began := k.boot.LeaseTime()
 	verify, cancel := context.WithTimeout(ctx, syncTime)
 	err := k.cluster.Verify(verify)
 	cancel()
 	if err != nil {
-		return // cut off: the known share stays usable for a day, and nothing changes hands
+		return // disconnected: nothing changes hands
 	}
 	k.peers.setSynced(began)
 	recorded, level := false, 0
@@ -115,9 +121,9 @@ func (k *PoolKeeper) reconcile(ctx context.Context) {
 		k.level = level
 	}
 	for _, s := range k.peers.served {
-		if recorded && s.Mode == netboot.ModeDHCP && k.now().Sub(k.claimed[s.Prefix]) >= claimEvery {
+		if recorded && s.Mode == netboot.ModeDHCP && k.boot.LeaseTime().Sub(k.claimed[s.Prefix]) >= claimEvery {
 			if k.propose(ctx, "claim", fleet.ClaimPool{NodeID: k.cluster.ID(), Network: s.Prefix.String(), First: s.Range.First.String(), Last: s.Range.Last.String()}) {
-				k.claimed[s.Prefix] = k.now()
+				k.claimed[s.Prefix] = k.boot.LeaseTime()
 			}
 		}
 	}
@@ -136,25 +142,20 @@ func (k *PoolKeeper) reconcile(ctx context.Context) {
 // takable returns the blocks that are now free and fall to this node.
 func (k *PoolKeeper) takable(p *fleet.Pool) (places []int) {
 	network, err := netip.ParsePrefix(p.Network)
-	if err != nil || !k.leasesOn(network) {
+	if _, leases := k.peers.leasing(network); err != nil || !leases {
 		return nil
 	}
 	self, alive := k.peers.Answering(network, netboot.ModeDHCP)
 	for i, b := range p.Blocks {
-		if by := netboot.Chosen(b.First, alive); b.Free(k.now()) && (by == self || by == "") {
+		if by := netboot.Chosen(b.First, alive); !b.Free(k.now()) || by != self {
+			continue
+		}
+		block, err := lease.ParseRange(b.First + "-" + b.Last)
+		if err == nil && !k.boot.Contested(network, block) {
 			places = append(places, i)
 		}
 	}
 	return places
-}
-
-func (k *PoolKeeper) leasesOn(network netip.Prefix) bool {
-	for _, s := range k.peers.served {
-		if s.Prefix == network && s.Mode == netboot.ModeDHCP {
-			return true
-		}
-	}
-	return false
 }
 
 func (k *PoolKeeper) allClaimed() bool {

@@ -6,8 +6,14 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
+
+// probesAtOnce leaves most of netboot's probes to DHCP clients.
+const probesAtOnce = 16
 
 // addressConflict is netboot.Server.AddressConflict.
 type addressConflict func(addr netip.Addr, macs, ids []string) string
@@ -32,8 +38,26 @@ func (k *PoolKeeper) serveDeclared(ctx context.Context, conflict addressConflict
 	cmd := fleet.ServeAddresses{NodeID: k.cluster.ID()}
 	var waiting []*fleet.Machine
 	k.cluster.View(func(st *fleet.State) { waiting = st.AwaitingAddress(cmd.NodeID, k.now()) })
-	for _, m := range waiting {
-		if addr, err := netip.ParseAddr(m.IP()); err == nil && conflict(addr, m.IDs.MACs, []string{m.IDs.UUID, m.IDs.Serial}) == "" {
+	isFree := make([]bool, len(waiting))
+	var probes errgroup.Group
+	probes.SetLimit(probesAtOnce)
+	for i, m := range waiting {
+		addr, err := netip.ParseAddr(m.IP())
+		if err != nil || conflict(addr, m.IDs.MACs, []string{m.IDs.UUID, m.IDs.Serial}) != "" {
+			continue
+		}
+		if !k.isOrphaned(addr) {
+			isFree[i] = true
+			continue
+		}
+		probes.Go(func() error {
+			isFree[i] = k.boot.Vouches(ctx, addr, m.IDs.MACs)
+			return nil
+		})
+	}
+	_ = probes.Wait() // none fails
+	for i, m := range waiting {
+		if isFree[i] {
 			cmd.Addresses = append(cmd.Addresses, m.IP())
 		}
 	}
@@ -42,4 +66,21 @@ func (k *PoolKeeper) serveDeclared(ctx context.Context, conflict addressConflict
 			return
 		}
 	}
+}
+
+// isOrphaned reports whether an address lies in a block whose former owner may still have leases there.
+func (k *PoolKeeper) isOrphaned(addr netip.Addr) bool {
+	var pools []*fleet.Pool
+	k.cluster.View(func(st *fleet.State) { pools = st.Pools() })
+	for _, p := range pools {
+		for _, b := range p.Blocks {
+			if b.FreedAt.IsZero() || b.Free(k.now()) {
+				continue
+			}
+			if block, err := lease.ParseRange(b.First + "-" + b.Last); err == nil && block.Contains(addr) {
+				return true
+			}
+		}
+	}
+	return false
 }

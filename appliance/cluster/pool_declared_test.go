@@ -28,3 +28,30 @@ func TestADeclaredAddressInTheRangeWaitsForItsLeaseToEnd(t *testing.T) {
 		})
 	}
 }
+
+func TestTheOnlyNodeServesADeclaredAddressInARemovedNodesShare(t *testing.T) {
+	t.Parallel()
+	const mac, ip = "52:54:00:00:00:01", "10.77.0.120"
+	node := consensustest.NewCluster(t, 1, nil).Nodes[0]
+	n := newRackNode(t, node, 0, netboot.ModeDHCP)
+	for _, body := range []fleet.Body{
+		fleet.RaiseLevel{Level: fleet.Level},
+		fleet.PutNode{Node: fleet.Node{ID: "old", Level: fleet.Level}},
+		fleet.ClaimPool{NodeID: "old", Network: rack.String(), First: "10.77.0.100", Last: "10.77.0.195"},
+		fleet.RemoveNode{ID: "old"},
+		fleet.PutMachines{Edits: []fleet.MachineEdit{{NewID: "m1", MACs: []string{mac}, Address: new(ip)}}},
+	} {
+		if _, err := node.Propose(t.Context(), body); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, want := range []string{"", ip} {
+		n.contested = want == ""
+		n.keeper.serveDeclared(t.Context(), func(netip.Addr, []string, []string) string { return "" })
+		node.View(func(st *fleet.State) {
+			if got := st.MachineByAddress(ip).AddressOf(mac); got != want {
+				t.Errorf("removed node still answers: %v; got %q, want %q", n.contested, got, want)
+			}
+		})
+	}
+}

@@ -26,8 +26,9 @@ var (
 // rackNode is one node's half of what netboot is given, on a fake network.
 type rackNode struct {
 	*Peers
-	keeper *PoolKeeper
-	held   []netip.Addr // leased, so a block with one of these is not yielded
+	keeper    *PoolKeeper
+	held      []netip.Addr // leased, so a block with one of these is not yielded
+	contested bool         // a removed node still answers
 }
 
 // Yield mimics netboot: it yields all wanted blocks that are unused.
@@ -40,13 +41,19 @@ func (n *rackNode) Yield(self string, pool []lease.PoolBlock) (places []int) {
 	return places
 }
 
+func (n *rackNode) Contested(netip.Prefix, lease.Range) bool { return n.contested }
+
+func (n *rackNode) Vouches(context.Context, netip.Addr, []string) bool { return !n.contested }
+
+func (n *rackNode) LeaseTime() time.Time { return time.Now() }
+
 func newRackNode(t *testing.T, node *consensus.Node, i int, mode netboot.Mode) *rackNode {
 	t.Helper()
 	r, err := lease.ParseRange("10.77.0.100-10.77.0.195")
 	if err != nil {
 		t.Fatal(err)
 	}
-	served := []netboot.ServedNetwork{{Interface: netboot.Interface{Name: "br0", Mode: mode, Range: r}, Addr: netip.AddrFrom4([4]byte{10, 77, 0, byte(i + 1)}), Prefix: rack}}
+	served := []netboot.ServedNetwork{{Interface: netboot.Interface{Name: "br0", Mode: mode, Range: r}, Addr: netip.AddrFrom4([4]byte{10, 77, 0, byte(i + 1)}), Prefix: rack, SeenClient: true}}
 	n := &rackNode{Peers: NewPeers(node, served)}
 	n.keeper = NewPoolKeeper(node, nil, n.Peers, slog.New(slog.DiscardHandler))
 	n.keeper.boot = n
@@ -148,6 +155,11 @@ func TestWhatANodeTakesOver(t *testing.T) {
 	if got := n.keeper.takable(p); !slices.Equal(got, []int{0}) {
 		t.Errorf("takes %v", got)
 	}
+	n.contested = true
+	if got := n.keeper.takable(p); got != nil {
+		t.Errorf("takes %v while a removed node still leases there", got)
+	}
+	n.contested = false
 	p.Network = office.String()
 	if got := n.keeper.takable(p); got != nil {
 		t.Errorf("takes %v of a network it does not serve", got)

@@ -3,6 +3,7 @@ package lease
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -37,6 +38,14 @@ func ParseRange(s string) (Range, error) {
 // Contains reports whether a lies in the range.
 func (r Range) Contains(a netip.Addr) bool {
 	return r.First.IsValid() && !a.Less(r.First) && !r.Last.Less(a)
+}
+
+// Overlaps reports whether the ranges have an address in common.
+func (r Range) Overlaps(o Range) bool { return r.Contains(o.First) || o.Contains(r.First) }
+
+// Within reports whether a lies in one of the ranges.
+func Within(ranges []Range, a netip.Addr) bool {
+	return slices.ContainsFunc(ranges, func(r Range) bool { return r.Contains(a) })
 }
 
 // String is the form ParseRange reads.

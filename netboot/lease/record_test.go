@@ -24,7 +24,7 @@ func TestADamagedLeaseFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := Range{netip.MustParseAddr("10.77.0.100"), netip.MustParseAddr("10.77.0.199")}
-	terms := Terms{From: []Range{all}, Keeps: all.Contains, Usable: all.Contains, Heard: now()}
+	terms := Terms{From: []Range{all}, Usable: all.Contains, Heard: now()}
 	want := map[string]netip.Addr{}
 	for i := range 60 {
 		mac, addr := fmt.Sprintf("52:54:00:00:00:%02x", i), netip.AddrFrom4([4]byte{10, 77, 0, byte(100 + i)})

@@ -26,8 +26,8 @@ type spares struct {
 }
 
 // untouched finds an address that nobody ever had. l.mu is held.
-func (l *Store) untouched(mac string, now time.Time, terms Terms) (netip.Addr, bool) {
-	for _, r := range terms.From {
+func (l *Store) untouched(in []Range, mac string, now time.Time, terms Terms) (netip.Addr, bool) {
+	for _, r := range in {
 		begin := r.First
 		if s := l.spots[r]; now.Before(s.until) {
 			if !s.from.IsValid() {
@@ -50,21 +50,21 @@ func (l *Store) untouched(mac string, now time.Time, terms Terms) (netip.Addr, b
 }
 
 // unusedLongest finds the address whose lease expired first. l.mu is held.
-func (l *Store) unusedLongest(mac string, now time.Time, terms Terms) (netip.Addr, bool) {
-	if len(terms.From) == 0 {
+func (l *Store) unusedLongest(in []Range, mac string, now time.Time, terms Terms) (netip.Addr, bool) {
+	if len(in) == 0 {
 		return netip.Addr{}, false
 	}
-	s := l.spares[terms.From[0]]
+	s := l.spares[in[0]]
 	if !now.Before(s.until) {
 		s = spares{until: now.Add(searchHolds)}
 		for _, lease := range l.byMAC {
-			if !now.Before(lease.Until) && slices.ContainsFunc(terms.From, func(r Range) bool { return r.Contains(lease.Addr) }) {
+			if !now.Before(lease.Until) && Within(in, lease.Addr) {
 				s.of = append(s.of, lease)
 			}
 		}
 		slices.SortFunc(s.of, func(a, b Lease) int { return cmp.Or(a.Until.Compare(b.Until), a.Addr.Compare(b.Addr)) })
 	}
-	defer func() { l.spares[terms.From[0]] = s }()
+	defer func() { l.spares[in[0]] = s }()
 	// Leases that ended after Terms.Heard may live on elsewhere.
 	for len(s.of) > 0 && !s.of[0].Until.After(terms.Heard) {
 		a := s.of[0].Addr

@@ -11,8 +11,11 @@ import (
 // addresses.
 type Share struct {
 	Blocks []Block // owned by this node
-	// Heard is when this node was last known to be up to date, by the DHCP server's own clock.
+	// Heard is when this node was last known to be up to date, by the store's clock.
 	Heard time.Time
+	// Spare and Sole are the results of SpareOf.
+	Spare []Range
+	Sole  bool
 }
 
 // Block is a run of addresses.
@@ -22,11 +25,17 @@ type Block struct {
 	Wanted bool
 }
 
-// MaxIsolation is how long a cut-off node keeps leasing. Peers may take over a removed node's share
-// only after this time plus the longest lease.
+// MaxIsolation is how long a disconnected node can be sure of its share. Peers may take over a removed node's
+// share only after this time plus the longest lease.
 const MaxIsolation = 24 * time.Hour
 
-// Stale reports whether the share is too old to use, as it is right after a start. Both clocks are
+// syncedWithin allows for a few missed syncs.
+const syncedWithin = time.Minute
+
+// IsSynced reports whether the node is in touch with the cluster.
+func (s Share) IsSynced(now time.Time) bool { return now.Sub(s.Heard) < syncedWithin }
+
+// Stale reports whether the share may have gone to another node, as it may right after a start. Both clocks are
 // checked, because the monotonic one stops during suspend.
 func (s Share) Stale(now time.Time) bool {
 	return s.Heard.IsZero() || now.Sub(s.Heard) > MaxIsolation || now.Round(0).Sub(s.Heard.Round(0)) > MaxIsolation

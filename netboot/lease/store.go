@@ -40,16 +40,25 @@ type Lease struct {
 	MAC   string     `json:"mac"`
 	Addr  netip.Addr `json:"addr"`
 	Until time.Time  `json:"until"`
+	// Seconds is the lease time as granted, or 0 after a release.
+	Seconds int `json:"seconds,omitempty"`
+	// Provisional means that it was granted beyond the node's share or without quorum, so the cluster may have
+	// given the address to a known machine without asking this node.
+	Provisional bool `json:"provisional,omitempty"`
 }
 
 // Terms tell the store which addresses this node may lease.
 type Terms struct {
 	From   []Range               // for new leases
-	Keeps  func(netip.Addr) bool // whether its holder may renew it
+	Spare  []Range               // for new leases once From is used up, and only after an offer
 	Usable func(netip.Addr) bool // whether it is not taken for another reason
 	// Heard is when this node was last up to date. A client may have become a known machine during its
 	// lease and so keep the address for good. That is ruled out only for leases that ended before Heard.
 	Heard time.Time
+	// Unsynced means that the node is out of touch with the cluster.
+	Unsynced bool
+	// Adopt means that the client already has the address. It needs no offer, and outranks one to another client.
+	Adopt bool
 }
 
 // Store holds the leases. It answers from memory and is durable: Commit waits for the disk.
@@ -72,7 +81,12 @@ type Store struct {
 	resting   map[netip.Addr]rest
 	restsSeen time.Time // when expired rests were last swept
 	declines  map[string][]time.Time
-	closed    []Range // no new leases in these
+	closed    []Range // no new leases in these, unless they are spare
+	version   uint64
+	doubted   map[netip.Addr]time.Time // see resume
+
+	elsewhere      map[netip.Addr]foreignLease
+	elsewhereSwept time.Time
 }
 
 // Open opens or creates the store at path.
@@ -117,6 +131,7 @@ func Open(path string, now func() time.Time) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("leases %s: %w", path, err), db.Close())
 	}
+	l.resume()
 	l.writer = newWriter(db)
 	l.put = l.writer.put
 	return l, nil
@@ -135,12 +150,19 @@ func New(now func() time.Time, put func(lease Lease, previous string, done func(
 		spares:   make(map[Range]spares),
 		resting:  make(map[netip.Addr]rest),
 		declines: make(map[string][]time.Time),
+		doubted:  make(map[netip.Addr]time.Time),
+
+		elsewhere: make(map[netip.Addr]foreignLease),
 	}
 	for _, lease := range leases {
 		l.load(lease)
 	}
+	l.resume()
 	return l
 }
+
+// Now is the time by the clock that measures leases.
+func (l *Store) Now() time.Time { return l.now() }
 
 // load adds a stored lease. Of two for one address (older versions, after a failed write) the later
 // wins.
@@ -197,13 +219,31 @@ func (l *Store) Offer(mac string, terms Terms, hint netip.Addr) (addr netip.Addr
 	if hint.IsValid() && l.assignable(hint, mac, now, terms) == nil {
 		return l.hold(mac, hint, now), true
 	}
-	if a, ok := l.untouched(mac, now, terms); ok {
-		return l.hold(mac, a, now), true
-	}
-	if a, ok := l.unusedLongest(mac, now, terms); ok {
-		return l.hold(mac, a, now), true
+	for _, in := range [][]Range{terms.From, terms.Spare} {
+		if a, ok := l.untouched(in, mac, now, terms); ok {
+			return l.hold(mac, a, now), true
+		}
+		if a, ok := l.unusedLongest(in, mac, now, terms); ok {
+			return l.hold(mac, a, now), true
+		}
 	}
 	return netip.Addr{}, false
+}
+
+// Allows reports whether the machine may have addr.
+func (l *Store) Allows(mac string, addr netip.Addr, terms Terms) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.assignable(addr, mac, l.now(), terms) == nil
+}
+
+// Withdraw ends an offer that was not sent.
+func (l *Store) Withdraw(mac string, addr netip.Addr) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.offers[addr].MAC == mac {
+		l.endOffer(addr)
+	}
 }
 
 // Granted is a lease that has been entered in memory.
@@ -234,19 +274,29 @@ func (l *Store) assign(mac string, addr netip.Addr, until time.Time, terms Terms
 	if err := l.assignable(addr, mac, now, terms); err != nil {
 		return Granted{}, err
 	}
-	new := Granted{lease: Lease{MAC: mac, Addr: addr, Until: until}, previous: l.byAddr[addr]}
+	was, had := l.byMAC[mac]
+	o := l.offers[addr]
+	isOffered := o.MAC == mac && now.Before(o.Until)
+	isRenewal := was.Addr == addr && now.Before(was.Until)
+	inShare := Within(terms.From, addr)
+	if !inShare && !isRenewal && !isOffered && !terms.Adopt {
+		return Granted{}, ErrUnavailable // a spare address is probed before its offer
+	}
+	new := Granted{previous: l.byAddr[addr], Offered: isOffered && !now.Before(was.Until)}
+	new.lease = Lease{MAC: mac, Addr: addr, Until: until, Provisional: terms.Unsynced || !inShare}
+	new.lease.Seconds = int((until.Sub(now) + time.Second - 1) / time.Second)
 	if new.previous == mac {
 		new.previous = ""
 	}
 	if new.previous != "" {
 		delete(l.byMAC, new.previous)
 	}
-	was, had := l.byMAC[mac]
 	if had && was.Addr != addr {
 		delete(l.byAddr, was.Addr)
 	}
-	o := l.offers[addr]
-	new.Offered = o.MAC == mac && now.Before(o.Until) && !now.Before(was.Until)
+	delete(l.doubted, was.Addr)
+	delete(l.resting, addr) // an adopted address may have answered a probe
+	l.version++
 	l.byMAC[mac] = new.lease
 	l.byAddr[addr] = mac
 	l.endOffer(addr)
@@ -288,7 +338,10 @@ func (l *Store) end(addr netip.Addr, may func(Lease) bool) (was Lease, err error
 	}
 	lease := was
 	lease.Until = now
+	lease.Seconds = 0
 	l.byMAC[lease.MAC] = lease
+	delete(l.doubted, addr)
+	l.version++
 	l.spare(lease)
 	l.mu.Unlock()
 	l.put(lease, "", func(err error) { written <- err })
@@ -316,7 +369,7 @@ func (l *Store) Decline(mac string, addr netip.Addr) bool {
 		}
 	}
 	l.declines[mac] = append(recent, now)
-	l.letRest(addr, now, mac, "declined by "+mac)
+	l.letRest(addr, now, rest{mac: mac, why: "declined by " + mac})
 	return true
 }
 
@@ -334,7 +387,7 @@ func (l *Store) Vacate(r Range) bool {
 		}
 	}
 	for _, lease := range l.byMAC {
-		if r.Contains(lease.Addr) && now.Before(lease.Until) {
+		if r.Contains(lease.Addr) && (now.Before(lease.Until) || now.Before(l.doubted[lease.Addr])) {
 			return false
 		}
 	}
@@ -351,26 +404,38 @@ func (l *Store) Reopen(r Range) {
 
 // assignable says why addr cannot be given to the machine; nil if it can. l.mu is held.
 func (l *Store) assignable(addr netip.Addr, mac string, now time.Time, terms Terms) error {
-	if now.Before(l.resting[addr].until) || !terms.Usable(addr) {
+	if !terms.Usable(addr) {
 		return ErrUnavailable
 	}
-	if o, ok := l.offers[addr]; ok && o.MAC != mac && now.Before(o.Until) {
-		return ErrHeld
-	}
-	owner, had := l.byAddr[addr]
-	if had && now.Before(l.byMAC[owner].Until) {
-		switch {
-		case owner != mac:
-			return ErrHeld
-		case terms.Keeps(addr):
-			return nil
+	if r := l.resting[addr]; now.Before(r.until) {
+		foundThisClient := r.probed && (r.mac == mac || r.mac == "") // a ping does not tell who answered
+		if !terms.Adopt || !foundThisClient {
+			return ErrUnavailable
 		}
 	}
-	in := func(r Range) bool { return r.Contains(addr) }
-	if !slices.ContainsFunc(terms.From, in) || slices.ContainsFunc(l.closed, in) {
-		return ErrUnavailable
+	if o, ok := l.offers[addr]; ok && o.MAC != mac && now.Before(o.Until) && !terms.Adopt {
+		return ErrHeld
 	}
-	if had && owner != mac && l.byMAC[owner].Until.After(terms.Heard) {
+	last := l.byMAC[l.byAddr[addr]]
+	wasAnothers := last.MAC != "" && last.MAC != mac
+	foreign := l.elsewhere[addr]
+	isHeldElsewhere := foreign.MAC != mac && now.Before(foreign.Until)
+	if now.Before(last.Until) {
+		// Nodes that could not hear each other may both have leased it. The lease that ends later stays.
+		if wasAnothers || (isHeldElsewhere && foreign.Until.After(last.Until)) {
+			return ErrHeld
+		}
+		return nil
+	}
+	isOpen := Within(terms.From, addr) && !Within(l.closed, addr)
+	switch {
+	case isHeldElsewhere:
+		return ErrHeld
+	case !isOpen && !Within(terms.Spare, addr):
+		return ErrUnavailable
+	case wasAnothers && now.Before(l.doubted[addr]):
+		return ErrUnavailable
+	case wasAnothers && last.Until.After(terms.Heard):
 		return errJustEnded
 	}
 	return nil

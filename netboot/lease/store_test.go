@@ -41,7 +41,7 @@ func openBook(t testing.TB, path string) (*Store, *fakeClock) {
 
 // all are the terms of a single node.
 func all(l *Store, r Range) Terms {
-	return Terms{From: []Range{r}, Keeps: r.Contains, Usable: func(netip.Addr) bool { return true }, Heard: l.now()}
+	return Terms{From: []Range{r}, Usable: func(netip.Addr) bool { return true }, Heard: l.now()}
 }
 
 func TestLeasesSurviveARestart(t *testing.T) {

@@ -30,9 +30,10 @@ type Holding struct {
 
 // rest is a temporary block on an address.
 type rest struct {
-	until time.Time
-	mac   string // the card that declined or uses it; empty after a ping
-	why   string
+	until  time.Time
+	mac    string // the card that declined or uses it; empty after a ping
+	why    string
+	probed bool // a probe found it in use
 }
 
 // ErrNotFound means that the store has nothing to release at an address.
@@ -63,6 +64,9 @@ func (l *Store) Table() []Holding {
 		h := Holding{Addr: lease.Addr, MAC: lease.MAC, State: Active, Until: lease.Until}
 		if !now.Before(lease.Until) {
 			h.State = Ended
+			if now.Before(l.doubted[lease.Addr]) {
+				h.Why = activeAtStop
+			}
 		}
 		out = append(out, h)
 	}
@@ -81,6 +85,13 @@ func (l *Store) Free(addr netip.Addr) (Holding, error) {
 		l.mu.Unlock()
 		return Holding{Addr: addr, MAC: r.mac, State: Resting, Until: r.until, Why: r.why}, nil
 	}
+	last := l.byMAC[l.byAddr[addr]]
+	if until := l.doubted[addr]; now.Before(until) && !now.Before(last.Until) {
+		delete(l.doubted, addr)
+		l.resetSearch()
+		l.mu.Unlock()
+		return Holding{Addr: addr, MAC: last.MAC, State: Resting, Until: until, Why: activeAtStop}, nil
+	}
 	l.mu.Unlock()
 	was, err := l.end(addr, func(Lease) bool { return true })
 	if err != nil {
@@ -93,12 +104,13 @@ func (l *Store) Free(addr netip.Addr) (Holding, error) {
 }
 
 // letRest blocks an address for a while, and sweeps expired rests once a minute. l.mu is held.
-func (l *Store) letRest(addr netip.Addr, now time.Time, mac, why string) {
+func (l *Store) letRest(addr netip.Addr, now time.Time, r rest) {
 	if now.Sub(l.restsSeen) >= time.Minute || now.Before(l.restsSeen) {
 		l.restsSeen = now
 		maps.DeleteFunc(l.resting, func(_ netip.Addr, r rest) bool { return !now.Before(r.until) })
 	}
-	l.resting[addr] = rest{until: now.Add(RestTime), mac: mac, why: why}
+	r.until = now.Add(RestTime)
+	l.resting[addr] = r
 	l.endOffer(addr)
 }
 
@@ -107,30 +119,47 @@ func (l *Store) letRest(addr netip.Addr, now time.Time, mac, why string) {
 func (l *Store) InUse(addr netip.Addr, card string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	most, why := MaxBlockedByCard, "in use by card "+card+" without a lease"
+	block, most := probedBy(card), MaxBlockedByCard
 	if card == Pinged {
-		most, why, card = MaxBlockedByPing, "in use by "+card+" but has no lease", ""
+		most = MaxBlockedByPing
 	}
 	now, n := l.now(), 0
 	for _, r := range l.resting {
-		if r.mac == card && now.Before(r.until) {
+		if r.mac == block.mac && now.Before(r.until) {
 			n++
 		}
 	}
 	if n >= most {
 		return false
 	}
-	l.letRest(addr, now, card, why)
+	l.letRest(addr, now, block)
 	return true
 }
+
+// Block is InUse without a limit, for addresses that a removed node may have leased.
+func (l *Store) Block(addr netip.Addr, card string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.letRest(addr, l.now(), probedBy(card))
+}
+
+func probedBy(card string) rest {
+	if card == Pinged {
+		return rest{why: "in use by " + card + " but has no lease", probed: true}
+	}
+	return rest{mac: card, why: "in use by card " + card + " without a lease", probed: true}
+}
+
+// activeAtStop explains an address that resume keeps.
+const activeAtStop = "its lease was active when this node stopped, and is kept for one more lease time in case the clock is wrong"
 
 // justEnded explains an address whose lease ended after Terms.Heard.
 const justEnded = "its lease has ended; it is free once this node has checked that no other node keeps it for that machine, which takes seconds if they are reachable"
 
 // RestingSince marks leases that ended after heard as resting: other machines cannot have them yet.
-func RestingSince(heard time.Time, table []Holding) []Holding {
+func RestingSince(table []Holding, heard func(netip.Addr) time.Time) []Holding {
 	for i, h := range table {
-		if h.State == Ended && h.Until.After(heard) {
+		if h.State == Ended && h.Until.After(heard(h.Addr)) {
 			table[i].State, table[i].Until, table[i].Why = Resting, time.Time{}, justEnded
 		}
 	}
@@ -152,6 +181,8 @@ func (l *Store) Usage(in []Range, heard time.Time, kept func(netip.Addr) bool) s
 				known++
 			case now.Before(l.resting[a].until):
 				resting++
+			case now.Before(l.elsewhere[a].Until), now.Before(l.doubted[a]) && !now.Before(owner.Until):
+				leased++
 			case now.Before(owner.Until):
 				leased++
 				if next.MAC == "" || owner.Until.Before(next.Until) {

@@ -2,7 +2,7 @@ package lease
 
 import "net/netip"
 
-// InUseAt is the row of Table for an address that is Resting or Active, and otherwise the zero Holding.
+// InUseAt describes an address that is Resting, or Active at any node. Otherwise it returns the zero Holding.
 func (l *Store) InUseAt(addr netip.Addr) Holding {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -11,6 +11,9 @@ func (l *Store) InUseAt(addr netip.Addr) Holding {
 	}
 	if lease := l.byMAC[l.byAddr[addr]]; l.now().Before(lease.Until) {
 		return Holding{Addr: addr, MAC: lease.MAC, State: Active, Until: lease.Until}
+	}
+	if e := l.elsewhere[addr]; l.now().Before(e.Until) {
+		return Holding{Addr: addr, MAC: e.MAC, State: Active, Until: e.Until}
 	}
 	return Holding{}
 }

@@ -64,7 +64,7 @@ func TestRestsEnd(t *testing.T) {
 	l, clock := openBook(t, filepath.Join(t.TempDir(), "leases.db"))
 	for n := range 200 {
 		l.mu.Lock()
-		l.letRest(netip.AddrFrom4([4]byte{10, 0, byte(n), 1}), clock.now(), macA, "")
+		l.letRest(netip.AddrFrom4([4]byte{10, 0, byte(n), 1}), clock.now(), rest{mac: macA, why: ""})
 		l.mu.Unlock()
 		clock.pass(time.Minute)
 	}

@@ -77,7 +77,7 @@ func TestTheDiskHasWhatMemoryDidLast(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "leases.db")
 	all := span("10.77.16.0", "10.77.23.255")
-	terms := Terms{From: []Range{all}, Keeps: all.Contains, Usable: all.Contains}
+	terms := Terms{From: []Range{all}, Usable: all.Contains}
 	for range 20 {
 		l, clock := openBook(t, path)
 		var wg sync.WaitGroup
@@ -188,7 +188,7 @@ func TestTwoLeasesOfOneAddress(t *testing.T) {
 	t.Parallel()
 	a := netip.MustParseAddr("10.0.0.5")
 	clock := &fakeClock{t: time.Unix(1700000000, 0).UTC()}
-	runs, over := Lease{macA, a, clock.now().Add(time.Hour)}, Lease{macB, a, clock.now().Add(-time.Hour)}
+	runs, over := Lease{MAC: macA, Addr: a, Until: clock.now().Add(time.Hour)}, Lease{MAC: macB, Addr: a, Until: clock.now().Add(-time.Hour)}
 	for _, order := range [][]Lease{{runs, over}, {over, runs}} {
 		l := New(clock.now, nil)
 		for _, lease := range order {

@@ -1,0 +1,173 @@
+package netboot
+
+import (
+	"crypto/rand"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/lease"
+)
+
+// Some nodes send no hello that this node can hear and verify: older versions, nodes of another cluster, and nodes
+// that reach a relayed network by another way. They give themselves away by their DHCP traffic. That can be forged,
+// so it only makes this node keep to its share.
+
+const (
+	// probesMissed is how long a node counts as present after its search for other DHCP servers.
+	probesMissed = 2*probeEvery + probeEvery/2
+	// overheardFor is how long it does after a client behind a relay has chosen it.
+	overheardFor = 10 * time.Minute
+	// queryMark ends the client identifier of a query. Older versions ignore the probes of the nodes that they know,
+	// but cannot read the address with this mark, and so they answer.
+	queryMark = "?"
+)
+
+type unsignedNode struct {
+	first, last time.Time
+	until       time.Time // it counts as present until then
+	isLPMOS     bool      // otherwise it has only answered a query, as any DHCP server may
+}
+
+// queryOldNodes broadcasts an INFORM that older versions answer.
+func (n *neighbors) queryOldNodes() {
+	if n.link.Mode != ModeDHCP {
+		return
+	}
+	p := &dhcpv4.DHCPv4{
+		OpCode: dhcpv4.OpcodeBootRequest, HWType: hwEthernet, ClientHWAddr: n.link.mac,
+		ClientIPAddr: n.link.addr.AsSlice(), YourIPAddr: net.IPv4zero, ServerIPAddr: net.IPv4zero, GatewayIPAddr: net.IPv4zero,
+		Options: dhcpv4.Options{
+			optMessageType: {byte(dhcpv4.MessageTypeInform)},
+			optClientID:    []byte(n.queryID()),
+		},
+	}
+	_, _ = rand.Read(p.TransactionID[:]) // never fails
+	from := netip.AddrPortFrom(n.link.addr, dhcpClientPort)
+	n.send(udpPacket(from, netip.AddrPortFrom(broadcast, dhcpServerPort), p.ToBytes()))
+}
+
+func (n *neighbors) queryID() string { return proberID + n.link.addr.String() + queryMark }
+
+// hearReply takes another server's DHCP reply. One that answers a query is taken for a node until it should have
+// sent a probe of its own.
+func (n *neighbors) hearReply(reply *dhcpv4.DHCPv4, src netip.Addr, _ string) {
+	if string(reply.Options[optClientID]) != n.queryID() || src == n.link.addr {
+		return
+	}
+	now := n.leases.Now()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, seg := range n.segments {
+		u := seg.unsignedAt(src, now)
+		switch {
+		case u == nil:
+		case u.isLPMOS:
+			seg.extend(u, now.Add(probesMissed))
+		default:
+			seg.extend(u, u.first.Add(probesMissed))
+		}
+	}
+}
+
+// hearProbe notes the sender of a request, if that is another node's search for DHCP servers. subnet is the network
+// that the request is from. n may be nil.
+func (n *neighbors) hearProbe(req request, subnet netip.Prefix) {
+	if n == nil || !strings.HasPrefix(string(req.pkt.Options[optClientID]), proberID) {
+		return
+	}
+	from := sender(req)
+	relayed := req.relay.IsValid()
+	if !from.IsValid() || (relayed && from == n.link.addr) {
+		return
+	}
+	now := n.leases.Now()
+	for _, seg := range n.segments {
+		if !relayed || seg.link.subnet == subnet {
+			n.noteUnsigned(seg, from, now.Add(probesMissed), now)
+		}
+	}
+}
+
+// overhear notes that a client behind a relay has chosen another server's offer from this node's range. n may be nil.
+func (n *neighbors) overhear(req request, subnet netip.Prefix) {
+	if n == nil {
+		return
+	}
+	seg := n.segment(subnet)
+	if !seg.link.behind || !seg.link.Range.Contains(req.requested) {
+		return
+	}
+	now := n.leases.Now()
+	if !n.noteUnsigned(seg, req.serverID, now.Add(overheardFor), now) {
+		return
+	}
+	own := n.leases.InUseAt(req.requested)
+	if own.State == "" && lease.Within(n.peers.Share(subnet).Spare, req.requested) {
+		n.leases.NoteElsewhere("", lease.Lease{MAC: req.machine.MAC, Addr: req.requested, Until: now.Add(LeaseMost)})
+	}
+}
+
+// noteUnsigned counts a node as present, and returns false if it is a neighbor that sends hellos.
+func (n *neighbors) noteUnsigned(seg *segment, addr netip.Addr, until, now time.Time) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	u := seg.unsignedAt(addr, now)
+	if u == nil {
+		return false
+	}
+	u.isLPMOS = true
+	seg.extend(u, until)
+	return true
+}
+
+func (seg *segment) extend(u *unsignedNode, until time.Time) {
+	if until.After(u.until) {
+		u.until = until
+	}
+	seg.sharedUntil(until)
+}
+
+// unsignedAt finds or adds the entry of an address. It returns nil for a neighbor that sends hellos.
+func (seg *segment) unsignedAt(addr netip.Addr, now time.Time) *unsignedNode {
+	for _, o := range seg.signed {
+		if o.addr == addr && o.isPresent(now) {
+			return nil
+		}
+	}
+	if seg.unsigned[addr] == nil {
+		if len(seg.unsigned) >= maxNeighbors {
+			seg.forgetOldestUnsigned()
+		}
+		seg.unsigned[addr] = &unsignedNode{first: now}
+	}
+	seg.unsigned[addr].last = now
+	return seg.unsigned[addr]
+}
+
+func (seg *segment) forgetOldestUnsigned() {
+	var oldest netip.Addr
+	for addr, u := range seg.unsigned {
+		if !oldest.IsValid() || u.last.Before(seg.unsigned[oldest].last) {
+			oldest = addr
+		}
+	}
+	delete(seg.unsigned, oldest)
+}
+
+// hasUnsignedStray reports whether a node is present that is no member, and whose claims are unknown.
+func (n *neighbors) hasUnsignedStray(subnet netip.Prefix, now time.Time) bool {
+	members := n.peers.Addresses()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for addr, u := range n.segment(subnet).unsigned {
+		if now.Before(u.until) && !slices.Contains(members, addr) {
+			return true
+		}
+	}
+	return false
+}
