@@ -26,7 +26,7 @@ func (n *node) machineHandler(link *traffic.Link) http.Handler {
 	images := n.replica.Handler()
 	mux := http.NewServeMux()
 	mux.Handle(pxe.BootPath, link.Boot(n.boot.Handler()))
-	mux.Handle("/up/", n.agents.Handler())
+	mux.Handle("/up/", n.withRescueReports(n.agents.Handler()))
 	mux.Handle("/chunk/", link.Chunks(agents.Alive(n.chunks.Apply(images))))
 	mux.Handle("/api/v1/agent/", traffic.Urgent(n.agents.Handler()))
 	mux.Handle(agents.CheckBytesRoute, link.Chunks(n.chunks.Apply(n.agents.Handler())))

@@ -111,7 +111,7 @@ func TestArrowsRunDownOnly(t *testing.T) {
 // Packages that are not listed come after those that are.
 var layers = map[string][]string{
 	"appliance": {"appliance/bench/raft appliance/bench/scale appliance/e2e/journey appliance/e2e/released", "appliance/lab/scenario",
-		"appliance/lab appliance/doctor", "appliance/lab/sim", "appliance", "appliance/power/discover",
+		"appliance/lab appliance/doctor", "appliance/lab/sim", "appliance", "appliance/power/discover appliance/emergency",
 		"appliance/backup appliance/bootevents appliance/cluster appliance/power/console appliance/power appliance/presence appliance/webhook", "appliance/host/datadir"},
 	"netboot":   {"netboot/bench", "netboot/pxeclient", "netboot", "netboot/stall", "netboot/lease netboot/tftp", "netboot/event"},
 	"ui":        {"ui", "ui/api/apitest ui/api/client", "ui/api", "ui/api/view", "ui/api/types"},

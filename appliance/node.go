@@ -28,6 +28,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/bootmedia"
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/emergency"
 	"github.com/lpmos/lpmos/appliance/host/datadir"
 	"github.com/lpmos/lpmos/appliance/host/memory"
 	"github.com/lpmos/lpmos/appliance/host/systemd"
@@ -108,6 +109,8 @@ type node struct {
 	discover *discover.Service
 	consoles *console.Hub
 	page     *ui.UI
+
+	emergency *emergency.Access
 }
 
 func run(ctx context.Context, cfg config.Config, inv cluster.Invitation, version string, log *slog.Logger, process *Process, welcome Welcome) (err error) {
@@ -250,9 +253,13 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	n.consoles = console.New(state, consoleAdapter{n.power})
 	n.power.Hold, n.power.Now = n.hold.holdsPower, state.Now
 	n.power.Booting, n.power.Crowded = n.consoles.RecordBoot, n.consoles.Yield
+	if err := n.openEmergency(); err != nil {
+		return errors.Join(err, n.boot.Close())
+	}
 	n.page, err = ui.New(ui.Config{
 		API: api.Config{
-			Cluster: clusterAdapter{state}, Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), Webhooks: n.hooks, BMCs: n.power, Discoverer: n.discover,
+			Cluster: shownCluster{clusterAdapter{state}, n.emergency}, Emergency: n.emergency,
+			Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), Webhooks: n.hooks, BMCs: n.power, Discoverer: n.discover,
 			Catalog:   catalogAdapter{cfg.Catalog, cfg.CatalogMirror, imageAdapter{n.store, fetcher}},
 			Sightings: boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Doors: n.doors, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer, Sealer: n.member.Identity.Secret,
@@ -289,6 +296,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 
 	// People.
 	group.Go(func() error { n.page.Auth().KeepRechecking(ctx); return nil })
+	group.Go(func() error { return n.emergency.Run(ctx) })
 
 	// Images.
 	group.Go(func() error { n.replica.Run(ctx); return nil })
@@ -400,6 +408,8 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 		Fleet: withReleased{known, n.agents.Released}, Owners: known.owners, Record: known.record, Profiles: profileAdapter{state, n.replica, state.Now}, Journey: machineStates{state, n.agents}.of,
 		Now: state.Now, LeaseClock: time.Now, NodeID: state.ID(),
 		KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
+	c.Fleet = rescueFleet{c.Fleet, n}
+	c.Profiles = rescueProfiles{c.Profiles, n}
 	if c.Reservations, err = cfg.NetbootReservations(); err != nil {
 		return c, err
 	}

@@ -48,6 +48,7 @@ func (p *peerService) describe() (d roster.Described) {
 		return d
 	}
 	d.NoNetwork = !n.cfg.ServesNetwork()
+	d.InEmergency = n.emergency.Unreported()
 	d.Images = map[string]roster.Hold{}
 	for digest, h := range n.store.Holdings() {
 		d.Images[digest] = roster.Hold(h)

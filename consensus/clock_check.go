@@ -64,7 +64,7 @@ func allowedWithWrongClock(by fleet.Origin, body fleet.Body) bool {
 	switch body.(type) {
 	case fleet.SeatNode, fleet.RemoveNode:
 		return true // the leader proposes them for the users of every node
-	case fleet.ReportMachine, fleet.FinishInstall, fleet.NotePower, fleet.NoteDelivery:
+	case fleet.ReportMachine, fleet.FinishInstall, fleet.NotePower, fleet.NoteDelivery, fleet.RecordOfflineActions:
 		return true // they report what has happened, and their times end no lease, allocation or session
 	case fleet.NoteFastBoot:
 		return false // it can restart a server, after a silence that the node's own clock has measured

@@ -12,7 +12,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/lpmos/lpmos/agent/plain"
-	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -66,18 +66,19 @@ func (v consoleViewer) run(r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if _, err := v.cluster.Propose(r.Context(), fleet.OpenConsole{MachineID: id}); err != nil {
-		return fmt.Errorf("the console cannot be opened: %w", err)
-	}
 	query := r.URL.Query()
 	req := types.ConsoleRequest{MachineID: id, Agent: query.Get("agent") == "true", Dump: query.Get("dump") == "true"}
+	consoles, err := v.api.OpenConsole(r.Context(), req, v.cfg.Consoles)
+	if err != nil {
+		return err
+	}
 
 	ctx, cancel := context.WithCancelCause(v.ctx)
 	defer cancel(nil)
-	go func() { cancel(v.forwardKeys(ctx, req)) }()
+	go func() { cancel(v.forwardKeys(ctx, consoles, req)) }()
 	go func() { cancel(v.line.keepAlive(ctx, pingEvery)) }()
 	go func() { cancel(v.whileAllowed(ctx, id)) }()
-	err = v.cfg.Consoles.Watch(ctx, req, func(f types.ConsoleFrame) error { return v.send(ctx, f) })
+	err = consoles.Watch(ctx, req, func(f types.ConsoleFrame) error { return v.send(ctx, f) })
 	return cmp.Or(context.Cause(ctx), err)
 }
 
@@ -94,7 +95,7 @@ func (v consoleViewer) send(ctx context.Context, f types.ConsoleFrame) error {
 }
 
 // forwardKeys returns when the socket is closed.
-func (v consoleViewer) forwardKeys(ctx context.Context, req types.ConsoleRequest) error {
+func (v consoleViewer) forwardKeys(ctx context.Context, consoles api.Consoles, req types.ConsoleRequest) error {
 	for {
 		_, keys, err := v.line.conn.Read(context.WithoutCancel(ctx)) // cancelling would close without a close frame
 		if err != nil {
@@ -107,7 +108,7 @@ func (v consoleViewer) forwardKeys(ctx context.Context, req types.ConsoleRequest
 			continue
 		}
 		v.auth().Used(v.caller)
-		if err := v.cfg.Consoles.Type(ctx, req.MachineID, keys); err != nil {
+		if err := consoles.Type(ctx, req.MachineID, keys); err != nil {
 			if err := v.send(ctx, types.ConsoleFrame{Error: "keys were not delivered: " + err.Error()}); err != nil {
 				return err
 			}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -157,6 +158,9 @@ func (h *hub) lost(p *view.Picture) map[string]string {
 		if stall := present.StallOf(m.IDs.MACs...); stall != nil {
 			lost[m.ID] += "; " + stall.ID + " since " + stall.At.String()
 		}
+	}
+	for id, version := range h.api.LocalChanges() { // a disconnected node has no events
+		lost[id] += "; local change " + strconv.FormatUint(version, 10)
 	}
 	for _, t := range p.Tasks {
 		if !t.Open() || t.MachineID != "" {

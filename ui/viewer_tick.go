@@ -104,7 +104,11 @@ func (v *viewer) sendPulse(ctx context.Context) error {
 		}
 	}
 	for id := range v.lost {
-		if _, still := p.lost[id]; !still {
+		switch _, still := p.lost[id]; {
+		case still:
+		case fleet.IsUnrecorded(id):
+			moved = append(moved, &change{event: fleet.Event{Type: fleet.EventMachineDeleted, MachineID: id}})
+		default:
 			moved = append(moved, movedBy(id))
 		}
 	}
@@ -136,6 +140,9 @@ func (v *viewer) wanted(f types.Frame) bool {
 	defer v.mu.Unlock()
 	if f.Machine != nil {
 		return v.wants.has(f.Machine.TaskID, f.MachineID)
+	}
+	if f.Type == string(fleet.EventMachineDeleted) {
+		return v.wants.has("", f.MachineID)
 	}
 	return f.Task != nil && v.wants.has(f.TaskID, f.Task.MachineID)
 }

@@ -10,9 +10,9 @@ import (
 // maxHostKey is enough for RSA with 8,192 bits.
 const maxHostKey = 2048
 
-// hostKeysIn returns the keys of a first boot's report. They are written anew, so that nothing but a key reaches a
+// HostKeysIn returns the keys of a first boot's report. They are written anew, so that nothing but a key reaches a
 // known_hosts file. cloud-init sends "N/A" for one that the system lacks.
-func hostKeysIn(form url.Values) (keys []string) {
+func HostKeysIn(form url.Values) (keys []string) {
 	for _, kind := range []string{"ed25519", "ecdsa", "rsa"} {
 		text := form.Get("pub_key_" + kind)
 		if len(text) > maxHostKey {

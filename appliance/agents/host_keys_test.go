@@ -20,7 +20,7 @@ func TestOnlyHostKeysAreKeptOfAReport(t *testing.T) {
 		key + " root@web-1\n": key, key + "\n@cert-authority * " + key: key,
 		"N/A": "", key[:40]: "", key + strings.Repeat(" ", maxHostKey): "",
 	} {
-		got := strings.Join(hostKeysIn(url.Values{"pub_key_ed25519": {sent}, "pub_key_rsa": {sent}}), "\n")
+		got := strings.Join(HostKeysIn(url.Values{"pub_key_ed25519": {sent}, "pub_key_rsa": {sent}}), "\n")
 		if got != want {
 			t.Errorf("%.100q gives %q", sent, got)
 		}

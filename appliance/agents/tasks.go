@@ -199,7 +199,7 @@ func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 	if body, err := s.body(w, r, maxSmall); err == nil {
 		if form, err := url.ParseQuery(string(body)); err == nil {
 			hostname, _, _ = strings.Cut(form.Get("hostname"), ".") // some systems send their FQDN
-			hostKeys = hostKeysIn(form)
+			hostKeys = HostKeysIn(form)
 		}
 	}
 	if !plain.ValidHostname(hostname) {

@@ -56,6 +56,8 @@ type Config struct {
 	Medium func(ctx context.Context, machineID string, bmc netip.Addr) (url string, err error)
 	// Relay chooses the node that contacts each BMC. Without it, this node contacts all.
 	Relay *relay.Router
+	// InEmergency, if set, reports whether a node has yet to record an emergency action on the machine.
+	InEmergency func(machineID string) bool
 }
 
 // Controller switches machines.

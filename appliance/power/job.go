@@ -210,7 +210,7 @@ func (j *job) step(ctx context.Context, step fleet.PowerStep) error {
 
 func (j *job) noteStep(ctx context.Context, n fleet.NotePower) error {
 	seq := j.m.Power.Seq
-	if j.note(ctx, n) != nil || j.m.Power.Seq != seq || j.term() != j.leads {
+	if j.yields() || j.note(ctx, n) != nil || j.m.Power.Seq != seq || j.term() != j.leads {
 		return errOvertaken
 	}
 	return nil

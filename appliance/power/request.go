@@ -31,6 +31,8 @@ func (j *job) carryOut(ctx context.Context) {
 
 func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, err error) {
 	switch {
+	case r.Switches() && j.yields():
+		return "", errOvertaken
 	case r.Step == fleet.PowerNetboot:
 		j.reading = j.m.Power.PowerReading
 		return j.awaitNetboot(ctx)

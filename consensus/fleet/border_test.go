@@ -18,6 +18,7 @@ var beforeTheLog = []string{
 	"agent/quirks/*",
 	"consensus/fleet/planner/*",
 	"consensus/fleet/hardware_prepare.go",
+	"consensus/fleet/offline_local.go",
 	"consensus/fleet/plan_keep.go",
 	"consensus/fleet/plan_prepare*.go",
 	"consensus/fleet/power_identity_match.go",

@@ -154,8 +154,9 @@ var commandsOfLevel = map[int]map[string]Body{
 		"end_lease":    EndLease{},
 	},
 	LevelHosts: {
-		"note_sharing": NoteSharing{},
-		"note_subnets": NoteSubnets{},
+		"note_sharing":           NoteSharing{},
+		"note_subnets":           NoteSubnets{},
+		"record_offline_actions": RecordOfflineActions{},
 	},
 }
 

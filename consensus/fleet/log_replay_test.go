@@ -178,6 +178,7 @@ func writeLog(t *testing.T, name string) {
 	do(PutPreset{Preset: Preset{Name: "web", Settings: Settings{Image: "checked"}}, DefaultAsGiven: true}) // it is the default no longer
 	do(PutMachines{[]MachineEdit{{MachineID: "left", Serial: "SER91", OnlyTheseIDs: true}}})
 	fastBootInLog(r, do)
+	offlineInLog(do)
 	do(BeginSite{ID: "nightly", NodeID: "n1", Steps: 2})
 	do(StopSite{Number: 1})
 	poolInLog(r, do)

@@ -208,6 +208,8 @@ func anyPowerBody(t *rapid.T, r *rig, machine string) Body {
 		return LeaveAgent{SessionHash: m.SessionHash}
 	case kind == 4 && rapid.IntRange(0, 3).Draw(t, "moves") == 0:
 		return anyDiscoveryBody(t, r, m)
+	case kind == 5 && r.s.level >= LevelHosts && rapid.IntRange(0, 3).Draw(t, "offline") == 0:
+		return anyOfflineBody(t, r, machine)
 	case kind == 2:
 		return AskPower{MachineID: machine, Action: rapid.SampledFrom([]string{PowerOn, PowerOff, PowerCycle, PowerStatus}).Draw(t, "action")}
 	default:

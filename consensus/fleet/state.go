@@ -49,6 +49,8 @@ type State struct {
 
 	siteRun SiteRun
 
+	offlineMarks map[string]*OfflineMark // by node
+
 	certificates []*EraseCertificate // oldest first
 	caveats      map[string]*Caveat  // by the number of their certificate
 

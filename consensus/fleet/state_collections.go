@@ -44,6 +44,7 @@ var collections = []collection{
 	inMap("machine_pool", func(s *State) *map[string]*MachinePool { return &s.machinePools }, (*State).restoreMachinePool),
 	inMap("long_lease", func(s *State) *map[string]*LongLease { return &s.longLeases }, (*State).putLease),
 	inRecords("site_run", (*State).siteRunRecords, (*State).restoreSiteRun),
+	byName("offline_mark", func(s *State) *map[string]*OfflineMark { return &s.offlineMarks }, func(v *OfflineMark) string { return v.NodeID }),
 	inList("evidence", func(s *State) *[]*Evidence { return &s.evidence }, (*State).restoreEvidence).
 		excusing("Error", "CameUp"),
 	inList("erased", func(s *State) *[]*EraseCertificate { return &s.certificates }, (*State).restoreCertificate),

@@ -63,6 +63,9 @@ type Described struct {
 	// NoNetwork says that no machine can boot from it. Older versions do not say, and are taken to serve one.
 	NoNetwork bool `json:"no_network,omitempty"`
 
+	// InEmergency has the IDs of machines whose emergency actions are not in the log yet. The leader leaves them alone.
+	InEmergency []string `json:"in_emergency,omitempty"`
+
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"` // older versions report neither
 	AuthorityExpires   time.Time `json:"authority_expires,omitzero"`
 }

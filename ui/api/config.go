@@ -125,7 +125,7 @@ type Contact interface {
 	LastContact(machineID string) time.Time
 }
 
-// Config configures a Server. ImageData, Catalog, Membership, Leases, BMCs, Discoverer, Recorder, Doors, OnImport, Logger and Examine are optional.
+// Config configures a Server. ImageData, Catalog, Membership, Leases, BMCs, Discoverer, Recorder, Doors, Emergency, OnImport, Logger and Examine are optional.
 type Config struct {
 	Cluster    Cluster
 	Images     Images
@@ -139,6 +139,7 @@ type Config struct {
 	Discoverer Discoverer
 	Recorder   Recorder
 	Doors      Doors
+	Emergency  Emergency
 
 	// Signer returns the key that signs the certificates of erases.
 	Signer func() (certificate.Signer, error)

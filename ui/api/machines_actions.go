@@ -23,6 +23,9 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 	if err := s.checkAction(ctx, a); err != nil {
 		return nil, err
 	}
+	if err := s.checkSelection(ctx, a.Action); err != nil {
+		return nil, err
+	}
 	machines, err := s.selected(a.Selection)
 	if err != nil {
 		return nil, err

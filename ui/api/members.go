@@ -46,6 +46,9 @@ func (s *Server) Cluster() *types.ClusterView {
 		return nil
 	}
 	v := viewCluster(s.cfg.Membership.Status())
+	if v.HeardAt.IsZero() && s.cfg.Emergency != nil { // it has had no leader since it started
+		v.HeardAt = s.cfg.Emergency.HeardAt()
+	}
 	v.Alarms = s.cfg.Sightings.Alarms()
 	v.Problems = v.Assess().Problems
 	return &v

@@ -59,6 +59,7 @@ func (s *Server) allocate(ctx context.Context, in *poolIn[types.AllocationReques
 	if req.Install != nil {
 		s.installAllocated(ctx, *req.Install, held, &out)
 	}
+	out.Warnings = append(s.siteWarnings(held), out.Warnings...)
 	for _, m := range held {
 		full, err := s.getMachine(ctx, &machineID{m.ID})
 		if err != nil {
@@ -118,6 +119,7 @@ func (s *Server) offerFor(pool string, req types.AllocationRequest) (o offer, er
 	}
 	o.matching = slices.DeleteFunc(slices.Clone(o.pool.Machines), func(m types.PoolMachine) bool { return byID[m.ID] == nil })
 	slices.SortStableFunc(o.matching, func(a, b types.PoolMachine) int { return slices.Compare(worth(byID[a.ID]), worth(byID[b.ID])) })
+	s.preferConnected(o.matching, byID)
 	if req.Install != nil {
 		o.unfit, err = s.unfitFor(*req.Install, o.candidates())
 	}

@@ -66,6 +66,12 @@ func (s *Server) askPower(ctx context.Context, in *powerIn) (*struct{ Body types
 		// even if its BMC is not verified.
 		shutdowns.machines = 1
 	}
+	if s.inEmergency(ctx) {
+		if err := s.checkShutdowns(shutdowns, r.Shutdowns); err != nil {
+			return nil, err
+		}
+		return s.emergencyPower(ctx, ask)
+	}
 	if err := cmp.Or(s.checkPower(ctx, ask), s.checkShutdowns(shutdowns, r.Shutdowns)); err != nil {
 		return nil, err
 	}

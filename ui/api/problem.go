@@ -39,6 +39,8 @@ func (s *Server) problem(err error) *types.Problem {
 	case errors.Is(err, consensus.ErrUncertain):
 		s.log.Warn("a command may or may not have been carried out", slog.Any("error", err))
 		return types.NewProblem(http.StatusServiceUnavailable, "the change may have been made; check before you try again"+wayOut(err))
+	case errors.Is(err, ErrNotJournaled):
+		return types.NewProblem(http.StatusInsufficientStorage, err.Error())
 	case errors.Is(err, consensus.ErrNoSpace):
 		return types.NewProblem(http.StatusInsufficientStorage, consensus.ErrNoSpace.Error())
 	case errors.As(err, &clock):

@@ -209,6 +209,9 @@ func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ B
 	if err != nil {
 		return nil, err
 	}
+	if s.isEmergencyRescue(ctx, in.Profile) {
+		return s.previewEmergencyRescue(m)
+	}
 	p, preview, err := s.bootPlan(in.ID, in.Profile, in.Disk, in.AlsoDisks)
 	if err != nil {
 		return nil, err
@@ -276,6 +279,9 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body type
 	if err := cmp.Or(err, s.checkRestart(b.Restart)); err != nil {
 		return nil, err
 	}
+	if s.isEmergencyRescue(ctx, b.Profile) {
+		return s.emergencyRescue(ctx, m, b)
+	}
 	id, firstAskedRestart := m.ID, m.NextBoot != nil && m.NextBoot.Restart
 	power, err := s.confirmedPower(b.ShownPower, m, b.Restart || firstAskedRestart)
 	if err != nil {
@@ -306,6 +312,9 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body type
 }
 
 func (s *Server) cancelBoot(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {
+	if s.cancelEmergencyRescue(ctx, in.ID) {
+		return s.getMachine(ctx, in)
+	}
 	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
 		return fleet.CancelBoot{MachineID: id, By: who(ctx)}
 	})

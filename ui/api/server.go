@@ -50,7 +50,7 @@ func New(cfg Config) (*Server, error) {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
-	s.auth = auth.New(auth.Config{Cluster: cfg.Cluster, Now: cfg.Now, Logger: s.log, Sealer: cfg.Sealer})
+	s.auth = auth.New(auth.Config{Cluster: cfg.Cluster, Now: cfg.Now, Logger: s.log, Sealer: cfg.Sealer, Outage: cfg.Emergency})
 	format := huma.Format{Marshal: huma.DefaultJSONFormat.Marshal, Unmarshal: decodeJSON}
 	s.api = huma.NewAPI(huma.Config{
 		OpenAPI: newDocument(),
@@ -125,6 +125,8 @@ func Refuse(w http.ResponseWriter, r *http.Request, need auth.Need) {
 		p.WriteTo(w)
 	case need == auth.Local:
 		types.NewProblem(http.StatusForbidden, "this only works on the node's host, with access to its data directory").WriteTo(w)
+	case c.Offline:
+		errOnlyViewer().WriteTo(w)
 	case need == auth.Admin:
 		types.NewProblem(http.StatusForbidden, "only an admin can do this").WriteTo(w)
 	default:
@@ -190,7 +192,8 @@ func who(ctx context.Context) string { return auth.CallerOf(ctx).Name }
 // Presenter returns a presenter for the current moment.
 func (s *Server) Presenter() view.Presenter {
 	return view.Presenter{Now: s.cfg.Now(), Started: s.started, Contact: s.cfg.Contact.LastContact,
-		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember, Copies: s.copies(), BMCs: s.cfg.BMCs, Standards: s.standards()}
+		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember, Copies: s.copies(), BMCs: s.cfg.BMCs, Standards: s.standards(),
+		Waiting: s.isWaiting}
 }
 
 // PresenterFor is Presenter, which shows only what a viewer may see, with all that this caller may.

@@ -51,8 +51,10 @@ func requestOf(ctx context.Context) *http.Request {
 // WhoIs is a caller as the page shows them.
 func (s *Server) WhoIs(c auth.Caller) types.Who {
 	sso := s.auth.SSO()
+	offline := s.auth.Offline()
 	return types.Who{Name: c.Name, Role: c.Role, Account: c.HasAccount(), Setup: !s.auth.HasUsers(),
-		Provider: auth.ProviderName(sso.Issuer), BySSO: c.BySSO, LocalOff: sso.LocalOff, Holders: s.holdersOf(c)}
+		Provider: auth.ProviderName(sso.Issuer), BySSO: c.BySSO, LocalOff: sso.LocalOff, Holders: s.holdersOf(c),
+		Offline: offline, Emergency: offline && c.IsRoot()}
 }
 
 func (s *Server) whoAmI(ctx context.Context, _ *struct{}) (*struct{ Body types.Who }, error) {
@@ -102,6 +104,9 @@ func (s *Server) signedIn(r *http.Request, secret string, session *people.Sessio
 			c.Name, c.Role, c.BySSO = u.Name, u.Role, u.Identity != nil
 		}
 	})
+	if s.auth.Offline() {
+		c = s.auth.OfflineCallerOf(session)
+	}
 	return &cookieOut{SetCookie: s.auth.Cookie(r, secret), Body: s.WhoIs(c)}, nil
 }
 
@@ -128,6 +133,9 @@ func (s *Server) changeOwn(ctx context.Context, in *struct{ Body types.NewPasswo
 	c := auth.CallerOf(ctx)
 	if !c.HasAccount() {
 		return nil, types.NewProblem(http.StatusConflict, "there is no password to change: you are not signed in to an account")
+	}
+	if c.Offline {
+		return nil, errOnlyViewer()
 	}
 	if c.BySSO {
 		return nil, types.NewProblem(http.StatusConflict, "there is no password to change here: you sign in through the identity provider")
@@ -165,6 +173,9 @@ func (s *Server) newLink(ctx context.Context, in *struct{ Body types.LinkFor }) 
 		id = u.ID
 	}
 	code, expires, err := s.auth.NewLoginCode(ctx, id, who(ctx))
+	if p := authProblem(err); p != nil {
+		return nil, p
+	}
 	return &struct{ Body types.SignInCode }{types.SignInCode{Code: code, ExpiresAt: expires}}, err
 }
 

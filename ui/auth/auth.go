@@ -44,12 +44,14 @@ type Cluster interface {
 	View(f func(s *fleet.State))
 }
 
-// Config configures an Authenticator. All fields are required.
+// Config configures an Authenticator. All fields but Outage are required.
 type Config struct {
 	Cluster Cluster
 	Now     func() time.Time
 	Logger  *slog.Logger
 	Sealer  Sealer
+	// Outage lets people sign in while the node is disconnected.
+	Outage Outage
 }
 
 // Authenticator identifies callers and signs them in.
@@ -58,6 +60,8 @@ type Authenticator struct {
 	hasher hasher
 
 	byName, byAddress, bySSO *limits
+
+	offline offlineStore
 
 	mu      sync.Mutex
 	touched map[string]time.Time // session → when its use was last proposed
@@ -129,6 +133,11 @@ func (a *Authenticator) byToken(hash people.Secret, from string) Caller {
 }
 
 func (a *Authenticator) bySession(hash people.Secret, from string) Caller {
+	if outage := a.outage(); !outage.IsZero() {
+		c := a.offlineCaller(outage, hash, true)
+		c.From = from
+		return c
+	}
 	now := a.cfg.Now()
 	c, seen := a.session(hash, now)
 	c.From = from
@@ -168,13 +177,22 @@ func (a *Authenticator) StillValid(c Caller) bool {
 		now := a.byToken(c.secret, c.From)
 		return now.Role == c.Role
 	}
+	// What a session may do changes with quorum, even if its role stays the same.
+	outage := a.outage()
+	if c.Offline {
+		return !outage.IsZero() && a.offlineCaller(outage, c.secret, false).SignedIn()
+	}
 	now, _ := a.session(c.secret, a.cfg.Now())
-	return now.SignedIn() && now.Role == c.Role
+	return outage.IsZero() && now.SignedIn() && now.Role == c.Role
 }
 
 // Used notes that a person with a session did something.
 func (a *Authenticator) Used(c Caller) {
 	if c.Session == "" || c.secret == "" {
+		return
+	}
+	if outage := a.outage(); !outage.IsZero() {
+		a.offlineCaller(outage, c.secret, true)
 		return
 	}
 	now := a.cfg.Now()

@@ -21,6 +21,7 @@ type Caller struct {
 	TokenName string
 	Local     bool // holds the node's data directory
 	BySSO     bool // has a session, as a user of the identity provider
+	Offline   bool // has a session at a disconnected node
 
 	Suspended bool // is not signed in, because the owner of its token has no access now
 
@@ -32,6 +33,11 @@ func (c Caller) SignedIn() bool { return c.Role != "" }
 
 // HasAccount reports whether it is a person who has signed in to an account.
 func (c Caller) HasAccount() bool { return c.UserID != "" && c.Token == "" }
+
+// IsRoot reports whether the caller has access to a node's files, or has signed in with a link that they made for that.
+func (c Caller) IsRoot() bool {
+	return c.Local || (c.Session != "" && c.UserID == "" && c.Role == people.Admin)
+}
 
 // personID tells people apart. Everyone with access to a node's files counts as one person.
 func (c Caller) personID() string {

@@ -15,6 +15,10 @@ func (a *Authenticator) Redeem(ctx context.Context, from, code string) (secret s
 }
 
 func (a *Authenticator) redeem(ctx context.Context, from string, hash people.Secret) (secret string, s *people.Session, err error) {
+	outage := a.outage()
+	if link := a.takeOfflineLink(outage, hash); link != nil {
+		return a.beginOffline(outage, from, link.UserID, link.Role, true)
+	}
 	// Check before proposing, so that guessing cannot flood the log. A valid code does not count as an
 	// attempt, so others at the same address cannot lock its owner out.
 	var known bool
@@ -32,6 +36,9 @@ func (a *Authenticator) redeem(ctx context.Context, from string, hash people.Sec
 	secret = newSecret()
 	out, err := a.cfg.Cluster.Propose(ctx, fleet.RedeemLogin{SecretHash: hash,
 		Session: people.CreateSession{SecretHash: people.HashSecret(secret), From: from, ExpiresAt: a.cfg.Now().Add(people.SessionLife)}})
+	if !a.outageBehind(err).IsZero() {
+		return "", nil, errOldLink()
+	}
 	if fleet.ErrorCode(err) != "" {
 		a.failure(from, "login link")
 		return "", nil, &Refused{}
@@ -109,5 +116,8 @@ func (a *Authenticator) newCode(ctx context.Context, c fleet.CreateCode, life ti
 	code := newCodeText()
 	c.ID, c.SecretHash, c.ExpiresAt = NewID("c-"), people.HashSecret(plainCode(code)), a.cfg.Now().Add(life).UTC()
 	_, err := a.cfg.Cluster.Propose(ctx, c)
+	if outage := a.outageBehind(err); !outage.IsZero() && c.Kind == people.CodeLogin {
+		err = a.addOfflineLink(outage, c)
+	}
 	return code, c.ExpiresAt, err
 }

@@ -29,6 +29,10 @@ func (r *Refused) Error() string {
 // Login checks a name and password, and returns a new session with its secret.
 func (a *Authenticator) Login(ctx context.Context, from, name, password string) (secret string, s *people.Session, err error) {
 	if settings := a.SSO(); settings.LocalOff {
+		if a.Offline() {
+			return "", nil, &Denied{http.StatusForbidden, "local accounts are switched off, and single sign-on needs quorum; " +
+				"while this site is disconnected, sudo lpmos login-link on this node lets you in"}
+		}
 		return "", nil, &Denied{http.StatusForbidden, "local accounts are switched off; sign in through " + ProviderName(settings.Issuer) + ", in a terminal with lpmos login --sso"}
 	}
 	source := sourceOf(from)
@@ -58,6 +62,9 @@ func (a *Authenticator) Login(ctx context.Context, from, name, password string) 
 	}
 	a.byName.forget(mine)
 	secret, s, err = a.begin(fleet.WithOrigin(ctx, fleet.Origin{Name: user.Name, From: from}), from, user.ID, user.PasswordHash)
+	if outage := a.outageBehind(err); !outage.IsZero() {
+		return a.beginOffline(outage, from, user.ID, "", false)
+	}
 	if fleet.ErrorCode(err) != "" { // changed, disabled or deleted while the password was checked
 		a.failure(from, name)
 		return "", nil, &Refused{}
@@ -174,6 +181,9 @@ func (a *Authenticator) begin(ctx context.Context, from, userID string, phc peop
 func (a *Authenticator) End(ctx context.Context, c Caller) error {
 	if c.Session == "" {
 		return nil
+	}
+	if outage := a.outage(); !outage.IsZero() {
+		return a.endOffline(outage, c)
 	}
 	_, err := a.cfg.Cluster.Propose(ctx, fleet.EndSession{SecretHash: c.secret, By: c.Name})
 	if fleet.ErrorCode(err) == fleet.NotFound {

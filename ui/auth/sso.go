@@ -121,6 +121,9 @@ func (a *Authenticator) reach(ctx context.Context, from string, settings people.
 	if settings.Issuer == "" {
 		return nil, &Denied{http.StatusConflict, "no identity provider is set up; sign in with a password"}
 	}
+	if a.Offline() {
+		return nil, errNoSSO()
+	}
 	if wait, ok := a.bySSO.try(sourceOf(from), a.cfg.Now()); !ok {
 		return nil, &Refused{Wait: wait}
 	}

@@ -477,7 +477,7 @@ test('a node that is cut off says what it cannot do, on every page', async (t) =
   assert.ok(says.includes('This node cannot reach a majority of the cluster: it goes on booting known machines'), says);
   assert.match(says, /What you see is as of \d\d:\d\d:\d\d\.Read more$/);
   assert.ok((await page.textContent('#alert')).includes('cannot reach a majority'), 'it is read aloud');
-  const why = 'Unavailable: this node cannot reach a majority of the cluster.';
+  const why = 'Unavailable: this site is disconnected.';
   await page.waitForFunction((w) => document.querySelector('#new-task').disabled && document.querySelector('#new-task').title === w, why);
   const id = machineIn.waiting;
   const off = (s) => page.waitForSelector(`${s}[title="${why}"]:disabled`);

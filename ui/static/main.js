@@ -50,6 +50,9 @@ export class App {
   /** Nothing can be decided, and not only for the moment that an election takes. */
   get cutOff() { return Boolean(this.store.cluster?.problem && !this.store.cluster.quorum); }
 
+  /** The node is disconnected, and lets this session use power, consoles and the rescue system. */
+  get emergency() { return this.socket.live && Boolean(this.socket.who?.emergency); }
+
   /** No node that can be reached answers machines. */
   get servesNothing() {
     const up = this.store.cluster?.members?.filter((/** @type {any} */ m) => m.reachable) ?? [];
@@ -60,6 +63,7 @@ export class App {
   why = (need = 'operator') => {
     if (!this.socket.live) return text.noServer;
     const who = this.socket.who;
+    if (who?.offline) return text.noMajority;
     if (who && ranks.indexOf(who.role) < ranks.indexOf(need)) return text.mayNot(need);
     return this.cutOff ? text.noMajority : '';
   };
@@ -74,8 +78,9 @@ export class App {
   /** Every change opens a dialog that says what will happen. @param {string} action @param {import('./list/row.js').Row|null} row */
   act = (action, row) => {
     const module = action === 'approve' && row?.task.erase ? 'erase/erase' : dialogOf[action] ?? 'lib/dialogs';
+    const inEmergency = this.emergency && ['boot', 'cancel_boot'].includes(action);
     if (action === 'console') this.go(`#/console/${row?.machine.id}`);
-    else if (!this.why('holder')) this.dialog(module, (m) => m.open(this, action, row));
+    else if (inEmergency || !this.why('holder')) this.dialog(module, (m) => m.open(this, action, row));
   };
 
   /** Loads a module and lets it open its dialog, unless one is open. @param {string} name @param {(module: any) => void} open */
@@ -124,9 +129,18 @@ async function signedOut(says) {
   app.paused = true;
   (await signInForm())?.open(says);
 }
-addEventListener('signed-out', () => signedOut(text.signIn.ended));
+
+/** A session changes its rights when the site loses or regains quorum. The node then closes its socket, which reconnects. */
+async function sessionEnded() {
+  const wasOffline = Boolean(app.socket.who?.offline);
+  app.store.index = 0; // what only this node knew came without events, so a snapshot is needed
+  const who = await (await signInForm())?.whoAmI();
+  if (who?.name && (wasOffline || who.offline)) return;
+  signedOut(wasOffline && who && !who.offline ? text.signIn.reconnected : text.signIn.ended);
+}
+addEventListener('signed-out', sessionEnded);
 app.socket.addEventListener('doubt', async (/** @type {any} */ e) => {
-  if (e.detail) { signedOut(text.signIn.ended); return; }
+  if (e.detail) { sessionEnded(); return; }
   const form = await signInForm();
   if (form && !await form.signedIn()) signedOut(app.store.known ? text.signIn.ended : '');
   else if (form && !app.store.known) {

@@ -244,6 +244,7 @@ var newer = []string{
 	"fleet.Record.Region", "fleet.Machine.ReportedTo", "fleet.Power.Route", "fleet.Node.Subnets",
 	"fleet.Machine.Classification",
 	"fleet.Node.Neighbors",
+	"fleet.State.offlineMarks",
 	"fleet.PowerRequest.SwitchedAt",
 	"wire.Inventory.SBATLevel",
 	"wire.Disk.RevokedBootloaders",

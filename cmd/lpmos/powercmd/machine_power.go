@@ -230,6 +230,8 @@ func (o *powerOptions) switchAll(cmd *cobra.Command, node *cli.Node, c *client.C
 		if all, err = o.confirmSelected(cmd, c, chosen, installs); err != nil {
 			return 0, err
 		}
+	} else if who, err := c.WhoAmI(cmd.Context()); err == nil && who.Emergency { // the node cannot tell that this is a selection
+		return 0, &cli.ConflictError{Err: errors.New(types.OneMachineAtATime)}
 	}
 	return len(chosen) - len(all), powerEach(node, cmd, c, all, !o.noWait, o.isAnswered, func(id string) error {
 		_, err := c.Power(cmd.Context(), id, o.requestFor(installs[id]))

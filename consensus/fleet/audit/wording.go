@@ -180,6 +180,12 @@ var CurrentWording = Wording{
 		"bmc.wake_on_lan_chosen": "{by} chose Wake-on-LAN",
 		"bmc.console_opened":     "{by} opened the console",
 
+		"emergency.power":   "{by} used emergency access on node {node} to {action:word}[hard|, without a shutdown][netboot|, with a network boot]: {outcome:word}[problem|; {problem}]",
+		"emergency.rescue":  "{by} used emergency access on node {node} to boot the rescue system[restart|, with a restart]: {outcome:word}[problem|; {problem}]",
+		"emergency.console": "{by} used emergency access on node {node} to open the console",
+
+		"session.offline_signed_in": "{user} signed in[link| with a login link] on node {node} while it was disconnected",
+
 		"bmc.account_approved": "{by} approved that the agent creates an account on the BMC[enable_ipmi|, and switches on IPMI over LAN if it is off]",
 		"bmc.account_created":  "the agent created an operator's account in slot {slot} of the BMC[enabled_ipmi|, and switched on IPMI over LAN][no_console|; the BMC did not confirm serial over LAN for it]",
 		"bmc.account_failed":   "the request for an account on the BMC failed: {reason}",
@@ -264,6 +270,11 @@ var CurrentWording = Wording{
 		"action.status":       "check the power",
 		"action.identify":     "switch the identify light on",
 		"action.identify_off": "switch the identify light off",
+
+		"outcome.done":      "done",
+		"outcome.failed":    "failed",
+		"outcome.cancelled": "cancelled",
+		"outcome.unknown":   "the node stopped before the result was known",
 
 		"step.check":     "checking its power",
 		"step.shut_down": "shutting down",

@@ -95,6 +95,10 @@ type Machine struct {
 
 	// Deprecated: Use IDConflict. Only the Go client sets this copy.
 	Question string `json:"-"`
+
+	Unrecorded bool `json:"unrecorded,omitempty" doc:"It has booted at a disconnected site, and has no record yet. Its ID is temporary"`
+	// Emergency is only in the view of one machine.
+	Emergency map[string]string `json:"emergency,omitempty" doc:"For a caller with emergency access: the actions that it offers, each with the reason why this machine refuses it, or empty"`
 }
 
 // Summary is a machine's hardware on one line.

@@ -113,7 +113,7 @@ type Allocated struct {
 	Machines []Machine `json:"machines"`
 	Earlier  int       `json:"earlier,omitempty" doc:"How many of them the holder had already"`
 	Batches  []string  `json:"batches,omitempty" doc:"The unfinished batches that install them"`
-	Warnings []string  `json:"warnings,omitempty" doc:"Those of the install's review"`
+	Warnings []string  `json:"warnings,omitempty" doc:"Machines at a disconnected site, and the warnings of the install's review"`
 	Problem  string    `json:"problem,omitempty" doc:"Why some are held but not being installed"`
 }
 

@@ -36,6 +36,9 @@ type PowerRequest struct {
 	CancelInstall bool    `json:"cancel_install,omitempty" doc:"For on and cycle: cancel the approved install instead of starting it"`
 }
 
+// OneMachineAtATime refuses emergency access to a selection of machines.
+const OneMachineAtATime = "this site is disconnected, and emergency access works on one machine at a time; name a single machine"
+
 // BMCChange is the body of PUT /machines/{id}/bmc. Fields that are absent stay as they are.
 type BMCChange struct {
 	Address  *string `json:"address,omitempty" maxLength:"256" doc:"An address, a host name, ipmi://HOST, redfish://HOST, webhook+https://HOST/PATH, or wol for Wake-on-LAN. A new one drops the pin and the password"`

@@ -19,6 +19,9 @@ type Who struct {
 	Provider string `json:"provider,omitempty" doc:"The host of the identity provider, if one is set up"`
 	BySSO    bool   `json:"by_sso,omitempty" doc:"The account is the identity provider's, and has no password here"`
 	LocalOff bool   `json:"local_off,omitempty" doc:"Passwords are switched off"`
+
+	Offline   bool `json:"offline,omitempty" doc:"The node is disconnected. Sessions of accounts have the role viewer until it has quorum again"`
+	Emergency bool `json:"emergency,omitempty" doc:"With offline: the caller may use power, consoles and the rescue system at this site"`
 }
 
 // SignIn is the body of POST /session: a name with its password, or the code of a

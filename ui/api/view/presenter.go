@@ -27,6 +27,8 @@ type Presenter struct {
 	Stall func(mac string) *types.Stall
 	// Plan, if set, is called with every plan that is shown.
 	Plan func(hash string, p *wire.Plan)
+	// Waiting, if set, reports whether a machine has booted the agent, whose report cannot be recorded yet.
+	Waiting func(machineID string) bool
 	// Standards, if set, are part of every verdict.
 	Standards Standards
 
@@ -136,6 +138,10 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	v.Phase, v.PhaseText = l.phase(m, t, v.Verdict)
 	v.ApprovedInstall = ApprovedInstall(m, t, l.Now)
 	v.Stall = l.StallOf(m.IDs.MACs...)
+	if fleet.IsUnrecorded(m.ID) {
+		v.Unrecorded = true
+		v.Actions = nil
+	}
 	if v.Addresses == nil {
 		v.Addresses = map[string]string{}
 	}
@@ -195,6 +201,11 @@ func (l Presenter) Phase(m *fleet.Machine, t *fleet.Task) (types.Phase, string) 
 }
 
 func (l Presenter) phase(m *fleet.Machine, t *fleet.Task, v types.InstallVerdict) (types.Phase, string) {
+	if m.Expected() || fleet.IsUnrecorded(m.ID) {
+		if l.Waiting != nil && l.Waiting(m.ID) && m.NextBoot == nil && !m.Power.Request.Switches() {
+			return types.PhaseDiscovered, "newly booted; it is recorded when this site is connected again"
+		}
+	}
 	if l.Lost(m, t) {
 		return types.PhaseLost, lostText(l.Now.Sub(l.LastHeard(m)), t)
 	}

@@ -19,6 +19,9 @@ export async function signedIn() {
   }
 }
 
+/** Who this browser is, or null if the node cannot be asked. @returns {Promise<any>} */
+export function whoAmI() { return api.whoAmI().catch(() => null); }
+
 /** Signs in by the code of a link. @param {string} code @returns {Promise<boolean>} */
 export async function redeem(code) {
   try {
@@ -38,7 +41,8 @@ export async function redeem(code) {
 export async function open(says = '', failed = false) {
   if (document.getElementById('signin')) return;
   document.body.dataset.link = 'signed-out';
-  const who = await api.whoAmI().catch(() => ({})), { setup, provider } = who;
+  const who = await whoAmI() ?? {}, { offline } = who;
+  const setup = who.setup && !offline, provider = offline ? '' : who.provider; // both need quorum
   if (who.by_sso && says === words.ended) { // the session goes on, with the role that other groups give
     location.reload();
     return;
@@ -73,6 +77,11 @@ export async function open(says = '', failed = false) {
   let content = form;
   if (provider) {
     content = h('div.inside-more', null, wrong, providerButton(provider, wrong), !who.local_off && [h('p.soft.or', null, 'or with a local account'), form]);
+  }
+  const passwordsWork = !who.local_off && !who.setup;
+  if (offline) {
+    const notes = [who.provider && words.offlineSSO, passwordsWork ? words.offline : words.offlineLink];
+    content = h('div.inside-more', null, h('p.note', { id: 'offline' }, [words.disconnected, ...notes].filter(Boolean).join(' ')), passwordsWork ? form : wrong);
   }
   const lost = provider ? 'If nothing else works, this prints a link on the node that signs you in:' : words.lost;
   frame(setup ? words.setUpTitle : words.title, content, h('section.soft', null, h('p', null, lost), command('sudo lpmos login-link')));

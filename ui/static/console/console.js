@@ -61,7 +61,7 @@ export class Console {
   /** Called at least once a second, so it also reconnects. */
   paint() {
     if (this.#socket || performance.now() < this.#retryAt) return;
-    const why = this.app.why('holder');
+    const why = this.app.emergency ? '' : this.app.why('holder');
     if (why) this.#say(why, 'failed'); else this.#connect();
   }
 

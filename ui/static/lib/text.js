@@ -29,9 +29,15 @@ export const text = {
   asOf: (at, s) => `as of ${at}, trying again ${s > 0 ? `in ${s} s` : 'now'}`,
   offlineNow: 'This browser is offline. The page may be out of date.',
   noServer: 'Unavailable: the node cannot be reached.',
-  noMajority: 'Unavailable: this node cannot reach a majority of the cluster.',
-  /** @param {string} at */
-  heardAt: (at) => `What you see is as of ${at}.`,
+  noMajority: 'Unavailable: this site is disconnected.',
+  /** @param {string} at empty if it is unknown */
+  heardAt: (at) => (at ? `What you see is as of ${at}.` : 'What you see may be out of date.'),
+  offline: {
+    title: 'This site is disconnected.',
+    viewer: 'Your session can only view until the site is connected again. For power, consoles and the rescue system, run sudo lpmos login-link on this node.',
+    emergency: 'Emergency access: on the page of a machine at this site, you can control its power, open its console and boot the rescue system. '
+      + 'Installs and erases need quorum.',
+  },
   /** @param {string} name */
   elsewhere: (name) => `The connection to node ${name} is lost. Continue on another node:`,
   cluster: {
@@ -53,6 +59,10 @@ export const text = {
     title: 'Sign in', signIn: 'Sign in', name: 'Name', password: 'Password',
     wrong: 'Wrong name or password, or the account is disabled.',
     ended: 'Your session has ended. Sign in again.',
+    reconnected: 'This site is connected again, so your session from the outage has ended. Sign in again.',
+    disconnected: 'This site is disconnected.', offlineSSO: 'Single sign-on does not work until it is connected again.',
+    offline: 'With a local password, you can view the fleet. A login link gives emergency access.',
+    offlineLink: 'Use a login link, which gives emergency access.',
     oldLink: 'That link has been used or has expired. For a new one, run lpmos login-link on the node.',
     lost: 'No password? On the node, this prints a link that signs you in:',
     setUpTitle: 'Set up', setUp: 'Create the administrator account', nobody: 'There are no accounts yet.',

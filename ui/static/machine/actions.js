@@ -95,14 +95,24 @@ export class Actions {
     const { row } = this.page;
     const item = row && (this.#offered(name) || (row.machine && (this.#ofRecord(name) || this.#ofPower(name) || this.#ofBMC(name))));
     if (!item) return null;
-    return { ...item, act: name, why: (uses.test(name) ? this.app.whyNotUse(row.machine) : this.app.why()) || item.why };
+    return { ...item, act: name, why: this.#whyNot(name) || item.why };
+  }
+
+  /** Why the user cannot do that now, or "". @param {string} name @returns {string} */
+  #whyNot(name) {
+    const { app } = this, { row, full } = this.page;
+    const refusal = app.emergency ? full?.emergency?.[name === 'cancel_boot' ? 'power_status' : name] : undefined;
+    if (refusal !== undefined) return refusal && `Unavailable: ${refusal}.`;
+    return uses.test(name) ? app.whyNotUse(row.machine) : app.why();
   }
 
   /** @param {string} name @returns {Item|false} */
   #offered(name) {
     const { row, task } = this.page;
     // The same rules allow an install and an erase.
-    if (!words[name] || !row.actions.includes(name === 'erase' ? 'install' : name)) return false;
+    const offered = row.actions.includes(name === 'erase' ? 'install' : name);
+    const isRescue = name === 'boot' && this.app.emergency && Boolean(row.machine); // also with an open task, which cannot be cancelled now
+    if (!words[name] || !(offered || isRescue)) return false;
     const [label, hint] = words[name];
     const why = name === 'approve' ? task?.second?.refusal : '';
     return { label, hint, why, risky: risky.includes(name), run: () => this.app.act(name, row) };

@@ -15,7 +15,10 @@ import { diskID, diskName } from '../lib/text.js';
 
 /** @param {any} app @param {string} _action @param {any} row @param {string} [chosen] the profile to begin with */
 export function open(app, _action, row, chosen) {
-  return openWith([api.machine(row.machine.id), api.profiles()], ([machine, { profiles }]) => new BootDialog(app, machine, profiles, chosen));
+  return openWith([api.machine(row.machine.id), api.profiles()], ([machine, { profiles }]) => {
+    const offered = app.emergency ? profiles.filter((/** @type {any} */ p) => p.kind === 'rescue') : profiles;
+    return new BootDialog(app, machine, offered, chosen);
+  });
 }
 
 class BootDialog {
@@ -97,7 +100,7 @@ class BootDialog {
 
   get mayRepeat() {
     const profile = this.offer?.profile;
-    return Boolean(profile) && !profile.erases && profile.kind !== 'agent';
+    return Boolean(profile) && !profile.erases && profile.kind !== 'agent' && !this.app.emergency;
   }
 
   get repeats() { return this.mayRepeat && this.everyTime.checked; }
@@ -144,10 +147,11 @@ class BootDialog {
   }
 
   buttons() {
-    const o = this.offer, taken = takenText(this.app.store, this.machine.id);
+    const o = this.offer, { emergency } = this.app;
+    const taken = emergency ? '' : takenText(this.app.store, this.machine.id);
     const ready = o && (o.plan || !o.profile.erases);
     keep(this.notice, taken, () => taken && h('p.note.bad', { role: 'alert' }, taken));
-    this.go.title = this.app.why() || taken || this.second.refusal(o?.second) || this.proof.missing;
+    this.go.title = (emergency ? '' : this.app.why()) || taken || this.second.refusal(o?.second) || this.proof.missing;
     this.go.disabled = Boolean(this.go.title) || this.busy || !ready;
   }
 

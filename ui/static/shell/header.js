@@ -3,7 +3,7 @@
 import { holds } from '../list/row.js';
 import { $, setAttrs, setText } from '../list/columns.js';
 import { h, keep } from '../lib/html.js';
-import { clock, text } from '../lib/text.js';
+import { clock, stamp, text } from '../lib/text.js';
 
 const themes = ['', 'light', 'dark'];
 
@@ -89,17 +89,21 @@ export class Header {
     const lines = [Date.now() < this.#warning.until && this.#warning.says, !store.known && this.whyOffline];
     const others = !socket.live && c && store.clock() - store.heard > 3000 ? elsewhere(c) : [];
     if (others.length) lines.push(text.elsewhere(socket.node));
+    const offline = socket.live && socket.who?.offline;
+    const asOf = text.heardAt(Date.parse(c?.heard_at) > 0 ? stamp(c.heard_at, store.now()) : '');
+    const session = offline && `${asOf} ${this.app.emergency ? text.offline.emergency : text.offline.viewer}`;
     if (socket.live && c) {
       // An election takes a moment and is not worth a banner.
       if (c.quorum || c.problem) lines.push(...c.problems ?? [c.problem]);
-      lines.push(cutOff && text.heardAt(clock(c.heard_at)), ...c.alarms ?? []);
+      lines.push(cutOff && !offline && asOf, ...c.alarms ?? []);
     }
     lines.push(this.#ending);
     const says = lines.filter(Boolean).join('\n'), unserved = socket.live && this.app.servesNothing;
     document.body.classList.toggle('old', socket.live && cutOff);
-    $('banner').toggleAttribute('hidden', !says && !unserved);
+    $('banner').toggleAttribute('hidden', !says && !unserved && !session);
     const page = socket.live && (c?.problem ? '/manual/troubleshooting#cluster' : c?.alarms?.length > 0 && '/manual/troubleshooting#alarms');
-    keep($('banner'), [says, others, unserved], () => [says, this.#ending && h('a', { href: '#/pools' }, 'Extend'), says && page && h('a', { href: page, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
+    keep($('banner'), [says, others, unserved, session], () => [session && h('p', { id: 'offline' }, h('b', null, text.offline.title), ' ', session),
+      says, this.#ending && h('a', { href: '#/pools' }, 'Extend'), says && page && h('a', { href: page, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
       unserved && h('p', null, h('b', null, 'No network is served,'), ' so no machine can boot from LPMOS.', h('a', { href: '#/network' }, 'Serve a network'))]);
   }
 
