@@ -38,10 +38,15 @@ func (r *responder) binding(mac string) (netip.Addr, bool) {
 		return fixed, true
 	}
 	held, ok := r.leases.Of(mac)
-	if !ok || !r.available(held.Addr) {
-		return netip.Addr{}, false
+	if ok && (r.available(held.Addr) || r.keeps(held.Addr)) {
+		return held.Addr, true
 	}
-	return held.Addr, true
+	return netip.Addr{}, false
+}
+
+// keeps reports whether a client may keep an address that a known machine has taken since, at another site.
+func (r *responder) keeps(a netip.Addr) bool {
+	return r.peers != nil && r.link.Range.Contains(a) && r.peers.AtOtherSite(a)
 }
 
 // has reports whether this node knows the machine to have addr now.

@@ -357,3 +357,23 @@ func TestSpareAddressesStartAwayFromAPredecessorsFirstLeases(t *testing.T) {
 		}
 	}
 }
+
+func TestALeaseSurvivesAMachineAtAnotherSiteWithItsAddress(t *testing.T) {
+	t.Parallel()
+	m := newStory(t, 1)
+	n, bmc, known := m.nodes[0], m.client(1001), m.client(1002)
+	m.lease(bmc, n)
+	known.addr = bmc.addr
+	if err := n.propose(m.report(known)); err != nil {
+		t.Fatal(err)
+	}
+	m.otherSite = true
+	for range 4 {
+		m.pass(30 * time.Minute)
+		n.verify()
+		m.renews(bmc, n)
+	}
+	if !m.lease(known, n) || known.addr == bmc.addr {
+		t.Errorf("the machine has moved here and got %s, want another address than %s", known.addr, bmc.addr)
+	}
+}

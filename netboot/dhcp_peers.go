@@ -23,6 +23,9 @@ type Peers interface {
 	// Share is what this node may lease to unknown clients on the network now.
 	Share(network netip.Prefix) lease.Share
 
+	// AtOtherSite reports whether the known machine that has an address is on a separate network with the same subnet.
+	AtOtherSite(addr netip.Addr) bool
+
 	// HearSoon asks for Share.Heard to advance soon, because an address depends on it. It does not block.
 	HearSoon()
 }

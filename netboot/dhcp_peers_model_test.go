@@ -57,6 +57,7 @@ type model struct {
 	noQuorum  bool
 	noProbe   bool // for nodes that start
 	busy      bool // probes are skipped
+	otherSite bool // has the known machines
 	strangers int
 }
 
@@ -196,6 +197,8 @@ func (n *modelNode) BootServed(context.Context, Machine, Decision) error { retur
 func (n *modelNode) Nodes(netip.AddrPort) []string                       { return nil }
 func (n *modelNode) Addresses() []netip.Addr                             { return nil }
 func (n *modelNode) Taken(a netip.Addr) bool                             { return n.state.MachineByAddress(a.String()) != nil }
+
+func (n *modelNode) AtOtherSite(netip.Addr) bool { return n.m.otherSite }
 
 func (n *modelNode) HearSoon() {}
 

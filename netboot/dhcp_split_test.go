@@ -42,6 +42,8 @@ func (b *beside) Answering(netip.Prefix, Mode) (string, []string) {
 	return b.self, b.alive
 }
 
+func (b *beside) AtOtherSite(netip.Addr) bool { return false }
+
 func (b *beside) HearSoon() { b.change(func() { b.asked++ }) }
 
 func (b *beside) Share(netip.Prefix) lease.Share {

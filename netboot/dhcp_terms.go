@@ -34,7 +34,7 @@ func (r *responder) terms() lease.Terms {
 		return lease.Terms{From: []lease.Range{r.link.Range}, Usable: r.available, Heard: r.leases.Now()}
 	}
 	s := r.standing()
-	t := lease.Terms{Usable: r.available, Heard: s.share.Heard, Unsynced: !s.synced}
+	t := lease.Terms{Usable: r.available, Keeps: r.keeps, Heard: s.share.Heard, Unsynced: !s.synced}
 	// A stale share may have gone to another node meanwhile. A neighbor would say so, but an unsigned node does not.
 	if s.starting || (s.stale && s.unsigned) {
 		return t

@@ -261,6 +261,28 @@ func (n *Peers) leasing(network netip.Prefix) (netboot.ServedNetwork, bool) {
 	return netboot.ServedNetwork{}, false
 }
 
+// AtOtherSite reports whether the machine that has an address is at a site with this node's subnet. The node that it
+// last reported to says so, or else its region.
+func (n *Peers) AtOtherSite(addr netip.Addr) (is bool) {
+	n.view(func(st *fleet.State) {
+		self, m := st.Node(n.self), st.MachineByAddress(addr.String())
+		if self == nil || m == nil {
+			return
+		}
+		isSeparate := func(id string) bool {
+			return st.Sharing(n.self, id, netip.PrefixFrom(addr, 32)) == fleet.SharingSeparate
+		}
+		if st.Node(m.ReportedTo) != nil {
+			is = isSeparate(m.ReportedTo)
+			return
+		}
+		is = m.RegionID != self.RegionID && slices.ContainsFunc(st.Nodes(), func(o *fleet.Node) bool {
+			return o.RegionID == m.RegionID && isSeparate(o.ID)
+		})
+	})
+	return is
+}
+
 // Alarms names the separate networks whose subnets overlap. Every node of the cluster reports them.
 func (n *Peers) Alarms() (out []string) {
 	n.view(func(st *fleet.State) {

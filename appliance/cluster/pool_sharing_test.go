@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/consensustest"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -43,6 +44,11 @@ func TestNodesFindOutWhetherTheyShareANetwork(t *testing.T) {
 			return nodes[0].isAlive(other) && c.Nodes[0].Verify(t.Context()) == nil
 		})
 		nodes[0].keeper.reconcile(t.Context())
+		theirs := netip.MustParseAddr("10.77.0.150")
+		consensustest.Propose[any](t, c.Nodes[0], fleet.ReportMachine{
+			NewID: "m1", NodeID: other, BootID: "b", SessionHash: "s", MAC: "52:54:00:00:00:01", IP: theirs.String(),
+			Inventory: wire.Inventory{NICs: []wire.NIC{{Name: "eth0", MAC: "52:54:00:00:00:01"}}},
+		})
 		heard := []netboot.Neighbor{{NodeID: other, Subnet: rack, Present: true}}
 		gone := []netboot.Neighbor{{NodeID: other, Subnet: rack}}
 		for _, step := range []struct {
@@ -77,6 +83,9 @@ func TestNodesFindOutWhetherTheyShareANetwork(t *testing.T) {
 			}
 			if share := nodes[0].Share(rack); (len(share.Spare) > 0) != separate || share.Sole == (step.want == fleet.SharingSame) {
 				t.Errorf("%s: got the share %+v, want spare addresses: %v", step.name, share, separate)
+			}
+			if got := nodes[0].AtOtherSite(theirs); got != separate {
+				t.Errorf("%s: the peer's machine is at another site: got %v, want %v", step.name, got, separate)
 			}
 			_, alive := nodes[0].Answering(rack, netboot.ModeDHCP)
 			urls := nodes[0].Nodes(netip.MustParseAddrPort("10.77.0.1:80"))

@@ -52,6 +52,7 @@ type Terms struct {
 	From   []Range               // for new leases
 	Spare  []Range               // for new leases once From is used up, and only after an offer
 	Usable func(netip.Addr) bool // whether it is not taken for another reason
+	Keeps  func(netip.Addr) bool // optional: whether an active lease is renewed although it is not Usable
 	// Heard is when this node was last up to date. A client may have become a known machine during its
 	// lease and so keep the address for good. That is ruled out only for leases that ended before Heard.
 	Heard time.Time
@@ -284,6 +285,9 @@ func (l *Store) assign(mac string, addr netip.Addr, until time.Time, terms Terms
 	}
 	new := Granted{previous: l.byAddr[addr], Offered: isOffered && !now.Before(was.Until)}
 	new.lease = Lease{MAC: mac, Addr: addr, Until: until, Provisional: terms.Unsynced || !inShare}
+	if isRenewal && !terms.Usable(addr) {
+		new.lease.Provisional = true // the known machine has to wait if it moves here
+	}
 	new.lease.Seconds = int((until.Sub(now) + time.Second - 1) / time.Second)
 	if new.previous == mac {
 		new.previous = ""
@@ -404,8 +408,12 @@ func (l *Store) Reopen(r Range) {
 
 // assignable says why addr cannot be given to the machine; nil if it can. l.mu is held.
 func (l *Store) assignable(addr netip.Addr, mac string, now time.Time, terms Terms) error {
+	last := l.byMAC[l.byAddr[addr]]
 	if !terms.Usable(addr) {
-		return ErrUnavailable
+		isRenewal := last.MAC == mac && now.Before(last.Until)
+		if !isRenewal || terms.Keeps == nil || !terms.Keeps(addr) {
+			return ErrUnavailable
+		}
 	}
 	if r := l.resting[addr]; now.Before(r.until) {
 		foundThisClient := r.probed && (r.mac == mac || r.mac == "") // a ping does not tell who answered
@@ -416,7 +424,6 @@ func (l *Store) assignable(addr netip.Addr, mac string, now time.Time, terms Ter
 	if o, ok := l.offers[addr]; ok && o.MAC != mac && now.Before(o.Until) && !terms.Adopt {
 		return ErrHeld
 	}
-	last := l.byMAC[l.byAddr[addr]]
 	wasAnothers := last.MAC != "" && last.MAC != mac
 	foreign := l.elsewhere[addr]
 	isHeldElsewhere := foreign.MAC != mac && now.Before(foreign.Until)
