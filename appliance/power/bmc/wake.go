@@ -37,7 +37,7 @@ func (d *wakeDriver) Power(ctx context.Context, action Action) error {
 		}
 	}
 	if !sent {
-		return &Error{Kind: KindUnreachable, Text: "no node reaches a boot network to send the Wake-on-LAN packet to", Hint: "Press the machine's power button."}
+		return &Error{Kind: KindUnreachable, Text: "there is no boot network to send the Wake-on-LAN packet to", Hint: "Press the machine's power button."}
 	}
 	return nil
 }
