@@ -87,6 +87,9 @@ func (r *responder) offer(ctx context.Context, req request, unknown bool) (reply
 			}
 		}
 	}
+	if err != nil && r.neighbors.isStarting() {
+		return r.drop(req, "listening for other nodes", "") // no shortage: the client's next try is answered
+	}
 	if err != nil {
 		r.hearSoon()
 		return r.noAddress(req, r.shortages.note(r.link.subnet, r.now(), r.shortage))

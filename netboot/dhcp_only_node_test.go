@@ -150,6 +150,10 @@ func TestTheOnlyNodeServesThroughAWeekWithoutQuorum(t *testing.T) {
 	m.lease(bmc, n)
 	m.noQuorum = true
 	n.restart()
+	m.fill(n, 0)
+	if got := n.server.Alarms(); len(got) > 0 {
+		t.Errorf("got the alarms %q while the node listens, want none", got)
+	}
 	m.pass(listenFirst)
 	for day := range 7 {
 		m.fill(n, modelSize-1) // yesterday's clients are gone

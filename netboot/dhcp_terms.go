@@ -62,8 +62,6 @@ func (r *responder) limitation() string {
 	}
 	s := r.standing()
 	switch {
-	case s.starting:
-		return "this node has just started, and is listening for other nodes"
 	case s.stale && s.unsigned && s.other.IsValid():
 		return fmt.Sprintf("this node has no quorum and cannot check its share with the DHCP server or older LPMOS node at %s; "+
 			"restore the connection to the other nodes, or stop that server", s.other)

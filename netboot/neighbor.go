@@ -183,6 +183,9 @@ func (n *neighbors) segment(subnet netip.Prefix) *segment {
 	return nil
 }
 
+// isStarting reports whether it is too early to tell who else is on the wire. n may be nil.
+func (n *neighbors) isStarting() bool { return n != nil && n.leases.Now().Sub(n.started) < listenFirst }
+
 // company says who else leases addresses in a subnet now.
 type company struct {
 	starting bool          // it is too early to tell
@@ -199,7 +202,7 @@ func (n *neighbors) company(subnet netip.Prefix, fresh bool, now time.Time) (c c
 		return company{unsigned: true}
 	}
 	seg := n.segment(subnet)
-	c.starting = now.Sub(n.started) < listenFirst
+	c.starting = n.isStarting()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, o := range seg.signed {

@@ -35,7 +35,7 @@ func (n *neighbors) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		n.tick()
 		pause := helloTick
-		if n.leases.Now().Sub(n.started) < listenFirst {
+		if n.isStarting() {
 			pause = helloFirstTick
 		}
 		sleepFor(ctx, pause)

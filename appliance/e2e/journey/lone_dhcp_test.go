@@ -294,7 +294,7 @@ func TestLoneDHCPBesideAnOlderNode(t *testing.T) {
 	older := w.node(old, 2, lan, 1, beside).start(head)
 	newer := w.node(thisBuild(t), 3, lan, 2, beside).start(head)
 	var clients []*dhcpClient
-	for range 12 {
+	for range 20 { // more than one node's share
 		clients = append(clients, w.client(lan))
 	}
 	w.wantDifferent(clients...)
@@ -307,7 +307,7 @@ func TestLoneDHCPBesideAnOlderNode(t *testing.T) {
 	})
 	newer.stop()
 	newer.start(nil)
-	for range 20 {
+	for range 12 {
 		clients = append(clients, w.client(lan))
 	}
 	w.wantDifferent(clients...)
