@@ -3,6 +3,7 @@ package consensus
 import (
 	"cmp"
 	"context"
+	"errors"
 	"reflect"
 	"slices"
 	"sync"
@@ -183,7 +184,7 @@ func (n *Node) poll(id, address string) {
 		p.trip += (trip - p.trip) / 8 // as in RFC 6298
 	} else if p.up && now.Sub(p.at) > unreachableAfter {
 		p.up, p.since, p.trip = false, now, 0
-		n.log.Warn("a node is unreachable", "node", n.nameOf(id), "address", address, "error", err)
+		n.log.Warn("a node is unreachable", "node", n.nameOf(id), "address", address, "error", cmp.Or(errors.Unwrap(err), err)) // without the URL
 	}
 	if !p.up {
 		p.missed = n.logAbsence(id, p.missed)

@@ -52,7 +52,8 @@ type Node struct {
 	deferred *deferred
 	clocks   *clocks
 
-	followers followers // who accepts this node as leader (verify_voters.go)
+	followers   followers    // who accepts this node as leader (verify_voters.go)
+	handingOver atomic.Int32 // transfers of the leadership that are under way
 
 	leader   *leaderView
 	joining  atomic.Bool   // the node is still catching up and must not vote

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"net"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 const (
@@ -46,8 +48,11 @@ func (c raftConn) Write(b []byte) (int, error) {
 // timeout is for a whole call, which on a thin link would start over for ever.
 type callerConn struct {
 	net.Conn
-	answering bool // the last operation was a read
-	request   int  // bytes of the current call
+	raft *raft.Raft
+
+	answering bool   // the last operation was a read
+	request   int    // bytes of the current call
+	term      uint64 // in which it began
 }
 
 func (c *callerConn) Write(b []byte) (written int, err error) {
@@ -55,7 +60,15 @@ func (c *callerConn) Write(b []byte) (written int, err error) {
 		c.answering = false
 		c.request = 0
 	}
+	if c.request == 0 {
+		c.term = c.raft.CurrentTerm()
+	}
 	for written < len(b) {
+		// The library lets the call of a former leader run to its end, where it would share the link with its
+		// successor's, only to be rejected.
+		if c.request >= writeStep && (c.raft.State() != raft.Leader || c.raft.CurrentTerm() != c.term) {
+			return written, raft.ErrLeadershipLost
+		}
 		step := b[written:min(len(b), written+writeStep)]
 		if err := c.SetWriteDeadline(time.Now().Add(timeoutFor(len(step)))); err != nil {
 			return written, err

@@ -160,6 +160,8 @@ func (n *Node) Leads() bool {
 // The library allows it one election timeout, which a busy machine may miss. After that it refuses
 // further tries until its call to the other node has returned, so those do not count.
 func (n *Node) handOver(id string) (err error) {
+	n.handingOver.Add(1)
+	defer n.handingOver.Add(-1)
 	transfer := n.raft.LeadershipTransfer
 	if s, ok := n.server(id); ok {
 		transfer = func() raft.Future { return n.raft.LeadershipTransferToServer(s.ID, s.Address) }

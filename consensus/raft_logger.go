@@ -2,12 +2,10 @@ package consensus
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/hashicorp/raft"
 )
 
 // raftLogger hands the Raft library's lines to slog, one level quieter than it
@@ -28,19 +26,9 @@ var silence = []string{"failed to heartbeat to", "failed to appendEntries to", "
 	"failed to get previous log", "appendEntries rejected, sending older logs", "heartbeat timeout reached, starting election",
 	"Election timeout reached, restarting election", "failed to decode incoming command", "failed to accept connection"}
 
-// isAboutAnAbsentNode recognises the attempts to send a snapshot to a node that has been away for long. They are
-// repeated every ten seconds for as long as its site is disconnected.
-func isAboutAnAbsentNode(msg string, args []any) bool {
-	return slices.ContainsFunc(args, func(arg any) bool {
-		err, _ := arg.(error)
-		compacted := msg == "failed to get log" && errors.Is(err, raft.ErrLogNotFound)
-		return compacted || errors.As(err, new(dialError))
-	})
-}
-
 func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
 	to := slog.LevelDebug
-	if slices.Contains(silence, msg) || isAboutAnAbsentNode(msg, args) {
+	if slices.Contains(silence, msg) {
 		level = hclog.Debug
 	}
 	switch level {

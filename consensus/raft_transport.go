@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -24,7 +25,7 @@ type transport struct {
 }
 
 func newTransport(n *Node, rc *raft.Config, started <-chan struct{}) transport {
-	t := transport{n: n, rpcs: make(chan raft.RPC), told: &told{}}
+	t := transport{n: n, rpcs: make(chan raft.RPC), told: &told{byID: map[raft.ServerID]accepted{}}}
 	s := stream{listener{n.cfg.Network, peernet.KindRaft}, n, started}
 	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		// There is no Timeout, because callerConn sets the deadlines.
@@ -120,21 +121,22 @@ func (s stream) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 }
 
 // Dial connects to a member.
-func (s stream) Dial(id raft.ServerAddress, _ time.Duration) (net.Conn, error) {
-	if !s.running() || !s.n.mayTalk(string(id)) {
+func (s stream) Dial(pool raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	id := strings.TrimSuffix(string(pool), bulkPool)
+	if !s.running() || !s.n.mayTalk(id) {
 		return nil, net.ErrClosed
 	}
-	address := s.n.addressOf(string(id))
-	if _, err := s.n.greet(string(id), address); err != nil {
-		return nil, dialError{err}
+	address := s.n.addressOf(id)
+	if _, err := s.n.greet(id, address); err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(s.n.ctx, rpcTime)
 	defer cancel()
 	c, err := s.network.Dial(ctx, address, s.kind)
 	if err != nil {
-		return nil, dialError{err}
+		return nil, err
 	}
-	return &callerConn{Conn: raftConn{c, s.n, func() error { return nil }}}, nil
+	return &callerConn{Conn: raftConn{c, s.n, func() error { return nil }}, raft: s.n.raft}, nil
 }
 
 func (s stream) running() bool {

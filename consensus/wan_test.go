@@ -394,3 +394,41 @@ func TestAJoinOverAThinLinkSurvivesAnInterruption(t *testing.T) {
 		must(joiner.Ready(ctx))
 	})
 }
+
+func TestANodeGetsEntriesAsSoonAsItReturns(t *testing.T) {
+	t.Parallel()
+	consensustest.Bubble(t, func(t *testing.T) {
+		c := consensustest.NewCluster(t, 3, nil)
+		if err := c.Stop(2); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(12 * time.Second) // by now the library would pause for ten seconds between attempts
+		if err := c.Nodes[0].TransferLeadership(t.Context(), "n3", "ann"); err == nil {
+			t.Error("a node that is down was made the leader")
+		}
+		began := time.Now()
+		consensustest.Propose[*fleet.Node](t, c.Nodes[0], putNode("a"))
+		c.Start(2)
+		c.Until("n3 has the entry", func() bool { return hasNode(c.Nodes[2], "a") })
+		if got, want := time.Since(began), 2*time.Second; got > want {
+			t.Errorf("that took %s, want at most %s", got, want)
+		}
+	})
+}
+
+func TestAFormerLeaderStopsItsTransfer(t *testing.T) {
+	t.Parallel()
+	consensustest.Bubble(t, func(t *testing.T) {
+		c := consensustest.NewCluster(t, 3, nil)
+		c.Net.Throttle("n3", 4*thinLink)
+		before := c.Net.Traffic("n3")
+		consensustest.Propose[*fleet.Node](t, c.Nodes[0], large("a", 600_000))
+		if err := c.Nodes[0].TransferLeadership(t.Context(), "n2", "ann"); err != nil {
+			t.Fatal(err)
+		}
+		c.Until("n3 has the entry", func() bool { return hasNode(c.Nodes[2], "a") })
+		if got, want := c.Net.Traffic("n3")-before, int64(1_000_000); got > want {
+			t.Errorf("600 kB took %d bytes, want at most %d", got, want)
+		}
+	})
+}

@@ -2,6 +2,7 @@ package peernet
 
 import (
 	"net"
+	"sync"
 	"time"
 )
 
@@ -16,11 +17,32 @@ const (
 	defaultQueueDelay = 125 * time.Millisecond
 	// minSegments may always be in flight, which keeps acknowledgements coming. With nothing in flight, startSegments
 	// are added, so that a short message needs no more round trips than with plain TCP.
-	minSegments   = 4
-	startSegments = 6
+	minSegments   = 3
+	startSegments = 7
 	// lookEvery is how long an allowance is valid, and the longest pause while waiting for one.
 	lookEvery = 10 * time.Millisecond
+	// distanceFor is how long the shortest round trip counts, since routes change.
+	distanceFor = time.Hour
 )
+
+// distance is the round trip to a node while nothing is queued. All connections with that node share it: one that
+// is opened during a transfer would take the queue for distance, and add its own delay to it.
+type distance struct {
+	mu       sync.Mutex
+	shortest time.Duration
+	measured time.Time
+}
+
+// note takes a connection's measurement, which is 0 if it has none, and returns the shortest.
+func (d *distance) note(roundTrip time.Duration) time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if roundTrip > 0 && (roundTrip < d.shortest || time.Since(d.measured) > distanceFor) {
+		d.shortest = roundTrip
+		d.measured = time.Now()
+	}
+	return d.shortest
+}
 
 // sendQueue is what the kernel knows about the sending side of a connection.
 type sendQueue struct {
@@ -34,13 +56,13 @@ type pacedConn struct {
 	net.Conn
 	inspect    func() (sendQueue, error)
 	queueDelay time.Duration
+	distance   *distance
 
 	room      int // bytes that may be written before the next look
 	inFlight  int // at the last look, plus what was written since
 	lookedAt  time.Time
-	roundTrip time.Duration // without a queue
-	recent    []delivery    // oldest first
-	delivered int           // their sum
+	recent    []delivery // oldest first
+	delivered int        // their sum
 }
 
 type delivery struct {
@@ -88,17 +110,17 @@ func (c *pacedConn) awaitRoom() error {
 // allowance notes what has been acknowledged since the last look, and returns how much more may be written.
 func (c *pacedConn) allowance(queue sendQueue, now time.Time) int {
 	acknowledged := c.inFlight - queue.unacknowledged
-	if now.Sub(c.lookedAt) > c.roundTrip+c.queueDelay {
+	period := c.distance.note(queue.roundTrip) + c.queueDelay
+	if now.Sub(c.lookedAt) > period {
 		acknowledged = 0 // at some time during a pause, which says nothing about the rate
 	}
 	c.inFlight = queue.unacknowledged
 	c.lookedAt = now
-	for len(c.recent) > 0 && now.Sub(c.recent[0].at) > c.roundTrip+c.queueDelay {
+	for len(c.recent) > 0 && now.Sub(c.recent[0].at) > period {
 		c.delivered -= c.recent[0].bytes
 		c.recent = c.recent[1:]
 	}
 	if queue.unacknowledged == 0 {
-		c.roundTrip = queue.roundTrip // only now, or a long transfer would take its own queue for distance
 		acknowledged = max(acknowledged, startSegments*queue.segment-c.delivered)
 	}
 	if acknowledged > 0 {

@@ -26,7 +26,7 @@ func pace(c net.Conn, queueDelay time.Duration) net.Conn {
 	if _, err := inspect(); err != nil {
 		return c
 	}
-	return &pacedConn{Conn: c, inspect: inspect, queueDelay: queueDelay}
+	return &pacedConn{Conn: c, inspect: inspect, queueDelay: queueDelay, distance: &distance{}}
 }
 
 func inspectSocket(raw syscall.RawConn) (queue sendQueue, err error) {

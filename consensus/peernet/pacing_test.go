@@ -58,7 +58,7 @@ func TestPacingFillsTheLinkButNotItsQueue(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					began := time.Now()
 					link := &thinLink{rate: rate, roundTrip: roundTrip, deadline: began.Add(time.Hour)}
-					conn := &pacedConn{Conn: link, inspect: link.inspect, queueDelay: defaultQueueDelay}
+					conn := &pacedConn{Conn: link, inspect: link.inspect, queueDelay: defaultQueueDelay, distance: &distance{}}
 					record := make([]byte, rate/10)
 					for range 10 * seconds {
 						if n, err := conn.Write(record); n != len(record) || err != nil {
@@ -81,13 +81,34 @@ func TestAPacedWriteEndsAtItsDeadline(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		link := &thinLink{rate: 1, deadline: time.Now().Add(time.Second)}
-		conn := &pacedConn{Conn: link, inspect: link.inspect, queueDelay: defaultQueueDelay}
+		conn := &pacedConn{Conn: link, inspect: link.inspect, queueDelay: defaultQueueDelay, distance: &distance{}}
 		n, err := conn.Write(make([]byte, 1<<20))
 		if want := (minSegments + startSegments) * testSegment; n != want || !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("wrote %d bytes with error %v, want %d and a timeout", n, err, want)
 		}
 		if late := time.Since(link.deadline); late > 2*lookEvery {
 			t.Errorf("the write ended %s after its deadline", late)
+		}
+	})
+}
+
+func TestAConnectionThatIsOpenedIntoAQueueDoesNotLengthenIt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		link := &thinLink{rate: 125_000, roundTrip: time.Millisecond, deadline: time.Now().Add(time.Hour)}
+		shared := &distance{}
+		shared.note(link.roundTrip) // by an earlier connection
+		inspect := func() (sendQueue, error) {
+			queue, err := link.inspect()
+			queue.roundTrip = 300 * time.Millisecond
+			return queue, err
+		}
+		conn := &pacedConn{Conn: link, inspect: inspect, queueDelay: defaultQueueDelay, distance: shared}
+		if _, err := conn.Write(make([]byte, 1<<20)); err != nil {
+			t.Fatal(err)
+		}
+		if got, want := link.longestQueue, 2*defaultQueueDelay; got > want {
+			t.Errorf("data waited %s in the link's queue, want at most %s", got, want)
 		}
 	})
 }

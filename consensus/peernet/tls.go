@@ -62,13 +62,16 @@ type TLS struct {
 	closed bool
 	conns  map[*tlsConn]struct{}
 	joins  int // how many of conns are of KindJoin
+
+	distances map[string]*distance // by node id
 }
 
 // NewTLS begins to listen.
 func NewTLS(cfg TLSConfig) *TLS {
 	cfg.QueueDelay = cmp.Or(cfg.QueueDelay, defaultQueueDelay)
 	t := &TLS{cfg: cfg, roots: x509.NewCertPool(), refusals: refusals{log: cfg.Logger, now: cfg.Now},
-		arrivals: map[Kind]chan *tlsConn{}, stop: make(chan struct{}), conns: map[*tlsConn]struct{}{}}
+		arrivals: map[Kind]chan *tlsConn{}, stop: make(chan struct{}), conns: map[*tlsConn]struct{}{},
+		distances: map[string]*distance{}}
 	t.roots.AddCert(cfg.CA)
 	for _, k := range []Kind{KindRaft, KindCall, KindJoin} {
 		t.arrivals[k] = make(chan *tlsConn, arrivalsKept)
@@ -226,6 +229,10 @@ func (t *TLS) keep(c *tlsConn) error {
 			return fmt.Errorf("%d other nodes are already trying to join", t.joins)
 		}
 		t.joins++
+	}
+	if paced, ok := c.NetConn().(*pacedConn); ok && !c.join {
+		paced.distance = cmp.Or(t.distances[c.peer], paced.distance)
+		t.distances[c.peer] = paced.distance
 	}
 	t.conns[c] = struct{}{}
 	return nil

@@ -6,8 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -85,7 +83,7 @@ func (c *cluster) catchUp(ctx context.Context, label string, leader *node, small
 	if err := leader.importNotes(ctx, int(c.megabytes*1e6/noteBytes)); err != nil {
 		return err
 	}
-	// Long enough for the leader's retries to be at their slowest, as after any real outage.
+	// Long enough for connections to die and retries to slow down, as in a real outage.
 	if err := plain.Sleep(ctx, 45*time.Second); err != nil {
 		return err
 	}
@@ -127,10 +125,9 @@ func (c *cluster) catchUp(ctx context.Context, label string, leader *node, small
 	if err != nil {
 		return err
 	}
-	snapshots, _ := os.ReadDir(filepath.Join(thin.dir(), "raft", "snapshots")) // none if it is missing
-	fmt.Printf("%s: %.1f MB over %d kbit/s: %s after %.1f s, %.2f times the transfer time; %.1f MB received, %d snapshots stored, %d elections\n",
+	fmt.Printf("%s: %.1f MB over %d kbit/s: %s after %.1f s, %.2f times the transfer time; %.1f MB received, %d elections\n",
 		label, c.megabytes, c.kbit, outcome, took.Seconds(), took.Seconds()/transfer.Seconds(), float64(after-before)/1e6,
-		len(snapshots), end.Term-goal.Term)
+		end.Term-goal.Term)
 	fmt.Printf("  of %d looks since it was back: lagging in %d, unreachable in %d, without a leader in %d\n",
 		seen.samples, seen.lagging, seen.unreachable, seen.leaderless)
 	return nil
