@@ -15,8 +15,10 @@ import (
 
 // declareWithBMCs makes the machines and their BMCs known without booting them.
 func (r *rack) declareWithBMCs() []lab.BMCState {
+	site, _ := r.machineSite()
 	r.await("the BMCs' network is allowed", func() bool {
-		status, _ := r.call("PUT", "/api/v1/bmc-networks", map[string]string{"network": lab.BMCNetwork, "user": lab.BMCUser, "password": lab.BMCPassword}, nil)
+		network := map[string]string{"network": site.Number.BMCNetwork(), "user": lab.BMCUser, "password": lab.BMCPassword}
+		status, _ := r.call("PUT", "/api/v1/bmc-networks", network, nil)
 		return status == 200
 	})
 	for _, b := range r.bmcs() {

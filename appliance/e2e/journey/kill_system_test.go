@@ -10,14 +10,21 @@ import (
 	"github.com/lpmos/lpmos/appliance/lab"
 )
 
+func TestTwoOfThreeNodesDead(t *testing.T) { twoOfThreeDead(t, lab.Options{Nodes: 3, Machines: 2}) }
+
+// The first and the fourth machine share a site, and the two others stay off.
+func TestTwoOfThreeNodesDeadAcrossSites(t *testing.T) {
+	twoOfThreeDead(t, lab.Options{Sites: 3, Machines: 4})
+}
+
 // With two of three nodes dead a known machine boots its disk, and one that was
 // being installed is finished, boots its disk, and is reported when the others are back.
-func TestTwoOfThreeNodesDead(t *testing.T) {
+func twoOfThreeDead(t *testing.T, o lab.Options) {
 	image := paddedImage(t)
-	r := emptyRack(t, lab.Options{Nodes: 3, Machines: 2})
+	r := emptyRack(t, o)
 	r.settled()
 	r.importImage("tiny", image)
-	known, fresh := r.state().Machines[0], r.state().Machines[1]
+	known, fresh := r.state().Machines[0], r.state().Machines[o.Machines-1]
 	r.powerOn(known.Name)
 	r.powerOn(fresh.Name)
 	r.machineOf(known.MAC)
@@ -30,7 +37,10 @@ func TestTwoOfThreeNodesDead(t *testing.T) {
 	names := []string{"n1", "n2", "n3"}
 	serves := slices.Index(names, r.serving(fresh))
 	dead := []string{names[serves], names[(serves+1)%3]}
-	r.t.Logf("%s serves the install; killing it and %s", dead[0], dead[1])
+	if o.Sites > 0 { // no other node could take over
+		dead[0] = names[(serves+2)%3]
+	}
+	r.t.Logf("%s serves the install; killing %s and %s", names[serves], dead[0], dead[1])
 	for _, name := range dead {
 		r.do(r.c.KillNode(r.ctx, name, false))
 	}
@@ -51,7 +61,8 @@ func TestTwoOfThreeNodesDead(t *testing.T) {
 	r.erasedOnceInAudit(done)
 }
 
-func TestNodeKilled(t *testing.T) { killTheNode(t, 3) }
+func TestNodeKilled(t *testing.T)            { killTheNode(t, oneNode, 3) }
+func TestNodeKilledAcrossSites(t *testing.T) { killTheNode(t, threeSites, 1) }
 
 // The soak tries the other moments.
 func TestServingNodeKilled(t *testing.T) { killServingNodes(t, 2) }

@@ -13,13 +13,13 @@ import (
 	"github.com/lpmos/lpmos/appliance/lab"
 )
 
-// killTheNode kills the only node at random moments of installs. Every install finishes,
+// killTheNode kills a machine's only node at random moments of installs. Every install finishes,
 // none is approved twice, and progress goes on from where it was.
-func killTheNode(t *testing.T, kills int) {
+func killTheNode(t *testing.T, layout lab.Options, kills int) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 1))
-	r := newRack(t, lab.Options{})
+	r := newRack(t, layout)
 	m := r.state().Machines[0]
 	r.powerOn(m.Name)
 	for n := range kills {

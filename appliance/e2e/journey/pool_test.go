@@ -26,18 +26,12 @@ import (
 )
 
 // lendingRack starts simulated machines with BMCs and small disks, and waits until all are known to be on.
-func lendingRack(t *testing.T, nodes, machines int, simFlags ...string) *rack {
-	r := newRack(t, lab.Options{Nodes: nodes, Simulated: true})
+func lendingRack(t *testing.T, layout lab.Options, machines int, simFlags ...string) *rack {
+	layout.Simulated = true
+	r := newRack(t, layout)
 	r.everyNodeHolds("tiny")
 	r.run(r.lpmos("policy", "set", "--second-approver", "cap", "--cap", "10"))
-	sim := r.lpmos("lab", "sim", "--dir", r.dir, "--bmc", "--quick", "--short", "0.1", "--machines", fmt.Sprint(machines), "--install", "0", "--disks", "ssd:99M")
-	sim.Args = append(sim.Args, simFlags...)
-	sim.Stdout = testWriter{t}
-	wait := r.start(sim)
-	t.Cleanup(func() {
-		r.do(sim.Process.Signal(os.Interrupt))
-		wait()
-	})
+	r.startFleet(append([]string{"--machines", fmt.Sprint(machines), "--disks", "ssd:99M"}, simFlags...)...)
 	r.awaitMatches("state=discovered power=on", machines)
 	return r
 }
@@ -89,9 +83,12 @@ func (r *rack) expect(cmd *exec.Cmd, code int, texts ...string) {
 	}
 }
 
-func TestAPoolOnTheCommandLine(t *testing.T) {
+func TestAPoolOnTheCommandLine(t *testing.T)            { poolOnTheCommandLine(t, oneNode) }
+func TestAPoolOnTheCommandLineAcrossSites(t *testing.T) { poolOnTheCommandLine(t, threeSites) }
+
+func poolOnTheCommandLine(t *testing.T, layout lab.Options) {
 	t.Parallel()
-	r := lendingRack(t, 1, 3)
+	r := lendingRack(t, layout, 3)
 	r.addPool(3)
 	r.run(r.lpmos("policy", "set", "--second-approver", "always"))
 	r.run(r.lpmos("preset", "add", "web", "--image", "tiny", "--names", "web-{1..9}"))
@@ -113,17 +110,17 @@ func TestAPoolOnTheCommandLine(t *testing.T) {
 	}
 
 	r.expect(r.lpmosAs(red, "reinstall", "web-1", "web-2", "--restart", "--erase-data", "--at-a-time", "1", "--confirm", "2", "--wait"), 0, "1 machine at a time", "HOLDER")
-	r.expect(r.lpmosAs(red, "machine", "return", "web-1", "--confirm", "1", "--wait"), 0, "sim00000", "free in pool lab")
+	r.expect(r.lpmosAs(red, "machine", "return", "web-1", "--confirm", "1", "--wait"), 0, r.simName(0), "free in pool lab")
 	r.expect(r.lpmosAs(red, "machine", "extend", "web-2", "--until", "4s"), 0)
 	r.awaitMatches("is:free", 3)
 	r.expect(r.lpmos("audit", "--search", "web-2"), 0, "will be erased at", "has ended")
-	r.expect(r.lpmos("pool", "show", "lab"), 0, "sim00001")
+	r.expect(r.lpmos("pool", "show", "lab"), 0, r.simName(1))
 }
 
 func TestAPoolInTheBrowser(t *testing.T) {
 	t.Parallel()
 	needBrowser(t)
-	r := lendingRack(t, 1, 3)
+	r := lendingRack(t, oneNode, 3)
 	testkit.Guests(t, 1) // the browser
 	args := []string{"pools.mjs", filepath.Join(repository(t), "build/screenshots")}
 	for _, user := range []types.NewUser{{Name: "anna", Role: "admin"}, {Name: "hana", Role: "holder"}} {
@@ -138,9 +135,12 @@ func TestAPoolInTheBrowser(t *testing.T) {
 	r.do(browser.Run())
 }
 
-func TestFiftyClientsShareAPoolOfTwenty(t *testing.T) {
+func TestFiftyClientsShareAPoolOfTwenty(t *testing.T)            { fiftyShareTwenty(t, oneNetwork) }
+func TestFiftyClientsShareAPoolOfTwentyAcrossSites(t *testing.T) { fiftyShareTwenty(t, threeSites) }
+
+func fiftyShareTwenty(t *testing.T, layout lab.Options) {
 	t.Parallel()
-	r := lendingRack(t, 3, 20)
+	r := lendingRack(t, layout, 20)
 	r.addPool(20)
 	tokens := make([]string, 50)
 	for i := range tokens {
@@ -188,12 +188,18 @@ func TestFiftyClientsShareAPoolOfTwenty(t *testing.T) {
 	}
 }
 
-func TestTwentyRollPastALostLeader(t *testing.T) {
+func TestTwentyRollPastALostLeader(t *testing.T)            { twentyRoll(t, oneNetwork) }
+func TestTwentyRollPastALostLeaderAcrossSites(t *testing.T) { twentyRoll(t, threeSites) }
+
+func twentyRoll(t *testing.T, layout lab.Options) {
 	t.Parallel()
-	r := lendingRack(t, 3, 20)
+	r := lendingRack(t, layout, 20)
 	r.run(r.lpmos("install", "--select", "*", "--over-cap", "--confirm", "20", "--wait"))
 	r.run(r.lpmos("reinstall", "--select", "*", "--restart", "--erase-data", "--at-a-time", "2", "--over-cap", "--confirm", "20"))
-	killLeader := sync.OnceFunc(func() { r.do(r.c.KillNode(r.ctx, r.leader(), true)) })
+	killLeader := sync.OnceFunc(func() {
+		r.do(r.c.KillNode(r.ctx, r.leader(), true))
+		r.leadElsewhere()
+	})
 	mostDown := 0
 	r.await("the roll is done", func() bool {
 		// The BMCs are asked first, so that a round that begins between the two questions is not counted too early.

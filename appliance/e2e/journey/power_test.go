@@ -21,14 +21,7 @@ var bmcFaults = map[string]string{"wrong-password": "password", "silent": "unrea
 // fleetWithBMCs starts simulated machines. The first ones end up running a system, and the others off.
 // Even numbers are switched over IPMI, odd ones over Redfish.
 func (r *rack) fleetWithBMCs(machines, running int) []lab.BMCState {
-	cmd := r.lpmos("lab", "sim", "--dir", r.dir, "--bmc", "--quick", "--short", "0.1", "--machines", fmt.Sprint(machines),
-		"--install", fmt.Sprint(running), "--image", "tiny="+tinyImage(r.t))
-	cmd.Stdout = testWriter{r.t}
-	wait := r.start(cmd)
-	r.t.Cleanup(func() {
-		r.do(cmd.Process.Signal(os.Interrupt))
-		wait()
-	})
+	r.startFleet("--machines", fmt.Sprint(machines), "--install", fmt.Sprint(running), "--image", "tiny="+tinyImage(r.t))
 	r.await("all BMCs are there", func() bool {
 		all, _ := r.c.BMCs(r.ctx)
 		return len(all) == machines
@@ -85,15 +78,18 @@ func checkNamed(t *testing.T, m types.Machine, fault string) {
 	}
 }
 
+func TestARackWithFaultyBMCsLosesItsLeader(t *testing.T) { faultyBMCsLoseTheirLeader(t, oneNetwork) }
+
 // One approval installs LPMOS_MACHINES machines, or 6, of which a third run a system and the rest are off.
-func TestARackWithFaultyBMCsLosesItsLeader(t *testing.T) {
+func faultyBMCsLoseTheirLeader(t *testing.T, layout lab.Options) {
 	t.Parallel()
 	n, err := strconv.Atoi(cmp.Or(os.Getenv("LPMOS_MACHINES"), "6"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	n = max(n, 6)
-	r := newRack(t, lab.Options{Nodes: 3, Simulated: true})
+	layout.Simulated = true
+	r := newRack(t, layout)
 	r.everyNodeHolds("tiny")
 	before := r.fleetWithBMCs(n, n/3)
 	redfish := n/3 | 1 // the first such machine that is off
@@ -113,6 +109,7 @@ func TestARackWithFaultyBMCsLosesItsLeader(t *testing.T) {
 	})
 	r.do(r.c.KillNode(r.ctx, leader, false))
 	t.Logf("killed the leader after %d power-ons", started)
+	r.leadElsewhere()
 
 	var batch types.Batch
 	r.await("every machine is up or has a problem", func() bool {

@@ -120,6 +120,7 @@ func emptyRack(t testing.TB, o lab.Options) *rack {
 		code, _ := k.call("PUT", "/api/v1/policy", map[string]any{"approval_cap": 1000, "approval_window_minutes": 1, "second_approver": "never"}, nil)
 		return code == 200
 	})
+	k.leadElsewhere()
 	return k
 }
 

@@ -77,7 +77,7 @@ func (r *rack) certificates() (sanitized int) {
 
 func TestOpenTofuUsesAPool(t *testing.T) {
 	t.Parallel()
-	r := lendingRack(t, 3, 14)
+	r := lendingRack(t, oneNetwork, 14)
 	r.addPool(14) // which uses up the cap
 	token, dir, nodes := r.token("ci", "holder"), t.TempDir(), r.Nodes()
 	in := openTofu(r, token)

@@ -101,7 +101,7 @@ func TestWithoutPXEFromAStickAndThenOverSSHThroughTrouble(t *testing.T) {
 // Each BMC has another habit.
 func TestTwentyAreInstalledByVirtualMedia(t *testing.T) {
 	t.Parallel()
-	r := lendingRack(t, 1, 20, "--firmware", "uefi")
+	r := lendingRack(t, oneNode, 20, "--firmware", "uefi")
 	habits := strings.Fields("at-manager kvm-slot image-only asks-more by-patch plain-url eject-body fails usb-cd dell slot-1")
 	for i, b := range r.bmcs() {
 		r.do(r.c.SetBMCFaults(r.ctx, b.Machine, "media-"+habits[i%len(habits)]))

@@ -1,0 +1,80 @@
+package journey
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/lpmos/lpmos/appliance/lab"
+)
+
+// The layouts of a cluster journey. Across sites, the machines stand at one site and another site leads.
+var (
+	oneNode    = lab.Options{}
+	oneNetwork = lab.Options{Nodes: 3}
+	threeSites = lab.Options{Sites: 3}
+)
+
+// machineSite is where a journey's machines stand. QEMU machines begin at the first site, whose node also
+// takes the test's commands. Simulated ones are put at the last, so that those commands come from afar.
+func (r *rack) machineSite() (site lab.SiteState, ok bool) {
+	r.t.Helper()
+	s := r.state()
+	switch {
+	case len(s.Sites) == 0:
+		return lab.SiteState{}, false
+	case s.Simulated:
+		return s.Sites[len(s.Sites)-1], true
+	}
+	return s.Sites[0], true
+}
+
+// leadElsewhere waits until a node leads that cannot reach the machines. Without sites, it does nothing.
+func (r *rack) leadElsewhere() {
+	r.t.Helper()
+	site, ok := r.machineSite()
+	if !ok {
+		return
+	}
+	r.await("another site than "+site.Name+" leads", func() bool {
+		leader := r.leader()
+		for _, n := range r.state().Nodes {
+			if !n.Well() || n.Name == site.Node {
+				continue
+			}
+			if n.Name == leader {
+				return true
+			}
+			if leader == site.Node {
+				_ = r.lpmos("node", "transfer-leadership", n.Name).Run() // repeated until it has worked
+				return false
+			}
+		}
+		return false
+	})
+}
+
+// simCommand is the start of a lab sim command for quickly booting machines at the machines' site.
+func (r *rack) simCommand(args ...string) []string {
+	command := []string{"lab", "sim", "--dir", r.dir, "--quick", "--short", "0.1"}
+	if site, ok := r.machineSite(); ok {
+		command = append(command, "--site", site.Name)
+	}
+	return append(command, args...)
+}
+
+// startFleet runs simulated machines with BMCs until the test ends.
+func (r *rack) startFleet(args ...string) {
+	cmd := r.lpmos(append(r.simCommand("--bmc"), args...)...)
+	cmd.Stdout = testWriter{r.t}
+	wait := r.start(cmd)
+	r.t.Cleanup(func() {
+		r.do(cmd.Process.Signal(os.Interrupt))
+		wait()
+	})
+}
+
+// simName is what the nodes call a simulated machine, counted from 0.
+func (r *rack) simName(i int) string {
+	site, _ := r.machineSite()
+	return fmt.Sprintf("sim%05d", site.Number.FirstMachine()+i)
+}
