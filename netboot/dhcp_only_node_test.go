@@ -11,6 +11,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // These stories run in the model's world, without its accidents.
@@ -379,5 +380,32 @@ func TestALeaseSurvivesAMachineAtAnotherSiteWithItsAddress(t *testing.T) {
 	}
 	if !m.lease(known, n) || known.addr == bmc.addr {
 		t.Errorf("the machine has moved here and got %s, want another address than %s", known.addr, bmc.addr)
+	}
+}
+
+// The four packets of a client at a cluster's node, without the disk.
+func BenchmarkExchangeInACluster(b *testing.B) {
+	peers := &beside{self: "a", alive: []string{"a"}}
+	in := testInterface(ModeDHCP)
+	in.NoProbe = true
+	s := newSetupAt(b, in, "10.77.0.1/24", peers)
+	disk := s.leases
+	defer func() { s.leases = disk }()
+	s.leases = lease.New(s.clock, func(_ lease.Lease, _ string, done func(error)) { done(nil) })
+	r := s.responder(s.link)
+	r.neighbors = s.watchNeighbors(s.link, func([]byte) {}, func() bool { return true })
+	s.pass(time.Second)
+	peers.share = lease.Share{Blocks: []lease.Block{{Range: in.Range}}, Heard: s.clock()}
+	packets := [][]byte{
+		packet{kind: discover}.bytes(),
+		packet{kind: reqst, opts: map[uint8][]byte{50: ip4("10.77.0.100"), 54: ip4("10.77.0.1")}}.bytes(),
+	}
+	for b.Loop() {
+		for _, p := range packets {
+			req, _ := parseRequest(p, netip.AddrPort{})
+			if _, ok := r.answer(b.Context(), req); !ok {
+				b.Fatal("got no reply, want one")
+			}
+		}
 	}
 }

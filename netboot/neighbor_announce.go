@@ -2,7 +2,6 @@ package netboot
 
 import (
 	"context"
-	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -143,9 +142,9 @@ func (n *neighbors) leaseNews(seg *segment, all bool, now time.Time) (news []lea
 			news = append(news, old)
 		}
 	}
-	for _, addr := range slices.SortedFunc(maps.Keys(active), netip.Addr.Compare) {
-		if all || seg.told[addr] != active[addr] {
-			news = append(news, active[addr])
+	for addr, l := range active {
+		if all || seg.told[addr] != l {
+			news = append(news, l)
 		}
 	}
 	seg.told = active
