@@ -131,3 +131,14 @@ func TestAMachineThatMayBeWrittenIsRefusedInAnEmergency(t *testing.T) {
 		}
 	}
 }
+
+func TestAMachineOfAPoolGetsNoRescueSystemInAnEmergency(t *testing.T) {
+	r := switched(t)
+	for state, refused := range map[PoolState]bool{PoolListed: false, PoolFree: true, PoolHeld: true} {
+		m := *r.machine("m1")
+		m.Membership = &Membership{Pool: "lab", State: state}
+		if err := r.s.CheckEmergencyRescue(&m); (err != nil) != refused {
+			t.Errorf("in state %s: got %v, want refused = %v", state, err, refused)
+		}
+	}
+}

@@ -19,6 +19,9 @@ func TestAPoolPrefersConnectedSitesAndWarnsOfOthers(t *testing.T) {
 	}
 	r.ask("PUT /pools/lab", `{"machines": ["dc1-machine", "dc2-machine"]}`, 200)
 	approval := r.tick(r.ask("GET /pools/lab/review", "", 200))
+	for i := range approval.Plans {
+		approval.Plans[i].Disks = 1
+	}
 	r.ask("POST /pools/lab/approve", map[string]any{"plans": approval.Plans, "confirm": approval.Confirm}, 200)
 	r.node.Membership.Silence() // the only node of dc2, whose smaller machine would be handed out first
 

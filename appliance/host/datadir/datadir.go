@@ -65,7 +65,7 @@ func Check(dir string) error {
 		switch name := f.Name(); {
 		case slices.Contains([]string{"raft", "raft.restoring", "trust", "trust.new", "trust.joining"}, name):
 			return nil // a node's, whatever else somebody keeps there
-		case !slices.Contains([]string{"images", "leases.db", netboot.BootFilesDir, "lost+found"}, name):
+		case !slices.Contains([]string{"emergency", "images", "leases.db", netboot.BootFilesDir, "lost+found"}, name):
 			foreign = name
 		}
 	}

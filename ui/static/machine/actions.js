@@ -115,7 +115,7 @@ export class Actions {
     if (!words[name] || !(offered || isRescue)) return false;
     const [label, hint] = words[name];
     const why = name === 'approve' ? task?.second?.refusal : '';
-    return { label, hint, why, risky: risky.includes(name), run: () => this.app.act(name, row) };
+    return { label, hint: isRescue ? 'Start the rescue system' : hint, why, risky: risky.includes(name), run: () => this.app.act(name, row) };
   }
 
   /** @param {string} name @returns {Item|false} */

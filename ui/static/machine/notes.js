@@ -29,7 +29,7 @@ export function advise(page, advice) {
 
 /** @param {Page} page @param {number} now */
 export function notes(page, now) {
-  const why = page.app.whyNotUse(page.row.machine);
+  const why = page.app.emergency ? '' : page.app.whyNotUse(page.row.machine); // each action then says why not
   return [page.problem && h('p.note.bad', null, page.problem), faults(page, now), poolNote(page, now), taskNotes(page, now), machineNotes(page, now), why && h('p.soft', null, why)];
 }
 

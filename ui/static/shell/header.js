@@ -92,9 +92,10 @@ export class Header {
     const offline = socket.live && socket.who?.offline;
     const asOf = text.heardAt(Date.parse(c?.heard_at) > 0 ? stamp(c.heard_at, store.now()) : '');
     const session = offline && `${asOf} ${this.app.emergency ? text.offline.emergency : text.offline.viewer}`;
+    const causes = offline ? c?.problems ?? [] : [];
     if (socket.live && c) {
       // An election takes a moment and is not worth a banner.
-      if (c.quorum || c.problem) lines.push(...c.problems ?? [c.problem]);
+      if (!offline && (c.quorum || c.problem)) lines.push(...c.problems ?? [c.problem]);
       lines.push(cutOff && !offline && asOf, ...c.alarms ?? []);
     }
     lines.push(this.#ending);
@@ -102,7 +103,7 @@ export class Header {
     document.body.classList.toggle('old', socket.live && cutOff);
     $('banner').toggleAttribute('hidden', !says && !unserved && !session);
     const page = socket.live && (c?.problem ? '/manual/troubleshooting#cluster' : c?.alarms?.length > 0 && '/manual/troubleshooting#alarms');
-    keep($('banner'), [says, others, unserved, session], () => [session && h('p', { id: 'offline' }, h('b', null, text.offline.title), ' ', session),
+    keep($('banner'), [says, others, unserved, session, causes], () => [session && offlineNote(session, causes),
       says, this.#ending && h('a', { href: '#/pools' }, 'Extend'), says && page && h('a', { href: page, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
       unserved && h('p', null, h('b', null, 'No network is served,'), ' so no machine can boot from LPMOS.', h('a', { href: '#/network' }, 'Serve a network'))]);
   }
@@ -116,6 +117,13 @@ export class Header {
     this.#wasLive = socket.live;
     this.#wasCutOff = cutOff;
   }
+}
+
+/** The banner of a disconnected site. @param {string} session what the user can do @param {string[]} causes */
+function offlineNote(session, causes) {
+  const more = h('a', { href: '/manual/access#at-a-disconnected-site', target: 'manual' }, 'Read more');
+  return h('div', { id: 'offline' }, h('p', null, h('b', null, text.offline.title), ' ', session, more),
+    causes.length > 0 && h('details', null, h('summary', null, 'Why, and what to do'), causes.join('\n')));
 }
 
 function applyTheme() {
