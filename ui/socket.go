@@ -77,6 +77,9 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
 	}
+	if h.ctx.Err() == nil && !h.auth().StillValid(v.caller) { // catching up after an outage may end the feed first
+		err = errSignedOut
+	}
 	code, reason := goodbye(err, h.ctx.Err() != nil)
 	h.log.Debug("viewer left", slog.String("address", r.RemoteAddr), slog.Any("error", err))
 	cancel(nil)

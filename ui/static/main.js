@@ -142,7 +142,7 @@ addEventListener('signed-out', sessionEnded);
 app.socket.addEventListener('doubt', async (/** @type {any} */ e) => {
   if (e.detail) { sessionEnded(); return; }
   const form = await signInForm();
-  if (form && !await form.signedIn()) signedOut(app.store.known ? text.signIn.ended : '');
+  if (form && !await form.signedIn()) await (app.store.known ? sessionEnded() : signedOut(''));
   else if (form && !app.store.known) {
     const why = await import('./access/proxy.js').then((proxy) => proxy.whyOffline(), () => '');
     app.header.whyOffline = why;
