@@ -35,6 +35,22 @@ func inBranchOffice(t *testing.T, f func(*testing.T, *branchOffice)) {
 	consensustest.Bubble(t, func(t *testing.T) { f(t, newBranchOffice(t)) })
 }
 
+// In a power cut, the node stops before it has noticed that the WAN link is down.
+func TestAfterAPowerCutTheDataIsNoOlderThanItsLastChange(t *testing.T) {
+	inBranchOffice(t, func(t *testing.T, o *branchOffice) {
+		time.Sleep(10 * time.Second)
+		changedAt := time.Now().Truncate(time.Second)
+		o.ask(asRoot, "POST /tokens", `{"name": "ci", "role": "admin"}`, 201)
+		time.Sleep(time.Second) // it learns what is committed
+		o.Isolate(branchNode)
+		o.restartBranch()
+		o.awaitOutage()
+		if got := decoded[types.ClusterView](o, o.ask(asRoot, "GET /cluster", "", 200)).HeardAt; got.Before(changedAt) {
+			t.Errorf("the data is as of %s, want %s or later", got, changedAt)
+		}
+	})
+}
+
 func TestSessionsAtADisconnectedNode(t *testing.T) {
 	inBranchOffice(t, func(t *testing.T, o *branchOffice) {
 		earlier, signedOut, oldLink := o.byPassword(), o.byPassword(), o.link("")

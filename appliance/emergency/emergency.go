@@ -69,12 +69,18 @@ type Access struct {
 func Open(cfg Config) (*Access, error) {
 	dir := filepath.Join(cfg.DataDir, Dir)
 	var recorded uint64
-	cfg.Node.View(func(s *fleet.State) { recorded = s.LastOfflineSeq(cfg.Node.ID()) })
+	var lastChange time.Time
+	cfg.Node.View(func(s *fleet.State) {
+		recorded = s.LastOfflineSeq(cfg.Node.ID())
+		if newest := s.Audit(1); len(newest) > 0 {
+			lastChange = newest[0].At
+		}
+	})
 	j, err := openJournal(dir, recorded, cfg.Now, cfg.Log)
 	if err != nil {
 		return nil, err
 	}
-	a := &Access{cfg: cfg, journal: j, heard: openLastContact(dir), local: newOverlay(cfg.Node.ID()),
+	a := &Access{cfg: cfg, journal: j, heard: openLastContact(dir, lastChange), local: newOverlay(cfg.Node.ID()),
 		runs: map[string]*powerRun{}, rescues: map[string]*rescue{}}
 	a.ctx, a.stop = context.WithCancel(context.Background())
 	a.consoles = console.New(soleNode{a}, localBMCs{a})

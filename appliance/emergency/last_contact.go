@@ -23,10 +23,14 @@ type lastContact struct {
 	wasDisconnected bool
 }
 
-func openLastContact(dir string) *lastContact {
+// openLastContact reads the stored time. After a power cut, the last change that the node knows of may be later.
+func openLastContact(dir string, lastChange time.Time) *lastContact {
 	c := &lastContact{path: filepath.Join(dir, "last-contact")}
 	text, _ := os.ReadFile(c.path) // without it, the time is unknown
 	at, _ := time.Parse(time.RFC3339, strings.TrimSpace(string(text)))
+	if lastChange.After(at) {
+		at = lastChange
+	}
 	c.stored.Store(&at)
 	return c
 }
