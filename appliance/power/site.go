@@ -103,12 +103,19 @@ func (j *job) tryNodes(ctx context.Context, t bmc.Target, logIn func(bmc.Target)
 // tryStep logs in again if the first nodes have used up the driver's time without answering.
 func (j *job) tryStep(ctx context.Context, t bmc.Target, logIn func(bmc.Target) error) error {
 	t.Dial = j.via.path.Dial
-	err := logIn(t)
+	try := func() error {
+		err := logIn(t)
+		if bmc.KindOf(err) == bmc.KindUnreachable && !j.method().Sessions {
+			j.disconnect() // a webhook has no login, so its open driver does not show that anything has answered
+		}
+		return err
+	}
+	err := try()
 	for range j.via.step.Nodes[1:] {
 		if err == nil || ctx.Err() != nil || j.driver != nil || !j.via.path.HasUntried() {
 			break
 		}
-		err = logIn(t)
+		err = try()
 	}
 	return err
 }

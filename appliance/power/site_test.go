@@ -241,6 +241,20 @@ func TestTheLeaderStandsInForANodeThatIsDown(t *testing.T) {
 	s.want(h, "disk", "")
 }
 
+func TestTheLeaderCallsAReceiverThatOnlyItReaches(t *testing.T) {
+	s := newSiteRig(t, 2)
+	receiver := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"result":"ok","power":"on","serial":"SN-1"}`)
+	}))
+	t.Cleanup(receiver.Close)
+	s.racks[headOffice].Store("tcp 10.9.0.5", receiver.Listener.Addr().String())
+	h := &host{}
+	s.declare(h, fleet.MachineEdit{Serial: "SN-1", Region: new("r2")}, "webhook+https://10.9.0.5/m")
+	s.do(fleet.PutBMC{MachineID: h.id, Password: new(s.leader.Seal("a secret of sixteen bytes or more"))})
+	s.ask(h, fleet.PowerStatus)
+	s.want(h, "", "")
+}
+
 func TestTwoSitesMayHaveTheSameBMCAddress(t *testing.T) {
 	s := newSiteRig(t, 1)
 	s.do(fleet.NoteSharing{NodeID: "n1", Subnet: "10.1.0.0/24", OtherID: "n2", OtherSubnet: "10.1.0.0/24", Sharing: fleet.SharingSeparate})
