@@ -181,7 +181,7 @@ func TestMachinesComeFirst(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	// Only this chunk counts: the request for the second one may still be on its way.
-	if err := to.replica.copyChunk(ctx, first); !errors.Is(err, context.DeadlineExceeded) || from.timesAsked("/x/chunk/"+first) != 1 {
+	if err := to.replica.copyChunk(ctx, first, Background); !errors.Is(err, context.DeadlineExceeded) || from.timesAsked("/x/chunk/"+first) != 1 {
 		t.Errorf("copied while a machine waits: %v", err)
 	}
 }

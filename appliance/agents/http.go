@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"strings"
@@ -94,7 +95,11 @@ func (s *Server) refused(w http.ResponseWriter, r *http.Request, what, who strin
 		status = http.StatusPreconditionFailed
 	}
 	if r.Context().Err() == nil {
-		s.log.Warn("agent refused", "what", what, "who", who, "from", r.RemoteAddr, "reason", err)
+		level := slog.LevelWarn
+		if errors.Is(err, consensus.ErrCutOff) {
+			level = slog.LevelDebug // every agent retries for as long as the outage lasts
+		}
+		s.log.Log(r.Context(), level, "agent refused", "what", what, "who", who, "from", r.RemoteAddr, "reason", err)
 	}
 	if errors.Is(err, consensus.ErrNoSpace) {
 		problem(w, http.StatusInsufficientStorage, "%v", consensus.ErrNoSpace)

@@ -142,6 +142,7 @@ func (s *Server) keepWaiting(r unrecorded) error {
 			a.claim = r.claim.ID
 		}
 		w.byMAC[bootMAC] = a
+		s.log.Info("a machine waits in the agent, because its report cannot be recorded now", "mac", bootMAC, "ip", r.ip)
 	}
 	a.MAC, a.IP, a.MachineID, a.HeardAt = r.mac, r.ip, cmp.Or(m, &fleet.Machine{}).ID, now
 	a.ReleaseAt = time.Time{}

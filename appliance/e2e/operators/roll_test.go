@@ -186,9 +186,7 @@ func TestARollBeginsNoRoundWhileItsImageIsCopied(t *testing.T) {
 		r.uncopied = "image"
 		r.approve(&types.Roll{AtATime: 10})
 		r.expect(strings.Repeat("o", 20), 0)
-		r.mu.Lock()
 		r.uncopied = ""
-		r.mu.Unlock()
 		r.await("the end", r.isDone)
 		r.expect(strings.Repeat("N", 20), 10)
 	})

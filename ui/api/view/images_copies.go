@@ -57,6 +57,7 @@ type CopyFinder struct {
 
 	sourcesOnce sync.Once
 	sources     []imageSource
+	overlaps    []fleet.Overlap
 }
 
 func (f *CopyFinder) OfImage(name, digest string) *types.Copies {

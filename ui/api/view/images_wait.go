@@ -29,6 +29,7 @@ func (f *CopyFinder) allSources() []imageSource {
 			}
 		}
 		f.View(func(st *fleet.State) {
+			f.overlaps = st.Overlaps()
 			for i := range f.sources {
 				source := &f.sources[i]
 				for _, text := range cmp.Or(st.Node(source.ID), &fleet.Node{}).Networks {
@@ -43,6 +44,14 @@ func (f *CopyFinder) allSources() []imageSource {
 	return f.sources
 }
 
+// areSeparate reports whether two nodes have an address on separate networks, and so are at different sites.
+func (f *CopyFinder) areSeparate(a, b string, addr netip.Addr) bool {
+	return slices.ContainsFunc(f.overlaps, func(o fleet.Overlap) bool {
+		isPair := (o.Node.ID == a && o.Other.ID == b) || (o.Node.ID == b && o.Other.ID == a)
+		return isPair && (o.Subnet.Contains(addr) || o.OtherSubnet.Contains(addr))
+	})
+}
+
 // LocalNodes returns the nodes that a machine fetches its image from without crossing a WAN link. The network counts
 // before the region, because many clusters leave every node in one region. The result is empty if no node is local.
 func (f *CopyFinder) LocalNodes(m *fleet.Machine) []roster.Member {
@@ -51,7 +60,7 @@ func (f *CopyFinder) LocalNodes(m *fleet.Machine) []roster.Member {
 	for _, s := range f.allSources() {
 		serves, sameRegion := s.serves(addr), s.Region == m.RegionID
 		switch {
-		case !serves && !sameRegion:
+		case !serves && !sameRegion, f.areSeparate(m.ReportedTo, s.ID, addr):
 		case !s.Reachable:
 			unreachable = append(unreachable, s.Member)
 		case serves && sameRegion:

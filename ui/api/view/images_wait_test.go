@@ -21,7 +21,7 @@ func finderOf(t *testing.T, nodes ...siteNode) *CopyFinder {
 	st := fleet.NewState()
 	var status roster.Status
 	for i, n := range nodes {
-		record := fleet.Node{ID: n.name, Name: n.name, RegionID: n.region, Networks: strings.Fields(n.network)}
+		record := fleet.Node{ID: n.name, Name: n.name, RegionID: n.region, Level: fleet.Level, Networks: strings.Fields(n.network)}
 		if _, _, err := st.Apply(uint64(i+1), fleet.Command{At: time.Unix(1, 0), Body: fleet.PutNode{Node: record}}); err != nil {
 			t.Fatal(err)
 		}
@@ -55,6 +55,26 @@ func TestWhichNodeHasToHoldTheImage(t *testing.T) {
 		m := &fleet.Machine{RegionID: tc.region, AgentIP: "10.2.0.50"}
 		if got := finderOf(t, tc.nodes...).LocalWait(m, fleet.ImageContent("big", "d")); got != tc.want {
 			t.Errorf("%s: got %q, want %q", tc.name, got, tc.want)
+		}
+	}
+}
+
+func TestOneSubnetAtTwoSitesOfOneRegion(t *testing.T) {
+	t.Parallel()
+	const subnet = "10.2.0.0/24"
+	f := finderOf(t, siteNode{"n1", "dc1", subnet, 6, false}, siteNode{"n2", "dc1", subnet, 2, false})
+	separate := fleet.NoteSharing{NodeID: "n1", Subnet: subnet, OtherID: "n2", OtherSubnet: subnet, Sharing: fleet.SharingSeparate}
+	f.View(func(st *fleet.State) {
+		for _, body := range []fleet.Body{fleet.RaiseLevel{Level: fleet.Level}, separate} {
+			if _, _, err := st.Apply(st.Index()+1, fleet.Command{At: time.Unix(1, 0), Body: body}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+	for node, want := range map[string]string{"n1": "", "n2": "image big is copied to n2 (2 of 6 chunks so far)"} {
+		m := &fleet.Machine{RegionID: "dc1", AgentIP: "10.2.0.50", ReportedTo: node}
+		if got := f.LocalWait(m, fleet.ImageContent("big", "d")); got != want {
+			t.Errorf("a machine that reported to %s: got %q, want %q", node, got, want)
 		}
 	}
 }
