@@ -48,7 +48,9 @@ func (p *peerService) describe() (d roster.Described) {
 		return d
 	}
 	d.NoNetwork = !n.cfg.ServesNetwork()
-	d.InEmergency = n.emergency.Unreported()
+	if n.emergency != nil { // a node that is put together for a test may have only an image store
+		d.InEmergency = n.emergency.Unreported()
+	}
 	d.Images = map[string]roster.Hold{}
 	for digest, h := range n.store.Holdings() {
 		d.Images[digest] = roster.Hold(h)
