@@ -28,7 +28,8 @@ func (n *node) openEmergency() (err error) {
 	n.power.InEmergency = func(machineID string) bool { return isInEmergency(state.Status(), machineID) }
 	n.emergency, err = emergency.Open(emergency.Config{DataDir: n.cfg.DataDir, Node: state, Power: n.power,
 		Consoles: n.consoles, ConsoleSettings: consoleAdapter{n.power}.Settings,
-		Waiting: n.waitingAgents, RestartAgent: n.agents.Restart, Now: state.Now, Log: n.log})
+		Waiting: n.waitingAgents, RestartAgent: n.agents.Restart, NeighborWithQuorum: n.boot.NeighborWithQuorum,
+		Now: state.Now, Log: n.log})
 	return err
 }
 

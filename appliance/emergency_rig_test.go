@@ -95,6 +95,8 @@ type branchOffice struct {
 	node    *node
 	waiting []emergency.WaitingAgent
 	stop    func()
+
+	neighbor string // the id of a node with quorum on the same network
 }
 
 const branchNode = 2
@@ -152,13 +154,20 @@ func (o *branchOffice) describe() (d roster.Described) {
 	return d
 }
 
+func (o *branchOffice) neighborWithQuorum() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.neighbor
+}
+
 func (o *branchOffice) startBranch() {
 	state := o.Nodes[branchNode]
 	n := &node{member: &cluster.Member{Node: state}, power: o.controller(state)}
 	var err error
 	n.emergency, err = emergency.Open(emergency.Config{DataDir: o.dataDir, Node: state, Power: n.power,
 		ConsoleSettings: func(string) string { return "" }, Waiting: o.waitingAgents,
-		RestartAgent: func(string, string) bool { return false }, Now: time.Now, Log: n.power.Log})
+		RestartAgent: func(string, string) bool { return false }, NeighborWithQuorum: o.neighborWithQuorum,
+		Now: time.Now, Log: n.power.Log})
 	o.check(err)
 	cfg := apitest.NewNode().Config()
 	cfg.Cluster = shownCluster{clusterAdapter{state}, n.emergency}

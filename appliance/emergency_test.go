@@ -203,6 +203,20 @@ func TestWhatEmergencyAccessRefuses(t *testing.T) {
 	})
 }
 
+func TestEmergencyAccessSwitchesNothingWhileANeighborHasQuorum(t *testing.T) {
+	inBranchOffice(t, func(t *testing.T, o *branchOffice) {
+		o.cut()
+		o.mu.Lock()
+		o.neighbor = o.Nodes[0].ID()
+		o.mu.Unlock()
+		o.ask(asRoot, "POST "+machinePath(3)+"/power", hardOff, 409, "on the same network has quorum")
+		o.ask(asRoot, "POST "+machinePath(3)+"/boot", restartRescue, 409, "on the same network has quorum")
+		o.ask(asRoot, "POST "+machinePath(3)+"/power", `{"action": "status"}`, 200)
+		o.settled(3)
+		o.wantHistory(3, "")
+	})
+}
+
 func TestTheRescueSystemBootsOnceWithoutQuorum(t *testing.T) {
 	inBranchOffice(t, func(t *testing.T, o *branchOffice) {
 		const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"

@@ -409,3 +409,16 @@ func BenchmarkExchangeInACluster(b *testing.B) {
 		}
 	}
 }
+
+func TestANodeHearsWhetherItsNeighborHasQuorum(t *testing.T) {
+	t.Parallel()
+	m := newStory(t, 2)
+	first, second := m.nodes[0], m.nodes[1]
+	if got := first.server.NeighborWithQuorum(); got != second.id {
+		t.Errorf("while it syncs: got %q, want %q", got, second.id)
+	}
+	m.pass(quorumWithin)
+	if got := first.server.NeighborWithQuorum(); got != "" {
+		t.Errorf("after %s without a sync: got %q, want none", quorumWithin, got)
+	}
+}

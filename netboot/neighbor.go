@@ -22,6 +22,7 @@ const (
 	neighborGone = 7 * time.Second // three hellos were missed
 	maxNeighbors = 64              // remembered per subnet, of either kind
 	strayAfter   = 30 * time.Second
+	quorumWithin = 25 * time.Second // a node syncs with the leader every 10 s, and may miss once
 )
 
 // neighbors watches one interface for other LPMOS nodes. Its times are by the lease clock.
@@ -300,6 +301,23 @@ func (s *Server) Listening() (all []Listening) {
 		n.mu.Unlock()
 	}
 	return all
+}
+
+// NeighborWithQuorum returns the id of another node on one of this node's networks that has quorum, or "".
+func (s *Server) NeighborWithQuorum() (nodeID string) {
+	now := s.leases.Now()
+	for _, n := range s.allNeighbors() {
+		n.mu.Lock()
+		for _, seg := range n.segments {
+			for _, o := range seg.signed {
+				if o.node != n.self && o.isPresent(now) && o.flags&helloQuorum != 0 {
+					nodeID = max(nodeID, o.node)
+				}
+			}
+		}
+		n.mu.Unlock()
+	}
+	return nodeID
 }
 
 func (s *Server) allNeighbors() []*neighbors {

@@ -158,8 +158,11 @@ func (n *neighbors) leaseNews(seg *segment, all bool, now time.Time) (news []lea
 // announce broadcasts one hello, or as many as the leases need.
 func (n *neighbors) announce(seg *segment, flags byte, leases []lease.Lease, now time.Time) {
 	h := hello{flags: flags, node: n.self, addr: seg.link.addr, subnet: seg.link.subnet}
+	share := n.peers.Share(seg.link.subnet)
+	if now.Sub(share.Heard) < quorumWithin {
+		h.flags |= helloQuorum
+	}
 	if seg.link.Mode == ModeDHCP {
-		share := n.peers.Share(seg.link.subnet)
 		h.flags |= helloLeasing
 		h.claims = joinRanges(share.Open())
 		if !share.Stale(now) {

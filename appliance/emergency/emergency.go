@@ -40,6 +40,8 @@ type Config struct {
 	// Waiting lists the agents whose reports cannot be recorded, and RestartAgent makes one of them reboot.
 	Waiting      func() []WaitingAgent
 	RestartAgent func(mac, reason string) bool
+	// NeighborWithQuorum returns the id of a node that serves one of the same networks and has quorum, or "".
+	NeighborWithQuorum func() string
 
 	Now func() time.Time
 	Log *slog.Logger

@@ -44,12 +44,30 @@ func (a *Access) checkNotWritten(machineID string) error {
 	if m == nil {
 		return refusal.New(refusal.NotFound, "there is no machine %.64s", machineID)
 	}
+	if err := a.checkNoNeighborHasQuorum(); err != nil {
+		return err
+	}
 	if t != nil {
 		if end, ended := a.cfg.Node.DeferredFor(t.ID); ended && end.Generation == t.Generation {
 			t = nil // its agent has finished during the outage
 		}
 	}
 	return m.CheckNotWritten(t, a.cfg.Now())
+}
+
+// checkNoNeighborHasQuorum refuses while the cluster can start installs here of which this node does not learn.
+func (a *Access) checkNoNeighborHasQuorum() error {
+	name := a.cfg.NeighborWithQuorum()
+	if name == "" || !a.isDisconnected() {
+		return nil
+	}
+	a.cfg.Node.View(func(s *fleet.State) {
+		if node := s.Node(name); node != nil {
+			name = node.Name
+		}
+	})
+	return conflict("node %s on the same network has quorum, and may be installing this machine; "+
+		"use that node, or try again in 30 seconds if it has just been disconnected too", name)
 }
 
 // checkPower says why the machine refuses a power request, apart from the ordinary rule.

@@ -158,20 +158,21 @@ func (j *journal) store(action fleet.OfflineAction) error {
 	if err != nil {
 		return err
 	}
-	if err := writeDurably(j.path(action.ID), append(text, '\n')); err != nil {
+	if err := writeDurably(j.path(action.ID), "writing", append(text, '\n')); err != nil {
 		return err
 	}
 	j.actions[action.ID] = action
 	return nil
 }
 
-// writeDurably replaces a file atomically, and returns once that would survive a power cut.
-func writeDurably(path string, content []byte) error {
+// writeDurably replaces a file atomically, and returns once that would survive a power cut. Each writer needs
+// its own name for the temporary file.
+func writeDurably(path, temporaryName string, content []byte) error {
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	temporary := filepath.Join(dir, "writing")
+	temporary := filepath.Join(dir, temporaryName)
 	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
