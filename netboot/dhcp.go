@@ -104,7 +104,11 @@ func (r *responder) foreign(req request) bool {
 	if !from.IsValid() || from.IsUnspecified() {
 		return false
 	}
-	return slices.Contains(nodeAddrs(r.peers), from) || slices.Contains(r.neighbors.addresses(), from)
+	if slices.Contains(r.neighbors.addresses(), from) {
+		return true
+	}
+	// A member whose hellos do not arrive needs the answer to its query.
+	return !req.isQuery() && slices.Contains(nodeAddrs(r.peers), from)
 }
 
 // request tells the four states of a REQUEST apart by which fields are set

@@ -284,7 +284,7 @@ func TestNodesThatSendNoHelloAreNoticed(t *testing.T) {
 	t.Parallel()
 	other := netip.MustParseAddr("10.77.0.250")
 	answersQuery := func(n *modelNode) {
-		reply := &dhcpv4.DHCPv4{Options: dhcpv4.Options{optClientID: []byte(n.r.neighbors.queryID())}}
+		reply := &dhcpv4.DHCPv4{Options: dhcpv4.Options{optClientID: []byte(n.r.neighbors.segments[0].queryID())}}
 		n.r.neighbors.hearReply(reply, other, "")
 	}
 	searches := func(n *modelNode) {
@@ -294,6 +294,16 @@ func TestNodesThatSendNoHelloAreNoticed(t *testing.T) {
 		req, _ := parseRequest(payload, from)
 		n.r.answer(t.Context(), req)
 	}
+	searchesAndAnswers := func(n *modelNode) {
+		searches(n)
+		answersQuery(n)
+	}
+	t.Run("an older proxy", func(t *testing.T) {
+		m := newStory(t, 1)
+		n := m.replace(m.nodes[0])
+		searches(n)
+		m.fill(n, modelSize)
+	})
 	ofAnotherCluster := func(n *modelNode) {
 		h := hello{flags: helloLeasing, node: "x", addr: other, subnet: n.r.link.subnet}
 		at := netip.AddrPortFrom(other, helloPort)
@@ -303,7 +313,7 @@ func TestNodesThatSendNoHelloAreNoticed(t *testing.T) {
 		shows func(*modelNode)
 		later int // addresses leased when it has shown itself for long
 	}{
-		"an older node":   {searches, 0},
+		"an older node":   {searchesAndAnswers, 0},
 		"another cluster": {ofAnotherCluster, 0},
 		"any DHCP server": {answersQuery, modelSize},
 	} {

@@ -1,6 +1,7 @@
 package netboot
 
 import (
+	"cmp"
 	"crypto/rand"
 	"net"
 	"net/netip"
@@ -14,11 +15,13 @@ import (
 )
 
 // Some nodes send no hello that this node can hear and verify: older versions, nodes of another cluster, and nodes
-// that reach a relayed network by another way. They give themselves away by their DHCP traffic. That can be forged,
-// so it only makes this node keep to its share.
+// that reach a relayed network by another way. They give themselves away by their DHCP traffic. While one is present,
+// this node keeps to its share, and grants no new leases at all if that share is stale. Such traffic can be forged,
+// like that of any other DHCP server, so it never stops a renewal.
 
 const (
-	// probesMissed is how long a node counts as present after its search for other DHCP servers.
+	// probesMissed is how long a node counts as present after it has answered. It probes, and so is
+	// asked again, once a minute.
 	probesMissed = 2*probeEvery + probeEvery/2
 	// overheardFor is how long it does after a client behind a relay has chosen it.
 	overheardFor = 10 * time.Minute
@@ -33,37 +36,47 @@ type unsignedNode struct {
 	isLPMOS     bool      // otherwise it has only answered a query, as any DHCP server may
 }
 
-// queryOldNodes broadcasts an INFORM that older versions answer.
+// queryOldNodes broadcasts an INFORM for each attached subnet. Only a server that leases there answers it.
 func (n *neighbors) queryOldNodes() {
-	if n.link.Mode != ModeDHCP {
-		return
+	for _, seg := range n.segments {
+		if seg.link.Mode != ModeDHCP || seg.link.behind {
+			continue
+		}
+		p := &dhcpv4.DHCPv4{
+			OpCode: dhcpv4.OpcodeBootRequest, HWType: hwEthernet, ClientHWAddr: n.link.mac,
+			ClientIPAddr: seg.link.addr.AsSlice(), YourIPAddr: net.IPv4zero, ServerIPAddr: net.IPv4zero, GatewayIPAddr: net.IPv4zero,
+			Options: dhcpv4.Options{
+				optMessageType: {byte(dhcpv4.MessageTypeInform)},
+				optClientID:    []byte(seg.queryID()),
+			},
+		}
+		_, _ = rand.Read(p.TransactionID[:]) // never fails
+		from := netip.AddrPortFrom(seg.link.addr, dhcpClientPort)
+		n.send(udpPacket(from, netip.AddrPortFrom(broadcast, dhcpServerPort), p.ToBytes()))
 	}
-	p := &dhcpv4.DHCPv4{
-		OpCode: dhcpv4.OpcodeBootRequest, HWType: hwEthernet, ClientHWAddr: n.link.mac,
-		ClientIPAddr: n.link.addr.AsSlice(), YourIPAddr: net.IPv4zero, ServerIPAddr: net.IPv4zero, GatewayIPAddr: net.IPv4zero,
-		Options: dhcpv4.Options{
-			optMessageType: {byte(dhcpv4.MessageTypeInform)},
-			optClientID:    []byte(n.queryID()),
-		},
-	}
-	_, _ = rand.Read(p.TransactionID[:]) // never fails
-	from := netip.AddrPortFrom(n.link.addr, dhcpClientPort)
-	n.send(udpPacket(from, netip.AddrPortFrom(broadcast, dhcpServerPort), p.ToBytes()))
 }
 
-func (n *neighbors) queryID() string { return proberID + n.link.addr.String() + queryMark }
+// queryID is the client identifier of the query for this subnet. A relayed subnet has that of the interface.
+func (seg *segment) queryID() string { return proberID + seg.link.addr.String() + queryMark }
+
+// isQuery reports whether a request is a node's query.
+func (r request) isQuery() bool {
+	id := string(r.pkt.Options[optClientID])
+	return strings.HasPrefix(id, proberID) && strings.HasSuffix(id, queryMark)
+}
 
 // hearReply takes another server's DHCP reply. One that answers a query is taken for a node until it should have
 // sent a probe of its own.
 func (n *neighbors) hearReply(reply *dhcpv4.DHCPv4, src netip.Addr, _ string) {
-	if string(reply.Options[optClientID]) != n.queryID() || src == n.link.addr {
-		return
-	}
+	server := cmp.Or(addrOption(reply, optServerID), src)
 	now := n.leases.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, seg := range n.segments {
-		u := seg.unsignedAt(src, now)
+		if string(reply.Options[optClientID]) != seg.queryID() || server == seg.link.addr {
+			continue
+		}
+		u := seg.unsignedAt(server, now)
 		switch {
 		case u == nil:
 		case u.isLPMOS:
@@ -74,21 +87,32 @@ func (n *neighbors) hearReply(reply *dhcpv4.DHCPv4, src netip.Addr, _ string) {
 	}
 }
 
-// hearProbe notes the sender of a request, if that is another node's search for DHCP servers. subnet is the network
-// that the request is from. n may be nil.
+// hearProbe takes a request that may be another node's search for DHCP servers. subnet is the network that it is
+// from. n may be nil.
 func (n *neighbors) hearProbe(req request, subnet netip.Prefix) {
 	if n == nil || !strings.HasPrefix(string(req.pkt.Options[optClientID]), proberID) {
 		return
 	}
 	from := sender(req)
-	relayed := req.relay.IsValid()
-	if !from.IsValid() || (relayed && from == n.link.addr) {
-		return
-	}
 	now := n.leases.Now()
-	for _, seg := range n.segments {
-		if !relayed || seg.link.subnet == subnet {
+	seg := n.segment(subnet)
+	switch {
+	case !from.IsValid():
+	case seg.link.behind: // it cannot be asked
+		if subnet.Contains(from) {
 			n.noteUnsigned(seg, from, now.Add(probesMissed), now)
+		}
+	case req.relay.IsValid():
+	case from == seg.link.addr: // its answer would not leave its host
+		n.noteUnsigned(seg, from, now.Add(probesMissed), now)
+	default:
+		// It may be a proxy, or serve another subnet, so it counts only if it answers a query.
+		isUnsigned := false
+		for _, each := range n.segments {
+			isUnsigned = n.noteUnsigned(each, from, time.Time{}, now) || isUnsigned
+		}
+		if isUnsigned && !req.isQuery() {
+			n.ask(subnet)
 		}
 	}
 }
