@@ -32,8 +32,12 @@ type Step struct {
 //  3. Otherwise the nodes on the address's network come first, then those at the machine's site, then this node.
 func (t *Topology) Choose(m *fleet.Machine, addr netip.Addr) (Plan, error) {
 	p := planner{Topology: t, addr: addr, legacy: t.isLegacy(m)}
-	if t.LocalOnly || isHostLocal(addr) {
+	if isHostLocal(addr) {
 		p.add(Step{}, t.Own())
+		return p.Plan, nil
+	}
+	if t.LocalOnly {
+		p.add(Step{NeedsProof: !t.isFirstChoice(m, addr)}, t.Own())
 		return p.Plan, nil
 	}
 	via, err := t.nodeOfRoute(m)
@@ -55,6 +59,22 @@ func (t *Topology) Choose(m *fleet.Machine, addr netip.Addr) (Plan, error) {
 		err = p.firstContact(m)
 	}
 	return p.Plan, err
+}
+
+// isFirstChoice reports whether this node surely reaches the same device as the node that the leader would choose.
+// Another node of the same region may be at another site, since many clusters leave every node in dc1.
+func (t *Topology) isFirstChoice(m *fleet.Machine, addr netip.Addr) bool {
+	if t.isRouted(addr) {
+		return true
+	}
+	choice := *t
+	choice.LocalOnly = false
+	plan, err := choice.Choose(m, addr)
+	if err != nil {
+		return false
+	}
+	first := plan.Steps[0]
+	return !first.NeedsProof && t.distance(t.Own(), first.Nodes, addr) == sameNetwork
 }
 
 // isLegacy reports whether the leader has reached the BMC without a route, as older versions always did.

@@ -122,6 +122,21 @@ func idsOf(nodes []*Node) string {
 	return strings.Join(ids, ",")
 }
 
+func TestEmergencyAccessNeedsProofAtAnotherNodesBMC(t *testing.T) {
+	t.Parallel()
+	local := clusters()["dc1 BMC VLAN"]
+	local.LocalOnly = true
+	for text, want := range map[string]string{
+		"region=dc1 booted=10.1.0.50 via=n1/dc1": "n1",
+		"region=dc1 booted=10.2.0.50 via=n2/dc1": "n1!",
+		"region=dc1 booted=10.2.0.50":            "n1!",
+	} {
+		if got := describe(local.Choose(machine(text), netip.MustParseAddr("10.9.0.50"))); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
+
 func clusters() map[string]*Topology {
 	return map[string]*Topology{
 		"single":         topology("n1 dc1 serves=10.1.0.1/24"),
