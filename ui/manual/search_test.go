@@ -27,6 +27,7 @@ func TestANewcomersQuestionsAreAnsweredInTheFirstThreeResults(t *testing.T) {
 		questions     []string
 	}{
 		{deploy + "what-happens-when-lpmos-is-down", "lease", []string{"What happens to my servers if LPMOS is down?", "outage", "what if the lpmos server crashes"}},
+		{"regions#what-works-while-a-site-is-disconnected", "DHCP", []string{"What works while a site is disconnected?", "WAN link down"}},
 		{"install#behind-a-reverse-proxy", "trusted_proxies", []string{"Can I put it behind a reverse proxy?", "public_url"}},
 		{"access#add-or-revoke-an-api-token", "token revoke", []string{"How do I revoke a leaked token, or reset a password?", "token expired"}},
 		{"access#reset-a-password-or-lock-somebody-out", "user passwd", []string{"How do I revoke a leaked token, or reset a password?", "forgot admin password"}},
