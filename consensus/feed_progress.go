@@ -17,11 +17,11 @@ type progress struct {
 	ahead map[string]fleet.AdvanceItem // by task
 	dirty map[string]struct{}          // tasks whose value no entry carries yet
 
-	flushing sync.Mutex // one flush at a time
+	flushing chan struct{} // full during a flush, which may wait for the leader
 }
 
 func newProgress() *progress {
-	return &progress{ahead: map[string]fleet.AdvanceItem{}, dirty: map[string]struct{}{}}
+	return &progress{ahead: map[string]fleet.AdvanceItem{}, dirty: map[string]struct{}{}, flushing: make(chan struct{}, 1)}
 }
 
 func (p *progress) reset() {
@@ -135,8 +135,12 @@ func (n *Node) Latest(taskID string) (wire.Progress, bool) {
 // flush writes what is ahead of the log into it, in one entry: of the given
 // tasks, or of all.
 func (n *Node) flush(ctx context.Context, tasks ...string) error {
-	n.progress.flushing.Lock()
-	defer n.progress.flushing.Unlock()
+	select {
+	case n.progress.flushing <- struct{}{}:
+		defer func() { <-n.progress.flushing }()
+	case <-ctx.Done():
+		return notReady(ctx.Err())
+	}
 	items := n.progress.take(tasks)
 	if len(items) == 0 {
 		return nil
