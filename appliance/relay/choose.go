@@ -257,10 +257,22 @@ func (t *Topology) RouteVia(m *fleet.Machine, addr netip.Addr, step Step, via *N
 	otherSites := filter(t.Nodes, func(n *Node) bool { return t.relate(n, via, addr) >= otherRegion })
 	if len(t.inRegion(otherSites, via.Region)) == 0 {
 		route.Region = via.Region
+	} else {
+		route.Network = networkOfOnly(via, otherSites)
 	}
 	routed := t.isRouted(addr) || (route.Legacy && !t.isDuplicate(addr))
 	route.Bound = len(otherSites) > 0 && !routed
 	return route
+}
+
+// networkOfOnly returns a boot network of the node that none of the others has, or the invalid prefix.
+func networkOfOnly(n *Node, others []*Node) netip.Prefix {
+	for _, network := range n.Served {
+		if !slices.ContainsFunc(others, func(other *Node) bool { return other.overlaps(network) }) {
+			return network
+		}
+	}
+	return netip.Prefix{}
 }
 
 // SiteKey tells apart the copies of an address that exists at several sites. It is "" for any other address.

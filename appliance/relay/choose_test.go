@@ -339,3 +339,20 @@ func TestOnlyStableSubnetsAreReported(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestASuccessorInASharedRegionIsFoundByItsBootNetwork(t *testing.T) {
+	t.Parallel()
+	bmc := netip.MustParseAddr("10.9.0.50")
+	const other = "n1 dc1 serves=10.1.0.1/24 has=10.9.0.1/24"
+	for serves, want := range map[string]string{"serves=10.2.0.1/24": "n3", "serves=10.1.0.1/24": "refused"} {
+		before := topology(other, "n2 dc1 has=10.9.0.1/24 "+serves)
+		m := machine("region=dc1")
+		m.Power.Route = before.RouteVia(m, bmc, Step{}, before.node("n2"))
+		if got := describe(topology(other).Choose(m, bmc)); got != "refused" {
+			t.Errorf("%s, without a successor: got %s, want refused", serves, got)
+		}
+		if got := describe(topology(other, "n3 dc1 has=10.9.0.1/24 "+serves).Choose(m, bmc)); got != want {
+			t.Errorf("%s, with a successor of another name: got %s, want %s", serves, got, want)
+		}
+	}
+}

@@ -129,12 +129,16 @@ func (t *Topology) nodeOfRoute(m *fleet.Machine) (*Node, error) {
 			return n, nil
 		}
 	}
-	if route.Region != "" && len(successors) > 0 && !t.spansSites(successors, netip.Addr{}) {
+	if route.Region == "" {
+		successors = filter(successors, func(n *Node) bool { return slices.Contains(n.Served, route.Network) })
+	}
+	if len(successors) > 0 && !t.spansSites(successors, netip.Addr{}) {
 		return t.ranked(successors, route.Subnet.Addr(), nil)[0], nil
 	}
 	return nil, &SiteError{
 		Text: fmt.Sprintf("node %s, which reached the BMC, has been removed, and no node has taken its place at that site", route.NodeName),
-		Hint: "Add a node there. If another region's node reaches the BMC, name that region: lpmos machine set " + m.Name + " --region REGION",
+		Hint: "Add a node named " + route.NodeName + " there. If another node reaches the BMC, name its region: " +
+			"lpmos machine set " + m.Name + " --region REGION",
 	}
 }
 

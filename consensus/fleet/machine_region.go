@@ -23,12 +23,14 @@ type NoteSubnets struct {
 	Subnets []string
 }
 
-// BMCRoute says through which node a BMC has answered. The rules only store it; appliance/relay reads it.
+// BMCRoute says through which node a BMC has answered. appliance/relay makes and reads it.
 type BMCRoute struct {
 	NodeID string `json:"node_id"`
 	// NodeName and Region find the node's successor after a replacement. Region is empty if it has several sites.
 	NodeName string `json:"node_name,omitempty"`
 	Region   string `json:"region,omitempty"`
+	// Network finds the successor where Region is empty. It is a boot network that no other site had, if there is one.
+	Network netip.Prefix `json:"network,omitzero"`
 	// Subnet is the /24 or /64 of the BMC's address.
 	Subnet netip.Prefix `json:"subnet,omitzero"`
 	// Bound says that the cluster had other sites, at which the address may lead to another device.
@@ -70,6 +72,31 @@ func (s *State) setRoute(m *Machine, route *BMCRoute) {
 	if route != nil && s.level >= LevelHosts {
 		m.Power.Route = route
 		s.followRegion(m)
+	}
+}
+
+// handOverMachines passes a removed node's machines to a node on the same network. Afterwards nothing would show that
+// the two were at one site. Below LevelHosts, nodes have no neighbors.
+func (s *State) handOverMachines(removed *Node) {
+	i := slices.IndexFunc(removed.Neighbors, func(n Neighbor) bool { return n.Sharing == SharingSame && s.nodes[n.OtherID] != nil })
+	if i < 0 {
+		return
+	}
+	heir := s.nodes[removed.Neighbors[i].OtherID]
+	for _, old := range s.Machines() {
+		m := *old
+		if m.ReportedTo == removed.ID {
+			m.ReportedTo = heir.ID
+		}
+		if m.Power.Route != nil && m.Power.Route.NodeID == removed.ID {
+			route := *m.Power.Route
+			route.NodeID = heir.ID
+			route.NodeName = heir.Name
+			m.Power.Route = &route
+		}
+		if m.ReportedTo != old.ReportedTo || m.Power.Route != old.Power.Route {
+			s.putMachine(&m, EventMachine)
+		}
 	}
 }
 

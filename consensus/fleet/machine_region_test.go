@@ -105,3 +105,24 @@ func TestDeclaredMachinesFollowANodeThatJoinsLater(t *testing.T) {
 		t.Errorf("after a restart the node has the subnets %v, want the one from before", got)
 	}
 }
+
+func TestARemovedNodesMachinesPassToANodeOnItsNetwork(t *testing.T) {
+	t.Parallel()
+	for sharing, want := range map[Sharing]string{SharingSame: "n2", SharingSeparate: "n1"} {
+		r := newRegionRig(t)
+		r.do(NoteSharing{NodeID: "n1", Subnet: "10.4.0.0/24", OtherID: "n2", OtherSubnet: "10.4.0.0/24", Sharing: sharing})
+		r.edit(MachineEdit{BMC: new("10.1.9.5")})
+		before := *r.Machine("m1")
+		before.ReportedTo = "n1"
+		before.Power.Route = &BMCRoute{NodeID: "n1", Bound: true}
+		r.putMachine(&before, EventMachine)
+
+		r.do(RemoveNode{ID: "n1", By: "ann"})
+		if m := r.Machine("m1"); m.ReportedTo != want || m.Power.Route.NodeID != want {
+			t.Errorf("%s network: it has reported to %s, and its route is through %s; want %s", sharing, m.ReportedTo, m.Power.Route.NodeID, want)
+		}
+		if before.Power.Route.NodeID != "n1" {
+			t.Errorf("%s network: the old route was changed in place", sharing)
+		}
+	}
+}
