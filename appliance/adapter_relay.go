@@ -9,7 +9,8 @@ import (
 )
 
 func (n *node) newRelay(boot netbootAdapter) *relay.Router {
-	return relay.New(relay.Config{Cluster: n.member.Node, Leased: boot.leased, BootURL: n.doors.BootURL})
+	return relay.New(relay.Config{Cluster: n.member.Node, Leased: boot.leased, BootURL: n.doors.BootURL,
+		Dial: n.host().dial, Subnets: n.host().subnets()})
 }
 
 // bootURLsAtSite returns the URLs at which an agent reaches the nodes of a machine's site. It returns none if this

@@ -50,7 +50,7 @@ func listen(key, addr string) (net.Listener, error) {
 // listenMachines opens a port at this node's address on each network it serves, and nowhere else.
 func (n *node) listenMachines(key string, port int) (out []net.Listener, err error) {
 	for _, a := range n.addrs {
-		l, err := listen(key, net.JoinHostPort(a.String(), strconv.Itoa(port)))
+		l, err := n.host().listen(key, net.JoinHostPort(a.String(), strconv.Itoa(port)))
 		if err != nil {
 			return nil, err
 		}
@@ -71,7 +71,7 @@ func (n *node) findNetworks() error {
 		if i.Mode == netboot.ModeOff || i.Mode == netboot.ModeObserve || i.Mode == "" {
 			continue
 		}
-		all, err := netboot.ServedNetworks(i)
+		all, err := n.host().networks(i)
 		if err != nil {
 			return err
 		}

@@ -30,7 +30,6 @@ import (
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/emergency"
 	"github.com/lpmos/lpmos/appliance/host/datadir"
-	"github.com/lpmos/lpmos/appliance/host/memory"
 	"github.com/lpmos/lpmos/appliance/host/systemd"
 	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/appliance/power/console"
@@ -154,12 +153,13 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 		return err
 	}
 	// Listen first, so that a port in use is noticed before a join token is spent.
-	l, err := listen("cluster_listen", n.cfg.ClusterListen)
+	l, err := n.host().listen("cluster_listen", n.cfg.ClusterListen)
 	if err != nil {
 		return err
 	}
 	n.member, err = cluster.Open(ctx, n.cfg, inv, l, consensus.Config{
 		Name: n.cfg.Name, Region: n.cfg.Region, Version: n.version, Logger: n.log, Heartbeat: n.cfg.ElectionTimeout,
+		Now: n.host().now, Monotonic: n.host().monotonic,
 		Calls: &n.forPeers, Describe: n.forPeers.describe, News: n.forPeers.news, Contacts: n.forPeers.contacts, Heard: n.forPeers.contacted})
 	if err != nil {
 		return err
@@ -177,7 +177,7 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 func (n *node) openPorts() error {
 	n.limits = newConnLimits(n.log)
 	n.chunks.SetTotal(n.cfg.SendLimit)
-	l, err := listenDashboard(n.cfg.Listen)
+	l, err := n.host().listenDashboard(n.cfg.Listen)
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (n *node) openPorts() error {
 	n.dashboard = dashboardURL(l.Addr(), n.cfg)
 	n.dashboardPort = firstbyte.New(n.limits.forPeople(l), firstbyte.Config{TLS: secure})
 	n.opened = append(n.opened, n.dashboardPort)
-	if n.socket, err = listenLocal(n.cfg.DataDir); err != nil {
+	if n.socket, err = n.host().listenLocal(n.cfg.DataDir); err != nil {
 		return err
 	}
 	n.opened = append(n.opened, n.socket)
@@ -310,7 +310,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 		group.Go(func() error { return pools.Run(ctx) })
 		group.Go(func() error { return pools.ServeDeclared(ctx, n.boot.AddressConflict) })
 		group.Go(func() error { return pools.ShareReservations(ctx, n.reservationsByMAC, n.boot.AddressConflict) })
-		return n.boot.Run(ctx)
+		return n.host().runNetboot(ctx, n.boot)
 	})
 	group.Go(func() error { return n.sharing.Run(ctx) })
 	group.Go(func() error { return n.grants.run(ctx) })
@@ -319,7 +319,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 		return followFeed(ctx, state, func(events []fleet.Event) { forgetConsoles(state, n.consoles, events) })
 	})
 	duties := &reconciler.Steward{Cluster: state, Every: 250 * time.Millisecond, NewTaskID: newTaskID, Drain: n.hooks.Drain, Topology: n.relay.Topology, Log: n.log,
-		Probe: reconciler.Prober{Elsewhere: n.hooks.Transport}.Probe, Now: state.Now, Hold: n.hold.holdsTask}
+		Probe: reconciler.Prober{Elsewhere: n.hooks.Transport, Dial: n.host().dial}.Probe, Now: state.Now, Hold: n.hold.holdsTask}
 	group.Go(func() error { return duties.Run(ctx) })
 	group.Go(func() error { return n.https.run(ctx) })
 	group.Go(func() error { return n.relay.Run(ctx) })
@@ -327,7 +327,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return n.discover.Run(ctx) })
 	systems := presence.Watcher{Cluster: state, RollCall: n.boot.RollCall(), Topology: n.relay.Topology, Networks: n.watchedNetworks}
 	group.Go(func() error { return systems.Run(ctx) })
-	talos := presence.TalosWatcher{Cluster: state, Topology: n.relay.Topology, Networks: n.watchedNetworks, Dial: new(net.Dialer).DialContext}
+	talos := presence.TalosWatcher{Cluster: state, Topology: n.relay.Topology, Networks: n.watchedNetworks, Dial: n.host().dial}
 	group.Go(func() error { return talos.Run(ctx) })
 	fastBoots := presence.FastBootWatcher{Cluster: state, Quorum: func() bool { return state.Status().Quorum }, Topology: n.relay.Topology, Networks: n.watchedNetworks,
 		Contact: n.agents.LastContact, Asked: n.asked, Reach: n.boot.RollCall().Reach}
@@ -357,7 +357,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	case <-n.boot.Ready():
 		printWelcome(ctx, n.member, n.page.Auth(), n.dashboard, welcome, n.log)
 		n.log.Info("node is ready", "dashboard", n.dashboard, "region", n.cfg.Region, "version", n.version, "after", time.Since(n.started).Round(time.Millisecond))
-		go memory.Limit() // not earlier: it would slow down the start, and leave its garbage
+		go n.host().limitMemory() // not earlier: it would slow down the start, and leave its garbage
 	case <-ctx.Done():
 	}
 	return group.Wait()
@@ -406,7 +406,7 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 	c = netboot.Config{
 		Interfaces: n.interfaces, DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers, LongLeases: &longLeases{cluster: state, now: state.Now},
 		Fleet: withReleased{known, n.agents.Released}, Owners: known.owners, Record: known.record, Profiles: profileAdapter{state, n.replica, state.Now}, Journey: machineStates{state, n.agents}.of,
-		Now: state.Now, LeaseClock: time.Now, NodeID: state.ID(),
+		Now: state.Now, LeaseClock: n.host().monotonic, NodeID: state.ID(),
 		KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}
 	c.Fleet = rescueFleet{c.Fleet, n}
 	c.Profiles = rescueProfiles{c.Profiles, n}

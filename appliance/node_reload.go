@@ -16,10 +16,12 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// Process is what a node gets from the program that runs it. All fields but the first two are required.
+// Process is what a node gets from the program that runs it. All fields but the first three are required.
 type Process struct {
 	BootFiles fs.FS // the boot image; nil means the one in the binary
 	Manual    fs.FS // the sources of the manual; nil means that none is served
+
+	Simulation *Simulation // nil means the clocks and the network of this host
 
 	// Examine checks the node's host for problems that keep machines from booting. It is passed in
 	// because it uses packages that may start programs, which this one must not import.

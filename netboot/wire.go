@@ -43,6 +43,24 @@ func (s *Server) Attach(w Wire) (*Port, error) {
 	return &Port{r}, nil
 }
 
+// RunOn takes the place of Run for a server whose only interface leads to a wire. It sets w.Interface, and calls
+// attached once packets are answered.
+func (s *Server) RunOn(ctx context.Context, w Wire, attached func(*Port)) (err error) {
+	defer func() { err = errors.Join(err, s.leases.Close()) }()
+	if len(s.cfg.Interfaces) != 1 {
+		return errors.New("netboot: RunOn needs exactly one interface")
+	}
+	w.Interface = s.cfg.Interfaces[0]
+	port, err := s.Attach(w)
+	if err != nil {
+		return err
+	}
+	attached(port)
+	close(s.ready)
+	port.Run(ctx)
+	return nil
+}
+
 // Run sends the node's hellos until ctx ends.
 func (p *Port) Run(ctx context.Context) { p.r.neighbors.run(ctx) }
 

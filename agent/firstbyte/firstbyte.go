@@ -7,6 +7,7 @@
 package firstbyte
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -129,7 +130,7 @@ func (l *Listener) greet(raw net.Conn, from netip.Addr) {
 
 // introduce waits for the first byte, without taking it, and then for the handshake.
 func (l *Listener) introduce(ctx context.Context, raw net.Conn) (net.Conn, error) {
-	first, err := peek(raw)
+	raw, first, err := look(raw)
 	if err != nil || first != handshake {
 		return raw, err
 	}
@@ -137,21 +138,34 @@ func (l *Listener) introduce(ctx context.Context, raw net.Conn) (net.Conn, error
 	return c, c.HandshakeContext(ctx)
 }
 
+// look returns the first byte, and a connection from which it has yet to be read.
+func look(c net.Conn) (net.Conn, byte, error) {
+	if sc, ok := c.(syscall.Conn); ok {
+		if rc, err := sc.SyscallConn(); err == nil {
+			first, err := peek(rc)
+			return c, first, err
+		}
+	}
+	first := make([]byte, 1)
+	_, err := io.ReadFull(c, first)
+	return replayed{c, io.MultiReader(bytes.NewReader(first), c)}, first[0], err
+}
+
+// replayed is a connection that is no socket, with its first byte put back.
+type replayed struct {
+	net.Conn
+	all io.Reader
+}
+
+func (c replayed) Read(p []byte) (int, error) { return c.all.Read(p) }
+
 // peek reads the first byte without consuming it, so that a plain connection needs no wrapper and
 // can use sendfile.
-func peek(c net.Conn) (byte, error) {
-	sc, ok := c.(syscall.Conn)
-	if !ok {
-		return 0, errors.New("firstbyte: the connection is not a socket")
-	}
-	rc, err := sc.SyscallConn()
-	if err != nil {
-		return 0, err
-	}
+func peek(rc syscall.RawConn) (byte, error) {
 	var b [1]byte
 	var n int
 	var failed error
-	err = rc.Read(func(fd uintptr) bool {
+	err := rc.Read(func(fd uintptr) bool {
 		n, _, failed = syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK)
 		return !errors.Is(failed, syscall.EAGAIN) && !errors.Is(failed, syscall.EINTR)
 	})

@@ -144,19 +144,27 @@ func (j join) ask(ctx context.Context, r joinRequest) (answer joinAnswer, err er
 	return answer, nil
 }
 
-func (j join) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	d := tls.Dialer{Config: &tls.Config{
+func (j join) dial(ctx context.Context, _, address string) (net.Conn, error) {
+	raw, err := peernet.DialFrom(ctx, j.listener, new(net.Dialer), address)
+	if err != nil {
+		return nil, err
+	}
+	conn := tls.Client(raw, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{string(peernet.KindJoin)},
 		// The token identifies the CA, so VerifyConnection does the check.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(cs tls.ConnectionState) error {
 			_, err := j.token.Prove(cs.PeerCertificates, j.now())
 			return err
-		}}}
-	conn, err := d.DialContext(ctx, network, address)
+		}})
+	err = conn.HandshakeContext(ctx)
+	if err == nil {
+		return conn, nil
+	}
+	_ = raw.Close()
 	var noTLS tls.RecordHeaderError
 	if errors.As(err, &noTLS) {
 		return nil, errors.New("it does not speak TLS: is that the cluster address of a node? lpmos node list shows them")
 	}
-	return conn, err
+	return nil, err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/peernet"
 )
 
 const (
@@ -41,7 +42,8 @@ type membership interface {
 type joinServer struct {
 	cluster membership
 	id      *trust.Identity
-	address net.Addr // where this node listens for peers
+	address net.Addr     // where this node listens for peers
+	port    net.Listener // at that address; may be nil
 	now     func() time.Time
 	log     *slog.Logger
 	busy    chan struct{} // a place for each request under way
@@ -224,7 +226,7 @@ func (d *joinServer) checkNode(ctx context.Context, n joiningNode, from netip.Ad
 	case isLoopback(at) && !from.IsLoopback():
 		return refuse(http.StatusBadRequest, "it advertises %s, which no other host can reach: set its cluster_listen to an address of the network (--cluster-listen %s)", n.Address, net.JoinHostPort(from.String(), "4747"))
 	}
-	conn, err := (&net.Dialer{Timeout: reachTime}).DialContext(ctx, "tcp", n.Address)
+	conn, err := peernet.DialFrom(ctx, d.port, &net.Dialer{Timeout: reachTime}, n.Address)
 	if err != nil {
 		return refuse(http.StatusBadRequest, "it advertises %s, but cannot be reached there from node %s (%v): open that port, or set cluster_address to a reachable address", n.Address, d.cluster.ID(), err)
 	}

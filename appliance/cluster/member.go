@@ -43,7 +43,8 @@ type Member struct {
 	Founded  bool   // this process created the cluster
 
 	network *peernet.TLS
-	listens net.Addr // for other nodes
+	port    net.Listener // for other nodes
+	listens net.Addr     // its address
 	log     *slog.Logger
 
 	opened   chan struct{} // closed once Node is set
@@ -55,10 +56,10 @@ type Member struct {
 // Open establishes the node's identity, opens its log, and waits until there is a state to serve.
 // It takes over the listener, at which peers connect, and sets Dir, NodeID, Network and Join in c.
 func Open(ctx context.Context, cfg config.Config, inv Invitation, listener net.Listener, c consensus.Config) (m *Member, err error) {
-	m = &Member{listens: listener.Addr(), log: c.Logger, opened: make(chan struct{})}
+	m = &Member{port: listener, listens: listener.Addr(), log: c.Logger, opened: make(chan struct{})}
 	_, err = trust.Load(cfg.DataDir)
 	joinsAgain := err == nil && inv != Invitation{}
-	if m.Identity, err = identify(ctx, &cfg, inv, c.Version, listener, c.Logger); err != nil {
+	if m.Identity, err = identify(ctx, &cfg, inv, listener, c); err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
 	m.Name = cfg.Name
@@ -180,6 +181,7 @@ func (m *Member) Address() string { return m.network.Address() }
 // Joins returns the connections of nodes that ask to join, and the handler that answers them.
 func (m *Member) Joins() (net.Listener, http.Handler) {
 	server := newJoinServer(m, m.Identity, m.listens, m.log)
+	server.port = m.port
 	server.now = m.Now
 	return m.network.Joins(), server
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"net"
 	"time"
 
@@ -33,7 +32,11 @@ func (i Invitation) GoString() string { return i.String() }
 
 // identify loads this node's identity. Without one, it joins the cluster of the invitation or creates
 // a new cluster. A join may change the name in cfg.
-func identify(ctx context.Context, cfg *config.Config, inv Invitation, version string, listener net.Listener, log *slog.Logger) (*trust.Identity, error) {
+func identify(ctx context.Context, cfg *config.Config, inv Invitation, listener net.Listener, c consensus.Config) (*trust.Identity, error) {
+	now := c.Now
+	if now == nil {
+		now = time.Now
+	}
 	invited := inv != Invitation{}
 	var token trust.Token
 	var err error
@@ -63,7 +66,7 @@ func identify(ctx context.Context, cfg *config.Config, inv Invitation, version s
 			return nil, fmt.Errorf("%s holds the log of a standalone node: join with another data directory, or delete this one if its data is not needed", cfg.DataDir)
 		}
 		j := join{cfg: *cfg, token: token, to: inv.Address, anyName: inv.AnyName, anyAddress: inv.AnyAddress,
-			version: version, listener: listener, now: time.Now, log: log}
+			version: c.Version, listener: listener, now: now, log: c.Logger}
 		id, cfg.Name, err = j.run(ctx)
 		return id, err
 	}
@@ -75,10 +78,10 @@ func identify(ctx context.Context, cfg *config.Config, inv Invitation, version s
 			return nil, err
 		}
 	}
-	id, err = trust.Found(cfg.DataDir, kept, time.Now())
+	id, err = trust.Found(cfg.DataDir, kept, now())
 	if err != nil {
 		return nil, err
 	}
-	log.Info("created a single-node cluster", "cluster", id.Cluster, "node", id.Node, "fingerprint", trust.FingerprintOf(id.CA).String())
+	c.Logger.Info("created a single-node cluster", "cluster", id.Cluster, "node", id.Node, "fingerprint", trust.FingerprintOf(id.CA).String())
 	return id, nil
 }

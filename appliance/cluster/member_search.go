@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/peernet"
 	"github.com/lpmos/lpmos/consensus/roster"
 )
 
@@ -116,6 +117,9 @@ func (m *Member) answerBeacons(conn net.PacketConn, st roster.Status) error {
 
 // listenForBeacons binds the broadcast address of the network on which this node listens for peers.
 func (m *Member) listenForBeacons(ctx context.Context) (net.PacketConn, error) {
+	if _, simulated := m.port.(peernet.SimulatedPort); simulated {
+		return nil, errors.New("a simulated network has no broadcasts")
+	}
 	own, err := netip.ParseAddrPort(m.listens.String())
 	if err != nil {
 		return nil, err

@@ -21,6 +21,8 @@ type Target struct{ Name, Address string }
 type Prober struct {
 	// Elsewhere carries the requests for URLs that name a host, and decides which addresses may be dialled.
 	Elsewhere http.RoundTripper
+	// Dial connects to the machine itself. If it is nil, this host dials.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Probe returns nil if the port takes a connection, or the URL answers with a status of 2xx. Its error is shown
@@ -32,8 +34,12 @@ func (p Prober) Probe(ctx context.Context, ready string, target Target) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
+	dial := p.Dial
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
 	if check.URL.Scheme == "tcp" {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", check.URL.Host)
+		conn, err := dial(ctx, "tcp", check.URL.Host)
 		if err != nil {
 			return err
 		}
@@ -41,7 +47,7 @@ func (p Prober) Probe(ctx context.Context, ready string, target Target) error {
 	}
 	transport := p.Elsewhere
 	if check.AtMachine { // which has only just made its certificate, and is sent nothing
-		transport = &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
+		transport = &http.Transport{DialContext: dial, DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, check.URL.String(), nil)
 	if err != nil {

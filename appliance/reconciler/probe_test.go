@@ -32,7 +32,7 @@ func TestProbe(t *testing.T) {
 		"http://{address}:PORT/ready/{name}":  false,
 		"https://127.0.0.1:PORT/ready/{name}": false, // it names a host, so the guard decides
 	} {
-		err := Prober{refusing{}}.Probe(t.Context(), strings.ReplaceAll(ready, "PORT", port), Target{"web-1", "127.0.0.1"})
+		err := Prober{Elsewhere: refusing{}}.Probe(t.Context(), strings.ReplaceAll(ready, "PORT", port), Target{"web-1", "127.0.0.1"})
 		if (err == nil) != answers {
 			t.Errorf("%s: %v", ready, err)
 		}

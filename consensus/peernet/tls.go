@@ -165,7 +165,7 @@ func (t *TLS) Dial(ctx context.Context, address string, kind Kind) (net.Conn, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeLimit)
 	defer cancel()
-	raw, err := (&net.Dialer{Control: noticeDeathOf, KeepAliveConfig: keepAlive}).DialContext(ctx, "tcp", address)
+	raw, err := DialFrom(ctx, t.cfg.Listener, &net.Dialer{Control: noticeDeathOf, KeepAliveConfig: keepAlive}, address)
 	if err != nil {
 		if op := new(net.OpError); errors.As(err, &op) {
 			err = op.Err // which says the address again
