@@ -1,0 +1,17 @@
+//go:build soak
+
+package regions
+
+import (
+	"testing"
+
+	"github.com/lpmos/lpmos/appliance/testkit"
+)
+
+func TestManyRandomFaultsAtThreeSites(t *testing.T) {
+	playSeeds(t, testkit.Scaled(t, 100), (*world).survive, append(inEverySeed, allocated, leftUnapproved)...)
+}
+
+func TestManyWeeksOfDisconnection(t *testing.T) {
+	playSeeds(t, testkit.Scaled(t, 20), (*world).spendAWeekApart, renewedDisconnected, emergencyUsed, installed)
+}
