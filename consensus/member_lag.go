@@ -20,7 +20,7 @@ func (l lag) after(applied uint64, reported time.Time, newest uint64, now time.T
 	lagging := l.lagging || overdue
 	if applied >= l.owed {
 		// A node that was late with the old entries has caught up only if it has the new ones too.
-		lagging = l.lagging && overdue && applied < newest
+		lagging = overdue && applied < newest
 		l.owed = newest
 		l.owedAt = now
 	}

@@ -53,3 +53,22 @@ func TestHealthIsTheSameEverywhere(t *testing.T) {
 		})
 	}
 }
+
+func TestALaggingNodeSaysSoButNeedsNoRestart(t *testing.T) {
+	t.Parallel()
+	node, u := newUI(t)
+	if got := text(t, get(u, "GET", "/healthz")); got != "ok\n" {
+		t.Errorf("/healthz answers %q, want only ok", got)
+	}
+	node.Membership.Set(func(s *roster.Status) {
+		s.Members[0].Lagging = true
+		s.Problem = "It shows an older state."
+	})
+	for path, status := range map[string]string{"/healthz": "ok\n", "/readyz": "degraded\n"} {
+		res := get(u, "GET", path)
+		got := text(t, res)
+		if res.StatusCode != http.StatusOK || !strings.HasPrefix(got, status) || !strings.Contains(got, "This node is lagging") {
+			t.Errorf("%s answers %d %q, want 200, %q and the lag", path, res.StatusCode, got, status)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -52,6 +53,15 @@ func (s *Server) Cluster() *types.ClusterView {
 	v.Alarms = s.cfg.Sightings.Alarms()
 	v.Problems = v.Assess().Problems
 	return &v
+}
+
+// isLagging reports whether this node serves an older state than the leader's.
+func (s *Server) isLagging() bool {
+	if s.cfg.Membership == nil {
+		return false
+	}
+	st := s.cfg.Membership.Status()
+	return slices.ContainsFunc(st.Members, func(m roster.Member) bool { return m.ID == st.Node && m.Lagging })
 }
 
 func viewCluster(st roster.Status) types.ClusterView {

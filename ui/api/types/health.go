@@ -75,6 +75,8 @@ func (v *ClusterView) Assess() Assessment {
 		switch {
 		case !m.Reachable:
 			a.add(unreachableSince(m)+v.unreachableAdvice(m), unreachableSince(m))
+		case m.ID == v.Node && m.Lagging && v.Problem != "":
+			a.Public = append(a.Public, "This node is lagging.")
 		case m.ID == v.Node && m.Problem != "" && v.Problem != "": // already listed
 		case m.Lagging:
 			a.add(warningsOf(m), "Node "+m.Name+" is lagging.")
