@@ -24,7 +24,7 @@ func backlog(ctx context.Context, o options) error { return catchUpEach(ctx, o, 
 
 // snapshot lets a node miss more entries than the leader keeps. A snapshot is compressed, to about three quarters.
 func snapshot(ctx context.Context, o options) error {
-	return catchUpEach(ctx, o, "snapshot", keptEntries+20)
+	return catchUpEach(ctx, o, "snapshot", 2*keptEntries+20) // one call with old entries may be waiting
 }
 
 func catchUpEach(ctx context.Context, o options, label string, smallChanges int) error {
