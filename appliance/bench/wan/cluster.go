@@ -57,7 +57,7 @@ func newCluster(ctx context.Context, o options, builds ...build) (_ *cluster, er
 	if c.wan, err = netns.New(); err != nil {
 		return nil, err
 	}
-	if err := shell(c.wan, "ip link add wan type bridge; ip link set wan up"); err != nil {
+	if err := configure(c.wan, "ip link add wan type bridge", "ip link set wan up"); err != nil {
 		return nil, err
 	}
 	for _, b := range builds {
@@ -89,14 +89,15 @@ func (c *cluster) add(ctx context.Context, b build) (err error) {
 		return err
 	}
 	c.nodes = append(c.nodes, n)
-	err = shell(c.wan, fmt.Sprintf("ip link add %s type veth peer name wan netns /proc/%d/fd/%d; ip link set %[1]s master wan up",
-		n.name, os.Getpid(), n.ns.Fd()))
+	err = configure(c.wan,
+		fmt.Sprintf("ip link add %s type veth peer name wan netns /proc/%d/fd/%d", n.name, os.Getpid(), n.ns.Fd()),
+		"ip link set "+n.name+" master wan up")
 	if err != nil {
 		return err
 	}
 	// Without large segments, the interface counts the headers of every packet, as a real link would.
-	err = shell(n.ns, fmt.Sprintf("ip link set lo up; ip link set wan gso_max_segs 1 up; ip addr add %s/24 dev wan noprefixroute;"+
-		"ip route add 10.200.0.0/24 dev wan congctl %s", n.address, c.congestion))
+	err = configure(n.ns, "ip link set lo up", "ip link set wan gso_max_segs 1 up",
+		"ip addr add "+n.address+"/24 dev wan noprefixroute", "ip route add 10.200.0.0/24 dev wan congctl "+c.congestion)
 	if err != nil {
 		return err
 	}
@@ -214,18 +215,18 @@ func (n *node) peer(ctx context.Context, other *node) (types.Member, error) {
 }
 
 func (n *node) disconnect() error {
-	return shell(n.cluster.wan, "ip link set "+n.name+" nomaster")
+	return configure(n.cluster.wan, "ip link set "+n.name+" nomaster")
 }
 
 func (n *node) reconnect() error {
-	return shell(n.cluster.wan, "ip link set "+n.name+" master wan")
+	return configure(n.cluster.wan, "ip link set "+n.name+" master wan")
 }
 
 // throttle limits both directions of the node's link.
 func (n *node) throttle() error {
 	limit := fmt.Sprintf(" root tbf rate %dkbit burst 16k latency %dms", n.cluster.kbit, n.cluster.queue.Milliseconds())
-	errIn := shell(n.cluster.wan, "tc qdisc add dev "+n.name+limit)
-	errOut := shell(n.ns, "tc qdisc add dev wan"+limit)
+	errIn := configure(n.cluster.wan, "tc qdisc add dev "+n.name+limit)
+	errOut := configure(n.ns, "tc qdisc add dev wan"+limit)
 	return errors.Join(errIn, errOut)
 }
 
@@ -241,10 +242,14 @@ func (n *node) traffic() (received, sent int64, err error) {
 	return received, sent, err
 }
 
-func shell(ns *os.File, script string) error {
+// configure runs commands of ip and tc in a namespace.
+func configure(ns *os.File, commands ...string) error {
 	return netns.Do(ns, func() error {
-		if out, err := exec.Command("sh", "-ec", script).CombinedOutput(); err != nil {
-			return fmt.Errorf("%s: %w: %s", script, err, bytes.TrimSpace(out))
+		for _, command := range commands {
+			words := strings.Fields(command)
+			if out, err := exec.Command(words[0], words[1:]...).CombinedOutput(); err != nil {
+				return fmt.Errorf("%s: %w: %s", command, err, bytes.TrimSpace(out))
+			}
 		}
 		return nil
 	})
