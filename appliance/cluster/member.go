@@ -134,9 +134,11 @@ func (m *Member) awaitState(ctx context.Context) error {
 			return fmt.Errorf("wait for the log: %w", err)
 		case known != "" && m.Status().Removed: // watch logs it
 			return nil
-		case m.Status().Quorum && !m.HasCaughtUp(): // the beginning of the log is no state to serve
+		case m.Status().Quorum && !m.HasCaughtUp():
 			m.log.Info("receiving the cluster's state, which takes a while over a slow link", "entries", m.Status().Applied)
 			continue
+		case !m.HasCaughtUp():
+			// The beginning of the log is no state to serve: it has users and leases that have ended since.
 		case known != "" && m.Status().Problem != "":
 			m.log.Warn("this node serves its last known state", "problem", m.Status().Problem)
 			return nil
