@@ -65,7 +65,7 @@ async function connected() {
   await openMachine();
   await act(page, 'power_on');
   await confirm('power_on');
-  await page.waitForSelector('#page .page-head button.primary[data-act=install]');
+  await sees('#page .page-head', /ready to install/i);
   await reached('powered-on');
   await install('first', false);
   await install('second', true);

@@ -3,8 +3,10 @@
 package journey
 
 import (
+	"net/netip"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -40,6 +42,28 @@ func TestAFleetAtEverySite(t *testing.T) {
 			t.Errorf("got BMC %+v, want one power-off", b)
 		}
 	}
+}
+
+// A discovery that is asked for at the first site finds the BMCs of the last, and they can then be switched.
+func TestBMCsAreDiscoveredAtAnotherSite(t *testing.T) {
+	t.Parallel()
+	r := emptyRack(t, lab.Options{Sites: 3, Simulated: true})
+	site, _ := r.machineSite()
+	r.startFleet("--unknown", "--machines", "2")
+	r.await("the BMCs are there", func() bool {
+		all, _ := r.c.BMCs(r.ctx)
+		return len(all) == 2
+	})
+	network := netip.PrefixFrom(netip.MustParsePrefix(site.BMCNetwork).Addr(), 29)
+	discover := r.lpmos("bmc", "discover", network.String(), "--region", site.Name, "--user", lab.BMCUser,
+		"--password-file", "/dev/stdin", "--confirm-hosts", "2", "--confirm", "2")
+	discover.Stdin = strings.NewReader(lab.BMCPassword + "\n")
+	r.run(discover)
+	r.awaitMatches("region="+site.Name, 2)
+	for _, m := range r.matches("*") {
+		r.run(r.lpmos("machine", "power", m.ID, "on", "--netboot"))
+	}
+	r.awaitMatches("state=discovered power=on", 2)
 }
 
 // An install behind a slow WAN link leaves the disk alone until the whole image is at its site.

@@ -3,6 +3,7 @@
 package journey
 
 import (
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -98,17 +99,21 @@ func TestWithoutPXEFromAStickAndThenOverSSHThroughTrouble(t *testing.T) {
 	r.inGuest(m.MAC, key, "test ! -e old-system")
 }
 
+func TestTwentyAreInstalledByVirtualMedia(t *testing.T) { installByVirtualMedia(t, oneNode, 20) }
+func TestVirtualMediaAcrossSites(t *testing.T)          { installByVirtualMedia(t, threeSites, 3) }
+
 // Each BMC has another habit.
-func TestTwentyAreInstalledByVirtualMedia(t *testing.T) {
+func installByVirtualMedia(t *testing.T, layout lab.Options, machines int) {
 	t.Parallel()
-	r := lendingRack(t, oneNode, 20, "--firmware", "uefi")
+	count := fmt.Sprint(machines)
+	r := lendingRack(t, layout, machines, "--firmware", "uefi")
 	habits := strings.Fields("at-manager kvm-slot image-only asks-more by-patch plain-url eject-body fails usb-cd dell slot-1")
 	for i, b := range r.bmcs() {
 		r.do(r.c.SetBMCFaults(r.ctx, b.Machine, "media-"+habits[i%len(habits)]))
 		r.run(r.lpmos("machine", "set", b.MAC, "--boots-by", "virtual-media", "--bmc", strings.Replace(b.Address, "ipmi:", "redfish:", 1)))
 	}
-	r.run(r.lpmos("install", "--select", "*", "--over-cap", "--confirm", "20", "--wait"))
-	r.expect(r.lpmos("reinstall", "--select", "*", "--restart", "--erase-data", "--over-cap", "--confirm", "20", "--wait"), 0, "its BMC inserts a medium")
+	r.run(r.lpmos("install", "--select", "*", "--over-cap", "--confirm", count, "--wait"))
+	r.expect(r.lpmos("reinstall", "--select", "*", "--restart", "--erase-data", "--over-cap", "--confirm", count, "--wait"), 0, "its BMC inserts a medium")
 	r.await("each has booted one medium, which is ejected", func() bool {
 		return !slices.ContainsFunc(r.bmcs(), func(b lab.BMCState) bool { return b.MediumBoots != 1 || b.Inserted })
 	})
