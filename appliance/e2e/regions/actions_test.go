@@ -29,7 +29,11 @@ func (w *world) addDevice(s *site) *device {
 		s.devices[0].turnOff()
 		s.devices = s.devices[1:]
 	}
+	taken := pick(w, s.devices).address()
 	d := w.newDevice(s)
+	if w.chance(60) {
+		d.hint = taken // as if it had been moved here from a site with the same subnet
+	}
 	w.say("%s is plugged in", d.name)
 	d.plugIn()
 	return d

@@ -81,6 +81,7 @@ type nic struct {
 	name string
 	site *site
 	mac  net.HardwareAddr
+	hint netip.Addr // it asks for this address, if it is valid
 
 	inbox chan reply
 	ack   reply // the last one that was taken from the inbox
@@ -219,7 +220,7 @@ func (c *nic) bind(ack reply) {
 
 // acquire starts from DISCOVER, until there is a lease or ctx ends.
 func (c *nic) acquire(ctx context.Context, shape pxeclient.Shape) {
-	client := pxeclient.Client{Shape: shape, MAC: c.mac, Net: c, Timeout: 4 * time.Second}
+	client := pxeclient.Client{Shape: shape, MAC: c.mac, Net: c, Hint: c.hint, Timeout: 4 * time.Second}
 	for ctx.Err() == nil {
 		if _, err := client.DHCP(ctx); err == nil {
 			return
@@ -262,7 +263,8 @@ func (c *nic) confirm(ctx context.Context, rebooted bool) bool {
 		packet.ClientIPAddr = l.addr.AsSlice()
 		replies = c.exchange(ctx, packet.ToBytes(), hostIn(c.site.boot, l.from.host))
 	}
-	if len(replies) == 0 && (rebooted || l.until.Sub(c.now()) <= jump) {
+	broadcasts := rebooted || l.until.Sub(c.now()) <= jump
+	if len(replies) == 0 && broadcasts {
 		replies = c.exchange(ctx, packet.ToBytes(), netip.Addr{})
 	}
 	if ctx.Err() != nil {
@@ -271,6 +273,9 @@ func (c *nic) confirm(ctx context.Context, rebooted bool) bool {
 	refusal := slices.IndexFunc(replies, func(r reply) bool { return r.MessageType() == dhcpv4.MessageTypeNak })
 	switch {
 	case len(replies) == 0:
+		if before != nil && before.host != l.from.host && !broadcasts {
+			before = nil // the request went to another address
+		}
 		c.noteSilence(l, before)
 		return false
 	case refusal >= 0:

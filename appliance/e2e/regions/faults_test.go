@@ -113,9 +113,18 @@ var wrongClocks = []time.Duration{5 * time.Minute, 3 * time.Hour, 9 * 24 * time.
 
 // skewLeader tempts the leader to end an allocation early.
 func (w *world) skewLeader() {
+	w.correctClocks()
 	w.mend()
 	s := pick(w, w.sites)
-	w.allocate(s, 5*24*time.Hour)
+	w.giveBack(s.pooled, w.someRunningMember())
+	w.await(s.pooled.name+" to be allocated", 3*time.Minute, func() error {
+		w.allocate(s, 5*24*time.Hour)
+		if s.pooled.heldUntil.IsZero() {
+			w.wait(5 * time.Second)
+			return errNotYet
+		}
+		return nil
+	})
 	view, err := w.someRunningMember().api.Cluster(w.ctx)
 	w.must("ask for the leader", err)
 	for _, n := range w.nodesWhere(func(n *node) bool { return n.id == view.Leader }) {
@@ -124,6 +133,8 @@ func (w *world) skewLeader() {
 		w.setClock(n, 400*24*time.Hour) // an allocation that is found expired gets a last notice first
 		w.count(leaderSkewed)
 	}
+	w.wait(5 * time.Second)
+	w.checkAllocations()
 }
 
 // setClock leaves only one clock wrong at a time, since the cluster's time is that of the majority.
@@ -212,7 +223,9 @@ func (w *world) replaceNode() {
 	w.join(old.site, old.successorsName())
 	w.count(replaced)
 	w.switchPower(old.site)
-	w.plugInDevice(old.site)
+	for range 3 { // before the old clients renew, only a probe tells the new node of their addresses
+		w.plugInDevice(old.site)
+	}
 	w.skip(3 * jump)
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 func TestManyRandomFaultsAtThreeSites(t *testing.T) {
-	playSeeds(t, testkit.Scaled(t, 100), (*world).survive, append(inEverySeed, allocated, leftUnapproved)...)
+	playSeeds(t, testkit.Scaled(t, 100), (*world).survive, append(inEverySeed, leftUnapproved)...)
 }
 
 func TestManyWeeksOfDisconnection(t *testing.T) {

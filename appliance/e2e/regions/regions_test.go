@@ -51,7 +51,7 @@ const (
 // inEverySeed is what a single seed reaches, however its goroutines are scheduled.
 var inEverySeed = []milestone{siteCut, throttled, crashed, restarted, restartedDisconnected, replaced, removedRunning, secondNodeJoined,
 	skewed, leaderSkewed, timePassed, leasedBySoleNode, renewedDisconnected, leaseAdopted, powerWorked, powerForLostSite, emergencyUsed,
-	woken, probed, installed, erased, converged}
+	woken, probed, installed, erased, allocated, converged}
 
 func TestRandomFaultsAtThreeSites(t *testing.T) {
 	testkit.Slow(t)
