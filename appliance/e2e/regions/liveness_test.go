@@ -12,6 +12,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
+	apiview "github.com/lpmos/lpmos/ui/api/view"
 )
 
 // calmAfter is how long nodes get to notice that others have come or gone.
@@ -111,6 +112,7 @@ func (w *world) checkEverythingWorks() {
 		}
 	}
 	s := pick(w, w.sites)
+	w.awaitAgentOrOS(s.server)
 	var batch types.Batch
 	w.await("a reinstall to be accepted", 2*time.Minute, func() (err error) {
 		w.cancelBatches()
@@ -129,6 +131,30 @@ func (w *world) checkEverythingWorks() {
 		shown, err := w.nodes[0].api.Machine(w.ctx, s.pooled.id)
 		if err != nil || shown.Pool.State != types.MemberFree {
 			return errors.Join(err, fmt.Errorf("it is %s: %+v", shown.PhaseText, shown.Pool))
+		}
+		return nil
+	})
+}
+
+// awaitAgentOrOS cancels the machine's task, and waits until the cluster knows what it runs. An agent does not find a
+// successor at a new address, and a review offers the restart only once that agent counts as lost.
+func (w *world) awaitAgentOrOS(m *machine) {
+	w.cancelBatches()
+	w.tidy(m, w.nodes[0])
+	w.await(m.name+" to leave the agent or to count as lost", 5*time.Minute, func() (err error) {
+		w.locked(func() {
+			if m.inAgent && m.disk.OS != "" {
+				err = errNotYet
+			}
+		})
+		if err == nil {
+			return nil
+		}
+		for _, n := range w.nodes {
+			shown, err := n.api.Machine(w.ctx, m.id)
+			if err != nil || w.now().Sub(shown.ContactAt) < apiview.Silence || time.Since(n.site.changedAt) < apiview.Silence {
+				return errors.Join(err, errNotYet)
+			}
 		}
 		return nil
 	})

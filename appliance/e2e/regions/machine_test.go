@@ -28,6 +28,7 @@ type machine struct {
 	disk        wire.Contents
 	netbootNext bool
 	phoneHome   string // where a new OS reports its first boot
+	inAgent     bool
 	isWriting   bool
 	switches    int // power changes by its BMC
 
@@ -102,6 +103,8 @@ func (m *machine) runAgent(ctx context.Context, cmdline boot.Cmdline) error {
 		return err
 	}
 	m.say("    %s runs the agent", m.name)
+	m.locked(func() { m.inAgent = true })
+	defer m.locked(func() { m.inAgent = false })
 	_, err = a.Run(ctx)
 	return err
 }
