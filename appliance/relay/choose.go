@@ -310,6 +310,10 @@ func (t *Topology) MayDialHere(m *fleet.Machine, addr netip.Addr) bool {
 
 // IsOtherDevice is IsElsewhere for an address at which the nodes' own interfaces show two separate networks.
 func (t *Topology) IsOtherDevice(m *fleet.Machine, addr netip.Addr, n *Node) bool {
+	// While the machine's site has no node, its copy of the subnet does not show. Its route still names that site.
+	if _, err := t.nodeOfRoute(m); err != nil && n.isAttached(addr) && !t.isRouted(addr) {
+		return m.Power.Route.Region != "" || m.Power.Route.Network.IsValid()
+	}
 	separate := t.spansSites(t.holders(addr), addr) || t.hasOverlap(n)
 	return separate && t.IsElsewhere(m, addr, n)
 }

@@ -356,3 +356,13 @@ func TestASuccessorInASharedRegionIsFoundByItsBootNetwork(t *testing.T) {
 		}
 	}
 }
+
+func TestASiteWithoutANodeKeepsItsOwnCopyOfAnAddress(t *testing.T) {
+	t.Parallel()
+	left := topology("n1 r1 serves=10.1.0.1/24 has=10.9.0.1/24")
+	for text, want := range map[string]bool{"via=n2/r2": true, "via=n2/r1": false, "via=n2": false} {
+		if got := left.IsOtherDevice(machine(text), netip.MustParseAddr("10.9.0.50"), left.Own()); got != want {
+			t.Errorf("%s, which has been removed: got %t, want %t", text, got, want)
+		}
+	}
+}

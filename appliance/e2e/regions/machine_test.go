@@ -40,7 +40,10 @@ type machine struct {
 
 func (w *world) newMachine(s *site, role string) *machine {
 	name := s.name + "-" + role
-	m := &machine{nic: w.newNIC(s, name), serial: "SN-" + name, identified: w.chance(50) || w.layout.hidesSites()}
+	m := &machine{nic: w.newNIC(s, name), serial: "SN-" + name, identified: w.chance(50)}
+	if w.layout.oneRegion {
+		m.identified = true // or two machines with one BMC address could be a typing error, and are refused
+	}
 	m.disk = wire.Contents{Table: "gpt", OS: "Debian 12", Partitions: partitions()}
 	w.machines = append(w.machines, m)
 	return m
