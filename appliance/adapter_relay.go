@@ -17,7 +17,7 @@ func (n *node) newRelay(boot netbootAdapter) *relay.Router {
 // node is one of them.
 func (n *node) bootURLsAtSite(machineID string) (urls []string) {
 	var m *fleet.Machine
-	n.member.Node.View(func(s *fleet.State) { m = s.Machine(machineID) })
+	n.member.View(func(s *fleet.State) { m = s.Machine(machineID) })
 	if m == nil {
 		return nil
 	}
