@@ -10,8 +10,9 @@ VERSION  := $(shell appliance/host/packaging/describe)
 LDFLAGS  := -s -w -X github.com/lpmos/lpmos/cmd/lpmos/cli.Version=$(VERSION)
 # The same source gives the same bytes, wherever it is built.
 BUILD    := build -buildvcs=false
-# For every command, so that builds, linters and tests share compiled packages.
-export GOFLAGS += -trimpath
+# For every command, so that builds, linters and tests share compiled packages. The linker drops debug
+# information from all of them, so the compiler need not write it.
+export GOFLAGS += -trimpath -gcflags=all=-dwarf=false
 export CGO_ENABLED ?= 0
 ASSETS   := images/bootimage/assets
 ARCHES   ?= amd64 arm64
@@ -41,7 +42,7 @@ LIST     := {{with .Module}}{{if .Main}}{{range $$.GoFiles}}{{$$.Dir}}/{{.}} {{e
 sources   = $(filter-out %_test.go $(ASSETS)/%,$(patsubst $(CURDIR)/%,%,$(shell cd $(CURDIR) && PATH="$(PATH)" $(GO) list -e -deps -f '$(LIST)' $(1) 2>/dev/null)))
 
 # Listing takes a second, so it is left out where nothing is built.
-ifneq ($(filter-out help run demo check lint test ci test-system soak build/tools/mkroot clean,$(or $(MAKECMDGOALS),help)),)
+ifneq ($(filter-out help run demo check lint test ci test-root test-system soak build/tools/mkroot clean,$(or $(MAKECMDGOALS),help)),)
 AGENT_FILES := $(call sources,./cmd/lpmos-agent)
 BOOT_FILES  := $(call sources,./images/bootimage/mkboot)
 NODE_FILES  := $(call sources,./cmd/lpmos)
@@ -54,7 +55,7 @@ PREPARE_FILES := $(call sources,./images/prepare)
 AGENT_VERSION := $(or $(shell git describe --tags --exact-match 2>/dev/null),$(shell git log -1 --abbrev=12 --format=%h -- $(AGENT_FILES) 2>/dev/null),$(VERSION))
 endif
 
-.PHONY: help run demo first-look node-packages sim check lint test ci test-system soak look build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release clean
+.PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system soak look build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release clean
 
 help: ## this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{ printf "%-14s %s\n", $$1, $$2 }'
@@ -94,8 +95,14 @@ test: ## the quick tests, without root: rules, planner, packets, API, commands, 
 	$(GO) test -short -vet=off -toolexec 'env GOGC=400' -p $$(($$(nproc) + 1)) -parallel 4 ./...
 	@echo "The quick tests passed. make ci adds the slow ones, and those that need root or other programs."
 
-ci: test ## what every change has to pass: make test, then linters, the race detector, a browser, and installs on BIOS and UEFI
+ci: ## what every change has to pass: make test, then linters, the race detector, a browser, and installs on BIOS and UEFI
+	@./build-deps ci
+	@$(MAKE) --no-print-directory -j2 test-root test
 	@$(IN_ROOT) .ci/full
+
+# Making the tests' Debian mostly waits for downloads, so make ci runs the quick tests meanwhile.
+test-root:
+	@$(IN_ROOT) true
 
 # Debian has no OpenTofu, and one system test needs it. Without it, only that test fails.
 build/tools/tofu:

@@ -655,7 +655,7 @@ func TestBruteForce(t *testing.T) {
 	runtime.GC()
 	t.Logf("%d refused, %d limited, memory %d MB more at most", 600-limited, limited, (most-before)>>20)
 	bound := 64 << 20
-	if raceDetector {
+	if raceDetector() {
 		bound *= 3 // it keeps a shadow of all memory
 	}
 	if most-before > bound {
