@@ -101,9 +101,9 @@ func (r Restore) readBackup() (Info, *fleet.State, error) {
 }
 
 // keepable lists what the directory may already contain. Images and boot files are named by their
-// hashes, leases belong to the network, the socket is stale, keys are checked separately, and the rest
-// is left from an earlier attempt.
-var keepable = []string{"images", "leases.db", netboot.BootFilesDir, "lpmos.sock", datadir.NewSocket, "trust", "trust.joining", "trust.new", "raft", "raft.restoring"}
+// hashes, leases belong to the network, the socket is stale, keys are checked separately, emergency
+// actions have yet to reach the audit log, and the rest is left from an earlier attempt.
+var keepable = []string{"emergency", "images", "leases.db", netboot.BootFilesDir, "lpmos.sock", datadir.NewSocket, "trust", "trust.joining", "trust.new", "raft", "raft.restoring"}
 
 // checkDir refuses a directory that is not a node's, or holds a state.
 func (r Restore) checkDir() error {
