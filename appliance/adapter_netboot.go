@@ -20,10 +20,12 @@ type netbootAdapter struct {
 	limits     *connLimits // counts the connections that never reached the server
 	interfaces []netboot.Interface
 	peers      *cluster.Peers
+	bmcAlarms  func() []string
 }
 
 func (s netbootAdapter) Alarms() []string {
 	out := append(s.server.Alarms(), s.peers.Alarms()...)
+	out = append(out, s.bmcAlarms()...)
 	if alarm := s.limits.alarm(time.Now()); alarm != "" {
 		out = append(out, alarm)
 	}
