@@ -3,48 +3,47 @@ package api
 import (
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
-// disconnectedRegions returns the regions that have nodes, none of which is reachable and has a leader.
-func (s *Server) disconnectedRegions() map[string]bool {
+// disconnectedCheck returns a function that reports whether a machine has local nodes, none of which is reachable
+// and has a leader. That function must not be called inside View.
+func (s *Server) disconnectedCheck() func(*fleet.Machine) bool {
 	if s.cfg.Membership == nil {
-		return nil
+		return func(*fleet.Machine) bool { return false }
 	}
-	members := s.cfg.Membership.Status().Members
-	disconnected := map[string]bool{}
-	for _, m := range members {
-		disconnected[m.Region] = true
+	finder := &view.CopyFinder{View: s.cfg.Cluster.View, Status: sync.OnceValue(s.cfg.Membership.Status)}
+	return func(m *fleet.Machine) bool {
+		nodes := finder.LocalNodes(m)
+		connected := slices.ContainsFunc(nodes, func(n roster.Member) bool { return n.Reachable && !n.NoLeader })
+		return len(nodes) > 0 && !connected
 	}
-	for _, m := range members {
-		if m.Reachable && !m.NoLeader {
-			delete(disconnected, m.Region)
-		}
-	}
-	return disconnected
 }
 
 // preferConnected moves the machines of disconnected sites to the end, and keeps the order otherwise.
 func (s *Server) preferConnected(machines []types.PoolMachine, byID map[string]*fleet.Machine) {
-	disconnected := s.disconnectedRegions()
-	rank := func(m types.PoolMachine) int {
-		if disconnected[byID[m.ID].RegionID] {
-			return 1
+	isDisconnected := s.disconnectedCheck()
+	rank := map[string]int{}
+	for _, m := range machines {
+		if isDisconnected(byID[m.ID]) {
+			rank[m.ID] = 1
 		}
-		return 0
 	}
-	slices.SortStableFunc(machines, func(a, b types.PoolMachine) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(machines, func(a, b types.PoolMachine) int { return rank[a.ID] - rank[b.ID] })
 }
 
 // siteWarnings names the machines that their holder cannot use yet.
 func (s *Server) siteWarnings(machines []*fleet.Machine) (warnings []string) {
-	disconnected := s.disconnectedRegions()
+	isDisconnected := s.disconnectedCheck()
 	for _, m := range machines {
-		if disconnected[m.RegionID] {
-			warnings = append(warnings, fmt.Sprintf("machine %s is in region %s, which is disconnected: its power, console and "+
-				"installs do not work until that site is connected again", m.Name, m.RegionID))
+		if isDisconnected(m) {
+			warnings = append(warnings, fmt.Sprintf("machine %s is at a site that is disconnected (region %s): its power, "+
+				"console and installs do not work until that site is connected again", m.Name, m.RegionID))
 		}
 	}
 	return warnings
