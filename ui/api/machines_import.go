@@ -67,6 +67,7 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 	}
 	out := types.HostImport{Format: list.Format, DryRun: in.DryRun, Adopts: in.Adopt, Columns: hostColumns(list.Columns), UnknownColumns: list.UnknownColumns,
 		Warnings: list.Warnings, Rows: make([]types.HostRow, 0, len(list.Rows))}
+	out.Warnings = append(out.Warnings, s.dropForeignRegions(list.Columns, list.Rows)...)
 	records := make([]types.MachineRecord, 0, len(list.Rows))
 	known := make([]*fleet.Machine, len(list.Rows))
 	diskWarnings := make([]string, len(list.Rows))

@@ -1,0 +1,35 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/hostlist"
+)
+
+// dropForeignRegions empties the region cells that name no node's region, unless the caller has assigned the column.
+// Other tools' lists use that heading for values such as EMEA, which would cut a machine off from its node.
+func (s *Server) dropForeignRegions(columns []hostlist.Column, rows []hostlist.Row) (warnings []string) {
+	if slices.ContainsFunc(columns, func(c hostlist.Column) bool { return c.Field == "region" && c.Mapped }) {
+		return nil
+	}
+	regions := map[string]bool{"": true}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		for _, n := range st.Nodes() {
+			regions[n.RegionID] = true
+		}
+	})
+	example := ""
+	for i := range rows {
+		if !regions[rows[i].Region] {
+			example = rows[i].Region
+			rows[i].Region = ""
+		}
+	}
+	if example == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("regions in which there is no node, such as %.60q, were left out; "+
+		"to set them all the same, assign the column to the field region", example)}
+}
