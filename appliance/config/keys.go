@@ -45,7 +45,7 @@ func (k Key) Choices() []string { return k.choices }
 // Keys lists every key, in the order of the reference file.
 var Keys = []Key{
 	{Name: "region", usual: "dc1",
-		Doc: "Where this node is located. Tasks and machines get the region of the node that saw them."},
+		Doc: "The site of this node; give each site its own. A machine gets the region of the node that serves it, unless you set another."},
 	{Name: "name", usual: "n1",
 		Doc: "The name of this node. One that joins a cluster without a name gets a free one, such as n2, and keeps it."},
 	{Name: "data_dir", usual: DefaultDataDir,

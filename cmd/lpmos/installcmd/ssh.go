@@ -226,4 +226,8 @@ func (t *takeover) amend(review *types.Review) {
 		row.Start = &types.Start{How: types.StartByHand, Text: types.StartOverSSH}
 	}
 	review.Machines = append(review.Machines, t.unread...)
+	if len(review.ImageWaits) > 0 {
+		review.ImageWaits = append(review.ImageWaits, "With --ssh, the running OS is shut down at once, and the machine "+
+			"waits for the image in the agent. To avoid that downtime, run this command when the copy is complete.")
+	}
 }

@@ -119,6 +119,6 @@ func CopyProgress(node roster.Member, digest string) string {
 
 // ReviewWait is what a review says about a LocalWait. who names the machines.
 func ReviewWait(who, wait string) string {
-	return "Nothing is erased or shut down on " + who + " until " + wait +
+	return "Nothing is erased on " + who + " until " + wait +
 		". If the approval expires first, approve it again when lpmos image list shows the copy."
 }
