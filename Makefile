@@ -102,7 +102,7 @@ ci: ## what every change has to pass: make test, then linters, the race detector
 
 # Making the tests' Debian mostly waits for downloads, so make ci runs the quick tests meanwhile.
 test-root:
-	@$(IN_ROOT) true
+	@MAKEFLAGS= $(IN_ROOT) true
 
 # Debian has no OpenTofu, and one system test needs it. Without it, only that test fails.
 build/tools/tofu:

@@ -53,6 +53,7 @@ func TestEveryFieldOfARecordTravelsInLists(t *testing.T) {
 	from := withEveryField(t)
 	for _, format := range []string{"csv", "yaml", "json"} {
 		to := newSiteRig(t)
+		to.do(fleet.PutNode{Node: fleet.Node{ID: "n-9", Name: "n9", RegionID: "some-region", Level: fleet.Level}})
 		list := call(from.server, "GET", machinesURL+"export?format="+format, "").Body.String()
 		imported := importList(t, to.server, "?cells=true", list)
 		to.wantFields("through "+format, sampleOf)
