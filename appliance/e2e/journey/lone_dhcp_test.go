@@ -299,7 +299,7 @@ func TestLoneDHCPBesideAnOlderNode(t *testing.T) {
 	}
 	w.wantDifferent(clients...)
 
-	// The older node is removed but keeps running. The newer one restarts, and so must find it anew.
+	// The older node is removed but keeps running. The newer one restarts, and so must find it again.
 	older.cut()
 	testkit.Until(t, "the older node is removed", func() bool {
 		_, err := head.run("node", "remove", "n2", "--yes")

@@ -144,7 +144,7 @@ func (w *world) switchDeclared(s *site) {
 func (w *world) connectedMember() *node {
 	w.awaitCalm()
 	if len(w.nodesWhere(w.shouldHaveQuorum)) == 0 {
-		w.mend()
+		w.clearFaults()
 	}
 	return pick(w, w.nodesWhere(w.shouldHaveQuorum))
 }

@@ -114,7 +114,7 @@ var wrongClocks = []time.Duration{5 * time.Minute, 3 * time.Hour, 9 * 24 * time.
 // skewLeader tempts the leader to end an allocation early.
 func (w *world) skewLeader() {
 	w.correctClocks()
-	w.mend()
+	w.clearFaults()
 	s := pick(w, w.sites)
 	w.giveBack(s.pooled, w.someRunningMember())
 	w.await(s.pooled.name+" to be allocated", 3*time.Minute, func() error {
@@ -155,15 +155,15 @@ func (w *world) correctClocks() {
 	for _, n := range w.nodesWhere(func(n *node) bool { return n.skew.Load() != 0 }) {
 		w.say("the clock of %s is corrected", n)
 		n.skew.Store(0)
-		w.mend() // a node that has missed this would count two wrong clocks with the next one
+		w.clearFaults() // a node that has missed this would count two wrong clocks with the next one
 	}
 }
 
 // passADay outlasts the time for which a disconnected node is sure of its share, and a removed node's share is kept.
 func (w *world) passADay() { w.skip(41 * jump) }
 
-// mend ends the faults that could cost the quorum.
-func (w *world) mend() {
+// clearFaults ends the faults that could cost the quorum.
+func (w *world) clearFaults() {
 	w.healWAN()
 	w.startNodes()
 	w.converge()
@@ -212,7 +212,7 @@ func (w *world) remove(gone *node) {
 
 // replaceNode loses a node's disk. Its site is without a node for a while, and then gets a new one at the same addresses.
 func (w *world) replaceNode() {
-	w.mend()
+	w.clearFaults()
 	old := w.someRunningMember()
 	w.say("%s dies for good", old)
 	old.crash()
@@ -231,7 +231,7 @@ func (w *world) replaceNode() {
 
 // removeRunningNode removes a node while it is disconnected. It goes on serving its LAN, beside its successor.
 func (w *world) removeRunningNode() {
-	w.mend()
+	w.clearFaults()
 	old := w.someRunningMember()
 	w.say("%s loses its WAN port", old)
 	old.isolated.Store(true)
@@ -251,7 +251,7 @@ func (w *world) removeRunningNode() {
 
 // addSecondNode lets a node join a LAN whose first node is disconnected, and so does not learn of it from the log.
 func (w *world) addSecondNode() {
-	w.mend()
+	w.clearFaults()
 	first := w.someRunningMember()
 	w.say("%s loses its WAN port", first)
 	first.isolated.Store(true)
@@ -263,7 +263,7 @@ func (w *world) addSecondNode() {
 	pick(w, []func(){w.healWAN, func() { w.restart(first) }, func() { w.restart(second) }})()
 	w.crowd(first.site)
 
-	w.mend()
+	w.clearFaults()
 	w.awaitCalm()
 	leaves := pick(w, []*node{first, second})
 	w.remove(leaves)

@@ -95,7 +95,7 @@ func (w *world) endFaults() {
 		s.rate.Store(0)
 	}
 	w.correctClocks()
-	w.mend()
+	w.clearFaults()
 	w.checkAudit()
 	w.checkAllocations()
 	w.checkOverlapAlert()
