@@ -41,6 +41,7 @@ type responder struct {
 	warnings       *rateLimit
 	shortages      *shortages
 	noMAC          *alarm
+	drops          *dropLog
 	quiet          func() string                                            // why new machines get no address, if so; may be nil
 	probe          func(ctx context.Context, addr netip.Addr) (card string) // finds who uses an address; nil: no probing
 	echo           func(ctx context.Context, addr netip.Addr) (who string)  // the same behind relays
@@ -60,7 +61,7 @@ func (r *responder) decide(ctx context.Context, req request) (reply, bool) {
 		r.neighbors.hearProbe(req, r.link.subnet)
 	}
 	if !known || r.foreign(req) {
-		return r.drop(req, "another network", "")
+		return r.dropForeign(req, known)
 	}
 	if req.kind != dhcpv4.MessageTypeDiscover {
 		r.netboots(req)
@@ -343,16 +344,6 @@ func (r *responder) nak(req request, why string) reply {
 
 func (r *responder) finish(req request, p *dhcpv4.DHCPv4, kind dhcpv4.MessageType, addr netip.Addr) reply {
 	return reply{packet: marshal(p, req.maxSize()), from: r.link.addr, to: addressReply(req, kind, addr)}
-}
-
-// drop counts an unanswered packet. With a text, it also logs it and records an event.
-func (r *responder) drop(req request, reason, text string) (reply, bool) {
-	r.stats.add("dhcp.drop." + reason)
-	if text != "" {
-		r.warn(req, "DHCP request not answered", "reason", reason)
-		r.record(req, text)
-	}
-	return reply{}, false
 }
 
 func (r *responder) record(req request, text string) {

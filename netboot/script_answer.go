@@ -29,6 +29,7 @@ type scripts struct {
 	loaders        *loaders
 	restarts       *restarts
 	warnings       *rateLimit
+	drops          *dropLog
 	events         *event.Log
 	stats          *counters
 	log            *slog.Logger

@@ -80,6 +80,7 @@ type Server struct {
 	installers     installers
 	events         *event.Log
 	stats          counters
+	drops          *dropLog
 	unknownClients unknownClients
 	newcomers      tokenBucket
 	waiting        arpWaiting
@@ -162,6 +163,7 @@ func New(cfg Config) (*Server, error) {
 		events:    event.NewLog(rememberedMachines, rememberedEvents, cfg.OnEvent),
 		ready:     make(chan struct{}),
 	}
+	s.drops = newDropLog(s.events, cfg)
 	s.queue.overtime = func() { s.stats.add("http.overtime") }
 	if !slices.ContainsFunc(cfg.Interfaces, func(i Interface) bool { return i.Mode == ModeDHCP || i.Mode == ModeProxy }) {
 		return s, nil // nobody boots here
@@ -246,7 +248,7 @@ func (s *Server) scripts() *scripts {
 	return &scripts{
 		fleet: s.cfg.Fleet, files: s.cfg.Files, profiles: s.cfg.Profiles, peers: s.cfg.Peers, kernelArgs: s.cfg.KernelArgs,
 		paths: s.paths(), bound: &s.bound, leasedTo: s.leasedTo, assignsIn: s.assignsIn, onlyListedAt: s.onlyListedAt, pin: s.cfg.Pin, claim: s.cfg.Claim,
-		unknownClients: &s.unknownClients, loaders: &s.loaders, restarts: &s.restarts, warnings: &s.scriptWarnings,
+		unknownClients: &s.unknownClients, loaders: &s.loaders, restarts: &s.restarts, warnings: &s.scriptWarnings, drops: s.drops,
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}
 }
@@ -442,7 +444,7 @@ func (s *Server) responder(l link) *responder {
 		leases: s.leases, fleet: unknownClientFleet{s.cfg.Fleet, &s.unknownClients, s.cfg.Now}, reserved: s.reserved, peers: s.cfg.Peers,
 		files: s.cfg.Files, profiles: s.cfg.Profiles, loaders: &s.loaders, uefiLoader: s.cfg.UEFILoader, httpsHost: s.cfg.HTTPSHost,
 		tries: &s.tries, unknownClients: &s.newcomers, waiting: &s.waiting, warnings: &s.dhcpWarnings,
-		shortages: &s.shortages, noMAC: &s.noMAC, long: s.cfg.LongLeases,
+		shortages: &s.shortages, noMAC: &s.noMAC, long: s.cfg.LongLeases, drops: s.drops,
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}
 }
