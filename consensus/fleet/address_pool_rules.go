@@ -10,11 +10,14 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 )
 
-// checkRange reads the range a node claims.
-func (b ClaimPool) checkRange() (span, error) {
-	network, err := netip.ParsePrefix(b.Network)
-	if err != nil || !network.Addr().Is4() || network != network.Masked() {
-		return span{}, invalid("network", "%q is not an IPv4 network such as 10.0.0.0/24", b.Network)
+// checkRange reads the range a node claims. It is empty on a network that serves only reservations.
+func (b ClaimPool) checkRange(level int) (span, error) {
+	network, err := parseSubnet("network", b.Network)
+	if err != nil {
+		return span{}, err
+	}
+	if level >= LevelHosts && b.First == "" && b.Last == "" {
+		return emptySpan(), nil
 	}
 	first, err := netip.ParseAddr(b.First)
 	if err != nil || !network.Contains(first) {
@@ -36,7 +39,7 @@ func (b ClaimPool) apply(s *State, c Command) (any, error) {
 	if s.nodes[b.NodeID] == nil {
 		return nil, refuse(Conflict, "node %s is not a member and cannot lease addresses", b.NodeID)
 	}
-	r, err := b.checkRange()
+	r, err := b.checkRange(s.level)
 	if err != nil {
 		return nil, err
 	}
@@ -46,14 +49,15 @@ func (b ClaimPool) apply(s *State, c Command) (any, error) {
 	if old != nil {
 		p = old.clone()
 	}
-	p.First, p.Last = address(r.first), address(r.last)
+	p.First, p.Last = b.First, b.Last
+	p.Retired = false
 	p.fit(b.NodeID, r, c.At)
 	for _, gap := range p.gaps(r, s.level) {
 		for _, piece := range gap.pieces(r) {
 			p.Blocks = append(p.Blocks, piece.block(b.NodeID))
 		}
 	}
-	p.share(b.NodeID)
+	p.share(b.NodeID, r, s.level)
 	if old != nil && old.equal(p) {
 		return old, nil
 	}
@@ -68,7 +72,8 @@ func (p *Pool) clone() *Pool {
 }
 
 func (p *Pool) equal(o *Pool) bool {
-	return p.Network == o.Network && p.First == o.First && p.Last == o.Last && slices.Equal(p.Blocks, o.Blocks)
+	return p.Network == o.Network && p.First == o.First && p.Last == o.Last && p.Retired == o.Retired &&
+		slices.Equal(p.Blocks, o.Blocks)
 }
 
 func (s *State) putPool(p *Pool) {
@@ -84,20 +89,16 @@ func (p *Pool) fit(owner string, r span, at time.Time) {
 		if b.Owner != owner {
 			continue
 		}
-		sp := b.span()
-		in := span{max(sp.first, r.first), min(sp.last, r.last)}
-		if in.first > in.last {
+		in, rest := b.span().cut(r)
+		if in.isEmpty() {
 			b.free(at)
 			continue
 		}
 		outside := *b
 		outside.free(at)
 		b.First, b.Last, b.FreedAt = address(in.first), address(in.last), time.Time{}
-		if sp.first < in.first {
-			p.Blocks = append(p.Blocks, outside.between(sp.first, in.first-1))
-		}
-		if sp.last > in.last {
-			p.Blocks = append(p.Blocks, outside.between(in.last+1, sp.last))
+		for _, part := range rest {
+			p.Blocks = append(p.Blocks, outside.between(part.first, part.last))
 		}
 	}
 }
@@ -158,10 +159,15 @@ func (sp span) block(owner string) PoolBlock {
 
 // share marks blocks of the nodes that have the most as wanted, until the claimer has or will have
 // its fair share. Freed blocks have no owner to yield them.
-func (p *Pool) share(claimer string) {
+func (p *Pool) share(claimer string, r span, level int) {
+	// A node that is down still has the blocks of an earlier range, which are of no use to the claimer.
+	counts := func(b PoolBlock) bool {
+		inRange, _ := b.span().cut(r)
+		return b.FreedAt.IsZero() && (level < LevelHosts || !inRange.isEmpty())
+	}
 	held, blocks := map[string]int{claimer: 0}, 0
 	for _, b := range p.Blocks {
-		if b.FreedAt.IsZero() {
+		if counts(b) {
 			held[b.holder()]++
 			held[b.Owner] += 0
 			blocks++
@@ -175,7 +181,7 @@ func (p *Pool) share(claimer string) {
 			}
 		}
 		for i := len(p.Blocks) - 1; i >= 0; i-- {
-			if b := &p.Blocks[i]; b.FreedAt.IsZero() && b.holder() == richest {
+			if b := &p.Blocks[i]; counts(*b) && b.holder() == richest {
 				b.Wanted = claimer
 				if b.Owner == claimer {
 					b.Wanted = ""
@@ -262,20 +268,34 @@ func (b TakePool) apply(s *State, c Command) (any, error) {
 	return p, nil
 }
 
+// LeavePool frees the blocks of a node that has stopped leasing addresses on a network.
+type LeavePool struct{ NodeID, Network string }
+
+func (b LeavePool) apply(s *State, c Command) (any, error) {
+	if p := s.pools[b.Network]; p != nil {
+		s.freeBlocks(p, b.NodeID, c.At)
+	}
+	return nil, nil
+}
+
 // freePools frees the blocks of a removed node.
 func (s *State) freePools(node string, at time.Time) {
-	for _, old := range s.Pools() {
-		p := old.clone()
-		for i := range p.Blocks {
-			b := &p.Blocks[i]
-			if b.Owner == node {
-				b.free(at)
-			} else if b.Wanted == node {
-				b.Wanted = ""
-			}
+	for _, p := range s.Pools() {
+		s.freeBlocks(p, node, at)
+	}
+}
+
+func (s *State) freeBlocks(old *Pool, node string, at time.Time) {
+	p := old.clone()
+	for i := range p.Blocks {
+		b := &p.Blocks[i]
+		if b.Owner == node {
+			b.free(at)
+		} else if b.Wanted == node {
+			b.Wanted = ""
 		}
-		if !p.equal(old) {
-			s.putPool(p)
-		}
+	}
+	if !p.equal(old) {
+		s.putPool(p)
 	}
 }

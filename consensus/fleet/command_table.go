@@ -157,6 +157,9 @@ var commandsOfLevel = map[int]map[string]Body{
 		"note_sharing":           NoteSharing{},
 		"note_subnets":           NoteSubnets{},
 		"record_offline_actions": RecordOfflineActions{},
+
+		"set_network": SetNetwork{},
+		"leave_pool":  LeavePool{},
 	},
 }
 

@@ -45,6 +45,8 @@ const (
 
 	EventCertificate EventType = "certificate" // an erase has ended
 
+	EventNetworkSettings EventType = "network_settings" // added, changed or deleted; it has only the subnet
+
 	EventUser            EventType = "user"
 	EventUserDeleted     EventType = "user_deleted"
 	EventSession         EventType = "session" // begun, or in use

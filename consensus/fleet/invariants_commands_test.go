@@ -59,6 +59,13 @@ func anyBody(t *rapid.T, r *rig) Body {
 			return NoteSubnets{NodeID: node, Subnets: []string{"10.0.9.1/24"}}
 		}
 		const subnet = "10.0.0.0/24"
+		switch rapid.IntRange(0, 5).Draw(t, "network") {
+		case 0:
+			return LeavePool{NodeID: node, Network: subnet}
+		case 1, 2:
+			return SetNetwork{Network: oneOf(t, "subnet", subnet, "10.0.0.0/25"), Via: oneOf(t, "via", nil, []string{"10.1.0.0/24"}),
+				Values: oneOf(t, "values", nil, map[string]string{"dns": ""})}
+		}
 		if rapid.Bool().Draw(t, "sharing") {
 			return NoteSharing{NodeID: node, Subnet: subnet, OtherID: "n1", OtherSubnet: subnet, Sharing: oneOf(t, "how", SharingSame, SharingSeparate)}
 		}

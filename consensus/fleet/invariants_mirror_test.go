@@ -78,6 +78,10 @@ func (m *mirror) see(ev Event) {
 		delete(m.tokens, ev.ID)
 	case EventPool:
 		m.pools[ev.Name] = ev.Pool
+		if ev.Pool == nil {
+			delete(m.pools, ev.Name)
+		}
+	case EventNetworkSettings: // it has only the subnet
 	case EventLeader:
 		m.leader = *ev.Leader
 	case EventAudit:

@@ -161,6 +161,13 @@ const (
 	blockGrace  = cutOffGrace + leaseGrace // until another node may take a freed block
 )
 
+// Network settings.
+const (
+	maxNetworks     = 10_000
+	maxNetworkItems = 32
+	maxNetworkValue = 1024
+)
+
 // Join tokens.
 const (
 	maxJoinTokens      = 1000

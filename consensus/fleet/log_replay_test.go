@@ -100,6 +100,9 @@ func writeLog(t *testing.T, name string) {
 	do(PutNode{Node{ID: "site-b", Level: Level, Networks: []string{subnet}}})
 	do(NoteSharing{NodeID: "site-a", Subnet: subnet, OtherID: "site-b", OtherSubnet: subnet, Sharing: SharingSeparate})
 	do(NoteSubnets{NodeID: "site-a", Subnets: []string{"10.4.9.1/24"}})
+	do(SetNetwork{Network: "10.5.0.0/24", Via: []string{subnet}, Values: map[string]string{"router": "10.5.0.1"}})
+	do(ClaimPool{NodeID: "site-a", Network: "10.5.0.0/24"})
+	do(LeavePool{NodeID: "site-a", Network: "10.5.0.0/24"})
 
 	do(PutPolicy{ApprovalCap: 9, ApprovalWindow: time.Hour, SecondApprover: SecondNever, Power: &PowerPolicy{Gap: 5 * time.Second}})
 	do(PutBMCNetwork{Network: bmcNet})

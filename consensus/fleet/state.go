@@ -51,6 +51,8 @@ type State struct {
 
 	offlineMarks map[string]*OfflineMark // by node
 
+	networkSettings map[string]*NetworkSettings // by subnet
+
 	certificates []*EraseCertificate // oldest first
 	caveats      map[string]*Caveat  // by the number of their certificate
 

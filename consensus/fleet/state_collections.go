@@ -45,6 +45,7 @@ var collections = []collection{
 	inMap("long_lease", func(s *State) *map[string]*LongLease { return &s.longLeases }, (*State).putLease),
 	inRecords("site_run", (*State).siteRunRecords, (*State).restoreSiteRun),
 	byName("offline_mark", func(s *State) *map[string]*OfflineMark { return &s.offlineMarks }, func(v *OfflineMark) string { return v.NodeID }),
+	byName("network", func(s *State) *map[string]*NetworkSettings { return &s.networkSettings }, func(v *NetworkSettings) string { return v.Network }),
 	inList("evidence", func(s *State) *[]*Evidence { return &s.evidence }, (*State).restoreEvidence).
 		excusing("Error", "CameUp"),
 	inList("erased", func(s *State) *[]*EraseCertificate { return &s.certificates }, (*State).restoreCertificate),

@@ -245,6 +245,7 @@ var newer = []string{
 	"fleet.Machine.Classification",
 	"fleet.Node.Neighbors",
 	"fleet.State.offlineMarks",
+	"fleet.State.networkSettings", "fleet.Pool.Retired",
 	"fleet.PowerRequest.SwitchedAt",
 	"wire.Inventory.SBATLevel",
 	"wire.Disk.RevokedBootloaders",

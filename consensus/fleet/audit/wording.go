@@ -21,6 +21,10 @@ var CurrentWording = Wording{
 		"pool.yielded":          "node {node} yielded {blocks} of the {total} blocks of {network} to node {to}",
 		"pool.taken_over":       "node {node} took over {blocks} of the {total} blocks of {network}, which node {from} no longer uses",
 
+		"cluster.network_added":   "{by} added relayed network {network}: {set}",
+		"cluster.network_changed": "{by} changed network {network}[set|: {set}][reset|; reset to the configuration file: {reset}]",
+		"cluster.network_removed": "{by} removed relayed network {network}",
+
 		"user.created":              "{by} created user {user} with role {role}",
 		"user.first_admin":          "{user} became the first admin with setup code {code}",
 		"user.changed":              "{by} {changes:and}; sessions ended: {sessions}",
