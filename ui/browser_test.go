@@ -23,6 +23,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/consensus/roster"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/apitest"
@@ -164,6 +165,10 @@ func startRack(t *testing.T, a rackArgs) string {
 		who := apitest.Anna
 		if name := q.Header.Get("X-Test-User"); name != "" {
 			who.Name, who.UserID = name, "u-"+name
+		}
+		role, err := q.Cookie("test-role")
+		if err == nil {
+			who.Role = people.Role(role.Value)
 		}
 		auth.As(who, u).ServeHTTP(w, q)
 	})
