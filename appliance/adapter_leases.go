@@ -27,7 +27,7 @@ type longLeases struct {
 func (l *longLeases) Until(mac string, addr netip.Addr) (until time.Time) {
 	l.cluster.View(func(s *fleet.State) {
 		kept := s.LongLease(addr.String(), l.now())
-		if kept != nil && kept.MAC == mac {
+		if kept != nil && slices.Contains(bondOf(s, mac), kept.MAC) {
 			until = kept.Until
 		}
 	})
@@ -48,19 +48,29 @@ func (l *longLeases) Extend(ctx context.Context, wanted lease.Lease) (err error)
 }
 
 func (l *longLeases) Took(mac string, addr netip.Prefix) {
-	var former []string
+	var former []*fleet.LongLease
 	l.cluster.View(func(s *fleet.State) {
-		for _, kept := range s.LongLeasesOf(mac) {
-			// A card's VLANs have its MAC, so an address in another network may still be in use.
-			was, _ := netip.ParseAddr(kept.Address) // the rules have checked it
-			if was != addr.Addr() && addr.Contains(was) && !s.IsRenewed(kept) {
-				former = append(former, kept.Address)
+		for _, port := range bondOf(s, mac) {
+			for _, kept := range s.LongLeasesOf(port) {
+				// A card's VLANs have its MAC, so an address in another network may still be in use.
+				was, _ := netip.ParseAddr(kept.Address) // the rules have checked it
+				if was != addr.Addr() && addr.Contains(was) && !s.IsRenewed(kept) {
+					former = append(former, kept)
+				}
 			}
 		}
 	})
-	for _, ip := range former {
-		go l.end(mac, ip)
+	for _, kept := range former {
+		go l.end(kept.MAC, kept.Address)
 	}
+}
+
+// bondOf returns the NICs that share their leases with this one, including itself.
+func bondOf(s *fleet.State, mac string) []string {
+	if m := s.MachineByMAC(mac); m != nil {
+		return m.BondOf(mac)
+	}
+	return []string{mac}
 }
 
 func (l *longLeases) end(mac, ip string) {

@@ -2,6 +2,7 @@ package appliance
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -20,17 +21,31 @@ func (f fleetAdapter) record(mac string) netboot.Record {
 				own, _ = netip.ParseAddr(l.Address) // the rules have checked it
 			}
 		}
-		leasedToAnother = m != nil && s.LeaseOfAnother(m.Reserved[mac].Address, m, f.now()) != nil
+		leasedToAnother = m != nil && s.LeaseOfAnother(reservedFor(m, mac).Address, m, f.now()) != nil
 	})
 	if m == nil { // a forgotten machine's own lease is no reason to keep its reservation from it
 		return netboot.Record{Shared: netboot.Reservation{Addr: own}}
 	}
-	reserved := m.Reserved[mac]
+	reserved := reservedFor(m, mac)
 	shared := netboot.Reservation{Machine: mac, Options: machineOptions(reserved.DHCP)}
 	if reserved.Address != "" && !leasedToAnother {
 		shared.Addr, _ = netip.ParseAddr(reserved.Address) // the rules have checked it
 	}
-	return netboot.Record{Options: machineOptions(m.DHCP), Shared: shared}
+	otherPorts := slices.DeleteFunc(m.BondOf(mac), func(port string) bool { return port == mac })
+	return netboot.Record{Options: machineOptions(m.DHCPFor(mac)), Shared: shared, Bond: otherPorts}
+}
+
+// reservedFor returns what a node's configuration reserves for a NIC, or else for another port of its bond.
+func reservedFor(m *fleet.Machine, mac string) fleet.Reserved {
+	if own, found := m.Reserved[mac]; found || m.BondMACs == "" {
+		return own
+	}
+	for _, port := range m.BondOf(mac) {
+		if reserved, found := m.Reserved[port]; found {
+			return reserved
+		}
+	}
+	return fleet.Reserved{}
 }
 
 // machineOptions reads options that were checked when they were set. If two edits have crossed and left

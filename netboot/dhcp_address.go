@@ -64,7 +64,7 @@ func (r *responder) fixed(mac string) (netip.Addr, bool) {
 	if !ok || !r.link.usable(a) {
 		return a, false
 	}
-	return a, !r.link.Range.Contains(a) || !r.leases.ProvisionallyHeld(a, mac)
+	return a, !r.link.Range.Contains(a) || !r.heldByAnother(a, mac)
 }
 
 // available reports whether an unknown client may have addr.

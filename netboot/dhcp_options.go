@@ -16,7 +16,7 @@ import (
 	"github.com/insomniacslk/dhcp/dhcpv4"
 )
 
-// Options are the DHCP options besides address, router and name servers. Unset ones are not sent.
+// Options are the DHCP options besides a network's address, router and name servers. Unset ones are not sent.
 type Options struct {
 	Domain string           // option 15
 	Search []string         // option 119
@@ -31,6 +31,9 @@ type Options struct {
 	// NextServer and BootFile (options 66 and 67) are for machines that this node cannot boot.
 	NextServer netip.Addr
 	BootFile   string
+
+	// OwnRouters and OwnDNS are a machine's, and replace its network's unless they are nil. If empty, none is sent.
+	OwnRouters, OwnDNS []netip.Addr
 }
 
 // override returns o with the options that are set in m replaced.
@@ -38,6 +41,12 @@ func (o Options) override(m Options) Options {
 	o.Domain, o.MTU, o.LeaseTime = cmp.Or(m.Domain, o.Domain), cmp.Or(m.MTU, o.MTU), cmp.Or(m.LeaseTime, o.LeaseTime)
 	if m.Search != nil {
 		o.Search = m.Search
+	}
+	if m.OwnRouters != nil {
+		o.OwnRouters = m.OwnRouters
+	}
+	if m.OwnDNS != nil {
+		o.OwnDNS = m.OwnDNS
 	}
 	if m.NTP != nil {
 		o.NTP = m.NTP

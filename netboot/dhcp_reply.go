@@ -112,6 +112,16 @@ func setLease(p *dhcpv4.DHCPv4, addr netip.Addr, d, long time.Duration) {
 func (r *responder) describe(p *dhcpv4.DHCPv4, req request) {
 	l := r.link
 	l.Options = r.options(req)
+	switch own := l.Options.OwnRouters; {
+	case own == nil:
+	case len(own) == 0:
+		l.Router, l.Options.Routers = netip.Addr{}, nil
+	case l.subnet.Contains(own[0]): // a NIC in another network could not reach it
+		l.Router, l.Options.Routers = own[0], own[1:]
+	}
+	if l.Options.OwnDNS != nil {
+		l.DNS = l.Options.OwnDNS
+	}
 	l.Options.apply(p, req, l.Router)
 	p.Options[optSubnetMask] = net.CIDRMask(l.subnet.Bits(), 32)
 	if routers := append(l.Router.AsSlice(), addrList(l.Options.Routers)...); routers != nil {

@@ -30,6 +30,8 @@ type Record struct {
 	Options Options // override those of its network, and yield to those of a reservation
 	// Shared is what the record has from the reservation of some node. Its options yield to Options.
 	Shared Reservation
+	// Bond lists the other ports of the NIC's bond. They share its address.
+	Bond []string
 }
 
 const (
@@ -172,19 +174,42 @@ func (r *reservations) reserved(list *reservationList, mac string) (netip.Addr, 
 	return netip.Addr{}, false
 }
 
+// reservedForBond is reserved for any port of the NIC's bond.
+func (r *reservations) reservedForBond(list *reservationList, mac string) (netip.Addr, bool) {
+	addr, ok := r.reserved(list, mac)
+	if ok || len(list.addrs) == 0 {
+		return addr, ok
+	}
+	for _, port := range r.recordOf(mac).Bond {
+		if addr, ok := r.reserved(list, port); ok {
+			return addr, true
+		}
+	}
+	return netip.Addr{}, false
+}
+
+// heldByAnother reports whether a client outside the NIC's bond has a provisional lease of the address.
+func (r *responder) heldByAnother(addr netip.Addr, mac string) bool {
+	if !r.leases.ProvisionallyHeld(addr, mac) {
+		return false
+	}
+	isHolder := func(port string) bool { return !r.leases.ProvisionallyHeld(addr, port) }
+	return !slices.ContainsFunc(r.reserved.recordOf(mac).Bond, isHolder)
+}
+
 // optionsFor returns a machine's own options, even while its address is not free. r may be nil.
 func (r *reservations) optionsFor(mac string) Options {
 	if r == nil {
 		return Options{}
 	}
 	list := r.list.Load()
-	addr, _ := r.reserved(list, mac)
+	addr, _ := r.reservedForBond(list, mac)
 	record := r.recordOf(mac)
 	return record.Shared.Options.override(record.Options).override(list.options[addr])
 }
 
 func (r *reservations) recordOf(mac string) Record {
-	if r.record == nil {
+	if r == nil || r.record == nil {
 		return Record{}
 	}
 	return r.record(mac)
@@ -193,15 +218,17 @@ func (r *reservations) recordOf(mac string) Record {
 // Address returns the machine's reserved address, or else its fixed one.
 func (r *reservations) Address(mac string) (netip.Addr, bool) {
 	kept, known := r.Fleet.Address(mac)
-	addr, ok := r.reserved(r.list.Load(), mac)
+	addr, ok := r.reservedForBond(r.list.Load(), mac)
 	if !ok || known && kept == addr {
 		return kept, known
 	}
 	// An address in use is not taken away. The machine gets it once it is free.
 	// That the machine's own record has it from a reservation is no reason to wait.
-	taken := r.Fleet.Taken(addr) && r.recordOf(mac).Shared.Addr != addr
+	record := r.recordOf(mac)
+	taken := r.Fleet.Taken(addr) && record.Shared.Addr != addr
 	held, lent := r.leases.At(addr)
-	lentToAnother := lent && held.MAC != mac && r.leases.Now().Before(held.Until)
+	isOwn := held.MAC == mac || slices.Contains(record.Bond, held.MAC)
+	lentToAnother := lent && !isOwn && r.leases.Now().Before(held.Until)
 	if taken || lentToAnother {
 		return kept, known
 	}

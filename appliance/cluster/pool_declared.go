@@ -36,13 +36,13 @@ func (k *PoolKeeper) ServeDeclared(ctx context.Context, conflict addressConflict
 // serveDeclared relies on this node granting no new lease of an address once its state has reserved it.
 func (k *PoolKeeper) serveDeclared(ctx context.Context, conflict addressConflict) {
 	cmd := fleet.ServeAddresses{NodeID: k.cluster.ID()}
-	var waiting []*fleet.Machine
+	var waiting []fleet.DeclaredAddress
 	k.cluster.View(func(st *fleet.State) { waiting = st.AwaitingAddress(cmd.NodeID, k.now()) })
 	isFree := make([]bool, len(waiting))
 	var probes errgroup.Group
 	probes.SetLimit(probesAtOnce)
 	for i, m := range waiting {
-		addr, err := netip.ParseAddr(m.IP())
+		addr, err := netip.ParseAddr(m.Address)
 		if err != nil || conflict(addr, m.IDs.MACs, []string{m.IDs.UUID, m.IDs.Serial}) != "" {
 			continue
 		}
@@ -58,7 +58,7 @@ func (k *PoolKeeper) serveDeclared(ctx context.Context, conflict addressConflict
 	_ = probes.Wait() // none fails
 	for i, m := range waiting {
 		if isFree[i] {
-			cmd.Addresses = append(cmd.Addresses, m.IP())
+			cmd.Addresses = append(cmd.Addresses, m.Address)
 		}
 	}
 	for cmd.Addresses = range slices.Chunk(cmd.Addresses, fleet.MaxEdits) {

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strconv"
@@ -11,20 +12,74 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// A machine's record has the DHCP options that a reservation can have, in the notation of flags.
+// A machine's record has the DHCP options that a reservation can have, in the notation of flags, and also
+// hostname, router and dns.
+
+const (
+	optionHostname = 12
+	// maxOwnServers keeps a machine's routers and DNS servers well within the smallest DHCP packet.
+	maxOwnServers = 16
+)
 
 // ParseMachineOptions reads the options of a record, such as mtu → 9000.
 func ParseMachineOptions(values map[string]string) (netboot.Options, error) {
 	var r Reservation
+	var routers, dns []netip.Addr
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if !isMachineOption(key) {
-			return netboot.Options{}, fmt.Errorf("there is no DHCP option %.70q; there are %s and option.NUMBER", key, strings.Join(optionNames(), ", "))
+		var err error
+		switch {
+		case key == "hostname":
+			err = checkServedHostname(values[key])
+		case key == "router":
+			routers, err = ownServers(values[key])
+		case key == "dns":
+			dns, err = ownServers(values[key])
+		case isMachineOption(key):
+			err = setField(&r, key, values[key])
+		default:
+			return netboot.Options{}, fmt.Errorf("there is no DHCP option %.70q; there are %s, hostname, router, dns and option.NUMBER",
+				key, strings.Join(optionNames(), ", "))
 		}
-		if err := setField(&r, key, values[key]); err != nil {
+		if err != nil {
 			return netboot.Options{}, fmt.Errorf("%s: %w", key, err)
 		}
 	}
-	return r.netboot()
+	options, err := r.netboot()
+	options.OwnRouters, options.OwnDNS = routers, dns
+	if name := values["hostname"]; name != "" {
+		custom := map[uint8][]byte{optionHostname: []byte(name)}
+		maps.Copy(custom, options.Custom) // only an admin can set option.12, so it wins
+		options.Custom = custom
+	}
+	return options, err
+}
+
+// checkServedHostname allows underscores, because other DHCP servers send them.
+func checkServedHostname(name string) error {
+	if netboot.ValidateDomain(name) != nil {
+		return fmt.Errorf("%.70q is not a hostname; use letters, digits, dashes and dots, or {name} for the machine's name", name)
+	}
+	return nil
+}
+
+// ownServers reads a machine's routers or DNS servers. For "none", the list is empty but not nil.
+func ownServers(text string) ([]netip.Addr, error) {
+	if strings.EqualFold(text, "none") {
+		return []netip.Addr{}, nil
+	}
+	servers, err := addresses([]string{text})
+	if err != nil {
+		return nil, err
+	}
+	if len(servers) > maxOwnServers {
+		return nil, fmt.Errorf("there are %d addresses; the limit is %d", len(servers), maxOwnServers)
+	}
+	for _, server := range servers {
+		if server.IsUnspecified() || server.IsMulticast() {
+			return nil, fmt.Errorf("%s is not a host's address; to send no address, write none", server)
+		}
+	}
+	return servers, nil
 }
 
 // MachineOptions is the inverse of ParseMachineOptions.

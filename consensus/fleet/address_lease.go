@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
@@ -170,11 +171,31 @@ func (s *State) prolongLeases(now time.Time) {
 
 // staticAddressIsFree is a guard of approvals: a static network asks no node for its address.
 func staticAddressIsFree(s *State, a *candidate) error {
-	if !a.static || a.machine == nil {
+	if a.network == nil || !a.network.Static || a.machine == nil {
 		return nil
 	}
 	if l := s.LeaseOfAnother(a.machine.IP(), a.machine, time.Time{}); l != nil {
 		return refuse(Conflict, "machine %s cannot have its static address yet: %s", a.machine.Name, l.waitText())
+	}
+	return nil
+}
+
+// labelAddressesAreFree is the same guard for the static addresses that come from labels.
+func labelAddressesAreFree(s *State, a *candidate) error {
+	if a.network == nil || a.machine == nil {
+		return nil
+	}
+	for _, n := range a.network.Networks() {
+		ip, _, _ := strings.Cut(a.machine.Labels[n.Label], "/")
+		l := s.LeaseOfAnother(ip, a.machine, time.Time{})
+		if l == nil {
+			continue
+		}
+		why := l.waitText()
+		if s.IsRenewed(l) {
+			why = ip + " is leased to machine " + s.MachineByMAC(l.MAC).Name + "; choose another address"
+		}
+		return refuse(Conflict, "machine %s cannot have the static address in its label %s: %s", a.machine.Name, n.Label, why)
 	}
 	return nil
 }

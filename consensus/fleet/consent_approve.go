@@ -15,8 +15,8 @@ type candidate struct {
 	machine  *Machine
 	consent  *Consent
 	decision Decision
-	row      *BatchPlan // if it is one of a batch
-	static   bool       // its system gets the address of the record without DHCP
+	row      *BatchPlan   // if it is one of a batch
+	network  *NetworkForm // of the OS that it installs; may be nil
 
 	problem    string     // why there is no plan
 	formerPlan *wire.Plan // to say what has changed

@@ -25,6 +25,7 @@ var guards = []struct {
 	{LevelConsent, sparesProtectedStorage},
 	{LevelConsent, furtherDisksAreKnown},
 	{LevelPlans, staticAddressIsFree},
+	{LevelHosts, labelAddressesAreFree},
 }
 
 func (s *State) checkGuards(a *candidate) error {

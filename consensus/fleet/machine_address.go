@@ -51,6 +51,7 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 	case b.MAC == "":
 		return nil, invalid("mac", "machine %s has several cards: choose one by its MAC (%s)", old.Name, strings.Join(old.IDs.MACs, ", "))
 	}
+	b.MAC = old.declaredPort(b.MAC)
 	if old.assignedTo(b.MAC) == b.Address && !old.isReserved(b.Address) {
 		return old, nil
 	}
@@ -73,8 +74,10 @@ func (b AssignAddress) apply(s *State, c Command) (any, error) {
 // unassign removes assignments. The card returns to its earlier address, or to the pool.
 func (s *State) unassign(old *Machine, b AssignAddress, c Command) (any, error) {
 	m := *old
+	b.MAC = old.declaredPort(b.MAC)
 	isMeant := func(mac, _ string) bool { return b.MAC == "" || mac == b.MAC }
 	m.OtherAddresses = withoutAddresses(old.OtherAddresses, isMeant)
+	m.WaitingAddresses = withoutAddresses(old.WaitingAddresses, isMeant)
 	m.Assigned = withoutAddresses(old.Assigned, isMeant)
 	if b.MAC == "" || b.MAC == old.AddressCard() {
 		m.Address, m.Card, m.ServedOn = "", "", ""
@@ -82,7 +85,8 @@ func (s *State) unassign(old *Machine, b AssignAddress, c Command) (any, error) 
 	if b.MAC == old.ServedOn {
 		m.ServedOn = ""
 	}
-	if m.Address == old.Address && maps.Equal(m.AssignedAddresses(), old.AssignedAddresses()) {
+	sameDeclared := m.Address == old.Address && maps.Equal(m.WaitingAddresses, old.WaitingAddresses)
+	if sameDeclared && maps.Equal(m.AssignedAddresses(), old.AssignedAddresses()) {
 		return old, nil
 	}
 	m.leave(old, c.At)
@@ -120,7 +124,11 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 	}
 	for _, card := range slices.Sorted(maps.Keys(m.AssignedAddresses())) { // sorted, so that every node gives the same refusal
 		if m.assignedTo(card) == text && card != mac {
-			return refuse(Conflict, "%s is assigned to another card of the machine, %s; unassign it there first", text, card)
+			advice := "unassign it there first"
+			if s.level >= LevelHosts {
+				advice += ", or bond the two with lpmos machine set " + m.Name + " --bond-macs " + card + "," + mac
+			}
+			return refuse(Conflict, "%s is assigned to another card of the machine, %s; %s", text, card, advice)
 		}
 	}
 	if l := s.LeaseOfAnother(text, m, now); l != nil {
@@ -194,7 +202,8 @@ func (s *State) drawnFrom(ip string) *Pool {
 }
 
 // AddressOf returns a card's permanent IPv4 address: the assigned one, else the one it keeps, else
-// "".
+// "". The ports of a bond have the same.
 func (m *Machine) AddressOf(mac string) string {
+	mac = m.servedPort(mac)
 	return cmp.Or(m.assignedTo(mac), m.Addresses[mac])
 }

@@ -50,6 +50,7 @@ func (m *Machine) recordAddresses(assigned map[string]string) {
 		}
 	}
 	m.OtherAddresses = withoutAddresses(assigned, func(_, ip string) bool { return ip == m.IP() })
+	m.dropOverriddenAddresses()
 }
 
 // setCardAddress puts a card's address into the record, and serves it at once.

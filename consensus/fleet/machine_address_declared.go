@@ -23,20 +23,39 @@ type ServeAddresses struct {
 
 func (b ServeAddresses) apply(s *State, c Command) (any, error) {
 	for _, ip := range b.Addresses {
-		if old := s.MachineByAddress(ip); old != nil && old.IP() == ip && s.mayServe(old, b.NodeID, c.At) {
-			m := *old
-			s.assign(&m, m.AddressCard(), ip, c.At)
-			s.putMachine(&m, EventMachine)
+		old := s.MachineByAddress(ip)
+		if old == nil {
+			continue
 		}
+		mac := nicWith(old.WaitingAddresses, ip)
+		if old.IP() == ip && s.mayServe(old, b.NodeID, c.At) {
+			mac = old.AddressCard()
+		} else if !s.mayServeFurther(old, mac, b.NodeID, c.At) {
+			continue
+		}
+		m := *old
+		s.assign(&m, mac, ip, c.At)
+		s.putMachine(&m, EventMachine)
 	}
 	return nil, nil
 }
 
-// AwaitingAddress returns, in any order, the machines whose address only needs this node's ServeAddresses.
-func (s *State) AwaitingAddress(node string, at time.Time) (out []*Machine) {
+// DeclaredAddress is an address in the record of the machine with these ids.
+type DeclaredAddress struct {
+	Address string
+	IDs     IDs
+}
+
+// AwaitingAddress returns, in any order, the addresses that only need this node's ServeAddresses.
+func (s *State) AwaitingAddress(node string, at time.Time) (out []DeclaredAddress) {
 	for _, m := range s.machines {
 		if s.mayServe(m, node, at) {
-			out = append(out, m)
+			out = append(out, DeclaredAddress{m.IP(), m.IDs})
+		}
+		for mac, ip := range m.WaitingAddresses {
+			if s.mayServeFurther(m, mac, node, at) {
+				out = append(out, DeclaredAddress{ip, m.IDs})
+			}
 		}
 	}
 	return out
@@ -52,6 +71,11 @@ func (s *State) mayServe(m *Machine, node string, at time.Time) bool {
 	if m.assignedTo(m.Card) == ip && m.assignedTo(m.AddressCard()) != "" {
 		return false // its card is missing, which must not cost another card its address
 	}
+	return s.isSafeToServe(m, ip, node, at)
+}
+
+// isSafeToServe reports whether nodes serve the address's network, and only m can be using the address.
+func (s *State) isSafeToServe(m *Machine, ip, node string, at time.Time) bool {
 	pool, block := s.poolOf(ip)
 	if pool == nil || s.leftBy(ip, m, at) != nil || s.LeaseOfAnother(ip, m, at) != nil {
 		return false
@@ -59,23 +83,24 @@ func (s *State) mayServe(m *Machine, node string, at time.Time) bool {
 	if s.level >= LevelHosts && node != "" && block != nil && !block.FreedAt.IsZero() {
 		return true // the block has no owner to ask, so the only node on the network answers for it
 	}
-	return block == nil || block.Free(at) || block.Lends(node) || m.cardWith(m.Addresses) != ""
+	keepsIt := slices.ContainsFunc(m.IDs.MACs, func(mac string) bool { return m.Addresses[mac] == ip })
+	return block == nil || block.Free(at) || block.Lends(node) || keepsIt
 }
 
 // whyNotServed explains a declared address that DHCP will not give out, where one might expect it to.
-func (s *State) whyNotServed(m *Machine, at time.Time) string {
-	if m.Address == "" || len(s.pools) == 0 {
+func (s *State) whyNotServed(m *Machine, ip string, at time.Time) string {
+	if ip == "" || len(s.pools) == 0 {
 		return ""
 	}
-	if pool, _ := s.poolOf(m.IP()); pool == nil {
+	if pool, _ := s.poolOf(ip); pool == nil {
 		return "the address is only recorded: no node leases addresses in its network"
 	}
-	if l := s.LeaseOfAnother(m.IP(), m, at); l != nil {
+	if l := s.LeaseOfAnother(ip, m, at); l != nil {
 		return "the address is not served yet: " + l.waitText()
 	}
-	if other := s.leftBy(m.IP(), m, at); other != nil {
+	if other := s.leftBy(ip, m, at); other != nil {
 		return "machine " + other.Name + " may still be using the address, so it is served from " +
-			other.Left[m.IP()].Add(leaseGrace).UTC().Format("15:04 MST") + " on, or once that machine is forgotten"
+			other.Left[ip].Add(leaseGrace).UTC().Format("15:04 MST") + " on, or once that machine is forgotten"
 	}
 	return ""
 }
@@ -121,15 +146,8 @@ func (m *Machine) cardWith(addresses map[string]string) string {
 func (s *State) setAddress(m, old *Machine, e MachineEdit, at time.Time) *Error {
 	ip := m.IP()
 	if ip != "" && ip != old.IP() {
-		if other := s.MachineByAddress(ip); other != nil && other.ID != m.ID {
-			return conflictIn("address", "%s belongs to machine %s; choose another address, or forget that machine if it is gone", ip, other.Name)
-		}
-		addr := netip.MustParseAddr(ip) // checked by setRecord
-		if n := s.nodeAt(addr); n != nil {
-			return conflictIn("address", "%s belongs to node %s; choose another address", ip, n.Name)
-		}
-		if pool, _ := s.poolOf(ip); pool != nil && plain.IsNetworkEnd(pool.Network, addr) {
-			return invalid("address", "%s is the network or broadcast address of %s", ip, pool.Network)
+		if err := s.checkAddressIsFree(m, ip); err != nil {
+			return err
 		}
 	}
 	if e.MachineID == "" && m.Address == old.IP() {
@@ -145,6 +163,21 @@ func (s *State) setAddress(m, old *Machine, e MachineEdit, at time.Time) *Error 
 		s.stopServing(m, old.Address, at)
 	}
 	s.serveAddress(m, at)
+	return nil
+}
+
+// checkAddressIsFree says why a valid IPv4 address cannot go into m's record.
+func (s *State) checkAddressIsFree(m *Machine, ip string) *Error {
+	if other := s.MachineByAddress(ip); other != nil && other.ID != m.ID {
+		return conflictIn("address", "%s belongs to machine %s; choose another address, or forget that machine if it is gone", ip, other.Name)
+	}
+	addr := netip.MustParseAddr(ip)
+	if n := s.nodeAt(addr); n != nil {
+		return conflictIn("address", "%s belongs to node %s; choose another address", ip, n.Name)
+	}
+	if pool, _ := s.poolOf(ip); pool != nil && plain.IsNetworkEnd(pool.Network, addr) {
+		return invalid("address", "%s is the network or broadcast address of %s", ip, pool.Network)
+	}
 	return nil
 }
 

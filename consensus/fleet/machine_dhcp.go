@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
@@ -46,4 +47,42 @@ func dhcpChanges(was, is map[string]string) (changes []audit.Phrase) {
 		}
 	}
 	return changes
+}
+
+// DHCPFor returns the DHCP options of one NIC. A key such as dns@MAC applies to that NIC and its bond, where it
+// overrides dns. Variables are replaced, and an option whose variable is empty is left out. No rule calls this.
+func (m *Machine) DHCPFor(mac string) map[string]string {
+	if len(m.DHCP) == 0 {
+		return nil
+	}
+	options := map[string]string{}
+	for _, scope := range slices.Concat([]string{""}, m.BondOf(mac)) {
+		for key := range m.DHCP {
+			name, nic, _ := strings.Cut(key, "@")
+			value := m.DHCPValue(key)
+			if nic == scope && value != "" {
+				options[name] = value
+			}
+		}
+	}
+	return options
+}
+
+// DHCPValue returns one of the record's DHCP options, with the value of the field that it refers to, if any.
+func (m *Machine) DHCPValue(key string) string {
+	name, _, _ := strings.Cut(key, "@")
+	value := m.DHCP[key]
+	switch {
+	case name == "hostname" && value == "{name}":
+		if LooksLikeAddress(m.Name) {
+			return ""
+		}
+		return m.Name
+	case name == "router" && value == "{gateway}":
+		return m.Gateway
+	case name == "dns" && value == "{dns}":
+		isIPv6 := func(server string) bool { return strings.Contains(server, ":") }
+		return strings.Join(slices.DeleteFunc(slices.Clone(m.DNS), isIPv6), "+")
+	}
+	return value
 }

@@ -29,7 +29,9 @@ type MachineEdit struct {
 	DHCP         map[string]string `json:",omitempty"` // likewise
 	DNS          *[]string         `json:",omitempty"`
 
-	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset, BootsBy, Address6, Gateway6, Region *string `json:",omitempty"`
+	Note, OutOfService, Address, Gateway, Disk, BMC, BMCUser, Preset, BootsBy, Address6, Gateway6, Region, BondMACs *string `json:",omitempty"`
+
+	OtherAddresses map[string]string `json:",omitempty"` // by MAC; an empty value removes one
 
 	BMCPassword *people.Secret `json:",omitempty"` // sealed
 
@@ -105,6 +107,9 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if s.level < LevelConsent {
 		e.DHCP, e.BMCPassword, e.OnlyTheseIDs = nil, nil, false
 	}
+	if s.level < LevelHosts {
+		e.OtherAddresses = nil
+	}
 	for _, f := range RecordFields {
 		if s.level < f.Level {
 			f.Give(&e, nil)
@@ -119,6 +124,7 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 	}
 	old := cmp.Or(r.Before, &Machine{ID: e.NewID, RegionID: e.RegionID})
 	m := *old
+	m.dropChangedAddresses(e.OtherAddresses, at)
 	if r.Refusal = s.setIDs(&m, e, &r); r.Refusal != nil {
 		return r
 	}
@@ -133,7 +139,11 @@ func (s *State) planEdit(e MachineEdit, at time.Time) (r EditResult) {
 	if r.Refusal = s.setAddress(&m, old, e, at); r.Refusal != nil {
 		return r
 	}
-	if why := s.whyNotServed(&m, at); why != "" && (m.IP() != old.IP() || s.LeaseOfAnother(m.IP(), &m, at) != nil) {
+	r.Refusal = s.setFurtherNICs(&m, old, e, at, &r)
+	if r.Refusal != nil {
+		return r
+	}
+	if why := s.whyNotServed(&m, m.IP(), at); why != "" && (m.IP() != old.IP() || s.LeaseOfAnother(m.IP(), &m, at) != nil) {
 		r.warn("%s", why)
 	}
 	if t := s.OpenTask(&m); t != nil && m.Disk != old.Disk && m.Disk != t.Spec.Disk {
@@ -208,6 +218,9 @@ func (s *State) listChanges(r *EditResult) {
 	}
 	old := cmp.Or(r.Before, NoMachine)
 	r.changes, r.Changes = append(recordChanges(old, r.After), bmcPasswordChanges(old, r.After)...), nil
+	if s.level >= LevelHosts {
+		r.changes = append(r.changes, furtherAddressChanges(old, r.After)...)
+	}
 	for _, change := range r.changes {
 		r.Changes = append(r.Changes, s.wordPhrase(change))
 	}
@@ -305,6 +318,8 @@ func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
 	case e.Name == "" || e.Name == m.Name:
 	case !plain.ValidFQDN(e.Name):
 		return invalid("name", "%.70q is not a host name: use letters, digits, dashes and dots, as in %s", e.Name, cmp.Or(hostnameFrom(e.Name), "web-01"))
+	case s.level >= LevelHosts && LooksLikeAddress(e.Name):
+		return errNameIsAddress("name", e.Name)
 	case other != nil && other.ID != m.ID:
 		return conflictIn("name", "another machine (%s) is called %s; choose another name, or edit or forget that machine", cmp.Or(other.AddressCard(), other.IDs.Serial), other.Name)
 	default:

@@ -105,6 +105,7 @@ func (m *Machine) without(ip string, at time.Time) *Machine {
 		next.Address, next.ServedOn = "", ""
 	}
 	next.OtherAddresses = withAddress(m.OtherAddresses, "", ip)
+	next.WaitingAddresses = withAddress(m.WaitingAddresses, "", ip)
 	next.Addresses = withAddress(m.Addresses, "", ip)
 	next.leave(m, at)
 	if len(next.Addresses) < len(m.Addresses) {

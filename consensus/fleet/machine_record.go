@@ -26,6 +26,10 @@ type Record struct {
 	Region string `json:"region,omitempty"`
 	// OtherAddresses are those of its further cards, by MAC.
 	OtherAddresses map[string]string `json:"other_addresses,omitempty"`
+	// WaitingAddresses are like OtherAddresses, but DHCP does not serve them yet.
+	WaitingAddresses map[string]string `json:"waiting_addresses,omitempty"`
+	// BondMACs lists the NICs that share an address: "MAC MAC", or "MAC MAC; MAC MAC" for two bonds.
+	BondMACs string `json:"bond_macs,omitempty"`
 	// DHCP are its own DHCP options, as the flag --reservations writes them: mtu → 9000.
 	DHCP map[string]string `json:"dhcp,omitempty"`
 	// Reserved is what the reservations of nodes have added, by MAC.
@@ -54,6 +58,8 @@ var RecordFields = []RecordField{
 	{Key: "address6", Name: "Address6", Title: "IPv6 address", Help: "IPv6 `address` for presets with --ipv6, such as 2001:db8::5/64", Level: LevelPlans},
 	{Key: "gateway6", Name: "Gateway6", Title: "IPv6 gateway", Help: "`address` of the IPv6 gateway, for presets with --ipv6", Level: LevelPlans},
 	{Key: "region", Name: "Region", Title: "Region", Help: "`name` of its region; if empty, the region follows its address", Level: LevelHosts, limit: maxRegion},
+	{Key: "bond_macs", Name: "BondMACs", Title: "Bonded NICs", Level: LevelHosts, limit: maxBondText,
+		Help: "`MACs` of NICs that share one DHCP address, separated by commas; a semicolon starts another bond"},
 }
 
 // RecordField describes one of RecordFields.
@@ -82,6 +88,18 @@ func RecordFieldOf(key string) (f RecordField, found bool) {
 	}
 	return RecordFields[i], true
 }
+
+// Choice returns the choice that a text means, such as virtual-media for "Virtual Media", or else the text.
+func (f RecordField) Choice(text string) string {
+	for _, choice := range f.Choices {
+		if strings.EqualFold(withoutSeparators.Replace(text), withoutSeparators.Replace(choice)) {
+			return choice
+		}
+	}
+	return text
+}
+
+var withoutSeparators = strings.NewReplacer(" ", "", "-", "", "_", "")
 
 // Get returns the field's text. holder points to a struct with a record, such as a Machine or a host of a list.
 func (f RecordField) Get(holder any) string { return *f.in(holder).Addr().Interface().(*string) }

@@ -71,18 +71,19 @@ func nilIfEmpty(m map[string]string) map[string]string {
 	return m
 }
 
+func isHostAddress(text string) bool {
+	addr, err := netip.ParseAddr(text)
+	return err == nil && addr.Is4() && addr.IsGlobalUnicast()
+}
+
 func (r Record) checkNetwork() *Error {
-	isHost := func(text string) bool {
-		addr, err := netip.ParseAddr(text)
-		return err == nil && addr.Is4() && addr.IsGlobalUnicast()
-	}
 	prefix, err := netip.ParsePrefix(r.Address)
 	switch {
-	case r.Address != "" && (!isHost(r.IP()) || r.Address != r.IP() && err != nil):
+	case r.Address != "" && (!isHostAddress(r.IP()) || r.Address != r.IP() && err != nil):
 		return invalid("address", "%.60q is not a host's IPv4 address; write it as 10.0.0.5 or 10.0.0.5/24", r.Address)
 	case err == nil && plain.IsNetworkEnd(r.Address, prefix.Addr()):
 		return invalid("address", "%s is the network or broadcast address of %s", r.IP(), prefix.Masked())
-	case r.Gateway != "" && !isHost(r.Gateway):
+	case r.Gateway != "" && !isHostAddress(r.Gateway):
 		return invalid("gateway", "%.60q is not a router's IPv4 address; write it as 10.0.0.1", r.Gateway)
 	case r.Gateway != "" && r.Gateway == r.IP():
 		return invalid("gateway", "%s cannot be both the machine's address and its gateway", r.Gateway)

@@ -125,6 +125,8 @@ func (s *State) takeReserved(m *Machine, entry Reservation, at time.Time) bool {
 	switch {
 	case m.assignedTo(mac) != "", m.recordHas(ip), isMain && m.Address != "":
 		return false
+	case m.declaredPort(mac) != mac, m.WaitingAddresses[mac] != "":
+		return false
 	case s.MachineByAddress(ip) != nil && m.Addresses[mac] != ip:
 		return false
 	case !isMain: // only the main address can wait until it is free
@@ -145,7 +147,7 @@ func (s *State) takeReserved(m *Machine, entry Reservation, at time.Time) bool {
 
 // recordHas reports whether the record has an address, for any card.
 func (m *Machine) recordHas(ip string) bool {
-	return ip != "" && (ip == m.IP() || slices.Contains(slices.Collect(maps.Values(m.OtherAddresses)), ip))
+	return ip != "" && (ip == m.IP() || nicWith(m.OtherAddresses, ip) != "" || nicWith(m.WaitingAddresses, ip) != "")
 }
 
 // dropAddress takes an address out of the record, if it is there.

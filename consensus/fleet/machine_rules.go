@@ -227,6 +227,7 @@ func (s *State) keepAddress(m *Machine, mac, ip string, at time.Time) map[string
 	if s.LeaseOfAnother(ip, m, at) != nil {
 		return m.Addresses
 	}
+	mac = m.servedPort(mac)
 	if m.Addresses[mac] == ip || m.assignedTo(mac) != "" {
 		// An assigned address takes precedence, but the earlier one stays reserved: a node that is behind
 		// may still hand it out.

@@ -317,6 +317,9 @@ func (s *State) indexMachine(m *Machine) {
 	for _, ip := range m.AssignedAddresses() {
 		s.byAddress[ip] = m.ID
 	}
+	for _, ip := range m.WaitingAddresses {
+		s.byAddress[ip] = m.ID
+	}
 	for _, token := range m.bootTokens() {
 		s.byBoot[token] = m.ID
 	}
@@ -337,6 +340,9 @@ func (s *State) unindexMachine(m *Machine) {
 		delete(s.byAddress, ip)
 	}
 	for _, ip := range m.AssignedAddresses() {
+		delete(s.byAddress, ip)
+	}
+	for _, ip := range m.WaitingAddresses {
 		delete(s.byAddress, ip)
 	}
 	for _, token := range m.bootTokens() {

@@ -38,7 +38,7 @@ func (s *State) approve(t *Task, d Decision, c Command) error {
 
 func (s *State) candidateOf(t *Task, d Decision) *candidate {
 	return &candidate{subject: "task " + t.ID, machine: s.machines[t.MachineID], consent: &t.Consent, decision: d,
-		static:  t.Spec.Network != nil && t.Spec.Network.Static,
+		network: t.Spec.Network,
 		problem: t.Problem, formerPlan: t.FormerPlan}
 }
 

@@ -35,6 +35,7 @@ func (s *Server) edit(ctx context.Context, edits []fleet.MachineEdit, dryRun boo
 			if systemKeepsNetwork(st, r) {
 				results[i].Warnings = append(slices.Clip(r.Warnings), keptNetwork)
 			}
+			results[i].Warnings = append(slices.Clip(results[i].Warnings), dhcpWarnings(st, r)...)
 		}
 	})
 	return results, err
@@ -155,6 +156,16 @@ func (s *Server) tryEdits(ctx context.Context, edits []fleet.MachineEdit) (_ []f
 
 func (s *Server) objectToAddress(r fleet.EditResult, leaving []string) *fleet.Error {
 	m := r.After
+	before, after := cmp.Or(r.Before, fleet.NoMachine).FurtherAddresses(), m.FurtherAddresses()
+	for _, mac := range m.IDs.MACs {
+		if after[mac] == "" || after[mac] == before[mac] {
+			continue
+		}
+		nic := &fleet.Machine{IDs: fleet.IDs{MACs: m.BondOf(mac)}} // the reservations of its other NICs are no conflict
+		if why := s.objection(parsed(after[mac]), nic, m.IDs.MACs); why != "" {
+			return &fleet.Error{Code: fleet.Conflict, Field: "other_addresses", Message: after[mac] + " " + why}
+		}
+	}
 	if m.Address == "" || r.Before != nil && r.Before.IP() == m.IP() {
 		return nil
 	}

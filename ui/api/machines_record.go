@@ -76,7 +76,12 @@ func (s *Server) editOf(ctx context.Context, r types.MachineRecord) (fleet.Machi
 		if err := s.checkRecordField(ctx, f, given); err != nil {
 			return e, err
 		}
-		f.Give(&e, given)
+		if given != nil {
+			f.Give(&e, new(f.Choice(*given)))
+		}
+	}
+	if err := s.addFurtherNICs(&e, r); err != nil {
+		return e, err
 	}
 	if err := s.checkBMCAddress("bmc", r.BMC); err != nil {
 		return e, err
@@ -84,7 +89,7 @@ func (s *Server) editOf(ctx context.Context, r types.MachineRecord) (fleet.Machi
 	if err := s.checkDHCPEdit(r.DHCP); err != nil {
 		return e, err
 	}
-	e.DHCP = r.DHCP
+	e.DHCP = withStandardMACs(r.DHCP)
 	if r.Disk != nil {
 		e.Disk = new(settings.TidyDisk(*r.Disk))
 	}

@@ -10,14 +10,15 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-const fieldsMAC = "02:00:00:00:07:01"
+const fieldsMAC, fieldsSecondMAC = "02:00:00:00:07:01", "02:00:00:00:07:02"
 
 // sampleOf is a value that the field takes.
 func sampleOf(f fleet.RecordField) string {
 	if f.Choices != nil {
 		return f.Choices[len(f.Choices)-1]
 	}
-	return cmp.Or(map[string]string{"address": "10.9.0.5/24", "gateway": "10.9.0.1", "bmc": "10.9.9.5", "address6": "2001:db8::5/64", "gateway6": "fe80::1"}[f.Key], "some-"+strings.ToLower(f.Name))
+	return cmp.Or(map[string]string{"address": "10.9.0.5/24", "gateway": "10.9.0.1", "bmc": "10.9.9.5", "address6": "2001:db8::5/64", "gateway6": "fe80::1",
+		"bond_macs": fieldsMAC + " " + fieldsSecondMAC}[f.Key], "some-"+strings.ToLower(f.Name))
 }
 
 // withEveryField returns a node with the machine "full", whose record has the sample of each field.
@@ -28,6 +29,7 @@ func withEveryField(t *testing.T) *siteRig {
 	for _, f := range fleet.RecordFields {
 		record[f.Key] = sampleOf(f)
 	}
+	answer(t, r.server, "PUT", machinesURL+fieldsMAC, fmt.Sprintf(`{"macs":[%q,%q]}`, fieldsMAC, fieldsSecondMAC), 200)
 	body, _ := json.Marshal(record)
 	shown := answer(t, r.server, "PUT", machinesURL+fieldsMAC, string(body), 200)
 	for key, value := range record {

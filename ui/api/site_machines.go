@@ -26,6 +26,7 @@ func siteMachine(m *fleet.Machine) *site.Machine {
 	for _, f := range fleet.RecordFields {
 		f.Set(out, f.Get(m))
 	}
+	out.BondMACs, out.OtherAddresses = fleet.JoinBonds(m.Bonds()), ownFurtherAddresses(m)
 	if hasReservedAddress(m) {
 		out.Address = ""
 	}
@@ -178,6 +179,10 @@ func (p *sitePlan) machineEdit(path string, want site.Machine, known *fleet.Mach
 			f.Give(&record, new(f.Get(&want)))
 		}
 	}
+	if len(want.OtherAddresses) == 0 { // site files of earlier releases could not list them
+		want.OtherAddresses = ownFurtherAddresses(old)
+	}
+	record.OtherAddresses = replacing(ownFurtherAddresses(old), want.OtherAddresses)
 	if want.Name == old.OwnName() { // its holder may have given it another
 		record.Name = old.Name
 	}
@@ -255,7 +260,7 @@ func (p *sitePlan) machineCautions(old, m *fleet.Machine, expected *expectations
 	default:
 		all = append(p.changesPreset(old, m), expected.escapes(old, m, p.server.latestTask(m))...)
 	}
-	if keys := adminsOptions(replacing(old.DHCP, m.DHCP)); keys != "" {
+	if keys := adminsOptions(changedOptions(old, m)); keys != "" {
 		all = append(all, "changes DHCP options that can choose what it boots: "+keys)
 	}
 	if old.TaskID == "" {

@@ -48,6 +48,10 @@ type Host struct {
 	Address6     string            `json:"address6,omitempty"`
 	Gateway6     string            `json:"gateway6,omitempty"`
 	Region       string            `json:"region,omitempty"`
+	BondMACs     string            `json:"bond_macs,omitempty"`
+
+	DHCP           map[string]string `json:"dhcp_options,omitempty"`
+	OtherAddresses map[string]string `json:"other_addresses,omitempty"` // by MAC
 
 	// These are only written, and only to the formats that cannot be read.
 	ID, State, Reachable string `json:"-"`

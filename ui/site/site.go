@@ -155,7 +155,10 @@ type Machine struct {
 	Address6     string            `json:"address6,omitempty" doc:"Its static IPv6 address, with or without a prefix length"`
 	Gateway6     string            `json:"gateway6,omitempty"`
 	Region       string            `json:"region,omitempty" doc:"Its region. If empty, the region follows its address"`
+	BondMACs     string            `json:"bond_macs,omitempty" doc:"The MACs of NICs that share one DHCP address, separated by spaces or commas; a semicolon starts another bond"`
 	Note         string            `json:"note,omitempty"`
+
+	OtherAddresses map[string]string `json:"other_addresses,omitempty" doc:"The IPv4 addresses of further NICs, by MAC. If none is listed, the machine keeps those that it has; an empty value removes one"`
 }
 
 // Reference says where a secret is.

@@ -174,6 +174,7 @@ var unsetIn3afa03ff = []string{
 	"fleet.Machine.MissingDisks", "fleet.Machine.UnheardCables", "fleet.Membership.FirstApproval",
 	"fleet.Membership.NotReached", "fleet.Membership.Spared", "fleet.Node.Unprobed", "fleet.Policy.RefuseConcerns",
 	"fleet.PowerRequest.CutBarred", "fleet.ProfileBoot.HostKeys", "fleet.ProfileBoot.Unchosen",
+	"fleet.Record.BondMACs", "fleet.Record.WaitingAddresses",
 	"fleet.Record.BootsBy", "fleet.Roll.Paused", "fleet.RollPlan.Drain", "fleet.SiteRun.Done",
 	"fleet.Spec.Reinstall", "fleet.Task.Faults", "fleet.Task.OverSSH", "fleet.Ticket.Allocation",
 	"fleet.Ticket.UsedBy", "fleet.Turn.LastAnswer", "fleet.Turn.Late", "settings.FormIPv6.Label",

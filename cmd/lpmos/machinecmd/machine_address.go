@@ -18,7 +18,7 @@ func machineAddress(node *cli.Node) *cobra.Command {
 	var clear bool
 	var mac string
 	cmd := &cobra.Command{Use: "address MACHINE [ADDRESS|--clear]", Short: "Give each NIC of a machine a fixed address of its own",
-		Long: "Assigns a known machine a fixed address. Every node hands it out from the machine's next request on. For a machine with one address, use lpmos machine set --address.\n\n" +
+		Long: "Assigns a known machine a fixed address. Every node hands it out from the machine's next request on. For a machine with one address, use lpmos machine set --address, and for a bond also --bond-macs.\n\n" +
 			"The address must be in a network where nodes lease addresses. It must lie outside the range for new machines, unless the " +
 			"machine has it already. After --clear, the machine gets an address from that range again.",
 		Example: `  # Show its addresses
@@ -53,10 +53,13 @@ func machineAddress(node *cli.Node) *cobra.Command {
 				return err
 			}
 			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
-				if len(m.Addresses)+len(m.Assigned) == 0 {
+				if len(m.Addresses)+len(m.Assigned)+len(m.WaitingAddresses) == 0 {
 					cli.Row(w, "none", m.ID, m.Name)
 				}
 				addresses(w, m)
+				for _, mac := range slices.Sorted(maps.Keys(m.WaitingAddresses)) {
+					cli.Row(w, "waiting", m.WaitingAddresses[mac], mac)
+				}
 			})
 		})}
 	f := cmd.Flags()

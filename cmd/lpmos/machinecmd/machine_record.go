@@ -21,6 +21,7 @@ import (
 // recordFlags are the flags that fill in a machine's record.
 type recordFlags struct {
 	macs, labels, dns, dhcp []string
+	otherAddresses          []string
 	serial                  string
 	inService               bool
 }
@@ -32,7 +33,9 @@ func (r *recordFlags) add(cmd *cobra.Command) {
 	f.StringArrayVar(&r.labels, "label", nil, "a label as `KEY=VALUE`; may be repeated")
 	f.StringSliceVar(&r.dns, "dns", nil, "`addresses` of name servers, for presets with --static")
 	f.StringArrayVar(&r.dhcp, "dhcp", nil, "a DHCP option for this machine as `KEY=VALUE`, or KEY= to remove it; may be repeated. The keys are "+
-		"domain, search, ntp, routes, mtu, lease_time, and for admins next_server, boot_file, option.NUMBER. A comma or a plus separates several values")
+		"hostname, domain, search, ntp, routes, mtu, lease_time, and for admins router, dns, next_server, boot_file, option.NUMBER. "+
+		"A comma or a plus separates several values. hostname={name}, router={gateway} and dns={dns} follow the record")
+	f.StringArrayVar(&r.otherAddresses, "other-address", nil, "fixed address of a further NIC as `MAC=ADDRESS`, or MAC= to remove it; may be repeated")
 	for _, field := range fleet.RecordFields {
 		f.String(flagOf(field), "", field.Help)
 	}
@@ -66,6 +69,10 @@ func (r *recordFlags) record(cmd *cobra.Command) (types.MachineRecord, error) {
 	}
 	var err error
 	rec.DHCP, err = cli.ParsePairs("DHCP option", r.dhcp)
+	if err != nil {
+		return rec, err
+	}
+	rec.OtherAddresses, err = cli.ParsePairs("--other-address", r.otherAddresses)
 	if err != nil {
 		return rec, err
 	}
@@ -111,8 +118,10 @@ func machineSet(node *cli.Node) *cobra.Command {
 	var flags recordFlags
 	var filter string
 	cmd := &cobra.Command{Use: "set MACHINE…|--select FILTER", Short: "Change machines' labels, addresses and notes, or take them out of service",
-		Long:    "Changes the fields that are given and keeps the others. An empty value, as in --note '', clears a field, and --label KEY= removes a label. lpmos machine bmc sets how its BMC is reached.",
-		Example: "  lpmos machine set web-01 --address 10.0.0.51 --label rack=r7,unit=12\n  lpmos machine set web-17 --out-of-service 'fan 2 is broken'\n  lpmos machine set --select rack=r7 --gateway 10.0.7.1",
+		Long: "Changes the fields that are given and keeps the others. An empty value, as in --note '', clears a field, and --label KEY= removes a label. lpmos machine bmc sets how its BMC is reached.",
+		Example: "  lpmos machine set web-01 --address 10.0.0.51 --label rack=r7,unit=12\n  lpmos machine set web-17 --out-of-service 'fan 2 is broken'\n  lpmos machine set --select rack=r7 --gateway 10.0.7.1\n" +
+			"  # Have DHCP tell each machine its name\n  lpmos machine set --select rack=r7 --dhcp 'hostname={name}'\n" +
+			"  # Give either port of a bond the machine's address\n  lpmos machine set web-01 --bond-macs 52:54:00:12:34:56,52:54:00:12:34:57",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			rec, err := flags.record(cmd)
 			if err != nil {
@@ -181,6 +190,9 @@ func showRecord(w io.Writer, r types.Machine) {
 	cli.OptionalRows(w, "labels", cli.LabelText(r.Labels))
 	cli.OptionalRows(w, "note", r.Note)
 	cli.OptionalRows(w, "fixed address", r.Address)
+	for _, mac := range slices.Sorted(maps.Keys(r.WaitingAddresses)) {
+		cli.Row(w, "other address", r.WaitingAddresses[mac]+" ("+mac+"), not served yet")
+	}
 	cli.OptionalRows(w, "gateway", r.Gateway)
 	cli.OptionalRows(w, "dns", strings.Join(r.DNS, ", "))
 	cli.OptionalRows(w, "dhcp options", cli.LabelText(r.DHCP))

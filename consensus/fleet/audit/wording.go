@@ -215,6 +215,7 @@ var CurrentWording = Wording{
 
 		"field_changed":        "{field:word} [from|{from} → ][to|{to}][!to|none]",
 		"label_changed":        "label {key} [from|{from} → ][to|{to}][!to|none]",
+		"nic_address_changed":  "address of {mac} [from|{from} → ][to|{to}][!to|none]",
 		"dhcp_changed":         "DHCP {key} [from|{from} → ][to|{to}][!to|none]",
 		"now_protected":        "protected",
 		"no_claim":             "the identity provider sent no claim {claim} when it was asked again",

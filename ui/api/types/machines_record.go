@@ -17,7 +17,7 @@ type MachineRecord struct {
 	Address      *string           `json:"address,omitempty" doc:"10.0.0.5 or 10.0.0.5/24"`
 	Gateway      *string           `json:"gateway,omitempty"`
 	DNS          *[]string         `json:"dns,omitempty"`
-	DHCP         map[string]string `json:"dhcp,omitempty" doc:"Added to the machine's own DHCP options; an empty value removes one. The keys are domain, search, ntp, routes, mtu and lease_time, and for admins next_server, boot_file and option.NUMBER. Join the items of a list with +"`
+	DHCP         map[string]string `json:"dhcp,omitempty" doc:"Added to the machine's own DHCP options; an empty value removes one. The keys are hostname, domain, search, ntp, routes, mtu and lease_time, and for admins router, dns, next_server, boot_file and option.NUMBER. KEY@MAC is for one NIC. Join the items of a list with +. hostname, router and dns can be {name}, {gateway} and {dns}, which follow those fields"`
 	Disk         *string           `json:"disk,omitempty" doc:"The disk to install on: a serial, a path or a rule"`
 	Preset       *string           `json:"preset,omitempty" doc:"The preset that a reinstall uses"`
 	BMC          *string           `json:"bmc,omitempty" doc:"The address of its BMC; for admins only"`
@@ -26,6 +26,9 @@ type MachineRecord struct {
 	Address6     *string           `json:"address6,omitempty" doc:"Its static IPv6 address, with or without a prefix length"`
 	Gateway6     *string           `json:"gateway6,omitempty"`
 	Region       *string           `json:"region,omitempty" doc:"Its region. If empty, the region follows its address"`
+	BondMACs     *string           `json:"bond_macs,omitempty" doc:"The MACs of NICs that share one DHCP address, separated by spaces or commas; a semicolon starts another bond"`
+
+	OtherAddresses map[string]string `json:"other_addresses,omitempty" doc:"The IPv4 addresses of further NICs, by MAC. Added to those that it has; an empty value removes one"`
 
 	BMCPassword hostlist.Password `json:"-"` // only lists bring one
 	Adopt       bool              `json:"-"` // only an import asks for that

@@ -1,0 +1,61 @@
+package api
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// maxAddressChanges bounds the other_addresses of one request.
+const maxAddressChanges = 256
+
+// addFurtherNICs copies a record's bonds and further addresses to the edit, with the MACs in standard notation.
+func (s *Server) addFurtherNICs(e *fleet.MachineEdit, r types.MachineRecord) (err error) {
+	if r.BondMACs != nil {
+		bonds := fleet.SplitBonds(*r.BondMACs)
+		for _, ports := range bonds {
+			for i, text := range ports {
+				ports[i], err = wire.ParseMAC(text)
+				if err != nil {
+					return fieldProblem("bond_macs", err.Error())
+				}
+			}
+		}
+		e.BondMACs = new(fleet.JoinBonds(bonds))
+	}
+	if len(r.OtherAddresses) == 0 {
+		return nil
+	}
+	if len(r.OtherAddresses) > maxAddressChanges {
+		return fieldProblem("other_addresses",
+			fmt.Sprintf("%d addresses are given; one request can change %d", len(r.OtherAddresses), maxAddressChanges))
+	}
+	e.OtherAddresses = map[string]string{}
+	for _, text := range slices.Sorted(maps.Keys(r.OtherAddresses)) {
+		mac, err := wire.ParseMAC(text)
+		if err != nil {
+			return fieldProblem("other_addresses", err.Error())
+		}
+		// A site or a form removes the stored spelling of a MAC, and adds its own.
+		ip, earlier := strings.TrimSpace(r.OtherAddresses[text]), e.OtherAddresses[mac]
+		if earlier == "" {
+			e.OtherAddresses[mac] = ip
+		} else if ip != "" && ip != earlier {
+			return fieldProblem("other_addresses", "NIC "+mac+" is given two addresses; remove one")
+		}
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelHosts, "set a machine's other_addresses") })
+	return err
+}
+
+// ownFurtherAddresses leaves out the addresses that come from a node's configuration file.
+func ownFurtherAddresses(m *fleet.Machine) map[string]string {
+	addresses := m.FurtherAddresses()
+	maps.DeleteFunc(addresses, func(mac, ip string) bool { return m.Reserved[mac].Address == ip })
+	return addresses
+}
