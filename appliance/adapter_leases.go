@@ -95,7 +95,7 @@ func addressOf(s *fleet.State, mac string, now time.Time) string {
 		if s.LeaseOfAnother(m.AddressOf(mac), m, now) != nil {
 			return ""
 		}
-		return m.AddressOf(mac)
+		return s.ServedAddress(m, mac)
 	}
 	for _, kept := range s.LongLeasesOf(mac) {
 		if now.Before(kept.Until) && s.MachineByAddress(kept.Address) == nil {

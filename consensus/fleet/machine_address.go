@@ -142,21 +142,17 @@ func (s *State) mayAssign(m *Machine, mac, text string, now time.Time) error {
 		return refuse(Conflict, "%s belongs to node %s", text, n.Name)
 	}
 	var pool *Pool
-	var networks []string
-	for _, p := range s.Pools() {
-		networks = append(networks, p.Network)
-		if n, err := netip.ParsePrefix(p.Network); err == nil && n.Contains(addr) {
+	for _, p := range s.PoolsAt(addr) {
+		if !p.Retired {
 			pool = p
 		}
 	}
 	switch {
-	case pool == nil && networks == nil:
-		return refuse(Conflict, "no node leases addresses; assigning one needs a node in mode dhcp")
 	case pool == nil:
-		return invalid("address", "%s is not in a network where nodes lease addresses (%s)", text, strings.Join(networks, ", "))
+		return s.errNoPool(text)
 	case plain.IsNetworkEnd(pool.Network, addr):
 		return invalid("address", "%s is the network or broadcast address of %s", text, pool.Network)
-	case m.Addresses[mac] != text && s.drawnFrom(text) != nil:
+	case m.Addresses[mac] != text && s.mayBeLeased(addr, now):
 		return refuse(Conflict, "%s may be leased to another machine from the range %s-%s; choose an address outside it, or the card's current one", text, pool.First, pool.Last)
 	}
 	return nil
@@ -184,21 +180,38 @@ func (s *State) nodeAt(addr netip.Addr) *Node {
 	return nil
 }
 
-// drawnFrom returns the pool with a block, current or freed, that holds the address, or nil.
-func (s *State) drawnFrom(ip string) *Pool {
-	addr, err := netip.ParseAddr(ip)
-	if err != nil || !addr.Is4() {
-		return nil
-	}
+// errNoPool refuses an address outside the networks that nodes serve.
+func (s *State) errNoPool(ip string) error {
+	const maxListed = 10
+	var networks []string
 	for _, p := range s.Pools() {
-		if slices.ContainsFunc(p.Blocks, func(b PoolBlock) bool {
-			sp := b.span()
-			return sp.first <= number(addr) && number(addr) <= sp.last
-		}) {
-			return p
+		if !p.Retired {
+			networks = append(networks, p.Network)
 		}
 	}
-	return nil
+	if networks == nil {
+		return refuse(Conflict, "no node leases addresses; assigning one needs a node in mode dhcp")
+	}
+	if s.level >= LevelHosts && len(networks) > maxListed {
+		networks = append(networks[:maxListed], "…")
+	}
+	return invalid("address", "%s is not in a network where nodes lease addresses (%s)", ip, strings.Join(networks, ", "))
+}
+
+// mayBeLeased reports whether an IPv4 address is in a block from which a client may have a lease.
+func (s *State) mayBeLeased(addr netip.Addr, now time.Time) bool {
+	for _, p := range s.PoolsAt(addr) {
+		for _, b := range p.Blocks {
+			sp := b.span()
+			if number(addr) < sp.first || number(addr) > sp.last {
+				continue
+			}
+			if s.level < LevelHosts || !b.Free(now) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // AddressOf returns a card's permanent IPv4 address: the assigned one, else the one it keeps, else

@@ -108,8 +108,8 @@ func (s *State) whyNotServed(m *Machine, ip string, at time.Time) string {
 // poolOf returns the pool of an address's network and the block that holds it. Either may be nil.
 func (s *State) poolOf(ip string) (pool *Pool, block *PoolBlock) {
 	addr, _ := netip.ParseAddr(ip) // an invalid one is in no network
-	for _, p := range s.Pools() {
-		if network, err := netip.ParsePrefix(p.Network); err != nil || !network.Contains(addr) {
+	for _, p := range s.PoolsAt(addr) {
+		if p.Retired {
 			continue
 		}
 		pool = p
@@ -209,4 +209,17 @@ func (m *Machine) moveAddresses(to string) {
 		return
 	}
 	m.recordAddresses(move(m.AssignedAddresses()))
+}
+
+// ServedAddress is m.AddressOf, unless the NIC has only reported from that address on a network without a range.
+// Then it is the other DHCP server's to lease.
+func (s *State) ServedAddress(m *Machine, mac string) string {
+	ip := m.AddressOf(mac)
+	if ip == "" || m.assignedTo(m.servedPort(mac)) != "" {
+		return ip
+	}
+	if pool, block := s.poolOf(ip); pool != nil && pool.First == "" && block == nil {
+		return ""
+	}
+	return ip
 }

@@ -82,6 +82,10 @@ func (in *Installed) forPlanner() *planning.Installed {
 
 func (s *State) adviceOn(m *Machine) planning.Advice {
 	a := planning.Advice{UsableBMC: m.hasUsableBMC(), BadDisks: m.badDisks()}
+	if m.Address != "" {
+		pool, _ := s.poolOf(m.IP())
+		a.AddressUnserved = pool == nil
+	}
 	if m.Readings != nil {
 		a.Readings = &m.Readings.Readings
 	}

@@ -31,6 +31,7 @@ var aboutFirstBoot = Wording{
 	"recorded_address_unused":              "the new system keeps address {address}, though the machine's record says {recorded}|; --static gives it that one",
 	"uplink_kept":                          "keeps this network: {uplink}",
 	"uplink_replaced":                      "gets the network of the settings in place of {uplink}",
+	"recorded_address_needs_static":        "the OS will use DHCP, and no node serves the recorded address {address}; to give it that address, install with --static, or reserve it on your DHCP server",
 	"no_gateway":                           "no gateway is set, so the system will reach only its own network",
 	"no_ignition_partition":                "image {image} has no partition {partition} with ext4 or btrfs to take the Ignition file|: use the publisher's image for bare metal, or install it with a profile",
 	"no_ipv6_address":                      "machine {machine} has no IPv6 address|; give it one: lpmos machine set {machine} --address6 ADDRESS",

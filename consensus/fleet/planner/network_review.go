@@ -15,6 +15,7 @@ func explainNetwork(p *wire.Plan, in planning.Input) {
 	m, set := in.Machine, in.Settings
 	present := presentNetwork(m)
 	if present == nil {
+		warnOfUnservedAddress(p, in)
 		return
 	}
 	u, isSurveyed := uplinkOf(m), m.Inventory.HostNetwork() != nil

@@ -138,6 +138,8 @@ type Advice struct {
 	BadDisks []wire.DiskID
 	// UsableBMC says that nothing is known that would keep its BMC from restarting it.
 	UsableBMC bool
+	// AddressUnserved says that its record has an address in a network where no node serves DHCP.
+	AddressUnserved bool
 	// Reach is set for a fast boot, if it is known.
 	Reach *Reach
 	// For a fast boot, HungOn names the machine of the same model on which one has hung, and HungModel that model.
