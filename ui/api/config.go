@@ -125,7 +125,7 @@ type Contact interface {
 	LastContact(machineID string) time.Time
 }
 
-// Config configures a Server. ImageData, Catalog, Membership, Leases, BMCs, Discoverer, Recorder, Doors, Emergency, OnImport, Logger and Examine are optional.
+// Config configures a Server. ImageData, Catalog, Membership, Leases, Networks, BMCs, Discoverer, Recorder, Doors, Emergency, OnImport, Logger and Examine are optional.
 type Config struct {
 	Cluster    Cluster
 	Images     Images
@@ -135,6 +135,7 @@ type Config struct {
 	Contact    Contact
 	Membership Membership
 	Leases     Leases
+	Networks   Networks
 	BMCs       BMCs
 	Discoverer Discoverer
 	Recorder   Recorder

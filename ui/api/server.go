@@ -80,6 +80,7 @@ func New(cfg Config) (*Server, error) {
 	s.addressRoutes()
 	s.policyRoutes()
 	s.leaseRoutes()
+	s.networkRoutes()
 	s.imageRoutes()
 	s.catalogRoutes()
 	s.profileRoutes()

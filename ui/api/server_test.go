@@ -155,6 +155,8 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/doctor":                             "GET HEAD",
 		"/api/v1/health":                             "GET HEAD",
 		"/api/v1/network":                            "GET HEAD",
+		"/api/v1/networks":                           "GET HEAD POST",
+		"/api/v1/networks/none/{bits}":               "GET HEAD PATCH DELETE",
 		"/api/v1/wire/none":                          "GET HEAD",
 		"/api/v1/cluster":                            "GET HEAD",
 		"/api/v1/cluster/firmware-ca":                "GET HEAD",
