@@ -130,7 +130,7 @@ func (d *dhcpPort) read(ctx context.Context, m ipv4.Message, places slots, wg *s
 	}
 	leave, ok := places.take(req.kind)
 	if !ok {
-		d.r.stats.add("dhcp.drop.busy")
+		d.r.drop(req, "busy", "")
 		return
 	}
 	wg.Add(1)
@@ -147,7 +147,7 @@ func (d *dhcpPort) take(m ipv4.Message) (req request, ok bool) {
 	defer d.recover("decode")
 	var cm ipv4.ControlMessage
 	if err := cm.Parse(m.OOB[:m.NN]); err == nil && cm.IfIndex != 0 && cm.IfIndex != d.r.link.index {
-		d.r.stats.add("dhcp.drop.other interface")
+		d.r.drop(req, "other interface", "")
 		return req, false
 	}
 	var from netip.AddrPort
@@ -156,7 +156,7 @@ func (d *dhcpPort) take(m ipv4.Message) (req request, ok bool) {
 	}
 	req, drop := parseRequest(slices.Clone(m.Buffers[0][:m.N]), from)
 	if drop != "" {
-		d.r.stats.add("dhcp.drop." + drop)
+		d.r.drop(req, drop, "")
 		if drop == dropInfiniBand || drop == dropCard {
 			d.r.alarmNoMAC(req)
 		}
@@ -195,8 +195,10 @@ func (d *dhcpPort) reply(req request, out reply, ok bool) {
 	if !ok {
 		return
 	}
+	d.r.drops.answered(req)
 	if err := d.send(out); err != nil {
 		d.r.stats.add("dhcp.send failed")
+		d.r.explain(req, "send failed", "")
 		d.r.warn(req, "DHCP reply not sent", "to", out.to.addr, "err", err)
 	}
 }
@@ -211,7 +213,7 @@ func (d *dhcpPort) send(out reply) error {
 
 func (d *dhcpPort) recover(doing string) {
 	if p := recover(); p != nil {
-		d.r.stats.add("dhcp.drop.panic")
+		d.r.drop(request{}, "panic", "")
 		d.r.log.Error("a DHCP packet caused a panic; it was dropped", "interface", d.r.link.Name, "doing", doing, "panic", p, "stack", string(debug.Stack()))
 	}
 }

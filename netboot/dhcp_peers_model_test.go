@@ -132,6 +132,7 @@ func (n *modelNode) start() {
 		cfg:    Config{NodeID: n.id, BootPort: 80, Fleet: n, Peers: n, Log: slog.New(slog.DiscardHandler), Now: clock},
 		leases: book, reserved: noReservations(n, book), events: event.NewLog(1, 1, nil),
 	}
+	n.server.drops = newDropLog(n.server.events, n.server.cfg)
 	in := Interface{Name: "br0", Mode: ModeDHCP, Range: modelRange, NoProbe: n.m.noProbe}
 	port, err := n.server.Attach(Wire{
 		Interface: in, Addr: netip.PrefixFrom(n.addr, 24), MAC: net.HardwareAddr{2, 0, 0, 0, 0, 1}, Broadcast: n.broadcast, Probe: n.m.probe,

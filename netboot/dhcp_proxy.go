@@ -3,7 +3,6 @@ package netboot
 import (
 	"context"
 	"net/netip"
-	"slices"
 	"strings"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
@@ -25,19 +24,23 @@ func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
 			r.recordBeside(req)
 		}
 	}
-	if req.kind != dhcpv4.MessageTypeDiscover || !req.machine.Firmware.Netboots() || !known || r.foreign(req) {
+	if !known || r.foreign(req) {
 		r.stats.add("proxy.ignored")
-		return reply{}, false
+		return r.explainForeign(req, known)
+	}
+	if req.kind != dhcpv4.MessageTypeDiscover || !req.machine.Firmware.Netboots() {
+		r.stats.add("proxy.ignored")
+		return r.explain(req, "not a netboot", "")
 	}
 	r.stats.add("proxy.discover")
 	if !r.fleet.Decide(ctx, req.machine).Counted && !r.unknownClients.allow(r.now()) {
 		r.stats.add("proxy.too many strangers") // as in mode dhcp
-		return reply{}, false
+		return r.explain(req, "too many strangers", "")
 	}
 	r.events.SetNetboot(req.machine.MAC, r.now())
 	if r.leftToPeer(req) {
 		r.stats.add("proxy.left to another node")
-		return reply{}, false
+		return r.explain(req, "left to another node", "")
 	}
 	return r.proxyReply(ctx, req, dhcpv4.MessageTypeOffer, req.client)
 }
@@ -45,25 +48,32 @@ func (r *responder) proxyOffer(ctx context.Context, req request) (reply, bool) {
 // proxyBoot answers the REQUEST a client sends to port 4011 once it has its
 // address.
 func (r *responder) proxyBoot(ctx context.Context, req request) (reply, bool) {
-	at := slices.IndexFunc(r.networks, func(n link) bool { return n.subnet.Contains(req.from.Addr()) })
-	if req.kind != dhcpv4.MessageTypeRequest && req.kind != dhcpv4.MessageTypeInform || !req.machine.Firmware.Netboots() ||
-		at < 0 { // never reply outside the served networks
+	isRequest := req.kind == dhcpv4.MessageTypeRequest || req.kind == dhcpv4.MessageTypeInform
+	if !isRequest || !req.machine.Firmware.Netboots() {
 		r.stats.add("proxy.ignored")
-		return reply{}, false
+		return r.explain(req, "not a netboot", "")
 	}
-	r = r.at(r.networks[at])
+	network, served := r.networkOf(req.from.Addr())
+	if !served { // never reply outside the served networks
+		r.stats.add("proxy.ignored")
+		return r.explainSource(req)
+	}
+	r = r.at(network)
 	r.loaders.saw(req.machine)
 	from := req.from.Addr()
 	if fixed, known := r.fixed(req.machine.MAC); known && fixed != from && req.machine.Firmware.Stage == pxe.StageIPXE {
 		// The reply would reveal the machine's boot path to another host.
 		r.stats.add("proxy.another address")
-		return reply{}, false
+		return r.explainSource(req)
 	}
 	r.stats.add("proxy.request")
 	out, ok := r.proxyReply(ctx, req, dhcpv4.MessageTypeAck, from)
 	// It has an address now, so reply to the source.
 	out.to = destination{addr: req.from}
 	r.events.SetAddr(req.machine.MAC, from)
+	if ok && looksTranslated(req.client, from) {
+		r.drops.behindNAT(req.machine.MAC, req.client, from)
+	}
 	return out, ok
 }
 
@@ -73,12 +83,15 @@ func (r *responder) proxyBoot(ctx context.Context, req request) (reply, bool) {
 func (r *responder) proxyReply(ctx context.Context, req request, kind dhcpv4.MessageType, addr netip.Addr) (reply, bool) {
 	if r.elsewhere(req) {
 		r.stats.add("proxy.another server's")
-		return reply{}, false
+		return r.explain(req, "next server", "")
 	}
 	file, note := r.bootFile(ctx, req, addr)
 	if file == "" {
 		r.recordStep(req, proxyStep(kind), "", req.machine.Firmware.String()+" asked what to boot and was not answered: "+strings.TrimPrefix(strings.TrimPrefix(note, " and "), " but "))
-		return reply{}, false
+		if r.unlisted(req) {
+			return r.explain(req, "not listed", "")
+		}
+		return r.explain(req, "no boot file", "")
 	}
 	p := newReply(req, kind, r.link.addr)
 	bootFrom(p, req, r.link.addr, file)

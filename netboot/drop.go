@@ -1,30 +1,84 @@
 package netboot
 
 import (
+	"bytes"
 	"net/netip"
 
 	"github.com/lpmos/lpmos/netboot/event"
 )
 
-// dropLog collects the requests that got no response.
-type dropLog struct{}
-
-func newDropLog(*event.Log, Config) *dropLog { return &dropLog{} }
-
-// drop counts an unanswered packet. With a text, it also logs it and records an event.
+// drop counts and explains an unanswered packet. reason is a key of dropReasons. text, if not empty, replaces
+// the reason's text on the client's timeline.
 func (r *responder) drop(req request, reason, text string) (reply, bool) {
 	r.stats.add("dhcp.drop." + reason)
-	if text != "" {
-		r.warn(req, "DHCP request not answered", "reason", reason)
-		r.record(req, text)
+	return r.explain(req, reason, text)
+}
+
+// explain is drop for callers that have a counter of their own.
+func (r *responder) explain(req request, reason, text string) (reply, bool) {
+	d := dropped{origin: r.origin(), mac: req.machine.MAC, text: text}
+	d.origin.Network = r.link.subnet
+	if d.mac == "" && req.pkt != nil { // parseRequest gave up early
+		d.mac, _ = macOf(req.pkt.ClientHWAddr)
 	}
+	switch reason {
+	case "beside another server":
+		d.solved = func() bool { return r.pauseReason() == "" }
+	case "no address left":
+		d.solved = func() bool { return !r.shortages.has(r.link.subnet) }
+	}
+	r.drops.add(reason, d)
 	return reply{}, false
 }
 
-// dropForeign drops a request from a network that is not served, or another node's probe.
-func (r *responder) dropForeign(req request, _ bool) (reply, bool) {
-	return r.drop(req, "another network", "")
+// has reports whether a network is out of addresses.
+func (s *shortages) has(network netip.Prefix) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, short := s.at[network]
+	return short
 }
 
-// dropTFTP counts a TFTP request from a network that is not served.
-func (s *Server) dropTFTP(link, netip.Addr) { s.stats.add("tftp.refused.another network") }
+// origin names the responder's interface.
+func (r *responder) origin() event.Origin {
+	return event.Origin{Interface: r.link.Name, InterfaceNetwork: r.networks[0].subnet}
+}
+
+// dropForeign drops a request from a network that is not served, or a node's probe. known is the result of
+// forRequest.
+func (r *responder) dropForeign(req request, known bool) (reply, bool) {
+	r.stats.add("dhcp.drop.another network")
+	return r.explainForeign(req, known)
+}
+
+func (r *responder) explainForeign(req request, known bool) (reply, bool) {
+	isProbe := bytes.HasPrefix(req.pkt.Options[optClientID], []byte(proberID))
+	switch {
+	case isProbe:
+	case !known:
+		r.explainRelay(req)
+		return reply{}, false
+	case req.client.IsValid() && !r.link.subnet.Contains(req.client):
+		return r.explain(req, "foreign client", "")
+	}
+	return r.explain(req, "node probe", "")
+}
+
+// explainUnserved records a unicast request from outside the served networks.
+func (r *responder) explainUnserved(mac string, from netip.Addr) {
+	d := dropped{origin: r.origin(), mac: mac}
+	d.origin.Source = from
+	d.solved = func() bool {
+		_, served := r.current().networkOf(from)
+		return served
+	}
+	r.drops.add("unserved source", d)
+}
+
+// dropTFTP records a TFTP request from a network that is not served.
+func (s *Server) dropTFTP(l link, from netip.Addr) {
+	s.stats.add("tftp.refused.another network")
+	if !s.drops.requestFromRelay(from) {
+		s.responder(l).explainUnserved("", from)
+	}
+}

@@ -43,6 +43,7 @@ func (t *tftpFiles) server() *tftp.Server {
 }
 
 func (t *tftpFiles) open(name string, from netip.Addr) (*io.SectionReader, func(), error) {
+	t.scripts.drops.fetchesBootloader(name, from)
 	got, done := t.lookup(name, from)
 	if !done {
 		return nil, nil, tftp.ErrNotReady

@@ -29,9 +29,9 @@ const Path = "/x/wire"
 const (
 	lookEvery     = 500 * time.Millisecond // for peers with new events
 	pollEvery     = time.Second            // for a peer of an older version, which does not say when it has any
-	stallsEvery   = 5 * time.Second        // for a peer with stalls, whose texts change without an event
+	stallsEvery   = 5 * time.Second        // for a peer with stalls or drops, which change without an event
 	pollTimeout   = 5 * time.Second        // without progress: a batch may take longer on a thin link
-	staleAfter    = 15 * time.Second       // then the stalls of an unreachable peer are ignored
+	staleAfter    = 15 * time.Second       // then the stalls and drops of an unreachable peer are ignored
 	sameStall     = 20 * time.Second       // reports of a stall that are closer than this count as one
 	backlog       = 2048                   // events kept for peers that fall behind
 	maxBatchBytes = 8 << 20
@@ -64,6 +64,9 @@ type peer struct {
 	heard  time.Time
 	asking bool
 	asked  time.Time
+
+	drops        []event.Drop
+	dropsVersion int64
 }
 
 // eventBatch is the response to a poll.
@@ -72,6 +75,9 @@ type eventBatch struct {
 	Seq    uint64          `json:"told"` // the number of the last event
 	Seen   []event.Event   `json:"seen,omitempty"`
 	Stalls []event.Stalled `json:"stalls,omitempty"` // all current ones
+
+	Drops        []event.Drop `json:"drops,omitempty"` // the current problems
+	DropsVersion int64        `json:"drops_version,omitempty"`
 }
 
 // NewServer creates a boot server together with the hub of its events. It sets OnEvent and
@@ -141,9 +147,11 @@ func (s *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Hub) news(life, told string) eventBatch {
+	dropsVersion := s.server.DropsVersion() // first, so that a drop in between causes another poll
+	drops := s.dropsForPeers()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := eventBatch{Life: s.life, Seq: s.seq}
+	n := eventBatch{Life: s.life, Seq: s.seq, Drops: drops, DropsVersion: dropsVersion}
 	since, err := strconv.ParseUint(told, 10, 64)
 	if life != strconv.FormatInt(s.life, 10) || err != nil {
 		since = 0
@@ -186,11 +194,11 @@ func (s *Hub) PollPeers(ctx context.Context, cluster *consensus.Node) error {
 	}
 }
 
-// Version changes with every local event, and with every start. It is never 0.
+// Version changes with every local event, every new problem with dropped requests, and every start. It is never 0.
 func (s *Hub) Version() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.life + int64(s.seq)
+	return s.life + int64(s.seq) + s.server.DropsVersion()
 }
 
 // isDue reports whether a peer has to be polled, given the Version that it last announced, or 0.
@@ -205,10 +213,10 @@ func (s *Hub) isDue(id string, version int64) bool {
 	switch {
 	case version == 0:
 		return waited >= pollEvery
-	case version != o.life+int64(o.seq):
+	case version != o.life+int64(o.seq)+o.dropsVersion:
 		return true
 	}
-	return len(o.stalls) > 0 && waited >= stallsEvery
+	return len(o.stalls)+len(o.drops) > 0 && waited >= stallsEvery
 }
 
 // begin marks a peer as being polled. It returns false if the previous poll is still running.
@@ -296,6 +304,8 @@ func (s *Hub) take(o *peer, n eventBatch) {
 	s.mu.Lock()
 	first := o.life == 0
 	o.life, o.seq, o.heard = n.Life, n.Seq, s.now()
+	o.drops = n.Drops[:min(len(n.Drops), maxPeerDrops)]
+	o.dropsVersion = n.DropsVersion
 	clear(o.stalls)
 	for _, st := range n.Stalls[:min(len(n.Stalls), maxMachines)] {
 		o.stalls[st.MAC] = st
@@ -310,7 +320,7 @@ func (s *Hub) take(o *peer, n eventBatch) {
 	}
 }
 
-// snapshot copies the peers, without stale stalls.
+// snapshot copies the peers, without stale stalls and drops.
 func (s *Hub) snapshot() []peer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -320,6 +330,8 @@ func (s *Hub) snapshot() []peer {
 		o.stalls = nil
 		if s.now().Sub(o.heard) < staleAfter {
 			o.stalls = maps.Clone(s.others[id].stalls)
+		} else {
+			o.drops = nil
 		}
 		out = append(out, o)
 	}

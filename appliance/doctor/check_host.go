@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/host/systemd"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/images/bootimage"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 // Host is what is examined: this host and its node's configuration.
@@ -40,20 +41,28 @@ type Host struct {
 
 	node    *running // set by lookForNode
 	adopted bool     // the interfaces in Config are the running node's
+
+	// Set by readNetworks, if a node is running.
+	activity types.Network
+	subnets  []types.Subnet
 }
 
 // Checks returns the tree of all checks.
 func Checks(h *Host) []Check {
 	h.node = &running{}
+	h.readNetworks()
 	h.adoptInterfaces()
+	h.applyClusterSettings()
 	return []Check{
 		{ID: "configuration", Look: h.configuration, Under: append([]Check{
 			{ID: "node", Look: h.lookForNode, Under: []Check{
 				{ID: "cluster", Look: h.cluster},
 				{ID: "alarms", Look: h.alarms},
+				h.dropped(),
 				{ID: "shutdowns", Look: h.shutdowns},
 				{ID: "leases", Look: h.leases},
 			}},
+			{ID: "routers", Look: h.routers},
 			{ID: "privileges", Look: h.privileges},
 			{ID: "clock", Look: h.clock},
 			{ID: "data-dir", Look: h.dataDir, Under: []Check{

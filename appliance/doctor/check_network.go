@@ -224,6 +224,9 @@ func (n *network) subnet(context.Context) Finding {
 	if err := netboot.CheckInterface(n.in); err != nil {
 		return fail(fmt.Sprintf("name a range in %s in interfaces, or give %s an address in the range's network", n.own.Masked(), n.Name), "%v", err)
 	}
+	if n.in.Mode == netboot.ModeDHCP && n.Range == "" {
+		return ok("%s has no range, so only reservations and recorded addresses are served", n.own.Masked())
+	}
 	if n.in.Mode == netboot.ModeDHCP {
 		return ok("%s is within its network %s", n.Range, n.own.Masked())
 	}
@@ -281,6 +284,9 @@ func (n *network) judge(found []netboot.DHCPServer) Finding {
 	first := found[max(i, 0)]
 	if first.Addr == n.own.Addr() {
 		return fail("find that MAC on the switch and unplug it", "another host answers DHCP with this host's address: %s", who(first))
+	}
+	if n.Range == "" {
+		return ok("%s also answers; without a range, this node serves only its own machines", who(first))
 	}
 	return fail(n.beside(), "another DHCP server answers on %s: %s. Machines take the first offer, and that server's does not boot them from this node", n.Name, who(first))
 }

@@ -83,14 +83,8 @@ func (h *Host) adoptInterfaces() {
 	if h.Inside || h.ConfigErr != nil || len(h.Config.Interfaces) > 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), nodePatience)
-	defer cancel()
-	served, err := client.AtTheNode(h.Config.DataDir).Network(ctx)
-	if err != nil {
-		return // lookForNode says why
-	}
 	seen := map[string]bool{}
-	for _, i := range served.Interfaces {
+	for _, i := range h.activity.Interfaces {
 		// An interface is listed once for each of its networks, its own first.
 		if !seen[i.Name] {
 			h.Config.Interfaces = append(h.Config.Interfaces, config.Interface{Name: i.Name, Mode: i.Mode, Range: i.Range, PermanentLeaseTime: i.PermanentLeaseTime})

@@ -28,7 +28,8 @@ var fields = map[string]string{
 		clock_off_seconds dashboard described id lag name reachable region round_trip_ms seen_at version voter warnings
 		authority_expires certificate_expires free_bytes actions lagging no_leader split in_emergency`,
 	"network": `counters/* interfaces machines sightings transfers address behind_relays mode name range mac machine_id kind
-		stage step places running waiting` + stallFields,
+		stage step places running waiting dropped problem fix count first last interface interface_network network source
+		relay link_selection suggested_network suggested_router suggested_relays` + stallFields,
 	"policy":        "approval_cap approval_life_minutes approval_window_minutes changed_at power_gap_seconds second_approver soft_off_seconds",
 	"leases":        "address mac machine machine_id node state until why",
 	"stored_leases": "addr mac until",

@@ -42,6 +42,7 @@ const (
 	StepStopped   Step = "stopped"   // got a part of it
 	StepMissing   Step = "missing"   // asked for one that is not here
 	StepScript    Step = "script"    // was told what to do
+	StepNAT       Step = "nat"       // its request came from a translated address
 	StepStalled   Step = "stalled"   // stopped making progress
 	StepGoesOn    Step = "goes-on"   // resumed
 )
@@ -69,7 +70,8 @@ type Event struct {
 	Action   pxe.Action `json:"action,omitempty"`   // of a script
 	Memory   int        `json:"memory,omitempty"`   // size of its first module in MB, if known
 	Stall    string     `json:"stall,omitempty"`    // its id
-	Hint     string     `json:"hint,omitempty"`     // what to do about a stall
+	Hint     string     `json:"hint,omitempty"`     // what to do about a stall or a dropped request
+	Stranger bool       `json:"stranger,omitempty"` // a dropped request of an unknown client; see maxStrangers
 	Window   int        `json:"-"`                  // TFTP window size; not sent to peers
 }
 

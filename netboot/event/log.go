@@ -40,6 +40,8 @@ type Log struct {
 	newest   []Event // a ring of the latest events of all machines
 	next     int     // where in it the next one goes
 	dropped  uint64  // that came too fast
+
+	strangers list.List // the part of recent that maxStrangers limits, in the same order
 }
 
 // machineEvents is what is remembered of one machine.
@@ -53,6 +55,8 @@ type machineEvents struct {
 	long    *list.Element // its element in Log.long, if any
 	second  int64         // the second in which came is counted
 	came    int
+
+	stranger *list.Element // its element in Log.strangers, if any
 }
 
 // NewLog returns a log with these limits. notify, if not nil, gets every new event, outside any lock.
@@ -106,7 +110,12 @@ func (s *Log) Add(ev Event) {
 		return
 	}
 	s.mu.Lock()
-	t := s.machine(ev.MAC)
+	var t *machineEvents
+	if ev.Stranger {
+		t = s.stranger(ev.MAC)
+	} else {
+		t = s.machine(ev.MAC)
+	}
 	if ev.UUID == t.uuid {
 		ev.UUID = t.uuid
 	} else if ev.UUID != "" {
@@ -257,32 +266,73 @@ func (s *Log) LastNetboot(mac string) time.Time {
 	return time.Time{}
 }
 
+// AddrOf is the address that the machine was last known to use, if any.
+func (s *Log) AddrOf(mac string) netip.Addr {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e, ok := s.byMAC[mac]; ok {
+		return e.Value.(*machineEvents).addr
+	}
+	return netip.Addr{}
+}
+
+// LastKind is the kind of the machine's last boot step, or empty.
+func (s *Log) LastKind(mac string) Kind {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e, ok := s.byMAC[mac]; ok {
+		for _, ev := range slices.Backward(e.Value.(*machineEvents).seen) {
+			if ev.Step != "" && ev.Kind != KindStall {
+				return ev.Kind
+			}
+		}
+	}
+	return ""
+}
+
 // machine finds or creates a machine's entry. s.mu is held.
 func (s *Log) machine(mac string) *machineEvents {
-	if e, ok := s.byMAC[mac]; ok {
-		s.recent.MoveToFront(e)
-		t := e.Value.(*machineEvents)
-		if t.long != nil {
-			s.long.MoveToFront(t.long)
-		}
-		return t
+	e, ok := s.byMAC[mac]
+	if !ok {
+		e = s.recent.PushFront(&machineEvents{mac: mac})
+		s.byMAC[mac] = e
 	}
-	if s.recent.Len() >= s.machines {
-		last := s.recent.Back()
-		gone := s.recent.Remove(last).(*machineEvents)
-		delete(s.byMAC, gone.mac)
-		delete(s.stalled, gone)
-		s.kept -= len(gone.seen)
-		if gone.long != nil {
-			s.long.Remove(gone.long)
-		}
-		if s.byAddr[gone.addr] == gone.mac {
-			delete(s.byAddr, gone.addr)
-		}
+	t := s.touch(e)
+	if t.stranger != nil {
+		s.strangers.Remove(t.stranger)
+		t.stranger = nil
 	}
-	t := &machineEvents{mac: mac}
-	s.byMAC[mac] = s.recent.PushFront(t)
+	for s.recent.Len()-s.strangers.Len() > s.machines {
+		s.evict(s.recent.Back().Value.(*machineEvents))
+	}
 	return t
+}
+
+// touch makes an element of recent the most recently seen. s.mu is held.
+func (s *Log) touch(e *list.Element) *machineEvents {
+	s.recent.MoveToFront(e)
+	t := e.Value.(*machineEvents)
+	if t.long != nil {
+		s.long.MoveToFront(t.long)
+	}
+	return t
+}
+
+// evict forgets a machine. s.mu is held.
+func (s *Log) evict(gone *machineEvents) {
+	s.recent.Remove(s.byMAC[gone.mac])
+	delete(s.byMAC, gone.mac)
+	delete(s.stalled, gone)
+	s.kept -= len(gone.seen)
+	if gone.long != nil {
+		s.long.Remove(gone.long)
+	}
+	if gone.stranger != nil {
+		s.strangers.Remove(gone.stranger)
+	}
+	if s.byAddr[gone.addr] == gone.mac {
+		delete(s.byAddr, gone.addr)
+	}
 }
 
 // SeenClient is a machine seen on the network, with its last event.

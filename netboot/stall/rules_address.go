@@ -87,6 +87,28 @@ func (l evidence) proxyNotTaken() (event.Stall, bool) {
 		Hint: "check that the other server has free addresses. If it does, " + other}, true
 }
 
+// behindNAT finds a machine that has not been told what to boot since its requests came from another address.
+func (l evidence) behindNAT() (event.Stall, bool) {
+	var first, last event.Event
+	for _, s := range l.seen {
+		switch {
+		case s.Step == event.StepScript, leavesToDisk(s):
+			first = event.Event{}
+		case s.Step == event.StepNAT && l.recent(s):
+			if first.Step == "" {
+				first = s
+			}
+			last = s
+		}
+	}
+	if first.Step == "" || l.since(first) < againTime {
+		return event.Stall{}, false
+	}
+	return event.Stall{ID: "behind-nat", Since: first.At, Text: last.Text,
+		Hint: "a boot script is served only to the machine's own address: exempt traffic to this node from NAT, " +
+			"connect the networks with a VPN, or run a node in the machine's network"}, true
+}
+
 func (l evidence) twoMachines() (event.Stall, bool) {
 	const hint = "compare the labels of both machines. The usual cause is a manually set MAC (bonding, virtual machines, a replaced card). Nothing is overwritten until the conflict is settled"
 	if l.state.IDConflict != "" {

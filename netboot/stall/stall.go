@@ -57,7 +57,8 @@ type OtherServers struct {
 
 // rules are tried in this order: a cause comes before its effects.
 var rules = []func(evidence) (event.Stall, bool){
-	evidence.twoMachines, evidence.agentSilent, evidence.neverCameUp, evidence.loaderLoop, evidence.diskLoop, evidence.wrongPlatform, evidence.missing, evidence.stopped,
+	evidence.twoMachines, evidence.behindNAT,
+	evidence.agentSilent, evidence.neverCameUp, evidence.loaderLoop, evidence.diskLoop, evidence.wrongPlatform, evidence.missing, evidence.stopped,
 	evidence.noAddress, evidence.noLoader, evidence.elsewhere, evidence.offerNotTaken, evidence.proxyNotTaken,
 	evidence.certificateRefused, evidence.loaderSilent, evidence.loaderNotAsked, evidence.scriptNotAsked, evidence.kernelNotAsked, evidence.agentNeverSpoke,
 	evidence.answersNotAsked, evidence.installerSilent,

@@ -45,6 +45,7 @@ func TestStalls(t *testing.T) {
 	httpsNone := but(httpAck, func(s *event.Event) {
 		s.File = "https://10.77.0.1/boot/" + pxe.LoaderNone + event.NoneSuffix + ": and why"
 	})
+	nat := event.Event{Kind: event.KindDHCP, Step: event.StepNAT, Text: "is behind NAT: it has the address 10.9.0.100, but its requests arrive from 10.0.0.1"}
 	var found []event.Stall
 	whole := []seenAt{{0, pxeOffer}, {1, pxeAck}, {2, loaded}, {5, ipxeAck}, {6, agent}, {7, kernel}, {8, initrd}}
 	with := func(base []seenAt, more ...seenAt) []seenAt { return append(append([]seenAt(nil), base...), more...) }
@@ -64,6 +65,9 @@ func TestStalls(t *testing.T) {
 		id     string // "" for none
 		says   string // part of the message; such rows also supply the examples in the manual
 	}{
+		"NAT, not a firewall":                    {seen: []seenAt{{0, pxeAck}, {1, nat}}, now: 60, id: "behind-nat", says: "is behind NAT"},
+		"NAT, not another DHCP server":           {seen: with(whole[:4], seenAt{6, nat}, seenAt{20, loaded}, seenAt{40, loaded}), now: 60, id: "behind-nat"},
+		"NAT that was removed":                   {seen: []seenAt{{0, nat}, {20, ipxeAck}, {21, agent}}, now: 22},
 		"nothing was seen":                       {now: 100},
 		"a boot that has just begun":             {seen: whole[:2], now: 5},
 		"a loader that may yet start":            {seen: whole[:3], now: 41},

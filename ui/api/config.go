@@ -105,6 +105,8 @@ type Sightings interface {
 	Stall(mac string) *types.Stall
 	// SeenClient returns up to n recently seen machines, newest first, and all stalled ones.
 	SeenClients(n int) []types.SeenClient
+	// Dropped explains the recent requests that got no response, problems first.
+	Dropped() []types.DroppedRequests
 }
 
 // Leases are the addresses that this node leases to unknown clients.

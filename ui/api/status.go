@@ -52,6 +52,7 @@ func (s *Server) getNetwork(context.Context, *struct{}) (*struct{ Body types.Net
 		n.Sightings = []types.Sighting{}
 	}
 	n.Machines = s.named(s.cfg.Sightings.SeenClients(shownMachines))
+	n.Dropped = append([]types.DroppedRequests{}, s.cfg.Sightings.Dropped()...)
 	return &struct{ Body types.Network }{n}, nil
 }
 

@@ -115,6 +115,9 @@ func sentences(f *types.Frame) []string {
 			return []string{f.Audit.What}
 		}
 	case types.FrameSighting:
+		if f.Hint != "" && f.Stall == "" { // a dropped request
+			return []string{fmt.Sprintf("%s %s; what to do: %s", f.MAC, f.Text, f.Hint)}
+		}
 		return []string{fmt.Sprintf("%s %s", f.MAC, f.Text)}
 	}
 	return nil

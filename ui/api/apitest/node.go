@@ -203,6 +203,7 @@ type Sightings struct {
 	all    []types.Sighting
 	alarms []string
 	stalls map[string]*types.Stall
+	drops  []types.DroppedRequests
 	addrs  map[string]string
 	subs   map[int]func(types.Sighting)
 	next   int

@@ -12,6 +12,7 @@ type Network struct {
 	Transfers  Transfers         `json:"transfers" doc:"Boot files being sent over HTTP"`
 	Sightings  []Sighting        `json:"sightings" doc:"The last 200 boot events, newest first"`
 	Machines   []SeenClient      `json:"machines" doc:"Recently seen and stalled machines, newest first"`
+	Dropped    []DroppedRequests `json:"dropped" doc:"Why recent requests got no response: the problems of all nodes, then this node's routine reasons"`
 }
 
 // Wire is the timeline of one MAC address: the response of GET /wire/{mac}.

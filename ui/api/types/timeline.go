@@ -8,7 +8,7 @@ type Moment struct {
 	At     time.Time `json:"at"`
 	Source string    `json:"source" doc:"Where it was seen: dhcp, tftp, http, script, router, stall, alarm; or task or machine, which every node knows"`
 	Text   string    `json:"text"`
-	Hint   string    `json:"hint,omitempty" doc:"What to do about a stall"`
+	Hint   string    `json:"hint,omitempty" doc:"What to do about a stall or a dropped request"`
 	Stall  string    `json:"stall,omitempty" doc:"Id of the stall that begins or ends"`
 	Step   string    `json:"step,omitempty"`
 	Node   string    `json:"node,omitempty" doc:"The node that saw it, if not this one"`

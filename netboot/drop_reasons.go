@@ -1,0 +1,235 @@
+package netboot
+
+// dropReason explains why a request gets no response. The placeholders in text and fix are filled in by
+// describe.
+type dropReason struct {
+	kind     string // permanent: the API shows it
+	problem  bool   // false if it is part of normal operation
+	timeline bool   // the client's timeline gets an event
+	text     string
+	fix      string
+}
+
+// dropReasons has every reason, by the name that the code drops a request with. In mode dhcp, most names are
+// also the end of a released counter ("dhcp.drop.NAME"), so they must not change.
+//
+// After a change, go test ./netboot -run DropReason -update-drops rewrites docs/troubleshooting.md.
+var dropReasons = map[string]*dropReason{
+	// Networks and relays.
+	"unknown relay": {
+		kind: "unknown-relay", problem: true, timeline: true,
+		text: "relay {relay} forwards requests to {interface} from a network that is not served, probably {subnet}",
+		fix:  "check the subnet's size and router, then run: lpmos network add {subnet} {flags}",
+	},
+	"relay not listed": {
+		kind: "relay-not-listed", problem: true, timeline: true,
+		text: "relay {relay} forwards requests for {network}, but is not in that network's relays setting",
+		fix:  "if the relay is yours, run: lpmos network set {network} --relays {relays}",
+	},
+	"invalid relay": {
+		kind: "invalid-relay", problem: true, timeline: true,
+		text: "relay {relay} cannot be answered on {interface}: its address is this node's or no host address, " +
+			"or it selects a directly attached network from outside",
+		fix: "configure the relay to use its own address in the clients' network as the gateway address (giaddr)",
+	},
+	"foreign client": {
+		kind: "foreign-client", timeline: true,
+		text: "a client on {interface} uses an address outside the networks that are served there",
+		fix:  "check the client's VLAN and static IP, or serve its network with lpmos network add SUBNET",
+	},
+	"unserved source": {
+		kind: "unserved-source", problem: true, timeline: true,
+		text: "{source} sends TFTP or proxyDHCP requests to {interface} from a network that is not served",
+		fix: "serve its network with lpmos network add SUBNET. " +
+			"If {source} is a NAT address, exempt traffic to this node from NAT",
+	},
+	"behind NAT": {
+		kind: "behind-nat", problem: true, timeline: true,
+		text: "boot requests arrive from {source} instead of the machine's own address: the machine is behind NAT",
+		fix:  "exempt traffic to this node from NAT on {source}, or run a node in the machine's network",
+	},
+	"other interface": {
+		kind: "other-interface",
+		text: "a request for {interface} arrived through a different interface",
+		fix:  "to serve that interface, add it to interfaces in the configuration file",
+	},
+
+	// Addresses.
+	"no range": {
+		kind: "no-range", timeline: true,
+		text: "{network} has no range, so only clients with a reservation or a recorded address are served",
+		fix: "to serve this client, run lpmos machine set MACHINE --address IP; " +
+			"to serve all, lpmos network set {network} --range FIRST-LAST",
+	},
+	"settings changed": {
+		kind: "settings-changed", timeline: true,
+		text: "the settings of {network} changed while the request was in progress; the client will retry",
+	},
+	"no address left": { // noAddress records the event, which becomes a stall
+		kind: "range-full", problem: true,
+		text: "no address is free in the range of {network}",
+		fix:  "enlarge it with lpmos network set {network} --range FIRST-LAST, or run lpmos lease release ADDRESS",
+	},
+	"beside another server": {
+		kind: "paused", problem: true, timeline: true,
+		text: "new clients get no address on {interface} while another DHCP server answers there, " +
+			"or while the node checks for one at startup",
+		fix: "stop the server that lpmos status names, or set mode: proxy or beside_other_server: true " +
+			"for the interface",
+	},
+	"lease not stored": {
+		kind: "lease-not-stored", problem: true, timeline: true,
+		text: "a lease in {network} could not be written to disk",
+		fix:  "free space in data_dir or repair its disk; the node's log has the error",
+	},
+	"decline of a kept address": {
+		kind: "reservation-in-use", problem: true, timeline: true,
+		text: "a machine in {network} declined its reserved address because another host uses it",
+		fix:  "remove the address from the other host, or run lpmos machine set MACHINE --address IP",
+	},
+	"unknown client": {
+		kind: "unknown-lease", timeline: true,
+		text: "a client in {network} wants to keep an address that this node has not leased to it",
+		fix:  "to take over another server's clients, run lpmos machine import FILE --adopt",
+	},
+
+	// Other nodes and servers. The timeline shows their response instead.
+	"left to another node": {
+		kind: "left-to-another-node",
+		text: "another node answers the client's first request in {network}; this node answers if it retries",
+	},
+	"not this node's to lend": {
+		kind: "address-not-leasable", timeline: true,
+		text: "a client in {network} renews an address that is outside the range or in another node's share of it",
+		fix:  "if the client has to keep the address, reserve it with lpmos machine set MACHINE --address IP",
+	},
+	"listening for other nodes": {
+		kind: "starting", timeline: true,
+		text: "the node has just started and is looking for other nodes in {network}; the client will retry",
+	},
+	"node probe": {
+		kind: "node-probe",
+		text: "an LPMOS node checked for other DHCP servers on {interface}",
+	},
+	"other server": {
+		kind: "took-another-offer",
+		text: "a client in {network} accepted the offer of another node or DHCP server",
+	},
+	"decline not ours": {
+		kind: "foreign-decline",
+		text: "a client in {network} declined an address that this node has not offered to it",
+	},
+	"release not ours": {
+		kind: "foreign-release",
+		text: "a client in {network} released an address that this node has not leased to it",
+	},
+
+	// What to boot.
+	"not a netboot": {
+		kind: "not-a-netboot",
+		text: "{interface} is in mode proxy, which answers only requests for a boot file",
+		fix:  "to assign addresses too, set mode: dhcp for the interface",
+	},
+	"next server": {
+		kind: "next-server", timeline: true,
+		text: "a client in {network} is left to the server in next_server",
+		fix:  "to boot it from LPMOS, remove next_server from its record, its reservation or the network",
+	},
+	"not listed": { // proxyReply records the event, as for the next reason
+		kind: "not-listed",
+		text: "{network} has only_listed set, and the client is not a listed machine",
+		fix:  "to boot it, run lpmos machine add NAME --mac MAC, or lpmos network set {network} --only-listed=false",
+	},
+	"no boot file": {
+		kind: "no-boot-file",
+		text: "a client in {network} has nothing to boot, or there is no bootloader for its firmware",
+		fix:  "lpmos watch MAC says which; for unsupported firmware, choose another boot mode in its setup",
+	},
+	"wrong address": {
+		kind: "wrong-address", problem: true, timeline: true,
+		text: "{source} requested the boot script of a machine that has a different address",
+		fix: "if that is the machine, run lpmos machine set MACHINE --address {source}. " +
+			"If it is a NAT address, exempt traffic to this node from NAT",
+	},
+	"invalid script URL": {
+		kind: "invalid-script-url", problem: true, timeline: true,
+		text: "{source} requested a boot script with a URL that has expired or was issued to another client",
+		fix:  "reboot the machine. If it happens again, check the nodes' clocks and look for NAT or an HTTP proxy",
+	},
+
+	// Load.
+	"too many strangers": {
+		kind: "rate-limited", problem: true, timeline: true,
+		text: "more unknown clients send requests in {network} than the rate limit allows",
+		fix:  "clients retry. If it lasts, look for a switching loop or a host that floods the network",
+	},
+	"busy": {
+		kind: "overloaded", problem: true, timeline: true,
+		text: "too many requests are in progress on {interface}",
+		fix:  "clients retry. If it lasts, move data_dir to a faster disk or add a node",
+	},
+	"probes busy": {
+		kind: "probes-busy", problem: true, timeline: true,
+		text: "too many addresses in {network} are being checked for conflicts at once",
+		fix:  "clients retry. If it lasts and no host has a static IP in the range, set no_probe: true for the interface",
+	},
+	"asks again while it waits": {
+		kind: "duplicate",
+		text: "a client in {network} repeated a request that is still in progress",
+	},
+	"send failed": {
+		kind: "send-failed", problem: true, timeline: true,
+		text: "a response could not be sent on {interface}",
+		fix:  "give the node a route to the relay through that interface, and check its firewall; the log has the error",
+	},
+	"panic": {
+		kind: "internal-error", problem: true,
+		text: "a request on {interface} triggered a bug in LPMOS",
+		fix:  "report it with the file from sudo lpmos support",
+	},
+
+	// Packets that cannot be served.
+	"malformed": {
+		kind: "malformed",
+		text: "a packet on {interface} is not valid DHCP",
+		fix:  "if a machine does not boot, update its NIC firmware",
+	},
+	"not a request": {
+		kind: "not-a-request",
+		text: "another server's response arrived at the server port on {interface}",
+	},
+	"too many hops": {
+		kind: "relay-loop", problem: true, timeline: true,
+		text: "a request on {interface} has passed more than 16 relays",
+		fix:  "point each relay (ip helper-address) at the nodes, not at another relay",
+	},
+	"bootp": {
+		kind: "bootp", timeline: true,
+		text: "a client on {interface} uses BOOTP, which is not supported",
+		fix:  "set its boot protocol to DHCP or PXE",
+	},
+	dropInfiniBand: {
+		kind: "infiniband", problem: true,
+		text: "a client on {interface} uses InfiniBand, which is not supported",
+		fix:  "boot it from an Ethernet NIC",
+	},
+	dropCard: {
+		kind: "invalid-mac", problem: true,
+		text: "a client on {interface} has no valid Ethernet address",
+		fix:  "restore the NIC's MAC address with the vendor's tool",
+	},
+	"message type": {
+		kind: "unsupported-message", timeline: true,
+		text: "a client in {network} sent a DHCP message type that is not supported, such as a lease query",
+	},
+	"request without address": {
+		kind: "request-without-address", timeline: true,
+		text: "a client in {network} sent a DHCPREQUEST that names no address",
+		fix:  "update its firmware or DHCP client",
+	},
+	"inform without address": {
+		kind: "inform-without-address", timeline: true,
+		text: "a client in {network} sent a DHCPINFORM without its own address",
+		fix:  "update its firmware or DHCP client",
+	},
+}
