@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
@@ -20,8 +21,9 @@ import (
 // responder answers the DHCP packets of one link. It has no socket, so the same tests can run it with
 // and without a network.
 type responder struct {
-	link           link   // the network being answered
-	networks       []link // all networks of the interface
+	link           link                       // the network being answered
+	networks       *networkTable              // all networks of the interface
+	latest         *atomic.Pointer[responder] // see current
 	bootPort       int
 	paths          paths
 	bound          *pathBindings
@@ -63,6 +65,9 @@ func (r *responder) decide(ctx context.Context, req request) (reply, bool) {
 	if !known || r.foreign(req) {
 		return r.dropForeign(req, known)
 	}
+	if r.lacksRangeFor(req) {
+		return r.withoutRange(ctx, req)
+	}
 	if req.kind != dhcpv4.MessageTypeDiscover {
 		r.netboots(req)
 	}
@@ -99,7 +104,7 @@ func (r *responder) foreign(req request) bool {
 		return false
 	}
 	from := sender(req)
-	if req.relay.IsValid() && slices.ContainsFunc(r.networks, func(n link) bool { return n.addr == from }) {
+	if req.relay.IsValid() && r.networks.isOwn(from) {
 		return true
 	}
 	if !from.IsValid() || from.IsUnspecified() {
@@ -140,6 +145,9 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 			}
 			return r.nak(req, "that address is on another network"), true
 		}
+		if r.mustMove(mac, req.requested) {
+			return r.nak(req, outOfRange), true
+		}
 		if r.mayAdopt(mac, req.requested) {
 			return r.adopt(ctx, req, req.requested)
 		}
@@ -154,10 +162,16 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 		return r.renew(ctx, req, have)
 
 	case req.client.IsValid(): // renewing (unicast) or rebinding (broadcast)
+		if r.mustMove(mac, req.client) {
+			return r.nak(req, outOfRange), true
+		}
 		if r.mayAdopt(mac, req.client) {
 			return r.adopt(ctx, req, req.client)
 		}
 		have, known := r.binding(mac)
+		if have != req.client && r.mayBePeersClient(req) {
+			return r.drop(req, "unknown client", "")
+		}
 		if !req.unicast && (!known || have != req.client && !r.authoritative(mac, req.client)) {
 			return r.drop(req, "unknown client", "")
 		}
@@ -183,7 +197,7 @@ func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (re
 	}
 	return r.commit(ctx, req, addr, r.terms(), func(err error) (reply, bool) {
 		switch {
-		case !slices.ContainsFunc(r.networks, func(n link) bool { return n.addr == req.serverID }) && !r.authoritative(mac, addr):
+		case !r.networks.isOwn(req.serverID) && !r.authoritative(mac, addr):
 			// The relay stands in for all nodes (RFC 5107), and another has offered this.
 			return r.drop(req, "other server", "")
 		case errors.Is(err, lease.ErrHeld):
@@ -339,7 +353,12 @@ func (r *responder) nak(req request, why string) reply {
 	if req.relay.IsValid() {
 		p.SetBroadcast() // the relay must not send it to the address in doubt
 	}
-	return r.finish(req, p, dhcpv4.MessageTypeNak, netip.Addr{})
+	out := r.finish(req, p, dhcpv4.MessageTypeNak, netip.Addr{})
+	renewsAcrossRouter := r.link.behind && req.unicast && !req.relay.IsValid()
+	if renewsAcrossRouter && r.link.usable(req.client) {
+		out.to = destination{addr: netip.AddrPortFrom(req.client, dhcpClientPort)} // a broadcast would not reach it
+	}
+	return out
 }
 
 func (r *responder) finish(req request, p *dhcpv4.DHCPv4, kind dhcpv4.MessageType, addr netip.Addr) reply {

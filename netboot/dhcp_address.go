@@ -46,7 +46,7 @@ func (r *responder) binding(mac string) (netip.Addr, bool) {
 
 // keeps reports whether a client may keep an address that a known machine has taken since, at another site.
 func (r *responder) keeps(a netip.Addr) bool {
-	return r.peers != nil && r.link.Range.Contains(a) && r.peers.AtOtherSite(a)
+	return r.peers != nil && r.inRange(a) && r.peers.AtOtherSite(a)
 }
 
 // has reports whether this node knows the machine to have addr now.
@@ -64,13 +64,49 @@ func (r *responder) fixed(mac string) (netip.Addr, bool) {
 	if !ok || !r.link.usable(a) {
 		return a, false
 	}
-	return a, !r.link.Range.Contains(a) || !r.heldByAnother(a, mac)
+	if r.link.Range.Contains(a) {
+		return a, !r.heldByAnother(a, mac)
+	}
+	// A lease from an earlier range may still be running.
+	isFreeFor := func(nic string) bool { return !r.leases.HeldByAnother(a, nic) }
+	return a, isFreeFor(mac) || slices.ContainsFunc(r.reserved.recordOf(mac).Bond, isFreeFor)
 }
 
 // available reports whether an unknown client may have addr.
 func (r *responder) available(a netip.Addr) bool {
-	named := func(n link) bool { return n.names(a) } // a relay may be outside its clients' network
-	return r.link.Range.Contains(a) && r.link.usable(a) && !slices.ContainsFunc(r.networks, named) && !r.fleet.Taken(a)
+	return r.inRange(a) && !r.fleet.Taken(a)
+}
+
+// inRange reports whether the settings allow leasing an address. The store calls it under its lock, so a request
+// that began before a change of the range cannot get a lease outside the new range.
+func (r *responder) inRange(a netip.Addr) bool {
+	if !r.link.Range.Contains(a) {
+		return false
+	}
+	n := &r.link
+	latest := r.current().networks
+	if latest != r.networks {
+		n, _ = latest.find(a)
+	}
+	return n != nil && n.Range.Contains(a) && n.usable(a) && !latest.servers[a]
+}
+
+// outOfRange is the message of a NAK after a change of the range.
+const outOfRange = "that address is no longer in the network's range"
+
+// mustMove reports whether the client has an active lease of addr from this node that the settings no longer allow.
+// The lease stays in the store until it expires or the client takes another address.
+func (r *responder) mustMove(mac string, addr netip.Addr) bool {
+	if r.inRange(addr) {
+		return false
+	}
+	_, isFixed := r.fixed(mac)
+	return !isFixed && r.has(mac, addr)
+}
+
+// mayBePeersClient reports whether a relayed renewal may be meant for another node. A relay forwards it to all nodes.
+func (r *responder) mayBePeersClient(req request) bool {
+	return req.relay.IsValid() && r.link.Range.Contains(req.client) && !r.authoritative(req.machine.MAC, req.client)
 }
 
 // leaseFor is the lease time for this client.

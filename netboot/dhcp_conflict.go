@@ -32,7 +32,7 @@ func (s *Server) HandoverConflict(addr netip.Addr, macs, ids, leaving []string) 
 			return fmt.Sprintf("conflicts with the configuration, which reserves %s for %s", other, clip(list.configured[other]))
 		}
 	}
-	for _, n := range s.served() {
+	for _, n := range s.servedAt(addr) {
 		if n.subnet.Contains(addr) && (!n.usable(addr) || n.names(addr)) {
 			return fmt.Sprintf("belongs to a router, a name server, a relay or this node on %s", n.subnet)
 		}
@@ -44,14 +44,4 @@ func (s *Server) HandoverConflict(addr netip.Addr, macs, ids, leaving []string) 
 		return fmt.Sprintf("is leased to %s until %s", h.MAC, h.Until.UTC().Format("15:04:05 MST"))
 	}
 	return ""
-}
-
-// served are the networks of all links that are open.
-func (s *Server) served() (out []link) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, o := range s.others {
-		out = append(out, o.link.all()...)
-	}
-	return out
 }

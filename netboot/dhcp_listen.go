@@ -79,7 +79,7 @@ func openDHCPPort(ctx context.Context, r *responder, port int, answer answerFunc
 		return nil, fmt.Errorf("interface %s: %w", r.link.Name, err)
 	}
 	d := &dhcpPort{udp: c, conn: conn, raw: raw, r: r, answer: answer, leaves: map[netip.Addr][]byte{}}
-	for _, n := range r.networks {
+	for _, n := range r.networks.attached {
 		cm := ipv4.ControlMessage{IfIndex: r.link.index, Src: n.addr.AsSlice()}
 		d.leaves[n.addr] = cm.Marshal()
 	}
@@ -163,7 +163,7 @@ func (d *dhcpPort) take(m ipv4.Message) (req request, ok bool) {
 		return req, false
 	}
 	dst, _ := netip.AddrFromSlice(cm.Dst.To4())
-	req.unicast = slices.ContainsFunc(d.r.networks, func(n link) bool { return n.addr == dst })
+	req.unicast = d.r.networks.isOwn(dst)
 	return req, true
 }
 

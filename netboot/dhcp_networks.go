@@ -1,9 +1,9 @@
 package netboot
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
 
@@ -21,13 +21,36 @@ type Network struct {
 	Router  netip.Addr
 	DNS     []netip.Addr
 	Options Options
+
+	OnlyListed     *bool          // nil: as on the interface
+	PermanentLease *time.Duration // nil: as on the interface
+}
+
+// settingsOf returns the interface with the settings of one of its additional networks.
+func (in Interface) settingsOf(n Network) Interface {
+	in.Range = n.Range
+	in.Router = n.Router
+	in.DNS = n.DNS
+	in.Options = n.Options
+	in.Networks = nil
+	if n.OnlyListed != nil {
+		in.OnlyListed = *n.OnlyListed
+	}
+	if n.PermanentLease != nil {
+		in.PermanentLease = *n.PermanentLease
+	}
+	return in
 }
 
 // addNetworks makes the links of an interface's other networks; own are its addresses.
 func (l *link) addNetworks(own []netip.Prefix) error {
+	if err := l.check(); err != nil {
+		return err
+	}
+	l.own = own
+	l.more = make([]link, 0, len(l.Networks))
 	for _, n := range l.Networks {
-		in := l.Interface
-		in.Range, in.Router, in.DNS, in.Options, in.Networks = n.Range, n.Router, n.DNS, n.Options, nil
+		in := l.settingsOf(n)
 		at, behind := l.addr, true
 		for _, o := range own {
 			if n.Prefix.Contains(o.Addr()) && len(n.Relays) == 0 {
@@ -35,14 +58,6 @@ func (l *link) addNetworks(own []netip.Prefix) error {
 			}
 		}
 		m := link{Interface: in, index: l.index, mac: l.mac, addr: at, subnet: n.Prefix.Masked(), behind: behind, relays: n.Relays}
-		for _, other := range l.all() {
-			if other.subnet.Overlaps(m.subnet) {
-				return fmt.Errorf("interface %s: networks %s and %s overlap", l.Name, other.subnet, m.subnet)
-			}
-		}
-		if err := m.check(); err != nil {
-			return err
-		}
 		l.more = append(l.more, m)
 	}
 	return nil
@@ -60,17 +75,6 @@ func (l link) attached() []link {
 	return slices.DeleteFunc(l.all(), func(n link) bool { return n.behind })
 }
 
-// reach returns the networks whose machines use this node's address in n, relayed ones included.
-func (l link) reach(n link) []netip.Prefix {
-	out := []netip.Prefix{n.subnet}
-	for _, m := range l.more {
-		if m.behind && m.addr == n.addr {
-			out = append(out, m.subnet)
-		}
-	}
-	return out
-}
-
 // serves reports whether a relay with that address may be answered for the network.
 func (l link) serves(relay netip.Addr) bool {
 	if len(l.relays) > 0 {
@@ -84,38 +88,35 @@ func (r *responder) behindRelay(req request) bool { return req.relay.IsValid() &
 
 // forRequest returns the responder for a request's network. See also foreign.
 func (r *responder) forRequest(req request) (*responder, bool) {
-	if len(r.networks) == 1 && !req.relay.IsValid() {
+	if len(r.networks.all) == 1 && !req.relay.IsValid() {
 		return r, true
 	}
 	if req.relay.IsValid() {
 		return r.behind(req)
 	}
-	local := r.attached()
-	for _, n := range r.networks {
-		// Renewals bypass the relay.
-		if req.client.IsValid() && n.subnet.Contains(req.client) {
-			return r.at(n), true
-		}
+	local := r.networks.attached
+	if n, ok := r.networks.find(req.client); ok { // renewals bypass the relay
+		return r.at(*n), true
 	}
 	for _, a := range []netip.Addr{req.serverID, req.requested} {
 		for _, n := range local {
 			// Our server identifier shows which offer was taken, so it outranks the requested address.
 			if a.IsValid() && (a == n.addr || a == req.requested && n.subnet.Contains(a)) {
-				return r.at(n), true
+				return r.at(*n), true
 			}
 		}
 	}
 	if a, ok := r.fleet.Address(req.machine.MAC); ok {
 		for _, n := range local {
 			if n.usable(a) {
-				return r.at(n), true
+				return r.at(*n), true
 			}
 		}
 	}
 	if held, ok := r.leases.Of(req.machine.MAC); ok {
 		for _, n := range local {
 			if n.Range.Contains(held.Addr) {
-				return r.at(n), true
+				return r.at(*n), true
 			}
 		}
 	}
@@ -125,30 +126,15 @@ func (r *responder) forRequest(req request) (*responder, bool) {
 // behind finds the network of a relayed request: the one that the relay selects (RFC 3527), or the one
 // that its address is in. Replies go to the relay, so unknown relays get none.
 func (r *responder) behind(req request) (*responder, bool) {
-	known := slices.ContainsFunc(r.networks, func(n link) bool { return n.serves(req.relay) })
-	ours := slices.ContainsFunc(r.networks, func(n link) bool { return n.addr == req.relay })
-	if !known || ours {
-		return r, false
-	}
 	pick := req.relay
 	if b, ok := relayOption(req.pkt.Options[optRelayInfo], relayLinkSelection); ok && addrField(b).IsValid() {
 		pick = addrField(b)
 	}
-	// A relay may send from outside its clients' network, even from ours, so configuration comes first.
-	named := func(n link) bool { return pick == req.relay && slices.Contains(n.relays, pick) }
-	within := func(n link) bool { return n.subnet.Contains(pick) }
-	both := func(n link) bool { return named(n) && within(n) }
-	for _, is := range []func(link) bool{both, named, within} {
-		if i := slices.IndexFunc(r.networks, is); i >= 0 {
-			return r.at(r.networks[i]), true
-		}
+	n, ok := r.networks.relayed(req.relay, pick)
+	if !ok {
+		return r, false
 	}
-	return r, false
-}
-
-// attached returns the networks that are not behind relays.
-func (r *responder) attached() []link {
-	return slices.DeleteFunc(slices.Clone(r.networks), func(n link) bool { return n.behind })
+	return r.at(*n), true
 }
 
 // at is the responder of one network.
@@ -160,7 +146,7 @@ func (r *responder) at(n link) *responder {
 
 // ours reports whether a is a server identifier of this node, or a relay's override for it.
 func (r *responder) ours(req request, a netip.Addr) bool {
-	return a == req.server(r.link.addr) || slices.ContainsFunc(r.networks, func(n link) bool { return n.addr == a })
+	return a == req.server(r.link.addr) || r.networks.isOwn(a)
 }
 
 // The sub-options of option 82 that matter to a server.

@@ -235,17 +235,13 @@ func TestNetworksThatCannotBe(t *testing.T) {
 	}{
 		"overlaps":    {Network{Prefix: netip.MustParsePrefix("10.77.0.128/25"), Range: span("10.77.0.130", "10.77.0.140")}, "overlap"},
 		"range":       {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24"), Range: span("10.77.0.130", "10.77.0.140")}, "is outside its network 10.79.0.0/24"},
-		"no range":    {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24")}, "needs a range"},
+		"no range":    {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24")}, ""},
 		"its router":  {Network{Prefix: netip.MustParsePrefix("10.79.0.0/24"), Range: behind.Range, Router: netip.MustParseAddr("10.77.0.1")}, "router 10.77.0.1 is outside its network"},
 		"none of all": {behind, ""},
 	} {
 		in := testInterface(ModeDHCP)
 		in.Networks = []Network{c.n}
-		l, err := newLink(in, 1, nil, own[0])
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := l.addNetworks(own); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if err := CheckNetworks(in, own[0]); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}

@@ -54,7 +54,7 @@ func (r *responder) mayWait(req request) bool {
 		return false
 	}
 	share := r.peers.Share(r.link.subnet)
-	return len(r.networks) > 1 || len(share.Spare) > 0 || !share.IsSynced(r.leases.Now())
+	return len(r.networks.attached) > 1 || len(share.Spare) > 0 || !share.IsSynced(r.leases.Now())
 }
 
 // offer finds an address for a DISCOVER, which may need a probe.
@@ -76,10 +76,10 @@ func (r *responder) offer(ctx context.Context, req request, unknown bool) (reply
 	if errors.Is(err, errProbesBusy) {
 		return r.drop(req, "probes busy", "")
 	}
-	if err != nil && !req.relay.IsValid() {
+	if err != nil && !req.relay.IsValid() && !r.link.behind {
 		// Any other network on the same segment will do.
-		for _, n := range r.attached() {
-			if other := r.at(n); n.subnet != r.link.subnet && !known {
+		for _, n := range r.networks.attached {
+			if other := r.at(*n); n.subnet != r.link.subnet && !known {
 				if addr, err = other.unused(ctx, req); err == nil {
 					r = other
 					break
@@ -87,7 +87,10 @@ func (r *responder) offer(ctx context.Context, req request, unknown bool) (reply
 			}
 		}
 	}
-	if err != nil && r.neighbors.isStarting() {
+	if !known && r.isOutdated() && !r.inRange(addr) {
+		return r.drop(req, "settings changed", "") // the client's next try is answered
+	}
+	if err != nil && r.neighbors.isStarting(r.link.subnet) {
 		return r.drop(req, "listening for other nodes", "") // no shortage: the client's next try is answered
 	}
 	if err != nil {

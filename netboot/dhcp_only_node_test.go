@@ -284,7 +284,7 @@ func TestNodesThatSendNoHelloAreNoticed(t *testing.T) {
 	t.Parallel()
 	other := netip.MustParseAddr("10.77.0.250")
 	answersQuery := func(n *modelNode) {
-		reply := &dhcpv4.DHCPv4{Options: dhcpv4.Options{optClientID: []byte(n.r.neighbors.segments[0].queryID())}}
+		reply := &dhcpv4.DHCPv4{Options: dhcpv4.Options{optClientID: []byte(n.r.neighbors.segments.Load().all[0].queryID())}}
 		n.r.neighbors.hearReply(reply, other, "")
 	}
 	searches := func(n *modelNode) {
@@ -336,7 +336,7 @@ func TestANodeBehindTheSameRelayIsOverheard(t *testing.T) {
 	t.Parallel()
 	m := newStory(t, 1)
 	n := m.replace(m.nodes[0])
-	n.r.neighbors.segments[0].link.behind = true
+	n.r.neighbors.segments.Load().all[0].behind = true
 	m.request(m.client(1001), modelPacket{requested: modelRange.Last, server: netip.MustParseAddr("10.99.0.1")}, n)
 	m.fill(n, 0)
 	m.pass(overheardFor)

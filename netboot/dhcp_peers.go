@@ -2,7 +2,6 @@ package netboot
 
 import (
 	"net/netip"
-	"sync"
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/lease"
@@ -30,38 +29,23 @@ type Peers interface {
 	HearSoon()
 }
 
-// yields remembers which blocks this node has offered to yield, and when last.
-type yields struct {
-	mu   sync.Mutex
-	last map[lease.Range]time.Time
-}
-
 // yieldRest is how long an offer to yield may still be committed after its reply was lost.
 const yieldRest = time.Minute
 
 // Yield returns the indexes of the blocks to hand over now: those that a peer wants and no client
 // uses. They stay closed until it is certain that no peer got them.
 func (s *Server) Yield(self string, pool []lease.PoolBlock) []int {
-	s.yields.mu.Lock()
-	defer s.yields.mu.Unlock()
-	if s.yields.last == nil {
-		s.yields.last = map[lease.Range]time.Time{}
-	}
-	now := s.leases.Now()
 	var places []int
 	for i, b := range pool {
 		if b.Owner != self {
 			continue
 		}
-		last, offered := s.yields.last[b.Range]
 		switch {
-		case b.Wanted != "" && s.leases.Vacate(b.Range):
-			s.yields.last[b.Range] = now
-			places = append(places, i)
-		case b.Wanted == "" && (!offered || now.Sub(last) >= yieldRest):
+		case b.Wanted == "":
 			// The peer that wanted it is gone. The next one closes it again.
-			delete(s.yields.last, b.Range)
-			s.leases.Reopen(b.Range)
+			s.leases.ReopenAfter(b.Range, yieldRest)
+		case s.leases.Vacate(b.Range):
+			places = append(places, i)
 		}
 	}
 	return places

@@ -129,8 +129,9 @@ func (n *modelNode) start() {
 	}, slices.Collect(maps.Values(n.disk))...)
 	n.heard = time.Time{}
 	n.server = &Server{
-		cfg:    Config{NodeID: n.id, BootPort: 80, Fleet: n, Peers: n, Log: slog.New(slog.DiscardHandler), Now: clock},
-		leases: book, reserved: noReservations(n, book), events: event.NewLog(1, 1, nil),
+		running: map[string]*openInterface{},
+		cfg:     Config{NodeID: n.id, BootPort: 80, Fleet: n, Peers: n, Log: slog.New(slog.DiscardHandler), Now: clock},
+		leases:  book, reserved: noReservations(n, book), events: event.NewLog(1, 1, nil),
 	}
 	n.server.drops = newDropLog(n.server.events, n.server.cfg)
 	in := Interface{Name: "br0", Mode: ModeDHCP, Range: modelRange, NoProbe: n.m.noProbe}
@@ -180,7 +181,7 @@ func (m *model) pass(d time.Duration) {
 	}
 	m.now = m.now.Add(d)
 	for _, n := range running {
-		for _, o := range n.r.neighbors.segments[0].signed {
+		for _, o := range n.r.neighbors.segments.Load().all[0].signed {
 			if slices.ContainsFunc(running, func(r *modelNode) bool { return r.id == o.node }) {
 				o.heard = o.heard.Add(d)
 			}

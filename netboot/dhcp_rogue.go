@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
@@ -36,16 +37,17 @@ const (
 
 // otherServers watches one link for DHCP servers outside the cluster.
 type otherServers struct {
-	link   link
-	peers  Peers      // nil: this node is alone
-	heard  *neighbors // may be nil
-	events *event.Log
-	stats  *counters
-	log    *slog.Logger
-	now    func() time.Time
-	also   func(reply *dhcpv4.DHCPv4, src netip.Addr, card string) // hears each answer, too; may be nil
+	link     link                         // as it was opened
+	networks atomic.Pointer[networkTable] // the current settings
+	peers    Peers                        // nil: this node is alone
+	heard    *neighbors                   // may be nil
+	events   *event.Log
+	stats    *counters
+	log      *slog.Logger
+	now      func() time.Time
+	also     func(reply *dhcpv4.DHCPv4, src netip.Addr, card string) // hears each answer, too; may be nil
 
-	changed chan struct{} // signals a new server that assigns addresses
+	changed chan struct{} // signals a new server that assigns addresses, or a new range
 
 	mu      sync.Mutex
 	known   []otherServer
@@ -85,6 +87,23 @@ func (o *otherServers) look(d time.Duration) {
 		}
 		set(false)
 	})
+}
+
+// setNetworks follows a change of the settings. A segment that gets its first range is searched as at startup.
+func (o *otherServers) setNetworks(networks *networkTable, look time.Duration) {
+	expected := o.expectsOthers()
+	o.networks.Store(networks)
+	if expected && !o.expectsOthers() {
+		o.look(look)
+		o.probeNow()
+	}
+}
+
+func (o *otherServers) probeNow() {
+	select {
+	case o.changed <- struct{}{}:
+	default:
+	}
 }
 
 // unsure reports whether a server has answered the INFORM but not yet the DISCOVER.
@@ -155,13 +174,13 @@ func (o *otherServers) hear(packet []byte, card net.HardwareAddr) {
 // our probes.
 func (o *otherServers) broughtBack(reply *dhcpv4.DHCPv4, server netip.Addr) bool {
 	relay := addrField(reply.GatewayIPAddr.To4())
-	if !relay.IsValid() || !slices.ContainsFunc(o.link.all(), func(n link) bool { return n.serves(relay) }) {
+	if !relay.IsValid() || !o.networks.Load().servesRelay(relay) {
 		return false
 	}
 	if server == relay {
 		return o.link.Mode == ModeDHCP && !bytes.Equal(reply.ClientHWAddr, probeCard(o.link.mac)) && !bytes.Equal(reply.ClientHWAddr, o.link.mac)
 	}
-	return slices.ContainsFunc(o.link.all(), func(n link) bool { return n.addr == server })
+	return o.networks.Load().isOwn(server)
 }
 
 // note records a server and returns a warning, unless it is harmless or was reported recently.
@@ -170,10 +189,7 @@ func (o *otherServers) note(s otherServer) string {
 	defer o.mu.Unlock()
 	o.forget(s.heard)
 	if _, was := o.rival(s.heard); !was && !s.offered.IsZero() {
-		select {
-		case o.changed <- struct{}{}:
-		default:
-		}
+		o.probeNow()
 	}
 	i := slices.IndexFunc(o.known, func(k otherServer) bool {
 		// Relayed replies come from the relay's MAC or from the router's.
@@ -234,6 +250,8 @@ func (o *otherServers) alarm(k otherServer) string {
 	switch {
 	case k.addr == o.link.addr:
 		return fmt.Sprintf("another host answers DHCP with this node's address: %s; find that card and unplug it", who)
+	case o.expectsOthers():
+		return ""
 	case o.link.Mode == ModeObserve && k.first:
 		return "" // it is what is observed
 	case k.first && k.boots:

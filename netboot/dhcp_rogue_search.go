@@ -27,7 +27,12 @@ const (
 
 // givesWay reports whether this node holds back while another server assigns addresses.
 func (o *otherServers) givesWay() bool {
-	return o.link.Mode == ModeDHCP && !o.link.BesideOtherServer
+	return o.link.Mode == ModeDHCP && !o.networks.Load().all[0].BesideOtherServer && !o.expectsOthers()
+}
+
+// expectsOthers reports whether no attached network has a range in mode dhcp. Other servers are then no problem.
+func (o *otherServers) expectsOthers() bool {
+	return o.link.Mode == ModeDHCP && o.networks.Load().attachedWithRange() == nil
 }
 
 // pause is how long to wait after the nth probe.
@@ -65,6 +70,14 @@ func (o *otherServers) mustDiscover(n int) bool {
 // seek probes, a few times at once and then once in a while, until ctx ends.
 func (o *otherServers) seek(ctx context.Context, s *rawSocket) {
 	for n := 1; ; n++ {
+		for o.expectsOthers() {
+			select {
+			case <-o.changed:
+				n = 1
+			case <-ctx.Done():
+				return
+			}
+		}
 		probes := [][]byte{o.inform()}
 		if o.mustDiscover(n) {
 			probes = append(probes, o.discover())

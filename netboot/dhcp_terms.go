@@ -85,15 +85,11 @@ func (r *responder) limitation() string {
 
 // onlyNodeAt returns the responder of an address's network, if this is the only node there.
 func (s *Server) onlyNodeAt(addr netip.Addr) (*responder, bool) {
-	s.mu.Lock()
-	all := slices.Clone(s.leasing)
-	s.mu.Unlock()
-	for _, r := range all {
-		for _, n := range r.networks {
-			if n.subnet.Contains(addr) {
-				r = r.at(n)
-				return r, r.standing().isOnlyNode()
-			}
+	for _, r := range s.responders() {
+		n, ok := r.networks.find(addr)
+		if ok && n.Mode == ModeDHCP && r.neighbors != nil {
+			r = r.at(*n)
+			return r, r.standing().isOnlyNode()
 		}
 	}
 	return nil, false

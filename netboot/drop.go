@@ -41,7 +41,7 @@ func (s *shortages) has(network netip.Prefix) bool {
 
 // origin names the responder's interface.
 func (r *responder) origin() event.Origin {
-	return event.Origin{Interface: r.link.Name, InterfaceNetwork: r.networks[0].subnet}
+	return event.Origin{Interface: r.link.Name, InterfaceNetwork: r.networks.all[0].subnet}
 }
 
 // dropForeign drops a request from a network that is not served, or a node's probe. known is the result of

@@ -59,10 +59,8 @@ func isHostIn(subnet netip.Prefix, addr netip.Addr) bool {
 // lpmos network add. The range is left to the admin, who knows which addresses are free.
 func (r *responder) suggestNetwork(out *event.Drop, clientsAt netip.Addr) (flags string) {
 	subnet := netip.PrefixFrom(clientsAt, guessedBits).Masked()
-	for i := range r.networks {
-		for subnet.Overlaps(r.networks[i].subnet) && !subnet.IsSingleIP() {
-			subnet = netip.PrefixFrom(clientsAt, subnet.Bits()+1).Masked()
-		}
+	for len(r.networks.subnets.overlapping(subnet)) > 0 && !subnet.IsSingleIP() {
+		subnet = netip.PrefixFrom(clientsAt, subnet.Bits()+1).Masked()
 	}
 	out.SuggestedNetwork = subnet
 	flags = "--via " + out.InterfaceNetwork.String()
@@ -83,13 +81,8 @@ func (r *responder) suggestNetwork(out *event.Drop, clientsAt netip.Addr) (flags
 
 // networkOf returns the interface's network that contains an address.
 func (r *responder) networkOf(addr netip.Addr) (link, bool) {
-	for i := range r.networks {
-		if r.networks[i].subnet.Contains(addr) {
-			return r.networks[i], true
-		}
+	if n, ok := r.networks.find(addr); ok {
+		return *n, true
 	}
 	return link{}, false
 }
-
-// current returns the responder with the interface's present networks.
-func (r *responder) current() *responder { return r }

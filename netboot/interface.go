@@ -27,7 +27,7 @@ const (
 type Interface struct {
 	Name   string       // of the link, "br0"
 	Mode   Mode         // empty means off
-	Range  lease.Range  // where unknown clients draw their addresses from; DHCP mode only
+	Range  lease.Range  // where unknown clients draw their addresses from, if at all; DHCP mode only
 	Router netip.Addr   // option 3; invalid: not sent
 	DNS    []netip.Addr // option 6
 
@@ -49,8 +49,9 @@ type link struct {
 	Interface
 	index  int
 	mac    net.HardwareAddr
-	addr   netip.Addr   // ours: the source and option 54 of every reply
-	subnet netip.Prefix // masked
+	addr   netip.Addr     // ours: the source and option 54 of every reply
+	subnet netip.Prefix   // masked
+	own    []netip.Prefix // all addresses of the interface; set on the primary network only
 
 	behind bool         // its machines are behind relays
 	relays []netip.Addr // relays to answer; empty: any in the subnet
@@ -151,22 +152,10 @@ func newLink(in Interface, index int, mac net.HardwareAddr, own netip.Prefix) (l
 	return l, l.check()
 }
 
-// check validates range and routers against the subnet.
+// check validates the interface's networks.
 func (l link) check() error {
-	in := l.Interface
-	if in.Mode != ModeDHCP {
-		return nil
-	}
-	if !in.Range.First.IsValid() {
-		return fmt.Errorf("interface %s: mode dhcp needs a range of addresses to lease", in.Name)
-	}
-	if !l.subnet.Contains(in.Range.First) || !l.subnet.Contains(in.Range.Last) {
-		return fmt.Errorf("interface %s: range %s is outside its network %s", in.Name, in.Range, l.subnet)
-	}
-	for _, r := range append([]netip.Addr{in.Router}, in.Options.Routers...) {
-		if r.IsValid() && !l.subnet.Contains(r) {
-			return fmt.Errorf("interface %s: router %s is outside its network %s", in.Name, r, l.subnet)
-		}
+	if err := CheckNetworks(l.Interface, l.subnet); err != nil {
+		return fmt.Errorf("interface %s: %w", l.Name, err)
 	}
 	return nil
 }

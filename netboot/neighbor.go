@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lpmos/lpmos/netboot/lease"
@@ -38,17 +39,25 @@ type neighbors struct {
 	sleep   func(ctx context.Context, d time.Duration)
 	started time.Time
 
-	mu       sync.Mutex
-	upSince  time.Time // zero while the interface has no carrier
-	segments []*segment
+	segments atomic.Pointer[segmentTable]
+
+	mu      sync.Mutex
+	upSince time.Time // zero while the interface has no carrier
 }
 
 // segment is what is known about one subnet of the interface.
 type segment struct {
-	link     link
-	signed   map[neighborKey]*neighbor
-	unsigned map[netip.Addr]*unsignedNode
-	shared   time.Time // until when another node counts as leasing here; at least the start
+	subnet netip.Prefix
+	addr   netip.Addr // this node's
+	behind bool       // it is relayed
+
+	// neighbors.mu guards the rest.
+	pool          lease.Range // zero if this node has no range here
+	started       time.Time   // zero from when it is added until its first hello
+	signed        map[neighborKey]*neighbor
+	unsigned      map[netip.Addr]*unsignedNode
+	shared        time.Time // until when another node counts as leasing here; at least the start
+	unsignedUntil time.Time // the same for unsigned nodes only
 	announcer
 }
 
@@ -72,10 +81,10 @@ func (s *Server) watchNeighbors(l link, send func([]byte), carrier func() bool) 
 		link: l, self: s.cfg.NodeID, key: helloSignature(s.cfg.PathKey[:], []byte("lpmos hello")),
 		peers: s.cfg.Peers, leases: s.leases, stats: &s.stats, send: send, carrier: carrier, sleep: sleepFor, started: now,
 	}
-	for _, network := range l.all() {
-		n.segments = append(n.segments, &segment{
-			link: network, shared: now, signed: map[neighborKey]*neighbor{}, unsigned: map[netip.Addr]*unsignedNode{},
-		})
+	n.segments.Store(&segmentTable{})
+	n.setNetworks(newNetworkTable(l))
+	for _, seg := range n.segments.Load().all {
+		seg.started = now
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,8 +118,8 @@ func (n *neighbors) hear(packet []byte) {
 	if !ok {
 		return
 	}
-	for _, seg := range n.segments {
-		overlaps := seg.link.subnet.Overlaps(h.subnet)
+	for _, seg := range n.segments.Load().concernedBy(h.subnet) {
+		overlaps := seg.subnet.Overlaps(h.subnet)
 		isNew := false
 		switch {
 		case signed:
@@ -129,12 +138,9 @@ func (n *neighbors) hear(packet []byte) {
 
 // noteHello records a signed hello, and reports whether its sender has just appeared.
 func (n *neighbors) noteHello(seg *segment, h hello, now time.Time) (isNew bool) {
-	overlaps := seg.link.subnet.Overlaps(h.subnet)
-	if !overlaps && seg.link.behind {
-		return false // the sender may lease there all the same, through another interface
-	}
+	overlaps := seg.subnet.Overlaps(h.subnet)
 	for _, l := range h.leases {
-		if h.node != n.self && seg.link.subnet.Contains(l.Addr) {
+		if h.node != n.self && seg.subnet.Contains(l.Addr) {
 			n.leases.NoteElsewhere(h.node, l)
 		}
 	}
@@ -144,7 +150,7 @@ func (n *neighbors) noteHello(seg *segment, h hello, now time.Time) (isNew bool)
 	delete(seg.unsigned, h.addr) // its DHCP probes came first
 	key := neighborKey{h.node, h.subnet}
 	if !overlaps {
-		key.subnet = netip.Prefix{} // only its address matters
+		key.subnet = netip.PrefixFrom(h.addr, 32) // only its address matters
 	}
 	if seg.signed[key] == nil && len(seg.signed) >= maxNeighbors {
 		maps.DeleteFunc(seg.signed, func(_ neighborKey, o *neighbor) bool { return !o.isPresent(now) })
@@ -166,7 +172,7 @@ func (n *neighbors) noteHello(seg *segment, h hello, now time.Time) (isNew bool)
 
 // competes reports whether a neighbor leases addresses in the segment's subnet.
 func (n *neighbors) competes(seg *segment, o *neighbor) bool {
-	return o.node != n.self && o.flags&helloLeasing != 0 && o.subnet.Overlaps(seg.link.subnet)
+	return o.node != n.self && o.flags&helloLeasing != 0 && o.subnet.Overlaps(seg.subnet)
 }
 
 func (seg *segment) sharedUntil(t time.Time) {
@@ -175,17 +181,10 @@ func (seg *segment) sharedUntil(t time.Time) {
 	}
 }
 
-func (n *neighbors) segment(subnet netip.Prefix) *segment {
-	for _, seg := range n.segments {
-		if seg.link.subnet == subnet {
-			return seg
-		}
-	}
-	return nil
+// isStarting reports whether it is too early to tell who else serves a subnet. n may be nil.
+func (n *neighbors) isStarting(subnet netip.Prefix) bool {
+	return n != nil && n.company(subnet, true, n.leases.Now()).starting
 }
-
-// isStarting reports whether it is too early to tell who else is on the wire. n may be nil.
-func (n *neighbors) isStarting() bool { return n != nil && n.leases.Now().Sub(n.started) < listenFirst }
 
 // company says who else leases addresses in a subnet now.
 type company struct {
@@ -203,9 +202,12 @@ func (n *neighbors) company(subnet netip.Prefix, fresh bool, now time.Time) (c c
 		return company{unsigned: true}
 	}
 	seg := n.segment(subnet)
-	c.starting = n.isStarting()
+	if seg == nil {
+		return company{starting: true}
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	c.starting = seg.isStarting(now)
 	for _, o := range seg.signed {
 		if !o.isPresent(now) || !n.competes(seg, o) {
 			continue
@@ -215,14 +217,20 @@ func (n *neighbors) company(subnet netip.Prefix, fresh bool, now time.Time) (c c
 			c.claims = append(c.claims, o.claims...)
 		}
 	}
-	for addr, u := range seg.unsigned {
-		if now.Before(u.until) {
-			c.unsigned = true
-			c.other = addr
+	aloneFor := now.Sub(seg.shared)
+	for _, source := range n.unsignedSources(seg) {
+		if source.unsignedUntil.After(seg.shared) {
+			aloneFor = now.Sub(source.unsignedUntil)
+		}
+		for addr, u := range source.unsigned {
+			if now.Before(u.until) {
+				c.unsigned = true
+				c.other = addr
+			}
 		}
 	}
 	c.alone = !c.starting && !c.other.IsValid()
-	c.settled = c.alone && now.Sub(seg.shared) >= LeaseMost
+	c.settled = c.alone && aloneFor >= LeaseMost
 	return c
 }
 
@@ -235,9 +243,9 @@ func (n *neighbors) addresses() (out []netip.Addr) {
 	now := n.leases.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, seg := range n.segments {
+	for _, seg := range n.segments.Load().attached {
 		for _, o := range seg.signed {
-			if o.isPresent(now) && o.addr != seg.link.addr {
+			if o.isPresent(now) && o.addr != seg.addr {
 				out = append(out, o.addr)
 			}
 		}
@@ -254,7 +262,7 @@ func (n *neighbors) alarms() (out []string) {
 	members := n.peers.Addresses()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, seg := range n.segments {
+	for _, seg := range n.segments.Load().all {
 		for _, o := range seg.signed {
 			if n.competes(seg, o) && o.isPresent(now) && now.Sub(o.since) >= strayAfter && !slices.Contains(members, o.addr) {
 				out = append(out, fmt.Sprintf("an LPMOS node that is no longer in this cluster still serves DHCP at %s on %s; "+
@@ -286,13 +294,13 @@ func (s *Server) Listening() (all []Listening) {
 	now := s.leases.Now()
 	for _, n := range s.allNeighbors() {
 		n.mu.Lock()
-		for _, seg := range n.segments {
-			one := Listening{Subnet: seg.link.subnet, Relayed: seg.link.behind}
+		for _, seg := range n.segments.Load().all {
+			one := Listening{Subnet: seg.subnet, Relayed: seg.behind}
 			if !n.upSince.IsZero() {
 				one.For = now.Sub(n.upSince)
 			}
 			for _, o := range seg.signed {
-				if o.node != n.self && o.subnet.Overlaps(seg.link.subnet) {
+				if o.node != n.self && o.subnet.Overlaps(seg.subnet) {
 					one.Neighbors = append(one.Neighbors, Neighbor{NodeID: o.node, Subnet: o.subnet, Present: o.isPresent(now)})
 				}
 			}
@@ -308,7 +316,7 @@ func (s *Server) NeighborWithQuorum() (nodeID string) {
 	now := s.leases.Now()
 	for _, n := range s.allNeighbors() {
 		n.mu.Lock()
-		for _, seg := range n.segments {
+		for _, seg := range n.segments.Load().attached {
 			for _, o := range seg.signed {
 				if o.node != n.self && o.isPresent(now) && o.flags&helloQuorum != 0 {
 					nodeID = max(nodeID, o.node)

@@ -34,7 +34,7 @@ func (n *neighbors) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		n.tick()
 		pause := helloTick
-		if n.isStarting() {
+		if n.leases.Now().Sub(n.started) < listenFirst {
 			pause = helloFirstTick
 		}
 		sleepFor(ctx, pause)
@@ -57,8 +57,12 @@ func (n *neighbors) tick() {
 	if carrier && upFor < listenFirst {
 		n.queryOldNodes()
 	}
-	for _, seg := range n.segments {
+	for _, seg := range n.segments.Load().all {
 		n.mu.Lock()
+		if seg.started.IsZero() {
+			seg.started = now
+		}
+		upFor := min(upFor, now.Sub(seg.started))
 		accompanied := n.isAccompanied(seg, now)
 		silentFor := now.Sub(seg.sent)
 		relist := now.Sub(seg.listed) >= helloRelistEvery
@@ -107,6 +111,9 @@ func (n *neighbors) ask(subnet netip.Prefix) (wait func(context.Context)) {
 		return func(context.Context) {}
 	}
 	seg := n.segment(subnet)
+	if seg == nil {
+		return func(context.Context) {}
+	}
 	now := n.leases.Now()
 	n.mu.Lock()
 	due := now.Sub(seg.asked) >= askHolds
@@ -133,7 +140,7 @@ func (n *neighbors) ask(subnet netip.Prefix) (wait func(context.Context)) {
 // leaseNews returns the leases that neighbors have not been told, or all. Those that ended early are included.
 func (n *neighbors) leaseNews(seg *segment, all bool, now time.Time) (news []lease.Lease) {
 	version := n.leases.Version()
-	active := n.leases.ActiveIn(seg.link.subnet)
+	active := n.leases.ActiveIn(seg.subnet)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for addr, old := range seg.told {
@@ -157,12 +164,12 @@ func (n *neighbors) leaseNews(seg *segment, all bool, now time.Time) (news []lea
 
 // announce broadcasts one hello, or as many as the leases need.
 func (n *neighbors) announce(seg *segment, flags byte, leases []lease.Lease, now time.Time) {
-	h := hello{flags: flags, node: n.self, addr: seg.link.addr, subnet: seg.link.subnet}
-	share := n.peers.Share(seg.link.subnet)
+	h := hello{flags: flags, node: n.self, addr: seg.addr, subnet: seg.subnet}
+	share := n.peers.Share(seg.subnet)
 	if now.Sub(share.Heard) < quorumWithin {
 		h.flags |= helloQuorum
 	}
-	if seg.link.Mode == ModeDHCP {
+	if n.poolOf(seg).IsValid() {
 		h.flags |= helloLeasing
 		h.claims = joinRanges(share.Open())
 		if !share.Stale(now) {

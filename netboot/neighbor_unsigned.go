@@ -36,28 +36,28 @@ type unsignedNode struct {
 	isLPMOS     bool      // otherwise it has only answered a query, as any DHCP server may
 }
 
-// queryOldNodes broadcasts an INFORM for each attached subnet. Only a server that leases there answers it.
+// queryOldNodes broadcasts an INFORM for each attached subnet with a range. Only a server that leases there answers it.
 func (n *neighbors) queryOldNodes() {
-	for _, seg := range n.segments {
-		if seg.link.Mode != ModeDHCP || seg.link.behind {
+	for _, seg := range n.segments.Load().attached {
+		if !n.poolOf(seg).IsValid() {
 			continue
 		}
 		p := &dhcpv4.DHCPv4{
 			OpCode: dhcpv4.OpcodeBootRequest, HWType: hwEthernet, ClientHWAddr: n.link.mac,
-			ClientIPAddr: seg.link.addr.AsSlice(), YourIPAddr: net.IPv4zero, ServerIPAddr: net.IPv4zero, GatewayIPAddr: net.IPv4zero,
+			ClientIPAddr: seg.addr.AsSlice(), YourIPAddr: net.IPv4zero, ServerIPAddr: net.IPv4zero, GatewayIPAddr: net.IPv4zero,
 			Options: dhcpv4.Options{
 				optMessageType: {byte(dhcpv4.MessageTypeInform)},
 				optClientID:    []byte(seg.queryID()),
 			},
 		}
 		_, _ = rand.Read(p.TransactionID[:]) // never fails
-		from := netip.AddrPortFrom(seg.link.addr, dhcpClientPort)
+		from := netip.AddrPortFrom(seg.addr, dhcpClientPort)
 		n.send(udpPacket(from, netip.AddrPortFrom(broadcast, dhcpServerPort), p.ToBytes()))
 	}
 }
 
-// queryID is the client identifier of the query for this subnet. A relayed subnet has that of the interface.
-func (seg *segment) queryID() string { return proberID + seg.link.addr.String() + queryMark }
+// queryID is the client identifier of the query for this subnet.
+func (seg *segment) queryID() string { return proberID + seg.addr.String() + queryMark }
 
 // isQuery reports whether a request is a node's query.
 func (r request) isQuery() bool {
@@ -72,8 +72,8 @@ func (n *neighbors) hearReply(reply *dhcpv4.DHCPv4, src netip.Addr, _ string) {
 	now := n.leases.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, seg := range n.segments {
-		if string(reply.Options[optClientID]) != seg.queryID() || server == seg.link.addr {
+	for _, seg := range n.segments.Load().attached {
+		if string(reply.Options[optClientID]) != seg.queryID() || server == seg.addr {
 			continue
 		}
 		u := seg.unsignedAt(server, now)
@@ -97,18 +97,18 @@ func (n *neighbors) hearProbe(req request, subnet netip.Prefix) {
 	now := n.leases.Now()
 	seg := n.segment(subnet)
 	switch {
-	case !from.IsValid():
-	case seg.link.behind: // it cannot be asked
+	case !from.IsValid(), seg == nil:
+	case seg.behind: // it cannot be asked
 		if subnet.Contains(from) {
 			n.noteUnsigned(seg, from, now.Add(probesMissed), now)
 		}
 	case req.relay.IsValid():
-	case from == seg.link.addr: // its answer would not leave its host
+	case from == seg.addr: // its answer would not leave its host
 		n.noteUnsigned(seg, from, now.Add(probesMissed), now)
 	default:
 		// It may be a proxy, or serve another subnet, so it counts only if it answers a query.
 		isUnsigned := false
-		for _, each := range n.segments {
+		for _, each := range n.segments.Load().attached {
 			isUnsigned = n.noteUnsigned(each, from, time.Time{}, now) || isUnsigned
 		}
 		if isUnsigned && !req.isQuery() {
@@ -123,7 +123,7 @@ func (n *neighbors) overhear(req request, subnet netip.Prefix) {
 		return
 	}
 	seg := n.segment(subnet)
-	if !seg.link.behind || !seg.link.Range.Contains(req.requested) {
+	if seg == nil || !seg.behind || !n.poolOf(seg).Contains(req.requested) {
 		return
 	}
 	now := n.leases.Now()
@@ -152,6 +152,9 @@ func (n *neighbors) noteUnsigned(seg *segment, addr netip.Addr, until, now time.
 func (seg *segment) extend(u *unsignedNode, until time.Time) {
 	if until.After(u.until) {
 		u.until = until
+	}
+	if until.After(seg.unsignedUntil) {
+		seg.unsignedUntil = until
 	}
 	seg.sharedUntil(until)
 }
@@ -185,12 +188,18 @@ func (seg *segment) forgetOldestUnsigned() {
 
 // hasUnsignedStray reports whether a node is present that is no member, and whose claims are unknown.
 func (n *neighbors) hasUnsignedStray(subnet netip.Prefix, now time.Time) bool {
+	seg := n.segment(subnet)
+	if seg == nil {
+		return true // no longer listening
+	}
 	members := n.peers.Addresses()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for addr, u := range n.segment(subnet).unsigned {
-		if now.Before(u.until) && !slices.Contains(members, addr) {
-			return true
+	for _, source := range n.unsignedSources(seg) {
+		for addr, u := range source.unsigned {
+			if now.Before(u.until) && !slices.Contains(members, addr) {
+				return true
+			}
 		}
 	}
 	return false

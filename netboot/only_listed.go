@@ -3,6 +3,7 @@ package netboot
 import (
 	"context"
 	"net/netip"
+	"slices"
 
 	"github.com/lpmos/lpmos/netboot/pxe"
 )
@@ -24,12 +25,15 @@ func (r *responder) fileForUnlisted(req request) string {
 	return r.where(req, pxe.LoaderNone)
 }
 
-// onlyListedAt reports whether the address is behind an interface with OnlyListed.
-func (s *Server) onlyListedAt(addr netip.Addr) bool {
-	for _, in := range s.cfg.Interfaces {
-		if in.OnlyListed && s.leadsTo(in, addr) {
-			return true
-		}
+// onlyListedAt reports whether a client's network has OnlyListed. For a client outside the served networks, the
+// network in which it reached this node decides.
+func (s *Server) onlyListedAt(client, node netip.Addr) bool {
+	if !s.settings.Load().anyOnlyListed {
+		return false
 	}
-	return false
+	found := s.settingsAt(client)
+	if len(found) == 0 {
+		found = s.settingsAt(node)
+	}
+	return slices.ContainsFunc(found, func(in Interface) bool { return in.OnlyListed })
 }

@@ -8,7 +8,8 @@ import (
 
 // openProbes opens the sockets with which the responder checks addresses before it offers them, and
 // the roll call asks for installed systems. It adds them to opened, also on an error.
-func (s *Server) openProbes(ctx context.Context, l link, r *responder, opened *[]io.Closer) (services []func(context.Context) error, err error) {
+func (s *Server) openProbes(ctx context.Context, open *openInterface, opened *[]io.Closer) (services []func(context.Context) error, err error) {
+	l, r := open.link, open.responder
 	raw, err := openARP(l)
 	if err != nil {
 		return nil, err
@@ -18,23 +19,20 @@ func (s *Server) openProbes(ctx context.Context, l link, r *responder, opened *[
 	r.probe, arp.heard = arp.ask, s.rollCall.hear
 	services = append(services, func(ctx context.Context) error { return arp.serve(ctx, raw) })
 
-	var ping *prober
-	for _, n := range l.all() {
-		if !n.behind {
-			s.rollCall.add(n.subnet, func(addr netip.Addr) error { return raw.send(arpWhoHas(n, addr), broadcastCard) })
-			continue
-		}
-		if ping == nil {
-			echoes, err := openEchoes(ctx, l)
-			if err != nil {
-				return nil, err
-			}
-			*opened = append(*opened, echoes)
-			ping = echoes.prober(l, &s.stats, s.cfg.Log, s.cfg.Now)
-			r.echo, ping.heard = ping.ask, s.rollCall.hear
-			services = append(services, func(ctx context.Context) error { return echoes.serve(ctx, ping) })
-		}
-		s.rollCall.add(n.subnet, ping.send)
+	for _, n := range l.attached() {
+		s.rollCall.add(n.subnet, func(addr netip.Addr) error { return raw.send(arpWhoHas(n, addr), broadcastCard) })
 	}
-	return services, nil
+
+	// Opened even without relayed networks, since SetInterfaces may add one.
+	echoes, err := openEchoes(ctx, l)
+	if err != nil {
+		return nil, err
+	}
+	*opened = append(*opened, echoes)
+	ping := echoes.prober(l, &s.stats, s.cfg.Log, s.cfg.Now)
+	ping.heard = s.rollCall.hear
+	r.echo = ping.ask
+	open.ping = ping.send
+	s.rollCall.setRelayed(r.networks, ping.send)
+	return append(services, func(ctx context.Context) error { return echoes.serve(ctx, ping) }), nil
 }

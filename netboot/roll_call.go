@@ -11,9 +11,15 @@ import (
 // by ping behind relays.
 type RollCall struct {
 	mu       sync.Mutex
-	networks map[netip.Prefix]func(netip.Addr) error
-	answered map[netip.Addr]bool          // has a key for every address that was asked
-	awaited  map[chan struct{}]netip.Addr // by Reach
+	networks map[netip.Prefix]func(netip.Addr) error // attached
+	relayed  map[string]pingedNetworks               // by interface
+	answered map[netip.Addr]bool                     // has a key for every address that was asked
+	awaited  map[chan struct{}]netip.Addr            // by Reach
+}
+
+type pingedNetworks struct {
+	networks *networkTable
+	ping     func(netip.Addr) error
 }
 
 // RollCall returns the server's roll call.
@@ -63,6 +69,11 @@ func (r *RollCall) senderTo(addr netip.Addr) func(netip.Addr) error {
 			return send
 		}
 	}
+	for _, relayed := range r.relayed {
+		if _, ok := relayed.networks.find(addr); ok {
+			return relayed.ping
+		}
+	}
 	return nil
 }
 
@@ -97,6 +108,16 @@ func (r *RollCall) add(network netip.Prefix, send func(netip.Addr) error) {
 		r.awaited = map[chan struct{}]netip.Addr{}
 	}
 	r.networks[network] = send
+}
+
+// setRelayed replaces the relayed networks of an interface, whose attached networks were added before.
+func (r *RollCall) setRelayed(networks *networkTable, ping func(netip.Addr) error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.relayed == nil {
+		r.relayed = map[string]pingedNetworks{}
+	}
+	r.relayed[networks.all[0].Name] = pingedNetworks{networks, ping}
 }
 
 // arpWhoHas is an ordinary request. A system that is starting would take a probe for a rival's claim

@@ -22,7 +22,7 @@ type scripts struct {
 	bound          *pathBindings
 	leasedTo       func(netip.Addr) string // the MAC of the machine that this node has leased the address to, or ""
 	assignsIn      func(netip.Addr) bool   // whether this node assigns addresses in that network
-	onlyListedAt   func(netip.Addr) bool
+	onlyListedAt   func(client, node netip.Addr) bool
 	pin            string
 	claim          func(mac string, addr netip.Addr) (string, error)
 	unknownClients *unknownClients
@@ -87,7 +87,7 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 	switch {
 	case d.Counted:
 		s.unknownClients.forget(mac)
-	case s.onlyListedAt(ask.node.Addr()): // another DHCP server has sent it here
+	case s.onlyListedAt(ask.from, ask.node.Addr()): // another DHCP server has sent it here
 		d.Action, d.Reason, sentHere = pxe.BootLocal, notListed, true
 	case d.Action == pxe.BootAgent && !ask.head && s.unknownClients.held(mac, s.now()):
 		// No task needs it, and it may be a production server.

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -73,7 +74,6 @@ type Server struct {
 	leases         *lease.Store
 	reserved       *reservations
 	tries          retries
-	yields         yields
 	loaders        loaders
 	preparer       preparer
 	restarts       restarts
@@ -95,10 +95,14 @@ type Server struct {
 	crowded        alarm // TFTP is at its limit
 	ready          chan struct{}
 
+	settings    atomic.Pointer[interfaceSettings]
+	configuring sync.Mutex                // held while interfaces are opened or changed; taken before mu
+	running     map[string]*openInterface // by name; guarded by configuring
+
 	mu        sync.Mutex
 	others    []*otherServers // one per link
 	neighbors []*neighbors    // likewise
-	leasing   []*responder    // of the links in mode dhcp that have neighbors
+	answering []*responder    // of the links in mode dhcp or proxy
 }
 
 // New checks the configuration and opens the lease store, which Close or Run closes.
@@ -162,7 +166,9 @@ func New(cfg Config) (*Server, error) {
 		newcomers: tokenBucket{burst: unknownClientsAtOnce, each: unknownClientsEach},
 		events:    event.NewLog(rememberedMachines, rememberedEvents, cfg.OnEvent),
 		ready:     make(chan struct{}),
+		running:   map[string]*openInterface{},
 	}
+	s.settings.Store(newInterfaceSettings(cfg.Interfaces))
 	s.drops = newDropLog(s.events, cfg)
 	s.queue.overtime = func() { s.stats.add("http.overtime") }
 	if !slices.ContainsFunc(cfg.Interfaces, func(i Interface) bool { return i.Mode == ModeDHCP || i.Mode == ModeProxy }) {
@@ -267,18 +273,12 @@ func (s *Server) leasedTo(addr netip.Addr) string {
 	return ""
 }
 
-// assignsIn reports whether this node is the DHCP server of the address's network.
+// assignsIn reports whether this node is the DHCP server for an address. Without a range, it is only for
+// reservations and the addresses in machine records.
 func (s *Server) assignsIn(addr netip.Addr) bool {
-	return slices.ContainsFunc(s.cfg.Interfaces, func(in Interface) bool { return in.Mode == ModeDHCP && s.leadsTo(in, addr) })
-}
-
-// leadsTo reports whether the address is in one of the interface's networks.
-func (s *Server) leadsTo(in Interface, addr netip.Addr) bool {
-	own, err := s.cfg.network(in.Name)
-	if err == nil && own.Masked().Contains(addr) {
-		return true
-	}
-	return slices.ContainsFunc(in.Networks, func(n Network) bool { return n.Prefix.Contains(addr) })
+	return slices.ContainsFunc(s.settingsAt(addr), func(in Interface) bool {
+		return in.Mode == ModeDHCP && (in.Range.IsValid() || s.cfg.Fleet.Taken(addr))
+	})
 }
 
 // Run opens all ports before it answers any packet, then serves until ctx ends and returns nil. It can
@@ -300,6 +300,8 @@ func (s *Server) Run(ctx context.Context) (err error) {
 
 // open binds everything. On an error nothing stays open.
 func (s *Server) open(ctx context.Context) (services []func(context.Context) error, err error) {
+	s.configuring.Lock()
+	defer s.configuring.Unlock()
 	var opened []io.Closer
 	defer func() {
 		if err != nil {
@@ -308,7 +310,7 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 			}
 		}
 	}()
-	for _, in := range s.cfg.Interfaces {
+	for _, in := range s.interfaces() {
 		if in.Mode == ModeOff || in.Mode == ModeDirect || in.Mode == "" {
 			continue
 		}
@@ -334,12 +336,14 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 			opened = append(opened, asked)
 			o := &observer{link: l, events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now}
 			others.also = o.answered
+			s.register(&openInterface{link: l, others: others})
 			services = append(services, func(ctx context.Context) error { return o.serve(ctx, asked) })
 			s.cfg.Log.Info("netboot observes an interface and answers nothing", "interface", l.Name, "network", l.subnet)
 			continue
 		}
+		open := &openInterface{link: l, responder: r, others: others}
 		if !l.NoProbe {
-			probes, err := s.openProbes(ctx, l, r, &opened)
+			probes, err := s.openProbes(ctx, open, &opened)
 			if err != nil {
 				return nil, err
 			}
@@ -350,11 +354,8 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 			return nil, err
 		}
 		services = append(services, hellos...)
-		ports := map[int]answerFunc{dhcpServerPort: r.decide}
-		if l.Mode == ModeProxy {
-			ports = map[int]answerFunc{dhcpServerPort: r.proxyOffer, proxyServerPort: r.proxyBoot}
-		}
-		for port, answer := range ports {
+		s.register(open)
+		for port, answer := range r.ports() {
 			p, err := openDHCPPort(ctx, r, port, answer)
 			if err != nil {
 				return nil, err
@@ -365,7 +366,7 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 
 		for _, n := range l.attached() {
 			at := netip.IPv4Unspecified()
-			if len(l.attached()) > 1 {
+			if len(r.networks.attached) > 1 {
 				at = n.addr // each network has its own
 			}
 			conn, err := listenUDPAt(ctx, l.Name, at, 69, false)
@@ -373,10 +374,9 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 				return nil, err
 			}
 			opened = append(opened, conn)
-			if err := onlyFrom(conn, l.reach(n)...); err != nil {
-				return nil, fmt.Errorf("TFTP on %s: %w", l.Name, err)
-			}
-			t := s.tftp(n).server()
+			files := s.tftp(n)
+			files.accepts = s.tftpSources(r, n)
+			t := files.server()
 			services = append(services, func(ctx context.Context) error { return t.Serve(ctx, conn) })
 		}
 
@@ -389,12 +389,8 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 			ra := &routerServer{link: l, events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now}
 			services = append(services, func(ctx context.Context) error { return ra.serve(ctx, raw) })
 		}
-		for _, short := range kernelLimits("/proc/sys/net", l) {
-			s.cfg.Log.Warn("the kernel is set up for fewer machines than this network may have", "interface", l.Name, "reason", short)
-		}
-		for _, n := range l.all() {
-			s.cfg.Log.Info("netboot serves an interface", "interface", n.Name, "mode", n.Mode, "address", n.addr, "network", n.subnet, "range", n.Range, "behind relays", n.behind)
-		}
+		s.warnOfKernelLimits(l)
+		s.logNetworks(r.networks)
 	}
 	return services, nil
 }
@@ -420,7 +416,6 @@ func (s *Server) openHellos(l link, r *responder, others *otherServers, opened *
 	others.heard = n
 	others.mu.Unlock()
 	others.also = n.hearReply
-	s.noteLeasing(r)
 	hear := func(packet []byte, _ net.HardwareAddr) { n.hear(packet) }
 	return []func(context.Context) error{
 		func(ctx context.Context) error {
@@ -430,29 +425,35 @@ func (s *Server) openHellos(l link, r *responder, others *otherServers, opened *
 	}, nil
 }
 
-func (s *Server) noteLeasing(r *responder) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if r.link.Mode == ModeDHCP {
-		s.leasing = append(s.leasing, r)
+// ports returns the handler of each UDP port. Every packet gets the latest settings.
+func (r *responder) ports() map[int]answerFunc {
+	latest := func(answer func(*responder, context.Context, request) (reply, bool)) answerFunc {
+		return func(ctx context.Context, req request) (reply, bool) { return answer(r.current(), ctx, req) }
 	}
+	if r.link.Mode == ModeProxy {
+		return map[int]answerFunc{dhcpServerPort: latest((*responder).proxyOffer), proxyServerPort: latest((*responder).proxyBoot)}
+	}
+	return map[int]answerFunc{dhcpServerPort: latest((*responder).decide)}
 }
 
 func (s *Server) responder(l link) *responder {
-	return &responder{
-		link: l, networks: l.all(), bootPort: s.cfg.BootPort, paths: s.paths(), bound: &s.bound,
+	r := &responder{
+		link: l, networks: newNetworkTable(l), latest: new(atomic.Pointer[responder]),
+		bootPort: s.cfg.BootPort, paths: s.paths(), bound: &s.bound,
 		leases: s.leases, fleet: unknownClientFleet{s.cfg.Fleet, &s.unknownClients, s.cfg.Now}, reserved: s.reserved, peers: s.cfg.Peers,
 		files: s.cfg.Files, profiles: s.cfg.Profiles, loaders: &s.loaders, uefiLoader: s.cfg.UEFILoader, httpsHost: s.cfg.HTTPSHost,
 		tries: &s.tries, unknownClients: &s.newcomers, waiting: &s.waiting, warnings: &s.dhcpWarnings,
 		shortages: &s.shortages, noMAC: &s.noMAC, long: s.cfg.LongLeases, drops: s.drops,
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}
+	r.latest.Store(r)
+	return r
 }
 
 func (s *Server) tftp(l link) *tftpFiles {
 	return &tftpFiles{
 		link: l, bootPort: s.cfg.BootPort, singlePort: s.cfg.TFTPSinglePort, files: s.cfg.Files, scripts: s.scripts(), loaders: &s.loaders, warnings: &s.tftpWarnings, crowded: &s.crowded,
-		preparer: &s.preparer, copies: filepath.Join(s.cfg.DataDir, BootFilesDir),
+		accepts: l.subnet.Contains, preparer: &s.preparer, copies: filepath.Join(s.cfg.DataDir, BootFilesDir),
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}
 }
@@ -463,6 +464,7 @@ func (s *Server) watch(l link) *otherServers {
 		link: l, peers: s.cfg.Peers, changed: make(chan struct{}, 1),
 		events: s.events, stats: &s.stats, log: s.cfg.Log, now: s.cfg.Now,
 	}
+	o.networks.Store(newNetworkTable(l))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.others = append(s.others, o)

@@ -13,7 +13,6 @@ import (
 	"syscall"
 
 	"golang.org/x/net/bpf"
-	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
 )
 
@@ -67,28 +66,6 @@ func listenUDPAt(ctx context.Context, device string, at netip.Addr, port int, sh
 		return nil, fmt.Errorf("UDP port %d on %s: %w", port, device, err)
 	}
 	return pc.(*net.UDPConn), nil
-}
-
-// onlyFrom makes the kernel drop datagrams from outside the subnets, so that a forged request cannot
-// make the node send anything there.
-func onlyFrom(c *net.UDPConn, subnets ...netip.Prefix) error {
-	const sourceAddress = 0xfff00000 + 12 // SKF_NET_OFF: offset from the IP header
-	var program []bpf.Instruction
-	for _, subnet := range subnets {
-		program = append(program,
-			bpf.LoadAbsolute{Off: sourceAddress, Size: 4},
-			bpf.ALUOpConstant{Op: bpf.ALUOpAnd, Val: ^uint32(0) << (32 - subnet.Bits())},
-			bpf.JumpIf{Cond: bpf.JumpEqual, Val: binary.BigEndian.Uint32(subnet.Addr().AsSlice()), SkipFalse: 1},
-			bpf.RetConstant{Val: 0xffff})
-	}
-	filter, err := bpf.Assemble(append(program, bpf.RetConstant{Val: 0}))
-	if err != nil {
-		return fmt.Errorf("build the source filter: %w", err)
-	}
-	if err := ipv4.NewPacketConn(c).SetBPF(filter); err != nil {
-		return fmt.Errorf("set the source filter: %w", err)
-	}
-	return nil
 }
 
 // rawSocket sends and receives whole network-layer packets on one interface,

@@ -19,6 +19,7 @@ import (
 // system.
 type tftpFiles struct {
 	link       link
+	accepts    func(from netip.Addr) bool
 	bootPort   int
 	singlePort bool // replies leave from the port that requests come to
 	files      *Files
@@ -37,8 +38,19 @@ type tftpFiles struct {
 // server returns a TFTP server for these files.
 func (t *tftpFiles) server() *tftp.Server {
 	return &tftp.Server{
-		Addr: t.link.addr, Device: t.link.Name, SinglePort: t.singlePort,
+		Addr: t.link.addr, Device: t.link.Name, SinglePort: t.singlePort, Accepts: t.accepts,
 		Open: t.open, Report: t.report, Busy: t.busy, Count: t.stats.add, Log: t.log, Now: t.now,
+	}
+}
+
+// tftpSources accepts the clients of an attached network, and of the relayed networks that are served from its address.
+func (s *Server) tftpSources(r *responder, attached link) func(netip.Addr) bool {
+	return func(from netip.Addr) bool {
+		n, ok := r.current().networks.find(from)
+		if !ok {
+			s.dropTFTP(attached, from)
+		}
+		return ok && n.addr == attached.addr
 	}
 }
 

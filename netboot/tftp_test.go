@@ -436,9 +436,6 @@ func newTFTPRigWith(t *testing.T, change func(*setup)) *tftpRig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := onlyFrom(conn, r.link.subnet); err != nil {
-		t.Fatal(err)
-	}
 	r.port = netip.AddrPortFrom(r.link.addr, uint16(conn.LocalAddr().(*net.UDPAddr).Port))
 	done := make(chan error, 1)
 	go func() { done <- r.tftp(r.link).server().Serve(ctx, conn) }()

@@ -23,6 +23,12 @@ type Port struct{ r *responder }
 
 // Attach serves DHCP on a wire. The server needs Config.NodeID and Config.Peers.
 func (s *Server) Attach(w Wire) (*Port, error) {
+	s.configuring.Lock()
+	defer s.configuring.Unlock()
+	return s.attach(w)
+}
+
+func (s *Server) attach(w Wire) (*Port, error) {
 	if s.cfg.NodeID == "" || s.cfg.Peers == nil {
 		return nil, errors.New("netboot: Attach needs NodeID and Peers")
 	}
@@ -39,7 +45,7 @@ func (s *Server) Attach(w Wire) (*Port, error) {
 		r.probe = w.Probe
 		r.echo = w.Probe
 	}
-	s.noteLeasing(r)
+	s.register(&openInterface{link: l, responder: r})
 	return &Port{r}, nil
 }
 
@@ -50,8 +56,10 @@ func (s *Server) RunOn(ctx context.Context, w Wire, attached func(*Port)) (err e
 	if len(s.cfg.Interfaces) != 1 {
 		return errors.New("netboot: RunOn needs exactly one interface")
 	}
-	w.Interface = s.cfg.Interfaces[0]
-	port, err := s.Attach(w)
+	s.configuring.Lock()
+	w.Interface = s.interfaces()[0]
+	port, err := s.attach(w)
+	s.configuring.Unlock()
 	if err != nil {
 		return err
 	}
@@ -74,7 +82,7 @@ func (p *Port) Exchange(ctx context.Context, message []byte, unicast bool) []byt
 		return nil
 	}
 	req.unicast = unicast
-	out, ok := p.r.decide(ctx, req)
+	out, ok := p.r.current().decide(ctx, req)
 	out, ok = out.wait(ok)
 	if !ok {
 		return nil

@@ -53,6 +53,14 @@ func (l *Store) ProvisionallyHeld(addr netip.Addr, mac string) bool {
 	return holds(l.byMAC[l.byAddr[addr]]) || holds(l.elsewhere[addr].Lease)
 }
 
+// HeldByAnother reports whether a machine other than mac has an active lease of the address, from any node.
+func (l *Store) HeldByAnother(addr netip.Addr, mac string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	holds := func(lease Lease) bool { return lease.MAC != "" && lease.MAC != mac && l.now().Before(lease.Until) }
+	return holds(l.byMAC[l.byAddr[addr]]) || holds(l.elsewhere[addr].Lease)
+}
+
 // Version changes whenever one of this node's leases is granted, renewed or released.
 func (l *Store) Version() uint64 {
 	l.mu.Lock()

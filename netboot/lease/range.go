@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -12,19 +13,25 @@ type Range struct {
 	First, Last netip.Addr
 }
 
+// ErrSeveralRanges means that a network was given more than one range.
+var ErrSeveralRanges = errors.New("a network has one range; give one that covers all, and add reservations for the addresses in between")
+
 // ParseRange reads "10.77.0.100-10.77.0.199".
 func ParseRange(s string) (Range, error) {
 	first, last, ok := strings.Cut(s, "-")
 	if !ok {
 		return Range{}, fmt.Errorf("range %.60q: want FIRST-LAST, as in 10.77.0.100-10.77.0.199", s)
 	}
+	if strings.Count(s, "-") > 1 && strings.Count(s, ".") > 6 { // more than two addresses
+		return Range{}, fmt.Errorf("range %.60q: %w", s, ErrSeveralRanges)
+	}
 	var r Range
 	var err error
 	if r.First, err = netip.ParseAddr(strings.TrimSpace(first)); err != nil {
-		return Range{}, fmt.Errorf("range %.60q: %w", s, err)
+		return Range{}, fmt.Errorf("range %.60q: %.40q is not an IPv4 address", s, first)
 	}
 	if r.Last, err = netip.ParseAddr(strings.TrimSpace(last)); err != nil {
-		return Range{}, fmt.Errorf("range %.60q: %w", s, err)
+		return Range{}, fmt.Errorf("range %.60q: %.40q is not an IPv4 address", s, last)
 	}
 	if !r.First.Is4() || !r.Last.Is4() {
 		return Range{}, fmt.Errorf("range %.60q: only IPv4 addresses can be leased", s)
@@ -34,6 +41,9 @@ func ParseRange(s string) (Range, error) {
 	}
 	return r, nil
 }
+
+// IsValid is false for the zero Range, which a network without a range has.
+func (r Range) IsValid() bool { return r.First.IsValid() }
 
 // Contains reports whether a lies in the range.
 func (r Range) Contains(a netip.Addr) bool {

@@ -76,6 +76,13 @@ func (l *Store) unusedLongest(in []Range, mac string, now time.Time, terms Terms
 	return netip.Addr{}, false
 }
 
+// ResetSearch forgets which ranges were found full. Call it when Terms.Usable has changed.
+func (l *Store) ResetSearch() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.resetSearch()
+}
+
 // resetSearch clears the caches after addresses were freed early. l.mu is held.
 func (l *Store) resetSearch() {
 	clear(l.spots)

@@ -82,7 +82,7 @@ type Store struct {
 	resting   map[netip.Addr]rest
 	restsSeen time.Time // when expired rests were last swept
 	declines  map[string][]time.Time
-	closed    []Range // no new leases in these, unless they are spare
+	closed    closedRanges // no new leases in these, unless they are spare
 	version   uint64
 	doubted   map[netip.Addr]time.Time // see resume
 
@@ -377,35 +377,6 @@ func (l *Store) Decline(mac string, addr netip.Addr) bool {
 	return true
 }
 
-// Vacate closes a range to new leases and reports whether it is free of leases and offers.
-func (l *Store) Vacate(r Range) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !slices.Contains(l.closed, r) {
-		l.closed = append(l.closed, r)
-	}
-	now := l.now()
-	for a, o := range l.offers {
-		if r.Contains(a) && now.Before(o.Until) {
-			return false
-		}
-	}
-	for _, lease := range l.byMAC {
-		if r.Contains(lease.Addr) && (now.Before(lease.Until) || now.Before(l.doubted[lease.Addr])) {
-			return false
-		}
-	}
-	return true
-}
-
-// Reopen undoes Vacate.
-func (l *Store) Reopen(r Range) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.resetSearch()
-	l.closed = slices.DeleteFunc(l.closed, func(c Range) bool { return c == r })
-}
-
 // assignable says why addr cannot be given to the machine; nil if it can. l.mu is held.
 func (l *Store) assignable(addr netip.Addr, mac string, now time.Time, terms Terms) error {
 	last := l.byMAC[l.byAddr[addr]]
@@ -434,7 +405,7 @@ func (l *Store) assignable(addr netip.Addr, mac string, now time.Time, terms Ter
 		}
 		return nil
 	}
-	isOpen := Within(terms.From, addr) && !Within(l.closed, addr)
+	isOpen := Within(terms.From, addr) && !l.closed.contains(addr)
 	switch {
 	case isHeldElsewhere:
 		return ErrHeld

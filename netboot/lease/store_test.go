@@ -194,7 +194,7 @@ func TestParseRange(t *testing.T) {
 		"10.77.0.100 - 10.77.0.199": "",
 		"10.77.0.100":               "want FIRST-LAST",
 		"10.77.0.199-10.77.0.100":   "ends before it begins",
-		"10.77.0.1-x":               "unable to parse",
+		"10.77.0.1-x":               "is not an IPv4 address",
 		"fe80::1-fe80::2":           "only IPv4",
 	} {
 		r, err := ParseRange(in)

@@ -35,11 +35,15 @@ const (
 	drainTime     = 2 * time.Second  // for running transfers when the server stops
 )
 
-// Server serves one network. All exported fields but SinglePort are required.
+// Server serves one network. All exported fields but SinglePort and Accepts are required.
 type Server struct {
 	Addr       netip.Addr // requests must be sent to it, and replies leave from it
 	Device     string     // the interface
 	SinglePort bool       // reply from the port that requests arrive on
+
+	// Accepts filters requests by their source, so that a forged request cannot make the server send anything to
+	// other networks. Running transfers are not affected.
+	Accepts func(from netip.Addr) bool
 
 	// Open finds a file, or returns ErrNotFound or ErrNotReady. Other requests wait for it.
 	// served, if not nil, is called once the client has the whole file.
@@ -147,6 +151,7 @@ func (s *Server) handle(ctx context.Context, b, oob []byte, from netip.AddrPort)
 	switch x := s.find(from); {
 	case s.SinglePort && x != nil && len(b) >= 4 && binary.BigEndian.Uint16(b) != opRead:
 		x.do(func() { x.handle(b) })
+	case s.Accepts != nil && !s.Accepts(from.Addr()):
 	// Broadcast requests are ignored (RFC 1123 section 4.2.3.5).
 	case cm.Parse(oob) != nil || len(b) > maxRequest || !cm.Dst.Equal(s.Addr.AsSlice()):
 		s.Count("tftp.refused.malformed")
