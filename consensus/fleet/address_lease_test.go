@@ -73,7 +73,7 @@ func TestARecordWithAnotherMACWaitsForItsAddress(t *testing.T) {
 	r.must(RaiseLevel{Level: Level})
 	r.must(leaseBeforeForgetting()[:4]...)
 	r.must(PutMachines{[]MachineEdit{{MachineID: "m91", MACs: []string{nextCard}}}})
-	install := &candidate{machine: r.machine("m91"), static: true}
+	install := &candidate{machine: r.machine("m91"), network: &NetworkForm{Static: true}}
 	if install.machine.AddressOf(nextCard) != "" || staticAddressIsFree(r.s, install) == nil {
 		t.Error("the new card gets the address")
 	}
