@@ -25,6 +25,10 @@ func field(target any, key string) reflect.Value {
 
 // parseScalar sets a field that is not a list from its text.
 func parseScalar(f reflect.Value, text string) (err error) {
+	if f.Kind() == reflect.Pointer {
+		f.Set(reflect.New(f.Type().Elem()))
+		f = f.Elem()
+	}
 	switch p := f.Addr().Interface().(type) {
 	case *int:
 		if *p, err = strconv.Atoi(text); err != nil {
@@ -96,11 +100,11 @@ func splitList(text, separator string) (items []string) {
 // String returns the interface in flag syntax, which cannot express an option value that contains a
 // comma or a semicolon.
 func (i Interface) String() string {
-	s := i.Name + flagForm(&i)
+	parts := []string{i.Name + flagForm(&i)}
 	for _, n := range i.Networks {
-		s += ",network=" + n.Network + flagForm(&n)
+		parts = append(parts, "network="+n.Network+flagForm(&n))
 	}
-	return s
+	return strings.Join(parts, ",")
 }
 
 // setInterfaces parses "eno2,mode=dhcp,range=A-B,router=R,dns=D+E", with semicolons between
@@ -168,6 +172,9 @@ func setsList(setting string) bool {
 	if strings.HasPrefix(key, "option.") {
 		return strings.HasPrefix(value, "ip:")
 	}
+	if key == "range" {
+		return true // so that the error is about the second range, and not about an unknown setting
+	}
 	t := fieldsOf(reflect.TypeFor[Network]())[key].Type
 	return t == reflect.TypeFor[[]string]() || t == reflect.TypeFor[Several]()
 }
@@ -209,12 +216,18 @@ func setField(target any, key, value string) error {
 
 // flagForm is the inverse of setField: ",key=value" for everything that is set.
 func flagForm(target any) (s string) {
+	object := reflect.ValueOf(target).Elem()
+	fields := fieldsOf(object.Type())
 	for _, k := range settings {
-		f := field(target, k.name)
-		if !f.IsValid() || f.IsZero() {
+		described, exists := fields[k.name]
+		if !exists {
 			continue
 		}
-		switch v := f.Interface().(type) {
+		f := object.FieldByIndex(described.Index)
+		if f.IsZero() {
+			continue
+		}
+		switch v := reflect.Indirect(f).Interface().(type) {
 		case map[int]string:
 			for _, code := range slices.Sorted(maps.Keys(v)) {
 				s += fmt.Sprintf(",option.%d=%s", code, v[code])

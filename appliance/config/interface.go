@@ -38,15 +38,16 @@ type Network struct {
 	DNS            []string `yaml:"dns,omitempty"`
 	UplinkLimit    int      `yaml:"uplink_limit,omitempty"` // megabytes per second; 0 for no limit
 	NetworkOptions `yaml:",inline"`
+
+	// If these are nil, the interface's values apply.
+	PermanentLeaseTime *string `yaml:"permanent_lease_time,omitempty"`
+	OnlyListed         *bool   `yaml:"only_listed,omitempty"`
 }
 
 // check validates the interface.
 func (i Interface) check() error {
 	switch i.Mode {
 	case "dhcp":
-		if i.Range == "" {
-			return fmt.Errorf("interface %s: mode dhcp needs a range, for example 10.0.0.100-10.0.0.199", i.Name)
-		}
 	case "proxy", "direct", "observe", "off":
 		if i.Range != "" {
 			return fmt.Errorf("interface %s: a range is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
@@ -100,27 +101,66 @@ func (i Interface) Netboot() (netboot.Interface, error) {
 	if err != nil {
 		return n, fault(err)
 	}
-	own := Network{Range: i.Range, Router: i.Router, DNS: i.DNS, UplinkLimit: i.UplinkLimit, NetworkOptions: i.NetworkOptions}
-	if n.Range, n.Router, n.DNS, n.Options, err = own.netboot(); err != nil {
+	if n.Range, n.Router, n.DNS, n.Options, err = i.primary().netboot(); err != nil {
 		return n, fault(err)
 	}
 	for _, net := range i.Networks {
-		var out netboot.Network
-		if out.Prefix, err = netip.ParsePrefix(net.Network); err != nil || !out.Prefix.Addr().Is4() || out.Prefix != out.Prefix.Masked() {
-			return n, fault(fmt.Errorf("%q is not an IPv4 network; write it as 10.9.0.0/24", net.Network))
-		}
-		if out.Range, out.Router, out.DNS, out.Options, err = net.netboot(); err != nil {
-			return n, fault(fmt.Errorf("network %s: %w", net.Network, err))
-		}
-		if out.Relays, err = addresses(net.Relays); err != nil {
-			return n, fault(fmt.Errorf("network %s: %w", net.Network, err))
-		}
-		if (net.Range == "") == (i.Mode == "dhcp") {
-			return n, fault(fmt.Errorf("network %s: a range is required in mode dhcp and not allowed in other modes", net.Network))
+		out, err := net.convert(i.Mode)
+		if err != nil {
+			return n, fault(err)
 		}
 		n.Networks = append(n.Networks, out)
 	}
 	return n, nil
+}
+
+// primary returns the settings of the network of the interface's first address.
+func (i Interface) primary() Network {
+	return Network{Range: i.Range, Router: i.Router, DNS: i.DNS, UplinkLimit: i.UplinkLimit, NetworkOptions: i.NetworkOptions}
+}
+
+func parseNetwork(text string) (netip.Prefix, error) {
+	p, err := netip.ParsePrefix(text)
+	if err != nil || !p.Addr().Is4() || p != p.Masked() {
+		return netip.Prefix{}, fmt.Errorf("%q is not an IPv4 network; write it as 10.9.0.0/24", text)
+	}
+	return p, nil
+}
+
+// convert validates a network of an interface in this mode, and converts it for package netboot.
+func (n Network) convert(mode string) (netboot.Network, error) {
+	prefix, err := parseNetwork(n.Network)
+	if err != nil {
+		return netboot.Network{}, err
+	}
+	out, err := n.convertSettings(prefix)
+	switch {
+	case err != nil:
+		return out, fmt.Errorf("network %s: %w", prefix, err)
+	case mode == "dhcp":
+	case n.Range != "":
+		return out, fmt.Errorf("network %s: a range is for mode dhcp only; mode %s assigns no addresses", prefix, mode)
+	case out.PermanentLease != nil && *out.PermanentLease != 0:
+		return out, fmt.Errorf("network %s: permanent_lease_time is for mode dhcp only; mode %s assigns no addresses", prefix, mode)
+	}
+	return out, nil
+}
+
+func (n Network) convertSettings(prefix netip.Prefix) (out netboot.Network, err error) {
+	out = netboot.Network{Prefix: prefix, OnlyListed: n.OnlyListed}
+	out.Range, out.Router, out.DNS, out.Options, err = n.netboot()
+	if err != nil {
+		return out, err
+	}
+	if n.PermanentLeaseTime != nil {
+		duration, err := parsePermanentLease(*n.PermanentLeaseTime)
+		if err != nil {
+			return out, err
+		}
+		out.PermanentLease = &duration
+	}
+	out.Relays, err = addresses(n.Relays)
+	return out, err
 }
 
 func (n Network) netboot() (r lease.Range, router netip.Addr, dns []netip.Addr, o netboot.Options, err error) {
@@ -186,7 +226,7 @@ func addresses(all []string) (out []netip.Addr, err error) {
 // flags. The YAML tags of Interface and Network decide which of the two has a key, and its type.
 var settings = []struct{ name, example, doc string }{
 	{"mode", "dhcp", "dhcp (assign addresses from range), proxy (work alongside another DHCP server), direct (no netboot: only media and --ssh), observe (answer nothing, show everything) or off."},
-	{"range", "10.0.0.100-10.0.0.199", "Addresses for unknown machines; known ones keep theirs. For mode dhcp."},
+	{"range", "10.0.0.100-10.0.0.199", "Addresses for unknown machines; known ones keep theirs. For mode dhcp. Without a range, only reservations and the addresses in machine records are served, and other clients get no response."},
 	{"router", "10.0.0.1", "Default gateway (option 3). Give several as a list, the preferred one first."},
 	{"dns", "[10.0.0.1]", "Name servers (option 6). In this and the other lists, a comma or a plus separates the values: 10.0.0.1+10.0.0.2."},
 	{"domain", "rack.example", "The machines' domain (option 15)."},
@@ -196,14 +236,14 @@ var settings = []struct{ name, example, doc string }{
 	{"mtu", "1500", "The network's MTU (option 26)."},
 	{"options", `{150: "ip:10.0.0.1", 224: "text:rack 7"}`, "Any other option by its number; a value starts with text:, ip:, hex:, u8:, u16:, u32: or flag:. Separate several addresses after ip: with a comma or a plus. As a flag: option.150=ip:10.0.0.1+10.0.0.2."},
 	{"lease_time", "1h", "Lease time for operating systems, 1m to 90m, in mode dhcp. For longer ones, see permanent_lease_time. Firmware and loaders always get 10 minutes, because they never release their address."},
-	{"permanent_lease_time", "7d", "Lease time for the systems of known machines, which have permanent addresses: 2h to 30d, in mode dhcp, on all networks of the interface. They keep their addresses for that long without any node. By default they get lease_time."},
-	{"only_listed", "false", "Netboot only machines that have a record or a task. All others go on to their own disks, or to next_server. Set it on every node that serves the network."},
+	{"permanent_lease_time", "7d", "Lease time for the systems of known machines, which have permanent addresses: 2h to 30d, in mode dhcp, on all networks of the interface that do not set their own. They keep their addresses for that long without any node. By default they get lease_time."},
+	{"only_listed", "false", "Netboot only machines that have a record or a task. All others go on to their own disks, or to next_server. It applies to all networks of the interface that do not set their own. Set it on every node that serves the network."},
 	{"next_server", "10.0.0.9", "Another TFTP server, for devices that LPMOS does not boot: phones and switches that fetch their configuration, or boards with no loader here (siaddr, option 66). In mode dhcp. LPMOS still boots all other machines; to hand one of them to that server, set next_server in its reservation."},
 	{"boot_file", "boot.img", "The file they load from next_server (option 67)."},
 	{"uplink_limit", "0", "Limit for sending images from this node to the machines of this network, in megabytes per second; 0 for no limit. With a limit, they share images only with each other."},
 	{"beside_other_server", "false", "In mode dhcp: lease addresses to new machines even if another DHCP server is active on the network. Otherwise they are left to that server while it is active."},
 	{"no_probe", "false", "In mode dhcp: offer a new machine an address without first checking that it is free (by ARP, or by ping behind relays). Saves the machine up to half a second. Installed systems are then not watched either."},
-	{"relays", "[10.9.0.1]", "The relays that forward this network's requests (giaddr). By default any relay with an address in the network, unless this node's interface has one itself."},
+	{"relays", "[10.9.0.2, 10.9.0.3]", "The relays that forward this network's requests (giaddr). Routers that share a gateway address relay from their own addresses. By default any relay with an address in the network, unless this node's interface has one itself."},
 }
 
 // interfaceReference is the part of the reference file about interfaces and their networks.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/plain/textfile"
 	"github.com/lpmos/lpmos/agent/plain/yamlfile"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // maxValues bounds what aliases can make of a file. Without aliases, no file within textfile.Limit has more.
@@ -62,6 +63,9 @@ func (d *decoder) value(n *yaml.Node, to reflect.Value) {
 	n = d.follow(n)
 	switch {
 	case n == nil, yamlfile.IsNull(n):
+	case to.Kind() == reflect.Pointer:
+		to.Set(reflect.New(to.Type().Elem()))
+		d.scalar(n, to.Elem())
 	case to.Kind() == reflect.Struct:
 		d.object(n, to)
 	case to.Kind() == reflect.Map:
@@ -84,6 +88,9 @@ func (d *decoder) object(n *yaml.Node, to reflect.Value) {
 		if !known {
 			d.refuseKey(e.Key)
 			return
+		}
+		if e.Key.Value == "range" && e.Value.Kind == yaml.SequenceNode {
+			d.refuse(e.Value, "range is a list, but %s", lease.ErrSeveralRanges)
 		}
 		d.value(e.Value, to.FieldByIndex(f.Index))
 	}

@@ -178,11 +178,6 @@ func changeWarnings(before types.Subnet, r types.SubnetResult) (warnings []strin
 	if subnetSetting(before, "only_listed").Value == "true" && subnetSetting(after, "only_listed").Value == "false" {
 		warn("without only_listed, every unknown machine that netboots on this network boots the LPMOS agent")
 	}
-	long := subnetSetting(before, "permanent_lease_time").Value
-	isWaiting := func(l types.AffectedLease) bool { return l.Effect == types.LeaseUpdated && l.State != LeaseLent }
-	if long != "" && slices.ContainsFunc(r.Leases, isWaiting) {
-		warn("known machines have leases of %s, and usually renew after half of that time; until then they use the old settings", long)
-	}
 	return warnings
 }
 

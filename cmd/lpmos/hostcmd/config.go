@@ -5,6 +5,8 @@ package hostcmd
 import (
 	"fmt"
 	"io"
+	"net"
+	"net/netip"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -51,6 +53,9 @@ func configCheck(node *cli.Node) *cobra.Command {
 		if _, err := catalog.Load(cfg.Catalog, ""); err != nil {
 			return &config.Error{Where: "catalog", Text: err.Error()}
 		}
+		for _, warning := range cfg.Warnings(interfaceAddresses(cfg)) {
+			_, _ = fmt.Fprintln(cli.Notes(cmd), "warning:", warning)
+		}
 		verdict, misfit := "the configuration is valid", checkOnThisHost(cfg)
 		if misfit != nil && *strict {
 			return misfit
@@ -62,6 +67,24 @@ func configCheck(node *cli.Node) *cobra.Command {
 		return node.Print(cmd.OutOrStdout(), map[string]bool{"valid": true, "fits_host": misfit == nil}, func(w io.Writer) { _, _ = fmt.Fprintln(w, verdict) })
 	}
 	return cmd
+}
+
+// interfaceAddresses returns this host's addresses on the configured interfaces.
+func interfaceAddresses(cfg config.Config) map[string][]netip.Prefix {
+	own := map[string][]netip.Prefix{}
+	for _, configured := range cfg.Interfaces {
+		link, err := net.InterfaceByName(configured.Name)
+		if err != nil {
+			continue // checkOnThisHost reports it
+		}
+		addresses, _ := link.Addrs() // likewise
+		for _, address := range addresses {
+			if prefix, err := netip.ParsePrefix(address.String()); err == nil && prefix.Addr().Is4() {
+				own[link.Name] = append(own[link.Name], prefix)
+			}
+		}
+	}
+	return own
 }
 
 // checkOnThisHost lists what would keep a node with this configuration from starting here.
