@@ -172,7 +172,7 @@ func TestChangesNeedAnAdminAndAnUpgradedCluster(t *testing.T) {
 
 	r = r.connect(netreporttest.With(apitest.NewNodeAt(fleet.LevelPlans).Config()), apitest.Anna)
 	_, err = r.AddSubnet(t.Context(), types.NewSubnet{Network: rack}, true)
-	r.has(err, "change network settings")
+	r.has(err, "upgrade")
 }
 
 func TestAddAndRemoveARelayedNetwork(t *testing.T) {
@@ -228,7 +228,7 @@ func TestThePreviewCoversAllNodes(t *testing.T) {
 	r.propose(fleet.PutNode{Node: fleet.Node{ID: "id-n3", Name: "n3", RegionID: "dc1", Level: fleet.Level, Networks: []string{lan}}})
 	r.propose(fleet.ClaimPool{NodeID: "id-n3", Network: lan, First: "10.77.0.100", Last: "10.77.0.199"})
 	r.propose(fleet.PutMachines{Edits: []fleet.MachineEdit{{NewID: "m-1", Name: "db", MACs: []string{"52:54:00:00:00:01"},
-		Address: new("10.77.0.20"), DHCP: values{"ntp": "10.2.2.2"}}}})
+		Address: new("10.77.0.20"), DHCP: values{"ntp": "10.2.2.2", "lease_time": "5m"}}}})
 	r.propose(fleet.ServeAddresses{NodeID: "id-n3", Addresses: []string{"10.77.0.20"}})
 	r.has(r.show(lan).Usage, "{100 2 98}")
 
@@ -238,6 +238,7 @@ func TestThePreviewCoversAllNodes(t *testing.T) {
 	r.has(result.Warnings, "node n3 is unreachable", "50 of the 50 addresses", "domain is none on node n1 and other.example on node n2")
 	r.has(r.show(lan).Nodes, "{n1 dc1 br0 dhcp false false }", "{n2 dc1 br0 dhcp false true }", "{n3 dc1   true false }")
 	r.has(effects(r.set(lan, values{"router": "10.77.0.20"}, true)), "10.77.0.20:db:moves")
+	r.has(r.set(lan, values{"permanent_lease_time": "7d"}, true).Overrides, "[{m-1 db lease_time 5m}]")
 }
 
 func TestNetworksWithoutARespondingNode(t *testing.T) {

@@ -77,7 +77,7 @@ func (n *networkNodes) previewLeases(r *types.SubnetResult, old, next fleet.Netw
 	subnet := storedSubnet(next.Network)
 	overridden := map[netip.Addr][]string{}
 	for _, o := range locatedIn(n.overrides, subnet) {
-		isChanged := slices.ContainsFunc(r.Changes, func(c types.SubnetSettingChange) bool { return c.Key == o.value.Key })
+		isChanged := slices.ContainsFunc(r.Changes, func(c types.SubnetSettingChange) bool { return overridesSetting(o.value.Key, c.Key) })
 		if isChanged && !r.Removed {
 			overridden[o.addr] = append(overridden[o.addr], o.value.Key)
 			r.Overrides = append(r.Overrides, o.value)
@@ -102,6 +102,12 @@ func (n *networkNodes) previewLeases(r *types.SubnetResult, old, next fleet.Netw
 	r.OverrideCount = len(r.Overrides)
 	r.Leases = r.Leases[:min(r.LeaseCount, maxPreviewRows)]
 	r.Overrides = r.Overrides[:min(r.OverrideCount, maxPreviewRows)]
+}
+
+// overridesSetting reports whether a machine's own option replaces a network's setting. A machine with its own
+// lease_time gets no long lease.
+func overridesSetting(option, setting string) bool {
+	return option == setting || (option == "lease_time" && setting == "permanent_lease_time")
 }
 
 // leaseEffect says what new settings do to a lease, or returns no effect. after is nil if the network is no longer served.
@@ -135,7 +141,7 @@ func leaseEffect(lease types.Lease, before, after map[string]string, overridden 
 	}
 	keys = slices.DeleteFunc(keys, func(key string) bool {
 		isSame := cmp.Or(before[key], settingDefaults[key]) == cmp.Or(after[key], settingDefaults[key])
-		return isSame || slices.Contains(overridden, key)
+		return isSame || slices.ContainsFunc(overridden, func(own string) bool { return overridesSetting(own, key) })
 	})
 	const stays = "keeps its address outside the range"
 	update := "gets the new " + strings.Join(keys, ", ") + " when it renews"
