@@ -114,11 +114,16 @@ func (n *neighbors) hear(packet []byte) {
 		return
 	}
 	now := n.leases.Now()
-	h, signed, ok := parseHello(payload, n.key, now)
-	if !ok {
-		return
+	hellos, signed := parseHellos(payload, n.key, now)
+	answers := n.newSender(now)
+	for _, h := range hellos {
+		n.hearHello(h, signed, answers, now)
 	}
-	for _, seg := range n.segments.Load().concernedBy(h.subnet) {
+	answers.flush()
+}
+
+func (n *neighbors) hearHello(h hello, signed bool, answers *helloSender, now time.Time) {
+	for _, seg := range n.segments.Load().concernedBy(h.subnet, signed) {
 		overlaps := seg.subnet.Overlaps(h.subnet)
 		isNew := false
 		switch {
@@ -131,7 +136,7 @@ func (n *neighbors) hear(packet []byte) {
 			continue
 		}
 		if isNew || h.flags&helloQuery != 0 {
-			n.answer(seg, isNew || (signed && h.flags&helloWantsLeases != 0), now)
+			n.answer(answers, seg, isNew || (signed && h.flags&helloWantsLeases != 0), now)
 		}
 	}
 }

@@ -17,6 +17,8 @@ const (
 	helloAloneEvery  = 30 * time.Second
 	helloRelistEvery = time.Minute // all leases again, in case a packet was lost
 	helloAnswers     = 20          // per second and subnet, because queries can be forged
+	helloBurst       = 8           // packets between pauses, so that receive buffers do not overflow
+	helloBurstPause  = 2 * time.Millisecond
 	askHolds         = time.Second // one query serves all offers of this time
 	askWait          = arpWait     // for its answers, alongside the address probe
 )
@@ -45,7 +47,6 @@ func (n *neighbors) run(ctx context.Context) {
 func (n *neighbors) tick() {
 	now := n.leases.Now()
 	carrier := n.carrier()
-	version := n.leases.Version()
 	n.mu.Lock()
 	if !carrier {
 		n.upSince = time.Time{}
@@ -57,7 +58,15 @@ func (n *neighbors) tick() {
 	if carrier && upFor < listenFirst {
 		n.queryOldNodes()
 	}
+	out := n.newSender(now)
+	defer out.flush()
+	pausedAt := 0
 	for _, seg := range n.segments.Load().all {
+		if out.packets-pausedAt >= helloBurst && seg.behind {
+			n.sleep(context.Background(), helloBurstPause)
+			pausedAt = out.packets
+		}
+		version := n.leases.VersionIn(seg.subnet)
 		n.mu.Lock()
 		if seg.started.IsZero() {
 			seg.started = now
@@ -71,13 +80,13 @@ func (n *neighbors) tick() {
 		switch {
 		case !carrier:
 		case upFor < listenFirst:
-			n.announce(seg, helloQuery|helloWantsLeases, n.leaseNews(seg, true, now), now)
+			n.announce(out, seg, helloQuery|helloWantsLeases, n.leaseNews(seg, true, now), now)
 		case accompanied && (relist || changed):
-			n.announce(seg, 0, n.leaseNews(seg, relist, now), now)
+			n.announce(out, seg, 0, n.leaseNews(seg, relist, now), now)
 		case accompanied && silentFor >= helloEvery-helloTick/2:
-			n.announce(seg, 0, nil, now)
+			n.announce(out, seg, 0, nil, now)
 		case !accompanied && (upFor < helloQueryFor || silentFor >= helloAloneEvery):
-			n.announce(seg, helloQuery|helloWantsLeases, nil, now)
+			n.announce(out, seg, helloQuery|helloWantsLeases, nil, now)
 		}
 	}
 }
@@ -93,7 +102,7 @@ func (n *neighbors) isAccompanied(seg *segment, now time.Time) bool {
 }
 
 // answer responds to another node's hello.
-func (n *neighbors) answer(seg *segment, withLeases bool, now time.Time) {
+func (n *neighbors) answer(out *helloSender, seg *segment, withLeases bool, now time.Time) {
 	if !seg.answers.allow(now, time.Second, helloAnswers) {
 		return
 	}
@@ -101,7 +110,7 @@ func (n *neighbors) answer(seg *segment, withLeases bool, now time.Time) {
 	if withLeases {
 		leases = n.leaseNews(seg, true, now)
 	}
-	n.announce(seg, 0, leases, now)
+	n.announce(out, seg, 0, leases, now)
 }
 
 // ask makes every node on the wire show itself, since one may have appeared after the last hello. The returned
@@ -127,7 +136,9 @@ func (n *neighbors) ask(subnet netip.Prefix) (wait func(context.Context)) {
 	}
 	n.mu.Unlock()
 	if due {
-		n.announce(seg, flags, nil, now)
+		out := n.newSender(now)
+		n.announce(out, seg, flags, nil, now)
+		out.flush()
 		n.queryOldNodes()
 	}
 	return func(ctx context.Context) {
@@ -139,7 +150,7 @@ func (n *neighbors) ask(subnet netip.Prefix) (wait func(context.Context)) {
 
 // leaseNews returns the leases that neighbors have not been told, or all. Those that ended early are included.
 func (n *neighbors) leaseNews(seg *segment, all bool, now time.Time) (news []lease.Lease) {
-	version := n.leases.Version()
+	version := n.leases.VersionIn(seg.subnet)
 	active := n.leases.ActiveIn(seg.subnet)
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -163,8 +174,8 @@ func (n *neighbors) leaseNews(seg *segment, all bool, now time.Time) (news []lea
 }
 
 // announce broadcasts one hello, or as many as the leases need.
-func (n *neighbors) announce(seg *segment, flags byte, leases []lease.Lease, now time.Time) {
-	h := hello{flags: flags, node: n.self, addr: seg.addr, subnet: seg.subnet}
+func (n *neighbors) announce(out *helloSender, seg *segment, flags byte, leases []lease.Lease, now time.Time) {
+	h := hello{flags: flags | helloReadsBundles, node: n.self, addr: seg.addr, subnet: seg.subnet}
 	share := n.peers.Share(seg.subnet)
 	if now.Sub(share.Heard) < quorumWithin {
 		h.flags |= helloQuorum
@@ -179,13 +190,11 @@ func (n *neighbors) announce(seg *segment, flags byte, leases []lease.Lease, now
 	n.mu.Lock()
 	seg.sent = now
 	n.mu.Unlock()
-	from := netip.AddrPortFrom(h.addr, helloPort)
 	for {
 		count := min(len(leases), helloMaxLeases)
 		h.leases = leases[:count]
 		leases = leases[count:]
-		n.stats.add("dhcp.hello")
-		n.send(udpPacket(from, netip.AddrPortFrom(broadcast, helloPort), h.marshal(n.key, now)))
+		out.add(h, seg.behind)
 		if len(leases) == 0 {
 			return
 		}

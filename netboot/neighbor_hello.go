@@ -27,11 +27,12 @@ const (
 
 // The flags of a hello.
 const (
-	helloLeasing     = 1 << iota // the sender is in mode dhcp
-	helloFresh                   // its claims were confirmed by the cluster within lease.MaxIsolation
-	helloQuery                   // every node is to answer
-	helloWantsLeases             // and to list all its leases
-	helloQuorum                  // it has heard from the leader within quorumWithin
+	helloLeasing      = 1 << iota // the sender is in mode dhcp
+	helloFresh                    // its claims were confirmed by the cluster within lease.MaxIsolation
+	helloQuery                    // every node is to answer
+	helloWantsLeases              // and to list all its leases
+	helloQuorum                   // it has heard from the leader within quorumWithin
+	helloReadsBundles             // see neighbor_bundle.go
 )
 
 type hello struct {
@@ -50,6 +51,12 @@ func (h hello) marshal(key []byte, now time.Time) []byte {
 	b = append(b, h.subnet.Addr().AsSlice()...)
 	b = append(b, byte(h.subnet.Bits()), byte(len(h.node)))
 	b = append(b, h.node...)
+	b = h.appendLists(b, now)
+	return append(b, helloSignature(key, b)...)
+}
+
+// appendLists encodes the claims and the leases.
+func (h hello) appendLists(b []byte, now time.Time) []byte {
 	b = append(b, byte(len(h.claims)))
 	for _, c := range h.claims {
 		b = append(b, c.First.AsSlice()...)
@@ -69,7 +76,7 @@ func (h hello) marshal(key []byte, now time.Time) []byte {
 		b = binary.BigEndian.AppendUint16(b, uint16((left+time.Second-1)/time.Second))
 		b = append(b, provisional)
 	}
-	return append(b, helloSignature(key, b)...)
+	return b
 }
 
 func helloSignature(key, body []byte) []byte {
@@ -94,11 +101,23 @@ func parseHello(packet, key []byte, now time.Time) (h hello, signed, ok bool) {
 		return hello{}, false, false
 	}
 	h.node = string(b[:idLen])
-	claims := int(b[idLen])
-	b = b[idLen+1:]
-	if len(b) < 8*claims || (len(b)-8*claims)%helloLeaseLen != 0 {
+	if !h.readLists(b[idLen:], now) {
 		return hello{}, false, false
 	}
+	return h, hmac.Equal(packet[end:], helloSignature(key, packet[:end])), true
+}
+
+// readLists decodes what appendLists wrote, and returns false if it is malformed.
+func (h *hello) readLists(b []byte, now time.Time) bool {
+	if len(b) == 0 {
+		return false
+	}
+	claims := int(b[0])
+	b = b[1:]
+	if len(b) < 8*claims || (len(b)-8*claims)%helloLeaseLen != 0 {
+		return false
+	}
+	addrAt := func(i int) netip.Addr { return netip.AddrFrom4([4]byte(b[i : i+4])) }
 	for range claims {
 		h.claims = append(h.claims, lease.Range{First: addrAt(0), Last: addrAt(4)})
 		b = b[8:]
@@ -109,5 +128,5 @@ func parseHello(packet, key []byte, now time.Time) (h hello, signed, ok bool) {
 			Addr: addrAt(0), MAC: net.HardwareAddr(b[4:10]).String(), Until: now.Add(left), Provisional: b[12] == 1,
 		})
 	}
-	return h, hmac.Equal(packet[end:], helloSignature(key, packet[:end])), true
+	return true
 }

@@ -7,6 +7,9 @@ import (
 	"github.com/lpmos/lpmos/netboot/lease"
 )
 
+// maxUnsignedOverlaps limits the relayed networks that one unsigned hello affects, since anyone can send one for 0.0.0.0/0.
+const maxUnsignedOverlaps = 16
+
 // segmentTable indexes the segments of an interface. It is immutable, but its segments are not.
 type segmentTable struct {
 	all      []*segment // the primary network first
@@ -51,9 +54,13 @@ func (n *neighbors) segment(subnet netip.Prefix) *segment {
 
 // concernedBy returns the segments that record a hello about a subnet. Attached segments record every sender.
 // A relayed segment does not, since the sender may lease there through another interface without being heard.
-func (t *segmentTable) concernedBy(subnet netip.Prefix) []*segment {
+func (t *segmentTable) concernedBy(subnet netip.Prefix, signed bool) []*segment {
 	concerned := append([]*segment(nil), t.attached...)
-	for _, entry := range t.subnets.overlapping(subnet) {
+	overlapping := t.subnets.overlapping(subnet)
+	if !signed {
+		overlapping = overlapping[:min(len(overlapping), maxUnsignedOverlaps)]
+	}
+	for _, entry := range overlapping {
 		if entry.value.behind {
 			concerned = append(concerned, entry.value)
 		}

@@ -85,6 +85,7 @@ func openRaw(ifindex int, proto uint16, receive bool) (*rawSocket, error) {
 		return nil, fmt.Errorf("packet socket (needs root or cap_net_raw): %w", err)
 	}
 	if receive {
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, waitingBytes) // the kernel may grant less
 		err = unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: swap16(proto), Ifindex: ifindex})
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("bind packet socket: %w", err), unix.Close(fd))

@@ -42,11 +42,8 @@ func (x subnetIndex[T]) overlapping(subnet netip.Prefix) subnetIndex[T] {
 	}
 	first, last := subnetBounds(subnet)
 	start := sort.Search(len(x), func(i int) bool { return x[i].last >= first })
-	end := start
-	for end < len(x) && x[end].first <= last {
-		end++
-	}
-	return x[start:end]
+	rest := x[start:]
+	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].first > last })]
 }
 
 // find returns the value whose subnet contains an address.

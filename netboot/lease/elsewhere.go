@@ -60,24 +60,3 @@ func (l *Store) HeldByAnother(addr netip.Addr, mac string) bool {
 	holds := func(lease Lease) bool { return lease.MAC != "" && lease.MAC != mac && l.now().Before(lease.Until) }
 	return holds(l.byMAC[l.byAddr[addr]]) || holds(l.elsewhere[addr].Lease)
 }
-
-// Version changes whenever one of this node's leases is granted, renewed or released.
-func (l *Store) Version() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.version
-}
-
-// ActiveIn returns this node's active leases in a subnet.
-func (l *Store) ActiveIn(subnet netip.Prefix) map[netip.Addr]Lease {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	now := l.now()
-	active := map[netip.Addr]Lease{}
-	for _, lease := range l.byMAC {
-		if subnet.Contains(lease.Addr) && now.Before(lease.Until) {
-			active[lease.Addr] = lease
-		}
-	}
-	return active
-}

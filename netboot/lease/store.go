@@ -82,8 +82,8 @@ type Store struct {
 	resting   map[netip.Addr]rest
 	restsSeen time.Time // when expired rests were last swept
 	declines  map[string][]time.Time
-	closed    closedRanges // no new leases in these, unless they are spare
-	version   uint64
+	closed    closedRanges             // no new leases in these, unless they are spare
+	versions  map[page]uint64          // see VersionIn
 	doubted   map[netip.Addr]time.Time // see resume
 
 	elsewhere      map[netip.Addr]foreignLease
@@ -151,6 +151,7 @@ func New(now func() time.Time, put func(lease Lease, previous string, done func(
 		spares:   make(map[Range]spares),
 		resting:  make(map[netip.Addr]rest),
 		declines: make(map[string][]time.Time),
+		versions: make(map[page]uint64),
 		doubted:  make(map[netip.Addr]time.Time),
 
 		elsewhere: make(map[netip.Addr]foreignLease),
@@ -176,6 +177,7 @@ func (l *Store) load(lease Lease) {
 	}
 	l.byMAC[lease.MAC] = lease
 	l.byAddr[lease.Addr] = lease.MAC
+	l.changed(lease.Addr)
 }
 
 // Close flushes pending writes and closes the file.
@@ -297,10 +299,11 @@ func (l *Store) assign(mac string, addr netip.Addr, until time.Time, terms Terms
 	}
 	if had && was.Addr != addr {
 		delete(l.byAddr, was.Addr)
+		l.changed(was.Addr)
 	}
 	delete(l.doubted, was.Addr)
 	delete(l.resting, addr) // an adopted address may have answered a probe
-	l.version++
+	l.changed(addr)
 	l.byMAC[mac] = new.lease
 	l.byAddr[addr] = mac
 	l.endOffer(addr)
@@ -345,7 +348,7 @@ func (l *Store) end(addr netip.Addr, may func(Lease) bool) (was Lease, err error
 	lease.Seconds = 0
 	l.byMAC[lease.MAC] = lease
 	delete(l.doubted, addr)
-	l.version++
+	l.changed(addr)
 	l.spare(lease)
 	l.mu.Unlock()
 	l.put(lease, "", func(err error) { written <- err })

@@ -190,12 +190,13 @@ func BenchmarkCommit(b *testing.B) {
 func TestParseRange(t *testing.T) {
 	t.Parallel()
 	for in, want := range map[string]string{
-		"10.77.0.100-10.77.0.199":   "",
-		"10.77.0.100 - 10.77.0.199": "",
-		"10.77.0.100":               "want FIRST-LAST",
-		"10.77.0.199-10.77.0.100":   "ends before it begins",
-		"10.77.0.1-x":               "is not an IPv4 address",
-		"fe80::1-fe80::2":           "only IPv4",
+		"10.77.0.100-10.77.0.199":         "",
+		"10.77.0.100 - 10.77.0.199":       "",
+		"10.77.0.100":                     "want FIRST-LAST",
+		"10.77.0.199-10.77.0.100":         "ends before it begins",
+		"10.77.0.1-x":                     "is not an IPv4 address",
+		"1.0.0.1-1.0.0.2,1.0.0.4-1.0.0.5": "a network has one range",
+		"fe80::1-fe80::2":                 "only IPv4",
 	} {
 		r, err := ParseRange(in)
 		if want == "" && (err != nil || r.String() != "10.77.0.100-10.77.0.199") {
