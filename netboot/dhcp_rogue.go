@@ -121,7 +121,7 @@ func (o *otherServers) quiet() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.looking {
-		return "looking for other servers"
+		return pausedToLook
 	}
 	if k, ok := o.rival(o.now()); ok {
 		return "left to the DHCP server " + k.addr.String()

@@ -7,6 +7,9 @@ import (
 	"github.com/lpmos/lpmos/netboot/event"
 )
 
+// pausedToLook is the pause reason while a node has not yet found out whether another DHCP server answers.
+const pausedToLook = "looking for other servers"
+
 // drop counts and explains an unanswered packet. reason is a key of dropReasons. text, if not empty, replaces
 // the reason's text on the client's timeline.
 func (r *responder) drop(req request, reason, text string) (reply, bool) {
@@ -23,6 +26,10 @@ func (r *responder) explain(req request, reason, text string) (reply, bool) {
 	}
 	switch reason {
 	case "beside another server":
+		if r.pauseReason() == pausedToLook {
+			r.drops.add("looking for other servers", d)
+			return reply{}, false
+		}
 		d.solved = func() bool { return r.pauseReason() == "" }
 	case "no address left":
 		d.solved = func() bool { return !r.shortages.has(r.link.subnet) }
@@ -75,10 +82,15 @@ func (r *responder) explainUnserved(mac string, from netip.Addr) {
 	r.drops.add("unserved source", d)
 }
 
-// dropTFTP records a TFTP request from a network that is not served.
-func (s *Server) dropTFTP(l link, from netip.Addr) {
-	s.stats.add("tftp.refused.another network")
-	if !s.drops.requestFromRelay(from) {
-		s.responder(l).explainUnserved("", from)
+// dropTFTP records a TFTP request from a network that is not served at the address it was sent to.
+func (r *responder) dropTFTP(from netip.Addr) {
+	r.stats.add("tftp.refused.another network")
+	mac := r.events.MACAt(from)
+	if network, served := r.networkOf(from); served {
+		r.at(network).explain(request{machine: Machine{MAC: mac}}, "wrong TFTP server", "")
+		return
+	}
+	if !r.drops.requestFromRelay(from) {
+		r.explainUnserved(mac, from)
 	}
 }

@@ -43,6 +43,11 @@ var dropReasons = map[string]*dropReason{
 		fix: "serve its network with lpmos network add SUBNET. " +
 			"If {source} is a NAT address, exempt traffic to this node from NAT",
 	},
+	"wrong TFTP server": {
+		kind: "wrong-tftp-server", problem: true, timeline: true,
+		text: "a client in {network} sends TFTP requests to this node's address for a different network",
+		fix:  "set the next server (option 66) in the client's DHCP server to this node's address for {network}",
+	},
 	"behind NAT": {
 		kind: "behind-nat", problem: true, timeline: true,
 		text: "boot requests arrive from {source} instead of the machine's own address: the machine is behind NAT",
@@ -72,10 +77,13 @@ var dropReasons = map[string]*dropReason{
 	},
 	"beside another server": {
 		kind: "paused", problem: true, timeline: true,
-		text: "new clients get no address on {interface} while another DHCP server answers there, " +
-			"or while the node checks for one at startup",
+		text: "new clients get no address on {interface} while another DHCP server answers there",
 		fix: "stop the server that lpmos status names, or set mode: proxy or beside_other_server: true " +
 			"for the interface",
+	},
+	"looking for other servers": { // dropPaused records the event
+		kind: "checking-for-servers",
+		text: "the node checks for other DHCP servers on {interface} before it serves new clients; they will retry",
 	},
 	"lease not stored": {
 		kind: "lease-not-stored", problem: true, timeline: true,
@@ -93,7 +101,7 @@ var dropReasons = map[string]*dropReason{
 		fix:  "to take over another server's clients, run lpmos machine import FILE --adopt",
 	},
 
-	// Other nodes and servers. The timeline shows their response instead.
+	// Other nodes and servers. Where they respond, the timeline shows that instead.
 	"left to another node": {
 		kind: "left-to-another-node",
 		text: "another node answers the client's first request in {network}; this node answers if it retries",

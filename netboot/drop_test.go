@@ -101,6 +101,47 @@ func TestDropOfARelayNamesTheFix(t *testing.T) {
 	}
 }
 
+func TestDropNoticeEndsWhenTheNetworkIsServed(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []Mode{ModeDHCP, ModeProxy} {
+		s := newLiveSetup(t, mode)
+		send := func() {
+			answer := (*responder).answer
+			if mode == ModeProxy {
+				answer = (*responder).proxyOffer
+			}
+			answer(s.r.current(), t.Context(), requestFrom(t, relayedPXE("10.79.0.2", ""), routerAt))
+		}
+		serve := func(relays []netip.Addr) {
+			t.Helper()
+			network := behind
+			network.Relays = relays
+			s.editInterface(t, func(in *Interface) { in.Networks = []Network{network} })
+			if left := s.Drops(); len(left) > 0 {
+				t.Errorf("mode %s: %+v remains with the relays %v", mode, left, relays)
+			}
+		}
+		send()
+		s.tftpSources(s.r, s.link)(netip.MustParseAddr("10.79.0.100"))
+		if got := s.Drops(); len(got) != 2 {
+			t.Errorf("mode %s: got %+v, want the relay and the TFTP client", mode, got)
+		}
+		serve(addrs("10.79.0.1"))
+		send()
+		serve(s.onlyDrop(t, "relay-not-listed").SuggestedRelays)
+	}
+}
+
+func TestDropWhilePausedIsAProblemOnlyBesideAnotherServer(t *testing.T) {
+	t.Parallel()
+	for why, kind := range map[string]string{pausedToLook: "checking-for-servers", "left to another": "paused"} {
+		s := newSetup(t, ModeDHCP)
+		s.quiet = func() string { return why }
+		s.ask(t, packet{kind: discover})
+		s.onlyDrop(t, kind)
+	}
+}
+
 func TestRoutineDropsAreNoProblem(t *testing.T) {
 	t.Parallel()
 	probe := packet{kind: discover, giaddr: "10.90.0.1", opts: map[uint8][]byte{optClientID: []byte(proberID + "10.77.0.1")}}
@@ -175,7 +216,7 @@ func TestDropBehindNAT(t *testing.T) {
 		{"script from a neighbor", "wrong-address", func(s *setup) { script(s, own.Next()) }},
 		{"TFTP from elsewhere", "unserved-source", func(s *setup) {
 			_, _, _ = s.tftp(s.link).open("switch.cfg", router)
-			s.dropTFTP(s.link, netip.MustParseAddr("192.0.2.1"))
+			s.responder(s.link).dropTFTP(netip.MustParseAddr("192.0.2.1"))
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -47,10 +47,11 @@ func (t *tftpFiles) server() *tftp.Server {
 func (s *Server) tftpSources(r *responder, attached link) func(netip.Addr) bool {
 	return func(from netip.Addr) bool {
 		n, ok := r.current().networks.find(from)
-		if !ok {
-			s.dropTFTP(attached, from)
+		if ok && n.addr == attached.addr {
+			return true
 		}
-		return ok && n.addr == attached.addr
+		r.current().dropTFTP(from)
+		return false
 	}
 }
 
