@@ -16,16 +16,17 @@ import (
 // netbootAdapter gives the API the boot events, alarms, counters and leases of the boot server.
 type netbootAdapter struct {
 	*bootevents.Hub
-	server     *netboot.Server
-	limits     *connLimits // counts the connections that never reached the server
-	interfaces []netboot.Interface
-	peers      *cluster.Peers
-	bmcAlarms  func() []string
+	server    *netboot.Server
+	limits    *connLimits // counts the connections that never reached the server
+	networks  *liveNetworks
+	peers     *cluster.Peers
+	bmcAlarms func() []string
 }
 
 func (s netbootAdapter) Alarms() []string {
 	out := append(s.server.Alarms(), s.peers.Alarms()...)
 	out = append(out, s.bmcAlarms()...)
+	out = append(out, s.networks.alarms()...)
 	if alarm := s.limits.alarm(time.Now()); alarm != "" {
 		out = append(out, alarm)
 	}
@@ -45,7 +46,7 @@ func (s netbootAdapter) Transfers() types.Transfers {
 
 func (s netbootAdapter) Interfaces() []types.Interface {
 	out := []types.Interface{}
-	for _, i := range s.interfaces {
+	for _, i := range s.networks.interfaces() {
 		networks, err := netboot.ServedNetworks(i)
 		if err != nil {
 			networks = []netboot.ServedNetwork{{Interface: i, SeenClient: true}} // it is shown without its address

@@ -60,34 +60,6 @@ func (n *node) listenMachines(key string, port int) (out []net.Listener, err err
 	return out, nil
 }
 
-// findNetworks asks the kernel for the networks of the interfaces on which the node answers.
-func (n *node) findNetworks() error {
-	for _, c := range n.cfg.Interfaces {
-		i, err := c.Netboot()
-		if err != nil {
-			return err
-		}
-		n.interfaces = append(n.interfaces, i)
-		if i.Mode == netboot.ModeOff || i.Mode == netboot.ModeObserve || i.Mode == "" {
-			continue
-		}
-		all, err := n.host().networks(i)
-		if err != nil {
-			return err
-		}
-		if i.Mode != netboot.ModeDirect { // where the node neither answers DHCP nor sends probes
-			n.networks = append(n.networks, all...)
-		}
-		for _, s := range all {
-			n.chunks.AddNetwork(s.Prefix, c.UplinkLimitOf(s.Prefix))
-			if s.SeenClient { // machines behind relays use the address of the interface
-				n.addrs = append(n.addrs, s.Addr)
-			}
-		}
-	}
-	return nil
-}
-
 // locate finds a machine's network by its prefix, not by a lease: in mode proxy there is none.
 func (n *node) locate(addr netip.Addr) swarm.Place {
 	network, limited := n.chunks.Network(addr)

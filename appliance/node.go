@@ -87,8 +87,7 @@ type node struct {
 	chunks                traffic.Limits
 	dashboard             string // URL
 	dashboardPort, socket net.Listener
-	interfaces            []netboot.Interface
-	networks              []netboot.ServedNetwork
+	networks              *liveNetworks
 	addrs                 []netip.Addr // at which machines reach this node
 	bootPorts, httpsPorts []net.Listener
 	https                 *httpsBoot // nil if it is off
@@ -210,7 +209,7 @@ func (n *node) openPorts() error {
 // openServers creates the servers for agents, firmware and users.
 func (n *node) openServers(examine func(context.Context) types.DoctorReport) error {
 	cfg, state := n.cfg, n.member.Node
-	n.peers = cluster.NewPeers(state, n.networks)
+	n.peers = cluster.NewPeers(state, n.networks.served())
 	n.grants = &grantor{cluster: state, secret: n.member.Identity.Secret, log: n.log}
 	scheduler := images.NewScheduler(n.replica)
 	if !cfg.NoSharing {
@@ -233,6 +232,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		return err
 	}
 
+	n.refreshNetworks()
 	n.sharing = cluster.NewSharingWatcher(state, n.boot, n.log)
 	n.doors = n.newDoors()
 
@@ -244,7 +244,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	if n.process != nil {
 		manual = n.process.Manual
 	}
-	boot := netbootAdapter{n.events, n.boot, n.limits, n.interfaces, n.peers, n.bmcAlarms}
+	boot := netbootAdapter{n.events, n.boot, n.limits, n.networks, n.peers, n.bmcAlarms}
 	n.relay = n.newRelay(boot)
 	n.power = power.New(power.Config{Cluster: state, Secret: n.member.Identity.Secret, Contact: n.agents.LastContact, Asked: n.asked, Leased: boot.leased, Medium: n.doors.VirtualMedium, Relay: n.relay, Log: n.log})
 	n.discover = &discover.Service{Power: n.power, Region: cfg.Region, NewID: newMachineID}
@@ -258,7 +258,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	}
 	n.page, err = ui.New(ui.Config{
 		API: api.Config{
-			Cluster: shownCluster{clusterAdapter{state}, n.emergency}, Emergency: n.emergency,
+			Cluster: shownCluster{clusterAdapter{state}, n.emergency}, Emergency: n.emergency, Networks: n.networksForAPI(),
 			Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), Webhooks: n.hooks, BMCs: n.power, Discoverer: n.discover,
 			Catalog:   catalogAdapter{cfg.Catalog, cfg.CatalogMirror, imageAdapter{n.store, fetcher}},
 			Sightings: boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Doors: n.doors, Membership: memberAdapter{n.member}, Examine: examine,
@@ -282,7 +282,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	n.forPeers.node.Store(n)
 	joins, admit := n.member.Joins()
 	group.Go(func() error { return serve(ctx, joins, admit, nil, n.log) })
-	group.Go(func() error { return n.member.Register(ctx, n.record()) })
+	group.Go(func() error { return n.member.Register(ctx, n.record, n.networks.changed) })
 	group.Go(func() error { return n.member.KeepCertificate(ctx) })
 	group.Go(func() error { return n.events.PollPeers(ctx, state) })
 	group.Go(func() error {
@@ -304,8 +304,10 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error { return describeImages(ctx, state, n.store, n.log) })
 
 	// Machines.
+	group.Go(func() error { return n.followNetworkSettings(ctx) })
 	group.Go(func() error {
 		pools := cluster.NewPoolKeeper(state, n.boot, n.peers, n.log)
+		pools.Refresh = n.refreshNetworks
 		pools.Claim(ctx) // before DHCP starts: a node leases only addresses that it has claimed
 		group.Go(func() error { return pools.Run(ctx) })
 		group.Go(func() error { return pools.ServeDeclared(ctx, n.boot.AddressConflict) })
@@ -381,7 +383,7 @@ func (n *node) record() fleet.Node {
 	for _, l := range n.bootPorts {
 		r.BootURLs = append(r.BootURLs, "http://"+l.Addr().String())
 	}
-	for _, s := range n.networks {
+	for _, s := range n.networks.served() {
 		r.Networks = append(r.Networks, s.Prefix.String())
 		if s.NoProbe {
 			r.Unprobed = append(r.Unprobed, s.Prefix.String())
@@ -393,7 +395,7 @@ func (n *node) record() fleet.Node {
 // netbootConfig configures the boot server. Only a node without interfaces may lack the boot
 // image: any other would leave machines stuck.
 func (n *node) netbootConfig() (c netboot.Config, err error) {
-	cfg, state, serves := n.cfg, n.member.Node, len(n.interfaces) > 0
+	cfg, state, serves := n.cfg, n.member.Node, len(n.cfg.Interfaces) > 0
 	image := n.bootImage()
 	if serves && !bootimage.HasARM64(image) {
 		n.log.Warn("the boot image was built without the agent for arm64 machines; they cannot be booted")
@@ -404,7 +406,7 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 	}
 	known := fleetAdapter{state, state.Now}
 	c = netboot.Config{
-		Interfaces: n.interfaces, DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers, LongLeases: &longLeases{cluster: state, now: state.Now},
+		Interfaces: n.networks.interfaces(), DataDir: cfg.DataDir, BootPort: cfg.BootPort, Files: files, Log: n.log, Peers: n.peers, LongLeases: &longLeases{cluster: state, now: state.Now},
 		Fleet: withReleased{known, n.agents.Released}, Owners: known.owners, Record: known.record, Profiles: profileAdapter{state, n.replica, state.Now}, Journey: machineStates{state, n.agents}.of,
 		Now: state.Now, LeaseClock: n.host().monotonic, NodeID: state.ID(),
 		KernelArgs: cfg.KernelArgs, UEFILoader: netboot.UEFILoader(cfg.UEFILoader), NoRouterAdverts: cfg.QuietRouters, TFTPSinglePort: cfg.TFTPOnePort}

@@ -21,7 +21,8 @@ type host interface {
 	listenLocal(dataDir string) (net.Listener, error)
 	dial(ctx context.Context, network, address string) (net.Conn, error)
 
-	subnets() func() []netip.Prefix // nil stands for the kernel's
+	subnets() func() []netip.Prefix                // nil stands for the kernel's
+	addresses(name string) ([]netip.Prefix, error) // all IPv4 addresses of an interface
 	networks(netboot.Interface) ([]netboot.ServedNetwork, error)
 	// runNetboot serves the interfaces until ctx ends.
 	runNetboot(context.Context, *netboot.Server) error
@@ -51,6 +52,10 @@ func (thisHost) dial(ctx context.Context, network, address string) (net.Conn, er
 }
 
 func (thisHost) subnets() func() []netip.Prefix { return nil }
+
+func (thisHost) addresses(name string) ([]netip.Prefix, error) {
+	return netboot.InterfaceAddresses(name)
+}
 
 func (thisHost) networks(in netboot.Interface) ([]netboot.ServedNetwork, error) {
 	return netboot.ServedNetworks(in)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lpmos/lpmos/appliance/bootevents"
 	"github.com/lpmos/lpmos/appliance/cluster"
+	"github.com/lpmos/lpmos/appliance/netreport"
 	"github.com/lpmos/lpmos/appliance/power/console"
 	"github.com/lpmos/lpmos/appliance/presence"
 	"github.com/lpmos/lpmos/appliance/relay"
@@ -34,6 +35,8 @@ func (p *peerService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		n.consoles.ServeHTTP(w, r)
 	case r.Method == http.MethodPost && r.URL.Path == recordingPath:
 		n.recorder.ServeHTTP(w, r)
+	case r.Method == http.MethodGet && r.URL.Path == netreport.Path:
+		n.networkReports().ServeHTTP(w, r)
 	case strings.HasPrefix(r.URL.Path, relay.Prefix):
 		n.relay.ServeHTTP(w, r)
 	default:
@@ -86,7 +89,7 @@ func (p *peerService) contacted(machineID string, at time.Time) {
 
 // watchedNetworks are those on which this node is the first of the nodes that answer.
 func (n *node) watchedNetworks() (watched []presence.Network) {
-	for _, network := range n.networks {
+	for _, network := range n.networks.served() {
 		if self, alive := n.peers.Answering(network.Prefix, network.Mode); len(alive) > 0 && alive[0] == self {
 			watched = append(watched, presence.Network{Prefix: network.Prefix, Pinged: !network.SeenClient})
 		}

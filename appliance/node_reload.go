@@ -58,7 +58,11 @@ func (n *node) examiner() func(context.Context) types.DoctorReport {
 	if n.process == nil {
 		return nil
 	}
-	return func(ctx context.Context) types.DoctorReport { return n.process.Examine(ctx, n.live.Load().cfg) }
+	return func(ctx context.Context) types.DoctorReport {
+		cfg := n.live.Load().cfg
+		cfg.Interfaces = n.networks.Effective()
+		return n.process.Examine(ctx, cfg)
+	}
 }
 
 // reloadOnRequest serves requests to reload until ctx ends.

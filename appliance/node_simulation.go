@@ -51,8 +51,17 @@ func (s *Simulation) subnets() func() []netip.Prefix {
 	return func() []netip.Prefix { return s.Subnets }
 }
 
+func (s *Simulation) addresses(string) ([]netip.Prefix, error) {
+	return []netip.Prefix{s.Wire.Addr}, nil
+}
+
 func (s *Simulation) networks(in netboot.Interface) ([]netboot.ServedNetwork, error) {
-	return []netboot.ServedNetwork{{Interface: in, Addr: s.Wire.Addr.Addr(), Prefix: s.Wire.Addr.Masked(), SeenClient: true}}, nil
+	all := []netboot.ServedNetwork{{Interface: in, Addr: s.Wire.Addr.Addr(), Prefix: s.Wire.Addr.Masked(), SeenClient: true}}
+	for _, relayed := range in.Networks {
+		in.Range = relayed.Range
+		all = append(all, netboot.ServedNetwork{Interface: in, Addr: s.Wire.Addr.Addr(), Prefix: relayed.Prefix})
+	}
+	return all, nil
 }
 
 func (s *Simulation) runNetboot(ctx context.Context, server *netboot.Server) error {

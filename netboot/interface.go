@@ -116,21 +116,37 @@ func ServedNetworks(in Interface) ([]ServedNetwork, error) {
 	return out, nil
 }
 
+// InterfaceAddresses returns all IPv4 addresses of an interface, in the kernel's order.
+func InterfaceAddresses(name string) ([]netip.Prefix, error) {
+	ifi, err := net.InterfaceByName(name)
+	if err != nil {
+		return nil, fmt.Errorf("interface %s: %w", name, err)
+	}
+	return addressesOf(ifi)
+}
+
+func addressesOf(ifi *net.Interface) (own []netip.Prefix, err error) {
+	addrs, err := ifi.Addrs()
+	if err != nil {
+		return nil, fmt.Errorf("interface %s: read its addresses: %w", ifi.Name, err)
+	}
+	for _, a := range addrs {
+		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Is4() {
+			own = append(own, p)
+		}
+	}
+	return own, nil
+}
+
 // findLink asks the kernel about an interface.
 func findLink(in Interface) (link, error) {
 	ifi, err := net.InterfaceByName(in.Name)
 	if err != nil {
 		return link{}, fmt.Errorf("interface %q does not exist; available: %s", in.Name, linkNames())
 	}
-	addrs, err := ifi.Addrs()
+	own, err := addressesOf(ifi)
 	if err != nil {
-		return link{}, fmt.Errorf("interface %s: read its addresses: %w", in.Name, err)
-	}
-	var own []netip.Prefix
-	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Is4() {
-			own = append(own, p)
-		}
+		return link{}, err
 	}
 	if len(own) > 0 {
 		l, err := newLink(in, ifi.Index, ifi.HardwareAddr, own[0])

@@ -10,9 +10,12 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/appliance/config"
 	"github.com/lpmos/lpmos/appliance/host/datadir"
@@ -189,11 +192,34 @@ func (m *Member) Joins() (net.Listener, http.Handler) {
 }
 
 // Register records this node in the log, and raises the log's level once all nodes support it.
-func (m *Member) Register(ctx context.Context, self fleet.Node) error {
+// It announces the record again whenever changed signals that its networks are different, until ctx ends.
+func (m *Member) Register(ctx context.Context, record func() fleet.Node, changed <-chan struct{}) error {
+	self := record()
 	if err := announce(ctx, m.Node, self, m.log); err != nil {
 		return err
 	}
-	return raiseLevel(ctx, m.Node, self, m.log)
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return raiseLevel(ctx, m.Node, record, m.log) })
+	group.Go(func() error { return m.announceChanges(ctx, self, record, changed) })
+	return group.Wait()
+}
+
+func (m *Member) announceChanges(ctx context.Context, self fleet.Node, record func() fleet.Node, changed <-chan struct{}) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		}
+		next := record()
+		if slices.Equal(next.Networks, self.Networks) {
+			continue
+		}
+		self = next
+		if err := announce(ctx, m.Node, self, m.log); err != nil {
+			return err
+		}
+	}
 }
 
 // announce commits this node's record, and retries until there is a majority.
@@ -221,9 +247,10 @@ func announce(ctx context.Context, cluster *consensus.Node, self fleet.Node, log
 // raiseLevel switches the cluster to the newest rules once all nodes support them, after the last old
 // one is upgraded or removed. A snapshot from an older node drops the nodes' levels, so this node then
 // announces its own again.
-func raiseLevel(ctx context.Context, cluster *consensus.Node, self fleet.Node, log *slog.Logger) error {
+func raiseLevel(ctx context.Context, cluster *consensus.Node, record func() fleet.Node, log *slog.Logger) error {
 	logged := ""
 	for {
+		self := record()
 		var at int
 		var behind string
 		var known *fleet.Node

@@ -21,7 +21,7 @@ func TestANodeSaysItsLevelAgain(t *testing.T) {
 	consensustest.Propose[any](t, node, fleet.PutNode{Node: lost})
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
-	if err := raiseLevel(ctx, node, self, slog.New(slog.DiscardHandler)); err != nil {
+	if err := raiseLevel(ctx, node, func() fleet.Node { return self }, slog.New(slog.DiscardHandler)); err != nil {
 		t.Fatal(err)
 	}
 	node.View(func(s *fleet.State) {

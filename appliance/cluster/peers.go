@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus"
@@ -21,7 +22,7 @@ import (
 type Peers struct {
 	self   string
 	view   func(func(*fleet.State))
-	served []netboot.ServedNetwork
+	served atomic.Pointer[servedNetworks]
 
 	soon chan struct{} // asks PoolKeeper for an early sync
 
@@ -29,6 +30,8 @@ type Peers struct {
 	alive map[string]bool            // ids of the members that answered lately
 	heard time.Time                  // everything committed before this is applied here
 	pools map[netip.Prefix]poolShare // cache
+
+	announced map[string]announcedNetworks // cache, by node id
 }
 
 // poolShare caches this node's share of a pool, which every packet needs.
@@ -39,20 +42,26 @@ type poolShare struct {
 
 // shareSource is what a share depends on. Values in the state are immutable, so a pointer identifies a version.
 type shareSource struct {
-	pool  *fleet.Pool
-	node  *fleet.Node
-	level int
+	pool   *fleet.Pool
+	node   *fleet.Node
+	level  int
+	served *netboot.ServedNetwork
 }
 
 // NewPeers returns the peers of a node that serves the given networks.
 func NewPeers(cluster *consensus.Node, served []netboot.ServedNetwork) *Peers {
-	return &Peers{self: cluster.ID(), view: cluster.View, served: served, soon: make(chan struct{}, 1), alive: map[string]bool{}}
+	n := &Peers{self: cluster.ID(), view: cluster.View, soon: make(chan struct{}, 1), alive: map[string]bool{}}
+	n.SetServed(served)
+	return n
 }
 
 // setAlive notes which members are reachable.
 func (n *Peers) setAlive(st roster.Status) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if len(st.Members) != len(n.alive) {
+		clear(n.pools) // the blocks that a removed node had given up become spare
+	}
 	clear(n.alive)
 	for _, m := range st.Members {
 		n.alive[m.ID] = m.Reachable
@@ -85,12 +94,7 @@ func (n *Peers) isAlive(id string) bool {
 // first, which need no router, then those of the same region, and those that
 // answer before those that do not.
 func (n *Peers) Nodes(own netip.AddrPort) []string {
-	var network netip.Prefix
-	for _, s := range n.served {
-		if s.Addr == own.Addr().Unmap() {
-			network = s.Prefix
-		}
-	}
+	network := n.served.Load().attached[own.Addr().Unmap()]
 	type choice struct {
 		url, name string
 		rank      int
@@ -171,19 +175,6 @@ func (n *Peers) NodesOf(own string) []string {
 	return n.Nodes(at)
 }
 
-// SameNetwork reports whether both addresses are on one network that a node serves.
-func (n *Peers) SameNetwork(a, b netip.Addr) (same bool) {
-	n.view(func(st *fleet.State) {
-		for _, o := range st.Nodes() {
-			for _, text := range o.Networks {
-				p, err := netip.ParsePrefix(text)
-				same = same || err == nil && p.Contains(a) && p.Contains(b)
-			}
-		}
-	})
-	return same
-}
-
 // Answering returns the reachable nodes that lease addresses on the network or, in proxy mode, those
 // that serve it without leasing. Nodes at other sites with the same subnet are left out.
 func (n *Peers) Answering(network netip.Prefix, mode netboot.Mode) (self string, alive []string) {
@@ -196,13 +187,15 @@ func (n *Peers) Answering(network netip.Prefix, mode netboot.Mode) (self string,
 			}
 		}
 		for _, o := range st.Nodes() {
-			if leases[o.ID] == (mode == netboot.ModeDHCP) && slices.Contains(o.Networks, name) && n.isAlive(o.ID) &&
-				st.Sharing(n.self, o.ID, network) != fleet.SharingSeparate {
+			if leases[o.ID] != (mode == netboot.ModeDHCP) || !n.networksOf(o)[network] || !n.isAlive(o.ID) {
+				continue
+			}
+			if o.ID == n.self || st.Sharing(n.self, o.ID, network) != fleet.SharingSeparate {
 				alive = append(alive, o.ID)
 			}
 		}
 	})
-	if _, leases := n.leasing(network); leases && mode == netboot.ModeDHCP && len(alive) == 0 {
+	if n.leasing(network) != nil && mode == netboot.ModeDHCP && len(alive) == 0 {
 		alive = []string{n.self} // it needs no share while it is the only node
 	}
 	return n.self, alive
@@ -215,12 +208,13 @@ func (n *Peers) Share(network netip.Prefix) lease.Share {
 	n.mu.Unlock()
 	var share lease.Share
 	n.view(func(st *fleet.State) {
-		source := shareSource{pool: st.Pool(network.String()), node: st.Node(n.self), level: st.Level()}
+		source := shareSource{pool: st.Pool(network.String()), node: st.Node(n.self), level: st.Level(),
+			served: n.leasing(network)}
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		known, ok := n.pools[network]
 		if !ok || known.shareSource != source {
-			known = poolShare{source, n.shareIn(st, network)}
+			known = poolShare{source, n.shareIn(st, network, source.served)}
 			if n.pools == nil {
 				n.pools = map[netip.Prefix]poolShare{}
 			}
@@ -232,14 +226,14 @@ func (n *Peers) Share(network netip.Prefix) lease.Share {
 	return share
 }
 
-func (n *Peers) shareIn(st *fleet.State, network netip.Prefix) lease.Share {
-	blocks := poolBlocks(st.Pool(network.String()))
+func (n *Peers) shareIn(st *fleet.State, network netip.Prefix, served *netboot.ServedNetwork) lease.Share {
+	pool := st.Pool(network.String())
+	blocks := poolBlocks(pool)
 	share := lease.ShareOf(n.self, blocks, time.Time{})
-	served, ok := n.leasing(network)
-	if !ok {
+	if served == nil {
 		return share
 	}
-	share.Spare, share.Sole = lease.SpareOf(n.self, served.Range, blocks, func(other string) lease.Relation {
+	relation := func(other string) lease.Relation {
 		switch sharing := st.Sharing(n.self, other, network); {
 		case sharing == fleet.SharingSeparate:
 			return lease.Separate
@@ -247,18 +241,39 @@ func (n *Peers) shareIn(st *fleet.State, network netip.Prefix) lease.Share {
 			return lease.Sharing
 		}
 		return lease.Unmet
-	})
+	}
+	for _, other := range st.Nodes() {
+		if other.ID != n.self && relation(other.ID) == lease.Sharing && mayLeaseUnowned(st, other.ID, pool, served) {
+			return share
+		}
+	}
+	share.Spare, share.Sole = lease.SpareOf(n.self, served.Range, blocks, relation)
 	return share
 }
 
-// leasing returns a network on which this node is the DHCP server.
-func (n *Peers) leasing(network netip.Prefix) (netboot.ServedNetwork, bool) {
-	for _, s := range n.served {
-		if s.Prefix == network && s.Mode == netboot.ModeDHCP {
-			return s, true
-		}
+// mayLeaseUnowned reports whether a member may have leases in a part of the range that no node owns at the moment.
+// That happens while a change of the range reaches the nodes one by one.
+func mayLeaseUnowned(st *fleet.State, member string, pool *fleet.Pool, served *netboot.ServedNetwork) bool {
+	if !served.Range.First.IsValid() {
+		return false
 	}
-	return netboot.ServedNetwork{}, false
+	// All nodes learn of a stored range at once, and each would take itself for the only one.
+	isStored := st.NetworkSettings(served.Prefix.String()) != nil
+	if pool == nil {
+		return isStored
+	}
+	if isStored && !pool.Covers(served.Range.First, served.Range.Last) {
+		return true
+	}
+	return slices.ContainsFunc(pool.Blocks, func(b fleet.PoolBlock) bool {
+		return b.Owner == member && !b.FreedAt.IsZero() && rangeOf(b).Overlaps(served.Range)
+	})
+}
+
+// rangeOf returns the addresses of a block.
+func rangeOf(b fleet.PoolBlock) lease.Range {
+	r, _ := lease.ParseRange(b.First + "-" + b.Last) // the zero Range contains nothing
+	return r
 }
 
 // AtOtherSite reports whether the machine that has an address is at a site with this node's subnet. The node that it
@@ -302,12 +317,9 @@ func poolBlocks(p *fleet.Pool) []lease.PoolBlock {
 	}
 	out := make([]lease.PoolBlock, len(p.Blocks)) // indexes matter, so none is left out
 	for i, b := range p.Blocks {
-		first, err := netip.ParseAddr(b.First)
-		last, err2 := netip.ParseAddr(b.Last)
-		if err != nil || err2 != nil || !b.Lends(b.Owner) {
-			continue // no node leases from it
+		if b.Lends(b.Owner) {
+			out[i] = lease.PoolBlock{Range: rangeOf(b), Owner: b.Owner, Wanted: b.Wanted}
 		}
-		out[i] = lease.PoolBlock{Range: lease.Range{First: first, Last: last}, Owner: b.Owner, Wanted: b.Wanted}
 	}
 	return out
 }

@@ -28,8 +28,8 @@ func TestWhomMachinesMayTurnTo(t *testing.T) {
 	put("rack", "dc1", both, "http://10.78.0.2:80", "http://10.77.0.2:80")
 	put("dead", "dc1", []string{rack.String()}, "http://10.77.0.3:80")
 	put("blind", "dc1", nil)
-	n := &Peers{self: "me", view: func(f func(*fleet.State)) { f(st) }, alive: map[string]bool{},
-		served: []netboot.ServedNetwork{{Addr: netip.MustParseAddr("10.77.0.1"), Prefix: rack}, {Addr: netip.MustParseAddr("10.78.0.1"), Prefix: office}}}
+	n := &Peers{self: "me", view: func(f func(*fleet.State)) { f(st) }, alive: map[string]bool{}}
+	n.SetServed([]netboot.ServedNetwork{{Addr: netip.MustParseAddr("10.77.0.1"), Prefix: rack}, {Addr: netip.MustParseAddr("10.78.0.1"), Prefix: office}})
 	n.setAlive(roster.Status{Members: []roster.Member{{ID: "far", Reachable: true}, {ID: "region", Reachable: true}, {ID: "rack", Reachable: true}, {ID: "dead"}, {ID: "blind", Reachable: true}}})
 	for own, want := range map[string][]string{
 		"https://10.77.0.1:80": {"https://10.77.0.2:80", "https://10.98.0.1:80", "https://10.99.0.1:80", "https://10.77.0.3:80"},

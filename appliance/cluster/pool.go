@@ -4,7 +4,10 @@ import (
 	"context"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -52,13 +55,16 @@ type PoolKeeper struct {
 	now     func() time.Time // for times of the log
 	log     *slog.Logger
 
-	claimed map[netip.Prefix]time.Time
+	// Refresh, if set, brings the served networks up to date with the log, so that no outdated range is claimed.
+	Refresh func()
+
+	claimed map[netip.Prefix]rangeClaim
 	level   int // of the cluster before those claims
 }
 
 // NewPoolKeeper returns a keeper for the networks that this node serves.
 func NewPoolKeeper(cluster *consensus.Node, boot *netboot.Server, n *Peers, log *slog.Logger) *PoolKeeper {
-	return &PoolKeeper{cluster: cluster, boot: boot, peers: n, now: cluster.Now, log: log, claimed: map[netip.Prefix]time.Time{}}
+	return &PoolKeeper{cluster: cluster, boot: boot, peers: n, now: cluster.Now, log: log, claimed: map[netip.Prefix]rangeClaim{}}
 }
 
 // Claim makes the first claims as soon as this node is registered. It gives up after a moment, because
@@ -84,6 +90,7 @@ func (k *PoolKeeper) Run(ctx context.Context) error {
 	look := time.NewTicker(statusEvery)
 	defer look.Stop()
 	kept, soon := time.Now(), false
+	var served *servedNetworks // a change of these is claimed at once
 	for {
 		select {
 		case <-ctx.Done():
@@ -91,10 +98,11 @@ func (k *PoolKeeper) Run(ctx context.Context) error {
 		case <-look.C:
 		case <-k.peers.soon:
 			soon = true
-			if time.Since(kept) < statusEvery {
+			if time.Since(kept) < statusEvery && k.peers.served.Load() == served {
 				continue // unknown clients may ask for it with every packet; the next tick is near
 			}
 		}
+		served = k.peers.served.Load()
 		k.peers.setAlive(k.cluster.Status())
 		if since := time.Since(kept); since >= syncEvery || soon && since >= statusEvery || !k.allClaimed() {
 			k.reconcile(ctx)
@@ -113,6 +121,9 @@ func (k *PoolKeeper) reconcile(ctx context.Context) {
 	if err != nil {
 		return // disconnected: nothing changes hands
 	}
+	if k.Refresh != nil {
+		k.Refresh()
+	}
 	k.peers.setSynced(began)
 	recorded, level := false, 0
 	k.cluster.View(func(st *fleet.State) { recorded, level = st.Node(k.cluster.ID()) != nil, st.Level() })
@@ -120,51 +131,63 @@ func (k *PoolKeeper) reconcile(ctx context.Context) {
 		clear(k.claimed)
 		k.level = level
 	}
-	for _, s := range k.peers.served {
-		if recorded && s.Mode == netboot.ModeDHCP && k.boot.LeaseTime().Sub(k.claimed[s.Prefix]) >= claimEvery {
-			if k.propose(ctx, "claim", fleet.ClaimPool{NodeID: k.cluster.ID(), Network: s.Prefix.String(), First: s.Range.First.String(), Last: s.Range.Last.String()}) {
-				k.claimed[s.Prefix] = k.boot.LeaseTime()
-			}
-		}
+	if recorded {
+		k.claimRanges(ctx)
 	}
 	var pools []*fleet.Pool
 	k.cluster.View(func(st *fleet.State) { pools = st.Pools() })
+	var proposals errgroup.Group
+	proposals.SetLimit(proposalsAtOnce)
 	for _, p := range pools {
-		if places := k.boot.Yield(k.cluster.ID(), poolBlocks(p)); len(places) > 0 {
-			k.propose(ctx, "yield", fleet.YieldPool{NodeID: k.cluster.ID(), Network: p.Network, Blocks: places})
-		}
-		if places := k.takable(p); len(places) > 0 {
-			k.propose(ctx, "take", fleet.TakePool{NodeID: k.cluster.ID(), Network: p.Network, Blocks: places})
+		for _, command := range k.handovers(p) {
+			proposals.Go(func() error {
+				k.propose(ctx, "handover", command)
+				return nil
+			})
 		}
 	}
+	_ = proposals.Wait() // none fails
 }
 
-// takable returns the blocks that are now free and fall to this node.
+// handovers returns the commands that give up, yield and take blocks of a pool.
+func (k *PoolKeeper) handovers(p *fleet.Pool) (commands []fleet.Body) {
+	self := k.cluster.ID()
+	if places := k.boot.Yield(self, poolBlocks(p)); len(places) > 0 {
+		commands = append(commands, fleet.YieldPool{NodeID: self, Network: p.Network, Blocks: places})
+	}
+	if places := k.takable(p); len(places) > 0 {
+		commands = append(commands, fleet.TakePool{NodeID: self, Network: p.Network, Blocks: places})
+	}
+	network, _ := netip.ParsePrefix(p.Network) // an invalid one is not served
+	if p.Retired {
+		delete(k.claimed, network) // if the network has moved into this node's file, a new claim revives the pool
+	}
+	hasBlocks := slices.ContainsFunc(p.Blocks, func(b fleet.PoolBlock) bool { return b.Lends(self) || b.Wanted == self })
+	if hasBlocks && k.peers.leasing(network) == nil && k.level >= fleet.LevelHosts {
+		delete(k.claimed, network)
+		commands = append(commands, fleet.LeavePool{NodeID: self, Network: p.Network})
+	}
+	return commands
+}
+
+// takable returns the blocks of the range that are now free and fall to this node.
 func (k *PoolKeeper) takable(p *fleet.Pool) (places []int) {
-	network, err := netip.ParsePrefix(p.Network)
-	if _, leases := k.peers.leasing(network); err != nil || !leases {
+	network, _ := netip.ParsePrefix(p.Network) // an invalid one is not served
+	served := k.peers.leasing(network)
+	if served == nil {
 		return nil
 	}
-	self, alive := k.peers.Answering(network, netboot.ModeDHCP)
+	now := k.now()
 	for i, b := range p.Blocks {
-		if by := netboot.Chosen(b.First, alive); !b.Free(k.now()) || by != self {
+		if !b.Free(now) || !rangeOf(b).Overlaps(served.Range) {
 			continue
 		}
-		block, err := lease.ParseRange(b.First + "-" + b.Last)
-		if err == nil && !k.boot.Contested(network, block) {
+		self, alive := k.peers.Answering(network, netboot.ModeDHCP)
+		if netboot.Chosen(b.First, alive) == self && !k.boot.Contested(network, rangeOf(b)) {
 			places = append(places, i)
 		}
 	}
 	return places
-}
-
-func (k *PoolKeeper) allClaimed() bool {
-	for _, s := range k.peers.served {
-		if s.Mode == netboot.ModeDHCP && k.claimed[s.Prefix].IsZero() {
-			return false
-		}
-	}
-	return true
 }
 
 func (k *PoolKeeper) propose(ctx context.Context, what string, body fleet.Body) bool {

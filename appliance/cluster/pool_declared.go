@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // probesAtOnce leaves most of netboot's probes to DHCP clients.
@@ -68,16 +67,16 @@ func (k *PoolKeeper) serveDeclared(ctx context.Context, conflict addressConflict
 	}
 }
 
-// isOrphaned reports whether an address lies in a block whose former owner may still have leases there.
+// isOrphaned reports whether an address lies in a block in which another node, its former owner, may still have leases.
 func (k *PoolKeeper) isOrphaned(addr netip.Addr) bool {
 	var pools []*fleet.Pool
-	k.cluster.View(func(st *fleet.State) { pools = st.Pools() })
+	k.cluster.View(func(st *fleet.State) { pools = st.PoolsAt(addr) })
 	for _, p := range pools {
 		for _, b := range p.Blocks {
-			if b.FreedAt.IsZero() || b.Free(k.now()) {
+			if b.FreedAt.IsZero() || b.Free(k.now()) || b.Owner == k.cluster.ID() {
 				continue
 			}
-			if block, err := lease.ParseRange(b.First + "-" + b.Last); err == nil && block.Contains(addr) {
+			if rangeOf(b).Contains(addr) {
 				return true
 			}
 		}

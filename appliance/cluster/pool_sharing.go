@@ -111,6 +111,9 @@ func (w *SharingWatcher) compare(ctx context.Context, self, other *fleet.Node, o
 	var theirs []listening
 	asked := false
 	for _, l := range own {
+		if l.Relayed {
+			continue // hellos do not cross relays, and there may be thousands of such networks
+		}
 		for _, text := range other.Networks {
 			subnet, _ := netip.ParsePrefix(text) // an invalid one overlaps nothing
 			if !subnet.Overlaps(l.Subnet) || !slices.Contains(self.Networks, l.Subnet.String()) {
@@ -129,7 +132,7 @@ func (w *SharingWatcher) compare(ctx context.Context, self, other *fleet.Node, o
 			if recorded == fleet.SharingSame {
 				wait = movedAfter
 			}
-			if recorded == fleet.SharingSeparate || l.Relayed || l.For < wait || talkOver(l.Subnet, self, other) {
+			if recorded == fleet.SharingSeparate || l.For < wait || talkOver(l.Subnet, self, other) {
 				continue
 			}
 			if !asked {

@@ -82,16 +82,6 @@ func (i Interface) check() error {
 	return err
 }
 
-// UplinkLimitOf returns the uplink_limit of one of the interface's networks, which may be its own.
-func (i Interface) UplinkLimitOf(network netip.Prefix) int {
-	for _, n := range i.Networks {
-		if n.Network == network.String() {
-			return n.UplinkLimit
-		}
-	}
-	return i.UplinkLimit
-}
-
 // Netboot converts the interface for package netboot.
 func (i Interface) Netboot() (netboot.Interface, error) {
 	n := netboot.Interface{Name: i.Name, Mode: netboot.Mode(i.Mode), BesideOtherServer: i.BesideOtherServer, NoProbe: i.NoProbe, OnlyListed: i.OnlyListed}

@@ -112,19 +112,27 @@ func linksOf(s *fleet.State, nodes []Node) map[[2]string][]Link {
 }
 
 // overlapOf returns the smaller of each two subnets that overlap.
-func overlapOf(some, others []netip.Prefix) (common []netip.Prefix) {
-	for _, a := range some {
-		for _, b := range others {
-			if !a.Overlaps(b) {
-				continue
+func overlapOf(some, others []netip.Prefix) []netip.Prefix {
+	common := slices.Concat(subnetsInside(some, others), subnetsInside(others, some))
+	slices.SortFunc(common, netip.Prefix.Compare)
+	return slices.Compact(common)
+}
+
+// subnetsInside returns those of inner that lie within one of outer, in linear time.
+func subnetsInside(inner, outer []netip.Prefix) (inside []netip.Prefix) {
+	isOuter := make(map[netip.Prefix]bool, len(outer))
+	for _, subnet := range outer {
+		isOuter[subnet.Masked()] = true
+	}
+	for _, subnet := range inner {
+		for bits := subnet.Bits(); bits >= 0; bits-- {
+			if isOuter[netip.PrefixFrom(subnet.Addr(), bits).Masked()] {
+				inside = append(inside, subnet)
+				break
 			}
-			if a.Bits() > b.Bits() {
-				b = a
-			}
-			common = append(common, b)
 		}
 	}
-	return common
+	return inside
 }
 
 func reachedSubnets(s *fleet.State) map[netip.Prefix][]string {

@@ -3,10 +3,12 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net/http"
 	"net/netip"
+	"sync"
 	"sync/atomic"
 
 	"golang.org/x/time/rate"
@@ -41,9 +43,11 @@ func (l *limit) step() int {
 
 // Limits counts and limits the chunks that a node sends. The zero value limits nothing.
 type Limits struct {
-	total   atomic.Pointer[limit]
+	total atomic.Pointer[limit]
+	sent  atomic.Uint64
+
+	mu      sync.RWMutex
 	uplinks map[netip.Prefix]*limit
-	sent    atomic.Uint64
 }
 
 // SetTotal limits all responses, in megabytes per second; 0 for no limit. Those that began without a limit
@@ -61,22 +65,35 @@ func (l *Limits) SetTotal(megabytes int) {
 	}
 }
 
-// AddNetwork adds a network with its limit, as for SetTotal. Call it before anything is served.
-func (l *Limits) AddNetwork(network netip.Prefix, megabytes int) {
-	if l.uplinks == nil {
-		l.uplinks = map[netip.Prefix]*limit{}
+// SetNetworks replaces the networks and their limits, as for SetTotal. A network that stays keeps its limit, which
+// responses under way are using.
+func (l *Limits) SetNetworks(megabytes map[netip.Prefix]int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	next := make(map[netip.Prefix]*limit, len(megabytes))
+	for network, most := range megabytes {
+		next[network] = cmp.Or(l.uplinks[network], newLimit(most))
 	}
-	l.uplinks[network] = newLimit(megabytes)
+	l.uplinks = next
 }
 
 // Network returns the smallest network that holds the address, or the zero Prefix.
 func (l *Limits) Network(addr netip.Addr) (network netip.Prefix, limited bool) {
-	for p := range l.uplinks {
-		if p.Contains(addr.Unmap()) && p.Bits() > network.Bits() {
-			network = p
+	network, uplink := l.uplinkOf(addr)
+	return network, uplink != nil
+}
+
+func (l *Limits) uplinkOf(addr netip.Addr) (netip.Prefix, *limit) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	addr = addr.Unmap()
+	for bits := addr.BitLen(); bits >= 0; bits-- {
+		network := netip.PrefixFrom(addr, bits).Masked()
+		if uplink, ok := l.uplinks[network]; ok {
+			return network, uplink
 		}
 	}
-	return network, l.uplinks[network] != nil
+	return netip.Prefix{}, nil
 }
 
 // Sent is the number of bytes sent so far.
@@ -86,10 +103,10 @@ func (l *Limits) Sent() uint64 { return l.sent.Load() }
 func (l *Limits) Apply(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, _ := netip.ParseAddrPort(r.RemoteAddr) // without an address, only the total applies
-		network, _ := l.Network(from.Addr())
+		_, uplink := l.uplinkOf(from.Addr())
 		out := &limitedWriter{ResponseWriter: w, ctx: r.Context(), sent: &l.sent}
 		// The uplink comes first, so that those who wait for it hold no share of the total.
-		for _, one := range []*limit{l.uplinks[network], l.total.Load()} {
+		for _, one := range []*limit{uplink, l.total.Load()} {
 			if one != nil {
 				one.responses.Add(1)
 				defer one.responses.Add(-1)

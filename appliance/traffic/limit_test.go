@@ -44,8 +44,7 @@ func TestLimits(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var l Limits
 				l.SetTotal(c.total)
-				l.AddNetwork(netip.MustParsePrefix("10.0.0.0/8"), 0)
-				l.AddNetwork(netip.MustParsePrefix("10.9.0.0/24"), c.uplink)
+				l.SetNetworks(map[netip.Prefix]int{netip.MustParsePrefix("10.0.0.0/8"): 0, netip.MustParsePrefix("10.9.0.0/24"): c.uplink})
 				h := l.Apply(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 					http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(chunk))
 				}))

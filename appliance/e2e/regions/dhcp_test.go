@@ -30,7 +30,7 @@ func (p *process) broadcast(packet []byte) {
 	var crashed bool
 	p.locked(func() { crashed = p.crashed })
 	for other, port := range ports {
-		if other != p && !crashed {
+		if other != p && !crashed && !p.site.relay.IsValid() {
 			port.Hear(packet)
 		}
 	}
@@ -42,7 +42,7 @@ func (p *process) probe(ctx context.Context, addr netip.Addr) (mac string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, c := range p.site.nics {
-		if c.online && c.holds(addr) {
+		if c.online && c.holds(addr) && !p.site.renumbered {
 			return c.mac.String()
 		}
 	}
@@ -121,6 +121,11 @@ func (c *nic) address() netip.Addr {
 func (c *nic) exchange(ctx context.Context, packet []byte, to netip.Addr) []reply {
 	defer c.betweenJumps(ctx)()
 	at := c.now()
+	if c.site.relay.IsValid() && !to.IsValid() {
+		const giaddr = 24
+		packet = slices.Clone(packet)
+		copy(packet[giaddr:], c.site.relay.AsSlice())
+	}
 	var replies []reply
 	var all sync.WaitGroup
 	for p, port := range c.dhcpPorts(c.site) {

@@ -15,7 +15,7 @@ func (c *nic) checkAddressIsFree(addr netip.Addr, from *node) {
 		if other == c || !other.holds(addr) {
 			continue
 		}
-		if !other.online && other.lease.from != from && other.lease.from.process == nil {
+		if !c.site.renumbered && !other.online && other.lease.from != from && other.lease.from.process == nil {
 			// Neither the client nor the only node that knows of its lease can be asked.
 			c.say("    %s, which is off, has lost %s with its node %s", other.name, addr, other.lease.from)
 			other.lease = lease{}
@@ -39,6 +39,9 @@ func (w *world) soleNode(s *site) *node {
 func (c *nic) answerable(l lease) *node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.site.renumbered {
+		return nil
+	}
 	n := l.from
 	if n.process == nil {
 		n = c.soleNode(c.site)

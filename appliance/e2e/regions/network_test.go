@@ -21,6 +21,9 @@ var wanSubnet = netip.MustParsePrefix("198.51.100.0/24")
 
 // site is a rack with its own boot network and BMC network.
 type site struct {
+	renumbered bool       // its range changes, so clients may lose their leases; they answer no probe
+	relay      netip.Addr // if valid, clients are behind it, and hellos are lost
+
 	name, region string
 	boot, bmcs   netip.Prefix
 	firstHost    int // the last byte of its first node's addresses

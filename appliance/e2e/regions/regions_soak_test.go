@@ -15,3 +15,7 @@ func TestManyRandomFaultsAtThreeSites(t *testing.T) {
 func TestManyWeeksOfDisconnection(t *testing.T) {
 	playSeeds(t, testkit.Scaled(t, 20), (*world).spendAWeekApart, renewedDisconnected, emergencyUsed, installed)
 }
+
+func TestManyChangesOfARange(t *testing.T) {
+	playSeeds(t, testkit.Scaled(t, 40), (*world).changeRanges, leasedDuringFault)
+}

@@ -59,6 +59,7 @@ func TestRandomFaultsAtThreeSites(t *testing.T) {
 }
 
 func (w *world) survive() {
+	w.setUp()
 	w.playFaults()
 	w.endFaults()
 	w.checkEverythingWorks()
@@ -117,7 +118,6 @@ func play(t *testing.T, seed int, story func(*world)) (w *world) {
 				panic(r)
 			}
 		}()
-		w.setUp()
 		story(w)
 		t.Logf("seed %d: %+v; the timers ran for %s, and %s were skipped", seed, w.layout, time.Since(w.began).Round(time.Second), time.Duration(w.skipped.Load()))
 	})

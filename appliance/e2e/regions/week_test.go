@@ -16,6 +16,7 @@ func TestAWeekOfDisconnectionHealsByItself(t *testing.T) {
 
 // spendAWeekApart cuts a site off in the middle of an install. Afterwards nobody repairs anything but the WAN link.
 func (w *world) spendAWeekApart() {
+	w.setUp()
 	s := pick(w, w.sites)
 	n := w.membersAt(s)[0]
 	w.allocate(s, 10*24*time.Hour)

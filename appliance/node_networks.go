@@ -1,0 +1,180 @@
+package appliance
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot"
+)
+
+// liveNetworks holds the networks of a running node: those of its file, with the cluster's settings on top.
+type liveNetworks struct {
+	file    []config.Interface
+	own     map[string][]netip.Prefix // the node's addresses, by interface
+	current atomic.Pointer[networkTable]
+	changed chan struct{} // asks for the node's record to be announced again
+
+	applying sync.Mutex
+}
+
+// networkTable is one immutable version of the networks.
+type networkTable struct {
+	stored     []*fleet.NetworkSettings
+	effective  []config.Interface
+	interfaces []netboot.Interface
+	answered   []netboot.ServedNetwork // in mode dhcp, proxy or direct
+	served     []netboot.ServedNetwork // without mode direct, where the node neither answers DHCP nor sends probes
+	problems   []error                 // stored settings that are not in effect
+	retry      bool                    // the host refused them, which may pass
+}
+
+// File returns the interfaces of the configuration file, as at startup.
+func (l *liveNetworks) File() []config.Interface { return l.file }
+
+// Own returns the node's addresses, by interface.
+func (l *liveNetworks) Own() map[string][]netip.Prefix { return l.own }
+
+// Effective returns the interfaces as they are served.
+func (l *liveNetworks) Effective() []config.Interface { return l.current.Load().effective }
+
+// Problems says which stored settings are not in effect on this node.
+func (l *liveNetworks) Problems() []error { return l.current.Load().problems }
+
+func (l *liveNetworks) interfaces() []netboot.Interface { return l.current.Load().interfaces }
+
+func (l *liveNetworks) served() []netboot.ServedNetwork { return l.current.Load().served }
+
+func (l *liveNetworks) alarms() []string {
+	problems := l.Problems()
+	if len(problems) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("stored network settings are not in effect on this node (1 of %d): %v; "+
+		"correct them with lpmos network set, reset or remove", len(problems), problems[0])}
+}
+
+// findNetworks asks the kernel for the networks of the file. The cluster's settings follow in refreshNetworks,
+// so that they can never keep a node from starting.
+func (n *node) findNetworks() error {
+	table, err := n.resolveNetworks(n.cfg.Interfaces)
+	if err != nil {
+		return err
+	}
+	n.networks = &liveNetworks{file: n.cfg.Interfaces, own: map[string][]netip.Prefix{}, changed: make(chan struct{}, 1)}
+	for _, s := range table.answered {
+		if s.SeenClient { // machines behind relays use the address of the interface
+			n.addrs = append(n.addrs, s.Addr)
+			n.networks.own[s.Name], err = n.host().addresses(s.Name)
+			if err != nil {
+				return err
+			}
+		}
+	}
+	n.networks.current.Store(table)
+	n.chunks.SetNetworks(table.uplinkLimits())
+	return nil
+}
+
+func (n *node) resolveNetworks(interfaces []config.Interface) (*networkTable, error) {
+	table := &networkTable{effective: interfaces}
+	for _, c := range interfaces {
+		in, err := c.Netboot()
+		if err != nil {
+			return nil, err
+		}
+		table.interfaces = append(table.interfaces, in)
+		if !c.Answers() {
+			continue
+		}
+		all, err := n.host().networks(in)
+		if err != nil {
+			return nil, err
+		}
+		table.answered = append(table.answered, all...)
+		if in.Mode != netboot.ModeDirect {
+			table.served = append(table.served, all...)
+		}
+	}
+	return table, nil
+}
+
+// uplinkLimits returns the uplink_limit of each network.
+func (t *networkTable) uplinkLimits() map[netip.Prefix]int {
+	limits := map[netip.Prefix]int{}
+	for _, in := range t.effective {
+		first := slices.IndexFunc(t.answered, func(s netboot.ServedNetwork) bool { return s.Name == in.Name })
+		if first < 0 {
+			continue
+		}
+		limits[t.answered[first].Prefix] = in.UplinkLimit
+		for _, more := range in.Networks {
+			subnet, _ := netip.ParsePrefix(more.Network) // resolveNetworks has checked it
+			limits[subnet] = more.UplinkLimit
+		}
+	}
+	return limits
+}
+
+// followNetworkSettings applies the cluster's settings whenever they change, until ctx ends.
+func (n *node) followNetworkSettings(ctx context.Context) error {
+	isSettings := func(e fleet.Event) bool { return e.Type == fleet.EventNetworkSettings }
+	return followFeed(ctx, n.member.Node, func(events []fleet.Event) {
+		if events == nil || slices.ContainsFunc(events, isSettings) {
+			n.refreshNetworks()
+		}
+	})
+}
+
+// refreshNetworks applies the settings that this node's state has now. On failure the earlier ones stay in effect.
+func (n *node) refreshNetworks() {
+	n.networks.applying.Lock()
+	defer n.networks.applying.Unlock()
+	var stored []*fleet.NetworkSettings
+	n.member.View(func(st *fleet.State) { stored = st.AllNetworkSettings() })
+	old := n.networks.current.Load()
+	unchanged := slices.Equal(stored, old.stored)
+	if unchanged && !old.retry {
+		return
+	}
+	table, err := n.applyNetworks(stored)
+	if err != nil {
+		table = new(*old)
+		table.problems = []error{err}
+		table.retry = true
+	}
+	table.stored = stored
+	n.networks.current.Store(table)
+	if len(table.problems) > 0 && !unchanged {
+		n.log.Warn("some stored network settings are not in effect", "count", len(table.problems), "first", table.problems[0])
+	}
+	select {
+	case n.networks.changed <- struct{}{}:
+	default:
+	}
+}
+
+func (n *node) applyNetworks(stored []*fleet.NetworkSettings) (*networkTable, error) {
+	overrides := make([]config.StoredNetwork, len(stored))
+	for i, s := range stored {
+		overrides[i] = config.StoredNetwork{Network: s.Network, Via: s.Via, Values: s.Values}
+	}
+	effective, problems := config.Effective(n.networks.file, n.networks.own, overrides)
+	table, err := n.resolveNetworks(effective)
+	if err != nil {
+		return nil, err
+	}
+	table.problems = problems
+	// DHCP comes first: it has to stop leasing from the old range before this node gives up its share of it.
+	if err := n.boot.SetInterfaces(table.interfaces); err != nil {
+		return nil, err
+	}
+	n.peers.SetServed(table.served)
+	n.chunks.SetNetworks(table.uplinkLimits())
+	return table, nil
+}
