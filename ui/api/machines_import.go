@@ -55,7 +55,8 @@ func (s *Server) hostListRoutes() {
 
 func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.HostImport, error) {
 	admin, withoutBMC := auth.Admin.Met(auth.CallerOf(ctx)), false
-	list, err := hostlist.ReadWith(in.RawBody, hostlist.Options{UnknownAsLabels: in.UnknownAsLabels, Passwords: admin, Columns: in.Column})
+	list, err := hostlist.ReadWith(in.RawBody, hostlist.Options{UnknownAsLabels: in.UnknownAsLabels, Passwords: admin, Columns: in.Column,
+		MachineOf: s.machineIDOf})
 	if err != nil {
 		return types.HostImport{}, unreadableList(err)
 	}
@@ -68,6 +69,7 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 	out := types.HostImport{Format: list.Format, DryRun: in.DryRun, Adopts: in.Adopt, Columns: hostColumns(list.Columns), UnknownColumns: list.UnknownColumns,
 		Warnings: list.Warnings, Rows: make([]types.HostRow, 0, len(list.Rows))}
 	out.Warnings = append(out.Warnings, s.dropForeignRegions(list.Columns, list.Rows)...)
+	dhcp := s.newDHCPImport(ctx, list, in.Adopt)
 	records := make([]types.MachineRecord, 0, len(list.Rows))
 	known := make([]*fleet.Machine, len(list.Rows))
 	diskWarnings := make([]string, len(list.Rows))
@@ -83,12 +85,14 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 		if row.Problem == "" {
 			record := listedRecord(row, known[i])
 			record.Adopt = in.Adopt
+			dhcp.addTo(&record, row, known[i])
 			records = append(records, record)
 		}
 	}
 	if withoutBMC {
 		out.Warnings = append(out.Warnings, "the BMC columns were left out: only an admin can import them")
 	}
+	out.Warnings = append(out.Warnings, dhcp.warnings...)
 	outcomes, err := s.putMachines(ctx, records, in.DryRun)
 	if err != nil {
 		return types.HostImport{}, err
@@ -102,6 +106,7 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 		if r.Result != "refused" && diskWarnings[i] != "" {
 			r.Warnings = slices.Concat([]string{diskWarnings[i]}, r.Warnings)
 		}
+		r.Warnings = slices.Concat(row.Warnings, r.Warnings)
 		if r.Edit.Renames {
 			r.Renames = r.Edit.Before.Name
 		}
@@ -111,6 +116,7 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 		out.Rows = append(out.Rows, r)
 	}
 	blameUnreadRows(out.Rows, list.Rows, known)
+	out.DHCPDifferences = dhcp.differences(out.Rows)
 	count := map[string]int{}
 	for i, r := range out.Rows {
 		if r.Result == "refused" && list.HasPasswords {
@@ -122,13 +128,24 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 	return out, nil
 }
 
+// machineIDOf returns the ID of the machine that has a MAC, or "".
+func (s *Server) machineIDOf(mac string) (id string) {
+	s.cfg.Cluster.View(func(st *fleet.State) { id = cmp.Or(st.MachineByMAC(mac), fleet.NoMachine).ID })
+	return id
+}
+
 // listedMachine is the known machine that a row seems to be about, or nil.
 func (s *Server) listedMachine(row hostlist.Row) (m *fleet.Machine) {
 	key := cmp.Or(row.Serial, row.Name)
 	if len(row.MACs) > 0 {
 		key = row.MACs[0]
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) { m, _ = findMachine(st, key) })
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		m, _ = findMachine(st, key)
+		for _, mac := range row.MACs {
+			m = cmp.Or(m, st.MachineByMAC(mac))
+		}
+	})
 	return m
 }
 
@@ -140,7 +157,8 @@ func listedRecord(row hostlist.Row, m *fleet.Machine) types.MachineRecord {
 	if m != nil && row.ColumnOf("macs") == "ids.macs" { // the API's order says nothing about the address
 		row.MACs = cardFirst(row.MACs, m.AddressCard())
 	}
-	r := types.MachineRecord{Name: row.Name, MACs: row.MACs, Serial: row.Serial, Labels: row.Labels, BMCPassword: row.BMCPassword}
+	r := types.MachineRecord{Name: row.Name, MACs: row.MACs, Serial: row.Serial, Labels: row.Labels, BMCPassword: row.BMCPassword,
+		OtherAddresses: row.OtherAddresses}
 	for _, f := range fleet.RecordFields {
 		if text := f.Get(&row.Host); text != "" {
 			f.Give(&r, &text)

@@ -49,6 +49,8 @@ func hostCells(r fleet.EditResult) []types.HostCell {
 	for _, f := range fleet.FurtherRecordFields() {
 		add(types.HostCell{Field: f.Key}, f.Get(&old.Record), f.Get(&m.Record))
 	}
+	add(types.HostCell{Field: "other_addresses"}, pairsText(old.FurtherAddresses()), pairsText(m.FurtherAddresses()))
+	add(types.HostCell{Field: "dhcp_options"}, pairsText(old.DHCP), pairsText(m.DHCP))
 	addHidden("bmc", strings.TrimSpace(old.BMC+" "+old.BMCUser), strings.TrimSpace(m.BMC+" "+m.BMCUser))
 	addHidden("bmc_password", string(old.Power.Password), string(m.Power.Password))
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(old.Labels)), maps.Keys(m.Labels))
@@ -57,4 +59,12 @@ func hostCells(r fleet.EditResult) []types.HostCell {
 		add(types.HostCell{Field: "label", Label: key}, old.Labels[key], m.Labels[key])
 	}
 	return cells
+}
+
+func pairsText(values map[string]string) string {
+	var pairs []string
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		pairs = append(pairs, key+"="+values[key])
+	}
+	return strings.Join(pairs, " ")
 }

@@ -48,3 +48,26 @@ test('a refused list is mapped column by column, and says whom it renames', asyn
   await page.waitForSelector('dialog[open]', { state: 'detached' });
   assert.equal((await node.api('machines/SN-1')).name, 'web-07');
 });
+
+test("a DHCP server's hosts are adopted, and the preview lists the options that will differ", async (t) => {
+  const node = await startNode({ machines: 0 });
+  const browser = await launch();
+  t.after(() => browser.close());
+  const page = await browser.newPage();
+  await page.goto(node.url);
+  await page.waitForSelector('body[data-link=live]', { state: 'attached' });
+  await page.evaluate(axe);
+  const file = `option ntp-servers 10.77.0.123; option root-path "<b>x</b>"; use-host-decl-names on;
+    host web-1 { hardware ethernet 52:54:00:07:ff:01; fixed-address 10.77.0.21; option routers 10.77.0.254; }`;
+  await page.setInputFiles('#file', { name: 'dhcpd.conf', mimeType: 'text/plain', buffer: Buffer.from(file) });
+  await page.locator('.host-differences', { hasText: /<b>x<\/b>.*ntp-servers \(42\)10.77.0.123not sentweb-1/ }).waitFor();
+  await page.locator('.host-rows', { hasText: 'hostname=web-1 router=10.77.0.254' }).waitFor();
+  assert.deepEqual(await page.evaluate('axe.run("dialog").then((found) => found.violations.map((v) => v.id))'), []);
+  await page.setViewportSize({ width: 320, height: 640 });
+  assert.equal(await page.$eval('dialog .inside', (el) => el.scrollWidth > el.clientWidth), false);
+
+  await page.getByLabel('Adopt running servers').check();
+  await page.click('[data-confirm=import]');
+  await page.waitForSelector('dialog[open]', { state: 'detached' });
+  assert.ok((await node.api('machines/web-1')).protected);
+});

@@ -24,11 +24,13 @@ var knownColumns = func() map[string]column {
 	known := map[string]column{}
 	for field, names := range map[string]string{
 		"name":     "hostname name fqdn dnsname host machinename servername nodename devicename computername systemname rechnername machine server node nom nombre",
-		"macs":     "pxemac pxemacaddress bootmac bootmacaddress bootinterfacemacaddress mac macs macaddress macaddresses idsmacs hwaddress hwaddr hardwareaddress hardwareethernet ethernetaddress physicaladdress adressemac",
+		"macs":     "pxemac pxemacaddress bootmac bootmacaddress bootinterfacemacaddress mac macs macaddress macaddresses idsmacs hwaddress hwaddr hardwareaddress hardwareethernet ethernetaddress physicaladdress adressemac primarymacaddressmacaddress",
 		"serial":   "servicetag svctag systemserial systemserialnumber systemsn serial serialnumber serialno serialnum sn idsserial hardwareinfosystemserial seriennummer numérodesérie",
-		"address":  "ipv4 ipv4address primaryip4 primaryipv4 primaryip4address ip ipaddress ipaddr primaryip staticip hostip fixedaddress ipadresse adresseip address",
+		"address":  "ipv4 ipv4address primaryip4 primaryipv4 primaryip4address ip ipaddress ipaddr primaryip staticip hostip fixedaddress ipadresse adresseip address primaryipaddress primaryipv4address ipaddresses",
+		"address6": "address6 ipv6 ipv6address ipv6addr ip6 ip6address ipaddr6 ipaddress6 primaryip6 primaryipv6 primaryip6address primaryipv6address staticipv6 hostipv6 fixedaddress6 ipv6adresse adresseipv6 ipv6addresses",
+		"gateway6": "gateway6 ipv6gateway gatewayipv6 gatewayv6 ip6gateway defaultgateway6 ipv6defaultgateway defaultgatewayipv6 defaultipv6gateway gw6 ipv6gw router6 ipv6router",
 		"netmask":  "netmask subnetmask mask prefixlength prefixlen prefix cidr subnet netzmaske subnetzmaske",
-		"gateway":  "gateway defaultgateway gateway4 gw router routers",
+		"gateway":  "gateway defaultgateway gateway4 gw router routers ipv4gateway gatewayipv4 ipv4defaultgateway",
 		"dns":      "dns dnsserver dnsservers nameserver nameservers domainnameservers dns1 primarydns dns2 secondarydns dns3",
 		"disk":     "installdisk bootdisk rootdisk osdisk disk",
 		"labels":   "labels label tags tagnames",
@@ -56,6 +58,9 @@ var knownColumns = func() map[string]column {
 			known[plainName(f.Key)] = column{field: f.Key}
 		}
 	}
+	for _, field := range pairFields {
+		known[plainName(field)] = column{field: field}
+	}
 	return known
 }()
 
@@ -78,6 +83,11 @@ func columnNamed(name string) column {
 	for _, prefix := range []string{"label:", "label.", "labels."} {
 		if key, ok := strings.CutPrefix(name, prefix); ok {
 			return column{field: "label", label: strings.TrimSpace(key)}
+		}
+	}
+	for _, field := range pairFields {
+		if key, ok := strings.CutPrefix(name, field+"."); ok {
+			return column{field: field, label: key}
 		}
 	}
 	plain := plainName(name)
@@ -119,6 +129,12 @@ func (c column) identifies() bool {
 
 func (c column) isSecret() bool { return c.field == "secret" || c.field == "bmc_password" }
 
+// wasLabel reports whether a column was unknown to an earlier release. Nested keys never became labels.
+func (r *reader) wasLabel(name string, c column) bool {
+	isNested := !r.isTable() && strings.Contains(name, ".")
+	return !isNested && (c.field == "address6" || c.field == "gateway6" || c.field == "region")
+}
+
 // column is columnNamed, and reports what will be left out when it first sees a name.
 func (r *reader) column(name string) column {
 	c, seen := r.columns[name]
@@ -130,7 +146,7 @@ func (r *reader) column(name string) column {
 		c = r.meetSecret(name, c)
 	case c.isMapped && c.field == "":
 		c.isPassword = namesPassword(name)
-	case r.unknownAsLabels && !c.isMapped && (c.field == "address6" || c.field == "gateway6" || c.field == "region"):
+	case r.unknownAsLabels && !c.isMapped && r.wasLabel(name, c):
 		// Released builds make labels of these, which templates may use.
 		r.warn("column %.60q became a label; to fill the record instead, assign it to the field %s", name, c.field)
 		c = column{field: "label", label: labelKey(name), rank: len(knownColumns)}

@@ -9,7 +9,7 @@ import (
 
 // A nested host becomes a row whose columns are the paths of its keys. What a path means follows from the
 // kind of key that it leads through: a wrapper adds nothing, a BMC's key makes an address the BMC's, and
-// cards have rules of their own (cards.go). No program's format is known as such.
+// cards have rules of their own (cards.go). Only MAAS's links need more than that (maas.go).
 
 var (
 	wrapperKeys = []string{"spec", "metadata", "fields", "attributes", "properties", "hardware", "instance"}

@@ -73,9 +73,15 @@ type Row struct {
 	// BMCPassword is not part of Host, so that no export can hold it.
 	BMCPassword Password
 
-	columns    map[string]string
-	unquoted   string   // Problem without the cell's value, if it has that
-	labelCells []string // before they were split into labels
+	Warnings []string
+	// Reservations are only in the files of DHCP servers. There is one for each block or line of the host.
+	Reservations []Reservation
+
+	nic         rowNIC
+	isBlockName bool // Name only labels a block of dhcpd.conf, and the host's other blocks have other labels
+	columns     map[string]string
+	unquoted    string   // Problem without the cell's value, if it has that
+	labelCells  []string // before they were split into labels
 }
 
 // ColumnOf returns the list's own name for a field, which is given by its name in JSON.
@@ -90,6 +96,8 @@ type List struct {
 	Warnings       []string
 	// HasPasswords says that any cell may hold a password that has slipped. See Unquoted.
 	HasPasswords bool
+
+	gaps gaps
 }
 
 type reader struct {
@@ -102,6 +110,8 @@ type reader struct {
 	names           []string          // of all columns
 	examples        map[string]example
 	expanded        int
+	steps           int
+	nicColumns      nicColumns
 	skipped         []string // the sections that are not read
 	leftOut         []string // the nested keys that are not read
 	isLeftOut       map[string]bool
@@ -125,6 +135,8 @@ type Options struct {
 	// Columns map the list's columns, each as THEIRS=ours. Theirs is a Column's Name, or in a table its
 	// number. Ours is one of Fields, "label:KEY" or Nothing.
 	Columns []string
+	// MachineOf returns the ID of the known machine with a MAC, or "". Rows of two machines are never joined.
+	MachineOf func(mac string) string
 }
 
 // ReadWith recognises a list's format and reads it. A bad host is a Row with a Problem; an error means
@@ -153,6 +165,7 @@ func ReadWith(data []byte, o Options) (*List, error) {
 	r.hintAtMACs()
 	r.guardPasswords()
 	r.Warnings = append(r.Warnings, r.passwordWarnings...)
+	r.Warnings = append(r.Warnings, r.gaps.warnings()...)
 	if len(r.skipped) > 0 { // not by warn, whose limit could hide it
 		r.Warnings = append(r.Warnings, "only hosts are imported; these sections were not read: "+quoteAll(r.skipped))
 	}
@@ -163,6 +176,7 @@ func ReadWith(data []byte, o Options) (*List, error) {
 		r.warn("the list has no hosts")
 	}
 	slices.SortStableFunc(r.Rows, func(a, b Row) int { return a.Line - b.Line })
+	r.joinRows(o.MachineOf)
 	return &r.List, nil
 }
 

@@ -10,27 +10,34 @@ import (
 	"unicode"
 )
 
-var iscToken = regexp.MustCompile(`^[\s\p{Z},]*(#.*|"(?:[^"\\]|\\.)*"|[{};"]|[^\s\p{Z},{};"#]+)`)
+var iscToken = regexp.MustCompile(`^[\s\p{Z},]*(#.*|"(?:[^"\\]|\\.)*"|[{};"=]|[^\s\p{Z},{};"#=]+)`)
 
 // iscHost is a host declaration of dhcpd.conf.
 type iscHost struct {
 	*scope
 	line          int
 	name, problem string
+
+	isDynamic, isDeleted bool // in the lease journal
 }
 
 type iscParser struct {
 	*reader
 	open    []*scope
-	subnets subnets
+	subnets map[netip.Prefix]*scope
+	groups  map[string]*scope
+	codes   map[string]string // of the options that the file defines
 	hosts   []*iscHost
 	host    *iscHost // that is open
 	words   []string // of the statement so far
 	line    int      // where it began
+
+	endsInString bool // the last word had quotes
 }
 
 func (r *reader) readISC(text string) error {
-	p := &iscParser{reader: r, open: []*scope{newScope(nil)}, subnets: subnets{}}
+	p := &iscParser{reader: r, open: []*scope{newScope(nil)}, subnets: map[netip.Prefix]*scope{},
+		groups: map[string]*scope{}, codes: map[string]string{}}
 	number := 0
 	for line := range strings.Lines(text) {
 		number++
@@ -45,7 +52,7 @@ func (r *reader) readISC(text string) error {
 		}
 	}
 	p.abandonHost()
-	for _, h := range p.hosts {
+	for _, h := range p.currentHosts() {
 		p.addHost(h)
 	}
 	return nil
@@ -73,6 +80,7 @@ func (p *iscParser) token(t string, line int) {
 			p.line, t = line, strings.ToLower(t)
 		}
 		p.words = append(p.words, strings.Trim(t, `"`))
+		p.endsInString = t[0] == '"'
 		return
 	}
 	p.words = nil
@@ -104,55 +112,108 @@ func (p *iscParser) openBlock() {
 	s := newScope(p.current())
 	p.open = append(p.open, s)
 	p.spend(8 * cellOverhead)
-	if isHost {
+	s.isConditional = s.parent.isConditional
+	keyword, _, _ := strings.Cut(cmp.Or(w...), "(")
+	switch {
+	case isHost:
 		p.host = &iscHost{scope: s, line: p.line, name: strings.Join(w[1:], " ")}
 		p.hosts = append(p.hosts, p.host)
-	} else if len(w) == 4 && w[0] == "subnet" {
-		network := Host{Address: w[1]}
-		_ = network.joinMask(w[3]) // without a mask it is no prefix
-		if prefix, err := netip.ParsePrefix(network.Address); err == nil {
-			p.subnets[prefix.Masked()] = s
-		}
+	case len(w) == 4 && keyword == "subnet":
+		s.subnet = prefixOf(w[1], w[3])
+		p.subnets[s.subnet] = s
+	case len(w) == 2 && keyword == "group" && w[1] != "":
+		p.groups[w[1]] = s
+	case slices.Contains(iscConditions, keyword):
+		s.isConditional = true
 	}
 }
 
 func (p *iscParser) statement() {
 	w := p.words
+	// In a switch, a statement may follow its label.
+	if len(w) > 0 && (w[0] == "case" || w[0] == "default:") {
+		w = w[slices.IndexFunc(w, func(s string) bool { return strings.HasSuffix(s, ":") })+1:]
+	}
+	isKeyword := func(s string) bool { return s == "hardware" || s == "fixed-address" || s == "option" }
 	switch {
+	case len(w) == 1 && p.host != nil:
+		p.host.isDynamic = p.host.isDynamic || w[0] == "dynamic"
+		p.host.isDeleted = p.host.isDeleted || w[0] == "deleted"
 	case len(w) < 2:
 	case w[0] == "include":
-		p.warnInclude(p.line)
+		p.gaps.addInclude(p.line)
 	case w[0] == "host":
 		p.refuse(p.line, "", "the host's block is not opened; add a { after its name")
 	case w[0] == "hardware" && p.host == nil:
 		p.warn("leases and other MACs outside host blocks were left out")
-	case slices.Contains(w, "="): // an expression or the definition of an option
-	case p.host != nil && slices.ContainsFunc(w[1:], func(s string) bool { return s == "hardware" || s == "fixed-address" || s == "option" }):
+	case p.host != nil && !slices.Contains(w, "=") && slices.ContainsFunc(w[1:], isKeyword):
 		p.fault("line %d: the statement does not end; add a semicolon", p.line)
-	case w[0] == "option" || w[0] == "hardware":
-		p.current().options[strings.ToLower(w[1])] = strings.Join(w[2:], " ")
+	case w[0] == "hardware":
+		p.parameter(strings.ToLower(w[1]), w[2:])
+	case w[1] == "booting" && (w[0] == "deny" || w[0] == "ignore"):
+		p.warn("line %d tells dhcpd not to answer a host, but LPMOS answers every host that is imported", p.line)
+	case slices.Contains([]string{"option", "supersede", "default", "prepend", "append"}, w[0]):
+		p.option(w[0], w[1], w[2:])
 	default:
-		p.current().options[w[0]] = strings.Join(w[1:], " ")
+		p.parameter(w[0], w[1:])
 	}
+}
+
+// currentHosts drops the blocks that later ones replace or delete. dhcpd only ever appends to its lease journal.
+func (p *iscParser) currentHosts() (current []*iscHost) {
+	type nameAndMAC struct{ name, mac string }
+	replaced := map[nameAndMAC]bool{} // an empty part matches any
+	var deleted []string
+	for _, h := range slices.Backward(p.hosts) {
+		name := strings.ToLower(h.name)
+		mac, _ := parseMAC(h.parameters["ethernet"]) // a bad MAC refuses the row
+		switch {
+		case replaced[nameAndMAC{name, ""}]:
+		case h.isDeleted:
+			deleted = append(deleted, h.name)
+		case mac == "":
+			current = append(current, h)
+		case !replaced[nameAndMAC{name, mac}] && !replaced[nameAndMAC{"", mac}]:
+			current = append(current, h)
+			replaced[nameAndMAC{name, mac}] = true
+			replaced[nameAndMAC{"", mac}] = h.isDynamic
+		case !replaced[nameAndMAC{name, mac}]:
+			p.warn("line %d was left out: a later entry of the journal has its MAC", h.line)
+		}
+		if h.isDynamic || h.isDeleted {
+			replaced[nameAndMAC{name, ""}] = true
+		}
+	}
+	if len(deleted) > 0 {
+		p.warn("the journal has deleted these hosts, so they were left out: %s", quoteAll(deleted))
+	}
+	slices.Reverse(current)
+	return current
 }
 
 func (p *iscParser) addHost(h *iscHost) {
 	switch {
 	case h.problem != "":
 		p.keep(Row{Host: Host{Name: h.name}, Line: h.line, Problem: h.problem})
-	case h.options["ethernet"] == "":
+	case h.parameters["ethernet"] == "":
 		p.keep(Row{Host: Host{Name: h.name}, Line: h.line, Problem: "the host has no MAC; add a line such as: hardware ethernet 52:54:00:12:34:56;"})
 	default:
 		address := p.fixedAddress(h)
-		name := cmp.Or(h.options["host-name"], h.options["ddns-hostname"], h.name)
-		cells := []cell{{"host", name}, {"hardware ethernet", h.options["ethernet"]}, {"fixed-address", address}}
-		p.add(h.line, append(cells, p.subnets.inherited(h.scope, address)...))
+		ip, _ := netip.ParseAddr(address) // a bad address refuses the row
+		res := p.reservation(h, ip)
+		name := h.options["hostname"]
+		if name == "" || name == NotEvaluated || name == declaredName {
+			name = h.parameters["ddns-hostname"]
+		}
+		cells := []cell{{"host", cmp.Or(name, h.name)}, {"hardware ethernet", h.parameters["ethernet"]}, {"fixed-address", address}}
+		row := p.addReservation(h.line, append(cells, res.recordCells(ip)...), res)
+		row.isBlockName = name == ""
 	}
 }
 
 // fixedAddress is the first that is not a name, which only dhcpd can resolve.
 func (p *iscParser) fixedAddress(h *iscHost) string {
-	all := strings.Fields(h.options["fixed-address"])
+	all := strings.Fields(h.parameters["fixed-address"])
 	at := slices.IndexFunc(all, func(s string) bool { return dottedNumber.MatchString(s) || !strings.ContainsFunc(s, unicode.IsLetter) })
 	switch {
 	case len(all) == 0:

@@ -60,7 +60,7 @@ func (p *jsonParser) peek() byte {
 		case strings.HasPrefix(rest, "/*"):
 			_, after, _ = strings.Cut(rest[2:], "*/")
 		case strings.HasPrefix(rest, "<?"):
-			p.warnInclude(p.line)
+			p.gaps.addInclude(p.line)
 			_, after, _ = strings.Cut(rest, "?>")
 		default:
 			return rest[0]

@@ -17,8 +17,11 @@ var Fields = func() []string {
 	for _, f := range fleet.FurtherRecordFields() {
 		all = append(all, f.Key)
 	}
-	return all
+	return append(all, pairFields...)
 }()
+
+// pairFields hold keys with values, as labels do.
+var pairFields = []string{"dhcp_options", "other_addresses"}
 
 // Nothing is what a column is mapped to that is not to be read.
 const Nothing = "-"

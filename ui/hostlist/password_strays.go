@@ -33,6 +33,12 @@ func Unquoted(field string) string {
 		"preset":  "this cannot be the name of a preset; see lpmos preset list",
 		"labels":  "a label has a name or a value that is not allowed, or there are too many",
 		"bmc":     "this is not a BMC address; write it like 10.0.0.5, bmc-7.example.com or ipmi://10.0.0.5",
+
+		"address6":        "this is not a host's IPv6 address; write it as 2001:db8::5 or 2001:db8::5/64",
+		"gateway6":        "this is not a router's IPv6 address; write it as 2001:db8::1",
+		"bond_macs":       "these are not MACs of this machine",
+		"dhcp":            "a DHCP option has a name or a value that is not allowed",
+		"other_addresses": "these are not free IPv4 addresses for NICs of this machine",
 	}[field]
 	if f, _ := fleet.RecordFieldOf(field); f.Choices != nil {
 		problem = "this is none of " + strings.Join(f.Choices, ", ")

@@ -153,6 +153,9 @@ func FuzzRead(f *testing.F) {
 	for _, c := range slices.Concat(lists, passwordLists, nestedLists, headedLists) {
 		f.Add(withMACs.Replace(c.list))
 	}
+	for _, c := range slices.Concat(serverFiles, nicLists) {
+		f.Add(withMACs.Replace(c.list))
+	}
 	f.Fuzz(checkRows)
 }
 

@@ -19,8 +19,8 @@ import (
 // cell is a value under the list's own name for it.
 type cell struct{ name, value string }
 
-// add makes a row of one host's cells.
-func (r *reader) add(line int, cells []cell) {
+// add makes a row of one host's cells. The result is valid until the next row is added.
+func (r *reader) add(line int, cells []cell) *Row {
 	row := Row{Line: line, columns: map[string]string{}}
 	var passwords []string
 	all := cells
@@ -54,11 +54,13 @@ func (r *reader) add(line int, cells []cell) {
 	for _, password := range passwords {
 		r.notePassword(row, password)
 	}
+	r.setNIC(&row, all)
 	if row.Problem == "" && row.Name == "" && row.Serial == "" && len(row.MACs) == 0 {
 		r.nameless++
 		row.Problem = "nothing identifies this host; give it a MAC or a serial"
 	}
 	r.keep(row)
+	return &r.Rows[len(r.Rows)-1]
 }
 
 func (r *reader) shownName(c cell) string {
@@ -82,11 +84,21 @@ func (r *reader) set(row *Row, c cell) (err error) {
 			return nil
 		}
 	}
+	if col.field == "gateway" && isIPv6(v) {
+		col.field = "gateway6"
+	}
 	earlier := row.columns[col.field]
 	row.columns[col.field] = cmp.Or(earlier, r.shownName(c))
 	switch col.field {
 	case "macs":
 		return appendEach(&row.MACs, splitMACs(v), parseMAC)
+	case "address":
+		return r.setAddresses(row, c, v, earlier)
+	case "address6", "gateway6":
+		r.setIPv6(row, col.field, c, v)
+		return nil
+	case "dhcp_options", "other_addresses":
+		return setPairs(row, col, v)
 	case "dns":
 		return appendEach(&row.DNS, splitList(v), parseIP)
 	case "label":
@@ -111,12 +123,10 @@ func (r *reader) set(row *Row, c cell) (err error) {
 		row.Name = strings.TrimSuffix(v, ".")
 	case "serial":
 		row.Serial = v
-	case "address":
-		ip, mask, ok := strings.Cut(v, "/")
-		if row.Address, err = parseIP(trim(ip)); ok && err == nil {
-			err = row.joinMask(trim(mask))
-		}
 	case "netmask":
+		if row.Address == "" && isIPv6(row.Address6) && !strings.Contains(row.Address6, "/") && digits.MatchString(v) {
+			row.Address6 += "/" + v
+		}
 		err = row.joinMask(v)
 	case "gateway":
 		row.Gateway, err = parseIP(v)

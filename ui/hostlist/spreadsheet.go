@@ -67,6 +67,7 @@ func toSheet(s string) string {
 // fromSheet undoes toSheet, and refuses a value that a spreadsheet has destroyed.
 func (r *reader) fromSheet(s string, col column, name string) (string, error) {
 	isIP := col.field == "address" || col.field == "gateway" || col.field == "dns" || col.field == "bmc"
+	isIP = isIP || ((col.field == "address6" || col.field == "gateway6") && !digits.MatchString(s))
 	text := neutralised.ReplaceAllString(s, "$1$2")
 	switch {
 	case text != s:

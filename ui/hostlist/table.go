@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -170,6 +171,11 @@ func (r *reader) columnsOf(l layout, tables []span) (names []string, err error) 
 	} else {
 		names, err = r.nameColumns(l, tables)
 		r.assumeFromNeighbours(names)
+		first := make([]cell, len(names))
+		for i, name := range names {
+			first[i] = cell{name, l.first.at(i)}
+		}
+		maps.Copy(r.assumed, r.findNICColumns(first))
 	}
 	if err == nil && len(l.sample) > 0 && (l.header.line == 0 || l.isGuess) {
 		err = r.guessColumns(l, names)

@@ -50,7 +50,7 @@ func (r *reader) readEntry(entry node, under string) {
 		r.refuse(entry.line, "", "%s", entry.fault)
 		return
 	case entry.get("hw-address").text != "":
-		r.readReservation(entry, nil, nil)
+		r.readKeaReservation(entry)
 		return
 	case isMACs(entry.text) && !namesPassword(entry.key):
 		cells = []cell{{"mac", entry.text}}
@@ -87,6 +87,8 @@ func (r *reader) readEntry(entry node, under string) {
 		r.refuse(entry.line, fmt.Sprintf("%.80s", w.alteredPassword), "a part of the password has a meaning in %s; put quotes around it", strings.ToUpper(r.Format))
 		return
 	}
+	w.useMAASLinks(entry)
+	w.useNICColumns()
 	for _, l := range w.leaves {
 		switch {
 		case trim(l.value) == "":

@@ -26,6 +26,8 @@ func machineImport(node *cli.Node) *cobra.Command {
 			"A bad row is reported with its line and does not stop the others. The exit code is then 1.\n\n" +
 			"The list is judged by its end state, so it can swap or shift addresses and names. A row with the MAC of a known machine " +
 			"and another name renames that machine; at a terminal you are asked first.\n\n" +
+			"Hosts from a DHCP server's file keep their hostname, domain, router and DNS servers; the last two need an admin. " +
+			"Machines that LPMOS already knows opt in with --adopt. Every option that will differ is listed.\n\n" +
 			"--column says what a column holds: " + strings.Join(hostlist.Fields, ", ") + " or label:KEY. With - it is left out.\n\n" +
 			"An admin's list may have a column bmc_password. The passwords are stored encrypted; delete the file afterwards.",
 		Example: `  # See what a spreadsheet would change, and then import it
@@ -113,6 +115,7 @@ func showHostImport(w io.Writer, result types.HostImport) {
 		}
 		cli.Row(w, fmt.Sprintf("line %d", r.Line), r.Name, r.Result, detail)
 	}
+	showDHCPDifferences(w, result.DHCPDifferences)
 	for _, warning := range result.Warnings {
 		cli.Row(w, "WARNING: "+warning)
 	}
@@ -121,6 +124,25 @@ func showHostImport(w io.Writer, result types.HostImport) {
 		total += " (dry run: nothing was saved)"
 	}
 	cli.Row(w, total)
+}
+
+func showDHCPDifferences(w io.Writer, differences []types.DHCPDifference) {
+	for _, d := range differences {
+		option, hosts := d.Option, strings.Join(d.Examples, ", ")
+		if d.Code != 0 {
+			option += fmt.Sprintf(" (%d)", d.Code)
+		}
+		if d.Hosts > len(d.Examples) {
+			hosts += fmt.Sprintf(" and %d more", d.Hosts-len(d.Examples))
+		}
+		change := fmt.Sprintf("changes from %s to %s", d.Old, d.New)
+		if d.New == "" {
+			change = "= " + d.Old + " will not be served"
+		} else if d.Old == "" {
+			change = "= " + d.New + " is new"
+		}
+		cli.Row(w, fmt.Sprintf("WARNING: DHCP %s %s for %s; %s", option, change, hosts, d.Fix))
+	}
 }
 
 func machineExport(node *cli.Node) *cobra.Command {

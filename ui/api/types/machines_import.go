@@ -13,6 +13,19 @@ type HostImport struct {
 	UnknownColumns []string     `json:"unknown_columns,omitempty" doc:"Ignored, unless unknown_as_labels is set"`
 	Warnings       []string     `json:"warnings,omitempty"`
 	Rows           []HostRow    `json:"rows"`
+
+	DHCPDifferences []DHCPDifference `json:"dhcp_differences,omitempty" doc:"The old DHCP server's options that LPMOS will not send, or will send differently"`
+}
+
+// DHCPDifference is a DHCP option that changes in the same way for some hosts when LPMOS replaces their server.
+type DHCPDifference struct {
+	Option   string   `json:"option" doc:"Its usual name, such as ntp-servers"`
+	Code     int      `json:"code,omitempty" doc:"Its number, if that is known"`
+	Old      string   `json:"old" doc:"What the old server sends; empty for nothing. Text in parentheses describes a value"`
+	New      string   `json:"new" doc:"What LPMOS sends in mode dhcp; empty for nothing"`
+	Hosts    int      `json:"hosts" doc:"How many hosts are affected"`
+	Examples []string `json:"examples" doc:"The names of the first few"`
+	Fix      string   `json:"fix" doc:"What to do about it"`
 }
 
 // HostRow is the outcome for one host of a list.

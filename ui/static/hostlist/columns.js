@@ -11,6 +11,7 @@ const fields = new Map([[nothing, 'Not read'], ['name', 'Name'], ['mac', 'MAC'],
   ['gateway', 'Gateway'], ['dns', 'DNS'], ['disk', 'Disk'], ['preset', 'Preset'], ['label', 'A label'], ['labels', 'Several labels'], ['note', 'Note'],
   ['out_of_service', 'Out of service'], ['bmc', 'BMC'], ['bmc_user', 'BMC user'], ['bmc_password', 'BMC password']]);
 for (const { key, title } of furtherFields) fields.set(key, title);
+fields.set('dhcp_options', 'DHCP options').set('other_addresses', 'Addresses of other NICs');
 
 export class Columns {
   /** What the person has chosen, by column. @type {Map<string, string>} */ #chosen = new Map();

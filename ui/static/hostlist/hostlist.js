@@ -4,6 +4,7 @@
 import { api, Refused } from '../client/api.js';
 import { errorNote, show } from '../lib/dialogs.js';
 import { Columns } from './columns.js';
+import { differenceTable } from './differences.js';
 import { Preview } from './preview.js';
 import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
@@ -16,6 +17,7 @@ await styles('hostlist/hostlist.css');
 /**
  * @typedef {import('./table.js').HostRow} HostRow
  * @typedef {{dry_run: boolean, added: number, changed: number, unchanged: number, refused: number,
+ *   dhcp_differences?: import('./differences.js').Difference[],
  *   columns?: import('./columns.js').Column[], unknown_columns?: string[], warnings?: string[], rows: HostRow[]}} HostImport
  */
 
@@ -38,12 +40,15 @@ class ImportDialog {
     this.asLabels = h('input', { type: 'checkbox', onchange: () => this.send(true) });
     this.unknown = h('span');
     this.offer = h('label.check', { hidden: true }, this.asLabels, this.unknown);
+    this.adopt = h('input', { type: 'checkbox', onchange: () => this.send(true) });
+    this.adoption = h('label.check', { hidden: true }, this.adopt,
+      'Adopt running servers: protect them, boot their own disks and keep their DHCP settings');
     this.command = h('p.host-command', { hidden: true });
     this.columns = new Columns(() => this.send(true), this.offer, this.command);
     this.summary = h('div', { aria: { live: 'polite' } });
     this.rows = h('div.host-preview');
     this.go = h('button.primary', { type: 'submit', disabled: true, data: { confirm: 'import' } }, 'Import');
-    this.dialog = show({ title: 'Import machines', cancel: 'Close', buttons: [this.go], body: [this.zone, this.columns.element, this.summary, this.rows] });
+    this.dialog = show({ title: 'Import machines', cancel: 'Close', buttons: [this.go], body: [this.zone, this.columns.element, this.adoption, this.summary, this.rows] });
     this.dialog.classList.add('hostlist');
     this.dialog.addEventListener('submit', () => this.send(false));
     this.dialog.addEventListener('dragover', (e) => e.preventDefault());
@@ -64,6 +69,7 @@ class ImportDialog {
     this.pick.textContent = 'Choose another…';
     this.help.hidden = this.offer.hidden = true;
     this.asLabels.checked = false;
+    this.adoption.hidden = false;
     this.columns.clear();
     this.rows.replaceChildren();
     this.summary.replaceChildren(h('p.soft', null, 'Checking the list…'));
@@ -77,6 +83,7 @@ class ImportDialog {
     this.go.disabled = true;
     this.showCommand(file);
     const query = [['dry_run', dryRun], ['unknown_as_labels', this.asLabels.checked], ['cells', true], ...this.columns.pairs().map((pair) => ['column', pair])];
+    if (this.adopt.checked) query.push(['adopt', true]);
     try {
       /** @type {HostImport} */
       const answer = await api.importHosts(file, query);
@@ -102,6 +109,7 @@ class ImportDialog {
   showCommand(file) {
     const flags = this.columns.pairs().map((pair) => `--column ${quote(pair)}`);
     if (this.asLabels.checked) flags.push('--unknown-as-labels');
+    if (this.adopt.checked) flags.push('--adopt');
     const path = file.name.startsWith('-') ? `./${file.name}` : file.name;
     this.command.hidden = flags.length === 0;
     this.command.replaceChildren(h('span.soft', null, 'As a command'), command(`lpmos machine import ${quote(path)} ${flags.join(' ')}`));
@@ -121,11 +129,13 @@ class ImportDialog {
     this.offer.hidden = !unknown?.length && !this.asLabels.checked;
     this.columns.show(answer.columns ?? [], Boolean(unknown?.length));
     this.rows.replaceChildren(...(answer.rows.length ? new Preview(answer.rows).parts : []));
+    if (answer.dhcp_differences?.length) this.rows.prepend(differenceTable(answer.dhcp_differences));
     this.go.textContent = ready ? `Import ${plural(ready, 'machine', 'machines')}` : 'Nothing to import';
     if (renames.length) this.go.append(`, renaming ${renames.length.toLocaleString('en')}`);
     this.go.disabled = !ready;
     // A list that renames is not imported by a stray Enter.
-    if (!this.columns.element.contains(document.activeElement) && !renames.length) this.go.focus();
+    const isChoosing = this.columns.element.contains(document.activeElement) || document.activeElement === this.adopt;
+    if (!isChoosing && !renames.length) this.go.focus();
   }
 }
 

@@ -13,7 +13,8 @@ import { linked } from '../lib/manual.js';
 const fields = new Map([['macs', 'MAC'], ['serial', 'Serial'], ['address', 'Address'], ['address_card', 'NIC with the address'], ['gateway', 'Gateway'],
   ['dns', 'DNS'], ['disk', 'Disk'], ['preset', 'Preset'], ['bmc', 'BMC'], ['bmc_password', 'BMC password'], ['out_of_service', 'Out of service'], ['note', 'Note']]);
 for (const { key, title } of furtherFields) fields.set(key, title);
-const monospaced = new Set(['macs', 'serial', 'address', 'address_card', 'gateway', 'dns']);
+fields.set('other_addresses', 'Other NICs').set('dhcp_options', 'Own DHCP options');
+const monospaced = new Set(['bond_macs', 'other_addresses', 'dhcp_options', 'macs', 'serial', 'address', 'address_card', 'gateway', 'dns']);
 /** Labels beyond these share one column. */
 const mostLabels = 16;
 

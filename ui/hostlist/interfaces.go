@@ -1,0 +1,93 @@
+package hostlist
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Some lists have a row for each interface, as NetBox's export of interfaces has. join.go makes hosts of the rows.
+
+// rowNIC is the interface that a row describes.
+type rowNIC struct{ name, bond string }
+
+var interfaceName = regexp.MustCompile(`(?i)^((eth|en[opsx]|em|bond|br|ib|nic|lom|lan|port|p\d+p|\w*ethernet) ?\d|` +
+	`(mgmt|` + bmcKinds + `)\d*$)`)
+
+// nicColumns are the columns that describe the interface, and not its host.
+type nicColumns struct{ name, bond, isBMC string }
+
+// findNICColumns looks at a list's first row. If its "name" is that of an interface and its "device" is the host, it
+// returns the meanings that differ from the usual ones.
+func (r *reader) findNICColumns(first []cell) map[string]column {
+	byName := map[string]cell{}
+	for _, c := range first {
+		byName[plainName(c.name)] = c
+	}
+	find := func(names ...string) (c cell) {
+		for _, name := range names {
+			c = cmp.Or(c, byName[name])
+		}
+		return c
+	}
+	r.nicColumns = nicColumns{
+		name:  find("interface", "interfacename", "ifname", "nic", "nicname").name,
+		bond:  find("lagname", "lag").name,
+		isBMC: find("mgmtonly", "managementonly").name,
+	}
+	device := find("devicename", "device", "virtualmachinename", "virtualmachine")
+	name := find("name", "interface", "interfacename")
+	isNetBox := r.nicColumns.isBMC != "" || r.nicColumns.bond != ""
+	if device.name == "" || name.name == "" || (!isNetBox && !interfaceName.MatchString(name.value)) {
+		return nil
+	}
+	r.nicColumns.name = name.name
+	meanings := map[string]column{device.name: {field: "name", rank: len(knownColumns)}}
+	notRead := []string{name.name, r.nicColumns.bond, r.nicColumns.isBMC, find("label").name, find("description").name}
+	for _, name := range notRead {
+		meanings[name] = column{isMapped: true}
+	}
+	delete(meanings, "")
+	return meanings
+}
+
+// setNIC notes which interface a row describes. The BMC's interface gives the BMC's address and nothing else.
+func (r *reader) setNIC(row *Row, cells []cell) {
+	if r.nicColumns.name == "" {
+		return
+	}
+	isBMC := false
+	for _, c := range cells {
+		value := strings.ToLower(trim(c.value))
+		switch {
+		case isPlaceholder(value):
+		case c.name == r.nicColumns.name:
+			row.nic.name = value
+		case c.name == r.nicColumns.bond:
+			row.nic.bond = value
+		case c.name == r.nicColumns.isBMC:
+			isBMC = slices.Contains([]string{"true", "yes", "y", "1", "wahr", "vrai"}, value)
+		}
+	}
+	if isBMC || bmcCard.MatchString(row.nic.name) {
+		row.BMC = cmp.Or(row.BMC, row.IP())
+		row.MACs, row.DNS = nil, nil
+		row.Address, row.Gateway = "", ""
+		row.Address6, row.Gateway6 = "", ""
+	}
+}
+
+// useNICColumns is findNICColumns for an entry of YAML or JSON, where each has its own keys.
+func (w *walker) useNICColumns() {
+	cells := make([]cell, len(w.leaves))
+	for i, l := range w.leaves {
+		cells[i] = l.cell
+	}
+	meanings := w.findNICColumns(cells)
+	for i, l := range w.leaves {
+		if c, differs := meanings[l.name]; differs && !l.isMapped {
+			w.leaves[i].column = c
+		}
+	}
+}

@@ -1,0 +1,210 @@
+package hostlist
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+)
+
+// maxParts is how many rows one host can have. A machine takes fewer MACs than that.
+const maxParts = 128
+
+// hostRows are the rows of one host, usually one for each NIC.
+type hostRows struct {
+	rows    []Row
+	machine string // the known machine that has one of their MACs
+}
+
+// joinRows makes one row of the rows or blocks of each host. machineOf may be nil.
+func (r *reader) joinRows(machineOf func(mac string) string) {
+	var hosts []*hostRows
+	var previous *hostRows
+	byName, byIP := map[string]*hostRows{}, map[string]*hostRows{}
+	for i, row := range r.Rows {
+		machine := ""
+		if machineOf != nil && len(row.MACs) > 0 {
+			machine = machineOf(row.MACs[0])
+		}
+		name := strings.ToLower(row.Name)
+		host := byName[name]
+		if host == nil && row.Reservations != nil {
+			host = byIP[row.IP()]
+		}
+		if host != nil && !differ(host.machine, machine) && host.accepts(row, host == previous && r.isTable()) {
+			host.rows = append(host.rows, row)
+		} else {
+			host = &hostRows{rows: r.Rows[i : i+1 : i+1]}
+			hosts = append(hosts, host)
+		}
+		host.machine = cmp.Or(host.machine, machine)
+		previous = host
+		if row.Problem == "" && name != "" {
+			byName[name] = host
+		}
+		if row.Problem == "" && row.Address != "" && row.Reservations != nil {
+			byIP[row.IP()] = host
+		}
+	}
+	for i, host := range hosts { // a host's first row is never before i
+		r.Rows[i] = joined(host.rows)
+	}
+	r.Rows = r.Rows[:len(hosts)]
+}
+
+func differ(a, b string) bool { return a != "" && b != "" && !strings.EqualFold(a, b) }
+
+func same(a, b string) bool { return a != "" && strings.EqualFold(a, b) }
+
+// accepts needs more than an equal name, because the lists of two racks may both have a node-01.
+func (h *hostRows) accepts(row Row, isNextRow bool) bool {
+	if row.Problem != "" || len(h.rows) == maxParts {
+		return false
+	}
+	isNIC := row.nic.name != ""
+	isRelated := isNIC || isNextRow || row.Reservations != nil
+	for _, other := range h.rows {
+		switch {
+		case differ(row.Serial, other.Serial), differ(row.BMC, other.BMC), same(row.nic.name, other.nic.name):
+			return false
+		case differ(row.Labels["rack"], other.Labels["rack"]), differ(row.Labels["unit"], other.Labels["unit"]):
+			return false
+		case differ(row.Name, other.Name) && !row.isBlockName && !other.isBlockName:
+			return false
+		case !isNIC && (len(row.MACs) == 0 || len(other.MACs) == 0 || slices.Contains(other.MACs, row.MACs[0])):
+			return false
+		}
+		isRelated = isRelated || same(row.Serial, other.Serial) || same(row.BMC, other.BMC) || same(row.IP(), other.IP())
+	}
+	return isRelated
+}
+
+func joined(rows []Row) Row {
+	if len(rows) == 1 {
+		return rows[0]
+	}
+	host := rows[0]
+	lines := []int{host.Line}
+	for _, row := range rows[1:] {
+		lines = append(lines, row.Line)
+		host.fillFrom(row)
+	}
+	var all links
+	for _, row := range rows {
+		l := link{name: cmp.Or(row.nic.bond, row.nic.name), macs: row.MACs, address: row.Address, gateway: row.Gateway}
+		if row.BondMACs == "" && len(row.MACs) > 1 { // the address belongs to the first
+			l.macs = row.MACs[:1]
+		}
+		all.add(l)
+	}
+	host.Warnings = append(host.Warnings, fmt.Sprintf("the entries on %s were read as the NICs of one machine", lineList(lines)))
+	if unused := all.applyTo(&host.Host); len(unused) > 0 {
+		host.Warnings = append(host.Warnings, "addresses without a NIC of their own were left out: "+quoteAll(unused))
+	}
+	return host
+}
+
+// fillFrom takes the values that only a later row of the host has.
+func (r *Row) fillFrom(other Row) {
+	if other.Name != "" && (r.Name == "" || (r.isBlockName && !other.isBlockName)) {
+		r.Name, r.isBlockName = other.Name, other.isBlockName
+	}
+	r.Serial = cmp.Or(r.Serial, other.Serial)
+	r.BMCPassword = cmp.Or(r.BMCPassword, other.BMCPassword)
+	r.MACs = slices.Concat(r.MACs, other.MACs)
+	r.Reservations = append(r.Reservations, other.Reservations...)
+	if r.DNS == nil {
+		r.DNS = other.DNS
+	}
+	for _, f := range fleet.RecordFields {
+		f.Set(&r.Host, cmp.Or(f.Get(&r.Host), f.Get(&other.Host)))
+	}
+	for key, value := range other.Labels {
+		r.label(key, value)
+	}
+	for key, value := range other.DHCP {
+		r.DHCP = withEntry(r.DHCP, key, cmp.Or(r.DHCP[key], value))
+	}
+	for mac, ip := range other.OtherAddresses {
+		r.OtherAddresses = withEntry(r.OtherAddresses, mac, ip)
+	}
+	for field, name := range other.columns {
+		r.columns[field] = cmp.Or(r.columns[field], name)
+	}
+}
+
+// link is a NIC or a bond with its IPv4 address.
+type link struct {
+	name             string
+	macs             []string
+	address, gateway string
+}
+
+func (l link) ip() string { return Host{Address: l.address}.IP() }
+
+// links are the network connections of one host.
+type links struct {
+	all    []link
+	unused []string // further addresses of a link, such as those of VLANs
+}
+
+// add extends the link that has the same name, MAC or address, which makes it a bond.
+func (ls *links) add(l link) {
+	at := slices.IndexFunc(ls.all, func(other link) bool {
+		return same(l.name, other.name) || same(l.ip(), other.ip()) || slices.Contains(other.macs, cmp.Or(l.macs...))
+	})
+	if at < 0 {
+		ls.all = append(ls.all, l)
+		return
+	}
+	bond := &ls.all[at]
+	bond.macs = unique(bond.macs, l.macs)
+	if differ(bond.ip(), l.ip()) {
+		ls.unused = append(ls.unused, l.address)
+	} else if bond.address == "" {
+		bond.address, bond.gateway = l.address, l.gateway
+	}
+}
+
+// applyTo gives a host the address of the first link that has one, and returns the addresses that it cannot hold.
+func (ls *links) applyTo(h *Host) (unused []string) {
+	main := slices.IndexFunc(ls.all, func(l link) bool { return l.address != "" && len(l.macs) > 0 })
+	if main < 0 {
+		main = slices.IndexFunc(ls.all, func(l link) bool { return l.address != "" })
+	}
+	var first, others []string
+	var bonds [][]string
+	for i, l := range ls.all {
+		others = append(others, l.macs...)
+		if len(l.macs) > 1 {
+			bonds = append(bonds, l.macs)
+		}
+		switch {
+		case i == main:
+			first = l.macs
+			h.Address, h.Gateway = l.address, l.gateway
+		case l.address == "":
+		case len(l.macs) == 0:
+			unused = append(unused, l.address)
+		default:
+			h.OtherAddresses = withEntry(h.OtherAddresses, l.macs[0], l.ip())
+		}
+	}
+	h.MACs = unique(first, h.MACs, others)
+	h.BondMACs = cmp.Or(fleet.JoinBonds(bonds), h.BondMACs)
+	return append(unused, ls.unused...)
+}
+
+// unique joins lists, and keeps the first of equal values.
+func unique(lists ...[]string) (all []string) {
+	seen := map[string]bool{"": true}
+	for _, value := range slices.Concat(lists...) {
+		if !seen[value] {
+			seen[value] = true
+			all = append(all, value)
+		}
+	}
+	return all
+}
