@@ -16,7 +16,10 @@ var interfaceName = regexp.MustCompile(`(?i)^((eth|en[opsx]|em|bond|br|ib|nic|lo
 	`(mgmt|` + bmcKinds + `)\d*$)`)
 
 // nicColumns are the columns that describe the interface, and not its host.
-type nicColumns struct{ name, bond, isBMC string }
+type nicColumns struct {
+	name, bond, isBMC string
+	hasDevice         bool
+}
 
 // findNICColumns looks at a list's first row. If its "name" is that of an interface and its "device" is the host, it
 // returns the meanings that differ from the usual ones.
@@ -43,6 +46,7 @@ func (r *reader) findNICColumns(first []cell) map[string]column {
 		return nil
 	}
 	r.nicColumns.name = name.name
+	r.nicColumns.hasDevice = true
 	meanings := map[string]column{device.name: {field: "name", rank: len(knownColumns)}}
 	notRead := []string{name.name, r.nicColumns.bond, r.nicColumns.isBMC, find("label").name, find("description").name}
 	for _, name := range notRead {
@@ -52,7 +56,7 @@ func (r *reader) findNICColumns(first []cell) map[string]column {
 	return meanings
 }
 
-// setNIC notes which interface a row describes. The BMC's interface gives the BMC's address and nothing else.
+// setNIC notes which interface a row describes.
 func (r *reader) setNIC(row *Row, cells []cell) {
 	if r.nicColumns.name == "" {
 		return
@@ -70,12 +74,18 @@ func (r *reader) setNIC(row *Row, cells []cell) {
 			isBMC = slices.Contains([]string{"true", "yes", "y", "1", "wahr", "vrai"}, value)
 		}
 	}
-	if isBMC || bmcCard.MatchString(row.nic.name) {
-		row.BMC = cmp.Or(row.BMC, row.IP())
-		row.MACs, row.DNS = nil, nil
-		row.Address, row.Gateway = "", ""
-		row.Address6, row.Gateway6 = "", ""
+	// In a list of hosts, "ipmi" under Interface may only say how the host is managed. joined decides that.
+	if r.nicColumns.hasDevice && (isBMC || bmcCard.MatchString(row.nic.name)) {
+		row.readAsBMC()
 	}
+}
+
+// readAsBMC is for the row of the BMC's interface, which gives the BMC's address and nothing else.
+func (r *Row) readAsBMC() {
+	r.BMC = cmp.Or(r.BMC, r.IP())
+	r.MACs, r.DNS = nil, nil
+	r.Address, r.Gateway = "", ""
+	r.Address6, r.Gateway6 = "", ""
 }
 
 // useNICColumns is findNICColumns for an entry of YAML or JSON, where each has its own keys.

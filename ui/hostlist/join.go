@@ -85,6 +85,11 @@ func joined(rows []Row) Row {
 	if len(rows) == 1 {
 		return rows[0]
 	}
+	for i := range rows {
+		if bmcCard.MatchString(rows[i].nic.name) {
+			rows[i].readAsBMC()
+		}
+	}
 	host := rows[0]
 	lines := []int{host.Line}
 	for _, row := range rows[1:] {

@@ -15,6 +15,8 @@ var nicLists = []listCase{
 		"a [M1 M2] 10.0.0.5 M1 M2; b [M3] 10.0.0.5", "one machine"},
 	{"consecutive rows", "name,mac,ip\na,M1,10.0.0.5\na,M2,10.1.0.5", "a [M1 M2] 10.0.0.5 M2=10.1.0.5", "one machine"},
 	{"a name that comes again", "name,mac\na,M1\nb,M2\na,M3", "a [M1]; b [M2]; a [M3]", ""},
+	{"a column of interfaces", "name,interface,mac,ip\na,idrac,M3,10.9.0.5\nb,ipmi,M2,10.0.0.6\na,eth0,M1,10.0.0.5",
+		"a [M1] 10.0.0.5 10.9.0.5; b [M2] 10.0.0.6", "lines 2, 4"},
 	{"two serials", "name,mac,serial\na,M1,S1\na,M2,S2", "a [M1]; a [M2]", ""},
 	{"NetBox's interfaces", `Name,Device,Label,LAG,Management only,MAC address,IP Addresses
 bond0,a,,,False,M2,"2001:db8::5/64,10.0.0.5/24"
