@@ -2,6 +2,7 @@ package netboot
 
 import (
 	"encoding/binary"
+	"fmt"
 	"net/netip"
 	"testing"
 )
@@ -58,5 +59,40 @@ func TestAReservationIsServedWhileItsCopyInTheRecordWaits(t *testing.T) {
 	}
 	if o := s.reserved.optionsFor(macA); o.MTU != 9000 || o.Domain != "shared.example" {
 		t.Errorf("its options are %+v", o)
+	}
+}
+
+func TestARecordsRouterAndDNSReplaceTheNetworks(t *testing.T) {
+	t.Parallel()
+	one := func(text string) []netip.Addr { return []netip.Addr{netip.MustParseAddr(text)} }
+	in := testInterface(ModeDHCP)
+	in.Router, in.DNS, in.Options.Routers = one("10.77.0.2")[0], one("10.77.0.3"), one("10.77.0.4")
+	in.Options.Routes = []Route{{To: netip.MustParsePrefix("10.0.0.0/8"), Via: in.Router}}
+	const networksRouters = "[10 77 0 2 10 77 0 4]"
+	for name, c := range map[string]struct {
+		own  Options
+		want string // routers, DNS, and the default route in option 121
+	}{
+		"nothing set":    {Options{}, networksRouters + " [10 77 0 3] [0 10 77 0 2]"},
+		"router":         {Options{OwnRouters: one("10.77.0.254")}, "[10 77 0 254] [10 77 0 3] [0 10 77 0 254]"},
+		"another subnet": {Options{OwnRouters: one("10.9.0.1"), OwnDNS: one("10.9.0.2")}, networksRouters + " [10 9 0 2] [0 10 77 0 2]"},
+		"none":           {Options{OwnRouters: []netip.Addr{}, OwnDNS: []netip.Addr{}}, "[] [] []"},
+	} {
+		s := newSetupAt(t, in, "10.77.0.1/24", nil)
+		s.withRecords(t, nil, map[string]Record{macA: {Options: c.own}})
+		d, _ := s.ask(t, packet{kind: discover, mac: macA})
+		if got := fmt.Sprint(d.Options[optRouter], d.Options[optDNS], d.Options[optRoutes][6:]); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestAReservationCoversTheWholeBond(t *testing.T) {
+	t.Parallel()
+	s := newSetup(t, ModeDHCP)
+	own := Reservation{Machine: macA, Addr: netip.MustParseAddr("10.77.0.50"), Options: Options{MTU: 9000}}
+	s.withRecords(t, []Reservation{own}, map[string]Record{macB: {Bond: []string{macA}}})
+	if addr, _ := s.reserved.Address(macB); addr != own.Addr || s.reserved.optionsFor(macB).MTU != 9000 {
+		t.Errorf("the second port gets %s and %+v", addr, s.reserved.optionsFor(macB))
 	}
 }

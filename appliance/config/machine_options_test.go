@@ -38,6 +38,8 @@ func TestAReservationsOptionsMeanTheSameInARecord(t *testing.T) {
 }
 
 func FuzzParseMachineOptions(f *testing.F) {
+	f.Add("router", "10.0.0.1+10.0.0.2")
+	f.Add("hostname", "web-1")
 	f.Add("routes", "10.8.0.0/16 via 10.77.0.254")
 	f.Add("option.150", "ip:10.0.0.1+10.0.0.2")
 	f.Add("next_server", "10.0.0.9")

@@ -172,6 +172,12 @@ func checkInvariants(t *rapid.T, s *State) {
 		for _, ip := range m.AssignedAddresses() {
 			once("address", addresses, ip)
 		}
+		for mac, ip := range m.WaitingAddresses {
+			once("address", addresses, ip)
+			if m.assignedTo(mac) != "" || ip == m.IP() || nicWith(m.OtherAddresses, ip) != "" {
+				t.Fatalf("machine %s has %s waiting on %s, beside %v", m.ID, ip, mac, m.AssignedAddresses())
+			}
+		}
 		if s.level >= LevelConsent && m.Assigned != nil {
 			t.Fatalf("machine %s has addresses outside its record: %v", m.ID, m.Assigned)
 		}

@@ -94,7 +94,7 @@ func (s *State) setFurtherNICs(m, old *Machine, e MachineEdit, at time.Time, r *
 			r.warn("%s on NIC %s: %s", ip, mac, why)
 		}
 	}
-	if e.BondMACs == nil && e.Address == nil && len(e.OtherAddresses) == 0 {
+	if e.BondMACs == nil && e.Address == nil && len(e.OtherAddresses) == 0 && len(e.MACs) == 0 {
 		return nil
 	}
 	return m.checkBondAddresses()

@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 type knownHostsIn struct {
@@ -36,7 +37,8 @@ func (s *Server) knownHosts(_ context.Context, in *knownHostsIn) (*struct{ Body 
 
 // hosts are what ssh may call the system. The name in its own report is not among them, or it could claim another's.
 func (src *loginSource) hosts(m *fleet.Machine) (hosts []string) {
-	all := []string{m.Name, m.Installed.Hostname, src.address(m)}
+	all := slices.DeleteFunc([]string{m.Name, m.Installed.Hostname}, fleet.LooksLikeAddress)
+	all = append(all, view.CurrentAddress(m, src.task))
 	if src.task != nil && src.task.Plan != nil {
 		for _, addr := range planner.AddressesOf(src.task.Plan, nil, "").Static {
 			all = append(all, addr.WithZone("").String())

@@ -7,7 +7,6 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/cloudinit"
@@ -49,7 +48,7 @@ func (src *loginSource) login(m *fleet.Machine) *types.Login {
 	if src == nil {
 		return nil
 	}
-	l := &types.Login{Address: src.address(m), Text: view.OwnLogin(src.config), Fingerprints: fingerprints(src.hostKeys)}
+	l := &types.Login{Address: view.CurrentAddress(m, src.task), Text: view.OwnLogin(src.config), Fingerprints: fingerprints(src.hostKeys)}
 	if src.sample {
 		l.Text = view.SampleLogin
 	}
@@ -68,35 +67,6 @@ func (src *loginSource) login(m *fleet.Machine) *types.Login {
 		l.Text += " (the name of the user is not known)"
 	}
 	return l
-}
-
-func (src *loginSource) address(m *fleet.Machine) string {
-	if address := src.sessionAddress(m); address != "" {
-		return address
-	}
-	if src.spec.Network != nil && src.spec.Network.OnlyIPv6() {
-		return cmp.Or(planner.StaticAddresses(src.spec.Network, m.ForPlanner())...)
-	}
-	if src.task != nil && src.task.CameUp != nil && !src.fixedAddress(m) {
-		return cmp.Or(src.task.CameUp.IP, reachableAt(m, src.task))
-	}
-	return reachableAt(m, src.task)
-}
-
-// sessionAddress is where the owner has last logged in over SSH, if the installed OS has that address. The OS may
-// report to the node from another network, which the owner cannot reach.
-func (src *loginSource) sessionAddress(m *fleet.Machine) string {
-	if m.Inventory == nil || src.task == nil || src.task.Plan == nil {
-		return ""
-	}
-	return planner.SessionAddress(m.ForPlanner(), src.task.Plan, cmp.Or(src.task.CameUp, &fleet.CameUp{}).IP)
-}
-
-// fixedAddress reports whether the system has the address of the machine's record: it was given it, or
-// a node serves it. Otherwise the address from which it reported is the better one.
-func (src *loginSource) fixedAddress(m *fleet.Machine) bool {
-	static := src.spec.Network != nil && src.spec.Network.Static
-	return static || len(m.AssignedAddresses()) > 0
 }
 
 // sshUser picks the account that most likely has a key: the default user gets those of the settings.

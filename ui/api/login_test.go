@@ -28,7 +28,7 @@ func TestTheSSHLine(t *testing.T) {
 		"only an account that the image already has":            {wire.ConfigNone, "debian", fleet.Settings{SSHKeys: keys}},
 	} {
 		src := &loginSource{config: c.config, user: c.user, spec: fleet.Spec{Settings: c.settings}, task: &fleet.Task{CameUp: &fleet.CameUp{IP: "10.0.0.7"}}}
-		if got := src.login(&fleet.Machine{AgentIP: "10.0.0.99"}); got.Text != want {
+		if got := src.login(&fleet.Machine{AgentIP: "10.0.0.99", Installed: &fleet.Installed{}}); got.Text != want {
 			t.Errorf("got %q, want %q", got.Text, want)
 		}
 	}
@@ -62,5 +62,13 @@ func TestTheDefaultUserOfAnEarlierInstallIsGone(t *testing.T) {
 		if got := (&loginSource{user: "rocky", spec: spec, earlier: earlier}).sshUser(); got != want {
 			t.Errorf("installed by an earlier version %v: got %q, want %q", earlier, got, want)
 		}
+	}
+}
+
+func TestAKeyIsNotTrustedAtANameThatLooksLikeAnAddress(t *testing.T) {
+	t.Parallel()
+	m := &fleet.Machine{Name: "10.0.0.4", AgentIP: "10.0.0.99", Installed: &fleet.Installed{Hostname: "10.0.0.5"}}
+	if hosts := (&loginSource{}).hosts(m); len(hosts) != 1 || hosts[0] != "10.0.0.99" {
+		t.Errorf("its key is trusted at %v", hosts)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"net/netip"
 	"slices"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -37,12 +36,14 @@ func (s *Server) exportHosts(ctx context.Context, in *exportHostsIn) (*exportHos
 		t := p.Task(m.TaskID)
 		phase, _ := present.Phase(m, t)
 		hosts[i] = hostlist.Host{Name: m.Name, MACs: cardFirst(m.IDs.MACs, m.AddressCard()), Serial: m.IDs.Serial,
-			DNS: m.DNS, Labels: m.Labels, ID: m.ID, State: string(phase), Reachable: reachableAt(m, t)}
+			DNS: m.DNS, Labels: m.Labels, ID: m.ID, State: string(phase), Reachable: present.Address(m, t),
+			DHCP: presentOptions(m), OtherAddresses: m.FurtherAddresses()}
 		for _, f := range fleet.RecordFields {
 			if isAdmin || !f.OfBMC {
 				f.Set(&hosts[i], f.Get(m))
 			}
 		}
+		hosts[i].BondMACs = fleet.JoinBonds(m.Bonds())
 	}
 	file, err := hostlist.Write(in.Format, hosts, in.Domain)
 	if err != nil {
@@ -57,17 +58,4 @@ func cardFirst(macs []string, card string) []string {
 		return slices.Concat([]string{card}, macs[:i], macs[i+1:])
 	}
 	return macs
-}
-
-// reachableAt is the address that a machine was given or, without one, the last that it was seen at.
-func reachableAt(m *fleet.Machine, t *fleet.Task) string {
-	card, cameUp := m.AddressCard(), ""
-	if t != nil && t.CameUp != nil {
-		cameUp = t.CameUp.IP
-	}
-	addr, err := netip.ParseAddr(cmp.Or(m.IP(), m.AssignedAddresses()[card], cameUp, m.Addresses[card], m.AgentIP))
-	if err != nil {
-		return ""
-	}
-	return addr.WithZone("").String()
 }

@@ -32,7 +32,7 @@ func filterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 	f := filter.Machine{
 		ID: m.ID, Name: m.Name, Region: m.RegionID, State: string(m.Phase),
 		Serial: m.IDs.Serial, UUID: m.IDs.UUID, PairingCode: m.PairingCode, MACs: m.IDs.MACs,
-		Addresses: []string{address, m.AgentIP},
+		Addresses: []string{address, m.AgentIP, m.CurrentAddress},
 		Vendor:    m.Summary.Vendor, Product: m.Summary.Product, Firmware: m.Summary.Firmware,
 		Power: cmp.Or(m.Power.State, "unknown"), Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService,
 		Stalled: m.Stall != nil, Protected: m.Protected, Unseen: !m.UnseenSince.IsZero(),

@@ -59,3 +59,13 @@ func ownFurtherAddresses(m *fleet.Machine) map[string]string {
 	maps.DeleteFunc(addresses, func(mac, ip string) bool { return m.Reserved[mac].Address == ip })
 	return addresses
 }
+
+// presentOptions leaves out the DHCP options of NICs that the machine no longer has, which an import would refuse.
+func presentOptions(m *fleet.Machine) map[string]string {
+	options := maps.Clone(m.DHCP)
+	maps.DeleteFunc(options, func(key, _ string) bool {
+		_, mac, isForNIC := strings.Cut(key, "@")
+		return isForNIC && !slices.Contains(m.IDs.MACs, mac)
+	})
+	return options
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -91,4 +92,40 @@ func TestAFieldWithChoicesTakesNothingElse(t *testing.T) {
 		}
 	}
 	r.wantFields("after refusals", sampleOf)
+}
+
+func TestChoicesIgnoreLetterCase(t *testing.T) {
+	t.Parallel()
+	r := withEveryField(t)
+	for typed, want := range map[string]string{"Disk": "disk", "Virtual Media": "virtual-media", "NETWORK": "network"} {
+		importList(t, r.server, "", "name,Boots by\nfull,"+typed+"\n")
+		if m, _ := r.machine("full"); m.BootsBy != want {
+			t.Errorf("%s is stored as %q", typed, m.BootsBy)
+		}
+	}
+}
+
+func TestDHCPSettingsSurviveExportAndImport(t *testing.T) {
+	t.Parallel()
+	const macs = `["02:00:00:00:07:01","02:00:00:00:07:02","02:00:00:00:07:03"]`
+	from := newSiteRig(t)
+	answer(t, from.server, "PUT", machinesURL+"full", `{"macs":`+macs+`,"address":"10.9.0.5/24",
+		"bond_macs":"02-00-00-00-07-01, 020000000702","other_addresses":{"02-00-00-00-07-03":"10.8.0.5"},
+		"dhcp":{"hostname":"{name}","router":"10.9.0.1,10.9.0.2","dns@02:00:00:00:07:03":"none","option.150":"text:a=b, c"}}`, 200)
+	want, _ := from.machine("full")
+	for _, format := range []string{"site", "csv", "yaml", "json"} {
+		to := newSiteRig(t)
+		if format == "site" {
+			to.apply(from.export(), "")
+		} else {
+			importList(t, to.server, "", call(from.server, "GET", machinesURL+"export?format="+format, "").Body.String())
+		}
+		if got, _ := to.machine("full"); !reflect.DeepEqual(got.Record, want.Record) {
+			t.Errorf("through %s:\ngot  %+v\nwant %+v", format, got.Record, want.Record)
+		}
+	}
+	from.apply("machines: [{name: full, macs: "+macs+"}]", "")
+	if m, _ := from.machine("full"); len(m.FurtherAddresses()) != 1 {
+		t.Error("a site without other_addresses has removed them")
+	}
 }

@@ -197,7 +197,12 @@ func who(ctx context.Context) string { return auth.CallerOf(ctx).Name }
 func (s *Server) Presenter() view.Presenter {
 	return view.Presenter{Now: s.cfg.Now(), Started: s.started, Contact: s.cfg.Contact.LastContact,
 		Latest: s.cfg.Cluster.Latest, Stall: s.cfg.Sightings.Stall, Plan: s.plans.remember, Copies: s.copies(), BMCs: s.cfg.BMCs, Standards: s.standards(),
-		Waiting: s.isWaiting}
+		Waiting: s.isWaiting, FindTask: s.taskOrNil}
+}
+
+func (s *Server) taskOrNil(id string) (t *fleet.Task) {
+	s.cfg.Cluster.View(func(st *fleet.State) { t = st.Task(id) })
+	return t
 }
 
 // PresenterFor is Presenter, which shows only what a viewer may see, with all that this caller may.

@@ -22,7 +22,7 @@ func siteMachine(m *fleet.Machine) *site.Machine {
 		return nil
 	}
 	out := &site.Machine{Name: m.OwnName(), MACs: cardFirst(m.IDs.MACs, m.AddressCard()), Serial: m.IDs.Serial, DNS: m.DNS,
-		DHCP: m.DHCP, Protected: m.Protected, Labels: m.Labels}
+		DHCP: presentOptions(m), Protected: m.Protected, Labels: m.Labels}
 	for _, f := range fleet.RecordFields {
 		f.Set(out, f.Get(m))
 	}

@@ -72,10 +72,17 @@ func (w *writer) csv() {
 			header = append(header, f.Key)
 		}
 	}
+	if slices.ContainsFunc(w.hosts, func(h Host) bool { return len(h.DHCP) > 0 }) {
+		header = append(header, "dhcp_options")
+	}
+	if slices.ContainsFunc(w.hosts, func(h Host) bool { return len(h.OtherAddresses) > 0 }) {
+		header = append(header, "other_addresses")
+	}
 	rows := [][]string{header}
 	for _, h := range w.hosts {
 		cells := map[string]string{"name": h.Name, "mac": strings.Join(h.MACs, " "), "serial": h.Serial,
-			"dns": strings.Join(h.DNS, " "), "labels": joinLabels(h.Labels)}
+			"dns": strings.Join(h.DNS, " "), "labels": joinLabels(h.Labels),
+			"dhcp_options": joinLabels(h.DHCP), "other_addresses": joinLabels(h.OtherAddresses)}
 		for _, f := range fleet.RecordFields {
 			cells[f.Key] = f.Get(&h)
 		}
@@ -127,10 +134,6 @@ func (w *writer) yaml() {
 	}
 	w.WriteString("machines:\n")
 	for _, h := range w.hosts {
-		var labels []string
-		for _, key := range slices.Sorted(maps.Keys(h.Labels)) {
-			labels = append(labels, yamlText(key)+": "+yamlText(h.Labels[key]))
-		}
 		fmt.Fprintf(w, "  - name: %s\n", yamlText(h.Name))
 		cells := []cell{{"macs", "[" + yamlText(h.MACs...) + "]"}, {"serial", yamlText(h.Serial)}}
 		for _, f := range fleet.RecordFields {
@@ -139,15 +142,24 @@ func (w *writer) yaml() {
 			case "gateway":
 				cells = append(cells, cell{"dns", "[" + yamlText(h.DNS...) + "]"})
 			case "preset":
-				cells = append(cells, cell{"labels", "{" + strings.Join(labels, ", ") + "}"})
+				cells = append(cells, cell{"labels", yamlPairs(h.Labels)})
 			}
 		}
+		cells = append(cells, cell{"dhcp_options", yamlPairs(h.DHCP)}, cell{"other_addresses", yamlPairs(h.OtherAddresses)})
 		for _, c := range cells {
 			if c.value != `""` && c.value != "[]" && c.value != "{}" {
 				fmt.Fprintf(w, "    %s: %s\n", c.name, c.value)
 			}
 		}
 	}
+}
+
+func yamlPairs(values map[string]string) string {
+	var pairs []string
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		pairs = append(pairs, yamlText(key)+": "+yamlText(values[key]))
+	}
+	return "{" + strings.Join(pairs, ", ") + "}"
 }
 
 var yamlWord = regexp.MustCompile(`(?i)^(y|n|yes|no|on|off|true|false|null)$`)

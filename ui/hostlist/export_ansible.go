@@ -7,14 +7,19 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
 var notInGroup = regexp.MustCompile(`[^\pL\pN_]`)
 
+// numericHost matches the forms of an IPv4 address that inet_aton accepts.
+var numericHost = regexp.MustCompile(`^(?i)((\d+|0x[\da-f]+)\.){0,3}(\d+|0x[\da-f]+)$`)
+
 // inventoryHost is a host with what Ansible is told about it.
 type inventoryHost struct {
 	Host
-	alias string // its name, unless another has the same
+	alias string // its name, unless another has the same or it looks like an address
 }
 
 // textVars are the variables that are text, without the empty ones.
@@ -33,7 +38,9 @@ func (w *writer) inventory() (hosts []inventoryHost, groups map[string][]string)
 	groups = map[string][]string{"lpmos": {}}
 	for _, h := range w.hosts {
 		alias := h.Name
-		if named[alias] > 1 {
+		// Without ansible_host, Ansible connects to the alias, and ssh takes even 167772181 for an address.
+		isAddress := fleet.LooksLikeAddress(alias) || (h.Reachable == "" && numericHost.MatchString(alias))
+		if named[alias] > 1 || isAddress {
 			alias += "_" + h.ID
 		}
 		in := map[string]bool{"lpmos": true, "lpmos_" + h.State: true}

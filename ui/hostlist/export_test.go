@@ -118,3 +118,38 @@ func FuzzTextComesBack(f *testing.F) {
 		}
 	})
 }
+
+var bondedHost = Host{Name: "kvm-1", MACs: []string{"52:54:00:00:08:01", "52:54:00:00:08:02", "52:54:00:00:08:03"},
+	Address: "10.0.0.8/24", Gateway: "10.0.0.254", BondMACs: "52:54:00:00:08:01 52:54:00:00:08:02",
+	OtherAddresses: map[string]string{"52:54:00:00:08:03": "10.1.0.8"},
+	DHCP:           map[string]string{"router": "{gateway}", "dns": "10.0.0.2+10.0.0.3", "domain": "lab.test"}}
+
+func TestDHCPExportsHaveBondsAndOptions(t *testing.T) {
+	t.Parallel()
+	for format, counts := range map[string]map[string]int{
+		"dnsmasq": {"08:01,52:54:00:00:08:02,set:m-525400000801,10.0.0.8,kvm-1": 1, "router,10.0.0.254": 1, "10.1.0.8,kvm-1": 1},
+		"isc":     {"fixed-address 10.0.0.8;": 2, "routers 10.0.0.254;": 2, "servers 10.0.0.2, 10.0.0.3;": 3, `name "lab.test";`: 3},
+		"kea":     {`"10.0.0.8"`: 2, `"10.0.0.254"`: 2, `"10.1.0.8"`: 1, `"ip-reservations-unique": false`: 1},
+	} {
+		got := string(export(t, format, bondedHost))
+		for part, count := range counts {
+			if strings.Count(got, part) != count {
+				t.Errorf("%s should have %s %d times: %s", format, part, count, got)
+			}
+		}
+	}
+}
+
+func TestANameIsNeverExportedAsAnAddress(t *testing.T) {
+	t.Parallel()
+	h := Host{Name: "10.0.0.21", ID: "m-1", MACs: []string{"52:54:00:00:07:01"}, Reachable: "10.0.0.5"}
+	for _, format := range []string{"dnsmasq", "isc", "kea", "hosts", "zone", "ansible"} {
+		got := strings.ReplaceAll(string(export(t, format, h)), "10.0.0.21_m-1", "")
+		if strings.Contains(got, h.Name) {
+			t.Errorf("%s: %s", format, got)
+		}
+	}
+	if got := export(t, "ansible", Host{Name: "167772181", ID: "m-1"}); bytes.Contains(got, []byte(`"167772181"`)) {
+		t.Errorf("Ansible would connect to 10.0.0.21: %s", got)
+	}
+}

@@ -30,7 +30,7 @@ func TestOtherProgramsReadTheExports(t *testing.T) {
 		if strings.HasPrefix(c.before, "#!") {
 			mode = 0o700
 		}
-		if err := os.WriteFile(filepath.Join(dir, "list"), []byte(c.before+string(export(t, c.format, rack...))+c.after), mode); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, "list"), []byte(c.before+string(export(t, c.format, append([]Host{bondedHost}, rack...)...))+c.after), mode); err != nil {
 			t.Fatal(err)
 		}
 		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)

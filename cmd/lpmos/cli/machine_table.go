@@ -172,7 +172,7 @@ var MachineFields = []MachineColumn{
 	{"power", func(m types.Machine) string { return m.Power.State }},
 	{"address", func(m types.Machine) string {
 		_, ip := first(m)
-		return cmp.Or(ip, m.IP())
+		return cmp.Or(m.CurrentAddress, ip, m.IP()) // older nodes send no current address
 	}},
 	{"serial", func(m types.Machine) string { return m.IDs.Serial }},
 	{"mac", func(m types.Machine) string {

@@ -155,7 +155,12 @@ func machineRename(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { cli.Row(w, "renamed", m.ID, m.Name) })
+			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
+				cli.Row(w, "renamed", m.ID, m.Name)
+				for _, warning := range m.Warnings {
+					cli.Row(w, "WARNING: "+warning)
+				}
+			})
 		})}
 }
 
@@ -192,6 +197,9 @@ func showRecord(w io.Writer, r types.Machine) {
 	cli.OptionalRows(w, "fixed address", r.Address)
 	for _, mac := range slices.Sorted(maps.Keys(r.WaitingAddresses)) {
 		cli.Row(w, "other address", r.WaitingAddresses[mac]+" ("+mac+"), not served yet")
+	}
+	if r.Address != "" && r.CurrentAddress != r.IP() {
+		cli.OptionalRows(w, "current address", r.CurrentAddress)
 	}
 	cli.OptionalRows(w, "gateway", r.Gateway)
 	cli.OptionalRows(w, "dns", strings.Join(r.DNS, ", "))

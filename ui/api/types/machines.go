@@ -61,6 +61,8 @@ type Machine struct {
 	Timeline    []Moment        `json:"timeline,omitempty" doc:"Its history, oldest first; only when getting a single machine"`
 	Stall       *Stall          `json:"stall,omitempty" doc:"Why it is stalled"`
 
+	CurrentAddress string `json:"current_address,omitempty" doc:"Where it can be reached, as in the ssh line and in inventories"`
+
 	Verdict InstallVerdict `json:"verdict,omitzero" required:"false" doc:"Why it cannot or should not be installed; absent if nothing speaks against that"`
 
 	Revocation *Revocation `json:"revocation,omitempty" doc:"The bootloaders on its disks that Secure Boot refuses, and how to recover"`

@@ -37,6 +37,7 @@ type listMachine struct {
 	Assigned        map[string]string      `json:"assigned,omitempty"`
 	AgentIP         string                 `json:"agent_ip,omitempty"`
 	Address         string                 `json:"address,omitempty"`
+	CurrentAddress  string                 `json:"current_address,omitempty"` // unless it is AgentIP
 	Labels          map[string]string      `json:"labels,omitempty"`
 	Note            string                 `json:"note,omitempty"`
 	OutOfService    string                 `json:"out_of_service,omitempty"`
@@ -161,6 +162,9 @@ func MachineForList(m types.Machine) *listMachine {
 		Summary: listSummary{Vendor: s.Vendor, Product: s.Product, Firmware: s.Firmware, Cores: s.Cores, Threads: s.Threads, MemoryBytes: s.MemoryBytes},
 	}
 	out.Hardware, out.Unfinished, out.Pool = m.Hardware, m.Unfinished, m.Pool
+	if m.CurrentAddress != m.AgentIP {
+		out.CurrentAddress = m.CurrentAddress
+	}
 	if m.Verdict.NeedsPerson || m.Verdict.Has(types.ObstacleUnexpected) {
 		out.Verdict = m.Verdict
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // Presenter turns the fleet's values into views, adding what this node knows outside the log at one
-// moment. Contact and Latest may take the cluster's lock, so call its methods outside Cluster.View.
+// moment. Its functions may take the cluster's lock, so call its methods outside Cluster.View.
 type Presenter struct {
 	Now     time.Time
 	Started time.Time // of this node; agents get time to reach it before they count as lost
@@ -29,6 +29,8 @@ type Presenter struct {
 	Plan func(hash string, p *wire.Plan)
 	// Waiting, if set, reports whether a machine has booted the agent, whose report cannot be recorded yet.
 	Waiting func(machineID string) bool
+	// FindTask, if set, returns a task or nil.
+	FindTask func(id string) *fleet.Task
 	// Standards, if set, are part of every verdict.
 	Standards Standards
 
@@ -133,6 +135,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 		v.HungModel = m.Hung.String()
 	}
 	v.Verdict = l.Verdict(m, t)
+	v.CurrentAddress = l.Address(m, t)
 	v.Revocation = revocationOf(m)
 	v.Pool, v.MissingDisks = l.Member(m, t, v.Verdict), m.MissingDisks
 	v.Phase, v.PhaseText = l.phase(m, t, v.Verdict)

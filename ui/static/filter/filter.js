@@ -14,7 +14,7 @@ const poolStates = ['free', 'held', 'returning'];
 /** A task speaks for a machine that has not been seen. @type {(m: any, t: any) => any} */
 const either = (m, t) => m === none ? t : m;
 /** @param {any} m */
-const addresses = (m) => [m.address?.split('/')[0], m.agent_ip, ...Object.values(m.assigned ?? none), ...Object.values(m.addresses ?? none)];
+const addresses = (m) => [m.address?.split('/')[0], m.agent_ip, m.current_address, ...Object.values(m.assigned ?? none), ...Object.values(m.addresses ?? none)];
 /** @param {any} v */
 const needsYou = (v) => v.stall || v.question || v.verdict?.needs_person || v.storage?.state === 'degraded' || ['waiting', 'failed', 'lost'].includes(v.phase);
 

@@ -56,7 +56,7 @@ export class Row {
   /** @returns {string} */
   get ip() {
     const m = this.machine;
-    return m?.assigned?.[this.mac] || m?.address?.split('/')[0] || m?.addresses?.[this.mac] || m?.agent_ip || '';
+    return m?.current_address || m?.agent_ip || '';
   }
   /** @returns {string} */
   get image() { return (this.working || this.task?.phase === 'waiting' ? this.task?.image : '') || this.machine?.installed?.image || this.task?.image || ''; }

@@ -1,7 +1,6 @@
 // The cards of the machine page that show what its agent reported.
 
 import { h } from '../lib/html.js';
-import { command, quote } from '../lib/command.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
 import { facts, mono, wideTable } from '../lib/sheet.js';
@@ -59,11 +58,14 @@ const speed = (mbps) => (mbps ? `${mbps / 1000} Gbit/s` : 'up');
 /** What its record says about the network. @param {any} m @param {HTMLElement|null} edit */
 export function addressingCard(m, edit) {
   const options = Object.entries(m.dhcp ?? {}).map(([key, value]) => h('p.mono', null, `${key}=${value}`));
-  const further = m.ids.macs?.[1];
+  const further = [
+    ...Object.entries(m.other_addresses ?? {}).map(([mac, ip]) => h('p.mono', null, `${ip} (${mac})`)),
+    ...Object.entries(m.waiting_addresses ?? {}).map(([mac, ip]) => h('p.mono', null, `${ip} (${mac}), not served yet`)),
+  ];
   return card({ title: 'Addresses', actions: edit }, facts([
     ['Fixed address', m.address || h('span.soft', null, 'none')], ['Gateway', m.gateway], ['DNS', m.dns?.join(', ')], ['DHCP options', options.length > 0 && options],
     ['Installed with', m.installed_with?.network_text],
-    ['For another NIC', further && command(`lpmos machine address ${quote(m.name)} ADDRESS --mac ${quote(further)}`)],
+    ['Further NICs', further.length > 0 && further],
   ]));
 }
 

@@ -175,7 +175,7 @@ export class Page {
     this.show('health', [m?.checkup, why], () => m?.checkup && healthCard(this.app, m.checkup));
     this.show('memory', m?.memory_modules, () => m?.memory_modules?.length && memoryCard(m.memory_modules));
     this.show('nics', [inv?.nics, m?.card_places, m?.assigned, m?.addresses, t?.came_up], () => (inv?.nics?.length ? networkCard(m, t) : notReported('NICs')));
-    this.show('addressing', m && [m.name, m.address, m.gateway, m.dns, m.dhcp, m.installed_with, m.ids, why], () => m && addressingCard(m, this.actions.button('edit', { small: true })));
+    this.show('addressing', m && [m.name, m.address, m.gateway, m.dns, m.dhcp, m.other_addresses, m.waiting_addresses, m.installed_with, m.ids, why], () => m && addressingCard(m, this.actions.button('edit', { small: true })));
     this.power.paint(row);
     this.show('timeline', moments, () => card({ title: 'The latest boot' }, timeline(moments)));
     this.log.hidden = !t;

@@ -49,12 +49,13 @@ function form(m) {
       entry('note', 'Note', m.note, '', 'textarea')),
     m.id && entry('out_of_service', 'Out of service because', m.out_of_service, 'Installs are refused while there is a reason. Clear it to put the machine back in service.'),
     h('details', null, h('summary', null, 'Gateway, DNS, DHCP options and disk'), h('div.pair', null,
-      entry('gateway', 'Gateway', m.gateway),
-      entry('dns', 'DNS servers', m.dns?.join(', '), 'Separated by commas.'),
+      entry('gateway', 'Gateway', m.gateway, 'For static installs. DHCP sends it with the option router={gateway}.'),
+      entry('dns', 'DNS servers', m.dns?.join(', '), 'Separated by commas. DHCP sends them with the option dns={dns}.'),
       entry('preset', 'Preset', m.preset, 'A reinstall uses it.'),
       entry('disk', 'Install disk', m.disk, 'A serial number or a rule.'),
       furtherFields.map(({ key, title, hint }) => entry(key, title, m[key], hint))),
-    entry('dhcp', 'DHCP options', lines(m.dhcp), 'One per line, such as mtu=9000 or ntp=10.0.0.1+10.0.0.2. The keys are domain, search, ntp, routes, mtu and lease_time, and for admins next_server, boot_file and option.NUMBER.', 'textarea')),
+    entry('other_addresses', 'Addresses of further NICs', lines(pairsOf(m, 'other_addresses')), 'One per line, as MAC=ADDRESS.', 'textarea'),
+    entry('dhcp', 'DHCP options', lines(m.dhcp), 'One per line, such as hostname={name}, mtu=9000 or ntp=10.0.0.1+10.0.0.2. The keys are hostname, domain, search, ntp, routes, mtu and lease_time, and for admins router, dns, next_server, boot_file and option.NUMBER.', 'textarea')),
   ];
 }
 
@@ -68,15 +69,23 @@ function changes(dialog, machine) {
     const name = input.name, value = input.value.trim();
     if (value === input.defaultValue) continue;
     if (!value && ['name', 'macs', 'serial'].includes(name)) throw refusal(name, 'This can be changed, but not removed.');
-    if (name === 'labels' || name === 'dhcp') record[name] = pairChanges(name, machine[name] ?? {}, value);
+    if (name in pairNouns) record[name] = pairChanges(name, pairsOf(machine, name), value);
     else record[name] = name === 'macs' || name === 'dns' ? value.split(/[\s,;]+/).filter(Boolean) : value;
   }
   return record;
 }
 
-/** An empty value removes a label or an option. @param {'labels'|'dhcp'} name @param {Record<string, string>} before @param {string} typed */
+/** The fields that hold key=value lines. @type {Record<string, string[]>} */
+const pairNouns = { labels: ['a label', 'labels'], dhcp: ['an option', 'options'], other_addresses: ['a MAC with an address', 'addresses'] };
+
+/** @param {any} machine @param {string} name @returns {Record<string, string>} */
+function pairsOf(machine, name) {
+  return name === 'other_addresses' ? { ...machine.other_addresses, ...machine.waiting_addresses } : machine[name] ?? {};
+}
+
+/** An empty value removes a key. @param {string} name @param {Record<string, string>} before @param {string} typed */
 function pairChanges(name, before, typed) {
-  const [one, several] = name === 'labels' ? ['a label', 'labels'] : ['an option', 'options'];
+  const [one, several] = pairNouns[name];
   const after = new Map(Object.keys(before).map((key) => [key, '']));
   for (const line of typed.split('\n').filter((l) => l.trim())) {
     const [, key, value] = /^\s*([^=\s]+)\s*=(.*)$/.exec(line) ?? [];

@@ -1,0 +1,96 @@
+package view
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
+)
+
+// CurrentAddress is where a machine can be reached, or "". Lists, the ssh line, known hosts, inventories and DNS
+// exports all use it. install is the task that installed the machine's OS, or nil if there is none any more.
+func CurrentAddress(m *fleet.Machine, install *fleet.Task) string {
+	var static, reported string
+	switch {
+	case m.Installed != nil && !m.Unfinished && m.WrittenBy == "":
+		if install != nil && install.CameUp != nil {
+			reported = install.CameUp.IP
+		}
+		static = installedAddress(m, install, reported)
+	case m.LastBoot != nil && m.LastBoot.CameUp != nil && m.LastBoot.At.After(m.ReportedAt):
+		reported = m.LastBoot.CameUp.IP
+	case m.BootsBy == "disk" && !m.RunsAgent(): // only the record knows the OS of an adopted server
+		static = m.IP()
+	}
+	nic := m.AddressCard()
+	served := ""
+	for _, port := range m.BondOf(nic) {
+		served = cmp.Or(served, m.AssignedAddresses()[port])
+	}
+	found := cmp.Or(static, served, reported, m.AddressOf(nic), m.AddressOf(m.AgentMAC), m.AgentIP, m.IP())
+	for _, mac := range m.IDs.MACs {
+		found = cmp.Or(found, m.AddressOf(mac))
+	}
+	addr, err := netip.ParseAddr(found)
+	if err != nil {
+		return ""
+	}
+	return addr.WithZone("").String()
+}
+
+// installedAddress is the address that follows from the installed OS's network settings, or "" if DHCP decides.
+func installedAddress(m *fleet.Machine, install *fleet.Task, reported string) string {
+	spec := cmp.Or(m.KeptSpec, &fleet.Spec{})
+	plan := &wire.Plan{FirstBoot: wire.FirstBoot{NetworkConfig: spec.NetworkConfig}}
+	if install != nil {
+		spec, plan = &install.Spec, cmp.Or(install.Plan, plan)
+	}
+	if install != nil && m.Inventory != nil && m.Inventory.HostNetwork() != nil {
+		// The OS may report to the node from a network that its owner, who came over SSH, cannot reach.
+		if address := planner.SessionAddress(m.ForPlanner(), plan, reported); address != "" {
+			return address
+		}
+	}
+	switch {
+	case spec.Network == nil:
+		return addressInConfig(m, plan, reported)
+	case spec.Network.OnlyIPv6():
+		return cmp.Or(planner.StaticAddresses(spec.Network, m.ForPlanner())...)
+	case spec.Network.Static:
+		return m.IP()
+	}
+	return ""
+}
+
+// addressInConfig is installedAddress for a network file, or for a network that was carried over.
+func addressInConfig(m *fleet.Machine, plan *wire.Plan, reported string) string {
+	if reported != "" && (reported == m.IP() || m.Address == "") {
+		return "" // nothing disagrees, so a long list need not parse each machine's file
+	}
+	planned := planner.AddressesOf(plan, nil, m.AgentMAC)
+	for _, candidate := range []string{m.IP(), reported} {
+		addr, err := netip.ParseAddr(candidate)
+		if err == nil && slices.Contains(planned.Static, addr) {
+			return candidate
+		}
+	}
+	if reported != "" || planned.AsAgent || len(planned.Static) == 0 {
+		return ""
+	}
+	return planned.Static[0].String()
+}
+
+// Address is CurrentAddress for a machine whose open or last task is t, which may be nil.
+func (l Presenter) Address(m *fleet.Machine, t *fleet.Task) string {
+	switch {
+	case m.Installed == nil:
+	case t != nil && t.ID == m.Installed.TaskID:
+		return CurrentAddress(m, t)
+	case l.FindTask != nil:
+		return CurrentAddress(m, l.FindTask(m.Installed.TaskID))
+	}
+	return CurrentAddress(m, nil)
+}
