@@ -94,9 +94,10 @@ func (w *world) changeDuringFault(s *site, network netip.Prefix, next ranges.Ran
 	}
 	w.addLoad(s, 6)
 	w.setRange(network, next)
-	newcomers := w.addLoad(s, 16)
+	w.addLoad(s, 10)
+	waiting := slices.DeleteFunc(slices.Clone(s.devices), func(d *device) bool { return d.address().IsValid() })
 	w.wait(20 * time.Second)
-	for _, d := range newcomers {
+	for _, d := range waiting {
 		if next.Contains(d.address()) {
 			w.count(leasedDuringFault)
 		}
@@ -113,17 +114,15 @@ func (w *world) setRange(network netip.Prefix, next ranges.Range) {
 }
 
 // addLoad plugs in clients that ask for addresses which are in use. The oldest are unplugged, and keep their leases.
-func (w *world) addLoad(s *site, count int) (added []*device) {
+func (w *world) addLoad(s *site, count int) {
 	const running = 40
 	for range count {
 		d := w.newDevice(s)
 		d.hint = pick(w, s.nics).address()
 		d.plugIn()
-		added = append(added, d)
 	}
 	for len(s.devices) > running {
 		s.devices[0].turnOff()
 		s.devices = slices.Delete(s.devices, 0, 1)
 	}
-	return added
 }
