@@ -189,6 +189,7 @@ func writeLog(t *testing.T, name string) {
 	ticketInLog(do)
 	hostInLog(r, do)
 	classificationInLog(do)
+	bondInLog(do)
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

@@ -24,6 +24,16 @@ func bondRig(t *testing.T, level int) *rig {
 	return r
 }
 
+// bondInLog uses the network of leaseInLog.
+func bondInLog(do func(Body)) {
+	do(PutMachines{[]MachineEdit{{NewID: "kvm", MACs: []string{bondPort1, bondPort2, loneNIC},
+		Address: new("10.9.0.20"), BondMACs: new(bothPorts), OtherAddresses: map[string]string{loneNIC: "10.9.0.150"}}}})
+	do(ExtendLease{bondPort2, "10.9.0.20", leaseEnd})
+	do(ServeAddresses{"n9", []string{"10.9.0.150"}})
+	do(PutMachines{[]MachineEdit{{MachineID: "kvm", Name: "10.9.0.20"},
+		{MachineID: "kvm", OtherAddresses: map[string]string{loneNIC: "10.9.0.151"}}}})
+}
+
 func wantServed(t *testing.T, r *rig, want ...string) {
 	t.Helper()
 	m := r.machine("kvm")

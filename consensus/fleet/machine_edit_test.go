@@ -207,7 +207,10 @@ func TestAFieldOfARecordIsStoredOnlyFromItsLevel(t *testing.T) {
 		if strings.HasSuffix(f.Key, "6") {
 			text = "2001:db8::5"
 		}
-		e := MachineEdit{NewID: "m-1", MACs: []string{mac1}}
+		if f.Key == "bond_macs" {
+			text = mac1 + " " + mac2
+		}
+		e := MachineEdit{NewID: "m-1", MACs: []string{mac1, mac2}}
 		f.Give(&e, &text)
 		for level, want := range map[int]string{f.Level - 1: "", f.Level: text} {
 			s := NewState()

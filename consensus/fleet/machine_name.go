@@ -1,13 +1,26 @@
 package fleet
 
-import "regexp"
-
-// dottedQuad includes the octal and hexadecimal numbers that inet_aton accepts.
-var dottedQuad = regexp.MustCompile(`^(?i)((\d+|0x[\da-f]+)\.){3}(\d+|0x[\da-f]+)$`)
+import "strings"
 
 // LooksLikeAddress reports whether other programs would take a host name for an IPv4 address. Such names are
 // refused from LevelHosts on, but older records may have one.
-func LooksLikeAddress(name string) bool { return dottedQuad.MatchString(name) }
+func LooksLikeAddress(name string) bool { return strings.Count(name, ".") == 3 && IsNumericName(name) }
+
+// IsNumericName reports whether each label of a name is a decimal, octal or hexadecimal number. inet_aton takes
+// such a name for an address even if it has fewer than four labels.
+func IsNumericName(name string) bool {
+	for label := range strings.SplitSeq(strings.ToLower(name), ".") {
+		digits := "0123456789"
+		number, isHex := strings.CutPrefix(label, "0x")
+		if isHex {
+			digits += "abcdef"
+		}
+		if number == "" || strings.Trim(number, digits) != "" {
+			return false
+		}
+	}
+	return true
+}
 
 func errNameIsAddress(field, name string) *Error {
 	return invalid(field, "%.70q looks like an IP address, so it cannot be a machine's name; choose one such as web-01", name)

@@ -13,9 +13,6 @@ import (
 
 var notInGroup = regexp.MustCompile(`[^\pL\pN_]`)
 
-// numericHost matches the forms of an IPv4 address that inet_aton accepts.
-var numericHost = regexp.MustCompile(`^(?i)((\d+|0x[\da-f]+)\.){0,3}(\d+|0x[\da-f]+)$`)
-
 // inventoryHost is a host with what Ansible is told about it.
 type inventoryHost struct {
 	Host
@@ -39,7 +36,7 @@ func (w *writer) inventory() (hosts []inventoryHost, groups map[string][]string)
 	for _, h := range w.hosts {
 		alias := h.Name
 		// Without ansible_host, Ansible connects to the alias, and ssh takes even 167772181 for an address.
-		isAddress := fleet.LooksLikeAddress(alias) || (h.Reachable == "" && numericHost.MatchString(alias))
+		isAddress := fleet.LooksLikeAddress(alias) || (h.Reachable == "" && fleet.IsNumericName(alias))
 		if named[alias] > 1 || isAddress {
 			alias += "_" + h.ID
 		}
