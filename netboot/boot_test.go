@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"net"
+	"net/netip"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/netboot/lease"
 	"github.com/lpmos/lpmos/netboot/pxe"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
@@ -185,5 +187,17 @@ func TestALinkThatWentDownComesBack(t *testing.T) {
 	st := s.Stats()
 	if st["dhcp.send failed"] != 0 {
 		t.Errorf("stats: %v", st)
+	}
+}
+
+func TestAMachineWithAnAddressBootsWithoutARange(t *testing.T) {
+	w := newEthernet(t)
+	s := newSetup(t, ModeDHCP)
+	s.editInterface(t, func(in *Interface) { in.Range = lease.Range{} })
+	s.fleet.keeps(macA, netip.MustParseAddr("10.77.0.7"))
+	w.start(s)
+	res, err := w.boot(pxeclient.UEFI, macA)
+	if err != nil || res.Loader.Addr.String() != "10.77.0.7/24" || len(res.Kernel) == 0 {
+		t.Errorf("got the address %s, a kernel of %d bytes and %v; want a boot from 10.77.0.7/24", res.Loader.Addr, len(res.Kernel), err)
 	}
 }
