@@ -95,6 +95,9 @@ func (r *responder) offer(ctx context.Context, req request, unknown bool) (reply
 	}
 	if err != nil {
 		r.hearSoon()
+		if r.awaitsShare() {
+			return r.drop(req, "settings changed", "")
+		}
 		return r.noAddress(req, r.shortages.note(r.link.subnet, r.now(), r.shortage))
 	}
 	if !known {

@@ -432,3 +432,19 @@ func TestANodeHearsWhetherItsNeighborHasQuorum(t *testing.T) {
 		t.Errorf("after %s without a sync: got %q, want none", quorumWithin, got)
 	}
 }
+
+func TestBlocksThatCannotBeHandedOverAreNotLost(t *testing.T) {
+	t.Parallel()
+	m := newStory(t, 1)
+	first := m.nodes[0]
+	blocks := first.pool()
+	for i, b := range blocks {
+		m.request(m.client(1000+i), modelPacket{requested: b.First, server: first.addr}, first)
+	}
+	m.join()
+	m.settle()
+	first.restart()
+	m.settle()
+	m.fill(m.nodes[1], 0)
+	m.fill(first, modelSize-len(blocks))
+}

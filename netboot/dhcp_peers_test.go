@@ -17,6 +17,7 @@ import (
 
 	inventory "github.com/lpmos/lpmos/agent/wire" // wire is a cable here
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // ask sends a packet to the nodes that hear it and gives their answers.
@@ -136,6 +137,11 @@ func (m *model) exchange() {
 			m.pass(time.Duration(m.r.IntN(120)) * time.Second)
 		}
 		o := offers[m.r.IntN(len(offers))]
+		for _, n := range hear {
+			if n.addr == o.server && !n.r.has(k.mac, o.addr) && !k.known && lease.Within(n.r.terms().LastResort, o.addr) {
+				m.replies["last resort"]++
+			}
+		}
 		p.kind, p.requested, p.server = dhcpv4.MessageTypeRequest, o.addr, o.server
 		if m.chance(3) { // a mistake, or malice
 			p.requested = netip.AddrFrom4([4]byte{10, 77, 0, byte(m.r.IntN(256))})
@@ -235,6 +241,9 @@ func runModel(t *testing.T, exchanges int) {
 		}
 	}
 	t.Logf("%d exchanges in %v: answers %v, agreed on %v", exchanges, time.Since(begin).Round(time.Millisecond), answers, deeds)
+	if exchanges >= enough && answers["last resort"] == 0 {
+		t.Error("no address of a wanted block was ever offered")
+	}
 	for _, d := range []string{"RemoveNode", "YieldPool", "TakePool", "ReportMachine", "AssignAddress"} {
 		if exchanges >= enough && (deeds[d] == 0 || answers["ACK"] < exchanges/4) {
 			t.Errorf("too little has happened for this to mean anything: %d times %s", deeds[d], d)

@@ -62,10 +62,27 @@ func (s *shortages) alarms(now time.Time) []string {
 	return out
 }
 
+// After a change of the range, the cluster needs a moment to record it, and peers need longer to hand over blocks.
+const (
+	claimWithin    = 2 * time.Second
+	handoverWithin = 30 * time.Second
+)
+
+// awaitsShare reports whether a lack of addresses is probably due to a range that the nodes are still dividing.
+func (r *responder) awaitsShare() bool {
+	since := r.leases.Now().Sub(r.rangeChanged[r.link.subnet])
+	if r.peers == nil || since >= handoverWithin {
+		return false
+	}
+	terms := r.terms()
+	hasShare := slices.ContainsFunc(slices.Concat(terms.From, terms.LastResort, terms.Spare), r.link.Range.Overlaps)
+	return since < claimWithin || !hasShare
+}
+
 // shortage explains what the addresses are used for.
 func (r *responder) shortage() string {
 	terms := r.terms()
-	usable := slices.Concat(terms.From, terms.Spare)
+	usable := slices.Concat(terms.From, terms.LastResort, terms.Spare)
 	limitation := r.limitation()
 	if len(usable) == 0 {
 		limitation = cmp.Or(limitation, "the range belongs to nodes that this node has not reached yet; see lpmos node list")

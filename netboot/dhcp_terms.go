@@ -40,8 +40,11 @@ func (r *responder) terms() lease.Terms {
 		return t
 	}
 	t.From = s.share.Open()
+	t.LastResort = r.leases.LastResort(s.share)
 	if len(s.claims) > 0 {
-		t.From = slices.DeleteFunc(t.From, func(block lease.Range) bool { return slices.ContainsFunc(s.claims, block.Overlaps) })
+		isClaimed := func(block lease.Range) bool { return slices.ContainsFunc(s.claims, block.Overlaps) }
+		t.From = slices.DeleteFunc(t.From, isClaimed)
+		t.LastResort = slices.DeleteFunc(t.LastResort, isClaimed)
 	}
 	if !s.isOnlyNode() {
 		return t

@@ -182,7 +182,7 @@ func (n *neighbors) announce(out *helloSender, seg *segment, flags byte, leases 
 	}
 	if n.poolOf(seg).IsValid() {
 		h.flags |= helloLeasing
-		h.claims = joinRanges(share.Open())
+		h.claims = joinRanges(append(share.Open(), n.leases.LastResort(share)...))
 		if !share.Stale(now) {
 			h.flags |= helloFresh
 		}

@@ -75,3 +75,9 @@ func (t *networkTable) attachedWithRange() *link {
 	}
 	return nil
 }
+
+// hasRangeOf reports whether the table has a network with the same subnet and range.
+func (t *networkTable) hasRangeOf(other *link) bool {
+	n, ok := t.find(other.subnet.Addr())
+	return ok && n.subnet == other.subnet && n.Range == other.Range
+}

@@ -275,7 +275,7 @@ func (r *responder) unused(ctx context.Context, req request) (netip.Addr, error)
 		if held.Addr == addr && r.leases.Now().Before(held.Until) {
 			return addr, nil
 		}
-		isSpare := !lease.Within(terms.From, addr)
+		isSpare := !lease.Within(terms.From, addr) && !lease.Within(terms.LastResort, addr)
 		isUnsure := isSpare || terms.Unsynced
 		var waitForNodes func(context.Context)
 		if isUnsure {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 )
 
 // loggedNetworks is how many networks of an interface get a log line at startup.
@@ -180,10 +181,16 @@ func (s *Server) apply(open *openInterface, l link) {
 	}
 	next := old.at(l)
 	next.networks = networks
+	next.rangeChanged = map[netip.Prefix]time.Time{}
+	for _, n := range networks.all {
+		next.rangeChanged[n.subnet] = old.rangeChanged[n.subnet]
+		if !old.networks.hasRangeOf(n) {
+			next.rangeChanged[n.subnet] = s.leases.Now()
+		}
+	}
 	next.latest.Store(next)
 	for _, was := range old.networks.all {
-		now, ok := networks.find(was.subnet.Addr())
-		if !ok || now.Range != was.Range {
+		if !networks.hasRangeOf(was) {
 			s.shortages.over(was.subnet)
 		}
 	}

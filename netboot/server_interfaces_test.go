@@ -173,6 +173,48 @@ func TestARelayedRenewalOfAPeersLeaseGetsNoNAK(t *testing.T) {
 	s.expect(packet{kind: reqst, ciaddr: "10.79.0.149", giaddr: "10.79.0.1"}, nak)
 }
 
+func TestWaitingForAShareOfANewRangeRaisesNoAlarm(t *testing.T) {
+	t.Parallel()
+	s := newLiveSetup(t, ModeDHCP)
+	s.r.peers = &beside{self: "a", share: lease.Share{Blocks: []lease.Block{{Range: s.link.Range}}, Heard: s.clock()}}
+	s.setRange(span("10.77.0.10", "10.77.0.20"))
+	for want, wait := range []time.Duration{claimWithin, handoverWithin} {
+		s.pass(wait)
+		s.expect(packet{kind: discover}, silence)
+		if got := s.Alarms(); len(got) != want {
+			t.Errorf("after %s: got alarms %q, want %d", wait, got, want)
+		}
+	}
+}
+
+func TestAWantedBlockWithALeaseIsTheLastResort(t *testing.T) {
+	t.Parallel()
+	s := newLiveSetup(t, ModeDHCP)
+	s.acquire(macA, "", "10.77.0.100")
+	pool := []lease.PoolBlock{
+		{Range: span("10.77.0.100", "10.77.0.101"), Owner: "a", Wanted: "b"},
+		{Range: span("10.77.0.102", "10.77.0.103"), Owner: "a", Wanted: "b"},
+		{Range: span("10.77.0.104", "10.77.0.104"), Owner: "a"},
+	}
+	s.r.peers = &beside{self: "a", share: lease.ShareOf("a", pool, s.clock())}
+	s.Yield("a", pool)
+	d, _ := s.expect(packet{kind: discover, mac: card(1), opts: map[uint8][]byte{50: ip4("10.77.0.101")}}, offer)
+	if d.YourIPAddr.String() != "10.77.0.104" {
+		t.Errorf("got %s, want the open block's 10.77.0.104", d.YourIPAddr)
+	}
+	s.acquire(card(2), "", "10.77.0.101")
+	s.expect(packet{kind: discover, mac: card(3)}, silence)
+
+	inFlight := s.r.terms()
+	s.pass(LeaseUsual)
+	if got := s.Yield("a", pool); len(got) != 2 {
+		t.Fatalf("yields %v, want both wanted blocks", got)
+	}
+	if s.leases.Allows(macA, pool[0].First, inFlight) {
+		t.Error("a block that is being handed over can still be leased from")
+	}
+}
+
 func TestRefusedSettingsChangeNothing(t *testing.T) {
 	t.Parallel()
 	s := newLiveSetup(t, ModeDHCP)

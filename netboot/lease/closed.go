@@ -14,6 +14,9 @@ type closedRanges []closedRange
 type closedRange struct {
 	Range
 	vacated time.Time // when Vacate last found it empty
+	// occupied means that Vacate last found an active lease, and has never found the range empty. No handover can
+	// be under way then, so it is safe to lease from.
+	occupied bool
 }
 
 // overlapping returns the bounds of the entries that overlap r.
@@ -31,6 +34,11 @@ func (c closedRanges) contains(addr netip.Addr) bool {
 	return start < end
 }
 
+func (c closedRanges) isOccupied(r Range) bool {
+	start, end := c.overlapping(r)
+	return slices.ContainsFunc(c[start:end], func(entry closedRange) bool { return entry.occupied })
+}
+
 // lastVacated is the latest time at which a part of r was found empty.
 func (c closedRanges) lastVacated(r Range) (last time.Time) {
 	start, end := c.overlapping(r)
@@ -46,10 +54,14 @@ func (c closedRanges) lastVacated(r Range) (last time.Time) {
 func (c closedRanges) replace(r Range, with ...closedRange) closedRanges {
 	start, end := c.overlapping(r)
 	if start < end && c[start].First.Less(r.First) {
-		with = slices.Insert(with, 0, closedRange{Range{c[start].First, r.First.Prev()}, c[start].vacated})
+		below := c[start]
+		below.Last = r.First.Prev()
+		with = slices.Insert(with, 0, below)
 	}
 	if start < end && r.Last.Less(c[end-1].Last) {
-		with = append(with, closedRange{Range{r.Last.Next(), c[end-1].Last}, c[end-1].vacated})
+		above := c[end-1]
+		above.First = r.Last.Next()
+		with = append(with, above)
 	}
 	return slices.Replace(c, start, end, with...)
 }
@@ -59,8 +71,12 @@ func (l *Store) Vacate(r Range) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.now()
-	isEmpty := l.isEmpty(r, now)
-	entry := closedRange{r, l.closed.lastVacated(r)}
+	isLeased := func(a netip.Addr) bool { return now.Before(l.byMAC[l.byAddr[a]].Until) }
+	isPending := func(a netip.Addr) bool { return now.Before(l.offers[a].Until) || now.Before(l.doubted[a]) }
+	hasLease := !l.noneIn(r, isLeased)
+	isEmpty := !hasLease && l.noneIn(r, isPending)
+	entry := closedRange{Range: r, vacated: l.closed.lastVacated(r)}
+	entry.occupied = hasLease && entry.vacated.IsZero()
 	if isEmpty {
 		entry.vacated = now
 	}
@@ -68,11 +84,24 @@ func (l *Store) Vacate(r Range) bool {
 	return isEmpty
 }
 
-// isEmpty scans the range or the store, whichever is smaller. l.mu is held.
-func (l *Store) isEmpty(r Range, now time.Time) bool {
-	inUse := func(a netip.Addr) bool {
-		return now.Before(l.offers[a].Until) || now.Before(l.byMAC[l.byAddr[a]].Until) || now.Before(l.doubted[a])
+// LastResort returns the wanted blocks of a share that cannot be handed over because of their active leases. Those
+// may be renewed forever, and the rest of such a block would be lost to all nodes.
+func (l *Store) LastResort(share Share) (blocks []Range) {
+	if !slices.ContainsFunc(share.Blocks, func(b Block) bool { return b.Wanted }) {
+		return nil // the usual case needs no lock
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, b := range share.Blocks {
+		if b.Wanted && l.closed.isOccupied(b.Range) {
+			blocks = append(blocks, b.Range)
+		}
+	}
+	return blocks
+}
+
+// noneIn reports whether no address of r is in use. It scans r or the store, whichever is smaller. l.mu is held.
+func (l *Store) noneIn(r Range, inUse func(netip.Addr) bool) bool {
 	next := r.First
 	for range len(l.byAddr) + len(l.offers) {
 		if !r.Contains(next) {

@@ -21,7 +21,7 @@ type Share struct {
 // Block is a run of addresses.
 type Block struct {
 	Range
-	// Wanted means that a peer waits for it: leases are renewed, but no new ones granted.
+	// Wanted means that a peer waits for it: leases are renewed, and new ones granted only as a last resort.
 	Wanted bool
 }
 

@@ -53,6 +53,8 @@ type Terms struct {
 	Spare  []Range               // for new leases once From is used up, and only after an offer
 	Usable func(netip.Addr) bool // whether it is not taken for another reason
 	Keeps  func(netip.Addr) bool // optional: whether an active lease is renewed although it is not Usable
+	// LastResort is for new leases once From is used up, and only after an offer. See Store.LastResort.
+	LastResort []Range
 	// Heard is when this node was last up to date. A client may have become a known machine during its
 	// lease and so keep the address for good. That is ruled out only for leases that ended before Heard.
 	Heard time.Time
@@ -213,16 +215,18 @@ func (l *Store) Offer(mac string, terms Terms, hint netip.Addr) (addr netip.Addr
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.now()
-	if lease, had := l.byMAC[mac]; had && l.assignable(lease.Addr, mac, now, terms) == nil {
+	usual := terms
+	usual.LastResort = nil // a client's preference must not keep a wanted block occupied
+	if lease, had := l.byMAC[mac]; had && l.assignable(lease.Addr, mac, now, usual) == nil {
 		return l.hold(mac, lease.Addr, now), true
 	}
 	if a, ok := l.offeredTo(mac, now, terms); ok {
 		return l.hold(mac, a, now), true
 	}
-	if hint.IsValid() && l.assignable(hint, mac, now, terms) == nil {
+	if hint.IsValid() && l.assignable(hint, mac, now, usual) == nil {
 		return l.hold(mac, hint, now), true
 	}
-	for _, in := range [][]Range{terms.From, terms.Spare} {
+	for _, in := range [][]Range{terms.From, terms.LastResort, terms.Spare} {
 		if a, ok := l.untouched(in, mac, now, terms); ok {
 			return l.hold(mac, a, now), true
 		}
@@ -409,10 +413,11 @@ func (l *Store) assignable(addr netip.Addr, mac string, now time.Time, terms Ter
 		return nil
 	}
 	isOpen := Within(terms.From, addr) && !l.closed.contains(addr)
+	isLastResort := Within(terms.LastResort, addr) && l.closed.isOccupied(Range{addr, addr})
 	switch {
 	case isHeldElsewhere:
 		return ErrHeld
-	case !isOpen && !Within(terms.Spare, addr):
+	case !isOpen && !isLastResort && !Within(terms.Spare, addr):
 		return ErrUnavailable
 	case wasAnothers && now.Before(l.doubted[addr]):
 		return ErrUnavailable
