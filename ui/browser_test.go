@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/netreport/netreporttest"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
@@ -145,7 +146,7 @@ func startRack(t *testing.T, a rackArgs) string {
 		{ID: "link", Of: "eno2", Depth: 2, Verdict: "fail", Reason: "no carrier: nothing is plugged in, or the other end is off", Fix: "ip link show eno2"},
 		{ID: "bmc", Verdict: "skip", Reason: "this version does not power machines on"},
 	}})
-	cfg := Config{API: r.Config(), Static: os.DirFS("static"), Reload: true, Manual: os.DirFS(".."), Limits: Limits{Slow: 300 * time.Millisecond}}
+	cfg := Config{API: netreporttest.With(r.Config()), Static: os.DirFS("static"), Reload: true, Manual: os.DirFS(".."), Limits: Limits{Slow: 300 * time.Millisecond}}
 	cfg.API.Contact = r
 	cfg.API.Examine = func(context.Context) types.DoctorReport { return *r.examination.Load() }
 	u, err := New(cfg)

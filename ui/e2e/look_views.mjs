@@ -3,6 +3,7 @@ import { act } from './act.mjs';
 import { edit, furnish } from './furnish.mjs';
 import { startNode, unknown } from './node.mjs';
 import { startMixedRack } from './mixed_rack.mjs';
+import { mockDrops, mockNetworks, routineDrop, unknownRelay } from './network_mocks.mjs';
 import { actOnSelection } from './selection.mjs';
 
 const key = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl anna@laptop';
@@ -81,6 +82,12 @@ const menu = (base, button) => ({ ...base, each: async (p) => {
   await p.waitForSelector(':popover-open');
 } });
 const list = page('#/', rows);
+const network = page('#/network', '.subnets table');
+const previewRange = (range) => async (p) => {
+  await p.click('.subnets td button');
+  await p.fill('[id="f-set.range"]', range);
+  await p.keyboard.press('Enter');
+};
 const hosts = ['name,mac,ip,rack,unit', ...Array.from({ length: 12 }, (_, i) => `db-${i + 10},52:54:00:07:00:${i + 10},10.77.9.${i + 10},r7,${i + 1}`), 'db-22,52:54,,r7,13'].join('\n');
 
 /** Each has its node, its address, what shows that it is there, and perhaps what to do then, or in each window. */
@@ -115,7 +122,18 @@ export const views = {
   pools: page('#/pools', '#page table', pooled),
   images: page('#/images', '#catalog button'),
   presets: page('#/presets', '[data-preset]'),
-  network: page('#/network', '#page table'),
+  network,
+  'network-large': dialog(network, async (p) => {
+    await mockDrops(p, [unknownRelay, routineDrop]);
+    await mockNetworks(p, 5000);
+    await p.reload();
+  }, '.subnets .badge.bad'),
+  'network-settings': { ...page('#/network/10.77.0.0%2F24'), then: async (p, node) => {
+    await node.api('networks/10.77.0.0/24', { set: { dns: '10.77.0.53,10.77.0.54', domain: 'example.org' } }, 'PATCH');
+    await p.waitForSelector('[data-source=cluster]');
+  } },
+  'network-edit': dialog(network, previewRange('10.77.0.130-10.78.0.9'), '[aria-invalid=true]'),
+  'network-preview': dialog(network, previewRange('10.77.0.104-10.77.0.199'), '.subnet-preview'),
   cluster: page('#/c', '[data-node]'),
   'add-node': dialog(page('#/c', '[data-node]'), (p) => p.click('#page button.primary'), 'dialog .command'),
   doctor: page('#/doctor', '.checks'),

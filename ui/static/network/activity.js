@@ -1,8 +1,7 @@
-// What happens on the networks that this node serves: who has asked, and each step of their boots.
+// The first tab of the Network page: dropped requests, the networks, their clients, and each step of their boots.
 
 import { api } from '../client/api.js';
 import { errorNote } from '../lib/dialogs.js';
-import { follow } from '../client/follow.js';
 import { h, keep } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
@@ -10,26 +9,42 @@ import { redraw } from '../lib/redraw.js';
 import { mono, stackingTable } from '../lib/sheet.js';
 import { clock, span, text, when } from '../lib/text.js';
 import { consoleLink, stalledSign } from '../machine/timeline.js';
+import { Dropped } from './dropped.js';
+import { changesNetworks, poll } from './poll.js';
 import { served } from './served.js';
+import { Subnets } from './subnets.js';
 
 export class Activity {
   /** The answer to GET /network. @type {any} */ network = null;
   /** @type {Map<string, any>} */ byMAC = new Map();
   problem = h('div');
   interfaces = h('div.network-cards');
-  clients = h('div.wide.tall', { tabIndex: 0, role: 'region', aria: { label: 'Machines that have asked' } });
+  clients = h('div.wide.tall', { tabIndex: 0, role: 'region', aria: { label: 'DHCP and PXE clients' } });
   events = h('ol.lines.macs', { tabIndex: 0, aria: { label: 'Boot events, newest first' } });
   counters = h('dl.counters');
 
   /** @param {any} app */
   constructor(app) {
     this.app = app;
-    this.clientsCard = card({ title: 'Machines that have asked', says: 'Those that have stalled come first.' }, this.clients);
+    this.clientsCard = card({ title: 'DHCP and PXE clients', says: 'Stalled clients come first.' }, this.clients);
     this.eventsCard = card({ title: 'Boot events' }, this.events);
     this.countersCard = h('details.card', null, h('summary', null, 'Packets since the node started'), this.counters);
     this.clientsCard.hidden = this.eventsCard.hidden = this.countersCard.hidden = true;
-    this.el = h('div.network-cards', null, this.problem, this.interfaces, this.clientsCard, this.eventsCard, this.countersCard);
-    this.stop = follow(app.store, (frame) => frame.type === 'sighting', () => this.load()).stop;
+    this.subnets = new Subnets(app, () => this.reload());
+    this.dropped = new Dropped(app, this.subnets);
+    this.el = h('div.network-cards', null, this.problem, this.dropped.problemsCard, this.subnets.el, this.interfaces,
+      this.clientsCard, this.eventsCard, this.dropped.routineCard, this.countersCard);
+    this.poller = poll(app.store, (frame) => frame.type === 'sighting' || changesNetworks(frame), () => this.load());
+  }
+
+  reload() {
+    this.poller.again();
+    this.subnets.poller.again();
+  }
+
+  stop() {
+    this.poller.stop();
+    this.subnets.poller.stop();
   }
 
   async load() {
@@ -46,8 +61,10 @@ export class Activity {
   /** @param {boolean} tick a second has passed */
   paint(tick) {
     const { network, app } = this;
+    this.subnets.paint();
     if (!network || (!tick && this.painted === network)) return;
     this.painted = network;
+    this.dropped.paint(network.dropped ?? []);
     const interfaces = network.interfaces ?? [], machines = network.machines ?? [], events = network.sightings ?? [];
     const others = app.store.nodes.filter((/** @type {any} */ node) => node.id !== app.store.cluster?.node);
     redraw(this.interfaces, [interfaces, others.map((/** @type {any} */ node) => [node.name, node.networks])], () => served(interfaces, others));
@@ -58,7 +75,8 @@ export class Activity {
 
     this.eventsCard.hidden = events.length === 0;
     redraw(this.events, [events, this.byMAC.size], () => events.toSorted((/** @type {any} */ a, /** @type {any} */ b) => when(b.at) - when(a.at)).map((/** @type {any} */ e) =>
-      h('li', null, h('time', { title: e.at }, clock(e.at)), this.who(e.mac), h('span.kind', null, e.kind), h('span', null, e.text))));
+      h('li', null, h('time', { title: e.at }, clock(e.at)), this.who(e.mac), h('span.kind', null, e.kind),
+        h('span', null, e.text, e.node && h('span.soft', null, ` (${e.node})`)))));
 
     const counters = Object.entries(network.counters ?? {}).sort();
     this.countersCard.hidden = interfaces.length === 0 || counters.length === 0;

@@ -7,12 +7,13 @@ import { manual } from '../lib/manual.js';
 import { pageHead, tabs } from '../lib/page.js';
 import { Activity } from './activity.js';
 import { Addresses } from './addresses.js';
+import { SubnetView } from './subnet.js';
 import { styles } from '../lib/styles.js';
 
 await styles('network/network.css');
 
 const views = [
-  { id: '', label: 'Activity', href: '#/network', View: Activity },
+  { id: '', label: 'DHCP and PXE', href: '#/network', View: Activity },
   { id: 'addresses', label: 'Addresses', href: '#/network/addresses', View: Addresses },
   { id: 'bmcs', label: 'BMC networks', href: '#/network/bmcs', View: BMCNetworks },
 ];
@@ -20,13 +21,19 @@ const views = [
 export class Page {
   title = 'Network';
 
-  /** @param {HTMLElement} root @param {any} app @param {string} tab */
+  /** @param {HTMLElement} root @param {any} app @param {string} tab a tab's id, or a network such as 10.9.0.0/24 */
   constructor(root, app, tab) {
+    if (tab.includes('/')) {
+      this.title = tab;
+      this.view = new SubnetView(app, tab);
+      root.replaceChildren(h('article.sheet.network', null, this.view.el));
+      return;
+    }
     const { id, View } = views.find((view) => view.id === tab) ?? views[0];
     const bar = tabs('Network', views);
     this.view = new View(app);
     root.replaceChildren(h('article.sheet.network', null,
-      pageHead({ title: 'Network', says: ['Machines boot from the networks that this node serves. ', manual('network')] }), bar.el, this.view.el));
+      pageHead({ title: 'Network', says: ['Machines boot from the networks that the nodes serve. ', manual('network')] }), bar.el, this.view.el));
     bar.mark(id);
   }
 

@@ -1,4 +1,4 @@
-// The networks that this node serves, or how to let it serve one.
+// The interfaces of this node, or how to let it serve a network.
 
 import { h } from '../lib/html.js';
 import { command, quote } from '../lib/command.js';
@@ -6,7 +6,7 @@ import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
 import { mono, wideTable } from '../lib/sheet.js';
 
-/** @typedef {{name: string, mode: string, address?: string, range?: string, behind_relays?: string}} Interface */
+/** @typedef {{name: string, mode: string, address?: string}} Interface */
 
 /** @type {Record<string, string>} */
 const modes = { dhcp: 'assigns addresses and boots machines', proxy: 'boots machines alongside another DHCP server', direct: 'serves machines that start from a medium or over SSH', observe: 'only listens', off: 'not in use' };
@@ -17,14 +17,15 @@ const bootsMachines = (i) => ['dhcp', 'proxy', 'direct'].includes(i.mode);
 /** @param {Interface[]} interfaces @param {{name: string, networks?: string[]}[]} others the other nodes */
 export function served(interfaces, others) {
   const serves = interfaces.some(bootsMachines);
-  return [!serves && howToServe(interfaces, others), interfaces.length > 0 && card({ title: serves ? 'Served networks' : 'Interfaces' }, table(interfaces))];
+  return [!serves && howToServe(interfaces, others), interfaces.length > 0
+    && card({ title: 'Interfaces of this node', says: 'Interfaces and their modes are set in the configuration file.' }, table(interfaces))];
 }
 
 /** @param {Interface[]} interfaces */
 function table(interfaces) {
-  return wideTable(['Interface', 'Mode', 'Address', 'Range'], interfaces.map((i) => [
+  return wideTable(['Interface', 'Mode', 'Address'], interfaces.map((i) => [
     h('b.mono', null, i.name), [h(bootsMachines(i) ? 'span.badge.good' : 'span.badge', null, i.mode), ' ', h('span.soft', null, modes[i.mode])],
-    [mono(i.address), i.behind_relays && h('p.soft', null, `${i.behind_relays} behind relays`)], mono(i.range)]));
+    mono(i.address)]));
 }
 
 /** @param {Interface[]} interfaces none of which boots machines @param {{name: string, networks?: string[]}[]} others */

@@ -1,0 +1,103 @@
+// The types, labels and small elements that the views of a network's settings share.
+
+import { h } from '../lib/html.js';
+import { linked } from '../lib/manual.js';
+import { wideTable } from '../lib/sheet.js';
+
+/**
+ * @typedef {import('../main.js').App} App
+ * @typedef {{key: string, value: string, source: string, file_value: string}} Setting
+ * @typedef {{size: number, used: number, free: number}} Usage
+ */
+
+/**
+ * @typedef {object} SubnetNode
+ * @property {string} name
+ * @property {string} region
+ * @property {string} [interface]
+ * @property {boolean} [unreachable]
+ * @property {boolean} [pending]
+ * @property {string} [problem]
+ */
+
+/**
+ * @typedef {object} Subnet
+ * @property {string} network
+ * @property {string} [mode]
+ * @property {boolean} relayed
+ * @property {string[]} [via] only if it is in no configuration file
+ * @property {SubnetNode[]} nodes
+ * @property {Setting[]} settings
+ * @property {Usage} [usage]
+ * @property {string[]} [warnings]
+ * @property {number} revision
+ * @property {string} [changed_by]
+ * @property {string} [changed_at]
+ */
+
+/** The settings, in the order of the form. @type {Record<string, {label: string, hint: string}>} */
+export const settingWords = {
+  range: { label: 'Range', hint: 'FIRST-LAST. Without a range, only reservations and static IPs are served.' },
+  router: { label: 'Router', hint: 'The default gateway.' },
+  dns: { label: 'DNS servers', hint: 'IP addresses, separated by commas.' },
+  ntp: { label: 'NTP servers', hint: 'IP addresses, separated by commas.' },
+  domain: { label: 'Domain', hint: 'Such as example.org.' },
+  lease_time: { label: 'Lease time', hint: 'Such as 30m or 1h, up to 90m.' },
+  permanent_lease_time: { label: 'Lease time of known machines', hint: 'From 2h to 30d, to outlast an outage.' },
+  only_listed: { label: 'Netboot only listed machines', hint: 'If yes, unknown machines get no boot file.' },
+  relays: { label: 'Allowed relays', hint: 'If empty, any relay with an address in a relayed network.' },
+};
+
+/** @param {string} key */
+export const labelOf = (key) => (key === 'via' ? 'Served through' : settingWords[key]?.label ?? key);
+
+/** The network's path in the API. @param {string} network */
+export const pathOf = (network) => `/networks/${network.split('/').map(encodeURIComponent).join('/')}`;
+
+/** @param {string} network */
+export const pageOf = (network) => `#/network/${encodeURIComponent(network)}`;
+
+/** Lets a list wrap after its commas. @param {string} value */
+export const spaced = (value) => value.replace(/, */g, ', ');
+
+/** @param {string} key @param {string} value */
+export function shownValue(key, value) {
+  if (!value) return h('span.soft', null, 'none');
+  if (key === 'only_listed') return value === 'true' ? 'yes' : 'no';
+  return h('span.mono', null, spaced(value));
+}
+
+/** @param {string} source */
+export const sourceBadge = (source) => h('span.badge', { data: { source } }, source);
+
+/** @param {Usage} [usage] */
+export const almostFull = (usage) => usage !== undefined && usage.used >= 0.9 * usage.size;
+
+/** @param {Usage} usage */
+export function usageBar(usage) {
+  const fill = h('i');
+  fill.style.transform = `scaleX(${Math.min(1, usage.used / usage.size)})`;
+  const full = usage.free === 0;
+  return h('span.range-usage', null, h('span.track', { aria: { hidden: 'true' } }, fill),
+    h('span', null, `${usage.used.toLocaleString('en')} of ${usage.size.toLocaleString('en')}`),
+    almostFull(usage) && h(full ? 'span.badge.bad' : 'span.badge.warn', null, full ? 'full' : 'almost full'));
+}
+
+/** @param {string[]} [warnings] */
+export const warningNotes = (warnings = []) => warnings.map((warning) => h('p.note.sentence', null, linked(warning)));
+
+/** @param {SubnetNode[]} nodes @param {(node: SubnetNode) => any} healthy the status of a node without a problem */
+export function nodeTable(nodes, healthy) {
+  /** @param {SubnetNode} node */
+  const status = (node) => {
+    if (node.problem) return [h('span.badge.bad', null, 'error'), ' ', node.problem];
+    if (node.unreachable) return [h('span.badge.warn', null, 'unreachable'), ' Applies changes when it reconnects.'];
+    return healthy(node);
+  };
+  return wideTable(['Node', 'Region', 'Interface', 'Status'], nodes.map((n) => [n.name, n.region, n.interface, status(n)]));
+}
+
+/** @param {string} tag @param {string} label @param {string} why it is disabled @param {() => void} onclick @param {string} [name] */
+export function actionButton(tag, label, why, onclick, name) {
+  return h(tag, { type: 'button', disabled: Boolean(why), title: why, onclick, aria: name && { label: name } }, label);
+}
