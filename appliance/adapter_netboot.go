@@ -56,6 +56,9 @@ func (s netbootAdapter) Interfaces() []types.Interface {
 			if n.SeenClient && n.Addr.IsValid() {
 				one.Address = n.Addr.String()
 			}
+			if n.Prefix.IsValid() {
+				one.Network = n.Prefix.Masked().String()
+			}
 			if n.PermanentLease > 0 {
 				one.PermanentLeaseTime = n.PermanentLease.String()
 			}

@@ -22,14 +22,18 @@ var fields = map[string]string{
 	"configuration": `region name data_dir user listen tls_cert tls_key hosts boot_port interfaces reservations uefi_loader
 		https_boot election_timeout release_after no_router_advertisement tftp_single_port copy_limit fetch_from catalog log_level
 		log_format ui_dir cluster_listen cluster_address mode range router dns beside_other_server no_probe networks network
-		relays domain search ntp routes mtu lease_time next_server machine address send_limit uplink_limit no_sharing`,
+		relays domain search ntp routes mtu lease_time next_server machine address send_limit uplink_limit no_sharing
+		only_listed permanent_lease_time`,
 	"health": "index leader node problems region status time uptime_seconds version",
 	"cluster": `alarms applied committed heard_at leader members node problem problems quorum removed role summary term address
 		clock_off_seconds dashboard described id lag name reachable region round_trip_ms seen_at version voter warnings
 		authority_expires certificate_expires free_bytes actions lagging no_leader split in_emergency`,
 	"network": `counters/* interfaces machines sightings transfers address behind_relays mode name range mac machine_id kind
 		stage step places running waiting dropped problem fix count first last interface interface_network network source
-		relay link_selection suggested_network suggested_router suggested_relays` + stallFields,
+		relay link_selection suggested_network suggested_router suggested_relays
+		only_listed permanent_lease_time cluster_settings/* via values/*` + stallFields,
+	"network_settings": `networks unreachable network mode relayed via nodes name region interface pending problem settings key value
+		source file_value usage size used free warnings revision changed_at`,
 	"policy":        "approval_cap approval_life_minutes approval_window_minutes changed_at power_gap_seconds second_approver soft_off_seconds",
 	"leases":        "address mac machine machine_id node state until why",
 	"stored_leases": "addr mac until",

@@ -44,6 +44,7 @@ func (r *Report) AddState(ctx context.Context, c *client.Client) error {
 	// Each failure is recorded in Missing.
 	_ = fetch(ctx, r, "cluster", c.Cluster)
 	_ = fetch(ctx, r, "network", c.Network)
+	_ = fetch(ctx, r, "network_settings", c.Subnets)
 	_ = fetch(ctx, r, "policy", c.Policy)
 	_ = fetch(ctx, r, "machines", c.Machines)
 	_ = fetch(ctx, r, "batches", c.Batches)

@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/clustercmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/machinecmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/networkcmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/powercmd"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -47,6 +48,10 @@ func completeValues(root *cobra.Command, node *cli.Node) {
 	profiles := namesAt(node, (*client.Client).Profiles, func(p types.Profile) string { return p.Name })
 	users := namesAt(node, (*client.Client).Users, func(u types.User) string { return u.Name })
 	pools := namesAt(node, (*client.Client).Pools, func(p types.MachinePool) string { return p.Name })
+	networks := namesAt(node, func(c *client.Client, ctx context.Context) ([]types.Subnet, error) {
+		all, err := c.Subnets(ctx)
+		return all.Networks, err
+	}, func(n types.Subnet) string { return n.Network })
 	roles := oneOf("viewer", "holder", "operator", "admin")
 
 	// The keys are flags, or arguments as the usage line has them. One that begins with a command or its
@@ -58,6 +63,7 @@ func completeValues(root *cobra.Command, node *cli.Node) {
 		"image SYSTEM": systems, "install --image": installable, "reinstall --image": installable, "image --arch": oneOf("amd64", "arm64"),
 		"preset NAME": presets, "--preset": presets,
 		"pool NAME": pools, "--pool": pools, "pool --add": machines, "pool --remove": machines, "pool --method": oneOf("clear", "purge"),
+		"network NETWORK": networks, "network SETTING": oneOf(networkcmd.Keys...),
 		"user NAME": users, "login-link --user": users, "ROLE": roles, "--role": roles,
 
 		"SESSION":              namesAt(node, (*client.Client).Sessions, func(s types.Session) string { return s.ID }),
@@ -143,7 +149,9 @@ func (list candidates) complete(cmd *cobra.Command, _ []string, prefix string) (
 	defer cancel()
 	var found []string
 	for _, value := range list(ctx) {
-		if strings.HasPrefix(value, prefix) && cli.ShellWord.MatchString(value) {
+		_, _, notSubnet := net.ParseCIDR(value)
+		isSafe := cli.ShellWord.MatchString(value) || notSubnet == nil
+		if strings.HasPrefix(value, prefix) && isSafe {
 			found = append(found, value)
 		}
 	}

@@ -76,6 +76,11 @@ var doneByThePage = map[string][2]string{
 	"bmc-network delete": {"bmc/networks.js", "api.removeBMCNetwork("},
 	"lease release":      {"network/addresses.js", "/release`"},
 
+	"network add":    {"network/subnet_form.js", "call('POST'"},
+	"network remove": {"network/subnet_form.js", "call('DELETE'"},
+	"network reset":  {"network/subnet_form.js", "resetSettings("},
+	"network set":    {"network/subnet_form.js", "call('PATCH'"},
+
 	"node demote":              {"cluster/cluster.js", "api.demote("},
 	"node promote":             {"cluster/cluster.js", "api.promote("},
 	"node remove":              {"cluster/cluster.js", "api.removeNode("},

@@ -17,7 +17,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 		{"Machines and installs", "machine install reinstall erase watch batch task pool"},
 		{"What is installed", "image preset profile"},
 		{"A site in git", "export apply"},
-		{"Hardware and network", "bmc bmc-network expectation lease"},
+		{"Hardware and network", "bmc bmc-network expectation network lease"},
 		{"Signing in", "login logout whoami setup-code sso"},
 		{"People and rules", "user token session policy audit"},
 		{"The cluster", "node config backup restore recover support"},

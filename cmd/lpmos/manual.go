@@ -63,6 +63,7 @@ var commandPages = map[string]string{
 	"lpmos machine power":       "docs/power.md",
 	"lpmos machine medium":      "docs/without-pxe.md#boot-from-a-medium",
 	"lpmos machine record":      "docs/troubleshooting.md#record-a-machines-hardware",
+	"lpmos network":             "docs/network-settings.md",
 	"lpmos node":                "docs/cluster.md",
 	"lpmos policy":              "docs/safeguards.md",
 	"lpmos preset":              "docs/installing.md#presets",

@@ -18,6 +18,7 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/imagecmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/installcmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/machinecmd"
+	"github.com/lpmos/lpmos/cmd/lpmos/networkcmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/peoplecmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/poolcmd"
 	"github.com/lpmos/lpmos/cmd/lpmos/powercmd"
@@ -98,6 +99,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 		peoplecmd.LoginCommand(node), peoplecmd.LogoutCommand(node), peoplecmd.UserCommand(node), peoplecmd.SessionCommand(node), peoplecmd.TokenCommand(node), peoplecmd.SSOCommand(node),
 		hostcmd.BackupCommand(node), hostcmd.SupportCommand(node), sbomCommand(), manCommand())
 	root.AddCommand(peoplecmd.WhoamiCommand(node), apiCommand(node), sitecmd.ExportCommand(node), sitecmd.ApplyCommand(node))
+	root.AddCommand(networkcmd.NetworkCommand(node))
 	addHostCommands(root, node)
 	addOtherSpellings(root)
 	cli.AddOutputFlags(root, node)

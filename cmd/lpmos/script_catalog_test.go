@@ -70,19 +70,7 @@ func simulateCommand(ts *testscript.TestScript, _ bool, args []string) {
 	if len(args) > 1 {
 		plant = "0=" + args[1]
 	}
-	ns, err := netns.New()
-	ts.Check(err)
-	ts.Defer(func() { _ = ns.Close() })
-	ip := func(commands ...string) error {
-		cmd := exec.Command("ip", "-batch", "-")
-		cmd.Stdin, cmd.ExtraFiles = strings.NewReader(strings.Join(commands, "\n")), []*os.File{ns}
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("ip: %w: %s", err, out)
-		}
-		return nil
-	}
-	ts.Check(ip("link add rack0 type veth peer name eth0 netns /proc/self/fd/3", "addr add 10.77.0.1/24 dev rack0", "link set rack0 up"))
-	ts.Check(netns.Do(ns, func() error { return ip("link set lo up", "addr add 10.77.0.2/24 dev eth0", "link set eth0 up") }))
+	ns := linkRack(ts)
 	machine, gone := exec.Command("agent", "simulate", ts.MkAbs("disks"), disks, plant), make(chan struct{})
 	machine.Stderr = os.Stderr
 	ts.Check(netns.Start(ns, machine, func(error) { close(gone) }))
@@ -105,4 +93,22 @@ func simulateMachine(dir, diskList, plant string) error {
 	_, err = sim.Run(context.Background(), sim.Options{Device: "eth0", Dir: dir, Disks: disks, Plants: plants, Machines: 1, Install: 1, Servers: 1,
 		Shapes: []pxeclient.Shape{pxeclient.BIOS}, Short: 1 << 16})
 	return err
+}
+
+// linkRack creates the interface rack0, and returns the network namespace at its other end.
+func linkRack(ts *testscript.TestScript) *os.File {
+	ns, err := netns.New()
+	ts.Check(err)
+	ts.Defer(func() { _ = ns.Close() })
+	ip := func(commands ...string) error {
+		cmd := exec.Command("ip", "-batch", "-")
+		cmd.Stdin, cmd.ExtraFiles = strings.NewReader(strings.Join(commands, "\n")), []*os.File{ns}
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("ip: %w: %s", err, out)
+		}
+		return nil
+	}
+	ts.Check(ip("link add rack0 type veth peer name eth0 netns /proc/self/fd/3", "addr add 10.77.0.1/24 dev rack0", "link set rack0 up"))
+	ts.Check(netns.Do(ns, func() error { return ip("link set lo up", "addr add 10.77.0.2/24 dev eth0", "link set eth0 up") }))
+	return ns
 }

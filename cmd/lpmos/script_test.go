@@ -41,6 +41,7 @@ import (
 //	fleet …              a fleet in memory with a cluster of three (script_fleet_test.go)
 //	rack …               a node in memory whose machines install (script_rack_test.go)
 //	bmc …                a simulated BMC (script_bmc_test.go)
+//	dhcp …               a DHCP client behind the interface rack0 (script_dhcp_test.go)
 //	publisher …          the publishers of the catalogue (script_catalog_test.go)
 //	ready-image FILE     make a disk image that is ready for a mirror (script_storage_test.go)
 //	receiver FILE        take webhooks (script_storage_test.go)
@@ -65,6 +66,7 @@ func runScripts(t *testing.T, dir string) {
 			"fleet":     fleetCommand,
 			"rack":      rackCommand,
 			"bmc":       bmcCommand,
+			"dhcp":      dhcpCommand,
 
 			"certificate": makeCertificate,
 			"terminal":    terminalCommand,
@@ -97,6 +99,7 @@ func setUp(e *testscript.Env) error {
 	e.Values[nodeKey{}] = &testNode{}
 	e.Values[fleetKey{}] = apitest.NewNode()
 	e.Values[publisherKey{}] = &scriptPublisher{}
+	e.Values[dhcpKey{}] = &scriptDHCP{}
 	e.Values[bmcKey{}] = newScriptBMC()
 	e.Values[watchersKey{}] = map[string]*watcher{}
 	e.Setenv("LPMOS_USER", "root") // a script's directory is closed to others

@@ -21,6 +21,7 @@ func (s *Server) exportSite(context.Context, *nothing) (*exportHostsOut, error) 
 		Presets:      exported(st.Presets(), sitePreset),
 		Profiles:     exported(st.MadeProfiles(), siteProfile),
 		Expectations: exported(st.Expectations(), siteExpectation),
+		Networks:     siteNetworks(st),
 		BMCNetworks:  exported(st.BMCNetworks(), siteBMCNetwork),
 		Webhooks:     exported(st.Webhooks(), s.siteWebhook),
 		Machines:     exported(machines, siteMachine),

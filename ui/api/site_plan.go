@@ -25,6 +25,8 @@ type sitePlan struct {
 	trial  *trial
 	needs  map[string]auth.Need // by route
 
+	networkNodes *networkNodes // nil until a network changes
+
 	report      types.SiteReport
 	mistakes    []types.FieldError
 	forbidden   bool     // one of the mistakes is that the caller may not do something
@@ -41,6 +43,7 @@ var (
 	profileKind     = siteKind{"profile", "profiles", "POST /profiles", "DELETE /profiles/{name}"}
 	expectationKind = siteKind{"expectation", "expectations", "PUT /expectations/{name}", "DELETE /expectations/{name}"}
 	poolKind        = siteKind{"pool", "pools", "PUT /pools/{name}", "DELETE /pools/{name}"}
+	networkKind     = siteKind{"network", "networks", "PATCH /networks/{address}/{bits}", "DELETE /networks/{address}/{bits}"}
 	bmcNetworkKind  = siteKind{"bmc_network", "bmc_networks", "PUT /bmc-networks", "DELETE /bmc-networks"}
 	webhookKind     = siteKind{"webhook", "webhooks", "PUT /webhooks/{name}", "DELETE /webhooks/{name}"}
 	machineKind     = siteKind{"machine", "machines", "PUT /machines/{id}", "DELETE /machines/{id}"}
@@ -81,6 +84,8 @@ func (p *sitePlan) make() error {
 	p.putBMCNetworks()
 	p.emptyPools()
 	p.putMachines()
+	p.pruneNetworks() // first, since a new network may overlap the one that it replaces
+	p.putNetworks()
 	p.putPools()
 	p.putExpectations()
 	p.putPolicy()

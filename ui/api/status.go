@@ -51,6 +51,7 @@ func (s *Server) getNetwork(context.Context, *struct{}) (*struct{ Body types.Net
 	if n.Sightings == nil {
 		n.Sightings = []types.Sighting{}
 	}
+	n.ClusterSettings = s.clusterSettings(n.Interfaces)
 	n.Machines = s.named(s.cfg.Sightings.SeenClients(shownMachines))
 	n.Dropped = append([]types.DroppedRequests{}, s.cfg.Sightings.Dropped()...)
 	return &struct{ Body types.Network }{n}, nil

@@ -80,7 +80,7 @@ func isLeftBlank(n *yaml.Node) bool {
 func (d decoder) refuseNoValue(e yamlfile.Entry, k key) {
 	way := "give it one"
 	switch {
-	case k.field.Type.Kind() == reflect.Slice:
+	case k.field.Type.Kind() == reflect.Slice, k.field.Type == reflect.TypeFor[*Addresses]():
 		way = "write " + k.name + ": [] if there are none"
 	case k.field.Type == reflect.TypeFor[*Policy]():
 		way = "write " + k.name + ": {} for the defaults"
@@ -126,6 +126,13 @@ func (d decoder) value(n *yaml.Node, to reflect.Value, k key, path string) {
 	if reference, is := to.Addr().Interface().(*Reference); is {
 		d.reference(n, reference, k, path)
 		return
+	}
+	if addresses, is := to.Addr().Interface().(*Addresses); is {
+		*addresses = Addresses{} // an empty list means none, so it must not become null in JSON
+		if n.Kind == yaml.ScalarNode {
+			*addresses = splitAddresses(n.Value)
+			return
+		}
 	}
 	switch to.Kind() {
 	case reflect.Struct:

@@ -101,6 +101,9 @@ func (s *Site) DeclaredTwice() (found []Twice) {
 	for i, one := range s.Expectations {
 		note("expectation", one.Name, "expectations", i)
 	}
+	for i, one := range s.Networks {
+		note("network", one.Network, "networks", i)
+	}
 	for i, one := range s.BMCNetworks {
 		note("BMC network", one.Network, "bmc_networks", i)
 	}

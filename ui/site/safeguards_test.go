@@ -29,6 +29,7 @@ func TestEveryKeySaysWhetherItIsASafeguard(t *testing.T) {
 	checkSafeguards[Profile](t, checked)
 	checkSafeguards[Expectation](t, checked)
 	checkSafeguards[Pool](t, checked)
+	checkSafeguards[Network](t, checked)
 	checkSafeguards[BMCNetwork](t, checked)
 	checkSafeguards[Webhook](t, checked)
 	checkSafeguards[Machine](t, checked)

@@ -18,6 +18,9 @@ func Schema() []byte {
 }
 
 func schemaOf(t reflect.Type) schema {
+	if t == reflect.TypeFor[Addresses]() {
+		return schema{"type": []string{"array", "string"}, "items": schema{"type": "string"}}
+	}
 	switch t.Kind() {
 	case reflect.Pointer:
 		return schemaOf(t.Elem())

@@ -31,6 +31,7 @@ type Site struct {
 	Presets      []Preset      `json:"presets,omitzero" doc:"Named sets of install settings"`
 	Profiles     []Profile     `json:"profiles,omitzero" doc:"What machines can boot in place of their disks"`
 	Expectations []Expectation `json:"expectations,omitzero" doc:"The hardware that machines should have"`
+	Networks     []Network     `json:"networks,omitzero" doc:"DHCP settings that override the nodes' configuration files, and added relayed networks"`
 	BMCNetworks  []BMCNetwork  `json:"bmc_networks,omitzero" doc:"The networks in which BMCs may be contacted"`
 	Webhooks     []Webhook     `json:"webhooks,omitzero" doc:"The URLs that are told about changes"`
 	Machines     []Machine     `json:"machines,omitzero" doc:"The records of the machines"`

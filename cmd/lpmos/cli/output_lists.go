@@ -51,6 +51,11 @@ var Listings = map[string]listing{
 		key:   "address",
 		Empty: "No address is in use. lpmos status shows which networks this node serves.",
 	},
+	"network list": {
+		spare: []string{"relayed", "nodes", "dns", "router", "mode"},
+		key:   "network",
+		Empty: "No node serves a network. Name an interface in a node's configuration file, or run sudo lpmos setup.",
+	},
 	"audit": auditListing,
 	"image list": {
 		spare: []string{"imported", "arch", "boots-on", "system", "copies", "used-by"},

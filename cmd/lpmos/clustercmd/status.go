@@ -22,6 +22,8 @@ type nodeStatus struct {
 	Health     types.Health      `json:"health"`
 	Interfaces []types.Interface `json:"interfaces"`
 	Stats      types.Stats       `json:"stats"`
+	// ClusterSettings override the node's configuration, by subnet.
+	ClusterSettings map[string]types.StoredSubnet `json:"cluster_settings,omitempty"`
 	// Cluster is nil if the node is not in one.
 	Cluster *types.ClusterView `json:"cluster"`
 	// Audit is nil if the node is too old to tell.
@@ -60,6 +62,7 @@ func StatusCommand(node *cli.Node) *cobra.Command {
 				return err
 			}
 			s.Interfaces = network.Interfaces
+			s.ClusterSettings = network.ClusterSettings
 			if s.Stats, err = c.Stats(cmd.Context()); err != nil {
 				return err
 			}
@@ -125,6 +128,9 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	}
 	for _, i := range s.Interfaces {
 		cli.Row(w, "network", networkLine(i))
+	}
+	for _, line := range cli.NetworkOverrides(s.ClusterSettings) {
+		cli.Row(w, "settings", line)
 	}
 	if len(s.Interfaces) == 0 {
 		cli.Row(w, "network", "none configured (use --interface)")

@@ -16,6 +16,7 @@ import (
 	"github.com/lpmos/lpmos/appliance/doctor"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/images/catalog"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func ConfigCommand(node *cli.Node) *cobra.Command {
@@ -64,6 +65,7 @@ func configCheck(node *cli.Node) *cobra.Command {
 			_, _ = fmt.Fprintln(cli.Notes(cmd), "warning:", misfit)
 			verdict += ", but a node would not start with it on this host"
 		}
+		noteOverrides(cmd, cfg)
 		return node.Print(cmd.OutOrStdout(), map[string]bool{"valid": true, "fits_host": misfit == nil}, func(w io.Writer) { _, _ = fmt.Fprintln(w, verdict) })
 	}
 	return cmd
@@ -116,9 +118,12 @@ func configShow(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), struct {
 				Values  map[string]any `json:"values"`
 				Origins config.Origins `json:"origins,omitempty"`
-			}{values, from}, nil)
+
+				ClusterSettings map[string]types.StoredSubnet `json:"cluster_settings,omitempty"`
+			}{values, from, noteOverrides(cmd, cfg)}, nil)
 		}
 		fmt.Fprint(cmd.OutOrStdout(), config.Show(cfg, from))
+		noteOverrides(cmd, cfg)
 		return nil
 	}
 	return show

@@ -47,6 +47,9 @@ func SetupCommand() *cobra.Command {
 			if dir, err := config.DataDir(cli.ConfigFile(cmd), serviceEnv); err == nil {
 				demanded = saveConfirmShutdowns(cmd, client.AtTheNode(dir), answers.confirmShutdowns)
 			}
+			if cfg, _, err := config.Load(cli.ConfigFile(cmd), serviceEnv, nil); err == nil {
+				noteOverrides(cmd, cfg)
+			}
 			_, _ = fmt.Fprint(cmd.OutOrStdout(), "The node is running, and starts at every boot. Next:\n\n"+
 				"  sudo lpmos login-link         a link that opens the dashboard\n"+
 				"  sudo lpmos setup-code         a code that creates the first administrator\n"+

@@ -24,8 +24,8 @@ func ExportCommand(node *cli.Node) *cobra.Command {
 	var dir string
 	var schema bool
 	cmd := &cobra.Command{Use: "export", Short: "Write the whole site as YAML, to keep in git", Args: cobra.NoArgs,
-		Long: "Prints the policy, images, presets, profiles, expectations, BMC networks, webhooks, machines and pools as " +
-			"one YAML file, which lpmos apply reads. It needs an admin.\n\n" +
+		Long: "Prints the policy, images, presets, profiles, expectations, network settings, BMC networks, webhooks, machines " +
+			"and pools as one YAML file, which lpmos apply reads. It needs an admin.\n\n" +
 			"BMC passwords and the URLs and secrets of webhooks are never written: the site only names the files\n" +
 			"that would hold them. User data and answer files are written as they are.",
 		Example: "  lpmos export > site.yaml\n" +

@@ -18,7 +18,7 @@ type SiteReport struct {
 
 // SiteChange is what happens to one object.
 type SiteChange struct {
-	Kind     string            `json:"kind" enum:"policy,image,preset,profile,expectation,bmc_network,webhook,machine,pool"`
+	Kind     string            `json:"kind" enum:"policy,image,preset,profile,expectation,bmc_network,webhook,machine,pool,network"`
 	Name     string            `json:"name,omitempty"`
 	Action   string            `json:"action" enum:"add,change,remove"`
 	Fields   []site.Difference `json:"fields,omitempty" doc:"Of an object that changes. Secrets, and texts that may hold them, are never shown"`

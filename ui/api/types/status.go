@@ -13,6 +13,14 @@ type Network struct {
 	Sightings  []Sighting        `json:"sightings" doc:"The last 200 boot events, newest first"`
 	Machines   []SeenClient      `json:"machines" doc:"Recently seen and stalled machines, newest first"`
 	Dropped    []DroppedRequests `json:"dropped" doc:"Why recent requests got no response: the problems of all nodes, then this node's routine reasons"`
+
+	ClusterSettings map[string]StoredSubnet `json:"cluster_settings,omitempty" doc:"What overrides this node's configuration file, by subnet"`
+}
+
+// StoredSubnet is what the cluster stores for a network.
+type StoredSubnet struct {
+	Via    []string          `json:"via,omitempty" doc:"Set for a relayed network that was added through the API"`
+	Values map[string]string `json:"values,omitempty" doc:"By key, as in the configuration file; an empty value means none"`
 }
 
 // Wire is the timeline of one MAC address: the response of GET /wire/{mac}.
@@ -36,6 +44,7 @@ type Interface struct {
 	Name    string `json:"name"`
 	Mode    string `json:"mode"` // "dhcp", "proxy", "direct", "observe" or "off"
 	Address string `json:"address,omitempty"`
+	Network string `json:"network,omitempty" doc:"Its subnet, such as 10.0.0.0/24"`
 	Range   string `json:"range,omitempty"` // of the addresses given out
 	// BehindRelays is the subnet, if it is reached through DHCP relays.
 	BehindRelays string `json:"behind_relays,omitempty"`
