@@ -75,9 +75,13 @@ func TestSiteNetworksArePrunedOnlyOnRequest(t *testing.T) {
 func TestSiteNetworksInUseAreNotPruned(t *testing.T) {
 	t.Parallel()
 	r := networkSiteRig(t)
-	pool := fleet.ClaimPool{NodeID: "n-1", Network: "10.9.0.0/24", First: "10.9.0.100", Last: "10.9.0.199"}
-	if _, err := r.node.Cluster.Propose(t.Context(), pool); err != nil {
-		t.Fatal(err)
+	for _, command := range []fleet.Body{
+		fleet.PutNode{Node: fleet.Node{ID: "n-1", Name: "n1", RegionID: "dc1", Level: fleet.Level}},
+		fleet.ClaimPool{NodeID: "n-1", Network: "10.9.0.0/24", First: "10.9.0.100", Last: "10.9.0.199"},
+	} {
+		if _, err := r.node.Cluster.Propose(t.Context(), command); err != nil {
+			t.Fatal(err)
+		}
 	}
 	r.apply("machines: [{name: a, macs: ['52:54:00:00:00:01'], address: 10.9.0.5/24}]", "")
 	r.lease("10.77.0.210")

@@ -83,7 +83,11 @@ func withFlagNames(cmd *cobra.Command, err error) error {
 		key := e.Location[strings.LastIndex(e.Location, ".")+1:]
 		line := strings.Map(cli.Harmless, e.Message)
 		if cmd.Flag(flagName(key)) != nil {
-			line = "--" + flagName(key) + ": " + strings.TrimPrefix(strings.TrimPrefix(line, key+": "), key+" ")
+			reason, namesKey := strings.CutPrefix(line, key)
+			if !namesKey {
+				reason = ": " + line
+			}
+			line = "--" + flagName(key) + reason
 		}
 		lines = append(lines, line)
 	}
