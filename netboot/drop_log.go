@@ -95,7 +95,7 @@ func (l *dropLog) add(name string, d dropped) {
 
 	if isNew && reason.problem {
 		l.version.Add(1)
-		if l.warnings.allow(now, time.Minute, maxWarnings) {
+		if !reason.logged && l.warnings.allow(now, time.Minute, maxWarnings) {
 			about := reason.describe(d)
 			l.log.Warn("request not answered", "mac", d.mac, "reason", about.Text, "hint", about.Fix)
 		}

@@ -6,6 +6,7 @@ type dropReason struct {
 	kind     string // permanent: the API shows it
 	problem  bool   // false if it is part of normal operation
 	timeline bool   // the client's timeline gets an event
+	logged   bool   // the caller logs it, with details
 	text     string
 	fix      string
 }
@@ -71,7 +72,7 @@ var dropReasons = map[string]*dropReason{
 		text: "the settings of {network} changed while the request was in progress; the client will retry",
 	},
 	"no address left": { // noAddress records the event, which becomes a stall
-		kind: "range-full", problem: true,
+		kind: "range-full", problem: true, logged: true,
 		text: "no address is free in the range of {network}",
 		fix:  "enlarge it with lpmos network set {network} --range FIRST-LAST, or run lpmos lease release ADDRESS",
 	},
@@ -86,7 +87,7 @@ var dropReasons = map[string]*dropReason{
 		text: "the node checks for other DHCP servers on {interface} before it serves new clients; they will retry",
 	},
 	"lease not stored": {
-		kind: "lease-not-stored", problem: true, timeline: true,
+		kind: "lease-not-stored", problem: true, logged: true, timeline: true,
 		text: "a lease in {network} could not be written to disk",
 		fix:  "free space in data_dir or repair its disk; the node's log has the error",
 	},
@@ -160,7 +161,7 @@ var dropReasons = map[string]*dropReason{
 			"If it is a NAT address, exempt traffic to this node from NAT",
 	},
 	"invalid script URL": {
-		kind: "invalid-script-url", problem: true, timeline: true,
+		kind: "invalid-script-url", problem: true, logged: true, timeline: true,
 		text: "{source} requested a boot script with a URL that has expired or was issued to another client",
 		fix:  "reboot the machine. If it happens again, check the nodes' clocks and look for NAT or an HTTP proxy",
 	},
@@ -186,12 +187,12 @@ var dropReasons = map[string]*dropReason{
 		text: "a client in {network} repeated a request that is still in progress",
 	},
 	"send failed": {
-		kind: "send-failed", problem: true, timeline: true,
+		kind: "send-failed", problem: true, logged: true, timeline: true,
 		text: "a response could not be sent on {interface}",
 		fix:  "give the node a route to the relay through that interface, and check its firewall; the log has the error",
 	},
 	"panic": {
-		kind: "internal-error", problem: true,
+		kind: "internal-error", problem: true, logged: true,
 		text: "a request on {interface} triggered a bug in LPMOS",
 		fix:  "report it with the file from sudo lpmos support",
 	},
@@ -217,12 +218,12 @@ var dropReasons = map[string]*dropReason{
 		fix:  "set its boot protocol to DHCP or PXE",
 	},
 	dropInfiniBand: {
-		kind: "infiniband", problem: true,
+		kind: "infiniband", problem: true, logged: true,
 		text: "a client on {interface} uses InfiniBand, which is not supported",
 		fix:  "boot it from an Ethernet NIC",
 	},
 	dropCard: {
-		kind: "invalid-mac", problem: true,
+		kind: "invalid-mac", problem: true, logged: true,
 		text: "a client on {interface} has no valid Ethernet address",
 		fix:  "restore the NIC's MAC address with the vendor's tool",
 	},

@@ -69,7 +69,6 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 	}
 	if !leads {
 		s.stats.add("script.wrong path")
-		s.warnings.warn(s.log, s.now(), "boot script refused: its URL has expired or belongs to another machine", "mac", mac, "from", ask.from)
 		s.explainRefusal(mac, ask)
 		return "", nil, false
 	}
