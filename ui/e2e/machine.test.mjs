@@ -272,6 +272,24 @@ test('a record is edited without undoing a colleague’s change, and shows both 
   await sees('tr[data-key]', 'db-1');
 });
 
+test('a record takes a bond and the address of a further NIC', async () => {
+  const macs = [1, 2, 3].map((n) => `52:54:00:0b:00:0${n}`);
+  const { id } = await node.api('machines/kvm-1', { macs }, 'PUT');
+  await go(`#/m/${id}`);
+  await sees('h1', 'kvm-1');
+  await act('edit');
+  await page.click('dialog summary');
+  await fill('bond_macs', macs[0]);
+  await fill('other_addresses', `${macs[2]}=10.1.0.61`);
+  await page.click('[data-confirm=record]');
+  await sees('#w-bond_macs', 'needs a second MAC');
+  await fill('bond_macs', `${macs[0]}, ${macs[1]}`);
+  await page.click('[data-confirm=record]');
+  await sees('dd', `${macs[0]} ${macs[1]}`);
+  await tab('network');
+  await sees('dd', `10.1.0.61 (${macs[2]}), not served yet`);
+});
+
 test('a machine is added before it arrives, but not twice', async () => {
   await go('#/');
   await page.click('#more');
