@@ -24,7 +24,7 @@ type responder struct {
 	link           link                       // the network being answered
 	networks       *networkTable              // all networks of the interface
 	latest         *atomic.Pointer[responder] // see current
-	rangeChanged   map[netip.Prefix]time.Time // when SetInterfaces last did that, by the lease clock; immutable
+	rangeChanged   map[netip.Prefix]time.Time // when each range last changed, by the lease clock; immutable
 	bootPort       int
 	paths          paths
 	bound          *pathBindings

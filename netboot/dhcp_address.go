@@ -87,8 +87,11 @@ func (r *responder) inRange(a netip.Addr) bool {
 	latest := r.current().networks
 	if latest != r.networks {
 		n, _ = latest.find(a)
+		if n == nil || !n.Range.Contains(a) {
+			return false
+		}
 	}
-	return n != nil && n.Range.Contains(a) && n.usable(a) && !latest.servers[a]
+	return n.usable(a) && !latest.servers[a.As4()]
 }
 
 // outOfRange is the message of a NAK after a change of the range.

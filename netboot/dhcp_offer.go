@@ -5,6 +5,8 @@ import (
 	"errors"
 
 	"github.com/insomniacslk/dhcp/dhcpv4"
+
+	"github.com/lpmos/lpmos/netboot/lease"
 )
 
 // Burst size and rate per second for DISCOVERs of unknown clients. After a power cut all machines ask
@@ -115,7 +117,10 @@ func (r *responder) pauseReason() string {
 }
 
 // holds reports whether the machine has an active lease here that can be offered again.
-func (r *responder) holds(mac string) bool { return r.leases.Holds(mac, r.terms()) }
+func (r *responder) holds(mac string) bool {
+	// An active lease does not depend on the share, which is costly to work out.
+	return r.leases.Holds(mac, lease.Terms{Usable: r.available, Keeps: r.keeps})
+}
 
 // dropPaused leaves a new machine without an answer and says so on its timeline.
 func (r *responder) dropPaused(req request, why string) (reply, bool) {

@@ -1,6 +1,7 @@
 package netboot
 
 import (
+	"encoding/binary"
 	"fmt"
 	"net"
 	"net/netip"
@@ -60,7 +61,7 @@ type link struct {
 
 // usable reports whether an address is a host address of the subnet, and not this node's or a
 // router's.
-func (l link) usable(a netip.Addr) bool {
+func (l *link) usable(a netip.Addr) bool {
 	return l.subnet.Contains(a) && a != l.addr && a != l.Router && a != l.subnet.Addr() && a != lastAddr(l.subnet) && !slices.Contains(l.Options.Routers, a)
 }
 
@@ -72,10 +73,9 @@ func (l link) names(a netip.Addr) bool {
 
 // lastAddr is the broadcast address of an IPv4 subnet.
 func lastAddr(p netip.Prefix) netip.Addr {
-	b := p.Addr().As4()
-	for i := p.Bits(); i < 32; i++ {
-		b[i/8] |= 1 << (7 - i%8)
-	}
+	_, last := subnetBounds(p)
+	var b [4]byte
+	binary.BigEndian.PutUint32(b[:], last)
 	return netip.AddrFrom4(b)
 }
 

@@ -45,7 +45,11 @@ func (n *neighbors) setNetworks(networks *networkTable) {
 
 // segment returns nil if the subnet is not served. That can happen to a request while its network is removed.
 func (n *neighbors) segment(subnet netip.Prefix) *segment {
-	seg, ok := n.segments.Load().subnets.find(subnet.Addr())
+	table := n.segments.Load()
+	if len(table.all) > 0 && table.all[0].subnet == subnet { // most packets
+		return table.all[0]
+	}
+	seg, ok := table.subnets.find(subnet.Addr())
 	if !ok || seg.subnet != subnet {
 		return nil
 	}

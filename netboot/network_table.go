@@ -11,11 +11,11 @@ type networkTable struct {
 	attached []*link // those that are not behind relays
 	subnets  subnetIndex[*link]
 	byRelay  map[netip.Addr]*link // the relays that the configuration lists
-	servers  map[netip.Addr]bool  // see link.names
+	servers  map[[4]byte]bool     // see link.names
 }
 
 func newNetworkTable(l link) *networkTable {
-	t := &networkTable{byRelay: map[netip.Addr]*link{}, servers: map[netip.Addr]bool{}}
+	t := &networkTable{byRelay: map[netip.Addr]*link{}, servers: map[[4]byte]bool{}}
 	all := l.all()
 	for i := range all {
 		n := &all[i]
@@ -30,7 +30,9 @@ func newNetworkTable(l link) *networkTable {
 			}
 		}
 		for _, server := range slices.Concat(n.DNS, n.relays, []netip.Addr{n.Options.NextServer}) {
-			t.servers[server] = true
+			if server.Is4() {
+				t.servers[server.As4()] = true
+			}
 		}
 	}
 	t.subnets = indexSubnets(t.all, func(n *link) netip.Prefix { return n.subnet })
