@@ -30,8 +30,7 @@ func bondInLog(do func(Body)) {
 		Address: new("10.9.0.20"), BondMACs: new(bothPorts), OtherAddresses: map[string]string{loneNIC: "10.9.0.150"}}}})
 	do(ExtendLease{bondPort2, "10.9.0.20", leaseEnd})
 	do(ServeAddresses{"n9", []string{"10.9.0.150"}})
-	do(PutMachines{[]MachineEdit{{MachineID: "kvm", Name: "10.9.0.20"},
-		{MachineID: "kvm", OtherAddresses: map[string]string{loneNIC: "10.9.0.151"}}}})
+	do(PutMachines{[]MachineEdit{{MachineID: "kvm", OtherAddresses: map[string]string{loneNIC: "10.9.0.151"}}}})
 }
 
 func wantServed(t *testing.T, r *rig, want ...string) {
@@ -85,37 +84,31 @@ func TestAFurtherAddressWaitsForTheNodeThatMayHaveLeasedIt(t *testing.T) {
 	}
 }
 
-func TestBadBondsAddressesAndNamesAreRefused(t *testing.T) {
+func TestBadBondsAndAddressesAreRefused(t *testing.T) {
 	t.Parallel()
 	r := bondRig(t, Level)
 	r.edit(MachineEdit{NewID: "other", MACs: []string{nextCard}, Address: new("10.9.0.9")})
 	for want, e := range map[string]MachineEdit{
-		"needs a second MAC":       {BondMACs: new(bondPort1)},
-		"listed twice":             {BondMACs: new(bothPorts + ";" + bondPort1 + "," + loneNIC)},
-		"has no NIC":               {BondMACs: new(bondPort1 + " " + nextCard)},
-		"a bond has one address":   {OtherAddresses: map[string]string{bondPort2: "10.9.0.7"}},
-		"has the main address":     {OtherAddresses: map[string]string{bondPort1: "10.9.0.7"}},
-		"if the two are a bond":    {OtherAddresses: map[string]string{loneNIC: leasedAddress}},
-		"belongs to machine":       {OtherAddresses: map[string]string{loneNIC: "10.9.0.9"}},
-		"not a host's IPv4":        {OtherAddresses: map[string]string{loneNIC: "::1"}},
-		"looks like an IP address": {Name: "10.9.0.011"},
+		"needs a second MAC":     {BondMACs: new(bondPort1)},
+		"listed twice":           {BondMACs: new(bothPorts + ";" + bondPort1 + "," + loneNIC)},
+		"has no NIC":             {BondMACs: new(bondPort1 + " " + nextCard)},
+		"a bond has one address": {OtherAddresses: map[string]string{bondPort2: "10.9.0.7"}},
+		"has the main address":   {OtherAddresses: map[string]string{bondPort1: "10.9.0.7"}},
+		"if the two are a bond":  {OtherAddresses: map[string]string{loneNIC: leasedAddress}},
+		"belongs to machine":     {OtherAddresses: map[string]string{loneNIC: "10.9.0.9"}},
+		"not a host's IPv4":      {OtherAddresses: map[string]string{loneNIC: "::1"}},
 	} {
 		e.MachineID = "kvm"
 		if got := r.s.PlanEdit(e, r.at).Refusal; got == nil || !strings.Contains(got.Message, want) {
 			t.Errorf("got %v, want %s", got, want)
 		}
 	}
-	names, err := r.s.Namer("10.9.0.{1..9}")
-	if err != nil || names.Check(r.machine("kvm")) == nil {
-		t.Errorf("a pattern can name a machine like an address: %v", err)
-	}
 }
 
 func TestReleasedLevelsKnowNoBonds(t *testing.T) {
 	t.Parallel()
 	r := bondRig(t, LevelPlans)
-	r.edit(MachineEdit{MachineID: "kvm", Name: "10.9.0.1"})
-	if m := r.machine("kvm"); m.BondMACs != "" || m.FurtherAddresses() != nil || m.Name != "10.9.0.1" {
+	if m := r.machine("kvm"); m.BondMACs != "" || m.FurtherAddresses() != nil {
 		t.Errorf("%s has %+v", m.Name, m.Record)
 	}
 }

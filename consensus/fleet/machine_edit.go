@@ -318,8 +318,6 @@ func (s *State) setName(m *Machine, e MachineEdit, r *EditResult) *Error {
 	case e.Name == "" || e.Name == m.Name:
 	case !plain.ValidFQDN(e.Name):
 		return invalid("name", "%.70q is not a host name: use letters, digits, dashes and dots, as in %s", e.Name, cmp.Or(hostnameFrom(e.Name), "web-01"))
-	case s.level >= LevelHosts && LooksLikeAddress(e.Name):
-		return errNameIsAddress("name", e.Name)
 	case other != nil && other.ID != m.ID:
 		return conflictIn("name", "another machine (%s) is called %s; choose another name, or edit or forget that machine", cmp.Or(other.AddressCard(), other.IDs.Serial), other.Name)
 	default:

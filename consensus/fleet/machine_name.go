@@ -2,8 +2,7 @@ package fleet
 
 import "strings"
 
-// LooksLikeAddress reports whether other programs would take a host name for an IPv4 address. Such names are
-// refused from LevelHosts on, but older records may have one.
+// LooksLikeAddress reports whether other programs would take a host name for an IPv4 address.
 func LooksLikeAddress(name string) bool { return strings.Count(name, ".") == 3 && IsNumericName(name) }
 
 // IsNumericName reports whether each label of a name is a decimal, octal or hexadecimal number. inet_aton takes
@@ -20,8 +19,4 @@ func IsNumericName(name string) bool {
 		}
 	}
 	return true
-}
-
-func errNameIsAddress(field, name string) *Error {
-	return invalid(field, "%.70q looks like an IP address, so it cannot be a machine's name; choose one such as web-01", name)
 }

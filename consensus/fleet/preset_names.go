@@ -39,7 +39,6 @@ type Namer struct {
 	pattern settings.NamePattern
 	owners  map[string]string // name in lower case → machine, or task if its machine is not known
 	next    map[[2]string]int // by the text around the range
-	level   int
 }
 
 // Namer returns a namer for a pattern. With an empty one, machines keep their names.
@@ -48,7 +47,7 @@ func (s *State) Namer(pattern string) (*Namer, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Namer{pattern: p, level: s.level, owners: make(map[string]string, len(s.machines)), next: map[[2]string]int{}}
+	n := &Namer{pattern: p, owners: make(map[string]string, len(s.machines)), next: map[[2]string]int{}}
 	add := func(name, owner string) {
 		name = strings.ToLower(name)
 		n.owners[name] = max(n.owners[name], owner) // the same in any order
@@ -74,8 +73,6 @@ func (n *Namer) Take(m *Machine, name string) error {
 		return nil
 	case !plain.ValidFQDN(name):
 		return refuse(Conflict, "machine %s cannot be named %.80q: use letters, digits and dashes, 63 at most", m.Name, name)
-	case n.level >= LevelHosts && LooksLikeAddress(name):
-		return errNameIsAddress("names", name)
 	case !n.free(m, name):
 		return refuse(Conflict, "machine %s cannot be named %s, because another machine has that name or is about to get it; choose another", m.Name, name)
 	}

@@ -36,10 +36,6 @@ func (s *State) CheckTask(b CreateTask) error {
 	if err := s.checkSpec(b.Spec); err != nil {
 		return err
 	}
-	renames := m == nil || m.Name != b.Spec.Hostname
-	if s.level >= LevelHosts && renames && LooksLikeAddress(b.Spec.Hostname) {
-		return errNameIsAddress("hostname", b.Spec.Hostname)
-	}
 	return s.checkOpening(m, mac, b.Spec)
 }
 

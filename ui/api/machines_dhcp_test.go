@@ -42,6 +42,7 @@ func TestAFieldThatDHCPSendsNeedsAnAdmin(t *testing.T) {
 	operator(`{"dns":["10.77.0.9"]}`, 403, "only an admin")
 	operator(`{"name":"b","gateway":"10.77.0.8"}`, 200, "DHCP still sends the hostname a")
 	operator(`{"dhcp":{"hostname":"{name}"}}`, 200)
+	operator(`{"name":"10.0.0.21"}`, 200, "looks like an IP address")
 	operator(`{"name":"c"}`, 200, "!DHCP still sends")
 	operator(`{"dhcp":{"mtu@02:00:00:00:07:09":"9000"}}`, 400, "one of its MACs")
 }

@@ -35,10 +35,22 @@ func (s *Server) edit(ctx context.Context, edits []fleet.MachineEdit, dryRun boo
 			if systemKeepsNetwork(st, r) {
 				results[i].Warnings = append(slices.Clip(r.Warnings), keptNetwork)
 			}
+			if getsAddressAsName(r) {
+				results[i].Warnings = append(slices.Clip(results[i].Warnings), addressAsName)
+			}
 			results[i].Warnings = append(slices.Clip(results[i].Warnings), dhcpWarnings(st, r)...)
 		}
 	})
 	return results, err
+}
+
+const addressAsName = "its name looks like an IP address, so DHCP and DNS exports and known-hosts leave the name out"
+
+func getsAddressAsName(r fleet.EditResult) bool {
+	if r.After == nil || !fleet.LooksLikeAddress(r.After.Name) {
+		return false
+	}
+	return r.Before == nil || r.Before.Name != r.After.Name
 }
 
 const keptNetwork = "the installed system has a static network and keeps it, while exports and inventories follow the record at once; " +

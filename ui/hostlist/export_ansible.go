@@ -16,7 +16,7 @@ var notInGroup = regexp.MustCompile(`[^\pL\pN_]`)
 // inventoryHost is a host with what Ansible is told about it.
 type inventoryHost struct {
 	Host
-	alias string // its name, unless another has the same or it looks like an address
+	alias string // its name, unless another has the same or it looks like another address
 }
 
 // textVars are the variables that are text, without the empty ones.
@@ -37,7 +37,7 @@ func (w *writer) inventory() (hosts []inventoryHost, groups map[string][]string)
 		alias := h.Name
 		// Without ansible_host, Ansible connects to the alias, and ssh takes even 167772181 for an address.
 		isAddress := fleet.LooksLikeAddress(alias) || (h.Reachable == "" && fleet.IsNumericName(alias))
-		if named[alias] > 1 || isAddress {
+		if named[alias] > 1 || (isAddress && alias != h.Reachable) {
 			alias += "_" + h.ID
 		}
 		in := map[string]bool{"lpmos": true, "lpmos_" + h.State: true}

@@ -149,6 +149,10 @@ func TestANameIsNeverExportedAsAnAddress(t *testing.T) {
 			t.Errorf("%s: %s", format, got)
 		}
 	}
+	h.Reachable = h.Name
+	if got := export(t, "ansible", h); bytes.Contains(got, []byte("_m-1")) {
+		t.Errorf("a machine that is named after its own address has another alias: %s", got)
+	}
 	if got := export(t, "ansible", Host{Name: "167772181", ID: "m-1"}); bytes.Contains(got, []byte(`"167772181"`)) {
 		t.Errorf("Ansible would connect to 10.0.0.21: %s", got)
 	}
