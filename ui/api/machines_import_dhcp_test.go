@@ -107,6 +107,25 @@ func TestImportLeavesKnownMachinesUntilTheyOptIn(t *testing.T) {
 	wantImport(t, importList(t, upgrading, "?cells=true&adopt=true", oldServerFile), "", unserved)
 }
 
+func TestImportOfAnExportKeepsBondsAndOptions(t *testing.T) {
+	t.Parallel()
+	s := migrationServer(t, fleet.Level)
+	importList(t, s, "", oldServerFile+`host a { hardware ethernet 02:00:00:07:00:03; fixed-address 10.77.0.21; }
+		host a { hardware ethernet 02:00:00:07:00:04; fixed-address 10.77.0.24; option domain-name-servers 10.5.0.1, 10.5.0.2; }`)
+	for _, format := range []string{"csv", "yaml", "json", "dnsmasq", "isc", "kea"} {
+		path := "/api/v1/machines/export?format=" + format
+		want := call(s, "GET", path, "").Body.String()
+		if out := importList(t, s, "?dry_run=true", want); out.Unchanged != 2 {
+			t.Errorf("%s: got %+v, want two unchanged machines", format, out.Rows)
+		}
+		other := migrationServer(t, fleet.Level)
+		importList(t, other, "", want)
+		if got := call(other, "GET", path, "").Body.String(); got != want || !strings.Contains(got, "10.5.0.2") {
+			t.Errorf("%s: got\n%s\nwant\n%s", format, got, want)
+		}
+	}
+}
+
 func TestImportGroupsValuesThatVary(t *testing.T) {
 	t.Parallel()
 	var file []byte

@@ -51,7 +51,7 @@ var optionCodes = func() map[string]int {
 
 // optionKey is the key in ServerOptions for an option's name or number.
 func optionKey(name string) string {
-	code, err := strconv.Atoi(name)
+	code, err := strconv.Atoi(strings.TrimSuffix(name, ".0"))
 	if err != nil {
 		code = optionCodes[strings.ToLower(name)]
 	}

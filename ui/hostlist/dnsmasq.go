@@ -194,7 +194,7 @@ func (d *dnsmasqConfig) readRange(values []string) {
 
 // readDomain reads DOMAIN[,PREFIX[,local]|,FIRST,LAST|,INTERFACE].
 func (d *dnsmasqConfig) readDomain(line int, values []string) {
-	name := optionValue("domain", values[0])
+	name := optionValue("domain", strings.ToLower(values[0]))
 	switch {
 	case name == "#": // from resolv.conf
 		d.domain = NotEvaluated

@@ -152,7 +152,7 @@ func (d *dnsmasqConfig) optionsFor(h dnsmasqHost, r *dnsmasqRange) ServerOptions
 	options := d.taggedOptions(h, r)
 	if h.name != "" {
 		short, _, _ := strings.Cut(h.name, ".")
-		options.setDefault("hostname", short)
+		options.setDefault("hostname", strings.ToLower(short))
 	}
 	if domain := d.domainOf(h.ip); domain != "" {
 		options.setDefault("domain", domain)

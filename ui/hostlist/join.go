@@ -97,8 +97,10 @@ func joined(rows []Row) Row {
 		host.fillFrom(row)
 	}
 	var all links
+	// A NIC has one address here, which should not be that of a VLAN such as eth0.7.
+	slices.SortStableFunc(rows, func(a, b Row) int { return strings.Count(a.nic.name, ".") - strings.Count(b.nic.name, ".") })
 	for _, row := range rows {
-		l := link{name: cmp.Or(row.nic.bond, row.nic.name), macs: row.MACs, address: row.Address, gateway: row.Gateway}
+		l := link{names: unique([]string{row.nic.name, row.nic.bond}), macs: row.MACs, address: row.Address, gateway: row.Gateway}
 		if row.BondMACs == "" && len(row.MACs) > 1 { // the address belongs to the first
 			l.macs = row.MACs[:1]
 		}
@@ -142,8 +144,7 @@ func (r *Row) fillFrom(other Row) {
 
 // link is a NIC or a bond with its IPv4 address.
 type link struct {
-	name             string
-	macs             []string
+	names, macs      []string
 	address, gateway string
 }
 
@@ -155,22 +156,31 @@ type links struct {
 	unused []string // further addresses of a link, such as those of VLANs
 }
 
-// add extends the link that has the same name, MAC or address, which makes it a bond.
+// add merges a link with all that share a name, a MAC or the address, which makes them a bond.
 func (ls *links) add(l link) {
-	at := slices.IndexFunc(ls.all, func(other link) bool {
-		return same(l.name, other.name) || same(l.ip(), other.ip()) || slices.Contains(other.macs, cmp.Or(l.macs...))
-	})
-	if at < 0 {
-		ls.all = append(ls.all, l)
-		return
+	at := len(ls.all)
+	for i := len(ls.all) - 1; i >= 0; i-- {
+		earlier := ls.all[i]
+		if !overlap(earlier.names, l.names) && !overlap(earlier.macs, l.macs) && !same(earlier.ip(), l.ip()) {
+			continue
+		}
+		l.names = unique(earlier.names, l.names)
+		l.macs = unique(earlier.macs, l.macs)
+		if differ(earlier.ip(), l.ip()) {
+			ls.unused = append(ls.unused, l.address)
+		}
+		if earlier.address != "" {
+			l.address, l.gateway = earlier.address, earlier.gateway
+		}
+		ls.all = slices.Delete(ls.all, i, i+1)
+		at = i
 	}
-	bond := &ls.all[at]
-	bond.macs = unique(bond.macs, l.macs)
-	if differ(bond.ip(), l.ip()) {
-		ls.unused = append(ls.unused, l.address)
-	} else if bond.address == "" {
-		bond.address, bond.gateway = l.address, l.gateway
-	}
+	l.macs = l.macs[:min(len(l.macs), maxParts)] // which is still enough to be refused
+	ls.all = slices.Insert(ls.all, at, l)
+}
+
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(value string) bool { return slices.Contains(b, value) })
 }
 
 // applyTo gives a host the address of the first link that has one, and returns the addresses that it cannot hold.
@@ -199,7 +209,7 @@ func (ls *links) applyTo(h *Host) (unused []string) {
 	}
 	h.MACs = unique(first, h.MACs, others)
 	h.BondMACs = cmp.Or(fleet.JoinBonds(bonds), h.BondMACs)
-	return append(unused, ls.unused...)
+	return unique(unused, ls.unused)
 }
 
 // unique joins lists, and keeps the first of equal values.

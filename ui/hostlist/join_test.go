@@ -27,6 +27,8 @@ vlan7,a,,,False,,10.7.0.5/24`, "a [M2 M1] 10.0.0.5/24 2001:db8::5/64 10.9.0.5 M2
 	{"NetBox's interfaces in JSON", `{"results": [{"name": "x", "device": {"name": "a"}, "lag": {"name": "b0"}, "mac_address": "M1"},
 		{"name": "x", "device": {"name": "b"}, "lag": null, "mac_address": "M3"},
 		{"name": "y", "device": {"name": "a"}, "lag": {"name": "b0"}, "mac_address": "M2"}]}`, "a [M1 M2] M1 M2; b [M3]", "lines 1, 3"},
+	{"a VLAN and a bridge before their bond", "device,name,lag,mac,ip\na,br0.7,,M1,10.7.0.5\na,br0,,M1,10.0.0.5\na,e2,b,M2,\na,e1,b,M1,",
+		"a [M1 M2] 10.0.0.5 M1 M2", `left out: "10.7.0.5"`},
 	{"a device that is a model", "name,device,mac\na,R640,M1\nb,R640,M2", "a [M1]; b [M2]", ""},
 	{"NetBox's devices", `[{"name": "a", "serial": "S", "primary_ip": {"address": "2001:db8::5/64"},
 		"primary_ip4": {"address": "10.0.0.5/24"}, "primary_ip6": {"address": "2001:db8::5/64"}}]`, "a [] 10.0.0.5/24 2001:db8::5/64", ""},

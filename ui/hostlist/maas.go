@@ -34,8 +34,8 @@ func (w *walker) useMAASLinks(entry node) {
 	}
 	h := m.host
 	w.leaves = slices.DeleteFunc(w.leaves, func(l leaf) bool {
-		isReplaced := l.name == "ip_addresses" || strings.HasSuffix(l.name, ".links.ip_address")
-		return isReplaced && h.Address != "" && !l.isMapped && (h.Address6 != "" || !isIPv6(l.value))
+		isReplaced := l.name == "ip_addresses" || strings.Contains(l.name, ".links.")
+		return isReplaced && h.Address != "" && w.ruleFor(l.name) == nil && (h.Address6 != "" || !isIPv6(l.value))
 	})
 	add := func(name, field, value string) {
 		w.leaves = append(w.leaves, leaf{cell: cell{name, value}, column: column{field: field, rank: -1}})
@@ -73,12 +73,8 @@ func (m *maasMachine) readInterfaces(boot node, set []node) {
 
 func (m *maasMachine) readInterface(n node) {
 	macs := m.nicsOf(n, 0)
-	if len(macs) == 0 || !m.step(len(m.links.all)) { // such as the bridge of containers
+	if len(macs) == 0 || len(macs) > maxParts || !m.step(len(m.links.all)*len(macs)) { // a bridge of containers has no NIC
 		return
-	}
-	// The boot NIC comes first, so that its bond extends its link.
-	if len(m.links.all) > 0 && slices.Contains(macs, m.links.all[0].macs[0]) {
-		macs = unique(m.links.all[0].macs[:1], macs)
 	}
 	if n.get("type").text == "bond" {
 		m.links.add(link{macs: macs})
@@ -92,7 +88,7 @@ func (m *maasMachine) readInterface(n node) {
 		_, bits, _ := strings.Cut(subnet.get("cidr").text, "/")
 		address := strings.TrimSuffix(ip+"/"+bits, "/")
 		switch {
-		case ip == "" || !m.step(len(m.links.all)+len(macs)):
+		case ip == "" || !m.step(len(m.links.all)*len(macs)):
 		case !isIPv6(ip):
 			m.links.add(link{macs: macs, address: address, gateway: subnet.get("gateway_ip").text})
 			m.dns[address] = subnet.get("dns_servers").children

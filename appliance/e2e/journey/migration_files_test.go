@@ -94,7 +94,7 @@ no-hosts
 listen-address=10.2.0.2
 dhcp-authoritative
 domain=lab.test
-domain=far.test,10.9.0.0/24
+domain=Far.test,10.9.0.0/24
 dhcp-range=set:near,10.2.0.230,10.2.0.240,2m
 dhcp-range=set:far,10.9.0.0,static,255.255.255.0,12h
 tag-if=set:both,tag:db,tag:edge

@@ -94,7 +94,8 @@ func compareResponses(t *testing.T, before, after map[string]*dhcpv4.DHCPv4, pre
 	}
 	mustMatch := map[uint8]bool{1: true, 3: true, 6: true, 12: true, 15: true}
 	for code := uint8(1); code < 255; code++ {
-		if code == 54 || code == 58 || code == 59 { // the server's address, and timers that follow the lease time
+		// These are the server's address, the timers that follow the lease time, and the echoed client ID.
+		if code == 54 || code == 58 || code == 59 || code == 61 {
 			continue
 		}
 		differing := map[oldHost]bool{}
@@ -214,6 +215,9 @@ func (p dhcpProber) exchange(h oldHost, nic int, modifiers ...dhcpv4.Modifier) (
 	request, err := dhcpv4.New(append(modifiers, dhcpv4.WithHwAddr(mac), dhcpv4.WithBroadcast(true))...)
 	check(err)
 	request.Options[55] = []byte{1, 2, 3, 6, 12, 15, 26, 28, 42, 119, 121, 224}
+	if h.isBond() { // or Kea keeps the address for the first port until its lease expires
+		request.Options[61] = []byte("\x00" + h.mac(0))
+	}
 	conn := p.client
 	if h.isRelayed() {
 		conn = p.relay

@@ -129,7 +129,7 @@ func showHostImport(w io.Writer, result types.HostImport) {
 func showDHCPDifferences(w io.Writer, differences []types.DHCPDifference) {
 	for _, d := range differences {
 		option, hosts := d.Option, strings.Join(d.Examples, ", ")
-		if d.Code != 0 {
+		if d.Code != 0 && !strings.HasPrefix(option, "option.") {
 			option += fmt.Sprintf(" (%d)", d.Code)
 		}
 		if d.Hosts > len(d.Examples) {

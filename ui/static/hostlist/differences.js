@@ -21,7 +21,7 @@ export function differenceTable(differences) {
 function row(d) {
   const more = d.hosts - d.examples.length;
   return h('tr', null,
-    h('th', { scope: 'row' }, d.code ? `${d.option} (${d.code})` : d.option),
+    h('th', { scope: 'row' }, d.code && !d.option.startsWith('option.') ? `${d.option} (${d.code})` : d.option),
     [d.old, d.new].map((value) => h('td', null, value ? h('span.mono', null, value) : h('span.soft', null, 'not sent'))),
     h('td', null, d.examples.join(', '), more > 0 && ` and ${more.toLocaleString('en')} more`),
     h('td', null, d.fix));
