@@ -110,6 +110,9 @@ func joined(rows []Row) Row {
 	if unused := all.applyTo(&host.Host); len(unused) > 0 {
 		host.Warnings = append(host.Warnings, "addresses without a NIC of their own were left out: "+quoteAll(unused))
 	}
+	if main := slices.IndexFunc(rows, func(row Row) bool { return same(row.IP(), host.IP()) }); main >= 0 {
+		host.DNS = rows[main].DNS
+	}
 	return host
 }
 
