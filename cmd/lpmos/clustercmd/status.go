@@ -126,7 +126,12 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 			cli.Row(w, "ALARM", a)
 		}
 	}
-	for _, i := range s.Interfaces {
+	const maxNetworks = 20 // thousands would push the problems off the screen
+	for n, i := range s.Interfaces {
+		if n == maxNetworks && cli.ForPerson(w) {
+			cli.Row(w, "network", fmt.Sprintf("%d more; see lpmos network list", len(s.Interfaces)-n))
+			break
+		}
 		cli.Row(w, "network", networkLine(i))
 	}
 	for _, line := range cli.NetworkOverrides(s.ClusterSettings) {
