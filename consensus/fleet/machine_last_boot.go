@@ -181,12 +181,21 @@ func (s *State) AnswerFor(token, name, node, addr string, at time.Time) (text st
 const RescueKeysFile = "authorized_keys"
 
 // RescueKeys are the SSH keys that a reinstall would give the machine, or else those of the default preset.
+// A held machine always gets the keys that it was installed with, so that its holder can log in.
 func (s *State) RescueKeys(m *Machine) []string {
 	installed, _ := s.InstalledWith(m)
-	if s.Preset(m.Preset) == nil && len(installed.SSHKeys) > 0 {
-		return installed.SSHKeys
+	return s.rescueKeys(m, installed.SSHKeys)
+}
+
+func (s *State) rescueKeys(m *Machine, installed []string) []string {
+	if s.Preset(m.Preset) == nil && len(installed) > 0 {
+		return installed
 	}
-	return cmp.Or(s.Preset(m.Preset), s.DefaultPreset(), &Preset{}).SSHKeys
+	keys := cmp.Or(s.Preset(m.Preset), s.DefaultPreset(), &Preset{}).SSHKeys
+	if m.Allocation() != nil {
+		return slices.Concat(installed, keys)
+	}
+	return keys
 }
 
 // AwaitsInstaller reports whether a profile was handed its disk, and neither the new system nor the

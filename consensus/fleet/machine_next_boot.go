@@ -138,6 +138,11 @@ func (b AskBoot) apply(s *State, c Command) (any, error) {
 	if old == nil {
 		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
 	}
+	if s.level >= LevelHosts {
+		if err := s.CheckHolderBoot(old, b.Profile, c); err != nil {
+			return nil, err
+		}
+	}
 	p, err := s.CheckBoot(old, b.Profile)
 	if err != nil {
 		return nil, err
@@ -274,6 +279,11 @@ func (s *State) recordBoot(c Command, m *Machine, n *NextBoot, by string, f audi
 func (b CancelBoot) apply(s *State, c Command) (any, error) {
 	b.By = c.by(b.By)
 	old := s.machines[b.MachineID]
+	if old != nil && s.level >= LevelHosts {
+		if err := old.CheckHolderCancel(c); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case old == nil:
 		return nil, refuse(NotFound, "there is no machine %s", b.MachineID)
