@@ -132,6 +132,9 @@ func (d *dhcpImport) addOverrides(changes map[string]string, key string, row hos
 
 // override is the value that a NIC needs of its own, or "" if it can follow its network.
 func (d *dhcpImport) override(res hostlist.Reservation, key string) (value string, isKnown bool) {
+	if slices.Contains(res.LeftOut, key) {
+		return "", false
+	}
 	value, isSet := res.Options[key]
 	if !isSet && (!d.adopts || !d.list.Omits(res, key)) {
 		return "", false

@@ -70,6 +70,7 @@ func TestImportOverridesOnlyWhatDiffers(t *testing.T) {
 		{"a network that is not set up", "", edited("10.77.", "10.8."), "hostname=a; hostname=b router=10.8.0.254",
 			"subnet-mask 255.255.255.0> [a b]; routers 10.8.0.1> [a]; domain-name-servers 10.8.0.1> [a b]"},
 		{"NICs that disagree", "", edited("host b", "host a"), "hostname=a router@02:00:00:07:00:02=10.77.0.254", ""},
+		{"routers left out", "&column=routers=-", oldServerFile, "hostname=a; hostname=b", "routers 10.77.0.254>10.77.0.1 [b]"},
 		{"a table", "", table, "", ""},
 		{"a table, adopted", "&adopt=true", table, "hostname=b router=10.77.0.254", ""},
 	} {

@@ -21,14 +21,23 @@ type Reservation struct {
 	SubnetOptions ServerOptions
 	// HasSubnet is false if the file does not declare the host's subnet, as in a lease journal.
 	HasSubnet bool
+	// LeftOut are the options whose columns the mapping does not read.
+	LeftOut []string
 }
 
 // Omits reports whether the old server certainly does not send an option that is missing from a reservation.
 func (l *List) Omits(r Reservation, key string) bool { return r.HasSubnet && l.gaps.isCertain(key) }
 
+var optionOfColumn = map[string]string{"routers": "router", "domain-name-servers": "dns"}
+
 // addReservation makes a row of a host in a DHCP server's file.
 func (r *reader) addReservation(line int, cells []cell, res Reservation) *Row {
 	r.spend(len(res.Options) * cellOverhead / 2)
+	for _, c := range cells {
+		if option := optionOfColumn[c.name]; option != "" && r.meaning(c.name).field == "" {
+			res.LeftOut = append(res.LeftOut, option)
+		}
+	}
 	row := r.add(line, cells)
 	if len(row.MACs) > 0 {
 		res.MAC, res.IP = row.MACs[0], row.IP()
