@@ -158,6 +158,8 @@ var commandsOfLevel = map[int]map[string]Body{
 		"note_subnets":           NoteSubnets{},
 		"record_offline_actions": RecordOfflineActions{},
 
+		"complete_allocation": CompleteAllocation{},
+
 		"set_network": SetNetwork{},
 		"leave_pool":  LeavePool{},
 	},

@@ -22,6 +22,8 @@ type Allocation struct {
 	Warned bool          `json:"warned,omitempty"`
 	// FormerName is what the machine is called again when it is returned.
 	FormerName string `json:"former_name"`
+	// Creation decides whether the allocation can be taken over.
+	Creation Creation `json:"creation,omitempty"`
 }
 
 type (
@@ -36,6 +38,8 @@ type (
 		// TakeOver gives ID to the machines that the holder has already, so that a return under the earlier
 		// id no longer reaches them.
 		TakeOver bool `json:",omitempty"`
+		// Provisional says that the client will send CompleteAllocation when it has finished.
+		Provisional bool `json:",omitempty"`
 	}
 
 	// ExtendAllocation sets another end. The zero time is the latest that the pool allows.
@@ -123,13 +127,13 @@ func (b Allocate) apply(s *State, c Command) (any, error) {
 		return nil, NoPool(b.Pool)
 	}
 	holder, err := s.HolderFor(b.Group, c)
-	made := Allocation{ID: b.ID, Key: b.Key, Holder: holder, Purpose: b.Purpose, Since: c.At}
+	made := Allocation{ID: b.ID, Key: b.Key, Holder: holder, Purpose: b.Purpose, Since: c.At, Creation: b.creation(s)}
 	if err := cmp.Or(err, b.check(), made.setEnd(b.Until, p, c.At)); err != nil {
 		return nil, err
 	}
 	held := s.Allocated(p, holder, b.Key)
 	for _, m := range held {
-		if err := s.CheckUse(m, c); err != nil {
+		if err := cmp.Or(s.CheckUse(m, c), b.checkTakeOver(s, m)); err != nil {
 			return nil, err
 		}
 	}
@@ -147,9 +151,7 @@ func (b Allocate) apply(s *State, c Command) (any, error) {
 	}
 	if b.TakeOver {
 		for _, old := range held {
-			m := old.memberCopy()
-			m.Membership.Allocation.ID = b.ID
-			s.putMachine(m, EventMachine)
+			s.takeOverAllocation(old, made, c)
 		}
 	}
 	return nil, nil

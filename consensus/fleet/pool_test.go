@@ -182,6 +182,8 @@ func anyDayTwoBody(t *rapid.T, r *rig, machine string) Body {
 	fresh := fmt.Sprintf("%04d", r.index)
 	take := allocation("a"+fresh, r.at.Add(20*time.Second))
 	take.Candidates = []string{machine}
+	take.TakeOver = rapid.Bool().Draw(t, "take over")
+	take.Provisional = rapid.Bool().Draw(t, "provisional")
 	batch := rapid.SampledFrom(append([]string{"none"}, keysOf(r.s.Batches(), func(b *Batch) string { return b.ID })...)).Draw(t, "batch")
 	m := cmp.Or(r.s.Machine(machine), &Machine{})
 	approval := ApprovePool{Name: "lab"}
@@ -191,6 +193,7 @@ func anyDayTwoBody(t *rapid.T, r *rig, machine string) Body {
 	return rapid.SampledFrom([]Body{PutMachinePool{MachinePool{Name: "lab", Erase: wire.EraseClear, Machines: []string{machine}}}, approval, take,
 		EraseReturned{machine, "t" + fresh}, ReturnMachine{MachineID: machine}, ExpireAllocation{machine}, ExtendAllocation{MachineID: machine}, DeleteMachinePool{"lab"},
 		BeginRound{batch}, NoteTurn{BatchID: batch, Stage: TurnProbing}, AcceptMissingDisks{machine, m.MissingDisks}, NoteLostCables{machine},
+		CompleteAllocation{machine, cmp.Or(m.Allocation(), &Allocation{}).ID},
 		ticket(machine, "k"), EndTicket{machine, "k"}, anyLeaseCommand(t), surveyOf(currentReport(fresh))}).Draw(t, "command")
 }
 
@@ -206,6 +209,10 @@ func poolInLog(r *rig, do func(Body)) {
 	take := allocation("a1", time.Time{})
 	take.Candidates = []string{"m96"}
 	do(take)
+	take.TakeOver = true
+	take.Provisional = true
+	do(take)
+	do(CompleteAllocation{"m96", "a1"})
 	do(ExtendAllocation{MachineID: "m96", Until: r.at.Add(4 * time.Hour)})
 
 	roll := CreateBatch{ID: "roll", Confirm: 1, Settings: Settings{Image: "debian-12"}, Plans: []BatchPlan{{MachineID: "m96", TaskID: "t96", PhoneToken: "token-96"}},

@@ -53,6 +53,8 @@ var CurrentWording = Wording{
 		"token.join_created":        "{by} created join token {id}, valid until {expires}",
 		"token.join_used":           "node {node} used join token {id}",
 
+		"allocation.taken_over": "{by} took over machine {machine}, which [group|group ]{holder} had allocated for {former_purpose:quoted}",
+
 		"policy.pool_saved":    "{by} saved pool {pool}, which erases by method {method}[hours| and hands out machines for at most {hours:#hour}][added|; added: {added}][removed|; removed: {removed}]",
 		"policy.pool_deleted":  "{by} deleted pool {pool}",
 		"policy.pool_approved": "{approvers:people} approved that pool {pool} and its holders erase {disks:disks} of machine {machine}[erases|, beginning now][over_cap|, over the cap][needs_second|; a second person has to approve too]",
