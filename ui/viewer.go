@@ -213,6 +213,9 @@ func ofPeople(e fleet.Event) bool {
 
 // enqueue queues an event. v.mu is held.
 func (v *viewer) enqueue(e fleet.Event) {
+	if e.Type == fleet.EventTaskRedacted {
+		e.Type = fleet.EventStatus // viewers replace their copy of the task
+	}
 	var k thing
 	switch e.Type {
 	case fleet.EventProgress:

@@ -73,7 +73,7 @@ type CertifiedDisk struct {
 	Media     string `json:"media,omitempty" enum:"magnetic,flash,raid_volume,virtual,remote"`
 
 	Achieved    wire.EraseMethod  `json:"achieved,omitempty" doc:"Absent if it was not erased"`
-	Why         NotErasedReason   `json:"why,omitempty" enum:"kept_data,failed,unfinished,unverified,installed,not_in_plan" doc:"Why it was not erased"`
+	Why         NotErasedReason   `json:"why,omitempty" enum:"kept_data,failed,unfinished,unverified,installed,not_in_plan,missing" doc:"Why it was not erased"`
 	Command     wire.EraseCommand `json:"command,omitempty" doc:"The command that ran"`
 	InsteadOf   wire.EraseCommand `json:"instead_of,omitempty" doc:"The command that the disk did not carry out, if it got the plan's fallback"`
 	Markers     int               `json:"markers,omitempty" doc:"How many were written before, and looked for afterwards"`
@@ -94,6 +94,7 @@ const (
 	WhyUnverified NotErasedReason = "unverified" // "done", but not by the approved command, or without markers
 	WhyInstalled  NotErasedReason = "installed"
 	WhyNotInPlan  NotErasedReason = "not_in_plan"
+	WhyMissing    NotErasedReason = "missing" // it went missing with data, and nobody has accepted the loss
 )
 
 // The kinds of media.

@@ -82,7 +82,8 @@ func (s *State) caveatInReport(e *EraseCertificate, m *Machine) (gravest *Caveat
 	for _, d := range m.Inventory.Disks {
 		erased := findCertified(e.Erased, d.ID(), isOwn)
 		if erased == nil {
-			if isOwn && !planning.Remote(d) && findCertified(e.NotErased, d.ID(), isOwn) == nil {
+			listed := findCertified(e.NotErased, d.ID(), isOwn)
+			if isOwn && !planning.Remote(d) && (listed == nil || listed.Why == WhyMissing) {
 				note(CaveatDiskAdded, d.ID())
 			}
 			continue

@@ -78,5 +78,6 @@ func (s *State) addCaveat(e *EraseCertificate, c *Caveat) {
 		stored := *c
 		stored.Number = e.Number
 		s.caveats[key] = &stored
+		s.followWarning(e)
 	}
 }

@@ -56,7 +56,8 @@ func (s *State) issueCertificate(t *Task, m *Machine, c Command) {
 		s.addFirstCaveats(e, t, m)
 	}
 	s.events = append(s.events, Event{Type: EventCertificate, ID: t.ID, Certificate: e})
-	s.followCertificate(e, t, m, c)
+	s.markSanitized(e, m)
+	s.followCertificate(e, t, s.machines[m.ID], c)
 }
 
 // isEndedByAgent reports whether the end of a task is the word of the agent that carried it out.
@@ -128,6 +129,9 @@ func (s *State) certificateOf(t *Task, m *Machine) *EraseCertificate {
 	}
 	if s.level >= LevelPlans {
 		e.NotReached = slices.Concat(e.NotReached, e.placesBeyondPlan(inv))
+	}
+	if s.level >= LevelHosts {
+		e.addMissingDisks(m)
 	}
 	e.Result = e.sumUp(t.Status == wire.StatusCompleted && !inv.Truncated)
 	return e

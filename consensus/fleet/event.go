@@ -43,6 +43,8 @@ const (
 	EventMachinePool        EventType = "machine_pool"
 	EventMachinePoolDeleted EventType = "machine_pool_deleted"
 
+	EventTaskRedacted EventType = "task_redacted" // it has lost its holder's secrets, and its status is unchanged
+
 	EventCertificate EventType = "certificate" // an erase has ended
 
 	EventNetworkSettings EventType = "network_settings" // added, changed or deleted; it has only the subnet

@@ -129,7 +129,7 @@ func checkInvariants(t *rapid.T, s *State) {
 				t.Fatalf("open task %s is not known to its machine: %+v", task.ID, m)
 			}
 		}
-		if task.Plan != nil && task.Plan.Hash() != task.PlanHash {
+		if task.Plan != nil && !task.Redacted && task.Plan.Hash() != task.PlanHash {
 			t.Fatalf("task %s has plan hash %s, its plan %s", task.ID, task.PlanHash, task.Plan.Hash())
 		}
 		if task.Status == wire.StatusApproved || task.Status == wire.StatusInstalling {

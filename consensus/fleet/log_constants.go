@@ -134,6 +134,9 @@ const (
 	accountLife = 10 * time.Minute // for the agent's answer
 )
 
+// maxWrittenDisks bounds the list of written disks. While it is full, a pool erases every machine that it approves.
+const maxWrittenDisks = 1_000_000
+
 // Pools of machines.
 const (
 	maxMachinePools = 256

@@ -46,7 +46,11 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 			s.adoptErasesOfLevel4()
 			s.adoptIDsOfLevel4()
 		}
+		reachesHosts := s.level < LevelHosts && b.Level >= LevelHosts
 		s.level = b.Level
+		if reachesHosts {
+			s.adoptWritesOfLevel5()
+		}
 		if s.level >= LevelConsent {
 			s.moveAssignedIntoRecords()
 		}

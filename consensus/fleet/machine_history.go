@@ -58,12 +58,13 @@ func (h HardwareChange) Sentence() string { return audit.CurrentWording.OfPhrase
 // followHardware notes in a copy of a machine how its new report differs from the last. old may be nil.
 // partChanges are those of its Comparison.
 func (s *State) followHardware(old, m *Machine, partChanges []HardwareChange, c Command) {
+	s.inheritOpenLoss(m)
 	if s.level < LevelPlans || old == nil || old.Expected() {
 		return
 	}
 	isBack := func(id wire.DiskID) bool { return findDisk(m.Inventory.Disks, id) != nil }
 	m.MissingDisks = disksExcept(m.MissingDisks, isBack)
-	changes := slices.Concat(diskChanges(old, m.Inventory), partChanges)
+	changes := slices.Concat(s.diskChanges(old, m.Inventory), partChanges)
 	s.noteChanges(m, changes, c)
 	for _, h := range changes {
 		if h.Part == PartDisk && m.isPooled() {
@@ -114,17 +115,14 @@ func disksExcept(disks []wire.DiskID, drop func(wire.DiskID) bool) (kept []wire.
 	return kept
 }
 
-// hasNewDisk reports whether a disk has been put in since the machine was last erased.
-func (m *Machine) hasNewDisk() bool {
-	return slices.ContainsFunc(m.History, func(h HardwareChange) bool {
-		return h.Part == PartDisk && h.Was == "" && (m.Erased == nil || h.At.After(m.Erased.At))
-	})
-}
-
 func (b AcceptMissingDisks) apply(s *State, c Command) (any, error) {
 	old := s.machines[b.MachineID]
 	if old == nil {
 		return nil, refuse(NotFound, "there is no machine %.70s", b.MachineID)
+	}
+	guardsHolders := old.Membership != nil || old.HoldersData
+	if s.level >= LevelHosts && guardsHolders && !c.isUnrestricted() {
+		return nil, refuse(Forbidden, "machine %s is or was in a pool, so only an admin can accept the loss of its disks", old.Name)
 	}
 	var names []string
 	for _, id := range old.MissingDisks {
@@ -140,5 +138,6 @@ func (b AcceptMissingDisks) apply(s *State, c Command) (any, error) {
 	s.putMachine(&m, EventMachine)
 	s.record(c, audit.Record{Machine: m.ID, Serial: m.IDs.Serial, Disks: names},
 		audit.Fact{Kind: "machine.disks_accounted_for", Args: audit.Args{"machine": m.Name, "disks": names}})
+	s.followAcceptedLoss(&m, c)
 	return nil, nil
 }

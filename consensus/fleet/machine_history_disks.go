@@ -37,14 +37,14 @@ func trackedDisks(inv *wire.Inventory) (disks []wire.Disk) {
 	return disks
 }
 
-func diskChanges(old *Machine, inv *wire.Inventory) (changes []HardwareChange) {
+func (s *State) diskChanges(old *Machine, inv *wire.Inventory) (changes []HardwareChange) {
 	describe := func(d *wire.Disk) string { return words(d.Model, plain.Bytes(d.SizeBytes)) }
 	was, is := trackedDisks(old.Inventory), trackedDisks(inv)
 	for _, d := range was {
 		h, now := HardwareChange{Part: PartDisk, Name: d.ID().String(), Disk: d.ID(), Was: describe(&d)}, findDisk(is, d.ID())
 		switch {
 		case now == nil:
-			h.HadData = old.mayHaveDataOn(d)
+			h.HadData = old.mayHaveDataOn(d) || (!planning.Remote(d) && s.isWritten(old, d.ID()))
 			changes = append(changes, h)
 		case now.SizeBytes != d.SizeBytes:
 			h.Is = describe(now)

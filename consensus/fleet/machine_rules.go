@@ -303,6 +303,8 @@ func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 	if s.level >= LevelConsent && m.Power.Request.isSwitching() {
 		return nil, refuse(Conflict, "machine %s is busy %s, and might stay off; forget it when that is done", m.Name, m.Power.Request.Step)
 	}
+	s.dropHolderSecrets(m.ID)
+	s.keepOpenLoss(m)
 	s.unindexMachine(m)
 	delete(s.machines, m.ID)
 	s.settle(m.TaskID)

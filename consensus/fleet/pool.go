@@ -174,7 +174,8 @@ func (s *State) checkLeaving(leaving []*Machine) error {
 
 func (s *State) leavePool(leaving []*Machine) (names []string) {
 	for _, old := range leaving {
-		m := *old
+		s.dropHolderSecrets(old.ID)
+		m := *s.machines[old.ID]
 		m.Membership = nil
 		s.putMachine(&m, EventMachine)
 		names = append(names, m.Name)

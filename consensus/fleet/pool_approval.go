@@ -60,23 +60,29 @@ func (s *State) DraftMember(m *Machine) *Task {
 	return t
 }
 
-func (s *State) eraseSpecOf(m *Machine) Spec {
-	return SpecOf(Settings{Erase: s.machinePools[m.Membership.Pool].Erase})
+// CheckPoolMethod refuses a new erase method that an approved member does not support, since its next return would be
+// stuck. It asks the planner, so call it before proposing.
+func (s *State) CheckPoolMethod(p MachinePool) error {
+	old := s.machinePools[p.Name]
+	if old == nil || old.Erase == p.Erase || p.Erase != wire.ErasePurge {
+		return nil
+	}
+	for _, m := range s.Members(old) {
+		if !m.isPooled() || !slices.Contains(p.Machines, m.ID) {
+			continue
+		}
+		t := &Task{MachineID: m.ID, Status: wire.StatusPendingApproval, Spec: SpecOf(Settings{Erase: p.Erase})}
+		s.replan(t, m)
+		if t.Plan == nil {
+			return conflictIn("erase", "pool %s keeps method %s, because machine %s cannot be purged: %s. "+
+				"To take the machine out: lpmos pool set %[1]s --remove %[3]s", p.Name, old.Erase, m.Name, t.Problem)
+		}
+	}
+	return nil
 }
 
-// IsErasedOnApproval reports whether a member has to be erased before anybody gets it. A disk that looks blank
-// may have lost only its signatures, so that is believed only of a machine that waits in the agent and has no past.
-func (s *State) IsErasedOnApproval(m *Machine) bool {
-	if m.PoolState() != PoolListed {
-		return m.PoolState() != PoolHeld
-	}
-	if m.Expected() || m.HoldersData || m.IsUsed() || m.hasNewDisk() || !m.RunsAgent() && !m.IsOff() {
-		return true
-	}
-	if m.Erased != nil {
-		return slices.ContainsFunc(m.Erased.Each, func(d ErasedDisk) bool { return d.Method == "" || d.Method == wire.EraseQuick })
-	}
-	return !planning.AllBlank(m.Inventory.Disks)
+func (s *State) eraseSpecOf(m *Machine) Spec {
+	return SpecOf(Settings{Erase: s.machinePools[m.Membership.Pool].Erase})
 }
 
 // IsUsed reports whether anything shows that the machine's own disks have been written to since they were empty.
@@ -170,6 +176,7 @@ func (s *State) storeMember(a *candidate, overCap bool, c Command) {
 		s.countApprovals(1, c.At)
 		if in.State == PoolListed {
 			in.State = PoolFree
+			m.HoldersData = m.HoldersData && erases // it may have been certified outside the pool
 		}
 	}
 	s.putMachine(m, EventMachine)

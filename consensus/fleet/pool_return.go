@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
@@ -69,6 +68,24 @@ func (s *State) beginReturn(old *Machine, c Command) {
 	m.EveryBoot, m.HoldersData = nil, true
 	m.Membership.State, m.Membership.EraseTask = PoolReturning, ""
 	s.putMachine(m, EventMachine)
+	s.dropHolderSecrets(m.ID)
+}
+
+// postponeReturn cancels the erase of a return that has not started, and reports whether t was one. The erase is due
+// again once the machine is neither protected nor out of service. t may be nil.
+func (s *State) postponeReturn(t *Task, c Command) bool {
+	if s.level < LevelHosts || t == nil || !t.Open() || t.IsErasing() {
+		return false
+	}
+	old := s.machines[t.MachineID]
+	if old.PoolState() != PoolReturning || old.Membership.EraseTask != t.ID {
+		return false
+	}
+	s.cancel(t.clone(), cmp.Or(c.Actor, "pool "+old.Membership.Pool), c)
+	m := old.memberCopy()
+	m.Membership.EraseTask = ""
+	s.putMachine(m, EventMachine)
+	return true
 }
 
 // EraseIsDue reports whether EraseReturned would do anything to the machine, which may be nil.
@@ -119,25 +136,4 @@ func (s *State) approveReturn(t *Task, m *Machine, c Command) {
 	t.Approval, t.FirstApproval = &approval, nil
 	t.followApproval("", c.At)
 	s.recordApproval(c, t, "")
-}
-
-// followCertificate frees a returning machine, whoever has had it erased, if no more is left than the admin has accepted.
-func (s *State) followCertificate(e *EraseCertificate, t *Task, old *Machine, c Command) {
-	if old.PoolState() != PoolReturning || t.Status != wire.StatusCompleted || !t.Spec.OnlyErases() {
-		return
-	}
-	isLeft := func(id wire.DiskID) bool {
-		d := findCertified(e.Erased, id, true)
-		return d == nil || d.Achieved == wire.EraseQuick
-	}
-	in := old.Membership
-	if old.NeedsPoolApproval() || !t.isEndedByAgent() || len(e.NotReached) > in.NotReached || slices.ContainsFunc(in.Disks, isLeft) {
-		s.recordAllocation(c, old, audit.Fact{Kind: "allocation.not_freed", Args: audit.Args{"number": e.Number}})
-		return
-	}
-	s.recordAllocation(c, old, audit.Fact{Kind: "allocation.freed", Args: audit.Args{"number": e.Number}})
-	m := old.memberCopy()
-	m.Membership.State, m.Membership.Allocation, m.Membership.EraseTask = PoolFree, nil, ""
-	m.HoldersData = false
-	s.putMachine(m, EventMachine)
 }

@@ -147,6 +147,10 @@ func TestOnlyAWholeEraseFreesAMachine(t *testing.T) {
 			r.ask(firstAdmin, Precondition, r.approval(false))
 			r.ask(firstAdmin, "", r.approval(true))
 			r.eraseReturned("t2", c.seen, nil)
+			if missing := r.machine("m1").MissingDisks; len(missing) > 0 {
+				r.is(PoolReturning)
+				r.ask(firstAdmin, "", AcceptMissingDisks{"m1", missing})
+			}
 			r.is(PoolFree)
 		})
 	}
@@ -199,7 +203,7 @@ func anyDayTwoBody(t *rapid.T, r *rig, machine string) Body {
 
 // poolInLog adds to a kept log a machine's round through a pool, in which its holder installs it by a roll.
 func poolInLog(r *rig, do func(Body)) {
-	reported := rackReport(96, sda())
+	reported := rackReport(96, disk("DISK-96", 100))
 	reported.Inventory.Version = wire.InventoryVersion
 	do(reported)
 	do(PutMachinePool{MachinePool{Name: "old", Erase: wire.ErasePurge}})

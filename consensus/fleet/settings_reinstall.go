@@ -17,7 +17,7 @@ func (s *State) InstalledWith(m *Machine) (Spec, bool) {
 		return *m.KeptSpec, true
 	}
 	t := s.Task(m.Installed.TaskID)
-	if t == nil {
+	if t == nil || s.isOfEndedAllocation(t) {
 		return Spec{}, false
 	}
 	return t.Spec, true
@@ -27,6 +27,9 @@ func (s *State) InstalledWith(m *Machine) (Spec, bool) {
 func (s *State) keepSpec(t *Task) {
 	old := s.machines[t.MachineID]
 	if s.level < LevelConsent || old == nil || old.Installed == nil || old.Installed.TaskID != t.ID {
+		return
+	}
+	if s.isOfEndedAllocation(t) {
 		return
 	}
 	m := *old

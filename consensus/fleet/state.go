@@ -56,6 +56,9 @@ type State struct {
 	certificates []*EraseCertificate // oldest first
 	caveats      map[string]*Caveat  // by the number of their certificate
 
+	writtenDisks map[string]*writtenDisk // by diskKey
+	openLosses   map[string]*openLoss    // by MAC
+
 	evidence []*Evidence // of tasks that are forgotten, oldest first
 
 	people.Directory
@@ -110,6 +113,7 @@ func (s *State) ApplyAll(index uint64, cmds []Command, answer func(c Command, re
 		before := len(s.events)
 		s.asked = s.plannerFor(c)
 		result, err := s.once(index, c)
+		s.followWrites(c, s.events[before:])
 		s.followCaveats(c, s.events[before:])
 		s.followErasures(c, s.events[before:])
 		s.followBMCAccounts(c, s.events[before:])

@@ -50,6 +50,8 @@ var collections = []collection{
 		excusing("Error", "CameUp"),
 	inList("erased", func(s *State) *[]*EraseCertificate { return &s.certificates }, (*State).restoreCertificate),
 	inMap("caveat", func(s *State) *map[string]*Caveat { return &s.caveats }, (*State).restoreCaveat),
+	byName("written_disk", func(s *State) *map[string]*writtenDisk { return &s.writtenDisks }, func(v *writtenDisk) string { return v.Key }),
+	byName("open_loss", func(s *State) *map[string]*openLoss { return &s.openLosses }, func(v *openLoss) string { return v.MAC }),
 	inRecords("audit", (*State).AuditTrail, (*State).restoreAuditRecord).detachedBy((*State).detachAudit),
 	inRecords("guard", (*State).policyRecords, (*State).restorePolicy).detachedBy((*State).detachApprovals),
 	inRecords("done", (*State).doneRecords, (*State).restoreDone).detachedBy((*State).detachDone).

@@ -22,6 +22,8 @@ type Task struct {
 	Consent
 	// Holder is who held its machine when it was created, if anybody did.
 	Holder *Holder `json:"holder,omitempty"`
+	// Redacted says that the holder's secrets were removed from Spec and Plan when the allocation ended.
+	Redacted bool `json:"redacted,omitempty"`
 	// OverSSH says that a command line starts the agent from the running system. So no approval lets the BMC do it too.
 	OverSSH bool `json:"over_ssh,omitempty"`
 	// WaitsForTurn keeps it from doing anything in a rolling batch, until TurnAt.
@@ -122,6 +124,9 @@ func (t *Task) underWay() bool {
 
 // Actions lists what a person may do with the task now, so that clients need no rules.
 func (t *Task) Actions() []string {
+	if t.Redacted {
+		return []string{"delete"}
+	}
 	if t.Held != nil {
 		return []string{"release", "cancel", "delete"}
 	}

@@ -155,6 +155,9 @@ func (s *State) sendBack(t *Task, why audit.Phrase, at time.Time) {
 // putAside ends what was allowed for the task of a machine that is now protected or out of service. t may
 // be nil.
 func (s *State) putAside(t *Task, why audit.Phrase, c Command) {
+	if s.postponeReturn(t, c) {
+		return
+	}
 	switch {
 	case t == nil || !t.Open():
 		return

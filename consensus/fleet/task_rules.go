@@ -240,6 +240,9 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	if t.Open() || t.Status == wire.StatusCompleted {
 		return nil, refuse(Conflict, "task %s is %s: only one that has failed or was cancelled, or whose machine could not be started, can be retried", t.ID, t.Status)
 	}
+	if s.isOfEndedAllocation(t) {
+		return nil, refuse(Conflict, "task %s cannot be retried: its settings ended with the allocation of %s; create a new task", t.ID, t.Holder)
+	}
 	target := s.targetOf(t.TargetMAC, t.MachineID)
 	if target == nil && t.TargetMAC == "" {
 		return nil, refuse(Conflict, "the machine of task %s has been forgotten; add it again and create a new task", t.ID)

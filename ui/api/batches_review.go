@@ -51,6 +51,9 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	}
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
 	v.PlanHash, v.Restart, v.Warnings = t.PlanHash, !t.Undecided(), slices.Concat(row.warnings, view.Troubles(m))
+	if err := m.CheckMissingDisks(); err != nil {
+		v.Warnings = append(v.Warnings, err.Error())
+	}
 	v.Concerns = row.concerns
 	if !t.Spec.OnlyErases() {
 		v.SettingsHash = t.Spec.Hash()

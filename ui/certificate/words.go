@@ -74,6 +74,7 @@ var reasons = map[fleet.NotErasedReason]string{
 	fleet.WhyUnverified: "its erase was not verified",
 	fleet.WhyInstalled:  "it was chosen for the install, which overwrites only a part",
 	fleet.WhyNotInPlan:  "it was not part of this erase",
+	fleet.WhyMissing:    "it went missing with data, and may still be in the machine",
 }
 
 // Outcome says in a few words what happened to a disk.

@@ -246,6 +246,7 @@ var newer = []string{
 	"fleet.Machine.Classification",
 	"fleet.Node.Neighbors",
 	"fleet.State.offlineMarks",
+	"fleet.State.writtenDisks", "fleet.State.openLosses", "fleet.Task.Redacted",
 	"fleet.State.networkSettings", "fleet.Pool.Retired",
 	"fleet.PowerRequest.SwitchedAt",
 	"wire.Inventory.SBATLevel",

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -44,7 +45,11 @@ func Allocation(a *fleet.Allocation) *types.Allocation {
 // whyUnavailable adds to the rule's reasons those that only a node can see. Nobody is handed a bad machine.
 func whyUnavailable(m *fleet.Machine, t *fleet.Task, verdict types.InstallVerdict) string {
 	if err := m.CheckHandOut(t); err != nil {
-		return err.Error()
+		return cmp.Or(m.CheckMissingDisks(), err).Error()
+	}
+	needsBMC := m.IsOff() || !m.RunsAgent()
+	if needsBMC && m.Power.Problem != nil {
+		return "it cannot be powered on: " + m.Power.Problem.Text + "; fix that, then run lpmos machine power " + m.Name + " status"
 	}
 	if verdict.Summary() != types.VerdictReady {
 		return verdict.Text
@@ -61,12 +66,14 @@ func (l Presenter) returnProblem(m *fleet.Machine, t *fleet.Task) string {
 		return "it has gone silent during its erase; restart it, and the erase goes on"
 	case t.IsErasing():
 		return ""
+	case len(m.MissingDisks) > 0:
+		return m.CheckMissingDisks().Error()
 	case m.NeedsPoolApproval() || m.IsPutAside() || m.IDConflict != "":
 		return m.CheckHandOut(t).Error()
 	case in.EraseTask == "":
 		return ""
 	case t != nil && t.Status == wire.StatusCompleted && t.Spec.OnlyErases():
-		return "its certificate does not cover all that was approved; look at it with lpmos machine certificate " + m.Name + ", then run lpmos pool approve " + in.Pool
+		return "its certificate has a warning or does not cover all that was approved; look at it with lpmos machine certificate " + m.Name + ", then run lpmos pool approve " + in.Pool
 	case t == nil || !t.Open():
 		return "its erase did not finish" + again
 	case t.Undecided():
