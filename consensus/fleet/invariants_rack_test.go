@@ -167,11 +167,14 @@ func checkBatches(t *rapid.T, s *State) {
 	for _, b := range s.Batches() {
 		waits := b.Count(StepWritten) > 0
 		for i, item := range b.Items {
+			waits = waits || b.Roll != nil && b.Roll.Turns[i].Stage == TurnProbing
 			task := s.Task(item.TaskID)
 			if task == nil {
 				continue
 			}
-			if task.BatchID != b.ID || task.BatchPlace != i || b.stepOf(task) != b.Steps[i] {
+			// In a rollout, a member is also up if its service answers, or if another task has repaired it.
+			stepFits := b.stepOf(task) == b.Steps[i] || (b.Roll != nil && b.Steps[i] == StepUp && !task.Open())
+			if task.BatchID != b.ID || task.BatchPlace != i || !stepFits {
 				t.Fatalf("batch %s has step %c at place %d for %s", b.ID, b.Steps[i], i, plain.JSON(task))
 			}
 			waits = waits || task.Open() && !task.NotStarted

@@ -16,104 +16,90 @@ import (
 
 func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(rt *rapid.T) {
-		r := newRig(t)
-		r.s.past.unpacked = 1 // so that most of what is past is packed
-		seen := newMirror()
-		handedOut := map[any]string{}
-		// twin is a node started from a recent snapshot of the other.
-		var twin *State
-		var done []Command
-		step := func(b Body) {
-			if rapid.IntRange(0, 19).Draw(rt, "a day passes") == 0 {
-				r.at = r.at.Add(blockGrace)
-			}
-			before := content(t, r.s)
-			c := signed(rt, r.command(b))
-			if len(done) > len(rackStart()) && rapid.IntRange(0, 7).Draw(rt, "repeated") == 0 {
-				c = rapid.SampledFrom(done).Draw(rt, "command")
-				c.Retry, c.At, b = true, r.at, c.Body
-			}
-			done = append(done, c)
-			was := erasingRequest(r.s, b)
-			result, events, err := r.s.Apply(r.index, c)
-			r.events = events
-			checkPlanned(rt, events, err)
-			if was != nil && err == nil && !c.Retry {
-				checkTaken(rt, was)
-			}
-			if twin != nil {
-				result2, events2, err2 := twin.Apply(r.index, c)
-				if plain.JSON(result2) != plain.JSON(result) || plain.JSON(events2) != plain.JSON(events) || plain.JSON(err2) != plain.JSON(err) {
-					rt.Fatalf("%s gives %s, %s, %v;\nwho began with a snapshot gives %s, %s, %v", commandType(b),
-						plain.JSON(result), plain.JSON(events), err, plain.JSON(result2), plain.JSON(events2), err2)
-				}
-				if !bytes.Equal(snapshotOf(t, twin), snapshotOf(t, r.s)) {
-					rt.Fatalf("after %s who began with a snapshot has another state", commandType(b))
-				}
-			}
-			if twin == nil || rapid.IntRange(0, 9).Draw(rt, "snapshot") == 0 {
-				twin = restoredOf(rt, r.s)
-			}
-			question := false // or an alarm: a report that is refused leaves it behind
-			for _, ev := range r.events {
-				if ev.Index != r.index || !ev.At.Equal(r.at) {
-					rt.Fatalf("event %+v is not of entry %d at %v", ev, r.index, r.at)
-				}
-				seen.see(ev)
-				question = question || ev.Type == EventMachine && (ev.Machine.IDConflict != "" || ev.Machine.Doubled.Equal(r.at) ||
-					ev.Machine.NotBooted != nil && ev.Machine.NotBooted.Since.Equal(r.at))
-			}
-			if err != nil && ErrorCode(err) == "" {
-				rt.Fatalf("%s: %v is no refusal", commandType(b), err)
-			}
-			lapsed := false
-			if start, is := b.(StartInstall); is && err != nil && len(r.events) > 0 {
-				lapsed = r.s.Task(start.TaskID).Status == wire.StatusPendingApproval
-			}
-			_, leaves := b.(ReportMachine)
-			if _, takes := b.(TakeBoot); takes {
-				leaves = true
-			}
-			if err != nil && !(leaves && question) && !lapsed && content(t, r.s) != before {
-				rt.Fatalf("%s was refused (%v) and changed the state", commandType(b), err)
-			}
-			for v, was := range handedOut {
-				if got := plain.JSON(v); got != was {
-					rt.Fatalf("%s changed a value that was handed out\nfrom %s\nto   %s", commandType(b), was, got)
-				}
-			}
-			clear(handedOut)
-			for _, v := range r.s.Tasks() {
-				handedOut[v] = plain.JSON(v)
-			}
-			for _, v := range r.s.Machines() {
-				handedOut[v] = plain.JSON(v)
-			}
-			for _, v := range r.s.Batches() {
-				handedOut[v] = plain.JSON(v)
-			}
-			for _, v := range r.s.Pools() {
-				handedOut[v] = plain.JSON(v)
-			}
-			for _, v := range r.s.Tokens() {
-				handedOut[v] = plain.JSON(v)
-			}
-			for _, v := range r.s.Users() {
-				handedOut[v] = plain.JSON(v)
-			}
-			if want := mirrorOf(r.s); !reflect.DeepEqual(seen, want) {
-				rt.Fatalf("after %s somebody who got every event does not know the state", commandType(b))
-			}
-			checkInvariants(rt, r.s)
+	rapid.Check(t, func(rt *rapid.T) { checkAnySequence(t, rt) })
+}
+
+// checkAnySequence applies random commands, and checks every invariant after each.
+func checkAnySequence(t *testing.T, rt *rapid.T) {
+	r, commands := anySequence(t, rt)
+	seen := mirrorOf(r.s)
+	handedOut := map[any]string{}
+	// twin is a node started from a recent snapshot of the other.
+	var twin *State
+	for c := range commands {
+		b, before := c.Body, content(t, r.s)
+		was := erasingRequest(r.s, b)
+		result, events, err := r.s.Apply(r.index, c)
+		r.events = events
+		checkPlanned(rt, events, err)
+		if was != nil && err == nil && !c.Retry {
+			checkTaken(rt, was)
 		}
-		for _, b := range anyStart(rt) {
-			step(b)
+		if twin != nil {
+			result2, events2, err2 := twin.Apply(r.index, c)
+			if plain.JSON(result2) != plain.JSON(result) || plain.JSON(events2) != plain.JSON(events) || plain.JSON(err2) != plain.JSON(err) {
+				rt.Fatalf("%s gives %s, %s, %v;\nwho began with a snapshot gives %s, %s, %v", commandType(b),
+					plain.JSON(result), plain.JSON(events), err, plain.JSON(result2), plain.JSON(events2), err2)
+			}
+			if !bytes.Equal(snapshotOf(t, twin), snapshotOf(t, r.s)) {
+				rt.Fatalf("after %s who began with a snapshot has another state", commandType(b))
+			}
 		}
-		for range rapid.IntRange(10, 40).Draw(rt, "steps") {
-			step(anyBody(rt, r))
+		if twin == nil || r.index%7 == 0 {
+			twin = restoredOf(rt, r.s)
 		}
-	})
+		question := false // or an alarm: a report that is refused leaves it behind
+		for _, ev := range r.events {
+			if ev.Index != r.index || !ev.At.Equal(r.at) {
+				rt.Fatalf("event %+v is not of entry %d at %v", ev, r.index, r.at)
+			}
+			seen.see(ev)
+			question = question || ev.Type == EventMachine && (ev.Machine.IDConflict != "" || ev.Machine.Doubled.Equal(r.at) ||
+				ev.Machine.NotBooted != nil && ev.Machine.NotBooted.Since.Equal(r.at))
+		}
+		if err != nil && ErrorCode(err) == "" {
+			rt.Fatalf("%s: %v is no refusal", commandType(b), err)
+		}
+		lapsed := false
+		if start, is := b.(StartInstall); is && err != nil && len(r.events) > 0 {
+			lapsed = r.s.Task(start.TaskID).Status == wire.StatusPendingApproval
+		}
+		_, leaves := b.(ReportMachine)
+		if _, takes := b.(TakeBoot); takes {
+			leaves = true
+		}
+		if err != nil && !(leaves && question) && !lapsed && content(t, r.s) != before {
+			rt.Fatalf("%s was refused (%v) and changed the state", commandType(b), err)
+		}
+		for v, was := range handedOut {
+			if got := plain.JSON(v); got != was {
+				rt.Fatalf("%s changed a value that was handed out\nfrom %s\nto   %s", commandType(b), was, got)
+			}
+		}
+		clear(handedOut)
+		for _, v := range r.s.Tasks() {
+			handedOut[v] = plain.JSON(v)
+		}
+		for _, v := range r.s.Machines() {
+			handedOut[v] = plain.JSON(v)
+		}
+		for _, v := range r.s.Batches() {
+			handedOut[v] = plain.JSON(v)
+		}
+		for _, v := range r.s.Pools() {
+			handedOut[v] = plain.JSON(v)
+		}
+		for _, v := range r.s.Tokens() {
+			handedOut[v] = plain.JSON(v)
+		}
+		for _, v := range r.s.Users() {
+			handedOut[v] = plain.JSON(v)
+		}
+		if want := mirrorOf(r.s); !reflect.DeepEqual(seen, want) {
+			rt.Fatalf("after %s somebody who got every event does not know the state", commandType(b))
+		}
+		checkInvariants(rt, r.s)
+	}
 }
 
 func checkInvariants(t *rapid.T, s *State) {
