@@ -33,6 +33,9 @@ type Command struct {
 	// SiteRun is the number of the run that the command is a step of, or 0.
 	SiteRun uint64 `json:"site_run,omitempty"`
 
+	// Shown is the state in which the actor confirmed the command; see checkShown.
+	Shown Revision `json:"shown,omitzero"`
+
 	// Plans are those that the rule needs, from LevelPlans on; see State.Prepare.
 	Plans *Plans `json:"plans,omitempty"`
 

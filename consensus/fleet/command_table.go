@@ -154,6 +154,8 @@ var commandsOfLevel = map[int]map[string]Body{
 		"end_lease":    EndLease{},
 	},
 	LevelHosts: {
+		"reassign_machine": ReassignMachine{},
+
 		"note_sharing":           NoteSharing{},
 		"note_subnets":           NoteSubnets{},
 		"record_offline_actions": RecordOfflineActions{},

@@ -48,6 +48,7 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 		}
 		reachesHosts := s.level < LevelHosts && b.Level >= LevelHosts
 		s.level = b.Level
+		s.suspendExpiries(c)
 		if reachesHosts {
 			s.adoptWritesOfLevel5()
 		}

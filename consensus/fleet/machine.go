@@ -60,6 +60,8 @@ type Machine struct {
 	Membership *Membership `json:"membership,omitempty"`
 	// HoldersData says that its disks may have a holder's data, however they look. It outlasts the membership.
 	HoldersData bool `json:"holders_data,omitempty"`
+	// AllocationIndex is the log index at which an allocation last began or ended. It outlasts the membership too.
+	AllocationIndex uint64 `json:"allocation_index,omitempty"`
 
 	// Addresses are the IPv4 addresses it keeps permanently, by MAC.
 	Addresses map[string]string `json:"addresses,omitempty"`

@@ -17,13 +17,15 @@ type Origin struct {
 	ByToken   bool        `json:"by_token,omitempty"`   // a program asked, not a person
 	TokenName string      `json:"token_name,omitempty"` // which is the group that it holds machines for
 
-	SiteRun uint64 `json:"-"` // as in Command
+	SiteRun uint64   `json:"-"` // as in Command
+	Shown   Revision `json:"-"` // as in Command
 }
 
 // AskedBy returns the command with its origin set.
 func (c Command) AskedBy(o Origin) Command {
 	c.Actor, c.From, c.ActorID, c.ActorRole, c.ByToken = o.Name, o.From, o.ActorID, o.ActorRole, o.ByToken
 	c.TokenName, c.SiteRun = o.TokenName, o.SiteRun
+	c.Shown = o.Shown
 	return c
 }
 

@@ -17,6 +17,8 @@ type Allocation struct {
 	Purpose string    `json:"purpose"`
 	Since   time.Time `json:"since"`
 	Until   time.Time `json:"until,omitzero"`
+	// SuspendedUntil is the expiry that a restore has taken out of Until. It is only shown.
+	SuspendedUntil time.Time `json:"suspended_until,omitzero"`
 	// Notice is how long before Until the holder is warned.
 	Notice time.Duration `json:"notice,omitempty"`
 	Warned bool          `json:"warned,omitempty"`
@@ -40,12 +42,6 @@ type (
 		TakeOver bool `json:",omitempty"`
 		// Provisional says that the client will send CompleteAllocation when it has finished.
 		Provisional bool `json:",omitempty"`
-	}
-
-	// ExtendAllocation sets another end. The zero time is the latest that the pool allows.
-	ExtendAllocation struct {
-		MachineID string
-		Until     time.Time `json:",omitzero"`
 	}
 
 	// ExpireAllocation warns a holder or returns their machine, if it is time for that.
@@ -174,6 +170,7 @@ func (a *Allocation) setEnd(until time.Time, p *MachinePool, now time.Time) erro
 	}
 	longest := cmp.Or(p.Longest, MaxAllocation)
 	a.Until, a.Notice, a.Warned = until.UTC(), 0, false
+	a.SuspendedUntil = time.Time{}
 	switch {
 	case until.IsZero():
 		return nil
@@ -195,23 +192,6 @@ func (s *State) recordAllocation(c Command, m *Machine, f audit.Fact) {
 		}
 	}
 	s.recordMachine(c, m, f)
-}
-
-func (b ExtendAllocation) apply(s *State, c Command) (any, error) {
-	old := s.machines[b.MachineID]
-	if old == nil {
-		return nil, refuse(NotFound, "there is no machine %.70s", b.MachineID)
-	}
-	if old.Allocation() == nil {
-		return nil, refuse(Conflict, "nobody holds machine %s, so there is nothing to extend", old.Name)
-	}
-	m := old.memberCopy()
-	if err := m.Allocation().setEnd(b.Until, s.machinePools[m.Membership.Pool], c.At); err != nil {
-		return nil, err
-	}
-	s.putMachine(m, EventMachine)
-	s.recordAllocation(c, m, audit.Fact{Kind: "allocation.extended"})
-	return nil, nil
 }
 
 // ExpiryIsDue reports whether ExpireAllocation would do anything to the machine, which may be nil.

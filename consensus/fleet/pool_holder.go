@@ -50,8 +50,13 @@ func (s *State) holds(c Command, m *Machine) bool {
 // isUnrestricted reports whether the command is an admin's, a node's or a machine's.
 func (c Command) isUnrestricted() bool { return c.ActorRole == "" || c.ActorRole.AtLeast(people.Admin) }
 
-// CheckUse refuses the actor of c a machine that is not theirs to install, erase, switch or watch. m may be nil.
+// CheckUse refuses the actor of c a machine that is not theirs to install, erase, switch or watch, or whose
+// allocation has changed since they saw it. m may be nil.
 func (s *State) CheckUse(m *Machine, c Command) error {
+	return cmp.Or(s.checkHolder(m, c), s.checkShown(m, c))
+}
+
+func (s *State) checkHolder(m *Machine, c Command) error {
 	switch {
 	case c.isUnrestricted():
 		return nil
@@ -59,6 +64,9 @@ func (s *State) CheckUse(m *Machine, c Command) error {
 		return refuse(Forbidden, "machine %s may have changed hands since the backup that was restored; ask an admin to run lpmos pool approve %s", m.Name, m.Membership.Pool)
 	case s.holds(c, m):
 		return nil
+	case s.level >= LevelHosts && s.isHeldByRemovedUser(m):
+		return refuse(Forbidden, "machine %s is held by the removed user %s, and a new user of that name does not inherit it; "+
+			"ask an admin to run lpmos machine reassign %[1]s", m.Name, m.Allocation().Holder)
 	case m.PoolState() == PoolHeld:
 		a := m.Allocation()
 		return refuse(Forbidden, "machine %s is held by %s for %q; ask its holder or an admin", m.Name, a.Holder, a.Purpose)
@@ -68,6 +76,14 @@ func (s *State) CheckUse(m *Machine, c Command) error {
 		return refuse(Forbidden, "the role holder can use only the machines that it has allocated; get one with lpmos machine allocate")
 	}
 	return nil
+}
+
+func (s *State) isHeldByRemovedUser(m *Machine) bool {
+	a := m.Allocation()
+	if a == nil || a.Holder.UserID == "" || a.Holder.UserID == people.LocalName {
+		return false
+	}
+	return s.User(a.Holder.UserID) == nil
 }
 
 // checkTaskUse also keeps a holder from the tasks of others before them, which have their user data. t may be nil.
@@ -80,7 +96,7 @@ func (s *State) checkTaskUse(t *Task, c Command) error {
 		return err
 	}
 	isOwn := t.Holder == nil && !m.isPooled() || t.Holder != nil && slices.ContainsFunc(s.HoldersOf(c), t.Holder.Is)
-	if !isOwn {
+	if !isOwn && !c.isUnrestricted() {
 		return refuse(Forbidden, "task %s is from a time when somebody else had its machine; start a new one", t.ID)
 	}
 	return nil
@@ -88,7 +104,7 @@ func (s *State) checkTaskUse(t *Task, c Command) error {
 
 // checkActor comes before every rule. The approval of a batch asks for each of its machines instead.
 func (s *State) checkActor(c Command) error {
-	if s.level < LevelPlans || c.isUnrestricted() {
+	if s.level < LevelPlans || (c.isUnrestricted() && c.Shown.Index == 0) {
 		return nil
 	}
 	machine := func(id string) error { return s.CheckUse(s.machines[id], c) }
@@ -124,6 +140,26 @@ func (s *State) checkActor(c Command) error {
 		return machine(b.MachineID)
 	case ExtendAllocation:
 		return machine(b.MachineID)
+	case ReassignMachine:
+		return s.checkAllShown(c, b.MachineID)
+	case ReturnMachine:
+		return s.checkAllShown(c, b.MachineID)
+	case SurveyMachine:
+		return s.checkAllShown(c, b.MachineID)
+	case DeleteMachine:
+		return s.checkAllShown(c, b.MachineID)
+	case AcceptMissingDisks:
+		return s.checkAllShown(c, b.MachineID)
+	case AskCheck:
+		return s.checkAllShown(c, b.MachineIDs...)
+	case ApprovePool:
+		return s.checkAllShown(c, b.machineIDs()...)
+	case PutMachines:
+		return s.checkAllShown(c, b.putInService(s)...)
+	case ProtectMachine:
+		if !b.Protected {
+			return s.checkAllShown(c, b.MachineID)
+		}
 	case DecideBatch:
 		if b.Action != BatchApprove {
 			return s.checkBatchUse(s.batches[b.ID], c)

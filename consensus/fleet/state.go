@@ -286,6 +286,7 @@ func (s *State) indexTask(t *Task) {
 func (s *State) putMachine(m *Machine, event EventType) {
 	m.forgetMendedFaults()
 	old := s.machines[m.ID]
+	s.stampAllocation(old, m)
 	if old != nil {
 		s.unindexMachine(old)
 	}

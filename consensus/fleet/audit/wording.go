@@ -59,12 +59,16 @@ var CurrentWording = Wording{
 		"policy.pool_deleted":  "{by} deleted pool {pool}",
 		"policy.pool_approved": "{approvers:people} approved that pool {pool} and its holders erase {disks:disks} of machine {machine}[erases|, beginning now][over_cap|, over the cap][needs_second|; a second person has to approve too]",
 		"allocation.made":      "{by} allocated machine {machine} of pool {pool} to [group|group ]{holder} for {purpose:quoted}[until|, until {until}]",
-		"allocation.extended":  "{by} let [group|group ]{holder} keep machine {machine} [until|until {until}][!until|without an end]",
+		"allocation.extended":  "{by} let [group|group ]{holder} keep machine {machine} [until|until {until}][!until|without an end][shortened|, which shortens the allocation]",
 		"allocation.ending":    "machine {machine}, which [group|group ]{holder} holds for {purpose:quoted}, will be erased at {until}; to keep it: lpmos machine extend {machine} --until TIME",
 		"allocation.expired":   "the time of [group|group ]{holder} with machine {machine} has ended, so it goes back to pool {pool}",
 		"allocation.returned":  "{by} returned machine {machine} to pool {pool}",
 		"allocation.freed":     "machine {machine} is free in pool {pool}, with certificate {number}",
 		"allocation.not_freed": "machine {machine} is not handed out: certificate {number} does not cover all that was approved for pool {pool}",
+
+		"allocation.reassigned":       "{by} reassigned machine {machine} [former|from {former} ]to [group|group ]{holder} for {purpose:quoted} without an erase[until|, until {until}]",
+		"allocation.rescued":          "{by} resumed the expired allocation of machine {machine} for [group|group ]{holder}[until|, until {until}]",
+		"allocation.expiry_suspended": "a restore suspended the expiry of machine {machine}, which [group|group ]{holder} holds; to set it again: lpmos machine extend {machine} --until TIME",
 
 		"batch.rolls":        "batch {batch} takes {at_a_time:#machine} at a time[drain|, each when webhook {drain} has agreed]; its approval lasts {life:minutes}",
 		"batch.machine_back": "machine {machine} is back from its turn in batch {batch}",

@@ -1,0 +1,84 @@
+package fleet
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
+
+// ReassignMachine gives a held, free or returning machine to a holder without erasing it. Only an admin may.
+type ReassignMachine struct {
+	MachineID string
+	ID        string // of the new allocation
+	Holder    Holder
+	Purpose   string
+	Until     time.Time `json:",omitzero"` // as in Allocate
+}
+
+func (b ReassignMachine) apply(s *State, c Command) (any, error) {
+	m := s.machines[b.MachineID]
+	if err := b.check(s, m, c); err != nil {
+		return nil, err
+	}
+	made := Allocation{ID: b.ID, Key: b.ID, Holder: b.Holder, Purpose: b.Purpose, Since: c.At, FormerName: m.OwnName()}
+	if err := made.setEnd(b.Until, s.machinePools[m.Membership.Pool], c.At); err != nil {
+		return nil, err
+	}
+	fact := audit.Fact{Kind: "allocation.reassigned"}
+	if last := m.Membership.Allocation; last != nil {
+		fact = fact.With("former", last.Holder.Name)
+	}
+	s.handOver(m, made, fact, c)
+	return nil, nil
+}
+
+func (b ReassignMachine) check(s *State, m *Machine, c Command) error {
+	switch {
+	case !c.isUnrestricted():
+		return refuse(Forbidden, "only an admin can reassign a machine")
+	case m == nil:
+		return refuse(NotFound, "there is no machine %.70s", b.MachineID)
+	case !m.isPooled():
+		return refuse(Conflict, "machine %s is not an approved member of a pool, so it cannot have a holder", m.Name)
+	case b.ID == "" || b.ID == m.allocationID():
+		return invalid("id", "a new allocation needs a new id")
+	case b.Holder.Name == "":
+		return invalid("user", "name the user or the group that gets the machine")
+	case b.Purpose == "" || len(b.Purpose) > maxRecordText:
+		return invalid("purpose", "say what the machine is for, in at most %d bytes", maxRecordText)
+	case m.Allocation() != nil && m.Allocation().Holder.Is(b.Holder):
+		return refuse(Conflict, "%s already holds machine %s; to change its expiry: lpmos machine extend %[2]s --until TIME",
+			b.Holder, m.Name)
+	}
+	if t := s.OpenTask(m); t.isWriting() {
+		return refuse(Conflict, "the disks of machine %s are being written; wait for that, or run lpmos task cancel %s",
+			m.Name, t.ID)
+	}
+	return nil
+}
+
+// isWriting reports whether the task, which may be nil, is installing or erasing.
+func (t *Task) isWriting() bool { return t != nil && t.Status == wire.StatusInstalling }
+
+// handOver starts an allocation with the disks as they are. It cancels all that was requested before, including the
+// erase of a return.
+func (s *State) handOver(old *Machine, a Allocation, fact audit.Fact, c Command) {
+	by := cmp.Or(c.Actor, "pool "+old.Membership.Pool)
+	if t := s.OpenTask(old); t != nil {
+		s.cancel(t.clone(), by, c)
+	}
+	if old.NextBoot != nil {
+		s.dropBoot(old, c, by, audit.Fact{Kind: "boot.cancelled", Args: audit.Args{"profile": old.NextBoot.Profile}})
+	}
+	m := s.machines[old.ID].memberCopy()
+	m.EveryBoot = nil
+	m.HoldersData = true
+	m.Membership.State = PoolHeld
+	m.Membership.Allocation = &a
+	m.Membership.EraseTask = ""
+	s.putMachine(m, EventMachine)
+	s.recordAllocation(c, m, fact)
+	s.dropHolderSecrets(m.ID)
+}
