@@ -76,6 +76,10 @@ func (s *Steward) due(now time.Time) (commands []fleet.Body) {
 			}
 		}
 		for _, b := range st.Rolls() {
+			if st.RollIsOutdated(b, now) {
+				commands = append(commands, fleet.BeginRound{BatchID: b.ID})
+				continue
+			}
 			for _, place := range st.NextRound(b, now) {
 				rounds[b.ID] = append(rounds[b.ID], b.Items[place].TaskID)
 			}

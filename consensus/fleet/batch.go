@@ -295,5 +295,8 @@ func (s *State) restoreBatch(b *Batch) error {
 	if len(b.Steps) != len(b.Items) || b.Roll != nil && len(b.Roll.Turns) != len(b.Items) || len(s.batches) == maxBatches {
 		return fmt.Errorf("batch %.64q is incomplete or exceeds the limit", b.ID)
 	}
+	if b.Roll != nil && b.Roll.Stop != nil && (b.Roll.Stop.Place < 0 || b.Roll.Stop.Place >= len(b.Items)) {
+		return fmt.Errorf("batch %.64q is stopped at a machine that it does not have", b.ID)
+	}
 	return putOnce("batch", s.batches, b.ID, b)
 }

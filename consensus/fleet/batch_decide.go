@@ -106,7 +106,7 @@ func (s *State) Approvable(item BatchItem, restart bool) *Task {
 		return nil
 	}
 	t = s.Replanned(t)
-	if restart {
+	if restart || s.ImpliesRestart(t) {
 		t = s.WithRestart(t)
 	}
 	if !t.Undecided() {
@@ -243,7 +243,7 @@ func (s *State) storeEntries(b *Batch, entries []*batchEntry, overCap bool, c Co
 		stored++
 		t := e.task
 		t.BatchID, t.BatchPlace, b.Items[e.place].Reason = b.ID, e.place, ""
-		t.joinRoll(b)
+		s.joinRoll(t, b)
 		if e.machine != nil {
 			s.putMachine(e.machine, EventMachine)
 			s.putTask(t, EventTaskCreated)

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -29,6 +30,8 @@ type Roll struct {
 	Turns []Turn `json:"turns"` // one for each item
 	// Paused is set by a person or by a failure. No further machine is shut down until a person resumes.
 	Paused bool `json:"paused,omitempty"`
+	// Stop is what blocks it. It is nil below LevelHosts.
+	Stop *RollStop `json:"stop,omitempty"`
 }
 
 // Turn is one machine's part in a roll.
@@ -38,6 +41,8 @@ type Turn struct {
 	// Late says that the webhook or the new system has not answered in time, and LastAnswer what came instead.
 	Late       bool   `json:"late,omitempty"`
 	LastAnswer string `json:"last_answer,omitempty"`
+	// Skipped says that the rollout continues without the machine, even if it is down.
+	Skipped bool `json:"skipped,omitempty"`
 }
 
 // TurnStage is how far a turn has come. Its values are stored.
@@ -72,22 +77,7 @@ func (r *Roll) isAt(place int) bool {
 	return r != nil && r.Turns[place].Stage != TurnWaiting && r.Turns[place].Stage != TurnOver
 }
 
-// Failures returns the places of the machines whose turn has gone wrong.
-func (b *Batch) Failures() (places []int) {
-	for i, step := range b.Steps {
-		if !b.Roll.isAt(i) {
-			continue
-		}
-		turn := b.Roll.Turns[i]
-		goesOn := step == StepInstall || step == StepWritten || turn.Stage == TurnProbing
-		if turn.Late || !goesOn {
-			places = append(places, i)
-		}
-	}
-	return places
-}
-
-// followRoll moves the turns on with their tasks, and pauses at a failure. It reports whether a new system has
+// followRoll moves the turns on with their tasks, and records a stop. It reports whether a new system has
 // yet to answer.
 func (s *State) followRoll(b *Batch, c Command) (isProbing bool) {
 	r := b.Roll
@@ -95,7 +85,13 @@ func (s *State) followRoll(b *Batch, c Command) (isProbing bool) {
 		return false
 	}
 	for i, step := range b.Steps {
+		if s.isRepaired(b, i) {
+			step = StepUp
+			b.Steps[i] = StepUp
+		}
 		switch {
+		case s.waitsForTurn(b.Items[i]) && r.Turns[i].Stage != TurnDraining && s.level >= LevelHosts:
+			r.Turns[i] = Turn{Stage: TurnWaiting} // see needsNewTurn
 		case r.Turns[i].Stage != TurnDown:
 		case r.Ready != "" && (step == StepUp || step == StepSilent):
 			r.Turns[i] = Turn{Stage: TurnProbing, Since: c.At}
@@ -104,11 +100,7 @@ func (s *State) followRoll(b *Batch, c Command) (isProbing bool) {
 		}
 		isProbing = isProbing || r.Turns[i].Stage == TurnProbing
 	}
-	failures := b.Failures()
-	if len(failures) > 0 && !r.Paused {
-		r.Paused = true
-		s.recordTurn(b, failures[0], c, audit.Fact{Kind: "batch.stopped"})
-	}
+	s.followStop(b, c)
 	return isProbing
 }
 
@@ -121,18 +113,6 @@ func (s *State) endTurn(b *Batch, place int, c Command) {
 func (s *State) recordTurn(b *Batch, place int, c Command, f audit.Fact) {
 	item := b.Items[place]
 	s.record(c, audit.Record{Batch: b.ID, Machine: item.MachineID}, f.With("machine", item.Name))
-}
-
-// joinRoll changes a task that is approved or retried in a batch, which may be nil.
-func (t *Task) joinRoll(b *Batch) {
-	if b == nil || b.Roll == nil {
-		return
-	}
-	stage := b.Roll.Turns[t.BatchPlace].Stage
-	t.WaitsForTurn = stage == TurnWaiting || stage == TurnDraining
-	if t.Approval != nil {
-		t.Approval.ExpiresAt = t.Approval.At.Add(b.Roll.Life)
-	}
 }
 
 // CheckRolls refuses a roll a machine that would be shut down only to wait for a person.
@@ -150,41 +130,61 @@ func (s *State) steerRoll(b *Batch, action string, c Command) (*Batch, error) {
 	if r == nil || !b.FinishedAt.IsZero() {
 		return nil, refuse(Conflict, "batch %s is not rolling, so it cannot be paused or resumed", b.ID)
 	}
-	if r.Paused == (action == BatchPause) {
-		return b, nil
+	if action != BatchPause {
+		return s.resumeRoll(b, action == BatchSkip, c)
 	}
-	r.Paused = action == BatchPause
-	if r.Paused {
+	if !r.Paused {
+		r.Paused = true
 		s.record(c, audit.Record{Batch: b.ID}, audit.Fact{Kind: "batch.paused"})
 		s.putBatch(b, c)
+	}
+	return b, nil
+}
+
+func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
+	r := b.Roll
+	blockers := slices.DeleteFunc(s.blockers(b), func(stop RollStop) bool { return s.isRepaired(b, stop.Place) })
+	if !r.Paused && b.firstStop(blockers) == nil {
+		switch {
+		case s.level < LevelHosts:
+		case len(blockers) > 0:
+			return nil, refuse(Conflict, "batch %s needs a second approver: %s", b.ID, b.FixCommands(&blockers[0])[0])
+		case skip:
+			return nil, refuse(Conflict, "batch %s is running, and has no failed machine to skip", b.ID)
+		}
 		return b, nil
 	}
 	var skipped []string
-	if action == BatchSkip {
-		skipped = s.skipFailures(b, c)
+	if skip {
+		skipped = s.skipMembers(b, blockers, c)
 	}
 	for i, turn := range r.Turns {
 		if r.isAt(i) {
-			r.Turns[i] = Turn{Stage: turn.Stage, Since: c.At}
+			r.Turns[i] = Turn{Stage: turn.Stage, Since: c.At} // a late webhook or service gets its time again
 		}
 	}
-	if failures := b.Failures(); len(failures) > 0 {
-		return nil, refuse(Conflict, "machine %s has not come back; see to it first, or go on without it: lpmos batch resume %s --skip-failed", b.Items[failures[0]].Name, b.ID)
+	for _, stop := range s.blockers(b) {
+		if !skip && !s.isRepaired(b, stop.Place) {
+			return nil, refuse(Conflict, "the rollout is stopped at %s: %s; %s", stop.Machine, stop.Reason(), b.Advice(&stop))
+		}
 	}
+	r.Paused = false
 	s.record(c, audit.Record{Batch: b.ID}, audit.Fact{Kind: "batch.resumed", Args: audit.Args{"skipped": skipped}})
 	s.putBatch(b, c)
 	return b, nil
 }
 
-// skipFailures cancels what is left of the failed turns, so that none of them goes on beside a later round.
-func (s *State) skipFailures(b *Batch, c Command) (names []string) {
-	for _, i := range b.Failures() {
+// skipMembers cancels what is left of their tasks, so that none of them runs beside a later group.
+func (s *State) skipMembers(b *Batch, blockers []RollStop, c Command) (names []string) {
+	for _, stop := range blockers {
+		i := stop.Place
 		if old := s.tasks[b.Items[i].TaskID]; old != nil && old.Open() {
 			t := old.clone()
 			s.cancel(t, plain.Who(c.Actor), c)
 			b.follow(t, c.At, s.level)
 		}
 		b.Roll.Turns[i].Stage = TurnOver
+		b.Roll.Turns[i].Skipped = s.level >= LevelHosts
 		names = append(names, b.Items[i].Name)
 	}
 	return names

@@ -10,7 +10,7 @@ import (
 
 // The commands by which nodes move a roll on. Each does nothing unless it is due, so repeats do no harm.
 type (
-	// BeginRound gives the next machines their turn.
+	// BeginRound gives the next machines their turn, or records what blocks them.
 	BeginRound struct{ BatchID string }
 
 	// NoteTurn says that the webhook has agreed or the new system has answered. With a Problem, it says that
@@ -33,20 +33,51 @@ func (s *State) NextRound(b *Batch, at time.Time) (places []int) {
 	if b == nil || b.Roll == nil || b.Roll.Paused {
 		return nil
 	}
-	for i, item := range b.Items {
-		if b.Roll.isAt(i) {
-			return nil
+	places = s.nextGroup(b)
+	for _, i := range places {
+		if !s.tasks[b.Items[i].TaskID].mayGoDown(at) {
+			return nil // nobody overtakes it
 		}
-		t := s.tasks[item.TaskID]
-		if t == nil || !t.WaitsForTurn || len(places) == b.Roll.AtATime {
-			continue
-		}
-		if !t.mayGoDown(at) {
-			return nil // the order that was shown holds
-		}
-		places = append(places, i)
+	}
+	if len(places) == 0 || len(s.blockers(b)) > 0 {
+		return nil
 	}
 	return places
+}
+
+// nextGroup returns the members that are next, once the current group is done. Those that are already down go
+// first, so that they count toward AtATime.
+func (s *State) nextGroup(b *Batch) []int {
+	var down, running []int
+	for i, item := range b.Items {
+		switch {
+		case b.Roll.isAt(i):
+			return nil
+		case !s.waitsForTurn(item):
+		case s.level >= LevelHosts && s.whyDown(s.machines[item.MachineID]) != "":
+			down = append(down, i)
+		default:
+			running = append(running, i)
+		}
+	}
+	places := slices.Concat(down, running)
+	return places[:min(len(places), b.Roll.AtATime)]
+}
+
+func (s *State) waitsForTurn(item BatchItem) bool {
+	t := s.tasks[item.TaskID]
+	return t != nil && t.WaitsForTurn
+}
+
+// refreshRoll stores what RollIsOutdated has found, and reports whether there was anything.
+func (s *State) refreshRoll(id string, c Command) bool {
+	if !s.RollIsOutdated(s.batches[id], c.At) {
+		return false
+	}
+	b := s.batches[id].clone()
+	s.withdrawUnusable(b, c)
+	s.putBatch(b, c)
+	return true
 }
 
 // mayGoDown reports whether the task, which may be nil, has an approval that will outlast its machine's restart.
@@ -55,6 +86,9 @@ func (t *Task) mayGoDown(at time.Time) bool {
 }
 
 func (r BeginRound) apply(s *State, c Command) (any, error) {
+	if s.refreshRoll(r.BatchID, c) {
+		return nil, nil // the leader has yet to check that the next group has its image
+	}
 	places := s.NextRound(s.batches[r.BatchID], c.At)
 	if len(places) == 0 {
 		return nil, nil
@@ -86,6 +120,7 @@ func (s *State) AwaitsAnswer(b *Batch, place int, at time.Time) bool {
 }
 
 func (n NoteTurn) apply(s *State, c Command) (any, error) {
+	s.refreshRoll(n.BatchID, c) // a drain may have taken minutes
 	b := s.batches[n.BatchID]
 	if b == nil || b.Roll == nil || n.Place < 0 || n.Place >= len(b.Items) {
 		return nil, nil

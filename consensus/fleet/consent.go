@@ -18,6 +18,8 @@ type Consent struct {
 	// InAdvance is set while the plan rests on an outdated report. Nothing is erased until the agent has
 	// reported again.
 	InAdvance bool `json:"in_advance,omitempty"`
+	// ApprovedImage is the plan's image, if another build took its name while the machine was restarting.
+	ApprovedImage *Image `json:"approved_image,omitempty"`
 
 	// FirstApproval waits for a second person's, which then becomes the Approval.
 	FirstApproval *Approval `json:"first_word,omitempty"`
@@ -147,6 +149,7 @@ func (c *Consent) askedChange() PowerChange {
 // withdraw ends the approvals, and with them all that they allowed.
 func (s *State) withdraw(c *Consent) {
 	c.Approval, c.FirstApproval = nil, nil
+	c.ApprovedImage = nil
 	if s.level >= LevelConsent {
 		c.Restart, c.Power = false, nil
 	}

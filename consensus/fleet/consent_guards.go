@@ -26,6 +26,8 @@ var guards = []struct {
 	{LevelConsent, furtherDisksAreKnown},
 	{LevelPlans, staticAddressIsFree},
 	{LevelHosts, labelAddressesAreFree},
+	{LevelHosts, imageIsCurrent},
+	{LevelHosts, rolloutCanRestart},
 }
 
 func (s *State) checkGuards(a *candidate) error {

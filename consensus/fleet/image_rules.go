@@ -23,9 +23,13 @@ func (b PutImage) apply(s *State, c Command) (any, error) {
 	if s.level < LevelConsent {
 		img.Origin, img.Checksum = nil, ""
 	}
+	replaced := s.images[img.Name]
 	s.images[img.Name] = &img
 	s.events = append(s.events, Event{Type: EventImage, Name: img.Name, Image: &img})
 	s.record(c, audit.Record{Image: img.Digest}, audit.Fact{Kind: "image.added", Args: audit.Args{"image": img.Name}})
+	if replaced != nil {
+		s.followImage(replaced, c)
+	}
 	return &img, nil
 }
 

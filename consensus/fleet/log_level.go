@@ -56,6 +56,7 @@ func (b RaiseLevel) apply(s *State, c Command) (any, error) {
 			s.moveAssignedIntoRecords()
 		}
 		s.record(c, audit.Record{}, audit.Fact{Kind: "cluster.level_raised", Args: audit.Args{"level": b.Level}})
+		s.withdrawStaleApprovals(c)
 	}
 	return nil, nil
 }

@@ -29,7 +29,7 @@ func (b RetryTask) askForPlans(s *State, _ Command) {
 }
 
 func (b DecideTask) askForPlans(s *State, _ Command) {
-	if t := s.tasks[b.TaskID]; t != nil && b.Approved && b.Restart {
+	if t := s.tasks[b.TaskID]; t != nil && b.Approved && (b.Restart || s.ImpliesRestart(t)) {
 		s.WithRestart(t)
 	}
 }

@@ -155,6 +155,7 @@ func (t *Task) Actions() []string {
 
 // ended drops the fields that only an open task needs.
 func (t *Task) ended() {
+	t.ApprovedImage = nil
 	t.FormerPlan, t.FirstApproval, t.Power, t.Held = nil, nil, nil, nil
 	t.InAdvance, t.NotStarted, t.WaitsForTurn, t.OverSSH = false, false, false, false
 }

@@ -120,7 +120,7 @@ func (s *State) voidApproval(t *Task, why audit.Phrase, c Command) {
 func (s *State) replan(t *Task, m *Machine) {
 	approved := t.approvedPlan()
 	t.Plan, t.PlanHash, t.Problem, t.Refusal = nil, "", "", nil
-	img := s.images[t.Spec.ImageName()]
+	img := cmp.Or(t.ApprovedImage, s.images[t.Spec.ImageName()])
 	if img == nil && !t.Spec.OnlyErases() {
 		t.Problem = "there is no image " + t.Spec.ImageName() + " any more; import it or retry with another"
 		return

@@ -38,6 +38,9 @@ func (s *State) planInAdvance(t *Task, m *Machine) {
 	if !t.Undecided() {
 		t.Status = wire.StatusPendingApproval
 		s.replan(t, m)
+	} else if s.hasStaleImage(&t.Consent) {
+		*t = *s.Replanned(t)
+		t.Restart = true
 	}
 }
 

@@ -141,7 +141,7 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 	if s.lapsedApproval(t, c.At) != nil {
 		s.reopen(t) // as it would be, had its machine asked
 	}
-	if b.Approved && b.Restart && s.level >= LevelRacks {
+	if b.Approved && (b.Restart || s.ImpliesRestart(t)) && s.level >= LevelRacks {
 		t = s.WithRestart(t)
 		if t.Status == wire.StatusApproved && !t.Restart {
 			return nil, refuse(Conflict, "task %s is already approved, without a restart; restart its machine: lpmos machine power %s restart", t.ID, t.MachineID)
@@ -160,6 +160,9 @@ func (b DecideTask) apply(s *State, c Command) (any, error) {
 	}
 	if err := s.approve(t, decision, c); err != nil {
 		return nil, err
+	}
+	if s.rolls(t) {
+		s.joinRoll(t, s.batches[t.BatchID])
 	}
 	s.putTask(t, EventStatus)
 	s.recordApproval(c, t, b.By)
@@ -266,7 +269,7 @@ func (b RetryTask) apply(s *State, c Command) (any, error) {
 	t.StartedAt, t.FinishedAt = time.Time{}, time.Time{}
 	t.DisksHeardAt = time.Time{}
 	t.Restored, t.Resumed, t.Faults = false, 0, nil
-	t.joinRoll(s.batches[t.BatchID])
+	s.joinRoll(t, s.batches[t.BatchID])
 	t.log(c.At, "retried by "+b.By)
 	if m := s.attach(t, target); m != nil {
 		s.putMachine(m, EventMachine)

@@ -92,7 +92,7 @@ func showRoll(v *types.Review, p *fleet.RollPlan) {
 		return
 	}
 	v.Roll = &types.Roll{AtATime: p.AtATime, Ready: p.Ready, Drain: p.Drain, PatienceSeconds: int(p.Patience.Seconds()), WithinSeconds: int(p.Life.Seconds())}
-	v.RollText = plain.Count(p.AtATime, "machine") + " at a time, in the order shown. "
+	v.RollText = plain.Count(p.AtATime, "machine") + " at a time, in the order shown. Machines that are already down go first. "
 	if p.Drain != "" {
 		v.RollText += "Each is shut down when webhook " + p.Drain + " has agreed. "
 	}
@@ -112,7 +112,7 @@ func addRollState(v *types.Batch, b *fleet.Batch) {
 		return
 	}
 	v.Roll = &types.RollState{AtATime: b.Roll.AtATime}
-	failures := b.Failures()
+	stop := b.Stopped()
 	for i, turn := range b.Roll.Turns {
 		if b.Steps[i] == fleet.StepUp && (turn.Stage == fleet.TurnProbing || turn.Late) {
 			v.Up--
@@ -120,13 +120,22 @@ func addRollState(v *types.Batch, b *fleet.Batch) {
 	}
 	switch {
 	case v.State == "done":
-	case len(failures) > 0:
-		i := failures[0]
-		v.Roll.Paused, v.Roll.Failure = true, b.Items[i].Name+": "+cmp.Or(lateText(b, i), "it has not come back")
+	case stop != nil:
+		v.Roll.Paused, v.Roll.Failure = true, stop.Machine+": "+stop.Reason()
+		v.Roll.Cause = string(stop.Cause)
+		v.Roll.AwaitsApproval = !b.Roll.Paused
+		v.Roll.FixCommand = strings.Join(b.FixCommands(stop), "; ")
+		v.Roll.SkipCommand = b.SkipCommand()
+		v.Roll.Advice = b.Advice(stop)
 		v.State, v.Text = "waiting", v.Text+"; stopped at "+v.Roll.Failure
-		v.Actions = append(v.Actions, fleet.BatchResume, fleet.BatchSkip)
+		if b.Roll.Paused {
+			v.Actions = append(v.Actions, fleet.BatchResume)
+		}
+		v.Actions = append(v.Actions, fleet.BatchSkip)
 	case b.Roll.Paused:
 		v.Roll.Paused, v.State, v.Text = true, "waiting", v.Text+"; paused"
+		v.Roll.FixCommand = "lpmos batch resume " + b.ID
+		v.Roll.Advice = "to continue: " + v.Roll.FixCommand
 		v.Actions = append(v.Actions, fleet.BatchResume)
 	default:
 		if v.Waiting == 0 {
@@ -153,7 +162,15 @@ func addTurn(v *types.BatchItem, b *fleet.Batch, place int) {
 		return
 	}
 	turn, isApproved := b.Roll.Turns[place], b.Steps[place] == fleet.StepInstall
+	stop := b.Roll.Stop
 	switch {
+	case stop != nil && stop.Place == place && turn.Stage == fleet.TurnOver:
+		v.State, v.Reason = "failed", stop.Reason()
+	case stop != nil && stop.Place == place && turn.Stage == fleet.TurnWaiting:
+		v.Reason = stop.Reason()
+		if isApproved {
+			v.State = "waiting"
+		}
 	case turn.Late:
 		v.State, v.Reason = "failed", lateText(b, place)
 	case turn.Stage == fleet.TurnProbing:
@@ -164,5 +181,32 @@ func addTurn(v *types.BatchItem, b *fleet.Batch, place int) {
 		v.State, v.Reason = "waiting", "it may have been drained, and is shut down when the batch is resumed"
 	case isApproved && turn.Stage == fleet.TurnDraining:
 		v.Reason = "waiting for webhook " + b.Roll.Drain + " to drain it"
+	}
+}
+
+// addImageWait says in a rollout's view that its next group waits for a copy of the image. That ends by itself.
+func (s *Server) addImageWait(v *types.Batch) {
+	type member struct {
+		place   int
+		machine *fleet.Machine
+		image   fleet.Content
+	}
+	var next []member
+	now := s.cfg.Now()
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		b := st.Batch(v.ID)
+		for _, i := range st.NextRound(b, now) {
+			t := st.Task(b.Items[i].TaskID)
+			next = append(next, member{i, st.Machine(t.MachineID), fleet.ImageContent(t.Plan.Image.Name, t.Plan.Image.Digest)})
+		}
+	})
+	if len(next) == 0 {
+		return
+	}
+	copies := s.copies()
+	for _, m := range next {
+		if wait := copies.LocalWait(m.machine, m.image); wait != "" {
+			v.Machines[m.place].Reason = "its turn waits until " + wait
+		}
 	}
 }

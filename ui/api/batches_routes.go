@@ -64,6 +64,7 @@ func (s *Server) getBatch(_ context.Context, in *batchID) (out *batchOut, _ erro
 	if out == nil {
 		return nil, noBatch(in.ID)
 	}
+	s.addImageWait(&out.Body)
 	addTimeSpent(&out.Body, completed.Tasks())
 	return out, nil
 }

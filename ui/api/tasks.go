@@ -116,7 +116,8 @@ func (s *Server) findTask(id string, restart bool) (t *fleet.Task, m *fleet.Mach
 		if t = st.Task(id); t == nil {
 			return
 		}
-		if m = st.Machine(t.MachineID); restart {
+		m = st.Machine(t.MachineID)
+		if restart || (t.Undecided() && st.ImpliesRestart(t)) {
 			t = st.WithRestart(t)
 		}
 	})

@@ -34,6 +34,8 @@ type nodeStatus struct {
 	Bad []badMachine `json:"bad,omitempty"`
 	// Revoked are the machines with a bootloader that their SBAT level revokes.
 	Revoked []revokedMachine `json:"revoked,omitempty"`
+	// StoppedRollouts are paused or blocked.
+	StoppedRollouts []types.Batch `json:"stopped_rollouts,omitempty"`
 }
 
 type degradedMachine struct {
@@ -101,6 +103,10 @@ func StatusCommand(node *cli.Node) *cobra.Command {
 					return err
 				}
 			}
+			s.StoppedRollouts, err = stoppedRollouts(cmd.Context(), c)
+			if err != nil {
+				return err
+			}
 			health := s.Cluster.Assess()
 			s.Health.Status = health.Status // a node of an older version always says ok
 			err = node.Print(cmd.OutOrStdout(), s, func(w io.Writer) { showStatus(w, s, health.Problems) })
@@ -113,7 +119,7 @@ func StatusCommand(node *cli.Node) *cobra.Command {
 }
 
 func showStatus(w io.Writer, s nodeStatus, problems []string) {
-	h, needsYou := s.Health, s.Stats.NeedsYou
+	h, needsYou := s.Health, s.Stats.NeedsYou+len(s.StoppedRollouts)
 	cli.Row(w, "node", fmt.Sprintf("%s in region %s, %s, version %s", h.Node, h.Region, strings.ReplaceAll(h.Status, "_", " "), h.Version))
 	cli.Row(w, "running for", time.Duration(h.UptimeSeconds)*time.Second)
 	if s.Cluster != nil {
@@ -153,6 +159,7 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 	}
 	showVerdicts(w, s.Stats, s.Bad)
 	showRevoked(w, s.Revoked)
+	showStoppedRollouts(w, s.StoppedRollouts)
 	cli.Row(w, "tasks", Counts(s.Stats.Tasks))
 	cli.Row(w, "images", s.Stats.Images)
 	if s.Audit != nil && s.Audit.Dropped > 0 {

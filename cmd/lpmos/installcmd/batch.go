@@ -158,6 +158,9 @@ func showBatch(w io.Writer, b types.Batch) {
 	cli.Row(w, "created", "by "+b.By+" at "+cli.When(b.CreatedAt))
 	cli.OptionalRows(w, "first approval", b.FirstBy)
 	showTimeSpent(w, b.TimeSpent)
+	if b.Roll != nil {
+		cli.OptionalRows(w, "next step", b.Roll.Advice)
+	}
 	cli.OptionalRows(w, "you can", strings.Join(b.Actions, ", "))
 	_, _ = fmt.Fprintln(w)
 	showItems(w, b.Machines)

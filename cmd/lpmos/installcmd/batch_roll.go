@@ -1,6 +1,7 @@
 package installcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -57,8 +58,8 @@ func batchPause(node *cli.Node) *cobra.Command {
 func batchResume(node *cli.Node) *cobra.Command {
 	var skip bool
 	cmd := &cobra.Command{Use: "resume BATCH", Short: "Go on with a rolling batch after a pause or a failure", Args: cli.Exactly(1, "a batch's id, or one of its machines"),
-		Long: "Goes on with a batch that was started with --at-a-time. A machine that has failed still counts as down, so retry its task " +
-			"first, or give --skip-failed.",
+		Long: "Continues a batch that was started with --at-a-time. This is refused while a machine blocks the rollout. " +
+			"lpmos batch show prints the reason and the commands that fix it.",
 		Example: "  lpmos batch resume b-01kd3v7q8w",
 		RunE: steer(node, func() string {
 			if skip {
@@ -66,15 +67,22 @@ func batchResume(node *cli.Node) *cobra.Command {
 			}
 			return fleet.BatchResume
 		})}
-	cmd.Flags().BoolVar(&skip, "skip-failed", false, "go on without the machines that have failed, although they may stay down")
+	cmd.Flags().BoolVar(&skip, "skip-failed", false, "continue without the machines that block the rollout, although they may stay down")
 	return cmd
 }
 
 func steer(node *cli.Node, action func() string) func(*cobra.Command, []string) error {
 	return withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
+		wasRunning := b.Roll != nil && !b.Roll.Paused
 		b, err := c.SteerBatch(cmd.Context(), b.ID, action())
 		if err != nil {
 			return err
+		}
+		switch {
+		case wasRunning && action() == fleet.BatchResume:
+			cli.Row(cmd.ErrOrStderr(), "note: the rollout was already running")
+		case b.Roll != nil && b.Roll.Advice != "":
+			cli.Row(cmd.ErrOrStderr(), "hint: "+b.Roll.Advice)
 		}
 		return node.Print(cmd.OutOrStdout(), b, func(w io.Writer) { cli.Row(w, "batch "+b.ID+": "+b.Text) })
 	})
@@ -82,9 +90,10 @@ func steer(node *cli.Node, action func() string) func(*cobra.Command, []string) 
 
 // pausedError ends a command that has followed a roll up to a pause.
 func pausedError(cmd *cobra.Command, b types.Batch) error {
-	if b.Roll.Failure != "" {
-		return &cli.Hinted{Err: errors.New("the roll has stopped at " + b.Roll.Failure), Hint: "see to that machine, then run lpmos batch resume " + b.ID}
+	advice := cmp.Or(b.Roll.Advice, "to continue: lpmos batch resume "+b.ID) // an older node gives none
+	if b.Roll.Failure != "" && !b.Roll.AwaitsApproval {
+		return &cli.Hinted{Err: errors.New("the rollout has stopped at " + b.Roll.Failure), Hint: advice}
 	}
-	cli.Row(cmd.ErrOrStderr(), "hint: lpmos batch resume "+b.ID+" goes on")
+	cli.Row(cmd.ErrOrStderr(), "hint: "+advice)
 	return &cli.ExitStatus{Code: cli.ExitWaiting}
 }

@@ -19,9 +19,14 @@ type Roll struct {
 
 // RollState is how far a rolling batch has come.
 type RollState struct {
-	AtATime int    `json:"at_a_time"`
-	Paused  bool   `json:"paused,omitempty" doc:"No further machine is shut down until somebody resumes"`
-	Failure string `json:"failure,omitempty" doc:"What has stopped it"`
+	AtATime        int    `json:"at_a_time"`
+	Paused         bool   `json:"paused,omitempty" doc:"No further machine is shut down until somebody resumes"`
+	Failure        string `json:"failure,omitempty" doc:"What has stopped it"`
+	Cause          string `json:"cause,omitempty" doc:"The kind of failure, such as protected, image_replaced or off. More may be added"`
+	AwaitsApproval bool   `json:"awaits_approval,omitempty" doc:"It continues without a resume once the next machines are approved"`
+	FixCommand     string `json:"fix_command,omitempty" doc:"A shell command line that continues the rollout"`
+	SkipCommand    string `json:"skip_command,omitempty" doc:"Continues without the machines that block it"`
+	Advice         string `json:"advice,omitempty" doc:"Both choices in one line"`
 }
 
 // ReadyCheck is the Ready of a roll for one machine.

@@ -9,7 +9,7 @@ import { h, keep, state, table } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { menu, rule } from '../lib/menu.js';
 import { pageHead } from '../lib/page.js';
-import { rollSteps } from './roll.js';
+import { rollAdvice, rollSteps } from './roll.js';
 import { timeCard } from './time.js';
 import { downloads } from '../install/sources.js';
 import { styles } from '../lib/styles.js';
@@ -88,7 +88,7 @@ export class Page {
     this.summary.hidden = this.list.hidden = this.more.hidden = false;
     keep(this.says, b.finished_at, () => [`Started by ${b.by} at ${stamp(b.created_at, store.now())}`, b.finished_at && `, finished at ${stamp(b.finished_at, store.now())}`, '. ']);
     const counts = Object.keys(looks).map((name) => ({ name, count: items.filter((item) => item.state === name).length })).filter(({ count }) => count);
-    keep(this.about, [b.text, counts], () => [h('h2', null, b.text), shares(counts)]);
+    keep(this.about, [b.text, b.roll, counts], () => [h('h2', null, b.text), rollAdvice(b.roll), shares(counts)]);
     keep(this.time, [b.time_spent], () => b.time_spent && timeCard(b.time_spent, items));
     this.paintMain();
     const line = downloads(items.map((item) => this.row(item)));

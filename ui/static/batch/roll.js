@@ -23,7 +23,7 @@ export function rollFields(changed) {
 const steps = [
   { act: 'pause', label: 'Pause', says: 'No further machine is shut down. Those that are down are finished.' },
   { act: 'resume', label: 'Resume', says: 'The next machines are shut down and installed, as approved.' },
-  { act: 'skip', label: 'Go on without the failed', says: 'The failed machines may stay down, and the next are shut down as well.' },
+  { act: 'skip', label: 'Skip and continue', says: 'The machines that block the rollout are left as they are, even if they are down. The next machines are shut down.' },
 ];
 
 /** @param {{id: string, actions: string[]}} batch @param {string} why @returns {import('../lib/menu.js').Item[]} */
@@ -31,4 +31,14 @@ export function rollSteps({ id, actions }, why) {
   return steps.filter(({ act }) => actions.includes(act)).map(({ act, label, says }) => ({
     act, why, label: `${label}…`, hint: says, run: () => ask(act, { title: `${label}?`, button: label, says, run: () => call('POST', `/batches/${id}/${act}`) }),
   }));
+}
+
+/**
+ * The commands that continue a stopped rollout.
+ * @param {{failure?: string, fix_command?: string, skip_command?: string}} [roll]
+ */
+export function rollAdvice(roll) {
+  if (!roll?.failure) return null;
+  const fix = roll.fix_command ? ['To continue: ', h('code', null, roll.fix_command)] : 'Fix that machine, then resume.';
+  return h('p.note', null, fix, h('br'), 'To continue without it: ', h('code', null, roll.skip_command));
 }

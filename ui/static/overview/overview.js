@@ -68,7 +68,8 @@ export class Page {
     const needy = mostUrgent(counts.needy).map((row) => ({ key: row.key, name: row.name, phase: row.stall || row.degraded || row.bad ? 'failed' : row.phase, word: troubleOf(row), says: row.status(store.now()) }));
     const problems = [...store.cluster?.problems ?? [], ...store.cluster?.alarms ?? []];
     const waiting = counts.states.find((s) => s.tone === 'waiting')?.count ?? 0;
-    keep(parts.needs, [needy, counts.needy.length, waiting, problems], () => needs(needy, counts.needy.length, waiting, problems));
+    const stopped = [...store.batches.values()].filter((b) => b.roll?.paused).map(({ id, roll }) => ({ id, failure: roll.failure }));
+    keep(parts.needs, [needy, counts.needy.length, waiting, problems, stopped], () => needs(needy, counts.needy.length, waiting, problems, stopped));
     const recent = [...store.batches.values()].sort((a, b) => when(b.created_at) - when(a.created_at)).slice(0, mostLines);
     keep(parts.batches, recent, () => batches(recent, store.now()));
     const members = (store.cluster?.members ?? []).map(nodeLine);
@@ -121,11 +122,14 @@ function mostUrgent(rows) {
 /**
  * @param {{key: string, name: string, phase: string, word: string, says: string}[]} shown
  * @param {number} total @param {number} waiting how many of them wait for an approval @param {string[]} problems of the cluster
+ * @param {{id: string, failure?: string}[]} stopped rollouts
  */
-function needs(shown, total, waiting, problems) {
-  if (!total && !problems.length) return h('p.calm', null, state('installed', 'Nothing.'), ' No approval is waiting, and nothing has failed.');
+function needs(shown, total, waiting, problems, stopped) {
+  if (!total && !problems.length && !stopped.length) return h('p.calm', null, state('installed', 'Nothing.'), ' No approval is waiting, and nothing has failed.');
   return [
     problems.map((says) => h('p.note', null, linked(says))),
+    stopped.map(({ id, failure }) => h('p.note', null,
+      h('a', { href: `#/b/${encodeURIComponent(id)}` }, `Rollout ${id}`), failure ? ` has stopped at ${failure}` : ' is paused')),
     h('ul.entries.needy', null, shown.map((m) => h('li', null, h('a', { href: `#/${m.key}` }, m.name), state(m.phase, m.word), h('span.soft', null, m.says)))),
     total > shown.length && h('p.actions.more', null, h('a', { href: listOf('needs:attention') }, `Show all ${number(total)}`),
       waiting > 0 && h('a', { href: listOf('state:waiting') }, plural(waiting, 'waits', 'wait'), ' for an approval'))];

@@ -1,0 +1,71 @@
+package fleet
+
+import (
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
+
+// Stopped returns what has stopped the rollout, or nil.
+func (b *Batch) Stopped() *RollStop {
+	if b.Roll.Stop != nil {
+		return b.Roll.Stop
+	}
+	for i, item := range b.Items { // none is stored below LevelHosts
+		cause, detail := b.turnFailure(i)
+		if b.Roll.isAt(i) && cause != "" {
+			return &RollStop{Place: i, Cause: cause, Machine: item.Name, Detail: detail}
+		}
+	}
+	return nil
+}
+
+// Reason says what is wrong with the member.
+func (stop *RollStop) Reason() string {
+	reason := audit.CurrentWording.Phrases["stop."+string(stop.Cause)]
+	if stop.Detail == "" {
+		return reason
+	}
+	return reason + ": " + stop.Detail
+}
+
+// FixCommands returns the commands that continue the rollout with the member, in order. There are none if it can
+// only be skipped.
+func (b *Batch) FixCommands(stop *RollStop) (commands []string) {
+	approve := "lpmos batch approve " + b.ID + " --restart --erase-data"
+	retry := "lpmos task retry " + b.Items[stop.Place].TaskID + " --restart"
+	switch stop.Cause {
+	case StopProtected:
+		commands = []string{"lpmos machine unprotect " + stop.Machine, approve}
+	case StopOutOfService:
+		commands = []string{"lpmos machine set " + stop.Machine + " --in-service", approve}
+	case StopUnapproved, StopImageReplaced, StopNeedsSecond:
+		commands = []string{approve}
+	case StopNotShutDown, StopNotStarted:
+		commands = []string{retry}
+	case StopFailed:
+		commands = []string{retry, approve}
+	case StopOff:
+		commands = []string{"lpmos machine power " + stop.Machine + " on"}
+	case StopNotDrained, StopNotReady:
+	default:
+		return nil
+	}
+	if b.Roll.Paused {
+		commands = append(commands, "lpmos batch resume "+b.ID)
+	}
+	return commands
+}
+
+// SkipCommand continues the rollout without the members that block it.
+func (b *Batch) SkipCommand() string { return "lpmos batch resume " + b.ID + " --skip-failed" }
+
+// Advice says in one line how the rollout can continue.
+func (b *Batch) Advice(stop *RollStop) string {
+	skip := "to continue without it: " + b.SkipCommand()
+	commands := b.FixCommands(stop)
+	if len(commands) == 0 {
+		return "fix that machine and resume the batch, or " + skip
+	}
+	return "to continue: " + strings.Join(commands, ", then ") + "; " + skip
+}

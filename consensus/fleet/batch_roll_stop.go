@@ -1,0 +1,274 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/audit"
+)
+
+// State.blockers is the one answer to what holds a rollout up. No group begins and no resume succeeds while it
+// lists a member, a skip drops exactly those members, and the first of them is stored for views and the audit.
+
+// RollStop is a member that blocks a rollout.
+type RollStop struct {
+	Place int       `json:"place"`
+	Cause StopCause `json:"cause"`
+	// Machine is its current name. The item has the name that it gets.
+	Machine string `json:"machine"`
+	// Detail is for people. Builds may word it differently, so no rule reads it.
+	Detail string `json:"detail,omitempty"`
+}
+
+// StopCause is why a member blocks a rollout. Its values are stored.
+type StopCause string
+
+// The causes.
+const (
+	StopProtected     StopCause = "protected"
+	StopOutOfService  StopCause = "out_of_service"
+	StopIDConflict    StopCause = "id_conflict"
+	StopBootLoop      StopCause = "boot_loop"
+	StopNoPlan        StopCause = "no_plan"
+	StopImageReplaced StopCause = "image_replaced"
+	StopUnapproved    StopCause = "unapproved"
+	StopNeedsSecond   StopCause = "needs_second"
+
+	StopNotDrained  StopCause = "not_drained"
+	StopNotShutDown StopCause = "not_shut_down"
+	StopNotStarted  StopCause = "not_started"
+	StopFailed      StopCause = "failed"
+	StopCancelled   StopCause = "cancelled"
+	StopSilent      StopCause = "silent"
+	StopNotReady    StopCause = "not_ready"
+
+	StopOff         StopCause = "off"
+	StopUnreachable StopCause = "unreachable"
+	StopNoOS        StopCause = "no_os"
+)
+
+// sameAs compares two stops, either of which may be nil.
+func (stop *RollStop) sameAs(other *RollStop) bool {
+	if stop == nil || other == nil {
+		return stop == other
+	}
+	return stop.Place == other.Place && stop.Cause == other.Cause && stop.Machine == other.Machine
+}
+
+// whyDown says how the machine, which may be nil, is known to be down, or returns "".
+func (s *State) whyDown(m *Machine) StopCause {
+	if m == nil {
+		return ""
+	}
+	r, t := m.Power.Request, s.tasks[m.TaskID]
+	switch {
+	case m.IsOff(), r != nil && r.Action == PowerOff:
+		return StopOff
+	case m.RunsAgent(), m.Unfinished, m.Erased != nil, m.Power.OwesStart(), r != nil && r.cuts():
+		return StopNoOS
+	case t != nil && t.Open() && m.Netboots > 0:
+		return StopNoOS
+	case !m.UnseenSince().IsZero():
+		return StopUnreachable
+	}
+	return ""
+}
+
+// isSkipped reports whether a person has chosen to continue without the member.
+func (b *Batch) isSkipped(place int) bool {
+	turn := b.Roll.Turns[place]
+	// Below LevelHosts, a skip left no other trace than a turn that ended badly.
+	return turn.Skipped || (turn.Stage == TurnOver && (turn.Late || b.Steps[place] != StepUp))
+}
+
+// blockers lists the members that need attention before another machine is shut down.
+func (s *State) blockers(b *Batch) (stops []RollStop) {
+	add := func(place int, cause StopCause, detail string) {
+		if cause == "" {
+			return
+		}
+		stop := RollStop{Place: place, Cause: cause, Machine: b.Items[place].Name, Detail: plain.Cut(detail)}
+		if m := s.machines[b.Items[place].MachineID]; m != nil {
+			stop.Machine = m.Name
+		}
+		stops = append(stops, stop)
+	}
+	for i := range b.Items {
+		if b.Roll.isAt(i) {
+			cause, detail := s.turnProblem(b, i)
+			add(i, cause, detail)
+		}
+	}
+	if s.level < LevelHosts {
+		return stops
+	}
+	for _, i := range s.downOutOfTurn(b) {
+		add(i, s.whyDown(s.machines[b.Items[i].MachineID]), "")
+	}
+	if len(stops) > 0 {
+		return stops // skipping these must not cancel the next group too
+	}
+	for _, i := range s.nextGroup(b) {
+		cause, detail := s.taskProblem(s.tasks[b.Items[i].TaskID])
+		add(i, cause, detail)
+	}
+	return stops
+}
+
+// downOutOfTurn returns the members that are down, and that the rollout will not bring up before its next shutdown.
+func (s *State) downOutOfTurn(b *Batch) (places []int) {
+	var waiting []int
+	inTurn, hasWork, isDraining := 0, false, false
+	for i, item := range b.Items {
+		waits, isDown := s.waitsForTurn(item), s.whyDown(s.machines[item.MachineID]) != ""
+		hasWork = hasWork || waits
+		switch {
+		case b.Roll.isAt(i):
+			inTurn++
+			isDraining = isDraining || (waits && !isDown)
+		case !isDown || b.Steps[i] == StepLeftOut || b.isSkipped(i):
+		case waits:
+			waiting = append(waiting, i)
+		default:
+			places = append(places, i)
+		}
+	}
+	if !hasWork {
+		return nil
+	}
+	if isDraining && inTurn+len(waiting) > b.Roll.AtATime { // it is too late for them to go first
+		places = append(places, waiting...)
+	}
+	return places
+}
+
+// turnProblem says what has gone wrong in a member's turn, if anything.
+func (s *State) turnProblem(b *Batch, place int) (cause StopCause, detail string) {
+	cause, detail = b.turnFailure(place)
+	t := s.tasks[b.Items[place].TaskID]
+	switch {
+	case s.level < LevelHosts || t == nil || b.Roll.Turns[place].Late:
+	case t.Open():
+		return s.taskProblem(t)
+	case cause == StopFailed && t.Error != nil:
+		detail = t.Error.Message
+	}
+	return cause, detail
+}
+
+// turnFailure is as much of turnProblem as the batch itself shows.
+func (b *Batch) turnFailure(place int) (cause StopCause, detail string) {
+	turn, step := b.Roll.Turns[place], b.Steps[place]
+	switch {
+	case turn.Late && turn.Stage == TurnDraining:
+		return StopNotDrained, turn.LastAnswer
+	case turn.Late:
+		return StopNotReady, turn.LastAnswer
+	case step == StepInstall || step == StepWritten || turn.Stage == TurnProbing:
+		return "", ""
+	case step == StepFailed:
+		return StopFailed, ""
+	case step == StepCancelled:
+		return StopCancelled, ""
+	case step == StepSilent:
+		return StopSilent, ""
+	}
+	return StopUnapproved, ""
+}
+
+// taskProblem says what keeps a member's open task from running, if anything.
+func (s *State) taskProblem(t *Task) (cause StopCause, detail string) {
+	m := s.machines[t.MachineID]
+	switch {
+	case m == nil:
+		return StopNoPlan, "the machine has been forgotten"
+	case t.Status == wire.StatusInstalling:
+		return "", ""
+	case m.Protected:
+		return StopProtected, ""
+	case m.OutOfService != "":
+		return StopOutOfService, m.OutOfService
+	case m.IDConflict != "":
+		return StopIDConflict, m.IDConflict
+	case m.Held != nil:
+		return StopBootLoop, ""
+	case t.NotStarted && m.Power.Failed() != nil:
+		if m.Power.Failed().Step == PowerCheck && s.whyDown(m) == "" {
+			return StopNotShutDown, m.Power.Failure().Text
+		}
+		return StopNotStarted, m.Power.Failure().Text
+	case t.Status == wire.StatusApproved:
+		return "", ""
+	case t.FirstApproval != nil:
+		return StopNeedsSecond, ""
+	case t.Plan == nil && (t.Undecided() || s.NotInAdvance(m) != ""):
+		return StopNoPlan, cmp.Or(t.Problem, s.NotInAdvance(m))
+	case t.Review != "" && t.Plan != nil && t.FormerPlan != nil && t.FormerPlan.Image.Digest != t.Plan.Image.Digest:
+		return StopImageReplaced, ""
+	}
+	return StopUnapproved, t.Review
+}
+
+// firstStop returns the blocker to show, or nil. A rollout that waits for its second approver has not begun.
+func (b *Batch) firstStop(blockers []RollStop) *RollStop {
+	if len(blockers) == 0 || (blockers[0].Cause == StopNeedsSecond && b.StartedAt.IsZero()) {
+		return nil
+	}
+	return new(blockers[0])
+}
+
+// followStop records what blocks the rollout. After a failure or an outage, a person has to resume it. If the next
+// group only lacks an approval, giving that is enough.
+func (s *State) followStop(b *Batch, c Command) {
+	r, stop := b.Roll, b.firstStop(s.blockers(b))
+	isNew := !r.Paused
+	if s.level >= LevelHosts {
+		isNew = !stop.sameAs(r.Stop)
+		r.Stop = stop
+	}
+	if stop == nil {
+		return
+	}
+	if !slices.Contains(s.nextGroup(b), stop.Place) {
+		r.Paused = true
+	}
+	if !isNew {
+		return
+	}
+	cause := ""
+	if s.level >= LevelHosts {
+		cause = string(stop.Cause)
+	}
+	s.recordTurn(b, stop.Place, c, audit.Fact{Kind: "batch.stopped", Args: audit.Args{"stop": cause}})
+}
+
+// isRepaired reports whether another task has installed a member whose turn failed, and the new OS is running.
+func (s *State) isRepaired(b *Batch, place int) bool {
+	item := b.Items[place]
+	m, t := s.machines[item.MachineID], s.tasks[item.TaskID]
+	switch {
+	case s.level < LevelHosts || b.Roll.Turns[place].Stage != TurnDown:
+		return false
+	case m == nil || m.Installed == nil || (t != nil && t.Open()):
+		return false
+	case m.Installed.TaskID == item.TaskID || !m.Installed.At.After(b.CreatedAt):
+		return false
+	}
+	return s.whyDown(m) == "" && (b.Roll.Ready != "" || !m.Installed.CameUp.IsZero())
+}
+
+// RollIsOutdated reports whether time or its machines have changed what blocks the rollout. BeginRound records that.
+func (s *State) RollIsOutdated(b *Batch, at time.Time) bool {
+	if s.level < LevelHosts || b == nil || b.Roll == nil || !b.FinishedAt.IsZero() {
+		return false
+	}
+	for i, item := range b.Items {
+		if s.whyUnusable(s.tasks[item.TaskID], at) != nil || s.isRepaired(b, i) {
+			return true
+		}
+	}
+	return !b.firstStop(s.blockers(b)).sameAs(b.Roll.Stop)
+}
