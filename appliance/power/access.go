@@ -141,6 +141,7 @@ func (j *job) target(ctx context.Context) (t bmc.Target, err error) {
 	}
 	return bmc.Target{Protocol: cmp.Or(a.Protocol, m.Power.Protocol), Addr: j.addr, Port: a.Port, User: user, Password: string(password),
 		Pin: m.Power.Pin, System: a.System, UUID: m.IDs.UUID, Serial: m.IDs.Serial, MACs: m.IDs.MACs,
+		SharedIDs: m.Shared, UniqueSerial: wasFoundBySerial(m),
 		Host: a.Host, Path: a.Path, MachineID: m.ID, MachineName: m.Name}, nil
 }
 

@@ -2,6 +2,8 @@ package power
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -37,6 +39,16 @@ func (j *job) identify(ctx context.Context, d bmc.Driver) (fleet.PowerReading, e
 		reading.State = fleet.PowerOn
 	}
 	return reading, nil
+}
+
+// wasFoundBySerial reports whether the serial number alone has identified the machine at its BMC before.
+func wasFoundBySerial(m *fleet.Machine) bool {
+	known := m.Power.Identity
+	if known == nil || known.SharedSerial || !m.Power.Verified || fleet.SameUUID(known.UUID, m.IDs.UUID) {
+		return false
+	}
+	sameMAC := slices.ContainsFunc(known.MACs, func(mac string) bool { return slices.Contains(m.IDs.MACs, mac) })
+	return !sameMAC && strings.EqualFold(known.Serial(), m.IDs.Serial)
 }
 
 // knowsCards spares a BMC the many requests for its cards, where its UUID shows that they were read before.

@@ -47,6 +47,11 @@ type Target struct {
 	// A webhook's receiver is told these too. Host is the name that Addr was resolved from.
 	Host, Path             string
 	MachineID, MachineName string
+
+	// SharedIDs are the machine's IDs that other machines have too. UniqueSerial says that Serial alone has identified
+	// the machine at this BMC before. Both matter only if one of several systems cannot be read.
+	SharedIDs    []string
+	UniqueSerial bool
 }
 
 // Status is what a BMC says about its machine. What it does not say is empty.

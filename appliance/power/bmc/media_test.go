@@ -31,7 +31,8 @@ func mediaRig(t *testing.T, faults string) (r *rig, url func(name string) string
 func TestAMediumBootsOnceDespiteQuirks(t *testing.T) {
 	t.Parallel()
 	for _, quirk := range []string{"", "media-at-manager", "media-kvm-slot", "media-image-only", "media-asks-more", "media-by-patch", "media-plain-url",
-		"media-eject-body", "media-fails", "media-usb-cd insists-on-mode", "media-dell", "media-slot-1", "paged flaky", "boot-at-sd needs-etag needs-mode"} {
+		"media-eject-body", "media-fails", "media-usb-cd insists-on-mode", "media-dell", "media-slot-1",
+		"empty-slot media-at-manager", "paged flaky", "boot-at-sd needs-etag needs-mode"} {
 		t.Run(quirk, func(t *testing.T) {
 			t.Parallel()
 			r, url := mediaRig(t, quirk)

@@ -25,6 +25,23 @@ type VirtualMedia interface {
 	Eject(ctx context.Context) error
 }
 
+// MediaReader is VirtualMedia that can tell what is inserted.
+type MediaReader interface {
+	VirtualMedia
+	// Inserted returns the URL of an inserted ISO of ours, its name if the BMC shows no URL, or "".
+	Inserted(ctx context.Context) (string, error)
+}
+
+// MediumOwner returns the machine ID in the URL or name of an ISO of ours, or "".
+func MediumOwner(iso string) string {
+	_, code, _ := strings.Cut(iso, MediumPrefix)
+	machineID, _, isComplete := strings.Cut(code, "_")
+	if !isComplete {
+		return ""
+	}
+	return machineID
+}
+
 const (
 	maxSlots = 16
 	// mediumReads is how often a slot or a job is read before it counts as failed. BMCs mount in the background.
@@ -65,6 +82,23 @@ func (d *redfishDriver) Eject(ctx context.Context) error {
 	return d.explain(ctx, "eject the medium", cmp.Or(err, d.ejectOurs(ctx, slots)))
 }
 
+func (d *redfishDriver) Inserted(ctx context.Context) (string, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	slots, err := d.slots(ctx)
+	if httpStatus(err) == http.StatusForbidden { // as in Eject
+		return "", nil
+	}
+	for _, slot := range slots {
+		for _, name := range []string{slot.Image, slot.ImageName} {
+			if slot.Inserted && strings.Contains(name, MediumPrefix) {
+				return name, nil
+			}
+		}
+	}
+	return "", d.explain(ctx, "show its virtual media", err)
+}
+
 // slots lists the drives that take a CD. iDRAC 6.00 has moved them from the manager to the system.
 func (d *redfishDriver) slots(ctx context.Context) (slots []resource, err error) {
 	holder, err := d.get(ctx, d.system)
@@ -81,6 +115,9 @@ func (d *redfishDriver) slots(ctx context.Context) (slots []resource, err error)
 	slices.Sort(paths) // iDRAC 10 boots only from the first
 	for _, at := range paths {
 		slot, err := d.get(ctx, at)
+		if isEmptySlot(err) { // a chassis may list a drive for each blade
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}

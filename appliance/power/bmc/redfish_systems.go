@@ -28,7 +28,8 @@ type systems struct {
 	more   bool // there are others, beyond the limit
 	shown  []resource
 	failed []string // the paths of those that could not be read
-	reason error    // why the last of them could not
+	empty  []string // those of them that answer like an empty slot
+	reason error    // why the last of the others could not be read
 }
 
 func (d *redfishDriver) listSystems(ctx context.Context) (all systems, err error) {
@@ -46,6 +47,8 @@ func (all systems) isOne() bool { return len(all.paths) == 1 && !all.more }
 func (all *systems) read(ctx context.Context, get func(context.Context, string) (resource, error)) error {
 	unread, silent := all.failed, 0
 	all.failed = nil
+	all.empty = nil
+	all.reason = nil
 	for _, path := range unread {
 		system, err := get(ctx, path)
 		if err == nil {
@@ -58,7 +61,12 @@ func (all *systems) read(ctx context.Context, get func(context.Context, string) 
 		if silent > 1 || KindOf(err) != "" || ctx.Err() != nil { // the trouble is not with this member
 			return err
 		}
-		all.failed, all.reason = append(all.failed, path), err
+		all.failed = append(all.failed, path)
+		if isEmptySlot(err) {
+			all.empty = append(all.empty, path)
+		} else {
+			all.reason = err
+		}
 	}
 	return nil
 }
@@ -99,6 +107,12 @@ func (d *redfishDriver) findSystem(ctx context.Context) (string, error) {
 func (d *redfishDriver) choose(ctx context.Context, all systems) (string, error) {
 	sameUUID := keep(all.shown, func(r resource) bool { return fleet.SameUUID(r.UUID, d.target.UUID) })
 	sameSerial := keep(all.shown, func(r resource) bool { return r.hasSerial(d.target.Serial) })
+	if all.mayHideMachine() {
+		for _, shared := range d.target.SharedIDs {
+			sameUUID = keep(sameUUID, func(r resource) bool { return !fleet.SameUUID(r.UUID, shared) })
+			sameSerial = keep(sameSerial, func(r resource) bool { return !r.hasSerial(shared) })
+		}
+	}
 	if len(sameUUID) == 1 && !all.mayHideTwinOf(sameUUID[0]) {
 		return sameUUID[0].Path, nil
 	}
@@ -119,10 +133,11 @@ func (d *redfishDriver) choose(ctx context.Context, all systems) (string, error)
 			candidates = keep(matching, resource.isMachine)
 		}
 	}
+	onlySerial := len(sameUUID) == 0 && len(sameSerial) == 1
 	switch {
 	case len(sameUUID) == 1 && !slices.Contains(otherMACs, sameUUID[0].Path):
 		return sameUUID[0].Path, nil
-	case len(sameUUID) == 0 && len(sameSerial) == 1 && !all.mayHideTwinOf(sameSerial[0]):
+	case onlySerial && d.serialIdentifies(sameSerial[0], all, slices.Contains(otherMACs, sameSerial[0].Path)):
 		return sameSerial[0].Path, nil
 	case len(candidates) == 1 && !all.mayHideMachine() && !candidates[0].isDPU():
 		return candidates[0].Path, nil
@@ -190,14 +205,21 @@ func (d *redfishDriver) errNoChoice(all systems) error {
 	if all.more {
 		count = "more than " + count
 	}
+	example := all.paths[:1]
+	if len(all.shown) > 0 {
+		example = []string{all.shown[0].Path}
+	}
 	e := &Error{
 		Kind: KindRefused,
 		Text: fmt.Sprintf("the BMC manages %s systems, and no UUID, serial number or MAC shows which is this machine: %s", count, d.namePaths(all.paths)),
-		Hint: "An admin can add the right one's path to the address, like redfish://HOST" + d.namePaths(all.paths[:1]),
+		Hint: "An admin can add the right one's path to the address, like redfish://HOST" + d.namePaths(example),
 	}
-	if len(all.failed) > 0 {
+	if len(all.empty) > 0 {
+		e.Text += "; it may belong in an empty slot: " + d.namePaths(all.empty)
+	}
+	if failed := all.withoutEmptySlots().failed; len(failed) > 0 {
 		cause := d.describe("show it", all.reason)
-		e.Text += fmt.Sprintf("; it may be %s, but %s", d.namePaths(all.failed[:1]), cause.Text)
+		e.Text += fmt.Sprintf("; it may be %s, but %s", d.namePaths(failed[len(failed)-1:]), cause.Text)
 		e.Glitch, e.RetryAfter = MayPass(cause), cause.RetryAfter
 	}
 	return e
@@ -228,6 +250,10 @@ func (d *redfishDriver) namedSystem(ctx context.Context) (string, error) {
 	}
 	e := &Error{Kind: KindRefused, Text: "the BMC has no system at the path that its address names", Hint: "Correct the path, in which case matters, or leave it out."}
 	all, _ := d.listSystems(ctx) // the error holds without them
+	if slices.Contains(all.paths, d.target.System) {
+		e.Text = "the BMC lists the system that its address names, but that slot is empty (HTTP 404)"
+		e.Hint = "Check that the server is seated in its slot, or correct the path."
+	}
 	if len(all.paths) > 0 {
 		e.Text += "; it has " + d.namePaths(all.paths)
 	}

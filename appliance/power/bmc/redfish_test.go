@@ -67,6 +67,18 @@ func TestOnlyWhatSinglesOutASystemChoosesIt(t *testing.T) {
 		{"serial-twin system-fails", "serial", false},
 		{"dpu system-fails", "", false},
 		{"serial-twin system-fails", "path serial", false},
+		{"empty-slot", "uuid", true},
+		{"empty-slot", "mac", true},
+		{"empty-slot", "path", true},
+		{"empty-slot", "serial unique", true},
+		{"empty-slot several-systems", "serial", true},
+		{"empty-slot serial-twin", "serial", false},
+		{"empty-slot several-systems system-fails", "serial", false},
+		{"system-pulled several-systems", "", false},
+		{"system-pulled several-systems", "uuid serial mac", false},
+		{"system-pulled serial-twin", "serial mac", false},
+		{"system-pulled serial-twin", "path serial", false},
+		{"system-pulled twin-system", "uuid serial shared", false},
 	} {
 		r := newRig(t, Redfish, c.faults, func(config *bmcsim.Config) { config.MACs = []string{"52:54:00:0a:0b:0b", mac} })
 		r.target.UUID = ""
@@ -78,6 +90,10 @@ func TestOnlyWhatSinglesOutASystemChoosesIt(t *testing.T) {
 				r.target.Serial = "SN-7"
 			case "mac":
 				r.target.MACs = []string{mac}
+			case "unique":
+				r.target.UniqueSerial = true
+			case "shared":
+				r.target.SharedIDs = []string{testUUID}
 			case "path":
 				r.target.System = "/redfish/v1/Systems/1"
 			}

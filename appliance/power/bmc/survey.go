@@ -66,6 +66,9 @@ func surveyRedfish(ctx context.Context, t Target) (survey Survey, err error) {
 		return Survey{Systems: []System{system}}, err
 	}
 
+	if all.haveOwnSerials() {
+		all = all.withoutEmptySlots()
+	}
 	survey.Incomplete = all.mayHideMachine()
 	failure := d.explain(ctx, "show a system", all.reason)
 	machines := keep(all.shown, resource.isMachine)

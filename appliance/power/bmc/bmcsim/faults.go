@@ -73,6 +73,8 @@ func Faults() []Fault {
 		{"twin-system", "Redfish: lists another machine with the same UUID and serial number first"},
 		{"serial-twin", "Redfish: lists another machine with the same serial number first"},
 		{"system-fails", "Redfish: answers 503 for the machine's own system"},
+		{"empty-slot", "Redfish: lists an empty slot and its virtual drive first, which answer 404"},
+		{"system-pulled", "Redfish: lists the machine's own system, and answers 404 for it"},
 		{"gpu-board", "Redfish: lists a GPU board first, which answers 503 while the machine is off"},
 		{"dpu", "Redfish: also lists a DPU"},
 		{"staged-job", "Redfish: has a firmware update that waits for the next start"},

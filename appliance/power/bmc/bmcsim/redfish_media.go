@@ -42,6 +42,8 @@ func (b *BMC) mediaResource(at string) object {
 	switch {
 	case at == b.mediaPath() && b.has("media-slot-1"):
 		return b.collection(drives[0], drives[2], drives[1])
+	case at == b.mediaPath() && b.has("empty-slot"):
+		return b.collection(append([]string{b.mediaPath() + "/Blade2"}, drives...)...)
 	case at == b.mediaPath():
 		return b.collection(drives...)
 	case number < 0:

@@ -42,7 +42,7 @@ func (b *BMC) refusesToShow(at string) (refusal answer, refused bool) {
 		return unavailable, true
 	case at == tasksPath && b.has("tasks-forbidden"):
 		return refuse(http.StatusForbidden, "InsufficientPrivilege", "This account may not see that."), true
-	case at == tasksPath && b.has("no-tasks"):
+	case at == tasksPath && b.has("no-tasks"), at == systemPath && b.has("system-pulled"):
 		return notFound(), true
 	}
 	return answer{}, false

@@ -5,9 +5,17 @@ const (
 	neighbourPath = rootPath + "/Systems/0"
 	boardPath     = rootPath + "/Systems/GPU_Tray"
 	dpuPath       = rootPath + "/Systems/SmartNIC"
+	emptySlotPath = rootPath + "/Systems/2"
 )
 
 func (b *BMC) systemPaths() []string {
+	if b.has("empty-slot") {
+		return append([]string{emptySlotPath}, b.presentSystems()...)
+	}
+	return b.presentSystems()
+}
+
+func (b *BMC) presentSystems() []string {
 	switch {
 	case b.has("no-systems"):
 		return nil
