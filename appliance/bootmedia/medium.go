@@ -97,7 +97,8 @@ func (s *Service) VirtualMedium(ctx context.Context, machineID string, at netip.
 		return "", err
 	}
 	willDo := m.HasVirtualMedium() && m.Ticket.Uplink.Args() == wanted.Uplink.Args() && m.CheckTicket(m.Ticket.ID, time.Now().Add(time.Hour)) == nil
-	if !willDo {
+	isBooting := m.HasVirtualMedium() && m.Power.AwaitsNetboot() // the machine may have read the ticket's code already
+	if !willDo && !isBooting {
 		m, err = s.Issue(ctx, wanted)
 	}
 	if err != nil {

@@ -68,6 +68,8 @@ type Controller struct {
 	lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	queues sync.Map // queueKey → chan struct{}, which is full while that BMC has a session
 
+	bootURLs func() []string // of the nodes that are up
+
 	sessions chan struct{} // one per open session
 	refusals sync.Map      // machine ID → refusal
 	// refusedSubstitutes keeps a password from being repeated at a device that may not be the machine's BMC.
@@ -99,11 +101,13 @@ func New(cfg Config) *Controller {
 	if cfg.Relay == nil {
 		cfg.Relay = relay.Direct(cfg.Cluster)
 	}
-	return &Controller{Config: cfg, open: bmc.Open, lookup: cfg.Relay.LookupHere, sessions: make(chan struct{}, maxSessions),
+	c := &Controller{Config: cfg, open: bmc.Open, lookup: cfg.Relay.LookupHere, sessions: make(chan struct{}, maxSessions),
 		pace: rate.NewLimiter(ProbesPerSecond, 1), pinAt: bmc.PinAt,
 		waits: waits{scan: 200 * time.Millisecond, poll: 2 * time.Minute, status: 2 * time.Second, change: 2 * time.Minute,
 			persist: 2 * time.Minute, invited: time.Minute, search: time.Minute,
 			override: 20 * time.Second, trial: 15 * time.Second, agent: 40 * time.Second, netboot: 15 * time.Minute, medium: 40 * time.Minute}}
+	c.bootURLs = c.liveBootURLs
+	return c
 }
 
 // Simulated returns a controller for machines that exist only in memory. It opens every driver through open,
@@ -149,6 +153,9 @@ type worker struct {
 	seq      uint64
 	cancel   context.CancelFunc // nil once it has ended
 	nextPoll time.Time
+
+	ticket       string     // the ID of the machine's ticket when it started
+	cleanedDrive driveState // passed from job to job
 }
 
 // lead keeps at most one goroutine per machine at work, until the term ends.
@@ -167,7 +174,8 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 	start := func(w *worker, m *fleet.Machine) {
 		ctx, cancel := context.WithCancel(ctx)
 		w.seq, w.cancel, w.nextPoll = m.Power.Seq, cancel, time.Now().Add(c.waits.poll)
-		j := &job{Controller: c, m: m, leads: term, places: places, turns: turns}
+		j := &job{Controller: c, m: m, leads: term, places: places, turns: turns, cleanedDrive: w.cleanedDrive}
+		w.ticket = driveStateOf(m).ticket
 		work, weight := j.carryOut, 0
 		if m.Power.Request == nil {
 			work, weight = j.poll, 1
@@ -179,6 +187,7 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 			mu.Lock()
 			defer mu.Unlock()
 			w.cancel, polls = nil, polls-weight
+			w.cleanedDrive = j.cleanedDrive
 		})
 	}
 	for plain.Sleep(ctx, c.waits.scan) == nil && c.term() == term {
@@ -187,7 +196,7 @@ func (c *Controller) lead(ctx context.Context, term uint64) {
 		for _, m := range c.stopOutdated(workers) {
 			w := workers[m.ID]
 			if w == nil { // spread out, so that a new leader does not poll every BMC at once
-				w = &worker{nextPoll: now.Add(c.firstPoll(m))}
+				w = &worker{nextPoll: now.Add(c.firstPoll(m)), ticket: driveStateOf(m).ticket}
 				workers[m.ID] = w
 			}
 			if c.Hold != nil && c.Hold(m) {
@@ -226,7 +235,8 @@ func (c *Controller) stopOutdated(workers map[string]*worker) (machines []*fleet
 func (w *worker) pollDue(m *fleet.Machine, now time.Time) bool {
 	untried := m.Power.State == "" && m.Power.Problem == nil && m.Power.Seq != w.seq
 	toEject := m.HasVirtualMedium() && m.Power.Seq != w.seq
-	return m.HasBMC() && (untried || toEject || now.After(w.nextPoll))
+	newTicket := m.Ticket != nil && m.Ticket.ID != w.ticket
+	return m.HasBMC() && (untried || toEject || newTicket || now.After(w.nextPoll))
 }
 
 // giveTurns lets one machine at a time go on. It waits first, since the previous leader may just

@@ -33,6 +33,9 @@ type job struct {
 	seen       *fleet.BMCIdentity // at the last reading
 	cards      []string           // as the BMC has listed them in this session
 	askedCards bool
+
+	iso          string     // the URL of the boot ISO in the drive, if known
+	cleanedDrive driveState // when the drive was last found without the machine's ISO
 }
 
 // errOvertaken means that the request or the leadership has changed. There is nothing to report.
@@ -140,8 +143,8 @@ func (j *job) look(ctx context.Context) error {
 	if ctx.Err() == nil && bmc.KindOf(err) != bmc.KindBusy { // a console may hold its only session
 		j.record(ctx, err)
 	}
-	if err == nil && j.leads != 0 && j.m.HasVirtualMedium() && j.m.Power.Request == nil {
-		j.ejectMedium(ctx)
+	if err == nil && j.leads != 0 {
+		j.cleanDrive(ctx)
 	}
 	return err
 }

@@ -3,11 +3,9 @@ package power
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/url"
-	"time"
+	"path"
 
-	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/power/bmc"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -42,7 +40,25 @@ func (j *job) insertMedium(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return drive.Insert(ctx, url)
+	url = j.preferInserted(ctx, url)
+	if err := drive.Insert(ctx, url); err != nil {
+		return err
+	}
+	j.iso = url
+	return nil
+}
+
+// preferInserted returns the URL in the drive if that is the same ISO on a node that is up, and else the wanted URL.
+func (j *job) preferInserted(ctx context.Context, wanted string) string {
+	reader, canRead := j.driver.(bmc.MediaReader)
+	if !canRead || wanted == j.iso || !j.m.HasVirtualMedium() {
+		return wanted
+	}
+	inserted, _ := reader.Inserted(ctx) // Insert reports the error
+	if path.Base(inserted) == path.Base(wanted) && j.isServed(inserted) {
+		return inserted
+	}
+	return wanted
 }
 
 // atBMCsSite makes a medium's URL name the node that reaches the BMC. Any node serves any medium, once it has
@@ -71,32 +87,4 @@ func (j *job) bootMediumOnce(ctx context.Context, r fleet.PowerRequest) error {
 		return nil
 	}
 	return err
-}
-
-// awaitMediumBoot returns only if no agent reports.
-func (j *job) awaitMediumBoot(ctx context.Context, since time.Time) error {
-	if err := plain.Sleep(ctx, j.waits.medium-j.since(since)); err != nil {
-		return err
-	}
-	network := "its network"
-	if j.m.Ticket != nil {
-		network = j.m.Ticket.Uplink.String()
-	}
-	return &bmc.Error{Kind: fleet.ProblemNetboot,
-		Text: fmt.Sprintf("the machine was powered on for a medium, but no agent reported within %.0f minutes", j.waits.medium.Minutes()),
-		Hint: "Look at its console. If the medium did not start, check that the BMC reaches the node. Otherwise check that " + network + " leads there."}
-}
-
-// ejectMedium leaves a failure to the next poll.
-func (j *job) ejectMedium(ctx context.Context) {
-	var err error
-	if drive, hasDrive := j.driver.(bmc.VirtualMedia); hasDrive {
-		err = drive.Eject(ctx)
-	}
-	if err == nil {
-		_, err = j.Cluster.Propose(ctx, fleet.EndTicket{MachineID: j.m.ID, ID: j.m.Ticket.ID})
-	}
-	if err != nil && ctx.Err() == nil {
-		j.Log.Warn("the medium is still in the BMC's drive; will try again", "machine", j.m.Name, "reason", err)
-	}
 }

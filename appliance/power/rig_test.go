@@ -123,7 +123,8 @@ func (r *rig) newHost(protocol string, on bool) *host {
 	for _, h.mac = range ids.MACs {
 		r.hosts.Store(h.mac, h)
 	}
-	h.BMC = bmcsim.New(bmcsim.Config{Host: h, User: "admin", Password: password, UUID: ids.UUID, Serial: ids.Serial, UEFI: true})
+	h.BMC = bmcsim.New(bmcsim.Config{Host: h, User: "admin", Password: password, UUID: ids.UUID, Serial: ids.Serial, UEFI: true,
+		BootMedium: h.bootISO})
 	if protocol == "ipmi" {
 		conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 		r.check(err)
