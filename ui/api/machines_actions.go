@@ -93,7 +93,7 @@ func (s *Server) checkAction(ctx context.Context, a types.MachinesAction) error 
 	var profile *fleet.Profile
 	s.cfg.Cluster.View(func(st *fleet.State) { profile = st.Profile(a.Profile) })
 	switch {
-	case !isHoldersAction(a.Action) && !auth.Operator.Met(auth.CallerOf(ctx)):
+	case !isHoldersAction(a) && !auth.Operator.Met(auth.CallerOf(ctx)):
 		return types.NewProblem(http.StatusForbidden, "only an operator or admin can do this")
 	case a.Action == "unprotect" && !auth.Admin.Met(auth.CallerOf(ctx)):
 		return types.NewProblem(http.StatusForbidden, "only an admin can unprotect machines")
@@ -118,8 +118,11 @@ func (s *Server) checkAction(ctx context.Context, a types.MachinesAction) error 
 }
 
 // isHoldersAction reports whether the rules keep the action to the caller's own machines.
-func isHoldersAction(action string) bool {
-	return strings.HasPrefix(action, "power_") || slices.Contains([]string{"cancel", "retry", "scan"}, action)
+func isHoldersAction(a types.MachinesAction) bool {
+	if a.Action == "boot" {
+		return a.Profile == string(fleet.ProfileRescue)
+	}
+	return strings.HasPrefix(a.Action, "power_") || slices.Contains([]string{"cancel", "retry", "scan"}, a.Action)
 }
 
 // commandFor returns the command for an action that switches nothing, or nil if there is nothing to do.

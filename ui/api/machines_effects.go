@@ -83,6 +83,11 @@ func (s *Server) powerStep(ctx context.Context, a types.MachinesAction, m *fleet
 
 // startStep is for the actions after which a machine has to netboot.
 func (s *Server) startStep(ctx context.Context, a types.MachinesAction, m *fleet.Machine, t *fleet.Task) step {
+	if a.Action == "boot" {
+		if err := s.checkHolderBoot(ctx, m, a.Profile); err != nil {
+			return step{refusal: err}
+		}
+	}
 	restart := a.Restart
 	switch {
 	case a.Action == "boot" && m.NextBoot != nil && m.NextBoot.Profile == a.Profile:

@@ -56,6 +56,10 @@ func filterSubject(m types.Machine, t *fleet.Task) filter.Machine {
 	}
 	if a := m.Pool.Held(); a != nil {
 		f.Holder = a.Holder.Name
+		f.HolderType = "user"
+		if a.Holder.UserID == "" {
+			f.HolderType = "group"
+		}
 	}
 	if m.Installed != nil {
 		f.Image = m.Installed.Image

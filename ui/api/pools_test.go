@@ -3,6 +3,7 @@ package api_test
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/lpmos/lpmos/agent/plain"
@@ -21,7 +22,7 @@ func TestTheRoutesOfAHolder(t *testing.T) {
 	known := regexp.MustCompile(`^(GET|POST|PUT) /api/v1/(plan|catalog/choose|pools/{name}/allocate|tasks(/{id}/(approve|cancel|retry|scan))?|` +
 		`batches(/plan|/settings|/{id}/(review|approve|cancel|reject|pause|resume|skip))?|machines/(actions|{id}/(power|extend|return)))$`)
 	for route, need := range s.Routes() {
-		if need == auth.Holder && !known.MatchString(route) {
+		if need == auth.Holder && !known.MatchString(route) && !strings.HasSuffix(route, "/machines/{id}/boot") {
 			t.Errorf("%s is open to holders; see that fleet.State.checkActor knows its command, and list it here", route)
 		}
 	}

@@ -48,9 +48,9 @@ func (s *Server) profileRoutes() {
 	route(s, http.MethodPost, "/profiles", 201, auth.Admin, "Create or replace a profile", s.putProfile)
 	route(s, http.MethodGet, "/profiles/{name}", 200, auth.Viewer, "Get a profile", s.getProfile)
 	route(s, http.MethodDelete, "/profiles/{name}", 204, auth.Admin, "Remove a profile", s.deleteProfile)
-	route(s, http.MethodGet, "/machines/{id}/boot", 200, auth.Operator, "Preview a one-time boot", s.previewBoot)
-	route(s, http.MethodPost, "/machines/{id}/boot", 200, auth.Operator, "Boot a machine into a profile once, at its next netboot", s.askBoot)
-	route(s, http.MethodDelete, "/machines/{id}/boot", 200, auth.Operator, "Cancel a one-time boot", s.cancelBoot)
+	route(s, http.MethodGet, "/machines/{id}/boot", 200, auth.Holder, "Preview a one-time boot", s.previewBoot)
+	route(s, http.MethodPost, "/machines/{id}/boot", 200, auth.Holder, "Boot a machine into a profile once, at its next netboot", s.askBoot)
+	route(s, http.MethodDelete, "/machines/{id}/boot", 200, auth.Holder, "Cancel a one-time boot", s.cancelBoot)
 	route(s, http.MethodPut, "/machines/{id}/every-boot", 200, auth.Operator, "Boot a machine into a profile every time", s.setEveryBoot)
 	route(s, http.MethodDelete, "/machines/{id}/every-boot", 200, auth.Operator, "Stop booting a profile every time", s.endEveryBoot)
 
@@ -209,6 +209,9 @@ func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ B
 	if err != nil {
 		return nil, err
 	}
+	if err := s.checkHolderBoot(ctx, m, in.Profile); err != nil {
+		return nil, err
+	}
 	if s.isEmergencyRescue(ctx, in.Profile) {
 		return s.previewEmergencyRescue(m)
 	}
@@ -279,6 +282,9 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body type
 	if err := cmp.Or(err, s.checkRestart(b.Restart)); err != nil {
 		return nil, err
 	}
+	if err := s.checkHolderBoot(ctx, m, b.Profile); err != nil {
+		return nil, err
+	}
 	if s.isEmergencyRescue(ctx, b.Profile) {
 		return s.emergencyRescue(ctx, m, b)
 	}
@@ -312,6 +318,13 @@ func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body type
 }
 
 func (s *Server) cancelBoot(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {
+	m, err := s.machine(in.ID)
+	if err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(s.CheckUse(ctx, m.ID), m.CheckHolderCancel(actorOf(ctx))); err != nil {
+		return nil, err
+	}
 	if s.cancelEmergencyRescue(ctx, in.ID) {
 		return s.getMachine(ctx, in)
 	}

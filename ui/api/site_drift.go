@@ -18,7 +18,9 @@ func (s *Server) drifted(st *fleet.State) []types.SiteDrift {
 		}
 	}
 	for _, m := range st.Machines() {
-		if m.Installed == nil {
+		// A holder chooses what a machine runs, and a reinstall would erase the holder's data.
+		isHolders := m.PoolState() == fleet.PoolHeld || m.PoolState() == fleet.PoolReturning
+		if m.Installed == nil || isHolders {
 			continue
 		}
 		if drift := driftOf(st, *m, images); len(drift.Fields) > 0 {

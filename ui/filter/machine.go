@@ -18,6 +18,7 @@ type Machine struct {
 	Power                     string // on, off or unknown
 	Labels                    map[string]string
 	Pool, PoolState, Holder   string
+	HolderType                string // user or group
 	Note, OutOfService        string
 	Health                    string    // good, bad or unknown
 	Storage                   string    // the state of its arrays and data disks, if it has any
@@ -75,6 +76,8 @@ var hardwareFields = []field{
 	// These are as late as those, and so yield to labels in the same way.
 	{name: "pool", noLabel: true, whole: true, values: func(m *Machine) []string { return []string{m.Pool} }},
 	{name: "holder", noLabel: true, whole: true, values: func(m *Machine) []string { return []string{m.Holder} }},
+	{name: "holdertype", noLabel: true, whole: true, choices: []string{"user", "group"},
+		values: func(m *Machine) []string { return []string{m.HolderType} }},
 }
 
 // fieldNamed returns the zero field if there is none.

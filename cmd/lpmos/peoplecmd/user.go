@@ -25,7 +25,7 @@ func UserCommand(node *cli.Node) *cobra.Command {
 			RunE:    node.Act("enabled", setDisabled(false))},
 		&cobra.Command{Use: "remove NAME", Short: "Remove a user with their sessions and API tokens", Args: cli.Exactly(1, aUser),
 			Example: "  lpmos user remove ada",
-			RunE:    node.Act("removed", (*client.Client).DeleteUser)})
+			RunE:    removeUser(node)})
 	return cmd
 }
 
@@ -78,6 +78,7 @@ func userAdd(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer noteEarlierUser(cmd, c, u.Name)
 			return node.Print(cmd.OutOrStdout(), u, func(w io.Writer) { _, _ = fmt.Fprintf(w, "added %s (%s)\n", u.Name, u.Role) })
 		})}
 	cmd.Flags().StringVar(&role, "role", "operator", "viewer (read only), holder (uses machines from pools), operator (creates and approves tasks) or admin (full access)")
@@ -173,6 +174,7 @@ func TokenCommand(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer noteInherited(cmd, c, t.Name, role)
 			if err := node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { _, _ = fmt.Fprintln(w, t.Key) }); err != nil || node.JSON {
 				return err
 			}
@@ -199,6 +201,6 @@ func TokenCommand(node *cli.Node) *cobra.Command {
 		}),
 		&cobra.Command{Use: "revoke TOKEN", Short: "Revoke an API token", Args: cli.Exactly(1, "a token's id or name"),
 			Example: "  lpmos token revoke ci",
-			RunE:    node.Act("revoked", (*client.Client).RevokeAPIToken)})
+			RunE:    revokeToken(node)})
 	return cmd
 }

@@ -72,6 +72,8 @@ export const hardwareFields = {
   arch: { noLabel: true, whole: true, choices: ['amd64', 'arm64'], values: (m) => [m.hardware?.arch ?? ''] },
   pool: { noLabel: true, whole: true, values: (m) => [m.pool?.pool ?? ''] },
   holder: { noLabel: true, whole: true, values: (m) => [m.pool?.state === 'held' ? m.pool.allocation.holder.name : ''] },
+  holdertype: { noLabel: true, whole: true, choices: ['user', 'group'],
+    values: (m) => m.pool?.state === 'held' ? [m.pool.allocation.holder.user_id ? 'user' : 'group'] : [''] },
 };
 
 /** @type {Scale} */

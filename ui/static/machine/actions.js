@@ -32,7 +32,7 @@ const words = {
   erase: ['Erase disks…', 'Empty its disks, and get a certificate'],
 };
 /** What only its holder or an admin does with a machine of a pool. */
-const uses = /^(install|erase|approve|reject|cancel|retry|scan|power_.*|identify|console|extend|return)$/;
+const uses = /^(install|erase|approve|reject|cancel|retry|scan|boot|cancel_boot|power_.*|identify|console|extend|return)$/;
 const risky = ['erase', 'delete', 'forget'];
 
 /** @type {Record<string, ['on'|'off'|'cycle', string, string]>} */

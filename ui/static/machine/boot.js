@@ -13,10 +13,13 @@ import { split } from '../review/split.js';
 import { openWith } from '../lib/sheet.js';
 import { diskID, diskName } from '../lib/text.js';
 
+/** @param {any} app */
+const onlyRescue = (app) => app.emergency || app.socket.who?.role === 'holder';
+
 /** @param {any} app @param {string} _action @param {any} row @param {string} [chosen] the profile to begin with */
 export function open(app, _action, row, chosen) {
   return openWith([api.machine(row.machine.id), api.profiles()], ([machine, { profiles }]) => {
-    const offered = app.emergency ? profiles.filter((/** @type {any} */ p) => p.kind === 'rescue') : profiles;
+    const offered = onlyRescue(app) ? profiles.filter((/** @type {any} */ p) => p.kind === 'rescue') : profiles;
     return new BootDialog(app, machine, offered, chosen);
   });
 }
@@ -100,7 +103,7 @@ class BootDialog {
 
   get mayRepeat() {
     const profile = this.offer?.profile;
-    return Boolean(profile) && !profile.erases && profile.kind !== 'agent' && !this.app.emergency;
+    return Boolean(profile) && !profile.erases && profile.kind !== 'agent' && !onlyRescue(this.app);
   }
 
   get repeats() { return this.mayRepeat && this.everyTime.checked; }
@@ -151,7 +154,7 @@ class BootDialog {
     const taken = emergency ? '' : takenText(this.app.store, this.machine.id);
     const ready = o && (o.plan || !o.profile.erases);
     keep(this.notice, taken, () => taken && h('p.note.bad', { role: 'alert' }, taken));
-    this.go.title = (emergency ? '' : this.app.why()) || taken || this.second.refusal(o?.second) || this.proof.missing;
+    this.go.title = (emergency ? '' : this.app.whyNotUse(this.machine)) || taken || this.second.refusal(o?.second) || this.proof.missing;
     this.go.disabled = Boolean(this.go.title) || this.busy || !ready;
   }
 

@@ -5,6 +5,7 @@ import { show } from '../lib/dialogs.js';
 import { field, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { command } from '../lib/command.js';
+import { newTokenNotes, newUserNotes } from './held_machines.js';
 import { openForm, option } from './parts.js';
 
 /** @type {Record<string, {label: string, may: string}>} */
@@ -36,7 +37,8 @@ export function addUser(first, done) {
   openForm({
     title: first ? 'Create the first account' : 'Add a user', button: first ? 'Create and sign in' : 'Add user',
     body: [first && h('p', null, 'It is an admin’s account, and can add the others.'),
-      field('name', 'Name', name, 'Use a–z, digits and . - _ @ only.'), field('password', 'Password', password, passwordHint), !first && role.el],
+      field('name', 'Name', name, 'Use a–z, digits and . - _ @ only.'), field('password', 'Password', password, passwordHint), !first && role.el,
+      newUserNotes(name)],
     save: () => api.addUser({ ...account(), role: role.read() }),
     done: () => {
       done();
@@ -73,7 +75,8 @@ export function addToken(done) {
   const days = textInput({ type: 'number', required: true, min: 1, max: 366, value: 90 });
   openForm({
     title: 'Create an API token', button: 'Create token',
-    body: [h('div.pair', null, field('name', 'Name', name, 'The audit log shows it.'), field('days', 'Valid for (days)', days)), role.el],
+    body: [h('div.pair', null, field('name', 'Name', name, 'The audit log shows it.'), field('days', 'Valid for (days)', days)), role.el,
+      newTokenNotes(name)],
     save: () => api.addToken({ name: name.value.trim(), role: role.read(), days: days.valueAsNumber }),
     done: (token) => {
       done();

@@ -8,6 +8,7 @@ import { rule } from '../lib/menu.js';
 import { card, empty } from '../lib/page.js';
 import { stackingTable } from '../lib/sheet.js';
 import { stamp } from '../lib/text.js';
+import { removedUserNotes, revokedTokenNotes } from './held_machines.js';
 import { named } from './parts.js';
 import { tieUser } from './sso_form.js';
 import { addToken, addUser, changeRole, roles, setPassword } from './user_forms.js';
@@ -69,7 +70,8 @@ function userItems(view, user) {
   const tie = { label: 'Same person as…', hint: 'For plans that take two people', run: () => tieUser(user, others, done) };
   const enable = () => ask('settings', { title: `Enable ${user.name}?`, button: 'Enable', says: 'The user can sign in again.', done, run: () => api.changeUser(user.id, { disabled: false }) });
   const disable = () => ask('settings', { title: `Disable ${user.name}?`, button: 'Disable', danger: true, says: stop, done, run: () => api.changeUser(user.id, { disabled: true }) });
-  const remove = () => ask('settings', { title: `Remove ${user.name}?`, button: 'Remove', danger: true, says: [stop, afterwards], done, run: () => api.removeUser(user.id) });
+  const remove = () => ask('settings', { title: `Remove ${user.name}?`, button: 'Remove', danger: true, says: [stop, afterwards], done,
+    body: removedUserNotes(user, view.data.tokens), run: () => api.removeUser(user.id) });
   return [
     { label: 'Change role…', hint: 'Viewer, holder, operator or admin', why, run: () => changeRole(user, done) },
     { label: 'Set password…', hint: 'For one that was forgotten', why, run: () => setPassword(user, done) },
@@ -84,7 +86,7 @@ function userItems(view, user) {
 export function tokensCard(view, title, tokens) {
   const revoke = (/** @type {any} */ token) => ask('settings', {
     title: `Revoke API token ${token.name}?`, button: 'Revoke', danger: true, says: 'Programs that use it lose access immediately.',
-    run: () => api.removeToken(token.id), done: view.reload,
+    body: revokedTokenNotes(token), run: () => api.removeToken(token.id), done: view.reload,
   });
   const rows = tokens.map((/** @type {any} */ token) => [
     named(token.name, token.suspended && 'suspended with its owner'), roleName(token.role), token.user || h('span.soft', null, 'local'), stamp(token.expires_at, view.app.store.now()),
