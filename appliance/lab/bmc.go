@@ -42,6 +42,7 @@ type BMCState struct {
 
 	MediumBoots int  `json:"medium_boots,omitempty"` // those of PowerOns that were from virtual media
 	Inserted    bool `json:"inserted,omitempty"`
+	Inserts     int  `json:"inserts,omitempty"`
 }
 
 // BMCs serves the BMCs of one site. They have a control socket of their own because they run where
@@ -214,5 +215,6 @@ func (c *controller) snapshot() BMCState {
 	c.mu.Unlock()
 	inside := c.bmc.State()
 	state.Power, state.Logins, state.Inserted = c.IsOn(), inside.Logins, inside.Inserted
+	state.Inserts = inside.Inserts
 	return state
 }

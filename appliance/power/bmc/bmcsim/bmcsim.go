@@ -58,6 +58,7 @@ type BMC struct {
 	override   override
 	light      bool
 	slots      [2]medium
+	inserts    int
 	struck     map[string]bool
 	sessions   map[string]*session // of Redfish, by token
 	resetTask  resetTask
@@ -95,6 +96,7 @@ type State struct {
 	Sessions   int  // open now
 	Logins     int  // attempts so far
 	Inserted   bool // a medium is in one of its drives
+	Inserts    int  // media inserted so far
 	ModesNamed int  // Redfish overrides that have named a boot mode
 }
 
@@ -102,7 +104,8 @@ type State struct {
 func (b *BMC) State() State {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return State{Light: b.light, Inserted: b.slots != [2]medium{}, Sessions: len(b.sessions) + b.ipmi.Sessions.Count(), Logins: int(b.logins.Load()), ModesNamed: b.modesNamed}
+	return State{Light: b.light, Inserted: b.slots != [2]medium{}, Sessions: len(b.sessions) + b.ipmi.Sessions.Count(), Logins: int(b.logins.Load()), ModesNamed: b.modesNamed,
+		Inserts: b.inserts}
 }
 
 func (b *BMC) password() string {

@@ -106,6 +106,7 @@ func (b *BMC) insert(slot *medium, body request) answer {
 		return refuse(http.StatusBadRequest, "CouldNotEstablishConnection", "There is no connection to "+body.Image+".")
 	}
 	*slot = mounted
+	b.inserts++
 	return done()
 }
 
