@@ -36,7 +36,8 @@ var doneByThePage = map[string][2]string{
 	"pool delete":      {"pools/edit.js", "call('DELETE'"},
 	"pool approve":     {"pools/approve.js", "/approve`"},
 	"machine allocate": {"pools/hold.js", "/allocate`"},
-	"machine extend":   {"pools/hold.js", "/extend`"},
+	"machine extend":   {"pools/hold.js", "/extend?"},
+	"machine reassign": {"pools/hold.js", "/reassign`"},
 	"machine return":   {"pools/hold.js", "/return`"},
 
 	"task approve": {"install/install.js", "api.decide("},

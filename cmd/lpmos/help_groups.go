@@ -27,7 +27,7 @@ var commandGroups = map[string][]struct{ title, names string }{
 	},
 	"lpmos machine": {
 		{"Look", "list show history console check record"},
-		{"Take from a pool", "allocate extend return"},
+		{"Take from a pool", "allocate extend return reassign"},
 		{"Keep records", "add import export known-hosts set rename forget"},
 		{"Power and boot", "power boot medium bmc"},
 		{"Protect data", "protect unprotect certificate"},

@@ -31,6 +31,7 @@ var commandPages = map[string]string{
 	"lpmos doctor":              "docs/troubleshooting.md#check-the-node",
 	"lpmos pool":                "docs/pools.md",
 	"lpmos machine allocate":    "docs/pools.md",
+	"lpmos machine reassign":    "docs/pools.md",
 	"lpmos machine extend":      "docs/pools.md",
 	"lpmos machine return":      "docs/pools.md",
 	"lpmos machine history":     "docs/checks.md#what-changed-in-a-machine",

@@ -238,6 +238,8 @@ func poolInLog(r *rig, do func(Body)) {
 	r.at = r.at.Add(3 * time.Hour)
 	do(ExpireAllocation{"m96"}) // a warning
 	do(ReturnMachine{MachineID: "m96", AllocationID: "a1"})
+	do(ReassignMachine{MachineID: "m96", ID: "a2", Holder: Holder{Name: "ci"}, Purpose: "builds"})
+	do(ReturnMachine{MachineID: "m96"})
 	do(EraseReturned{MachineID: "m96", TaskID: "e96"})
 	reported.BootID, reported.SessionHash = "returned", "s-returned"
 	do(reported)

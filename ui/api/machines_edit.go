@@ -22,6 +22,7 @@ const (
 // edit tries the edits and then, unless this is a dry run, commits those that passed.
 func (s *Server) edit(ctx context.Context, edits []fleet.MachineEdit, dryRun bool) ([]fleet.EditResult, error) {
 	results, err := s.applyEdits(ctx, edits, dryRun)
+	now := s.cfg.Now()
 	onlyListed := sync.OnceValue(func() bool {
 		return s.cfg.Sightings != nil && slices.ContainsFunc(s.cfg.Sightings.Interfaces(), func(i types.Interface) bool { return i.OnlyListed })
 	})
@@ -39,6 +40,7 @@ func (s *Server) edit(ctx context.Context, edits []fleet.MachineEdit, dryRun boo
 				results[i].Warnings = append(slices.Clip(results[i].Warnings), addressAsName)
 			}
 			results[i].Warnings = append(slices.Clip(results[i].Warnings), dhcpWarnings(st, r)...)
+			results[i].Warnings = append(results[i].Warnings, inServiceWarnings(r, now)...)
 		}
 	})
 	return results, err

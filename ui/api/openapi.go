@@ -44,6 +44,8 @@ func newDocument() *huma.OpenAPI {
 		Info: &huma.Info{Title: "LPMOS", Version: "v1",
 			Description: "Machines, tasks and images of a fleet. Every change is a command that the cluster agrees on; " +
 				"the response says whether it was accepted, and the changes are sent on /api/v1/events and the WebSocket /ws. " +
+				"A request that sends the Lpmos-Revision header of an earlier response as Lpmos-Shown is refused for a machine " +
+				"whose allocation has changed since. " +
 				"Later versions may add fields, enum values and frame types to answers. A request with an unknown field is refused."},
 		Servers:  []*huma.Server{{URL: "/", Description: "The node that serves this document. Any node of the cluster will do"}},
 		Security: []map[string][]string{{"token": {}}, {"session": {}}},

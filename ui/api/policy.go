@@ -50,6 +50,10 @@ func (s *Server) protect(protected bool) func(context.Context, *machineID) (*str
 }
 
 func (s *Server) releaseMachine(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {
+	m, _ := s.machine(in.ID) // changeMachine reports an unknown machine
+	if err := checkRelease(m); err != nil {
+		return nil, err
+	}
 	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
 		return fleet.ReleaseHold{MachineID: id, By: who(ctx)}
 	})

@@ -170,7 +170,7 @@ func (s *Server) memberRow(st *fleet.State, m *fleet.Machine, t *fleet.Task) typ
 		row.Start = nil
 	}
 	if m.Allocation() != nil {
-		row.Warnings = append(row.Warnings, "its holder keeps it, and can read all that is on these disks; to have them erased, return it first")
+		row.Warnings = append(row.Warnings, view.HolderWarnings(m, s.cfg.Now())...)
 	}
 	if !m.HasBMC() {
 		row.Warnings = append(row.Warnings, "it has no BMC, so somebody has to restart it each time that it is returned")

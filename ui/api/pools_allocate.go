@@ -27,6 +27,7 @@ type offer struct {
 }
 
 func (s *Server) allocate(ctx context.Context, in *poolIn[types.AllocationRequest]) (*struct{ Body types.Allocated }, error) {
+	ctx = withShown(ctx, fleet.Revision{}) // the install must not be refused because of this very allocation
 	req := in.Body
 	cmd, err := s.allocation(in.Name, req)
 	if err != nil {

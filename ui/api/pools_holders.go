@@ -3,10 +3,13 @@ package api
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -55,12 +58,38 @@ func (s *Server) endOf(end types.AllocationEnd) (time.Time, error) {
 	return s.cfg.Now().Add(time.Duration(end.Seconds) * time.Second), nil
 }
 
-func (s *Server) extendAllocation(ctx context.Context, in *machineIn[types.AllocationEnd]) (*struct{ Body types.Machine }, error) {
+type extendIn struct {
+	ID        string `path:"id" maxLength:"256" doc:"An ID, name, MAC or serial"`
+	OnlyLater bool   `query:"only_later" doc:"Respond with 412 if the given time would shorten the allocation"`
+	Body      types.AllocationEnd
+}
+
+func (s *Server) extendAllocation(ctx context.Context, in *extendIn) (*struct{ Body types.Machine }, error) {
 	until, err := s.endOf(in.Body)
 	if err != nil {
 		return nil, err
 	}
-	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body { return fleet.ExtendAllocation{MachineID: id, Until: until} })
+	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
+		return fleet.ExtendAllocation{MachineID: id, Until: until, OnlyLater: in.OnlyLater}
+	})
+}
+
+// checkRelease refuses a release that would do nothing to an allocated machine. Other products use that word for a
+// return, so a success would suggest that the machine was handed back.
+func checkRelease(m *fleet.Machine) error {
+	if m.Allocation() == nil || m.Held != nil || m.Hung != nil {
+		return nil
+	}
+	return types.NewProblem(http.StatusConflict, fmt.Sprintf("release only unblocks netbooting, and machine %s is not blocked; "+
+		"to end the allocation of %s and erase it: lpmos machine return %[1]s", m.Name, m.Allocation().Holder))
+}
+
+// inServiceWarnings says if an edit lets the erase of a return start.
+func inServiceWarnings(r fleet.EditResult, now time.Time) []string {
+	if r.After.PoolState() != fleet.PoolReturning || r.Before.OutOfService == "" || r.After.OutOfService != "" {
+		return nil
+	}
+	return []string{view.PendingErase(r.Before, now)}
 }
 
 func (s *Server) returnMachine(ctx context.Context, in *machineIn[types.MachineReturn]) (*struct{ Body types.Machine }, error) {

@@ -75,6 +75,7 @@ func New(cfg Config) (*Server, error) {
 	s.batchRoutes()
 	s.rollRoutes()
 	s.poolRoutes()
+	s.reassignRoutes()
 	s.historyRoutes()
 	s.webhookRoutes()
 	s.addressRoutes()
@@ -162,6 +163,11 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}()
 	if _, pattern := s.mux.Handler(r); pattern == "" {
 		s.noRoute(w, r)
+		return
+	}
+	r, err := s.exchangeRevisions(w, r)
+	if err != nil {
+		s.problem(err).WriteTo(w)
 		return
 	}
 	s.mux.ServeHTTP(w, withRequest(r))

@@ -100,6 +100,7 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/pools/none/allocate":                "POST",
 		"/api/v1/disks":                              "GET HEAD",
 		"/api/v1/machines/m-99/extend":               "POST",
+		"/api/v1/machines/m-99/reassign":             "POST",
 		"/api/v1/machines/m-99/return":               "POST",
 		"/api/v1/machines/m-99/accept-missing-disks": "POST",
 		"/api/v1/batches/none/pause":                 "POST",

@@ -41,6 +41,57 @@ async function look(page, name) {
 }
 
 const admin = await signIn(adminsLink), holder = await signIn(holdersLink);
+
+/** A request that bypasses the dashboard. @param {Page} page @param {string} path @param {object} body */
+async function post(page, path, body) {
+  const request = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) };
+  assert.equal(await page.evaluate(async (r) => (await fetch(`/api/v1${r.path}`, r.request)).status, { path, request }), 200);
+}
+
+/** @param {string} menu @param {string} action */
+async function choose(menu, action) {
+  await press(admin, menu);
+  await admin.click(`[role=menu] [data-act=${action}]`);
+  await admin.waitForSelector('dialog[open]');
+}
+
+// The machine changes hands while the admin's dialog is open, and the dashboard has heard of that before the click.
+async function changesInBetween() {
+  await admin.getByRole('link', { name: 'sim00002' }).click();
+  await choose('More actions', 'return');
+  await post(holder, '/pools/lab/allocate', { count: 1, select: 'name=sim00002', purpose: 'in between' });
+  await sees(admin, 'Held by hana for “in between”');
+  await fill(admin, 'name', 'sim00002');
+  await press(admin, 'Return and erase');
+  await sees(admin, 'was allocated to hana');
+  await look(admin, 'late');
+  await press(admin, 'Cancel');
+
+  await choose('Power', 'power_off');
+  await admin.waitForSelector('dialog [data-confirm]:enabled');
+  await post(admin, '/machines/sim00002/reassign', { group: 'ci', purpose: 'builds' });
+  await sees(admin, 'Held by group ci');
+  await admin.locator('dialog form').dispatchEvent('submit');
+  await sees(admin, 'was allocated to group ci');
+  await admin.keyboard.press('Escape');
+
+  await post(admin, '/machines/actions', { action: 'edit', machines: ['sim00002'], record: { out_of_service: 'fan' } });
+  await post(admin, '/machines/sim00002/return', {});
+  await sees(admin, /Returning/);
+  await choose('More actions', 'service');
+  await sees(admin, 'will be shut down and ERASED');
+  await look(admin, 'in-service');
+  await press(admin, 'Cancel');
+
+  await choose('More actions', 'reassign');
+  await fill(admin, 'user', 'hana');
+  await fill(admin, 'purpose', 'rescued');
+  await look(admin, 'reassign');
+  await press(admin, 'Reassign without erasing');
+  await sees(admin, 'Held by hana for “rescued”');
+  await admin.click('.places [data-place=pools]');
+}
+
 try {
   await press(admin, 'Add a pool');
   await fill(admin, 'name', 'lab');
@@ -77,7 +128,11 @@ try {
 
   await holder.click('.places [data-place=pools]');
   await press(holder, 'Extend… sim00000');
-  await press(holder, 'Extend');
+  await sees(holder, 'Current expiry: never');
+  await press(holder, 'Set expiry'); // does nothing until the shortening is confirmed
+  await look(holder, 'extend');
+  await holder.getByLabel('Shorten the allocation').check();
+  await press(holder, 'Set expiry');
   await sees(admin, /load tests”, since .*, until/);
   await holder.evaluate(() => fetch('/api/v1/machines/sim00001/extend', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: '{"seconds": 40}' }));
   await sees(holder, 'will soon erase sim00001');
@@ -89,6 +144,7 @@ try {
   await fill(holder, 'name', 'sim00000');
   await press(holder, 'Return and erase');
   await sees(admin, '3 free, 0 held');
+  await changesInBetween();
   await admin.setViewportSize({ width: 390, height: 800 });
   await look(admin, 'phone');
   assert.deepEqual(faults, []);

@@ -2,6 +2,7 @@
 // Dialogs and pages are fetched when first used.
 
 import { Socket, Store } from './client/feed.js';
+import { notePainted, pinOnInput } from './client/shown.js';
 import { Header } from './shell/header.js';
 import { listenForKeys } from './shell/keys.js';
 import { List } from './list/list.js';
@@ -111,12 +112,14 @@ export class App {
     if (document.body.dataset.link === 'signed-out') return;
     this.list.paint(tick);
     if (!this.paused) this.page?.paint(tick);
+    if (!this.paused) notePainted(this.store.index);
     if (tick) this.socket.listen();
     this.header.paint(tick);
   };
 }
 
 const app = new App();
+pinOnInput();
 listenForKeys(app);
 announceNews(app);
 

@@ -91,14 +91,15 @@ func (n *Node) Client() (*client.Client, error) {
 	return c, nil
 }
 
-// With runs f with a client, and adds a hint if the node cannot be reached.
+// With runs f with a client, and adds a hint if the node cannot be reached. The client is pinned, so whatever f
+// has the user confirm applies only to the allocations that there were when f first looked.
 func (n *Node) With(f func(cmd *cobra.Command, c *client.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		c, err := n.Client()
 		if err != nil {
 			return err
 		}
-		err = f(cmd, c, args)
+		err = f(cmd, c.Pinned(), args)
 		if cmd.Context().Err() != nil {
 			return err
 		}

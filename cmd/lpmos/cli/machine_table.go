@@ -69,6 +69,9 @@ func AllocationText(a *types.Allocation) string {
 	if !a.Until.IsZero() {
 		text += ", until " + When(a.Until)
 	}
+	if !a.SuspendedUntil.IsZero() {
+		text += ", expiry suspended by a restore (was " + When(a.SuspendedUntil) + ")"
+	}
 	return text
 }
 

@@ -104,6 +104,9 @@ func confirmMachines(cmd *cobra.Command, all []types.Machine, question string) e
 	if err := cli.MachineTable(cmd.ErrOrStderr(), all); err != nil {
 		return err
 	}
+	if cmd.Name() == "unprotect" {
+		warnOfPendingErases(cmd, all)
+	}
 	action := fmt.Sprintf(question, plain.Count(len(all), "machine"))
 	if cmd.Name() == "cancel" {
 		return ConfirmAtMost(cmd, len(all), action)

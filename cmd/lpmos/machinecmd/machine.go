@@ -64,11 +64,8 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 		func(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
 			return c.Protect(ctx, id, true)
 		})
-	unprotect := machineVerb(node, "unprotect", "Remove a machine's protection", "unprotected",
-		func(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
-			return c.Protect(ctx, id, false)
-		})
-	release := machineVerb(node, "release", "Let a machine netboot again after it was held because its agent never reported", "released", (*client.Client).Release)
+	unprotect := machineUnprotect(node)
+	release := machineVerb(node, "release", "Let a machine netboot again after it was held because its agent never reported", "released", releaseNetboot)
 	protect.Example = `  lpmos machine protect db-1
   lpmos machine protect --select role=db`
 	unprotect.Example = "  lpmos machine unprotect db-1"
@@ -80,7 +77,7 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 		confirm.WithSelect(node, machineForget(node), "forget %s"), confirm.WithSelect(node, protect, ""), confirm.WithSelect(node, unprotect, "unprotect %s"),
 		machineResolve(node), powercmd.MachinePower(node), powercmd.MachineBMC(node), machineCheck(node), machineAccept(node))
 	cmd.AddCommand(machineCertificate(node), machineAcceptStorage(node), machineRecording(node), machineMedium(node), machineHistory(node))
-	cmd.AddCommand(poolcmd.MachineAllocate(node), poolcmd.MachineExtend(node), poolcmd.MachineReturn(node))
+	cmd.AddCommand(poolcmd.MachineAllocate(node), poolcmd.MachineExtend(node), poolcmd.MachineReturn(node), poolcmd.MachineReassign(node))
 	return cmd
 }
 

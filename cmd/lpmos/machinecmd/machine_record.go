@@ -134,6 +134,7 @@ func machineSet(node *cli.Node) *cobra.Command {
 		})}
 	flags.add(cmd)
 	cmd.Flags().BoolVar(&flags.inService, "in-service", false, "undo --out-of-service")
+	confirm.ConfirmFlag(cmd, "machines that their pool erases after --in-service")
 	confirm.SelectFlag(cmd, &filter)
 	return cmd
 }
@@ -187,6 +188,11 @@ func editMachines(n *cli.Node, cmd *cobra.Command, c *client.Client, names []str
 	sel, err := cli.NamedOrSelected(cmd.Context(), c, names, filter)
 	if err != nil {
 		return err
+	}
+	if rec.OutOfService != nil && *rec.OutOfService == "" {
+		if err := confirmInService(cmd, c, sel); err != nil {
+			return err
+		}
 	}
 	return confirm.ActOnMachines(n, cmd, c, types.MachinesAction{Selection: sel, Action: "edit", Record: &rec})
 }

@@ -160,7 +160,7 @@ func showHeld(w io.Writer, machines []types.Machine) {
 			login = m.Login.Text
 		}
 		if a := m.Pool.Held(); a != nil {
-			cli.Row(w, m.Name, a.Holder.String(), cli.When(a.Until), login)
+			cli.Row(w, m.Name, a.Holder.String(), untilText(a), login)
 		}
 	}
 }

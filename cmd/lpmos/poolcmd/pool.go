@@ -156,7 +156,7 @@ func showPool(w io.Writer, p types.MachinePool) {
 	cli.Header(w, "MACHINE", "STATE", "HOLDER", "SINCE", "UNTIL", "DETAIL")
 	for _, m := range p.Machines {
 		if a := m.Held(); a != nil {
-			cli.Row(w, m.Name, m.State, a.Holder.String(), cli.When(a.Since), cli.When(a.Until), a.Purpose)
+			cli.Row(w, m.Name, m.State, a.Holder.String(), cli.When(a.Since), untilText(a), a.Purpose)
 		} else {
 			cli.Row(w, m.Name, m.State, "", "", "", m.Problem)
 		}

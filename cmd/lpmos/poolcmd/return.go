@@ -58,31 +58,6 @@ func each(all []types.Machine, change func(types.Machine) (types.Machine, error)
 	return changed, errors.Join(refusals...)
 }
 
-func MachineExtend(node *cli.Node) *cobra.Command {
-	var filter string
-	cmd := &cobra.Command{Use: "extend MACHINE…|--select FILTER", Short: "Keep machines of a pool for longer",
-		Long:    "Gives machines that you hold a new end. Without --until, you keep them for as long as their pool allows.",
-		Example: "  lpmos machine extend lab-01 --until 7d",
-		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			end, err := endIn(cmd)
-			if err != nil {
-				return err
-			}
-			all, err := members(cmd, c, args, filter)
-			if err != nil {
-				return err
-			}
-			changed, err := each(all, func(m types.Machine) (types.Machine, error) { return c.Extend(cmd.Context(), m.ID, end) })
-			if len(changed) == 0 {
-				return err
-			}
-			return cmp.Or(node.Print(cmd.OutOrStdout(), changed, func(w io.Writer) { showHeld(w, changed) }), err)
-		})}
-	confirm.SelectFlag(cmd, &filter)
-	cmd.Flags().String("until", "", untilHelp)
-	return cmd
-}
-
 func MachineReturn(node *cli.Node) *cobra.Command {
 	var filter string
 	var wait bool
@@ -105,6 +80,7 @@ func MachineReturn(node *cli.Node) *cobra.Command {
 				return err
 			}
 			changed, err := each(all, func(m types.Machine) (types.Machine, error) {
+				// The pinned client makes the ID redundant, except on a cluster that is not fully upgraded.
 				return c.Return(cmd.Context(), m.ID, cmp.Or(m.Pool.Held(), &types.Allocation{}).ID)
 			})
 			if len(changed) == 0 {

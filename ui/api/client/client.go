@@ -32,6 +32,7 @@ type Client struct {
 	name  string // in errors
 	local bool
 	key   Key
+	pin   *revisionPin
 }
 
 // New makes a client of the node at an address such as http://127.0.0.1:8080.
@@ -131,11 +132,13 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 		req.Header.Set("Content-Type", kind)
 	}
 	c.show(req.Header)
+	c.pin.addTo(req.Header)
 	announceSize(req, body)
 	res, err := c.http.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("reach node %s: %w", c.name, err)
 	}
+	c.pin.remember(res.Header)
 	if res.StatusCode < 300 {
 		return res, nil
 	}

@@ -83,6 +83,7 @@ func (c *Client) At(address string) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	other.pin = c.pin
 	if other.base.Scheme == "http" && c.base.Scheme == "https" {
 		return nil, fmt.Errorf("node address %q: credentials obtained over https are only sent over https", address)
 	}

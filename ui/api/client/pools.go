@@ -48,6 +48,11 @@ func (c *Client) Extend(ctx context.Context, machine string, end types.Allocatio
 	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", machine, "extend"), nil, end)
 }
 
+// Reassign gives a machine of a pool to a holder without erasing it.
+func (c *Client) Reassign(ctx context.Context, machine string, r types.Reassignment) (types.Machine, error) {
+	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", machine, "reassign"), nil, r)
+}
+
 // Return hands a machine back to its pool, which erases it.
 func (c *Client) Return(ctx context.Context, machine, allocationID string) (types.Machine, error) {
 	return call[types.Machine](ctx, c, http.MethodPost, segment("machines", machine, "return"), nil, types.MachineReturn{AllocationID: allocationID})

@@ -52,6 +52,8 @@ type PoolMember struct {
 	Unapproved bool        `json:"unapproved,omitempty" doc:"An admin has yet to approve the disks that it has"`
 	Listed     bool        `json:"only_listed,omitempty" doc:"It has never been approved, and is used like a machine outside pools"`
 	Allocation *Allocation `json:"allocation,omitempty" doc:"Present while it is held, and while it returns from a holder"`
+
+	PendingErase string `json:"pending_erase,omitempty" doc:"The erase that follows once it is unprotected, in service and approved"`
 }
 
 // MemberState sums up a PoolMember.
@@ -81,6 +83,8 @@ type Allocation struct {
 	Since   time.Time    `json:"since"`
 	Until   time.Time    `json:"until,omitzero" doc:"When it is erased, unless it is protected"`
 	Ending  bool         `json:"ending,omitempty" doc:"The holder has been warned of that"`
+
+	SuspendedUntil time.Time `json:"suspended_until,omitzero" doc:"The expiry that a restore has suspended. It has no effect; extend sets a new one"`
 }
 
 // AllocationEnd is the body of POST /machines/{id}/extend. Without either field, the end is as late as the pool allows.
@@ -115,6 +119,14 @@ type Allocated struct {
 	Batches  []string  `json:"batches,omitempty" doc:"The unfinished batches that install them"`
 	Warnings []string  `json:"warnings,omitempty" doc:"Machines at a disconnected site, and the warnings of the install's review"`
 	Problem  string    `json:"problem,omitempty" doc:"Why some are held but not being installed"`
+}
+
+// Reassignment is the body of POST /machines/{id}/reassign.
+type Reassignment struct {
+	User    string `json:"user,omitempty" maxLength:"256" doc:"The name of the user who gets the machine"`
+	Group   string `json:"group,omitempty" maxLength:"256" doc:"In place of user: a group, or the name of an API token"`
+	Purpose string `json:"purpose" maxLength:"256"`
+	AllocationEnd
 }
 
 // MachineReturn is the body of POST /machines/{id}/return.

@@ -20,6 +20,7 @@ func (l Presenter) Member(m *fleet.Machine, t *fleet.Task, verdict types.Install
 		return nil
 	}
 	v := &types.PoolMember{Pool: in.Pool, Unapproved: m.NeedsPoolApproval(), Listed: in.State == fleet.PoolListed, Allocation: Allocation(in.Allocation)}
+	v.PendingErase = PendingErase(m, l.Now)
 	switch in.State {
 	case fleet.PoolHeld:
 		v.State = types.MemberHeld
@@ -39,7 +40,8 @@ func Allocation(a *fleet.Allocation) *types.Allocation {
 	if a == nil {
 		return nil
 	}
-	return &types.Allocation{ID: a.ID, Holder: a.Holder, Purpose: a.Purpose, Since: a.Since, Until: a.Until, Ending: a.Warned}
+	return &types.Allocation{ID: a.ID, Holder: a.Holder, Purpose: a.Purpose, Since: a.Since, Until: a.Until, Ending: a.Warned,
+		SuspendedUntil: a.SuspendedUntil}
 }
 
 // whyUnavailable adds to the rule's reasons those that only a node can see. Nobody is handed a bad machine.

@@ -5,7 +5,7 @@ import { api, Refused } from '../client/api.js';
 import { claimWarning } from '../bmc/bmc.js';
 import { accountQuestion, createAccount } from '../bmc/account.js';
 import { certificatesQuestion } from '../bmc/certificates.js';
-import { ask, errorNote, open as askAboutTask, show } from '../lib/dialogs.js';
+import { ask, errorNote, open as askAboutTask, pendingErases, show } from '../lib/dialogs.js';
 import { askWithEffects } from '../power/effects.js';
 import { field, options, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
@@ -84,7 +84,10 @@ const questions = {
     return { ...question, says: [...question.says, open.length > shown.length && `Repeat this for the other ${machines(open.length - shown.length)}.`] };
   },
   protect: (which) => ({ title: `Protect ${which}?`, button: 'Protect', says: 'Nobody can install, erase or remove a protected machine until an admin unprotects it. Waiting approvals are cancelled.' }),
-  unprotect: (which) => ({ title: `Unprotect ${which}?`, button: 'Unprotect', danger: true, says: 'An approved install can then erase a disk, as on any other machine.' }),
+  unprotect: (which, rows) => ({
+    title: `Unprotect ${which}?`, button: 'Unprotect', danger: true, says: 'An approved install can then erase a disk, as on any other machine.',
+    body: pendingErases(rows.map((r) => r.machine)),
+  }),
   forget: (which) => ({ title: `Forget ${which}?`, button: 'Forget', danger: true, says: 'Names, labels, notes and reserved addresses are deleted. Disks are not touched, and certificates of erases are kept. A machine that netboots again appears as a new one.' }),
   label(which) {
     const input = textInput({ required: true, placeholder: 'rack=r7 role=worker' });

@@ -2,6 +2,8 @@
 // The only output: what people ask of the node. A response says accepted or
 // refused; the screen changes when the event comes, as on every other screen.
 
+import { shownIndex } from './shown.js';
+
 /** A refusal in the node's words (RFC 9457). */
 export class Refused extends Error {
   /** @param {number} status @param {any} problem */
@@ -24,11 +26,13 @@ const unreachable = 'The node could not be reached. Nothing was done. Try again 
 /** @param {string} method @param {string} path @param {any} [body] sent as JSON, unless it is a Blob @param {AbortSignal} [signal] */
 export async function call(method, path, body, signal) {
   const raw = body instanceof Blob;
+  /** @type {Record<string, string>} */
+  const headers = body === undefined ? {} : { 'Content-Type': raw ? 'application/octet-stream' : 'application/json' };
+  if (method !== 'GET' && shownIndex()) headers['Lpmos-Shown'] = String(shownIndex());
   let res;
   try {
     res = await fetch(`/api/v1${path}`, {
-      method, signal,
-      headers: body === undefined ? {} : { 'Content-Type': raw ? 'application/octet-stream' : 'application/json' },
+      method, signal, headers,
       body: body === undefined || raw ? body : JSON.stringify(body),
     });
   } catch (e) {

@@ -36,6 +36,14 @@ export function errorNote(e) {
     r.changed.length > 0 && h('ul', null, r.changed.map((c) => h('li', null, c))));
 }
 
+/**
+ * Warns of the erases that follow once these machines are unprotected or back in service.
+ * @param {{pool?: {pending_erase?: string}}[]} machines
+ */
+export function pendingErases(machines) {
+  return machines.map((m) => m?.pool?.pending_erase).filter(Boolean).map((erase) => h('p.note.bad', null, `Warning: ${erase}.`));
+}
+
 /** @typedef {{title: string, says?: any, body?: any[], cancel?: string, button: string, danger?: boolean, wide?: boolean, second?: string, run: (second: boolean) => Promise<any>, done?: (answer: any) => void}} Question */
 
 /** @type {Record<string, (row: any) => Question>} */
@@ -81,6 +89,7 @@ const questions = {
   }),
   unprotect: (r) => ({
     title: `Unprotect ${r.name}?`, button: 'Unprotect', danger: true, says: 'An approved install can then erase its disk, as on any other machine.',
+    body: pendingErases([r.machine]),
     run: () => api.unprotect(r.machine.id),
   }),
 };

@@ -2,7 +2,7 @@
 
 import { api, Refused } from '../client/api.js';
 import { machines, showRefusals, someOf } from '../batch/actions.js';
-import { ask } from '../lib/dialogs.js';
+import { ask, pendingErases } from '../lib/dialogs.js';
 import { field, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 
@@ -35,8 +35,10 @@ export function takeOut(app, ids) {
 export function putBack(app, ids) {
   const which = those(app, ids, true);
   const reasons = [...new Set(which.map((m) => `“${m.out_of_service}”`))];
+  const erases = pendingErases(which.filter((m) => m.pool?.state === 'returning'));
   ask('in_service', {
-    title: `Put ${machines(which.length)} back in service?`, button: 'Put back in service',
+    title: `Put ${machines(which.length)} back in service?`, button: erases.length ? 'Put back in service and erase' : 'Put back in service',
+    danger: erases.length > 0, body: erases,
     says: [h('b', null, someOf(which.map((m) => m.name))), `Installs are allowed again, and the reason is deleted: ${someOf(reasons)}.`],
     run: () => setReason(which, ''),
     done: (answer) => showRefusals(answer.machines),

@@ -45,7 +45,7 @@ const switches = {
 // A "-" is a line between groups.
 const powerMenu = ['power_on', 'power_off', 'power_cycle', '-', 'boot', 'cancel_boot', 'end_every_boot', '-', 'identify', 'power_status', 'set_up_power'];
 const moreMenu = ['release', 'resolve', 'settle', 'approve', 'retry', 'scan', 'install', '-', 'reject', 'cancel', 'delete', '-',
-  'edit', 'medium', 'recording', 'service', 'protect', 'unprotect', '-', 'extend', 'return', 'erase', 'forget'];
+  'edit', 'medium', 'recording', 'service', 'protect', 'unprotect', '-', 'extend', 'reassign', 'return', 'erase', 'forget'];
 
 export class Actions {
   #main = h('span.main-action');
@@ -129,7 +129,12 @@ export class Actions {
       case 'recording':
         return Boolean(full?.inventory) && { label: 'Record hardware…', hint: 'Download what it answers, for a bug report', run: () => app.dialog('machine/recording', (/** @type {any} */ m) => m.open(machine)) };
       case 'extend':
-        return machine.pool?.state === 'held' && { label: 'Extend…', hint: 'Keep it for longer', run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.extend(machine)) };
+        return machine.pool?.state === 'held' && { label: 'Extend…', hint: 'Keep it for longer', run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.extend({ ...machine, ...machine.pool }, app.store)) };
+      case 'reassign':
+        return Boolean(machine.pool) && !machine.pool.only_listed && {
+          label: 'Reassign…', hint: 'Give it to a holder without erasing it', why: app.why('admin'),
+          run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.reassign({ ...machine, ...machine.pool }, app.store)),
+        };
       case 'return':
         return Boolean(machine.pool) && !machine.pool.only_listed && {
           label: 'Return…', hint: 'Have its pool erase it, and hand it out again', risky: true,

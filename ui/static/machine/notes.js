@@ -57,7 +57,7 @@ function poolNote({ full: m, actions }, now) {
   if (!m?.pool) return null;
   const { pool, state, problem, allocation } = m.pool, held = state === 'held';
   const says = held ? heldText(allocation, now) : [sentence(state), problem].filter(Boolean).join(': ');
-  return h(problem || (held && allocation.ending) ? 'p.note' : 'p.note.info', null, h('a', { href: '#/pools' }, `Pool ${pool}`), `. ${says}. `,
+  return h(problem || (held && (allocation.ending || allocation.suspended_until)) ? 'p.note' : 'p.note.info', null, h('a', { href: '#/pools' }, `Pool ${pool}`), `. ${says}. `,
     actions.button('extend', { small: true }), ' ', (held || problem) && actions.button('return', { small: true }));
 }
 

@@ -2,7 +2,7 @@
 
 import { api, Refused } from '../client/api.js';
 import { furtherFields } from '../client/record_fields.js';
-import { show } from '../lib/dialogs.js';
+import { pendingErases, show } from '../lib/dialogs.js';
 import { field, showError } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { openWith } from '../lib/sheet.js';
@@ -48,6 +48,7 @@ function form(m) {
       entry('labels', 'Labels', lines(m.labels), 'One per line, such as rack=r7 or unit=12.', 'textarea'),
       entry('note', 'Note', m.note, '', 'textarea')),
     m.id && entry('out_of_service', 'Out of service because', m.out_of_service, 'Installs are refused while there is a reason. Clear it to put the machine back in service.'),
+    m.out_of_service && m.pool?.state === 'returning' && pendingErases([m]),
     h('details', null, h('summary', null, 'Gateway, DNS, DHCP options and disk'), h('div.pair', null,
       entry('gateway', 'Gateway', m.gateway, 'For static installs. DHCP sends it with the option router={gateway}.'),
       entry('dns', 'DNS servers', m.dns?.join(', '), 'Separated by commas. DHCP sends them with the option dns={dns}.'),

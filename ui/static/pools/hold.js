@@ -6,8 +6,9 @@ import { field, options, textArea, textInput } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { openWith } from '../lib/sheet.js';
 import { styles } from '../lib/styles.js';
-import { plural } from '../lib/text.js';
-import { openForm } from '../settings/parts.js';
+import { plural, stamp } from '../lib/text.js';
+import { openForm, option } from '../settings/parts.js';
+import { expiryText, heldText } from './words.js';
 
 await styles('settings/settings.css');
 
@@ -63,10 +64,59 @@ function showRemarks({ machines, earlier, warnings = [], problem }) {
   if (remarks.length) show({ title: `You hold ${plural(machines.length, 'machine', 'machines')} for this`, narrow: true, cancel: 'Close', body: remarks.map((remark) => h('p.note', null, remark)) });
 }
 
-/** @param {Member} m */
-export function extend(m) {
-  const time = timeField('From now, keep it for', '72');
-  openForm({ title: `Keep ${m.name}`, button: 'Extend', body: [time.el], save: () => call('POST', `/machines/${m.id}/extend`, { seconds: time.seconds() }) });
+/** @param {Member} m @param {{now: () => number}} clock */
+export function extend(m, clock) {
+  const { until, suspended_until: suspended } = m.allocation;
+  const time = timeField('From now, keep it for', '72'), agreed = h('input', { type: 'checkbox' });
+  const warning = h('div.note', null, option(agreed, 'Shorten the allocation', 'With this choice, the machine is erased earlier.'));
+  const check = () => {
+    const current = until ? Date.parse(until) : Infinity;
+    const shortens = !suspended && time.seconds() > 0 && clock.now() + time.seconds() * 1000 < current;
+    warning.hidden = !shortens;
+    agreed.required = shortens;
+    agreed.checked = false;
+  };
+  time.el.addEventListener('input', check);
+  check();
+  openForm({
+    title: `Keep ${m.name}`, button: 'Set expiry',
+    body: [h('p', null, 'Current expiry: ', h('b', null, expiryText(m.allocation, clock.now()))), time.el, warning],
+    // The node checks too, since a colleague may extend the allocation while this dialog is open.
+    save: () => call('POST', `/machines/${m.id}/extend?only_later=${!agreed.checked && !suspended}`, { seconds: time.seconds() }),
+    done: (/** @type {{pool: Member}} */ { pool }) => {
+      if (pool.allocation.until !== until || pool.allocation.suspended_until !== suspended) return;
+      const why = suspended ? 'Choose a duration to set it again.' : 'The pool allows no later one.';
+      show({ title: 'The expiry is unchanged', narrow: true, cancel: 'Close', body: h('p', null, why) });
+    },
+  });
+}
+
+/** @param {Member} m @param {number} now */
+const standing = (m, now) => (m.state === 'held' ? `${heldText(m.allocation, now)}.` : `Nobody holds it: it is ${m.state}.`);
+
+/** @param {Member} m @param {{now: () => number}} clock */
+export function reassign(m, clock) {
+  return openWith([call('GET', `/pools/${encodeURIComponent(m.pool)}`)], (/** @type {any[]} */ [pool]) => {
+    const kind = h('select', null, options([['user', 'A user'], ['group', 'A group or an API token']]));
+    const name = textInput({ required: true, maxLength: 256, autocapitalize: 'none' });
+    const purpose = textInput({ required: true, maxLength: 256 }), time = timeField('Allocate it for', ''), expiry = h('b');
+    const showExpiry = () => {
+      const seconds = time.seconds() || (pool.longest_hours ?? 0) * 3600;
+      expiry.textContent = seconds ? stamp(new Date(clock.now() + seconds * 1000).toISOString(), clock.now()) : 'never';
+    };
+    time.el.addEventListener('input', showExpiry);
+    showExpiry();
+    openForm({
+      title: `Reassign ${m.name}`, button: 'Reassign without erasing',
+      body: [h('p', null, standing(m, clock.now())),
+        h('div.note', null,
+          h('p', null, h('b', null, 'The disks and their logins pass on unchanged.'), ' The new holder can read all data, and whoever could log in before still can.'),
+          h('p', null, 'The earlier holder’s stored settings are deleted, and pending tasks and boots are cancelled.')),
+        field('kind', 'New holder', kind), field('user', 'Name', name), field('purpose', 'What for', purpose, 'Others see this.'),
+        time.el, h('p', null, 'New expiry: ', expiry)],
+      save: () => call('POST', `/machines/${m.id}/reassign`, { [kind.value]: name.value, purpose: purpose.value, seconds: time.seconds() }),
+    });
+  });
 }
 
 /** @param {Member} m */
@@ -74,7 +124,8 @@ export function handBack(m) {
   const typed = textInput({ autocapitalize: 'none' });
   ask('return', {
     title: `Return ${m.name} to pool ${m.pool}?`, button: 'Return and erase', danger: true,
-    says: 'It is shut down, and all of its disks are erased. That cannot be undone.', body: [field('name', `Type ${m.name} to confirm`, typed)],
+    says: [standing(m, Date.now()), 'It is shut down, and all of its disks are erased. That cannot be undone.'],
+    body: [field('name', `Type ${m.name} to confirm`, typed)],
     run: () => {
       if (typed.value.trim() !== m.name) throw new Error(`That is not ${m.name}. Nothing was changed.`);
       return call('POST', `/machines/${m.id}/return`, { allocation_id: m.state === 'held' ? m.allocation.id : undefined });

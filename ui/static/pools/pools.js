@@ -5,14 +5,14 @@ import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card, empty, pageHead } from '../lib/page.js';
 import { stackingTable } from '../lib/sheet.js';
-import { plural, stamp } from '../lib/text.js';
+import { plural } from '../lib/text.js';
 import { hardware } from '../list/columns.js';
 import { holds } from '../list/row.js';
 import { View } from '../settings/view.js';
 import { review } from './approve.js';
 import { edit, remove } from './edit.js';
 import { allocate, extend, handBack } from './hold.js';
-import { heldText, holderName } from './words.js';
+import { expiryText, heldText, holderName } from './words.js';
 
 /** @typedef {import('./words.js').Pool} Pool */
 /** @typedef {import('./words.js').Member} Member */
@@ -58,12 +58,12 @@ const link = (m) => h('a', { href: `#/m/${m.id}` }, h('b', null, m.name));
 /** @param {View} view @param {Member[]} mine */
 function myMachines(view, mine) {
   const rows = mine.map((m) => {
-    const { holder, purpose, until, ending } = m.allocation;
-    const end = until ? stamp(until, view.app.store.now()) : 'no end';
+    const { holder, purpose, ending } = m.allocation;
+    const end = expiryText(m.allocation, view.app.store.now());
     return [link(m), m.says, holder.user_id ? purpose : `${purpose} (${holderName(holder)})`, ending ? h('span.badge.warn', null, `will be erased at ${end}`) : end,
-      h('div.actions', null, view.button('button.small', 'Extend…', () => extend(m), m.name), view.button('button.small', 'Return…', () => handBack(m), m.name))];
+      h('div.actions', null, view.button('button.small', 'Extend…', () => extend(m, view.app.store), m.name), view.button('button.small', 'Return…', () => handBack(m), m.name))];
   });
-  return card({ title: 'My machines' }, rows.length ? stackingTable(['Machine', 'Detail', 'For', 'Until', ''], rows) : h('p.soft', null, 'You hold no machine.'));
+  return card({ title: 'My machines' }, rows.length ? stackingTable(['Machine', 'Detail', 'For', 'Expires', ''], rows) : h('p.soft', null, 'You hold no machine.'));
 }
 
 /** @param {View} view @param {Pool} pool */

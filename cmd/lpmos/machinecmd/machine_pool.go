@@ -1,0 +1,63 @@
+package machinecmd
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// This file has what the general machine commands need to know about pools.
+
+func machineUnprotect(node *cli.Node) (cmd *cobra.Command) {
+	cmd = machineVerb(node, "unprotect", "Remove a machine's protection", "unprotected",
+		func(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
+			m, err := c.Machine(ctx, id)
+			if err == nil && m.Protected {
+				err = confirm.PendingErases(cmd, m)
+			}
+			if err != nil {
+				return m, err
+			}
+			return c.Protect(ctx, id, false)
+		})
+	return cmd
+}
+
+// confirmInService asks before --in-service starts an erase. A script gets the node's warning with the result instead.
+func confirmInService(cmd *cobra.Command, c *client.Client, sel types.Selection) (err error) {
+	if !confirm.IsInteractive(cmd) && !cmd.Flags().Changed("confirm") {
+		return nil
+	}
+	var all []types.Machine
+	if sel.Select != "" {
+		all, err = confirm.Matching(cmd, c, sel.Select)
+	}
+	if err != nil {
+		return err
+	}
+	for _, name := range sel.Machines {
+		m, err := c.Machine(cmd.Context(), name)
+		if err != nil {
+			return err
+		}
+		all = append(all, m)
+	}
+	isUnaffected := func(m types.Machine) bool { return m.OutOfService == "" || m.Pool.Held() != nil }
+	return confirm.PendingErases(cmd, slices.DeleteFunc(all, isUnaffected)...)
+}
+
+// releaseNetboot adds a hint for holders, who may not release a machine and most likely mean to return it.
+func releaseNetboot(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
+	m, err := c.Release(ctx, id)
+	if client.StatusOf(err) == http.StatusForbidden {
+		return m, &cli.Hinted{Err: err, Hint: "to hand a machine back to its pool, use lpmos machine return"}
+	}
+	return m, err
+}

@@ -1,0 +1,50 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+func (s *Server) reassignRoutes() {
+	route(s, http.MethodPost, "/machines/{id}/reassign", 200, auth.Admin,
+		"Give a machine of a pool to a holder without erasing it; its disks and logins pass on unchanged", s.reassignMachine)
+}
+
+func (s *Server) reassignMachine(ctx context.Context, in *machineIn[types.Reassignment]) (*struct{ Body types.Machine }, error) {
+	req := in.Body
+	made, err := s.allocation("", types.AllocationRequest{Purpose: req.Purpose, Group: req.Group, AllocationEnd: req.AllocationEnd})
+	if err != nil {
+		return nil, err
+	}
+	holder, err := s.holderNamed(strings.TrimSpace(req.User), strings.TrimSpace(req.Group))
+	if err != nil {
+		return nil, err
+	}
+	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
+		return fleet.ReassignMachine{MachineID: id, ID: made.ID, Holder: holder, Purpose: made.Purpose, Until: made.Until}
+	})
+}
+
+func (s *Server) holderNamed(user, group string) (holder fleet.Holder, err error) {
+	if (user == "") == (group == "") {
+		return holder, fieldProblem("user", "name either the user or the group that gets the machine")
+	}
+	if group != "" {
+		return fleet.Holder{Name: group}, nil
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		if u := st.UserByName(user); u != nil {
+			holder = fleet.Holder{Name: u.Name, UserID: u.ID}
+		}
+	})
+	if holder.UserID == "" {
+		return holder, fieldProblem("user", fmt.Sprintf("there is no user %.64q; for an API token, give its name as the group", user))
+	}
+	return holder, nil
+}
