@@ -7,10 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
 )
 
 func TestOtherCommandsKnowOfHolders(t *testing.T) {
 	t.Parallel()
+	needBrowser(t)
 	r := lendingRack(t, oneNode, 2)
 	r.addPool(2)
 	write := func(text string) string {
@@ -28,9 +32,9 @@ func TestOtherCommandsKnowOfHolders(t *testing.T) {
 	}
 
 	other := r.matches("is:free")[0].Name
-	r.expect(r.lpmosAs(red, "machine", "boot", other, "rescue"), 1, "you do not hold it")
-	r.expect(r.lpmosAs(red, "machine", "boot", "web-1", "memtest"), 1, "only the rescue system")
-	r.expect(r.lpmosAs(red, "machine", "boot", "web-1", "rescue", "--every-time"), 1)
+	r.expect(r.lpmosAs(red, "machine", "boot", other, "rescue"), 4, "you do not hold it")
+	r.expect(r.lpmosAs(red, "machine", "boot", "web-1", "memtest"), 4, "only the rescue system")
+	r.expect(r.lpmosAs(red, "machine", "boot", "web-1", "rescue", "--every-time"), 4)
 	r.expect(r.lpmosAs(red, "machine", "boot", "web-1", "rescue"), 0, "requested")
 	r.expect(r.lpmosAs(red, "machine", "boot", "web-1", "--cancel"), 0)
 	r.expect(r.lpmosAs(red, "machine", "boot", "--select", "holder=red", "rescue"), 0)
@@ -39,7 +43,12 @@ func TestOtherCommandsKnowOfHolders(t *testing.T) {
 	addRed := []string{"user", "add", "red", "--role", "holder", "--password-file", password}
 	r.run(r.lpmos("user", "add", "ann", "--role", "admin", "--password-file", password))
 	r.run(r.lpmos(addRed...))
-	r.run(r.lpmos("machine", "reassign", other, "--user", "red", "--for", "tests", "--confirm", "1"))
+	link := func(user string) string {
+		var code types.SignInCode
+		r.call("POST", "/api/v1/login-links", types.LinkFor{User: user}, &code)
+		return client.LoginLink(r.well().URL, code.Code)
+	}
+	r.run(browserScript(t, "held_machines.mjs", link("ann"), link("red"), other))
 	r.awaitMatches("holder=red", 2)
 	r.awaitMatches("holder=red holdertype=user", 1)
 	r.awaitMatches("web-1 holdertype=group", 1)

@@ -19,6 +19,7 @@ func TestVirtualMediaAcrossLeaderChanges(t *testing.T) {
 	reinstall := []string{"reinstall", "--select", "*", "--restart", "--erase-data", "--confirm", "1"}
 	r.run(r.lpmos(reinstall...))
 	r.await("it boots the ISO", func() bool { return r.bmcs()[0].MediumBoots == 1 })
+	first := r.leader()
 	r.run(r.lpmos("node", "transfer-leadership"))
 	r.await("the ISO is ejected", func() bool { return !r.bmcs()[0].Inserted })
 	r.awaitMatches("state=installed", 1)
@@ -26,10 +27,12 @@ func TestVirtualMediaAcrossLeaderChanges(t *testing.T) {
 		t.Fatalf("got %+v, want one insert and one boot", now)
 	}
 
+	// The first leader has reached the BMC first, so it keeps serving the ISO.
+	r.run(r.lpmos("node", "transfer-leadership", first))
 	// A simulated machine has no POST, so the leader dies in the middle of the read.
 	r.run(r.lpmos(reinstall...))
 	r.await("it boots the ISO again", func() bool { return r.bmcs()[0].MediumBoots == 2 })
-	r.do(r.c.KillNode(r.ctx, r.leader(), false))
+	r.do(r.c.KillNode(r.ctx, first, false))
 	r.await("another node serves the ISO", func() bool { return r.bmcs()[0].Inserts == 3 })
 	r.run(r.lpmos("machine", "power", b.MAC, "restart", "--netboot", "--confirm", "1"))
 	r.await("the ISO is ejected again", func() bool { return !r.bmcs()[0].Inserted })
