@@ -35,6 +35,9 @@ func (s *State) joinRoll(t *Task, b *Batch) {
 	if t.Approval != nil {
 		t.Approval.ExpiresAt = t.Approval.At.Add(b.Roll.Life)
 	}
+	if t.Approval != nil && s.level >= LevelHosts {
+		t.FormerPlan = nil // or a later stop would be blamed on a change that has been approved
+	}
 }
 
 // needsNewTurn reports whether a member that has had its turn still runs its OS. Others may be down by now.

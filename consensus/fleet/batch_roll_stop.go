@@ -185,6 +185,8 @@ func (s *State) taskProblem(t *Task) (cause StopCause, detail string) {
 	switch {
 	case m == nil:
 		return StopNoPlan, "the machine has been forgotten"
+	case t.Status == wire.StatusInstalling && m.IsOff():
+		return StopOff, ""
 	case t.Status == wire.StatusInstalling:
 		return "", ""
 	case m.Protected:

@@ -336,3 +336,23 @@ func TestAPlanFromBeforeAnUpgradeNeedsItsImageOutsideARollout(t *testing.T) {
 	r.must(newerImage(), RaiseLevel{Level: Level})
 	r.refused(Conflict, r.approve("t1"))
 }
+
+func TestARolloutStopsAtAPowerCutDuringAnInstall(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.expect("", 0)
+	r.netboot(0)
+	r.must(r.start("b-0"))
+	r.expect("", 0)
+	r.must(r.bmc(0, 0, PowerOff))
+	r.expect(StopOff, 0)
+}
+
+func TestARolloutDoesNotBlameAnImageThatWasApprovedSince(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.must(newerImage())
+	r.must(r.approveRest(ChangeRestart))
+	r.must(ProtectMachine{MachineID: "m0", Protected: true}, ProtectMachine{MachineID: "m0"})
+	r.expect(StopUnapproved)
+}

@@ -233,6 +233,9 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 	if len(bad) > 0 && b.Erase != "" {
 		return fmt.Errorf("%d of %s could not be erased; lpmos task show says what is left on each disk", len(bad), plain.Count(b.Total, "machine"))
 	}
+	if len(bad) > 0 && b.Roll != nil { // a skipped member may never have been shut down
+		return fmt.Errorf("%d of %s did not finish the rollout", len(bad), plain.Count(b.Total, "machine"))
+	}
 	if len(bad) > 0 {
 		return fmt.Errorf("%d of %s did not come up", len(bad), plain.Count(b.Total, "machine"))
 	}
