@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -27,6 +28,9 @@ type cluster struct {
 	current  atomic.Int64 // counts the changes of node
 	answered atomic.Bool
 	names    sync.Map // of the machines that this run creates
+	// unplanned has the fingerprints of the resources that this run has refreshed, but not planned from their state.
+	// A create with such a fingerprint is for a machine that is gone or tainted, and whose arguments are unchanged.
+	unplanned sync.Map
 }
 
 // ask makes a request that is safe to repeat, at the next node if one fails.
@@ -35,7 +39,11 @@ func ask[T any](ctx context.Context, c *cluster, request func(context.Context, *
 	for tries := 1; ; tries++ {
 		at := c.current.Load()
 		once, cancel := context.WithTimeout(ctx, requestTime)
-		answer, err := request(once, c.nodes[at%int64(len(c.nodes))])
+		node := c.nodes[at%int64(len(c.nodes))]
+		answer, err := request(once, node)
+		if client.StatusOf(err) == http.StatusNotFound {
+			err = cmp.Or(checkIsNode(once, node), err)
+		}
 		cancel()
 		status := client.StatusOf(err)
 		if err == nil || status != 0 {
@@ -43,15 +51,46 @@ func ask[T any](ctx context.Context, c *cluster, request func(context.Context, *
 		}
 		isFinal := err == nil || status != 0 && status < http.StatusInternalServerError
 		isHopeless := !c.answered.Load() && tries >= len(c.nodes) || time.Now().After(end)
-		if isFinal || isHopeless || plain.Sleep(ctx, pollEvery) != nil {
+		if isFinal || isHopeless {
 			return answer, err
+		}
+		if plain.Sleep(ctx, pollEvery) != nil {
+			return answer, fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 		c.current.CompareAndSwap(at, at+1)
 	}
 }
 
+// checkIsNode tells a node from any other web server, whose 404 means nothing.
+func checkIsNode(ctx context.Context, node *client.Client) error {
+	who, err := node.WhoAmI(ctx)
+	if err != nil || who.Role == "" {
+		return errNotANode(node)
+	}
+	return nil
+}
+
+// errNotANode has no status, so that ask tries the next node.
+func errNotANode(node *client.Client) error {
+	return fmt.Errorf("%s does not respond like an LPMOS node; check the address, and any proxy in front of it", node.Address())
+}
+
+// machine returns 404 only if the node's list of machines confirms it, because Terraform then forgets the machine.
 func (c *cluster) machine(ctx context.Context, key string) (types.Machine, error) {
-	return ask(ctx, c, func(ctx context.Context, node *client.Client) (types.Machine, error) { return node.Machine(ctx, key) })
+	return ask(ctx, c, func(ctx context.Context, node *client.Client) (types.Machine, error) {
+		m, err := node.Machine(ctx, key)
+		if err == nil && (m.ID == "" || m.Phase == "") {
+			return m, errNotANode(node)
+		}
+		if client.StatusOf(err) != http.StatusNotFound {
+			return m, err
+		}
+		all, listErr := node.SelectMachines(ctx, "")
+		if listErr != nil || slices.ContainsFunc(all, func(m types.Machine) bool { return m.ID == key }) {
+			return m, errNotANode(node)
+		}
+		return m, err
+	})
 }
 
 // await reads a machine until done says so, or has a reason to give up.
@@ -69,22 +108,5 @@ func (c *cluster) await(ctx context.Context, m types.Machine, done func(types.Ma
 			return m, err
 		}
 		m = now
-	}
-}
-
-// allocate waits for machines that are being erased, as after a destroy that was interrupted.
-func (c *cluster) allocate(ctx context.Context, pool string, req types.AllocationRequest) (types.Allocated, error) {
-	comesFree := func(m types.PoolMachine) bool { return m.State == types.MemberReturning && m.Problem == "" }
-	for {
-		before, err := ask(ctx, c, func(ctx context.Context, node *client.Client) (types.MachinePool, error) { return node.Pool(ctx, pool) })
-		if err != nil {
-			return types.Allocated{}, err
-		}
-		got, err := ask(ctx, c, func(ctx context.Context, node *client.Client) (types.Allocated, error) {
-			return node.Allocate(ctx, pool, req)
-		})
-		if client.StatusOf(err) != http.StatusConflict || !slices.ContainsFunc(before.Machines, comesFree) || plain.Sleep(ctx, 10*pollEvery) != nil {
-			return got, err
-		}
 	}
 }

@@ -5,24 +5,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	tf "github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// installTime is how long a machine may take to come free, be installed and come up.
-const installTime = 6 * time.Hour
-
+// machineResource has no cluster during a plan in which the provider's arguments are unknown.
 type machineResource struct{ cluster *cluster }
 
 func (*machineResource) Metadata(_ context.Context, _ resource.MetadataRequest, resp *resource.MetadataResponse) {
@@ -42,23 +39,16 @@ func (*machineResource) ValidateConfig(ctx context.Context, req resource.Validat
 	if _, err := config.end(); err != nil {
 		resp.Diagnostics.AddAttributeError(path.Root("until"), "That is no time", "Write it as 2027-01-15T18:00:00Z.")
 	}
-}
-
-// ModifyPlan is the only place that decides on a replacement. An update never touches a disk.
-func (r *machineResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
-	if req.State.Raw.IsNull() || req.Plan.Raw.IsNull() {
-		return
+	for operation := range config.Timeouts.Attributes() {
+		_, err := config.timeout(operation)
+		if err != nil {
+			resp.Diagnostics.AddAttributeError(path.Root("timeouts").AtName(operation), "Invalid timeout", err.Error())
+		}
 	}
-	var state, plan machine
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	resp.RequiresReplace = state.replacedBy(plan)
-	if len(resp.RequiresReplace) > 0 {
-		resp.Diagnostics.AddWarning("Machine "+state.Name.ValueString()+" will be erased", "Its settings have changed, so it is returned to its pool, and a free machine takes its place.")
-		return
+	err := config.request().Install.Settings.CheckWithout(textsOf(config.Without))
+	if err != nil {
+		resp.Diagnostics.AddAttributeError(path.Root("without"), "That setting cannot be dropped", err.Error())
 	}
-	plan.results, plan.Imported = state.results, tf.BoolValue(false)
-	resp.Diagnostics.Append(resp.Plan.Set(ctx, plan)...)
 }
 
 func (r *machineResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
@@ -71,7 +61,7 @@ func (r *machineResource) Create(ctx context.Context, req resource.CreateRequest
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	waiting, cancel := context.WithTimeout(ctx, installTime)
+	waiting, cancel := plan.withTimeout(ctx, "create")
 	defer cancel()
 	got, err := r.cluster.allocate(waiting, plan.Pool.ValueString(), plan.request())
 	if err == nil && (len(got.Machines) == 0 || got.Machines[0].Pool.Held() == nil) {
@@ -82,7 +72,7 @@ func (r *machineResource) Create(ctx context.Context, req resource.CreateRequest
 		return
 	}
 	if got.Earlier > 0 {
-		resp.Diagnostics.AddWarning("Machine "+name+" was there already", "This token held a machine with this name and these settings, as after an apply that was killed. It is taken over as it is.")
+		resp.Diagnostics.AddWarning("Machine "+name+" was there already", "An apply with this token and these settings did not finish creating it. It is taken over as it is.")
 	}
 	for _, warning := range got.Warnings {
 		resp.Diagnostics.AddWarning("About the install of "+name, warning)
@@ -91,8 +81,15 @@ func (r *machineResource) Create(ctx context.Context, req resource.CreateRequest
 	if err != nil {
 		resp.Diagnostics.AddError("Machine "+name+" did not come up", err.Error())
 	}
+	allocation := got.Machines[0].Pool.Held()
+	if err == nil && allocation.Creation == fleet.CreationProvisional {
+		err = r.cluster.complete(waiting, m.ID, allocation.ID)
+		if err != nil {
+			resp.Diagnostics.AddError("Machine "+name+" could not be recorded as created", err.Error())
+		}
+	}
 	// It is stored after an error too, as tainted, so that the next apply or destroy returns it.
-	plan.results, plan.Imported = resultsOf(m, got.Machines[0].Pool.Held().ID), tf.BoolValue(false)
+	plan.results, plan.Imported = resultsOf(m, allocation.ID), tf.BoolValue(false)
 	resp.Diagnostics.Append(resp.State.Set(ctx, plan)...)
 }
 
@@ -101,7 +98,7 @@ func (r *machineResource) awaitSystem(ctx context.Context, got types.Allocated) 
 		return got.Machines[0], errors.New(got.Problem)
 	}
 	return r.cluster.await(ctx, got.Machines[0], func(m types.Machine) (bool, error) {
-		if m.Login != nil && (!m.Installed.CameUp.IsZero() || m.Installed.Config.Silent()) {
+		if m.Login != nil && m.Installed.HasBooted() {
 			return true, nil
 		}
 		if len(got.Batches) == 0 {
@@ -117,58 +114,55 @@ func (r *machineResource) awaitSystem(ctx context.Context, got types.Allocated) 
 	})
 }
 
-// held returns the machine of a resource, and whether it is still held under that allocation.
-func (r *machineResource) held(ctx context.Context, state machine) (types.Machine, bool, error) {
-	m, err := r.cluster.machine(ctx, state.ID.ValueString())
-	if client.StatusOf(err) == http.StatusNotFound {
-		return m, false, nil
-	}
-	return m, m.Pool.Held() != nil && m.Pool.Held().ID == state.AllocationID.ValueString(), err
-}
-
-func (r *machineResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	var state machine
-	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
-	m, isHeld, err := r.held(ctx, state)
-	switch {
-	case err != nil:
-		resp.Diagnostics.AddError("Machine "+state.Name.ValueString()+" cannot be read", err.Error())
-	case !isHeld:
-		resp.State.RemoveResource(ctx)
-	default:
-		if a := m.Pool.Held(); a.Ending {
-			resp.Diagnostics.AddWarning("Machine "+m.Name+" will be erased at "+a.Until.Format(time.RFC3339), "To keep it, give it a later until.")
-		}
-		state.results = state.keepingSystem(resultsOf(m, state.AllocationID.ValueString()))
-		resp.Diagnostics.Append(resp.State.Set(ctx, state)...)
-	}
-}
-
 func (r *machineResource) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	var state, plan machine
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
-	if !plan.Until.Equal(state.Until) {
-		_, err := ask(ctx, r.cluster, func(ctx context.Context, node *client.Client) (types.Machine, error) {
-			return node.Extend(ctx, state.ID.ValueString(), plan.request().AllocationEnd)
-		})
+	if !plan.hasSameUntil(state) {
+		m, err := r.extend(ctx, plan)
 		if err != nil {
-			resp.Diagnostics.AddAttributeError(path.Root("until"), "Machine "+state.Name.ValueString()+" keeps its time", err.Error())
+			resp.Diagnostics.AddAttributeError(path.Root("until"), "Machine "+state.label()+" keeps its expiry", err.Error())
 			return
 		}
+		plan.ExpiresAt = expiryOf(m)
 	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, plan)...)
+}
+
+func (r *machineResource) extend(ctx context.Context, plan machine) (types.Machine, error) {
+	ctx, cancel := plan.withTimeout(ctx, "update")
+	defer cancel()
+	// A saved plan may be applied after the machine has passed to another configuration.
+	m, isHeld, err := r.held(ctx, plan)
+	if err != nil {
+		return m, err
+	}
+	if !isHeld {
+		return m, errors.New("its allocation has ended since the plan was made; plan again")
+	}
+	return ask(ctx, r.cluster, func(ctx context.Context, node *client.Client) (types.Machine, error) {
+		return node.Extend(ctx, m.ID, plan.request().AllocationEnd)
+	})
 }
 
 func (r *machineResource) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
 	var state machine
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	name, allocation := state.Name.ValueString(), state.AllocationID.ValueString()
+	ctx, cancel := state.withTimeout(ctx, "delete")
+	defer cancel()
 	m, err := ask(ctx, r.cluster, func(ctx context.Context, node *client.Client) (types.Machine, error) {
-		return node.Return(ctx, state.ID.ValueString(), allocation)
+		m, err := node.Return(ctx, state.ID.ValueString(), allocation)
+		if err == nil && m.ID != state.ID.ValueString() {
+			return m, errNotANode(node)
+		}
+		return m, err
 	})
-	if status := client.StatusOf(err); status == http.StatusNotFound || status == http.StatusPreconditionFailed {
-		return // it has been returned, or a successor has taken it over
+	if client.StatusOf(err) != 0 {
+		_, isHeld, readErr := r.held(ctx, state)
+		if readErr == nil && !isHeld {
+			return // it has been returned, or a successor has taken it over
+		}
 	}
 	if err != nil {
 		resp.Diagnostics.AddError("Machine "+name+" was not returned", err.Error())
@@ -187,6 +181,10 @@ func (r *machineResource) Delete(ctx context.Context, req resource.DeleteRequest
 }
 
 func (r *machineResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	if r.cluster == nil {
+		resp.Diagnostics.AddError("Machine "+req.ID+" cannot be imported", unknownProvider+" Apply what they depend on first.")
+		return
+	}
 	m, err := r.cluster.machine(ctx, req.ID)
 	who, whoErr := ask(ctx, r.cluster, func(ctx context.Context, node *client.Client) (types.Who, error) { return node.WhoAmI(ctx) })
 	a := m.Pool.Held()
@@ -195,6 +193,7 @@ func (r *machineResource) ImportState(ctx context.Context, req resource.ImportSt
 		return
 	}
 	state := machine{Pool: tf.StringValue(m.Pool.Pool), Name: tf.StringValue(m.Name), SSHKeys: tf.ListNull(tf.StringType),
+		Without: tf.ListNull(tf.StringType), Timeouts: tf.ObjectNull(timeoutsBlock().Type().(tf.ObjectType).AttrTypes),
 		Imported: tf.BoolValue(true), results: resultsOf(m, a.ID)}
 	resp.Diagnostics.Append(resp.State.Set(ctx, state)...)
 }

@@ -3,19 +3,15 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
-	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	tf "github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -35,6 +31,8 @@ type machine struct {
 	UserData tf.String `tfsdk:"user_data"`
 	Mirror   tf.Bool   `tfsdk:"mirror"`
 	FastBoot tf.Bool   `tfsdk:"fast_boot"`
+	Without  tf.List   `tfsdk:"without"`
+	Timeouts tf.Object `tfsdk:"timeouts"`
 	Imported tf.Bool   `tfsdk:"imported"`
 	results
 }
@@ -48,12 +46,15 @@ type results struct {
 	Addresses    tf.List   `tfsdk:"addresses"`
 	User         tf.String `tfsdk:"user"`
 	HostKeys     tf.List   `tfsdk:"host_keys"`
+	ExpiresAt    tf.String `tfsdk:"expires_at"`
+	Erased       tf.Bool   `tfsdk:"erased"`
 }
 
 func (*machineResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	optional := func(text string) schema.Attribute { return schema.StringAttribute{Optional: true, Description: text} }
 	result := func(text string) schema.Attribute { return schema.StringAttribute{Computed: true, Description: text} }
 	resp.Schema.Description = "A machine from a pool, with a system on it. Destroying it returns the machine, which erases it."
+	resp.Schema.Blocks = map[string]schema.Block{"timeouts": timeoutsBlock()}
 	resp.Schema.Attributes = map[string]schema.Attribute{
 		"pool":      schema.StringAttribute{Required: true, Description: "The pool to take it from."},
 		"name":      schema.StringAttribute{Required: true, Description: "Its host name, which no other machine may have."},
@@ -65,8 +66,9 @@ func (*machineResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 		"disk":      optional("A rule for the system's disk."),
 		"ssh_keys":  schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "Public keys for the default user."},
 		"user_data": schema.StringAttribute{Optional: true, Sensitive: true, Description: "For cloud-init, Ignition or Talos."},
-		"mirror":    schema.BoolAttribute{Optional: true, Description: "Put the system on two disks."},
+		"mirror":    schema.BoolAttribute{Optional: true, Description: "Put the system on two disks. False overrides the preset for a new machine."},
 		"fast_boot": schema.BoolAttribute{Optional: true, Description: "Start the system without a restart through the firmware."},
+		"without":   schema.ListAttribute{Optional: true, ElementType: tf.StringType, Description: "Settings of the preset to drop, such as user_data."},
 
 		"imported":      schema.BoolAttribute{Computed: true, Description: "True from an import until the next apply, which records the settings and installs nothing."},
 		"id":            result("The machine's id."),
@@ -74,49 +76,30 @@ func (*machineResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 		"task_id":       result("The task that has installed its system."),
 		"address":       result("The address to log in at."),
 		"user":          result("The user to log in as."),
+		"expires_at":    result("When LPMOS will return and erase it, as in RFC 3339. Empty if it does not expire."),
+		"erased":        schema.BoolAttribute{Computed: true, Description: "True if its OS was erased outside Terraform. The next apply replaces it."},
 		"addresses":     schema.ListAttribute{Computed: true, ElementType: tf.StringType, Description: "All of its addresses that LPMOS knows."},
 		"host_keys":     schema.ListAttribute{Computed: true, ElementType: tf.StringType, Description: "The SSH host keys that its first boot has reported."},
 	}
 }
 
-// lasting are the arguments that cannot change without another machine, by name.
-func (m machine) lasting() map[string]attr.Value {
-	return map[string]attr.Value{"pool": m.Pool, "name": m.Name, "select": m.Select, "preset": m.Preset, "image": m.Image,
-		"disk": m.Disk, "ssh_keys": m.SSHKeys, "user_data": m.UserData, "mirror": m.Mirror}
+// label names the machine in messages.
+func (m machine) label() string { return cmp.Or(m.Name.ValueString(), "(name known after apply)") }
+
+// dropped returns the settings that a new machine does not take from its preset.
+func (m machine) dropped() []string {
+	names := textsOf(m.Without)
+	if isFalse(m.Mirror) {
+		names = append(names, "mirror")
+	}
+	if isFalse(m.FastBoot) {
+		names = append(names, "fast_boot")
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
-// isUnset reports whether an argument means the same as leaving it out.
-func isUnset(v attr.Value) bool {
-	return v.IsNull() || v.Equal(tf.StringValue("")) || v.Equal(tf.BoolValue(false)) || v.Equal(listOf(nil))
-}
-
-// replacedBy names the arguments whose change takes another machine. Nothing is known of how an imported one was
-// installed, so nothing replaces that.
-func (m machine) replacedBy(planned machine) (changed path.Paths) {
-	if m.Imported.ValueBool() {
-		return nil
-	}
-	was := m.lasting()
-	for name, is := range planned.lasting() {
-		isSame := is.Equal(was[name]) || isUnset(is) && isUnset(was[name])
-		if !isSame {
-			changed = append(changed, path.Root(name))
-		}
-	}
-	return changed
-}
-
-// key is the same when an apply is run again, so that it finds the machine of one that was killed. It has the
-// settings, so that it never finds a machine with others.
-func (m machine) key() string {
-	given := map[string]string{}
-	for name, value := range m.lasting() {
-		if !isUnset(value) {
-			given[name] = value.String()
-		}
-	}
-	return fmt.Sprintf("terraform-%x", sha256.Sum256([]byte(plain.JSON(given))))
-}
+func (m machine) drops(setting string) bool { return slices.Contains(m.dropped(), setting) }
 
 func (m machine) end() (end types.AllocationEnd, err error) {
 	if m.Until.ValueString() != "" {
@@ -128,24 +111,33 @@ func (m machine) end() (end types.AllocationEnd, err error) {
 func (m machine) request() types.AllocationRequest {
 	set := fleet.Settings{Names: m.Name.ValueString(), Image: m.Image.ValueString(), Disk: m.Disk.ValueString(),
 		UserData: m.UserData.ValueString(), Mirror: m.Mirror.ValueBool(), FastBoot: m.FastBoot.ValueBool()}
-	for _, key := range m.SSHKeys.Elements() {
-		set.SSHKeys = append(set.SSHKeys, strings.TrimSpace(key.(tf.String).ValueString()))
-	}
+	set.SSHKeys = textsOf(m.SSHKeys)
 	end, _ := m.end() // ValidateConfig has read it
 	return types.AllocationRequest{Count: 1, Select: m.Select.ValueString(), Purpose: cmp.Or(m.Purpose.ValueString(), "Terraform"), AllocationEnd: end,
-		Key: m.key(), TakeOver: true, Install: &types.AllocationInstall{Preset: m.Preset.ValueString(), Settings: set}}
+		Key: m.key(), Install: &types.AllocationInstall{Preset: m.Preset.ValueString(), Settings: set, Without: m.dropped()}}
 }
 
 func resultsOf(m types.Machine, allocationID string) results {
 	login, system := cmp.Or(m.Login, &types.Login{}), cmp.Or(m.Installed, &fleet.Installed{})
 	return results{ID: tf.StringValue(m.ID), AllocationID: tf.StringValue(allocationID), TaskID: tf.StringValue(system.TaskID),
-		Address: tf.StringValue(login.Address), Addresses: listOf(addressesOf(m)), User: tf.StringValue(login.User), HostKeys: listOf(system.HostKeys)}
+		Address: tf.StringValue(login.Address), Addresses: listOf(addressesOf(m)), User: tf.StringValue(login.User), HostKeys: listOf(system.HostKeys),
+		ExpiresAt: expiryOf(m), Erased: tf.BoolValue(wasErased(m))}
+}
+
+func expiryOf(m types.Machine) tf.String {
+	a := m.Pool.Held()
+	if a == nil || a.Until.IsZero() {
+		return tf.StringValue("")
+	}
+	return tf.StringValue(a.Until.UTC().Format(time.RFC3339))
 }
 
 // keepingSystem returns newer results, with the old system's while the machine has none. An address that went
 // blank during a reinstall by hand would replace every machine that has it in its user data.
 func (r results) keepingSystem(newer results) results {
 	if newer.Address.ValueString() == "" && r.Address.ValueString() != "" {
+		r.ExpiresAt = newer.ExpiresAt
+		r.Erased = newer.Erased
 		return r
 	}
 	return newer
@@ -167,4 +159,15 @@ func listOf(texts []string) tf.List {
 		values = append(values, tf.StringValue(text))
 	}
 	return tf.ListValueMust(tf.StringType, values)
+}
+
+// textsOf returns the elements that are known and not blank.
+func textsOf(list tf.List) (texts []string) {
+	for _, element := range list.Elements() {
+		text := strings.TrimSpace(element.(tf.String).ValueString())
+		if text != "" {
+			texts = append(texts, text)
+		}
+	}
+	return texts
 }

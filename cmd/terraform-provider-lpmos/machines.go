@@ -57,6 +57,11 @@ func (*machinesSource) Schema(_ context.Context, _ datasource.SchemaRequest, res
 }
 
 func (s *machinesSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
+	if s.cluster == nil {
+		resp.Diagnostics.AddError("The machines cannot be listed yet",
+			unknownProvider+" Add the resources that they come from to this data source's depends_on.")
+		return
+	}
 	var list machineList
 	resp.Diagnostics.Append(req.Config.Get(ctx, &list)...)
 	all, err := ask(ctx, s.cluster, func(ctx context.Context, node *client.Client) ([]types.Machine, error) {

@@ -17,10 +17,12 @@ import (
 	"github.com/lpmos/lpmos/ui/api/client"
 )
 
+const unknownProvider = "The provider's arguments are not known until the apply."
+
 type lpmosProvider struct{}
 
 type providerConfig struct {
-	Nodes     []string  `tfsdk:"nodes"`
+	Nodes     tf.List   `tfsdk:"nodes"`
 	Token     tf.String `tfsdk:"token"`
 	Authority tf.String `tfsdk:"authority"`
 }
@@ -43,6 +45,9 @@ func (lpmosProvider) Configure(ctx context.Context, req provider.ConfigureReques
 	if resp.Diagnostics.HasError() {
 		return
 	}
+	if config.isUnknown() {
+		return // Terraform configures the provider again for the apply
+	}
 	c, err := config.connect()
 	if err != nil {
 		resp.Diagnostics.AddError("The provider lpmos is not set up", err.Error())
@@ -51,12 +56,21 @@ func (lpmosProvider) Configure(ctx context.Context, req provider.ConfigureReques
 	resp.ResourceData, resp.DataSourceData = c, c
 }
 
+// isUnknown reports whether the plan has to do without a node. The environment can stand in for credentials, but not
+// for addresses, since it may name another cluster.
+func (p providerConfig) isUnknown() bool {
+	lacksToken := p.Token.IsUnknown() && os.Getenv("LPMOS_TOKEN") == ""
+	lacksCA := p.Authority.IsUnknown() && os.Getenv("LPMOS_AUTHORITY") == ""
+	return !isKnown(p.Nodes) || lacksToken || lacksCA
+}
+
 func (p providerConfig) connect() (*cluster, error) {
-	if len(p.Nodes) == 0 {
-		p.Nodes = strings.Fields(os.Getenv("LPMOS_NODE"))
+	addresses := textsOf(p.Nodes)
+	if len(p.Nodes.Elements()) == 0 {
+		addresses = strings.Fields(os.Getenv("LPMOS_NODE"))
 	}
 	token := cmp.Or(p.Token.ValueString(), os.Getenv("LPMOS_TOKEN"))
-	if len(p.Nodes) == 0 || token == "" {
+	if len(addresses) == 0 || token == "" {
 		return nil, errors.New("give it nodes and a token, or set LPMOS_NODE and LPMOS_TOKEN; an admin makes a token with lpmos token add NAME --role holder")
 	}
 	authority, err := client.ReadAuthority(cmp.Or(p.Authority.ValueString(), os.Getenv("LPMOS_AUTHORITY")))
@@ -64,7 +78,7 @@ func (p providerConfig) connect() (*cluster, error) {
 		return nil, fmt.Errorf("the authority is neither what lpmos node authority prints nor a PEM file: %w", err)
 	}
 	c := &cluster{}
-	for _, address := range p.Nodes {
+	for _, address := range addresses {
 		node, err := client.New(address, authority.HTTP())
 		if err != nil {
 			return nil, err

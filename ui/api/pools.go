@@ -37,6 +37,7 @@ func (s *Server) poolRoutes() {
 	route(s, http.MethodPost, "/pools/{name}/allocate", 200, auth.Holder, "Take machines from a pool, all or none", s.allocate)
 	route(s, http.MethodPost, "/machines/{id}/extend", 200, auth.Holder, "Keep a machine until another time", s.extendAllocation)
 	route(s, http.MethodPost, "/machines/{id}/return", 200, auth.Holder, "Hand a machine back to its pool, which shuts it down and erases it", s.returnMachine)
+	s.poolClientRoutes()
 }
 
 func (s *Server) listPools(context.Context, *nothing) (*struct{ Body types.PoolList }, error) {

@@ -30,6 +30,7 @@ func (s *Server) allocate(ctx context.Context, in *poolIn[types.AllocationReques
 	ctx = withShown(ctx, fleet.Revision{}) // the install must not be refused because of this very allocation
 	req := in.Body
 	cmd, err := s.allocation(in.Name, req)
+	err = cmp.Or(err, s.checkProvisional(req))
 	if err != nil {
 		return nil, err
 	}
@@ -63,6 +64,9 @@ func (s *Server) allocate(ctx context.Context, in *poolIn[types.AllocationReques
 	out.Warnings = append(s.siteWarnings(held), out.Warnings...)
 	for _, m := range held {
 		full, err := s.getMachine(ctx, &machineID{m.ID})
+		if err == nil {
+			err = checkNotTakenOver(cmd, full.Body)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -85,7 +89,7 @@ func (s *Server) allocation(pool string, req types.AllocationRequest) (fleet.All
 	key := sha256.Sum256([]byte(cmp.Or(req.Key, purpose+"\n"+strings.Join(strings.Fields(req.Select), " "))))
 	until, err := s.endOf(req.AllocationEnd)
 	return fleet.Allocate{ID: "a-" + strings.TrimPrefix(s.cfg.NewID(), "t-"), Pool: pool, Key: hex.EncodeToString(key[:16]), Purpose: purpose,
-		Group: req.Group, Count: req.Count, Until: until, TakeOver: req.TakeOver}, err
+		Group: req.Group, Count: req.Count, Until: until, TakeOver: req.TakeOver, Provisional: req.Provisional}, err
 }
 
 // allocated returns the machines that the command's holder has under its key, as many as it asks for at most.

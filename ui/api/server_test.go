@@ -98,6 +98,8 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/pools/none/review":                  "GET HEAD",
 		"/api/v1/pools/none/approve":                 "POST",
 		"/api/v1/pools/none/allocate":                "POST",
+		"/api/v1/pools/none/check":                   "POST",
+		"/api/v1/machines/m-99/complete-allocation":  "POST",
 		"/api/v1/disks":                              "GET HEAD",
 		"/api/v1/machines/m-99/extend":               "POST",
 		"/api/v1/machines/m-99/reassign":             "POST",

@@ -75,7 +75,7 @@ func newRack(t testing.TB, o lab.Options) *rack {
 // the test says otherwise, a guest has one, of the model that is quickest to emulate.
 func emptyRack(t testing.TB, o lab.Options) *rack {
 	t.Helper()
-	o.Binary = thisBuild(t)
+	o.Binary = cmp.Or(o.Binary, thisBuild(t))
 	o.CPUs, o.CPUModel = cmp.Or(o.CPUs, 1), cmp.Or(o.CPUModel, lab.QuickCPU)
 	if !o.Simulated {
 		testkit.Need(t, "qemu-system-x86_64")

@@ -48,12 +48,25 @@ output "address" {
 
 // openTofu returns what makes its commands. It finds the provider in a mirror, as the manual has it.
 func openTofu(r *rack, token string) func(dir string, args ...string) *exec.Cmd {
+	return openTofuWith(r, token, builtProvider(r, repository(r.t)))
+}
+
+// builtProvider builds the provider of a source tree.
+func builtProvider(r *rack, source string) string {
+	binary := filepath.Join(r.t.TempDir(), "provider")
+	r.run(exec.CommandContext(r.ctx, "go", "build", "-C", filepath.Join(source, "cmd/terraform-provider-lpmos"),
+		"-trimpath", "-buildvcs=false", "-o", binary, "."))
+	return binary
+}
+
+func openTofuWith(r *rack, token, binary string) func(dir string, args ...string) *exec.Cmd {
 	program, mirror := filepath.Join(repository(r.t), "build/tools/tofu"), r.t.TempDir()
 	if _, err := os.Stat(program); err != nil {
 		r.t.Fatal("this test needs OpenTofu: put tofu or micromamba on the PATH, and run make test-system again")
 	}
 	provider := filepath.Join(mirror, "lpmos.invalid/lpmos/lpmos/1.0.0/linux_"+runtime.GOARCH, "terraform-provider-lpmos_v1.0.0")
-	r.run(exec.CommandContext(r.ctx, "go", "build", "-C", filepath.Join(repository(r.t), "cmd/terraform-provider-lpmos"), "-buildvcs=false", "-o", provider, "."))
+	r.do(os.MkdirAll(filepath.Dir(provider), 0o700))
+	r.do(os.Link(binary, provider))
 	config := filepath.Join(mirror, "tofurc")
 	r.do(os.WriteFile(config, fmt.Appendf(nil, "provider_installation {\n filesystem_mirror {\n path = %q\n }\n}\n", mirror), 0o600))
 	return func(dir string, args ...string) *exec.Cmd {

@@ -84,7 +84,8 @@ type Allocation struct {
 	Until   time.Time    `json:"until,omitzero" doc:"When it is erased, unless it is protected"`
 	Ending  bool         `json:"ending,omitempty" doc:"The holder has been warned of that"`
 
-	SuspendedUntil time.Time `json:"suspended_until,omitzero" doc:"The expiry that a restore has suspended. It has no effect; extend sets a new one"`
+	SuspendedUntil time.Time      `json:"suspended_until,omitzero" doc:"The expiry that a restore has suspended. It has no effect; extend sets a new one"`
+	Creation       fleet.Creation `json:"creation,omitempty" enum:"provisional,complete" doc:"Whether its client has finished setting it up, if the client reports that"`
 }
 
 // AllocationEnd is the body of POST /machines/{id}/extend. Without either field, the end is as late as the pool allows.
@@ -101,8 +102,10 @@ type AllocationRequest struct {
 	Group   string `json:"group,omitempty" maxLength:"256" doc:"The group that holds them. Without it the caller does or, for an API token, the group of its name"`
 	AllocationEnd
 	Key      string             `json:"key,omitempty" maxLength:"512" doc:"Requests of one holder with the same key get the same machines. Without it, purpose and select are the key"`
-	TakeOver bool               `json:"take_over,omitempty" doc:"Give a new id to the allocations that are there already"`
+	TakeOver bool               `json:"take_over,omitempty" doc:"Give a new id to the allocations that are there already. If a client has finished creating one, the response is 412"`
 	Install  *AllocationInstall `json:"install,omitempty" doc:"Take only machines that this can be installed on, and install those that have never had a task of this holder"`
+
+	Provisional bool `json:"provisional,omitempty" doc:"The allocation can be taken over until POST /machines/{id}/complete-allocation"`
 }
 
 // AllocationInstall is what allocated machines get.

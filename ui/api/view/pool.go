@@ -41,7 +41,8 @@ func Allocation(a *fleet.Allocation) *types.Allocation {
 		return nil
 	}
 	return &types.Allocation{ID: a.ID, Holder: a.Holder, Purpose: a.Purpose, Since: a.Since, Until: a.Until, Ending: a.Warned,
-		SuspendedUntil: a.SuspendedUntil}
+		SuspendedUntil: a.SuspendedUntil,
+		Creation:       a.Creation}
 }
 
 // whyUnavailable adds to the rule's reasons those that only a node can see. Nobody is handed a bad machine.

@@ -1,0 +1,65 @@
+package api_test
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const provisionalRequest = `{"count": 1, "purpose": "live", "take_over": true, "provisional": true,
+	"install": {"settings": {"names": "db"}}}`
+
+// newFullPool has the pool lab, whose only machine the caller holds under the name db. Machine ser1 is in no pool.
+func newFullPool(t *testing.T) (holder batchRack, allocationID string) {
+	admin := newBatchRack(t, 0).as("ann", people.Admin)
+	const mac = "52:54:00:07:00:00"
+	admin.propose(fleet.ReportMachine{NewID: "m0", BootID: "boot", SessionHash: "s0", MAC: mac, Inventory: wire.Inventory{
+		Version: wire.InventoryVersion, System: wire.System{Serial: "SER0"}, NICs: []wire.NIC{{Name: "eth0", MAC: mac}},
+		Disks: []wire.Disk{{Serial: "DISK0", SizeBytes: 1 << 30}}}})
+	admin.netboot(1, "")
+	admin.ask("PUT /pools/lab", `{"machines": ["m0"], "longest_hours": 1}`, 200)
+	approval := admin.tick(admin.ask("GET /pools/lab/review", "", 200))
+	approval.Plans[0].Disks = 1
+	admin.ask("POST /pools/lab/approve", approval, 200)
+	holder = admin.as("hana", people.Holder)
+	var got types.Allocated
+	err := json.Unmarshal(holder.ask("POST /pools/lab/allocate", provisionalRequest, 200, `"creation":"provisional"`), &got)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return holder, got.Machines[0].Pool.Held().ID
+}
+
+func TestAnAllocationIsCheckedAsIfThePoolWereFree(t *testing.T) {
+	r, _ := newFullPool(t)
+	for _, c := range []struct {
+		fields string
+		status int
+		text   string
+	}{
+		{`"install": {}, "select": "name=ser0 is:free"`, 200, `"matching":["m0"]`},
+		{`"select": "name=ser1"`, 400, "0 of the 1 machines"},
+		{`"seconds": 7200`, 400, "at most 1 hour"},
+		{`"group": "blue"`, 403, "not in group"},
+		{`"install": {"preset": "wbe"}, "partial": true`, 400, "there is no preset wbe"},
+		{`"install": {"without": ["image"]}`, 400, "cannot be switched off"},
+		{`"install": {"settings": {"disk": "DISK1"}}`, 400, "fit 0 of the 1"},
+		{`"install": {"settings": {"disk": "DISK1"}}, "partial": true`, 200, "m0"},
+		{`"install": {"settings": {"names": "ser1"}}`, 400, "already named ser1"},
+	} {
+		r.ask("POST /pools/lab/check", `{"count": 1, "purpose": "x", `+c.fields+`}`, c.status, c.text)
+	}
+	r.ask("POST /pools/lba/check", provisionalRequest, 400, "there is no pool")
+}
+
+func TestAnAllocationIsNotTakenOverOnceComplete(t *testing.T) {
+	r, id := newFullPool(t)
+	const complete = "POST /machines/m0/complete-allocation"
+	r.as("olga", people.Operator).ask(complete, types.AllocationCompletion{AllocationID: id}, 403)
+	r.ask(complete, types.AllocationCompletion{AllocationID: id}, 200, `"creation":"complete"`)
+	r.ask("POST /pools/lab/allocate", provisionalRequest, 412, "already in use")
+}

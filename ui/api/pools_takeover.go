@@ -1,0 +1,56 @@
+package api
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+// poolClientRoutes are for programs that manage allocations, such as the Terraform provider.
+func (s *Server) poolClientRoutes() {
+	route(s, http.MethodPost, "/pools/{name}/check", 200, auth.Holder,
+		"Check an allocation request as if all of the pool's machines were free; this changes nothing", s.checkAllocation)
+	route(s, http.MethodPost, "/machines/{id}/complete-allocation", 200, auth.Holder,
+		"Protect an allocation from takeover", s.completeAllocation)
+}
+
+func (s *Server) completeAllocation(ctx context.Context, in *machineIn[types.AllocationCompletion]) (*struct{ Body types.Machine }, error) {
+	err := s.checkTakeoverLevel()
+	if err != nil {
+		return nil, err
+	}
+	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body {
+		return fleet.CompleteAllocation{MachineID: id, AllocationID: in.Body.AllocationID}
+	})
+}
+
+func (s *Server) checkTakeoverLevel() (err error) {
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelHosts, "protect machines from takeover") })
+	return err
+}
+
+// checkProvisional refuses the field during an upgrade, just as an older node does, so that a client needs only one
+// fallback.
+func (s *Server) checkProvisional(req types.AllocationRequest) error {
+	if !req.Provisional {
+		return nil
+	}
+	err := s.checkTakeoverLevel()
+	if err != nil {
+		return fieldProblem("provisional", err.Error())
+	}
+	return nil
+}
+
+// checkNotTakenOver keeps two simultaneous requests from both being told the later one's allocation ID.
+func checkNotTakenOver(cmd fleet.Allocate, m types.Machine) error {
+	a := m.Pool.Held()
+	if !cmd.Provisional || !cmd.TakeOver || a == nil || a.ID == cmd.ID {
+		return nil
+	}
+	return types.NewProblem(http.StatusPreconditionFailed,
+		"another request has just taken over machine "+m.Name+"; give each configuration its own machine names")
+}
