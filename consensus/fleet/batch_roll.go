@@ -143,7 +143,7 @@ func (s *State) steerRoll(b *Batch, action string, c Command) (*Batch, error) {
 
 func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
 	r := b.Roll
-	blockers := slices.DeleteFunc(s.blockers(b), func(stop RollStop) bool { return s.isRepaired(b, stop.Place) })
+	blockers := slices.DeleteFunc(s.blockers(b, c.At), func(stop RollStop) bool { return s.isRepaired(b, stop.Place) })
 	if !r.Paused && b.firstStop(blockers) == nil {
 		switch {
 		case s.level < LevelHosts:
@@ -163,7 +163,7 @@ func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
 			r.Turns[i] = Turn{Stage: turn.Stage, Since: c.At} // a late webhook or service gets its time again
 		}
 	}
-	for _, stop := range s.blockers(b) {
+	for _, stop := range s.blockers(b, c.At) {
 		if !skip && !s.isRepaired(b, stop.Place) {
 			return nil, refuse(Conflict, "the rollout is stopped at %s: %s; %s", stop.Machine, stop.Reason(), b.Advice(&stop))
 		}

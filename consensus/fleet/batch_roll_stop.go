@@ -45,6 +45,9 @@ const (
 	StopSilent      StopCause = "silent"
 	StopNotReady    StopCause = "not_ready"
 
+	StopOverdue StopCause = "overdue"
+	StopStalled StopCause = "stalled"
+
 	StopOff         StopCause = "off"
 	StopUnreachable StopCause = "unreachable"
 	StopNoOS        StopCause = "no_os"
@@ -85,7 +88,7 @@ func (b *Batch) isSkipped(place int) bool {
 }
 
 // blockers lists the members that need attention before another machine is shut down.
-func (s *State) blockers(b *Batch) (stops []RollStop) {
+func (s *State) blockers(b *Batch, at time.Time) (stops []RollStop) {
 	add := func(place int, cause StopCause, detail string) {
 		if cause == "" {
 			return
@@ -99,7 +102,7 @@ func (s *State) blockers(b *Batch) (stops []RollStop) {
 	for i := range b.Items {
 		if b.Roll.isAt(i) {
 			cause, detail := s.turnProblem(b, i)
-			add(i, cause, detail)
+			add(i, cmp.Or(cause, s.whyStalled(b, i, at)), detail)
 		}
 	}
 	if s.level < LevelHosts {
@@ -157,6 +160,20 @@ func (s *State) turnProblem(b *Batch, place int) (cause StopCause, detail string
 		detail = t.Error.Message
 	}
 	return cause, detail
+}
+
+// whyStalled catches a turn in which nothing has failed, and nothing happens either.
+func (s *State) whyStalled(b *Batch, place int, at time.Time) StopCause {
+	t := s.tasks[b.Items[place].TaskID]
+	switch {
+	case s.level < LevelHosts || b.Roll.Turns[place].Stage != TurnDown:
+		return ""
+	case t == nil || !t.Open() || at.Sub(t.UpdatedAt) < stalledAfter:
+		return ""
+	case t.Status == wire.StatusApproved:
+		return StopOverdue
+	}
+	return StopStalled
 }
 
 // turnFailure is as much of turnProblem as the batch itself shows.
@@ -225,7 +242,7 @@ func (b *Batch) firstStop(blockers []RollStop) *RollStop {
 // followStop records what blocks the rollout. After a failure or an outage, a person has to resume it. If the next
 // group only lacks an approval, giving that is enough.
 func (s *State) followStop(b *Batch, c Command) {
-	r, stop := b.Roll, b.firstStop(s.blockers(b))
+	r, stop := b.Roll, b.firstStop(s.blockers(b, c.At))
 	isNew := !r.Paused
 	if s.level >= LevelHosts {
 		isNew = !stop.sameAs(r.Stop)
@@ -234,7 +251,8 @@ func (s *State) followStop(b *Batch, c Command) {
 	if stop == nil {
 		return
 	}
-	if !slices.Contains(s.nextGroup(b), stop.Place) {
+	endsWithProgress := stop.Cause == StopOverdue || stop.Cause == StopStalled
+	if !endsWithProgress && !slices.Contains(s.nextGroup(b), stop.Place) {
 		r.Paused = true
 	}
 	if !isNew {
@@ -272,5 +290,5 @@ func (s *State) RollIsOutdated(b *Batch, at time.Time) bool {
 			return true
 		}
 	}
-	return !b.firstStop(s.blockers(b)).sameAs(b.Roll.Stop)
+	return !b.firstStop(s.blockers(b, at)).sameAs(b.Roll.Stop)
 }

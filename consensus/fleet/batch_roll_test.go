@@ -211,6 +211,25 @@ func TestEveryStopOfARolloutCanBeFixedOrSkipped(t *testing.T) {
 	}
 }
 
+func TestARolloutReportsAStalledTurnAndContinuesAfterIt(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.expect("", 0)
+	r.at = r.at.Add(stalledAfter - time.Minute)
+	r.expect("", 0)
+	r.at = r.at.Add(time.Minute)
+	r.expect(StopOverdue, 0)
+	r.reinstall(0)
+	r.expect("", 1)
+
+	r.netboot(1)
+	r.must(r.start("b-1"))
+	r.at = r.at.Add(stalledAfter)
+	r.expect(StopStalled, 1)
+	r.runPrinted(r.s.Batch("b").SkipCommand(), 1)
+	r.expect("", 2)
+}
+
 func TestARolloutTakesMembersThatAreDownFirst(t *testing.T) {
 	t.Parallel()
 	r := newRollout(t, Level, RollPlan{AtATime: 2})

@@ -39,7 +39,7 @@ func (s *State) NextRound(b *Batch, at time.Time) (places []int) {
 			return nil // nobody overtakes it
 		}
 	}
-	if len(places) == 0 || len(s.blockers(b)) > 0 {
+	if len(places) == 0 || len(s.blockers(b, at)) > 0 {
 		return nil
 	}
 	return places

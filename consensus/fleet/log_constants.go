@@ -164,6 +164,10 @@ const (
 	blockGrace  = cutOffGrace + leaseGrace // until another node may take a freed block
 )
 
+// stalledAfter is how long a rollout waits for a task that does not change. A restart by a BMC times out sooner,
+// with a more precise reason.
+const stalledAfter = 45 * time.Minute
+
 // Network settings.
 const (
 	maxNetworks     = 10_000

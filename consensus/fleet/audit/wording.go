@@ -284,6 +284,8 @@ var CurrentWording = Wording{
 		"stop.cancelled":      "its task was cancelled",
 		"stop.silent":         "its new OS has not reported that it is up",
 		"stop.not_ready":      "its new system is not ready",
+		"stop.overdue":        "its install has not started in 45 minutes; restart it by hand if it has no BMC, or check that the image has reached its site",
+		"stop.stalled":        "its install has made no progress for 45 minutes; check its console",
 		"stop.off":            "it is powered off",
 		"stop.unreachable":    "its OS no longer answers on the network",
 		"stop.no_os":          "it is restarting or not running its OS",
