@@ -26,7 +26,6 @@ func rackWithFreeMachine(t *testing.T) batchRack {
 }
 
 func TestARequestAppliesToTheRevisionThatWasShown(t *testing.T) {
-	t.Parallel()
 	r := rackWithFreeMachine(t)
 	post := func(path, shown, body string, want int) (revision string) {
 		t.Helper()
@@ -50,7 +49,6 @@ func TestARequestAppliesToTheRevisionThatWasShown(t *testing.T) {
 }
 
 func TestReassignAndTheWarningsOfAPendingErase(t *testing.T) {
-	t.Parallel()
 	r := rackWithFreeMachine(t)
 	r.ask("POST /machines/m1/reassign", `{"purpose": "builds"}`, 400, "either the user or the group")
 	r.ask("POST /machines/m1/reassign", `{"purpose": "builds", "user": "ci"}`, 400, "there is no user")
