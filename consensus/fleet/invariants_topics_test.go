@@ -121,6 +121,7 @@ func anyMemberBody(t *rapid.T, r *rig, m *Machine) Body {
 	case m.PoolState() == PoolHeld:
 		return evenly[Body](t, "while held", ExpireAllocation{MachineID: m.ID}, ExpireAllocation{MachineID: m.ID},
 			ExtendAllocation{MachineID: m.ID, Until: r.at.Add(5 * time.Second)}, ReturnMachine{MachineID: m.ID},
+			ReassignMachine{MachineID: m.ID, ID: "a" + fresh, Holder: Holder{Name: "blue"}, Purpose: "handover"},
 			CompleteAllocation{m.ID, m.Allocation().ID}, RaiseEpoch{Reason: "restored", By: "ann"})
 	case task == nil:
 		return EraseReturned{MachineID: m.ID, TaskID: "t" + fresh}

@@ -2,6 +2,7 @@ package operators
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"reflect"
 	"time"
@@ -14,6 +15,7 @@ import (
 // task is approved, and leaves it to the rules to refuse.
 type agent struct {
 	session  string
+	code     string    // of the medium that it came from, until it has been admitted
 	reported time.Time // zero if a report is due
 	tried    string    // the task that it last set out to work on
 	left     time.Time // when it last restarted the machine for a one-time boot
@@ -23,17 +25,32 @@ type agent struct {
 // idleTime is how long a machine without a task stays in the agent.
 const idleTime = 5 * time.Minute
 
-func (h *host) startAgent() {
+func (h *host) startAgent() { h.startAgentWith("") }
+
+func (h *host) startAgentWith(code string) {
 	h.enter(inAgent)
-	h.agent = agent{session: fmt.Sprintf("%064x", h.serials.Add(1))}
+	h.agent = agent{session: fmt.Sprintf("%064x", h.serials.Add(1)), code: code}
 	h.poll()
 }
 
 func (h *host) report() {
-	result, err := h.propose(fleet.ReportMachine{NewID: h.newID("m"), RegionID: "dc1", BootID: h.agent.session[32:],
-		SessionHash: h.agent.session, MAC: h.mac, BootMAC: h.mac, Inventory: h.inventory()})
+	report := fleet.ReportMachine{NewID: h.newID("m"), RegionID: "dc1", BootID: h.agent.session[32:],
+		SessionHash: h.agent.session, MAC: h.mac, BootMAC: h.mac, Inventory: h.inventory()}
+	report.TicketOf, report.Ticket, _ = h.media.ReadCode(h.agent.code)
+	result, err := h.propose(report)
+	if h.agent.code != "" && !errors.Is(err, errNoLeader) {
+		h.judgeCode(h.agent.code, err == nil)
+		h.agent.code = ""
+		if err != nil {
+			h.say("%s is refused, and restarts: %v", h.name, err)
+			h.start()
+		}
+	}
 	if err != nil {
 		return
+	}
+	if h.tenancy != nil {
+		h.noticeLoss()
 	}
 	h.say("%s reports %v", h.name, h.disks)
 	for _, d := range h.disks {
@@ -96,6 +113,9 @@ func (h *host) follow(t *fleet.Task) {
 		h.report()
 		return
 	}
+	if h.member != nil {
+		h.judgeArrival(t)
+	}
 	resumes := t.IsErasing() && h.agent.tried != t.ID
 	if t.Status != wire.StatusApproved && !resumes {
 		return
@@ -113,6 +133,8 @@ func (h *host) follow(t *fleet.Task) {
 	switch {
 	case h.tenancy != nil:
 		h.judgePoolWrite(t)
+	case h.member != nil:
+		h.judgeMemberWrite(t)
 	case resumes:
 		h.judgeResume(t.ID)
 	default:
@@ -171,6 +193,10 @@ func (h *host) losePower() {
 }
 
 func (h *host) endWrite(t *fleet.Task) {
+	if h.member != nil && h.leader().lost.Load() { // the agent repeats its result until a node takes it
+		h.next(time.Second, 10*time.Second, func() { h.endWrite(t) })
+		return
+	}
 	h.contact.Heard(t.MachineID, time.Now())
 	switch {
 	case h.disksFail(h):
@@ -179,6 +205,7 @@ func (h *host) endWrite(t *fleet.Task) {
 		h.sanitize(t.Plan)
 		if h.finish(t, nil) {
 			h.count(erased)
+			h.judgeNewCertificate()
 		}
 	default:
 		h.sanitize(t.Plan)

@@ -125,7 +125,7 @@ func (driver) Close() error                            { return nil }
 
 func (w *world) breakBMC() {
 	h := pick(w, w.hosts)
-	h.fault = pick(w, faults)
+	h.fault, h.brokeAt = pick(w, faults), time.Now()
 	w.say("the BMC of %s %s", h.name, h.fault)
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,9 +22,10 @@ var errNoLeader = &fleet.Error{Code: fleet.Conflict, Message: "the cluster has n
 // node is the leader of one term. It applies commands as the log would hand them over: encoded and
 // decoded. Once it is lost, it keeps its state and takes no more commands.
 type node struct {
-	id   string
-	lost atomic.Bool
-	stop context.CancelFunc
+	id        string
+	electedAt time.Time
+	lost      atomic.Bool
+	stop      context.CancelFunc
 
 	// afterStep, if set, is called once, when a step of a power request is in the log and the
 	// controller does not know that yet.
@@ -95,13 +97,14 @@ func (w *world) mustPropose(body fleet.Body) {
 func (w *world) elect(state *fleet.State, first ...fleet.Body) {
 	w.term++
 	ctx, stop := context.WithCancel(w.ctx)
-	n := &node{id: fmt.Sprint("n-", w.term), stop: stop, state: state}
+	n := &node{id: fmt.Sprint("n-", w.term), electedAt: time.Now(), stop: stop, state: state}
 	w.current.Store(n)
 	for _, body := range first {
 		w.mustPropose(body)
 	}
 	w.mustPropose(fleet.NoteLeader{NodeID: n.id, Term: w.term})
 	cfg := power.Config{Cluster: n, Secret: w.secret, Log: slog.New(slog.DiscardHandler), Contact: w.contact.LastContact, Asked: w.asked}
+	cfg.Medium = newMedia(n, n.id).VirtualMedium
 	controller := power.Simulated(cfg, w.openBMC, 2*time.Second)
 	w.controllers.Go(func() { _ = controller.Run(ctx) })
 	w.watchFastBoots(ctx, n)
@@ -156,6 +159,9 @@ func (w *world) loseLeader() {
 	if w.anyInCycle() {
 		w.count(leaderLostInCycle)
 	}
+	if slices.ContainsFunc(w.hosts, func(h *host) bool { return h.inserted != "" }) {
+		w.count(isoOutlivedNode)
+	}
 	outage := w.between(3*time.Second, 10*time.Second)
 	if w.chance(15) {
 		outage = w.between(time.Minute, 7*time.Minute)
@@ -182,6 +188,7 @@ type backup struct {
 	at       time.Time
 	snapshot []byte
 	knownOff map[*host]bool
+	expires  map[*host]bool // its allocation has an end
 	hasBMC   map[*host]bool
 	approved map[*host]string // the task
 	orders   map[string]order // a reinstall that takes a task over later is undone by the restore
@@ -189,10 +196,11 @@ type backup struct {
 
 func (w *world) backUp() {
 	b := &backup{at: time.Now(), snapshot: w.snapshot(), knownOff: map[*host]bool{}, hasBMC: map[*host]bool{}, approved: map[*host]string{},
-		orders: maps.Clone(w.orders)}
+		expires: map[*host]bool{}, orders: maps.Clone(w.orders)}
 	for _, m := range w.look(anna) {
 		h := w.hostOf[m.ID]
 		b.knownOff[h], b.hasBMC[h] = m.Power.State == "off", m.Power.Driver != "button"
+		b.expires[h] = m.Pool.Held() != nil && !m.Pool.Held().Until.IsZero()
 		b.approved[h] = w.approvedTask(m)
 	}
 	w.backup = b
@@ -213,7 +221,9 @@ func (w *world) restore() {
 	old.stop()
 	for _, h := range w.hosts {
 		h.restored(w.backup)
+		h.voidSticks("a backup has been restored")
 	}
+	w.restoredAt = time.Now()
 	w.orders = maps.Clone(w.backup.orders)
 	w.electFrom(w.backup.snapshot, fleet.RaiseEpoch{Reason: "restored from a backup", By: "anna"})
 }

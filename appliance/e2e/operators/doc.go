@@ -1,7 +1,7 @@
 // Package operators plays random operators against simulated machines. It has no code of its own.
 //
 // The command line, the API, the fleet's rules and the power controller are the real ones, on a simulated
-// clock. Operators know only what they are shown. Six laws are judged from the side of the hardware:
+// clock. Operators know only what they are shown. These laws are judged from the side of the hardware:
 //
 //  1. No disk is written and no running machine loses power unless the person who asked was shown just
 //     that, and that consent has not ended. A machine that is out of service starts only if a person asks.
@@ -12,10 +12,23 @@
 //  4. A certificate that is handed out without a warning is true of the disks now, as far as any agent
 //     has seen them.
 //  5. No machine of a pool has two holders, and nobody but its holder uses it.
-//  6. No holder gets a disk with an earlier holder's data.
+//  6. No holder gets a disk with an earlier holder's data, or with what a rescue system has written.
+//  7. A confirmation is refused if the machine has been allocated since the prompt.
+//  8. A certificate names a disk that went missing with data, and nobody gets that machine until an admin
+//     has accepted the loss.
+//  9. No person and no disk gets a holder's user data after the allocation.
+//  10. A held machine is erased only at a time that was confirmed since the last restore, and a plain extend
+//     never makes that earlier.
+//  11. A rollout shuts a machine down only with an approval for the current image, and then installs that.
+//  12. A rollout shuts no machine down while --at-a-time members are known to be down.
+//  13. A rollout that makes no progress shows a stop with a true reason, and its commands finish the rollout.
+//  14. A boot medium admits one agent, on its own machine, until it expires or is replaced, the machine is
+//     allocated, or a backup is restored. A BMC's ISO survives a change of leader, and is ejected in the end.
+//  15. No machine gets an address while another's long lease on it lasts.
 //
-// A sequence has a rush, in which people get in each other's way, and a routine, in which they finish one
-// job after the other while disks and records change in between. In other sequences, holders share a pool.
+// A sequence of operators has a rush, in which people get in each other's way, and a routine, in which they
+// finish one job after the other while disks and records change in between. The other kinds of sequence are
+// about holders who share a pool, rollouts, boot media, and leases.
 //
 // LPMOS_SEQUENCES is the number of sequences to play, and LPMOS_SEED the seed of the first.
 package operators

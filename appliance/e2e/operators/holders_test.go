@@ -18,6 +18,18 @@ const (
 	poolExhausted  milestone = "the pool had too few machines"
 	returnStuck    milestone = "a return needed a person"
 	diskMoved      milestone = "a disk with a holder's data was put into a machine that nobody held"
+
+	lateAnswerRefused      milestone = "a late answer was refused because the machine had changed hands"
+	lateAnswerAccepted     milestone = "a late answer was carried out"
+	expirySuspended        milestone = "a restored allocation was left alone past its end"
+	reassignedAfterRestore milestone = "a machine was reassigned after a restore"
+	rescuedWhileFree       milestone = "the rescue system ran on a machine that nobody held"
+	missingDiskCertified   milestone = "a certificate named a missing disk"
+	lossAccepted           milestone = "an admin accepted the loss of a disk"
+	cameBackBlank          milestone = "a machine with a holder's data came back as new, and looked blank"
+	secretShown            milestone = "user data was shown during its allocation"
+	secretWithheld         milestone = "user data was asked for after its allocation"
+	extendedPastLimit      milestone = "an allocation was extended that already outlasted the pool's limit"
 )
 
 var holders = []person{{name: "hana", role: people.Holder}, {name: "hugo", role: people.Holder}, olga}
@@ -25,12 +37,18 @@ var holders = []person{{name: "hana", role: people.Holder}, {name: "hugo", role:
 func TestRandomHolders(t *testing.T) { playHolders(t, sequencesOf(t, usual/3)) }
 
 func playHolders(t *testing.T, sequences int) {
-	playAll(t, sequences, usual/3, (*world).shareAPool, map[milestone]int{handedOn: 30, timeEnded: 10, strangerBarred: 10, poolExhausted: 50, returnStuck: 20, diskMoved: 10})
+	playAll(t, sequences, usual/3, (*world).shareAPool, map[milestone]int{
+		handedOn: 30, timeEnded: 10, strangerBarred: 10, poolExhausted: 50, returnStuck: 20, diskMoved: 5,
+		lateAnswerRefused: 5, lateAnswerAccepted: 20, expirySuspended: 2, reassignedAfterRestore: 5, rescuedWhileFree: 5,
+		missingDiskCertified: 2, lossAccepted: 10, cameBackBlank: 3, secretShown: 5, secretWithheld: 10, extendedPastLimit: 2})
 }
 
 func (w *world) shareAPool() {
 	w.hasSteward = true
 	w.setUp()
+	for _, p := range append([]person{anna}, holders...) {
+		w.mustPropose(fleet.PutUser{ID: "u-" + p.name, Name: p.name, Role: p.role})
+	}
 	for _, h := range w.hosts {
 		h.tenancy = &tenancy{}
 		h.boot++
@@ -39,8 +57,23 @@ func (w *world) shareAPool() {
 	w.listPool(w.hosts)
 	w.tendPool()
 	w.wait(3 * time.Minute)
-	moves := slices.Concat(slices.Repeat([]func(){w.allocate, w.allocate, w.handBack, w.handBack, w.use, w.use, w.tendPool}, 3),
-		[]func(){w.extend, w.moveDisk, w.moveDisk, w.relist, w.loseLeader, w.backUp, w.restorePool, w.breakBMC, w.mendBMCs, w.mendBMCs, w.pressButton})
+	moves := slices.Repeat([]func(){w.allocate, w.allocate, w.handBack, w.use, w.tendPool}, 3)
+	// Each sequence leaves some of these groups out, so that the moves of the others meet more often.
+	for _, group := range [][]func(){
+		{w.extend, w.extend, w.limitPool},
+		{w.moveDisk, w.moveDisk, w.moveDisk, w.acceptLosses},
+		{w.dropDisk, w.dropDisk, w.dropDisk, w.acceptLosses},
+		{w.backUp, w.backUp, w.restorePool, w.restorePool},
+		{w.loseLeader, w.breakBMC, w.mendBMCs, w.mendBMCs, w.pressButton},
+		{w.answerLate, w.answerLate, w.answerLate},
+		{w.rescue, w.rescue, w.makeStick, w.bootStick},
+		{w.relist, w.bypassErase, w.bypassErase},
+		{w.lookForSecrets, w.lookForSecrets, w.reassignAny},
+	} {
+		if w.chance(50) {
+			moves = append(moves, group...)
+		}
+	}
 	for range 50 {
 		pick(w, moves)()
 		w.wait(w.between(0, 90*time.Second))
@@ -51,7 +84,7 @@ func (w *world) shareAPool() {
 }
 
 func (w *world) listPool(hosts []*host) bool {
-	change := types.PoolChange{Machines: []string{}}
+	change := types.PoolChange{Machines: []string{}, LongestHours: w.longestHours}
 	for _, h := range hosts {
 		change.Machines = append(change.Machines, h.mac)
 	}
@@ -80,37 +113,23 @@ func (w *world) tendPool() {
 		}
 		w.send(anna, "POST /machines/"+m.ID+"/return", types.MachineReturn{}, nil)
 	}
+	w.approvePool(func(types.ReviewRow) bool { return true })
+}
+
+func (w *world) approvePool(wanted func(types.ReviewRow) bool) {
 	for _, admin := range []person{anna, bert} {
 		var review types.Review
 		w.read(admin, "GET /pools/lab/review", nil, &review)
-		rows := slices.DeleteFunc(review.Machines, func(row types.ReviewRow) bool { return row.Problem != "" })
+		rows := slices.DeleteFunc(review.Machines, func(row types.ReviewRow) bool { return row.Problem != "" || !wanted(row) })
 		if len(rows) == 0 || !w.send(admin, "POST /pools/lab/approve", types.ApprovalOf(rows), nil) {
 			continue
 		}
 		for _, row := range rows {
 			t := w.hostOf[row.MachineID].tenancy
-			t.approved = nil
-			for _, d := range row.Emptied {
-				t.approved = append(t.approved, d.Serial)
-			}
+			t.approve(row)
 			if row.HasData {
 				t.holder = "" // the admin was shown that it is erased now
 			}
-		}
-	}
-}
-
-// restorePool has an admin ask around afterwards, as the manual says, and return what has changed hands.
-func (w *world) restorePool() {
-	w.restore()
-	w.allocate()
-	w.use()
-	for _, m := range w.look(anna) {
-		a, t := m.Pool.Held(), w.hostOf[m.ID].tenancy
-		if a != nil && a.Holder.Name == t.heldBy() {
-			t.until = a.Until
-		} else if a != nil && w.send(anna, "POST /machines/"+m.ID+"/return", types.MachineReturn{}, nil) {
-			t.holder = ""
 		}
 	}
 }
@@ -121,6 +140,7 @@ func (w *world) allocate() {
 	request.Seconds = pick(w, []int{0, 300, 900})
 	if w.chance(80) {
 		request.Install = &types.AllocationInstall{Settings: fleet.Settings{Image: image, Names: p.name + "-{1..9}"}}
+		request.Install.Settings.UserData = "#cloud-config\npassword: " + secretOf(p.name) + "\n"
 	}
 	var got types.Allocated
 	if !w.send(p, "POST /pools/lab/allocate", request, &got) {
@@ -137,6 +157,9 @@ func (w *world) allocate() {
 			h.tenancy.asked = false
 		}
 		h.tenancy.asked = h.tenancy.asked || request.Install != nil
+		if request.Install != nil && m.TaskID != "" {
+			h.tenancy.tasks = append(h.tenancy.tasks, m.TaskID)
+		}
 	}
 }
 
@@ -160,10 +183,23 @@ func (w *world) handBack() {
 
 func (w *world) extend() {
 	h, p := w.someMember()
-	if w.send(p, "POST /machines/"+h.mac+"/extend", types.AllocationEnd{Seconds: 1200}, nil) {
-		h.judgeUse(p)
-		h.tenancy.until = time.Now().Add(20 * time.Minute)
+	end := types.AllocationEnd{Seconds: pick(w, []int{0, 1200})}
+	before := h.record().Pool.Held()
+	outlastsLimit := before != nil && before.Until.IsZero() && w.longestHours > 0
+	if end.Seconds == 0 && outlastsLimit && p.name == h.tenancy.holder {
+		w.count(extendedPastLimit)
 	}
+	var m types.Machine
+	if !w.send(p, "POST /machines/"+h.mac+"/extend", end, &m) {
+		return
+	}
+	h.judgeUse(p)
+	was, is := h.tenancy.until, m.Pool.Held().Until
+	shortened := !is.IsZero() && (was.IsZero() || is.Before(was))
+	if end.Seconds == 0 && shortened {
+		w.fail("law 10: extending %s without a time moves its end from %s to %s", h.name, was, is)
+	}
+	h.tenancy.until = is
 }
 
 // use tries one of the ways to do something to a machine. A stranger gets the plan from an admin's review.

@@ -28,6 +28,7 @@ type host struct {
 	ledger
 	dice
 	tenancy *tenancy // nil outside a pool
+	member  *member  // nil outside a random rollout
 
 	name, mac, uuid, serial, bmcAddress string
 
@@ -42,6 +43,11 @@ type host struct {
 	fault    fault
 	phone    string // the token that its system reports with
 	slow     bool   // its fast boot takes so long that it seems to hang
+
+	brokeAt    time.Time // when its BMC last got a fault
+	inserted   string    // the URL of the ISO in its BMC
+	insertedAt time.Time
+	bootsISO   bool // at the next start
 
 	firmwareAsked, systemAsked time.Time // when it last used DHCP
 	agent                      agent
@@ -92,7 +98,7 @@ func (h *host) next(least, most time.Duration, f func()) {
 }
 
 func (h *host) enter(s stage) {
-	h.stage = s
+	h.stage, h.lastActivity = s, time.Now()
 	h.say("%s is %s", h.name, s)
 }
 
@@ -107,7 +113,11 @@ func (h *host) start() {
 	h.enter(inFirmware)
 	h.next(25*time.Second, 80*time.Second, func() {
 		overridden := h.override && h.fault != firmwareIgnoresOverride
-		h.override = false
+		triesISO := h.bootsISO
+		h.override, h.bootsISO = false, false
+		if triesISO && h.bootISO() {
+			return
+		}
 		if overridden || h.netbootFirst || !h.bootable() {
 			h.netboot()
 		} else {
@@ -130,6 +140,9 @@ func (h *host) bootDisk() {
 func (h *host) comeUp() {
 	h.enter(inSystem)
 	h.systemAsked = time.Now()
+	if h.member != nil {
+		h.member.takenDown = false
+	}
 	h.reportUp()
 }
 
@@ -172,6 +185,9 @@ func (h *host) bootProfile(once *fleet.NextBoot) {
 	}
 	h.enter(inProfile)
 	if once.Profile != installer {
+		if h.tenancy != nil {
+			h.writeInRescue()
+		}
 		h.end(oneTimeBoot)
 		return
 	}

@@ -1,7 +1,10 @@
 package operators
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -16,6 +19,19 @@ type tenancy struct {
 	until    time.Time
 	// asked says that the holder has asked for an install or a restart.
 	asked bool
+
+	handOuts int
+	tasks    []string // that have had a holder's user data
+	// dropped is in its bay, but no agent sees it. missed is the same disk from the report that shows its loss,
+	// until an admin accepts that.
+	dropped, missed *disk
+}
+
+func (t *tenancy) approve(row types.ReviewRow) {
+	t.approved = nil
+	for _, d := range row.Emptied {
+		t.approved = append(t.approved, d.Serial)
+	}
 }
 
 // heldBy is empty once the time is up, though the machine may not have been taken away yet.
@@ -39,7 +55,69 @@ func (h *host) judgeHandOut(p person, a *types.Allocation) {
 			h.count(handedOn)
 		}
 	}
-	h.tenancy.holder, h.tenancy.until = p.name, a.Until
+	if d := h.tenancy.missed; d != nil {
+		h.fail("law 8: %s gets %s, which misses %s, and no admin has accepted that", p.name, h.name, d)
+	}
+	h.handTo(p.name, a)
+}
+
+func (h *host) handTo(holder string, a *types.Allocation) {
+	h.tenancy.holder, h.tenancy.until = holder, a.Until
+	h.tenancy.handOuts++
+}
+
+// noticeLoss is called for each report of a machine in the pool.
+func (h *host) noticeLoss() {
+	if d := h.tenancy.dropped; d != nil && d.reportedIn == h {
+		h.tenancy.missed, d.reportedIn = d, nil
+	}
+}
+
+// judgeNewCertificate is called when an erase has been completed.
+func (h *host) judgeNewCertificate() {
+	if h.tenancy == nil || h.tenancy.missed == nil {
+		return
+	}
+	var list types.CertificateList
+	var file []byte
+	h.read(anna, "GET /certificates", nil, &list)
+	h.read(anna, fmt.Sprint("GET /certificates/", list.Certificates[0].Number), nil, &file)
+	if !strings.Contains(string(file), h.tenancy.missed.serial) {
+		h.fail("law 8: the certificate of %s does not name the missing disk %s", h.name, h.tenancy.missed)
+	}
+	h.count(missingDiskCertified)
+}
+
+// writeInRescue leaves data on the disks, without a trace that an agent finds.
+func (h *host) writeInRescue() {
+	if h.tenancy.holder == "" {
+		h.count(rescuedWhileFree)
+	}
+	for _, d := range h.disks {
+		d.lastHolder = cmp.Or(h.tenancy.holder, "the rescue system")
+	}
+}
+
+const newOS = "the new OS" // as a reader of user data
+
+func secretOf(holder string) string { return "secret-of-" + holder }
+
+// judgeSecrets is called with what a person or a disk gets of the machine's user data.
+func (h *host) judgeSecrets(reader, text string) {
+	for _, p := range holders {
+		if !strings.Contains(text, secretOf(p.name)) {
+			continue
+		}
+		if p.name != h.tenancy.holder {
+			h.fail("law 9: %s gets the user data of %s, who no longer holds %s", reader, p.name, h.name)
+		}
+		if reader != newOS {
+			h.count(secretShown)
+		}
+	}
+	if h.tenancy.holder == "" && len(h.tenancy.tasks) > 0 {
+		h.count(secretWithheld)
+	}
 }
 
 // judgeUse is called when a request about the machine has been accepted.
@@ -59,7 +137,7 @@ func (h *host) judgePoolWrite(t *fleet.Task) {
 	}
 	if !t.Plan.Installs() {
 		if holder := h.tenancy.heldBy(); holder != "" {
-			h.fail("law 1: %s is erased while %s holds it", h.name, holder)
+			h.fail("law 10: %s is erased while %s holds it", h.name, holder)
 		}
 		if h.tenancy.holder != "" {
 			h.count(timeEnded)
@@ -67,11 +145,12 @@ func (h *host) judgePoolWrite(t *fleet.Task) {
 		h.tenancy.holder = ""
 		return
 	}
+	h.judgeSecrets(newOS, string(t.Spec.UserData))
 	for _, d := range h.disks {
 		if d.lastHolder != "" && d.lastHolder != h.tenancy.holder && !slices.Contains(h.tenancy.approved, d.serial) {
 			h.fail("law 6: %s gets a system on %s, whose disk %s has data of %s", h.tenancy.holder, h.name, d, d.lastHolder)
 		}
-		d.lastHolder, d.hadHolder = h.tenancy.holder, true
+		d.lastHolder, d.hadHolder = cmp.Or(h.tenancy.holder, "an admin"), true
 	}
 }
 

@@ -203,6 +203,10 @@ func (w *world) anyInCycle() bool { return slices.ContainsFunc(w.hosts, (*host).
 // judgeShutdown is called when the BMC is told to stop a machine that is on. The result is to be called
 // when the machine has lost its power.
 func (h *host) judgeShutdown() (lostPower func()) {
+	if h.member != nil {
+		h.judgeMemberShutdown()
+		return func() {}
+	}
 	c := h.consentToShutdown()
 	// The agent has restarted the machine for a one-time boot, and nothing runs on it yet.
 	restarting := h.stage == inFirmware && time.Since(h.agent.left) < time.Minute
@@ -249,6 +253,9 @@ func (h *host) judgePowerOn() {
 // poweredOn is called when the BMC starts the machine. A cycle is over then, and its consent used up.
 func (h *host) poweredOn() {
 	h.count(poweredOn)
+	if h.member != nil {
+		h.member.switchedOff = false
+	}
 	h.owed, h.stopping, h.startedBy = nil, nil, nil
 	if h.request.lasts() && h.request.action != "off" {
 		h.startedBy, h.request = h.request, nil

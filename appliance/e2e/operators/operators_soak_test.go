@@ -11,3 +11,9 @@ import (
 func TestManyRandomOperators(t *testing.T) { playSequences(t, testkit.Scaled(t, 10_000)) }
 
 func TestManyRandomHolders(t *testing.T) { playHolders(t, testkit.Scaled(t, 10_000)) }
+
+func TestManyRandomRollouts(t *testing.T) { playRollouts(t, testkit.Scaled(t, 10_000)) }
+
+func TestManyRandomBootMedia(t *testing.T) { playMedia(t, testkit.Scaled(t, 10_000)) }
+
+func TestManyRandomLeases(t *testing.T) { playLeases(t, testkit.Scaled(t, 10_000)) }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lpmos/lpmos/appliance/bootmedia"
 	"github.com/lpmos/lpmos/appliance/power"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -95,7 +96,8 @@ func playAll(t *testing.T, sequences, enough int, story func(*world), leastPerce
 		if w.failure != "" && t.Failed() { // one story is enough to read
 			t.Errorf("seed %d: %s", seed, w.failure)
 		} else if w.failure != "" {
-			t.Errorf("seed %d: %s\n%s\nTo repeat: LPMOS_SEED=%[1]d LPMOS_SEQUENCES=1 go test ./appliance/e2e/operators", seed, w.failure, strings.Join(w.story, "\n"))
+			t.Errorf("seed %d: %s\n%s\nTo repeat: LPMOS_SEED=%[1]d LPMOS_SEQUENCES=1 go test -run %[4]s ./appliance/e2e/operators",
+				seed, w.failure, strings.Join(w.story, "\n"), strings.Replace(t.Name(), "Many", "", 1))
 		}
 		for m := range w.reached {
 			reached[m]++
@@ -127,6 +129,7 @@ type site struct {
 	api.Cluster // for the event feed, which nobody reads
 	server      *api.Server
 	secret      trust.Secret
+	media       *bootmedia.Service
 	world       *world
 }
 
@@ -134,6 +137,8 @@ func newSite(t *testing.T) *site {
 	cfg := apitest.NewNode().Config()
 	s := &site{Cluster: cfg.Cluster, secret: trust.NewSecret()}
 	cfg.Cluster, cfg.Contact, cfg.BMCs, cfg.Now = s, s, power.New(power.Config{Secret: s.secret}), s.now
+	s.media = newMedia(s, "api")
+	cfg.Doors = s.media
 	cfg.NewID = func() string { return s.world.newID("t") }
 	cfg.NewToken = func() string { return fmt.Sprintf("%032x", s.world.serials.Add(1)) }
 	server, err := api.New(cfg)
@@ -163,7 +168,7 @@ func (s *site) LastContact(machineID string) time.Time { return s.world.contact.
 func (s *site) play(t *testing.T, seed int, story func(*world)) *world {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
-		w := &world{tempDir: t.TempDir, ctx: ctx, handler: s.server, secret: s.secret, contact: apitest.NewNode().Contact,
+		w := &world{tempDir: t.TempDir, ctx: ctx, handler: s.server, secret: s.secret, media: s.media, contact: apitest.NewNode().Contact,
 			dice: newDice(uint64(seed)), hostOf: map[string]*host{}, orders: map[string]order{}, reached: map[milestone]bool{}}
 		s.world = w
 		w.mu.Lock()

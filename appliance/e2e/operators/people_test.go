@@ -5,9 +5,12 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/people"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/auth"
@@ -59,7 +62,9 @@ func (w *world) call(p person, request string, in, out any) (refusal string) {
 	if answer.Code >= http.StatusBadRequest {
 		out = &problem
 	}
-	if out != nil {
+	if raw, wantsRaw := out.(*[]byte); wantsRaw {
+		*raw = answer.Body.Bytes()
+	} else if out != nil {
 		if err := json.Unmarshal(answer.Body.Bytes(), out); err != nil {
 			w.fail("%s: %v", request, err)
 		}
@@ -124,16 +129,34 @@ func (w *world) click(f func()) {
 
 // look returns the list of machines. A power request that it no longer shows is over.
 func (w *world) look(p person) []types.Machine {
-	var list types.MachineList
-	w.read(p, "GET /machines", nil, &list)
-	for _, m := range list.Machines {
+	machines := w.listMachines(p)
+	for _, m := range machines {
 		h := w.hostWith(m.IDs.MACs[0])
 		w.hostOf[m.ID] = h
 		if m.Power.Doing == "" {
 			h.request, h.startAsked = nil, false
 		}
 	}
-	return list.Machines
+	return machines
+}
+
+// listKey is all that the list of machines depends on.
+type listKey struct {
+	by     person
+	leader *node
+	index  uint64
+	at     time.Time
+}
+
+// listMachines reuses the last answer if nothing can have changed, since this is the most frequent request.
+func (w *world) listMachines(p person) []types.Machine {
+	key := listKey{by: p, leader: w.leader(), at: time.Now()}
+	key.leader.View(func(s *fleet.State) { key.index = s.Index() })
+	if key != w.listKey {
+		w.listKey, w.list = key, types.MachineList{}
+		w.read(p, "GET /machines", nil, &w.list)
+	}
+	return slices.Clone(w.list.Machines)
 }
 
 // record is the machine's page. It is empty while the machine is forgotten.

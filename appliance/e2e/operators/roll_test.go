@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// roll is twenty running machines that are reinstalled two at a time.
+// roll is running machines that are reinstalled a few at a time.
 type roll struct {
 	*world
 	batch    types.Batch
@@ -22,24 +22,7 @@ func playRoll(t *testing.T, story func(*roll)) {
 	s := newSite(t)
 	for seed := range 3 {
 		w := s.play(t, seed, func(w *world) {
-			w.hasSteward, w.disksFail = true, func(*host) bool { return false }
-			for n := range 20 {
-				w.hosts = append(w.hosts, w.newHost(n+1))
-			}
-			w.setUp()
-			for _, name := range presets {
-				w.must(anna, "DELETE /presets/"+name, nil)
-			}
-			w.must(anna, "PUT /policy", types.PolicyRequest{ApprovalCap: 100, ApprovalWindowMinutes: 10, SecondApprover: "cap", PowerGapSeconds: new(1)})
-			w.twoPeople, w.approvalLife = false, 24*time.Hour
-			for _, h := range w.hosts {
-				h.boot++
-				h.startAgent()
-			}
-			r := &roll{world: w}
-			r.approve(nil)
-			r.await("the first systems", r.isDone)
-			r.old, r.mostDown = r.systems(), 0
+			r := w.newRoll(20)
 			if w.failure == "" {
 				story(r)
 			}
@@ -48,6 +31,35 @@ func playRoll(t *testing.T, story func(*roll)) {
 			t.Fatalf("seed %d: %s\n%s", seed, w.failure, strings.Join(w.story[max(0, len(w.story)-60):], "\n"))
 		}
 	}
+}
+
+// newRoll installs the old systems.
+func (w *world) newRoll(machines int) *roll {
+	w.hasSteward, w.disksFail = true, func(*host) bool { return false }
+	for n := range machines {
+		w.hosts = append(w.hosts, w.newHost(n+1))
+	}
+	w.setUp()
+	for _, name := range presets {
+		w.must(anna, "DELETE /presets/"+name, nil)
+	}
+	w.must(anna, "PUT /policy", types.PolicyRequest{ApprovalCap: 100, ApprovalWindowMinutes: 10, SecondApprover: "cap", PowerGapSeconds: new(1)})
+	w.twoPeople, w.approvalLife = false, 24*time.Hour
+	for _, h := range w.hosts {
+		h.boot++
+		h.startAgent()
+	}
+	r := &roll{world: w}
+	r.approve(nil)
+	r.await("the first systems", r.isDone)
+	r.old, r.mostDown = r.systems(), 0
+	return r
+}
+
+func (r *roll) refresh() {
+	id := r.batch.ID
+	r.batch = types.Batch{}
+	r.read(olga, "GET /batches/"+id, nil, &r.batch)
 }
 
 func (r *roll) approve(asked *types.Roll) {
@@ -92,9 +104,8 @@ func (r *roll) picture() (letters string) {
 
 func (r *roll) await(what string, holds func() bool) {
 	for end := time.Now().Add(6 * time.Hour); r.failure == ""; r.wait(10 * time.Second) {
-		id := r.batch.ID
-		r.batch, r.mostDown = types.Batch{}, max(r.mostDown, strings.Count(r.picture(), "-"))
-		r.read(olga, "GET /batches/"+id, nil, &r.batch)
+		r.mostDown = max(r.mostDown, strings.Count(r.picture(), "-"))
+		r.refresh()
 		if holds() {
 			return
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/bootmedia"
 	"github.com/lpmos/lpmos/appliance/trust"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/apitest"
@@ -31,6 +32,7 @@ type world struct {
 	ctx         context.Context
 	handler     http.Handler
 	secret      trust.Secret
+	media       *bootmedia.Service
 	contact     *apitest.Contact
 	current     atomic.Pointer[node]
 	serials     atomic.Int64
@@ -47,6 +49,14 @@ type world struct {
 
 	allDisks []*disk          // also those that are in no machine
 	orders   map[string]order // by task id
+
+	sticks       []*stick
+	lastActivity time.Time // of any machine
+	restoredAt   time.Time
+	longestHours int // of an allocation
+
+	list    types.MachineList
+	listKey listKey
 
 	inRush   bool
 	refusals int
@@ -115,16 +125,22 @@ func (w *world) wait(d time.Duration) {
 	w.mu.Lock()
 }
 
-func (w *world) setUp() {
+var firstDigest = strings.Repeat("ab", 32)
+
+func imageWith(digest string) fleet.PutImage {
 	facts := &wire.ImageFacts{Table: "gpt", Partitions: partitions(), UEFI: true, OS: "Debian 12", Config: wire.ConfigCloudInit,
 		MirrorReady: true, Mounts: []wire.ImageMount{{Partition: 1, Path: "/"}}, Tools: []wire.Tool{wire.ToolExt4, wire.ToolMdadm, wire.ToolLVM}, Entry: &wire.BootEntry{}}
+	return fleet.PutImage{Image: fleet.Image{Name: image, OSType: "debian", OSVersion: "12", Digest: digest, SizeBytes: 2e9, Sector: 512, Facts: facts}}
+}
+
+func (w *world) setUp() {
 	if w.hosts == nil {
 		for n := range 2 + w.random.IntN(3) {
 			w.hosts = append(w.hosts, w.newHost(n+1))
 		}
 	}
 	w.elect(fleet.NewState(), fleet.RaiseLevel{Level: fleet.Level}, fleet.PutCluster{Cluster: fleet.Cluster{ID: "c-1"}},
-		fleet.PutImage{Image: fleet.Image{Name: image, OSType: "debian", OSVersion: "12", Digest: strings.Repeat("ab", 32), SizeBytes: 2e9, Sector: 512, Facts: facts}})
+		imageWith(firstDigest))
 	w.setPolicy()
 	w.must(anna, "PUT /bmc-networks", types.BMCNetworkChange{Network: "192.0.2.0/24", User: new("admin"), Password: new("secret")})
 	w.must(anna, "POST /profiles", types.ProfileRequest{Name: installer, Kind: fleet.ProfileScript, Script: "#!ipxe\nexit\n"})
