@@ -29,8 +29,8 @@ func (b ExtendAllocation) apply(s *State, c Command) (any, error) {
 	if err := m.Allocation().setEnd(b.Until, s.machinePools[m.Membership.Pool], c.At); err != nil {
 		return nil, err
 	}
-	fact := audit.Fact{Kind: "allocation.extended"}
-	if s.level >= LevelHosts && ExpiresSooner(m.Allocation().Until, old.Allocation().Until) {
+	shortens := s.level >= LevelHosts && ExpiresSooner(m.Allocation().Until, old.Allocation().Until)
+	if shortens {
 		if b.Until.IsZero() {
 			return nil, nil
 		}
@@ -38,10 +38,9 @@ func (b ExtendAllocation) apply(s *State, c Command) (any, error) {
 			return nil, refuse(Precondition, "that would shorten the allocation of machine %s; "+
 				"nothing was changed, so check its expiry again", m.Name)
 		}
-		fact = fact.With("shortened", true)
 	}
 	s.putMachine(m, EventMachine)
-	s.recordAllocation(c, m, fact)
+	s.recordAllocation(c, m, audit.Fact{Kind: "allocation.extended", Args: audit.Args{"shortened": shortens}})
 	return nil, nil
 }
 

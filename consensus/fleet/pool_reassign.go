@@ -26,11 +26,8 @@ func (b ReassignMachine) apply(s *State, c Command) (any, error) {
 	if err := made.setEnd(b.Until, s.machinePools[m.Membership.Pool], c.At); err != nil {
 		return nil, err
 	}
-	fact := audit.Fact{Kind: "allocation.reassigned"}
-	if last := m.Membership.Allocation; last != nil {
-		fact = fact.With("former", last.Holder.Name)
-	}
-	s.handOver(m, made, fact, c)
+	former := cmp.Or(m.Membership.Allocation, &Allocation{}).Holder.Name
+	s.handOver(m, made, audit.Fact{Kind: "allocation.reassigned", Args: audit.Args{"former": former}}, c)
 	return nil, nil
 }
 

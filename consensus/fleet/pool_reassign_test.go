@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func toBlue() ReassignMachine {
@@ -71,4 +72,18 @@ func TestReassignRefusals(t *testing.T) {
 	r.must(ReturnMachine{MachineID: "m1"}, EraseReturned{MachineID: "m1", TaskID: "t1"}, currentReport("b2"))
 	r.must(r.start("t1"))
 	r.ask(firstAdmin, Conflict, toBlue())
+}
+
+func TestOnlyARemovedUsersMachinePointsToReassign(t *testing.T) {
+	for userID, want := range map[string]bool{"u-gone": true, people.LocalName: false, "": false} {
+		r := newPoolRig(t)
+		r.handOut(time.Time{})
+		b := toBlue()
+		b.Holder.UserID = userID
+		r.ask(firstAdmin, "", b)
+		err := r.s.CheckUse(r.machine("m1"), Command{}.AskedBy(redToken))
+		if err == nil || strings.Contains(err.Error(), "removed user") != want {
+			t.Errorf("holder %q: got %v, want a refusal that names a removed user: %v", userID, err, want)
+		}
+	}
 }
