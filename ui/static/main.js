@@ -1,8 +1,7 @@
 // Wires the page: the socket to the store, and the store to what is on the screen.
 // Dialogs and pages are fetched when first used.
 
-import { Socket, Store } from './client/feed.js';
-import { notePainted, pinOnInput } from './client/shown.js';
+import { notePainted, pinOnInput, Socket, Store } from './client/feed.js';
 import { Header } from './shell/header.js';
 import { listenForKeys } from './shell/keys.js';
 import { List } from './list/list.js';

@@ -2,7 +2,7 @@
 // The only output: what people ask of the node. A response says accepted or
 // refused; the screen changes when the event comes, as on every other screen.
 
-import { shownIndex } from './shown.js';
+import { shownIndex } from './feed.js';
 
 /** A refusal in the node's words (RFC 9457). */
 export class Refused extends Error {
