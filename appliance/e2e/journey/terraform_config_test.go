@@ -35,6 +35,7 @@ func tofuRack(t *testing.T, layout lab.Options, machines int) (r *rack, token st
 	r.importImage("ready", image)
 	userData := filepath.Join(t.TempDir(), "user-data")
 	r.do(os.WriteFile(userData, []byte("#cloud-config\ntimezone: UTC\n"), 0o600))
+	r.run(r.lpmos("preset", "add", "plain", "--image", "tiny")) // the first preset is the default
 	r.run(r.lpmos("preset", "add", "raid", "--image", "ready", "--mirror", "--user-data", userData))
 	return r, r.token("ci", "holder")
 }

@@ -37,7 +37,6 @@ func TestOpenTofuChecksBeforeItErases(t *testing.T) {
 	for message, arguments := range map[string][]string{
 		"there is no preset riad":  {`preset = "riad"`},
 		"there is no image":        {`image = "tyni"`},
-		"choose an image":          {},
 		"fit 0 of the 1":           {presetRAID, `disk = "NO-SUCH-SERIAL"`},
 		"mirror":                   {presetRAID, imageTiny},
 		"0 of the 1 machines":      {presetRAID, keys, `select = "memory>=900T"`},
@@ -131,7 +130,7 @@ provider "lpmos" { nodes = terraform_data.nodes.output }
 	c.expect("plan -destroy", 0)
 	c.expect(tofuApply+" -refresh-only", 0)
 	c.expect(tofuPlan, 1, "that time has passed", "-refresh=false")
-	c.expect(tofuDestroy, 0)
+	c.expect(tofuDestroy+" -refresh=false", 0) // db has left the state, so it looks like a new machine with a typo
 	r.awaitMatches("is:free", 2)
 }
 

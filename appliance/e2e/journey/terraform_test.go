@@ -55,7 +55,7 @@ func openTofu(r *rack, token string) func(dir string, args ...string) *exec.Cmd 
 func builtProvider(r *rack, source string) string {
 	binary := filepath.Join(r.t.TempDir(), "provider")
 	r.run(exec.CommandContext(r.ctx, "go", "build", "-C", filepath.Join(source, "cmd/terraform-provider-lpmos"),
-		"-trimpath", "-buildvcs=false", "-o", binary, "."))
+		"-trimpath", "-ldflags=-s -w", "-buildvcs=false", "-o", binary, "."))
 	return binary
 }
 
