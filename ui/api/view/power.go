@@ -94,7 +94,7 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase types.Phase, text string) 
 		return types.PhaseFailed, failureText(m.Power)
 	case r.Switches() && (r.For == "" || needed):
 		text = powerDoing(m)
-	case m.Power.StaysInDoubt() && (idle || needed):
+	case m.Power.StaysInDoubt() && (idle || needed || phase == types.PhaseQueued):
 		return types.PhaseWaiting, "it may be off since the restore, and its BMC cannot be asked: " + m.Power.Problem.Text
 	case needed && m.IsOff():
 		return types.PhaseWaiting, "off; power it on to continue"
