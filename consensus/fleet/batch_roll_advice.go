@@ -34,11 +34,15 @@ func (stop *RollStop) Reason() string {
 func (b *Batch) FixCommands(stop *RollStop) (commands []string) {
 	approve := "lpmos batch approve " + b.ID + " --restart --erase-data"
 	retry := "lpmos task retry " + b.Items[stop.Place].TaskID + " --restart"
+	again := []string{approve}
+	if b.Steps[stop.Place] == StepFailed {
+		again = []string{retry, approve}
+	}
 	switch stop.Cause {
 	case StopProtected:
-		commands = []string{"lpmos machine unprotect " + stop.Machine, approve}
+		commands = append([]string{"lpmos machine unprotect " + stop.Machine}, again...)
 	case StopOutOfService:
-		commands = []string{"lpmos machine set " + stop.Machine + " --in-service", approve}
+		commands = append([]string{"lpmos machine set " + stop.Machine + " --in-service"}, again...)
 	case StopUnapproved, StopImageReplaced, StopNeedsSecond:
 		commands = []string{approve}
 	case StopNotShutDown, StopNotStarted:

@@ -152,9 +152,12 @@ func (s *State) downOutOfTurn(b *Batch) (places []int) {
 func (s *State) turnProblem(b *Batch, place int) (cause StopCause, detail string) {
 	cause, detail = b.turnFailure(place)
 	t := s.tasks[b.Items[place].TaskID]
+	m := s.machines[b.Items[place].MachineID]
 	switch {
 	case s.level < LevelHosts || t == nil || b.Roll.Turns[place].Late:
 	case t.Open():
+		return s.taskProblem(t)
+	case cause == StopFailed && m != nil && m.IsPutAside(): // a retry would be refused
 		return s.taskProblem(t)
 	case cause == StopFailed && t.Error != nil:
 		detail = t.Error.Message

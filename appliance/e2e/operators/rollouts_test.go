@@ -229,7 +229,8 @@ func (r *rollout) skip(stop types.RollState) {
 	}
 	for _, item := range r.batch.Machines {
 		h := r.hostOf[item.MachineID]
-		if item.State == "failed" || (item.State == "up" && h.member.switchedOff) {
+		isInstalled := item.State == "up" || item.State == "written"
+		if item.State == "failed" || (isInstalled && h.member.switchedOff) || strings.HasPrefix(stop.Failure, h.name+":") {
 			h.member.skipped = true
 		}
 	}
