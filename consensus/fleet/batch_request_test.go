@@ -144,3 +144,25 @@ func TestABatchStoresOnlyAHostnameThatChanges(t *testing.T) {
 		wantSame(t, name, spec.Hostname, want)
 	}
 }
+
+func TestABatchOverTheCapCannotBeApprovedPiecemeal(t *testing.T) {
+	t.Parallel()
+	r := rackRig(t, 4)
+	r.must(PutPolicy{ApprovalCap: 2, ApprovalWindow: time.Hour, SecondApprover: SecondOverCap})
+	b := r.reviewed("b", 4)
+	b.Plans[3].PlanHash, b.Confirm = "", 3
+	r.answers(firstAdmin, b, "")
+	r.answers(firstAdmin, r.approve("b-0"), "3 approvals exceed")
+	wantSame(t, "plans at stake with one more", r.s.PlansAtStake(r.task("b-3")), 4)
+}
+
+func TestAFinishedBatchCanCancelAMachineThatNeverStarted(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 4})
+	r.must(BeginRound{"b"})
+	for i := range 4 {
+		r.failBMC(i)
+	}
+	r.must(steerRollout(BatchCancel))
+	r.wantSummary("4 machines: 4 cancelled")
+}

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -167,4 +168,37 @@ func TestACertificateWarnsOfWhatBootsAfterTheErase(t *testing.T) {
 	r.at = r.at.Add(2 * time.Hour)
 	r.answers(Origin{}, r.start("t2"), "expired")
 	r.wantCaveat(1, "")
+}
+
+func TestACertificateOmitsAPlaceholderAssetTag(t *testing.T) {
+	t.Parallel()
+	r := certifying(t, Settings{Erase: wire.EraseClear}, func(inv *wire.Inventory) { inv.System.AssetTag = "Default string" })
+	wantSame(t, "asset tag", r.endWith(r.allVerified(), nil).Machine.AssetTag, "")
+}
+
+func TestAWarningReachesAFreeMachineUnderANewID(t *testing.T) {
+	t.Parallel()
+	r := clearedAt(t, Level)
+	again := currentReport("boot-2", sda(), disk("B", 480))
+	again.NewID = "m9"
+	r.must(DeleteMachine{MachineID: "m1"}, again, clearingPool("lab", "m9"))
+	r.must(approvalOfMember(r.s, r.machine("m9"), false))
+	wantReason(t, "certified", r.machine("m9").CheckHandOut(nil), "")
+	r.must(rackReport(0, disk("B", 480)))
+	wantReason(t, "its disk was seen elsewhere", r.machine("m9").CheckHandOut(nil), "may have been written")
+}
+
+func TestAMissingDiskOrAWarningKeepsAMemberFromBeingFreed(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[int]bool{LevelPlans: true, Level: false} {
+		r := clearedAt(t, level)
+		r.must(clearingPool("lab", "m1"))
+		r.must(approvalOfMember(r.s, r.machine("m1"), true))
+		e, m := r.s.Certificate(1), r.machine("m1")
+		m.MissingDisks = []wire.DiskID{{Serial: "C"}}
+		wantSame(t, fmt.Sprint("freed with a missing disk at level ", level), r.s.frees(e, m), want)
+		m.MissingDisks = nil
+		r.s.addCaveat(e, &Caveat{Kind: CaveatBooted})
+		wantSame(t, fmt.Sprint("freed with a warning at level ", level), r.s.frees(e, m), want)
+	}
 }

@@ -235,3 +235,12 @@ func TestAnExpiredAllocationIsRescuedOnlyWithIntactDisks(t *testing.T) {
 		r.answers(firstAdmin, ExtendAllocation{MachineID: "m1"}, test.reason)
 	}
 }
+
+func TestAConfirmationIsCheckedForEveryMachine(t *testing.T) {
+	t.Parallel()
+	r := memberIn(t, PoolFree)
+	r.must(rackReport(2, disk("B", 100)))
+	confirmed := Command{Shown: r.s.Revision()}
+	r.ask(redToken, "", allocation("a1", time.Time{}))
+	wantError(t, r.s.checkAllShown(confirmed, "gone", "m2", "m1"), "was allocated to group red")
+}

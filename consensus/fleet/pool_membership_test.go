@@ -242,3 +242,12 @@ func TestOnlyAChangeToPurgeNeedsSupportingDisks(t *testing.T) {
 	r.must(PutMachinePool{purge})
 	wantReason(t, "unchanged", r.s.CheckPoolMethod(purge), "")
 }
+
+func TestAMachineThatIsOutOfServiceCanBeReturned(t *testing.T) {
+	t.Parallel()
+	r := memberIn(t, PoolHeld)
+	r.must(outOfService("fan"))
+	r.ask(redToken, "", ReturnMachine{MachineID: "m1"})
+	r.is(PoolReturning)
+	r.ignores(EraseReturned{"m1", "e1"})
+}
