@@ -202,3 +202,10 @@ func TestAMissingDiskOrAWarningKeepsAMemberFromBeingFreed(t *testing.T) {
 		wantSame(t, fmt.Sprint("freed with a warning at level ", level), r.s.frees(e, m), want)
 	}
 }
+
+func TestAnInterruptedEraseWarnsOfAnErasedDiskThatIsGone(t *testing.T) {
+	t.Parallel()
+	r := certifying(t, Settings{Erase: wire.EraseClear}, nil)
+	r.must(r.reportDisks("t1", r.allVerified()), currentReport("boot-2", sda()))
+	r.wantCaveat(1, CaveatDiskMissing)
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/audit"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
 )
 
 func TestOnlyAValidApprovalErasesAtTheNextBoot(t *testing.T) {
@@ -170,4 +171,13 @@ func TestAReviewDoesNotStopARunningInstall(t *testing.T) {
 	r := at(t, wire.StatusInstalling)
 	r.s.review(r.task("t1"), audit.Phrase{Kind: "ids_in_conflict"}, Command{At: r.at})
 	wantSame(t, "status", r.task("t1").Status, wire.StatusInstalling)
+}
+
+func TestAnAccountTiedToSomebodyElseIsASecondPerson(t *testing.T) {
+	t.Parallel()
+	r := rigAt(t, Level)
+	r.must(user("bob", people.Admin))
+	bob := r.s.UserByName("bob")
+	bob.TiedTo = "sso-bob"
+	wantSame(t, "same person", r.s.SamePerson(&Approval{ByID: "sso-ann"}, bob.ID), false)
 }
