@@ -59,6 +59,7 @@ func (b RaiseEpoch) apply(s *State, c Command) (any, error) {
 	}
 	s.endPoolApprovals()
 	s.suspendExpiries(c)
+	s.completeCreations()
 	s.dropPowerRequests(c)
 	s.dropBMCAccounts(c)
 	s.expireTickets()

@@ -41,6 +41,17 @@ func (b CompleteAllocation) apply(s *State, c Command) (any, error) {
 	return nil, nil
 }
 
+// completeCreations follows a restore, since each client may have finished after the backup.
+func (s *State) completeCreations() {
+	for _, old := range s.Machines() {
+		if a := old.Allocation(); a != nil && a.Creation == CreationProvisional {
+			m := old.memberCopy()
+			m.Allocation().Creation = CreationComplete
+			s.putMachine(m, EventMachine)
+		}
+	}
+}
+
 // creation returns the stage in which the command leaves its allocations.
 func (b Allocate) creation(s *State) Creation {
 	if b.Provisional && s.level >= LevelHosts {

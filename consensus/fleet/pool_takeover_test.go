@@ -27,6 +27,16 @@ func (r poolRig) hasAuditedTakeover() bool {
 	return bytes.Contains(snapshotOf(r.t, r.s), []byte("allocation.taken_over"))
 }
 
+func TestARestoreDoesNotReopenAnAllocationToTakeover(t *testing.T) {
+	r := newTakeoverRig(t, true)
+	if r.s.Cluster() == nil {
+		r.must(PutCluster{Cluster{ID: "c"}})
+	}
+	r.must(RaiseEpoch{Reason: "restored"})
+	r.ask(firstAdmin, "", r.approval(false))
+	r.ask(redToken, Precondition, takeoverRequest("a2", "staging", true))
+}
+
 func TestTakeoverStopsAtAFinishedMachine(t *testing.T) {
 	written := &Installed{}
 	booted := &Installed{CameUp: time.Unix(1, 0)}
