@@ -116,7 +116,7 @@ var layers = map[string][]string{
 	"netboot":   {"netboot/bench", "netboot/pxeclient", "netboot", "netboot/stall", "netboot/lease netboot/tftp", "netboot/event"},
 	"ui":        {"ui", "ui/api/apitest ui/api/client", "ui/api", "ui/api/view", "ui/api/types"},
 	"consensus": {"consensus/chaos", "consensus"},
-	"cmd": {"cmd/lpmos/machinecmd cmd/lpmos/labcmd cmd/lpmos/sitecmd", "cmd/lpmos/powercmd cmd/lpmos/poolcmd", "cmd/lpmos/installcmd", "cmd/lpmos/hostcmd",
+	"cmd": {"cmd/lpmos/machinecmd cmd/lpmos/labcmd cmd/lpmos/sitecmd", "cmd/lpmos/powercmd cmd/lpmos/poolcmd cmd/lpmos/networkcmd", "cmd/lpmos/installcmd", "cmd/lpmos/hostcmd",
 		"cmd/lpmos/clustercmd cmd/lpmos/confirm cmd/lpmos/imagecmd cmd/lpmos/peoplecmd", "cmd/lpmos/cli"},
 }
 

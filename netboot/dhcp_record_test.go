@@ -81,7 +81,7 @@ func TestARecordsRouterAndDNSReplaceTheNetworks(t *testing.T) {
 		s := newSetupAt(t, in, "10.77.0.1/24", nil)
 		s.withRecords(t, nil, map[string]Record{macA: {Options: c.own}})
 		d, _ := s.ask(t, packet{kind: discover, mac: macA})
-		if got := fmt.Sprint(d.Options[optRouter], d.Options[optDNS], d.Options[optRoutes][6:]); got != c.want {
+		if got := fmt.Sprintf("%v %v %v", d.Options[optRouter], d.Options[optDNS], d.Options[optRoutes][6:]); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}

@@ -11,13 +11,13 @@ func (w *writer) hostsFile() {
 	for _, h := range w.hosts {
 		switch {
 		case h.Reachable == "":
-			fmt.Fprintf(w, "# %s has no address yet\n", h.Name)
+			_, _ = fmt.Fprintf(w, "# %s has no address yet\n", h.Name)
 		case fleet.LooksLikeAddress(h.Name):
 			w.printf("# machine %s is left out: its name looks like an IP address\n", h.ID)
 		case w.domain == "", strings.Contains(h.Name, "."):
-			fmt.Fprintf(w, "%s\t%s\n", h.Reachable, h.Name)
+			_, _ = fmt.Fprintf(w, "%s\t%s\n", h.Reachable, h.Name)
 		default:
-			fmt.Fprintf(w, "%s\t%s.%s %[2]s\n", h.Reachable, h.Name, w.domain)
+			_, _ = fmt.Fprintf(w, "%s\t%s.%s %[2]s\n", h.Reachable, h.Name, w.domain)
 		}
 	}
 }
@@ -25,7 +25,7 @@ func (w *writer) hostsFile() {
 func (w *writer) zone() {
 	w.WriteString("; Load this with $INCLUDE from a zone file that has the SOA and NS records.\n")
 	if w.domain != "" {
-		fmt.Fprintf(w, "$ORIGIN %s.\n", w.domain)
+		_, _ = fmt.Fprintf(w, "$ORIGIN %s.\n", w.domain)
 	}
 	for _, h := range w.hosts {
 		if fleet.LooksLikeAddress(h.Name) {
@@ -38,13 +38,13 @@ func (w *writer) zone() {
 		}
 		switch {
 		case h.Reachable == "":
-			fmt.Fprintf(w, "; %s has no address yet\n", h.Name)
+			_, _ = fmt.Fprintf(w, "; %s has no address yet\n", h.Name)
 		case full && w.domain != "" && !strings.HasSuffix(strings.ToLower("."+h.Name), "."+w.domain+"."):
-			fmt.Fprintf(w, "; %s is in another domain\n", h.Name)
+			_, _ = fmt.Fprintf(w, "; %s is in another domain\n", h.Name)
 		case strings.Contains(h.Reachable, ":"):
-			fmt.Fprintf(w, "%s\tIN\tAAAA\t%s\n", h.Name, h.Reachable)
+			_, _ = fmt.Fprintf(w, "%s\tIN\tAAAA\t%s\n", h.Name, h.Reachable)
 		default:
-			fmt.Fprintf(w, "%s\tIN\tA\t%s\n", h.Name, h.Reachable)
+			_, _ = fmt.Fprintf(w, "%s\tIN\tA\t%s\n", h.Name, h.Reachable)
 		}
 	}
 }
