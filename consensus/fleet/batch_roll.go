@@ -156,6 +156,11 @@ func (s *State) resumeRoll(b *Batch, skip bool, c Command) (*Batch, error) {
 	}
 	var skipped []string
 	if skip {
+		isShown := func(stop RollStop) bool { return stop.Place == r.Stop.Place }
+		if r.Stop != nil && len(blockers) > 0 && !slices.ContainsFunc(blockers, isShown) {
+			return nil, refuse(Precondition, "the rollout is now stopped at %s instead of %s, so nothing was skipped; "+
+				"see lpmos batch show %s", blockers[0].Machine, r.Stop.Machine, b.ID)
+		}
 		skipped = s.skipMembers(b, blockers, c)
 	}
 	for i, turn := range r.Turns {

@@ -139,7 +139,12 @@ func TestEveryStopOfARolloutCanBeFixedOrSkipped(t *testing.T) {
 		"new image":         {StopImageReplaced, nil, func(r rolloutRig) { r.must(newerImage()) }},
 		"new image in turn": {StopImageReplaced, []int{1}, func(r rolloutRig) { r.must(newerImage()) }},
 		"nearly expired":    {StopUnapproved, nil, func(r rolloutRig) { r.at = r.at.Add(rolloutLife - 10*time.Minute) }},
-		"restored":          {StopUnapproved, nil, func(r rolloutRig) { r.must(RaiseEpoch{Reason: "restored"}) }},
+		"restored": {StopUnapproved, nil, func(r rolloutRig) {
+			r.must(RaiseEpoch{Reason: "restored"})
+			for i := range 4 {
+				r.must(r.bmc(i, 0, PowerOn))
+			}
+		}},
 		"restart used up": {StopUnapproved, nil, func(r rolloutRig) {
 			r.netboot(1)
 			r.must(r.bmc(1, 0, PowerOff))
@@ -227,6 +232,53 @@ func TestARolloutReportsAStalledTurnAndContinuesAfterIt(t *testing.T) {
 	r.at = r.at.Add(stalledAfter)
 	r.expect(StopStalled, 1)
 	r.runPrinted(r.s.Batch("b").SkipCommand(), 1)
+	r.expect("", 2)
+}
+
+func TestASkipIsRefusedIfAnotherMemberHasBecomeTheBlocker(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.expect("", 0)
+	r.reinstall(0)
+	r.must(ProtectMachine{MachineID: "m1", Protected: true})
+	r.expect(StopProtected)
+	r.must(r.bmc(0, 0, PowerOff))
+	r.refused(Precondition, steerRollout(BatchSkip))
+	r.expect(StopOff)
+}
+
+func TestAMemberWhoseRestartFailedHalfWayKeepsItsApprovedImage(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.expect("", 0)
+	r.must(r.bmc(0, PowerQueue, PowerOff))
+	r.failBMC(0)
+	r.must(newerImage())
+	r.netboot(0)
+	if got := r.task("b-0").Status; got != wire.StatusApproved {
+		t.Errorf("the task is %s, want it to stay approved", got)
+	}
+}
+
+func TestAMemberKeepsItsApprovedImageIfItsNetbootIsNotInTheLog(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.expect("", 0)
+	r.must(r.bmc(0, PowerQueue, PowerOff))
+	r.must(r.bmc(0, PowerDone, PowerOn), newerImage())
+	r.netboot(0)
+	if got := r.task("b-0").Status; got != wire.StatusApproved {
+		t.Errorf("the task is %s, want it to stay approved", got)
+	}
+}
+
+func TestARestoredRolloutFirstFindsOutWhichMembersAreOff(t *testing.T) {
+	t.Parallel()
+	r := newRollout(t, Level, RollPlan{AtATime: 1})
+	r.must(RaiseEpoch{Reason: "restored"})
+	r.must(r.approveRest(ChangeRestart))
+	r.expect("")
+	r.must(r.bmc(0, 0, PowerOn), r.bmc(1, 0, PowerOn), r.bmc(2, 0, PowerOff), r.bmc(3, 0, PowerOn))
 	r.expect("", 2)
 }
 

@@ -39,10 +39,18 @@ func (s *State) NextRound(b *Batch, at time.Time) (places []int) {
 			return nil // nobody overtakes it
 		}
 	}
-	if len(places) == 0 || len(s.blockers(b, at)) > 0 {
+	if len(places) == 0 || len(s.blockers(b, at)) > 0 || s.awaitsPowerReadings(b, at) {
 		return nil
 	}
 	return places
+}
+
+// awaitsPowerReadings reports whether a restore has left it open which members are off. Their BMCs are read at once.
+func (s *State) awaitsPowerReadings(b *Batch, at time.Time) bool {
+	return s.level >= LevelHosts && slices.ContainsFunc(b.Items, func(item BatchItem) bool {
+		m := s.machines[item.MachineID]
+		return m != nil && m.Power.CheckedAt.IsZero() && at.Before(m.Power.DoubtUntil)
+	})
 }
 
 // nextGroup returns the members that are next, once the current group is done. Those that are already down go
@@ -116,6 +124,9 @@ func (s *State) takeDown(b *Batch, place int, c Command) {
 func (s *State) AwaitsAnswer(b *Batch, place int, at time.Time) bool {
 	turn := b.Roll.Turns[place]
 	drains := turn.Stage == TurnDraining && !b.Roll.Paused && s.tasks[b.Items[place].TaskID].mayGoDown(at)
+	if drains && s.awaitsPowerReadings(b, at) {
+		return false
+	}
 	return !turn.Late && (drains || turn.Stage == TurnProbing)
 }
 

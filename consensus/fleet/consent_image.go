@@ -22,9 +22,20 @@ func (m *Machine) isRestartingFor(t *Task) bool {
 	if t.WaitsForTurn {
 		return false
 	}
-	r := m.Power.Request
-	isSwitched := r != nil && r.Netboot && r.Step > PowerCheck
-	return isSwitched || m.Netboots > 0 || t.OverSSH
+	hasSwitched := func(r *PowerRequest) bool { return r != nil && r.Netboot && r.Step > PowerCheck }
+	// After a restart that failed half-way, the machine is powered on again and may netboot all the same.
+	failedHalfWay := t.NotStarted && hasSwitched(m.Power.lastFailed())
+	return hasSwitched(m.Power.Request) || failedHalfWay || m.Netboots > 0 || t.OverSSH
+}
+
+// wasRestartedFor reports whether the task's restart has finished. The netboot that followed is missing from the
+// log if there was no leader at that moment.
+func (s *State) wasRestartedFor(m *Machine, t *Task) bool {
+	if !m.HasBMC() || m.Power.Request != nil || m.NextBoot != nil || t.NotStarted {
+		return false
+	}
+	n := s.needOf(m)
+	return n.allows == ChangeRestart && n.servedBy(m.Power.Served)
 }
 
 // followImage updates the tasks whose plan has an earlier build of the image. replaced had its name until now.
@@ -36,7 +47,7 @@ func (s *State) followImage(replaced *Image, c Command) {
 		case m.RunsAgent() && !t.InAdvance && !t.WaitsForTurn: // its plan needs no further report
 		case t.Undecided():
 			s.refreshPlan(old)
-		case m.isRestartingFor(t):
+		case m.isRestartingFor(t), s.wasRestartedFor(m, t):
 			t.ApprovedImage = replaced
 			t.log(c.At, "image "+replaced.Name+" was replaced during the restart; the approved build is installed")
 			s.putTask(t, EventStatus)
