@@ -70,7 +70,13 @@ func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, er
 			}
 		}
 	}
-	if r.Step < fleet.PowerQueue {
+	if r.AgentLeft && r.Action == fleet.PowerOn && r.Step == fleet.PowerCut && j.isOn() {
+		// The previous leader may have cut the power already, and somebody may have started the machine since.
+		// Nobody has approved a shutdown, so the cut is not repeated.
+		if _, err := j.awaitReading(ctx, j.waits.change, func() bool { return !j.isOn() }); err != nil {
+			return "", err
+		}
+	} else if r.Step < fleet.PowerQueue {
 		if err := j.powerOff(ctx, r); err != nil {
 			return "", err
 		}
