@@ -192,16 +192,21 @@ type backup struct {
 	hasBMC   map[*host]bool
 	approved map[*host]string // the task
 	orders   map[string]order // a reinstall that takes a task over later is undone by the restore
+
+	reportedIn map[*disk]*host
 }
 
 func (w *world) backUp() {
 	b := &backup{at: time.Now(), snapshot: w.snapshot(), knownOff: map[*host]bool{}, hasBMC: map[*host]bool{}, approved: map[*host]string{},
-		expires: map[*host]bool{}, orders: maps.Clone(w.orders)}
+		expires: map[*host]bool{}, orders: maps.Clone(w.orders), reportedIn: map[*disk]*host{}}
 	for _, m := range w.look(anna) {
 		h := w.hostOf[m.ID]
 		b.knownOff[h], b.hasBMC[h] = m.Power.State == "off", m.Power.Driver != "button"
 		b.expires[h] = m.Pool.Held() != nil && !m.Pool.Held().Until.IsZero()
 		b.approved[h] = w.approvedTask(m)
+		for _, d := range h.disks {
+			b.reportedIn[d] = d.reportedIn
+		}
 	}
 	w.backup = b
 	w.say("a backup is made")

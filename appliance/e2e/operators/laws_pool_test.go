@@ -25,6 +25,9 @@ type tenancy struct {
 	// dropped is in its bay, but no agent sees it. missed is the same disk from the report that shows its loss,
 	// until an admin accepts that.
 	dropped, missed *disk
+	// outsideErase is a batch that an admin has approved outside the pool. It may resume after the machine has rejoined.
+	outsideErase string
+	outsideDisks []string
 }
 
 func (t *tenancy) approve(row types.ReviewRow) {
@@ -130,8 +133,12 @@ func (h *host) judgeUse(p person) {
 
 // judgePoolWrite is judgeWrite in a pool. A system may write to all of its disks, without a trace that an agent finds.
 func (h *host) judgePoolWrite(t *fleet.Task) {
+	approved := h.tenancy.approved
+	if t.BatchID != "" && t.BatchID == h.tenancy.outsideErase {
+		approved = h.tenancy.outsideDisks
+	}
 	for _, d := range t.Plan.Disks() {
-		if !slices.Contains(h.tenancy.approved, d.Serial) {
+		if !slices.Contains(approved, d.Serial) {
 			h.fail("law 1: %s writes to %s, which no admin has approved for the pool", h.name, d.Serial)
 		}
 	}

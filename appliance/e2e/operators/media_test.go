@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -117,7 +118,9 @@ func (h *host) bootISO() bool {
 	}
 	if !strings.Contains(h.inserted, "//"+h.leader().id+".") {
 		hadTime := time.Since(h.leader().electedAt) > 30*time.Second && h.brokeAt.IsZero()
-		if hadTime && h.record().Power.Doing != "" {
+		// An ISO that is left from a cancelled install need not be replaced.
+		isWanted := slices.ContainsFunc(h.consents, func(c *consent) bool { return c.lasts() && c.subject != oneTimeBoot })
+		if hadTime && isWanted && h.record().Power.Doing != "" {
 			h.fail("law 14: %s boots an ISO whose node is gone, and the new leader has not replaced it", h.name)
 		}
 		return false

@@ -66,6 +66,11 @@ func (w *world) restorePool() {
 	for _, h := range w.hosts {
 		ends = ends || w.backup.expires[h] && h.tenancy.heldBy() != ""
 		h.tenancy.holder, h.tenancy.until, h.tenancy.missed = h.tenancy.heldBy(), time.Time{}, nil
+		for _, d := range slices.Concat(h.disks, []*disk{h.tenancy.dropped}) {
+			if d != nil && w.backup.reportedIn[d] != h {
+				d.reportedIn = nil // it came after the backup, so LPMOS cannot miss it
+			}
+		}
 	}
 	w.allocate()
 	w.use()
@@ -165,12 +170,15 @@ func (w *world) bypassErase() {
 		return
 	}
 	h.readUserData(olga)
+	var batch types.Batch
 	var review types.Review
 	request := types.BatchRequest{Settings: fleet.Settings{Erase: wire.EraseQuick}, Restart: true}
 	request.Machines = []string{h.mac}
 	w.read(anna, "POST /batches/plan", request, &review)
-	if w.send(anna, "POST /batches", types.NewBatch{Settings: request.Settings, BatchApproval: types.ApprovalOf(review.Machines)}, nil) {
+	if w.send(anna, "POST /batches", types.NewBatch{Settings: request.Settings, BatchApproval: types.ApprovalOf(review.Machines)}, &batch) {
 		h.tenancy.approve(review.Machines[0])
+		h.tenancy.outsideErase = batch.ID
+		h.tenancy.outsideDisks = h.tenancy.approved
 		w.wait(5 * time.Minute)
 	}
 	if w.send(anna, "DELETE /machines/"+h.mac, nil, nil) && w.declare(h) {

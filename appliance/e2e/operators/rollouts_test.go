@@ -220,7 +220,12 @@ func (r *rollout) followAdvice() {
 
 func (r *rollout) skip(stop types.RollState) {
 	if err := r.typeCommand(stop.SkipCommand); err != nil {
-		r.fail("law 13: %q fails: %v", stop.SkipCommand, err)
+		r.wait(4 * time.Second)
+		r.refresh()
+		if r.batch.Roll.Failure == stop.Failure { // otherwise it would have skipped another member
+			r.fail("law 13: %q fails: %v", stop.SkipCommand, err)
+		}
+		return
 	}
 	r.count(stopSkipped)
 	r.refresh()
