@@ -34,13 +34,6 @@ type mirror struct {
 	codes     map[string]*people.OneUseCode
 }
 
-func newMirror() *mirror {
-	return &mirror{policy: NewState().Policy(), profiles: map[string]*Profile{}, tasks: map[string]*Task{}, machines: map[string]*Machine{}, images: map[string]*Image{},
-		nodes: map[string]*Node{}, tokens: map[string]*Token{}, pools: map[string]*Pool{}, presets: map[string]*Preset{}, batches: map[string]*Batch{},
-		expectations: map[string]*Expectation{}, machinePools: map[string]*MachinePool{},
-		users: map[string]*people.User{}, sessions: map[string]*people.Session{}, apiTokens: map[string]*people.APIToken{}, codes: map[string]*people.OneUseCode{}}
-}
-
 func mirrorOf(s *State) *mirror {
 	tasks := map[string]*Task{}
 	for _, t := range s.Tasks() {

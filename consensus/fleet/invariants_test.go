@@ -22,7 +22,7 @@ func TestNoSequenceOfCommandsBreaksAnInvariant(t *testing.T) {
 // checkAnySequence applies random commands, and checks every invariant after each.
 func checkAnySequence(t *testing.T, rt *rapid.T) {
 	r, commands := anySequence(t, rt)
-	seen := mirrorOf(r.s)
+	seen := mirrorOf(r.s.Clone()) // with maps of its own, so that only events can keep it up to date
 	handedOut := map[any]string{}
 	// twin is a node started from a recent snapshot of the other.
 	var twin *State
