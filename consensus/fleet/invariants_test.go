@@ -68,7 +68,8 @@ func checkAnySequence(t *testing.T, rt *rapid.T) {
 		if _, takes := b.(TakeBoot); takes {
 			leaves = true
 		}
-		if err != nil && !(leaves && question) && !lapsed && content(t, r.s) != before {
+		mayChange := (leaves && question) || lapsed
+		if err != nil && !mayChange && content(t, r.s) != before {
 			rt.Fatalf("%s was refused (%v) and changed the state", commandType(b), err)
 		}
 		for v, was := range handedOut {
