@@ -53,6 +53,7 @@ async function looksRight(name) {
 
 /** In Firefox, fill adds to what a number's field holds. */
 async function typeCap(digits) {
+  await page.waitForSelector('#p-approval_cap'); // the form is hidden until the policy has loaded
   await page.press('#p-approval_cap', 'Control+a');
   await page.keyboard.type(digits);
 }
