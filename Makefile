@@ -184,7 +184,7 @@ image-debian: build/images/debian-12.raw ## a small, real Debian 12 with cloud-i
 build/images/debian-12-lvm.raw: appliance/e2e/journey/testdata/make-lvm-image build/images/debian-12.raw
 	$^ $@
 
-build/images/cloud.raw build/images/dracut.raw build/images/trixie.raw: build/images/%.raw: appliance/e2e/journey/testdata/make-cloud-image | build/tools/mkroot
+build/images/cloud.raw build/images/dracut.raw build/images/trixie.raw build/images/arm64.raw: build/images/%.raw: appliance/e2e/journey/testdata/make-cloud-image | build/tools/mkroot
 	@mkdir -p $(@D)
 	$< $* $@
 
