@@ -44,10 +44,13 @@ func cpuOf(built string) string {
 // consolesBeside leaves out a serial console that the operator's arguments replace. The kernel only uses the first
 // of each type.
 func (a agentFiles) consolesBeside(kernelArgs string) string {
-	if strings.Contains(kernelArgs, "console=ttyS") {
-		return strings.Replace(a.consoles, " console=ttyS0,115200", "", 1)
+	consoles := a.consoles
+	for _, serial := range []string{"console=ttyS", "console=ttyAMA"} {
+		if strings.Contains(kernelArgs, serial) {
+			consoles = strings.Replace(consoles, " "+serial+"0,115200", "", 1)
+		}
 	}
-	return a.consoles
+	return consoles
 }
 
 // Agent is what starts the agent on one architecture, for ways other than a netboot.

@@ -134,3 +134,19 @@ func TestAPackedBootFile(t *testing.T) {
 		t.Errorf("a damaged one is taken: %v", err)
 	}
 }
+
+func TestKernelArgsReplaceASerialConsoleOnARM64(t *testing.T) {
+	t.Parallel()
+	files, _ := agentFor("arm64")
+	for args, want := range map[string]string{
+		"quiet":                         "console=tty0 console=ttyS0,115200 console=ttyAMA0,115200",
+		"console=ttyAMA1,115200":        "console=tty0 console=ttyS0,115200",
+		"console=ttyS1,115200":          "console=tty0 console=ttyAMA0,115200",
+		"console=ttyS1 console=ttyAMA1": "console=tty0",
+	} {
+		got := files.consolesBeside(args)
+		if got != want {
+			t.Errorf("with kernel_args %q, the default consoles are %q, want %q", args, got, want)
+		}
+	}
+}
