@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/lpmos/lpmos/agent/diskcmd"
 	"github.com/lpmos/lpmos/agent/plain"
@@ -15,8 +16,7 @@ func ataHealth(d diskcmd.SCSI, rotational bool) wire.DiskHealth {
 	if err != nil {
 		return refusedDisk(err)
 	}
-	const rotationRate, solidState = 217, 1
-	disk := ataDisk{model: id.Model(), flash: !rotational || id[rotationRate] == solidState}
+	disk := ataDisk{model: id.Model(), flash: isFlash(id, rotational)}
 
 	var e evidence
 	switch {
@@ -26,9 +26,13 @@ func ataHealth(d diskcmd.SCSI, rotational bool) wire.DiskHealth {
 		e.doubt("its SMART is switched off")
 	default:
 		e.ataStatus(d)
-		disk.attributes, err = readAttributes(d)
+		var selfTest byte
+		disk.attributes, selfTest, err = readSMARTData(d)
 		if err != nil {
 			e.doubt("its SMART attributes cannot be read (" + err.Error() + ")")
+		}
+		if ataSelfTestFailed(d, id, selfTest) {
+			e.fault(selfTestFailed)
 		}
 	}
 	disk.statistics, err = readStatistics(d, id)
@@ -44,6 +48,16 @@ func ataHealth(d diskcmd.SCSI, rotational bool) wire.DiskHealth {
 	disk.judgeErrors(&e)
 	disk.judgeWear(&e)
 	return e.health()
+}
+
+// isFlash prefers the disk's rotation rate to the kernel's flag, which a controller or a udev rule may have set.
+func isFlash(id *diskcmd.ATAIdentity, rotational bool) bool {
+	const rotationRate, solidState, lowestRPM, reserved = 217, 1, 0x401, 0xffff
+	rate := id[rotationRate]
+	if rate >= lowestRPM && rate != reserved {
+		return false
+	}
+	return rate == solidState || !rotational
 }
 
 // ataStatus asks for the disk's own verdict.
@@ -89,7 +103,7 @@ func (d ataDisk) hours() *uint64 {
 
 // judgeSectors prefers the attributes, which count physical sectors. The statistics count logical ones.
 func (d ataDisk) judgeSectors(e *evidence) {
-	pending := firstCount(d.count(attrPending, e), d.statistics.pending)
+	pending := d.reconcile(attrPending, d.count(attrPending, e), d.statistics.pending, e)
 	unreadable := max(orZero(pending), orZero(d.count(attrOffline, e)))
 	if unreadable > 0 {
 		e.fault("it cannot read " + plain.Count(unreadable, "sector"))
@@ -97,7 +111,12 @@ func (d ataDisk) judgeSectors(e *evidence) {
 
 	replaced := d.statistics.reallocated
 	if a, given := d.attributes[attrReallocated]; given {
-		replaced = firstCount(new(a.raw&0xffff), replaced) // some keep the number of spare sectors above
+		count := new(a.raw & 0xffff) // some keep the number of spare sectors above
+		if d.flash {                 // no grade depends on it
+			replaced = firstCount(count, replaced)
+		} else {
+			replaced = d.reconcile(attrReallocated, count, replaced, e)
+		}
 	}
 	if replaced != nil {
 		e.replacedSectors(*replaced, d.flash)
@@ -109,19 +128,33 @@ func (d ataDisk) judgeSectors(e *evidence) {
 
 func (d ataDisk) judgeErrors(e *evidence) {
 	standard := d.statistics.uncorrectable
-	errors := firstCount(standard, d.count(attrUncorrectable, e))
-	switch {
-	case errors == nil:
-	case d.flash && standard != nil && *standard != *errors:
-		// It may count errors that the disk has made good from its own parity.
-		e.doubt(unclearAttribute(attrUncorrectable, *errors))
-		e.mediaErrors(*standard)
-	default:
-		e.mediaErrors(*errors)
+	errors := d.reconcile(attrUncorrectable, d.count(attrUncorrectable, e), standard, e)
+	if errors != nil {
+		e.mediaErrors(*firstCount(standard, errors)) // the attribute stops at 65535
 	}
 }
 
+// reconcile returns the count of an attribute, or else that of its statistic. If one shows damage and the other
+// shows none, the count is unknown: SSDs count corrected errors in either. Only a hard disk's attributes are reliable
+// enough to stand against a statistic of 0.
+func (d ataDisk) reconcile(id byte, attribute, statistic *uint64, e *evidence) *uint64 {
+	switch {
+	case attribute == nil || statistic == nil:
+		return cmp.Or(attribute, statistic)
+	case (*attribute == 0) == (*statistic == 0):
+		return attribute
+	case *attribute > 0 && !d.flash:
+		return attribute
+	}
+	e.doubt(fmt.Sprintf("its counters conflict: SMART attribute %d is %d, but its device statistics say %d",
+		id, *attribute, *statistic))
+	return nil
+}
+
 func (d ataDisk) judgeWear(e *evidence) {
+	if !d.flash { // Toshiba's MG03 fills the page for SSDs from its age
+		return
+	}
 	// The standard makes 255 stand for any greater wear, but the Intel 330 and 520 say so from their first day.
 	const saturated = 255
 	standard, makers := d.statistics.percentUsed, d.wearByMaker()

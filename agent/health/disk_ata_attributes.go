@@ -27,15 +27,17 @@ type attribute struct {
 	raw   uint64 // 48 bits
 }
 
-func readAttributes(d diskcmd.SCSI) (map[byte]attribute, error) {
+// readSMARTData returns the attributes and the status of the last self-test.
+func readSMARTData(d diskcmd.SCSI) (map[byte]attribute, byte, error) {
+	const selfTestStatusAt = 363
 	const first, size, count = 2, 12, 30
 	data := make([]byte, 512)
 	_, err := diskcmd.SendATA(d, diskcmd.ATACommand{Command: diskcmd.ATASMART, Feature: diskcmd.SMARTReadData, LBA: diskcmd.SMARTSignature, In: data})
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	if diskcmd.Checksum(data) != 0 {
-		return nil, errors.New("their checksum is wrong")
+		return nil, 0, errors.New("their checksum is wrong")
 	}
 	attributes := map[byte]attribute{}
 	for i := range count {
@@ -44,7 +46,7 @@ func readAttributes(d diskcmd.SCSI) (map[byte]attribute, error) {
 			attributes[entry[0]] = attribute{value: entry[3], raw: binary.LittleEndian.Uint64(entry[5:]) & (1<<48 - 1)}
 		}
 	}
-	return attributes, nil
+	return attributes, data[selfTestStatusAt] >> 4, nil
 }
 
 // flashMaker is a maker of SSDs whose attributes mean the same in all its models.

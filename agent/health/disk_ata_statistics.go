@@ -114,20 +114,29 @@ func readStatisticsPages(d diskcmd.SCSI, read logReader) (statistics, error) {
 func (s *statistics) take(number byte, page []byte) {
 	switch number {
 	case statisticsGeneral:
-		s.hours = statistic(page, 0x10)
+		s.hours = measurement(page, 0x10)
 	case statisticsRotating:
-		s.reallocated, s.pending = statistic(page, 0x20), statistic(page, 0x38)
+		s.reallocated, s.pending = measurement(page, 0x20), measurement(page, 0x38)
 	case statisticsErrors:
-		s.uncorrectable = statistic(page, 0x08)
+		s.uncorrectable = measurement(page, 0x08)
 	case statisticsTemperature:
-		if celsius := statistic(page, 0x08); celsius != nil {
+		if celsius := measurement(page, 0x08); celsius != nil {
 			s.celsius = plausible(int(int8(*celsius)))
 		}
-	case statisticsSolidState:
+	case statisticsSolidState: // a percentage, which SSDs rightly flag as normalized
 		if used := statistic(page, 0x08); used != nil {
 			s.percentUsed = new(int(byte(*used)))
 		}
 	}
+}
+
+// measurement is a statistic in its own unit. A normalized entry is a score instead: on WD's disks, 200 is the best.
+func measurement(page []byte, offset int) *uint64 {
+	const normalized = 0x20
+	if page[offset+7]&normalized != 0 {
+		return nil
+	}
+	return statistic(page, offset)
 }
 
 // statistic returns the first four bytes of an entry, or nil unless its flags say that it is supported and

@@ -11,8 +11,9 @@ import (
 
 // The flags of a statistic.
 const (
-	supported = 1 << 63
-	given     = supported | 1<<62
+	supported  = 1 << 63
+	given      = supported | 1<<62
+	normalized = given | 1<<61
 )
 
 type (
@@ -67,6 +68,17 @@ func TestGradesAndFiguresOfATADisks(t *testing.T) {
 		"attributes are refused":  {ssd, &fakeDisk{statistics: sound, refuses: []byte{smartReadData}}, unknown, "attributes cannot be read"},
 		"attributes are all zero": {hardDisk, &fakeDisk{}, unknown, "no count of errors"},
 
+		"a normalized count":     {hardDisk, &fakeDisk{statistics: pages{3: statisticsPage(3, 0x20, normalized|200)}, attributes: raw{5: 0}}, good, `"bad_sectors":0`},
+		"normalized errors":      {ssd, &fakeDisk{statistics: errorsAndWear(normalized|100, 0), attributes: raw{5: 0}}, good, ""},
+		"normalized wear":        {ssd, &fakeDisk{statistics: errorsAndWear(given, normalized|100)}, bad, wornOut},
+		"a hard disk's wear":     {hardDisk, &fakeDisk{statistics: worn}, good, `"good","media_errors":0}`},
+		"flash that rotates":     {ssd, &fakeDisk{statistics: worn, rpm: 7200}, good, ""},
+		"statistics against 187": {ssd, &fakeDisk{statistics: errorsAndWear(given|880481, 0), attributes: raw{187: 0}}, unknown, `say 880481"}`},
+		"statistics against 5":   {hardDisk, &fakeDisk{statistics: pages{3: statisticsPage(3, 0x20, given|200)}, attributes: raw{5: 0}}, unknown, "conflict"},
+		"statistics against 197": {hardDisk, &fakeDisk{statistics: pages{3: statisticsPage(3, 0x38, given|8)}, attributes: raw{197: 0}}, unknown, "conflict"},
+		"both count errors":      {ssd, &fakeDisk{statistics: errorsAndWear(given|9, 0), attributes: raw{187: 4}}, bad, "9 media errors"},
+		"worn, with a conflict":  {ssd, &fakeDisk{statistics: worn, attributes: raw{187: 4}}, bad, wornOut},
+
 		"255 alone":              {ssd, &fakeDisk{statistics: errorsAndWear(given, given|255)}, unknown, `whatever their state","media_errors":0}`},
 		"255 on a young disk":    {ssd, &fakeDisk{model: "INTEL SSD", statistics: errorsAndWear(given, given|255), attributes: raw{233: 0}, marks: marks{233: 97}}, good, `"percent_used":3,`},
 		"255 on a worn disk":     {ssd, &fakeDisk{model: "INTEL SSD", statistics: errorsAndWear(given, given|255), attributes: raw{233: 0}, marks: marks{233: 1}}, bad, wornOut},
@@ -82,7 +94,7 @@ func TestGradesAndFiguresOfATADisks(t *testing.T) {
 		"197 of a known maker":   {ssd, &fakeDisk{model: "INTEL SSD", statistics: sound, attributes: raw{197: 2}}, bad, "cannot read 2 sectors"},
 		"198 of any other":       {ssd, &fakeDisk{statistics: sound, attributes: raw{198: 6}}, unknown, "attribute 198 is 6"},
 		"187 alone":              {ssd, &fakeDisk{attributes: raw{187: 6}}, bad, "6 media errors"},
-		"187 against statistics": {ssd, &fakeDisk{statistics: sound, attributes: raw{187: 6}}, unknown, `model","percent_used":20,"media_errors":0`},
+		"187 against statistics": {ssd, &fakeDisk{statistics: sound, attributes: raw{187: 6}}, unknown, `187 is 6, but its device statistics say 0","percent_used":20}`},
 		"187 of a hard disk":     {hardDisk, &fakeDisk{statistics: errorsAndWear(given, 0), attributes: raw{187: 6}}, bad, "6 media errors"},
 		"several numbers in 197": {hardDisk, &fakeDisk{attributes: raw{197: 90 << 16}}, unknown, "attribute 197"},
 		"very many are pending":  {hardDisk, &fakeDisk{attributes: raw{197: 100_000}, marks: marks{197: 2}}, bad, "cannot read 100000 sectors"},

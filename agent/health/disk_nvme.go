@@ -44,5 +44,8 @@ func nvmeHealth(d diskcmd.NVMe) wire.DiskHealth {
 	e.Celsius, e.PowerOnHours = plausible(kelvin-273), &hours
 	e.wear(used)
 	e.mediaErrors(mediaErrors)
+	if nvmeSelfTestFailed(d) {
+		e.fault(selfTestFailed)
+	}
 	return e.health()
 }

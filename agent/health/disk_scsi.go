@@ -16,6 +16,7 @@ const (
 	pageReadErrors   = 0x03
 	pageVerifyErrors = 0x05
 	pageTemperature  = 0x0d
+	pageSelfTest     = 0x10
 	pageSolidState   = 0x11
 	pageBackground   = 0x15
 	pageExceptions   = 0x2f
@@ -40,8 +41,13 @@ func scsiHealth(d diskcmd.SCSI, disk wire.Disk) wire.DiskHealth {
 		return p
 	}
 	e.scsiException(needed(pageExceptions, 0))
-	if p := needed(pageSolidState, 1); len(p) >= 4 {
-		e.wear(int(p[3]))
+	if !disk.Rotational {
+		if p := needed(pageSolidState, 1); len(p) >= 4 {
+			e.wear(int(p[3]))
+		}
+	}
+	if log.selfTestFailed() {
+		e.fault(selfTestFailed)
 	}
 	const uncorrected = 6
 	reads, writes, verifies := needed(pageReadErrors, uncorrected), needed(pageWriteErrors, uncorrected), needed(pageVerifyErrors, uncorrected)
@@ -86,12 +92,17 @@ type scsiLog struct {
 	listed []byte
 }
 
-// parameter is nil if the disk does not have it.
-func (l scsiLog) parameter(page byte, code uint16) ([]byte, error) {
+// page is nil if the disk does not have it.
+func (l scsiLog) page(page byte) ([]byte, error) {
 	if !slices.Contains(l.listed, page) {
 		return nil, nil
 	}
-	body, err := logSense(l.disk, page)
+	return logSense(l.disk, page)
+}
+
+// parameter is nil if the disk does not have it.
+func (l scsiLog) parameter(page byte, code uint16) ([]byte, error) {
+	body, err := l.page(page)
 	return logParameter(body, code), err
 }
 

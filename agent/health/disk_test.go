@@ -34,6 +34,7 @@ func read(ctx context.Context, r *Reader, disks ...wire.Disk) []wire.DiskHealth 
 func TestGradesOfDisks(t *testing.T) {
 	const good, bad, unknown = wire.GradeGood, wire.GradeBad, wire.GradeUnknown
 	sound, noList := exception(0, 0), map[byte]error{0x37: illegal, 0xb7: illegal}
+	worn := pages{pageExceptions: sound[pageExceptions], pageSolidState: {0, 1, 3, 4, 0, 0, 0, 106}}
 	otherFormat := &diskcmd.SCSIError{Status: diskcmd.StatusCheckCondition, Sense: diskcmd.Sense{Key: diskcmd.KeyRecovered, ASC: 0x1c}}
 	for name, c := range map[string]struct {
 		disk   wire.Disk
@@ -81,6 +82,8 @@ func TestGradesOfDisks(t *testing.T) {
 		"SCSI, no list":             {sas, &fakeDisk{pages: sound, defectsFail: noList}, unknown, "grown defects cannot be read"},
 		"SCSI, flash with no list":  {sasSSD, &fakeDisk{pages: sound, defectsFail: noList}, good, ""},
 		"SCSI, flash that has aged": {sasSSD, &fakeDisk{pages: sound, defects: []byte{0x0c, 0, 80}}, good, ""},
+		"SCSI, worn flash":          {sasSSD, &fakeDisk{pages: worn}, bad, wornOut},
+		"SCSI, a hard disk's wear":  {sas, &fakeDisk{pages: worn}, good, ""},
 		"a RAID volume":             {volume, &fakeDisk{pages: exception(0, 0)}, unknown, "RAID controller (megaraid_sas)"},
 		"a failing volume":          {volume, &fakeDisk{pages: exception(0x5d, 0)}, bad, "predicts"},
 
@@ -102,6 +105,7 @@ var everyPage = map[byte][]byte{
 	pageBackground:  {0, 0, 3, 4, 0, 0, 1, 0x2c},
 	pageSolidState:  {0, 1, 3, 4, 0, 0, 0, 7},
 	pageReadErrors:  {0, 5, 2, 2, 9, 9, 0, 6, 2, 2, 1, 0},
+	pageSelfTest:    {0, 1, 3, 1, 0x20},
 	pageWriteErrors: {0, 6, 2, 1, 1},
 }
 
@@ -109,7 +113,7 @@ func TestFiguresOfDisks(t *testing.T) {
 	r := readerOf(t, map[string]*fakeDisk{
 		nvme.Name:     {log: nvmeLog(nil)},
 		ssdOnHBA.Name: {isATA: true, status: 0xc24f00, attributes: raw{5: 2, 9: 77<<32 | 1234, 194: 45<<32 | 20<<16 | 31}},
-		sas.Name:      {pages: everyPage},
+		sasSSD.Name:   {pages: everyPage},
 		"sdg":         {pages: map[byte][]byte{pageFactory: {0, 0, 0, 4, 0, 0, 2, 0x58}}},
 	})
 	want := []string{
@@ -118,7 +122,7 @@ func TestFiguresOfDisks(t *testing.T) {
 		`257 media errors","celsius":38,"power_on_hours":5,"percent_used":7,"media_errors":257,"bad_sectors":0}`,
 		`"power_on_hours":10,"bad_sectors":0}`,
 	}
-	for i, h := range read(t.Context(), r, nvme, ssdOnHBA, sas, wire.Disk{Name: "sdg", Vendor: "SEAGATE"}) {
+	for i, h := range read(t.Context(), r, nvme, ssdOnHBA, sasSSD, wire.Disk{Name: "sdg", Vendor: "SEAGATE"}) {
 		if got, _ := json.Marshal(h); !strings.HasSuffix(string(got), want[i]) {
 			t.Errorf("got %s, want it to end in %s", got, want[i])
 		}
@@ -131,12 +135,12 @@ func TestADiskIsAskedOnceAMinute(t *testing.T) {
 		r := readerOf(t, map[string]*fakeDisk{nvme.Name: disk})
 		for i, step := range []struct {
 			before   func()
-			commands int32
+			commands int32 // each time, the SMART log and Identify
 		}{
-			{func() {}, 1},
-			{func() { time.Sleep(askAgain / 2) }, 1},
-			{func() { time.Sleep(askAgain) }, 2},
-			{r.Forget, 3},
+			{func() {}, 2},
+			{func() { time.Sleep(askAgain / 2) }, 2},
+			{func() { time.Sleep(askAgain) }, 4},
+			{r.Forget, 6},
 		} {
 			step.before()
 			if got := read(t.Context(), r, nvme)[0]; got.Grade != wire.GradeGood || disk.commands.Load() != step.commands {
@@ -191,23 +195,24 @@ func FuzzAnswersOfDisks(f *testing.F) {
 		f.Add(body)
 	}
 	f.Add(nvmeLog(nil))
+	f.Add(ataWithTests(0, 1, 7).selfTests)
 	f.Add(statisticsPage(statisticsErrors, 0x08, given|3))
 	f.Fuzz(func(t *testing.T, answer []byte) {
-		disk := &fakeDisk{log: answer, pages: map[byte][]byte{}}
+		disk := &fakeDisk{log: answer, selfTests: answer, pages: map[byte][]byte{}}
 		for page := range everyPage {
 			disk.pages[page] = answer
 		}
 		if len(answer) >= 3 {
 			disk.defects = answer
 		}
-		ata := &fakeDisk{isATA: true, status: 0xc24f00, attributes: raw{}, statistics: map[byte][]byte{}}
+		ata := &fakeDisk{isATA: true, status: 0xc24f00, attributes: raw{}, selfTests: answer, statistics: map[byte][]byte{}}
 		for page := range byte(8) {
 			ata.statistics[page] = answer
 		}
 		for _, id := range []byte{5, 9, 187, 194, 197, 198} {
 			ata.attributes[id] = bigEndian(answer) >> 16
 		}
-		for _, h := range []wire.DiskHealth{nvmeHealth(disk), scsiHealth(disk, sas), ataHealth(ata, true), ataHealth(ata, false)} {
+		for _, h := range []wire.DiskHealth{nvmeHealth(disk), scsiHealth(disk, sas), scsiHealth(disk, sasSSD), ataHealth(ata, true), ataHealth(ata, false)} {
 			if (h.Grade == wire.GradeGood) != (h.Reason == "") {
 				t.Errorf("%s, because %q", h.Grade, h.Reason)
 			}

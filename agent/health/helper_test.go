@@ -37,6 +37,10 @@ type fakeDisk struct {
 	refuses    []byte          // ATA commands, and features of SMART
 	hangs      bool            // it must not be asked for the directory of its logs
 
+	selfTests      []byte // the log of ATA or NVMe; nil: not supported; empty: NVMe refuses it
+	selfTestStatus byte   // ATA
+	rpm            uint16 // ATA
+
 	before   func() // each command
 	commands atomic.Int32
 }
@@ -52,6 +56,14 @@ func (f *fakeDisk) begin() {
 
 func (f *fakeDisk) Admin(c diskcmd.NVMeCommand) (uint32, error) {
 	f.begin()
+	if c.Opcode == diskcmd.NVMeIdentify && f.selfTests != nil {
+		c.Data[256] = 0x10
+		return 0, nil
+	}
+	if c.CDW10 == 140<<16|6 && len(f.selfTests) > 0 {
+		copy(c.Data, f.selfTests)
+		return 0, nil
+	}
 	if f.log == nil || c.Opcode != diskcmd.NVMeGetLogPage || c.CDW10 != 127<<16|2 {
 		return 0, diskcmd.NVMeStatus(0x4002)
 	}
@@ -108,6 +120,10 @@ func (f *fakeDisk) ataLog(log byte, first int, out []byte) error {
 		}
 		return nil
 	}
+	if log == 6 {
+		copy(out, f.selfTests)
+		return nil
+	}
 	if log != 4 || f.statistics == nil {
 		return illegal
 	}
@@ -139,6 +155,10 @@ func (f *fakeDisk) ata(c diskcmd.ATACommand) error {
 			c.In[54+(i^1)] = letter
 		}
 		c.In[2*82], c.In[2*84] = 1, 0x21
+		if f.selfTests != nil {
+			c.In[2*84] |= 2
+		}
+		binary.LittleEndian.PutUint16(c.In[2*217:], f.rpm)
 		if !f.smartOff {
 			c.In[2*85] = 1
 		}
@@ -158,6 +178,7 @@ func (f *fakeDisk) ata(c diskcmd.ATACommand) error {
 			binary.LittleEndian.PutUint64(entry[5:], raw)
 			entry = entry[12:]
 		}
+		c.In[363] = f.selfTestStatus
 		if !f.garbled {
 			c.In[511] = -diskcmd.Checksum(c.In)
 		}

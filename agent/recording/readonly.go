@@ -33,12 +33,12 @@ func (r readOnly) Send(c diskcmd.SCSICommand) (int, error) {
 func (r readOnly) Close() error { return closePort(r.port) }
 
 func isNVMeQuestion(c diskcmd.NVMeCommand) bool {
-	const healthLog, sanitizeLog = 0x02, 0x81
+	const healthLog, selfTestLog, sanitizeLog = 0x02, 0x06, 0x81
 	switch c.Opcode {
 	case diskcmd.NVMeIdentify:
 		return true
 	case diskcmd.NVMeGetLogPage: // reading some other logs clears them, or makes a new one
-		return byte(c.CDW10) == healthLog || byte(c.CDW10) == sanitizeLog
+		return byte(c.CDW10) == healthLog || byte(c.CDW10) == selfTestLog || byte(c.CDW10) == sanitizeLog
 	case diskcmd.NVMeSecurityReceive: // TCG's Level 0 Discovery, and no session's answer
 		return c.CDW10 == 0x01000100
 	}
@@ -72,9 +72,9 @@ func isSCSIQuestion(c diskcmd.SCSICommand) bool {
 }
 
 func isATAQuestion(c diskcmd.ATACommand) bool {
-	const directory, statistics, identity = 0x00, 0x04, 0x30
+	const directory, statistics, selfTests, identity = 0x00, 0x04, 0x06, 0x30
 	log := byte(c.LBA)
-	isKnownLog := log == directory || log == statistics || log == identity
+	isKnownLog := log == directory || log == statistics || log == selfTests || log == identity
 	switch c.Command {
 	case diskcmd.ATAIdentify, 0x27, 0xf8: // READ NATIVE MAX ADDRESS, with and without EXT
 		return true

@@ -45,7 +45,7 @@ func TestOnlyQuestionsReachADisk(t *testing.T) {
 		want string
 	}{
 		"NVMe":      {func(p readOnly, n byte) { _, _ = p.Admin(diskcmd.NVMeCommand{Opcode: n, CDW10: 2}) }, "02 06"},
-		"NVMe logs": {func(p readOnly, n byte) { _, _ = diskcmd.LogPage(p, n, 512) }, "02 81"},
+		"NVMe logs": {func(p readOnly, n byte) { _, _ = diskcmd.LogPage(p, n, 512) }, "02 06 81"},
 		"SCSI":      {func(p readOnly, n byte) { scsi(p, n) }, "00 03 12 1a 25 37 4d 5a b7"},
 		"LOG SENSE": {func(p readOnly, n byte) { scsi(p, 0x4d, n) }, "00"},
 		"SCSI with data": {func(p readOnly, n byte) {
