@@ -3,6 +3,7 @@ package recording
 import (
 	"encoding/json"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -24,6 +25,7 @@ func (r *Recording) Anonymous(private Private) ([]byte, error) {
 	}
 
 	s := newStandIns(r.Inventory.System.UUID)
+	s.vendor = r.Inventory.System.Vendor
 	for _, name := range private.Names {
 		s.host(name)
 	}
@@ -85,20 +87,23 @@ func rewrite(v reflect.Value, change func(string) string) {
 func (s *standIns) places(r *Recording) {
 	s.inventory(&r.Inventory)
 	s.readings(&r.Readings)
-	s.lines(r.KernelLog)
+	r.KernelLog = s.kernelLog(r.KernelLog)
 	if f := r.Failure; f != nil {
 		f.Error = s.prose(f.Error)
-		s.lines(f.KernelLog)
+		f.KernelLog = s.kernelLog(f.KernelLog)
 	}
 	if r.Answers != nil {
 		s.answers(r.Answers)
 	}
 }
 
-func (s *standIns) lines(lines []string) {
+// kernelLog is the filter that every kernel log passes, whoever has collected it.
+func (s *standIns) kernelLog(lines []string) []string {
+	lines = slices.DeleteFunc(lines, isAboutCertificate)
 	for i, line := range lines {
 		lines[i] = s.prose(line)
 	}
+	return lines
 }
 
 func (s *standIns) inventory(inv *wire.Inventory) {

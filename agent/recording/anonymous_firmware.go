@@ -71,13 +71,6 @@ func (s *standIns) smbiosStructure(structure []byte, texts [][]byte) {
 	copy(uuid, asGUID(inOrder))
 }
 
-// publicSigners begin the names of the certificates that come with firmware and distributions.
-var publicSigners = []string{"Microsoft ", "Windows ", "Debian ", "Canonical ", "Red Hat ", "Fedora ", "SUSE ", "openSUSE ", "VMware "}
-
-func isPublicSigner(name string) bool {
-	return slices.ContainsFunc(publicSigners, func(maker string) bool { return strings.HasPrefix(name, maker) })
-}
-
 // signer takes the name of a certificate that Secure Boot trusts. An owner's often has the name of the host.
 func (s *standIns) signer(name string) string {
 	if isPublicSigner(name) {
@@ -105,6 +98,9 @@ func (s *standIns) signatureLists(variable []byte) []byte {
 			certificate, err := x509.ParseCertificate(list[owner:each])
 			if err != nil {
 				continue
+			}
+			for _, organization := range certificate.Subject.Organization {
+				s.learnOrganization(organization)
 			}
 			entry := append(make([]byte, owner), bareCertificate(s.signer(certificate.Subject.CommonName))...)
 			out = append(out, x509Signature...)

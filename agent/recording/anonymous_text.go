@@ -10,10 +10,11 @@ import (
 // prose takes free text, such as a line of the kernel's log. That also tells of devices which the agent does not
 // ask, such as a keyboard and its serial number.
 func (s *standIns) prose(text string) string {
-	if !s.drawn {
+	if s.drawn {
+		text = eachRun(text, digits+".", s.trimmedAddress)
+	} else {
 		s.learnFromProse(text)
 	}
-	text = eachRun(text, digits+".", s.trimmedAddress)
 	text = eachRun(text, hexDigits+"ABCDEF:", s.trimmedAddress)
 	return s.sweep(text, inProse)
 }
@@ -31,13 +32,8 @@ func (s *standIns) trimmedAddress(run string) string {
 
 func (s *standIns) learnFromProse(text string) {
 	s.learnGroups(text, inProse)
-	eachWord(text, func(word string) {
-		word = strings.TrimPrefix(word, "0x")
-		isMemory := strings.HasPrefix(word, "0000") || strings.HasPrefix(word, "ffff")
-		if len(word) >= 12 && consistsOf(word, hexDigits) && !isMemory {
-			s.idWithin(word, inProse)
-		}
-	})
+	s.learnOwner(text)
+	s.learnNumbers(fold(text))
 	inLowerCase := strings.ToLower(text)
 	for _, label := range []string{"serialnumber:", "serial number", "serial_number", "serial no", "serial ", "serial=", "s/n", " sn:", " sn "} {
 		_, rest, _ := strings.Cut(inLowerCase, label)
@@ -54,10 +50,7 @@ func (s *standIns) learnFromProse(text string) {
 		}
 	}
 	for _, afterScheme := range strings.Split(text, "://")[1:] {
-		host := firstWord(afterScheme, " :/[\"")
-		if _, err := netip.ParseAddr(host); err != nil {
-			s.host(host)
-		}
+		s.learnURLHost(firstWord(afterScheme, " :/[\"'),>"))
 	}
 }
 
@@ -68,13 +61,15 @@ func firstWord(text, ends string) string {
 	return text
 }
 
-// learnIDs finds WWNs and MACs in any value, as in a disk's path or in the name enx525400123456. It changes nothing.
+// learnIDs finds the owner's names, WWNs and MACs in any value, as in a disk's path or in the name enx525400123456.
+// It changes nothing.
 func (s *standIns) learnIDs(text string) string {
 	if strings.HasPrefix(text, "nvme.") { // its hex is a model's name; see madeUpWWID
 		return text
 	}
+	s.learnOwner(text)
 	eachWord(text, func(word string) {
-		number := strings.TrimPrefix(word, "0x")
+		number := strings.TrimPrefix(strings.TrimPrefix(word, "0x"), "x")
 		isNamedByMAC := len(word) == 15 && (word[:3] == "enx" || word[:3] == "wlx")
 		switch {
 		case isNamedByMAC && consistsOf(word[3:], hexDigits):
@@ -112,12 +107,12 @@ func (s *standIns) learnGroups(text string, r reach) {
 		if at > 0 && isAlphanumeric(text[at-1]) {
 			continue
 		}
-		for _, wanted := range []string{uuidShape, macShape, "hh-hh-hh-hh-hh-hh"} {
+		for _, wanted := range []string{uuidShape, macShape, "hh-hh-hh-hh-hh-hh", "hhhh:hhhh:hhhh:hhhh", "hhhh.hhhh.hhhh.hhhh"} {
 			if !strings.HasPrefix(shape[at:], wanted) {
 				continue
 			}
 			end := at + len(wanted)
-			for wanted == macShape && strings.HasPrefix(shape[end:], ":hh") {
+			for len(wanted) == len(macShape) && strings.HasPrefix(shape[end:], wanted[2:5]) {
 				end += 3
 			}
 			s.idWithin(text[at:end], r)

@@ -351,6 +351,8 @@ func FuzzParse(f *testing.F) {
 func FuzzAnswers(f *testing.F) {
 	f.Add([]byte("\x00\x83\x00\x0c\x01\x03\x00\x08\x50\x00\xc5\x00\xa1\xb2\xc3\xd4"))
 	f.Add([]byte(recordingtest.Structure(1, 27, map[int]string{7: "\x01"}, "AB12345")))
+	f.Add([]byte("a@b.cd @ iqn.2020-01.a:b wwn 0x5000c500:0xfa8b41c2 fw 1.2.3.4: a-1.2.3.4.bin cert '"))
+	f.Add([]byte("wwn 5 000c50 0fa8b41c2 v1.2.3.4"))
 	f.Add([]byte("serial é\xffİ1 ::ffff:10.0.0.1 fe80::1%eth0 nvme.1-6162-63-1 ://a.b 00:11:22:33:44:55:66"))
 	f.Add([]byte("123456789012\x88\xcc" + tlv(1, "\x05\x01") + tlv(2, "\x07\x01\x02") + tlv(8, "\x20\x01") + "\xfe\xff"))
 	f.Fuzz(func(_ *testing.T, data []byte) {

@@ -18,6 +18,7 @@ import (
 // the originals, so that nothing leads back.
 type standIns struct {
 	systemUUID string // the original
+	vendor     string // of the machine
 	drawn      bool
 	originals  map[string]*original // by their essence
 	addresses  map[string]string    // by the original, as netip writes it
@@ -134,6 +135,7 @@ func (s *standIns) host(name string) string {
 	if short == "localhost" || name == "(none)" {
 		return name
 	}
+	s.learnDomain(name)
 	s.replace(short, kindName, reachOf(short, everywhere, inProse))
 	return s.replace(name, kindName, reachOf(name, everywhere, inProse))
 }
