@@ -31,7 +31,7 @@ func mediaRig(t *testing.T, faults string) (r *rig, url func(name string) string
 func TestAMediumBootsOnceDespiteQuirks(t *testing.T) {
 	t.Parallel()
 	for _, quirk := range []string{"", "media-at-manager", "media-kvm-slot", "media-image-only", "media-asks-more", "media-by-patch", "media-plain-url",
-		"media-eject-body", "media-fails", "media-usb-cd insists-on-mode", "media-dell", "media-slot-1",
+		"media-eject-body", "media-fails", "media-usb-cd insists-on-mode", "media-usb-cd", "media-dell", "media-slot-1",
 		"empty-slot media-at-manager", "paged flaky", "boot-at-sd needs-etag needs-mode"} {
 		t.Run(quirk, func(t *testing.T) {
 			t.Parallel()
@@ -48,12 +48,33 @@ func TestAMediumBootsOnceDespiteQuirks(t *testing.T) {
 	}
 }
 
+func TestBootTargetOfVirtualMedia(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ manufacturer, model, bmcVendor, offered, want string }{
+		{"Supermicro", "SYS-120U", "", "Cd UsbCd", "UsbCd"},
+		{"Supermicro", "SYS-120U", "", "Cd", "Cd"},
+		{"Supermicro", "ARS-111GL-NHR", "", "Cd UsbCd", "Cd"},
+		{"Reseller", "R1", "Supermicro", "Cd UsbCd", "UsbCd"},
+		{"Example", "E1", "AMI", "Cd UsbCd", "Cd"},
+		{"Example", "E1", "AMI", "UsbCd", "UsbCd"},
+	} {
+		system := resource{Manufacturer: c.manufacturer, Model: c.model}
+		system.Boot.Targets = strings.Fields(c.offered)
+		if got := virtualCDTarget(system, c.bmcVendor); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
 func TestFailuresOfMediaAreNamed(t *testing.T) {
 	t.Parallel()
 	for faults, words := range map[string]string{
 		"media-no-licence":                 "has no licence",
 		"media-unreachable":                "cannot read the medium from the node",
 		"media-unreachable media-kvm-slot": "cannot read the medium from the node",
+		"media-https-only":                 "plain HTTP",
+		"media-https-only media-kvm-slot":  "plain HTTP",
+		"media-nfs-only media-asks-more":   "plain HTTP",
 		"media-stays-empty":                "its drive stays empty",
 		"media-taken":                      "somebody else has inserted a medium (firmware.iso)",
 	} {

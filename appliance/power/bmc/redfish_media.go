@@ -60,10 +60,23 @@ func (d *redfishDriver) Insert(ctx context.Context, url string) error {
 	case isUnanswered(err) || err == nil:
 	case mentions(err, "License", "license", "licence", "LIC501"):
 		err = &Error{Kind: KindMedium, Text: "the BMC has no licence for virtual media: " + d.words(err), Hint: "Add that licence. Or use a stick from lpmos machine medium, or --ssh."}
-	case mentions(err, "CouldNotEstablishConnection", "ResourceAtUri", "RAC0720", "RAC0904"):
+	case mentions(err, "CouldNotEstablishConnection", "RAC0720", "RAC0904"):
 		err = errNotMounted(url, d.words(err))
+	case refusesHTTP(err):
+		err = &Error{Kind: KindMedium, Text: "the BMC does not accept virtual media over plain HTTP: " + d.words(err),
+			Hint: "LPMOS serves the boot ISO only over HTTP. Boot this machine by PXE, or install with --ssh. " + hintByHand}
 	}
 	return d.explain(ctx, "insert the medium", err)
+}
+
+// refusesHTTP reports whether the BMC has rejected the protocol without trying to connect. OpenBMC rejects the URL's
+// scheme, and other BMCs the value of TransferProtocolType.
+func refusesHTTP(err error) bool {
+	if mentions(err, "ResourceAtUriInUnknownFormat") {
+		return true
+	}
+	return mentions(err, "TransferProtocolType") &&
+		mentions(err, "ValueNotInList", "ValueFormatError", "ValueError", "ValueConflict", "NotSupported")
 }
 
 func errNotMounted(url, evidence string) error {

@@ -32,11 +32,22 @@ func (d *redfishDriver) bootMediumOnce(ctx context.Context) error {
 			}
 		}
 	}
-	target := "Cd"
-	if slices.Contains(system.Boot.Targets, "UsbCd") { // on Supermicro, Cd is a real drive
-		target = "UsbCd"
+	return d.bootOnce(ctx, virtualCDTarget(system, d.root.Vendor), ModeUEFI)
+}
+
+// virtualCDTarget chooses between Cd and UsbCd. On Supermicro, Cd is a physical drive, except on the ARS-111GL-NHR.
+// The BMC's vendor counts too, because resellers put their own name on the system.
+func virtualCDTarget(system resource, bmcVendor string) string {
+	isSupermicro := strings.Contains(strings.ToLower(system.Manufacturer+" "+bmcVendor), "supermicro")
+	switch {
+	case !slices.Contains(system.Boot.Targets, "UsbCd"):
+		return "Cd"
+	case !slices.Contains(system.Boot.Targets, "Cd"):
+		return "UsbCd"
+	case isSupermicro && !strings.Contains(strings.ToUpper(system.Model), "ARS-111GL-NHR"):
+		return "UsbCd"
 	}
-	return d.bootOnce(ctx, target, ModeUEFI)
+	return "Cd"
 }
 
 // bootDellMedium sets two attributes of the iDRAC, on which Cd is a real drive too. Its parser takes no white space.

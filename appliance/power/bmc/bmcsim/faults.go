@@ -101,6 +101,8 @@ func Faults() []Fault {
 		{"media-dell", "media: is a Dell, which boots them through an OEM action"},
 		{"media-slot-1", "media: lists drive 2 first and boots only drive 1, as iDRAC 10 does"},
 		{"media-no-licence", "media: has no licence for them"},
+		{"media-https-only", "media: refuses an http:// URL, as OpenBMC does"},
+		{"media-nfs-only", "media: refuses HTTP as the TransferProtocolType"},
 		{"media-unreachable", "media: cannot reach the server, and says so"},
 		{"media-stays-empty", "media: cannot reach the server, and says nothing"},
 		{"media-taken", "media: holds somebody else's"},

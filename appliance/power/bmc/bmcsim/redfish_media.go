@@ -98,6 +98,10 @@ func (b *BMC) insert(slot *medium, body request) answer {
 		return refuse(http.StatusBadRequest, "ActionParameterUnknown", "The action has no such parameter.")
 	case b.has("media-plain-url") && !isPlain:
 		return refuse(http.StatusBadRequest, "PropertyValueFormatError", "The image's address has the wrong format.")
+	case b.has("media-https-only"):
+		return refuse(http.StatusBadRequest, "ResourceAtUriInUnknownFormat", "The format of "+body.Image+" is unknown.")
+	case b.has("media-nfs-only"):
+		return refuse(http.StatusBadRequest, "ActionParameterValueNotInList", "HTTP is no valid TransferProtocolType.")
 	case b.has("media-stays-empty"):
 		return done()
 	}

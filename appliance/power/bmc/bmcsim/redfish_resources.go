@@ -159,7 +159,7 @@ func (b *BMC) system() object {
 	if b.has("mode-is-a-job") || b.has("media-dell") {
 		system["Manufacturer"], system["SKU"] = "Dell Inc.", b.config.Serial
 	}
-	if b.has("insists-on-mode") {
+	if b.has("insists-on-mode") || b.has("media-usb-cd") {
 		system["Manufacturer"] = "Supermicro"
 	}
 	if !b.has("chassis-light") && !b.has("no-light") {
