@@ -74,6 +74,11 @@ type ImageFacts struct {
 	Initramfs *Initramfs `json:"initramfs,omitempty"`
 	// Preparation is nil if it is not known.
 	Preparation *Preparation `json:"preparation,omitempty"`
+
+	// BootChain is set from Version 4 on, even for an image without a UEFI bootloader. The API leaves it out.
+	BootChain *BootChain `json:"boot_chain,omitempty" hidden:"true"`
+	// PrepareRuns says how the image was prepared, oldest first.
+	PrepareRuns []PrepareRun `json:"prepare_runs,omitempty"`
 }
 
 // WithoutDrivers returns the facts without their one large part. f may be nil.
@@ -83,6 +88,17 @@ func (f *ImageFacts) WithoutDrivers() *ImageFacts {
 	}
 	small := *f
 	small.Drivers = nil
+	return &small
+}
+
+// Summary returns the facts without the large parts that only the planner reads. f may be nil.
+func (f *ImageFacts) Summary() *ImageFacts {
+	if f == nil {
+		return nil
+	}
+	small := *f
+	small.Drivers = nil
+	small.BootChain = nil
 	return &small
 }
 
@@ -97,6 +113,13 @@ type Preparation struct {
 	NoMetal    string `json:"no_metal,omitempty"`
 	NoMirror   string `json:"no_mirror,omitempty"`
 	ForMetal   bool   `json:"for_metal,omitempty"` // it has been prepared with --for-metal
+}
+
+// PrepareRun is one run of "lpmos image prepare". It never has a script's text or output, which may hold secrets.
+type PrepareRun struct {
+	Options      []string `json:"options,omitempty"` // flags as typed, such as "--split /home=2GB,nodev"
+	Script       string   `json:"script,omitempty"`  // the base name
+	ScriptSHA256 string   `json:"script_sha256,omitempty"`
 }
 
 // SampleLabel names the first partition of the image for simulated machines. It must not begin with DataPrefix.
@@ -125,7 +148,7 @@ const (
 )
 
 // FactsVersion rises when the import learns to find more. Nodes then look at their images again.
-const FactsVersion = 3
+const FactsVersion = 4
 
 // Configurer is what gives a system its name, keys and network at its first boot. Empty means not known.
 type Configurer string

@@ -31,6 +31,8 @@ type Inventory struct {
 	Truncated      bool                `json:"truncated,omitempty"` // the node dropped entries over its limits
 	// SBATLevel is nil unless Secure Boot is on and the machine was booted through shim.
 	SBATLevel *SBATLevel `json:"sbat_level,omitempty"`
+	// SecureBootKeys is nil unless Secure Boot is on and db could be read. Older agents report only BootKeys.
+	SecureBootKeys *SecureBootKeys `json:"secure_boot_keys,omitempty"`
 	// Uplink is set unless the agent was netbooted. It is no part of the hash.
 	Uplink *Uplink `json:"uplink,omitempty"`
 	// Host is set if the machine was read over SSH. It is no part of the hash.

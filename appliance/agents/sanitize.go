@@ -34,6 +34,9 @@ func clean(req *wire.ReportRequest) {
 	inv.Disks = inv.Disks[:cap(len(inv.Disks), maxDisks)]
 	inv.TrimPCI(maxList, quirks.IsGPU)
 	inv.LimitSBAT()
+	for _, list := range inv.SecureBootKeys.Lists() {
+		list.Limit()
+	}
 	inv.Memory.DIMMs = inv.Memory.DIMMs[:cap(len(inv.Memory.DIMMs), maxList)]
 	inv.CPU.Flags = inv.CPU.Flags[:cap(len(inv.CPU.Flags), maxList)]
 	inv.BootKeys = inv.BootKeys[:cap(len(inv.BootKeys), maxList)]

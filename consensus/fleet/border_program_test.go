@@ -69,6 +69,9 @@ func (p *program) Import(path string) (*types.Package, error) {
 	}
 	folder, isOurs := strings.CutPrefix(path, modulePath)
 	dir := filepath.Join(p.context.GOROOT, "src", path)
+	if strings.HasPrefix(path, "golang.org/x/") { // as imported by the standard library
+		dir = filepath.Join(p.context.GOROOT, "src/vendor", path)
+	}
 	if isOurs {
 		dir = filepath.Join("../..", folder)
 	}

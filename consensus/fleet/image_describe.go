@@ -37,6 +37,9 @@ func (s *State) LacksFacts(img *Image) bool {
 	if s.level < LevelPlans {
 		return s.level >= LevelConsent && img.Facts.Version < factsVersionLevel4
 	}
+	if s.level < LevelHosts {
+		return s.versionOf(img.Facts) < factsVersionLevel5
+	}
 	return s.versionOf(img.Facts) < wire.FactsVersion
 }
 

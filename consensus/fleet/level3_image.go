@@ -7,10 +7,12 @@ func (s *State) factsAtLevel(f *wire.ImageFacts) *wire.ImageFacts {
 	switch {
 	case f == nil || s.level < LevelRacks:
 		return nil
-	case s.level >= LevelPlans:
+	case s.level >= LevelHosts:
 		return f
+	case s.level >= LevelPlans:
+		return imageFactsOfLevel5(f)
 	case s.level >= LevelConsent:
-		known := *f
+		known := *imageFactsOfLevel5(f)
 		known.UUIDs, known.CPULevel, known.Drivers, known.Initramfs, known.Preparation = nil, 0, nil, nil, nil
 		return &known
 	}

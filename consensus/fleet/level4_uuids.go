@@ -24,5 +24,8 @@ func (s *State) versionOf(f *wire.ImageFacts) int {
 	if s.level >= LevelPlans && len(f.UUIDs) == 0 {
 		return min(f.Version, factsVersionLevel4)
 	}
+	if s.level >= LevelHosts && f.BootChain == nil { // likewise dropped at LevelPlans
+		return min(f.Version, factsVersionLevel5)
+	}
 	return f.Version
 }

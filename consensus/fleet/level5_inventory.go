@@ -9,6 +9,7 @@ import (
 // withoutLevel6Facts drops the fields that nodes below LevelHosts do not store. It must not modify the lists of inv.
 func withoutLevel6Facts(inv wire.Inventory) wire.Inventory {
 	inv.Host = nil
+	inv.SecureBootKeys = nil
 	inv.Disks = withoutLabels(inv.Disks)
 	return withoutSBAT(inv)
 }

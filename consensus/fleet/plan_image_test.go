@@ -48,6 +48,7 @@ func describeAsFixed() DescribeImage {
 	img := imageConfiguredBy(wire.ConfigNone, "it has no cloud-init").Image
 	img.Facts.Root, img.Facts.Fixed = 0, "the system needs the room"
 	img.Facts.UUIDs = imageUUIDs()
+	img.Facts.BootChain = &wire.BootChain{}
 	return DescribeImage{Name: img.Name, Digest: img.Digest, Facts: *img.Facts, Arch: "amd64"}
 }
 

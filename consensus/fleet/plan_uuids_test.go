@@ -15,6 +15,7 @@ func imageUUIDs() []wire.VolumeUUIDs {
 func imageWithUUIDs() PutImage {
 	put := imageWithFacts()
 	put.Image.Facts.Version, put.Image.Facts.UUIDs = wire.FactsVersion, imageUUIDs()
+	put.Image.Facts.BootChain = &wire.BootChain{}
 	return put
 }
 

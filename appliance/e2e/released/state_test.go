@@ -254,6 +254,7 @@ var newer = []string{
 	"fleet.Machine.AllocationIndex", "fleet.Allocation.SuspendedUntil",
 	"fleet.PowerRequest.SwitchedAt",
 	"wire.Inventory.SBATLevel",
+	"wire.Inventory.SecureBootKeys", "wire.ImageFacts.BootChain", "wire.ImageFacts.PrepareRuns",
 	"wire.Disk.RevokedBootloaders",
 	"wire.Link.SetMAC", "wire.Link.DHCP6", "wire.Link.RA", "wire.Link.Search", "wire.Link.Optional", "wire.LinkRoute.Source",
 	"wire.FirstBoot.SSHPorts", "fleet.Installed.SSHPort", "settings.NetworkForm.DHCP", "wire.Inventory.Host",

@@ -76,6 +76,7 @@ func (h *hardware) become(model Model, n int, mac net.HardwareAddr) {
 	h.inv.Version = wire.InventoryVersion
 	h.inv.Firmware.SecureBoot = false // the simulated firmware starts no shim
 	h.inv.SBATLevel = nil
+	h.inv.SecureBootKeys = nil
 	if h.inv.BMC != nil { // the rack gives it another
 		h.inv.BMC = &wire.BMC{Interface: h.inv.BMC.Interface, Firmware: h.inv.BMC.Firmware}
 	}

@@ -15,7 +15,7 @@ import (
 func planFastBoot(p *wire.Plan, in planning.Input) {
 	m, img, approved := in.Machine, in.Image, in.Approved
 	// A system whose loader is refused would run once, and never start again.
-	why := cmp.Or(loaderRefused(m.Inventory, img), imageBarsFastBoot(p, img), machineBarsFastBoot(m, img))
+	why := cmp.Or(bootChainRefused(m.Inventory, img), imageBarsFastBoot(p, img), machineBarsFastBoot(m, img))
 	if why == nil && (approved == nil || approved.FastBoot == nil) {
 		why = modelBarsFastBoot(in.Advice)
 	}

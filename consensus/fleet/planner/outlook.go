@@ -2,7 +2,6 @@ package planner
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet/planning"
@@ -100,44 +99,12 @@ func withoutRepeatedHints(reasons []*wire.Finding) []*wire.Finding {
 
 func (o *outlook) checkLoader() {
 	f, firmware, name := o.img.Facts, o.m.Inventory.Firmware, o.img.Name
-	refused := loaderRefused(o.m.Inventory, o.img)
 	switch {
 	case firmware.Mode == "uefi" && !f.UEFI:
 		o.obstacle(found("no_uefi_loader", "image", name))
 	case firmware.Mode == "bios" && !f.BIOS:
 		o.obstacle(found("no_bios_loader", "image", name))
-	case !firmware.SecureBoot:
-	case refused != nil:
-		o.obstacle(found("secure_boot_refuses", "because", refused))
-	case !knowsSigners(f):
-		o.unknown(found("loader_not_examined", "image", name))
-	case f.Entry != nil && len(f.Entry.Signers) == 0: // a signed loader checks the kernel
-		o.obstacle(found("secure_boot_refuses", "because", found("kernel_unsigned", "image", name)))
+	default:
+		o.needOneOf([]support{bootChainSupport(o.m.Inventory, o.img)})
 	}
-}
-
-func knowsSigners(f *wire.ImageFacts) bool { return f.Version >= 2 || f.Entry != nil }
-
-// loaderRefused says why Secure Boot will not start the image's loader, or nil.
-func loaderRefused(inv *wire.Inventory, img *planning.Image) *wire.Finding {
-	f := img.Facts
-	switch {
-	case !inv.Firmware.SecureBoot || f == nil || !knowsSigners(f) || !f.UEFI:
-		return nil
-	case len(f.LoaderSigners) == 0:
-		return found("loader_unsigned", "image", img.Name)
-	case !shareName(f.LoaderSigners, firmwareKeys(inv)):
-		return found("loader_untrusted", "image", img.Name, "signers", strings.Join(f.LoaderSigners, ", "))
-	}
-	return nil
-}
-
-// firmwareKeys assumes Microsoft's authorities only if the machine has named none of them. Many a firmware has
-// that of 2011 and not that of 2023.
-func firmwareKeys(inv *wire.Inventory) []string {
-	microsofts := slices.DeleteFunc(slices.Clone(planning.Trusted), func(name string) bool { return name == agentKernelCA })
-	if shareName(inv.BootKeys, microsofts) {
-		return inv.BootKeys
-	}
-	return append(microsofts, inv.BootKeys...)
 }

@@ -19,6 +19,10 @@ func (o *outlook) checkDisks(disks []diskInUse) {
 		if s.grade == unsupported {
 			s.why = hintsLast(found("disk_not_found", "holds", d.holds, "because", s.why))
 		}
+		needsBIOSSupport := !d.isData && d.Transport == "nvme" && o.m.Inventory.Firmware.Mode == "bios"
+		if needsBIOSSupport && s.grade != unsupported {
+			s = support{uncertain, found("bios_with_nvme", "disk", d.Name)}
+		}
 		if d.isData {
 			o.warnOf(s)
 		} else {

@@ -22,12 +22,12 @@ type pairing struct {
 }
 
 func newPairing() *pairing {
-	inv := &wire.Inventory{Version: wire.InventoryVersion, Firmware: wire.Firmware{Mode: "uefi", SecureBoot: true},
+	inv := &wire.Inventory{Version: wire.InventoryVersion, Firmware: wire.Firmware{Mode: "uefi"},
 		CPU: wire.CPU{Arch: "amd64", Flags: append([]string{"lm", "avx"}, levelFlags[2]...)},
 		NICs: []wire.NIC{{Name: "eth0", MAC: mac1, Driver: "bnx2x", Bus: "0000:01:00.0", Link: true},
 			{Name: "eth1", MAC: "52:54:00:00:00:99", Driver: "ice", Bus: "0000:03:00.0", Link: true}},
 		Disks: []wire.Disk{{Name: "sda", Serial: "ONE", SizeBytes: 100e9, LogicalSector: 512, Path: "pci-0000:02:00.0-scsi-0:0:0:0"},
-			{Name: "nvme0n1", Serial: "TWO", SizeBytes: 100e9, LogicalSector: 512, Path: "pci-0000:04:00.0-nvme-1"}},
+			{Name: "nvme0n1", Transport: "nvme", Serial: "TWO", SizeBytes: 100e9, LogicalSector: 512, Path: "pci-0000:04:00.0-nvme-1"}},
 		PCI: []wire.PCIDevice{{Address: "0000:01:00.0", Vendor: "14e4", Device: "168e", Class: "020000", Driver: "bnx2x"},
 			{Address: "0000:02:00.0", Vendor: "1000", Device: "0072", Class: "010700", Driver: "mpt3sas", Subsystem: "1028:1f1c"},
 			{Address: "0000:03:00.0", Vendor: "8086", Device: "1593", Class: "020000", Driver: "ice"},
@@ -44,6 +44,12 @@ func newPairing() *pairing {
 
 func (p *pairing) remove(driver string) {
 	p.facts.Drivers = slices.DeleteFunc(p.facts.Drivers, func(d wire.Driver) bool { return d.Name == driver })
+}
+
+func (p *pairing) useBIOS(disk string) {
+	p.inv.Firmware.Mode = "bios"
+	p.facts.BIOS = true
+	p.Settings.Disk = disk
 }
 
 // plan also returns all that the plan says, or the refusal.
@@ -65,14 +71,10 @@ func TestAPlanSaysWhetherItsSystemWillComeBack(t *testing.T) {
 		verdict, says string
 		change        func(*pairing)
 	}{
-		"all fits":            {will, "", func(*pairing) {}},
-		"an unsigned loader":  {willNot, "loader of image os is not signed", func(p *pairing) { p.facts.LoaderSigners = nil }},
-		"without Secure Boot": {will, "", func(p *pairing) { p.facts.LoaderSigners, p.inv.Firmware.SecureBoot = nil, false }},
-		"GRUB without shim":   {willNot, "does not trust", func(p *pairing) { p.facts.LoaderSigners = []string{agentKernelCA} }},
-		"an enrolled key":     {will, "", func(p *pairing) { p.facts.LoaderSigners, p.inv.BootKeys = []string{"Own"}, []string{"Own"} }},
-		"a shim of 2023 only": {willNot, "CA 2023", func(p *pairing) {
-			p.facts.LoaderSigners, p.inv.BootKeys = []string{"Microsoft UEFI CA 2023"}, []string{microsoft2011}
-		}},
+		"all fits":           {will, "", func(*pairing) {}},
+		"BIOS and SAS":       {will, "", func(p *pairing) { p.useBIOS("ONE") }},
+		"BIOS and NVMe":      {unknown, "switch the firmware to UEFI", func(p *pairing) { p.useBIOS("TWO") }},
+		"BIOS, no driver":    {willNot, "no driver", func(p *pairing) { p.useBIOS("TWO"); p.remove("nvme") }},
 		"marked for v2":      {will, "", func(p *pairing) { p.facts.CPULevel = 2 }},
 		"marked for v3":      {willNot, "x86-64-v3, and this one lacks avx2", func(p *pairing) { p.facts.CPULevel = 3 }},
 		"no flags":           {unknown, "x86-64-v3", func(p *pairing) { p.facts.CPULevel, p.inv.CPU.Flags = 3, nil }},

@@ -237,7 +237,7 @@ func (l Presenter) FullMachine(m *fleet.Machine, t *fleet.Task, events []types.S
 func Image(img *fleet.Image, usedBy int) types.Image {
 	return types.Image{Name: img.Name, OSType: img.OSType, OSVersion: img.OSVersion, Digest: img.Digest,
 		SizeBytes: img.SizeBytes, StoredBytes: img.Stored, Source: img.Source, CreatedAt: img.CreatedAt, UsedBy: usedBy,
-		SectorBytes: img.Sector, Arch: img.Arch, Origin: img.Origin, Facts: img.Facts.WithoutDrivers(), Setup: setupText(img.Facts), Login: imageLogin(img.Facts), Mirror: mirrorText(img.Facts),
+		SectorBytes: img.Sector, Arch: img.Arch, Origin: img.Origin, Facts: img.Facts.Summary(), Setup: setupText(img.Facts), Login: imageLogin(img.Facts), Mirror: mirrorText(img.Facts),
 		FastBoot: imageFastBoot(img.Facts), LacksFirmware: lacksFirmware(img.Facts), Processor: processorText(img.Facts)}
 }
 
