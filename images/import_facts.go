@@ -91,7 +91,7 @@ func (s *Store) factsOf(m wire.Manifest) (wire.ImageFacts, string, error) {
 	facts.NoMirror = disk.Clean(look.whyNoMirror())
 	facts.MirrorReady = facts.NoMirror == ""
 	facts.CPULevel = look.cpuLevel()
-	err = look.bootEntry(arch)
+	err = cmp.Or(look.bootEntry(arch), look.bootChain(arch))
 	return facts, arch, cmp.Or(err, look.budget.Err())
 }
 

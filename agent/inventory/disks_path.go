@@ -16,13 +16,17 @@ func (m machine) diskPath(name string) string {
 		return ""
 	}
 	dir := path.Join("sys/block", link)
-	if !strings.HasPrefix(dir, "sys/devices/") || strings.Contains(dir, "/virtual/") {
+	device := dir
+	if strings.Contains(dir, "/virtual/nvme-subsystem/") {
+		device = m.multipathController(name, path.Dir(dir))
+	}
+	if !strings.HasPrefix(device, "sys/devices/") || strings.Contains(device, "/virtual/") {
 		return ""
 	}
 	var parts []string // from the disk upwards
 	found := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
 	transport, parent := false, false // both have to be of a kind whose name is unique
-	for at := dir; at != "sys/devices" && at != "."; at = path.Dir(at) {
+	for at := device; at != "sys/devices" && at != "."; at = path.Dir(at) {
 		name, bus := path.Base(at), m.link(at+"/subsystem")
 		switch bus {
 		case "scsi":
@@ -68,6 +72,24 @@ func (m machine) diskPath(name string) string {
 		parts[i], parts[j] = parts[j], parts[i]
 	}
 	return clean(strings.Join(parts, "-"))
+}
+
+// multipathController returns the controller of an NVMe namespace that belongs to a subsystem, or "". Like udev, it
+// takes nvme3 for nvme3n1. If that controller is gone, it takes another of the subsystem.
+func (m machine) multipathController(name, subsystem string) (controller string) {
+	block := "sys/block/" + name + "/"
+	if m.serial(block) == "" && m.wwn(block) == "" {
+		return "" // the path would become the disk's identity, which must not depend on the controller that came up first
+	}
+	for _, entry := range m.list(subsystem) {
+		if strings.TrimRight(entry, "0123456789") != "nvme" {
+			continue
+		}
+		if controller == "" || strings.HasPrefix(name, entry+"n") {
+			controller = m.resolve(subsystem + "/" + entry)
+		}
+	}
+	return controller
 }
 
 // scsiPath names a SCSI device by its transport, and returns the ancestor to continue from.

@@ -63,3 +63,27 @@ func TestWhereDisksAreAttached(t *testing.T) {
 		}
 	}
 }
+
+func TestAMultipathNVMeDiskHasThePathOfItsController(t *testing.T) {
+	t.Parallel()
+	const subsystem, pci = "devices/virtual/nvme-subsystem/nvme-subsys1", "pci0000:00/0000:5e:00.0"
+	for _, c := range []struct{ name, controller, serial, want string }{
+		{"local", pci + "/nvme/nvme1", "S1", "pci-0000:5e:00.0-nvme-2"},
+		{"first controller gone", pci + "/nvme/nvme3", "S1", "pci-0000:5e:00.0-nvme-2"},
+		{"over a fabric", "virtual/nvme-fabrics/ctl/nvme1", "S1", ""},
+		{"a path would change its identity", pci + "/nvme/nvme1", "", ""},
+	} {
+		m := machineAt(tree(t, map[string]string{
+			"sys/block/nvme1n1":                                "-> ../" + subsystem + "/nvme1n1",
+			"sys/" + subsystem + "/serial":                     c.serial,
+			"sys/" + subsystem + "/nvme1n1/nsid":               "2",
+			"sys/" + subsystem + "/nvme1n1/device":             "-> ..",
+			"sys/" + subsystem + "/" + path.Base(c.controller): "-> ../../../" + c.controller,
+			"sys/devices/" + c.controller + "/subsystem":       "-> /sys/class/nvme",
+			"sys/devices/" + pci + "/subsystem":                "-> /sys/bus/pci",
+		}))
+		if got := m.diskPath("nvme1n1"); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}

@@ -64,6 +64,7 @@ func Collect(o Options) wire.Inventory {
 	disks, answers := m.disks(o.Drives)
 	inv.Disks, inv.Detached = disks, m.detached(answers)
 	inv.SBATLevel = m.level
+	inv.SecureBootKeys = m.secureBootKeys()
 	inv.Unusable = m.unusable(inv.Disks)
 	inv.Hidden = m.hidden(&inv, tables, answers)
 	inv.RepeatHidden()
@@ -85,7 +86,11 @@ func Collect(o Options) wire.Inventory {
 // node accepts: UUIDs, PCI devices, then the partitions of disks that have the most. The disks themselves
 // always stay, and so do their controllers and the GPUs.
 func fit(inv *wire.Inventory) {
-	size := 0
+	keys := 0
+	for _, list := range inv.SecureBootKeys.Lists() {
+		keys += keyCost*len(list.Keys) + len(list.Hashes)*4/3 // in base64
+	}
+	size := keys
 	for _, d := range inv.Disks {
 		size += diskCost + partitionCost*(len(d.Contents.Partitions)+len(d.Arrays))
 	}
@@ -93,7 +98,7 @@ func fit(inv *wire.Inventory) {
 		inv.TrimPCI(max(fewestPCI, (maxReport-size)/pciCost), quirks.IsGPU)
 	}
 	for most := maxPartitions; size > maxReport && most > 4; most /= 2 {
-		size = 0
+		size = keys
 		for i := range inv.Disks {
 			clip(&inv.Disks[i].Contents.Partitions, most, &inv.Truncated)
 			size += diskCost + partitionCost*(len(inv.Disks[i].Contents.Partitions)+len(inv.Disks[i].Arrays))
@@ -107,6 +112,7 @@ const (
 	diskCost      = 650
 	partitionCost = 180
 	uuidsCost     = 120
+	keyCost       = 500
 	pciCost       = 110
 	maxReport     = 200 << 10
 )

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/lpmos/lpmos/agent/efikeys"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -81,39 +82,39 @@ func server(t *testing.T) string {
 	files := map[string]string{
 		"sys/firmware/dmi/tables/DMI":                           string(dmi),
 		"sys/firmware/efi/efivars/SecureBoot-" + globalVariable: "\x06\x00\x00\x00\x01",
-		"sys/firmware/efi/efivars/" + firmwareKeys:              "\x27\x00\x00\x00" + signatureList(t, "Acme\x1b Firmware CA") + signatureList(t, "Acme Kernels"),
-		"sys/firmware/efi/efivars/" + shimKeys:                  "\x06\x00\x00\x00" + signatureList(t, "Acme Kernels") + "rest",
-		"proc/meminfo":                                          "MemTotal:       32768000 kB\n",
-		"proc/cpuinfo":                                          "processor\t: 0\nmodel name\t: Acme  CPU\ncpu MHz\t\t: 2400.5\nmicrocode\t: 0xd\nflags\t\t: sse fpu sse\n\nprocessor\t: 1\nmodel name\t: other\n",
-		"sys/devices/system/node/node0/x":                       "",
-		"sys/devices/system/node/node1/x":                       "",
-		"sys/devices/system/cpu/cpu9/topology/core_id":          "", // offline
-		"sys/block/sda":                                         "-> ../devices/pci0000:00/0000:00:1f.2/ata1/host0/target0:0:0/0:0:0:0/block/sda",
-		"sys/block/sdb":                                         "-> ../devices/pci0000:00/0000:00:14.0/usb1/1-1/host9/target9:0:0/9:0:0:0/block/sdb",
-		"sys/block/loop0/size":                                  "2048",
-		"sys/block/sr0/size":                                    "2048",
-		"sys/block/dm-0/size":                                   "2048",
-		"sys/block/nvme0n1/size":                                "8192",
-		"sys/block/nvme0n1/wwid":                                "eui.0025385b71b00001",
-		"sys/block/nvme0n1/device/serial":                       "NVME01              ",
-		"sys/block/nvme0n1/device/model":                        "Acme SSD",
-		"sys/block/nvme0n1/device/firmware_rev":                 "FW1",
-		"sys/block/nvme1n1/size":                                "0", // no medium
-		"dev/sda":                                               strings.Repeat("\x00", 8192*512),
-		"dev/nvme0n1":                                           "LUKS\xba\xbe" + strings.Repeat("\x00", 8192*512-6),
-		"dev/sdb":                                               "short",
-		"sys/class/net/lo/address":                              "00:00:00:00:00:00",
-		"sys/class/net/eth0":                                    "-> ../../devices/pci0000:00/0000:00:02.0/net/eth0",
-		"sys/devices/pci0000:00/0000:00:02.0/net/eth0/address":  "52:54:00:AA:BB:01\n",
-		"sys/devices/pci0000:00/0000:00:02.0/net/eth0/carrier":  "1",
-		"sys/devices/pci0000:00/0000:00:02.0/net/eth0/speed":    "25000",
-		"sys/devices/pci0000:00/0000:00:02.0/net/eth0/device":   "-> ../..",
-		"sys/devices/pci0000:00/0000:00:02.0/driver":            "-> ../../../bus/pci/drivers/ixgbe",
-		"sys/class/net/veth0/address":                           "52:54:00:aa:bb:02",
-		"sys/bus/pci/devices/0000:00:02.0/vendor":               "0x8086\n",
-		"sys/bus/pci/devices/0000:00:02.0/device":               "0x10fb\n",
-		"sys/bus/pci/devices/0000:00:02.0/class":                "0x020000\n",
-		"sys/class/tpm/tpm0/tpm_version_major":                  "2",
+		"sys/firmware/efi/efivars/db" + firmwareGUID:            "\x27\x00\x00\x00" + signatureList(t, "Acme\x1b Firmware CA") + signatureList(t, "Acme Kernels"),
+		"sys/firmware/efi/efivars/MokListRT" + shimGUID:         "\x06\x00\x00\x00" + signatureList(t, "Acme Kernels") + "rest",
+		"proc/meminfo":                                 "MemTotal:       32768000 kB\n",
+		"proc/cpuinfo":                                 "processor\t: 0\nmodel name\t: Acme  CPU\ncpu MHz\t\t: 2400.5\nmicrocode\t: 0xd\nflags\t\t: sse fpu sse\n\nprocessor\t: 1\nmodel name\t: other\n",
+		"sys/devices/system/node/node0/x":              "",
+		"sys/devices/system/node/node1/x":              "",
+		"sys/devices/system/cpu/cpu9/topology/core_id": "", // offline
+		"sys/block/sda":                                "-> ../devices/pci0000:00/0000:00:1f.2/ata1/host0/target0:0:0/0:0:0:0/block/sda",
+		"sys/block/sdb":                                "-> ../devices/pci0000:00/0000:00:14.0/usb1/1-1/host9/target9:0:0/9:0:0:0/block/sdb",
+		"sys/block/loop0/size":                         "2048",
+		"sys/block/sr0/size":                           "2048",
+		"sys/block/dm-0/size":                          "2048",
+		"sys/block/nvme0n1/size":                       "8192",
+		"sys/block/nvme0n1/wwid":                       "eui.0025385b71b00001",
+		"sys/block/nvme0n1/device/serial":              "NVME01              ",
+		"sys/block/nvme0n1/device/model":               "Acme SSD",
+		"sys/block/nvme0n1/device/firmware_rev":        "FW1",
+		"sys/block/nvme1n1/size":                       "0", // no medium
+		"dev/sda":                                      strings.Repeat("\x00", 8192*512),
+		"dev/nvme0n1":                                  "LUKS\xba\xbe" + strings.Repeat("\x00", 8192*512-6),
+		"dev/sdb":                                      "short",
+		"sys/class/net/lo/address":                     "00:00:00:00:00:00",
+		"sys/class/net/eth0":                           "-> ../../devices/pci0000:00/0000:00:02.0/net/eth0",
+		"sys/devices/pci0000:00/0000:00:02.0/net/eth0/address": "52:54:00:AA:BB:01\n",
+		"sys/devices/pci0000:00/0000:00:02.0/net/eth0/carrier": "1",
+		"sys/devices/pci0000:00/0000:00:02.0/net/eth0/speed":   "25000",
+		"sys/devices/pci0000:00/0000:00:02.0/net/eth0/device":  "-> ../..",
+		"sys/devices/pci0000:00/0000:00:02.0/driver":           "-> ../../../bus/pci/drivers/ixgbe",
+		"sys/class/net/veth0/address":                          "52:54:00:aa:bb:02",
+		"sys/bus/pci/devices/0000:00:02.0/vendor":              "0x8086\n",
+		"sys/bus/pci/devices/0000:00:02.0/device":              "0x10fb\n",
+		"sys/bus/pci/devices/0000:00:02.0/class":               "0x020000\n",
+		"sys/class/tpm/tpm0/tpm_version_major":                 "2",
 	}
 	for cpu, at := range map[string][2]string{"cpu0": {"0", "0"}, "cpu1": {"0", "0"}, "cpu2": {"1", "0"}, "cpu3": {"1", "0"}} {
 		topo := "sys/devices/system/cpu/" + cpu + "/topology/"
@@ -150,15 +151,15 @@ func signatureList(t testing.TB, name string) string {
 		}
 		return string(b) + strings.Repeat("o", 16) + string(entry)
 	}
-	return list("\x26\x16\xc4\xc1\x4c\x50\x92\x40\xac\xa9\x41\xf9\x36\x93\x43\x28", make([]byte, 32)) + list(x509Signature, cert)
+	return list("\x26\x16\xc4\xc1\x4c\x50\x92\x40\xac\xa9\x41\xf9\x36\x93\x43\x28", make([]byte, 32)) + list(efikeys.TypeX509, cert)
 }
 
 func FuzzSignatureNames(f *testing.F) {
 	f.Add([]byte(signatureList(f, "Acme")))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		for _, name := range signatureNames(b) {
-			if name == "" || clean(name) != name {
-				t.Errorf("%q", name)
+		for _, key := range efikeys.Parse(b).Keys {
+			if clean(key.Name) != key.Name {
+				t.Errorf("%q", key.Name)
 			}
 		}
 	})

@@ -1,27 +1,29 @@
 package inventory
 
 import (
-	"crypto/x509"
-	"encoding/binary"
 	"slices"
+	"strconv"
+
+	"github.com/lpmos/lpmos/agent/efikeys"
+	"github.com/lpmos/lpmos/agent/wire"
 )
 
-// The variables in which firmware and shim keep their trusted certificates.
+// The namespaces of the variables in which firmware and shim keep their signature databases.
 const (
-	firmwareKeys = "db-d719b2cb-3d3a-4596-a3bc-dad00e67656f"
-	shimKeys     = "MokListRT-605dab50-e046-4300-abb6-3dd810dd8b23" // of the machine's owner, and shim's own
+	firmwareGUID = "-d719b2cb-3d3a-4596-a3bc-dad00e67656f"
+	shimGUID     = "-605dab50-e046-4300-abb6-3dd810dd8b23"
 )
 
-// x509Signature is EFI_CERT_X509_GUID.
-const x509Signature = "\xa1\x59\xc0\xa5\xe4\x94\xa7\x4a\x87\xb5\xab\x15\x5c\x2b\xf0\x72"
+const (
+	maxBootKeys     = 32
+	maxKeyListBytes = 128 << 10
+)
 
-const maxBootKeys = 32
-
-// bootKeys returns the names of the signers that Secure Boot trusts on this machine.
+// bootKeys returns the names of the signers that the firmware or shim trusts on this machine.
 func (m machine) bootKeys() (names []string) {
-	for _, name := range []string{firmwareKeys, shimKeys} {
-		if v := m.bytes("sys/firmware/efi/efivars/"+name, 128<<10); len(v) > 4 {
-			names = append(names, signatureNames(v[4:])...) // four bytes of attributes
+	for _, key := range append(m.keyList("db", firmwareGUID).Keys, m.keyList("MokListRT", shimGUID).Keys...) {
+		if key.Name != "" {
+			names = append(names, key.Name)
 		}
 	}
 	slices.Sort(names)
@@ -29,21 +31,43 @@ func (m machine) bootKeys() (names []string) {
 	return names[:min(len(names), maxBootKeys)]
 }
 
-// signatureNames reads EFI_SIGNATURE_LIST structures (UEFI 2.10 section 32.4.1) and gives the
-// subjects of the certificates in them.
-func signatureNames(b []byte) (names []string) {
-	for len(b) >= 28 {
-		length, header, each := binary.LittleEndian.Uint32(b[16:]), binary.LittleEndian.Uint32(b[20:]), binary.LittleEndian.Uint32(b[24:])
-		if uint64(length) > uint64(len(b)) || uint64(header)+28 > uint64(length) || each <= 16 {
-			return names
-		}
-		kind, list := string(b[:16]), b[28+header:length]
-		b = b[length:]
-		for ; kind == x509Signature && len(list) >= int(each); list = list[each:] {
-			if c, err := x509.ParseCertificate(list[16:each]); err == nil && clean(c.Subject.CommonName) != "" {
-				names = append(names, clean(c.Subject.CommonName))
-			}
-		}
+// secureBootKeys returns nil if Secure Boot is off or db has no usable entry, as in an anonymized recording.
+func (m machine) secureBootKeys() *wire.SecureBootKeys {
+	if !m.secureBoot() {
+		return nil
 	}
-	return names
+	keys := &wire.SecureBootKeys{
+		DB:   m.keyList("db", firmwareGUID),
+		DBX:  m.keyList("dbx", firmwareGUID),
+		MOK:  m.keyList("MokListRT", shimGUID),
+		MOKX: m.keyList("MokListXRT", shimGUID),
+	}
+	for _, list := range keys.Lists() {
+		list.Limit()
+	}
+	hasKey := func(k wire.BootKey) bool { return k.Key != nil }
+	if len(keys.DB.Hashes) == 0 && !slices.ContainsFunc(keys.DB.Keys, hasKey) {
+		return nil
+	}
+	return keys
+}
+
+// keyList reads a signature database. shim continues a long one in the variables NAME1, NAME2 and so on.
+func (m machine) keyList(name, guid string) wire.KeyList {
+	const folder, attributeBytes = "sys/firmware/efi/efivars/", 4
+	var data []byte
+	file := folder + name + guid
+	for part := 1; len(data) < maxKeyListBytes; part++ {
+		variable := m.bytes(file, maxKeyListBytes)
+		if len(variable) <= attributeBytes {
+			break
+		}
+		data = append(data, variable[attributeBytes:]...)
+		file = folder + name + strconv.Itoa(part) + guid
+	}
+	list := efikeys.Parse(data)
+	if m.exists(file) { // it is unreadable, or over the limit
+		list.Incomplete = true
+	}
+	return list
 }

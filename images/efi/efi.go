@@ -1,6 +1,6 @@
 // Package efi reads what firmware looks at before it starts an EFI program: the processor it
-// was made for and who has signed it. A Linux kernel is one, too. Whether a signature is good
-// is left to the firmware and to shim, which check it when they start the program.
+// was made for and who has signed it. A Linux kernel is one, too. Read only names the signers.
+// Verify also checks the signatures against the contents.
 package efi
 
 import (
@@ -40,59 +40,82 @@ type headers struct {
 	pe.OptionalHeader64
 }
 
+func (h headers) arch() string {
+	return map[uint16]string{pe.IMAGE_FILE_MACHINE_AMD64: "amd64", pe.IMAGE_FILE_MACHINE_ARM64: "arm64"}[h.Machine]
+}
+
 // Read reads the headers of a program and its signatures, and nothing of what is between.
 func Read(r io.ReaderAt, size int64) (Program, error) {
+	header, err := readHeaders(r)
+	if err != nil {
+		return Program{}, err
+	}
+	signatures, err := readSignatures(r, size, header)
+	if err != nil {
+		return Program{}, err
+	}
+	names, err := signers(signatures)
+	return Program{Arch: header.arch(), SignedBy: names}, err
+}
+
+func readHeaders(r io.ReaderAt) (headers, error) {
 	var dos [64]byte
 	if _, err := r.ReadAt(dos[:], 0); err != nil && !errors.Is(err, io.EOF) {
-		return Program{}, fmt.Errorf("read its headers: %w", err)
+		return headers{}, fmt.Errorf("read its headers: %w", err)
 	}
 	var header headers
 	err := binary.Read(io.NewSectionReader(r, int64(binary.LittleEndian.Uint32(dos[60:])), int64(binary.Size(header))), binary.LittleEndian, &header)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-		return Program{}, fmt.Errorf("read its headers: %w", err)
+		return headers{}, fmt.Errorf("read its headers: %w", err)
 	}
 	const pe64 = 0x20b
 	if err != nil || string(dos[:2]) != "MZ" || string(header.Signature[:]) != "PE\x00\x00" || header.Magic != pe64 || header.Subsystem != pe.IMAGE_SUBSYSTEM_EFI_APPLICATION {
-		return Program{}, ErrNotEFI
+		return headers{}, ErrNotEFI
 	}
-	p := Program{Arch: map[uint16]string{pe.IMAGE_FILE_MACHINE_AMD64: "amd64", pe.IMAGE_FILE_MACHINE_ARM64: "arm64"}[header.Machine]}
+	return header, nil
+}
+
+// readSignatures returns the PKCS #7 signatures in the program's table of WIN_CERTIFICATE structures.
+func readSignatures(r io.ReaderAt, size int64, header headers) (signatures [][]byte, err error) {
 	if header.NumberOfRvaAndSizes <= pe.IMAGE_DIRECTORY_ENTRY_SECURITY {
-		return p, nil
+		return nil, nil
 	}
 	at := header.DataDirectory[pe.IMAGE_DIRECTORY_ENTRY_SECURITY] // its address is a place in the file
 	if at.Size == 0 {
-		return p, nil
+		return nil, nil
 	}
 	if int64(at.VirtualAddress)+int64(at.Size) > size || at.Size > maxSignatures {
-		return Program{}, errors.New("its signatures are truncated or too long")
+		return nil, errors.New("its signatures are truncated or too long")
 	}
 	table := make([]byte, at.Size)
 	if _, err := r.ReadAt(table, int64(at.VirtualAddress)); err != nil && err != io.EOF {
-		return Program{}, fmt.Errorf("read its signatures: %w", err)
+		return nil, fmt.Errorf("read its signatures: %w", err)
 	}
-	p.SignedBy, err = signers(table)
-	return p, err
-}
-
-// signers are the names in a table of WIN_CERTIFICATE structures.
-func signers(table []byte) (names []string, err error) {
 	for len(table) >= 8 {
 		length := int(binary.LittleEndian.Uint32(table))
 		if length < 8 || length > len(table) {
 			return nil, errors.New("its signatures are truncated")
 		}
 		if binary.LittleEndian.Uint16(table[6:]) == signedData {
-			found, err := signersOf(table[8:length])
-			if err != nil {
-				return nil, fmt.Errorf("one of its signatures cannot be read: %w", err)
-			}
-			for _, name := range found {
-				if !slices.Contains(names, name) && len(names) < maxNames {
-					names = append(names, name)
-				}
-			}
+			signatures = append(signatures, table[8:length])
 		}
 		table = table[min((length+7)&^7, len(table)):]
+	}
+	return signatures, nil
+}
+
+// signers are the names in a program's signatures.
+func signers(signatures [][]byte) (names []string, err error) {
+	for _, der := range signatures {
+		found, err := signersOf(der)
+		if err != nil {
+			return nil, fmt.Errorf("one of its signatures cannot be read: %w", err)
+		}
+		for _, name := range found {
+			if !slices.Contains(names, name) && len(names) < maxNames {
+				names = append(names, name)
+			}
+		}
 	}
 	return names, nil
 }
