@@ -66,6 +66,9 @@ func metaData(g wire.Grant) string {
 	if fb.UserData == "" {
 		return meta
 	}
+	if fb.Hostname != "" { // templates written for EC2, OpenStack or Cluster API use ds.meta_data.hostname
+		meta += "hostname: " + quote(fb.Hostname) + "\n"
+	}
 	// The mappings are there even if they are empty, or a template could not ask whether a label is set.
 	labels := map[string]string{}
 	values := map[string]any{"labels": labels}

@@ -56,7 +56,7 @@ func TestTemplateInjection(t *testing.T) {
 		}
 		for name := range meta {
 			switch name {
-			case "instance-id", "local-hostname", "public-keys", "lpmos":
+			case "instance-id", "local-hostname", "hostname", "public-keys", "lpmos":
 			default:
 				t.Errorf("%.40q brought %q into the meta data", text, name)
 			}

@@ -104,14 +104,18 @@ func TestVariablesStayTextInTheMetaData(t *testing.T) {
 	s := newSystem(t, "")
 	s.write("meta-data", documents(g, "")["meta-data"])
 	var meta struct {
-		Keys  []string `json:"public-keys"`
-		LPMOS struct {
+		Hostname string
+		Keys     []string `json:"public-keys"`
+		LPMOS    struct {
 			Serial string
 			Labels map[string]string
 		}
 	}
 	if err := json.Unmarshal([]byte(s.byPyYAML("meta-data")), &meta); err != nil {
 		t.Fatal(err)
+	}
+	if meta.Hostname != "node1" {
+		t.Errorf("ds.meta_data.hostname is %q", meta.Hostname)
 	}
 	if v := meta.LPMOS; len(meta.Keys) != 1 || v.Serial != "0012" || v.Labels["a.b"] != text || v.Labels["on"] != "yes" {
 		t.Errorf("cloud-init reads %+v", meta)

@@ -29,7 +29,7 @@ func TestUserData(t *testing.T) {
 		{"a cloud-config", "#cloud-config\n# für uns\nhostname: web-1\nwrite_files:\n  - content: |\n      all:\n      \tcc x.c\n    path: /Makefile\n", "", ""},
 		{"comments alone", "#cloud-config\n# later\n", "", ""},
 		{"with a start of its document", "#cloud-config\n---\nhostname: a\n", "", ""},
-		{"a key twice", "#cloud-config\nruncmd: [a]\nruncmd: [b]\n", "", ""},
+		{"a key twice", "#cloud-config\nruncmd: [a]\nruncmd: [b]\n", "", "line 3: runcmd appears twice"},
 		{"a script", "#!/bin/sh\necho \"open\n", "", ""},
 		{"addresses of more", "#include\nhttps://example.com/a\n", "", ""},
 		{"a boothook", "#cloud-boothook\n#!/bin/sh\n", "", ""},
@@ -55,7 +55,7 @@ func TestUserData(t *testing.T) {
 
 		{"a template with a slip after a variable", "## template: jinja\n#cloud-config\nhostname: {{ a }}\npassword: !x\n", "", "line 4, column 11: "},
 		{"a template with a key that is none", "## template: jinja\n#cloud-config\n{{ a }}: b\npackagse: [{{ c }}]\n", "", `line 4: cloud-init has no key "packagse"`},
-		{"a template that fills in a whole line", "## template: jinja\n#cloud-config\nhostname: a\n{{ more }}\n", "", ""},
+		{"a template that fills in a whole line", "## template: jinja\n#cloud-config\nhostname: a\n{{ merged_cfg.more }}\n", "", ""},
 		{"aliases of aliases", "#cloud-config\na: &a [" + strings.Repeat("x,", 600) + "]\nb: [" + strings.Repeat("*a,", 600) + "]\n", "", "was not checked"},
 
 		{"a template with a slip before its variables", "## template: jinja\n#cloud-config\npassword: !x\nhostname: {{ a }}\n", "line 3, column 11: ", ""},

@@ -53,7 +53,30 @@ var (
 
 // MayGiveLogin reports whether user data seems to set a key or a password, or includes text that cannot
 // be seen from here. Scripts can do so in any way, so it goes by words.
+// What cloud-init discards does not count.
 func MayGiveLogin(userData string) bool {
-	return strings.HasPrefix(known(userData), "#include") || strings.Contains(userData, "Content-Transfer-Encoding: base64") ||
-		credential.MatchString(idle.ReplaceAllString(userData, ""))
+	m := merge(userData)
+	return m.login || len(m.loginKeys) > 0
+}
+
+func mentionsCredential(text string) bool {
+	return credential.MatchString(idle.ReplaceAllString(text, ""))
+}
+
+func (m *merged) searchLogin(text string) { m.login = m.login || mentionsCredential(text) }
+
+// hasCredential searches a key and its value. searched holds earlier results, since aliases repeat values.
+func hasCredential(e entry, searched map[*node]bool) bool {
+	n := e.value
+	if holdsNothing(n) || (n.kind == isText && n.text == "") {
+		return false
+	}
+	found, done := searched[n]
+	if !done {
+		found = mentionsCredential(" "+scalar(n)) ||
+			slices.ContainsFunc(n.entries, func(inner entry) bool { return hasCredential(inner, searched) }) ||
+			slices.ContainsFunc(n.items, func(item *node) bool { return hasCredential(entry{value: item}, searched) })
+		searched[n] = found
+	}
+	return found || credential.MatchString(" "+e.key)
 }

@@ -49,7 +49,7 @@ func (o Overrides) RestrictsVendorData() bool { return o.data != nil && o.data.v
 func (o Overrides) DropsKeys() bool { return o.data != nil && len(o.data.keyWarnings(false)) > 0 }
 
 // ownName matches a template's ways to ask for the name that LPMOS gives.
-var ownName = regexp.MustCompile(`^\{\{\s*[\w.]*(lpmos\.name|local_hostname)\s*\}\}$`)
+var ownName = regexp.MustCompile(`^\{\{\s*[\w.]*(lpmos\.name|local_hostname|meta_data\.hostname)\s*\}\}$`)
 
 // namesOther reports whether a host name or FQDN gives the machine another name than the planned one.
 func namesOther(name, planned string) bool {
@@ -147,17 +147,9 @@ func (m *merged) leavesOut(list, module string) bool {
 	return true
 }
 
-// shortVariable is how Ignition and Talos files name a variable.
-var shortVariable = regexp.MustCompile(`^\{\{[-\s(]*lpmos\.([\w.]+)`)
-
 func (m *merged) variableWarnings() (warnings []string) {
 	if m.deadVariable != "" {
 		warnings = append(warnings, fmt.Sprintf("%.100s stays as it is written: put the line \"## template: jinja\" before its header", m.deadVariable))
-	}
-	for _, expression := range m.expressions {
-		if found := shortVariable.FindStringSubmatch(expression); found != nil {
-			return append(warnings, fmt.Sprintf("cloud-init does not know lpmos.%.100s, and ignores a template that uses it: write ds.meta_data.lpmos.%.100[1]s", found[1]))
-		}
 	}
 	return warnings
 }

@@ -82,7 +82,7 @@ func TestWarningsAboutTemplatesAndUnseenParts(t *testing.T) {
 		template + "hostname: {{ ds.meta_data.lpmos.name }}":                         "",
 		template + "fqdn: {{ v1.local_hostname }}.example.org":                       "",
 		template + "hostname: n-{{ ds.meta_data.lpmos.serial }}":                     `called "n-{{ ds.meta_data.lpmos.serial }}"`,
-		template + "final_message: {{ lpmos.labels.rack }}":                          "write ds.meta_data.lpmos.labels.rack",
+		template + "hostname: {{ ds.meta_data.hostname }}":                           "",
 		"#!/bin/sh\necho {{ ds.meta_data.lpmos.serial }}":                            "## template: jinja",
 		"#!/bin/sh\nhostname: x":                                                     "",
 		`{"ignition": {"version": "3.3.0"}, "x": "{{ lpmos.name }}"}`:                "",

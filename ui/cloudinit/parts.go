@@ -1,14 +1,9 @@
 package cloudinit
 
 import (
-	"bytes"
-	"compress/gzip"
+	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
-	"mime"
-	"mime/multipart"
-	"net/mail"
-	"net/textproto"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,153 +11,226 @@ import (
 )
 
 // merged is what cloud-init makes of all parts of user data, as far as that can be told before the boot.
+// What cloud-init discards leaves only a warning, or the error.
 type merged struct {
 	keys map[string]*node // of the cloud-configs; a later part replaces a key of an earlier one
 	// expressions are those of templates. In keys, each stands as a placeholder with its index.
 	expressions []string
 	// unseen names a part that cannot be read here, and may hold any key.
 	unseen string
-	// deadVariable is a variable of LPMOS in a part that is no template.
+	// deadVariable is a variable in a part that is no template.
 	deadVariable string
 	diskKeys     []string // see DiskKeys
 	budget       int      // bytes that may yet be unpacked
+
+	loginKeys  map[string]bool // the keys whose values seem to give a login
+	login      bool            // a script or an unseen part may give one
+	hasHandler bool            // a #part-handler may take the later parts of any type
+	gaveUp     bool            // a part was too large to check; earlier releases refused nothing after such a part
+	failed     bool            // cloud-init stops before it uses any part
+
+	warnings []Warning
+	err      error // the first reason to refuse
+}
+
+// part is the user data, or one document inside it.
+type part struct {
+	numbers      []int // its position in the enclosing messages and archives
+	mimeType     string
+	text         string
+	hasMergeType bool
+	// strict says that a syntax error is refused. Earlier releases accepted errors in compressed and nested parts,
+	// so those only get a warning.
+	strict bool
+	sample *sample // set if line numbers refer to the output of a template
+}
+
+func (p part) inner(index int) part {
+	return part{numbers: append(slices.Clip(p.numbers), index+1), strict: p.strict}
+}
+
+func (p part) prefix(separator string) (text string) {
+	for _, number := range p.numbers {
+		text += "part " + strconv.Itoa(number) + separator
+	}
+	return text
 }
 
 const (
-	maxNesting  = 8
-	maxUnpacked = 1 << 20
+	typeArchive     = "text/cloud-config-archive"
+	typeBoothook    = "text/cloud-boothook"
+	typeConfig      = "text/cloud-config"
+	typeHandler     = "text/part-handler"
+	typeInclude     = "text/x-include-url"
+	typeIncludeOnce = "text/x-include-once-url"
+	typePatch       = "text/cloud-config-jsonp"
+	typePlain       = "text/plain"
+	typeScript      = "text/x-shellscript"
+	typeTemplate    = "text/jinja2"
 )
+
+var headerTypes = map[string]string{
+	"#cloud-config-archive": typeArchive, "#cloud-boothook": typeBoothook, "#cloud-config": typeConfig,
+	"#part-handler": typeHandler, "#include": typeInclude, "#include-once": typeIncludeOnce,
+	"#cloud-config-jsonp": typePatch, "#!": typeScript, templateHeader: typeTemplate, "#upstart-job": "text/upstart-job",
+}
 
 var (
 	jinjaExpression = regexp.MustCompile(`(?s)\{\{.*?\}\}`)
-	jinjaStatement  = regexp.MustCompile(`(?s)\{%.*?%\}|\{#.*?#\}`)
 	placeholder     = regexp.MustCompile(`JINJA(\d+)EXPRESSION`)
-	variable        = regexp.MustCompile(`\{\{\s*(ds\.meta_data\.)?lpmos\.[\w.]+`)
 )
 
 func merge(userData string) *merged {
-	m := &merged{keys: map[string]*node{}, budget: maxUnpacked}
-	m.addPart("", userData, 0)
+	m := &merged{keys: map[string]*node{}, loginKeys: map[string]bool{}, budget: maxUnpacked}
+	p := part{text: userData, strict: true}
+	if strings.HasPrefix(p.text, gzipMagic) && !m.unpack(&p) {
+		return m
+	}
+	header := known(p.text)
+	// cloud-init looks for this word, and for nothing else, to tell a MIME message.
+	mentionsMIME := strings.Contains(strings.ToLower(p.text[:min(len(p.text), 4096)]), "mime-version:")
+	switch {
+	case strings.TrimSpace(p.text) == "":
+	case header != "":
+		if header != templateHeader && strings.TrimLeft(p.text, " \t\r\n") != p.text {
+			m.warn(p, 0, "there is whitespace before %q: older versions of cloud-init then ignore the whole file", header)
+		}
+		if mentionsMIME { // Python takes all of it for the body of a message
+			p.strict = false
+			m.checkASCII(p)
+		}
+		p.mimeType = headerTypes[header]
+		m.addPart(p)
+	case mentionsMIME:
+		m.addMessage(p)
+	default:
+		m.addForeign(p)
+	}
+	if m.failed {
+		m.keys, m.loginKeys, m.login = nil, nil, false
+	}
 	return m
 }
 
-// addPart reads a part with the MIME type that it was given, if any.
-func (m *merged) addPart(mimeType, text string, depth int) {
-	if depth > maxNesting {
-		m.unseen = "its deeply nested parts"
-		return
-	}
-	header := known(text)
-	switch {
-	case strings.HasPrefix(text, "\x1f\x8b"):
-		m.addPacked(text, depth)
-	case header == "## template: jinja":
-		m.addTemplate(text)
-	case depth == 0 && strings.Contains(strings.ToLower(text[:min(len(text), 4096)]), "mime-version:"):
-		m.addMessage(text)
-	case header == "#cloud-config-archive" || mimeType == "text/cloud-config-archive":
-		m.addArchive(text, depth)
-	case strings.HasPrefix(header, "#include") || strings.HasPrefix(mimeType, "text/x-include"):
-		m.unseen = "the files that it includes"
-	case header == "#cloud-config" || mimeType == "text/cloud-config":
-		m.noteDeadVariable(text)
-		m.addConfig(text)
-	case header == "#cloud-config-jsonp" || mimeType == "text/cloud-config-jsonp":
-		m.noteDeadVariable(text)
-		m.searchDiskKeys(text)
-	case header != "":
-		m.noteDeadVariable(text)
-	}
-}
-
-func (m *merged) noteDeadVariable(text string) {
-	if found := variable.FindString(text); found != "" {
-		m.deadVariable = found + " }}"
-	}
-}
-
-func (m *merged) addConfig(text string) {
-	root, err := parse(text)
+// addForeign is for user data that may be meant for another program.
+func (m *merged) addForeign(p part) {
+	warnings, err := checkUnknown(p.text)
 	if err != nil {
-		m.unseen = "a part that cannot be read as YAML here"
-		m.searchDiskKeys(text)
+		m.reject(p, err)
 		return
 	}
-	m.noteDiskKeys(root)
-	for _, e := range entries(root) {
-		m.keys[e.key] = e.value
+	m.warnings = warnings
+	if len(warnings) == 0 {
+		m.searchLogin(p.text)
 	}
 }
 
-// addTemplate reads every branch of a template, with a word in place of each expression.
-func (m *merged) addTemplate(text string) {
-	_, text, _ = strings.Cut(strings.TrimSpace(text), "\n")
-	text = jinjaExpression.ReplaceAllStringFunc(jinjaStatement.ReplaceAllString(text, ""), func(expression string) string {
-		m.expressions = append(m.expressions, expression)
-		return fmt.Sprintf("JINJA%dEXPRESSION", len(m.expressions)-1)
-	})
-	switch known(text) {
-	case "#cloud-config":
-		m.addConfig(text)
-	case "#!", "#cloud-boothook": // scripts have no keys
+// addPart reads a part as cloud-init's handler for its type does.
+func (m *merged) addPart(p part) {
+	if strings.TrimSpace(p.text) == "" {
+		return
+	}
+	switch p.mimeType {
+	case typeConfig:
+		m.addConfig(p)
+	case typeTemplate:
+		m.addTemplate(p)
+	case typeArchive:
+		m.addArchive(p)
+	case typeInclude, typeIncludeOnce:
+		m.checkNotRendered(p)
+		m.unseen, m.login = "the files that it includes", true
+	case typePatch:
+		m.addPatch(p)
+	case typeScript, typeScript + "-per-boot", typeScript + "-per-instance", typeScript + "-per-once":
+		m.addScript(p)
+	case typeBoothook:
+		m.checkNotRendered(p)
+		m.searchLogin(p.text)
+	case typeHandler:
+		m.hasHandler = true
+		m.searchLogin(p.text)
 	default:
-		m.searchDiskKeys(text)
+		m.addUnhandled(p)
 	}
 }
 
-func (m *merged) addPacked(text string, depth int) {
-	r, err := gzip.NewReader(strings.NewReader(text))
-	if err != nil {
-		return // cloud-init cannot read it either
-	}
-	inside, err := io.ReadAll(io.LimitReader(r, int64(m.budget)))
-	m.budget -= len(inside)
-	if err != nil || m.budget == 0 {
-		m.unseen = "a compressed part"
+func (m *merged) addScript(p part) {
+	m.checkNotRendered(p)
+	if !strings.HasPrefix(p.text, "#!") && !strings.HasPrefix(p.text, "\x7fELF") && !isWindowsScript(p.text) {
+		m.warn(p, 1, "cloud-init cannot run a script unless its very first line names an interpreter, such as #!/bin/sh")
 		return
 	}
-	m.addPart("", string(inside), depth+1)
+	m.searchLogin(p.text)
 }
 
-func (m *merged) addArchive(text string, depth int) {
-	root, _ := parse(text) // CheckUserData reports the error
-	for _, item := range items(root) {
-		content, mimeType := item, ""
-		if all := entries(item); all != nil {
-			content, _ = find(all, "content")
-			given, _ := find(all, "type")
-			mimeType = scalar(given)
-		}
-		if mimeType == "" && known(scalar(content)) == "" {
-			mimeType = "text/cloud-config"
-		}
-		m.addPart(mimeType, scalar(content), depth+1)
-	}
-}
-
-func (m *merged) addMessage(text string) {
-	msg, err := mail.ReadMessage(strings.NewReader(text))
-	if err != nil {
-		m.unseen = "the MIME message"
+func (m *merged) addPatch(p part) {
+	m.checkNotRendered(p)
+	m.searchDiskKeys(p.text)
+	var operations []map[string]any
+	patch := strings.TrimPrefix(strings.TrimSpace(p.text), "#cloud-config-jsonp")
+	if err := json.Unmarshal([]byte(patch), &operations); err != nil {
+		m.warn(p, 0, "cloud-init ignores this patch, because it is not a JSON list of operations")
 		return
 	}
-	m.addEntity(textproto.MIMEHeader(msg.Header), msg.Body, 1)
+	m.searchLogin(p.text)
 }
 
-func (m *merged) addEntity(header textproto.MIMEHeader, body io.Reader, depth int) {
-	mimeType, params, _ := mime.ParseMediaType(header.Get("Content-Type"))
-	if !strings.HasPrefix(mimeType, "multipart/") || depth > maxNesting {
-		text, _ := io.ReadAll(decoded(body, header.Get("Content-Transfer-Encoding")))
-		m.addPart(mimeType, string(bytes.TrimLeft(text, "\r\n")), depth)
+func (m *merged) addUnhandled(p part) {
+	m.searchDiskKeys(p.text)
+	if m.hasHandler {
+		m.searchLogin(p.text)
 		return
 	}
-	parts := multipart.NewReader(body, params["boundary"])
-	for {
-		part, err := parts.NextRawPart()
-		if err != nil {
-			return // its end, or a fault that CheckUserData reports
-		}
-		m.addEntity(part.Header, part, depth+1)
+	advice := "give it a type such as " + typeConfig + " or " + typeScript
+	if strings.HasPrefix(p.text, gzipMagic) {
+		advice = "compressed data needs a MIME part of type application/gzip"
+	}
+	m.warn(p, 0, "cloud-init ignores this part of type %.60q: %s", p.mimeType, advice)
+}
+
+// searchText is for a part that cloud-init may use, but whose keys cannot be read here.
+func (m *merged) searchText(text string) {
+	m.searchDiskKeys(text)
+	m.searchLogin(text)
+}
+
+// reject reports a part that cannot be parsed.
+func (m *merged) reject(p part, err error) {
+	m.searchDiskKeys(p.text)
+	switch {
+	case errors.Is(err, errTooMany):
+		m.warn(p, 0, "%s%v", notChecked, err)
+		m.unseen = "a part that cannot be read as YAML here"
+		m.searchLogin(p.text)
+	case !p.strict || m.gaveUp:
+		m.addWarning(p, LineOf(err), err.Error()+"; cloud-init ignores this part")
+	case m.err == nil:
+		m.err = fmt.Errorf("%s%w", p.prefix(": "), err)
+	}
+	m.gaveUp = m.gaveUp || errors.Is(err, errTooMany)
+}
+
+// warn adds a warning about a line of a part, or about all of it if line is 0.
+func (m *merged) warn(p part, line int, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if line > 0 && p.sample != nil {
+		line = p.sample.origin(line).line
+	}
+	if line > 0 {
+		text = fmt.Sprintf("line %d: %s", line, text)
+	}
+	m.addWarning(p, line, text)
+}
+
+func (m *merged) addWarning(p part, line int, text string) {
+	w := Warning{Line: line, Text: p.prefix(", ") + text}
+	switch {
+	case slices.Contains(m.warnings, w):
+	case len(m.warnings) < mostWarnings:
+		m.warnings = append(m.warnings, w)
+	case len(m.warnings) == mostWarnings:
+		m.warnings = append(m.warnings, Warning{Text: "there are more warnings: correct these to see the others"})
 	}
 }
 

@@ -1,65 +1,196 @@
 package cloudinit
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 )
 
-// markup matches Jinja's expressions, statements and comments.
-var markup = regexp.MustCompile(jinjaExpression.String() + "|" + jinjaStatement.String())
+const (
+	templateHeader = "## template: jinja"
+	useRaw         = "put text that is not Jinja between {% raw %} and {% endraw %}"
+)
 
-// checkTemplate judges what can be judged of a Jinja template, whose output is only known on the machine.
-func checkTemplate(text string) (warnings []Warning, err error) {
-	_, body, _ := strings.Cut(strings.TrimSpace(text), "\n")
-	if known(body) == "" && !strings.HasPrefix(strings.TrimSpace(body), "{") { // {% set … %} leaves nothing before the header
-		return nil, &Error{2, 1, `the second line of a template must start with #cloud-config or #!`}
+var (
+	templateLine = regexp.MustCompile(`(?im)^##[ \t]*template:[ \t]*jinja[ \t\r]*$`)
+	// computedLine is a line of only expressions, which may stand for any amount of YAML.
+	computedLine = regexp.MustCompile(`(?m)^( *JINJA\d+EXPRESSION)+ *$`)
+	// instanceVariable is a variable that only cloud-init could have been meant to fill in.
+	instanceVariable = regexp.MustCompile(`\{\{-?\s*(ds\.meta_data|v1)\.\w[\w.]*`)
+	lpmosVariable    = regexp.MustCompile(`\{\{\s*(ds\.meta_data\.)?lpmos\.[\w.]+`)
+)
+
+// addTemplate reads a Jinja template, whose exact output is only known on the machine.
+func (m *merged) addTemplate(p part) {
+	p.text = strings.ReplaceAll(p.text, "\r\n", "\n")
+	t := m.usableTemplate(p)
+	if t == nil {
+		m.searchDiskKeys(p.text)
+		return
 	}
-	if known(markup.ReplaceAllStringFunc(body, standIn)) != "#cloud-config" {
-		return nil, nil
-	}
-	found, err := checkConfig(markup.ReplaceAllStringFunc(text, standIn))
-	for _, w := range found {
-		if !strings.Contains(w.Text, standInLetter) {
-			warnings = append(warnings, w)
+	samples := m.samplesOf(t)
+	var configs []sample
+	ignored := 0
+	for _, s := range samples {
+		start := strings.TrimSpace(s.text)
+		switch header := known(start); {
+		case header == "#cloud-config":
+			configs = append(configs, s)
+		case header == "#!":
+			if !strings.HasPrefix(s.text, "#!") {
+				m.warn(p, 0, "cloud-init cannot run this script, because the template prints whitespace before #!")
+				continue
+			}
+			m.searchLogin(s.text)
+		case header == "#cloud-config-jsonp" || strings.HasPrefix(start, "JINJA"):
+			m.searchText(p.text)
+		case header == "#cloud-boothook":
+			m.warn(p, 0, "cloud-init 22.4 (Debian 12) ignores a template of a #cloud-boothook, though newer versions may not: "+
+				"use bootcmd in a #cloud-config")
+		case header != "":
+			m.warn(p, 0, "cloud-init ignores a template of %s: only a #cloud-config or a #! script can be a template", header)
+			m.searchDiskKeys(p.text)
+		default:
+			ignored++
+			m.searchDiskKeys(p.text)
 		}
 	}
-	var fault *Error
-	if !errors.As(err, &fault) {
-		return warnings, err
+	if ignored == len(samples) {
+		m.warn(p, 0, "cloud-init ignores this template, because its output does not start with #cloud-config or #!")
 	}
-	lines := strings.Split(text, "\n")
-	line := min(fault.Line, len(lines))
+	m.addSamples(p, configs)
+}
+
+// usableTemplate returns nil if cloud-init cannot render the part, or it is too complex to tell.
+func (m *merged) usableTemplate(p part) *template {
+	_, body, _ := strings.Cut(strings.TrimSpace(p.text), "\n")
+	hasHeader := known(body) != "" || strings.HasPrefix(strings.TrimSpace(body), "{") // {% set … %} prints nothing
+	if known(p.text) == templateHeader && !hasHeader {
+		m.reject(p, &Error{2, 1, `the second line of a template must start with #cloud-config or #!`})
+		return nil
+	}
+	first, body, _ := strings.Cut(p.text, "\n")
+	if !templateLine.MatchString(first) {
+		m.warn(p, 1, "cloud-init ignores a template unless its very first line is exactly %q", templateHeader)
+		return nil
+	}
+	t, err := parseTemplate(body, 2)
+	if fault, ok := errors.AsType[*Error](err); ok {
+		m.warn(p, fault.Line, "Jinja syntax error (%s), so cloud-init ignores the whole template: correct it, or %s", fault.Text, useRaw)
+		return nil
+	}
+	if err != nil {
+		m.reject(p, err)
+		return nil
+	}
+	problems := slices.Concat(t.unavailable, t.undefinedVariables())
+	for _, found := range problems {
+		if found.fatal {
+			m.warn(p, found.line, "%s, so the whole template is ignored", found.text)
+			return nil
+		}
+		m.warn(p, found.line, "%s", found.text)
+	}
+	return t
+}
+
+// addSamples adds the keys of all cloud-configs that a template may produce. The first sample with a key wins.
+func (m *merged) addSamples(p part, samples []sample) {
+	var all []entry
+	var faults []*Error
+	var origins []origin
+	for _, s := range samples {
+		root, err := parseConfig(s.text)
+		if err != nil && computedLine.MatchString(s.text) {
+			m.searchText(p.text)
+			root, err = parseConfig(computedLine.ReplaceAllString(s.text, ""))
+		}
+		fault, isFault := errors.AsType[*Error](err)
+		switch {
+		case isFault:
+			faults, origins = append(faults, fault), append(origins, s.origin(fault.Line))
+		case err != nil:
+			m.reject(p, err)
+		default:
+			rendered := p
+			rendered.sample = &s
+			all = append(all, m.usedEntries(rendered, root)...)
+			if len(samples) == 1 {
+				m.checkRepeatedKeys(rendered, s.text, root)
+			}
+		}
+	}
+	if len(samples) > 1 || len(faults) > 0 { // some branches may not have been read
+		m.searchDiskKeys(p.text)
+	}
+	m.addEntries(p, all)
+	for i, fault := range faults {
+		if m.reportSampleFault(p, fault, origins[i], len(faults) == len(samples)) {
+			return
+		}
+	}
+}
+
+// reportSampleFault reports invalid YAML, unless a placeholder or an impossible mix of branches may be its cause.
+func (m *merged) reportSampleFault(p part, fault *Error, at origin, inEverySample bool) (reported bool) {
+	beforeTags := p.text
+	if found := tagStart.FindStringIndex(p.text); found != nil {
+		beforeTags = p.text[:strings.LastIndex(p.text[:found[0]], "\n")+1]
+	}
+	_, err := parseConfig(beforeTags)
+	line := cmp.Or(at.line, fault.Line+1)
 	switch {
-	case !hasMarkup(strings.Join(lines[:line], "\n")):
-		return nil, err
-	case hasMarkup(lines[line-1]):
-		return nil, nil
+	case inEverySample && err != nil && LineOf(err) == line && !tagStart.MatchString(lineAt(p.text, line)):
+		m.reject(p, err)
+	case at.computed:
+		m.searchText(p.text)
+		return false
+	case inEverySample || (at.inBranch && !at.mixed):
+		text := (&Error{line, fault.Column, fault.Text}).Error() + "; cloud-init ignores a template whose output is not valid YAML"
+		if strings.Contains(p.text, "%}\n") {
+			text += " (Jinja keeps the spaces before a {% tag %}, and removes the newline after it)"
+		}
+		m.addWarning(p, line, text)
+	default:
+		return false
 	}
-	return []Warning{{Line: fault.Line, Text: err.Error() + " (unless what the template fills in mends it)"}}, nil
+	return true
 }
 
-func hasMarkup(text string) bool {
-	return strings.Contains(text, "{{") || strings.Contains(text, "{%") || strings.Contains(text, "{#")
+func lineAt(text string, line int) string {
+	lines := strings.Split(text, "\n")
+	return lines[min(line, len(lines))-1]
 }
 
-// standInLetter is one that no key has.
-const standInLetter = "ǂ"
-
-// standIn replaces an expression by a word and other markup by spaces, and keeps lines and columns.
-func standIn(found string) string {
-	filler := " "
-	if strings.HasPrefix(found, "{{") {
-		filler = standInLetter
+// checkNotRendered looks for signs that a part was meant as a template, although cloud-init does not take it for one.
+func (m *merged) checkNotRendered(p part) {
+	header := templateLine.FindStringIndex(p.text)
+	switch {
+	case !tagStart.MatchString(p.text):
+	case known(p.text) == templateHeader:
+		m.warn(p, 0, "%s", wrongTemplateType(p))
+	case header != nil && onlyComments(p.text[:header[0]]):
+		line := strings.Count(p.text[:header[0]], "\n") + 1
+		m.warn(p, line, "cloud-init does not render this template: %q must be its first line", templateHeader)
+	case lpmosVariable.MatchString(p.text):
+		m.deadVariable = lpmosVariable.FindString(p.text) + " }}"
+	case strings.Contains(p.text, "template:"), strings.Contains(p.text, "cloud-init query"): // rendered later
+	case instanceVariable.MatchString(p.text):
+		m.deadVariable = instanceVariable.FindString(p.text) + " }}"
 	}
-	var out strings.Builder
-	for _, c := range found {
-		if c == '\n' {
-			out.WriteRune(c)
-			filler = " "
-		} else {
-			out.WriteString(filler)
+}
+
+func wrongTemplateType(p part) string {
+	return "cloud-init does not render a template in a part of type " + p.mimeType + ": change the type to " + typeTemplate
+}
+
+func onlyComments(text string) bool {
+	for line := range strings.Lines(text) {
+		if strings.TrimSpace(line) != "" && !strings.HasPrefix(line, "#") {
+			return false
 		}
 	}
-	return out.String()
+	return true
 }

@@ -8,12 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
-	"mime"
-	"mime/multipart"
-	"mime/quotedprintable"
-	"net/mail"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -40,149 +35,17 @@ type Warning struct {
 	Text string
 }
 
-// CheckUserData refuses what cloud-init would ignore, and warns of what it might.
+// CheckUserData refuses what cloud-init cannot parse, and warns of what it would discard or misread.
 func CheckUserData(text string) (warnings []Warning, err error) {
-	warnings, err = checkUserData(text)
-	if errors.Is(err, errTooMany) {
-		return append(warnings, Warning{Text: notChecked + err.Error()}), nil
+	m := merge(text)
+	if m.err != nil {
+		return nil, m.err
 	}
-	return warnings, err
+	return m.warnings, nil
 }
 
-func checkUserData(text string) (warnings []Warning, err error) {
-	if strings.TrimSpace(text) == "" {
-		return nil, nil
-	}
-	// cloud-init looks for this word, and for nothing else, to tell a MIME message.
-	if strings.Contains(strings.ToLower(text[:min(len(text), 4096)]), "mime-version:") {
-		return checkMIME(text)
-	}
-	header := known(text)
-	if header == "" {
-		return checkUnknown(text)
-	}
-	if strings.TrimLeft(text, " \t\r\n") != text {
-		warnings = append(warnings, Warning{Text: fmt.Sprintf("there is whitespace before %q: older versions of cloud-init then ignore the whole file", header)})
-	}
-	more, err := checkPart(header, text)
-	return append(warnings, more...), err
-}
-
-// checkPart checks a text of a kind that cloud-init knows.
-func checkPart(header, text string) ([]Warning, error) {
-	switch header {
-	case "#cloud-config":
-		return checkConfig(text)
-	case "#cloud-config-archive":
-		return checkArchive(text)
-	case "## template: jinja":
-		return checkTemplate(text)
-	}
-	return nil, nil
-}
-
-func checkConfig(text string) (warnings []Warning, err error) {
-	root, err := parse(text)
-	if err != nil {
-		return nil, err
-	}
-	if k := kindOf(root); k != isMapping && k != isNothing {
-		return nil, faultAt(root.at, "a cloud-config must be a mapping, such as hostname: web-1, but this is a %s", k)
-	}
-	for _, e := range entries(root) {
-		if !configKeys[e.key] {
-			warnings = append(warnings, Warning{Line: e.at.line, Text: fmt.Sprintf("line %d: cloud-init has no key %.60q, and ignores it", e.at.line, e.key)})
-		}
-	}
-	return warnings, nil
-}
-
-// checkArchive checks each part of an archive.
-func checkArchive(text string) (warnings []Warning, err error) {
-	root, err := parse(text)
-	if err != nil {
-		return nil, err
-	}
-	if k := kindOf(root); k != isList {
-		return nil, faultAt(positionOf(root), "an archive must be a list of parts, but this is a %s", k)
-	}
-	for i, item := range items(root) {
-		content, kind := item, ""
-		if all := entries(item); all != nil {
-			content, _ = find(all, "content")
-			if v, ok := find(all, "type"); ok {
-				kind = scalar(v)
-			}
-		}
-		inside := scalar(content)
-		header := known(inside)
-		guessed := kind == "" && header == ""
-		if kind == "text/cloud-config" || guessed {
-			header = "#cloud-config"
-		}
-		more, err := checkPart(header, inside)
-		if guessed && err != nil { // the other parts count all the same
-			more, err = append(more, Warning{Line: LineOf(err), Text: "cloud-init treats it as a cloud-config and ignores it: " + err.Error()}), nil
-		}
-		if warnings = append(warnings, of(i, more)...); err != nil {
-			return warnings, fmt.Errorf("part %d: %w", i+1, err)
-		}
-	}
-	return warnings, nil
-}
-
-func of(part int, warnings []Warning) []Warning {
-	for i := range warnings {
-		warnings[i].Text = fmt.Sprintf("part %d, %s", part+1, warnings[i].Text)
-	}
-	return warnings
-}
-
-// checkMIME looks into the parts of a message. Python reads messages that Go does not,
-// so what cannot be read is no reason to refuse.
-func checkMIME(text string) (warnings []Warning, err error) {
-	msg, err := mail.ReadMessage(strings.NewReader(text))
-	if err != nil {
-		return []Warning{{Text: "this looks like a MIME message but cannot be read as one: " + err.Error()}}, nil
-	}
-	kind, params, err := mime.ParseMediaType(msg.Header.Get("Content-Type"))
-	if err != nil || !strings.HasPrefix(kind, "multipart/") {
-		return nil, nil //nolint:nilerr // one part, or of a kind that cloud-init has to say something about
-	}
-	parts := multipart.NewReader(msg.Body, params["boundary"])
-	for i := 0; ; i++ {
-		part, err := parts.NextRawPart()
-		if errors.Is(err, io.EOF) && i > 0 {
-			return warnings, nil
-		}
-		if err != nil {
-			return append(warnings, Warning{Text: fmt.Sprintf("part %d of the MIME message cannot be read: %v", i+1, err)}), nil
-		}
-		kind, _, _ := mime.ParseMediaType(part.Header.Get("Content-Type"))
-		body, err := io.ReadAll(decoded(part, part.Header.Get("Content-Transfer-Encoding")))
-		if err != nil || bytes.HasPrefix(body, []byte("\x1f\x8b")) {
-			continue
-		}
-		header := known(string(body))
-		if kind == "text/cloud-config" {
-			header = "#cloud-config"
-		}
-		more, err := checkPart(header, string(body))
-		if warnings = append(warnings, of(i, more)...); err != nil {
-			return warnings, fmt.Errorf("part %d: %w", i+1, err)
-		}
-	}
-}
-
-func decoded(r io.Reader, encoding string) io.Reader {
-	switch strings.ToLower(encoding) {
-	case "base64":
-		return base64.NewDecoder(base64.StdEncoding, r)
-	case "quoted-printable":
-		return quotedprintable.NewReader(r)
-	}
-	return r
-}
+// isWindowsScript recognises the scripts of cloudbase-init.
+var isWindowsScript = regexp.MustCompile(`(?i)^\s*(#ps1|rem cmd|<powershell>|<script>)`).MatchString
 
 var errFence = &Error{1, 1, "this line belongs to the page that the text was copied from: remove it and the last line"}
 
@@ -199,7 +62,7 @@ func checkUnknown(text string) ([]Warning, error) {
 		return nil, &Error{1, 1, "this is a web page, not user data: download the file itself"}
 	case begins("```"):
 		return nil, errFence
-	case begins("#ps1", "rem cmd", "<powershell>", "<script>"): // cloudbase-init, on Windows
+	case isWindowsScript(trimmed):
 		return nil, nil
 	case begins("{") && strings.Contains(text, `"ignition"`):
 		return nil, checkJSON(text)

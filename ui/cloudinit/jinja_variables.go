@@ -1,0 +1,93 @@
+package cloudinit
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const standardKeys = `_beta_keys availability_zone cloud_id cloud_name distro distro_release distro_version instance_id
+	kernel_release local_hostname machine platform public_ssh_keys python_version region subplatform system_platform variant`
+
+// instanceData tells, by path, which keys a template finds on a machine that has our seed. Paths that are not
+// listed are not checked here; the planner checks those below ds.meta_data.lpmos.
+var instanceData = map[string]func(string) bool{
+	"": among(standardKeys + ` v1 ds sys_info merged_cfg merged_system_cfg features base64_encoded_keys sensitive_keys
+		true false none True False None range dict lipsum cycler joiner namespace loop caller varargs kwargs self super`),
+	"v1":           among(standardKeys),
+	"ds":           among("meta_data _doc"),
+	"ds.meta_data": among("instance_id local_hostname hostname public_keys lpmos dsmode"), // see agent/install/seed.go
+}
+
+var isDictMethod = among("get items keys values copy update pop setdefault")
+
+// undefinedPart returns a path up to its first key that does not exist, or nil.
+func (t *template) undefinedPart(path []string) []string {
+	if t.assigned[path[0]] {
+		return nil
+	}
+	for i, key := range path {
+		exists := instanceData[strings.Join(path[:i], ".")]
+		if exists == nil || (i > 0 && isDictMethod(key)) {
+			return nil
+		}
+		if !exists(strings.ReplaceAll(key, "-", "_")) {
+			return path[:i+1]
+		}
+	}
+	return nil
+}
+
+// undefinedVariables leaves out those for which the template has a test or a default.
+func (t *template) undefinedVariables() (problems []problem) {
+	tested, printed := map[string]bool{}, map[string]bool{}
+	for _, r := range t.references {
+		if r.use != usePrinted {
+			for _, key := range r.path {
+				tested[key] = true
+			}
+		}
+		if r.use == usePrinted {
+			printed[r.path[0]] = true
+		}
+	}
+	asksForCloud := tested["cloud_name"] || tested["cloud_id"] || tested["platform"] || tested["region"]
+	for _, r := range t.references {
+		missing := t.undefinedPart(r.path)
+		if missing == nil {
+			continue
+		}
+		// A template for several clouds has branches with metadata that only those clouds have.
+		forOtherCloud := asksForCloud && missing[0] == "ds" && !isMisplaced(missing)
+		key := missing[len(missing)-1]
+		mayBeGuarded := forOtherCloud || t.testedKeys[key] || (tested[key] && !isMisplaced(missing))
+		if r.conditional && mayBeGuarded {
+			continue
+		}
+		name := strings.Join(missing, ".")
+		text := fmt.Sprintf("cloud-init has no variable %.100q (%s)", name, variableAdvice(r.path, missing))
+		printedLater := printed[r.storedIn] && !tested[r.storedIn]
+		switch {
+		case r.needsValue || len(missing) < len(r.path):
+			problems = append(problems, problem{line: r.line, text: text, fatal: !r.conditional})
+		case r.use == usePrinted || printedLater:
+			problems = append(problems, problem{line: r.line, text: text + ", and writes CI_MISSING_JINJA_VAR in its place"})
+		}
+	}
+	return problems
+}
+
+// isMisplaced reports whether an undefined path ends in lpmos, as ds.lpmos does.
+func isMisplaced(missing []string) bool { return missing[len(missing)-1] == "lpmos" }
+
+func variableAdvice(path, missing []string) string {
+	switch {
+	case isMisplaced(missing):
+		return fmt.Sprintf("write ds.meta_data.%.100s", strings.Join(path[len(missing)-1:], "."))
+	case slices.Contains([]string{"local", "instance", "public"}, missing[len(missing)-1]) && len(missing) > 1:
+		return "write _ instead of - in its name"
+	case len(missing) > 1:
+		return "the machine's variables are under ds.meta_data.lpmos"
+	}
+	return "the machine's variables are under ds.meta_data.lpmos; " + useRaw
+}
