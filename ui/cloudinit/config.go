@@ -59,7 +59,6 @@ func (m *merged) usedEntries(p part, root *node) (used []entry) {
 func (m *merged) addEntries(p part, all []entry) {
 	replaces := !p.hasMergeType && !has(all, "merge_how") && !has(all, "merge_type")
 	added := map[string]bool{}
-	searched := map[*node]bool{}
 	for _, e := range all {
 		if !added[e.key] {
 			if replaces {
@@ -70,9 +69,7 @@ func (m *merged) addEntries(p part, all []entry) {
 		if e.key == "users" && kindOf(e.value) == isList {
 			e.value = &node{kind: isList, items: slices.DeleteFunc(slices.Clone(e.value.items), isNameless)}
 		}
-		if hasCredential(e, searched) {
-			m.loginKeys[e.key] = true
-		}
+		m.values[e.key] = append(m.values[e.key], e.value)
 	}
 }
 
@@ -85,7 +82,7 @@ func appended(earlier, later *node) *node {
 }
 
 func (m *merged) replaceKey(p part, e entry) {
-	delete(m.loginKeys, e.key)
+	delete(m.values, e.key)
 	earlier := m.keys[e.key]
 	delete(m.keys, e.key)
 	if len(items(earlier))+len(entries(earlier)) > 0 {

@@ -34,7 +34,7 @@ func (m *merged) unpack(p *part) (ok bool) {
 	}
 	switch {
 	case m.budget == 0:
-		m.unseen, m.login = "a compressed part", true
+		m.unseen = "a compressed part"
 		return false
 	case err != nil:
 		m.warn(*p, 0, "cloud-init cannot decompress this, and may then ignore all user data: %v", err)
@@ -49,7 +49,6 @@ func (m *merged) addMessage(p part) {
 	msg, err := mail.ReadMessage(strings.NewReader(p.text))
 	if err != nil {
 		m.warn(p, 0, "this looks like a MIME message but cannot be read as one: %v", err)
-		m.unseen = "the MIME message"
 		m.searchText(p.text)
 		return
 	}
@@ -70,7 +69,7 @@ func (m *merged) addEntity(p part, header textproto.MIMEHeader, body io.Reader, 
 		return
 	}
 	if depth > maxNesting {
-		m.unseen, m.login = "its deeply nested parts", true
+		m.unseen = "its deeply nested parts"
 		return
 	}
 	parts := multipart.NewReader(body, params["boundary"])
@@ -169,7 +168,7 @@ func (m *merged) addArchiveItem(p part, item *node) {
 	p.text = scalar(content)
 	m.budget = max(0, m.budget-len(p.text)) // aliases can repeat a large part
 	if m.budget == 0 {
-		m.unseen, m.login = "the end of the archive", true
+		m.unseen = "the end of the archive"
 		return
 	}
 	if content != nil && content.tag == "binary" {

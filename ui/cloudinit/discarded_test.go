@@ -148,6 +148,7 @@ var validTemplates = []string{
 	opsTemplate + "{% macro run() %}\nruncmd: [{{ caller(1) }}]\n{% endmacro %}\n{% call(n) run() %}a{{ n }}{% endcall %}\nlocale: C\n",
 	opsTemplate + "{% set text | trim %}\na: b: c\n{% endset %}\nwrite_files:\n- path: /a\n  permissions: 0644\n  content: |\n{{ text | indent(4, true) }}\n",
 	opsTemplate + "{# {{.a}} {% if #}\n{% block a %}\nruncmd: [[sleep, 5], 'a: b', null]\n{% endblock a %}\n",
+	opsTemplate + "locale: {% if distro %}a{% endif +%}\ntimezone: UTC\n",
 	opsTemplate + "ssh_authorized_keys:\n{% for key in v1.public_ssh_keys %}\n  - {{ key }}\n{% endfor %}\n",
 	"## template: jinja\n{% if distro %}\n" + opsConfig + "{% else %}\n#!/bin/sh\n{% endif %}\n",
 	"## template: jinja\n{# about #}\n\n{%- set a = 1 -%}\n" + opsConfig,

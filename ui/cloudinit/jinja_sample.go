@@ -48,6 +48,9 @@ func (m *merged) samplesOf(t *template) (all []sample) {
 		if !slices.ContainsFunc(all, func(other sample) bool { return other.text == text }) {
 			all = append(all, sample{text, s.lines})
 		}
+		if len(visits) == 0 { // it has no branches
+			break
+		}
 	}
 	return all
 }

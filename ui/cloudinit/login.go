@@ -56,14 +56,22 @@ var (
 // What cloud-init discards does not count.
 func MayGiveLogin(userData string) bool {
 	m := merge(userData)
-	return m.login || len(m.loginKeys) > 0
+	searched := map[*node]bool{}
+	for key, values := range m.values {
+		for _, value := range values {
+			if hasCredential(entry{key: key, value: value}, searched) {
+				return true
+			}
+		}
+	}
+	return m.unseen != "" || slices.ContainsFunc(m.texts, mentionsCredential)
 }
 
 func mentionsCredential(text string) bool {
 	return credential.MatchString(idle.ReplaceAllString(text, ""))
 }
 
-func (m *merged) searchLogin(text string) { m.login = m.login || mentionsCredential(text) }
+func (m *merged) noteText(text string) { m.texts = append(m.texts, text) }
 
 // hasCredential searches a key and its value. searched holds earlier results, since aliases repeat values.
 func hasCredential(e entry, searched map[*node]bool) bool {

@@ -23,11 +23,13 @@ type merged struct {
 	diskKeys     []string // see DiskKeys
 	budget       int      // bytes that may yet be unpacked
 
-	loginKeys  map[string]bool // the keys whose values seem to give a login
-	login      bool            // a script or an unseen part may give one
-	hasHandler bool            // a #part-handler may take the later parts of any type
-	gaveUp     bool            // a part was too large to check; earlier releases refused nothing after such a part
-	failed     bool            // cloud-init stops before it uses any part
+	// These are only searched for a login on request, since that is slow.
+	values map[string][]*node // all that each key may have, in any branch or merged part
+	texts  []string           // scripts, and parts whose keys cannot be read
+
+	hasHandler bool // a #part-handler may take the later parts of any type
+	gaveUp     bool // a part was too large to check; earlier releases refused nothing after such a part
+	failed     bool // cloud-init stops before it uses any part
 
 	warnings []Warning
 	err      error // the first reason to refuse
@@ -81,7 +83,7 @@ var (
 )
 
 func merge(userData string) *merged {
-	m := &merged{keys: map[string]*node{}, loginKeys: map[string]bool{}, budget: maxUnpacked}
+	m := &merged{keys: map[string]*node{}, values: map[string][]*node{}, budget: maxUnpacked}
 	p := part{text: userData, strict: true}
 	if strings.HasPrefix(p.text, gzipMagic) && !m.unpack(&p) {
 		return m
@@ -107,7 +109,7 @@ func merge(userData string) *merged {
 		m.addForeign(p)
 	}
 	if m.failed {
-		m.keys, m.loginKeys, m.login = nil, nil, false
+		m.keys, m.values, m.texts, m.unseen = nil, nil, nil, ""
 	}
 	return m
 }
@@ -121,7 +123,7 @@ func (m *merged) addForeign(p part) {
 	}
 	m.warnings = warnings
 	if len(warnings) == 0 {
-		m.searchLogin(p.text)
+		m.noteText(p.text)
 	}
 }
 
@@ -139,17 +141,17 @@ func (m *merged) addPart(p part) {
 		m.addArchive(p)
 	case typeInclude, typeIncludeOnce:
 		m.checkNotRendered(p)
-		m.unseen, m.login = "the files that it includes", true
+		m.unseen = "the files that it includes"
 	case typePatch:
 		m.addPatch(p)
 	case typeScript, typeScript + "-per-boot", typeScript + "-per-instance", typeScript + "-per-once":
 		m.addScript(p)
 	case typeBoothook:
 		m.checkNotRendered(p)
-		m.searchLogin(p.text)
+		m.noteText(p.text)
 	case typeHandler:
 		m.hasHandler = true
-		m.searchLogin(p.text)
+		m.noteText(p.text)
 	default:
 		m.addUnhandled(p)
 	}
@@ -161,7 +163,7 @@ func (m *merged) addScript(p part) {
 		m.warn(p, 1, "cloud-init cannot run a script unless its very first line names an interpreter, such as #!/bin/sh")
 		return
 	}
-	m.searchLogin(p.text)
+	m.noteText(p.text)
 }
 
 func (m *merged) addPatch(p part) {
@@ -173,13 +175,13 @@ func (m *merged) addPatch(p part) {
 		m.warn(p, 0, "cloud-init ignores this patch, because it is not a JSON list of operations")
 		return
 	}
-	m.searchLogin(p.text)
+	m.noteText(p.text)
 }
 
 func (m *merged) addUnhandled(p part) {
 	m.searchDiskKeys(p.text)
 	if m.hasHandler {
-		m.searchLogin(p.text)
+		m.noteText(p.text)
 		return
 	}
 	advice := "give it a type such as " + typeConfig + " or " + typeScript
@@ -192,7 +194,7 @@ func (m *merged) addUnhandled(p part) {
 // searchText is for a part that cloud-init may use, but whose keys cannot be read here.
 func (m *merged) searchText(text string) {
 	m.searchDiskKeys(text)
-	m.searchLogin(text)
+	m.noteText(text)
 }
 
 // reject reports a part that cannot be parsed.
@@ -202,7 +204,6 @@ func (m *merged) reject(p part, err error) {
 	case errors.Is(err, errTooMany):
 		m.warn(p, 0, "%s%v", notChecked, err)
 		m.unseen = "a part that cannot be read as YAML here"
-		m.searchLogin(p.text)
 	case !p.strict || m.gaveUp:
 		m.addWarning(p, LineOf(err), err.Error()+"; cloud-init ignores this part")
 	case m.err == nil:

@@ -43,7 +43,7 @@ func (m *merged) addTemplate(p part) {
 				m.warn(p, 0, "cloud-init cannot run this script, because the template prints whitespace before #!")
 				continue
 			}
-			m.searchLogin(s.text)
+			m.noteText(s.text)
 		case header == "#cloud-config-jsonp" || strings.HasPrefix(start, "JINJA"):
 			m.searchText(p.text)
 		case header == "#cloud-boothook":
@@ -135,14 +135,10 @@ func (m *merged) addSamples(p part, samples []sample) {
 
 // reportSampleFault reports invalid YAML, unless a placeholder or an impossible mix of branches may be its cause.
 func (m *merged) reportSampleFault(p part, fault *Error, at origin, inEverySample bool) (reported bool) {
-	beforeTags := p.text
-	if found := tagStart.FindStringIndex(p.text); found != nil {
-		beforeTags = p.text[:strings.LastIndex(p.text[:found[0]], "\n")+1]
-	}
-	_, err := parseConfig(beforeTags)
+	err := faultBeforeTags(p.text)
 	line := cmp.Or(at.line, fault.Line+1)
 	switch {
-	case inEverySample && err != nil && LineOf(err) == line && !tagStart.MatchString(lineAt(p.text, line)):
+	case inEverySample && err != nil:
 		m.reject(p, err)
 	case at.computed:
 		m.searchText(p.text)
@@ -159,9 +155,24 @@ func (m *merged) reportSampleFault(p part, fault *Error, at origin, inEverySampl
 	return true
 }
 
-func lineAt(text string, line int) string {
+var wholeTag = regexp.MustCompile(`(?s)\{\{.*?\}\}|\{%.*?%\}|\{#.*?#\}`)
+
+// faultBeforeTags returns a YAML error above the first line with a tag. Only those are refused.
+func faultBeforeTags(text string) error {
+	_, err := parseConfig(wholeTag.ReplaceAllStringFunc(text, func(tag string) string {
+		first, rest, _ := strings.Cut(tag, "\n")
+		filler := " "
+		if strings.HasPrefix(tag, "{{") {
+			filler = "_"
+		}
+		return strings.Repeat(filler, len(first)) + strings.Repeat("\n", strings.Count(tag, "\n")) +
+			strings.Repeat(" ", len(rest)-strings.LastIndex(rest, "\n")-1)
+	}))
 	lines := strings.Split(text, "\n")
-	return lines[min(line, len(lines))-1]
+	if slices.ContainsFunc(lines[:min(LineOf(err), len(lines))], tagStart.MatchString) {
+		return nil
+	}
+	return err
 }
 
 // checkNotRendered looks for signs that a part was meant as a template, although cloud-init does not take it for one.
