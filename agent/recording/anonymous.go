@@ -146,6 +146,7 @@ func (s *standIns) inventory(inv *wire.Inventory) {
 	if b := inv.BMC; b != nil {
 		b.MAC, b.IP = s.id(b.MAC), s.address(b.IP)
 	}
+	inv.SecureBootKeys = nil // a public key identifies its owner
 	for i, signer := range inv.BootKeys {
 		inv.BootKeys[i] = s.signer(signer)
 	}

@@ -43,3 +43,20 @@ func TestARecordingKeepsRevokedBootloadersButNotTheirOwner(t *testing.T) {
 		t.Errorf("the replay has %+v, want what was recorded: %+v", got, recorded)
 	}
 }
+
+func TestARecordingHasNoSecureBootKeys(t *testing.T) {
+	t.Parallel()
+	m := recordingtest.New(t)
+	m.Write("sys/firmware/efi/efivars", "SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c", "\x06\x00\x00\x00\x01",
+		"db-d719b2cb-3d3a-4596-a3bc-dad00e67656f", ownersKey(t))
+	taken := recording.Take(t.Context(), m.Recorded())
+	if taken.Inventory.SecureBootKeys == nil {
+		t.Fatal("the machine reports no keys")
+	}
+	file, err := taken.Anonymous(recording.Private{})
+	r := parse(t, file, err)
+	replayed, _ := r.Replay()
+	if r.Inventory.SecureBootKeys != nil || replayed.SecureBootKeys != nil {
+		t.Errorf("got %+v, and %+v in the replay, want no keys", r.Inventory.SecureBootKeys, replayed.SecureBootKeys)
+	}
+}

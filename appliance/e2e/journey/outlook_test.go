@@ -80,7 +80,7 @@ grub-mkimage -O x86_64-efi -c early.cfg -p /boot/grub -o grub.efi part_gpt ext2 
 mdeltree -i "$image@@4M" ::EFI/debian
 mcopy -o -i "$image@@4M" grub.efi ::EFI/BOOT/BOOTX64.EFI`)
 	s, _ := newMirrored(t, secureBoot, image, 2<<30)
-	s.failsToComeBack("the loader of image debian is not signed", "Access Denied|Security Violation|bad shim signature")
+	s.failsToComeBack("BOOTX64.EFI of image debian: it is not signed", "Access Denied|Security Violation|bad shim signature")
 }
 
 // needsLevel3 is an image whose process 1 is built for x86-64-v3, as all programs of Rocky Linux 10 are.
