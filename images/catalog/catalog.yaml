@@ -48,7 +48,7 @@ recipes:
     metal: [kernel, linux-firmware]
     metal_amd64: [microcode_ctl]
     releases:
-      - {version: 10, fingerprints: [FC226859C0860BF0DDB95B085B106C736FEDFC85]}
+      - {version: 10, metal_amd64: [amd-ucode-firmware], fingerprints: [FC226859C0860BF0DDB95B085B106C736FEDFC85]}
       - {version: 9, fingerprints: [21CB256AE16FC54C6E652949702D426D350D275D]}
     arch: {amd64: x86_64, arm64: aarch64}
     index: https://dl.rockylinux.org/pub/rocky/{version}/images/{arch}/
@@ -66,7 +66,7 @@ recipes:
     metal: [kernel, linux-firmware]
     metal_amd64: [microcode_ctl]
     releases:
-      - {version: 10, fingerprints: [EE6DB7B98F5BF5EDD9DA0DE5DEE5C11CC2A1E572]}
+      - {version: 10, metal_amd64: [amd-ucode-firmware], fingerprints: [EE6DB7B98F5BF5EDD9DA0DE5DEE5C11CC2A1E572]}
       - {version: 9, fingerprints: [BF18AC2876178908D6E71267D36CB86CB86B3716]}
     arch: {amd64: x86_64, arm64: aarch64}
     index: https://repo.almalinux.org/almalinux/{version}/cloud/{arch}/images/CHECKSUM
@@ -84,7 +84,7 @@ recipes:
     metal: [kernel, linux-firmware]
     metal_amd64: [microcode_ctl]
     releases:
-      - {version: 10, fingerprints: [EE6DB7B98F5BF5EDD9DA0DE5DEE5C11CC2A1E572]}
+      - {version: 10, metal_amd64: [amd-ucode-firmware], fingerprints: [EE6DB7B98F5BF5EDD9DA0DE5DEE5C11CC2A1E572]}
     arch: {amd64: x86_64_v2}
     index: https://repo.almalinux.org/almalinux/{version}/cloud/{arch}/images/CHECKSUM
     build: 'AlmaLinux-{version}-GenericCloud-(\d[\d.]*-[\d.]+)\.{arch}\.qcow2'

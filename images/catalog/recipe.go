@@ -56,7 +56,7 @@ func (r *reader) entries(recipe fields) (all []Entry) {
 	}
 	var releases []fields
 	for _, item := range r.list(recipe.values["releases"]) {
-		releases = append(releases, r.mapping(item, "version", "codename", "fingerprints", "metal"))
+		releases = append(releases, r.mapping(item, "version", "codename", "fingerprints", "metal", "metal_amd64"))
 	}
 	if len(releases) == 0 {
 		releases = []fields{{}}
@@ -98,6 +98,7 @@ func (r *reader) entry(recipe, release fields, arch, word string) Entry {
 	e.Metal = slices.Concat(r.packages(recipe.values["metal"], word), r.packages(release.values["metal"], word))
 	if arch == "amd64" {
 		e.Metal = append(e.Metal, r.packages(recipe.values["metal_amd64"], word)...)
+		e.Metal = append(e.Metal, r.packages(release.values["metal_amd64"], word)...)
 	}
 	r.checkAddresses(recipe, e)
 	r.checkSigning(recipe, e)

@@ -1,6 +1,7 @@
 package examine
 
 import (
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -19,7 +20,7 @@ func ParseMount(line string) (Mount, bool) {
 	if len(f) < 3 || strings.HasPrefix(f[0], "#") {
 		return Mount{}, false
 	}
-	m := Mount{Source: f[0], Path: f[1], kind: f[2], Options: []string{"defaults"}}
+	m := Mount{Source: f[0], Path: path.Clean(f[1]), kind: f[2], Options: []string{"defaults"}}
 	if len(f) > 3 {
 		m.Options, m.rest = strings.Split(f[3], ","), f[4:]
 	}

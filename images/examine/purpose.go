@@ -15,19 +15,21 @@ import (
 const MetalMark = "etc/lpmos/for-metal"
 
 // Purpose is what an image is prepared for. The zero value only adds packages.
-type Purpose struct{ Mirror, Var, ForMetal bool }
+type Purpose struct{ Mirror, Split, ForMetal, KernelArgs bool }
 
 // Check refuses a purpose that this system cannot have.
 func (s *System) Check(o Purpose) error {
 	onBtrfs := slices.IndexFunc(s.Parts, func(p *Volume) bool { return p.Mount != "" && p.FS.Kind == "btrfs" })
 	switch {
-	case (o.Mirror || o.Var) && onBtrfs >= 0:
-		return refuse("--mirror and --var need ext4 or xfs",
+	case (o.Mirror || o.Split) && onBtrfs >= 0:
+		return refuse("--mirror, --split and --var need ext4 or xfs",
 			"its %s is on btrfs", cmp.Or(strings.TrimSuffix(s.Parts[onBtrfs].Mount, "/"), "root"))
 	case o.Mirror && s.Family == SUSE:
 		return fmt.Errorf("it is %s, and only the Debian and the Red Hat family can be set up for a mirror", s.Name)
 	case (o.Mirror || o.ForMetal) && !s.HasGRUB():
 		return errors.New("it does not start with GRUB, the only loader that can be set up for a mirror or another kernel")
+	case o.KernelArgs && !s.HasGRUB():
+		return refuse("set the arguments in a --run script", "it does not boot with GRUB, which --kernel-args needs")
 	case o.ForMetal && len(s.GuestFlavours()) > 0 && !s.Has("grub-mkconfig"):
 		return errors.New("it lacks grub-mkconfig, which would put another kernel into its menu")
 	case o.Mirror && !o.ForMetal:
@@ -48,10 +50,11 @@ const (
 // BytesWithRoom is the size that its file system needs to take packages, or a kernel.
 func (p *Volume) BytesWithRoom(forKernel bool) int64 {
 	free := map[string]int64{"/": KernelFree, "/boot": kernelFreeBoot}[p.Mount]
+	takesPackages := p.Mount == "/" || p.Mount == "/boot" || p.Mount == "/var"
 	switch {
 	case forKernel && p.FS.Free < free:
 		return (p.FS.Bytes + free - p.FS.Free + growth - 1) / growth * growth
-	case p.Mount != "" && p.FS.Mountable() && p.FS.Free < MinFree:
+	case takesPackages && p.FS.Free < MinFree:
 		const mib = 1 << 20
 		return (p.FS.Bytes+mib-1)/mib*mib + growth
 	}

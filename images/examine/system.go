@@ -232,9 +232,9 @@ func (s *System) findMounts() error {
 			continue
 		}
 		known := p.ESP() && p.FS.Kind == "vfat" && (m.Path == "/boot/efi" || m.Path == "/efi") ||
-			p.FS.Mountable() && (m.Path == "/boot" || m.Path == "/var")
+			p.FS.Mountable() && (m.Path == "/boot" || CheckMountPoint(m.Path) == nil)
 		if !known || p.Mount != "" || s.MountedAt(m.Path) != nil {
-			return refuse("only an EFI system partition, and /, /boot and /var on ext4 or xfs, can be prepared",
+			return refuse("use an image without a swap partition, with /usr and /etc on its root, and with ext4 or xfs on the other partitions",
 				"its fstab uses partition %d (%s) as %q",
 				p.Number, cmp.Or(p.FS.Kind, "empty"), m.Path)
 		}

@@ -31,12 +31,14 @@ type chroot struct {
 const searchPath = "/usr/sbin:/usr/bin:/sbin:/bin"
 
 // enter runs as process 1 of new namespaces, and hides the host's disks, arrays and kernel arguments.
-// Nothing is mounted at /sys, so EFI variables are out of reach too.
+// Nothing is mounted at /sys, so EFI variables are out of reach too. The last line keeps the shell as process 1,
+// which reaps orphans and does not get signals as other processes do.
 const enter = `mount -n -t proc -o ro,nosuid,nodev proc /proc || exit
 for file in cmdline diskstats mdstat partitions swaps; do
 	[ ! -e /proc/$file ] || mount -n --bind /dev/.empty /proc/$file || exit
 done
-"$@"`
+"$@"
+exit $?`
 
 // run runs a program of the image. Whatever that starts ends with it.
 func (c *chroot) run(args ...string) error {
@@ -46,16 +48,20 @@ func (c *chroot) run(args ...string) error {
 
 // output is run with further environment variables. It returns what the program printed.
 func (c *chroot) output(env []string, args ...string) (string, error) {
+	out, err := c.command(env, args...).CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("%s failed in the image: %w%s", args[0], err, lastLines(string(out)))
+	}
+	return string(out), nil
+}
+
+func (c *chroot) command(env []string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(c.ctx, "/bin/sh", append([]string{"-c", enter, "sh"}, args...)...)
 	cmd.Dir = "/"
 	cmd.Env = append([]string{"PATH=" + searchPath, "HOME=/tmp", "TMPDIR=/tmp", "LC_ALL=C", "SYSTEMD_OFFLINE=1"}, env...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Chroot: rootDir, Setsid: true, Pdeathsig: syscall.SIGKILL,
 		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC}
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("%s failed in the image: %w%s", args[0], err, lastLines(string(out)))
-	}
-	return string(out), nil
+	return cmd
 }
 
 // lastLines quotes the end of a program's output, without anything that a terminal would act on.
@@ -93,9 +99,26 @@ func (c *chroot) edit(name string, change func(string) string) error {
 	return c.files.WriteFile(name, []byte(change(string(old))), 0o644)
 }
 
+// extend appends to a file of the image. A new file starts with header.
+func (c *chroot) extend(name, header, more string) error {
+	if !c.exists(name) {
+		return c.write(name, header+more, 0o644)
+	}
+	return c.edit(name, func(old string) string { return old + more })
+}
+
 func (c *chroot) exists(name string) bool {
 	_, err := c.files.Lstat(name)
 	return err == nil
+}
+
+const lentDir = "run/lpmos/lent/"
+
+// stillLent reports whether a file is as lending left it.
+func (c *chroot) stillLent(name, content string) bool {
+	target, _ := c.files.Readlink(name)
+	now, _ := c.files.ReadFile(lentDir + name)
+	return target == "/"+lentDir+name && string(now) == content
 }
 
 // lending replaces files of the image while f runs. The contents stay in /run, so they never reach the disk.
@@ -110,7 +133,7 @@ func (c *chroot) lending(files map[string]string, f func() error) error {
 				return err
 			}
 		}
-		lent := "run/lpmos/lent/" + name
+		lent := lentDir + name
 		err := errors.Join(c.write(lent, content, 0o755), c.files.Symlink("/"+lent, name))
 		if err != nil {
 			return err
@@ -121,7 +144,7 @@ func (c *chroot) lending(files map[string]string, f func() error) error {
 		if slices.Contains(replaced, name) {
 			err = errors.Join(err, c.files.Rename(name+aside, name))
 		} else {
-			err = errors.Join(err, c.files.Remove(name))
+			err = errors.Join(err, c.files.RemoveAll(name))
 		}
 	}
 	return err

@@ -90,19 +90,7 @@ func (c *chroot) open(work string, lay *layout) (err error) {
 			return fmt.Errorf("its /%s is not a directory", dir)
 		}
 	}
-	for _, p := range lay.parts {
-		if p.Mount != "/boot" && p.Mount != "/var" {
-			continue
-		}
-		err = c.addDevice(p)
-		if err == nil && p != lay.newVar {
-			err = c.mountVolume(p, rootDir+p.Mount)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	err = c.mountSubvolumes(lay.root)
+	err = c.mountExisting(lay)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,8 @@ func threeMounts() *layout {
 		return &placed{Volume: examine.Volume{Partition: disk.Partition{Kind: of}, Mount: path, FS: examine.Filesystem{Kind: kind, UUID: uuid}}}
 	}
 	v := at("/var", "xfs", "v", disk.TypeLinux)
-	return &layout{parts: []*placed{at("/boot/efi", "vfat", "E-E", disk.TypeESP), at("/", "xfs", "r", disk.TypeLinux), v}, newVar: v}
+	v.options = []string{"x-systemd.growfs"}
+	return &layout{parts: []*placed{at("/boot/efi", "vfat", "E-E", disk.TypeESP), at("/", "xfs", "r", disk.TypeLinux), v}}
 }
 
 func TestFstabNamesFileSystemsByUUID(t *testing.T) {

@@ -36,7 +36,7 @@ func checkHost(sys *examine.System, lay *layout, o Options, work string) error {
 	if sys.Arch != runtime.GOARCH && !emulates(sys.Arch) {
 		return fmt.Errorf("its programs are for %s; prepare it on such a host, or install qemu-user-static on this one", sys.Arch)
 	}
-	if o.Mirror && len(sys.MenusOnESP()) > 0 && !onHost("mcopy") {
+	if (o.Mirror || len(o.KernelArgs) > 0) && len(sys.MenusOnESP()) > 0 && !onHost("mcopy") {
 		return errors.New("its GRUB menu is on the EFI system partition, which needs mcopy; install the package mtools")
 	}
 	need := int64(workBytes)

@@ -21,21 +21,50 @@ func (c *chroot) kernels() (releases []string) {
 	return releases
 }
 
+var digits = regexp.MustCompile(`\d+`)
+
+// newestRelease returns the highest kernel release, which GRUB boots by default, or "".
+func newestRelease(releases []string) (newest string) {
+	padded := func(release string) string {
+		return digits.ReplaceAllStringFunc(release, func(number string) string { return fmt.Sprintf("%020s", number) })
+	}
+	for _, release := range releases {
+		// In 5.14.0-503.el9 and 5.14.0-503.14.1.el9, the further number is newer, as it is to rpm.
+		if padded(strings.Replace(release, ".el", " ", 1)) > padded(strings.Replace(newest, ".el", " ", 1)) {
+			newest = release
+		}
+	}
+	return newest
+}
+
 // renewBoot makes the system start with the kernel, drivers and firmware that packages have brought.
 func renewBoot(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	err := renewInitramfs(c, sys, o)
 	if err != nil {
 		return err
 	}
-	program, menu := "grub-mkconfig", "boot/grub/grub.cfg"
-	if sys.Family == examine.SUSE {
-		program, menu = "grub2-mkconfig", "boot/grub2/grub.cfg"
+	return renewMenu(c, sys, lay, o)
+}
+
+// menuGenerator returns the program that writes GRUB's menu, and that file. Both are empty for a fixed menu, and
+// for the Red Hat family, whose kernels write their own entries.
+func menuGenerator(sys *examine.System) (program, menu string) {
+	switch {
+	case sys.Family == examine.Debian && sys.Has("grub-mkconfig"):
+		return "grub-mkconfig", "boot/grub/grub.cfg"
+	case sys.Family == examine.SUSE && sys.Has("grub2-mkconfig"):
+		return "grub2-mkconfig", "boot/grub2/grub.cfg"
 	}
-	if sys.Family == examine.RedHat || !sys.Has(program) { // that family's kernels write their own entries
+	return "", ""
+}
+
+func renewMenu(c *chroot, sys *examine.System, lay *layout, o Options) error {
+	program, menu := menuGenerator(sys)
+	if program == "" {
 		return nil
 	}
 	o.Log("setting up GRUB")
-	err = c.run(program, "-o", "/"+menu)
+	err := c.run(program, "-o", "/"+menu)
 	if err != nil {
 		return err
 	}

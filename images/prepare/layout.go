@@ -1,6 +1,7 @@
 package prepare
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -27,17 +28,33 @@ type placed struct {
 	examine.Volume
 	old     disk.Partition // where it was; empty for a new one
 	fsBytes int64          // what its file system is to have
+	options []string       // to add to its line in fstab
 }
 
-func (p *placed) grows() bool { return p.old.Size > 0 && p.fsBytes > p.FS.Bytes }
+func (p *placed) isNew() bool { return p.old.Size == 0 }
+
+func (p *placed) grows() bool { return !p.isNew() && p.fsBytes > p.FS.Bytes }
 
 // layout is the disk of the prepared image.
 type layout struct {
-	table  *disk.Table // the original's
-	size   int64
-	parts  []*placed // in the order in which they lie
-	root   *placed
-	newVar *placed // nil unless /var is to be split off
+	table *disk.Table // the original's
+	size  int64
+	parts []*placed // in the order in which they lie
+	root  *placed
+}
+
+func (l *layout) last() *placed { return l.parts[len(l.parts)-1] }
+
+// inChroot reports whether the partition is mounted while the image is prepared. The chroot has its own /tmp.
+func (p *placed) inChroot() bool {
+	return p.Mount != "" && p.FS.Mountable() && !examine.Within(p.Mount, "/tmp")
+}
+
+// belowRoot returns the partitions that the chroot mounts below its root, parents first.
+func (l *layout) belowRoot() []*placed {
+	below := slices.DeleteFunc(slices.Clone(l.parts), func(p *placed) bool { return p == l.root || !p.inChroot() })
+	slices.SortFunc(below, func(a, b *placed) int { return cmp.Compare(a.Mount, b.Mount) })
+	return below
 }
 
 // arrange enlarges the partitions that need it, and moves those behind them.
@@ -50,11 +67,9 @@ func arrange(sys *examine.System, o Options) (*layout, error) {
 		}
 		lay.parts = append(lay.parts, p)
 	}
-	if o.Var {
-		err := lay.addVar(sys, o.RootBytes)
-		if err != nil {
-			return nil, err
-		}
+	err := lay.addSplits(sys, o)
+	if err != nil {
+		return nil, err
 	}
 	end := int64(0)
 	for _, p := range lay.parts {
@@ -71,44 +86,10 @@ func arrange(sys *examine.System, o Options) (*layout, error) {
 	}
 	lay.size = roundUp(end+mib, wire.ChunkBytes) // the last MiB is for the backup GPT
 	if lay.size > images.DefaultMaxBytes {
-		return nil, fmt.Errorf("it would have %s, but an image can be at most %s; start from a smaller one, or choose a smaller --root-size",
+		return nil, fmt.Errorf("it would have %s, but an image can be at most %s; start from a smaller one, or choose a smaller --root-size or --split",
 			size(lay.size), size(images.DefaultMaxBytes))
 	}
 	return lay, nil
-}
-
-// addVar gives the root its final size, and plans a last partition for /var unless there is one.
-func (l *layout) addVar(sys *examine.System, rootBytes int64) error {
-	root, existing := l.root, sys.MountedAt("/var")
-	least := max(root.Size, root.fsBytes+wire.MirrorRoom)
-	if rootBytes != 0 && roundUp(rootBytes, mib) < least {
-		return fmt.Errorf("its root cannot shrink; give a --root-size of at least %dMiB", roundUp(least, mib)/mib)
-	}
-	if rootBytes == 0 && existing == nil {
-		rootBytes = DefaultRootBytes
-	}
-	if rootBytes > least {
-		root.Size = roundUp(rootBytes, mib)
-		root.fsBytes = max(root.fsBytes, root.Size-room)
-	}
-	if existing != nil {
-		if existing != sys.Parts[len(sys.Parts)-1] {
-			return fmt.Errorf("its /var is already partition %d, which cannot grow because it is not the last", existing.Number)
-		}
-		return nil
-	}
-	if !sys.Has("mkfs." + root.FS.Kind) {
-		return fmt.Errorf("it lacks the program mkfs.%s, which makes the file system for /var", root.FS.Kind)
-	}
-	v := &placed{fsBytes: max(minVar, roundUp(root.FS.Bytes-root.FS.Free, gib)+gib)}
-	v.Number = 1
-	for slices.ContainsFunc(l.parts, func(p *placed) bool { return p.Number == v.Number }) {
-		v.Number++
-	}
-	v.Kind, v.Label, v.Unique = disk.TypeLinux, "var", disk.MakeGUID("partition of /var beside "+root.FS.UUID)
-	v.Mount, v.FS = "/var", examine.Filesystem{Kind: root.FS.Kind, UUID: disk.MakeGUID("/var beside " + root.FS.UUID).String()}
-	l.parts, l.newVar = append(l.parts, v), v
-	return nil
 }
 
 // write copies the image into an empty file, in this layout.

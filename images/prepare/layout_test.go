@@ -116,8 +116,8 @@ func TestTheSizeOfTheRootInFrontOfVar(t *testing.T) {
 	must(t, err)
 	lay, err := arrange(sys, Options{Var: true})
 	must(t, err)
-	if lay.root.Size/1e6 != 16000 || lay.newVar.Number != 3 || lay.newVar.Start != lay.root.End() {
-		t.Errorf("the root is %+v, and /var %+v", lay.root.Partition, lay.newVar.Partition)
+	if lay.root.Size/1e6 != 16000 || lay.last().Number != 3 || lay.last().Start != lay.root.End() {
+		t.Errorf("the root is %+v, and /var %+v", lay.root.Partition, lay.last().Partition)
 	}
 	_, err = arrange(sys, Options{Var: true, RootBytes: 100 * mib})
 	wantError(t, err, "at least 322MiB")

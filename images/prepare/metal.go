@@ -2,8 +2,10 @@ package prepare
 
 import (
 	"errors"
+	"math"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/lpmos/lpmos/images/catalog"
@@ -23,10 +25,30 @@ func metalPackages(s *examine.System, o Options) []string {
 		})
 		if len(recipes) > 0 {
 			at := slices.IndexFunc(recipes, func(e catalog.Entry) bool { return e.Version == s.Version || e.Version == major })
-			return recipes[max(at, 0)].Metal
+			if at < 0 {
+				at = nextRelease(recipes, major)
+			}
+			return recipes[at].Metal
 		}
 	}
 	return nil
+}
+
+// nextRelease returns the index of the oldest recipe that is newer than a major version, or else 0. The newest
+// recipe may name packages that an old release lacks.
+func nextRelease(recipes []catalog.Entry, major string) (at int) {
+	own, err := strconv.Atoi(major)
+	if err != nil {
+		return 0
+	}
+	nearest := math.MaxInt
+	for i, e := range recipes {
+		version, err := strconv.Atoi(e.Version)
+		if err == nil && version > own && version < nearest {
+			at, nearest = i, version
+		}
+	}
+	return at
 }
 
 // setUpForMetal writes the settings that have to be there before the packages.

@@ -66,6 +66,12 @@ func TestTheNearestRecipeSaysWhatAServerNeeds(t *testing.T) {
 		{"debian", "14", "amd64", "firmware-intel-misc", "linux-firmware"},
 		{"linuxmint ubuntu debian", "22", "amd64", "linux-image-generic", "firmware-bnx2"},
 		{"centos rhel fedora", "9", "amd64", "linux-firmware", "qed-firmware"},
+		{"rocky rhel", "10.1", "amd64", "amd-ucode-firmware", "own"},
+		{"almalinux rhel", "10.0", "amd64", "amd-ucode-firmware", "own"},
+		{"rocky rhel", "10.1", "arm64", "linux-firmware", "amd-ucode-firmware"},
+		{"rocky rhel", "9.6", "amd64", "microcode_ctl", "amd-ucode-firmware"},
+		{"rocky rhel", "8.10", "amd64", "microcode_ctl", "amd-ucode-firmware"},
+		{"almalinux rhel", "8.10", "amd64", "own", "amd-ucode-firmware"},
 		{"almalinux rhel", "9.6", "amd64", "own", "kernel"},
 	} {
 		got := metalPackages(&examine.System{Like: strings.Fields(c.like), Version: c.version, Arch: c.arch}, own)

@@ -71,10 +71,28 @@ func sourcesName(s *examine.System, o Options) string {
 	return "its package sources"
 }
 
-// installPackages lends the image this host's way to the network while its package manager runs.
-func installPackages(c *chroot, sys *examine.System, o Options) error {
+// These are in /run, so they never reach the disk.
+const (
+	shimDir     = "run/lpmos/bin" // programs that take precedence over the image's
+	lentRepoDir = "run/lpmos/repos"
+	lentRepo    = lentRepoDir + "/lpmos.repo"
+)
+
+// packageManager is the image's apt, dnf or zypper, set up for the chroot.
+type packageManager struct {
+	command []string // with the options for our own calls
+	env     []string
+	install func(c *chroot, sys *examine.System, o Options, command, env, packages []string) error
+
+	programs      []string // the names by which a script calls it
+	scriptOptions []string // for those calls; none needs quoting
+	repoDir       string   // where the image keeps its repositories
+}
+
+// customize installs the packages and runs the script. Meanwhile it lends the image this host's way to the network.
+func customize(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	packages := missingPackages(sys, o)
-	if len(packages) == 0 {
+	if len(packages) == 0 && o.Script == nil {
 		return nil
 	}
 	if err := lendAuthorities(c, sys, o.authorities); err != nil {
@@ -87,25 +105,61 @@ func installPackages(c *chroot, sys *examine.System, o Options) error {
 			lent[name] = string(content)
 		}
 	}
-	var env []string
+	setUp := map[examine.Family]func(*chroot, *examine.System, Options) (packageManager, error){
+		examine.Debian: setUpAPT, examine.RedHat: setUpDNF, examine.SUSE: setUpZypper}[sys.Family]
+	manager, err := setUp(c, sys, o)
+	if err != nil {
+		return err
+	}
 	for _, name := range []string{"http_proxy", "https_proxy", "no_proxy"} {
 		for _, spelling := range []string{strings.ToUpper(name), name} {
 			value := os.Getenv(spelling)
 			if value != "" {
-				env = append(env, name+"="+value)
+				manager.env = append(manager.env, name+"="+value)
 			}
 		}
 	}
-	install := map[examine.Family]func(c *chroot, sys *examine.System, o Options, env, packages []string) error{
-		examine.Debian: installWithAPT, examine.RedHat: installWithDNF, examine.SUSE: installWithZypper}[sys.Family]
 	if sys.Family == examine.Debian {
 		lent["usr/sbin/policy-rc.d"] = "#!/bin/sh\nexit 101\n" // no service may start
 	}
-	// A package's script may make up a machine ID, which every machine would then share.
+	work := func() error {
+		if len(packages) > 0 {
+			err := manager.install(c, sys, o, manager.command, manager.env, packages)
+			if err != nil || o.Script == nil {
+				return err
+			}
+		}
+		err := runScript(c, sys, lay, o, manager)
+		for name, content := range lent {
+			if err == nil && !c.stillLent(name, content) {
+				o.Log("WARNING: /%s is a temporary copy while the script runs, so changes to it are not kept; "+
+					"make them in user data", name)
+			}
+		}
+		return err
+	}
+	return keepingMachineID(c, func() error { return c.lending(lent, work) })
+}
+
+// keepingMachineID undoes a machine ID that f makes up, because every machine would share it.
+func keepingMachineID(c *chroot, f func() error) error {
+	const dbusID = "var/lib/dbus/machine-id" // systemd falls back to it
+	hadDBusID := c.exists(dbusID)
 	id, idErr := c.files.ReadFile("etc/machine-id")
-	err := c.lending(lent, func() error { return install(c, sys, o, env, packages) })
+	err := f()
 	if err != nil {
 		return err
+	}
+	info, err := c.files.Lstat(dbusID)
+	if err == nil && info.Mode().IsRegular() && !hadDBusID {
+		err = c.files.Remove(dbusID)
+		if err != nil {
+			return err
+		}
+	}
+	now, err := c.files.ReadFile("etc/machine-id")
+	if err == nil && len(now) == 0 && len(strings.TrimSpace(string(id))) == 32 {
+		return nil // a script has cleared the ID that the image came with
 	}
 	if errors.Is(idErr, os.ErrNotExist) {
 		return c.files.RemoveAll("etc/machine-id")
@@ -118,22 +172,16 @@ func unreachable(err error) error {
 		"name your proxy's certificate authority in SSL_CERT_FILE, or give other sources with --sources", err)
 }
 
-func installWithAPT(c *chroot, sys *examine.System, o Options, env, packages []string) error {
+func setUpAPT(c *chroot, sys *examine.System, o Options) (packageManager, error) {
 	// Package scripts would make the initramfs and the menu several times, before their settings are there.
 	const idle = "#!/bin/sh\n"
-	err := errors.Join(c.write("run/lpmos/bin/update-initramfs", idle, 0o755), c.write("run/lpmos/bin/update-grub", idle, 0o755))
+	err := errors.Join(c.write(shimDir+"/update-initramfs", idle, 0o755), c.write(shimDir+"/update-grub", idle, 0o755))
 	for _, dir := range []string{"lists/partial", "cache/archives/partial", "log"} {
 		err = errors.Join(err, c.files.MkdirAll("tmp/apt/"+dir, 0o755))
 	}
-	env = append(env, "DEBIAN_FRONTEND=noninteractive", "NEEDRESTART_SUSPEND=1", "INITRD=No")
-	apt := []string{"apt-get", "-q", "-y", "-o", "Dir::State::lists=/tmp/apt/lists", "-o", "Dir::Cache=/tmp/apt/cache", "-o", "Dir::Log=/tmp/apt/log",
-		"-o", "Acquire::Languages=none", "-o", "APT::Update::Error-Mode=any", "-o", "DPkg::Use-Pty=0", "-o", "DPkg::Options::=--force-confold",
-		"-o", "DPkg::Path=/run/lpmos/bin:" + searchPath}
-	if c.exists(lentBundle) {
-		// apt reads this before the image's settings, so an authority that those name still counts.
-		err = errors.Join(err, c.write("run/lpmos/apt.conf", `Acquire::https::CaInfo "/`+lentBundle+"\";\n", 0o644))
-		env = append(env, "APT_CONFIG=/run/lpmos/apt.conf")
-	}
+	options := []string{"Dir::State::lists=/tmp/apt/lists", "Dir::Cache=/tmp/apt/cache", "Dir::Log=/tmp/apt/log",
+		"Acquire::Languages=none", "APT::Update::Error-Mode=any", "DPkg::Use-Pty=0", "DPkg::Options::=--force-confold",
+		"DPkg::Path=/" + shimDir + ":" + searchPath}
 	sources := string(o.Sources)
 	if o.Sources == nil && lacksSources(sys) {
 		sources = fmt.Sprintf(debianSources, sys.Codename)
@@ -147,13 +195,32 @@ func installWithAPT(c *chroot, sys *examine.System, o Options, env, packages []s
 			name = "run/lpmos/deb822.sources"
 		}
 		err = errors.Join(err, c.write(name, sources, 0o644))
-		apt = append(apt, "-o", "Dir::Etc::sourcelist=/"+name, "-o", "Dir::Etc::sourceparts=-")
+		options = append(options, "Dir::Etc::sourcelist=/"+name)
 	}
-	if err != nil {
-		return err
+	if o.Sources != nil {
+		err = errors.Join(err, c.files.MkdirAll(lentRepoDir, 0o755))
+		options = append(options, "Dir::Etc::sourceparts=/"+lentRepoDir)
 	}
+	// The file is for a script's apt. Our own calls repeat its options, which the image's settings could override.
+	apt, config := []string{"apt-get", "-q", "-y"}, ""
+	for _, option := range options {
+		name, value, _ := strings.Cut(option, "=")
+		config += fmt.Sprintf("%s %q;\n", name, value)
+		apt = append(apt, "-o", option)
+	}
+	if c.exists(lentBundle) {
+		// This is only in the file, so a CA that the image's settings name still counts.
+		config += `Acquire::https::CaInfo "/` + lentBundle + "\";\n"
+	}
+	manager := packageManager{command: apt, install: installWithAPT,
+		env:      []string{"DEBIAN_FRONTEND=noninteractive", "NEEDRESTART_SUSPEND=1", "INITRD=No", "APT_CONFIG=/run/lpmos/apt.conf"},
+		programs: []string{"apt", "apt-get"}, repoDir: "etc/apt/sources.list.d"}
+	return manager, errors.Join(err, c.write("run/lpmos/apt.conf", config, 0o644))
+}
+
+func installWithAPT(c *chroot, sys *examine.System, o Options, apt, env, packages []string) error {
 	o.Log("fetching the lists of packages")
-	_, err = c.output(env, append(apt, "update")...)
+	_, err := c.output(env, append(apt, "update")...)
 	if err != nil {
 		return unreachable(err)
 	}
@@ -168,25 +235,26 @@ func installWithAPT(c *chroot, sys *examine.System, o Options, env, packages []s
 	return err
 }
 
-func installWithDNF(c *chroot, sys *examine.System, o Options, env, packages []string) error {
+func setUpDNF(c *chroot, sys *examine.System, o Options) (packageManager, error) {
+	var err error
 	// Without this file, a new kernel's entry gets the arguments of the running one (kernel-install(8)).
 	if o.mayChangeKernel() && !c.exists("etc/kernel/cmdline") && strings.Contains(c.entryArguments(), "root=") {
-		err := c.write("etc/kernel/cmdline", c.entryArguments(), 0o644)
-		if err != nil {
-			return err
-		}
+		err = c.write("etc/kernel/cmdline", c.entryArguments(), 0o644)
 	}
-	dnf := []string{"dnf", "-y", "--setopt=cachedir=/tmp/dnf", "--setopt=logdir=/tmp/dnf-log", "--setopt=install_weak_deps=False"}
+	options := []string{"--setopt=cachedir=/tmp/dnf", "--setopt=logdir=/tmp/dnf-log"}
 	if c.exists(lentBundle) && !strings.Contains(examine.Text(sys.Root.Files, "etc/dnf/dnf.conf"), "\nsslcacert") {
-		dnf = append(dnf, "--setopt=sslcacert=/"+lentBundle)
+		options = append(options, "--setopt=sslcacert=/"+lentBundle)
 	}
 	if o.Sources != nil {
-		err := c.write("run/lpmos/repos/lpmos.repo", string(o.Sources), 0o644)
-		if err != nil {
-			return err
-		}
-		dnf = append(dnf, "--setopt=reposdir=/run/lpmos/repos")
+		err = errors.Join(err, c.write(lentRepo, string(o.Sources), 0o644))
+		options = append(options, "--setopt=reposdir=/"+lentRepoDir)
 	}
+	dnf := append([]string{"dnf", "-y", "--setopt=install_weak_deps=False"}, options...)
+	return packageManager{command: dnf, install: installWithDNF,
+		programs: []string{"dnf", "yum"}, scriptOptions: options, repoDir: "etc/yum.repos.d"}, err
+}
+
+func installWithDNF(c *chroot, _ *examine.System, o Options, dnf, env, packages []string) error {
 	o.Log("fetching the lists of packages")
 	_, err := c.output(env, append(dnf, "makecache")...)
 	if err != nil {
@@ -197,19 +265,23 @@ func installWithDNF(c *chroot, sys *examine.System, o Options, env, packages []s
 	return err
 }
 
-func installWithZypper(c *chroot, _ *examine.System, o Options, env, packages []string) error {
-	zypper := []string{"zypper", "--non-interactive", "--cache-dir", "/tmp/zypp"}
-	env = append(env, "ZYPP_LOGFILE=/tmp/zypper.log")
+func setUpZypper(c *chroot, _ *examine.System, o Options) (packageManager, error) {
+	var err error
+	options := []string{"--cache-dir", "/tmp/zypp"}
+	env := []string{"ZYPP_LOGFILE=/tmp/zypper.log"}
 	if c.exists(lentBundle) {
 		env = append(env, "SSL_CERT_FILE=/"+lentBundle)
 	}
 	if o.Sources != nil {
-		err := c.write("run/lpmos/repos/lpmos.repo", string(o.Sources), 0o644)
-		if err != nil {
-			return err
-		}
-		zypper = append(zypper, "--reposd-dir", "/run/lpmos/repos")
+		err = c.write(lentRepo, string(o.Sources), 0o644)
+		options = append(options, "--reposd-dir", "/"+lentRepoDir)
 	}
+	zypper := append([]string{"zypper", "--non-interactive"}, options...)
+	return packageManager{command: zypper, env: env, install: installWithZypper,
+		programs: []string{"zypper"}, scriptOptions: options, repoDir: "etc/zypp/repos.d"}, err
+}
+
+func installWithZypper(c *chroot, _ *examine.System, o Options, zypper, env, packages []string) error {
 	o.Log("fetching the lists of packages")
 	_, err := c.output(env, append(zypper, "refresh")...)
 	if err != nil {

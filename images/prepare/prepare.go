@@ -5,6 +5,7 @@ package prepare
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"os"
@@ -33,7 +34,12 @@ type Options struct {
 	ForMetal bool
 	Recipes  []catalog.Entry
 	Packages []string // further ones
-	// RootBytes is the size of the root partition in front of /var; 0 for DefaultRootBytes.
+	Splits   []Split
+	// Script runs after the packages are installed, and prints to ScriptOutput. Either may be nil.
+	Script       *Script
+	ScriptOutput io.Writer
+	KernelArgs   KernelArgs
+	// RootBytes is the size of the root partition. If it is 0, a root in front of a new /var gets DefaultRootBytes.
 	RootBytes int64
 	// Sources replaces the image's package sources while it is prepared: a sources.list or a .repo file.
 	Sources []byte
@@ -43,8 +49,8 @@ type Options struct {
 	authorities string // that this host trusts
 }
 
-// mayChangeKernel reports whether the packages may bring a kernel, drivers or firmware.
-func (o Options) mayChangeKernel() bool { return o.ForMetal || len(o.Packages) > 0 }
+// mayChangeKernel reports whether the packages or the script may bring a kernel, drivers or firmware.
+func (o Options) mayChangeKernel() bool { return o.ForMetal || len(o.Packages) > 0 || o.Script != nil }
 
 // The contents of the work directory.
 const (
@@ -106,7 +112,8 @@ func inspect(src *Disk, o Options) (*examine.System, error) {
 	if err != nil {
 		return nil, err
 	}
-	return sys, sys.Check(examine.Purpose{Mirror: o.Mirror, Var: o.Var, ForMetal: o.ForMetal})
+	return sys, sys.Check(examine.Purpose{Mirror: o.Mirror, ForMetal: o.ForMetal,
+		Split: len(o.splits()) > 0, KernelArgs: len(o.KernelArgs) > 0})
 }
 
 // change does everything that needs the image mounted.
@@ -119,14 +126,11 @@ func change(c *chroot, sys *examine.System, lay *layout, o Options) error {
 			}
 		}
 	}
-	if lay.newVar != nil {
-		o.Log("moving /var to partition %d", lay.newVar.Number)
-		err := splitVar(c, lay.newVar)
-		if err != nil {
-			return err
-		}
+	err := splitOff(c, lay, o)
+	if err != nil {
+		return err
 	}
-	if o.Mirror || lay.newVar != nil {
+	if o.Mirror || len(o.splits()) > 0 {
 		err := c.write("etc/fstab", rewriteFstab(sys.Fstab, lay), 0o644)
 		if err != nil {
 			return err
@@ -138,18 +142,41 @@ func change(c *chroot, sys *examine.System, lay *layout, o Options) error {
 			return err
 		}
 	}
-	err := installPackages(c, sys, o)
+	err = customize(c, sys, lay, o)
+	if err != nil {
+		return err
+	}
+	err = setUpBoot(c, sys, lay, o)
+	if err != nil {
+		return err
+	}
+	record, err := json.Marshal(o.record())
+	if err != nil {
+		return err
+	}
+	err = c.extend(examine.HistoryFile, "", string(record)+"\n")
+	if err != nil {
+		return err
+	}
+	return relabel(c, sys, lay, o)
+}
+
+// setUpBoot brings the initramfs and the boot menu up to date with all other changes.
+func setUpBoot(c *chroot, sys *examine.System, lay *layout, o Options) error {
+	err := saveKernelArgs(c, sys, o.KernelArgs)
 	switch {
 	case err != nil:
 	case o.Mirror:
 		err = makeMirrorReady(c, sys, lay, o)
 	case o.mayChangeKernel() && sys.HasGRUB():
 		err = renewBoot(c, sys, lay, o)
+	case len(o.KernelArgs) > 0:
+		err = renewMenu(c, sys, lay, o)
 	}
 	if err != nil {
 		return err
 	}
-	return relabel(c, sys, lay, o)
+	return applyKernelArgs(c, sys, lay, o)
 }
 
 // relabel gives new files their SELinux labels. A kernel without the image's policy leaves them unlabelled.
@@ -161,7 +188,7 @@ func relabel(c *chroot, sys *examine.System, lay *layout, o Options) error {
 	// Without -m, setfiles skips every mount on a host that has no SELinux.
 	setfiles := []string{"setfiles", "-m", "-F", "-e", "/dev", "-e", "/proc", "-e", "/run", "-e", "/sys", "-e", "/tmp", "/" + examine.FileContexts(sys.Policy)}
 	for _, p := range lay.parts {
-		if p.Mount != "" && p.FS.Mountable() { // setfiles crosses no mount point
+		if p.inChroot() { // setfiles crosses no mount point
 			setfiles = append(setfiles, p.Mount)
 		}
 	}

@@ -3,6 +3,8 @@
 package journey
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -55,16 +57,63 @@ func TestDebian13KeepsThePromisesOfItsPlan(t *testing.T) {
 	s.until(again, "completes", completed)
 }
 
-// One run of image prepare has made it ready for servers and for a mirror, and has added a package.
+// One run of image prepare has made a golden image: for servers and a mirror, with a package, a script, kernel
+// arguments and the partitions of CIS. The Makefile has the command.
 func TestDebian13OnAMirrorWithSecureBoot(t *testing.T) {
 	t.Parallel()
-	s, _ := newMirrored(t, secureBoot, builtImage(t, "trixie-ready"), 4<<30, 4<<30)
+	s, disks := newMirrored(t, secureBoot, builtImage(t, "trixie-ready"), 7<<30, 7<<30)
 	s.wantVerdict(finding.WillComeBack, "")
-	if strings.Contains(s.run(s.lpmos("image", "show", "debian")), "bnx2") {
+	shown := s.run(s.lpmos("image", "show", "debian"))
+	if strings.Contains(shown, "bnx2") {
 		t.Error("the image still lacks Broadcom's firmware")
 	}
-	s.until(s.approveBy("install", s.id, "--image", "debian", "--mirror", "--ssh-keys", s.key.file+".pub", "--confirm", "2"), "comes up", cameUp)
-	s.checkArrays(cloudMounts)
-	s.expect("od -An -tu1 -j4 /sys/firmware/efi/efivars/SecureBoot-*; command -v tree", "1\n/usr/bin/tree")
+	script, err := os.ReadFile("testdata/golden.sh")
+	s.do(err)
+	for _, want := range []string{"--split /home=", fmt.Sprintf("--run golden.sh (SHA-256 %x)", sha256.Sum256(script))} {
+		if !strings.Contains(shown, want) {
+			t.Errorf("image show lacks %q:\n%s", want, shown)
+		}
+	}
+
+	waiting := len(s.console(s.name))
+	id := s.approveBy("install", s.id, "--image", "debian", "--mirror", "--fast-boot",
+		"--ssh-keys", s.key.file+".pub", "--confirm", "2")
+	s.until(id, "completes", completed)
+	s.until(id, "comes up", cameUp)
+	s.notThroughFirmware(s.name, waiting)
+	s.checkGoldenImage()
 	s.awaitStorage(types.StorageWhole)
+	s.booted("a fast boot")
+
+	s.root("rm /boot/grub/grub.cfg; update-grub")
+	s.shutDown()
+	s.startWith(disks[1])
+	s.checkGoldenImage()
+	s.awaitStorage(types.StorageDegraded, disks[0].Serial)
+	s.booted("disk 1 pulled after update-grub")
+}
+
+func (s *mirrored) checkGoldenImage() {
+	s.t.Helper()
+	checks := []struct{ script, want string }{
+		{"cloud-init status --wait | tail -n 1", "status: done"},
+		{"od -An -tu1 -j4 /sys/firmware/efi/efivars/SecureBoot-*", "1"},
+		{"command -v tree; command -v hello", "/usr/bin/tree /usr/bin/hello"},
+		{"systemctl is-active golden; uname -r | diff - /run/golden", "active"},
+		{"findmnt --verify >/tmp/verify 2>&1 || cat /tmp/verify", ""},
+		{"findmnt -no VFS-OPTIONS /var/log/audit; stat -c %a /var/tmp", "rw,nosuid,nodev,noexec,relatime 1777"},
+		{"[ $(findmnt -bno SIZE /var) -gt 2000000000 ] || df /var", ""},
+		{"ls /var/log/cloud-init.log", "/var/log/cloud-init.log"},
+		// The image's own consoles are gone, and its norandmaps has stayed.
+		{"grep -o 'console=.*' /proc/cmdline", "console=tty1 console=ttyS0,115200n8 iommu=pt norandmaps"},
+	}
+	for _, c := range checks {
+		out, err := s.tryRoot(c.script)
+		got := strings.Join(strings.Fields(out), " ")
+		if err != nil || got != c.want {
+			s.t.Errorf("%s\nprints %q (%v), want %q", c.script, got, err, c.want)
+		}
+	}
+	s.checkArrays(map[string]string{"/": "root", "/boot/efi": "esp", "/home": "home", "/var": "var",
+		"/var/log": "var-log", "/var/log/audit": "var-log-audit", "/var/tmp": "var-tmp"})
 }

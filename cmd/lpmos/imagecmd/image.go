@@ -190,6 +190,7 @@ func showFacts(w io.Writer, f *wire.ImageFacts) {
 		}
 		cli.Row(w, fmt.Sprintf("partition %d", p.Number), strings.Join(slices.DeleteFunc(what, func(s string) bool { return s == "" }), " "))
 	}
+	showPrepared(w, f.Prepared)
 	if f.Fixed != "" {
 		cli.Row(w, "does not grow", f.Fixed)
 	}
@@ -204,6 +205,17 @@ func showFacts(w io.Writer, f *wire.ImageFacts) {
 	}
 	if f.Unchecked != "" {
 		cli.Row(w, "drivers", "not checked: "+f.Unchecked)
+	}
+}
+
+// showPrepared lists the runs of lpmos image prepare, oldest first, with a flag on each line.
+func showPrepared(w io.Writer, runs []wire.PrepareRun) {
+	for _, run := range runs {
+		lines := slices.Clone(run.Options)
+		if run.Script != "" {
+			lines = append(lines, fmt.Sprintf("--run %s (SHA-256 %s)", run.Script, run.ScriptSHA256))
+		}
+		cli.OptionalRows(w, "prepared with", strings.Join(lines, "\n"))
 	}
 }
 

@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,14 +30,18 @@ type preparing struct {
 	prepare.Options
 	rootSize, sources string
 	out, as           string
+
+	scripts, kernelArgs, splits []string
 }
 
 func ImagePrepare(node *cli.Node) *cobra.Command {
 	var p preparing
-	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Make an image ready for servers, a mirror or data disks", Args: cli.Exactly(1, "an image's name, or a file and --output"),
+	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Customize an image, or make it ready for servers and RAID", Args: cli.Exactly(1, "an image's name, or a file and --output"),
 		Long: "Adds to an image what it needs to run on a server, to start from a mirror of two disks, or to use\n" +
 			"data disks. This works for the Debian and the Red Hat family, and except for the mirror also for SUSE.\n" +
 			"The result can still be installed on one plain disk.\n\n" +
+			"For a golden image, --run runs your setup script in it, --kernel-args sets kernel arguments, and\n" +
+			"--split gives a directory its own partition. All flags can be combined in one run.\n\n" +
 			"A copy of the image is prepared on this host, and then imported under the same name. With --output, a\n" +
 			"file is prepared and no node is needed.\n\n" +
 			"You have to be root, on a host that has loop devices, is of the image's architecture and can reach\n" +
@@ -46,6 +52,9 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 			"  sudo lpmos image prepare ubuntu-24.04 --for-metal --package ipmitool\n" +
 			"  # Keep the original, and prepare for data disks and a separate /var too\n" +
 			"  sudo lpmos image prepare alma-9 --mirror --data --var --as alma-9-storage\n" +
+			"  # A golden image\n" +
+			"  sudo lpmos image prepare debian-13 --run setup.sh --kernel-args iommu=pt --as golden\n" +
+			"  sudo lpmos image prepare golden --split /var/log=8GB,nodev,nosuid --split /home=4GB,nodev\n" +
 			"  # From one file to another\n" +
 			"  sudo lpmos image prepare noble.img --mirror --output noble-ready.raw",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -53,6 +62,12 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			parent := cmd.Context()
+			ctx, stop := outlastTerminal(parent)
+			defer stop()
+			cmd.SetContext(ctx)
+			defer cmd.SetContext(parent)
+			p.ScriptOutput = cmd.ErrOrStderr()
 			start := time.Now()
 			p.Log = func(format string, a ...any) {
 				if !node.JSON {
@@ -74,23 +89,46 @@ func ImagePrepare(node *cli.Node) *cobra.Command {
 	f.BoolVar(&p.Mirror, "mirror", false, "make it start from a mirror of two disks")
 	f.BoolVar(&p.Data, "data", false, "add the tools for data disks: mdadm, lvm2, xfsprogs and e2fsprogs")
 	f.BoolVar(&p.Var, "var", false, "make /var a partition of its own, which grows at the install in place of the root")
-	f.StringVar(&p.rootSize, "root-size", "", "with --var: the `size` of the root (default 16GB)")
+	f.StringArrayVar(&p.splits, "split", nil, "give a directory its own partition, as `path=size,options`, such as /var/log=8GB,nodev,nosuid; may be repeated")
+	f.StringArrayVar(&p.scripts, "run", nil, "run the script in this `file` as root in the image, after the packages are installed")
+	f.StringArrayVar(&p.kernelArgs, "kernel-args", nil, "add these `arguments` to the kernel command line; they replace the image's arguments of the same name")
+	f.StringVar(&p.rootSize, "root-size", "", "the `size` of the root, to make room for a script or packages (default 16GB with --var)")
 	f.StringVar(&p.as, "as", "", "import the result under this `name`, and keep the original")
 	f.StringVarP(&p.out, "output", "o", "", "prepare a file, and write the raw disk to this new `file`")
 	f.StringVar(&p.sources, "sources", "", "take packages from the sources in this `file` (a sources.list or a .repo file) instead of the image's")
 	return cmd
 }
 
+// outlastTerminal lets the command remove its copy of the image when its terminal hangs up, or when the reader of
+// its output exits. Both signals would otherwise end the process at once.
+func outlastTerminal(ctx context.Context) (context.Context, func()) {
+	brokenPipe := make(chan os.Signal, 1)
+	signal.Notify(brokenPipe, syscall.SIGPIPE)
+	stop := func() {}
+	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+	}
+	return ctx, func() {
+		stop()
+		signal.Stop(brokenPipe)
+	}
+}
+
 func (p *preparing) readFlags() error {
+	takesRootSize := p.Var || len(p.splits) > 0 || len(p.scripts) > 0 || len(p.Packages) > 0
+	hasWork := takesRootSize || p.Mirror || p.Data || p.ForMetal || len(p.kernelArgs) > 0
 	switch {
-	case !p.Mirror && !p.Data && !p.Var && !p.ForMetal && len(p.Packages) == 0:
-		return &cli.UsageError{Err: errors.New("say what to prepare the image for: --for-metal, --package, --mirror, --data or --var")}
+	case !hasWork:
+		return &cli.UsageError{Err: errors.New("say what to prepare the image for: " +
+			"--run, --kernel-args, --split, --for-metal, --package, --mirror, --data or --var")}
+	case len(p.scripts) > 1:
+		return &cli.UsageError{Err: errors.New("--run takes one script; join the scripts, or prepare the image once for each")}
 	case p.out != "" && p.as != "":
 		return &cli.UsageError{Err: errors.New("give --as for an image of the cluster or --output for a file, not both")}
 	case p.as != "" && !plain.ValidName(p.as):
 		return &cli.UsageError{Err: fmt.Errorf("--as %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", p.as)}
-	case p.rootSize != "" && !p.Var:
-		return &cli.UsageError{Err: errors.New("--root-size needs --var; without it the root grows to the end of the disk")}
+	case p.rootSize != "" && !takesRootSize:
+		return &cli.UsageError{Err: errors.New("--root-size needs --var, --split, --run or --package; at the install, the root grows to the end of the disk")}
 	}
 	for _, name := range p.Packages {
 		err := catalog.CheckPackage(name)
@@ -114,6 +152,27 @@ func (p *preparing) readFlags() error {
 			return &cli.UsageError{Err: fmt.Errorf("--sources: %s is empty", p.sources)}
 		}
 		p.Sources = []byte(text)
+	}
+	return p.readCustomization()
+}
+
+// readCustomization reads --split, --kernel-args and --run.
+func (p *preparing) readCustomization() (err error) {
+	p.Splits, err = prepare.ParseSplits(p.splits)
+	if err != nil {
+		return &cli.UsageError{Err: fmt.Errorf("--split: %w", err)}
+	}
+	if len(p.kernelArgs) > 0 {
+		p.KernelArgs, err = prepare.ParseKernelArgs(strings.Join(p.kernelArgs, " "))
+		if err != nil {
+			return &cli.UsageError{Err: fmt.Errorf("--kernel-args: %w", err)}
+		}
+	}
+	if len(p.scripts) > 0 {
+		p.Script, err = prepare.ReadScript(p.scripts[0])
+		if err != nil {
+			return fmt.Errorf("--run: %w", err)
+		}
 	}
 	return nil
 }
