@@ -192,9 +192,12 @@ build/images/cloud-ready.raw build/images/dracut-ready.raw: %-ready.raw: %.raw $
 	rm -f $@
 	bin/lpmos image prepare $< --mirror --out $@
 
-build/images/trixie-ready.raw: build/images/trixie.raw $(PREPARE_FILES) | bin/lpmos
+build/images/trixie-ready.raw: build/images/trixie.raw appliance/e2e/journey/testdata/golden.sh $(PREPARE_FILES) | bin/lpmos
 	rm -f $@
-	bin/lpmos image prepare $< --mirror --for-metal --package tree --out $@
+	bin/lpmos image prepare $< --mirror --for-metal --package tree --run $(word 2,$^) --out $@ \
+		--kernel-args 'console=tty1 console=ttyS0,115200n8 iommu=pt' --root-size 4GB --split /var=1GB,nodev \
+		--split /var/log=200MB,nodev,nosuid --split /var/log/audit=64MB,nodev,nosuid,noexec \
+		--split /var/tmp=64MB,nodev,nosuid,noexec --split /home=64MB,nodev,nosuid
 
 # Only root can make the files of other users.
 build/images/debian-12.raw: $(IMAGE_FILES) | bin/lpmos

@@ -71,12 +71,15 @@ func inspectImage(store *images.Store, img *fleet.Image, log *slog.Logger) *flee
 	return &fleet.DescribeImage{Digest: img.Digest, Facts: facts, Arch: arch}
 }
 
-// imageFacts adds what lpmos image prepare would refuse, so that no advice leads there.
+// imageFacts adds what lpmos image prepare has done, and what it would refuse, so that no advice leads there.
 func imageFacts(store *images.Store, digest string) (facts wire.ImageFacts, arch string, err error) {
 	facts, arch, err = store.Facts(digest)
 	if err != nil {
 		return facts, arch, err
 	}
-	err = store.Examine(digest, func(image io.ReaderAt, size int64) { facts.Preparation = examine.Preparation(image, size) })
+	err = store.Examine(digest, func(image io.ReaderAt, size int64) {
+		facts.Preparation = examine.Preparation(image, size)
+		facts.PrepareRuns = examine.History(image, size)
+	})
 	return facts, arch, err
 }

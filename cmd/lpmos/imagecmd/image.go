@@ -190,7 +190,7 @@ func showFacts(w io.Writer, f *wire.ImageFacts) {
 		}
 		cli.Row(w, fmt.Sprintf("partition %d", p.Number), strings.Join(slices.DeleteFunc(what, func(s string) bool { return s == "" }), " "))
 	}
-	showPrepared(w, f.Prepared)
+	showPrepared(w, f.PrepareRuns)
 	if f.Fixed != "" {
 		cli.Row(w, "does not grow", f.Fixed)
 	}

@@ -56,6 +56,7 @@ export class Details {
           card({ title: 'Source' }, facts([
             ['From', image.source], ['Build', origin?.build], ['Verified', origin?.verified], ['Not verified', origin?.unverified],
             ['Imported', stamp(image.created_at, this.app.store.now())], ['Digest', command(image.digest)]])),
+          image.facts?.prepare_runs?.length > 0 && prepared(image.facts.prepare_runs),
           card({ title: 'Copies', says: `The image is ${bytes(image.size_bytes)}. Each node stores it in ${bytes(image.stored_bytes)}.` }, this.#copies))),
       this.fits.el];
   }
@@ -74,6 +75,19 @@ function systemFacts(image) {
     ['Made for', image.sector_bytes && `disks with ${image.sector_bytes}-byte sectors`], ['Does not grow', f.fixed], ['No first-boot data', f.no_seed],
     ['Mirror', image.mirror], ['Data tools', f.tools?.join(', ')], ['Fast boot', image.fast_boot],
   ];
+}
+
+/** @param {{options?: string[], script?: string, script_sha256?: string}[]} runs */
+function prepared(runs) {
+  /** @type {[string, any][]} */
+  const rows = [];
+  for (const [i, run] of runs.entries()) {
+    const flags = [...run.options ?? []];
+    if (run.script) flags.push(`--run ${run.script}`);
+    rows.push([runs.length > 1 ? `Run ${i + 1}` : 'Flags', h('div', null, ...flags.map((flag) => h('div.mono', null, flag)))]);
+    rows.push(['Script SHA-256', run.script_sha256 && command(run.script_sha256)]);
+  }
+  return card({ title: 'Prepared', says: ['What lpmos image prepare recorded in the image. ', manual('golden-images')] }, facts(rows));
 }
 
 /** @param {any} f the facts of an image */
