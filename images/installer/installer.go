@@ -31,6 +31,11 @@ type Installer struct {
 	// to be there.
 	InMemory string
 
+	// Main is the name of the answer file that the installer requests.
+	Main string
+	// TakesMirror says that the built-in answers use Options.Mirror.
+	TakesMirror bool
+
 	Args    string // template of the kernel's command line
 	answers func(Options) ([]Answer, error)
 }
@@ -134,7 +139,7 @@ func ubuntu(image *iso9660.Image) (*Installer, error) {
 	if !strings.Contains(title, "Ubuntu") {
 		return nil, fmt.Errorf("%s (%s) is an Ubuntu-style live system, but not Ubuntu, and may not be able to install unattended. If it can, %s", labelled(image), title, ByHand)
 	}
-	return &Installer{Title: title, Kernel: "casper/vmlinuz", Initrd: "casper/initrd",
+	return &Installer{Title: title, Kernel: "casper/vmlinuz", Initrd: "casper/initrd", Main: "user-data",
 		Args: "ip=dhcp BOOTIF=01-{{mac}} url={{file:" + ISOName + "}} cloud-config-url=/dev/null autoinstall ds=nocloud-net;s={{answers}} root=/dev/ram0 ramdisk_size=3500000 console=tty0",
 		answers: func(o Options) ([]Answer, error) {
 			var keys strings.Builder
@@ -179,6 +184,7 @@ func anaconda(image *iso9660.Image) (*Installer, error) {
 		packages = packages || image.Has(repo+"/repomd.xml")
 	}
 	return &Installer{Title: title, Kernel: "images/pxeboot/vmlinuz", Initrd: "images/pxeboot/initrd.img",
+		Main: "ks.cfg", TakesMirror: true,
 		Args: "ip=dhcp BOOTIF=01-{{mac}} inst.stage2={{tree:" + ISOName + "}} inst.ks={{answers}}ks.cfg inst.text console=tty0",
 		answers: func(o Options) ([]Answer, error) {
 			from := "{{tree:" + ISOName + "}}"
@@ -210,6 +216,7 @@ func suse(image *iso9660.Image) (*Installer, error) {
 		return nil, fmt.Errorf("%s uses the Agama installer, which is not supported; %s", labelled(image), ByHand)
 	}
 	return &Installer{Title: image.Volume(), Kernel: "boot/x86_64/loader/linux", Initrd: "boot/x86_64/loader/initrd",
+		Main: "autoinst.xml",
 		Args: "install={{tree:" + ISOName + "}} autoyast={{answers}}autoinst.xml ifcfg={{mac}}=dhcp textmode=1",
 		answers: func(o Options) ([]Answer, error) {
 			if !o.Own {
@@ -226,6 +233,7 @@ var answerTOML string
 // them to it for each machine.
 func proxmox(image *iso9660.Image) (*Installer, error) {
 	return &Installer{Title: image.Volume(), Kernel: "boot/linux26", Initrd: "boot/initrd.img", InMemory: "proxmox.iso",
+		Main: "answer.toml",
 		Args: "ramdisk_size=16777216 rw quiet splash=silent proxmox-start-auto-installer",
 		answers: func(o Options) ([]Answer, error) {
 			if o.RootPassword == "" && !o.Own {
@@ -273,7 +281,7 @@ func debianCD(image *iso9660.Image) (*Installer, error) {
 	case strings.Contains(title, "NETINST"):
 		return nil, fmt.Errorf("%s is a network installation image, which lacks some of the packages; use DVD 1, or no image: lpmos profile add NAME --from-debian", title)
 	}
-	return &Installer{Title: title, Debian: release[1], Args: debian.InstallerArgs,
+	return &Installer{Title: title, Debian: release[1], Args: debian.InstallerArgs, Main: "preseed.cfg", TakesMirror: true,
 		answers: func(o Options) ([]Answer, error) {
 			text, err := debian.PreseedFromImage("{{tree:"+ISOName+"}}", o.Mirror, o.RootPassword, o.Keys)
 			return []Answer{{"preseed.cfg", text}}, err

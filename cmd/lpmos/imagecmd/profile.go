@@ -101,6 +101,7 @@ type profileFiles struct {
 	mirror       string
 	rootPassword string
 	keyFiles     []string
+	builtIn      builtInInstaller
 }
 
 func profileAdd(node *cli.Node) *cobra.Command {
@@ -109,7 +110,7 @@ func profileAdd(node *cli.Node) *cobra.Command {
 	vars := fleet.TemplateVariables()
 	var known strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
-		fmt.Fprintf(&known, "  {{%s}}%s%s\n", name, strings.Repeat(" ", 12-len(name)), vars[name])
+		fmt.Fprintf(&known, "  {{%s}}%s%s\n", name, strings.Repeat(" ", 16-len(name)), vars[name])
 	}
 	cmd := &cobra.Command{Use: "add NAME", Short: "Create a boot profile from an installer ISO, a kernel, an iPXE script or a program",
 		Long: "Creates a boot profile from one of these:\n\n" +
@@ -121,8 +122,8 @@ func profileAdd(node *cli.Node) *cobra.Command {
 			"Unless you give --erases no, the profile is assumed to erase a disk, and booting it needs an\n" +
 			"approval.\n\n" +
 			"In --args, --script and --answer files, these variables are filled in for each machine:\n\n" + known.String() +
-			"  {{file:NAME}}   the URL of one of the profile's files\n" +
-			"  {{tree:NAME}}   the base URL of the files inside one of its ISO images\n\n" +
+			"  {{file:NAME}}       the URL of one of the profile's files\n" +
+			"  {{tree:NAME}}       the base URL of the files inside one of its ISO images\n\n" +
 			"Braces that cannot be a variable, such as {{.Names}} or {{ x | y }}, are kept. For a literal {{word}} write {{\"{{\"}}word}}.",
 		Example: "  # An installer that runs unattended\n" +
 			"  lpmos profile add ubuntu --from-iso ubuntu-24.04.1-live-server-amd64.iso --ssh-keys team.pub\n" +
@@ -153,6 +154,7 @@ func profileAdd(node *cli.Node) *cobra.Command {
 	flags.StringVar(&f.mirror, "mirror", "http://deb.debian.org/debian", "with --from-debian or --from-iso: `URL` of the package mirror")
 	flags.StringVar(&f.rootPassword, "root-password", "", "with --from-debian or --from-iso: the root password as a crypt(3) `hash` (default: no password login)")
 	flags.StringArrayVar(&f.keyFiles, "ssh-keys", nil, "with --from-debian or --from-iso: `file` of root's public keys, in authorized_keys format")
+	countRepeats(flags)
 	return cmd
 }
 
@@ -171,6 +173,9 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.Profile
 	}
 	if kinds != 1 || f.kernel != "" && f.fromDebian || f.fromDebian && f.fromISO != "" {
 		return types.Profile{}, &cli.UsageError{Err: errors.New("give one source for the profile: --from-iso, --from-debian, --kernel, --script, or --bios and --uefi")}
+	}
+	if slices.Contains(f.initrds, "") || slices.Contains(f.files, "") {
+		return types.Profile{}, &cli.UsageError{Err: errors.New("--initrd and --file need a file name")}
 	}
 	var own []fleet.AnswerFile
 	for _, path := range f.answers {
@@ -199,33 +204,22 @@ func (f profileFiles) make(cmd *cobra.Command, c *client.Client, w types.Profile
 		}
 	}
 	f.useStoredNames(cmd.ErrOrStderr(), &w, own)
-	w.Answers = withOwn(w.Answers, own, w.Args)
+	main := mainAnswer(f.builtIn.Main, f.builtIn.files, own, w.Args)
+	if main >= 0 {
+		own[main].Name = f.builtIn.Main
+		_, _ = fmt.Fprintf(cli.Notes(cmd), "note: %q is served as %s, which the installer requests\n", f.answers[main], f.builtIn.Main)
+	}
+	w.Answers = withOwn(f.builtIn.files, own)
 	if err := f.check(w); err != nil { // before gigabytes are sent
 		return types.Profile{}, err
+	}
+	for _, warning := range f.review(cmd.Flags(), w, own) {
+		_, _ = fmt.Fprintln(cli.Notes(cmd), "warning: "+warning)
 	}
 	if err := f.send(cmd.Context(), c, &w); err != nil {
 		return types.Profile{}, err
 	}
 	return c.PutProfile(cmd.Context(), w)
-}
-
-// withOwn replaces built-in answer files with the user's. A single file with another name, which the
-// kernel command line does not mention, replaces the first: that is the one the installer requests.
-func withOwn(built, own []fleet.AnswerFile, args string) []fleet.AnswerFile {
-	named := func(name string) int {
-		return slices.IndexFunc(built, func(b fleet.AnswerFile) bool { return b.Name == name })
-	}
-	if len(own) == 1 && len(built) > 0 && named(own[0].Name) < 0 && !strings.Contains(args, "{{answers}}"+own[0].Name) {
-		own[0].Name = built[0].Name
-	}
-	for _, a := range own {
-		if i := named(a.Name); i >= 0 {
-			built[i] = a
-			continue
-		}
-		built = append(built, a)
-	}
-	return built
 }
 
 // check validates the profile with placeholders for its files.
@@ -295,14 +289,23 @@ func (f *profileFiles) debian(cmd *cobra.Command, w *types.ProfileRequest) error
 	if err != nil {
 		return err
 	}
-	f.kernel, f.initrds = installer.Kernel, []string{installer.Initrd}
+	f.kernel = installer.Kernel
+	// The user's files come later and so override Debian's. One of the same name replaces it.
+	isSameName := func(path string) bool { return storedName(path) == storedName(installer.Initrd) }
+	if !slices.ContainsFunc(f.initrds, isSameName) {
+		f.initrds = append([]string{installer.Initrd}, f.initrds...)
+	}
 	if w.Args == "" {
 		w.Args = debian.InstallerArgs
 	}
 	if w.Text == "" {
 		w.Text = "Debian's installer (" + installer.Package.Version + "), from " + f.mirror
 	}
-	w.Answers = []fleet.AnswerFile{{Name: "preseed.cfg", Text: preseed}}
+	f.builtIn.Main = "preseed.cfg"
+	f.builtIn.Args = debian.InstallerArgs
+	f.builtIn.TakesMirror = true
+	f.builtIn.hasKeys = len(keys) > 0
+	f.builtIn.files = []fleet.AnswerFile{{Name: f.builtIn.Main, Text: preseed}}
 	return nil
 }
 

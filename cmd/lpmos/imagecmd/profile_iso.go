@@ -44,11 +44,11 @@ func (f *profileFiles) iso(cmd *cobra.Command, w *types.ProfileRequest, own []fl
 	if err != nil {
 		return nil, &cli.UsageError{Err: err}
 	}
-	if f.rootPassword == "" && len(keys) == 0 && len(own) == 0 {
-		_, _ = fmt.Fprintln(cli.Notes(cmd), "note: nobody can log in to the installed system unless you give --ssh-keys or --root-password")
-	}
+	f.builtIn = builtInInstaller{Installer: *found, hasKeys: len(keys) > 0}
+	options.Own = false
+	_, f.builtIn.incomplete = found.Answers(options)
 	for _, a := range answers {
-		w.Answers = append(w.Answers, fleet.AnswerFile(a))
+		f.builtIn.files = append(f.builtIn.files, fleet.AnswerFile(a))
 	}
 	if w.Args == "" {
 		w.Args = found.Args

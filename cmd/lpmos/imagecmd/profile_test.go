@@ -80,7 +80,15 @@ func TestOwnAnswersTakeThePlaceOfBuiltInOnes(t *testing.T) {
 		"one that is named":   {built(), []fleet.AnswerFile{file("late.sh", "own")}, append(built(), file("late.sh", "own"))},
 		"where none is built": {nil, []fleet.AnswerFile{file("c.yaml", "own")}, []fleet.AnswerFile{file("c.yaml", "own")}},
 	} {
-		if got := withOwn(c.built, c.own, "auto=true late={{answers}}late.sh"); !slices.Equal(got, c.want) {
+		requested := ""
+		if len(c.built) > 0 {
+			requested = c.built[0].Name
+		}
+		main := mainAnswer(requested, c.built, c.own, "auto=true late={{answers}}late.sh")
+		if main >= 0 {
+			c.own[main].Name = requested
+		}
+		if got := withOwn(c.built, c.own); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

@@ -1,0 +1,236 @@
+package imagecmd
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/lpmos/lpmos/agent/plain/yamlfile"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/images/installer"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// An option of profile add that has no effect gets a warning. It is not refused, because releases have accepted it.
+
+// builtInInstaller is what --from-iso or --from-debian brings. For other sources it is empty.
+type builtInInstaller struct {
+	installer.Installer
+	files   []fleet.AnswerFile
+	hasKeys bool
+	// incomplete says why the built-in answers cannot install, should the user's files not replace them.
+	incomplete error
+}
+
+// countedValue counts how often a flag that takes one value is given.
+type countedValue struct {
+	pflag.Value
+	count int
+}
+
+func (v *countedValue) Set(text string) error {
+	v.count++
+	return v.Value.Set(text)
+}
+
+func countRepeats(flags *pflag.FlagSet) {
+	flags.VisitAll(func(flag *pflag.Flag) {
+		if flag.Value.Type() == "string" {
+			flag.Value = &countedValue{Value: flag.Value}
+		}
+	})
+}
+
+// profileReview finds what a new profile will not do although its options ask for it.
+type profileReview struct {
+	*profileFiles
+	flags    *pflag.FlagSet
+	request  types.ProfileRequest
+	own      []fleet.AnswerFile
+	used     []fleet.AnswerFile
+	text     string // all templates that are in use, without comments
+	warnings []string
+}
+
+func (f *profileFiles) review(flags *pflag.FlagSet, w types.ProfileRequest, own []fleet.AnswerFile) []string {
+	r := &profileReview{profileFiles: f, flags: flags, request: w, own: own}
+	r.used = usedAnswers(w.Answers, r.readsFirst)
+	r.text = w.Args + "\n" + w.Script
+	for _, a := range r.used {
+		r.text += "\n" + a.Text
+	}
+	r.text = withoutComments(r.text)
+	r.checkFlagValues()
+	r.checkInstallerFlags()
+	r.checkBootFlags()
+	r.checkFiles()
+	r.checkTemplates()
+	r.checkAutoinstall()
+	return r.warnings
+}
+
+func (r *profileReview) warn(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if !slices.Contains(r.warnings, text) {
+		r.warnings = append(r.warnings, text)
+	}
+}
+
+// readsFirst reports whether the booted program reads the answer file without another answer file leading to it.
+func (r *profileReview) readsFirst(name string) bool {
+	start := r.request.Args + "\n" + r.request.Script
+	isBuiltIn := indexOfAnswer(r.builtIn.files, name) >= 0
+	isISO := func(path string) bool { return strings.HasSuffix(path, ".iso") }
+	switch {
+	case r.builtIn.InMemory != "":
+		return isBuiltIn
+	case slices.ContainsFunc(r.initrds, isISO): // the node adds all answer files to it
+		return true
+	case r.builtIn.Main != "":
+		return requests(start, name) && (isBuiltIn || mentions(start, name) || r.flags.Changed("args"))
+	}
+	return requests(start, name)
+}
+
+func (r *profileReview) checkFlagValues() {
+	r.flags.Visit(func(flag *pflag.Flag) {
+		value, isCounted := flag.Value.(*countedValue)
+		switch {
+		case !isCounted:
+		case value.count > 1:
+			r.warn("--%s is given %d times, and only the last value is used", flag.Name, value.count)
+		case value.String() == "":
+			r.warn("--%s is empty and has no effect", flag.Name)
+		}
+	})
+}
+
+// checkInstallerFlags checks the flags that only fill in the built-in answer file.
+func (r *profileReview) checkInstallerFlags() {
+	main := r.builtIn.Main
+	var reason string
+	switch {
+	case main == "":
+		reason = "it applies only to --from-iso and --from-debian"
+	case indexOfAnswer(r.own, main) >= 0:
+		reason = "LPMOS does not edit the file of --answer; put the setting into that file"
+	case indexOfAnswer(r.used, main) < 0:
+		reason = "--args does not send the installer to the built-in " + main + "; put the setting into your own answer file"
+	default:
+		r.checkBuiltInAnswers()
+		return
+	}
+	for _, name := range []string{"ssh-keys", "root-password", "mirror"} {
+		if r.flags.Changed(name) {
+			r.warn("--%s has no effect: %s", name, reason)
+		}
+	}
+}
+
+func (r *profileReview) checkBuiltInAnswers() {
+	if r.flags.Changed("mirror") && !r.builtIn.TakesMirror {
+		r.warn("--mirror has no effect: this installer takes its packages from the ISO")
+	}
+	if len(r.keyFiles) > 0 && !r.builtIn.hasKeys {
+		r.warn("--ssh-keys has no effect: there is no key in %q", r.keyFiles)
+	}
+	if r.builtIn.incomplete != nil {
+		r.warn("no --answer replaces the built-in %s, and %v", r.builtIn.Main, r.builtIn.incomplete)
+	}
+	if r.rootPassword == "" && !r.builtIn.hasKeys {
+		r.warn("nobody can log in to the installed system unless you give --ssh-keys or --root-password")
+	}
+}
+
+// checkBootFlags checks the flags that replace a part of an installer.
+func (r *profileReview) checkBootFlags() {
+	if r.fromISO != "" && r.flags.Changed("kernel") && !r.flags.Changed("initrd") {
+		r.warn("with --kernel, the ISO's initramfs is not used either; give --initrd too")
+	}
+	given := map[string]bool{}
+	for _, arg := range strings.Fields(r.request.Args) {
+		key, _, _ := strings.Cut(strings.Trim(arg, `"`), "=")
+		given[key] = true
+	}
+	var lost []string
+	for _, arg := range strings.Fields(r.builtIn.Args) {
+		key, _, _ := strings.Cut(arg, "=")
+		if !given[key] {
+			lost = append(lost, arg)
+		}
+	}
+	if len(lost) > 0 {
+		r.warn("--args replaces the installer's whole command line, which now lacks: %s", strings.Join(lost, " "))
+	}
+}
+
+func (r *profileReview) checkFiles() {
+	for i, a := range r.own {
+		switch {
+		case indexOfAnswer(r.own[i+1:], a.Name) >= 0:
+			r.warn("--answer %q has no effect: a later file is also named %s; rename one of them", r.answers[i], a.Name)
+		case indexOfAnswer(r.used, a.Name) < 0:
+			r.warn("--answer %q has no effect: nothing refers to it; its URL is {{answers}}%s", r.answers[i], a.Name)
+		}
+	}
+	for _, path := range r.files {
+		name := storedName(path)
+		isInstaller := r.sources[path] != ""
+		if !isInstaller && !mentions(r.text, "file:"+name) && !mentions(r.text, "tree:"+name) {
+			r.warn("--file %q has no effect: nothing refers to it; its URL is {{file:%s}}", path, name)
+		}
+	}
+}
+
+var (
+	upVariable = regexp.MustCompile(`\{\{\s*up\s*\}\}`)
+	// userDataVariable matches a variable in the notation of user data, which a profile leaves as it is.
+	userDataVariable = regexp.MustCompile(`\{\{\s*(labels|lpmos|ds\.meta_data\.lpmos)\.[\w.-]{1,64}\s*\}\}`)
+	anyVariable      = regexp.MustCompile(`\{\{[^}\n]*\}\}`)
+	autoinstallKey   = regexp.MustCompile(`(?m)(^|\{)\s*["']?autoinstall["']?\s*:`)
+)
+
+func (r *profileReview) checkTemplates() {
+	for _, match := range answerURL.FindAllStringSubmatch(r.text, -1) {
+		name := match[1]
+		if name != "" && !strings.HasSuffix(name, "{") && indexOfAnswer(r.request.Answers, name) < 0 {
+			r.warn("a template refers to {{answers}}%.64s, but the profile has no such file; add it with --answer", name)
+		}
+	}
+	if *r.request.Erases && len(r.own) > 0 && !upVariable.MatchString(r.text) {
+		r.warn("no answer file uses {{up}}, so LPMOS will not learn that the install has finished; " +
+			"have the new OS run: curl -X POST {{up}}")
+	}
+	foreign := userDataVariable.FindString(r.text)
+	if foreign != "" {
+		r.warn("%q is not filled in; a boot profile has variables such as {{gateway}} and {{label:KEY}}", foreign)
+	}
+}
+
+// checkAutoinstall warns of a file that Ubuntu's installer would ignore.
+func (r *profileReview) checkAutoinstall() {
+	i := indexOfAnswer(r.own, "user-data")
+	if i < 0 || !slices.Contains(strings.Fields(r.request.Args), "autoinstall") {
+		return
+	}
+	text := anyVariable.ReplaceAllString(r.own[i].Text, "x")
+	start := strings.ToLower(strings.TrimSpace(text))
+	for _, header := range []string{"#include", "## template:", "#cloud-config-archive", "content-type:", "mime-version:"} {
+		if strings.HasPrefix(start, header) {
+			return
+		}
+	}
+	const ignored = "the installer will ignore --answer %q and ask at the console: "
+	_, fault := yamlfile.Parse(text)
+	switch {
+	case fault != nil:
+		r.warn(ignored+"line %d is not valid YAML: %s", r.answers[i], fault.Line, fault.Text)
+	case !strings.HasPrefix(start, "#cloud-config"):
+		r.warn(ignored+"its first line must be #cloud-config", r.answers[i])
+	case !autoinstallKey.MatchString(text):
+		r.warn(ignored+"its settings must be under the key autoinstall", r.answers[i])
+	}
+}
