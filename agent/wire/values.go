@@ -12,7 +12,8 @@ import (
 // Such files also carry the braces of other languages, in manifests and dashboards. Whatever is not one
 // of our variables stays, and {{"{{"}}name}} or {{'{{'}}name}} gives {{name}}.
 
-// Variables are the names of a machine's values, beside labels.KEY.
+// Variables are the names that need no "lpmos." in front, beside labels.KEY. Newer variables need it, because
+// existing files may have their bare names for other programs.
 func Variables() []string {
 	return []string{"name", "serial", "uuid", "mac", "address", "prefix", "gateway"}
 }
@@ -41,6 +42,9 @@ func FillValues(userData string, lookup Lookup) string {
 	}
 	return userData
 }
+
+// FillYAML puts values into any YAML text, quoted so that none can change its structure.
+func FillYAML(text string, lookup Lookup) string { return fillYAML(text, lookup) }
 
 // FilledUserData is the user data with the machine's values in it.
 func (f FirstBoot) FilledUserData() string {

@@ -20,6 +20,12 @@ func (s *State) CheckFeatures(b Body) error {
 	if p, ok := b.(PutPolicy); ok && p.Power != nil && s.level < LevelRacks {
 		return refuse(Conflict, "to change how machines are switched, first finish upgrading the nodes")
 	}
+	if p, ok := b.(PutProfile); ok && p.Profile.usesRecord() {
+		return s.CheckLevel(LevelHosts, "use a machine's record in a boot profile")
+	}
+	if hasNetworkVariables(settingsIn(b)) { // an older node would not fill it in
+		return s.CheckLevel(LevelHosts, "use variables in a network file")
+	}
 	if p, ok := b.(PutProfile); ok && p.Profile.Kind == ProfileProgram && p.Profile.Args != "" {
 		return s.CheckLevel(LevelConsent, "give a program --args")
 	}

@@ -206,3 +206,8 @@ func (r *EditResult) warnOfDisk(m *Machine) {
 		r.warn("no disk of this machine matches %q, so it cannot be installed; it has %s", m.Disk, planner.ListDisksFor(m.Disk, m.Inventory.Disks))
 	}
 }
+
+// hasNetworkVariables reports whether the planner has to fill in the settings' network file.
+func hasNetworkVariables(set Settings) bool {
+	return planner.ReadNetworkTemplate(set.NetworkConfig).HasVariables()
+}

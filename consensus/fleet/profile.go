@@ -285,13 +285,14 @@ func (p Profile) checkTemplate(level int, field, text string, most int) error {
 		}
 		kind, file, _ := strings.Cut(name, ":")
 		switch {
+		case level >= LevelHosts && isRecordVariable(name):
 		case (kind == "file" || kind == "tree") && p.file(file) != nil:
 		case kind == "file" || kind == "tree":
 			return "", fmt.Errorf("the profile has no file %.64q", file)
 		case strings.HasPrefix(name, "disk") && variables[name] != "" && !p.Erases:
 			return "", errors.New("only a profile that erases can refer to a disk")
 		case variables[name] == "":
-			return "", fmt.Errorf(`there is no such variable; there are %s. If the braces are not meant for LPMOS, write {{"{{"}}%.40s}}`, variableList(), name)
+			return "", fmt.Errorf(`there is no such variable; there are %s. If the braces are not meant for LPMOS, write {{"{{"}}%.40s}}`, variableList(level), name)
 		}
 		return "x", nil
 	})
@@ -302,6 +303,10 @@ func (p Profile) checkTemplate(level int, field, text string, most int) error {
 }
 
 // variableList lists the variables for an error message.
-func variableList() string {
-	return strings.Join(slices.Sorted(maps.Keys(variables)), ", ") + ", file:NAME and tree:NAME"
+func variableList(level int) string {
+	names := slices.Sorted(maps.Keys(variables))
+	if level >= LevelHosts {
+		names = append(names, slices.Sorted(maps.Keys(recordVariables()))...)
+	}
+	return strings.Join(names, ", ") + ", file:NAME and tree:NAME"
 }

@@ -39,6 +39,7 @@ var variables = map[string]string{
 // TemplateVariables returns the template variables with their descriptions.
 func TemplateVariables() map[string]string {
 	all := maps.Clone(variables)
+	maps.Copy(all, recordVariables())
 	all["disk2"] = "the second disk, with disk2_bytes, disk2_key and disk2_id; and so on up to disk9"
 	return all
 }
@@ -206,6 +207,9 @@ func (p *Profile) value(name string, m *Machine, v Values, disks []wire.PlanDisk
 			value = path
 		}
 	default:
+		if isRecordVariable(name) {
+			return recordValue(name, m)
+		}
 		kind, file, _ := strings.Cut(name, ":")
 		f := p.file(file)
 		switch {

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"maps"
+	"strings"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -64,7 +65,7 @@ func (s *State) followRecord(m *Machine, c Command) {
 		s.replan(t, m)
 		t.FormerPlan = old.Plan
 		s.review(t, audit.Phrase{Kind: "record_changed", Args: audit.Args{"by": c.Actor}}, c)
-	case old.Status == wire.StatusApproved && old.Spec.Network != nil:
+	case old.Status == wire.StatusApproved && s.networkFollowsRecord(old.Spec):
 		t := old.clone()
 		s.replan(t, m)
 		if t.Plan == nil || t.Plan.FirstBoot.NetworkConfig != old.Plan.FirstBoot.NetworkConfig {
@@ -72,6 +73,11 @@ func (s *State) followRecord(m *Machine, c Command) {
 			s.review(t, audit.Phrase{Kind: "network_changed", Args: audit.Args{"by": c.Actor}}, c)
 		}
 	}
+}
+
+// networkFollowsRecord reports whether the network of an install may depend on the machine's record.
+func (s *State) networkFollowsRecord(spec Spec) bool {
+	return spec.Network != nil || (s.level >= LevelHosts && strings.Contains(spec.NetworkConfig, "{{"))
 }
 
 // refreshPlan makes the plan of an undecided task anew, and stores it if there is anything else to show.

@@ -12,16 +12,18 @@ import (
 // labels can. A machine outside the batch is only a warning: racks may repeat a network that is not routed.
 func (d *batchDraft) checkAddresses() {
 	rows := slices.DeleteFunc(slices.Clone(d.rows), func(row *draftRow) bool { return row.err != nil })
-	if !slices.ContainsFunc(rows, func(row *draftRow) bool { return row.task.Spec.Network != nil }) {
-		return
-	}
 	inBatch, elsewhere := map[string][]*fleet.Machine{}, map[string][]*fleet.Machine{}
+	own := map[*draftRow][]string{}
 	drafted := map[string]bool{}
 	for _, row := range rows {
 		drafted[row.machine.ID] = true
-		for _, address := range planner.StaticAddresses(row.task.Spec.Network, row.machine.ForPlanner()) {
+		own[row] = ownAddresses(row.task.Spec, row.machine)
+		for _, address := range own[row] {
 			inBatch[address] = append(inBatch[address], row.machine)
 		}
+	}
+	if len(inBatch) == 0 {
+		return
 	}
 	batchID := rows[0].task.BatchID // empty for a new batch
 	for _, m := range d.state.Machines() {
@@ -39,12 +41,12 @@ func (d *batchDraft) checkAddresses() {
 		if drafted[m.ID] {
 			continue
 		}
-		for _, address := range planner.StaticAddresses(spec.Network, m.ForPlanner()) {
+		for _, address := range ownAddresses(spec, m) {
 			holders[address] = append(holders[address], m)
 		}
 	}
 	for _, row := range rows {
-		for _, address := range planner.StaticAddresses(row.task.Spec.Network, row.machine.ForPlanner()) {
+		for _, address := range own[row] {
 			rival, holder := otherThan(row.machine, inBatch[address]), otherThan(row.machine, elsewhere[address])
 			switch {
 			case rival != nil:
@@ -54,6 +56,14 @@ func (d *batchDraft) checkAddresses() {
 			}
 		}
 	}
+}
+
+// ownAddresses lists the static addresses that the spec takes from the machine's record and labels.
+func ownAddresses(spec fleet.Spec, m *fleet.Machine) []string {
+	if spec.NetworkConfig != "" {
+		return planner.ReadNetworkTemplate(spec.NetworkConfig).AddressesFor(m.ForPlanner(), spec.Hostname)
+	}
+	return planner.StaticAddresses(spec.Network, m.ForPlanner())
 }
 
 // otherThan returns the first of the machines that is not m, or nil.

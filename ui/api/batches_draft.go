@@ -263,9 +263,9 @@ func (d *batchDraft) checkRows() {
 		if row.task.Problem != "" {
 			row.err = errors.New(row.task.Problem)
 		}
-		if address := check.needs.Address; address != "" && row.err == nil {
+		if address := check.network.needs.Address; address != "" && row.err == nil {
 			if addresses[address]++; addresses[address] == 2 {
-				d.warnings = append(d.warnings, "the network configuration gives several machines the address "+address+"; the network form gives each the one in its record")
+				d.warnings = append(d.warnings, "the network configuration gives several machines the address "+address+"; write {{address}} to give each the one in its record")
 			}
 		}
 	}

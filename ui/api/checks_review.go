@@ -71,7 +71,8 @@ func bondsOf(m *fleet.Machine, set fleet.Settings) []checkup.Bond {
 	if !strings.Contains(set.NetworkConfig, "bond") {
 		return bonds
 	}
-	for _, b := range cloudinit.Bonds(set.NetworkConfig) {
+	file := planner.ReadNetworkTemplate(set.NetworkConfig).For(m.ForPlanner(), "")
+	for _, b := range cloudinit.Bonds(file) {
 		bonds = append(bonds, checkup.Bond(b))
 	}
 	return bonds

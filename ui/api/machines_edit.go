@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/cloudinit"
 )
@@ -67,6 +68,10 @@ func systemKeepsNetwork(st *fleet.State, r fleet.EditResult) bool {
 	moved := r.Before.Address != r.After.Address
 	if spec.Network != nil && spec.Network.Static {
 		return moved || r.Before.Gateway != r.After.Gateway || !slices.Equal(r.Before.DNS, r.After.DNS)
+	}
+	file := planner.ReadNetworkTemplate(spec.NetworkConfig)
+	if file.HasVariables() {
+		return file.For(r.Before.ForPlanner(), spec.Hostname) != file.For(r.After.ForPlanner(), spec.Hostname)
 	}
 	return moved && cloudinit.NeedsOf(spec.NetworkConfig).Address != ""
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lpmos/lpmos/agent/quirks"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -47,7 +46,7 @@ func warningTexts(warnings []firstBootWarning) (texts []string) {
 type firstBootCheck struct {
 	warnings  []firstBootWarning
 	err       error // what the installed system cannot use
-	needs     cloudinit.Needs
+	network   networkFile
 	overrides cloudinit.Overrides
 	hasKeys   bool
 	storage   bool // a mirror or data disks
@@ -64,7 +63,7 @@ func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
 		return c
 	}
 	c.warnings, c.err = firstBoot(sp.UserData, sp.NetworkConfig)
-	c.needs = cloudinit.NeedsOf(sp.NetworkConfig)
+	c.network = readNetworkFile(sp.NetworkConfig)
 	c.overrides, c.hasKeys = cloudinit.OverridesOf(sp.UserData), len(sp.SSHKeys) > 0
 	c.storage = sp.Mirror || len(sp.Data) > 0
 	for _, text := range systemWarnings(sp, system) {
@@ -93,15 +92,17 @@ func (c firstBootCheck) on(m *fleet.Machine, hostname string) ([]firstBootWarnin
 	for _, w := range c.overrides.Warnings(given) {
 		warnings = append(warnings, userDataWarning(cloudinit.Warning{Text: w}))
 	}
-	if c.err != nil || m == nil || m.Inventory == nil {
+	if c.err != nil || m == nil {
 		return warnings, c.err
 	}
-	found, err := c.needs.Check(quirks.MACs(m.Inventory))
+	found, err := c.network.checkOn(m, hostname)
 	if err != nil {
-		return warnings, fieldProblem("network_config", "network configuration for "+m.Name+", "+err.Error())
+		return warnings, err
 	}
 	for _, w := range found {
-		warnings = append(warnings, networkWarning(w))
+		if !slices.Contains(warnings, networkWarning(w)) {
+			warnings = append(warnings, networkWarning(w))
+		}
 	}
 	return warnings, nil
 }
@@ -117,7 +118,7 @@ func firstBoot(userData, network string) (warnings []firstBootWarning, err error
 	for _, w := range append(ofUserData, lostCharacter(userData)...) {
 		warnings = append(warnings, userDataWarning(w))
 	}
-	ofNetwork, err := cloudinit.CheckNetwork(network)
+	ofNetwork, err := firstboot.CheckNetwork(network)
 	if err != nil {
 		return nil, fieldProblem("network_config", "network configuration, "+err.Error())
 	}

@@ -34,13 +34,13 @@ func NeedsOf(text string) (n Needs) {
 			n.cards = append(n.cards, card{item.at.line, scalar(child(item, "name")), scalar(child(item, "mac_address"))})
 		}
 		for _, subnet := range items(child(item, "subnets")) {
-			n.Address = cmp.Or(n.Address, scalar(child(subnet, "address")))
+			n.addAddress(scalar(child(subnet, "address")))
 		}
 	}
 	for _, kind := range devices {
 		for _, device := range entries(child(root, kind)) {
 			for _, address := range items(child(device.value, "addresses")) {
-				n.Address = cmp.Or(n.Address, scalar(address))
+				n.addAddress(scalar(address))
 			}
 			if kind == "ethernets" && device.key != "lo" && device.key != "renderer" {
 				n.addEthernet(device)
@@ -48,6 +48,12 @@ func NeedsOf(text string) (n Needs) {
 		}
 	}
 	return n
+}
+
+func (n *Needs) addAddress(address string) {
+	if n.Address == "" && !strings.Contains(address, Placeholder) {
+		n.Address = address
+	}
 }
 
 func (n *Needs) addEthernet(device entry) {

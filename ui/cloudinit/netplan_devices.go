@@ -47,7 +47,7 @@ const longestInterfaceName = 15
 // checkNetplan checks version 2, which cloud-init hands to netplan.
 func (v *verdict) checkNetplan(root *node) {
 	v.fit(root, netplanFile, spot{name: "the file"})
-	if v.err != nil {
+	if v.err != nil || v.isTemplate {
 		return
 	}
 	t := &topology{verdict: v, root: root, byName: map[string]*device{}}

@@ -64,6 +64,7 @@ func (v *verdict) fitPlain(n *node, s *shape, name string) {
 		found = ""
 	}
 	switch {
+	case v.isPlaceholder(n):
 	case s.valid(n.read):
 		if isMisread && n.tag != "bool" && s.secret {
 			v.warn(n.at, "YAML reads %s as a number, and changes it: put it in quotation marks", name)

@@ -9,14 +9,30 @@ import (
 // CheckNetwork refuses a configuration that would leave a machine without a network, and warns of one
 // that might. It accepts cloud-init's versions 1 and 2, and netplan files.
 func CheckNetwork(text string) (warnings []string, err error) {
-	warnings, err = checkNetwork(text)
+	return unlessTooLarge(checkNetwork(text, verdict{}))
+}
+
+// Placeholder begins the text that stands for a variable while its value is not known.
+const Placeholder = "lpmos-value-"
+
+// CheckNetworkTemplate is CheckNetwork for a file with placeholders. It checks the keys, and the values without a
+// placeholder. How the devices fit together may depend on the variables, and is not checked.
+func CheckNetworkTemplate(text string) (warnings []string, err error) {
+	return unlessTooLarge(checkNetwork(text, verdict{isTemplate: true}))
+}
+
+func (v *verdict) isPlaceholder(n *node) bool {
+	return v.isTemplate && strings.Contains(scalar(n), Placeholder)
+}
+
+func unlessTooLarge(warnings []string, err error) ([]string, error) {
 	if errors.Is(err, errTooMany) {
 		return append(warnings, notChecked+err.Error()), nil
 	}
 	return warnings, err
 }
 
-func checkNetwork(text string) (warnings []string, err error) {
+func checkNetwork(text string, v verdict) (warnings []string, err error) {
 	if strings.HasPrefix(text, "```") {
 		return nil, errFence
 	}
@@ -24,7 +40,6 @@ func checkNetwork(text string) (warnings []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	var v verdict
 	if inner, ok := find(entries(root), "network"); ok {
 		for _, e := range entries(root) {
 			if e.key != "network" && netplanFile.keys[e.key] != nil {
@@ -96,7 +111,7 @@ func (v *verdict) checkMaskedAddress(value *node) {
 	if masked && !isIP(mask) {
 		_, err = netip.ParsePrefix(text)
 	}
-	if text != "" && err != nil {
+	if text != "" && err != nil && !v.isPlaceholder(value) {
 		v.refuse(value.at, "%.60q is not an IP address", text)
 	}
 }

@@ -9,6 +9,8 @@ import (
 type verdict struct {
 	err      error
 	warnings []string
+	// isTemplate says that values may hold a Placeholder.
+	isTemplate bool
 }
 
 const mostWarnings = 20

@@ -1,5 +1,5 @@
-// Package firstboot checks Ignition files and Talos configurations before anything is erased. Package
-// cloudinit does so for cloud-init.
+// Package firstboot checks Ignition files, Talos configurations and the variables of network files before anything is
+// erased. Package cloudinit does so for cloud-init.
 //
 // These files hold private keys, so no message quotes a value from them.
 package firstboot
@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/cloudinit"
 )
 
@@ -27,25 +28,35 @@ func Check(userData string) (warnings []cloudinit.Warning, err error) {
 		switch {
 		case v.Foreign:
 			foreign = append(foreign, v.Name)
-		case !strings.HasPrefix(v.Name, "labels.") && !slices.Contains(wire.Variables(), v.Name):
+		case !planner.IsVariable(v.Name):
 			unknown = append(unknown, v.Name)
 		}
 		return standIn + v.Name
 	})
 	variables := strings.Join(wire.Variables(), ", ") + " and labels.KEY"
 	if len(unknown) > 0 {
-		return nil, fmt.Errorf("there is no variable %.60q; there are %s", unknown[0], variables)
+		return nil, errNoVariable(unknown[0])
 	}
 	if wire.FormatOf(userData) == wire.FormatTalos {
 		warnings = checkTalos(filled)
 	} else {
 		warnings, err = checkIgnition(filled, filled == userData)
 	}
-	if len(foreign) > 0 {
+	unprefixed := slices.IndexFunc(foreign, planner.IsVariable)
+	if unprefixed >= 0 {
+		text := fmt.Sprintf("{{%s}} stays as it is; write {{lpmos.%[1]s}} for the machine's value", foreign[unprefixed])
+		warnings = append(warnings, cloudinit.Warning{Text: text})
+	} else if len(foreign) > 0 {
 		warnings = append(warnings, cloudinit.Warning{Text: fmt.Sprintf("{{%.60s}} stays as it is; the variables that are filled in are %s", foreign[0], variables)})
 	}
 	return warnings, err
 }
 
+const variableNames = planner.VariableNames + " and labels.KEY"
+
+func errNoVariable(name string) error {
+	return fmt.Errorf("there is no variable %.60q; there are %s", name, variableNames)
+}
+
 // standIn begins the value that a variable has during a check.
-const standIn = "lpmos-value-"
+const standIn = cloudinit.Placeholder

@@ -40,6 +40,7 @@ func TestFilesAreChecked(t *testing.T) {
 		{text: talos + "---\napiVersion: v1alpha1\nkind: HostnameConfig\nhostname: cp-1\n", says: "line 7: it sets a host name"},
 		{text: talos + "  key: [SECRET\n", says: "not valid YAML"},
 		{text: talos + "  a: \"{{hostname}}\"\n", says: "{{hostname}} stays as it is"},
+		{text: talos + "  a: '{{lpmos.dns1}} {{netmask}}'\n", says: "write {{lpmos.netmask}}"},
 		{text: talos + "  a: {{lpmos.ip}}\n", refused: true, says: `no variable "ip"`},
 	} {
 		warnings, err := Check(c.text)

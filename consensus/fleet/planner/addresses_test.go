@@ -47,7 +47,7 @@ config:
 `, "{[10.0.0.6] true}"},
 	{"{\"ethernets\":{\"a\":{\"addresses\":[\r\n\"10.0.0.7/24\",\r\n\"10.0.0.8/24\"]}}}", "{[10.0.0.7 10.0.0.8] false}"},
 	{networkYAML([]wire.Link{{Name: "a", MAC: agentsCard, DHCP: true},
-		{Name: "a.5", VLAN: &wire.LinkVLAN{ID: 5, Parent: "a"}, Addresses: []string{"10.5.0.2/24"}}}), "{[10.5.0.2] true}"},
+		{Name: "a.5", VLAN: &wire.LinkVLAN{ID: 5, Parent: "a"}, Addresses: []string{"10.5.0.2/24"}}}, forNetplan), "{[10.5.0.2] true}"},
 	{"ethernets: {a: &card {addresses: [10.0.0.5/24]}, b: *card}", "{[] false}"},
 }
 

@@ -15,4 +15,6 @@ const (
 var (
 	smallestFilesystem = map[string]uint64{"ext4": 16 << 20, "xfs": 300 << 20}
 	netplanSystems     = []string{"debian", "ubuntu"} // whose cloud images hand the network to netplan
+
+	systemsWithoutNetplan = []string{"rocky", "alma", "almalinux", "centos", "rhel", "oracle", "fedora", "opensuse", "sles", "amazon", "alpine"}
 )

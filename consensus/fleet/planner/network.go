@@ -27,9 +27,9 @@ func planWithNetwork(m *planning.Machine, spec spec, img *planning.Image) (wire.
 		return wire.Plan{}, err
 	}
 	if len(network.links) == 0 {
-		return planDisks(m, spec, img)
+		return planWithNetworkFile(m, spec, img)
 	}
-	spec.NetworkConfig = networkYAML(network.links)
+	spec.NetworkConfig = networkYAML(network.links, dialectOf(img))
 	p, err := planDisks(m, spec, img)
 	note(&p, network.notes...)
 	warn(&p, network.warnings...)
@@ -53,10 +53,10 @@ func networkFor(set settings.Settings, m *planning.Machine, img *planning.Image)
 	return planNetwork(set.Network, m, img)
 }
 
-// checkNetwork refuses a form for which the machine lacks an address. The machine need not have reported.
+// checkNetwork refuses a form or file for which the machine lacks an address. The machine need not have reported.
 func checkNetwork(set settings.Settings, m *planning.Machine) error {
 	if set.Network == nil {
-		return nil
+		return checkNetworkFile(set, m)
 	}
 	if carried := carriedFor(m, set); carried != nil {
 		return carried.amend(set.Network, m)
@@ -218,6 +218,8 @@ func usesDHCP(l wire.Link) bool { return l.DHCP }
 func hasIPv4(l wire.Link) bool {
 	return l.DHCP || slices.ContainsFunc(l.Addresses, func(address string) bool { return !strings.Contains(address, ":") })
 }
+
+func isIPv6Only(l wire.Link) bool { return !hasIPv4(l) && (l.DHCP6 || len(l.Addresses) > 0) }
 
 func linksWhere(links []wire.Link, is func(wire.Link) bool) []wire.Link {
 	return slices.DeleteFunc(slices.Clone(links), func(l wire.Link) bool { return !is(l) })

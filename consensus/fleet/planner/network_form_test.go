@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -143,6 +144,7 @@ func TestWhatANetworkMeansForOneMachine(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		form, address string
+		os            string
 		system        wire.Configurer
 		want          string
 	}{
@@ -156,16 +158,17 @@ func TestWhatANetworkMeansForOneMachine(t *testing.T) {
 		{form: `{"more":[{"vlan":5,"label":"end"}]}`, want: "broadcast address"},
 		{form: `{"static":true,"more":[{"vlan":5,"label":"same"}]}`, want: "on networks 1 and 2"},
 		{form: `{"static":true,"more":[{"vlan":5,"label":"public","gateway":"10.9.0.1"}]}`, want: "refused: the networks do not fit machine web1: network 2: two default routes"},
-		{form: `{"static":true}`, address: "203.0.113.7/32", want: `via: "10.0.0.1", on-link: true`},
+		{form: `{"static":true}`, address: "203.0.113.7/32", os: "debian", want: `via: "10.0.0.1", on-link: true`},
 		{form: `{"static":true}`, address: "203.0.113.7/24", want: "or mark the gateway as on-link"},
-		{form: `{"static":true,"on_link":true}`, address: "203.0.113.7/24", want: "on-link: true"},
+		{form: `{"static":true,"on_link":true}`, address: "203.0.113.7/24", os: "debian", want: "on-link: true"},
+		{form: `{"static":true}`, address: "203.0.113.7/32", want: `{to: 10.0.0.1/32, via: "0.0.0.0"}`},
 		{form: `{"static":true,"routes":[{"to":"10.2.0.0/16","via":"10.1.0.1"}]}`, want: "cannot reach gateway 10.1.0.1"},
 		{form: `{"static":true,"metric":5}`, want: "cloud-init may drop: the metrics of routes"},
 		{form: `{"vlan":5}`, system: wire.ConfigTalos, want: "link: bond0"},
 		{form: `{"more":[{"cards":["2"],"dhcp":true}]}`, system: wire.ConfigTalos, want: "Talos gives the routes from DHCP"},
 	} {
 		m, form, img := labelledMachine(), formOf(t, c.form), imageOf(c.system)
-		img.OSType = "rocky"
+		img.OSType = cmp.Or(c.os, "rocky")
 		if c.address != "" {
 			m.Address = c.address
 		}

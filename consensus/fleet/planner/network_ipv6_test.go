@@ -16,6 +16,7 @@ func TestTheFormTakesIPv6(t *testing.T) {
 		"dhcp-identifier: mac\n" + `    addresses: ["2001:db8::5/64"]`: func(form, machine) {},
 		`["10.0.0.5/24","2001:db8::5/112"]`:                            func(f form, m machine) { f.Static, m.Address, f.IPv6.Prefix = true, "10.0.0.5/24", 112 },
 		"}\n    addresses:":                                            func(f form, _ machine) { f.IPv6.Only = true },
+		"dhcp4: false":                                                 func(f form, _ machine) { f.IPv6.Only = true },
 		"cannot tell a node that it is up":                             func(f form, _ machine) { f.IPv6.Only = true },
 		`[{to: "::/0", via: "fe80::2"}]`:                               func(f form, m machine) { f.IPv6.Gateway, m.Gateway6 = "fe80::1", "fe80::2" },
 		`[{to: "::/0", via: "fe80::3"}]`:                               func(f form, _ machine) { f.Routes = []settings.FormRoute{{To: "default", Via: "fe80::3"}} },

@@ -145,7 +145,7 @@ func TestRenderersTakeRandomForms(t *testing.T) {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		dir := t.TempDir()
-		if err := os.WriteFile(dir+"/network-config", []byte(networkYAML(p.links)), 0o600); err != nil {
+		if err := os.WriteFile(dir+"/network-config", []byte(networkYAML(p.links, forNetplan)), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		dirs, planned = append(dirs, dir), append(planned, p.links)
@@ -159,7 +159,7 @@ func TestRenderersTakeRandomForms(t *testing.T) {
 			// This is the program behind netplan generate, which would also tell the host's udev to reload.
 			out, err := exec.Command("/lib/netplan/generate", "--root-dir", dir+"/netplan").CombinedOutput()
 			if err != nil || len(out) > 0 {
-				t.Fatalf("netplan: %v\n%s\n%s", err, out, networkYAML(planned[seed]))
+				t.Fatalf("netplan: %v\n%s\n%s", err, out, networkYAML(planned[seed], forNetplan))
 			}
 			for renderer, check := range map[string]func(rendered, wire.Link){
 				"netplan": checkNetplan, "eni": checkENI, "sysconfig": checkSysconfig, "network-manager": checkKeyfile, "networkd": checkNetworkd,
@@ -291,18 +291,12 @@ func checkNetworkd(r rendered, l wire.Link) {
 func TestRenderersTakeIPv6(t *testing.T) {
 	testkit.Need(t, "cloud-init", "/lib/netplan/generate")
 	for _, ipv4 := range []string{"dhcp", "static", "none"} {
-		m, dir := sixCards(), t.TempDir()
+		m := sixCards()
 		m.Address6, m.DNS = "2001:db8::5", []string{"2001:db8::53"}
 		form := &settings.NetworkForm{Static: ipv4 == "static"}
 		form.IPv6 = &settings.FormIPv6{Gateway: "fe80::1", Only: ipv4 == "none"}
 		form.Routes = []settings.FormRoute{{To: "fd00:9::/48", Via: "fd00:1::1", OnLink: true}}
-		if err := os.WriteFile(dir+"/network-config", []byte(networkYAML(LinksOn(form, m))), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		out, err := exec.Command("sh", "-ec", `/usr/bin/python3 -B testdata/net_convert.py "$0"; /lib/netplan/generate --root-dir "$0/netplan"`, dir).CombinedOutput()
-		if err != nil || strings.Contains(string(out), "WARNING") {
-			t.Fatalf("%s: %v\n%s", ipv4, err, out)
-		}
+		dir := render(t, networkYAML(LinksOn(form, m), forNetplan))
 		for _, renderer := range []string{"netplan/run", "eni", "sysconfig", "network-manager", "networkd"} {
 			written := fmt.Sprint(readRendered(t, dir+"/"+renderer).files)
 			for _, want := range []string{"2001:db8::5/64", "fe80::1", "fd00:9::/48", "2001:db8::53"} {
@@ -310,6 +304,53 @@ func TestRenderersTakeIPv6(t *testing.T) {
 					t.Errorf("with IPv4 %s, %s lacks %s:\n%s", ipv4, renderer, want, written)
 				}
 			}
+		}
+	}
+}
+
+// render converts a network configuration with each of cloud-init's renderers, and with netplan.
+func render(t *testing.T, config string) (dir string) {
+	t.Helper()
+	testkit.Need(t, "cloud-init", "/lib/netplan/generate")
+	dir = t.TempDir()
+	if err := os.WriteFile(dir+"/network-config", []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const script = `/usr/bin/python3 -B testdata/net_convert.py "$0"; /lib/netplan/generate --root-dir "$0/netplan"`
+	out, err := exec.Command("sh", "-ec", script, dir).CombinedOutput()
+	if err != nil || strings.Contains(string(out), "WARNING") {
+		t.Fatalf("%v\n%s\n%s", err, out, config)
+	}
+	return dir
+}
+
+func TestRenderersTakeABridgeWithVariables(t *testing.T) {
+	m := kvmHost()
+	m.Address = "10.0.0.77/23"
+	dir := render(t, ReadNetworkTemplate(bridgeTemplate).For(m, ""))
+	for renderer, port := range map[string]string{
+		"netplan/run": "Bridge=br0", "eni": "bridge_ports nic1", "sysconfig": "BRIDGE=br0", "network-manager": "slave-type=bridge",
+	} {
+		written := fmt.Sprint(readRendered(t, dir+"/"+renderer).files)
+		for _, want := range []string{port, mac1, "10.0.0.77", "10.0.0.1", "10.0.0.53", "10.0.0.54"} {
+			if !strings.Contains(written, want) {
+				t.Errorf("%s lacks %s:\n%s", renderer, want, written)
+			}
+		}
+	}
+}
+
+func TestRenderersLoseNothingWithoutNetplansKeys(t *testing.T) {
+	m := sixCards()
+	m.Address = "203.0.113.7/32"
+	links := LinksOn(&settings.NetworkForm{Static: true, Cards: []string{"1", "2"}, Bond: "802.3ad"}, m)
+	full := render(t, networkYAML(links, forNetplan))
+	reduced := render(t, networkYAML(links, forCloudInit))
+	for _, renderer := range []string{"/eni", "/sysconfig", "/network-manager", "/networkd"} {
+		got := fmt.Sprint(readRendered(t, reduced+renderer).files)
+		want := fmt.Sprint(readRendered(t, full+renderer).files)
+		if got != want {
+			t.Errorf("%s: got\n%s\nwant\n%s", renderer, got, want)
 		}
 	}
 }

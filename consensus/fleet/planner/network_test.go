@@ -59,7 +59,7 @@ vlans:
 		got := fmt.Sprint(c.form.Check())
 		if c.form.Check() == nil {
 			p, err := planNetwork(&c.form, m, &planning.Image{})
-			got = fmt.Sprint(networkYAML(p.links), texts(p.warnings), err)
+			got = fmt.Sprint(networkYAML(p.links, forNetplan), texts(p.warnings), err)
 		}
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%+v gives\n%s\nwant\n%s", c.form, got, c.want)

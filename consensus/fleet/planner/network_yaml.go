@@ -7,23 +7,54 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
 )
 
+// dialect says which keys a network configuration of version 2 may have.
+type dialect int
+
+const (
+	forNetplan dialect = iota
+	// forCloudInit keeps to cloud-init's own schema. Without netplan, cloud-init ignores the other keys and logs a
+	// warning, which makes "cloud-init status" fail.
+	forCloudInit
+)
+
+// dialectOf assumes netplan for an unknown OS: a missing on-link would cost the route, and a needless one only a warning.
+func dialectOf(img *planning.Image) dialect {
+	if slices.Contains(systemsWithoutNetplan, img.OSType) && !img.System().Ignition() {
+		return forCloudInit
+	}
+	return forNetplan
+}
+
+// netplanOnly returns the text if the dialect allows netplan's keys.
+func (d dialect) netplanOnly(text string) string {
+	if d != forNetplan {
+		return ""
+	}
+	return text
+}
+
 // networkYAML writes cloud-init's network configuration, version 2.
-func networkYAML(links []wire.Link) string {
+func networkYAML(links []wire.Link, d dialect) string {
 	config := "version: 2\nethernets:\n"
 	for _, l := range linksWhere(links, isCard) {
 		config += fmt.Sprintf("  %s:\n    match: {macaddress: %q}\n", l.Name, l.MAC)
 		if len(links) > 1 { // without netplan, bonds and VLANs find their cards by the real name
 			config += "    set-name: " + l.Name + "\n"
 		}
-		config += addressingYAML(l)
+		config += addressingYAML(l, d)
 	}
 	if slices.ContainsFunc(links, isBond) {
 		config += "bonds:\n"
 	}
 	for _, l := range linksWhere(links, isBond) {
-		parameters := "mode: " + l.Bond.Mode + ", mii-monitor-interval: 100"
+		interval := "100"
+		if d == forCloudInit {
+			interval = `"100"` // its schema wants a string
+		}
+		parameters := "mode: " + l.Bond.Mode + ", mii-monitor-interval: " + interval
 		if l.Bond.LACPRate != "" {
 			parameters += ", lacp-rate: " + l.Bond.LACPRate
 		}
@@ -31,20 +62,20 @@ func networkYAML(links []wire.Link) string {
 			parameters += ", transmit-hash-policy: " + l.Bond.Hash
 		}
 		config += fmt.Sprintf("  %s:\n    interfaces: [%s]\n    macaddress: %q\n    parameters: {%s}\n", l.Name, strings.Join(l.Bond.Cards, ", "), l.MAC, parameters)
-		config += addressingYAML(l)
+		config += addressingYAML(l, d)
 	}
 	if slices.ContainsFunc(links, isVLAN) {
 		config += "vlans:\n"
 	}
 	for _, l := range linksWhere(links, isVLAN) {
 		config += fmt.Sprintf("  %s:\n    id: %d\n    link: %s\n", l.Name, l.VLAN.ID, l.VLAN.Parent)
-		config += addressingYAML(l)
+		config += addressingYAML(l, d)
 	}
 	return config
 }
 
 // addressingYAML writes the keys that cards, bonds and VLANs have in common.
-func addressingYAML(l wire.Link) (config string) {
+func addressingYAML(l wire.Link, d dialect) (config string) {
 	if l.SetMAC != "" {
 		config += fmt.Sprintf("    macaddress: %q\n", l.SetMAC)
 	}
@@ -72,7 +103,10 @@ func addressingYAML(l wire.Link) (config string) {
 	if len(l.Addresses) > 0 {
 		config += "    addresses: " + asJSON(l.Addresses) + "\n"
 	}
-	switch routes := routesYAML(l.Routes); len(routes) {
+	if isIPv6Only(l) {
+		config += "    " + wire.IPv6Only + "\n"
+	}
+	switch routes := routesYAML(l.Routes, d); len(routes) {
 	case 0:
 	case 1:
 		config += "    routes: [" + routes[0] + "]\n"
@@ -94,26 +128,27 @@ func addressingYAML(l wire.Link) (config string) {
 
 // routesYAML puts a route to each on-link gateway first, because only netplan is told of on-link.
 // The other converters of cloud-init fail on a route without via, and 0.0.0.0 means none.
-func routesYAML(routes []wire.LinkRoute) []string {
+func routesYAML(routes []wire.LinkRoute, d dialect) []string {
+	linkScope := d.netplanOnly(", scope: link")
 	var toGateways, others []string
 	for _, r := range routes {
 		route := fmt.Sprintf("to: %s, via: %q", r.To, cmp.Or(r.Via, "0.0.0.0"))
-		toGateway := fmt.Sprintf(`{to: %s/32, via: "0.0.0.0", scope: link}`, r.Via)
+		toGateway := fmt.Sprintf(`{to: %s/32, via: "0.0.0.0"%s}`, r.Via, linkScope)
 		if strings.Contains(r.To, ":") {
 			route = fmt.Sprintf("to: %q, via: %q", r.To, cmp.Or(r.Via, "::"))
-			toGateway = fmt.Sprintf(`{to: "%s/128", via: "::", scope: link}`, r.Via)
+			toGateway = fmt.Sprintf(`{to: "%s/128", via: "::"%s}`, r.Via, linkScope)
 		}
 		if r.Via == "" {
-			route += ", scope: link"
+			route += linkScope
 		}
 		if r.Source != "" {
-			route += fmt.Sprintf(", from: %q", r.Source)
+			route += d.netplanOnly(fmt.Sprintf(", from: %q", r.Source))
 		}
 		if r.Metric != 0 {
 			route += fmt.Sprint(", metric: ", r.Metric)
 		}
 		if r.OnLink {
-			route += ", on-link: true"
+			route += d.netplanOnly(", on-link: true")
 		}
 		if r.Via == "" { // a gateway may lie behind it
 			toGateways = append(toGateways, "{"+route+"}")

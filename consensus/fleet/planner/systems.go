@@ -131,14 +131,14 @@ func fillValues(p *wire.Plan, m *planning.Machine, spec spec) error {
 		switch {
 		case v.Foreign:
 		case !exists:
-			problem = invalid("user_data", found("unknown_variable", "variable", v.Name, "variables", strings.Join(wire.Variables(), ", ")))
+			problem = invalid("user_data", found("unknown_variable", "variable", v.Name, "variables", VariableNames))
 		case value == "":
 			missing = append(missing, v.Name)
 		case strings.ContainsFunc(value, breaksLine):
 			problem = conflict(found("variable_breaks_line", "variable", v.Name, "machine", m.Name, "value", value))
 		default:
 			used[v.Name] = value
-			if v.Embedded && !plain.IsWord(value) {
+			if v.Embedded && v.Name != "dns" && !plain.IsWord(value) {
 				warnOnce(p, found("variable_unquoted", "variable", v.Name, "machine", m.Name, "value", value))
 			}
 		}

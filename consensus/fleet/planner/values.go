@@ -19,21 +19,60 @@ import (
 // labelPrefix begins the variable of a label: labels.rack.
 const labelPrefix = "labels."
 
-// machineValues returns the variables of a machine that has reported. Those that it lacks are empty.
-func machineValues(m *planning.Machine, spec spec) map[string]string {
-	form := cmp.Or(spec.Network, &settings.NetworkForm{})
-	address, prefix, _ := strings.Cut(m.Address, "/")
-	if prefix == "" && form.Prefix > 0 {
-		prefix = strconv.Itoa(form.Prefix)
+// VariableNames lists the variables for messages, without labels.KEY.
+const VariableNames = "name, serial, uuid, mac, mac1 to mac16, address, static_address, prefix, netmask, gateway, " +
+	"dns, dns1 to dns3, address6, prefix6, gateway6"
+
+// numberedNICs is how many NICs have a variable with their MAC.
+const numberedNICs = 16
+
+// emptyValues has every variable but the labels.
+var emptyValues = machineValues(&planning.Machine{}, spec{})
+
+// IsVariable reports whether user data and network files have a variable of that name.
+func IsVariable(name string) bool {
+	_, exists := emptyValues[name]
+	return exists || strings.HasPrefix(name, labelPrefix)
+}
+
+// addressValues returns the addresses of the machine's record, completed from the network settings.
+func addressValues(record planning.Machine, form *settings.NetworkForm) map[string]string {
+	record.Gateway = cmp.Or(record.Gateway, form.Gateway)
+	if len(record.DNS) == 0 {
+		record.DNS = form.DNS
 	}
-	values := map[string]string{
-		"name":    cmp.Or(spec.Hostname, m.Name),
-		"serial":  m.Serial,
-		"uuid":    m.UUID,
-		"mac":     m.AddressCard,
-		"address": cmp.Or(address, m.Leased),
-		"prefix":  prefix,
-		"gateway": cmp.Or(m.Gateway, form.Gateway),
+	for _, n := range form.Networks() {
+		if n.IPv6 == nil || n.IPv6.Label != "" {
+			continue
+		}
+		record.Gateway6 = cmp.Or(record.Gateway6, n.IPv6.Gateway)
+		address, err := address6Of(n.IPv6, &record)
+		if err == nil {
+			record.Address6 = address.String()
+		}
+	}
+	values := record.AddressValues()
+	if values["prefix"] == "" && form.Prefix > 0 {
+		values["prefix"] = strconv.Itoa(form.Prefix)
+		values["netmask"] = planning.Netmask(values["prefix"])
+	}
+	return values
+}
+
+// machineValues returns the variables of a machine. Those that it lacks are empty.
+func machineValues(m *planning.Machine, spec spec) map[string]string {
+	values := addressValues(*m, cmp.Or(spec.Network, &settings.NetworkForm{}))
+	values["name"] = cmp.Or(spec.Hostname, m.Name)
+	values["serial"] = m.Serial
+	values["uuid"] = m.UUID
+	values["mac"] = m.AddressCard
+	values["address"] = cmp.Or(values["static_address"], m.Leased)
+	var nics [numberedNICs]wire.NIC
+	if m.Inventory != nil {
+		copy(nics[:], CardsByPlace(m.Inventory))
+	}
+	for i, nic := range nics {
+		values["mac"+strconv.Itoa(i+1)] = nic.MAC
 	}
 	for key, value := range m.Labels {
 		values[labelPrefix+key] = value
@@ -95,7 +134,7 @@ func addValues(p *wire.Plan, m *planning.Machine, spec spec) error {
 func valueWarning(m *planning.Machine, ref valueReference, value string, exists bool) *wire.Finding {
 	switch {
 	case !exists:
-		return found("template_variable_unknown", "variable", ref.name)
+		return found("unknown_variable", "variable", ref.name, "variables", VariableNames)
 	case value == "" && !ref.optional:
 		return found("template_variable_missing", "variable", ref.name, "machine", m.Name)
 	case value != "" && ref.raw && !plain.IsWord(value):

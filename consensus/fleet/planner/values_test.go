@@ -2,8 +2,6 @@ package planner
 
 import (
 	"encoding/base64"
-	"maps"
-	"slices"
 	"strings"
 	"testing"
 
@@ -29,9 +27,17 @@ func FuzzValueUse(f *testing.F) {
 
 func TestEverySystemHasTheSameVariables(t *testing.T) {
 	t.Parallel()
-	names := slices.Sorted(maps.Keys(machineValues(&planning.Machine{}, spec{})))
-	if !slices.Equal(names, slices.Sorted(slices.Values(wire.Variables()))) {
-		t.Errorf("cloud-init has %q, Ignition and Talos have %q", names, wire.Variables())
+	for _, name := range wire.Variables() {
+		if !IsVariable(name) {
+			t.Errorf("Ignition and Talos have %q, and cloud-init lacks it", name)
+		}
+	}
+	for name := range emptyValues {
+		file := "version: v1alpha1\nmachine:\n  type: {{lpmos." + name + "}}\n"
+		got := wire.FirstBoot{UserData: file, Values: map[string]string{name: "filled"}}.FilledUserData()
+		if !strings.Contains(got, "filled") {
+			t.Errorf("cloud-init has %q, and Talos gets %q", name, got)
+		}
 	}
 }
 
@@ -47,7 +53,8 @@ var valuesUsed = []struct{ userData, values, warning string }{
 	{"{{ds.meta_data.lpmos.address}}/{{ ds['meta_data']['lpmos']['prefix'] }} {{ lpmos.name.upper() }}", `{"address":"10.0.0.5","name":"web1","prefix":"24"}`, ""},
 	{`- "{{ ds.meta_data.lpmos.labels[\"rack-unit\"] }} {{ ds.meta_data.lpmos.labels.rack_unit }}"`, `{"labels.rack-unit":"12","labels.rack_unit":"12"}`, ""},
 	{"{% for k, v in ds.meta_data.lpmos.labels.items() %}", `{` + everyLabel + `}`, ""},
-	{"#include\nhttp://192.0.2.1/x", `{"address":"10.0.0.5",` + everyLabel + `,"mac":"` + mac1 + `","name":"web1","prefix":"24","serial":"SER1","uuid":"` + uuid1 + `"}`, ""},
+	{"#include\nhttp://192.0.2.1/x", `{"address":"10.0.0.5",` + everyLabel + `,"mac":"` + mac1 + `","mac1":"` + mac1 +
+		`","name":"web1","netmask":"255.255.255.0","prefix":"24","serial":"SER1","static_address":"10.0.0.5","uuid":"` + uuid1 + `"}`, ""},
 	{"MIME-Version: 1.0\nContent-Transfer-Encoding: base64\n\n" + base64.StdEncoding.EncodeToString([]byte(rackTemplate)) + "\n--b--\n", `{"labels.rack":"r7"}`, ""},
 	{"{{ ds.meta_data.lpmos.labels.row }}", `null`, `"labels.row", and machine ser1 has no value`},
 	{"{{ ds.meta_data.lpmos.labels.row | default('1') }} {{ ds.meta_data.lpmos.get('gateway') }}", `null`, ""},

@@ -47,6 +47,8 @@ func installedAddress(m *fleet.Machine, install *fleet.Task, reported string) st
 	plan := &wire.Plan{FirstBoot: wire.FirstBoot{NetworkConfig: spec.NetworkConfig}}
 	if install != nil {
 		spec, plan = &install.Spec, cmp.Or(install.Plan, plan)
+	} else if spec.NetworkConfig != "" {
+		plan.FirstBoot.NetworkConfig = planner.ReadNetworkTemplate(spec.NetworkConfig).For(m.ForPlanner(), spec.Hostname)
 	}
 	if install != nil && m.Inventory != nil && m.Inventory.HostNetwork() != nil {
 		// The OS may report to the node from a network that its owner, who came over SSH, cannot reach.

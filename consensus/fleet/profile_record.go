@@ -1,0 +1,69 @@
+package fleet
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+)
+
+// From LevelHosts on, a profile's templates can use the machine's record. Earlier levels refuse all these names, so no
+// stored template changes its meaning. That is why a label is {{label:KEY}}: {{labels.KEY}} has always stayed as it is.
+
+// recordVariables describes the variables that come from the machine's record.
+func recordVariables() map[string]string {
+	return map[string]string{
+		"static_address": "the IPv4 address in the machine's record",
+		"prefix":         "the prefix length of static_address, such as 24",
+		"netmask":        "the netmask of static_address, such as 255.255.255.0",
+		"gateway":        "the gateway in the machine's record",
+		"dns":            "the DNS servers in the machine's record, separated by commas",
+		"dns1":           "the first DNS server; also dns2 and dns3",
+		"address6":       "the IPv6 address in the machine's record",
+		"prefix6":        "the prefix length of address6",
+		"gateway6":       "the IPv6 gateway in the machine's record",
+		"label:KEY":      "the value of one of the machine's labels",
+	}
+}
+
+func isRecordVariable(name string) bool {
+	key, isLabel := strings.CutPrefix(name, "label:")
+	if isLabel {
+		return key != ""
+	}
+	_, exists := new(planning.Machine).AddressValues()[name]
+	return exists
+}
+
+// recordValue returns a variable of the machine's record, if it is set and safe in a script.
+func recordValue(name string, m *Machine) (string, error) {
+	value := m.ForPlanner().AddressValues()[name]
+	words := strings.Split(value, ",")
+	key, isLabel := strings.CutPrefix(name, "label:")
+	if isLabel {
+		value = m.Labels[key]
+		words = []string{value}
+	}
+	if value == "" {
+		return "", errors.New("the machine's record has no such value; set it with lpmos machine set")
+	}
+	for _, word := range words {
+		if !plain.IsWord(word) {
+			return "", fmt.Errorf("the value is %.80q, but only letters, digits and . : _ / - are allowed in a script", value)
+		}
+	}
+	return value, nil
+}
+
+// usesRecord reports whether one of the profile's templates has a variable of the machine's record.
+func (p *Profile) usesRecord() (uses bool) {
+	for _, text := range p.texts() {
+		_, _ = expand(text, func(name string) (string, error) { // check reports a malformed template
+			uses = uses || isRecordVariable(name)
+			return "", nil
+		})
+	}
+	return uses
+}

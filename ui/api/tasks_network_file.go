@@ -1,0 +1,49 @@
+package api
+
+import (
+	"github.com/lpmos/lpmos/agent/quirks"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/consensus/fleet/planning"
+	"github.com/lpmos/lpmos/ui/cloudinit"
+)
+
+// networkFile is a spec's network file, which is read once for any number of machines.
+type networkFile struct {
+	text     string
+	template planner.NetworkTemplate
+	needs    cloudinit.Needs // without the values of variables
+}
+
+func readNetworkFile(text string) networkFile {
+	template := planner.ReadNetworkTemplate(text)
+	return networkFile{text: text, template: template, needs: cloudinit.NeedsOf(template.WithPlaceholders(cloudinit.Placeholder))}
+}
+
+// checkOn checks the file as the machine would get it.
+func (f networkFile) checkOn(m *fleet.Machine, hostname string) (warnings []string, err error) {
+	needs := f.needs
+	if f.template.HasVariables() {
+		filled := f.template.For(m.ForPlanner(), hostname)
+		if filled == "" && m.Inventory == nil { // it has no plan that could name the missing value
+			return nil, planner.Check(planning.Input{Machine: m.ForPlanner(), Settings: fleet.Settings{NetworkConfig: f.text}})
+		}
+		warnings, err = cloudinit.CheckNetwork(filled)
+		if err != nil {
+			return nil, errNetworkFileOn(m, err)
+		}
+		needs = cloudinit.NeedsOf(filled)
+	}
+	if m.Inventory == nil {
+		return warnings, nil
+	}
+	ofNICs, err := needs.Check(quirks.MACs(m.Inventory))
+	if err != nil {
+		return nil, errNetworkFileOn(m, err)
+	}
+	return append(warnings, ofNICs...), nil
+}
+
+func errNetworkFileOn(m *fleet.Machine, err error) error {
+	return fieldProblem("network_config", "network configuration for "+m.Name+", "+err.Error())
+}
