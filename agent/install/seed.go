@@ -112,6 +112,7 @@ func vendorData(g wire.Grant) string {
 	if g.Plan.FastBoot != nil && len(homes) > 0 { // first, because the other hooks can take minutes
 		scripts += archivePart("text/cloud-boothook", "lpmos-boot", bootHook(homes))
 	}
+	scripts += ipv6OnlyPart(fb.NetworkConfig)
 	if len(fb.SSHPorts) > 0 {
 		scripts += sshPortParts(fb.SSHPorts)
 	}
