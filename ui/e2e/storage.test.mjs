@@ -146,3 +146,10 @@ test('an image’s page says on which machines it will come back', async (t) => 
   await page.waitForSelector('.image-fits a[href="#/m/m-3"]', { state: 'detached' });
   await page.waitForSelector('.image-fits a[href="#/m/m-1"]');
 });
+
+test('an image’s page says how it was prepared', async (t) => {
+  const { page } = await visit(t, 2, '#/images/debian-13');
+  await page.waitForSelector('dd:has-text("--mirror"):has-text("--run <b>setup.sh")');
+  await page.waitForSelector(`dd:has-text("${'7'.padStart(64, '0')}")`);
+  await inspect(page, '.two', 'prepared');
+});

@@ -36,7 +36,7 @@ type preparing struct {
 
 func ImagePrepare(node *cli.Node) *cobra.Command {
 	var p preparing
-	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Customize an image, or make it ready for servers and RAID", Args: cli.Exactly(1, "an image's name, or a file and --output"),
+	cmd := &cobra.Command{Use: "prepare NAME|FILE", Short: "Make an image ready for servers, a mirror or data disks", Args: cli.Exactly(1, "an image's name, or a file and --output"),
 		Long: "Adds to an image what it needs to run on a server, to start from a mirror of two disks, or to use\n" +
 			"data disks. This works for the Debian and the Red Hat family, and except for the mirror also for SUSE.\n" +
 			"The result can still be installed on one plain disk.\n\n" +

@@ -16,6 +16,8 @@ func ReadyImage() fleet.Image {
 				{Number: 1, StartBytes: mib, SizeBytes: 512 * mib, Type: "EFI system", Filesystem: "vfat"},
 				{Number: 2, StartBytes: 513 * mib, SizeBytes: 1534 * mib, Type: "Linux", Filesystem: "ext4"},
 			},
+			PrepareRuns: []wire.PrepareRun{{Options: []string{"--mirror", "--data"}, Script: "<b>setup.sh",
+				ScriptSHA256: fmt.Sprintf("%064d", 7)}},
 			Mounts: []wire.ImageMount{{Partition: 1, Path: "/boot/efi"}, {Partition: 2, Path: "/"}},
 			Tools:  []wire.Tool{wire.ToolLVM, wire.ToolMdadm, wire.ToolExt4, wire.ToolXFS}}}
 }
