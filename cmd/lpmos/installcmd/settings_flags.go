@@ -139,7 +139,7 @@ type settingsFiles struct {
 func (f *settingsFiles) add(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.keys, "ssh-keys", nil, "`file` of the public keys that may log in, such as ~/.ssh/id_ed25519.pub; may be repeated")
 	cmd.Flags().StringVar(&f.userData, "user-data", "", "`file` of user data for cloud-init, an Ignition file, or a Talos machine configuration")
-	cmd.Flags().StringVar(&f.network, "network-config", "", "network configuration `file`: cloud-init version 1 or 2, or netplan (default: DHCP)")
+	cmd.Flags().StringVar(&f.network, "network-config", "", "network configuration `file`: cloud-init version 1 or 2, or netplan; may use variables such as {{address}} (default: DHCP)")
 }
 
 // read loads the files. An empty one gets a hint: it may be intended, or left by a failed export.

@@ -69,7 +69,7 @@ export class NetworkForm {
     this.more = h('details', null, h('summary', null, 'IPv6, MTU, routes and further networks'), this.rest);
     /** @type {HTMLElement} */
     this.el = h('div.network-form', { oninput: () => this.#enable() }, this.form,
-      field('network_config', 'Or as YAML', this.yaml, 'cloud-init, version 2. Anything typed here replaces the network settings above.'), this.more);
+      field('network_config', 'Or as YAML', this.yaml, 'cloud-init, version 2, with variables such as {{address}}. Anything typed here replaces the network settings above.'), this.more);
     this.write({});
     this.preview();
   }
