@@ -30,7 +30,7 @@ systemd_entry() {
 mkdir -p esp/EFI/BOOT esp/EFI/debian esp/EFI/Linux esp/loader/entries root/boot root/etc "root/lib/modules/$RELEASE" early/vars
 cp "$SHIM" $first
 cp "$GRUB" $second
-cp "$KERNEL" "$kernel"
+cp "${KERNEL:?}" "$kernel"
 cp "$MODULES/modules.dep" "$MODULES/modules.alias" "$MODULES/modules.builtin" "root/lib/modules/$RELEASE"
 printf '%s\n' PRETTY_NAME=Test ID=test VERSION_ID=1 >root/etc/os-release
 printf '%s\n' 'set timeout=0' 'menuentry test {' 'search --label --set=root system' \
