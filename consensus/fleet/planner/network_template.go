@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,12 +14,6 @@ import (
 
 // maxFilledNetwork bounds a filled-in file in bytes, because the log stores one for each machine.
 const maxFilledNetwork = 16 << 10
-
-var (
-	bareName = regexp.MustCompile(`\{\{[ \t]*\w+[ \t]*\}\}`)
-	// quotedItem matches what precedes a quoted item of a YAML list, and the item's text.
-	quotedItem = regexp.MustCompile(`(?m)(^ *- +|[\[,]\s*)["']([0-9a-fA-F.:,]+)["']`)
-)
 
 // NetworkTemplate is a network file, which may use a machine's variables.
 type NetworkTemplate struct {
@@ -38,14 +31,7 @@ func ReadNetworkTemplate(file string) NetworkTemplate {
 	if !strings.Contains(file, "{{") {
 		return t
 	}
-	// Package wire recognizes only the oldest variables without their prefix.
-	prefixed := bareName.ReplaceAllStringFunc(file, func(braces string) string {
-		name := strings.Trim(braces, "{} \t")
-		if !IsVariable(name) {
-			return braces
-		}
-		return "{{lpmos." + name + "}}"
-	})
+	prefixed := withPrefixes(file)
 	wire.FillYAML(prefixed, func(v wire.Variable) string {
 		if v.Foreign || !IsVariable(v.Name) {
 			t.Unknown = append(t.Unknown, v.Name)
@@ -60,6 +46,23 @@ func ReadNetworkTemplate(file string) NetworkTemplate {
 		t.text = prefixed
 	}
 	return t
+}
+
+// withPrefixes turns {{dns}} into {{lpmos.dns}}, because package wire knows only the oldest variables without that.
+func withPrefixes(file string) string {
+	parts := strings.SplitAfter(file, "}}")
+	for i, part := range parts {
+		open := strings.LastIndex(part, "{{")
+		if open < 0 || !strings.HasSuffix(part, "}}") {
+			continue
+		}
+		name := strings.Trim(part[open+2:len(part)-2], " \t")
+		_, isVariable := emptyValues[name]
+		if isVariable {
+			parts[i] = part[:open] + "{{lpmos." + name + "}}"
+		}
+	}
+	return strings.Join(parts, "")
 }
 
 // HasVariables reports whether the file can differ between machines.
@@ -190,18 +193,21 @@ func splitListItem(file, addresses string) string {
 	if !strings.Contains(addresses, ",") {
 		return file
 	}
-	return quotedItem.ReplaceAllStringFunc(file, func(item string) string {
-		parts := quotedItem.FindStringSubmatch(item)
-		if parts[2] != addresses {
-			return item
+	quoted := `"` + addresses + `"`
+	parts := strings.Split(strings.ReplaceAll(file, "'"+addresses+"'", quoted), quoted)
+	for i, before := range parts[:len(parts)-1] {
+		line := before[strings.LastIndexByte(before, '\n')+1:]
+		trimmed := strings.TrimSpace(before)
+		separator := ","
+		switch {
+		case strings.TrimSpace(line) == "-":
+			separator = "\"\n" + line + `"`
+		case strings.HasSuffix(trimmed, "["), strings.HasSuffix(trimmed, ","):
+			separator = `", "`
 		}
-		lead := parts[1]
-		separator := ", "
-		if strings.Contains(lead, "-") {
-			separator = "\n" + lead
-		}
-		return lead + `"` + strings.ReplaceAll(addresses, ",", `"`+separator+`"`) + `"`
-	})
+		parts[i] += strings.ReplaceAll(quoted, ",", separator)
+	}
+	return strings.Join(parts, "")
 }
 
 // planWithNetworkFile plans an install whose network comes from the settings' file, if there is one.
