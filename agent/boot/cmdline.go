@@ -25,6 +25,9 @@ type Cmdline struct {
 	Patience time.Duration // lpmos.patience=SECONDS: how long such an agent goes without a node; 0 if not given
 	SkipPCI  []string      // lpmos.skip_pci=ADDRESS,…: the PCI functions that get no driver
 
+	RelayKey  string // lpmos.relay_key=: if set, the agent dials no node and waits for a relay
+	RelayPort int    // lpmos.relay_port=: where it waits
+
 	badPin error // why Pin is zero
 }
 
@@ -40,6 +43,8 @@ func (c Cmdline) Check() error {
 		return errors.New("the kernel command line has no lpmos.node=https://ADDRESS, so there is no node to talk to")
 	case c.Time.IsZero():
 		return errors.New("the kernel command line has no lpmos.time, and the machine's own clock cannot be trusted")
+	case c.RelayKey != "" && !wire.IsPort(c.RelayPort):
+		return errors.New("the kernel command line has lpmos.relay_key, but no lpmos.relay_port to listen on")
 	}
 	if err := c.Uplink.Check(); err != nil {
 		return fmt.Errorf("the network on the kernel command line: %w", err)
@@ -79,6 +84,10 @@ func ParseCmdline(line string) Cmdline {
 			c.Door = wire.Door(value)
 		case wire.SkipPCIArg:
 			c.SkipPCI = strings.Split(value, ",")
+		case wire.RelayKeyArg:
+			c.RelayKey = value
+		case wire.RelayPortArg:
+			c.RelayPort, _ = strconv.Atoi(value)
 		case "lpmos.patience":
 			seconds, _ := strconv.ParseUint(value, 10, 16)
 			c.Patience = time.Duration(seconds) * time.Second

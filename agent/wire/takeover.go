@@ -22,6 +22,14 @@ type BootDrivers map[string][]string
 // SkipPCIArg, on the kernel command line, lists the addresses of PCI functions that the agent loads no driver for.
 const SkipPCIArg = "lpmos.skip_pci"
 
+// An agent with RelayKeyArg on its kernel command line dials no node. It waits for a relay: see package tunnel.
+const (
+	RelayKeyArg  = "lpmos.relay_key"  // the secret that both ends prove; set by the node
+	RelayPortArg = "lpmos.relay_port" // where the agent listens; set by the takeover, to the SSH session's port
+	// RelayNode is the node's URL for such an agent. It is never resolved.
+	RelayNode = "https://relay.lpmos.internal"
+)
+
 // The command line and "lpmos-agent --takeover" talk in lines of JSON, through ssh. The agent begins with
 // TakeoverGreeting, and then answers each request.
 const TakeoverGreeting = "lpmos-agent takeover 1"
@@ -31,6 +39,9 @@ type TakeoverRequest struct {
 	Nodes []string `json:"nodes"`
 	Pin   string   `json:"pin"`
 	Time  int64    `json:"time"` // the node's, in seconds since 1970
+	// Relay says that the machine needs no route to a node. Nodes is ignored, the uplink is that of the SSH session,
+	// and the boot image comes through that session: see TakeoverAnswer.Fetch.
+	Relay bool `json:"relay,omitempty"`
 	// Start, if set, has it shut the system down and do so.
 	Start *TakeoverStart `json:"start,omitempty"`
 }
@@ -52,4 +63,8 @@ type TakeoverAnswer struct {
 	Inventory Inventory `json:"inventory"`
 	// Notes tell the user about hardware that the inventory leaves out.
 	Notes []string `json:"notes,omitempty"`
+	// Unreachable comes with a Refusal: no node can be reached directly, but a relay would work.
+	Unreachable bool `json:"unreachable,omitempty"`
+	// Fetch, alone in a line, asks for a file below KexecPath. The answer follows once tunnel.SendFile has sent it.
+	Fetch string `json:"fetch,omitempty"`
 }
