@@ -3,6 +3,7 @@
 package takeover
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -30,7 +31,7 @@ type System interface {
 	Inventory() wire.Inventory
 	// Devices says how it drives the hardware of its inventory.
 	Devices(inv wire.Inventory) Devices
-	// Uplink describes the link that leads from one of its addresses to a node.
+	// Uplink describes the link that leads from one of its addresses to a node, or to the SSH client.
 	Uplink(from, node netip.Addr) (wire.Uplink, error)
 	// HostStorage says how it uses the disks of its inventory.
 	HostStorage(inv wire.Inventory) *wire.HostStorage
@@ -45,18 +46,20 @@ type System interface {
 // session keeps the boot image between the review and the approval.
 type session struct {
 	system         System
+	in             *bufio.Reader
+	answers        *json.Encoder
 	kernel, initrd *os.File
 	drivers        wire.BootDrivers // nil if the node does not list them
 }
 
 // Serve answers requests until its input ends, or the system is on its way down.
 func Serve(system System, in io.Reader, out io.Writer) error {
-	s := &session{system: system}
+	s := &session{system: system, in: bufio.NewReader(in), answers: json.NewEncoder(out)}
 	defer s.dropFiles()
 	if _, err := fmt.Fprintln(out, wire.TakeoverGreeting); err != nil {
 		return err
 	}
-	requests, answers := json.NewDecoder(in), json.NewEncoder(out)
+	requests := json.NewDecoder(s.in)
 	for {
 		var req wire.TakeoverRequest
 		err := requests.Decode(&req)
@@ -68,9 +71,9 @@ func Serve(system System, in io.Reader, out io.Writer) error {
 		}
 		answer, refusal := s.answer(req)
 		if refusal != nil {
-			answer = wire.TakeoverAnswer{Refusal: refusal.Error()}
+			answer = wire.TakeoverAnswer{Refusal: refusal.Error(), Unreachable: errors.As(refusal, new(unreachableError))}
 		}
-		err = answers.Encode(answer)
+		err = s.answers.Encode(answer)
 		if err != nil || refusal == nil && req.Start != nil {
 			return err
 		}
@@ -83,10 +86,15 @@ func (s *session) answer(req wire.TakeoverRequest) (a wire.TakeoverAnswer, err e
 	}
 	a.Inventory = s.system.Inventory()
 	a.Hostname, _ = os.Hostname() // it only suggests a name
-	if err := s.findNode(req, &a); err != nil {
+	network, err := s.system.HostNetwork()
+	if err != nil {
 		return a, err
 	}
-	network, err := s.system.HostNetwork()
+	if req.Relay {
+		err = s.useRelay(network, &a)
+	} else {
+		err = s.findNode(req, network, &a)
+	}
 	if err != nil {
 		return a, err
 	}
@@ -102,7 +110,11 @@ func (s *session) answer(req wire.TakeoverRequest) (a wire.TakeoverAnswer, err e
 	if err := compare(*req.Start, a.Inventory); err != nil {
 		return a, err
 	}
-	return a, s.system.StartKernel(s.kernel, s.initrd, withSkipped(req.Start.Args, devices.Hidden))
+	args := withSkipped(req.Start.Args, devices.Hidden)
+	if req.Relay {
+		args = fmt.Sprintf("%s=%d %s", wire.RelayPortArg, network.Session.Port, args)
+	}
+	return a, s.system.StartKernel(s.kernel, s.initrd, args)
 }
 
 // compare spares a shutdown after which the approval would be void.
@@ -125,17 +137,19 @@ func compare(approved wire.TakeoverStart, inv wire.Inventory) error {
 }
 
 // findNode notes in the answer the first node that answers over a link which the agent can set up again.
-func (s *session) findNode(req wire.TakeoverRequest, a *wire.TakeoverAnswer) error {
+func (s *session) findNode(req wire.TakeoverRequest, network *wire.HostNetwork, a *wire.TakeoverAnswer) error {
 	cluster, err := pin.Parse(req.Pin)
 	if err != nil {
 		return err
 	}
 	trust := pin.NewVerifier(cluster, func() time.Time { return time.Unix(req.Time, 0) })
 	var faults []string
+	var runsNode, lacksImage bool
 	for _, node := range req.Nodes {
 		from, to, err := s.visit(trust, node, a.Inventory.CPU.Arch)
 		var uplink wire.Uplink
 		if err == nil {
+			runsNode = runsNode || from == to
 			uplink, err = s.system.Uplink(from, to)
 		}
 		if err == nil {
@@ -143,12 +157,20 @@ func (s *session) findNode(req wire.TakeoverRequest, a *wire.TakeoverAnswer) err
 			return nil
 		}
 		faults = append(faults, node+": "+err.Error())
+		lacksImage = lacksImage || errors.Is(err, errNoBootImage)
 	}
-	return fmt.Errorf("the agent would reach no node from there (%s); the host needs an IPv4 route to the node's own address, "+
+	refusal := fmt.Errorf("the agent would reach no node from there (%s); the host needs an IPv4 route to the node's own address, "+
 		"with no NAT or firewall in front of the node's boot port", strings.Join(faults, "; "))
+	if runsNode || lacksImage { // a relay would not help
+		return refusal
+	}
+	if _, err := s.relayUplink(network); err != nil {
+		return fmt.Errorf("%w; --relay needs no such route, but %w", refusal, err)
+	}
+	return unreachableError{refusal}
 }
 
-// visit has a node prove itself, fetches the boot image if that is not here yet, and returns both addresses.
+// visit has a node prove itself, fetches the boot image, and returns both addresses.
 func (s *session) visit(trust *pin.Verifier, node, arch string) (from, to netip.Addr, err error) {
 	const silence = 20 * time.Second
 	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: silence}, "tcp4", strings.TrimPrefix(node, "https://"), trust.Config())
@@ -157,27 +179,40 @@ func (s *session) visit(trust *pin.Verifier, node, arch string) (from, to netip.
 	}
 	from, to = addrOf(conn.LocalAddr()), addrOf(conn.RemoteAddr())
 	_ = conn.Close()
-	if s.initrd != nil {
-		return from, to, nil
-	}
 	client := transport.New(trust.Config(), silence, nil)
 	defer client.Close()
+	get := func(path string) (*http.Response, error) {
+		return client.Do(context.Background(), nil, http.MethodGet, node+path, nil)
+	}
+	return from, to, s.fetchBootImage(get, arch)
+}
+
+// getter requests a path from one node.
+type getter func(path string) (*http.Response, error)
+
+var errNoBootImage = errors.New("it has no boot image for this machine")
+
+// fetchBootImage does nothing if the image is already here.
+func (s *session) fetchBootImage(get getter, arch string) (err error) {
+	if s.initrd != nil {
+		return nil
+	}
 	s.dropFiles() // all have to come from one node
-	s.drivers, err = fetchDrivers(client, node+wire.KexecPath+arch+"/drivers")
+	s.drivers, err = fetchDrivers(get, wire.KexecPath+arch+"/drivers")
 	if err == nil {
-		s.kernel, err = fetch(client, node+wire.KexecPath+arch+"/kernel")
+		s.kernel, err = fetch(get, wire.KexecPath+arch+"/kernel")
 	}
 	if err == nil {
-		s.initrd, err = fetch(client, node+wire.KexecPath+arch+"/initrd")
+		s.initrd, err = fetch(get, wire.KexecPath+arch+"/initrd")
 	}
-	return from, to, err
+	return err
 }
 
 func addrOf(a net.Addr) netip.Addr { return a.(*net.TCPAddr).AddrPort().Addr().Unmap() }
 
 // fetchDrivers returns nil if the node has no such list.
-func fetchDrivers(client *transport.Client, url string) (drivers wire.BootDrivers, err error) {
-	resp, err := client.Do(context.Background(), nil, http.MethodGet, url, nil)
+func fetchDrivers(get getter, path string) (drivers wire.BootDrivers, err error) {
+	resp, err := get(path)
 	if err != nil {
 		return nil, err
 	}
@@ -193,14 +228,14 @@ func fetchDrivers(client *transport.Client, url string) (drivers wire.BootDriver
 }
 
 // fetch returns a file in memory that has no name, so that nothing is left behind however this process ends.
-func fetch(client *transport.Client, url string) (*os.File, error) {
-	resp, err := client.Do(context.Background(), nil, http.MethodGet, url, nil)
+func fetch(get getter, path string) (*os.File, error) {
+	resp, err := get(path)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("it has no boot image for this machine (%s)", resp.Status)
+		return nil, fmt.Errorf("%w (%s)", errNoBootImage, resp.Status)
 	}
 	out, err := os.CreateTemp("/dev/shm", "lpmos")
 	if err != nil {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"net"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"github.com/lpmos/lpmos/agent"
 	"github.com/lpmos/lpmos/agent/boot"
 	"github.com/lpmos/lpmos/agent/install"
+	"github.com/lpmos/lpmos/agent/tunnel"
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
@@ -77,14 +79,33 @@ type door struct {
 	retreat *retreat
 	written func() time.Time // by the command line, which may be hours old
 	age     atomic.Int64
+	relay   *tunnel.Listener // nil if the agent dials its nodes
 }
 
 func openDoor(cmd boot.Cmdline, con *agent.Console) *door {
 	patience := cmp.Or(cmd.Patience, usualPatience)
-	return &door{cmd: cmd, con: con, written: boot.Clock(cmd.Time), retreat: newRetreat(patience, stayFile, func() {
+	d := &door{cmd: cmd, con: con, written: boot.Clock(cmd.Time), retreat: newRetreat(patience, stayFile, func() {
 		con.Printf("no node has answered for %s; no disk was changed, and the machine goes back to its own system", patience)
 		os.Exit(0)
 	})}
+	if cmd.RelayKey != "" {
+		d.relay = listenForRelay(cmd, con)
+	}
+	return d
+}
+
+// listenForRelay runs before the network is up, so that the relay's first packet is answered. It retries in this
+// process, since a new one would start the retreat's timer again.
+func listenForRelay(cmd boot.Cmdline, con *agent.Console) *tunnel.Listener {
+	for {
+		port, err := net.ListenTCP("tcp4", &net.TCPAddr{Port: cmd.RelayPort})
+		if err == nil {
+			con.Printf("waiting for lpmos install to connect to port %d", cmd.RelayPort)
+			return tunnel.Listen(port, cmd.RelayKey)
+		}
+		con.Printf("cannot listen for the relay: %v; trying again", err)
+		time.Sleep(readingTime)
+	}
 }
 
 func (d *door) now() time.Time { return d.written().Add(time.Duration(d.age.Load())) }
@@ -105,6 +126,10 @@ func (d *door) adapt(cfg *agent.Config) {
 		boot.SetClock(node, d.con.Printf)
 	}
 	cfg.Installer = stayingInstaller{cfg.Installer, d.retreat}
+	if d.relay != nil {
+		cfg.Dial, cfg.Silence = d.relay.Dial, tunnel.Silence
+		cfg.Listen = nil // peers would get chunks without TLS, and this machine may be on the internet
+	}
 	if d.cmd.Door == wire.DoorMedium { // its code is spent, and a person would have to bring another
 		cfg.Reported = func(string) { _ = d.retreat.callOff() }
 	}
