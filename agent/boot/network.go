@@ -26,6 +26,8 @@ type Network struct {
 	Say     Say
 	// Uplink narrows the search to some cards, may put a bond or a VLAN on them, and may take the place of DHCP.
 	Uplink wire.Uplink
+	// Relayed says that no node can be dialled, so the first of those cards that has an address is taken.
+	Relayed bool
 	// Rescan is called before each round, to load drivers of late devices.
 	Rescan func()
 

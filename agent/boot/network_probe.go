@@ -18,6 +18,9 @@ const reachTime = 5 * time.Second
 // addresses are reused across networks, so on any card but the boot card the peer must prove that
 // it is a node. On the boot network an untrusted peer passes, so that it gets reported.
 func (n *Network) reach(ctx context.Context, l *Lease, prove bool) error {
+	if n.Relayed {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, reachTime)
 	defer cancel()
 	answers := make(chan error, len(n.Nodes))

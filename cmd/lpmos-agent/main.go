@@ -206,6 +206,7 @@ func live(l bootState) {
 	unheard := time.AfterFunc(unheardTime, func() { showKernelLog(con.Printf, kmsg.Read()) })
 	trust := pin.NewVerifier(cmd.Pin, clock)
 	network := boot.Network{BootMAC: cmd.MAC, Nodes: cmd.Nodes, Trust: trust, Rand: rand.Uint32, Say: con.Printf, Rescan: rescan, Uplink: cmd.Uplink}
+	network.Relayed = cmd.RelayKey != ""
 	lease, err := network.Up(ctx)
 	if err != nil {
 		con.Printf("%v", err)
