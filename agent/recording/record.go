@@ -64,7 +64,7 @@ func ThisMachine(version string) Machine {
 	m.Private.Names = []string{host, short}
 	for _, word := range strings.Fields(string(m.Probe.Bytes("proc/cmdline", 64<<10))) {
 		key, value, _ := strings.Cut(word, "=")
-		if key == "lpmos.claim" || key == "lpmos.pin" {
+		if key == "lpmos.claim" || key == "lpmos.pin" || key == wire.RelayKeyArg {
 			m.Private.Secrets = append(m.Private.Secrets, value)
 		}
 	}

@@ -52,16 +52,17 @@ func (s *session) relayUplink(network *wire.HostNetwork) (wire.Uplink, error) {
 	if err != nil {
 		return uplink, fmt.Errorf("the agent could not answer the SSH client at %s: %w; %s", client, err, advice)
 	}
-	if uplink.Address == "" && isStatic(server, network) {
+	if uplink.Address == "" && isBesideLease(server, network) {
 		return uplink, fmt.Errorf("the SSH session uses %s, a static address on a NIC that the agent would "+
 			"configure by DHCP; give --ssh the address that DHCP assigns", server)
 	}
 	return uplink, nil
 }
 
-func isStatic(address netip.Addr, network *wire.HostNetwork) bool {
+// isBesideLease reports whether the address is a static one on a link that also has a DHCP lease.
+func isBesideLease(address netip.Addr, network *wire.HostNetwork) bool {
 	isAddress := func(prefix string) bool { return strings.HasPrefix(prefix, address.String()+"/") }
-	hasAddress := func(link wire.HostLink) bool { return slices.ContainsFunc(link.Addresses, isAddress) }
+	hasAddress := func(link wire.HostLink) bool { return link.DHCP && slices.ContainsFunc(link.Addresses, isAddress) }
 	return slices.ContainsFunc(network.Links, hasAddress)
 }
 

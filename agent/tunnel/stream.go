@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 )
 
@@ -25,6 +26,7 @@ type stream struct {
 	consumed int      // those of them that were read
 	unsent   []byte   // of the Write in progress
 	credit   int
+	replying bool // data has arrived since the last Write
 	err      error
 }
 
@@ -45,6 +47,7 @@ func (st *stream) handle(f frame, payload []byte) error {
 			return fmt.Errorf("%w: stream %d exceeds its window", errProtocol, st.id)
 		}
 		st.received = append(st.received, payload)
+		st.replying = true
 		st.readable.Broadcast()
 	case frameCredit:
 		if f.value > uint32(streamWindow-st.credit) {
@@ -116,7 +119,12 @@ func (st *stream) Write(p []byte) (n int, err error) {
 		}
 		st.credit -= size
 		st.unsent = p[n : n+size]
-		s.writers = append(s.writers, st)
+		if st.replying { // the first frame of a reply, which is all of most replies, goes ahead of image data
+			s.writers = slices.Insert(s.writers, 0, st)
+		} else {
+			s.writers = append(s.writers, st)
+		}
+		st.replying = false
 		s.sendable.Signal()
 		for len(st.unsent) > 0 && st.err == nil {
 			st.writable.Wait()

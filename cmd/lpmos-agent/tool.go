@@ -32,6 +32,8 @@ As process 1 it reads the kernel command line:
   lpmos.mac=MAC     the interface the machine booted from
   lpmos.time=N      the node's time in seconds since 1970
   lpmos.door=WAY    it was not netbooted; docs/without-pxe.md has the words for its network
+  lpmos.relay_key=SECRET, lpmos.relay_port=N
+                    dial no node, and wait on this port for lpmos install --relay
 `
 
 const defaultFile = "lpmos-recording.json"
