@@ -23,28 +23,37 @@ import (
 // installed systems, which do not know the cluster's CA, and chunks, which clients verify by their
 // hash.
 func (n *node) machineHandler(link *traffic.Link) http.Handler {
-	images := n.replica.Handler()
 	mux := http.NewServeMux()
 	mux.Handle(pxe.BootPath, link.Boot(n.boot.Handler()))
 	mux.Handle("/up/", n.withRescueReports(n.agents.Handler()))
-	mux.Handle("/chunk/", link.Chunks(agents.Alive(n.chunks.Apply(images))))
-	mux.Handle("/api/v1/agent/", traffic.Urgent(n.agents.Handler()))
-	mux.Handle(agents.CheckBytesRoute, link.Chunks(n.chunks.Apply(n.agents.Handler())))
-	mux.Handle("/manifest/", agents.OverTLS(agents.Alive(images)))
-	mux.Handle("GET "+wire.DriverPath, agents.OverTLS(driversHandler(n.bootImage())))
+	n.addAgentRoutes(mux, link)
 	mux.Handle("GET "+bootmedia.MediumPath, link.Boot(http.HandlerFunc(n.doors.ServeMedium)))
 	mux.Handle(bootmedia.KexecRoute, agents.OverTLS(link.Boot(http.HandlerFunc(n.doors.ServeKexec))))
 	return mux
 }
 
+// addAgentRoutes adds what a running agent requests.
+func (n *node) addAgentRoutes(mux *http.ServeMux, link *traffic.Link) {
+	images := n.replica.Handler()
+	mux.Handle("/chunk/", link.Chunks(agents.Alive(n.chunks.Apply(images))))
+	mux.Handle("/api/v1/agent/", traffic.Urgent(n.agents.Handler()))
+	mux.Handle(agents.CheckBytesRoute, link.Chunks(n.chunks.Apply(n.agents.Handler())))
+	mux.Handle("/manifest/", agents.OverTLS(agents.Alive(images)))
+	mux.Handle("GET "+wire.DriverPath, agents.OverTLS(driversHandler(n.bootImage())))
+}
+
 // withOptionalTLS lets a port speak TLS as this node, and plain HTTP.
 func withOptionalTLS(l net.Listener, id *trust.Identity) net.Listener {
-	return firstbyte.New(l, firstbyte.Config{TLS: &tls.Config{
+	return firstbyte.New(l, firstbyte.Config{TLS: bootTLS(id)})
+}
+
+func bootTLS(id *trust.Identity) *tls.Config {
+	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		// Every connection shows the certificate, which changes when it is renewed.
 		GetCertificate:         func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return id.Certificate(), nil },
 		SessionTicketsDisabled: true,
-	}})
+	}
 }
 
 // claimAdapter creates claim codes for netboot and parses them for the agents' server.

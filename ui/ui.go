@@ -9,7 +9,9 @@ package ui
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"log/slog"
 	"maps"
@@ -17,6 +19,7 @@ import (
 	"time"
 
 	"github.com/lpmos/lpmos/consensus"
+	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/auth"
 )
@@ -39,6 +42,8 @@ type Config struct {
 	Limits Limits
 	// Consoles, if set, reaches the consoles of machines.
 	Consoles api.Consoles
+	// ServeRelayed, if set, serves one connection of a relayed agent to its end. The machine is nil before its survey.
+	ServeRelayed func(context.Context, io.ReadWriter, *fleet.Machine)
 	// Figures, if set, returns the consensus node's metrics.
 	Figures func() consensus.Figures
 	// ChunkBytes, if set, returns how many bytes of images the node has sent to machines.
@@ -102,6 +107,7 @@ func New(cfg Config) (*UI, error) {
 	mux.Handle("GET /ws", auth.Viewer, http.HandlerFunc(h.socket))
 	mux.Handle("POST /ws/why", auth.Viewer, http.HandlerFunc(explainSocket))
 	mux.Handle("GET /api/v1/machines/{id}/console", auth.Holder, consoleSockets{h, make(chan struct{}, h.limits.Viewers)})
+	mux.Handle("GET /api/v1/takeover/stream", auth.Operator, &relaySockets{hub: h, byMachine: map[string]int{}})
 	mux.Handle("GET /metrics", auth.Viewer, figures)
 	mux.Handle("/metrics", auth.Anyone, readOnly{})
 	mux.Handle("GET "+auth.CallbackPath, auth.Anyone, http.HandlerFunc(api.ServeCallback))

@@ -6,6 +6,8 @@ type Host struct {
 	// Storage is nil once that OS has been replaced.
 	Storage *HostStorage `json:"storage,omitempty"`
 	Network *HostNetwork `json:"network,omitempty"`
+	// Relay is the SSH destination, if the install command relays the agent. The node sets it.
+	Relay string `json:"relay,omitempty"`
 }
 
 // HostStorage says how the running OS uses the disks.

@@ -129,6 +129,9 @@ func problem(w http.ResponseWriter, status int, format string, args ...any) {
 
 // baseURL is the node as the agent reached it: that address works for it.
 func baseURL(r *http.Request) string {
+	if relayedFor(r) != nil {
+		return wire.RelayNode
+	}
 	if a, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
 		return "https://" + a.String()
 	}
@@ -137,7 +140,7 @@ func baseURL(r *http.Request) string {
 
 // nodes lists the nodes that the caller may use, this one first.
 func (s *Server) nodes(r *http.Request) []string {
-	if s.cfg.Nodes == nil {
+	if s.cfg.Nodes == nil || relayedFor(r) != nil {
 		return nil
 	}
 	own := baseURL(r)

@@ -106,12 +106,15 @@ const signAgain = 2 * time.Second
 func (s *Server) grant(r *http.Request, m *fleet.Machine, t *fleet.Task, c fleet.Cluster) wire.Grant {
 	g := wire.Grant{TaskID: t.ID, Generation: t.Generation, Plan: *finding.WordedPlan(t.Plan), PlanHash: t.PlanHash,
 		Cluster: c.ID, Epoch: c.Epoch, MachineID: m.ID, InventoryHash: t.Plan.InventoryHash,
-		Issued: s.cfg.Now().Unix(), Lifetime: int64(wire.GrantLife / time.Second),
-		PhoneHome: wire.PlainURL(baseURL(r)) + "/up/" + t.PhoneToken}
+		Issued: s.cfg.Now().Unix(), Lifetime: int64(wire.GrantLife / time.Second)}
 	if t.Status == wire.StatusInstalling {
 		latest, _ := s.cfg.Cluster.Latest(t.ID)
 		g.Erased = latest.Disks
 	}
+	if relayedFor(r) != nil {
+		return g // the new OS could not reach any address to report to
+	}
+	g.PhoneHome = wire.PlainURL(baseURL(r)) + "/up/" + t.PhoneToken
 	for i, node := range s.nodes(r) {
 		if i > 0 {
 			g.PhoneAlso = append(g.PhoneAlso, wire.PlainURL(node)+"/up/"+t.PhoneToken)

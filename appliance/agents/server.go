@@ -53,6 +53,8 @@ type Config struct {
 	Scheduler Scheduler
 	Region    string
 	NodeID    string
+	// RelayScheduler is for relayed agents, and names no source but this node. It may be nil if there are none.
+	RelayScheduler Scheduler
 	// Nodes returns the base URLs of the fallback nodes, best first, for a machine that reached this node
 	// at the given URL. Nil means none.
 	Nodes func(own string) []string
@@ -211,6 +213,9 @@ func (s *Server) report(w http.ResponseWriter, r *http.Request) {
 // reports might be another machine's. On loopback the reported one is used, because only simulated
 // machines on this host connect that way.
 func addressOf(r *http.Request, said string) string {
+	if m := relayedFor(r); m != nil {
+		return m.AgentIP // from its survey
+	}
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
 		return ""

@@ -63,6 +63,10 @@ func (s *Server) signed(h http.Handler) http.Handler {
 		}
 		r = r.WithContext(context.WithValue(r.Context(), sessionKey{}, session))
 		r.Body = io.NopCloser(bytes.NewReader(body))
+		if s.isOnWrongRelay(r) {
+			problem(w, http.StatusForbidden, "this relay is for another machine")
+			return
+		}
 		s.noteDisplaced(r)
 		h.ServeHTTP(w, r)
 	})
@@ -113,6 +117,9 @@ func (s *Server) admit(r *http.Request, req wire.ReportRequest, bootMAC string) 
 	}
 	if c, err = s.cfg.Claim(req.Claim); err != nil {
 		return refuse(err.Error())
+	}
+	if m := relayedFor(r); m != nil && c.TicketOf != m.ID {
+		return refuse("this relay is for another machine")
 	}
 	if c.Ticket != "" && behind != nil {
 		return false, c, behind

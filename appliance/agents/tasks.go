@@ -57,7 +57,7 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 	}
 	// Sources that failed in an earlier attempt may work now, and a machine that has failed serves no more.
 	if req.Status != wire.StatusCompleted {
-		s.cfg.Scheduler.Forget(t.ID)
+		s.schedulerFor(r).Forget(t.ID)
 	}
 	s.log.Info("task status changed", "task", t.ID, "status", req.Status)
 	w.WriteHeader(http.StatusNoContent)
@@ -175,8 +175,9 @@ func (s *Server) next(w http.ResponseWriter, r *http.Request) {
 		problem(w, http.StatusConflict, "task %s is %s and needs no chunks of this image", t.ID, t.Status)
 		return
 	}
+	s.forgiveCuts(r, req)
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	res, err := s.cfg.Scheduler.Next(r.Context(), wire.PlainURL(baseURL(r)), from.Addr().Unmap(), req)
+	res, err := s.schedulerFor(r).Next(r.Context(), wire.PlainURL(baseURL(r)), from.Addr().Unmap(), req)
 	if err != nil {
 		s.refused(w, r, "next chunk", t.ID, err)
 		return

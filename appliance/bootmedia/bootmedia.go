@@ -112,17 +112,22 @@ func (s *Service) files(arch string) (netboot.Agent, error) {
 }
 
 // Issue completes the command and commits it. A node that it names comes first, if that is one.
+// wire.RelayNode stays the only one.
 func (s *Service) Issue(ctx context.Context, b fleet.IssueTicket) (*fleet.Machine, error) {
 	if err := b.Uplink.Check(); err != nil {
 		return nil, &fleet.Error{Code: fleet.Invalid, Field: "uplink", Message: "the agent cannot use that network: " + err.Error()}
 	}
 	address, _ := netip.ParsePrefix(b.Uplink.Address)
 	nodes, noNodes := s.nodesFor(address.Addr())
+	isRelayed := slices.Contains(b.Nodes, wire.RelayNode)
+	if isRelayed {
+		nodes, noNodes = []string{wire.RelayNode}, nil
+	}
 	_, noFiles := s.files(b.Arch)
 	if err := cmp.Or(noNodes, noFiles); err != nil {
 		return nil, err
 	}
-	if s.AtSite != nil {
+	if s.AtSite != nil && !isRelayed {
 		nodes = append(s.AtSite(b.MachineID), nodes...)
 	}
 	named := slices.DeleteFunc(b.Nodes, func(node string) bool { return !slices.Contains(nodes, node) })
@@ -146,6 +151,9 @@ func (s *Service) Args(m *fleet.Machine) string {
 	}
 	if t.Door == wire.DoorSSH {
 		line += " panic=10" // back to the old system
+	}
+	if key := s.RelayKey(m); key != "" {
+		line += " " + wire.RelayKeyArg + "=" + key
 	}
 	files, _ := s.Files(t.Arch)
 	return line + t.Uplink.Args() + " " + files.Args

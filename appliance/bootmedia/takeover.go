@@ -62,14 +62,20 @@ func (s *Service) Agent(arch string) ([]byte, error) {
 }
 
 // Directions tell that program where the nodes are.
-func (s *Service) Directions() (wire.TakeoverRequest, error) {
+func (s *Service) Directions(relay bool) (wire.TakeoverRequest, error) {
+	if relay {
+		return wire.TakeoverRequest{Nodes: []string{wire.RelayNode}, Pin: s.Pin, Time: time.Now().Unix(), Relay: true}, nil
+	}
 	nodes, err := s.nodesFor(netip.Addr{})
 	return wire.TakeoverRequest{Nodes: nodes, Pin: s.Pin, Time: time.Now().Unix()}, err
 }
 
-// Survey records what it has found, which is trusted no more than a report.
-func (s *Service) Survey(ctx context.Context, b fleet.SurveyMachine) (*fleet.Machine, error) {
+// Survey records what it has found, which is trusted no more than a report. relay is as in wire.Host.
+func (s *Service) Survey(ctx context.Context, b fleet.SurveyMachine, relay string) (*fleet.Machine, error) {
 	b.Inventory = agents.CleanInventory(b.Inventory)
+	if b.Inventory.Host != nil {
+		b.Inventory.Host.Relay = relay
+	}
 	b.Hostname = ownHostname(b.Hostname, b.Inventory)
 	result, err := s.Cluster.Propose(ctx, b)
 	if err != nil {

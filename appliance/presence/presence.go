@@ -85,7 +85,7 @@ func (w *Watcher) list() {
 	w.systems = map[string]*system{}
 	w.Cluster.View(func(st *fleet.State) {
 		for _, m := range st.Machines() {
-			if !m.RunsSystem() {
+			if !m.RunsSystem() || m.Installed.Relayed != "" { // a relayed machine's address may be another host's here
 				continue
 			}
 			addrs := addresses(m, st.Task(m.Installed.TaskID))

@@ -164,6 +164,8 @@ var commandsOfLevel = map[int]map[string]Body{
 
 		"set_network": SetNetwork{},
 		"leave_pool":  LeavePool{},
+
+		"note_relayed_boot": NoteRelayedBoot{},
 	},
 }
 

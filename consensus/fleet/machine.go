@@ -175,6 +175,8 @@ type Installed struct {
 	Storage *Storage `json:"storage,omitempty"`
 	// FastBoot is nil unless the plan had one.
 	FastBoot *FastBoot `json:"fast_boot,omitempty"`
+	// Relayed is set if it was installed through a relay, and so reports to no node.
+	Relayed RelayedBoot `json:"relayed,omitempty" enum:"awaited,up,verified,timeout,skipped"`
 }
 
 // IDs is the set of ids a machine is known by.

@@ -49,7 +49,9 @@ func (m *Machine) beginFastBoot(t *Task, b FinishInstall, at time.Time) {
 	if t.Plan.RestartIfSilent {
 		f.RestartBy = cmp.Or(b.HeardAt, at).Add(fastBootWatch)
 	}
-	m.setFastBoot(f)
+	if m.Installed.Relayed == "" { // otherwise no node can hear it, and its silence would mean nothing
+		m.setFastBoot(f)
+	}
 	t.log(at, "fast boot: the agent starts the system's kernel")
 }
 

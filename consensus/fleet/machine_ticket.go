@@ -154,7 +154,8 @@ func (s *State) surveyAfter(known *Machine, b ReportMachine) (*wire.Uplink, *wir
 	}
 	t := s.OpenTask(known)
 	wasShown := t != nil && t.InAdvance && t.Status == wire.StatusApproved && !t.Spec.OnlyErases()
-	if wasShown || known.BootID == b.BootID {
+	isRelayed := b.Ticket != "" && known.hasRelayTicket() // it stays so even if its task has ended meanwhile
+	if wasShown || isRelayed || known.BootID == b.BootID {
 		return known.Inventory.Uplink, known.Inventory.Host
 	}
 	return b.Inventory.Uplink, nil

@@ -81,7 +81,7 @@ func (in *Installed) forPlanner() *planning.Installed {
 }
 
 func (s *State) adviceOn(m *Machine) planning.Advice {
-	a := planning.Advice{UsableBMC: m.hasUsableBMC(), BadDisks: m.badDisks()}
+	a := planning.Advice{UsableBMC: m.hasUsableBMC(), BadDisks: m.badDisks(), Relayed: m.UsesRelay()}
 	if m.Address != "" {
 		pool, _ := s.poolOf(m.IP())
 		a.AddressUnserved = pool == nil

@@ -92,6 +92,7 @@ func (b ReportMachine) askForPlans(s *State, c Command) {
 	}
 	b.Inventory.Uplink, b.Inventory.Host = s.surveyAfter(known, b)
 	s.takeReport(&m, b, ids, c.At)
+	m.useTicket(b.Ticket)
 	t = s.followHash(known, &m, compared, t)
 	s.askForBootPlan(&m, m.NextBoot)
 	if plansTask {

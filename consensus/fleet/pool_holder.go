@@ -122,6 +122,8 @@ func (s *State) checkActor(c Command) error {
 		return task(b.TaskID)
 	case ScanAgain:
 		return task(b.TaskID)
+	case NoteRelayedBoot:
+		return task(b.TaskID)
 	case AskPower:
 		return machine(b.MachineID)
 	case OpenConsole:

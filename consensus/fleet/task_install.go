@@ -261,6 +261,9 @@ func (s *State) complete(t *Task, m *Machine, p wire.Progress, at time.Time) {
 	m.Installed = &Installed{TaskID: t.ID, Image: t.Plan.Image.Name, Digest: t.Plan.Image.Digest,
 		Disk: t.Plan.Erase.DiskID, Hostname: t.Plan.FirstBoot.Hostname, At: at}
 	s.noteSystem(t, m.Installed)
+	if m.CameByRelay() {
+		m.Installed.Relayed = RelayedAwaited
+	}
 	m.beginStorage(t)
 	m.FastBootKey = ""
 	if t.Plan.FastBoot != nil {

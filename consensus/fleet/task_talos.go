@@ -4,7 +4,7 @@ import "github.com/lpmos/lpmos/agent/wire"
 
 // AwaitedTalos returns the task that has written Talos onto the machine, until that has been seen to come up.
 func (s *State) AwaitedTalos(m *Machine) *Task {
-	if m.Installed == nil || m.Unfinished {
+	if m.Installed == nil || m.Unfinished || m.Installed.Relayed != "" {
 		return nil
 	}
 	t := s.tasks[m.Installed.TaskID]

@@ -29,8 +29,10 @@ type Doors interface {
 
 	// Agent is the program for a running Linux, Directions its first request, and Survey takes its answer.
 	Agent(arch string) ([]byte, error)
-	Directions() (wire.TakeoverRequest, error)
-	Survey(ctx context.Context, b fleet.SurveyMachine) (*fleet.Machine, error)
+	Directions(relay bool) (wire.TakeoverRequest, error)
+	Survey(ctx context.Context, b fleet.SurveyMachine, relay string) (*fleet.Machine, error)
+	// RelayKey is the secret of the machine's relayed agent, or "". It does not read the cluster's state.
+	RelayKey(m *fleet.Machine) string
 }
 
 // takeoverLife is enough for the slowest shutdown.
@@ -45,6 +47,8 @@ func (s *Server) doorRoutes() {
 	route(s, http.MethodGet, "/takeover/agent", 200, auth.Operator, "Get the agent for a running Linux", s.takeoverAgent)
 	route(s, http.MethodPost, "/takeover/survey", 200, auth.Operator, "Record what the agent has read on a running Linux", s.survey)
 	route(s, http.MethodPost, "/tasks/{id}/takeover", 200, auth.Operator, "Get the request that has a running Linux start the agent for an approved task", s.startTakeover)
+	route(s, http.MethodGet, "/takeover/relays", 200, auth.Operator, "List the unfinished relayed installs, with the secrets that resume them", s.listRelays)
+	route(s, http.MethodPost, "/tasks/{id}/relayed-boot", 200, auth.Operator, "Report the first boot after a relayed install", s.reportRelayedBoot)
 }
 
 func (s *Server) checkDoors() (err error) {
@@ -94,11 +98,13 @@ func (s *Server) makeMedium(ctx context.Context, in *machineIn[types.Medium]) (*
 	return &exportHostsOut{"application/octet-stream", `attachment; filename="` + types.MediumFileName(m.Name) + `"`, iso}, err
 }
 
-func (s *Server) beginTakeover(context.Context, *struct{}) (*takeoverOut, error) {
+func (s *Server) beginTakeover(_ context.Context, in *struct {
+	Relay bool `query:"relay" doc:"The caller will relay the agent, through WebSockets at /api/v1/takeover/stream?machine=ID"`
+}) (*takeoverOut, error) {
 	if err := s.checkDoors(); err != nil {
 		return nil, err
 	}
-	req, err := s.cfg.Doors.Directions()
+	req, err := s.cfg.Doors.Directions(in.Relay)
 	return &takeoverOut{types.Takeover{Request: []byte(plain.JSON(req))}}, err
 }
 
@@ -124,6 +130,9 @@ func (s *Server) survey(ctx context.Context, in *struct{ Body types.Survey }) (*
 	if err := found.Inventory.HostNetwork().Check(); err != nil {
 		return nil, fieldProblem("answer", "the host's network cannot be carried over: "+err.Error())
 	}
+	if in.Body.Relay != "" && found.Inventory.Host == nil {
+		return nil, fieldProblem("relay", "the agent of this node's boot image is too old to be relayed; see lpmos boot-image show")
+	}
 	b := fleet.SurveyMachine{NewID: s.newMachineID(), Hostname: plain.Cut(found.Hostname), RegionID: s.cfg.Region, IP: found.IP, Inventory: found.Inventory}
 	meant, err := s.machine(in.Body.Machine)
 	problem, _ := errors.AsType[*types.Problem](err)
@@ -136,7 +145,7 @@ func (s *Server) survey(ctx context.Context, in *struct{ Body types.Survey }) (*
 	default:
 		return nil, err
 	}
-	m, err := s.cfg.Doors.Survey(ctx, b)
+	m, err := s.cfg.Doors.Survey(ctx, b, in.Body.Relay)
 	if err != nil {
 		return nil, err
 	}
@@ -168,14 +177,21 @@ func (s *Server) startTakeover(ctx context.Context, in *struct {
 	if err := s.checkDoors(); err != nil {
 		return nil, err
 	}
+	node := in.Body.Node
+	isRelayed := m.RelayDestination() != ""
+	if isRelayed {
+		node = wire.RelayNode
+	} else if node == wire.RelayNode {
+		return nil, fieldProblem("node", "machine "+m.Name+" was surveyed without a relay; cancel the task, and run the install again")
+	}
 	m, err := s.cfg.Doors.Issue(ctx, fleet.IssueTicket{MachineID: m.ID, Door: wire.DoorSSH, Arch: m.Inventory.CPU.Arch, Uplink: *m.Inventory.Uplink,
-		Nodes: []string{in.Body.Node}, Life: takeoverLife})
+		Nodes: []string{node}, Life: takeoverLife})
 	if err != nil {
 		return nil, err
 	}
-	req, err := s.cfg.Doors.Directions()
+	req, err := s.cfg.Doors.Directions(isRelayed)
 	req.Nodes = m.Ticket.Nodes
 	// The plan is for this inventory, but may name it by HashWithAllCards, which the agent on the host does not compare.
 	req.Start = &wire.TakeoverStart{InventoryHash: m.Inventory.Hash(), Disks: t.Plan.Disks(), Uplink: m.Ticket.Uplink, Args: s.cfg.Doors.Args(m)}
-	return &takeoverOut{types.Takeover{Request: []byte(plain.JSON(req))}}, err
+	return &takeoverOut{types.Takeover{Request: []byte(plain.JSON(req)), Key: s.cfg.Doors.RelayKey(m)}}, err
 }

@@ -18,6 +18,8 @@ func TestAViewerOnlyReadsRecordsPresetsAndBatches(t *testing.T) {
 		"POST /machines/x/power":          403,
 		"POST /machines/x/medium":         403,
 		"POST /takeover/survey":           403,
+		"GET /takeover/relays":            403,
+		"POST /tasks/x/relayed-boot":      403,
 		"POST /tasks/x/takeover":          403,
 		"POST /machines/x/recording":      403,
 		"GET /presets":                    200,

@@ -114,6 +114,8 @@ func TestEveryRouteTakesItsMethodsAlone(t *testing.T) {
 		"/api/v1/machines/m-99/medium":               "GET HEAD POST",
 		"/api/v1/takeover":                           "GET HEAD",
 		"/api/v1/takeover/agent":                     "GET HEAD",
+		"/api/v1/takeover/relays":                    "GET HEAD",
+		"/api/v1/tasks/t-99/relayed-boot":            "POST",
 		"/api/v1/takeover/survey":                    "POST",
 		"/api/v1/tasks/t-99/takeover":                "POST",
 		"/api/v1/machines/m-99/recording":            "POST",

@@ -24,6 +24,8 @@ func (s *Server) startOf(m *fleet.Machine, restart bool) *types.Start {
 	restart = restart && !m.Protected
 	on := m.Power.State == fleet.PowerOn
 	switch {
+	case open != nil && open.OverSSH && m.UsesRelay():
+		v.How, v.Text = types.StartByHand, types.StartOverRelay
 	case open != nil && open.OverSSH:
 		v.How, v.Text = types.StartByHand, types.StartOverSSH
 	case m.BMC == "" && m.Expected():

@@ -257,7 +257,7 @@ var newer = []string{
 	"wire.Inventory.SecureBootKeys", "wire.ImageFacts.BootChain", "wire.ImageFacts.PrepareRuns",
 	"wire.Disk.RevokedBootloaders",
 	"wire.Link.SetMAC", "wire.Link.DHCP6", "wire.Link.RA", "wire.Link.Search", "wire.Link.Optional", "wire.LinkRoute.Source",
-	"wire.FirstBoot.SSHPorts", "fleet.Installed.SSHPort", "settings.NetworkForm.DHCP", "wire.Inventory.Host",
+	"wire.FirstBoot.SSHPorts", "fleet.Installed.SSHPort", "fleet.Installed.Relayed", "settings.NetworkForm.DHCP", "wire.Inventory.Host",
 }
 
 // exempt lists the other fields that need no value.

@@ -13,6 +13,7 @@ var aboutImage = Wording{
 	"default_user":               "cloud-init configures the system at its first boot; its default user, who gets the SSH keys, is {user}",
 	"default_user_unknown":       "cloud-init configures the system at its first boot; the image does not name its default user, who gets the SSH keys",
 	"drivers_unchecked":          "not checked: whether the kernel of image {image} has drivers for this machine ({note})",
+	"fast_boot_relayed":          "fast boot: the agent starts the system's kernel ({kernel}) without a restart through the firmware; if its SSH port then does not answer, reset the machine",
 	"fast_boot":                  "fast boot: the agent starts the system's kernel ({kernel}) without a restart through the firmware; if the machine then stays silent for {silence}, {because}",
 	"has_uuid":                   "disk {disk} has {uuid}",
 	"image_lacks_card_driver":    "the kernel of image {image} ({kernel}) has no driver for network card {cards}",

@@ -26,10 +26,14 @@ func planFastBoot(p *wire.Plan, in planning.Input) {
 		note(p, found("no_fast_boot", "because", why))
 		return
 	}
-	canAsk := canAskSystem(p, m, in.Advice.Reach)
+	canAsk := !in.Advice.Relayed && canAskSystem(p, m, in.Advice.Reach)
 	p.FastBoot, p.RestartIfSilent = img.Facts.Entry, in.Advice.UsableBMC && canAsk
 	if approved != nil {
 		p.RestartIfSilent = approved.RestartIfSilent
+	}
+	if in.Advice.Relayed {
+		note(p, found("fast_boot_relayed", "kernel", p.FastBoot.Kernel.Path))
+		return
 	}
 	ifSilent := found("restarted_by_hand")
 	switch {

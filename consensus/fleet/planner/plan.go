@@ -82,7 +82,7 @@ func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 	explainImage(&p, img)
 	planSSH(&p, m, img)
 	explainNetwork(&p, in)
-	if err := planSystem(&p, m, spec, img); err != nil {
+	if err := planSystem(&p, m, spec, img, in.Advice.Relayed); err != nil {
 		return wire.Plan{}, err
 	}
 	if err := planArrays(&p, m, img); err != nil {
@@ -96,6 +96,9 @@ func makePlan(in planning.Input, spec spec) (wire.Plan, error) {
 	growVolumes(&p, m, img)
 	addOldSeeds(&p, m, img)
 	addOutlook(&p, m, spec.Settings, img)
+	if in.Advice.Relayed && p.Storage != nil {
+		warn(&p, found("relayed_storage"))
+	}
 	if spec.FastBoot {
 		planFastBoot(&p, in)
 	}

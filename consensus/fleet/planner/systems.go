@@ -38,17 +38,17 @@ func checkFormats(set settings.Settings, img *planning.Image) error {
 }
 
 // planSystem says what reaches the system, and refuses what cannot.
-func planSystem(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Image) error {
+func planSystem(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Image, relayed bool) error {
 	if err := checkFormats(spec.Settings, img); err != nil {
 		return err
 	}
 	switch img.System() {
 	case wire.ConfigCoreOS:
-		return planIgnition(p, m, spec, img, "boot")
+		return planIgnition(p, m, spec, img, "boot", relayed)
 	case wire.ConfigFlatcar:
-		return planIgnition(p, m, spec, img, "OEM")
+		return planIgnition(p, m, spec, img, "OEM", relayed)
 	case wire.ConfigTalos:
-		return planTalos(p, m, spec, img)
+		return planTalos(p, m, spec, img, relayed)
 	case wire.ConfigTalosMetal:
 		warn(p, found("talos_metal", "image", img.Name))
 		if !m.OldAgentWaits {
@@ -60,7 +60,7 @@ func planSystem(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Imag
 }
 
 // planIgnition plans the Ignition file, which the system reads from the partition of that name.
-func planIgnition(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Image, name string) error {
+func planIgnition(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Image, name string, relayed bool) error {
 	if m.OldAgentWaits {
 		return errOldAgent(m, found("writing_ignition"))
 	}
@@ -84,7 +84,11 @@ func planIgnition(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Im
 	if wire.FormatOf(fb.UserData) == wire.FormatIgnition {
 		userData = "user data"
 	}
-	note(p, found("ignition_gets", "user", user, "partition", partition(place), "merged", userData))
+	if relayed {
+		note(p, found("relayed_ignition_gets", "user", user, "partition", partition(place), "merged", userData))
+	} else {
+		note(p, found("ignition_gets", "user", user, "partition", partition(place), "merged", userData))
+	}
 	for _, d := range p.Untouched {
 		if slices.ContainsFunc(d.Contents.Partitions, func(part wire.Partition) bool { return part.FSLabel == name }) {
 			warn(p, found("old_ignition_partition", "name", d.Name, "disk", d, "label", name))
@@ -93,7 +97,7 @@ func planIgnition(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Im
 	return fillValues(p, m, spec)
 }
 
-func planTalos(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Image) error {
+func planTalos(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Image, relayed bool) error {
 	if err := fillValues(p, m, spec); err != nil {
 		return err
 	}
@@ -109,7 +113,11 @@ func planTalos(p *wire.Plan, m *planning.Machine, spec spec, img *planning.Image
 		gets = found("talos_name_and_network")
 		warn(p, found("talos_maintenance_mode"))
 	}
-	if !p.Layout.NoSeed {
+	switch {
+	case p.Layout.NoSeed:
+	case relayed:
+		note(p, found("relayed_talos_gets", "because", gets))
+	default:
 		note(p, found("talos_gets", "because", gets, "port", planning.TalosPort))
 		// https://github.com/siderolabs/talos/issues/12098
 		note(p, found("talos_may_ignore_seed"))

@@ -140,6 +140,8 @@ type Advice struct {
 	UsableBMC bool
 	// AddressUnserved says that its record has an address in a network where no node serves DHCP.
 	AddressUnserved bool
+	// Relayed says that the install goes through a relay, so the new OS reports to no node.
+	Relayed bool
 	// Reach is set for a fast boot, if it is known.
 	Reach *Reach
 	// For a fast boot, HungOn names the machine of the same model on which one has hung, and HungModel that model.

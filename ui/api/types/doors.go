@@ -16,6 +16,7 @@ func MediumFileName(machine string) string { return "agent-" + machine + ".iso" 
 type Survey struct {
 	Machine string `json:"machine,omitempty" maxLength:"253" doc:"The machine that it has to be, or the name for a new one"`
 	Answer  []byte `json:"answer" doc:"The line with which lpmos-agent --takeover has answered"`
+	Relay   string `json:"relay,omitempty" maxLength:"300" doc:"The SSH destination, if the caller will relay the agent. A second run finds the install by it"`
 }
 
 // TakeoverAsk is the body of POST /tasks/{id}/takeover.
@@ -27,6 +28,7 @@ type TakeoverAsk struct {
 type Takeover struct {
 	Request []byte `json:"request,omitempty" doc:"The line for lpmos-agent --takeover"`
 	Waits   string `json:"waits,omitempty" doc:"What the task waits for, if there is no request yet"`
+	Key     string `json:"key,omitempty" doc:"The secret for connecting to a relayed agent. It replaces any earlier one"`
 }
 
 // StartOverSSH is the text of such a machine's Start.

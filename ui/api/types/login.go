@@ -8,7 +8,8 @@ type Login struct {
 	Text    string `json:"text" doc:"The ssh command, or why there is none"`
 	NoSSH   bool   `json:"no_ssh,omitempty" doc:"There is no ssh command, and the text says why"`
 
-	Fingerprints []string `json:"fingerprints,omitempty" doc:"Of the SSH host keys that its first boot has reported, each after the key's type"`
+	Fingerprints   []string `json:"fingerprints,omitempty" doc:"Of the SSH host keys that its first boot has reported, each after the key's type"`
+	KeysUnverified bool     `json:"keys_unverified,omitempty" doc:"The keys were only read from its SSH port, after a relayed install"`
 }
 
 // KnownHosts are the SSH host keys of installed machines.

@@ -55,6 +55,9 @@ func (f *CopyFinder) areSeparate(a, b string, addr netip.Addr) bool {
 // LocalNodes returns the nodes that a machine fetches its image from without crossing a WAN link. The network counts
 // before the region, because many clusters leave every node in one region. The result is empty if no node is local.
 func (f *CopyFinder) LocalNodes(m *fleet.Machine) []roster.Member {
+	if m.UsesRelay() { // it fetches from whichever node the relay ends at
+		return nil
+	}
 	addr, _ := netip.ParseAddr(cmp.Or(m.AgentIP, m.IP())) // no network contains the zero address
 	var both, onNetwork, inRegion, unreachable []roster.Member
 	for _, s := range f.allSources() {

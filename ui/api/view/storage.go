@@ -47,7 +47,7 @@ func StorageOf(m *fleet.Machine) *types.StorageHealth {
 
 func unreportedStorage(in *fleet.Installed) *types.StorageHealth {
 	switch {
-	case in.Config.Silent():
+	case in.Config.Silent() || in.Relayed != "":
 		return &types.StorageHealth{State: types.StorageUnreported, Text: "its system cannot report its disks", Hint: "LPMOS will not hear of a lost disk, so watch them by other means."}
 	case in.CameUp.IsZero():
 		return &types.StorageHealth{State: types.StoragePlanned, Text: "its system reports its disks when it comes up"}
