@@ -11,6 +11,8 @@ import (
 func TestTheRulesReachNothingOutside(t *testing.T) {
 	allowed := []string{"bufio", "bytes", "cmp", "compress/flate", "context", "crypto/sha256", "encoding/base64", "encoding/binary", "encoding/hex", "encoding/json", "errors", "fmt", "hash/maphash", "io", "maps", "math", "net/netip", "path", "reflect", "slices", "strconv", "strings", "time",
 		"github.com/lpmos/lpmos/agent/plain", "github.com/lpmos/lpmos/agent/quirks", "github.com/lpmos/lpmos/agent/wire"}
+	// The planner runs before the log, so it may use code whose results differ between versions of Go.
+	onlyPlanner := []string{"crypto/x509", "github.com/lpmos/lpmos/agent/sbat"}
 	const below = "github.com/lpmos/lpmos/consensus/fleet/"
 	for folders := []string{"."}; len(folders) > 0; folders = folders[1:] {
 		p, err := build.ImportDir(folders[0], 0)
@@ -18,6 +20,9 @@ func TestTheRulesReachNothingOutside(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, imported := range p.Imports {
+			if p.Name == "planner" && slices.Contains(onlyPlanner, imported) {
+				continue
+			}
 			folder, isBelow := strings.CutPrefix(imported, below)
 			if isBelow {
 				folders = append(folders, folder)
