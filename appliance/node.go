@@ -218,9 +218,12 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 	n.agents = agents.New(agents.Config{
 		Cluster: state, Scheduler: schedulerAdapter{scheduler}, Region: cfg.Region, NodeID: state.ID(), Nodes: n.peers.NodesOf,
 		Claim: n.readCode, SameNetwork: n.peers.SameNetwork, Sign: n.grants.sign, Ready: imageCheck(state, n.replica),
-		Lines:     func(id string, lines []string) { n.consoles.AgentLines(id, lines) }, // consoles need power, which needs agents
-		Unseal:    func(password people.Secret) (string, error) { return n.power.Unseal(password) },
-		Asked:     n.asked,
+		Lines:  func(id string, lines []string) { n.consoles.AgentLines(id, lines) }, // consoles need power, which needs agents
+		Unseal: func(password people.Secret) (string, error) { return n.power.Unseal(password) },
+		Asked:  n.asked,
+
+		RelayScheduler: schedulerAdapter{images.NewScheduler(n.replica)},
+
 		Dashboard: n.dashboard, ReleaseAfter: cfg.ReleaseAfter, Now: state.Now, Logger: n.log})
 	n.recorder = newRecorder(state, n.agents)
 
@@ -264,7 +267,8 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 			Sightings: boot, Leases: boot, Contact: n.agents, Recorder: n.recorder, Doors: n.doors, Membership: memberAdapter{n.member}, Examine: examine,
 			Name: cfg.Name, Region: cfg.Region, Version: n.version, Holdings: state.Status, CheckDHCP: checkMachineOptions, Signer: n.grants.signer, Sealer: n.member.Identity.Secret,
 			Now: state.Now, NewID: newTaskID, NewToken: newToken, Logger: n.log},
-		Static: static, Reload: reload, Manual: manual, Hosts: cfg.Hosts, Proxy: ui.Proxy{Public: cfg.Public(), Trusted: cfg.Proxies()}, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent})
+		Static: static, Reload: reload, Manual: manual, Hosts: cfg.Hosts, Proxy: ui.Proxy{Public: cfg.Public(), Trusted: cfg.Proxies()}, Consoles: n.consoles, Figures: state.Figures, ChunkBytes: n.chunks.Sent,
+		ServeRelayed: n.serveRelayed})
 	if err != nil {
 		return errors.Join(err, n.boot.Close()) // otherwise its Run closes it
 	}
