@@ -17,7 +17,7 @@ import (
 // those checks.
 var starters = []string{"appliance/lab", "appliance/lab/netns", "appliance/testkit", "appliance/testkit/tier", "appliance/e2e/released/goclient", "appliance/bench/rack", "appliance/bench/raft", "appliance/bench/wan", "appliance/doctor", "appliance/host/systemd/systemctl", "netboot/bench", "images/debian", "images/osimage", "images/prepare", "images/imagetest", "images/bootimage/builder"}
 
-// inImage is the one file that starts a shell: the image's own, in its chroot, with a constant script.
+// inImage is the file that starts an image's own shell, in its chroot, with a constant script.
 const inImage = "images/prepare/chroot.go"
 
 // overSSH are the two ends of install --ssh. The command line starts the person's ssh with a constant script, and
@@ -25,12 +25,17 @@ const inImage = "images/prepare/chroot.go"
 var overSSH = map[string]string{
 	"cmd/lpmos/installcmd/ssh_session.go": `"ssh"`,
 	"cmd/lpmos/installcmd/ssh_login.go":   `"ssh"`, // ssh -G only prints the user's configuration
+	"cmd/lpmos/installcmd/ssh_jump.go":    `"ssh"`,
 	"agent/takeover/linux.go":             `"systemctl"`,
 	"agent/takeover/kexec_tools.go":       `"systemctl"`,
 }
 
+// proxyCommand runs the ProxyCommand of the user's own SSH configuration in their shell, as ssh does. It refuses to
+// fill in a value with shell syntax, which its own test checks. Only the command line links it.
+const proxyCommand = "cmd/lpmos/installcmd/ssh_path.go"
+
 // No input can be executed, because nothing is: node and agent code starts no program, and nothing
-// calls a shell of the host.
+// calls a shell of the host, except for proxyCommand.
 func TestNothingStartsAShell(t *testing.T) {
 	t.Parallel()
 	calls := 0
@@ -46,7 +51,7 @@ func TestNothingStartsAShell(t *testing.T) {
 			}
 			for _, imported := range file.Imports {
 				path, _ := strconv.Unquote(imported.Path.Value)
-				if (path == "os/exec" || path == "plugin") && !slices.Contains(starters, pkg) && overSSH[pkg+"/"+name] == "" {
+				if (path == "os/exec" || path == "plugin") && !slices.Contains(starters, pkg) && overSSH[pkg+"/"+name] == "" && pkg+"/"+name != proxyCommand {
 					t.Errorf("%s/%s imports %s", pkg, name, path)
 				}
 			}
@@ -90,6 +95,9 @@ func TestNothingStartsAShell(t *testing.T) {
 						}
 						word, _ := strconv.Unquote(lit.Value)
 						if pkg+"/"+name == inImage && word == "/bin/sh" {
+							continue
+						}
+						if pkg+"/"+name == proxyCommand && word == "-c" {
 							continue
 						}
 						if pkg == "appliance/testkit/tier" && word == "-c" { // of go test

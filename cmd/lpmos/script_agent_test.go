@@ -27,6 +27,8 @@ func agentCommand() {
 		err = simulateMachine(os.Args[2], os.Args[3], os.Args[4])
 	} else if len(os.Args) > 2 && os.Args[1] == "ssh" {
 		err = playHost(os.Args[len(os.Args)-2])
+	} else if len(os.Args) == 3 && os.Args[1] == "server" {
+		err = playServer(os.Args[2])
 	} else {
 		err = sendReport(os.Args[1:])
 	}

@@ -114,6 +114,9 @@ func (h *playedHost) HostNetwork() (*wire.HostNetwork, error) {
 		Links: []wire.HostLink{{Name: "eth0", Cards: []string{h.mac()}, Addresses: []string{"192.0.2." + number + "/32", "2001:db8::" + number + "/64"},
 			Routes: []wire.LinkRoute{{To: "0.0.0.0/0", Via: "198.51.100.1"}, {To: "::/0", Via: "fe80::1"}}}},
 		Session: &wire.SSHSession{Client: "2001:db8:1::2", Address: "2001:db8::" + number, Port: 2222, ReplyLink: "eth0"}}
+	if fileExists("by-ipv4") {
+		n.Session = &wire.SSHSession{Client: "203.0.113.2", Address: "192.0.2." + number, Port: 2222, ReplyLink: "eth0"}
+	}
 	n.Drop("10.9.0.2/24 on wg0", "on a VPN")
 	if os.Remove("by-vpn") == nil {
 		n.Session = &wire.SSHSession{Client: "10.9.0.1", Address: "10.9.0.2", Port: 2222, ReplyLink: "wg0"}
@@ -128,6 +131,9 @@ func (h *playedHost) StartKernel(_, _ *os.File, args string) error {
 		return err
 	}
 	cmd := boot.ParseCmdline(args)
+	if cmd.RelayKey != "" { // for playServer
+		return errors.Join(os.WriteFile("args-"+h.name, []byte(args), 0o600), os.Rename("args-"+h.name, "kexec-"+h.name))
+	}
 	report := wire.ReportRequest{BootID: "after-kexec", MAC: cmd.MAC, IP: "192.0.2.1", Claim: cmd.Claim, Inventory: h.Inventory()}
 	report.Inventory.Uplink = &cmd.Uplink
 	_, err := os.Stat("passed-through")

@@ -206,14 +206,7 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 			showFastBoots(w, itemsIn(b, "up"))
 		})
 	}
-	result := struct {
-		types.Batch
-		LeftOut []types.BatchItem `json:"left_out,omitempty"`
-	}{b, leftOut}
-	err := node.Print(cmd.OutOrStdout(), result, func(w io.Writer) {
-		showItems(w, slices.Concat(bad, leftOut))
-		cli.Row(w, "batch "+b.ID+": "+b.Text)
-	})
+	err := printBatch(cmd, node, b, bad, leftOut)
 	switch {
 	case err != nil:
 		return err
@@ -240,4 +233,15 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 		return fmt.Errorf("%d of %s did not come up", len(bad), plain.Count(b.Total, "machine"))
 	}
 	return leftOutError(leftOut)
+}
+
+func printBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, bad, leftOut []types.BatchItem) error {
+	result := struct {
+		types.Batch
+		LeftOut []types.BatchItem `json:"left_out,omitempty"`
+	}{b, leftOut}
+	return node.Print(cmd.OutOrStdout(), result, func(w io.Writer) {
+		showItems(w, slices.Concat(bad, leftOut))
+		cli.Row(w, "batch "+b.ID+": "+b.Text)
+	})
 }

@@ -96,7 +96,7 @@ func (r *reviewFlags) choose(review types.Review) (ch choice) {
 		}
 	}
 	ch.Shutdowns = new(ch.restarts) // through BMCs
-	if r.ssh != nil {
+	if r.ssh.startsAgents() {
 		ch.restarts = len(ch.Plans)
 	}
 	return ch
@@ -219,10 +219,18 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 		return err
 	}
 	_, _ = fmt.Fprintln(cmd.ErrOrStderr())
+	return r.follow(cmd, node, c, b, ch.leftOut)
+}
+
+// follow sees an approved batch through, as far as the flags ask, and reports the result.
+func (r *reviewFlags) follow(cmd *cobra.Command, node *cli.Node, c *client.Client, b types.Batch, leftOut []types.BatchItem) (err error) {
 	if r.ssh != nil {
 		b, err = r.ssh.start(b)
 		if err != nil {
 			return err
+		}
+		if r.ssh.relay {
+			return r.ssh.report(b, leftOut)
 		}
 	}
 	if r.wait {
@@ -230,7 +238,7 @@ func (r *reviewFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, 
 			return err
 		}
 	}
-	return reportBatch(cmd, node, b, ch.leftOut)
+	return reportBatch(cmd, node, b, leftOut)
 }
 
 func leftOutError(leftOut []types.BatchItem) error {

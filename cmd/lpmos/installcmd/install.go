@@ -38,7 +38,7 @@ func InstallCommand(node *cli.Node) *cobra.Command {
   lpmos install web-2 --fast-boot --wait
   # Restart a running machine, and replace what it has
   lpmos install web-3 --restart --erase-data --wait
-  # Replace a running Linux over SSH; the server must be able to reach the node
+  # Replace a running Linux over SSH; add --relay if it cannot reach the node
   lpmos install --ssh root@192.0.2.10 --image debian-13 --erase-data \
     --ssh-keys ~/.ssh/id_ed25519.pub --wait`})
 }
@@ -72,6 +72,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	var settings settingsFlags
 	var flags reviewFlags
 	var rolling rollFlags
+	var relay relayFlags
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if err := checkMethodArgument(cmd, args); err != nil {
 			return err
@@ -79,15 +80,22 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		if allowLockout && !cmd.Flags().Changed("ssh") {
 			return &cli.UsageError{Err: errors.New("--allow-lockout needs --ssh; other installs only warn of a lockout")}
 		}
+		relay.relay = relay.relay || node.Standalone
+		if err := relay.check(cmd); err != nil {
+			return err
+		}
 		req.Roll, err = rolling.read(cmd)
 		if err != nil {
 			return err
 		}
 		if cmd.Flags().Changed("ssh") {
-			flags.restart, flags.ssh = true, newTakeover(cmd, c)
-			defer flags.ssh.close()
-			defer flags.ssh.showLogins()
-			req.Selection, err = flags.ssh.survey(host, args, filter)
+			flags.ssh = newTakeover(cmd, node, c, relay)
+			defer func() { flags.ssh.end(err) }()
+			var resumed bool
+			req.Selection, resumed, err = flags.ssh.begin(&flags, host, args, filter)
+			if resumed {
+				return err
+			}
 		} else {
 			req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter)
 		}
@@ -145,7 +153,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 				return types.Batch{}, err
 			}
 			return c.CreateBatch(cmd.Context(), types.NewBatch{Preset: review.Preset, Reinstall: req.Reinstall, Settings: req.Settings, Roll: review.Roll, Without: req.Without,
-				OverSSH: flags.ssh != nil, AllowLockout: allowLockout, BatchApproval: a})
+				OverSSH: flags.ssh.startsAgents(), AllowLockout: allowLockout, BatchApproval: a})
 		})
 	})
 	cmd.Flags().SortFlags = false
@@ -154,6 +162,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	flags.add(cmd)
 	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "before the review, wait this long at most for declared machines to netboot, such as 15m; --restart powers them on")
 	cmd.Flags().StringVar(&host, "ssh", "", "start the agent from the Linux that runs on `[USER@]HOST[:PORT]`, without PXE or a self-test; for several machines, write {address} or {name}")
+	relay.add(cmd)
 	cmd.Flags().BoolVar(&allowLockout, "allow-lockout", false, "with --ssh, install even if the new OS would lose the address or port of your login, the route back to you, or every way to log in")
 	cmd.MarkFlagsMutuallyExclusive("ssh", "restart")
 	cmd.MarkFlagsMutuallyExclusive("ssh", "wait-for-machines")

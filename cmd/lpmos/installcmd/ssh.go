@@ -3,6 +3,7 @@ package installcmd
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,8 +13,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/crypto/ssh"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lpmos/lpmos/agent/tunnel"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/cmd/lpmos/confirm"
@@ -27,13 +30,17 @@ const hostsAtOnce = 8
 // takeover is what --ssh adds to an install: it reads the hosts before the review, and starts the agent on each
 // after the approval. Keys stay with the person's ssh.
 type takeover struct {
+	relayFlags
 	cmd    *cobra.Command
+	node   *cli.Node
 	client *client.Client
+	given  []*sshHost          // all that the command names
 	hosts  map[string]*sshHost // by the id of their machine
 	// unread are the machines that the review leaves out.
 	unread []types.ReviewRow
 	agents map[string]func() ([]byte, error) // by architecture
 	batch  string                            // its id, once it is approved
+	jumps  jumpHosts
 
 	login    sync.Mutex // ssh may ask at the terminal
 	printing sync.Mutex
@@ -47,25 +54,74 @@ type sshHost struct {
 	node          string         // that it reaches
 	inventory     wire.Inventory // as its agent has read it
 	err           error
+	unreachable   bool // it has no route to a node
+
+	// With --relay:
+	path         sshPath
+	earlier      *types.Relay // what an earlier run has left unfinished, or nil
+	stage        stage
+	relayKey     string
+	link         *agentLink // nil while it runs an OS
+	oldHostKey   string     // a fingerprint
+	oldRootDisks []wire.DiskID
+	newHostKey   ssh.PublicKey // nil until the new OS has answered
+	moved        bool          // the new OS has answered at another address or port
+	reportFile   string
 }
 
-func newTakeover(cmd *cobra.Command, c *client.Client) *takeover {
-	t := &takeover{cmd: cmd, client: c, hosts: map[string]*sshHost{}, agents: map[string]func() ([]byte, error){}}
+func newTakeover(cmd *cobra.Command, node *cli.Node, c *client.Client, relay relayFlags) *takeover {
+	t := &takeover{relayFlags: relay, cmd: cmd, node: node, client: c,
+		hosts: map[string]*sshHost{}, agents: map[string]func() ([]byte, error){}}
 	for _, arch := range []string{"amd64", "arm64"} {
 		t.agents[arch] = sync.OnceValues(func() ([]byte, error) { return c.TakeoverAgent(cmd.Context(), arch) })
 	}
 	return t
 }
 
-func (t *takeover) close() {
-	for _, h := range t.hosts {
+// begin returns the machines to review, or done if the command has resumed an earlier run instead.
+func (t *takeover) begin(flags *reviewFlags, pattern string, names []string, filter string) (_ types.Selection, done bool, err error) {
+	t.given, err = t.hostsFor(t.cmd.Context(), pattern, names, filter)
+	if err == nil && t.relay {
+		done, err = t.resume(flags)
+	}
+	if err != nil || done {
+		return types.Selection{}, done, err
+	}
+	flags.restart = t.startsAgents()
+	if !t.startsAgents() {
+		return t.selectIdle(), false, nil
+	}
+	read, err := t.survey()
+	return read, false, err
+}
+
+// end closes all connections, and says what the user can do next. failure is the command's error.
+func (t *takeover) end(failure error) {
+	for _, h := range t.given {
 		h.session.close()
+		h.link.close()
+		// The command has ended before it got to this host, as by Ctrl-C while it looked for the agent.
+		isLeftInAgent := h.earlier != nil && h.earlier.Key != "" && h.session == nil && h.err == nil
+		if failure != nil && t.batch == "" && isLeftInAgent {
+			t.say(h, t.outlook(t.cmd.Context(), h, h.earlier.TaskID, nil))
+		}
+	}
+	t.jumps.close()
+	t.showLogins()
+	if t.relay {
+		t.offerHardwareReports(failure)
+	}
+	if t.batch == "" && slices.ContainsFunc(t.given, func(h *sshHost) bool { return h.unreachable }) {
+		t.node.OfferWithFlag(t.cmd, "to relay the install through this command, which needs no route to the node", "--relay")
 	}
 }
 
 func (t *takeover) say(h *sshHost, text string) {
 	t.printing.Lock()
 	defer t.printing.Unlock()
+	if t.relay && cli.IsTerminal(t.cmd.ErrOrStderr()) {
+		_, _ = fmt.Fprint(t.cmd.ErrOrStderr(), cli.ClearLine) // the status line
+	}
 	cli.Row(t.cmd.ErrOrStderr(), time.Now().Format(time.TimeOnly)+"  "+cmp.Or(h.name, h.destination.String())+": "+text)
 }
 
@@ -132,12 +188,9 @@ func (t *takeover) machinesFor(ctx context.Context, names []string, filter strin
 }
 
 // survey has the node record every host, and returns the machines of those that can be taken over.
-func (t *takeover) survey(pattern string, names []string, filter string) (read types.Selection, err error) {
+func (t *takeover) survey() (read types.Selection, err error) {
 	ctx := t.cmd.Context()
-	hosts, err := t.hostsFor(ctx, pattern, names, filter)
-	if err != nil {
-		return read, err
-	}
+	hosts := t.given
 	var group errgroup.Group
 	group.SetLimit(hostsAtOnce)
 	for i, h := range hosts {
@@ -171,15 +224,22 @@ func (t *takeover) survey(pattern string, names []string, filter string) (read t
 func (t *takeover) read(ctx context.Context, h *sshHost) error {
 	t.say(h, "reading its hardware and its network")
 	answer, line, err := t.look(ctx, h)
+	h.unreachable = answer.Unreachable
 	if err != nil {
 		return err
 	}
-	m, err := t.client.Survey(ctx, types.Survey{Machine: h.machine, Answer: []byte(line)})
+	survey := types.Survey{Machine: h.machine, Answer: []byte(line)}
+	if t.relay {
+		survey.Relay = h.path.relayName()
+		if err := t.cancelEarlier(ctx, h, answer.Inventory); err != nil {
+			return err
+		}
+	}
+	m, err := t.client.Survey(ctx, survey)
 	if err != nil {
 		return err
 	}
 	h.machine, h.name, h.node = m.ID, m.Name, answer.Node
-	h.inventory = answer.Inventory
 	for _, note := range answer.Notes {
 		t.say(h, "note: "+note)
 	}
@@ -188,14 +248,27 @@ func (t *takeover) read(ctx context.Context, h *sshHost) error {
 
 // look has the agent do all but start.
 func (t *takeover) look(ctx context.Context, h *sshHost) (answer wire.TakeoverAnswer, line string, err error) {
-	step, err := t.client.BeginTakeover(ctx)
+	begin := t.client.BeginTakeover
+	if t.relay {
+		begin = t.client.BeginRelayedTakeover
+	}
+	step, err := begin(ctx)
 	if err == nil {
 		err = t.connect(ctx, h)
 	}
 	if err != nil {
 		return answer, "", err
 	}
-	return h.session.ask(step.Request)
+	var pathCheck errgroup.Group
+	if t.relay {
+		pathCheck.Go(func() error { return t.checkPath(ctx, h) })
+	}
+	answer, line, err = h.session.ask(step.Request)
+	h.inventory = answer.Inventory
+	if storage := h.inventory.HostStorage(); storage != nil {
+		h.oldRootDisks = storage.RootDisks
+	}
+	return answer, line, cmp.Or(err, pathCheck.Wait())
 }
 
 func (t *takeover) connect(ctx context.Context, h *sshHost) error {
@@ -203,7 +276,7 @@ func (t *takeover) connect(ctx context.Context, h *sshHost) error {
 		return nil
 	}
 	t.login.Lock()
-	session, arch, err := dialSSH(ctx, h.destination)
+	session, arch, err := dialSSH(ctx, h.destination, remoteScript)
 	t.login.Unlock()
 	if err != nil {
 		return err
@@ -213,17 +286,32 @@ func (t *takeover) connect(ctx context.Context, h *sshHost) error {
 	if err != nil {
 		return err
 	}
-	return session.run(agent)
+	session.sendFile = func(request []byte, name string) error {
+		var req wire.TakeoverRequest
+		if err := json.Unmarshal(request, &req); err != nil {
+			return err
+		}
+		return tunnel.SendFile(ctx, session.in, t.nodeDialer(""), req, name)
+	}
+	_, err = session.run(agent, wire.TakeoverGreeting)
+	return err
 }
 
 // amend has a review say how its machines are started.
 func (t *takeover) amend(review *types.Review) {
 	for i := range review.Machines {
 		row := &review.Machines[i]
+		if !t.startsAgents() {
+			row.Start = &types.Start{How: types.StartByHand, Text: "waits in the agent: keep this command running until it is installed"}
+			continue
+		}
 		if row.PlanHash == "" {
 			row.Problem = cmp.Or(row.Problem, "its disks cannot be approved while it runs; use --restart")
 		}
 		row.Start = &types.Start{How: types.StartByHand, Text: types.StartOverSSH}
+		if t.relay {
+			row.Start.Text = types.StartOverRelay
+		}
 	}
 	review.Machines = append(review.Machines, t.unread...)
 	if len(review.ImageWaits) > 0 {

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/crypto/ssh"
+
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -42,6 +44,10 @@ func (t *takeover) showLogins() {
 
 // showLogin takes a nil login for a machine that is not installed yet.
 func (h *sshHost) showLogin(ctx context.Context, w io.Writer, name string, login *types.Login) {
+	if h.link != nil {
+		h.showRelayedLogin(ctx, w, name, cmp.Or(login, &types.Login{}))
+		return
+	}
 	later := "lpmos machine show " + name + " has it once the new OS is up"
 	to := h.destination
 	line := later
@@ -62,6 +68,27 @@ func (h *sshHost) showLogin(ctx context.Context, w io.Writer, name string, login
 	if len(fingerprints) == 0 {
 		cli.Row(w, "new host key", later)
 	}
+	cli.Row(w, "remove the old key", removeKeyCommand(to, sshConfig(ctx, to)))
+}
+
+// showRelayedLogin shows what this command has seen on the SSH port.
+func (h *sshHost) showRelayedLogin(ctx context.Context, w io.Writer, name string, login *types.Login) {
+	if h.newHostKey == nil {
+		cli.Row(w, "log in to "+name, login.Text)
+		return
+	}
+	to := h.destination
+	if h.moved {
+		to = h.destinationFor(login)
+	}
+	to.user = cmp.Or(login.User, "USER")
+	line := to.command()
+	if jump := h.path.option("proxyjump"); jump != "" && to.host != h.destination.host {
+		line += " -J " + cli.ShellQuoted(jump)
+	}
+	cli.Row(w, "log in to "+name, line)
+	cli.Row(w, "new host key", h.newHostKey.Type()+" "+ssh.FingerprintSHA256(h.newHostKey))
+	cli.Row(w, " ", h.hostKeyTrust())
 	cli.Row(w, "remove the old key", removeKeyCommand(to, sshConfig(ctx, to)))
 }
 

@@ -20,11 +20,14 @@ import (
 // remoteScript says which agent the host needs, takes it from standard input, and runs it as root. Without root, the
 // agent still runs, and says what is missing. The script prefers a place in memory, and test -x fails where that is mounted
 // noexec. It has no character that fish or csh would change.
-const remoteScript = `for dir in /dev/shm /run /tmp /var/tmp "$HOME"; do ` +
+const remoteScript = receiveAgent +
+	`if test "$(id -u)" -ne 0 && sudo -n true; then sudo -n env SSH_CONNECTION="$SSH_CONNECTION" "$file" --takeover; else "$file" --takeover; fi`
+
+// receiveAgent leaves the agent in $file.
+const receiveAgent = `for dir in /dev/shm /run /tmp /var/tmp "$HOME"; do ` +
 	`file=$(mktemp "$dir/lpmos-agent.XXXXXX" 2>/dev/null) || continue; chmod 700 "$file"; test -x "$file" && break; rm -f "$file"; done; ` +
 	`clean() { rm -f "$file"; }; trap clean EXIT; trap exit HUP PIPE TERM; ` +
-	`echo; echo "` + systemLine + `$(uname -s -m)"; read size && head -c "$size" >"$file" && test $(wc -c <"$file") = "$size" || exit; ` +
-	`if test "$(id -u)" -ne 0 && sudo -n true; then sudo -n env SSH_CONNECTION="$SSH_CONNECTION" "$file" --takeover; else "$file" --takeover; fi`
+	`echo; echo "` + systemLine + `$(uname -s -m)"; read size && head -c "$size" >"$file" && test $(wc -c <"$file") = "$size" || exit; `
 
 const (
 	systemLine = "lpmos-system: "
@@ -40,18 +43,20 @@ type sshSession struct {
 	stop   context.CancelFunc
 	stderr lastWords
 	ended  chan struct{}
+
+	sendFile func(request []byte, name string) error // for an agent that cannot reach the node
 }
 
 // errConnection means that it is unknown whether a request has been carried out.
 var errConnection = errors.New("the connection has ended")
 
 // dialSSH returns once the host has let the person in, with its architecture.
-func dialSSH(ctx context.Context, host destination) (s *sshSession, arch string, err error) {
+func dialSSH(ctx context.Context, host destination, script string) (s *sshSession, arch string, err error) {
 	ctx, stop := context.WithCancel(ctx)
 	s = &sshSession{host: host, stop: stop, ended: make(chan struct{})}
 	// ssh refuses a command for a host whose configuration has a RemoteCommand.
 	options := []string{"-T", "-o", "ConnectTimeout=30", "-o", "ServerAliveInterval=15", "-o", "RemoteCommand=none"}
-	ssh := exec.CommandContext(ctx, "ssh", slices.Concat(options, host.sshArgs(), []string{"sh -c '" + remoteScript + "'"})...)
+	ssh := exec.CommandContext(ctx, "ssh", slices.Concat(options, host.sshArgs(), []string{"sh -c '" + script + "'"})...)
 	out, outEnd := io.Pipe()
 	context.AfterFunc(ctx, func() { _ = out.Close() })
 	ssh.Stdout, ssh.Stderr, ssh.WaitDelay = outEnd, &s.stderr, time.Second // a ControlMaster may keep the pipes
@@ -66,7 +71,7 @@ func dialSSH(ctx context.Context, host destination) (s *sshSession, arch string,
 		_ = outEnd.Close()
 	}()
 	s.out = bufio.NewScanner(out)
-	s.out.Buffer(nil, 1<<20)
+	s.out.Buffer(nil, 32<<20) // a hardware report is one line
 	system, err := s.await(systemLine)
 	arch = map[string]string{"Linux x86_64": "amd64", "Linux aarch64": "arm64"}[strings.TrimPrefix(system, systemLine)]
 	if arch == "" {
@@ -91,17 +96,30 @@ func (s *sshSession) await(prefix string) (string, error) {
 	return "", fmt.Errorf("ssh %s: %w: %q", s.host, errConnection, said)
 }
 
-func (s *sshSession) run(agent []byte) error {
+// run sends the agent, and returns the first line with the prefix.
+func (s *sshSession) run(agent []byte, prefix string) (string, error) {
 	// A write fails only with the connection, which await reports.
 	_, _ = fmt.Fprintln(s.in, len(agent))
 	_, _ = s.in.Write(agent)
-	_, err := s.await(wire.TakeoverGreeting)
-	return err
+	return s.await(prefix)
 }
 
 // ask also returns the answer as it came, since the node may know more of its fields than this client.
 func (s *sshSession) ask(request []byte) (answer wire.TakeoverAnswer, line string, err error) {
 	_, _ = fmt.Fprintf(s.in, "%s\n", request)
+	for {
+		answer, line, err = s.nextAnswer()
+		if err != nil || answer.Fetch == "" {
+			return answer, line, err
+		}
+		if err := s.sendFile(request, answer.Fetch); err != nil {
+			s.close()
+			return answer, "", err
+		}
+	}
+}
+
+func (s *sshSession) nextAnswer() (answer wire.TakeoverAnswer, line string, err error) {
 	line, err = s.await("{")
 	if err == nil {
 		err = json.Unmarshal([]byte(line), &answer)

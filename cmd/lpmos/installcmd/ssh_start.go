@@ -25,8 +25,11 @@ const (
 	nodeTime = time.Minute
 )
 
+var errMayBeShuttingDown = errors.New("the command has ended; if the shutdown had begun, the machine restarts into its old system")
+
 // start takes each machine of a batch over when its task allows it, and returns when all run the agent or have failed.
 // A task that cannot be started is cancelled, so that no approval is left for some later netboot.
+// With --relay, it returns only when their installs are over.
 func (t *takeover) start(b types.Batch) (types.Batch, error) {
 	ctx, stop := signal.NotifyContext(t.cmd.Context(), syscall.SIGHUP) // a terminal that is closed
 	defer stop()
@@ -34,10 +37,17 @@ func (t *takeover) start(b types.Batch) (types.Batch, error) {
 	// A roll stops at a failure, and nothing would start the machines that wait.
 	waiting, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
+	if t.relay {
+		defer t.showProgress(ctx, b.ID)()
+	}
 	var group sync.WaitGroup
 	for _, item := range b.Machines {
 		h := t.hosts[item.MachineID]
 		if h == nil || item.TaskID == "" || item.State == "left_out" {
+			continue
+		}
+		if t.relay {
+			group.Go(func() { h.err = t.relayInstall(ctx, waiting, h, item.TaskID) })
 			continue
 		}
 		group.Go(func() {
@@ -89,7 +99,7 @@ func (t *takeover) shutDown(ctx, waiting context.Context, h *sshHost, task strin
 	isUnanswered := sent && errors.Is(err, errConnection)
 	switch {
 	case isUnanswered && ctx.Err() != nil:
-		return errors.New("the command has ended; if the shutdown had begun, the machine restarts into its old system")
+		return errMayBeShuttingDown
 	case err != nil && !isUnanswered:
 		return fmt.Errorf("it was left running: %w", err)
 	}
@@ -119,6 +129,7 @@ func (t *takeover) awaitTurn(ctx context.Context, h *sshHost, task string) (requ
 			return t.client.StartTakeover(ctx, task, types.TakeoverAsk{Node: h.node})
 		})
 		if err != nil || step.Request != nil {
+			h.relayKey = step.Key
 			return step.Request, cmp.Or(context.Cause(ctx), err)
 		}
 		if step.Waits != said {
@@ -166,7 +177,7 @@ func (t *takeover) withdraw(ctx context.Context, id string) string {
 		return "its task is " + string(task.Status)
 	}
 	if _, err := t.client.CancelTask(ctx, id); err != nil {
-		return "its task may still be approved, so run lpmos task cancel " + id
+		return "its task may still be approved, so run " + t.lpmos("task cancel "+id)
 	}
 	return "its task is cancelled"
 }

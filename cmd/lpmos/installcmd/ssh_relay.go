@@ -1,0 +1,277 @@
+package installcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/crypto/ssh"
+
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+const (
+	taskPoll = 500 * time.Millisecond
+	// shutdownAnswers is how often the old sshd may answer, sshdPause apart, before the shutdown counts as failed.
+	shutdownAnswers = 90
+	// catchUpTime is how long a reconnected agent may take to tell the node how far it is.
+	catchUpTime = 20 * time.Second
+)
+
+var (
+	errReplaced   = errors.New("another run of this command has taken over the install")
+	errNoAgent    = errors.New("an sshd answers in place of the agent")
+	errNeedsAgain = errors.New("the approval no longer holds")
+)
+
+// relayFlags are --relay and what goes with it.
+type relayFlags struct {
+	relay       bool
+	bootTimeout time.Duration
+}
+
+func (r *relayFlags) add(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&r.relay, "relay", false,
+		"with --ssh, relay the install through this command, for a server that cannot reach the node; implies --wait")
+	cmd.Flags().DurationVar(&r.bootTimeout, "boot-timeout", 15*time.Minute,
+		"with --relay, how long to wait for the SSH port of the new OS")
+}
+
+func (r *relayFlags) check(cmd *cobra.Command) error {
+	switch {
+	case r.relay && !cmd.Flags().Changed("ssh"):
+		return &cli.UsageError{Err: errors.New("--relay needs --ssh, as in --ssh root@192.0.2.10 --relay")}
+	case !r.relay && cmd.Flags().Changed("boot-timeout"):
+		return &cli.UsageError{Err: errors.New("--boot-timeout needs --relay")}
+	case r.bootTimeout <= 0:
+		return &cli.UsageError{Err: errors.New("--boot-timeout must be positive, such as 30m")}
+	}
+	return nil
+}
+
+// lpmos returns a command for a hint, which reaches the same node as this one.
+func (t *takeover) lpmos(words string) string {
+	if t.node.Standalone {
+		return "lpmos " + words + " --standalone"
+	}
+	return "lpmos " + words
+}
+
+// relayName is how the node remembers where a relayed install goes. Two aliases of one host get the same.
+func (p sshPath) relayName() string {
+	if p.isDirect() {
+		return p.address()
+	}
+	// Private addresses repeat behind different jump hosts. A ProxyCommand may hold a password.
+	return p.address() + " via " + digest(p.option("proxyjump")+p.option("proxycommand"))
+}
+
+// checkPath proves, while the old OS still runs, that this command reaches the port by itself.
+func (t *takeover) checkPath(ctx context.Context, h *sshHost) error {
+	if err := t.logInToJumpHost(ctx, h); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTime)
+	defer cancel()
+	key, err := probe(ctx, h.path, readHostKey)
+	if err != nil {
+		return fmt.Errorf("ssh reaches it, but the relay cannot reach %s the same way (%w); "+
+			"it needs plain TCP to the SSH port: direct, by ProxyJump or by ProxyCommand", h.path.address(), err)
+	}
+	h.oldHostKey = ssh.FingerprintSHA256(key)
+	return nil
+}
+
+func (t *takeover) logInToJumpHost(ctx context.Context, h *sshHost) error {
+	t.login.Lock()
+	defer t.login.Unlock()
+	return h.path.jump.logIn(ctx)
+}
+
+// relayInstall takes a host from wherever it is to its new OS. After an error, it has said what becomes of the host.
+func (t *takeover) relayInstall(ctx, waiting context.Context, h *sshHost, taskID string) error {
+	if h.stage != stageResumed {
+		t.saveNote(h, taskID)
+	}
+	if h.link == nil {
+		err := t.shutDown(ctx, waiting, h, taskID)
+		if err != nil && !errors.Is(err, errMayBeShuttingDown) {
+			t.say(h, err.Error()+"; "+t.withdraw(ctx, taskID))
+			removeNote(taskID)
+			return err
+		}
+		t.attach(h, nil)
+	}
+	defer h.link.close()
+
+	task, err := t.awaitWritten(ctx, h, taskID)
+	if err == nil {
+		h.link.update(func(s *linkState) { s.finishing = true })
+		err = t.awaitFirstBoot(ctx, h, task)
+	}
+	if err == nil {
+		removeNote(taskID)
+		return nil
+	}
+	if ctx.Err() == nil {
+		t.say(h, err.Error())
+		t.saveHardwareReport(ctx, h)
+	}
+	h.link.close() // first, so that what the node knows is final
+	if !errors.Is(err, errReplaced) {
+		t.say(h, t.outlook(ctx, h, taskID, err))
+	}
+	return err
+}
+
+// awaitWritten returns the task when it is completed.
+func (t *takeover) awaitWritten(ctx context.Context, h *sshHost, id string) (types.Task, error) {
+	for {
+		link := h.link.now() // before the task, or the new sshd could be taken for the old one
+		task, err := insist(ctx, func() (types.Task, error) { return t.client.Task(ctx, id) })
+		if err != nil {
+			return task, err
+		}
+		if task.Status == wire.StatusCompleted && !link.replaced {
+			return task, nil
+		}
+		if err := whyStuck(task, link, time.Since(link.since)); err != nil {
+			return task, err
+		}
+		if err := pause(ctx, taskPoll); err != nil {
+			return task, err
+		}
+	}
+}
+
+// whyStuck returns nil while a task may still complete. The link has been up or down for the given time.
+func whyStuck(task types.Task, link linkState, unchanged time.Duration) error {
+	switch {
+	case link.replaced:
+		return errReplaced
+	case task.Status == wire.StatusNeedsReview:
+		return fmt.Errorf("%w: %s", errNeedsAgain, cmp.Or(task.Review, task.Problem))
+	case task.Status == wire.StatusFailed && task.Error != nil:
+		return errors.New("the install has failed: " + task.Error.Message)
+	case isAbandoned(task.Status):
+		return fmt.Errorf("its task is %s", task.Status)
+	case task.Status == wire.StatusInterrupted && link.connected && unchanged > catchUpTime:
+		return errors.New("the agent has stopped writing")
+	case link.wasConnected && link.sshdAnswers > 0, link.sshdAnswers >= shutdownAnswers:
+		return errNoAgent
+	case !link.connected && unchanged > arrivalTime:
+		return fmt.Errorf("the agent has not answered for %s", plain.Minutes(arrivalTime))
+	}
+	return nil
+}
+
+func isAbandoned(status wire.Status) bool {
+	return status == wire.StatusFailed || status == wire.StatusCancelled || status == wire.StatusRejected
+}
+
+// outlook says what becomes of a host that this command no longer relays. It also works after Ctrl-C.
+func (t *takeover) outlook(ctx context.Context, h *sshHost, id string, cause error) string {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.Silence)
+	defer cancel()
+	task, taskErr := t.client.Task(ctx, id)
+	earlier, relayErr := t.unfinished(ctx, h)
+	if taskErr != nil || relayErr != nil {
+		return "the node cannot tell how far the install is. " + eitherOutlook
+	}
+	written := !task.StartedAt.IsZero()
+	if earlier != nil {
+		written = earlier.Written
+	}
+	if !errors.Is(cause, errNoAgent) {
+		return outlookOf(task, written)
+	}
+	_, _ = t.client.CancelTask(ctx, id) // otherwise the next run does
+	if written {
+		return "it has restarted, and its disk may be partly written. Run the same command again to start over"
+	}
+	return "it runs its old OS, and no disk was changed. Run the same command again to start over"
+}
+
+const eitherOutlook = "If writing has begun, the server waits in the agent; if not, it goes back to its untouched OS. " +
+	"In both cases, run the same command again"
+
+func outlookOf(task types.Task, written bool) string {
+	const goesBack = "no disk was changed: the server goes back to its untouched OS by itself, by default after 5 minutes. "
+	const waits = "the old OS is partly overwritten: the server waits in the agent, so do not restart it. "
+	needsReview := isAbandoned(task.Status) || task.Status == wire.StatusNeedsReview
+	// The node counts from its grant, but the agent from its first write.
+	isJustGranted := task.Status == wire.StatusInstalling && (task.Progress == nil || task.Progress.Details.BytesWritten == 0)
+	switch {
+	case task.Status == wire.StatusCompleted:
+		return "the new OS is written. Run the same command again to wait for its SSH port"
+	case written && isJustGranted:
+		return "the agent had just been allowed to write. " + eitherOutlook
+	case written && needsReview:
+		return waits + "Run the same command again for a new review; you may change its settings"
+	case written:
+		return waits + "Run the same command again to resume"
+	case needsReview:
+		return goesBack + "Run the same command again for a new review"
+	}
+	return goesBack + "Run the same command again to resume"
+}
+
+// showProgress follows a batch until the returned function is called.
+func (t *takeover) showProgress(ctx context.Context, batch string) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	p := batchProgress{cmd: t.cmd, out: t.cmd.ErrOrStderr(), printed: map[string]string{}, settled: map[string]string{}}
+	go func() {
+		defer close(done)
+		for NextPoll(ctx) == nil {
+			b, machines, err := pollBatch(ctx, t.client, batch)
+			if err != nil {
+				continue // the hosts report a node that stays away
+			}
+			t.printing.Lock()
+			p.followDisks(ctx, t.client, b)
+			p.show(b, machines)
+			if len(machines) == 1 {
+				p.status(machines[0].PhaseText)
+			}
+			t.printing.Unlock()
+		}
+	}()
+	return func() {
+		cancel()
+		<-done
+		t.printing.Lock()
+		defer t.printing.Unlock()
+		p.status("")
+	}
+}
+
+// report ends the command. The usual hints do not apply to a relayed host that has failed, since nothing goes on
+// without this command.
+func (t *takeover) report(b types.Batch, leftOut []types.BatchItem) error {
+	var failed []string
+	onlyReviews := true
+	for _, item := range b.Machines {
+		if h := t.hosts[item.MachineID]; h != nil && h.err != nil {
+			failed = append(failed, h.name)
+			onlyReviews = onlyReviews && errors.Is(h.err, errNeedsAgain)
+		}
+	}
+	if len(failed) == 0 {
+		return reportBatch(t.cmd, t.node, b, leftOut)
+	}
+	if err := printBatch(t.cmd, t.node, b, itemsIn(b, "failed", "left_out"), leftOut); err != nil {
+		return err
+	}
+	if onlyReviews {
+		return &cli.ExitStatus{Code: cli.ExitWaiting}
+	}
+	return fmt.Errorf("the install of %s has not finished", strings.Join(failed, ", "))
+}

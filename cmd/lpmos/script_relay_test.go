@@ -1,0 +1,148 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"time"
+
+	"golang.org/x/crypto/ssh"
+
+	"github.com/lpmos/lpmos/agent"
+	"github.com/lpmos/lpmos/agent/boot"
+	"github.com/lpmos/lpmos/agent/pin"
+	"github.com/lpmos/lpmos/agent/tunnel"
+	"github.com/lpmos/lpmos/agent/wire"
+)
+
+// playedServer is the SSH port of a playedHost: an sshd, and after a kexec the real agent, which writes to no disk.
+// At the steps kexec, write and boot it creates the file at-STEP, and waits while hold-STEP exists. The files fail,
+// cut and retreat have that happen once.
+type playedServer struct{ playedHost }
+
+func playServer(name string) error {
+	s := &playedServer{playedHost{name: name}}
+	hostKey := agent.NewKey()
+	for {
+		signer, err := ssh.NewSignerFromKey(hostKey)
+		if err != nil {
+			return err
+		}
+		args, err := s.runSSHD(signer)
+		if err != nil {
+			return err
+		}
+		holdAt(context.Background(), "kexec")
+		if os.Remove("retreat") == nil {
+			continue
+		}
+		if err := s.runAgent(boot.ParseCmdline(args)); err != nil {
+			return err
+		}
+		holdAt(context.Background(), "boot")
+		hostKey = agent.NewKey()
+	}
+}
+
+func (s *playedServer) listen() (net.Listener, error) {
+	return net.Listen("tcp", "127.0.0.1:220"+s.name[len(s.name)-1:])
+}
+
+// runSSHD returns the kernel command line of the next kexec.
+func (s *playedServer) runSSHD(key ssh.Signer) (string, error) {
+	l, err := s.listen()
+	if err != nil {
+		return "", err
+	}
+	config := &ssh.ServerConfig{NoClientAuth: true}
+	config.AddHostKey(key)
+	_ = os.WriteFile("key-"+s.name, []byte(ssh.FingerprintSHA256(key.PublicKey())), 0o600)
+	go func() {
+		for {
+			conn, err := l.Accept()
+			if err != nil {
+				return
+			}
+			go func() { _, _, _, _ = ssh.NewServerConn(conn, config) }()
+		}
+	}()
+	pollUntil(func() bool { return fileExists("kexec-" + s.name) })
+	args, err := os.ReadFile("kexec-" + s.name)
+	return string(args), errors.Join(err, os.Remove("kexec-"+s.name), l.Close())
+}
+
+func (s *playedServer) runAgent(cmd boot.Cmdline) error {
+	port, err := s.listen()
+	if err != nil {
+		return err
+	}
+	l := tunnel.Listen(cutListener{port}, cmd.RelayKey)
+	defer func() { _ = l.Close() }()
+	collect := func() wire.Inventory {
+		inv := s.Inventory()
+		inv.Uplink = &cmd.Uplink
+		if fileExists("surprise-disk") {
+			inv.Disks = append(inv.Disks, wire.Disk{Name: "sdb", Serial: "SURPRISE", SizeBytes: 9 << 30, LogicalSector: 512})
+		}
+		return inv
+	}
+	a, err := agent.New(agent.Config{Nodes: cmd.Nodes, Trust: pin.NewVerifier(cmd.Pin, time.Now), Claim: cmd.Claim,
+		MAC: s.mac(), IP: "192.0.2." + s.name[len(s.name)-1:], Dial: l.Dial, Silence: tunnel.Silence,
+		Collect: collect, Installer: s, Console: agent.NewConsole(os.Stdout, time.Now),
+		Record: func(context.Context) ([]byte, error) { return []byte(`{"played":true}`), nil }})
+	if err != nil {
+		return err
+	}
+	_, err = a.Run(context.Background())
+	return err
+}
+
+func (s *playedServer) Install(ctx context.Context, _ wire.Grant, allowed func() error, _ agent.Source, report func(wire.Progress)) error {
+	if err := allowed(); err != nil {
+		return err
+	}
+	writes, _ := os.ReadFile("writes")
+	_ = os.WriteFile("writes", fmt.Appendln(writes, s.name), 0o600)
+	report(wire.Progress{Stage: wire.StageDownloading, Percentage: 30, Details: wire.ProgressDetails{BytesWritten: 1}})
+	holdAt(ctx, "write")
+	if os.Remove("fail") == nil {
+		return errors.New("the disk says no")
+	}
+	return ctx.Err()
+}
+
+// cutListener's connections break when they receive something while the file cut exists.
+type cutListener struct{ net.Listener }
+
+type cutConn struct{ net.Conn }
+
+func (l cutListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return cutConn{conn}, err
+}
+
+func (c cutConn) Read(p []byte) (int, error) {
+	if os.Remove("cut") == nil {
+		_ = c.Close()
+	}
+	return c.Conn.Read(p)
+}
+
+func holdAt(ctx context.Context, step string) {
+	_ = os.WriteFile("at-"+step, nil, 0o600)
+	pollUntil(func() bool { return !fileExists("hold-"+step) || ctx.Err() != nil })
+	_ = os.Remove("at-" + step)
+}
+
+func pollUntil(condition func() bool) {
+	for !condition() {
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+func fileExists(name string) bool {
+	_, err := os.Stat(name)
+	return err == nil
+}
