@@ -65,7 +65,7 @@ func (t *takeover) awaitFirstBoot(ctx context.Context, h *sshHost, task types.Ta
 // awaitHostKey returns the first host key whose fingerprint is not old. The agent sends nothing to an SSH client.
 func awaitHostKey(ctx context.Context, path sshPath, old string) (ssh.PublicKey, error) {
 	var lastErr error
-	for {
+	for wait := sshdPause; ; wait = min(2*wait, time.Minute) {
 		key, err := probe(ctx, path, readHostKey)
 		if err == nil && ssh.FingerprintSHA256(key) != old {
 			return key, nil
@@ -74,10 +74,6 @@ func awaitHostKey(ctx context.Context, path sshPath, old string) (ssh.PublicKey,
 			return nil, cmp.Or(lastErr, err, errOldOS)
 		}
 		lastErr = cmp.Or(err, errOldOS)
-		wait := sshdPause
-		if err == nil {
-			wait = probeTime // only a person can change this
-		}
 		if pause(ctx, wait) != nil {
 			return nil, lastErr
 		}
