@@ -80,7 +80,6 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		if allowLockout && !cmd.Flags().Changed("ssh") {
 			return &cli.UsageError{Err: errors.New("--allow-lockout needs --ssh; other installs only warn of a lockout")}
 		}
-		relay.relay = relay.relay || node.Standalone
 		if err := relay.check(cmd); err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -66,6 +67,7 @@ type sshHost struct {
 	oldRootDisks []wire.DiskID
 	newHostKey   ssh.PublicKey // nil until the new OS has answered
 	moved        bool          // the new OS has answered at another address or port
+	reconnecting atomic.Bool
 	reportFile   string
 }
 
@@ -290,6 +292,9 @@ func (t *takeover) connect(ctx context.Context, h *sshHost) error {
 		var req wire.TakeoverRequest
 		if err := json.Unmarshal(request, &req); err != nil {
 			return err
+		}
+		if strings.HasSuffix(name, "/kernel") {
+			t.say(h, "uploading the boot image")
 		}
 		return tunnel.SendFile(ctx, session.in, t.nodeDialer(""), req, name)
 	}

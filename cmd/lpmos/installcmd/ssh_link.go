@@ -21,12 +21,12 @@ type agentLink struct {
 }
 
 type linkState struct {
-	connected    bool
-	wasConnected bool
-	since        time.Time // of connected
-	sshdAnswers  int       // since the agent was last connected
-	replaced     bool      // another run has taken the agent over
-	finishing    bool      // the OS is written, so the agent is expected to go away
+	connected   bool
+	wasDown     bool      // the old OS has shut down, or has been silent for a minute
+	since       time.Time // of connected
+	sshdAnswers int       // since the agent was last connected
+	replaced    bool      // another run has taken the agent over
+	finishing   bool      // the OS is written, so the agent is expected to go away
 }
 
 func (l *agentLink) now() linkState {
@@ -43,7 +43,7 @@ func (l *agentLink) update(change func(*linkState)) {
 
 func (l *agentLink) setConnected(connected bool) {
 	l.update(func(s *linkState) {
-		*s = linkState{connected: connected, wasConnected: true, since: time.Now(), finishing: s.finishing}
+		*s = linkState{connected: connected, wasDown: true, since: time.Now(), finishing: s.finishing}
 	})
 }
 
@@ -91,6 +91,7 @@ func (t *takeover) keepLinked(ctx context.Context, h *sshHost, relay *tunnel.Rel
 			return
 		}
 		h.link.setConnected(true)
+		h.reconnecting.Store(false)
 		t.say(h, "connected to the agent")
 		err := relay.Serve(ctx, t.nodeDialer(h.machine))
 		relay = nil
@@ -104,7 +105,8 @@ func (t *takeover) keepLinked(ctx context.Context, h *sshHost, relay *tunnel.Rel
 			return
 		}
 		if !h.link.now().finishing {
-			t.say(h, "lost the connection to the agent; reconnecting")
+			h.reconnecting.Store(true)
+			t.say(h, "lost the connection to the agent; reconnecting (you can also press Ctrl-C, and run the command again later)")
 		}
 	}
 }
@@ -112,17 +114,22 @@ func (t *takeover) keepLinked(ctx context.Context, h *sshHost, relay *tunnel.Rel
 // awaitRelay returns nil if ctx ends, or if an sshd has succeeded an agent that has finished.
 func (h *sshHost) awaitRelay(ctx context.Context) *tunnel.Relay {
 	for {
+		began := time.Now()
 		relay, err := h.findAgent(ctx)
 		if err == nil {
 			return relay
 		}
 		if errors.Is(err, tunnel.ErrSSH) {
-			h.link.update(func(s *linkState) { s.sshdAnswers++ })
+			h.link.update(func(s *linkState) {
+				s.sshdAnswers++
+				s.wasDown = s.wasDown || time.Since(began) > time.Minute
+			})
 			if h.link.now().finishing {
 				return nil
 			}
 		}
-		if pause(ctx, sshdPause) != nil {
+		// An sshd that stays is asked less and less often.
+		if pause(ctx, max(sshdPause, time.Duration(h.link.now().sshdAnswers-1)*time.Second)) != nil {
 			return nil
 		}
 	}

@@ -19,8 +19,8 @@ import (
 
 const (
 	taskPoll = 500 * time.Millisecond
-	// shutdownAnswers is how often the old sshd may answer, sshdPause apart, before the shutdown counts as failed.
-	shutdownAnswers = 90
+	// shutdownAnswers is how often the old sshd may answer, in about 3 minutes, before the shutdown counts as failed.
+	shutdownAnswers = 20
 	// catchUpTime is how long a reconnected agent may take to tell the node how far it is.
 	catchUpTime = 20 * time.Second
 )
@@ -34,6 +34,7 @@ var (
 // relayFlags are --relay and what goes with it.
 type relayFlags struct {
 	relay       bool
+	standalone  bool
 	bootTimeout time.Duration
 }
 
@@ -45,6 +46,8 @@ func (r *relayFlags) add(cmd *cobra.Command) {
 }
 
 func (r *relayFlags) check(cmd *cobra.Command) error {
+	r.standalone, _ = cmd.Flags().GetBool("standalone")
+	r.relay = r.relay || r.standalone
 	switch {
 	case r.relay && !cmd.Flags().Changed("ssh"):
 		return &cli.UsageError{Err: errors.New("--relay needs --ssh, as in --ssh root@192.0.2.10 --relay")}
@@ -58,7 +61,7 @@ func (r *relayFlags) check(cmd *cobra.Command) error {
 
 // lpmos returns a command for a hint, which reaches the same node as this one.
 func (t *takeover) lpmos(words string) string {
-	if t.node.Standalone {
+	if t.standalone {
 		return "lpmos " + words + " --standalone"
 	}
 	return "lpmos " + words
@@ -114,6 +117,7 @@ func (t *takeover) relayInstall(ctx, waiting context.Context, h *sshHost, taskID
 	task, err := t.awaitWritten(ctx, h, taskID)
 	if err == nil {
 		h.link.update(func(s *linkState) { s.finishing = true })
+		h.reconnecting.Store(false)
 		err = t.awaitFirstBoot(ctx, h, task)
 	}
 	if err == nil {
@@ -164,7 +168,7 @@ func whyStuck(task types.Task, link linkState, unchanged time.Duration) error {
 		return fmt.Errorf("its task is %s", task.Status)
 	case task.Status == wire.StatusInterrupted && link.connected && unchanged > catchUpTime:
 		return errors.New("the agent has stopped writing")
-	case link.wasConnected && link.sshdAnswers > 0, link.sshdAnswers >= shutdownAnswers:
+	case link.wasDown && link.sshdAnswers > 0, link.sshdAnswers >= shutdownAnswers:
 		return errNoAgent
 	case !link.connected && unchanged > arrivalTime:
 		return fmt.Errorf("the agent has not answered for %s", plain.Minutes(arrivalTime))
@@ -239,7 +243,7 @@ func (t *takeover) showProgress(ctx context.Context, batch string) (stop func())
 			p.followDisks(ctx, t.client, b)
 			p.show(b, machines)
 			if len(machines) == 1 {
-				p.status(machines[0].PhaseText)
+				p.status(t.statusOf(machines[0]))
 			}
 			t.printing.Unlock()
 		}
@@ -251,6 +255,14 @@ func (t *takeover) showProgress(ctx context.Context, batch string) (stop func())
 		defer t.printing.Unlock()
 		p.status("")
 	}
+}
+
+// statusOf does not repeat the node's last figures while the agent is away.
+func (t *takeover) statusOf(m types.Machine) string {
+	if h := t.hosts[m.ID]; h != nil && h.reconnecting.Load() {
+		return "reconnecting to the agent"
+	}
+	return m.PhaseText
 }
 
 // report ends the command. The usual hints do not apply to a relayed host that has failed, since nothing goes on
