@@ -13,7 +13,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -112,7 +111,7 @@ type node struct {
 }
 
 func run(ctx context.Context, cfg config.Config, inv cluster.Invitation, version string, log *slog.Logger, process *Process, welcome Welcome) (err error) {
-	manager, err := systemd.NewNotifier(os.Getenv)
+	manager, err := process.notifier()
 	if err != nil {
 		return err
 	}
@@ -164,7 +163,7 @@ func (n *node) openStore(ctx context.Context, inv cluster.Invitation) error {
 		return err
 	}
 	n.cfg.Name = n.member.Name
-	if n.store, err = images.OpenStore(filepath.Join(n.cfg.DataDir, "images"), images.StoreOptions{Log: n.log}); err != nil {
+	if n.store, err = images.OpenStore(n.imageDir(), images.StoreOptions{Log: n.log}); err != nil {
 		return err
 	}
 	n.replica = newReplicator(n.cfg, n.member.Node, n.store, n.log)
@@ -363,6 +362,9 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	case <-n.boot.Ready():
 		printWelcome(ctx, n.member, n.page.Auth(), n.dashboard, welcome, n.log)
 		n.log.Info("node is ready", "dashboard", n.dashboard, "region", n.cfg.Region, "version", n.version, "after", time.Since(n.started).Round(time.Millisecond))
+		if n.process.private() != nil {
+			n.process.Private.Ready()
+		}
 		go n.host().limitMemory() // not earlier: it would slow down the start, and leave its garbage
 	case <-ctx.Done():
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/lpmos/lpmos/netboot"
 )
 
-// host is what a node uses of its computer, apart from the disk: thisHost, or a Simulation.
+// host is what a node uses of its computer, apart from the disk: thisHost, privateHost or a Simulation.
 type host interface {
 	now() time.Time       // may be wrong, and may be set
 	monotonic() time.Time // only for measuring
@@ -32,6 +32,9 @@ type host interface {
 func (n *node) host() host {
 	if n.process != nil && n.process.Simulation != nil {
 		return n.process.Simulation
+	}
+	if n.process.private() != nil {
+		return privateHost{}
 	}
 	return thisHost{}
 }

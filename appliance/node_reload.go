@@ -22,6 +22,7 @@ type Process struct {
 	Manual    fs.FS // the sources of the manual; nil means that none is served
 
 	Simulation *Simulation // nil means the clocks and the network of this host
+	Private    *Private    // nil means an ordinary node
 
 	// Examine checks the node's host for problems that keep machines from booting. It is passed in
 	// because it uses packages that may start programs, which this one must not import.

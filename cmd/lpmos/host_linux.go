@@ -21,6 +21,7 @@ func addHostCommands(root *cobra.Command, node *cli.Node) {
 		node.SocketOnly(peoplecmd.LoginLinkCommand(node)), node.SocketOnly(peoplecmd.SetupCodeCommand(node)),
 		cli.WithConfiguredDataDir(hostcmd.RestoreCommand(node)), cli.WithConfiguredDataDir(hostcmd.RecoverCommand(node)))
 	subcommand(root, "image").AddCommand(imagecmd.ImageBuild(node), imagecmd.ImagePrepare(node))
+	node.RunStandalone = hostcmd.RunStandalone
 }
 
 // hostValues are the completions of those commands; see completeValues.

@@ -31,6 +31,10 @@ type Node struct {
 	// Connected, if set, is the client of every command. Tests use it to reach a node in their own process.
 	Connected *client.Client
 
+	// Standalone is --standalone. RunStandalone runs its private node around use, and is nil where no node can run.
+	Standalone    bool
+	RunStandalone func(ctx context.Context, installs bool, use func(context.Context, *client.Client) error) error
+
 	needsSocket bool // no session or token can run the command
 }
 
@@ -47,6 +51,10 @@ const DefaultNode = "http://127.0.0.1:8080"
 func (n *Node) Client() (*client.Client, error) {
 	if n.Connected != nil {
 		return n.Connected, nil
+	}
+	if n.Standalone {
+		dirs, err := FindStandaloneDirs()
+		return client.AtTheNode(dirs.State), err
 	}
 	if n.URL == "" {
 		if n.Root.Flag("config").Changed {
@@ -95,6 +103,9 @@ func (n *Node) Client() (*client.Client, error) {
 // has the user confirm applies only to the allocations that there were when f first looked.
 func (n *Node) With(f func(cmd *cobra.Command, c *client.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
+		if n.Standalone {
+			return n.withStandalone(cmd, func(c *client.Client) error { return f(cmd, c, args) })
+		}
 		c, err := n.Client()
 		if err != nil {
 			return err

@@ -16,8 +16,8 @@ import (
 // Call is one run of the program. It keeps the command that a dry run offers, which has to come after any error.
 type Call struct {
 	args    []string
-	offered []string // quoted for a shell
-	purpose string   // of the offered command
+	offered [][]string // commands, quoted for a shell
+	purpose string     // of the offered command
 }
 
 type callKey struct{}
@@ -33,11 +33,18 @@ func (c *Call) PrintOffer(w io.Writer) {
 	if c.offered == nil {
 		return
 	}
-	title := c.purpose + ":"
-	if slices.Contains(c.offered, "-") {
-		title = c.purpose + ", with the same standard input:"
+	PrintCommands(w, c.purpose, c.offered...)
+}
+
+// PrintCommands prints commands, whose words are quoted for a shell, so that they can be copied.
+func PrintCommands(w io.Writer, purpose string, commands ...[]string) {
+	if slices.Contains(slices.Concat(commands...), "-") {
+		purpose += ", with the same standard input"
 	}
-	_, _ = fmt.Fprintf(w, "%s\n%s\n", title, FoldCommand(c.offered, tableWidth(w)))
+	_, _ = fmt.Fprintln(w, purpose+":")
+	for _, words := range commands {
+		_, _ = fmt.Fprintln(w, FoldCommand(words, tableWidth(w)))
+	}
 }
 
 // onlyForDryRuns are the flags that an offered command leaves out.
@@ -55,9 +62,25 @@ func (n *Node) OfferWithFlag(cmd *cobra.Command, purpose, flag string) {
 }
 
 func (n *Node) offer(cmd *cobra.Command, purpose string, leftOut, added []string) {
+	if !n.JSON {
+		OfferCommands(cmd, purpose, SameCommand(cmd, leftOut, added...))
+	}
+}
+
+// OfferCommands has the program end with PrintCommands, after any error.
+func OfferCommands(cmd *cobra.Command, purpose string, commands ...[]string) {
 	call, _ := cmd.Context().Value(callKey{}).(*Call)
-	if call == nil || n.JSON {
-		return
+	if call != nil {
+		call.purpose = purpose
+		call.offered = commands
+	}
+}
+
+// SameCommand returns the running command without some flags and with others, quoted for a shell.
+func SameCommand(cmd *cobra.Command, leftOut []string, added ...string) []string {
+	call, _ := cmd.Context().Value(callKey{}).(*Call)
+	if call == nil {
+		return nil
 	}
 	words := strings.Fields(cmd.CommandPath())
 	if os.Geteuid() == 0 && os.Getenv("SUDO_USER") != "" {
@@ -70,10 +93,10 @@ func (n *Node) offer(cmd *cobra.Command, purpose string, leftOut, added []string
 	} else {
 		words = slices.Concat(words, flags, []string{"--"}, args)
 	}
-	call.purpose = purpose
-	for _, word := range words {
-		call.offered = append(call.offered, ShellQuoted(word))
+	for i, word := range words {
+		words[i] = ShellQuoted(word)
 	}
+	return words
 }
 
 // typedFlags reads the arguments again, because a parsed list or duration does not print as it was typed.

@@ -48,7 +48,8 @@ func (n *Node) PointTo(cmd *cobra.Command, page string) {
 
 // PointToManual tells a person at a terminal where to read a page. Programs' output stays as it is.
 func PointToManual(cmd *cobra.Command, w io.Writer, page string) {
-	if page != "" && IsTerminal(w) {
+	standalone, _ := cmd.Flags().GetBool("standalone") // no dashboard serves the manual then
+	if page != "" && IsTerminal(w) && !standalone {
 		Row(w, "manual: "+ManualAddress(cmd, page))
 	}
 }

@@ -103,10 +103,12 @@ func Marked(secret string) bool {
 	return strings.HasPrefix(secret, "\uFEFF") || strings.HasPrefix(secret, "\xff\xfe") || strings.HasPrefix(secret, "\xfe\xff")
 }
 
-// Transferred formats the progress of a transfer.
+// Transferred formats the progress of a transfer, with a bar if its size is known.
 func Transferred(n, total uint64) string {
 	if total == 0 {
 		return Size(n)
 	}
-	return Size(n) + " of " + Size(total)
+	const width = 20
+	done := int(min(n, total) * width / total)
+	return "[" + strings.Repeat("#", done) + strings.Repeat("-", width-done) + "] " + Size(n) + " of " + Size(total)
 }

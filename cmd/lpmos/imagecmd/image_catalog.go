@@ -192,9 +192,16 @@ func (in *Importing) FromCatalog(ctx context.Context, c *client.Client, e types.
 	}
 	defer in.showFetching(ctx, c)()
 	done, err := c.ImportFromCatalog(ctx, types.CatalogOrder{Entry: e.Name, Name: in.Order.Name,
-		OSType: in.Order.OSType, OSVersion: in.Order.OSVersion, Replace: in.replace})
+		OSType: in.Order.OSType, OSVersion: in.Order.OSVersion, Build: in.build, Replace: in.replace})
 	in.upToDate = !done.Fetched
 	return done.Image, err
+}
+
+// ReplaceFromCatalog is FromCatalog even if the node has an image of that name. An empty build means the newest.
+func (in *Importing) ReplaceFromCatalog(ctx context.Context, c *client.Client, e types.CatalogEntry, build string) (types.Image, error) {
+	in.replace = true
+	in.build = build
+	return in.FromCatalog(ctx, c, e)
 }
 
 // ShowOrigin says what is known of an image from the catalogue.

@@ -30,6 +30,7 @@ type Importing struct {
 
 	// For a name from the catalogue.
 	arch     string
+	build    string // empty for the newest
 	replace  bool
 	upToDate bool // the node had the newest build already
 }
@@ -69,7 +70,7 @@ func (in *Importing) send(ctx context.Context, c *client.Client, from string) (i
 		}
 		in.Order.Name = api.ImageName(filepath.ToSlash(from))
 	}
-	if isAddress(from) {
+	if IsURL(from) {
 		return in.fetch(ctx, c, from)
 	}
 	if from == "-" {
@@ -116,7 +117,7 @@ func (in *Importing) fetch(ctx context.Context, c *client.Client, address string
 		return types.Image{}, err
 	}
 	in.Order.URL = address
-	if in.sums == api.BesideImage || isAddress(in.sums) {
+	if in.sums == api.BesideImage || IsURL(in.sums) {
 		in.Order.Sums = in.sums
 	} else if err := in.readSums(address); err != nil {
 		return types.Image{}, err
@@ -161,8 +162,8 @@ func (in *Importing) sayReplaced(ctx context.Context, c *client.Client) {
 	}
 }
 
-// isAddress reports whether from is a URL for the node to download.
-func isAddress(from string) bool {
+// IsURL reports whether from is a URL for the node to download.
+func IsURL(from string) bool {
 	scheme, _, ok := strings.Cut(from, "://")
 	return ok && (strings.EqualFold(scheme, "http") || strings.EqualFold(scheme, "https"))
 }
@@ -211,7 +212,7 @@ func (in *Importing) readSums(image string) error {
 	file := api.FileOf(filepath.ToSlash(image))
 	lists := []string{in.sums}
 	switch {
-	case isAddress(in.sums):
+	case IsURL(in.sums):
 		return &cli.UsageError{Err: errors.New("a local image needs a local checksum list: download it and give --sums FILE")}
 	case in.sums == api.BesideImage && image == "-":
 		return &cli.UsageError{Err: errors.New("--sums auto does not work with standard input: give --sums FILE")}

@@ -20,6 +20,7 @@ import (
 	"github.com/lpmos/lpmos/agent/plain/textfile"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/consensus/fleet/settings"
+	"github.com/lpmos/lpmos/images"
 	"github.com/lpmos/lpmos/images/catalog"
 	"github.com/lpmos/lpmos/images/prepare"
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -208,11 +209,23 @@ func (p *preparing) file(ctx context.Context, name string) error {
 		return err
 	}
 	defer func() { _ = f.Close() }()
-	src, err := prepare.OpenFile(f)
+	src, err := openDisk(f)
 	if err != nil {
 		return fmt.Errorf("cannot prepare %s: %w", name, err)
 	}
 	return p.run(ctx, name, src, filepath.Dir(p.out), func(result string) error { return os.Rename(result, p.out) })
+}
+
+// openDisk also takes the manifest of an image that lpmos install --standalone has cached.
+func openDisk(f *os.File) (*prepare.Disk, error) {
+	if !images.IsManifestFile(f.Name()) {
+		return prepare.OpenFile(f)
+	}
+	cached, err := images.OpenManifestFile(f.Name())
+	if err != nil {
+		return nil, err
+	}
+	return &prepare.Disk{Size: cached.Size(), Read: cached.Read}, nil
 }
 
 // run prepares src in a temporary directory below dir, and lets keep take the result.

@@ -38,6 +38,9 @@ func InstallCommand(node *cli.Node) *cobra.Command {
   lpmos install web-2 --fast-boot --wait
   # Restart a running machine, and replace what it has
   lpmos install web-3 --restart --erase-data --wait
+  # Erase and install a server over SSH, without a node
+  lpmos install --standalone --ssh root@203.0.113.10 --image debian-13 \
+    --ssh-keys ~/.ssh/id_ed25519.pub --erase-data
   # Replace a running Linux over SSH; add --relay if it cannot reach the node
   lpmos install --ssh root@192.0.2.10 --image debian-13 --erase-data \
     --ssh-keys ~/.ssh/id_ed25519.pub --wait`})
@@ -87,6 +90,10 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 		if err != nil {
 			return err
 		}
+		err = beginStandalone(node, cmd, c, &settings)
+		if err != nil {
+			return err
+		}
 		if cmd.Flags().Changed("ssh") {
 			flags.ssh = newTakeover(cmd, node, c, relay)
 			defer func() { flags.ssh.end(err) }()
@@ -120,6 +127,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 			return err
 		}
 		review, err := planWithBMCs(cmd.Context(), c, req)
+		adaptPrepareAdvice(node, cmd, c, req.Settings.Image, &review, err)
 		if err == nil && patience > 0 && flags.restart && !flags.dryRun {
 			err = powerOnDeclared(cmd, c, review.Machines)
 		}
@@ -165,6 +173,9 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	cmd.Flags().BoolVar(&allowLockout, "allow-lockout", false, "with --ssh, install even if the new OS would lose the address or port of your login, the route back to you, or every way to log in")
 	cmd.MarkFlagsMutuallyExclusive("ssh", "restart")
 	cmd.MarkFlagsMutuallyExclusive("ssh", "wait-for-machines")
+	if !reinstall {
+		addStandalone(node, cmd)
+	}
 	rolling.add(cmd)
 	settings.add(cmd)
 	settings.addWithout(cmd)

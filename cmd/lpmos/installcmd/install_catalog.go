@@ -18,6 +18,13 @@ import (
 // provideImage puts the image that a name means into the request, and fetches it if the node lacks it.
 // A dry run only says that it would, and has to end there.
 func provideImage(n *cli.Node, cmd *cobra.Command, c *client.Client, name string, req *types.BatchRequest, dryRun bool) (wouldFetch bool, err error) {
+	if n.Standalone {
+		source, err := findImageSource(n, cmd, c, name)
+		if err != nil {
+			return false, err
+		}
+		return false, source.provide(cmd.Context(), req)
+	}
 	choice, err := chooseImage(cmd, c, name, *req)
 	if err != nil {
 		return false, err

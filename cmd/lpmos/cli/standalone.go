@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// StandaloneDirs are the directories of the private node of --standalone.
+type StandaloneDirs struct {
+	State string // the node's data directory, which an interrupted install needs to resume
+	Cache string // may be deleted whenever no command runs
+}
+
+// Images is the node's image store.
+func (d StandaloneDirs) Images() string { return filepath.Join(d.Cache, "images") }
+
+// Log is the node's log file.
+func (d StandaloneDirs) Log() string { return filepath.Join(d.State, "node.log") }
+
+// FindStandaloneDirs follows the XDG Base Directory Specification. It creates nothing.
+func FindStandaloneDirs() (dirs StandaloneDirs, err error) {
+	dirs.State, err = standaloneDir("XDG_STATE_HOME", ".local/state", "standalone")
+	if err != nil {
+		return dirs, err
+	}
+	dirs.Cache, err = standaloneDir("XDG_CACHE_HOME", ".cache", "standalone-cache")
+	return dirs, err
+}
+
+func standaloneDir(variable, inHome, name string) (string, error) {
+	base := os.Getenv(variable)
+	if !filepath.IsAbs(base) { // the specification says to ignore a relative path
+		home, err := os.UserHomeDir()
+		if err != nil {
+			return "", fmt.Errorf("--standalone needs a directory for its files: set HOME or %s", variable)
+		}
+		base = filepath.Join(home, inHome)
+	}
+	return filepath.Abs(filepath.Join(base, "lpmos", name))
+}
+
+// AddStandaloneFlag lets a group of commands work on what lpmos install --standalone has stored.
+func (n *Node) AddStandaloneFlag(group *cobra.Command) {
+	group.PersistentFlags().BoolVar(&n.Standalone, "standalone", false, "use the private node of lpmos install --standalone")
+}
+
+// CheckStandalone refuses --standalone where it cannot work.
+func (n *Node) CheckStandalone() error {
+	if n.RunStandalone == nil {
+		return &Hinted{&UsageError{errors.New("--standalone works only on Linux; on macOS and Windows, a node is needed")},
+			"run this command in a Linux VM, or sign in to a node with lpmos login ADDRESS and install with --relay"}
+	}
+	for _, name := range []string{"node", "config"} {
+		if n.Root.Flag(name).Changed {
+			return &UsageError{fmt.Errorf("--standalone runs its own node, so it cannot be combined with --%s", name)}
+		}
+	}
+	return nil
+}
+
+func (n *Node) withStandalone(cmd *cobra.Command, f func(*client.Client) error) error {
+	err := n.CheckStandalone()
+	if err != nil {
+		return err
+	}
+	parent := cmd.Context()
+	defer cmd.SetContext(parent)
+	installs := cmd.Flags().Changed("ssh")
+	return n.RunStandalone(parent, installs, func(ctx context.Context, c *client.Client) error {
+		cmd.SetContext(ctx)
+		return f(c.Pinned())
+	})
+}

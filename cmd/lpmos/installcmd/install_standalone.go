@@ -1,0 +1,96 @@
+package installcmd
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/client"
+)
+
+// fleetFlags are about many machines, or about what an ordinary node stores.
+var fleetFlags = []string{"select", "preset", "at-a-time", "ready", "drain", "patience", "within"}
+
+// addStandalone gives the install command its flag --standalone.
+func addStandalone(node *cli.Node, cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&node.Standalone, "standalone", false,
+		"with --ssh, run a private node inside this command (Linux only); implies --relay, and --image may be a file or a URL")
+	install := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !node.Standalone {
+			return suggestStandalone(node, cmd, install(cmd, args))
+		}
+		err := node.CheckStandalone()
+		if err != nil {
+			return err
+		}
+		err = checkStandaloneFlags(cmd, args)
+		if err != nil {
+			return &cli.UsageError{Err: err}
+		}
+		return install(cmd, args)
+	}
+}
+
+func checkStandaloneFlags(cmd *cobra.Command, args []string) error {
+	flags := cmd.Flags()
+	for _, name := range fleetFlags {
+		if flags.Changed(name) {
+			return fmt.Errorf("--%s needs an ordinary node; --standalone installs one server, with settings from flags", name)
+		}
+	}
+	relay, _ := flags.GetBool("relay")
+	switch {
+	case !flags.Changed("ssh"):
+		return errors.New("--standalone needs --ssh [USER@]HOST, the server to install")
+	case len(args) > 1:
+		return errors.New("--standalone installs one server at a time; give at most one name")
+	case flags.Changed("relay") && !relay:
+		return errors.New("--standalone always relays, since its node has no port; leave out --relay=false")
+	case cmd.Flag("image").Value.String() == "":
+		return errors.New("--standalone needs --image: a name such as debian-13, a URL or a file")
+	}
+	return nil
+}
+
+// beginStandalone does what comes before the first login to the server. It does nothing with an ordinary node.
+func beginStandalone(node *cli.Node, cmd *cobra.Command, c *client.Client, settings *settingsFlags) error {
+	if !node.Standalone {
+		return nil
+	}
+	source, err := findImageSource(node, cmd, c, fleet.ImageName(settings.given.Image, settings.osVersion))
+	if err != nil {
+		return err
+	}
+	given := cmd.Flags().Changed
+	mayLogIn := given("ssh-keys") || given("user-data") || given("allow-lockout")
+	// A publisher's image has no login of its own, and the review would say so only after the download.
+	if !mayLogIn && len(source.entries) > 0 && source.entries[0].OSType != "talos" {
+		return &cli.UsageError{Err: errors.New("nobody could log in to the new OS; give --ssh-keys, such as ~/.ssh/id_ed25519.pub")}
+	}
+	return source.restoreForResume(cmd.Context())
+}
+
+// suggestStandalone adds the flag to the error of an install over SSH by somebody who has no node.
+func suggestStandalone(node *cli.Node, cmd *cobra.Command, err error) error {
+	if err == nil || cli.ClientOnly || !cmd.Flags().Changed("ssh") || node.URL != "" {
+		return err
+	}
+	c, noClient := node.Client()
+	if noClient != nil || c.Address() != cli.DefaultNode {
+		return err
+	}
+	// The default port is popular, so whatever answers there may be another program.
+	_, unusable := c.Images(cmd.Context())
+	if unusable == nil || cmd.Context().Err() != nil || errors.As(err, new(*cli.UsageError)) {
+		return err
+	}
+	hint := "to install this server without a node, add --standalone"
+	if cli.HintOf(err) != "" {
+		hint += ". Otherwise: " + cli.HintOf(err)
+	}
+	return &cli.Hinted{Err: err, Hint: hint}
+}
