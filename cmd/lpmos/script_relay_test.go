@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"sync/atomic"
 	"time"
 
+	"github.com/rogpeppe/go-internal/testscript"
 	"golang.org/x/crypto/ssh"
 
 	"github.com/lpmos/lpmos/agent"
@@ -15,15 +17,19 @@ import (
 	"github.com/lpmos/lpmos/agent/pin"
 	"github.com/lpmos/lpmos/agent/tunnel"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/images/imagetest"
 )
 
 // playedServer is the SSH port of a playedHost: an sshd, and after a kexec the real agent, which writes to no disk.
 // At the steps kexec, write and boot it creates the file at-STEP, and waits while hold-STEP exists. The files fail,
-// cut and retreat have that happen once.
-type playedServer struct{ playedHost }
+// fail-early, cut and retreat have that happen once.
+type playedServer struct {
+	playedHost
+	wiped atomic.Bool
+}
 
 func playServer(name string) error {
-	s := &playedServer{playedHost{name: name}}
+	s := &playedServer{playedHost: playedHost{name: name}}
 	hostKey := agent.NewKey()
 	for {
 		signer, err := ssh.NewSignerFromKey(hostKey)
@@ -80,9 +86,13 @@ func (s *playedServer) runAgent(cmd boot.Cmdline) error {
 	}
 	l := tunnel.Listen(cutListener{port}, cmd.RelayKey)
 	defer func() { _ = l.Close() }()
+	s.wiped.Store(false)
 	collect := func() wire.Inventory {
 		inv := s.Inventory()
 		inv.Uplink = &cmd.Uplink
+		if s.wiped.Load() {
+			inv.Disks[0].Contents = wire.Contents{}
+		}
 		if fileExists("surprise-disk") {
 			inv.Disks = append(inv.Disks, wire.Disk{Name: "sdb", Serial: "SURPRISE", SizeBytes: 9 << 30, LogicalSector: 512})
 		}
@@ -103,6 +113,10 @@ func (s *playedServer) Install(ctx context.Context, _ wire.Grant, allowed func()
 	if err := allowed(); err != nil {
 		return err
 	}
+	if os.Remove("fail-early") == nil {
+		return errors.New("the disk is read-only")
+	}
+	s.wiped.Store(true)
 	writes, _ := os.ReadFile("writes")
 	_ = os.WriteFile("writes", fmt.Appendln(writes, s.name), 0o600)
 	report(wire.Progress{Stage: wire.StageDownloading, Percentage: 30, Details: wire.ProgressDetails{BytesWritten: 1}})
@@ -110,6 +124,7 @@ func (s *playedServer) Install(ctx context.Context, _ wire.Grant, allowed func()
 	if os.Remove("fail") == nil {
 		return errors.New("the disk says no")
 	}
+	report(wire.Progress{Stage: wire.StageConfiguring, Percentage: 100})
 	return ctx.Err()
 }
 
@@ -128,6 +143,12 @@ func (c cutConn) Read(p []byte) (int, error) {
 		_ = c.Close()
 	}
 	return c.Conn.Read(p)
+}
+
+// bareImage is "bare-image FILE": a Linux without cloud-init, in which no login can be set up.
+func bareImage(ts *testscript.TestScript, _ bool, args []string) {
+	image := imagetest.Ready(scriptT{ts: ts}, map[string]string{"/usr/bin/cloud-init": "", "/etc/cloud/cloud.cfg": ""})
+	ts.Check(os.WriteFile(ts.MkAbs(args[0]), image, 0o600))
 }
 
 func holdAt(ctx context.Context, step string) {

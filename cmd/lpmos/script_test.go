@@ -47,6 +47,7 @@ import (
 //	receiver FILE        take webhooks (script_storage_test.go)
 //	simulate [DISKS [PLANT]] a simulated machine behind the interface rack0 (script_catalog_test.go)
 //	agent ssh …          be ssh and the Linux behind it (script_ssh_test.go)
+//	agent server NAME    be that Linux's SSH port, for --relay (script_relay_test.go)
 //	agent report …       be the agent of a machine (script_agent_test.go)
 func TestScripts(t *testing.T) { runScripts(t, "testdata") }
 
@@ -74,6 +75,7 @@ func runScripts(t *testing.T, dir string) {
 			"simulate":    simulateCommand,
 			"receiver":    receiver,
 			"ready-image": readyImage,
+			"bare-image":  bareImage,
 
 			"backup": makeBackup,
 			"member": makeMember,

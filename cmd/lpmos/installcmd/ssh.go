@@ -255,6 +255,10 @@ func (t *takeover) look(ctx context.Context, h *sshHost) (answer wire.TakeoverAn
 		begin = t.client.BeginRelayedTakeover
 	}
 	step, err := begin(ctx)
+	if err != nil && !t.relay { // a node without a boot port can still relay
+		_, relayErr := t.client.BeginRelayedTakeover(ctx)
+		answer.Unreachable = relayErr == nil
+	}
 	if err == nil {
 		err = t.connect(ctx, h)
 	}

@@ -29,6 +29,8 @@ type linkState struct {
 	finishing   bool      // the OS is written, so the agent is expected to go away
 }
 
+func (s linkState) hasHungUp() bool { return s.wasDown && !s.connected }
+
 func (l *agentLink) now() linkState {
 	l.mu.Lock()
 	defer l.mu.Unlock()

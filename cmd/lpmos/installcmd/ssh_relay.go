@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -211,7 +212,9 @@ func outlookOf(task types.Task, written bool) string {
 	const waits = "the old OS is partly overwritten: the server waits in the agent, so do not restart it. "
 	needsReview := isAbandoned(task.Status) || task.Status == wire.StatusNeedsReview
 	// The node counts from its grant, but the agent from its first write.
-	isJustGranted := task.Status == wire.StatusInstalling && (task.Progress == nil || task.Progress.Details.BytesWritten == 0)
+	progress := cmp.Or(task.Progress, &wire.Progress{})
+	isPastDownload := progress.Stage == wire.StageInstalling || progress.Stage == wire.StageConfiguring
+	isJustGranted := task.Status == wire.StatusInstalling && progress.Details.BytesWritten == 0 && !isPastDownload
 	switch {
 	case task.Status == wire.StatusCompleted:
 		return "the new OS is written. Run the same command again to wait for its SSH port"
@@ -221,6 +224,9 @@ func outlookOf(task types.Task, written bool) string {
 		return waits + "Run the same command again for a new review; you may change its settings"
 	case written:
 		return waits + "Run the same command again to resume"
+	case !task.StartedAt.IsZero(): // an agent that has tried to write no longer leaves by itself
+		return "no disk was changed, but the server may wait in the agent. " +
+			"Restart it to get its old OS back, or run the same command again for a new review"
 	case needsReview:
 		return goesBack + "Run the same command again for a new review"
 	}
@@ -239,10 +245,12 @@ func (t *takeover) showProgress(ctx context.Context, batch string) (stop func())
 			if err != nil {
 				continue // the hosts report a node that stays away
 			}
+			// The node would advise restarting a queued machine, which this command does.
+			machines = slices.DeleteFunc(machines, func(m types.Machine) bool { return m.Phase == types.PhaseQueued })
 			t.printing.Lock()
 			p.followDisks(ctx, t.client, b)
 			p.show(b, machines)
-			if len(machines) == 1 {
+			if b.Total == 1 && len(machines) == 1 {
 				p.status(t.statusOf(machines[0]))
 			}
 			t.printing.Unlock()

@@ -79,21 +79,24 @@ func (t *takeover) resume(flags *reviewFlags) (done bool, err error) {
 
 	var batches []string
 	for _, h := range t.given {
-		if h.stage == stageResumed && !slices.Contains(batches, h.earlier.BatchID) {
+		if h.earlier == nil || slices.Contains(batches, h.earlier.BatchID) {
+			continue
+		}
+		if h.stage == stageResumed || t.isBetweenTurns(ctx, h) {
 			batches = append(batches, h.earlier.BatchID)
 		}
 	}
 	if len(batches) == 0 {
 		return false, nil
 	}
+	isUp := t.upIn(ctx, batches...)
 	var others []types.BatchItem
 	for _, h := range t.given {
-		isQueued := h.earlier != nil && h.earlier.Key == "" && isOpen(h.earlier.Status) &&
-			slices.Contains(batches, h.earlier.BatchID)
+		isQueued := h.wasNeverStarted() && slices.Contains(batches, h.earlier.BatchID)
 		switch {
 		case h.stage == stageResumed || isQueued:
 			t.hosts[h.earlier.MachineID] = h
-		case !t.isUpIn(ctx, batches, h):
+		case !isUp(h):
 			others = append(others, types.BatchItem{MachineID: h.machine, Name: h.name, State: "left_out",
 				Reason: "this run only resumes unfinished installs; install it afterwards"})
 		}
@@ -104,15 +107,30 @@ func (t *takeover) resume(flags *reviewFlags) (done bool, err error) {
 	return true, err
 }
 
+func (h *sshHost) wasNeverStarted() bool {
+	return h.earlier != nil && h.earlier.Key == "" && isOpen(h.earlier.Status)
+}
+
+// isBetweenTurns reports whether h waits in a batch that has installed other hosts of this command. Starting over
+// would erase those again.
+func (t *takeover) isBetweenTurns(ctx context.Context, h *sshHost) bool {
+	return h.wasNeverStarted() && slices.ContainsFunc(t.given, t.upIn(ctx, h.earlier.BatchID))
+}
+
 func isOpen(status wire.Status) bool {
 	return !isAbandoned(status) && status != wire.StatusCompleted && status != wire.StatusInterrupted
 }
 
-func (t *takeover) isUpIn(ctx context.Context, batches []string, h *sshHost) bool {
-	return slices.ContainsFunc(batches, func(id string) bool {
-		b, _ := t.client.Batch(ctx, id) // resumeBatch reports an error
-		return slices.ContainsFunc(itemsIn(b, "up"), func(item types.BatchItem) bool { return item.MachineID == h.machine })
-	})
+// upIn returns a test of whether one of the batches has installed a host.
+func (t *takeover) upIn(ctx context.Context, batches ...string) func(*sshHost) bool {
+	up := map[string]bool{}
+	for _, id := range batches {
+		b, _ := t.client.Batch(ctx, id) // the next request reports a node that is away
+		for _, item := range itemsIn(b, "up") {
+			up[item.MachineID] = true
+		}
+	}
+	return func(h *sshHost) bool { return up[h.machine] }
 }
 
 // sayWouldResume ends a dry run, which must not connect to an agent: that would let it write.
