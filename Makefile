@@ -222,7 +222,7 @@ bench-netboot: build ## TFTP, DHCP, HTTP and boots beside the servers that other
 	$(GO) build -o build/bench-netboot ./netboot/bench
 	@$(IN_SYSTEM) build/bench-netboot -parts "$(PARTS)"
 
-bench-rack: ## one machine and racks of 8 and 32 behind capped links, beside nginx, udpcast and BitTorrent; ARGS=-h lists the options; half an hour
+bench-rack: ## one machine and racks of 8 and 32 behind capped links, beside nginx, udpcast and BitTorrent; ARGS=-parts=relay for a relayed install over a WAN; ARGS=-h lists the options; half an hour
 	@$(PREPARED) make -s image-debian
 	$(GO) build -o build/bench-rack ./appliance/bench/rack
 	@$(IN_SYSTEM) build/bench-rack $(ARGS)

@@ -19,6 +19,7 @@ import (
 	"github.com/lpmos/lpmos/agent/install"
 	"github.com/lpmos/lpmos/agent/inventory"
 	"github.com/lpmos/lpmos/agent/pin"
+	"github.com/lpmos/lpmos/agent/tunnel"
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/netboot/pxeclient"
 )
@@ -33,6 +34,7 @@ type machineSpec struct {
 	CacheBytes    int
 	WarmBytes     int    // of memory to touch before it boots
 	Profile       string // the file for a CPU profile of the install, if any
+	Cmdline       string // of a relayed machine; the others get theirs by netboot
 }
 
 // reported is what the machine logs when a node has its report.
@@ -51,6 +53,7 @@ type machine struct {
 	open      func() (install.Device, error)
 	listen    func() (net.Listener, error)
 	installer agent.Installer // itself, unless a test watches it
+	uplink    *wire.Uplink    // nil after a netboot
 	changed   []install.Range
 	report    machineReport
 }
@@ -89,13 +92,22 @@ func (m *machine) run() error {
 	if err != nil {
 		return err
 	}
-	a, err := agent.New(agent.Config{
+	cfg := agent.Config{
 		Nodes: cmd.Nodes, MAC: m.MAC, BootMAC: cmd.MAC, IP: m.IP, Version: "rackbench",
 		Trust: pin.NewVerifier(cmd.Pin, time.Now), Claim: cmd.Claim,
 		Collect: m.collect, Installer: m.installer, Console: m.console, Rand: rand.Float64,
 		Listen: m.listen, CacheBytes: m.CacheBytes,
 		Reported: func(string) { m.console.Printf("%s", reported(os.Getpid())) },
-	})
+	}
+	if cmd.RelayKey != "" {
+		port, err := net.ListenTCP("tcp4", &net.TCPAddr{Port: cmd.RelayPort})
+		if err != nil {
+			return err
+		}
+		cfg.Dial, cfg.Silence, cfg.Listen = tunnel.Listen(port, cmd.RelayKey).Dial, tunnel.Silence, nil
+		m.uplink = &cmd.Uplink
+	}
+	a, err := agent.New(cfg)
 	if err != nil {
 		return err
 	}
@@ -127,8 +139,11 @@ func warm(bytes int) {
 	runtime.GC()
 }
 
-// netboot gets the agent's command line as iPXE would.
+// netboot gets the agent's command line as iPXE would, unless the machine has one.
 func (m *machine) netboot(ctx context.Context) (boot.Cmdline, error) {
+	if m.Cmdline != "" {
+		return boot.ParseCmdline(m.Cmdline), nil
+	}
 	mac, err := net.ParseMAC(m.MAC)
 	if err != nil {
 		return boot.Cmdline{}, err
@@ -168,6 +183,7 @@ func (m *machine) collect() wire.Inventory {
 		Memory:   wire.Memory{TotalBytes: 4 << 30},
 		Disks:    []wire.Disk{m.inspect()},
 		NICs:     []wire.NIC{{Name: "eth0", MAC: m.MAC, Link: true, Boot: true}},
+		Uplink:   m.uplink,
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // packedName is the file that other tools distribute: the chunks that a node stores, end to end.
@@ -28,6 +29,7 @@ type bench struct {
 	link               link // without a rate
 	cacheMB            int
 	profile            string
+	roundTrip          time.Duration // of the relay's link
 
 	cache       string // holds what is made from the image, between runs
 	raw, packed []byte
@@ -49,7 +51,7 @@ func run() error {
 		return m.run()
 	}
 	var b bench
-	parts := flag.String("parts", "one,rack", "rack, and one or some of it: wire, large, disk, cpu, reinstall, boot")
+	parts := flag.String("parts", "one,relay,rack", "rack, relay, and one or some of it: wire, large, disk, cpu, reinstall, boot")
 	rowNames := flag.String("rows", "1,8,slow,late,killed,loss,32", "numbers of machines, and faults")
 	toolNames := flag.String("tools", "lpmos,nginx,udpcast,bittorrent", "what to measure in each row")
 	machines := flag.Int("machines", 8, "in the rows with a fault")
@@ -61,6 +63,7 @@ func run() error {
 	flag.StringVar(&b.profile, "profile", "", "write a CPU profile of the first machine's last install to this `file`")
 	flag.IntVar(&b.link.queueKiB, "queue", 0, "KiB that the switch queues for a port (default: 5 ms, at least 32)")
 	flag.IntVar(&b.link.burstKiB, "burst", 0, "KiB that an idle link passes at once (default: 2 ms, at least 32)")
+	flag.DurationVar(&b.roundTrip, "rtt", 50*time.Millisecond, "round trip of the link in the part relay")
 	flag.Parse()
 
 	var rows []row
@@ -82,13 +85,13 @@ func run() error {
 	known := map[string]func(context.Context) error{
 		"wire": b.alone((*single).wireBound), "disk": b.alone((*single).diskBound),
 		"cpu": b.alone((*single).processorTime), "reinstall": b.alone((*single).reinstall),
-		"large": b.large, "boot": b.alone((*single).bootFirst),
+		"large": b.large, "boot": b.alone((*single).bootFirst), "relay": b.alone((*single).relayed),
 		"rack": func(ctx context.Context) error { return b.table(ctx, rows, chosen) },
 	}
 	steps := []func(context.Context) error{b.prepare}
 	for name := range strings.SplitSeq(strings.ReplaceAll(*parts, "one", "wire,large,disk,cpu,reinstall,boot"), ",") {
 		if known[name] == nil {
-			return fmt.Errorf("parts %q: want rack, one, wire, large, disk, cpu, reinstall or boot", *parts)
+			return fmt.Errorf("parts %q: want rack, relay, one, wire, large, disk, cpu, reinstall or boot", *parts)
 		}
 		steps = append(steps, known[name])
 	}

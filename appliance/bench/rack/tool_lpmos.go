@@ -23,8 +23,9 @@ import (
 
 // installs is LPMOS as a transfer: an agent on each machine of a rack.
 type installs struct {
-	node   *node // the one that is asked
-	agents []*agentProcess
+	node    *node // the one that is asked
+	agents  []*agentProcess
+	overSSH bool
 }
 
 // agentProcess is a machine (machine.go) from the outside.
@@ -62,16 +63,7 @@ func bootAgents(ctx context.Context, r *rack, n *node, spec func(i int) machineS
 	for i, h := range r.machines {
 		a := &agentProcess{spec: spec(i)}
 		a.spec.Name, a.spec.MAC, a.spec.IP = h.name, h.mac, h.ip
-		arg, err := json.Marshal(a.spec)
-		if err != nil {
-			return nil, err
-		}
-		cmd := exec.Command("/proc/self/exe", machineCommand, string(arg))
-		cmd.Stdout = &a.output
-		if a.spec.WarmBytes > 0 {
-			cmd.Env = append(os.Environ(), keepPages)
-		}
-		if a.process, err = h.start(cmd); err != nil {
+		if err := a.startOn(h); err != nil {
 			return nil, err
 		}
 		in.agents = append(in.agents, a)
@@ -82,6 +74,20 @@ func bootAgents(ctx context.Context, r *rack, n *node, spec func(i int) machineS
 		}
 	}
 	return in, nil
+}
+
+func (a *agentProcess) startOn(h *host) error {
+	arg, err := json.Marshal(a.spec)
+	if err != nil {
+		return err
+	}
+	cmd := exec.Command("/proc/self/exe", machineCommand, string(arg))
+	cmd.Stdout = &a.output
+	if a.spec.WarmBytes > 0 {
+		cmd.Env = append(os.Environ(), keepPages)
+	}
+	a.process, err = h.start(cmd)
+	return err
 }
 
 // start approves the machines as one batch.
@@ -98,12 +104,13 @@ func (in *installs) start(ctx context.Context, machines []int) (time.Time, error
 }
 
 func (in *installs) review(ctx context.Context, machines []int) (types.NewBatch, error) {
-	request := types.BatchRequest{Settings: fleet.Settings{Image: imageName}}
+	request := types.BatchRequest{Settings: fleet.Settings{Image: imageName}, Restart: in.overSSH}
 	for _, i := range machines {
 		request.Machines = append(request.Machines, in.agents[i].spec.MAC)
 	}
 	review, err := in.node.api.PlanBatch(ctx, request)
-	batch := types.NewBatch{Settings: request.Settings}
+	batch := types.NewBatch{Settings: request.Settings, OverSSH: in.overSSH, AllowLockout: in.overSSH}
+	batch.Restart = request.Restart
 	for _, m := range review.Machines {
 		if m.PlanHash == "" {
 			return batch, fmt.Errorf("%s has no plan: %s", m.Name, cmp.Or(m.Problem, "it has not reported"))
