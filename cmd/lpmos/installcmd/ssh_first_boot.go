@@ -34,11 +34,7 @@ func (t *takeover) awaitFirstBoot(ctx context.Context, h *sshHost, task types.Ta
 	login := cmp.Or(m.Login, &types.Login{})
 	if login.NoSSH {
 		t.say(h, "the new OS is written; not waiting for it to boot, because LPMOS sets up no SSH login in this image")
-		for end := time.Now().Add(farewellTime); !h.link.now().hasHungUp() && time.Now().Before(end); {
-			if err := pause(ctx, PowerPoll); err != nil {
-				return err
-			}
-		}
+		h.link.awaitHangUp(ctx)
 		return report(types.FirstBootReport{Result: types.FirstBootSkipped})
 	}
 

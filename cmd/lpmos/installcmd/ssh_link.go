@@ -29,8 +29,6 @@ type linkState struct {
 	finishing   bool      // the OS is written, so the agent is expected to go away
 }
 
-func (s linkState) hasHungUp() bool { return s.wasDown && !s.connected }
-
 func (l *agentLink) now() linkState {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -47,6 +45,18 @@ func (l *agentLink) setConnected(connected bool) {
 	l.update(func(s *linkState) {
 		*s = linkState{connected: connected, wasDown: true, since: time.Now(), finishing: s.finishing}
 	})
+}
+
+// awaitHangUp reports whether the agent leaves within farewellTime.
+func (l *agentLink) awaitHangUp(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, farewellTime)
+	defer cancel()
+	for pause(ctx, PowerPoll) == nil {
+		if state := l.now(); state.wasDown && !state.connected {
+			return true
+		}
+	}
+	return false
 }
 
 // close does nothing to nil. Once it has returned, the agent hears no more from the node.

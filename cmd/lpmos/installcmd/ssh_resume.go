@@ -245,11 +245,12 @@ func (t *takeover) rejoin(ctx context.Context, h *sshHost, relay *tunnel.Relay, 
 		t.say(h, "resuming the install of "+task.Image+" with the settings approved for task "+task.ID)
 		return nil
 	}
-	if !h.earlier.Written {
+	// The node decides whether an idle agent stays or goes back to an untouched OS.
+	if !h.earlier.Written && h.link.awaitHangUp(ctx) {
 		return t.awaitOldOS(ctx, h)
 	}
 	h.stage = stageIdle
-	t.say(h, fmt.Sprintf("its last task is %s, and the agent waits; starting over with a new review", task.Status))
+	t.say(h, fmt.Sprintf("the agent waits, and its last task has ended (%s); starting over with a new review", task.Status))
 	// The review needs the disks as they are now.
 	for time.Since(attached) < catchUpTime {
 		m, err := t.client.Machine(ctx, h.machine)
