@@ -284,6 +284,11 @@ func (t *takeover) report(b types.Batch, leftOut []types.BatchItem) error {
 			onlyReviews = onlyReviews && errors.Is(h.err, errNeedsAgain)
 		}
 	}
+	// Without a failure, a machine stays at "written" only if its wait was skipped, which is a success.
+	skipped := len(itemsIn(b, "written"))
+	if len(failed) == 0 && skipped > 0 && skipped+b.Up == b.Total && len(t.hosts) == b.Total {
+		return cmp.Or(printBatch(t.cmd, t.node, b, nil, leftOut), leftOutError(leftOut))
+	}
 	if len(failed) == 0 {
 		return reportBatch(t.cmd, t.node, b, leftOut)
 	}
