@@ -28,6 +28,7 @@ func topics() []topic {
 		{"rollouts", startWithRollout, anyRolloutBody},
 		{"leases", startWithLease, anyLeaseBody},
 		{"tickets", switched, anyTicketBody},
+		{"relayed installs", startWithRelayedInstall, anyRelayedBootBody},
 		{"approvals", switched, anyApprovalBody},
 		{"hardware", switched, anyHardwareBody},
 		{"BMC accounts and discovery", claiming, anyBMCBody},

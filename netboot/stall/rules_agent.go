@@ -102,6 +102,10 @@ func (l evidence) agentSilent() (event.Stall, bool) {
 			return event.Stall{}, false // it is rebooting, which other rules cover
 		}
 	}
+	if l.state.Relayed {
+		return event.Stall{ID: "agent-silent", Since: l.state.AgentSpoke, Text: "its relayed agent has not responded for " + event.Duration(quiet),
+			Hint: "run the same lpmos install --ssh command again to resume. Do not restart the machine: its disk may be half written"}, true
+	}
 	return event.Stall{ID: "agent-silent", Since: l.state.AgentSpoke, Text: "its agent has not responded for " + event.Duration(quiet),
 		Hint: "check its console (lpmos machine console MACHINE): the machine has lost power or its link, or the agent has stopped. It resumes by itself at the next network boot"}, true
 }

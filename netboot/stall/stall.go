@@ -15,6 +15,7 @@ import (
 type MachineState struct {
 	AgentSpoke time.Time // when its agent last contacted any node
 	AgentDue   bool      // its agent should be talking now
+	Relayed    bool      // only through an install command
 	ToDisk     bool      // it should boot its own disk
 	Installed  time.Time // when its last install was completed, if the disk is to be booted
 	CameUp     time.Time // when the installed system first reported from its disk

@@ -49,6 +49,9 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 		if t := st.Task(item.TaskID); t != nil && t.Silent {
 			v.Reason = "the system of this image does not report that it is up"
 		}
+		if m := st.Machine(item.MachineID); m != nil && m.Installed != nil && m.Installed.TaskID == item.TaskID {
+			v.Reason = cmp.Or(view.RelayedBootText(m.Installed), v.Reason)
+		}
 	case fleet.StepUp:
 		v.State = "up"
 	case fleet.StepErased:

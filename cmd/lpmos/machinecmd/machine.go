@@ -217,6 +217,9 @@ func showMachine(w io.Writer, m types.Machine) {
 	if m.Login != nil {
 		cli.Row(w, "log in", m.Login.Text)
 		for _, fingerprint := range m.Login.Fingerprints {
+			if m.Login.KeysUnverified {
+				fingerprint += " (read from its SSH port, not verified)"
+			}
 			cli.Row(w, "host key", fingerprint)
 		}
 	}
