@@ -1,0 +1,57 @@
+package installcmd
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+func TestPrepareAdviceNeedsNoNode(t *testing.T) {
+	t.Setenv("XDG_CACHE_HOME", "/my cache")
+	t.Setenv("XDG_STATE_HOME", "/state")
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"images":[{"name":"os","digest":"abc"}]}`)
+	}))
+	defer server.Close()
+	c, err := client.New(server.URL, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for problem, flags := range map[string]string{
+		"": "--for-metal",
+		"make it ready with lpmos image prepare os --mirror": "--for-metal --mirror",
+	} {
+		var out strings.Builder
+		ctx, call := cli.NewCall(t.Context(), []string{"--image", "os", "--ssh", "web1"})
+		cmd := &cobra.Command{Use: "install"}
+		cmd.Flags().String("image", "", "")
+		cmd.Flags().String("ssh", "", "")
+		cmd.SetContext(ctx)
+		cmd.SetErr(&out)
+		review := types.Review{Machines: []types.ReviewRow{{Problem: problem}},
+			Warnings: []string{"add them with lpmos image prepare os --for-metal"}}
+		adaptPrepareAdvice(&cli.Node{Standalone: true}, cmd, c, "os", &review, nil)
+		if problem != "" { // after a mere warning, the end of the command would be too late
+			call.PrintOffer(&out)
+		}
+		for _, want := range []string{
+			"image prepare '/my cache/lpmos/standalone-cache/images/manifests/abc.json' " + flags + " --output ./os-prepared.raw\n",
+			"install --ssh web1 --image ./os-prepared.raw\n",
+		} {
+			if !strings.Contains(out.String(), want) {
+				t.Errorf("%q is missing in:\n%s", want, &out)
+			}
+		}
+		if strings.Contains(review.Warnings[0]+review.Machines[0].Problem, "lpmos image") {
+			t.Errorf("the review still has a command that needs a node: %+v", review)
+		}
+	}
+}
