@@ -274,7 +274,10 @@ func (t *takeover) look(ctx context.Context, h *sshHost) (answer wire.TakeoverAn
 	if storage := h.inventory.HostStorage(); storage != nil {
 		h.oldRootDisks = storage.RootDisks
 	}
-	return answer, line, cmp.Or(err, pathCheck.Wait())
+	if pathCheck.Wait() != nil && err == nil {
+		err = t.checkPath(ctx, h) // the upload may have starved the first try
+	}
+	return answer, line, err
 }
 
 func (t *takeover) connect(ctx context.Context, h *sshHost) error {
