@@ -129,9 +129,15 @@ func TestAProbeGoesThroughAJumpHost(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 3*probeTime)
 		key, err := probe(ctx, path, readHostKey)
+		_, againErr := path.hostKey(ctx)
 		cancel()
-		if err != nil || ssh.FingerprintSHA256(key) != want || logins.Load() != 1 {
-			t.Errorf("%s: got error %v after %d logins, want the target's key after one", forward, err, logins.Load())
+		err = errors.Join(err, againErr)
+		wantLogins := int32(2)
+		if refusals > 0 {
+			wantLogins = 1
+		}
+		if err != nil || ssh.FingerprintSHA256(key) != want || logins.Load() != wantLogins {
+			t.Errorf("%s: got error %v after %d logins, want the target's key after %d", forward, err, logins.Load(), wantLogins)
 		}
 	}
 }

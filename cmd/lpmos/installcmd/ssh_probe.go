@@ -18,6 +18,8 @@ const (
 	sshdPause = 2 * time.Second
 	// probeTime bounds one attempt, with its handshake.
 	probeTime = 20 * time.Second
+	// maxUnanswered limits the open connections of a probe, well below the MaxStartups of an sshd that is only slow.
+	maxUnanswered = 3
 )
 
 // pace says how soon the next attempt follows one that was refused, and one that has had no answer yet.
@@ -31,7 +33,7 @@ func (p sshPath) pace(waited time.Duration) pace {
 		return pace{refused: quick, silent: quick}
 	case p.jump.isShared():
 		// A jump host keeps trying for two minutes, and all those connections may arrive at the new sshd.
-		return pace{refused: quick, silent: min(max(waited/15, 500*time.Millisecond), 5*time.Second)}
+		return pace{refused: quick, silent: min(max(waited/15, 3*time.Second), 5*time.Second)}
 	}
 	return pace{refused: 3 * time.Second, silent: probeTime} // each may be a login somewhere
 }
@@ -51,6 +53,7 @@ func probe[T any](ctx context.Context, p sshPath, handshake func(net.Conn) (T, e
 	results := make(chan result)
 	connected := make(chan struct{})
 	var winner atomic.Pointer[racingConn]
+	var open atomic.Int32
 	attempt := func() (r result) {
 		limited, cancel := context.WithTimeout(ctx, probeTime)
 		defer cancel()
@@ -58,6 +61,8 @@ func probe[T any](ctx context.Context, p sshPath, handshake func(net.Conn) (T, e
 		if err != nil {
 			return result{err: err, timedOut: os.IsTimeout(err)}
 		}
+		open.Add(1)
+		defer open.Add(-1)
 		if p.isDirect() {
 			select {
 			case connected <- struct{}{}:
@@ -100,7 +105,7 @@ func probe[T any](ctx context.Context, p sshPath, handshake func(net.Conn) (T, e
 			loginErr := p.jump.logIn(ctx)
 			lastErr = cmp.Or(loginErr, lastErr)
 			due = time.Now().Add(max(least, p.pace(time.Since(began)).silent))
-			if loginErr != nil || winner.Load() != nil {
+			if loginErr != nil || winner.Load() != nil || open.Load() >= maxUnanswered {
 				continue
 			}
 			least = 0
@@ -136,6 +141,16 @@ func (c *racingConn) Read(p []byte) (int, error) {
 		return 0, net.ErrClosed
 	}
 	return n, err
+}
+
+// hostKey makes a single connection, to an sshd that is known to be running.
+func (p sshPath) hostKey(ctx context.Context) (ssh.PublicKey, error) {
+	conn, err := p.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	return readHostKey(conn)
 }
 
 // readHostKey runs the key exchange, in which the server proves that it has the key, and closes the connection.

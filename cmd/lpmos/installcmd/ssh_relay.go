@@ -82,9 +82,9 @@ func (t *takeover) checkPath(ctx context.Context, h *sshHost) error {
 	if err := t.logInToJumpHost(ctx, h); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTime)
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	key, err := probe(ctx, h.path, readHostKey)
+	key, err := h.path.hostKey(ctx)
 	if err != nil {
 		return fmt.Errorf("ssh reaches it, but the relay cannot reach %s the same way (%w); "+
 			"it needs plain TCP to the SSH port: direct, by ProxyJump or by ProxyCommand", h.path.address(), err)
