@@ -366,3 +366,19 @@ func routes(t *testing.T) (list []string) {
 	}
 	return list
 }
+
+func TestARelayedAgentNeedsNoRouteToANode(t *testing.T) {
+	if outside(t) {
+		return
+	}
+	boot := newSegment(t, "boot0", "10.77.0.1/24")
+	n := network(t, pintest.New(t), boot)
+	n.Relayed = true
+	n.Uplink.Address = "10.77.0.5/24"
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+	defer cancel()
+	l, err := n.Up(ctx)
+	if err != nil || l.Interface != "boot0" {
+		t.Fatalf("up on %s, %v", l, err)
+	}
+}

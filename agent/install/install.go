@@ -3,6 +3,7 @@ package install
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -35,6 +36,9 @@ type Options struct {
 	Drive func(c Candidate) (*erase.Drive, error)
 	// LoadDrivers has the kernel learn a file system that it cannot mount yet. It may be nil.
 	LoadDrivers func(ctx context.Context, filesystem string) error
+	// PreloadKernel runs while the image is written, if the plan has a fast boot and memory allows. Its reads wait
+	// until the disk has those bytes. The install may still fail afterwards. It may be nil.
+	PreloadKernel func(image io.ReaderAt)
 
 	// EFIVars is the directory of the mounted efivarfs; empty on a machine
 	// that was started by a BIOS, and no boot entry is written.
@@ -312,9 +316,9 @@ func (in *installer) toWipe(t *target) []span {
 func (in *installer) wipe(t *target, spans []span) error {
 	in.meter.message("wiping old signatures")
 	if err := wipe(t.disk, spans, func(part float64) { in.meter.progress(0.5 * part) }); err != nil {
-		var io *ioError
-		if errors.As(err, &io) {
-			return t.diskFailed(io.err, io.did, io.at)
+		var failed *ioError
+		if errors.As(err, &failed) {
+			return t.diskFailed(failed.err, failed.did, failed.at)
 		}
 		return t.diskFailed(err, cannotWipe, noPlace)
 	}

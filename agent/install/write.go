@@ -38,8 +38,10 @@ func (in *installer) write(ctx context.Context, kept *keptChunks) error {
 	for _, v := range verifiers {
 		reading.Go(func() { check(v.run(ctx)) })
 	}
+	image := newArrivingImage(ctx, in, kept.ChunkSet)
+	reading.Go(func() { in.preloadKernel(image) })
 	in.meter.stage(wire.StageDownloading, "writing the image")
-	if check(in.download(ctx, kept.ChunkSet, verifiers)); ctx.Err() == nil {
+	if check(in.download(ctx, kept.ChunkSet, verifiers, image)); ctx.Err() == nil {
 		in.meter.stage(wire.StageInstalling, "reading the disk back")
 	}
 	zeroing.Wait()
@@ -49,7 +51,7 @@ func (in *installer) write(ctx context.Context, kept *keptChunks) error {
 
 // download fetches and writes the missing chunks. Equal chunks are fetched once, under the number of the
 // first.
-func (in *installer) download(ctx context.Context, kept wire.ChunkSet, verifiers []*verifier) error {
+func (in *installer) download(ctx context.Context, kept wire.ChunkSet, verifiers []*verifier, image *arrivingImage) error {
 	first := map[string]int{}
 	places := map[int][]int{}
 	total := 0
@@ -79,6 +81,7 @@ func (in *installer) download(ctx context.Context, kept wire.ChunkSet, verifiers
 			if err := together(verifiers, func(v *verifier) error { return v.write(in.chunkAt(place).off, raw, sum) }); err != nil {
 				return 0, err
 			}
+			image.wrote(place)
 			in.meter.wrote(len(raw))
 			in.meter.progress(float64(done.Add(1)) / float64(total))
 		}

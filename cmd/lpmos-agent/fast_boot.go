@@ -11,7 +11,10 @@ import (
 
 // loadKernel loads the kernel of the system that was written to a disk. Of several paths to that disk
 // some may be passive, so each is tried.
-func (i installer) loadKernel(id wire.DiskID, entry wire.BootEntry) error {
+func (i *installer) loadKernel(id wire.DiskID, entry wire.BootEntry) error {
+	if i.preloaded {
+		return nil
+	}
 	disks, err := i.candidates()
 	if err != nil {
 		return err

@@ -3,12 +3,14 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 
 	"github.com/lpmos/lpmos/agent"
 	"github.com/lpmos/lpmos/agent/boot"
 	"github.com/lpmos/lpmos/agent/install"
 	"github.com/lpmos/lpmos/agent/inventory"
+	"github.com/lpmos/lpmos/agent/kexec"
 	"github.com/lpmos/lpmos/agent/mount"
 	"github.com/lpmos/lpmos/agent/recording"
 	"github.com/lpmos/lpmos/agent/wire"
@@ -24,15 +26,21 @@ type installer struct {
 	logf   func(format string, args ...any)
 	// recorded is the machine for its recordings, which get the last failure of a task.
 	recorded *recording.Machine
+	// preloaded says that the latest install has already loaded the kernel for its fast boot.
+	preloaded bool
 }
 
 // Install writes the image the grant names to the disk it names, and empties the disks that it says.
-func (i installer) Install(ctx context.Context, grant wire.Grant, allowed func() error, src agent.Source, report func(wire.Progress)) error {
+func (i *installer) Install(ctx context.Context, grant wire.Grant, allowed func() error, src agent.Source, report func(wire.Progress)) error {
 	opt := install.Options{
 		OwnProcess: true,
 		Grant:      grant, Allowed: allowed, Source: src, BootMAC: i.mac, Report: report, Logf: i.logf,
 		Disks: i.candidates, Changed: i.tellChanged,
 		LoadDrivers: func(ctx context.Context, filesystem string) error { return loadDrivers(ctx, src, filesystem) },
+	}
+	i.preloaded = false
+	opt.PreloadKernel = func(image io.ReaderAt) {
+		i.preloaded = kexec.Load(image, *grant.Plan.FastBoot) == nil // otherwise loadKernel tries again, and says why
 	}
 	if _, err := os.Stat(efiVars); err == nil {
 		opt.EFIVars = efiVars
@@ -64,7 +72,7 @@ func loadDrivers(ctx context.Context, src agent.Source, filesystem string) error
 }
 
 // tellChanged lists on the console where the disk differs from the image on purpose.
-func (i installer) tellChanged(ranges []install.Range) {
+func (i *installer) tellChanged(ranges []install.Range) {
 	for _, r := range ranges {
 		i.logf("not as in the image: %d bytes at %d, %s", r.Length, r.Offset, r.Reason)
 	}
@@ -81,7 +89,7 @@ func outcome(err error, report func(wire.Progress)) error {
 }
 
 // candidates looks at the disks as they are now.
-func (i installer) candidates() ([]install.Candidate, error) {
+func (i *installer) candidates() ([]install.Candidate, error) {
 	var list []install.Candidate
 	for _, d := range inventory.Collect(inventory.Options{Drives: i.drives}).Disks {
 		list = append(list, install.Candidate{Disk: d, Path: "/dev/" + d.Name})
