@@ -21,6 +21,9 @@ type FAT struct {
 	rootAt   uint32 // first cluster of the root directory (32)
 	data     int64  // offset of cluster 2
 	clusters uint32
+
+	sector   []byte // of the table, as last read; so a FAT is not for concurrent use
+	sectorAt int64
 }
 
 // fatKind recognises a FAT boot sector.
@@ -98,15 +101,29 @@ func (f *FAT) next(c uint32) uint32 {
 		}
 		return f.valid(n & 0xfff)
 	case 16:
-		if b := f.v.at(f.fat+int64(c)*2, 2); b != nil {
+		if b := f.tableAt(int64(c) * 2); b != nil {
 			return f.valid(uint32(binary.LittleEndian.Uint16(b)))
 		}
 	case 32:
-		if b := f.v.at(f.fat+int64(c)*4, 4); b != nil {
+		if b := f.tableAt(int64(c) * 4); b != nil {
 			return f.valid(binary.LittleEndian.Uint32(b) & 0x0fffffff)
 		}
 	}
 	return 0
+}
+
+// tableAt returns the table from an offset to the end of that sector, or nil. It keeps the sector, because the
+// chain of one bootloader has thousands of entries, mostly in a row.
+func (f *FAT) tableAt(offset int64) []byte {
+	const size = 512
+	start := offset / size * size
+	if f.sector == nil || f.sectorAt != start {
+		f.sector, f.sectorAt = f.v.at(f.fat+start, size), start
+	}
+	if f.sector == nil {
+		return nil
+	}
+	return f.sector[offset-start:]
 }
 
 // valid returns c when it is a cluster of the data area.
