@@ -25,6 +25,8 @@ type Cmdline struct {
 	Patience time.Duration // lpmos.patience=SECONDS: how long such an agent goes without a node; 0 if not given
 	SkipPCI  []string      // lpmos.skip_pci=ADDRESS,…: the PCI functions that get no driver
 
+	Inventory string // lpmos.inventory=HASH: of the hardware that the old OS has seen; may be empty
+
 	RelayKey  string // lpmos.relay_key=: if set, the agent dials no node and waits for a relay
 	RelayPort int    // lpmos.relay_port=: where it waits
 
@@ -82,6 +84,8 @@ func ParseCmdline(line string) Cmdline {
 			}
 		case "lpmos.door":
 			c.Door = wire.Door(value)
+		case "lpmos.inventory":
+			c.Inventory = value
 		case wire.SkipPCIArg:
 			c.SkipPCI = strings.Split(value, ",")
 		case wire.RelayKeyArg:

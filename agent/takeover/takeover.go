@@ -110,11 +110,21 @@ func (s *session) answer(req wire.TakeoverRequest) (a wire.TakeoverAnswer, err e
 	if err := compare(*req.Start, a.Inventory); err != nil {
 		return a, err
 	}
-	args := withSkipped(req.Start.Args, devices.Hidden)
+	args := withSkipped(quickStartArgs(a.Inventory)+req.Start.Args, devices.Hidden)
 	if req.Relay {
 		args = fmt.Sprintf("%s=%d %s", wire.RelayPortArg, network.Session.Port, args)
 	}
 	return a, s.system.StartKernel(s.kernel, s.initrd, args)
+}
+
+// quickStartArgs shorten the downtime. They go before the operator's kernel arguments, which thus override them.
+func quickStartArgs(inv wire.Inventory) string {
+	args := "loglevel=6 " // a serial console needs seconds for the kernel's informational lines
+	// The hash tells the agent that no more disks are coming, but it leaves out the removable ones.
+	if !slices.ContainsFunc(inv.Disks, func(d wire.Disk) bool { return d.Removable }) {
+		args += "lpmos.inventory=" + inv.Hash() + " "
+	}
+	return args
 }
 
 // compare spares a shutdown after which the approval would be void.

@@ -213,15 +213,18 @@ func live(l bootState) {
 		os.Exit(1)
 	}
 	con.Printf("network: %s", lease)
-	boot.Settle(ctx, rescan)
+	drives := new(inventory.Drives)
+	// After a takeover, the old OS has said which disks there are. If all are here, there is none to wait for.
+	if cmd.Inventory == "" || inventory.Collect(inventory.Options{Drives: drives}).Hash() != cmd.Inventory {
+		boot.Settle(ctx, rescan)
+	}
 	network.Rescan = nil // from here on Collect does it, in the agent's goroutine
 	go network.Keep(ctx, lease)
 	mac := lease.MAC.String()
 
-	drives := new(inventory.Drives)
 	recorded := recording.ThisMachine(version)
 	recorded.BootMAC, recorded.Cables = mac, instruments.cables
-	disks := installer{mac: mac, drives: drives, logf: con.Printf, recorded: &recorded}
+	disks := &installer{mac: mac, drives: drives, logf: con.Printf, recorded: &recorded}
 	cfg := agent.Config{
 		Nodes: cmd.Nodes, MAC: mac, BootMAC: cmd.MAC, IP: lease.Address.Addr().String(), Version: version, BootID: l.BootID,
 		Trust: trust, Claim: cmd.Claim, Key: key, ClockOff: l.ClockOff,
