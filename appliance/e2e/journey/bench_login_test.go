@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -22,7 +23,7 @@ type login struct {
 	total     time.Duration
 	toAgent   time.Duration // of a running machine, until its agent has reported
 	write     time.Duration
-	loader    time.Duration // for GRUB to read the kernel, and for the kernel to unpack itself
+	loader    time.Duration // for GRUB to read the kernel or kexec to verify it, and for the kernel to unpack itself
 	firstBoot time.Duration // by the system's own clock, which starts after that
 	bytes     int64         // of the image on the wire
 }
@@ -34,63 +35,47 @@ func BenchmarkLoginBesideTheLimit(b *testing.B) {
 	link := cmp.Or(os.Getenv("LPMOS_LINK"), "40mbit")
 	rate, selfTest := bitsPerSecond(b, link), selfTestSeconds(b)
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 3, ' ', 0)
-	row := func(format string, args ...any) { _, _ = fmt.Fprintf(table, format+"\n", args...) }
-	row("from approval to SSH login, %s, a self-test of %d s\tseconds\tto the agent\twrite\tMB sent\tloader\tfirst boot\ttimes the limit", link, selfTest)
-	var ratios []string
+	_, _ = fmt.Fprintf(table, "from approval to SSH login, %s, a self-test of %d s\t%s\n", link, selfTest, loginColumns)
+	measured := false
 	for _, firmware := range strings.Split(cmp.Or(os.Getenv("LPMOS_FIRMWARE"), "bios,uefi"), ",") {
 		o := lab.Options{Firmware: []string{firmware}, SecureBoot: true, SelfTestSeconds: selfTest, NodeConfig: shimAtOnce}
-		name := map[string]string{"bios": "BIOS", "uefi": "UEFI with Secure Boot"}[firmware]
-		measure := func(way string, install func(*bench, sshKey) login) (l login) {
-			b.Run("login-"+firmware+"-"+way, func(b *testing.B) {
-				l = install(newBench(b, link, o), newKey(b))
-				b.Logf("%+v", l)
-			})
-			return l
+		measure := func(way, link string, install func(*bench, sshKey)) {
+			b.Run("login-"+firmware+"-"+way, func(b *testing.B) { install(newBench(b, link, o), newKey(b)) })
 		}
-		restart := measure("restart", func(b *bench, key sshKey) login { return b.untilLogin(key, false) })
-		if restart.total == 0 { // it has failed, or was not asked for
+		var restart, fast, byBMC, pipeline, setup, direct, relayed []login
+		measure("restart", link, func(b *bench, key sshKey) { restart = []login{b.untilLogin(key, false)} })
+		measure("fast", link, func(b *bench, key sshKey) {
+			fast = []login{b.untilLogin(key, true)}
+			byBMC = []login{b.reinstallByBMC(key)}
+		})
+		measure("ssh", "1gbit", func(b *bench, key sshKey) { // until the first old OS is installed
+			chain := b.reinstallOverSSH(key, link)
+			setup, direct, relayed = []login{chain.setup}, chain.direct, chain.relayed
+		})
+		all := slices.Concat(restart, fast, setup, byBMC, direct, relayed) // the first has fetched the whole image
+		if len(all) == 0 {
 			continue
 		}
-		var running runningLogins
-		fast := measure("fast", func(b *bench, key sshKey) login {
-			first := b.untilLogin(key, true)
-			running = b.reinstallRunning(key)
-			return first
-		})
-		limit := limitOf(rate, restart, fast, running.overSSH, running.ontoBlank, running.byBMC)
-		add := func(text string, l login) {
-			if l.total > 0 {
-				row("%s: %s\t%.1f\t%.1f\t%.1f\t%d\t%.1f\t%.1f\t%.2f", name, text, l.total.Seconds(), l.toAgent.Seconds(), l.write.Seconds(), l.bytes/1e6,
-					l.loader.Seconds(), l.firstBoot.Seconds(), l.total.Seconds()/limit.total.Seconds())
-			}
-		}
-		add("the limit", limit)
-		add("LPMOS with --fast-boot", fast)
-		add("LPMOS with a restart", restart)
-		add("running, --ssh --fast-boot", running.overSSH)
-		add("running, --ssh --fast-boot, onto a blank disk", running.ontoBlank)
-		add("running, by its BMC with --fast-boot", running.byBMC)
 		if firmware == "bios" { // Secure Boot does not start a kernel profile
-			add("wget | zstd -d | dd with a restart", measure("pipeline", (*bench).ddUntilLogin))
+			measure("pipeline", link, func(b *bench, key sshKey) { pipeline = []login{b.ddUntilLogin(key)} })
 		}
-		if fast.total > 0 {
-			ratios = append(ratios, fmt.Sprintf("%.2f on %s", fast.total.Seconds()/limit.total.Seconds(), name))
+		measured = true
+		limit := limitOf(rate, all[0].bytes, all)
+		for _, row := range []loginRow{
+			{"the limit", []login{limit}},
+			{"running, --ssh --fast-boot", direct},
+			{"running, --ssh --relay --fast-boot", relayed},
+			{"running, by its BMC with --fast-boot, onto its own disk", byBMC},
+			{"LPMOS with --fast-boot", fast},
+			{"LPMOS with a restart", restart},
+			{"wget | zstd -d | dd with a restart", pipeline},
+		} {
+			row.print(table, map[string]string{"bios": "BIOS", "uefi": "UEFI with Secure Boot"}[firmware], limit)
 		}
 	}
-	if len(ratios) > 0 {
-		row("fast boot, times the limit: %s", strings.Join(ratios, ", "))
+	if measured {
 		_ = table.Flush()
 	}
-}
-
-// limitOf takes the quickest of the first boots, so that a slow moment of the host cannot raise the limit.
-func limitOf(bitsPerSecond float64, restart login, others ...login) login {
-	wire := time.Duration(float64(restart.bytes) * 8 / bitsPerSecond * float64(time.Second))
-	firstBoot := restart.firstBoot
-	for _, l := range others {
-		firstBoot = min(firstBoot, cmp.Or(l.firstBoot, firstBoot))
-	}
-	return login{total: wire + firstBoot, write: wire, bytes: restart.bytes, firstBoot: firstBoot}
 }
 
 // bitsPerSecond reads a rate as tc takes it.
@@ -110,15 +95,20 @@ func selfTestSeconds(b *testing.B) int {
 	return seconds
 }
 
-func (b *bench) untilLogin(key sshKey, fastBoot bool) login {
+func (b *bench) installDebian(key sshKey, fastBoot bool) task {
 	b.importImage("debian-12", b.image)
-	waiting := len(b.console(b.machine.Name))
 	made := b.approveWith(b.machine.MAC, map[string]any{"image": "debian-12", "disk": b.machine.Disks[0].Serial, "ssh_keys": []string{key.public}, "fast_boot": fastBoot})
-	done := b.until(made.ID, "completes", completed)
+	return b.until(made.ID, "completes", completed)
+}
+
+func (b *bench) untilLogin(key sshKey, fastBoot bool) login {
+	waiting := len(b.console(b.machine.Name))
+	done := b.installDebian(key, fastBoot)
 	l := b.loginSince(done.Approval.At, key)
 	l.write, l.bytes = done.FinishedAt.Sub(done.Approval.At), int64(done.details().BytesDownloaded)
 	if fastBoot {
 		b.notThroughFirmware(b.machine.Name, waiting)
+		l.loader = l.total - l.write - l.firstBoot
 		return l
 	}
 	kernelStart := done.Approval.At.Add(l.total - l.firstBoot)
@@ -149,8 +139,14 @@ func (b *bench) ddUntilLogin(key sshKey) login {
 }
 
 func (b *bench) loginSince(start time.Time, key sshKey) login {
+	before := b.read()
 	guest := b.awaitLogin(b.machine.MAC, key)
-	loggedIn := time.Now()
+	after := b.read()
+	loggedIn := after.at
+	load, err := os.ReadFile("/proc/loadavg")
+	b.do(err)
+	b.t.Logf("waited %.1f s for the login, in which QEMU used %.1f s of CPU time; the host's load is %s",
+		after.at.Sub(before.at).Seconds(), (after.cpu - before.cpu).Seconds(), strings.Fields(string(load))[0])
 	out, err := guest.run(key, "cut -d' ' -f1 /proc/uptime")
 	b.do(err)
 	uptime, err := time.ParseDuration(out + "s")

@@ -63,9 +63,16 @@ func newBench(b *testing.B, link string, o lab.Options) *bench {
 	r.powerOn("m1")
 	m := r.state().Machines[0]
 	r.skipSelfTest(m)
-	r.do(shell(`nsenter -t "$1" -n tc qdisc add dev "$2" root tbf rate "$3" burst 256kb latency 50ms`, strconv.Itoa(m.PID), m.Tap, link))
+	made := &bench{r, m, image}
+	made.limitLink(link)
 	r.machineOf(m.MAC)
-	return &bench{r, m, image}
+	return made
+}
+
+// limitLink sets the rate at which the machine receives.
+func (b *bench) limitLink(rate string) {
+	b.do(shell(`nsenter -t "$1" -n tc qdisc replace dev "$2" root tbf rate "$3" burst 256kb latency 50ms`,
+		strconv.Itoa(b.machine.PID), b.machine.Tap, rate))
 }
 
 func (b *bench) lpmos() (from, to reading) {
