@@ -35,7 +35,20 @@ func saveKernelArgs(c *chroot, sys *examine.System, args KernelArgs) error {
 	} else {
 		err = errors.Join(c.extend("etc/default/grub", "", ""), c.edit("etc/default/grub", args.addToDefaults))
 	}
-	return errors.Join(err, c.edit("etc/kernel/cmdline", func(line string) string { return args.addTo(line) + "\n" }))
+	return errors.Join(err, c.edit("etc/kernel/cmdline", args.addToCmdlineFile))
+}
+
+// addToCmdlineFile keeps comments on their own lines. Joined with the arguments, they would hide root=.
+func (a KernelArgs) addToCmdlineFile(text string) string {
+	var comments, arguments []string
+	for line := range strings.SplitSeq(text, "\n") {
+		if strings.HasPrefix(strings.TrimSpace(line), "#") {
+			comments = append(comments, line+"\n")
+		} else {
+			arguments = append(arguments, line)
+		}
+	}
+	return strings.Join(comments, "") + a.addTo(strings.Join(arguments, " ")) + "\n"
 }
 
 var cmdlineSetting = regexp.MustCompile(`^(\s*(?:export )?GRUB_CMDLINE_LINUX(_DEFAULT)?=["'])(.*?)(["']\s*(?:#.*)?)$`)

@@ -29,7 +29,7 @@ func TestKernelArgsGoIntoRedHatsEntriesAndSettings(t *testing.T) {
 		return ("# GRUB Environment Block\nkernelopts=root=UUID=1 " + args + "\n" + strings.Repeat("#", 1024))[:1024]
 	}
 	root := runnable(t, contents{
-		"etc/os-release": "ID=fedora\n", "usr/bin/dnf": "-", "etc/kernel/cmdline": "root=UUID=1 console=ttyS0\n",
+		"etc/os-release": "ID=fedora\n", "usr/bin/dnf": "-", "etc/kernel/cmdline": "# note\nroot=UUID=1 console=ttyS0\n",
 		"boot/loader/entries/9.conf": "linux /vmlinuz\noptions root=UUID=1 console=ttyS0 $tuned_params\n",
 		"boot/loader/entries/8.conf": "options $kernelopts\n",
 	})
@@ -37,7 +37,7 @@ func TestKernelArgsGoIntoRedHatsEntriesAndSettings(t *testing.T) {
 	image := makeImage(t, part{number: 2, mib: 8, code: "ef00", dir: esp.writeTo(t, t.TempDir())}, part{number: 1, mib: 320, code: "8300", dir: root})
 	sys := preparedSystem(t, image, Options{KernelArgs: consoles})
 	wantExactly(t, sys.Root.Files, contents{
-		"etc/kernel/cmdline":         "root=UUID=1 console=tty0 console=ttyS1\n",
+		"etc/kernel/cmdline":         "# note\nroot=UUID=1 console=tty0 console=ttyS1\n",
 		"boot/loader/entries/9.conf": "linux /vmlinuz\noptions root=UUID=1 $tuned_params console=tty0 console=ttyS1\n",
 		"boot/loader/entries/8.conf": "options $kernelopts\n",
 	})

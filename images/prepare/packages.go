@@ -158,14 +158,19 @@ func keepingMachineID(c *chroot, f func() error) error {
 		}
 	}
 	now, err := c.files.ReadFile("etc/machine-id")
-	if err == nil && len(now) == 0 && len(strings.TrimSpace(string(id))) == 32 {
-		return nil // a script has cleared the ID that the image came with
+	if isMachineID(id) && !isMachineID(now) { // a script has cleared the ID that the image came with
+		if errors.Is(err, os.ErrNotExist) {
+			return c.write("etc/machine-id", "", 0o444) // systemd needs the file while the root is read-only
+		}
+		return err
 	}
 	if errors.Is(idErr, os.ErrNotExist) {
 		return c.files.RemoveAll("etc/machine-id")
 	}
 	return errors.Join(idErr, c.write("etc/machine-id", string(id), 0o444))
 }
+
+func isMachineID(content []byte) bool { return len(strings.TrimSpace(string(content))) == 32 }
 
 func unreachable(err error) error {
 	return fmt.Errorf("%w\nIf its package sources cannot be reached from here, set http_proxy and https_proxy, "+

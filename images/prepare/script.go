@@ -140,6 +140,7 @@ func scriptEnvironment(c *chroot, sys *examine.System, o Options, manager packag
 	}
 	err := errors.Join(c.add("uname.sh", shimDir+"/uname", 0o755), sharePackageManager(c, sys, o, manager))
 	if !sys.HasGRUB() { // nothing will rebuild the initramfs after the script
+		env = append(env, "INITRD=Yes") // overrides apt's "No", with which a new kernel would get none
 		err = errors.Join(err, c.files.RemoveAll(shimDir+"/update-initramfs"))
 	}
 	return env, err

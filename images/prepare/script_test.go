@@ -132,3 +132,22 @@ func TestAScriptUsesSourcesAndItsOwnRepositories(t *testing.T) {
 	wantExactly(t, sys.Root.Files, contents{"used": "[local]\n[vendor]\n", "etc/yum.repos.d/stock.repo": "[stock]\n",
 		"etc/yum.repos.d/added.repo": "[added]\n", "etc/yum.repos.d/lpmos.repo": ""})
 }
+
+func TestWithoutGRUBAKernelFromAScriptGetsAnInitramfs(t *testing.T) {
+	dir := runnable(t, scriptable.with(contents{"boot/grub/grub.cfg": ""}))
+	kernelHook := script(t, `[ "$INITRD" = No ] || update-initramfs -c -k 6.12`)
+	sys := preparedSystem(t, imageOf(t, dir), Options{Script: kernelHook})
+	wantIn(t, sys.Root.Files, "calls", "update-initramfs -c -k 6.12")
+}
+
+func TestAScriptCanClearTheMachineIDOfAnImage(t *testing.T) {
+	dir := contents{"etc/machine-id": strings.Repeat("a", 32) + "\n"}.writeTo(t, runnable(t, scriptable))
+	image := imageOf(t, dir)
+	for text, want := range map[string]string{
+		"echo uninitialized >/etc/machine-id": "uninitialized\n", // as cloud-init clean --machine-id does
+		"busybox rm /etc/machine-id":          "",
+	} {
+		sys := preparedSystem(t, image, Options{Script: script(t, text)})
+		wantExactly(t, sys.Root.Files, contents{"etc/machine-id": want})
+	}
+}
