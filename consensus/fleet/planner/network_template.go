@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -17,12 +18,13 @@ const maxFilledNetwork = 16 << 10
 
 // NetworkTemplate is a network file, which may use a machine's variables.
 type NetworkTemplate struct {
-	// Variables are the variables that the file uses. A file without any is passed on byte for byte.
+	// Variables are the variables that the file uses. Without any, even escaped, it is passed on byte for byte.
 	Variables []string
 	// Unknown are the other names between double braces.
 	Unknown []string
 
-	text string
+	text        string
+	onlyEscapes bool
 }
 
 // ReadNetworkTemplate finds the variables of a network file.
@@ -32,7 +34,7 @@ func ReadNetworkTemplate(file string) NetworkTemplate {
 		return t
 	}
 	prefixed := withPrefixes(file)
-	wire.FillYAML(prefixed, func(v wire.Variable) string {
+	filled := fillNetwork(prefixed, func(v wire.Variable) string {
 		if v.Foreign || !IsVariable(v.Name) {
 			t.Unknown = append(t.Unknown, v.Name)
 		} else {
@@ -40,6 +42,7 @@ func ReadNetworkTemplate(file string) NetworkTemplate {
 		}
 		return ""
 	})
+	t.onlyEscapes = len(t.Unknown) == 0 && len(t.Variables) == 0 && filled != prefixed
 	slices.Sort(t.Variables)
 	t.Variables = slices.Compact(t.Variables)
 	if t.HasVariables() {
@@ -48,8 +51,27 @@ func ReadNetworkTemplate(file string) NetworkTemplate {
 	return t
 }
 
+// literalPrefix marks an escaped variable on its way through package wire.
+const literalPrefix = "literal."
+
+// fillNetwork fills in a text from withPrefixes.
+func fillNetwork(text string, lookup wire.Lookup) string {
+	return wire.FillYAML(text, func(v wire.Variable) string {
+		name, isLiteral := strings.CutPrefix(v.Name, literalPrefix)
+		if isLiteral {
+			return "{{" + name + "}}"
+		}
+		return lookup(v)
+	})
+}
+
 // withPrefixes turns {{dns}} into {{lpmos.dns}}, because package wire knows only the oldest variables without that.
 func withPrefixes(file string) string {
+	for _, name := range slices.Sorted(maps.Keys(emptyValues)) {
+		for _, escape := range []string{`{{"{{"}}`, `{{'{{'}}`} {
+			file = strings.ReplaceAll(file, escape+name+"}}", "{{lpmos."+literalPrefix+name+"}}")
+		}
+	}
 	parts := strings.SplitAfter(file, "}}")
 	for i, part := range parts {
 		open := strings.LastIndex(part, "{{")
@@ -65,15 +87,15 @@ func withPrefixes(file string) string {
 	return strings.Join(parts, "")
 }
 
-// HasVariables reports whether the file can differ between machines.
-func (t NetworkTemplate) HasVariables() bool { return len(t.Variables) > 0 }
+// HasVariables reports whether the file has to be filled in. An escaped variable counts.
+func (t NetworkTemplate) HasVariables() bool { return len(t.Variables) > 0 || t.onlyEscapes }
 
 // WithPlaceholders returns the file with the mark and the variable's name in place of each value.
 func (t NetworkTemplate) WithPlaceholders(mark string) string {
 	if !t.HasVariables() {
 		return t.text
 	}
-	return wire.FillYAML(t.text, func(v wire.Variable) string { return mark + v.Name })
+	return fillNetwork(t.text, func(v wire.Variable) string { return mark + v.Name })
 }
 
 // For returns the file that the machine gets, or "" if it cannot be filled in; the plan then says why. hostname may be
@@ -124,7 +146,7 @@ func (t NetworkTemplate) fill(m *planning.Machine, hostname string) (file string
 	if err != nil {
 		return "", nil, err
 	}
-	file = wire.FillYAML(t.text, func(v wire.Variable) string { return used[v.Name] })
+	file = fillNetwork(t.text, func(v wire.Variable) string { return used[v.Name] })
 	file = splitListItem(file, used["dns"])
 	if len(file) > maxFilledNetwork {
 		return "", nil, invalid("network_config", found("network_template_too_large", "bytes", len(file), "limit", maxFilledNetwork))

@@ -50,6 +50,9 @@ func TestANetworkFileGetsTheMachinesValues(t *testing.T) {
 		`a: '{{labels.text}}'`:                                    `a: 'a", b: ''c'' #{{name}}'`,
 		`a: ["::1", '{{dns}}', {{dns2}}]`:                         `a: ["::1", "10.0.0.53", "10.0.0.54", "10.0.0.54"]`,
 		"a:\n  - {{dns}}\n":                                       "a:\n  - \"10.0.0.53\"\n  - \"10.0.0.54\"\n",
+		`password: "{{'{{'}}name}}"`:                              `password: "{{name}}"`,
+		`password: "{{'{{'}}labels.a}}"`:                          `password: "{{labels.a}}"`,
+		`a: [{{name}}, {{"{{"}}dns}}]`:                            `a: ["kvm1", "{{dns}}"]`,
 		`password: "{{secret}}" # {{gateway6}}`:                   `password: "{{secret}}" # {{gateway6}}`,
 	} {
 		p, err := planWithFile(kvmHost(), file)
