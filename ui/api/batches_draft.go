@@ -34,7 +34,8 @@ type draftRow struct {
 	lockouts []string
 	err      error
 
-	formatsDisks bool // its user data does
+	formatsDisks     bool     // its user data does
+	missingVariables []string // cloud-init discards a template without them
 }
 
 func (s *Server) newDraft() *batchDraft {
@@ -255,6 +256,8 @@ func (d *batchDraft) checkRows() {
 			check = checkFirstBoot(sp, d.state.Image(sp.Image).System())
 			checked[key] = check
 		}
+		check = check.withPlan(row.task.Plan)
+		row.missingVariables = check.missing
 		row.formatsDisks = check.formatsDisks
 		warnings, err := check.on(row.machine, sp.Hostname)
 		const most = 20 // one file can cause thousands, for each of a thousand rows; the gravest come last

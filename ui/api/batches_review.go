@@ -210,6 +210,7 @@ func notSecond(st *fleet.State, first *fleet.Approval, caller fleet.Command) str
 // showSettings adds the settings of the rows to a review, each once.
 func showSettings(v *types.Review, d *batchDraft) {
 	shown, keeping := map[string]bool{}, map[string][]bool{}
+	discards := map[string]bool{}
 	for i, row := range d.rows {
 		hash := v.Machines[i].SettingsHash
 		if hash == "" {
@@ -218,6 +219,9 @@ func showSettings(v *types.Review, d *batchDraft) {
 		sp := row.task.Spec
 		v.Machines[i].Warnings = append(v.Machines[i].Warnings, view.Losses(d.state, row.machine, sp.Settings)...)
 		keeping[hash] = append(keeping[hash], view.KeepsNetwork(row.machine, sp.Settings))
+		if len(row.missingVariables) > 0 {
+			discards[hash] = true
+		}
 		if !shown[hash] {
 			shown[hash] = true
 			v.Settings = append(v.Settings, view.SettingsView(sp, d.state.Image(sp.Image)))
@@ -226,6 +230,9 @@ func showSettings(v *types.Review, d *batchDraft) {
 	notes := view.SharedNotes(v.Machines)
 	for i := range v.Settings {
 		v.Settings[i].Notes = notes[v.Settings[i].Hash]
+		if discards[v.Settings[i].Hash] {
+			v.Settings[i].Login += "; a template adds no login on a machine that lacks one of its variables (see the warnings)"
+		}
 		switch keeps := keeping[v.Settings[i].Hash]; {
 		case !slices.Contains(keeps, false):
 			v.Settings[i].NetworkText = "carried over, as listed for each machine"

@@ -134,11 +134,11 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 	var img *fleet.Image
 	var lost []string
 	s.cfg.Cluster.View(func(st *fleet.State) { img, lost = st.Image(t.Spec.Image), view.Losses(st, m, t.Spec.Settings) })
-	out.Body.Settings = view.InstallSettings(t.Spec, img, m)
+	out.Body.Settings = view.InstallSettings(t.Spec, img, m, t.Plan)
 	out.Body.OthersAtRisk = len(firstboot.DiskKeys(t.Spec.UserData)) > 0
 	if t.Open() {
 		// The machine may have reported since, and a task of an earlier release may hold what is refused now.
-		found, err := checkFirstBoot(t.Spec, img.System()).on(m, t.Spec.Hostname)
+		found, err := checkFirstBoot(t.Spec, img.System()).withPlan(t.Plan).on(m, t.Spec.Hostname)
 		warnings := warningTexts(found)
 		if err != nil {
 			warnings = append(warnings, err.Error())
@@ -259,16 +259,16 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 	if err := s.CheckUse(ctx, cmp.Or(m, &fleet.Machine{}).ID); err != nil {
 		return nil, err
 	}
-	check := checkFirstBoot(cmd.Spec, s.systemOf(cmd.Spec))
+	p, planErr := s.planFor(cmd, m)
+	check := checkFirstBoot(cmd.Spec, s.systemOf(cmd.Spec)).withPlan(p.Plan)
 	found, err := check.on(m, cmd.Spec.Hostname)
 	if err != nil {
 		return nil, err
 	}
-	warnings := warningTexts(found)
-	p, err := s.planFor(cmd, m)
-	if err != nil {
-		return nil, err
+	if planErr != nil {
+		return nil, planErr
 	}
+	warnings := warningTexts(found)
 	var img *fleet.Image
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		img, warnings = st.Image(cmd.Spec.Image), append(warnings, view.Losses(st, m, cmd.Spec.Settings)...)
@@ -278,7 +278,7 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 	p.Warnings = append(p.Warnings, s.judge(m, cmd.Spec.Settings).warnings...)
 	p.PlanDisks = types.PlanDisks{DiskContents: view.PlanContents(m, p.Plan), OthersAtRisk: check.formatsDisks}
 	p.Start = s.startOf(m, cmd.Restart)
-	p.Settings = view.InstallSettings(cmd.Spec, img, m)
+	p.Settings = view.InstallSettings(cmd.Spec, img, m, p.Plan)
 	p.Restart = m == nil || !m.RunsAgent() && (p.Start == nil || !p.Start.InAdvance)
 	return &struct{ Body types.Preview }{p}, nil
 }

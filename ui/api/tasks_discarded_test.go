@@ -3,6 +3,7 @@ package api_test
 import (
 	"testing"
 
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
@@ -15,4 +16,19 @@ func TestAReviewPromisesNoLoginFromDiscardedUserData(t *testing.T) {
 		r.ask("PUT /presets/web", fleet.Settings{UserData: userData}, 200)
 		r.ask("POST /batches/plan", wholeRack, 200, warning, "nobody will be able to log in", "!from the user data")
 	}
+}
+
+func TestAReviewPromisesNoLoginFromATemplateThatLacksAValue(t *testing.T) {
+	r := newBatchRack(t, 0)
+	r.netbootThreeDisks(0, "first", wire.Contents{}) // its agent is new enough for variables
+	const userData = "## template: jinja\n#cloud-config\nusers: [{name: ops, passwd: x}]\n" +
+		"locale: {{ ds.meta_data.lpmos.labels.locale | tojson }}\n"
+	const single = `{"machine_id":"m0","preset":"web"}`
+	r.ask("PUT /presets/web", fleet.Settings{UserData: userData}, 200, "!whole template")
+	r.ask("POST /batches/plan", wholeRack, 200, "whole template", "nobody will be able to log in", "adds no login")
+	r.ask("POST /plan", single, 200, "whole template", "nobody will be able to log in", "!from the user data")
+
+	r.propose(fleet.PutMachines{Edits: []fleet.MachineEdit{{MachineID: "m0", Labels: map[string]string{"locale": "C"}}}})
+	r.ask("POST /batches/plan", wholeRack, 200, "!whole template", "!nobody will", "!adds no login")
+	r.ask("POST /plan", single, 200, "!whole template", "!nobody will", "ops (from the user data)")
 }

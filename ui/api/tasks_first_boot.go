@@ -54,6 +54,11 @@ type firstBootCheck struct {
 	takesKeys    bool // the image does; the plan warns of the others
 	mayGiveLogin bool // the user data may
 	formatsDisks bool // the user data may erase disks that the plan leaves alone
+
+	userData     string
+	required     cloudinit.Required
+	missing      []string        // of those; set by withPlan
+	loginWithout map[string]bool // caches mayGiveLogin by the missing variables, for the rows of a batch
 }
 
 func (c firstBootCheck) lacksLogin() bool { return c.takesKeys && !c.hasKeys && !c.mayGiveLogin }
@@ -76,15 +81,38 @@ func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
 	}
 	c.takesKeys = !system.Talos() && !system.Silent()
 	c.mayGiveLogin = cloudinit.MayGiveLogin(sp.UserData)
-	if c.lacksLogin() {
-		c.warnings = append(c.warnings, firstBootWarning{text: noLogin})
+	c.userData = sp.UserData
+	c.required = cloudinit.RequiredBy(sp.UserData)
+	c.loginWithout = map[string]bool{}
+	return c
+}
+
+// withPlan accounts for the templates that cloud-init discards because the plan lacks a value. p may be nil.
+func (c firstBootCheck) withPlan(p *wire.Plan) firstBootCheck {
+	if p != nil {
+		c.missing = c.required.MissingFrom(p.FirstBoot.Values)
 	}
+	if len(c.missing) == 0 {
+		return c
+	}
+	names := strings.Join(c.missing, ", ")
+	_, cached := c.loginWithout[names]
+	if !cached {
+		c.loginWithout[names] = cloudinit.MayGiveLogin(c.userData, c.missing...)
+	}
+	c.mayGiveLogin = c.loginWithout[names]
+	text := fmt.Sprintf("cloud-init ignores the whole template, because the machine has no value for %.200q: "+
+		"set one, or give it a default in the template", names)
+	c.warnings = append(slices.Clip(c.warnings), userDataWarning(cloudinit.Warning{Text: text}))
 	return c
 }
 
 // on adds what follows from a machine and the host name that is asked for it, if any. m may be nil.
 func (c firstBootCheck) on(m *fleet.Machine, hostname string) ([]firstBootWarning, error) {
 	warnings := slices.Clip(c.warnings)
+	if c.lacksLogin() {
+		warnings = append(warnings, firstBootWarning{text: noLogin})
+	}
 	given := cloudinit.Given{Hostname: hostname, Keys: c.hasKeys, Storage: c.storage}
 	if m != nil {
 		given.Hostname, given.OldAgent = cmp.Or(hostname, m.Name), m.OldAgentWaits()

@@ -66,6 +66,21 @@ func TestWarningsAgreeWithCloudInit(t *testing.T) {
 	t.Logf("%d files, of which cloud-init discards or garbles %d", len(cases), bad)
 }
 
+func TestRequiredVariablesAgreeWithCloudInit(t *testing.T) {
+	t.Parallel()
+	var texts [][]byte
+	var want []bool
+	for text, renders := range rendersWithoutRow {
+		texts = append(texts, []byte(opsCommand+text))
+		want = append(want, renders)
+	}
+	for i, theirs := range askCloudInit(t, "consume", texts) {
+		if slices.Contains(theirs.Users, "ops") != want[i] {
+			t.Errorf("%q: we expect a login: %v, and cloud-init says %q", texts[i], want[i], theirs)
+		}
+	}
+}
+
 func TestSyntaxErrorsAgreeWithJinja(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(*seed, 0))

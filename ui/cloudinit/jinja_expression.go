@@ -164,7 +164,7 @@ func (p *parser) variable() {
 			p.at += 3
 		default:
 			if p.sees("|") {
-				r.needsValue = key.text == "tojson"
+				r.needsValue = slices.Contains([]string{"tojson", "int", "float"}, key.text)
 			} else {
 				r.needsValue = afterOperator || p.sees(arithmetic...) || p.sees("(", "[", ".")
 			}

@@ -53,9 +53,9 @@ var (
 
 // MayGiveLogin reports whether user data seems to set a key or a password, or includes text that cannot
 // be seen from here. Scripts can do so in any way, so it goes by words.
-// What cloud-init discards does not count.
-func MayGiveLogin(userData string) bool {
-	m := merge(userData)
+// What cloud-init discards does not count, such as a template that requires one of the missing variables.
+func MayGiveLogin(userData string, missing ...string) bool {
+	m := merge(userData, missing...)
 	searched := map[*node]bool{}
 	for key, values := range m.values {
 		for _, value := range values {

@@ -27,6 +27,9 @@ type merged struct {
 	values map[string][]*node // all that each key may have, in any branch or merged part
 	texts  []string           // scripts, and parts whose keys cannot be read
 
+	required Required
+	missing  map[string]bool // variables that the machine lacks; a template that requires one is left out
+
 	hasHandler bool // a #part-handler may take the later parts of any type
 	gaveUp     bool // a part was too large to check; earlier releases refused nothing after such a part
 	failed     bool // cloud-init stops before it uses any part
@@ -82,8 +85,11 @@ var (
 	placeholder     = regexp.MustCompile(`JINJA(\d+)EXPRESSION`)
 )
 
-func merge(userData string) *merged {
-	m := &merged{keys: map[string]*node{}, values: map[string][]*node{}, budget: maxUnpacked}
+func merge(userData string, missing ...string) *merged {
+	m := &merged{keys: map[string]*node{}, values: map[string][]*node{}, budget: maxUnpacked, missing: map[string]bool{}}
+	for _, name := range missing {
+		m.missing[name] = true
+	}
 	p := part{text: userData, strict: true}
 	if strings.HasPrefix(p.text, gzipMagic) && !m.unpack(&p) {
 		return m

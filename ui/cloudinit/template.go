@@ -93,6 +93,11 @@ func (m *merged) usableTemplate(p part) *template {
 		}
 		m.warn(p, found.line, "%s", found.text)
 	}
+	required := t.requiredVariables()
+	m.required = append(m.required, required...)
+	if slices.ContainsFunc(required, func(name string) bool { return m.missing[name] }) {
+		return nil
+	}
 	return t
 }
 

@@ -14,9 +14,9 @@ func KeysIn(userData string) []string { return publicKey.FindAllString(userData,
 
 // Users returns the accounts that user data names, and whether the image's default user is kept. With SSH
 // keys to deliver, the seed keeps it even if a list of users leaves it out. If the user data renames the
-// default user, that name comes first and gets the keys.
-func Users(userData string, withKeys bool) (names []string, keepsDefault bool) {
-	m := merge(userData)
+// default user, that name comes first and gets the keys. missing is as for MayGiveLogin.
+func Users(userData string, withKeys bool, missing ...string) (names []string, keepsDefault bool) {
+	m := merge(userData, missing...)
 	hasDefault := !m.dropsDefaultUser() || (withKeys && m.vendorDataOff() == "")
 	renamed := cmp.Or(m.userName(m.keys["user"]), m.text(field(m.keys["system_info"], "default_user", "name")))
 	if hasDefault && renamed != "" {

@@ -61,7 +61,7 @@ var DefaultUsers = map[string]string{"debian": "debian", "ubuntu": "ubuntu", "ro
 	"almalinux": "almalinux", "fedora": "fedora", "rhel": "cloud-user", "alpine": "alpine", "arch": "arch"}
 
 // loginText says as whom one will log in. img may be nil.
-func loginText(sp fleet.Spec, img *fleet.Image) string {
+func loginText(sp fleet.Spec, img *fleet.Image, missingVariables ...string) string {
 	img = cmp.Or(img, &fleet.Image{})
 	facts := cmp.Or(img.Facts, &wire.ImageFacts{})
 	if facts.IsSample() {
@@ -71,7 +71,7 @@ func loginText(sp fleet.Spec, img *fleet.Image) string {
 		return own
 	}
 	var parts []string
-	names, keepsDefault := cloudinit.Users(sp.UserData, len(sp.SSHKeys) > 0)
+	names, keepsDefault := cloudinit.Users(sp.UserData, len(sp.SSHKeys) > 0, missingVariables...)
 	if len(names) > 0 {
 		parts = append(parts, strings.Join(names, ", ")+" (from the user data)")
 	}

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -33,12 +34,15 @@ func SettingsView(sp fleet.Spec, img *fleet.Image) types.SettingsView {
 	return v
 }
 
-// InstallSettings is settingsView, or nil for a spec that installs nothing. m may be nil.
-func InstallSettings(sp fleet.Spec, img *fleet.Image, m *fleet.Machine) *types.SettingsView {
+// InstallSettings is settingsView, or nil for a spec that installs nothing. m and p may be nil.
+func InstallSettings(sp fleet.Spec, img *fleet.Image, m *fleet.Machine, p *wire.Plan) *types.SettingsView {
 	if sp.OnlyErases() {
 		return nil
 	}
 	v := SettingsView(sp, img)
+	if p != nil {
+		v.Login = loginText(sp, img, cloudinit.RequiredBy(sp.UserData).MissingFrom(p.FirstBoot.Values)...)
+	}
 	switch {
 	case !KeepsNetwork(m, sp.Settings):
 	case sp.Network == nil && m.Inventory.HostNetwork() == nil:
