@@ -227,7 +227,7 @@ bench-rack: ## one machine and racks of 8 and 32 behind capped links, beside ngi
 	$(GO) build -o build/bench-rack ./appliance/bench/rack
 	@$(IN_SYSTEM) build/bench-rack $(ARGS)
 
-bench-install: ## one machine in QEMU, beside dd and Debian's installer, and from approval to login; PARTS=lpmos,mirror,dd,installer,login,ssh for some of it; LINK=100mbit, SELF_TEST=120, FIRMWARE=bios,uefi
+bench-install: ## one machine in QEMU, beside dd and Debian's installer, and from approval to login; PARTS=lpmos,mirror,dd,installer,login,ssh,kexec for some of it; LINK=100mbit, SELF_TEST=120, FIRMWARE=bios,uefi
 	@$(PREPARED) env LPMOS_LINK=$(LINK) LPMOS_SELF_TEST=$(SELF_TEST) LPMOS_FIRMWARE=$(FIRMWARE) \
 	  $(GO) test -timeout 3h -tags system -v -run '^$$' -benchtime 1x -bench "./$$(tr , '|' <<<'($(PARTS))')" ./appliance/e2e/journey
 
