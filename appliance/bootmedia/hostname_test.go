@@ -44,7 +44,7 @@ func TestANewMachineTakesOnlyItsOwnHostname(t *testing.T) {
 	} {
 		cluster := &namingCluster{}
 		inv := wire.Inventory{Host: &wire.Host{Storage: &wire.HostStorage{Root: c.root}}}
-		_, err := (&Service{Cluster: cluster}).Survey(t.Context(), fleet.SurveyMachine{NewID: c.newID, Hostname: c.hostname, Inventory: inv})
+		_, err := (&Service{Cluster: cluster}).Survey(t.Context(), fleet.SurveyMachine{NewID: c.newID, Hostname: c.hostname, Inventory: inv}, "")
 		if err != nil || cluster.name != c.want {
 			t.Errorf("%s with root %s: got %q and error %v, want %q", c.hostname, c.root, cluster.name, err, c.want)
 		}
