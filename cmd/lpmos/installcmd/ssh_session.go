@@ -114,7 +114,7 @@ func (s *sshSession) ask(request []byte) (answer wire.TakeoverAnswer, line strin
 		}
 		if err := s.sendFile(request, answer.Fetch); err != nil {
 			s.close()
-			return answer, "", fmt.Errorf("upload the boot image: %w; ssh said %q", err, strings.TrimSpace(string(s.stderr)))
+			return answer, "", fmt.Errorf("%w; ssh said %q", err, strings.TrimSpace(string(s.stderr)))
 		}
 	}
 }
