@@ -15,12 +15,13 @@ import (
 // agentTimeout replaces the five minutes after which an agent that has not written anything gives up.
 const agentTimeout = 90 * time.Second
 
-// One server meets all six faults in turn, because each boot takes minutes. Every run is the same command.
+// One server meets all six faults in turn, because each boot takes minutes. Every run is the same command. A jump host
+// makes it harder: the command has to log in there again after each cut.
 func TestALaptopInstallSurvivesKillsAndCutLinks(t *testing.T) {
 	t.Parallel()
-	l := newLaptopRig(t, laptopOptions{firmware: "bios", port: "22"})
+	l := newLaptopRig(t, laptopOptions{firmware: "bios", port: "22", jumpHost: true})
 	l.silence += 2 * agentTimeout
-	l.run(l.typed("ssh-keyscan -T 60 " + hostedAddress + " >.ssh/known_hosts"))
+	l.run(l.typed("ssh -o StrictHostKeyChecking=accept-new root@" + l.host() + " true"))
 
 	l.cutBeforeKexec()
 	l.killBeforeKexec()

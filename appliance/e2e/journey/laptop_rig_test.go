@@ -99,7 +99,7 @@ func (l *laptopRig) writeOldOS(image string) {
 
 // typed is a line in the user's shell. ssh ignores $HOME, so the user needs an entry in /etc/passwd.
 func (l *laptopRig) typed(line string) *exec.Cmd {
-	const login = `mount --bind passwd /etc/passwd; mount --bind home /home; cd /home/ada
+	const login = `mount --bind passwd /etc/passwd; mount --bind home /home; cd /home/ada; mount -t tmpfs tmp /tmp
 		exec setpriv --reuid 4242 --regid 4242 --clear-groups --no-new-privs sh -c "$0"`
 	cmd := exec.CommandContext(l.ctx, "nsenter", "--net="+l.net.laptop, "unshare", "--mount", "sh", "-ec", login, line)
 	cmd.Dir = l.files
