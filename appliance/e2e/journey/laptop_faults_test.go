@@ -20,7 +20,6 @@ const agentTimeout = 90 * time.Second
 func TestALaptopInstallSurvivesKillsAndCutLinks(t *testing.T) {
 	t.Parallel()
 	l := newLaptopRig(t, laptopOptions{firmware: "bios", port: "22", jumpHost: true})
-	l.silence += 2 * agentTimeout
 	l.run(l.typed("ssh -o StrictHostKeyChecking=accept-new root@" + l.host() + " true"))
 
 	l.cutBeforeKexec()

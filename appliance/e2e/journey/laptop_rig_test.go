@@ -39,6 +39,7 @@ func newLaptopRig(t *testing.T, o laptopOptions) *laptopRig {
 	image := quickDebian(t)
 	l := &laptopRig{laptopOptions: o, key: newKey(t), files: t.TempDir()}
 	l.rack = emptyRack(t, lab.Options{Firmware: []string{o.firmware}, MemoryMB: 1024, DiskBytes: 2 << 30})
+	l.silence = patience // the server is idle while the command imports the image
 	l.do(l.c.StopNode(l.ctx, l.Nodes()[0].Name))
 	l.machine = l.state().Machines[0]
 	l.createUser(image)
