@@ -43,6 +43,24 @@ func (m *Machine) hasRelayTicket() bool {
 	return m.RelayDestination() != "" && m.Ticket != nil && m.Ticket.Door == wire.DoorSSH
 }
 
+// checkRelayUnneeded refuses to drop the ticket of a relayed agent that is installing or has left a disk half-written.
+// The relay's key is derived from it, and there may be no other way to that server. Deleting the task gives it up.
+func (s *State) checkRelayUnneeded(m *Machine) error {
+	t := s.tasks[m.TaskID]
+	if t == nil || m.RelayTicket() == nil {
+		return nil
+	}
+	giveUp := "lpmos task delete " + t.ID
+	switch {
+	case t.Open():
+		giveUp = "lpmos task cancel " + t.ID + " and " + giveUp
+	case !m.Unfinished || !m.CameByRelay():
+		return nil
+	}
+	return refuse(Conflict, "machine %s has an unfinished relayed install, and this would make its agent unreachable; "+
+		"run the install command again, or give it up with %s", m.Name, giveUp)
+}
+
 // RelayedBoot is what is known about the first boot after a relayed install. Its values are stored.
 type RelayedBoot string
 

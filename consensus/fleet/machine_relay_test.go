@@ -133,3 +133,19 @@ func TestAMachineThatNetbootsIsNotRelayed(t *testing.T) {
 	r.writeDisk("t1", nil)
 	r.refused(Conflict, NoteRelayedBoot{TaskID: "t1", Result: RelayedUp})
 }
+
+func TestAHalfWrittenMachineKeepsItsRelayUntilItsTaskIsDeleted(t *testing.T) {
+	medium := IssueTicket{MachineID: "m1", ID: "iso", Door: wire.DoorMedium, Life: time.Hour}
+	for _, drop := range []Body{medium, DeleteMachine{MachineID: "m1"}} {
+		r := newRelayedRollout(t)
+		r.refused(Conflict, drop)
+		r.must(relayedReport(1))
+		r.must(r.start("t1"))
+		r.refused(Conflict, drop)
+		r.must(CancelTask{TaskID: "t1"})
+		r.refused(Conflict, drop)
+		r.must(DeleteTask{TaskID: "t1"}, drop)
+
+		startWithRelayedInstall(t).must(drop)
+	}
+}

@@ -303,6 +303,9 @@ func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 	if s.level >= LevelConsent && m.Power.Request.isSwitching() {
 		return nil, refuse(Conflict, "machine %s is busy %s, and might stay off; forget it when that is done", m.Name, m.Power.Request.Step)
 	}
+	if err := s.checkRelayUnneeded(m); err != nil {
+		return nil, err
+	}
 	s.dropHolderSecrets(m.ID)
 	s.keepOpenLoss(m)
 	s.unindexMachine(m)

@@ -55,6 +55,11 @@ func (b IssueTicket) apply(s *State, c Command) (any, error) {
 	case b.Door != wire.DoorVirtualMedia && old.HasVirtualMedium() && old.Power.Request != nil:
 		return nil, refuse(Conflict, "the BMC of machine %s is booting it from a medium; wait for that, or cancel it", old.Name)
 	}
+	if b.Door == wire.DoorMedium { // the other doors replace the agent too
+		if err := s.checkRelayUnneeded(old); err != nil {
+			return nil, err
+		}
+	}
 	m := *old
 	m.Ticket = &Ticket{ID: b.ID, Door: b.Door, Arch: b.Arch, Uplink: b.Uplink, Nodes: b.Nodes, At: c.At, Expires: c.At.Add(b.Life), Allocation: m.allocationID()}
 	s.putMachine(&m, EventMachine)
