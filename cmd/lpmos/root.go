@@ -101,7 +101,7 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.AddCommand(peoplecmd.WhoamiCommand(node), apiCommand(node), sitecmd.ExportCommand(node), sitecmd.ApplyCommand(node))
 	root.AddCommand(networkcmd.NetworkCommand(node))
 	addHostCommands(root, node)
-	for _, group := range []string{"image", "machine", "task", "batch"} {
+	for _, group := range cli.StandaloneGroups {
 		node.AddStandaloneFlag(subcommand(root, group))
 	}
 	addOtherSpellings(root)

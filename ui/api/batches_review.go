@@ -47,6 +47,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	v := types.ReviewRow{MachineID: m.ID, Name: m.Name, Hostname: m.Name, Allocation: view.Allocation(m.Allocation())}
 	if row.err != nil {
 		v.Problem = row.err.Error()
+		v.PrepareFlags = prepareFlagsOfError(row.err)
 		return v
 	}
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
@@ -66,12 +67,14 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 			plan = &likely
 		} else {
 			v.Warnings = append(v.Warnings, "by its last report, "+err.Error())
+			v.PrepareFlags = prepareFlagsOfError(err)
 		}
 	}
 	if plan == nil {
 		return v
 	}
 	plan = finding.WordedPlan(plan)
+	v.PrepareFlags = prepareFlags(plan.Findings...)
 	v.Concerns = slices.Concat(v.Concerns, finding.Concerns(plan))
 	v.PlanDisks = types.PlanDisks{DiskContents: view.PlanContents(m, plan), OthersAtRisk: row.formatsDisks}
 	v.Erase, v.Contents, v.HasData = &plan.Erase, v.ContentsOf(plan.Erase.DiskID).Text, plan.LosesData()

@@ -28,11 +28,16 @@ func (s *Server) knownHosts(_ context.Context, in *knownHostsIn) (*struct{ Body 
 		var src *loginSource
 		s.cfg.Cluster.View(func(st *fleet.State) { src = loginSourceOf(st, m) })
 		if src != nil {
-			list.Machines = append(list.Machines, types.KnownHost{Name: m.Name, Hosts: src.hosts(m), Keys: src.hostKeys})
+			list.Machines = append(list.Machines, types.KnownHost{Name: m.Name, Hosts: src.hosts(m), Keys: src.hostKeys,
+				KeysUnverified: src.keysAreUnverified(m)})
 		}
 	}
 	slices.SortStableFunc(list.Machines, func(a, b types.KnownHost) int { return strings.Compare(a.Name, b.Name) })
 	return &struct{ Body types.KnownHosts }{list}, nil
+}
+
+func (src *loginSource) keysAreUnverified(m *fleet.Machine) bool {
+	return len(src.hostKeys) > 0 && m.Installed.Relayed == fleet.RelayedUp
 }
 
 // hosts are what ssh may call the system. The name in its own report is not among them, or it could claim another's.

@@ -49,7 +49,7 @@ func (src *loginSource) login(m *fleet.Machine) *types.Login {
 		return nil
 	}
 	l := &types.Login{Address: view.CurrentAddress(m, src.task), Text: view.OwnLogin(src.config), Fingerprints: fingerprints(src.hostKeys)}
-	l.KeysUnverified = len(l.Fingerprints) > 0 && m.Installed.Relayed == fleet.RelayedUp
+	l.KeysUnverified = src.keysAreUnverified(m)
 	if src.sample {
 		l.Text = view.SampleLogin
 	}

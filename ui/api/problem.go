@@ -30,6 +30,7 @@ func (s *Server) problem(err error) *types.Problem {
 	case errors.As(err, &refused):
 		p = types.NewProblem(statusOf(refused.Code), refused.Message)
 		p.Changed = refused.Changed
+		p.PrepareFlags = prepareFlagsOfError(err)
 		if refused.Field != "" {
 			p.Errors = []types.FieldError{{Location: "body." + refused.Field, Message: refused.Message}}
 		}

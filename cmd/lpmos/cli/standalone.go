@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -34,6 +35,9 @@ func FindStandaloneDirs() (dirs StandaloneDirs, err error) {
 	return dirs, err
 }
 
+// RelayNotesDir is where relayed installs keep what a second run compares itself with.
+func RelayNotesDir() (string, error) { return standaloneDir("XDG_STATE_HOME", ".local/state", "relay") }
+
 func standaloneDir(variable, inHome, name string) (string, error) {
 	base := os.Getenv(variable)
 	if !filepath.IsAbs(base) { // the specification says to ignore a relative path
@@ -45,6 +49,9 @@ func standaloneDir(variable, inHome, name string) (string, error) {
 	}
 	return filepath.Abs(filepath.Join(base, "lpmos", name))
 }
+
+// StandaloneGroups are the groups of commands that take --standalone.
+var StandaloneGroups = []string{"image", "machine", "task", "batch"}
 
 // AddStandaloneFlag lets a group of commands work on what lpmos install --standalone has stored.
 func (n *Node) AddStandaloneFlag(group *cobra.Command) {
@@ -75,6 +82,21 @@ func (n *Node) withStandalone(cmd *cobra.Command, f func(*client.Client) error) 
 	installs := cmd.Flags().Changed("ssh")
 	return n.RunStandalone(parent, installs, func(ctx context.Context, c *client.Client) error {
 		cmd.SetContext(ctx)
-		return f(c.Pinned())
+		return withStandaloneHint(f(c.Pinned()))
 	})
+}
+
+// withStandaloneHint completes advice that was worded for an ordinary node.
+func withStandaloneHint(err error) error {
+	if err == nil {
+		return nil
+	}
+	advice := err.Error() + " " + HintOf(err)
+	for _, group := range StandaloneGroups {
+		if strings.Contains(advice, "lpmos "+group+" ") && !strings.Contains(advice, "--standalone") {
+			hint := HintOf(err) + "; add --standalone to lpmos " + group
+			return &Hinted{err, strings.TrimPrefix(hint, "; ")}
+		}
+	}
+	return err
 }

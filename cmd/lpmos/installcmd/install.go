@@ -102,6 +102,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 			if resumed {
 				return err
 			}
+			err = flags.ssh.mentionUnfinished(err)
 		} else {
 			req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter)
 		}

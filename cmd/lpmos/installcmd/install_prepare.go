@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,18 +15,13 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-// prepareCommand is the command that a node advises in a review. It is a stable command line, whatever words surround it.
-var prepareCommand = regexp.MustCompile(`lpmos image prepare \S+ (--[a-z-]+(?: NAME)?)`)
-
-// adaptPrepareAdvice replaces that command in a review, or in the error that came in its place, with commands that
+// adaptPrepareAdvice replaces the advice to prepare an image, in a review or in its error, with commands that
 // work without a node: root reads the image from the user's cache and writes a file, which the user then installs.
 func adaptPrepareAdvice(node *cli.Node, cmd *cobra.Command, c *client.Client, image string, review *types.Review, failure error) {
 	if !node.Standalone {
 		return
 	}
-	refusals, warnings := reviewTexts(review, failure)
-	texts := slices.Concat(refusals, warnings)
-	flags := advisedFlags(texts)
+	flags, isRefused := advisedFlags(review, failure)
 	if len(flags) == 0 {
 		return
 	}
@@ -47,44 +41,49 @@ func adaptPrepareAdvice(node *cli.Node, cmd *cobra.Command, c *client.Client, im
 	switch {
 	case node.JSON:
 		replacement = strings.Join(prepare, " ") + " && " + strings.Join(install, " ")
-	case len(advisedFlags(refusals)) > 0:
+	case isRefused:
 		replacement = "the commands below"
 		cli.OfferCommands(cmd, purpose, prepare, install)
 	default: // the install can go ahead, so they have to come before the question
 		replacement = "the commands above"
 		cli.PrintCommands(cmd.ErrOrStderr(), "the image lacks something (see the warnings); "+purpose, prepare, install)
 	}
-	for _, text := range texts {
-		*text = prepareCommand.ReplaceAllLiteralString(*text, replacement)
+	for _, text := range reviewTexts(review, failure) {
+		for _, flag := range flags {
+			*text = strings.ReplaceAll(*text, "lpmos image prepare "+image+" "+flag, replacement)
+		}
 	}
 }
 
-func reviewTexts(review *types.Review, failure error) (refusals, warnings []*string) {
+func reviewTexts(review *types.Review, failure error) (texts []*string) {
 	var refused *client.Error
 	if errors.As(failure, &refused) {
-		refusals = append(refusals, &refused.Detail)
+		texts = append(texts, &refused.Detail)
 	}
 	lists := [][]string{review.Warnings}
 	for i, row := range review.Machines {
-		refusals = append(refusals, &review.Machines[i].Problem)
+		texts = append(texts, &review.Machines[i].Problem)
 		lists = append(lists, row.Warnings, row.Concerns)
 	}
 	for _, list := range lists {
 		for i := range list {
-			warnings = append(warnings, &list[i])
+			texts = append(texts, &list[i])
 		}
 	}
-	return refusals, warnings
+	return texts
 }
 
-func advisedFlags(texts []*string) (flags []string) {
-	for _, text := range texts {
-		for _, match := range prepareCommand.FindAllStringSubmatch(*text, -1) {
-			flags = append(flags, match[1])
-		}
+// advisedFlags is for the one machine of a standalone install.
+func advisedFlags(review *types.Review, failure error) (flags []string, isRefused bool) {
+	var refused *client.Error
+	if errors.As(failure, &refused) {
+		return refused.PrepareFlags, true
 	}
-	slices.Sort(flags)
-	return slices.Compact(flags)
+	if len(review.Machines) == 0 {
+		return nil, false
+	}
+	row := review.Machines[0]
+	return row.PrepareFlags, row.PlanHash == ""
 }
 
 // unusedFile names a raw image in the current directory. lpmos image prepare overwrites nothing.

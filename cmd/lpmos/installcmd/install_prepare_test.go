@@ -36,8 +36,11 @@ func TestPrepareAdviceNeedsNoNode(t *testing.T) {
 		cmd.Flags().String("ssh", "", "")
 		cmd.SetContext(ctx)
 		cmd.SetErr(&out)
-		review := types.Review{Machines: []types.ReviewRow{{Problem: problem}},
+		review := types.Review{Machines: []types.ReviewRow{{Problem: problem, PrepareFlags: strings.Fields(flags)}},
 			Warnings: []string{"add them with lpmos image prepare os --for-metal"}}
+		if problem == "" {
+			review.Machines[0].PlanHash = "approvable"
+		}
 		adaptPrepareAdvice(&cli.Node{Standalone: true}, cmd, c, "os", &review, nil)
 		if problem != "" { // after a mere warning, the end of the command would be too late
 			call.PrintOffer(&out)

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,28 +13,37 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/agent/plain/textfile"
 	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 // runNote is what a relayed run knows and the node does not. A second run resumes without it too, as from another
-// computer, so it is kept in the cache and errors are ignored.
+// computer, so errors are ignored.
 type runNote struct {
 	Flags        map[string]string `json:"flags"` // digests of the install settings, by flag
+	Files        map[string]string `json:"files"` // digests of the files that they name, by flag
 	OldHostKey   string            `json:"old_host_key"`
 	OldRootDisks []wire.DiskID     `json:"old_root_disks"`
 }
 
-// notePath is empty if the user has no cache directory.
+// notePath is empty if the user has no home directory.
 func notePath(task string) string {
-	cache, err := os.UserCacheDir()
+	dir, err := cli.RelayNotesDir()
 	if err != nil {
 		return ""
 	}
-	return filepath.Join(cache, "lpmos", "relay", digest(task)+".json")
+	return filepath.Join(dir, digest(task)+".json")
+}
+
+func (t *takeover) noteOfCommand() runNote {
+	return runNote{Flags: settingsDigests(t.cmd), Files: t.fileDigests()}
 }
 
 func (t *takeover) saveNote(h *sshHost, task string) {
-	note := runNote{Flags: settingsDigests(t.cmd), OldHostKey: h.oldHostKey, OldRootDisks: h.oldRootDisks}
+	note := t.noteOfCommand()
+	note.OldHostKey = h.oldHostKey
+	note.OldRootDisks = h.oldRootDisks
 	_ = os.MkdirAll(filepath.Dir(notePath(task)), 0o700)
 	_ = os.WriteFile(notePath(task), []byte(plain.JSON(note)), 0o600)
 }
@@ -75,6 +85,49 @@ func (n runNote) changedFlags(now map[string]string) (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// fileDigests leaves out files that are gone, and pipes, which can be read only once.
+func (t *takeover) fileDigests() map[string]string {
+	value := func(flag string) string { return t.cmd.Flag(flag).Value.String() }
+	keys, _ := t.cmd.Flags().GetStringArray("ssh-keys")
+	digests := map[string]string{
+		"--ssh-keys":       contentDigest(keys...),
+		"--user-data":      contentDigest(value("user-data")),
+		"--network-config": contentDigest(value("network-config")),
+	}
+	image, err := os.Stat(value("image"))
+	if t.standalone && err == nil && image.Mode().IsRegular() {
+		digests["--image"] = fmt.Sprint(image.Size(), image.ModTime().UnixNano())
+	}
+	return digests
+}
+
+// contentDigest is empty unless all are readable regular files.
+func contentDigest(paths ...string) (sum string) {
+	for _, path := range paths {
+		info, err := os.Stat(path)
+		if err != nil || !info.Mode().IsRegular() {
+			return ""
+		}
+		text, err := textfile.ReadPacked(path)
+		if err != nil {
+			return ""
+		}
+		sum = digest(sum + text)
+	}
+	return sum
+}
+
+// changedFiles compares the files that both runs could read.
+func (n runNote) changedFiles(now map[string]string) (names []string) {
+	for flag, was := range n.Files {
+		if was != "" && now[flag] != "" && was != now[flag] {
+			names = append(names, "contents of "+flag)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func digest(text string) string {

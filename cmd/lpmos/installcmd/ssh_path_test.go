@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/ed25519"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -139,6 +141,46 @@ func TestAProbeGoesThroughAJumpHost(t *testing.T) {
 		if err != nil || ssh.FingerprintSHA256(key) != want || logins.Load() != wantLogins {
 			t.Errorf("%s: got error %v after %d logins, want the target's key after %d", forward, err, logins.Load(), wantLogins)
 		}
+	}
+}
+
+func TestAProbeGoesThroughAChainOfJumpHosts(t *testing.T) {
+	testkit.Need(t, "ssh")
+	sshd, want := testSSHD(t, "")
+	target, _ := listenForTest(t, sshd)
+	innerSSHD, _ := testSSHD(t, target.address())
+	inner, innerLogins := listenForTest(t, innerSSHD)
+	outerSSHD, _ := testSSHD(t, inner.address())
+	outer, outerLogins := listenForTest(t, outerSSHD)
+
+	dir := t.TempDir()
+	program, err := exec.LookPath("ssh")
+	wrapper := fmt.Sprintf("#!/bin/sh\nexec %s -F %s/config \"$@\"\n", program, dir)
+	config := fmt.Sprintf("HostName 127.0.0.1\nStrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n"+
+		"PubkeyAuthentication no\nHost web\nPort %s\nProxyJump outer:%s,ada@inner:%s\n", target.port, outer.port, inner.port)
+	err = errors.Join(err, os.WriteFile(dir+"/ssh", []byte(wrapper), 0o700), os.WriteFile(dir+"/config", []byte(config), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+
+	var jumps jumpHosts
+	defer jumps.close()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*probeTime)
+	defer cancel()
+	web := destination{host: "web"}
+	path, err := newSSHPath(web, sshConfig(ctx, web), &jumps)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		key, err := probe(ctx, path, readHostKey)
+		if err != nil || ssh.FingerprintSHA256(key) != want {
+			t.Fatalf("got another key than the target's, or error %v", err)
+		}
+	}
+	if outerLogins.Load() != 1 || innerLogins.Load() != 1 {
+		t.Errorf("got %d and %d logins, want one to each jump host", outerLogins.Load(), innerLogins.Load())
 	}
 }
 

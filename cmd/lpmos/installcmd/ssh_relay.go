@@ -252,6 +252,8 @@ func (t *takeover) showProgress(ctx context.Context, batch string) (stop func())
 			p.show(b, machines)
 			if b.Total == 1 && len(machines) == 1 {
 				p.status(t.statusOf(machines[0]))
+			} else if b.Total == 1 {
+				p.status("waiting for the agent")
 			}
 			t.printing.Unlock()
 		}

@@ -67,10 +67,11 @@ func (t *takeover) resume(flags *reviewFlags) (done bool, err error) {
 	if flags.dryRun {
 		return t.sayWouldResume()
 	}
+	now := t.noteOfCommand()
 	group, groupCtx := errgroup.WithContext(ctx)
 	for _, h := range t.given {
 		if h.earlier != nil {
-			group.Go(func() error { return t.locate(groupCtx, h) })
+			group.Go(func() error { return t.locate(groupCtx, h, now) })
 		}
 	}
 	if err := group.Wait(); err != nil {
@@ -178,14 +179,14 @@ func (t *takeover) resumeBatch(flags *reviewFlags, id string, leftOut []types.Ba
 }
 
 // locate sets the stage of a host with an unfinished install, by what answers on its SSH port.
-func (t *takeover) locate(ctx context.Context, h *sshHost) (err error) {
+func (t *takeover) locate(ctx context.Context, h *sshHost, now runNote) (err error) {
 	earlier := h.earlier
 	isWritten := earlier.Status == wire.StatusCompleted
 	if earlier.Key == "" && !isWritten {
 		return nil // it was never shut down
 	}
 	note := loadNote(earlier.TaskID)
-	changed := note.changedFlags(settingsDigests(t.cmd))
+	changed := slices.Concat(note.changedFlags(now.Flags), note.changedFiles(now.Files))
 	h.relayKey = earlier.Key
 	h.oldHostKey = note.OldHostKey
 	h.oldRootDisks = note.OldRootDisks
@@ -282,7 +283,7 @@ func (t *takeover) awaitOldOS(ctx context.Context, h *sshHost) error {
 func (t *takeover) refuseOtherSettings(task types.Task, changed []string) error {
 	err := fmt.Errorf("%s has an unfinished install of %s with different %s; this run has changed nothing",
 		task.MachineName, task.Image, strings.Join(changed, ", "))
-	return &cli.Hinted{Err: &cli.ConflictError{Err: err}, Hint: "to resume it, run the first command again; " +
+	return &cli.Hinted{Err: &cli.ConflictError{Err: err}, Hint: "to resume it, run the first command with the same files; " +
 		"to use the new settings, first run " + t.lpmos("task cancel "+task.ID)}
 }
 

@@ -31,6 +31,9 @@ func machineKnownHosts(node *cli.Node) *cobra.Command {
 				if len(m.Keys) == 0 {
 					cli.Row(cmd.ErrOrStderr(), "WARNING: machine "+m.Name+" has reported no host key")
 				}
+				if m.KeysUnverified {
+					cli.Row(cmd.ErrOrStderr(), "WARNING: the host key of machine "+m.Name+" was read from its SSH port, and is not verified")
+				}
 				for _, key := range m.Keys {
 					file.WriteString(strings.Join(m.Hosts, ",") + " " + key + "\n")
 				}

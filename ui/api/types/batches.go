@@ -81,6 +81,7 @@ type ReviewRow struct {
 	Network      string         `json:"network_config,omitempty" doc:"The YAML that it gets"`
 	Warnings     []string       `json:"warnings,omitempty"`
 	Concerns     []string       `json:"concerns,omitempty" doc:"Why this install is likely to go wrong; the warnings say it too. The page leaves such a row unticked"`
+	PrepareFlags []string       `json:"prepare_flags,omitempty" doc:"The flags of lpmos image prepare that its problem or warnings advise"`
 	FastBoot     bool           `json:"fast_boot,omitempty" doc:"It gets a fast boot"`
 	FastBootText string         `json:"fast_boot_text,omitempty" doc:"If one was asked for: how it goes, or why the machine gets none"`
 	UplinkText   string         `json:"uplink_text,omitempty" doc:"If it was not netbooted: how its system boots, and with which network"`

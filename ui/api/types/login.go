@@ -23,4 +23,6 @@ type KnownHost struct {
 	Name  string   `json:"name"`
 	Hosts []string `json:"hosts" doc:"Its names and addresses"`
 	Keys  []string `json:"keys,omitempty" doc:"Absent if it has reported none"`
+
+	KeysUnverified bool `json:"keys_unverified,omitempty" doc:"The keys were only read from its SSH port, after a relayed install"`
 }

@@ -20,6 +20,8 @@ type Problem struct {
 	Columns []HostColumn `json:"columns,omitempty" doc:"With 400 from POST /machines/import: the list's columns, if mapping them may help"`
 	Reason  string       `json:"reason,omitempty" doc:"With columns, if the detail goes on to advise the command line's --column: the detail without that advice"`
 
+	PrepareFlags []string `json:"prepare_flags,omitempty" doc:"The flags of lpmos image prepare that the detail advises"`
+
 	Header http.Header `json:"-"` // sent with it; nil for none
 }
 
