@@ -65,7 +65,7 @@ func TestAnUploadTellsHowFarItIs(t *testing.T) {
 	if n, err := u.Read(make([]byte, 1_000_000)); n != 1_000_000 || err != nil {
 		t.Fatalf("read %d: %v", n, err)
 	}
-	if got, want := out.String(), ClearLine+"1 MB of 3 MB sent"; got != want {
+	if got, want := out.String(), ClearLine+"[######--------------] 1 MB of 3 MB sent"; got != want {
 		t.Errorf("it said %q, want %q", got, want)
 	}
 	for _, c := range []struct {
