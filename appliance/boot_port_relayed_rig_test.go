@@ -112,6 +112,17 @@ type relayedServer struct {
 	id, ip, task string
 	inventory    wire.Inventory
 	cmdline      boot.Cmdline
+	wiped        atomic.Bool
+}
+
+func (s *relayedServer) collect() wire.Inventory {
+	inventory := s.inventory
+	if s.wiped.Load() {
+		disk := inventory.Disks[0]
+		disk.Contents = wire.Contents{}
+		inventory.Disks = []wire.Disk{disk}
+	}
+	return inventory
 }
 
 func (r *relayRig) survey(number int) *relayedServer {
@@ -188,7 +199,7 @@ func (s *relayedServer) runAgent(machineID string, installer agent.Installer) <-
 	r := s.rig
 	a, err := agent.New(agent.Config{Nodes: s.cmdline.Nodes, Trust: pin.NewVerifier(s.cmdline.Pin, r.now),
 		Claim: s.cmdline.Claim, MAC: s.cmdline.MAC, IP: "192.0.2.1", Installer: installer,
-		Collect: func() wire.Inventory { return s.inventory },
+		Collect: s.collect,
 		Sleep:   func(ctx context.Context, d time.Duration) error { return plain.Sleep(ctx, d/20) },
 		Dial: func(context.Context, string, string) (net.Conn, error) {
 			return r.api.RelayStream(r.Context(), machineID)

@@ -69,6 +69,7 @@ func TestARelayedAgentTakesANewInstallAfterItsTaskEnded(t *testing.T) {
 			if g.TaskID != first {
 				return nil
 			}
+			s.wiped.Store(true)
 			if end == wire.StatusFailed {
 				return errors.New("the disk has timed out")
 			}
@@ -76,6 +77,13 @@ func TestARelayedAgentTakesANewInstallAfterItsTaskEnded(t *testing.T) {
 			return err
 		}))
 		s.await(end)
+		testkit.Until(t, "the agent reports the wiped disk", func() bool {
+			m, err := r.api.Machine(t.Context(), s.id)
+			r.check(err)
+			task, err := r.api.Task(t.Context(), first)
+			r.check(err)
+			return m.ReportedAt.After(task.FinishedAt)
+		})
 		if relay := s.relay(); relay.Key != s.cmdline.RelayKey || !relay.Written {
 			t.Fatalf("a second run finds %+v", relay)
 		}
