@@ -48,8 +48,8 @@ func (b ReportMachine) apply(s *State, c Command) (any, error) {
 	if other := s.MachineByFormerSession(b.SessionHash); other != nil && other != known {
 		return nil, refuse(Conflict, "the session belonged to machine %s, but the report describes another; restart the machine", other.Name)
 	}
+	s.shared.inventory(&b.Inventory) // first, since readers already have the stored survey
 	b.Inventory.Uplink, b.Inventory.Host = s.surveyAfter(known, b)
-	s.shared.inventory(&b.Inventory)
 	interrupted := m.BootID != "" && m.BootID != b.BootID
 	s.takeReport(m, b, ids, c.At)
 	s.useClaim(b, m, c)
