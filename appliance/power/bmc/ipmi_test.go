@@ -13,6 +13,7 @@ import (
 
 	"github.com/bougou/go-ipmi/pkg/types"
 
+	"github.com/lpmos/lpmos/agent/plain/testwait"
 	"github.com/lpmos/lpmos/appliance/power/bmc/bmcsim"
 	"github.com/lpmos/lpmos/appliance/testkit"
 )
@@ -114,8 +115,13 @@ func TestANewSessionDoesNotSwitchAnotherMachine(t *testing.T) {
 			t.Parallel()
 			var machine host
 			serve := func(address, uuid, serial string) (addr *net.UDPAddr, stop func()) {
-				conn, err := net.ListenPacket("udp", address)
-				must(t, err)
+				// A child process of another test may still hold the closed socket.
+				var conn net.PacketConn
+				testwait.Wait{}.Until(t, "the port is free", func() bool {
+					var err error
+					conn, err = net.ListenPacket("udp", address)
+					return err == nil
+				})
 				ctx, cancel := context.WithCancel(context.Background())
 				var server sync.WaitGroup
 				b := bmcsim.New(bmcsim.Config{Host: &machine, User: "admin", Password: testPassword, UUID: uuid, Serial: serial})
