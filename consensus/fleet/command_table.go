@@ -166,6 +166,8 @@ var commandsOfLevel = map[int]map[string]Body{
 		"leave_pool":  LeavePool{},
 
 		"note_relayed_boot": NoteRelayedBoot{},
+
+		"note_backup": NoteBackup{},
 	},
 }
 

@@ -44,6 +44,7 @@ func topics() []topic {
 		{"storage", startWithMirror, anyArrayBody},
 		{"people", switched, func(t *rapid.T, r *rig, _ *Machine) Body { return anyPersonBody(t, r) }},
 		{"nodes", startWithNodes, anyNodeBody},
+		{"backups", switched, anyBackupBody},
 	}
 }
 

@@ -191,6 +191,7 @@ func writeLog(t *testing.T, name string) {
 	classificationInLog(do)
 	bondInLog(do)
 	relayInLog(r, do)
+	backupInLog(do)
 	if err := errors.Join(os.WriteFile(name+".jsonl", out.Bytes(), 0o644), os.WriteFile(name+".snapshot", snapshotOf(t, r.s), 0o644)); err != nil {
 		t.Fatal(err)
 	}

@@ -25,6 +25,9 @@ var CurrentWording = Wording{
 		"cluster.network_changed": "{by} changed network {network}[set|: {set}][reset|; reset to the configuration file: {reset}]",
 		"cluster.network_removed": "{by} removed relayed network {network}",
 
+		"cluster.backup_downloaded": "{by} downloaded [encrypted|an encrypted][!encrypted|a] backup from node {node}[offline| at {at}, while it had no quorum]",
+		"cluster.backup_failed":     "the backup download by {by} from node {node} did not complete",
+
 		"user.created":              "{by} created user {user} with role {role}",
 		"user.first_admin":          "{user} became the first admin with setup code {code}",
 		"user.changed":              "{by} {changes:and}; sessions ended: {sessions}",
