@@ -69,6 +69,7 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 	view.AddPower(&v, st)
 	view.AddFastBoot(&v, st.Machine(item.MachineID))
 	addTurn(&v, b, i)
+	v.DisplayState = view.BatchItemState(&v, st)
 	return v
 }
 

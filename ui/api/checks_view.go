@@ -143,6 +143,7 @@ func checkupLines(c types.Checkup) (lines []types.CheckupLine) {
 	}
 	for _, cable := range c.Cables {
 		add("cable "+cable.Name, cable.Grade, linkText(cable), neighbourText(cable))
+		lines[len(lines)-1].NIC = cable.Name
 	}
 	if t := c.NodeLink; t != nil {
 		add("link to the node", t.Grade, checkup.Verdict{Grade: t.Grade, Reason: t.Reason}.String(), testedText(t))

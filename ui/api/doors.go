@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
@@ -69,8 +70,13 @@ func (s *Server) mediumFor(key string) (b fleet.IssueTicket, err error) {
 }
 
 func (s *Server) draftMedium(_ context.Context, in *machineID) (*struct{ Body types.Medium }, error) {
+	m, err := s.machine(in.ID)
+	if err != nil {
+		return nil, err
+	}
 	b, err := s.mediumFor(in.ID)
-	return &struct{ Body types.Medium }{types.Medium{Uplink: &b.Uplink, Arch: b.Arch, ValidSeconds: int(b.Life.Seconds())}}, err
+	draft := types.Medium{Uplink: &b.Uplink, Arch: b.Arch, ValidSeconds: int(b.Life.Seconds()), Warnings: view.BootISOWarnings(m.Inventory)}
+	return &struct{ Body types.Medium }{draft}, err
 }
 
 func (s *Server) makeMedium(ctx context.Context, in *machineIn[types.Medium]) (*exportHostsOut, error) {

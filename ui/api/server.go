@@ -224,13 +224,6 @@ func (s *Server) Picture() (p *view.Picture) {
 	return p
 }
 
-// Count is the fleet in numbers as this node sees it.
-func (s *Server) Count(p *view.Picture) types.Stats {
-	stats := s.Presenter().Count(p)
-	stats.Node, stats.Region = s.cfg.Name, s.cfg.Region
-	return stats
-}
-
 // route registers an operation under /api/v1, for those who meet the need.
 func route[I, O any](s *Server, method, path string, status int, need auth.Need, summary string, f func(context.Context, *I) (*O, error)) {
 	op := huma.Operation{

@@ -37,7 +37,7 @@ func (s *Server) listRegions(context.Context, *struct{}) (*struct{ Body types.Re
 }
 
 func (s *Server) getStats(context.Context, *struct{}) (*struct{ Body types.Stats }, error) {
-	return &struct{ Body types.Stats }{s.Count(s.Picture())}, nil
+	return &struct{ Body types.Stats }{s.fullCount(s.Picture())}, nil
 }
 
 func (s *Server) getNetwork(context.Context, *struct{}) (*struct{ Body types.Network }, error) {

@@ -68,13 +68,18 @@ type Cable struct {
 	PortName string `json:"port_name,omitempty" doc:"What the switch's command line calls the neighbour's port"`
 }
 
+// IsFixed reports whether a disk counts as part of the machine.
+func IsFixed(d *wire.Disk) bool {
+	return !d.Removable && !slices.Contains([]string{"usb", "fc", "iscsi"}, d.Transport)
+}
+
 // fixedDisks leaves out sticks, a BMC's virtual media and disks on a storage network, which are no part of
 // the machine.
 func fixedDisks(inv *wire.Inventory) []*wire.Disk {
 	disks := make([]*wire.Disk, 0, len(inv.Disks))
 	for i := range inv.Disks {
 		d := &inv.Disks[i]
-		if !d.Removable && !slices.Contains([]string{"usb", "fc", "iscsi"}, d.Transport) {
+		if IsFixed(d) {
 			disks = append(disks, d)
 		}
 	}

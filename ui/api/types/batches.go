@@ -177,6 +177,8 @@ type BatchItem struct {
 	Reason    string `json:"reason,omitempty"`
 	ShutDown  bool   `json:"shut_down,omitempty" doc:"Its task was cancelled after it was shut down, and it is not running again yet"`
 
+	DisplayState string `json:"display_state,omitempty" doc:"The state for people. While its task is open, this is the machine's phase"`
+
 	FastBootText string `json:"fast_boot_text,omitempty" doc:"As in the machine"`
 
 	TookMS map[fleet.TimePart]int64 `json:"took_ms,omitempty" doc:"Once it is written or erased: its time for each part of time_spent that it has been through. They add up to total"`

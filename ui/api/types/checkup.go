@@ -56,4 +56,5 @@ type CheckupLine struct {
 	Text string `json:"text"`
 	Bad  bool   `json:"bad,omitempty"`
 	Disk string `json:"disk,omitempty" doc:"For a disk, its name in the inventory"`
+	NIC  string `json:"nic,omitempty" doc:"For a cable, the name of its NIC"`
 }

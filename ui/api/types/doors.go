@@ -7,6 +7,7 @@ type Medium struct {
 	Uplink       *wire.Uplink `json:"uplink,omitempty" doc:"The agent's network. If it is absent, it follows from the machine's record, its last report and its preset"`
 	Arch         string       `json:"arch,omitempty" enum:"amd64,arm64"`
 	ValidSeconds int          `json:"valid_seconds,omitempty" minimum:"0" maximum:"72000" doc:"How long its code lasts; 6 hours if absent"`
+	Warnings     []string     `json:"warnings,omitempty" doc:"Why the ISO may not boot on this machine; ignored in requests"`
 }
 
 // MediumFileName is what the ISO of a machine is saved as.

@@ -63,6 +63,11 @@ type Machine struct {
 
 	CurrentAddress string `json:"current_address,omitempty" doc:"Where it can be reached, as in the ssh line and in inventories"`
 
+	State    string           `json:"state,omitempty" doc:"The state for people: the phase, or declared, written, degraded, not seen or question. Scripts should read phase"`
+	Detail   string           `json:"detail,omitempty" doc:"phase_text together with every problem"`
+	Problems []MachineProblem `json:"problems,omitempty" doc:"Why it needs attention, worst first"`
+	BootMAC  string           `json:"boot_mac,omitempty" doc:"The NIC that has current_address, or else the NIC that it boots from"`
+
 	Verdict InstallVerdict `json:"verdict,omitzero" required:"false" doc:"Why it cannot or should not be installed; absent if nothing speaks against that"`
 
 	Revocation *Revocation `json:"revocation,omitempty" doc:"The bootloaders on its disks that Secure Boot refuses, and how to recover"`
@@ -112,6 +117,7 @@ type Summary struct {
 	Threads     int           `json:"threads"`
 	MemoryBytes uint64        `json:"memory_bytes"`
 	Disks       []DiskSummary `json:"disks"`
+	DiskCount   int           `json:"disk_count" required:"false" doc:"The disks that are not external, as the filter disks=N counts them"`
 	NICs        int           `json:"nics"`
 	Firmware    string        `json:"firmware" doc:"bios or uefi"`
 }
@@ -125,6 +131,8 @@ type DiskSummary struct {
 	ContentsText string   `json:"contents_text"`
 	Role         DiskRole `json:"role,omitempty" enum:"blank,os,data"`
 	KeptAs       string   `json:"kept_as,omitempty" doc:"In a review: what a data disk that is mounted again is"`
+
+	External ExternalDisk `json:"external,omitempty" enum:"virtual_media,removable,network" doc:"In the summary of a machine: why it is not counted as one of its disks"`
 }
 
 // Erased is the last erase of a machine; see fleet.Erased.

@@ -15,6 +15,8 @@ type Stats struct {
 	Index    uint64              `json:"index" doc:"Log index of the last change"`
 	Node     string              `json:"node" doc:"The node that counted"`
 	Region   string              `json:"region"`
+
+	Problems []ProblemGroup `json:"problems,omitempty" doc:"What needs attention, by kind, worst first. Problems of the nodes are in GET /cluster"`
 }
 
 // Region is a place with nodes and machines.

@@ -122,7 +122,11 @@ type Task struct {
 	Error         *wire.TaskError `json:"error"`
 	CameUp        *fleet.CameUp   `json:"came_up" doc:"The installed system's report that it is running"`
 	Stall         *Stall          `json:"stall,omitempty" doc:"Why its machine, which has never reported, is stalled"`
-	Hardware      *wire.Inventory `json:"hardware,omitempty" doc:"Only when getting a single task"`
+
+	Detail   string           `json:"detail,omitempty" doc:"With problems: phase_text together with every problem"`
+	Problems []MachineProblem `json:"problems,omitempty" doc:"Why its machine, which has never reported, needs attention"`
+
+	Hardware *wire.Inventory `json:"hardware,omitempty" doc:"Only when getting a single task"`
 	PlanDisks
 
 	CreatedAt  time.Time `json:"created_at"`

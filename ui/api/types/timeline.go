@@ -17,5 +17,7 @@ type Moment struct {
 	TookMS    int64  `json:"took_ms,omitempty" doc:"Time since the previous milestone"`
 	Begins    bool   `json:"begins,omitempty" doc:"The first milestone of a boot"`
 	Waited    bool   `json:"waited,omitempty" doc:"The time was spent waiting for a person"`
-	Slowest   bool   `json:"slowest,omitempty" doc:"No other milestone of its boot took longer"`
+	Slowest   bool   `json:"slowest,omitempty" doc:"No other milestone of its boot has a longer duration_ms"`
+
+	DurationMS int64 `json:"duration_ms,omitempty" doc:"Duration of the step that the milestone names. Erasing, downloading, installing and configuring begin at their milestone; other steps end at it"`
 }

@@ -67,6 +67,11 @@ type listMachine struct {
 	Verdict    types.InstallVerdict `json:"verdict,omitzero"` // only if it needs a person or is not as expected
 	Unfinished bool                 `json:"unfinished,omitempty"`
 	Pool       *types.PoolMember    `json:"pool,omitempty"`
+
+	State    string                 `json:"state,omitempty"`    // unless it is Phase
+	Detail   string                 `json:"detail,omitempty"`   // unless it is PhaseText
+	BootMAC  string                 `json:"boot_mac,omitempty"` // unless it is the first MAC
+	Problems []types.MachineProblem `json:"problems,omitempty"`
 }
 
 type listSummary struct {
@@ -77,12 +82,15 @@ type listSummary struct {
 	Threads     int        `json:"threads,omitempty"`
 	MemoryBytes uint64     `json:"memory_bytes,omitempty"`
 	Disks       []listDisk `json:"disks,omitempty"`
+	DiskCount   int        `json:"disk_count,omitempty"`
 }
 
 type listDisk struct {
 	ID    string `json:"id"`
 	Model string `json:"model"`
 	WWN   string `json:"wwn,omitempty"`
+
+	External types.ExternalDisk `json:"external,omitempty"`
 }
 
 type listTask struct {
@@ -108,6 +116,9 @@ type listTask struct {
 	Network       struct {
 		Hostname string `json:"hostname,omitempty"`
 	} `json:"network_config,omitzero"`
+
+	Detail   string                 `json:"detail,omitempty"`
+	Problems []types.MachineProblem `json:"problems,omitempty"`
 }
 
 type listApproval struct {
@@ -162,6 +173,17 @@ func MachineForList(m types.Machine) *listMachine {
 		Summary: listSummary{Vendor: s.Vendor, Product: s.Product, Firmware: s.Firmware, Cores: s.Cores, Threads: s.Threads, MemoryBytes: s.MemoryBytes},
 	}
 	out.Hardware, out.Unfinished, out.Pool = m.Hardware, m.Unfinished, m.Pool
+	out.Problems = m.Problems
+	out.Summary.DiskCount = s.DiskCount
+	if m.State != string(m.Phase) {
+		out.State = m.State
+	}
+	if m.Detail != m.PhaseText {
+		out.Detail = m.Detail
+	}
+	if slices.Index(m.IDs.MACs, m.BootMAC) != 0 {
+		out.BootMAC = m.BootMAC
+	}
 	if m.CurrentAddress != m.AgentIP {
 		out.CurrentAddress = m.CurrentAddress
 	}
@@ -175,7 +197,7 @@ func MachineForList(m types.Machine) *listMachine {
 		out.Health = m.Health
 	}
 	for _, d := range s.Disks {
-		out.Summary.Disks = append(out.Summary.Disks, listDisk{d.ID, d.Model, d.WWN})
+		out.Summary.Disks = append(out.Summary.Disks, listDisk{d.ID, d.Model, d.WWN, d.External})
 	}
 	if m.Power.Driver != "button" || m.Power.Account != nil {
 		out.Power = m.Power
@@ -193,7 +215,7 @@ func TaskForList(t types.Task) *listTask {
 	out := &listTask{
 		ID: t.ID, MachineID: t.MachineID, BatchID: t.BatchID, TargetMAC: t.TargetMAC, RegionID: t.RegionID, Image: t.Image, Erase: t.Erase,
 		Status: t.Status, Phase: t.Phase, PhaseText: t.PhaseText, Actions: append([]string{}, t.Actions...),
-		Progress: ProgressForList(t.Progress), Stall: t.Stall,
+		Progress: ProgressForList(t.Progress), Stall: t.Stall, Detail: t.Detail, Problems: t.Problems,
 		CreatedAt: toSecond(t.CreatedAt), UpdatedAt: t.UpdatedAt.Truncate(time.Millisecond),
 	}
 	out.Network.Hostname = t.NetworkConfig.Hostname

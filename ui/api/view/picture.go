@@ -84,7 +84,9 @@ func (l Presenter) Count(p *Picture) types.Stats {
 		}
 		if a.Needed() {
 			st.NeedsYou++
+			l.countProblems(&st, m, p.Task(m.TaskID), a)
 		}
 	}
+	l.countStalledTasks(&st, p.Tasks)
 	return st
 }

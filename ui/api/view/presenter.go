@@ -74,6 +74,7 @@ func (l Presenter) Task(t *fleet.Task, m *fleet.Machine) types.Task {
 	} else if t.Open() {
 		v.Stall = l.StallOf(t.TargetMAC)
 	}
+	addTaskFacts(&v)
 	if v.Tags == nil {
 		v.Tags = map[string]string{}
 	}
@@ -141,6 +142,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	v.Phase, v.PhaseText = l.phase(m, t, v.Verdict)
 	v.ApprovedInstall = ApprovedInstall(m, t, l.Now)
 	v.Stall = l.StallOf(m.IDs.MACs...)
+	addFacts(&v, m, t)
 	if fleet.IsUnrecorded(m.ID) {
 		v.Unrecorded = true
 		v.Actions = nil
@@ -255,7 +257,10 @@ func summary(m *fleet.Machine) types.Summary {
 	for _, d := range inv.Disks {
 		contents := describer.describe(d)
 		v.Disks = append(v.Disks, types.DiskSummary{ID: d.ID().String(), WWN: d.WWN, Model: d.Model, SizeBytes: d.SizeBytes,
-			ContentsText: contents.Text, Role: contents.Role})
+			ContentsText: contents.Text, Role: contents.Role, External: externalKind(&d)})
+		if checkup.IsFixed(&d) {
+			v.DiskCount++
+		}
 	}
 	return v
 }

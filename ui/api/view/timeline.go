@@ -197,6 +197,22 @@ func rank(m types.Moment) int {
 	return 0
 }
 
+// beginsStep reports whether a milestone is the start of the step that it names. The others are its end.
+func beginsStep(milestone string) bool {
+	return slices.Contains([]string{"erasing", "downloading", "installing", "configuring"}, milestone)
+}
+
+// stepBetween returns which of two consecutive milestones names the time between them, or -1 if neither does.
+func stepBetween(all []types.Moment, first, second int) int {
+	switch {
+	case beginsStep(all[first].Milestone):
+		return first
+	case beginsStep(all[second].Milestone):
+		return -1
+	}
+	return second
+}
+
 // measure times each milestone and marks the slowest of each boot, ignoring waits for a person.
 func measure(all []types.Moment) {
 	before := -1
@@ -220,8 +236,11 @@ func measure(all []types.Moment) {
 			took := m.At.Sub(all[before].At)
 			m.TookMS = took.Milliseconds()
 			m.Waited = m.Milestone == "approved" || m.Milestone == "task"
-			if !m.Waited && (slowest < 0 || m.TookMS > all[slowest].TookMS) {
-				slowest = i
+			if step := stepBetween(all, before, i); step >= 0 {
+				all[step].DurationMS = m.TookMS
+				if !all[step].Waited && (slowest < 0 || m.TookMS > all[slowest].DurationMS) {
+					slowest = step
+				}
 			}
 		}
 		before = i

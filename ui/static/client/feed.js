@@ -7,6 +7,20 @@
 import { Row } from '../list/row.js';
 import { when } from '../lib/text.js';
 
+/**
+ * Applies a frame that has only a phase, and drops what the node had derived from the previous phase.
+ * @param {any} machine @param {{phase: string, phase_text?: string}} update
+ */
+function setPhase(machine, { phase, phase_text: text = machine.phase_text }) {
+  if (phase !== machine.phase) {
+    machine.problems &&= machine.problems.filter((/** @type {{kind: string}} */ p) => p.kind !== machine.phase);
+    if (!machine.question) machine.state &&= phase;
+  }
+  machine.detail &&= machine.detail.replace(machine.phase_text, () => text);
+  machine.phase = phase;
+  machine.phase_text = text;
+}
+
 export class Store extends EventTarget {
   constructor(now = Date.now) {
     super();
@@ -131,7 +145,8 @@ export class Store extends EventTarget {
     if (!m) return;
     const newest = !this.tasks.has(m.task_id) || m.task_id === t.id || this.tasks.get(m.task_id).created_at <= t.created_at;
     if (!newest) return;
-    const next = alone && !m.question ? { ...m, task_id: t.id, phase: t.phase, phase_text: t.phase_text, lost: false } : { ...m, task_id: t.id };
+    const next = { ...m, task_id: t.id };
+    if (alone && !m.question) setPhase(Object.assign(next, { lost: false }), t);
     this.machines.set(m.id, next);
     this.#put(`m/${m.id}`, next, t);
   }
@@ -146,7 +161,7 @@ export class Store extends EventTarget {
     const row = this.rows.get(m ? `m/${m.id}` : `t/${t.id}`);
     if (!row || row.task !== t) return;
     // A lost machine is found when the node says so; an old figure does not find it.
-    if (m && p.phase && !m.lost) { m.phase = p.phase; m.phase_text = p.phase_text ?? m.phase_text; }
+    if (m && p.phase && !m.lost) setPhase(m, p);
     if (m && p.at) m.contact_at = p.at;
     row.version++;
     const phase = (m ?? t).phase;

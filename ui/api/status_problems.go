@@ -1,0 +1,62 @@
+package api
+
+import (
+	"github.com/lpmos/lpmos/agent/plain"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+// feedExamples is how many problems of each kind the event feed names. Every viewer receives them with each count.
+const feedExamples = 3
+
+// Count is the fleet in numbers as this node sees it, for the event feed.
+func (s *Server) Count(p *view.Picture) types.Stats {
+	stats := s.fullCount(p)
+	for i, group := range stats.Problems {
+		stats.Problems[i].Examples = group.Examples[:min(len(group.Examples), feedExamples)]
+	}
+	return stats
+}
+
+func (s *Server) fullCount(p *view.Picture) types.Stats {
+	stats := s.Presenter().Count(p)
+	stats.Node, stats.Region = s.cfg.Name, s.cfg.Region
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		countStoppedRollouts(&stats, st)
+		countFailingWebhooks(&stats, st)
+	})
+	return stats
+}
+
+func countStoppedRollouts(stats *types.Stats, st *fleet.State) {
+	for _, b := range st.Batches() {
+		if b.Roll == nil || !b.FinishedAt.IsZero() {
+			continue
+		}
+		roll := BatchView(b).Roll
+		if !roll.Paused {
+			continue
+		}
+		view.AddProblem(stats, types.ProblemStopped, func() types.ProblemExample {
+			text := "paused"
+			if roll.Failure != "" {
+				text = "stopped at " + roll.Failure
+			}
+			return types.ProblemExample{Name: "rollout " + b.ID, BatchID: b.ID, Text: text, Fix: roll.Advice}
+		})
+	}
+}
+
+// countFailingWebhooks leaves out the host and the error, which only admins may see.
+func countFailingWebhooks(stats *types.Stats, st *fleet.State) {
+	for _, w := range st.Webhooks() {
+		if w.Problem == "" {
+			continue
+		}
+		view.AddProblem(stats, types.ProblemWebhook, func() types.ProblemExample {
+			text := "deliveries are failing, with " + plain.Count(webhookView(st, w).Waiting, "event") + " pending"
+			return types.ProblemExample{Name: w.Name, Text: text, Fix: "an admin can see the error with lpmos webhook list"}
+		})
+	}
+}

@@ -1,0 +1,69 @@
+package types
+
+// ProblemKind is a reason why something needs attention.
+type ProblemKind string
+
+// The kinds of problem, worst first. All but ProblemStopped and ProblemWebhook are about machines.
+const (
+	ProblemFailed    ProblemKind = "failed"
+	ProblemLost      ProblemKind = "lost"
+	ProblemDegraded  ProblemKind = "degraded"
+	ProblemBad       ProblemKind = "bad"
+	ProblemStopped   ProblemKind = "stopped" // a rollout
+	ProblemRevoked   ProblemKind = "revoked"
+	ProblemConflict  ProblemKind = "conflict"
+	ProblemHeld      ProblemKind = "held"
+	ProblemStalled   ProblemKind = "stalled"
+	ProblemUnsettled ProblemKind = "unsettled"
+	ProblemWebhook   ProblemKind = "webhook"
+	ProblemWaiting   ProblemKind = "waiting"
+)
+
+// Severity is how urgent a problem is.
+type Severity string
+
+// The severities.
+const (
+	SeverityCritical Severity = "critical"
+	SeverityWarning  Severity = "warning"
+	SeverityNotice   Severity = "notice" // nothing is broken, but work waits for a person
+)
+
+// MachineProblem is one reason why a machine needs attention.
+type MachineProblem struct {
+	Kind     ProblemKind `json:"kind" doc:"failed, lost, degraded, bad, revoked, conflict, held, stalled, unsettled or waiting. More may be added"`
+	Severity Severity    `json:"severity" enum:"critical,warning,notice"`
+	Rank     int         `json:"rank" doc:"For sorting: 1 is the worst. The numbers may change between versions"`
+	Text     string      `json:"text"`
+}
+
+// ProblemGroup is all problems of one kind. A machine with several problems is in several groups.
+type ProblemGroup struct {
+	Kind     ProblemKind      `json:"kind" doc:"A kind of machine problem, stopped (a rollout), or webhook"`
+	Severity Severity         `json:"severity" enum:"critical,warning,notice"`
+	Title    string           `json:"title"`
+	Count    int              `json:"count"`
+	Filter   string           `json:"filter,omitempty" doc:"The narrowest machine filter that matches all of them"`
+	Command  string           `json:"command" doc:"The command that lists them"`
+	Examples []ProblemExample `json:"examples" doc:"The first 20, or the first 3 in the event feed"`
+}
+
+// ProblemExample is a machine, task, rollout or webhook that has a problem.
+type ProblemExample struct {
+	Name      string `json:"name"`
+	Text      string `json:"text"`
+	Fix       string `json:"fix,omitempty" doc:"The next step on the command line"`
+	MachineID string `json:"machine_id,omitempty"`
+	TaskID    string `json:"task_id,omitempty" doc:"For a task whose machine has never reported"`
+	BatchID   string `json:"batch_id,omitempty"`
+}
+
+// ExternalDisk says why a block device is not counted as one of a machine's disks.
+type ExternalDisk string
+
+// The kinds of external disk.
+const (
+	DiskVirtualMedia ExternalDisk = "virtual_media"
+	DiskRemovable    ExternalDisk = "removable"
+	DiskNetwork      ExternalDisk = "network"
+)

@@ -1,0 +1,138 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/ui/api/types"
+)
+
+// problemKinds is the order of problems everywhere, worst first.
+var problemKinds = [...]types.ProblemGroup{
+	{Kind: types.ProblemFailed, Severity: types.SeverityCritical, Title: "Failed", Filter: "state:failed"},
+	{Kind: types.ProblemLost, Severity: types.SeverityCritical, Title: "Agent not responding", Filter: "state:lost"},
+	{Kind: types.ProblemDegraded, Severity: types.SeverityCritical, Title: "Degraded storage", Filter: "is:degraded"},
+	{Kind: types.ProblemBad, Severity: types.SeverityCritical, Title: "Failing hardware", Filter: "health:bad needs:attention"},
+	{Kind: types.ProblemStopped, Severity: types.SeverityWarning, Title: "Stopped rollouts", Command: "lpmos batch list"},
+	{Kind: types.ProblemRevoked, Severity: types.SeverityWarning, Title: "Revoked bootloader", Filter: "needs:attention"},
+	{Kind: types.ProblemConflict, Severity: types.SeverityWarning, Title: "ID conflict", Filter: "needs:attention"},
+	{Kind: types.ProblemHeld, Severity: types.SeverityWarning, Title: "Netboot on hold", Filter: "state:waiting"},
+	{Kind: types.ProblemStalled, Severity: types.SeverityWarning, Title: "Stalled boot", Filter: "is:stalled"},
+	{Kind: types.ProblemUnsettled, Severity: types.SeverityWarning, Title: "Missing disk or pool problem", Filter: "needs:attention"},
+	{Kind: types.ProblemWebhook, Severity: types.SeverityWarning, Title: "Failing webhooks", Command: "lpmos webhook list"},
+	{Kind: types.ProblemWaiting, Severity: types.SeverityNotice, Title: "Waiting for an operator", Filter: "state:waiting"},
+}
+
+func kindIndex(kind types.ProblemKind) int {
+	return slices.IndexFunc(problemKinds[:], func(g types.ProblemGroup) bool { return g.Kind == kind })
+}
+
+// problemsOf lists every reason for which Attention.Needed is true, worst first.
+func problemsOf(v *types.Machine) (problems []types.MachineProblem) {
+	add := func(kind types.ProblemKind, text string) {
+		i := kindIndex(kind)
+		problems = append(problems, types.MachineProblem{Kind: kind, Severity: problemKinds[i].Severity, Rank: i + 1, Text: text})
+	}
+	switch {
+	case v.Phase == types.PhaseFailed:
+		add(types.ProblemFailed, v.PhaseText)
+	case v.Phase == types.PhaseLost:
+		add(types.ProblemLost, v.PhaseText)
+	case v.Phase == types.PhaseWaiting && v.Held != nil:
+		add(types.ProblemHeld, v.Held.Reason)
+	case v.Phase == types.PhaseWaiting && v.IDConflict == "":
+		add(types.ProblemWaiting, v.PhaseText)
+	}
+	if v.Storage.Degraded() {
+		add(types.ProblemDegraded, v.Storage.Text)
+	}
+	if faults := hardwareFaults(v); len(faults) > 0 {
+		add(types.ProblemBad, strings.Join(faults, "; "))
+	}
+	if v.Verdict.Revoked != "" {
+		add(types.ProblemRevoked, v.Verdict.Revoked)
+	}
+	if v.IDConflict != "" {
+		add(types.ProblemConflict, v.IDConflict)
+	}
+	if v.Stall != nil {
+		add(types.ProblemStalled, v.Stall.Text)
+	}
+	if v.Verdict.Unsettled != "" {
+		add(types.ProblemUnsettled, v.Verdict.Unsettled)
+	}
+	slices.SortFunc(problems, func(a, b types.MachineProblem) int { return a.Rank - b.Rank })
+	return problems
+}
+
+// hardwareFaults leaves out lost disks that the storage problem already names.
+func hardwareFaults(v *types.Machine) []string {
+	switch {
+	case v.OutOfService != "":
+		return nil
+	case !v.Storage.Degraded():
+		return v.Verdict.Concerns
+	}
+	isRepeated := func(concern string) bool { return strings.Contains(v.Storage.Text, concern) }
+	return slices.DeleteFunc(slices.Clone(v.Verdict.Concerns), isRepeated)
+}
+
+// maxExamples limits each kind separately, so that many problems of one kind never hide another kind.
+const maxExamples = 20
+
+// AddProblem counts a problem in its group, and keeps the groups sorted. It calls example only if the group has room.
+func AddProblem(st *types.Stats, kind types.ProblemKind, example func() types.ProblemExample) {
+	index := kindIndex(kind)
+	at, found := slices.BinarySearchFunc(st.Problems, index, func(g types.ProblemGroup, index int) int {
+		return kindIndex(g.Kind) - index
+	})
+	if !found {
+		group := problemKinds[index]
+		group.Command = cmp.Or(group.Command, "lpmos machine list "+group.Filter)
+		st.Problems = slices.Insert(st.Problems, at, group)
+	}
+	group := &st.Problems[at]
+	group.Count++
+	if len(group.Examples) < maxExamples {
+		group.Examples = append(group.Examples, example())
+	}
+}
+
+// countProblems adds a machine that needs attention. It builds only the part of its view that problemsOf reads.
+func (l Presenter) countProblems(st *types.Stats, m *fleet.Machine, t *fleet.Task, a Attention) {
+	v := types.Machine{Phase: a.Phase, Verdict: a.Verdict, IDConflict: m.IDConflict, Held: m.Held, Record: m.Record}
+	if a.Stalled {
+		v.Stall = l.StallOf(m.IDs.MACs...)
+	}
+	if a.Degraded {
+		v.Storage = StorageOf(m)
+	}
+	for _, p := range problemsOf(&v) {
+		AddProblem(st, p.Kind, func() types.ProblemExample {
+			example := types.ProblemExample{Name: m.Name, MachineID: m.ID, Text: p.Text}
+			if example.Text == "" {
+				_, example.Text = l.phase(m, t, a.Verdict)
+			}
+			if p.Kind == types.ProblemRevoked {
+				example.Fix = "see lpmos machine show " + m.ID
+			}
+			return example
+		})
+	}
+}
+
+// countStalledTasks adds the tasks whose machines have stalled before their first report.
+func (l Presenter) countStalledTasks(st *types.Stats, tasks []*fleet.Task) {
+	for _, t := range tasks {
+		if t.MachineID != "" || !t.Open() {
+			continue
+		}
+		if stall := l.StallOf(t.TargetMAC); stall != nil {
+			AddProblem(st, types.ProblemStalled, func() types.ProblemExample {
+				return types.ProblemExample{Name: cmp.Or(t.Spec.Hostname, t.TargetMAC), TaskID: t.ID, Text: stall.Text}
+			})
+		}
+	}
+}
