@@ -125,8 +125,8 @@ func TestTheAuditDescribesEachApprovalAndStart(t *testing.T) {
 func TestOnlyTheSameNetworkDiskIsSharedWithAProtectedMachine(t *testing.T) {
 	t.Parallel()
 	s := NewState()
-	s.machines["declared"] = &Machine{Protected: true}
-	s.machines["m2"] = &Machine{Protected: true, Inventory: &wire.Inventory{Disks: []wire.Disk{{WWN: "shared"}, {}}}}
+	s.putMachine(&Machine{ID: "declared", Protected: true}, EventMachine)
+	s.putMachine(&Machine{ID: "m2", Protected: true, Inventory: &wire.Inventory{Disks: []wire.Disk{{WWN: "shared"}, {}}}}, EventMachine)
 	for _, wwn := range []string{"shared", "other", ""} {
 		lun := wire.PlanDisk{DiskID: wire.DiskID{WWN: wwn}, Transport: "iscsi"}
 		wantSame(t, "WWN "+wwn, s.protectedSharer(lun) != nil, wwn == "shared")

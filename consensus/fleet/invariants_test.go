@@ -193,11 +193,15 @@ func checkInvariants(t *rapid.T, s *State) {
 	if len(s.audit) > audit.MaxRecords || len(s.approvals) > maxCap || len(s.done.order) != len(s.done.byID) {
 		t.Fatalf("%d audit records, %d done, %d of them by id", len(s.audit), len(s.done.order), len(s.done.byID))
 	}
+	if !slices.Equal(s.Machines(), sorted(s.machines)) {
+		t.Fatal("the ordered list of machines differs from their map")
+	}
 	restored := restoredOf(t, s)
 	for name, pair := range map[string][2]any{
 		"byMAC": {s.byMAC, restored.byMAC}, "byUUID": {s.byUUID, restored.byUUID}, "byAddress": {s.byAddress, restored.byAddress},
 		"byTarget": {s.byTarget, restored.byTarget}, "byToken": {s.byToken, restored.byToken}, "bySession": {s.bySession, restored.bySession},
 		"byFormer": {s.byFormer, restored.byFormer}, "byBoot": {s.byBoot, restored.byBoot}, "byKey": {s.byKey, restored.byKey}, "load": {s.load, restored.load},
+		"past.counts": {s.past.counts, restored.past.counts},
 	} {
 		if !reflect.DeepEqual(pair[0], pair[1]) {
 			t.Fatalf("%s is %v, rebuilt it is %v", name, pair[0], pair[1])

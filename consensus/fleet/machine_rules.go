@@ -310,6 +310,7 @@ func (b DeleteMachine) apply(s *State, c Command) (any, error) {
 	s.keepOpenLoss(m)
 	s.unindexMachine(m)
 	delete(s.machines, m.ID)
+	s.removeFromOrder(m.ID)
 	s.settle(m.TaskID)
 	s.events = append(s.events, Event{Type: EventMachineDeleted, MachineID: m.ID})
 	s.recordMachine(c, m, audit.Fact{Kind: "machine.forgotten"})

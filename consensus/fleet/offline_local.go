@@ -44,6 +44,7 @@ func (s *State) WithLocalChanges(nodeID string, changes map[string]LocalChange, 
 			local.byBoot[b.Token] = id
 		}
 		local.machines[id] = &m
+		local.putInOrder(&m)
 	}
 	for _, m := range unrecorded {
 		// An unrecorded machine must never be found in place of a recorded one.
@@ -103,6 +104,7 @@ func (s *State) ApplyLocally(machineID string, p Power, c Command) (*Machine, er
 	local := s.Clone()
 	local.leader = Leader{Term: localTerm}
 	local.machines[machineID] = m
+	local.putInOrder(m)
 	if _, _, err := local.Apply(s.index, c); err != nil {
 		return nil, err
 	}

@@ -225,15 +225,8 @@ func (m *Machine) PowerActions(t *Task) (can []string) {
 	return can
 }
 
-// SwitchedMachines returns the machines that have a BMC or Wake-on-LAN, in no order.
-func (s *State) SwitchedMachines() (out []*Machine) {
-	for _, m := range s.machines {
-		if m.BMC != "" {
-			out = append(out, m)
-		}
-	}
-	return out
-}
+// SwitchedMachines returns the machines that have a BMC or Wake-on-LAN.
+func (s *State) SwitchedMachines() []*Machine { return s.lookUp(keySwitched, "") }
 
 // machineForPower returns a copy of the machine for a command to change.
 func (s *State) machineForPower(id string) (*Machine, error) {

@@ -145,6 +145,7 @@ func TestACloneSharesNoMapOrList(t *testing.T) {
 	s := NewState()
 	s.audit, s.olderAudit, s.changes = make([]*audit.Record, 1), make([]*audit.Record, 1), make([]*Change, 1)
 	s.evidence, s.certificates, s.approvals = make([]*Evidence, 1), make([]*EraseCertificate, 1), make([]time.Time, 1)
+	s.ordered = make([]*Machine, 1)
 	original, clone := reflect.ValueOf(s).Elem(), reflect.ValueOf(s.Clone()).Elem()
 	for field := range original.Type().Fields() {
 		isCollection := field.Type.Kind() == reflect.Map || field.Type.Kind() == reflect.Slice

@@ -73,6 +73,8 @@ type State struct {
 	byFormer  map[string]string // hash of a session before that → machine
 	byBoot    map[string]string // token of a boot into a profile → machine
 
+	ordered []*Machine // by id
+
 	byKey map[lookupKey][]string // sorted ids of machines
 	load  taskLoad               // of the open tasks
 
@@ -235,7 +237,7 @@ func (s *State) Image(name string) *Image { return s.images[name] }
 func (s *State) Node(id string) *Node { return s.nodes[id] }
 
 // Machines sorted by id, which is the order they were first seen in.
-func (s *State) Machines() []*Machine { return sorted(s.machines) }
+func (s *State) Machines() []*Machine { return append([]*Machine{}, s.ordered...) }
 
 // Images sorted by name.
 func (s *State) Images() []*Image { return sorted(s.images) }
@@ -300,6 +302,7 @@ func (s *State) putMachine(m *Machine, event EventType) {
 }
 
 func (s *State) indexMachine(m *Machine) {
+	s.putInOrder(m)
 	for _, mac := range m.IDs.MACs {
 		s.byMAC[mac] = m.ID
 	}

@@ -22,6 +22,7 @@ func (s *State) detach() {
 	for _, index := range []*map[string]string{&s.byMAC, &s.byUUID, &s.byAddress, &s.byTarget, &s.byToken, &s.bySession, &s.byFormer, &s.byBoot} {
 		*index = ownMap(*index)
 	}
+	s.ordered = slices.Clone(s.ordered)
 	s.byKey = ownLists(s.byKey)
 	s.leasedTo = ownMap(s.leasedTo)
 	s.byCertified = ownMap(s.byCertified)
@@ -30,6 +31,7 @@ func (s *State) detach() {
 func (s *State) detachTasks() {
 	s.tasks = ownMap(s.tasks)
 	s.past.list, s.past.of = slices.Clone(s.past.list), ownLists(s.past.of)
+	s.past.counts = ownMap(s.past.counts)
 }
 
 func (s *State) detachAudit() {

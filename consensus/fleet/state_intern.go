@@ -106,8 +106,11 @@ func known[K comparable, T any](all *map[K]T, key K, v T) T {
 	if old, ok := (*all)[key]; ok {
 		return old
 	}
-	if *all == nil || len(*all) >= maxShared {
+	if *all == nil {
 		*all = map[K]T{}
+	}
+	if len(*all) >= maxShared {
+		clear(*all)
 	}
 	(*all)[key] = v
 	return v

@@ -23,6 +23,7 @@ const (
 	keyUnheard    // without a value; see Machine.isUnheard
 	keyHung       // the model in Machine.Hung
 	keyFailedDisk // a WWN in Machine.FailedDisks
+	keySwitched   // without a value: it has a BMC or Wake-on-LAN
 )
 
 func keyOf(kind keyKind, value string) lookupKey { return lookupKey{kind, strings.ToLower(value)} }
@@ -46,6 +47,9 @@ func (m *Machine) lookupKeys() []lookupKey {
 	}
 	if m.isUnheard() {
 		keys = append(keys, keyOf(keyUnheard, ""))
+	}
+	if m.BMC != "" {
+		keys = append(keys, keyOf(keySwitched, ""))
 	}
 	if m.Hung != nil {
 		keys = append(keys, keyOf(keyHung, m.Hung.key()))
@@ -74,6 +78,26 @@ func (s *State) unindexKeys(m *Machine) {
 		if len(s.byKey[key]) == 0 {
 			delete(s.byKey, key)
 		}
+	}
+}
+
+func (s *State) placeInOrder(id string) (int, bool) {
+	return slices.BinarySearchFunc(s.ordered, id, func(m *Machine, id string) int { return strings.Compare(m.ID, id) })
+}
+
+// putInOrder adds a machine to the ordered list, or replaces its previous version there.
+func (s *State) putInOrder(m *Machine) {
+	i, found := s.placeInOrder(m.ID)
+	if found {
+		s.ordered[i] = m
+		return
+	}
+	s.ordered = slices.Insert(s.ordered, i, m)
+}
+
+func (s *State) removeFromOrder(id string) {
+	if i, found := s.placeInOrder(id); found {
+		s.ordered = slices.Delete(s.ordered, i, i+1)
 	}
 }
 

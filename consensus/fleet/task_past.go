@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -44,7 +45,8 @@ func (t *pastTask) full() *Task {
 // others packed, whatever the order they came in: equal states give equal snapshots.
 type pastTasks struct {
 	list     []*pastTask
-	unpacked int // how many of the newest are
+	unpacked int                 // how many of the newest are
+	counts   map[wire.Status]int // of the list, without zeros
 	packs
 }
 
@@ -63,6 +65,7 @@ func (p *pastTasks) get(id string) *pastTask {
 func (p *pastTasks) add(t *Task) {
 	i, _ := p.place(t.ID)
 	p.list = slices.Insert(p.list, i, newPast(t))
+	p.counts[t.Status]++
 	p.tidy(i)
 	p.tidy(len(p.list) - p.unpacked - 1)
 }
@@ -72,7 +75,12 @@ func (p *pastTasks) remove(id string) {
 	if !ok {
 		return
 	}
-	if t := p.list[i]; t.pack != nil {
+	t := p.list[i]
+	p.counts[t.Status]--
+	if p.counts[t.Status] == 0 {
+		delete(p.counts, t.Status)
+	}
+	if t.pack != nil {
 		p.put(p.packs.remove(t))
 	}
 	p.list = slices.Delete(p.list, i, i+1)
@@ -104,7 +112,9 @@ func (p *pastTasks) put(changed []*pastTask) {
 // restored sorts and tidies the list after a restore.
 func (p *pastTasks) restored() error {
 	slices.SortStableFunc(p.list, func(a, b *pastTask) int { return strings.Compare(a.ID, b.ID) })
+	clear(p.counts)
 	for i, t := range p.list {
+		p.counts[t.Status]++
 		if i > 0 && p.list[i-1].ID == t.ID {
 			return fmt.Errorf("read snapshot: task %q appears twice", t.ID)
 		}
@@ -144,28 +154,41 @@ func (s *State) CurrentTasks() []*Task { return sorted(s.tasks) }
 
 // RecentTasks are the current ones and the newest of those that are past, sorted
 // by id: what screens show.
-func (s *State) RecentTasks() []*Task {
-	return s.withPast(s.past.list[max(0, len(s.past.list)-s.past.unpacked):])
+func (s *State) RecentTasks() []*Task { return sorted(s.RecentTasksByID()) }
+
+// RecentTasksByID is RecentTasks without the cost of sorting. The caller owns the map.
+func (s *State) RecentTasksByID() map[string]*Task {
+	tasks := maps.Clone(s.tasks)
+	for _, t := range s.past.list[max(0, len(s.past.list)-s.past.unpacked):] {
+		tasks[t.ID] = t.full()
+	}
+	return tasks
+}
+
+// OpenTasks returns the tasks that have not ended, sorted by id.
+func (s *State) OpenTasks() []*Task {
+	open := map[string]*Task{}
+	for id, t := range s.tasks {
+		if t.Open() {
+			open[id] = t
+		}
+	}
+	return sorted(open)
 }
 
 // Tasks returns all tasks, sorted by id and so by creation. There may be very many: prefer
 // RecentTasks, TaskCounts or TaskPage.
-func (s *State) Tasks() []*Task { return s.withPast(s.past.list) }
-
-func (s *State) withPast(past []*pastTask) []*Task {
-	out := append(s.CurrentTasks(), unpack(past)...)
+func (s *State) Tasks() []*Task {
+	out := append(s.CurrentTasks(), unpack(s.past.list)...)
 	slices.SortFunc(out, func(a, b *Task) int { return strings.Compare(a.ID, b.ID) })
 	return out
 }
 
 // TaskCounts says how many tasks there are in each status.
 func (s *State) TaskCounts() map[wire.Status]int {
-	out := map[wire.Status]int{}
+	out := maps.Clone(s.past.counts)
 	for _, t := range s.tasks {
 		out[t.Status]++
-	}
-	for _, p := range s.past.list {
-		out[p.Status]++
 	}
 	return out
 }

@@ -177,14 +177,14 @@ func TestTasksArePackedAlikeWhateverTheirOrder(t *testing.T) {
 		}
 		return plain.JSON(p.all())
 	}
-	inOrder := &pastTasks{unpacked: 3}
+	inOrder := &pastTasks{unpacked: 3, counts: map[wire.Status]int{}}
 	for _, task := range tasks {
 		inOrder.add(task)
 	}
 	want := written(inOrder)
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 1))
-		mixed := &pastTasks{unpacked: 3}
+		mixed := &pastTasks{unpacked: 3, counts: map[wire.Status]int{}}
 		for _, i := range rng.Perm(len(tasks)) {
 			mixed.add(tasks[i])
 			if rng.IntN(3) == 0 { // out and in again
