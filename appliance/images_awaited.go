@@ -25,9 +25,9 @@ func awaitedImages(cluster *consensus.Node) map[string]images.Priority {
 				needs = append(needs, need{m, f.Digest, m.NextBoot.Approval != nil})
 			}
 		}
-		for _, t := range st.CurrentTasks() {
+		for _, t := range st.OpenTasks() {
 			m := st.Machine(t.MachineID)
-			if m != nil && t.Open() && t.Status != wire.StatusInstalling && !t.Spec.OnlyErases() {
+			if m != nil && t.Status != wire.StatusInstalling && !t.Spec.OnlyErases() {
 				needs = append(needs, need{m, imageOf(st, t).Digest, t.Status == wire.StatusApproved})
 			}
 		}

@@ -49,8 +49,8 @@ func (s replicaAdapter) Wanted() (out []images.Want) {
 				}
 			}
 		}
-		for _, t := range st.CurrentTasks() {
-			if t.Plan != nil && t.Plan.Installs() && t.Open() && !known[t.Plan.Image.Digest] {
+		for _, t := range st.OpenTasks() {
+			if t.Plan != nil && t.Plan.Installs() && !known[t.Plan.Image.Digest] {
 				known[t.Plan.Image.Digest] = true
 				out = append(out, images.Want{Digest: t.Plan.Image.Digest, Name: t.Plan.Image.Name})
 			}

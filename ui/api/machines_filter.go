@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -24,6 +25,40 @@ func labelsOf(machines []*fleet.Machine) func(key string) bool {
 		}
 		return false
 	}
+}
+
+// recordSubject has the fields of filter.ReadsRecord.
+func recordSubject(m *fleet.Machine) filter.Machine {
+	return filter.Machine{ID: m.ID, Name: m.Name, Region: m.RegionID, Serial: m.IDs.Serial, UUID: m.IDs.UUID,
+		MACs: m.IDs.MACs, Labels: m.Labels, Note: m.Note, OutOfService: m.OutOfService}
+}
+
+// matchingRecords returns the machines that the filter cannot rule out by their records.
+func matchingRecords(f filter.Filter, machines []*fleet.Machine) (out []*fleet.Machine) {
+	var subject filter.Machine // one allocation for the whole fleet
+	for _, m := range machines {
+		subject = recordSubject(m)
+		if f.MatchRecord(&subject) {
+			out = append(out, m)
+		}
+	}
+	return out
+}
+
+// filterSubjects works out only as much of each machine as a filter reads.
+func (s *Server) filterSubjects(machines []*fleet.Machine, p *view.Picture, reads filter.Reads) []filter.Machine {
+	present, subjects := s.Presenter(), make([]filter.Machine, len(machines))
+	present.SkipHardware = reads < filter.ReadsHardware
+	consensus.SideBySide(len(machines), func(i int) {
+		m := machines[i]
+		if reads == filter.ReadsRecord {
+			subjects[i] = recordSubject(m)
+			return
+		}
+		t := p.Task(m.TaskID)
+		subjects[i] = filterSubject(present.Machine(m, t), t)
+	})
+	return subjects
 }
 
 // filterSubject is what a filter sees of a machine; t is its open or last task, or nil.

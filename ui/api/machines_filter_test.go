@@ -2,7 +2,9 @@ package api
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -37,12 +39,14 @@ func TestFilterCases(t *testing.T) {
 			task = &fleet.Task{ID: r.Task.ID, BatchID: r.Task.BatchID, Spec: fleet.Spec{Settings: fleet.Settings{Image: fleet.ImageName(osType, version)}, OSVersion: version}}
 		}
 		all = append(all, filterSubject(r.Machine, task))
-		labelled = append(labelled, &fleet.Machine{Record: r.Machine.Record})
+		labelled = append(labelled, &fleet.Machine{ID: r.Machine.ID, Name: r.Machine.Name, RegionID: r.Machine.RegionID,
+			IDs: r.Machine.IDs, Record: r.Machine.Record})
 	}
 	for _, c := range table.Cases {
 		f, err := filter.Parse(c.Query, labelsOf(labelled))
 		if err == nil {
 			err = f.Check(all)
+			checkFilterShortcuts(t, c.Query, f, all, labelled)
 		}
 		if err != nil || c.Problem != "" {
 			if err == nil || err.Error() != c.Problem {
@@ -62,5 +66,34 @@ func TestFilterCases(t *testing.T) {
 		if got := f.Explain(all); got != c.Why {
 			t.Errorf("%s is explained as %q, want %q", c.Query, got, c.Why)
 		}
+	}
+}
+
+// checkFilterShortcuts fails if a filter depends on more of the machines than it says.
+func checkFilterShortcuts(t *testing.T, query string, f filter.Filter, full []filter.Machine, records []*fleet.Machine) {
+	t.Helper()
+	partial, candidates := slices.Clone(full), matchingRecords(f, records)
+	for i, m := range records {
+		switch f.Reads() {
+		case filter.ReadsRecord:
+			partial[i] = recordSubject(m)
+		case filter.ReadsView:
+			partial[i].Health, partial[i].Hardware = "", nil
+		}
+		matches := f.Match(full[i])
+		if f.Match(partial[i]) != matches {
+			t.Errorf("%s reads more of %s than it says", query, m.Name)
+		}
+		recordMustAgree := matches || f.Reads() == filter.ReadsRecord
+		if recordMustAgree && slices.Contains(candidates, m) != matches {
+			t.Errorf("%s judges the record of %s wrongly", query, m.Name)
+		}
+	}
+	got, want := fmt.Sprint(f.Check(partial), f.Explain(partial)), fmt.Sprint(f.Check(full), f.Explain(full))
+	if got != want {
+		t.Errorf("%s: got %q from partial machines, want %q", query, got, want)
+	}
+	if !f.NeedsCheck() && f.Check(full) != nil {
+		t.Errorf("%s is refused by a check that it claims not to need", query)
 	}
 }

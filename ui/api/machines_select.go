@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
-	"github.com/lpmos/lpmos/consensus"
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
@@ -40,30 +39,42 @@ func (s *Server) selected(sel types.Selection) (chosen []*fleet.Machine, err err
 
 // matching returns the machines that match a filter, in the picture's order, or else why none does.
 func (s *Server) matching(p *view.Picture, query string) (out []*fleet.Machine, whyNone string, err error) {
-	if query == "" || (query == "*" && len(p.Machines) > 0) {
-		return p.Machines, "", nil
+	return s.matchingAmong(p.Machines, p, query)
+}
+
+// matchingAmong is matching for other machines than the picture's, which supplies their tasks.
+func (s *Server) matchingAmong(all []*fleet.Machine, p *view.Picture, query string) (out []*fleet.Machine, whyNone string, err error) {
+	if query == "" || (query == "*" && len(all) > 0) {
+		return all, "", nil
 	}
-	f, err := filter.Parse(query, labelsOf(p.Machines))
+	f, err := filter.Parse(query, labelsOf(all))
 	if err != nil {
 		return nil, "", fieldProblem("select", err.Error())
 	}
-	present, subjects := s.Presenter(), make([]filter.Machine, len(p.Machines))
-	consensus.SideBySide(len(p.Machines), func(i int) {
-		t := p.Task(p.Machines[i].TaskID)
-		subjects[i] = filterSubject(present.Machine(p.Machines[i], t), t)
-	})
-	for i, m := range p.Machines {
+	// Presenting a machine costs far more than reading its record, so records rule out what they can.
+	candidates := all
+	if !f.NeedsCheck() {
+		candidates = matchingRecords(f, all)
+		if f.Reads() == filter.ReadsRecord && len(candidates) > 0 {
+			return candidates, "", nil
+		}
+	}
+	subjects := s.filterSubjects(candidates, p, f.Reads())
+	if err := f.Check(subjects); err != nil {
+		return nil, "", fieldProblem("select", err.Error())
+	}
+	for i, m := range candidates {
 		if f.Match(subjects[i]) {
 			out = append(out, m)
 		}
 	}
-	if err := f.Check(subjects); err != nil {
-		return nil, "", fieldProblem("select", err.Error())
+	if len(out) > 0 {
+		return out, "", nil
 	}
-	if len(out) == 0 {
-		return nil, cmp.Or(whereDiskWas(query, p.Machines), f.Explain(subjects)), nil
+	if len(candidates) < len(all) { // the explanation is about the whole fleet
+		subjects = s.filterSubjects(all, p, f.Reads())
 	}
-	return out, "", nil
+	return nil, cmp.Or(whereDiskWas(query, all), f.Explain(subjects)), nil
 }
 
 // SortedByName returns the machines in the natural order of their names.

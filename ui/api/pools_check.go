@@ -59,8 +59,7 @@ func (s *Server) matchingOnceFree(st *fleet.State, pool *fleet.MachinePool, quer
 		members = append(members, m.AsIfFree())
 	}
 	picture := view.PictureOf(st)
-	picture.Machines = slices.Concat(picture.Machines, members)
-	selected, _, err := s.matching(picture, query)
+	selected, _, err := s.matchingAmong(slices.Concat(picture.Machines, members), picture, query)
 	matches := map[string]bool{}
 	for _, m := range selected {
 		matches[m.ID] = true

@@ -30,6 +30,7 @@ type term struct {
 	key    string
 	not    bool
 	values []value // any of them
+	reads  Reads
 
 	isHardware bool  // and not a label of that name
 	misread    error // why it was taken for a label, though no machine has that label
@@ -84,6 +85,7 @@ func parse(query string, p parser) (Filter, error) {
 			return Filter{}, err
 		}
 		t.word = word
+		t.reads = readsOf(t)
 		f.terms = append(f.terms, t)
 	}
 	if query != "" && len(f.terms) == 0 { // such as "$ROLE $RACK" with neither set
@@ -273,9 +275,25 @@ func (f Filter) Check(all []Machine) error {
 	return nil
 }
 
-func (t term) isFailedComparison(all []Machine) bool {
+// NeedsCheck reports whether Check could refuse the filter, and so has to see the whole fleet.
+func (f Filter) NeedsCheck() bool {
+	isFreeText := func(v value) bool { return !v.choice }
+	for _, t := range f.terms {
+		excludesText := t.not && slices.ContainsFunc(t.values, isFreeText)
+		if excludesText || t.resemblesComparison() {
+			return true
+		}
+	}
+	return false
+}
+
+func (t term) resemblesComparison() bool {
 	_, isQuantity := quantities[t.key]
-	if isQuantity || len(all) == 0 || !comparison.MatchString(strings.ToLower(t.word)) {
+	return !isQuantity && comparison.MatchString(t.lower())
+}
+
+func (t term) isFailedComparison(all []Machine) bool {
+	if len(all) == 0 || !t.resemblesComparison() {
 		return false
 	}
 	return !slices.ContainsFunc(all, func(m Machine) bool { return t.matches(&m) })

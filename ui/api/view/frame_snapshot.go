@@ -3,6 +3,8 @@ package view
 import (
 	"bufio"
 	"encoding/json"
+	"slices"
+	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
@@ -28,9 +30,10 @@ func WriteArray[T any](w *bufio.Writer, name string, items []T, view func(T) any
 	return w.WriteByte(']')
 }
 
-// SnapshotTasks are the open tasks, the latest of each machine, and the newest.
+// SnapshotTasks are the open tasks, the latest of each machine, and the newest, in the order made.
 func (p *Picture) SnapshotTasks() (out []*fleet.Task) {
-	for i, t := range p.Tasks {
+	byID := func(a, b *fleet.Task) int { return strings.Compare(a.ID, b.ID) }
+	for i, t := range slices.SortedFunc(slices.Values(p.Tasks), byID) {
 		if t.Open() || p.IsLatest(t) || i >= len(p.Tasks)-newestTasks {
 			out = append(out, t)
 		}

@@ -2,6 +2,8 @@ package view
 
 import (
 	"maps"
+	"slices"
+	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/consensus/fleet"
@@ -12,32 +14,31 @@ import (
 // outside it.
 type Picture struct {
 	Index    uint64
-	Machines []*fleet.Machine // in the order first seen
-	Tasks    []*fleet.Task    // those that matter and the newest of the others, in the order made
+	Machines []*fleet.Machine // by ID, which is the order first seen
+	Tasks    []*fleet.Task    // those that matter and the newest of the others, in no order
 	Images   []*fleet.Image   // by name
 	Nodes    []*fleet.Node
 
-	machine map[string]*fleet.Machine
-	task    map[string]*fleet.Task
-	counts  map[wire.Status]int // of all tasks
+	task   map[string]*fleet.Task
+	counts map[wire.Status]int // of all tasks
 }
 
-// PictureOf takes the picture.
+// PictureOf takes the picture. Every list does so under the lock, so it sorts neither machines nor tasks.
 func PictureOf(s *fleet.State) *Picture {
-	p := &Picture{Index: s.Index(), Machines: s.Machines(), Tasks: s.RecentTasks(), Images: s.Images(), Nodes: s.Nodes(), counts: s.TaskCounts()}
-	p.machine = make(map[string]*fleet.Machine, len(p.Machines))
-	for _, m := range p.Machines {
-		p.machine[m.ID] = m
-	}
-	p.task = make(map[string]*fleet.Task, len(p.Tasks))
-	for _, t := range p.Tasks {
-		p.task[t.ID] = t
-	}
+	p := &Picture{Index: s.Index(), Machines: s.Machines(), Images: s.Images(), Nodes: s.Nodes(), counts: s.TaskCounts()}
+	p.task = s.RecentTasksByID()
+	p.Tasks = slices.AppendSeq(make([]*fleet.Task, 0, len(p.task)), maps.Values(p.task))
 	return p
 }
 
 // Machine by id, or nil.
-func (p *Picture) Machine(id string) *fleet.Machine { return p.machine[id] }
+func (p *Picture) Machine(id string) *fleet.Machine {
+	i, found := slices.BinarySearchFunc(p.Machines, id, func(m *fleet.Machine, id string) int { return strings.Compare(m.ID, id) })
+	if !found {
+		return nil
+	}
+	return p.Machines[i]
+}
 
 // Task returns a task by ID, or nil. Old tasks are not included.
 func (p *Picture) Task(id string) *fleet.Task { return p.task[id] }

@@ -33,6 +33,8 @@ type Presenter struct {
 	FindTask func(id string) *fleet.Task
 	// Standards, if set, are part of every verdict.
 	Standards Standards
+	// SkipHardware leaves out Machine.Health and Machine.Hardware, which are about half of the cost of a view.
+	SkipHardware bool
 
 	Copies *CopyFinder
 	BMCs   interface {
@@ -129,7 +131,9 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 	}
 	v.NextBoot, v.LastBoot, v.NotBooted = nextBoot(m.NextBoot), lastBoot(m.LastBoot), m.NotBooted
 	v.Erased, v.ErasedDisks = erased(m.Erased)
-	v.Health, v.Hardware = checkup.Health(m), checkup.Hardware(m)
+	if !l.SkipHardware {
+		v.Health, v.Hardware = checkup.Health(m), checkup.Hardware(m)
+	}
 	v.EveryBoot, v.Storage = everyBoot(m.EveryBoot), StorageOf(m)
 	v.FastBootText = fastBootOf(m).Sentence()
 	if m.Hung != nil {

@@ -1,0 +1,51 @@
+package filter
+
+import "slices"
+
+// Reads says how much of a Machine a filter looks at, so that callers need not compute the rest.
+// Each value includes the ones before it.
+type Reads int
+
+const (
+	ReadsRecord   Reads = iota // labels and recordFields, which are stored as they are
+	ReadsView                  // everything but Health and Hardware
+	ReadsHardware              // everything
+)
+
+var (
+	recordFields = []string{"id", "name", "region", "serial", "uuid", "mac", "label", "note"}
+	// poolFields are parsed like fields about hardware, but read none.
+	poolFields = []string{"pool", "holder", "holdertype"}
+)
+
+func readsOf(t term) Reads {
+	isField := slices.ContainsFunc(fields, func(f field) bool { return f.name == t.key })
+	switch {
+	case t.isHardware && !slices.Contains(poolFields, t.key):
+		return ReadsHardware
+	case t.isHardware, t.key == "":
+		return ReadsView
+	case isField && !slices.Contains(recordFields, t.key):
+		return ReadsView
+	}
+	return ReadsRecord
+}
+
+// Reads returns what Match, Check and Explain need of each machine.
+func (f Filter) Reads() Reads {
+	most := ReadsRecord
+	for _, t := range f.terms {
+		most = max(most, t.reads)
+	}
+	return most
+}
+
+// MatchRecord is Match for only those terms that need no more than ReadsRecord.
+func (f Filter) MatchRecord(m *Machine) bool {
+	for _, t := range f.terms {
+		if t.reads == ReadsRecord && !t.matches(m) {
+			return false
+		}
+	}
+	return f.valid
+}
