@@ -75,7 +75,7 @@ async function setUp() {
 
 async function seeFaults() {
   await go('#/?q=power%3Doff');
-  await page.locator('tr[data-key] .flags .off').nth(bmcs.length - 1).waitFor();
+  await page.locator('tr[data-key] .power-sign[data-state=off]').nth(bmcs.length - 1).waitFor();
   await go('#/');
   await page.click('#fleet thead input');
   await looksRight('list');

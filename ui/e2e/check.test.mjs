@@ -35,33 +35,33 @@ test('a rack is checked, and a review follows the readings', async () => {
   const page = await browser.newPage({ viewport: { width: 1280, height: 800 } });
   const errors = [], sees = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
   page.on('pageerror', (e) => errors.push(String(e)));
-  await page.goto(`${node.url}#/m/m-3/hardware`);
-  await sees('.health', 'switch leaf-7, port Ethernet3');
+  await page.goto(`${node.url}#/m/m-3/network`);
+  await sees('.devices tr', /25 Gbit\/s.*leaf-7.*Ethernet3/);
 
   await page.click('[data-act=install]');
   await sees('dialog', 'Will be erased');
   await read(node, 'm-3', 'bad');
   await sees('dialog .note', 'is bad: it is <b>worn</b> out');
   await page.keyboard.press('Escape');
-  await sees('p.note.bad', 'Health: disk');
+  await sees('.note.bad', 'Health: disk');
   await page.goto(`${node.url}#/m/m-3/disks`);
-  await sees('.disk.failing', /^Bad.*it is <b>worn<\/b> out; 34 °C, 7 % worn; in bay 0/);
-  assert.equal(await page.locator('.disk.failing').count(), 1);
+  await sees('.drive.failing', /Bay 0.*Failing.*it is <b>worn<\/b> out.*34 °C.*7%/);
+  assert.equal(await page.locator('.drive.failing').count(), 1);
   await inspect(page, '[data-panel=disks]', 'failing-disk');
   await page.goto(`${node.url}#/m/m-3/hardware`);
 
   await node.api('expectations/web', { select: '*', expect: 'health:good' }, 'PUT');
-  await sees('.health', 'web expects health:good');
+  await sees('.findings', 'web expects health:good');
   await page.locator('.health [data-do=accept]').scrollIntoViewIfNeeded();
   await inspect(page, '.health', 'health');
   await page.click('.health [data-do=accept]');
   await page.click('dialog footer button:has-text("Accept")');
-  await sees('.health', 'web expects health:good, but its health is bad (accepted');
+  await sees('.findings', 'web expects health:good, but its health is bad (accepted');
   await page.click('.health [data-do=end-acceptance]');
   await page.click('dialog [data-confirm]');
   await page.click('.health [data-do=accept]');
   await page.click('dialog [data-confirm]');
-  await sees('.health', '(accepted');
+  await sees('.findings', '(accepted');
 
   await page.goto(`${node.url}#/?q=${encodeURIComponent('switch=leaf-7 memory>1G')}`);
   await page.locator('.flags .critical').waitFor();
@@ -106,7 +106,7 @@ test('a bad machine needs a person and starts unticked, until it is accepted', a
   await page.goto(`${node.url}#/m/m-2/hardware`);
   await page.click('.health [data-do=accept]');
   await page.click('dialog [data-confirm]');
-  await sees('.health', 'out (the disk is in bay 0) (accepted');
+  await sees('.findings', 'out (the disk is in bay 0) (accepted');
   await page.goto(`${node.url}#/overview`);
   await sees('[data-part=needs]', 'Nothing.');
 });

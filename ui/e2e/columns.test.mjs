@@ -38,12 +38,9 @@ const titles = () => page.locator('#table th button').allTextContents();
 const unit = (n) => `.unit[data-key="m/m-${n}"]`;
 const scrollsSideways = () => page.evaluate(() => document.documentElement.scrollWidth > innerWidth);
 
-/** The values in the table that are cut, or broken over two lines. */
-const cramped = () => page.$$eval('tr[data-key] td:not(.c-doing, .c-pick)', (cells) => cells.filter((td) => {
-  const range = document.createRange();
-  range.selectNodeContents(td.querySelector('a') ?? td);
-  return td.scrollWidth > td.clientWidth + 1 || range.getBoundingClientRect().height > 30;
-}).map((td) => td.textContent));
+/** The values in the table that are cut. */
+const cramped = () => page.$$eval('tr[data-key] td:not(.c-doing, .c-pick)', (cells) => cells
+  .filter((td) => td.scrollWidth > td.clientWidth + 1).map((td) => td.textContent));
 
 async function accessible(selector) {
   if (await page.evaluate(() => !window.axe)) await page.evaluate(axe);
@@ -54,14 +51,17 @@ async function accessible(selector) {
   }
 }
 
-test('long values get their width, and lesser columns give way', async () => {
-  const own = await startNode({ machines: 12 });
-  await edit(own, 'm-1', { labels: { 'asset-tag': 'AT-2026-000000002', rack: 'A07', role: 'worker' } });
+test('the columns stay where they are when the data changes, and long values are not cut', async () => {
+  const own = await startNode({ machines: 12, phase: 'discovered' });
+  const positions = () => page.$$eval('#table th', (all) => all.map((th) => [th.textContent, th.offsetLeft, th.offsetWidth]));
   await visit('#/', own);
-  assert.deepEqual(await titles(), ['Machine', 'State', 'Image', 'Address', 'rack', 'role', 'Hardware']);
+  assert.deepEqual(await titles(), ['Machine', 'Address', 'Power', 'State', 'Image', 'Holder', 'Pool', 'Rack', 'Role', 'Hardware', 'Model']);
+  const initial = await positions();
+  await own.run('add', { machine: 13, phase: 'installing' });
+  await own.api('pools/continuous-integration', { machines: ['m-2'] }, 'PUT');
   await edit(own, 'm-7', { name: 'www-mmm-frankfurt-hall-2-compute-0007', note: 'new fans', labels: { role: 'WORKER-机架-WWW' } });
   await see('#table :text("compute-0007")');
-  assert.ok(!(await titles()).includes('Hardware'));
+  assert.deepEqual(await positions(), initial);
   for (const width of [1920, 1440, 1240, 1000]) {
     await page.setViewportSize({ width, height: 1400 });
     await painted();
@@ -111,7 +111,7 @@ test('chosen columns are kept, a label sorts, and there is a way back', async ()
   await page.click('th[data-sort="label:asset-tag"] button');
   await see('[data-key="m/m-1"]:first-child + [data-key="m/m-2"]');
   await see('th[aria-sort=ascending]:has-text("asset-tag")');
-  assert.deepEqual(await titles(), ['Machine', 'State', 'Address', 'rack', 'role', 'asset-tag', 'Power', 'Health', 'Hardware', 'Model', 'MAC']);
+  assert.deepEqual(await titles(), ['Machine', 'Address', 'Power', 'State', 'Holder', 'Pool', 'Rack', 'Role', 'asset-tag', 'Health', 'Hardware', 'Model', 'MAC']);
   assert.ok(await scrollsSideways());
   assert.deepEqual(await cramped(), []);
   await visit('#/');

@@ -265,7 +265,8 @@ test('a stalled machine says why and what to do, until it continues', async (t) 
   const stall = await node.run('stall', { machine: 4 });
   await badge.waitFor();
   assert.equal(await badge.textContent(), 'stalled', 'a word, not a colour alone');
-  assert.equal(await page.textContent(`${row(id)} .c-doing span`), stall.text);
+  const { phase_text: waits } = await node.api(`machines/${id}`);
+  assert.equal(await page.textContent(`${row(id)} .c-doing span`), `${stall.text}; ${waits}`);
   assert.equal(await page.textContent(`${row(id)} .c-state span`), 'waiting', 'its state is what it was');
   await page.fill('#q', 'is:stalled');
   await page.waitForFunction(() => document.querySelectorAll('tr[data-key]').length === 1);
@@ -541,7 +542,7 @@ for (const scheme of ['light', 'dark']) {
     await page.waitForSelector('tr[data-key]');
     await check('fleet');
     const base = page.url().split('#')[0];
-    for (const [hash, ready] of [[`#/m/${machineIn.waiting}/disks`, '.disk'], [`#/m/${machineIn.installing}`, '.way .track'], [`#/m/${machineIn.failed}`, '.note.bad'], ['#/images', '#page tbody'], ['#/network', '.lines li'], ['#/doctor', '.checks li'], ['#/c', `${nodeRow('n-3')} button`], ['#/a', '.deeds td']]) {
+    for (const [hash, ready] of [[`#/m/${machineIn.waiting}/disks`, '.drive'], [`#/m/${machineIn.installing}`, '.way .track'], [`#/m/${machineIn.failed}`, '.note.bad'], ['#/images', '#page tbody'], ['#/network', '.lines li'], ['#/doctor', '.checks li'], ['#/c', `${nodeRow('n-3')} button`], ['#/a', '.deeds td']]) {
       await page.goto(base + hash);
       await page.waitForSelector(ready);
       await check(hash);

@@ -70,9 +70,8 @@ test('a disk\'s model and a long wait in the timeline have room', async () => {
   await page.locator('[data-milestone=approved] .took > span:not(.span)').evaluate((el) => { el.textContent = '59 min 59 s'; });
   assert.deepEqual(await clipped('.took'), []);
   await page.click('.tabs [data-tab=disks]');
-  await page.waitForSelector('.disk .who');
-  assert.ok((await box('.disk .who >> nth=0')).width > 300);
-  assert.deepEqual(await clipped('.disk .who'), []);
+  await see('.drive');
+  assert.deepEqual(await clipped('.devices, .drive td'), []);
 });
 
 test('racks place machines by their labels, for the pointer and the keyboard', async () => {

@@ -1,6 +1,7 @@
 // The views of which look.mjs takes pictures, and the nodes that they need.
 import { act } from './act.mjs';
 import { edit, furnish } from './furnish.mjs';
+import { labViews } from './look_lab.mjs';
 import { startNode, unknown } from './node.mjs';
 import { startMixedRack } from './mixed_rack.mjs';
 import { mockDrops, mockNetworks, routineDrop, unknownRelay } from './network_mocks.mjs';
@@ -98,6 +99,7 @@ export const views = {
   overview: page('#/overview', '[data-part=batches] li'),
   machines: page('#/', rows, site),
   selection: { ...list, then: async (p) => { await p.click(`${rows} input >> nth=1`); await p.click(`${rows} input >> nth=3`, { modifiers: ['Shift'] }); } },
+  ...labViews,
   filter: menu(list, '#filter'),
   columns: menu(list, '#columns'),
   racks: { ...page('#/?view=racks', '[role=option]', site), then: (p) => p.click('[role=option] >> nth=3') },

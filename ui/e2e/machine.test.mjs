@@ -40,7 +40,7 @@ const erase = 'dialog [data-confirm=erase]';
 async function openMachine(n, phase) {
   if (phase) await node.run('add', { machine: n, phase });
   await go(`#/m/m-${n}/disks`);
-  await sees('.machine .disk', `LAB-${n}-D1`);
+  await sees('.machine .drive', `LAB-${n}-D1`);
 }
 
 /** Changes the node's answers on their way to the page. */
@@ -69,10 +69,9 @@ async function looksRight(name) {
 test('an installed machine is described by its image and by the browser’s clock', async () => {
   await alter('machines/m-20', (m) => Object.assign(m.inventory.disks[0], { transport: 'virtio', rotational: true }));
   await openMachine(20, 'installed');
-  const disk = await page.textContent('.disk');
+  const disk = await page.textContent('.drive');
   assert.match(disk, /debian-12, installed by LPMOS/);
-  assert.doesNotMatch(disk, /empty|rotating/);
-  assert.equal(await page.$('.disk:first-child .free'), null);
+  assert.doesNotMatch(disk, /empty|HDD/);
   assert.deepEqual((await page.innerText('.machine > header')).match(/came up.*?\d\d:/gi), ['Came up from its own disk at 13:']);
   await page.getByRole('button', { name: 'More actions' }).click();
   assert.deepEqual(await page.locator('.menu .risky > span').allTextContents(), ['Delete task…', 'Erase disks…', 'Forget machine…']);
@@ -95,7 +94,7 @@ test('a one-time boot marks no disk for erasing and suggests no install', async 
   await openMachine(21, 'installed');
   await node.api('machines/m-21/boot', { profile: 'rescue' });
   await sees('.note', 'Boots rescue once');
-  assert.equal(await page.$('.disk.dies, #page .primary'), null);
+  assert.equal(await page.$('.drive.to-erase, #page .primary'), null);
   assert.doesNotMatch(await page.textContent('#page'), /UTC/);
   await go('#/?q=web-21');
   await sees('tr[data-key="m/m-21"]', 'rescue');
@@ -304,7 +303,7 @@ test('a machine is added before it arrives, but not twice', async () => {
   await sees('dd', '52:54:00:aa:00:01');
   await node.step('report', ['new-1']);
   await tab('disks');
-  await page.waitForSelector('.machine .disk');
+  await page.waitForSelector('.machine .drive');
 });
 
 test('the identity question has two answers', async () => {

@@ -177,9 +177,13 @@ async function begin() {
   app.store.addEventListener('frame', welcome);
 }
 
-/** Leads somebody who named no page to the checklist, while there is nothing to install or nothing to install on. */
+/**
+ * Chooses the first page if the address names none. A holder gets their own machines. Others get the checklist while
+ * there is nothing to install or nothing to install on.
+ */
 function welcome() {
   const { store } = app;
+  if (!location.hash && app.socket.who?.role === 'holder') location.replace('#/pools');
   if (!store.known) return;
   store.removeEventListener('frame', welcome);
   const ready = store.rows.size > 0 && store.images.size > 0;

@@ -28,6 +28,8 @@ export class Router {
   here = '';
   /** The tab of that page, or "". A change of tab keeps the page, which finds it here at its next paint. */
   tab = '';
+  /** The query of the address. */
+  params = new URLSearchParams();
   #title = '';
   #scrolled = 0;
 
@@ -53,6 +55,7 @@ export class Router {
     const here = this.here = name ? page : 'list';
     const onlyTheTab = here === from && tab !== this.tab && app.page;
     this.tab = tab;
+    this.params = new URLSearchParams(search);
     if (onlyTheTab) {
       app.dirty();
       return;
@@ -65,7 +68,7 @@ export class Router {
     $('fleet').hidden = Boolean(name);
     app.dirty();
     if (!name) {
-      app.list.show(new URLSearchParams(search));
+      app.list.show(this.params);
       if (from && from !== 'list') app.list.comeBack(this.#scrolled);
       return;
     }

@@ -130,7 +130,7 @@ export function showRefusals(outcomes) {
 }
 
 /** @param {string} action @param {string[]} ids @param {Question} question */
-function askAfterDryRun(action, ids, question) {
+export function askAfterDryRun(action, ids, question) {
   const request = () => ({ action, machines: ids, ...question.request?.() });
   askWithEffects(action, {
     ...question,

@@ -38,7 +38,8 @@ export class BatchLines {
   /** @param {any[]} all */
   #arrange(all) {
     all.sort((a, b) => states.indexOf(a.state) - states.indexOf(b.state) || when(b.finished_at ?? b.created_at) - when(a.finished_at ?? a.created_at));
-    const few = Math.min(mostLines, all.filter((b) => b.state !== 'done').length + 1);
+    const limit = innerWidth > 720 ? mostLines : 1; // a phone needs its screen for the machines
+    const few = Math.min(limit, all.filter((b) => b.state !== 'done').length + 1);
     const ids = (this.#all ? all : all.slice(0, few)).map((b) => b.id);
     $('batches').hidden = !all.length;
     this.more.hidden = all.length <= few;

@@ -6,20 +6,22 @@ import { choice } from './popover.js';
 
 /** @param {import('./list.js').List} list @returns {HTMLElement} */
 export function columnChooser({ table, tally }) {
-  const offered = allColumns([...tally.labels].sort()).filter((c) => !c.always);
+  // A label that no machine has is offered too while it is shown, so that it can be removed.
+  const shownLabels = table.columns.filter((c) => c.id.startsWith('label:')).map((c) => c.id.slice('label:'.length));
+  const offered = allColumns([...new Set([...tally.labels, ...shownLabels])].sort()).filter((c) => !c.always);
   const says = h('p.soft');
   const reset = h('button.small', { type: 'button', data: { do: 'reset' }, onclick: () => choose(undefined) }, 'Reset');
-  const shown = () => table.widths.chosen ?? table.columns.filter((c) => !c.always).map((c) => c.id);
+  const shown = () => table.chosen ?? table.columns.filter((c) => !c.always).map((c) => c.id);
 
   const reflect = () => {
     for (const box of el.querySelectorAll('input')) box.checked = shown().includes(box.value);
-    says.textContent = table.widths.chosen ? 'Kept in this browser.' : 'These fit the window.';
-    if (!table.widths.chosen && document.activeElement === reset) el.querySelector('input').focus();
-    reset.disabled = !table.widths.chosen;
+    says.textContent = table.chosen ? 'Kept in this browser.' : 'These fit the window.';
+    if (!table.chosen && document.activeElement === reset) el.querySelector('input').focus();
+    reset.disabled = !table.chosen;
   };
   /** @param {string[]|undefined} ids */
   const choose = (ids) => {
-    table.widths.chosen = ids;
+    table.chosen = ids;
     if (ids) localStorage.setItem('columns', ids.join(' '));
     else localStorage.removeItem('columns');
     table.layOut();

@@ -1,7 +1,8 @@
-// The columns of the machine list: header, cell and sort order. list/widths.js decides which are shown, and how wide.
+// The columns of the machine list: header, cell and sort order. list/layout.js decides which are shown.
 
+import { pageOf } from './disk_search.js';
 import { h, keep } from '../lib/html.js';
-import { memory, rate, secondBar, span, stamp, text } from '../lib/text.js';
+import { memory, rate, secondBar, span, text } from '../lib/text.js';
 
 /** @typedef {import('./row.js').Row} Row */
 /**
@@ -9,6 +10,7 @@ import { memory, rate, secondBar, span, stamp, text } from '../lib/text.js';
  * @property {number} now The node's time in ms.
  * @property {string} why Why actions are disabled, or "".
  * @property {any} who The user.
+ * @property {(row: Row) => string[]} foundDisks The IDs of the disks that the search has found.
  */
 
 /**
@@ -16,8 +18,11 @@ import { memory, rate, secondBar, span, stamp, text } from '../lib/text.js';
  * @property {string} id Its name in `?sort=ID` and in the class `c-ID`.
  * @property {string} title
  * @property {boolean} [always] It cannot be left out.
- * @property {number} [least] Its smallest width in pixels.
- * @property {(row: Row) => string} [sample] What is measured, if not `text`.
+ * @property {number} width Its smallest width in pixels.
+ * @property {number} [grow] Its share of the spare width.
+ * @property {string} [below] The ID of the column whose second line it is.
+ * @property {number} [track] Its position from the left, once it is laid out.
+ * @property {string} [line] `upper` or `lower`, if it shares that position.
  * @property {boolean} [live] It also changes with progress, the time or the connection.
  * @property {string} [classes] Any of `soft`, `code` and `right`.
  * @property {(row: Row, context?: Context) => string} [text] The content of a plain cell.
@@ -41,48 +46,69 @@ const actionLabels = text.action;
 
 /** @type {Column[]} */
 const columns = [
-  { id: 'pick', title: 'Select', always: true, least: 16, cell: pickCell },
-  { id: 'name', title: 'Machine', always: true, least: 90, ...value((r) => r.name), cell: nameCell },
-  { id: 'state', title: 'State', always: true, least: 98, cell: stateCell, order: urgency },
-  { id: 'doing', title: 'Detail', always: true, least: 200, live: true, cell: statusCell },
-  { id: 'holder', title: 'Holder', ...value(holder) },
-  { id: 'image', title: 'Image', ...value((r) => r.image) },
-  { id: 'ip', title: 'Address', classes: 'soft code', ...value((r) => r.ip) },
-  { id: 'power', title: 'Power', classes: 'soft', ...value((r) => r.machine?.power?.state ?? '') },
-  { id: 'health', title: 'Health', classes: 'soft', ...value((r) => r.machine?.health ?? '') },
-  { id: 'hw', title: 'Hardware', classes: 'soft', ...value(hardware) },
-  { id: 'model', title: 'Model', classes: 'soft', ...value((r) => r.machine?.summary?.product ?? '') },
-  { id: 'serial', title: 'Serial', classes: 'soft code', ...value((r) => r.machine?.ids?.serial ?? '') },
-  { id: 'mac', title: 'MAC', classes: 'soft code', ...value((r) => r.mac) },
-  { id: 'seen', title: 'Last seen', classes: 'soft age', live: true, text: lastSeen, sample: (r) => r.silentSince ? '00 min ago' : '', order: (r) => String(9e14 - r.silentSince) },
-  { id: 'act', title: 'Action', always: true, least: 84, classes: 'right', live: true, sample: longButton, cell: actionCell },
+  { id: 'pick', title: 'Select', always: true, width: 16, cell: pickCell },
+  { id: 'name', title: 'Machine', always: true, width: 170, grow: 5, ...value((r) => r.name), cell: nameCell },
+  { id: 'ip', title: 'Address', below: 'name', width: 110, classes: 'soft code', ...value((r) => r.ip) },
+  { id: 'power', title: 'Power', width: 50, ...value((r) => r.machine?.power?.state ?? ''), cell: powerCell },
+  { id: 'state', title: 'State', always: true, width: 230, grow: 8, cell: stateCell, order: urgency },
+  { id: 'doing', title: 'Detail', always: true, below: 'state', width: 230, live: true, cell: statusCell },
+  { id: 'image', title: 'Image', width: 110, grow: 3, ...value((r) => r.image) },
+  { id: 'holder', title: 'Holder', width: 72, grow: 2, ...value(holder) },
+  { id: 'pool', title: 'Pool', below: 'holder', width: 72, grow: 2, classes: 'soft', ...value(pool) },
+  { id: 'health', title: 'Health', width: 56, classes: 'soft', ...value((r) => r.machine?.health ?? '') },
+  { id: 'hw', title: 'Hardware', width: 164, grow: 3, ...value(hardware) },
+  { id: 'model', title: 'Model', below: 'hw', width: 164, classes: 'soft', ...value((r) => r.machine?.summary?.product ?? '') },
+  { id: 'serial', title: 'Serial', width: 150, grow: 2, classes: 'code', ...value((r) => r.machine?.ids?.serial ?? '') },
+  { id: 'mac', title: 'MAC', below: 'serial', width: 130, classes: 'soft code', ...value((r) => r.mac) },
+  { id: 'seen', title: 'Last seen', width: 80, classes: 'soft age', live: true, text: lastSeen, order: (r) => String(9e14 - r.silentSince) },
+  { id: 'act', title: 'Action', always: true, width: 84, classes: 'right', live: true, cell: actionCell },
 ];
 
+/** The default labels, which share one narrow column. @type {Map<string, Partial<Column>>} */
+const defaultLabels = new Map([
+  ['rack', { title: 'Rack', width: 72 }],
+  ['role', { title: 'Role', width: 72, below: 'label:rack', classes: 'soft' }],
+]);
+
 /** @param {string} key @returns {Column} */
-const labelColumn = (key) => ({ id: `label:${key}`, title: key, ...value((r) => r.label(key)), cell: (td) => labelCell(td, key) });
+const labelColumn = (key) => ({
+  id: `label:${key}`, title: key, width: 140, grow: 2, ...value((r) => r.label(key)), cell: (td) => labelCell(td, key),
+  ...defaultLabels.get(key),
+});
 
 /** All columns in their order, with one for each of these labels. @param {string[]} labels */
-export const allColumns = (labels = []) => columns.toSpliced(columns.findIndex((c) => c.id === 'power'), 0, ...labels.map(labelColumn));
+export const allColumns = (labels = []) => columns.toSpliced(columns.findIndex((c) => c.id === 'health'), 0, ...labels.map(labelColumn));
 
 /** @param {string} id */
 export const findColumn = (id) => allColumns([id.replace('label:', '')]).find((c) => c.id === id);
 
 /** @param {Row} row */
 export function hardware(row) {
-  const s = row.machine?.summary ?? {}, disks = s.disks?.length;
+  const s = row.machine?.summary ?? {}, disks = s.disk_count;
   return [s.threads && `${s.cores || s.threads} c`, memory(s.memory_bytes), disks && `${disks} ${disks > 1 ? 'disks' : 'disk'}`].filter(Boolean).join(' · ');
 }
 
 /** @param {Row} row */
 function holder(row) {
-  const { pool, state, allocation: a } = row.machine?.pool ?? {};
-  if (state !== 'held') return pool ? `${state} in ${pool}` : '';
-  return `${a.holder.name}: ${a.purpose.replace(/(?<=^.{30}).+/u, '…')}${a.until ? `, until ${stamp(a.until, Date.now())}` : ''}`;
+  const member = row.machine?.pool;
+  return member?.state === 'held' ? member.allocation.holder.name : '';
 }
 
-/** Only what needs a person can have a long label. Two letters stand for the button's padding. @param {Row} row */
-function longButton(row) {
-  return row.group === 'needs' ? `${actionLabels[row.button] ?? ''}mm` : '';
+/** @param {Row} row */
+function pool(row) { return row.machine?.pool?.pool ?? ''; }
+
+/** The power state as an icon and a word. @param {Row} row */
+export function powerSign(row) {
+  const state = row.machine?.power?.state;
+  if (state !== 'on' && state !== 'off') {
+    return h('span.power-sign', { role: 'img', title: 'Power state unknown' }, '–');
+  }
+  return h('span.power-sign', { data: { state } }, h('i'), state === 'on' ? 'On' : 'Off');
+}
+
+/** @param {HTMLElement} td @returns {(row: Row) => void} */
+function powerCell(td) {
+  return (row) => keep(td, [row.machine?.power?.state], () => powerSign(row));
 }
 
 /** @param {Row} row @param {Context} [context] */
@@ -96,24 +122,29 @@ function pickCell(td) {
   return (row) => setAttrs(box, { 'aria-label': `Select ${row.name}` }).toggleAttribute('hidden', !row.machine);
 }
 
-/** @param {HTMLElement} td @returns {(row: Row) => void} */
+/** @param {HTMLElement} td @returns {(row: Row, context: Context) => void} */
 function stateCell(td) {
   add(td, 'i', { class: 'sign', 'aria-hidden': 'true' });
-  const word = add(td, 'span');
-  return (row) => setText(word, row.state);
+  const word = add(td, 'span'), found = h('mark');
+  return (row, { foundDisks }) => {
+    setText(word, row.state);
+    const disks = foundDisks(row);
+    setText(found, disks.length === 1 ? `Disk ${disks[0]}` : `${disks.length} disks match`);
+    if (disks.length > 0) td.append(found); else found.remove();
+  };
 }
 
-/** @param {HTMLElement} td @returns {(row: Row) => void} */
+/** @param {HTMLElement} td @returns {(row: Row, context: Context) => void} */
 function nameCell(td) {
   const link = add(td, 'a'), marks = add(td, 'span', { class: 'flags' });
-  return (row) => {
-    setText(setAttrs(link, { href: `#/${row.key}`, title: row.machine ? row.name : row.mac }), row.name);
+  return (row, { foundDisks }) => {
+    setText(setAttrs(link, { href: pageOf(row, foundDisks(row)), title: row.machine ? row.name : row.mac }), row.name);
     showFlags(marks, row);
   };
 }
 
 /** Says whether a machine is in bad health, is off, is protected, is out of service or has a note. @param {Row} row */
-export function flagsOf({ machine: m }) {
+function flagsOf({ machine: m }) {
   return { critical: m?.power?.critical ? 'Its BMC says that its health is Critical' : m?.health === 'bad' && 'A disk, its memory or a link is bad', off: m?.power?.state === 'off' && 'Powered off', locked: m?.protected && 'Protected', out: m?.out_of_service && `Out of service: ${m.out_of_service}`, noted: m?.note && `Note: ${m.note}` };
 }
 
@@ -131,7 +162,8 @@ function statusCell(td) {
   add(stalled, 'i', { 'aria-hidden': 'true' }).after(text.stalled);
   const status = add(td, 'span'), aside = add(td, 'small');
   return (row, { now, who }) => {
-    const { bar, stall } = row, says = row.status(now, who);
+    const { bar, stall } = row;
+    const says = row.status(now, who).replace(/^stalled: /, ''); // the badge has that word
     track.toggleAttribute('hidden', bar === null || Boolean(stall));
     if (bar !== null) {
       fill.style.transform = `scaleX(${(bar / 100).toFixed(4)})`;

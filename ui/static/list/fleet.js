@@ -2,8 +2,9 @@
 // to its row by key, so the focus travels with a machine when the order changes.
 
 import { $, add, setAttrs, setText } from './columns.js';
+import { pageOf } from './disk_search.js';
 import { h } from '../lib/html.js';
-import { Widths } from './widths.js';
+import { layout } from './layout.js';
 import { Row } from './row.js';
 import { between } from './selection.js';
 
@@ -21,7 +22,7 @@ const scrollBar = 16;
 const holdFor = 5000;
 
 /** @param {Column} c */
-const classes = (c) => `c-${c.id.split(':')[0]} ${c.classes ?? ''}`;
+const classes = (c) => `c-${c.id.split(':')[0]} ${c.classes ?? ''} ${c.line ?? ''}`;
 
 /** A row or a heading on the screen, and what it last showed. */
 class Line {
@@ -37,6 +38,7 @@ class Line {
     this.tr = h('tr', { role: 'row' });
     this.updates = (item instanceof Row ? columns : []).map((c) => {
       const td = add(this.tr, 'td', { role: 'cell', class: classes(c) });
+      td.style.setProperty('--track', String(c.track));
       return c.cell?.(td) ?? ((/** @type {Row} */ row, /** @type {Context} */ context) => setText(td, c.text?.(row, context) ?? ''));
     });
     if (!(item instanceof Row)) {
@@ -75,6 +77,7 @@ class Line {
 /** @param {Column} c */
 function header(c) {
   const th = h('th', { role: 'columnheader', scope: 'col', className: classes(c) });
+  th.style.setProperty('--track', String(c.track));
   if (c.order) th.dataset.sort = c.id;
   if (c.id === 'pick') th.append(h('input', { type: 'checkbox', aria: { label: 'Select all that match' } }));
   const obvious = c.id === 'pick' || c.id === 'act';
@@ -85,7 +88,8 @@ function header(c) {
 export class Fleet {
   /** The key of the row that keys act on. */
   cursor = '';
-  widths = new Widths();
+  /** The IDs of the columns that the user has chosen, if any. */
+  chosen = localStorage.getItem('columns')?.split(' ');
   /** Those that are shown. @type {Column[]} */ columns = [];
   /** @type {Map<string, Line>} */ #used = new Map();
   /** @type {Line[]} */ #free = [];
@@ -98,6 +102,7 @@ export class Fleet {
   #restack = false;
   #refocus = false;
   #heldUntil = 0;
+  #query = '';
   #picked = -1;
 
   /** @param {import('../main.js').App} app @param {import('./list.js').List} list */
@@ -133,7 +138,6 @@ export class Fleet {
   /** Follows a change of the list's lines. */
   arrange() {
     const { lines } = this.list;
-    this.widths.measure(this.app.store.rows);
     this.layOut();
     setAttrs(this.table, { 'aria-rowcount': String(lines.items.length + 1) });
     if (!this.app.store.rows.get(this.cursor)?.matches) this.cursor = lines.rows[0]?.key ?? '';
@@ -144,14 +148,16 @@ export class Fleet {
   /** Gives the table the columns that it has room for. */
   layOut() {
     if (!this.table.isConnected) return; // the sign-in page has replaced it
-    const { look: { sort }, tally } = this.list, sorted = sort.replace(/^-/, '');
+    const { sort, q } = this.list.look, sorted = sort.replace(/^-/, '');
     const page = $('fleet'), style = getComputedStyle(page);
     const margins = 2 * parseFloat(style.paddingLeft);
     const room = Math.min(innerWidth - scrollBar - $('main').offsetLeft, parseFloat(style.maxWidth)) - margins;
-    const { columns, tracks, least } = this.widths.fit(tally.labels, innerWidth > 720 ? room : 0, sorted);
-    page.style.cssText = `--cols: ${tracks}; --room: ${room}px; --least: ${least + margins}px`;
-    page.classList.toggle('broad', least > room);
-    if (String(columns.map((c) => c.id)) !== String(this.columns.map((c) => c.id))) this.#rebuild(columns);
+    const { columns, tracks, width } = layout(innerWidth > 720 ? room : 0, this.chosen, sorted);
+    page.style.cssText = `--cols: ${tracks}; --room: ${room}px; --least: ${width + margins}px`;
+    page.classList.toggle('broad', width > room);
+    const sameColumns = String(columns.map((c) => c.id)) === String(this.columns.map((c) => c.id));
+    if (!sameColumns || q !== this.#query) this.#rebuild(columns); // rows show the disks that the search has found
+    this.#query = q;
     for (const th of this.table.querySelectorAll('[data-sort]')) {
       if (sorted === th.dataset.sort) th.setAttribute('aria-sort', sorted === sort ? 'ascending' : 'descending');
       else th.removeAttribute('aria-sort');
@@ -311,7 +317,7 @@ export class Fleet {
       e.preventDefault();
       app.go(list.hash({ q: list.narrowed(target.dataset.filter) }));
     } else if (!target.closest('a') && !String(getSelection())) {
-      app.go(`#/${item.key}`);
+      app.go(pageOf(item, list.foundDisks(item)));
     }
   }
 

@@ -1,7 +1,7 @@
 // Which rows the list has, in what order and under which headings. No DOM.
 // Only rows that have changed are matched and given a sort key again.
 
-import { findColumn, natural, urgency } from './columns.js';
+import { findColumn, natural } from './columns.js';
 import { parse } from '../filter/filter.js';
 import { phases, Row } from './row.js';
 
@@ -84,9 +84,9 @@ export class Lines {
   }
 }
 
-/** What needs a person comes first. Other rows keep their place from one stage to the next. @param {Row} row */
+/** What needs a person comes first, worst first. Other rows keep their place from one stage to the next. @param {Row} row */
 function defaultOrder(row) {
-  if (row.group === 'needs') return row.stall ? '0' : `1${urgency(row)}`;
+  if (row.group === 'needs') return `1${natural(String(row.problems[0].rank))}`;
   return row.unseen ? '2' : '3';
 }
 

@@ -1,6 +1,7 @@
 // The page of machines: its filter and tools, and which rows the table or the rack picture shows.
 
 import { $, setAttrs, setText } from './columns.js';
+import { diskSearch } from './disk_search.js';
 import { Fleet } from './fleet.js';
 import { h, keep } from '../lib/html.js';
 import { Lines, tally } from './lines.js';
@@ -23,6 +24,7 @@ const restPerRow = 0.1;
 export class List {
   /** @type {Look} */ look = { q: '', sort: '', group: '', view: '' };
   lines = new Lines(this.look);
+  foundDisks = diskSearch('');
   tally = tally(new Map());
   /** What is loaded when it is first needed, by module. @type {Map<string, any>} */ #parts = new Map();
   // The store's shape when it was last counted and ordered.
@@ -84,6 +86,7 @@ export class List {
     this.look = { q, sort, group, view: view === 'racks' ? view : '' };
     this.app.listHash = this.hash({});
     this.lines = new Lines(this.look);
+    this.foundDisks = diskSearch(q);
     if ($('q').value.trim() !== q) $('q').value = q;
     setAttrs($('as-list'), { href: this.hash({ view: '' }), 'aria-current': String(!this.look.view) });
     setAttrs($('as-racks'), { href: this.hash({ view: 'racks' }), 'aria-current': String(Boolean(this.look.view)) });
@@ -111,7 +114,7 @@ export class List {
     const counted = this.tally;
     if (!paused) this.#catchUp(shown && !held);
     if (!shown) return;
-    this.view?.paint({ why: why(), now: store.now(), who: socket.who }, tick);
+    this.view?.paint({ why: why(), now: store.now(), who: socket.who, foundDisks: this.foundDisks }, tick);
     if (this.selection.size || !$('selection').hidden) this.#part('list/selection_bar', (m) => new m.SelectionBar(this.app))?.paint();
     this.#summary(held && this.#ordered !== store.shape, tick);
     if (!paused && (store.batches.size || !$('batches').hidden)) this.#part('list/batches', (m) => new m.BatchLines(this.app))?.paint(tick, held);

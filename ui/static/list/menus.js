@@ -25,6 +25,7 @@ function moreItems(app) {
   return [
     { act: 'import', label: 'Import a host list…', hint: 'From a spreadsheet, CSV, YAML or a DHCP server', why, run: () => $('import').click() },
     { act: 'add', label: 'Add one machine…', hint: 'By its MAC address or serial number', why, run: () => $('add').click() },
+    { act: 'ssh', label: 'Install over SSH…', hint: 'Replace a running Linux, without PXE', run: () => app.dialog('machine/over_ssh', (m) => m.open(app)) },
     { act: 'discover', label: 'Discover BMCs…', hint: 'Find machines by searching a network for their BMCs', why: app.why('admin'), run: () => app.dialog('bmc/discovery', (m) => m.discoverBMCs('')) },
     rule,
     { act: 'export', label: 'Export…', hint: 'Save the listed machines as CSV, YAML or an inventory', why: empty ? 'No machine is listed.' : '', run: () => app.dialog('list/export', (m) => m.open(app)) },

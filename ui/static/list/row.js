@@ -1,12 +1,12 @@
 // One entry of the machine list, and what follows from the node's views of it. No DOM.
 
-import { secondBar, span, stamp, text, when, phaseWord } from '../lib/text.js';
+import { secondBar, span, stamp, text, when } from '../lib/text.js';
 
 export const phases = ['expected', 'discovered', 'waiting', 'queued', 'erasing', 'installing', 'installed', 'erased', 'failed', 'lost'];
 
 /** @type {Record<string, string>} */
 const groupOf = {
-  waiting: 'needs', failed: 'needs', lost: 'needs', discovered: 'fresh', expected: 'expected',
+  discovered: 'fresh', expected: 'expected', waiting: 'working', failed: 'working', lost: 'working',
   queued: 'working', erasing: 'working', installing: 'working', installed: 'rest', erased: 'erased',
 };
 /** The row's button is the first of these that the node allows. */
@@ -42,17 +42,21 @@ export class Row {
     this.revision = ++Row.revision;
     this.name = m?.name || t?.network_config?.hostname || text.newMachineName(this.mac);
     this.phase = (m ?? t).phase;
-    this.group = this.question || this.stall || this.degraded || this.bad ? 'needs' : groupOf[this.phase] ?? 'rest';
+    this.group = this.problems.length > 0 ? 'needs' : groupOf[this.phase] ?? 'rest';
   }
 
   /** @returns {string} */
   get says() { return this.question || (this.machine ?? this.task)?.phase_text || ''; }
+  /** The same with every problem. @returns {string} */
+  get detail() { return (this.machine ?? this.task)?.detail || this.says; }
+  /** Why it needs attention, worst first. @returns {{kind: string, severity: string, rank: number, text: string}[]} */
+  get problems() { return (this.machine ?? this.task)?.problems ?? []; }
   /** @returns {string} */
   get question() { return this.machine?.question ?? ''; }
   /** @returns {{text: string, hint: string}|null} */
   get stall() { return (this.machine ?? this.task)?.stall ?? null; }
   /** @returns {string} */
-  get mac() { return this.task?.target_mac || this.machine?.ids?.macs?.[0] || ''; }
+  get mac() { return this.machine?.boot_mac || this.machine?.ids?.macs?.[0] || this.task?.target_mac || ''; }
   /** @returns {string} */
   get ip() {
     const m = this.machine;
@@ -62,13 +66,11 @@ export class Row {
   get image() { return (this.working || this.task?.phase === 'waiting' ? this.task?.image : '') || this.machine?.installed?.image || this.task?.image || ''; }
   get working() { return this.phase === 'installing' || this.phase === 'erasing'; }
   /** The disk is complete, but its system has not come up yet. */
-  get written() { return this.phase === 'installed' && this.task?.status === 'completed' && !this.task.came_up && !this.task.erase; }
+  get written() { return this.state === 'written'; }
   /** What its task is. */
   get work() { return this.task?.erase ? 'erase' : 'install'; }
   /** Its system has lost a disk, or its storage has a fault. */
   get degraded() { return this.machine?.storage?.state === 'degraded'; }
-  /** It has a fault, and nobody has accepted that or taken it out of service. */
-  get bad() { return Boolean(this.machine?.verdict?.needs_person); }
   /** What is on its disk, as opposed to what a task was to put there. @returns {string} */
   get system() { return this.machine?.unfinished ? 'None' : this.machine?.installed?.image ?? ''; }
   get unseen() { return Boolean(this.machine?.unseen_since); }
@@ -103,13 +105,8 @@ export class Row {
     return this.group === 'needs' && who?.role !== 'viewer' && !approved;
   }
 
-  /** The state in a word. */
-  get state() {
-    if (this.question) return 'question';
-    if (this.phase === 'installed' && this.unseen) return 'not seen';
-    if (this.phase === 'installed' && this.degraded) return 'degraded';
-    return this.written ? 'written' : phaseWord(this.phase);
-  }
+  /** The state in a word. @returns {string} */
+  get state() { return this.machine?.state ?? this.phase; }
 
   /** Says for how long a start would erase the machine, or "". @param {number} now */
   stillApproved(now) {
@@ -121,24 +118,13 @@ export class Row {
 
   /** The state in a sentence. @param {number} now the node's time in ms @param {any} [who] the user */
   status(now, who) {
-    const says = [this.#situation(now), this.machine?.storage?.text, ...this.#unsaidConcerns(), this.stillApproved(now)].filter(Boolean).join(' · ');
+    let { detail } = this;
+    if (this.state === 'not seen' && !this.machine.out_of_service) {
+      detail = detail.replace(this.says, `not seen for ${span(now - when(this.machine.unseen_since))}`);
+    }
+    const says = [detail, this.stillApproved(now)].filter(Boolean).join(' · ');
     // The node tells everybody the same.
     return this.needs(who) ? says : says.replace('waits for you ', 'waits for someone ');
-  }
-
-  #unsaidConcerns() {
-    /** @type {string[]} */
-    const concerns = this.bad ? [...this.machine.verdict.concerns ?? [], this.machine.verdict.unsettled ?? '', this.machine.verdict.revoked ?? ''] : [];
-    return concerns.filter((concern) => !this.says.includes(concern) && !this.machine.storage?.text?.includes(concern));
-  }
-
-  /** @param {number} now */
-  #situation(now) {
-    if (this.stall) return this.stall.text;
-    if (this.state === 'not seen') return `not seen for ${span(now - when(this.machine.unseen_since))}`;
-    const reason = this.machine?.out_of_service;
-    if (!reason || this.says.includes(`out of service: ${reason}`)) return this.says;
-    return `out of service: ${reason}${this.phase === 'discovered' ? '' : ` · ${this.says}`}`;
   }
 
   /** A label's value, or "". @param {string} key @returns {string} */

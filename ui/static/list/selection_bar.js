@@ -15,7 +15,8 @@ const actions = [
   { act: 'scan', label: 'Scan again…', hint: 'Have the disks reported anew' },
   { act: 'cancel', label: 'Cancel tasks…', hint: 'Stop the installs and erases that are open' },
   { act: 'check', label: 'Check…', hint: 'Health, cables and differences in one table' },
-  { act: 'boot', label: 'Boot once…', hint: 'Start a rescue system or another boot profile' },
+  { act: 'rescue', label: 'Rescue…', hint: 'Boot a rescue system with SSH', role: 'holder' },
+  { act: 'boot', label: 'Boot once…', hint: 'Start another boot profile' },
   rule,
   { act: 'power_on', label: 'Power on…' },
   { act: 'power_off', label: 'Power off…' },
@@ -25,6 +26,7 @@ const actions = [
   { act: 'create_bmc_account', label: 'Create BMC accounts…', hint: 'Let the agent give LPMOS a login', role: 'admin' },
   rule,
   { act: 'label', label: 'Label…', hint: 'Set or remove labels, such as rack=r7' },
+  { act: 'add_to_pool', label: 'Add to pool…', hint: 'Let users allocate these machines', role: 'admin' },
   { act: 'out_of_service', label: 'Take out of service…', hint: 'Refuse installs, and say why' },
   { act: 'in_service', label: 'Put back in service…', hint: 'Allow installs again' },
   { act: 'protect', label: 'Protect…', hint: 'Refuse installs and erases until an admin allows them' },
@@ -38,6 +40,8 @@ const actions = [
 export function run(app, action, machines) {
   if (action === 'install' || action === 'erase') app.dialog('batch/review', (m) => m.open(app, { machines, erase: action === 'erase' }));
   else if (action === 'check') app.dialog('machine/check', (m) => m.open(app, machines));
+  else if (action === 'rescue') app.dialog('power/rescue', (m) => m.rescue(app, machines));
+  else if (action === 'add_to_pool') app.dialog('pools/add', (m) => m.addToPool(app, machines));
   else if (action === 'out_of_service') app.dialog('list/service', (m) => m.takeOut(app, machines));
   else if (action === 'in_service') app.dialog('list/service', (m) => m.putBack(app, machines));
   else app.dialog('batch/actions', (m) => m.run(app, action, machines));
@@ -72,7 +76,9 @@ export class SelectionBar {
     for (const row of selection.shown()) {
       for (const action of row.actions) allowed.add(action);
       allowed.add(row.machine.out_of_service ? 'in_service' : 'out_of_service');
+      if (!row.machine.pool) allowed.add('add_to_pool');
     }
+    if (allowed.has('boot')) allowed.add('rescue');
     return actions.map((item) => {
       const { act, role } = item;
       if (!act) return item;

@@ -20,7 +20,7 @@ const words = {
   release: ['Release…', 'Let it netboot again'],
   resolve: ['Resolve…', 'Say whether this is one machine or two'],
   settle: ['Resolve…', 'Say whether this is one machine or two'],
-  boot: ['Boot once…', 'Start a rescue system or another boot profile'],
+  boot: ['Boot once…', 'Start a boot profile'],
   cancel_boot: ['Cancel one-time boot…', 'It then boots as it did before'],
   end_every_boot: ['Stop booting every time…', 'It then boots its own disk'],
   protect: ['Protect…', 'Refuse every install and erase'],
@@ -44,8 +44,8 @@ const switches = {
 
 // A "-" is a line between groups.
 const powerMenu = ['power_on', 'power_off', 'power_cycle', '-', 'boot', 'cancel_boot', 'end_every_boot', '-', 'identify', 'power_status', 'set_up_power'];
-const moreMenu = ['release', 'resolve', 'settle', 'approve', 'retry', 'scan', 'install', '-', 'reject', 'cancel', 'delete', '-',
-  'edit', 'medium', 'recording', 'service', 'protect', 'unprotect', '-', 'extend', 'reassign', 'return', 'erase', 'forget'];
+const moreMenu = ['release', 'resolve', 'settle', 'approve', 'retry', 'scan', 'install', 'rescue', '-', 'reject', 'cancel', 'delete', '-',
+  'edit', 'medium', 'ssh', 'recording', 'service', 'protect', 'unprotect', '-', 'add_to_pool', 'extend', 'reassign', 'return', 'erase', 'forget'];
 
 export class Actions {
   #main = h('span.main-action');
@@ -100,6 +100,7 @@ export class Actions {
 
   /** Why the user cannot do that now, or "". @param {string} name @returns {string} */
   #whyNot(name) {
+    if (name === 'rescue') return this.#whyNot('boot');
     const { app } = this, { row, full } = this.page;
     const refusal = app.emergency ? full?.emergency?.[name === 'cancel_boot' ? 'power_status' : name] : undefined;
     if (refusal !== undefined) return refusal && `Unavailable: ${refusal}.`;
@@ -126,8 +127,18 @@ export class Actions {
         return { label: 'Edit…', hint: 'Name, labels, note and addresses', run: () => app.dialog('machine/record', (/** @type {any} */ m) => m.open(app, machine)) };
       case 'medium':
         return { label: 'Make a boot medium…', hint: 'An ISO that starts the agent without PXE', run: () => app.dialog('machine/medium', (/** @type {any} */ m) => m.open(machine)) };
+      case 'ssh':
+        return {
+          label: 'Install over SSH…', hint: 'Replace a running Linux, without PXE',
+          run: () => app.dialog('machine/over_ssh', (/** @type {any} */ m) => m.open(app, machine)),
+        };
       case 'recording':
         return Boolean(full?.inventory) && { label: 'Record hardware…', hint: 'Download what it answers, for a bug report', run: () => app.dialog('machine/recording', (/** @type {any} */ m) => m.open(machine)) };
+      case 'add_to_pool':
+        return !machine.pool && {
+          label: 'Add to pool…', hint: 'Let users allocate this machine', why: app.why('admin'),
+          run: () => app.dialog('pools/add', (/** @type {any} */ m) => m.addToPool(app, [machine.id])),
+        };
       case 'extend':
         return machine.pool?.state === 'held' && { label: 'Extend…', hint: 'Keep it for longer', run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.extend({ ...machine, ...machine.pool }, app.store)) };
       case 'reassign':
@@ -167,6 +178,11 @@ export class Actions {
         return { label: 'Power settings', hint: (power?.driver ?? 'button') === 'button' ? 'It has no BMC, so LPMOS cannot switch it' : 'Its BMC, and what that says', href: this.page.href('power') };
       case 'console':
         return { label: 'Open the console', href: this.page.href('console') };
+      case 'rescue':
+        return this.#offered('boot') && {
+          label: 'Rescue…', hint: 'Boot a rescue system with SSH',
+          run: () => this.app.dialog('machine/boot', (/** @type {any} */ m) => m.open(this.app, 'boot', row, 'rescue')),
+        };
       case 'boot_agent':
         return can('boot') && { label: 'Boot the agent…', run: () => this.app.dialog('machine/boot', (/** @type {any} */ m) => m.open(this.app, 'boot', row, 'agent')) };
       default:

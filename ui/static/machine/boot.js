@@ -64,7 +64,8 @@ class BootDialog {
   }
 
   diskOptions(chosen = '') {
-    return (this.machine.summary?.disks ?? []).map((/** @type {any} */ d) => h('option', { value: d.id, selected: d.id === chosen }, [d.id, d.model].filter(Boolean).join(' ')));
+    const disks = (this.machine.summary?.disks ?? []).filter((/** @type {any} */ d) => d.external !== 'virtual_media');
+    return disks.map((/** @type {any} */ d) => h('option', { value: d.id, selected: d.id === chosen }, [d.id, d.model].filter(Boolean).join(' ')));
   }
 
   get alsoDisks() { return [...this.furtherDisks.querySelectorAll('select')].map((select) => select.value); }

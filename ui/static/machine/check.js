@@ -13,7 +13,7 @@ import { askWithEffects } from '../power/effects.js';
 /**
  * @typedef {{result: string, memory: string, disks: string, cables: string, node_link: string, findings?: string[]}} Cells
  * @typedef {{machine_id: string, name: string, result: string, cells: Cells, read_at?: string, tested_at?: string, testing?: string, not_tested?: string,
- *   needs_boot?: boolean, faults?: string[], faults_accepted?: boolean, unmet?: string[], accepted?: {by: string}, lines?: {part: string, text: string, bad?: boolean}[]}} Checkup
+ *   needs_boot?: boolean, faults?: string[], faults_accepted?: boolean, unmet?: string[], accepted?: {by: string}, lines?: {part: string, text: string, bad?: boolean, disk?: string, nic?: string}[]}} Checkup
  * @typedef {{machines: Checkup[], summary: string, tests?: string[]}} Table
  */
 

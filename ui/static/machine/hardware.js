@@ -1,7 +1,6 @@
 // The cards of the machine page that show what its agent reported.
 
 import { h } from '../lib/html.js';
-import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
 import { facts, mono, wideTable } from '../lib/sheet.js';
 import { memory, plural, stamp, when } from '../lib/text.js';
@@ -37,23 +36,6 @@ export function memoryCard(modules) {
   return card({ title: 'Memory modules' }, wideTable(['Slot', 'Size', 'Type', 'Part'], modules.map((d) => [
     d.slot, memory(d.size_bytes) || 'unknown', [d.type, d.speed_mts && `${d.speed_mts} MT/s`].filter(Boolean).join(' '), [d.manufacturer, d.part].filter(Boolean).join(' ')])));
 }
-
-/** @param {any} m @param {any} task its latest, or null */
-export function networkCard(m, task) {
-  /** @type {Record<string, number>} */
-  const places = m.card_places ?? {};
-  /** @type {any[]} */
-  const nics = m.inventory.nics;
-  const own = nics.filter((n) => places[n.mac]).sort((a, b) => places[a.mac] - places[b.mac]);
-  const notes = nics.filter((n) => !places[n.mac]).map((n) => h('p.soft', null, `${n.name} (${n.mac}) is the BMC's link over USB, and does not count as a NIC.`));
-  const rows = own.map((n) => [h('b', null, n.name), places[n.mac], mono(n.mac), n.link ? speed(n.speed_mbps) : h('span.soft', null, 'down'), n.driver,
-    [addressText(m, task, n.mac), ' ', n.boot && h('span.badge', null, 'boot NIC')]]);
-  const says = ['A preset names the NICs of a bond by their place, since names differ from one system to the next. ', manual('first-boot#static-addresses-bonds-and-vlans')];
-  return card({ title: 'NICs', says }, wideTable(['Name', 'Place', 'MAC', 'Link', 'Driver', 'Address'], rows), notes);
-}
-
-/** @param {number} [mbps] */
-const speed = (mbps) => (mbps ? `${mbps / 1000} Gbit/s` : 'up');
 
 /** What its record says about the network. @param {any} m @param {HTMLElement|null} edit */
 export function addressingCard(m, edit) {

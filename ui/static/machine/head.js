@@ -24,7 +24,8 @@ export function situation({ row, task, full }, now) {
   const up = row.phase === 'installed' && task?.came_up;
   if (up) return row.unseen ? '' : `Came up from its own disk at ${stamp(up.at, now)}${up.hostname ? ` as ${up.hostname}` : ''}.`;
   if (task?.plan && task.status === 'pending_approval' && !row.question) return '';
-  const inNotes = [row.machine?.power?.problem, row.machine?.out_of_service, task?.error?.message, full?.fast_boot_text];
+  if (row.stall && !row.question) return '';
+  const inNotes = [...full?.checkup?.faults ?? [], row.machine?.power?.problem, row.machine?.out_of_service, task?.error?.message, full?.fast_boot_text];
   return inNotes.some((said) => said && row.says.includes(said)) ? '' : row.says;
 }
 
@@ -67,7 +68,7 @@ function systemCell(m, now) {
 /** @param {any} m */
 function hardwareCell({ inventory, summary: s }) {
   if (!inventory) return cell('Hardware', none('Not reported yet'));
-  const parts = [s.cores && plural(s.cores, 'core', 'cores'), memory(s.memory_bytes), plural(s.disks?.length ?? 0, 'disk', 'disks')];
+  const parts = [s.cores && plural(s.cores, 'core', 'cores'), memory(s.memory_bytes), plural(s.disk_count, 'disk', 'disks')];
   return cell('Hardware', [s.vendor, s.product].filter(Boolean).join(' ') || none('No model reported'), parts.filter(Boolean).join(' · '));
 }
 

@@ -10,32 +10,45 @@ import { stamp } from '../lib/text.js';
 
 /** @typedef {import('./check.js').Checkup} Checkup */
 
-/** @param {any} app @param {Checkup} c */
-export function healthCard(app, c) {
+/** Whether the findings are shown at the top of the page. @param {Checkup} c */
+const isAlarming = (c) => c.result === 'bad' || c.result === 'unexpected';
+
+/** @param {import('./machine.js').Page} page @param {Checkup} c */
+export function healthCard(page, c) {
+  const { app } = page;
   const now = app.store.now(), why = app.why();
   const dates = [c.read_at ? `read ${stamp(c.read_at, now)}` : 'Its agent has sent no health data.', c.tested_at && `tested ${stamp(c.tested_at, now)}`, c.testing && 'a test is awaited'];
   /** @type {[string, any][]} */
-  const parts = (c.lines ?? []).map(({ part, text, bad }) => [part[0].toUpperCase() + part.slice(1), bad ? h('b.warn', null, text) : text]);
+  const parts = (c.lines ?? []).filter((line) => !line.disk && !line.nic)
+    .map(({ part, text, bad }) => [part[0].toUpperCase() + part.slice(1), bad ? h('b.warn', null, text) : text]);
+  parts.push(['Disks', c.cells.disks && h('a', { href: page.href('disks') }, c.cells.disks)]);
+  parts.push(['NICs', c.cells.cables && h('a', { href: page.href('network') }, 'Links and switch ports')]);
   const unaccepted = (c.unmet && !c.accepted) || (c.faults && !c.faults_accepted);
   const actions = [h('button.small', { type: 'button', data: { do: 'check' }, onclick: () => openCheck(app, [c.machine_id]) }, 'Check…'),
     unaccepted && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept' }, onclick: () => askToAccept(c) }, 'Accept as it is…'),
     (c.accepted || c.faults_accepted) && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'end-acceptance' }, onclick: () => askToEndAcceptance(c) }, 'Take acceptance back…')];
-  return card({ title: 'Health and cables', actions },
+  return card({ title: 'Health', actions },
     h('div.actions', null, result(c), h('span.soft', null, dates.filter(Boolean).join(', '))),
-    c.cells.findings && h(c.result === 'bad' ? 'div.note.bad' : 'div.note', null, c.cells.findings.map((finding) => h('p', null, finding))),
-    parts.length > 0 && facts(parts));
+    !isAlarming(c) && c.cells.findings && h('div.note', null, c.cells.findings.map((finding) => h('p', null, finding))),
+    facts(parts));
 }
 
 /**
- * The card is in a tab, so what speaks against an install is also said at the top.
- * @param {Checkup} c @param {string} href of that tab @param {string} said what another note says already
+ * What speaks against an install, for the top of the page.
+ * @param {import('./machine.js').Page} page @param {Checkup} c @param {string} said what another note says already
  */
-export function healthNote(c, href, said = '') {
-  if (c.result !== 'bad' && c.result !== 'unexpected') return null;
-  if (!c.unmet && c.faults?.every((fault) => said.includes(fault))) return null;
-  const title = c.result === 'bad' ? 'Health: ' : 'Not as expected: ';
-  const [first, ...more] = c.cells.findings?.filter((finding) => !said.includes(finding)) ?? [];
-  return h('p.note.bad', null, h('b', null, title), first && `${first}. `, h('a', { href }, more.length > 0 ? `See this and ${more.length} more` : 'See its health'));
+export function healthNote(page, c, said = '') {
+  const findings = c.cells.findings?.filter((finding) => !said.includes(finding)) ?? [];
+  if (!isAlarming(c) || findings.length === 0) return null;
+  const onlyOtherFindings = !c.unmet && c.faults?.every((fault) => said.includes(fault));
+  const failing = c.lines?.find((line) => line.bad);
+  let tab = 'hardware';
+  if (failing?.disk) tab = 'disks';
+  if (failing?.nic) tab = 'network';
+  return h(onlyOtherFindings ? 'div.note.findings' : 'div.note.bad.findings', null,
+    h('p', null, h('b', null, c.result === 'bad' ? 'Health: ' : 'Not as expected: '),
+      findings.length === 1 && `${findings[0]}. `, h('a', { href: page.href(tab) }, 'Show details')),
+    findings.length > 1 && h('ul', null, findings.map((finding) => h('li', null, finding))));
 }
 
 /** @param {Checkup} c */

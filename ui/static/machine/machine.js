@@ -5,7 +5,7 @@
 import { api } from '../client/api.js';
 import { furtherFields } from '../client/record_fields.js';
 import { AuditList } from '../audit/list.js';
-import { disks, erasedDisks } from '../review/disks.js';
+import { erasedDisks } from '../review/disks.js';
 import { CertificateCard } from '../erase/certificates.js';
 import { EraseProgress } from '../erase/progress.js';
 import { h, keep } from '../lib/html.js';
@@ -17,7 +17,9 @@ import { notes } from './notes.js';
 import { Progress } from './progress.js';
 import { detailsCard, earlierTasks, rawData, taskCard, taskLog } from './summary.js';
 import { historyCard } from './history.js';
-import { addressingCard, hardwareCard, memoryCard, networkCard } from './hardware.js';
+import { addressingCard, hardwareCard, memoryCard } from './hardware.js';
+import { disksCard } from './disks.js';
+import { nicsCard } from './nics.js';
 import { healthCard } from './health.js';
 import { PowerCards } from './power.js';
 import { reloadOn } from '../client/reload.js';
@@ -60,7 +62,7 @@ export class Page {
     this.log = h('details.card', null, h('summary', null, 'Log of the task'), part('log'));
     const panels = {
       summary: [h('div.two', null, part('task'), part('record')), this.certificates.el],
-      disks: [part('layout'), part('disks')],
+      disks: [part('disks'), part('layout')],
       hardware: [h('div.two', null, part('hardware'), h('div.stack', null, part('health', 'div.health'), part('changes'), part('memory'))), part('noHardware')],
       network: [part('nics'), part('addressing')],
       power: this.power.el,
@@ -144,6 +146,15 @@ export class Page {
     this.erase.paint(t);
     this.paintPanels(row, now);
     this.openTab();
+    this.revealFoundDisk();
+  }
+
+  /** Scrolls to the disk of a search, but only once. */
+  revealFoundDisk() {
+    if (this.revealed) return;
+    const row = this.part.disks.querySelector('.found');
+    row?.scrollIntoView({ block: 'nearest' });
+    this.revealed = Boolean(row);
   }
 
   paintMissing() {
@@ -165,16 +176,15 @@ export class Page {
     this.certificates.paint();
     this.show('layout', [m?.storage_layout, planned], () => [m?.storage_layout && card({ title: 'Layout' }, drawLayout(m.storage_layout)),
       planned && card({ title: 'Planned layout' }, drawLayout(planned))]);
-    this.show('disks', [inv?.disks, dies, m?.installed, m?.checkup?.lines, m?.storage?.lost], () => {
-      if (!inv) return notReported('disks');
-      return card({ title: 'Disks' }, inv.disks?.length ? disks(m, dies) : h('p.soft', null, 'The agent found no disk.'));
-    });
+    const found = this.app.router.params.getAll('disk');
+    this.show('disks', [inv?.disks, dies, found, m?.summary, m?.checkup?.disks, m?.checkup?.read_at, m?.storage?.lost],
+      () => (inv ? disksCard(m, { erased: dies ?? [], found, now }) : notReported('disks')));
     this.show('hardware', [m?.reported_at, m?.ids], () => inv && hardwareCard(m, now));
     this.show('changes', [Boolean(inv), m?.history], () => inv && historyCard(m.history, now));
     this.show('noHardware', Boolean(inv), () => !inv && notReported('processors and memory'));
-    this.show('health', [m?.checkup, why], () => m?.checkup && healthCard(this.app, m.checkup));
+    this.show('health', [m?.checkup, why], () => m?.checkup && healthCard(this, m.checkup));
     this.show('memory', m?.memory_modules, () => m?.memory_modules?.length && memoryCard(m.memory_modules));
-    this.show('nics', [inv?.nics, m?.card_places, m?.assigned, m?.addresses, t?.came_up], () => (inv?.nics?.length ? networkCard(m, t) : notReported('NICs')));
+    this.show('nics', [inv?.nics, m?.checkup?.cables, m?.boot_mac, m?.card_places, m?.assigned, m?.addresses, t?.came_up], () => (inv?.nics?.length ? nicsCard(m, t) : notReported('NICs')));
     this.show('addressing', m && [m.name, m.address, m.gateway, m.dns, m.dhcp, m.other_addresses, m.waiting_addresses, m.installed_with, m.ids, why], () => m && addressingCard(m, this.actions.button('edit', { small: true })));
     this.power.paint(row);
     this.show('timeline', moments, () => card({ title: 'The latest boot' }, timeline(moments)));

@@ -23,7 +23,7 @@ export async function open({ id, name }) {
   }
 }
 
-/** @param {string} title @param {string} path @param {{uplink: Record<string, any>, arch: string, valid_seconds: number}} draft */
+/** @param {string} title @param {string} path @param {{uplink: Record<string, any>, arch: string, valid_seconds: number, warnings?: string[]}} draft */
 function showForm(title, path, draft) {
   const known = draft.uplink;
   const [address, gateway, dns, vlan, cards] = ['address', 'gateway', 'dns', 'vlan', 'cards'].map((key) => textInput({ value: String(known[key] ?? '') }));
@@ -35,7 +35,8 @@ function showForm(title, path, draft) {
   const go = h('button.primary', { type: 'button', data: { do: 'medium' }, onclick: make }, 'Download ISO');
   show({
     title, narrow: true, cancel: 'Close', buttons: [go],
-    body: [h('p', null, 'UEFI boots it as a CD or from a stick, and the machine then waits in the agent. Nothing is erased without an approval.'),
+    body: [draft.warnings?.map((warning) => h('p.note.bad', null, h('b', null, 'Warning: '), warning)),
+      h('p', null, 'UEFI boots it as a CD or from a stick, and the machine then waits in the agent. Nothing is erased without an approval.'),
       h('p', null, `The file is a secret. It works once, within ${draft.valid_seconds / 3600} hours, and ends this machine's earlier medium. `, manual('without-pxe#boot-from-a-medium')),
       h('p.note', null, "Under Secure Boot, booting this ISO raises the machine's SBAT level, so an OS with an outdated GRUB or shim stops booting. ",
         'Update them first if you may keep that OS. To recover, turn Secure Boot off, update them, and turn it on again. ', manual('secure-boot')),

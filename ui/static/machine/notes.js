@@ -43,7 +43,7 @@ function faults(page, now) {
     m?.missing_disks && missingNote(app, m),
     m?.verdict?.revoked && m.revocation && revocationNote(m.verdict.revoked, m.revocation),
     m?.storage && storageNote(app, m),
-    m?.checkup && healthNote(m.checkup, page.href('hardware'), m.storage?.text),
+    m?.checkup && healthNote(page, m.checkup, m.storage?.text),
     row.stall && stallNote({ ...row.stall, hint: advise(page, row.stall.hint) }, now, consoleLink(app, row.machine)),
     m?.unseen_since && power?.state !== 'off' && h('p.note.bad', null, `Its system last answered on the network at ${stamp(m.unseen_since, now)}. Check its power, its cable and its console.`),
     (t?.error || (m?.unfinished && !row.working)) && failureNote(page),

@@ -29,7 +29,7 @@ export function timeline(all) {
   if (!all.length) return h('p.soft', null, text.empty.timeline);
   const from = Math.max(0, all.findLastIndex((m) => m.begins && m.milestone === 'asks'));
   const line = all.slice(from).filter((m) => m.milestone || m.stall || m.hint);
-  const longest = Math.max(1, ...line.map((m) => m.waited ? 0 : m.took_ms ?? 0));
+  const longest = Math.max(1, ...line.map((m) => m.waited ? 0 : m.duration_ms ?? 0));
   const before = all.slice(0, from);
   return [
     line.length > 0 && h('ol.way-line', { tabIndex: 0, aria: { label: t.title } }, line.map((m) => stop(m, longest))),
@@ -41,11 +41,11 @@ export function timeline(all) {
 function stop(m, longest) {
   const t = text.timeline;
   const bar = h('i');
-  bar.style.transform = `scaleX(${Math.min(1, (m.took_ms ?? 0) / longest).toFixed(4)})`;
+  bar.style.transform = `scaleX(${Math.min(1, (m.duration_ms ?? 0) / longest).toFixed(4)})`;
   return h('li', { data: { milestone: m.milestone || m.step || 'failed', ...(m.slowest ? { slowest: '' } : {}) } },
     h('time', { title: m.at }, clock(m.at)),
     m.stall && m.hint ? stalledSign() : h('b', null, t[m.milestone || m.step] ?? m.milestone ?? t.failed),
-    h('span.took', null, m.took_ms > 0 && [h('span.span', { aria: { hidden: 'true' } }, !m.waited && bar), h('span', null, took(m.took_ms)),
+    h('span.took', null, m.duration_ms > 0 && [h('span.span', { aria: { hidden: 'true' } }, !m.waited && bar), h('span', null, took(m.duration_ms)),
       m.slowest && h('em', null, t.slowest), m.waited && h('em.soft', null, t.waited)]),
     h('span', null, m.text, node(m)));
 }

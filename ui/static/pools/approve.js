@@ -10,7 +10,7 @@ import { diskName, plural } from '../lib/text.js';
 import { policyText } from '../review/approval.js';
 import { option } from '../settings/parts.js';
 
-/** @param {import('../settings/view.js').View} view @param {string} name */
+/** @param {{reload: () => void}} view @param {string} name */
 export function review(view, name) {
   const path = `/pools/${encodeURIComponent(name)}`;
   return openWith([call('GET', `${path}/review`)], (/** @type {any[]} */ [shown]) => {
@@ -18,7 +18,14 @@ export function review(view, name) {
     const lines = shown.machines.map((/** @type {any} */ row) => ({ row, box: h('input', { type: 'checkbox', disabled: Boolean(row.problem), checked: !row.problem && !row.has_data }) }));
     const ticked = () => lines.filter(({ box }) => box.checked).map(({ row }) => row);
     const typed = textInput({ id: 'count', inputMode: 'numeric' }), prompt = h('label', { htmlFor: 'count' }), alone = h('input', { type: 'checkbox' });
+    const selectable = lines.map(({ box }) => box).filter((box) => !box.disabled);
+    const all = h('input', { type: 'checkbox', oninput: () => selectable.forEach((box) => { box.checked = all.checked; }) });
+    const withData = lines.filter(({ row }) => row.has_data && !row.problem).length;
+    const selectAll = selectable.length > 1 && h('label.check', null, all, `Select all ${selectable.length}`,
+      withData > 0 && h('b.warn', null, `including ${plural(withData, 'machine', 'machines')} that will be erased now`));
     const recount = () => {
+      all.checked = selectable.every((box) => box.checked);
+      all.indeterminate = !all.checked && selectable.some((box) => box.checked);
       typed.value = '';
       prompt.textContent = promptFor(ticked());
     };
@@ -27,7 +34,7 @@ export function review(view, name) {
       title: `Approve the disks of pool ${name}?`, button: 'Approve', danger: true, wide: true,
       says: `From now on, whoever holds one of these machines may install and erase it without asking. Every return shuts it down, and erases it by method ${shown.erase}.`,
       body: [secondNote(shown.second, alone), shown.warnings?.map((/** @type {string} */ warning) => h('p.note', null, `Each machine: ${warning}`)),
-        h('div', { oninput: recount }, stackingTable(['Machine', 'Disks', 'Now'], lines.map(cells))), h('div.field', null, prompt, typed)],
+        h('div', { oninput: recount }, selectAll, stackingTable(['Machine', 'Disks', 'Now'], lines.map(cells))), h('div.field', null, prompt, typed)],
       run: () => call('POST', `${path}/approve`, {
         plans: ticked().map(({ machine_id, plan_hash, has_data, disks }) => ({ machine_id, plan_hash, has_data, disks })),
         confirm: Number(typed.value) || 0, shutdowns: ticked().filter((row) => row.start?.how === 'restart').length, over_cap: alone.checked,

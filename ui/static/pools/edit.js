@@ -22,26 +22,38 @@ async function matching(filter) {
   return found.machines.map((/** @type {{id: string}} */ m) => m.id);
 }
 
-/** @param {View} view @param {Pool} [old] */
-export function edit(view, old) {
+/** The form fields for a pool's name and settings. @param {Pool} [old] */
+export function poolFields(old) {
   const name = textInput({ value: old?.name, required: true, disabled: Boolean(old), autocapitalize: 'none', maxLength: 64 });
-  const names = textArea(3), select = textInput({ maxLength: 2000, placeholder: 'rack=r7' });
   const erase = h('select', null, options([['clear', 'Clear: works with every disk'], ['purge', 'Purge: needs disks that can sanitize themselves']]));
   const longest = textInput({ type: 'number', min: 1, max: 87600, value: old?.longest_hours });
-  names.value = old?.machines.map((m) => m.name).join(' ') ?? '';
   erase.value = old?.erase ?? 'clear';
+  return {
+    name: field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'),
+    settings: [field('erase', 'Erase between holders', erase),
+      field('longest_hours', 'Longest time, in hours', longest, 'Leave it empty for no limit.')],
+    read: () => ({ name: name.value.trim(), erase: erase.value, longest_hours: Number(longest.value) }),
+  };
+}
+
+/** @param {View} view @param {Pool} [old] */
+export function edit(view, old) {
+  const fields = poolFields(old);
+  const names = textArea(3), select = textInput({ maxLength: 2000, placeholder: 'rack=r7' });
+  names.value = old?.machines.map((m) => m.name).join(' ') ?? '';
   const check = replacing('pool', gist(old));
   openForm({
     title: old ? `Change the pool ${old.name}` : 'Add a pool', button: 'Save pool', wide: true,
-    body: [field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'), field('machines', 'Machines', names, 'Their names, with spaces between them.'),
+    body: [fields.name, field('machines', 'Machines', names, 'Their names, with spaces between them. You can also select machines in the list and choose Add to pool.'),
       field('select', 'Also add those that match', select, 'A filter, which is read only now. * means all.'),
-      field('erase', 'Erase between holders', erase), field('longest_hours', 'Longest time, in hours', longest, 'Leave it empty for no limit.')],
+      fields.settings],
     save: async () => {
-      const chosenName = name.value.trim(), { pools } = await call('GET', '/pools');
+      const { name: chosenName, ...settings } = fields.read();
+      const { pools } = await call('GET', '/pools');
       check(chosenName, gist(pools.find((/** @type {Pool} */ pool) => pool.name === chosenName)));
       const named = names.value.split(/[\s,]+/).filter(Boolean).map((/** @type {string} */ word) => old?.machines.find((m) => m.name === word)?.id ?? word);
       const machines = [...named, ...await matching(select.value.trim())];
-      return call('PUT', `/pools/${encodeURIComponent(chosenName)}`, { machines, erase: erase.value, longest_hours: Number(longest.value) });
+      return call('PUT', `/pools/${encodeURIComponent(chosenName)}`, { machines, ...settings });
     },
     done: (/** @type {Pool} */ pool) => pool.machines.some((m) => m.unapproved) && review(view, pool.name),
   });

@@ -1,5 +1,6 @@
 // Taking machines from a pool, keeping them for longer, and handing them back.
 
+import { someOf } from '../batch/actions.js';
 import { api, call } from '../client/api.js';
 import { ask, show } from '../lib/dialogs.js';
 import { field, options, textArea, textInput } from '../lib/fields.js';
@@ -8,17 +9,28 @@ import { openWith } from '../lib/sheet.js';
 import { styles } from '../lib/styles.js';
 import { plural, stamp } from '../lib/text.js';
 import { openForm, option } from '../settings/parts.js';
+import { durations } from './durations.js';
 import { expiryText, heldText } from './words.js';
 
 await styles('settings/settings.css');
 
 /** @typedef {import('./words.js').Member} Member */
 
-/** @param {string} label @param {string} chosen hours, or "" */
-function timeField(label, chosen) {
-  const choice = h('select', null, options([['', 'As long as the pool allows'], ['4', '4 hours'], ['24', '1 day'], ['72', '3 days'], ['168', '1 week'], ['720', '30 days']]));
-  choice.value = chosen;
-  return { el: field('until', label, choice, 'At the end of that time, a machine is shut down and erased. You are warned first.'), seconds: () => Number(choice.value) * 3600 };
+/** @param {string} label @param {string} chosen hours, or "" for the longest @param {number} [limit] the pool's, in hours */
+function timeField(label, chosen, limit) {
+  const choice = h('select');
+  /** @param {number|undefined} hours @param {string} wanted */
+  const setLimit = (hours, wanted = choice.value) => {
+    const offered = durations(hours);
+    choice.replaceChildren(...options(offered));
+    choice.value = offered.some(([value]) => value === wanted) ? wanted : '';
+  };
+  setLimit(limit, chosen);
+  return {
+    el: field('until', label, choice, 'At the end of that time, a machine is shut down and erased. You are warned first.'),
+    seconds: () => Number(choice.value) * 3600,
+    setLimit,
+  };
 }
 
 /** @param {any} app @param {{name: string}[]} presets */
@@ -42,7 +54,9 @@ export function allocate(app, pools) {
   return openWith([api.presets()], (/** @type {any[]} */ [{ presets }]) => {
     const pool = h('select', null, options(pools.map((p) => [p.name, `${p.name} (${p.machines.filter((m) => m.state === 'free').length} free)`])));
     const count = textInput({ type: 'number', value: 1, min: 1, max: 1000, required: true }), select = textInput({ maxLength: 2000, placeholder: 'memory>=256G' });
-    const purpose = textInput({ required: true, maxLength: 256 }), time = timeField('Keep them for', ''), install = installFields(app, presets);
+    const purpose = textInput({ required: true, maxLength: 256 }), time = timeField('Keep them for', '', pools[0].longest_hours);
+    const install = installFields(app, presets);
+    pool.addEventListener('input', () => time.setLimit(pools[pool.selectedIndex].longest_hours));
     /** @type {import('./words.js').Holder[]} */
     const groups = app.socket.who.holders.slice(1);
     const group = h('select', null, options([['', 'Only me'], ...groups.map(({ name }) => [name, `Group ${name}`])]));
@@ -57,17 +71,35 @@ export function allocate(app, pools) {
   });
 }
 
-/** @param {{machines: unknown[], earlier?: number, warnings?: string[], problem?: string}} got */
-function showRemarks({ machines, earlier, warnings = [], problem }) {
-  const remarks = [earlier && `You already had ${plural(earlier, 'machine', 'machines')} for this purpose. For more, ask for a higher number.`,
-    problem && `Not all are being installed: ${problem}`, ...warnings].filter(Boolean);
-  if (remarks.length) show({ title: `You hold ${plural(machines.length, 'machine', 'machines')} for this`, narrow: true, cancel: 'Close', body: remarks.map((remark) => h('p.note', null, remark)) });
+/**
+ * A plain success needs no dialog, since the machines appear under "My machines".
+ * @param {{machines: {name: string}[], earlier?: number, warnings?: string[], problem?: string}} got
+ */
+function showRemarks({ machines, earlier = 0, warnings = [], problem }) {
+  if (!earlier && !problem && warnings.length === 0) return;
+  show({
+    title: `${plural(machines.length, 'machine', 'machines')} allocated`, narrow: true, cancel: 'Close',
+    body: [
+      h('p', null, h('b', null, someOf(machines.map((m) => m.name)))),
+      earlier > 0 && h('p', null, `You already had ${plural(earlier, 'machine', 'machines')} for this purpose. For more, ask for a higher number.`),
+      problem && h('p.note.bad', null, `Not all are being installed: ${problem}`),
+      warnings.length > 0 && h('details.note', { open: warnings.length <= 3 },
+        h('summary', null, plural(warnings.length, 'warning', 'warnings')),
+        h('ul', null, warnings.map((warning) => h('li', null, warning)))),
+    ],
+  });
 }
 
 /** @param {Member} m @param {{now: () => number}} clock */
 export function extend(m, clock) {
+  const request = call('GET', `/pools/${encodeURIComponent(m.pool)}`);
+  return openWith([request], ([pool]) => extendForm(m, clock, pool.longest_hours));
+}
+
+/** @param {Member} m @param {{now: () => number}} clock @param {number} [limit] the pool's, in hours */
+function extendForm(m, clock, limit) {
   const { until, suspended_until: suspended } = m.allocation;
-  const time = timeField('From now, keep it for', '72'), agreed = h('input', { type: 'checkbox' });
+  const time = timeField('From now, keep it for', '72', limit), agreed = h('input', { type: 'checkbox' });
   const warning = h('div.note', null, option(agreed, 'Shorten the allocation', 'With this choice, the machine is erased earlier.'));
   const check = () => {
     const current = until ? Date.parse(until) : Infinity;
@@ -99,7 +131,7 @@ export function reassign(m, clock) {
   return openWith([call('GET', `/pools/${encodeURIComponent(m.pool)}`)], (/** @type {any[]} */ [pool]) => {
     const kind = h('select', null, options([['user', 'A user'], ['group', 'A group or an API token']]));
     const name = textInput({ required: true, maxLength: 256, autocapitalize: 'none' });
-    const purpose = textInput({ required: true, maxLength: 256 }), time = timeField('Allocate it for', ''), expiry = h('b');
+    const purpose = textInput({ required: true, maxLength: 256 }), time = timeField('Allocate it for', '', pool.longest_hours), expiry = h('b');
     const showExpiry = () => {
       const seconds = time.seconds() || (pool.longest_hours ?? 0) * 3600;
       expiry.textContent = seconds ? stamp(new Date(clock.now() + seconds * 1000).toISOString(), clock.now()) : 'never';

@@ -1,12 +1,12 @@
 // The user's own machines, and the free, held and returning ones of each pool.
 
 import { call } from '../client/api.js';
-import { h } from '../lib/html.js';
+import { h, state } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card, empty, pageHead } from '../lib/page.js';
-import { stackingTable } from '../lib/sheet.js';
+import { mono, stackingTable, wideTable } from '../lib/sheet.js';
 import { plural } from '../lib/text.js';
-import { hardware } from '../list/columns.js';
+import { hardware, powerSign } from '../list/columns.js';
 import { holds } from '../list/row.js';
 import { View } from '../settings/view.js';
 import { review } from './approve.js';
@@ -27,7 +27,11 @@ export class Page extends View {
       /** @type {{pools: Pool[]}} */
       const { pools } = await call('GET', '/pools');
       // What a machine is doing belongs to the data, so that the page is drawn again when that changes.
-      for (const m of pools.flatMap((pool) => pool.machines)) m.says = app.store.find(m.id)?.says;
+      for (const m of pools.flatMap((pool) => pool.machines)) {
+        const row = app.store.find(m.id);
+        m.says = row?.detail;
+        m.shown = row && [row.ip, row.state, row.image, row.machine.power?.state];
+      }
       return pools;
     };
     const sheet = h('article.sheet');
@@ -60,16 +64,25 @@ function myMachines(view, mine) {
   const rows = mine.map((m) => {
     const { holder, purpose, ending } = m.allocation;
     const end = expiryText(m.allocation, view.app.store.now());
-    return [link(m), m.says, holder.user_id ? purpose : `${purpose} (${holderName(holder)})`, ending ? h('span.badge.warn', null, `will be erased at ${end}`) : end,
+    return [link(m), ...liveCells(view.app.store.find(m.id)), holder.user_id ? purpose : `${purpose} (${holderName(holder)})`, ending ? h('span.badge.warn', null, `will be erased at ${end}`) : end,
       h('div.actions', null, view.button('button.small', 'Extend…', () => extend(m, view.app.store), m.name), view.button('button.small', 'Return…', () => handBack(m), m.name))];
   });
-  return card({ title: 'My machines' }, rows.length ? stackingTable(['Machine', 'Detail', 'For', 'Expires', ''], rows) : h('p.soft', null, 'You hold no machine.'));
+  const heads = ['Machine', 'Address', 'Power', 'State', 'Image', 'For', 'Expires', ''];
+  const none = h('p.soft', null, 'You have no machines. Choose Allocate machines to get some.');
+  return card({ title: 'My machines' }, rows.length ? wideTable(heads, rows) : none);
+}
+
+/** Address, power, state and image. @param {import('../list/row.js').Row} [row] absent while the fleet is loading */
+function liveCells(row) {
+  if (!row) return ['', '', '', ''];
+  return [mono(row.ip) || h('span.soft', null, 'None yet'), powerSign(row),
+    [state(row.phase, row.state), h('p.soft', null, row.detail)], row.image];
 }
 
 /** @param {View} view @param {Pool} pool */
 function poolCard(view, pool) {
   const { store } = view.app;
-  const counts = Object.keys(badges).map((state) => `${pool.machines.filter((m) => m.state === state).length} ${state}`);
+  const counts = Object.keys(badges).map((word) => `${pool.machines.filter((m) => m.state === word).length} ${word}`);
   const longest = pool.longest_hours ? `, and handed out for at most ${plural(pool.longest_hours, 'hour', 'hours')}` : '';
   const unapproved = pool.machines.some((m) => m.unapproved || (m.state === 'returning' && m.problem));
   const actions = isAdmin(view) && [unapproved && view.button('button', 'Review disks…', () => review(view, pool.name), pool.name), view.menu(pool.name, [

@@ -5,7 +5,7 @@ import { stamp } from '../lib/text.js';
 /**
  * @typedef {{name: string, user_id?: string}} Holder
  * @typedef {{id: string, holder: Holder, purpose: string, since: string, until?: string, suspended_until?: string, ending?: boolean}} Allocation
- * @typedef {{id: string, name: string, pool: string, state: string, problem?: string, unapproved?: boolean, allocation: Allocation, says?: string}} Member
+ * @typedef {{id: string, name: string, pool: string, state: string, problem?: string, unapproved?: boolean, allocation: Allocation, shown?: unknown, says?: string}} Member
  * @typedef {{name: string, erase: string, longest_hours?: number, machines: Member[]}} Pool
  */
 

@@ -1,6 +1,7 @@
 // The panel beside the racks: the machine that is pointed at, or else the one that was clicked.
 
 import { hardware, labelFilter, setAttrs, setText, showFlags } from '../list/columns.js';
+import { pageOf } from '../list/disk_search.js';
 import { h, keep } from '../lib/html.js';
 import { secondBar, text } from '../lib/text.js';
 
@@ -65,7 +66,7 @@ export class RackPanel {
     setText(setAttrs(this.action, { 'data-act': action, title: refusal }), actionLabels[action] ?? action);
     this.action.hidden = !action;
     this.action.disabled = Boolean(refusal);
-    setAttrs(this.link, { href: `#/${row.key}`, 'aria-label': `Open ${row.name}` });
+    setAttrs(this.link, { href: pageOf(row, this.app.list.foundDisks(row)), 'aria-label': `Open ${row.name}` });
     this.box.checked = this.app.list.selection.has(row);
   }
 
@@ -73,6 +74,7 @@ export class RackPanel {
   #details(row) {
     const { list } = this.app, m = row.machine;
     const facts = [
+      ['Disk found', list.foundDisks(row).join(', '), 'mono'],
       ['Try', row.stall?.hint], ['Address', row.ip, 'mono'], row.working ? ['Image', row.image] : ['System', row.system], ['Power', m.power?.state], ['Health', m.health],
       ['Hardware', hardware(row)], ['Model', m.summary?.product], ['Serial', m.ids?.serial, 'mono'], ['MAC', row.mac, 'mono'], ['Note', m.note],
     ].filter(([, value]) => value);

@@ -24,7 +24,7 @@ const seeded = (seed) => (n) => (seed = seed * 48271 % 2147483647) % n;
 
 test('what needs a person comes first, also under a label, and numbers sort as numbers', () => {
   const labels = { rack: 'r10' };
-  const all = fleet(row('w10', { labels }), row('W9', { labels: { rack: 'r9' } }), row('w011'), row('x', { phase: 'failed', labels }), row('y', { stall: {} }));
+  const all = fleet(row('w10', { labels }), row('W9', { labels: { rack: 'r9' } }), row('w011'), row('x', { problems: [{ rank: 10 }], labels }), row('y', { problems: [{ rank: 2 }] }));
   assert.deepEqual(listed(all), ['Needs attention', 'y', 'x', 'Discovered', 'W9', 'w10', 'w011']);
   assert.deepEqual(listed(all, { group: 'rack' }), ['rack r9', 'W9', 'rack r10', 'x', 'w10', 'No rack label', 'y', 'w011']);
   assert.deepEqual(listed(all, { sort: '-name' }), ['y', 'x', 'w011', 'w10', 'W9']);
@@ -75,10 +75,11 @@ test('a task without a machine is named by the end of its MAC', () => {
   assert.match(row('t', null, { target_mac: '52:54:00:77:00:09' }).name, /^…:77:00:09/);
 });
 
-test('a system is written, then installed, and may stop answering', () => {
-  assert.equal(row('a', { phase: 'installed' }, { status: 'completed' }).state, 'written');
-  assert.equal(row('a', { phase: 'installed' }, { status: 'completed', came_up: {} }).state, 'installed');
-  assert.equal(row('a', { phase: 'installed', unseen_since: '2026-01-01T10:00:00Z' }).status(Date.parse('2026-01-01T10:12:30Z')), 'not seen for 12 min');
+test('a row shows the node’s facts, and adds only what depends on the clock', () => {
+  const r = row('a', { phase: 'installed', state: 'written', boot_mac: 'b', ids: { macs: ['a', 'b'] }, detail: 'x · y' });
+  assert.deepEqual([r.state, r.mac, r.status(0)], ['written', 'b', 'x · y']);
+  const unseen = row('a', { phase: 'installed', state: 'not seen', unseen_since: '2026-01-01T10:00:00Z' });
+  assert.equal(unseen.status(Date.parse('2026-01-01T10:12:30Z')), 'not seen for 12 min');
 });
 
 test('units are read as people write them', () => {
@@ -100,11 +101,11 @@ test('whatever the labels say, a rack loses no machine and draws none over anoth
 });
 
 test('news is told once, and a waiting batch speaks for its machines', () => {
-  const rows = ['a', 'b', 'c'].map((name) => row(name, { phase: 'waiting' }, { batch_id: 'b-1' }));
+  const rows = ['a', 'b', 'c'].map((name) => row(name, { phase: 'waiting', problems: [{ kind: 'waiting' }] }, { batch_id: 'b-1' }));
   const store = { rows: fleet(...rows), batches: new Map([['b-1', { id: 'b-1', state: 'waiting', text: '3 wait' }]]), now: Date.now };
   const news = new News(), told = () => news.read(store).map((n) => n.says);
   assert.deepEqual(told(), ['Batch needs a review: 3 wait.']);
-  for (const r of rows) change(r, { phase: 'failed' });
+  for (const r of rows) change(r, { phase: 'failed', problems: [{ kind: 'failed' }] });
   assert.deepEqual(told(), ['a and 2 other machines need attention.']);
   assert.deepEqual(told(), []);
 });

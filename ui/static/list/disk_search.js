@@ -1,0 +1,29 @@
+// Which disks made a machine match a search. No DOM.
+
+import { parse, wordsOf } from '../filter/filter.js';
+
+/**
+ * A word that also matches the machine without its disks, such as its name, is not a disk search.
+ * @param {string} query
+ * @returns {(row: import('./row.js').Row) => string[]} the IDs of a row's matching disks
+ */
+export function diskSearch(query) {
+  const words = parse(query).problem ? [] : wordsOf(query).map((word) => parse(word).match);
+  return ({ machine, task }) => {
+    if (!machine || words.length === 0) return [];
+    /** @param {{id: string}[]} disks */
+    const withOnly = (disks) => ({
+      ...machine, summary: { ...machine.summary, disks }, storage: { ...machine.storage, lost: [] },
+    });
+    const diskWords = words.filter((matches) => !matches(withOnly([]), task));
+    const found = [...machine.summary?.disks ?? [], ...machine.storage?.lost ?? []]
+      .filter((disk) => diskWords.some((matches) => matches(withOnly([disk]), task)));
+    return [...new Set(found.map((disk) => disk.id))];
+  };
+}
+
+/** The address of a row's page, which highlights these disks. @param {{key: string}} row @param {string[]} disks */
+export function pageOf(row, disks) {
+  if (disks.length === 0) return `#/${row.key}`;
+  return `#/${row.key}/disks?${new URLSearchParams(disks.map((id) => ['disk', id]))}`;
+}

@@ -1,0 +1,65 @@
+// Adds the selected machines to a pool, and opens the review of their disks.
+
+import { machines, someOf } from '../batch/actions.js';
+import { call } from '../client/api.js';
+import { field, options } from '../lib/fields.js';
+import { h } from '../lib/html.js';
+import { openWith } from '../lib/sheet.js';
+import { styles } from '../lib/styles.js';
+import { openForm, refusal, replacing } from '../settings/parts.js';
+import { review } from './approve.js';
+import { poolFields } from './edit.js';
+
+await styles('settings/settings.css');
+
+/** @typedef {import('./words.js').Pool} Pool */
+
+const maxMembers = 1000;
+
+/** @param {any} app @param {string[]} ids */
+export function addToPool(app, ids) {
+  const selected = ids.map((id) => app.store.machines.get(id)).filter(Boolean);
+  const added = selected.filter((m) => !m.pool);
+  const skipped = selected.filter((m) => m.pool).map((m) => `${m.name} (${m.pool.pool})`);
+  return openWith([call('GET', '/pools')], (/** @type {{pools: Pool[]}[]} */ [{ pools }]) => {
+    const fields = poolFields();
+    const newPool = h('fieldset.field-group', null, fields.name, fields.settings);
+    const existing = pools.map((pool) => [pool.name, `${pool.name} (${machines(pool.machines.length)})`]);
+    const showNewPool = () => {
+      newPool.hidden = choice.value !== '';
+      newPool.disabled = newPool.hidden;
+    };
+    const choice = h('select', { oninput: showNewPool }, options([...existing, ['', 'New pool']]));
+    showNewPool();
+    openForm({
+      title: `Add ${machines(added.length)} to a pool`,
+      button: 'Add and review disks',
+      body: [
+        h('p', null, h('b', null, someOf(added.map((m) => m.name)))),
+        skipped.length > 0 && h('p.note', null, `Skipped, already in a pool: ${someOf(skipped)}.`),
+        field('pool', 'Pool', choice, 'Nothing is erased until you approve the disks in the next step.'),
+        newPool,
+      ],
+      async save() {
+        // PUT replaces the pool, so read its members now: they may have changed since the dialog opened.
+        const pool = await (choice.value ? call('GET', pathOf(choice.value)) : emptyPool(fields.read()));
+        const members = [...new Set([...pool.machines, ...added].map((m) => m.id))];
+        if (members.length > maxMembers) throw refusal('pool', `A pool has at most ${machines(maxMembers)}.`);
+        return call('PUT', pathOf(pool.name), { machines: members, erase: pool.erase, longest_hours: pool.longest_hours });
+      },
+      done: (/** @type {Pool} */ pool) => review({ reload: () => app.clearSelection() }, pool.name),
+    });
+  });
+}
+
+/** @param {string} name */
+const pathOf = (name) => `/pools/${encodeURIComponent(name)}`;
+
+/** Refuses a name that is taken. @param {Omit<Pool, 'machines'>} settings @returns {Promise<Pool>} */
+async function emptyPool(settings) {
+  /** @type {{pools: Pool[]}} */
+  const { pools } = await call('GET', '/pools');
+  const checkName = replacing('pool', undefined);
+  checkName(settings.name, pools.find((pool) => pool.name === settings.name));
+  return { ...settings, machines: [] };
+}
