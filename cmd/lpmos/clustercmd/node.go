@@ -32,12 +32,14 @@ func NodeCommand(node *cli.Node) *cobra.Command {
 }
 
 func nodeToken(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "token", Short: "Print the command that joins a new node to the cluster", Args: cobra.NoArgs,
+	var setup bool
+	cmd := &cobra.Command{Use: "token", Short: "Print the command that joins a new node to the cluster", Args: cobra.NoArgs,
+		SuggestFor: []string{"add", "join"},
 		Long: "Prints the command to run as root on the new node. Its token can be used once. The new node needs\n" +
 			"no configuration: it gets a free name, and listens on the address from which it reaches this one.\n" +
 			"This node has to have a cluster_listen that the new one can reach; the default is loopback.",
 		Example: "  # Print the command, then run it as root on the new host\n" +
-			"  lpmos node token\n" +
+			"  lpmos node token --setup\n" +
 			"  # The token and the address alone, for a script\n" +
 			"  lpmos node token --json",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -45,15 +47,24 @@ func nodeToken(node *cli.Node) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { _, _ = fmt.Fprintln(w, "lpmos up --join", t.Token, t.Address) }); err != nil {
+			line := "lpmos up --join " + t.Token + " " + t.Address
+			if setup {
+				line = "sudo lpmos setup --join " + t.Token + " " + cli.ShellQuoted(t.Address)
+			}
+			if err := node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { _, _ = fmt.Fprintln(w, line) }); err != nil {
 				return err
 			}
 			if !node.JSON {
 				_, _ = fmt.Fprintf(cli.Notes(cmd), "run this on the new node before %s; it works once\n", cli.When(t.ExpiresAt))
+				if !setup {
+					_, _ = fmt.Fprintln(cli.Notes(cmd), "hint: to run the new node as a service, replace up with setup")
+				}
 				warnOfLoopback(cmd.ErrOrStderr(), t.Address)
 			}
 			return nil
 		})}
+	cmd.Flags().BoolVar(&setup, "setup", false, "print a command that also asks which interface to serve, and starts the service")
+	return cmd
 }
 
 // warnOfLoopback says what to do if no other host can reach the address in a join command.

@@ -17,15 +17,28 @@ import (
 )
 
 func SetupCommand() *cobra.Command {
-	return &cobra.Command{Use: "setup", Short: "Run a node as a service, after asking which network it serves", Args: cobra.NoArgs,
+	join := &serviceJoin{systemctl: systemctl.Run}
+	cmd := &cobra.Command{Use: "setup [--join TOKEN ADDRESS]", Short: "Run a node as a service, after asking which network it serves", Args: join.checkArgs,
 		Long: "Asks which network to serve, how, and for which machines, unless " + cli.DefaultConfig + " says so already, and saves\n" +
 			"the answers there. Then it starts the systemd service lpmos, now and at every boot.\n" +
 			"With those questions it also asks whether scripts have to confirm how many machines they shut down.\n\n" +
-			"A new node starts a cluster of its own. To add it to an existing one, run lpmos up --join first.",
-		Example: "  sudo lpmos setup",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := checkService(cmd.Context(), cli.ConfigFile(cmd)); err != nil {
+			"A new node starts a cluster of its own. With --join it joins an existing cluster first.\n" +
+			"lpmos node token --setup prints that command. If it is interrupted, run it again.",
+		Example: "  sudo lpmos setup\n" +
+			"  # Join the cluster of the node at 10.0.0.1\n" +
+			"  sudo lpmos setup --join TOKEN 10.0.0.1:4747\n" +
+			"  # The same in a script\n" +
+			"  sudo lpmos setup --interface eth1,mode=proxy --join - 10.0.0.1:4747 < token.txt",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			joinArgs := ""
+			if len(args) > 0 {
+				joinArgs = " --join TOKEN " + args[0]
+			}
+			if err := checkService(cmd.Context(), cli.ConfigFile(cmd), joinArgs); err != nil {
 				return err
+			}
+			if len(args) > 0 {
+				return join.run(cmd, args[0])
 			}
 			var answers serviceAnswers
 			asked, err := configureService(cmd, &answers)
@@ -60,20 +73,23 @@ func SetupCommand() *cobra.Command {
 			}
 			return nil
 		}}
+	join.addFlags(cmd)
+	return cmd
 }
 
 // serviceEnv stands in for os.Getenv: the service does not see this shell's variables.
 func serviceEnv(string) string { return "" }
 
 // checkService finds what would keep the service from starting, before anybody is asked anything.
-func checkService(ctx context.Context, file string) error {
+// Its hints include joinArgs, because a command without them would create a separate cluster.
+func checkService(ctx context.Context, file, joinArgs string) error {
 	switch {
 	case file != "" && file != cli.DefaultConfig:
-		return &cli.Hinted{Err: fmt.Errorf("the service reads %s, not %s", cli.DefaultConfig, file), Hint: "leave out --config and LPMOS_CONFIG, or use lpmos up"}
+		return &cli.Hinted{Err: fmt.Errorf("the service reads %s, not %s", cli.DefaultConfig, file), Hint: "leave out --config and LPMOS_CONFIG, or use lpmos up" + joinArgs}
 	case !systemctl.Booted():
-		return &cli.Hinted{Err: errors.New("systemd is not running on this host"), Hint: "lpmos up runs a node without it"}
+		return &cli.Hinted{Err: errors.New("systemd is not running on this host"), Hint: "lpmos up" + joinArgs + " runs a node without it"}
 	case os.Geteuid() != 0:
-		return &cli.Hinted{Err: errors.New("only root can set up the service"), Hint: "sudo lpmos setup"}
+		return &cli.Hinted{Err: errors.New("only root can set up the service"), Hint: "sudo lpmos setup" + joinArgs}
 	}
 	if err := systemctl.Run(ctx, "cat"); err != nil {
 		return &cli.Hinted{Err: err, Hint: "install the package, or run: lpmos unit > /etc/systemd/system/lpmos.service"}

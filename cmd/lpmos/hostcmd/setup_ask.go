@@ -21,8 +21,10 @@ func (a asker) askForService(ctx context.Context, in *config.Interface) error {
 	if a.service == nil {
 		return nil
 	}
-	confirm, inputEnded := a.whetherToConfirmShutdowns(ctx)
-	a.service.confirmShutdowns = confirm
+	inputEnded := false
+	if !a.joins { // the cluster already has its policy
+		a.service.confirmShutdowns, inputEnded = a.whetherToConfirmShutdowns(ctx)
+	}
 	if in == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
