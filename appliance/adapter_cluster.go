@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"runtime/debug"
 
 	"github.com/lpmos/lpmos/appliance/backup"
 	"github.com/lpmos/lpmos/appliance/cluster"
@@ -43,6 +44,16 @@ func (m memberAdapter) Transfer(ctx context.Context, to, by string) error {
 func (m memberAdapter) Backup(ctx context.Context, w io.Writer) error {
 	_, err := backup.Write(ctx, m.Node, w)
 	return err
+}
+
+func encryptBackup(w io.Writer, text string) (io.WriteCloser, error) {
+	passphrase := backup.Passphrase(text)
+	if err := passphrase.Check(); err != nil {
+		return nil, &fleet.Error{Code: fleet.Invalid, Field: "passphrase", Message: err.Error()}
+	}
+	// scrypt takes 256 MB. Left to itself, the garbage collector would let the heap grow to twice that.
+	defer debug.FreeOSMemory()
+	return backup.Encrypt(w, passphrase, backup.Work)
 }
 
 // followFeed passes the log's events to handle until ctx ends. It passes nil at the start, and

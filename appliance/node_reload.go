@@ -28,6 +28,9 @@ type Process struct {
 	// because it uses packages that may start programs, which this one must not import.
 	Examine func(context.Context, config.Config) types.DoctorReport
 
+	// SupportBundle collects the file for a bug report. It is passed in because it includes the process's log.
+	SupportBundle func(context.Context, config.Config) ([]byte, error)
+
 	Reload   <-chan os.Signal                              // requests to reload
 	Load     func() (config.Config, config.Origins, error) // reads the configuration again
 	LogLevel *slog.LevelVar                                // of the node's logger
@@ -64,6 +67,13 @@ func (n *node) examiner() func(context.Context) types.DoctorReport {
 		cfg.Interfaces = n.networks.Effective()
 		return n.process.Examine(ctx, cfg)
 	}
+}
+
+func (n *node) supportBundler() func(context.Context) ([]byte, error) {
+	if n.process == nil || n.process.SupportBundle == nil {
+		return nil
+	}
+	return func(ctx context.Context) ([]byte, error) { return n.process.SupportBundle(ctx, n.live.Load().cfg) }
 }
 
 // reloadOnRequest serves requests to reload until ctx ends.

@@ -49,7 +49,7 @@ func TestDashboardInChromium(t *testing.T) {
 		t.Fatalf("no tests in e2e (%v)", err)
 	}
 	for _, file := range files {
-		if name := strings.TrimSuffix(file, ".test.mjs"); name != "signin" && name != "sso" { // these need real nodes
+		if name := strings.TrimSuffix(file, ".test.mjs"); name != "signin" && name != "sso" && name != "jobs" { // these need real nodes
 			t.Run(name, func(t *testing.T) { runTests(t, name) })
 		}
 	}
@@ -67,6 +67,13 @@ func TestSingleSignOnInChromium(t *testing.T) {
 	testkit.Made(t, "bin/lpmos")
 	needBrowser(t)
 	runTests(t, "sso")
+}
+
+func TestDownloadsAndCommandsInChromium(t *testing.T) {
+	t.Parallel()
+	testkit.Made(t, "bin/lpmos")
+	needBrowser(t)
+	runTests(t, "jobs")
 }
 
 // The main journeys work in a second browser too.

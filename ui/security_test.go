@@ -220,6 +220,7 @@ func TestRoleEscapeByField(t *testing.T) {
 		{"POST", "/api/v1/users", `{"name":"eve","role":"admin","password":"correct horse battery"}`},
 		{"POST", "/api/v1/tokens", `{"name":"t","role":"admin"}`}, {"POST", "/api/v1/login-links", `{}`}, {"POST", "/api/v1/setup-codes", ``},
 		{"POST", "/api/v1/cluster/tokens", ``}, {"GET", "/api/v1/backup", ``}, {"GET", "/api/v1/doctor", ``}, {"POST", "/api/v1/tasks", `{"machine_id":"m-01","os_type":"tiny"}`},
+		{"POST", "/api/v1/backup/encrypted", `{"passphrase":"correct horse battery"}`}, {"GET", "/api/v1/support", ``},
 		{"GET", "/api/v1/image-data/manifest/none", ``}, {"GET", "/api/v1/image-data/chunk/none", ``}, {"GET", "/api/v1/site", ``}, {"POST", "/api/v1/site/apply", `{}`},
 		{"DELETE", "/api/v1/images/tiny", ``}, {"POST", "/api/v1/session", `{"name":"vera","password":"correct horse battery","role":"admin"}`},
 		{"POST", "/api/v1/me/password", `{"old":"correct horse battery","new":"correct horse battery 2","role":"admin"}`},

@@ -5,6 +5,7 @@ package support
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 
 	"github.com/lpmos/lpmos/ui/api/client"
@@ -46,12 +47,12 @@ func (r *Report) AddState(ctx context.Context, c *client.Client) error {
 	_ = fetch(ctx, r, "network", c.Network)
 	_ = fetch(ctx, r, "network_settings", c.Subnets)
 	_ = fetch(ctx, r, "policy", c.Policy)
-	_ = fetch(ctx, r, "machines", c.Machines)
+	fetchList(ctx, r, "machines", c.Machines)
 	_ = fetch(ctx, r, "batches", c.Batches)
 	_ = fetch(ctx, r, "images", c.Images)
 	_ = fetch(ctx, r, "profiles", c.Profiles)
 	_ = fetch(ctx, r, "leases", func(ctx context.Context) ([]types.Lease, error) { return c.Leases(ctx, true) })
-	_ = fetch(ctx, r, "tasks", func(ctx context.Context) ([]types.Task, error) { return c.Tasks(ctx, client.TaskFilter{}) })
+	fetchList(ctx, r, "tasks", func(ctx context.Context) ([]types.Task, error) { return c.Tasks(ctx, client.TaskFilter{}) })
 	return nil
 }
 
@@ -64,4 +65,28 @@ func fetch[T any](ctx context.Context, r *Report, section string, get func(conte
 	v, err := get(ctx)
 	r.Add(section, v, err)
 	return err
+}
+
+// fetchList is fetch for a long list. It filters one item at a time, because decoded JSON takes many times the
+// memory of its text, and a node that builds its own report has a memory limit.
+func fetchList[T any](ctx context.Context, r *Report, section string, get func(context.Context) ([]T, error)) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	items, err := get(ctx)
+	if err != nil {
+		r.Add(section, nil, err)
+		return
+	}
+	filtered := make([]json.RawMessage, len(items))
+	for i, item := range items {
+		tree, err := allowed(item, fields[section])
+		if err == nil {
+			filtered[i], err = json.Marshal(tree)
+		}
+		if err != nil {
+			r.Add(section, nil, err)
+			return
+		}
+	}
+	r.Sections[section] = filtered
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/lpmos/lpmos/ui"
 )
 
-// What the command line can do to a cluster, the dashboard can, or it shows the command.
+// What the command line can do to a cluster, the dashboard can, or it shows the command or links to its manual page.
 
 // doneByThePage names the module of ui/static that does what a command does, and a piece of it that shows so.
 var doneByThePage = map[string][2]string{
@@ -120,7 +120,20 @@ var doneByThePage = map[string][2]string{
 
 	"setup-code": {"lib/text.js", "run lpmos setup-code"}, // the sign-in page asks for it
 
+	// The dashboard links to the manual for these.
+	"apply":             {"settings/support.js", "manual('site'"},
+	"export":            {"settings/support.js", "manual('site'"},
+	"boot-image build":  {"settings/support.js", "manual('firmware#"},
+	"boot-image export": {"settings/support.js", "manual('firmware#"},
+	"boot-image import": {"settings/support.js", "manual('firmware#"},
+	"config check":      {"settings/support.js", "manual('install#change-the-configuration'"},
+	"lease export":      {"network/addresses.js", "manual('network#list-and-release-leases'"},
+	"recover":           {"settings/support.js", "manual('cluster#recover'"},
+	"restore":           {"settings/backup.js", "manual('runbook#restore'"},
+
 	// These only save a file.
+	"backup":              {"settings/backup.js", "'/backup/encrypted'"},
+	"support":             {"settings/support.js", "'/support'"},
 	"image fits":          {"images/fits.js", "api.imageFits("},
 	"inventory":           {"list/export.js", "ansible"},
 	"machine certificate": {"erase/certificates.js", "/page"},

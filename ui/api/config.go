@@ -171,6 +171,15 @@ type Config struct {
 	// CheckDHCP, if set, says what is wrong with a machine's DHCP options.
 	CheckDHCP func(options map[string]string) error
 
+	// EncryptBackup, if set, returns a writer that encrypts to w. It refuses a weak passphrase.
+	EncryptBackup func(w io.Writer, passphrase string) (io.WriteCloser, error)
+
+	// Defer, if set, stores a command and proposes it once this node has quorum.
+	Defer func(fleet.Body) error
+
+	// SupportBundle, if set, returns this node's file for a bug report.
+	SupportBundle func(context.Context) ([]byte, error)
+
 	// Examine checks that this node's host can boot machines.
 	Examine func(context.Context) types.DoctorReport
 }

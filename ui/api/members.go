@@ -2,16 +2,12 @@ package api
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"math"
 	"net/http"
 	"slices"
 	"time"
-
-	"github.com/danielgtaylor/huma/v2"
-	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/consensus/roster"
@@ -172,19 +168,6 @@ func (s *Server) memberRoutes() {
 	route(s, http.MethodPost, "/cluster/nodes/{id}/renew", 200, auth.Admin, "Renew a node's certificate", s.renewCertificate)
 	// Local, because it makes the node connect to any address.
 	route(s, http.MethodPost, "/cluster/introduce", 204, auth.Local, "Tell another node where this one is", s.introduce)
-
-	op := huma.Operation{
-		OperationID: "get-backup", Method: http.MethodGet, Path: "/api/v1/backup", Tags: []string{"backup"}, DefaultStatus: 200,
-		Summary: "Download a backup of the cluster's state",
-		Description: "The file is complete only if the HTTP response ends normally. " +
-			"Its integrity is checked on restore.",
-		Responses: map[string]*huma.Response{"200": {Description: "The file",
-			Content: map[string]*huma.MediaType{"application/octet-stream": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}}},
-	}
-	s.raw(&op, auth.Admin, func(ctx huma.Context) {
-		r, w := humago.Unwrap(ctx)
-		s.backup(w, r)
-	})
 }
 
 // errNoCluster is returned by a server configured without Membership.
@@ -240,48 +223,4 @@ func (s *Server) introduce(ctx context.Context, in *struct{ Body types.Introduct
 		return nil, errNoCluster()
 	}
 	return nil, s.cfg.Membership.IntroduceTo(ctx, in.Body.Address)
-}
-
-// backup streams the file. An error before the first byte becomes a problem response; after it, only
-// an aborted connection can signal that the file is incomplete.
-func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
-	if s.cfg.Membership == nil {
-		errNoCluster().WriteTo(w)
-		return
-	}
-	// The server's timeouts suit small responses. A writer without deadlines has none to lift.
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
-	out := &backupWriter{w: w, name: "lpmos-" + s.cfg.Now().UTC().Format("20060102-150405") + ".backup"}
-	err := s.cfg.Membership.Backup(r.Context(), out)
-	if err == nil {
-		return
-	}
-	if !out.begun {
-		s.problem(err).WriteTo(w)
-		return
-	}
-	if !errors.Is(err, context.Canceled) {
-		s.log.Error("backup interrupted", "error", err)
-	}
-	panic(http.ErrAbortHandler)
-}
-
-// backupWriter sends the headers with the first data.
-type backupWriter struct {
-	w     http.ResponseWriter
-	name  string
-	begun bool
-}
-
-func (b *backupWriter) Write(p []byte) (int, error) {
-	if len(p) == 0 {
-		return 0, nil // nothing is sent yet, so an error can still be reported
-	}
-	if !b.begun {
-		b.begun = true
-		h := b.w.Header()
-		h.Set("Content-Type", "application/octet-stream")
-		h.Set("Content-Disposition", `attachment; filename="`+b.name+`"`)
-	}
-	return b.w.Write(p)
 }

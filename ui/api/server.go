@@ -39,6 +39,7 @@ type Server struct {
 	expected atomic.Pointer[expectations]
 
 	examining chan struct{} // allows one examination at a time
+	building  chan struct{} // allows one encrypted backup or support bundle to be built at a time
 }
 
 // New returns a server, or an error if a required part of cfg is missing.
@@ -47,6 +48,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, errors.New("api: the configuration is not complete")
 	}
 	s := &Server{cfg: cfg, log: cfg.Logger, started: cfg.Now(), mux: auth.NewMux(Refuse), examining: make(chan struct{}, 1)}
+	s.building = make(chan struct{}, 1)
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
@@ -88,6 +90,8 @@ func New(cfg Config) (*Server, error) {
 	s.clusterRoutes()
 	s.doctorRoutes()
 	s.memberRoutes()
+	s.backupRoutes()
+	s.supportRoutes()
 	s.auditRoutes()
 	s.certificateRoutes()
 	s.signInRoutes()

@@ -454,9 +454,9 @@ test('the cluster is changed after a question, by the event', async (t) => {
   await page.waitForSelector('dialog [role=alert]:has-text("is the last voter"):has-text("promote another node first")');
   await page.keyboard.press('Escape');
   await page.click('text=Add a node');
-  await page.waitForSelector('dialog code:text-is("lpmos up --join lpmos-join-0001 10.77.1.1:4747")');
+  await page.waitForSelector('dialog code:text-is("sudo lpmos setup --join lpmos-join-0001 10.77.1.1:4747")');
   await page.keyboard.press('Enter'); // on Copy
-  assert.equal(await page.evaluate(() => String(getSelection())), 'lpmos up --join lpmos-join-0001 10.77.1.1:4747', 'it only has to be copied');
+  assert.equal(await page.evaluate(() => String(getSelection())), 'sudo lpmos setup --join lpmos-join-0001 10.77.1.1:4747', 'it only has to be copied');
   await page.keyboard.press('Escape');
   await page.keyboard.press('g');
   await page.keyboard.press('a');

@@ -141,7 +141,22 @@ export const views = {
   doctor: page('#/doctor', '.checks'),
   audit: page('#/a', '#page tbody tr'),
   certificates: page('#/certificates'),
-  ...Object.fromEntries(['policy', 'users', 'sso', 'webhooks', 'profiles', 'expectations', 'trust', 'backup', 'maintenance'].map((tab) => [`settings-${tab}`, page(`#/settings/${tab}`)])),
+  ...Object.fromEntries(['policy', 'users', 'sso', 'webhooks', 'profiles', 'expectations', 'trust', 'backup', 'support'].map((tab) => [`settings-${tab}`, page(`#/settings/${tab}`)])),
+  'backup-passphrase': dialog(page('#/settings/backup'), (p) => p.click('text=Download backup…')),
+  'backup-done': dialog(page('#/settings/backup'), async (p) => {
+    await p.click('text=Download backup…');
+    for (const id of ['#f-passphrase', '#f-repeated']) await p.fill(id, 'four words that rhyme');
+    await p.click('dialog [data-confirm]');
+  }, 'dt:text-is("Last backup")'),
+  'image-prepare': dialog(page('#/images', '#catalog button'), async (p) => {
+    await p.click('[aria-label="More for debian-12"]');
+    await p.click('.menu >> text=Prepare…');
+  }),
+  'install-over-ssh': dialog(list, async (p) => {
+    await p.click('#more');
+    await p.click('.menu >> text=Install over SSH…');
+    await p.fill('#f-ssh', 'root@192.0.2.10');
+  }),
   account: page('#/u'),
   help: dialog(list, (p) => p.keyboard.press('?')),
   manual: page('manual/tutorial', 'h1'),

@@ -232,8 +232,8 @@ test('an expectation names the machines that fall short', async () => {
   await sees('.empty', 'No expectations yet');
 });
 
-test('what the page cannot do is shown as commands', async () => {
-  for (const [id, words] of [['trust', 'HTTPS boot'], ['backup', 'lpmos restore'], ['maintenance', 'lpmos support']]) {
+test('the trust, backup, support and account pages are accessible', async () => {
+  for (const [id, words] of [['trust', 'HTTPS boot'], ['backup', 'Cluster secret'], ['support', 'Support bundle']]) {
     await tab(id);
     await sees('.card', words);
     await looksRight(id);

@@ -191,6 +191,7 @@ func (s *site) sameDigest() {
 	s.Helper()
 	s.await("all nodes have the same state", func(ctx context.Context) error {
 		var digests []string
+		var firstIndex uint64
 		for _, h := range s.hosts {
 			var b bytes.Buffer
 			if err := h.Backup(ctx, &b); err != nil {
@@ -200,7 +201,14 @@ func (s *site) sameDigest() {
 			if err != nil {
 				return err
 			}
-			digests = append(digests, state.Snapshot().Digest())
+			if firstIndex == 0 {
+				firstIndex = state.Index()
+			}
+			digest, err := digestWithoutBackups(state, firstIndex)
+			if err != nil {
+				return err
+			}
+			digests = append(digests, digest)
 		}
 		if len(slices.Compact(slices.Clone(digests))) > 1 {
 			return fmt.Errorf("their digests are %v", digests)

@@ -1,11 +1,14 @@
 package hostcmd
 
 import (
+	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"runtime"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -29,8 +32,7 @@ func collectHere(cmd *cobra.Command, r *support.Report, h *doctor.Host) {
 	if cli.IsTerminal(cmd.ErrOrStderr()) {
 		_, _ = fmt.Fprintln(cli.Notes(cmd), "Checking this host and its networks …")
 	}
-	kernel, err := os.ReadFile("/proc/sys/kernel/osrelease")
-	r.Add("host", map[string]any{"kernel": strings.TrimSpace(string(kernel)), "arch": runtime.GOARCH, "cpus": runtime.NumCPU(), "uid": os.Geteuid()}, err)
+	addHost(r)
 	values, err := configValues(h.Config)
 	r.Add("configuration", values, cmp.Or(h.ConfigErr, err))
 	if r.Sections["log"] == nil {
@@ -47,4 +49,31 @@ func collectHere(cmd *cobra.Command, r *support.Report, h *doctor.Host) {
 	}
 	r.AddDataDir(dir)
 	r.Add("doctor", doctor.Examine(ctx, doctor.Checks(h), nil), nil)
+}
+
+func addHost(r *support.Report) {
+	kernel, err := os.ReadFile("/proc/sys/kernel/osrelease")
+	r.Add("host", map[string]any{"kernel": strings.TrimSpace(string(kernel)), "arch": runtime.GOARCH, "cpus": runtime.NumCPU(), "uid": os.Geteuid()}, err)
+}
+
+// supportBundler returns the function by which a running node reports on itself. It reads the node's own socket,
+// so that the bundle has the same sections and filters as that of lpmos support.
+func supportBundler(log *support.RecentLog) func(context.Context, config.Config) ([]byte, error) {
+	return func(ctx context.Context, cfg config.Config) ([]byte, error) {
+		r := support.New(cli.Version, time.Now())
+		addHost(r)
+		values, err := configValues(cfg)
+		r.Add("configuration", values, err)
+		r.AddLog(log.Bytes(), nil)
+
+		self := client.AtTheNode(cfg.DataDir)
+		_ = r.AddState(ctx, self) // the report lists what is missing
+		findings, err := self.Examine(ctx)
+		r.Add("doctor", findings, err)
+		r.AddDataDir(cfg.DataDir)
+
+		var file bytes.Buffer
+		err = cli.PrintJSON(&file, r)
+		return file.Bytes(), err
+	}
 }

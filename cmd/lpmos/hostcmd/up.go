@@ -15,6 +15,7 @@ import (
 	"github.com/lpmos/lpmos/appliance"
 	"github.com/lpmos/lpmos/appliance/cluster"
 	"github.com/lpmos/lpmos/appliance/config"
+	"github.com/lpmos/lpmos/appliance/support"
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/types"
 )
@@ -67,15 +68,16 @@ func UpCommand() *cobra.Command {
 			if err := askForNetwork(cmd, &cfg, from, len(args) > 0, nil); err != nil {
 				return err
 			}
-			log, level := logger(cmd.ErrOrStderr(), cfg)
+			recent := new(support.RecentLog)
+			log, level := logger(cmd.ErrOrStderr(), cfg, recent)
 			process := &appliance.Process{Reload: hangups, Load: reloader(cmd, options()), LogLevel: level, Manual: lpmos.ManualSource}
+			process.SupportBundle = supportBundler(recent)
 			if warning != nil {
 				log.Warn("the configuration has an error that lpmos config check rejects; starting anyway, as earlier releases did", "fault", warning)
 			}
 			var invitation *cluster.Invitation
 			if len(args) > 0 {
-				invitation = &cluster.Invitation{Token: token, Address: args[0], AnyName: from["name"] == "default",
-					AnyAddress: from["cluster_listen"] == "default" && cfg.ClusterAddress == ""}
+				invitation = new(invitationTo(args[0], token, cfg, from))
 			}
 			return logFailure(cmd.ErrOrStderr(), cfg, runNode(cmd, cfg, invitation, log, process))
 		},

@@ -17,17 +17,18 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
-// logger returns the node's logger and its level, which a reload may change.
-func logger(w io.Writer, cfg config.Config) (*slog.Logger, *slog.LevelVar) {
+// logger returns the node's logger and its level, which a reload may change. Each of copies gets every line too.
+func logger(w io.Writer, cfg config.Config, copies ...io.Writer) (*slog.Logger, *slog.LevelVar) {
 	level := new(slog.LevelVar)
 	level.Set(cfg.Level())
 	opts := &slog.HandlerOptions{Level: level, ReplaceAttr: fitToLog}
 	if isJournal(w) {
 		w = &journalWriter{to: w}
 	}
-	var h slog.Handler = slog.NewTextHandler(w, opts)
+	all := io.MultiWriter(append(copies, w)...)
+	var h slog.Handler = slog.NewTextHandler(all, opts)
 	if cfg.LogFormat == "json" {
-		h = slog.NewJSONHandler(w, opts)
+		h = slog.NewJSONHandler(all, opts)
 	}
 	if journal, ok := w.(*journalWriter); ok {
 		h = journalHandler{h, journal}

@@ -64,6 +64,8 @@ func (n *Node) Config() api.Config {
 		Now:      n.Clock.Now,
 		NewID:    func() string { return fmt.Sprintf("t-new%02d", n.ids.Add(1)) },
 		NewToken: func() string { return fmt.Sprintf("%032x", n.ids.Add(1)) },
+
+		EncryptBackup: encryptBackup, SupportBundle: supportBundle,
 		Examine: func(context.Context) types.DoctorReport {
 			return types.DoctorReport{Verdict: "fail", Checks: []types.Check{
 				{ID: "configuration", Verdict: "ok", Reason: "it is what this node was started with"},

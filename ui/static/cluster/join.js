@@ -20,27 +20,27 @@ export async function addNode(app) {
   try {
     /** @type {Token} */
     const token = await api.token();
-    const line = `lpmos up --join ${quote(token.token)} ${quote(token.address)}`;
     const validity = `The token admits one node and is valid until ${stamp(token.expires_at, app.store.now())}.`;
-    inside.replaceChildren(...(isLoopback(token.address) ? fromLoopback(token, line, validity) : steps(line, validity)));
+    inside.replaceChildren(...(isLoopback(token.address) ? fromLoopback(token, validity) : steps(token, validity)));
     inside.querySelector('button')?.focus();
   } catch (e) {
     inside.replaceChildren(errorNote(e));
   }
 }
 
-/** @param {string} line @param {string} validity */
-function steps(line, validity) {
+/** @param {Token} token @param {string} validity */
+function steps({ token, address }, validity) {
   return [
     h('ol.join-steps', null,
       h('li', null, manual('install', 'Install LPMOS'), ' on the new host, but do not set it up yet.'),
-      h('li', null, 'Run this there as root. The node gets a free name unless you have given it one.', command(line), h('p.soft', null, validity)),
-      h('li', null, 'To keep it running as a service, press Ctrl-C once it appears in the list of nodes, and run:', command('sudo lpmos setup'))),
-    h('p.soft', null, 'The node is a standby until it has caught up, then becomes a voter if one is needed. ', manual('cluster#add-a-node'))];
+      h('li', null, 'Run this there. It joins the cluster, asks which interface to serve, and starts the service.',
+        command(`sudo lpmos setup --join ${quote(token)} ${quote(address)}`), h('p.soft', null, validity))),
+    h('p.soft', null, 'For a node at another site, first set region in its /etc/lpmos/lpmos.yaml. ', manual('cluster#add-a-node'))];
 }
 
-/** @param {Token} token @param {string} line @param {string} validity */
-function fromLoopback({ address }, line, validity) {
+/** @param {Token} token @param {string} validity */
+function fromLoopback({ token, address }, validity) {
+  const line = `lpmos up --join ${quote(token)} ${quote(address)}`;
   const ownPlace = '--config= --data-dir "$(mktemp -d)" --listen 127.0.0.1:0 --cluster-listen 127.0.0.1:0';
   return [
     h('p.note', null, h('b', null, 'No other host can join yet. '), `This node listens for other nodes on ${address}, which is a loopback address.`),

@@ -90,6 +90,6 @@ class AllImages {
 
 function showBuild() {
   showHowTo('Build an image', [
-    ['This builds a bootable Debian from its packages. Run it on a host that reaches a Debian mirror.', 'lpmos image build debian-12'],
+    ['This builds a bootable Debian from its packages. Run it on a host that reaches a Debian mirror.', 'sudo lpmos image build debian-12'],
     ['Then drop the file debian-12.raw on this page.']]);
 }

@@ -5,7 +5,7 @@ import { ask, errorNote } from '../lib/dialogs.js';
 import { textInput } from '../lib/fields.js';
 import { follow } from '../client/follow.js';
 import { h } from '../lib/html.js';
-import { showHowTo } from '../lib/howto.js';
+import { manual } from '../lib/manual.js';
 import { card, empty } from '../lib/page.js';
 import { redraw } from '../lib/redraw.js';
 import { mono, wideTable } from '../lib/sheet.js';
@@ -33,7 +33,7 @@ export class Addresses {
     this.expired = h('input', { type: 'checkbox', onchange: () => this.follower.again() });
     this.el = card({
       title: 'Addresses in use', says: 'Every node knows the assigned addresses. A lease is known only to the node that gave it.',
-      actions: h('button.small', { type: 'button', onclick: showExport }, 'Export…'),
+      actions: manual('network#list-and-release-leases', 'How to export'),
     }, h('div.actions.address-filter', null, this.search, h('label.check', null, this.expired, 'Show expired leases')), this.problem, this.rows);
     this.follower = follow(app.store, (frame) => frame.type === 'sighting' || frame.type.startsWith('machine'), () => this.load());
     this.stop = this.follower.stop;
@@ -83,11 +83,4 @@ export class Addresses {
       run: () => call('POST', `/leases/${encodeURIComponent(address)}/release`), done: () => this.follower.again(),
     });
   }
-}
-
-function showExport() {
-  showHowTo('Export the addresses', [
-    ['For a spreadsheet:', 'lpmos lease export > addresses.csv'],
-    ['For dnsmasq:', 'lpmos lease export --format dnsmasq > hosts.dhcp'],
-    ['For ISC dhcpd:', 'lpmos lease export --format isc > hosts.conf']]);
 }

@@ -1,27 +1,86 @@
-// Backups are made by the command line: the API's answer is not encrypted, and must not lie among downloads.
+// Shows the last backup, and downloads a new one. The node encrypts it, so the browser never has the plaintext.
 
+import { call } from '../client/api.js';
+import { download } from '../lib/download.js';
+import { field } from '../lib/fields.js';
 import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
-import { howTo } from './parts.js';
+import { facts } from '../lib/sheet.js';
+import { bytes, span, stamp, when } from '../lib/text.js';
+import { openForm, refusal } from './parts.js';
+import { View } from './view.js';
 
-/** @param {HTMLElement} root */
-export function open(root) {
-  const file = `lpmos-${new Date().toLocaleDateString('en-CA')}.age`;
-  root.append(
-    card({ title: 'Back up', says: ['A backup holds secrets, so it is made by a command that encrypts it. Run it on a node’s host. ', manual('cluster#back-up')] },
-      howTo('Save the cluster’s state', 'Machines, tasks, users, settings and the audit log go into one file. Keep its passphrase somewhere else.',
-        `sudo lpmos backup ${file}`),
-      howTo('Keep the cluster’s secret, once', 'It is not in a backup. It lies in the data directory, shown here at its default. Without it a restored cluster has a new identity, and no BMC passwords or webhooks.',
-        'sudo install -m 600 /var/lib/lpmos/trust/secret lpmos-secret'),
-      h('p.soft.afterword', null, 'Images, the files of boot profiles and the configuration file are not in a backup either. The runbook has ', manual('runbook#back-up-by-timer', 'a daily timer'), '.')),
-    card({ title: 'Keep the site in git', says: ['Machines, presets, images and these settings can be kept as YAML. Applying it never erases a disk or switches a machine. ', manual('site')] },
-      howTo('Write the site to a file', 'BMC passwords and the secrets of webhooks are left out. User data is not, so read it before you commit it.', 'lpmos export > site.yaml'),
-      howTo('Apply a change of the file', 'The first command only shows the differences.', 'lpmos apply -f site.yaml --dry-run', 'lpmos apply -f site.yaml')),
-    card({ title: 'After a loss', says: ['Both end all sessions, API tokens and unused approvals. Other nodes have to join again. ', manual('cluster#after-a-restore-or-a-recovery')] },
-      howTo('All nodes are lost', 'This makes a new cluster of one node from a backup. Run it before that node is started.',
-        `sudo lpmos restore ${file} --secret lpmos-secret`),
-      howTo('Most nodes are lost, and one is left', 'Back that node up and stop it. It then goes on alone, and the lost ones have to stay off.',
-        'sudo lpmos recover'),
-      h('p.soft.afterword', null, 'While most nodes still run, you need neither: ', h('a', { href: '#/c' }, 'add a node'), ' in place of the lost one.')));
+/** @typedef {{at: string, by: string, node: string, unconfirmed?: boolean}} Backup */
+
+/** @param {HTMLElement} root @param {any} app */
+export function open(root, app) {
+  const result = h('div.download-result', { role: 'status' });
+  const fetch = async () => ({ ...await call('GET', '/backup/status'), now: app.store.now() });
+  const draw = (/** @type {View} */ view) => [backupCard(view, result), restoreCard()];
+  return new View(root, app, { role: 'admin', subjects: ['cluster'], every: 60000, fetch, draw });
+}
+
+/** @param {View} view @param {HTMLElement} result */
+function backupCard(view, result) {
+  return card({
+    title: 'Backup',
+    says: ['One encrypted file with the machines, tasks, users, settings and audit log. ', manual('runbook#back-up-by-timer', 'Schedule a daily backup')],
+    actions: view.data.recorded && view.button('button.primary', 'Download backup…', () => askForPassphrase(result)),
+  }, lastBackup(view.data), result);
+}
+
+/** @param {{last?: Backup, recorded: boolean, now: number}} status */
+function lastBackup({ last, recorded, now }) {
+  if (!recorded) {
+    return h('p.note', null, 'Downloads are available once every node is upgraded. Until then, ', manual('cluster#back-up', 'use the command line'), '.');
+  }
+  if (!last) return h('p.note', null, 'No backup has been recorded yet.');
+  const age = now - when(last.at);
+  const ago = age < 60000 ? 'Less than a minute ago' : `${span(age)} ago`;
+  return [
+    last.unconfirmed && h('p.note', null, 'The node had no quorum when it made this backup, so recent changes may be missing.'),
+    facts([['Last backup', `${ago} (${stamp(last.at, now)})`], ['Downloaded by', last.by], ['From node', last.node]]),
+  ];
+}
+
+function restoreCard() {
+  return card({ title: 'What else a restore needs', says: ['These are not in the backup, so store them separately. ', manual('runbook#restore', 'How to restore')] },
+    facts([
+      ['Passphrase', 'The backup cannot be opened without it.'],
+      ['Cluster secret', 'The file trust/secret in any node’s data directory. Without it, a restored cluster gets a new identity and loses its BMC passwords and webhooks.'],
+      ['Configuration', 'The file /etc/lpmos/lpmos.yaml of each node.'],
+      ['Images', 'The original images and boot profile files, or a copy of a node’s images directory.'],
+    ]));
+}
+
+/** @param {HTMLElement} result */
+function askForPassphrase(result) {
+  const input = () => h('input', { type: 'password', autocomplete: 'new-password', required: true });
+  const passphrase = input();
+  const repeated = input();
+  const progress = h('p.soft', { role: 'status' });
+  result.replaceChildren();
+
+  /** @param {AbortSignal} signal */
+  const save = async (signal) => {
+    if (passphrase.value !== repeated.value) throw refusal('repeated', 'The passphrases do not match.');
+    const body = JSON.stringify({ passphrase: passphrase.value });
+    progress.textContent = 'Encrypting and downloading…';
+    try {
+      return await download('/backup/encrypted', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body, signal });
+    } finally {
+      progress.textContent = '';
+    }
+  };
+  openForm({
+    title: 'Download a backup', button: 'Download', save,
+    body: [
+      h('p', null, 'The passphrase is not stored and cannot be recovered. The download is recorded in the audit log.'),
+      field('passphrase', 'Passphrase', passphrase, 'At least 12 characters, for example four random words.'),
+      field('repeated', 'Repeat the passphrase', repeated),
+      progress,
+    ],
+    done: ({ name, size }) => result.replaceChildren(h('p.note.good', null, `Downloaded ${name} (${bytes(size)}).`)),
+  });
 }

@@ -8,7 +8,7 @@ import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
 import { facts, mono, openWith, stackingTable } from '../lib/sheet.js';
 import { bytes, stamp } from '../lib/text.js';
-import { howTo, named, openForm } from './parts.js';
+import { named, openForm } from './parts.js';
 import { FilesField } from './profile_files.js';
 import { editProfile, kinds } from './profile_form.js';
 import { View } from './view.js';
@@ -80,12 +80,9 @@ function showDetails(app, profile) {
 }
 
 function installersCard() {
-  const says = ['The command line takes an installer apart and writes its answers, which the page cannot do. ', manual('profiles#an-installer-from-its-iso-image')];
-  return card({ title: 'Installers', says },
-    howTo('From an ISO image', 'For Ubuntu Server, Debian, the Red Hat family, Proxmox VE and openSUSE.',
-      'lpmos profile add NAME --from-iso FILE --ssh-keys ~/.ssh/id_ed25519.pub'),
-    howTo('Debian 12, without an image', 'The installer is fetched through that host’s apt.',
-      'lpmos profile add debian --from-debian --ssh-keys ~/.ssh/id_ed25519.pub'));
+  const says = ['Installers for Ubuntu Server, Debian, the Red Hat family, Proxmox VE and openSUSE are added on the command line. ',
+    manual('profiles#an-installer-from-its-iso-image', 'Add an installer')];
+  return card({ title: 'Installers', says });
 }
 
 /** @param {View} view */

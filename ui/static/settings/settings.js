@@ -18,7 +18,7 @@ const entries = [
   { id: 'expectations', label: 'Expectations' },
   { id: 'trust', label: 'Trust' },
   { id: 'backup', label: 'Backup' },
-  { id: 'maintenance', label: 'Maintenance' },
+  { id: 'support', label: 'Support', formerly: 'maintenance' },
 ];
 
 export class Page {
@@ -30,7 +30,7 @@ export class Page {
 
   /** @param {HTMLElement} root @param {any} app @param {string} id */
   constructor(root, app, id) {
-    const entry = entries.find((e) => e.id === id) ?? entries[0];
+    const entry = entries.find((e) => e.id === id || (id && e.formerly === id)) ?? entries[0];
     this.app = app;
     this.#lookedForAccounts = entry.id === 'users'; // which says so itself
     this.title = `${entry.label} – Settings`;

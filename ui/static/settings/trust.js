@@ -1,6 +1,7 @@
 // The certificates by which other hosts and the machines' firmware know this cluster. None is secret.
 
 import { call, Refused } from '../client/api.js';
+import { saveFile } from '../lib/download.js';
 import { h } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { card } from '../lib/page.js';
@@ -28,12 +29,7 @@ async function ifThere(path) {
 
 /** @param {string} label @param {string} name @param {BlobPart} contents */
 function download(label, name, contents) {
-  const onclick = () => {
-    const href = URL.createObjectURL(new Blob([contents], { type: 'application/octet-stream' }));
-    h('a', { href, download: name }).click();
-    setTimeout(() => URL.revokeObjectURL(href), 60000);
-  };
-  return h('button', { type: 'button', onclick }, label);
+  return h('button', { type: 'button', onclick: () => saveFile(name, contents) }, label);
 }
 
 /** @param {any} authority */
