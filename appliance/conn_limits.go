@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lpmos/lpmos/ui"
 )
 
 // Connection limits of a node. Neither users nor machines can take all connections, so machines still
@@ -23,7 +25,7 @@ const (
 	peopleConns         = allConns - 1024
 	machineConns        = allConns - 256
 	machineConnsPerAddr = 128 // on the boot ports
-	peopleConnsPerAddr  = 256 // several users may share a proxy
+	peopleConnsPerAddr  = 256 // several users may share a proxy; viewers come on top
 )
 
 // A client is dropped if it reads nothing for stallTime, or takes longer than bodyLimit to send a
@@ -43,6 +45,7 @@ type connLimits struct {
 	events           map[string]uint64
 	idle             map[net.Conn]time.Time // machines' idle connections, and since when
 	short            shortage
+	viewers          map[netip.Addr]int // see exemptViewer
 }
 
 // connCount counts the connections of users or of machines.
@@ -55,6 +58,7 @@ type connCount struct {
 
 func newConnLimits(log *slog.Logger) *connLimits {
 	return &connLimits{stall: stallTime, body: bodyLimit, log: log, events: map[string]uint64{}, idle: map[net.Conn]time.Time{},
+		viewers:  map[netip.Addr]int{},
 		people:   connCount{name: "people", limit: peopleConns, limitPerAddr: peopleConnsPerAddr, byAddr: map[netip.Addr]int{}},
 		machines: connCount{name: "http", limit: machineConns, limitPerAddr: machineConnsPerAddr, byAddr: map[netip.Addr]int{}}}
 }
@@ -76,7 +80,7 @@ func (s *connLimits) admit(c *connCount, from netip.Addr) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case c.byAddr[from] >= c.limitPerAddr:
+	case c.byAddr[from] >= s.limitFor(c, from):
 		s.events[c.name+".refused.too many"]++
 		return false
 	case s.full(c):
@@ -89,6 +93,34 @@ func (s *connLimits) admit(c *connCount, from netip.Addr) bool {
 	c.open++
 	c.byAddr[from]++
 	return true
+}
+
+// limitFor returns how many connections an address may have. The lock is held.
+func (s *connLimits) limitFor(c *connCount, from netip.Addr) int {
+	switch {
+	case c == &s.machines:
+		return c.limitPerAddr
+	case from.IsLoopback(): // a proxy on this host reconnects all of its viewers at once
+		return c.limitPerAddr + ui.MaxViewers
+	}
+	return c.limitPerAddr + s.viewers[from]
+}
+
+// exemptViewer takes a dashboard or event stream out of its address's limit, so that all viewers can be
+// behind one proxy or NAT. They have signed in, and ui limits their number.
+func (s *connLimits) exemptViewer(remote string) (left func()) {
+	from := clientAddr(remote)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.viewers[from]++
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.viewers[from]--
+		if s.viewers[from] == 0 {
+			delete(s.viewers, from)
+		}
+	}
 }
 
 func (s *connLimits) release(c *connCount, from netip.Addr) {
@@ -106,8 +138,8 @@ func (s *connLimits) full(c *connCount) bool {
 }
 
 // clientAddr returns the remote address or, for IPv6, its /64, in which a host can pick any address.
-func clientAddr(c net.Conn) netip.Addr {
-	ap, _ := netip.ParseAddrPort(c.RemoteAddr().String())
+func clientAddr(remote string) netip.Addr {
+	ap, _ := netip.ParseAddrPort(remote)
 	one := ap.Addr().Unmap()
 	if one.Is6() {
 		one = netip.PrefixFrom(one, 64).Masked().Addr()
@@ -190,7 +222,7 @@ func (d *limitedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		from := clientAddr(c)
+		from := clientAddr(c.RemoteAddr().String())
 		if !d.limits.admit(d.count, from) {
 			c.Close()
 			continue

@@ -274,6 +274,21 @@ func TestDashboardConnectionsPerAddressAreLimited(t *testing.T) {
 	}
 }
 
+func TestViewersDoNotCountAgainstTheirAddress(t *testing.T) {
+	t.Parallel()
+	s := newConnLimits(slog.New(slog.DiscardHandler))
+	first := comeBy(s.forPeople, &pretend{n: 1000, one: true})[0]
+	left := s.exemptViewer(first.RemoteAddr().String())
+	if more := comeBy(s.forPeople, &pretend{n: 10, one: true}); len(more) != 1 {
+		t.Errorf("one viewer made room for %d connections", len(more))
+	}
+	left()
+	_ = first.Close()
+	if more := comeBy(s.forPeople, &pretend{n: 10, one: true}); len(more) != 0 {
+		t.Errorf("a viewer that has left still makes room for %d connections", len(more))
+	}
+}
+
 // A client that announces a body and sends none cannot hold a connection, whether or not the body is
 // read; one that sent it all may wait for the answer.
 func TestABodyThatDoesNotComeIsNotWaitedFor(t *testing.T) {

@@ -259,6 +259,7 @@ func (n *node) openServers(examine func(context.Context) types.DoctorReport) err
 		return errors.Join(err, n.boot.Close())
 	}
 	n.page, err = ui.New(ui.Config{
+		OnViewer: n.limits.exemptViewer,
 		API: api.Config{
 			Cluster: shownCluster{clusterAdapter{state}, n.emergency}, Emergency: n.emergency, Networks: n.networksForAPI(),
 			Images: imageAdapter{n.store, fetcher}, ImageData: n.replica.Handler(), Webhooks: n.hooks, BMCs: n.power, Discoverer: n.discover,

@@ -152,6 +152,11 @@ func (w *Watcher) Next(ctx context.Context) ([]fleet.Event, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+	return w.Pending()
+}
+
+// Pending is Next without the wait, so it may return no events.
+func (w *Watcher) Pending() ([]fleet.Event, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.err != nil {

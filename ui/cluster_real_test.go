@@ -97,7 +97,7 @@ func TestRealNodesAreOneFeed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := eye{t, w}
+	e := newEye(t, w)
 	if hello := e.next().Frame; hello == nil || hello.Node != consensustest.Name(first) {
 		t.Fatalf("the first frame is %+v", hello)
 	}
@@ -122,7 +122,7 @@ func TestRealNodesAreOneFeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = w.Close() })
-	e = eye{t, w}
+	e = newEye(t, w)
 	e.next() // hello
 	if f := e.next().Frame; f == nil || f.Type != types.FrameResumed || f.Index != since {
 		t.Fatalf("the other node answered %+v, want to resume after %d", f, since)
@@ -159,7 +159,7 @@ func TestRealNodeCutOff(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = w.Close() })
-		e := eye{t, w}
+		e := newEye(t, w)
 		e.next() // hello
 		if snap := e.next().Snapshot; snap == nil || !snap.Cluster.Quorum || len(snap.Cluster.Members) != 3 {
 			t.Fatalf("the snapshot is %+v", snap)

@@ -26,11 +26,11 @@ func (h *hub) events(w http.ResponseWriter, r *http.Request) {
 	defer context.AfterFunc(r.Context(), func() { cancel(nil) })()
 	v := h.newViewer(auth.CallerOf(r.Context()), nil)
 	v.line = eventLine{w, h.limits.Write, &v.complete}
-	if !h.join(v, cancel) {
-		types.NewProblem(http.StatusServiceUnavailable, "too many viewers; close another dashboard").WriteTo(w)
+	leave, ok := h.admit(w, r, v, cancel)
+	if !ok {
 		return
 	}
-	defer h.leave(v)
+	defer leave()
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold events back

@@ -26,6 +26,7 @@ func TestFrameFixtures(t *testing.T) {
 		return nil
 	}))
 	ctx := t.Context()
+	f := manualFeed(t, u, v)
 	w := node.Cluster.SnapshotAndWatch(func(*fleet.State) {})
 	defer w.Close()
 	tell := func() {
@@ -34,10 +35,9 @@ func TestFrameFixtures(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, e := range events {
-			v.enqueue(e)
-		}
-		if err := v.sendTick(ctx, false); err != nil {
+		f.record(events...)
+		f.publish(false)
+		if err := v.sendDue(ctx); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -59,7 +59,9 @@ func TestFrameFixtures(t *testing.T) {
 	propose(t, node, fleet.PutNode{Node: fleet.Node{ID: "n-1", Name: "n1", RegionID: "dc1", Version: "next"}})
 	tell()
 	node.Membership.Silence()
-	if err := v.sendPulse(ctx); err != nil {
+	f.poll(new(clusterSent))
+	f.publish(true)
+	if err := v.sendDue(ctx); err != nil {
 		t.Fatal(err)
 	}
 	if err := node.Membership.Remove(ctx, "n-3", "operator at 127.0.0.1"); err != nil {

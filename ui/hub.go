@@ -1,14 +1,16 @@
 package ui
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lpmos/lpmos/ui/api"
@@ -17,7 +19,7 @@ import (
 	"github.com/lpmos/lpmos/ui/auth"
 )
 
-// hub tracks the viewers. Each follows the cluster itself, at its own speed.
+// hub tracks the viewers. They follow the cluster through one feed.
 type hub struct {
 	cluster api.Cluster
 	api     *api.Server
@@ -29,27 +31,25 @@ type hub struct {
 
 	mu      sync.Mutex
 	viewers map[*viewer]place
+	held    map[owner]int // places of each owner
 	joined  uint64
 
-	// snapshotMu lets arriving viewers read the state one at a time. Together they would hold its lock,
-	// and so the log, for seconds.
-	snapshotMu sync.Mutex
-	list       *sharedList // nil unless it is being read
+	feedMu sync.Mutex           // held to start or stop the feed
+	feed   atomic.Pointer[feed] // nil without viewers
 
-	pulseMu sync.Mutex
-	pulsed  time.Time
-	last    pulse
-}
+	snapshots *snapshotLimit
+	deflater  deflater
+	buffers   sync.Pool // of *bytes.Buffer, for writes
 
-// pulse is what can change without an event.
-type pulse struct {
-	stats   types.Stats
-	lost    map[string]string // machine, or task without one → why it is lost or stalled
-	cluster *types.ClusterView
+	censuses   atomic.Uint64 // begun so far
+	censusMu   sync.Mutex
+	lastCensus *census
+	countedAt  time.Time
 }
 
 func newHub(cfg Config) *hub {
-	return &hub{cluster: cfg.API.Cluster, cfg: cfg, limits: cfg.Limits.withDefaults(), log: cfg.API.Logger, viewers: map[*viewer]place{}}
+	return &hub{cluster: cfg.API.Cluster, cfg: cfg, limits: cfg.Limits.withDefaults(), log: cfg.API.Logger,
+		viewers: map[*viewer]place{}, held: map[owner]int{}, snapshots: newSnapshotLimit()}
 }
 
 // open subscribes to boot events; close unsubscribes and disconnects every viewer.
@@ -76,6 +76,29 @@ type place struct {
 // owner is an account or token at one address.
 type owner struct{ name, from string }
 
+// admit gives a viewer a place, or answers the request with the reason why not.
+func (h *hub) admit(w http.ResponseWriter, r *http.Request, v *viewer, end context.CancelCauseFunc) (leave func(), ok bool) {
+	if !h.join(v, end) {
+		reason := fmt.Sprintf("too many viewers: this node serves at most %d dashboards and event streams; "+
+			"close one, or connect to another node", h.limits.Viewers)
+		if h.ctx.Err() != nil {
+			reason = "the node is stopping; connect to another node, or try again later"
+		}
+		w.Header().Set("Retry-After", "5")
+		w.Header().Set("Connection", "close") // frees the file descriptor
+		types.NewProblem(http.StatusServiceUnavailable, reason).WriteTo(w)
+		return nil, false
+	}
+	left := func() {}
+	if peer, ok := r.Context().Value(peerKey{}).(string); ok {
+		left = h.cfg.OnViewer(peer)
+	}
+	return func() {
+		left()
+		h.leave(v)
+	}, true
+}
+
 // join lets a viewer in, unless there are too many. end is called if it loses its place.
 func (h *hub) join(v *viewer, end context.CancelCauseFunc) bool {
 	h.mu.Lock()
@@ -85,6 +108,7 @@ func (h *hub) join(v *viewer, end context.CancelCauseFunc) bool {
 		return false
 	}
 	h.joined++
+	h.held[who]++
 	h.viewers[v] = place{who, h.joined, end}
 	return true
 }
@@ -92,54 +116,63 @@ func (h *hub) join(v *viewer, end context.CancelCauseFunc) bool {
 // makeRoom ends the oldest viewer of whoever has the most, so that a script that leaks connections locks
 // out nobody but itself. It takes a lead of two, or owners would take a place from each other forever.
 func (h *hub) makeRoom(newcomer owner) bool {
-	held := map[owner]int{}
-	for _, p := range h.viewers {
-		held[p.owner]++
-	}
-	v := slices.MinFunc(slices.Collect(maps.Keys(h.viewers)), func(a, b *viewer) int {
-		p, q := h.viewers[a], h.viewers[b]
-		return cmp.Or(held[q.owner]-held[p.owner], cmp.Compare(p.order, q.order))
-	})
-	p := h.viewers[v]
-	if held[p.owner] < held[newcomer]+2 {
+	most := slices.Max(slices.Collect(maps.Values(h.held)))
+	if most < h.held[newcomer]+2 {
 		return false
 	}
-	h.log.Warn("too many viewers; closed the oldest connection of the client with the most", "who", p.owner.name, "from", p.owner.from, "connections", held[p.owner])
+	var v *viewer
+	var p place
+	for other, q := range h.viewers {
+		if h.held[q.owner] == most && (v == nil || q.order < p.order) {
+			v, p = other, q
+		}
+	}
+	h.log.Warn("too many viewers; closed the oldest connection of the client with the most", "who", p.owner.name, "from", p.owner.from, "connections", most)
 	p.end(errors.New("its place went to another viewer"))
-	delete(h.viewers, v)
+	h.vacate(v)
 	return true
 }
 
 func (h *hub) leave(v *viewer) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	delete(h.viewers, v)
+	h.vacate(v)
 }
 
-func (h *hub) each(f func(*viewer)) {
+// vacate frees a viewer's place, if it still has one. h.mu is held.
+func (h *hub) vacate(v *viewer) {
+	p, ok := h.viewers[v]
+	if !ok {
+		return
+	}
+	delete(h.viewers, v)
+	h.held[p.owner]--
+	if h.held[p.owner] == 0 {
+		delete(h.held, p.owner)
+	}
+}
+
+// load returns the number of viewers, and how many changes the slowest has waiting.
+func (h *hub) load() (viewers, lag int) {
+	if f := h.feed.Load(); f != nil {
+		lag = f.lag()
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for v := range h.viewers {
-		f(v)
+	return len(h.viewers), lag
+}
+
+func (h *hub) sighting(s types.Sighting) {
+	if f := h.feed.Load(); f != nil {
+		f.notify(types.Frame{Type: types.FrameSighting, At: s.At, MAC: s.MAC, Kind: s.Kind, Text: s.Text,
+			Step: s.Step, Stall: s.Stall, Hint: s.Hint, Seen: s.Node})
 	}
 }
 
-func (h *hub) sighting(s types.Sighting) { h.each(func(v *viewer) { v.sighting(s) }) }
-
-func (h *hub) imports(p types.ImportProgress) { h.each(func(v *viewer) { v.imports(p) }) }
-
-// pulse counts the fleet, at most once in the slow interval however many ask.
-func (h *hub) pulse() pulse {
-	h.pulseMu.Lock()
-	defer h.pulseMu.Unlock()
-	now := h.cfg.API.Now()
-	if !h.pulsed.IsZero() && now.Sub(h.pulsed) < h.limits.Slow*9/10 && now.After(h.pulsed) {
-		return h.last
+func (h *hub) imports(p types.ImportProgress) {
+	if f := h.feed.Load(); f != nil {
+		f.notify(types.Frame{Type: types.FrameImport, Name: p.Name, Import: &p})
 	}
-	p := h.api.Picture()
-	h.last = pulse{stats: h.api.Count(p), lost: h.lost(p), cluster: h.api.Cluster()}
-	h.pulsed = h.cfg.API.Now() // from the end, or on a busy node every waiting viewer would count again
-	return h.last
 }
 
 // lost says which machines and tasks are lost, stalled or barred by the site, and why.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"runtime"
@@ -24,10 +23,16 @@ const pieceBytes = 32 << 10
 
 // line carries frames to a viewer. Once ctx has ended, nothing more is begun.
 type line interface {
-	// send sends a frame at once.
-	send(ctx context.Context, frame []byte) error
+	// sendAll sends frames in one write.
+	sendAll(ctx context.Context, frames []outgoing) error
 	// stream sends what write writes as one frame, piece by piece.
 	stream(ctx context.Context, write func(*bufio.Writer) error) error
+}
+
+// outgoing is a message on its way to one viewer.
+type outgoing struct {
+	*message
+	resumeAt uint64 // for a client that has received it
 }
 
 // pieces is a writer that hands on at most pieceBytes at a time.
@@ -43,17 +48,15 @@ func (send pieces) Write(b []byte) (n int, err error) {
 	return n, nil
 }
 
-// inPieces copies what write writes to w, and calls renew before each piece.
-func inPieces(ctx context.Context, w io.Writer, write func(*bufio.Writer) error, renew func()) error {
+// inPieces passes what write writes to send, a piece at a time.
+func inPieces(ctx context.Context, write func(*bufio.Writer) error, send pieces) error {
 	buffer := bufio.NewWriterSize(pieces(func(piece []byte) error {
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
 		// With 64 viewers that each use up a time slice, heartbeats would wait a third of a second.
 		runtime.Gosched()
-		renew()
-		_, err := w.Write(piece)
-		return err
+		return send(piece)
 	}), pieceBytes)
 	if err := write(buffer); err != nil {
 		return err
@@ -88,13 +91,18 @@ func (l *socketLine) stream(ctx context.Context, write func(*bufio.Writer) error
 	if err != nil {
 		return err
 	}
-	err = inPieces(ctx, w, write, func() {
+	stuck.Stop() // only writes are timed: a snapshot may wait for its turn between them
+	err = inPieces(ctx, write, func(piece []byte) error {
 		stuck.Reset(l.timeout)
+		defer stuck.Stop()
 		l.sent.Add(pieceBytes)
+		_, err := w.Write(piece)
+		return err
 	})
 	if err != nil {
 		return err
 	}
+	stuck.Reset(l.timeout)
 	return w.Close()
 }
 
@@ -123,32 +131,43 @@ func (l *socketLine) keepAlive(ctx context.Context, every time.Duration) error {
 type eventLine struct {
 	w        http.ResponseWriter
 	timeout  time.Duration
-	resumeAt *uint64 // for a client that has received the current frame
+	resumeAt *uint64 // for a client that has received the frame being streamed
 }
 
-func (l eventLine) send(ctx context.Context, frame []byte) error {
+func (l eventLine) sendAll(ctx context.Context, frames []outgoing) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	return l.print("data: %s\n%s\n", frame, l.id())
+	l.renew()
+	for _, f := range frames {
+		if _, err := fmt.Fprintf(l.w, "data: %s\n%s\n", f.text, eventID(f.resumeAt)); err != nil {
+			return err
+		}
+	}
+	return http.NewResponseController(l.w).Flush()
 }
 
 func (l eventLine) stream(ctx context.Context, write func(*bufio.Writer) error) error {
 	if err := l.print("data: "); err != nil {
 		return err
 	}
-	if err := inPieces(ctx, l.w, write, l.renew); err != nil {
+	err := inPieces(ctx, write, func(piece []byte) error {
+		l.renew()
+		_, err := l.w.Write(piece)
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	return l.print("\n%s\n", l.id())
+	return l.print("\n%s\n", eventID(*l.resumeAt))
 }
 
-// id is the line whose value a client sends back as Last-Event-ID. The hello has none.
-func (l eventLine) id() string {
-	if *l.resumeAt == 0 {
+// eventID is the line whose value a client sends back as Last-Event-ID. The hello has none.
+func eventID(resumeAt uint64) string {
+	if resumeAt == 0 {
 		return ""
 	}
-	return fmt.Sprintf("id: %d\n", *l.resumeAt)
+	return fmt.Sprintf("id: %d\n", resumeAt)
 }
 
 func (l eventLine) print(format string, args ...any) error {

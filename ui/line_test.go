@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,15 +23,21 @@ import (
 // lineTo hands each frame to a function.
 type lineTo func(context.Context, []byte) error
 
-func (f lineTo) send(ctx context.Context, frame []byte) error { return f(ctx, frame) }
+func (f lineTo) sendAll(ctx context.Context, frames []outgoing) (err error) {
+	for _, frame := range frames {
+		err = errors.Join(err, f(ctx, frame.text))
+	}
+	return err
+}
 
 func (f lineTo) stream(ctx context.Context, write func(*bufio.Writer) error) error {
 	var b bytes.Buffer
-	return errors.Join(inPieces(ctx, &b, write, func() {}), f(ctx, b.Bytes()))
+	w := bufio.NewWriter(&b)
+	return errors.Join(write(w), w.Flush(), f(ctx, b.Bytes()))
 }
 
-func viewersOf(u *UI) (n int) {
-	u.hub.each(func(*viewer) { n++ })
+func viewersOf(u *UI) int {
+	n, _ := u.hub.load()
 	return n
 }
 
@@ -61,7 +68,7 @@ func TestAViewerStaysForAsLongAsItReads(t *testing.T) {
 // openFeed returns the text of all frames.
 func openFeed(t testing.TB, c *http.Client, origin, path string) io.ReadCloser {
 	t.Helper()
-	if path == "/api/v1/events" {
+	if strings.HasPrefix(path, "/api/v1/events") {
 		res, err := c.Get(origin + path)
 		if err != nil {
 			t.Fatal(err)

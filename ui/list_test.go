@@ -96,17 +96,16 @@ func TestTheListComesInSlimParts(t *testing.T) {
 func TestViewersShareASnapshotAndMissNothing(t *testing.T) {
 	t.Parallel()
 	node, u, _, url := newNode(t)
-	u.hub.snapshotMu.Lock()
-	list, w := u.hub.openList() // a slow viewer
-	u.hub.snapshotMu.Unlock()
-	defer w.Close()
+	slow := u.hub.newViewer(apitest.Anna, nil)
+	t.Cleanup(u.hub.subscribe(slow, func(error) {}))
+	list, _ := slow.feed.openList(slow)
 	propose(t, node, fleet.DeleteMachine{MachineID: "m-02"})
 	until := lookAtList(t, url)
 	if f := until("snapshot"); f.Index != list.head.Index {
 		t.Errorf("the second viewer's snapshot is of index %d, the first's of %d", f.Index, list.head.Index)
 	}
 	until("machine_deleted")
-	u.hub.closeList(list)
+	slow.feed.closeList(list)
 	if f := lookAtList(t, url)("snapshot"); f.Index == list.head.Index {
 		t.Error("a snapshot was kept that nobody was reading")
 	}
@@ -124,11 +123,12 @@ func TestFramesOfOneEntry(t *testing.T) {
 		return err
 	}))
 	v.list = true
-	v.enqueue(fleet.Event{Index: 9, Type: fleet.EventBatch, Batch: &fleet.Batch{ID: "b-2"}})
-	v.enqueue(fleet.Event{Index: 9, Type: fleet.EventBatchDeleted, ID: "b-1"})
-	v.enqueue(fleet.Event{Index: 9, Type: fleet.EventPreset, Name: "web", Preset: &fleet.Preset{Settings: fleet.Settings{UserData: "secret"}}})
-	v.enqueue(fleet.Event{Index: 9, Type: fleet.EventWebhook, Name: "secret"})
-	if err := v.sendChanges(t.Context()); err != nil {
+	feed := manualFeed(t, u, v)
+	feed.record(fleet.Event{Index: 9, Type: fleet.EventBatch, Batch: &fleet.Batch{ID: "b-2"}})
+	feed.record(fleet.Event{Index: 9, Type: fleet.EventBatchDeleted, ID: "b-1"})
+	feed.record(fleet.Event{Index: 9, Type: fleet.EventPreset, Name: "web", Preset: &fleet.Preset{Settings: fleet.Settings{UserData: "secret"}}})
+	feed.record(fleet.Event{Index: 9, Type: fleet.EventWebhook, Name: "secret"})
+	if err := v.sendDue(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if !slices.Equal(indexes, []uint64{8, 8, 9}) {

@@ -101,14 +101,10 @@ func (f figures) Collect(out chan<- prometheus.Metric) {
 	if f.hub.cfg.ChunkBytes != nil {
 		count(descChunks, f.hub.cfg.ChunkBytes())
 	}
-	watchers, lag := 0, 0
-	f.hub.each(func(v *viewer) {
-		watchers++
-		lag = max(lag, v.waiting())
-	})
+	watchers, lag := f.hub.load()
 	gauge(descWatchers, float64(watchers))
 	gauge(descFeedLag, float64(lag))
-	stats := f.hub.pulse().stats
+	stats := f.hub.census().stats
 	gauge(descNeedy, float64(stats.NeedsYou))
 	gauge(descBad, float64(stats.Bad))
 	for verdict, n := range stats.Verdicts {

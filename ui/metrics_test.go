@@ -64,11 +64,10 @@ func TestMetricsTellHowTheNodeIs(t *testing.T) {
 	if !u.hub.join(v, nil) {
 		t.Fatal("nobody is let in")
 	}
-	v.mu.Lock()
+	feed := manualFeed(t, u, v)
 	for _, id := range []string{"t-01", "t-02", "t-02"} {
-		v.enqueue(fleet.Event{Type: fleet.EventTaskDeleted, TaskID: id})
+		feed.record(fleet.Event{Type: fleet.EventTaskDeleted, TaskID: id})
 	}
-	v.mu.Unlock()
 	all := scrape(t, u)
 	for _, c := range []struct {
 		name   string

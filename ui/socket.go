@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+	"golang.org/x/time/rate"
 
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -23,6 +24,10 @@ const (
 	maxIDs    = 2000     // tasks, machines or rows in one subscription
 	maxFrame  = 32 << 10 // bytes of a frame from a viewer
 	pingEvery = 20 * time.Second
+
+	// A viewer that sends more than this is read more slowly. A page that scrolls stays well below it.
+	readBytesPerSecond = 256 << 10
+	minFrameCost       = 2 << 10
 )
 
 // socket is GET /ws: frames of JSON, one document each (RFC 6455).
@@ -36,7 +41,7 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 		types.NewProblem(http.StatusBadRequest, err.Error()).WriteTo(w)
 		return
 	}
-	to := &socketLine{timeout: h.limits.Write}
+	to := &feedSocket{socketLine: socketLine{timeout: h.limits.Write}, hub: h}
 	v := h.newViewer(auth.CallerOf(r.Context()), to)
 	// The origin was compared above, exactly; the library's own check is by pattern.
 	options := &websocket.AcceptOptions{InsecureSkipVerify: true}
@@ -44,25 +49,24 @@ func (h *hub) socket(w http.ResponseWriter, r *http.Request) {
 	case "":
 	case "list":
 		v.list, v.wants.rows = true, map[string]bool{}
-		options.CompressionMode = websocket.CompressionContextTakeover
+		options.CompressionMode = websocket.CompressionNoContextTakeover // so that viewers can share compressed frames
 	default:
 		types.NewProblem(http.StatusBadRequest, "view has to be list, or absent for whole machines and tasks").WriteTo(w)
 		return
 	}
 	ctx, cancel := context.WithCancelCause(h.ctx)
 	defer cancel(nil)
-	if !h.join(v, cancel) {
-		types.NewProblem(http.StatusServiceUnavailable, "too many viewers; close another dashboard").WriteTo(w)
+	leave, ok := h.admit(w, r, v, cancel)
+	if !ok {
 		return
 	}
-	defer h.leave(v)
-	conn, err := websocket.Accept(w, r, options)
-	if err != nil {
-		return // answered by Accept
+	defer leave()
+	if to.accept(w, r, options) != nil {
+		return
 	}
+	conn := to.conn
 	defer conn.CloseNow()
 	conn.SetReadLimit(maxFrame)
-	to.conn = conn
 
 	// Cancelling a read also closes the connection, so the reader runs until the close frame is sent.
 	reading, stopReading := context.WithCancel(context.Background())
@@ -113,6 +117,7 @@ func (e *badFrame) Error() string { return e.reason }
 
 // listen reads what the viewer wants until it has gone.
 func (v *viewer) listen(ctx context.Context, conn *websocket.Conn) error {
+	pace := rate.NewLimiter(readBytesPerSecond, readBytesPerSecond)
 	for {
 		kind, frame, err := conn.Read(ctx)
 		if err != nil {
@@ -120,6 +125,9 @@ func (v *viewer) listen(ctx context.Context, conn *websocket.Conn) error {
 		}
 		if kind != websocket.MessageText {
 			return &badFrame{"frames must be JSON text"}
+		}
+		if err := pace.WaitN(ctx, max(len(frame), minFrameCost)); err != nil {
+			return err
 		}
 		if err := v.hear(frame); err != nil {
 			return err
@@ -147,6 +155,9 @@ func (v *viewer) hear(frame []byte) error {
 		// A changed subscription needs a new snapshot.
 		if !sameSet(v.wants.tasks, next.tasks) || !sameSet(v.wants.machines, next.machines) {
 			v.again = true
+		}
+		if !sameSet(v.wants.rows, next.rows) {
+			v.scrolled = true
 		}
 		v.wants = next
 		v.poke()

@@ -38,6 +38,14 @@ func newNode(t testing.TB, change ...func(*Config)) (*apitest.Node, *UI, *client
 type eye struct {
 	t *testing.T
 	w *client.Watch
+	// deadline is for all reads together. A node sends some frame every few seconds, so a timeout for each
+	// read would never end a loop that waits for the wrong one.
+	deadline time.Time
+	stats    *types.Stats // the newest that were read, also if skipped
+}
+
+func newEye(t *testing.T, w *client.Watch) eye {
+	return eye{t: t, w: w, deadline: time.Now().Add(testkit.Patience), stats: new(types.Stats)}
 }
 
 func look(t *testing.T, c *client.Client, since uint64) eye {
@@ -47,17 +55,20 @@ func look(t *testing.T, c *client.Client, since uint64) eye {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = w.Close() })
-	return eye{t, w}
+	return newEye(t, w)
 }
 
 // next is the next frame, whatever it is.
 func (e eye) next() client.Update {
 	e.t.Helper()
-	ctx, cancel := context.WithTimeout(e.t.Context(), testkit.Patience)
+	ctx, cancel := context.WithDeadline(e.t.Context(), e.deadline)
 	defer cancel()
 	u, err := e.w.Next(ctx)
 	if err != nil {
-		e.t.Fatalf("no frame came: %v", err)
+		e.t.Fatalf("the expected frame did not come: %v", err)
+	}
+	if u.Frame != nil && u.Frame.Stats != nil {
+		*e.stats = *u.Frame.Stats
 	}
 	return u
 }
@@ -113,8 +124,8 @@ func TestSnapshotFirstThenWhatChanges(t *testing.T) {
 	if f := e.until("status"); f.Task.Status != wire.StatusApproved || f.Machine.Phase != types.PhaseQueued || f.Task.UserData != "" || f.Task.Hardware != nil {
 		t.Errorf("the frame is %+v", f.Task)
 	}
-	if f := e.until("stats"); f.Stats.Tasks[wire.StatusApproved] != 2 {
-		t.Errorf("the counts are %+v", f.Stats)
+	for e.stats.Tasks[wire.StatusApproved] != 2 { // the counts may come before or after the status
+		e.next()
 	}
 	if err := c.DeleteImage(t.Context(), "debian-12"); client.StatusOf(err) != http.StatusConflict {
 		t.Errorf("deleting an image in use: %v", err)
@@ -311,7 +322,7 @@ func TestLostIsToldWithoutAnEvent(t *testing.T) {
 func TestEventsOverPlainHTTP(t *testing.T) {
 	t.Parallel()
 	node, _, _, url := newNode(t)
-	res, err := http.Get(url + "/api/v1/events")
+	res, err := (&http.Client{Timeout: testkit.Patience}).Get(url + "/api/v1/events")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -330,6 +341,9 @@ func TestEventsOverPlainHTTP(t *testing.T) {
 		var f struct{ Type string }
 		if err := json.Unmarshal([]byte(data), &f); err != nil {
 			t.Fatal(err)
+		}
+		if f.Type == types.FrameStats || f.Type == types.FrameCluster { // these come at any time
+			continue
 		}
 		if kinds = append(kinds, f.Type); len(kinds) == 3 {
 			break

@@ -27,11 +27,14 @@ func TestStallsAreTold(t *testing.T) {
 		frames = append(frames, f)
 		return nil
 	}))
+	feed := manualFeed(t, u, v)
 	pulse := func() map[string]string {
 		t.Helper()
 		frames = nil
-		u.hub.pulsed = time.Time{}
-		if err := v.sendPulse(t.Context()); err != nil {
+		u.hub.countedAt = time.Time{}
+		feed.poll(new(clusterSent))
+		feed.publish(true)
+		if err := v.sendDue(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		got := map[string]string{}

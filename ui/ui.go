@@ -2,9 +2,9 @@
 // API, all behind the same authentication.
 //
 // A browser gets a snapshot in parts, then changes. State changes are sent at once. Progress is
-// coalesced per viewer, so the newest value wins and no backlog forms: ten times a second for visible
+// coalesced, so the newest value wins and no backlog forms: ten times a second for visible
 // rows, every 0.8 s for the others. A viewer that cannot keep up is disconnected and resumes from its
-// last index.
+// last index. Each frame is encoded and compressed once for all viewers that get it; see feed.
 package ui
 
 import (
@@ -16,6 +16,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"syscall"
 	"time"
 
 	"github.com/lpmos/lpmos/consensus"
@@ -48,18 +49,34 @@ type Config struct {
 	Figures func() consensus.Figures
 	// ChunkBytes, if set, returns how many bytes of images the node has sent to machines.
 	ChunkBytes func() uint64
+	// OnViewer, if set, is called with the TCP peer of each viewer that is admitted.
+	OnViewer func(remoteAddr string) (left func())
 }
 
 // Limits bound what viewers may cost. Zero values mean the defaults.
 type Limits struct {
-	Viewers int           // at once, and as many of consoles; 64
+	Viewers int           // WebSockets and event streams at once; MaxViewers, or half of the open file limit
 	Write   time.Duration // for a frame, or 32 KiB of a long one, to leave; 10 s
 	Fast    time.Duration // between progress of rows on the screen; 100 ms
 	Slow    time.Duration // between progress of the others, and counts; 800 ms
 }
 
+// MaxViewers is how many WebSockets and event streams a node serves at once.
+const MaxViewers = 2048
+
+const maxConsoleViewers = 64
+
+// defaultViewers leaves half of the file descriptors to machines, images and the log.
+func defaultViewers() int {
+	var files syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
+		return MaxViewers
+	}
+	return int(min(MaxViewers, files.Cur/2))
+}
+
 func (l Limits) withDefaults() Limits {
-	l.Viewers = cmp.Or(l.Viewers, 64)
+	l.Viewers = cmp.Or(l.Viewers, defaultViewers())
 	l.Write = cmp.Or(l.Write, 10*time.Second)
 	l.Fast = cmp.Or(l.Fast, 100*time.Millisecond)
 	l.Slow = cmp.Or(l.Slow, 800*time.Millisecond)
@@ -106,7 +123,7 @@ func New(cfg Config) (*UI, error) {
 	mux.Handle("/api/v1/events", auth.Anyone, readOnly{})
 	mux.Handle("GET /ws", auth.Viewer, http.HandlerFunc(h.socket))
 	mux.Handle("POST /ws/why", auth.Viewer, http.HandlerFunc(explainSocket))
-	mux.Handle("GET /api/v1/machines/{id}/console", auth.Holder, consoleSockets{h, make(chan struct{}, h.limits.Viewers)})
+	mux.Handle("GET /api/v1/machines/{id}/console", auth.Holder, consoleSockets{h, make(chan struct{}, min(h.limits.Viewers, maxConsoleViewers))})
 	mux.Handle("GET /api/v1/takeover/stream", auth.Operator, &relaySockets{hub: h, byMachine: map[string]int{}})
 	mux.Handle("GET /metrics", auth.Viewer, figures)
 	mux.Handle("/metrics", auth.Anyone, readOnly{})
@@ -134,8 +151,14 @@ func (u *UI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		u.api.ServeReady(w, r)
 		return
 	}
+	if u.hub.cfg.OnViewer != nil {
+		r = r.WithContext(context.WithValue(r.Context(), peerKey{}, r.RemoteAddr))
+	}
 	u.handler.ServeHTTP(w, r)
 }
+
+// peerKey keeps the address of the TCP peer. Behind a proxy, RemoteAddr is replaced with the client's.
+type peerKey struct{}
 
 // Close disconnects every viewer, which the HTTP server's shutdown does not do for WebSockets.
 func (u *UI) Close() {

@@ -12,7 +12,7 @@ import (
 // as round trips. Other changes are sent in the next interval.
 const figuresEvery = 5
 
-// clusterSent is the cluster view that a viewer was last sent.
+// clusterSent is the cluster view that viewers were last sent.
 type clusterSent struct {
 	view *types.ClusterView // without its figures
 	beat int                // slow intervals since figures were sent

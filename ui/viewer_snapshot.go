@@ -3,130 +3,168 @@ package ui
 import (
 	"bufio"
 	"context"
-	"encoding/json"
-	"fmt"
-	"runtime"
 	"sync"
 	"time"
 
-	"github.com/lpmos/lpmos/consensus/fleet"
-	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
 	"github.com/lpmos/lpmos/ui/api/view"
 )
 
-// begin returns a watcher, and a function that brings the viewer to where the watcher starts. That is
-// since if the events after it are still kept, and otherwise a snapshot. The function must be called.
-func (v *viewer) begin(ctx context.Context, since *uint64) (w api.Watcher, catchUp func() error) {
-	v.hub.snapshotMu.Lock()
-	defer v.hub.snapshotMu.Unlock()
+// catchUp brings the viewer to where the feed continues: from since if the events after it are still
+// kept, and otherwise with a snapshot.
+func (v *viewer) catchUp(ctx context.Context, since *uint64) error {
 	if since != nil {
-		if w, err := v.hub.cluster.Watch(*since); err == nil {
-			return w, v.resume(ctx, *since)
+		if missed, err := v.feed.rewind(v, *since); err == nil {
+			return v.resume(ctx, *since, missed)
 		}
 	}
 	if v.list {
-		list, w := v.hub.openList()
-		return w, func() error {
-			defer v.hub.closeList(list)
-			return v.sendList(ctx, list)
-		}
+		return v.sendList(ctx)
 	}
-	var p *view.Picture
-	w = v.hub.cluster.SnapshotAndWatch(func(s *fleet.State) { p = view.PictureOf(s) })
-	return w, func() error { return v.sendSnapshot(ctx, p) }
+	err := v.sendSnapshot(ctx)
+	v.startIndex = v.complete
+	return err
 }
 
-// resume queues the progress of all installs, which the kept events do not include.
-func (v *viewer) resume(ctx context.Context, since uint64) (confirm func() error) {
+// resume leaves v.sent empty, so the progress of all installs, the counts and the lost machines follow.
+func (v *viewer) resume(ctx context.Context, since uint64, missed backlog) error {
 	v.complete = since
-	p := v.hub.api.Picture()
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	for _, t := range p.Tasks {
-		if t.Open() && t.Progress != nil && v.wants.has(t.ID, t.MachineID) {
-			v.progress[t.ID] = report{Task: t}
-		}
+	if err := v.sendFrame(ctx, types.Frame{Type: types.FrameResumed, Index: since, Time: v.hub.cfg.API.Now()}); err != nil {
+		return err
 	}
-	return func() error {
-		return v.sendFrame(ctx, types.Frame{Type: types.FrameResumed, Index: since, Time: v.hub.cfg.API.Now()})
-	}
+	return v.queueUpdates(ctx, missed)
 }
 
-// sendSnapshot sends the full views as one frame.
-func (v *viewer) sendSnapshot(ctx context.Context, p *view.Picture) error {
-	v.mu.Lock()
-	keep := v.wants.has
-	v.mu.Unlock()
-	head := v.hub.api.SnapshotHead(p)
-	v.startFrom(head, v.hub.pulse().lost)
-	return v.stream(ctx, func(w *bufio.Writer) error { return v.hub.api.WriteSnapshot(w, v.caller, head, p, keep) })
+// snapshot is the fleet at one moment, without the encoded machines and tasks.
+type snapshot struct {
+	head     types.Snapshot
+	includes tickSent
 }
 
-// sendList sends the list's rows in parts, and then the rest of the snapshot.
-func (v *viewer) sendList(ctx context.Context, list *sharedList) error {
-	for _, part := range list.parts {
-		b, err := part()
-		if err != nil {
-			return fmt.Errorf("encode snapshot: %w", err)
-		}
-		if err := v.send(ctx, b); err != nil {
-			return err
-		}
-		runtime.Gosched() // as in inPieces
-	}
-	head := list.head
-	head.Time = v.hub.cfg.API.Now() // the page sets its clock by it
-	v.startFrom(head, list.lost)
-	return v.sendJSON(ctx, head)
+func (f *feed) takeSnapshot() (snapshot, *view.Picture) {
+	f.mu.Lock()
+	includes := tickSent{onScreen: f.live.seq, offScreen: f.live.seq, slow: f.tick.slow, cluster: f.tick.cluster}
+	f.mu.Unlock()
+	serial := f.hub.censuses.Add(1)
+	p := f.hub.api.Picture()
+	head := f.hub.api.SnapshotHead(p)
+	includes.census = &census{serial: serial, stats: head.Stats, lost: f.hub.lost(p)}
+	return snapshot{head, includes}, p
 }
 
 // startFrom records what a snapshot says, so that only differences follow.
-func (v *viewer) startFrom(head types.Snapshot, lost map[string]string) {
-	v.stats, v.complete, v.lost = head.Stats, max(v.complete, head.Index), lost
-	v.cluster.news(head.Cluster)
+func (v *viewer) startFrom(s snapshot) {
+	s.includes.notices = v.sent.notices
+	v.sent = s.includes
+	v.complete = max(v.complete, s.head.Index)
+}
+
+// sendSnapshot sends the full views as one frame, once it is this viewer's turn.
+func (v *viewer) sendSnapshot(ctx context.Context) error {
+	limit := v.hub.snapshots
+	return limit.run(ctx, v.caller.Name, v.hub.census().machines(), func() error {
+		return v.stream(ctx, func(client *bufio.Writer) error {
+			limit.beginEncoding()
+			defer limit.endEncoding()
+			if err := context.Cause(ctx); err != nil {
+				return err
+			}
+			s, p := v.feed.takeSnapshot()
+			v.startFrom(s)
+			w := bufio.NewWriterSize(pieces(func(piece []byte) error {
+				limit.endEncoding()
+				defer limit.beginEncoding()
+				_, err := client.Write(piece)
+				return err
+			}), pieceBytes)
+			if err := v.hub.api.WriteSnapshot(w, v.caller, s.head, p, v.subscription().has); err != nil {
+				return err
+			}
+			return w.Flush()
+		})
+	})
+}
+
+// sendList sends the list's rows in parts, the rest of the snapshot, and what has changed since.
+func (v *viewer) sendList(ctx context.Context) error {
+	list, missed := v.feed.openList(v)
+	defer v.feed.closeList(list)
+	for _, part := range list.parts {
+		if err := v.queue(ctx, part()); err != nil {
+			return err
+		}
+		if err := v.flush(ctx); err != nil {
+			return err
+		}
+	}
+	head := list.head
+	head.Time = v.hub.cfg.API.Now() // the page sets its clock by it
+	v.startFrom(list.snapshot)
+	if err := v.queue(ctx, encode(head)); err != nil {
+		return err
+	}
+	return v.queueUpdates(ctx, missed)
 }
 
 // sharedList is an encoded snapshot of the list. Viewers that arrive while it is being read get the same
 // one, followed by the events since, so a crowd costs one snapshot and an idle node keeps none.
 type sharedList struct {
-	head    types.Snapshot
-	parts   []func() ([]byte, error)
-	lost    map[string]string
-	readers int // guarded by hub.snapshotMu
+	snapshot
+	parts   []func() *message
+	readers int // guarded by feed.listMu
 }
 
 // shareFor bounds the age of a shared snapshot, and so what a viewer has to catch up on.
 const shareFor = time.Minute
 
-// openList returns a snapshot of the list and a watcher of what happens after it. h.snapshotMu is held.
-func (h *hub) openList() (*sharedList, api.Watcher) {
-	if list := h.list; list != nil && h.cfg.API.Now().Sub(list.head.Time) < shareFor {
-		if w, err := h.cluster.Watch(list.head.Index); err == nil {
+// openList returns a snapshot of the list, and the updates between it and where the viewer continues.
+func (f *feed) openList(v *viewer) (*sharedList, backlog) {
+	f.listMu.Lock()
+	defer f.listMu.Unlock()
+	if list := f.list; list != nil && f.hub.cfg.API.Now().Sub(list.head.Time) < shareFor {
+		if missed, err := f.rewind(v, list.head.Index); err == nil {
 			list.readers++
-			return list, w
+			return list, missed
 		}
 	}
-	var p *view.Picture
-	w := h.cluster.SnapshotAndWatch(func(s *fleet.State) { p = view.PictureOf(s) })
-	list := &sharedList{head: h.api.SnapshotHead(p), lost: h.lost(p), readers: 1}
-	for _, part := range h.api.ListParts(p) {
-		list.parts = append(list.parts, sync.OnceValues(func() ([]byte, error) { return json.Marshal(part()) }))
+	s, p := f.takeSnapshot()
+	list := &sharedList{snapshot: s, readers: 1}
+	for _, part := range f.hub.api.ListParts(p) {
+		list.parts = append(list.parts, sync.OnceValue(func() *message { return encode(part()) }))
 	}
-	// Encode ahead of the readers, so that all parts show the same moment however slow the line is.
-	go func() {
-		for _, part := range list.parts {
-			_, _ = part() // each reader gets the error
-		}
-	}()
-	h.list = list
-	return list, w
+	// Encode ahead of the readers, so that all parts show the same moment however slow the line is. This
+	// counts as a reader, or a client that reconnects in a loop would start any number of encoders.
+	if len(list.parts) > fewParts {
+		list.readers++
+		go func() {
+			defer f.closeList(list)
+			list.encodeParts(f.ctx)
+		}()
+	} else {
+		list.encodeParts(f.ctx)
+	}
+	f.list = list
+	v.startIndex = s.head.Index
+	return list, backlog{}
 }
 
-func (h *hub) closeList(list *sharedList) {
-	h.snapshotMu.Lock()
-	defer h.snapshotMu.Unlock()
-	if list.readers--; list.readers == 0 && h.list == list {
-		h.list = nil
+// fewParts take only milliseconds to encode, so the first one can wait for the others.
+const fewParts = 2
+
+func (l *sharedList) encodeParts(ctx context.Context) {
+	for _, part := range l.parts {
+		if ctx.Err() != nil {
+			return
+		}
+		part()
+	}
+}
+
+func (f *feed) closeList(list *sharedList) {
+	f.listMu.Lock()
+	defer f.listMu.Unlock()
+	list.readers--
+	if list.readers == 0 && f.list == list {
+		f.list = nil
 	}
 }

@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -91,10 +90,9 @@ func TestBadFramesEndTheConnection(t *testing.T) {
 		if err := conn.Write(t.Context(), websocket.MessageText, []byte(frame)); err != nil {
 			t.Fatal(err)
 		}
+		ctx := withPatience(t)
 		for err == nil {
-			ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 			_, _, err = conn.Read(ctx)
-			cancel()
 		}
 		if code := websocket.CloseStatus(err); code != websocket.StatusPolicyViolation && code != websocket.StatusMessageTooBig {
 			t.Errorf("%s ended as %v", name, err)
@@ -118,14 +116,15 @@ func TestStoppingNodeSaysGoodbye(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn.SetReadLimit(-1)
+	ctx := withPatience(t)
 	for range 2 { // hello and snapshot
-		if _, _, err := conn.Read(t.Context()); err != nil {
+		if _, _, err := conn.Read(ctx); err != nil {
 			t.Fatal(err)
 		}
 	}
 	u.Close()
 	for err == nil {
-		_, _, err = conn.Read(t.Context())
+		_, _, err = conn.Read(ctx)
 	}
 	if code := websocket.CloseStatus(err); code != websocket.StatusGoingAway {
 		t.Errorf("the connection ended as %v", err)

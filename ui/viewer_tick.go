@@ -2,109 +2,104 @@ package ui
 
 import (
 	"context"
-	"maps"
 	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/ui/api/types"
-	"github.com/lpmos/lpmos/ui/api/view"
 )
 
-// maxItems bounds a frame of progress, and so the time that a page spends on one.
-const maxItems = 250
+// tickSent is how much of the feed's ticks a viewer has sent.
+type tickSent struct {
+	onScreen, offScreen, notices uint64 // values of tick.seq
+	slow                         uint64
+	census                       *census
+	cluster                      *types.ClusterView
+}
 
-// sendTick sends the throttled updates: progress of the visible rows and, if all is set, of the others
-// too, with the counts and lost machines.
-func (v *viewer) sendTick(ctx context.Context, all bool) error {
-	// Changes go first, so that progress never refers to an unknown task.
-	if err := v.sendChanges(ctx); err != nil {
+// queueTick queues the throttled updates: progress, boot events, imports, counts, the cluster, and
+// machines that were lost or found.
+func (v *viewer) queueTick(ctx context.Context, t tick) error {
+	if err := v.queueProgress(ctx, t); err != nil {
 		return err
 	}
-	due, seen, importing := v.due(all)
-	for some := range slices.Chunk(due, maxItems) {
-		if err := v.sendProgress(ctx, some); err != nil {
+	for _, n := range t.notices {
+		if n.seq <= v.sent.notices {
+			continue
+		}
+		if err := v.queueShared(ctx, n, n.frame); err != nil {
 			return err
 		}
 	}
-	now := v.hub.cfg.API.Now()
-	for _, s := range seen {
-		if err := v.sendFrame(ctx, types.Frame{Type: types.FrameSighting, Time: now, At: s.At, MAC: s.MAC, Kind: s.Kind, Text: s.Text, Step: s.Step, Stall: s.Stall, Hint: s.Hint, Seen: s.Node}); err != nil {
+	v.sent.notices = max(v.sent.notices, t.seq)
+
+	before := v.sent.census
+	recounted := t.census.newerThan(before)
+	if recounted && (before == nil || !sameCounts(before.stats, t.census.stats)) {
+		frame := types.Frame{Type: types.FrameStats, Index: v.complete, Stats: &t.census.stats}
+		if err := v.queueShared(ctx, t.census, frame); err != nil {
 			return err
 		}
 	}
-	for _, p := range importing {
-		if err := v.sendFrame(ctx, types.Frame{Type: types.FrameImport, Time: now, Name: p.Name, Import: &p}); err != nil {
+	if t.cluster != v.sent.cluster {
+		v.sent.cluster = t.cluster
+		frame := types.Frame{Type: types.FrameCluster, Index: v.complete, Cluster: t.cluster}
+		if err := v.queueShared(ctx, t.cluster, frame); err != nil {
 			return err
 		}
 	}
-	if !all {
+	if !recounted {
 		return nil
 	}
-	return v.sendPulse(ctx)
+	v.sent.census = t.census
+	return v.queueMoves(ctx, before, t.census)
 }
 
-// due takes the updates to send now.
-func (v *viewer) due(all bool) (progress []report, seen []types.Sighting, importing []types.ImportProgress) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	for id, t := range v.progress {
-		if all || v.wants.onScreen(t.MachineID) {
-			progress = append(progress, t)
-			delete(v.progress, id)
+func sameCounts(a, b types.Stats) bool {
+	a.Index, b.Index = 0, 0
+	return reflect.DeepEqual(a, b)
+}
+
+// queueShared queues a frame that is the same for every role and view. source is what it was made from.
+func (v *viewer) queueShared(ctx context.Context, source any, f types.Frame) error {
+	return v.queue(ctx, v.feed.frames.get(frameKey{source: source, index: f.Index}, func() *message {
+		f.Time = v.hub.cfg.API.Now()
+		return encode(f)
+	}))
+}
+
+// queueMoves queues the machines and tasks that differ between two counts.
+func (v *viewer) queueMoves(ctx context.Context, before, after *census) error {
+	wants := v.subscription()
+	for _, u := range v.feed.moves.get([2]*census{before, after}, func() []*change { return moves(before, after) }) {
+		p := v.feed.pairAt(u, v.complete)
+		taskID, machineID := u.event.TaskID, u.event.MachineID
+		if p.machine != nil {
+			taskID = p.machine.TaskID
+		} else if p.task != nil {
+			machineID = p.task.MachineID
 		}
-	}
-	seen, v.seen = v.seen, nil
-	importing = slices.Collect(maps.Values(v.importing))
-	clear(v.importing)
-	return progress, seen, importing
-}
-
-// sendProgress sends the latest progress of tasks, batched if there are several. It needs no index of
-// its own, because a resuming viewer gets the progress of every install.
-func (v *viewer) sendProgress(ctx context.Context, tasks []report) error {
-	present := v.hub.api.Presenter()
-	items := make([]types.ProgressItem, 0, len(tasks))
-	for _, t := range tasks {
-		// Look it up again: the log may be behind what was already sent.
-		p := present.Progress(t.Task)
-		phase, text := view.TaskPhase(t.Task, p)
-		items = append(items, types.ProgressItem{TaskID: t.ID, MachineID: t.MachineID, Progress: p, Phase: phase, PhaseText: text, At: t.at})
-	}
-	f := types.Frame{Type: types.FrameProgressBatch, Index: v.complete, Time: present.Now, Items: items}
-	if len(items) == 1 && !v.list {
-		i := items[0]
-		f = types.Frame{Type: string(fleet.EventProgress), Index: v.complete, Time: present.Now, TaskID: i.TaskID, MachineID: i.MachineID,
-			Progress: i.Progress, Phase: i.Phase, PhaseText: i.PhaseText}
-	}
-	return v.sendFrame(ctx, f)
-}
-
-// sendPulse sends the counts and the cluster if they changed, and machines that were lost or found.
-func (v *viewer) sendPulse(ctx context.Context) error {
-	p := v.hub.pulse()
-	before, after := v.stats, p.stats
-	before.Index, after.Index = 0, 0
-	if !reflect.DeepEqual(before, after) {
-		v.stats = p.stats
-		if err := v.sendFrame(ctx, types.Frame{Type: types.FrameStats, Index: v.complete, Time: v.hub.cfg.API.Now(), Stats: &p.stats}); err != nil {
+		if !wants.has(taskID, machineID) {
+			continue
+		}
+		if err := v.queue(ctx, v.messageOf(u, p, u.event.Type, v.complete)); err != nil {
 			return err
 		}
 	}
-	if v.cluster.news(p.cluster) {
-		if err := v.sendFrame(ctx, types.Frame{Type: types.FrameCluster, Index: v.complete, Time: v.hub.cfg.API.Now(), Cluster: p.cluster}); err != nil {
-			return err
-		}
+	return nil
+}
+
+func moves(before, after *census) (moved []*change) {
+	if before == nil {
+		before = &census{}
 	}
-	var moved []*change
-	for id, text := range p.lost {
-		if v.lost[id] != text {
+	for id, text := range after.lost {
+		if before.lost[id] != text {
 			moved = append(moved, movedBy(id))
 		}
 	}
-	for id := range v.lost {
-		switch _, still := p.lost[id]; {
+	for id := range before.lost {
+		switch _, still := after.lost[id]; {
 		case still:
 		case fleet.IsUnrecorded(id):
 			moved = append(moved, &change{event: fleet.Event{Type: fleet.EventMachineDeleted, MachineID: id}})
@@ -112,19 +107,10 @@ func (v *viewer) sendPulse(ctx context.Context) error {
 			moved = append(moved, movedBy(id))
 		}
 	}
-	v.lost = p.lost
-	for f := range v.frames(moved) {
-		if f.Index = v.complete; !v.wanted(f) {
-			continue
-		}
-		if err := v.sendFrame(ctx, f); err != nil {
-			return err
-		}
-	}
-	return nil
+	return moved
 }
 
-// taskMark tells the tasks of a pulse from its machines.
+// taskMark tells the tasks of a census from its machines.
 const taskMark = "task "
 
 func movedBy(id string) *change {
@@ -132,34 +118,4 @@ func movedBy(id string) *change {
 		return &change{event: fleet.Event{Type: fleet.EventStatus, TaskID: task}}
 	}
 	return &change{event: fleet.Event{Type: fleet.EventMachine, MachineID: id}}
-}
-
-// wanted reports whether the viewer has subscribed to a frame's subject.
-func (v *viewer) wanted(f types.Frame) bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if f.Machine != nil {
-		return v.wants.has(f.Machine.TaskID, f.MachineID)
-	}
-	if f.Type == string(fleet.EventMachineDeleted) {
-		return v.wants.has("", f.MachineID)
-	}
-	return f.Task != nil && v.wants.has(f.TaskID, f.Task.MachineID)
-}
-
-// sighting queues a boot event for the next tick.
-func (v *viewer) sighting(s types.Sighting) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if len(v.seen) == maxSightings {
-		v.seen = v.seen[1:]
-	}
-	v.seen = append(v.seen, s)
-}
-
-// imports queues an import's progress for the next tick.
-func (v *viewer) imports(p types.ImportProgress) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.importing[p.Name] = p
 }

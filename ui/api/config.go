@@ -38,6 +38,8 @@ type Cluster interface {
 type Watcher interface {
 	// Next waits for events. Any error but the context's ends the watcher.
 	Next(ctx context.Context) ([]fleet.Event, error)
+	// Pending is Next without the wait.
+	Pending() ([]fleet.Event, error)
 	Close()
 }
 

@@ -151,10 +151,7 @@ func (w *watcher) add(events []fleet.Event) {
 
 func (w *watcher) Next(ctx context.Context) ([]fleet.Event, error) {
 	for {
-		w.mu.Lock()
-		got, err := w.got, w.err
-		w.got = nil
-		w.mu.Unlock()
+		got, err := w.Pending()
 		if err != nil {
 			return nil, err
 		}
@@ -167,6 +164,14 @@ func (w *watcher) Next(ctx context.Context) ([]fleet.Event, error) {
 		case <-w.more:
 		}
 	}
+}
+
+func (w *watcher) Pending() ([]fleet.Event, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	got := w.got
+	w.got = nil
+	return got, w.err
 }
 
 func (w *watcher) Close() {

@@ -1,0 +1,346 @@
+package ui
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"github.com/lpmos/lpmos/agent/wire"
+	"github.com/lpmos/lpmos/appliance/testkit"
+	"github.com/lpmos/lpmos/consensus/consensustest"
+	"github.com/lpmos/lpmos/consensus/fleet"
+	"github.com/lpmos/lpmos/consensus/fleet/people"
+	"github.com/lpmos/lpmos/ui/api"
+	"github.com/lpmos/lpmos/ui/api/apitest"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/auth"
+)
+
+func withPatience(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func noError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// steppedFeed runs no goroutines: the test takes each step.
+type steppedFeed struct {
+	*feed
+	t       *testing.T
+	watcher api.Watcher
+}
+
+// manualFeed returns a feed whose viewers are up to date.
+func manualFeed(t *testing.T, u *UI, viewers ...*viewer) steppedFeed {
+	f, w := u.hub.newFeed()
+	t.Cleanup(w.Close)
+	u.hub.feed.Store(f)
+	for _, v := range viewers {
+		f.attach(v, func(error) {})
+		v.sent = tickSent{onScreen: f.live.seq, offScreen: f.live.seq, cluster: f.tick.cluster}
+	}
+	return steppedFeed{f, t, w}
+}
+
+func (f steppedFeed) step() {
+	events, err := f.watcher.Pending()
+	noError(f.t, err)
+	f.record(events...)
+	f.publish(false)
+}
+
+// dueFor returns the frames that a viewer is sent now.
+func dueFor(t *testing.T, v *viewer) (frames [][]byte) {
+	v.line = lineTo(func(_ context.Context, b []byte) error {
+		frames = append(frames, b)
+		return nil
+	})
+	noError(t, v.sendDue(t.Context()))
+	return frames
+}
+
+// taskFrames returns the types of the frames that are about one task.
+func taskFrames(t *testing.T, frames [][]byte, id string) (kinds []string) {
+	for _, b := range frames {
+		var f types.Frame
+		noError(t, json.Unmarshal(b, &f))
+		if f.TaskID == id {
+			kinds = append(kinds, f.Type)
+		}
+	}
+	return kinds
+}
+
+func numberedTask(n int) fleet.CreateTask {
+	id := fmt.Sprint("t-n", n)
+	return fleet.CreateTask{ID: id, RegionID: "dc1", TargetMAC: fmt.Sprintf("52:54:00:cc:00:%02x", n), PhoneToken: id,
+		Spec: fleet.Spec{Settings: fleet.Settings{Image: "tiny", NetworkConfig: planted}}}
+}
+
+func TestViewersShareFramesOnlyWithTheSameRights(t *testing.T) {
+	t.Parallel()
+	node, u := newUI(t)
+	var viewers []*viewer
+	for i, role := range []people.Role{people.Admin, people.Viewer, people.Operator, people.Viewer} {
+		viewers = append(viewers, u.hub.newViewer(auth.Caller{Name: fmt.Sprint("user", i), Role: role}, nil))
+	}
+	f := manualFeed(t, u, viewers...)
+	propose(t, node, numberedTask(1))
+	node.Cluster.Progress("t-09", wire.Progress{Stage: wire.StageDownloading, Percentage: 50})
+	f.step()
+	tasks, progress := map[*byte]bool{}, map[*byte]bool{}
+	for _, v := range viewers {
+		frames := dueFor(t, v)
+		tasks[&frames[0][0]] = true
+		progress[&frames[len(frames)-1][0]] = true
+		if sees := bytes.Contains(frames[0], []byte(planted)); sees != v.caller.Role.AtLeast(people.Operator) {
+			t.Errorf("role %s sees the network file: %v", v.caller.Role, sees)
+		}
+	}
+	if len(tasks) != 2 || len(progress) != 1 {
+		t.Errorf("the task was encoded %d times and the progress %d times, want 2 and 1", len(tasks), len(progress))
+	}
+	if viewers[2].seesSecretsOf(&fleet.Task{Holder: &fleet.Holder{Name: "someone else"}}) {
+		t.Error("an operator sees the files of a holder")
+	}
+}
+
+func TestAViewerThatIsBehindGetsOnlyTheNewestState(t *testing.T) {
+	t.Parallel()
+	node, u := newUI(t)
+	quick, slow := u.hub.newViewer(apitest.Anna, nil), u.hub.newViewer(apitest.Anna, nil)
+	f := manualFeed(t, u, quick, slow)
+	var frames [][]byte
+	for _, command := range []fleet.Body{numberedTask(1), fleet.CancelTask{TaskID: "t-n1", By: "me"}} {
+		propose(t, node, command)
+		f.step()
+		frames = append(frames, dueFor(t, quick)...)
+		f.trim()
+	}
+	if got := taskFrames(t, frames, "t-n1"); !slices.Equal(got, []string{"task_created", "status"}) {
+		t.Errorf("the quick viewer got %v", got)
+	}
+	if got := taskFrames(t, dueFor(t, slow), "t-n1"); !slices.Equal(got, []string{"task_created"}) {
+		t.Errorf("the slow viewer got %v", got)
+	}
+	f.trim()
+	if len(f.log.updates)+len(f.log.newest) != 0 {
+		t.Error("updates are kept after everyone has sent them")
+	}
+}
+
+func TestOldProgressDoesNotFollowANewerStatus(t *testing.T) {
+	t.Parallel()
+	node, u := newUI(t)
+	id := installing(t, node.Cluster, 1)[0]
+	v := u.hub.newViewer(apitest.Anna, nil)
+	f := manualFeed(t, u, v)
+	node.Cluster.Progress(id, wire.Progress{Stage: wire.StageDownloading, Percentage: 50})
+	f.step()
+	last := wire.Progress{Stage: wire.StageConfiguring, Percentage: 97}
+	propose(t, node, fleet.Advance{Items: []fleet.AdvanceItem{{TaskID: id, Generation: 1, Progress: last}}})
+	propose(t, node, fleet.FinishInstall{TaskID: id, Generation: 1, SessionHash: "s0"})
+	events, err := f.watcher.Pending()
+	noError(t, err)
+	f.record(events...) // before the next tick
+	if got := taskFrames(t, dueFor(t, v), id); !slices.Equal(got, []string{"status", "machine"}) {
+		t.Errorf("the viewer got %v", got)
+	}
+}
+
+// Viewers resume from different indexes while the log grows.
+func TestAReconnectStormLosesAndRepeatsNothing(t *testing.T) {
+	t.Parallel()
+	node, _, c, _ := newNode(t, quick)
+	const tasks = 40
+	ctx := withPatience(t)
+	var viewers sync.WaitGroup
+	defer viewers.Wait()
+	for first := range tasks {
+		var since uint64
+		node.Cluster.View(func(s *fleet.State) { since = s.Index() })
+		viewers.Go(func() {
+			w, err := c.Watch(ctx, since)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer func() { _ = w.Close() }()
+			for next := first; next < tasks; {
+				got, err := w.Next(ctx)
+				if err != nil || got.Frame == nil {
+					t.Errorf("viewer %d got a snapshot or an error: %v", first, err)
+					return
+				}
+				if got.Frame.Type != "task_created" {
+					continue
+				}
+				if got.Frame.TaskID != numberedTask(next).ID {
+					t.Errorf("viewer %d got %s, want task %d", first, got.Frame.TaskID, next)
+					return
+				}
+				next++
+			}
+		})
+		if first%5 == 0 {
+			look(t, c, 0).snapshot() // gives the others time to connect
+		}
+		propose(t, node, numberedTask(first))
+	}
+}
+
+func TestTwoThousandViewersAreServedAndTheNextIsRefused(t *testing.T) {
+	t.Parallel()
+	testkit.Slow(t)
+	synctest.Test(t, func(t *testing.T) {
+		node, u := newUI(t, func(c *Config) { c.Limits.Viewers = MaxViewers })
+		c := consensustest.Serve(t, apitest.SignedIn(u)).Client()
+		var since string
+		node.Cluster.View(func(s *fleet.State) { since = fmt.Sprint("?since=", s.Index()) })
+		heard := make(chan struct{}, MaxViewers)
+		for i := range MaxViewers {
+			feed := openFeed(t, c, "http://localhost", []string{"/ws", "/api/v1/events"}[i%2]+since)
+			defer func() { _ = feed.Close() }()
+			go func() {
+				for r := bufio.NewReader(feed); ; {
+					field, err := r.ReadString(',')
+					if err != nil {
+						return
+					}
+					if strings.Contains(field, `"type":"machine_deleted"`) {
+						heard <- struct{}{}
+					}
+				}
+			}()
+		}
+		propose(t, node, fleet.DeleteMachine{MachineID: "m-02"})
+		synctest.Wait()
+		if len(heard) < 2000 || len(heard) != MaxViewers || node.Cluster.Watchers() != 1 {
+			t.Errorf("%d viewers got the change, through %d watchers", len(heard), node.Cluster.Watchers())
+		}
+		res, err := c.Get("http://localhost/api/v1/events")
+		noError(t, err)
+		defer func() { _ = res.Body.Close() }()
+		if res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") == "" {
+			t.Fatalf("one more viewer got %s, %v", res.Status, res.Header)
+		}
+		if body := text(t, res); !strings.Contains(body, "at most 2048") {
+			t.Errorf("the refusal does not state the limit: %s", body)
+		}
+	})
+}
+
+func TestStalledSnapshotsDelayNobody(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		_, u := newUI(t)
+		u.hub.snapshots.encoders = make(chan struct{}, 1)
+		c := consensustest.Serve(t, apitest.SignedIn(u)).Client()
+		began := time.Now()
+		for range 3 {
+			feed := openFeed(t, c, "http://localhost", "/api/v1/events")
+			defer func() { _ = feed.Close() }()
+			_, err := io.CopyN(io.Discard, feed, 2000) // into the snapshot, and no further
+			noError(t, err)
+		}
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("snapshots waited %v for clients that do not read", waited)
+		}
+	})
+}
+
+func TestConcurrentSnapshotsAreLimitedInTotalAndByAccount(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		limit := newSnapshotLimit()
+		started, finish := make(chan struct{}, 100), make(chan struct{})
+		for account, want := range []int{16, 32, 48, 64, 64} {
+			for range 20 {
+				go func() {
+					_ = limit.run(t.Context(), fmt.Sprint(account), 10_000, func() error {
+						started <- struct{}{}
+						<-finish
+						return nil
+					})
+				}()
+			}
+			synctest.Wait()
+			if len(started) != want {
+				t.Errorf("%d accounts have %d snapshots, want %d", account+1, len(started), want)
+			}
+		}
+		close(finish)
+		synctest.Wait()
+		if len(started) != 100 || len(limit.accounts) != 0 {
+			t.Errorf("%d of 100 were sent, and %d accounts are still tracked", len(started), len(limit.accounts))
+		}
+	})
+}
+
+func TestSharedFramesOfEveryLengthArriveIntact(t *testing.T) {
+	t.Parallel()
+	ctx := withPatience(t)
+	var frames []outgoing
+	for _, length := range []int{1, 125, 126, 127, 128, 65535, 65536, 300_000} {
+		frames = append(frames, outgoing{message: &message{text: fmt.Appendf(nil, "%x", randomBytes(length))[:length]}})
+	}
+	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		l := &feedSocket{socketLine: socketLine{timeout: testkit.Patience}, hub: new(hub)}
+		if l.accept(w, r, &websocket.AcceptOptions{CompressionMode: websocket.CompressionNoContextTakeover}) == nil {
+			_ = l.sendAll(ctx, frames) // the client notices a failure
+			_, _, _ = l.conn.Read(ctx)
+			_ = l.conn.CloseNow()
+		}
+	}))
+	defer srv.Close()
+	for _, mode := range []websocket.CompressionMode{websocket.CompressionDisabled, websocket.CompressionContextTakeover} {
+		conn, _, err := websocket.Dial(ctx, srv.URL, &websocket.DialOptions{CompressionMode: mode})
+		noError(t, err)
+		conn.SetReadLimit(-1)
+		for _, want := range frames {
+			if _, got, err := conn.Read(ctx); !bytes.Equal(got, want.text) {
+				t.Fatalf("mode %d: a frame of %d bytes arrived with %d: %v", mode, len(want.text), len(got), err)
+			}
+		}
+		_ = conn.CloseNow()
+	}
+}
+
+func TestALargeFleetIsCountedLessOften(t *testing.T) {
+	t.Parallel()
+	node, u := newUI(t)
+	for _, c := range []struct {
+		after              time.Duration
+		changed, recounted bool
+	}{{10 * time.Second, false, false}, {16 * time.Second, false, true}, {3 * time.Second, true, true}} {
+		u.hub.lastCensus = nil
+		first := u.hub.census()
+		first.stats.Machines[types.PhaseInstalled] = 10_000
+		if c.changed {
+			propose(t, node, numberedTask(1))
+		}
+		node.Clock.Move(c.after)
+		if got := u.hub.census() != first; got != c.recounted {
+			t.Errorf("%+v: recounted is %v", c, got)
+		}
+	}
+}
