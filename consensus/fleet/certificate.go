@@ -61,6 +61,8 @@ type CertifiedMachine struct {
 	UUID     string `json:"uuid,omitempty"`
 	AssetTag string `json:"asset_tag,omitempty"`
 	MAC      string `json:"mac,omitempty"`
+
+	FirmwareAssetTag string `json:"firmware_asset_tag,omitempty" doc:"The SMBIOS asset tag, if asset_tag comes from a label and differs"`
 }
 
 // CertifiedDisk is a disk and what happened to it.
@@ -126,7 +128,7 @@ func (e *EraseCertificate) RecordedIn(r *audit.Record) bool {
 // Names reports whether the word is a name or an id of the machine, a disk, the task or the batch.
 func (e *EraseCertificate) Names(word string) bool {
 	m := e.Machine
-	names := []string{m.ID, m.Name, m.Serial, m.UUID, m.AssetTag, m.MAC, e.TaskID, e.BatchID}
+	names := []string{m.ID, m.Name, m.Serial, m.UUID, m.AssetTag, m.FirmwareAssetTag, m.MAC, e.TaskID, e.BatchID}
 	for _, d := range slices.Concat(e.Erased, e.NotErased) {
 		if wwn.Same(d.WWN, word) {
 			return true

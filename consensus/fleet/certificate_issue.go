@@ -132,9 +132,19 @@ func (s *State) certificateOf(t *Task, m *Machine) *EraseCertificate {
 	}
 	if s.level >= LevelHosts {
 		e.addMissingDisks(m)
+		e.Machine.useAssetLabel(m.Labels)
 	}
 	e.Result = e.sumUp(t.Status == wire.StatusCompleted && !inv.Truncated)
 	return e
+}
+
+// useAssetLabel prefers the owner's asset tag to the firmware's, and keeps both if they differ.
+func (c *CertifiedMachine) useAssetLabel(labels map[string]string) {
+	tag := cmp.Or(labels["asset-tag"], labels["asset_tag"], labels["asset"])
+	if tag != "" && tag != c.AssetTag {
+		c.FirmwareAssetTag = c.AssetTag
+		c.AssetTag = tag
+	}
 }
 
 // describeDisk adds what the inventory knows about a disk of a plan.

@@ -84,7 +84,7 @@ func sameHardware(a, b fleet.CertifiedMachine) bool {
 func summarizeCertificate(st *fleet.State, e *fleet.EraseCertificate) types.CertificateSummary {
 	caveat := st.CaveatOf(e)
 	return types.CertificateSummary{Number: e.Number, Result: e.Result, Title: certificate.Title(e), Statement: certificate.Statement(e),
-		Method: e.Method, Machine: e.Machine, Erased: len(e.Erased), NotErased: len(e.NotErased), TaskID: e.TaskID, EndedAt: e.EndedAt,
+		Method: e.Method, Machine: e.Machine, Erased: len(e.Erased), NotErased: len(certificate.NotErased(e)), TaskID: e.TaskID, EndedAt: e.EndedAt,
 		Forgotten: st.Machine(e.Machine.ID) == nil, UsedSince: caveat != nil && caveat.Kind == fleet.CaveatInstalled,
 		Caveat: caveat, Warning: certificate.Warning(caveat)}
 }

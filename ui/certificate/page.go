@@ -57,7 +57,7 @@ func render(file CertificateFile) (string, error) {
 	if e.Image != "" {
 		p.add(`<p>The same task was to install <bdi>%s</bdi>.</p>`, e.Image)
 	}
-	p.disks("Disks not erased", e.NotErased)
+	p.disks("Disks not erased", NotErased(e))
 	p.list("Not reached", e.NotReached)
 	if e.Sanitizes() {
 		p.disks("Disks sanitized", e.Erased)
@@ -150,7 +150,11 @@ func (p *htmlWriter) proof(e *fleet.EraseCertificate, ca *x509.Certificate) {
 }
 
 func machineLines(m fleet.CertifiedMachine) []line {
-	return []line{{"Name", m.Name}, {"Maker", m.Vendor}, {"Model", m.Product}, {"Serial number", m.Serial}, {"Asset tag", m.AssetTag}, {"UUID", m.UUID}}
+	lines := []line{{"Name", m.Name}, {"Maker", m.Vendor}, {"Model", m.Product}, {"Serial number", m.Serial}, {"Asset tag", m.AssetTag}, {"UUID", m.UUID}}
+	if m.FirmwareAssetTag != "" {
+		lines = append(lines, line{"Asset tag in firmware", m.FirmwareAssetTag})
+	}
+	return lines
 }
 
 func eraseLines(e *fleet.EraseCertificate) []line {

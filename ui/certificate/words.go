@@ -3,6 +3,7 @@ package certificate
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lpmos/lpmos/agent/wire"
@@ -75,6 +76,14 @@ var reasons = map[fleet.NotErasedReason]string{
 	fleet.WhyInstalled:  "it was chosen for the install, which overwrites only a part",
 	fleet.WhyNotInPlan:  "it was not part of this erase",
 	fleet.WhyMissing:    "it went missing with data, and may still be in the machine",
+}
+
+// NotErased returns the disks to show as not erased. A BMC's virtual media is not a disk, so it is left out unless
+// the erase included it. The signed data still lists it.
+func NotErased(e *fleet.EraseCertificate) []fleet.CertifiedDisk {
+	return slices.DeleteFunc(slices.Clone(e.NotErased), func(d fleet.CertifiedDisk) bool {
+		return d.Media == fleet.MediaRemote && d.Transport == "usb" && d.Why == fleet.WhyNotInPlan
+	})
 }
 
 // Outcome says in a few words what happened to a disk.

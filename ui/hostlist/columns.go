@@ -17,6 +17,7 @@ type column struct {
 
 	isPassword bool // of the BMC or of anything else
 	isMapped   bool
+	oldLabel   string // a second key, under which earlier releases imported the column
 }
 
 // knownColumns is keyed by lower-case letters and digits alone, so "MAC Address" finds macaddress.
@@ -47,6 +48,9 @@ var knownColumns = func() map[string]column {
 		"label location": "location locationname",
 		"label zone":     "zone zonename",
 		"label pool":     "pool poolname resourcepool",
+
+		"label height":    "height uheight heightu ruheight heightru unitheight rackunits sizeu usize devicetypeuheight höheneinheiten",
+		"label asset-tag": "assettag assetnumber assetno assetid inventorynumber inventoryno inventarnummer",
 	} {
 		field, label, _ := strings.Cut(field, " ")
 		for rank, name := range strings.Fields(names) {
@@ -135,6 +139,13 @@ func (r *reader) wasLabel(name string, c column) bool {
 	return !isNested && (c.field == "address6" || c.field == "gateway6" || c.field == "region")
 }
 
+// hadOwnLabel reports whether a column that now fills a standard label was unknown to an earlier release.
+func (r *reader) hadOwnLabel(name string) bool {
+	isNested := !r.isTable() && strings.Contains(name, ".")
+	label := knownColumns[plainName(name)].label
+	return !isNested && (label == "height" || label == "asset-tag")
+}
+
 // column is columnNamed, and reports what will be left out when it first sees a name.
 func (r *reader) column(name string) column {
 	c, seen := r.columns[name]
@@ -150,6 +161,8 @@ func (r *reader) column(name string) column {
 		// Released builds make labels of these, which templates may use.
 		r.warn("column %.60q became a label; to fill the record instead, assign it to the field %s", name, c.field)
 		c = column{field: "label", label: labelKey(name), rank: len(knownColumns)}
+	case r.unknownAsLabels && !c.isMapped && r.hadOwnLabel(name):
+		c.oldLabel = labelKey(name) // templates may use it
 	case c.field == "":
 		if r.hasNoHeader {
 			r.warn("column %s was left out because it has no name", name)

@@ -106,6 +106,9 @@ func (r *reader) set(row *Row, c cell) (err error) {
 			r.warn("where an earlier column gives the label %.60q, column %.60q is not used", col.label, c.name)
 		}
 		row.label(col.label, v)
+		if col.oldLabel != "" {
+			row.label(col.oldLabel, v)
+		}
 		return nil
 	case "labels":
 		row.labelCells = append(row.labelCells, v)

@@ -245,6 +245,7 @@ var newer = []string{
 	"fleet.Record.Region", "fleet.Machine.ReportedTo", "fleet.Power.Route", "fleet.Node.Subnets",
 	"fleet.Machine.Classification",
 	"fleet.Node.Neighbors",
+	"fleet.CertifiedMachine.FirmwareAssetTag",
 	"fleet.Allocation.Creation",
 	"fleet.State.offlineMarks",
 	"fleet.State.writtenDisks", "fleet.State.openLosses", "fleet.Task.Redacted",

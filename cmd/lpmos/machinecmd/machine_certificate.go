@@ -166,7 +166,7 @@ func showCertificate(w io.Writer, e *fleet.EraseCertificate) {
 	cli.Row(w, "machine", cli.JoinWords(e.Machine.Name, e.Machine.Serial))
 	cli.Row(w, "ended", cli.When(e.EndedAt))
 	cli.Row(w, "result", certificate.Statement(e))
-	for _, disks := range [][]fleet.CertifiedDisk{e.NotErased, e.Erased} {
+	for _, disks := range [][]fleet.CertifiedDisk{certificate.NotErased(e), e.Erased} {
 		for _, d := range disks {
 			cli.Row(w, "disk", fmt.Sprintf("%s (%s)  %s", d.String(), cli.Size(d.SizeBytes), certificate.Outcome(d)))
 		}
