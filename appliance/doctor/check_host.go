@@ -45,6 +45,7 @@ type Host struct {
 	// Set by readNetworks, if a node is running.
 	activity types.Network
 	subnets  []types.Subnet
+	stats    *types.Stats // nil if the node did not respond
 }
 
 // Checks returns the tree of all checks.
@@ -61,6 +62,7 @@ func Checks(h *Host) []Check {
 				h.dropped(),
 				{ID: "shutdowns", Look: h.shutdowns},
 				{ID: "leases", Look: h.leases},
+				h.attention(),
 			}},
 			{ID: "routers", Look: h.routers},
 			{ID: "privileges", Look: h.privileges},

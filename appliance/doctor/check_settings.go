@@ -31,6 +31,9 @@ func (h *Host) readNetworks() {
 	if list, err := c.Subnets(ctx); err == nil { // an older node has only its file
 		h.subnets = list.Networks
 	}
+	if stats, err := c.Stats(ctx); err == nil {
+		h.stats = &stats
+	}
 }
 
 // applyClusterSettings replaces the file's values with those that the cluster stores for each interface's own

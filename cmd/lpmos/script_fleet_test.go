@@ -80,6 +80,7 @@ func serveFleet(ts *testscript.TestScript, node *apitest.Node, address string, w
 	l, err := net.Listen("tcp", address)
 	ts.Check(err)
 	srv := &http.Server{Handler: auth.As(who, page)}
+	*ts.Value(handlerKey{}).(*http.Handler) = srv.Handler
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

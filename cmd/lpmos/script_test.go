@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -39,6 +40,7 @@ import (
 //	watched NAME PATTERN wait until it has printed a line like this
 //	terminal COLUMNS …   run lpmos on a terminal (script_terminal_test.go)
 //	fleet …              a fleet in memory with a cluster of three (script_fleet_test.go)
+//	facts …              compare the clients with the API (script_facts_test.go)
 //	rack …               a node in memory whose machines install (script_rack_test.go)
 //	bmc …                a simulated BMC (script_bmc_test.go)
 //	dhcp …               a DHCP client behind the interface rack0 (script_dhcp_test.go)
@@ -65,6 +67,7 @@ func runScripts(t *testing.T, dir string) {
 			"keep":      keep,
 			"carry-out": carryOut,
 			"fleet":     fleetCommand,
+			"facts":     factsCommand,
 			"rack":      rackCommand,
 			"bmc":       bmcCommand,
 			"dhcp":      dhcpCommand,
@@ -100,6 +103,7 @@ func runScripts(t *testing.T, dir string) {
 func setUp(e *testscript.Env) error {
 	e.Values[nodeKey{}] = &testNode{}
 	e.Values[fleetKey{}] = apitest.NewNode()
+	e.Values[handlerKey{}] = new(http.Handler)
 	e.Values[publisherKey{}] = &scriptPublisher{}
 	e.Values[dhcpKey{}] = &scriptDHCP{}
 	e.Values[bmcKey{}] = newScriptBMC()

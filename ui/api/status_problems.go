@@ -34,17 +34,9 @@ func countStoppedRollouts(stats *types.Stats, st *fleet.State) {
 		if b.Roll == nil || !b.FinishedAt.IsZero() {
 			continue
 		}
-		roll := BatchView(b).Roll
-		if !roll.Paused {
-			continue
+		if v := BatchView(b); v.Roll.Paused {
+			view.AddStoppedRollout(stats, v)
 		}
-		view.AddProblem(stats, types.ProblemStopped, func() types.ProblemExample {
-			text := "paused"
-			if roll.Failure != "" {
-				text = "stopped at " + roll.Failure
-			}
-			return types.ProblemExample{Name: "rollout " + b.ID, BatchID: b.ID, Text: text, Fix: roll.Advice}
-		})
 	}
 }
 

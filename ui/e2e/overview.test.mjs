@@ -127,7 +127,7 @@ test('each figure of the overview leads to a list of as many machines', async (t
     const filter = new URLSearchParams(hash.split('?')[1]).get('q') ?? '';
     assert.equal((await node.api(`machines?${new URLSearchParams({ select: filter })}`)).machines.length, count, hash);
   }
-  assert.match(await page.innerText('[data-part=needs] li >> nth=0'), /stalled|failed|lost/, 'faults come before what only waits');
+  assert.match(await page.innerText('[data-part=needs] li >> nth=0'), /^Failed/, 'faults come before what only waits');
   await node.run('peer-down');
   await page.waitForSelector('[data-part=nodes] li:has-text("n3"):has-text("unreachable")');
 });

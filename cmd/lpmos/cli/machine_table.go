@@ -13,34 +13,19 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 	"github.com/lpmos/lpmos/ui/api"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 	"github.com/lpmos/lpmos/ui/checkup"
 )
 
-// PhaseWord is what people call a phase. "Expected" would sound like the expectations of hardware.
-func PhaseWord(phase types.Phase) string {
-	if phase == types.PhaseExpected {
-		return "declared"
-	}
-	return string(phase)
-}
+// PhaseWord is what people call a phase.
+func PhaseWord(phase types.Phase) string { return view.PhaseWord(phase) }
 
-// StateWord is a machine's state for people, as the dashboard has it.
-func StateWord(m types.Machine) string {
-	if m.Phase == types.PhaseInstalled && m.Storage.Degraded() {
-		return "degraded"
-	}
-	return PhaseWord(m.Phase)
-}
+// StateWord is a machine's state for people.
+func StateWord(m types.Machine) string { return view.WithFacts(m).State }
 
-// MachineDetail is a machine's phase in words, with whatever is wrong with it.
+// MachineDetail is the node's description of a machine, followed by its health and how long it has been unseen.
 func MachineDetail(m types.Machine, now time.Time) string {
-	text := m.PhaseText
-	if m.OutOfService != "" && !strings.Contains(text, "out of service") {
-		text += "; out of service: " + m.OutOfService
-	}
-	if m.Storage.Notable() {
-		text += "; " + m.Storage.Text
-	}
+	text := view.WithFacts(m).Detail
 	if m.Power.Critical {
 		text += "; health Critical"
 	} else if m.Health == wire.GradeBad && !m.Storage.Degraded() {
@@ -54,11 +39,6 @@ func MachineDetail(m types.Machine, now time.Time) string {
 		text += fmt.Sprintf("; not seen for %d h", unseen/time.Hour)
 	default:
 		text += fmt.Sprintf("; not seen for %d min", max(1, unseen/time.Minute))
-	}
-	for _, problem := range []string{m.Verdict.Unsettled, m.Verdict.Revoked} {
-		if problem != "" && !strings.Contains(text, problem) {
-			text += "; " + problem
-		}
 	}
 	return text
 }
@@ -101,26 +81,10 @@ var PoolFields = []MachineColumn{
 
 func heldOrNone(m types.Machine) *types.Allocation { return cmp.Or(m.Pool.Held(), &types.Allocation{}) }
 
-func firstMAC(m *types.Machine) string {
-	if len(m.IDs.MACs) == 0 {
-		return ""
-	}
-	return m.IDs.MACs[0]
-}
-
-func first(m types.Machine) (mac, ip string) {
-	for _, mac := range m.IDs.MACs {
-		if ip := cmp.Or(m.Assigned[mac], m.Addresses[mac]); ip != "" {
-			return mac, ip
-		}
-	}
-	return firstMAC(&m), ""
-}
-
 // MachineTable shows machines that a command is about to change.
 func MachineTable(w io.Writer, all []types.Machine) error {
-	view := listView{listing: machineListing, notes: w}
-	return view.write(w, func(w io.Writer) { ShowMachines(w, all) })
+	list := listView{listing: machineListing, notes: w}
+	return list.write(w, func(w io.Writer) { ShowMachines(w, all) })
 }
 
 // ShowMachines has columns for labels and pools only if there are any.
@@ -174,14 +138,11 @@ var MachineFields = []MachineColumn{
 	{"image", installedImage},
 	{"power", func(m types.Machine) string { return m.Power.State }},
 	{"address", func(m types.Machine) string {
-		_, ip := first(m)
-		return cmp.Or(m.CurrentAddress, ip, m.IP()) // older nodes send no current address
+		mac := view.WithFacts(m).BootMAC
+		return cmp.Or(m.CurrentAddress, m.Assigned[mac], m.Addresses[mac], m.IP()) // older nodes send no current address
 	}},
 	{"serial", func(m types.Machine) string { return m.IDs.Serial }},
-	{"mac", func(m types.Machine) string {
-		mac, _ := first(m)
-		return mac
-	}},
+	{"mac", func(m types.Machine) string { return view.WithFacts(m).BootMAC }},
 	{"detail", func(m types.Machine) string { return MachineDetail(m, time.Now()) }},
 	{"labels", func(m types.Machine) string { return LabelText(m.Labels) }},
 	{"id", func(m types.Machine) string { return m.ID }},
@@ -243,7 +204,13 @@ func diskSizes(m types.Machine) string {
 	var sizes []string
 	counts := map[string]int{}
 	for _, d := range m.Summary.Disks {
+		if d.External == types.DiskVirtualMedia {
+			continue
+		}
 		text := Size(d.SizeBytes)
+		if d.External != "" {
+			text += " (" + string(d.External) + ")"
+		}
 		if counts[text] == 0 {
 			sizes = append(sizes, text)
 		}

@@ -30,7 +30,7 @@ type nodeStatus struct {
 	Audit *fleet.AuditExtent `json:"audit,omitempty"`
 	// Degraded are the machines that have lost a disk, or whose storage has a fault.
 	Degraded []degradedMachine `json:"degraded,omitempty"`
-	// Bad are the other machines that need a person because of their health.
+	// Bad are the machines with a hardware fault other than a lost disk.
 	Bad []badMachine `json:"bad,omitempty"`
 	// Revoked are the machines with a bootloader that their SBAT level revokes.
 	Revoked []revokedMachine `json:"revoked,omitempty"`
@@ -38,21 +38,12 @@ type nodeStatus struct {
 	StoppedRollouts []types.Batch `json:"stopped_rollouts,omitempty"`
 }
 
-type degradedMachine struct {
-	ID      string               `json:"id"`
-	Name    string               `json:"name"`
-	Storage *types.StorageHealth `json:"storage"`
-}
-
-// shownDegraded is how many of them the table names.
-const shownDegraded = 20
-
 func StatusCommand(node *cli.Node) *cobra.Command {
 	return &cobra.Command{Use: "status", Short: "Show a running node's cluster, networks, machines and tasks", Args: cobra.NoArgs,
 		Long: "Shows a running node's cluster, networks, machines and tasks.\n\n" +
 			"The exit code is 1 if the node does not answer or a line begins with PROBLEM, and otherwise 0. It is\n" +
-			"about the nodes only: a network alarm, a machine that waits or has lost a disk, and dropped audit\n" +
-			"records leave it at 0.",
+			"about the nodes only: a network alarm, a machine that needs attention, a failing webhook and dropped\n" +
+			"audit records leave it at 0.",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			var s nodeStatus
 			var err error
@@ -80,31 +71,7 @@ func StatusCommand(node *cli.Node) *cobra.Command {
 			case client.StatusOf(err) != http.StatusNotFound:
 				return err
 			}
-			if s.Stats.Degraded > 0 { // an older node does not know the filter
-				machines, err := c.SelectMachines(cmd.Context(), "is:degraded")
-				if err != nil {
-					return err
-				}
-				for _, m := range machines {
-					if m.Storage.Degraded() { // the filter also finds a label of that name
-						s.Degraded = append(s.Degraded, degradedMachine{m.ID, m.Name, m.Storage})
-					}
-				}
-			}
-			if s.Stats.Bad > 0 {
-				s.Bad, err = badMachines(cmd.Context(), c)
-				if err != nil {
-					return err
-				}
-			}
-			if s.Stats.Revoked > 0 {
-				s.Revoked, err = revokedMachines(cmd.Context(), c)
-				if err != nil {
-					return err
-				}
-			}
-			s.StoppedRollouts, err = stoppedRollouts(cmd.Context(), c)
-			if err != nil {
+			if err := s.readProblems(cmd.Context(), c); err != nil {
 				return err
 			}
 			health := s.Cluster.Assess()
@@ -119,7 +86,7 @@ func StatusCommand(node *cli.Node) *cobra.Command {
 }
 
 func showStatus(w io.Writer, s nodeStatus, problems []string) {
-	h, needsYou := s.Health, s.Stats.NeedsYou+len(s.StoppedRollouts)
+	h, needsYou := s.Health, s.Stats.NeedsYou+otherProblems(s.Stats.Problems)
 	cli.Row(w, "node", fmt.Sprintf("%s in region %s, %s, version %s", h.Node, h.Region, strings.ReplaceAll(h.Status, "_", " "), h.Version))
 	cli.Row(w, "running for", time.Duration(h.UptimeSeconds)*time.Second)
 	if s.Cluster != nil {
@@ -151,15 +118,8 @@ func showStatus(w io.Writer, s nodeStatus, problems []string) {
 		machines, needs = phaseCounts(s.Stats.Machines), "needs attention"
 	}
 	cli.Row(w, "machines", machines)
-	for _, m := range s.Degraded[:min(len(s.Degraded), shownDegraded)] {
-		cli.Row(w, "DEGRADED", m.Name+": "+m.Storage.Text)
-	}
-	if more := len(s.Degraded) - shownDegraded; more > 0 {
-		cli.Row(w, "DEGRADED", fmt.Sprintf("%d more; see lpmos machine list is:degraded", more))
-	}
-	showVerdicts(w, s.Stats, s.Bad)
-	showRevoked(w, s.Revoked)
-	showStoppedRollouts(w, s.StoppedRollouts)
+	showVerdicts(w, s.Stats)
+	showProblems(w, s.Stats.Problems)
 	cli.Row(w, "tasks", Counts(s.Stats.Tasks))
 	cli.Row(w, "images", s.Stats.Images)
 	if s.Audit != nil && s.Audit.Dropped > 0 {

@@ -175,7 +175,11 @@ func showItems(w io.Writer, items []types.BatchItem) {
 		if m.Hostname != "" && m.State != "failed" {
 			detail = strings.TrimSuffix("becomes "+m.Hostname+"; "+detail, "; ")
 		}
-		cli.Row(w, m.Name, strings.ReplaceAll(m.State, "_", " "), m.TaskID, detail)
+		state := strings.ReplaceAll(m.State, "_", " ")
+		if cli.ForPerson(w) && m.DisplayState != "" {
+			state = m.DisplayState
+		}
+		cli.Row(w, m.Name, state, m.TaskID, detail)
 	}
 }
 

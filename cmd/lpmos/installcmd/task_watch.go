@@ -126,6 +126,9 @@ func sentences(f *types.Frame) []string {
 func Hardware(s types.Summary) string {
 	text := fmt.Sprintf("%s, %d threads, %s memory", s.Firmware, s.Threads, cli.Size(s.MemoryBytes))
 	for _, d := range s.Disks {
+		if d.External == types.DiskVirtualMedia {
+			continue
+		}
 		text += fmt.Sprintf(", disk %s %s (%s)", d.ID, cli.Size(d.SizeBytes), d.ContentsText)
 	}
 	return text

@@ -240,10 +240,14 @@ func showMachine(w io.Writer, m types.Machine) {
 		}
 		for i, d := range inv.Disks {
 			var role types.DiskRole
+			label := "disk"
 			if i < len(m.Summary.Disks) {
 				role = m.Summary.Disks[i].Role
+				if m.Summary.Disks[i].External == types.DiskVirtualMedia {
+					label = "virtual media"
+				}
 			}
-			cli.Row(w, "disk", fmt.Sprintf("%s %s, %s, serial %s%s, %s", d.Name, d.Model, cli.Size(d.SizeBytes), d.Serial, confirm.WWN(d.WWN), strings.Join(confirm.Contents(d.Contents, role), "; ")))
+			cli.Row(w, label, fmt.Sprintf("%s %s, %s, serial %s%s, %s", d.Name, d.Model, cli.Size(d.SizeBytes), d.Serial, confirm.WWN(d.WWN), strings.Join(confirm.Contents(d.Contents, role), "; ")))
 		}
 		for _, d := range inv.WithoutDriver() {
 			cli.Row(w, "NO DRIVER", d.Name()+": the agent does not see what is attached to it")

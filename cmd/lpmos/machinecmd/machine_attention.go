@@ -27,9 +27,10 @@ func showAttention(w io.Writer, m types.Machine) {
 
 // showReasons adds to the troubles what the state and the health say further down.
 func showReasons(w io.Writer, m types.Machine) {
-	stuck := view.Attention{Phase: m.Phase}.Needed()
-	if stuck && m.IDConflict == "" && m.Held == nil {
-		cli.Row(w, strings.ToUpper(string(m.Phase)), m.PhaseText)
+	for _, p := range view.WithFacts(m).Problems {
+		if string(p.Kind) == string(m.Phase) { // the other kinds have longer explanations below
+			cli.Row(w, strings.ToUpper(string(p.Kind)), p.Text)
+		}
 	}
 	if m.OutOfService == "" {
 		cli.OptionalRows(w, "HARDWARE", strings.Join(unaccepted(m), "\n"))

@@ -14,6 +14,7 @@ import (
 	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 	"github.com/lpmos/lpmos/ui/api/client"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // mediumFlags change what the node has drafted.
@@ -69,8 +70,8 @@ func machineMedium(node *cli.Node) *cobra.Command {
 				cli.Row(w, "saved", path)
 				cli.Row(w, "network", medium.Uplink.String())
 				cli.Row(w, "works", "once, on "+m.Name+", until "+expires.Format("2006-01-02 15:04 MST")+"; keep it secret")
-				if m.Inventory != nil && m.Inventory.Firmware.Mode == "bios" {
-					cli.Row(w, "WARNING", "the machine last booted with a BIOS, and the medium needs UEFI")
+				for _, warning := range view.BootISOWarnings(m.Inventory) {
+					cli.Row(w, "WARNING", warning)
 				}
 				cli.Row(w, "next", "boot the machine from it, and run lpmos install "+m.Name)
 			})

@@ -100,6 +100,32 @@ func AddProblem(st *types.Stats, kind types.ProblemKind, example func() types.Pr
 	}
 }
 
+// AddStoppedRollout counts a batch whose rollout is paused or blocked.
+func AddStoppedRollout(st *types.Stats, b types.Batch) {
+	AddProblem(st, types.ProblemStopped, func() types.ProblemExample {
+		text := "paused"
+		if b.Roll.Failure != "" {
+			text = "stopped at " + b.Roll.Failure
+		}
+		return types.ProblemExample{Name: "rollout " + b.ID, BatchID: b.ID, Text: text, Fix: b.Roll.Advice}
+	})
+}
+
+// AddMachineProblems counts the problems in a machine's view, for a client of an older node.
+func AddMachineProblems(st *types.Stats, m types.Machine) {
+	for _, p := range m.Problems {
+		AddProblem(st, p.Kind, func() types.ProblemExample { return machineExample(m.ID, m.Name, p) })
+	}
+}
+
+func machineExample(id, name string, p types.MachineProblem) types.ProblemExample {
+	example := types.ProblemExample{Name: name, MachineID: id, Text: p.Text}
+	if p.Kind == types.ProblemRevoked {
+		example.Fix = "see lpmos machine show " + id
+	}
+	return example
+}
+
 // countProblems adds a machine that needs attention. It builds only the part of its view that problemsOf reads.
 func (l Presenter) countProblems(st *types.Stats, m *fleet.Machine, t *fleet.Task, a Attention) {
 	v := types.Machine{Phase: a.Phase, Verdict: a.Verdict, IDConflict: m.IDConflict, Held: m.Held, Record: m.Record}
@@ -111,24 +137,24 @@ func (l Presenter) countProblems(st *types.Stats, m *fleet.Machine, t *fleet.Tas
 	}
 	for _, p := range problemsOf(&v) {
 		AddProblem(st, p.Kind, func() types.ProblemExample {
-			example := types.ProblemExample{Name: m.Name, MachineID: m.ID, Text: p.Text}
-			if example.Text == "" {
-				_, example.Text = l.phase(m, t, a.Verdict)
+			if p.Text == "" { // the phase is the problem
+				_, p.Text = l.phase(m, t, a.Verdict)
 			}
-			if p.Kind == types.ProblemRevoked {
-				example.Fix = "see lpmos machine show " + m.ID
-			}
-			return example
+			return machineExample(m.ID, m.Name, p)
 		})
 	}
 }
 
 // countStalledTasks adds the tasks whose machines have stalled before their first report.
 func (l Presenter) countStalledTasks(st *types.Stats, tasks []*fleet.Task) {
+	var unseen []*fleet.Task
 	for _, t := range tasks {
-		if t.MachineID != "" || !t.Open() {
-			continue
+		if t.MachineID == "" && t.Open() {
+			unseen = append(unseen, t)
 		}
+	}
+	slices.SortFunc(unseen, func(a, b *fleet.Task) int { return cmp.Compare(a.ID, b.ID) }) // so that the examples are stable
+	for _, t := range unseen {
 		if stall := l.StallOf(t.TargetMAC); stall != nil {
 			AddProblem(st, types.ProblemStalled, func() types.ProblemExample {
 				return types.ProblemExample{Name: cmp.Or(t.Spec.Hostname, t.TargetMAC), TaskID: t.ID, Text: stall.Text}

@@ -15,8 +15,6 @@ const poolStates = ['free', 'held', 'returning'];
 const either = (m, t) => m === none ? t : m;
 /** @param {any} m */
 const addresses = (m) => [m.address?.split('/')[0], m.agent_ip, m.current_address, ...Object.values(m.assigned ?? none), ...Object.values(m.addresses ?? none)];
-/** @param {any} v */
-const needsYou = (v) => v.stall || v.question || v.verdict?.needs_person || v.storage?.state === 'degraded' || ['waiting', 'failed', 'lost'].includes(v.phase);
 
 /** @type {Record<string, Field>} */
 export const fields = {
@@ -39,7 +37,7 @@ export const fields = {
   task: { bare: opaque, whole: true, values: (_, t) => [t.id] },
   batch: { whole: true, values: (_, t) => [t.batch_id] },
   region: { whole: true, values: (m, t) => [either(m, t).region_id] },
-  needs: { whole: true, choices: ['you'], values: (m, t) => [needsYou(either(m, t)) && 'you'] },
+  needs: { whole: true, choices: ['you'], values: (m, t) => [either(m, t).problems?.length > 0 && 'you'] },
   is: {
     bare: opaque, whole: true, choices: ['stalled', 'protected', 'out-of-service', 'unseen', ...storageStates, ...poolStates],
     values: (m, t) => [either(m, t).stall && 'stalled', m.protected && 'protected', m.out_of_service && 'out-of-service', m.unseen_since && 'unseen',

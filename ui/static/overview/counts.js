@@ -20,8 +20,6 @@ const imageTones = ['installing', 'erased', 'queued', 'waiting'];
 /** @param {Iterable<Row>} rows */
 export function count(rows) {
   const phase = new Counter(), image = new Counter(), power = new Counter(), health = new Counter();
-  /** @type {Row[]} */
-  const needy = [];
   let total = 0, degraded = 0, unexpected = 0;
   for (const row of rows) {
     total++;
@@ -31,10 +29,9 @@ export function count(rows) {
     health.add(row.machine?.health ?? 'unknown');
     if (row.degraded) degraded++;
     if (row.machine?.verdict?.obstacles?.includes('unexpected')) unexpected++;
-    if (row.group === 'needs') needy.push(row);
   }
   return {
-    total, needy, degraded, unexpected,
+    total, degraded, unexpected,
     states: phases.map((p) => ({ label: phaseWord(p), count: phase.of(p), filter: `state:${phaseWord(p)}`, tone: p })).filter((s) => s.count > 0),
     images: imageShares(image),
     power: [

@@ -7,14 +7,14 @@ import { styles } from '../lib/styles.js';
 import { bytes, plural, stamp, when } from '../lib/text.js';
 import { Checklist } from './checklist.js';
 import { count } from './counts.js';
+import { listOf, problemGroups } from './problems.js';
 
 await styles('overview/overview.css');
 
 /** @typedef {import('../main.js').App} App */
-/** @typedef {import('../list/row.js').Row} Row */
 /** @typedef {import('./counts.js').Share} Share */
 
-/** The most lines that a card has of machines or batches. */
+/** The most lines that a card has of batches. */
 const mostLines = 5;
 
 export class Page {
@@ -65,20 +65,15 @@ export class Page {
     keep(parts.health, [counts.health, counts.degraded, counts.unexpected], () => [shares(counts.health),
       counts.unexpected > 0 && h('p.note', null, plural(counts.unexpected, 'machine is', 'machines are'), ' not as expected, and cannot be installed'),
       counts.degraded > 0 && h('p.note.bad', null, h('a', { href: listOf('is:degraded') }, plural(counts.degraded, 'machine has', 'machines have'), ' lost a disk or an array'))]);
-    const needy = mostUrgent(counts.needy).map((row) => ({ key: row.key, name: row.name, phase: row.stall || row.degraded || row.bad ? 'failed' : row.phase, word: troubleOf(row), says: row.status(store.now()) }));
-    const problems = [...store.cluster?.problems ?? [], ...store.cluster?.alarms ?? []];
-    const waiting = counts.states.find((s) => s.tone === 'waiting')?.count ?? 0;
-    const stopped = [...store.batches.values()].filter((b) => b.roll?.paused).map(({ id, roll }) => ({ id, failure: roll.failure }));
-    keep(parts.needs, [needy, counts.needy.length, waiting, problems, stopped], () => needs(needy, counts.needy.length, waiting, problems, stopped));
+    const ofCluster = [...store.cluster?.problems ?? [], ...store.cluster?.alarms ?? []];
+    const groups = problemGroups(store.stats, app.socket.who?.role === 'admin');
+    keep(parts.needs, [ofCluster, groups], () => needs(ofCluster, groups));
     const recent = [...store.batches.values()].sort((a, b) => when(b.created_at) - when(a.created_at)).slice(0, mostLines);
     keep(parts.batches, recent, () => batches(recent, store.now()));
     const members = (store.cluster?.members ?? []).map(nodeLine);
     keep(parts.nodes, members, () => nodes(members));
   }
 }
-
-/** @param {string} filter */
-const listOf = (filter) => `#/?${new URLSearchParams({ q: filter })}`;
 
 /** @param {number} n */
 const number = (n) => n.toLocaleString('en');
@@ -107,33 +102,24 @@ function shares(all) {
     h(s.filter && s.count ? 'a' : 'span', { href: s.filter && s.count ? listOf(s.filter) : null }, h('span', null, s.label), h('b', null, number(s.count))))))];
 }
 
-/** Why a machine needs a person, in a word. @param {Row} row */
-function troubleOf(row) {
-  if (row.stall) return 'stalled';
-  return row.bad && ['declared', 'discovered', 'installed', 'erased'].includes(row.state) ? 'bad' : row.state;
+/** @param {string[]} ofCluster @param {ReturnType<typeof problemGroups>} groups */
+function needs(ofCluster, groups) {
+  if (!ofCluster.length && !groups.length) return h('p.calm', null, state('installed', 'Nothing.'), ' No approval is waiting, and nothing has failed.');
+  return [ofCluster.map((says) => h('p.note', null, linked(says))), h('ul.entries.problem-groups', null, groups.map(problemGroup))];
 }
 
-/** What has gone wrong comes before what only waits. @param {Row[]} rows */
-function mostUrgent(rows) {
-  const waits = (/** @type {Row} */ row) => row.phase === 'waiting' && !row.stall;
-  return [...rows.filter((row) => !waits(row)).slice(0, mostLines), ...rows.filter(waits).slice(0, mostLines)].slice(0, mostLines);
+/** @param {ReturnType<typeof problemGroups>[number]} group */
+function problemGroup({ kind, title, count: total, tone, href, lines }) {
+  const more = total - lines.length;
+  return h('li', { data: { kind } },
+    state(tone, `${title} (${number(total)})`),
+    h('div', null,
+      lines.map((line) => h('p', null, link(line.href, line.name), ' ', h('span.soft', null, line.text))),
+      more > 0 && h('p.more', null, link(href, `${number(more)} more`))));
 }
 
-/**
- * @param {{key: string, name: string, phase: string, word: string, says: string}[]} shown
- * @param {number} total @param {number} waiting how many of them wait for an approval @param {string[]} problems of the cluster
- * @param {{id: string, failure?: string}[]} stopped rollouts
- */
-function needs(shown, total, waiting, problems, stopped) {
-  if (!total && !problems.length && !stopped.length) return h('p.calm', null, state('installed', 'Nothing.'), ' No approval is waiting, and nothing has failed.');
-  return [
-    problems.map((says) => h('p.note', null, linked(says))),
-    stopped.map(({ id, failure }) => h('p.note', null,
-      h('a', { href: `#/b/${encodeURIComponent(id)}` }, `Rollout ${id}`), failure ? ` has stopped at ${failure}` : ' is paused')),
-    h('ul.entries.needy', null, shown.map((m) => h('li', null, h('a', { href: `#/${m.key}` }, m.name), state(m.phase, m.word), h('span.soft', null, m.says)))),
-    total > shown.length && h('p.actions.more', null, h('a', { href: listOf('needs:attention') }, `Show all ${number(total)}`),
-      waiting > 0 && h('a', { href: listOf('state:waiting') }, plural(waiting, 'waits', 'wait'), ' for an approval'))];
-}
+/** @param {string} href empty if there is no page to open @param {string} label */
+const link = (href, label) => (href ? h('a', { href }, label) : h('b', null, label));
 
 /** @param {any[]} recent @param {number} now */
 function batches(recent, now) {

@@ -56,8 +56,9 @@ export class Header {
   }
 
   #tab() {
-    const { store: { cluster }, list, router } = this.app;
-    const needs = list.tally.counts.needs + (cluster?.problems?.length ?? 0) + (cluster?.alarms?.length ?? 0);
+    const { store: { cluster, stats }, list, router } = this.app;
+    const rolloutsAndWebhooks = (stats.problems ?? []).reduce((sum, group) => sum + (group.filter ? 0 : group.count), 0);
+    const needs = list.tally.counts.needs + rolloutsAndWebhooks + (cluster?.problems?.length ?? 0) + (cluster?.alarms?.length ?? 0);
     setText($('needs'), list.tally.counts.needs.toLocaleString('en'));
     setAttrs($('needs'), { title: `${list.tally.counts.needs} need attention` }).hidden = !list.tally.counts.needs;
     const title = `${needs ? `(${needs}) ` : ''}${router.title} – ${text.title}`;

@@ -6,6 +6,9 @@ import { plural } from '../lib/text.js';
 /** News is gathered for this many ms, so that a whole rack makes one sentence. */
 const gatherFor = 5000;
 
+/** An installed machine can have these problems, so their end does not mean that an install has finished. */
+const lasting = ['degraded', 'bad', 'revoked', 'unsettled'];
+
 /** @typedef {import('../list/row.js').Row} Row */
 
 /** Compares the store with how it was the last time. */
@@ -29,9 +32,11 @@ export class News {
       const state = stateOf(row), was = this.#was.get(row.key);
       if (row.group === 'needs' || row.group === 'working') is.set(row.key, state);
       if (state === was || (state === 'waiting' && is.get(row.task?.batch_id) === 'waiting')) continue;
-      if (row.group === 'needs') needy.push(row);
-      else if (was && row.task?.erase && row.task.status === 'completed' && !is.has(row.key)) erased.push(row);
-      else if (was && was !== 'degraded' && was !== 'bad' && state === 'installed' && !row.task?.erase) installed.push(row);
+      const before = was?.split(' ') ?? [];
+      if (row.group === 'needs') {
+        if (row.problems.some((p) => !before.includes(p.kind))) needy.push(row);
+      } else if (was && row.task?.erase && row.task.status === 'completed' && !is.has(row.key)) erased.push(row);
+      else if (before.some((kind) => !lasting.includes(kind)) && state === 'installed' && !row.task?.erase) installed.push(row);
     }
     this.#was = is;
     if (needy.length === 1) news.push({ says: `${needy[0].name} needs attention: ${needy[0].status(store.now(), who)}`, hash: `#/${needy[0].key}` });
@@ -80,9 +85,7 @@ export function announceNews(app) {
   };
 }
 
-/** A change of this is news. A bad machine is announced once, and not at each stage of an install. @param {import('../list/row.js').Row} row */
+/** A change of this is news. A problem is announced once, and not at each stage of an install. @param {Row} row */
 function stateOf(row) {
-  if (row.stall) return 'stalled';
-  if (row.state === 'degraded') return row.state;
-  return row.bad && !['waiting', 'failed', 'lost'].includes(row.phase) ? 'bad' : row.phase;
+  return row.problems.map((p) => p.kind).join(' ') || row.phase;
 }

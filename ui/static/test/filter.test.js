@@ -16,7 +16,7 @@ test('the page filters like the node', () => {
 });
 
 test('a task is found before its machine is seen', () => {
-  const task = { id: 't-1', phase: 'queued', target_mac: '52:54:00:00:00:09', stall: {}, network_config: { hostname: 'new-9' } };
+  const task = { id: 't-1', phase: 'queued', target_mac: '52:54:00:00:00:09', stall: {}, problems: [{ kind: 'stalled' }], network_config: { hostname: 'new-9' } };
   assert.ok(parse('new-9 525400000009 state:queued needs:you is:stalled').match(null, task));
   assert.ok(!parse('role=*').match(null, task));
 });

@@ -1,0 +1,109 @@
+package clustercmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/lpmos/lpmos/cmd/lpmos/cli"
+	"github.com/lpmos/lpmos/ui/api/client"
+	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
+)
+
+type degradedMachine struct {
+	ID      string               `json:"id"`
+	Name    string               `json:"name"`
+	Storage *types.StorageHealth `json:"storage"`
+}
+
+type badMachine struct {
+	ID       string   `json:"id"`
+	Name     string   `json:"name"`
+	Concerns []string `json:"concerns"`
+}
+
+type revokedMachine struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	Text string `json:"text"`
+}
+
+// readProblems fills the complete lists of the JSON output, and the problem groups if the node is too old to send them.
+func (s *nodeStatus) readProblems(ctx context.Context, c *client.Client) error {
+	hasGroups := len(s.Stats.Problems) > 0
+	needsLists := s.Stats.Degraded+s.Stats.Bad+s.Stats.Revoked > 0
+	if s.Stats.NeedsYou > 0 && (needsLists || !hasGroups) {
+		machines, err := c.SelectMachines(ctx, "needs:you")
+		if err != nil && needsLists { // a node without those counts may also lack filters
+			return err
+		}
+		for _, m := range machines {
+			m = view.WithFacts(m)
+			s.addToLists(m)
+			if !hasGroups {
+				view.AddMachineProblems(&s.Stats, m)
+			}
+		}
+	}
+	batches, err := c.Batches(ctx)
+	if err != nil && client.StatusOf(err) != http.StatusNotFound { // the first release has no batches
+		return err
+	}
+	s.StoppedRollouts = slices.DeleteFunc(batches, func(b types.Batch) bool { return b.Roll == nil || !b.Roll.Paused })
+	if !hasGroups {
+		for _, b := range s.StoppedRollouts {
+			view.AddStoppedRollout(&s.Stats, b)
+		}
+	}
+	return nil
+}
+
+func (s *nodeStatus) addToLists(m types.Machine) {
+	for _, p := range m.Problems {
+		switch p.Kind {
+		case types.ProblemDegraded:
+			s.Degraded = append(s.Degraded, degradedMachine{m.ID, m.Name, m.Storage})
+		case types.ProblemBad:
+			s.Bad = append(s.Bad, badMachine{m.ID, m.Name, m.Verdict.Concerns})
+		case types.ProblemRevoked:
+			s.Revoked = append(s.Revoked, revokedMachine{m.ID, m.Name, p.Text})
+		}
+	}
+}
+
+// shownNotices keeps a batch that awaits approval from pushing real problems off the screen.
+const shownNotices = 3
+
+func showProblems(w io.Writer, groups []types.ProblemGroup) {
+	for _, group := range groups {
+		label := strings.ToUpper(string(group.Kind))
+		shown := group.Examples
+		if group.Severity == types.SeverityNotice {
+			shown = shown[:min(len(shown), shownNotices)]
+		}
+		for _, example := range shown {
+			text := example.Name + ": " + example.Text
+			if example.Fix != "" {
+				text += "; " + example.Fix
+			}
+			cli.Row(w, label, text)
+		}
+		if more := group.Count - len(shown); more > 0 {
+			cli.Row(w, label, fmt.Sprintf("%d more; see %s", more, group.Command))
+		}
+	}
+}
+
+// otherProblems counts the problems that are not about machines, and so are not in Stats.NeedsYou.
+func otherProblems(groups []types.ProblemGroup) (count int) {
+	for _, group := range groups {
+		if group.Filter == "" {
+			count += group.Count
+		}
+	}
+	return count
+}
