@@ -2,7 +2,7 @@
 import { edit, startBatch } from './furnish.mjs';
 import { startNode } from './node.mjs';
 
-export const longName = 'ceph-osd-fra1-prod-storage-001-replacement';
+export const longName = 'ceph-osd-fra1-prod-storage-001';
 
 const nvme = (n) => ({ name: `nvme${n}n1`, serial: `S64FNE0R80${n}`, model: 'Samsung PM9A3', size_bytes: 960e9, transport: 'nvme' });
 const hdd = (n) => ({
@@ -10,7 +10,7 @@ const hdd = (n) => ({
   transport: 'sas', rotational: true,
   contents: { table: 'gpt', partitions: [{ number: 1, start_bytes: 1 << 20, size_bytes: 15.9e12, filesystem: 'xfs', fs_label: `data${n}` }] },
 });
-const virtualCD = { name: 'sdz', model: 'Virtual CDROM', size_bytes: 1e9, transport: 'usb', removable: true, read_only: true };
+const virtualCD = { name: 'sdz', model: 'Virtual CD', size_bytes: 1e9, transport: 'usb', removable: true, erasing: { remote: true } };
 
 /** Adds m-9, whose disk ZL2K9A1 is failing. */
 async function addFileServer(node) {

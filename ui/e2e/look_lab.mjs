@@ -15,11 +15,16 @@ const action = (query, name) => ({ ...list(query), then: async (page) => {
 export const labViews = {
   'machines-lab': list(),
   'disk-search': list('ZL2K9A2'),
-  'disk-table': tab('disks?disk=ZL2K9A2', '.drive.found'),
+  'disk-table': { ...tab('disks?disk=ZL2K9A2', '.drive.found'), each: (page) => page.locator('.found').scrollIntoViewIfNeeded() },
   'nic-table': tab('network', '[data-panel=network] .devices'),
   health: tab('hardware', '.health .card'),
   rescue: action('state:installed', 'rescue'),
   'add-to-pool': action('id=m-3,m-4,m-5', 'add_to_pool'),
+  'pool-approval': { ...list('id=m-4,m-5,m-7'), then: async (page) => {
+    await action('', 'add_to_pool').then(page);
+    await page.click('dialog [data-confirm]');
+    await page.waitForSelector('#count');
+  }, node: startLab },
   holder: { ...list(), then: visitAsHolder },
   allocated: { node, at: '#/pools', ready: '#page table', then: async (page) => {
     await page.click('#page button.primary');

@@ -33,7 +33,7 @@ import { memory, rate, secondBar, span, text } from '../lib/text.js';
 const byUrgency = ['waiting', 'failed', 'lost', 'erasing', 'installing', 'queued', 'discovered', 'expected', 'erased', 'installed'];
 
 /** @param {Row} row */
-export const urgency = (row) => String(byUrgency.indexOf(row.phase));
+const urgency = (row) => String(byUrgency.indexOf(row.phase));
 
 /** A key that puts web-9 before web-10: each number follows its length. Much cheaper than a collator. @param {string} s */
 export const natural = (s) => s.toLowerCase().replace(/0*(\d+)/g, (_, n) => `0${String.fromCharCode(n.length)}${n}`);
@@ -47,7 +47,7 @@ const actionLabels = text.action;
 /** @type {Column[]} */
 const columns = [
   { id: 'pick', title: 'Select', always: true, width: 16, cell: pickCell },
-  { id: 'name', title: 'Machine', always: true, width: 170, grow: 5, ...value((r) => r.name), cell: nameCell },
+  { id: 'name', title: 'Machine', always: true, width: 170, grow: 6, ...value((r) => r.name), cell: nameCell },
   { id: 'ip', title: 'Address', below: 'name', width: 110, classes: 'soft code', ...value((r) => r.ip) },
   { id: 'power', title: 'Power', width: 50, ...value((r) => r.machine?.power?.state ?? ''), cell: powerCell },
   { id: 'state', title: 'State', always: true, width: 230, grow: 8, cell: stateCell, order: urgency },
@@ -125,9 +125,10 @@ function pickCell(td) {
 /** @param {HTMLElement} td @returns {(row: Row, context: Context) => void} */
 function stateCell(td) {
   add(td, 'i', { class: 'sign', 'aria-hidden': 'true' });
-  const word = add(td, 'span'), found = h('mark');
+  const word = add(td, 'span'), flags = add(td, 'div', { class: 'flags' }), found = h('mark');
   return (row, { foundDisks }) => {
     setText(word, row.state);
+    showFlags(flags, row);
     const disks = foundDisks(row);
     setText(found, disks.length === 1 ? `Disk ${disks[0]}` : `${disks.length} disks match`);
     if (disks.length > 0) td.append(found); else found.remove();
@@ -136,10 +137,9 @@ function stateCell(td) {
 
 /** @param {HTMLElement} td @returns {(row: Row, context: Context) => void} */
 function nameCell(td) {
-  const link = add(td, 'a'), marks = add(td, 'span', { class: 'flags' });
+  const link = add(td, 'a');
   return (row, { foundDisks }) => {
     setText(setAttrs(link, { href: pageOf(row, foundDisks(row)), title: row.machine ? row.name : row.mac }), row.name);
-    showFlags(marks, row);
   };
 }
 

@@ -24,7 +24,7 @@ export function situation({ row, task, full }, now) {
   const up = row.phase === 'installed' && task?.came_up;
   if (up) return row.unseen ? '' : `Came up from its own disk at ${stamp(up.at, now)}${up.hostname ? ` as ${up.hostname}` : ''}.`;
   if (task?.plan && task.status === 'pending_approval' && !row.question) return '';
-  if (row.stall && !row.question) return '';
+  if (row.stall && row.state === 'discovered') return ''; // it is not ready to install
   const inNotes = [...full?.checkup?.faults ?? [], row.machine?.power?.problem, row.machine?.out_of_service, task?.error?.message, full?.fast_boot_text];
   return inNotes.some((said) => said && row.says.includes(said)) ? '' : row.says;
 }

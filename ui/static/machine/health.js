@@ -10,8 +10,11 @@ import { stamp } from '../lib/text.js';
 
 /** @typedef {import('./check.js').Checkup} Checkup */
 
-/** Whether the findings are shown at the top of the page. @param {Checkup} c */
-const isAlarming = (c) => c.result === 'bad' || c.result === 'unexpected';
+/** The findings for the top of the page: faults and unmet expectations, which the node lists first. @param {Checkup} c */
+function alarms(c) {
+  if (c.result !== 'bad' && c.result !== 'unexpected') return [];
+  return c.cells.findings?.slice(0, (c.faults?.length ?? 0) + (c.unmet?.length ?? 0)) ?? [];
+}
 
 /** @param {import('./machine.js').Page} page @param {Checkup} c */
 export function healthCard(page, c) {
@@ -23,13 +26,14 @@ export function healthCard(page, c) {
     .map(({ part, text, bad }) => [part[0].toUpperCase() + part.slice(1), bad ? h('b.warn', null, text) : text]);
   parts.push(['Disks', c.cells.disks && h('a', { href: page.href('disks') }, c.cells.disks)]);
   parts.push(['NICs', c.cells.cables && h('a', { href: page.href('network') }, 'Links and switch ports')]);
+  const remarks = c.cells.findings?.slice(alarms(c).length) ?? [];
   const unaccepted = (c.unmet && !c.accepted) || (c.faults && !c.faults_accepted);
   const actions = [h('button.small', { type: 'button', data: { do: 'check' }, onclick: () => openCheck(app, [c.machine_id]) }, 'Check…'),
     unaccepted && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept' }, onclick: () => askToAccept(c) }, 'Accept as it is…'),
     (c.accepted || c.faults_accepted) && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'end-acceptance' }, onclick: () => askToEndAcceptance(c) }, 'Take acceptance back…')];
   return card({ title: 'Health', actions },
     h('div.actions', null, result(c), h('span.soft', null, dates.filter(Boolean).join(', '))),
-    !isAlarming(c) && c.cells.findings && h('div.note', null, c.cells.findings.map((finding) => h('p', null, finding))),
+    remarks.length > 0 && h('div.note', null, remarks.map((finding) => h('p', null, finding))),
     facts(parts));
 }
 
@@ -38,14 +42,13 @@ export function healthCard(page, c) {
  * @param {import('./machine.js').Page} page @param {Checkup} c @param {string} said what another note says already
  */
 export function healthNote(page, c, said = '') {
-  const findings = c.cells.findings?.filter((finding) => !said.includes(finding)) ?? [];
-  if (!isAlarming(c) || findings.length === 0) return null;
-  const onlyOtherFindings = !c.unmet && c.faults?.every((fault) => said.includes(fault));
+  const findings = alarms(c).filter((finding) => !said.includes(finding));
+  if (findings.length === 0) return null;
   const failing = c.lines?.find((line) => line.bad);
   let tab = 'hardware';
   if (failing?.disk) tab = 'disks';
   if (failing?.nic) tab = 'network';
-  return h(onlyOtherFindings ? 'div.note.findings' : 'div.note.bad.findings', null,
+  return h('div.note.bad.findings', null,
     h('p', null, h('b', null, c.result === 'bad' ? 'Health: ' : 'Not as expected: '),
       findings.length === 1 && `${findings[0]}. `, h('a', { href: page.href(tab) }, 'Show details')),
     findings.length > 1 && h('ul', null, findings.map((finding) => h('li', null, finding))));

@@ -76,7 +76,7 @@ function myMachines(view, mine) {
 function liveCells(row) {
   if (!row) return ['', '', '', ''];
   return [mono(row.ip) || h('span.soft', null, 'None yet'), powerSign(row),
-    [state(row.phase, row.state), h('p.soft', null, row.detail)], row.image];
+    [state(row.phase, row.state), h('p.soft', null, row.detail)], row.image || h('span.soft', null, 'None')];
 }
 
 /** @param {View} view @param {Pool} pool */
