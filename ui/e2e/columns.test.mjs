@@ -141,7 +141,7 @@ test('the filter menu counts, and writes into the search box', async () => {
 
 test('two racks fill the window, and the panel follows pointer, click and keys', async () => {
   await visit('#/?view=racks');
-  await see('.rack-panel h2:text-is("lab-6")');
+  await see('.rack-panel h2:text-is("lab-9")');
   const [first, second, panel] = await Promise.all(['[data-rack=r1]', '[data-rack=r2]', '.rack-panel'].map((s) => page.locator(s).boundingBox()));
   assert.ok(first.width + second.width + panel.width > 1100 && panel.x > second.x + second.width);
   await page.click(unit(4));

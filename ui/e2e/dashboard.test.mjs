@@ -642,7 +642,7 @@ test('at 320 pixels nothing runs off the side', async (t) => {
 test('columns fit the window at every width, and sort by their header', async (t) => {
   const { page } = await visit(t, { machines: 12 });
   await page.waitForSelector('tr[data-key]');
-  for (const [width, lastTitle] of [[721, 'Detail'], [900, 'Address'], [1101, 'Address'], [1440, 'Serial'], [1920, 'Last seen']]) {
+  for (const [width, lastTitle] of [[721, 'Detail'], [900, 'Image'], [1101, 'Image'], [1440, 'Model'], [1920, 'MAC']]) {
     await page.setViewportSize({ width, height: 800 });
     await page.waitForSelector(`#table th:nth-last-child(2):has-text("${lastTitle}")`);
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `overflow at ${width} px`);

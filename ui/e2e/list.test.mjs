@@ -43,12 +43,13 @@ const clipped = (selector) => page.$$eval(selector, (all) => all.filter((el) => 
 
 test('rows show marks and labels, and the way back keeps the filter', async () => {
   await visit(furnished);
+  await page.setViewportSize({ width: 1440, height: 2000 }); // only rows on the screen are drawn
   await see(`${row(1)} [aria-label=Protected]`);
   await see(`${row(2)} :text("new fans in March")`);
   await see(`${row(8)} :text("out of service: bad DIMM")`);
   await see(`${row(5)} :text("not seen for")`);
   await see('tr[data-phase=expected] :text("spare")');
-  await see(`.group:first-child + ${row(6)}`);
+  await see(`.group:first-child + ${row(9)}[data-phase=failed]`);
   await page.fill('#q', 'rolle=db');
   await see('#why-empty:has-text("did you mean role=db?")');
   await page.fill('#q', 'statee:failed');

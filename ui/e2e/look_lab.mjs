@@ -20,11 +20,12 @@ export const labViews = {
   health: tab('hardware', '.health .card'),
   rescue: action('state:installed', 'rescue'),
   'add-to-pool': action('id=m-3,m-4,m-5', 'add_to_pool'),
-  'pool-approval': { ...list('id=m-4,m-5,m-7'), then: async (page) => {
-    await action('', 'add_to_pool').then(page);
+  'pool-approval': { ...list('id=m-4,m-5,m-7'), node: startLab, then: async (page) => {
+    await page.check('th.c-pick input');
+    await actOnSelection(page, 'add_to_pool');
     await page.click('dialog [data-confirm]');
     await page.waitForSelector('#count');
-  }, node: startLab },
+  } },
   holder: { ...list(), then: visitAsHolder },
   allocated: { node, at: '#/pools', ready: '#page table', then: async (page) => {
     await page.click('#page button.primary');

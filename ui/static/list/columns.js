@@ -126,9 +126,12 @@ function pickCell(td) {
 function stateCell(td) {
   add(td, 'i', { class: 'sign', 'aria-hidden': 'true' });
   const word = add(td, 'span'), flags = add(td, 'div', { class: 'flags' }), found = h('mark');
+  const note = h('small');
   return (row, { foundDisks }) => {
     setText(word, row.state);
     showFlags(flags, row);
+    setText(note, row.machine?.note ?? '');
+    if (row.machine?.note) td.append(note); else note.remove();
     const disks = foundDisks(row);
     setText(found, disks.length === 1 ? `Disk ${disks[0]}` : `${disks.length} disks match`);
     if (disks.length > 0) td.append(found); else found.remove();
@@ -171,7 +174,7 @@ function statusCell(td) {
     }
     stalled.toggleAttribute('hidden', !stall);
     setText(setAttrs(status, { title: stall?.hint ?? (row.working ? '' : says) }), says);
-    setText(aside, row.group === 'needs' ? '' : row.working ? rate(row.speed) : row.machine?.note ?? '');
+    setText(aside, row.group === 'needs' ? '' : rate(row.speed));
   };
 }
 
