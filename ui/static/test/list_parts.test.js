@@ -56,8 +56,9 @@ test('a file is told by its ending, its size or its first bytes', async () => {
 });
 
 test('only those who can do something are told that they are needed', () => {
+  const problems = [{ rank: 1 }];
   const seenBy = (name, role) => {
-    const all = fleet(row('a', { phase: 'waiting' }, { first_word: { by: 'otto' } }), row('b', { phase: 'failed' })), who = { name, role };
+    const all = fleet(row('a', { phase: 'waiting', problems }, { first_word: { by: 'otto' } }), row('b', { phase: 'failed', problems })), who = { name, role };
     return [tally(all).counts.needs, ...new Lines({}).update(all, true, who).items.map((item) => item.title ?? item.name)];
   };
   assert.deepEqual(seenBy('anna', 'admin'), [2, 'Needs attention', 'a', 'b']);
