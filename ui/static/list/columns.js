@@ -1,6 +1,5 @@
 // The columns of the machine list: header, cell and sort order. list/layout.js decides which are shown.
 
-import { pageOf } from './disk_search.js';
 import { h, keep } from '../lib/html.js';
 import { memory, rate, secondBar, span, text } from '../lib/text.js';
 
@@ -142,7 +141,7 @@ function stateCell(td) {
 function nameCell(td) {
   const link = add(td, 'a');
   return (row, { foundDisks }) => {
-    setText(setAttrs(link, { href: pageOf(row, foundDisks(row)), title: row.machine ? row.name : row.mac }), row.name);
+    setText(setAttrs(link, { href: row.href(foundDisks(row)), title: row.machine ? row.name : row.mac }), row.name);
   };
 }
 

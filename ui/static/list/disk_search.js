@@ -21,9 +21,3 @@ export function diskSearch(query) {
     return [...new Set(found.map((disk) => disk.id))];
   };
 }
-
-/** The address of a row's page, which highlights these disks. @param {{key: string}} row @param {string[]} disks */
-export function pageOf(row, disks) {
-  if (disks.length === 0) return `#/${row.key}`;
-  return `#/${row.key}/disks?${new URLSearchParams(disks.map((id) => ['disk', id]))}`;
-}

@@ -2,7 +2,6 @@
 // to its row by key, so the focus travels with a machine when the order changes.
 
 import { $, add, setAttrs, setText } from './columns.js';
-import { pageOf } from './disk_search.js';
 import { h } from '../lib/html.js';
 import { layout } from './layout.js';
 import { Row } from './row.js';
@@ -102,7 +101,6 @@ export class Fleet {
   #restack = false;
   #refocus = false;
   #heldUntil = 0;
-  #query = '';
   #picked = -1;
 
   /** @param {import('../main.js').App} app @param {import('./list.js').List} list */
@@ -148,16 +146,14 @@ export class Fleet {
   /** Gives the table the columns that it has room for. */
   layOut() {
     if (!this.table.isConnected) return; // the sign-in page has replaced it
-    const { sort, q } = this.list.look, sorted = sort.replace(/^-/, '');
+    const { sort } = this.list.look, sorted = sort.replace(/^-/, '');
     const page = $('fleet'), style = getComputedStyle(page);
     const margins = 2 * parseFloat(style.paddingLeft);
     const room = Math.min(innerWidth - scrollBar - $('main').offsetLeft, parseFloat(style.maxWidth)) - margins;
     const { columns, tracks, width } = layout(innerWidth > 720 ? room : 0, this.chosen, sorted);
     page.style.cssText = `--cols: ${tracks}; --room: ${room}px; --least: ${width + margins}px`;
     page.classList.toggle('broad', width > room);
-    const sameColumns = String(columns.map((c) => c.id)) === String(this.columns.map((c) => c.id));
-    if (!sameColumns || q !== this.#query) this.#rebuild(columns); // rows show the disks that the search has found
-    this.#query = q;
+    if (String(columns.map((c) => c.id)) !== String(this.columns.map((c) => c.id))) this.#rebuild(columns);
     for (const th of this.table.querySelectorAll('[data-sort]')) {
       if (sorted === th.dataset.sort) th.setAttribute('aria-sort', sorted === sort ? 'ascending' : 'descending');
       else th.removeAttribute('aria-sort');
@@ -173,6 +169,12 @@ export class Fleet {
     this.#recycle(new Set());
     this.#free = [];
     this.#picked = -1;
+  }
+
+  /** Has every row drawn again. */
+  invalidate() {
+    for (const line of [...this.#used.values(), ...this.#free]) line.version = line.revision = -1;
+    this.app.dirty();
   }
 
   #usualHeight() { return parseFloat(getComputedStyle(this.table).getPropertyValue('--row')); }
@@ -317,7 +319,7 @@ export class Fleet {
       e.preventDefault();
       app.go(list.hash({ q: list.narrowed(target.dataset.filter) }));
     } else if (!target.closest('a') && !String(getSelection())) {
-      app.go(pageOf(item, list.foundDisks(item)));
+      app.go(item.href(list.foundDisks(item)));
     }
   }
 

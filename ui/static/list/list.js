@@ -1,7 +1,6 @@
 // The page of machines: its filter and tools, and which rows the table or the rack picture shows.
 
 import { $, setAttrs, setText } from './columns.js';
-import { diskSearch } from './disk_search.js';
 import { Fleet } from './fleet.js';
 import { h, keep } from '../lib/html.js';
 import { Lines, tally } from './lines.js';
@@ -24,7 +23,7 @@ const restPerRow = 0.1;
 export class List {
   /** @type {Look} */ look = { q: '', sort: '', group: '', view: '' };
   lines = new Lines(this.look);
-  foundDisks = diskSearch('');
+  /** @type {import('./columns.js').Context['foundDisks']} */ foundDisks = () => [];
   tally = tally(new Map());
   /** What is loaded when it is first needed, by module. @type {Map<string, any>} */ #parts = new Map();
   // The store's shape when it was last counted and ordered.
@@ -86,7 +85,7 @@ export class List {
     this.look = { q, sort, group, view: view === 'racks' ? view : '' };
     this.app.listHash = this.hash({});
     this.lines = new Lines(this.look);
-    this.foundDisks = diskSearch(q);
+    this.#searchDisks(q);
     if ($('q').value.trim() !== q) $('q').value = q;
     setAttrs($('as-list'), { href: this.hash({ view: '' }), 'aria-current': String(!this.look.view) });
     setAttrs($('as-racks'), { href: this.hash({ view: 'racks' }), 'aria-current': String(Boolean(this.look.view)) });
@@ -95,6 +94,14 @@ export class List {
     this.#count();
     this.#order();
     this.paint(true);
+  }
+
+  /** @param {string} query */
+  async #searchDisks(query) {
+    const module = query && await import('./disk_search.js').catch(() => null);
+    if (query !== this.look.q) return;
+    this.foundDisks = module ? module.diskSearch(query) : () => [];
+    this.table.invalidate();
   }
 
   /** Restores the place that the user left for another page. @param {number} y */

@@ -127,6 +127,12 @@ export class Row {
     return this.needs(who) ? says : says.replace('waits for you ', 'waits for someone ');
   }
 
+  /** The address of its page. @param {string[]} disks the IDs of the disks to highlight */
+  href(disks) {
+    if (disks.length === 0) return `#/${this.key}`;
+    return `#/${this.key}/disks?${new URLSearchParams(disks.map((id) => ['disk', id]))}`;
+  }
+
   /** A label's value, or "". @param {string} key @returns {string} */
   label(key) {
     const value = this.machine?.labels?.[key];

@@ -1,7 +1,6 @@
 // The panel beside the racks: the machine that is pointed at, or else the one that was clicked.
 
 import { hardware, labelFilter, setAttrs, setText, showFlags } from '../list/columns.js';
-import { pageOf } from '../list/disk_search.js';
 import { h, keep } from '../lib/html.js';
 import { secondBar, text } from '../lib/text.js';
 
@@ -66,7 +65,7 @@ export class RackPanel {
     setText(setAttrs(this.action, { 'data-act': action, title: refusal }), actionLabels[action] ?? action);
     this.action.hidden = !action;
     this.action.disabled = Boolean(refusal);
-    setAttrs(this.link, { href: pageOf(row, this.app.list.foundDisks(row)), 'aria-label': `Open ${row.name}` });
+    setAttrs(this.link, { href: row.href(this.app.list.foundDisks(row)), 'aria-label': `Open ${row.name}` });
     this.box.checked = this.app.list.selection.has(row);
   }
 
