@@ -19,7 +19,7 @@ import (
 // largeFleet is made with the real commands, without the waiting. Each machine has an inventory, labels,
 // readings and a test, and every tenth has a mirror. With -crowded, each has a mirror, long lists of devices and
 // flags, and a BMC with a full timeline.
-func largeFleet(t testing.TB, machines, installs int) *fleet.State {
+func largeFleet(t testing.TB, machines, installs, level int) *fleet.State {
 	t.Helper()
 	s := fleet.NewState()
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -31,7 +31,7 @@ func largeFleet(t testing.TB, machines, installs int) *fleet.State {
 		}
 		return result
 	}
-	do(fleet.RaiseLevel{Level: fleet.Level})
+	do(fleet.RaiseLevel{Level: level})
 	do(mirrorImage())
 	do(consensustest.OneWord())
 	for n := range machines {
@@ -117,8 +117,10 @@ func fillInventory(inv *wire.Inventory, mirror bool) {
 	for i := range inv.Disks {
 		d := &inv.Disks[i]
 		d.Path, d.Erasing = fmt.Sprintf("pci-0000:6%d:00.0-nvme-1", 5+i), &wire.EraseOffer{Device: d.Serial}
-		if mirror && !inv.Disks[0].Contents.Blank() {
-			d.Contents = inv.Disks[0].Contents
+		if mirror {
+			d.Contents = inv.Disks[0].Contents // the planner would not choose a disk that holds other data
+		}
+		if mirror && !d.Contents.Blank() {
 			d.Arrays = []wire.ArrayPart{{Kind: "md", Array: fmt.Sprintf("%.16x", hashOf(d.Contents.Marker.TaskID)), Member: fmt.Sprint(i), Members: 2}}
 		}
 	}

@@ -5,19 +5,14 @@
 package scale
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"runtime/debug"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -39,8 +34,9 @@ const (
 )
 
 var (
-	keep    = flag.String("keep", "", "a file that keeps the fleet between runs, since making it takes minutes")
-	crowded = flag.Bool("crowded", false, "give each machine a mirror, 150 PCI functions, 150 processor flags and a busy BMC")
+	newBinary = flag.String("new", "", "the lpmos binary to measure (default: build bin/lpmos)")
+	keep      = flag.String("keep", "", "a file that keeps the fleet between runs, since making it takes minutes")
+	crowded   = flag.Bool("crowded", false, "give each machine a mirror, 150 PCI functions, 150 processor flags and a busy BMC")
 )
 
 // figures collects what is printed.
@@ -63,73 +59,11 @@ func (f *figures) add(what string, got, limit float64, unit string) {
 	f.lines = append(f.lines, fmt.Sprintf("%-58s %9.1f %-3s %s", what, got, unit, verdict))
 }
 
-func (f *figures) seconds(what string, d time.Duration, limit float64) {
-	f.add(what, d.Seconds(), limit, "s")
-}
-
-// BenchmarkScale makes the data directory of such a node and measures it.
-// The machine is meant to do nothing else.
-func BenchmarkScale(b *testing.B) {
-	program(b) // built before anything is timed
-	dir := b.TempDir()
-	f := &figures{t: b}
-	b.Cleanup(func() { fmt.Println(strings.Join(f.lines, "\n")) })
-
-	file := cmp.Or(*keep, filepath.Join(dir, "backup"))
-	if _, err := os.Stat(file); err != nil {
-		makeBackup(b, filepath.Join(dir, "source"), file)
-	}
-	if fi, err := os.Stat(file); err == nil {
-		f.add("backup file", float64(fi.Size())/1e6, 0, "MB")
-	}
-	debug.FreeOSMemory() // or this process would collect its garbage while the node is timed
-
-	// Restore, with the program.
-	data := filepath.Join(dir, "data")
-	began := time.Now()
-	lpmos(b, "restore", file, "--unencrypted", "--data-dir", data)
-	f.seconds("lpmos restore", time.Since(began), 10)
-
-	// The first start raises the epoch; only later ones count.
-	n := start(b, data)
-	n.figure(f, "first start", 0)
-	passphrase := filepath.Join(dir, "passphrase")
-	if err := os.WriteFile(passphrase, []byte("four words that rhyme\n"), 0o600); err != nil {
-		b.Fatal(err)
-	}
-	began = time.Now()
-	n.lpmos("backup", filepath.Join(dir, "backup-2"), "--passphrase-file", passphrase)
-	f.seconds("lpmos backup", time.Since(began), 10)
-	n.kill()
-	for range 3 {
-		n.kill()
-		n = start(b, data)
-		n.figure(f, "restart, nothing in the log behind the snapshot", 4)
-	}
-	n.settled(f)
-
-	// Lists.
-	n.measure(f, "GET /api/v1/machines, first page", "/api/v1/machines", 50)
-	n.measure(f, "GET /api/v1/machines?phase=installed, first page", "/api/v1/machines?phase=installed", 50)
-	n.measure(f, "GET /api/v1/tasks, first page", "/api/v1/tasks", 50)
-	n.measure(f, "GET /api/v1/tasks?machine_id=…, its only page", "/api/v1/tasks?machine_id="+consensustest.MachineID(machines/2), 50)
-	n.measure(f, "GET /api/v1/stats", "/api/v1/stats", 50)
-	n.settled(f)
-	n.kill()
-
-	// A log as long as it gets: one report short of a snapshot.
-	entries, bytes := lengthen(b, filepath.Join(data, "raft"))
-	n = start(b, data)
-	n.figure(f, fmt.Sprintf("restart with a log of %d entries, %.0f MB", entries, float64(bytes)/1e6), 4)
-	n.settled(f)
-	n.kill()
-}
-
 // makeBackup puts the fleet into a directory, opens that as a node and has it make a backup.
-func makeBackup(t testing.TB, dir, file string) {
+func makeBackup(t testing.TB, dir, file string, level int) {
 	t.Helper()
 	began := time.Now()
-	s := largeFleet(t, machines, installs)
+	s := largeFleet(t, machines, installs, level)
 	t.Logf("the fleet was made in %.1f s", time.Since(began).Seconds())
 	if _, err := consensus.Restore(consensus.Restoring{Dir: dir, Term: 1, Created: time.Now(),
 		State: s, Logger: slog.New(slog.DiscardHandler)}); err != nil {
@@ -151,7 +85,7 @@ func makeBackup(t testing.TB, dir, file string) {
 
 // lengthen has machines report until the log is as long as a node lets it get
 // before it makes a snapshot (logLimit in package consensus).
-func lengthen(t testing.TB, dir string) (entries int, bytes int64) {
+func lengthen(t testing.TB, dir string) {
 	t.Helper()
 	cfg := consensustest.Config(dir)
 	cfg.SnapshotEntries, cfg.SnapshotBytes = 1<<40, 1<<40
@@ -162,6 +96,8 @@ func lengthen(t testing.TB, dir string) (entries int, bytes int64) {
 		limit = max(limit, size/3)
 	}
 	limit -= limit / 20 // a snapshot is not due yet
+	var entries int
+	var bytes int64
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for range 64 {
@@ -192,7 +128,6 @@ func lengthen(t testing.TB, dir string) (entries int, bytes int64) {
 		})
 	}
 	wg.Wait()
-	return entries, bytes
 }
 
 // node is the program, running.
@@ -205,11 +140,16 @@ type node struct {
 	cpu   float64       // seconds of all cores until then
 }
 
-func program(t testing.TB) string { return testkit.Made(t, "bin/lpmos") }
+func program(t testing.TB) string {
+	if *newBinary != "" {
+		return *newBinary
+	}
+	return testkit.Made(t, "bin/lpmos")
+}
 
-func lpmos(t testing.TB, args ...string) {
+func runBinary(t testing.TB, binary string, args ...string) {
 	t.Helper()
-	if out, err := exec.Command(program(t), args...).CombinedOutput(); err != nil {
+	if out, err := exec.Command(binary, args...).CombinedOutput(); err != nil {
 		t.Fatalf("lpmos %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 }
@@ -218,14 +158,16 @@ func lpmos(t testing.TB, args ...string) {
 func (n *node) lpmos(args ...string) {
 	n.t.Helper()
 	n.t.Setenv("LPMOS_DATA_DIR", n.data)
-	lpmos(n.t, args...)
+	runBinary(n.t, n.cmd.Path, args...)
 }
 
-func start(t testing.TB, data string) *node {
+func start(t testing.TB, data string) *node { return startBinary(t, program(t), data) }
+
+func startBinary(t testing.TB, binary, data string) *node {
 	t.Helper()
 	n := &node{t: t, data: data, http: &http.Client{Transport: &http.Transport{DialContext: client.DialAtTheNode(data)}}}
 	address := consensustest.Address(t)
-	n.cmd = exec.Command(program(t), "up", "--user", "root", "--data-dir", data, "--listen", address, "--cluster-listen", consensustest.Address(t))
+	n.cmd = exec.Command(binary, "up", "--user", "root", "--data-dir", data, "--listen", address, "--cluster-listen", consensustest.Address(t))
 	var log strings.Builder
 	n.cmd.Stderr = &log
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // should the test be killed
@@ -249,12 +191,6 @@ func start(t testing.TB, data string) *node {
 	return n
 }
 
-// figure reports how long the node took to start.
-func (n *node) figure(f *figures, what string, limit float64) {
-	f.seconds(what, n.after, limit)
-	f.add("    time of a core it took", n.cpu, 0, "s")
-}
-
 // kill ends the program abruptly, as a power cut would.
 func (n *node) kill() {
 	if n.cmd.ProcessState == nil {
@@ -263,17 +199,15 @@ func (n *node) kill() {
 	}
 }
 
-// settled reports the node's memory once it stops shrinking.
-func (n *node) settled(f *figures) {
+// settledMemory returns the node's memory once it stops shrinking.
+func (n *node) settledMemory() float64 {
 	n.t.Helper()
 	now := n.memory("VmRSS")
 	for before, tries := now+1, 0; now < before && tries < 20; tries++ {
-		time.Sleep(500 * time.Millisecond)
+		time.Sleep(time.Second)
 		before, now = now, n.memory("VmRSS")
 	}
-	f.add("    memory then (VmRSS)", now, 330, "MB")
-	f.add("    of that, the heap and stacks (RssAnon)", n.memory("RssAnon"), 0, "MB")
-	f.add("    memory at most until then (VmHWM)", n.memory("VmHWM"), 0, "MB")
+	return now
 }
 
 // memory is a line of /proc/PID/status, in MB.
@@ -314,28 +248,4 @@ func (n *node) cores() float64 {
 		ticks += v
 	}
 	return ticks / 100
-}
-
-// measure makes 40 requests and reports the median and the slowest.
-func (n *node) measure(f *figures, what, path string, limit float64) {
-	n.t.Helper()
-	var took []time.Duration
-	size := int64(0)
-	for range 40 {
-		began := time.Now()
-		res, err := n.http.Get("http://localhost" + path)
-		if err != nil {
-			n.t.Fatal(err)
-		}
-		size, err = io.Copy(io.Discard, res.Body)
-		res.Body.Close()
-		if err != nil || res.StatusCode != http.StatusOK {
-			n.t.Fatalf("%s: status %d, %v", path, res.StatusCode, err)
-		}
-		took = append(took, time.Since(began))
-	}
-	slices.Sort(took)
-	ms := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
-	f.add(fmt.Sprintf("%s (%d kB), median", what, size/1000), ms(took[len(took)/2]), limit, "ms")
-	f.add("    slowest of 40", ms(took[len(took)-1]), 0, "ms")
 }
