@@ -88,7 +88,8 @@ func BenchmarkScale(b *testing.B) {
 		lengthen(b, filepath.Join(c.dir, "raft"))
 		debug.FreeOSMemory()
 	})
-	inTurns(3, func(c *contender) { c.restart(b, "start with the longest log") })
+	// Only once, because a running node may take a snapshot and so shorten the log.
+	inTurns(1, func(c *contender) { c.restart(b, "start with the longest log") })
 }
 
 func (c *contender) restoreAndBackUp(t testing.TB, file string) {
