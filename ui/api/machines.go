@@ -41,16 +41,42 @@ func (s *Server) machineRoutes() {
 	route(s, http.MethodPost, "/machines/{id}/settle", 200, auth.Operator, "Resolve an ID conflict", s.settle)
 }
 
+// inRange reports whether a machine comes after the cursor, and is in the requested region.
+func (in *listMachinesIn) inRange(m *fleet.Machine) bool {
+	inRegion := in.RegionID == "" || m.RegionID == in.RegionID
+	return inRegion && m.ID > in.Cursor
+}
+
+// pictureForPage takes the whole fleet only if a filter has to see it. Otherwise it takes the page, and one more
+// machine, which shows that another page follows.
+func (s *Server) pictureForPage(in *listMachinesIn) (p *view.Picture) {
+	if in.Select != "" || in.Phase != "" {
+		return s.Picture()
+	}
+	s.cfg.Cluster.View(func(st *fleet.State) {
+		var page []*fleet.Machine
+		for _, m := range st.Machines() {
+			if in.inRange(m) {
+				page = append(page, m)
+			}
+			if len(page) > in.Limit {
+				break
+			}
+		}
+		p = view.PictureOfMachines(st, page)
+	})
+	return p
+}
+
 func (s *Server) listMachines(ctx context.Context, in *listMachinesIn) (*struct{ Body types.MachineList }, error) {
-	list := types.MachineList{Machines: []types.Machine{}}
-	p, present := s.Picture(), s.Presenter()
+	p, present := s.pictureForPage(in), s.Presenter()
 	machines, whyNone, err := s.matching(p, in.Select)
 	if err != nil {
 		return nil, err
 	}
-	list.WhyNone = whyNone
+	list := types.MachineList{Machines: make([]types.Machine, 0, min(in.Limit, len(machines))), WhyNone: whyNone}
 	for _, m := range machines {
-		if m.ID <= in.Cursor || in.RegionID != "" && m.RegionID != in.RegionID {
+		if !in.inRange(m) {
 			continue
 		}
 		t := p.Task(m.TaskID)

@@ -48,6 +48,7 @@ func matchingRecords(f filter.Filter, machines []*fleet.Machine) (out []*fleet.M
 // filterSubjects works out only as much of each machine as a filter reads.
 func (s *Server) filterSubjects(machines []*fleet.Machine, p *view.Picture, reads filter.Reads) []filter.Machine {
 	present, subjects := s.Presenter(), make([]filter.Machine, len(machines))
+	present.SkipDetails = true
 	present.SkipHardware = reads < filter.ReadsHardware
 	consensus.SideBySide(len(machines), func(i int) {
 		m := machines[i]

@@ -31,6 +31,15 @@ func PictureOf(s *fleet.State) *Picture {
 	return p
 }
 
+// PictureOfMachines holds only these machines, which are sorted by ID, and lets Task find the latest task of each.
+func PictureOfMachines(s *fleet.State, machines []*fleet.Machine) *Picture {
+	p := &Picture{Index: s.Index(), Machines: machines, task: make(map[string]*fleet.Task, len(machines))}
+	for _, m := range machines {
+		p.task[m.TaskID] = s.Task(m.TaskID)
+	}
+	return p
+}
+
 // Machine by id, or nil.
 func (p *Picture) Machine(id string) *fleet.Machine {
 	i, found := slices.BinarySearchFunc(p.Machines, id, func(m *fleet.Machine, id string) int { return strings.Compare(m.ID, id) })

@@ -33,8 +33,10 @@ type Presenter struct {
 	FindTask func(id string) *fleet.Task
 	// Standards, if set, are part of every verdict.
 	Standards Standards
-	// SkipHardware leaves out Machine.Health and Machine.Hardware, which are about half of the cost of a view.
+	// SkipHardware leaves out Machine.Health and Machine.Hardware, which are costly and which few filters read.
 	SkipHardware bool
+	// SkipDetails leaves out the costly parts of Machine.Summary that no filter reads: disk contents and the NIC count.
+	SkipDetails bool
 
 	Copies *CopyFinder
 	BMCs   interface {
@@ -126,7 +128,7 @@ func (l Presenter) Machine(m *fleet.Machine, t *fleet.Task) types.Machine {
 		Protected: m.Protected, Held: m.Held,
 		Installed: m.Installed, Unfinished: m.Unfinished, IDConflict: m.IDConflict, Rival: m.Rival,
 		FirstSeen: m.FirstSeen, ReportedAt: m.ReportedAt, AgentIP: m.AgentIP, ContactAt: l.contact(m),
-		Lost: l.Lost(m, t), RunsNothing: l.RunsNothing(m, t), Summary: summary(m),
+		Lost: l.Lost(m, t), RunsNothing: l.RunsNothing(m, t), Summary: l.summary(m),
 		TrustTier: tier(m), PairingCode: wire.PairingCode(m.SessionHash), Troubles: Troubles(m),
 	}
 	v.NextBoot, v.LastBoot, v.NotBooted = nextBoot(m.NextBoot), lastBoot(m.LastBoot), m.NotBooted
@@ -247,24 +249,31 @@ func Image(img *fleet.Image, usedBy int) types.Image {
 		FastBoot: imageFastBoot(img.Facts), LacksFirmware: lacksFirmware(img.Facts), Processor: processorText(img.Facts)}
 }
 
-func summary(m *fleet.Machine) types.Summary {
+func (l Presenter) summary(m *fleet.Machine) types.Summary {
 	inv := m.Inventory
 	if inv == nil {
 		return types.Summary{Disks: []types.DiskSummary{}}
 	}
 	v := types.Summary{
 		Vendor: inv.System.Vendor, Product: inv.System.Product, CPU: cmp.Or(inv.CPU.Model, inv.CPU.Name), Cores: inv.CPU.Cores, Threads: inv.CPU.Threads,
-		MemoryBytes: inv.Memory.TotalBytes, NICs: len(quirks.NICs(inv)), Firmware: inv.Firmware.Mode,
+		MemoryBytes: inv.Memory.TotalBytes, Firmware: inv.Firmware.Mode,
 		Disks: make([]types.DiskSummary, 0, len(inv.Disks)),
 	}
-	describer := newDiskDescriber(m)
 	for _, d := range inv.Disks {
-		contents := describer.describe(d)
 		v.Disks = append(v.Disks, types.DiskSummary{ID: d.ID().String(), WWN: d.WWN, Model: d.Model, SizeBytes: d.SizeBytes,
-			ContentsText: contents.Text, Role: contents.Role, External: externalKind(&d)})
+			External: externalKind(&d)})
 		if checkup.IsFixed(&d) {
 			v.DiskCount++
 		}
+	}
+	if l.SkipDetails {
+		return v
+	}
+	v.NICs = len(quirks.NICs(inv))
+	describer := newDiskDescriber(m)
+	for i, d := range inv.Disks {
+		contents := describer.describe(d)
+		v.Disks[i].ContentsText, v.Disks[i].Role = contents.Text, contents.Role
 	}
 	return v
 }
