@@ -231,8 +231,9 @@ bench-install: ## one machine in QEMU, beside dd and Debian's installer, and fro
 	@$(PREPARED) env LPMOS_LINK=$(LINK) LPMOS_SELF_TEST=$(SELF_TEST) LPMOS_FIRMWARE=$(FIRMWARE) \
 	  $(GO) test -timeout 3h -tags system -v -run '^$$' -benchtime 1x -bench "./$$(tr , '|' <<<'($(PARTS))')" ./appliance/e2e/journey
 
-bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: restart, memory, backup, restore, lists; and imports of 2,000 and 20,000
-	$(GO) test -timeout 30m -tags system -v -run '^$$' -benchtime 1x -bench . ./appliance/bench/scale $(ARGS)
+bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: startup, memory, lists, an idle tab; large imports; 1,000 viewers; OLD=BINARY compares with an earlier release
+	$(GO) test -run '^$$' -benchtime 1x -bench '^BenchmarkViewers' ./ui
+	$(GO) test -timeout 1h -tags system -v -run '^$$' -benchtime 1x -bench . ./appliance/bench/scale -old "$(abspath $(OLD))" $(ARGS)
 
 reproducible: build/tools/.ready ## build everything twice, in two places and without a cache, and compare every byte
 	@tmp=$$(mktemp -d); trap 'chmod -R u+w "$$tmp"; rm -rf "$$tmp"' EXIT; \
