@@ -66,6 +66,9 @@ func (r *rack) step(key string, a rackArgs) {
 	case t == nil:
 		r.t.Errorf("%s: there is no machine %s, or it has no task", a.Step, key)
 		return
+	case a.Step == "next-round": // of its rollout
+		r.do(fleet.BeginRound{BatchID: t.BatchID})
+		return
 	case strings.HasPrefix(a.Step, "erase-"):
 		r.erase(m, t, a.Step)
 		return

@@ -66,6 +66,7 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 	case fleet.StepLeftOut:
 		v.State, v.Reason = "left_out", item.Reason
 	}
+	v.Phase = batchPhase(st, b, i)
 	view.AddPower(&v, st)
 	view.AddFastBoot(&v, st.Machine(item.MachineID))
 	addTurn(&v, b, i)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // checkAddresses leaves out the machines that would get the same address. Records cannot share one, but
@@ -52,7 +53,8 @@ func (d *batchDraft) checkAddresses() {
 			case rival != nil:
 				row.err = fmt.Errorf("machines %s and %s would both get the address %s; correct the label of one of them", row.machine.Name, rival.Name, address)
 			case holder != nil:
-				row.warnings = append(row.warnings, fmt.Sprintf("machine %s also has the address %s; that works only if their networks are apart", holder.Name, address))
+				text := fmt.Sprintf("machine %s also has the address %s; that works only if their networks are apart", holder.Name, address)
+				row.warnings = append(row.warnings, view.Warnings(duplicateAddressTitle, text)...)
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 	"github.com/lpmos/lpmos/consensus/fleet/planner"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // batchDraft is what an approval would do. The review shows it, and the approval works it out again.
@@ -21,7 +22,7 @@ type batchDraft struct {
 	without  []string
 	roll     *fleet.RollPlan
 	rows     []*draftRow
-	warnings []string
+	warnings []types.Notice
 
 	reinstall, installNew bool // as in fleet.CreateBatch
 }
@@ -29,7 +30,7 @@ type batchDraft struct {
 type draftRow struct {
 	machine  *fleet.Machine
 	task     *fleet.Task // without an ID if it is new; may be nil with err
-	warnings []string
+	warnings []types.Notice
 	concerns []string
 	lockouts []string
 	err      error
@@ -94,7 +95,8 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 			row.err = fmt.Errorf("machine %s already has task %s, which %s with other settings; approve or cancel that one", m.Name, waiting.ID, waiting.Spec.Purpose())
 		case asked.OnlyErases(): // it keeps its name
 		case waiting != nil:
-			row.warnings = []string{"the task that was already waiting is used, which installs " + waiting.Spec.ImageName() + " with its own name and settings"}
+			row.warnings = view.Warnings("Existing task keeps its own settings",
+				"the task that was already waiting is used, which installs "+waiting.Spec.ImageName()+" with its own name and settings")
 		case p.Hostname == "":
 			p.Hostname, row.err = names.Next(m)
 		default:
@@ -117,9 +119,11 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 			added++
 		}
 	}
-	if d.warnings, err = st.CheckRoom(added, fleet.SpecOf(d.settings)); err != nil {
+	near, err := st.CheckRoom(added, fleet.SpecOf(d.settings))
+	if err != nil {
 		return nil, err
 	}
+	d.warnings = view.Warnings(nearLimitTitle, near...)
 	d.checkRows()
 	s.checkHardware(d)
 	return d, nil
@@ -229,7 +233,7 @@ func (s *Server) draftWaiting(id string, restart bool) (*batchDraft, error) {
 		}
 		row := &draftRow{machine: m, task: t, err: cmp.Or(m.CheckIdentity(), d.state.CheckFree(m, t.Spec.Settings, s.cfg.Now()))}
 		if row.task.Review != "" {
-			row.warnings = []string{row.task.Review}
+			row.warnings = view.Warnings("Needs another review", row.task.Review)
 		}
 		d.rows = append(d.rows, row)
 	}
@@ -261,14 +265,15 @@ func (d *batchDraft) checkRows() {
 		row.formatsDisks = check.formatsDisks
 		warnings, err := check.on(row.machine, sp.Hostname)
 		const most = 20 // one file can cause thousands, for each of a thousand rows; the gravest come last
-		row.warnings, row.err = append(row.warnings, warningTexts(warnings[max(0, len(warnings)-most):])...), err
+		row.warnings, row.err = append(row.warnings, firstBootNotices(warnings[max(0, len(warnings)-most):])...), err
 		row.lockouts = row.findLockouts(check)
 		if row.task.Problem != "" {
 			row.err = errors.New(row.task.Problem)
 		}
 		if address := check.network.needs.Address; address != "" && row.err == nil {
 			if addresses[address]++; addresses[address] == 2 {
-				d.warnings = append(d.warnings, "the network configuration gives several machines the address "+address+"; write {{address}} to give each the one in its record")
+				text := "the network configuration gives several machines the address " + address + "; write {{address}} to give each the one in its record"
+				d.warnings = append(d.warnings, view.Warnings(duplicateAddressTitle, text)...)
 			}
 		}
 	}

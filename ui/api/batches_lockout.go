@@ -7,6 +7,7 @@ import (
 
 	"github.com/lpmos/lpmos/consensus/fleet/finding"
 	"github.com/lpmos/lpmos/ui/api/types"
+	"github.com/lpmos/lpmos/ui/api/view"
 )
 
 // findLockouts returns the reasons why the owner of a machine that came in without PXE might not get into the new
@@ -24,10 +25,10 @@ func (row *draftRow) findLockouts(c firstBootCheck) []string {
 		own = append(own, fmt.Sprintf("the user data restricts vendor_data, so sshd would not listen on port %d; remove that setting", ports[0]))
 	}
 	if c.lacksLogin() {
-		row.warnings = slices.DeleteFunc(row.warnings, func(warning string) bool { return warning == noLogin })
+		row.warnings = slices.DeleteFunc(row.warnings, func(warning types.Notice) bool { return warning.Text == noLogin })
 		own = append(own, noLogin+"; give --ssh-keys, such as ~/.ssh/id_ed25519.pub")
 	}
-	row.warnings = append(row.warnings, own...)
+	row.warnings = append(row.warnings, view.Notices(types.NoticeDanger, "You may be locked out", own...)...)
 	return append(finding.Lockouts(plan), own...)
 }
 

@@ -33,9 +33,10 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	}
 	slices.Sort(images)
 	v.Image = cmp.Or(strings.Join(slices.Compact(images), ", "), d.settings.Image)
-	v.Warnings = append(takeCommonWarnings(v.Machines), d.warnings...)
+	v.Warnings = append(takeCommonWarnings(v.Machines), view.NoticeTexts(d.warnings)...)
 	v.ImageWaits = s.imageWaits(d)
 	showSettings(&v, d)
+	v.Notices = append(takeCommonNotices(v.Machines), d.warnings...)
 	showRoll(&v, d.roll)
 	v.Layouts = view.SharedLayouts(v.Machines)
 	v.Second = s.secondForTasks(ctx, d.state, approvable...)
@@ -47,26 +48,30 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	v := types.ReviewRow{MachineID: m.ID, Name: m.Name, Hostname: m.Name, Allocation: view.Allocation(m.Allocation())}
 	if row.err != nil {
 		v.Problem = row.err.Error()
+		v.Notices = []types.Notice{view.Blocker(m, v.Problem, row.refusal())}
 		v.PrepareFlags = prepareFlagsOfError(row.err)
 		return v
 	}
 	v.Hostname, v.Image, v.TaskID = cmp.Or(t.Spec.Hostname, m.Name), t.Spec.ImageName(), t.ID
-	v.PlanHash, v.Restart, v.Warnings = t.PlanHash, !t.Undecided(), slices.Concat(row.warnings, view.Troubles(m))
+	v.PlanHash, v.Restart = t.PlanHash, !t.Undecided()
+	addWarnings(&v, row.warnings)
+	addWarnings(&v, view.TroubleNotices(m))
 	if err := m.CheckMissingDisks(); err != nil {
-		v.Warnings = append(v.Warnings, err.Error())
+		addWarnings(&v, view.Warnings("Disk is missing", err.Error()))
 	}
 	v.Concerns = row.concerns
 	if !t.Spec.OnlyErases() {
 		v.SettingsHash = t.Spec.Hash()
 	}
 	v.Start, v.ReadingsDue = s.startOf(m, t.Restart), readingsAreDue(m, s.cfg.Now())
+	v.Notices = append(v.Notices, view.StartNotices(m, v.Start)...)
 	plan := t.Plan
 	if img := st.Image(v.Image); v.Restart && m.Inventory != nil && (img != nil || t.Spec.OnlyErases()) {
 		// The last report shows what is at stake, though it cannot be approved.
 		if likely, err := st.MakePlan(m, t.Spec, img); err == nil {
 			plan = &likely
 		} else {
-			v.Warnings = append(v.Warnings, "by its last report, "+err.Error())
+			addWarnings(&v, view.Warnings("Likely to be refused after it netboots", "by its last report, "+err.Error()))
 			v.PrepareFlags = prepareFlagsOfError(err)
 		}
 	}
@@ -101,7 +106,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 	if !plan.Installs() {
 		v.Notes = plan.Notes
 	}
-	v.Warnings = append(v.Warnings, finding.WarningsBesideDisk(plan)...)
+	addWarnings(&v, view.PlanNotices(plan))
 	for _, disk := range plan.Untouched {
 		summary := planDiskSummary(disk, v.PlanDisks)
 		summary.KeptAs = v.DrawnLayout.Purpose(disk.DiskID)
@@ -127,24 +132,6 @@ func diskIDs(disks []wire.Disk) (ids []wire.DiskID) {
 func planDiskSummary(d wire.PlanDisk, described types.PlanDisks) types.DiskSummary {
 	contents := described.ContentsOf(d.DiskID)
 	return types.DiskSummary{ID: d.String(), Model: d.Model, SizeBytes: d.SizeBytes, ContentsText: contents.Text, Role: contents.Role}
-}
-
-// takeCommonWarnings removes and returns the warnings that all rows without a problem have.
-func takeCommonWarnings(rows []types.ReviewRow) (common []string) {
-	first := true
-	for _, row := range rows {
-		switch {
-		case row.Problem != "":
-		case first:
-			common, first = slices.Clone(row.Warnings), false
-		default:
-			common = slices.DeleteFunc(common, func(w string) bool { return !slices.Contains(row.Warnings, w) })
-		}
-	}
-	for i := range rows {
-		rows[i].Warnings = slices.DeleteFunc(rows[i].Warnings, func(w string) bool { return slices.Contains(common, w) })
-	}
-	return common
 }
 
 // secondForTasks is second for tasks of one batch, or of none.
@@ -220,7 +207,7 @@ func showSettings(v *types.Review, d *batchDraft) {
 			continue
 		}
 		sp := row.task.Spec
-		v.Machines[i].Warnings = append(v.Machines[i].Warnings, view.Losses(d.state, row.machine, sp.Settings)...)
+		addWarnings(&v.Machines[i], view.LossNotices(d.state, row.machine, sp.Settings))
 		keeping[hash] = append(keeping[hash], view.KeepsNetwork(row.machine, sp.Settings))
 		if len(row.missingVariables) > 0 {
 			discards[hash] = true

@@ -21,7 +21,7 @@ import (
 
 // judgement is the verdict on a machine, applied to one install or erase.
 type judgement struct {
-	warnings []string // what is bad, the cables that do not fit the settings, and what is not as expected
+	warnings []types.Notice // what is bad, the cables that do not fit the settings, and what is not as expected
 	concerns []string
 	// refusal is for the obstacles that neither the rules of the log nor the planner see.
 	refusal error
@@ -46,22 +46,23 @@ func judgeWith(present view.Presenter, m *fleet.Machine, latest *fleet.Task, set
 	if !set.OnlyErases() { // bad hardware has to be erased before it leaves
 		verdict = present.Verdict(m, latest)
 	}
-	j := judgement{warnings: checkup.Faults(m), concerns: verdict.Concerns}
+	j := judgement{warnings: view.FaultNotices(m, len(verdict.Concerns) > 0), concerns: verdict.Concerns}
 	if m.Readings != nil {
 		for _, bond := range bondsOf(m, set) {
-			j.warnings = append(j.warnings, bond.Misfits(m)...)
+			j.warnings = append(j.warnings, view.Warnings("Cabling does not match the bond", bond.Misfits(m)...)...)
 		}
 	}
 	if verdict.Has(types.ObstaclePolicy) {
-		j.warnings = append(j.warnings, untilAccepted(m, "the policy refuses a machine with a fault"))
+		text := untilAccepted(m, "the policy refuses a machine with a fault")
+		j.warnings = append(j.warnings, view.Notices(types.NoticeDanger, "Refused by the policy", text)...)
 		j.refusal = types.NewProblem(http.StatusConflict, "the policy refuses machine "+m.Name+": "+untilAccepted(m, verdict.Concerns...))
 	}
 	unmet := present.Standards.Unmet(m, latest)
 	if verdict.Has(types.ObstacleUnexpected) {
-		j.warnings = append(j.warnings, untilAccepted(m, unmet...))
+		j.warnings = append(j.warnings, view.Notices(types.NoticeDanger, unexpectedTitle, untilAccepted(m, unmet...))...)
 		j.refusal = types.NewProblem(http.StatusConflict, "machine "+m.Name+" is not as expected: "+untilAccepted(m, unmet...))
 	} else {
-		j.warnings = append(j.warnings, unmet...)
+		j.warnings = append(j.warnings, view.Warnings(unexpectedTitle, unmet...)...)
 	}
 	return j
 }

@@ -166,6 +166,7 @@ func (s *Server) memberRow(st *fleet.State, m *fleet.Machine, t *fleet.Task) typ
 		draft.err = errors.New(t.Problem)
 	}
 	row := s.reviewRow(st, draft)
+	row.Notices = nil // they describe an erase that starts now
 	row.HasData, row.Notes = draft.err == nil && st.IsErasedOnApproval(m), nil
 	if !row.HasData {
 		row.Start = nil

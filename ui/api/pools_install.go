@@ -89,12 +89,12 @@ func (s *Server) installAsReviewed(ctx context.Context, install types.Allocation
 	if err != nil {
 		return nil, err
 	}
-	warnings = slices.Concat(review.Body.Warnings, review.Body.ImageWaits)
+	warnings = slices.Concat(withoutRoutine(review.Body.Warnings, review.Body.Notices), review.Body.ImageWaits)
 	for _, row := range review.Body.Machines {
 		if row.Problem != "" {
 			return nil, types.NewProblem(http.StatusConflict, row.Problem)
 		}
-		for _, warning := range row.Warnings {
+		for _, warning := range withoutRoutine(row.Warnings, row.Notices) {
 			warnings = append(warnings, row.Name+": "+warning)
 		}
 	}

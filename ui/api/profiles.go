@@ -268,7 +268,7 @@ func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*f
 	}
 	v := types.Preview{Plan: finding.WordedPlan(&plan), PlanHash: plan.Hash(), Confirm: fleet.Confirm(&plan)}
 	v.DiskContents = view.PlanContents(m, &plan)
-	v.Warnings = s.judge(m, fleet.Settings{}).warnings
+	v.Warnings = view.NoticeTexts(s.judge(m, fleet.Settings{}).warnings)
 	s.plans.remember(v.PlanHash, v.Plan)
 	return p, v, nil
 }

@@ -132,18 +132,20 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 	present := s.PresenterFor(auth.CallerOf(ctx))
 	out := &taskOut{ETag: etag(t), Body: present.FullTask(t, m)}
 	var img *fleet.Image
-	var lost []string
-	s.cfg.Cluster.View(func(st *fleet.State) { img, lost = st.Image(t.Spec.Image), view.Losses(st, m, t.Spec.Settings) })
+	var lost []types.Notice
+	s.cfg.Cluster.View(func(st *fleet.State) { img, lost = st.Image(t.Spec.Image), view.LossNotices(st, m, t.Spec.Settings) })
 	out.Body.Settings = view.InstallSettings(t.Spec, img, m, t.Plan)
 	out.Body.OthersAtRisk = len(firstboot.DiskKeys(t.Spec.UserData)) > 0
 	if t.Open() {
 		// The machine may have reported since, and a task of an earlier release may hold what is refused now.
 		found, err := checkFirstBoot(t.Spec, img.System()).withPlan(t.Plan).on(m, t.Spec.Hostname)
-		warnings := warningTexts(found)
+		warnings := firstBootNotices(found)
 		if err != nil {
-			warnings = append(warnings, err.Error())
+			warnings = append(warnings, view.Warnings("", err.Error())...)
 		}
-		out.Body.Warnings = slices.Concat(warnings, lost, s.judge(m, t.Spec.Settings).warnings)
+		warnings = slices.Concat(warnings, lost, s.judge(m, t.Spec.Settings).warnings)
+		out.Body.Warnings = view.NoticeTexts(warnings)
+		out.Body.Notices = slices.Concat(warnings, view.TroubleNotices(m), view.PlanNotices(t.Plan))
 		if t.Status != wire.StatusBooting && t.Approval == nil {
 			out.Body.Start = s.startOf(m, t.Restart)
 		}
@@ -152,6 +154,7 @@ func (s *Server) taskOut(ctx context.Context, t *fleet.Task, m *fleet.Machine) *
 	}
 	if !present.ShowsSecretsOf(t) {
 		out.Body.Warnings, out.Body.Settings = nil, nil // they quote the user data and the network file
+		out.Body.Notices = nil
 	}
 	return out
 }
@@ -268,14 +271,17 @@ func (s *Server) preview(ctx context.Context, in *taskIn) (*struct{ Body types.P
 	if planErr != nil {
 		return nil, planErr
 	}
-	warnings := warningTexts(found)
+	warnings := firstBootNotices(found)
 	var img *fleet.Image
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		img, warnings = st.Image(cmd.Spec.Image), append(warnings, view.Losses(st, m, cmd.Spec.Settings)...)
+		img, warnings = st.Image(cmd.Spec.Image), append(warnings, view.LossNotices(st, m, cmd.Spec.Settings)...)
 		near, _ := st.CheckRoom(1, cmd.Spec) // a limit that is reached is the plan's problem
-		p.Warnings, p.Second = slices.Concat(warnings, near), s.secondForTasks(ctx, st, &fleet.Task{Consent: fleet.Consent{Plan: p.Plan}})
+		warnings = append(warnings, view.Warnings(nearLimitTitle, near...)...)
+		p.Second = s.secondForTasks(ctx, st, &fleet.Task{Consent: fleet.Consent{Plan: p.Plan}})
 	})
-	p.Warnings = append(p.Warnings, s.judge(m, cmd.Spec.Settings).warnings...)
+	warnings = append(warnings, s.judge(m, cmd.Spec.Settings).warnings...)
+	p.Warnings = view.NoticeTexts(warnings)
+	p.Notices = slices.Concat(warnings, view.TroubleNotices(m), view.PlanNotices(p.Plan))
 	p.PlanDisks = types.PlanDisks{DiskContents: view.PlanContents(m, p.Plan), OthersAtRisk: check.formatsDisks}
 	p.Start = s.startOf(m, cmd.Restart)
 	p.Settings = view.InstallSettings(cmd.Spec, img, m, p.Plan)

@@ -22,6 +22,7 @@ const mayEraseDisks = "the installed OS partitions or formats disks at its first
 // firstBootWarning is something that the installed system may ignore.
 type firstBootWarning struct {
 	text             string
+	title            string // for reviews; the default is about the user data
 	mayQuoteUserData bool
 	line             int // of the user data; 0 if text names none
 }
@@ -31,7 +32,7 @@ func userDataWarning(w cloudinit.Warning) firstBootWarning {
 }
 
 func networkWarning(text string) firstBootWarning {
-	return firstBootWarning{text: "network configuration, " + text}
+	return firstBootWarning{title: "Check the network configuration", text: "network configuration, " + text}
 }
 
 func warningTexts(warnings []firstBootWarning) (texts []string) {
@@ -77,7 +78,8 @@ func checkFirstBoot(sp fleet.Spec, system wire.Configurer) (c firstBootCheck) {
 	diskKeys := firstboot.DiskKeys(sp.UserData)
 	c.formatsDisks = len(diskKeys) > 0
 	if c.formatsDisks {
-		c.warnings = append(c.warnings, firstBootWarning{text: "user data, " + strings.Join(diskKeys, " and ") + ": " + mayEraseDisks})
+		c.warnings = append(c.warnings, firstBootWarning{title: "User data may erase any disk",
+			text: "user data, " + strings.Join(diskKeys, " and ") + ": " + mayEraseDisks})
 	}
 	c.takesKeys = !system.Talos() && !system.Silent()
 	c.mayGiveLogin = cloudinit.MayGiveLogin(sp.UserData)
@@ -111,7 +113,7 @@ func (c firstBootCheck) withPlan(p *wire.Plan) firstBootCheck {
 func (c firstBootCheck) on(m *fleet.Machine, hostname string) ([]firstBootWarning, error) {
 	warnings := slices.Clip(c.warnings)
 	if c.lacksLogin() {
-		warnings = append(warnings, firstBootWarning{text: noLogin})
+		warnings = append(warnings, firstBootWarning{title: "No SSH key or password", text: noLogin})
 	}
 	given := cloudinit.Given{Hostname: hostname, Keys: c.hasKeys, Storage: c.storage}
 	if m != nil {

@@ -54,7 +54,7 @@ async function forAll(page, action) {
   await actOnSelection(page, action);
 }
 const sees = (page, selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
-const ticked = (page) => page.$$eval('.review-rows tbody tr:has(:checked)', (rows) => rows.map((tr) => tr.dataset.machine));
+const ticked = (page) => page.$$eval('[data-machine]:has(:checked)', (rows) => rows.map((tr) => tr.dataset.machine));
 const setCap = (node, approval_cap) => node.api('policy', { approval_cap, approval_window_minutes: 10, second_approver: 'cap' }, 'PUT');
 
 /** Starts a node whose machines run their systems and have BMCs. It demands the number of every shutdown. */
@@ -122,12 +122,12 @@ describe('many machines', { concurrency: 2 }, () => {
     const page = await visit(t, node);
     await forAll(page, 'install');
     await sees(page, '#second a[href="#/settings/policy"]', 'change the policy');
-    await page.getByRole('button', { name: 'Details of lab-6' }).click();
-    await sees(page, '[data-machine=m-6]', /LAB-6-D1.*Old OS.*Ubuntu.*LAB-6-D2/);
-    await sees(page, '[data-machine=m-7]', 'protected');
+    await page.click('.plan:has([data-machine=m-6]) [data-do=serials]');
+    await sees(page, '.plan:has([data-machine=m-6])', /Old OS.*Ubuntu.*LAB-6-D1.*LAB-6-D2/);
+    await sees(page, '#problems summary', /protected lab-7/i);
     await sees(page, '#warnings', 'log in');
     assert.deepEqual(await ticked(page), ['m-1', 'm-2', 'm-3', 'm-4', 'm-5']);
-    await sees(page, '#warnings', 'the smallest of 2');
+    await sees(page, '#routine', 'the smallest of 2');
     await inspect(page, 'review');
 
     await page.click('[data-do=over-cap]');

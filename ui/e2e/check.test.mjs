@@ -41,7 +41,7 @@ test('a rack is checked, and a review follows the readings', async () => {
   await page.click('[data-act=install]');
   await sees('dialog', 'Will be erased');
   await read(node, 'm-3', 'bad');
-  await sees('dialog .note', 'is bad: it is <b>worn</b> out');
+  await sees('dialog #problems', 'is bad: it is <b>worn</b> out');
   await page.keyboard.press('Escape');
   await sees('.note.bad', 'Health: disk');
   await page.goto(`${node.url}#/m/m-3/disks`);
@@ -98,7 +98,7 @@ test('a bad machine needs a person and starts unticked, until it is accepted', a
   await sees('tr[data-key="m/m-3"]', 'ready to install');
   await page.check('th.c-pick input');
   await actOnSelection(page, 'install');
-  await sees('dialog', '2 of 3 ticked · 1 not advised');
+  await sees('dialog', /2 of 3 machines selected.*not advised/);
   assert.equal(await page.isChecked('dialog [data-machine=m-2] input'), false);
   await inspect(page, 'dialog', 'unticked');
   await page.keyboard.press('Escape');

@@ -104,7 +104,7 @@ test('a selection is erased by one count of disks, and a disk that lied is named
   await page.waitForSelector('tr[data-key="m/m-2"]');
   await page.check('th.c-pick input');
   await actOnSelection(page, 'erase');
-  await page.click('dialog button:text-is("Tick the 2 machines with an OS")');
+  await page.click('dialog button:text-is("Select 2 machines with an OS")');
   await page.waitForSelector(`dialog label:has-text("Type ${2 * disks.length} to erase")`);
   await page.fill('#count', '2');
   assert.ok(await page.isDisabled('dialog [data-confirm]'), 'disks are counted, not machines');

@@ -62,11 +62,11 @@ test('a selection of installed and new machines is one review', async (t) => {
   const { node, page } = await visit(t, '#/');
   for (const id of ['m-2', 'm-3', 'm-4']) await page.check(`tr[data-key="m/${id}"] input`);
   await actOnSelection(page, 'install');
-  await page.waitForSelector('[data-machine=m-4]:has-text("has no image yet")');
+  await page.waitForSelector('#problems:has-text("has no image yet")');
   await page.selectOption('#f-image', 'debian-12');
-  await page.waitForSelector('[aria-busy=false] [data-machine=m-4] .review-disk');
-  await page.click('text=Tick the 2 disks with an OS');
-  assert.equal(await page.locator('dialog tr.has-data').count(), 0);
+  await page.waitForSelector('[aria-busy=false] [data-machine=m-4]');
+  await page.click('text=Select 2 machines with an OS');
+  assert.equal(await page.locator('dialog .plan.has-data').count(), 0);
   await page.waitForSelector('dialog label:has-text("erase 3 disks, 2 with an OS")');
   await page.fill('#count', '3');
   await page.click(go);
@@ -100,7 +100,7 @@ test('erasing data stands out, and user data that formats disks ends the promise
   await page.waitForSelector('dialog .loses-data:has-text(\'Data will be lost: ext4 "archive"\')');
   await page.click('dialog summary:has-text("More settings")');
   await page.fill('#f-user_data', '#cloud-config\nfs_setup: [{device: /dev/sdb}]\n');
-  await page.waitForSelector('dialog .note:has-text("fs_setup")');
+  await page.waitForSelector('dialog .notice:has-text("fs_setup")');
   assert.equal(await page.locator('dialog .disk.at-risk').count(), 2);
   assert.doesNotMatch(await page.innerText('dialog'), /not touched/i);
 });

@@ -5,6 +5,7 @@ import { labViews } from './look_lab.mjs';
 import { startNode, unknown } from './node.mjs';
 import { startMixedRack } from './mixed_rack.mjs';
 import { mockDrops, mockNetworks, routineDrop, unknownRelay } from './network_mocks.mjs';
+import { startAlikeRack, startRollout } from './review_racks.mjs';
 import { actOnSelection } from './selection.mjs';
 
 const key = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl anna@laptop';
@@ -112,15 +113,18 @@ export const views = {
   unknown: page(`#/w/${unknown.mac}`),
   install: dialog(page('#/m/m-31'), (p) => act(p, 'install'), 'dialog .disk'),
   erase: dialog(page('#/m/m-31'), (p) => act(p, 'erase'), 'dialog .disk'),
-  review: dialog(page('#/', rows, running), async (p) => { await selectAll(p); await actOnSelection(p, 'install'); }, 'dialog tbody tr'),
+  review: dialog(page('#/', rows, running), async (p) => { await selectAll(p); await actOnSelection(p, 'install'); }, 'dialog .plan'),
+  'review-40': dialog(page('#/', rows, startAlikeRack), async (p) => { await selectAll(p); await actOnSelection(p, 'install'); }, 'dialog .plan'),
+  'review-erase': dialog(page('#/', rows, mixed), async (p) => { await selectAll(p); await actOnSelection(p, 'erase'); }, 'dialog .plan'),
   'install-again': dialog(page('#/m/m-2', '#page .card', mixed), (p) => act(p, 'install'), 'dialog .disk'),
   'install-on-data': dialog(page('#/m/m-4', '#page .card', mixed), async (p) => { await act(p, 'install'); await p.selectOption('#f-disk', 'DATA-4'); }, 'dialog .loses-data'),
   'review-mixed': dialog(page('#/', rows, mixed), async (p) => {
     for (const id of ['m-2', 'm-3', 'm-4']) await p.check(`tr[data-key="m/${id}"] input`);
     await actOnSelection(p, 'install');
     await p.selectOption('#f-image', 'debian-12');
-  }, 'dialog [aria-busy=false] [data-machine=m-4] .review-disk'),
+  }, 'dialog [aria-busy=false] [data-machine=m-4]'),
   batch: { ...page('#/overview', '[data-part=batches] a'), then: async (p) => { await p.click('[data-part=batches] a'); await p.waitForSelector('#page table'); } },
+  rollout: { ...page('#/', rows, startRollout), then: async (p, node) => { await p.goto(`${node.url}#/b/${node.batch.id}`); await p.waitForSelector('.phases'); } },
   pools: page('#/pools', '#page table', pooled),
   images: page('#/images', '#catalog button'),
   presets: page('#/presets', '[data-preset]'),

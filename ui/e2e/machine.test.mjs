@@ -152,7 +152,7 @@ test('a running machine is announced, approved and restarted with one click', as
 test('an install warns that nobody could log in, and refuses broken settings at their fields', async () => {
   await openMachine(1);
   await act('install');
-  await sees('dialog .note', 'log in');
+  await sees('dialog .notice', 'log in');
   await page.click(more);
   for (const [name, value] of [['network_config', 'ethernets: [oops'], ['ssh_keys', 'ssh-rsa oops']]) {
     await fill(name, value);

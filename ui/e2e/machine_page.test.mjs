@@ -140,13 +140,13 @@ test('a failed BMC offers a button where the node names a command', async () => 
   assert.doesNotMatch(await page.textContent('.power-problem'), /lpmos/);
 });
 
-test('the install dialog begins with the disk, and without an image leads to the images', async () => {
+test('the install dialog begins with what is erased, and without an image leads to the images', async () => {
   const rack = await startNode({ machines: 1, phase: 'discovered' });
   await page.setViewportSize({ width: 390, height: 700 });
   await page.goto(`${rack.url}#/m/m-1`);
   await act(page, 'install');
   await page.waitForSelector('dialog .disk.dies');
-  const [inside, disk] = await Promise.all(['.inside', '.disk.dies'].map((part) => page.locator(`dialog ${part}`).boundingBox()));
+  const [inside, disk] = await Promise.all(['.inside', '.loss-headline'].map((part) => page.locator(`dialog ${part}`).boundingBox()));
   assert.ok(disk.y >= inside.y && disk.y < inside.y + 30, `the disk is at ${disk.y - inside.y} px`);
   await page.keyboard.press('Escape');
 
@@ -161,45 +161,17 @@ test('the install dialog begins with the disk, and without an image leads to the
 test('the reinstall of ten running machines fits a laptop, and says once what they share', async () => {
   await reviewAll(await startRunning(10));
   await sees('dialog h2', 'Install 10 machines');
-  await page.click('text=Tick the 10 disks with an OS');
-  assert.equal((await page.innerText('dialog')).match(/is running: it will be shut down/g).length, 1);
+  await page.click('text=Select 10 machines with an OS');
+  assert.equal((await page.innerText('dialog')).match(/will be shut down/g).length, 1);
   for (const [width, height] of [[1440, 800], [1366, 680]]) {
     await page.setViewportSize({ width, height });
-    const hidden = await page.$$eval('.review-rows tbody tr, #warnings, #count, dialog [data-confirm]', (all) => all.filter((el) => {
+    const hidden = await page.$$eval('.review-rows [data-machine], #warnings, #count, dialog [data-confirm]', (all) => all.filter((el) => {
       const { left, top, bottom, width } = el.getBoundingClientRect();
       return [top + 2, bottom - 2].some((y) => !el.contains(document.elementFromPoint(left + width / 2, y)));
     }).map((el) => el.outerHTML.slice(0, 60)));
     assert.deepEqual(hidden, [], `at ${width} × ${height}`);
     assert.ok(await page.$eval('dialog .inside', (el) => el.scrollHeight <= el.clientHeight), `nothing to scroll at ${width} × ${height}`);
   }
-  assert.equal(await page.locator('.review-rows tbody tr:has(:checked)').count(), 10);
-  assert.deepEqual(await violations('dialog'), []);
-});
-
-const withoutBodies = process.env.LPMOS_BROWSER === 'firefox' && 'Playwright cannot pass on the body of a request in Firefox';
-test('a review names who shares a warning, and marks what differs', { skip: withoutBodies }, async () => {
-  const rack = await startNode({ machines: 8, phase: 'discovered' });
-  let ownWarnings = 1;
-  await alter('batches/plan', ({ machines }) => {
-    for (const row of machines) row.warnings = [];
-    for (const row of machines.slice(0, 2)) row.warnings.push(`${row.name} was installed with user data; this gives none`);
-    for (const row of machines.slice(-ownWarnings)) row.warnings.push(`the card of ${row.name} has no link`);
-    machines[2].erase.size_bytes *= 2;
-  });
-  await reviewAll(rack);
-  await sees('#warnings p', 'lab-1, lab-2: Each was installed with user data; this gives none.');
-  await sees('[data-machine=m-8]', 'The card of lab-8 has no link.');
-  const marked = (hasText) => page.locator('.review-rows tr', { has: page.locator('.badge', { hasText }) }).evaluateAll((all) => all.map((tr) => tr.dataset.machine));
-  assert.deepEqual([await marked('warning'), await marked('differs')], [['m-1', 'm-2', 'm-8'], ['m-3']]);
-  await page.focus('[data-machine=m-1] .review-fold');
-  await page.keyboard.press('Enter');
-  await sees('[data-machine=m-1]:has(.review-fold:focus)', /installed with user data.*LAB-1-D2.*Not touched/);
-
-  ownWarnings = 5;
-  await page.selectOption('#f-image', 'debian-12');
-  await sees('[data-do=warnings]', '5 machines');
-  assert.doesNotMatch(await page.innerText('dialog'), /has no link/);
-  await page.click('[data-do=warnings]');
-  assert.equal((await page.innerText('dialog')).match(/has no link/g).length, 5);
+  assert.equal(await page.locator('.review-rows [data-machine]:has(:checked)').count(), 10);
   assert.deepEqual(await violations('dialog'), []);
 });

@@ -120,7 +120,7 @@ try {
   await holder.click('#selection [data-do=install]');
   await fill(holder, 'roll.at_a_time', '1');
   await sees(holder, '1 machine at a time');
-  for (const box of await holder.locator('dialog tbody input[type=checkbox]').all()) await box.check();
+  for (const box of await holder.locator('dialog [data-machine] input').all()) await box.check();
   await holder.fill('#count', '2');
   await look(holder, 'roll');
   await holder.click('dialog [data-confirm]');

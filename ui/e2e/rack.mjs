@@ -65,8 +65,8 @@ async function select() {
 }
 
 async function review() {
-  await page.waitForSelector('dialog :is(.review-rows tbody tr, .note.bad)');
-  assert.equal(await page.locator('.review-rows tbody :checked').count(), Number(count), await page.innerText('dialog'));
+  await page.waitForSelector('dialog :is([data-machine], #problems .notice, .note.bad)');
+  assert.equal(await page.locator('.review-rows [data-machine] :checked').count(), Number(count), await page.innerText('dialog'));
   await picture('4-review');
   await page.evaluate((key) => navigator.clipboard.writeText(key), sshKey);
   await page.click('#f-ssh_keys');

@@ -61,7 +61,7 @@ test('a machine gets a mirror and data disks, loses a disk, and keeps its data',
   assert.equal(await page.locator('dialog .verdict:has-text("Will be erased and becomes")').count(), 6);
   assert.match(await page.innerText('dialog #fast-boot'), /^Fast boot: .*somebody has to restart it/);
   await inspect(page, 'dialog', 'install');
-  assert.match(await page.innerText('dialog .split-main'), /^No SSH key/, 'six disks do not push the warnings down');
+  assert.match(await page.innerText('dialog .split-main'), /^6 disks to erase\s+6 blank\s+No SSH key/, 'six disks do not push the warnings down');
   await page.click(`${go}:has-text("Erase 6 disks")`);
   await page.waitForSelector('dialog', { state: 'detached' });
   assert.equal((await node.taskOf('m-2')).plan.erase.serial, 'SSD-2-2');
@@ -112,10 +112,10 @@ test('a preset keeps its disks through the editor, and a batch draws them once',
   await page.click('#selection [data-do=install]');
   await page.waitForSelector('dialog label:has-text("Type 80 to erase")');
   assert.equal(await page.locator('dialog .layout').count(), 1);
-  assert.match(await page.innerText('dialog tr[data-machine=m-1]'), /needs 5 disks/);
-  assert.equal(await page.locator('dialog p:has-text("Fast boot: ")').count(), 1);
-  await page.click('dialog tr[data-machine=m-11] .review-fold');
-  assert.match(await page.innerText('dialog tr[data-machine=m-11]'), /HDD-11-6/);
+  assert.match(await page.innerText('dialog #problems'), /needs 5 disks/);
+  assert.equal(await page.locator('dialog li:has-text("Fast boot: ")').count(), 1);
+  await page.click('dialog [data-do=serials]');
+  assert.match(await page.innerText('dialog [data-machine=m-11]'), /HDD-11-6/);
   await inspect(page, 'dialog', 'batch');
   await page.fill('#count', '80');
   await page.click(go);

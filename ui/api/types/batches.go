@@ -38,6 +38,7 @@ type Review struct {
 	Roll     *Roll            `json:"roll,omitempty" doc:"With its defaults filled in"`
 	RollText string           `json:"roll_text,omitempty"`
 
+	Notices    []Notice `json:"notices,omitempty" doc:"Those that apply to every machine without a problem"`
 	ImageWaits []string `json:"image_waits,omitempty" doc:"Which machines wait until their image is at their site, and how far each copy is"`
 }
 
@@ -80,6 +81,7 @@ type ReviewRow struct {
 	AtRisk       []DiskSummary  `json:"at_risk,omitempty" doc:"In place of untouched, if the user data may erase these disks"`
 	Network      string         `json:"network_config,omitempty" doc:"The YAML that it gets"`
 	Warnings     []string       `json:"warnings,omitempty"`
+	Notices      []Notice       `json:"notices,omitempty" doc:"Its problem, warnings and start, with levels and titles. Not in the review of a pool"`
 	Concerns     []string       `json:"concerns,omitempty" doc:"Why this install is likely to go wrong; the warnings say it too. The page leaves such a row unticked"`
 	PrepareFlags []string       `json:"prepare_flags,omitempty" doc:"The flags of lpmos image prepare that its problem or warnings advise"`
 	FastBoot     bool           `json:"fast_boot,omitempty" doc:"It gets a fast boot"`
@@ -180,6 +182,8 @@ type BatchItem struct {
 	DisplayState string `json:"display_state,omitempty" doc:"The state for people. While its task is open, this is the machine's phase"`
 
 	FastBootText string `json:"fast_boot_text,omitempty" doc:"As in the machine"`
+
+	Phase string `json:"phase,omitempty" enum:"boot,write,first_boot,done" doc:"The phase that it is in, or has failed in; write includes erasing. Absent while it needs an approval"`
 
 	TookMS map[fleet.TimePart]int64 `json:"took_ms,omitempty" doc:"Once it is written or erased: its time for each part of time_spent that it has been through. They add up to total"`
 }

@@ -59,6 +59,7 @@ type Preview struct {
 	Confirm  string         `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
 	// Warnings and Copies are not part of the plan, whose hash all nodes have to agree on.
 	Warnings []string      `json:"warnings,omitempty" doc:"Settings that the installed system may ignore, a missing login, and limits that are near"`
+	Notices  []Notice      `json:"notices,omitempty" doc:"The warnings, with those of the plan and the machine, with levels and titles"`
 	Copies   *Copies       `json:"copies,omitempty" doc:"Where the image is"`
 	Settings *SettingsView `json:"settings,omitempty"`
 	Second   Second        `json:"second"`
@@ -110,6 +111,7 @@ type Task struct {
 	Refusal       *wire.Finding   `json:"refusal,omitempty" doc:"The problem as data, if the planner has found it"`
 	Confirm       string          `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
 	Warnings      []string        `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed system may ignore; only when an operator gets a single open task"`
+	Notices       []Notice        `json:"notices,omitempty" doc:"The warnings, with those of the plan and the machine, with levels and titles"`
 	Copies        *Copies         `json:"copies,omitempty" doc:"Where its image is; only when getting a single open task"`
 	Review        string          `json:"review" doc:"Why it needs another review"`
 	Held          *fleet.Held     `json:"held" doc:"Why its machine, which has never reported, is held back from starting the agent again"`

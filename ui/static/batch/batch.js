@@ -9,6 +9,7 @@ import { h, keep, state, table } from '../lib/html.js';
 import { manual } from '../lib/manual.js';
 import { menu, rule } from '../lib/menu.js';
 import { pageHead } from '../lib/page.js';
+import { phaseBar, phaseHeads, phasesOf } from './phases.js';
 import { rollAdvice, rollSteps } from './roll.js';
 import { timeCard } from './time.js';
 import { downloads } from '../install/sources.js';
@@ -18,19 +19,28 @@ import { consoleLink } from '../machine/timeline.js';
 
 await styles('batch/page.css');
 
-/** @typedef {{machine_id: string, name: string, hostname?: string, task_id?: string, state: string, reason?: string, fast_boot_text?: string}} Item */
+/**
+ * @typedef {{machine_id: string, name: string, hostname?: string, task_id?: string, state: string, reason?: string, fast_boot_text?: string,
+ *   display_state?: string, phase?: string, took_ms?: Record<string, number>}} Item
+ */
 
 /** The sign and the word of each state, in the order of the table. @type {Record<string, [string, string]>} */
 const looks = {
-  failed: ['failed', 'failed'], left_out: ['discovered', 'left out'], waiting: ['waiting', 'waiting'],
+  failed: ['failed', 'failed'], left_out: ['discovered', 'left out'], waiting: ['waiting', 'waiting'], queued: ['queued', 'queued'],
   running: ['installing', 'running'], written: ['installing', 'written'], up: ['installed', 'up'], erased: ['erased', 'erased'],
 };
 
 /** It has been silent since its fast boot, and somebody has to look at it. @param {Item} item */
 const isSilent = (item) => Boolean(item.reason) && item.reason === item.fast_boot_text;
 
-/** Those that need nobody keep their places. @param {Item} item */
-const rank = (item) => Math.min(3, Object.keys(looks).indexOf(isSilent(item) ? 'waiting' : item.state));
+/** The key of looks under which an item is counted. @param {Item} item */
+const tally = (item) => (item.display_state === 'queued' ? 'queued' : item.state);
+
+/** Machines that need no attention keep their places. @param {Item} item @param {{problems?: unknown[]}|null} row */
+function rank(item, row) {
+  const needsAttention = isSilent(item) || tally(item) === 'waiting' || Boolean(row?.problems?.length);
+  return [item.state === 'failed', item.state === 'left_out', needsAttention, true].indexOf(true);
+}
 
 export class Page {
   title = 'Batch';
@@ -46,7 +56,7 @@ export class Page {
     this.says = h('span');
     this.about = h('div');
     this.downloads = h('p.soft.downloads');
-    this.main = h('span.main-action');
+    this.main = h('span.main-action.actions');
     this.more = menu('More', () => this.menuItems(), { name: 'More actions' });
     this.wrong = h('div');
     this.summary = h('div.card.batch-summary', { hidden: true }, this.about, this.downloads);
@@ -54,7 +64,7 @@ export class Page {
     this.list = h('div.card.batch-rows', { hidden: true });
     const crumb = h('a.crumb', { href: app.listHash }, '← Machines');
     root.replaceChildren(h('article.sheet.many', null,
-      pageHead({ crumb, title: this.heading, says: [this.says, manual('installing', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.time, this.list));
+      pageHead({ crumb, title: this.heading, says: [this.says, manual('review#follow-the-batch', 'About batches')], actions: [this.main, this.more] }), this.wrong, this.summary, this.list, this.time));
     this.more.hidden = true;
     // What becomes of a fast boot changes only the machine.
     const fastBooted = (/** @type {any} */ machine) => machine && this.items.some((item) => item.fast_boot_text && item.machine_id === machine.id);
@@ -64,7 +74,7 @@ export class Page {
   async load() {
     try {
       this.batch = await api.batch(this.id);
-      this.items = [...this.batch.machines ?? []].sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en', { numeric: true }));
+      this.items = [...this.batch.machines ?? []].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
       this.heading.textContent = this.title = this.batch.erase
         ? `Erase of ${machines(this.batch.total)} by method ${this.batch.erase}` : `${this.batch.image} on ${machines(this.batch.total)}`;
       this.wrong.replaceChildren();
@@ -83,27 +93,32 @@ export class Page {
 
   /** @param {boolean} tick once a second, which is often enough for a thousand rows */
   paint(tick) {
-    const { batch: b, items, app: { store } } = this;
+    const { batch: b, app: { store } } = this;
     if (!b || !tick) return;
+    const items = this.items.toSorted((x, y) => rank(x, this.row(x)) - rank(y, this.row(y)));
     this.summary.hidden = this.list.hidden = this.more.hidden = false;
     keep(this.says, b.finished_at, () => [`Started by ${b.by} at ${stamp(b.created_at, store.now())}`, b.finished_at && `, finished at ${stamp(b.finished_at, store.now())}`, '. ']);
-    const counts = Object.keys(looks).map((name) => ({ name, count: items.filter((item) => item.state === name).length })).filter(({ count }) => count);
-    keep(this.about, [b.text, b.roll, counts], () => [h('h2', null, b.text), rollAdvice(b.roll), shares(counts)]);
+    const counts = Object.keys(looks).map((name) => ({ name, count: items.filter((item) => tally(item) === name).length })).filter(({ count }) => count);
+    keep(this.about, [b.text, b.roll, counts], () => [rollAdvice(b.roll) ?? h('h2', null, b.text), shares(counts),
+      b.roll?.failure && h('p.batch-legend', null, counts.toReversed().map(({ name, count }) => state(looks[name][0], `${count} ${looks[name][1]}`)))]);
     keep(this.time, [b.time_spent], () => b.time_spent && timeCard(b.time_spent, items));
     this.paintMain();
     const line = downloads(items.map((item) => this.row(item)));
     keep(this.downloads, line, () => line);
     this.downloads.hidden = !line;
+    const phases = phasesOf(Boolean(b.erase));
     keep(this.list, items.map((item) => [item.machine_id, item.name, item.hostname]), () => {
-      this.cells = items.map(() => [h('span'), h('div.batch-doing')]);
-      return table(['Machine', 'State', 'Details'], items.map((item, i) => [nameCell(item), ...this.cells[i]]));
+      this.cells = items.map(() => [h('span'), h('div.phases'), h('div.batch-doing')]);
+      return table(['Machine', 'State', phaseHeads(phases), 'Details'], items.map((item, i) => [nameCell(item), ...this.cells[i]]));
     });
     items.forEach((item, i) => {
-      const row = this.row(item), [sign, doing] = this.cells[i];
-      const [phase, word] = item.state === 'running' && row ? [row.phase, row.phase] : looks[isSilent(item) ? 'waiting' : item.state];
+      const row = this.row(item), [sign, bar, doing] = this.cells[i];
+      const [phase, word] = lookOf(item, row?.phase);
       const percent = row?.working ? Math.round(row.percent) : null, says = row?.stall?.text || item.reason || withFastBoot(row?.says, item);
       keep(sign, word, () => state(phase, word));
-      keep(doing, [percent, says], () => [percent !== null && bar(phase, percent, item.name), says, row?.stall && consoleLink(this.app, row.machine)]);
+      sign.closest('tr')?.classList.toggle('has-failed', item.state === 'failed');
+      keep(bar, [item.state, item.phase, item.reason, item.took_ms, percent], () => phaseBar(phases, item, percent));
+      keep(doing, [says], () => [says, ' ', row?.stall && consoleLink(this.app, row.machine)]);
     });
   }
 
@@ -119,9 +134,9 @@ export class Page {
   }
 
   paintMain() {
-    const [step] = this.nextSteps();
-    keep(this.main, [step?.label, step?.why], () => step && h('button.primary',
-      { type: 'button', disabled: Boolean(step.why), title: step.why, data: { act: step.act }, onclick: () => this.nextSteps().find(({ act }) => act === step.act)?.run?.() }, step.label));
+    const steps = this.nextSteps().filter(isButton);
+    keep(this.main, steps, () => steps.map((step, i) => h(i ? 'button' : 'button.primary',
+      { type: 'button', disabled: Boolean(step.why), title: step.why, data: { act: step.act }, onclick: () => this.nextSteps().find(({ act }) => act === step.act)?.run?.() }, step.label)));
   }
 
   /** @returns {import('../lib/menu.js').Items} */
@@ -134,7 +149,7 @@ export class Page {
       title: `Cancel the unfinished ${tasks} of this batch?`, ...cancelQuestion(this.items.map((item) => this.row(item)).filter(Boolean)), run: () => api.cancelBatch(id),
     });
     return [
-      ...this.nextSteps().slice(1), rule,
+      ...this.nextSteps().filter((step, i) => !isButton(step, i)), rule,
       { label: 'Show in the list', hint: 'Its machines, to filter and select', href: `#/?q=${encodeURIComponent(`batch=${id}`)}` },
       { label: 'Audit log', hint: 'Who approved what, and when', href: `#/a?batch=${encodeURIComponent(id)}` },
       erase && { label: 'Certificates', hint: 'One for each erased machine', href: `#/certificates/${encodeURIComponent(id)}` }, rule,
@@ -163,9 +178,12 @@ function nameCell({ machine_id, name, hostname }) {
   return [h('a', { href: `#/m/${machine_id}` }, name), hostname && hostname !== name && h('span.soft', null, ` → ${hostname}`)];
 }
 
-/** @param {string} phase @param {number} percent @param {string} name */
-function bar(phase, percent, name) {
-  const fill = h('i');
-  fill.style.transform = `scaleX(${percent / 100})`;
-  return h('div.track', { role: 'progressbar', data: { phase }, aria: { valuenow: percent, label: name } }, fill);
+/** Pause and Resume are never hidden in the menu. @param {import('../lib/menu.js').Item} step @param {number} i */
+const isButton = (step, i) => i === 0 || step.act === 'pause' || step.act === 'resume';
+
+/** The sign and the word for an item. @param {Item} item @param {string} [livePhase] from the socket */
+function lookOf(item, livePhase) {
+  if (item.state === 'running' && livePhase) return [livePhase, livePhase];
+  const word = isSilent(item) ? 'waiting' : item.display_state ?? item.state;
+  return looks[word] ?? [looks[item.state][0], word];
 }

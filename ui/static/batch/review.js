@@ -1,5 +1,5 @@
 // @ts-check
-// The review of many installs or erases: one table, one typed number, one approval. It approves the plans that
+// The review of many installs or erases: machines grouped by plan, one typed number, one approval. It approves the plans that
 // are on the screen, by their hashes, and follows what changes while it is open.
 
 import { api } from '../client/api.js';
@@ -7,7 +7,7 @@ import { capEnds, notYours, policyText } from '../review/approval.js';
 import { machines, showRefusals, someOf } from './actions.js';
 import { rollFields } from './roll.js';
 import { BatchSettings } from './settings.js';
-import { ReviewTable } from './table.js';
+import { ReviewGroups } from './groups.js';
 import { Ticks } from './ticks.js';
 import { errorNote, show } from '../lib/dialogs.js';
 import { EraseForm } from '../erase/form.js';
@@ -17,9 +17,11 @@ import { follow } from '../client/follow.js';
 import { h, keep } from '../lib/html.js';
 import { allowsRestart, checkedAgain } from '../review/start.js';
 import { hasOwnSettings } from '../install/own_settings.js';
-import { losses } from '../review/details.js';
+import { losses } from '../review/plans.js';
 import { drawLayout } from '../review/layout.js';
-import { said, sortRemarks, whose } from '../review/remarks.js';
+import { Notices } from '../review/notices.js';
+import { heldText, holderName } from '../pools/words.js';
+import { noticesFrom, noticesIn, noticesOfRow, topicsOf } from '../review/topics.js';
 import { askForImage, split } from '../review/split.js';
 import { reviewSettings } from '../review/settings.js';
 import { plural, span, when } from '../lib/text.js';
@@ -28,7 +30,7 @@ import { plural, span, when } from '../lib/text.js';
  * @typedef {{machines?: string[], batch?: string, erase?: boolean}} Subject
  * @typedef {import('../review/layout.js').Layout & {machine_ids: string[]}} SharedLayout
  * @typedef {{image: string, erase?: string, roll?: object, roll_text?: string, preset?: string, machines: import('./ticks.js').ReviewRow[], warnings?: string[], settings?: import('../review/settings.js').Shown[],
- *   image_waits?: string[], storage_layouts?: SharedLayout[], second: {after: number, recent: number, reason?: string, first?: string, refusal?: string, until?: string}}} Review
+ *   notices?: import('../review/topics.js').Notice[], image_waits?: string[], storage_layouts?: SharedLayout[], second: {after: number, recent: number, reason?: string, first?: string, refusal?: string, until?: string}}} Review
  */
 
 const typingPause = 300;
@@ -42,6 +44,7 @@ export function open(app, subject) {
 
 class ReviewDialog {
   ticks = new Ticks();
+  notices = new Notices();
   /** @type {BatchSettings|undefined} */ settings;
   /** @type {Review|undefined} */ review;
   /** The preset and settings that the review answers. @type {object|undefined} */ request;
@@ -65,11 +68,12 @@ class ReviewDialog {
     this.shown = h('div.split-shown', { id: 'shown' });
     this.layouts = h('div');
     this.second = h('div', { id: 'second', aria: { live: 'polite' } });
-    this.warnings = h('div', { id: 'warnings', aria: { live: 'polite' } }, h('p.soft', null, 'Looking at the disks…'));
+    this.age = h('div.review-age.soft');
+    this.about = h('div', { aria: { live: 'polite' } }, h('p.soft', null, 'Looking at the disks…'));
     this.wrong = h('div');
     this.refusal = h('div');
     this.news = h('div.review-news', { role: 'alert' });
-    this.table = new ReviewTable(this.ticks, () => this.paint(), () => app.store.now());
+    this.groups = new ReviewGroups(this.ticks, () => this.paint());
     this.typed = textInput({ id: 'count', inputMode: 'numeric', oninput: () => this.paintFooter() });
     this.prompt = h('label', { htmlFor: 'count' });
     this.typedShutdowns = textInput({ id: 'shutdowns', inputMode: 'numeric', oninput: () => this.paintFooter() });
@@ -88,8 +92,9 @@ class ReviewDialog {
     this.follower = follow(app.store, (frame) => this.concerns(frame), () => this.load());
     this.dialog = show({
       title: this.title(), cancel: 'Close',
-      body: split([this.second, this.warnings, this.wrong, this.refusal, this.table.el, this.layouts],
-        [this.erase?.el, this.roll?.el, this.shown], { settingsFirst: true }),
+      body: split([this.wrong, this.refusal, this.notices.problems, this.groups.summary, this.notices.warnings, this.second, this.about,
+        this.groups.el, this.layouts, this.notices.routine, this.age],
+        [this.erase?.el, this.roll?.el, this.shown]),
       buttons: [this.reject, h('div.review-count', null, this.prompt, this.typed), this.shutdownsField, this.go],
       closed: () => {
         this.follower.stop();
@@ -164,25 +169,36 @@ class ReviewDialog {
     keep(this.second, second, () => second && h('div.note.offer', null,
       h('p', null, h('b', null, second.headline), ' ', second.text, second.policy && [policyText(second.policy), capEnds(second.until, this.app.store.now())]),
       second.mayLift && h('button.small', { type: 'button', data: { do: 'over-cap' }, onclick: () => this.liftCap() }, 'Lift the cap for this batch only')));
-    const does = review?.erase ? `The disks of each ticked machine are erased by method ${review.erase}.`
-      : review?.storage_layouts ? `The disks of each ticked machine are erased as shown, and it gets the image ${review.image}.` : `Each ticked disk is erased and gets the image ${review?.image}.`;
-    const about = this.batch && review && (review.machines.length ? does : 'Nothing in this batch waits for an approval.');
-    const rows = this.ticks.rows(() => true), remarks = sharedRemarks(rows, review?.warnings ?? []);
-    const reports = rows.filter((row) => row.start?.in_advance).map((row) => when(row.start?.reported_at));
-    keep(this.warnings, [about, reports, remarks, review?.roll_text, review?.image_waits], () => [about && h('p', null, about),
-      ...(review?.image_waits ?? []).map((text) => h('p.note', null, text)),
-      review?.roll_text && h('p.note.info', null, review.roll_text),
-      remarks.length > 0 && h(remarks.some((r) => r.warns) ? 'div.note' : 'div.note.info', null, remarks.map((r) => h('p', null, r.names && h('b', null, `${r.names}: `), r.text))),
-      reports.length > 0 && h('p.soft', null, `Disks are shown as last reported, up to ${span(this.app.store.now() - Math.min(...reports))} ago. ${checkedAgain}`)]);
+    this.paintNotices();
     const notes = commonNotes(review?.machines ?? []);
     keep(this.shown, [notes, review?.image, review?.machines.map((row) => row.settings_hash)], () => review && [
       reviewSettings(review.settings ?? [], review.machines), notes.map((note) => h('p.soft', null, `${sentence(note)}.`))]);
     const layouts = review?.storage_layouts ?? [];
     keep(this.layouts, layouts, () => reviewLayouts(layouts, review?.machines ?? []));
     const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);
-    keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Changed while you were reading, and unticked: '), someOf(changed)));
-    this.table.paint(this.onlyErases);
+    keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Changed while you were reading, and deselected: '), someOf(changed)));
+    this.groups.paint(Boolean(review?.roll));
     this.paintFooter();
+  }
+
+  paintNotices() {
+    const { review } = this, now = this.app.store.now(), rows = this.ticks.rows(() => true);
+    const common = noticesIn(review ?? {}), refused = this.onlyErases ? 'Cannot be erased' : 'Cannot be installed';
+    // Holders can only install their own machines, so an allocation is no news to them.
+    const heldLevel = this.app.socket.who?.role === 'holder' ? 'routine' : 'warning';
+    const noticed = rows.map((row) => ({
+      name: row.name,
+      notices: [...noticesOfRow(row, common, refused),
+        ...row.allocation ? noticesFrom(heldLevel, `Allocated to ${holderName(row.allocation.holder)}`, [heldText(row.allocation, now)]) : []],
+    }));
+    this.notices.paint(topicsOf(noticed), rows.length > 1, now);
+    const isSettled = this.batch && review?.machines.length === 0;
+    keep(this.about, [isSettled, review?.roll_text, review?.image_waits], () => [
+      isSettled && h('p', null, 'Nothing in this batch waits for an approval.'),
+      review?.image_waits?.map((text) => h('p.note', null, text)),
+      review?.roll_text && h('p.note.info', null, review.roll_text)]);
+    const reports = rows.filter((row) => row.start?.in_advance).map((row) => when(row.start?.reported_at));
+    keep(this.age, reports, () => reports.length > 0 && `Disks are shown as last reported, up to ${span(now - Math.min(...reports))} ago. ${checkedAgain}`);
   }
 
   /**
@@ -206,11 +222,10 @@ class ReviewDialog {
 
   paintFooter() {
     const { plans, confirm, shutdowns } = this.ticks.approval(), second = this.secondPerson();
-    const lost = this.ticks.rows((line) => line.ticked && line.row.plan_hash).map(losses);
-    const withData = lost.reduce((sum, each) => sum + each.data, 0), withOS = lost.reduce((sum, each) => sum + each.os, 0);
+    const { data: withData, os: withOS } = losses(this.ticks.rows((line) => line.ticked && line.row.plan_hash));
     const why = this.app.why('holder') || (second?.barred ? 'Waiting for a second person.' : '');
     const stale = this.failed || this.edits !== this.answered;
-    const idle = plans.length ? 'Nothing is erased yet.' : 'No disk is ticked.';
+    const idle = plans.length ? 'Nothing is erased yet.' : 'No machine is selected.';
     // Where both numbers are the same, it is typed once.
     const both = shutdowns > 1 && shutdowns === confirm, running = plural(shutdowns, 'running machine', 'running machines');
     keep(this.prompt, [why, confirm, withData, withOS, both, idle], () => why || (confirm
@@ -221,7 +236,7 @@ class ReviewDialog {
     this.reject.hidden = !this.app.store.batches.get(this.batch)?.actions?.includes('reject');
     this.reject.disabled = Boolean(this.app.why('holder')) || this.busy;
     this.typed.hidden = !confirm || Boolean(second?.barred);
-    this.table.el.setAttribute('aria-busy', String(stale));
+    this.groups.el.setAttribute('aria-busy', String(stale));
     const onlyTasks = !confirm && plans.length > 0;
     this.go.className = onlyTasks && !shutdowns ? 'primary' : 'danger';
     const does = this.onlyErases ? `Erase by method ${this.review?.erase ?? ''}` : `Erase and install ${this.review?.image ?? ''}`;
@@ -268,26 +283,14 @@ class ReviewDialog {
     const batch = await (this.batch ? api.approveBatch(this.batch, approval) : api.createBatch({ ...this.request, ...approval, restart, roll: this.review?.roll }));
     this.dialog.close();
     this.app.clearSelection();
-    this.app.go(`#/?q=${encodeURIComponent(`batch=${batch.id}`)}`);
+    // A rollout is watched and paused on its own page.
+    this.app.go(this.review?.roll ? `#/b/${batch.id}` : `#/?q=${encodeURIComponent(`batch=${batch.id}`)}`);
     const sent = (batch.machines ?? []).filter((item) => this.ticks.lines.get(item.machine_id)?.ticked);
     showRefusals(sent.map(({ machine_id, name, state, reason }) => {
       const stuck = state === 'waiting' && !this.review?.roll && !waits && this.ticks.lines.get(machine_id)?.row.plan_hash;
       return { name, problem: stuck || state === 'left_out' ? reason : '' };
     }));
   }
-}
-
-/**
- * What is said once above the table, with the machines that it is about unless those are all.
- * @param {import('./ticks.js').ReviewRow[]} rows @param {string[]} common the node's warnings about all of them
- */
-function sharedRemarks(rows, common) {
-  const possible = rows.filter((row) => !row.problem);
-  const shared = sortRemarks(rows).shared.map((remark) => {
-    const names = whose(remark.rows, possible), everyone = rows.length === 1 ? rows[0].name : 'Each machine';
-    return { names, text: said(remark, names ? 'Each' : everyone), warns: remark.warns };
-  });
-  return [...shared, ...common.map((text) => ({ names: '', text: said({ text, warns: true, follows: false }, ''), warns: true }))];
 }
 
 /**
@@ -298,7 +301,7 @@ function reviewLayouts(layouts, rows) {
   return layouts.map((layout) => {
     const names = rows.filter((row) => layout.machine_ids.includes(row.machine_id)).map((row) => row.name);
     const whose = names.length > 1 && names.length === rows.length ? `all ${names.length} machines` : someOf(names);
-    return h('details.layout-shared', { open: layouts.length <= 2 }, h('summary', null, `Layout of ${whose}`), drawLayout(layout));
+    return h('details.layout-shared', { open: layouts.length <= 2 && rows.length <= 12 }, h('summary', null, `Layout of ${whose}`), drawLayout(layout));
   });
 }
 

@@ -34,11 +34,14 @@ export function rollSteps({ id, actions }, why) {
 }
 
 /**
- * The commands that continue a stopped rollout.
+ * Why a rollout has stopped, and how to continue it.
  * @param {{failure?: string, fix_command?: string, skip_command?: string}} [roll]
  */
 export function rollAdvice(roll) {
   if (!roll?.failure) return null;
-  const fix = roll.fix_command ? ['To continue: ', h('code', null, roll.fix_command)] : 'Fix that machine, then resume.';
-  return h('p.note', null, fix, h('br'), 'To continue without it: ', h('code', null, roll.skip_command));
+  return h('div.note.bad.batch-stop', null, h('h2', null, 'Rollout stopped'), h('p', null, roll.failure),
+    h('details', null, h('summary', null, 'How to continue'),
+      h('p', null, 'Fix the cause and choose Resume, or choose More > Skip and continue. On the command line:'),
+      roll.fix_command && h('p', null, 'To continue: ', h('code', null, roll.fix_command)),
+      h('p', null, 'To skip: ', h('code', null, roll.skip_command))));
 }

@@ -9,7 +9,8 @@ import { shownPower } from '../review/start.js';
  *   erase?: import('../lib/text.js').Disk, contents?: string, has_data: boolean, old_system?: import('../lib/text.js').Disk[], other_data?: import('../lib/text.js').Disk[], restart?: boolean, warnings?: string[], start?: import('../review/start.js').Start,
  *   disks?: number, used?: Used[], emptied?: Emptied[], erasure?: {method: string, not_reached?: string[]}, notes?: string[], relabel?: Other[],
  *   untouched?: Other[], at_risk?: Other[], disk_contents?: (import('../lib/text.js').Disk & {role: string, text: string})[], network_config?: string,
- *   fast_boot?: boolean, fast_boot_text?: string, uplink_text?: string, network_lines?: string[], concerns?: string[]}} ReviewRow
+ *   fast_boot?: boolean, fast_boot_text?: string, uplink_text?: string, network_lines?: string[], concerns?: string[],
+ *   image?: string, notices?: import('../review/topics.js').Notice[]}} ReviewRow
  * @typedef {import('../lib/text.js').Disk & {command: string, contents_text: string}} Emptied
  * @typedef {import('../lib/text.js').Disk & {becomes: string, contents_text: string}} Used
  * @typedef {{id: string, model: string, size_bytes: number, contents_text: string, kept_as?: string}} Other
@@ -41,7 +42,7 @@ const lost = (row) => JSON.stringify([row.erase, row.used, row.emptied]);
 const diskCount = (row) => (row.plan_hash ? row.disks ?? 1 : 0);
 
 export class Ticks {
-  /** By machine id. Rows that need a look come first, and none moves afterwards. @type {Map<string, Line>} */
+  /** By machine id. Rows that need a look come first, and keep their order. @type {Map<string, Line>} */
   lines = new Map();
 
   /**
@@ -65,7 +66,8 @@ export class Ticks {
       const sameDisk = old && !newShutdown && !newConcern && canTick(old.row) === canTick(row) && atRisk(old.row) === atRisk(row) && lost(old.row) === lost(row);
       if (sameDisk && old.row.plan_hash === row.plan_hash && old.row.task_id === row.task_id && old.row.settings_hash === row.settings_hash) continue;
       differs = true;
-      if (!asked || newShutdown) Object.assign(line, { ticked: false, changed: true });
+      // A row that had a problem showed no power state, so its shutdown is not news.
+      if (!asked || (newShutdown && canTick(old.row))) Object.assign(line, { ticked: false, changed: true });
       else if (!sameDisk) line.ticked = isSafe(row) && !line.declined && !line.changed;
     }
     return differs;

@@ -21,7 +21,7 @@ const parts = {
 };
 
 /** @param {number} ms */
-const took = (ms) => (ms < 9950 ? `${(ms / 1000).toFixed(1)} s` : duration(ms));
+export const took = (ms) => (ms < 9950 ? `${(ms / 1000).toFixed(1)} s` : duration(ms));
 
 /** @param {TimeSpent[]} spent the total comes last @param {import('./batch.js').Item[]} items */
 export function timeCard(spent, items) {

@@ -21,10 +21,10 @@ const radio = (name, value, checked) => h('input', { type: 'radio', name, value,
 export class EraseForm {
   /**
    * @param {() => void} changed
-   * @param {{inventory?: {disks: Disk[]}}} [machine] the one whose disks can be ticked; without it, rules are typed
+   * @param {{inventory?: {disks: Disk[]}, summary?: {disks?: {external?: string}[]}}} [machine] the one whose disks can be ticked; without it, rules are typed
    */
   constructor(changed, machine) {
-    const disks = machine?.inventory?.disks;
+    const disks = machine?.inventory?.disks?.filter((_, i) => machine.summary?.disks?.[i]?.external !== 'virtual_media');
     this.methods = methods.map(([value]) => radio('erase', value, value === 'clear'));
     this.some = radio('which', 'some', false);
     // A disk with several paths is listed once.

@@ -5,13 +5,15 @@
 
 import { api, Refused } from '../client/api.js';
 import { changedNote, Proof, SecondPerson, takenText } from '../review/approval.js';
-import { erasedDisks, planDisks } from '../review/disks.js';
+import { erasedDisks, planDisks, planHeadline } from '../review/disks.js';
 import { show } from '../lib/dialogs.js';
 import { sentence } from '../erase/words.js';
 import { field, options, showError, textInput } from '../lib/fields.js';
 import { h, keep } from '../lib/html.js';
 import { allowsRestart, powerConsent, startLabel, startNote } from '../review/start.js';
 import { drawLayout } from '../review/layout.js';
+import { Notices } from '../review/notices.js';
+import { noticesFrom, topicsOf } from '../review/topics.js';
 import { withCommand } from '../lib/prepare_command.js';
 import { heldText } from '../pools/words.js';
 import { askForImage, split } from '../review/split.js';
@@ -19,7 +21,7 @@ import { hasOwnSettings, ownChoice, ownSettingsNote } from './own_settings.js';
 import { SettingsForm } from './settings_form.js';
 import { settingsFacts } from '../review/settings.js';
 import { facts, openWith } from '../lib/sheet.js';
-import { bytes, diskName, localTimes, plural } from '../lib/text.js';
+import { bytes, diskName, plural } from '../lib/text.js';
 
 const macLike = /^([0-9a-f]{2}[:. -]?){5}[0-9a-f]{2}$/i;
 
@@ -67,6 +69,8 @@ export class InstallDialog {
     this.preset = {};
     this.wrong = h('div');
     this.notice = h('div');
+    this.notices = new Notices();
+    this.headline = h('div');
     this.place = h('div', { aria: { live: 'polite' } });
     this.shown = h('div.split-shown');
     this.second = new SecondPerson(() => app.store.now(), () => this.paint());
@@ -83,7 +87,7 @@ export class InstallDialog {
     this.dialog = show({
       title: this.title(row?.name), cancel: 'Close', buttons: [action === 'approve' ? null : this.later, this.go].filter(Boolean),
       body: split([this.target, machine?.pool?.state === 'held' && h('p.note.info', null, `${heldText(machine.pool.allocation, app.store.now())}.`),
-        this.notice, this.place, this.proof.element, this.wrong], [this.form, this.shown]),
+        this.notice, this.notices.problems, this.headline, this.notices.warnings, this.place, this.notices.routine, this.proof.element, this.wrong], [this.form, this.shown]),
       closed: () => {
         app.store.removeEventListener('frame', this.onframe);
         app.socket.removeEventListener('link', this.onframe);
@@ -126,7 +130,7 @@ export class InstallDialog {
     const target = this.action === 'create' && entry('target_mac', 'Machine', textInput({ placeholder: '52:54:00:12:34:56', list: 'known' }), 'Any MAC address, or the name or serial number of a known machine.');
     const preset = this.presets.length > 0 && entry('preset', 'Preset', h('select', { oninput: () => this.usePreset() }));
     this.listPresets();
-    const disks = m?.inventory && (m.summary?.disks ?? []).map((/** @type {any} */ d) => [d.id, [bytes(d.size_bytes), d.model, d.id, d.contents_text && `(${d.contents_text})`].filter(Boolean).join(' ')]);
+    const disks = m?.inventory && (m.summary?.disks ?? []).filter((/** @type {any} */ d) => d.external !== 'virtual_media').map((/** @type {any} */ d) => [d.id, [bytes(d.size_bytes), d.model, d.id, d.contents_text && `(${d.contents_text})`].filter(Boolean).join(' ')]);
     const form = this.settings = new SettingsForm(images.map((i) => [i.name, `${i.name}  (${bytes(i.size_bytes)})`]), disks);
     form.write({ image: this.app.store.images.has(before?.image) ? before.image : undefined });
     form.image.addEventListener('input', () => { this.chosenImage = form.image.value; });
@@ -244,6 +248,7 @@ export class InstallDialog {
     const now = await (this.form ? api.plan({ ...this.spec(), restart: true }) : api.task(this.task.id)).catch(() => null);
     if (asked !== this.askedForWarnings || shown !== this.offer || now?.plan_hash !== shown.plan_hash) return;
     shown.warnings = now.warnings;
+    shown.notices = now.notices;
     this.paint();
   }
 
@@ -292,20 +297,23 @@ export class InstallDialog {
   get barred() { return this.second.refusal(this.offer.second); }
 
   paint() {
-    const o = this.offer, warnings = warningsOf(o);
+    const o = this.offer;
+    const notices = this.moved ? [] : this.allNotices();
+    this.notices.paint(topicsOf([{ name: '', notices }]), false, this.app.store.now());
+    const erases = Boolean(this.plan) && !this.moved;
+    keep(this.headline, [erases, o.plan_hash], () => erases && planHeadline(o));
     keep(this.notice, [this.moved, this.changed], () => [this.moved && h('p.note.bad', { role: 'alert' }, this.moved), changedNote(this.changed)]);
     this.place.hidden = Boolean(this.moved);
-    keep(this.place, [o.plan_hash, o.problem, o.restart, o.start, o.second, this.second.askedToLift, warnings, this.machineID], () => {
+    keep(this.place, [o.plan_hash, o.problem, o.restart, o.start, o.second, this.second.askedToLift, this.machineID], () => {
       const notes = [
         this.plan && this.second.note(o.second),
         o.problem && h('p.note', null, withCommand(o.problem)),
         o.start && startNote(this.machine()?.name ?? 'The machine', o.start, this.app.store.now()),
         o.plan && !this.plan && !o.start && restartSteps(this.machine()),
-        warningsNote([...warnings, ...this.planWarnings()]),
         !o.plan && !o.problem && !o.start && h('p.soft', null, this.withoutPlan())];
       if (!this.plan) return notes;
       const disks = planDisks(o);
-      // A long list of disks would push the warnings out of sight.
+      // A long list of disks would push these notes out of sight.
       return disks.children.length > 2 ? [notes, disks, this.drawPlan()] : [disks, notes, this.drawPlan()];
     });
     keep(this.shown, [Boolean(this.plan), o.plan_hash, o.settings?.hash], () => this.plan && this.drawSettings());
@@ -319,20 +327,23 @@ export class InstallDialog {
       : 'A machine that has not been seen yet only gets a task. When it has booted from the network, you see which disk is erased, and approve that.';
   }
 
-  /** @returns {string[]} */
-  planWarnings() {
-    if (!this.plan) return [];
-    const troubles = (this.full?.troubles ?? []).map((/** @type {string} */ t) => localTimes(t, this.app.store.now()));
-    return [...troubles, ...this.plan.warnings ?? []];
+  /** @returns {import('../review/topics.js').Notice[]} */
+  allNotices() {
+    const { notices, warnings = [], copies } = this.offer;
+    const wait = copies?.wait || (copies?.problem && `The install will wait, because ${copies.problem}`);
+    const notes = this.plan?.notes?.filter((/** @type {string} */ note) => note !== fastBootNote(this.plan));
+    // A user who may not see a task's settings gets no notices.
+    const untitled = [...warnings, ...this.full?.troubles ?? [], ...this.plan?.warnings ?? []];
+    return [...noticesFrom('warning', '', [wait]), ...notices ?? noticesFrom('warning', '', untitled),
+      // Those of an erase say whether data can be recovered, so they are not folded.
+      ...noticesFrom('routine', this.plan?.erasure ? '' : 'Install details', notes)];
   }
 
   /** What follows the disks and the warnings. */
   drawPlan() {
-    const layout = this.offer.storage_layout, { notes = [], findings = [], fast_boot: entry } = this.plan;
-    const fastBoot = findings.find((/** @type {{kind: string}} */ f) => f.kind === 'fast_boot' || f.kind === 'no_fast_boot')?.text;
-    const others = notes.filter((/** @type {string} */ note) => note !== fastBoot);
-    return [fastBoot && h(entry ? 'p.note.info' : 'p.note', { id: 'fast-boot' }, `${sentence(fastBoot)}.`),
-      layout && [h('h3', null, 'Layout'), drawLayout(layout)], others.length > 0 && h('div.soft', null, paragraphs(others))];
+    const layout = this.offer.storage_layout, fastBoot = fastBootNote(this.plan);
+    return [fastBoot && h(this.plan.fast_boot ? 'p.note.info' : 'p.note', { id: 'fast-boot' }, `${sentence(fastBoot)}.`),
+      layout && [h('h3', null, 'Layout'), drawLayout(layout)]];
   }
 
   /** What the settings come to. */
@@ -403,14 +414,5 @@ function restartSteps(m) {
     h('ol', null, ['Create the task.', 'Restart the machine, so that it netboots and reports its disks.', 'Review which disk is erased, and approve.'].map((step) => h('li', null, step))));
 }
 
-/** @param {string[]} messages of the node */
-const paragraphs = (messages) => messages.map((message) => h('p', null, sentence(message).replace(/\.?$/, '.')));
-
-/** @param {string[]} warnings */
-const warningsNote = (warnings) => warnings.length > 0 && h('div.note', null, paragraphs(warnings));
-
-/** What to know beside the plan. @param {any} answer a preview or a task @returns {string[]} */
-function warningsOf({ warnings = [], copies }) {
-  if (copies?.wait) return [copies.wait, ...warnings];
-  return copies?.problem ? [`The install will wait, because ${copies.problem}`, ...warnings] : warnings;
-}
+/** @param {{findings?: {kind: string, text: string}[]}} plan */
+const fastBootNote = ({ findings }) => findings?.find((f) => f.kind === 'fast_boot' || f.kind === 'no_fast_boot')?.text;

@@ -4,10 +4,11 @@
 
 import { howText, sentence } from '../erase/words.js';
 import { h } from '../lib/html.js';
-import { atRisk, contentsOf, isSameDisk, lossLabel, reportedContents } from './contents.js';
+import { atRisk, contentsOf } from './contents.js';
 import { purposeOf } from './layout.js';
+import { beforeAndAfter, lossHeadline } from './picture.js';
 import { styles } from '../lib/styles.js';
-import { blank, bytes, diskID, partition } from '../lib/text.js';
+import { blank, bytes, partition } from '../lib/text.js';
 
 await styles('review/disks.css');
 
@@ -18,7 +19,7 @@ const virtual = ['virtio', 'xen', 'hyperv'];
 const mostUnfolded = 3;
 
 /** A disk's contents in order of position: partitions, and the gaps between them. @param {any} d */
-export function segments(d) {
+function segments(d) {
   // Data without partitions: a volume on the whole disk, or an install that the agent has not looked at since.
   const { marker, signatures, partitions, os } = d.contents ?? {};
   if ((marker || signatures?.length) && !partitions?.length) return [{ size: d.size_bytes, part: { label: signatures?.join(', ') || os } }];
@@ -36,60 +37,46 @@ export function segments(d) {
 }
 
 /**
- * @typedef {object} Condition
- * @property {string} trouble a word for a disk that has to be replaced, or ''
- * @property {string} text its health, figures and bay
- */
-
-/**
  * One disk.
- * @param {any} d a disk of an inventory or of a plan
+ * @param {any} d a disk of a plan
  * @param {number} largest bytes of the largest disk beside it: it sets the scale
- * @param {"dies"|"relabelled"|"at-risk"|"stays"|""} fate
+ * @param {"dies"|"relabelled"|"at-risk"|"stays"} fate
  * @param {string} verdict
  * @param {import('./contents.js').Contents} holds
- * @param {Condition} [condition]
  */
-function disk(d, largest, fate, verdict, holds, condition) {
+function disk(d, largest, fate, verdict, holds) {
   const bar = h('div.platter', { aria: { hidden: 'true' } }, segments(d).map((s) => {
     const share = s.size / d.size_bytes;
+    const isThin = s.size / largest < 0.08;
     const label = s.part ? s.part.fs_label || s.part.label || s.part.filesystem || s.part.type || '' : '';
-    const i = h(`i${s.part ? '' : '.free'}${share < 0.08 ? '.thin' : ''}`, { title: s.part ? s.part.number && partition(s.part) : `free, ${bytes(s.size)}` }, share < 0.08 ? '' : label);
+    const i = h(`i${s.part ? '' : '.free'}${isThin ? '.thin' : ''}`, { title: s.part ? s.part.number && partition(s.part) : `free, ${bytes(s.size)}` }, isThin ? '' : label);
     i.style.flex = `${share} 1 0`;
     return i;
   }));
-  // Half of the width tells the size, so that a small disk can still be read.
-  bar.style.width = `${(50 + 50 * d.size_bytes / (largest || d.size_bytes)).toFixed(1)}%`;
+  bar.style.width = `${100 * d.size_bytes / (largest || d.size_bytes)}%`;
   const facts = [d.transport, d.rotational && !virtual.includes(d.transport) ? 'rotating' : '', d.logical_sector > 512 ? `${d.logical_sector} B sectors` : '', d.removable ? 'removable' : '', d.read_only ? 'read-only' : '', d.name].filter(Boolean).join(' · ');
-  const loses = fate === 'dies' && !blank(d.contents), isOS = holds.role === 'os';
-  return h(`li.disk${fate ? '.' + fate : ''}${loses && !isOS ? '.loses-data' : ''}${condition?.trouble ? '.failing' : ''}`, null,
-    h('div.who', null, condition?.trouble && h('span.trouble', null, condition.trouble), verdict && h('span.verdict', null, verdict), h('b', null, [bytes(d.size_bytes), d.model].filter(Boolean).join(' ')),
+  const loss = fate === 'dies' ? lossOf(d, holds) : undefined;
+  const erased = d.emptied ? 'emptied' : 'written';
+  return h(`li.disk.${fate}${loss === 'data' ? '.loses-data' : ''}`, null,
+    h('div.who', null, h('b', null, [bytes(d.size_bytes), d.model].filter(Boolean).join(' ')),
       d.serial && h('span.mono', null, d.serial), d.wwn && h('span.mono.soft', null, d.wwn),
       !d.serial && !d.wwn && d.path && h('span.mono', null, d.path), h('span.soft', null, facts)),
-    condition?.text && h('div.condition', null, condition.text),
     bar,
-    h('div', { className: blank(d.contents) ? 'soft' : '' }, loses && lossLabel(isOS), holds.text),
-    d.contents?.partitions?.length ? h('ul.parts', null, d.contents.partitions.map((/** @type {any} */ p) => h('li', null, partition(p)))) : null);
+    beforeAndAfter({ loss, before: holds.text, after: verdict, fate: loss ? erased : fate },
+      fate !== 'stays' && d.contents?.partitions?.length > 0 && h('ul.parts', null, d.contents.partitions.map((/** @type {any} */ p) => h('li', null, partition(p))))));
 }
 
-/** What the readings and the installed system say about a disk. @param {any} m @param {any} d @returns {Condition} */
-function conditionOf(m, d) {
-  const line = m.checkup?.lines?.find((/** @type {any} */ l) => l.disk === d.name);
-  const lost = m.storage?.lost?.find((/** @type {any} */ l) => l.id === diskID(d));
-  const health = line ? `Health${lost ? ' when the agent last ran' : ''}: ${line.text}` : '';
-  if (lost) return { trouble: 'Lost', text: health };
-  return { trouble: line?.bad ? 'Bad' : '', text: health };
+/** @param {any} d @param {import('./contents.js').Contents} holds */
+function lossOf(d, holds) {
+  if (blank(d.contents)) return 'blank';
+  return holds.role === 'os' ? 'os' : 'data';
 }
 
-/** All disks of a machine. @param {any} m a machine with its inventory @param {any[]} [erased] those that the plan erases */
-export function disks(m, erased) {
-  /** @type {any[]} */
-  const all = m.inventory.disks;
-  const largest = Math.max(...all.map((d) => d.size_bytes));
-  return h('ul.disks', null, all.map((d) => {
-    const dies = erased?.some((e) => isSameDisk(d, e));
-    return disk(d, largest, dies ? 'dies' : '', dies ? 'To be erased' : '', reportedContents(m, d), conditionOf(m, d));
-  }));
+/** What a plan destroys, in one line. @param {import('./contents.js').Described & {plan: any}} offer */
+export function planHeadline(offer) {
+  const lost = { data: 0, os: 0, blank: 0 };
+  for (const d of erasedDisks(offer.plan)) lost[lossOf(d, contentsOf(offer, d))]++;
+  return lossHeadline(lost);
 }
 
 /** Every disk that a plan erases. @param {any} plan @returns {any[]} */
@@ -113,7 +100,7 @@ export function planDisks(offer) {
     if (d.emptied) return `Will be erased by ${howText(d)}`;
     if (offer.profile) return 'May be erased';
     if (layout) return `Will be erased and becomes ${purposeOf(layout, d)}`;
-    return plan.erasure ? 'Will be erased and gets the image' : 'Will be erased';
+    return `Will be erased and gets ${plan.image.name}`;
   };
   const notReached = plan.erasure?.not_reached ?? [];
   return h('ul.disks', null,

@@ -9,12 +9,10 @@ await Promise.all([styles('review/review.css'), styles('review/disks.css')]);
 
 /**
  * @param {any[]} outcome @param {any[]} settings
- * @param {{settingsFirst?: boolean}} [options] on a phone and for the Tab key, where the outcome is a long table
  * @returns {HTMLElement}
  */
-export function split(outcome, settings, { settingsFirst = false } = {}) {
-  const panes = [h('div.split-main', null, outcome), h('div.split-side', null, settings)];
-  return h('div.split', null, settingsFirst ? panes.reverse() : panes);
+export function split(outcome, settings) {
+  return h('div.split', null, h('div.split-main', null, outcome), h('div.split-side', null, settings));
 }
 
 /** Stands in for an install while there is nothing to install. */

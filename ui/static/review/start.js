@@ -9,7 +9,7 @@ import { span, when } from '../lib/text.js';
 export const checkedAgain = 'Nothing is erased unless the agent finds the disk as shown.';
 
 /** @param {Start} start @param {number} now */
-export const lastSeen = (start, now) => `Its disks were last seen ${span(now - when(start.reported_at))} ago.`;
+const lastSeen = (start, now) => `Its disks were last seen ${span(now - when(start.reported_at))} ago.`;
 
 /** @param {string} name @param {Start} start @param {number} now */
 export function startNote(name, start, now) {

@@ -57,3 +57,9 @@ test('a machine with a concern starts unticked, and a new concern takes its tick
   ticks.take([row('good', worn), row('bad', worn)], false);
   assert.equal(ticked(ticks), 'bad');
 });
+
+test('an edit that gives a running machine a plan is not reported as a change', () => {
+  const ticks = review(row('running', noPlan));
+  ticks.take([row('running', { start: { how: 'restart' }, has_data: true })], true);
+  assert.deepEqual(ticks.rows((line) => line.changed || line.ticked), []);
+});

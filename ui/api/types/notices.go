@@ -1,0 +1,19 @@
+package types
+
+// NoticeLevel is how much a notice matters to the approver.
+type NoticeLevel string
+
+// The levels, most severe first.
+const (
+	NoticeBlocker NoticeLevel = "blocker" // the machine has no plan
+	NoticeDanger  NoticeLevel = "danger"  // the install is likely to fail, or data is at stake beyond the plan
+	NoticeWarning NoticeLevel = "warning"
+	NoticeRoutine NoticeLevel = "routine" // needs no decision
+)
+
+// Notice is a problem, warning or routine note in a review.
+type Notice struct {
+	Level NoticeLevel `json:"level" enum:"blocker,danger,warning,routine"`
+	Title string      `json:"title,omitempty" doc:"A few words that name no machine or disk, to group by. If absent, show the text"`
+	Text  string      `json:"text"`
+}

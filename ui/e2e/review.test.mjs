@@ -1,0 +1,96 @@
+// The review of many machines, and the page of a rollout.
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { launch } from './browser.mjs';
+import { startNode } from './node.mjs';
+import { startAlikeRack, startRollout } from './review_racks.mjs';
+import { actOnSelection } from './selection.mjs';
+
+const browser = await launch();
+after(() => browser.close());
+
+async function visit(t, url) {
+  const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
+  const errors = [];
+  page.on('pageerror', (e) => errors.push(String(e)));
+  t.after(async () => {
+    await page.close();
+    assert.deepEqual(errors, []);
+  });
+  await page.goto(url);
+  return page;
+}
+
+async function reviewAll(t, node) {
+  const page = await visit(t, `${node.url}#/`);
+  await page.waitForSelector('tr[data-key]');
+  await page.check('th.c-pick input');
+  await actOnSelection(page, 'install');
+  await page.waitForSelector('.review-rows[aria-busy=false]');
+  return page;
+}
+
+test('40 alike machines fit 1440 × 900, with the one problem first', async (t) => {
+  const node = await startAlikeRack();
+  await node.api('policy', { approval_cap: 10, approval_window_minutes: 10, second_approver: 'cap' }, 'PUT');
+  const page = await reviewAll(t, node);
+  assert.match(await page.innerText('.split-main'), /^Failing memory\s+worker-r07-u27\s.*ECC errors\s+40 disks to erase/);
+  assert.equal(await page.$eval('dialog .inside', (el) => el.scrollHeight - el.clientHeight), 0, 'pixels to scroll');
+  assert.equal(await page.locator('[data-machine]:visible').count(), 40);
+  assert.match(await page.innerText('#warnings'), /^No SSH key.*\s+40 machines$/);
+  const [small, large] = await page.$$eval('.plan:last-child .plan-capacity', (bars) => bars.map((bar) => bar.getBoundingClientRect().width));
+  const { disks } = (await node.api('machines/m-1')).inventory;
+  assert.ok(Math.abs(small - large * disks[0].size_bytes / disks[1].size_bytes) < 1, `${small} and ${large} px are not to scale`);
+
+  await page.getByRole('checkbox', { name: '40 machines' }).check();
+  await page.uncheck('[data-machine=m-3] input');
+  await page.click('[data-do=over-cap]');
+  await page.fill('#count', '38');
+  await page.keyboard.press('Enter');
+  await page.waitForSelector('dialog', { state: 'detached' });
+  const { machines } = await node.api('machines');
+  assert.deepEqual(machines.filter((m) => !m.task_id).map((m) => m.id).sort(), ['m-27', 'm-3']);
+});
+
+test('long names are folded, and still fit', async (t) => {
+  const page = await reviewAll(t, await startAlikeRack('kubernetes-worker-frankfurt-rack07-u'));
+  assert.equal(await page.$eval('dialog .inside', (el) => el.scrollHeight - el.clientHeight), 0, 'pixels to scroll');
+  assert.ok(await page.isVisible('[data-machine=m-27]'));
+  await page.click('text=Show all 40 machines');
+  assert.equal(await page.locator('[data-machine]:visible').count(), 40);
+});
+
+test('a machine that gains data leaves its group, and a shared refusal takes one line', async (t) => {
+  const node = await startNode({ machines: 8, phase: 'discovered' });
+  await node.api('presets/base', { default: true, disk: '<1TB' }, 'PUT'); // without a rule, the data would be spared
+  const page = await reviewAll(t, node);
+  await page.click('#warnings summary');
+  await node.run('report', { machine: 5, contents: { signatures: ['xfs'] } });
+  await page.waitForSelector('.plan:first-child:has-text("Data will be lost: xfs") [data-machine=m-5] input:not(:checked)');
+  assert.match(await page.innerText('#warnings'), /nobody will be able to log in/);
+  await page.click('summary:has-text("More settings")');
+  await page.fill('#f-disk', 'model=NONE');
+  await page.waitForSelector('#problems .notice');
+  assert.match(await page.innerText('.split-main'), /^Cannot be installed: No suitable disk\s+8 machines$/);
+});
+
+test('a rollout opens on its page, with Pause', async (t) => {
+  const page = await reviewAll(t, await startNode({ machines: 4, phase: 'discovered' }));
+  await page.fill('[id="f-roll.at_a_time"]', '1');
+  await page.waitForSelector('[aria-busy=false] [data-machine=m-4]:has-text("#4")');
+  await page.fill('#count', '4');
+  await page.keyboard.press('Enter');
+  await page.click('.main-action [data-act=pause]');
+  await page.click('[data-confirm=pause]');
+  await page.waitForSelector('.main-action [data-act=resume]');
+});
+
+test('a batch shows the phases of each machine, failures first', async (t) => {
+  const node = await startRollout();
+  const page = await visit(t, `${node.url}#/b/${node.batch.id}`);
+  await page.waitForSelector('.phases [aria-valuenow="62"]');
+  const phases = (row) => page.$$eval(`.batch-rows tbody ${row} [data-status]`, (all) => all.map((el) => el.dataset.status).join(' '));
+  assert.equal(await phases('tr:first-child'), 'done failed pending');
+  const wanted = { 'm-1': 'done done done', 'm-3': 'done done running', 'm-4': 'done running pending', 'm-10': 'pending pending pending' };
+  for (const [id, want] of Object.entries(wanted)) assert.equal(await phases(`tr:has([href="#/m/${id}"])`), want, id);
+});

@@ -1,0 +1,47 @@
+// @ts-check
+// The progress of one machine of a batch, as a bar with a segment for each phase.
+
+import { h } from '../lib/html.js';
+import { took } from './time.js';
+
+/** @typedef {{id: string, label: string, parts: string[]}} Phase parts are the keys of took_ms that it covers */
+
+const boot = { id: 'boot', label: 'Netboot', parts: ['power', 'firmware', 'other', 'agent'] };
+
+/** @param {boolean} onlyErases @returns {Phase[]} */
+export function phasesOf(onlyErases) {
+  if (onlyErases) return [boot, { id: 'write', label: 'Erase', parts: ['erase'] }];
+  return [boot, { id: 'write', label: 'Write and verify', parts: ['write'] }, { id: 'first_boot', label: 'First boot', parts: ['first_boot'] }];
+}
+
+/** @param {Phase[]} phases */
+export const phaseHeads = (phases) => h('div.phases', null, phases.map(({ id, label }) => h('span', { data: { part: id } }, `${label} `)));
+
+/** @param {Phase[]} phases @param {import('./batch.js').Item} item @param {number|null} percent of the write, while it runs */
+export function phaseBar(phases, item, percent) {
+  const current = currentPhase(phases, item, percent);
+  // A written machine has a reason once no report of its first boot is expected.
+  const isIdle = item.state === 'waiting' || (item.state === 'written' && Boolean(item.reason));
+  return phases.map(({ id, label, parts }, i) => {
+    let status = i < current ? 'done' : 'pending';
+    if (i === current && !isIdle) status = item.state === 'failed' ? 'failed' : 'running';
+    const data = { part: id, status };
+    if (status === 'running' && percent !== null) {
+      const el = h('span', { data, role: 'progressbar', aria: { valuenow: percent, label: `${item.name}: ${label}` } }, `${percent} %`);
+      el.style.setProperty('--done', `${percent}%`);
+      return el;
+    }
+    const times = parts.flatMap((part) => item.took_ms?.[part] ?? []);
+    const time = times.length ? took(times.reduce((sum, ms) => sum + ms)) : '';
+    const says = `${label}: ${status} ${time}`.trim();
+    return h('span', { data, role: 'img', title: says, aria: { label: says } }, status === 'failed' ? 'failed' : time);
+  });
+}
+
+/** @param {Phase[]} phases @param {import('./batch.js').Item} item @param {number|null} percent */
+function currentPhase(phases, item, percent) {
+  if (item.state === 'up' || item.state === 'erased') return phases.length;
+  if (item.phase === 'done') return phases.length - 1; // a rollout's readiness check has not passed
+  const id = percent === null ? item.phase : 'write'; // progress arrives before the batch is reloaded
+  return phases.findIndex((phase) => phase.id === id);
+}

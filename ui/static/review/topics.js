@@ -1,0 +1,59 @@
+// @ts-check
+// Groups the notices of a review by title, so that each appears once. No DOM, so that Node tests it.
+
+/**
+ * @typedef {import('../batch/ticks.js').ReviewRow} ReviewRow
+ * @typedef {{level: string, title?: string, text: string}} Notice
+ * @typedef {{level: string, title: string, names: string[], details: {text: string, names: string[]}[]}} Topic
+ */
+
+const levels = ['blocker', 'danger', 'warning', 'routine'];
+
+/** @param {string} level @param {string} title @param {(string|false|undefined)[]} [texts] @returns {Notice[]} */
+export const noticesFrom = (level, title, texts = []) => texts.flatMap((text) => (text ? [{ level, title, text }] : []));
+
+/** An older node sends only warnings. @param {{notices?: Notice[], warnings?: string[]}} response */
+export const noticesIn = ({ notices, warnings }) => notices ?? noticesFrom('warning', '', warnings);
+
+/** @param {ReviewRow} row @param {Notice[]} common @param {string} refused the title of a problem that has none */
+export function noticesOfRow(row, common, refused) {
+  if (row.problem) {
+    const title = row.notices?.[0]?.title;
+    const text = row.problem.replace(/: lpmos machine unprotect \S+$/, ' on its page');
+    return noticesFrom('blocker', title ? `${refused}: ${title}` : refused, [text]);
+  }
+  return [
+    ...noticesFrom('danger', 'Data may remain where the erase cannot reach', row.erasure?.not_reached),
+    ...noticesIn(row),
+    ...common,
+    ...noticesFrom(row.fast_boot ? 'routine' : 'warning', row.fast_boot ? 'Fast boot' : 'Fast boot is not possible', [row.fast_boot_text]),
+    ...noticesFrom('routine', 'Network of the new OS', [row.uplink_text, ...row.network_lines ?? []]),
+  ];
+}
+
+/** The most severe first, then the rarest. @param {{name: string, notices: Notice[]}[]} machines @returns {Topic[]} */
+export function topicsOf(machines) {
+  /** @type {Map<string, {level: string, title: string, names: Set<string>, texts: Map<string, Set<string>>}>} */
+  const topics = new Map();
+  for (const { name, notices } of machines) {
+    for (const { level, title = '', text: full } of notices) {
+      const text = machines.length > 1 ? withoutName(full, name) : full;
+      const key = `${level} ${title || text}`;
+      const topic = topics.get(key) ?? { level, title, names: new Set(), texts: new Map() };
+      topic.names.add(name);
+      topic.texts.set(text, (topic.texts.get(text) ?? new Set()).add(name));
+      topics.set(key, topic);
+    }
+  }
+  return [...topics.values()]
+    .map(({ level, title, names, texts }) => ({
+      level, title, names: [...names], details: [...texts].map(([text, affected]) => ({ text, names: [...affected] })),
+    }))
+    .sort((a, b) => levels.indexOf(a.level) - levels.indexOf(b.level) || a.names.length - b.names.length);
+}
+
+/** Lets sentences that differ only in their subject share a line. @param {string} text @param {string} name */
+function withoutName(text, name) {
+  const subject = [`machine ${name} `, `${name} `].find((start) => text.startsWith(start));
+  return subject ? `the machine ${text.slice(subject.length)}` : text;
+}

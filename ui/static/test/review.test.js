@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { groupsOf } from '../review/plans.js';
+import { noticesOfRow, topicsOf } from '../review/topics.js';
+
+const row = (name, more) => ({ name, plan_hash: name, image: 'debian', disks: 1, erase: { serial: name, size_bytes: 1e9 }, contents: 'blank', ...more });
+const withData = (name, contents) => row(name, { contents, has_data: true, erase: { serial: name, size_bytes: 1e9, contents: { table: 'gpt' } } });
+const other = (contents_text) => [{ id: 'other', size_bytes: 2e9, contents_text }];
+const grouped = (...rows) => groupsOf(rows).map((group) => group.rows.map(({ name }) => name).join(''));
+
+test('machines that lose different things never share a group, and data comes first', () => {
+  assert.deepEqual(grouped(row('a'), row('b'), withData('c', 'xfs "db"'), withData('d', 'xfs "db"'), withData('e', 'xfs "mail"')), ['e', 'cd', 'ab']);
+  assert.deepEqual(grouped(row('a', { at_risk: other('db') }), row('b', { at_risk: other('mail') })), ['a', 'b']);
+  assert.deepEqual(grouped(row('a'), row('b', { image: 'rocky' }), row('c', { concerns: ['worn'] })), ['ac', 'b']);
+});
+
+test('untouched disks may differ within a group, which says so', () => {
+  const groups = groupsOf([row('a', { untouched: other('db') }), row('b', { untouched: other('mail') })]);
+  assert.deepEqual(groups.map(({ changes }) => changes.map(({ before }) => before)), [['blank', 'various contents']]);
+});
+
+test('a title appears once and keeps every detail, after the problems', () => {
+  const noLink = (name) => row(name, { notices: [{ level: 'warning', title: 'No link', text: `NIC of ${name}` }] });
+  const rows = [noLink('a'), noLink('b'), row('c', { warnings: ['untitled'] }), row('d', { problem: 'no disk fits' })];
+  const topics = topicsOf(rows.map((each) => ({ name: each.name, notices: noticesOfRow(each, [], 'Refused') })));
+  assert.deepEqual(topics.map(({ title, details }) => [title, ...details.map(({ text }) => text)]),
+    [['Refused', 'no disk fits'], ['', 'untitled'], ['No link', 'NIC of a', 'NIC of b']]);
+});
