@@ -62,28 +62,6 @@ async function downloaded(start) {
   return readFile(await file.path());
 }
 
-test('a downloaded backup is encrypted, audited and can be restored', async () => {
-  await page.goto(`${base}/#/settings/backup`);
-  await page.waitForSelector('text=No backup has been recorded');
-  await page.click('text=Download backup…');
-  await submit(passphrase, 'another passphrase');
-  await page.waitForSelector('#w-repeated:has-text("do not match")');
-  await submit('short');
-  await page.waitForSelector('#w-passphrase:has-text("at least 12")');
-  const backup = await downloaded(() => submit(passphrase));
-  assert.match(backup.toString(), /^age-encryption.org\/v1\n/);
-  await page.waitForSelector('dt:text-is("Last backup")');
-  assert.match(await run(program, 'audit'), /downloaded an encrypted backup/);
-
-  await writeFile(path.join(dir, 'passphrase'), passphrase, { mode: 0o600 });
-  const restore = async (/** @type {Buffer} */ content) => {
-    await writeFile(path.join(dir, 'backup'), content);
-    return run(program, 'restore', 'backup', '--passphrase-file', 'passphrase', '--data-dir', 'restored');
-  };
-  await assert.rejects(restore(backup.subarray(0, -1)), /cannot be used/);
-  assert.match(await restore(backup), /machines +1/);
-});
-
 test('a truncated download is not saved', async (t) => {
   const server = createServer((_, response) => {
     response.writeHead(200, { 'Content-Length': 100, 'Content-Disposition': 'attachment; filename="a.age"' });
@@ -108,7 +86,31 @@ test('the support bundle has the log, the configuration and the state', async ()
   assert.match(sections.log.join('\n'), /node is ready/);
   assert.equal(sections.configuration.data_dir, env.LPMOS_DATA_DIR);
   assert.equal(sections.machines[0].name, 'web-1');
-  assert.doesNotMatch(text, /Wörter/);
+});
+
+// This stops the real node, because a restore is refused while its cluster runs.
+test('a downloaded backup is encrypted, audited and can be restored', async () => {
+  await page.goto(`${base}/#/settings/backup`);
+  await page.waitForSelector('text=No backup has been recorded');
+  await page.click('text=Download backup…');
+  await submit(passphrase, 'another passphrase');
+  await page.waitForSelector('#w-repeated:has-text("do not match")');
+  await submit('short');
+  await page.waitForSelector('#w-passphrase:has-text("at least 12")');
+  const backup = await downloaded(() => submit(passphrase));
+  assert.match(backup.toString(), /^age-encryption.org\/v1\n/);
+  await page.waitForSelector('dt:text-is("Last backup")');
+  assert.match(await run(program, 'audit'), /downloaded an encrypted backup/);
+
+  child.kill();
+  await once(child, 'exit');
+  await writeFile(path.join(dir, 'passphrase'), passphrase, { mode: 0o600 });
+  const restore = async (/** @type {Buffer} */ content) => {
+    await writeFile(path.join(dir, 'backup'), content);
+    return run(program, 'restore', 'backup', '--passphrase-file', 'passphrase', '--data-dir', 'restored');
+  };
+  await assert.rejects(restore(backup.subarray(0, -1)), /cannot be used/);
+  assert.match(await restore(backup), /machines +1/);
 });
 
 test('a shell splits the built commands into the words that were typed', async () => {

@@ -34,7 +34,6 @@ func NodeCommand(node *cli.Node) *cobra.Command {
 func nodeToken(node *cli.Node) *cobra.Command {
 	var setup bool
 	cmd := &cobra.Command{Use: "token", Short: "Print the command that joins a new node to the cluster", Args: cobra.NoArgs,
-		SuggestFor: []string{"add", "join"},
 		Long: "Prints the command to run as root on the new node. Its token can be used once. The new node needs\n" +
 			"no configuration: it gets a free name, and listens on the address from which it reaches this one.\n" +
 			"This node has to have a cluster_listen that the new one can reach; the default is loopback.",
