@@ -1,6 +1,7 @@
 package appliance
 
 import (
+	"crypto/tls"
 	"errors"
 	"io"
 	"log/slog"
@@ -15,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/lpmos/lpmos/agent/firstbyte"
 	"github.com/lpmos/lpmos/ui"
 )
 
@@ -65,6 +67,12 @@ func newConnLimits(log *slog.Logger) *connLimits {
 
 // forPeople limits connections to the dashboard.
 func (s *connLimits) forPeople(l net.Listener) net.Listener { return &limitedListener{l, s, &s.people} }
+
+// forDashboard is forPeople with TLS. Handshakes get no lower limit of their own, because the viewers
+// behind a proxy all reconnect at the same moment.
+func (s *connLimits) forDashboard(l net.Listener, secure *tls.Config) net.Listener {
+	return firstbyte.New(s.forPeople(l), firstbyte.Config{TLS: secure, PerIP: peopleConns, Overall: peopleConns})
+}
 
 // forMachines limits connections to a boot port.
 func (s *connLimits) forMachines(l net.Listener) net.Listener {

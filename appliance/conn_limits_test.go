@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"strings"
@@ -272,6 +273,26 @@ func TestDashboardConnectionsPerAddressAreLimited(t *testing.T) {
 	if again := comeBy(s.forPeople, &pretend{n: 10, one: true}); len(again) != 1 {
 		t.Errorf("for the one that was given back it got %d", len(again))
 	}
+}
+
+func TestALocalProxyOpensManyConnectionsAtOnce(t *testing.T) {
+	t.Parallel()
+	srv := httptest.NewUnstartedServer(http.NotFoundHandler())
+	srv.Listener = newConnLimits(slog.New(slog.DiscardHandler)).forDashboard(srv.Listener, nil)
+	srv.Start()
+	defer srv.Close()
+	for range peopleConnsPerAddr { // none has sent its first byte yet
+		c, err := net.Dial("tcp", srv.Listener.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = c.Close() }()
+	}
+	res, err := (&http.Client{Timeout: testkit.Patience}).Get(srv.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = res.Body.Close()
 }
 
 func TestViewersDoNotCountAgainstTheirAddress(t *testing.T) {

@@ -21,7 +21,6 @@ import (
 	"github.com/oklog/ulid/v2"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/lpmos/lpmos/agent/firstbyte"
 	"github.com/lpmos/lpmos/appliance/agents"
 	"github.com/lpmos/lpmos/appliance/bootevents"
 	"github.com/lpmos/lpmos/appliance/bootmedia"
@@ -185,7 +184,7 @@ func (n *node) openPorts() error {
 	}
 	secure = n.reloadable(secure)
 	n.dashboard = dashboardURL(l.Addr(), n.cfg)
-	n.dashboardPort = firstbyte.New(n.limits.forPeople(l), firstbyte.Config{TLS: secure})
+	n.dashboardPort = n.limits.forDashboard(l, secure)
 	n.opened = append(n.opened, n.dashboardPort)
 	if n.socket, err = n.host().listenLocal(n.cfg.DataDir); err != nil {
 		return err

@@ -3,17 +3,18 @@ package ui
 import (
 	"bufio"
 	"bytes"
-	"compress/flate"
 	"encoding/binary"
 	"encoding/json"
 	"flag"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"maps"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -22,6 +23,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/klauspost/compress/flate"
+
 	"github.com/lpmos/lpmos/agent/plain"
 	"github.com/lpmos/lpmos/appliance/testkit"
 	"github.com/lpmos/lpmos/ui/api/types"
@@ -29,7 +32,7 @@ import (
 
 var (
 	benchViewers = flag.Int("viewers", 1000, "for BenchmarkViewers")
-	benchWindow  = flag.Duration("viewers-for", 12*time.Second, "how long BenchmarkViewers measures each server")
+	benchWindow  = flag.Duration("viewers-for", 15*time.Second, "how long BenchmarkViewers measures each server")
 )
 
 const (
@@ -58,6 +61,7 @@ func BenchmarkViewers(b *testing.B) {
 }
 
 func measureViewers(b *testing.B, name, path string) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(max(1, runtime.NumCPU()/2))) // the clients take half of the host
 	address := startViewersServer(b)
 	usage := func() (u serverUsage) {
 		res, err := (&http.Client{Timeout: testkit.Patience}).Get("http://" + address + "/usage")
@@ -68,12 +72,12 @@ func measureViewers(b *testing.B, name, path string) {
 	}
 	empty, dialed := usage(), time.Now()
 	viewers := make([]*benchViewer, *benchViewers)
-	decoded := new(memo[string, time.Time])
+	decoder := &frameDecoder{seed: maphash.MakeSeed(), inflater: flate.NewReader(nil), times: map[uint64]time.Time{}}
 	var reading sync.WaitGroup
 	for i := range viewers {
 		v := dialBenchViewer(b, address, path, i%(benchMachines-rowsOnScreen+1))
 		viewers[i] = v
-		reading.Go(func() { v.err = v.read(decoded) })
+		reading.Go(func() { v.err = v.read(decoder) })
 	}
 	testkit.Until(b, "every viewer is past its snapshot", func() bool {
 		return !slices.ContainsFunc(viewers, func(v *benchViewer) bool { return !v.live.Load() })
@@ -200,7 +204,7 @@ func (v *benchViewer) write(opcode byte, payload []byte) error {
 	return err
 }
 
-func (v *benchViewer) read(decoded *memo[string, time.Time]) error {
+func (v *benchViewer) read(decoder *frameDecoder) error {
 	const text, compressedText, ping = 0x81, 0xc1, 0x89
 	for {
 		first, payload, err := v.nextFrame()
@@ -214,7 +218,7 @@ func (v *benchViewer) read(decoded *memo[string, time.Time]) error {
 				return err
 			}
 		case first == compressedText, first == text && isTaskFrame(payload):
-			made := decoded.get(string(payload), func() time.Time { return changeTime(payload, first == compressedText) })
+			made := decoder.changeTime(payload, first == compressedText)
 			if !made.IsZero() {
 				v.changes = append(v.changes, receivedChange{made, arrived.Sub(made)})
 				v.live.Store(true)
@@ -254,11 +258,34 @@ func isTaskFrame(text []byte) bool {
 	return bytes.HasPrefix(text, []byte(`{"type":"status"`)) || bytes.HasPrefix(text, []byte(`{"type":"task_created"`))
 }
 
+// frameDecoder parses each distinct frame once for all viewers.
+type frameDecoder struct {
+	mu       sync.Mutex
+	seed     maphash.Seed
+	times    map[uint64]time.Time
+	inflater io.ReadCloser
+	text     bytes.Buffer
+}
+
 // changeTime returns when the change in a frame was proposed, or zero for other frames.
-func changeTime(payload []byte, compressed bool) time.Time {
-	if compressed {
-		payload, _ = io.ReadAll(flate.NewReader(bytes.NewReader(payload))) // a message has no final block
+func (d *frameDecoder) changeTime(payload []byte, compressed bool) time.Time {
+	key := maphash.Bytes(d.seed, payload)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if at, ok := d.times[key]; ok {
+		return at
 	}
+	if compressed {
+		d.text.Reset()
+		_ = d.inflater.(flate.Resetter).Reset(bytes.NewReader(payload), nil)
+		_, _ = d.text.ReadFrom(d.inflater) // a message has no final block
+		payload = d.text.Bytes()
+	}
+	d.times[key] = updatedAt(payload)
+	return d.times[key]
+}
+
+func updatedAt(payload []byte) time.Time {
 	var f struct {
 		Task struct {
 			UpdatedAt time.Time `json:"updated_at"`

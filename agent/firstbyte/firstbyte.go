@@ -35,6 +35,7 @@ type Config struct {
 	TLS      *tls.Config
 	Patience time.Duration // for the first byte and the handshake; 0: 5 s
 	PerIP    int           // pending connections per address; 0: 32
+	Overall  int           // pending connections; 0: 1024
 }
 
 // Listener is a net.Listener of *tls.Conn and of plain connections.
@@ -59,6 +60,9 @@ func New(l net.Listener, cfg Config) *Listener {
 	}
 	if cfg.PerIP == 0 {
 		cfg.PerIP = perIP
+	}
+	if cfg.Overall == 0 {
+		cfg.Overall = overall
 	}
 	b := &Listener{Listener: l, cfg: cfg, ready: make(chan net.Conn), done: make(chan struct{}), pending: map[netip.Addr]int{}}
 	b.end, b.stop = context.WithCancel(context.Background())
@@ -184,7 +188,7 @@ func peek(rc syscall.RawConn) (byte, error) {
 func (l *Listener) enter(from netip.Addr) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.total >= overall || l.pending[from] >= l.cfg.PerIP {
+	if l.total >= l.cfg.Overall || l.pending[from] >= l.cfg.PerIP {
 		return false
 	}
 	l.total++
