@@ -234,7 +234,7 @@ func (f *apiFacts) compareDashboard() {
 	snapshot, err := json.Marshal(map[string]any{"type": "snapshot", "machines": machines, "tasks": tasks, "stats": f.stats})
 	f.ts.Check(err)
 	f.ts.Check(os.WriteFile(f.ts.MkAbs("snapshot.json"), snapshot, 0o600))
-	script, err := filepath.Abs("testdata/facts.mjs")
+	script, err := filepath.Abs("../../ui/e2e/facts.mjs")
 	f.ts.Check(err)
 	f.ts.Check(f.ts.Exec("node", script, "snapshot.json"))
 	for _, m := range f.Machines {

@@ -85,13 +85,13 @@ func detailOf(v *types.Machine) string {
 			detail += "; " + text
 		}
 	}
-	if v.Stall != nil {
-		add("stalled: " + v.Stall.Text)
-	}
-	if v.Stall != nil && v.Phase == types.PhaseDiscovered {
-		add(v.Verdict.Text) // the phase's text would call it ready to install
-	} else {
+	if v.Stall == nil {
 		add(v.PhaseText)
+	} else {
+		add("stalled: " + v.Stall.Text)
+		if v.PhaseText != readyText { // a stalled machine is not ready, but the rest of the text still applies
+			add(strings.Replace(v.PhaseText, readyText, "idle", 1))
+		}
 	}
 	if v.OutOfService != "" {
 		add("out of service: " + v.OutOfService)

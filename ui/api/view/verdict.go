@@ -68,15 +68,17 @@ func ShortfallsAccepted(m *fleet.Machine, unmet []string) bool {
 	return !slices.ContainsFunc(unmet, func(one string) bool { return !slices.Contains(m.AcceptedShortfalls(), one) })
 }
 
+const readyText = "ready to install"
+
 // idleText describes a machine that nothing has been done with.
 func idleText(m *fleet.Machine, v types.InstallVerdict) string {
 	switch {
 	case v.Text != "":
 		return v.Text
 	case m.Accepted != nil && len(m.Faults()) > 0:
-		return "ready to install, with faults that were accepted"
+		return readyText + ", with faults that were accepted"
 	}
-	return "ready to install"
+	return readyText
 }
 
 // withVerdict adds what speaks against an install to the text of a machine that would otherwise look free.

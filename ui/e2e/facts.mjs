@@ -1,9 +1,9 @@
-// Prints what the dashboard's own code makes of a snapshot of the list view. See script_facts_test.go.
+// Prints what the dashboard's own code makes of a snapshot of the list view. See cmd/lpmos/script_facts_test.go.
 
 import { readFileSync } from 'node:fs';
-import { Store } from '../../../ui/static/client/feed.js';
-import { parse } from '../../../ui/static/filter/filter.js';
-import { problemGroups } from '../../../ui/static/overview/problems.js';
+import { Store } from '../static/client/feed.js';
+import { parse } from '../static/filter/filter.js';
+import { problemGroups } from '../static/overview/problems.js';
 
 const store = new Store();
 store.take(JSON.parse(readFileSync(process.argv[2], 'utf8')));
