@@ -104,7 +104,7 @@ test('a menu is worked by the keyboard, and follows the node while it is open', 
   await page.focus('[aria-label="More actions"]');
   await page.keyboard.press('Enter');
   await page.waitForSelector('.menu [data-act=protect]');
-  assert.equal(await focused(), 'Edit…');
+  assert.equal(await focused(), 'Rescue…');
   await page.keyboard.press('ArrowDown');
   const second = await focused();
   await node.api('machines/m-1/protect', {});

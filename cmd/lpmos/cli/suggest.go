@@ -35,6 +35,7 @@ var firstWords = []struct{ words, hint string }{
 var laterWords = []struct{ group, words, hint string }{
 	{"machine", "log logs events", "lpmos watch MACHINE follows its boot, lpmos machine console MACHINE shows its console, and lpmos audit --machine MACHINE who did what"},
 	{"machine", "provision deploy", "lpmos install MACHINE installs a system on a machine"},
+	{"node", "add create new join", "lpmos node token --setup prints the command that adds a node"},
 	{"lab", "down stop destroy", "Ctrl-C in the terminal of lpmos lab up stops the rack"},
 }
 
