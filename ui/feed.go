@@ -39,6 +39,8 @@ type feed struct {
 	tick    tick
 	counted bool // viewers have yet to be woken for the latest poll
 
+	historyMu sync.Mutex // held to load a history, which must not delay users of mu
+
 	listMu sync.Mutex
 	list   *sharedList // nil unless it is being read
 }
@@ -213,34 +215,47 @@ type history struct {
 // rewind returns what has happened after an index, and sets the viewer to continue from there. It fails
 // if the cluster no longer has those events.
 func (f *feed) rewind(v *viewer, since uint64) (backlog, error) {
+	f.historyMu.Lock()
+	defer f.historyMu.Unlock()
 	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.history == nil || since < f.history.from || since > f.history.to {
-		if err := f.loadHistory(since); err != nil {
+	h, position := f.history, f.log.seq
+	shared := h != nil && h.from <= since && since <= h.to
+	if shared {
+		v.position = h.position
+	}
+	f.mu.Unlock()
+	if !shared {
+		var err error
+		h, err = f.loadHistory(since, position) // meanwhile the viewer's position keeps the log from being trimmed
+		if err != nil {
 			return backlog{}, err
 		}
 	}
-	v.position = f.history.position
-	v.startIndex = f.history.to
-	return f.history.log.after(0).afterIndex(since), nil
+	v.startIndex = h.to
+	return h.log.after(0).afterIndex(since), nil
 }
 
-func (f *feed) loadHistory(since uint64) error {
+func (f *feed) loadHistory(since, position uint64) (*history, error) {
 	w, err := f.hub.cluster.Watch(since)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer w.Close()
 	events, err := w.Pending()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	f.history = &history{from: since, to: since, position: f.log.seq}
+	h := &history{from: since, to: since, position: position}
 	for _, e := range events {
-		f.history.log.add(e)
+		h.log.add(e)
 		if !e.Live {
-			f.history.to = e.Index
+			h.to = e.Index
 		}
 	}
-	return nil
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.history == nil || h.log.seq >= f.history.log.seq { // keep the one that costs more to load
+		f.history = h
+	}
+	return h, nil
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -268,15 +269,15 @@ func TestStalledSnapshotsDelayNobody(t *testing.T) {
 	})
 }
 
-func TestConcurrentSnapshotsAreLimitedInTotalAndByAccount(t *testing.T) {
+func TestConcurrentSnapshotsAreLimitedInTotalAndByClient(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		limit := newSnapshotLimit()
 		started, finish := make(chan struct{}, 100), make(chan struct{})
-		for account, want := range []int{16, 32, 48, 64, 64} {
+		for client, want := range []int{16, 32, 48, 64, 64} {
 			for range 20 {
 				go func() {
-					_ = limit.run(t.Context(), fmt.Sprint(account), 10_000, func() error {
+					_ = limit.run(t.Context(), owner{"script", fmt.Sprint(client)}, 10_000, func() error {
 						started <- struct{}{}
 						<-finish
 						return nil
@@ -285,13 +286,19 @@ func TestConcurrentSnapshotsAreLimitedInTotalAndByAccount(t *testing.T) {
 			}
 			synctest.Wait()
 			if len(started) != want {
-				t.Errorf("%d accounts have %d snapshots, want %d", account+1, len(started), want)
+				t.Errorf("%d clients have %d snapshots, want %d", client+1, len(started), want)
 			}
 		}
 		close(finish)
 		synctest.Wait()
-		if len(started) != 100 || len(limit.accounts) != 0 {
-			t.Errorf("%d of 100 were sent, and %d accounts are still tracked", len(started), len(limit.accounts))
+		if len(started) != 100 || len(limit.owners) != 0 {
+			t.Errorf("%d of 100 were sent, and %d clients are still tracked", len(started), len(limit.owners))
+		}
+		err := limit.run(t.Context(), owner{}, snapshotBudget, func() error {
+			return limit.run(t.Context(), owner{}, 1, func() error { return nil })
+		})
+		if !errors.Is(err, errSnapshotsBusy) {
+			t.Errorf("a snapshot that never gets room ended with %v", err)
 		}
 	})
 }

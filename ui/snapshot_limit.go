@@ -2,19 +2,26 @@ package ui
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 )
 
 // A full snapshot holds memory for each machine until the client has read it. These limits count the
-// machines in all snapshots that are being sent: 64 snapshots of 10,000 machines, and 16 for one account.
+// machines in all snapshots that are being sent: 64 snapshots of 10,000 machines, and 16 for one owner.
 const (
-	snapshotBudget        = 640_000
-	accountSnapshotBudget = snapshotBudget / 4
-	minSnapshotWeight     = 500 // its buffers take as much as that many machines
+	snapshotBudget      = 640_000
+	ownerSnapshotBudget = snapshotBudget / 4
+	minSnapshotWeight   = 500 // its buffers take as much as that many machines
 )
+
+// maxSnapshotWait is how long a snapshot waits for room.
+const maxSnapshotWait = 30 * time.Second
+
+var errSnapshotsBusy = errors.New("too many snapshots are being sent; reconnect later, or use /ws?view=list")
 
 // snapshotLimit bounds the memory and the CPU time of full snapshots. The list view needs neither limit,
 // since its viewers share one snapshot.
@@ -23,11 +30,11 @@ type snapshotLimit struct {
 	// encoders leaves half of the cores to live updates. Nobody holds a slot while waiting for a client.
 	encoders chan struct{}
 
-	mu       sync.Mutex
-	accounts map[string]*accountSnapshots
+	mu     sync.Mutex
+	owners map[owner]*ownerSnapshots
 }
 
-type accountSnapshots struct {
+type ownerSnapshots struct {
 	budget *semaphore.Weighted
 	users  int // sending or waiting
 }
@@ -36,37 +43,39 @@ func newSnapshotLimit() *snapshotLimit {
 	return &snapshotLimit{
 		all:      semaphore.NewWeighted(snapshotBudget),
 		encoders: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
-		accounts: map[string]*accountSnapshots{},
+		owners:   map[owner]*ownerSnapshots{},
 	}
 }
 
 // run calls send once there is room for a snapshot of that many machines.
-func (l *snapshotLimit) run(ctx context.Context, account string, machines int, send func() error) error {
-	own := l.addUser(account, 1)
-	defer l.addUser(account, -1)
-	weight := int64(min(max(machines, minSnapshotWeight), accountSnapshotBudget))
+func (l *snapshotLimit) run(ctx context.Context, who owner, machines int, send func() error) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, maxSnapshotWait, errSnapshotsBusy)
+	defer cancel()
+	own := l.addUser(who, 1)
+	defer l.addUser(who, -1)
+	weight := int64(min(max(machines, minSnapshotWeight), ownerSnapshotBudget))
 	if err := own.Acquire(ctx, weight); err != nil {
-		return err
+		return context.Cause(ctx)
 	}
 	defer own.Release(weight)
 	if err := l.all.Acquire(ctx, weight); err != nil {
-		return err
+		return context.Cause(ctx)
 	}
 	defer l.all.Release(weight)
 	return send()
 }
 
-func (l *snapshotLimit) addUser(account string, delta int) *semaphore.Weighted {
+func (l *snapshotLimit) addUser(who owner, delta int) *semaphore.Weighted {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	a := l.accounts[account]
+	a := l.owners[who]
 	if a == nil {
-		a = &accountSnapshots{budget: semaphore.NewWeighted(accountSnapshotBudget)}
-		l.accounts[account] = a
+		a = &ownerSnapshots{budget: semaphore.NewWeighted(ownerSnapshotBudget)}
+		l.owners[who] = a
 	}
 	a.users += delta
 	if a.users == 0 {
-		delete(l.accounts, account)
+		delete(l.owners, who)
 	}
 	return a.budget
 }
