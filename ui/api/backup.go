@@ -55,14 +55,14 @@ func (s *Server) encryptedBackup(ctx context.Context, in *struct{ Body types.Bac
 	if err != nil {
 		return nil, err
 	}
+	if err := errors.Join(s.cfg.Membership.Backup(ctx, encrypter), encrypter.Close()); err != nil {
+		return nil, err
+	}
+	// Only now, so that a crash while the file is built does not count as a backup.
 	recordFailure, err := s.recordBackup(ctx, true)
 	if err != nil {
 		return nil, types.NewProblem(http.StatusConflict,
 			"the download cannot be recorded in the audit log: "+err.Error()+". Use lpmos backup instead")
-	}
-	if err := errors.Join(s.cfg.Membership.Backup(ctx, encrypter), encrypter.Close()); err != nil {
-		recordFailure()
-		return nil, err
 	}
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		if err := sendFile(response, s.downloadName("lpmos", "age"), file.Bytes()); err != nil {

@@ -138,6 +138,7 @@ export const views = {
     await node.api('networks/10.77.0.0/24', { set: { dns: '10.77.0.53,10.77.0.54', domain: 'example.org' } }, 'PATCH');
     await p.waitForSelector('[data-source=cluster]');
   } },
+  addresses: dialog(network, (p) => p.click('.tabs >> text=Addresses'), '.address-filter'),
   'network-edit': dialog(network, previewRange('10.77.0.130-10.78.0.9'), '[aria-invalid=true]'),
   'network-preview': dialog(network, previewRange('10.77.0.104-10.77.0.199'), '.subnet-preview'),
   cluster: page('#/c', '[data-node]'),

@@ -31,7 +31,8 @@ export class Page {
     root.replaceChildren(h('article.sheet', null, clusterHead('checks', this.again), h('div.host-checks', null, this.verdict, this.card,
       h('div.two', null,
         card({ title: 'More checks', says: 'On the host, this also finds which program holds a port, looks at the firewall and tries a boot.' }, command('sudo lpmos doctor')),
-        card({ title: 'Report a bug', says: 'On the host, this writes one file for a bug report, without secrets.' }, command('sudo lpmos support'))))));
+        card({ title: 'Report a bug', says: 'Attach this node’s support bundle, which contains no secrets.' },
+          h('a', { href: '#/settings/support' }, 'Get the support bundle'))))));
     this.load();
   }
 
