@@ -71,6 +71,7 @@ test('a truncated download is not saved', async (t) => {
   await once(server, 'listening');
   const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
   await page.route('**/backup/encrypted', (route) => route.continue({ url: `http://127.0.0.1:${port}/` }));
+  t.after(() => page.unroute('**/backup/encrypted'));
   await page.goto(`${base}/#/settings/backup`);
   await page.click('text=Download backup…');
   await Promise.all([once(server, 'request', { signal: AbortSignal.timeout(30000) }), submit(passphrase)]);
