@@ -5,7 +5,7 @@ import { api, Refused } from '../client/api.js';
 import { h, state } from './html.js';
 import { linked, manual } from './manual.js';
 import { phases } from '../list/row.js';
-import { text, phaseWord } from './text.js';
+import { phaseWord } from './text.js';
 
 let serial = 0;
 
@@ -123,6 +123,29 @@ export function ask(action, q) {
   (d.querySelector('input, select') ?? buttons.at(-1)).focus();
 }
 
+/** Not in text.js, since the first view does not need it. */
+const helpText = {
+  phaseMeans: {
+    expected: 'added, but not seen yet',
+    discovered: 'it has reported, and has no task',
+    waiting: 'waiting for you',
+    queued: 'waiting for the machine',
+    erasing: 'disks are being erased',
+    installing: 'the disk is being written',
+    installed: 'runs from its own disk, or from a boot profile that it boots every time',
+    erased: 'an erase has left it without a system',
+    failed: 'stopped with an error',
+    lost: 'its agent is not responding',
+  },
+  keys: [
+    ['/', 'search'], ['j  k', 'next, previous row'], ['Enter', 'open the machine'], ['a', 'review, approve or install'],
+    ['x', 'select; with Shift, a range'], ['*', 'select all that match'], ['i', 'install the selection'], ['v', 'list or racks'],
+    ['r', 'retry'], ['n', 'new install'], ['p', 'pause or resume updates'], ['g then o  m  i  p  n  c  a  s  u', 'go to overview, machines, images, presets, network, cluster, audit, settings, your account'],
+    ['?', 'this help'], ['Esc', 'back'],
+  ],
+  filterHelp: 'Words match names, labels, serials, MACs, addresses and images. role=worker, rack=r7,r8, name=web-*, state:waiting, power=off, disk:S4EV, memory>128G, health:bad, switch=leaf-7 and is:stalled narrow it; a leading minus excludes.',
+};
+
 /** Draws "g then m  i" as g, then m or i. @param {string} keys */
 function keyCaps(keys) {
   return keys.split(' then ').map((step, i) => [i > 0 && ', then ',
@@ -136,9 +159,9 @@ export function help() {
     title: 'Shortcuts and states', cancel: 'Close',
     body: [
       h('div.two', { tabIndex: 0, role: 'group', aria: { label: 'Keys and states' } },
-        h('table.plain', null, h('caption.vh', null, 'Keys'), h('tbody', null, text.keys.map(([k, what]) => h('tr', null, h('td', null, keyCaps(k)), h('td', null, what))))),
-        h('table.plain', null, h('caption.vh', null, 'States'), h('tbody', null, phases.map((p) => h('tr', null, h('td', null, state(p, phaseWord(p))), h('td', null, text.phaseMeans[p])))))),
-      h('p.soft', null, text.filterHelp, ' ', manual('command-line#filters')),
+        h('table.plain', null, h('caption.vh', null, 'Keys'), h('tbody', null, helpText.keys.map(([k, what]) => h('tr', null, h('td', null, keyCaps(k)), h('td', null, what))))),
+        h('table.plain', null, h('caption.vh', null, 'States'), h('tbody', null, phases.map((p) => h('tr', null, h('td', null, state(p, phaseWord(p))), h('td', null, helpText.phaseMeans[p])))))),
+      h('p.soft', null, helpText.filterHelp, ' ', manual('command-line#filters')),
     ],
   });
   dialog.classList.add('shortcuts');

@@ -4,18 +4,6 @@
 
 export const text = {
   title: 'LPMOS',
-  phaseMeans: {
-    expected: 'added, but not seen yet',
-    discovered: 'it has reported, and has no task',
-    waiting: 'waiting for you',
-    queued: 'waiting for the machine',
-    erasing: 'disks are being erased',
-    installing: 'the disk is being written',
-    installed: 'runs from its own disk, or from a boot profile that it boots every time',
-    erased: 'an erase has left it without a system',
-    failed: 'stopped with an error',
-    lost: 'its agent is not responding',
-  },
   action: {
     install: 'Install…', erase: 'Erase…', approve: 'Review…', reject: 'Reject', retry: 'Retry', scan: 'Scan again…', cancel: 'Cancel task',
     delete: 'Delete task', forget: 'Forget machine', resolve: 'Resolve…',
@@ -93,13 +81,6 @@ export const text = {
     audit: 'The audit log is empty.',
     timeline: 'This node has seen no boot events from it since the node started.',
   },
-  keys: [
-    ['/', 'search'], ['j  k', 'next, previous row'], ['Enter', 'open the machine'], ['a', 'review, approve or install'],
-    ['x', 'select; with Shift, a range'], ['*', 'select all that match'], ['i', 'install the selection'], ['v', 'list or racks'],
-    ['r', 'retry'], ['n', 'new install'], ['p', 'pause or resume updates'], ['g then o  m  i  p  n  c  a  s  u', 'go to overview, machines, images, presets, network, cluster, audit, settings, your account'],
-    ['?', 'this help'], ['Esc', 'back'],
-  ],
-  filterHelp: 'Words match names, labels, serials, MACs, addresses and images. role=worker, rack=r7,r8, name=web-*, state:waiting, power=off, disk:S4EV, memory>128G, health:bad, switch=leaf-7 and is:stalled narrow it; a leading minus excludes.',
   live: {
     lostLink: 'The connection to the node is lost.',
     gotLink: 'Connected again.',
