@@ -22,7 +22,7 @@ type batchDraft struct {
 	without  []string
 	roll     *fleet.RollPlan
 	rows     []*draftRow
-	warnings []types.Notice
+	warnings []string // about the batch as a whole
 
 	reinstall, installNew bool // as in fleet.CreateBatch
 }
@@ -119,11 +119,10 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 			added++
 		}
 	}
-	near, err := st.CheckRoom(added, fleet.SpecOf(d.settings))
+	d.warnings, err = st.CheckRoom(added, fleet.SpecOf(d.settings))
 	if err != nil {
 		return nil, err
 	}
-	d.warnings = view.Warnings(nearLimitTitle, near...)
 	d.checkRows()
 	s.checkHardware(d)
 	return d, nil
@@ -273,7 +272,7 @@ func (d *batchDraft) checkRows() {
 		if address := check.network.needs.Address; address != "" && row.err == nil {
 			if addresses[address]++; addresses[address] == 2 {
 				text := "the network configuration gives several machines the address " + address + "; write {{address}} to give each the one in its record"
-				d.warnings = append(d.warnings, view.Warnings(duplicateAddressTitle, text)...)
+				d.warnings = append(d.warnings, text)
 			}
 		}
 	}

@@ -33,10 +33,10 @@ func (s *Server) review(ctx context.Context, d *batchDraft) types.Review {
 	}
 	slices.Sort(images)
 	v.Image = cmp.Or(strings.Join(slices.Compact(images), ", "), d.settings.Image)
-	v.Warnings = append(takeCommonWarnings(v.Machines), view.NoticeTexts(d.warnings)...)
+	v.Warnings = append(takeCommonWarnings(v.Machines), d.warnings...)
 	v.ImageWaits = s.imageWaits(d)
 	showSettings(&v, d)
-	v.Notices = append(takeCommonNotices(v.Machines), d.warnings...)
+	v.Notices = takeCommonNotices(v.Machines)
 	showRoll(&v, d.roll)
 	v.Layouts = view.SharedLayouts(v.Machines)
 	v.Second = s.secondForTasks(ctx, d.state, approvable...)

@@ -11,7 +11,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/view"
 )
 
-// Titles of notices that have more than one source.
+// Titles of notices.
 const (
 	nearLimitTitle        = "Cluster is near a limit"
 	duplicateAddressTitle = "Duplicate IP address"

@@ -129,7 +129,7 @@ test('an install empties the other disks only when that is chosen', async (t) =>
   const { inventory: { disks } } = await node.api('machines/m-1');
   const page = await visit(t, `${node.url}#/m/m-1`);
   await page.click('[data-act=install]');
-  await page.waitForSelector('dialog .verdict:text-is("Will be erased")');
+  await page.waitForSelector('dialog .verdict:has-text("Will be erased and gets")');
   await page.click('dialog summary:has-text("More settings")');
   await page.selectOption('#f-erase_others', 'quick');
   await page.waitForSelector(`dialog [data-confirm]:has-text("Erase ${disks.length} disks and install")`);

@@ -4,7 +4,7 @@
 import { h, keep } from '../lib/html.js';
 import { bytes, plural } from '../lib/text.js';
 import { beforeAndAfter, lossHeadline } from '../review/picture.js';
-import { changesOf, groupsOf, losses } from '../review/plans.js';
+import { changesOf, countAtRisk, groupsOf, losses } from '../review/plans.js';
 import { canTick, hasConcern, isSafe } from './ticks.js';
 
 /**
@@ -44,7 +44,7 @@ export class ReviewGroups {
       { type: 'button', onclick: () => this.select((row) => loses(row) && !hasConcern(row), true) });
     // There is no "select all", so that disks with data are never included by accident.
     this.bulk = [
-      { loses: isSafe, what: 'nothing to lose', button: bulk(isSafe) },
+      { loses: isSafe, what: 'blank target disks', button: bulk(isSafe) },
       { loses: losesOnlyOS, what: 'an OS', button: bulk(losesOnlyOS) },
       { loses: losesData, what: 'data', button: bulk(losesData) },
     ];
@@ -72,7 +72,8 @@ export class ReviewGroups {
   /** @param {ReviewRow[]} rows @param {ReviewRow[]} selected */
   #paintSummary(rows, selected) {
     const lost = losses(rows.filter((row) => row.plan_hash));
-    keep(this.headline, lost, () => lossHeadline(lost));
+    const atRisk = countAtRisk(rows);
+    keep(this.headline, [lost, atRisk], () => lossHeadline(lost, atRisk));
     this.counts.textContent = `${selected.length} of ${plural(rows.length, 'machine', 'machines')} selected`;
     for (const { loses, what, button } of this.bulk) {
       const left = this.ticks.rows(({ row, ticked }) => !ticked && loses(row) && !hasConcern(row)).length;
@@ -127,7 +128,7 @@ class GroupCard {
     this.box.disabled = this.box.hidden;
     this.fold.hidden = !changes.length;
     this.fold.setAttribute('aria-expanded', String(this.showsSerials));
-    this.el.classList.toggle('has-data', losesData(first));
+    this.el.classList.toggle('has-data', losesData(first) || countAtRisk(rows) > 0);
     keep(this.title, [rows.length, doubtful], () => [h('b', null, plural(rows.length, 'machine', 'machines')), ' ',
       first.used && h('span.soft', null, first.image), ' ',
       doubtful > 0 && h('span.badge.bad', null, `${doubtful} not advised`), ' ',

@@ -21,7 +21,7 @@ import { losses } from '../review/plans.js';
 import { drawLayout } from '../review/layout.js';
 import { Notices } from '../review/notices.js';
 import { heldText, holderName } from '../pools/words.js';
-import { noticesFrom, noticesIn, noticesOfRow, topicsOf } from '../review/topics.js';
+import { noticesFrom, noticesOfRow, topicsOf } from '../review/topics.js';
 import { askForImage, split } from '../review/split.js';
 import { reviewSettings } from '../review/settings.js';
 import { plural, span, when } from '../lib/text.js';
@@ -183,7 +183,7 @@ class ReviewDialog {
 
   paintNotices() {
     const { review } = this, now = this.app.store.now(), rows = this.ticks.rows(() => true);
-    const common = noticesIn(review ?? {}), refused = this.onlyErases ? 'Cannot be erased' : 'Cannot be installed';
+    const common = review?.notices ?? [], refused = this.onlyErases ? 'Cannot be erased' : 'Cannot be installed';
     // Holders can only install their own machines, so an allocation is no news to them.
     const heldLevel = this.app.socket.who?.role === 'holder' ? 'routine' : 'warning';
     const noticed = rows.map((row) => ({
@@ -193,8 +193,10 @@ class ReviewDialog {
     }));
     this.notices.paint(topicsOf(noticed), rows.length > 1, now);
     const isSettled = this.batch && review?.machines.length === 0;
-    keep(this.about, [isSettled, review?.roll_text, review?.image_waits], () => [
+    const aboutBatch = review?.warnings?.filter((text) => !common.some((notice) => notice.text === text));
+    keep(this.about, [isSettled, aboutBatch, review?.roll_text, review?.image_waits], () => [
       isSettled && h('p', null, 'Nothing in this batch waits for an approval.'),
+      aboutBatch?.map((text) => h('p.note', null, sentence(text))),
       review?.image_waits?.map((text) => h('p.note', null, text)),
       review?.roll_text && h('p.note.info', null, review.roll_text)]);
     const reports = rows.filter((row) => row.start?.in_advance).map((row) => when(row.start?.reported_at));

@@ -13,7 +13,7 @@ import { shownPower } from '../review/start.js';
  *   image?: string, notices?: import('../review/topics.js').Notice[]}} ReviewRow
  * @typedef {import('../lib/text.js').Disk & {command: string, contents_text: string}} Emptied
  * @typedef {import('../lib/text.js').Disk & {becomes: string, contents_text: string}} Used
- * @typedef {{id: string, model: string, size_bytes: number, contents_text: string, kept_as?: string}} Other
+ * @typedef {{id: string, model: string, size_bytes: number, contents_text: string, role?: string, kept_as?: string}} Other
  * @typedef {{row: ReviewRow, ticked: boolean, declined?: boolean, changed?: boolean}} Line
  */
 

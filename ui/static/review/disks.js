@@ -76,7 +76,8 @@ function lossOf(d, holds) {
 export function planHeadline(offer) {
   const lost = { data: 0, os: 0, blank: 0 };
   for (const d of erasedDisks(offer.plan)) lost[lossOf(d, contentsOf(offer, d))]++;
-  return lossHeadline(lost);
+  const others = offer.others_at_risk ? offer.plan.untouched ?? [] : [];
+  return lossHeadline(lost, others.filter((/** @type {any} */ d) => !blank(d.contents) && !contentsOf(offer, d).read_only).length);
 }
 
 /** Every disk that a plan erases. @param {any} plan @returns {any[]} */

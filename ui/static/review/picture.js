@@ -7,14 +7,15 @@ import { lossLabel } from './contents.js';
 
 /** @typedef {import('./plans.js').Losses} Losses */
 
-/** @param {Losses} lost */
-export function lossHeadline(lost) {
+/** @param {Losses} lost @param {number} atRisk further disks, not blank, that the user data may erase */
+export function lossHeadline(lost, atRisk) {
   const total = lost.data + lost.os + lost.blank;
   /** @param {keyof Losses} what @param {string} tag @param {string} words */
   const badge = (what, tag, words) => lost[what] > 0 && [' ', h(tag, null, `${lost[what]} ${words}`)];
   const text = total ? `${plural(total, 'disk', 'disks')} to erase` : 'Nothing is erased yet';
   return h('div.loss-headline', null, h('h3', null, text),
-    badge('data', 'span.badge.bad', 'with data'), badge('os', 'span.badge.warn', 'with an OS'), badge('blank', 'span.badge', 'blank'));
+    badge('data', 'span.badge.bad', 'with data'), badge('os', 'span.badge.warn', 'with an OS'), badge('blank', 'span.badge', 'blank'),
+    atRisk > 0 && [' ', h('span.badge.bad', null, `${atRisk} more with data at risk`)]);
 }
 
 /**

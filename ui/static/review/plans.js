@@ -63,6 +63,9 @@ export function losses(rows) {
   return sum;
 }
 
+/** How many disks that are not blank the user data may erase. @param {ReviewRow[]} rows */
+export const countAtRisk = (rows) => rows.flatMap((row) => row.at_risk ?? []).filter((d) => d.role !== 'blank').length;
+
 /** Contents may differ only between disks that are safe, so a group never hides a loss. @param {Change} change */
 const keyOf = (change) => JSON.stringify({ ...change, ids: [], before: change.fate === 'stays' ? '' : change.before });
 
@@ -90,5 +93,5 @@ export function groupsOf(rows) {
 /** @param {Group} group */
 function rank({ changes, rows }) {
   const loses = (/** @type {keyof Losses} */ what) => changes.some((change) => change.loss === what);
-  return [loses('data'), rows.some(hasConcern), loses('os'), true].indexOf(true);
+  return [loses('data'), countAtRisk(rows) > 0, rows.some(hasConcern), loses('os'), true].indexOf(true);
 }

@@ -13,7 +13,7 @@ const levels = ['blocker', 'danger', 'warning', 'routine'];
 export const noticesFrom = (level, title, texts = []) => texts.flatMap((text) => (text ? [{ level, title, text }] : []));
 
 /** An older node sends only warnings. @param {{notices?: Notice[], warnings?: string[]}} response */
-export const noticesIn = ({ notices, warnings }) => notices ?? noticesFrom('warning', '', warnings);
+const noticesIn = ({ notices, warnings }) => notices ?? noticesFrom('warning', '', warnings);
 
 /** @param {ReviewRow} row @param {Notice[]} common @param {string} refused the title of a problem that has none */
 export function noticesOfRow(row, common, refused) {

@@ -10,7 +10,7 @@ const grouped = (...rows) => groupsOf(rows).map((group) => group.rows.map(({ nam
 
 test('machines that lose different things never share a group, and data comes first', () => {
   assert.deepEqual(grouped(row('a'), row('b'), withData('c', 'xfs "db"'), withData('d', 'xfs "db"'), withData('e', 'xfs "mail"')), ['e', 'cd', 'ab']);
-  assert.deepEqual(grouped(row('a', { at_risk: other('db') }), row('b', { at_risk: other('mail') })), ['a', 'b']);
+  assert.deepEqual(grouped(row('c'), row('a', { at_risk: other('db') }), row('b', { at_risk: other('mail') })), ['a', 'b', 'c']);
   assert.deepEqual(grouped(row('a'), row('b', { image: 'rocky' }), row('c', { concerns: ['worn'] })), ['ac', 'b']);
 });
 
