@@ -16,6 +16,8 @@ type shared struct {
 	flags map[uint64][]string
 	pci   map[uint64][]wire.PCIDevice
 	args  map[string]map[string]string
+
+	partitions map[uint64][]wire.Partition
 }
 
 // maxShared bounds each table, since unknown clients can make up strings. A full table is cleared.
@@ -29,12 +31,28 @@ func (s *shared) machine(m *Machine) {
 	m.Inventory = inv
 	s.inventory(inv)
 	s.spec(m.KeptSpec)
+	if inv != nil {
+		for i := range inv.Disks {
+			s.contents(&inv.Disks[i].Contents)
+		}
+	}
 }
 
 // task interns all of a task that was read from a snapshot.
 func (s *shared) task(t *Task) {
 	s.value(reflect.ValueOf(t).Elem())
 	s.firstBoot(t)
+	t.Spec.Tags = known(&s.args, plain.JSON(t.Spec.Tags), t.Spec.Tags)
+	if t.Plan != nil {
+		s.contents(&t.Plan.Erase.Contents)
+	}
+}
+
+// contents interns a partition table, which is the same on all disks of one size that got the same image.
+func (s *shared) contents(c *wire.Contents) {
+	if len(c.Partitions) > 0 {
+		c.Partitions = knownList(&s.partitions, c.Partitions)
+	}
 }
 
 // inventory interns an inventory that no reader has seen yet.
@@ -67,6 +85,8 @@ func (s *shared) firstBoot(t *Task) {
 func (s *shared) findings(all []wire.Finding) {
 	for i, f := range all {
 		all[i].Args = known(&s.args, plain.JSON(f.Args), f.Args)
+		all[i].Because = slices.Clone(f.Because) // another plan may share the list
+		s.findings(all[i].Because)
 	}
 }
 
