@@ -32,6 +32,7 @@ export class Store extends EventTarget {
     /** @type {Map<string, any>} */ this.batches = new Map();
     /** @type {any[]} */ this.nodes = [];
     /** How the cluster looks from the node, null without one. @type {any} */ this.cluster = null;
+    /** @type {{problems?: import('../overview/problems.js').Group[]}} */
     this.stats = {};
     this.index = 0;
     this.offset = 0;
