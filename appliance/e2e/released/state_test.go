@@ -184,7 +184,6 @@ var unsetIn3afa03ff = []string{
 
 // addedIn3afa03ff lists the fields that 913f219e did not have and 3afa03ff has.
 var addedIn3afa03ff = []string{
-	"fleet.shared.args",
 	"fleet.State.siteRun",
 	"fleet.SiteRun.Number",
 	"fleet.SiteRun.ID",
