@@ -72,16 +72,6 @@ type socketLine struct {
 	sent    atomic.Int64 // bytes, roughly, since keepAlive last looked
 }
 
-func (l *socketLine) send(ctx context.Context, frame []byte) error {
-	if err := context.Cause(ctx); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.timeout)
-	defer cancel()
-	l.sent.Add(int64(len(frame)))
-	return l.conn.Write(ctx, websocket.MessageText, frame)
-}
-
 func (l *socketLine) stream(ctx context.Context, write func(*bufio.Writer) error) error {
 	writing, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
