@@ -84,7 +84,7 @@ export class Lines {
   }
 }
 
-/** What needs a person comes first, worst first. Other rows keep their place from one stage to the next. @param {Row} row */
+/** Rows that need attention come first, worst first. Other rows keep their place from one stage to the next. @param {Row} row */
 function defaultOrder(row) {
   if (row.group === 'needs') return `1${natural(String(row.problems[0].rank))}`;
   return row.unseen ? '2' : '3';
