@@ -72,7 +72,7 @@ export class App {
   whyNotUse = (machine) => {
     const { who } = this.socket, pool = machine?.pool;
     if (!pool || pool.only_listed) return this.why();
-    return this.why('holder') || (holds(who, pool) || who?.role === 'admin' ? '' : 'Only its holder or an admin can use this machine.');
+    return this.why('holder') || (holds(who, pool) || who?.role === 'admin' ? '' : 'Only the holder or an admin can use this machine.');
   };
 
   /** Every change opens a dialog that says what will happen. @param {string} action @param {import('./list/row.js').Row|null} row */
@@ -91,7 +91,7 @@ export class App {
 
   /** Loads a module, or tells the user that it cannot. @param {string} name @returns {Promise<any>} */
   load(name) {
-    return import(`./${name}.js`).catch((e) => this.header.warn(`Part of the dashboard could not be loaded. Reload the page. (${e})`));
+    return import(`./${name}.js`).catch((e) => this.header.warn(`Failed to load the dashboard. Reload the page. (${e})`));
   }
 
   /** Asks for a paint at the next frame. */

@@ -35,14 +35,14 @@ export function cancelQuestion(rows) {
   if (rows.some((r) => r.task?.erase)) {
     return {
       button: 'Cancel tasks', cancel: 'Go back', danger: true,
-      says: ['A disk that is stopped half way does not boot, may still hold data, and gets no certificate. A sanitize that has begun goes on by itself.',
-        writing.length > 0 && `Under way now: ${someOf(writing)}.`],
+      says: ['A partially erased disk will not boot, may still contain data and gets no erase certificate. A sanitize command that has already started cannot be stopped.',
+        writing.length > 0 && `In progress: ${someOf(writing)}.`],
     };
   }
   return {
     button: 'Cancel installs', cancel: 'Go back', danger: true,
-    says: ['A disk that is being written will not boot until its install is retried. Other disks stay as they are.',
-      writing.length > 0 && `Being written now: ${someOf(writing)}.`],
+    says: ['A disk that is being written will not boot until its install is retried. Other disks are not affected.',
+      writing.length > 0 && `In progress: ${someOf(writing)}.`],
   };
 }
 
@@ -53,15 +53,15 @@ const questions = {
     // A failed start is repeated as it was approved, so there is nothing to choose.
     const onlyStarts = rows.every((r) => r.machine.approved_install), restart = restartChoice(rows, onlyStarts);
     return {
-      title: `Try ${which} again?`, button: 'Retry', body: [!onlyStarts && restart.el], request: () => ({ restart: restart.chosen() }),
-      says: [rows.length === 1 && rows[0].says && `Last time: ${rows[0].says}.`, !onlyStarts && 'A task that needs a new plan erases nothing before that is approved.'],
+      title: `Retry ${which}?`, button: 'Retry', body: [!onlyStarts && restart.el], request: () => ({ restart: restart.chosen() }),
+      says: [rows.length === 1 && rows[0].says && `Last attempt: ${rows[0].says}.`, !onlyStarts && 'If a task needs a new plan, nothing is erased until that plan is approved.'],
     };
   },
   scan(which, rows) {
     const restart = restartChoice(rows, true);
     return {
       title: `Scan the disks of ${which} again?`, button: 'Scan again', body: [restart.el], request: () => ({ restart: restart.chosen() }),
-      says: 'The agent reports the disks anew. Nothing is erased before the new plan is approved.',
+      says: 'The agent refreshes the disk inventory. Nothing is erased until the new plan is approved.',
     };
   },
   power_on: (which, rows) => powerQuestion('on', which, rows),
@@ -83,17 +83,17 @@ const questions = {
     const question = accountQuestion(shown.map((r, i) => ({ id: r.machine.id, name: r.name, address: bmcs[i].claimed })));
     return { ...question, says: [...question.says, open.length > shown.length && `Repeat this for the other ${machines(open.length - shown.length)}.`] };
   },
-  protect: (which) => ({ title: `Protect ${which}?`, button: 'Protect', says: 'Nobody can install, erase or remove a protected machine until an admin unprotects it. Waiting approvals are cancelled.' }),
+  protect: (which) => ({ title: `Protect ${which}?`, button: 'Protect', says: 'A protected machine cannot be installed, erased or removed until an admin unprotects it. Pending approvals are canceled.' }),
   unprotect: (which, rows) => ({
-    title: `Unprotect ${which}?`, button: 'Unprotect', danger: true, says: 'An approved install can then erase a disk, as on any other machine.',
+    title: `Unprotect ${which}?`, button: 'Unprotect', danger: true, says: 'Approved installs will be able to erase disks on the selected machines again.',
     body: pendingErases(rows.map((r) => r.machine)),
   }),
-  forget: (which) => ({ title: `Forget ${which}?`, button: 'Forget', danger: true, says: 'Names, labels, notes and reserved addresses are deleted. Disks are not touched, and certificates of erases are kept. A machine that netboots again appears as a new one.' }),
+  forget: (which) => ({ title: `Forget ${which}?`, button: 'Forget', danger: true, says: 'Names, labels, notes and IP reservations are deleted. Disks and erase certificates are not affected. A machine that boots from the network again appears as a new machine.' }),
   label(which) {
     const input = textInput({ required: true, placeholder: 'rack=r7 role=worker' });
     return {
       title: `Label ${which}`, button: 'Set labels', request: () => ({ action: 'edit', record: { labels: parseLabels(input.value) } }),
-      body: [field('labels', 'Labels', input, 'Other labels stay. To remove one, leave its value empty: role=')],
+      body: [field('labels', 'Labels', input, 'Other labels are kept. To remove a label, leave its value empty: role=')],
     };
   },
   async boot(which, rows) {
@@ -103,8 +103,8 @@ const questions = {
     const choice = h('select', null, options(profiles.filter((p) => !p.erases && p.kind !== 'loader').map((p) => [p.name, [p.name, p.text].filter(Boolean).join(': ')])));
     return {
       title: `Boot ${which} once into…`, button: 'Boot once', request: () => ({ profile: choice.value, restart: restart.chosen() }),
-      says: 'Applies to each machine’s next netboot within an hour. Those that are off and have a BMC are powered on.',
-      body: [field('profile', 'Boot profile', choice, 'A boot profile that may erase is approved on each machine’s page.'), restart.el],
+      says: 'Applies to each machine’s next network boot within one hour. Machines with a BMC are powered on if needed.',
+      body: [field('profile', 'Boot profile', choice, 'Boot profiles that can erase disks must be approved on each machine’s page.'), restart.el],
     };
   },
 };
@@ -113,7 +113,7 @@ const questions = {
 function parseLabels(text) {
   return Object.fromEntries((text.match(/(?:"[^"]*"|[^\s,])+/g) ?? [text]).map((word) => {
     const pair = /^([^="]+)=(?:"([^"]*)"|([^"]*))$/.exec(word);
-    if (!pair) throw new Refused(0, { detail: `“${word}” is not a label. Write key=value, with quotes around a value that has spaces.` });
+    if (!pair) throw new Refused(0, { detail: `Invalid label “${word}”. Use key=value, and quote values that contain spaces.` });
     return [pair[1], pair[2] ?? pair[3]];
   }));
 }
@@ -123,8 +123,8 @@ export function showRefusals(outcomes) {
   const refused = outcomes.filter((o) => o.problem);
   if (!refused.length) return;
   show({
-    title: `Not done for ${refused.length} of ${machines(outcomes.length)}`, cancel: 'Close',
-    body: [refused.length < outcomes.length && h('p', null, 'The rest went ahead.'),
+    title: `Skipped ${refused.length} of ${machines(outcomes.length)}`, cancel: 'Close',
+    body: [refused.length < outcomes.length && h('p', null, 'The action was applied to the other machines.'),
       h('dl.facts.refusals', { tabIndex: 0 }, refused.map((o) => [h('dt', null, o.name), h('dd', null, o.problem)]))],
   }).querySelector('button')?.focus();
 }
@@ -188,6 +188,6 @@ export async function run(app, action, ids) {
       done: (answer) => showRefusals(answer.machines),
     });
   } catch (e) {
-    show({ title: 'Nothing was done', narrow: true, cancel: 'Close', body: errorNote(e) });
+    show({ title: 'Action failed', narrow: true, cancel: 'Close', body: errorNote(e) });
   }
 }

@@ -26,7 +26,7 @@ await styles('batch/page.css');
 
 /** The sign and the word of each state, in the order of the table. @type {Record<string, [string, string]>} */
 const looks = {
-  failed: ['failed', 'failed'], left_out: ['discovered', 'left out'], waiting: ['waiting', 'waiting'], queued: ['queued', 'queued'],
+  failed: ['failed', 'failed'], left_out: ['discovered', 'skipped'], waiting: ['waiting', 'waiting'], queued: ['queued', 'queued'],
   running: ['installing', 'running'], written: ['installing', 'written'], up: ['installed', 'up'], erased: ['erased', 'erased'],
 };
 
@@ -76,7 +76,7 @@ export class Page {
       this.batch = await api.batch(this.id);
       this.items = [...this.batch.machines ?? []].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
       this.heading.textContent = this.title = this.batch.erase
-        ? `Erase of ${machines(this.batch.total)} by method ${this.batch.erase}` : `${this.batch.image} on ${machines(this.batch.total)}`;
+        ? `Erase ${machines(this.batch.total)} (${this.batch.erase})` : `${this.batch.image} on ${machines(this.batch.total)}`;
       this.wrong.replaceChildren();
     } catch (e) {
       if (this.batch && e instanceof Refused && e.status === 404) this.batch.actions = [];
@@ -143,18 +143,18 @@ export class Page {
   menuItems() {
     const { id, batch: { actions, erase } } = this, why = this.app.why('holder'), tasks = erase ? 'erases' : 'installs';
     const reject = () => ask('reject', {
-      title: `Reject the ${tasks} that wait for an approval?`, button: 'Reject', says: 'Nothing is written. Their tasks stay and can be retried.', run: () => api.rejectBatch(id),
+      title: `Reject the ${tasks} awaiting approval?`, button: 'Reject', says: 'Nothing is written. You can retry the tasks later.', run: () => api.rejectBatch(id),
     });
     const cancel = () => ask('cancel', {
-      title: `Cancel the unfinished ${tasks} of this batch?`, ...cancelQuestion(this.items.map((item) => this.row(item)).filter(Boolean)), run: () => api.cancelBatch(id),
+      title: `Cancel the unfinished ${tasks} in this batch?`, ...cancelQuestion(this.items.map((item) => this.row(item)).filter(Boolean)), run: () => api.cancelBatch(id),
     });
     return [
       ...this.nextSteps().filter((step, i) => !isButton(step, i)), rule,
-      { label: 'Show in the list', hint: 'Its machines, to filter and select', href: `#/?q=${encodeURIComponent(`batch=${id}`)}` },
+      { label: 'Show in machine list', hint: 'Filter and select the machines in this batch', href: `#/?q=${encodeURIComponent(`batch=${id}`)}` },
       { label: 'Audit log', hint: 'Who approved what, and when', href: `#/a?batch=${encodeURIComponent(id)}` },
-      erase && { label: 'Certificates', hint: 'One for each erased machine', href: `#/certificates/${encodeURIComponent(id)}` }, rule,
-      actions.includes('reject') && { label: 'Reject…', hint: 'Say no to the plans that wait. What is approved goes on.', act: 'reject', why, run: reject },
-      actions.includes('cancel') && { label: 'Cancel the rest…', hint: 'Stop every unfinished task, also those that are writing', act: 'cancel', why, risky: true, run: cancel },
+      erase && { label: 'Certificates', hint: 'Erase certificates for this batch', href: `#/certificates/${encodeURIComponent(id)}` }, rule,
+      actions.includes('reject') && { label: 'Reject…', hint: 'Reject pending plans. Approved tasks continue.', act: 'reject', why, run: reject },
+      actions.includes('cancel') && { label: 'Cancel remaining tasks…', hint: 'Stop all unfinished tasks, even during a disk write', act: 'cancel', why, risky: true, run: cancel },
     ];
   }
 }

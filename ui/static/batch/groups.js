@@ -131,8 +131,8 @@ class GroupCard {
     this.el.classList.toggle('has-data', losesData(first) || countAtRisk(rows) > 0);
     keep(this.title, [rows.length, doubtful], () => [h('b', null, plural(rows.length, 'machine', 'machines')), ' ',
       first.used && h('span.soft', null, first.image), ' ',
-      doubtful > 0 && h('span.badge.bad', null, `${doubtful} not advised`), ' ',
-      !first.plan_hash && h('span.soft', null, 'Only a task is created now. Approve the disks after the netboot.')]);
+      doubtful > 0 && h('span.badge.bad', null, `${doubtful} not recommended`), ' ',
+      !first.plan_hash && h('span.soft', null, 'This only creates tasks. Approve each plan after the machine boots from the network.')]);
     keep(this.picture, [changes, largest], () => drawChanges(changes, largest));
   }
 
@@ -161,7 +161,7 @@ class GroupCard {
     member.box.disabled = !canTick(row);
     member.el.classList.toggle('not-advised', hasConcern(row));
     keep(member.name, [nameOf(row), turn, line?.changed, hasConcern(row)], () => [nameOf(row),
-      hasConcern(row) && h('span', { role: 'img', aria: { label: 'not advised' } }, '\u00a0!'),
+      hasConcern(row) && h('span', { role: 'img', aria: { label: 'not recommended' } }, '\u00a0!'),
       turn && h('span.soft', { title: 'Position in the rollout' }, ` #${turn}`), line?.changed && h('b.warn', null, ' changed')]);
     const disks = this.showsSerials ? changesOf(row) : [];
     keep(member.more, disks, () => disks.map((d) =>
@@ -191,7 +191,7 @@ function setChildren(parent, children) {
 
 /** @param {import('../review/plans.js').Change[]} changes @param {number} largest */
 function drawChanges(changes, largest) {
-  if (!changes.length) return h('p.soft', null, 'The disks are not known yet.');
+  if (!changes.length) return h('p.soft', null, 'No disk inventory yet.');
   const heads = h('div.plan-disk.plan-columns', { aria: { hidden: 'true' } }, h('span', null, 'Disk'),
     h('div.change', null, h('span', null, 'Before'), h('span'), h('span', null, 'After')));
   return [heads, changes.map((change) => {

@@ -6,7 +6,7 @@ import { took } from './time.js';
 
 /** @typedef {{id: string, label: string, parts: string[]}} Phase parts are the keys of took_ms that it covers */
 
-const boot = { id: 'boot', label: 'Netboot', parts: ['power', 'firmware', 'other', 'agent'] };
+const boot = { id: 'boot', label: 'Network boot', parts: ['power', 'firmware', 'other', 'agent'] };
 
 /** @param {boolean} onlyErases @returns {Phase[]} */
 export function phasesOf(onlyErases) {

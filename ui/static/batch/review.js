@@ -69,7 +69,7 @@ class ReviewDialog {
     this.layouts = h('div');
     this.second = h('div', { id: 'second', aria: { live: 'polite' } });
     this.age = h('div.review-age.soft');
-    this.about = h('div', { aria: { live: 'polite' } }, h('p.soft', null, 'Looking at the disks…'));
+    this.about = h('div', { aria: { live: 'polite' } }, h('p.soft', null, 'Checking disks…'));
     this.wrong = h('div');
     this.refusal = h('div');
     this.news = h('div.review-news', { role: 'alert' });
@@ -176,7 +176,7 @@ class ReviewDialog {
     const layouts = review?.storage_layouts ?? [];
     keep(this.layouts, layouts, () => reviewLayouts(layouts, review?.machines ?? []));
     const changed = this.ticks.rows((line) => line.changed).map((row) => row.name);
-    keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Changed while you were reading, and deselected: '), someOf(changed)));
+    keep(this.news, changed, () => changed.length && h('p', null, h('b', null, 'Deselected because the plan changed: '), someOf(changed)));
     this.groups.paint(Boolean(review?.roll));
     this.paintFooter();
   }
@@ -195,7 +195,7 @@ class ReviewDialog {
     const isSettled = this.batch && review?.machines.length === 0;
     const aboutBatch = review?.warnings?.filter((text) => !common.some((notice) => notice.text === text));
     keep(this.about, [isSettled, aboutBatch, review?.roll_text, review?.image_waits], () => [
-      isSettled && h('p', null, 'Nothing in this batch waits for an approval.'),
+      isSettled && h('p', null, 'Nothing in this batch is waiting for approval.'),
       aboutBatch?.map((text) => h('p.note', null, sentence(text))),
       review?.image_waits?.map((text) => h('p.note', null, text)),
       review?.roll_text && h('p.note.info', null, review.roll_text)]);
@@ -216,18 +216,18 @@ class ReviewDialog {
     if (!reason || (ticked || all) <= after) return undefined;
     const admin = this.app.socket.who?.role === 'admin';
     const mayLift = admin && this.policy.second_approver === 'cap';
-    if (mayLift && this.overCap) return { headline: 'The cap is lifted for this batch only.', text: 'Your approval is enough. The policy stays as it is.', lifted: true };
-    if (!first) return { headline: 'This takes two people.', policy: reason, until, mayLift, waits: true };
-    if (!refusal) return { headline: `${first} has approved this.`, text: 'Yours is the second approval, and erasing begins with it.' };
-    return { headline: `${first} has approved this.`, text: notYours(refusal), mayLift, barred: true };
+    if (mayLift && this.overCap) return { headline: 'The cap is lifted for this batch only.', text: 'No second approval is required. The policy is unchanged.', lifted: true };
+    if (!first) return { headline: 'Two approvals are required.', policy: reason, until, mayLift, waits: true };
+    if (!refusal) return { headline: `${first} approved this.`, text: 'Erasing starts when you give the second approval.' };
+    return { headline: `${first} approved this.`, text: notYours(refusal), mayLift, barred: true };
   }
 
   paintFooter() {
     const { plans, confirm, shutdowns } = this.ticks.approval(), second = this.secondPerson();
     const { data: withData, os: withOS } = losses(this.ticks.rows((line) => line.ticked && line.row.plan_hash));
-    const why = this.app.why('holder') || (second?.barred ? 'Waiting for a second person.' : '');
+    const why = this.app.why('holder') || (second?.barred ? 'Waiting for a second approver.' : '');
     const stale = this.failed || this.edits !== this.answered;
-    const idle = plans.length ? 'Nothing is erased yet.' : 'No machine is selected.';
+    const idle = plans.length ? 'Nothing is erased yet.' : 'No machines selected.';
     // Where both numbers are the same, it is typed once.
     const both = shutdowns > 1 && shutdowns === confirm, running = plural(shutdowns, 'running machine', 'running machines');
     keep(this.prompt, [why, confirm, withData, withOS, both, idle], () => why || (confirm
@@ -241,9 +241,9 @@ class ReviewDialog {
     this.groups.el.setAttribute('aria-busy', String(stale));
     const onlyTasks = !confirm && plans.length > 0;
     this.go.className = onlyTasks && !shutdowns ? 'primary' : 'danger';
-    const does = this.onlyErases ? `Erase by method ${this.review?.erase ?? ''}` : `Erase and install ${this.review?.image ?? ''}`;
-    const label = onlyTasks ? 'Create tasks, approve later' : second?.waits ? 'Approve as the first of two' : does;
-    this.go.textContent = shutdowns ? `${label} (restarts ${machines(shutdowns)})` : label;
+    const does = this.onlyErases ? `Erase disks${this.review?.erase ? ` (${this.review.erase})` : ''}` : `Erase and install ${this.review?.image ?? ''}`;
+    const label = onlyTasks ? 'Create tasks, approve later' : second?.waits ? 'Give first approval' : does;
+    this.go.textContent = shutdowns ? `${label} (reboots ${machines(shutdowns)})` : label;
     const disksCounted = onlyTasks || this.typed.value.trim() === String(confirm);
     const shutdownsCounted = this.shutdownsField.hidden || this.typedShutdowns.value.trim() === String(shutdowns);
     this.go.disabled = Boolean(why) || stale || this.busy || !plans.length || !disksCounted || !shutdownsCounted;

@@ -9,8 +9,8 @@ import { h } from '../lib/html.js';
 export function rollFields(changed) {
   const atATime = textInput({ inputMode: 'numeric', placeholder: 'all' });
   const ready = textInput({ maxLength: 500 }), drain = textInput({ maxLength: 64 });
-  const further = [field('roll.ready', 'Then wait for', ready, 'A port of each machine, or a URL such as http://{address}:8080/healthz.'),
-    field('roll.drain', 'Drain with webhook', drain, 'It is asked before each shutdown.')];
+  const further = [field('roll.ready', 'Readiness check', ready, 'Wait for a port on each machine, or for a URL such as http://{address}:8080/healthz.'),
+    field('roll.drain', 'Drain webhook', drain, 'Called before each machine is shut down.')];
   const fold = () => further.forEach((el) => { el.hidden = !atATime.value; });
   fold();
   return {
@@ -21,9 +21,9 @@ export function rollFields(changed) {
 }
 
 const steps = [
-  { act: 'pause', label: 'Pause', says: 'No further machine is shut down. Those that are down are finished.' },
-  { act: 'resume', label: 'Resume', says: 'The next machines are shut down and installed, as approved.' },
-  { act: 'skip', label: 'Skip and continue', says: 'The machines that block the rollout are left as they are, even if they are down. The next machines are shut down.' },
+  { act: 'pause', label: 'Pause', says: 'No more machines will be shut down. Installs in progress will complete.' },
+  { act: 'resume', label: 'Resume', says: 'The remaining machines will be shut down and installed as approved.' },
+  { act: 'skip', label: 'Skip and continue', says: 'Machines that block the rollout are skipped, even if they are down. The next machines will then be shut down.' },
 ];
 
 /** @param {{id: string, actions: string[]}} batch @param {string} why @returns {import('../lib/menu.js').Item[]} */

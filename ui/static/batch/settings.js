@@ -89,7 +89,7 @@ export class BatchSettings {
   #paint() {
     const { preset } = this, s = this.form.read();
     this.save.hidden = !s.ssh_keys || String(s.ssh_keys) === String(this.#base.ssh_keys) || Boolean(this.own && !preset);
-    this.save.textContent = preset ? `Save keys in the preset ${preset.name}` : 'Save keys as the default preset';
+    this.save.textContent = preset ? `Save keys to preset ${preset.name}` : 'Save keys as the default preset';
     this.gist.textContent = [s.names ?? preset?.names, `disk: ${s.disk ?? this.form.disk.placeholder}`, s.erase_others && 'erases the other disks',
       s.mirror && 'mirror', s.data && 'data disks', !this.form.keepsOwnNetworks && describeNetwork(s), (s.user_data ?? preset?.user_data) && 'user data', s.fast_boot && 'fast boot'].filter(Boolean).join(' · ');
   }

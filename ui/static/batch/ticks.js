@@ -55,7 +55,7 @@ export class Ticks {
   take(rows, asked, ordered) {
     const here = new Set(rows.map((row) => row.machine_id));
     const gone = [...this.lines.values()].filter(({ row }) => !here.has(row.machine_id))
-      .map(({ row: { machine_id, name } }) => ({ machine_id, name, hostname: '', has_data: false, problem: 'it no longer waits for this approval' }));
+      .map(({ row: { machine_id, name } }) => ({ machine_id, name, hostname: '', has_data: false, problem: 'the machine is no longer waiting for this approval' }));
     let differs = false;
     for (const row of /** @type {ReviewRow[]} */ ([...rows, ...gone]).sort((a, b) => (ordered ? 0 : urgency(a) - urgency(b)))) {
       const old = this.lines.get(row.machine_id);

@@ -10,14 +10,14 @@ import { duration, plural } from '../lib/text.js';
 
 /** The name of each part, and what it covers. @type {Record<string, [string, string]>} */
 const parts = {
-  power: ['Power', 'until it is switched on'],
-  firmware: ['Firmware', 'until it netboots'],
-  other: ['Other', 'such as a start by hand'],
-  agent: ['Agent', 'until it begins on the disk'],
+  power: ['Power', 'until power-on'],
+  firmware: ['Firmware', 'until network boot'],
+  other: ['Other', 'such as a manual power-on'],
+  agent: ['Agent', 'until the first disk write'],
   write: ['Write', 'until the image is verified'],
-  erase: ['Erase', 'until the disks are empty'],
-  first_boot: ['First boot', 'until the system reports'],
-  total: ['Total', 'from the approval'],
+  erase: ['Erase', 'until the disks are erased'],
+  first_boot: ['First boot', 'until the OS reports its first boot'],
+  total: ['Total', 'since approval'],
 };
 
 /** @param {number} ms */
@@ -35,6 +35,6 @@ export function timeCard(spent, items) {
       h('div.batch-took', null, h('span', null, took(p.median_ms)), h('span', { aria: { hidden: 'true' } }, bar))];
     return several ? [...cells, [h('span', null, took(p.slowest_ms)), ' ', h('a', { href: `#/m/${id}` }, p.slowest)]] : cells;
   });
-  return card({ title: 'Where the time went', actions: manual('installing#where-the-time-went', 'How it is measured') },
-    table(several ? ['Part', 'Median', 'Slowest'] : ['Part', 'Time'], rows));
+  return card({ title: 'Time by phase', actions: manual('installing#where-the-time-went', 'How it is measured') },
+    table(several ? ['Phase', 'Median', 'Slowest'] : ['Phase', 'Time'], rows));
 }

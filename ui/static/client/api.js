@@ -8,7 +8,7 @@ import { shownIndex } from './feed.js';
 export class Refused extends Error {
   /** @param {number} status @param {any} problem */
   constructor(status, problem) {
-    super(problem?.detail || problem?.title || `the node answered ${status}`);
+    super(problem?.detail || problem?.title || `the node returned HTTP ${status}`);
     this.status = status;
     /** @type {string[]} What differs from what was approved. */
     this.changed = problem?.changed ?? [];
@@ -21,7 +21,7 @@ export class Refused extends Error {
   }
 }
 
-const unreachable = 'The node could not be reached. Nothing was done. Try again when the light at the top says live.';
+const unreachable = 'Cannot reach the node. No changes were made. Try again when the connection status shows “live”.';
 
 /** @param {string} method @param {string} path @param {any} [body] sent as JSON, unless it is a Blob @param {AbortSignal} [signal] */
 export async function call(method, path, body, signal) {
@@ -136,7 +136,7 @@ export const api = {
         else reject(new Refused(x.status, data));
       };
       x.onerror = () => reject(new Refused(0, { detail: 'The upload was interrupted and nothing was saved. Upload the file again.' }));
-      x.onabort = () => reject(new Refused(0, { detail: 'The upload was stopped and nothing was saved.' }));
+      x.onabort = () => reject(new Refused(0, { detail: 'The upload was canceled and nothing was saved.' }));
       signal.addEventListener('abort', () => x.abort());
       x.send(file);
     });

@@ -8,7 +8,7 @@ import { Refused } from './api.js';
  * @param {string} path @param {{body?: object, signal?: AbortSignal}} request @returns {Promise<string>} the file's name
  */
 export async function download(path, { body, signal }) {
-  const unreachable = () => { throw new Refused(0, { detail: 'The node could not be reached. Try again when the light at the top says live.' }); };
+  const unreachable = () => { throw new Refused(0, { detail: 'Cannot reach the node. Try again when the connection status shows “live”.' }); };
   const res = await fetch(`/api/v1${path}`, { method: 'POST', signal, headers: { 'Content-Type': 'application/json' }, body: body && JSON.stringify(body) }).catch(unreachable);
   if (!res.ok) throw new Refused(res.status, await res.json().catch(() => null));
   const name = /filename="([^"]+)"/.exec(res.headers.get('Content-Disposition') ?? '')?.[1] ?? 'download';

@@ -31,7 +31,7 @@ export class Console {
   #retryAt = 0;
   #pause = 1000;
   #view = new TerminalView((keys) => this.#send(keys), 'console-help');
-  #source = choice(['Serial console', 'Agent’s log'], () => this.#connect());
+  #source = choice(['Serial console', 'Agent log'], () => this.#connect());
   #size = choice(sizes, () => this.#connect());
   #status = h('p.console-state', { role: 'status' });
   #notice = h('span.soft', { role: 'status' });
@@ -76,7 +76,7 @@ export class Console {
     const path = `/api/v1/machines/${encodeURIComponent(this.id)}/console?agent=${this.#source.selectedIndex === 1}`;
     const socket = this.#socket = new WebSocket(location.origin.replace(/^http/, 'ws') + path);
     let source = '';
-    this.#say('Connecting.', 'waiting');
+    this.#say('Connecting…', 'waiting');
     socket.onmessage = (e) => {
       const frame = JSON.parse(e.data);
       if (frame.error) {
@@ -89,7 +89,7 @@ export class Console {
       this.#view.write(frame.output ?? '');
     };
     socket.onclose = (e) => {
-      if (!e.wasClean || e.code === 1001) this.#say('The connection to the node was lost. Trying again.', 'failed');
+      if (!e.wasClean || e.code === 1001) this.#say('Lost connection to the node. Reconnecting…', 'failed');
       this.#socket = null;
       this.#retryAt = performance.now() + this.#pause;
       this.#pause = Math.min(2 * this.#pause, 15000);
@@ -105,8 +105,8 @@ export class Console {
     this.#view.input.disabled = this.#keys.hidden = !serial;
     this.#sources.hidden &&= !serial;
     this.#help.textContent = serial
-      ? 'Click the screen to type. Shift+Tab or Ctrl+] leaves it. Ctrl+C copies selected text, Ctrl+V pastes. Everyone who has this console open shares the screen.'
-      : 'The agent sends these lines itself, so they do not prove which machine it runs on. Read the pairing code on the machine’s screen or serial console.';
+      ? 'Click the screen to type. Shift+Tab or Ctrl+] releases the keyboard. Ctrl+C copies selected text, Ctrl+V pastes. Everyone who has this console open shares the screen.'
+      : 'This log comes from the agent and does not prove the machine’s identity. To verify it, check the pairing code on the machine’s screen or serial console.';
   }
 
   /** @param {string} text @param {string} how a state of the console */
@@ -122,7 +122,7 @@ export class Console {
     if (this.#socket?.readyState !== WebSocket.OPEN) {
       this.#notice.textContent = 'Not connected. Nothing was sent.';
     } else if (bytes.length > maxPaste) {
-      this.#notice.textContent = 'At most 64 KiB can be pasted. Nothing was sent.';
+      this.#notice.textContent = 'Pasted text exceeds the limit of 64 KiB. Nothing was sent.';
     } else {
       this.#notice.textContent = '';
       for (let i = 0; i < bytes.length; i += maxMessage) this.#socket.send(bytes.subarray(i, i + maxMessage));

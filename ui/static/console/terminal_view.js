@@ -43,7 +43,7 @@ export class TerminalView {
     this.send = send;
     /** @type {HTMLTextAreaElement} */
     this.input = h('textarea.vh', {
-      disabled: true, spellcheck: false, autocapitalize: 'off', autocomplete: 'off', aria: { label: 'Type on the console', describedby: help },
+      disabled: true, spellcheck: false, autocapitalize: 'off', autocomplete: 'off', aria: { label: 'Console input', describedby: help },
       onkeydown: this.#key, oninput: this.#text, oncompositionend: this.#text,
     });
     /** @type {HTMLElement} */

@@ -20,7 +20,7 @@ import { plural, stamp } from '../lib/text.js';
  */
 
 /** The sign and the words of each result. @type {Record<string, [string, string]>} */
-const looks = { sanitized: ['erased', 'sanitized'], partial: ['waiting', 'partly sanitized'], quick: ['discovered', 'not sanitized'], none: ['failed', 'not erased'] };
+const looks = { sanitized: ['erased', 'sanitized'], partial: ['waiting', 'partially sanitized'], quick: ['discovered', 'not sanitized'], none: ['failed', 'not erased'] };
 
 /** @param {string} of @returns {Promise<List>} */
 const fetchList = (of) => call('GET', `/certificates?${new URLSearchParams(of ? { of } : {})}`);
@@ -34,8 +34,8 @@ const tellsOfOne = (frame) => frame.type === 'hardware' || causes.includes(frame
 function cells(c) {
   const link = (/** @type {string} */ path, /** @type {string} */ label) =>
     h('a.button.small', { href: `/api/v1/certificates/${c.number}${path}`, download: '', aria: { label: `${label}, number ${c.number}` } }, label);
-  return [h('div', null, state(...looks[c.result]), h('p.soft', null, c.statement), c.warning && h('p.warn', null, `This may no longer be true: ${c.warning}.`)),
-    h('div.actions', null, link('/page', 'Page to print'), link('', 'JSON'))];
+  return [h('div', null, state(...looks[c.result]), h('p.soft', null, c.statement), c.warning && h('p.warn', null, `This certificate may be out of date: ${c.warning}.`)),
+    h('div.actions', null, link('/page', 'Printable page'), link('', 'JSON'))];
 }
 
 export class CertificateCard {
@@ -54,18 +54,18 @@ export class CertificateCard {
 
   paint() {
     this.el.hidden = !this.#all.length;
-    keep(this.el, this.#all, () => this.#all.length && h('section.card', null, h('h2', null, 'Certificates of erases'),
-      wideTable(['Ended', 'Result', ''], this.#all.map((c) => [stamp(c.ended_at, this.app.store.now()), ...cells(c)]))));
+    keep(this.el, this.#all, () => this.#all.length && h('section.card', null, h('h2', null, 'Erase certificates'),
+      wideTable(['Finished', 'Result', ''], this.#all.map((c) => [stamp(c.ended_at, this.app.store.now()), ...cells(c)]))));
   }
 }
 
 function showVerify() {
   showHowTo('Verify a certificate', [
-    [['Download it as JSON. This checks its signature, and needs no node. ', manual('erase#verify-one')], 'lpmos machine certificate verify web-1.json']]);
+    [['Download the certificate as JSON, then run this command to verify its signature offline. ', manual('erase#verify-one')], 'lpmos machine certificate verify web-1.json']]);
 }
 
 function showExport() {
-  showHowTo('Export all certificates', [['This saves each in a directory, as a page and as JSON.', 'lpmos machine certificate export certificates']]);
+  showHowTo('Export all certificates', [['This command saves all certificates to a directory as HTML and JSON.', 'lpmos machine certificate export certificates']]);
 }
 
 export class Page {
@@ -77,10 +77,10 @@ export class Page {
     this.search = textInput({ type: 'search', value: word, maxLength: 300, oninput: () => this.loader.reload() });
     this.list = h('div', { aria: { live: 'polite' } });
     root.replaceChildren(h('article.sheet', null,
-      auditHead('certificates', ['Each erase leaves a certificate that the cluster signs, and keeps after the machine is forgotten. ', manual('erase#certificates-of-erasure')], [
+      auditHead('certificates', ['Each erase produces a certificate signed by the cluster. Certificates are kept even after a machine is removed. ', manual('erase#certificates-of-erasure')], [
         h('button', { type: 'button', onclick: showVerify }, 'Verify…'), h('button', { type: 'button', onclick: showExport }, 'Export all…')]),
       h('section.card', null,
-        h('div.certificate-search', { role: 'search' }, field('of', 'Machine or disk', this.search, 'A whole name, serial number, asset tag or MAC')), this.list)));
+        h('div.certificate-search', { role: 'search' }, field('of', 'Machine or disk', this.search, 'Exact name, serial number, asset tag or MAC')), this.list)));
     this.loader = reloadOn(app.store, tellsOfOne, () => this.load());
     this.leave = this.loader.stop;
   }
@@ -98,14 +98,14 @@ export class Page {
   /** @param {List} list @param {string} word */
   #table({ certificates, next_before: more, dropped, limit }, word) {
     const machine = (/** @type {Summary} */ { machine: m, forgotten }) => h('div', null,
-      forgotten ? [h('b', null, m.name), h('span.soft', null, ' forgotten')] : h('a', { href: `#/m/${m.id}` }, m.name), h('p.mono.soft', null, m.serial));
+      forgotten ? [h('b', null, m.name), h('span.soft', null, ' removed')] : h('a', { href: `#/m/${m.id}` }, m.name), h('p.mono.soft', null, m.serial));
     const rows = certificates.map((c) => [machine(c), stamp(c.ended_at, this.app.store.now()), ...cells(c)]);
-    const none = word ? h('p.soft', null, `No certificate names “${word}”.`)
-      : empty('No machine has been erased yet', 'Choose Erase disks… in a machine’s menu More. Its certificate appears here when the erase has ended.');
+    const none = word ? h('p.soft', null, `No certificates match “${word}”.`)
+      : empty('No erase certificates yet', 'On a machine’s page, choose More > Erase disks. The certificate appears here when the erase finishes.');
     return [
-      rows.length ? wideTable(['Machine', 'Ended', 'Result', ''], rows) : none,
-      more && h('p.soft', null, `These are the newest ${rows.length}. Search for older ones.`),
-      dropped && h('p.note', null, `${plural(dropped, 'certificate was', 'certificates were')} dropped, since the cluster keeps ${limit.toLocaleString('en')}.`)];
+      rows.length ? wideTable(['Machine', 'Finished', 'Result', ''], rows) : none,
+      more && h('p.soft', null, `Showing the latest ${rows.length}. Search to find older certificates.`),
+      dropped && h('p.note', null, `${plural(dropped, 'certificate was', 'certificates were')} deleted because the cluster keeps at most ${limit.toLocaleString('en')}.`)];
   }
 
   /** It paints itself when it has loaded. */

@@ -29,10 +29,10 @@ class EraseDialog extends InstallDialog {
   /** @returns {any} */
   spec() { return { machine_id: this.machineID, settings: this.choice?.read() }; }
 
-  withoutPlan() { return 'Tick the disks to erase. They are then shown here, with what is on them.'; }
+  withoutPlan() { return 'Select the disks to erase to see their contents here.'; }
 
   drawSettings() {
     const code = this.full?.pairing_code;
-    return [this.action === 'approve' && facts([['Method', this.plan.erasure.method], ['Pairing code', code && `${code}, should match its console`]])];
+    return [this.action === 'approve' && facts([['Method', this.plan.erasure.method], ['Pairing code', code && `${code} (should match the machine’s console)`]])];
   }
 }

@@ -34,7 +34,7 @@ export class EraseForm {
     this.rules = textArea(2);
     const choice = h('div.erase-disks', { hidden: true }, distinct.length
       ? distinct.map((d, i) => h('label.check', null, this.boxes[i], h('span', null, `${diskName(d)} `, h('span.soft', null, `(${reportedContents(machine, d).text})`))))
-      : field('erase_disks', 'Disks', this.rules, 'A serial, a WWN or a rule on each line: nvme, hdd, ssd <1TB, not model=BOSS'));
+      : field('erase_disks', 'Disks', this.rules, 'One serial, WWN or rule per line: nvme, hdd, ssd <1TB, not model=BOSS'));
     /** @type {HTMLSelectElement} */
     this.command = h('select');
     this.commandField = field('erase_command', 'Command', this.command);
@@ -47,8 +47,8 @@ export class EraseForm {
     this.el = h('div.erase-form', { oninput },
       h('fieldset', null, h('legend', null, 'Method'),
         methods.map(([, name, means], i) => h('label.check', null, this.methods[i], h('span', null, h('b', null, name), ' ', h('span.soft', null, means))))),
-      h('fieldset', null, h('legend', null, 'Which disks'),
-        h('div.erase-which', null, h('label.check', null, radio('which', 'all', true), 'All'), h('label.check', null, this.some, 'Only some')), choice),
+      h('fieldset', null, h('legend', null, 'Disks to erase'),
+        h('div.erase-which', null, h('label.check', null, radio('which', 'all', true), 'All'), h('label.check', null, this.some, 'Specific disks')), choice),
       this.commandField);
   }
 
@@ -57,7 +57,7 @@ export class EraseForm {
   /** Lists the commands that achieve the method, and keeps the chosen one if it is among them. */
   #offerCommands() {
     const chosen = this.command.value, commands = choosable(this.#method);
-    this.command.replaceChildren(...options([['', 'The best that each disk offers'], ...commands.map(([value, text]) => [value, sentence(text)])]));
+    this.command.replaceChildren(...options([['', 'Best available for each disk'], ...commands.map(([value, text]) => [value, sentence(text)])]));
     this.command.value = commands.some(([value]) => value === chosen) ? chosen : '';
     this.commandField.hidden = !commands.length;
   }

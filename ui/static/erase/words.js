@@ -3,14 +3,14 @@
 
 /** The methods, weakest first: value, name and meaning. */
 export const methods = [
-  ['quick', 'Quick', 'Removes partition tables and signatures, so that Ceph or ZFS take the disks. Takes seconds. The data can still be read.'],
-  ['clear', 'Clear', 'Erases every sector that the machine can address, and reads samples back. Works on any disk, and may take hours.'],
-  ['purge', 'Purge', 'Each disk erases itself, spare areas included, and samples are read back. Refused if a disk cannot do that.'],
+  ['quick', 'Quick', 'Removes partition tables and signatures so that Ceph or ZFS can reuse the disks. Takes seconds. Data remains recoverable.'],
+  ['clear', 'Clear', 'Erases every addressable sector and verifies a sample. Works on any disk, but may take hours.'],
+  ['purge', 'Purge', 'Uses the disk’s built-in sanitize command, which includes spare areas, and verifies a sample. Every disk must support it.'],
 ];
 
 /** @type {Record<string, string>} */
 const commands = {
-  signatures: 'removing signatures and tables', overwrite: 'overwriting', format: 'NVMe format', format_crypto: 'NVMe format (cryptographic)',
+  signatures: 'removing signatures and partition tables', overwrite: 'overwriting', format: 'NVMe format', format_crypto: 'NVMe format (cryptographic)',
   sanitize_overwrite: 'sanitize (overwrite)', sanitize_block: 'sanitize (block erase)', sanitize_crypto: 'sanitize (cryptographic)',
 };
 
@@ -18,7 +18,7 @@ const commands = {
 export const commandText = (command) => commands[command] ?? command;
 
 /** What a plan does to a disk that it empties. @param {{command: string, fallback?: string}} d */
-export const howText = (d) => commandText(d.command) + (d.fallback ? `, or else by ${commandText(d.fallback)}` : '');
+export const howText = (d) => commandText(d.command) + (d.fallback ? `, falling back to ${commandText(d.fallback)}` : '');
 
 /** The commands that a person can choose for a method: value and text. @param {string} [method] */
 export function choosable(method) {

@@ -74,7 +74,7 @@ export class InstallDialog {
     this.place = h('div', { aria: { live: 'polite' } });
     this.shown = h('div.split-shown');
     this.second = new SecondPerson(() => app.store.now(), () => this.paint());
-    this.proof = new Proof('To erase it', () => this.buttons(), () => this.go.click());
+    this.proof = new Proof('To erase the disk', () => this.buttons(), () => this.go.click());
     this.later = h('button', { type: 'button', onclick: () => this.send(false) });
     this.go = h('button.danger', { type: 'button', data: { confirm: 'erase' }, onclick: () => this.send(true) });
     this.form = action === 'approve' ? null : this.makeForm();
@@ -134,9 +134,9 @@ export class InstallDialog {
     const form = this.settings = new SettingsForm(images.map((i) => [i.name, `${i.name}  (${bytes(i.size_bytes)})`]), disks);
     form.write({ image: this.app.store.images.has(before?.image) ? before.image : undefined });
     form.image.addEventListener('input', () => { this.chosenImage = form.image.value; });
-    if (!preset) form.keysField.append(h('span.hint', null, 'To type them only once, ', h('a', { href: '#/presets', onclick: () => this.dialog.close() }, 'create a preset'), '.'));
+    if (!preset) form.keysField.append(h('span.hint', null, 'To reuse your keys, ', h('a', { href: '#/presets', onclick: () => this.dialog.close() }, 'create a preset'), '.'));
     // A finished install has named the machine, which may have been renamed since.
-    const host = entry('network_config.hostname', 'Host name', textInput({ value: before?.status === 'completed' ? '' : before?.network_config?.hostname, placeholder: m?.name ?? 'the machine’s name' }));
+    const host = entry('network_config.hostname', 'Hostname', textInput({ value: before?.status === 'completed' ? '' : before?.network_config?.hostname, placeholder: m?.name ?? 'the machine’s name' }));
     const more = h('details', null, h('summary', null, 'More settings', h('span.soft', null, 'Fast boot, mirror, other disks, network, user data')),
       h('div.inside-more', null, form.switchFields, form.secondField, form.data.el, form.othersField, form.firstBootFields));
     const known = this.action === 'create' && h('datalist', { id: 'known' }, [...this.app.store.machines.values()].slice(0, 200).map((x) => h('option', { value: x.ids?.macs?.[0] ?? x.name }, x.name)));
@@ -280,11 +280,11 @@ export class InstallDialog {
     if (this.busy) return;
     const t = this.app.store.tasks.get(this.task?.id);
     if (this.form) this.moved = takenText(this.app.store, this.machineID);
-    else if (!t) this.moved = 'This task has just been deleted.';
+    else if (!t) this.moved = 'This task was deleted.';
     else this.moved = t.actions?.includes('approve') ? '' : `This task can no longer be approved: ${t.phase_text}.`;
     if (!this.moved && this.followed !== this.watched()) {
       this.followed = this.watched();
-      if (!this.form) this.refresh(t.plan_hash === this.offer.plan_hash ? this.changed : ['the machine reported again and its plan has changed']);
+      if (!this.form) this.refresh(t.plan_hash === this.offer.plan_hash ? this.changed : ['the machine sent a new inventory, which changed the plan']);
       else if (!this.plan) this.refresh(); // a plan on the screen is not swapped under the reader
     }
     this.paint();
@@ -323,8 +323,8 @@ export class InstallDialog {
 
   /** Stands where the disks will be. @returns {string} */
   withoutPlan() {
-    return this.machineID ? 'The disk that is erased is shown here once the settings are complete.'
-      : 'A machine that has not been seen yet only gets a task. When it has booted from the network, you see which disk is erased, and approve that.';
+    return this.machineID ? 'Complete the settings to see which disk will be erased.'
+      : 'For an undiscovered machine, this only creates a task. After the machine boots from the network, review which disk will be erased and approve the plan.';
   }
 
   /** @returns {import('../review/topics.js').Notice[]} */
@@ -352,9 +352,9 @@ export class InstallDialog {
     return [
       this.action === 'approve' && facts([
         ['Image', `${p.image.name}, ${bytes(p.image.size_bytes)}, ${p.image.digest.slice(0, 12)}`],
-        ['Host name', p.first_boot?.hostname],
-        ['Pairing code', m?.pairing_code && `${m.pairing_code}, should match its console`],
-        ['Root partition', p.notes?.length ? '' : p.layout?.grow_root ? 'grows to the end of the disk' : 'same size as in the image'],
+        ['Hostname', p.first_boot?.hostname],
+        ['Pairing code', m?.pairing_code && `${m.pairing_code} (should match the machine’s console)`],
+        ['Root partition', p.notes?.length ? '' : p.layout?.grow_root ? 'grows to fill the disk' : 'same size as in the image'],
       ]),
       this.offer.settings && settingsFacts(this.offer.settings),
     ];
@@ -365,7 +365,7 @@ export class InstallDialog {
     const p = this.plan, first = this.offer.second?.after === 0 && !this.offer.second.first && !this.second.isLifted(this.offer.second);
     this.go.hidden = !p;
     const disks = p && (p.also_erase ? plural(erasedDisks(p).length, 'disk', 'disks') : diskName(p.erase));
-    const label = p && (first ? `Give the first approval to erase ${disks}` : startLabel(this.offer.start, `Erase ${disks}${p.image.name ? ` and install ${p.image.name}` : ''}`));
+    const label = p && (first ? `Give first approval to erase ${disks}` : startLabel(this.offer.start, `Erase ${disks}${p.image.name ? ` and install ${p.image.name}` : ''}`));
     keep(this.go, label, () => label);
     this.go.title = why || this.proof.missing;
     this.go.disabled = Boolean(this.go.title) || this.busy || this.stale;
@@ -410,8 +410,8 @@ export class InstallDialog {
 
 /** How to install a machine that is not running the agent, while the cluster has nodes that cannot restart it. @param {any} m */
 function restartSteps(m) {
-  return h('div.note.steps', null, h('p', null, h('b', null, `${m?.name ?? 'The machine'} ${m?.installed ? 'runs its own system' : 'is not running the agent'}.`), ' Nothing is erased yet.'),
-    h('ol', null, ['Create the task.', 'Restart the machine, so that it netboots and reports its disks.', 'Review which disk is erased, and approve.'].map((step) => h('li', null, step))));
+  return h('div.note.steps', null, h('p', null, h('b', null, `${m?.name ?? 'The machine'} ${m?.installed ? 'is running its installed OS' : 'is not running the agent'}.`), ' Nothing is erased yet.'),
+    h('ol', null, ['Create the task.', 'Reboot the machine from the network so that it reports its disks.', 'Review which disk will be erased and approve the plan.'].map((step) => h('li', null, step))));
 }
 
 /** @param {{findings?: {kind: string, text: string}[]}} plan */

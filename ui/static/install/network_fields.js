@@ -51,11 +51,11 @@ function readRoute(line) {
 class IPv6Fields {
   /** @param {string} name as the API calls it */
   constructor(name) {
-    this.use = h('select', null, options([['', 'None'], ['beside', 'Beside IPv4'], ['only', 'Without IPv4']]));
-    this.label = textInput({ placeholder: 'from its record' });
+    this.use = h('select', null, options([['', 'None'], ['beside', 'Dual stack'], ['only', 'IPv6 only']]));
+    this.label = textInput({ placeholder: 'per machine' });
     this.prefix = numberInput('64');
-    this.gateway = textInput({ placeholder: 'from its record' });
-    this.details = [field(`${name}.label`, 'IPv6 from label', this.label), field(`${name}.prefix`, 'IPv6 prefix', this.prefix),
+    this.gateway = textInput({ placeholder: 'per machine' });
+    this.details = [field(`${name}.label`, 'IPv6 address label', this.label), field(`${name}.prefix`, 'IPv6 prefix', this.prefix),
       field(`${name}.gateway`, 'IPv6 gateway', this.gateway)];
     this.fields = [field(`${name}.only`, 'Static IPv6', this.use), ...this.details];
   }
@@ -85,19 +85,19 @@ export class OptionFields {
   /** @param {string} name of the network, as the API calls it */
   constructor(name) {
     this.mtu = numberInput('automatic');
-    this.linkMTU = numberInput('the same');
+    this.linkMTU = numberInput('same as MTU');
     this.lacpRate = choice('default', ['slow', 'fast']);
     this.hash = choice('default', ['layer2', 'layer2+3', 'layer3+4', 'encap2+3', 'encap3+4']);
-    this.onLink = h('select', null, options([['', 'In the prefix'], ['yes', 'On-link']]));
+    this.onLink = h('select', null, options([['', 'In the subnet'], ['yes', 'On-link']]));
     this.metric = numberInput('automatic');
     this.ipv6 = new IPv6Fields(`${name}.ipv6`);
     this.routes = textArea(1);
     this.routes.placeholder = '10.2.0.0/16 via 10.0.0.254 metric 50';
     const routes = field(`${name}.routes`, 'Routes, one per line', this.routes);
     routes.classList.add('wide');
-    this.fields = [field(`${name}.mtu`, 'MTU', this.mtu), field(`${name}.link_mtu`, 'MTU beneath the VLAN', this.linkMTU),
+    this.fields = [field(`${name}.mtu`, 'MTU', this.mtu), field(`${name}.link_mtu`, 'VLAN parent MTU', this.linkMTU),
       field(`${name}.lacp_rate`, 'LACP rate', this.lacpRate), field(`${name}.hash`, 'Transmit hash', this.hash),
-      field(`${name}.on_link`, 'The gateway is', this.onLink), field(`${name}.metric`, 'Default route’s metric', this.metric), ...this.ipv6.fields, routes];
+      field(`${name}.on_link`, 'Gateway location', this.onLink), field(`${name}.metric`, 'Default route metric', this.metric), ...this.ipv6.fields, routes];
   }
 
   /** @param {Options} n */
@@ -138,7 +138,7 @@ export class FurtherFields {
   constructor(index, n, remove) {
     const name = `network.more[${index}]`, title = `Network ${index + 2}`;
     const source = n.dhcp ? 'dhcp' : 'none';
-    this.cards = textInput({ placeholder: `as network ${index + 1}`, value: n.cards?.join(', ') ?? '' });
+    this.cards = textInput({ placeholder: `same as network ${index + 1}`, value: n.cards?.join(', ') ?? '' });
     this.bond = choice('none', bondModes);
     this.bond.value = n.bond ?? '';
     this.vlan = numberInput('none');
@@ -155,7 +155,7 @@ export class FurtherFields {
     this.el = h('fieldset.network-fields', null,
       h('legend', null, title, ' ', h('button.small', { type: 'button', onclick: remove, aria: { label: `Remove ${title.toLowerCase()}` } }, 'Remove')),
       field(`${name}.cards`, 'NICs', this.cards), field(`${name}.bond`, 'Bond mode', this.bond), field(`${name}.vlan`, 'VLAN', this.vlan),
-      field(`${name}.dhcp`, 'Address', this.address), field(`${name}.label`, 'Label with the address', this.label),
+      field(`${name}.dhcp`, 'IP address', this.address), field(`${name}.label`, 'IP address label', this.label),
       field(`${name}.prefix`, 'Prefix length', this.prefix), field(`${name}.gateway`, 'Gateway', this.gateway), this.options.fields);
   }
 

@@ -19,22 +19,22 @@ await styles('batch/batch.css');
 /** A network in a few words. @param {NetworkSettings} settings */
 export function describeNetwork({ network: n = {}, network_config }) {
   if (network_config) return 'custom YAML';
-  const first = describeOne(n, n.static ? 'address from the machine’s record' : 'DHCP', n.dns);
+  const first = describeOne(n, n.static ? 'static IP' : 'DHCP', n.dns);
   return [first, ...(n.more ?? []).map((further) => describeOne(further, addressOf(further)))].join('; ');
 }
 
 /** @param {Further} n */
 function addressOf(n) {
-  if (n.label) return `address from label ${n.label}`;
-  return n.dhcp ? 'DHCP' : `no ${n.ipv6 ? 'IPv4' : 'address'}`;
+  if (n.label) return `IP address from label ${n.label}`;
+  return n.dhcp ? 'DHCP' : `no ${n.ipv6 ? 'IPv4' : 'IP address'}`;
 }
 
 /** @param {Further} n @param {string} address @param {string[]} [dns] */
 function describeOne(n, address, dns) {
   const cards = n.cards?.join(', ');
-  const ipv6 = n.ipv6 && `IPv6 address from ${n.ipv6.label ? `label ${n.ipv6.label}` : 'the machine’s record'}`;
+  const ipv6 = n.ipv6 && `IPv6 address from ${n.ipv6.label ? `label ${n.ipv6.label}` : 'the machine record'}`;
   return [n.ipv6?.only ? 'no IPv4' : address, ipv6, n.ipv6?.gateway && `gateway ${n.ipv6.gateway}`,
-    cards && (n.bond ? `${n.bond} bond of cards ${cards}` : `card ${cards}`), n.lacp_rate && `LACP ${n.lacp_rate}`,
+    cards && (n.bond ? `${n.bond} bond of NICs ${cards}` : `NIC ${cards}`), n.lacp_rate && `LACP ${n.lacp_rate}`,
     n.hash && `hash ${n.hash}`, n.link_mtu && `link MTU ${n.link_mtu}`, n.vlan && `VLAN ${n.vlan}`, n.mtu && `MTU ${n.mtu}`,
     n.gateway && `gateway ${n.gateway}`, n.on_link && 'on-link', n.metric && `metric ${n.metric}`,
     ...(n.routes ?? []).map((r) => `route ${routeText(r)}`), dns && `DNS ${dns.join(', ')}`].filter(Boolean).join(' · ');
@@ -49,27 +49,27 @@ export class NetworkForm {
     this.cards = textInput({ placeholder: 'boot' });
     this.bond = h('select', null, options(bondModes.map((mode) => [mode, mode])));
     this.vlan = textInput({ inputMode: 'numeric', placeholder: 'none' });
-    this.address = h('select', null, options([['', 'DHCP'], ['static', 'From its record']]));
-    this.prefix = textInput({ inputMode: 'numeric', placeholder: 'from its record' });
-    this.gateway = textInput({ placeholder: 'from its record' });
+    this.address = h('select', null, options([['', 'DHCP'], ['static', 'Static IP']]));
+    this.prefix = textInput({ inputMode: 'numeric', placeholder: 'per machine' });
+    this.gateway = textInput({ placeholder: 'per machine' });
     this.dns = textInput();
-    this.dnsField = field('network.dns', 'DNS servers', this.dns, 'With a static address, a machine has only those of its record, or else these.');
+    this.dnsField = field('network.dns', 'DNS servers', this.dns, 'With a static IP, these servers are used unless the machine record specifies its own.');
     this.yaml = textArea(9);
     this.form = h('fieldset.first', { aria: { label: 'Network' } },
-      field('network.cards', 'NICs', this.cards, 'boot, a MAC, or places (1, 2), which a machine’s Network tab shows'),
+      field('network.cards', 'NICs', this.cards, '“boot”, a MAC address, or positions (1, 2) from the machine’s Network tab'),
       field('network.bond', 'Bond mode', this.bond, 'For two or more NICs'),
-      field('network.vlan', 'VLAN', this.vlan), field('network.static', 'Address', this.address),
+      field('network.vlan', 'VLAN', this.vlan), field('network.static', 'IP address', this.address),
       field('network.prefix', 'Prefix length', this.prefix), field('network.gateway', 'Gateway', this.gateway),
       this.dnsField);
     this.options = new OptionFields('network');
     this.furtherList = h('div.further');
     this.add = h('button.small', { type: 'button', onclick: () => this.#addNetwork() }, 'Add a network');
-    this.rest = h('fieldset.rest', { aria: { label: 'More about the network' } },
+    this.rest = h('fieldset.rest', { aria: { label: 'Advanced network settings' } },
       h('div.network-fields', null, this.options.fields), this.furtherList, h('div', null, this.add));
-    this.more = h('details', null, h('summary', null, 'IPv6, MTU, routes and further networks'), this.rest);
+    this.more = h('details', null, h('summary', null, 'IPv6, MTU, routes and additional networks'), this.rest);
     /** @type {HTMLElement} */
     this.el = h('div.network-form', { oninput: () => this.#enable() }, this.form,
-      field('network_config', 'Or as YAML', this.yaml, 'cloud-init, version 2, with variables such as {{address}}. Anything typed here replaces the network settings above.'), this.more);
+      field('network_config', 'Custom YAML', this.yaml, 'cloud-init network config version 2. Supports variables such as {{address}}. Overrides the network settings above.'), this.more);
     this.write({});
     this.preview();
   }
@@ -137,7 +137,7 @@ export class NetworkForm {
     this.form.disabled = this.rest.disabled = Boolean(this.yaml.value.trim());
     this.bond.disabled = (words(this.cards)?.length ?? 0) < fewestCards;
     this.prefix.disabled = this.gateway.disabled = !this.address.value;
-    this.dns.placeholder = this.address.value ? 'from its record, or none' : 'from DHCP';
+    this.dns.placeholder = this.address.value ? 'per machine, if set' : 'from DHCP';
     this.dnsField.querySelector('.hint')?.toggleAttribute('hidden', !this.address.value);
     this.options.enable(value(this.bond), Boolean(this.address.value));
     for (const fields of this.further) fields.enable();

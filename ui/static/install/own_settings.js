@@ -21,9 +21,9 @@ const names = {
 export function ownSettingsNote({ differing = [] }, machines) {
   const installed = machines.filter((m) => m?.installed).length;
   const own = [...new Set(differing.map((name) => names[name] ?? name))];
-  let origin = 'Each machine starts from its own settings or preset.';
-  if (machines.length === 1) origin = installed ? 'Starts from its current settings and OS disk.' : 'Starts from the preset in its record.';
-  else if (installed === machines.length) origin = 'Each machine starts from its current settings and OS disk.';
-  else if (installed) origin = 'Installed machines start from their current settings and OS disk. New machines get their own preset, or the default one.';
-  return h('p.soft', { id: 'own-settings' }, origin, own.length > 0 && ` Unless you change them here, these stay different: ${own.join(', ')}.`);
+  let origin = 'Each machine uses its own settings or preset.';
+  if (machines.length === 1) origin = installed ? 'Uses the machine’s current settings and OS disk.' : 'Uses the preset assigned to the machine.';
+  else if (installed === machines.length) origin = 'Each machine uses its current settings and OS disk.';
+  else if (installed) origin = 'Installed machines use their current settings and OS disk. New machines use their assigned preset or the default preset.';
+  return h('p.soft', { id: 'own-settings' }, origin, own.length > 0 && ` These settings vary by machine and are kept unless you change them here: ${own.join(', ')}.`);
 }

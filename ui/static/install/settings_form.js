@@ -19,7 +19,7 @@ function switchField(name, box, label, hint) {
     h('span.wrong', { id: `w-${name}`, aria: { live: 'polite' } }));
 }
 
-const eachOwn = 'Each machine keeps its own';
+const eachOwn = 'Keep each machine’s current value';
 
 export class SettingsForm {
   /** Some of the machines are installed, so by default they keep their OS disk and their data disks. */
@@ -38,26 +38,26 @@ export class SettingsForm {
     this.names = textInput();
     this.disk = disks ? h('select', null, options([['', ''], ...disks])) : textInput();
     this.diskIDs = disks?.map(([id]) => id) ?? [];
-    this.second = h('select', null, options([['', 'the one that is most alike'], ...disks ?? []]));
+    this.second = h('select', null, options([['', 'closest match'], ...disks ?? []]));
     this.mirror = h('input', { type: 'checkbox', id: 'f-mirror', aria: { describedby: 'w-mirror' } });
     this.data = new DataForm();
-    this.others = h('select', null, options([['', 'Leave them as they are'], ...methods.map(([value, name]) => [value, `Erase them: ${name.toLowerCase()}`])]));
+    this.others = h('select', null, options([['', 'Leave unchanged'], ...methods.map(([value, name]) => [value, `Erase: ${name.toLowerCase()}`])]));
     this.userData = textArea(3);
     this.keepRoot = h('input', { type: 'checkbox' });
     this.fastBoot = h('input', { type: 'checkbox', id: 'f-fast_boot', aria: { describedby: 'w-fast_boot' } });
     this.network = new NetworkForm();
     this.imageField = field('image', 'Image', this.image);
     this.keysField = field('ssh_keys', 'SSH keys', this.keys);
-    this.namesField = field('names', 'Host names', this.names, 'web-{01..40}, or from labels: {role}-{rack}-{unit}');
+    this.namesField = field('names', 'Hostnames', this.names, 'web-{01..40}, or from labels: {role}-{rack}-{unit}');
     this.diskField = field('disk', 'Disk', this.disk, disks ? '' : 'A serial, a WWN or a rule: largest, nvme, ssd <1TB, model=BOSS, not usb');
     this.secondField = field('second_disk', 'Second disk', this.second);
-    this.switchFields = [switchField('fast_boot', this.fastBoot, 'Fast boot', 'without a second self-test of the firmware'),
-      switchField('mirror', this.mirror, 'Mirror', 'the system on two disks, either of which boots')];
+    this.switchFields = [switchField('fast_boot', this.fastBoot, 'Fast boot', 'with kexec (skips POST)'),
+      switchField('mirror', this.mirror, 'Mirror', 'the OS on two bootable disks (RAID 1)')];
     for (const input of [this.disk, this.mirror]) input.addEventListener('input', () => this.#offerSecond());
-    this.othersField = field('erase_others', 'The other disks', this.others, 'Quick removes only signatures. Clear and purge remove the data.');
+    this.othersField = field('erase_others', 'Other disks', this.others, 'Quick removes only signatures. Clear and purge remove the data.');
     this.firstBootFields = [
       this.network.el,
-      field('user_data', 'User data', this.userData, 'For cloud-init, Ignition or Talos, whichever the image has'),
+      field('user_data', 'User data', this.userData, 'For cloud-init, Ignition or Talos, depending on the image'),
       h('label.check', null, this.keepRoot, 'Do not grow the root partition')];
     this.fallBackTo({});
   }
@@ -72,7 +72,7 @@ export class SettingsForm {
     const rule = s.disk ?? (this.reinstalls ? 'the current OS disk' : 'chosen automatically');
     if (this.disk.options) this.disk.options[0].text = rule;
     else this.disk.placeholder = rule;
-    this.userData.placeholder = s.user_data ? 'As in the preset' : '#cloud-config'; // it may hold keys and tokens
+    this.userData.placeholder = s.user_data ? 'From preset' : '#cloud-config'; // it may hold keys and tokens
     this.data.fallBackTo(s, this.reinstalls);
   }
 

@@ -15,16 +15,16 @@ function names(all) {
 /** An element that fills in once the node has answered. @param {any} store @param {string} image */
 export function imageUsers(store, image) {
   const installed = [...store.machines.values()].filter((m) => m.installed?.image === image);
-  const el = h('div', null, installed.length > 0 && h('p.note', null, `A reinstall of these machines will need another image: ${names(installed)}.`));
+  const el = h('div', null, installed.length > 0 && h('p.note', null, `Reinstalling these machines will require a different image: ${names(installed)}.`));
   api.presets().then(({ presets }) => {
     const naming = presets.filter((/** @type {any} */ p) => p.image === image);
-    if (naming.length) el.prepend(h('p.note', null, `These presets name it, and will need another image: ${names(naming)}.`));
-  }, () => el.prepend(h('p.note', null, 'The presets could not be read; some may name this image.')));
+    if (naming.length) el.prepend(h('p.note', null, `These presets use this image and must be updated: ${names(naming)}.`));
+  }, () => el.prepend(h('p.note', null, 'Failed to load presets. Some may use this image.')));
   return el;
 }
 
 /** @param {any} store @param {string} preset */
 export function presetUsers(store, preset) {
   const naming = [...store.machines.values()].filter((m) => m.preset === preset);
-  return naming.length > 0 && `These machines name it, and cannot be reinstalled until they name another: ${names(naming)}.`;
+  return naming.length > 0 && `These machines use this preset and cannot be reinstalled until you assign a different preset: ${names(naming)}.`;
 }

@@ -17,13 +17,13 @@ export function downloads(rows) {
     if (part > all / 2) neighbours++; else if (all) node++;
   }
   const count = (/** @type {number} */ n, /** @type {string} */ what) => n && `${n.toLocaleString('en')} ${what}`;
-  const from = join(', ', count(neighbours, 'from neighbours'), count(node, 'from a node'));
-  return join(' · ', join(': ', count(active, 'downloading'), from), count(queued, 'queued'), shared && `neighbours sent ${Math.round(100 * shared / total)} %`);
+  const from = join(', ', count(neighbours, 'from peers'), count(node, 'from a node'));
+  return join(' · ', join(': ', count(active, 'downloading'), from), count(queued, 'queued'), shared && `peers sent ${Math.round(100 * shared / total)} %`);
 }
 
 /** The sources of one install, or "". @param {Record<string, number>} details of its progress */
 export function sources({ bytes_downloaded: all = 0, bytes_from_neighbours: part = 0, bytes_kept: kept = 0 } = {}) {
-  return join(', ', part && `${bytes(part)} from neighbours`, all > part && `${bytes(all - part)} from a node`, kept && `${bytes(kept)} already on the disk`);
+  return join(', ', part && `${bytes(part)} from peers`, all > part && `${bytes(all - part)} from a node`, kept && `${bytes(kept)} already on the disk`);
 }
 
 /** @param {string} separator @param {unknown[]} parts */

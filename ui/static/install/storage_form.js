@@ -36,16 +36,16 @@ export class DataForm {
   constructor() {
     this.list = h('div.data-sets');
     this.add = h('button.small', { type: 'button', onclick: () => this.#addSet() }, 'Add data disks');
-    this.old = choice([['', ''], ['keep', 'Keep them, and mount them again'], ['erase', 'Erase those that the layout takes']]);
-    this.oldField = field('old_data', 'Data disks of an earlier install', this.old);
+    this.old = choice([['', ''], ['keep', 'Keep and remount'], ['erase', 'Erase disks used by the new layout']]);
+    this.oldField = field('old_data', 'Existing data disks', this.old);
     /** @type {HTMLElement} */
     this.el = h('div.data-form', null, this.list, h('div', { data: { field: 'data' } }, this.add, h('p.wrong', { aria: { live: 'polite' } })), this.oldField);
   }
 
   /** @param {DataSettings} s @param {boolean} reinstalls */
   fallBackTo(s, reinstalls) {
-    const usual = reinstalls ? 'Default (keep them)' : 'Keep them only in a reinstall';
-    this.old.options[0].text = s.old_data ? `As in the preset (${s.old_data} them)` : usual;
+    const usual = reinstalls ? 'Default (keep)' : 'Keep only when reinstalling';
+    this.old.options[0].text = s.old_data ? `From preset (${s.old_data})` : usual;
   }
 
   /** @param {DataSettings} s */
@@ -88,20 +88,20 @@ class SetFields {
   /** @param {number} index @param {DataDisks} d @param {() => void} remove */
   constructor(index, d, remove) {
     const name = this.name = `data[${index}]`, title = `Data disks ${index + 1}`;
-    this.disks = textInput({ placeholder: 'all disks left', value: d.disks ?? '' });
-    this.count = textInput({ inputMode: 'numeric', placeholder: 'all that match', value: String(d.count ?? '') });
+    this.disks = textInput({ placeholder: 'all remaining', value: d.disks ?? '' });
+    this.count = textInput({ inputMode: 'numeric', placeholder: 'all matching', value: String(d.count ?? '') });
     this.raid = choice(levels, d.raid);
     // Settings may name the default or leave it out, and have to read back as they were.
     this.filesystem = choice([[d.filesystem === 'ext4' ? 'ext4' : '', 'ext4'], ['xfs', 'xfs']], d.filesystem);
     this.mount = textInput({ placeholder: '/srv or /data/{n}', value: d.mount ?? '' });
-    this.mountField = field(`${name}.mount`, 'Mount at', this.mount);
+    this.mountField = field(`${name}.mount`, 'Mount point', this.mount);
     this.volumeList = h('div.data-volumes');
     this.add = h('button.small', { type: 'button', onclick: () => this.#addVolume() });
     this.remove = removeButton(`Remove ${title.toLowerCase()}`, remove);
     /** @type {HTMLElement} */
     this.el = h('fieldset.network-fields.data-set', null, h('legend', null, title, ' ', this.remove),
-      field(`${name}.disks`, 'Rule or serials', this.disks), field(`${name}.count`, 'How many', this.count), field(`${name}.raid`, 'RAID level', this.raid),
-      field(`${name}.filesystem`, 'File system', this.filesystem), this.mountField, this.volumeList,
+      field(`${name}.disks`, 'Rule or serials', this.disks), field(`${name}.count`, 'Disk count', this.count), field(`${name}.raid`, 'RAID level', this.raid),
+      field(`${name}.filesystem`, 'Filesystem', this.filesystem), this.mountField, this.volumeList,
       h('div.wide', { data: { field: `${name}.volumes` } }, this.add, h('p.wrong', { aria: { live: 'polite' } })));
     this.#show(d.volumes ?? []);
   }
@@ -119,7 +119,7 @@ class SetFields {
     this.volumes = volumes.map((v, index) => new VolumeFields(`${this.name}.volumes[${index}]`, `Volume ${index + 1}`, v, () => this.#removeVolume(index)));
     this.volumeList.replaceChildren(...this.volumes.map((volume) => volume.el));
     this.mountField.hidden = volumes.length > 0;
-    this.add.textContent = volumes.length ? 'Add a volume' : 'Divide into LVM volumes';
+    this.add.textContent = volumes.length ? 'Add a volume' : 'Split into LVM volumes';
   }
 
   #addVolume() {
@@ -143,11 +143,11 @@ class VolumeFields {
   /** @param {string} name as the API calls it @param {string} title @param {Volume} v @param {() => void} remove */
   constructor(name, title, v, remove) {
     this.mount = textInput({ placeholder: '/var/lib/docker', value: v.mount });
-    this.size = textInput({ placeholder: 'the rest', value: v.size ?? '' });
-    this.filesystem = choice([['', 'As above'], ['ext4', 'ext4'], ['xfs', 'xfs']], v.filesystem);
+    this.size = textInput({ placeholder: 'remaining space', value: v.size ?? '' });
+    this.filesystem = choice([['', 'Same as above'], ['ext4', 'ext4'], ['xfs', 'xfs']], v.filesystem);
     /** @type {HTMLElement} */
-    this.el = h('div.data-volume', { role: 'group', aria: { label: title } }, field(`${name}.mount`, `${title}: mount at`, this.mount), field(`${name}.size`, 'Size, as 200GB or 30%', this.size),
-      field(`${name}.filesystem`, 'File system', this.filesystem), removeButton(`Remove ${title.toLowerCase()}`, remove));
+    this.el = h('div.data-volume', { role: 'group', aria: { label: title } }, field(`${name}.mount`, `${title} mount point`, this.mount), field(`${name}.size`, 'Size (e.g. 200GB, 30%)', this.size),
+      field(`${name}.filesystem`, 'Filesystem', this.filesystem), removeButton(`Remove ${title.toLowerCase()}`, remove));
   }
 
   /** @returns {Volume} */

@@ -49,46 +49,46 @@ export function pendingErases(machines) {
 /** @type {Record<string, (row: any) => Question>} */
 const questions = {
   reject: (r) => ({
-    title: `Reject the ${r.work} of ${r.name}?`, button: 'Reject', says: 'You say no to this plan, and the audit log records that. Nothing is written, and the machine boots its own disk. The task is kept, and can be retried.',
+    title: `Reject the ${r.work} of ${r.name}?`, button: 'Reject', says: 'Nothing is written, and the machine boots from its local disk. The rejection is recorded in the audit log. You can retry the task later.',
     run: () => api.decide(r.task.id, { approved: false, plan_hash: r.task.plan_hash || undefined }),
   }),
   retry: (r) => ({ // of a task whose machine has not been seen
-    title: `Try ${r.name} again?`, button: 'Retry', says: [r.task.phase_text && `Last time: ${r.task.phase_text}.`, 'Nothing is erased before you approve the new plan.'],
+    title: `Retry the task for ${r.name}?`, button: 'Retry', says: [r.task.phase_text && `Last attempt: ${r.task.phase_text}.`, 'Nothing is erased until you approve the new plan.'],
     run: () => api.retry(r.task.id),
   }),
   cancel: (r) => (r.working ? {
-    title: `Cancel the ${r.work} of ${r.name} halfway?`, button: `Cancel and leave it half ${r.task.erase ? 'erased' : 'written'}`, cancel: 'Go back', danger: true,
-    says: r.task.erase ? 'Its disks are being erased now. One that is stopped half way may still hold data, and gets no certificate. A sanitize that has begun goes on by itself.'
-      : 'Its disk is being written now. If you stop, the disk will not boot until the task is retried.',
+    title: `Cancel the running ${r.work} of ${r.name}?`, button: `Cancel and leave partially ${r.task.erase ? 'erased' : 'written'}`, cancel: 'Go back', danger: true,
+    says: r.task.erase ? 'The disks are being erased. A partially erased disk may still contain data and gets no erase certificate. A sanitize command that has already started cannot be stopped.'
+      : 'The disk is being written. If you cancel, the machine will not boot until the task is retried.',
     run: () => api.cancel(r.task.id),
   } : {
-    title: `Cancel the task for ${r.name}?`, button: 'Cancel task', cancel: 'Go back', says: 'The task stops, and its approval ends if it has one. Nothing has been written. The task is kept, and can be retried.', run: () => api.cancel(r.task.id),
+    title: `Cancel the task for ${r.name}?`, button: 'Cancel task', cancel: 'Go back', says: 'This stops the task and revokes any approval. Nothing was written to disk. You can retry the task later.', run: () => api.cancel(r.task.id),
   }),
   delete: (r) => ({
-    title: `Delete the task for ${r.name}?`, button: 'Delete task', says: 'The task and its log are removed for good, so it cannot be retried. The machine, its disks and the audit log are not touched.', run: () => api.remove(r.task.id),
+    title: `Delete the task for ${r.name}?`, button: 'Delete task', says: 'The task and its log are permanently deleted, so you cannot retry the task. The machine, its disks and the audit log are not affected.', run: () => api.remove(r.task.id),
   }),
   forget: (r) => ({
-    title: `Forget ${r.name}?`, button: 'Forget machine', says: 'Its record and its reserved address are deleted. Its disks are not touched, and certificates of its erases are kept. If it netboots again, it appears as a new machine.',
+    title: `Forget ${r.name}?`, button: 'Forget machine', says: 'This deletes the machine record and its IP reservation. Disks and erase certificates are not affected. If the machine boots from the network again, it appears as a new machine.',
     run: () => api.forget(r.machine.id),
   }),
   release: (r) => ({
-    title: `Let ${r.name} netboot again?`, button: 'Release', says: ['It was sent the agent several times but never reported. Check its console first: if the agent fails again, the machine is held again.'],
+    title: `Allow ${r.name} to boot from the network again?`, button: 'Release', says: ['The machine tried to boot the agent several times, but the agent never connected. Check the console first. If the agent fails again, the machine goes back on hold.'],
     run: () => (r.machine?.actions.includes('release') ? api.release(r.machine.id) : api.releaseTask(r.task.id)),
   }),
   cancel_boot: (r) => ({
-    title: `Cancel the one-time boot of ${r.name}?`, button: 'Cancel one-time boot', cancel: 'Go back', says: 'The request and its approval are removed. At its next netboot the machine boots as it did before.',
+    title: `Cancel the one-time boot of ${r.name}?`, button: 'Cancel one-time boot', cancel: 'Go back', says: 'The request and its approval are removed. The machine returns to its normal boot behavior.',
     run: () => api.cancelBoot(r.machine.id),
   }),
   end_every_boot: (r) => ({
-    title: `Stop using a boot profile every time on ${r.name}?`, button: 'Stop', cancel: 'Go back', says: 'It keeps running. At its next netboot it boots its own disk, or the agent if its disks are empty.',
+    title: `Stop the persistent boot of ${r.name}?`, button: 'Stop', cancel: 'Go back', says: 'The machine keeps running. At the next boot, it skips the boot profile and boots from its local disk, or boots the agent if its disks are blank.',
     run: () => api.endEveryBoot(r.machine.id),
   }),
   protect: (r) => ({
-    title: `Protect ${r.name}?`, button: 'Protect', says: 'Nobody can install, erase or remove it until an admin unprotects it. A waiting approval is cancelled.',
+    title: `Protect ${r.name}?`, button: 'Protect', says: 'The machine cannot be installed, erased or removed until an admin unprotects it. Any pending approval is canceled.',
     run: () => api.protect(r.machine.id),
   }),
   unprotect: (r) => ({
-    title: `Unprotect ${r.name}?`, button: 'Unprotect', danger: true, says: 'An approved install can then erase its disk, as on any other machine.',
+    title: `Unprotect ${r.name}?`, button: 'Unprotect', danger: true, says: 'Approved installs will be able to erase this machine’s disks again.',
     body: pendingErases([r.machine]),
     run: () => api.unprotect(r.machine.id),
   }),
@@ -127,23 +127,23 @@ export function ask(action, q) {
 const helpText = {
   phaseMeans: {
     expected: 'added, but not seen yet',
-    discovered: 'it has reported, and has no task',
-    waiting: 'waiting for you',
+    discovered: 'hardware reported, no task',
+    waiting: 'waiting for your action',
     queued: 'waiting for the machine',
     erasing: 'disks are being erased',
     installing: 'the disk is being written',
-    installed: 'runs from its own disk, or from a boot profile that it boots every time',
-    erased: 'an erase has left it without a system',
+    installed: 'boots from its local disk or a persistent boot profile',
+    erased: 'disks erased, no OS',
     failed: 'stopped with an error',
-    lost: 'its agent is not responding',
+    lost: 'the agent is not responding',
   },
   keys: [
     ['/', 'search'], ['j  k', 'next, previous row'], ['Enter', 'open the machine'], ['a', 'review, approve or install'],
-    ['x', 'select; with Shift, a range'], ['*', 'select all that match'], ['i', 'install the selection'], ['v', 'list or racks'],
+    ['x', 'select; hold Shift for a range'], ['*', 'select all matches'], ['i', 'install selected machines'], ['v', 'toggle list and rack view'],
     ['r', 'retry'], ['n', 'new install'], ['p', 'pause or resume updates'], ['g then o  m  i  p  n  c  a  s  u', 'go to overview, machines, images, presets, network, cluster, audit, settings, your account'],
     ['?', 'this help'], ['Esc', 'back'],
   ],
-  filterHelp: 'Words match names, labels, serials, MACs, addresses and images. role=worker, rack=r7,r8, name=web-*, state:waiting, power=off, disk:S4EV, memory>128G, health:bad, switch=leaf-7 and is:stalled narrow it; a leading minus excludes.',
+  filterHelp: 'Search by name, label, serial, MAC, IP address or image. Narrow the results with filters such as role=worker, rack=r7,r8, name=web-*, state:waiting, power=off, disk:S4EV, memory>128G, health:bad, switch=leaf-7 and is:stalled. Prefix a term with a minus sign to exclude matches.',
 };
 
 /** Draws "g then m  i" as g, then m or i. @param {string} keys */
@@ -158,8 +158,8 @@ export function help() {
   const dialog = show({
     title: 'Shortcuts and states', cancel: 'Close',
     body: [
-      h('div.two', { tabIndex: 0, role: 'group', aria: { label: 'Keys and states' } },
-        h('table.plain', null, h('caption.vh', null, 'Keys'), h('tbody', null, helpText.keys.map(([k, what]) => h('tr', null, h('td', null, keyCaps(k)), h('td', null, what))))),
+      h('div.two', { tabIndex: 0, role: 'group', aria: { label: 'Shortcuts and states' } },
+        h('table.plain', null, h('caption.vh', null, 'Shortcuts'), h('tbody', null, helpText.keys.map(([k, what]) => h('tr', null, h('td', null, keyCaps(k)), h('td', null, what))))),
         h('table.plain', null, h('caption.vh', null, 'States'), h('tbody', null, phases.map((p) => h('tr', null, h('td', null, state(p, phaseWord(p))), h('td', null, helpText.phaseMeans[p])))))),
       h('p.soft', null, helpText.filterHelp, ' ', manual('command-line#filters')),
     ],

@@ -38,5 +38,5 @@ export async function openWith(requests, open) {
   const answers = await Promise.all(requests).catch((e) => e);
   if (document.querySelector('dialog[open]')) return; // a second click came first
   if (Array.isArray(answers)) open(answers);
-  else show({ title: 'Could not load the details', narrow: true, cancel: 'Close', body: errorNote(answers) });
+  else show({ title: 'Failed to load details', narrow: true, cancel: 'Close', body: errorNote(answers) });
 }

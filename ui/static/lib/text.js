@@ -7,31 +7,31 @@ export const text = {
   action: {
     install: 'Install…', erase: 'Erase…', approve: 'Review…', reject: 'Reject', retry: 'Retry', scan: 'Scan again…', cancel: 'Cancel task',
     delete: 'Delete task', forget: 'Forget machine', resolve: 'Resolve…',
-    boot: 'Boot once…', cancel_boot: 'Cancel one-time boot…', end_every_boot: 'Stop booting every time…',
+    boot: 'Boot once…', cancel_boot: 'Cancel one-time boot…', end_every_boot: 'Stop persistent boot…',
     protect: 'Protect', unprotect: 'Unprotect…', release: 'Release…', edit: 'Edit…', console: 'Console',
   },
   link: {
-    live: 'live', catching: 'catching up', reconnecting: 'reconnecting', offline: 'offline', connecting: 'connecting',
+    live: 'live', catching: 'syncing', reconnecting: 'reconnecting', offline: 'offline', connecting: 'connecting',
   },
   /** @param {string} at @param {number} s */
-  asOf: (at, s) => `as of ${at}, trying again ${s > 0 ? `in ${s} s` : 'now'}`,
-  offlineNow: 'This browser is offline. The page may be out of date.',
-  noServer: 'Unavailable: the node cannot be reached.',
+  asOf: (at, s) => `as of ${at}, retrying ${s > 0 ? `in ${s} s` : 'now'}`,
+  offlineNow: 'This browser is offline. Data may be out of date.',
+  noServer: 'Unavailable: the node is unreachable.',
   noMajority: 'Unavailable: this site is disconnected.',
   /** @param {string} at empty if it is unknown */
-  heardAt: (at) => (at ? `What you see is as of ${at}.` : 'What you see may be out of date.'),
+  heardAt: (at) => (at ? `Data as of ${at}.` : 'Data may be out of date.'),
   offline: {
     title: 'This site is disconnected.',
-    viewer: 'Your session can only view until the site is connected again. For power, consoles and the rescue system, run sudo lpmos login-link on this node.',
-    emergency: 'Emergency access: on the page of a machine at this site, you can control its power, open its console and boot the rescue system. '
+    viewer: 'Your session is read-only until the site reconnects. For power, consoles and the rescue system, run sudo lpmos login-link on this node.',
+    emergency: 'Emergency access: you can use power, consoles and the rescue system for machines at this site. '
       + 'Installs and erases need quorum.',
   },
   /** @param {string} name */
-  elsewhere: (name) => `The connection to node ${name} is lost. Continue on another node:`,
+  elsewhere: (name) => `Lost connection to node ${name}. Continue on another node:`,
   cluster: {
     role: { leader: 'leader', voter: 'voter', standby: 'standby' },
     roleMeans: {
-      leader: 'records the cluster’s decisions', voter: 'votes on the cluster’s decisions', standby: 'has all the data and serves machines, but does not vote',
+      leader: 'commits changes to the cluster', voter: 'counts toward quorum', standby: 'has all data and serves machines, but does not vote',
     },
     here: 'this node', reached: 'reachable', never: 'not seen yet',
     /** @param {string} at */
@@ -41,21 +41,21 @@ export const text = {
     chunks: (have, total) => have >= total ? 'complete' : `${have.toLocaleString('en')} of ${plural(total, 'chunk', 'chunks')}`,
     none: 'none',
     noCluster: 'This node is not part of a cluster.',
-    odd: 'The cluster keeps an odd number of voters (1, 3 or 5), so another node may gain or lose its vote. With fewer than three candidates there is a single voter, and nothing can be changed while it is down.',
+    odd: 'The cluster keeps an odd number of voters (1, 3 or 5), so another node may gain or lose its vote. With fewer than 3 candidates there is one voter, and the cluster is read-only while it is down.',
   },
   signIn: {
     title: 'Sign in', signIn: 'Sign in', name: 'Name', password: 'Password',
-    wrong: 'Wrong name or password, or the account is disabled.',
-    ended: 'Your session has ended. Sign in again.',
-    reconnected: 'This site is connected again, so your session from the outage has ended. Sign in again.',
-    disconnected: 'This site is disconnected.', offlineSSO: 'Single sign-on does not work until it is connected again.',
+    wrong: 'Invalid name or password, or the account is disabled.',
+    ended: 'Your session expired. Sign in again.',
+    reconnected: 'This site reconnected, so your offline session expired. Sign in again.',
+    disconnected: 'This site is disconnected.', offlineSSO: 'Single sign-on is unavailable until the site reconnects.',
     offline: 'With a local password, you can view the fleet. A login link gives emergency access.',
-    offlineLink: 'Use a login link, which gives emergency access.',
-    oldLink: 'That link has been used or has expired. For a new one, run lpmos login-link on the node.',
-    lost: 'No password? On the node, this prints a link that signs you in:',
-    setUpTitle: 'Set up', setUp: 'Create the administrator account', nobody: 'There are no accounts yet.',
-    code: 'Setup code', codeHint: 'To get one, run lpmos setup-code on the node.',
-    wrongCode: 'That code is wrong, has been used or has expired. For a new one, run lpmos setup-code on the node.',
+    offlineLink: 'Use a login link for emergency access.',
+    oldLink: 'This link was already used or expired. For a new link, run lpmos login-link on the node.',
+    lost: 'No password? For a login link, run on the node:',
+    setUpTitle: 'Setup', setUp: 'Create admin account', nobody: 'No accounts yet.',
+    code: 'Setup code', codeHint: 'For a new code, run lpmos setup-code on the node.',
+    wrongCode: 'This code is invalid, already used or expired. For a new code, run lpmos setup-code on the node.',
     passwordHint: 'At least 12 characters. A few random words work well.',
   },
   /** @param {string} need */
@@ -65,11 +65,11 @@ export const text = {
   stalledSince: (at) => `No progress since ${at}.`,
   timeline: {
     title: 'Timeline', slowest: 'slowest', waited: 'waiting for approval', every: 'All events', before: 'Earlier boots',
-    asks: 'first request', address: 'got address', loader: 'got loader', ipxe: 'iPXE started', script: 'got boot script', kernel: 'got kernel', initrd: 'got agent',
-    agent: 'agent reported', task: 'task created', approved: 'approved', erasing: 'erasing', downloading: 'downloading', installing: 'verifying', configuring: 'made bootable', written: 'written', erased: 'erased', failed: 'failed', up: 'came up',
+    asks: 'first request', address: 'got IP address', loader: 'got bootloader', ipxe: 'iPXE started', script: 'got boot script', kernel: 'got kernel', initrd: 'got agent',
+    agent: 'agent reported', task: 'task created', approved: 'approved', erasing: 'erasing', downloading: 'downloading', installing: 'verifying', configuring: 'made bootable', written: 'written', erased: 'erased', failed: 'failed', up: 'booted',
     stalled: 'stalled', 'goes-on': 'resumed',
   },
-  activity: { none: 'No machine has been seen on the network since this node started.', unknown: 'No agent has reported from it yet.' },
+  activity: { none: 'No machines seen on the network since this node started.', unknown: 'No agent report yet.' },
   paused: 'Updates paused',
   /** @param {number} n @param {number} bps bytes a second @param {number} erases of those n */
   working: (n, bps, erases = 0) => n === 0 ? '' : `${[n > erases && plural(n - erases, 'install', 'installs'), erases && plural(erases, 'erase', 'erases')].filter(Boolean).join(' and ')} running`
@@ -77,13 +77,13 @@ export const text = {
   newMachineName: (/** @type {string} */ mac) => `…${mac.slice(-9)} (not seen yet)`,
   empty: {
     loading: 'Loading…',
-    log: 'Nothing has happened yet.',
+    log: 'No events yet.',
     audit: 'The audit log is empty.',
-    timeline: 'This node has seen no boot events from it since the node started.',
+    timeline: 'No boot events since this node started.',
   },
   live: {
-    lostLink: 'The connection to the node is lost.',
-    gotLink: 'Connected again.',
+    lostLink: 'Lost connection to the node.',
+    gotLink: 'Reconnected.',
     decides: 'The cluster accepts changes again.',
   },
 };
@@ -166,8 +166,8 @@ export function localTimes(sentence, now) {
  */
 export function secondBar(firstBy, who) {
   if (!firstBy || !who) return '';
-  if (who.name === firstBy) return 'You have approved this. The second approval has to come from someone else, who is an admin.';
-  return who.role === 'admin' ? '' : `${firstBy} has approved this. The second approval has to come from an admin.`;
+  if (who.name === firstBy) return 'You approved this. The second approval must come from a different admin.';
+  return who.role === 'admin' ? '' : `${firstBy} approved this. The second approval must come from an admin.`;
 }
 
 /** @typedef {{size_bytes:number, serial?:string, wwn?:string, path?:string, model?:string, name?:string, contents?:any}} Disk */

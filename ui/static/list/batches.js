@@ -66,7 +66,7 @@ function disksWritten(rows) {
 /** @param {import('../main.js').App} app @param {string} id */
 function line(app, id) {
   const link = h('a', { href: `#/b/${encodeURIComponent(id)}` }), about = h('span.soft'), fill = h('i');
-  const track = h('div.track', { role: 'progressbar', aria: { label: 'Progress of the batch' } }, fill);
+  const track = h('div.track', { role: 'progressbar', aria: { label: 'Batch progress' } }, fill);
   const review = h('button.small', { type: 'button', onclick: () => app.dialog('batch/review', (m) => m.open(app, { batch: id })) }, 'Review…');
   const li = h('li', { data: { batch: id } }, h('i.sign', { aria: { hidden: 'true' } }), link, track, about, review);
   /** @param {any} b @param {number} written */

@@ -15,7 +15,7 @@ export function columnChooser({ table, tally }) {
 
   const reflect = () => {
     for (const box of el.querySelectorAll('input')) box.checked = shown().includes(box.value);
-    says.textContent = table.chosen ? 'Kept in this browser.' : 'These fit the window.';
+    says.textContent = table.chosen ? 'Saved in this browser.' : 'Columns adjust to the window width.';
     if (!table.chosen && document.activeElement === reset) el.querySelector('input').focus();
     reset.disabled = !table.chosen;
   };
@@ -32,7 +32,7 @@ export function columnChooser({ table, tally }) {
   /** @param {string} title @param {import('./columns.js').Column[]} columns */
   const group = (title, columns) => h('fieldset', null, h('legend', null, title),
     columns.map((c) => choice({ value: c.id, onchange: () => toggle(c.id) }, h('span', null, c.title))),
-    columns.length === 0 && h('p.soft', null, 'Each label that machines have can be a column.'));
+    columns.length === 0 && h('p.soft', null, 'Add labels to machines to show them as columns.'));
 
   const labels = offered.filter((c) => c.id.startsWith('label:'));
   const el = h('div.column-chooser', null,

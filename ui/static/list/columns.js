@@ -147,7 +147,7 @@ function nameCell(td) {
 
 /** Says whether a machine is in bad health, is off, is protected, is out of service or has a note. @param {Row} row */
 function flagsOf({ machine: m }) {
-  return { critical: m?.power?.critical ? 'Its BMC says that its health is Critical' : m?.health === 'bad' && 'A disk, its memory or a link is bad', off: m?.power?.state === 'off' && 'Powered off', locked: m?.protected && 'Protected', out: m?.out_of_service && `Out of service: ${m.out_of_service}`, noted: m?.note && `Note: ${m.note}` };
+  return { critical: m?.power?.critical ? 'BMC reports critical health' : m?.health === 'bad' && 'Failing disk, memory or link', off: m?.power?.state === 'off' && 'Powered off', locked: m?.protected && 'Protected', out: m?.out_of_service && `Out of service: ${m.out_of_service}`, noted: m?.note && `Note: ${m.note}` };
 }
 
 /** @param {HTMLElement} el @param {Row} row */

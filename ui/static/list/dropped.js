@@ -11,7 +11,7 @@ export async function open(app, files) {
   const [file] = files;
   if (files.length > 1) app.header.warn('Drop one file at a time.');
   if (files.length !== 1) return;
-  const kind = await kindOf(file).catch(() => app.header.warn(`${file.name} cannot be read. If it is a folder, drop a file from it.`));
+  const kind = await kindOf(file).catch(() => app.header.warn(`Cannot read ${file.name}. Drop a single file, not a directory.`));
   const problem = kind && app.why(kind === 'list' ? 'operator' : 'admin');
   if (problem) {
     app.header.warn(problem);
@@ -28,9 +28,9 @@ function explainISO(file) {
   const dialog = show({
     title: 'An ISO is not a disk image', cancel: 'Close',
     body: [
-      h('p', null, h('b', null, file.name), ' cannot be written to a disk. Most systems also come as a disk image, which installs faster: ',
-        h('a', { href: '#/images', onclick: () => dialog.close() }, 'choose one under Images'), '.'),
-      h('p', null, 'To boot machines into the installer on this ISO, make a boot profile of it. ', manual('profiles#an-installer-from-its-iso-image')),
+      h('p', null, h('b', null, file.name), ' cannot be written to a disk. Most distributions also provide a disk image, which installs faster: ',
+        h('a', { href: '#/images', onclick: () => dialog.close() }, 'choose one on the Images page'), '.'),
+      h('p', null, 'To boot machines into the installer on this ISO, create a boot profile from it. ', manual('profiles#an-installer-from-its-iso-image')),
       command(`lpmos profile add installer --from-iso ${quote(path)}`),
     ],
   });

@@ -6,8 +6,8 @@ import { h } from '../lib/html.js';
 import { plural } from '../lib/text.js';
 
 const formats = {
-  csv: 'CSV, for a spreadsheet', yaml: 'YAML', json: 'JSON', 'ansible-yaml': 'Ansible inventory',
-  ansible: 'Ansible, as an inventory script prints it',
+  csv: 'CSV (spreadsheet)', yaml: 'YAML', json: 'JSON', 'ansible-yaml': 'Ansible inventory',
+  ansible: 'Ansible dynamic inventory (JSON)',
   hosts: 'Hosts file', zone: 'DNS zone', dnsmasq: 'dnsmasq', isc: 'ISC dhcpd', kea: 'Kea',
 };
 
@@ -20,7 +20,7 @@ export function open({ list }) {
   format.onchange = () => { domainField.hidden = !['hosts', 'zone'].includes(format.value); };
   ask('export', {
     title: `Export ${plural(count, 'machine', 'machines')}`, button: 'Download',
-    says: select ? `Those that match ${select}` : 'To export only some machines, filter the list first.',
+    says: select ? `Machines matching ${select}` : 'To export only some machines, filter the list first.',
     body: [h('div.field', null, h('label', { htmlFor: format.id }, 'Format'), format), domainField],
     run: () => download({ format: format.value, select, domain: domainField.hidden ? '' : domain.value.trim() }),
   });
@@ -29,7 +29,7 @@ export function open({ list }) {
 /** Fetches first, so that a refusal is shown and not saved. @param {Record<string, string>} query */
 async function download(query) {
   const res = await fetch(`/api/v1/machines/export?${new URLSearchParams(query)}`).catch(() => null);
-  if (!res) throw new Refused(0, { detail: 'The node could not be reached. Try again when the light at the top says live.' });
+  if (!res) throw new Refused(0, { detail: 'Cannot reach the node. Try again when the connection status shows “live”.' });
   if (!res.ok) throw new Refused(res.status, await res.json().catch(() => null));
   const name = /filename="?([^";]+)/.exec(res.headers.get('Content-Disposition') ?? '')?.[1] ?? `machines.${query.format}`;
   const href = URL.createObjectURL(await res.blob());

@@ -49,8 +49,8 @@ export function filterMenu({ list, store }) {
     values.replaceChildren(h('legend', null, h('code', null, `${facet.start}…`)), ...offered.map(({ value, count }) => choice(
       { value, checked: isOn(value), onchange: () => write(toggled(list.look.q, facet, value)) },
       h('span', null, value), h('small', null, count.toLocaleString('en')))));
-    if (more > 0) values.append(h('p.soft', null, `For the other ${more.toLocaleString('en')}, type ${facet.start} and the value into the search box.`));
-    if (all.length === 0) values.append(h('p.soft', null, 'None of the machines that match has one.'));
+    if (more > 0) values.append(h('p.soft', null, `${more.toLocaleString('en')} more not shown. Type ${facet.start} and the value into the search box.`));
+    if (all.length === 0) values.append(h('p.soft', null, 'No values for the matching machines.'));
     values.scrollTop = 0;
   };
   /** @param {Facet} facet */
@@ -61,7 +61,7 @@ export function filterMenu({ list, store }) {
     h('div.panes', null,
       h('fieldset.facets', null, h('legend.vh', null, 'Filter by'), fields.map(tab), labels.length > 0 && h('p.legend', null, 'Labels'), labels.map(tab)),
       values),
-    h('footer', null, manual('command-line#filters', 'How to write filters'), clear));
+    h('footer', null, manual('command-line#filters', 'Filter syntax'), clear));
   show(first);
   reflect();
   return el;

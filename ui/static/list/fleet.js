@@ -78,7 +78,7 @@ function header(c) {
   const th = h('th', { role: 'columnheader', scope: 'col', className: classes(c) });
   th.style.setProperty('--track', String(c.track));
   if (c.order) th.dataset.sort = c.id;
-  if (c.id === 'pick') th.append(h('input', { type: 'checkbox', aria: { label: 'Select all that match' } }));
+  if (c.id === 'pick') th.append(h('input', { type: 'checkbox', aria: { label: 'Select all matches' } }));
   const obvious = c.id === 'pick' || c.id === 'act';
   th.append(c.order ? h('button', { type: 'button' }, c.title) : h(obvious ? 'span.vh' : 'span', null, c.title));
   return th;

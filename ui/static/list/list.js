@@ -188,7 +188,7 @@ export class List {
   #summary(held, tick) {
     const { store, paused } = this.app, { working } = this.tally;
     const matches = this.look.q && store.known ? `${this.lines.rows.length.toLocaleString('en')} of ${plural(store.rows.size, 'machine', 'machines')}` : '';
-    setText($('shown'), store.coming ? `Loading ${store.coming.toLocaleString('en')} more…` : held ? 'Rows stay in place while you point at them' : matches);
+    setText($('shown'), store.coming ? `Loading ${store.coming.toLocaleString('en')} more…` : held ? 'Row order is frozen while you hover' : matches);
     if (tick || paused) setText($('load'), paused ? text.paused : text.working(working.length, working.reduce((sum, r) => sum + r.speed, 0) * 125000, working.filter((r) => r.task?.erase).length));
   }
 
@@ -197,7 +197,7 @@ export class List {
     const { store, why, listHash } = this.app, loading = !store.known;
     keep($('empty'), [loading, listHash, why(), store.coming, store.rows.size], () => {
       if (loading) return h('p', null, text.empty.loading);
-      if (this.look.q) return [h('p', null, 'No machine matches this filter.'), this.#whyEmpty(), h('a', { href: this.hash({ q: '' }) }, 'Clear the filter')];
+      if (this.look.q) return [h('p', null, 'No machines match this filter.'), this.#whyEmpty(), h('a', { href: this.hash({ q: '' }) }, 'Clear filter')];
       return welcome(why());
     });
   }
@@ -218,8 +218,8 @@ function welcome(why) {
   const button = (id, label) => h('button', { type: 'button', disabled: Boolean(why), data: { do: id }, onclick: () => $(id).click() }, label);
   return [
     h('h2', null, 'No machines yet'),
-    h('p', null, 'A machine appears here seconds after it has booted from the network. Nothing is erased before you say so. ', h('a', { href: '#/overview' }, 'Follow the first steps'), '.'),
-    h('div.actions', null, button('import', 'Import a host list…'), button('add', 'Add one machine…')),
+    h('p', null, 'Machines appear here when they boot from the network. Nothing is erased without approval. ', h('a', { href: '#/overview' }, 'Get started'), '.'),
+    h('div.actions', null, button('import', 'Import a host list…'), button('add', 'Add machine…')),
     h('p', null, why || 'You can also drop a spreadsheet, CSV or YAML file here.'),
   ];
 }

@@ -8,5 +8,5 @@ import { stamp } from '../lib/text.js';
 export async function showWhereDiskWas(el, query, now) {
   const id = /^(?:disk[:=])?([\w.-]{6,64})$/.exec(query.trim())?.[1];
   const [last] = id ? (await call('GET', `/disks?${new URLSearchParams({ id })}`)).places : [];
-  if (last?.gone) el.append(`Disk ${id} was last in `, h('a', { href: `#/m/${last.machine_id}/hardware` }, last.name), `, which reported without it at ${stamp(last.at, now)}.`);
+  if (last?.gone) el.append(`Disk ${id} was last seen in `, h('a', { href: `#/m/${last.machine_id}/hardware` }, last.name), `. It was reported missing at ${stamp(last.at, now)}.`);
 }

@@ -24,11 +24,11 @@ function moreItems(app) {
   const why = app.why(), empty = !app.list.lines.rows.some((r) => r.machine);
   return [
     { act: 'import', label: 'Import a host list…', hint: 'From a spreadsheet, CSV, YAML or a DHCP server', why, run: () => $('import').click() },
-    { act: 'add', label: 'Add one machine…', hint: 'By its MAC address or serial number', why, run: () => $('add').click() },
-    { act: 'ssh', label: 'Install over SSH…', hint: 'Replace a running Linux, without PXE', run: () => app.dialog('machine/over_ssh', (m) => m.open(app)) },
-    { act: 'discover', label: 'Discover BMCs…', hint: 'Find machines by searching a network for their BMCs', why: app.why('admin'), run: () => app.dialog('bmc/discovery', (m) => m.discoverBMCs('')) },
+    { act: 'add', label: 'Add machine…', hint: 'By MAC address or serial number', why, run: () => $('add').click() },
+    { act: 'ssh', label: 'Install over SSH…', hint: 'Replace a running Linux OS without PXE', run: () => app.dialog('machine/over_ssh', (m) => m.open(app)) },
+    { act: 'discover', label: 'Discover BMCs…', hint: 'Find machines by scanning a network for BMCs', why: app.why('admin'), run: () => app.dialog('bmc/discovery', (m) => m.discoverBMCs('')) },
     rule,
-    { act: 'export', label: 'Export…', hint: 'Save the listed machines as CSV, YAML or an inventory', why: empty ? 'No machine is listed.' : '', run: () => app.dialog('list/export', (m) => m.open(app)) },
+    { act: 'export', label: 'Export…', hint: 'Save the listed machines as CSV, YAML or an inventory', why: empty ? 'No machines to export.' : '', run: () => app.dialog('list/export', (m) => m.open(app)) },
   ];
 }
 
@@ -37,9 +37,9 @@ function groupItems(list) {
   const by = (/** @type {string} */ group) => () => list.change({ group, sort: '' });
   const labels = [...list.tally.labels].sort();
   return [
-    { label: 'State', hint: 'What needs attention comes first', run: by('') },
+    { label: 'State', hint: 'Machines that need attention come first', run: by('') },
     rule,
     ...labels.map((key) => ({ label: key, run: by(key) })),
-    labels.length === 0 && { label: 'A label', why: 'No machine has a label yet.' },
+    labels.length === 0 && { label: 'Label', why: 'No machines have labels yet.' },
   ];
 }

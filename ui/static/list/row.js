@@ -124,7 +124,7 @@ export class Row {
     }
     const says = [detail, this.stillApproved(now)].filter(Boolean).join(' · ');
     // The node tells everybody the same.
-    return this.needs(who) ? says : says.replace('waits for you ', 'waits for someone ');
+    return this.needs(who) ? says : says.replace(/wait(s|ing) for (you to approve|your approval)/, 'waiting for approval');
   }
 
   /** The address of its page. @param {string[]} disks the IDs of the disks to highlight */

@@ -11,29 +11,29 @@ await styles('list/parts.css');
 
 /** @type {(import('../lib/menu.js').Item & {role?: string})[]} */
 const actions = [
-  { act: 'retry', label: 'Retry…', hint: 'Try again what has failed' },
-  { act: 'scan', label: 'Scan again…', hint: 'Have the disks reported anew' },
-  { act: 'cancel', label: 'Cancel tasks…', hint: 'Stop the installs and erases that are open' },
-  { act: 'check', label: 'Check…', hint: 'Health, cables and differences in one table' },
+  { act: 'retry', label: 'Retry…', hint: 'Run failed tasks again' },
+  { act: 'scan', label: 'Scan again…', hint: 'Refresh the disk inventory' },
+  { act: 'cancel', label: 'Cancel tasks…', hint: 'Stop unfinished installs and erases' },
+  { act: 'check', label: 'Check…', hint: 'Compare hardware, health and cabling' },
   { act: 'rescue', label: 'Rescue…', hint: 'Boot a rescue system with SSH', role: 'holder' },
-  { act: 'boot', label: 'Boot once…', hint: 'Start another boot profile' },
+  { act: 'boot', label: 'Boot once…', hint: 'Use a boot profile for the next boot' },
   rule,
   { act: 'power_on', label: 'Power on…' },
   { act: 'power_off', label: 'Power off…' },
-  { act: 'power_cycle', label: 'Restart…' },
-  { act: 'confirm_bmc', label: 'Confirm BMCs…', hint: 'Use the addresses that the machines have reported', role: 'admin' },
-  { act: 'trust_certificates', label: 'Trust certificates…', hint: 'Accept those of BMCs that have changed', role: 'admin' },
-  { act: 'create_bmc_account', label: 'Create BMC accounts…', hint: 'Let the agent give LPMOS a login', role: 'admin' },
+  { act: 'power_cycle', label: 'Reboot…' },
+  { act: 'confirm_bmc', label: 'Confirm BMCs…', hint: 'Use the BMC addresses reported by the machines', role: 'admin' },
+  { act: 'trust_certificates', label: 'Trust certificates…', hint: 'Accept changed BMC certificates', role: 'admin' },
+  { act: 'create_bmc_account', label: 'Create BMC accounts…', hint: 'Use the agent to create a BMC account for LPMOS', role: 'admin' },
   rule,
   { act: 'label', label: 'Label…', hint: 'Set or remove labels, such as rack=r7' },
   { act: 'add_to_pool', label: 'Add to pool…', hint: 'Let users allocate these machines', role: 'admin' },
-  { act: 'out_of_service', label: 'Take out of service…', hint: 'Refuse installs, and say why' },
-  { act: 'in_service', label: 'Put back in service…', hint: 'Allow installs again' },
-  { act: 'protect', label: 'Protect…', hint: 'Refuse installs and erases until an admin allows them' },
+  { act: 'out_of_service', label: 'Take out of service…', hint: 'Block installs and record a reason' },
+  { act: 'in_service', label: 'Return to service…', hint: 'Allow installs again' },
+  { act: 'protect', label: 'Protect…', hint: 'Block installs and erases until an admin allows them' },
   { act: 'unprotect', label: 'Unprotect…', hint: 'Allow installs and erases again', role: 'admin' },
   rule,
-  { act: 'erase', label: 'Erase disks…', hint: 'Empty the disks and install nothing', risky: true },
-  { act: 'forget', label: 'Forget…', hint: 'Delete the records; disks are not touched', risky: true },
+  { act: 'erase', label: 'Erase disks…', hint: 'Wipe the disks without installing an OS', risky: true },
+  { act: 'forget', label: 'Forget…', hint: 'Delete the machine records without erasing disks', risky: true },
 ];
 
 /** Opens the dialog of an action. @param {App} app @param {string} action @param {string[]} machines their ids */
@@ -97,8 +97,8 @@ export class SelectionBar {
     const shown = selection.shown().length, hidden = selection.size - shown;
     const matching = list.lines.rows.filter((r) => r.machine).length;
     setText(this.count, `${shown.toLocaleString('en')} selected`);
-    setText(this.remark, `${hidden ? ` · ${hidden.toLocaleString('en')} more hidden by the filter and left out.` : ''} ${why('holder')}`);
-    setText(this.all, `Select all ${matching.toLocaleString('en')}${list.look.q ? ' that match' : ''}`);
+    setText(this.remark, `${hidden ? ` · ${hidden.toLocaleString('en')} more hidden by the filter and excluded.` : ''} ${why('holder')}`);
+    setText(this.all, `Select all ${matching.toLocaleString('en')}${list.look.q ? ' matches' : ''}`);
     this.all.hidden = shown === matching || store.coming > 0;
     this.install.hidden = this.more.hidden = shown === 0;
     this.install.disabled = Boolean(why('holder'));

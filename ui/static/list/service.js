@@ -20,11 +20,11 @@ export function takeOut(app, ids) {
   const reason = textInput({ required: true, placeholder: 'waiting for new fans' });
   ask('out_of_service', {
     title: `Take ${machines(which.length)} out of service?`, button: 'Take out of service',
-    says: [h('b', null, someOf(which.map((m) => m.name))), 'Nothing is switched off. Installs are refused until you put a machine back in service.',
-      already.length > 0 && `Out of service already, with a reason that stays: ${someOf(already)}.`],
-    body: [field('out_of_service', 'Reason', reason, 'The list shows it in each machine’s status.')],
+    says: [h('b', null, someOf(which.map((m) => m.name))), 'Installs are blocked until you return a machine to service. Its power state does not change.',
+      already.length > 0 && `Already out of service (reason unchanged): ${someOf(already)}.`],
+    body: [field('out_of_service', 'Reason', reason, 'Shown with the status in the machine list.')],
     async run() {
-      if (!reason.value.trim()) throw new Refused(0, { detail: 'Give a reason, so that your colleagues know why.' });
+      if (!reason.value.trim()) throw new Refused(0, { detail: 'A reason is required.' });
       return setReason(which, reason.value.trim());
     },
     done: (answer) => showRefusals(answer.machines),
@@ -37,9 +37,9 @@ export function putBack(app, ids) {
   const reasons = [...new Set(which.map((m) => `“${m.out_of_service}”`))];
   const erases = pendingErases(which.filter((m) => m.pool?.state === 'returning'));
   ask('in_service', {
-    title: `Put ${machines(which.length)} back in service?`, button: erases.length ? 'Put back in service and erase' : 'Put back in service',
+    title: `Return ${machines(which.length)} to service?`, button: erases.length ? 'Return to service and erase' : 'Return to service',
     danger: erases.length > 0, body: erases,
-    says: [h('b', null, someOf(which.map((m) => m.name))), `Installs are allowed again, and the reason is deleted: ${someOf(reasons)}.`],
+    says: [h('b', null, someOf(which.map((m) => m.name))), `This allows installs again and clears the reason: ${someOf(reasons)}.`],
     run: () => setReason(which, ''),
     done: (answer) => showRefusals(answer.machines),
   });

@@ -13,23 +13,23 @@ import { askToSwitch } from './power.js';
 
 /** The label and the hint of each action that the node offers by name. @type {Record<string, [string, string]>} */
 const words = {
-  install: ['Install…', 'Choose an image, and see which disk it erases'],
-  approve: ['Review…', 'See what is erased, and approve it'],
+  install: ['Install…', 'Choose an image and review the target disk'],
+  approve: ['Review…', 'Review and approve the disks to erase'],
   retry: ['Retry…', 'Run the same task again'],
-  scan: ['Scan again…', 'Have the agent report the disks anew'],
-  release: ['Release…', 'Let it netboot again'],
-  resolve: ['Resolve…', 'Say whether this is one machine or two'],
-  settle: ['Resolve…', 'Say whether this is one machine or two'],
-  boot: ['Boot once…', 'Start a boot profile'],
-  cancel_boot: ['Cancel one-time boot…', 'It then boots as it did before'],
-  end_every_boot: ['Stop booting every time…', 'It then boots its own disk'],
-  protect: ['Protect…', 'Refuse every install and erase'],
+  scan: ['Scan again…', 'Refresh the disk inventory'],
+  release: ['Release…', 'Allow network boot again'],
+  resolve: ['Resolve…', 'Resolve a machine identity conflict'],
+  settle: ['Resolve…', 'Resolve a machine identity conflict'],
+  boot: ['Boot once…', 'Use a boot profile for the next boot'],
+  cancel_boot: ['Cancel one-time boot…', 'Restore normal boot behavior'],
+  end_every_boot: ['Stop persistent boot…', 'Boot from the local disk again'],
+  protect: ['Protect…', 'Block all installs and erases'],
   unprotect: ['Unprotect…', 'Allow installs and erases again'],
-  reject: ['Reject…', 'Say no to the plan, which the audit log records'],
-  cancel: ['Cancel task…', 'Stop the task, and keep it for a retry'],
-  delete: ['Delete task…', 'Remove the task and its log for good'],
-  forget: ['Forget machine…', 'Remove its record, and leave its disks alone'],
-  erase: ['Erase disks…', 'Empty its disks, and get a certificate'],
+  reject: ['Reject…', 'Reject the plan (recorded in the audit log)'],
+  cancel: ['Cancel task…', 'Stop the task (you can retry it later)'],
+  delete: ['Delete task…', 'Permanently delete the task and its log'],
+  forget: ['Forget machine…', 'Delete the machine record without erasing disks'],
+  erase: ['Erase disks…', 'Wipe the disks and get an erase certificate'],
 };
 /** What only its holder or an admin does with a machine of a pool. */
 const uses = /^(install|erase|approve|reject|cancel|retry|scan|boot|cancel_boot|power_.*|identify|console|extend|return)$/;
@@ -37,9 +37,9 @@ const risky = ['erase', 'delete', 'forget'];
 
 /** @type {Record<string, ['on'|'off'|'cycle', string, string]>} */
 const switches = {
-  power_on: ['on', 'Power on…', 'Start it from its disk or from the network'],
-  power_off: ['off', 'Power off…', 'Shut its system down'],
-  power_cycle: ['cycle', 'Restart…', 'Shut it down, and start it again'],
+  power_on: ['on', 'Power on…', 'Boot from the local disk or the network'],
+  power_off: ['off', 'Power off…', 'Shut down the machine'],
+  power_cycle: ['cycle', 'Reboot…', 'Shut down, then power on again'],
 };
 
 // A "-" is a line between groups.
@@ -116,7 +116,7 @@ export class Actions {
     if (!words[name] || !(offered || isRescue)) return false;
     const [label, hint] = words[name];
     const why = name === 'approve' ? task?.second?.refusal : '';
-    return { label, hint: isRescue ? 'Start the rescue system' : hint, why, risky: risky.includes(name), run: () => this.app.act(name, row) };
+    return { label, hint: isRescue ? 'Boot the rescue system' : hint, why, risky: risky.includes(name), run: () => this.app.act(name, row) };
   }
 
   /** @param {string} name @returns {Item|false} */
@@ -126,34 +126,34 @@ export class Actions {
       case 'edit':
         return { label: 'Edit…', hint: 'Name, labels, note and addresses', run: () => app.dialog('machine/record', (/** @type {any} */ m) => m.open(app, machine)) };
       case 'medium':
-        return { label: 'Make a boot medium…', hint: 'An ISO that starts the agent without PXE', run: () => app.dialog('machine/medium', (/** @type {any} */ m) => m.open(machine)) };
+        return { label: 'Create boot ISO…', hint: 'Boot the agent without PXE', run: () => app.dialog('machine/medium', (/** @type {any} */ m) => m.open(machine)) };
       case 'ssh':
         return {
-          label: 'Install over SSH…', hint: 'Replace a running Linux, without PXE',
+          label: 'Install over SSH…', hint: 'Replace a running Linux OS without PXE',
           run: () => app.dialog('machine/over_ssh', (/** @type {any} */ m) => m.open(app, machine)),
         };
       case 'recording':
-        return Boolean(full?.inventory) && { label: 'Record hardware…', hint: 'Download what it answers, for a bug report', run: () => app.dialog('machine/recording', (/** @type {any} */ m) => m.open(machine)) };
+        return Boolean(full?.inventory) && { label: 'Record hardware…', hint: 'Download a hardware report to attach to a bug report', run: () => app.dialog('machine/recording', (/** @type {any} */ m) => m.open(machine)) };
       case 'add_to_pool':
         return !machine.pool && {
           label: 'Add to pool…', hint: 'Let users allocate this machine', why: app.why('admin'),
           run: () => app.dialog('pools/add', (/** @type {any} */ m) => m.addToPool(app, [machine.id])),
         };
       case 'extend':
-        return machine.pool?.state === 'held' && { label: 'Extend…', hint: 'Keep it for longer', run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.extend({ ...machine, ...machine.pool }, app.store)) };
+        return machine.pool?.state === 'held' && { label: 'Extend…', hint: 'Change when the allocation expires', run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.extend({ ...machine, ...machine.pool }, app.store)) };
       case 'reassign':
         return Boolean(machine.pool) && !machine.pool.only_listed && {
-          label: 'Reassign…', hint: 'Give it to a holder without erasing it', why: app.why('admin'),
+          label: 'Reassign…', hint: 'Assign to a new holder without erasing', why: app.why('admin'),
           run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.reassign({ ...machine, ...machine.pool }, app.store)),
         };
       case 'return':
         return Boolean(machine.pool) && !machine.pool.only_listed && {
-          label: 'Return…', hint: 'Have its pool erase it, and hand it out again', risky: true,
+          label: 'Return…', hint: 'Erase the machine and return it to the pool', risky: true,
           run: () => app.dialog('pools/hold', (/** @type {any} */ m) => m.handBack({ ...machine, ...machine.pool })),
         };
       case 'service':
-        if (machine.out_of_service) return { label: 'Put back in service…', hint: 'Allow installs again', run: () => app.dialog('list/service', (/** @type {any} */ m) => m.putBack(app, [machine.id])) };
-        return { label: 'Take out of service…', hint: 'Refuse installs, and say why', run: () => app.dialog('list/service', (/** @type {any} */ m) => m.takeOut(app, [machine.id])) };
+        if (machine.out_of_service) return { label: 'Return to service…', hint: 'Allow installs again', run: () => app.dialog('list/service', (/** @type {any} */ m) => m.putBack(app, [machine.id])) };
+        return { label: 'Take out of service…', hint: 'Block installs and record a reason', run: () => app.dialog('list/service', (/** @type {any} */ m) => m.takeOut(app, [machine.id])) };
       default:
         return false;
     }
@@ -163,21 +163,21 @@ export class Actions {
   #ofPower(name) {
     const { row } = this.page, { id, power } = row.machine;
     const can = (/** @type {string} */ action) => row.actions.includes(action);
-    const send = (/** @type {string} */ action) => api.power(id, { action }).catch((e) => show({ title: 'Nothing was done', narrow: true, cancel: 'Close', body: errorNote(e) }));
+    const send = (/** @type {string} */ action) => api.power(id, { action }).catch((e) => show({ title: 'Action failed', narrow: true, cancel: 'Close', body: errorNote(e) }));
     if (switches[name]) {
       const [action, label, hint] = switches[name];
       return can(name) && { label, hint, run: () => askToSwitch(action, row) };
     }
     switch (name) {
       case 'identify':
-        if (power?.light) return can(name) && { label: 'Stop identifying', hint: 'Switch the light at its front off', run: () => send('identify_off') };
-        return can(name) && { label: 'Identify', hint: 'Switch the light at its front on', run: () => send('identify') };
+        if (power?.light) return can(name) && { label: 'Stop identifying', hint: 'Turn off the identify LED', run: () => send('identify_off') };
+        return can(name) && { label: 'Identify', hint: 'Turn on the identify LED', run: () => send('identify') };
       case 'power_status':
-        return can('identify') && { label: 'Power status', hint: 'Ask its BMC whether it is on', run: () => send('status') };
+        return can('identify') && { label: 'Check power', hint: 'Query the BMC for the power state', run: () => send('status') };
       case 'set_up_power':
-        return { label: 'Power settings', hint: (power?.driver ?? 'button') === 'button' ? 'It has no BMC, so LPMOS cannot switch it' : 'Its BMC, and what that says', href: this.page.href('power') };
+        return { label: 'Power settings', hint: (power?.driver ?? 'button') === 'button' ? 'Set up a BMC to control power' : 'BMC settings and status', href: this.page.href('power') };
       case 'console':
-        return { label: 'Open the console', href: this.page.href('console') };
+        return { label: 'Open console', href: this.page.href('console') };
       case 'rescue':
         return this.#offered('boot') && {
           label: 'Rescue…', hint: 'Boot a rescue system with SSH',
@@ -193,18 +193,18 @@ export class Actions {
   /** Only admins know a machine's BMC. @param {string} name @returns {Item|false} */
   #ofBMC(name) {
     const { row: { machine }, bmc } = this.page, kind = machine.power?.kind;
-    if (!bmc) return ['bmc', 'trust'].includes(name) && { label: 'Change the BMC…', why: this.app.why('admin') || 'Its settings are being loaded.' };
+    if (!bmc) return ['bmc', 'trust'].includes(name) && { label: 'Edit BMC…', why: this.app.why('admin') || 'Loading BMC settings…' };
     const claimed = bmc.claimed ?? '';
     switch (name) {
       case 'bmc':
-        return { label: bmc.address ? 'Change the BMC…' : 'Set up a BMC…', run: () => editBMC(machine, bmc) };
+        return { label: bmc.address ? 'Edit BMC…' : 'Set up BMC…', run: () => editBMC(machine, bmc) };
       case 'trust':
-        if (bmc.vouch || (bmc.seen_pin && kind === 'identity')) return { label: 'Compare…', run: () => trustIdentity(machine, bmc) };
-        return Boolean(bmc.seen_pin) && kind === 'certificate' && { label: 'Review the new certificate…', run: () => trustCertificate(machine, bmc) };
+        if (bmc.vouch || (bmc.seen_pin && kind === 'identity')) return { label: 'Verify identity…', run: () => trustIdentity(machine, bmc) };
+        return Boolean(bmc.seen_pin) && kind === 'certificate' && { label: 'Review new certificate…', run: () => trustCertificate(machine, bmc) };
       case 'confirm_bmc':
-        return !bmc.address && claimed !== '' && { label: 'Confirm the address…', run: () => confirmAddress(machine, claimed) };
+        return !bmc.address && claimed !== '' && { label: 'Confirm address…', run: () => confirmAddress(machine, claimed) };
       case createAccount:
-        return machine.actions?.includes(name) && { label: 'Create an account…', run: () => askForAccount({ id: machine.id, name: machine.name, address: claimed }) };
+        return machine.actions?.includes(name) && { label: 'Create account…', run: () => askForAccount({ id: machine.id, name: machine.name, address: claimed }) };
       case 'remove_bmc':
         return Boolean(bmc.address) && { label: 'Remove…', run: () => removeBMC(machine) };
       default:

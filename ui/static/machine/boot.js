@@ -4,7 +4,7 @@
 
 import { api, Refused } from '../client/api.js';
 import { changedNote, Proof, SecondPerson, takenText } from '../review/approval.js';
-import { erasedDisks, planDisks } from '../review/disks.js';
+import { erasedDisks, planDisks, planHeadline } from '../review/disks.js';
 import { errorNote, show } from '../lib/dialogs.js';
 import { field } from '../lib/fields.js';
 import { h, keep } from '../lib/html.js';
@@ -39,13 +39,13 @@ class BootDialog {
     this.furtherDisks = h('div.pair', { hidden: true, oninput: () => this.look() });
     this.diskField = h('div.field', { hidden: true }, h('label', { htmlFor: 'f-disk' }, 'Disk that may be erased'), this.disk);
     this.restart = h('input', { type: 'checkbox', checked: true, onchange: () => this.paint() });
-    this.restartField = h('div', { hidden: true }, h('label.check', null, this.restart, 'Restart it now'));
+    this.restartField = h('div', { hidden: true }, h('label.check', null, this.restart, 'Reboot now'));
     this.everyTime = h('input', { type: 'checkbox', id: 'f-every-time', onchange: () => this.paint() });
-    this.everyTimeField = h('div', { hidden: true }, h('label.check', null, this.everyTime, 'Boot it every time, for a machine that runs from memory'));
+    this.everyTimeField = h('div', { hidden: true }, h('label.check', null, this.everyTime, 'Use on every boot (persistent), for machines that run from memory'));
     this.when = h('p.soft');
     this.notice = h('div');
     this.second = new SecondPerson(() => app.store.now(), () => this.paint());
-    this.proof = new Proof('To let it erase the disk', () => this.buttons(), () => this.go.click());
+    this.proof = new Proof('To allow the profile to erase the disk', () => this.buttons(), () => this.go.click());
     this.go = h('button.primary', { type: 'button', disabled: true, data: { confirm: 'boot' }, onclick: () => this.send() }, 'Boot once');
     const follow = () => this.buttons();
     app.socket.addEventListener('link', follow);
@@ -111,10 +111,10 @@ class BootDialog {
 
   /** Says which boots the click applies to. */
   get whenText() {
-    if (this.repeats) return 'Applies to every netboot from now on, until you stop it or install the machine.';
+    if (this.repeats) return 'Applies to every network boot until you stop the persistent boot or install the machine.';
     const standing = this.machine.every_boot?.profile;
-    const after = standing && !this.offer?.profile.erases ? `profile ${standing} again` : 'from its own disk';
-    return `Applies to its next netboot within an hour (if it erases, before the approval expires). After that it boots ${after}.`;
+    const after = standing && !this.offer?.profile.erases ? `profile ${standing} again` : 'from its local disk';
+    return `Applies to the next network boot within one hour, or until the approval expires if the profile erases disks. Afterward, the machine boots ${after}.`;
   }
 
   /** What the click does to the machine's power, unless the reader has declined it. */
@@ -133,18 +133,18 @@ class BootDialog {
     this.offerFurtherDisks(o?.plan ? erasedDisks(o.plan).slice(1, o.chosen_disks) : []);
     keep(this.place, [o, this.changed, start, this.second.askedToLift], () => [
       changedNote(this.changed),
-      o?.plan && [planDisks(o), this.second.note(o.second)],
+      o?.plan && [planHeadline(o), planDisks(o), this.second.note(o.second)],
       o?.profile.text && !o.plan && h('p', null, h('b', null, `${o.profile.name}: `), o.profile.text),
-      o && !o.profile.erases && h('p.note.info', null, 'It erases nothing by itself. Anyone at its console can do anything.'),
+      o && !o.profile.erases && h('p.note.info', null, 'This profile does not erase disks, but anyone with console access has full control of the machine.'),
       o?.problem && h('p.note', null, o.problem),
-      start ? startNote(this.machine.name, start, this.app.store.now()) : o && h('p', null, 'If it runs its own system, restart it yourself.'),
+      start ? startNote(this.machine.name, start, this.app.store.now()) : o && h('p', null, 'If the machine is running an OS, reboot it manually.'),
       o?.warnings?.length && h('div.note', null, o.warnings.map((/** @type {string} */ w) => h('p', null, w))),
       o?.plan?.warnings?.length && h('div.note', null, o.plan.warnings.map((/** @type {string} */ w) => h('p', null, w))),
     ]);
     this.proof.ask(o);
     const erased = o?.plan ? erasedDisks(o.plan) : [];
     const disks = erased.length > 2 ? `${erased.length} disks` : erased.map(diskName).join(' and ');
-    this.go.textContent = startLabel(start, o?.plan ? `Let ${o.profile.name} erase ${disks}` : 'Boot once');
+    this.go.textContent = startLabel(start, o?.plan ? `Allow ${o.profile.name} to erase ${disks}` : 'Boot once');
     if (this.repeats) this.go.textContent = 'Boot every time';
     this.go.className = o?.plan ? 'danger' : 'primary';
     this.buttons();

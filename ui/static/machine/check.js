@@ -35,7 +35,7 @@ function askToPowerOn(app, ids, away) {
   const request = { action: 'boot_for_check', machines: away, restart: true };
   askWithEffects('boot_for_check', {
     title: `Power on and check ${plural(away.length, 'machine', 'machines')}?`, button: 'Power on and check',
-    says: 'Each boots the agent and is tested. No disk is written, and a machine that has a system boots it again afterwards. Under Secure Boot, booting the agent revokes an outdated GRUB or shim.',
+    says: 'Each machine boots the agent and runs the hardware check. Nothing is written to disk, and machines with an OS boot back into it afterward. Under Secure Boot, booting the agent revokes an outdated GRUB or shim.',
     preview: () => api.actOnMachines({ ...request, dry_run: true }),
     run: (consent) => api.actOnMachines({ ...request, ...consent, machines: Object.keys(consent.shown) }),
     done: (answer) => {
@@ -54,11 +54,11 @@ class CheckDialog {
   constructor(app, ids) {
     this.app = app;
     this.ids = new Set(ids);
-    this.summary = h('p.note.info', { role: 'status' }, 'Looking at the machines…');
+    this.summary = h('p.note.info', { role: 'status' }, 'Loading machines…');
     this.unread = h('div');
     this.refusal = h('div');
     this.rows = h('div');
-    this.go = h('button.primary', { type: 'button', disabled: true, data: { do: 'test' }, onclick: () => this.attempt(() => this.start()) }, 'Run the test');
+    this.go = h('button.primary', { type: 'button', disabled: true, data: { do: 'test' }, onclick: () => this.attempt(() => this.start()) }, 'Run test');
     this.power = h('button', { type: 'button', hidden: true, data: { do: 'power-on' }, onclick: () => this.powerOn() }, 'Power on and check…');
     const csv = h('button', { type: 'button', data: { do: 'csv' }, onclick: () => this.attempt(() => download('/checks/csv', { body: this.query() })) }, 'Download CSV');
     const follower = follow(app.store, (frame) => this.ids.has(frame.machine_id) || frame.type === 'audit', () => this.load());
@@ -66,7 +66,7 @@ class CheckDialog {
     this.follower = follower;
     this.dialog = show({
       title: `Check ${plural(ids.length, 'machine', 'machines')}`, cancel: 'Close', buttons: [csv, this.power, this.go],
-      body: [h('p.soft', null, 'The test covers memory, disks and the link to the node for a minute at most, on machines that wait in the agent. It writes nothing. ', manual('checks')),
+      body: [h('p.soft', null, 'Tests memory, disks and the network link to the node on machines that are running the agent. Takes up to one minute and writes nothing to disk. ', manual('checks')),
         this.summary, this.unread, this.refusal, this.rows],
       closed: () => {
         follower.stop();
@@ -108,7 +108,7 @@ class CheckDialog {
   async startAfterPowerOn(outcomes) {
     await this.start();
     const refused = outcomes.filter((o) => o.problem || o.left_out).map((o) => `${o.name}: ${o.problem || o.left_out}`);
-    if (refused.length) throw new Refused(0, { detail: 'Not every machine was started.', changed: refused });
+    if (refused.length) throw new Refused(0, { detail: 'Some machines could not be booted.', changed: refused });
   }
 
   /** @param {() => Promise<unknown>} request */
@@ -128,18 +128,18 @@ class CheckDialog {
     const away = this.away().length, allAway = away > 0 && away === table.machines.length;
     Object.assign(this.power, { hidden: !away, disabled: Boolean(why) || this.busy, title: why, className: allAway ? 'primary' : '' });
     this.go.hidden = allAway;
-    keep(this.summary, [table.summary, testing], () => [h('b', null, table.summary), testing > 0 && ` · waiting for the test of ${plural(testing, 'machine', 'machines')}…`]);
+    keep(this.summary, [table.summary, testing], () => [h('b', null, table.summary), testing > 0 && ` · waiting for test results from ${plural(testing, 'machine', 'machines')}…`]);
     const unfit = table.machines.some((c) => c.result === 'bad'), fit = table.machines.every((c) => c.result === 'good');
     this.summary.className = `note ${unfit ? 'bad' : fit ? 'good' : 'info'}`;
     const rank = (/** @type {Checkup} */ c) => Object.keys(signs).indexOf(c.result);
-    keep(this.rows, table.machines, () => wideTable(['Machine', 'Result', 'Memory', 'Disks', 'Cables', 'Node link', 'Read', 'Findings'],
+    keep(this.rows, table.machines, () => wideTable(['Machine', 'Result', 'Memory', 'Disks', 'Cables', 'Node link', 'Updated', 'Findings'],
       [...table.machines].sort((a, b) => rank(a) - rank(b)).map((c) => cells(c, this.app.store.now()))));
   }
 }
 
 /** @param {Checkup} c @param {number} now */
 function cells(c, now) {
-  const waits = c.testing === 'running' ? 'Being tested…' : 'Is tested when it netboots.';
+  const waits = c.testing === 'running' ? 'Testing…' : 'Will be tested at the next network boot.';
   return [h('b', null, c.name), result(c), c.cells.memory, c.cells.disks, c.cells.cables.split(', ').map((cable) => h('p', null, cable)), c.cells.node_link,
     [h('p', null, stamp(c.read_at, now) || 'never'), c.tested_at && h('p.soft', null, `tested ${stamp(c.tested_at, now)}`)],
     [c.cells.findings?.map((finding) => h('p', null, finding)), c.testing && h('p.soft', null, waits), c.not_tested && h('p.warn', null, `Not tested: ${c.not_tested}`)]];

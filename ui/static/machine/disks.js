@@ -33,8 +33,8 @@ export function disksCard(m, { erased, found, now }) {
   const unlisted = lost.filter(({ id }) => !disks.some((d) => diskID(d) === id));
   const rows = [...unlisted.map((d) => lostRow(d, found)), ...disks.map((d) => diskRow(m, d, erased, found))];
   const readAt = stamp(m.checkup?.read_at, now);
-  return card({ title: 'Disks', says: readAt ? `Health data from ${readAt}.` : 'The agent has sent no health data.' },
-    rows.length > 0 ? deviceTable(heads, rows) : h('p.soft', null, 'The agent found no disk.'),
+  return card({ title: 'Disks', says: readAt ? `Health data from ${readAt}.` : 'No health data reported.' },
+    rows.length > 0 ? deviceTable(heads, rows) : h('p.soft', null, 'No disks found.'),
     media.length > 0 && h('p.soft', null, `BMC virtual media: ${media.map((d) => d.model || d.name).join(', ')}.`));
 }
 
@@ -100,7 +100,7 @@ function health(checked) {
 
 /** @param {Reading} reading */
 function wear({ percent_used: used, power_on_hours: hours }) {
-  const age = hours !== undefined && detail(`${plural(hours, 'hour', 'hours')} on`);
+  const age = hours !== undefined && detail(`${plural(hours, 'hour', 'hours')} powered on`);
   if (used === undefined) return age;
   const fill = h('i');
   fill.style.transform = `scaleX(${Math.min(1, used / 100)})`; // NVMe counts up to 255 %

@@ -13,12 +13,12 @@ export function hardwareCard(m, now) {
     ['Chassis', mono(s.chassis_serial)], ['Asset tag', s.asset_tag],
     ['CPU', c.model || c.name], ['', c.threads && [c.arch, plural(c.sockets, 'socket', 'sockets'), plural(c.cores, 'core', 'cores'), plural(c.threads, 'thread', 'threads'), c.numa_nodes > 1 && `${c.numa_nodes} NUMA nodes`, c.microcode && `microcode ${c.microcode}`].filter(Boolean).join(', ')],
     ['GPUs', m.hardware?.gpus?.map((/** @type {any} */ g) => [g.count, '×', g.maker, g.id].filter(Boolean).join(' ')).join(', ')],
-    ['Memory', memory(inv.memory?.total_bytes)], ['Firmware', [f.mode?.toUpperCase(), f.vendor, f.version, f.date].filter(Boolean).join(' ') + (f.secure_boot ? ', secure boot on' : '')],
+    ['Memory', memory(inv.memory?.total_bytes)], ['Firmware', [f.mode?.toUpperCase(), f.vendor, f.version, f.date].filter(Boolean).join(' ') + (f.secure_boot ? ', Secure Boot on' : '')],
     ['BMC', inv.bmc && [inv.bmc.interface, inv.bmc.firmware, inv.bmc.ip].filter(Boolean).join(', ')], ['TPM', inv.tpm && `${inv.tpm.version} ${inv.tpm.description ?? ''}`],
-    ['PCI', inv.pci?.length && plural(inv.pci.length + (inv.pci_left_out ?? 0), 'function', 'functions')], ['Virtual', inv.virtualization],
-    ['Trust', `tier ${m.trust_tier}${m.trust_tier === 0 ? ": relies only on the rack's network" : ''}`],
+    ['PCI', inv.pci?.length && plural(inv.pci.length + (inv.pci_left_out ?? 0), 'function', 'functions')], ['Virtualization', inv.virtualization],
+    ['Trust', `tier ${m.trust_tier}${m.trust_tier === 0 ? ": relies on network security only" : ''}`],
     ['Reported', stamp(m.reported_at, now)],
-  ]), inv.truncated && h('p.note', null, 'It reported more than the node keeps; the lists are truncated.'));
+  ]), inv.truncated && h('p.note', null, 'The inventory exceeds the size limit, so some lists are truncated.'));
 }
 
 /** Names the storage and network controllers that the agent cannot use. @param {any[]} pci */
@@ -42,12 +42,12 @@ export function addressingCard(m, edit) {
   const options = Object.entries(m.dhcp ?? {}).map(([key, value]) => h('p.mono', null, `${key}=${value}`));
   const further = [
     ...Object.entries(m.other_addresses ?? {}).map(([mac, ip]) => h('p.mono', null, `${ip} (${mac})`)),
-    ...Object.entries(m.waiting_addresses ?? {}).map(([mac, ip]) => h('p.mono', null, `${ip} (${mac}), not served yet`)),
+    ...Object.entries(m.waiting_addresses ?? {}).map(([mac, ip]) => h('p.mono', null, `${ip} (${mac}), not served by DHCP yet`)),
   ];
   return card({ title: 'Addresses', actions: edit }, facts([
-    ['Fixed address', m.address || h('span.soft', null, 'none')], ['Gateway', m.gateway], ['DNS', m.dns?.join(', ')], ['DHCP options', options.length > 0 && options],
-    ['Installed with', m.installed_with?.network_text],
-    ['Further NICs', further.length > 0 && further],
+    ['Static IP', m.address || h('span.soft', null, 'none')], ['Gateway', m.gateway], ['DNS', m.dns?.join(', ')], ['DHCP options', options.length > 0 && options],
+    ['Installed configuration', m.installed_with?.network_text],
+    ['Additional NICs', further.length > 0 && further],
   ]));
 }
 
@@ -60,6 +60,6 @@ export function addressText(m, task, mac) {
   const up = task?.target_mac === mac && when(task.came_up?.at) > when(m.reported_at) ? task.came_up.ip : '';
   const seen = up || m.inventory?.nics?.find((/** @type {any} */ n) => n.mac === mac)?.ip;
   const given = m.assigned?.[mac];
-  if (seen && given && seen.split('/')[0] !== given) return `${seen}, then ${given} from the next boot`;
+  if (seen && given && seen.split('/')[0] !== given) return `${seen} (${given} after the next boot)`;
   return seen || given || m.addresses?.[mac] || '';
 }

@@ -10,19 +10,19 @@ import { memory, plural, stamp } from '../lib/text.js';
 /** @typedef {{user?: string, address?: string, port?: number, text: string, no_ssh?: boolean, fingerprints?: string[]}} Login */
 
 /** @type {Record<string, string>} */
-const switchedBy = { redfish: 'BMC, over Redfish', ipmi: 'BMC, over IPMI', bmc: 'by its BMC', webhook: 'by a webhook', wol: 'Wake-on-LAN', button: 'no BMC' };
+const switchedBy = { redfish: 'BMC (Redfish)', ipmi: 'BMC (IPMI)', bmc: 'BMC', webhook: 'webhook', wol: 'Wake-on-LAN', button: 'no BMC' };
 
 /** @param {import('../list/row.js').Row} row @param {number} now */
 export function headline(row, now) {
   let sign = state(row.state === 'degraded' ? 'failed' : row.phase, row.state);
   if (row.state === 'not seen') sign = state('lost', row.status(now));
-  return [h('span', null, row.name), sign, row.machine?.protected && h('span.badge.good', { title: 'Nothing can be installed or erased on it.' }, 'protected')];
+  return [h('span', null, row.name), sign, row.machine?.protected && h('span.badge.good', { title: 'Installs and erases are blocked.' }, 'protected')];
 }
 
 /** One sentence under the name, unless a note says it. @param {Page} page @param {number} now @returns {string} */
 export function situation({ row, task, full }, now) {
   const up = row.phase === 'installed' && task?.came_up;
-  if (up) return row.unseen ? '' : `Came up from its own disk at ${stamp(up.at, now)}${up.hostname ? ` as ${up.hostname}` : ''}.`;
+  if (up) return row.unseen ? '' : `Booted from the local disk at ${stamp(up.at, now)}${up.hostname ? ` as ${up.hostname}` : ''}.`;
   if (task?.plan && task.status === 'pending_approval' && !row.question) return '';
   if (row.stall && row.state === 'discovered') return ''; // it is not ready to install
   const inNotes = [...full?.checkup?.faults ?? [], row.machine?.power?.problem, row.machine?.out_of_service, task?.error?.message, full?.fast_boot_text];
@@ -31,7 +31,7 @@ export function situation({ row, task, full }, now) {
 
 /** @param {Page} page @param {number} now */
 export function strip({ row, full: m, task }, now) {
-  if (!m) return task && h('dl.card.strip', null, cell('MAC', h('span.mono', null, row.mac), 'it has not reported yet'), cell('Image', task.image));
+  if (!m) return task && h('dl.card.strip', null, cell('MAC', h('span.mono', null, row.mac), 'not discovered yet'), cell('Image', task.image));
   const address = m.login?.address || row.ip || addressText(m, task, row.mac);
   return h('dl.card.strip', null,
     powerCell(row.machine?.power),
@@ -51,18 +51,18 @@ const none = (words) => h('span.soft', null, words);
 /** @param {import('./power.js').Power} [power] */
 function powerCell({ state: is, doing, driver } = { state: 'unknown', driver: 'button' }) {
   const word = { on: 'On', off: 'Off' }[is];
-  return cell('Power', word ? [h('i.lamp', { data: { power: is } }), word] : none('Not known'), doing || (switchedBy[driver] ?? driver));
+  return cell('Power', word ? [h('i.lamp', { data: { power: is } }), word] : none('Unknown'), doing || (switchedBy[driver] ?? driver));
 }
 
 /** @param {any} m @param {number} now */
 function systemCell(m, now) {
-  if (m.unfinished) return cell('System', none('None'), 'its disk is not finished');
-  if (m.every_boot) return cell('System', m.every_boot.profile, 'booted from the network');
-  if (m.erased) return cell('System', none('None'), 'it was erased');
-  if (m.installed) return cell('System', m.installed.image, m.login ? `installed ${stamp(m.installed.at, now)}` : 'a boot profile may have replaced it');
+  if (m.unfinished) return cell('OS', none('None'), 'install or erase incomplete');
+  if (m.every_boot) return cell('OS', m.every_boot.profile, 'booted from the network');
+  if (m.erased) return cell('OS', none('None'), 'disks erased');
+  if (m.installed) return cell('OS', m.installed.image, m.login ? `installed ${stamp(m.installed.at, now)}` : 'possibly replaced by a boot profile');
   const found = m.inventory?.disks?.find((/** @type {any} */ d) => d.contents?.os && reportedContents(m, d).role === 'os')?.contents.os;
-  if (found) return cell('System', found, 'found on its disk');
-  return cell('System', none(m.inventory ? 'None found' : 'Not known'));
+  if (found) return cell('OS', found, 'detected on disk');
+  return cell('OS', none(m.inventory ? 'None found' : 'Unknown'));
 }
 
 /** @param {any} m */
@@ -75,9 +75,9 @@ function hardwareCell({ inventory, summary: s }) {
 /** @param {Login} login */
 function loginCell({ user, address, port, text, no_ssh: noSSH, fingerprints }) {
   if (noSSH) return cell('Log in', none(text));
-  if (!address) return cell('Log in', user ? `as ${user}` : none('The user is not known'), 'its address is not known');
+  if (!address) return cell('Log in', user ? `as ${user}` : none('Username unknown'), 'IP address unknown');
   const target = `${user || 'USER'}@${address}`;
   const line = `ssh ${port ? `-p ${port} ` : ''}${target.startsWith('-') ? '-- ' : ''}${quote(target)}`;
   const keys = fingerprints && h('span', { title: fingerprints.join('\n') }, 'Host keys: ', h('code', null, 'lpmos machine known-hosts'));
-  return cell('Log in', command(line), user ? keys : 'The user is not known. The image’s publisher names it.');
+  return cell('Log in', command(line), user ? keys : 'Username unknown. See the image’s documentation.');
 }

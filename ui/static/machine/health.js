@@ -20,7 +20,7 @@ function alarms(c) {
 export function healthCard(page, c) {
   const { app } = page;
   const now = app.store.now(), why = app.why();
-  const dates = [c.read_at ? `read ${stamp(c.read_at, now)}` : 'Its agent has sent no health data.', c.tested_at && `tested ${stamp(c.tested_at, now)}`, c.testing && 'a test is awaited'];
+  const dates = [c.read_at ? `updated ${stamp(c.read_at, now)}` : 'no health data reported', c.tested_at && `tested ${stamp(c.tested_at, now)}`, c.testing && 'test pending'];
   /** @type {[string, any][]} */
   const parts = (c.lines ?? []).filter((line) => !line.disk && !line.nic)
     .map(({ part, text, bad }) => [part[0].toUpperCase() + part.slice(1), bad ? h('b.warn', null, text) : text]);
@@ -29,8 +29,8 @@ export function healthCard(page, c) {
   const remarks = c.cells.findings?.slice(alarms(c).length) ?? [];
   const unaccepted = (c.unmet && !c.accepted) || (c.faults && !c.faults_accepted);
   const actions = [h('button.small', { type: 'button', data: { do: 'check' }, onclick: () => openCheck(app, [c.machine_id]) }, 'Check…'),
-    unaccepted && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept' }, onclick: () => askToAccept(c) }, 'Accept as it is…'),
-    (c.accepted || c.faults_accepted) && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'end-acceptance' }, onclick: () => askToEndAcceptance(c) }, 'Take acceptance back…')];
+    unaccepted && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept' }, onclick: () => askToAccept(c) }, 'Accept as is…'),
+    (c.accepted || c.faults_accepted) && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'end-acceptance' }, onclick: () => askToEndAcceptance(c) }, 'Revoke acceptance…')];
   return card({ title: 'Health', actions },
     h('div.actions', null, result(c), h('span.soft', null, dates.filter(Boolean).join(', '))),
     remarks.length > 0 && h('div.note', null, remarks.map((finding) => h('p', null, finding))),
@@ -49,7 +49,7 @@ export function healthNote(page, c, said = '') {
   if (failing?.disk) tab = 'disks';
   if (failing?.nic) tab = 'network';
   return h('div.note.bad.findings', null,
-    h('p', null, h('b', null, c.result === 'bad' ? 'Health: ' : 'Not as expected: '),
+    h('p', null, h('b', null, c.result === 'bad' ? 'Health: ' : 'Hardware mismatch: '),
       findings.length === 1 && `${findings[0]}. `, h('a', { href: page.href(tab) }, 'Show details')),
     findings.length > 1 && h('ul', null, findings.map((finding) => h('li', null, finding))));
 }
@@ -57,7 +57,7 @@ export function healthNote(page, c, said = '') {
 /** @param {Checkup} c */
 function askToAccept({ machine_id: id, name, unmet = [], faults = [] }) {
   ask('accept', {
-    title: `Accept ${name} as it is?`, button: 'Accept', says: [...faults, ...unmet, 'It can then be installed like any other machine, until something else is wrong with it.'],
+    title: `Accept ${name} as is?`, button: 'Accept', says: [...faults, ...unmet, 'The machine can then be installed normally, unless a new problem is found.'],
     run: () => call('POST', `/machines/${encodeURIComponent(id)}/accept`, { unmet, faults }),
   });
 }
@@ -65,7 +65,7 @@ function askToAccept({ machine_id: id, name, unmet = [], faults = [] }) {
 /** @param {Checkup} c */
 function askToEndAcceptance({ machine_id: id, name }) {
   ask('end-acceptance', {
-    title: `No longer accept ${name} as it is?`, button: 'Take it back', says: 'No new install is approved for it while it falls short of an expectation, and it needs attention while it is bad.',
+    title: `Revoke the acceptance of ${name}?`, button: 'Revoke', says: 'New installs are blocked while the machine does not meet a hardware expectation. Failing hardware is listed under Needs attention again.',
     run: () => call('DELETE', `/machines/${encodeURIComponent(id)}/accept`),
   });
 }

@@ -10,16 +10,16 @@ import { diskID, stamp } from '../lib/text.js';
 /** @param {{at: string, text: string}[]|undefined} history @param {number} now */
 export function historyCard(history, now) {
   const rows = history?.toReversed().map(({ at, text }) => [stamp(at, now), text]);
-  return card({ title: 'Changes' }, rows ? wideTable(['Noticed', 'Change'], rows) : h('p.soft', null, 'None has been noticed. The hardware is compared whenever the machine boots the agent.'));
+  return card({ title: 'Changes' }, rows ? wideTable(['Detected', 'Change'], rows) : h('p.soft', null, 'No changes detected. Hardware is checked for changes each time the machine boots the agent.'));
 }
 
 /** @param {any} app @param {{id: string, missing_disks: import('../lib/text.js').Disk[]}} machine */
 export function missingNote(app, { id, missing_disks: disks }) {
   const names = disks.map(diskID).join(', '), why = app.why();
   const onclick = () => ask('accept-missing', {
-    title: `Do you know what has become of ${names}?`, button: 'Accept', says: 'The audit log records that you have accounted for this.',
+    title: `Acknowledge the removal of ${names}?`, button: 'Acknowledge', says: 'Continue only if each missing disk is accounted for. Your acknowledgment is recorded in the audit log.',
     run: () => call('POST', `/machines/${id}/accept-missing-disks`, { disks }),
   });
-  return h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, `${names} left this machine without an erase, and may hold data.`)),
-    h('p', null, h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick }, 'Account for this…')));
+  return h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, `Disks removed without being erased may still contain data: ${names}.`)),
+    h('p', null, h('button.small', { type: 'button', disabled: Boolean(why), title: why, onclick }, 'Acknowledge…')));
 }

@@ -15,20 +15,20 @@ export function open(_app, _action, row) {
       onclick: () => api.settle(m.id, same).then(() => dialog.close(), (e) => problem.replaceChildren(errorNote(e))),
     }, h('b', null, label), h('span.soft', null, outcome));
     // The focus begins on the text, so that a stray Enter answers nothing.
-    const question = h('p', { tabIndex: -1, autofocus: true }, m.question ? m.question[0].toUpperCase() + m.question.slice(1) : 'Somebody has just answered this.');
+    const question = h('p', { tabIndex: -1, autofocus: true }, m.question ? m.question[0].toUpperCase() + m.question.slice(1) : 'This conflict is already resolved.');
     const dialog = show({
-      title: `One machine or two: ${m.name}`, cancel: 'Decide later',
+      title: `Identity conflict: ${m.name}`, cancel: 'Decide later',
       body: [question, m.rival && comparison(m.ids, m.rival), m.question && h('div.pair', null,
-        answer(true, m.inventory ? 'Same machine, parts replaced' : 'Same machine, listed wrongly', `${m.name} takes the new IDs and keeps its name, labels and history.`),
-        answer(false, 'Two machines', `${m.name} stays as it is, and the other is listed as a machine of its own${sameCard ? ', once it netboots from a NIC that only it has' : ''}.`)), problem],
+        answer(true, m.inventory ? 'Same machine, parts replaced' : 'Same machine, incorrect record', `${m.name} gets the new IDs and keeps its name, labels and history.`),
+        answer(false, 'Two machines', `${m.name} is unchanged, and a separate machine is added${sameCard ? ' when it boots from a NIC that the two do not share' : ''}.`)), problem],
     });
   });
 }
 
 /** @param {any} known @param {any} reported */
 function comparison(known, reported) {
-  return stackingTable(['ID', 'Known so far', 'Reported now'], [['UUID', 'uuid'], ['Serial', 'serial'], ['MACs', 'macs']].map(([label, key]) => {
+  return stackingTable(['ID', 'On record', 'Reported'], [['UUID', 'uuid'], ['Serial', 'serial'], ['MACs', 'macs']].map(([label, key]) => {
     const [was, is] = [known, reported].map((ids) => [ids[key]].flat().join(', ') || 'none');
-    return [label, mono(was), was === is ? h('span.soft', null, 'the same') : h('b', null, mono(is))];
+    return [label, mono(was), was === is ? h('span.soft', null, 'unchanged') : h('b', null, mono(is))];
   }));
 }

@@ -59,7 +59,7 @@ export class Page {
 
   build() {
     const part = (/** @type {string} */ name, tag = 'div') => (this.part[name] = h(tag, { hidden: true }));
-    this.log = h('details.card', null, h('summary', null, 'Log of the task'), part('log'));
+    this.log = h('details.card', null, h('summary', null, 'Task log'), part('log'));
     const panels = {
       summary: [h('div.two', null, part('task'), part('record')), this.certificates.el],
       disks: [part('disks'), part('layout')],
@@ -67,12 +67,12 @@ export class Page {
       network: [part('nics'), part('addressing')],
       power: this.power.el,
       timeline: [part('timeline'), this.log],
-      history: [card({ title: 'Who did what' }, this.history.element), part('earlier'), rawData(() => ({ machine: this.full ?? undefined, task: this.task ?? undefined }))],
+      history: [card({ title: 'Audit log' }, this.history.element), part('earlier'), rawData(() => ({ machine: this.full ?? undefined, task: this.task ?? undefined }))],
       console: [],
     };
     this.panels = Object.fromEntries(Object.entries(panels).map(([name, parts]) => [name, h('div.stack', { hidden: true, data: { panel: name } }, parts)]));
     const entries = Object.entries(tabNames).filter(([tab]) => this.place !== 't' || tabsOfTasks.includes(tab));
-    this.tabs = tabs('About this machine', entries.map(([id, label]) => ({ id, label, href: this.href(id) })));
+    this.tabs = tabs('Machine details', entries.map(([id, label]) => ({ id, label, href: this.href(id) })));
     this.body = h('div.stack', { hidden: true }, part('strip'), part('notes', 'div.notes'), this.progress.el, this.erase.el, this.tabs.el, Object.values(this.panels));
     const crumb = h('a.crumb', { href: this.app.listHash }, '← Machines');
     return h('article.sheet.machine', null,
@@ -160,8 +160,8 @@ export class Page {
   paintMissing() {
     const { known } = this.app.store;
     this.show('headline', known, () => (known ? 'Not found' : 'Machine'));
-    this.show('says', ['missing', this.problem, known], () => known && [this.problem || 'This machine was removed, or the link is wrong.', h('br'),
-      h('a', { href: `#/certificates/${encodeURIComponent(this.id)}` }, 'Look for certificates of its erases')]);
+    this.show('says', ['missing', this.problem, known], () => known && [this.problem || 'This machine was removed, or the link is invalid.', h('br'),
+      h('a', { href: `#/certificates/${encodeURIComponent(this.id)}` }, 'Search erase certificates')]);
     this.closeConsole();
   }
 
@@ -181,13 +181,13 @@ export class Page {
       () => (inv ? disksCard(m, { erased: dies ?? [], found, now }) : notReported('disks')));
     this.show('hardware', [m?.reported_at, m?.ids], () => inv && hardwareCard(m, now));
     this.show('changes', [Boolean(inv), m?.history], () => inv && historyCard(m.history, now));
-    this.show('noHardware', Boolean(inv), () => !inv && notReported('processors and memory'));
+    this.show('noHardware', Boolean(inv), () => !inv && notReported('CPUs and memory'));
     this.show('health', [m?.checkup, why], () => m?.checkup && healthCard(this, m.checkup));
     this.show('memory', m?.memory_modules, () => m?.memory_modules?.length && memoryCard(m.memory_modules));
     this.show('nics', [inv?.nics, m?.checkup?.cables, m?.boot_mac, m?.card_places, m?.assigned, m?.addresses, t?.came_up], () => (inv?.nics?.length ? nicsCard(m, t) : notReported('NICs')));
     this.show('addressing', m && [m.name, m.address, m.gateway, m.dns, m.dhcp, m.other_addresses, m.waiting_addresses, m.installed_with, m.ids, why], () => m && addressingCard(m, this.actions.button('edit', { small: true })));
     this.power.paint(row);
-    this.show('timeline', moments, () => card({ title: 'The latest boot' }, timeline(moments)));
+    this.show('timeline', moments, () => card({ title: 'Latest boot' }, timeline(moments)));
     this.log.hidden = !t;
     this.show('log', t?.logs, () => t && taskLog(t.logs));
     this.show('earlier', this.earlier.map((e) => [e.id, e.phase_text]), () => this.earlier.length > 1 && earlierTasks(this.earlier, now));
@@ -231,5 +231,5 @@ export class Page {
 
 /** @param {string} what */
 function notReported(what) {
-  return h('section.card', null, empty('Not reported yet', `Its ${what} are listed here once it has booted from the network and its agent has reported.`));
+  return h('section.card', null, empty('Not reported yet', `The ${what} appear here after the machine boots the agent from the network.`));
 }

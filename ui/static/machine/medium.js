@@ -15,7 +15,7 @@ const listIn = (input) => input.value.split(/[\s,]+/).filter(Boolean);
 /** @param {{id: string, name: string}} machine */
 export async function open({ id, name }) {
   const path = `/machines/${encodeURIComponent(id)}/medium`;
-  const title = `Boot medium for ${name}`;
+  const title = `Boot ISO for ${name}`;
   try {
     showForm(title, path, await call('GET', path));
   } catch (e) {
@@ -36,13 +36,13 @@ function showForm(title, path, draft) {
   show({
     title, narrow: true, cancel: 'Close', buttons: [go],
     body: [draft.warnings?.map((warning) => h('p.note.bad', null, h('b', null, 'Warning: '), warning)),
-      h('p', null, 'UEFI boots it as a CD or from a stick, and the machine then waits in the agent. Nothing is erased without an approval.'),
-      h('p', null, `The file is a secret. It works once, within ${draft.valid_seconds / 3600} hours, and ends this machine's earlier medium. `, manual('without-pxe#boot-from-a-medium')),
+      h('p', null, 'Boot this ISO in UEFI mode from a CD, virtual media or a USB drive to start the agent. Nothing is erased without approval.'),
+      h('p', null, `Keep the file secret. It works once, expires after ${draft.valid_seconds / 3600} hours, and invalidates this machine's previous ISO. `, manual('without-pxe#boot-from-a-medium')),
       h('p.note', null, "Under Secure Boot, booting this ISO raises the machine's SBAT level, so an OS with an outdated GRUB or shim stops booting. ",
-        'Update them first if you may keep that OS. To recover, turn Secure Boot off, update them, and turn it on again. ', manual('secure-boot')),
-      field('address', 'Address', address, 'Such as 192.0.2.10/24. Leave it empty for DHCP.'), field('gateway', 'Gateway', gateway), field('dns', 'Name servers', dns),
-      h('details', { open: Boolean(known.vlan || known.bond) }, h('summary', null, 'VLAN, bond and processor'),
-        h('div.inside-more', null, field('vlan', 'Tagged VLAN', vlan), field('cards', 'NICs', cards, 'Their MACs. Without any, each NIC is tried.'), field('bond', 'Bond', bond), field('arch', 'Processor', arch))),
+        'Update them first if you might keep that OS. To recover, turn Secure Boot off, update them, and turn it on again. ', manual('secure-boot')),
+      field('address', 'IP address', address, 'For example, 192.0.2.10/24. Leave empty for DHCP.'), field('gateway', 'Gateway', gateway), field('dns', 'DNS servers', dns),
+      h('details', { open: Boolean(known.vlan || known.bond) }, h('summary', null, 'VLAN, bond and architecture'),
+        h('div.inside-more', null, field('vlan', 'Tagged VLAN', vlan), field('cards', 'NICs', cards, 'MAC addresses. Leave empty to try every NIC.'), field('bond', 'Bond', bond), field('arch', 'Architecture', arch))),
       outcome],
   });
 
@@ -55,7 +55,7 @@ function showForm(title, path, draft) {
     go.disabled = true;
     try {
       const file = await download(path, { body: { uplink, arch: arch.value } });
-      outcome.replaceChildren(h('p.note.info', null, `${file} is among your downloads. Boot the machine from it, and then choose Install.`));
+      outcome.replaceChildren(h('p.note.info', null, `Downloaded ${file}. Boot the machine from this ISO, then choose Install.`));
     } catch (e) {
       outcome.replaceChildren(errorNote(e));
     }

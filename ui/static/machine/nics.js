@@ -23,8 +23,8 @@ export function nicsCard(m, task) {
   const all = m.inventory.nics;
   const nics = all.filter((n) => positions[n.mac]).sort((a, b) => positions[a.mac] - positions[b.mac]);
   const notes = all.filter((n) => !positions[n.mac])
-    .map((n) => h('p.soft', null, `${n.name} (${n.mac}) is the BMC's link over USB, and does not count as a NIC.`));
-  const says = ['Switch ports come from LLDP. Presets choose the NICs of a bond by position. ',
+    .map((n) => h('p.soft', null, `${n.name} (${n.mac}) is the BMC's USB interface and is not counted as a NIC.`));
+  const says = ['Switch ports come from LLDP. Presets select bond members by position. ',
     manual('first-boot#static-addresses-bonds-and-vlans')];
   return card({ title: 'NICs', says }, deviceTable(heads, nics.map((nic) => nicRow(m, task, nic))), notes);
 }

@@ -45,10 +45,10 @@ function faults(page, now) {
     m?.storage && storageNote(app, m),
     m?.checkup && healthNote(page, m.checkup, m.storage?.text),
     row.stall && stallNote({ ...row.stall, hint: advise(page, row.stall.hint) }, now, consoleLink(app, row.machine)),
-    m?.unseen_since && power?.state !== 'off' && h('p.note.bad', null, `Its system last answered on the network at ${stamp(m.unseen_since, now)}. Check its power, its cable and its console.`),
+    m?.unseen_since && power?.state !== 'off' && h('p.note.bad', null, `The OS last responded on the network at ${stamp(m.unseen_since, now)}. Check the machine’s power, cabling and console.`),
     (t?.error || (m?.unfinished && !row.working)) && failureNote(page),
-    held && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'Held: '), `${held.reason}.`),
-      h('p', null, `It has been waiting since ${stamp(held.since, now)}, as its screen shows. Check its console, then release it.`)),
+    held && h('div.note.bad', { role: 'alert' }, h('p', null, h('b', null, 'On hold: '), `${held.reason}.`),
+      h('p', null, `The machine has been on hold since ${stamp(held.since, now)}. Check its console, then choose Release.`)),
   ];
 }
 
@@ -63,25 +63,25 @@ function poolNote({ full: m, actions }, now) {
 
 /** @param {Page} page */
 function failureNote({ full: m, task: t, actions }) {
-  const left = t?.erase ? 'Its erase did not finish: it does not boot, and may still hold data.' : 'Its disk holds an unfinished install and does not boot.';
+  const left = t?.erase ? 'The erase did not finish. The machine will not boot and may still contain data.' : 'The install did not finish. The machine will not boot from its disk.';
   return h('div.note.bad', null,
     t?.error && h('p', null, h('b', null, t.error.message), ' ', h('span.mono.soft', null, [t.error.code, t.error.details].filter(Boolean).join(' · '))),
     m?.unfinished && h('p', null, left),
-    t?.error?.trace && h('details', null, h('summary', null, 'The last commands'), h('pre', { tabIndex: 0 }, t.error.trace.join('\n')),
-      h('p', null, 'To report this, record the machine before it restarts. ', actions.button('recording', { small: true }))));
+    t?.error?.trace && h('details', null, h('summary', null, 'Recent commands'), h('pre', { tabIndex: 0 }, t.error.trace.join('\n')),
+      h('p', null, 'To report this problem, record the hardware before the machine reboots. ', actions.button('recording', { small: true }))));
 }
 
 /** @param {Page} page @param {number} now */
 function taskNotes({ row, task: t }, now) {
   const approved = row.stillApproved(now), refusal = t?.second?.refusal;
   return [
-    approved && h('p.note', null, `The ${row.work} is ${approved}: when this machine starts, it erases ${row.machine.approved_install.disks.join(', ')}.`),
-    t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Nothing is written until you review it: '), t.review),
+    approved && h('p.note', null, `The ${row.work} is ${approved}. Booting this machine will erase ${row.machine.approved_install.disks.join(', ')}.`),
+    t?.review && t.status === 'needs_review' && h('p.note.bad', null, h('b', null, 'Review required before anything is written: '), t.review),
     t?.plan && t.status === 'pending_approval' && h('div.note.waits', null,
-      h('p', null, h('b', null, `This ${row.work} waits for an approval.`), ` ${planText(t)}`),
-      t.first_word && h('p', null, `${t.first_word.by || 'Somebody'} approved it at ${stamp(t.first_word.at, now)}. `,
-        refusal ? notYours(refusal) : 'A second person has to approve it too.')),
-    t?.first_word && t.status !== 'pending_approval' && h('p.note', null, `${t.first_word.by || 'Somebody'} approved this plan at ${stamp(t.first_word.at, now)}. A second person has to approve it too.`),
+      h('p', null, h('b', null, `This ${row.work} is waiting for approval.`), ` ${planText(t)}`),
+      t.first_word && h('p', null, `${t.first_word.by || 'An unknown user'} approved it at ${stamp(t.first_word.at, now)}. `,
+        refusal ? notYours(refusal) : 'A second approval is required.')),
+    t?.first_word && t.status !== 'pending_approval' && h('p.note', null, `${t.first_word.by || 'An unknown user'} approved this plan at ${stamp(t.first_word.at, now)}. A second approval is required.`),
     t?.problem && t.problem !== row.says && h('p.note', null, withCommand(t.problem)),
   ];
 }
@@ -89,30 +89,30 @@ function taskNotes({ row, task: t }, now) {
 /** @param {any} task one with a plan */
 function planText({ plan, erase, image }) {
   const all = erasedDisks(plan), which = all.length > 1 ? plural(all.length, 'disk', 'disks') : diskName(all[0]);
-  return erase ? `It would erase ${which}.` : `It would erase ${which} and install ${image}.`;
+  return erase ? `If approved, it will erase ${which}.` : `If approved, it will erase ${which} and install ${image}.`;
 }
 
 /** @param {any} app @param {any} m */
 function fastBootNote(app, m) {
   const silent = m.installed.fast_boot.state === 'silent', toConsole = silent && consoleLink(app, m);
   return h(silent ? 'p.note.bad' : 'p.note.info', { id: 'fast-boot' }, h('b', null, 'Fast boot: '), `${m.name} ${m.fast_boot_text}. `,
-    manual('installing#fast-boot-kexec', 'About fast boots'), toConsole && [' · ', toConsole]);
+    manual('installing#fast-boot-kexec', 'About fast boot'), toConsole && [' · ', toConsole]);
 }
 
 /** @param {Page} page @param {number} now */
 function machineNotes({ app, row, full: m, actions }, now) {
   if (!m) return null;
   const { next_boot: once, every_boot: always } = m;
-  const start = row.actions.includes('power_on') ? 'Power it on with a network boot from the Power menu, or start an install. ' : 'Switch it on and let it boot from the network. ';
+  const start = row.actions.includes('power_on') ? 'Use the Power menu to boot the machine from the network, or start an install. ' : 'Power on the machine and boot it from the network. ';
   return [
-    m.out_of_service && h('p.note', null, h('b', null, 'Out of service: '), m.out_of_service, h('span.soft', null, ' · New installs are refused. '), actions.button('service', { small: true })),
-    row.phase === 'expected' && h('p.note.info', null, start, 'Its hardware and disks appear here when it has reported.'),
+    m.out_of_service && h('p.note', null, h('b', null, 'Out of service: '), m.out_of_service, h('span.soft', null, ' · New installs are blocked. '), actions.button('service', { small: true })),
+    row.phase === 'expected' && h('p.note.info', null, start, 'Hardware and disks appear here after the agent reports them.'),
     once && h(once.erases ? 'p.note' : 'p.note.info', null, h('b', null, `Boots ${once.profile} once: `),
-      `requested by ${once.by || 'somebody'}; ${once.waits}. Until ${stamp(once.expires, now)}.`, once.erases && ` It may erase ${bootDisks(once)}.`),
+      `requested by ${once.by || 'an unknown user'}; ${once.waits}. Expires at ${stamp(once.expires, now)}.`, once.erases && ` The profile may erase ${bootDisks(once)}.`),
     always && h('p.note.info', null, h('b', null, `Boots ${always.profile} every time: `),
-      `set by ${always.by || 'somebody'} at ${stamp(always.at, now)}. A one-time boot goes first, and an install ends it.`),
+      `set by ${always.by || 'an unknown user'} at ${stamp(always.at, now)}. A one-time boot takes precedence, and an install clears this setting.`),
     m.fast_boot_text && fastBootNote(app, m),
-    m.hung_model && h('div.note.info', null, h('p', null, `A fast boot has hung on this machine, so no ${m.hung_model} gets another. To try again:`),
+    m.hung_model && h('div.note.info', null, h('p', null, `Fast boot hung on this machine, so it is disabled for all ${m.hung_model} machines. To enable it again:`),
       command(`lpmos machine resolve ${quote(m.name)} fast-boot`)),
     m.not_booted && h('p.note', null, `${sentence(m.not_booted.reason)}.`),
     m.troubles?.map((/** @type {string} */ trouble) => h('p.note', null, localTimes(trouble, now))),

@@ -35,17 +35,17 @@ export function open(app, machine) {
   showCommandForm({
     title: machine ? `Install ${machine.name} over SSH` : 'Install over SSH',
     fields: [
-      h('p', null, 'Replaces a running Linux, without PXE or a BMC. ', manual('without-pxe#install-over-ssh')),
+      h('p', null, 'Replaces a running Linux OS without PXE or a BMC. ', manual('without-pxe#install-over-ssh')),
       field('ssh', 'SSH host', host, '[USER@]HOST[:PORT], or an alias from your SSH configuration.'),
       field('image', 'Image', image),
       field('ssh_keys', 'Public key file', keys, 'For logging in to the new OS. Leave empty to use the keys of the default preset.'),
       h('div', null,
-        flagOption('--relay', 'Relay through my computer, because the server cannot reach the node'),
+        flagOption('--relay', 'Relay through my computer (if the machine cannot reach the node)'),
         flagOption('--fast-boot', 'Boot with kexec (skips POST)')),
     ],
     build,
-    where: 'Run this on your computer, without sudo. It shows the plan and asks before it erases the disk.',
-    notes: [h('details', null, h('summary', null, 'First time on that computer?'),
+    where: 'Run this on your computer, without sudo. It shows the plan and prompts for confirmation before erasing the disk.',
+    notes: [h('details', null, h('summary', null, 'First time using the CLI?'),
       h('p', null, 'Sign in first. Add --sso if you use single sign-on.'), command(`lpmos login ${node}`))],
   });
 }

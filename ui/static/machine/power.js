@@ -15,13 +15,13 @@ import { facts, mono } from '../lib/sheet.js';
 
 /** @type {Record<string, string>} */
 const drivers = {
-  redfish: 'its BMC, over Redfish', ipmi: 'its BMC, over IPMI', bmc: 'its BMC, which has not answered yet',
-  webhook: 'a webhook', wol: 'Wake-on-LAN, which can only switch it on', button: 'its power button; no BMC is set up',
+  redfish: 'BMC (Redfish)', ipmi: 'BMC (IPMI)', bmc: 'BMC (no response yet)',
+  webhook: 'Webhook', wol: 'Wake-on-LAN (power on only)', button: 'Manual (no BMC configured)',
 };
 
 /** @param {Power} power */
 function identityText({ identity, unverified }) {
-  return unverified ? `not verified: nothing shows that what it switches (${identity}) is this machine` : identity;
+  return unverified ? `not verified: cannot confirm that the server it controls (${identity}) is this machine` : identity;
 }
 
 const effectOf = { on: 'power_on', off: 'power_off', cycle: 'restart' };
@@ -33,7 +33,7 @@ export function askToSwitch(action, row) {
     ...question,
     async preview() {
       const install = action === 'off' ? undefined : row.machine.approved_install;
-      const unverified = action !== 'on' && row.machine.power?.unverified ? `its BMC is ${identityText(row.machine.power)}` : undefined;
+      const unverified = action !== 'on' && row.machine.power?.unverified ? `the BMC is ${identityText(row.machine.power)}` : undefined;
       return { machines: [{ machine_id: id, name: row.name, effect: { power: effectOf[action], install, unverified } }], shutdowns: action === 'on' ? 0 : 1 };
     },
     run: ({ shown, shutdowns, cancel_install }) => api.power(id, { action, ...question.request(), erases: shown[id].install?.plan_hash ?? '', shutdowns, cancel_install }),
@@ -46,8 +46,8 @@ export class PowerCards {
   #settings = h('div');
   #buttons = h('div.actions');
   el = h('div.two.power', null,
-    card({ title: 'Power', says: ['The Power menu above switches it. ', manual('power')] }, this.#state),
-    card({ title: 'BMC', says: 'With a BMC or Wake-on-LAN, an install powers the machine on.' }, this.#settings, this.#account, this.#buttons));
+    card({ title: 'Power', says: ['Use the Power menu above to power on, power off or reboot. ', manual('power')] }, this.#state),
+    card({ title: 'BMC', says: 'With a BMC or Wake-on-LAN, LPMOS powers on the machine automatically for installs.' }, this.#settings, this.#account, this.#buttons));
 
   /** @param {import('./machine.js').Page} page */
   constructor(page) { this.page = page; }
@@ -58,22 +58,22 @@ export class PowerCards {
     /** @type {Power} */ const power = row.machine.power ?? { driver: 'button', state: 'unknown' };
     const { app, bmc, actions } = this.page, why = app.why('admin'), { account } = power;
     keep(this.#state, [power.state, power.doing, power.driver, power.light, power.identity, power.unverified, power.critical], () => facts([
-      ['State', power.state !== 'unknown' ? h('b', null, power.state) : 'not known'], ['Now', power.doing],
-      ['Switched by', drivers[power.driver] ?? power.driver], ['Identify light', power.light && 'on'],
-      ['Its BMC', power.unverified ? h('span.warn', null, identityText(power)) : power.identity], ['Health', power.critical && h('b.warn', null, 'Critical, says its BMC')],
+      ['State', power.state !== 'unknown' ? h('b', null, power.state) : 'unknown'], ['In progress', power.doing],
+      ['Power control', drivers[power.driver] ?? power.driver], ['Identify LED', power.light && 'on'],
+      ['BMC identity', power.unverified ? h('span.warn', null, identityText(power)) : power.identity], ['Health', power.critical && h('b.warn', null, 'Critical (reported by the BMC)')],
     ]));
     keep(this.#account, [account, row.actions, bmc, why], () => accountNote(account && { ...account, hint: /** @type {any} */ (advise(this.page, account.hint)) }));
-    keep(this.#settings, [bmc, why], () => (bmc ? describe(bmc) : h('p.soft', null, 'Only an admin sees and changes its address and account.')));
+    keep(this.#settings, [bmc, why], () => (bmc ? describe(bmc) : h('p.soft', null, 'Only admins can view and edit the BMC address and credentials.')));
     keep(this.#buttons, [bmc, power.kind, row.actions, why], () => bmc && ['trust', 'confirm_bmc', createAccount, 'bmc', 'remove_bmc'].map((name) => actions.button(name)));
   }
 }
 
 /** @param {import('../bmc/bmc.js').BMC} bmc */
 function describe({ address, claimed, user, has_password: hasPassword, pin }) {
-  if (!address) return h('p', null, claimed ? ['The machine says that its BMC is at ', mono(claimed), '.'] : 'None is set up.');
+  if (!address) return h('p', null, claimed ? ['The machine reported a BMC at ', mono(claimed), '.'] : 'No BMC configured.');
   const signsIn = address !== 'wol';
   return facts([
-    ['Address', mono(address)], ['User', signsIn && !/^webhook\+/i.test(address) && (user || 'the network’s default')],
-    ['Password', signsIn && (hasPassword ? 'its own' : 'the network’s default')], ['Trusted certificate', mono(pin)],
+    ['Address', mono(address)], ['User', signsIn && !/^webhook\+/i.test(address) && (user || 'network default')],
+    ['Password', signsIn && (hasPassword ? 'set for this machine' : 'network default')], ['Trusted certificate', mono(pin)],
   ]);
 }

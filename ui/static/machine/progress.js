@@ -40,7 +40,7 @@ function figures(row, task, now) {
   const predictable = percent > 5 && percent < 100 && started && !live.details?.queue;
   return [
     row.working ? message !== live.stage && message : 'written',
-    details.bytes_total && `${bytes(details.bytes_downloaded)} of ${bytes(details.bytes_total)} fetched`,
+    details.bytes_total && `${bytes(details.bytes_downloaded)} of ${bytes(details.bytes_total)} downloaded`,
     details.bytes_written && `${bytes(details.bytes_written)} written`,
     rate(row.speed),
     predictable && now > started && `about ${duration((now - started) * (100 - percent) / percent)} left`,

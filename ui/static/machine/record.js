@@ -39,24 +39,24 @@ function form(m) {
   const lines = (/** @type {Record<string, string>} */ pairs) => Object.entries(pairs ?? {}).map(([key, value]) => `${key}=${value}`).join('\n');
   return [
     h('div.pair', null,
-      entry('name', 'Name', m.name, 'Its host name at the next install.'),
-      entry('address', 'Fixed address', m.address, 'Optional: 10.0.0.5 or 10.0.0.5/24.')),
+      entry('name', 'Name', m.name, 'Used as the hostname at the next install.'),
+      entry('address', 'Static IP', m.address, 'Optional: 10.0.0.5 or 10.0.0.5/24.')),
     !m.inventory && h('div.pair', null,
-      entry('macs', 'MAC addresses', m.ids?.macs.join(', '), 'Separated by commas, the boot NIC first.'),
-      entry('serial', 'Serial number', m.ids?.serial, 'Either this or a MAC address is enough.')),
+      entry('macs', 'MAC addresses', m.ids?.macs.join(', '), 'Comma-separated, with the boot NIC first.'),
+      entry('serial', 'Serial number', m.ids?.serial, 'A serial number or a MAC address is required.')),
     h('div.pair', null,
       entry('labels', 'Labels', lines(m.labels), 'One per line, such as rack=r7 or unit=12.', 'textarea'),
       entry('note', 'Note', m.note, '', 'textarea')),
-    m.id && entry('out_of_service', 'Out of service because', m.out_of_service, 'Installs are refused while there is a reason. Clear it to put the machine back in service.'),
+    m.id && entry('out_of_service', 'Out-of-service reason', m.out_of_service, 'Installs are blocked while a reason is set. Clear it to return the machine to service.'),
     m.out_of_service && m.pool?.state === 'returning' && pendingErases([m]),
     h('details', null, h('summary', null, 'Gateway, DNS, DHCP options and disk'), h('div.pair', null,
-      entry('gateway', 'Gateway', m.gateway, 'For static installs. DHCP sends it with the option router={gateway}.'),
-      entry('dns', 'DNS servers', m.dns?.join(', '), 'Separated by commas. DHCP sends them with the option dns={dns}.'),
-      entry('preset', 'Preset', m.preset, 'A reinstall uses it.'),
+      entry('gateway', 'Gateway', m.gateway, 'Used for static IP installs. To send it over DHCP, add the option router={gateway}.'),
+      entry('dns', 'DNS servers', m.dns?.join(', '), 'Comma-separated. To send them over DHCP, add the option dns={dns}.'),
+      entry('preset', 'Preset', m.preset, 'Used for reinstalls.'),
       entry('disk', 'Install disk', m.disk, 'A serial number or a rule.'),
       furtherFields.map(({ key, title, hint }) => entry(key, title, m[key], hint))),
-    entry('other_addresses', 'Addresses of further NICs', lines(pairsOf(m, 'other_addresses')), 'One per line, as MAC=ADDRESS.', 'textarea'),
-    entry('dhcp', 'DHCP options', lines(m.dhcp), 'One per line, such as hostname={name}, mtu=9000 or ntp=10.0.0.1+10.0.0.2. The keys are hostname, domain, search, ntp, routes, mtu and lease_time, and for admins router, dns, next_server, boot_file and option.NUMBER.', 'textarea')),
+    entry('other_addresses', 'IP addresses of additional NICs', lines(pairsOf(m, 'other_addresses')), 'One per line, as MAC=ADDRESS.', 'textarea'),
+    entry('dhcp', 'DHCP options', lines(m.dhcp), 'One per line, such as hostname={name}, mtu=9000 or ntp=10.0.0.1+10.0.0.2. Valid keys: hostname, domain, search, ntp, routes, mtu and lease_time. Admins can also set router, dns, next_server, boot_file and option.NUMBER.', 'textarea')),
   ];
 }
 
@@ -69,7 +69,7 @@ function changes(dialog, machine) {
   for (const input of [...dialog.querySelectorAll('input'), ...dialog.querySelectorAll('textarea')]) {
     const name = input.name, value = input.value.trim();
     if (value === input.defaultValue) continue;
-    if (!value && ['name', 'macs', 'serial'].includes(name)) throw refusal(name, 'This can be changed, but not removed.');
+    if (!value && ['name', 'macs', 'serial'].includes(name)) throw refusal(name, 'This field cannot be empty once it is set.');
     if (name in pairNouns) record[name] = pairChanges(name, pairsOf(machine, name), value);
     else record[name] = name === 'macs' || name === 'dns' ? value.split(/[\s,;]+/).filter(Boolean) : value;
   }
@@ -77,7 +77,7 @@ function changes(dialog, machine) {
 }
 
 /** The fields that hold key=value lines. @type {Record<string, string[]>} */
-const pairNouns = { labels: ['a label', 'labels'], dhcp: ['an option', 'options'], other_addresses: ['a MAC with an address', 'addresses'] };
+const pairNouns = { labels: ['a valid label', 'labels'], dhcp: ['a valid option', 'options'], other_addresses: ['a MAC and IP address pair', 'addresses'] };
 
 /** @param {any} machine @param {string} name @returns {Record<string, string>} */
 function pairsOf(machine, name) {
@@ -90,8 +90,8 @@ function pairChanges(name, before, typed) {
   const after = new Map(Object.keys(before).map((key) => [key, '']));
   for (const line of typed.split('\n').filter((l) => l.trim())) {
     const [, key, value] = /^\s*([^=\s]+)\s*=(.*)$/.exec(line) ?? [];
-    if (!key) throw refusal(name, `“${line}” is not ${one}. Write it as key=value.`);
-    if (/[\s,]\w+=/.test(value) && value !== before[key]) throw refusal(name, `“${line}” looks like several ${several}. Put each on a line of its own.`);
+    if (!key) throw refusal(name, `“${line}” is not ${one}. Use the format key=value.`);
+    if (/[\s,]\w+=/.test(value) && value !== before[key]) throw refusal(name, `“${line}” appears to contain multiple ${several}. Enter one per line.`);
     after.set(key, value.trim());
   }
   return Object.fromEntries([...after].filter(([key, value]) => before[key] !== value));
@@ -99,10 +99,10 @@ function pairChanges(name, before, typed) {
 
 /** The MAC or serial to declare a machine by. PUT would change an existing machine, which is not what "add" means. @param {Record<string, any>} record */
 async function newKey({ macs = [], serial, name }) {
-  if (!macs.length && !serial) throw refusal('macs', 'Enter a MAC address or a serial number, so that the machine is recognised when it boots.');
+  if (!macs.length && !serial) throw refusal('macs', 'Enter a MAC address or a serial number to identify the machine when it boots.');
   for (const [location, key] of [...macs.map((/** @type {string} */ mac) => ['macs', mac]), ['serial', serial], ['name', name]]) {
     const known = key && await api.machine(key).catch((e) => { if (e.status !== 404) throw e; });
-    if (known) throw refusal(location, `${key} already belongs to machine ${known.name}. Edit that one instead.`);
+    if (known) throw refusal(location, `${key} already belongs to machine ${known.name}. Edit that machine instead.`);
   }
   return macs[0] ?? serial;
 }

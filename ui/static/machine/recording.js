@@ -11,17 +11,17 @@ export function open({ id, name }) {
   const outcome = h('div', { role: 'status' });
   const go = h('button.primary', { type: 'button', data: { do: 'record' }, onclick: record }, 'Record and download');
   show({
-    title: `Record the hardware of ${name}`, narrow: true, cancel: 'Close', buttons: [go], closed: () => closed.abort(),
-    body: [h('p', null, 'The agent notes what the firmware, the disks, the BMC, the switches and the kernel say. Nothing is written on the machine, and nothing is uploaded.'),
-      h('p', null, 'The file holds no sector of a disk and no password. Serial numbers, MACs, addresses and names are replaced. ', manual('troubleshooting#record-a-machines-hardware')), outcome],
+    title: `Hardware report for ${name}`, narrow: true, cancel: 'Close', buttons: [go], closed: () => closed.abort(),
+    body: [h('p', null, 'The agent collects information from the firmware, disks, BMC, switches and kernel. Nothing is written to the machine, and nothing is uploaded.'),
+      h('p', null, 'The report contains no disk contents or passwords. Serial numbers, MAC addresses, IP addresses and names are anonymized. ', manual('troubleshooting#record-a-machines-hardware')), outcome],
   });
 
   async function record() {
     go.disabled = true;
-    outcome.replaceChildren(h('p.note.info', null, 'Recording, for two minutes at most…'));
+    outcome.replaceChildren(h('p.note.info', null, 'Recording. This can take up to two minutes…'));
     try {
       const file = await download(`/machines/${encodeURIComponent(id)}/recording`, { signal: closed.signal });
-      outcome.replaceChildren(h('p.note.info', null, `${file} is among your downloads. It is text: read it before you pass it on. `, manual('troubleshooting#record-a-machines-hardware', 'How to send it')));
+      outcome.replaceChildren(h('p.note.info', null, `Downloaded ${file}. Review this text file before you share it. `, manual('troubleshooting#record-a-machines-hardware', 'How to submit a report')));
     } catch (e) {
       outcome.replaceChildren(errorNote(e));
     }

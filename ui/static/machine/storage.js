@@ -28,7 +28,7 @@ export function storageNote(app, { id, name, storage }) {
     h('p', null, h('b', null, says)),
     h('p', null, h('b', null, 'What to do: '), withItsCommand(hint)),
     h('p.soft', null, `Since ${stamp(storage.since, app.store.now())}. `, manual('raid#when-a-disk-fails'), ' ',
-      faults && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept-storage' }, onclick: () => askToAccept(id, name, faults) }, 'This is meant…')));
+      faults && h('button.small', { type: 'button', disabled: Boolean(why), title: why, data: { do: 'accept-storage' }, onclick: () => askToAccept(id, name, faults) }, 'Accept as is…')));
 }
 
 /** Sets a command at the end of a hint apart, since it is run on the machine. @param {string} [hint] */
@@ -40,7 +40,7 @@ function withItsCommand(hint = '') {
 /** @param {string} id @param {string} name @param {string[]} faults */
 function askToAccept(id, name, faults) {
   ask('accept-storage', {
-    title: `Accept the storage of ${name} as it is?`, button: 'Accept', says: [...faults, 'Any other fault, or a lost disk, raises the alarm again.'],
+    title: `Accept the current storage state of ${name}?`, button: 'Accept', says: [...faults, 'A new fault or a missing disk will trigger another alert.'],
     run: () => call('POST', `/machines/${encodeURIComponent(id)}/accept-storage`, { faults }),
   });
 }

@@ -25,7 +25,7 @@ export function detailsCard({ full: m, actions }, now) {
     ['Serial', mono(m.ids.serial)], ['MACs', !m.inventory && m.ids.macs?.length > 1 && mono(m.ids.macs.join(', '))],
     ['Preset', m.preset], ['Install disk', m.disk], ...furtherFields.map(({ key, title }) => /** @type {[string, any]} */ ([title, m[key]])),
     ['Pairing code', mono(m.pairing_code)], ['First seen', stamp(m.first_seen, now)],
-    ['Last boot profile', boot && `Booted ${boot.profile} at ${stamp(boot.at, now)}, as requested by ${boot.by || 'somebody'}.${boot.disk ? ` It was allowed to erase ${bootDisks(boot)}.` : ''}`],
+    ['Last boot profile', boot && `Booted ${boot.profile} at ${stamp(boot.at, now)}, as requested by ${boot.by || 'an unknown user'}.${boot.disk ? ` The profile was allowed to erase ${bootDisks(boot)}.` : ''}`],
   ]));
 }
 
@@ -34,16 +34,16 @@ export function taskCard({ task: t, full: m }, batch, now) {
   if (!t && m?.installed) return card({ title: 'Installed' }, facts([['Image', m.installed.image], ['Since', stamp(m.installed.at, now)]]));
   if (!t) {
     return h('section.card', null, empty('No task yet',
-      ['An install or an erase is shown here, with who approved it. Nothing is erased before you have seen which disk it is. ', manual('installing', 'How machines are installed')]));
+      ['Installs and erases appear here with their approvals. Nothing is erased until you review the disks. ', manual('installing', 'How machines are installed')]));
   }
   const firstBoot = t.plan?.first_boot ?? t.network_config ?? {}, { approval } = t;
   const took = when(t.finished_at) - when(t.started_at);
   const approvers = approval && [approval.first, approval.by || 'operator'].filter(Boolean).join(' and ');
-  const times = [['created', t.created_at], ['started', t.started_at], ['ended', t.finished_at]].filter(([, at]) => when(at)).map(([what, at]) => `${what} ${stamp(at, now)}`);
+  const times = [['created', t.created_at], ['started', t.started_at], ['finished', t.finished_at]].filter(([, at]) => when(at)).map(([what, at]) => `${what} ${stamp(at, now)}`);
   return card({ title: t.erase ? 'Erase task' : 'Install task', actions: state(t.phase, t.status.replaceAll('_', ' ')) }, facts([
     ['Image', t.image], ...diskFacts(t), ['Sources', sources(t.progress?.details)],
     ['Batch', batch && h('a', { href: `#/b/${batch.id}` }, batch.text)],
-    ['Host name', firstBoot.hostname], ['SSH keys', firstBoot.ssh_keys?.length && plural(firstBoot.ssh_keys.length, 'key', 'keys')],
+    ['Hostname', firstBoot.hostname], ['SSH keys', firstBoot.ssh_keys?.length && plural(firstBoot.ssh_keys.length, 'key', 'keys')],
     [approval?.approved ? 'Approved' : 'Rejected', approval && `by ${approvers} at ${stamp(approval.at, now)}${approval.notes ? `: ${approval.notes}` : ''}`],
     ['Times', times.join(', ') + (took > 0 ? ` (${duration(took)})` : '')],
     ['Task', [mono(t.id), t.generation > 1 && h('span.soft', null, `, attempt ${t.generation}`)]],
@@ -60,23 +60,23 @@ function diskFacts(t) {
   return [
     ['Disk', !t.erase && !layout && (plan ? diskName(plan.erase) : t.disk_layout?.disk)],
     ['Erases', layout && byPurpose(layout, erasedDisks(plan))], ['Keeps', kept.length > 0 && byPurpose(layout, kept)],
-    ['Erase', t.erase && `${emptied} by method ${t.erase}`], ['Other disks', t.erase_others && `erased by method ${t.erase_others}`],
-    ['Not reached', plan?.erasure?.not_reached?.map((/** @type {string} */ place) => h('p', null, place))],
-    ['Relabelled', plan?.relabel?.map((/** @type {Disk} */ d) => `old first-boot data on ${diskID(d)}`).join(', ')],
-    ['Not touched', untouched.length > 3 ? `${untouched.length} other disks` : untouched.map((d) => `${bytes(d.size_bytes)} ${diskID(d)}`).join(', ')],
+    ['Erase', t.erase && `${emptied} (${t.erase})`], ['Other disks', t.erase_others && `erased (${t.erase_others})`],
+    ['Not erasable', plan?.erasure?.not_reached?.map((/** @type {string} */ place) => h('p', null, place))],
+    ['Relabeled', plan?.relabel?.map((/** @type {Disk} */ d) => `old first-boot data on ${diskID(d)}`).join(', ')],
+    ['Unchanged', untouched.length > 3 ? `${untouched.length} other disks` : untouched.map((d) => `${bytes(d.size_bytes)} ${diskID(d)}`).join(', ')],
   ];
 }
 
 /** @param {{at: string, text: string}[]|null} logs */
 export function taskLog(logs) {
   const lines = (logs ?? []).toReversed().map((line) => h('li', null, h('time', { title: line.at }, clock(line.at)), h('span', null, stages[line.text] ?? line.text)));
-  return lines.length ? h('ol.lines', { tabIndex: 0, aria: { label: 'Log of the task' } }, lines) : h('p.soft', null, text.empty.log);
+  return lines.length ? h('ol.lines', { tabIndex: 0, aria: { label: 'Task log' } }, lines) : h('p.soft', null, text.empty.log);
 }
 
 /** @param {any[]} tasks @param {number} now */
 export function earlierTasks(tasks, now) {
   const rows = tasks.map((t) => [state(t.phase, t.status.replaceAll('_', ' ')), t.erase ? `none (erase, ${t.erase})` : t.image, stamp(t.created_at, now), t.phase_text]);
-  return card({ title: 'Task history' }, wideTable(['State', 'Image', 'Created', 'What happened'], rows));
+  return card({ title: 'Task history' }, wideTable(['State', 'Image', 'Created', 'Details'], rows));
 }
 
 /** @param {() => object} read is called when it is unfolded */

@@ -33,11 +33,11 @@ export class Checklist {
     this.boot = h('div.todo');
     this.install = h('div.todo');
     this.steps = {
-      network: step('network', 'Serve a network', networkHelp()),
-      image: step('image', 'Choose a system to install', this.image.el),
+      network: step('network', 'Configure a network', networkHelp()),
+      image: step('image', 'Choose an OS to install', this.image.el),
       key: step('key', 'Add your SSH key', this.key.el),
       boot: step('boot', 'Boot a machine from the network', this.boot),
-      install: step('install', 'Install it', this.install),
+      install: step('install', 'Install the OS', this.install),
     };
     this.says = h('p', { role: 'status' });
     const hide = () => {
@@ -47,7 +47,7 @@ export class Checklist {
     };
     /** @type {HTMLElement} */
     this.el = h('section.card.checklist', { id: 'checklist', hidden: true },
-      h('div.card-head', null, h('div', null, h('h2', null, 'From an empty node to your first server'), this.says),
+      h('div.card-head', null, h('div', null, h('h2', null, 'Install your first machine'), this.says),
         h('div.actions', null, manual('tutorial', 'Tutorial'), h('button.small.quiet', { type: 'button', onclick: hide }, 'Hide'))),
       this.rack, h('ol', null, Object.values(this.steps).map((s) => s.el)));
     /** @type {ReturnType<typeof follow>|null} */ this.following = null;
@@ -89,9 +89,9 @@ export class Checklist {
     const done = {
       network: servesNothing ? '' : served(this.#interfaces),
       image: [...store.images.keys()].slice(0, 3).join(', '),
-      key: keyed ? `${plural(keyed.ssh_keys.length, 'key', 'keys')} in the preset ${keyed.name}` : '',
-      boot: reported ? `${reported.name} has reported` : '',
-      install: installed ? `${installed.name} runs ${installed.image}` : '',
+      key: keyed ? `${plural(keyed.ssh_keys.length, 'key', 'keys')} in preset ${keyed.name}` : '',
+      boot: reported ? `${reported.name} discovered` : '',
+      install: installed ? `${installed.name} is running ${installed.image}` : '',
     };
     const names = /** @type {(keyof typeof done)[]} */ (Object.keys(done));
     const open = names.filter((name) => !done[name]), next = installed ? 'install' : open[0];
@@ -99,7 +99,7 @@ export class Checklist {
     // Only when the next step changes, so that what a person has unfolded stays open.
     if (next !== this.#next) for (const name of names) this.steps[name].unfold(name === next);
     this.#next = next;
-    keep(this.says, open.length, () => (open.length ? `${plural(open.length, 'step is', 'steps are')} left. Steps tick themselves.` : 'All done.'));
+    keep(this.says, open.length, () => (open.length ? `${plural(open.length, 'step', 'steps')} left.` : 'All done.'));
     this.image.paint();
     this.key.paint();
     const virtual = this.#interfaces.some((i) => rackRange.test(i.range ?? ''));
@@ -151,32 +151,32 @@ function firstMachines(rows) {
 /** @param {{name: string, mode: string, range?: string}[]} interfaces */
 function served(interfaces) {
   const lines = interfaces.filter((i) => ['dhcp', 'proxy', 'direct'].includes(i.mode))
-    .map((i) => (i.mode === 'dhcp' ? `${i.name} gives addresses` : `${i.name}, ${i.mode === 'proxy' ? 'beside your DHCP server' : 'without netboot'}`));
-  return [...new Set(lines)].join('; ') || 'another node serves one';
+    .map((i) => (i.mode === 'dhcp' ? `DHCP is running on ${i.name}` : `${i.name}, ${i.mode === 'proxy' ? 'alongside your DHCP server' : 'without network boot'}`));
+  return [...new Set(lines)].join('; ') || 'configured on another node';
 }
 
 function networkHelp() {
   return h('div.todo', null,
-    h('p', null, 'LPMOS touches no network until you name one. On the node, this asks which network the machines are on, and whether it has a DHCP server already:'),
+    h('p', null, 'LPMOS stays off your networks until you configure one. Run this command on the node to select the machines’ network and specify whether it already has a DHCP server:'),
     command('sudo lpmos setup'),
-    h('p', null, 'If you started the node with ', h('code', null, 'lpmos up'), ', stop it and start it in a terminal, where it asks the same. ', manual('network', 'Networks, in the manual')));
+    h('p', null, 'If you started the node with ', h('code', null, 'lpmos up'), ', restart it in a terminal to get the same prompts. ', manual('network', 'Network setup guide')));
 }
 
 /** It stands before the steps, because what is done on this node does not count on the rack's. @param {boolean} virtual */
 function rackHelp(virtual) {
   if (virtual) {
     return h('div.todo.rack-help', null,
-      h('p', null, 'This is a virtual rack, so a sample will do as a system. Make one without the internet, and drop ', h('code', null, 'sample.raw'), ' on this page.'),
+      h('p', null, 'This is a virtual rack, so a sample image is enough. Build one with this command (no internet access required), then drop ', h('code', null, 'sample.raw'), ' on this page.'),
       command('lpmos image build sample'));
   }
   return h('div.todo.rack-help', null,
-    h('p', null, 'No hardware at hand? Start a virtual rack first, and do these steps on the dashboard whose link it prints.'),
+    h('p', null, 'No hardware yet? Start a virtual rack, open the dashboard link that it prints, and follow these steps there.'),
     command('sudo lpmos lab up --fleet --listen 127.0.0.1:8081'));
 }
 
 function simulateHelp() {
   return [
-    h('p', null, 'This starts three simulated machines, which appear here. Run it in the directory in which you started the rack, and leave it running.'),
+    h('p', null, 'This command starts three simulated machines, which appear here. Run it in the directory where you started the rack, and leave it running.'),
     command('sudo lpmos lab sim --machines 3 --bmc')];
 }
 
@@ -184,24 +184,24 @@ function simulateHelp() {
 function bootHelp(why) {
   const importList = () => document.getElementById('file')?.click();
   return [
-    h('p', null, 'Connect a machine to that network, choose network boot (PXE or HTTP, IPv4) in its firmware, and switch it on. It starts a small agent in memory and appears here. Nothing on its disks is changed.'),
+    h('p', null, 'Connect a machine to that network, choose network boot (PXE or HTTP, IPv4) in its firmware, and power it on. The machine boots a small in-memory agent and appears here. Its disks are not modified.'),
     h('div.actions', null,
-      h('a.button', { href: '#/network' }, 'Watch the network'),
+      h('a.button', { href: '#/network' }, 'View network activity'),
       h('button', { type: 'button', disabled: Boolean(why), title: why, onclick: importList }, 'Import a host list…'),
-      manual('troubleshooting#why-a-machine-does-not-boot', 'Why a machine does not boot'))];
+      manual('troubleshooting#why-a-machine-does-not-boot', 'Troubleshoot network boot'))];
 }
 
 /** @param {App} app @param {Row|undefined} row @param {boolean} hasImage */
 function installHelp(app, row, hasImage) {
-  const promise = h('p', null, 'You see which disk will be erased, and nothing is written before you approve it.');
-  if (!row) return [promise, h('p', null, 'First a machine has to report.')];
+  const promise = h('p', null, 'You will see which disk will be erased. Nothing is written until you approve the plan.');
+  if (!row) return [promise, h('p', null, 'Boot a machine from the network first.')];
   const link = h('a', { href: `#/${row.key}` }, row.name);
   if (row.machine?.installed && !row.written) {
-    return [h('p', null, 'Its page says how to log in. For a whole rack, select its machines in the list and approve once.'),
-      h('div.actions', null, h('a.button.primary', { href: `#/${row.key}` }, `Open ${row.name}`), h('a', { href: '#/settings/users' }, 'Give people accounts'), manual('installing', 'Install a rack'))];
+    return [h('p', null, 'The machine’s page shows how to log in. To install a whole rack, select its machines in the list and approve once.'),
+      h('div.actions', null, h('a.button.primary', { href: `#/${row.key}` }, `Open ${row.name}`), h('a', { href: '#/settings/users' }, 'Add users'), manual('installing', 'Install a rack'))];
   }
   if (row.button !== 'install') return h('p', null, link, `: ${row.status(app.store.now())}`);
-  const why = app.why() || (hasImage ? '' : 'First choose a system.');
+  const why = app.why() || (hasImage ? '' : 'Choose an OS first.');
   return [promise, h('div.actions', null,
     h('button.primary', { type: 'button', disabled: Boolean(why), onclick: () => app.act('install', row) }, `Install ${row.name}…`),
     why ? h('span.soft', null, why) : h('a', { href: '#/' }, 'Choose other machines'))];

@@ -37,11 +37,11 @@ export function count(rows) {
     power: [
       { label: 'On', count: power.of('on'), filter: 'power:on', tone: 'installed' },
       { label: 'Off', count: power.of('off'), filter: 'power:off', tone: 'discovered' },
-      { label: 'Not known', count: power.of('unknown'), filter: 'power:unknown', tone: '' }],
+      { label: 'Unknown', count: power.of('unknown'), filter: 'power:unknown', tone: '' }],
     health: [
-      { label: 'Good', count: health.of('good'), filter: 'health:good', tone: 'installed' },
-      { label: 'Bad', count: health.of('bad'), filter: 'health:bad', tone: 'failed' },
-      { label: 'Not known', count: health.of('unknown'), filter: 'health:unknown', tone: '' }],
+      { label: 'Healthy', count: health.of('good'), filter: 'health:good', tone: 'installed' },
+      { label: 'Failing', count: health.of('bad'), filter: 'health:bad', tone: 'failed' },
+      { label: 'Unknown', count: health.of('unknown'), filter: 'health:unknown', tone: '' }],
   };
 }
 

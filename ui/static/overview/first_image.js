@@ -17,8 +17,8 @@ export class FirstImage {
     this.systems = h('div.systems');
     this.wrong = h('div');
     this.el = h('div.todo', null,
-      h('p', null, 'Click one, and the node fetches its newest build for x86-64 from the publisher.'), this.systems, this.wrong,
-      h('p', null, 'For an image of your own, or a node without the internet, drop the file on this page. ', h('a', { href: '#/images' }, 'Images'), ' has arm64 and downloads by URL.'));
+      h('p', null, 'Select an OS to download its latest x86-64 image from upstream.'), this.systems, this.wrong,
+      h('p', null, 'To use your own image, or if the node has no internet access, drop an image file on this page. See ', h('a', { href: '#/images' }, 'Images'), ' for arm64 images and imports from a URL.'));
     app.store.addEventListener('frame', this.#onFrame);
   }
 
@@ -59,7 +59,7 @@ export class FirstImage {
 
   /** @param {Entry} entry */
   #status(entry) {
-    if (this.#running.has(entry.name)) return `fetching, ${this.#running.get(entry.name)} %`;
+    if (this.#running.has(entry.name)) return `downloading, ${this.#running.get(entry.name)} %`;
     return this.app.store.images.has(entry.name) ? 'imported' : entry.host;
   }
 

@@ -13,11 +13,11 @@ export class FirstKey {
     this.input = textArea(2);
     Object.assign(this.input, { required: true, placeholder: 'ssh-ed25519 AAAA… you@laptop' });
     this.wrong = h('div');
-    this.save = h('button.primary', { type: 'submit' }, 'Save the key');
+    this.save = h('button.primary', { type: 'submit' }, 'Save key');
     this.el = h('form.todo', { onsubmit: (/** @type {Event} */ e) => this.#submit(e) },
-      h('p', null, 'Installed systems have no password: you log in with this key. On your own computer, this prints it (', h('code', null, 'ssh-keygen'), ' makes one):'),
+      h('p', null, 'Installed machines have no password, so you log in with an SSH key. Run this on your computer to print your public key (use ', h('code', null, 'ssh-keygen'), ' to create one):'),
       command('cat ~/.ssh/id_*.pub'),
-      field('first_key', 'Public key', this.input, 'It goes into the default preset, and from there into every install.'),
+      field('first_key', 'Public key', this.input, 'Saved in the default preset and used for every install.'),
       this.wrong, h('div.actions', null, this.save));
   }
 
@@ -29,7 +29,7 @@ export class FirstKey {
     const keys = this.input.value.split('\n').map((line) => line.trim()).filter(Boolean);
     if (keys.some((line) => line.includes('PRIVATE KEY'))) {
       this.input.value = '';
-      this.wrong.replaceChildren(h('p.note.bad', { role: 'alert' }, 'That was your private key, and it was not sent. The public one is in the file that ends in .pub.'));
+      this.wrong.replaceChildren(h('p.note.bad', { role: 'alert' }, 'You pasted a private key. It was not uploaded. Paste the public key from the .pub file instead.'));
       return;
     }
     try {

@@ -63,7 +63,7 @@ export class Page {
     keep(parts.images, counts.images, () => shares(counts.images));
     keep(parts.power, counts.power, () => shares(counts.power));
     keep(parts.health, [counts.health, counts.degraded, counts.unexpected], () => [shares(counts.health),
-      counts.unexpected > 0 && h('p.note', null, plural(counts.unexpected, 'machine is', 'machines are'), ' not as expected, and cannot be installed'),
+      counts.unexpected > 0 && h('p.note', null, plural(counts.unexpected, 'machine does', 'machines do'), ' not meet hardware expectations and cannot be installed'),
       counts.degraded > 0 && h('p.note.bad', null, h('a', { href: listOf('is:degraded') }, plural(counts.degraded, 'machine has', 'machines have'), ' lost a disk or an array'))]);
     const ofCluster = [...store.cluster?.problems ?? [], ...store.cluster?.alarms ?? []];
     const groups = problemGroups(store.stats, app.socket.who?.role === 'admin');
@@ -104,7 +104,7 @@ function shares(all) {
 
 /** @param {string[]} ofCluster @param {ReturnType<typeof problemGroups>} groups */
 function needs(ofCluster, groups) {
-  if (!ofCluster.length && !groups.length) return h('p.calm', null, state('installed', 'Nothing.'), ' No approval is waiting, and nothing has failed.');
+  if (!ofCluster.length && !groups.length) return h('p.calm', null, state('installed', 'All clear.'), ' No pending approvals or failures.');
   return [ofCluster.map((says) => h('p.note', null, linked(says))), h('ul.entries.problem-groups', null, groups.map(problemGroup))];
 }
 
@@ -123,7 +123,7 @@ const link = (href, label) => (href ? h('a', { href }, label) : h('b', null, lab
 
 /** @param {any[]} recent @param {number} now */
 function batches(recent, now) {
-  if (!recent.length) return h('p.soft', null, 'None yet. Select several machines in ', h('a', { href: '#/' }, 'the list'), ' to install them with one approval.');
+  if (!recent.length) return h('p.soft', null, 'No batches yet. Select several machines in ', h('a', { href: '#/' }, 'the machine list'), ' to install them with one approval.');
   return h('ul.entries.batches', null, recent.map((b) => h('li', { data: { phase: batchPhase(b) } },
     h('i.sign', { aria: { hidden: 'true' } }), h('a', { href: `#/b/${encodeURIComponent(b.id)}` }, `${b.title} · ${b.text}`),
     h('span.soft', null, `${b.erase ? `erase, ${b.erase}` : b.image} · ${b.by} · ${stamp(b.created_at, now)}`))));
@@ -141,7 +141,7 @@ function batchPhase(batch) {
 function nodeLine(member) {
   const role = member.leader ? 'leader' : member.voter ? 'voter' : 'standby';
   const free = member.reachable && member.described?.free_bytes;
-  const about = [role, member.region, member.described?.no_network && 'serves no network', free && `${bytes(free)} free`].filter(Boolean).join(' · ');
+  const about = [role, member.region, member.described?.no_network && 'no network configured', free && `${bytes(free)} free`].filter(Boolean).join(' · ');
   if (!member.reachable) return { name: member.name, phase: 'failed', word: 'unreachable', about };
   if (member.warnings?.length) return { name: member.name, phase: 'waiting', word: 'warning', about };
   return { name: member.name, phase: 'installed', word: 'running', about };

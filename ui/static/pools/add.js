@@ -44,7 +44,7 @@ export function addToPool(app, ids) {
         // PUT replaces the pool, so read its members now: they may have changed since the dialog opened.
         const pool = await (choice.value ? call('GET', pathOf(choice.value)) : emptyPool(fields.read()));
         const members = [...new Set([...pool.machines, ...added].map((m) => m.id))];
-        if (members.length > maxMembers) throw refusal('pool', `A pool has at most ${machines(maxMembers)}.`);
+        if (members.length > maxMembers) throw refusal('pool', `A pool can have at most ${machines(maxMembers)}.`);
         return call('PUT', pathOf(pool.name), { machines: members, erase: pool.erase, longest_hours: pool.longest_hours });
       },
       done: (/** @type {Pool} */ pool) => review({ reload: () => app.clearSelection() }, pool.name),

@@ -32,9 +32,9 @@ export function review(view, name) {
     recount();
     ask('pool', {
       title: `Approve the disks of pool ${name}?`, button: 'Approve', danger: true, wide: true,
-      says: `From now on, whoever holds one of these machines may install and erase it without asking. Every return shuts it down, and erases it by method ${shown.erase}.`,
-      body: [secondNote(shown.second, alone), shown.warnings?.map((/** @type {string} */ warning) => h('p.note', null, `Each machine: ${warning}`)),
-        h('div', { oninput: recount }, selectAll, stackingTable(['Machine', 'Disks', 'Now'], lines.map(cells))), h('div.field', null, prompt, typed)],
+      says: `Holders will be able to install and erase their machines without further approval. Returned machines are shut down and erased with the ${shown.erase} method.`,
+      body: [secondNote(shown.second, alone), shown.warnings?.map((/** @type {string} */ warning) => h('p.note', null, `All machines: ${warning}`)),
+        h('div', { oninput: recount }, selectAll, stackingTable(['Machine', 'Disks', 'On approval'], lines.map(cells))), h('div.field', null, prompt, typed)],
       run: () => call('POST', `${path}/approve`, {
         plans: ticked().map(({ machine_id, plan_hash, has_data, disks }) => ({ machine_id, plan_hash, has_data, disks })),
         confirm: Number(typed.value) || 0, shutdowns: ticked().filter((row) => row.start?.how === 'restart').length, over_cap: alone.checked,
@@ -42,7 +42,7 @@ export function review(view, name) {
       done: (/** @type {import('./words.js').Pool} */ pool) => {
         view.reload();
         const waits = pool.machines.some((m) => m.unapproved && ticked().some((row) => row.machine_id === m.id));
-        if (waits) show({ title: 'Approved as the first of two', narrow: true, cancel: 'Close', body: h('p', null, 'A second admin has to review the disks of this pool too.') });
+        if (waits) show({ title: 'First approval recorded', narrow: true, cancel: 'Close', body: h('p', null, 'A second admin must also approve the disks in this pool.') });
       },
     });
   });
@@ -51,20 +51,20 @@ export function review(view, name) {
 /** @param {{disks: number, has_data: boolean}[]} rows */
 function promptFor(rows) {
   const disks = rows.reduce((sum, row) => sum + row.disks, 0), atOnce = rows.filter((row) => row.has_data).length;
-  if (disks === 0) return 'No machine is ticked.';
-  return `Type ${disks} to approve ${plural(disks, 'disk', 'disks')}${atOnce ? `, and to erase ${plural(atOnce, 'machine', 'machines')} now` : ''}`;
+  if (disks === 0) return 'No machines selected.';
+  return `Type ${disks} to approve ${plural(disks, 'disk', 'disks')}${atOnce ? ` and erase ${plural(atOnce, 'machine', 'machines')} now` : ''}`;
 }
 
 /** @param {{reason?: string, first?: string, refusal?: string, may_lift?: boolean}} second @param {HTMLInputElement} alone */
 function secondNote({ reason, first, refusal, may_lift: mayLift }, alone) {
-  const says = first ? refusal ?? `${first} has approved this, and yours is the second approval.` : ['This takes two people. ', reason && policyText(reason)];
-  return reason && h('div.note', null, h('p', null, says), mayLift && option(alone, 'Lift the cap for this approval only', 'The policy stays as it is.'));
+  const says = first ? refusal ?? `${first} approved this. You are giving the second approval.` : ['Two approvals are required. ', reason && policyText(reason)];
+  return reason && h('div.note', null, h('p', null, says), mayLift && option(alone, 'Lift the cap for this approval only', 'The policy is unchanged.'));
 }
 
 /** @param {{row: any, box: HTMLInputElement}} line */
 function cells({ row, box }) {
   const disks = row.emptied?.map((/** @type {any} */ d) => h('p', null, diskName(d), ' ', contentsOf(row, d).role === 'data' && h('b.warn', null, 'Data: '), h('span.soft', null, d.contents_text)));
   const cautions = [...row.untouched?.map((/** @type {any} */ d) => `${d.id} is never erased`) ?? [], ...row.erasure?.not_reached ?? [], ...row.warnings ?? []];
-  const now = row.has_data ? h('b.warn', null, `Erased at once${row.start ? `. It ${row.start.text}` : ''}`) : 'Nothing is erased';
+  const now = row.has_data ? h('b.warn', null, `Erased immediately${row.start ? `. The machine ${row.start.text}` : ''}`) : 'Nothing is erased';
   return [h('label.check', null, box, h('b', null, row.name)), h('div', null, disks, cautions.map((caution) => h('p.warn', null, caution))), row.problem ?? now];
 }

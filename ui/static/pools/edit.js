@@ -17,21 +17,21 @@ const gist = (pool) => pool && [pool.erase, pool.longest_hours, pool.machines.ma
 async function matching(filter) {
   if (!filter) return [];
   const found = await call('GET', `/machines?${new URLSearchParams({ select: filter, limit: '1000' })}`);
-  if (found.next_cursor) throw refusal('select', 'A pool has at most 1,000 machines.');
-  if (found.machines.length === 0) throw refusal('select', found.why_none ?? 'No machine matches this filter.');
+  if (found.next_cursor) throw refusal('select', 'A pool can have at most 1,000 machines.');
+  if (found.machines.length === 0) throw refusal('select', found.why_none ?? 'No machines match this filter.');
   return found.machines.map((/** @type {{id: string}} */ m) => m.id);
 }
 
 /** The form fields for a pool's name and settings. @param {Pool} [old] */
 export function poolFields(old) {
   const name = textInput({ value: old?.name, required: true, disabled: Boolean(old), autocapitalize: 'none', maxLength: 64 });
-  const erase = h('select', null, options([['clear', 'Clear: works with every disk'], ['purge', 'Purge: needs disks that can sanitize themselves']]));
+  const erase = h('select', null, options([['clear', 'Clear: works with every disk'], ['purge', 'Purge: requires disks that support sanitize']]));
   const longest = textInput({ type: 'number', min: 1, max: 87600, value: old?.longest_hours });
   erase.value = old?.erase ?? 'clear';
   return {
     name: field('name', 'Name', name, 'Use a–z, digits, dots and dashes.'),
-    settings: [field('erase', 'Erase between holders', erase),
-      field('longest_hours', 'Longest time, in hours', longest, 'Leave it empty for no limit.')],
+    settings: [field('erase', 'Erase method on return', erase),
+      field('longest_hours', 'Maximum allocation (hours)', longest, 'Leave empty for no limit.')],
     read: () => ({ name: name.value.trim(), erase: erase.value, longest_hours: Number(longest.value) }),
   };
 }
@@ -43,9 +43,9 @@ export function edit(view, old) {
   names.value = old?.machines.map((m) => m.name).join(' ') ?? '';
   const check = replacing('pool', gist(old));
   openForm({
-    title: old ? `Change the pool ${old.name}` : 'Add a pool', button: 'Save pool', wide: true,
-    body: [fields.name, field('machines', 'Machines', names, 'Their names, with spaces between them. You can also select machines in the list and choose Add to pool.'),
-      field('select', 'Also add those that match', select, 'A filter, which is read only now. * means all.'),
+    title: old ? `Edit pool ${old.name}` : 'Add a pool', button: 'Save pool', wide: true,
+    body: [fields.name, field('machines', 'Machines', names, 'Machine names, separated by spaces. You can also select machines in the list and choose Add to pool.'),
+      field('select', 'Add by filter', select, 'Machines that match later are not added. Use * for all machines.'),
       fields.settings],
     save: async () => {
       const { name: chosenName, ...settings } = fields.read();
@@ -62,7 +62,7 @@ export function edit(view, old) {
 /** @param {View} view @param {Pool} pool */
 export function remove(view, pool) {
   ask('settings', {
-    title: `Delete the pool ${pool.name}?`, button: 'Delete pool', danger: true, says: 'Its approval ends, and operators can use its machines like any other.',
+    title: `Delete pool ${pool.name}?`, button: 'Delete pool', danger: true, says: 'The pool’s approval is revoked, and its machines become available to operators again.',
     run: () => call('DELETE', `/pools/${encodeURIComponent(pool.name)}`), done: view.reload,
   });
 }

@@ -27,7 +27,7 @@ function timeField(label, chosen, limit) {
   };
   setLimit(limit, chosen);
   return {
-    el: field('until', label, choice, 'At the end of that time, a machine is shut down and erased. You are warned first.'),
+    el: field('until', label, choice, 'When the allocation expires, the machine is shut down and erased. You get a warning first.'),
     seconds: () => Number(choice.value) * 3600,
     setLimit,
   };
@@ -36,9 +36,9 @@ function timeField(label, chosen, limit) {
 /** @param {any} app @param {{name: string}[]} presets */
 function installFields(app, presets) {
   /** @type {{label: string, preset?: string, image?: string}[]} */
-  const ways = [{ label: 'Nothing yet' }, ...presets.map(({ name }) => ({ label: `Preset ${name}`, preset: name })),
+  const ways = [{ label: 'Install later' }, ...presets.map(({ name }) => ({ label: `Preset ${name}`, preset: name })),
     ...[...app.store.images.keys()].map((name) => ({ label: `Image ${name}`, image: name }))];
-  const keys = textArea(2), keysField = field('ssh_keys', 'SSH keys', keys, 'One public key on each line. Without any, those of the preset are used.');
+  const keys = textArea(2), keysField = field('ssh_keys', 'SSH keys', keys, 'One public key per line. Leave empty to use the preset’s keys.');
   const choice = h('select', { oninput: () => { keysField.hidden = choice.selectedIndex === 0; } }, options(ways.map(({ label }) => [label, label])));
   keysField.hidden = true;
   const read = () => {
@@ -54,7 +54,7 @@ export function allocate(app, pools) {
   return openWith([api.presets()], (/** @type {any[]} */ [{ presets }]) => {
     const pool = h('select', null, options(pools.map((p) => [p.name, `${p.name} (${p.machines.filter((m) => m.state === 'free').length} free)`])));
     const count = textInput({ type: 'number', value: 1, min: 1, max: 1000, required: true }), select = textInput({ maxLength: 2000, placeholder: 'memory>=256G' });
-    const purpose = textInput({ required: true, maxLength: 256 }), time = timeField('Keep them for', '', pools[0].longest_hours);
+    const purpose = textInput({ required: true, maxLength: 256 }), time = timeField('Duration', '', pools[0].longest_hours);
     const install = installFields(app, presets);
     pool.addEventListener('input', () => time.setLimit(pools[pool.selectedIndex].longest_hours));
     /** @type {import('./words.js').Holder[]} */
@@ -62,8 +62,8 @@ export function allocate(app, pools) {
     const group = h('select', null, options([['', 'Only me'], ...groups.map(({ name }) => [name, `Group ${name}`])]));
     openForm({
       title: 'Allocate machines', button: 'Allocate', done: showRemarks,
-      body: [field('pool', 'Pool', pool), field('count', 'How many', count), field('select', 'With', select, 'A filter, as in the list of machines. Leave it empty for any.'),
-        field('purpose', 'What for', purpose, 'Others see this.'), time.el, groups.length > 0 && field('group', 'Holder', group), install.els],
+      body: [field('pool', 'Pool', pool), field('count', 'Number of machines', count), field('select', 'Filter', select, 'Same syntax as the machine list. Leave empty for any machine.'),
+        field('purpose', 'Purpose', purpose, 'Visible to other users.'), time.el, groups.length > 0 && field('group', 'Holder', group), install.els],
       save: () => call('POST', `/pools/${encodeURIComponent(pool.value)}/allocate`, {
         count: Number(count.value), select: select.value.trim(), purpose: purpose.value, seconds: time.seconds(), group: group.value, install: install.read(),
       }),
@@ -81,8 +81,8 @@ function showRemarks({ machines, earlier = 0, warnings = [], problem }) {
     title: `${plural(machines.length, 'machine', 'machines')} allocated`, narrow: true, cancel: 'Close',
     body: [
       h('p', null, h('b', null, someOf(machines.map((m) => m.name)))),
-      earlier > 0 && h('p', null, `You already had ${plural(earlier, 'machine', 'machines')} for this purpose. For more, ask for a higher number.`),
-      problem && h('p.note.bad', null, `Not all are being installed: ${problem}`),
+      earlier > 0 && h('p', null, `You already had ${plural(earlier, 'machine', 'machines')} for this purpose. To get more, request a higher total.`),
+      problem && h('p.note.bad', null, `Some installs did not start: ${problem}`),
       warnings.length > 0 && h('details.note', { open: warnings.length <= 3 },
         h('summary', null, plural(warnings.length, 'warning', 'warnings')),
         h('ul', null, warnings.map((warning) => h('li', null, warning)))),
@@ -99,8 +99,8 @@ export function extend(m, clock) {
 /** @param {Member} m @param {{now: () => number}} clock @param {number} [limit] the pool's, in hours */
 function extendForm(m, clock, limit) {
   const { until, suspended_until: suspended } = m.allocation;
-  const time = timeField('From now, keep it for', '72', limit), agreed = h('input', { type: 'checkbox' });
-  const warning = h('div.note', null, option(agreed, 'Shorten the allocation', 'With this choice, the machine is erased earlier.'));
+  const time = timeField('Duration from now', '72', limit), agreed = h('input', { type: 'checkbox' });
+  const warning = h('div.note', null, option(agreed, 'Shorten the allocation', 'The machine will be erased earlier than currently scheduled.'));
   const check = () => {
     const current = until ? Date.parse(until) : Infinity;
     const shortens = !suspended && time.seconds() > 0 && clock.now() + time.seconds() * 1000 < current;
@@ -111,27 +111,27 @@ function extendForm(m, clock, limit) {
   time.el.addEventListener('input', check);
   check();
   openForm({
-    title: `Keep ${m.name}`, button: 'Set expiry',
+    title: `Extend the allocation of ${m.name}`, button: 'Set expiry',
     body: [h('p', null, 'Current expiry: ', h('b', null, expiryText(m.allocation, clock.now()))), time.el, warning],
     // The node checks too, since a colleague may extend the allocation while this dialog is open.
     save: () => call('POST', `/machines/${m.id}/extend?only_later=${!agreed.checked && !suspended}`, { seconds: time.seconds() }),
     done: (/** @type {{pool: Member}} */ { pool }) => {
       if (pool.allocation.until !== until || pool.allocation.suspended_until !== suspended) return;
-      const why = suspended ? 'Choose a duration to set it again.' : 'The pool allows no later one.';
-      show({ title: 'The expiry is unchanged', narrow: true, cancel: 'Close', body: h('p', null, why) });
+      const why = suspended ? 'Choose a duration to set a new expiry.' : 'The pool does not allow a later expiry.';
+      show({ title: 'Expiry unchanged', narrow: true, cancel: 'Close', body: h('p', null, why) });
     },
   });
 }
 
 /** @param {Member} m @param {number} now */
-const standing = (m, now) => (m.state === 'held' ? `${heldText(m.allocation, now)}.` : `Nobody holds it: it is ${m.state}.`);
+const standing = (m, now) => (m.state === 'held' ? `${heldText(m.allocation, now)}.` : `This machine is not allocated (${m.state}).`);
 
 /** @param {Member} m @param {{now: () => number}} clock */
 export function reassign(m, clock) {
   return openWith([call('GET', `/pools/${encodeURIComponent(m.pool)}`)], (/** @type {any[]} */ [pool]) => {
-    const kind = h('select', null, options([['user', 'A user'], ['group', 'A group or an API token']]));
+    const kind = h('select', null, options([['user', 'User'], ['group', 'Group or API token']]));
     const name = textInput({ required: true, maxLength: 256, autocapitalize: 'none' });
-    const purpose = textInput({ required: true, maxLength: 256 }), time = timeField('Allocate it for', '', pool.longest_hours), expiry = h('b');
+    const purpose = textInput({ required: true, maxLength: 256 }), time = timeField('Duration', '', pool.longest_hours), expiry = h('b');
     const showExpiry = () => {
       const seconds = time.seconds() || (pool.longest_hours ?? 0) * 3600;
       expiry.textContent = seconds ? stamp(new Date(clock.now() + seconds * 1000).toISOString(), clock.now()) : 'never';
@@ -142,9 +142,9 @@ export function reassign(m, clock) {
       title: `Reassign ${m.name}`, button: 'Reassign without erasing',
       body: [h('p', null, standing(m, clock.now())),
         h('div.note', null,
-          h('p', null, h('b', null, 'The disks and their logins pass on unchanged.'), ' The new holder can read all data, and whoever could log in before still can.'),
-          h('p', null, 'The earlier holder’s stored settings are deleted, and pending tasks and boots are cancelled.')),
-        field('kind', 'New holder', kind), field('user', 'Name', name), field('purpose', 'What for', purpose, 'Others see this.'),
+          h('p', null, h('b', null, 'All data and login credentials stay on the disks.'), ' The new holder can read all data, and anyone who could log in before still can.'),
+          h('p', null, 'The previous holder’s stored settings are deleted, and pending tasks and boots are canceled.')),
+        field('kind', 'New holder', kind), field('user', 'Name', name), field('purpose', 'Purpose', purpose, 'Visible to other users.'),
         time.el, h('p', null, 'New expiry: ', expiry)],
       save: () => call('POST', `/machines/${m.id}/reassign`, { [kind.value]: name.value, purpose: purpose.value, seconds: time.seconds() }),
     });
@@ -156,10 +156,10 @@ export function handBack(m) {
   const typed = textInput({ autocapitalize: 'none' });
   ask('return', {
     title: `Return ${m.name} to pool ${m.pool}?`, button: 'Return and erase', danger: true,
-    says: [standing(m, Date.now()), 'It is shut down, and all of its disks are erased. That cannot be undone.'],
+    says: [standing(m, Date.now()), 'The machine will be shut down and all of its disks erased. This cannot be undone.'],
     body: [field('name', `Type ${m.name} to confirm`, typed)],
     run: () => {
-      if (typed.value.trim() !== m.name) throw new Error(`That is not ${m.name}. Nothing was changed.`);
+      if (typed.value.trim() !== m.name) throw new Error(`The name does not match. Type ${m.name} to confirm.`);
       return call('POST', `/machines/${m.id}/return`, { allocation_id: m.state === 'held' ? m.allocation.id : undefined });
     },
   });

@@ -45,9 +45,9 @@ function draw(view) {
   /** @type {Pool[]} */
   const pools = view.data, { app } = view;
   const add = isAdmin(view) && view.button(pools.length ? 'button' : 'button.primary', 'Add a pool', () => edit(view));
-  const head = { title: 'Pools', says: ['Take a machine for a time. It is erased when you hand it back. ', manual('pools')] };
+  const head = { title: 'Pools', says: ['Allocate machines for temporary use. They are erased when you return them. ', manual('pools')] };
   if (pools.length === 0) {
-    return [pageHead(head), h('section.card', null, empty('No pools yet', 'An admin chooses the machines, and approves once that whoever holds one may install and erase it.', add))];
+    return [pageHead(head), h('section.card', null, empty('No pools yet', 'An admin adds machines to a pool and approves it once. Users can then allocate, install and erase those machines.', add))];
   }
   const take = view.button('button.primary', 'Allocate machines…', () => allocate(app, pools));
   const mine = pools.flatMap((pool) => pool.machines).filter((m) => holds(app.socket.who, m));
@@ -67,8 +67,8 @@ function myMachines(view, mine) {
     return [link(m), ...liveCells(view.app.store.find(m.id)), holder.user_id ? purpose : `${purpose} (${holderName(holder)})`, ending ? h('span.badge.warn', null, `will be erased at ${end}`) : end,
       h('div.actions', null, view.button('button.small', 'Extend…', () => extend(m, view.app.store), m.name), view.button('button.small', 'Return…', () => handBack(m), m.name))];
   });
-  const heads = ['Machine', 'Address', 'Power', 'State', 'Image', 'For', 'Expires', ''];
-  const none = h('p.soft', null, 'You have no machines. Choose Allocate machines to get some.');
+  const heads = ['Machine', 'Address', 'Power', 'State', 'Image', 'Purpose', 'Expires', ''];
+  const none = h('p.soft', null, 'No machines are allocated to you. Choose Allocate machines to get started.');
   return card({ title: 'My machines' }, rows.length ? wideTable(heads, rows) : none);
 }
 
@@ -83,19 +83,19 @@ function liveCells(row) {
 function poolCard(view, pool) {
   const { store } = view.app;
   const counts = Object.keys(badges).map((word) => `${pool.machines.filter((m) => m.state === word).length} ${word}`);
-  const longest = pool.longest_hours ? `, and handed out for at most ${plural(pool.longest_hours, 'hour', 'hours')}` : '';
+  const longest = pool.longest_hours ? `. Maximum allocation: ${plural(pool.longest_hours, 'hour', 'hours')}` : '';
   const unapproved = pool.machines.some((m) => m.unapproved || (m.state === 'returning' && m.problem));
   const actions = isAdmin(view) && [unapproved && view.button('button', 'Review disks…', () => review(view, pool.name), pool.name), view.menu(pool.name, [
-    { label: 'Change…', hint: 'Its machines and settings', run: () => edit(view, pool) },
-    { label: 'Delete…', hint: 'Its machines stay as they are', risky: true, run: () => remove(view, pool) }])];
+    { label: 'Edit…', hint: 'Change the pool’s machines and settings', run: () => edit(view, pool) },
+    { label: 'Delete…', hint: 'Delete the pool and keep its machines', risky: true, run: () => remove(view, pool) }])];
   const rows = pool.machines.map((m) => [link(m), h(badges[m.state], null, m.state), h('span.soft', null, store.find(m.id) && hardware(store.find(m.id))), detail(m, store.now())]);
-  return card({ title: `Pool ${pool.name}`, says: `${counts.join(', ')}. Erased by method ${pool.erase}${longest}.`, actions },
+  return card({ title: `Pool ${pool.name}`, says: `${counts.join(', ')}. Erase method: ${pool.erase}${longest}.`, actions },
     stackingTable(['Machine', 'State', 'Hardware', 'Details'], rows));
 }
 
 /** @param {Member} m @param {number} now */
 function detail(m, now) {
   if (m.state === 'held') return heldText(m.allocation, now);
-  if (m.unapproved) return 'An admin has yet to approve its disks';
+  if (m.unapproved) return 'Waiting for an admin to approve the disks';
   return m.problem || (m.state === 'returning' ? m.says : '');
 }

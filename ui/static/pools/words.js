@@ -15,7 +15,7 @@ export const holderName = (holder) => (holder.user_id ? holder.name : `group ${h
 /** @param {Allocation} allocation @param {number} now */
 export function heldText({ holder, purpose, since, until, suspended_until: suspended }, now) {
   const noExpiry = suspended ? `, expiry suspended by a restore (was ${stamp(suspended, now)})` : '';
-  return `Held by ${holderName(holder)} for “${purpose}”, since ${stamp(since, now)}${until ? `, until ${stamp(until, now)}` : noExpiry}`;
+  return `Allocated to ${holderName(holder)} for “${purpose}”, since ${stamp(since, now)}${until ? `, until ${stamp(until, now)}` : noExpiry}`;
 }
 
 /** @param {Allocation} allocation @param {number} now */

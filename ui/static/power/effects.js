@@ -25,7 +25,7 @@ import { plural } from '../lib/text.js';
  * @property {(answer: any) => void} [done]
  */
 
-const powerWords = { restart: 'Will be shut down and restarted', power_off: 'Will be shut down', power_on: 'Will be powered on' };
+const powerWords = { restart: 'Will be rebooted', power_off: 'Will be shut down', power_on: 'Will be powered on' };
 
 /** @param {string} action @param {Question} question */
 export function askWithEffects(action, question) {
@@ -134,9 +134,9 @@ function installNote(outcomes) {
   const waiting = outcomes.filter((o) => o.effect?.install);
   if (!waiting.length) return null;
   const disks = (/** @type {Outcome} */ o) => o.effect?.install?.disks.join(', ');
-  if (outcomes.length === 1) return h('p.note.bad', null, h('b', null, `An approved ${approvedWork(waiting)} is waiting: this erases ${disks(waiting[0])}.`));
-  return h('div.note.bad', null, h('p', null, h('b', null, `An approved ${approvedWork(waiting)} is waiting on ${plural(waiting.length, 'machine', 'machines')}:`)),
-    h('ul', null, waiting.map((o) => h('li', null, `${o.name}: this erases ${disks(o)}`))));
+  if (outcomes.length === 1) return h('p.note.bad', null, h('b', null, `An approved ${approvedWork(waiting)} is pending. This will erase ${disks(waiting[0])}.`));
+  return h('div.note.bad', null, h('p', null, h('b', null, `An approved ${approvedWork(waiting)} is pending on ${plural(waiting.length, 'machine', 'machines')}:`)),
+    h('ul', null, waiting.map((o) => h('li', null, `${o.name}: will erase ${disks(o)}`))));
 }
 
 /** @param {Outcome[]} outcomes */
@@ -150,12 +150,12 @@ function powerLines(outcomes) {
 /** @param {Outcome[]} outcomes */
 function unverifiedNote(outcomes) {
   const doubtful = outcomes.filter((o) => o.effect?.unverified);
-  return doubtful.length > 0 && h('div.note.bad.unverified', null, h('p', null, h('b', null, 'This could shut down another machine:')),
+  return doubtful.length > 0 && h('div.note.bad.unverified', null, h('p', null, h('b', null, 'This could shut down the wrong machine:')),
     h('ul', null, doubtful.map((o) => h('li', null, `${o.name}: ${o.effect?.unverified}`))));
 }
 
 /** @param {Outcome[]} outcomes */
 function leftOutNote(outcomes) {
-  return outcomes.length > 0 && h('div.note.left-out', null, h('p', null, h('b', null, 'Left out:')),
-    h('ul', null, outcomes.map((o) => h('li', null, `${o.name}: ${o.left_out || o.problem || o.warnings?.[0] || 'there is nothing to do'}`))));
+  return outcomes.length > 0 && h('div.note.left-out', null, h('p', null, h('b', null, 'Skipped:')),
+    h('ul', null, outcomes.map((o) => h('li', null, `${o.name}: ${o.left_out || o.problem || o.warnings?.[0] || 'no action needed'}`))));
 }

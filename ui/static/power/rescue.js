@@ -14,10 +14,10 @@ export function rescue(app, ids) {
     button: 'Boot rescue system',
     says: [
       rows.length > 1 && h('b', null, someOf(rows.map((row) => row.name))),
-      'The rescue system runs from memory and changes no disk. Once it is up, the machine’s page shows the SSH command.',
+      'The rescue system runs from memory and does not modify any disks. Once it is up, the machine’s page shows the SSH command.',
       rows.some((row) => row.machine.summary?.firmware !== 'bios')
         && 'Under Secure Boot, booting it revokes an outdated GRUB or shim on the machine’s disks.',
-      ['Without a BMC, netboot the machine within an hour. To leave the rescue system, reboot. ',
+      ['Without a BMC, boot the machine from the network within one hour. To leave the rescue system, reboot. ',
         manual('troubleshooting#the-rescue-system')],
     ],
     body: [restart.el],

@@ -27,7 +27,7 @@ export function layOutRack(rows) {
   for (const { row } of byName) {
     const unit = row.label('unit'), at = units(unit, row.label('height'));
     if (at) placed.push({ row, ...at, lane: 0, lanes: 1 });
-    else loose.push({ row, why: unit ? `cannot place unit ${unit}` : 'no unit' });
+    else loose.push({ row, why: unit ? `invalid unit ${unit}` : 'no unit' });
   }
   /** @type {Slot[]} */ const slots = [];
   /** The slots that overlap, directly or through others. @type {Slot[]} */ let run = [];

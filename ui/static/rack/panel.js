@@ -73,8 +73,8 @@ export class RackPanel {
   #details(row) {
     const { list } = this.app, m = row.machine;
     const facts = [
-      ['Disk found', list.foundDisks(row).join(', '), 'mono'],
-      ['Try', row.stall?.hint], ['Address', row.ip, 'mono'], row.working ? ['Image', row.image] : ['System', row.system], ['Power', m.power?.state], ['Health', m.health],
+      ['Matching disk', list.foundDisks(row).join(', '), 'mono'],
+      ['Next step', row.stall?.hint], ['Address', row.ip, 'mono'], row.working ? ['Image', row.image] : ['OS', row.system], ['Power', m.power?.state], ['Health', m.health],
       ['Hardware', hardware(row)], ['Model', m.summary?.product], ['Serial', m.ids?.serial, 'mono'], ['MAC', row.mac, 'mono'], ['Note', m.note],
     ].filter(([, value]) => value);
     keep(this.facts, facts, () => facts.map(([name, value, className]) => [h('dt', null, name), h('dd', { className }, value)]));

@@ -138,14 +138,13 @@ class Rack {
 
   #describe() {
     const { list, matching } = this, needy = matching.filter((r) => r.group === 'needs'), needs = needy.length;
-    const whom = needy.every((r) => r.needs(list.app.socket.who)) ? 'you' : 'attention';
-    setText(this.count, needs ? `${needs} of ${matching.length} ${needs === 1 ? 'needs' : 'need'} ${whom}` : plural(matching.length, 'machine', 'machines'));
+    setText(this.count, needs ? `${needs} of ${matching.length} ${needs === 1 ? 'needs' : 'need'} attention` : plural(matching.length, 'machine', 'machines'));
     this.count.className = needs ? 'warn' : 'soft';
     const shared = [...new Set(this.layout.slots.filter((s) => s.lane > 0).map((s) => s.high))].reverse();
     const more = matching.length - this.rows.length, href = list.hash({ view: '', q: list.narrowed(labelFilter('rack', this.name)) });
     keep(this.remarks, [shared, more, href], () => [
       shared.length && `More than one machine in ${shared.length > 1 ? 'units' : 'unit'} ${shared.join(', ')}. `,
-      more && h('a', { href }, `${more.toLocaleString('en')} more without a place`),
+      more && h('a', { href }, `${more.toLocaleString('en')} more without a rack position`),
     ]);
   }
 
@@ -181,7 +180,7 @@ export class Racks {
     this.unracked = h('p');
     this.panel = new RackPanel(app, () => this.#close());
     this.side = h('div.rack-side', null, this.panel.el,
-      h('p.soft', { id: 'rack-keys' }, 'Click a machine to keep it here. Ctrl-click or Space selects, with Shift a range. Enter opens. Arrow keys move.'));
+      h('p.soft', { id: 'rack-keys' }, 'Click a machine to pin its details. Ctrl-click or press Space to select, and hold Shift for a range. Use the arrow keys to move and Enter to open.'));
     this.floor = h('div.floor', {
       onclick: (/** @type {MouseEvent} */ e) => this.#click(e),
       ondblclick: (/** @type {MouseEvent} */ e) => { if (keyAt(e)) app.go(`#/${keyAt(e)}`); },
@@ -234,8 +233,8 @@ export class Racks {
     const { list } = this, href = list.hash({ view: '', q: this.#racks.size ? list.narrowed('-rack=*') : list.look.q });
     this.unracked.hidden = !n;
     this.unracked.className = this.#racks.size ? 'soft' : 'note info';
-    keep(this.unracked, [n, href], () => [h('a', { href }, plural(n, 'machine is in no rack', 'machines are in no rack')),
-      '. Labels give a machine its place: rack=r7, unit=12 and, if it takes several units, height=2.']);
+    keep(this.unracked, [n, href], () => [h('a', { href }, plural(n, 'machine has no rack', 'machines have no rack')),
+      '. Set the position with labels such as rack=r7 and unit=12. Add height=2 for a 2U machine.']);
   }
 
   /** @param {import('../list/columns.js').Context} context @param {boolean} tick */

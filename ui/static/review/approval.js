@@ -29,12 +29,12 @@ export class Proof {
     this.serials = erased.length > 1 ? offer.confirm.split(',') : [offer.confirm];
     const disks = this.serials.map((serial) => erased.find((d) => diskID(d) === serial) ?? erased[0]);
     this.kind = diskIDKind(disks[0]);
-    const which = disks.length > 1 ? `each ${this.kind}, with commas between them` : `its ${this.kind}`;
+    const which = disks.length > 1 ? `each ${this.kind}, separated by commas` : `its ${this.kind}`;
     // Of a plan that empties disks, one stands for all. In one with storage, the others may be blank.
     const label = (offer.plan.erasure || offer.plan.storage) && erased.length > 1 && disks.length === 1
-      ? `To erase the ${erased.length} disks, type the last 4 characters of this one’s ${this.kind}` : `${offer.plan.storage && erased.length > 1 ? `To erase the ${erased.length} disks` : this.purpose}, type the last 4 characters of ${which}`;
+      ? `To erase the ${erased.length} disks, type the last 4 characters of this disk’s ${this.kind}` : `${offer.plan.storage && erased.length > 1 ? `To erase the ${erased.length} disks` : this.purpose}, type the last 4 characters of ${which}`;
     keep(this.label, label, () => label);
-    keep(this.hint, disks, () => disks.map((d, i) => h('div', null, `Disk contents: ${contentsOf(offer, d).text}. Its ${diskIDKind(d)}: ${this.serials[i]}`)));
+    keep(this.hint, disks, () => disks.map((d, i) => h('div', null, `Disk contents: ${contentsOf(offer, d).text}. ${sentence(diskIDKind(d))}: ${this.serials[i]}`)));
   }
 
   /** @returns {string|undefined} */
@@ -50,7 +50,7 @@ export class Proof {
 /** @param {string[]} changed how the plan differs from the one that was read */
 export function changedNote(changed) {
   return changed.length > 0 && h('div.note', { role: 'alert' },
-    h('p', null, 'Nothing was done, because the plan has changed. Review it again:'), h('ul', null, changed.map((c) => h('li', null, c))));
+    h('p', null, 'The plan changed, so nothing was started. Review the changes:'), h('ul', null, changed.map((c) => h('li', null, c))));
 }
 
 /** @typedef {{after: number, text?: string, reason?: string, first?: string, refusal?: string, until?: string, may_lift?: boolean}} Second */
@@ -75,9 +75,9 @@ export class SecondPerson {
   note(second) {
     if (second?.after !== 0) return null;
     if (this.isLifted(second)) {
-      return h('div.note.second', { tabIndex: -1 }, h('p', null, h('b', null, 'The cap is lifted for this approval only.'), ' The policy stays as it is.'));
+      return h('div.note.second', { tabIndex: -1 }, h('p', null, h('b', null, 'The cap is lifted for this approval only.'), ' The policy is unchanged.'));
     }
-    const lead = second.first ? `${second.first} has approved this.` : 'Your approval alone will not start this.';
+    const lead = second.first ? `${second.first} approved this.` : 'Two approvals are required.';
     const isSecond = second.first && !second.refusal;
     return h('div.note.second', null, h('p', null, h('b', null, lead)),
       h('p', null, second.refusal ? notYours(second.refusal) : policyText(second.reason ?? ''), capEnds(second.until, this.now())),
@@ -94,10 +94,10 @@ export class SecondPerson {
 }
 
 /** @param {string|undefined} until @param {number} now */
-export const capEnds = (until, now) => until && ` From ${stamp(until, now)}, one person is enough again.`;
+export const capEnds = (until, now) => until && ` After ${stamp(until, now)}, only one approval is required.`;
 
 /** @param {string} refusal the node's reason */
-export const notYours = (refusal) => `The second approval cannot be yours: ${refusal}.`;
+export const notYours = (refusal) => `You cannot give the second approval: ${refusal}.`;
 
 /** Why it takes two people, with a link in place of the command that changes the policy. @param {string} reason */
 export function policyText(reason) {
@@ -109,6 +109,6 @@ export function policyText(reason) {
 export function takenText(store, machineID) {
   const t = store.tasks.get(store.machines.get(machineID)?.task_id);
   if (!t?.actions?.includes('cancel')) return '';
-  if (t.erase) return t.approval?.by ? `${t.approval.by} is already erasing this machine.` : 'This machine already has a task to erase it.';
+  if (t.erase) return t.approval?.by ? `${t.approval.by} is already erasing this machine.` : 'This machine already has an erase task.';
   return t.approval?.by ? `${t.approval.by} is already installing ${t.image} on this machine.` : `This machine already has a task to install ${t.image}.`;
 }

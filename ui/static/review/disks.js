@@ -54,7 +54,7 @@ function disk(d, largest, fate, verdict, holds) {
     return i;
   }));
   bar.style.width = `${100 * d.size_bytes / (largest || d.size_bytes)}%`;
-  const facts = [d.transport, d.rotational && !virtual.includes(d.transport) ? 'rotating' : '', d.logical_sector > 512 ? `${d.logical_sector} B sectors` : '', d.removable ? 'removable' : '', d.read_only ? 'read-only' : '', d.name].filter(Boolean).join(' · ');
+  const facts = [d.transport, d.rotational && !virtual.includes(d.transport) ? 'HDD' : '', d.logical_sector > 512 ? `${d.logical_sector} B sectors` : '', d.removable ? 'removable' : '', d.read_only ? 'read-only' : '', d.name].filter(Boolean).join(' · ');
   const loss = fate === 'dies' ? lossOf(d, holds) : undefined;
   const erased = d.emptied ? 'emptied' : 'written';
   return h(`li.disk.${fate}${loss === 'data' ? '.loses-data' : ''}`, null,
@@ -96,20 +96,20 @@ export function planDisks(offer) {
   const endangered = others.filter((/** @type {any} */ d) => offer.others_at_risk && !contentsOf(offer, d).read_only);
   const safe = others.filter((/** @type {any} */ d) => !endangered.includes(d));
   const kept = safe.filter((/** @type {any} */ d) => purposeOf(layout, d));
-  const stay = safe.filter((/** @type {any} */ d) => !kept.includes(d)).map((/** @type {any} */ d) => draw(d, 'stays', 'Not touched'));
+  const stay = safe.filter((/** @type {any} */ d) => !kept.includes(d)).map((/** @type {any} */ d) => draw(d, 'stays', 'Unchanged'));
   const fate = (/** @type {any} */ d) => {
     if (d.emptied) return `Will be erased by ${howText(d)}`;
     if (offer.profile) return 'May be erased';
-    if (layout) return `Will be erased and becomes ${purposeOf(layout, d)}`;
-    return `Will be erased and gets ${plan.image.name}`;
+    if (layout) return `Will be erased and used as ${purposeOf(layout, d)}`;
+    return `Will be erased to install ${plan.image.name}`;
   };
   const notReached = plan.erasure?.not_reached ?? [];
   return h('ul.disks', null,
-    notReached.length > 0 && h('li.note.bad', null, h('p', null, h('b', null, 'Not reached, so data may remain:')), notReached.map((/** @type {string} */ place) => h('p', null, sentence(place)))),
+    notReached.length > 0 && h('li.note.bad', null, h('p', null, h('b', null, 'Data may remain in areas that cannot be erased:')), notReached.map((/** @type {string} */ place) => h('p', null, sentence(place)))),
     erasedDisks(plan).map((d) => draw(d, 'dies', fate(d))),
     endangered.map((/** @type {any} */ d) => draw(d, 'at-risk', atRisk)),
     kept.map((/** @type {any} */ d) => draw(d, 'stays', `Kept as ${purposeOf(layout, d)}`)),
-    relabelled.map((/** @type {any} */ d) => draw(d, 'relabelled', 'Its label cidata is changed')),
+    relabelled.map((/** @type {any} */ d) => draw(d, 'relabelled', 'The cidata label will be renamed')),
     stay.length < 2 ? stay : h('li', null, h('details', { open: stay.length <= mostUnfolded },
-      h('summary', null, `${stay.length} other disks are not touched`), h('ul.disks', null, stay))));
+      h('summary', null, `${stay.length} other disks are unchanged`), h('ul.disks', null, stay))));
 }

@@ -16,7 +16,7 @@ await styles('review/layout.css');
  */
 
 /** @type {Record<string, string>} */
-const roles = { system: 'System', data: 'Data', added: 'Added since the install' };
+const roles = { system: 'OS', data: 'Data', added: 'Added after install' };
 
 /** Each state borrows the shape and the colour of a phase. @type {Record<string, string>} */
 const phases = { in_sync: 'installed', whole: 'installed', spare: 'discovered', rebuilding: 'installing', degraded: 'waiting', lost: 'failed', stopped: 'failed' };
@@ -43,7 +43,7 @@ export function drawLayout({ groups }) {
     const continues = before && before.disks.length === 1 && group.disks.length === 1 && before.role === group.role && before.kept === group.kept;
     return [!continues && title(group), h('div.layout-group', { data: { kind: group.kept ? 'kept' : group.role } },
       h(group.disks.length > mostInColumn ? 'ul.layout-disks.tray' : 'ul.layout-disks.fan', { aria: { label: 'Disks' } }, group.disks.map(drawDisk)),
-      h('ul.layout-devices.fan', { aria: { label: 'On them' } }, group.devices.map(drawDevice)))];
+      h('ul.layout-devices.fan', { aria: { label: 'Arrays and filesystems' } }, group.devices.map(drawDevice)))];
   }));
 }
 
@@ -71,7 +71,7 @@ function drawDevice(d) {
     d.kind ? h('div.layout-box.layout-array', { data: { health: d.state ?? '' } },
       h('p.layout-line', null, h('b', null, d.kind), ' ', stateOf(d.state)),
       h('p.soft', null, h('span.mono', null, d.name), d.size_bytes ? ` · ${bytes(d.size_bytes)}` : '')) : h('i.layout-wire'),
-    d.mounts && h('ul.layout-mounts.fan', { aria: { label: 'Mounted at' } }, d.mounts.map(drawMount)));
+    d.mounts && h('ul.layout-mounts.fan', { aria: { label: 'Mount points' } }, d.mounts.map(drawMount)));
 }
 
 /** @param {Mount} m */

@@ -26,6 +26,6 @@ export function beforeAndAfter({ loss, before, after, fate }, ...more) {
   const label = (loss === 'os' || loss === 'data') && lossLabel(loss === 'os');
   return h('div.change', { data: { fate, loss: loss ?? 'none' } },
     h('div.change-before', null, h('div', null, label, before), more),
-    h('i.change-arrow', { role: 'img', aria: { label: 'afterwards' } }),
+    h('i.change-arrow', { role: 'img', aria: { label: 'becomes' } }),
     h('div.change-after', null, h('span.verdict', null, after)));
 }

@@ -49,8 +49,8 @@ export function changesOf(row) {
   return [
     ...erasures(row).sort((a, b) => gravity(b) - gravity(a)),
     ...endangered.map((d) => change(d, atRisk, 'at-risk')),
-    ...relabel.map((d) => change(d, 'Its label cidata is changed', 'relabelled')),
-    ...untouched.map((d) => change(d, d.kept_as ? `Kept as ${d.kept_as}` : 'Not touched', 'stays')),
+    ...relabel.map((d) => change(d, 'The cidata label will be renamed', 'relabelled')),
+    ...untouched.map((d) => change(d, d.kept_as ? `Kept as ${d.kept_as}` : 'Unchanged', 'stays')),
   ];
 }
 
@@ -80,7 +80,7 @@ export function groupsOf(rows) {
     for (const change of changes) {
       const shared = group.changes.get(keyOf(change)) ?? { ...change, ids: [] };
       if (!group.rows.length) shared.ids.push(...change.ids);
-      if (shared.before !== change.before) shared.before = 'various contents';
+      if (shared.before !== change.before) shared.before = 'contents vary';
       group.changes.set(keyOf(change), shared);
     }
     group.rows.push(row);

@@ -17,8 +17,8 @@ export function settingsFacts(s) {
   const keys = (s.keys ?? []).map((key) => h('div', null, `${key.comment} `, h('span.mono', null, key.fingerprint), key.in_user_data && ' (in the user data)'));
   return h('div', { data: { settings: s.hash } },
     facts([['SSH keys', keys.length ? h('div', null, keys) : 'none'], ['Log in as', s.login], ['Network', s.network_text],
-      ['Other disks', s.erase_others && h('b.warn', null, `erased too, by method ${s.erase_others}`)], ['Fast boot', s.fast_boot && 'where it is possible']]),
-    folded('Network file', s.network_config),
+      ['Other disks', s.erase_others && h('b.warn', null, `also erased (${s.erase_others})`)], ['Fast boot', s.fast_boot && 'if supported']]),
+    folded('Network configuration', s.network_config),
     folded(s.user_data_note ? `User data: ${s.user_data_note}` : 'User data', s.user_data),
     (s.notes ?? []).map((note) => h('p.soft', null, note)));
 }

@@ -19,8 +19,8 @@ export function split(outcome, settings) {
 export function askForImage() {
   const go = h('a.button.primary', { href: '#/images', onclick: () => dialog.close() }, 'Add an image');
   const dialog = show({
-    title: 'An install needs an image', narrow: true, cancel: 'Close', buttons: [go],
-    body: h('p', null, 'An image is the system that is written to the disk, and there is none yet. Choose one from the catalogue or upload your own, and then come back here. ', manual('images')),
+    title: 'Image required', narrow: true, cancel: 'Close', buttons: [go],
+    body: h('p', null, 'There are no OS images to install yet. Import one from the image catalog or upload your own, then try again. ', manual('images')),
   });
   go.focus();
 }

@@ -6,16 +6,16 @@ import { span, when } from '../lib/text.js';
 
 /** @typedef {{how: 'power_on'|'restart'|'by_hand', text: string, in_advance?: boolean, later?: string, reported_at?: string}} Start */
 
-export const checkedAgain = 'Nothing is erased unless the agent finds the disk as shown.';
+export const checkedAgain = 'Nothing is erased unless the agent confirms that the disk still matches this review.';
 
 /** @param {Start} start @param {number} now */
-const lastSeen = (start, now) => `Its disks were last seen ${span(now - when(start.reported_at))} ago.`;
+const lastSeen = (start, now) => `The disks were last scanned ${span(now - when(start.reported_at))} ago.`;
 
 /** @param {string} name @param {Start} start @param {number} now */
 export function startNote(name, start, now) {
   return h('div.note.start', null, h('p', null, h('b', null, `${name} ${start.text}.`)),
     start.in_advance && h('p', null, `${lastSeen(start, now)} ${checkedAgain}`),
-    start.later && h('p', null, `Nothing is erased yet. You approve once it has netbooted, because ${start.later}.`));
+    start.later && h('p', null, `Nothing is erased yet. Approve the plan after the machine boots from the network, because ${start.later}.`));
 }
 
 /**
@@ -34,5 +34,5 @@ export const powerConsent = (start) => ({ power: shownPower(start), shutdowns: s
 /** Begins a button's label with what its click does to the power. @param {Start|undefined} start @param {string} label */
 export function startLabel(start, label) {
   if (!start || start.how === 'by_hand') return label;
-  return `${start.how === 'restart' ? 'Restart' : 'Power on'}, ${label.charAt(0).toLowerCase()}${label.slice(1)}`;
+  return `${start.how === 'restart' ? 'Reboot' : 'Power on'}, ${label.charAt(0).toLowerCase()}${label.slice(1)}`;
 }

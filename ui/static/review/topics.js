@@ -23,11 +23,11 @@ export function noticesOfRow(row, common, refused) {
     return noticesFrom('blocker', title ? `${refused}: ${title}` : refused, [text]);
   }
   return [
-    ...noticesFrom('danger', 'Data may remain where the erase cannot reach', row.erasure?.not_reached),
+    ...noticesFrom('danger', 'Data may remain in areas that cannot be erased', row.erasure?.not_reached),
     ...noticesIn(row),
     ...common,
-    ...noticesFrom(row.fast_boot ? 'routine' : 'warning', row.fast_boot ? 'Fast boot' : 'Fast boot is not possible', [row.fast_boot_text]),
-    ...noticesFrom('routine', 'Network of the new OS', [row.uplink_text, ...row.network_lines ?? []]),
+    ...noticesFrom(row.fast_boot ? 'routine' : 'warning', row.fast_boot ? 'Fast boot' : 'Fast boot is unavailable', [row.fast_boot_text]),
+    ...noticesFrom('routine', 'OS network configuration', [row.uplink_text, ...row.network_lines ?? []]),
   ];
 }
 

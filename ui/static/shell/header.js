@@ -79,7 +79,7 @@ export class Header {
     $('now').hidden = wait <= 0;
     setText($('who-name'), socket.who?.name ?? '');
     const ending = [...store.machines.values()].filter((m) => m.pool?.allocation?.ending && holds(socket.who, m.pool)).map((m) => m.name);
-    this.#ending = ending.length ? `Your time is nearly up, so LPMOS will soon erase ${ending.slice(0, 5).join(', ')}${ending.length > 5 ? ' and more' : ''}.` : '';
+    this.#ending = ending.length ? `Your allocation expires soon. LPMOS will erase ${ending.slice(0, 5).join(', ')}${ending.length > 5 ? ' and more' : ''}.` : '';
     $('who').hidden = !socket.who;
     for (const id of ['new-task', 'import', 'add']) Object.assign($(id), { disabled: Boolean(why()), title: why() });
   }
@@ -106,7 +106,7 @@ export class Header {
     const page = socket.live && (c?.problem ? '/manual/troubleshooting#cluster' : c?.alarms?.length > 0 && '/manual/troubleshooting#alarms');
     keep($('banner'), [says, others, unserved, session, causes], () => [session && offlineNote(session, causes),
       says, this.#ending && h('a', { href: '#/pools' }, 'Extend'), says && page && h('a', { href: page, target: 'manual' }, 'Read more'), others.map((o) => [' ', h('a', { href: o.url }, o.name)]),
-      unserved && h('p', null, h('b', null, 'No network is served,'), ' so no machine can boot from LPMOS.', h('a', { href: '#/network' }, 'Serve a network'))]);
+      unserved && h('p', null, h('b', null, 'No network is configured,'), ' so no machine can boot from LPMOS.', h('a', { href: '#/network' }, 'Configure a network'))]);
   }
 
   /** Tells screen readers when changes become impossible, or possible again. */
@@ -124,7 +124,7 @@ export class Header {
 function offlineNote(session, causes) {
   const more = h('a', { href: '/manual/access#at-a-disconnected-site', target: 'manual' }, 'Read more');
   return h('div', { id: 'offline' }, h('p', null, h('b', null, text.offline.title), ' ', session, more),
-    causes.length > 0 && h('details', null, h('summary', null, 'Why, and what to do'), causes.join('\n')));
+    causes.length > 0 && h('details', null, h('summary', null, 'Details'), causes.join('\n')));
 }
 
 function applyTheme() {

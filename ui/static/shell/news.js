@@ -26,7 +26,7 @@ export class News {
     for (const b of store.batches.values()) {
       is.set(b.id, b.state);
       if (b.state === 'running' || b.state === this.#was.get(b.id)) continue;
-      news.push({ says: `${b.state === 'done' ? 'Batch done' : 'Batch needs a review'}: ${b.text}.`, hash: `#/b/${b.id}` });
+      news.push({ says: `${b.state === 'done' ? 'Batch finished' : 'Batch needs review'}: ${b.text}.`, hash: `#/b/${b.id}` });
     }
     for (const row of store.rows.values()) {
       const state = stateOf(row), was = this.#was.get(row.key);
@@ -78,7 +78,7 @@ export function announceNews(app) {
   bell.onclick = async () => {
     const on = !wanted();
     if (on && await window.Notification?.requestPermission() !== 'granted') {
-      app.header.warn(isSecureContext ? 'This browser does not allow notifications. Allow them in its settings for this site.' : 'Browsers allow notifications only over HTTPS or on localhost.');
+      app.header.warn(isSecureContext ? 'Notifications are blocked. Allow them in your browser settings.' : 'Notifications require HTTPS or localhost.');
     }
     localStorage.setItem('notify', on ? 'on' : 'off');
     bell.setAttribute('aria-pressed', wanted());
