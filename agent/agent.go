@@ -139,11 +139,11 @@ type Agent struct {
 func New(cfg Config) (*Agent, error) {
 	switch {
 	case len(wire.Nodes(cfg.Nodes)) == 0:
-		return nil, errors.New("no node to talk to: the kernel command line has no lpmos.node=https://ADDRESS")
+		return nil, errors.New("no node address: lpmos.node=https://ADDRESS is missing from the kernel command line")
 	case cfg.Trust == nil:
-		return nil, errors.New("cannot verify any node: the kernel command line has no lpmos.pin")
+		return nil, errors.New("cannot verify the node: lpmos.pin is missing from the kernel command line")
 	case cfg.MAC == "":
-		return nil, errors.New("no MAC address: the agent does not know which interface it came up on")
+		return nil, errors.New("no MAC address: cannot identify the boot NIC")
 	case cfg.Collect == nil || cfg.Installer == nil:
 		return nil, errors.New("agent: Collect and Installer are required")
 	}
@@ -203,10 +203,10 @@ func (a *Agent) Run(ctx context.Context) (Outcome, error) {
 		}
 		switch answer.Verdict {
 		case wire.VerdictReboot:
-			a.con.Printf("%s", cmp.Or(answer.Reason, "the node says to boot from the local disk"))
+			a.con.Printf("%s", cmp.Or(answer.Reason, "the node requested a boot from the local disk"))
 			return OutcomeOwnDisk, nil
 		case wire.VerdictReport:
-			a.con.Printf("the node asks for a new report")
+			a.con.Printf("the node requested a new inventory")
 			// Two machines with the same ids keep taking the session from each other; the pause keeps them
 			// from spinning.
 			if err := a.cfg.Sleep(ctx, refusedPause); err != nil {
@@ -269,7 +269,7 @@ func (a *Agent) report(ctx context.Context) error {
 				a.cfg.SetTime(time.Unix(resp.Time, 0))
 			}
 			a.readings.wake()
-			a.con.Printf("reported to %s: this is machine %s", a.node.base(), resp.MachineID)
+			a.con.Printf("reported to %s as machine %s", a.node.base(), resp.MachineID)
 			if a.cfg.Reported != nil {
 				a.cfg.Reported(a.id)
 			}
@@ -298,18 +298,18 @@ func (a *Agent) lookAgain(ctx context.Context) error {
 	inv := a.cfg.Collect()
 	a.readings.saw(inv)
 	if address := bmcAddressOf(inv); address != "" && address != a.bmcAddress {
-		a.con.Printf("the BMC has a new address; reporting again")
+		a.con.Printf("the BMC address changed; sending the inventory again")
 		return a.report(ctx)
 	}
 	isUnchanged := quirks.Fingerprint(&inv) == a.fingerprint
 	if countAnswers(inv) > a.answers && isUnchanged {
-		a.con.Printf("a disk has answered late how it can be erased; reporting again")
+		a.con.Printf("a slow disk reported its erase capabilities; sending the inventory again")
 		return a.report(ctx)
 	}
 	if isUnchanged {
 		return nil
 	}
-	a.con.Printf("the machine has changed (%d disks, %d network cards now); reporting again", len(inv.Disks), len(quirks.NICs(&inv)))
+	a.con.Printf("the hardware changed (now %d disks, %d NICs); sending the inventory again", len(inv.Disks), len(quirks.NICs(&inv)))
 	return a.report(ctx)
 }
 
@@ -333,7 +333,7 @@ func (a *Agent) backOff(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	a.con.Printf("%v; trying again in %s", err, refusedPause)
+	a.con.Printf("%v; retrying in %s", err, refusedPause)
 	return a.cfg.Sleep(ctx, refusedPause)
 }
 

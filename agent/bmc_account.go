@@ -20,7 +20,7 @@ func (a *Agent) createBMCAccount(ctx context.Context, order *wire.BMCAccount) er
 	}
 	result.ID = order.ID
 	if result.Code == "" {
-		a.con.Printf("the BMC has the account in slot %d", result.Slot)
+		a.con.Printf("created the BMC account in slot %d", result.Slot)
 	} else {
 		a.con.Printf("FAILED: %s", result.Message)
 	}

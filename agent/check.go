@@ -59,7 +59,7 @@ func (a *Agent) runCheck(ctx context.Context, order *wire.Check) error {
 func (a *Agent) startCheck(ctx context.Context, order wire.Check) {
 	limit := time.Duration(min(max(order.Seconds, 1), longestCheck)) * time.Second
 	a.reason = ""
-	a.con.Printf("checking the link, the memory and the disks for %s at most; nothing is written", limit)
+	a.con.Printf("running a read-only hardware check of the network link, memory and disks (up to %s)", limit)
 	testing, stop := context.WithTimeout(ctx, limit)
 	run := &checkRun{id: order.ID, stop: stop, tested: make(chan struct{}), told: make(chan struct{})}
 	a.checking = run
@@ -91,7 +91,7 @@ func (a *Agent) stopCheck() {
 func (a *Agent) test(ctx context.Context, limit time.Duration) wire.CheckResult {
 	result := wire.CheckResult{
 		Link:   a.node.tryLink(ctx, min(limit/4, linkTime)),
-		Memory: wire.Trial{Grade: wire.GradeUnknown, Reason: "this agent cannot test it"},
+		Memory: wire.Trial{Grade: wire.GradeUnknown, Reason: "this agent does not support the memory test"},
 	}
 	if a.cfg.Test != nil {
 		result.Memory, result.Disks = a.cfg.Test(ctx, a.readings.latestInventory())
@@ -103,15 +103,15 @@ func (a *Agent) showCheck(result wire.CheckResult) {
 	show := func(what string, t wire.Trial) {
 		a.con.Printf("checked %s: %s", what, cmp.Or(t.Reason, string(t.Grade)))
 	}
-	show("the link", result.Link)
-	show("the memory", result.Memory)
+	show("network link", result.Link)
+	show("memory", result.Memory)
 	for _, d := range result.Disks {
-		show("the disk "+d.Disk.String(), d.Trial)
+		show("disk "+d.Disk.String(), d.Trial)
 	}
 }
 
 // checkResult posts the result of a check. It gives up after a round of the nodes.
 func (c *client) checkResult(ctx context.Context, result wire.CheckResult) error {
 	q := query{method: "POST", path: "/api/v1/agent/check", body: result, limit: requestTime, rounds: 1}
-	return wrap("report the check", c.withSession(ctx, q))
+	return wrap("send the hardware check results", c.withSession(ctx, q))
 }

@@ -21,7 +21,7 @@ const (
 )
 
 // errBrokeOff marks a transfer that the node had begun.
-var errBrokeOff = errors.New("broke off")
+var errBrokeOff = errors.New("transfer interrupted")
 
 // tryLink reads from the node for up to limit. A slow link is not a bad one, since other machines
 // share the node's. TLS sees to it that damaged bytes break a transfer off.
@@ -50,9 +50,9 @@ func (c *client) tryLink(ctx context.Context, limit time.Duration) wire.Trial {
 	case broken >= brokenTransfers:
 		trial.Grade, trial.Reason = wire.GradeBad, fmt.Sprintf("%d transfers from the node broke off", broken)
 	case failed != nil && trial.Bytes < linkTransfer:
-		trial.Grade, trial.Reason = wire.GradeUnknown, "the node did not send the test's bytes ("+failed.Error()+")"
+		trial.Grade, trial.Reason = wire.GradeUnknown, "failed to download test data from the node ("+failed.Error()+")"
 	case trial.Bytes == 0:
-		trial.Grade, trial.Reason = wire.GradeUnknown, "nothing came from the node in the time of the test"
+		trial.Grade, trial.Reason = wire.GradeUnknown, "no data was received from the node during the test"
 	default:
 		trial.Grade = wire.GradeGood
 	}

@@ -102,7 +102,7 @@ func (c *client) approval(ctx context.Context) (resp wire.ApprovalResponse, err 
 	}
 	err = c.withSession(ctx, query{method: "GET", path: path, into: &resp, limit: pollTime})
 	c.nodes.learn(resp.Nodes)
-	return resp, wrap("ask for approval", err)
+	return resp, wrap("poll for approval", err)
 }
 
 // status changes a task's status. nil means that it is committed or, for a final status, that a

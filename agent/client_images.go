@@ -25,7 +25,7 @@ func (c *client) Drivers(ctx context.Context, sha256 string) (packed []byte, err
 	const limit = 5 * time.Minute // a rack may be fetching images on the same link
 	err = c.image(ctx, query{method: "GET", path: wire.DriverPath + sha256, into: &packed, limit: limit})
 	if errors.As(err, new(*wire.TaskError)) {
-		return nil, errors.New("no node has the boot image that this machine was started with")
+		return nil, errors.New("the boot image that this machine is running was not found on any node")
 	}
 	return packed, wrap("fetch drivers", err)
 }
@@ -33,7 +33,7 @@ func (c *client) Drivers(ctx context.Context, sha256 string) (packed []byte, err
 // Next asks what to fetch next and from where.
 func (c *client) Next(ctx context.Context, req wire.NextRequest) (resp wire.NextResponse, err error) {
 	err = c.image(ctx, nextQuery(req, &resp))
-	return resp, wrap("ask for the next chunks", err)
+	return resp, wrap("request the next chunks", err)
 }
 
 func nextQuery(req wire.NextRequest, resp *wire.NextResponse) query {
@@ -49,7 +49,7 @@ func (c *client) image(ctx context.Context, q query) error {
 		if failed == err || asked >= c.nodes.count() {
 			return failed
 		}
-		c.cfg.Console.Printf("%v; asking another node", err)
+		c.cfg.Console.Printf("%v; trying another node", err)
 		c.nodes.turn(node)
 	}
 }
@@ -83,9 +83,9 @@ func (c *client) Fetch(ctx context.Context, where string) (share.Body, error) {
 	if resp.StatusCode != 200 {
 		_ = resp.Body.Close()
 		if resp.StatusCode == 404 {
-			return share.Body{}, fmt.Errorf("it answered 404: %w", share.ErrGone)
+			return share.Body{}, fmt.Errorf("HTTP 404: %w", share.ErrGone)
 		}
-		return share.Body{}, fmt.Errorf("it answered %d", resp.StatusCode)
+		return share.Body{}, fmt.Errorf("HTTP %d", resp.StatusCode)
 	}
 	pieces, _ := base64.StdEncoding.DecodeString(resp.Header.Get(wire.HeaderPieces)) // checked by their sum
 	body := &chunkBody{ReadCloser: resp.Body, failed: func(err error) { c.record(ctx, c.nodes.of(where), err) }}

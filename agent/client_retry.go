@@ -44,11 +44,11 @@ func said(status int, detail string) string {
 	if detail != "" {
 		return detail
 	}
-	return fmt.Sprintf("the node answered %d", status)
+	return fmt.Sprintf("the node returned HTTP %d", status)
 }
 
 // errSession means that the node does not know the session, or refuses to start one.
-var errSession = errors.New("the node does not know this session")
+var errSession = errors.New("session not found on the node")
 
 // sessionError is errSession with the node's own message.
 type sessionError struct{ detail string }
@@ -188,7 +188,7 @@ func (c *client) warn(node string, err error, seen int) int {
 	if !c.warned[node] || seen == c.warnings {
 		c.warned[node] = true
 		c.warnings++
-		c.cfg.Console.Printf("the node at %s %v; will keep trying", node, trouble{err})
+		c.cfg.Console.Printf("the node at %s %v; retrying", node, trouble{err})
 	}
 	return c.warnings
 }
@@ -215,7 +215,7 @@ func (c *client) once(ctx context.Context, node string, q query) error {
 	if q.body != nil {
 		var err error
 		if body, err = json.Marshal(q.body); err != nil {
-			return &refusal{detail: "cannot be sent: " + err.Error()}
+			return &refusal{detail: "cannot encode the request: " + err.Error()}
 		}
 	}
 	resp, err := c.http.Do(ctx, c.cfg.Key, q.method, node+q.path, body)
@@ -232,7 +232,7 @@ func (c *client) once(ctx context.Context, node string, q query) error {
 	}
 	data, err := io.ReadAll(io.LimitReader(resp.Body, maxReply))
 	if err != nil {
-		return fmt.Errorf("read the reply: %w", err)
+		return fmt.Errorf("read the response: %w", err)
 	}
 	if q.into == nil {
 		return nil
@@ -242,7 +242,7 @@ func (c *client) once(ctx context.Context, node string, q query) error {
 		return nil
 	}
 	if err := json.Unmarshal(data, q.into); err != nil {
-		return fmt.Errorf("invalid reply: %w", err)
+		return fmt.Errorf("invalid response: %w", err)
 	}
 	return nil
 }
@@ -262,7 +262,7 @@ func failure(resp *http.Response) error {
 	case resp.StatusCode == 401:
 		return &sessionError{detail}
 	case resp.StatusCode/100 == 3: // the target would not be trusted
-		return &unavailable{status: resp.StatusCode, detail: fmt.Sprintf("the node answered %d, and redirects are not followed", resp.StatusCode)}
+		return &unavailable{status: resp.StatusCode, detail: fmt.Sprintf("the node returned HTTP %d, but the agent does not follow redirects", resp.StatusCode)}
 	case resp.StatusCode/100 == 4 && resp.StatusCode != 408 && resp.StatusCode != 425 && resp.StatusCode != 429:
 		return &refusal{status: resp.StatusCode, detail: detail}
 	}

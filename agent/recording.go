@@ -18,11 +18,11 @@ func (a *Agent) record(ctx context.Context) error {
 		return a.cfg.Sleep(ctx, refusedPause)
 	}
 	a.reason = ""
-	a.con.Printf("recording what the hardware answers; nothing is written")
+	a.con.Printf("creating a hardware recording (read-only)")
 	var answer wire.Recording
 	file, err := a.makeRecording(ctx)
 	if err != nil {
-		a.con.Printf("no recording was made: %v", err)
+		a.con.Printf("failed to create the hardware recording: %v", err)
 		answer.Refusal = err.Error()
 	} else {
 		answer.File = file
@@ -40,7 +40,7 @@ func (a *Agent) makeRecording(ctx context.Context) ([]byte, error) {
 	defer cancel()
 	file, err := a.cfg.Record(ctx)
 	if err == nil && len(file) > wire.MaxRecordingBytes {
-		return nil, fmt.Errorf("it has %d bytes, and a node takes %d at most", len(file), wire.MaxRecordingBytes)
+		return nil, fmt.Errorf("the recording is %d bytes, which exceeds the limit of %d", len(file), wire.MaxRecordingBytes)
 	}
 	return file, err
 }

@@ -20,7 +20,7 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (Outcome, er
 	granted, allowed, err := a.cfg.Grants.Open(signed, a.id)
 	if err != nil {
 		// An invalid grant has no authority, so it does not fail the task either.
-		a.con.Printf("REFUSED: %v; nothing was written; asking the node again", err)
+		a.con.Printf("REFUSED: %v; nothing was written; polling the node again", err)
 		return "", a.cfg.Sleep(ctx, refusedPause)
 	}
 	a.announce(&granted)
@@ -59,7 +59,7 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (Outcome, er
 		a.con.Printf("stopped: %v", err)
 		return "", a.report(ctx)
 	case errors.Is(err, grant.ErrEnded): // the image was waited for
-		a.con.Printf("%v, before a byte was written; asking for another", err)
+		a.con.Printf("%v; nothing was written; requesting a new grant", err)
 		return "", nil
 	case err != nil:
 		if err := a.fail(ctx, &granted, asTaskError(err), withDisks(last)); err != nil {
@@ -73,11 +73,11 @@ func (a *Agent) work(ctx context.Context, signed *wire.SignedGrant) (Outcome, er
 		if ctx.Err() != nil {
 			return "", ctx.Err()
 		}
-		a.con.Printf("the disk is written, but the node rejected the status update: %v", err)
+		a.con.Printf("the disk was written, but the node rejected the status update: %v", err)
 		return "", a.report(ctx)
 	}
 	if !granted.Plan.Installs() {
-		a.con.Printf("erased; this machine stays up and asks what to do next")
+		a.con.Printf("erase complete; waiting for the next task")
 		return "", a.report(ctx)
 	}
 	a.con.Printf("installed")
@@ -92,13 +92,13 @@ func (a *Agent) announce(g *wire.Grant) {
 		set := dataSetOn(g.Plan.Storage, d.DiskID)
 		switch {
 		case d.Emptied:
-			a.con.Printf("approved: task %s, erase the disk %s (%s)", g.TaskID, disk, d.Command)
+			a.con.Printf("approved: task %s, erase disk %s (%s)", g.TaskID, disk, d.Command)
 		case set != "":
-			a.con.Printf("approved: task %s, erase the disk %s for the data set %s", g.TaskID, disk, set)
+			a.con.Printf("approved: task %s, erase disk %s for data set %s", g.TaskID, disk, set)
 		case d.DiskID != g.Plan.Erase.DiskID:
-			a.con.Printf("approved: task %s, the mirror's second half onto the disk %s", g.TaskID, disk)
+			a.con.Printf("approved: task %s, mirror the OS to disk %s", g.TaskID, disk)
 		default:
-			a.con.Printf("approved: task %s, image %s, onto the disk %s", g.TaskID, cmp.Or(g.Plan.Image.Name, g.Plan.Image.Digest), disk)
+			a.con.Printf("approved: task %s, install image %s on disk %s", g.TaskID, cmp.Or(g.Plan.Image.Name, g.Plan.Image.Digest), disk)
 		}
 	}
 }
@@ -130,14 +130,14 @@ func withDisks(last wire.Progress) *wire.Progress {
 // what is here.
 func (a *Agent) check(g *wire.Grant) *wire.TaskError {
 	if g.PlanHash != g.Plan.Hash() {
-		return &wire.TaskError{Code: wire.CodePlanMismatch, Message: "the grant does not match its plan; the agent stopped before writing"}
+		return &wire.TaskError{Code: wire.CodePlanMismatch, Message: "the approval grant does not match its plan; nothing was written"}
 	}
 	inv := a.cfg.Collect()
 	if got := inv.Hash(); got != g.Plan.InventoryHash && !a.isAsReported(&inv, g.Plan.InventoryHash) {
 		return &wire.TaskError{
 			Code:    wire.CodePlanMismatch,
-			Message: "the machine is not as approved: its disks, cards or memory have changed; the agent stopped before writing",
-			Details: "inventory is " + got + ", approved was " + g.Plan.InventoryHash,
+			Message: "the machine's disks, NICs or memory changed after approval; nothing was written",
+			Details: "inventory hash is " + got + ", expected " + g.Plan.InventoryHash,
 		}
 	}
 	return nil
@@ -185,7 +185,7 @@ func (a *Agent) fail(ctx context.Context, g *wire.Grant, te *wire.TaskError, las
 		a.con.Printf("the node rejected the status update: %v", err)
 		return a.cfg.Sleep(ctx, refusedPause)
 	}
-	a.con.Printf("this machine stays up and asks what to do next")
+	a.con.Printf("the agent is still running and waiting for the next task")
 	return nil
 }
 

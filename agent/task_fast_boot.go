@@ -15,7 +15,7 @@ func (a *Agent) loadKernel(plan *wire.Plan) *wire.FastBootResult {
 	a.con.Printf("loading %s for a fast boot", plan.FastBoot.Kernel.Path)
 	err := a.cfg.LoadKernel(plan.Erase.DiskID, *plan.FastBoot)
 	if err != nil {
-		a.con.Printf("no fast boot: %v; the machine restarts through its firmware", err)
+		a.con.Printf("skipping fast boot: %v; falling back to a normal reboot", err)
 		return &wire.FastBootResult{Refused: fmt.Sprintf("%.300s", err)}
 	}
 	return &wire.FastBootResult{}

@@ -19,7 +19,7 @@ const (
 )
 
 // errRevoked stops an install whose task the node has cancelled.
-var errRevoked = errors.New("the node has cancelled this task")
+var errRevoked = errors.New("the node canceled this task")
 
 // progress carries progress from the writer, which must never wait, to the node, which may be
 // unreachable. Values of one stage replace each other; the last value of each stage is delivered,

@@ -26,14 +26,14 @@ func (a *Agent) share() (_ *share.Cache, stop func()) {
 	}
 	l, err := a.cfg.Listen()
 	if err != nil {
-		a.con.Printf("cannot serve neighbours: %v; the install continues", err)
+		a.con.Printf("cannot share the image with peers: %v; continuing the install", err)
 		return share.NewCache(0), func() {}
 	}
 	cache := share.NewCache(a.cfg.CacheBytes)
 	server := share.Serve(cache, l)
 	return cache, func() {
 		if served, fromDisk := server.Close(); served > 0 {
-			a.con.Printf("served %d chunks to neighbours, %d of them from the disk", served, fromDisk)
+			a.con.Printf("served %d chunks to peers (%d from disk)", served, fromDisk)
 		}
 	}
 }
@@ -49,6 +49,6 @@ func (a *Agent) stay(ctx context.Context, g *wire.Grant, cache *share.Cache) {
 		if a.node.once(ctx, a.node.base(), nextQuery(req, &resp)) != nil || !resp.Stay {
 			return
 		}
-		a.con.Printf("neighbours are still fetching from this machine; it restarts shortly")
+		a.con.Printf("peers are still downloading from this machine; rebooting shortly")
 	}
 }

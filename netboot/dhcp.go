@@ -144,7 +144,7 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 			if r.pauseReason() != "" && !r.behindRelay(req) {
 				return r.drop(req, "unknown client", "") // the other server's, which may well serve that network here
 			}
-			return r.nak(req, "that address is on another network"), true
+			return r.nak(req, "address is on a different network"), true
 		}
 		if r.mustMove(mac, req.requested) {
 			return r.nak(req, outOfRange), true
@@ -158,7 +158,7 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 			return r.drop(req, "unknown client", "")
 		}
 		if have != req.requested {
-			return r.nak(req, "that address is not leased to you"), true
+			return r.nak(req, "address is not leased to this client"), true
 		}
 		return r.renew(ctx, req, have)
 
@@ -177,7 +177,7 @@ func (r *responder) request(ctx context.Context, req request) (reply, bool) {
 			return r.drop(req, "unknown client", "")
 		}
 		if !known || have != req.client {
-			return r.nak(req, "that address is not leased to you"), true
+			return r.nak(req, "address is not leased to this client"), true
 		}
 		return r.renew(ctx, req, have)
 	}
@@ -189,12 +189,12 @@ func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (re
 	mac := req.machine.MAC
 	if fixed, ok := r.fixed(mac); ok {
 		if fixed != addr {
-			return r.nak(req, "another address is reserved for you"), true
+			return r.nak(req, "a different address is reserved for this client"), true
 		}
 		return r.ackFixed(ctx, req, addr)
 	}
 	if !addr.IsValid() {
-		return r.nak(req, "that address is not available"), true
+		return r.nak(req, "address is not available"), true
 	}
 	return r.commit(ctx, req, addr, r.terms(), func(err error) (reply, bool) {
 		switch {
@@ -202,9 +202,9 @@ func (r *responder) grant(ctx context.Context, req request, addr netip.Addr) (re
 			// The relay stands in for all nodes (RFC 5107), and another has offered this.
 			return r.drop(req, "other server", "")
 		case errors.Is(err, lease.ErrHeld):
-			return r.nak(req, "that address belongs to another machine"), true
+			return r.nak(req, "address is in use by another machine"), true
 		}
-		return r.nak(req, "that address is not available"), true
+		return r.nak(req, "address is not available"), true
 	})
 }
 
@@ -221,7 +221,7 @@ func (r *responder) renew(ctx context.Context, req request, addr netip.Addr) (re
 func (r *responder) refuseRenewal(req request) func(error) (reply, bool) {
 	return func(err error) (reply, bool) {
 		if errors.Is(err, lease.ErrHeld) {
-			return r.nak(req, "that address belongs to another machine"), true
+			return r.nak(req, "address is in use by another machine"), true
 		}
 		return r.drop(req, "not this node's to lend", "")
 	}
@@ -247,7 +247,7 @@ func (r *responder) commit(ctx context.Context, req request, addr netip.Addr, te
 
 // notGranted refuses an unavailable address. A failed write gets no reply.
 func (r *responder) notGranted(req request, addr netip.Addr, err error, refuse func(error) (reply, bool)) (reply, bool) {
-	r.warn(req, "address not leased", "addr", addr, "err", err)
+	r.warn(req, "failed to lease an address", "addr", addr, "err", err)
 	if errors.Is(err, lease.ErrHeld) || errors.Is(err, lease.ErrUnavailable) {
 		return refuse(err)
 	}
@@ -279,13 +279,13 @@ func (r *responder) inform(ctx context.Context, req request) (reply, bool) {
 func (r *responder) decline(req request) (reply, bool) {
 	r.stats.add("dhcp.decline")
 	if fixed, ok := r.fixed(req.machine.MAC); ok && fixed == req.requested && r.ours(req, req.serverID) {
-		return r.drop(req, "decline of a kept address", "declined "+fixed.String()+", its reserved address, because it is in use. Find the other host (ip neigh, the switch's MAC table), or assign another address with lpmos machine set --address")
+		return r.drop(req, "decline of a kept address", "declined its reserved address "+fixed.String()+" because it is in use. Find the conflicting host (ip neigh or the switch's MAC table), or assign another address with lpmos machine set --address")
 	}
 	if !r.ours(req, req.serverID) || !r.leases.Decline(req.machine.MAC, req.requested) {
 		return r.drop(req, "decline not ours", "")
 	}
-	r.warn(req, "a machine declined its address because another host uses it", "addr", req.requested)
-	r.record(req, "declined "+req.requested.String()+" because another host uses it")
+	r.warn(req, "a machine declined its address because another host is using it", "addr", req.requested)
+	r.record(req, "declined "+req.requested.String()+" because another host is using it")
 	return reply{}, false
 }
 
@@ -297,7 +297,7 @@ func (r *responder) release(req request) (reply, bool) {
 	}
 	ok, err := r.leases.Release(req.machine.MAC, req.client)
 	if err != nil {
-		r.warn(req, "released address not stored", "err", err)
+		r.warn(req, "failed to save a lease release", "err", err)
 	}
 	if !ok {
 		return r.drop(req, "release not ours", "")
@@ -334,13 +334,13 @@ func (r *responder) lease(ctx context.Context, req request, kind dhcpv4.MessageT
 	}
 	if kind == dhcpv4.MessageTypeOffer {
 		r.stats.add("dhcp.offer")
-		r.recordStep(req, event.StepOffer, file, fmt.Sprintf("%s asked for an address and was offered %s%s", fw, addr, note))
+		r.recordStep(req, event.StepOffer, file, fmt.Sprintf("%s requested an address and was offered %s%s", fw, addr, note))
 	} else {
 		r.stats.add("dhcp.ack")
 		r.events.SetAddr(req.machine.MAC, addr)
 		leased := req
 		leased.client = addr
-		r.recordStep(leased, event.StepAck, file, fmt.Sprintf("%s got address %s%s", fw, addr, note))
+		r.recordStep(leased, event.StepAck, file, fmt.Sprintf("%s received address %s%s", fw, addr, note))
 	}
 	return r.finish(req, p, kind, addr)
 }
@@ -348,7 +348,7 @@ func (r *responder) lease(ctx context.Context, req request, kind dhcpv4.MessageT
 // nak refuses the address that the client asked for.
 func (r *responder) nak(req request, why string) reply {
 	r.stats.add("dhcp.nak")
-	r.recordStep(req, event.StepRefused, "", "was refused its address: "+why)
+	r.recordStep(req, event.StepRefused, "", "was denied its requested address: "+why)
 	p := newReply(req, dhcpv4.MessageTypeNak, r.link.addr)
 	p.Options[optMessageText] = []byte(why)
 	if req.relay.IsValid() {

@@ -95,7 +95,7 @@ func (r *responder) inRange(a netip.Addr) bool {
 }
 
 // outOfRange is the message of a NAK after a change of the range.
-const outOfRange = "that address is no longer in the network's range"
+const outOfRange = "address is no longer in the DHCP range"
 
 // mustMove reports whether the client has an active lease of addr from this node that the settings no longer allow.
 // The lease stays in the store until it expires or the client takes another address.

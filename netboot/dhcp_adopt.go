@@ -56,7 +56,7 @@ func (r *responder) confirm(ctx context.Context, req request, addr netip.Addr) (
 		case notProbed:
 			return r.drop(req, "probes busy", "")
 		default:
-			return r.nak(req, "that address belongs to another machine"), true
+			return r.nak(req, "address is in use by another machine"), true
 		}
 	}
 	wait(ctx)

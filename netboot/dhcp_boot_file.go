@@ -19,18 +19,18 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 		return "", ""
 	}
 	if r.unlisted(req) {
-		return r.fileForUnlisted(req), " and nothing to boot"
+		return r.fileForUnlisted(req), " but no boot file"
 	}
 	d := r.fleet.Decide(ctx, req.machine)
 	action := d.Action
 	if action == pxe.BootNothing {
-		return "", " and nothing to boot"
+		return "", " but no boot file"
 	}
 	loader := r.loader(fw)
 	grubStarts := action == pxe.BootAgent || action == pxe.BootHold || action == pxe.BootProfile
 	signed := r.signedOnly(req, d, grubStarts && fw.Stage != pxe.StageHTTP)
 	if d.Reason == unknownClientTried && req.kind == dhcpv4.MessageTypeDiscover && (signed || loader == pxe.LoaderGRUBARM64) {
-		r.record(req, "boots from its disk: it was "+unknownClientTried)
+		r.record(req, "is booting from the local disk: "+unknownClientTried)
 	}
 	if signed && grubStarts {
 		if own := firstLoader(r.profiles, fw.CPU); own != "" {
@@ -55,11 +55,11 @@ func (r *responder) bootFile(ctx context.Context, req request, addr netip.Addr) 
 		return bootURL(r.link.addr, r.bootPort, ipxe{}.name(r.paths.new(req.machine.MAC, addr))), ""
 	case loader == "":
 		r.stats.add("dhcp.no loader")
-		r.warn(req, "no boot loader for this firmware", "firmware", fw.String(), "arch", fw.ArchCode)
+		r.warn(req, "no bootloader for this firmware", "firmware", fw.String(), "arch", fw.ArchCode)
 		if fw.Loader() != "" {
 			return "", " but no boot file, because this node was built without boot files for " + fw.CPU
 		}
-		return "", " but no boot file, because there is none for this architecture"
+		return "", " but no boot file, because this architecture is not supported"
 	case fw.Stage == pxe.StageHTTP && r.secure() && loader != pxe.LoaderNone:
 		return r.secureURL(r.secureFile(req.machine.MAC, action, loader, addr)), ""
 	}
@@ -103,7 +103,7 @@ func (r *responder) signedOnly(req request, d Decision, shimBoots bool) bool {
 		r.stats.add("dhcp.loader not started")
 		text := refused(notStarted)
 		if notStarted == pxe.LoaderUEFI && !signed {
-			text = "fetched " + notStarted + " but did not start it: was it reset? Its agent reported that Secure Boot is off, so it gets the same file once more"
+			text = "downloaded " + notStarted + " but did not run it, possibly because of a reset. The agent reported that Secure Boot is off, so the same file is offered again"
 		}
 		r.record(req, text)
 	}
@@ -118,9 +118,9 @@ func displayName(req request, file string) string {
 	case strings.HasSuffix(file, "/"+pxe.FileAgent):
 		return agentDisplayName(file)
 	case strings.HasSuffix(file, pxe.LoaderNone) && req.machine.Firmware.Stage == pxe.StageHTTP && req.machine.Firmware.CPU == "arm64":
-		return file + event.NoneSuffix + ": arm64 machines can only start the agent over PXE, so its firmware tries the next boot entry"
+		return file + event.NoneSuffix + ": arm64 machines can boot the agent only over PXE, so the firmware tries the next boot entry"
 	case strings.HasSuffix(file, pxe.LoaderNone):
-		return file + event.NoneSuffix + ": its firmware moves on to the disk"
+		return file + event.NoneSuffix + ": the firmware falls back to the local disk"
 	}
 	return file
 }

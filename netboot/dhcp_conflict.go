@@ -34,12 +34,12 @@ func (s *Server) HandoverConflict(addr netip.Addr, macs, ids, leaving []string) 
 	}
 	for _, n := range s.servedAt(addr) {
 		if n.subnet.Contains(addr) && (!n.usable(addr) || n.names(addr)) {
-			return fmt.Sprintf("belongs to a router, a name server, a relay or this node on %s", n.subnet)
+			return fmt.Sprintf("is in use by a gateway, DNS server, DHCP relay or this node on %s", n.subnet)
 		}
 	}
 	switch h := s.leases.InUseAt(addr); {
 	case h.State == lease.Resting:
-		return "is blocked for now: " + h.Why
+		return "is temporarily blocked: " + h.Why
 	case h.State == lease.Active && !slices.Contains(macs, h.MAC) && !slices.Contains(leaving, h.MAC):
 		return fmt.Sprintf("is leased to %s until %s", h.MAC, h.Until.UTC().Format("15:04:05 MST"))
 	}

@@ -199,7 +199,7 @@ func (d *dhcpPort) reply(req request, out reply, ok bool) {
 	if err := d.send(out); err != nil {
 		d.r.stats.add("dhcp.send failed")
 		d.r.explain(req, "send failed", "")
-		d.r.warn(req, "DHCP reply not sent", "to", out.to.addr, "err", err)
+		d.r.warn(req, "failed to send a DHCP reply", "to", out.to.addr, "err", err)
 	}
 }
 
@@ -214,6 +214,6 @@ func (d *dhcpPort) send(out reply) error {
 func (d *dhcpPort) recover(doing string) {
 	if p := recover(); p != nil {
 		d.r.drop(request{}, "panic", "")
-		d.r.log.Error("a DHCP packet caused a panic; it was dropped", "interface", d.r.link.Name, "doing", doing, "panic", p, "stack", string(debug.Stack()))
+		d.r.log.Error("dropped a DHCP packet that caused a panic", "interface", d.r.link.Name, "doing", doing, "panic", p, "stack", string(debug.Stack()))
 	}
 }

@@ -73,7 +73,7 @@ func (r *responder) ackFixed(ctx context.Context, req request, addr netip.Addr) 
 			defer cancel()
 			err := r.long.Extend(asking, lease.Lease{MAC: req.machine.MAC, Addr: addr, Until: r.now().Add(wanted + leaseAhead)})
 			if err != nil {
-				r.warn(req, "a lease is shorter than permanent_lease_time, because the cluster has not recorded it", "addr", addr, "err", err)
+				r.warn(req, "issued a lease shorter than permanent_lease_time because the cluster could not record it", "addr", addr, "err", err)
 			}
 			return ack()
 		})

@@ -21,16 +21,16 @@ const (
 
 // noMACText describes such a client.
 func noMACText(p *dhcpv4.DHCPv4, on netip.Prefix) string {
-	how, advice := "over InfiniBand", "boot it from an Ethernet card"
+	how, advice := "over InfiniBand", "boot the machine from an Ethernet NIC"
 	if p.HWType != hwInfiniBand {
-		how = fmt.Sprintf("with the hardware address %q of type %d", p.ClientHWAddr, p.HWType)
-		advice = "all zeros or all ones mean that the card has lost its MAC address; restore it with the vendor's tool"
+		how = fmt.Sprintf("with hardware address %q (type %d)", p.ClientHWAddr, p.HWType)
+		advice = "if the address is all zeros or all ones, the NIC lost its MAC address; restore it with the vendor's tool"
 	}
 	id := "none"
 	if b := p.Options[optClientID]; len(b) > 0 {
 		id = fmt.Sprintf("%x", b[:min(len(b), 32)])
 	}
-	return fmt.Sprintf("a machine asks for an address %s on %s (client identifier %s), which LPMOS does not serve: %s", how, on, id, advice)
+	return fmt.Sprintf("unsupported DHCP request %s on %s (client identifier %s): %s", how, on, id, advice)
 }
 
 // alarmNoMAC raises the alarm for a request without a usable MAC address.

@@ -43,24 +43,24 @@ func (o *observer) asked(packet []byte) {
 	text := ""
 	switch req.kind {
 	case dhcpv4.MessageTypeDiscover:
-		text = "asked for an address as " + req.machine.Firmware.String()
+		text = "requested an address as " + req.machine.Firmware.String()
 	case dhcpv4.MessageTypeRequest:
 		want := cmp.Or(req.requested, req.client)
-		text = fmt.Sprintf("asked for %s as %s", want, req.machine.Firmware)
+		text = fmt.Sprintf("requested %s as %s", want, req.machine.Firmware)
 		if req.serverID.IsValid() {
-			text += ", which " + req.serverID.String() + " had offered"
+			text += " (offered by " + req.serverID.String() + ")"
 		}
 	case dhcpv4.MessageTypeInform:
-		text = "has " + from.Addr().String() + " and asked for network settings only"
+		text = "has " + from.Addr().String() + " and requested network settings only"
 	case dhcpv4.MessageTypeDecline:
-		text = "declined " + req.requested.String() + " because another host uses it"
+		text = "declined " + req.requested.String() + " because another host is using it"
 	case dhcpv4.MessageTypeRelease:
 		text = "released " + req.client.String()
 	default:
 		return
 	}
 	if req.relay.IsValid() {
-		text += ", through the relay " + req.relay.String()
+		text += ", via relay " + req.relay.String()
 	}
 	o.stats.add("observe.asked")
 	if req.machine.Firmware.Netboots() {
@@ -82,24 +82,24 @@ func (o *observer) answered(reply *dhcpv4.DHCPv4, src netip.Addr, card string) {
 	case kind == dhcpv4.MessageTypeOffer && yours.IsValid():
 		text = "was offered " + yours.String()
 	case kind == dhcpv4.MessageTypeOffer:
-		text = "was offered no address"
+		text = "was sent an offer without an address"
 	case kind == dhcpv4.MessageTypeAck && yours.IsValid():
-		text = "was leased " + yours.String()
+		text = "was assigned " + yours.String()
 		o.events.SetAddr(mac, yours)
 	case kind == dhcpv4.MessageTypeAck:
-		text = "was answered"
+		text = "was sent a DHCPACK"
 	case kind == dhcpv4.MessageTypeNak:
-		text = "was refused its address"
+		text = "was denied its requested address"
 	default:
 		return
 	}
-	text += fmt.Sprintf(" by the DHCP server %s (card %s)", server, card)
+	text += fmt.Sprintf(" by DHCP server %s (MAC %s)", server, card)
 	file := reply.BootFileName
 	if b := reply.Options[optBootFile]; len(b) > 0 {
 		file = string(b)
 	}
 	if file != "" {
-		text += " and the boot file " + clip(hidePath(file))
+		text += " with boot file " + clip(hidePath(file))
 	}
 	o.stats.add("observe.answered")
 	o.record(mac, text, yours)

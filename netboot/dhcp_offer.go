@@ -124,6 +124,6 @@ func (r *responder) holds(mac string) bool {
 
 // dropPaused leaves a new machine without an answer and says so on its timeline.
 func (r *responder) dropPaused(req request, why string) (reply, bool) {
-	r.record(req, "asked for an address as "+req.machine.Firmware.String()+" and was not answered: "+why)
+	r.record(req, "requested an address as "+req.machine.Firmware.String()+" and was ignored: "+why)
 	return r.drop(req, "beside another server", "")
 }

@@ -75,7 +75,7 @@ type Route struct {
 func ParseRoute(s string) (Route, error) {
 	to, via, ok := strings.Cut(s, " via ")
 	if !ok {
-		return Route{}, fmt.Errorf("route %.60q: write NETWORK via ROUTER, as in 10.8.0.0/16 via 10.77.0.254", s)
+		return Route{}, fmt.Errorf("invalid route %.60q: use NETWORK via ROUTER, for example 10.8.0.0/16 via 10.77.0.254", s)
 	}
 	var r Route
 	var err error
@@ -105,14 +105,14 @@ func ParseOption(s string) ([]byte, error) {
 	case "hex":
 		b, err := hex.DecodeString(strings.NewReplacer(" ", "", ":", "").Replace(value))
 		if err != nil {
-			return nil, f(errors.New("not an even number of hexadecimal digits"))
+			return nil, f(errors.New("must be an even number of hexadecimal digits"))
 		}
 		out = b
 	case "ip":
 		for one := range strings.SplitSeq(strings.ReplaceAll(value, ",", "+"), "+") {
 			a, err := netip.ParseAddr(strings.TrimSpace(one))
 			if err != nil || !a.Is4() {
-				return nil, f(fmt.Errorf("%.40q is not an IPv4 address; separate several with a comma or a plus", one))
+				return nil, f(fmt.Errorf("%.40q is not an IPv4 address; separate multiple addresses with a comma or a plus sign", one))
 			}
 			out = append(out, a.AsSlice()...)
 		}
@@ -120,7 +120,7 @@ func ParseOption(s string) ([]byte, error) {
 		bits, _ := strconv.Atoi(kind[1:])
 		n, err := strconv.ParseUint(value, 10, bits)
 		if err != nil {
-			return nil, f(fmt.Errorf("not a number from 0 to %d", uint64(1)<<bits-1))
+			return nil, f(fmt.Errorf("must be a number from 0 to %d", uint64(1)<<bits-1))
 		}
 		out = binary.BigEndian.AppendUint32(nil, uint32(n))[4-bits/8:]
 	case "flag":
@@ -133,7 +133,7 @@ func ParseOption(s string) ([]byte, error) {
 			out[0] = 1
 		}
 	default:
-		return nil, f(errors.New("must start with text:, ip:, hex:, u8:, u16:, u32: or flag: to name its type"))
+		return nil, f(errors.New("must start with a type prefix: text:, ip:, hex:, u8:, u16:, u32: or flag:"))
 	}
 	if len(out) == 0 || len(out) > maxCustom {
 		return nil, f(fmt.Errorf("%d bytes long; must be 1 to %d", len(out), maxCustom))
@@ -146,14 +146,14 @@ const maxCustom = 1024
 
 // CheckOption says why an option cannot be configured by its number; nil if it can.
 func CheckOption(code int) error {
-	keys := map[int]string{1: "the network's size", 3: "router", 6: "dns", 15: "domain", 26: "mtu", 42: "ntp", 51: "lease_time", 66: "next_server", 67: "boot_file", 119: "search", 121: "routes", 249: "routes"}
+	keys := map[int]string{1: "the network's prefix length", 3: "router", 6: "dns", 15: "domain", 26: "mtu", 42: "ntp", 51: "lease_time", 66: "next_server", 67: "boot_file", 119: "search", 121: "routes", 249: "routes"}
 	switch key, has := keys[code]; {
 	case code < 1 || code > 254:
-		return fmt.Errorf("there is no option %d", code)
+		return fmt.Errorf("invalid DHCP option number %d", code)
 	case has:
 		return fmt.Errorf("option %d is set by %s", code, key)
 	case code >= 50 && code <= 61, slices.Contains([]int{82, 93, 97, 175}, code):
-		return fmt.Errorf("option %d is set by the server itself", code)
+		return fmt.Errorf("option %d is managed by the DHCP server and cannot be set", code)
 	}
 	return nil
 }

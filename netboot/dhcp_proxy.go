@@ -87,7 +87,7 @@ func (r *responder) proxyReply(ctx context.Context, req request, kind dhcpv4.Mes
 	}
 	file, note := r.bootFile(ctx, req, addr)
 	if file == "" {
-		r.recordStep(req, proxyStep(kind), "", req.machine.Firmware.String()+" asked what to boot and was not answered: "+strings.TrimPrefix(strings.TrimPrefix(note, " and "), " but "))
+		r.recordStep(req, proxyStep(kind), "", req.machine.Firmware.String()+" sent a boot request and was ignored: "+strings.TrimPrefix(strings.TrimPrefix(note, " and "), " but "))
 		if r.unlisted(req) {
 			return r.explain(req, "not listed", "")
 		}
@@ -110,6 +110,6 @@ func (r *responder) proxyReply(ctx context.Context, req request, kind dhcpv4.Mes
 	} else {
 		r.stats.add("proxy.ack")
 	}
-	r.recordStep(req, proxyStep(kind), displayName(req, file), fw.String()+" asked what to boot and got "+describeFile(displayName(req, file)))
+	r.recordStep(req, proxyStep(kind), displayName(req, file), fw.String()+" sent a boot request and was offered "+describeFile(displayName(req, file)))
 	return r.finish(req, p, kind, netip.Addr{}), true
 }

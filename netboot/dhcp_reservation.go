@@ -91,7 +91,7 @@ func (r *reservations) set(all []Reservation) error {
 	list := &reservationList{byMAC: map[string]netip.Addr{}, byID: map[string]netip.Addr{}, configured: map[netip.Addr]string{}, options: map[netip.Addr]Options{}}
 	for _, one := range all {
 		if !one.Addr.Is4() || slices.Contains(list.addrs, one.Addr) {
-			return fmt.Errorf("reservation of %s for %.60q: reserved twice, or not an IPv4 address", one.Addr, one.Machine)
+			return fmt.Errorf("cannot reserve %s for %.60q: the address is already reserved or is not IPv4", one.Addr, one.Machine)
 		}
 		mac, isMAC := ParseMAC(one.Machine)
 		if isMAC {
@@ -248,7 +248,7 @@ func (r *reservations) alarms() (out []string) {
 			names = append(names, o.Name)
 		}
 		addr := list.byID[id]
-		out = append(out, fmt.Sprintf("%d machines claim the address %s, which is reserved for %s: %s; %s, which was seen first, has it. Reserve it by MAC, or assign the others an address with lpmos machine set --address",
+		out = append(out, fmt.Sprintf("%d machines match the reservation of %s for %s: %s; %s was seen first and has the address. Reserve it by MAC address, or assign addresses to the other machines with lpmos machine set --address",
 			len(owners), addr, clip(list.configured[addr]), strings.Join(names, ", "), owners[0].Name))
 	}
 	return out

@@ -124,7 +124,7 @@ func (o *otherServers) quiet() string {
 		return pausedToLook
 	}
 	if k, ok := o.rival(o.now()); ok {
-		return "left to the DHCP server " + k.addr.String()
+		return "deferring to DHCP server " + k.addr.String()
 	}
 	return ""
 }
@@ -164,7 +164,7 @@ func (o *otherServers) hear(packet []byte, card net.HardwareAddr) {
 	s.informs = reply.MessageType() == dhcpv4.MessageTypeAck && s.offered.IsZero() && bytes.Equal(reply.ClientHWAddr, o.link.mac)
 	if warn := o.note(s); warn != "" {
 		o.stats.add("dhcp.other server")
-		o.log.Warn("another DHCP server answers on a network this node serves", "interface", o.link.Name, "server", s.addr, "card", s.mac)
+		o.log.Warn("detected another DHCP server on a network that this node serves", "interface", o.link.Name, "server", s.addr, "card", s.mac)
 		o.events.Add(event.Event{At: s.heard, MAC: s.mac, Kind: event.KindAlarm, Addr: s.addr, Text: warn})
 	}
 }
@@ -246,22 +246,22 @@ func (o *otherServers) nodes() []netip.Addr {
 
 // alarm is what is wrong with a server, in a sentence; empty if nothing is.
 func (o *otherServers) alarm(k otherServer) string {
-	who := fmt.Sprintf("%s (card %s) on %s", k.addr, k.mac, o.link.Name)
+	who := fmt.Sprintf("%s (MAC %s) on %s", k.addr, k.mac, o.link.Name)
 	switch {
 	case k.addr == o.link.addr:
-		return fmt.Sprintf("another host answers DHCP with this node's address: %s; find that card and unplug it", who)
+		return fmt.Sprintf("another DHCP server is using this node's IP address: %s; find that host and disconnect it", who)
 	case o.expectsOthers():
 		return ""
 	case o.link.Mode == ModeObserve && k.first:
 		return "" // it is what is observed
 	case k.first && k.boots:
-		return fmt.Sprintf("the DHCP server %s also tells machines what to boot: remove the boot file from its configuration", who)
+		return fmt.Sprintf("DHCP server %s also offers a boot file; remove the boot file from its configuration", who)
 	case k.first:
 		return ""
 	case k.boots:
-		return fmt.Sprintf("another DHCP server tells machines what to boot: %s; find it and stop it%s", who, o.silence(k))
+		return fmt.Sprintf("another DHCP server is offering boot files: %s; find and stop that server%s", who, o.silence(k))
 	}
-	return fmt.Sprintf("another DHCP server answers: %s; find it and stop it%s", who, o.silence(k))
+	return fmt.Sprintf("another DHCP server is running: %s; find and stop that server%s", who, o.silence(k))
 }
 
 // silence describes what this node stops doing because of the server. o.mu is held.
@@ -269,7 +269,7 @@ func (o *otherServers) silence(k otherServer) string {
 	if !o.givesWay() || !k.assigns(o.now()) {
 		return ""
 	}
-	return "; until then this node assigns no addresses to new machines there (mode: proxy works alongside it; beside_other_server: true assigns them anyway)"
+	return ". Until then, this node will not assign addresses to new machines on that network (set mode: proxy to run alongside the server, or beside_other_server: true to assign addresses anyway)"
 }
 
 // alarms returns the active alarms.

@@ -85,7 +85,7 @@ func (o *otherServers) seek(ctx context.Context, s *rawSocket) {
 		for _, p := range probes {
 			if err := s.send(p, broadcastCard); err != nil && ctx.Err() == nil {
 				o.stats.add("dhcp.probe failed")
-				o.log.Debug("could not look for other DHCP servers", "interface", o.link.Name, "err", err)
+				o.log.Debug("failed to probe for other DHCP servers", "interface", o.link.Name, "err", err)
 			}
 		}
 		select {

@@ -85,11 +85,11 @@ func (r *responder) shortage() string {
 	usable := slices.Concat(terms.From, terms.LastResort, terms.Spare)
 	limitation := r.limitation()
 	if len(usable) == 0 {
-		limitation = cmp.Or(limitation, "the range belongs to nodes that this node has not reached yet; see lpmos node list")
-		return fmt.Sprintf("no address is left for new machines on %s: this node can lease none of %s: %s", r.link.Name, r.link.Range, limitation)
+		limitation = cmp.Or(limitation, "the DHCP range is assigned to nodes that this node has not reached yet; see lpmos node list")
+		return fmt.Sprintf("no free addresses for new machines on %s: this node cannot lease any address in %s: %s", r.link.Name, r.link.Range, limitation)
 	}
 	kept := func(a netip.Addr) bool { return !r.available(a) }
-	text := fmt.Sprintf("no address is left for new machines on %s in %s: %s; enlarge the range, or free an address (lpmos lease list, lpmos lease release ADDRESS)",
+	text := fmt.Sprintf("no free addresses for new machines on %s in %s: %s; expand the DHCP range or release a lease (lpmos lease list, lpmos lease release ADDRESS)",
 		r.link.Name, r.poolName(), r.leases.Usage(usable, terms.Heard, kept))
 	if limitation != "" {
 		text += "; " + limitation

@@ -66,22 +66,22 @@ func (r *responder) limitation() string {
 	s := r.standing()
 	switch {
 	case s.stale && s.unsigned && s.other.IsValid():
-		return fmt.Sprintf("this node has no quorum and cannot check its share with the DHCP server or older LPMOS node at %s; "+
+		return fmt.Sprintf("this node has no quorum and cannot rule out a range overlap with the DHCP server or older LPMOS node at %s; "+
 			"restore the connection to the other nodes, or stop that server", s.other)
 	case slices.ContainsFunc(s.share.Open(), func(b lease.Range) bool { return slices.ContainsFunc(s.claims, b.Overlaps) }):
 		return fmt.Sprintf("another LPMOS node (%s) claims the same addresses; stop the node that was removed or recovered", s.other)
 	case !s.share.Sole:
-		return "the rest of the range belongs to other nodes on this network, or was a removed node's in the last 26 hours; " +
-			"if a node is gone for good, remove it with lpmos node remove"
+		return "the rest of the DHCP range is assigned to other nodes on this network, or to a node removed in the last 26 hours; " +
+			"if a node is permanently offline, remove it with lpmos node remove"
 	case slices.Contains(r.peers.Addresses(), s.other) && len(s.share.Spare) > 0:
-		return fmt.Sprintf("this node shares the network with the node at %s, so a removed node's addresses are used again "+
-			"26 hours after its removal, or 2 hours after a restore or a recovery; to use them now, stop one of the two nodes", s.other)
+		return fmt.Sprintf("this node shares the network with the node at %s, so a removed node's addresses are not reused until "+
+			"26 hours after its removal, or 2 hours after a restore or recovery; to reuse them now, stop one of the two nodes", s.other)
 	case s.other.IsValid():
-		return fmt.Sprintf("this node keeps to its share while another DHCP server or LPMOS node answers at %s; "+
+		return fmt.Sprintf("this node uses only its share of the DHCP range while another DHCP server or LPMOS node is running at %s; "+
 			"if that is a removed node, stop it", s.other)
 	case len(s.share.Spare) > 0 && r.link.NoProbe && !s.settled:
-		return "with no_probe, this node uses the rest of the range only after 90 minutes alone on the network, " +
-			"when all earlier leases are renewed or expired; remove no_probe to use it now"
+		return "with no_probe, this node uses the rest of the DHCP range only after 90 minutes as the only server on the network, " +
+			"when all earlier leases have been renewed or have expired; remove no_probe to use the full range now"
 	}
 	return ""
 }

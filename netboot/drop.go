@@ -8,7 +8,7 @@ import (
 )
 
 // pausedToLook is the pause reason while a node has not yet found out whether another DHCP server answers.
-const pausedToLook = "looking for other servers"
+const pausedToLook = "checking for other DHCP servers"
 
 // drop counts and explains an unanswered packet. reason is a key of dropReasons. text, if not empty, replaces
 // the reason's text on the client's timeline.

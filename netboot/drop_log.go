@@ -104,7 +104,7 @@ func (l *dropLog) add(name string, d dropped) {
 		about := reason.describe(d)
 		l.events.Add(event.Event{
 			At: now, MAC: d.mac, Kind: event.KindDHCP, Step: d.step, Stranger: !known,
-			Text: cmp.Or(d.text, "was not answered: "+about.Text), Hint: about.Fix,
+			Text: cmp.Or(d.text, "was ignored: "+about.Text), Hint: about.Fix,
 		})
 	}
 }

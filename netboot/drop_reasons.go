@@ -20,7 +20,7 @@ var dropReasons = map[string]*dropReason{
 	"unknown relay": {
 		kind: "unknown-relay", problem: true, timeline: true,
 		text: "relay {relay} forwards requests to {interface} from a network that is not served, probably {subnet}",
-		fix:  "check the subnet's size and router, then run: lpmos network add {subnet} {flags}",
+		fix:  "check the subnet size and gateway, then run: lpmos network add {subnet} {flags}",
 	},
 	"relay not listed": {
 		kind: "relay-not-listed", problem: true, timeline: true,
@@ -29,8 +29,8 @@ var dropReasons = map[string]*dropReason{
 	},
 	"invalid relay": {
 		kind: "invalid-relay", problem: true, timeline: true,
-		text: "relay {relay} cannot be answered on {interface}: its address is this node's or no host address, " +
-			"or it selects a directly attached network from outside",
+		text: "cannot respond to relay {relay} on {interface}: its address belongs to this node or is not a host address, " +
+			"or its link selection option points to a directly attached network",
 		fix: "configure the relay to use its own address in the clients' network as the gateway address (giaddr)",
 	},
 	"foreign client": {
@@ -63,9 +63,9 @@ var dropReasons = map[string]*dropReason{
 	// Addresses.
 	"no range": {
 		kind: "no-range", timeline: true,
-		text: "{network} has no range, so only clients with a reservation or a recorded address are served",
+		text: "{network} has no DHCP range, so only clients with a reservation or a static IP are served",
 		fix: "to serve this client, run lpmos machine set MACHINE --address IP; " +
-			"to serve all, lpmos network set {network} --range FIRST-LAST",
+			"to serve all clients, run lpmos network set {network} --range FIRST-LAST",
 	},
 	"settings changed": {
 		kind: "settings-changed", timeline: true,
@@ -73,48 +73,48 @@ var dropReasons = map[string]*dropReason{
 	},
 	"no address left": { // noAddress records the event, which becomes a stall
 		kind: "range-full", problem: true, logged: true,
-		text: "no address is free in the range of {network}",
-		fix:  "enlarge it with lpmos network set {network} --range FIRST-LAST, or run lpmos lease release ADDRESS",
+		text: "the DHCP range of {network} has no free addresses",
+		fix:  "expand the range with lpmos network set {network} --range FIRST-LAST, or run lpmos lease release ADDRESS",
 	},
 	"beside another server": {
 		kind: "paused", problem: true, timeline: true,
-		text: "new clients get no address on {interface} while another DHCP server answers there",
-		fix: "stop the server that lpmos status names, or set mode: proxy or beside_other_server: true " +
+		text: "new clients are not assigned addresses on {interface} while another DHCP server is running there",
+		fix: "stop the server shown in lpmos status, or set mode: proxy or beside_other_server: true " +
 			"for the interface",
 	},
 	"looking for other servers": { // dropPaused records the event
 		kind: "checking-for-servers",
-		text: "the node checks for other DHCP servers on {interface} before it serves new clients; they will retry",
+		text: "the node is checking for other DHCP servers on {interface} before serving new clients; clients will retry",
 	},
 	"lease not stored": {
 		kind: "lease-not-stored", problem: true, logged: true, timeline: true,
 		text: "a lease in {network} could not be written to disk",
-		fix:  "free space in data_dir or repair its disk; the node's log has the error",
+		fix:  "free up space in the data directory or repair its disk; see the node log for the error",
 	},
 	"decline of a kept address": {
 		kind: "reservation-in-use", problem: true, timeline: true,
-		text: "a machine in {network} declined its reserved address because another host uses it",
+		text: "a machine in {network} declined its reserved address because another host is using it",
 		fix:  "remove the address from the other host, or run lpmos machine set MACHINE --address IP",
 	},
 	"unknown client": {
 		kind: "unknown-lease", timeline: true,
-		text: "a client in {network} wants to keep an address that this node has not leased to it",
+		text: "a client in {network} tried to renew a lease that this node did not issue",
 		fix:  "to take over another server's clients, run lpmos machine import FILE --adopt",
 	},
 
 	// Other nodes and servers. Where they respond, the timeline shows that instead.
 	"left to another node": {
 		kind: "left-to-another-node",
-		text: "another node answers the client's first request in {network}; this node answers if it retries",
+		text: "another node handles the client's first request in {network}; this node responds if the client retries",
 	},
 	"not this node's to lend": {
 		kind: "address-not-leasable", timeline: true,
-		text: "a client in {network} renews an address that is outside the range or in another node's share of it",
-		fix:  "if the client has to keep the address, reserve it with lpmos machine set MACHINE --address IP",
+		text: "a client in {network} tried to renew an address outside the DHCP range or in another node's share of the range",
+		fix:  "if the client must keep the address, reserve it with lpmos machine set MACHINE --address IP",
 	},
 	"listening for other nodes": {
 		kind: "starting", timeline: true,
-		text: "the node has just started and is looking for other nodes in {network}; the client will retry",
+		text: "the node just started and is discovering other nodes in {network}; the client will retry",
 	},
 	"node probe": {
 		kind: "node-probe",
@@ -122,42 +122,42 @@ var dropReasons = map[string]*dropReason{
 	},
 	"other server": {
 		kind: "took-another-offer",
-		text: "a client in {network} accepted the offer of another node or DHCP server",
+		text: "a client in {network} accepted an offer from another node or DHCP server",
 	},
 	"decline not ours": {
 		kind: "foreign-decline",
-		text: "a client in {network} declined an address that this node has not offered to it",
+		text: "a client in {network} declined an address that this node did not offer to it",
 	},
 	"release not ours": {
 		kind: "foreign-release",
-		text: "a client in {network} released an address that this node has not leased to it",
+		text: "a client in {network} released an address that this node did not lease to it",
 	},
 
 	// What to boot.
 	"not a netboot": {
 		kind: "not-a-netboot",
-		text: "{interface} is in mode proxy, which answers only requests for a boot file",
+		text: "{interface} is in proxy mode and responds only to network boot requests",
 		fix:  "to assign addresses too, set mode: dhcp for the interface",
 	},
 	"next server": {
 		kind: "next-server", timeline: true,
-		text: "a client in {network} is left to the server in next_server",
-		fix:  "to boot it from LPMOS, remove next_server from its record, its reservation or the network",
+		text: "a client in {network} boots from the server set in next_server",
+		fix:  "to boot the client from LPMOS, remove next_server from the machine, its reservation or the network",
 	},
 	"not listed": { // proxyReply records the event, as for the next reason
 		kind: "not-listed",
 		text: "{network} has only_listed set, and the client is not a listed machine",
-		fix:  "to boot it, run lpmos machine add NAME --mac MAC, or lpmos network set {network} --only-listed=false",
+		fix:  "to boot the client, run lpmos machine add NAME --mac MAC, or lpmos network set {network} --only-listed=false",
 	},
 	"no boot file": {
 		kind: "no-boot-file",
 		text: "a client in {network} has nothing to boot, or there is no bootloader for its firmware",
-		fix:  "lpmos watch MAC says which; for unsupported firmware, choose another boot mode in its setup",
+		fix:  "run lpmos watch MAC to see the cause; if the firmware is unsupported, select another boot mode in the firmware setup",
 	},
 	"wrong address": {
 		kind: "wrong-address", problem: true, timeline: true,
 		text: "{source} requested the boot script of a machine that has a different address",
-		fix: "if that is the machine, run lpmos machine set MACHINE --address {source}. " +
+		fix: "if this is the machine's address, run lpmos machine set MACHINE --address {source}. " +
 			"If it is a NAT address, exempt traffic to this node from NAT",
 	},
 	"invalid script URL": {
@@ -169,18 +169,18 @@ var dropReasons = map[string]*dropReason{
 	// Load.
 	"too many strangers": {
 		kind: "rate-limited", problem: true, timeline: true,
-		text: "more unknown clients send requests in {network} than the rate limit allows",
-		fix:  "clients retry. If it lasts, look for a switching loop or a host that floods the network",
+		text: "requests from unknown clients in {network} exceed the rate limit",
+		fix:  "clients will retry. If this persists, look for a switching loop or a host that is flooding the network",
 	},
 	"busy": {
 		kind: "overloaded", problem: true, timeline: true,
 		text: "too many requests are in progress on {interface}",
-		fix:  "clients retry. If it lasts, move data_dir to a faster disk or add a node",
+		fix:  "clients will retry. If this persists, move data_dir to a faster disk or add a node",
 	},
 	"probes busy": {
 		kind: "probes-busy", problem: true, timeline: true,
-		text: "too many addresses in {network} are being checked for conflicts at once",
-		fix:  "clients retry. If it lasts and no host has a static IP in the range, set no_probe: true for the interface",
+		text: "too many address conflict checks are in progress in {network}",
+		fix:  "clients will retry. If this persists and no host has a static IP in the DHCP range, set no_probe: true for the interface",
 	},
 	"asks again while it waits": {
 		kind: "duplicate",
@@ -189,12 +189,12 @@ var dropReasons = map[string]*dropReason{
 	"send failed": {
 		kind: "send-failed", problem: true, logged: true, timeline: true,
 		text: "a response could not be sent on {interface}",
-		fix:  "give the node a route to the relay through that interface, and check its firewall; the log has the error",
+		fix:  "add a route from the node to the relay through that interface and check the firewall; see the node log for the error",
 	},
 	"panic": {
 		kind: "internal-error", problem: true, logged: true,
 		text: "a request on {interface} triggered a bug in LPMOS",
-		fix:  "report it with the file from sudo lpmos support",
+		fix:  "report the bug and attach a support bundle (sudo lpmos support)",
 	},
 
 	// Packets that cannot be served.
@@ -209,18 +209,18 @@ var dropReasons = map[string]*dropReason{
 	},
 	"too many hops": {
 		kind: "relay-loop", problem: true, timeline: true,
-		text: "a request on {interface} has passed more than 16 relays",
+		text: "a request on {interface} passed through more than 16 relays",
 		fix:  "point each relay (ip helper-address) at the nodes, not at another relay",
 	},
 	"bootp": {
 		kind: "bootp", timeline: true,
 		text: "a client on {interface} uses BOOTP, which is not supported",
-		fix:  "set its boot protocol to DHCP or PXE",
+		fix:  "set the client's boot protocol to DHCP or PXE",
 	},
 	dropInfiniBand: {
 		kind: "infiniband", problem: true, logged: true,
 		text: "a client on {interface} uses InfiniBand, which is not supported",
-		fix:  "boot it from an Ethernet NIC",
+		fix:  "boot the client from an Ethernet NIC",
 	},
 	dropCard: {
 		kind: "invalid-mac", problem: true, logged: true,
@@ -233,12 +233,12 @@ var dropReasons = map[string]*dropReason{
 	},
 	"request without address": {
 		kind: "request-without-address", timeline: true,
-		text: "a client in {network} sent a DHCPREQUEST that names no address",
-		fix:  "update its firmware or DHCP client",
+		text: "a client in {network} sent a DHCPREQUEST without a requested address",
+		fix:  "update the client's firmware or DHCP software",
 	},
 	"inform without address": {
 		kind: "inform-without-address", timeline: true,
 		text: "a client in {network} sent a DHCPINFORM without its own address",
-		fix:  "update its firmware or DHCP client",
+		fix:  "update the client's firmware or DHCP software",
 	},
 }

@@ -32,9 +32,9 @@ func (r *responder) recordStep(req request, step event.Step, file, text string) 
 
 // noAddress drops a DISCOVER because no address is free.
 func (r *responder) noAddress(req request, why string) (reply, bool) {
-	r.warn(req, "DHCP request not answered: no address is left", "why", why)
+	r.warn(req, "DHCP request not answered: no free addresses", "why", why)
 	fw := req.machine.Firmware
-	r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Text: "asked for an address, but none is left in " + r.poolName(),
+	r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Text: "requested an address, but there are no free addresses in " + r.poolName(),
 		Step: event.StepDiscover, Stage: fw.Stage, Platform: fw.Platform, UUID: req.machine.sameUUID(), End: event.EndNoAddress})
 	return r.drop(req, "no address left", "")
 }
@@ -42,7 +42,7 @@ func (r *responder) noAddress(req request, why string) (reply, bool) {
 // recordElsewhere records that a netbooting machine took an offer from outside the cluster.
 func (r *responder) recordElsewhere(req request) {
 	if fw := req.machine.Firmware; fw.Netboots() && !slices.Contains(nodeAddrs(r.peers), req.serverID) {
-		r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Text: "took the address that " + req.serverID.String() + " offered it",
+		r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Text: "accepted the address that " + req.serverID.String() + " offered",
 			Step: event.StepElsewhere, Stage: fw.Stage, Platform: fw.Platform, UUID: req.machine.sameUUID(), Server: req.serverID})
 	}
 }
@@ -54,7 +54,7 @@ func (r *responder) recordBeside(req request) {
 	}
 	r.events.SetAddr(req.machine.MAC, req.requested)
 	fw := req.machine.Firmware
-	r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Addr: req.requested, Text: "took the address " + req.requested.String() + " from the DHCP server " + req.serverID.String(),
+	r.events.Add(event.Event{At: r.now(), MAC: req.machine.MAC, Kind: event.KindDHCP, Addr: req.requested, Text: "accepted address " + req.requested.String() + " from DHCP server " + req.serverID.String(),
 		Step: event.StepBeside, Stage: fw.Stage, Platform: fw.Platform, UUID: req.machine.sameUUID(), Server: req.serverID})
 }
 
@@ -95,7 +95,7 @@ func (h *bootHTTP) watched(w http.ResponseWriter, r *http.Request, name, waited 
 		scheme = "HTTPS"
 	}
 	ev := event.Event{MAC: mac, Kind: event.KindHTTP, Addr: from, File: strings.TrimLeft(name, "/"), Size: size}
-	ev.At, ev.Step, ev.Text = h.now(), event.StepAsked, "is fetching "+ev.File+" over "+scheme+waited
+	ev.At, ev.Step, ev.Text = h.now(), event.StepAsked, "is downloading "+ev.File+" over "+scheme+waited
 	h.events.Add(ev)
 	counted := &countedWriter{ResponseWriter: w}
 	serve(counted)
@@ -105,10 +105,10 @@ func (h *bootHTTP) watched(w http.ResponseWriter, r *http.Request, name, waited 
 		return
 	case counted.n < counted.whole(size):
 		ev.Step, ev.End = event.StepStopped, event.EndHungUp
-		ev.Text = fmt.Sprintf("stopped fetching %s over %s after %d bytes", ev.File, scheme, counted.n)
+		ev.Text = fmt.Sprintf("stopped downloading %s over %s after %d bytes", ev.File, scheme, counted.n)
 	default:
 		ev.Step = event.StepServed
-		ev.Text = fmt.Sprintf("fetched %s over %s (%d bytes)", ev.File, scheme, counted.n)
+		ev.Text = fmt.Sprintf("downloaded %s over %s (%d bytes)", ev.File, scheme, counted.n)
 	}
 	h.events.Add(ev)
 }

@@ -177,7 +177,7 @@ func openFile(fsys fs.FS, name string) (file, error) {
 	}
 	at, ok := opened.(io.ReaderAt)
 	if !ok {
-		return file{}, errors.Join(errors.New("it does not support random access"), opened.Close())
+		return file{}, errors.Join(errors.New("the file does not support random access"), opened.Close())
 	}
 	sum := sha256.New()
 	var size int64

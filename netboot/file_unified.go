@@ -44,7 +44,7 @@ func unify(stub file, sections ...section) (file, error) {
 		return file{}, fmt.Errorf("read %s: %w", pxe.FileStub, err)
 	}
 	le := binary.LittleEndian
-	bad := fmt.Errorf("%s is not an EFI program with room for %d more sections", pxe.FileStub, len(sections))
+	bad := fmt.Errorf("%s is not an EFI executable or has no room for %d more sections", pxe.FileStub, len(sections))
 	if len(head) < peAt+4 || int64(le.Uint32(head[peAt:]))+peImageSize+8 > stub.size {
 		return file{}, bad
 	}
@@ -109,7 +109,7 @@ func (state joined) ReadAt(b []byte, off int64) (n int, err error) {
 // agentImage builds the unified image with a machine's command line.
 func (f *Files) agentImage(words string) (file, error) {
 	if len(words) > cmdlineBytes {
-		return file{}, fmt.Errorf("the kernel's command line has %d bytes, and there is room for %d: shorten kernel_args", len(words), cmdlineBytes)
+		return file{}, fmt.Errorf("the kernel command line is %d bytes, which exceeds the limit of %d; shorten kernel_args", len(words), cmdlineBytes)
 	}
 	words += strings.Repeat(" ", cmdlineBytes-len(words))
 	kernel, initrd := f.byName[pxe.FileKernel], f.byName[pxe.FileInitrd]

@@ -37,7 +37,7 @@ func sendTime(size int64) time.Duration {
 func (h *bootHTTP) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
-		http.Error(w, "only GET and HEAD are served here", http.StatusMethodNotAllowed)
+		http.Error(w, "only GET and HEAD are allowed", http.StatusMethodNotAllowed)
 		return
 	}
 	name, ok := strings.CutPrefix(r.URL.Path, pxe.BootPath)
@@ -171,11 +171,11 @@ func (h *bootHTTP) send(w http.ResponseWriter, r *http.Request, f file, name str
 		done, err := h.queue.take(r.Context(), from, func(before int) {
 			h.stats.add("http.wait")
 			waited = " after waiting"
-			tell(event.StepAsked, "is queued to fetch %s: %s ahead of it", name, machines(before))
+			tell(event.StepAsked, "is queued to download %s behind %s", name, machines(before))
 		})
 		if err != nil {
 			h.stats.add("http.wait.given up")
-			tell(event.StepStopped, "gave up waiting for its turn to fetch %s after %s", name, h.now().Sub(began).Round(100*time.Millisecond))
+			tell(event.StepStopped, "left the download queue for %s after %s", name, h.now().Sub(began).Round(100*time.Millisecond))
 			return
 		}
 		defer done()
@@ -213,9 +213,9 @@ func has(r *http.Request, f file) bool {
 
 func machines(n int) string {
 	if n == 1 {
-		return "1 other is"
+		return "1 other machine"
 	}
-	return fmt.Sprintf("%d others are", n)
+	return fmt.Sprintf("%d other machines", n)
 }
 
 // nodeAddr is the local address of the request, which the machine can reach. Host is untrusted.

@@ -50,7 +50,7 @@ func (h *bootHTTPS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		w.Header().Set("Allow", "GET, HEAD")
-		http.Error(w, "only GET and HEAD are served here", http.StatusMethodNotAllowed)
+		http.Error(w, "only GET and HEAD are allowed", http.StatusMethodNotAllowed)
 	case ok && agent && h.scripts.paths.wellFormed(path):
 		h.agent(w, r, scriptRequest{node: netip.AddrPortFrom(nodeAddr(r).Addr(), uint16(h.bootPort)), from: peer(r), path: path, mac: mac, platform: "efi"})
 	case ok && pxe.IsLoader(name) && h.getsLoader(r.Context(), peer(r)): // including the operator's own

@@ -128,7 +128,7 @@ func InterfaceAddresses(name string) ([]netip.Prefix, error) {
 func addressesOf(ifi *net.Interface) (own []netip.Prefix, err error) {
 	addrs, err := ifi.Addrs()
 	if err != nil {
-		return nil, fmt.Errorf("interface %s: read its addresses: %w", ifi.Name, err)
+		return nil, fmt.Errorf("interface %s: list addresses: %w", ifi.Name, err)
 	}
 	for _, a := range addrs {
 		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().Is4() {
@@ -159,7 +159,7 @@ func findLink(in Interface) (link, error) {
 	if in.Mode == ModeObserve {
 		return link{Interface: in, index: ifi.Index, mac: ifi.HardwareAddr}, nil // observing needs no address
 	}
-	return link{}, fmt.Errorf("interface %s has no IPv4 address: give it one (ip address add 10.77.0.1/24 dev %s)", in.Name, in.Name)
+	return link{}, fmt.Errorf("interface %s has no IPv4 address; assign one, for example: ip address add 10.77.0.1/24 dev %s", in.Name, in.Name)
 }
 
 // newLink checks the configuration against the address the interface has.

@@ -116,7 +116,7 @@ func FindHosts(ctx context.Context, name string, in lease.Range, wait time.Durat
 	defer cancel()
 	for n, a := 0, in.First; n < 1000 && in.Contains(a); n, a = n+1, a.Next() {
 		if err := s.send(arpProbe(l.mac, a), broadcastCard); err != nil {
-			return nil, fmt.Errorf("ask on %s who has %s: %w", name, a, err)
+			return nil, fmt.Errorf("send an ARP probe on %s for %s: %w", name, a, err)
 		}
 	}
 	var found []netip.Addr

@@ -33,11 +33,11 @@ func kernelLimits(root string, l link) (short []string) {
 	}
 	// A full table also drops packets to existing clients, and eviction starts at half full.
 	if n, ok := read("ipv4/neigh/default/gc_thresh3"); ok && n < 2*machines {
-		short = append(short, fmt.Sprintf("the ARP table holds %d entries, and the range has %d addresses: sysctl -w net.ipv4.neigh.default.gc_thresh2=%d net.ipv4.neigh.default.gc_thresh3=%d",
+		short = append(short, fmt.Sprintf("the ARP table limit of %d entries is too low for a DHCP range of %d addresses; run: sysctl -w net.ipv4.neigh.default.gc_thresh2=%d net.ipv4.neigh.default.gc_thresh3=%d",
 			n, machines, machines, 2*machines))
 	}
 	if n, ok := read("core/rmem_max"); ok && n < waitingBytes {
-		short = append(short, fmt.Sprintf("socket receive buffers are limited to %d bytes, which a few hundred machines can fill: sysctl -w net.core.rmem_max=%d", n, waitingBytes))
+		short = append(short, fmt.Sprintf("socket receive buffers are limited to %d bytes, which a few hundred machines can fill; run: sysctl -w net.core.rmem_max=%d", n, waitingBytes))
 	}
 	return short
 }

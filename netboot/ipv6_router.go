@@ -65,11 +65,11 @@ func (r *routerServer) hear(s *rawSocket, packet []byte, from net.HardwareAddr) 
 	}
 	if err := s.send(advertisement(r.link.mac, to), from); err != nil {
 		r.stats.add("router.send failed")
-		r.log.Warn("router advertisement not sent", "interface", r.link.Name, "mac", mac, "err", err)
+		r.log.Warn("failed to send a router advertisement", "interface", r.link.Name, "mac", mac, "err", err)
 		return
 	}
 	r.stats.add("router.advert")
-	r.events.Add(event.Event{At: r.now(), MAC: mac, Kind: event.KindRouter, Text: "asked for an IPv6 router; was told that there is none"})
+	r.events.Add(event.Event{At: r.now(), MAC: mac, Kind: event.KindRouter, Text: "sent an IPv6 router solicitation; the node advertised no default router"})
 }
 
 // parseSolicitation reads an IPv6 packet and returns whom to answer when it is

@@ -135,14 +135,14 @@ func (l *loaders) saw(m Machine) {
 
 // refused describes a loader that was fetched but not started, and what comes next.
 func refused(file string) string {
-	text, shim := "fetched "+file+" but did not start it", pxe.LoaderShim
+	text, shim := "downloaded "+file+" but did not run it", pxe.LoaderShim
 	switch {
 	case file == pxe.LoaderShim || strings.HasPrefix(file, pxe.OwnLoaderDir):
-		return text + "; going back to iPXE"
+		return text + "; falling back to iPXE"
 	case file == pxe.LoaderShimARM64:
-		return text + "; going back to " + pxe.LoaderGRUBARM64
+		return text + "; falling back to " + pxe.LoaderGRUBARM64
 	case file == pxe.LoaderGRUBARM64:
 		shim = pxe.LoaderShimARM64
 	}
-	return text + ": did Secure Boot refuse it? From now on it gets the signed " + shim + " over PXE"
+	return text + ", possibly because of Secure Boot; switching to the signed " + shim + " over PXE"
 }

@@ -271,7 +271,7 @@ func (n *neighbors) alarms() (out []string) {
 		for _, o := range seg.signed {
 			if n.competes(seg, o) && o.isPresent(now) && now.Sub(o.since) >= strayAfter && !slices.Contains(members, o.addr) {
 				out = append(out, fmt.Sprintf("an LPMOS node that is no longer in this cluster still serves DHCP at %s on %s; "+
-					"stop it, so that its addresses can be used again", o.addr, n.link.Name))
+					"stop that node so that its addresses can be reused", o.addr, n.link.Name))
 			}
 		}
 	}

@@ -22,11 +22,11 @@ func CheckNetwork(n Network) error {
 	}
 	fits := subnet.Contains(n.Range.First) && subnet.Contains(n.Range.Last)
 	if n.Range.IsValid() && !fits {
-		return &NetworkError{subnet, "range", fmt.Sprintf("range %s is outside its network %s", n.Range, subnet)}
+		return &NetworkError{subnet, "range", fmt.Sprintf("range %s is outside network %s", n.Range, subnet)}
 	}
 	for _, router := range append([]netip.Addr{n.Router}, n.Options.Routers...) {
 		if router.IsValid() && !subnet.Contains(router) {
-			return &NetworkError{subnet, "router", fmt.Sprintf("router %s is outside its network %s", router, subnet)}
+			return &NetworkError{subnet, "router", fmt.Sprintf("router %s is outside network %s", router, subnet)}
 		}
 	}
 	return nil

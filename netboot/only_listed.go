@@ -9,7 +9,7 @@ import (
 )
 
 // notListed is why a machine gets nothing to boot on an interface with OnlyListed.
-const notListed = "only listed machines netboot here; lpmos machine add lists it by its MAC"
+const notListed = "only listed machines can boot on this network; add its MAC address with lpmos machine add"
 
 // unlisted reports whether the request is from firmware that this interface leaves alone.
 func (r *responder) unlisted(req request) bool {

@@ -38,8 +38,8 @@ const notProbed = "not probed"
 
 // Why no address is offered.
 var (
-	errNoAddress  = errors.New("no address is left")
-	errProbesBusy = errors.New("the address needs a probe, and too many are running")
+	errNoAddress  = errors.New("no free addresses")
+	errProbesBusy = errors.New("too many address conflict checks are in progress")
 )
 
 // prober checks whether addresses are in use: by ARP locally, by ping behind relays (probe_icmp.go).
@@ -313,10 +313,10 @@ func (r *responder) unused(ctx context.Context, req request) (netip.Addr, error)
 }
 
 func (r *responder) reportSquatter(req request, addr netip.Addr, card string) {
-	who := "the card " + card
+	who := "MAC " + card
 	if card == lease.Pinged {
 		who = card
 	}
-	r.record(req, fmt.Sprintf("was not offered %s: %s uses it without a lease", addr, who))
-	r.warn(req, "a host without a lease uses an address in the range; the address is blocked for a while", "addr", addr, "card", card, "for", lease.RestTime)
+	r.record(req, fmt.Sprintf("was not offered %s: %s is using it without a lease", addr, who))
+	r.warn(req, "temporarily blocking an address in the DHCP range that a host is using without a lease", "addr", addr, "card", card, "for", lease.RestTime)
 }

@@ -112,7 +112,7 @@ initrd --name initrd http://%[1]s/boot/%[5]s || goto %[2]s
 	return fmt.Sprintf(`#!ipxe
 echo LPMOS: starting the agent. %s
 %s:local
-echo LPMOS: the agent could not be started; booting the disk
+echo LPMOS: failed to start the agent; booting from the local disk
 imgfree
 %s`, a.Title, tries.String(), localBoot(a.Drives))
 }
@@ -131,13 +131,13 @@ func (a agentScript) nodes() []netip.AddrPort {
 }
 
 func (ipxe) local(title string, drives ...int) string {
-	return fmt.Sprintf("#!ipxe\necho LPMOS: booting the disk. %s\n%s", title, localBoot(drives))
+	return fmt.Sprintf("#!ipxe\necho LPMOS: booting from the local disk. %s\n%s", title, localBoot(drives))
 }
 
 func (ipxe) hold(node netip.AddrPort, title string) string {
 	return fmt.Sprintf(`#!ipxe
 echo LPMOS: HELD. %s
-echo LPMOS: release it on the dashboard or with lpmos machine resolve. Asking again every minute.
+echo LPMOS: release the hold in the dashboard or with lpmos machine resolve. Retrying every minute.
 :again
 sleep 60
 chain --replace http://%s%s%s || goto again
@@ -196,21 +196,21 @@ func title(d Decision) string {
 // expand, and none that lpmos sets itself.
 func ValidateKernelArgs(args string) error {
 	if len(args) > 1024 {
-		return fmt.Errorf("kernel_args: %d bytes, at most 1024", len(args))
+		return fmt.Errorf("kernel_args: %d bytes exceeds the limit of 1024", len(args))
 	}
 	for i, r := range args {
 		switch {
 		case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9':
 		case strings.ContainsRune(" .,:;_+-/=@%~", r):
 		default:
-			return fmt.Errorf("kernel_args: character %q at %d is not allowed", r, i+1)
+			return fmt.Errorf("kernel_args: character %q at position %d is not allowed", r, i+1)
 		}
 	}
 	for _, word := range strings.Fields(args) {
 		key, _, _ := strings.Cut(word, "=")
 		isOurs := strings.HasPrefix(key, "lpmos.") && key != "lpmos.patience"
 		if word == "--" || isOurs || key == "initrd" || key == "init" || key == "rdinit" {
-			return fmt.Errorf("kernel_args: %q may not be set here", word)
+			return fmt.Errorf("kernel_args: %q is reserved and cannot be set", word)
 		}
 	}
 	return nil

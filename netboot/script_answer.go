@@ -59,8 +59,8 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 	mac, ok := ParseMAC(ask.mac)
 	if !ok {
 		s.stats.add("script.bad mac")
-		s.warnings.warn(s.log, s.now(), "boot script requested without a valid MAC; the machine boots its disk", "mac", clip(ask.mac), "from", ask.from)
-		return in.local("this machine sent no valid MAC address", 0), nil, true
+		s.warnings.warn(s.log, s.now(), "boot script requested without a valid MAC address; the machine will boot from its local disk", "mac", clip(ask.mac), "from", ask.from)
+		return in.local("this machine did not send a valid MAC address", 0), nil, true
 	}
 	leads := s.paths.valid(ask.path, mac, ask.from) || s.paths.anywhere(ask.path, mac) && s.bound.bind(ask.path, mac, ask.from, s.now())
 	// Where this node assigns addresses, a known machine comes from its own or from one leased to it here.
@@ -102,33 +102,33 @@ func (s *scripts) of(ctx context.Context, in language, ask scriptRequest) (scrip
 	if d.Action == pxe.BootAgent {
 		var err error
 		if claim, err = s.claim(mac, m.Addr); err != nil {
-			s.log.Warn("no claim code for a machine; it boots its disk", "mac", mac, "from", ask.from, "err", err)
-			d.Action, d.Reason = pxe.BootLocal, "could not create its claim code"
+			s.log.Warn("failed to create a claim code; the machine will boot from its local disk", "mac", mac, "from", ask.from, "err", err)
+			d.Action, d.Reason = pxe.BootLocal, "failed to create a claim code for the agent"
 		}
 	}
-	what := "to boot its own disk"
+	what := "booting from the local disk"
 	switch d.Action {
 	case pxe.BootProfile:
 		if script, d = s.takeProfile(ctx, in, m, d, ask); d.Action == pxe.BootProfile {
-			what = "to boot a profile, " + howOften(d.BootRequest != nil && d.BootRequest.EveryTime)
+			what = "booting a profile, " + howOften(d.BootRequest != nil && d.BootRequest.EveryTime)
 		}
 	case pxe.BootHold:
-		what, script = "to wait", in.hold(ask.node, title(d))
+		what, script = "on hold", in.hold(ask.node, title(d))
 	case pxe.BootAgent:
-		what = "to start the agent"
+		what = "booting the agent"
 		script = in.agent(agentScript{Node: ask.node, Others: s.others(ask.node), MAC: mac, Pin: s.pin, Claim: claim,
 			Title: title(d), KernelArgs: s.kernelArgs, Now: s.now(), Files: files, Shim: s.shim(m, d, ask.node), Drives: d.drives()})
 	default:
 		// A machine that got this far needs a script, even for BootNothing.
 		script = in.local(title(d), d.drives()...)
 		if m.GRUB && !wanted && s.restarts.may(mac, s.now()) {
-			what, script = "to restart so that its firmware boots the disk", grubRestart(title(d))
+			what, script = "rebooting to the local disk", grubRestart(title(d))
 		}
 	}
 	s.loaders.runs(mac)
 	s.events.SetNetboot(mac, s.now())
 	s.events.SetAddr(mac, m.Addr)
-	s.events.Add(event.Event{At: s.now(), MAC: mac, Kind: event.KindScript, Addr: m.Addr, Text: "was told " + what + because(d.Reason),
+	s.events.Add(event.Event{At: s.now(), MAC: mac, Kind: event.KindScript, Addr: m.Addr, Text: "is " + what + because(d.Reason),
 		Step: event.StepScript, Stage: pxe.StageIPXE, Platform: m.Firmware.Platform, UUID: m.sameUUID(), Action: d.Action, Memory: megabytes(ask.module)})
 	return script, func() { s.reportServed(ctx, m, d) }, true
 }
@@ -146,13 +146,13 @@ func (s *scripts) shim(m Machine, d Decision, node netip.AddrPort) string {
 func (s *scripts) reportServed(ctx context.Context, m Machine, d Decision) {
 	defer func() {
 		if p := recover(); p != nil {
-			s.log.Error("recording what a machine was told caused a panic", "mac", m.MAC, "panic", p, "stack", string(debug.Stack()))
+			s.log.Error("panic while recording a boot decision", "mac", m.MAC, "panic", p, "stack", string(debug.Stack()))
 		}
 	}()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), servedTime)
 	defer cancel()
 	if err := s.fleet.BootServed(ctx, m, d); err != nil {
-		s.log.Warn("could not record that a machine was told what to boot", "mac", m.MAC, "action", d.Action, "err", err)
+		s.log.Warn("failed to record a boot decision", "mac", m.MAC, "action", d.Action, "err", err)
 	}
 }
 

@@ -30,7 +30,7 @@ while true; do
   if source "(tftp,%s)/%s"; then
     true
   elif [ -z "$held" ]; then
-    echo "LPMOS: no node answers; booting the disk"
+    echo "LPMOS: no response from any node; booting from the local disk"
 %s  fi
   sleep 5
 done
@@ -75,7 +75,7 @@ fi
 `, node.Addr(), words.String(), a.Files.kernel, a.Files.initrd)
 	}
 	return fmt.Sprintf(`echo "LPMOS: starting the agent. %s"
-%secho "LPMOS: the agent could not be started; booting the disk"
+%secho "LPMOS: failed to start the agent; booting from the local disk"
 %s`, a.Title, tries.String(), grubLocalBoot)
 }
 
@@ -100,7 +100,7 @@ func (grub) profile(p Profile, node netip.AddrPort, title string, _ ...int) stri
 		start = grubProgram(own(p.UEFI) + grubWords(p.Args))
 	}
 	return fmt.Sprintf(`echo "LPMOS: booting profile %[1]s, %[5]s. %[2]s"
-%[3]secho "LPMOS: profile %[1]s could not be started; booting the disk"
+%[3]secho "LPMOS: failed to boot profile %[1]s; booting from the local disk"
 %[4]s`, p.Name, title, start, grubLocalBoot, howOften(p.EveryTime))
 }
 
@@ -142,21 +142,21 @@ fi
 }
 
 func (grub) local(title string, _ ...int) string {
-	return fmt.Sprintf("echo \"LPMOS: booting the disk. %s\"\n%s", title, grubLocalBoot)
+	return fmt.Sprintf("echo \"LPMOS: booting from the local disk. %s\"\n%s", title, grubLocalBoot)
 }
 
 // hold returns to grubLoop, which fetches a new boot path before this one expires.
 func (grub) hold(_ netip.AddrPort, title string) string {
 	return fmt.Sprintf(`set held=1
 echo "LPMOS: HELD. %s"
-echo "LPMOS: release it on the dashboard or with lpmos machine resolve. Asking again every minute."
+echo "LPMOS: release the hold in the dashboard or with lpmos machine resolve. Retrying every minute."
 sleep 60
 `, title)
 }
 
 // grubRestart leaves the machine to its firmware's boot order; see restarts.
 func grubRestart(title string) string {
-	return fmt.Sprintf(`echo "LPMOS: restarting so that the firmware boots the disk. %s"
+	return fmt.Sprintf(`echo "LPMOS: rebooting to the local disk. %s"
 reboot
 `, title)
 }
@@ -173,7 +173,7 @@ for dir in BOOT debian ubuntu fedora redhat centos rocky almalinux opensuse sles
     fi
   done
 done
-echo "LPMOS: no bootable disk found; restarting in a minute"
+echo "LPMOS: no bootable disk found; rebooting in 1 minute"
 sleep 60
 reboot
 `

@@ -48,7 +48,7 @@ type BootRequest struct {
 // howOften completes "booting profile X, …".
 func howOften(everyTime bool) string {
 	if everyTime {
-		return "as every time"
+		return "on every boot"
 	}
 	return "once"
 }
@@ -125,7 +125,7 @@ boot || goto local
 		s.WriteString(":uefi\n")
 		ipxeProgram(&s, p.UEFI, p.Args, "UEFI")
 	}
-	fmt.Fprintf(&s, ":local\necho LPMOS: profile %s could not be started; booting the disk\nimgfree\n%s", p.Name, localBoot(drives))
+	fmt.Fprintf(&s, ":local\necho LPMOS: failed to boot profile %s; booting from the local disk\nimgfree\n%s", p.Name, localBoot(drives))
 	return s.String()
 }
 
@@ -155,7 +155,7 @@ func ipxeShim(url string) string {
 
 func ipxeProgram(s *strings.Builder, url, args, firmware string) {
 	if url == "" {
-		fmt.Fprintf(s, "echo LPMOS: this profile has no program for %s\ngoto local\n", firmware)
+		fmt.Fprintf(s, "echo LPMOS: this profile has no boot program for %s\ngoto local\n", firmware)
 		return
 	}
 	fmt.Fprintf(s, "chain %s || goto local\n", strings.TrimSpace(url+" "+args))
@@ -166,9 +166,9 @@ func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Dec
 	var err error
 	switch {
 	case s.profiles == nil || d.BootRequest == nil:
-		err = errors.New("this node has no profiles")
+		err = errors.New("this node has no boot profiles")
 	case in == language(unified{}): // can only start the agent
-		err = errors.New("its firmware had been told to load the agent; at its next boot it gets the profile")
+		err = errors.New("the firmware is already loading the agent; the profile applies at the next boot")
 	case ask.head: // must not consume the request
 		return in.local(title(d), d.drives()...), d
 	default:
@@ -188,7 +188,7 @@ func (s *scripts) takeProfile(ctx context.Context, in language, m Machine, d Dec
 		name = d.BootRequest.Profile
 	}
 	s.stats.add("script.profile.not taken")
-	s.log.Warn("cannot boot a machine into the requested profile; it boots its disk", "mac", m.MAC, "profile", name, "reason", err)
+	s.log.Warn("cannot boot the requested profile; the machine will boot from its local disk", "mac", m.MAC, "profile", name, "reason", err)
 	d.Action, d.Reason = pxe.BootLocal, "cannot boot profile "+name+": "+err.Error()
 	return in.local(title(d), d.drives()...), d
 }
@@ -210,14 +210,14 @@ func (h *bootHTTP) answer(w http.ResponseWriter, r *http.Request, name string) {
 	text, mac, err := h.profiles.Answer(token, name, nodeAddr(r), peer(r))
 	if err != nil {
 		h.stats.add("http.answer.none")
-		h.scripts.warnings.warn(h.log, h.now(), "answer file refused", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never log the token
+		h.scripts.warnings.warn(h.log, h.now(), "rejected an answer file request", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never log the token
 		http.NotFound(w, r)
 		return
 	}
 	h.stats.add("http.answer")
 	if r.Method == http.MethodGet {
 		h.events.Add(event.Event{At: h.now(), MAC: mac, Kind: event.KindHTTP, Addr: peer(r), Step: event.StepServed, File: name, Bytes: int64(len(text)), Size: int64(len(text)),
-			Text: "fetched its answer file " + name})
+			Text: "downloaded its answer file " + name})
 	}
 	h.text(w, r, text)
 }
@@ -227,7 +227,7 @@ func (h *bootHTTP) disc(w http.ResponseWriter, r *http.Request, token, name stri
 	content, size, err := h.profiles.Disc(r.Context(), token, name, nodeAddr(r), peer(r))
 	if err != nil {
 		h.stats.add("http.answer.none")
-		h.scripts.warnings.warn(h.log, h.now(), "in-memory ISO image refused", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never log the token
+		h.scripts.warnings.warn(h.log, h.now(), "rejected a request for an in-memory ISO image", "file", clip(name), "from", r.RemoteAddr, "reason", err) // never log the token
 		http.NotFound(w, r)
 		return
 	}
@@ -266,7 +266,7 @@ func (h *bootHTTP) profileContent(w http.ResponseWriter, r *http.Request, digest
 		http.NotFound(w, r)
 	case err != nil:
 		h.stats.add("http.profile file.not yet")
-		h.log.Warn("a profile's file cannot be served right now", "file", name, "from", r.RemoteAddr, "reason", err)
+		h.log.Warn("a boot profile file is temporarily unavailable", "file", name, "from", r.RemoteAddr, "reason", err)
 		w.Header().Set("Retry-After", "1")
 		http.Error(w, "this file is not available yet", http.StatusServiceUnavailable)
 	default:

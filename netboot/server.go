@@ -111,22 +111,22 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	if cfg.BootPort < 1 || cfg.BootPort > 65535 {
-		return nil, fmt.Errorf("boot_port %d: want 1 to 65535", cfg.BootPort)
+		return nil, fmt.Errorf("invalid boot_port %d: must be between 1 and 65535", cfg.BootPort)
 	}
 	if cfg.Pin == "" || cfg.Claim == nil || cfg.PathKey == [32]byte{} {
-		return nil, errors.New("netboot: Pin, Claim and PathKey must be given")
+		return nil, errors.New("netboot: Pin, Claim and PathKey are required")
 	}
 	switch cfg.UEFILoader {
 	case "", UEFILoaderAuto, UEFILoaderIPXE, UEFILoaderDrivers, UEFILoaderShim:
 	default:
-		return nil, fmt.Errorf("uefi_loader %q: want auto, ipxe, ipxe-drivers or shim", cfg.UEFILoader)
+		return nil, fmt.Errorf("invalid uefi_loader %q: must be auto, ipxe, ipxe-drivers or shim", cfg.UEFILoader)
 	}
 	seen := make(map[string]bool)
 	for _, in := range cfg.Interfaces {
 		switch in.Mode {
 		case ModeDHCP, ModeProxy, ModeDirect, ModeObserve, ModeOff, "":
 		default:
-			return nil, fmt.Errorf("interface %s: mode %q: want dhcp, proxy, direct, observe or off", in.Name, in.Mode)
+			return nil, fmt.Errorf("interface %s: invalid mode %q: must be dhcp, proxy, direct, observe or off", in.Name, in.Mode)
 		}
 		if seen[in.Name] {
 			return nil, fmt.Errorf("interface %s is listed twice", in.Name)
@@ -140,7 +140,7 @@ func New(cfg Config) (*Server, error) {
 		cfg.LeaseClock = cfg.Now
 	}
 	if len(cfg.NodeID) > helloMaxID {
-		return nil, fmt.Errorf("node id %.80q is longer than %d bytes", cfg.NodeID, helloMaxID)
+		return nil, fmt.Errorf("node ID %.80q is longer than %d bytes", cfg.NodeID, helloMaxID)
 	}
 	if cfg.look == 0 {
 		cfg.look = lookFirst
@@ -175,7 +175,7 @@ func New(cfg Config) (*Server, error) {
 		return s, nil // nobody boots here
 	}
 	if err := cfg.Files.spool(filepath.Join(cfg.DataDir, BootFilesDir)); err != nil {
-		cfg.Log.Warn("boot files are sent from memory, which uses more CPU", "reason", err)
+		cfg.Log.Warn("serving boot files from memory, which uses more CPU", "reason", err)
 	}
 	return s, nil
 }
@@ -338,7 +338,7 @@ func (s *Server) open(ctx context.Context) (services []func(context.Context) err
 			others.also = o.answered
 			s.register(&openInterface{link: l, others: others})
 			services = append(services, func(ctx context.Context) error { return o.serve(ctx, asked) })
-			s.cfg.Log.Info("netboot observes an interface and answers nothing", "interface", l.Name, "network", l.subnet)
+			s.cfg.Log.Info("observing DHCP traffic without responding", "interface", l.Name, "network", l.subnet)
 			continue
 		}
 		open := &openInterface{link: l, responder: r, others: others}

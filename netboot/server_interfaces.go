@@ -204,17 +204,17 @@ func (r *responder) isOutdated() bool { return r.current().networks != r.network
 
 func (s *Server) warnOfKernelLimits(l link) {
 	for _, short := range kernelLimits("/proc/sys/net", l) {
-		s.cfg.Log.Warn("the kernel is set up for fewer machines than this network may have", "interface", l.Name, "reason", short)
+		s.cfg.Log.Warn("kernel limits are too low for the size of this network", "interface", l.Name, "reason", short)
 	}
 }
 
 func (s *Server) logNetworks(networks *networkTable) {
 	for i, n := range networks.all {
 		if i == loggedNetworks {
-			s.cfg.Log.Info("netboot serves more networks; lpmos network list shows them", "interface", n.Name, "more", len(networks.all)-i)
+			s.cfg.Log.Info("serving additional networks; see lpmos network list", "interface", n.Name, "more", len(networks.all)-i)
 			return
 		}
-		s.cfg.Log.Info("netboot serves an interface", "interface", n.Name, "mode", n.Mode, "address", n.addr,
+		s.cfg.Log.Info("serving network boot", "interface", n.Name, "mode", n.Mode, "address", n.addr,
 			"network", n.subnet, "range", n.Range, "behind relays", n.behind)
 	}
 }

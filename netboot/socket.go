@@ -52,16 +52,16 @@ func listenUDPAt(ctx context.Context, device string, at netip.Addr, port int, sh
 	pc, err := lc.ListenPacket(ctx, "udp4", netip.AddrPortFrom(at, uint16(port)).String())
 	switch {
 	case errors.Is(err, unix.EADDRINUSE):
-		hint := "stop it"
+		hint := "stop that process"
 		switch {
 		case port == dhcpServerPort && shared:
-			hint = "let it share the port, which dnsmasq does with bind-interfaces"
+			hint = "configure that process to share the port (for dnsmasq, set bind-interfaces)"
 		case port == dhcpServerPort:
-			hint = "stop it, or set mode proxy on this interface to work alongside it"
+			hint = "stop that process, or set mode: proxy on this interface to run alongside it"
 		}
-		return nil, fmt.Errorf("UDP port %d on %s is taken%s: %s", port, device, heldBy("udp", port), hint)
+		return nil, fmt.Errorf("UDP port %d on %s is in use%s: %s", port, device, heldBy("udp", port), hint)
 	case errors.Is(err, os.ErrPermission):
-		return nil, fmt.Errorf("UDP port %d on %s: not permitted; run as root or give the binary cap_net_bind_service, cap_net_raw and cap_net_broadcast", port, device)
+		return nil, fmt.Errorf("UDP port %d on %s: not permitted; run as root or grant the binary cap_net_bind_service, cap_net_raw and cap_net_broadcast", port, device)
 	case err != nil:
 		return nil, fmt.Errorf("UDP port %d on %s: %w", port, device, err)
 	}
@@ -244,7 +244,7 @@ func recovering(what string, stats *counters, log *slog.Logger, hear func(packet
 		defer func() {
 			if p := recover(); p != nil {
 				stats.add("raw.panic")
-				log.Error("a packet caused a panic; it was dropped", "heard", what, "panic", p, "stack", string(debug.Stack()))
+				log.Error("dropped a packet that caused a panic", "heard", what, "panic", p, "stack", string(debug.Stack()))
 			}
 		}()
 		hear(packet, from)

@@ -71,7 +71,7 @@ func (s *Server) lookForStalls() {
 		}
 		if told.Step == event.StepStalled {
 			s.stats.add("stall." + told.Stall)
-			s.cfg.Log.Info("a machine has stalled", "mac", mac, "stall", told.Stall, "why", told.Text)
+			s.cfg.Log.Info("a machine stalled while booting", "mac", mac, "stall", told.Stall, "why", told.Text)
 		}
 		s.events.Add(told)
 	}

@@ -109,7 +109,7 @@ func (t *tftpFiles) report(r tftp.Report) {
 		return
 	default:
 		if r.End == tftp.Panicked {
-			t.log.Error("a TFTP transfer caused a panic; it was ended", about...)
+			t.log.Error("aborted a TFTP transfer that caused a panic", about...)
 		} else {
 			t.warnings.warn(t.log, e.At, "TFTP transfer failed", about...)
 		}
@@ -162,9 +162,9 @@ func ofText(s string) *io.SectionReader {
 
 // busy raises the alarm that requests go unanswered. Clients retry within seconds.
 func (t *tftpFiles) busy() {
-	text := fmt.Sprintf("more than %d machines are loading over TFTP on %s: the others wait for their turn and boot later; start fewer at once, or add a node", tftp.MaxTransfers, t.link.Name)
+	text := fmt.Sprintf("more than %d machines are downloading over TFTP on %s, so some will boot late; boot fewer machines at a time, or add a node", tftp.MaxTransfers, t.link.Name)
 	if t.crowded.raise(text, t.now()) {
-		t.log.Warn("TFTP is at its limit", "reason", text)
+		t.log.Warn("TFTP transfer limit reached", "reason", text)
 	}
 }
 

@@ -123,7 +123,7 @@ func (t *tftpFiles) lookup(name string, from netip.Addr) (got prepared, done boo
 			defer t.contained(name, from)
 			file, err := t.copied(open)
 			if err != nil {
-				t.log.Warn("a file cannot be sent over TFTP", "file", path.Base(name), "to", from, "reason", err)
+				t.log.Warn("cannot send a file over TFTP", "file", path.Base(name), "to", from, "reason", err)
 				return prepared{}
 			}
 			return prepared{file: file, ok: true}
@@ -165,7 +165,7 @@ func (t *tftpFiles) stored(name string, from netip.Addr) func(context.Context) (
 func (t *tftpFiles) contained(what string, from netip.Addr) {
 	if p := recover(); p != nil {
 		t.stats.add("tftp.panic")
-		t.log.Error("looking for a file for TFTP caused a panic", "file", tftpDisplayName(what), "from", from, "panic", p)
+		t.log.Error("panic during a TFTP file lookup", "file", tftpDisplayName(what), "from", from, "panic", p)
 	}
 }
 

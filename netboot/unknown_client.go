@@ -69,7 +69,7 @@ func (s *unknownClients) forget(mac string) {
 }
 
 // unknownClientTried is the reason shown to an unknown client whose agent never reports.
-var unknownClientTried = fmt.Sprintf("told %d times to start the agent, which never reported; it may try again in half an hour", maxNetboots)
+var unknownClientTried = fmt.Sprintf("the agent failed to connect after %d network boots; the machine can try again in 30 minutes", maxNetboots)
 
 // unknownClientFleet is the Fleet for DHCP: an unknown client that is out of tries boots its disk.
 // This matters for shim and GRUB, which cannot hand over to the disk by script.

@@ -46,8 +46,8 @@ func SetClock(node time.Time, say Say) {
 	}
 	tv := syscall.NsecToTimeval(node.UnixNano())
 	if err := syscall.Settimeofday(&tv); err != nil {
-		say("clock: cannot be set to %s: %v", node.UTC().Format(time.DateTime), err)
+		say("clock: failed to set the time to %s: %v", node.UTC().Format(time.DateTime), err)
 		return
 	}
-	say("clock: was %s, set to %s UTC from the node", now.UTC().Format(time.DateTime), node.UTC().Format(time.DateTime))
+	say("clock: changed from %s to %s UTC to match the node", now.UTC().Format(time.DateTime), node.UTC().Format(time.DateTime))
 }

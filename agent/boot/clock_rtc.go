@@ -62,7 +62,7 @@ func SetHardwareClock(say Say) {
 }
 
 func setRTC(now func() time.Time, ask func(request uintptr, t *rtcTime) error, say Say) {
-	was := "without a valid time" // the clock has lost power
+	was := "invalid" // the clock has lost power
 	var held rtcTime
 	if err := ask(rtcReadTime, &held); err == nil {
 		if off := held.time().Sub(now()); off.Abs() <= rtcSlack {
@@ -72,7 +72,7 @@ func setRTC(now func() time.Time, ask func(request uintptr, t *rtcTime) error, s
 	}
 	want := rtcTimeOf(now().Round(time.Second))
 	if err := ask(rtcSetTime, &want); err != nil {
-		say("hardware clock: was %s, and cannot be set: %v", was, err)
+		say("hardware clock: failed to set the time (was %s): %v", was, err)
 		return
 	}
 	say("hardware clock: was %s, set to %s UTC", was, want.time().Format(time.DateTime))

@@ -38,18 +38,18 @@ type Cmdline struct {
 func (c Cmdline) Check() error {
 	switch {
 	case c.badPin != nil:
-		return fmt.Errorf("lpmos.pin on the kernel command line: %w", c.badPin)
+		return fmt.Errorf("invalid lpmos.pin on the kernel command line: %w", c.badPin)
 	case c.Pin == pin.Pin{}:
-		return errors.New("the kernel command line has no lpmos.pin, so no node can be verified")
+		return errors.New("cannot verify the node: lpmos.pin is missing from the kernel command line")
 	case len(c.Nodes) == 0:
-		return errors.New("the kernel command line has no lpmos.node=https://ADDRESS, so there is no node to talk to")
+		return errors.New("no node address: lpmos.node=https://ADDRESS is missing from the kernel command line")
 	case c.Time.IsZero():
-		return errors.New("the kernel command line has no lpmos.time, and the machine's own clock cannot be trusted")
+		return errors.New("lpmos.time is required on the kernel command line because the hardware clock may be wrong")
 	case c.RelayKey != "" && !wire.IsPort(c.RelayPort):
-		return errors.New("the kernel command line has lpmos.relay_key, but no lpmos.relay_port to listen on")
+		return errors.New("lpmos.relay_key requires lpmos.relay_port on the kernel command line")
 	}
 	if err := c.Uplink.Check(); err != nil {
-		return fmt.Errorf("the network on the kernel command line: %w", err)
+		return fmt.Errorf("invalid network settings on the kernel command line: %w", err)
 	}
 	return nil
 }
@@ -72,7 +72,7 @@ func ParseCmdline(line string) Cmdline {
 			}
 		case "lpmos.pin":
 			if c.Pin != (pin.Pin{}) || c.badPin != nil { // two pins are ambiguous
-				c.Pin, c.badPin = pin.Pin{}, errors.New("given twice")
+				c.Pin, c.badPin = pin.Pin{}, errors.New("specified more than once")
 				continue
 			}
 			c.Pin, c.badPin = pin.Parse(value)

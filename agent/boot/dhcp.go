@@ -136,7 +136,7 @@ func parseDHCP(b []byte) (dhcpReply, error) {
 		return dhcpReply{}, errors.New("dhcp: not a DHCP packet")
 	}
 	if b[0] != bootReply || b[1] != etherHType || b[2] != 6 {
-		return dhcpReply{}, errors.New("dhcp: not a reply for an Ethernet card")
+		return dhcpReply{}, errors.New("dhcp: not a reply for an Ethernet NIC")
 	}
 	opts, err := dhcpOptions(b)
 	if err != nil {
@@ -146,7 +146,7 @@ func parseDHCP(b []byte) (dhcpReply, error) {
 	if t := opts[optType]; len(t) == 1 {
 		r.kind = t[0]
 	} else {
-		return dhcpReply{}, errors.New("dhcp: no message type")
+		return dhcpReply{}, errors.New("dhcp: missing message type")
 	}
 	r.lease.Server = optionAddr(opts[optServer])
 	if r.kind == dhcpNak {
@@ -154,13 +154,13 @@ func parseDHCP(b []byte) (dhcpReply, error) {
 	}
 	addr := netip.AddrFrom4([4]byte(b[16:20]))
 	if !isHost(addr) {
-		return dhcpReply{}, fmt.Errorf("dhcp: %s is not a host address", addr)
+		return dhcpReply{}, fmt.Errorf("dhcp: invalid host address %s", addr)
 	}
 	bits := 24 // a server that gives no mask: RFC 2132 leaves it open, this is the usual rack
 	if m := opts[optMask]; len(m) == 4 {
 		ones, size := net.IPMask(m).Size()
 		if size == 0 || ones == 0 {
-			return dhcpReply{}, fmt.Errorf("dhcp: %v is not a subnet mask", m)
+			return dhcpReply{}, fmt.Errorf("dhcp: invalid subnet mask %v", m)
 		}
 		bits = ones
 	}

@@ -11,9 +11,9 @@ import (
 
 var (
 	// errNak is a server's refusal of an address that was fine a moment ago.
-	errNak = errors.New("the DHCP server withdrew the address")
+	errNak = errors.New("the DHCP server rejected the requested address")
 	// errSilent is a timeout.
-	errSilent = errors.New("no DHCP server answers")
+	errSilent = errors.New("no response from any DHCP server")
 )
 
 // dhcpClient holds one conversation over one socket. The socket and the servers' address are
@@ -43,11 +43,11 @@ func (c *dhcpClient) discover(ctx context.Context, waits []time.Duration) (*Leas
 			kind: dhcpRequest, xid: xid, address: offer.Address.Addr(), server: offer.Server,
 		})
 		if errors.Is(err, errSilent) {
-			err = fmt.Errorf("the DHCP server %s offered %s but did not answer the request for it", offer.Server, offer.Address.Addr())
+			err = fmt.Errorf("DHCP server %s offered %s but did not respond to the DHCPREQUEST", offer.Server, offer.Address.Addr())
 		}
 		return l, err
 	}
-	return nil, errors.New("dhcp: no attempt was allowed")
+	return nil, errors.New("dhcp: no attempts left")
 }
 
 // renew asks the lease's server to extend it, or after T2 any server.

@@ -47,13 +47,13 @@ func (n *Network) Keep(ctx context.Context, l *Lease) {
 			return
 		}
 		if err != nil {
-			n.Say("network: the lease of %s was not renewed (%v); asking for a new one", l.Address.Addr(), err)
+			n.Say("network: failed to renew the lease for %s (%v); requesting a new lease", l.Address.Addr(), err)
 			if next, err = n.Up(ctx); err != nil {
 				return
 			}
 		}
 		if next.Address != l.Address {
-			n.Say("network: the address is now %s", next.Address.Addr())
+			n.Say("network: IP address changed to %s", next.Address.Addr())
 		}
 		l = next
 	}

@@ -23,7 +23,7 @@ type Route struct {
 // String is the route as people write it.
 func (r Route) String() string {
 	if !r.Via.IsValid() {
-		return r.To.String() + " on the link"
+		return r.To.String() + " on-link"
 	}
 	return r.To.String() + " via " + r.Via.String()
 }
@@ -35,7 +35,7 @@ func (l *Lease) readRouting(opts map[byte][]byte) {
 		l.MTU = min(int(binary.BigEndian.Uint16(b)), maxMTU)
 	}
 	if b := opts[optMTU]; b != nil && l.MTU < minMTU {
-		l.MTU, l.odd = 0, append(l.odd, fmt.Sprintf("an MTU (option 26) of % .10x", b))
+		l.MTU, l.odd = 0, append(l.odd, fmt.Sprintf("an invalid MTU (option 26: % .10x)", b))
 	}
 	l.readRoutes(opts[optRoutes])
 	if router := optionAddr(opts[optRouter]); len(l.Routes) == 0 && router.IsValid() {
@@ -50,7 +50,7 @@ func (l *Lease) readRoutes(b []byte) {
 		bits := int(b[0])
 		end := 1 + (bits+7)/8
 		if bits > 32 || len(b) < end+4 {
-			l.odd = append(l.odd, fmt.Sprintf("routes (option 121) that end in % .20x", b))
+			l.odd = append(l.odd, fmt.Sprintf("a malformed route list (option 121) ending in % .20x", b))
 			return
 		}
 		var to [4]byte
@@ -68,7 +68,7 @@ func (l *Lease) addRoute(to netip.Prefix, via netip.Addr) {
 	case via == noAddress, via == l.Address.Addr():
 		r.Via = netip.Addr{}
 	case !isHost(via):
-		l.odd = append(l.odd, "the route "+r.String())
+		l.odd = append(l.odd, "the invalid route "+r.String())
 		return
 	}
 	for _, have := range l.Routes {

@@ -164,7 +164,7 @@ func (d *Drivers) Load(name string, say Say) {
 	}
 	if d.parameters.forbid(moduleName(file)) {
 		d.tried[file] = true
-		say("drivers: %s is not loaded, since modprobe.blacklist names it", moduleName(file))
+		say("drivers: skipping %s (listed in modprobe.blacklist)", moduleName(file))
 		return
 	}
 	needs := d.deps[file]
@@ -200,11 +200,11 @@ func (d *Drivers) loadWithParameters(file string, say Say) error {
 		return err
 	}
 	if isBadParameter(err) {
-		say("drivers: %s refuses %s (%v), and is loaded without parameters; correct kernel_args", module, strings.Join(given, " "), err)
+		say("drivers: %s rejected %s (%v); loading it without parameters; check kernel_args", module, strings.Join(given, " "), err)
 		return d.load(path, "")
 	}
 	for _, name := range unknownParameters(d.kernelLog(), module, given) {
-		say("drivers: %s has no parameter %s; correct kernel_args", module, name)
+		say("drivers: %s has no parameter %s; check kernel_args", module, name)
 	}
 	return err
 }

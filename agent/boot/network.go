@@ -79,9 +79,9 @@ func (n *Network) Up(ctx context.Context) (*Lease, error) {
 		cards := n.cards(ctx)
 		switch {
 		case len(cards) == 0:
-			n.tell("network: no network card found; is its driver in the boot image?")
+			n.tell("network: no NIC found; check that the boot image includes the NIC driver")
 		case !cards[0].first && n.BootMAC != "":
-			n.tell("network: the boot card, %s, was not found; are its driver and firmware in the boot image?", n.first())
+			n.tell("network: boot NIC %s not found; check that the boot image includes its driver and firmware", n.first())
 		}
 		for i, c := range cards {
 			if i == 1 && n.found != nil && n.reach(ctx, n.found, true) == nil {
@@ -103,11 +103,11 @@ func (n *Network) Up(ctx context.Context) (*Lease, error) {
 			}
 			role := ""
 			if c.HardwareAddr.String() == n.BootMAC {
-				role = ", booted from"
+				role = ", boot NIC"
 			}
 			n.tell("network: %s (%s%s): %v", c.Name, c.HardwareAddr, role, err)
 		}
-		n.tell("network: trying all cards again until one works")
+		n.tell("network: retrying on all NICs")
 	}
 	return nil, ctx.Err()
 }
@@ -116,7 +116,7 @@ func (n *Network) Up(ctx context.Context) (*Lease, error) {
 // card may still come up, or appear: some drivers take long.
 func (n *Network) try(ctx context.Context, c *card, early bool) (*Lease, error) {
 	if !c.link {
-		return nil, errors.New("no link; check its cable and switch port")
+		return nil, errors.New("no link; check the cable and switch port")
 	}
 	waits := otherWaits
 	if c.first {
@@ -137,12 +137,12 @@ func (n *Network) try(ctx context.Context, c *card, early bool) (*Lease, error) 
 	case err != nil:
 		advice := ""
 		if c.first {
-			advice = "; is the node running, and is a firewall or VLAN blocking it?"
+			advice = "; check that the node is running and not blocked by a firewall or VLAN"
 		}
-		err = fmt.Errorf("has address %s from %s, but no node answers there: %s (%w)%s", l.Address, l.origin(), strings.Join(n.Nodes, ", "), err, advice)
+		err = fmt.Errorf("has address %s from %s, but cannot reach any node: %s (%w)%s", l.Address, l.origin(), strings.Join(n.Nodes, ", "), err, advice)
 	case early && !c.first && !n.isNear(l):
 		// The claim code is only valid in the network that the machine booted in.
-		err = errors.New("a node answers there, but behind a router; giving the boot card more time")
+		err = errors.New("a node is reachable, but only through a router; waiting longer for the boot NIC")
 	default:
 		return l, nil
 	}
@@ -182,7 +182,7 @@ func (n *Network) look() []*card {
 	for _, c := range n.uplinks(all) {
 		if c.Flags&net.FlagUp == 0 {
 			if err := LinkUp(c.Name); err != nil {
-				n.tell("network: %s does not come up: %v", c.Name, err)
+				n.tell("network: failed to bring up %s: %v", c.Name, err)
 				continue
 			}
 		}

@@ -138,7 +138,7 @@ func (n *Network) configure(l *Lease) error {
 	}
 	if l.MTU != 0 {
 		if err := setMTU(l.Interface, l.MTU); err != nil {
-			n.tell("network: %s rejects the MTU of %d from the DHCP server (%v); ignoring it", l.Interface, l.MTU, err)
+			n.tell("network: %s: cannot set MTU %d from the DHCP server (%v); ignoring it", l.Interface, l.MTU, err)
 		}
 	}
 	if err := setAddress(l.Interface, l.Address.Addr()); err != nil {
@@ -161,7 +161,7 @@ func (n *Network) configure(l *Lease) error {
 			err = addRoute(l.Interface, r)
 		}
 		if err != nil && !errors.Is(err, syscall.EEXIST) {
-			n.tell("network: %s rejects the route %s from the DHCP server (%v); ignoring it", l.Interface, r, err)
+			n.tell("network: %s: cannot add route %s from the DHCP server (%v); ignoring it", l.Interface, r, err)
 		}
 	}
 	return nil

@@ -27,7 +27,7 @@ func (n *Network) reach(ctx context.Context, l *Lease, prove bool) error {
 	for _, node := range n.Nodes {
 		go func() { answers <- n.ask(ctx, l.Interface, node, prove) }()
 	}
-	err := errors.New("no node is known")
+	err := errors.New("no nodes are configured")
 	for range n.Nodes {
 		if err = <-answers; err == nil {
 			return nil
@@ -37,7 +37,7 @@ func (n *Network) reach(ctx context.Context, l *Lease, prove bool) error {
 	var broken *net.OpError
 	switch {
 	case errors.As(err, &silent) && silent.Timeout():
-		err = errors.New("no answer")
+		err = errors.New("timed out")
 	case errors.As(err, &broken):
 		err = broken.Err // without ports, which differ each time
 	}

@@ -28,7 +28,7 @@ func (n *Network) uplinks(cards []net.Interface) (tops []net.Interface) {
 	if u.Bond != "" && len(cards) > 0 {
 		bond, err := n.makeBond(cards)
 		if err != nil {
-			n.tell("network: cannot make the bond: %v", err)
+			n.tell("network: failed to create the bond: %v", err)
 			return nil
 		}
 		cards = []net.Interface{*bond}
@@ -36,7 +36,7 @@ func (n *Network) uplinks(cards []net.Interface) (tops []net.Interface) {
 	for _, c := range cards {
 		if u.MTU != 0 && c.MTU != u.MTU { // before the VLAN, which inherits it
 			if err := setMTU(c.Name, u.MTU); err != nil {
-				n.tell("network: %s rejects the MTU of %d (%v); ignoring it", c.Name, u.MTU, err)
+				n.tell("network: %s: cannot set MTU %d (%v); ignoring it", c.Name, u.MTU, err)
 			}
 		}
 		if u.VLAN == 0 {
@@ -45,7 +45,7 @@ func (n *Network) uplinks(cards []net.Interface) (tops []net.Interface) {
 		}
 		vlan, err := makeVLAN(c.Name, u.VLAN)
 		if err != nil {
-			n.tell("network: cannot put VLAN %d on %s: %v", u.VLAN, c.Name, err)
+			n.tell("network: failed to create VLAN %d on %s: %v", u.VLAN, c.Name, err)
 			continue
 		}
 		tops = append(tops, *vlan)
@@ -83,7 +83,7 @@ func (n *Network) makeBond(cards []net.Interface) (*net.Interface, error) {
 			continue
 		}
 		if err := errors.Join(switchLink(c.Name, false), set("slaves", "+"+c.Name)); err != nil {
-			n.tell("network: %s does not join the bond: %v", c.Name, err)
+			n.tell("network: failed to add %s to the bond: %v", c.Name, err)
 		}
 	}
 	return net.InterfaceByName(bondName)
@@ -133,5 +133,5 @@ func (l *Lease) origin() string {
 	if l.Server.IsValid() {
 		return l.Server.String()
 	}
-	return "the command line"
+	return "the kernel command line"
 }

@@ -16,9 +16,9 @@ func Reboot() error {
 // takes: the first process must not return.
 func RebootForever(say Say) {
 	for {
-		say("restarting the machine")
+		say("rebooting the machine")
 		if err := Reboot(); err != nil {
-			say("the kernel refused to restart: %v; power-cycle the machine", err)
+			say("failed to reboot: %v; power cycle the machine", err)
 		}
 		time.Sleep(10 * time.Second)
 	}

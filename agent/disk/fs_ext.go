@@ -25,13 +25,13 @@ const (
 	maxDepth     = 5 // of a tree of extents
 )
 
-var errExt = errors.New("the ext file system is damaged, or has features that are not known here")
+var errExt = errors.New("the ext filesystem is corrupt or uses unsupported features")
 
 // Ext reads the superblock.
 func (v *Volume) Ext() (*Ext, error) {
 	sb := v.at(1024, 1024)
 	if sb == nil || binary.LittleEndian.Uint16(sb[56:]) != 0xef53 {
-		return nil, errors.New("not an ext file system")
+		return nil, errors.New("not an ext filesystem")
 	}
 	log := binary.LittleEndian.Uint32(sb[24:])
 	e := &Ext{v: v, perGroup: binary.LittleEndian.Uint32(sb[40:]), inodeSize: 128, descSize: 32}
@@ -341,7 +341,7 @@ func (e *Ext) List(path string) ([]Entry, error) {
 		return nil, err
 	}
 	if !dir.folder() {
-		return nil, fmt.Errorf("%s is not a folder", path)
+		return nil, fmt.Errorf("%s is not a directory", path)
 	}
 	names, err := e.names(dir)
 	var list []Entry

@@ -24,9 +24,9 @@ type Extents struct {
 func (x *Extents) Add(from, start, n int64) error {
 	switch {
 	case from < x.end || start <= 0 || n <= 0 || from > maxBytes || start > maxBytes || n > maxBytes:
-		return errors.New("the list of its blocks is damaged")
+		return errors.New("the file's block map is corrupt")
 	case len(x.list) >= maxExtents:
-		return fmt.Errorf("it lies in more than %d pieces", maxExtents)
+		return fmt.Errorf("the file has more than %d extents", maxExtents)
 	}
 	x.list = x.UpTo(from)
 	x.end = from + n

@@ -34,7 +34,7 @@ func fatKind(v *Volume) string {
 	return "vfat"
 }
 
-var errNotFAT = errors.New("not a FAT file system")
+var errNotFAT = errors.New("not a FAT filesystem")
 
 // FAT checks the boot sector.
 func (v *Volume) FAT() (*FAT, error) {
@@ -269,12 +269,12 @@ func (f *FAT) ReadFile(path string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	if e.folder {
-		return nil, fmt.Errorf("%s is a folder", path)
+		return nil, fmt.Errorf("%s is a directory", path)
 	}
 	want := min(int64(e.size), limit)
 	b := f.chain(e.cluster, want)
 	if int64(len(b)) < want {
-		return b, fmt.Errorf("%s: %d of its %d bytes can be read", path, len(b), want)
+		return b, fmt.Errorf("%s: only %d of %d bytes are readable", path, len(b), want)
 	}
 	return b, nil
 }
@@ -286,7 +286,7 @@ func (f *FAT) Locate(path string) ([]Extent, error) {
 		return nil, err
 	}
 	if e.folder {
-		return nil, fmt.Errorf("%s is a folder", path)
+		return nil, fmt.Errorf("%s is a directory", path)
 	}
 	// The table is read at once. A read for each cluster would be 100,000 for an initramfs.
 	const maxTable = 8 << 20
@@ -296,7 +296,7 @@ func (f *FAT) Locate(path string) ([]Extent, error) {
 	size, c := int64(e.size), f.valid(e.cluster)
 	for from := int64(0); from < size; from += f.cluster {
 		if c == 0 {
-			return nil, fmt.Errorf("%s: %d of its %d bytes can be read", path, from, size)
+			return nil, fmt.Errorf("%s: only %d of %d bytes are readable", path, from, size)
 		}
 		if err := found.Add(from, f.data+int64(c-2)*f.cluster, min(f.cluster, size-from)); err != nil {
 			return nil, err
@@ -319,7 +319,7 @@ func (f *FAT) List(path string) ([]Entry, error) {
 		return nil, err
 	}
 	if !e.folder {
-		return nil, fmt.Errorf("%s is not a folder", path)
+		return nil, fmt.Errorf("%s is not a directory", path)
 	}
 	var list []Entry
 	for _, e := range f.folder(e.cluster) {

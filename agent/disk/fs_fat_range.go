@@ -19,7 +19,7 @@ func (f *FAT) ReadRange(path string, offset, n int64) ([]byte, error) {
 	}
 	b := f.chain(c, offset+n)
 	if int64(len(b)) < offset+n {
-		return nil, fmt.Errorf("%s cannot be read to its end", path)
+		return nil, fmt.Errorf("%s: unexpected end of file", path)
 	}
 	return b[offset:], nil
 }

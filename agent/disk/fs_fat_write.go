@@ -49,7 +49,7 @@ func MakeFAT(size, sector int, hidden uint32, label string, serial uint32, files
 	dataStart := 1 + 2*fatSectors + rootSectors
 	clusters := (total - dataStart) / cluster
 	if clusters < 1 || cluster > 128 || (bits == 16) != (clusters >= fatClusters12) {
-		return nil, fmt.Errorf("a volume of %d bytes in sectors of %d cannot be FAT%d", size, sector, bits)
+		return nil, fmt.Errorf("cannot format a %d-byte volume with %d-byte sectors as FAT%d", size, sector, bits)
 	}
 
 	vol := make([]byte, size)
@@ -173,7 +173,7 @@ func (f *fatVolume) add(number int, file File) error {
 	}
 	need := (len(file.Data) + f.cluster - 1) / f.cluster
 	if f.next+need > f.clusters+2 {
-		return fmt.Errorf("%s: %d bytes do not fit on the volume", file.Name, len(file.Data))
+		return fmt.Errorf("%s: not enough space on the volume for %d bytes", file.Name, len(file.Data))
 	}
 	first := 0
 	if need > 0 {

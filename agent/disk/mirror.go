@@ -66,7 +66,7 @@ func (m Mirror) Size() int64 { return max(m.Partition>>20-1, 0) << 20 }
 func (m Mirror) Metadata(half int) (off int64, data []byte, err error) {
 	switch {
 	case m.Name == "" || len(anyHost+m.Name) > mdCreated-mdName:
-		return 0, nil, fmt.Errorf("an array cannot have the name %q", m.Name)
+		return 0, nil, fmt.Errorf("invalid array name %q", m.Name)
 	case m.Size() == 0:
 		return 0, nil, fmt.Errorf("a partition of %d bytes is too small for an array", m.Partition)
 	case m.bytesPerBit() > math.MaxUint32:

@@ -87,7 +87,7 @@ func ReadTable(r io.ReaderAt, size int64, sector int) (*Table, error) {
 	}
 	t := &Table{Sector: sector}
 	if sector < 512 || sector > 65536 || sector&(sector-1) != 0 {
-		return t, fmt.Errorf("a disk cannot have sectors of %d bytes", sector)
+		return t, fmt.Errorf("invalid sector size %d", sector)
 	}
 	if size < 2*int64(sector) || size > maxBytes {
 		return t, nil
@@ -117,7 +117,7 @@ func ReadTable(r io.ReaderAt, size int64, sector int) (*Table, error) {
 		if e.first == 1 {
 			err = t.readGPT(r, size)
 		} else {
-			err = damaged("its protective entry begins at sector %d, not 1", e.first)
+			err = damaged("the protective MBR entry starts at sector %d instead of 1", e.first)
 		}
 		if err == nil {
 			return t, nil

@@ -77,7 +77,7 @@ var firstBootIDs = []GUID{
 
 // ErrFull says that the table has no entry left for the first-boot data. The image is valid and
 // can be written without it.
-var ErrFull = errors.New("no entry is left for the first-boot data")
+var ErrFull = errors.New("no free partition entry for the first-boot data")
 
 // Fit makes the table that an image gets on a disk: fitted to the disk's size, with the partition
 // that grows and the one for the first-boot data. head is the start of the image and t its table.
@@ -91,7 +91,7 @@ func Fit(head []byte, t *Table, w Target) (*Fitted, error) {
 	case t.Kind == "mbr":
 		return f, f.fitMBR(t, w)
 	}
-	return f, errors.New("the image has neither a GPT nor a boot record with partitions: not a disk image")
+	return f, errors.New("not a disk image: no GPT or MBR partition table found")
 }
 
 // room checks that the partition can become GrowTo bytes long where it is.
@@ -104,13 +104,13 @@ func (t *Table) room(w Target) error {
 	end := p.Start + w.GrowTo
 	switch {
 	case t.Kind == "mbr" && (p.Number > 4 || p.Extended()):
-		return fmt.Errorf("partition %d cannot grow: it is an extended or logical partition", p.Number)
+		return fmt.Errorf("cannot grow partition %d: it is an extended or logical partition", p.Number)
 	case w.GrowTo < p.Size || w.GrowTo%int64(t.Sector) != 0 || end > w.Seed:
-		return fmt.Errorf("partition %d has %d bytes and cannot grow to %d on this disk", p.Number, p.Size, w.GrowTo)
+		return fmt.Errorf("cannot grow partition %d from %d to %d bytes on this disk", p.Number, p.Size, w.GrowTo)
 	}
 	for _, other := range t.Partitions {
 		if other.Number != p.Number && other.Label != SeedName && other.Start >= p.Start && other.Start < end {
-			return fmt.Errorf("partition %d cannot grow: partition %d follows it", p.Number, other.Number)
+			return fmt.Errorf("cannot grow partition %d: it is followed by partition %d", p.Number, other.Number)
 		}
 	}
 	return nil
@@ -128,7 +128,7 @@ func (f *Fitted) fitGPT(t *Table, w Target) error {
 	g.primary()
 	table := g.entryOffset() + int64(len(g.entries))
 	if table > int64(len(f.Head)) {
-		return fmt.Errorf("the entries of the GPT end at byte %d, beyond the image's first %d bytes", table, len(f.Head))
+		return fmt.Errorf("the GPT entries end at byte %d, beyond the first %d bytes of the image", table, len(f.Head))
 	}
 
 	slot, esp, root, lastStart := -1, -1, -1, uint64(0)
@@ -147,7 +147,7 @@ func (f *Fitted) fitGPT(t *Table, w Target) error {
 			return fmt.Errorf("partition %d spans sectors %d to %d, outside the image", i+1, e.first, e.last)
 		}
 		if e.first*sector < uint64(table) {
-			return fmt.Errorf("partition %d begins at sector %d, within the partition table", i+1, e.first)
+			return fmt.Errorf("partition %d starts at sector %d and overlaps the partition table", i+1, e.first)
 		}
 		f.windows = f.windows || e.kind == typeReserved || e.kind == typeBasicData // some Windows images have no reserved partition
 		if e.kind == TypeESP && esp < 0 {
@@ -170,7 +170,7 @@ func (f *Fitted) fitGPT(t *Table, w Target) error {
 	case w.GrowLast && root >= 0:
 		g.setLast(root, seed.first-1)
 	case w.GrowLast:
-		f.Notes = append(f.Notes, "the image's last partition is not a Linux partition and is not grown")
+		f.Notes = append(f.Notes, "not growing the image's last partition: it is not a Linux partition")
 	}
 	if !w.NoSeed {
 		if slot < 0 {
@@ -220,7 +220,7 @@ func (g *gpt) addFence(w Target, seed uint64) error {
 	perMiB := 1 << 20 / uint64(g.sector)
 	fence.last = (fence.first/perMiB+1)*perMiB - 1
 	if slot < 0 || fence.last >= seed {
-		return errors.New("the image's GPT has no room for the partition that keeps its root from growing")
+		return errors.New("the image's GPT has no room for the placeholder partition that limits the root partition size")
 	}
 	g.setEntry(slot, fence)
 	return nil
@@ -254,7 +254,7 @@ func (f *Fitted) fixProtective(sectors uint64) {
 		case e.kind == mbrProtective && at < 0:
 			at = i
 		case e.kind != 0:
-			f.Notes = append(f.Notes, "the image has a hybrid boot record, which is left unchanged")
+			f.Notes = append(f.Notes, "leaving the image's hybrid MBR unchanged")
 			return
 		}
 	}
@@ -271,7 +271,7 @@ func (f *Fitted) fitMBR(t *Table, w Target) error {
 	sector := int64(t.Sector)
 	seed := mbrEntry{kind: mbrFAT16LBA, first: uint32(w.Seed / sector), count: uint32(SeedBytes / sector)}
 	if w.Seed < w.Image {
-		return errors.New("the image is larger than an MBR can address; it needs a GPT")
+		return errors.New("the image is too large for an MBR partition table; GPT is required")
 	}
 	slot, root, lastStart := -1, -1, uint32(0)
 	for i := range 4 {
@@ -285,7 +285,7 @@ func (f *Fitted) fitMBR(t *Table, w Target) error {
 			}
 			continue
 		case e.first == 0:
-			return fmt.Errorf("partition %d begins at sector 0, with the boot record: this is an image of a CD, or of a file system", i+1)
+			return fmt.Errorf("partition %d starts at sector 0 and overlaps the MBR: this is an ISO or filesystem image, not a disk image", i+1)
 		case e.end() > uint64(w.Image/sector):
 			return fmt.Errorf("partition %d ends at sector %d, outside the image", i+1, e.end())
 		}
@@ -301,7 +301,7 @@ func (f *Fitted) fitMBR(t *Table, w Target) error {
 		}
 	}
 	if lastStart == 0 {
-		return errors.New("the image has no partitions: not a disk image")
+		return errors.New("not a disk image: no partitions found")
 	}
 	switch {
 	case w.Grow != 0:
@@ -312,11 +312,11 @@ func (f *Fitted) fitMBR(t *Table, w Target) error {
 	case w.GrowLast && root >= 0:
 		setMBRCount(f.Head, root, seed.first-mbrPartition(f.Head, root).first)
 	case w.GrowLast:
-		f.Notes = append(f.Notes, "the image's last partition is not a primary Linux partition and is not grown")
+		f.Notes = append(f.Notes, "not growing the image's last partition: it is not a primary Linux partition")
 	}
 	if !w.NoSeed {
 		if slot < 0 {
-			return fmt.Errorf("all four primary partitions of the image's boot record are taken: %w", ErrFull)
+			return fmt.Errorf("all four primary partitions in the image's MBR are in use: %w", ErrFull)
 		}
 		setMBRPartition(f.Head, slot, seed)
 	}

@@ -42,39 +42,39 @@ type gpt struct {
 // parseGPT reads the header in sector lba, and its entries, and checks both.
 func parseGPT(r io.ReaderAt, lba, sectors uint64, sector int) (*gpt, error) {
 	if lba == 0 || lba >= sectors {
-		return nil, damaged("sector %d, where a GPT header would be, lies outside the disk", lba)
+		return nil, damaged("the GPT header location (sector %d) is outside the disk", lba)
 	}
 	h, err := readAt(r, int64(lba)*int64(sector), sector)
 	if err != nil {
 		return nil, err
 	}
 	if string(h[:8]) != gptMagic {
-		return nil, damaged("there is no GPT header in sector %d", lba)
+		return nil, damaged("no GPT header found in sector %d", lba)
 	}
 	le := binary.LittleEndian
 	if n := le.Uint32(h[gptHeaderSize:]); n < gptMinHeader || n > uint32(sector) {
-		return nil, damaged("the GPT header in sector %d says that it has %d bytes", lba, n)
+		return nil, damaged("the GPT header in sector %d has an invalid size of %d bytes", lba, n)
 	}
 	if headerCRC(h) != le.Uint32(h[gptHeaderCRC:]) {
-		return nil, damaged("the checksum of the GPT header in sector %d does not match", lba)
+		return nil, damaged("GPT header checksum mismatch in sector %d", lba)
 	}
 	if at := le.Uint64(h[gptMyLBA:]); at != lba {
-		return nil, damaged("the GPT header in sector %d was made for sector %d", lba, at)
+		return nil, damaged("the GPT header in sector %d lists its own location as sector %d", lba, at)
 	}
 	count, size, first := le.Uint32(h[gptEntryCount:]), le.Uint32(h[gptEntrySize:]), le.Uint64(h[gptEntryLBA:])
 	if size < 128 || size > 4096 || size&(size-1) != 0 || count == 0 || uint64(count)*uint64(size) > maxEntries {
-		return nil, damaged("the GPT header in sector %d has %d entries of %d bytes", lba, count, size)
+		return nil, damaged("the GPT header in sector %d has an invalid entry array (%d entries of %d bytes)", lba, count, size)
 	}
 	length := int(count * size)
 	if first < 2 || first >= sectors || (sectors-first)*uint64(sector) < uint64(length) {
-		return nil, damaged("the entries of the GPT header in sector %d lie outside the disk, at sector %d", lba, first)
+		return nil, damaged("the GPT header in sector %d points to entries outside the disk (sector %d)", lba, first)
 	}
 	g := &gpt{sector: sector, header: h, size: int(size)}
 	if g.entries, err = readAt(r, int64(first)*int64(sector), length); err != nil {
 		return nil, err
 	}
 	if crc32.ChecksumIEEE(g.entries) != le.Uint32(h[gptEntriesCRC:]) {
-		return nil, damaged("the checksum of the entries of the GPT header in sector %d does not match", lba)
+		return nil, damaged("partition entry checksum mismatch for the GPT header in sector %d", lba)
 	}
 	return g, nil
 }
@@ -221,7 +221,7 @@ func NewGPT(size, sector int64, id GUID, bootCode []byte, parts []Partition) (*F
 	table := int64(1+g.entrySectors()) * sector
 	for i, p := range parts {
 		if p.Kind == (GUID{}) || p.Start%sector != 0 || p.Size%sector != 0 || p.Start < sector+table || p.End() > size-table {
-			return nil, fmt.Errorf("partition %s needs a type and whole sectors between the two tables", p.Label)
+			return nil, fmt.Errorf("partition %s must have a type, be sector-aligned and fit between the primary and backup GPT", p.Label)
 		}
 		g.setEntry(i, gptEntry{kind: p.Kind, unique: p.Unique, name: p.Label, first: uint64(p.Start / sector), last: uint64(p.End()/sector - 1)})
 	}

@@ -34,7 +34,7 @@ func (t *Table) Rearrange(w io.WriterAt, first []byte, size int64, parts []Parti
 	f.put()
 	f.fixProtective(f.sectors)
 	if len(f.Notes) > 0 {
-		return errors.New("the disk has a hybrid boot record")
+		return errors.New("the disk has a hybrid MBR")
 	}
 	// Boards keep their firmware between the header and the entries.
 	_, headerErr := w.WriteAt(f.Head[:2*sector], 0)

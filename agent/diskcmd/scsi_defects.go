@@ -56,7 +56,7 @@ func defectHeader(d SCSI, cdb []byte, size int) ([]byte, error) {
 		return nil, err
 	}
 	if n < size {
-		return nil, errors.New("the answer is cut short")
+		return nil, errors.New("truncated response")
 	}
 	return header, nil
 }
@@ -65,7 +65,7 @@ func countDefects(flags byte, listBytes uint32) (uint64, error) {
 	format := flags & defectsFormat
 	switch {
 	case flags&(defectsPrimary|defectsGrown) != defectsGrown:
-		return 0, errors.New("the answer is another list")
+		return 0, errors.New("the disk returned the wrong defect list")
 	case listBytes == 0:
 		return 0, nil
 	case format == formatShortBlock && listBytes%4 == 0:
@@ -73,5 +73,5 @@ func countDefects(flags byte, listBytes uint32) (uint64, error) {
 	case format < formatOfVendor && listBytes%8 == 0:
 		return uint64(listBytes / 8), nil
 	}
-	return 0, fmt.Errorf("the list has %d bytes in format %d, which cannot be counted", listBytes, format)
+	return 0, fmt.Errorf("cannot count the entries in a %d-byte defect list with format %d", listBytes, format)
 }

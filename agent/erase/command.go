@@ -62,7 +62,7 @@ func (c *command) erase(ctx context.Context) error {
 	}
 	// After a sanitize has failed, a disk takes no markers until another one has succeeded.
 	if last.state == sanitizeFailed && !c.jobs[0].readable() {
-		c.opt.Logf("an earlier sanitize of %s has failed; repeating it, so that markers can be written", c.jobs[0].Name)
+		c.opt.Logf("an earlier sanitize of %s failed; repeating it so that verification markers can be written", c.jobs[0].Name)
 		if err := c.issue(ctx); err != nil {
 			return err
 		}

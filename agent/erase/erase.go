@@ -138,7 +138,7 @@ func outcome(ctx context.Context, results []wire.DiskErasure, failing []wire.Dis
 	}
 	return &wire.TaskError{
 		Code:    code,
-		Message: fmt.Sprintf("%d of %d disks are not erased: %s", len(problems), len(results), problems[0]),
+		Message: fmt.Sprintf("failed to erase %d of %d disks: %s", len(problems), len(results), problems[0]),
 		Details: strings.Join(problems[1:], ". "),
 		Failing: failing,
 	}

@@ -21,7 +21,7 @@ type refusedError struct {
 }
 
 // errFellBack means that an earlier boot has given up on the command.
-var errFellBack = errors.New("the fallback has begun")
+var errFellBack = errors.New("fell back to overwriting")
 
 func (d Disk) hasFallback() bool { return d.Plan.Fallback == wire.CommandOverwrite }
 
@@ -65,7 +65,7 @@ func (j *job) turnToFallback(status string) {
 	if j.fellBack() {
 		return
 	}
-	j.opt.Logf("%s does not carry out %s (%s); overwriting it, as the plan allows", j.Name, j.Plan.Command, status)
+	j.opt.Logf("%s failed to run %s (%s); falling back to overwriting, as the plan allows", j.Name, j.Plan.Command, status)
 	j.Before = wire.DiskErasure{}
 	j.row.restart()
 	j.row.change(func(e *wire.DiskErasure) { e.Command, e.Status = j.Plan.Fallback, status })

@@ -71,12 +71,12 @@ func (j *job) keptBefore() error {
 func (j *job) finish(err error) {
 	if j.Device != nil {
 		if err := j.Device.Reread(); err != nil {
-			j.opt.Logf("the kernel keeps the old partition table of %s for now: %v", j.Name, err)
+			j.opt.Logf("the kernel failed to reread the partition table of %s: %v", j.Name, err)
 		}
 	}
 	ran := j.row.command()
 	if err == nil {
-		j.opt.Logf("%s is erased (%s)", j.Name, ran)
+		j.opt.Logf("erased %s (%s)", j.Name, ran)
 		j.row.end(wire.EraseDone, "")
 		return
 	}

@@ -24,7 +24,7 @@ func (j *job) overwrite(ctx context.Context) error {
 	}
 	from := j.resumeAt(m)
 	if from > 0 {
-		j.opt.Logf("the overwrite of %s continues at byte %d", j.Name, from)
+		j.opt.Logf("resuming the overwrite of %s at byte %d", j.Name, from)
 		j.row.enter(wire.EraseRunning, len(m.places))
 		j.flushed(from)
 	} else if err := j.plant(ctx, m); err != nil {

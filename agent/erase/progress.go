@@ -134,7 +134,7 @@ func summary(disks []wire.DiskErasure) string {
 		case final(d.State):
 			failed++
 		case d.StillSeconds > 0:
-			stuck = fmt.Sprintf("; disk %s has stood at %.0f %% for %s", d.Disk, d.Percentage, roughly(d.StillSeconds))
+			stuck = fmt.Sprintf("; disk %s stuck at %.0f%% for %s", d.Disk, d.Percentage, roughly(d.StillSeconds))
 		}
 		left = max(left, d.SecondsLeft)
 	}

@@ -34,11 +34,11 @@ func CheckReach(disks []Disk, detached []wire.DetachedNamespace) error {
 		}
 		_, all, err := d.Drive.protocol.(*nvme).namespaces()
 		if err != nil {
-			return fmt.Errorf("%s of %s takes every namespace of its device, and they cannot be listed (%w)", d.Plan.Command, d.Name, err)
+			return fmt.Errorf("%s of %s would erase all namespaces on the device, but listing them failed (%w)", d.Plan.Command, d.Name, err)
 		}
 		for _, number := range all {
 			if !slices.Contains(approved, number) {
-				return fmt.Errorf("%s of %s would also erase namespace %d of its device, which the plan does not erase in this way", d.Plan.Command, d.Name, number)
+				return fmt.Errorf("%s of %s would also erase namespace %d on the same device, which is not approved for this erase command", d.Plan.Command, d.Name, number)
 			}
 		}
 	}
@@ -53,7 +53,7 @@ func approvedWith(d Disk, disks []Disk, detached []wire.DetachedNamespace) ([]ui
 			continue
 		}
 		if !isSanitize(d.Plan.Command) && other.Plan.LogicalSector != d.Plan.LogicalSector {
-			return nil, fmt.Errorf("a format of %s would change the sector size of %s", d.Name, other.Name)
+			return nil, fmt.Errorf("formatting %s would change the sector size of %s", d.Name, other.Name)
 		}
 		numbers = append(numbers, other.Drive.protocol.(*nvme).namespace)
 	}

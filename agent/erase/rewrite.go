@@ -26,7 +26,7 @@ func (j *job) verifyCommand(ctx context.Context) error {
 	if err := j.judge(m, j.countReadable(ctx, m)); err != nil {
 		return err
 	}
-	j.opt.Logf("%s cannot be read after its %s until it is written; writing zeros to all of it", j.Name, j.Plan.Command)
+	j.opt.Logf("%s is unreadable after %s until it is rewritten; filling the disk with zeros", j.Name, j.Plan.Command)
 	err := j.zeroFrom(ctx, j.resumeAt(m))
 	if ctx.Err() != nil {
 		return errors.New("is not verified: the task was stopped, and it cannot be read until all of it is written; retry")

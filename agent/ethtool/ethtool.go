@@ -73,7 +73,7 @@ func text(field []byte) string {
 }
 
 // ErrNoFlag means that the driver has no private flag of that name.
-var ErrNoFlag = errors.New("the driver has no such flag")
+var ErrNoFlag = errors.New("the driver does not support this flag")
 
 // Flag reports whether one of the driver's private flags is on.
 func Flag(card, name string) (bool, error) {

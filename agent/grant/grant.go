@@ -26,7 +26,7 @@ const (
 
 // ErrEnded means that a grant has expired. The node issues a new one as long as the approval is
 // valid.
-var ErrEnded = errors.New("the grant has expired")
+var ErrEnded = errors.New("the approval grant expired")
 
 // Checker opens the grants for one machine.
 type Checker struct {
@@ -44,13 +44,13 @@ func NewChecker(v *pin.Verifier) *Checker { return &Checker{verify: v} }
 func (c *Checker) Open(signed *wire.SignedGrant, machineID string) (g wire.Grant, allowed func() error, err error) {
 	received := c.verify.Now()
 	if signed == nil {
-		return g, nil, errors.New("the grant is not signed")
+		return g, nil, errors.New("the approval grant is not signed")
 	}
 	if err := c.checkSignature(*signed); err != nil {
 		return g, nil, err
 	}
 	if err := json.Unmarshal(signed.Payload, &g); err != nil {
-		return g, nil, fmt.Errorf("the grant cannot be read: %w", err)
+		return g, nil, fmt.Errorf("cannot parse the approval grant: %w", err)
 	}
 	if err := c.check(g, machineID, received); err != nil {
 		return g, nil, err
@@ -67,18 +67,18 @@ func (c *Checker) Open(signed *wire.SignedGrant, machineID string) (g wire.Grant
 func (c *Checker) checkSignature(s wire.SignedGrant) error {
 	leaf, err := x509.ParseCertificate(s.Certificate)
 	if err != nil {
-		return fmt.Errorf("the certificate of the grant's key cannot be read: %w", err)
+		return fmt.Errorf("cannot parse the signing certificate of the approval grant: %w", err)
 	}
 	ca, err := x509.ParseCertificate(s.CA)
 	if err != nil {
-		return fmt.Errorf("the certificate of the grant's authority cannot be read: %w", err)
+		return fmt.Errorf("cannot parse the CA certificate of the approval grant: %w", err)
 	}
 	if err := c.verify.VerifyChain([]*x509.Certificate{leaf, ca}, pin.Grant); err != nil {
-		return fmt.Errorf("the grant's key is not the cluster's: %w", err)
+		return fmt.Errorf("the approval grant was not signed by this cluster: %w", err)
 	}
 	key, ok := leaf.PublicKey.(ed25519.PublicKey)
 	if !ok || !ed25519.Verify(key, wire.GrantMessage(s.Payload), s.Signature) {
-		return errors.New("the grant does not match the cluster's signature: it was altered in transit")
+		return errors.New("invalid signature: the approval grant was modified in transit")
 	}
 	return nil
 }
@@ -88,24 +88,24 @@ func (c *Checker) check(g wire.Grant, machineID string, now time.Time) error {
 	issued, life := time.Unix(g.Issued, 0), time.Duration(g.Lifetime)*time.Second
 	switch {
 	case g.Cluster != c.verify.Pin().Cluster():
-		return fmt.Errorf("the grant is for cluster %.40q, and this machine was booted for %s", g.Cluster, c.verify.Pin().Cluster())
+		return fmt.Errorf("the approval grant is for cluster %.40q, but this machine was booted by cluster %s", g.Cluster, c.verify.Pin().Cluster())
 	case machineID == "" || g.MachineID != machineID || g.Plan.MachineID != machineID:
-		return fmt.Errorf("the grant is for machine %.40q, and this is %.40q", g.MachineID, machineID)
+		return fmt.Errorf("the approval grant is for machine %.40q, but this machine is %.40q", g.MachineID, machineID)
 	case g.InventoryHash == "" || g.InventoryHash != g.Plan.InventoryHash:
-		return errors.New("the grant and its plan name different hardware")
+		return errors.New("the approval grant and its plan refer to different hardware")
 	case g.TaskID == "" || g.Generation == 0 || g.PlanHash != g.Plan.Hash():
-		return errors.New("the grant does not match its plan")
+		return errors.New("the approval grant does not match its plan")
 	case life <= 0 || life > maxLife:
-		return fmt.Errorf("the grant has an invalid lifetime of %s", life)
+		return fmt.Errorf("the approval grant has an invalid lifetime of %s", life)
 	case issued.After(now.Add(ahead)):
-		return fmt.Errorf("the grant is dated %s, in the future: the clocks of two nodes differ too much", issued.UTC().Format(time.DateTime))
+		return fmt.Errorf("the approval grant is dated in the future (%s): the node clocks are out of sync", issued.UTC().Format(time.DateTime))
 	case !now.Before(issued.Add(life)):
-		return fmt.Errorf("the grant issued at %s has expired", issued.UTC().Format(time.DateTime))
+		return fmt.Errorf("the approval grant issued at %s has expired", issued.UTC().Format(time.DateTime))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if g.Epoch < c.epoch {
-		return fmt.Errorf("the grant is from epoch %d, but the cluster is now in epoch %d", g.Epoch, c.epoch)
+		return fmt.Errorf("the approval grant is from epoch %d, but the cluster is now in epoch %d", g.Epoch, c.epoch)
 	}
 	c.epoch = g.Epoch
 	return nil

@@ -65,7 +65,7 @@ func (r *Reader) disks(ctx context.Context, disks []wire.Disk) []wire.DiskHealth
 		if !q.silent {
 			r.await(asking, q)
 		}
-		h := unknownDisk("it does not answer questions about its health")
+		h := unknownDisk("the disk did not respond to health queries")
 		if !q.silent {
 			h = q.answer
 		}
@@ -123,15 +123,15 @@ func (r *Reader) ask(ctx context.Context, d wire.Disk) wire.DiskHealth {
 	case inventory.Sanitizing(d):
 		return unknownDisk(d.Contents.Unreadable)
 	case offer.Remote:
-		return unknownDisk("it is not in this machine")
+		return unknownDisk("the disk is not local to this machine")
 	case d.Transport == "usb":
-		return unknownDisk("it is behind a USB bridge, and some of those hang when asked")
+		return unknownDisk("USB disks are not queried because some USB bridges hang")
 	case !isNVMe && !strings.HasPrefix(d.Name, "sd"):
-		return unknownDisk("this kind of disk does not tell its health")
+		return unknownDisk("this disk type does not report health data")
 	}
 	dev, err := r.open(d.Name)
 	if err != nil {
-		return unknownDisk("it cannot be opened (" + err.Error() + ")")
+		return unknownDisk("cannot open the disk (" + err.Error() + ")")
 	}
 	defer func() { _ = dev.Close() }()
 
@@ -145,7 +145,7 @@ func (r *Reader) ask(ctx context.Context, d wire.Disk) wire.DiskHealth {
 		h = scsiHealth(disk, d)
 	}
 	if offer.RAID != "" && h.Grade != wire.GradeBad {
-		h.Grade, h.Reason = wire.GradeUnknown, "it is a volume of a RAID controller ("+offer.RAID+"), which hides the health of its disks"
+		h.Grade, h.Reason = wire.GradeUnknown, "the disk is a hardware RAID volume ("+offer.RAID+"), so the health of the physical disks is not visible"
 	}
 	return h
 }
@@ -155,7 +155,7 @@ func unknownDisk(reason string) wire.DiskHealth {
 }
 
 func refusedDisk(err error) wire.DiskHealth {
-	return unknownDisk("it does not tell its health (" + err.Error() + ")")
+	return unknownDisk("cannot read health data (" + err.Error() + ")")
 }
 
 // guarded sends no command once its context has ended: the disk may be about to be erased.

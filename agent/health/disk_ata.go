@@ -21,15 +21,15 @@ func ataHealth(d diskcmd.SCSI, rotational bool) wire.DiskHealth {
 	var e evidence
 	switch {
 	case !id.Bit(82, 0):
-		e.doubt("it has no SMART")
+		e.doubt("SMART is not supported")
 	case !id.Bit(85, 0):
-		e.doubt("its SMART is switched off")
+		e.doubt("SMART is disabled")
 	default:
 		e.ataStatus(d)
 		var selfTest byte
 		disk.attributes, selfTest, err = readSMARTData(d)
 		if err != nil {
-			e.doubt("its SMART attributes cannot be read (" + err.Error() + ")")
+			e.doubt("cannot read SMART attributes (" + err.Error() + ")")
 		}
 		if ataSelfTestFailed(d, id, selfTest) {
 			e.fault(selfTestFailed)
@@ -37,10 +37,10 @@ func ataHealth(d diskcmd.SCSI, rotational bool) wire.DiskHealth {
 	}
 	disk.statistics, err = readStatistics(d, id)
 	if err != nil {
-		e.doubt("its device statistics cannot be read (" + err.Error() + ")")
+		e.doubt("cannot read device statistics (" + err.Error() + ")")
 	}
 	if len(disk.attributes) == 0 && disk.statistics.uncorrectable == nil {
-		e.doubt("it gives no count of errors")
+		e.doubt("the disk reports no error counters")
 	}
 
 	e.Celsius, e.PowerOnHours = disk.celsius(), disk.hours()
@@ -67,11 +67,11 @@ func (e *evidence) ataStatus(d diskcmd.SCSI) {
 	answer := status.LBA & 0xffff00
 	switch {
 	case err != nil:
-		e.doubt("its SMART status cannot be read (" + err.Error() + ")")
+		e.doubt("cannot read SMART status (" + err.Error() + ")")
 	case answer == failing:
 		e.fault("it predicts its own failure")
 	case answer != diskcmd.SMARTSignature:
-		e.doubt("its SMART status cannot be read (the answer is neither yes nor no)")
+		e.doubt("cannot read SMART status (invalid response)")
 	}
 }
 
@@ -146,7 +146,7 @@ func (d ataDisk) reconcile(id byte, attribute, statistic *uint64, e *evidence) *
 	case *attribute > 0 && !d.flash:
 		return attribute
 	}
-	e.doubt(fmt.Sprintf("its counters conflict: SMART attribute %d is %d, but its device statistics say %d",
+	e.doubt(fmt.Sprintf("inconsistent counters: SMART attribute %d is %d, but the device statistics report %d",
 		id, *attribute, *statistic))
 	return nil
 }
@@ -164,7 +164,7 @@ func (d ataDisk) judgeWear(e *evidence) {
 	case makers != nil:
 		e.wear(*makers)
 	case standard != nil:
-		e.doubt("it gives its wear as 255 %, which some disks do whatever their state")
+		e.doubt("the wear level is 255%, which some disks report regardless of actual wear")
 	}
 }
 

@@ -37,7 +37,7 @@ func readSMARTData(d diskcmd.SCSI) (map[byte]attribute, byte, error) {
 		return nil, 0, err
 	}
 	if diskcmd.Checksum(data) != 0 {
-		return nil, 0, errors.New("their checksum is wrong")
+		return nil, 0, errors.New("checksum mismatch")
 	}
 	attributes := map[byte]attribute{}
 	for i := range count {
@@ -140,5 +140,5 @@ func (d ataDisk) isCount(id byte, a attribute) bool {
 }
 
 func unclearAttribute(id byte, raw uint64) string {
-	return fmt.Sprintf("its SMART attribute %d is %d, which may or may not count errors on this model", id, raw)
+	return fmt.Sprintf("SMART attribute %d is %d, but may not be an error counter on this model", id, raw)
 }

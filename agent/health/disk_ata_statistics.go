@@ -89,7 +89,7 @@ func readStatisticsPages(d diskcmd.SCSI, read logReader) (statistics, error) {
 	}
 	listed := list[9 : 9+int(list[8])]
 	if list[2] != statisticsList || len(listed) == 0 {
-		return statistics{}, errors.New("their list of pages is garbled")
+		return statistics{}, errors.New("invalid page list")
 	}
 
 	var s statistics
@@ -105,7 +105,7 @@ func readStatisticsPages(d diskcmd.SCSI, read logReader) (statistics, error) {
 		case page[2] == number:
 			s.take(number, page)
 		case !isAll(page, 0): // some disks list pages that they leave empty
-			failure = fmt.Errorf("the answer is not page %d", number)
+			failure = fmt.Errorf("unexpected response for page %d", number)
 		}
 	}
 	return s, failure

@@ -26,7 +26,7 @@ func nvmeHealth(d diskcmd.NVMe) wire.DiskHealth {
 		return refusedDisk(err)
 	}
 	if isAll(log, 0) || isAll(log, 0xff) {
-		return unknownDisk("its SMART log is empty")
+		return unknownDisk("the SMART log is empty")
 	}
 	warnings, spare, leastSpare, used := log[0], log[3], log[4], int(log[5])
 	kelvin := int(binary.LittleEndian.Uint16(log[1:]))

@@ -36,7 +36,7 @@ func scsiHealth(d diskcmd.SCSI, disk wire.Disk) wire.DiskHealth {
 	needed := func(page byte, code uint16) []byte {
 		p, err := log.parameter(page, code)
 		if err != nil {
-			e.doubt(fmt.Sprintf("its log page 0x%02x cannot be read (%v)", page, err))
+			e.doubt(fmt.Sprintf("cannot read log page 0x%02x (%v)", page, err))
 		}
 		return p
 	}
@@ -59,7 +59,7 @@ func scsiHealth(d diskcmd.SCSI, disk wire.Disk) wire.DiskHealth {
 	case err == nil:
 		e.replacedSectors(defects, !disk.Rotational)
 	case disk.Rotational: // flash need not keep such a list
-		e.doubt("its list of grown defects cannot be read (" + err.Error() + ")")
+		e.doubt("cannot read the grown defect list (" + err.Error() + ")")
 	}
 	e.Celsius, e.PowerOnHours = log.celsius(), log.hours(disk.Vendor)
 	return e.health()
@@ -69,7 +69,7 @@ func scsiHealth(d diskcmd.SCSI, disk wire.Disk) wire.DiskHealth {
 func (e *evidence) scsiException(p []byte) {
 	const warning, prediction = 0x0b, 0x5d
 	if len(p) < 2 {
-		e.doubt("it does not tell whether it expects to fail")
+		e.doubt("the disk does not report a failure prediction status")
 		return
 	}
 	code := fmt.Sprintf("(sense %02x/%02x)", p[0], p[1])
@@ -82,7 +82,7 @@ func (e *evidence) scsiException(p []byte) {
 	case p[0] == warning:
 		e.fault("it reports a warning " + code)
 	default:
-		e.doubt("it reports a state that has no known meaning " + code)
+		e.doubt("the disk reports an unknown status " + code)
 	}
 }
 
@@ -134,7 +134,7 @@ func logSense(d diskcmd.SCSI, page byte) ([]byte, error) {
 		return nil, err
 	}
 	if n < 4 || data[0]&0x3f != page {
-		return nil, fmt.Errorf("the answer is not log page 0x%02x", page)
+		return nil, fmt.Errorf("unexpected response for log page 0x%02x", page)
 	}
 	return data[4:min(n, 4+int(binary.BigEndian.Uint16(data[2:])))], nil
 }

@@ -19,17 +19,17 @@ func (r *Reader) port(card wire.NIC) wire.Port {
 	dir := folder{r.files(), "sys/class/net/" + card.Name}
 	p := wire.Port{MAC: card.MAC, Link: text(dir, "carrier") == "1", Grade: wire.GradeUnknown}
 	if !p.Link {
-		p.Reason = "it has no link"
+		p.Reason = "no link"
 		return p
 	}
 	// These claim half duplex, and the speed of the bus.
 	if quirks.HasUSBClassDriver(card) {
-		p.Reason = "it is a link over USB, whose speed says nothing"
+		p.Reason = "USB NICs do not report a reliable link speed"
 		return p
 	}
 
 	var faults []string
-	doubt := "the card does not tell its speed"
+	doubt := "the NIC does not report its link speed"
 	if speed := number(dir, "speed"); speed > 0 && speed < 10_000_000 { // else -1, signed or not
 		p.SpeedMbps, doubt = int(speed), ""
 		if possible := r.commonSpeed(card.Name); p.SpeedMbps < possible {

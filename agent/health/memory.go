@@ -103,17 +103,17 @@ func missingMemory(mem wire.Memory, pci []wire.PCIDevice) (missing uint64, doubt
 		return 0, ""
 	}
 	missing = (gap + smallest/2) / smallest * smallest
-	unused := fmt.Sprintf("%d GiB of its modules are not in use", missing/gib)
+	unused := fmt.Sprintf("%d GiB of installed memory is unavailable", missing/gib)
 	several := missing > smallest
 	switch {
 	case !allPlain:
-		return missing, unused + ", which may be persistent memory or a cache"
+		return missing, unused + " and may be used as persistent memory or cache"
 	case missing <= mostForGraphics(mem, pci):
-		return missing, unused + ", which its integrated graphics may have reserved; see the firmware's settings"
+		return missing, unused + " and may be reserved for integrated graphics; check the firmware settings"
 	case several && missing == sum/2:
-		return missing, unused + ", exactly half, as with mirroring or sparing; see the firmware's settings"
+		return missing, unused + " (exactly half, which suggests memory mirroring or sparing); check the firmware settings"
 	case several && missing == sum/4:
-		return missing, unused + ", exactly a quarter, as with sparing; see the firmware's settings"
+		return missing, unused + " (exactly a quarter, which suggests memory sparing); check the firmware settings"
 	}
 	return missing, ""
 }

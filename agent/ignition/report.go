@@ -7,7 +7,7 @@ const reportScriptPath = "/etc/lpmos/report-up"
 // reportUnit does not wait for network-online.target, which a card without a cable holds up for minutes.
 // Nor does the boot wait for it.
 const reportUnit = `[Unit]
-Description=Tell LPMOS that this system has come up
+Description=Report the first boot to LPMOS
 ConditionPathExists=` + reportScriptPath + `
 After=network.target sshd-keygen.target sshd-keygen.service
 
@@ -41,6 +41,6 @@ while [ "$tries" -lt 120 ]; do
 	tries=$((tries + 1))
 	sleep 5
 done
-echo "no node of LPMOS has answered" >&2
+echo "no LPMOS node responded" >&2
 `
 }

@@ -14,14 +14,14 @@ import (
 )
 
 var (
-	errShort    = errors.New("the gzip member is cut short")
-	errHeader   = errors.New("the gzip member has an invalid header")
-	errLong     = errors.New("the gzip member holds more than the expected number of bytes")
-	errTrailing = errors.New("there are bytes after the gzip member")
-	errChecksum = errors.New("the gzip member does not match its checksum")
-	errBlock    = errors.New("the gzip member is corrupt: invalid block type or length")
-	errCode     = errors.New("the gzip member is corrupt: invalid Huffman code")
-	errDistance = errors.New("the gzip member is corrupt: a match starts before the data")
+	errShort    = errors.New("truncated gzip data")
+	errHeader   = errors.New("invalid gzip header")
+	errLong     = errors.New("gzip data is larger than expected")
+	errTrailing = errors.New("trailing bytes after gzip data")
+	errChecksum = errors.New("gzip checksum mismatch")
+	errBlock    = errors.New("corrupt gzip data: invalid block type or length")
+	errCode     = errors.New("corrupt gzip data: invalid Huffman code")
+	errDistance = errors.New("corrupt gzip data: invalid back-reference distance")
 )
 
 // A Decoder unpacks one member at a time. Its zero value is ready to use. It takes about
@@ -54,7 +54,7 @@ func (d *Decoder) Gunzip(dst, member []byte) error {
 	case binary.LittleEndian.Uint32(trailer) != d.out.crc, binary.LittleEndian.Uint32(trailer[4:]) != uint32(size):
 		return errChecksum
 	case size < len(dst):
-		return fmt.Errorf("%w: it holds %d of %d bytes", errShort, size, len(dst))
+		return fmt.Errorf("%w: got %d of %d bytes", errShort, size, len(dst))
 	case len(trailer) > 8:
 		return errTrailing
 	}

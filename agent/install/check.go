@@ -42,7 +42,7 @@ func (in *installer) check(ctx context.Context) error {
 		t.journal = journal{Marker: marker(in.Grant), PlanHash: in.Grant.PlanHash}
 	}
 	if _, err := in.journal.encode(); err != nil {
-		return fail(wire.CodeInternal, err, "the grant cannot be recorded on the disk")
+		return fail(wire.CodeInternal, err, "cannot record the approval in the install journal")
 	}
 	return nil
 }
@@ -50,17 +50,17 @@ func (in *installer) check(ctx context.Context) error {
 // checkPlan makes sure that the plan is the approved one, and one that this agent can carry out.
 func (in *installer) checkPlan() error {
 	if in.Grant.PlanHash != in.plan.Hash() {
-		return fail(wire.CodePlanMismatch, nil, "the plan in the grant is not the one that was approved")
+		return fail(wire.CodePlanMismatch, nil, "the received plan does not match the approved plan")
 	}
 	var seen []wire.DiskID
 	for _, d := range in.plan.Disks() {
 		switch {
 		case !d.Emptied && !in.plan.Installs():
-			return fail(wire.CodePlanMismatch, nil, "this agent does not know what to write to disk %s; netboot the machine again", d)
+			return fail(wire.CodePlanMismatch, nil, "this agent does not support the planned use of disk %s; network boot the machine again", d)
 		case d.Emptied && !erase.Knows(d.Command):
-			return fail(wire.CodePlanMismatch, nil, "this agent does not know how to erase disk %s with %q; netboot the machine again", d, d.Command)
+			return fail(wire.CodePlanMismatch, nil, "this agent does not support erasing disk %s with %q; network boot the machine again", d, d.Command)
 		case slices.Contains(seen, d.DiskID):
-			return fail(wire.CodePlanMismatch, nil, "the plan has disk %s twice; create a new plan", d)
+			return fail(wire.CodePlanMismatch, nil, "the plan lists disk %s twice; create a new plan", d)
 		}
 		seen = append(seen, d.DiskID)
 	}
@@ -70,7 +70,7 @@ func (in *installer) checkPlan() error {
 func (in *installer) listDisks() ([]Candidate, error) {
 	disks, err := in.Disks()
 	if err != nil {
-		return nil, fail(wire.CodeInternal, err, "the machine's disks cannot be listed")
+		return nil, fail(wire.CodeInternal, err, "failed to list disks")
 	}
 	return disks, nil
 }
@@ -106,10 +106,10 @@ func (in *installer) openDisk(t *target) error {
 	}
 	t.cand = paths[at]
 	if size := t.disk.Size(); uint64(size) != t.approved.SizeBytes {
-		return fail(wire.CodePlanMismatch, nil, "the approved disk has %d bytes, %s has %d", t.approved.SizeBytes, diskName(t.cand), size)
+		return fail(wire.CodePlanMismatch, nil, "size mismatch: the approved disk is %d bytes, but %s is %d bytes", t.approved.SizeBytes, diskName(t.cand), size)
 	}
 	if t.disk.Size() < reserveBytes {
-		return fail(wire.CodeDiskTooSmall, nil, "%s has only %d bytes", diskName(t.cand), t.disk.Size())
+		return fail(wire.CodeDiskTooSmall, nil, "%s is too small (%d bytes)", diskName(t.cand), t.disk.Size())
 	}
 	return nil
 }
@@ -124,22 +124,22 @@ func (in *installer) checkImage(ctx context.Context) error {
 	}
 	in.man = man
 	if err := man.Validate(); err != nil {
-		return fail(wire.CodeImageError, err, "the image's manifest is invalid")
+		return fail(wire.CodeImageError, err, "invalid image manifest")
 	}
 	switch {
 	case man.Digest() != digest:
-		return fail(wire.CodeImageError, nil, "the manifest does not belong to the approved image %s", digest)
+		return fail(wire.CodeImageError, nil, "the manifest does not match the approved image %s", digest)
 	case man.SizeBytes != in.plan.Image.SizeBytes:
-		return fail(wire.CodePlanMismatch, nil, "the approved image has %d bytes, its manifest says %d", in.plan.Image.SizeBytes, man.SizeBytes)
+		return fail(wire.CodePlanMismatch, nil, "size mismatch: the approved image is %d bytes, but its manifest lists %d bytes", in.plan.Image.SizeBytes, man.SizeBytes)
 	case man.Chunks[0] == "":
-		return fail(wire.CodeImageError, nil, "the image begins with %d zeros: not a disk image", man.ChunkLen(0))
+		return fail(wire.CodeImageError, nil, "not a disk image: the first %d bytes are all zeros", man.ChunkLen(0))
 	}
 	for _, t := range in.copies {
 		switch disk := t.disk; {
 		case disk.Sector() != man.SectorBytes:
-			return fail(wire.CodeImageError, nil, "%s has sectors of %d bytes and the image is made for %d; it would not boot", diskName(t.cand), disk.Sector(), man.SectorBytes)
+			return fail(wire.CodeImageError, nil, "%s has %d-byte sectors, but the image requires %d-byte sectors and would not boot", diskName(t.cand), disk.Sector(), man.SectorBytes)
 		case uint64(disk.Size()) < man.SizeBytes+reserveBytes:
-			return fail(wire.CodeDiskTooSmall, nil, "the image needs %d bytes with its first-boot data, %s has %d", man.SizeBytes+reserveBytes, diskName(t.cand), disk.Size())
+			return fail(wire.CodeDiskTooSmall, nil, "the image and its first-boot data require %d bytes, but %s has only %d", man.SizeBytes+reserveBytes, diskName(t.cand), disk.Size())
 		}
 	}
 
@@ -185,14 +185,14 @@ func (in *installer) planBoot(t *target, first []byte, end io.ReaderAt) error {
 	case errors.Is(err, disk.ErrFull):
 		return fail(wire.CodeBootSetup, err, "the partition table has no room for the first-boot data")
 	default:
-		return fail(wire.CodeImageError, err, "the image cannot be made bootable on %s", diskName(t.cand))
+		return fail(wire.CodeImageError, err, "cannot make the image bootable on %s", diskName(t.cand))
 	}
 	if in.plan.Layout.NoSeed {
 		return nil
 	}
 	t.seed, err = seedVolume(in.Grant, in.BootMAC, t.table.seedOff, t.disk.Sector())
 	if err != nil {
-		return fail(wire.CodeBootSetup, err, "the first-boot data cannot be put on a partition")
+		return fail(wire.CodeBootSetup, err, "failed to create the first-boot data partition")
 	}
 	return nil
 }

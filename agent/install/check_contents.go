@@ -133,7 +133,7 @@ func (in *installer) checkOther(t *target) error {
 func contentsChanged(c Candidate, approved, now wire.Contents) error {
 	return &wire.TaskError{
 		Code:    wire.CodePlanMismatch,
-		Message: fmt.Sprintf("the contents of disk %s have changed since the approval; approve it again", describe(c.ID())),
+		Message: fmt.Sprintf("the contents of disk %s changed after approval; approve the task again", describe(c.ID())),
 		Details: fmt.Sprintf("approved: %s; found: %s", mustJSON(approved), mustJSON(now)),
 	}
 }

@@ -25,7 +25,7 @@ func (in *installer) commit() error {
 	in.meter.wrote(len(in.table.Head))
 	for _, t := range tabled {
 		if err := t.disk.Reread(); err != nil {
-			in.logf("the kernel does not know the new partition table of %s yet: %v", diskName(t.cand), err)
+			in.logf("the kernel failed to reread the partition table of %s: %v", diskName(t.cand), err)
 		}
 	}
 	in.meter.progress(1)
@@ -65,7 +65,7 @@ func (t *target) writeFirstSector() error { return t.put(0, t.table.Head[:t.disk
 func (in *installer) withdraw(disks []*target) {
 	for _, t := range slices.Backward(disks) {
 		if err := wipeFirstSector(t.disk); err != nil {
-			in.logf("the start of %s cannot be cleared: %v", diskName(t.cand), err)
+			in.logf("failed to wipe the first sector of %s: %v", diskName(t.cand), err)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func (in *installer) planData() error {
 func (t *target) planDataTable() error {
 	part, room := t.data, wire.DataRoom(uint64(t.disk.Size()))
 	if part.SizeBytes == 0 || part.SizeBytes > room {
-		return fail(wire.CodeDiskTooSmall, nil, "%s has room for %d bytes, and cannot take a data partition of %d; create a new plan", diskName(t.cand), room, part.SizeBytes)
+		return fail(wire.CodeDiskTooSmall, nil, "%s has %d bytes available and cannot hold a %d-byte data partition; create a new plan", diskName(t.cand), room, part.SizeBytes)
 	}
 	p := disk.Partition{Number: 1, Start: wire.DataStart, Size: int64(part.SizeBytes), Kind: disk.TypeLinux, Unique: part.id, Label: part.set.PartitionName()}
 	switch {
@@ -79,7 +79,7 @@ func (t *target) planDataTable() error {
 	parts := []disk.Partition{p}
 	fitted, err := disk.NewGPT(t.disk.Size(), int64(t.disk.Sector()), disk.MakeGUID(part.id.String()+" disk"), []byte(nextBootDevice), parts)
 	if err != nil {
-		return fail(wire.CodePlanMismatch, err, "the data partition does not fit %s; create a new plan", diskName(t.cand))
+		return fail(wire.CodePlanMismatch, err, "the data partition does not fit on %s; create a new plan", diskName(t.cand))
 	}
 	t.table = table{Fitted: fitted, partitions: parts}
 	part.GUID = part.id.String()
@@ -106,7 +106,7 @@ func (in *installer) readKept(part dataPart) error {
 	name := part.set.PartitionName()
 	at := slices.IndexFunc(found, func(p disk.Partition) bool { return p.Label == name })
 	if at < 0 {
-		return fail(wire.CodePlanMismatch, nil, "%s was to be kept for its data, but has no partition %s any more; create a new plan", diskName(kept.cand), name)
+		return fail(wire.CodePlanMismatch, nil, "the plan keeps the data on %s, but partition %s no longer exists; create a new plan", diskName(kept.cand), name)
 	}
 	part.GUID = found[at].Unique.String()
 	return nil

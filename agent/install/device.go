@@ -71,7 +71,7 @@ func OpenDevice(path string, sector int) (Device, error) {
 	case block:
 		flags |= syscall.O_EXCL // without O_CREAT: claim the device
 	case !st.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is neither a block device nor a plain file", path)
+		return nil, fmt.Errorf("%s is not a block device or regular file", path)
 	}
 	f, err := os.OpenFile(path, flags, 0)
 	if err != nil {
@@ -92,16 +92,16 @@ func (d *fileDevice) init(path string) error {
 	if d.block {
 		var ssz int32
 		if err := ioctl(d.f, blkSSZGet, uintptr(unsafe.Pointer(&ssz))); err != nil {
-			return fmt.Errorf("ask %s for its sector size: %w", path, err)
+			return fmt.Errorf("get the sector size of %s: %w", path, err)
 		}
 		d.sector = int(ssz)
 	}
 	if d.sector != 512 && d.sector != 4096 {
-		return fmt.Errorf("%s has sectors of %d bytes; only 512 and 4096 are supported", path, d.sector)
+		return fmt.Errorf("%s has %d-byte sectors; only 512 and 4096 are supported", path, d.sector)
 	}
 	size, err := d.f.Seek(0, io.SeekEnd)
 	if err != nil {
-		return fmt.Errorf("ask %s for its size: %w", path, err)
+		return fmt.Errorf("get the size of %s: %w", path, err)
 	}
 	d.size = size
 	// Not every file system takes O_DIRECT; the page cache will do there. The
@@ -144,7 +144,7 @@ func (d *fileDevice) ReadAt(p []byte, off int64) (int, error) {
 
 func (d *fileDevice) WriteAt(p []byte, off int64) (int, error) {
 	if off < 0 || off+int64(len(p)) > d.size {
-		return 0, fmt.Errorf("write of %d bytes at %d lies outside the disk of %d", len(p), off, d.size)
+		return 0, fmt.Errorf("cannot write %d bytes at offset %d: the disk size is %d bytes", len(p), off, d.size)
 	}
 	if d.canDirect(p, off) {
 		n, err := d.direct.WriteAt(p, off)
@@ -161,7 +161,7 @@ func (d *fileDevice) WriteAt(p []byte, off int64) (int, error) {
 // many disks (most SATA ones) cannot, and get zeros written.
 func (d *fileDevice) Zero(off, n int64) error {
 	if off < 0 || n < 0 || off+n > d.size {
-		return fmt.Errorf("zeroing %d bytes at %d lies outside the disk of %d", n, off, d.size)
+		return fmt.Errorf("cannot zero %d bytes at offset %d: the disk size is %d bytes", n, off, d.size)
 	}
 	if n == 0 {
 		return nil
@@ -172,7 +172,7 @@ func (d *fileDevice) Zero(off, n int64) error {
 			return nil
 		}
 		if err != syscall.EOPNOTSUPP && err != syscall.ENOSYS && err != syscall.EINVAL {
-			return fmt.Errorf("zero %d bytes at %d: %w", n, off, err)
+			return fmt.Errorf("zero %d bytes at offset %d: %w", n, off, err)
 		}
 		d.noPunch.Store(true)
 	}

@@ -22,7 +22,7 @@ type Candidate struct {
 // a disk only for a person who named it.
 func Find(disks []Candidate, want wire.DiskID) ([]Candidate, error) {
 	if !want.Known() {
-		return nil, fail(wire.CodePlanMismatch, nil, "the plan has no serial number, WWN or path for its disk; create a new plan")
+		return nil, fail(wire.CodePlanMismatch, nil, "the plan does not identify the disk by serial number, WWN or path; create a new plan")
 	}
 	var found []Candidate
 	for _, c := range disks {
@@ -31,7 +31,7 @@ func Find(disks []Candidate, want wire.DiskID) ([]Candidate, error) {
 		}
 	}
 	if len(found) == 0 {
-		return nil, fail(wire.CodePlanMismatch, nil, "the approved disk %s is not in this machine; it has %s", describe(want), describeAll(disks))
+		return nil, fail(wire.CodePlanMismatch, nil, "approved disk %s not found; disks in this machine: %s", describe(want), describeAll(disks))
 	}
 	// A WWN belongs to one disk (T10 SPC, VPD page 83h): a duplicate is a second path, as with
 	// dual-ported SAS disks and Fibre Channel LUNs.
@@ -75,7 +75,7 @@ func (in *installer) claim(t *target, paths []Candidate) error {
 			return nil
 		}
 		if len(paths) > 1 {
-			in.logf("the path %s to the disk is unusable: %v", c.Name, err)
+			in.logf("cannot use disk path %s: %v", c.Name, err)
 		}
 		if first == nil {
 			first = err
@@ -137,7 +137,7 @@ func openFailed(c Candidate, err error) error {
 	if errors.Is(err, syscall.EBUSY) || errors.Is(err, syscall.EWOULDBLOCK) {
 		return fail(wire.CodeDiskBusy, err, "%s is in use (mounted, in an array or being installed)", diskName(c))
 	}
-	return fail(wire.CodeDiskError, err, "%s cannot be opened for writing", diskName(c))
+	return fail(wire.CodeDiskError, err, "cannot open %s for writing", diskName(c))
 }
 
 // sameContents compares what is on the disk with what the person approving was shown. Both come

@@ -51,14 +51,14 @@ func (t *target) diskFailed(cause error, did string, at int64) error {
 
 // differs is the error for data that reads back differently.
 func (t *target) differs(at int64) error {
-	return t.notReturned(nil, fmt.Sprintf("what was written at byte %d", at))
+	return t.notReturned(nil, fmt.Sprintf("the data at byte %d", at))
 }
 
 // notReturned is the error of a failed verification. cause may be nil.
 func (t *target) notReturned(cause error, what string) error {
 	failed := &wire.TaskError{
 		Code:    wire.CodeVerifyFailed,
-		Message: fmt.Sprintf("%s is failing: it does not return %s; replace it, then retry", diskName(t.cand), what),
+		Message: fmt.Sprintf("%s is failing: read-back verification failed for %s; replace it, then retry", diskName(t.cand), what),
 		Failing: []wire.DiskID{t.cand.ID()},
 	}
 	if cause != nil {
@@ -76,12 +76,12 @@ func remedy(cause error) (advice string, replace bool) {
 		replace bool
 	}{
 		{syscall.ENOSPC, "free up space in its backing storage", false},
-		{syscall.EBADE, "release the reservation that another machine holds on it", false},
-		{syscall.EROFS, "remove its write protection", false},
-		{syscall.ENODEV, "check its cable and its slot, or replace it", true},
-		{syscall.ENXIO, "check its cable and its slot, or replace it", true},
-		{syscall.ENOLINK, "check its cable and its slot, or replace it", true},
-		{syscall.ETIMEDOUT, "check its cable and its slot, or replace it", true},
+		{syscall.EBADE, "release the persistent reservation held by another machine", false},
+		{syscall.EROFS, "disable write protection", false},
+		{syscall.ENODEV, "check its cable and slot, or replace it", true},
+		{syscall.ENXIO, "check its cable and slot, or replace it", true},
+		{syscall.ENOLINK, "check its cable and slot, or replace it", true},
+		{syscall.ETIMEDOUT, "check its cable and slot, or replace it", true},
 	} {
 		if errors.Is(cause, r.errno) {
 			return r.advice, r.replace

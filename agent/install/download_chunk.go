@@ -82,7 +82,7 @@ func (f *fetcher) reject(a arrival, err error) wire.BadChunk {
 	switch at, neighbour := wire.NeighbourOf(a.from.URL); {
 	case f.life.Err() != nil:
 	case neighbour:
-		f.logf("chunk %d from the neighbour at %s: %v; trying another source", a.from.Index, at, err)
+		f.logf("chunk %d from peer %s: %v; trying another source", a.from.Index, at, err)
 	default:
 		f.trouble(fmt.Sprintf("chunk %d from %s: %v", a.from.Index, a.from.URL, err))
 	}
@@ -93,7 +93,7 @@ func (f *fetcher) reject(a arrival, err error) wire.BadChunk {
 // of that name.
 func (a arrival) unpack(z *inflate.Decoder, raw []byte, name string) error {
 	if err := z.Gunzip(raw, a.member); err != nil {
-		return fmt.Errorf("bad chunk: %w", err)
+		return fmt.Errorf("corrupt chunk: %w", err)
 	}
 	// Without SHA instructions, hashing the chunk takes longer than inflating it. All that can still spoil a
 	// vouched member is this machine's memory or decoder, and gzip's CRC-32 shows that.
@@ -101,7 +101,7 @@ func (a arrival) unpack(z *inflate.Decoder, raw []byte, name string) error {
 		return nil
 	}
 	if got := digest(raw); got != name {
-		return fmt.Errorf("bad chunk: its SHA-256 is %s", got)
+		return fmt.Errorf("corrupt chunk: unexpected SHA-256 checksum %s", got)
 	}
 	return nil
 }

@@ -149,7 +149,7 @@ func (f *fetcher) stream() (done func()) {
 // idle follows an answer that had nothing for the lane.
 func (f *fetcher) idle(resp wire.NextResponse, needed int) {
 	if resp.RetryAfterMS > 0 {
-		f.meter.message(fmt.Sprintf("waiting for chunk %d: the node knows no source for it", needed))
+		f.meter.message(fmt.Sprintf("waiting for chunk %d: no source is available", needed))
 		f.update(func() { f.failures = max(f.failures, 1) }) // so that the next chunk clears the message
 	}
 	f.pause(time.Duration(max(20, min(resp.RetryAfterMS, 30_000))) * time.Millisecond)
@@ -242,7 +242,7 @@ func (f *fetcher) read(a arrival) (_ []byte, err error) {
 		}
 	}()
 	if within := time.Duration(a.from.WithinMS) * time.Millisecond; within > 0 {
-		defer time.AfterFunc(within, func() { cancel(fmt.Errorf("too slow: not here after %v", within)) }).Stop()
+		defer time.AfterFunc(within, func() { cancel(fmt.Errorf("download timed out after %v", within)) }).Stop()
 	}
 	stall := f.stall
 	if a.fromNeighbour() {

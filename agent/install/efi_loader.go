@@ -77,27 +77,27 @@ func (in *installer) bootEntry() {
 	}
 	esp := in.table.ESP
 	if esp == nil {
-		in.logf("no boot entry: the image has no EFI system partition")
+		in.logf("boot entry not created: the image has no EFI system partition")
 		return
 	}
 	if _, err := os.Stat(in.EFIVars); err != nil {
-		in.logf("no boot entry: %v", err)
+		in.logf("boot entry not created: %v", err)
 		return
 	}
 	starts := usualLoader()
 	sector := int64(in.disk.Sector())
 	fat, err := disk.Open(writtenDisk{in.table.Head, in.disk}, int64(esp.First)*sector, int64(esp.Count)*sector).FAT()
 	if err != nil {
-		in.logf("the EFI system partition cannot be read: %v", err)
+		in.logf("cannot read the EFI system partition: %v", err)
 	} else {
 		starts = findLoader(fat)
 	}
 	entries, err := writeBootEntries(in.EFIVars, starts, in.esps()...)
 	if err != nil {
-		in.logf("no boot entry: %v; the firmware has to find the loader by itself", err)
+		in.logf("boot entry not created: %v; relying on the firmware to find the bootloader", err)
 		return
 	}
 	for _, entry := range entries {
-		in.logf("boot entry %s starts %s of the installed system", entry, starts.path)
+		in.logf("boot entry %s points to %s in the installed OS", entry, starts.path)
 	}
 }

@@ -83,7 +83,7 @@ func entryFor(options map[uint16]bootOption, name string) (uint16, error) {
 			return uint16(n), nil
 		}
 	}
-	return 0, errors.New("every boot entry is taken")
+	return 0, errors.New("all boot entry numbers are in use")
 }
 
 func writeBootOrder(dir string, options map[uint16]bootOption, ours, stale []uint16) error {
@@ -141,7 +141,7 @@ func readVar(dir, name string) ([]byte, error) {
 		return nil, err
 	}
 	if len(b) < 4 {
-		return nil, fmt.Errorf("EFI variable %s has only %d bytes", name, len(b))
+		return nil, fmt.Errorf("EFI variable %s is too short (%d bytes)", name, len(b))
 	}
 	return b[4:], nil
 }

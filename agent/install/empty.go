@@ -137,7 +137,7 @@ func (in *installer) openDrive(e *emptied) {
 	}
 	drive, err := in.Drive(e.cand)
 	if err != nil && e.Plan.Fallback != "" {
-		in.logf("%s cannot be asked for %s: %v", e.Name, e.Plan.Command, err)
+		in.logf("%s: cannot send %s: %v", e.Name, e.Plan.Command, err)
 		return
 	}
 	if err != nil {
@@ -245,7 +245,7 @@ func (e *emptied) lookAgain(disks []Candidate) error {
 	}
 	at := slices.IndexFunc(paths, func(c Candidate) bool { return c.Path == e.cand.Path })
 	if at < 0 || !e.hasItsSize() {
-		return fail(wire.CodePlanMismatch, nil, "the disks changed while %s was checked", e.Name)
+		return fail(wire.CodePlanMismatch, nil, "the attached disks changed while checking %s", e.Name)
 	}
 	e.cand = paths[at]
 	return nil
@@ -268,7 +268,7 @@ func (in *installer) checkEmptiedContents(e *emptied) error {
 	}
 	now, err := in.Inspect(e.cand)
 	if err != nil {
-		return fail(wire.CodeDiskError, err, "%s cannot be read", e.Name)
+		return fail(wire.CodeDiskError, err, "cannot read %s", e.Name)
 	}
 	asApproved := sameContents(now, e.Plan.Contents) && !e.Damaged()
 	if asApproved || (in.begun && e.LeftByErase(in.Grant.TaskID, now)) {

@@ -21,7 +21,7 @@ func (in *installer) checkIgnition(ctx context.Context) error {
 	}
 	t, err := disk.ReadTable(imageReader{first: in.table.Head}, in.disk.Size(), in.disk.Sector())
 	if err != nil {
-		return fail(wire.CodeImageError, err, "the image's partition table cannot be used")
+		return fail(wire.CodeImageError, err, "the image has an invalid partition table")
 	}
 	for _, p := range t.Partitions {
 		if p.Number == place.Partition {
@@ -38,7 +38,7 @@ func (in *installer) checkIgnition(ctx context.Context) error {
 		}
 	}
 	if err := mount.Check(place.Filesystem); err != nil {
-		return fail(wire.CodeBootSetup, err, "this machine cannot mount %s to write the Ignition file; netboot it again, then retry", place.Filesystem)
+		return fail(wire.CodeBootSetup, err, "cannot mount %s to write the Ignition file; network boot the machine again, then retry", place.Filesystem)
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func (in *installer) writeIgnition() error {
 		return mount.Write(root, files)
 	})
 	if err != nil {
-		return fail(wire.CodeBootSetup, err, "the Ignition file cannot be written into partition %d (%s) of %s, which stays unbootable; check that the image's file system is sound and has room",
+		return fail(wire.CodeBootSetup, err, "failed to write the Ignition file to partition %d (%s) of %s, so the disk is not bootable; check that the image's filesystem is intact and has free space",
 			setup.Ignition.Partition, volume.Kind, diskName(in.cand))
 	}
 	if err := in.disk.Sync(); err != nil {
@@ -82,7 +82,7 @@ func (in *installer) writeIgnition() error {
 	}
 	in.disk.DropCache()
 	if err := volume.Verify(files); err != nil {
-		return in.notReturned(err, "the Ignition file that was written")
+		return in.notReturned(err, "the Ignition file")
 	}
 	if _, err := in.disk.ReadAt(early, volume.Start); err != nil {
 		return in.diskFailed(err, cannotRead, volume.Start)

@@ -73,19 +73,19 @@ var (
 	// went down before it could report it.
 	ErrInstalled error = &wire.TaskError{
 		Code:    wire.CodePlanMismatch,
-		Message: "this grant was already used: its install has finished on this disk",
+		Message: "this approval was already used for a completed install on this disk",
 	}
 	// ErrGrantUsed says that the disk holds the work of a later grant of the
 	// same task.
 	ErrGrantUsed error = &wire.TaskError{
 		Code:    wire.CodePlanMismatch,
-		Message: "this grant was already used: a later grant has written to the disk",
+		Message: "this approval is no longer valid: the disk was written under a newer approval",
 	}
 	// ErrGrantLate says that something was installed on the disk since the grant was
 	// given: whoever approved it has not seen that.
 	ErrGrantLate error = &wire.TaskError{
 		Code:    wire.CodePlanMismatch,
-		Message: "this grant is older than what is on the disk: another task has installed on it since; approve it again",
+		Message: "this approval is out of date: another task has since installed to this disk; approve the task again",
 	}
 )
 
@@ -246,7 +246,7 @@ func (in *installer) run(ctx context.Context) error {
 // begin is the last step before the first write.
 func (in *installer) begin() error {
 	if in.Allowed == nil {
-		return fail(wire.CodeInternal, nil, "the grant has not been verified")
+		return fail(wire.CodeInternal, nil, "the approval grant was not verified")
 	}
 	if err := in.Allowed(); err != nil {
 		return err
@@ -323,7 +323,7 @@ func (in *installer) wipe(t *target, spans []span) error {
 		return t.diskFailed(err, cannotWipe, noPlace)
 	}
 	if err := t.disk.Reread(); err != nil {
-		in.logf("the kernel keeps the old partition table of %s for now: %v", diskName(t.cand), err)
+		in.logf("the kernel failed to reread the partition table of %s: %v", diskName(t.cand), err)
 	}
 	return nil
 }
@@ -347,7 +347,7 @@ func (in *installer) changed() []Range {
 		list = append(list, Range{Offset: p.off, Length: int64(len(p.data)), Reason: "RAID bitmap and superblock"})
 	}
 	if in.ignition != nil {
-		list = append(list, Range{Offset: in.ignition.Start, Length: in.ignition.Size, Reason: "the file system with the Ignition file"})
+		list = append(list, Range{Offset: in.ignition.Start, Length: in.ignition.Size, Reason: "filesystem containing the Ignition file"})
 	}
 	return list
 }

@@ -49,7 +49,7 @@ func (j journal) encode() ([]byte, error) {
 		return nil, err
 	}
 	if len(body) > journalBytes-journalHead {
-		return nil, fmt.Errorf("the journal for this grant needs %d bytes, but only %d are available", len(body), journalBytes-journalHead)
+		return nil, fmt.Errorf("the install journal requires %d bytes, but only %d are available", len(body), journalBytes-journalHead)
 	}
 	b := alignedBuffer(journalBytes)
 	n := copy(b, journalMagic)

@@ -36,12 +36,12 @@ func numbered(parts []disk.Partition, number int) (p disk.Partition, ok bool) {
 func (in *installer) planMirror(image io.ReaderAt) error {
 	arrays := in.storage().Mirror.Arrays
 	if len(arrays) == 0 || in.plan.FirstBoot.Ignition != nil {
-		return fail(wire.CodePlanMismatch, nil, "this agent does not know how to mirror this system; netboot the machine again")
+		return fail(wire.CodePlanMismatch, nil, "this agent does not support mirroring this OS; network boot the machine again")
 	}
 	var members []int
 	for i, a := range arrays {
 		if slices.ContainsFunc(arrays[:i], func(other wire.SystemArray) bool { return other.Name == a.Name || other.Partition == a.Partition }) {
-			return fail(wire.CodePlanMismatch, nil, "the plan has the array %s, or its partition, twice; create a new plan", a.Name)
+			return fail(wire.CodePlanMismatch, nil, "the plan lists array %s or its partition twice; create a new plan", a.Name)
 		}
 		if err := in.planArray(a, image); err != nil {
 			return err
@@ -61,9 +61,9 @@ func (in *installer) planArray(a wire.SystemArray, image io.ReaderAt) error {
 	other, _ := numbered(in.copies[1].table.partitions, a.Partition)
 	switch {
 	case !inImage || !onFirst || p.Extended() || p.Label == disk.SeedName:
-		return fail(wire.CodeImageError, nil, "the image has no partition %d for the array %s", a.Partition, a.Name)
+		return fail(wire.CodeImageError, nil, "the image has no partition %d for array %s", a.Partition, a.Name)
 	case p.Size != other.Size:
-		return fail(wire.CodePlanMismatch, nil, "partition %d would not have the same size on both disks; create a new plan", a.Partition)
+		return fail(wire.CodePlanMismatch, nil, "partition %d would differ in size between the two disks; create a new plan", a.Partition)
 	}
 	m := disk.Mirror{Name: a.Name, ID: in.arrayID(a), Created: in.Grant.Issued, Partition: p.Size, Equal: original.Size}
 	if original.Size > m.Size() {
@@ -74,7 +74,7 @@ func (in *installer) planArray(a wire.SystemArray, image io.ReaderAt) error {
 	for half, t := range in.copies {
 		off, data, err := m.Metadata(half)
 		if err != nil {
-			return fail(wire.CodeImageError, err, "partition %d of the image cannot be mirrored", a.Partition)
+			return fail(wire.CodeImageError, err, "cannot mirror partition %d of the image", a.Partition)
 		}
 		t.arrays = append(t.arrays, patch{p.Start + off, data})
 	}
@@ -88,7 +88,7 @@ func (in *installer) checkRoom(image io.ReaderAt, p disk.Partition, m disk.Mirro
 	if size <= uint64(m.Size()) {
 		return volume.Err()
 	}
-	return fail(wire.CodeImageError, nil, "the file system in partition %d of the image has %d bytes, and the array %s holds only %d; run: lpmos image prepare %s --mirror",
+	return fail(wire.CodeImageError, nil, "the filesystem in image partition %d is %d bytes, but array %s holds only %d; run: lpmos image prepare %s --mirror",
 		p.Number, size, m.Name, m.Size(), cmp.Or(in.plan.Image.Name, "NAME"))
 }
 
@@ -119,7 +119,7 @@ func (in *installer) checkHalfBootable() error {
 		return err
 	}
 	if !unused || !in.isMine(first.left) || !in.isMine(second.left) {
-		return fail(wire.CodePlanMismatch, nil, "the system on %s has no mirror: %s is not bootable, and the disks have changed since the install was interrupted; retry the task to erase and install both",
+		return fail(wire.CodePlanMismatch, nil, "the OS on %s is not mirrored: %s is not bootable, and the disks changed after the install was interrupted; retry the task to erase and reinstall both disks",
 			diskName(first.cand), diskName(second.cand))
 	}
 	first.resume, first.reopen = true, true

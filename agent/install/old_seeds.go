@@ -31,9 +31,9 @@ func (in *installer) retireOldSeeds() error {
 	for _, want := range in.plan.Relabel {
 		if err := in.retireSeedsOf(want); err != nil {
 			// Not with the cause's own code, which may say that nothing was written.
-			return fail(wire.CodeBootSetup, err, "the old first-boot data on disk %s cannot be relabelled, and the new system would take it; retry the task, or remove that disk", want)
+			return fail(wire.CodeBootSetup, err, "failed to relabel the old first-boot data on disk %s, so the new OS would use it; retry the task or remove the disk", want)
 		}
-		in.logf("the old first-boot data on disk %s is labelled %s now", want, disk.RetiredLabel)
+		in.logf("relabeled the old first-boot data on disk %s as %s", want, disk.RetiredLabel)
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func applyPatch(dev Device, patch disk.Patch) error {
 		return err
 	}
 	if !bytes.Equal(found, sector) {
-		return errors.New("the disk reported success, but the old label is still there")
+		return errors.New("the disk reported success, but the label did not change")
 	}
 	return nil
 }
@@ -103,7 +103,7 @@ func (in *installer) claimSeedDisk(want wire.SeedDisk) (Device, error) {
 	// The claim pins the name, so this second look is final.
 	again, err := in.findSeedDisk(want)
 	if err == nil && (again.Path != c.Path || uint64(dev.Size()) != want.SizeBytes) {
-		err = fail(wire.CodePlanMismatch, nil, "the disks changed while %s was checked", diskName(c))
+		err = fail(wire.CodePlanMismatch, nil, "the attached disks changed while checking %s", diskName(c))
 	}
 	if err != nil {
 		_ = dev.Close()
@@ -116,7 +116,7 @@ func (in *installer) claimSeedDisk(want wire.SeedDisk) (Device, error) {
 func (in *installer) findSeedDisk(want wire.SeedDisk) (Candidate, error) {
 	disks, err := in.Disks()
 	if err != nil {
-		return Candidate{}, fail(wire.CodeInternal, err, "the machine's disks cannot be listed")
+		return Candidate{}, fail(wire.CodeInternal, err, "failed to list disks")
 	}
 	paths, err := Find(disks, want.DiskID)
 	if err != nil {
@@ -141,14 +141,14 @@ func (in *installer) checkSeedDisk(c Candidate, want wire.SeedDisk) error {
 	}
 	now, err := in.Inspect(c)
 	if err != nil {
-		return fail(wire.CodeDiskError, err, "%s cannot be read", diskName(c))
+		return fail(wire.CodeDiskError, err, "cannot read %s", diskName(c))
 	}
 	isNew := func(number int) bool { return !slices.Contains(want.Seeds, number) }
 	// An interrupted run of this grant may have changed the labels already.
 	if slices.ContainsFunc(c.Seeds, isNew) || !sameContents(want.Relabelled(now), want.Relabelled(want.Contents)) {
 		return &wire.TaskError{
 			Code:    wire.CodePlanMismatch,
-			Message: fmt.Sprintf("the contents of %s, whose old first-boot data was to be relabelled, have changed since the approval; approve it again", diskName(c)),
+			Message: fmt.Sprintf("cannot relabel the old first-boot data: the contents of %s changed after approval; approve the task again", diskName(c)),
 			Details: fmt.Sprintf("approved: %s; found: %s", mustJSON(want.Contents), mustJSON(now)),
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-var errFirstChunk = errors.New("the image's first chunk is written last")
+var errFirstChunk = errors.New("the first chunk of the image is not on the disk yet")
 
 // arrivingImage reads the image from the first disk while that is being written. A read waits for its chunks.
 type arrivingImage struct {

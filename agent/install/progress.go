@@ -140,7 +140,7 @@ func (m *meter) erased(p wire.Progress) {
 	m.report(m.current)
 }
 
-const waitingForErase = "the image is written; "
+const waitingForErase = "image written; "
 
 // awaitErase says that the install has nothing to do until the other disks are empty.
 func (m *meter) awaitErase() {

@@ -51,7 +51,7 @@ func (in *installer) search(ctx context.Context, kept *keptChunks, chunks []int)
 	var done atomic.Int64
 	return each(ctx, chunks, func(i int) error {
 		// Reports keep the machine from looking lost, and their answers bring a cancellation.
-		in.meter.message(fmt.Sprintf("looking for parts of the image that are already on the disk (%d of %d)", done.Add(1), len(chunks)))
+		in.meter.message(fmt.Sprintf("scanning the disk for reusable image chunks (%d of %d)", done.Add(1), len(chunks)))
 		err := in.readChunk(i, func(raw []byte) error {
 			if !allZero(raw) && digest(raw) == in.man.Chunks[i] && in.onSecondDisk(i, raw) {
 				in.noteESP(raw)
@@ -61,7 +61,7 @@ func (in *installer) search(ctx context.Context, kept *keptChunks, chunks []int)
 			return nil
 		})
 		if err != nil { // no reason to fail: disks replace a bad sector when it is written
-			in.logf("chunk %d cannot be read from the disk, so it is fetched", i)
+			in.logf("cannot read chunk %d from the disk; downloading it instead", i)
 		}
 		return nil
 	})

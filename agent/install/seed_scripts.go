@@ -84,7 +84,7 @@ volumes() { lvm "$@" --config 'devices {use_devicesfile=0}'; }
 field() { volumes "$1" --noheadings -o "$2" "$3" | tr -d ' '; }
 root=$(findmnt -nvo SOURCE /)
 group=$(field lvs vg_name "$root")
-[ -n "$group" ] || { echo "LPMOS: the root $root is no logical volume, and keeps its size" >&2; exit 1; }
+[ -n "$group" ] || { echo "LPMOS: not resizing root device $root: not a logical volume" >&2; exit 1; }
 volumes pvresize $(field vgs pv_name "$group")
 free=$(field vgs vg_free_count "$group")
 if [ "$free" -gt 0 ]; then

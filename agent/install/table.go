@@ -60,7 +60,7 @@ type tableSpec struct {
 func planTable(first []byte, w tableSpec) (table, error) {
 	t, err := disk.ReadTable(imageReader{first, w.end}, w.image, w.sector)
 	if err != nil {
-		return table{}, fmt.Errorf("the image's partition table cannot be used: %w", err)
+		return table{}, fmt.Errorf("the image has an invalid partition table: %w", err)
 	}
 	target := disk.Target{
 		Size: w.size, Image: w.image,
@@ -82,7 +82,7 @@ func planTable(first []byte, w tableSpec) (table, error) {
 	}
 	fitted, err := disk.ReadTable(imageReader{fit.Head, w.end}, w.size, w.sector)
 	if err != nil {
-		return table{}, fmt.Errorf("the partition table cannot be fitted to the disk: %w", err)
+		return table{}, fmt.Errorf("cannot resize the partition table to fit the disk: %w", err)
 	}
 	out := table{Fitted: fit, seedOff: target.Seed, original: t.Partitions, partitions: fitted.Partitions}
 	if fit.ESP != nil && t.Kind == "gpt" {

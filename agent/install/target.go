@@ -35,7 +35,7 @@ func (in *installer) listTargets() error {
 	add := func(id wire.DiskID, data *dataPart) error {
 		at := slices.IndexFunc(unused, func(d wire.PlanDisk) bool { return d.DiskID == id })
 		if at < 0 {
-			return fail(wire.CodePlanMismatch, nil, "the plan uses disk %s twice, or without erasing it; create a new plan", id)
+			return fail(wire.CodePlanMismatch, nil, "the plan uses disk %s twice or does not erase it first; create a new plan", id)
 		}
 		in.targets = append(in.targets, &target{approved: unused[at], data: data, buffers: in.buffers})
 		unused = slices.Delete(unused, at, at+1)
@@ -58,7 +58,7 @@ func (in *installer) listTargets() error {
 		}
 	}
 	if len(unused) > 0 {
-		return fail(wire.CodePlanMismatch, nil, "this agent does not know what to write to disk %s; netboot the machine again", unused[0])
+		return fail(wire.CodePlanMismatch, nil, "this agent does not support the planned use of disk %s; network boot the machine again", unused[0])
 	}
 	return nil
 }

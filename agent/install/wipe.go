@@ -68,7 +68,7 @@ func wipe(d Device, spans []span, done func(part float64)) error {
 			return &ioError{cannotRead, s.off, err}
 		}
 		if !clean {
-			return &ioError{cannotWipe, s.off, errors.New("it reported success, but the old data is still there")}
+			return &ioError{cannotWipe, s.off, errors.New("the disk reported success, but still contains the old data")}
 		}
 	}
 	return nil

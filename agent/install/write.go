@@ -42,7 +42,7 @@ func (in *installer) write(ctx context.Context, kept *keptChunks) error {
 	reading.Go(func() { in.preloadKernel(image) })
 	in.meter.stage(wire.StageDownloading, "writing the image")
 	if check(in.download(ctx, kept.ChunkSet, verifiers, image)); ctx.Err() == nil {
-		in.meter.stage(wire.StageInstalling, "reading the disk back")
+		in.meter.stage(wire.StageInstalling, "verifying the written image")
 	}
 	zeroing.Wait()
 	reading.Wait()

@@ -21,7 +21,7 @@ const (
 func CreateAccount(ctx context.Context, order wire.BMCAccount) wire.BMCAccountResult {
 	device, err := Open()
 	if err != nil {
-		return wire.BMCAccountResult{Code: wire.CodeNoBMC, Message: "the agent cannot open the BMC's system interface: " + err.Error()}
+		return wire.BMCAccountResult{Code: wire.CodeNoBMC, Message: "cannot open the in-band IPMI interface: " + err.Error()}
 	}
 	defer device.Close()
 	ctx, cancel := context.WithTimeout(ctx, accountLimit)
@@ -35,7 +35,7 @@ type failure struct{ code, message string }
 func (f *failure) Error() string { return f.message }
 
 // failed completes "the BMC did not …".
-func failed(what string, err error) error { return fmt.Errorf("the BMC did not %s: %w", what, err) }
+func failed(what string, err error) error { return fmt.Errorf("the BMC failed to %s: %w", what, err) }
 
 func createAccount(ctx context.Context, b BMC, order wire.BMCAccount) wire.BMCAccountResult {
 	job := accountJob{bmc: b, order: order}
@@ -71,7 +71,7 @@ type accountJob struct {
 // plan finds every obstacle that can be seen before the BMC is changed.
 func (j *accountJob) plan(ctx context.Context) error {
 	if !fitsField(j.order.User) || !fitsField(j.order.Password) {
-		return fmt.Errorf("a BMC's user and password must have 1 to %d bytes", fieldLength)
+		return fmt.Errorf("the BMC username and password must each be 1 to %d bytes long", fieldLength)
 	}
 	if err := j.findChannel(ctx); err != nil {
 		return err
@@ -101,23 +101,23 @@ func (j *accountJob) findChannel(ctx context.Context) error {
 	case unanswered != nil:
 		return failed("list its LAN channels", unanswered)
 	}
-	return &failure{wire.CodeOtherAddress, "the BMC no longer has the address that was confirmed"}
+	return &failure{wire.CodeOtherAddress, "the BMC address changed after it was confirmed"}
 }
 
 func (j *accountJob) checkChannel(ctx context.Context) error {
 	access, err := accessOfChannel(ctx, j.bmc, j.channel, active)
 	if isPassing(err) {
-		return failed("say whether IPMI over LAN is on", err)
+		return failed("report whether IPMI over LAN is enabled", err)
 	}
 	if err != nil {
 		return nil // it does not tell, so the login will
 	}
 	j.channelIsOff = access.isOff()
 	if j.channelIsOff && !j.order.EnableIPMI {
-		return &failure{wire.CodeIPMIOff, "IPMI over LAN is switched off on the BMC; nothing was changed"}
+		return &failure{wire.CodeIPMIOff, "IPMI over LAN is disabled on the BMC; nothing was changed"}
 	}
 	if access.limit >= privilegeCallback && access.limit < privilegeOperator {
-		return fmt.Errorf("the BMC's LAN channel %d does not admit operators; nothing was changed", j.channel)
+		return fmt.Errorf("BMC LAN channel %d does not allow the Operator privilege level; nothing was changed", j.channel)
 	}
 	return nil
 }
@@ -127,18 +127,18 @@ func (j *accountJob) checkChannel(ctx context.Context) error {
 func (j *accountJob) write(ctx context.Context) error {
 	if !j.exists {
 		if err := setName(ctx, j.bmc, j.slot, j.order.User); err != nil {
-			return failed(fmt.Sprintf("take a new user in slot %d", j.slot), err)
+			return failed(fmt.Sprintf("create a user in slot %d", j.slot), err)
 		}
 	}
 	if err := setPassword(ctx, j.bmc, j.slot, j.order.Password); err != nil {
-		return failed("take the password", err)
+		return failed("set the password", err)
 	}
 	j.dropInheritedAccess(ctx)
 	if err := enable(ctx, j.bmc, j.slot); err != nil {
 		return failed("enable the user", err)
 	}
 	if err := setPrivilege(ctx, j.bmc, j.channel, j.slot, privilegeOperator); err != nil {
-		return failed("make the user an operator", err)
+		return failed("grant the user Operator privileges", err)
 	}
 	j.result.NoConsole = allowConsole(ctx, j.bmc, j.channel, j.slot) != nil
 	if err := j.readBack(ctx); err != nil {
@@ -146,7 +146,7 @@ func (j *accountJob) write(ctx context.Context) error {
 	}
 	if j.channelIsOff {
 		if err := switchOn(ctx, j.bmc, j.channel); err != nil {
-			return failed("switch on IPMI over LAN", err)
+			return failed("enable IPMI over LAN", err)
 		}
 	}
 	j.result.Slot, j.result.EnabledIPMI = int(j.slot), j.channelIsOff
@@ -172,14 +172,14 @@ func (j *accountJob) dropInheritedAccess(ctx context.Context) {
 func (j *accountJob) readBack(ctx context.Context) error {
 	name, err := nameOf(ctx, j.bmc, j.slot)
 	if err != nil {
-		return failed("show the new user", err)
+		return failed("read back the new user", err)
 	}
 	access, err := accessOfUser(ctx, j.bmc, j.channel, j.slot)
 	if err != nil {
-		return failed("show the new user", err)
+		return failed("read back the new user", err)
 	}
 	if name != j.order.User || access.status == statusDisabled || access.privilege != privilegeOperator {
-		return fmt.Errorf("the BMC accepted the user, but slot %d does not show it as an enabled operator", j.slot)
+		return fmt.Errorf("the BMC reported success, but slot %d does not show the user as enabled with Operator privileges", j.slot)
 	}
 	return nil
 }

@@ -50,18 +50,18 @@ const (
 func (c Code) Error() string {
 	switch c {
 	case codeBusy, codeUpdating, codeStarting:
-		return fmt.Sprintf("it is busy (code %02Xh)", byte(c))
+		return fmt.Sprintf("BMC busy (code %02Xh)", byte(c))
 	case codeUnknownCommand:
-		return "it does not know the command (code C1h)"
+		return "unsupported command (code C1h)"
 	case codeNotPermitted:
-		return "it does not let the machine's own system do that (code D4h)"
+		return "command not allowed from the host OS (code D4h)"
 	}
-	return fmt.Sprintf("it refused with code %02Xh", byte(c))
+	return fmt.Sprintf("command rejected (code %02Xh)", byte(c))
 }
 
 var (
-	errSilent = errors.New("it did not answer")
-	errShort  = errors.New("its answer is too short")
+	errSilent = errors.New("no response")
+	errShort  = errors.New("truncated response")
 )
 
 // isPassing reports whether the same command may succeed a moment later.

@@ -6,7 +6,7 @@ import (
 )
 
 // ErrNotAQuestion is the answer to a command that ReadOnly holds back.
-var ErrNotAQuestion = errors.New("the command was not sent, since only questions are allowed here")
+var ErrNotAQuestion = errors.New("command blocked: only read-only commands are allowed")
 
 // ReadOnly returns a BMC that can only be asked for its firmware and its addresses. So nothing is changed, and
 // nothing is learned of its users or of its SNMP community.

@@ -26,7 +26,7 @@ func chooseSlot(ctx context.Context, b BMC, channel byte, user string) (slot byt
 		name, err := nameOf(ctx, b, slot)
 		switch {
 		case isPassing(err): // this may be the user's slot, and there must not be a second one
-			return 0, false, failed(fmt.Sprintf("name the user in slot %d", slot), err)
+			return 0, false, failed(fmt.Sprintf("return the username in slot %d", slot), err)
 		case err == nil && name == user:
 			return slot, true, nil
 		case free != 0:
@@ -37,7 +37,7 @@ func chooseSlot(ctx context.Context, b BMC, channel byte, user string) (slot byt
 		}
 	}
 	if free == 0 {
-		return 0, false, &failure{wire.CodeNoFreeSlot, fmt.Sprintf("the BMC has no free slot for another user (it has %d, and the first two are reserved)", table.slots)}
+		return 0, false, &failure{wire.CodeNoFreeSlot, fmt.Sprintf("the BMC has no free user slot (%d slots, of which the first two are reserved)", table.slots)}
 	}
 	return free, false, nil
 }

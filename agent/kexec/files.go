@@ -12,13 +12,13 @@ import (
 // checkLimits refuses an entry that no import makes, before it can fill the memory.
 func checkLimits(entry wire.BootEntry) error {
 	if len(entry.Args) > wire.MaxEntryArgs || strings.Contains(entry.Args, "\x00") {
-		return fmt.Errorf("the kernel's command line is not a text of at most %d bytes", wire.MaxEntryArgs)
+		return fmt.Errorf("the kernel command line exceeds %d bytes or contains a NUL byte", wire.MaxEntryArgs)
 	}
 	left := uint64(wire.MaxEntryBytes)
 	for _, f := range append([]wire.ImageFile{entry.Kernel}, entry.Initrds...) {
 		for _, e := range f.Extents {
 			if e.Bytes > left {
-				return fmt.Errorf("the kernel and its initramfs have more than %d MiB", wire.MaxEntryBytes>>20)
+				return fmt.Errorf("the kernel and initramfs exceed the limit of %d MiB", wire.MaxEntryBytes>>20)
 			}
 			left -= e.Bytes
 		}
@@ -55,11 +55,11 @@ func copyFile(out io.Writer, disk io.ReaderAt, f wire.ImageFile) error {
 		}
 		_, err := io.CopyBuffer(io.MultiWriter(out, sum), io.NewSectionReader(from, int64(e.Start), int64(e.Bytes)), buffer)
 		if err != nil {
-			return fmt.Errorf("%s cannot be copied from the disk: %w", f.Path, err)
+			return fmt.Errorf("failed to copy %s from the disk: %w", f.Path, err)
 		}
 	}
 	if sum.Sum32() != f.CRC32 {
-		return fmt.Errorf("%s on the disk is not as it is in the image", f.Path)
+		return fmt.Errorf("%s on the disk does not match the image", f.Path)
 	}
 	return nil
 }

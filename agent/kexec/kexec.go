@@ -88,7 +88,7 @@ func stage(disk io.ReaderAt, files ...wire.ImageFile) (*os.File, error) {
 	return os.Open(out.Name())
 }
 
-var errMemory = errors.New("the machine has too little memory for the new kernel and its initramfs")
+var errMemory = errors.New("not enough memory to load the new kernel and initramfs")
 
 // explain words the answer of kexec_file_load (kernel/kexec_file.c).
 func explain(errno syscall.Errno, path string) error {
@@ -98,11 +98,11 @@ func explain(errno syscall.Errno, path string) error {
 	case syscall.EPERM, syscall.EKEYREJECTED, syscall.ENOKEY, syscall.ENODATA, syscall.EBADMSG:
 		return fmt.Errorf("the signature of %s is not trusted under Secure Boot (%w)", path, errno)
 	case syscall.ENOEXEC:
-		return fmt.Errorf("kexec does not know the format of %s", path)
+		return fmt.Errorf("kexec does not support the format of %s", path)
 	case syscall.ENOMEM, syscall.EADDRNOTAVAIL:
 		return errMemory
 	case syscall.ENOSYS:
 		return errors.New("the agent's kernel was built without kexec")
 	}
-	return fmt.Errorf("kexec refused %s: %w", path, errno)
+	return fmt.Errorf("kexec failed to load %s: %w", path, errno)
 }

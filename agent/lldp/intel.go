@@ -16,7 +16,7 @@ const (
 	iceAgentOn   = "fw-lldp-agent"
 )
 
-const firmwareKeeps = "the card's firmware keeps LLDP to itself"
+const firmwareKeeps = "the NIC firmware intercepts LLDP frames"
 
 // firmwareCause returns why a card that has been silent cannot hear, or "" if it can.
 func (l *Listener) firmwareCause(card wire.NIC, p *port, idle bool) string {
@@ -27,10 +27,10 @@ func (l *Listener) firmwareCause(card wire.NIC, p *port, idle bool) string {
 		// This card would store the change, and a machine that is merely looked at is left as it is.
 		on, err := l.cards.flag(card.Name, iceAgentOn)
 		if errors.Is(err, ethtool.ErrNoFlag) {
-			return "the card is in safe mode, where it passes no LLDP on; its driver has not loaded intel/ice/ddp/ice.pkg"
+			return "the NIC is in safe mode and drops LLDP frames because its driver did not load intel/ice/ddp/ice.pkg"
 		}
 		if on {
-			return firmwareKeeps + "; switch its LLDP agent off in the firmware's settings"
+			return firmwareKeeps + "; disable the NIC's LLDP agent in the firmware settings"
 		}
 	}
 	return ""
@@ -49,7 +49,7 @@ func (l *Listener) stopI40EAgent(card string, p *port, idle bool) string {
 		p.refusal = l.cards.setFlag(card, i40eAgentOff, true)
 	}
 	if p.refusal != nil {
-		return fmt.Sprintf("%s, and refuses to stop (%v); switch its LLDP agent off in the firmware's settings", firmwareKeeps, p.refusal)
+		return fmt.Sprintf("%s, and turning this off failed (%v); disable the NIC's LLDP agent in the firmware settings", firmwareKeeps, p.refusal)
 	}
 	p.restart, p.since = true, time.Now()
 	return ""

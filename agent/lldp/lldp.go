@@ -104,9 +104,9 @@ func (l *Listener) Describe(card wire.NIC, idle bool) (*wire.Neighbour, string) 
 	case len(candidates) == 1:
 		return &candidates[0], ""
 	case len(candidates) > 1:
-		return nil, "several devices announce themselves; the switch between them passes LLDP on and does not speak it"
+		return nil, "multiple LLDP neighbors found; the switch forwards LLDP frames instead of sending its own"
 	case joinErr != nil:
-		return nil, fmt.Sprintf("the agent cannot listen on this card (%v)", joinErr)
+		return nil, fmt.Sprintf("cannot listen for LLDP on this NIC (%v)", joinErr)
 	}
 	if time.Since(p.since) >= interval {
 		if cause := l.firmwareCause(card, p, idle); cause != "" {
@@ -114,9 +114,9 @@ func (l *Listener) Describe(card wire.NIC, idle bool) (*wire.Neighbour, string) 
 		}
 	}
 	if time.Since(p.since) < givenUp {
-		return nil, "nothing is announced yet; switches do so every 30 s"
+		return nil, "no LLDP frames received yet; switches send them every 30 s"
 	}
-	return nil, "the switch announces nothing; is LLDP switched on for its port?"
+	return nil, "no LLDP frames received; check that LLDP is enabled on the switch port"
 }
 
 // follow forgets the neighbours of a cable that was pulled. It may be in another port by now.

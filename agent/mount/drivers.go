@@ -34,7 +34,7 @@ func (d Drivers) Provide(kind string) error {
 		return err
 	}
 	if sum := sha256.Sum256(packed); hex.EncodeToString(sum[:]) != set.SHA256 {
-		return fmt.Errorf("the drivers for %s are not those that the boot image names", kind)
+		return fmt.Errorf("the %s drivers do not match the checksum in the boot image", kind)
 	}
 	modules, err := gzip.NewReader(bytes.NewReader(packed))
 	if err != nil {

@@ -30,7 +30,7 @@ type File struct {
 }
 
 // ErrDiffers says that a file does not hold what was written.
-var ErrDiffers = errors.New("it does not read back as it was written")
+var ErrDiffers = errors.New("read-back verification failed")
 
 // Edit mounts the volume for writing. When it returns, the volume is unmounted and the disk has been
 // handed all changes. No link in the volume leads out of root.

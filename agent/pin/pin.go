@@ -23,13 +23,13 @@ type Pin [sha256.Size]byte
 func Parse(text string) (Pin, error) {
 	var p Pin
 	if len(text) != hex.EncodedLen(len(p)) || strings.ToLower(text) != text {
-		return Pin{}, fmt.Errorf("the pin of the cluster has to be %d lower-case hex digits", hex.EncodedLen(len(p)))
+		return Pin{}, fmt.Errorf("the cluster CA pin must be %d lowercase hex digits", hex.EncodedLen(len(p)))
 	}
 	if _, err := hex.Decode(p[:], []byte(text)); err != nil {
-		return Pin{}, fmt.Errorf("the pin of the cluster has to be %d lower-case hex digits", hex.EncodedLen(len(p)))
+		return Pin{}, fmt.Errorf("the cluster CA pin must be %d lowercase hex digits", hex.EncodedLen(len(p)))
 	}
 	if p == (Pin{}) {
-		return Pin{}, errors.New("the pin of the cluster cannot be all zeros")
+		return Pin{}, errors.New("the cluster CA pin cannot be all zeros")
 	}
 	return p, nil
 }
@@ -85,7 +85,7 @@ func (v *Verifier) Config() *tls.Config {
 }
 
 // ErrUntrusted is wrapped by every verification error.
-var ErrUntrusted = errors.New("it cannot prove that it belongs to this machine's cluster")
+var ErrUntrusted = errors.New("cannot verify that the node belongs to this machine's cluster")
 
 // VerifyChain checks that the first of the certificates is for this purpose (Node, Grant), was
 // signed by the pinned authority, which has to be among the others, and is valid now.
@@ -98,7 +98,7 @@ func (v *Verifier) VerifyChain(certs []*x509.Certificate, purpose string) error 
 
 func (v *Verifier) verify(certs []*x509.Certificate, purpose string) error {
 	if len(certs) == 0 {
-		return errors.New("it presented no certificate")
+		return errors.New("no certificate was presented")
 	}
 	leaf := certs[0]
 	var ca *x509.Certificate
@@ -108,11 +108,11 @@ func (v *Verifier) verify(certs []*x509.Certificate, purpose string) error {
 		}
 	}
 	if ca == nil {
-		return fmt.Errorf("it presented no certificate authority with the pin %.16s…", v.pin)
+		return fmt.Errorf("no CA in the certificate chain matches pin %.16s…", v.pin)
 	}
 	now := v.now()
 	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
-		return fmt.Errorf("the certificate is valid from %s to %s, but it is %s according to the boot script",
+		return fmt.Errorf("the certificate is valid from %s to %s, but the current time according to the boot script is %s",
 			leaf.NotBefore.UTC().Format(time.DateTime), leaf.NotAfter.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime))
 	}
 	roots := x509.NewCertPool()
@@ -122,7 +122,7 @@ func (v *Verifier) verify(certs []*x509.Certificate, purpose string) error {
 		usage = x509.ExtKeyUsageServerAuth
 	}
 	if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
-		return fmt.Errorf("the certificate is not signed by the cluster's authority: %w", err)
+		return fmt.Errorf("the certificate is not signed by the cluster CA: %w", err)
 	}
 	return v.checkName(leaf, purpose)
 }
@@ -143,7 +143,7 @@ func (v *Verifier) checkName(leaf *x509.Certificate, purpose string) error {
 		}
 	}
 	if what != purpose || rest != v.pin.Cluster()+suffix {
-		return fmt.Errorf("the certificate is for %.120q, which is not a %s of cluster %s", leaf.DNSNames, purpose, v.pin.Cluster())
+		return fmt.Errorf("the certificate for %.120q is not a %s certificate of cluster %s", leaf.DNSNames, purpose, v.pin.Cluster())
 	}
 	return nil
 }

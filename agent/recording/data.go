@@ -37,7 +37,7 @@ func (d Data) MarshalText() ([]byte, error) {
 	return text, nil
 }
 
-var errEscape = errors.New("a % is followed neither by two hex digits nor by a count in braces")
+var errEscape = errors.New("invalid escape: % must be followed by two hex digits or a count in braces")
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (d *Data) UnmarshalText(text []byte) error {

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrNotAQuestion is the answer to a command that is not known to leave a disk as it is.
-var ErrNotAQuestion = errors.New("the command was not sent, since only questions are allowed here")
+var ErrNotAQuestion = errors.New("command blocked: only read-only commands are allowed")
 
 // ReadOnly returns a port that passes on only the commands that are listed below. None of them changes a disk
 // or reads a sector. The kernel is no help here: it lets root erase a disk that was opened for reading.

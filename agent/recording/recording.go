@@ -85,7 +85,7 @@ type Disk struct {
 // Parse reads a file.
 func Parse(file []byte) (*Recording, error) {
 	if len(file) > MaxBytes {
-		return nil, fmt.Errorf("it is larger than a recording can be (%d MiB)", MaxBytes>>20)
+		return nil, fmt.Errorf("the file exceeds the limit of %d MiB for hardware recordings", MaxBytes>>20)
 	}
 	var head struct {
 		Format int `json:"lpmos_recording"`
@@ -93,20 +93,20 @@ func Parse(file []byte) (*Recording, error) {
 	err := json.Unmarshal(file, &head)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("it is not a recording, or not a whole one: %w", err)
+		return nil, fmt.Errorf("invalid or truncated hardware recording: %w", err)
 	case head.Format <= 0:
-		return nil, errors.New("it is not a recording; lpmos machine record and lpmos-agent --record make one")
+		return nil, errors.New("not a hardware recording; create one with lpmos machine record or lpmos-agent --record")
 	case head.Format > Format:
-		return nil, fmt.Errorf("the recording has format %d, and this build reads format %d; use a newer LPMOS", head.Format, Format)
+		return nil, fmt.Errorf("the recording uses format %d, but this version supports only format %d; upgrade LPMOS", head.Format, Format)
 	}
 	var r Recording
 	if err := json.Unmarshal(file, &r); err != nil {
-		return nil, fmt.Errorf("the recording is damaged: %w", err)
+		return nil, fmt.Errorf("the recording is corrupt: %w", err)
 	}
 	if r.Answers != nil {
 		for name, entries := range r.Answers.Dirs {
 			if len(entries) > maxEntries {
-				return nil, fmt.Errorf("the recording's directory %.80q has more than %d entries", name, maxEntries)
+				return nil, fmt.Errorf("directory %.80q in the recording has more than %d entries", name, maxEntries)
 			}
 		}
 	}
@@ -128,7 +128,7 @@ func (r *Recording) encode() ([]byte, error) {
 		return nil, err
 	}
 	if file.Len() > MaxBytes {
-		return nil, fmt.Errorf("the recording would be larger than %d MiB", MaxBytes>>20)
+		return nil, fmt.Errorf("the recording would exceed the limit of %d MiB", MaxBytes>>20)
 	}
 	return file.Bytes(), nil
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // ErrNotRecorded is the answer to a command that the recording lacks.
-var ErrNotRecorded = errors.New("the recording has no answer to this command")
+var ErrNotRecorded = errors.New("no response was recorded for this command")
 
 // Replay gives the recorded answers to the parsers of this build, and returns what they conclude. Without
 // answers, it returns the recorded conclusions. It touches no file and no device.
@@ -89,7 +89,7 @@ func (p player) Link(name string) string {
 func (p player) Stored(d wire.Disk) inventory.Stored {
 	stored := p.disk(d.Name).Stored
 	if stored == nil {
-		return inventory.Stored{Contents: wire.Contents{Unreadable: "the recording does not say what is on it"}}
+		return inventory.Stored{Contents: wire.Contents{Unreadable: "the disk contents were not recorded"}}
 	}
 	return *stored
 }

@@ -17,7 +17,7 @@ func search(file []byte, original *Recording, private Private) error {
 	h := haystackOf(file)
 	for _, n := range needlesOf(original, private) {
 		if n.isName && inAny(h.folded, fold(n.value)) || !n.isName && h.has(n.value) {
-			return fmt.Errorf("%s could not be removed from the recording, so none was made; please report that, with the machine's model", n.what)
+			return fmt.Errorf("failed to redact %s, so the recording was not saved; please report this bug and include the machine model", n.what)
 		}
 	}
 	return nil
@@ -50,10 +50,10 @@ func needlesOf(r *Recording, private Private) (needles []needle) {
 			needles = append(needles, needle{what: what, value: text})
 		}
 	}
-	add("a secret of the kernel's command line", private.Secrets...)
-	addName("the host's name", private.Names...)
+	add("a secret on the kernel command line", private.Secrets...)
+	addName("the hostname", private.Names...)
 	inv := r.Inventory
-	add("a serial number of the machine", inv.System.Serial, inv.System.BoardSerial, inv.System.ChassisSerial, inv.System.AssetTag)
+	add("a machine serial number", inv.System.Serial, inv.System.BoardSerial, inv.System.ChassisSerial, inv.System.AssetTag)
 	if !quirks.PlaceholderUUID(inv.System.UUID) {
 		add("the machine's UUID", inv.System.UUID)
 	}
@@ -74,19 +74,19 @@ func needlesOf(r *Recording, private Private) (needles []needle) {
 		add("the serial number of an NVMe device", serialOfHidden(hidden))
 	}
 	for _, card := range inv.NICs {
-		add("the MAC of a network card", card.MAC)
-		addAddress("the address of a network card", card.IP)
+		add("a NIC's MAC address", card.MAC)
+		addAddress("a NIC's IP address", card.IP)
 	}
 	if inv.BMC != nil {
-		add("the BMC's MAC", inv.BMC.MAC)
-		addAddress("the BMC's address", inv.BMC.IP)
+		add("the BMC MAC address", inv.BMC.MAC)
+		addAddress("the BMC IP address", inv.BMC.IP)
 	}
 	for _, d := range r.Readings.Disks {
-		add("the id of an enclosure", strings.TrimPrefix(d.Place.Enclosure, "0x"))
+		add("an enclosure ID", strings.TrimPrefix(d.Place.Enclosure, "0x"))
 	}
 	for _, port := range r.Readings.Ports {
 		if port.Neighbour != nil {
-			addName("the name of a switch", port.Neighbour.Switch, port.Neighbour.Chassis)
+			addName("a switch name", port.Neighbour.Switch, port.Neighbour.Chassis)
 		}
 	}
 	return needles

@@ -63,12 +63,12 @@ func LevelSetBy(shim []byte) (*wire.SBATLevel, error) {
 	// Offsets count from the end of the version (sbat_var.S in shim).
 	section := pefile.Sections(shim)[".sbatlevel"]
 	if len(section) < 12 || binary.LittleEndian.Uint32(section) != 0 {
-		return nil, errors.New("it has no .sbatlevel section in a known format")
+		return nil, errors.New("the .sbatlevel section is missing or has an unsupported format")
 	}
 	start := 4 + int64(binary.LittleEndian.Uint32(section[4:]))
 	level := ParseLevel(section[min(start, int64(len(section))):])
 	if level == nil {
-		return nil, errors.New("its .sbatlevel section holds no level")
+		return nil, errors.New("the .sbatlevel section contains no SBAT level")
 	}
 	return level, nil
 }

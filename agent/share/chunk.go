@@ -63,7 +63,7 @@ func (k *Chunk) read(body Body, pieces wire.Pieces) ([]byte, error) {
 	for got, good := 0, 0; got < len(member); {
 		n, err := io.ReadAtLeast(body, member[got:], 1)
 		if got += n; err != nil {
-			return member[:got], fmt.Errorf("cut short: %w", err)
+			return member[:got], fmt.Errorf("truncated download: %w", err)
 		}
 		for pieces != nil && good < got {
 			end := min(good+wire.PieceBytes, len(member))

@@ -38,7 +38,7 @@ const (
 )
 
 // ErrGone is what a source means by 404.
-var ErrGone = errors.New("the chunk is not there")
+var ErrGone = errors.New("chunk not found")
 
 // Server answers GET /chunk/NAME?ticket=TICKET from a cache.
 type Server struct {
@@ -87,7 +87,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	want := wire.Ticket(s.cache.key, name, from.Addr())
 	if r.Method != http.MethodGet || subtle.ConstantTimeCompare([]byte(r.URL.Query().Get("ticket")), []byte(want)) != 1 {
 		w.Header().Set("Connection", "close")
-		http.Error(w, "this machine serves only those whom its node has sent", http.StatusForbidden)
+		http.Error(w, "this machine serves only peers authorized by its node", http.StatusForbidden)
 		return
 	}
 	k, err := s.cache.await(r.Context(), name)

@@ -8,13 +8,13 @@
 usage() {
 	cat <<'EOF'
 Usage:
-  lpmos-disks status          show the arrays, and the disks by serial number
-  lpmos-disks replace DISK    put DISK, a device or a serial number, in the place of a lost disk
-      --array NAME            the array that is to get it, if several lack a disk
-      --erase SERIAL          confirm that what DISK holds may be erased
-  lpmos-disks mount           make or mount the data disks, as at every boot
-  lpmos-disks report          tell a node of LPMOS now
-  lpmos-disks watch           tell a node of every change, as lpmos-disks-report.service does
+  lpmos-disks status          show RAID arrays and disks with their serial numbers
+  lpmos-disks replace DISK    replace a failed disk with DISK (device or serial number)
+      --array NAME            array to add the disk to, if more than one is degraded
+      --erase SERIAL          confirm erasing the existing data on DISK
+  lpmos-disks mount           set up or mount the data disks (runs at every boot)
+  lpmos-disks report          report disk status to LPMOS now
+  lpmos-disks watch           report every status change (used by lpmos-disks-report.service)
 EOF
 }
 
@@ -91,7 +91,7 @@ relabel() { ! have restorecon || restorecon "$1" || :; }
 
 # record FILE TEXT writes a file so that a power cut leaves the old one or the new one.
 record() {
-	say "$2" >"$1.new" || die "$1 cannot be written"
+	say "$2" >"$1.new" || die "cannot write $1"
 	must sync "$1.new"
 	must mv "$1.new" "$1"
 	must sync "${1%/*}"
@@ -100,8 +100,8 @@ record() {
 # read_plan: mirror says who has made it, and system_arrays and sets are lists of names.
 read_plan() {
 	local kind name
-	[ -e "$config" ] || die "$config is missing; this system was not installed with a mirror or data disks"
-	[ -r "$config" ] || die "only root can do this; try it with sudo"
+	[ -e "$config" ] || die "$config not found; this OS was not installed with a mirror or data disks"
+	[ -r "$config" ] || die "root access is required; run this command with sudo"
 	mirror='' system_arrays='' sets=''
 	while read -r kind name _; do
 		case $kind in
@@ -475,19 +475,19 @@ send() {
 		answer=$(post "$url")
 		case $answer in
 		2??)
-			outcome="a node has taken the report"
+			outcome="report sent to LPMOS"
 			return 0
 			;;
 		404 | 410) ;;
-		'' | 000) others="$others, no answer" ;;
+		'' | 000) others="$others, no response" ;;
 		*) others="$others, status $answer" ;;
 		esac
 	done <"$config"
 	if [ -n "$others" ]; then
-		outcome="no node has taken the report (${others#, })"
+		outcome="failed to send the report to any node (${others#, })"
 		return 1
 	fi
-	outcome="no node knows this install any more, so LPMOS will not hear of a lost disk"
+	outcome="this install is no longer registered with LPMOS, so disk failures will not be reported"
 }
 
 report_once() {
@@ -496,7 +496,7 @@ report_once() {
 	read_mounts
 	write_report
 	send
-	[ "$outcome" = "a node has taken the report" ] || die "$outcome"
+	[ "$outcome" = "report sent to LPMOS" ] || die "$outcome"
 	say "$outcome"
 }
 
@@ -569,7 +569,7 @@ await() {
 
 # signatures DEVICE: found has a line "TYPE UUID" for each.
 signatures() {
-	found=$(wipefs --noheadings --output TYPE,UUID "$1" 2>&1) || die "$1 cannot be read: $found"
+	found=$(wipefs --noheadings --output TYPE,UUID "$1" 2>&1) || die "cannot read $1: $found"
 }
 
 # probe DEVICE: kind and uuid of what it holds.
@@ -588,15 +588,15 @@ take_volume() { [ "$1" = - ] || uses_lvm=true; }
 
 take_part() { guids="$guids $1"; }
 
-need() { have "$1" || die "this system has no $1; install it, then run: lpmos-disks mount"; }
+need() { have "$1" || die "$1 not found; install it, then run: lpmos-disks mount"; }
 
 need_mkfs() { need "mkfs.$3"; }
 
-need_part() { await "$by_guid/$1" || die "the partition on disk $2 is not there"; }
+need_part() { await "$by_guid/$1" || die "the partition on disk $2 was not found"; }
 
 need_blank() {
 	signatures "$by_guid/$1"
-	[ -z "$found" ] || die "the partition on disk $2 is not blank (${found%% *}), and was left alone; if nothing on it is needed, run: wipefs --all $by_guid/$1 && lpmos-disks mount"
+	[ -z "$found" ] || die "the partition on disk $2 is not blank (${found%% *}), so it was not modified; to erase it, run: wipefs --all $by_guid/$1 && lpmos-disks mount"
 }
 
 # What make_set writes on a partition has the GUID of one of the set's partitions as its UUID.
@@ -712,7 +712,7 @@ build_set() {
 make_set() {
 	local undone
 	if [ -e "$state/$name.making" ]; then
-		say "data set $name was left unfinished, and is begun again"
+		say "setup of data set $name was interrupted; starting over"
 		(unmake_set)
 		undone=$?
 		must rm "$state/$name.making"
@@ -721,7 +721,7 @@ make_set() {
 	each volume "$name" need_mkfs
 	each part "$name" need_part
 	each part "$name" need_blank
-	say "making data set $name"
+	say "creating data set $name"
 	record "$state/$name.making" ''
 	if ! (build_set); then
 		(unmake_set) 2>/dev/null # so that the next try meets the same cause, and not a used partition
@@ -735,7 +735,7 @@ note_array() {
 	await "$by_guid/$1" || return 0
 	field "$(mdadm --examine --export "$by_guid/$1" 2>/dev/null)" MD_UUID
 	[ -n "$value" ] || return 0
-	[ "${set_uuid:-$value}" = "$value" ] || die "disk $2 belongs to another array than the other disks"
+	[ "${set_uuid:-$value}" = "$value" ] || die "disk $2 is not in the same array as the other disks"
 	set_uuid=$value
 }
 
@@ -750,7 +750,7 @@ start_array() {
 	fi
 	settle
 	if ! find_array "$1" || [ "$running" = false ]; then
-		die "its array does not start: too many disks are lost, or it lost one in a power cut; see lpmos-disks status"
+		die "cannot start the array: too many disks are missing, or a disk failed during a power outage; see lpmos-disks status"
 	fi
 	base=$dev/$md
 }
@@ -759,10 +759,10 @@ start_array() {
 need_group() {
 	local group
 	probe "$1"
-	[ "$kind" = LVM2_member ] || die "it holds ${kind:-nothing}, and not the volumes of LVM that were expected; it was left alone"
+	[ "$kind" = LVM2_member ] || die "expected LVM volumes but found ${kind:-nothing}; the device was not modified"
 	[ ! -e "$top/etc/lvm/devices/system.devices" ] || must lvm lvmdevices --yes --adddev "$1"
 	group=$(lvm pvs --noheadings --options vg_name "$1" 2>/dev/null)
-	[ "${group##* }" = "$name" ] || die "its volume group is called '${group##* }', and not $name; it was left alone"
+	[ "${group##* }" = "$name" ] || die "expected volume group $name but found '${group##* }'; the volume group was not modified"
 }
 
 need_group_on_part() { need_group "$by_guid/$1"; }
@@ -786,15 +786,15 @@ list_volume() {
 	local pass=2
 	resolve "$4"
 	device_of "$1"
-	await "$device" || die "$device, which is for $4, is not there"
+	await "$device" || die "device $device for $4 not found"
 	probe "$device"
-	[ "$kind" = "$3" ] || die "the volume for $4 holds ${kind:-no file system}, and not $3 as expected; it was left alone"
+	[ "$kind" = "$3" ] || die "expected $3 on the volume for $4 but found ${kind:-no filesystem}; the volume was not modified"
 	if source_in_fstab "$real"; then
 		[ "$source" = "UUID=$uuid" ] || die "fstab already has $source at $4; remove that line, then run: lpmos-disks mount"
 		return 0
 	fi
 	if [ "$age" = kept ] && [ -n "$(ls -A "$top$real" 2>/dev/null)" ]; then
-		say "the kept volume at $4 hides files that the image has there" | tee -a "$state/notes"
+		say "the preserved volume mounted at $4 hides the image's files in that directory" | tee -a "$state/notes"
 	fi
 	# udev misses a mkfs that ends while it is still looking at the device, and systemd waits for its link.
 	[ -e "$dev/disk/by-uuid/$uuid" ] || udevadm trigger --action=change "$device" 2>/dev/null
@@ -818,7 +818,7 @@ prepare_set() {
 		[ "$age" = kept ] || make_set
 		if [ -n "$raid" ]; then
 			each part "$name" note_array
-			[ -n "$set_uuid" ] || die "none of its disks is there and holds an array"
+			[ -n "$set_uuid" ] || die "no array member disks found"
 		else
 			each part "$name" need_part
 		fi
@@ -852,7 +852,7 @@ mount_volume() {
 	! mounted_at "$1" || return 0
 	if [ -d "$top/run/systemd/system" ]; then
 		systemctl start "$(systemd-escape --path --suffix=mount "$real")" 2>/dev/null ||
-			die "$1 cannot be mounted: its disk is lost, or its file system is damaged; see journalctl -b"
+			die "cannot mount $1: the disk is missing or the filesystem is corrupt; see journalctl -b"
 	else
 		must mkdir -p "$top$real"
 		must mount "$top$real"
@@ -968,8 +968,8 @@ find_disk() {
 	done
 	new=${matches# }
 	case $new in
-	'') die "there is no whole disk $1; lpmos-disks status lists the disks" ;;
-	*' '*) die "several disks are called $1 ($new); name the device" ;;
+	'') die "$1 was not found or is not a whole disk; run lpmos-disks status to list disks" ;;
+	*' '*) die "multiple disks match $1 ($new); specify the device path" ;;
 	esac
 }
 
@@ -1022,10 +1022,10 @@ choose_group() {
 	local name one joined='' lacking=''
 	group=$1
 	! among "$group" "$system_arrays" || group=root
-	[ -z "$group" ] || among "$group" "${mirror:+root}$sets" || die "LPMOS has planned no array $1; there are:$system_arrays$sets"
+	[ -z "$group" ] || among "$group" "${mirror:+root}$sets" || die "array $1 is not managed by LPMOS; available arrays:$system_arrays$sets"
 	for name in ${group:-${mirror:+root} $sets}; do
 		if ! find_group "$name"; then
-			[ -z "$group" ] || die "$1 is no running array that can be rebuilt; see lpmos-disks status"
+			[ -z "$group" ] || die "array $1 is not running or cannot be rebuilt; see lpmos-disks status"
 			continue
 		fi
 		get "$state/$name.replacing"
@@ -1037,8 +1037,8 @@ choose_group() {
 	done
 	group=${joined:-${lacking# }}
 	case $group in
-	'') die "no array${1:+ called $1} lacks a disk; to replace one that still works, pull it first, or mark it with mdadm --fail" ;;
-	*' '*) die "several arrays lack a disk ($group); say which gets $new_name with --array NAME" ;;
+	'') die "no array${1:+ named $1} is missing a disk; to replace a working disk, first remove it or mark it with mdadm --fail" ;;
+	*' '*) die "multiple arrays are degraded ($group); select the array for $new_name with --array NAME" ;;
 	esac
 	find_group "$group"
 }
@@ -1065,7 +1065,7 @@ find_model() {
 			model=$candidate model_part=$part least=$size
 		fi
 	done
-	[ -n "$model" ] || die "no disk other than $new_name is whole in every array of $group, so there is none to copy from; see lpmos-disks status"
+	[ -n "$model" ] || die "no source disk to copy from: no disk other than $new_name is in sync in every array of $group; see lpmos-disks status"
 }
 
 # seed_start DISK: start is the sector at which the first-boot data lies, as in wire.SeedStart.
@@ -1089,7 +1089,7 @@ take_entry() {
 # disk's own end. copies are the numbers of the partitions that booting needs and no array holds.
 plan_system_table() {
 	local dump line old_seed
-	dump=$(sfdisk --dump "$dev/$model" 2>/dev/null)$nl || die "the partition table of $dev/$model cannot be read"
+	dump=$(sfdisk --dump "$dev/$model" 2>/dev/null)$nl || die "cannot read the partition table of $dev/$model"
 	case $dump in 'label: dos'*) label=dos ;; esac
 	seed_start "$model"
 	old_seed=$start
@@ -1136,10 +1136,10 @@ plan_table() {
 	get "$block/$model/queue/logical_block_size"
 	sector=$value label=gpt copies='' esp_number='' gap=$((8 * mib / value))
 	get "$block/$new/queue/logical_block_size"
-	[ "$value" = "$sector" ] || die "$new_name has sectors of $value bytes, and the other disks of $sector; take a disk like them"
+	[ "$value" = "$sector" ] || die "$new_name has $value-byte sectors, but the other disks have $sector-byte sectors; use a disk with the same sector size"
 	if [ $is_system = true ]; then plan_system_table; else plan_data_table; fi
 	identify "$new"
-	[ "$end" -le "$start" ] || die "$new_name is too small: it has $bytes bytes, and needs $((((end * sector + mib - 1) / mib + 7) * mib))"
+	[ "$end" -le "$start" ] || die "$new_name is too small: it has $bytes bytes but needs $((((end * sector + mib - 1) / mib + 7) * mib))"
 }
 
 # need_idle DEVICE
@@ -1164,7 +1164,7 @@ need_unused() {
 		holders_of "$node"
 		for holder in $holders; do
 			! among "$holder" "$group_arrays" || continue
-			[ -d "$block/$holder/md" ] || die "$new_name is in use by $dev/$holder; if that is an old volume, turn it off with vgchange -an"
+			[ -d "$block/$holder/md" ] || die "$new_name is in use by $dev/$holder; if that is an old volume, deactivate it with vgchange -an"
 			look_at "$holder"
 			for member in $members; do
 				take_member "$member"
@@ -1172,7 +1172,7 @@ need_unused() {
 			done
 			need_idle "$holder"
 			holders_of "$holder"
-			[ -z "$holders" ] || die "$new_name is in use by the volumes on $dev/$holder; if they are old, turn them off with vgchange -an"
+			[ -z "$holders" ] || die "$new_name is in use by the volumes on $dev/$holder; if they are old, deactivate them with vgchange -an"
 			stale="$stale $holder"
 		done
 	done
@@ -1183,7 +1183,7 @@ need_consent() {
 	local node holds=
 	identify "$new"
 	[ "$1" != "$known_as" ] || return 0
-	[ -z "$1" ] || die "--erase names $1, but this disk is $new_name"
+	[ -z "$1" ] || die "--erase specifies $1, but this disk is $new_name"
 	partitions_of "$new"
 	for node in "$new" $partitions; do
 		signatures "$dev/$node"
@@ -1238,7 +1238,7 @@ write_table() {
 	# The lock keeps udev from reading the table at the same time.
 	said=$(printf 'label-id: %s\n%s' "$prefix$table_id" "$table" |
 		flock "$dev/$new" sfdisk --quiet --no-reread --wipe always --wipe-partitions always "$dev/$new" 2>&1) ||
-		die "the partition table cannot be written to $new_name: $said"
+		die "failed to write the partition table to $new_name: $said"
 	settle
 }
 
@@ -1253,7 +1253,7 @@ twin_of() {
 	get "$block/$model/$original/size"
 	size=$value
 	partition_at "$new" "$1" && get "$block/$new/$partition/size" && [ "$value" = "$size" ] && return 0
-	die "the kernel does not see the new partition $1 of $new_name; run: blockdev --rereadpt $dev/$new, and then this command again"
+	die "the kernel did not detect new partition $1 on $new_name; run blockdev --rereadpt $dev/$new, then run this command again"
 }
 
 # join ARRAY always rebuilds in full. A disk that has run by itself may differ where no bitmap says so.
@@ -1278,11 +1278,11 @@ await_rebuild() {
 		member_on "$1" "$new"
 		case $condition in
 		in_sync) break ;;
-		faulty | '') die "$new_name has failed while $array_name was rebuilt; see dmesg, and take another disk" ;;
+		faulty | '') die "$new_name failed while rebuilding $array_name; check dmesg and use another disk" ;;
 		esac
 		get "$block/$1/md/sync_action"
 		case $value in idle | frozen) idle=$((idle + 1)) ;; *) idle=0 ;; esac
-		[ $idle -lt 15 ] || die "the kernel does not rebuild $array_name, perhaps because another disk cannot be read; see dmesg"
+		[ $idle -lt 15 ] || die "$array_name is not rebuilding, possibly because another disk is unreadable; see dmesg"
 		progress_of "$1"
 		[ "$progress" = "$shown" ] || say "$array_name: $progress"
 		shown=$progress
@@ -1367,7 +1367,7 @@ add_boot_entry() {
 	done
 	[ -n "$new_entry" ] || must efibootmgr --create-only --disk "$dev/$new" --part "$esp_number" --label "$title" --loader "$loader"
 	read_entries
-	[ -n "$new_entry" ] || die "the firmware has not kept the boot entry"
+	[ -n "$new_entry" ] || die "the firmware did not save the boot entry"
 	for number in $order; do
 		[ "$number" != "$new_entry" ] || continue
 		if [ "$number" = "$model_entry" ]; then
@@ -1386,7 +1386,7 @@ make_bootable() {
 	copy_boot
 	[ -n "$esp_number" ] && [ -d "$top/sys/firmware/efi" ] || return 0
 	if ! have efibootmgr || ! (add_boot_entry); then
-		say "warning: efibootmgr has made no boot entry for $new_name; the firmware has to find the loader by itself" >&2
+		say "warning: efibootmgr failed to create a boot entry for $new_name; relying on the firmware to find the bootloader" >&2
 	fi
 }
 
@@ -1406,38 +1406,38 @@ replace() {
 		--array=*) wanted=${1#*=} ;;
 		--erase=*) consent=${1#*=} ;;
 		--array | --erase)
-			[ $# -gt 1 ] || die "$1 needs a value; see lpmos-disks --help"
+			[ $# -gt 1 ] || die "$1 requires a value; see lpmos-disks --help"
 			if [ "$1" = --array ]; then wanted=$2; else consent=$2; fi
 			shift
 			;;
-		-*) die "there is no option $1; see lpmos-disks --help" ;;
+		-*) die "unknown option $1; see lpmos-disks --help" ;;
 		*)
-			[ -z "$word" ] || die "name one disk at a time"
+			[ -z "$word" ] || die "specify only one disk"
 			word=$1
 			;;
 		esac
 		shift
 	done
-	[ -n "$word" ] || die "name the new disk by its device or its serial number; lpmos-disks status lists the disks"
+	[ -n "$word" ] || die "specify the new disk by device or serial number; run lpmos-disks status to list disks"
 	for one in mdadm sfdisk; do
-		have $one || die "this system has no $one; install it, then run this command again"
+		have $one || die "$one not found; install it, then run this command again"
 	done
 	find_disk "$word"
 	identify "$new"
 	new_name="$known_as ($dev/$new)"
 	exec 9>"$run/$new.lock"
-	flock -n 9 || die "another lpmos-disks is working on $new_name; lpmos-disks status shows how far it is"
+	flock -n 9 || die "another lpmos-disks process is using $new_name; run lpmos-disks status to see its progress"
 	read_mounts
 	table_id=$(blkid -p -s PTUUID -o value "$dev/$new")
 	choose_group "$wanted"
 	[ -z "$mirror" ] || [ "$group" != root ] || is_system=true
 	if [ $is_system = true ] && [ "$mirror" = system ]; then
-		die "this system has made its mirror itself, with a separate ESP on each disk; see \"Fedora CoreOS\" in docs/raid.md#replace-a-disk of LPMOS"
+		die "this mirror was created by the OS and has a separate ESP on each disk; see \"Fedora CoreOS\" in docs/raid.md#replace-a-disk in the LPMOS manual"
 	fi
 	if [ $is_system = true ]; then
 		for one in $system_arrays; do # or the new disk would lack it, and the old one may have the only copy
 			among "$one" "$group_names" ||
-				die "the array $one does not run on the disk that has the root; pull no disk, see lpmos-disks status, and start a stopped array with: lpmos-disks mount"
+				die "array $one is not active on the root disk; do not remove any disks. Check lpmos-disks status, and start any stopped array with: lpmos-disks mount"
 		done
 	fi
 	get "$state/$group.replacing"
@@ -1452,7 +1452,7 @@ replace() {
 	plan_table
 	[ $resumed = true ] || need_consent "$consent"
 
-	say "putting $new_name into $group; if this is interrupted, run the same command again"
+	say "adding $new_name to $group; if this is interrupted, run the same command again"
 	for one in $stale; do
 		must mdadm --stop "$dev/$one"
 	done
@@ -1469,13 +1469,13 @@ replace() {
 	[ $is_system = false ] || make_bootable
 	must rm "$state/$group.replacing"
 	if [ $is_system = true ]; then
-		say "$new_name is in the mirror, and can boot"
+		say "$new_name was added to the mirror and is bootable"
 	else
-		say "$new_name is in $group"
+		say "$new_name was added to $group"
 	fi
 	for one in $old_disks; do
 		identify "$one"
-		say "pull the old disk $known_as ($dev/$one) before the next boot: it still has the files of its last day"
+		say "remove the old disk $known_as ($dev/$one) before the next boot: it contains stale data"
 	done
 }
 
@@ -1483,7 +1483,7 @@ replace() {
 
 # show_array ARRAY adds its disks to used, and its UUID to uuids if it runs.
 show_array() {
-	local member health=whole
+	local member health=healthy
 	name_of "$1"
 	look_at "$1"
 	progress_of "$1"
@@ -1495,7 +1495,7 @@ show_array() {
 	elif [ "$in_sync" -lt "$slots" ]; then
 		health="degraded, $in_sync of $slots disks"
 	elif [ "$value" = resync ]; then
-		health="whole, comparing its disks, $progress"
+		health="healthy, resyncing, $progress"
 	fi
 	say "array $array_name ($dev/$1${level:+, $level}): $health"
 	for member in $members; do
@@ -1516,7 +1516,7 @@ show_disk() {
 	else
 		for node in $partitions; do
 			field "$(mdadm --examine --export "$dev/$node" 2>/dev/null)" MD_UUID
-			! among "$value" "$uuids" || role="stale: it has dropped out of its arrays; pull it, or put it back with lpmos-disks replace"
+			! among "$value" "$uuids" || role="stale: dropped out of its arrays; remove the disk, or add it back with lpmos-disks replace"
 		done
 	fi
 	identify "$1"
@@ -1546,11 +1546,11 @@ status() {
 		show_disk "$one"
 	done
 	for one in ${mirror:+root} $sets; do
-		[ ! -e "$state/$one.replacing" ] || say "the new disk of $one is not complete; unless lpmos-disks replace is still running, run it again"
+		[ ! -e "$state/$one.replacing" ] || say "the disk replacement in $one is incomplete; unless lpmos-disks replace is still running, run it again"
 	done
 	[ ! -e "$state/notes" ] || cat "$state/notes"
 	get "$run/outcome"
-	say "${value:-no report has been sent since the boot}"
+	say "${value:-no report sent since boot}"
 }
 
 case ${1:-}:$# in

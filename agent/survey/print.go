@@ -45,7 +45,7 @@ func words(parts ...string) string {
 }
 
 func verdict(grade wire.Grade, reason string) string {
-	word := "could not tell"
+	word := "unknown"
 	switch grade {
 	case wire.GradeGood:
 		return "good"
@@ -57,10 +57,10 @@ func verdict(grade wire.Grade, reason string) string {
 
 func (p printer) machine(inv wire.Inventory, readings wire.Readings) {
 	sys, firmware, cpu := inv.System, inv.Firmware, inv.CPU
-	p.line("What LPMOS would see")
-	p.row("machine", words(sys.Vendor, sys.Product), labelled("serial", sys.Serial), labelled("virtual, on", inv.Virtualization))
+	p.line("Detected hardware")
+	p.row("machine", words(sys.Vendor, sys.Product), labelled("serial", sys.Serial), labelled("virtual machine on", inv.Virtualization))
 	p.row("firmware", words(strings.ToUpper(firmware.Mode), firmware.Version), when(firmware.SecureBoot, "Secure Boot"))
-	p.row("processor", cmp.Or(cpu.Model, cpu.Name), cpu.Arch, plain.Count(cpu.Sockets, "socket"), plain.Count(cpu.Cores, "core"))
+	p.row("CPU", cmp.Or(cpu.Model, cpu.Name), cpu.Arch, plain.Count(cpu.Sockets, "socket"), plain.Count(cpu.Cores, "core"))
 	modules := len(quirks.Modules(inv.Memory))
 	p.row("memory", fmt.Sprintf("%.1f GiB", float64(inv.Memory.TotalBytes)/(1<<30)), when(modules > 0, plain.Count(modules, "module")),
 		verdict(readings.Memory.Grade, readings.Memory.Reason))
@@ -75,16 +75,16 @@ func (p printer) machine(inv wire.Inventory, readings wire.Readings) {
 		p.disk(d, readings.Disks[i])
 	}
 	for _, name := range inv.UnusableDisks() {
-		p.row("UNUSABLE", name, "to which the kernel gives no size")
+		p.row("UNUSABLE", name, "the kernel reports no size")
 	}
 	for _, hidden := range inv.Hidden {
 		p.row("HIDDEN", "disk "+hidden.Place())
 	}
 
-	p.line("\nNetwork cards")
+	p.line("\nNICs")
 	p.row("", when(len(inv.NICs) == 0, "none"))
 	for _, card := range inv.NICs {
-		p.row(card.Name, card.MAC, labelled("driver", card.Driver), when(quirks.LeadsToBMC(card), "a link to the BMC, which counts as no card"))
+		p.row(card.Name, card.MAC, labelled("driver", card.Driver), when(quirks.LeadsToBMC(card), "internal BMC interface (not counted as a NIC)"))
 		for _, port := range readings.Ports {
 			if port.MAC == card.MAC && !quirks.LeadsToBMC(card) {
 				p.port(port)
@@ -98,7 +98,7 @@ func (p printer) bmc(b *wire.BMC) {
 	case b == nil:
 		p.row("BMC", "none")
 	case b.Firmware == "":
-		p.row("BMC", b.Interface, "it does not answer; that needs root, and the modules ipmi_devintf and ipmi_si or ipmi_ssif")
+		p.row("BMC", b.Interface, "no response; BMC access requires root and the kernel modules ipmi_devintf and either ipmi_si or ipmi_ssif")
 	default:
 		p.row("BMC", b.Interface, "firmware "+b.Firmware, b.IP, b.MAC)
 	}
@@ -111,7 +111,7 @@ func (p printer) disk(d wire.Disk, h wire.DiskHealth) {
 		when(len(c.Partitions) > 0, plain.Count(len(c.Partitions), "partition")), strings.Join(c.Signatures, ", "))
 	var figures []string
 	if h.PercentUsed != nil {
-		figures = append(figures, fmt.Sprintf("%d %% of its endurance used", *h.PercentUsed))
+		figures = append(figures, fmt.Sprintf("%d%% of rated endurance used", *h.PercentUsed))
 	}
 	if h.PowerOnHours != nil {
 		figures = append(figures, plain.Count(*h.PowerOnHours, "hour"))
@@ -121,12 +121,12 @@ func (p printer) disk(d wire.Disk, h wire.DiskHealth) {
 
 func (p printer) port(port wire.Port) {
 	if !port.Link {
-		p.row("", "no link, or switched off")
+		p.row("", "no link, or interface down")
 		return
 	}
 	p.row("", when(port.SpeedMbps > 0, fmt.Sprintf("%d Mbit/s", port.SpeedMbps)), "link "+verdict(port.Grade, port.Reason))
 	if n := port.Neighbour; n != nil {
 		p.row("", "switch "+n.Switch, "port "+n.Port)
 	}
-	p.row("", labelled("no switch is heard:", port.NoNeighbour))
+	p.row("", labelled("no switch detected:", port.NoNeighbour))
 }

@@ -67,7 +67,7 @@ func Listen(ctx context.Context, probe inventory.Probe, progress io.Writer) *lld
 	isSilent := func(card string) bool {
 		return text(probe, "sys/class/net/"+card+"/carrier") == "1" && len(listener.Frames(card)) == 0
 	}
-	_, _ = fmt.Fprintln(progress, "Listening for the switches, for 35 seconds at most; --no-lldp skips this.")
+	_, _ = fmt.Fprintln(progress, "Waiting up to 35 seconds for LLDP frames from switches. Use --no-lldp to skip.")
 	ctx, cancel := context.WithTimeout(ctx, announceEvery)
 	defer cancel()
 	for slices.ContainsFunc(probe.List("sys/class/net"), isSilent) {
@@ -82,7 +82,7 @@ func Listen(ctx context.Context, probe inventory.Probe, progress io.Writer) *lld
 func CheckFile(name string) error {
 	_, err := os.Lstat(name)
 	if err == nil {
-		return fmt.Errorf("%s exists, and is not overwritten; name a new file after --record", name)
+		return fmt.Errorf("%s already exists; specify a different file after --record", name)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -95,15 +95,15 @@ func (s Survey) Run(ctx context.Context, out io.Writer, file string) error {
 	r := recording.Take(ctx, s.Machine)
 	p := printer{out}
 	if !s.IsRoot {
-		p.line("NOT ROOT: serial numbers, memory modules, the disks' contents, health and erase commands, the BMC and the")
-		p.line("switches cannot be read, so much below is missing or wrong. Run this with sudo.\n")
+		p.line("NOT ROOT: cannot read serial numbers, memory modules, disk contents, disk health, erase capabilities, or BMC")
+		p.line("and switch details. The results below are incomplete and may be wrong. Run this command with sudo.\n")
 	}
 	p.machine(r.Inventory, r.Readings)
 	if s.Preview != nil {
 		s.Preview(out, r.Inventory, r.Readings, devices(s.Machine.Probe, r.Inventory))
 	} else {
-		p.line("\nThis is the boot image's build, which has no room for the planner. To see what LPMOS would choose and")
-		p.line("fail to drive, use a release's lpmos-agent_VERSION_linux_%s.", r.Inventory.CPU.Arch)
+		p.line("\nThe boot image build of the agent does not include the planner. To preview disk selection and")
+		p.line("missing drivers, use lpmos-agent_VERSION_linux_%s from a release.", r.Inventory.CPU.Arch)
 	}
 
 	anonymous, err := r.Anonymous(s.Machine.Private)
@@ -111,10 +111,10 @@ func (s Survey) Run(ctx context.Context, out io.Writer, file string) error {
 		return err
 	}
 	if err := writeNew(file, anonymous); err != nil {
-		return fmt.Errorf("the recording cannot be written: %w", err)
+		return fmt.Errorf("failed to write the recording: %w", err)
 	}
-	p.line("\nNothing was changed. The recording is in %s. Unlike the lines above, it has stand-ins for", file)
-	p.line("serial numbers, addresses and names. It is text: read it before you send it.")
+	p.line("\nNothing was changed. The recording was saved to %s. Unlike the output above, it uses placeholders for", file)
+	p.line("serial numbers, addresses and names. It is a text file, so you can review it before sharing.")
 	return nil
 }
 
@@ -147,7 +147,7 @@ func devices(files sysfs.Files, inv wire.Inventory) (list []Device) {
 	for _, card := range quirks.NICs(&inv) {
 		device := "sys/class/net/" + card.Name + "/device"
 		if lastElement(files.Resolve(device)) != card.Bus { // on USB, or in the processor
-			list = append(list, Device{"network card " + card.Name, ModuleOf(files, device)})
+			list = append(list, Device{"NIC " + card.Name, ModuleOf(files, device)})
 		}
 	}
 	return list

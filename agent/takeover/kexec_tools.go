@@ -20,15 +20,15 @@ func systemdVersion() (version int) {
 
 // checkKexecTools refuses an OS whose shutdown would end in a plain reboot instead of the agent.
 func (l linux) checkKexecTools(systemd int) error {
-	const fix = "; install the package kexec-tools there, and run this command again"
+	const fix = "; install kexec-tools on the host and run this command again"
 	switch {
 	case slices.ContainsFunc([]string{"usr/sbin/kexec", "sbin/kexec", "usr/bin/kexec"}, l.probe.Exists):
 		return nil
 	case systemd > 0 && systemd < firstSystemdWithKexec:
-		return fmt.Errorf("its systemd %d cannot start the agent without the kexec program"+fix, systemd)
+		return fmt.Errorf("systemd %d requires the kexec command to boot the agent"+fix, systemd)
 	case l.probe.Exists("run/initramfs/.need_shutdown"):
 		// systemd then hands the last step to dracut, which only knows "kexec -e" (modules.d/99shutdown/shutdown.sh).
-		return errors.New("its shutdown ends in dracut, which cannot start the agent without the kexec program" + fix)
+		return errors.New("the host shuts down through dracut, which requires the kexec command to boot the agent" + fix)
 	}
 	return nil
 }

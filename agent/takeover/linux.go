@@ -15,7 +15,7 @@ import (
 	"github.com/lpmos/lpmos/agent/wire"
 )
 
-const otherDoors = "restart it through its BMC (--restart in place of --ssh), or boot it from lpmos machine medium"
+const otherDoors = "reboot the host through its BMC (--restart instead of --ssh), or use a boot ISO (lpmos machine medium)"
 
 type linux struct {
 	probe  inventory.Probe
@@ -36,13 +36,13 @@ func (l linux) text(name string) string {
 func (l linux) Check() error {
 	switch {
 	case os.Geteuid() != 0:
-		return errors.New("this needs root, and sudo is missing there or asks for a password; log in as root, or as a user with NOPASSWD in sudoers")
+		return errors.New("root access is required, but sudo is not installed or requires a password; log in as root or as a user with NOPASSWD in sudoers")
 	case l.probe.Exists("run/systemd/container"):
-		return errors.New("this is a container; log in to the machine itself")
+		return errors.New("the SSH target is a container; connect to the host machine instead")
 	case !l.probe.Exists("run/systemd/system"):
-		return errors.New("it does not run systemd, which is to shut it down cleanly; " + otherDoors)
+		return errors.New("the host does not run systemd, which is required for a clean shutdown; " + otherDoors)
 	case l.text("proc/sys/kernel/kexec_load_disabled") == "1":
-		return errors.New("kexec is switched off there (kernel.kexec_load_disabled); " + otherDoors)
+		return errors.New("kexec is disabled on the host (kernel.kexec_load_disabled); " + otherDoors)
 	}
 	return l.checkKexecTools(systemdVersion())
 }
@@ -71,7 +71,7 @@ func (linux) StartKernel(kernel, initrd *os.File, args string) error {
 	endedByShutdown := shutdown.ProcessState != nil && !shutdown.ProcessState.Exited()
 	if err != nil && !endedByShutdown && !isStopping() {
 		kexec.Unload()
-		return fmt.Errorf("systemctl kexec has failed (%w): %s", err, bytes.TrimSpace(said))
+		return fmt.Errorf("systemctl kexec failed (%w): %s", err, bytes.TrimSpace(said))
 	}
 	return nil
 }
@@ -84,12 +84,12 @@ func isStopping() bool {
 
 // explain words the answer of kexec_file_load (kernel/kexec_file.c).
 func explain(err error) error {
-	why := "its kernel refuses to load the agent's"
+	why := "the host failed to load the agent kernel"
 	switch err {
 	case syscall.EPERM, syscall.EKEYREJECTED, syscall.ENOKEY, syscall.ENODATA, syscall.EBADMSG:
-		why += ": under Secure Boot or lockdown, it takes only signatures that it trusts, and the agent's is Debian's"
+		why += ": Secure Boot or lockdown requires a signature that the running kernel trusts, and the agent kernel is signed by Debian"
 	case syscall.ENOSYS:
-		why = "its kernel was built without kexec_file_load"
+		why = "the host kernel was built without kexec_file_load"
 	}
 	return fmt.Errorf("%s (%w); %s", why, err, otherDoors)
 }

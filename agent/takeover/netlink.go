@@ -50,7 +50,7 @@ type route struct {
 func readKernelNetwork() (k kernelNetwork, err error) {
 	k.links, err = net.Interfaces()
 	if err != nil {
-		return k, fmt.Errorf("read its interfaces: %w", err)
+		return k, fmt.Errorf("list network interfaces: %w", err)
 	}
 	names := linkNames{}
 	for _, link := range k.links {
@@ -61,7 +61,7 @@ func readKernelNetwork() (k kernelNetwork, err error) {
 	k.routes, routeErr = names.routes()
 	k.linkTo = names.linkTo
 	if err := errors.Join(addressErr, routeErr); err != nil {
-		return k, fmt.Errorf("read its network: %w", err)
+		return k, fmt.Errorf("read the network configuration: %w", err)
 	}
 	return k, nil
 }

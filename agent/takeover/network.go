@@ -33,7 +33,7 @@ func (l linux) HostNetwork() (*wire.HostNetwork, error) {
 	}
 	n := l.describeHost(k, os.Getenv("SSH_CONNECTION"))
 	if err := n.Check(); err != nil {
-		return nil, fmt.Errorf("its network cannot be carried over: %w", err)
+		return nil, fmt.Errorf("cannot carry over the host's network configuration: %w", err)
 	}
 	return n, nil
 }

@@ -21,7 +21,7 @@ func checkDrivers(a *wire.TakeoverAnswer, devices Devices, image wire.BootDriver
 	for _, disk := range a.Inventory.Disks {
 		problem := driverProblem(devices.Disks[disk.Name], image)
 		if problem != "" && !disk.Removable {
-			return fmt.Errorf("the agent would not find disk %s (%s): %s", disk.Name, disk.ID(), problem)
+			return fmt.Errorf("the agent would not detect disk %s (%s): %s", disk.Name, disk.ID(), problem)
 		}
 	}
 	var driven []wire.NIC
@@ -31,11 +31,11 @@ func checkDrivers(a *wire.TakeoverAnswer, devices Devices, image wire.BootDriver
 		case problem == "":
 			driven = append(driven, nic)
 		case slices.Contains(a.Inventory.Uplink.Cards, nic.MAC):
-			return fmt.Errorf("the agent would have no network on NIC %s (%s): %s", nic.Name, nic.MAC, problem)
+			return fmt.Errorf("the agent would have no connectivity on NIC %s (%s): %s", nic.Name, nic.MAC, problem)
 		case isInUse(nic, a.Inventory.HostNetwork()):
-			return fmt.Errorf("the agent would not find NIC %s (%s), so the new OS would lose its addresses: %s", nic.Name, nic.MAC, problem)
+			return fmt.Errorf("the agent would not detect NIC %s (%s), so the new OS would lose that NIC's addresses: %s", nic.Name, nic.MAC, problem)
 		default:
-			a.Notes = append(a.Notes, fmt.Sprintf("the agent will not see NIC %s (%s), and does not need it: the boot image has no driver for it",
+			a.Notes = append(a.Notes, fmt.Sprintf("the boot image has no driver for NIC %s (%s), but the install does not need this NIC",
 				nic.Name, nic.MAC))
 		}
 	}
@@ -58,9 +58,9 @@ func driverProblem(driver Driver, image wire.BootDrivers) string {
 	patterns, hasModule := image[driver.Module]
 	switch {
 	case !hasModule:
-		return fmt.Sprintf("the boot image lacks the driver %s; on the node, add it with lpmos boot-image build --module %[1]s", driver.Module)
+		return fmt.Sprintf("the boot image does not include the %s driver; to add it, run on the node: lpmos boot-image build --module %[1]s", driver.Module)
 	case isPCI(driver.Modalias) && slices.ContainsFunc(patterns, isPCI):
-		return fmt.Sprintf("the boot image's driver %s does not support this device (%s); on the node, build one with a newer kernel or module: "+
+		return fmt.Sprintf("the %s driver in the boot image does not support this device (%s); rebuild the boot image on the node with a newer kernel or module: "+
 			"see lpmos boot-image build --help", driver.Module, driver.Modalias)
 	}
 	return ""

@@ -19,7 +19,7 @@ type unreachableError struct{ error }
 func (s *session) useRelay(network *wire.HostNetwork, a *wire.TakeoverAnswer) error {
 	uplink, err := s.relayUplink(network)
 	if err != nil {
-		return fmt.Errorf("the install cannot be relayed: %w", err)
+		return fmt.Errorf("cannot relay the install: %w", err)
 	}
 	a.Node, a.IP, a.Inventory.Uplink = wire.RelayNode, network.Session.Address, &uplink
 	if err := s.fetchBootImage(s.getThroughSSH, a.Inventory.CPU.Arch); err != nil {
@@ -31,30 +31,30 @@ func (s *session) useRelay(network *wire.HostNetwork, a *wire.TakeoverAnswer) er
 // relayUplink is the link on which the agent can be reached as sshd is now.
 func (s *session) relayUplink(network *wire.HostNetwork) (wire.Uplink, error) {
 	if network == nil || network.Session == nil {
-		return wire.Uplink{}, errors.New("its SSH server does not set SSH_CONNECTION, " +
-			"so the agent would not know which address and port to listen on")
+		return wire.Uplink{}, errors.New("the host's SSH server does not set SSH_CONNECTION, " +
+			"so the agent cannot determine which address and port to listen on")
 	}
 	server, serverErr := netip.ParseAddr(network.Session.Address)
 	client, clientErr := netip.ParseAddr(network.Session.Client)
 	if err := errors.Join(serverErr, clientErr); err != nil {
 		return wire.Uplink{}, err
 	}
-	const advice = "give --ssh an IPv4 address of one of the host's NICs"
+	const advice = "use --ssh with an IPv4 address of one of the host's NICs"
 	if client.IsLoopback() || client == server {
 		return wire.Uplink{}, fmt.Errorf("the SSH session comes from the host itself (%s), "+
-			"as through a tunnel or proxy that stops with its OS; %s", client, advice)
+			"probably through a tunnel or proxy that will stop when the OS shuts down; %s", client, advice)
 	}
 	if !server.Is4() {
-		return wire.Uplink{}, fmt.Errorf("the SSH session uses IPv6 (%s), and the agent needs IPv4; %s, if it has one",
+		return wire.Uplink{}, fmt.Errorf("the SSH session uses IPv6 (%s), but the agent requires IPv4; %s, if available",
 			server, advice)
 	}
 	uplink, err := s.system.Uplink(server, client)
 	if err != nil {
-		return uplink, fmt.Errorf("the agent could not answer the SSH client at %s: %w; %s", client, err, advice)
+		return uplink, fmt.Errorf("the agent would be unable to reach the SSH client at %s: %w; %s", client, err, advice)
 	}
 	if uplink.Address == "" && isBesideLease(server, network) {
 		return uplink, fmt.Errorf("the SSH session uses %s, a static address on a NIC that the agent would "+
-			"configure by DHCP; give --ssh the address that DHCP assigns", server)
+			"configure by DHCP; use --ssh with the DHCP-assigned address", server)
 	}
 	return uplink, nil
 }

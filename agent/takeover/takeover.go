@@ -130,18 +130,18 @@ func quickStartArgs(inv wire.Inventory) string {
 // compare spares a shutdown after which the approval would be void.
 func compare(approved wire.TakeoverStart, inv wire.Inventory) error {
 	if inv.Hash() != approved.InventoryHash {
-		return errors.New("this is not the machine that was approved, or its hardware has changed since")
+		return errors.New("this is not the approved machine, or its hardware changed after approval")
 	}
 	for _, was := range approved.Disks {
 		isSame := func(d wire.Disk) bool {
 			return d.ID() == was.DiskID && plain.JSON(d.Contents) == plain.JSON(was.Contents)
 		}
 		if !slices.ContainsFunc(inv.Disks, isSame) {
-			return fmt.Errorf("disk %s no longer holds what was shown in the review", was.DiskID)
+			return fmt.Errorf("the contents of disk %s changed after the review", was.DiskID)
 		}
 	}
 	if inv.Uplink.Args() != approved.Uplink.Args() {
-		return fmt.Errorf("its network has changed since the review, and is now %s", inv.Uplink)
+		return fmt.Errorf("the host's network configuration changed after the review and is now %s", inv.Uplink)
 	}
 	return nil
 }
@@ -169,13 +169,13 @@ func (s *session) findNode(req wire.TakeoverRequest, network *wire.HostNetwork, 
 		faults = append(faults, node+": "+err.Error())
 		lacksImage = lacksImage || errors.Is(err, errNoBootImage)
 	}
-	refusal := fmt.Errorf("the agent would reach no node from there (%s); the host needs an IPv4 route to the node's own address, "+
+	refusal := fmt.Errorf("the agent would be unable to reach any node from this host (%s); the host needs a direct IPv4 route to the node, "+
 		"with no NAT or firewall in front of the node's boot port", strings.Join(faults, "; "))
 	if runsNode || lacksImage { // a relay would not help
 		return refusal
 	}
 	if _, err := s.relayUplink(network); err != nil {
-		return fmt.Errorf("%w; --relay needs no such route, but %w", refusal, err)
+		return fmt.Errorf("%w; --relay works without this route, but %w", refusal, err)
 	}
 	return unreachableError{refusal}
 }
@@ -200,7 +200,7 @@ func (s *session) visit(trust *pin.Verifier, node, arch string) (from, to netip.
 // getter requests a path from one node.
 type getter func(path string) (*http.Response, error)
 
-var errNoBootImage = errors.New("it has no boot image for this machine")
+var errNoBootImage = errors.New("the node has no boot image for this machine")
 
 // fetchBootImage does nothing if the image is already here.
 func (s *session) fetchBootImage(get getter, arch string) (err error) {
@@ -234,7 +234,7 @@ func fetchDrivers(get getter, path string) (drivers wire.BootDrivers, err error)
 		err = json.NewDecoder(resp.Body).Decode(&drivers)
 		return drivers, err
 	}
-	return nil, fmt.Errorf("it cannot list the drivers of its boot image (%s)", resp.Status)
+	return nil, fmt.Errorf("the node failed to list the drivers in its boot image (%s)", resp.Status)
 }
 
 // fetch returns a file in memory that has no name, so that nothing is left behind however this process ends.

@@ -25,7 +25,7 @@ func (l linux) Uplink(from, node netip.Addr) (wire.Uplink, error) {
 // describe refuses what it cannot carry over, since the agent would come up without a network.
 func (l linux) describe(k kernelNetwork, from, node netip.Addr) (u wire.Uplink, err error) {
 	if from == node {
-		return u, errors.New("that node runs on this very machine")
+		return u, errors.New("the node runs on the host being installed")
 	}
 	addresses := k.addresses
 	routes := slices.DeleteFunc(slices.Clone(k.routes), func(r route) bool { return r.otherTable || r.rejects || r.to.Addr().Is6() })
@@ -33,7 +33,7 @@ func (l linux) describe(k kernelNetwork, from, node netip.Addr) (u wire.Uplink, 
 	isWayLeased := isLeased(way.protocol)
 	place := slices.IndexFunc(addresses, func(a address) bool { return a.prefix.Addr() == from && a.link == way.link })
 	if place < 0 {
-		return u, fmt.Errorf("no plain route leads there from %s, and routing rules or several next hops cannot be carried over", from)
+		return u, fmt.Errorf("no simple route from %s; policy routing and multipath routes cannot be carried over", from)
 	}
 	if err := l.descend(way.link, &u); err != nil {
 		return u, err
@@ -101,7 +101,7 @@ func (l linux) descend(link string, u *wire.Uplink) error {
 	case l.probe.Exists(dir + "bonding"):
 		return l.descendBond(dir, lower, u)
 	}
-	return fmt.Errorf("the way there is through %s, but only a card, a bond, one VLAN and a bridge with one such port can be carried over", link)
+	return fmt.Errorf("the route uses unsupported interface %s; only a NIC, a bond, a single VLAN or a bridge with one such port can be carried over", link)
 }
 
 func (l linux) descendBond(dir string, members []string, u *wire.Uplink) error {

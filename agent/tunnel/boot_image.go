@@ -20,7 +20,7 @@ import (
 func SendFile(ctx context.Context, session io.Writer, dial Dialer, req wire.TakeoverRequest, path string) error {
 	name, isBootFile := strings.CutPrefix(path, wire.KexecPath)
 	if !isBootFile || !fs.ValidPath(name) {
-		return fmt.Errorf("the host asks for %.80q, which is not part of the boot image", path)
+		return fmt.Errorf("the host requested %.80q, which is not part of the boot image", path)
 	}
 	if err := sendFile(ctx, session, dial, req, path); err != nil {
 		return fmt.Errorf("send the boot image (%.80q): %w", name, err)

@@ -47,10 +47,10 @@ func readFrame(r io.Reader) (frame, error) {
 	}
 	f := frame{frameKind(b[0]), binary.BigEndian.Uint32(b[1:]), binary.BigEndian.Uint32(b[5:])}
 	if f.kind < frameOpen || f.kind > frameReplaced {
-		return f, fmt.Errorf("%w: frame of unknown kind %d", errProtocol, f.kind)
+		return f, fmt.Errorf("%w: unknown frame type %d", errProtocol, f.kind)
 	}
 	if f.kind == frameData && (f.value == 0 || f.value > maxPayload) {
-		return f, fmt.Errorf("%w: data frame of %d bytes", errProtocol, f.value)
+		return f, fmt.Errorf("%w: invalid data frame size %d", errProtocol, f.value)
 	}
 	return f, nil
 }

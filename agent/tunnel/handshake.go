@@ -28,7 +28,7 @@ const (
 	roleRelay = "relay"
 )
 
-var errWrongKey = errors.New("the other end does not have this install's relay key")
+var errWrongKey = errors.New("the peer's relay key does not match this install")
 
 func derive(secret, purpose string) []byte {
 	mac := hmac.New(sha256.New, []byte(secret))

@@ -13,7 +13,7 @@ import (
 // deadTime is how long a connection may be silent.
 const deadTime = 30 * time.Second
 
-var errSilent = fmt.Errorf("nothing was received for %s", deadTime)
+var errSilent = fmt.Errorf("no data received for %s", deadTime)
 
 // link makes a net.Conn of a socket, or of the pipes of ssh. It closes itself when a read has waited for deadTime.
 type link struct {

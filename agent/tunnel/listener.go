@@ -23,7 +23,7 @@ const (
 
 var (
 	errNoRelay  = errors.New("no relay is connected; run the same lpmos install command again")
-	errStranger = errors.New("no valid token")
+	errStranger = errors.New("missing or invalid token")
 )
 
 // Listener is the agent's end of a tunnel. It uses the relay that has authenticated last.

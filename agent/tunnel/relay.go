@@ -14,11 +14,11 @@ import (
 
 var (
 	// ErrSSH means that an OS is running there, the old one or the new one.
-	ErrSSH = errors.New("an SSH server has answered, and not the agent")
+	ErrSSH = errors.New("an SSH server responded instead of the agent")
 	// ErrRejected means an agent with another secret, a forwarder with nothing behind it, or some other program.
-	ErrRejected = errors.New("no agent of this install has answered")
+	ErrRejected = errors.New("the agent for this install did not respond")
 	// ErrReplaced means that the relay must not connect again: two would keep replacing each other.
-	ErrReplaced = errors.New("another command has taken over the relay")
+	ErrReplaced = errors.New("another lpmos command took over the relay")
 )
 
 // Dialer opens one connection to the node, which serves it like one to its boot port.
@@ -49,7 +49,7 @@ func Connect(ctx context.Context, conn io.ReadWriteCloser, secret string) (*Rela
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case limited.Err() != nil || errors.Is(err, errSilent):
-		return nil, fmt.Errorf("the agent has not answered within %s", handshakeTime)
+		return nil, fmt.Errorf("the agent did not respond within %s", handshakeTime)
 	case errors.As(err, &notTLS) && bytes.HasPrefix(notTLS.RecordHeader[:], []byte("SSH-")):
 		return nil, ErrSSH
 	}

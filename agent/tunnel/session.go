@@ -16,7 +16,7 @@ const (
 
 var (
 	errProtocol       = errors.New("tunnel protocol error")
-	errTooManyStreams = fmt.Errorf("the tunnel already has %d streams", maxStreams)
+	errTooManyStreams = fmt.Errorf("the tunnel reached its limit of %d streams", maxStreams)
 )
 
 // session multiplexes streams over an authenticated connection. One goroutine reads and one writes. The reader never
@@ -204,7 +204,7 @@ func (s *session) handle(f frame, payload []byte) error {
 	switch f.kind {
 	case frameOpen:
 		if s.accept == nil || st != nil || len(s.streams) >= maxStreams {
-			return fmt.Errorf("%w: stream %d cannot be opened", errProtocol, f.stream)
+			return fmt.Errorf("%w: cannot open stream %d", errProtocol, f.stream)
 		}
 		s.accept(s.addStream(f.stream))
 	case framePing:
@@ -215,7 +215,7 @@ func (s *session) handle(f frame, payload []byte) error {
 		s.sendable.Signal()
 	case framePong:
 		if f.value > uint32(s.window.inFlight) {
-			return fmt.Errorf("%w: more was confirmed than sent", errProtocol)
+			return fmt.Errorf("%w: the peer acknowledged more data than was sent", errProtocol)
 		}
 		s.window.confirmed(int(f.value))
 		s.sendable.Signal()

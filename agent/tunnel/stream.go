@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-var errPeerClosed = errors.New("the other end of the tunnel has closed the stream")
+var errPeerClosed = errors.New("tunnel stream closed by peer")
 
 // stream is one connection between the agent and the node.
 type stream struct {

@@ -2,15 +2,15 @@ package wire
 
 // Finding is something that a planner tells the person who approves, or its reason to make no plan.
 type Finding struct {
-	Kind     string            `json:"kind" doc:"What was found, such as old_mirror_stays. Later versions add kinds"`
-	Severity Severity          `json:"severity,omitempty" enum:"note,warning,not_reached,refusal" doc:"Absent within another finding"`
+	Kind     string            `json:"kind" doc:"Type of finding, such as old_mirror_stays. Future versions may add types"`
+	Severity Severity          `json:"severity,omitempty" enum:"note,warning,not_reached,refusal" doc:"Omitted for nested findings"`
 	Args     map[string]string `json:"args,omitempty"`
-	Because  []Finding         `json:"because,omitempty" doc:"Its reasons"`
-	Hints    []Finding         `json:"hints,omitempty" doc:"What else may help"`
+	Because  []Finding         `json:"because,omitempty" doc:"Causes of this finding"`
+	Hints    []Finding         `json:"hints,omitempty" doc:"Additional suggestions"`
 
 	// These are filled in when it is read, and are not stored.
-	Text  string `json:"text,omitempty" doc:"The whole sentence, whose wording may change"`
-	WayOn string `json:"way_on,omitempty" doc:"The part of it that says what to do"`
+	Text  string `json:"text,omitempty" doc:"Full human-readable message. The wording may change between versions"`
+	WayOn string `json:"way_on,omitempty" doc:"The part of the message that describes the fix"`
 }
 
 // Severity is how grave a finding is.

@@ -38,25 +38,25 @@ func (m Manifest) ChunkLen(i int) int {
 func (m Manifest) Validate() error {
 	switch {
 	case m.Version != 1:
-		return fmt.Errorf("manifest: version %d is not known here", m.Version)
+		return fmt.Errorf("manifest: unsupported version %d", m.Version)
 	case m.ChunkBytes != ChunkBytes:
-		return fmt.Errorf("manifest: chunk size %d, want %d", m.ChunkBytes, ChunkBytes)
+		return fmt.Errorf("manifest: chunk size is %d, expected %d", m.ChunkBytes, ChunkBytes)
 	case m.SectorBytes != 512 && m.SectorBytes != 4096:
-		return fmt.Errorf("manifest: sector size %d, want 512 or 4096", m.SectorBytes)
+		return fmt.Errorf("manifest: sector size is %d, expected 512 or 4096", m.SectorBytes)
 	case m.SizeBytes == 0 || m.SizeBytes%uint64(m.SectorBytes) != 0:
-		return fmt.Errorf("manifest: size %d is not a positive number of %d-byte sectors", m.SizeBytes, m.SectorBytes)
+		return fmt.Errorf("manifest: size %d is not a positive multiple of the %d-byte sector size", m.SizeBytes, m.SectorBytes)
 	case m.SizeBytes > 1<<46:
-		return errors.New("manifest: larger than 64 TiB")
+		return errors.New("manifest: image size exceeds the limit of 64 TiB")
 	}
 	if want := (m.SizeBytes + ChunkBytes - 1) / ChunkBytes; uint64(len(m.Chunks)) != want {
-		return fmt.Errorf("manifest: %d chunks, want %d for %d bytes", len(m.Chunks), want, m.SizeBytes)
+		return fmt.Errorf("manifest: found %d chunks, expected %d for %d bytes", len(m.Chunks), want, m.SizeBytes)
 	}
 	for i, c := range m.Chunks {
 		if c == "" {
 			continue
 		}
 		if !IsDigest(c) {
-			return fmt.Errorf("manifest: chunk %d: %.80q is not a SHA-256 in hex", i, c)
+			return fmt.Errorf("manifest: chunk %d: invalid SHA-256 checksum %.80q", i, c)
 		}
 	}
 	return nil

@@ -41,7 +41,7 @@ func SignRequest(key ed25519.PrivateKey, exported []byte, method, uri string, bo
 }
 
 // ErrSignature means that a request is not authenticated. It deliberately does not say why.
-var ErrSignature = errors.New("the request is not signed, or not with the key it names, on this connection")
+var ErrSignature = errors.New("the request signature is missing or is not valid for this key and connection")
 
 // CheckRequest checks the values of both headers and gives the session they prove.
 func CheckRequest(public, signature string, exported []byte, method, uri string, body []byte) (session string, err error) {

@@ -85,7 +85,7 @@ type door struct {
 func openDoor(cmd boot.Cmdline, con *agent.Console) *door {
 	patience := cmp.Or(cmd.Patience, usualPatience)
 	d := &door{cmd: cmd, con: con, written: boot.Clock(cmd.Time), retreat: newRetreat(patience, stayFile, func() {
-		con.Printf("no node has answered for %s; no disk was changed, and the machine goes back to its own system", patience)
+		con.Printf("no response from any node for %s; rebooting into the existing OS with all disks unchanged", patience)
 		os.Exit(0)
 	})}
 	if cmd.RelayKey != "" {
@@ -103,7 +103,7 @@ func listenForRelay(cmd boot.Cmdline, con *agent.Console) *tunnel.Listener {
 			con.Printf("waiting for lpmos install to connect to port %d", cmd.RelayPort)
 			return tunnel.Listen(port, cmd.RelayKey)
 		}
-		con.Printf("cannot listen for the relay: %v; trying again", err)
+		con.Printf("cannot listen for the relay: %v; retrying", err)
 		time.Sleep(readingTime)
 	}
 }
@@ -150,7 +150,7 @@ func uplinkDrivers(u wire.Uplink) (names []string) {
 func restart(con *agent.Console) {
 	if commandLine().Door.IsMedium() {
 		if err := install.SkipMediumOnce(efiVars); err != nil {
-			con.Printf("the firmware may boot this medium again, so take it out: %v", err)
+			con.Printf("eject the boot ISO, or the machine may boot from it again: %v", err)
 		}
 	}
 	boot.RebootForever(con.Printf)

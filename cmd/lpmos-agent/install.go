@@ -68,13 +68,13 @@ func loadDrivers(ctx context.Context, src agent.Source, filesystem string) error
 		return err
 	}
 	return &wire.TaskError{Code: wire.CodeBootSetup, Details: err.Error(),
-		Message: "the drivers for " + filesystem + " cannot be loaded to write the Ignition file; netboot the machine again, then retry"}
+		Message: "failed to load the " + filesystem + " drivers required to write the Ignition file; network boot the machine again, then retry"}
 }
 
 // tellChanged lists on the console where the disk differs from the image on purpose.
 func (i *installer) tellChanged(ranges []install.Range) {
 	for _, r := range ranges {
-		i.logf("not as in the image: %d bytes at %d, %s", r.Length, r.Offset, r.Reason)
+		i.logf("changed from the image: %d bytes at offset %d (%s)", r.Length, r.Offset, r.Reason)
 	}
 }
 

@@ -79,14 +79,14 @@ func firstProcess() {
 		case err == nil:
 			restart(con)
 		case errors.Is(err, errFastBoot):
-			con.Printf("starting the new system's kernel")
+			con.Printf("booting the new OS with kexec")
 			refusal := kexec.Start()
-			con.Printf("kexec has failed: %v", refusal)
+			con.Printf("kexec failed: %v", refusal)
 			restart(con)
 		case errors.Is(err, errUntrusted):
 			stop(con)
 		}
-		con.Printf("the agent exited (%v); starting it again", err)
+		con.Printf("the agent exited (%v); restarting it", err)
 		time.Sleep(3 * time.Second)
 	}
 }
@@ -97,7 +97,7 @@ func stop(con *agent.Console) {
 	if commandLine().Door != "" {
 		wait = readingTime
 	}
-	con.Printf("nothing was changed on this machine; it reboots in %s, or you can power-cycle it", wait)
+	con.Printf("nothing was changed on this machine; it will reboot in %s, or you can power cycle it now", wait)
 	time.Sleep(wait)
 	restart(con)
 }
@@ -135,17 +135,17 @@ func (l bootState) hand() (*os.File, error) {
 // takeBootState reads what hand wrote.
 func takeBootState() (l bootState) {
 	if err := json.NewDecoder(os.NewFile(3, "life")).Decode(&l); err != nil || len(l.Seed) != ed25519.SeedSize {
-		fmt.Fprintln(os.Stderr, "error: no settings received from process 1:", err)
+		fmt.Fprintln(os.Stderr, "error: no settings received from PID 1:", err)
 		os.Exit(1)
 	}
 	return l
 }
 
 // errUntrusted means that the agent can verify no node.
-var errUntrusted = errors.New("no node is trusted")
+var errUntrusted = errors.New("no trusted node found")
 
 // errFastBoot means that the agent has loaded the new system's kernel.
-var errFastBoot = errors.New("a kernel is loaded")
+var errFastBoot = errors.New("kernel loaded for fast boot")
 
 // run starts the agent and waits for its end, which is nil when the machine is
 // to restart.

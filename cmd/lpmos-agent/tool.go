@@ -15,25 +15,25 @@ import (
 )
 
 const usage = `lpmos-agent installs bare-metal machines; an LPMOS node boots it over the network.
-On a running Linux it only reads, and needs no node:
+On a running Linux host, these commands are read-only and do not require a node:
 
-  lpmos-agent --record [FILE]   show what LPMOS would see, choose and fail to drive here, and
-                                write an anonymous recording to FILE (` + defaultFile + `)
-              --no-lldp         with --record: do not wait 35 seconds for the switches
+  lpmos-agent --record [FILE]   show detected hardware, disk selection and missing drivers, and
+                                save an anonymized recording to FILE (` + defaultFile + `)
+              --no-lldp         with --record: skip LLDP switch discovery (up to 35 seconds)
   lpmos-agent --inventory       print this machine's hardware as JSON
   lpmos-agent --version         print the version
 
-Run it as root, or it sees much less. lpmos install --ssh runs it with --takeover.
+Run as root for complete results. --takeover is used internally by lpmos install --ssh.
 
-As process 1 it reads the kernel command line:
-  lpmos.node=URL    the node to report to, https; up to three
-  lpmos.pin=HEX     the SHA-256 of the public key of the cluster's authority
-  lpmos.claim=CODE  begins this boot's session
-  lpmos.mac=MAC     the interface the machine booted from
-  lpmos.time=N      the node's time in seconds since 1970
-  lpmos.door=WAY    it was not netbooted; docs/without-pxe.md has the words for its network
+When running as PID 1, the agent reads these kernel parameters:
+  lpmos.node=URL    HTTPS URL of a node to report to (up to three)
+  lpmos.pin=HEX     SHA-256 hash of the cluster CA's public key
+  lpmos.claim=CODE  claim code that starts the session for this boot
+  lpmos.mac=MAC     MAC address of the boot NIC
+  lpmos.time=N      current time on the node, as a Unix timestamp
+  lpmos.door=WAY    boot method, if not PXE; see docs/without-pxe.md for network parameters
   lpmos.relay_key=SECRET, lpmos.relay_port=N
-                    dial no node, and wait on this port for lpmos install --relay
+                    listen on this port for lpmos install --relay instead of connecting to a node
 `
 
 const defaultFile = "lpmos-recording.json"

@@ -19,7 +19,7 @@ func showKernelLog(say func(format string, args ...any), records []kmsg.Record) 
 	if len(records) == 0 {
 		return
 	}
-	say("no node has been reached yet; the kernel's last lines may say why:")
+	say("still unable to reach a node; recent kernel messages:")
 	for _, line := range kmsg.Lines(records, consoleLines) {
 		say("kernel %s", line)
 	}

@@ -14,13 +14,13 @@ type Range struct {
 }
 
 // ErrSeveralRanges means that a network was given more than one range.
-var ErrSeveralRanges = errors.New("a network has one range; give one that covers all, and add reservations for the addresses in between")
+var ErrSeveralRanges = errors.New("a network can have only one DHCP range; specify a single range that spans them all, and reserve the addresses in the gaps")
 
 // ParseRange reads "10.77.0.100-10.77.0.199".
 func ParseRange(s string) (Range, error) {
 	first, last, ok := strings.Cut(s, "-")
 	if !ok {
-		return Range{}, fmt.Errorf("range %.60q: want FIRST-LAST, as in 10.77.0.100-10.77.0.199", s)
+		return Range{}, fmt.Errorf("invalid range %.60q: use FIRST-LAST, for example 10.77.0.100-10.77.0.199", s)
 	}
 	if strings.Count(s, "-") > 1 && strings.Count(s, ".") > 6 { // more than two addresses
 		return Range{}, fmt.Errorf("range %.60q: %w", s, ErrSeveralRanges)
@@ -37,7 +37,7 @@ func ParseRange(s string) (Range, error) {
 		return Range{}, fmt.Errorf("range %.60q: only IPv4 addresses can be leased", s)
 	}
 	if r.Last.Less(r.First) {
-		return Range{}, fmt.Errorf("range %.60q: ends before it begins", s)
+		return Range{}, fmt.Errorf("range %.60q: the last address is lower than the first", s)
 	}
 	return r, nil
 }

@@ -10,10 +10,10 @@ import (
 )
 
 // ErrDamaged means that the lease file cannot be trusted: leases may be missing or wrong.
-var ErrDamaged = errors.New("the lease database is damaged")
+var ErrDamaged = errors.New("the lease database is corrupt")
 
 func damaged(path string, err error) error {
-	return fmt.Errorf("%w: %s: %w; move the file away, and start the node in 90 minutes, when its leases have expired", ErrDamaged, path, err)
+	return fmt.Errorf("%w: %s: %w; move the file aside, wait 90 minutes for its leases to expire, then start the node", ErrDamaged, path, err)
 }
 
 // sumLen is the length of a record's checksum: "#" and eight digits behind the JSON.
@@ -32,7 +32,7 @@ func writeLease(lease Lease) ([]byte, error) {
 func readLease(key, value []byte) (lease Lease, err error) {
 	if at := len(value) - sumLen; at > 0 && value[len(value)-1] != '}' {
 		if string(value[at:]) != leaseSum(string(key), value[:at]) {
-			return lease, errors.New("its checksum is wrong")
+			return lease, errors.New("checksum mismatch")
 		}
 		value = value[:at]
 	}

@@ -29,7 +29,7 @@ const (
 var (
 	ErrHeld        = errors.New("the address belongs to another machine")
 	ErrUnavailable = errors.New("this node cannot lease the address now")
-	errJustEnded   = fmt.Errorf("%w: its lease has just ended, and another node may keep it for the machine that had it", ErrUnavailable)
+	errJustEnded   = fmt.Errorf("%w: the lease just expired, and another node may still hold the address for the previous client", ErrUnavailable)
 )
 
 var leaseBucket = []byte("leases")
@@ -99,10 +99,10 @@ func Open(path string, now func() time.Time) (*Store, error) {
 	}
 	db, err := bolt.Open(path, leaseFileMode, &bolt.Options{Timeout: leaseFileWait, NoFreelistSync: true, FreelistType: bolt.FreelistMapType})
 	if errors.Is(err, bolterrors.ErrTimeout) {
-		return nil, fmt.Errorf("leases %s: another process has the file open; is a node running already?", path)
+		return nil, fmt.Errorf("lease database %s is locked by another process; check whether a node is already running", path)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("leases %s: %w", path, err)
+		return nil, fmt.Errorf("lease database %s: %w", path, err)
 	}
 	l := New(now, nil)
 	l.db = db
@@ -132,7 +132,7 @@ func Open(path string, now func() time.Time) (*Store, error) {
 		return nil, errors.Join(err, db.Close())
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("leases %s: %w", path, err), db.Close())
+		return nil, errors.Join(fmt.Errorf("lease database %s: %w", path, err), db.Close())
 	}
 	l.resume()
 	l.writer = newWriter(db)

@@ -37,7 +37,7 @@ type rest struct {
 }
 
 // ErrNotFound means that the store has nothing to release at an address.
-var ErrNotFound = errors.New("nobody holds the address")
+var ErrNotFound = errors.New("no lease found for this address")
 
 // At is the lease of an address, active or expired.
 func (l *Store) At(addr netip.Addr) (Lease, bool) {
@@ -147,14 +147,14 @@ func probedBy(card string) rest {
 	if card == Pinged {
 		return rest{why: "in use by " + card + " but has no lease", probed: true}
 	}
-	return rest{mac: card, why: "in use by card " + card + " without a lease", probed: true}
+	return rest{mac: card, why: "in use by MAC " + card + " without a lease", probed: true}
 }
 
 // activeAtStop explains an address that resume keeps.
-const activeAtStop = "its lease was active when this node stopped, and is kept for one more lease time in case the clock is wrong"
+const activeAtStop = "the lease was active when this node stopped, and is held for one more lease period in case the clock is wrong"
 
 // justEnded explains an address whose lease ended after Terms.Heard.
-const justEnded = "its lease has ended; it is free once this node has checked that no other node keeps it for that machine, which takes seconds if they are reachable"
+const justEnded = "the lease expired; the address will be freed once the other nodes confirm that they are not holding it, which takes seconds if they are reachable"
 
 // RestingSince marks leases that ended after heard as resting: other machines cannot have them yet.
 func RestingSince(table []Holding, heard func(netip.Addr) time.Time) []Holding {
@@ -195,12 +195,12 @@ func (l *Store) Usage(in []Range, heard time.Time, kept func(netip.Addr) bool) s
 			}
 		}
 	}
-	text := fmt.Sprintf("%d leased, %d kept for known machines, %d offered, %d blocked because other hosts use them", leased, known, offered, resting)
+	text := fmt.Sprintf("%d leased, %d held for known machines, %d offered, %d blocked by address conflicts", leased, known, offered, resting)
 	if ended > 0 {
-		text += fmt.Sprintf(", %d whose leases have ended since %s, when this node last heard from the others (free again at the next contact)", ended, heard.UTC().Format("15:04:05 MST"))
+		text += fmt.Sprintf(", %d expired since the last contact with other nodes at %s (freed when contact resumes)", ended, heard.UTC().Format("15:04:05 MST"))
 	}
 	if next.MAC != "" {
-		text += fmt.Sprintf("; the next to expire is %s, which %s has until %s", next.Addr, next.MAC, next.Until.UTC().Format("15:04 MST"))
+		text += fmt.Sprintf("; the next lease to expire is %s (%s) at %s", next.Addr, next.MAC, next.Until.UTC().Format("15:04 MST"))
 	}
 	return text
 }
@@ -215,4 +215,4 @@ const (
 )
 
 // Pinged takes the place of the card when the probe was a ping.
-const Pinged = "a host that answers ping"
+const Pinged = "a host that responds to ping"

@@ -201,11 +201,11 @@ func (c *Client) Boot(ctx context.Context) (Result, error) {
 			return res, fmt.Errorf("iPXE after %s: %w", c.Shape, err)
 		}
 	default:
-		return res, fmt.Errorf("shape %q boots nothing", c.Shape)
+		return res, fmt.Errorf("client type %q cannot network boot", c.Shape)
 	}
 	// What a loop looks like: a loader that is told to load itself.
 	if u, err := url.Parse(res.Loader.File); err != nil || u.Scheme != "http" {
-		return res, fmt.Errorf("iPXE was told to boot %q: want the URL of a script", res.Loader.File)
+		return res, fmt.Errorf("iPXE received boot file %q, expected a script URL", res.Loader.File)
 	}
 	s := interpreter{client: &ipxe, vars: map[string]string{
 		"netX/mac": c.MAC.String(), "net0/mac": c.MAC.String(), "uuid": uuidText(c.UUID), "platform": ipxe.platform(), "buildarch": ipxe.buildarch(),

@@ -16,7 +16,7 @@ import (
 var (
 	broadcast67 = netip.MustParseAddrPort("255.255.255.255:67")
 	// errSilence is no answer in time.
-	errSilence = errors.New("no answer")
+	errSilence = errors.New("no response")
 )
 
 // DHCP goes through DISCOVER, OFFER, REQUEST and ACK and, when a proxyDHCP
@@ -63,7 +63,7 @@ func (c *Client) DHCP(ctx context.Context) (Lease, error) {
 		return Lease{}, fmt.Errorf("REQUEST: %w", err)
 	}
 	if ack.MessageType() == dhcpv4.MessageTypeNak {
-		return Lease{}, fmt.Errorf("REQUEST of %s was refused: %s", offer.YourIPAddr, ack.Message())
+		return Lease{}, fmt.Errorf("REQUEST for %s was rejected: %s", offer.YourIPAddr, ack.Message())
 	}
 	lease, err := leaseOf(ack)
 	if err != nil {
@@ -148,7 +148,7 @@ func (c *Client) Renew(ctx context.Context, lease Lease) (Lease, error) {
 		return Lease{}, fmt.Errorf("renew %s: %w", lease.Addr, err)
 	}
 	if ack.MessageType() == dhcpv4.MessageTypeNak {
-		return Lease{}, fmt.Errorf("renewal of %s was refused: %s", lease.Addr, ack.Message())
+		return Lease{}, fmt.Errorf("renewal of %s was rejected: %s", lease.Addr, ack.Message())
 	}
 	return leaseOf(ack)
 }
@@ -257,7 +257,7 @@ func leaseOf(ack *dhcpv4.DHCPv4) (Lease, error) {
 	mask := net.IPMask(ack.Options[1])
 	ones, bits := mask.Size()
 	if !ok || bits != 32 {
-		return Lease{}, fmt.Errorf("acknowledgement without address or mask: %s mask %s", ack.YourIPAddr, mask)
+		return Lease{}, fmt.Errorf("DHCPACK is missing an address or subnet mask: %s mask %s", ack.YourIPAddr, mask)
 	}
 	l := Lease{Addr: netip.PrefixFrom(addr, ones), File: fileOf(ack), Duration: ack.IPAddressLeaseTime(0)}
 	l.Server, _ = netip.AddrFromSlice(ack.Options[54])

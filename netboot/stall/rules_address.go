@@ -13,7 +13,7 @@ func (l evidence) noAddress() (event.Stall, bool) {
 		return event.Stall{}, false
 	}
 	return event.Stall{ID: "no-address", Since: s.At, Text: s.Text,
-		Hint: "enlarge the interface's range, or wait: leases expire after 10 minutes for firmware, and after lease_time for operating systems"}, true
+		Hint: "expand the DHCP range, or wait for leases to expire (10 minutes for firmware, lease_time for an OS)"}, true
 }
 
 func (l evidence) offerNotTaken() (event.Stall, bool) {
@@ -34,7 +34,7 @@ func (l evidence) offerNotTaken() (event.Stall, bool) {
 	if n < loopTimes || l.since(first) < offersFor {
 		return event.Stall{}, false
 	}
-	return event.Stall{ID: "offer-not-taken", Since: first.At, Text: fmt.Sprintf("asked for an address %d times but accepted no offer: the offers do not reach it", n),
+	return event.Stall{ID: "offer-not-taken", Since: first.At, Text: fmt.Sprintf("requested an address %d times but accepted no offer: DHCP offers are not reaching the machine", n),
 		Hint: "check the switch for a VLAN tagged in one direction only, spanning tree blocking the port (use portfast), or DHCP snooping that does not trust this node"}, true
 }
 
@@ -49,8 +49,8 @@ func (l evidence) elsewhere() (event.Stall, bool) {
 		}
 	}
 	s := l.seen[i]
-	return event.Stall{ID: "other-server", Since: s.At, Text: s.Server.String() + " answered first: the machine took its address and boot file from that server",
-		Hint: "stop the DHCP server at " + s.Server.String() + " on this network, or run LPMOS alongside it with mode proxy"}, true
+	return event.Stall{ID: "other-server", Since: s.At, Text: s.Server.String() + " responded first: the machine got its address and boot file from that DHCP server",
+		Hint: "stop the DHCP server at " + s.Server.String() + " on this network, or run LPMOS alongside it with mode: proxy"}, true
 }
 
 func (l evidence) proxyNotTaken() (event.Stall, bool) {
@@ -74,16 +74,16 @@ func (l evidence) proxyNotTaken() (event.Stall, bool) {
 	if l.since(first) < proxyTime {
 		return event.Stall{}, false
 	}
-	const other = "set the other server's options 66 and 67 to this node and the loader's name, or let LPMOS assign addresses with mode dhcp"
+	const other = "set options 66 and 67 on the other server to this node's address and the bootloader filename, or let LPMOS assign addresses with mode: dhcp"
 	switch {
 	case took:
-		return event.Stall{ID: "proxy-not-taken", Since: first.At, Text: fmt.Sprintf("was told %s what to boot, took an address from the other DHCP server but never asked for its boot file", counted(n)),
-			Hint: "open UDP port 4011 in this node's firewall. Some firmware does not merge two offers: " + other}, true
+		return event.Stall{ID: "proxy-not-taken", Since: first.At, Text: fmt.Sprintf("was offered a boot file %s and got an address from the other DHCP server, but never requested the file", counted(n)),
+			Hint: "open UDP port 4011 in this node's firewall. If the firmware does not support proxyDHCP, " + other}, true
 	case !l.others.Any:
-		return event.Stall{ID: "proxy-alone", Since: first.At, Text: fmt.Sprintf("asked %s what to boot and has no address: no other DHCP server answers here, and a proxy assigns none", counted(n)),
-			Hint: "start the network's own DHCP server, or let LPMOS assign addresses with mode dhcp"}, true
+		return event.Stall{ID: "proxy-alone", Since: first.At, Text: fmt.Sprintf("sent a boot request %s but has no IP address: no other DHCP server is responding, and proxy mode does not assign addresses", counted(n)),
+			Hint: "start the network's DHCP server, or let LPMOS assign addresses with mode: dhcp"}, true
 	}
-	return event.Stall{ID: "proxy-not-taken", Since: first.At, Text: fmt.Sprintf("was told %s what to boot but never fetched it: it got no address from the other DHCP server, or does not merge two offers", counted(n)),
+	return event.Stall{ID: "proxy-not-taken", Since: first.At, Text: fmt.Sprintf("was offered a boot file %s but never downloaded it: the other DHCP server assigned no address, or the firmware does not support proxyDHCP", counted(n)),
 		Hint: "check that the other server has free addresses. If it does, " + other}, true
 }
 
@@ -110,13 +110,13 @@ func (l evidence) behindNAT() (event.Stall, bool) {
 }
 
 func (l evidence) twoMachines() (event.Stall, bool) {
-	const hint = "compare the labels of both machines. The usual cause is a manually set MAC (bonding, virtual machines, a replaced card). Nothing is overwritten until the conflict is settled"
+	const hint = "compare the labels on both machines. The usual cause is a manually set MAC address (bonding, virtual machines, a replaced NIC). Nothing is overwritten until the conflict is resolved"
 	if l.state.IDConflict != "" {
 		at := l.now
 		if len(l.all) > 0 {
 			at = l.all[len(l.all)-1].At
 		}
-		return event.Stall{ID: "two-machines", Text: "may be two machines: " + l.state.IDConflict, Since: at,
+		return event.Stall{ID: "two-machines", Text: "possible identity conflict: " + l.state.IDConflict, Since: at,
 			Hint: "check both machines, then resolve the conflict on the machine's page or with lpmos machine resolve"}, true
 	}
 	uuid := map[pxe.Stage]event.Event{}
@@ -126,7 +126,7 @@ func (l evidence) twoMachines() (event.Stall, bool) {
 		}
 		if other, ok := uuid[s.Stage]; ok && other.UUID != s.UUID {
 			return event.Stall{ID: "two-machines", Since: other.At, Hint: hint,
-				Text: fmt.Sprintf("two machines use this MAC: one says its UUID is %s, another %s", other.UUID, s.UUID)}, true
+				Text: fmt.Sprintf("two machines are using this MAC address, with UUIDs %s and %s", other.UUID, s.UUID)}, true
 		}
 		uuid[s.Stage] = s
 	}

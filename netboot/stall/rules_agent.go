@@ -21,8 +21,8 @@ func (l evidence) scriptNotAsked() (event.Stall, bool) {
 			return event.Stall{}, false
 		}
 	}
-	return event.Stall{ID: "script-not-asked", Since: l.seen[i].At, Text: "iPXE got an address and its script's URL, but has not requested the script for " + event.Duration(l.since(l.seen[i])),
-		Hint: "it cannot open a TCP connection to this node: open the boot port (TCP 80 by default) in the firewall, and check that its address belongs to the network it is on"}, true
+	return event.Stall{ID: "script-not-asked", Since: l.seen[i].At, Text: "iPXE received an address and a boot script URL, but has not requested the script after " + event.Duration(l.since(l.seen[i])),
+		Hint: "the machine cannot open a TCP connection to this node: open the boot port (TCP 80 by default) in the firewall, and check that the machine's IP address is valid for its network"}, true
 }
 
 // kernelNotAsked finds a machine that was told to start the agent and does not.
@@ -42,11 +42,11 @@ func (l evidence) kernelNotAsked() (event.Stall, bool) {
 	}
 	switch {
 	case kernel.Step == "" && l.since(told) >= kernelTime:
-		return event.Stall{ID: "kernel-not-asked", Since: told.At, Text: fmt.Sprintf("fetched its script but has not requested the kernel for %s: HTTP to the boot port is cut off after the first responses", event.Duration(l.since(told))),
-			Hint: "check its screen for an iPXE error, and look for firewalls or proxies that inspect HTTP"}, true
+		return event.Stall{ID: "kernel-not-asked", Since: told.At, Text: fmt.Sprintf("downloaded its boot script but has not requested the kernel after %s: HTTP traffic to the boot port is blocked after the first responses", event.Duration(l.since(told))),
+			Hint: "check the console for an iPXE error, and look for firewalls or proxies that inspect HTTP"}, true
 	case kernel.Step == event.StepServed && l.since(kernel) >= kernelTime:
-		return event.Stall{ID: "initrd-not-asked", Since: kernel.At, Text: fmt.Sprintf("fetched the kernel but has not requested the initramfs for %s", event.Duration(l.since(kernel))),
-			Hint: "check its screen for an iPXE error: it may have too little memory"}, true
+		return event.Stall{ID: "initrd-not-asked", Since: kernel.At, Text: fmt.Sprintf("downloaded the kernel but has not requested the initramfs after %s", event.Duration(l.since(kernel))),
+			Hint: "check the console for an iPXE error: the machine may not have enough memory"}, true
 	}
 	return event.Stall{}, false
 }
@@ -75,20 +75,20 @@ func (l evidence) agentNeverSpoke() (event.Stall, bool) {
 		}
 	}
 	if system {
-		return event.Stall{ID: "agent-unheard", Since: l.seen[i].At, Text: fmt.Sprintf("started and has an address, but its agent has not reported for %s", event.Duration(l.since(l.seen[i]))),
-			Hint: "its console (lpmos machine console MACHINE) says why: TLS to the boot port may be blocked, or the agent has another cluster's pin"}, true
+		return event.Stall{ID: "agent-unheard", Since: l.seen[i].At, Text: fmt.Sprintf("booted and has an IP address, but the agent has not connected after %s", event.Duration(l.since(l.seen[i]))),
+			Hint: "check the console (lpmos machine console MACHINE) for the cause: TLS to the boot port may be blocked, or the agent may have another cluster's CA pin"}, true
 	}
 	quiet := event.Duration(l.since(l.seen[i]))
 	if s, ok := l.last(event.StepScript); ok && s.Memory > 0 && s.Memory < agentMemory {
-		return event.Stall{ID: "too-little-memory", Since: l.seen[i].At, Text: fmt.Sprintf("loaded the agent, then silent for %s: its memory module has %d MB, too little for the agent", quiet, s.Memory),
-			Hint: "add memory: 512 MB is enough"}, true
+		return event.Stall{ID: "too-little-memory", Since: l.seen[i].At, Text: fmt.Sprintf("no activity for %s after loading the agent: the %d MB memory module is too small for the agent", quiet, s.Memory),
+			Hint: "install at least 512 MB of memory"}, true
 	}
 	if l.seen[i].File == pxe.FileAgent {
-		return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("loaded the agent, then silent for %s: did Secure Boot refuse it? If not, it may have less than 512 MB of memory or no driver for the network card", quiet),
-			Hint: "check its screen. The agent is not signed for HTTPS boot: disable Secure Boot, or boot over PXE"}, true
+		return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("no activity for %s after loading the agent: possible causes are Secure Boot, less than 512 MB of memory or a missing NIC driver", quiet),
+			Hint: "check the console. The agent is not signed for HTTPS boot: disable Secure Boot, or boot over PXE"}, true
 	}
-	return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("loaded the agent, then silent for %s: its kernel stopped, or it has less than 512 MB of memory or no driver for the network card", quiet),
-		Hint: "check its console (lpmos machine console MACHINE, or its screen) for a kernel panic, too little memory, a missing network driver or a link that is slow to come up"}, true
+	return event.Stall{ID: "agent-never-spoke", Since: l.seen[i].At, Text: fmt.Sprintf("no activity for %s after loading the agent: possible causes are a kernel hang, less than 512 MB of memory or a missing NIC driver", quiet),
+		Hint: "check the console (lpmos machine console MACHINE, or a monitor) for a kernel panic, insufficient memory, a missing NIC driver or a link that is slow to come up"}, true
 }
 
 // agentSilent finds an agent that stopped reporting.
@@ -103,9 +103,9 @@ func (l evidence) agentSilent() (event.Stall, bool) {
 		}
 	}
 	if l.state.Relayed {
-		return event.Stall{ID: "agent-silent", Since: l.state.AgentSpoke, Text: "its relayed agent has not responded for " + event.Duration(quiet),
-			Hint: "run the same lpmos install --ssh command again to resume. Do not restart the machine: its disk may be half written"}, true
+		return event.Stall{ID: "agent-silent", Since: l.state.AgentSpoke, Text: "the agent has not responded through the relay for " + event.Duration(quiet),
+			Hint: "run the same lpmos install --ssh command again to resume. Do not reboot the machine: its disk may be partially written"}, true
 	}
-	return event.Stall{ID: "agent-silent", Since: l.state.AgentSpoke, Text: "its agent has not responded for " + event.Duration(quiet),
-		Hint: "check its console (lpmos machine console MACHINE): the machine has lost power or its link, or the agent has stopped. It resumes by itself at the next network boot"}, true
+	return event.Stall{ID: "agent-silent", Since: l.state.AgentSpoke, Text: "the agent has not responded for " + event.Duration(quiet),
+		Hint: "check the console (lpmos machine console MACHINE): the machine lost power or its network link, or the agent stopped. The agent resumes automatically at the next network boot"}, true
 }

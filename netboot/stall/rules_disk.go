@@ -81,8 +81,8 @@ func (l evidence) diskLoop() (event.Stall, bool) {
 	if most.n < loopTimes {
 		return event.Stall{}, false
 	}
-	return event.Stall{ID: "disk-loop", Since: most.first, Text: fmt.Sprintf("was told to boot its own disk %d times in %s and came back each time", most.n, event.Duration(most.last.Sub(most.first))),
-		Hint: "its disk does not boot: put the disk after the network in the boot order, select the mode (UEFI or BIOS) that the system was installed in, or reinstall it"}, true
+	return event.Stall{ID: "disk-loop", Since: most.first, Text: fmt.Sprintf("boot loop: the local disk failed to boot %d times in %s", most.n, event.Duration(most.last.Sub(most.first))),
+		Hint: "put the local disk after the network in the boot order, select the boot mode (UEFI or BIOS) that the OS was installed in, or reinstall the machine"}, true
 }
 
 // neverCameUp finds an installed machine whose new system does not report.
@@ -94,20 +94,20 @@ func (l evidence) neverCameUp() (event.Stall, bool) {
 		return event.Stall{}, false
 	}
 	told, toDisk, ok := l.told()
-	limit, before := diskUnknown, "its usual boot time is not known yet"
+	limit, before := diskUnknown, "no previous boot time is recorded"
 	if took := l.state.UpTook; took > 0 {
-		limit, before = min(max(diskTime, took+took/2), diskMost), "it took "+event.Duration(took)+" before"
+		limit, before = min(max(diskTime, took+took/2), diskMost), "booting took "+event.Duration(took)+" last time"
 	}
 	if l.state.HasStorage {
 		limit = max(limit, diskUnknown)
 	}
 	switch {
 	case ok && toDisk && told.At.After(l.state.Installed) && l.since(told) >= limit:
-		return event.Stall{ID: "never-came-up", Since: told.At, Text: fmt.Sprintf("was installed and told to boot its disk, but the new system has not come up after %s; %s", event.Duration(l.since(told)), before),
-			Hint: "check its console (lpmos machine console MACHINE): does the firmware find the disk (boot order, RAID or NVMe driver, UEFI or BIOS), does the system start, and does it get an address?"}, true
+		return event.Stall{ID: "never-came-up", Since: told.At, Text: fmt.Sprintf("was installed and started booting from the local disk, but the new OS has not reported its first boot after %s; %s", event.Duration(l.since(told)), before),
+			Hint: "use the console (lpmos machine console MACHINE) to check that the firmware finds the disk (boot order, RAID or NVMe driver, UEFI or BIOS) and that the OS boots and gets an IP address"}, true
 	case !ok && l.now.Sub(l.state.Installed) >= rebootTime && slices.ContainsFunc(l.all, netboots):
-		return event.Stall{ID: "never-came-up", Since: l.state.Installed, Text: fmt.Sprintf("was installed %s ago, and neither its firmware nor the new system has been seen since", event.Duration(l.now.Sub(l.state.Installed))),
-			Hint: "check its console (lpmos machine console MACHINE): it may be off, waiting for a key, or running without a network"}, true
+		return event.Stall{ID: "never-came-up", Since: l.state.Installed, Text: fmt.Sprintf("was installed %s ago, with no network activity from the firmware or the new OS since", event.Duration(l.now.Sub(l.state.Installed))),
+			Hint: "check the console (lpmos machine console MACHINE): the machine may be powered off, waiting for a keypress, or running without a network connection"}, true
 	}
 	return event.Stall{}, false
 }

@@ -29,11 +29,11 @@ func (l evidence) missing() (event.Stall, bool) {
 	if l.since(last) < missingTime && (times < loopTimes || l.since(first) < stopTime) {
 		return event.Stall{}, false
 	}
-	hint := "another DHCP server or a fixed option 67 names that file: change it to " + pxe.LoaderBIOS + " or " + pxe.LoaderUEFI + ", or leave the boot file to LPMOS"
+	hint := "the filename comes from another DHCP server or a static option 67: change it to " + pxe.LoaderBIOS + " or " + pxe.LoaderUEFI + ", or let LPMOS set the boot file"
 	if pxe.IsOurs(last.File) {
 		hint = "this node was built without that file: run lpmos boot-image build and restart the node"
 	}
-	return event.Stall{ID: "file-missing", Since: first.At, Text: fmt.Sprintf("asked for the boot file %s, which this node does not have", last.File), Hint: hint}, true
+	return event.Stall{ID: "file-missing", Since: first.At, Text: fmt.Sprintf("requested boot file %s, which was not found on this node", last.File), Hint: hint}, true
 }
 
 // stopped finds a transfer that broke off.
@@ -44,19 +44,19 @@ func (l evidence) stopped() (event.Stall, bool) {
 	}
 	switch {
 	case s.Kind == event.KindHTTP:
-		return event.Stall{ID: "http-stopped", Since: s.At, Text: fmt.Sprintf("HTTP stopped in the middle of %s, at %d of %d bytes", s.File, s.Bytes, s.Size),
-			Hint: "the machine or a device in between closed the connection: check its screen, the link's error counters and the path MTU"}, true
+		return event.Stall{ID: "http-stopped", Since: s.At, Text: fmt.Sprintf("HTTP download of %s stopped at %d of %d bytes", s.File, s.Bytes, s.Size),
+			Hint: "the machine or a network device closed the connection: check the console, the link's error counters and the path MTU"}, true
 	case s.End == event.EndUnheard:
-		return event.Stall{ID: "tftp-unheard", Since: s.At, Text: fmt.Sprintf("asked for %s over TFTP but never acknowledged a reply", s.File),
-			Hint: "its request arrives, but the replies, which come from a different port, do not: allow UDP from this node's high ports to the machine in the firewall"}, true
+		return event.Stall{ID: "tftp-unheard", Since: s.At, Text: fmt.Sprintf("requested %s over TFTP but never acknowledged a reply", s.File),
+			Hint: "TFTP replies come from a different port and are not reaching the machine: allow UDP from this node's high ports to the machine in the firewall"}, true
 	case s.Bytes == 0 && s.End == event.EndSilent && s.Block > tftp.DefaultBlock:
-		return event.Stall{ID: "tftp-block", Since: s.At, Text: fmt.Sprintf("TFTP stopped at block 1: a %d-byte block does not get through", s.Block),
-			Hint: fmt.Sprintf("packets of %d bytes get lost: look for a smaller MTU (tunnel, VPN, VLAN stacking) on the way to the machine. It gets smaller blocks for the next ten minutes", s.Block+32)}, true
+		return event.Stall{ID: "tftp-block", Since: s.At, Text: fmt.Sprintf("TFTP download stopped at block 1: %d-byte blocks are not reaching the machine", s.Block),
+			Hint: fmt.Sprintf("%d-byte packets are being dropped: look for a smaller MTU (tunnel, VPN, VLAN stacking) on the path to the machine. The node will send it smaller blocks for the next 10 minutes", s.Block+32)}, true
 	}
 	how := "the machine stopped responding"
 	if s.End == event.EndHungUp {
-		how = "the machine aborted it"
+		how = "the machine aborted the transfer"
 	}
-	return event.Stall{ID: "tftp-stopped", Since: s.At, Text: fmt.Sprintf("TFTP stopped in the middle of %s, at %d of %d bytes: %s", s.File, s.Bytes, s.Size, how),
-		Hint: "packets are being lost, or the machine was switched off: check the link's error counters, speed and duplex"}, true
+	return event.Stall{ID: "tftp-stopped", Since: s.At, Text: fmt.Sprintf("TFTP download of %s stopped at %d of %d bytes: %s", s.File, s.Bytes, s.Size, how),
+		Hint: "packets are being lost, or the machine was powered off: check the link's error counters, speed and duplex"}, true
 }

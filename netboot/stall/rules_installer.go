@@ -52,8 +52,8 @@ func (l evidence) answersNotAsked() (event.Stall, bool) {
 		return event.Stall{}, false
 	}
 	return event.Stall{ID: "answers-not-asked", Since: last.At,
-		Text: fmt.Sprintf("started the installer of profile %s, which has not fetched its answers after %s", installer.Profile, event.Duration(l.since(last))),
-		Hint: "check its console (lpmos machine console MACHINE): the installer may have taken another network card, lack a driver or memory, or be asking a question. To start over, run lpmos machine boot MACHINE agent and restart it"}, true
+		Text: fmt.Sprintf("the installer from boot profile %s has not downloaded its answer file after %s", installer.Profile, event.Duration(l.since(last))),
+		Hint: "check the console (lpmos machine console MACHINE): the installer may be using the wrong NIC, missing a driver, out of memory or waiting for input. To start over, run lpmos machine boot MACHINE agent and reboot the machine"}, true
 }
 
 // installerSilent finds an installer whose system should have reported by now.
@@ -67,12 +67,12 @@ func (l evidence) installerSilent() (event.Stall, bool) {
 	switch {
 	case restarted && l.since(told) >= diskMost:
 		return event.Stall{ID: "installer-silent", Since: told.At,
-			Text: fmt.Sprintf("restarted after the installer of profile %s and was told to boot its disk, but no system has reported after %s", installer.Profile, event.Duration(l.since(told))),
-			Hint: "check its console (lpmos machine console MACHINE): the installer may not have finished, the firmware may not find the disk, or the system may have no network"}, true
+			Text: fmt.Sprintf("rebooted to the local disk after running the installer from boot profile %s, but the OS has not reported its first boot after %s", installer.Profile, event.Duration(l.since(told))),
+			Hint: "check the console (lpmos machine console MACHINE): the installer may not have finished, the firmware may not detect the disk, or the OS may have no network connection"}, true
 	case !restarted && l.now.Sub(installer.Since) >= installerTime:
 		return event.Stall{ID: "installer-silent", Since: installer.Since,
-			Text: fmt.Sprintf("started the installer of profile %s %s ago, and no system has reported since", installer.Profile, event.Duration(l.now.Sub(installer.Since))),
-			Hint: "check its console (lpmos machine console MACHINE): the installer may be asking a question, miss its mirror, or have stopped because it does not see the approved disk. To start over, run lpmos machine boot MACHINE agent and restart it"}, true
+			Text: fmt.Sprintf("the installer from boot profile %s started %s ago, but the OS has not reported its first boot", installer.Profile, event.Duration(l.now.Sub(installer.Since))),
+			Hint: "check the console (lpmos machine console MACHINE): the installer may be waiting for input, or unable to reach its package mirror or find the approved disk. To start over, run lpmos machine boot MACHINE agent and reboot the machine"}, true
 	}
 	return event.Stall{}, false
 }

@@ -26,19 +26,19 @@ func (l evidence) loaderSilent() (event.Stall, bool) {
 	if l.since(last) < loaderTime && (again < 2 || l.since(last) < againTime) {
 		return event.Stall{}, false
 	}
-	why := "it does not start on this machine"
+	why := "the bootloader does not run on this machine"
 	hint := loaderHint(last.File)
 	switch i := l.lastAt(event.StepAck, event.StepProxy, event.StepProxyAck); {
 	case pxe.IsGRUB(last.File) && i >= 0 && l.seen[i].Step != event.StepAck:
 		// GRUB 2.06 only sees the main server's reply, not the proxy's.
-		why = "it asks the other DHCP server for its next file"
-		hint = "have the other DHCP server name this node as the next server (siaddr; dnsmasq: dhcp-boot=,,ADDRESS), or let LPMOS assign addresses with mode dhcp"
+		why = "the bootloader requests its next file from the other DHCP server"
+		hint = "set this node as the next server on the other DHCP server (siaddr; dnsmasq: dhcp-boot=,,ADDRESS), or let LPMOS assign addresses with mode: dhcp"
 	case pxe.PlatformOfFile(last.File) == "uefi":
-		why = "did Secure Boot refuse it?"
+		why = "Secure Boot may have blocked the bootloader"
 	}
-	text := fmt.Sprintf("loaded %s, then silent for %s: %s", last.File, event.Duration(l.since(last)), why)
+	text := fmt.Sprintf("downloaded %s, then showed no activity for %s: %s", last.File, event.Duration(l.since(last)), why)
 	if again > 1 {
-		text = fmt.Sprintf("loaded %s %d times without starting it: %s", last.File, again, why)
+		text = fmt.Sprintf("downloaded %s %d times without running it: %s", last.File, again, why)
 	}
 	return event.Stall{ID: "loader-silent", Since: first.At, Text: text, Hint: hint}, true
 }
@@ -74,14 +74,14 @@ func (l evidence) loaderNotAsked() (event.Stall, bool) {
 		l.state.ToDisk || l.others.Boot && told.Step != event.StepProxyAck {
 		return event.Stall{}, false
 	}
-	text := fmt.Sprintf("has an address and was told to load %s, but has not asked for it for %s", told.File, event.Duration(l.since(told)))
+	text := fmt.Sprintf("has an IP address and was offered %s, but has not requested the file after %s", told.File, event.Duration(l.since(told)))
 	if n > 1 {
-		text = fmt.Sprintf("was told %d times in %s to load %s, but never asked for it", n, event.Duration(told.At.Sub(first.At)), told.File)
+		text = fmt.Sprintf("received %d offers in %s for boot file %s, but never requested the file", n, event.Duration(told.At.Sub(first.At)), told.File)
 	}
 	return event.Stall{ID: "loader-not-asked", Since: first.At, Text: text, Hint: notAskedHint(told)}, true
 }
 
-const hintEnrol = "enrol the certificate from lpmos firmware-ca in the firmware setup (TLS Auth Configuration, or the BMC's boot certificates page); with https_boot: tls_cert, enrol the issuing certificate authority instead"
+const hintEnrol = "enroll the certificate from lpmos firmware-ca in the firmware setup (TLS Auth Configuration, or the BMC's boot certificates page); with https_boot: tls_cert, enroll the issuing CA instead"
 
 // certificateRefused finds firmware that was shown the certificate and asked for nothing.
 func (l evidence) certificateRefused() (event.Stall, bool) {
@@ -92,7 +92,7 @@ func (l evidence) certificateRefused() (event.Stall, bool) {
 	if told, _ := l.dhcp(); l.since(s) < againTime || leavesToDisk(told) { // its request for none.efi is not recorded
 		return event.Stall{}, false
 	}
-	return event.Stall{ID: "certificate-refused", Since: s.At, Text: "connected over HTTPS and hung up: its firmware does not trust the certificate",
+	return event.Stall{ID: "certificate-refused", Since: s.At, Text: "connected over HTTPS, then disconnected: the firmware does not trust the certificate",
 		Hint: hintEnrol}, true
 }
 
@@ -100,12 +100,12 @@ func notAskedHint(told event.Event) string {
 	switch {
 	case strings.HasPrefix(told.File, "https://"):
 		// EDK2 does not even connect as long as no certificate is enrolled.
-		return fmt.Sprintf("%s. Without a certificate, firmware does not even connect. If it is enrolled, open TCP port %d in this node's firewall, or boot over PXE", hintEnrol, pxe.HTTPSPort)
+		return fmt.Sprintf("%s. The firmware will not connect without a certificate. If it is already enrolled, open TCP port %d in this node's firewall, or boot over PXE", hintEnrol, pxe.HTTPSPort)
 	case told.Stage == pxe.StageHTTP:
-		return "many servers ship with firmware that only accepts HTTPS: set the TLS mode of HTTP boot to none in its setup, boot over PXE, or enable https_boot on this node. " +
-			"If it accepts plain HTTP, open the boot port in this node's firewall"
+		return "many servers ship with firmware that only accepts HTTPS: set the HTTP boot TLS mode to none in the firmware setup, boot over PXE, or enable https_boot on this node. " +
+			"If the firmware accepts plain HTTP, open the boot port in this node's firewall"
 	}
-	return "its requests do not arrive: open UDP port 69 (TFTP) in this node's firewall; allowing DHCP is not enough. sudo lpmos doctor checks the rules"
+	return "TFTP requests are not reaching this node: open UDP port 69 in its firewall, in addition to the DHCP ports. Run sudo lpmos doctor to check the rules"
 }
 
 // asksProxy reports whether such firmware comes to port 4011 to be told its boot file.
@@ -114,28 +114,28 @@ func asksProxy(s event.Event) bool { return s.Stage == pxe.StagePXE && s.Platfor
 func loaderHint(file string) string {
 	switch {
 	case pxe.IsShim(file) || file == pxe.LoaderGRUB || strings.HasPrefix(file, pxe.OwnLoaderDir):
-		return "check its screen: does the firmware trust Microsoft's key for other systems (\"3rd party UEFI CA\")? If not, enable that key or disable Secure Boot"
+		return "check the console. If the firmware does not trust Microsoft's \"3rd party UEFI CA\", enable that CA or disable Secure Boot"
 	case file == pxe.LoaderGRUBARM64:
-		return "restart it: over PXE it now gets " + pxe.LoaderShimARM64 + ", which is signed. If Secure Boot is off, check its screen"
+		return "reboot the machine: the next PXE boot will use the signed " + pxe.LoaderShimARM64 + ". If Secure Boot is off, check the console"
 	case pxe.PlatformOfFile(file) == "uefi":
-		return "restart it: over PXE it now gets " + pxe.LoaderShim + ", which is signed. If Secure Boot is off, check its screen"
+		return "reboot the machine: the next PXE boot will use the signed " + pxe.LoaderShim + ". If Secure Boot is off, check the console"
 	}
-	return "check its screen; try UEFI in the machine's setup, or a network card whose ROM is iPXE"
+	return "check the console; try UEFI mode in the firmware setup, or a NIC with an iPXE ROM"
 }
 
 // loaderLoop finds a loader that is fetched again and again.
 func (l evidence) loaderLoop() (event.Stall, bool) {
 	if got := l.loads(); got.n >= loopTimes {
 		first, last := got.first, got.last
-		text := fmt.Sprintf("loaded %s %d times in %s and got no further: ", last.File, got.n, event.Duration(last.At.Sub(first.At)))
+		text := fmt.Sprintf("downloaded %s %d times in %s without making progress: ", last.File, got.n, event.Duration(last.At.Sub(first.At)))
 		if got.ipxe {
-			hint := "another DHCP server tells iPXE to load iPXE: remove the boot file from its configuration, or make it recognise iPXE by its user class"
+			hint := "another DHCP server is chainloading iPXE from iPXE: remove the boot file from its configuration, or configure it to detect the iPXE user class"
 			if s, ok := l.last(event.StepElsewhere); ok {
-				hint = "the DHCP server " + s.Server.String() + " answers iPXE, too: " + hint
+				hint = "DHCP server " + s.Server.String() + " also responds to iPXE; " + hint
 			}
 			return event.Stall{ID: "chainload-loop", Since: first.At, Text: text + "iPXE keeps loading itself", Hint: hint}, true
 		}
-		return event.Stall{ID: "loader-loop", Since: first.At, Text: text + "it does not start on this machine", Hint: loaderHint(last.File)}, true
+		return event.Stall{ID: "loader-loop", Since: first.At, Text: text + "the bootloader does not run on this machine", Hint: loaderHint(last.File)}, true
 	}
 	return event.Stall{}, false
 }
@@ -164,11 +164,11 @@ func (l evidence) wrongPlatform() (event.Stall, bool) {
 	}
 	names := map[string]string{"bios": "BIOS", "uefi": "UEFI"}
 	if bad.Stage == pxe.StageIPXE {
-		return event.Stall{ID: "wrong-platform", Since: bad.At, Text: fmt.Sprintf("its firmware is %s and the iPXE it runs is for %s", names[fw.Platform], names[bad.Platform]),
-			Hint: "select either UEFI or BIOS in the firmware setup, and check that no other DHCP server hands out a loader"}, true
+		return event.Stall{ID: "wrong-platform", Since: bad.At, Text: fmt.Sprintf("the firmware is %s, but it is running an iPXE build for %s", names[fw.Platform], names[bad.Platform]),
+			Hint: "select either UEFI or BIOS in the firmware setup, and check that no other DHCP server offers a bootloader"}, true
 	}
-	return event.Stall{ID: "wrong-platform", Since: bad.At, Text: fmt.Sprintf("asked for %s, a %s loader, with %s firmware", bad.File, names[pxe.PlatformOfFile(bad.File)], names[fw.Platform]),
-		Hint: "another DHCP server or a fixed option 67 names that file for every machine: choose the file by option 93 there, or leave the boot file to LPMOS"}, true
+	return event.Stall{ID: "wrong-platform", Since: bad.At, Text: fmt.Sprintf("requested %s, a %s bootloader, but has %s firmware", bad.File, names[pxe.PlatformOfFile(bad.File)], names[fw.Platform]),
+		Hint: "another DHCP server or a static option 67 sends this filename to every machine: configure that server to select the file by option 93, or let LPMOS set the boot file"}, true
 }
 
 func (l evidence) noLoader() (event.Stall, bool) {
@@ -178,10 +178,10 @@ func (l evidence) noLoader() (event.Stall, bool) {
 	}
 	if s.Firmware == pxe.RaspberryPi {
 		// It ignores offers without its own option 43, and then wants its own files.
-		return event.Stall{ID: "no-loader", Since: s.At, Text: pxe.RaspberryPi + " cannot start any of this node's loaders",
-			Hint: "put UEFI firmware or U-Boot on its SD card or USB disk; it then boots like any arm64 machine"}, true
+		return event.Stall{ID: "no-loader", Since: s.At, Text: pxe.RaspberryPi + " cannot run any of this node's bootloaders",
+			Hint: "install UEFI firmware or U-Boot on the SD card or USB disk so that the Raspberry Pi boots like other arm64 machines"}, true
 	}
-	return event.Stall{ID: "no-loader", Since: s.At, Text: "this node has no boot loader for " + s.Firmware,
+	return event.Stall{ID: "no-loader", Since: s.At, Text: "this node has no bootloader for " + s.Firmware,
 		Hint: noLoaderHint(s.Firmware)}, true
 }
 
@@ -189,5 +189,5 @@ func noLoaderHint(firmware string) string {
 	if firmware == (pxe.Firmware{Stage: pxe.StagePXE, Platform: "uefi", CPU: "arm64"}).String() {
 		return "this node was built without arm64 files: run lpmos boot-image build on a host where apt has arm64 packages"
 	}
-	return "LPMOS boots x86-64 (BIOS or UEFI) and arm64 (UEFI): choose another boot mode in the firmware setup, if there is one"
+	return "LPMOS supports x86-64 (BIOS or UEFI) and arm64 (UEFI): select another boot mode in the firmware setup, if available"
 }

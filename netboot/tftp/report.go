@@ -57,27 +57,27 @@ func (x Report) Oversized() bool {
 func (x Report) String() string {
 	switch {
 	case x.End == Running:
-		return fmt.Sprintf("requested %s over TFTP, in blocks of %d bytes", x.File, x.Block)
+		return fmt.Sprintf("requested %s over TFTP (block size %d)", x.File, x.Block)
 	case x.End == Sent:
-		return fmt.Sprintf("fetched %s over TFTP (%d bytes)", x.File, x.Bytes)
+		return fmt.Sprintf("downloaded %s over TFTP (%d bytes)", x.File, x.Bytes)
 	case x.Oversized():
-		return fmt.Sprintf("stopped fetching %s over TFTP at block 1: a %d-byte block does not get through", x.File, x.Block)
+		return fmt.Sprintf("stopped downloading %s over TFTP at block 1: %d-byte blocks are not reaching the client", x.File, x.Block)
 	}
 	because := map[End]string{
-		Probe:    "it only wanted the size",
-		Silent:   "it stopped responding",
-		HungUp:   fmt.Sprintf("it aborted with error %d, %q", x.Code, x.Message),
-		Refused:  "it had closed its port",
-		Replaced: "it sent a new request",
-		Stopped:  "this node stopped it",
+		Probe:    "the client requested only the file size",
+		Silent:   "the client stopped responding",
+		HungUp:   fmt.Sprintf("the client aborted with error %d, %q", x.Code, x.Message),
+		Refused:  "the client closed its port",
+		Replaced: "the client sent a new request",
+		Stopped:  "this node stopped the transfer",
 	}[x.End]
 	if !x.Answered && x.End == Silent {
-		because = "it never answered"
+		because = "the client never responded"
 	}
 	if because == "" {
-		because = "this node failed"
+		because = "an error occurred on this node"
 	}
-	return fmt.Sprintf("stopped fetching %s over TFTP after %d of %d bytes: %s", x.File, x.Bytes, x.Size, because)
+	return fmt.Sprintf("stopped downloading %s over TFTP after %d of %d bytes: %s", x.File, x.Bytes, x.Size, because)
 }
 
 // Counter names the counter for transfers that end this way.

@@ -18,7 +18,7 @@ const (
 	maxTries   = 40
 )
 
-var errSilent = errors.New("no answer")
+var errSilent = errors.New("no response")
 
 // sender decides which blocks to send, and when. It is a pure state machine, without socket or clock.
 //

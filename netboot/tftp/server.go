@@ -144,7 +144,7 @@ func (s *Server) handle(ctx context.Context, b, oob []byte, from netip.AddrPort)
 	defer func() {
 		if p := recover(); p != nil {
 			s.Count("tftp.panic")
-			s.Log.Error("a TFTP request caused a panic; it was dropped", "from", from, "panic", p, "stack", string(debug.Stack()))
+			s.Log.Error("dropped a TFTP request that caused a panic", "from", from, "panic", p, "stack", string(debug.Stack()))
 		}
 	}()
 	var cm ipv4.ControlMessage

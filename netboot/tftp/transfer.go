@@ -154,7 +154,7 @@ func (x *transfer) handle(b []byte) {
 func (x *transfer) timeout() {
 	now := time.Now()
 	if now.After(x.deadline) {
-		x.end(Stopped, errors.New("it took too long"))
+		x.end(Stopped, errors.New("the transfer timed out"))
 	} else if now.Before(x.due()) { // an acknowledgement got the lock first
 		x.send(burst{})
 	} else if next, err := x.expire(now); err != nil {
@@ -249,7 +249,7 @@ func linkMTU(fd int, device string) (int, error) {
 		return 0, err
 	}
 	if err := unix.IoctlIfreq(fd, unix.SIOCGIFMTU, r); err != nil {
-		return 0, fmt.Errorf("ask for the MTU of %s: %w", device, err)
+		return 0, fmt.Errorf("get the MTU of %s: %w", device, err)
 	}
 	return int(r.Uint32()), nil
 }

@@ -12,9 +12,9 @@ func Lookalike(r rune) string {
 	case r == ' ' || r == '\t' || r == '\r' || r == '\n':
 	case r == '\u200c' || r == '\u200d': // they join letters, and emoji
 	case r == '\u00a0':
-		return "a no-break space (U+00A0)"
+		return "a non-breaking space (U+00A0)"
 	case r == '“' || r == '”' || r == '„':
-		return fmt.Sprintf("a typographic quotation mark (%c)", r)
+		return fmt.Sprintf("a curly quote (%c)", r)
 	case unicode.IsSpace(r) || unicode.Is(unicode.Cf, r):
 		return fmt.Sprintf("an invisible character (%U)", r)
 	}

@@ -61,7 +61,7 @@ func decode(name string, data []byte) (string, error) {
 		return "", notUTF8(name, data)
 	}
 	if i := bytes.IndexByte(data, 0); i >= 0 {
-		return "", fmt.Errorf("%s: not text: there is a zero byte", place(name, string(data[:i])))
+		return "", fmt.Errorf("%s: not a text file (contains a NUL byte)", place(name, string(data[:i])))
 	}
 	return Clean(string(data)), nil
 }
@@ -77,11 +77,11 @@ func DecodePacked(name string, data []byte) (string, error) {
 	}
 	unpack, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
-		return "", fmt.Errorf("%s cannot be unpacked: %w", name, err)
+		return "", fmt.Errorf("cannot decompress %s: %w", name, err)
 	}
 	data, err = io.ReadAll(io.LimitReader(unpack, Limit+1))
 	if err != nil {
-		return "", fmt.Errorf("%s cannot be unpacked and may be truncated: %w", name, err)
+		return "", fmt.Errorf("cannot decompress %s (the file may be truncated): %w", name, err)
 	}
 	return Decode(name, data)
 }
@@ -125,9 +125,9 @@ func binaryKind(data []byte) string {
 		{"\xd0\xcf\x11\xe0", "an office document"},
 		{"{\\rtf", "an RTF document"},
 		{"%PDF-", "a PDF document"},
-		{"\x7fELF", "a program"},
-		{"\xff\xfe\x00\x00", "in UTF-32"},
-		{"\x00\x00\xfe\xff", "in UTF-32"},
+		{"\x7fELF", "an executable"},
+		{"\xff\xfe\x00\x00", "UTF-32 data"},
+		{"\x00\x00\xfe\xff", "UTF-32 data"},
 	} {
 		if bytes.HasPrefix(data, []byte(k.start)) {
 			return k.kind
@@ -147,12 +147,12 @@ func notUTF8(name string, data []byte) error {
 		}
 		at += size
 	}
-	return fmt.Errorf("%s: the byte 0x%02X is not UTF-8; the file may be in an older encoding such as Windows-1252: save it as UTF-8",
+	return fmt.Errorf("%s: byte 0x%02X is not valid UTF-8 (the file may use a legacy encoding such as Windows-1252); save the file as UTF-8",
 		place(name, string(data[:at])), data[at])
 }
 
 func tooLong(name string) error {
-	return fmt.Errorf("%s is larger than %d MiB, too long for a text file", name, Limit>>20)
+	return fmt.Errorf("%s exceeds the limit of %d MiB for text files", name, Limit>>20)
 }
 
 // place is "NAME:LINE:COLUMN" of what follows before.

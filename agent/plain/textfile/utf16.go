@@ -68,5 +68,5 @@ func decodeUTF16(name string, data []byte, order binary.ByteOrder) (string, erro
 }
 
 func mixed(name, before string) error {
-	return fmt.Errorf("%s: the file begins in UTF-16 but changes encoding; save it as UTF-8", place(name, before))
+	return fmt.Errorf("%s: the file mixes UTF-16 with another encoding; save it as UTF-8", place(name, before))
 }

@@ -29,12 +29,12 @@ func (w Walk) entries(n *yaml.Node, depth int) (all []Entry) {
 		case name == nil:
 			return nil
 		case name.Kind != yaml.ScalarNode:
-			w.Refuse(name, "a key has to be a word; put a text that begins with { between quotes")
+			w.Refuse(name, "keys must be strings; quote values that start with {")
 		case name.ShortTag() == "!!merge":
 			merged = append(merged, w.merged(pair[1], depth+1)...)
 		case seen[name.Value] != nil:
 			first := seen[name.Value]
-			w.Refuse(pair[0], "the key %.40q is given twice; it is also at %s:%d:%d", name.Value, w.File, first.Line, first.Column)
+			w.Refuse(pair[0], "duplicate key %.40q; also defined at %s:%d:%d", name.Value, w.File, first.Line, first.Column)
 		default:
 			seen[name.Value] = name
 			all = append(all, Entry{name, pair[1]})
@@ -56,7 +56,7 @@ func (w Walk) merged(value *yaml.Node, depth int) (all []Entry) {
 	switch {
 	case n == nil:
 	case depth > maxDepth:
-		w.Refuse(value, "merges are nested more than %d deep, or one merges itself", maxDepth)
+		w.Refuse(value, "merge keys are circular or nested more than %d levels deep", maxDepth)
 	case n.Kind == yaml.MappingNode:
 		return w.entries(n, depth)
 	case n.Kind == yaml.SequenceNode:
@@ -64,7 +64,7 @@ func (w Walk) merged(value *yaml.Node, depth int) (all []Entry) {
 			all = append(all, w.merged(item, depth+1)...)
 		}
 	default:
-		w.Refuse(value, "<< takes an alias of keys and values, such as *rack7")
+		w.Refuse(value, "<< requires an alias to a mapping, such as *rack7")
 	}
 	return all
 }

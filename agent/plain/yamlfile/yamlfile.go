@@ -52,7 +52,7 @@ func IsControl(r rune) bool {
 func faultOf(text string, linesAbove int, err error) *Fault {
 	found, ok := errors.AsType[*yaml.LoadError](err)
 	if !ok {
-		return &Fault{linesAbove + 1, 1, fmt.Sprintf("this is not valid YAML: %v", err)}
+		return &Fault{linesAbove + 1, 1, fmt.Sprintf("invalid YAML: %v", err)}
 	}
 	line := max(1, found.Mark.Line)
 	fault := &Fault{Line: linesAbove + line, Column: max(1, found.Mark.Column)}
@@ -71,14 +71,14 @@ func faultOf(text string, linesAbove int, err error) *Fault {
 		fault.Text = NoAnchor
 		return fault
 	case found.Stage == yaml.ScannerStage && characterAt(lines, found.ContextMark) == '!':
-		fault.Text = "this is not valid YAML; put a text that begins with ! between quotes"
+		fault.Text = "invalid YAML; quote values that start with !"
 		return fault
 	}
 	context := ""
 	if begun := found.ContextMark.Line; begun > 0 && begun != line {
-		context = fmt.Sprintf(" %s that begins in line %d", found.ContextMsg, linesAbove+begun)
+		context = fmt.Sprintf(" %s that starts on line %d", found.ContextMsg, linesAbove+begun)
 	}
-	fault.Text = fmt.Sprintf("this is not valid YAML: %s%s; check the indentation and the quotes", found.Message, context)
+	fault.Text = fmt.Sprintf("invalid YAML: %s%s; check the indentation and quoting", found.Message, context)
 	return fault
 }
 
@@ -95,25 +95,25 @@ func characterAt(lines []string, at yaml.Mark) rune {
 }
 
 // NoAnchor is said of an alias that leads nowhere.
-const NoAnchor = "no anchor has this name; put a text that begins with * between quotes"
+const NoAnchor = "unknown YAML anchor; quote values that start with *"
 
 // leftInLine finds what editors, merges and pasting leave in a line.
 func leftInLine(line string) (column int, cause string) {
 	if strings.HasPrefix(line, "<<<<<<<") || strings.HasPrefix(line, "=======") || strings.HasPrefix(line, ">>>>>>>") {
-		return 1, "this is the mark of a merge conflict; resolve it first"
+		return 1, "found a merge conflict marker; resolve the conflict first"
 	}
 	if strings.HasPrefix(line, "```") {
-		return 1, "this is the fence of a Markdown code block; remove it"
+		return 1, "found a Markdown code fence; remove this line"
 	}
 	if key, _, found := strings.Cut(line, ":\u00a0"); found {
-		return utf8.RuneCountInString(key) + 2, "a no-break space (U+00A0) follows this colon; type the line again"
+		return utf8.RuneCountInString(key) + 2, "the colon is followed by a non-breaking space (U+00A0); retype the line"
 	}
 	for i, r := range line {
 		switch {
 		case r == '\t':
 			return i + 1, "this line is indented with a tab, which YAML does not allow; use spaces"
 		case textfile.Lookalike(r) != "":
-			return i + 1, "this line begins with " + textfile.Lookalike(r) + "; type it again"
+			return i + 1, "this line starts with " + textfile.Lookalike(r) + "; retype the line"
 		case r != ' ' && r != '-':
 			return 0, ""
 		}
