@@ -16,15 +16,15 @@ import (
 
 func (s *Server) auditRoutes() {
 	route(s, http.MethodGet, "/audit", 200, auth.Viewer, "List audit records, newest first", s.listAudit)
-	route(s, http.MethodGet, "/audit/summary", 200, auth.Viewer, "Get how much of the audit is kept, and the kinds of records", s.auditSummary)
+	route(s, http.MethodGet, "/audit/summary", 200, auth.Viewer, "Get audit log retention and record kinds", s.auditSummary)
 
 	s.raw(&huma.Operation{
 		OperationID: "get-audit-export", Method: http.MethodGet, Path: "/api/v1/audit/export", Tags: []string{"audit"}, DefaultStatus: 200,
-		Summary:     "Export the audit, oldest first, one JSON document per line",
-		Description: "Each record holds the hash of the one before it; lpmos audit verify checks them.",
+		Summary:     "Export the audit log, oldest first, one JSON document per line",
+		Description: "Each record contains the hash of the previous record. Use lpmos audit verify to check the chain.",
 		Parameters: []*huma.Param{{Name: "stored", In: "query", Schema: &huma.Schema{Type: huma.TypeBoolean},
-			Description: "Leave out the sentences of records that have a kind, so that each line is exactly what was hashed, and its hash"}},
-		Responses: map[string]*huma.Response{"200": {Description: "The records",
+			Description: "Omit the display text from records that have a kind, so that each line contains only the hashed data and its hash"}},
+		Responses: map[string]*huma.Response{"200": {Description: "Audit records",
 			Content: map[string]*huma.MediaType{"application/x-ndjson": {Schema: &huma.Schema{Type: huma.TypeString}}}}},
 	}, auth.Viewer, func(ctx huma.Context) {
 		_, w := humago.Unwrap(ctx)

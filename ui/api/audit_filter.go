@@ -15,15 +15,15 @@ import (
 
 type listAuditIn struct {
 	Limit   int       `query:"limit" minimum:"1" maximum:"10000" default:"200"`
-	By      string    `query:"by" maxLength:"256" doc:"The name of the person who acted"`
-	Machine string    `query:"machine" maxLength:"256" doc:"An ID, name, MAC or serial; a forgotten machine is found by ID, serial or the name it had"`
+	By      string    `query:"by" maxLength:"256" doc:"Name of the user who performed the action"`
+	Machine string    `query:"machine" maxLength:"256" doc:"Machine ID, name, MAC or serial. For a forgotten machine, use its ID, serial or former name"`
 	Batch   string    `query:"batch" maxLength:"64"`
-	Words   string    `query:"q" maxLength:"256" doc:"Words that must all occur in the sentence, the serials, the IDs or the client's address; any form of erase finds all of them"`
+	Words   string    `query:"q" maxLength:"256" doc:"Search terms. All must appear in the record text, serials, IDs or client address. Different forms of the word erase match each other"`
 	Kinds   []string  `query:"kind" maxItems:"100" doc:"Kinds such as user.created, or subjects such as user; /audit/summary lists the kinds"`
-	Since   time.Time `query:"since" doc:"Only records from this time on"`
+	Since   time.Time `query:"since" doc:"Only records at or after this time"`
 	Until   time.Time `query:"until" doc:"Only records before this time"`
 	Before  uint64    `query:"before" doc:"Only records with a lower seq"`
-	Fold    bool      `query:"fold" doc:"Only one record of each batch"`
+	Fold    bool      `query:"fold" doc:"Return only one record per batch"`
 }
 
 // check refuses a filter that could only find nothing, which would look as if nothing had happened.
@@ -31,12 +31,12 @@ func (in *listAuditIn) check() error {
 	kinds := audit.Kinds()
 	for _, want := range in.Kinds {
 		if !slices.ContainsFunc(kinds, func(kind string) bool { return isOfKind(kind, want) }) {
-			return queryProblem("kind", fmt.Sprintf("%.60q is not a kind of audit record; use one of %s, or a whole kind such as user.created",
+			return queryProblem("kind", fmt.Sprintf("unknown audit record kind %.60q; use one of %s, or a full kind such as user.created",
 				want, strings.Join(auditSubjects(kinds), ", ")))
 		}
 	}
 	if !in.Until.IsZero() && in.Until.Before(in.Since) {
-		return queryProblem("until", "the end of the period is before its start; swap since and until")
+		return queryProblem("until", "until must not be earlier than since")
 	}
 	return nil
 }

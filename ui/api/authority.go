@@ -16,11 +16,11 @@ func (s *Server) getAuthority(context.Context, *struct{}) (*struct{ Body types.A
 	var c *fleet.Cluster
 	s.cfg.Cluster.View(func(st *fleet.State) { c = st.Cluster() })
 	if c == nil || len(c.CACert) == 0 {
-		return nil, types.NewProblem(http.StatusNotFound, "this node does not know its cluster yet; try again when it has joined")
+		return nil, types.NewProblem(http.StatusNotFound, "this node has not joined a cluster yet; try again after it joins")
 	}
 	cert, err := x509.ParseCertificate(c.CACert)
 	if err != nil {
-		return nil, fmt.Errorf("read the cluster's certificate authority: %w", err)
+		return nil, fmt.Errorf("failed to read the cluster CA: %w", err)
 	}
 	return &struct{ Body types.Authority }{types.Authority{
 		Fingerprint: fmt.Sprintf("%x", sha256.Sum256(cert.RawSubjectPublicKeyInfo)),

@@ -19,7 +19,7 @@ import (
 func (s *Server) backupRoutes() {
 	op := huma.Operation{
 		OperationID: "get-backup", Method: http.MethodGet, Path: "/api/v1/backup", Tags: []string{"backup"}, DefaultStatus: 200,
-		Summary: "Download a backup of the cluster's state",
+		Summary: "Download a backup of the cluster state",
 		Description: "The file is complete only if the HTTP response ends normally. " +
 			"Its integrity is checked on restore.",
 		Responses: map[string]*huma.Response{"200": fileResponse()},
@@ -86,7 +86,7 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 		var err error
 		recordFailure, err = s.recordBackup(r.Context(), false)
 		if err != nil { // a full disk or an unfinished upgrade is when a backup is needed most
-			s.log.Warn("a backup is not recorded in the audit log", "by", who(r.Context()), "reason", err)
+			s.log.Warn("failed to record a backup in the audit log", "by", who(r.Context()), "reason", err)
 		}
 	}
 	err := s.cfg.Membership.Backup(r.Context(), out)

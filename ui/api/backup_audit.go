@@ -30,7 +30,7 @@ func (s *Server) recordBackup(ctx context.Context, encrypted bool) (recordFailur
 	return func() {
 		note.Failed = true
 		if err := s.proposeBackupNote(ctx, note); err != nil {
-			s.log.Warn("a failed backup is not recorded in the audit log", "by", note.By, "reason", err)
+			s.log.Warn("could not record a failed backup in the audit log", "by", note.By, "reason", err)
 		}
 	}, nil
 }

@@ -45,9 +45,9 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 	case fleet.StepWritten:
 		v.State = "written"
 	case fleet.StepSilent:
-		v.State, v.Reason = "written", "the system has not reported that it came up; look at its console"
+		v.State, v.Reason = "written", "the OS did not report its first boot; check the console"
 		if t := st.Task(item.TaskID); t != nil && t.Silent {
-			v.Reason = "the system of this image does not report that it is up"
+			v.Reason = "this image does not report its first boot"
 		}
 		if m := st.Machine(item.MachineID); m != nil && m.Installed != nil && m.Installed.TaskID == item.TaskID {
 			v.Reason = cmp.Or(view.RelayedBootText(m.Installed), v.Reason)
@@ -77,14 +77,14 @@ func batchItem(st *fleet.State, b *fleet.Batch, i int) types.BatchItem {
 // shutDownText says what becomes of a machine that was shut down for a cancelled task.
 func shutDownText(m *fleet.Machine) string {
 	if failure := m.Power.Failure(); failure != nil {
-		return "it may be off: " + failure.Text
+		return "the machine may be powered off: " + failure.Text
 	}
-	return "it was shut down, and is being started again"
+	return "the machine was shut down and is being powered on again"
 }
 
 func taskText(t *fleet.Task) string {
 	if t == nil {
-		return "its task has been deleted"
+		return "the task was deleted"
 	}
 	_, text := view.TaskPhase(t, t.Progress)
 	return text

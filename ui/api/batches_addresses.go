@@ -51,9 +51,9 @@ func (d *batchDraft) checkAddresses() {
 			rival, holder := otherThan(row.machine, inBatch[address]), otherThan(row.machine, elsewhere[address])
 			switch {
 			case rival != nil:
-				row.err = fmt.Errorf("machines %s and %s would both get the address %s; correct the label of one of them", row.machine.Name, rival.Name, address)
+				row.err = fmt.Errorf("machines %s and %s would both get IP address %s; change the address label on one of them", row.machine.Name, rival.Name, address)
 			case holder != nil:
-				text := fmt.Sprintf("machine %s also has the address %s; that works only if their networks are apart", holder.Name, address)
+				text := fmt.Sprintf("machine %s also has IP address %s; this only works if the machines are on separate networks", holder.Name, address)
 				row.warnings = append(row.warnings, view.Warnings(duplicateAddressTitle, text)...)
 			}
 		}

@@ -58,7 +58,7 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 	d.reinstall = req.Reinstall || req.OwnSettings
 	if req.OwnSettings {
 		// Until all nodes are upgraded, it is a plain reinstall, which leaves out machines without settings.
-		d.installNew = st.CheckLevel(fleet.LevelHosts, "install new machines in a reinstall") == nil
+		d.installNew = st.CheckLevel(fleet.LevelHosts, "include new machines in a reinstall") == nil
 	}
 	if err := cmp.Or(asked.CheckWithout(d.without), st.CheckFeatures(fleet.CreateBatch{Settings: asked})); err != nil {
 		return nil, err
@@ -92,11 +92,11 @@ func (s *Server) draftNew(req types.BatchRequest, plans []fleet.BatchPlan) (*bat
 		switch waiting := st.OpenTask(m); {
 		case row.err != nil:
 		case waiting != nil && !satisfies(waiting.Spec, asked, d.without):
-			row.err = fmt.Errorf("machine %s already has task %s, which %s with other settings; approve or cancel that one", m.Name, waiting.ID, waiting.Spec.Purpose())
+			row.err = fmt.Errorf("machine %s already has task %s, which %s with different settings; approve or cancel that task", m.Name, waiting.ID, waiting.Spec.Purpose())
 		case asked.OnlyErases(): // it keeps its name
 		case waiting != nil:
 			row.warnings = view.Warnings("Existing task keeps its own settings",
-				"the task that was already waiting is used, which installs "+waiting.Spec.ImageName()+" with its own name and settings")
+				"using the existing task, which installs "+waiting.Spec.ImageName()+" with its own hostname and settings")
 		case p.Hostname == "":
 			p.Hostname, row.err = names.Next(m)
 		default:
@@ -168,7 +168,7 @@ func (s *Server) chooseOverrides(d *batchDraft, preset string, asked fleet.Setti
 		return asked, err
 	}
 	if preset != "" || len(d.without) > 0 {
-		if err := d.state.CheckLevel(fleet.LevelPlans, "give a reinstall a preset, or switch off one of its settings"); err != nil {
+		if err := d.state.CheckLevel(fleet.LevelPlans, "reinstall with a preset or with a setting disabled"); err != nil {
 			return asked, err
 		}
 	}
@@ -271,7 +271,7 @@ func (d *batchDraft) checkRows() {
 		}
 		if address := check.network.needs.Address; address != "" && row.err == nil {
 			if addresses[address]++; addresses[address] == 2 {
-				text := "the network configuration gives several machines the address " + address + "; write {{address}} to give each the one in its record"
+				text := "the network configuration assigns multiple machines the same IP address, " + address + "; use {{address}} to take the address from each machine's record"
 				d.warnings = append(d.warnings, text)
 			}
 		}

@@ -19,14 +19,14 @@ func (row *draftRow) findLockouts(c firstBootCheck) []string {
 	}
 	var own []string
 	if c.hasKeys && !c.mayGiveLogin && c.takesKeys && c.overrides.DropsKeys() {
-		own = append(own, "the user data keeps the SSH keys from being installed, and sets no key or password of its own")
+		own = append(own, "the user data prevents the SSH keys from being installed and sets no other key or password")
 	}
 	if ports := plan.FirstBoot.SSHPorts; len(ports) > 0 && plan.FirstBoot.Ignition == nil && c.overrides.RestrictsVendorData() {
 		own = append(own, fmt.Sprintf("the user data restricts vendor_data, so sshd would not listen on port %d; remove that setting", ports[0]))
 	}
 	if c.lacksLogin() {
 		row.warnings = slices.DeleteFunc(row.warnings, func(warning types.Notice) bool { return warning.Text == noLogin })
-		own = append(own, noLogin+"; give --ssh-keys, such as ~/.ssh/id_ed25519.pub")
+		own = append(own, noLogin+"; specify --ssh-keys, for example ~/.ssh/id_ed25519.pub")
 	}
 	row.warnings = append(row.warnings, view.Notices(types.NoticeDanger, "You may be locked out", own...)...)
 	return append(finding.Lockouts(plan), own...)

@@ -71,7 +71,7 @@ func (s *Server) reviewRow(st *fleet.State, row *draftRow) types.ReviewRow {
 		if likely, err := st.MakePlan(m, t.Spec, img); err == nil {
 			plan = &likely
 		} else {
-			addWarnings(&v, view.Warnings("Likely to be refused after it netboots", "by its last report, "+err.Error()))
+			addWarnings(&v, view.Warnings("Likely to be refused after network boot", "based on the last inventory, "+err.Error()))
 			v.PrepareFlags = prepareFlagsOfError(err)
 		}
 	}
@@ -164,7 +164,7 @@ func (s *Server) second(ctx context.Context, st *fleet.State, n int, consents ..
 	if why == "" {
 		return v
 	}
-	const needsSecond = "a second person, who is an admin, has to approve too: "
+	const needsSecond = "a second approval from an admin is required: "
 	reason, _ := st.WhySecond(n, now)
 	v.Text = needsSecond + why
 	v.Reason = needsSecond + reason
@@ -190,11 +190,11 @@ func notSecond(st *fleet.State, first *fleet.Approval, caller fleet.Command) str
 	if refusal == "" || first.ByID == "" || first.By == caller.Actor || !st.SamePerson(first, caller.ActorID) {
 		return refusal
 	}
-	why := "they are accounts of the same person"
+	why := "both accounts belong to the same user"
 	if caller.ByToken || strings.HasPrefix(first.By, "token ") {
-		why = "an API token acts for its owner"
+		why = "an API token acts on behalf of its owner"
 	}
-	return refusal + " (" + first.By + " and " + caller.Actor + " count as one, since " + why + ")"
+	return refusal + " (" + first.By + " and " + caller.Actor + " count as one approver because " + why + ")"
 }
 
 // showSettings adds the settings of the rows to a review, each once.
@@ -221,13 +221,13 @@ func showSettings(v *types.Review, d *batchDraft) {
 	for i := range v.Settings {
 		v.Settings[i].Notes = notes[v.Settings[i].Hash]
 		if discards[v.Settings[i].Hash] {
-			v.Settings[i].Login += "; a template adds no login on a machine that lacks one of its variables (see the warnings)"
+			v.Settings[i].Login += "; the template creates no login on machines where a variable is missing (see the warnings)"
 		}
 		switch keeps := keeping[v.Settings[i].Hash]; {
 		case !slices.Contains(keeps, false):
 			v.Settings[i].NetworkText = "carried over, as listed for each machine"
 		case slices.Contains(keeps, true):
-			v.Settings[i].NetworkText += "; carried over on the machines that came in without PXE"
+			v.Settings[i].NetworkText += "; carried over on machines that were not PXE booted"
 		}
 	}
 }

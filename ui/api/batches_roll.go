@@ -27,9 +27,9 @@ func (s *Server) rollRoutes() {
 			return s.proposeBatch(ctx, in.ID, fleet.DecideBatch{ID: in.ID, Action: action})
 		})
 	}
-	steer(fleet.BatchPause, "Shut down no further machine of a rolling batch")
-	steer(fleet.BatchResume, "Go on with a rolling batch, if no machine of it is still failed")
-	steer(fleet.BatchSkip, "Go on with a rolling batch without the machines that have failed")
+	steer(fleet.BatchPause, "Pause a rollout so that no more machines are shut down")
+	steer(fleet.BatchResume, "Resume a rollout that has no remaining failed machines")
+	steer(fleet.BatchSkip, "Skip failed machines and resume a rollout")
 }
 
 // addRoll checks what a draft is asked to do a few at a time, and fills in the defaults. asked may be nil.
@@ -52,7 +52,7 @@ func (d *batchDraft) addRoll(ctx context.Context, asked *types.Roll) error {
 			row.err = d.state.CheckRolls(row.machine, row.task)
 		}
 		if row.err == nil && d.roll.Ready == "" && d.state.StaysSilent(row.task.Plan) {
-			row.err = fmt.Errorf("the system of image %s does not report that it is up; give the roll a port or a URL to wait for (--ready)", row.task.Spec.Image)
+			row.err = fmt.Errorf("image %s does not report its first boot; use --ready to specify a port or URL for the rollout to wait for", row.task.Spec.Image)
 		}
 	}
 	return cmp.Or(d.state.CheckFeatures(fleet.CreateBatch{Roll: d.roll}), d.roll.Check(d.settings), checkReady(ctx, d.roll.Ready), checkDrain(ctx, d.state, d.roll.Drain))
@@ -67,7 +67,7 @@ func checkReady(ctx context.Context, ready string) error {
 		return fieldProblem("roll.ready", err.Error())
 	}
 	if !check.AtMachine && !auth.Admin.Met(auth.CallerOf(ctx)) {
-		return types.NewProblem(http.StatusForbidden, "only an admin can have another host asked than the machine itself; write its host as {address}")
+		return types.NewProblem(http.StatusForbidden, "only an admin can run a readiness check against another host; use {address} as the host")
 	}
 	return nil
 }
@@ -79,9 +79,9 @@ func checkDrain(ctx context.Context, st *fleet.State, name string) error {
 	case name == "":
 		return nil
 	case !auth.Operator.Met(auth.CallerOf(ctx)): // a holder chooses the names that it would be sent
-		return types.NewProblem(http.StatusForbidden, "only an operator or admin can have a webhook drain machines")
+		return types.NewProblem(http.StatusForbidden, "only an operator or admin can use a drain webhook")
 	case w == nil || !slices.Contains(w.Events, fleet.DrainEvent):
-		return fieldProblem("roll.drain", fmt.Sprintf("there is no webhook %s that drains; an admin can add one: lpmos webhook add %[1]s URL --events %s", clip(name), fleet.DrainEvent))
+		return fieldProblem("roll.drain", fmt.Sprintf("drain webhook %s not found; an admin can add it with lpmos webhook add %[1]s URL --events %s", clip(name), fleet.DrainEvent))
 	}
 	return nil
 }
@@ -94,16 +94,16 @@ func showRoll(v *types.Review, p *fleet.RollPlan) {
 	v.Roll = &types.Roll{AtATime: p.AtATime, Ready: p.Ready, Drain: p.Drain, PatienceSeconds: int(p.Patience.Seconds()), WithinSeconds: int(p.Life.Seconds())}
 	v.RollText = plain.Count(p.AtATime, "machine") + " at a time, in the order shown. Machines that are already down go first. "
 	if p.Drain != "" {
-		v.RollText += "Each is shut down when webhook " + p.Drain + " has agreed. "
+		v.RollText += "Each machine is shut down after webhook " + p.Drain + " confirms that it is drained. "
 	}
-	v.RollText += "The next start when the last have come up"
+	v.RollText += "Each group waits until the previous group is up"
 	if strings.Contains(p.Ready, "://") {
-		v.RollText += " and " + p.Ready + " answers"
+		v.RollText += " and " + p.Ready + " responds"
 	} else if p.Ready != "" {
-		v.RollText += " and answer on port " + p.Ready
+		v.RollText += " and responding on port " + p.Ready
 	}
 	life := strings.TrimSuffix(strings.TrimSuffix(plain.Elapsed(p.Life), " 0 s"), " 0 min")
-	v.RollText += ". The first failure stops it. The approval lasts " + life + "."
+	v.RollText += ". The rollout stops at the first failure. The approval expires after " + life + "."
 }
 
 // addRollState says in the view of a batch whether it rolls on.
@@ -151,9 +151,9 @@ func lateText(b *fleet.Batch, place int) string {
 	case !turn.Late:
 		return ""
 	case b.Steps[place] == fleet.StepUp || b.Steps[place] == fleet.StepSilent:
-		return "its new system is not ready: " + turn.LastAnswer
+		return "the new OS is not ready: " + turn.LastAnswer
 	}
-	return "webhook " + b.Roll.Drain + " has not agreed: " + turn.LastAnswer
+	return "webhook " + b.Roll.Drain + " did not confirm the drain: " + turn.LastAnswer
 }
 
 // addTurn corrects the view of a machine of a batch by its turn.
@@ -174,13 +174,13 @@ func addTurn(v *types.BatchItem, b *fleet.Batch, place int) {
 	case turn.Late:
 		v.State, v.Reason = "failed", lateText(b, place)
 	case turn.Stage == fleet.TurnProbing:
-		v.State, v.Reason = "running", "waiting until its new system is ready"
+		v.State, v.Reason = "running", "waiting for the new OS to be ready"
 	case isApproved && turn.Stage == fleet.TurnWaiting:
 		v.State, v.Reason = "waiting", "waiting for its turn"
 	case isApproved && turn.Stage == fleet.TurnDraining && b.Roll.Paused:
-		v.State, v.Reason = "waiting", "it may have been drained, and is shut down when the batch is resumed"
+		v.State, v.Reason = "waiting", "may already be drained; will be shut down when the rollout resumes"
 	case isApproved && turn.Stage == fleet.TurnDraining:
-		v.Reason = "waiting for webhook " + b.Roll.Drain + " to drain it"
+		v.Reason = "waiting for webhook " + b.Roll.Drain + " to drain the machine"
 	}
 }
 
@@ -206,7 +206,7 @@ func (s *Server) addImageWait(v *types.Batch) {
 	copies := s.copies()
 	for _, m := range next {
 		if wait := copies.LocalWait(m.machine, m.image); wait != "" {
-			v.Machines[m.place].Reason = "its turn waits until " + wait
+			v.Machines[m.place].Reason = "waiting until " + wait
 		}
 	}
 }

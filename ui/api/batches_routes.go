@@ -27,15 +27,15 @@ type (
 )
 
 func (s *Server) batchRoutes() {
-	route(s, http.MethodPost, "/batches/plan", 200, auth.Holder, "Preview what installing or erasing many machines would erase and write", s.planBatch)
-	route(s, http.MethodPost, "/batches/settings", 200, auth.Holder, "Get the settings that an install with own_settings starts from", s.sharedOwnSettings)
+	route(s, http.MethodPost, "/batches/plan", 200, auth.Holder, "Preview a batch install or erase", s.planBatch)
+	route(s, http.MethodPost, "/batches/settings", 200, auth.Holder, "Get the base settings for an install with own_settings", s.sharedOwnSettings)
 	route(s, http.MethodPost, "/batches", 201, auth.Holder, "Create a batch and approve its plans", s.createBatch)
 	route(s, http.MethodGet, "/batches", 200, auth.Viewer, "List batches, newest first", s.listBatches)
 	route(s, http.MethodGet, "/batches/{id}", 200, auth.Viewer, "Get a batch with its machines", s.getBatch)
-	route(s, http.MethodGet, "/batches/{id}/review", 200, auth.Holder, "Review what waits for an approval in a batch", s.reviewBatch)
-	route(s, http.MethodPost, "/batches/{id}/approve", 200, auth.Holder, "Approve plans that wait in a batch", s.approveBatch)
-	route(s, http.MethodPost, "/batches/{id}/cancel", 200, auth.Holder, "Cancel the open tasks of a batch", s.cancelBatch)
-	route(s, http.MethodPost, "/batches/{id}/reject", 200, auth.Holder, "Reject the plans that wait in a batch", s.rejectBatch)
+	route(s, http.MethodGet, "/batches/{id}/review", 200, auth.Holder, "Review the pending plans in a batch", s.reviewBatch)
+	route(s, http.MethodPost, "/batches/{id}/approve", 200, auth.Holder, "Approve pending plans in a batch", s.approveBatch)
+	route(s, http.MethodPost, "/batches/{id}/cancel", 200, auth.Holder, "Cancel the open tasks in a batch", s.cancelBatch)
+	route(s, http.MethodPost, "/batches/{id}/reject", 200, auth.Holder, "Reject the pending plans in a batch", s.rejectBatch)
 }
 
 func (s *Server) listBatches(context.Context, *nothing) (*struct{ Body types.BatchList }, error) {
@@ -70,7 +70,7 @@ func (s *Server) getBatch(_ context.Context, in *batchID) (out *batchOut, _ erro
 }
 
 func noBatch(id string) error {
-	return types.NewProblem(http.StatusNotFound, "there is no batch "+clip(id))
+	return types.NewProblem(http.StatusNotFound, "batch "+clip(id)+" not found")
 }
 
 func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequest }) (*reviewOut, error) {
@@ -79,7 +79,7 @@ func (s *Server) planBatch(ctx context.Context, in *struct{ Body types.BatchRequ
 		return nil, err
 	}
 	if len(machines) > fleet.MaxBatch {
-		return nil, fieldProblem("select", fmt.Sprintf("%d machines are selected, and a batch has at most %d; narrow the selection", len(machines), fleet.MaxBatch))
+		return nil, fieldProblem("select", fmt.Sprintf("the selection of %d machines exceeds the batch limit of %d; select fewer machines", len(machines), fleet.MaxBatch))
 	}
 	plans := make([]fleet.BatchPlan, len(machines))
 	for i, m := range machines {
@@ -169,7 +169,7 @@ func (s *Server) checkLevel(purpose string) (err error) {
 // includes machines that have fallen out since the review, as the person has counted them.
 func (s *Server) confirmBatch(plans []fleet.BatchPlan, d *batchDraft, a types.BatchApproval) error {
 	if a.OverCap {
-		if err := s.checkLevel("lift the cap for one batch"); err != nil {
+		if err := s.checkLevel("override the approval cap for a batch"); err != nil {
 			return err
 		}
 	}

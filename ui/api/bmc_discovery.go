@@ -53,16 +53,16 @@ type discoveryConfirmIn struct {
 type discoveryOut = struct{ Body types.BMCDiscovery }
 
 func (s *Server) discoveryRoutes() {
-	route(s, http.MethodPost, "/bmc-discoveries", 201, auth.Admin, "Start to search a network for BMCs; this sends no user or password", s.startDiscovery)
-	route(s, http.MethodGet, "/bmc-discoveries/{id}", 200, auth.Admin, "Get a discovery from the node that runs it", s.getDiscovery)
-	route(s, http.MethodPost, "/bmc-discoveries/{id}/login", 200, auth.Admin, "Log in once at hosts that have answered, and match them to machines", s.logInDiscovery)
-	route(s, http.MethodPost, "/bmc-discoveries/{id}/confirm", 200, auth.Admin, "Store the BMCs as the discovery shows them", s.confirmDiscovery)
-	route(s, http.MethodDelete, "/bmc-discoveries/{id}", 204, auth.Admin, "Stop a discovery and forget it", s.endDiscovery)
+	route(s, http.MethodPost, "/bmc-discoveries", 201, auth.Admin, "Start scanning a network for BMCs (sends no credentials)", s.startDiscovery)
+	route(s, http.MethodGet, "/bmc-discoveries/{id}", 200, auth.Admin, "Get a BMC discovery from the node running it", s.getDiscovery)
+	route(s, http.MethodPost, "/bmc-discoveries/{id}/login", 200, auth.Admin, "Log in once to each discovered BMC and match it to a machine", s.logInDiscovery)
+	route(s, http.MethodPost, "/bmc-discoveries/{id}/confirm", 200, auth.Admin, "Save the discovered BMCs", s.confirmDiscovery)
+	route(s, http.MethodDelete, "/bmc-discoveries/{id}", 204, auth.Admin, "Stop and delete a BMC discovery", s.endDiscovery)
 }
 
 func (s *Server) discover(step func(Discoverer) (types.BMCDiscovery, error)) (*discoveryOut, error) {
 	if s.cfg.Discoverer == nil {
-		return nil, types.NewProblem(http.StatusNotFound, "this node controls no BMCs")
+		return nil, types.NewProblem(http.StatusNotFound, "BMC control is not available on this node")
 	}
 	discovery, err := step(s.cfg.Discoverer)
 	return &discoveryOut{discovery}, err
@@ -93,7 +93,7 @@ func parsePorts(field string, numbers []int, usual uint16) (ports []uint16, err 
 	}
 	for _, n := range numbers {
 		if n < 0 || n > 65535 {
-			return nil, fieldProblem(field, "a port is a number from 1 to 65535; 0 leaves the protocol out")
+			return nil, fieldProblem(field, "port must be between 1 and 65535, or 0 to skip the protocol")
 		}
 		if n != 0 && !slices.Contains(ports, uint16(n)) {
 			ports = append(ports, uint16(n))

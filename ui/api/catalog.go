@@ -34,10 +34,10 @@ type NewestBuild struct {
 }
 
 func (s *Server) catalogRoutes() {
-	route(s, http.MethodGet, "/catalog", 200, auth.Viewer, "List the systems that can be imported by name; nothing is fetched", s.listCatalog)
-	route(s, http.MethodPost, "/catalog/check", 200, auth.Operator, "Ask publishers for their newest builds", s.checkCatalog)
-	route(s, http.MethodPost, "/catalog/choose", 200, auth.Holder, "Tell which image a name means for some machines; nothing is fetched", s.chooseFromCatalog)
-	route(s, http.MethodPost, "/catalog/import", 200, auth.Admin, "Fetch, verify and import the newest build of a system", s.importFromCatalog)
+	route(s, http.MethodGet, "/catalog", 200, auth.Viewer, "List the image catalog (downloads nothing)", s.listCatalog)
+	route(s, http.MethodPost, "/catalog/check", 200, auth.Operator, "Check upstream for the latest builds", s.checkCatalog)
+	route(s, http.MethodPost, "/catalog/choose", 200, auth.Holder, "Resolve an image name for a set of machines (downloads nothing)", s.chooseFromCatalog)
+	route(s, http.MethodPost, "/catalog/import", 200, auth.Admin, "Download, verify and import the latest build of a catalog image", s.importFromCatalog)
 }
 
 // slowRequest is a request that waits for other servers, for longer than the usual timeouts allow.
@@ -60,7 +60,7 @@ func (s *Server) catalog() ([]types.CatalogEntry, error) {
 	}
 	entries, err := s.cfg.Catalog.Entries()
 	if err != nil {
-		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("the catalogue of node %s cannot be used: %v", s.cfg.Name, err))
+		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("cannot load the image catalog on node %s: %v", s.cfg.Name, err))
 	}
 	var images []*fleet.Image
 	s.cfg.Cluster.View(func(st *fleet.State) { images = st.Images() })
@@ -75,7 +75,7 @@ func (s *Server) catalog() ([]types.CatalogEntry, error) {
 }
 
 func noEntry(name string) error {
-	return types.NewProblem(http.StatusNotFound, "the catalogue has no "+clip(name)+"; see lpmos image catalog")
+	return types.NewProblem(http.StatusNotFound, "the image catalog has no entry named "+clip(name)+"; see lpmos image catalog")
 }
 
 func (s *Server) listCatalog(context.Context, *struct{}) (*struct{ Body types.CatalogList }, error) {

@@ -35,14 +35,14 @@ func (s *Server) chooseFromCatalog(ctx context.Context, in *struct{ Body types.I
 		return answer, nil
 	}
 	if len(archs) > 1 {
-		return nil, fieldProblem("select", fmt.Sprintf("these machines are %s, and one install has one image; install %s on each kind apart", strings.Join(archs, " and "), name))
+		return nil, fieldProblem("select", fmt.Sprintf("the selected machines have different architectures (%s); install %s separately for each architecture", strings.Join(archs, " and "), name))
 	}
 	at := 0 // no machine has reported yet
 	if len(archs) == 1 {
 		at = slices.IndexFunc(entries, func(e types.CatalogEntry) bool { return e.Arch == archs[0] })
 	}
 	if at < 0 && len(meant) == 0 {
-		return nil, fieldProblem("name", fmt.Sprintf("the catalogue has no %s for %s machines; see lpmos image catalog", name, archs[0]))
+		return nil, fieldProblem("name", fmt.Sprintf("the image catalog has no %s for %s machines; see lpmos image catalog", name, archs[0]))
 	}
 	if at < 0 {
 		return answer, nil
@@ -56,7 +56,7 @@ func (s *Server) chooseFromCatalog(ctx context.Context, in *struct{ Body types.I
 	case s.storedImage(entry.Name) != nil:
 		answer.Body.Image = entry.Name
 	case auth.CallerOf(ctx).Role != people.Admin:
-		return nil, types.NewProblem(http.StatusForbidden, fmt.Sprintf("there is no image %s yet, and only an admin can import one: lpmos image import %s", entry.Name, entry.Name))
+		return nil, types.NewProblem(http.StatusForbidden, fmt.Sprintf("image %s is not imported yet; ask an admin to run lpmos image import %s", entry.Name, entry.Name))
 	default:
 		answer.Body = types.ImageChoice{Image: entry.Name, Fetch: &entry}
 	}

@@ -25,8 +25,8 @@ func (s *Server) importFromCatalog(ctx context.Context, in *slowRequest[types.Ca
 		kept = s.storedImage(order.Name)
 	}
 	if kept != nil && !cameFrom(kept, entry) {
-		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("there is already an image %s, which did not come from this entry of the catalogue; "+
-			"--replace replaces it, and --name gives the new one another name", kept.Name))
+		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("image %s already exists and did not come from this catalog entry; "+
+			"use --replace to overwrite it, or --name to import under another name", kept.Name))
 	}
 	newest := NewestBuild{Build: in.Body.Build}
 	if newest.Build == "" {
@@ -36,11 +36,11 @@ func (s *Server) importFromCatalog(ctx context.Context, in *slowRequest[types.Ca
 		return nil, notImported(order.Name, newest.Err)
 	}
 	if kept != nil && (in.Body.Build != "" && in.Body.Build != kept.Origin.Build || order.Digest != "" && order.Digest != kept.Digest) {
-		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("image %s is build %s with digest %s; --replace replaces it", kept.Name, kept.Origin.Build, kept.Digest))
+		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("image %s already exists as build %s with digest %s; use --replace to overwrite it", kept.Name, kept.Origin.Build, kept.Digest))
 	}
 	if kept != nil && s.cfg.Catalog.Newer(newest.Build, kept.Origin.Build) {
-		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("image %s is build %s, and the newer build %s exists; "+
-			"--replace replaces it, and --name gives the new one another name", kept.Name, kept.Origin.Build, newest.Build))
+		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("image %s already exists as build %s, and a newer build (%s) is available; "+
+			"use --replace to overwrite the image, or --name to import under another name", kept.Name, kept.Origin.Build, newest.Build))
 	}
 	if kept != nil {
 		return &struct{ Body types.CatalogImport }{types.CatalogImport{Image: s.imageWithCopies(kept)}}, nil
@@ -70,13 +70,13 @@ func (s *Server) catalogOrder(o types.CatalogOrder) (entry types.CatalogEntry, o
 	entry = entries[at]
 	order = types.ImageOrder{Name: cmp.Or(o.Name, entry.Name), OSType: cmp.Or(o.OSType, entry.OSType), OSVersion: cmp.Or(o.OSVersion, entry.OSVersion), Digest: strings.ToLower(o.Digest)}
 	if o.Build != "" && !buildName.MatchString(o.Build) {
-		return entry, order, fieldProblem("build", "write the build as lpmos image show prints it")
+		return entry, order, fieldProblem("build", "invalid build; use the format shown by lpmos image show")
 	}
 	checked := order // complete would guess a version from the name
 	if err := completeOrder(&checked); err != nil {
 		return entry, order, err
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelConsent, "import from the catalogue") })
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelConsent, "import from the image catalog") })
 	return entry, order, err
 }
 
@@ -97,7 +97,7 @@ func (s *Server) fetchBuild(ctx context.Context, entry types.CatalogEntry, build
 		before = old.Digest
 	}
 	if !replace && before != "" && before != got.Digest {
-		err = types.NewProblem(http.StatusConflict, fmt.Sprintf("another image %s was imported meanwhile, and is kept; --replace replaces it", order.Name))
+		err = types.NewProblem(http.StatusConflict, fmt.Sprintf("another image named %s was imported in the meantime; use --replace to overwrite it", order.Name))
 		return nil, errors.Join(err, s.release(got.Digest))
 	}
 	img := imageOfOrder(&order, got, sourceOf(url))
@@ -118,6 +118,6 @@ func notImported(name string, why error) error {
 	case errors.As(why, &p), errors.Is(why, syscall.ENOSPC): // the node's fault, which another source would not mend
 		return importProblem(why)
 	}
-	return types.NewProblem(http.StatusBadRequest, fmt.Sprintf("%s was not imported: %v; "+
+	return types.NewProblem(http.StatusBadRequest, fmt.Sprintf("failed to import %s: %v; "+
 		"an image that you trust can be imported with lpmos image import FILE|URL --name %s", name, why, name))
 }

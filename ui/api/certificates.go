@@ -18,16 +18,16 @@ import (
 )
 
 type listCertificatesIn struct {
-	Of     string `query:"of" maxLength:"300" doc:"A machine's name, id, MAC, serial or asset tag, a disk's serial or WWN, or the id of a task or batch"`
-	Before uint64 `query:"before" doc:"Only those with a lower number"`
+	Of     string `query:"of" maxLength:"300" doc:"Machine name, ID, MAC, serial or asset tag; disk serial or WWN; or task or batch ID"`
+	Before uint64 `query:"before" doc:"Only certificates with a lower number"`
 	Limit  int    `query:"limit" default:"200" minimum:"1" maximum:"1000"`
 }
 
 func (s *Server) certificateRoutes() {
-	route(s, http.MethodGet, "/certificates", 200, auth.Viewer, "List the certificates of erases, newest first, also of forgotten machines", s.listCertificates)
+	route(s, http.MethodGet, "/certificates", 200, auth.Viewer, "List erase certificates, newest first, including those for forgotten machines", s.listCertificates)
 	file := s.api.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[certificate.CertificateFile](), true, "")
-	s.certificateFile("/certificates/{number}", "Get the signed certificate of an erase", "application/json", "json", file, certificate.JSON)
-	s.certificateFile("/certificates/{number}/page", "Get the signed certificate of an erase as a page to print", "text/html", "html",
+	s.certificateFile("/certificates/{number}", "Get a signed erase certificate", "application/json", "json", file, certificate.JSON)
+	s.certificateFile("/certificates/{number}/page", "Get a signed erase certificate as a printable page", "text/html", "html",
 		&huma.Schema{Type: huma.TypeString}, certificate.Page)
 }
 
@@ -94,10 +94,10 @@ func (s *Server) certificateFile(path, summary, mediaType, extension string, sch
 	write func(*fleet.EraseCertificate, certificate.Signer) ([]byte, error)) {
 	s.raw(&huma.Operation{
 		OperationID: operationID(http.MethodGet, path), Method: http.MethodGet, Path: "/api/v1" + path, Tags: []string{"certificates"}, DefaultStatus: 200,
-		Summary: summary, Description: "The signature covers every byte, so store the answer as it is. lpmos machine certificate verify checks it. " +
-			"If the certificate may no longer be true of the disks, the header Lpmos-Caveat has the kind of its caveat.",
+		Summary: summary, Description: "The signature covers every byte, so store the response unmodified. Check it with lpmos machine certificate verify. " +
+			"If the certificate may no longer reflect the state of the disks, the Lpmos-Caveat header contains the caveat kind.",
 		Parameters: []*huma.Param{{Name: "number", In: "path", Required: true, Schema: &huma.Schema{Type: huma.TypeInteger}}},
-		Responses:  map[string]*huma.Response{"200": {Description: "The file", Content: map[string]*huma.MediaType{mediaType: {Schema: schema}}}},
+		Responses:  map[string]*huma.Response{"200": {Description: "Certificate file", Content: map[string]*huma.MediaType{mediaType: {Schema: schema}}}},
 	}, auth.Viewer, func(ctx huma.Context) {
 		_, w := humago.Unwrap(ctx)
 		e, key, err := s.certificateAndKey(ctx.Param("number"))
@@ -129,15 +129,15 @@ func (s *Server) certificateAndKey(word string) (*fleet.EraseCertificate, certif
 	switch {
 	case e == nil && number > 0 && number < issued:
 		return nil, nil, types.NewProblem(http.StatusNotFound,
-			fmt.Sprintf("certificate %d was dropped, since the cluster keeps %d; an older backup has it", number, fleet.MaxCertificates))
+			fmt.Sprintf("certificate %d was deleted because the cluster keeps at most %d certificates; retrieve it from an older backup", number, fleet.MaxCertificates))
 	case e == nil:
-		return nil, nil, types.NewProblem(http.StatusNotFound, "there is no certificate "+clip(word))
+		return nil, nil, types.NewProblem(http.StatusNotFound, "certificate "+clip(word)+" not found")
 	case s.cfg.Signer == nil:
-		return nil, nil, types.NewProblem(http.StatusServiceUnavailable, "this node has no key to sign certificates with")
+		return nil, nil, types.NewProblem(http.StatusServiceUnavailable, "this node has no certificate signing key")
 	}
 	key, err := s.cfg.Signer()
 	if err != nil {
-		return nil, nil, types.NewProblem(http.StatusServiceUnavailable, "the certificate cannot be signed: "+err.Error())
+		return nil, nil, types.NewProblem(http.StatusServiceUnavailable, "failed to sign the certificate: "+err.Error())
 	}
 	return e, key, nil
 }

@@ -22,14 +22,14 @@ const DefaultCheckSeconds = 60
 type checkTableOut struct{ Body types.CheckTable }
 
 func (s *Server) checkRoutes() {
-	route(s, http.MethodPost, "/checks", 200, auth.Operator, "Have the machines that wait in the agent test themselves; nothing is written", s.startCheck)
-	route(s, http.MethodPost, "/checks/table", 200, auth.Viewer, "Get the health, cables and differences of machines", s.getCheckTable)
-	route(s, http.MethodPost, "/checks/csv", 200, auth.Viewer, "Get that table as CSV", s.getCheckCSV)
+	route(s, http.MethodPost, "/checks", 200, auth.Operator, "Start a non-destructive hardware check on machines running the agent", s.startCheck)
+	route(s, http.MethodPost, "/checks/table", 200, auth.Viewer, "Get hardware check results: health, cabling and differences between machines", s.getCheckTable)
+	route(s, http.MethodPost, "/checks/csv", 200, auth.Viewer, "Get hardware check results as CSV", s.getCheckCSV)
 }
 
 func (s *Server) startCheck(ctx context.Context, in *struct{ Body types.CheckOrder }) (*checkTableOut, error) {
 	machines, err := s.selected(in.Body.Selection)
-	if err := cmp.Or(err, s.checkLevel("check machines")); err != nil {
+	if err := cmp.Or(err, s.checkLevel("run hardware checks")); err != nil {
 		return nil, err
 	}
 	ask := fleet.AskCheck{Check: wire.Check{ID: "c-" + strings.TrimPrefix(s.cfg.NewID(), "t-"), Seconds: cmp.Or(in.Body.Seconds, DefaultCheckSeconds)}}
@@ -84,7 +84,7 @@ func (s *Server) checkTable(machines []*fleet.Machine, tests []string) types.Che
 		}
 		tested := m.Checked != nil && slices.Contains(tests, m.Checked.ID)
 		if len(tests) > 0 && !tested && c.Testing == "" {
-			c.NotTested = cmp.Or(s.whyNoTest(present, m), "it was busy, has restarted, or gave no result in time; check it again, and look at its console if that fails too")
+			c.NotTested = cmp.Or(s.whyNoTest(present, m), "the machine was busy, rebooted or timed out; run the check again, and look at the console if it still fails")
 		}
 		table.Machines[i] = c
 	}
@@ -108,7 +108,7 @@ func agentIsGone(l view.Presenter, m *fleet.Machine) bool {
 }
 
 // getIntoAgent names no machine, so that a rack with the same reason shares one line.
-const getIntoAgent = "boot it into the agent (lpmos machine boot MACHINE agent --restart), and check it while that is under way"
+const getIntoAgent = "boot it into the agent (lpmos machine boot MACHINE agent --restart) and start the check while it is booting"
 
 // whyNoTest says why the machine cannot be tested now, and what to do, or "".
 func (s *Server) whyNoTest(present view.Presenter, m *fleet.Machine) string {
@@ -116,17 +116,17 @@ func (s *Server) whyNoTest(present view.Presenter, m *fleet.Machine) string {
 	s.cfg.Cluster.View(func(st *fleet.State) { t = st.OpenTask(m) })
 	switch {
 	case t != nil && (t.Status == wire.StatusApproved || t.Status == wire.StatusInstalling):
-		return "its task is " + string(t.Status) + "; wait for its end, or cancel it"
+		return "the machine's task is " + string(t.Status) + "; wait for the task to finish, or cancel it"
 	case m.Power.Failed() != nil && !m.RunsAgent():
-		return "it could not be started: " + m.Power.Failure().Text
+		return "the machine failed to boot: " + m.Power.Failure().Text
 	case needsBootForCheck(present, m) && whyNoBootForCheck(m, t) == "":
-		return notInAgent(m) + "; LPMOS can start it for the test: lpmos machine check --restart"
+		return notInAgent(m) + "; to boot it for the check, run lpmos machine check --restart"
 	case m.Expected() && !m.IsAdopted():
-		return "it has never reported; let it netboot"
+		return "the machine has never booted the agent; boot it from the network"
 	case !m.RunsAgent() || agentIsGone(present, m):
 		return notInAgent(m) + "; " + getIntoAgent
 	case !m.KnowsChecks():
-		return "its agent is of an earlier release; restart the machine, and it netboots the current one"
+		return "the agent is out of date; reboot the machine to load the current agent"
 	}
 	return ""
 }
@@ -135,13 +135,13 @@ func (s *Server) whyNoTest(present view.Presenter, m *fleet.Machine) string {
 func notInAgent(m *fleet.Machine) string {
 	switch {
 	case m.IsOff():
-		return "it is off"
+		return "the machine is powered off"
 	case m.Expected():
-		return "it has never reported"
+		return "the machine has never booted the agent"
 	case !m.RunsAgent():
-		return "it has left the agent"
+		return "the machine is no longer running the agent"
 	}
-	return "its agent does not answer"
+	return "the machine is not responding"
 }
 
 func checkSummary(t types.CheckTable) string {
@@ -158,11 +158,11 @@ func checkSummary(t types.CheckTable) string {
 			parts = append(parts, strconv.Itoa(n)+" "+words)
 		}
 	}
-	add(count[string(wire.GradeBad)], "bad")
+	add(count[string(wire.GradeBad)], "failing")
 	add(count[ResultUnexpected], "not as expected")
-	add(count[ResultDiffers], "unlike the others")
-	add(count[string(wire.GradeGood)], "good")
-	add(count[string(wire.GradeUnknown)], "could not tell")
+	add(count[ResultDiffers], "different from similar machines")
+	add(count[string(wire.GradeGood)], "healthy")
+	add(count[string(wire.GradeUnknown)], "unknown")
 	text := plain.Count(len(t.Machines), "machine") + ": " + listOr(parts, "none")
 	if untested > 0 {
 		text += "; " + strconv.Itoa(untested) + " not tested"

@@ -25,26 +25,26 @@ func needsBootForCheck(present view.Presenter, m *fleet.Machine) bool {
 func whyNoBootForCheck(m *fleet.Machine, t *fleet.Task) string {
 	switch {
 	case t != nil && t.Open():
-		return "it has an open task"
+		return "the machine has an open task"
 	case m.NextBoot != nil && !m.NextBoot.Agent():
-		return "it is due to boot profile " + m.NextBoot.Profile
+		return "the machine is scheduled to boot profile " + m.NextBoot.Profile
 	case m.IDConflict != "":
-		return "it has an id conflict"
+		return "the machine has an ID conflict"
 	case m.Held != nil:
-		return "it is held; release it first"
+		return "network boot is on hold; release the machine first"
 	case m.OutOfService != "":
-		return "it is out of service: " + m.OutOfService
+		return "the machine is out of service: " + m.OutOfService
 	case m.Protected:
-		return "it is protected"
+		return "the machine is protected"
 	case m.BMC == "":
-		return "it has no BMC set up"
+		return "no BMC is configured"
 	}
 	return ""
 }
 
 func (s *Server) checkBootStep(ctx context.Context, a types.MachinesAction, m *fleet.Machine, t *fleet.Task) step {
 	if !needsBootForCheck(s.Presenter(), m) {
-		return step{nothing: "it is in the agent, or on its way there"}
+		return step{nothing: "the machine is already running or booting the agent"}
 	}
 	if why := whyNoBootForCheck(m, t); why != "" {
 		return step{leftOut: why}

@@ -53,14 +53,14 @@ func judgeWith(present view.Presenter, m *fleet.Machine, latest *fleet.Task, set
 		}
 	}
 	if verdict.Has(types.ObstaclePolicy) {
-		text := untilAccepted(m, "the policy refuses a machine with a fault")
-		j.warnings = append(j.warnings, view.Notices(types.NoticeDanger, "Refused by the policy", text)...)
-		j.refusal = types.NewProblem(http.StatusConflict, "the policy refuses machine "+m.Name+": "+untilAccepted(m, verdict.Concerns...))
+		text := untilAccepted(m, "the policy does not allow machines with hardware faults")
+		j.warnings = append(j.warnings, view.Notices(types.NoticeDanger, "Blocked by policy", text)...)
+		j.refusal = types.NewProblem(http.StatusConflict, "the policy blocks machine "+m.Name+": "+untilAccepted(m, verdict.Concerns...))
 	}
 	unmet := present.Standards.Unmet(m, latest)
 	if verdict.Has(types.ObstacleUnexpected) {
 		j.warnings = append(j.warnings, view.Notices(types.NoticeDanger, unexpectedTitle, untilAccepted(m, unmet...))...)
-		j.refusal = types.NewProblem(http.StatusConflict, "machine "+m.Name+" is not as expected: "+untilAccepted(m, unmet...))
+		j.refusal = types.NewProblem(http.StatusConflict, "machine "+m.Name+" does not meet hardware expectations: "+untilAccepted(m, unmet...))
 	} else {
 		j.warnings = append(j.warnings, view.Warnings(unexpectedTitle, unmet...)...)
 	}
@@ -80,13 +80,13 @@ func bondsOf(m *fleet.Machine, set fleet.Settings) []checkup.Bond {
 }
 
 func untilAccepted(m *fleet.Machine, reasons ...string) string {
-	return strings.Join(reasons, "; ") + "; nothing is installed on it until somebody accepts that on its page, or with: lpmos machine resolve " + m.Name
+	return strings.Join(reasons, "; ") + "; to allow installs, accept the hardware in the dashboard or run lpmos machine resolve " + m.Name
 }
 
 // faultsAtStart are the warnings that a task keeps after its end.
 func faultsAtStart(t *fleet.Task) (warnings []string) {
 	for _, fault := range checkup.Describe(t.Faults, nil) {
-		warnings = append(warnings, fault+" (known when the "+t.Spec.Work()+" began)")
+		warnings = append(warnings, fault+" (already known when the "+t.Spec.Work()+" started)")
 	}
 	return warnings
 }
@@ -106,7 +106,7 @@ func refuseByOutlook(present view.Presenter, m *fleet.Machine, p *wire.Plan) err
 	if m == nil || len(concerns) == 0 || !present.Standards.RefusesConcerns() {
 		return nil
 	}
-	return types.NewProblem(http.StatusConflict, "the policy refuses this install on machine "+m.Name+": "+strings.Join(concerns, "; "))
+	return types.NewProblem(http.StatusConflict, "the policy blocks this install on machine "+m.Name+": "+strings.Join(concerns, "; "))
 }
 
 // refuseNewTask is refuseByVerdict for a task that is approved as it is created.

@@ -162,7 +162,7 @@ func diskFigures(h *wire.DiskHealth) string {
 	if h == nil {
 		return ""
 	}
-	figures := slices.Concat(figure(h.Celsius, "%d °C"), figure(h.PowerOnHours, "%d hours on"), figure(h.PercentUsed, "%d %% worn"),
+	figures := slices.Concat(figure(h.Celsius, "%d °C"), figure(h.PowerOnHours, "%d power-on hours"), figure(h.PercentUsed, "%d %% worn"),
 		figure(h.MediaErrors, "%d media errors"), figure(h.BadSectors, "%d bad sectors"))
 	return strings.Join(figures, ", ")
 }
@@ -184,7 +184,7 @@ func figure[T int | uint64](value *T, format string) []string {
 // trialText leaves out why a test failed, which the part's verdict says.
 func trialText(t *wire.Trial) string {
 	if t != nil && t.Grade == wire.GradeUnknown {
-		return "its test " + checkup.Verdict{Grade: t.Grade, Reason: t.Reason}.String()
+		return "test result: " + checkup.Verdict{Grade: t.Grade, Reason: t.Reason}.String()
 	}
 	return testedText(t)
 }
@@ -200,7 +200,7 @@ func testedText(t *wire.Trial) string {
 }
 
 func linkText(c checkup.Cable) string {
-	text := "link of unknown speed"
+	text := "link up, speed unknown"
 	switch {
 	case !c.Link:
 		return "no link"
@@ -217,7 +217,7 @@ func neighbourText(c checkup.Cable) string {
 	n := c.Neighbour
 	switch {
 	case n == nil && c.Link && c.NoNeighbour != "":
-		return "could not tell its switch: " + c.NoNeighbour
+		return "switch unknown: " + c.NoNeighbour
 	case n == nil:
 		return ""
 	}

@@ -11,7 +11,7 @@ import (
 // getDoctor runs the checks for one request at a time, because they measure the disk.
 func (s *Server) getDoctor(ctx context.Context, _ *struct{}) (*struct{ Body types.DoctorReport }, error) {
 	if s.cfg.Examine == nil {
-		return nil, types.NewProblem(http.StatusNotImplemented, "this node cannot check its host")
+		return nil, types.NewProblem(http.StatusNotImplemented, "host diagnostics are not available on this node")
 	}
 	select {
 	case s.examining <- struct{}{}:

@@ -42,21 +42,21 @@ const takeoverLife = 2 * time.Hour
 type takeoverOut struct{ Body types.Takeover }
 
 func (s *Server) doorRoutes() {
-	route(s, http.MethodGet, "/machines/{id}/medium", 200, auth.Operator, "See what a machine's medium would be made of", s.draftMedium)
-	route(s, http.MethodPost, "/machines/{id}/medium", 200, auth.Operator, "Get an ISO that starts the agent on a machine, once; it ends the machine's earlier one", s.makeMedium)
-	route(s, http.MethodGet, "/takeover", 200, auth.Operator, "Get the request that has the agent read a running Linux", s.beginTakeover)
-	route(s, http.MethodGet, "/takeover/agent", 200, auth.Operator, "Get the agent for a running Linux", s.takeoverAgent)
-	route(s, http.MethodPost, "/takeover/survey", 200, auth.Operator, "Record what the agent has read on a running Linux", s.survey)
-	route(s, http.MethodPost, "/tasks/{id}/takeover", 200, auth.Operator, "Get the request that has a running Linux start the agent for an approved task", s.startTakeover)
-	route(s, http.MethodGet, "/takeover/relays", 200, auth.Operator, "List the unfinished relayed installs, with the secrets that resume them", s.listRelays)
+	route(s, http.MethodGet, "/machines/{id}/medium", 200, auth.Operator, "Preview the settings for a machine's boot ISO", s.draftMedium)
+	route(s, http.MethodPost, "/machines/{id}/medium", 200, auth.Operator, "Create a single-use boot ISO for a machine, invalidating its previous ISO", s.makeMedium)
+	route(s, http.MethodGet, "/takeover", 200, auth.Operator, "Get the agent request for inspecting a running Linux host", s.beginTakeover)
+	route(s, http.MethodGet, "/takeover/agent", 200, auth.Operator, "Download the agent for a running Linux host", s.takeoverAgent)
+	route(s, http.MethodPost, "/takeover/survey", 200, auth.Operator, "Submit the inventory collected from a running Linux host", s.survey)
+	route(s, http.MethodPost, "/tasks/{id}/takeover", 200, auth.Operator, "Get the request that boots a running Linux host into the agent for an approved task", s.startTakeover)
+	route(s, http.MethodGet, "/takeover/relays", 200, auth.Operator, "List unfinished relayed installs and the secrets needed to resume them", s.listRelays)
 	route(s, http.MethodPost, "/tasks/{id}/relayed-boot", 200, auth.Operator, "Report the first boot after a relayed install", s.reportRelayedBoot)
 }
 
 func (s *Server) checkDoors() (err error) {
 	if s.cfg.Doors == nil {
-		return types.NewProblem(http.StatusConflict, "this node has no boot image; ask another")
+		return types.NewProblem(http.StatusConflict, "this node has no boot image; use another node")
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "start machines without a netboot") })
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "boot machines without PXE") })
 	return err
 }
 
@@ -105,7 +105,7 @@ func (s *Server) makeMedium(ctx context.Context, in *machineIn[types.Medium]) (*
 }
 
 func (s *Server) beginTakeover(_ context.Context, in *struct {
-	Relay bool `query:"relay" doc:"The caller will relay the agent, through WebSockets at /api/v1/takeover/stream?machine=ID"`
+	Relay bool `query:"relay" doc:"The caller will relay agent traffic over WebSockets at /api/v1/takeover/stream?machine=ID"`
 }) (*takeoverOut, error) {
 	if err := s.checkDoors(); err != nil {
 		return nil, err
@@ -131,13 +131,13 @@ func (s *Server) survey(ctx context.Context, in *struct{ Body types.Survey }) (*
 	var found wire.TakeoverAnswer
 	err := json.Unmarshal(in.Body.Answer, &found)
 	if err != nil || net.ParseIP(found.IP) == nil {
-		return nil, fieldProblem("answer", "this is no answer of lpmos-agent --takeover")
+		return nil, fieldProblem("answer", "invalid response from lpmos-agent --takeover")
 	}
 	if err := found.Inventory.HostNetwork().Check(); err != nil {
-		return nil, fieldProblem("answer", "the host's network cannot be carried over: "+err.Error())
+		return nil, fieldProblem("answer", "cannot carry over the host's network settings: "+err.Error())
 	}
 	if in.Body.Relay != "" && found.Inventory.Host == nil {
-		return nil, fieldProblem("relay", "the agent of this node's boot image is too old to be relayed; see lpmos boot-image show")
+		return nil, fieldProblem("relay", "the agent in this node's boot image is too old to support relaying; see lpmos boot-image show")
 	}
 	b := fleet.SurveyMachine{NewID: s.newMachineID(), Hostname: plain.Cut(found.Hostname), RegionID: s.cfg.Region, IP: found.IP, Inventory: found.Inventory}
 	meant, err := s.machine(in.Body.Machine)
@@ -172,11 +172,11 @@ func (s *Server) startTakeover(ctx context.Context, in *struct {
 	})
 	switch {
 	case m == nil:
-		return nil, types.NewProblem(http.StatusNotFound, "there is no task "+clip(in.ID)+" of a known machine")
+		return nil, types.NewProblem(http.StatusNotFound, "task "+clip(in.ID)+" not found, or its machine is unknown")
 	case !t.Open() || !t.OverSSH || t.Plan == nil || m.Inventory.Uplink == nil:
-		return nil, types.NewProblem(http.StatusConflict, "task "+t.ID+" is "+string(t.Status)+", and does not wait for a running system")
+		return nil, types.NewProblem(http.StatusConflict, "task "+t.ID+" is "+string(t.Status)+" and is not waiting to be started over SSH")
 	case t.Undecided():
-		return &takeoverOut{types.Takeover{Waits: "an approval: lpmos task approve " + t.ID}}, nil
+		return &takeoverOut{types.Takeover{Waits: "approval: lpmos task approve " + t.ID}}, nil
 	case t.WaitsForTurn:
 		return &takeoverOut{types.Takeover{Waits: "its turn"}}, nil
 	}
@@ -188,7 +188,7 @@ func (s *Server) startTakeover(ctx context.Context, in *struct {
 	if isRelayed {
 		node = wire.RelayNode
 	} else if node == wire.RelayNode {
-		return nil, fieldProblem("node", "machine "+m.Name+" was surveyed without a relay; cancel the task, and run the install again")
+		return nil, fieldProblem("node", "machine "+m.Name+" was inspected without a relay; cancel the task and run the install again")
 	}
 	m, err := s.cfg.Doors.Issue(ctx, fleet.IssueTicket{MachineID: m.ID, Door: wire.DoorSSH, Arch: m.Inventory.CPU.Arch, Uplink: *m.Inventory.Uplink,
 		Nodes: []string{node}, Life: takeoverLife})

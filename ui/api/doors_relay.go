@@ -25,7 +25,7 @@ func (s *Server) RelayedMachine(ctx context.Context, id string) (*fleet.Machine,
 	var m *fleet.Machine
 	s.cfg.Cluster.View(func(st *fleet.State) { m = st.Machine(id) })
 	if m == nil {
-		return nil, types.NewProblem(http.StatusNotFound, "there is no machine with the ID "+clip(id))
+		return nil, types.NewProblem(http.StatusNotFound, "no machine found with ID "+clip(id))
 	}
 	if err := s.CheckUse(ctx, id); err != nil {
 		return nil, s.problem(err)
@@ -38,7 +38,7 @@ func (s *Server) RelayedMachine(ctx context.Context, id string) (*fleet.Machine,
 }
 
 func (s *Server) listRelays(ctx context.Context, in *struct {
-	Destination string `query:"destination" maxLength:"300" doc:"Only those whose survey gave this"`
+	Destination string `query:"destination" maxLength:"300" doc:"Only installs with this SSH destination"`
 }) (*struct{ Body types.Relays }, error) {
 	if err := s.checkDoors(); err != nil {
 		return nil, err

@@ -44,5 +44,5 @@ func sendFile(response huma.Context, name string, content []byte) error {
 // fileResponse describes an attachment in the OpenAPI document.
 func fileResponse() *huma.Response {
 	binary := &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}
-	return &huma.Response{Description: "The file", Content: map[string]*huma.MediaType{"application/octet-stream": binary}}
+	return &huma.Response{Description: "File contents", Content: map[string]*huma.MediaType{"application/octet-stream": binary}}
 }

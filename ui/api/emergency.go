@@ -47,7 +47,7 @@ var EmergencyActions = []string{EmergencyPowerOn, EmergencyPowerOff, EmergencyPo
 	"power_status", "identify", "console"}
 
 // ErrNotJournaled means that an emergency action was refused, because it could not be kept for the audit log.
-var ErrNotJournaled = errors.New("nothing was done, because this node cannot write the action to its disk for the audit log")
+var ErrNotJournaled = errors.New("the action was not performed because this node cannot write the audit record to disk")
 
 // inEmergency reports whether the request is to be served by emergency access. Everybody else gets the ordinary answer
 // of a node without quorum.
@@ -155,13 +155,13 @@ func (s *Server) OpenConsole(ctx context.Context, req types.ConsoleRequest, cons
 		_, err = s.cfg.Cluster.Propose(ctx, fleet.OpenConsole{MachineID: req.MachineID})
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the console cannot be opened: %w", err)
+		return nil, fmt.Errorf("cannot open the console: %w", err)
 	}
 	return consoles, nil
 }
 
 // errOnlyViewer refuses a session that has lost its role with the quorum.
 func errOnlyViewer() *types.Problem {
-	return types.NewProblem(http.StatusForbidden, "this site is disconnected, so your session can only view; for power, consoles and "+
+	return types.NewProblem(http.StatusForbidden, "this site is disconnected, so your session is read-only; for power control, consoles and "+
 		"the rescue system, use sudo lpmos or sudo lpmos login-link on this node")
 }

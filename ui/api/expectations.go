@@ -29,11 +29,11 @@ type acceptIn struct {
 }
 
 func (s *Server) expectationRoutes() {
-	route(s, http.MethodGet, "/expectations", 200, auth.Viewer, "List what hardware is expected of machines", s.listExpectations)
-	route(s, http.MethodPut, "/expectations/{name}", 200, auth.Operator, "Add or replace an expectation", s.putExpectation)
-	route(s, http.MethodDelete, "/expectations/{name}", 204, auth.Operator, "Delete an expectation", s.deleteExpectation)
-	route(s, http.MethodPost, "/machines/{id}/accept", 200, auth.Operator, "Accept a machine that is bad or not as expected", s.acceptHardware)
-	route(s, http.MethodDelete, "/machines/{id}/accept", 200, auth.Operator, "Take that acceptance back", s.endAcceptance)
+	route(s, http.MethodGet, "/expectations", 200, auth.Viewer, "List hardware expectations", s.listExpectations)
+	route(s, http.MethodPut, "/expectations/{name}", 200, auth.Operator, "Add or replace a hardware expectation", s.putExpectation)
+	route(s, http.MethodDelete, "/expectations/{name}", 204, auth.Operator, "Delete a hardware expectation", s.deleteExpectation)
+	route(s, http.MethodPost, "/machines/{id}/accept", 200, auth.Operator, "Accept a machine's hardware faults or unmet expectations", s.acceptHardware)
+	route(s, http.MethodDelete, "/machines/{id}/accept", 200, auth.Operator, "Revoke a machine's hardware acceptance", s.endAcceptance)
 }
 
 func (s *Server) listExpectations(context.Context, *nothing) (*struct{ Body types.ExpectationList }, error) {
@@ -67,13 +67,13 @@ func (s *Server) listExpectations(context.Context, *nothing) (*struct{ Body type
 func (s *Server) putExpectation(ctx context.Context, in *expectationIn) (*struct{ Body types.Expectation }, error) {
 	e := fleet.Expectation{Name: in.Name, Select: strings.TrimSpace(in.Body.Select), Expect: strings.TrimSpace(in.Body.Expect)}
 	if in.Body.Name != "" && in.Body.Name != in.Name {
-		return nil, fieldProblem("name", "the body names expectation "+clip(in.Body.Name)+" and the path names "+in.Name+"; leave the name out of the body")
+		return nil, fieldProblem("name", "the expectation name is "+clip(in.Body.Name)+" in the body but "+in.Name+" in the path; omit the name from the body")
 	}
 	if _, err := filter.ParseExpectation(e.Expect); err != nil {
 		return nil, fieldProblem("expect", err.Error())
 	}
 	_, err := s.selected(types.Selection{Select: e.Select})
-	if err := cmp.Or(err, s.checkLevel("state expectations")); err != nil {
+	if err := cmp.Or(err, s.checkLevel("use hardware expectations")); err != nil {
 		return nil, err
 	}
 	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutExpectation{Expectation: e}); err != nil {
@@ -88,11 +88,11 @@ func (s *Server) putExpectation(ctx context.Context, in *expectationIn) (*struct
 			return &struct{ Body types.Expectation }{one}, nil
 		}
 	}
-	return nil, types.NewProblem(http.StatusNotFound, "expectation "+e.Name+" has just been deleted")
+	return nil, types.NewProblem(http.StatusNotFound, "expectation "+e.Name+" was just deleted")
 }
 
 func (s *Server) deleteExpectation(ctx context.Context, in *expectationName) (*nothing, error) {
-	if err := s.checkLevel("state expectations"); err != nil {
+	if err := s.checkLevel("use hardware expectations"); err != nil {
 		return nil, err
 	}
 	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteExpectation{Name: in.Name})
@@ -107,18 +107,18 @@ func (s *Server) acceptHardware(ctx context.Context, in *acceptIn) (*struct{ Bod
 	unmet, faults, shown := s.expectations().unmetBy(m, s.latestTask(m)), checkup.Faults(m), in.Body
 	switch {
 	case len(unmet) == 0 && len(faults) == 0:
-		return nil, types.NewProblem(http.StatusConflict, "there is nothing to accept: machine "+m.Name+" falls short of no expectation, and has no fault")
+		return nil, types.NewProblem(http.StatusConflict, "nothing to accept: machine "+m.Name+" meets all expectations and has no hardware faults")
 	case len(unmet) == 0 && len(shown.Faults) == 0:
-		return nil, types.NewProblem(http.StatusConflict, "machine "+m.Name+" falls short of no expectation; to accept its faults, give those of its checkup")
+		return nil, types.NewProblem(http.StatusConflict, "machine "+m.Name+" meets all expectations; to accept its hardware faults, send the faults listed in its checkup")
 	case !slices.Equal(unmet, shown.Unmet), len(shown.Faults) > 0 && !slices.Equal(faults, shown.Faults):
-		return nil, &fleet.Error{Code: fleet.Precondition, Message: "that is not how machine " + m.Name + " falls short now; look at it again", Changed: slices.Concat(unmet, faults)}
+		return nil, &fleet.Error{Code: fleet.Precondition, Message: "the hardware problems on machine " + m.Name + " changed; review them again", Changed: slices.Concat(unmet, faults)}
 	}
 	accept := fleet.AcceptHardware{MachineID: m.ID, Unmet: unmet, Faults: m.AcceptedFaults()}
 	if len(shown.Faults) > 0 {
 		accept.Faults, accept.Shown = m.Faults(), faults
 	}
 	if len(unmet) == 0 { // shortfalls can be accepted during an upgrade, too
-		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "accept a bad machine") })
+		s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "accept hardware faults") })
 	}
 	if err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (s *Server) acceptHardware(ctx context.Context, in *acceptIn) (*struct{ Bod
 }
 
 func (s *Server) endAcceptance(ctx context.Context, in *machineID) (*struct{ Body types.Machine }, error) {
-	if err := s.checkLevel("state expectations"); err != nil {
+	if err := s.checkLevel("use hardware expectations"); err != nil {
 		return nil, err
 	}
 	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body { return fleet.AcceptHardware{MachineID: id} })

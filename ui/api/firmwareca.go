@@ -17,11 +17,11 @@ func (s *Server) getFirmwareCA(context.Context, *struct{}) (*struct{ Body types.
 			der = c.FirmwareCert
 		}
 		if st.Level() < fleet.LevelRacks {
-			why = "not all of its nodes support HTTPS boot; upgrade them first"
+			why = "some nodes do not support HTTPS boot; upgrade them first"
 		}
 	})
 	if len(der) == 0 {
-		return nil, types.NewProblem(http.StatusNotFound, "the cluster has no certificate authority for firmware yet: "+why)
+		return nil, types.NewProblem(http.StatusNotFound, "the cluster has no firmware CA yet: "+why)
 	}
 	return &struct{ Body types.FirmwareCA }{types.FirmwareCA{Certificate: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))}}, nil
 }

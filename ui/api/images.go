@@ -23,7 +23,7 @@ import (
 func (s *Server) imageRoutes() {
 	route(s, http.MethodGet, "/images", 200, auth.Viewer, "List images", s.listImages)
 	route(s, http.MethodDelete, "/images/{name}", 204, auth.Admin, "Delete an image", s.deleteImage)
-	route(s, http.MethodGet, "/images/{name}/fits", 200, auth.Viewer, "Say on which machines an image will come back", s.imageFits)
+	route(s, http.MethodGet, "/images/{name}/fits", 200, auth.Viewer, "Check which machines an image will boot on", s.imageFits)
 	s.imageDataRoutes()
 
 	reg := s.api.OpenAPI().Components.Schemas
@@ -31,7 +31,7 @@ func (s *Server) imageRoutes() {
 	op := huma.Operation{
 		OperationID: "post-images", Method: http.MethodPost, Path: "/api/v1/images", Tags: []string{"images"}, DefaultStatus: 201,
 		Summary:     "Import an image",
-		Description: "The body is either the image as published, with its name in the query, or JSON with a URL to download.",
+		Description: "Send either the image file as the body, with its name in the query string, or JSON with a download URL.",
 		Parameters: []*huma.Param{
 			{Name: "name", In: "query", Schema: text}, {Name: "os_type", In: "query", Schema: text},
 			{Name: "os_version", In: "query", Schema: text}, {Name: "sha256", In: "query", Schema: text}, {Name: "sha512", In: "query", Schema: text},
@@ -94,7 +94,7 @@ func (s *Server) release(digest string) error {
 		return nil
 	}
 	if err := s.cfg.Images.Delete(digest); err != nil {
-		return fmt.Errorf("delete the data of image %s: %w", digest, err)
+		return fmt.Errorf("failed to delete data for image %s: %w", digest, err)
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (s *Server) checkPinned(o types.ImageOrder, got ImportedImage) error {
 		return nil
 	}
 	err := fieldProblem("digest", fmt.Sprintf("image %s was not imported: its digest is %s, not %s; "+
-		"give the new digest if its source was meant to change", o.Name, got.Digest, o.Digest))
+		"if the source changed intentionally, specify the new digest", o.Name, got.Digest, o.Digest))
 	return errors.Join(err, s.release(got.Digest))
 }
 
@@ -176,7 +176,7 @@ func (s *Server) register(ctx context.Context, img fleet.Image, before string) (
 	}
 	put, ok := result.(*fleet.Image)
 	if !ok {
-		return nil, fmt.Errorf("import image %s: the cluster answered with %T", img.Name, result)
+		return nil, fmt.Errorf("failed to import image %s: unexpected result type %T", img.Name, result)
 	}
 	return new(s.imageWithCopies(put)), nil
 }

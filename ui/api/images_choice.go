@@ -36,7 +36,7 @@ func (s *Server) chooseImage(sp *fleet.Spec, m *fleet.Machine) error {
 	for i, img := range fit {
 		names[i] = img.Name
 	}
-	return fieldProblem("image", fmt.Sprintf("%d images fit %s: %s; give the full name of one as os_type (--image %s)",
+	return fieldProblem("image", fmt.Sprintf("%d images match %s: %s; specify the full image name as os_type (--image %s)",
 		len(fit), clip(strings.TrimSpace(sp.OSType()+" "+sp.OSVersion)), strings.Join(names, ", "), names[0]))
 }
 

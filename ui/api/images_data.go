@@ -14,9 +14,9 @@ import (
 func (s *Server) imageDataRoutes() {
 	const prefix = "/api/v1/image-data"
 	for _, part := range []struct{ name, media, summary, description string }{
-		{"manifest", "application/json", "Download the manifest of an image",
-			"The digest is the image's. The manifest lists the SHA-256 of each chunk, or an empty string for a chunk of zeros."},
-		{"chunk", "application/gzip", "Download a chunk of an image", "The digest is the SHA-256 of the unpacked chunk."},
+		{"manifest", "application/json", "Download an image manifest",
+			"Specify the image digest. The manifest lists the SHA-256 of each chunk, or an empty string for an all-zero chunk."},
+		{"chunk", "application/gzip", "Download an image chunk", "The digest is the SHA-256 of the uncompressed chunk."},
 	} {
 		op := huma.Operation{
 			OperationID: "get-image-data-" + part.name, Method: http.MethodGet, Path: prefix + "/" + part.name + "/{digest}",

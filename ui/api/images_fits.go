@@ -14,7 +14,7 @@ import (
 
 type imageFitsIn struct {
 	Name   string `path:"name" maxLength:"64"`
-	Select string `query:"select" maxLength:"2000" doc:"A filter; without one, every machine"`
+	Select string `query:"select" maxLength:"2000" doc:"Machine filter. Defaults to all machines"`
 }
 
 // fitOrder puts first what needs a person.
@@ -23,7 +23,7 @@ var fitOrder = []string{finding.WillNotComeBack, finding.CouldNotTell, finding.W
 func (s *Server) imageFits(_ context.Context, in *imageFitsIn) (*struct{ Body types.ImageFits }, error) {
 	img := s.storedImage(in.Name).ForPlanner()
 	if img == nil {
-		return nil, types.NewProblem(http.StatusNotFound, "there is no image "+clip(in.Name)+"; import it first")
+		return nil, types.NewProblem(http.StatusNotFound, "image "+clip(in.Name)+" not found; import it first")
 	}
 	machines, whyNone, err := s.matching(s.Picture(), in.Select)
 	if err != nil {

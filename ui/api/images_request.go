@@ -32,7 +32,7 @@ func decodeOrder(body []byte) (o types.ImageOrder, err error) {
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&o); err != nil {
-		return o, fieldProblem("", "the body is not a valid image request: "+clip(err.Error()))
+		return o, fieldProblem("", "invalid image request: "+clip(err.Error()))
 	}
 	return o, nil
 }
@@ -54,7 +54,7 @@ func imageOrder(w http.ResponseWriter, r *http.Request) (o types.ImageOrder, upl
 		o = types.ImageOrder{Name: q.Get("name"), OSType: q.Get("os_type"), OSVersion: q.Get("os_version"), SHA256: q.Get("sha256"), SHA512: q.Get("sha512"), Digest: q.Get("digest")}
 		upload = r.Body
 	default:
-		return o, nil, types.NewProblem(http.StatusUnsupportedMediaType, "send the image as application/octet-stream, or JSON that names a URL")
+		return o, nil, types.NewProblem(http.StatusUnsupportedMediaType, "send the image as application/octet-stream, or send JSON with a URL")
 	}
 	if err := completeOrder(&o); err != nil {
 		return o, nil, err
@@ -68,7 +68,7 @@ func imageOrder(w http.ResponseWriter, r *http.Request) (o types.ImageOrder, upl
 // completeOrder checks an order and fills in what its name says.
 func completeOrder(o *types.ImageOrder) error {
 	if !plain.ValidName(o.Name) {
-		return fieldProblem("name", fmt.Sprintf("image name %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", o.Name))
+		return fieldProblem("name", fmt.Sprintf("invalid image name %.80q: use up to 64 lowercase letters, digits, dots, dashes and underscores", o.Name))
 	}
 	o.SHA256, o.SHA512 = strings.ToLower(o.SHA256), strings.ToLower(o.SHA512)
 	if err := checkDigest("sha256", o.SHA256, 64, "sha512", 128); err != nil {
@@ -79,7 +79,7 @@ func completeOrder(o *types.ImageOrder) error {
 	}
 	o.Digest = strings.ToLower(o.Digest)
 	if o.Digest != "" && !wire.IsDigest(o.Digest) {
-		return fieldProblem("digest", "digest has to be 64 hex digits, as lpmos image show prints it")
+		return fieldProblem("digest", "digest must be 64 hex digits, as shown by lpmos image show")
 	}
 	if s := osname.SystemOf(o.Name); o.OSType == "" || o.OSType == s.Name {
 		o.OSType = s.Name
@@ -88,10 +88,10 @@ func completeOrder(o *types.ImageOrder) error {
 		}
 	}
 	if !plain.ValidName(o.OSType) {
-		return fieldProblem("os_type", fmt.Sprintf("os_type %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", o.OSType))
+		return fieldProblem("os_type", fmt.Sprintf("invalid os_type %.80q: use up to 64 lowercase letters, digits, dots, dashes and underscores", o.OSType))
 	}
 	if o.OSVersion != "" && !plain.ValidName(o.OSVersion) {
-		return fieldProblem("os_version", fmt.Sprintf("os_version %.80q: use a-z, 0-9, dot, dash and underscore, 64 at most", o.OSVersion))
+		return fieldProblem("os_version", fmt.Sprintf("invalid os_version %.80q: use up to 64 lowercase letters, digits, dots, dashes and underscores", o.OSVersion))
 	}
 	return nil
 }
@@ -102,9 +102,9 @@ func checkDigest(field, digest string, digits int, other string, otherDigits int
 	case digest == "" || len(digest) == digits && isHex(digest):
 		return nil
 	case len(digest) == otherDigits && isHex(digest):
-		return fieldProblem(field, fmt.Sprintf("%s has %d hex digits, but this has %d: give it as %s", field, digits, otherDigits, other))
+		return fieldProblem(field, fmt.Sprintf("%s must be %d hex digits, but this value has %d; specify it as %s instead", field, digits, otherDigits, other))
 	}
-	return fieldProblem(field, fmt.Sprintf("%s has to be %d hex digits", field, digits))
+	return fieldProblem(field, fmt.Sprintf("%s must be %d hex digits", field, digits))
 }
 
 func isHex(s string) bool { return strings.Trim(s, "0123456789abcdef") == "" }
@@ -117,12 +117,12 @@ func checkImageSource(o *types.ImageOrder) error {
 	}
 	if o.Sums == "" {
 		if u.Scheme == "http" && !o.Stated() {
-			return fieldProblem("sha256", "an image can be tampered with over plain http: give its sha256, or an https URL")
+			return fieldProblem("sha256", "an image can be tampered with over plain HTTP; specify its sha256 or use an HTTPS URL")
 		}
 		return nil
 	}
 	if o.Stated() {
-		return fieldProblem("sums", "give a checksum list or the digest itself, not both")
+		return fieldProblem("sums", "specify either a checksum list or a checksum, not both")
 	}
 	list := u
 	if o.Sums != BesideImage {
@@ -131,7 +131,7 @@ func checkImageSource(o *types.ImageOrder) error {
 		}
 	}
 	if list.Scheme == "http" {
-		return fieldProblem("sums", "a checksum list can be tampered with over plain http: give its https URL, or the sha256 of the image")
+		return fieldProblem("sums", "a checksum list can be tampered with over plain HTTP; use an HTTPS URL or specify the image's sha256")
 	}
 	return nil
 }

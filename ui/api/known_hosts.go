@@ -15,7 +15,7 @@ import (
 )
 
 type knownHostsIn struct {
-	Select string `query:"select" maxLength:"2000" doc:"A filter; without one, every installed machine"`
+	Select string `query:"select" maxLength:"2000" doc:"Machine filter. Defaults to all installed machines"`
 }
 
 func (s *Server) knownHosts(_ context.Context, in *knownHostsIn) (*struct{ Body types.KnownHosts }, error) {

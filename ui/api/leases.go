@@ -105,7 +105,7 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 		return &struct{ Body types.Lease }{*resting}, err
 	}
 	if owner != nil {
-		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%s is assigned to machine %s; forget the machine to free it", addr, owner.Name))
+		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%s is assigned to machine %s; forget the machine to free the address", addr, owner.Name))
 	}
 	var was types.Lease
 	ok := false
@@ -115,7 +115,7 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 		}
 	}
 	if !ok {
-		return nil, types.NewProblem(http.StatusNotFound, fmt.Sprintf("node %s has not leased %s; release it on the node that did", s.cfg.Name, addr))
+		return nil, types.NewProblem(http.StatusNotFound, fmt.Sprintf("node %s has no lease for %s; release the address on the node that leased it", s.cfg.Name, addr))
 	}
 	c := auth.CallerOf(ctx)
 	s.log.Info("address released manually", slog.String("address", was.Address), slog.String("was", was.State), slog.String("mac", was.MAC),
@@ -126,7 +126,7 @@ func (s *Server) releaseLease(ctx context.Context, in *leaseAddress) (*struct{ B
 
 // restingLease is a long lease of an address that its card is no longer meant to have.
 func restingLease(st *fleet.State, l *fleet.LongLease) types.Lease {
-	row := types.Lease{Address: l.Address, State: LeaseResting, MAC: l.MAC, Until: l.FreeAt(), Why: "its long lease may still be in use"}
+	row := types.Lease{Address: l.Address, State: LeaseResting, MAC: l.MAC, Until: l.FreeAt(), Why: "a previous long-term lease may still be in use"}
 	if m := st.MachineByMAC(l.MAC); m != nil {
 		row.MachineID, row.Machine = m.ID, m.Name
 	}

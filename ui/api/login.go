@@ -65,7 +65,7 @@ func (src *loginSource) login(m *fleet.Machine) *types.Login {
 	}
 	l.Text += cmp.Or(l.User, "USER") + "@" + cmp.Or(l.Address, "ADDRESS")
 	if l.User == "" {
-		l.Text += " (the name of the user is not known)"
+		l.Text += " (username unknown)"
 	}
 	return l
 }

@@ -16,12 +16,12 @@ import (
 )
 
 type machineID struct {
-	ID string `path:"id" maxLength:"256" doc:"An ID, name, MAC or serial"`
+	ID string `path:"id" maxLength:"256" doc:"Machine ID, name, MAC or serial"`
 }
 
 type listMachinesIn struct {
 	Phase    string `query:"phase" enum:"expected,discovered,waiting,queued,erasing,installing,installed,erased,failed,lost"`
-	Select   string `query:"select" maxLength:"2000" doc:"A filter, such as: role=worker state=discovered"`
+	Select   string `query:"select" maxLength:"2000" doc:"Machine filter, such as role=worker state=discovered"`
 	RegionID string `query:"region_id" maxLength:"64"`
 	Limit    int    `query:"limit" minimum:"1" maximum:"1000" default:"200"`
 	Cursor   string `query:"cursor" maxLength:"64"`
@@ -35,8 +35,8 @@ type settleIn struct {
 func (s *Server) machineRoutes() {
 	route(s, http.MethodGet, "/machines", 200, auth.Viewer, "List machines", s.listMachines)
 	route(s, http.MethodGet, "/machines/{id}", 200, auth.Viewer, "Get a machine with its hardware and boot events", s.getMachineWithCheckup)
-	route(s, http.MethodPut, "/machines/{id}", 200, auth.Operator, "Declare a machine, or change its record", s.putMachine)
-	route(s, http.MethodPost, "/machines/actions", 200, auth.Holder, "Do one thing to many machines", s.actOnMachines)
+	route(s, http.MethodPut, "/machines/{id}", 200, auth.Operator, "Declare a machine or update its record", s.putMachine)
+	route(s, http.MethodPost, "/machines/actions", 200, auth.Holder, "Run an action on multiple machines", s.actOnMachines)
 	route(s, http.MethodDelete, "/machines/{id}", 204, auth.Operator, "Forget a machine", s.deleteMachine)
 	route(s, http.MethodPost, "/machines/{id}/settle", 200, auth.Operator, "Resolve an ID conflict", s.settle)
 }

@@ -31,7 +31,7 @@ func (s *Server) actOnMachines(ctx context.Context, in *struct{ Body types.Machi
 		return nil, err
 	}
 	if a.Action == ActionBootForCheck && len(machines) > fleet.MaxBatch {
-		return nil, fieldProblem("select", fmt.Sprintf("%d machines can be checked at once, and %d are selected; narrow the selection", fleet.MaxBatch, len(machines)))
+		return nil, fieldProblem("select", fmt.Sprintf("at most %d machines can be checked at a time, but %d are selected; select fewer machines", fleet.MaxBatch, len(machines)))
 	}
 	out := make([]types.Outcome, len(machines))
 	if a.Action == "edit" {
@@ -100,19 +100,19 @@ func (s *Server) checkAction(ctx context.Context, a types.MachinesAction) error 
 	case a.Action == "confirm_bmc" && !auth.Admin.Met(auth.CallerOf(ctx)):
 		return types.NewProblem(http.StatusForbidden, "only an admin can confirm BMC addresses")
 	case a.Action == trustCertificates && !auth.Admin.Met(auth.CallerOf(ctx)):
-		return types.NewProblem(http.StatusForbidden, "only an admin can trust the certificates of BMCs")
+		return types.NewProblem(http.StatusForbidden, "only an admin can trust BMC certificates")
 	case a.Action == actionCreateAccount && !auth.Admin.Met(auth.CallerOf(ctx)):
-		return types.NewProblem(http.StatusForbidden, "only an admin can have accounts created on BMCs")
+		return types.NewProblem(http.StatusForbidden, "only an admin can create BMC accounts")
 	case a.Action == actionCreateAccount && s.cfg.BMCs == nil:
-		return types.NewProblem(http.StatusNotFound, "this node controls no BMCs")
+		return types.NewProblem(http.StatusNotFound, "BMC control is not available on this node")
 	case a.Action == "edit" && a.DryRun:
-		return fieldProblem("dry_run", "an edit has no dry run; import a list with dry_run instead")
+		return fieldProblem("dry_run", "the edit action does not support dry_run; import a host list with dry_run instead")
 	case a.Action == "edit" && a.Record == nil:
-		return fieldProblem("record", "say in record what to change")
+		return fieldProblem("record", "record is required for the edit action")
 	case (a.Action == "boot" || a.Action == ActionBootEveryTime) && profile == nil:
-		return fieldProblem("profile", fmt.Sprintf("there is no profile %.64q; lpmos profile list shows them all", a.Profile))
+		return fieldProblem("profile", fmt.Sprintf("boot profile %.64q not found; see lpmos profile list", a.Profile))
 	case a.Action == "boot" && profile.Erases:
-		return fieldProblem("profile", "profile "+profile.Name+" erases a disk, so it has to be approved for each machine: lpmos machine boot")
+		return fieldProblem("profile", "profile "+profile.Name+" erases a disk and must be approved separately for each machine; use lpmos machine boot")
 	}
 	return nil
 }
@@ -147,7 +147,7 @@ func commandFor(a types.MachinesAction, m *fleet.Machine, t *fleet.Task, by stri
 // editAll applies one record to each machine and fills in the outcomes.
 func (s *Server) editAll(ctx context.Context, machines []*fleet.Machine, r types.MachineRecord, out []types.Outcome) error {
 	if len(machines) > 1 && (r.Name != "" || r.Serial != "" || len(r.MACs) > 0 || r.Address != nil && *r.Address != "") {
-		return fieldProblem("record", "a name, MAC, serial or address belongs to one machine; import a list to set them for many")
+		return fieldProblem("record", "names, MACs, serials and IP addresses must be unique; import a host list to set them on multiple machines")
 	}
 	e, err := s.editOf(ctx, r)
 	if err != nil {

@@ -19,12 +19,12 @@ type assignIn struct {
 
 type unassignIn struct {
 	ID  string `path:"id" maxLength:"256"`
-	MAC string `query:"mac" maxLength:"64" doc:"Only this interface"`
+	MAC string `query:"mac" maxLength:"64" doc:"Only the NIC with this MAC"`
 }
 
 func (s *Server) addressRoutes() {
-	route(s, http.MethodPut, "/machines/{id}/address", 200, auth.Operator, "Assign a fixed address to a machine", s.assign)
-	route(s, http.MethodDelete, "/machines/{id}/address", 200, auth.Operator, "Remove a machine's fixed address", s.unassign)
+	route(s, http.MethodPut, "/machines/{id}/address", 200, auth.Operator, "Assign a static IP address to a machine", s.assign)
+	route(s, http.MethodDelete, "/machines/{id}/address", 200, auth.Operator, "Remove a machine's static IP address", s.unassign)
 }
 
 // assign first checks what only this node knows: its configuration and its leases.

@@ -26,7 +26,7 @@ func (s *Server) checkDHCPEdit(changes map[string]string) (err error) {
 		return nil
 	}
 	if len(changes) > maxDHCPChanges {
-		return fieldProblem("dhcp", fmt.Sprintf("%d DHCP options are given; one request can change %d", len(changes), maxDHCPChanges))
+		return fieldProblem("dhcp", fmt.Sprintf("too many DHCP options (%d); the limit is %d per request", len(changes), maxDHCPChanges))
 	}
 	level, action := fleet.LevelConsent, "set a machine's DHCP options"
 	for _, key := range slices.Sorted(maps.Keys(changes)) {
@@ -61,7 +61,7 @@ func (s *Server) checkDHCPOptions(e fleet.MachineEdit, m *fleet.Machine) error {
 	for _, key := range slices.Sorted(maps.Keys(e.DHCP)) {
 		_, nic, isForNIC := strings.Cut(key, "@")
 		if isForNIC && e.DHCP[key] != "" && !slices.Contains(m.IDs.MACs, nic) {
-			return fmt.Errorf("%s: write one of its MACs after the @ (%s)", key, strings.Join(m.IDs.MACs, ", "))
+			return fmt.Errorf("%s: @ must be followed by one of the machine's MACs (%s)", key, strings.Join(m.IDs.MACs, ", "))
 		}
 	}
 	mayChange := len(e.DHCP) > 0 || e.DNS != nil || e.BondMACs != nil
@@ -106,7 +106,7 @@ func dhcpWarnings(st *fleet.State, r fleet.EditResult) (warnings []string) {
 		}
 	}
 	if m.DHCP["option.12"] != "" && changedOptions(old, m)["hostname"] != "" {
-		warnings = append(warnings, "its DHCP option.12 overrides hostname; an admin can remove it with --dhcp option.12=")
+		warnings = append(warnings, "DHCP option.12 overrides hostname on this machine; an admin can remove the option with --dhcp option.12=")
 	}
 	router := m.DHCPFor(m.AddressCard())["router"]
 	if router == old.DHCPFor(old.AddressCard())["router"] && m.Address == old.Address {
@@ -130,7 +130,7 @@ func (s *Server) objectToDHCP(ctx context.Context, e fleet.MachineEdit, r fleet.
 	}
 	if keys := adminsOptions(e.DHCP); keys != "" {
 		return &fleet.Error{Code: fleet.Forbidden, Field: "dhcp",
-			Message: fmt.Sprintf("only an admin can change %s of machine %s: such DHCP options can choose what it boots", keys, r.After.Name)}
+			Message: fmt.Sprintf("only an admin can change %s on machine %s, because these DHCP options can control what it boots", keys, r.After.Name)}
 	}
 	if keys := adminsOptions(changedOptions(cmp.Or(r.Before, fleet.NoMachine), r.After)); keys != "" {
 		return &fleet.Error{Code: fleet.Forbidden, Field: "dhcp",

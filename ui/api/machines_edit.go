@@ -29,7 +29,7 @@ func (s *Server) edit(ctx context.Context, edits []fleet.MachineEdit, dryRun boo
 	})
 	for i, r := range results {
 		if r.After != nil && len(r.After.IDs.MACs) == 0 && onlyListed() {
-			results[i].Warnings = append(slices.Clip(r.Warnings), "give it a MAC: without one it cannot netboot where only listed machines do")
+			results[i].Warnings = append(slices.Clip(r.Warnings), "add a MAC address: without one, the machine cannot netboot on networks with only_listed enabled")
 		}
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
@@ -47,7 +47,7 @@ func (s *Server) edit(ctx context.Context, edits []fleet.MachineEdit, dryRun boo
 	return results, err
 }
 
-const addressAsName = "its name looks like an IP address, so DHCP and DNS exports and known-hosts leave the name out"
+const addressAsName = "the machine name looks like an IP address, so it is omitted from DHCP exports, DNS exports and known-hosts"
 
 func getsAddressAsName(r fleet.EditResult) bool {
 	if r.After == nil || !fleet.LooksLikeAddress(r.After.Name) {
@@ -56,8 +56,8 @@ func getsAddressAsName(r fleet.EditResult) bool {
 	return r.Before == nil || r.Before.Name != r.After.Name
 }
 
-const keptNetwork = "the installed system has a static network and keeps it, while exports and inventories follow the record at once; " +
-	"change it on the system too, or reinstall the machine"
+const keptNetwork = "exports and inventories are updated immediately, but the installed OS keeps its static network settings; " +
+	"change the settings in the OS too, or reinstall the machine"
 
 // systemKeepsNetwork reports whether an edit changes what a system has written on its own disk.
 func systemKeepsNetwork(st *fleet.State, r fleet.EditResult) bool {
@@ -100,10 +100,10 @@ func (s *Server) applyEdits(ctx context.Context, edits []fleet.MachineEdit, dryR
 		if err != nil {
 			p := s.problem(err)
 			if first > 0 {
-				p.Detail = fmt.Sprintf("the first %d of %d machines are done, and it is safe to send all again. For the rest: %s", first, len(edits), p.Detail)
+				p.Detail = fmt.Sprintf("the first %d of %d machines were processed, and it is safe to resend the whole request. The rest failed: %s", first, len(edits), p.Detail)
 			}
 			if first > 0 && slices.Contains(handsOver, true) {
-				p.Detail += ". Until then, a machine that has passed on its address or name has none, or is called by its ID"
+				p.Detail += ". Until you resend it, machines whose IP address or name is being reassigned have no address or are listed by ID"
 			}
 			return nil, p
 		}
@@ -116,7 +116,7 @@ func (s *Server) applyEdits(ctx context.Context, edits []fleet.MachineEdit, dryR
 			}
 			if r.Refusal != nil && handsOver[rows[i]] { // somebody has changed a machine since the trial
 				refusal := *r.Refusal
-				refusal.Message += ". The machine may have passed on its name or address already, so send the list again"
+				refusal.Message += ". The machine's name or IP address may already have been reassigned, so send the list again"
 				results[rows[i]].Refusal = &refusal
 			}
 		}

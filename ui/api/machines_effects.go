@@ -47,7 +47,7 @@ func (s *Server) stepFor(ctx context.Context, a types.MachinesAction, m *fleet.M
 		return step{leftOut: why}
 	}
 	if shown, ok := a.Shown[m.ID]; a.Shown != nil && (!ok || shown.Power != planned.effect.Power) {
-		return step{leftOut: "this was not shown for it"}
+		return step{leftOut: "the preview did not show this action for the machine"}
 	}
 	return planned
 }
@@ -56,9 +56,9 @@ func (s *Server) stepFor(ctx context.Context, a types.MachinesAction, m *fleet.M
 func whyLeftOut(m *fleet.Machine, e *types.Effect) string {
 	switch {
 	case m.OutOfService != "" && e.Power != string(fleet.ChangeNone):
-		return "it is out of service: " + m.OutOfService
+		return "the machine is out of service: " + m.OutOfService
 	case m.Protected && e.ShutsDown():
-		return "it is protected"
+		return "the machine is protected"
 	}
 	return ""
 }
@@ -93,11 +93,11 @@ func (s *Server) startStep(ctx context.Context, a types.MachinesAction, m *fleet
 	case a.Action == "boot" && m.NextBoot != nil && m.NextBoot.Profile == a.Profile:
 		return step{}
 	case a.Action == "boot" && restart && m.Protected:
-		return step{leftOut: "it is protected"}
+		return step{leftOut: "the machine is protected"}
 	case a.Action == "retry" && (t == nil || !slices.Contains(t.Actions(), "retry")):
-		return step{nothing: "it has no failed task to retry"}
+		return step{nothing: "no failed task to retry"}
 	case a.Action == "scan" && (t == nil || !t.Undecided()):
-		return step{nothing: "it has no task that waits for an approval"}
+		return step{nothing: "no task is waiting for approval"}
 	case a.Action == "retry" && t.NotStarted:
 		restart = restart || t.Restart
 	}

@@ -13,9 +13,9 @@ import (
 )
 
 type exportHostsIn struct {
-	Format string `query:"format" enum:"csv,yaml,json,dnsmasq,isc,kea,hosts,zone,ansible,ansible-yaml" default:"csv" doc:"ansible is what an inventory script prints; ansible-yaml is an inventory file"`
-	Select string `query:"select" maxLength:"2000" doc:"A filter; all machines if absent"`
-	Domain string `query:"domain" maxLength:"253" doc:"For hosts and zone"`
+	Format string `query:"format" enum:"csv,yaml,json,dnsmasq,isc,kea,hosts,zone,ansible,ansible-yaml" default:"csv" doc:"Export format. ansible is dynamic inventory JSON; ansible-yaml is an inventory file"`
+	Select string `query:"select" maxLength:"2000" doc:"Machine filter. Defaults to all machines"`
+	Domain string `query:"domain" maxLength:"253" doc:"DNS domain for the hosts and zone formats"`
 }
 
 type exportHostsOut struct {

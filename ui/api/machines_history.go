@@ -16,12 +16,12 @@ import (
 )
 
 type findDiskIn struct {
-	ID string `query:"id" required:"true" maxLength:"256" doc:"A serial number or WWN"`
+	ID string `query:"id" required:"true" maxLength:"256" doc:"Disk serial number or WWN"`
 }
 
 func (s *Server) historyRoutes() {
-	route(s, http.MethodGet, "/disks", 200, auth.Viewer, "Find where a disk is, and where it has been", s.findDisk)
-	route(s, http.MethodPost, "/machines/{id}/accept-missing-disks", 200, auth.Operator, "Account for disks that have left a machine with data", s.acceptMissingDisks)
+	route(s, http.MethodGet, "/disks", 200, auth.Viewer, "Find a disk's current and previous machines", s.findDisk)
+	route(s, http.MethodPost, "/machines/{id}/accept-missing-disks", 200, auth.Operator, "Acknowledge disks that were removed from a machine without being erased", s.acceptMissingDisks)
 }
 
 func (s *Server) findDisk(_ context.Context, in *findDiskIn) (*struct{ Body types.DiskWhereabouts }, error) {
@@ -61,7 +61,7 @@ func whereDiskWas(query string, machines []*fleet.Machine) string {
 	if len(stays) == 0 || !stays[0].Gone {
 		return ""
 	}
-	return fmt.Sprintf("disk %s was last in machine %s, which reported without it on %s", word, stays[0].Name, stays[0].At.Format(time.DateOnly))
+	return fmt.Sprintf("disk %s was last seen in machine %s and was reported missing on %s", word, stays[0].Name, stays[0].At.Format(time.DateOnly))
 }
 
 func (s *Server) acceptMissingDisks(ctx context.Context, in *machineIn[types.MissingDisks]) (*struct{ Body types.Machine }, error) {

@@ -16,11 +16,11 @@ import (
 )
 
 type importHostsIn struct {
-	DryRun          bool     `query:"dry_run" doc:"Only say what would change"`
+	DryRun          bool     `query:"dry_run" doc:"Preview the changes without applying them"`
 	UnknownAsLabels bool     `query:"unknown_as_labels"`
-	Adopt           bool     `query:"adopt" doc:"The machines run already: protect them, and have them boot their own disks"`
-	Cells           bool     `query:"cells" doc:"List the values of each host, for a table"`
-	Column          []string `query:"column,explode" doc:"THEIRS=ours, once for each column that is to be read as a field, as label:KEY, or with - not at all"`
+	Adopt           bool     `query:"adopt" doc:"Adopt machines that are already in use: protect them and boot them from local disk"`
+	Cells           bool     `query:"cells" doc:"Include each host's field values, for display in a table"`
+	Column          []string `query:"column,explode" doc:"Column mapping in the form COLUMN=TARGET, where TARGET is a field name, label:KEY, or - to ignore the column. Repeat for each column"`
 	RawBody         []byte   `contentType:"application/octet-stream"`
 }
 
@@ -31,7 +31,7 @@ func (s *Server) hostListRoutes() {
 	turn := make(chan struct{}, 1)
 	op := huma.Operation{
 		OperationID: importHostsID, Method: http.MethodPost, Path: "/api/v1/machines/import", Tags: []string{"machines"},
-		Summary:      "Declare or change the machines of a list: CSV, .xlsx, YAML, JSON, dnsmasq, ISC dhcpd or Kea",
+		Summary:      "Import machines from a host list: CSV, .xlsx, YAML, JSON, dnsmasq, ISC dhcpd or Kea",
 		MaxBodyBytes: hostlist.MaxBytes + 1, BodyReadTimeout: 2 * time.Minute,
 	}
 	describeNeed(&op, auth.Operator)
@@ -90,7 +90,7 @@ func (s *Server) importHosts(ctx context.Context, in *importHostsIn) (types.Host
 		}
 	}
 	if withoutBMC {
-		out.Warnings = append(out.Warnings, "the BMC columns were left out: only an admin can import them")
+		out.Warnings = append(out.Warnings, "BMC columns were skipped: only an admin can import them")
 	}
 	out.Warnings = append(out.Warnings, dhcp.warnings...)
 	outcomes, err := s.putMachines(ctx, records, in.DryRun)

@@ -69,13 +69,13 @@ func (d *dhcpImport) addTo(record *types.MachineRecord, row hostlist.Row, m *fle
 		case value == old.DHCP[key], value != "" && value == old.DHCPValue(key):
 			delete(changes, key)
 		case !d.isAdmin && adminsOptions(map[string]string{key: value}) != "":
-			d.warn("the hosts' own routers, DNS servers and boot options will not be served: only an admin can import them")
+			d.warn("per-host routers, DNS servers and boot options were skipped: only an admin can import them")
 			delete(changes, key)
 		}
 	}
 	record.DHCP = changes
 	if !d.isUpgraded && (len(changes) > 0 || record.BondMACs != nil || record.OtherAddresses != nil) {
-		d.warn("DHCP options, bonds and the addresses of further NICs were left out; " +
+		d.warn("DHCP options, bonds and the IP addresses of additional NICs were skipped; " +
 			"upgrade all nodes, and import the list again with --adopt")
 		record.DHCP, record.BondMACs, record.OtherAddresses = nil, nil, nil
 	}
@@ -154,7 +154,7 @@ func (d *dhcpImport) override(res hostlist.Reservation, key string) (value strin
 		return "", false
 	case !isConfigured && res.SubnetOptions == nil && d.isAdmin:
 		d.warn("hosts in networks without DHCP settings keep their own router and DNS servers; " +
-			"import the list again once the network is set up, so that they follow it")
+			"to use the network's values instead, configure the network and import the list again")
 	}
 	return strings.ReplaceAll(value, ",", "+"), true
 }

@@ -147,25 +147,25 @@ func (d *dhcpImport) fixFor(key string, res hostlist.Reservation, network served
 	}
 	switch {
 	case key == "netmask" && !network.Prefix.IsValid():
-		return "no node serves this network yet; add it"
+		return "no node serves this network yet; add the network"
 	case key == "netmask":
 		return "check the prefix length of the node's address, or of the relayed network"
 	case key == "lease_time":
 		return "set the network's lease_time (up to 90m) or permanent_lease_time"
 	case code == 28:
-		return "clients derive it from the netmask"
+		return "clients derive this option from the netmask"
 	case code == 58 || code == 59:
-		return "LPMOS derives it from lease_time"
+		return "LPMOS derives this option from lease_time"
 	case slices.Contains([]string{"boot_file", "next_server", "server-name"}, key), code == 60, code == 66, code == 67:
 		return "LPMOS sends its own boot options"
 	case res.Options[key] == "":
-		return "remove " + key + " from the network or machine if it is unwanted"
+		return "remove " + key + " from the network or machine if you do not need it"
 	case code == 0:
-		return "set it by its number, under options in the node's configuration"
+		return "set this option by number under options in the node configuration"
 	case res.Options[key] != res.SubnetOptions[key]:
-		return "set it with lpmos machine set NAME --dhcp " + key + "=VALUE"
+		return "set this option with lpmos machine set NAME --dhcp " + key + "=VALUE"
 	case strings.HasPrefix(key, "option."):
-		return "add it to the network's options in the node's configuration"
+		return "add this option to the network's options in the node configuration"
 	}
 	return "set the network's " + key
 }
@@ -177,17 +177,17 @@ func (d *dhcpImport) whyNotImported(key string, res hostlist.Reservation, networ
 	case strings.Contains(value, hostlist.OldServerAddress):
 		return "check the network's " + key + ", or add dnsmasq's listen-address to the file"
 	case value != "" && !d.canServe(key, value):
-		return "LPMOS cannot use this value; check the " + key + " of the network or machine"
+		return "LPMOS cannot use this value; check the " + key + " setting on the network or machine"
 	case network.Mode != "dhcp" && value == res.SubnetOptions[key], value == "" && !needsAdmin:
 		return ""
 	case !d.isUpgraded:
 		return "upgrade all nodes, and import the list again with --adopt"
 	case needsAdmin && !d.isAdmin:
-		return "have an admin import the list with --adopt"
+		return "ask an admin to import the list with --adopt"
 	case !d.mayChange(before, key), !isSet && !d.adopts:
 		return "import the list with --adopt"
 	case key == "router":
-		return "a router has to be in the host's subnet"
+		return "the router must be in the host's subnet"
 	}
 	return ""
 }

@@ -30,11 +30,11 @@ func whyNoDisk(value string, m *fleet.Machine) string {
 	case strings.HasPrefix(value, "/dev/disk/by-"), settings.IsDiskRule(value), m != nil && isDiskOf(m, value):
 		return ""
 	case strings.HasPrefix(value, "/dev/"), kernelDisk.MatchString(value):
-		return "disk " + clip(value) + " was ignored: it may be another disk at the next boot; give a serial or a rule"
+		return "disk " + clip(value) + " was ignored: device names can change between boots; specify a serial or a rule"
 	case strings.ContainsAny(value, "<>="): // a rule with a mistake, which is refused
 		return ""
 	case diskSize.MatchString(value), diskWord.MatchString(value):
-		return "disk " + clip(value) + " was ignored: it describes a disk and names none; give a serial, or a rule such as ssd <1TB"
+		return "disk " + clip(value) + " was ignored: it does not identify a specific disk; specify a serial, or a rule such as ssd <1TB"
 	}
 	return ""
 }

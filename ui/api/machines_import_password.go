@@ -15,7 +15,7 @@ func (s *Server) addBMCPassword(e *fleet.MachineEdit, password hostlist.Password
 	}
 	var known *fleet.Machine
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		err = st.CheckLevel(fleet.LevelConsent, "import the passwords of BMCs")
+		err = st.CheckLevel(fleet.LevelConsent, "import BMC passwords")
 		known = st.PlanEdit(*e, s.cfg.Now()).Before
 	})
 	if err != nil {

@@ -30,6 +30,6 @@ func (s *Server) dropForeignRegions(columns []hostlist.Column, rows []hostlist.R
 	if example == "" {
 		return nil
 	}
-	return []string{fmt.Sprintf("regions in which there is no node, such as %.60q, were left out; "+
-		"to set them all the same, assign the column to the field region", example)}
+	return []string{fmt.Sprintf("regions that have no node, such as %.60q, were skipped; "+
+		"to import them anyway, map the column to the region field", example)}
 }

@@ -33,7 +33,7 @@ func (s *Server) addFurtherNICs(e *fleet.MachineEdit, r types.MachineRecord) (er
 	}
 	if len(r.OtherAddresses) > maxAddressChanges {
 		return fieldProblem("other_addresses",
-			fmt.Sprintf("%d addresses are given; one request can change %d", len(r.OtherAddresses), maxAddressChanges))
+			fmt.Sprintf("too many IP addresses (%d); the limit is %d per request", len(r.OtherAddresses), maxAddressChanges))
 	}
 	e.OtherAddresses = map[string]string{}
 	for _, text := range slices.Sorted(maps.Keys(r.OtherAddresses)) {
@@ -46,7 +46,7 @@ func (s *Server) addFurtherNICs(e *fleet.MachineEdit, r types.MachineRecord) (er
 		if earlier == "" {
 			e.OtherAddresses[mac] = ip
 		} else if ip != "" && ip != earlier {
-			return fieldProblem("other_addresses", "NIC "+mac+" is given two addresses; remove one")
+			return fieldProblem("other_addresses", "NIC "+mac+" has two IP addresses; remove one")
 		}
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelHosts, "set a machine's other_addresses") })

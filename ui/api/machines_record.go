@@ -17,7 +17,7 @@ import (
 )
 
 type putMachineIn struct {
-	ID   string `path:"id" maxLength:"256" doc:"A MAC, name, serial or ID"`
+	ID   string `path:"id" maxLength:"256" doc:"Machine ID, name, MAC or serial"`
 	Body types.MachineRecord
 }
 
@@ -62,7 +62,7 @@ func declareBy(key string, e *fleet.MachineEdit) error {
 	case e.Name == "" && (e.Serial != "" || len(e.MACs) > 0):
 		e.Name = key
 	default:
-		return types.NewProblem(http.StatusNotFound, "there is no machine "+clip(key)+"; to declare one, give its MAC or serial")
+		return types.NewProblem(http.StatusNotFound, "machine "+clip(key)+" not found; to declare a new machine, specify its MAC or serial")
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func (s *Server) editOf(ctx context.Context, r types.MachineRecord) (fleet.Machi
 		e.DNS = &[]string{} // the log would store nil as absent
 	}
 	if len(r.Labels) > maxLabelChanges {
-		return e, fieldProblem("labels", fmt.Sprintf("%d labels are given; a machine can have %d, and one request can remove as many again", len(r.Labels), fleet.MaxLabels))
+		return e, fieldProblem("labels", fmt.Sprintf("too many labels (%d); a machine can have up to %d, and a request can also remove up to that many", len(r.Labels), fleet.MaxLabels))
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.Labels)) {
 		lower := strings.ToLower(strings.TrimSpace(key)) // filters ignore case

@@ -19,7 +19,7 @@ type Recorder interface {
 
 func (s *Server) recordingRoutes() {
 	route(s, http.MethodPost, "/machines/{id}/recording", 200, auth.Operator,
-		"Have a machine that waits in the agent record what its hardware answers, and get that as a file; nothing is written", s.recordMachine)
+		"Download a hardware report from a machine running the agent (does not write to its disks)", s.recordMachine)
 }
 
 func (s *Server) recordMachine(ctx context.Context, in *machineID) (*exportHostsOut, error) {
@@ -28,20 +28,20 @@ func (s *Server) recordMachine(ctx context.Context, in *machineID) (*exportHosts
 		return nil, err
 	}
 	refuse := func(why string) error {
-		return types.NewProblem(http.StatusConflict, "cannot record machine "+m.Name+": "+why)
+		return types.NewProblem(http.StatusConflict, "cannot get a hardware report from machine "+m.Name+": "+why)
 	}
 	if why := s.whyNoRecording(m.ID); why != "" {
 		return nil, refuse(why)
 	}
 	answer, answered := s.cfg.Recorder.Record(ctx, m.ID)
 	if !answered {
-		return nil, refuse(cmp.Or(s.whyNoRecording(m.ID), "its agent does not answer, or waits at a node that is unreachable or of an earlier release; "+
-			"look at its console and at lpmos status, and try again"))
+		return nil, refuse(cmp.Or(s.whyNoRecording(m.ID), "the agent is not responding, or is connected to an unreachable or outdated node; "+
+			"check the machine's console and lpmos status, then try again"))
 	}
 	if answer.Refusal != "" {
 		return nil, refuse(answer.Refusal)
 	}
-	s.log.Info("machine recorded", "machine", m.Name, "bytes", len(answer.File))
+	s.log.Info("hardware report created", "machine", m.Name, "bytes", len(answer.File))
 	return &exportHostsOut{"application/json", `attachment; filename="` + types.RecordingFileName(s.cfg.Now()) + `"`, answer.File}, nil
 }
 
@@ -58,15 +58,15 @@ func (s *Server) whyNoRecording(id string) string {
 	present := s.Presenter()
 	switch {
 	case m == nil:
-		return "it was forgotten meanwhile"
+		return "the machine no longer exists"
 	case s.cfg.Recorder == nil:
-		return "this node reaches no agents; ask another"
+		return "this node cannot reach agents; use another node"
 	case t != nil && (t.Status == wire.StatusApproved || t.Status == wire.StatusInstalling):
-		return "its task is " + string(t.Status) + "; record it when that has ended"
+		return "its task is " + string(t.Status) + "; try again after the task finishes"
 	case !m.RunsAgent() || agentIsGone(present, m):
 		return notInAgent(m) + "; " + wayToRecord(m)
 	case m.Checking(present.Now):
-		return "it is being tested; record it when that has ended"
+		return "a hardware check is running; try again after it finishes"
 	}
 	return ""
 }
@@ -74,7 +74,7 @@ func (s *Server) whyNoRecording(id string) string {
 // wayToRecord is for a machine that is not in the agent. One that has a system would leave it right after its report.
 func wayToRecord(m *fleet.Machine) string {
 	if m.Installed != nil {
-		return "record it under its own Linux, or netboot it with a task that nobody approves; docs/troubleshooting.md#record-a-machines-hardware describes both"
+		return "create the report from the installed OS, or netboot the machine with an unapproved task; see docs/troubleshooting.md#record-a-machines-hardware"
 	}
-	return "boot it into the agent (lpmos machine boot " + m.Name + " agent --restart), or record it under its own Linux as docs/troubleshooting.md#record-a-machines-hardware describes"
+	return "boot it into the agent (lpmos machine boot " + m.Name + " agent --restart), or create the report from the installed OS; see docs/troubleshooting.md#record-a-machines-hardware"
 }

@@ -18,9 +18,9 @@ import (
 func (s *Server) selected(sel types.Selection) (chosen []*fleet.Machine, err error) {
 	switch {
 	case sel.Select == "" && len(sel.Machines) == 0:
-		return nil, fieldProblem("select", "no machines given: name them or give a filter; * selects all")
+		return nil, fieldProblem("select", "no machines selected; specify machine names or a filter (* selects all)")
 	case sel.Select != "" && len(sel.Machines) > 0:
-		return nil, fieldProblem("select", "give either a filter or a list of machines, not both")
+		return nil, fieldProblem("select", "specify either a filter or a list of machines, not both")
 	case sel.Select != "":
 		if chosen, _, err = s.matching(s.Picture(), sel.Select); err != nil {
 			return nil, err
@@ -118,13 +118,13 @@ func findMachine(st *fleet.State, key string) (*fleet.Machine, error) {
 	if m := st.MachineByMAC(mac); m != nil {
 		return m, nil
 	}
-	found, have := st.MachinesByName(key), "are called"
+	found, have := st.MachinesByName(key), "are named"
 	if len(found) == 0 {
 		found, have = st.MachinesBySerial(key), "have serial"
 	}
 	switch len(found) {
 	case 0:
-		return nil, types.NewProblem(http.StatusNotFound, "there is no machine "+clip(key))
+		return nil, types.NewProblem(http.StatusNotFound, "machine "+clip(key)+" not found")
 	case 1:
 		return found[0], nil
 	}

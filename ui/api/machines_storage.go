@@ -15,11 +15,11 @@ type acceptStorageIn struct {
 }
 
 func (s *Server) storageRoutes() {
-	route(s, http.MethodPost, "/machines/{id}/accept-storage", 200, auth.Operator, "Say that the faults of a machine's storage are meant", s.acceptStorage)
+	route(s, http.MethodPost, "/machines/{id}/accept-storage", 200, auth.Operator, "Accept a machine's storage faults as intentional", s.acceptStorage)
 }
 
 func (s *Server) acceptStorage(ctx context.Context, in *acceptStorageIn) (*struct{ Body types.Machine }, error) {
-	if err := s.checkLevel("accept a machine's storage"); err != nil {
+	if err := s.checkLevel("accept storage faults"); err != nil {
 		return nil, err
 	}
 	return s.changeMachine(ctx, in.ID, func(id string) fleet.Body { return fleet.AcceptStorage{MachineID: id, Faults: in.Body.Faults} })

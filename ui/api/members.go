@@ -93,11 +93,11 @@ func clusterSummary(st roster.Status) string {
 			upVoters++
 		}
 		if m.ID == st.Leader {
-			leads = m.Name + " leads"
+			leads = m.Name + " is the leader"
 		}
 	}
 	if len(st.Members) == 1 {
-		return "single node: if it is lost, so is all its data"
+		return "single node with no redundancy: losing this node loses all its data"
 	}
 	text := fmt.Sprintf("%d nodes, %d reachable, ", len(st.Members), up)
 	if lagging > 0 {
@@ -107,9 +107,9 @@ func clusterSummary(st roster.Status) string {
 	switch spare := upVoters - (voters/2 + 1); {
 	case st.Leader == "": // the problem says why
 	case spare <= 0:
-		text += ". The cluster cannot afford to lose a voter."
+		text += ". The cluster cannot tolerate the loss of a voter."
 	case spare > 0:
-		text += ". The cluster survives losing " + plain.Count(spare, "voter") + "."
+		text += ". The cluster can tolerate the loss of " + plain.Count(spare, "voter") + "."
 	}
 	return text
 }
@@ -128,7 +128,7 @@ func warnings(m roster.Member) []string {
 		if days := off / (24 * 60 * 60); days >= 2 {
 			amount = fmt.Sprintf("%.0f days", days)
 		}
-		out = append(out, "its clock is "+amount+" "+way)
+		out = append(out, "clock is "+amount+" "+way)
 	}
 	return out
 }
@@ -157,17 +157,17 @@ type memberID struct {
 type handoverIn struct{ Body types.Handover }
 
 func (s *Server) memberRoutes() {
-	route(s, http.MethodGet, "/cluster", 200, auth.Viewer, "Get the cluster as this node sees it", s.getCluster)
-	route(s, http.MethodGet, "/cluster/authority", 200, auth.Anyone, "Get the cluster's certificate authority", s.getAuthority)
+	route(s, http.MethodGet, "/cluster", 200, auth.Viewer, "Get the cluster status as seen by this node", s.getCluster)
+	route(s, http.MethodGet, "/cluster/authority", 200, auth.Anyone, "Get the cluster CA certificate", s.getAuthority)
 	route(s, http.MethodGet, "/cluster/firmware-ca", 200, auth.Viewer, "Get the certificate that firmware must trust for HTTPS boot", s.getFirmwareCA)
 	route(s, http.MethodPost, "/cluster/tokens", 201, auth.Admin, "Create a join token", s.newToken)
-	route(s, http.MethodPost, "/cluster/nodes/{id}/promote", 204, auth.Admin, "Make a node a voter", s.changeMember(Membership.Promote))
-	route(s, http.MethodPost, "/cluster/nodes/{id}/demote", 204, auth.Admin, "Make a node a standby", s.changeMember(Membership.Demote))
+	route(s, http.MethodPost, "/cluster/nodes/{id}/promote", 204, auth.Admin, "Promote a node to voter", s.changeMember(Membership.Promote))
+	route(s, http.MethodPost, "/cluster/nodes/{id}/demote", 204, auth.Admin, "Demote a node to standby", s.changeMember(Membership.Demote))
 	route(s, http.MethodDelete, "/cluster/nodes/{id}", 204, auth.Admin, "Remove a node from the cluster", s.changeMember(Membership.Remove))
 	route(s, http.MethodPost, "/cluster/transfer", 204, auth.Admin, "Transfer leadership", s.transfer)
 	route(s, http.MethodPost, "/cluster/nodes/{id}/renew", 200, auth.Admin, "Renew a node's certificate", s.renewCertificate)
 	// Local, because it makes the node connect to any address.
-	route(s, http.MethodPost, "/cluster/introduce", 204, auth.Local, "Tell another node where this one is", s.introduce)
+	route(s, http.MethodPost, "/cluster/introduce", 204, auth.Local, "Announce this node's address to another node", s.introduce)
 }
 
 // errNoCluster is returned by a server configured without Membership.

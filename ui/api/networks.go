@@ -14,26 +14,26 @@ import (
 )
 
 type getSubnetIn struct {
-	Address string `path:"address" maxLength:"45" doc:"Such as 10.9.0.0"`
+	Address string `path:"address" maxLength:"45" doc:"Network address, such as 10.9.0.0"`
 	Bits    string `path:"bits" maxLength:"15" doc:"The prefix length, such as 24"`
 }
 
 type addSubnetIn struct {
-	DryRun bool `query:"dry_run" doc:"Only say what would change"`
+	DryRun bool `query:"dry_run" doc:"Preview the changes without applying them"`
 	Body   types.NewSubnet
 }
 
 type changeSubnetIn struct {
-	Address string `path:"address" maxLength:"45" doc:"Such as 10.9.0.0"`
+	Address string `path:"address" maxLength:"45" doc:"Network address, such as 10.9.0.0"`
 	Bits    string `path:"bits" maxLength:"15" doc:"The prefix length, such as 24"`
-	DryRun  bool   `query:"dry_run" doc:"Only say what would change"`
+	DryRun  bool   `query:"dry_run" doc:"Preview the changes without applying them"`
 	Body    types.SubnetChange
 }
 
 type removeSubnetIn struct {
-	Address    string `path:"address" maxLength:"45" doc:"Such as 10.9.0.0"`
+	Address    string `path:"address" maxLength:"45" doc:"Network address, such as 10.9.0.0"`
 	Bits       string `path:"bits" maxLength:"15" doc:"The prefix length, such as 24"`
-	DryRun     bool   `query:"dry_run" doc:"Only say what would change"`
+	DryRun     bool   `query:"dry_run" doc:"Preview the changes without applying them"`
 	IfRevision uint64 `query:"if_revision" doc:"Fail with 412 unless the network's settings have this revision"`
 }
 
@@ -44,8 +44,8 @@ func (s *Server) networkRoutes() {
 	route(s, http.MethodGet, "/networks", 200, auth.Viewer, "List the networks of all nodes, with their settings", s.listSubnets)
 	route(s, http.MethodPost, "/networks", 200, auth.Admin, "Add a relayed network", s.addSubnet)
 	route(s, http.MethodGet, one, 200, auth.Viewer, "Get a network's settings", s.getSubnet)
-	route(s, http.MethodPatch, one, 200, auth.Admin, "Set or reset some of a network's settings", s.changeSubnet)
-	route(s, http.MethodDelete, one, 200, auth.Admin, "Remove an added network, or settings that no node uses", s.removeSubnet)
+	route(s, http.MethodPatch, one, 200, auth.Admin, "Update or reset network settings", s.changeSubnet)
+	route(s, http.MethodDelete, one, 200, auth.Admin, "Remove a network added through the API, or unused network settings", s.removeSubnet)
 }
 
 func (s *Server) listSubnets(ctx context.Context, _ *nothing) (*struct{ Body types.SubnetList }, error) {
@@ -73,7 +73,7 @@ func (s *Server) getSubnet(ctx context.Context, in *getSubnetIn) (*struct{ Body 
 func (n *networkNodes) existing(entry fleet.NetworkSettings) (types.Subnet, error) {
 	v := n.view(entry)
 	if len(v.Nodes) == 0 && entry.Revision == 0 {
-		return v, types.NewProblem(http.StatusNotFound, "there is no network "+entry.Network+"; lpmos network list shows all networks")
+		return v, types.NewProblem(http.StatusNotFound, "network "+entry.Network+" not found; see lpmos network list")
 	}
 	return v, nil
 }
@@ -124,7 +124,7 @@ func (s *Server) changeSubnet(ctx context.Context, in *changeSubnetIn) (*subnetR
 			return nil
 		}
 		if len(entry.Via) == 0 {
-			return fieldProblem("via", fmt.Sprintf("network %s comes from a configuration file; change its interface there", subnet))
+			return fieldProblem("via", fmt.Sprintf("network %s is defined in a configuration file; change its interface there", subnet))
 		}
 		entry.Via, err = nodes.resolveVia(change.Via)
 		return err
@@ -135,7 +135,7 @@ func (s *Server) changeSubnet(ctx context.Context, in *changeSubnetIn) (*subnetR
 func (s *Server) checkResets(entry fleet.NetworkSettings, change types.SubnetChange) error {
 	for _, key := range change.Reset {
 		if _, isSet := change.Set[key]; isSet {
-			return fieldProblem("reset", clip(key)+" is both set and reset; choose one")
+			return fieldProblem("reset", clip(key)+" cannot be both set and reset")
 		}
 		if _, isStored := entry.Values[key]; isStored {
 			continue // even if only a newer version knows it
@@ -161,11 +161,11 @@ func (s *Server) removeSubnet(ctx context.Context, in *removeSubnetIn) (*subnetR
 		case in.IfRevision != 0 && in.IfRevision != entry.Revision:
 			return errSubnetChanged(subnet)
 		case len(entry.Via) == 0 && nodes.inFiles[subnet]:
-			return types.NewProblem(http.StatusConflict, fmt.Sprintf("network %s comes from the configuration file of node %s; "+
+			return types.NewProblem(http.StatusConflict, fmt.Sprintf("network %s is defined in the configuration file on node %s; "+
 				"remove it there, or reset its settings to use the file's values", subnet, v.Nodes[0].Name))
 		case len(entry.Via) == 0 && len(v.Nodes) > 0:
 			return types.NewProblem(http.StatusConflict, fmt.Sprintf("network %s was last served by node %s, which is unreachable; "+
-				"reset its settings, or remove the node if it is gone for good", subnet, v.Nodes[0].Name))
+				"reset the network settings, or remove the node if it is permanently offline", subnet, v.Nodes[0].Name))
 		}
 		entry.Via = nil
 		entry.Values = nil
@@ -191,9 +191,9 @@ func parseSubnet(text string) (netip.Prefix, error) {
 	subnet, err := netip.ParsePrefix(strings.TrimSpace(text))
 	switch {
 	case err != nil || !subnet.Addr().Is4():
-		return subnet, fmt.Errorf("%.60q is not an IPv4 network; write it as 10.9.0.0/24", text)
+		return subnet, fmt.Errorf("invalid IPv4 network %.60q; use CIDR notation, such as 10.9.0.0/24", text)
 	case subnet != subnet.Masked():
-		return subnet, fmt.Errorf("%s is a host's address; write the network as %s", subnet, subnet.Masked())
+		return subnet, fmt.Errorf("%s is a host address; use the network address %s", subnet, subnet.Masked())
 	}
 	return subnet, nil
 }

@@ -123,7 +123,7 @@ func (s *Server) normalizeSettings(old fleet.NetworkSettings, next *fleet.Networ
 		name := clip(key)
 		var err error
 		if len(next.Values[key]) > maxSettingLength {
-			err = fmt.Errorf("%s is longer than %d characters", name, maxSettingLength)
+			err = fmt.Errorf("%s exceeds the limit of %d characters", name, maxSettingLength)
 		} else {
 			next.Values[key], err = s.cfg.Networks.Normalize(storedSubnet(next.Network), name, next.Values[key])
 		}
@@ -170,10 +170,10 @@ func (n *networkNodes) checkFit(old, next fleet.NetworkSettings) error {
 		// The file accepts the other keys in every mode, so they only get a warning.
 		switch key {
 		case "relays":
-			return fieldProblem("set.relays", "relays is only for relayed networks in mode dhcp or proxy")
+			return fieldProblem("set.relays", "relays only applies to relayed networks in dhcp or proxy mode")
 		case "range", "lease_time", "permanent_lease_time":
-			return fieldProblem("set."+key, fmt.Sprintf("%s is for mode dhcp only; interface %s of node %s is in mode %s, "+
-				"which only its configuration file can change", key, services[0].Interface, services[0].node.Name, services[0].Mode))
+			return fieldProblem("set."+key, fmt.Sprintf("%s only applies in dhcp mode; interface %s on node %s is in %s mode, "+
+				"which can only be changed in the node's configuration file", key, services[0].Interface, services[0].node.Name, services[0].Mode))
 		}
 	}
 	return nil

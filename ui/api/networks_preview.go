@@ -121,15 +121,15 @@ func leaseEffect(lease types.Lease, before, after map[string]string, overridden 
 	}
 	switch {
 	case after == nil:
-		return types.LeaseEnds, "is not renewed, because the network is no longer served"
+		return types.LeaseEnds, "will not be renewed because the network is no longer served"
 	case isDynamic && leavesRange && after["range"] == "":
-		return types.LeaseEnds, "is not renewed, because the network has no range"
+		return types.LeaseEnds, "will not be renewed because the network has no DHCP range"
 	case isDynamic && leavesRange:
 		return types.LeaseMoves, "gets an address in the new range when it renews"
 	case becomes("router"):
-		return types.LeaseMoves, "loses its address, which becomes the router's"
+		return types.LeaseMoves, "loses its IP address, which will be used by the router"
 	case isDynamic && (becomes("dns") || becomes("relays")):
-		return types.LeaseMoves, "loses its address, which becomes a DNS server's or a relay's"
+		return types.LeaseMoves, "loses its IP address, which will be used by a DNS server or relay"
 	}
 
 	keys := []string{"router", "dns", "ntp", "domain"}
@@ -177,9 +177,9 @@ func changeWarnings(before types.Subnet, r types.SubnetResult) (warnings []strin
 	switch {
 	case after.Mode != "dhcp":
 	case after.Usage == nil && (before.Usage != nil || before.Mode == ""):
-		warn("without a range, only reservations and the addresses in machine records are served; other clients get no response")
+		warn("without a DHCP range, only reservations and the addresses in machine records are served; other clients get no response")
 	case after.Usage != nil && before.Usage == nil && before.Mode == "dhcp":
-		warn("with a range, unknown clients get addresses too; make sure that no other DHCP server serves this network")
+		warn("with a DHCP range, unknown clients also get addresses; make sure that no other DHCP server serves this network")
 	}
 	if subnetSetting(before, "only_listed").Value == "true" && subnetSetting(after, "only_listed").Value == "false" {
 		warn("without only_listed, every unknown machine that netboots on this network boots the LPMOS agent")

@@ -56,13 +56,13 @@ func (n *networkNodes) resolveVia(names []string) ([]string, error) {
 	choices := subnetsOfTargets(targets, func(t relayTarget) bool { return t.iface != "" })
 	advice := "choose from " + clip(strings.Join(choices, ", "))
 	if len(choices) == 0 {
-		advice = "no reachable node has an interface in mode dhcp or proxy, so add one to a configuration file first"
+		advice = "no reachable node has an interface in dhcp or proxy mode; add an interface to a configuration file first"
 	}
 	if len(names) == 0 {
 		if len(choices) == 1 {
 			return choices, nil
 		}
-		return refuse("name the subnet of the interface that the relay forwards to; %s", advice)
+		return refuse("specify the subnet of the interface that the relay forwards to; %s", advice)
 	}
 	var via []string
 	for _, name := range names {
@@ -77,7 +77,7 @@ func (n *networkNodes) resolveVia(names []string) ([]string, error) {
 		case slices.ContainsFunc(n.unreachable, func(u unreachableNode) bool { return u.networks[name] }):
 			via = append(via, name)
 		default:
-			return refuse("%.60q matches no interface in mode dhcp or proxy; %s", name, advice)
+			return refuse("%.60q does not match any interface in dhcp or proxy mode; %s", name, advice)
 		}
 	}
 	return via, nil

@@ -82,7 +82,7 @@ func (n *networkNodes) subnetWarnings(v types.Subnet, shown NetworkService) (war
 		warn("no node serves this network, so its settings have no effect; configure an interface for it, or remove it")
 	}
 	if other, overlaps := n.served.Overlapping(storedSubnet(v.Network)); overlaps && len(v.Via) > 0 {
-		warn("this network overlaps %s, and a node serves only one of the two; remove one", other)
+		warn("this network overlaps %s, and a node can serve only one of them; remove one of the networks", other)
 	}
 	for _, node := range v.Nodes {
 		if node.Problem != "" {
@@ -93,11 +93,11 @@ func (n *networkNodes) subnetWarnings(v types.Subnet, shown NetworkService) (war
 		warn("this relayed network has no router, so its machines cannot reach the node; set router to its gateway")
 	}
 	if v.Usage != nil && v.Usage.Free == 0 {
-		warn("the range is full, so new machines get no address; enlarge it")
+		warn("the DHCP range is full, so new machines cannot get an IP address; expand the range")
 	}
 	for _, setting := range v.Settings {
 		if v.Mode != "" && !slices.Contains(shown.Keys, setting.Key) {
-			warn("%s has no effect on this network in mode %s", setting.Key, v.Mode)
+			warn("%s has no effect on this network in %s mode", setting.Key, v.Mode)
 		}
 	}
 	return warnings

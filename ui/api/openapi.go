@@ -42,17 +42,17 @@ func newDocument() *huma.OpenAPI {
 	return &huma.OpenAPI{
 		OpenAPI: "3.1.0",
 		Info: &huma.Info{Title: "LPMOS", Version: "v1",
-			Description: "Machines, tasks and images of a fleet. Every change is a command that the cluster agrees on; " +
-				"the response says whether it was accepted, and the changes are sent on /api/v1/events and the WebSocket /ws. " +
-				"A request that sends the Lpmos-Revision header of an earlier response as Lpmos-Shown is refused for a machine " +
-				"whose allocation has changed since. " +
-				"Later versions may add fields, enum values and frame types to answers. A request with an unknown field is refused."},
-		Servers:  []*huma.Server{{URL: "/", Description: "The node that serves this document. Any node of the cluster will do"}},
+			Description: "Manage the machines, tasks and images in a fleet. Every change is replicated across the cluster. " +
+				"The response reports whether the change was accepted, and changes are streamed on /api/v1/events and the /ws WebSocket. " +
+				"If you send the Lpmos-Revision header from an earlier response as Lpmos-Shown, the request is rejected for any machine " +
+				"whose allocation changed since that response. " +
+				"Future versions may add fields, enum values and frame types to responses. Requests with unknown fields are rejected."},
+		Servers:  []*huma.Server{{URL: "/", Description: "The node serving this document. You can use any node in the cluster"}},
 		Security: []map[string][]string{{"token": {}}, {"session": {}}},
 		Components: &huma.Components{Schemas: newRegistry(), SecuritySchemes: map[string]*huma.SecurityScheme{
-			"token": {Type: "http", Scheme: "bearer", Description: "The key that lpmos token add prints"},
+			"token": {Type: "http", Scheme: "bearer", Description: "API token created with lpmos token add"},
 			"session": {Type: "apiKey", In: "cookie", Name: "__Host-lpmos",
-				Description: "Set by POST /api/v1/session. Over plain HTTP on loopback the cookie has another name"},
+				Description: "Set by POST /api/v1/session. The cookie has a different name over plain HTTP on loopback"},
 		}},
 		OnAddOperation: []huma.AddOpFunc{describeErrors},
 	}
@@ -66,19 +66,19 @@ func describeErrors(oapi *huma.OpenAPI, op *huma.Operation) {
 			delete(op.Responses, status)
 		}
 	}
-	op.Responses["default"] = &huma.Response{Description: "An RFC 9457 problem",
+	op.Responses["default"] = &huma.Response{Description: "Error details (RFC 9457)",
 		Content: map[string]*huma.MediaType{"application/problem+json": {Schema: schema}}}
 }
 
 // describeNeed documents who may call an operation.
 func describeNeed(op *huma.Operation, need auth.Need) {
-	text := fmt.Sprintf("Needs the role %s.", need)
+	text := fmt.Sprintf("Requires the %s role.", need)
 	switch need {
 	case auth.Anyone:
 		// Optional rather than none, or generated clients would ask who they are without their credentials.
 		text, op.Security = "No sign-in required.", []map[string][]string{{"token": {}}, {"session": {}}, {}}
 	case auth.Local:
-		text, op.Security = "Only on the node's local socket.", []map[string][]string{}
+		text, op.Security = "Only available on the node's local socket.", []map[string][]string{}
 	}
 	op.Description = strings.TrimSpace(op.Description + " " + text)
 }
@@ -91,13 +91,13 @@ func describeEvents(doc *huma.OpenAPI) {
 	op := &huma.Operation{
 		OperationID: "get-events", Method: http.MethodGet, Path: "/api/v1/events", Tags: []string{"events"},
 		Summary: "Stream changes as server-sent events",
-		Description: "The frames of the WebSocket /ws: hello, a snapshot, then changes. " +
-			"A client that resumes gets the changes that it missed instead of the snapshot, if the node still has them.",
+		Description: "Sends the same frames as the /ws WebSocket: hello, a snapshot, then changes. " +
+			"A resuming client receives the missed changes instead of a snapshot, if the node still has them.",
 		Parameters: []*huma.Param{
 			{Name: "since", In: "query", Description: "Resume after this index", Schema: &huma.Schema{Type: huma.TypeInteger}},
-			{Name: "Last-Event-ID", In: "header", Description: "Resume after the event with this id; overrides since", Schema: &huma.Schema{Type: huma.TypeString}},
+			{Name: "Last-Event-ID", In: "header", Description: "Resume after this event ID. Overrides since", Schema: &huma.Schema{Type: huma.TypeString}},
 		},
-		Responses: map[string]*huma.Response{"200": {Description: "An endless stream. The schema describes the JSON in the data field of each event",
+		Responses: map[string]*huma.Response{"200": {Description: "A continuous event stream. The schema describes the JSON in the data field of each event",
 			Content: map[string]*huma.MediaType{"text/event-stream": {Schema: frames}}}},
 	}
 	describeNeed(op, auth.Viewer)
@@ -140,7 +140,7 @@ func publish(doc huma.OpenAPI) ([]byte, error) {
 		}
 	}
 	for released, name := range renamedSchemas {
-		schemas.Map()[released] = &huma.Schema{Ref: "#/components/schemas/" + name, Deprecated: true, Description: "The former name of " + name}
+		schemas.Map()[released] = &huma.Schema{Ref: "#/components/schemas/" + name, Deprecated: true, Description: "Deprecated alias for " + name}
 	}
 	b, err := json.MarshalIndent(&doc, "", "  ")
 	return append(b, '\n'), err

@@ -56,7 +56,7 @@ func sharedSettings(all []fleet.Settings) (shared fleet.Settings, differing []st
 // completeFromOwnSettings is completeInstall for a request with own_settings.
 func (s *Server) completeFromOwnSettings(spec *fleet.Spec, m *fleet.Machine, without []string) error {
 	if m == nil {
-		return fieldProblem("own_settings", "this machine has not been seen or added yet, so it has no settings; leave out own_settings")
+		return fieldProblem("own_settings", "this machine is not registered yet, so it has no saved settings; omit own_settings")
 	}
 	err := cmp.Or(spec.CheckWithout(without), s.chooseImage(spec, m))
 	if err != nil {

@@ -25,7 +25,7 @@ func (s *Server) peopleRoutes() {
 	route(s, http.MethodPatch, "/users/{id}", 200, auth.Admin, "Change a user's role or password, or disable or enable the user", s.changeUser)
 	route(s, http.MethodDelete, "/users/{id}", 204, auth.Admin, "Delete a user", s.deleteUser)
 	route(s, http.MethodGet, "/sessions", 200, auth.Admin, "List sessions", s.listSessions)
-	route(s, http.MethodDelete, "/sessions/{id}", 204, auth.Admin, "End a session, on every node at once", s.endSession)
+	route(s, http.MethodDelete, "/sessions/{id}", 204, auth.Admin, "Revoke a session immediately on all nodes", s.endSession)
 	route(s, http.MethodGet, "/tokens", 200, auth.Admin, "List API tokens", s.listTokens)
 	route(s, http.MethodPost, "/tokens", 201, auth.Admin, "Create an API token", s.createToken)
 	route(s, http.MethodDelete, "/tokens/{id}", 204, auth.Admin, "Revoke an API token", s.deleteToken)
@@ -77,7 +77,7 @@ func (s *Server) userNamed(word string) (u *people.User, err error) {
 		}
 	})
 	if u == nil {
-		return nil, types.NewProblem(http.StatusNotFound, "there is no user "+clip(word))
+		return nil, types.NewProblem(http.StatusNotFound, "user "+clip(word)+" not found")
 	}
 	return u, nil
 }
@@ -85,7 +85,7 @@ func (s *Server) userNamed(word string) (u *people.User, err error) {
 func (s *Server) showUser(result any) (*userOut, error) {
 	u, ok := result.(*people.User)
 	if !ok {
-		return nil, fmt.Errorf("the cluster answered with %T for a user", result)
+		return nil, fmt.Errorf("unexpected result type %T for a user", result)
 	}
 	var out userOut
 	s.cfg.Cluster.View(func(st *fleet.State) { out.Body = s.viewUser(st, u) })
@@ -97,7 +97,7 @@ func noToken(ctx context.Context, what string) error {
 	if auth.CallerOf(ctx).Token == "" {
 		return nil
 	}
-	return types.NewProblem(http.StatusForbidden, "a token cannot "+what+"; sign in")
+	return types.NewProblem(http.StatusForbidden, "an API token cannot "+what+"; sign in as a user instead")
 }
 
 func (s *Server) createUser(ctx context.Context, in *struct{ Body types.NewUser }) (*userOut, error) {
@@ -148,7 +148,7 @@ func (s *Server) changeUser(ctx context.Context, in *struct {
 		c.PasswordHash = &phc
 	}
 	if c.Role == nil && c.Disabled == nil && c.PasswordHash == nil {
-		return nil, fieldProblem("", "nothing to change: give role, disabled or password")
+		return nil, fieldProblem("", "nothing to change; specify role, disabled or password")
 	}
 	out, err := s.cfg.Cluster.Propose(ctx, c)
 	if err != nil {
@@ -189,7 +189,7 @@ func (s *Server) endSession(ctx context.Context, in *userID) (*nothing, error) {
 		}
 	})
 	if !known {
-		return nil, types.NewProblem(http.StatusNotFound, "there is no session "+clip(in.ID))
+		return nil, types.NewProblem(http.StatusNotFound, "session "+clip(in.ID)+" not found")
 	}
 	_, err := s.cfg.Cluster.Propose(ctx, fleet.EndSession{ID: in.ID, By: who(ctx)})
 	return nil, err
@@ -218,7 +218,7 @@ func (s *Server) createToken(ctx context.Context, in *struct{ Body types.NewAPIT
 		return nil, err
 	}
 	if !printable(in.Body.Name, 64) {
-		return nil, fieldProblem("name", "a token's name must be printable and at most 64 bytes long")
+		return nil, fieldProblem("name", "the token name must be printable and at most 64 bytes long")
 	}
 	life := auth.TokenLife
 	if in.Body.Days > 0 {
@@ -232,7 +232,7 @@ func (s *Server) createToken(ctx context.Context, in *struct{ Body types.NewAPIT
 	}
 	t, ok := out.(*people.APIToken)
 	if !ok {
-		return nil, fmt.Errorf("the cluster answered with %T for an API token", out)
+		return nil, fmt.Errorf("unexpected result type %T for an API token", out)
 	}
 	made := types.CreatedAPIToken{Key: key}
 	s.cfg.Cluster.View(func(st *fleet.State) { made.APIToken = s.viewToken(st, t) })
@@ -253,7 +253,7 @@ func (s *Server) deleteToken(ctx context.Context, in *userID) (*nothing, error) 
 	id := in.ID
 	if !exact && len(named) > 0 {
 		if id = named[0]; len(named) > 1 { // old data may have duplicate names
-			return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("there are %d tokens named %s: %s; choose one by its ID", len(named), clip(in.ID), strings.Join(named, ", ")))
+			return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%d tokens are named %s: %s; specify the token ID", len(named), clip(in.ID), strings.Join(named, ", ")))
 		}
 	}
 	_, err := s.cfg.Cluster.Propose(ctx, fleet.DeleteAPIToken{ID: id, By: who(ctx)})

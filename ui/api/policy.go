@@ -13,7 +13,7 @@ import (
 type policyOut struct{ Body types.ErasePolicy }
 
 type policyIn struct {
-	IfChangedAt string `query:"if_changed_at" maxLength:"64" doc:"The changed_at of the policy as it was read, or never if it had none. The answer is 412 if the policy has been changed since"`
+	IfChangedAt string `query:"if_changed_at" maxLength:"64" doc:"The policy's changed_at value when you read it, or never if it had none. Returns 412 if the policy changed since then"`
 	Body        types.PolicyRequest
 }
 
@@ -27,7 +27,7 @@ func (in *policyIn) seen() (*time.Time, error) {
 	}
 	at, err := time.Parse(time.RFC3339, in.IfChangedAt)
 	if err != nil {
-		return nil, types.NewProblem(http.StatusBadRequest, "if_changed_at has to be the policy's changed_at, or never")
+		return nil, types.NewProblem(http.StatusBadRequest, "if_changed_at must be the policy's changed_at value or \"never\"")
 	}
 	return &at, nil
 }
@@ -35,8 +35,8 @@ func (in *policyIn) seen() (*time.Time, error) {
 func (s *Server) policyRoutes() {
 	route(s, http.MethodPost, "/machines/{id}/protect", 200, auth.Operator, "Protect a machine from installs and removal", s.protect(true))
 	route(s, http.MethodPost, "/machines/{id}/unprotect", 200, auth.Admin, "Unprotect a machine", s.protect(false))
-	route(s, http.MethodPost, "/machines/{id}/release", 200, auth.Operator, "Let a held machine netboot again", s.releaseMachine)
-	route(s, http.MethodPost, "/tasks/{id}/release", 200, auth.Operator, "Let a task's held machine netboot again", s.releaseTask)
+	route(s, http.MethodPost, "/machines/{id}/release", 200, auth.Operator, "Release the network boot hold on a machine", s.releaseMachine)
+	route(s, http.MethodPost, "/tasks/{id}/release", 200, auth.Operator, "Release the network boot hold on a task's machine", s.releaseTask)
 	route(s, http.MethodGet, "/policy", 200, auth.Viewer, "Get the approval policy", s.getPolicy)
 	route(s, http.MethodPut, "/policy", 200, auth.Admin, "Change the approval policy", s.putPolicy)
 }
@@ -126,7 +126,7 @@ func (s *Server) changedConfirmShutdowns(asked string) (*bool, error) {
 	if asked == "" || asked == confirmShutdownsOf(p) {
 		return nil, nil
 	}
-	return new(asked == ConfirmAlways), s.checkLevel("have programs confirm shutdowns")
+	return new(asked == ConfirmAlways), s.checkLevel("require scripts to confirm shutdowns")
 }
 
 // The values of Concerns.
@@ -147,7 +147,7 @@ func (s *Server) changedConcerns(asked string) (refuse *bool, err error) {
 	if asked == "" || asked == concernsOf(s.currentPolicy()) {
 		return nil, nil
 	}
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "refuse installs that raise a concern") })
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.LevelPlans, "block installs that are likely to fail") })
 	return new(asked == ConcernsRefuse), err
 }
 

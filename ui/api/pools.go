@@ -28,15 +28,15 @@ type poolIn[T any] struct {
 type poolOut struct{ Body types.MachinePool }
 
 func (s *Server) poolRoutes() {
-	route(s, http.MethodGet, "/pools", 200, auth.Viewer, "List the pools of machines", s.listPools)
+	route(s, http.MethodGet, "/pools", 200, auth.Viewer, "List pools", s.listPools)
 	route(s, http.MethodGet, "/pools/{name}", 200, auth.Viewer, "Get a pool with its machines", s.getPool)
-	route(s, http.MethodPut, "/pools/{name}", 200, auth.Admin, "Add or replace a pool; this approves nothing", s.putPool)
+	route(s, http.MethodPut, "/pools/{name}", 200, auth.Admin, "Add or replace a pool (does not approve its disks)", s.putPool)
 	route(s, http.MethodDelete, "/pools/{name}", 204, auth.Admin, "Delete a pool", s.deletePool)
-	route(s, http.MethodGet, "/pools/{name}/review", 200, auth.Admin, "Review the disks that wait for a pool's approval; has_data marks the machines that are erased at once", s.reviewPool)
-	route(s, http.MethodPost, "/pools/{name}/approve", 200, auth.Admin, "Approve that a pool and its holders erase those disks", s.approvePool)
-	route(s, http.MethodPost, "/pools/{name}/allocate", 200, auth.Holder, "Take machines from a pool, all or none", s.allocate)
-	route(s, http.MethodPost, "/machines/{id}/extend", 200, auth.Holder, "Keep a machine until another time", s.extendAllocation)
-	route(s, http.MethodPost, "/machines/{id}/return", 200, auth.Holder, "Hand a machine back to its pool, which shuts it down and erases it", s.returnMachine)
+	route(s, http.MethodGet, "/pools/{name}/review", 200, auth.Admin, "Review a pool's unapproved disks; has_data marks machines that are erased immediately on approval", s.reviewPool)
+	route(s, http.MethodPost, "/pools/{name}/approve", 200, auth.Admin, "Allow a pool and its holders to erase the reviewed disks", s.approvePool)
+	route(s, http.MethodPost, "/pools/{name}/allocate", 200, auth.Holder, "Allocate machines from a pool (all or nothing)", s.allocate)
+	route(s, http.MethodPost, "/machines/{id}/extend", 200, auth.Holder, "Change when an allocation expires", s.extendAllocation)
+	route(s, http.MethodPost, "/machines/{id}/return", 200, auth.Holder, "Return a machine to its pool to be shut down and erased", s.returnMachine)
 	s.poolClientRoutes()
 }
 
@@ -104,7 +104,7 @@ func (s *Server) putPool(ctx context.Context, in *poolIn[types.PoolChange]) (_ *
 // poolOf returns a pool as it would be stored.
 func poolOf(st *fleet.State, name string, c types.PoolChange) (p fleet.MachinePool, err error) {
 	if c.LongestHours < 0 || c.LongestHours > int(fleet.MaxAllocation.Hours()) {
-		return p, fieldProblem("longest_hours", "the longest time of a pool is between one hour and ten years")
+		return p, fieldProblem("longest_hours", "the maximum allocation time must be between 1 hour and 10 years")
 	}
 	p = fleet.MachinePool{Name: name, Erase: cmp.Or(c.Erase, wire.EraseClear), Longest: time.Duration(c.LongestHours) * time.Hour}
 	p.Machines, err = memberIDs(st, name, c.Machines)
@@ -175,7 +175,7 @@ func (s *Server) memberRow(st *fleet.State, m *fleet.Machine, t *fleet.Task) typ
 		row.Warnings = append(row.Warnings, view.HolderWarnings(m, s.cfg.Now())...)
 	}
 	if !m.HasBMC() {
-		row.Warnings = append(row.Warnings, "it has no BMC, so somebody has to restart it each time that it is returned")
+		row.Warnings = append(row.Warnings, "no BMC is configured, so the machine must be rebooted manually each time it is returned")
 	}
 	if doubt := view.UnverifiedText(m); doubt != "" {
 		row.Warnings = append(row.Warnings, doubt)

@@ -80,11 +80,11 @@ func (s *Server) allocation(pool string, req types.AllocationRequest) (fleet.All
 	purpose := strings.TrimSpace(req.Purpose)
 	switch {
 	case purpose == "" || strings.ContainsFunc(purpose, unicode.IsControl):
-		return fleet.Allocate{}, fieldProblem("purpose", "say in one line what the machines are for")
+		return fleet.Allocate{}, fieldProblem("purpose", "purpose is required and must be a single line")
 	case !printable(req.Group, 256):
-		return fleet.Allocate{}, fieldProblem("group", "a group's name is one line of at most 256 bytes")
+		return fleet.Allocate{}, fieldProblem("group", "the group name must be a single line of at most 256 bytes")
 	case req.Install != nil && req.Install.Settings.OnlyErases():
-		return fleet.Allocate{}, fieldProblem("install", "the machines of a pool are erased already; give the settings of an install")
+		return fleet.Allocate{}, fieldProblem("install", "pool machines are already erased; specify install settings instead")
 	}
 	key := sha256.Sum256([]byte(cmp.Or(req.Key, purpose+"\n"+strings.Join(strings.Fields(req.Select), " "))))
 	until, err := s.endOf(req.AllocationEnd)
@@ -161,9 +161,9 @@ func (s *Server) explainShortage(pool string, req types.AllocationRequest, wante
 	if err != nil || free >= wanted {
 		return refusal // others have been at work meanwhile
 	}
-	parts := []string{fmt.Sprintf("nothing was allocated: pool %s has %s for you, and you need %d", pool, plain.Count(free, "free machine"), wanted)}
+	parts := []string{fmt.Sprintf("nothing was allocated: pool %s has %s for this request, but you need %d", pool, plain.Count(free, "free machine"), wanted)}
 	if len(o.matching) < len(o.pool.Machines) {
-		parts = append(parts, fmt.Sprintf("the filter matches %d of its %d", len(o.matching), len(o.pool.Machines)))
+		parts = append(parts, fmt.Sprintf("the filter matches %d of %d machines", len(o.matching), len(o.pool.Machines)))
 	}
 	return types.NewProblem(http.StatusConflict, strings.Join(append(parts, o.outlook(s.cfg.Now())...), "; "))
 }
@@ -185,7 +185,7 @@ func (o offer) outlook(now time.Time) (phrases []string) {
 		phrases = append(phrases, someOf(names[why])+": "+why)
 	}
 	if len(reasons) > most {
-		phrases = append(phrases, "lpmos pool show "+o.pool.Name+" has the rest")
+		phrases = append(phrases, "see lpmos pool show "+o.pool.Name+" for the rest")
 	}
 	return phrases
 }
@@ -205,11 +205,11 @@ func whyTaken(m types.PoolMachine, now time.Time) string {
 	a := m.Held()
 	switch {
 	case a != nil && a.Until.After(now):
-		return fmt.Sprintf("held by %s, due back in %s", a.Holder, plain.Roughly(a.Until.Sub(now)))
+		return fmt.Sprintf("allocated to %s, expires in %s", a.Holder, plain.Roughly(a.Until.Sub(now)))
 	case a != nil:
-		return fmt.Sprintf("held by %s, with no end", a.Holder)
+		return fmt.Sprintf("allocated to %s with no expiry", a.Holder)
 	case m.State == types.MemberReturning:
-		return cmp.Or(m.Problem, "being erased, and free after that")
+		return cmp.Or(m.Problem, "available after the erase finishes")
 	}
 	return m.Problem
 }

@@ -34,8 +34,8 @@ func (s *Server) checkAllocation(ctx context.Context, in *poolIn[types.Allocatio
 		return nil, err
 	}
 	if len(members) < req.Count {
-		return nil, fieldProblem("select", fmt.Sprintf("%d of the %d machines in pool %s match, and you need %d; "+
-			"lpmos pool show %[3]s lists them", len(members), len(pool.Machines), pool.Name, req.Count))
+		return nil, fieldProblem("select", fmt.Sprintf("%d of the %d machines in pool %s match, but you need %d; "+
+			"see lpmos pool show %[3]s", len(members), len(pool.Machines), pool.Name, req.Count))
 	}
 	out := &struct{ Body types.AllocationChecked }{}
 	for _, m := range members {
@@ -98,7 +98,7 @@ func (s *Server) checkInstallOn(d *batchDraft, req types.AllocationCheck, member
 			return nil
 		}
 	}
-	return fieldProblem("install", fmt.Sprintf("these settings fit %d of the %d matching machines: %v",
+	return fieldProblem("install", fmt.Sprintf("these settings work on %d of the %d matching machines: %v",
 		fitting, len(members), firstErr))
 }
 
@@ -112,7 +112,7 @@ func (d *batchDraft) checkFit(m *fleet.Machine, files firstBootCheck) error {
 	image := d.state.Image(spec.Image)
 	switch {
 	case image == nil:
-		return fmt.Errorf("image %s has only just been imported; try again", spec.Image)
+		return fmt.Errorf("image %s was just imported; try again", spec.Image)
 	case m.Inventory == nil:
 		return fmt.Errorf("machine %s has not reported its hardware yet", m.Name)
 	}

@@ -15,7 +15,7 @@ import (
 
 // machineIn is a request with a body about one machine.
 type machineIn[T any] struct {
-	ID   string `path:"id" maxLength:"256" doc:"An ID, name, MAC or serial"`
+	ID   string `path:"id" maxLength:"256" doc:"Machine ID, name, MAC or serial"`
 	Body T
 }
 
@@ -53,14 +53,14 @@ func (s *Server) endOf(end types.AllocationEnd) (time.Time, error) {
 	case end.Seconds == 0:
 		return end.Until, nil
 	case !end.Until.IsZero():
-		return time.Time{}, fieldProblem("until", "give either until or seconds, not both")
+		return time.Time{}, fieldProblem("until", "specify either until or seconds, not both")
 	}
 	return s.cfg.Now().Add(time.Duration(end.Seconds) * time.Second), nil
 }
 
 type extendIn struct {
-	ID        string `path:"id" maxLength:"256" doc:"An ID, name, MAC or serial"`
-	OnlyLater bool   `query:"only_later" doc:"Respond with 412 if the given time would shorten the allocation"`
+	ID        string `path:"id" maxLength:"256" doc:"Machine ID, name, MAC or serial"`
+	OnlyLater bool   `query:"only_later" doc:"Return 412 if the new expiry would shorten the allocation"`
 	Body      types.AllocationEnd
 }
 
@@ -80,8 +80,8 @@ func checkRelease(m *fleet.Machine) error {
 	if m.Allocation() == nil || m.Held != nil || m.Hung != nil {
 		return nil
 	}
-	return types.NewProblem(http.StatusConflict, fmt.Sprintf("release only unblocks netbooting, and machine %s is not blocked; "+
-		"to end the allocation of %s and erase it: lpmos machine return %[1]s", m.Name, m.Allocation().Holder))
+	return types.NewProblem(http.StatusConflict, fmt.Sprintf("release only clears a network boot hold, and machine %s is not on hold; "+
+		"to end its allocation to %s and erase the machine, run lpmos machine return %[1]s", m.Name, m.Allocation().Holder))
 }
 
 // inServiceWarnings says if an edit lets the erase of a return start.

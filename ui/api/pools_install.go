@@ -58,7 +58,7 @@ func (s *Server) installAllocated(ctx context.Context, install types.AllocationI
 	untouched, batches := s.workOn(held)
 	out.Batches = batches
 	if len(untouched) > 0 {
-		out.Problem = s.problem(cmp.Or[error](err, types.NewProblem(http.StatusConflict, "the machines keep changing; try again"))).Detail
+		out.Problem = s.problem(cmp.Or[error](err, types.NewProblem(http.StatusConflict, "the machines changed repeatedly while the install was being planned; try again"))).Detail
 	}
 }
 

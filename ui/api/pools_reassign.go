@@ -13,7 +13,7 @@ import (
 
 func (s *Server) reassignRoutes() {
 	route(s, http.MethodPost, "/machines/{id}/reassign", 200, auth.Admin,
-		"Give a machine of a pool to a holder without erasing it; its disks and logins pass on unchanged", s.reassignMachine)
+		"Reassign a pool machine without erasing it; the new holder gets its existing data and logins", s.reassignMachine)
 }
 
 func (s *Server) reassignMachine(ctx context.Context, in *machineIn[types.Reassignment]) (*struct{ Body types.Machine }, error) {
@@ -33,7 +33,7 @@ func (s *Server) reassignMachine(ctx context.Context, in *machineIn[types.Reassi
 
 func (s *Server) holderNamed(user, group string) (holder fleet.Holder, err error) {
 	if (user == "") == (group == "") {
-		return holder, fieldProblem("user", "name either the user or the group that gets the machine")
+		return holder, fieldProblem("user", "specify either a user or a group as the new holder")
 	}
 	if group != "" {
 		return fleet.Holder{Name: group}, nil
@@ -44,7 +44,7 @@ func (s *Server) holderNamed(user, group string) (holder fleet.Holder, err error
 		}
 	})
 	if holder.UserID == "" {
-		return holder, fieldProblem("user", fmt.Sprintf("there is no user %.64q; for an API token, give its name as the group", user))
+		return holder, fieldProblem("user", fmt.Sprintf("user %.64q not found; for an API token, specify the token name as the group", user))
 	}
 	return holder, nil
 }

@@ -42,8 +42,8 @@ func (s *Server) siteWarnings(machines []*fleet.Machine) (warnings []string) {
 	isDisconnected := s.disconnectedCheck()
 	for _, m := range machines {
 		if isDisconnected(m) {
-			warnings = append(warnings, fmt.Sprintf("machine %s is at a site that is disconnected (region %s): its power, "+
-				"console and installs do not work until that site is connected again", m.Name, m.RegionID))
+			warnings = append(warnings, fmt.Sprintf("machine %s is at a disconnected site (region %s): power control, "+
+				"console and installs are unavailable until the site reconnects", m.Name, m.RegionID))
 		}
 	}
 	return warnings

@@ -12,7 +12,7 @@ import (
 // poolClientRoutes are for programs that manage allocations, such as the Terraform provider.
 func (s *Server) poolClientRoutes() {
 	route(s, http.MethodPost, "/pools/{name}/check", 200, auth.Holder,
-		"Check an allocation request as if all of the pool's machines were free; this changes nothing", s.checkAllocation)
+		"Validate an allocation request as if all machines in the pool were free (makes no changes)", s.checkAllocation)
 	route(s, http.MethodPost, "/machines/{id}/complete-allocation", 200, auth.Holder,
 		"Protect an allocation from takeover", s.completeAllocation)
 }
@@ -52,5 +52,5 @@ func checkNotTakenOver(cmd fleet.Allocate, m types.Machine) error {
 		return nil
 	}
 	return types.NewProblem(http.StatusPreconditionFailed,
-		"another request has just taken over machine "+m.Name+"; give each configuration its own machine names")
+		"another request just took over machine "+m.Name+"; use different machine names in each configuration")
 }

@@ -44,11 +44,11 @@ type bmcNetworkIn struct {
 }
 
 func (s *Server) powerRoutes() {
-	route(s, http.MethodPost, "/machines/{id}/power", 200, auth.Holder, "Switch or check a machine's power; the outcome follows in its power field", s.askPower)
+	route(s, http.MethodPost, "/machines/{id}/power", 200, auth.Holder, "Change or check a machine's power state; the result appears later in its power field", s.askPower)
 	route(s, http.MethodGet, "/machines/{id}/bmc", 200, auth.Admin, "Get a machine's BMC settings", s.getBMC)
-	route(s, http.MethodPut, "/machines/{id}/bmc", 200, auth.Admin, "Change a machine's BMC settings, and try them", s.putBMC)
-	route(s, http.MethodDelete, "/machines/{id}/bmc", 204, auth.Admin, "Forget a machine's BMC", s.deleteBMC)
-	route(s, http.MethodGet, "/bmc-networks", 200, auth.Admin, "List the networks in which BMCs may be contacted", s.listBMCNetworks)
+	route(s, http.MethodPut, "/machines/{id}/bmc", 200, auth.Admin, "Update and test a machine's BMC settings", s.putBMC)
+	route(s, http.MethodDelete, "/machines/{id}/bmc", 204, auth.Admin, "Delete a machine's BMC settings", s.deleteBMC)
+	route(s, http.MethodGet, "/bmc-networks", 200, auth.Admin, "List the allowed BMC networks", s.listBMCNetworks)
 	route(s, http.MethodPut, "/bmc-networks", 200, auth.Admin, "Add or change a BMC network", s.putBMCNetwork)
 	route(s, http.MethodDelete, "/bmc-networks", 204, auth.Admin, "Delete a BMC network", s.deleteBMCNetwork)
 }
@@ -137,7 +137,7 @@ func (s *Server) checkBMCAddress(field string, address *string) error {
 	}
 	var err error
 	driver := s.cfg.BMCs.DriverOf(*address)
-	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(driver.Level, "switch a machine by "+driver.Name) })
+	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(driver.Level, "control power through "+driver.Name) })
 	return err
 }
 
@@ -147,7 +147,7 @@ func (s *Server) seal(password *string) (*people.Secret, error) {
 	case password == nil || *password == "":
 		return (*people.Secret)(password), nil
 	case s.cfg.BMCs == nil:
-		return nil, types.NewProblem(http.StatusNotFound, "this node controls no BMCs")
+		return nil, types.NewProblem(http.StatusNotFound, "BMC control is not available on this node")
 	}
 	return new(s.cfg.BMCs.Seal(*password)), nil
 }
@@ -156,16 +156,16 @@ func (s *Server) seal(password *string) (*people.Secret, error) {
 func (s *Server) checkClaimedBMC(m *fleet.Machine, shown string) (err error) {
 	addr, err := netip.ParseAddr(m.ClaimedBMC())
 	if err != nil {
-		return types.NewProblem(http.StatusConflict, "machine "+m.Name+" has reported no BMC address; set one: lpmos machine bmc "+m.Name+" ADDRESS")
+		return types.NewProblem(http.StatusConflict, "machine "+m.Name+" did not report a BMC address; set it with lpmos machine bmc "+m.Name+" ADDRESS")
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) {
 		switch {
 		case addr.String() != shown:
-			err = types.NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, which is not the address that you confirmed; check it and confirm again")
+			err = types.NewProblem(http.StatusConflict, "machine "+m.Name+" reports BMC address "+addr.String()+", which is not the address you confirmed; check the address and confirm again")
 		case addr.String() == m.AgentIP || st.MachineByAddress(addr.String()) != nil:
-			err = types.NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, but that is a machine's own address; do not confirm it")
+			err = types.NewProblem(http.StatusConflict, "machine "+m.Name+" reports BMC address "+addr.String()+", but that address belongs to a machine, not a BMC; do not confirm it")
 		case st.BMCNetworkOf(addr) == nil:
-			err = types.NewProblem(http.StatusConflict, "machine "+m.Name+" names "+addr.String()+" as its BMC, which is in no BMC network; add one first: lpmos bmc-network add")
+			err = types.NewProblem(http.StatusConflict, "machine "+m.Name+" reports BMC address "+addr.String()+", which is not in any BMC network; add the network first with lpmos bmc-network add")
 		}
 	})
 	return err
@@ -223,7 +223,7 @@ func parseBMCNetwork(text string) (netip.Prefix, error) {
 	}
 	network, err := netip.ParsePrefix(text)
 	if err != nil {
-		return network, fieldProblem("network", "write the network as 10.0.9.0/24")
+		return network, fieldProblem("network", "invalid network; use CIDR notation, such as 10.0.9.0/24")
 	}
 	return network.Masked(), nil
 }

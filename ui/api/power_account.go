@@ -14,18 +14,18 @@ const actionCreateAccount = "create_bmc_account"
 // accountStep approves an account on the BMC at the address that the admin was shown.
 func (s *Server) accountStep(a types.MachinesAction, m *fleet.Machine) step {
 	if m.BMCWorks() {
-		return step{nothing: "its BMC has a login that works; to replace it, first run: lpmos machine bmc " + m.Name + " --delete"}
+		return step{nothing: "the BMC already has working credentials; to replace them, first run lpmos machine bmc " + m.Name + " --delete"}
 	}
 	shown := a.BMCs[m.ID]
 	if err := s.checkClaimedBMC(m, shown); err != nil {
 		return step{refusal: err}
 	}
 	if p := s.Presenter(); m.RunsAgent() && p.Now.Sub(p.LastHeard(m)) > view.Silence {
-		return step{refusal: types.NewProblem(http.StatusConflict, "the agent of machine "+m.Name+" is not responding; let the machine boot from the network, and try again")}
+		return step{refusal: types.NewProblem(http.StatusConflict, "the agent on machine "+m.Name+" is not responding; boot the machine from the network and try again")}
 	}
 	var err error
 	s.cfg.Cluster.View(func(st *fleet.State) {
-		err = st.CheckLevel(fleet.LevelConsent, "create accounts on BMCs")
+		err = st.CheckLevel(fleet.LevelConsent, "create BMC accounts")
 		if err == nil {
 			err = st.CheckBMCAccount(m, shown)
 		}

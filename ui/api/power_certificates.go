@@ -43,10 +43,10 @@ func (owners pinOwners) swappedWith(m *fleet.Machine, seen string) *fleet.Machin
 // trustStep works out trust_certificates for one machine.
 func trustStep(a types.MachinesAction, m *fleet.Machine, owners pinOwners) step {
 	shown, wasShown := a.Certificates[m.ID]
-	changedSince := step{refusal: types.NewProblem(http.StatusConflict, "the BMC of machine "+m.Name+" no longer has the address and certificates that you confirmed; look at it again")}
+	changedSince := step{refusal: types.NewProblem(http.StatusConflict, "the BMC address or certificate for machine "+m.Name+" changed since you confirmed it; review it again")}
 	switch {
 	case m.Power.Problem.Is(fleet.ProblemIdentity):
-		return step{leftOut: "its BMC may be another machine's, which is settled for one machine at a time: lpmos machine bmc " + m.Name}
+		return step{leftOut: "the BMC may belong to another machine; check it individually with lpmos machine bmc " + m.Name}
 	case !m.HasNewCertificate() && wasShown && m.Power.Pin != shown.SeenPin:
 		return changedSince
 	case !m.HasNewCertificate():
@@ -54,13 +54,13 @@ func trustStep(a types.MachinesAction, m *fleet.Machine, owners pinOwners) step 
 	}
 	change := types.CertificateChange{Address: m.BMC, Pin: m.Power.Pin, SeenPin: m.Power.Problem.Seen}
 	if other := owners.swappedWith(m, change.SeenPin); other != nil {
-		return step{leftOut: "its address answers with the certificate of " + other.Name + ", so BMCs may have swapped addresses; check with: lpmos machine bmc " + m.Name}
+		return step{leftOut: "the BMC presents the certificate trusted for " + other.Name + ", so the BMCs may have swapped IP addresses; check with lpmos machine bmc " + m.Name}
 	}
 	switch {
 	case wasShown && shown != change:
 		return changedSince
 	case !wasShown && !a.DryRun:
-		return step{leftOut: "its certificate was not shown"}
+		return step{leftOut: "the BMC certificate was not included in the preview"}
 	}
 	return step{command: fleet.PutBMC{MachineID: m.ID, Pin: &change.SeenPin}, certificate: &change}
 }

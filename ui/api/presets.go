@@ -68,12 +68,12 @@ func noPreset(st *fleet.State, name string) string {
 	for _, p := range st.Presets() {
 		have = append(have, p.Name)
 	}
-	return "there is no preset " + clip(name) + "; there are: " + cmp.Or(strings.Join(have, ", "), "none")
+	return "preset " + clip(name) + " not found; available presets: " + cmp.Or(strings.Join(have, ", "), "none")
 }
 
 func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error) {
 	if in.Body.Name != "" && in.Body.Name != in.Name {
-		return nil, fieldProblem("name", "the body names preset "+clip(in.Body.Name)+" and the path names "+in.Name+"; leave the name out of the body")
+		return nil, fieldProblem("name", "the preset name is "+clip(in.Body.Name)+" in the body but "+in.Name+" in the path; omit the name from the body")
 	}
 	set, err := s.checkSettings(in.Body.Settings)
 	if err == nil && set.Image != "" {
@@ -83,7 +83,7 @@ func (s *Server) putPreset(ctx context.Context, in *presetIn) (*presetOut, error
 		return nil, s.inSettings("body.", err)
 	}
 	if reflect.ValueOf(set).IsZero() { // it would blank an existing one
-		return nil, types.NewProblem(http.StatusBadRequest, "preset "+in.Name+" would be empty: give all of its settings, such as an image or SSH keys")
+		return nil, types.NewProblem(http.StatusBadRequest, "preset "+in.Name+" would be empty; specify all of its settings, such as an image or SSH keys")
 	}
 	if _, err := s.cfg.Cluster.Propose(ctx, fleet.PutPreset{Preset: fleet.Preset{Name: in.Name, Default: in.Body.Default, Settings: set}}); err != nil {
 		return nil, err
@@ -187,7 +187,7 @@ func (s *Server) imageNamed(name string) (string, error) {
 	case len(have) == 0:
 		return "", fieldProblem("image", "no image has been imported yet; choose one with lpmos image catalog, or run lpmos image import FILE")
 	case name == "":
-		return "", fieldProblem("image", "choose an image; there are: "+strings.Join(have, ", "))
+		return "", fieldProblem("image", "an image is required; available images: "+strings.Join(have, ", "))
 	}
-	return "", fieldProblem("image", "there is no image "+clip(name)+"; there are: "+strings.Join(have, ", "))
+	return "", fieldProblem("image", "image "+clip(name)+" not found; available images: "+strings.Join(have, ", "))
 }

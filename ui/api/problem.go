@@ -38,20 +38,20 @@ func (s *Server) problem(err error) *types.Problem {
 	// Consensus errors come first because they may wrap a context error, and an uncertain outcome may wrap
 	// its cause.
 	case errors.Is(err, consensus.ErrUncertain):
-		s.log.Warn("a command may or may not have been carried out", slog.Any("error", err))
-		return types.NewProblem(http.StatusServiceUnavailable, "the change may have been made; check before you try again"+wayOut(err))
+		s.log.Warn("could not confirm whether a change was applied", slog.Any("error", err))
+		return types.NewProblem(http.StatusServiceUnavailable, "the change may already have been applied; check before you try again"+wayOut(err))
 	case errors.Is(err, ErrNotJournaled):
 		return types.NewProblem(http.StatusInsufficientStorage, err.Error())
 	case errors.Is(err, consensus.ErrNoSpace):
 		return types.NewProblem(http.StatusInsufficientStorage, consensus.ErrNoSpace.Error())
 	case errors.As(err, &clock):
-		return types.NewProblem(http.StatusServiceUnavailable, "nothing was done. "+clock.Message)
+		return types.NewProblem(http.StatusServiceUnavailable, "nothing was changed. "+clock.Message)
 	case errors.Is(err, consensus.ErrCutOff):
-		return notNow(roster.Disconnected + ", so nothing was done" + wayOut(err))
+		return notNow(roster.Disconnected + ", so nothing was changed" + wayOut(err))
 	case errors.Is(err, consensus.ErrNotReady):
-		return notNow("this node cannot accept changes now, so nothing was done; try again")
+		return notNow("this node cannot accept changes right now, so nothing was changed; try again")
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return types.NewProblem(http.StatusServiceUnavailable, "the cluster did not answer in time; try again")
+		return types.NewProblem(http.StatusServiceUnavailable, "timed out waiting for the cluster; try again")
 	}
 	s.log.Error("request failed", slog.Any("error", err))
 	return types.NewProblem(http.StatusInternalServerError, "internal error; see the node's log")
@@ -97,11 +97,11 @@ func statusOf(code fleet.Code) int {
 func tooLargeFor(op *huma.Operation) string {
 	limit := op.MaxBodyBytes >> 20
 	if op.OperationID == importHostsID {
-		return fmt.Sprintf("the file is too large: a host list may have %d MiB at most; check that it is the right file, or split it", limit)
+		return fmt.Sprintf("the host list exceeds the limit of %d MiB; check that it is the right file, or split it", limit)
 	}
-	text := fmt.Sprintf("the request is too large: it may have %d MiB at most", limit)
+	text := fmt.Sprintf("the request exceeds the limit of %d MiB", limit)
 	if slices.ContainsFunc(op.Tags, takesInstallSettings) {
-		text += ", and user data or a network configuration in it 65536 bytes"
+		text += "; user data and network configuration are limited to 65536 bytes each"
 	}
 	return text
 }
@@ -123,7 +123,7 @@ func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 		p.Detail = tooLargeFor(ctx.Operation())
 	}
 	if p.Detail == "request body is required" && ctx.Operation().OperationID == importHostsID {
-		p.Detail = "the list is empty; check that it was saved"
+		p.Detail = "the host list is empty; check that the file was saved"
 	}
 	for i, e := range m.Errors {
 		if i == maxErrors {

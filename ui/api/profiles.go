@@ -45,19 +45,19 @@ type askBootIn struct {
 
 func (s *Server) profileRoutes() {
 	route(s, http.MethodGet, "/profiles", 200, auth.Viewer, "List boot profiles", s.listProfiles)
-	route(s, http.MethodPost, "/profiles", 201, auth.Admin, "Create or replace a profile", s.putProfile)
-	route(s, http.MethodGet, "/profiles/{name}", 200, auth.Viewer, "Get a profile", s.getProfile)
-	route(s, http.MethodDelete, "/profiles/{name}", 204, auth.Admin, "Remove a profile", s.deleteProfile)
+	route(s, http.MethodPost, "/profiles", 201, auth.Admin, "Create or replace a boot profile", s.putProfile)
+	route(s, http.MethodGet, "/profiles/{name}", 200, auth.Viewer, "Get a boot profile", s.getProfile)
+	route(s, http.MethodDelete, "/profiles/{name}", 204, auth.Admin, "Delete a boot profile", s.deleteProfile)
 	route(s, http.MethodGet, "/machines/{id}/boot", 200, auth.Holder, "Preview a one-time boot", s.previewBoot)
 	route(s, http.MethodPost, "/machines/{id}/boot", 200, auth.Holder, "Boot a machine into a profile once, at its next netboot", s.askBoot)
 	route(s, http.MethodDelete, "/machines/{id}/boot", 200, auth.Holder, "Cancel a one-time boot", s.cancelBoot)
-	route(s, http.MethodPut, "/machines/{id}/every-boot", 200, auth.Operator, "Boot a machine into a profile every time", s.setEveryBoot)
-	route(s, http.MethodDelete, "/machines/{id}/every-boot", 200, auth.Operator, "Stop booting a profile every time", s.endEveryBoot)
+	route(s, http.MethodPut, "/machines/{id}/every-boot", 200, auth.Operator, "Set a machine's permanent boot profile", s.setEveryBoot)
+	route(s, http.MethodDelete, "/machines/{id}/every-boot", 200, auth.Operator, "Clear a machine's permanent boot profile", s.endEveryBoot)
 
 	op := huma.Operation{
 		OperationID: "post-profile-files", Method: http.MethodPost, Path: "/api/v1/profile-files", Tags: []string{"profiles"}, DefaultStatus: 201,
-		Summary:     "Upload a file for a profile",
-		Description: "The body is the raw file. It is deleted again unless a profile refers to it.",
+		Summary:     "Upload a file for a boot profile",
+		Description: "The body is the raw file. Files that no boot profile uses are deleted automatically.",
 		Parameters:  []*huma.Param{{Name: "name", In: "query", Required: true, Schema: &huma.Schema{Type: huma.TypeString}}},
 		RequestBody: &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{
 			"application/octet-stream": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}},
@@ -127,7 +127,7 @@ func (s *Server) getProfile(ctx context.Context, in *profileName) (*profileOut, 
 	var p *fleet.Profile
 	s.cfg.Cluster.View(func(st *fleet.State) { p = st.Profile(in.Name) })
 	if p == nil {
-		return nil, types.NewProblem(http.StatusNotFound, "there is no profile "+clip(in.Name))
+		return nil, types.NewProblem(http.StatusNotFound, "boot profile "+clip(in.Name)+" not found")
 	}
 	return &profileOut{profileView(p, auth.Operator.Met(auth.CallerOf(ctx)))}, nil
 }
@@ -177,7 +177,7 @@ func (s *Server) putProfile(ctx context.Context, in *struct{ Body types.ProfileR
 	}
 	put, ok := result.(*fleet.Profile)
 	if !ok {
-		return nil, fmt.Errorf("create profile %s: the cluster answered with %T", b.Name, result)
+		return nil, fmt.Errorf("failed to create boot profile %s: unexpected result type %T", b.Name, result)
 	}
 	return &profileOut{profileView(put, true)}, s.releaseFiles(before)
 }
@@ -237,7 +237,7 @@ func (s *Server) previewBoot(ctx context.Context, in *previewBootIn) (*struct{ B
 // bootPlan returns the plan for booting a profile, or why there is none.
 func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*fleet.Profile, types.Preview, error) {
 	if len(alsoDisks) > 0 {
-		if err := s.checkLevel("give a profile several disks"); err != nil {
+		if err := s.checkLevel("use multiple disks with a boot profile"); err != nil {
 			return nil, types.Preview{}, err
 		}
 	}
@@ -276,7 +276,7 @@ func (s *Server) bootPlan(machine, profile, disk string, alsoDisks []string) (*f
 func (s *Server) askBoot(ctx context.Context, in *askBootIn) (*struct{ Body types.Machine }, error) {
 	b := in.Body
 	if slices.ContainsFunc(append([]string{b.Disk}, b.AlsoDisks...), func(disk string) bool { return !printable(disk, 256) }) {
-		return nil, fieldProblem("disk", "disk has to be the serial number or WWN of a disk")
+		return nil, fieldProblem("disk", "disk must be a serial number or WWN")
 	}
 	m, err := s.machine(in.ID)
 	if err := cmp.Or(err, s.checkRestart(b.Restart)); err != nil {

@@ -45,7 +45,7 @@ type Server struct {
 // New returns a server, or an error if a required part of cfg is missing.
 func New(cfg Config) (*Server, error) {
 	if cfg.Cluster == nil || cfg.Images == nil || cfg.Sightings == nil || cfg.Contact == nil || cfg.Now == nil || cfg.NewID == nil || cfg.NewToken == nil {
-		return nil, errors.New("api: the configuration is not complete")
+		return nil, errors.New("api: incomplete configuration")
 	}
 	s := &Server{cfg: cfg, log: cfg.Logger, started: cfg.Now(), mux: auth.NewMux(Refuse), examining: make(chan struct{}, 1)}
 	s.building = make(chan struct{}, 1)
@@ -100,7 +100,7 @@ func New(cfg Config) (*Server, error) {
 	describeEvents(s.api.OpenAPI())
 	doc, err := publish(*s.api.OpenAPI())
 	if err != nil {
-		return nil, fmt.Errorf("write the OpenAPI document: %w", err)
+		return nil, fmt.Errorf("failed to generate the OpenAPI document: %w", err)
 	}
 	s.openapi = doc
 	s.mux.Handle("GET /openapi.json", auth.Anyone, http.HandlerFunc(s.getOpenAPI))
@@ -128,12 +128,12 @@ func Refuse(w http.ResponseWriter, r *http.Request, need auth.Need) {
 	case !c.SignedIn():
 		p := types.NewProblem(http.StatusUnauthorized, "sign in first")
 		if c.Suspended {
-			p = types.NewProblem(http.StatusUnauthorized, "this API token is suspended: its owner has to sign in through the identity provider again, or has a local account while those are switched off")
+			p = types.NewProblem(http.StatusUnauthorized, "this API token is suspended: either its owner must sign in through the identity provider again, or the owner has a local account and local accounts are disabled")
 		}
 		p.Header = http.Header{"WWW-Authenticate": {`Bearer realm="lpmos"`}}
 		p.WriteTo(w)
 	case need == auth.Local:
-		types.NewProblem(http.StatusForbidden, "this only works on the node's host, with access to its data directory").WriteTo(w)
+		types.NewProblem(http.StatusForbidden, "this action must be run on the node's host, with access to the data directory").WriteTo(w)
 	case c.Offline:
 		errOnlyViewer().WriteTo(w)
 	case need == auth.Admin:
@@ -184,7 +184,7 @@ func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
 	if rec.status == http.StatusMethodNotAllowed {
 		allow := rec.header.Get("Allow")
 		w.Header().Set("Allow", allow)
-		types.NewProblem(rec.status, fmt.Sprintf("%s does not allow %.20s; it allows %s", clip(r.URL.Path), r.Method, allow)).WriteTo(w)
+		types.NewProblem(rec.status, fmt.Sprintf("%s does not support %.20s; allowed methods: %s", clip(r.URL.Path), r.Method, allow)).WriteTo(w)
 		return
 	}
 	types.NewProblem(http.StatusNotFound, "there is nothing at "+clip(r.URL.Path)).WriteTo(w)

@@ -12,9 +12,9 @@ func (s *Server) checkNetworkLevel(form *fleet.NetworkForm) (err error) {
 	if fleet.NetworkLevel(form) < fleet.LevelConsent {
 		return nil
 	}
-	feature := "use further networks, routes, an MTU or options of a bond in the network form"
+	feature := "configure additional networks, routes, an MTU or bond options"
 	if form.HasIPv6() {
-		feature = "use IPv6 in the network form"
+		feature = "configure IPv6 in the network settings"
 	}
 	s.cfg.Cluster.View(func(st *fleet.State) { err = st.CheckLevel(fleet.NetworkLevel(form), feature) })
 	return err

@@ -53,14 +53,14 @@ func (n *shutdownCount) add(m *fleet.Machine) {
 func (s *Server) checkShutdowns(n shutdownCount, given *int) error {
 	var demanded bool
 	s.cfg.Cluster.View(func(st *fleet.State) { demanded = st.Policy().ConfirmShutdowns })
-	unchanged := "nothing was changed: this shuts down " + plain.Count(n.machines, "machine")
+	unchanged := "nothing was changed: this request would shut down " + plain.Count(n.machines, "machine")
 	switch {
 	case given != nil && *given != n.machines:
-		return types.NewProblem(http.StatusPreconditionFailed, fmt.Sprintf("%s, and you confirmed %d; review it again", unchanged, *given))
+		return types.NewProblem(http.StatusPreconditionFailed, fmt.Sprintf("%s, but you confirmed %d; review the request again", unchanged, *given))
 	case given == nil && demanded && n.machines > 0:
-		return types.NewProblem(http.StatusPreconditionRequired, unchanged+", and the policy demands that number as shutdowns")
+		return types.NewProblem(http.StatusPreconditionRequired, unchanged+"; the policy requires you to confirm that number in the shutdowns field")
 	case given == nil && n.unverified != nil:
-		return types.NewProblem(http.StatusPreconditionRequired, fmt.Sprintf("%s; give that number as shutdowns, because for %s, %s", unchanged, n.unverified.Name, view.UnverifiedText(n.unverified)))
+		return types.NewProblem(http.StatusPreconditionRequired, fmt.Sprintf("%s; confirm that number in the shutdowns field, because on %s %s", unchanged, n.unverified.Name, view.UnverifiedText(n.unverified)))
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ type noCookieOut struct {
 }
 
 func (s *Server) signInRoutes() {
-	route(s, http.MethodGet, "/session", 200, auth.Anyone, "Who am I", s.whoAmI)
+	route(s, http.MethodGet, "/session", 200, auth.Anyone, "Get the current user", s.whoAmI)
 	route(s, http.MethodPost, "/session", 200, auth.Anyone, "Sign in", s.signIn)
 	route(s, http.MethodDelete, "/session", 204, auth.Anyone, "Sign out", s.signOut)
 	route(s, http.MethodPost, "/setup", 200, auth.Anyone, "Create the administrator account", s.setUp)
@@ -68,15 +68,15 @@ func (s *Server) signIn(ctx context.Context, in *struct{ Body types.SignIn }) (*
 	var session *people.Session
 	var err error
 	// The same words for an unknown or disabled user, so that names cannot be guessed.
-	wrong := "wrong name or password"
+	wrong := "incorrect username or password"
 	switch b := in.Body; {
 	case b.Code != "" && (b.Name != "" || b.Password != ""):
-		return nil, fieldProblem("code", "give either a name and password or a code, not both")
+		return nil, fieldProblem("code", "specify either a username and password or a code, not both")
 	case b.Verifier != "":
-		wrong = "the code is wrong, used or expired, or belongs to another link; run lpmos login again"
+		wrong = "the code is invalid, expired, already used or for a different link; run lpmos login again"
 		secret, session, err = s.auth.RedeemForTerminal(ctx, from, b.Code, b.Verifier)
 	case b.Code != "":
-		wrong = "the login link is wrong, used or expired; lpmos login-link on the node prints another"
+		wrong = "the login link is invalid, expired or already used; run lpmos login-link on the node to get a new link"
 		secret, session, err = s.auth.Redeem(ctx, from, b.Code)
 	default:
 		secret, session, err = s.auth.Login(ctx, from, b.Name, b.Password)
@@ -132,13 +132,13 @@ func (s *Server) changeOwn(ctx context.Context, in *struct{ Body types.NewPasswo
 	}
 	c := auth.CallerOf(ctx)
 	if !c.HasAccount() {
-		return nil, types.NewProblem(http.StatusConflict, "there is no password to change: you are not signed in to an account")
+		return nil, types.NewProblem(http.StatusConflict, "cannot change the password: you are not signed in to an account")
 	}
 	if c.Offline {
 		return nil, errOnlyViewer()
 	}
 	if c.BySSO {
-		return nil, types.NewProblem(http.StatusConflict, "there is no password to change here: you sign in through the identity provider")
+		return nil, types.NewProblem(http.StatusConflict, "cannot change the password here: your account is managed by the identity provider")
 	}
 	if err := auth.CheckPassword(c.Name, in.Body.New); err != nil {
 		return nil, fieldProblem("new", err.Error())
@@ -146,7 +146,7 @@ func (s *Server) changeOwn(ctx context.Context, in *struct{ Body types.NewPasswo
 	err := s.auth.CheckOwn(ctx, c, in.Body.Old)
 	switch p := authProblem(err); {
 	case p != nil && p.Status == http.StatusUnauthorized:
-		return nil, fieldProblem("old", "the current password is wrong")
+		return nil, fieldProblem("old", "the current password is incorrect")
 	case p != nil:
 		return nil, p
 	case err != nil:

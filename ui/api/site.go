@@ -17,9 +17,9 @@ import (
 )
 
 type applySiteIn struct {
-	DryRun  bool   `query:"dry_run" doc:"Only say what would change"`
-	Prune   bool   `query:"prune" doc:"Remove the objects that the site does not have, of the kinds that it mentions"`
-	RunID   string `query:"run_id" maxLength:"64" doc:"Any text by which the caller recognises its run in GET /site/run"`
+	DryRun  bool   `query:"dry_run" doc:"Preview the changes without applying them"`
+	Prune   bool   `query:"prune" doc:"Remove objects that are not in the site configuration. Only affects object types that the configuration includes"`
+	RunID   string `query:"run_id" maxLength:"64" doc:"Caller-defined ID that identifies this run in GET /site/run"`
 	RawBody []byte `contentType:"application/octet-stream"`
 }
 
@@ -30,15 +30,15 @@ func (*applySiteIn) Resolve(ctx huma.Context) []error { return (&slowRequest[not
 const maxSiteBody = 4 * site.MaxBytes
 
 func (s *Server) siteRoutes() {
-	route(s, http.MethodGet, "/site", 200, auth.Admin, "Export the site as YAML", s.exportSite)
-	route(s, http.MethodGet, "/site/run", 200, auth.Operator, "Get how far the latest application of a site has got", s.getSiteRun)
+	route(s, http.MethodGet, "/site", 200, auth.Admin, "Export the site configuration as YAML", s.exportSite)
+	route(s, http.MethodGet, "/site/run", 200, auth.Operator, "Get the progress of the latest site apply", s.getSiteRun)
 
 	turn := make(chan struct{}, 1) // among this node's requests; the log orders those of different nodes
 	op := huma.Operation{
 		OperationID: "post-site-apply", Method: http.MethodPost, Path: "/api/v1/site/apply", Tags: []string{"site"},
-		Summary: "Make the cluster as a site says",
-		Description: "The body is the site as JSON, with a value in each reference that is at hand. All of it is checked first, " +
-			"and each mistake is an entry of errors. A dry run lists under needs what has to be imported beforehand.",
+		Summary: "Apply a site configuration",
+		Description: "The body is the site configuration as JSON, with values filled in for all available references. It is fully validated first, " +
+			"and each error is listed in errors. A dry run lists required imports in needs.",
 		MaxBodyBytes: maxSiteBody, BodyReadTimeout: 2 * time.Minute,
 	}
 	describeNeed(&op, auth.Operator)
@@ -65,12 +65,12 @@ func (s *Server) applySite(ctx context.Context, in *applySiteIn) (types.SiteRepo
 	body := json.NewDecoder(bytes.NewReader(in.RawBody))
 	body.DisallowUnknownFields()
 	if err := body.Decode(&want); err != nil {
-		return types.SiteReport{}, types.NewProblem(http.StatusBadRequest, "the body is not a site as JSON: "+clip(err.Error()))
+		return types.SiteReport{}, types.NewProblem(http.StatusBadRequest, "invalid site configuration JSON: "+clip(err.Error()))
 	}
 	if reflect.ValueOf(want).IsZero() {
-		return types.SiteReport{}, types.NewProblem(http.StatusBadRequest, "the site is empty; GET /site gives one to begin with")
+		return types.SiteReport{}, types.NewProblem(http.StatusBadRequest, "the site configuration is empty; use GET /site to export a starting point")
 	}
-	if err := s.checkLevel("apply a site"); err != nil {
+	if err := s.checkLevel("apply a site configuration"); err != nil {
 		return types.SiteReport{}, err
 	}
 	for {
@@ -88,7 +88,7 @@ func (s *Server) applySite(ctx context.Context, in *applySiteIn) (types.SiteRepo
 			return report, nil
 		}
 		if len(report.Needs) > 0 {
-			return types.SiteReport{}, types.NewProblem(http.StatusConflict, report.Needs[0].Path+" has to be imported first; a dry run lists all that is needed")
+			return types.SiteReport{}, types.NewProblem(http.StatusConflict, report.Needs[0].Path+" must be imported first; use a dry run to list all required imports")
 		}
 		run, err := s.beginSite(ctx, plan, in.RunID)
 		if fleet.ErrorCode(err) == fleet.Precondition {

@@ -79,7 +79,7 @@ func (s *Server) commitSite(ctx context.Context, tried *trial, run uint64) error
 		}
 		p := s.problem(err)
 		p.Errors = nil // they are not about the site's paths
-		p.Detail = fmt.Sprintf("stopped at step %d of %d; the steps before it are done, and applying the site again does the rest: %s",
+		p.Detail = fmt.Sprintf("stopped at step %d of %d (earlier steps were applied; apply the configuration again to finish): %s",
 			done+1, len(tried.commands), p.Detail)
 		return p
 	}

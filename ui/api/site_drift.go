@@ -61,7 +61,7 @@ func driftOf(st *fleet.State, m fleet.Machine, images map[string]*fleet.Image) t
 	wanted.Names, wanted.EraseOthers, wanted.OldData = installed.Names, installed.EraseOthers, installed.OldData
 	drift.Fields = site.Compare(site.Preset{Settings: installed}, site.Preset{Settings: wanted})
 	if image != nil && image.Name == m.Installed.Image && image.Digest != m.Installed.Digest {
-		drift.Fields = append(drift.Fields, site.Difference{Field: "image", From: image.Name, To: "(another build of it)"})
+		drift.Fields = append(drift.Fields, site.Difference{Field: "image", From: image.Name, To: "(different build)"})
 	}
 	return drift
 }

@@ -37,7 +37,7 @@ func (e *expectations) escapes(old, m *fleet.Machine, t *fleet.Task) (cautions [
 	was, is := e.subject(old, t), e.subject(m, t)
 	for _, one := range e.all {
 		if one.selects.Match(was) && !one.selects.Match(is) {
-			cautions = append(cautions, "expectation "+one.Name+" no longer checks its hardware")
+			cautions = append(cautions, "expectation "+one.Name+" no longer applies to this machine")
 		}
 	}
 	return cautions

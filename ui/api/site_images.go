@@ -66,7 +66,7 @@ func (p *sitePlan) putImage(path string, want site.Image) {
 		return
 	}
 	if want.Catalog+want.URL+want.File == "" {
-		p.refuse(path, "the cluster does not have this image %s, and the site does not say where it comes from; give catalog, url or file", want.Name)
+		p.refuse(path, "image %s is not in the cluster and has no source; specify catalog, url or file", want.Name)
 	}
 	need.Path = path
 	p.report.Needs = append(p.report.Needs, need)
@@ -81,13 +81,13 @@ func (s *Server) orderFor(want site.Image) (need types.SiteNeed, order types.Ima
 	sources := slices.DeleteFunc([]string{want.Catalog, want.URL, want.File}, func(source string) bool { return source == "" })
 	switch {
 	case len(sources) > 1:
-		return need, order, fieldProblem("", "give only one of catalog, url and file")
+		return need, order, fieldProblem("", "specify only one of catalog, url or file")
 	case want.Catalog == "" && want.Build != "":
-		return need, order, fieldProblem("build", "only an image from the catalogue has a build")
+		return need, order, fieldProblem("build", "build only applies to catalog images")
 	case want.Catalog != "" && want.SHA256+want.SHA512 != "":
-		return need, order, fieldProblem("catalog", "the catalogue finds the checksum itself; pin the image with build and digest")
+		return need, order, fieldProblem("catalog", "catalog images get their checksum automatically; use build and digest to pin the image")
 	case want.SHA256 != "" && want.SHA512 != "":
-		return need, order, fieldProblem("sha512", "give either sha256 or sha512")
+		return need, order, fieldProblem("sha512", "specify either sha256 or sha512, not both")
 	case want.Catalog != "":
 		need.Catalog = &types.CatalogOrder{Entry: want.Catalog, Name: want.Name, OSType: want.OSType, OSVersion: want.OSVersion,
 			Build: want.Build, Digest: strings.ToLower(want.Digest), Replace: true}
@@ -164,7 +164,7 @@ func (p *sitePlan) plannedWithImage(img *fleet.Image) []string {
 	if len(tasks) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("open tasks use the image that is replaced, and no approval covers the new one: %s", someOf(tasks))}
+	return []string{fmt.Sprintf("these open tasks use the image being replaced, and existing approvals do not cover the new image: %s", someOf(tasks))}
 }
 
 func (p *sitePlan) pruneImages() {

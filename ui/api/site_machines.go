@@ -67,7 +67,7 @@ func (p *sitePlan) putMachines() {
 	for i, want := range p.want.Machines {
 		old := known[i]
 		if first := listedAs[old]; old != nil && first != "" {
-			p.refuse(site.Item(machineKind.key, i)+".macs", "this is the same machine as %s; correct the MACs or the serial of one of the two", clip(first))
+			p.refuse(site.Item(machineKind.key, i)+".macs", "this is the same machine as %s; correct the MACs or serial in one of the entries", clip(first))
 			continue
 		}
 		listedAs[old] = want.Name
@@ -119,7 +119,7 @@ func (p *sitePlan) hasRoomFor(known []*fleet.Machine) bool {
 		}
 	}
 	if total > fleet.MaxMachines {
-		p.refuse(machineKind.key, "with this site the cluster would have %d machines, and the limit is %d; forget those that are gone, or use --prune", total, fleet.MaxMachines)
+		p.refuse(machineKind.key, "this configuration would result in %d machines, which exceeds the limit of %d; forget unused machines, or use --prune", total, fleet.MaxMachines)
 	}
 	return total <= fleet.MaxMachines
 }
@@ -164,7 +164,7 @@ func machineWithIDs(st *fleet.State, want site.Machine) *fleet.Machine {
 func (p *sitePlan) protect(row int, id string, protected bool) {
 	path := site.Item(machineKind.key, row) + ".protected"
 	if !protected && !p.mayUse("POST /machines/{id}/unprotect") {
-		p.forbid(path, "lift the protection of machine "+p.before.Machine(id).Name)
+		p.forbid(path, "unprotect machine "+p.before.Machine(id).Name)
 	}
 	p.failed(path, p.propose(fleet.ProtectMachine{MachineID: id, Protected: protected, By: who(p.ctx)}))
 }
@@ -227,8 +227,8 @@ func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine
 	moves := strings.TrimSpace(want.BMC) != old.BMC
 	if hasMadeAccount(old) && want.BMCUser == "" && want.BMCPassword == nil {
 		if moves && p.isAdmin() {
-			p.refuse(path+".bmc", "only the cluster knows the password for the BMC of machine %s, and would lose it; "+
-				"write bmc: %s, or change it with lpmos machine bmc", old.Name, old.BMC)
+			p.refuse(path+".bmc", "the BMC password for machine %s is stored only in the cluster and would be lost; "+
+				"set bmc: %s, or change the address with lpmos machine bmc", old.Name, old.BMC)
 		}
 		return nil
 	}
@@ -240,7 +240,7 @@ func (p *sitePlan) machineBMC(path string, want site.Machine, old *fleet.Machine
 		stored = "" // what was meant for one address never goes to another
 	}
 	if want.BMCPassword != nil && want.BMC == "" {
-		p.refuse(path+".bmc_password", "a BMC's password needs its address; give bmc too")
+		p.refuse(path+".bmc_password", "bmc_password requires a BMC address; specify bmc too")
 		return nil
 	}
 	password := p.password(path+".bmc_password", want.BMCPassword, stored)
@@ -261,14 +261,14 @@ func (p *sitePlan) machineCautions(old, m *fleet.Machine, expected *expectations
 		all = append(p.changesPreset(old, m), expected.escapes(old, m, p.server.latestTask(m))...)
 	}
 	if keys := adminsOptions(changedOptions(old, m)); keys != "" {
-		all = append(all, "changes DHCP options that can choose what it boots: "+keys)
+		all = append(all, "changes DHCP options that can control what the machine boots: "+keys)
 	}
 	if old.TaskID == "" {
 		return all
 	}
 	was, is := p.before.Task(old.TaskID), p.trial.state.Task(old.TaskID)
 	if was != nil && is != nil && was.Open() && was.Status != is.Status {
-		all = append(all, fmt.Sprintf("task %s goes from %s to %s", was.ID, was.Status, is.Status))
+		all = append(all, fmt.Sprintf("task %s changes from %s to %s", was.ID, was.Status, is.Status))
 	}
 	return all
 }
@@ -288,7 +288,7 @@ func (p *sitePlan) pruneMachines(known []*fleet.Machine) {
 		m := others[i]
 		r := removal{inUse: useOfMachine(m), cautions: site.Weakenings(siteMachine(m), nil), remove: p.proposing(fleet.DeleteMachine{MachineID: m.ID})}
 		if hasMadeAccount(m) {
-			r.cautions = append(r.cautions, "forgets the password of its BMC's account, which only the cluster knows")
+			r.cautions = append(r.cautions, "deletes the BMC password, which is stored only in the cluster")
 		}
 		return r
 	})
@@ -305,14 +305,14 @@ func (p *sitePlan) checkPower() {
 		old := cmp.Or(p.before.Machine(m.ID), &fleet.Machine{})
 		path := cmp.Or(paths[m.Name], bmcNetworkKind.key)
 		if p.trial.state.EraseIsDue(m) && !p.before.EraseIsDue(old) {
-			p.refuse(path, "after this change, its pool would restart and erase machine %s, which applying a site never does; make this change with its own command", m.Name)
+			p.refuse(path, "this change would cause the pool to reboot and erase machine %s, which apply never does; make the change with a separate command", m.Name)
 		}
 		switch was, is := old.Power.Request, m.Power.Request; {
 		case is.Switches() && is != was:
-			p.refuse(path, "after this change, the install or boot that waits for machine %s would switch it, which applying a site never does; "+
-				"cancel that first, or make this change with its own command", m.Name)
+			p.refuse(path, "this change would cause a pending install or boot to power on or reboot machine %s, which apply never does; "+
+				"cancel the install or boot first, or make the change with a separate command", m.Name)
 		case was.Switches() && m.BMC != old.BMC:
-			p.refuse(path+".bmc", "machine %s is being switched, and might stay off; change its BMC when that is done", m.Name)
+			p.refuse(path+".bmc", "machine %s has a power action in progress and could be left powered off; change its BMC after the action finishes", m.Name)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func (p *sitePlan) putNetwork(path string, want site.Network) {
 	}
 	wasAdded := old != nil && len(old.Via) > 0
 	if wasAdded && len(want.Via) == 0 { // a forgotten line must not stop DHCP
-		p.refuse(path, "network %s needs via: [%s]; to remove the network, leave it out and use --prune",
+		p.refuse(path, "network %s requires via: [%s]; to remove the network, omit it and use --prune",
 			name, strings.Join(old.Via, ", "))
 		return
 	}
@@ -134,7 +134,7 @@ func (p *sitePlan) noteOverrides(network string, result types.SubnetResult) {
 		overrides = append(overrides, fmt.Sprintf("%s (%s)", o.Machine, o.Key))
 	}
 	if len(overrides) > 0 {
-		p.note("in network %s, machines keep their own values: %s", network, someOf(overrides))
+		p.note("in network %s, these machine overrides still apply: %s", network, someOf(overrides))
 	}
 }
 
@@ -164,7 +164,7 @@ func (p *sitePlan) networkRemoval(name string, listed map[string]*site.Network) 
 	p.warn(networkKind.key, result.Warnings...)
 	if !result.Removed {
 		for _, c := range result.Changes {
-			r.cautions = append(r.cautions, fmt.Sprintf("%s returns to the configuration file's value: %s → %s",
+			r.cautions = append(r.cautions, fmt.Sprintf("%s reverts to the value in the configuration file: %s → %s",
 				c.Key, cmp.Or(c.From, "none"), cmp.Or(c.To, "none")))
 		}
 		r.cautions = append(r.cautions, networkCautions(result)...)
@@ -173,10 +173,10 @@ func (p *sitePlan) networkRemoval(name string, listed map[string]*site.Network) 
 	}
 	wider := widerNetwork(name, listed)
 	if wider != "" {
-		r.cautions = []string{"its clients get the settings of " + wider + ", and may get other addresses"}
+		r.cautions = []string{"clients will use the settings of " + wider + " and may get different IP addresses"}
 		return r
 	}
-	r.cautions = []string{"no node answers DHCP requests from this network afterwards"}
+	r.cautions = []string{"no node will respond to DHCP requests from this network"}
 	r.inUse = useOfNetwork(result, "lpmos network remove "+name)
 	return r
 }
@@ -189,7 +189,7 @@ func useOfNetwork(result types.SubnetResult, command string) string {
 	}
 	for _, node := range result.Nodes {
 		if node.Unreachable {
-			return fmt.Sprintf("node %s is unreachable, so its leases are unknown; wait for it, or run %s", node.Name, command)
+			return fmt.Sprintf("node %s is unreachable, so its leases are unknown; wait for it to reconnect, or run %s", node.Name, command)
 		}
 	}
 	return ""

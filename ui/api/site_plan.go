@@ -66,7 +66,7 @@ func (s *Server) newSitePlan(ctx context.Context, before *fleet.State, want *sit
 // the whole site.
 func (p *sitePlan) make() error {
 	for _, twice := range p.want.DeclaredTwice() {
-		p.refuse(twice.Path, "%s is declared twice; it is also %s", twice.What, twice.FirstPath)
+		p.refuse(twice.Path, "%s is declared twice; the first declaration is at %s", twice.What, twice.FirstPath)
 	}
 	for _, text := range p.want.StillEncrypted() {
 		p.refuse(text.Path, "%s", text.Message)
@@ -104,7 +104,7 @@ func (p *sitePlan) make() error {
 		return p.refusal()
 	}
 	if len(p.keptSecrets) > 0 {
-		p.note("secrets that are not at hand stay as they are: %s", someOf(p.keptSecrets))
+		p.note("these secrets were not provided and remain unchanged: %s", someOf(p.keptSecrets))
 	}
 	p.noteInterruption()
 	p.report.Drifted = p.server.drifted(p.trial.state)
@@ -120,14 +120,14 @@ func (p *sitePlan) checkAdminsParts() {
 		return
 	}
 	if len(p.want.BMCNetworks) > 0 || p.want.BMCNetworks != nil && p.prune {
-		p.forbid(bmcNetworkKind.key, "apply BMC networks")
+		p.forbid(bmcNetworkKind.key, "configure BMC networks")
 	}
 	if len(p.want.Webhooks) > 0 || p.want.Webhooks != nil && p.prune {
-		p.forbid(webhookKind.key, "apply webhooks")
+		p.forbid(webhookKind.key, "configure webhooks")
 	}
 	for i, m := range p.want.Machines {
 		if m.BMC != "" || m.BMCUser != "" || m.BMCPassword != nil {
-			p.forbid(site.Item(machineKind.key, i)+".bmc", "apply a machine's BMC")
+			p.forbid(site.Item(machineKind.key, i)+".bmc", "configure a machine's BMC")
 		}
 	}
 }
@@ -173,7 +173,7 @@ func (p *sitePlan) refusal() *types.Problem {
 	if p.forbidden {
 		status = http.StatusForbidden
 	}
-	problem := types.NewProblem(status, "the site was not applied: "+strings.TrimPrefix(first.Location, "body.")+": "+first.Message)
+	problem := types.NewProblem(status, "the site configuration was not applied: "+strings.TrimPrefix(first.Location, "body.")+": "+first.Message)
 	problem.Errors = p.mistakes
 	return problem
 }
@@ -239,7 +239,7 @@ func (p *sitePlan) secret(path string, r *site.Reference, stored string) string 
 	case r.Value != "":
 		return r.Value
 	case stored == "":
-		p.refuse(path, "%s is missing or empty, and the cluster does not have this secret; provide it", clip(r.String()))
+		p.refuse(path, "%s is missing or empty, and the cluster has no stored value; provide the secret", clip(r.String()))
 	default:
 		p.keptSecrets = append(p.keptSecrets, clip(r.File+r.Env))
 	}
@@ -256,9 +256,9 @@ func (p *sitePlan) password(path string, r *site.Reference, stored people.Secret
 	case r.Value == "":
 		return people.Secret(p.secret(path, r, string(stored)))
 	case len(r.Value) > maxPassword || strings.ContainsAny(r.Value, "\r\n"):
-		p.refuse(path, "%s has to hold only the password: one line of at most %d bytes", clip(r.String()), maxPassword)
+		p.refuse(path, "%s must contain only the password, as a single line of at most %d bytes", clip(r.String()), maxPassword)
 	case bmcs == nil:
-		p.refuse(path, "this node controls no BMCs")
+		p.refuse(path, "BMC control is not available on this node")
 	case !bmcs.Matches(stored, r.Value):
 		return bmcs.Seal(r.Value)
 	}

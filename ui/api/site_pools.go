@@ -91,7 +91,7 @@ func (p *sitePlan) putPools() {
 			noteChange(p, poolKind, path, want.Name, sitePool(p.before, want.Name), sitePool(p.trial.state, want.Name))
 		}
 		if slices.ContainsFunc(p.trial.state.Members(&pool), (*fleet.Machine).NeedsPoolApproval) {
-			p.note("pool %s has machines that it cannot hand out until an admin has approved their disks: lpmos pool approve %[1]s", want.Name)
+			p.note("some machines in pool %s cannot be allocated until an admin approves their disks with lpmos pool approve %[1]s", want.Name)
 		}
 	}
 }

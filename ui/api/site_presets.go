@@ -19,7 +19,7 @@ func (p *sitePlan) putPresets() {
 	for i, want := range p.want.Presets {
 		path := site.Item(presetKind.key, i)
 		if want.Default && defaultName != "" {
-			p.refuse(path+".default", "preset %s is the default already; only one can be", clip(defaultName))
+			p.refuse(path+".default", "preset %s is already the default; only one default is allowed", clip(defaultName))
 		}
 		if want.Default {
 			defaultName = want.Name
@@ -49,9 +49,9 @@ func (p *sitePlan) takesDefault(is *site.Preset) []string {
 	if !is.Default || former == nil || former.Name == is.Name {
 		return nil
 	}
-	cautions := []string{"becomes the default in place of " + former.Name + ": installs without SSH keys get those of " + is.Name}
+	cautions := []string{"replaces " + former.Name + " as the default preset: installs without SSH keys will use the keys from " + is.Name}
 	for _, effect := range site.Weakenings(sitePreset(former), is) {
-		cautions = append(cautions, "where no preset is named, "+effect)
+		cautions = append(cautions, "when no preset is specified, "+effect)
 	}
 	return cautions
 }
@@ -60,7 +60,7 @@ func (p *sitePlan) putPreset(path string, want site.Preset) {
 	old := p.trial.state.Preset(want.Name)
 	if from := want.UserDataFrom; from != nil {
 		if want.UserData != "" {
-			p.refuse(path+".user_data_from", "give either user_data or user_data_from")
+			p.refuse(path+".user_data_from", "specify either user_data or user_data_from, not both")
 		}
 		want.UserData, want.UserDataFrom = p.secret(path+".user_data_from", from, cmp.Or(old, &fleet.Preset{}).UserData), nil
 	}
@@ -92,7 +92,7 @@ func (p *sitePlan) changesPreset(old, m *fleet.Machine) (cautions []string) {
 	}
 	was, is := site.Preset{Settings: p.before.ReinstallSettings(old)}, site.Preset{Settings: p.trial.state.ReinstallSettings(m)}
 	for _, effect := range site.Weakenings(&was, &is) {
-		cautions = append(cautions, "with the change of its preset, "+effect)
+		cautions = append(cautions, "because its preset changes, "+effect)
 	}
 	return cautions
 }

@@ -70,7 +70,7 @@ func (p *sitePlan) findFile(path string, f *site.File, sizes map[string]uint64) 
 	case sizes[f.Digest] > 0:
 		f.SizeBytes = cmp.Or(f.SizeBytes, sizes[f.Digest])
 	case f.SizeBytes == 0:
-		p.refuse(path, "there is no file %.200q, and the cluster does not have it either; lpmos export --dir copies it from a cluster that does", f.File)
+		p.refuse(path, "file %.200q not found locally or in the cluster; use lpmos export --dir to copy it from a cluster that has it", f.File)
 	case !f.Uploaded:
 		p.trial.awaited[f.Digest] = true
 		p.report.Needs = append(p.report.Needs, types.SiteNeed{Path: path, File: f.File})
@@ -97,7 +97,7 @@ func (p *sitePlan) profileOf(path string, want *site.Profile) fleet.Profile {
 		if a.TextFrom != nil {
 			at := path + "." + site.Item("answers", i) + ".text_from"
 			if a.Text != "" {
-				p.refuse(at, "give either text or text_from")
+				p.refuse(at, "specify either text or text_from, not both")
 			}
 			storedText := ""
 			if j := slices.IndexFunc(stored, func(old fleet.AnswerFile) bool { return old.Name == a.Name }); j >= 0 {

@@ -34,15 +34,15 @@ func (p *sitePlan) pruneKind(kind siteKind, mentioned bool, others []string, rem
 				r.inUse = p.server.problem(err).Detail
 			}
 			if r.inUse != "" {
-				p.refuse(kind.key, "%s %s is not in the site, but cannot be pruned: %s", kind.name, name, r.inUse)
+				p.refuse(kind.key, "%s %s is not in the site configuration but cannot be pruned: %s", kind.name, name, r.inUse)
 				continue
 			}
 			p.add(types.SiteChange{Kind: kind.name, Name: name, Action: SiteRemove, Cautions: r.cautions}, kind.key, kind.deleteRoute)
 		}
 	case mentioned:
-		p.note("%s that are not in the site stay without --prune: %s", kind.key, someOf(others))
+		p.note("these %s are not in the site configuration and are kept unless you use --prune: %s", kind.key, someOf(others))
 	case p.prune:
-		p.note("%s are not pruned, because the site has no key %[1]s: %s", kind.key, someOf(others))
+		p.note("these %s are not pruned because the site configuration has no %[1]s key: %s", kind.key, someOf(others))
 	}
 }
 
@@ -57,27 +57,27 @@ func useOfMachine(m *fleet.Machine) string {
 	var use string
 	switch last := m.LastBoot; {
 	case m.Installed != nil:
-		use = "it has an installed system"
+		use = "it has an installed OS"
 	case m.EveryBoot != nil:
 		use = "it boots profile " + m.EveryBoot.Profile + " every time"
 	case m.NextBoot != nil:
-		use = "it is due to boot profile " + m.NextBoot.Profile
+		use = "it is scheduled to boot profile " + m.NextBoot.Profile
 	case m.WrittenBy != "", last != nil && last.Erases && m.Erased == nil:
-		use = "a profile was booted to install it"
+		use = "it booted an installer profile"
 	case runsProfile(m):
-		use = "it has booted profile " + last.Profile + ", and may still run it"
+		use = "it booted profile " + last.Profile + " and may still be running that profile"
 	case m.Unfinished:
 		use = "its last install or erase did not finish"
 	case m.Address != "" && m.AgentDone && m.Erased == nil && !m.Expected() && !planning.AllBlank(m.Inventory.Disks):
-		use = "it has booted a system of its own, and has the address " + m.IP()
+		use = "it booted an existing OS and has IP address " + m.IP()
 	case m.CheckAsked != nil:
-		use = "it is being checked"
+		use = "a hardware check is in progress"
 	case m.BMCAccount.IsOpen():
-		use = "its BMC is getting an account"
+		use = "a BMC account is being created"
 	default:
 		return ""
 	}
-	return use + "; if it is really gone, run lpmos machine forget " + m.Name
+	return use + "; if the machine no longer exists, run lpmos machine forget " + m.Name
 }
 
 // runsProfile reports whether the start of a profile that installs nothing is the latest news of a machine.
@@ -93,10 +93,10 @@ func (p *sitePlan) useOfPreset(name string) string {
 		return cmp.Or(m.Preset, installed.Preset) == name || task != nil && task.Open() && task.Spec.Preset == name
 	})
 	if users != "" {
-		return "it is the preset of " + users + "; give them another, or run lpmos preset delete " + name
+		return "it is in use by " + users + "; assign a different preset, or run lpmos preset delete " + name
 	}
 	if preset := st.Preset(name); preset.Default && len(preset.SSHKeys) > 0 {
-		return "it is the default, so installs without SSH keys get its keys; make another the default, or run lpmos preset delete " + name
+		return "it is the default preset and provides the default SSH keys; set another default, or run lpmos preset delete " + name
 	}
 	return ""
 }
@@ -106,7 +106,7 @@ func (p *sitePlan) useOfImage(name string) string {
 	for _, preset := range st.Presets() {
 		meant := p.server.imagesMeant(preset.Image)
 		if preset.Image != "" && len(meant) == 1 && meant[0].Name == name {
-			return "preset " + preset.Name + " names it"
+			return "preset " + preset.Name + " uses it"
 		}
 	}
 	users := p.machinesThat(func(m *fleet.Machine) bool {
@@ -115,7 +115,7 @@ func (p *sitePlan) useOfImage(name string) string {
 	if users == "" {
 		return ""
 	}
-	return "a reinstall of " + users + " needs it; give them a preset with another image, or run lpmos image delete " + name
+	return "it is needed to reinstall " + users + "; assign a preset with a different image, or run lpmos image delete " + name
 }
 
 func (p *sitePlan) useOfExpectation(name string) string {
@@ -126,7 +126,7 @@ func (p *sitePlan) useOfExpectation(name string) string {
 	if barred == "" {
 		return ""
 	}
-	return "it keeps " + barred + " from being installed; accept them, or run lpmos expectation delete " + name
+	return "it blocks installs on " + barred + "; accept the hardware, or run lpmos expectation delete " + name
 }
 
 // useOfBMCNetwork names the machines whose BMCs none of the networks that stay would serve.
@@ -148,7 +148,7 @@ func (p *sitePlan) useOfBMCNetwork(network *fleet.BMCNetwork, staying []*fleet.B
 	if users == "" {
 		return ""
 	}
-	return fmt.Sprintf("the BMCs of %s may not be reached without it; if that is meant, run lpmos bmc-network delete %s", users, network.Network)
+	return fmt.Sprintf("it may be needed to reach the BMCs of %s; to remove it anyway, run lpmos bmc-network delete %s", users, network.Network)
 }
 
 // bmcHost is empty for a machine whose power needs no BMC network.

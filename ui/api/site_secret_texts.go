@@ -16,9 +16,9 @@ import (
 func withheld(from *site.Reference, verdict string, line int) string {
 	where := ""
 	if line > 0 {
-		where = fmt.Sprintf(" in line %d", line)
+		where = fmt.Sprintf(" on line %d", line)
 	}
-	return fmt.Sprintf("%s has %s%s; the reason could quote a secret, so it is only shown for a text that stands in the site itself",
+	return fmt.Sprintf("%s has %s%s; details could reveal a secret, so they are only shown for inline text in the site configuration",
 		clip(from.String()), verdict, where)
 }
 
@@ -26,7 +26,7 @@ func withheld(from *site.Reference, verdict string, line int) string {
 func (p *sitePlan) withholdMistakes(field string, from *site.Reference, since int) {
 	for i := since; i < len(p.mistakes); i++ {
 		if mistake := &p.mistakes[i]; from != nil && mistake.Location == "body."+field {
-			mistake.Message = withheld(from, "a mistake", mistake.Line)
+			mistake.Message = withheld(from, "an error", mistake.Line)
 		}
 	}
 }
@@ -36,7 +36,7 @@ func withholdWarnings(from *site.Reference, warnings []firstBootWarning) []strin
 	texts := warningTexts(warnings)
 	for i, w := range warnings {
 		if from != nil && w.mayQuoteUserData {
-			texts[i] = withheld(from, "something doubtful", w.line)
+			texts[i] = withheld(from, "a possible problem", w.line)
 		}
 	}
 	return texts

@@ -40,7 +40,7 @@ func (p *sitePlan) putWebhooks() {
 		is := p.trial.state.Webhook(want.Name)
 		var cautions []string
 		if old != nil && old.Host != is.Host {
-			cautions = append(cautions, "changes go to "+is.Host+" instead of "+old.Host)
+			cautions = append(cautions, "events will be sent to "+is.Host+" instead of "+old.Host)
 		}
 		noteChange(p, webhookKind, path, want.Name, p.server.siteWebhook(old), p.server.siteWebhook(is), cautions...)
 	}
@@ -70,7 +70,7 @@ func (p *sitePlan) putWebhookTarget(path string, want site.Webhook, old *fleet.W
 	}
 	if secret == "" {
 		_, secret = hooks.Seal(u.String())
-		p.warn(path, "webhook "+clip(want.Name)+" gets a secret that nobody is shown; give secret if its receiver checks signatures")
+		p.warn(path, "webhook "+clip(want.Name)+" gets a generated secret that is never displayed; set secret if the receiver verifies signatures")
 	}
 	sealed, err := hooks.SealWith(u.String(), secret)
 	if err != nil {

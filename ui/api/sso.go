@@ -23,16 +23,16 @@ const (
 type ssoOut struct{ Body types.SSOStatus }
 
 func (s *Server) ssoRoutes() {
-	route(s, http.MethodGet, "/sso", 200, auth.Admin, "Show the identity provider", s.getSSO)
-	route(s, http.MethodPut, "/sso", 200, auth.Admin, "Set the identity provider", s.putSSO)
-	route(s, http.MethodDelete, "/sso", 204, auth.Admin, "Remove the identity provider, and switch local accounts on", s.deleteSSO)
-	route(s, http.MethodPost, "/sso/check", 200, auth.Admin, "Contact the identity provider from this node", s.checkSSO)
-	route(s, http.MethodPost, "/sso/tests", 200, auth.Admin, "Begin a test of a sign-in", s.beginSSOTest)
-	route(s, http.MethodGet, "/sso/tests/{id}", 200, auth.Admin, "Show the claims of a test, and the role that they give", s.getSSOTest)
-	route(s, http.MethodPut, "/sso/local-accounts", 200, auth.Admin, "Switch local accounts on or off", s.switchLocalAccounts)
-	route(s, http.MethodPut, "/users/{id}/tie", 200, auth.Admin, "Count a local account and a user of the identity provider as one person", s.tieUser)
-	route(s, http.MethodPost, "/sso/start", 200, auth.Anyone, "Begin a sign-in through the identity provider", s.startSSO)
-	route(s, http.MethodPost, "/sso/finish", 200, auth.Anyone, "Sign in with the identity provider's answer", s.finishSSO)
+	route(s, http.MethodGet, "/sso", 200, auth.Admin, "Get the identity provider settings", s.getSSO)
+	route(s, http.MethodPut, "/sso", 200, auth.Admin, "Configure the identity provider", s.putSSO)
+	route(s, http.MethodDelete, "/sso", 204, auth.Admin, "Remove the identity provider and enable local accounts", s.deleteSSO)
+	route(s, http.MethodPost, "/sso/check", 200, auth.Admin, "Test this node's connection to the identity provider", s.checkSSO)
+	route(s, http.MethodPost, "/sso/tests", 200, auth.Admin, "Start a test sign-in", s.beginSSOTest)
+	route(s, http.MethodGet, "/sso/tests/{id}", 200, auth.Admin, "Get the claims and resulting role from a test sign-in", s.getSSOTest)
+	route(s, http.MethodPut, "/sso/local-accounts", 200, auth.Admin, "Enable or disable local accounts", s.switchLocalAccounts)
+	route(s, http.MethodPut, "/users/{id}/tie", 200, auth.Admin, "Link a local account to an SSO user", s.tieUser)
+	route(s, http.MethodPost, "/sso/start", 200, auth.Anyone, "Start an SSO sign-in", s.startSSO)
+	route(s, http.MethodPost, "/sso/finish", 200, auth.Anyone, "Complete an SSO sign-in with the identity provider's response", s.finishSSO)
 }
 
 func (s *Server) getSSO(ctx context.Context, _ *nothing) (*ssoOut, error) {
@@ -63,7 +63,7 @@ func (s *Server) redirectURLs(ctx context.Context) []string {
 
 // mayChangeSSO refuses tokens, whose holder could otherwise let themselves in for good.
 func (s *Server) mayChangeSSO(ctx context.Context) error {
-	return cmp.Or(noToken(ctx, "change how people sign in"), s.checkLevel("sign in through an identity provider"))
+	return cmp.Or(noToken(ctx, "change sign-in settings"), s.checkLevel("sign in through an identity provider"))
 }
 
 func (s *Server) putSSO(ctx context.Context, in *struct{ Body types.SSOChange }) (*ssoOut, error) {
@@ -75,7 +75,7 @@ func (s *Server) putSSO(ctx context.Context, in *struct{ Body types.SSOChange })
 		return nil, fieldProblem("issuer", err.Error())
 	}
 	if err := provider.CheckCA(b.CA); err != nil {
-		return nil, fieldProblem("ca", "the certificate authority cannot be used: "+err.Error())
+		return nil, fieldProblem("ca", "invalid CA certificate: "+err.Error())
 	}
 	for _, scope := range b.Scopes {
 		if scope == "" || !printable(scope, 512) || strings.ContainsAny(scope, ` "\`) {
@@ -113,7 +113,7 @@ func (s *Server) contactProvider(ctx context.Context) types.SSOCheck {
 }
 
 func errNoProvider() error {
-	return types.NewProblem(http.StatusConflict, "no identity provider is set up; do that with lpmos sso set")
+	return types.NewProblem(http.StatusConflict, "no identity provider is configured; run lpmos sso set")
 }
 
 func (s *Server) checkSSO(ctx context.Context, _ *nothing) (*struct{ Body types.SSOCheck }, error) {

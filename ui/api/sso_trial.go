@@ -25,7 +25,7 @@ func (s *Server) beginSSOTest(context.Context, *nothing) (*struct{ Body types.SS
 func (s *Server) getSSOTest(_ context.Context, in *ssoTestIn) (*struct{ Body types.SSOTest }, error) {
 	trial, valid := s.auth.Trial(in.Ticket)
 	if !valid {
-		return nil, types.NewProblem(http.StatusNotFound, "this test has expired; lpmos sso test begins another")
+		return nil, types.NewProblem(http.StatusNotFound, "this test expired; run lpmos sso test to start a new test")
 	}
 	return &struct{ Body types.SSOTest }{ssoTestOf(trial)}, nil
 }

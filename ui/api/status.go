@@ -18,7 +18,7 @@ const (
 )
 
 type wireMAC struct {
-	MAC string `path:"mac" maxLength:"64" doc:"Such as 52:54:00:12:34:56; other common notations work too"`
+	MAC string `path:"mac" maxLength:"64" doc:"MAC address in any common notation, such as 52:54:00:12:34:56"`
 }
 
 func (s *Server) clusterRoutes() {
@@ -27,7 +27,7 @@ func (s *Server) clusterRoutes() {
 	route(s, http.MethodGet, "/health", 200, auth.Viewer, "Get this node's health", s.getHealth)
 	route(s, http.MethodGet, "/network", 200, auth.Viewer, "Get this node's network activity", s.getNetwork)
 
-	route(s, http.MethodGet, "/wire/{mac}", 200, auth.Viewer, "Get the boot events of a MAC address, known or not", s.getWire)
+	route(s, http.MethodGet, "/wire/{mac}", 200, auth.Viewer, "Get boot events for any MAC address", s.getWire)
 }
 
 func (s *Server) listRegions(context.Context, *struct{}) (*struct{ Body types.RegionList }, error) {

@@ -41,10 +41,10 @@ func CheckJSON(data []byte) error {
 
 func checkBeyondSyntax(data []byte) error {
 	if !utf8.Valid(data) {
-		return errors.New("the JSON is not UTF-8")
+		return errors.New("the JSON is not valid UTF-8")
 	}
 	if loneSurrogate(data) {
-		return errors.New("the JSON has half a surrogate pair in a string")
+		return errors.New("a JSON string contains an unpaired surrogate")
 	}
 	return checkStructure(data)
 }
@@ -59,9 +59,9 @@ func checkSyntax(data []byte) error {
 	}
 	syntax, isSyntax := errors.AsType[*json.SyntaxError](err)
 	if isSyntax {
-		return fmt.Errorf("the JSON cannot be read at byte %d: %w", syntax.Offset-1, err)
+		return fmt.Errorf("invalid JSON at byte %d: %w", syntax.Offset-1, err)
 	}
-	return fmt.Errorf("the JSON cannot be read at byte %d: %w", len(data), io.ErrUnexpectedEOF)
+	return fmt.Errorf("invalid JSON at byte %d: %w", len(data), io.ErrUnexpectedEOF)
 }
 
 // checkStructure counts tokens and levels, and compares names. It does without json.Decoder.Token, which takes
@@ -78,9 +78,9 @@ func checkStructure(data []byte) error {
 		opens := token[0] == '{' || token[0] == '['
 		switch {
 		case tokens > maxTokens:
-			return fmt.Errorf("the JSON has more than %d tokens", maxTokens)
+			return fmt.Errorf("the JSON exceeds the limit of %d tokens", maxTokens)
 		case opens && len(open) == maxDepth:
-			return fmt.Errorf("the JSON is more than %d levels deep", maxDepth)
+			return fmt.Errorf("the JSON is nested more than %d levels deep", maxDepth)
 		case opens:
 			open = append(open, map[string]bool{})
 		case len(open) == 0:
@@ -90,7 +90,7 @@ func checkStructure(data []byte) error {
 		case bytes.HasPrefix(data, []byte(":")):
 			name, names := nameIn(token), open[len(open)-1]
 			if names[name] {
-				return fmt.Errorf("the JSON names %.80q twice in one object", name)
+				return fmt.Errorf("duplicate key %.80q in a JSON object", name)
 			}
 			names[name] = true
 		}

@@ -24,15 +24,15 @@ type taskID struct {
 // restartIn names a task or a batch.
 type restartIn struct {
 	ID      string `path:"id" maxLength:"64"`
-	Restart bool   `query:"restart" doc:"As in POST /tasks; a GET shows what an approval with restart would cover"`
+	Restart bool   `query:"restart" doc:"See restart in POST /tasks. A GET previews what an approval with restart would cover"`
 }
 
 // startIn names a task whose machine is to be started.
 type startIn struct {
 	ID        string            `path:"id" maxLength:"64"`
-	Restart   bool              `query:"restart" doc:"As in POST /tasks"`
-	Power     fleet.PowerChange `query:"power" enum:"none,power_on,restart" doc:"As in POST /tasks"`
-	Shutdowns int               `query:"shutdowns" minimum:"-1" default:"-1" doc:"As in POST /tasks; -1 for not given"`
+	Restart   bool              `query:"restart" doc:"See restart in POST /tasks"`
+	Power     fleet.PowerChange `query:"power" enum:"none,power_on,restart" doc:"See power in POST /tasks"`
+	Shutdowns int               `query:"shutdowns" minimum:"-1" default:"-1" doc:"See shutdowns in POST /tasks. -1 means unspecified"`
 }
 
 func (in *startIn) shown() types.ShownPower {
@@ -61,7 +61,7 @@ type taskIn struct{ Body types.TaskRequest }
 
 type decideIn struct {
 	ID      string `path:"id" maxLength:"64"`
-	IfMatch string `header:"If-Match" maxLength:"128" doc:"The ETag of the task as it was seen"`
+	IfMatch string `header:"If-Match" maxLength:"128" doc:"ETag of the task when it was reviewed"`
 	Body    types.Decision
 }
 
@@ -70,10 +70,10 @@ func (s *Server) taskRoutes() {
 	route(s, http.MethodPost, "/tasks", 201, auth.Holder, "Create a task, and optionally approve it", locatingErrors(s, s.createTask))
 	route(s, http.MethodGet, "/tasks/{id}", 200, auth.Viewer, "Get a task", s.getTask)
 	route(s, http.MethodDelete, "/tasks/{id}", 204, auth.Operator, "Delete a task", s.deleteTask)
-	route(s, http.MethodPut, "/tasks/{id}/approve", 200, auth.Holder, "Approve or reject what a task would erase", s.decideTask)
+	route(s, http.MethodPut, "/tasks/{id}/approve", 200, auth.Holder, "Approve or reject a task's plan", s.decideTask)
 	route(s, http.MethodPost, "/tasks/{id}/cancel", 200, auth.Holder, "Cancel a task", s.cancelTask)
-	route(s, http.MethodPost, "/tasks/{id}/retry", 200, auth.Holder, "Retry a task that has ended, or the failed start of its machine", s.retryTask)
-	route(s, http.MethodPost, "/tasks/{id}/scan", 200, auth.Holder, "Have a waiting task's machine report its hardware again", s.scanTask)
+	route(s, http.MethodPost, "/tasks/{id}/retry", 200, auth.Holder, "Retry a closed task, or a failed attempt to boot its machine", s.retryTask)
+	route(s, http.MethodPost, "/tasks/{id}/scan", 200, auth.Holder, "Rescan the hardware of a waiting task's machine", s.scanTask)
 	route(s, http.MethodPost, "/plan", 200, auth.Holder, "Preview what a task would erase and write", locatingErrors(s, s.preview))
 }
 
@@ -169,7 +169,7 @@ func etag(t *fleet.Task) string {
 }
 
 func noTask(id string) *types.Problem {
-	return types.NewProblem(http.StatusNotFound, "there is no task "+clip(id))
+	return types.NewProblem(http.StatusNotFound, "task "+clip(id)+" not found")
 }
 
 func (s *Server) createTask(ctx context.Context, in *taskIn) (*taskOut, error) {
@@ -238,7 +238,7 @@ func (s *Server) result(ctx context.Context, id string, err error) (*taskOut, er
 	t, m := s.findTask(id, false)
 	out := s.taskOut(ctx, t, m)
 	if out == nil {
-		return nil, types.NewProblem(http.StatusNotFound, "task "+clip(id)+" has just been deleted")
+		return nil, types.NewProblem(http.StatusNotFound, "task "+clip(id)+" was just deleted")
 	}
 	return out, nil
 }
@@ -372,7 +372,7 @@ func (s *Server) checkMatch(in *decideIn) error {
 		return nil
 	}
 	return s.stale(&fleet.Error{Code: fleet.Precondition, Message: "task " + in.ID + " has changed; review it again",
-		Changed: []string{"its ETag is " + now}}, in.Body.PlanHash, s.planOf(in.ID))
+		Changed: []string{"the current ETag is " + now}}, in.Body.PlanHash, s.planOf(in.ID))
 }
 
 func (s *Server) planOf(id string) (p *wire.Plan) {

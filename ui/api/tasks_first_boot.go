@@ -14,10 +14,10 @@ import (
 	"github.com/lpmos/lpmos/ui/firstboot"
 )
 
-const noLogin = "no SSH key or password is set: nobody will be able to log in, unless the image has a login of its own"
+const noLogin = "no SSH key or password is set: you will not be able to log in unless the image has built-in credentials"
 
 const mayEraseDisks = "the installed OS partitions or formats disks at its first boot, so any disk may be erased; " +
-	"LPMOS cannot check which, and names such as /dev/sdb can change between boots"
+	"LPMOS cannot determine which disks are affected, and names such as /dev/sdb can change between boots"
 
 // firstBootWarning is something that the installed system may ignore.
 type firstBootWarning struct {
@@ -103,8 +103,8 @@ func (c firstBootCheck) withPlan(p *wire.Plan) firstBootCheck {
 		c.loginWithout[names] = cloudinit.MayGiveLogin(c.userData, c.missing...)
 	}
 	c.mayGiveLogin = c.loginWithout[names]
-	text := fmt.Sprintf("cloud-init ignores the whole template, because the machine has no value for %.200q: "+
-		"set one, or give it a default in the template", names)
+	text := fmt.Sprintf("cloud-init will ignore the entire template because the machine has no value for %.200q; "+
+		"set a value, or add a default to the template", names)
 	c.warnings = append(slices.Clip(c.warnings), userDataWarning(cloudinit.Warning{Text: text}))
 	return c
 }
@@ -181,5 +181,5 @@ func withoutQuotes(err error, m *fleet.Machine) error {
 	if file == "" {
 		return err
 	}
-	return fmt.Errorf("machine %s cannot use its %s; the review of an install says why", m.Name, file)
+	return fmt.Errorf("machine %s cannot use its %s; see the install review for details", m.Name, file)
 }

@@ -80,7 +80,7 @@ func (s *Server) nameFromPattern(spec *fleet.Spec, m *fleet.Machine) (err error)
 // checkEraseAlone refuses an erase that comes with the settings of an install.
 func checkEraseAlone(preset string, reinstall bool) error {
 	if preset != "" || reinstall {
-		return fieldProblem("preset", "an erase installs nothing, so it takes neither a preset nor reinstall")
+		return fieldProblem("preset", "preset and reinstall cannot be used with an erase")
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func (s *Server) nextName(pattern string, m *fleet.Machine) (string, error) {
 // target finds the machine that a request is for, and the MAC that the task names it by.
 func (s *Server) target(w types.TaskRequest) (m *fleet.Machine, mac string, err error) {
 	if w.TargetMAC == "" && w.MachineID == "" {
-		return nil, "", fieldProblem("target_mac", "no machine given: set target_mac or machine_id")
+		return nil, "", fieldProblem("target_mac", "target_mac or machine_id is required")
 	}
 	if w.TargetMAC != "" {
 		if mac, err = wire.ParseMAC(w.TargetMAC); err != nil {
@@ -153,7 +153,7 @@ func tidySettings(set fleet.Settings) (_ fleet.Settings, err error) {
 		}
 	}
 	if len(keys) > maxSSHKeys {
-		return set, fieldProblem("ssh_keys", fmt.Sprintf("%d keys; %d at most", len(keys), maxSSHKeys))
+		return set, fieldProblem("ssh_keys", fmt.Sprintf("too many SSH keys (%d); the limit is %d", len(keys), maxSSHKeys))
 	}
 	for i, key := range keys {
 		if err := cloudinit.CheckKey(key); err != nil {
@@ -163,7 +163,7 @@ func tidySettings(set fleet.Settings) (_ fleet.Settings, err error) {
 	set.SSHKeys, set.Disk, set.Names = keys, strings.TrimSpace(set.Disk), strings.TrimSpace(set.Names)
 	set.Network = view.WithFullMACs(set.Network)
 	if !printable(set.Disk, 256) {
-		return set, fieldProblem("disk", "disk has to be the serial number or WWN of a disk")
+		return set, fieldProblem("disk", "disk must be a serial number or WWN")
 	}
 	set = set.WithTidyDisks()
 	return set, settings.CheckDisk(set.Disk)

@@ -29,21 +29,21 @@ func (s *Server) startOf(m *fleet.Machine, restart bool) *types.Start {
 	case open != nil && open.OverSSH:
 		v.How, v.Text = types.StartByHand, types.StartOverSSH
 	case m.BMC == "" && m.Expected():
-		v.How, v.Text = types.StartByHand, "has no BMC set up: somebody has to press its power button"
+		v.How, v.Text = types.StartByHand, "has no BMC configured and must be powered on manually"
 	case m.BMC == "":
-		v.How, v.Text = types.StartByHand, "has no BMC set up: somebody has to restart it or press its power button"
+		v.How, v.Text = types.StartByHand, "has no BMC configured and must be rebooted or powered on manually"
 	case !m.HasBMC():
-		v.How, v.Text = types.StartPowerOn, "will be woken over the network; if it is running, somebody has to restart it"
+		v.How, v.Text = types.StartPowerOn, "will be powered on with Wake-on-LAN (reboot it manually if it is already running)"
 	case m.IsOff():
-		v.How, v.Text = types.StartPowerOn, "is off: it will be powered on"
+		v.How, v.Text = types.StartPowerOn, "is off and will be powered on"
 	case on && restart:
-		v.How, v.Text = types.StartRestart, "is running: it will be shut down and restarted"
+		v.How, v.Text = types.StartRestart, "is running and will be rebooted"
 	case on:
-		v.How, v.Text = types.StartByHand, "is running: somebody has to restart it"
+		v.How, v.Text = types.StartByHand, "is running and must be rebooted manually"
 	case restart:
-		v.How, v.Text = types.StartRestart, "will be powered on or, if it is running, shut down and restarted"
+		v.How, v.Text = types.StartRestart, "will be powered on, or rebooted if it is already running"
 	default:
-		v.How, v.Text = types.StartPowerOn, "will be powered on; if it is running, somebody has to restart it"
+		v.How, v.Text = types.StartPowerOn, "will be powered on (reboot it manually if it is already running)"
 	}
 	if v.How != types.StartByHand {
 		addDoubts(v, m)
@@ -66,14 +66,14 @@ func disksKnownAt(m *fleet.Machine) time.Time {
 // addDoubts says what is wrong with the BMC that is to start the machine.
 func addDoubts(v *types.Start, m *fleet.Machine) {
 	if m.BootsByVirtualMedia() && m.HasBMC() {
-		v.Text += " (its BMC inserts a medium)"
+		v.Text += "; it boots from virtual media"
 	} else if m.Inventory != nil && m.Inventory.Uplink != nil {
-		v.Text += " (it has to netboot, though it last came in without PXE)"
+		v.Text += "; it last booted without PXE and must now boot from the network"
 	}
 	v.Unverified = m.BMCUnverified()
 	v.Unread = m.HasBMC() && m.Power.State == "" && m.Power.Problem == nil
 	if p := m.Power.Problem; p != nil {
-		v.Text += ", but that may fail: " + p.Text
+		v.Text += ", but power control may fail: " + p.Text
 	} else if v.Unverified {
 		v.Text += ", but " + view.UnverifiedText(m)
 	}
@@ -86,7 +86,7 @@ func (s *Server) startOfSilentAgent(m *fleet.Machine, restart bool) *types.Start
 	if !restart || !silent || !m.HasBMC() {
 		return nil
 	}
-	v := &types.Start{How: types.StartRestart, Text: "has an agent that does not answer: it will be shut down and restarted", ReportedAt: m.ReportedAt}
+	v := &types.Start{How: types.StartRestart, Text: "will be rebooted because its agent is not responding", ReportedAt: m.ReportedAt}
 	addDoubts(v, m)
 	return v
 }

@@ -26,13 +26,13 @@ func systemWarnings(sp fleet.Spec, system wire.Configurer) []string {
 	format := wire.FormatOf(sp.UserData)
 	switch {
 	case format == wire.FormatIgnition && system == "":
-		return []string{"the user data is an Ignition file, but image " + sp.Image + " is not known as Fedora CoreOS or Flatcar, or not all nodes are upgraded: " +
-			"the file is put only where cloud-init would look"}
+		return []string{"the user data is an Ignition file, but image " + sp.Image + " is not recognized as Fedora CoreOS or Flatcar, or some nodes are not upgraded; " +
+			"the file is only written to the cloud-init location"}
 	case format == wire.FormatTalos && system == "":
-		return []string{"the user data is a Talos configuration, but image " + sp.Image + " is not known as Talos, or not all nodes are upgraded: " +
-			"no variables are filled in, and no node will see it come up"}
+		return []string{"the user data is a Talos configuration, but image " + sp.Image + " is not recognized as Talos, or some nodes are not upgraded; " +
+			"variables will not be expanded, and the first boot will not be detected"}
 	case system == wire.ConfigFlatcar && sp.Network != nil && firstboot.Fetches(sp.UserData):
-		return []string{"the user data names URLs, and Flatcar fetches them before the planned network is set up: it needs DHCP for that"}
+		return []string{"Flatcar requires DHCP to fetch the URLs in the user data, because it fetches them before applying the network settings"}
 	}
 	return nil
 }

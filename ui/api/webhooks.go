@@ -46,10 +46,10 @@ type webhookOut struct{ Body types.Webhook }
 func (s *Server) webhookRoutes() {
 	route(s, http.MethodGet, "/webhooks", 200, auth.Admin, "List webhooks", s.listWebhooks)
 	route(s, http.MethodPut, "/webhooks/{name}", 200, auth.Admin, "Add a webhook, or replace its URL and secret", s.putWebhook)
-	route(s, http.MethodPatch, "/webhooks/{name}", 200, auth.Admin, "Choose a webhook's events; its URL and secret stay", s.changeWebhook)
+	route(s, http.MethodPatch, "/webhooks/{name}", 200, auth.Admin, "Update a webhook's events without changing its URL or secret", s.changeWebhook)
 	route(s, http.MethodDelete, "/webhooks/{name}", 204, auth.Admin, "Delete a webhook", s.deleteWebhook)
-	route(s, http.MethodPost, "/webhooks/{name}/test", 200, auth.Admin, "Send a webhook one signed request, and tell what came of it", s.testWebhook)
-	route(s, http.MethodGet, "/webhook-events", 200, auth.Viewer, "List the events that a webhook can choose", listWebhookEvents)
+	route(s, http.MethodPost, "/webhooks/{name}/test", 200, auth.Admin, "Send a signed test request to a webhook and return the result", s.testWebhook)
+	route(s, http.MethodGet, "/webhook-events", 200, auth.Viewer, "List the available webhook events", listWebhookEvents)
 }
 
 func webhookView(st *fleet.State, w *fleet.Webhook) types.Webhook {
@@ -109,7 +109,7 @@ func webhookURL(text string) (*url.URL, error) {
 	const maxURL = 2000
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || len(text) > maxURL {
-		return nil, fieldProblem("url", "write the URL as https://HOST/PATH")
+		return nil, fieldProblem("url", "invalid URL; use the format https://HOST/PATH")
 	}
 	return u, nil
 }
@@ -118,11 +118,11 @@ func (s *Server) checkEvents(events []string) error {
 	if slices.Equal(events, []string{fleet.AllEvents}) {
 		return nil // as on older nodes
 	}
-	return cmp.Or(fleet.CheckEvents(events), s.checkLevel("choose a webhook's events"))
+	return cmp.Or(fleet.CheckEvents(events), s.checkLevel("select webhook events"))
 }
 
 func (s *Server) changeWebhook(ctx context.Context, in *changeWebhookIn) (*webhookOut, error) {
-	if err := cmp.Or(fleet.CheckEvents(in.Body.Events), s.checkLevel("choose a webhook's events")); err != nil {
+	if err := cmp.Or(fleet.CheckEvents(in.Body.Events), s.checkLevel("select webhook events")); err != nil {
 		return nil, err
 	}
 	if _, err := s.cfg.Cluster.Propose(ctx, fleet.ChooseEvents{Name: in.Name, Events: in.Body.Events}); err != nil {
@@ -162,11 +162,11 @@ func (s *Server) webhook(name string) (*fleet.Webhook, error) {
 	var w *fleet.Webhook
 	s.cfg.Cluster.View(func(st *fleet.State) { w = st.Webhook(name) })
 	if w == nil {
-		return nil, types.NewProblem(http.StatusNotFound, "there is no webhook "+clip(name))
+		return nil, types.NewProblem(http.StatusNotFound, "webhook "+clip(name)+" not found")
 	}
 	return w, nil
 }
 
 func errNoWebhooks() error {
-	return types.NewProblem(http.StatusNotFound, "this node sends no webhooks")
+	return types.NewProblem(http.StatusNotFound, "webhooks are not available on this node")
 }

@@ -40,7 +40,7 @@ type Client struct {
 func New(address string, hc *http.Client) (*Client, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return nil, fmt.Errorf("node address %q: write it as http://127.0.0.1:8080", address)
+		return nil, fmt.Errorf("invalid node address %q; use a URL such as http://127.0.0.1:8080", address)
 	}
 	if hc == nil {
 		hc = http.DefaultClient
@@ -95,7 +95,7 @@ func (c *Client) request(ctx context.Context, method, path string, query url.Val
 	if in != nil {
 		b, err := json.Marshal(in)
 		if err != nil {
-			return fmt.Errorf("encode request: %w", err)
+			return fmt.Errorf("failed to encode the request: %w", err)
 		}
 		body, kind = bytes.NewReader(b), "application/json"
 	}
@@ -113,7 +113,7 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 		return err
 	}
 	if err := json.Unmarshal(answer, out); err != nil {
-		return fmt.Errorf("read the response from node %s to %s %s: %w", c.name, method, path, err)
+		return fmt.Errorf("invalid response from node %s to %s %s: %w", c.name, method, path, err)
 	}
 	setDeprecatedFields(out)
 	return nil
@@ -136,7 +136,7 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 	announceSize(req, body)
 	res, err := c.http.Do(req)
 	if err != nil {
-		return nil, fmt.Errorf("reach node %s: %w", c.name, err)
+		return nil, fmt.Errorf("cannot reach node %s: %w", c.name, err)
 	}
 	c.pin.remember(res.Header)
 	if res.StatusCode < 300 {
@@ -149,7 +149,7 @@ func (c *Client) open(ctx context.Context, method, path string, query url.Values
 	}
 	e := &Error{Problem: *types.NewProblem(res.StatusCode, "")}
 	if err := json.Unmarshal(answer, &e.Problem); err != nil {
-		e.Detail = fmt.Sprintf("node %s answered %s", c.name, res.Status)
+		e.Detail = fmt.Sprintf("node %s returned %s", c.name, res.Status)
 	}
 	return nil, e
 }
@@ -166,7 +166,7 @@ func announceSize(req *http.Request, body io.Reader) {
 func (c *Client) readAll(body io.Reader) ([]byte, error) {
 	answer, err := io.ReadAll(io.LimitReader(body, maxAnswer))
 	if err != nil {
-		return nil, fmt.Errorf("read the response from node %s: %w", c.name, err)
+		return nil, fmt.Errorf("failed to read the response from node %s: %w", c.name, err)
 	}
 	return answer, nil
 }

@@ -58,11 +58,11 @@ func (c *Client) dial(ctx context.Context, u *url.URL) (*websocket.Conn, error) 
 	conn, res, err := websocket.Dial(ctx, u.String(), &websocket.DialOptions{HTTPClient: c.http, HTTPHeader: header})
 	if err != nil {
 		if res != nil && res.StatusCode != http.StatusSwitchingProtocols {
-			e := &Error{Problem: *types.NewProblem(res.StatusCode, "the node refused the WebSocket: "+res.Status)}
+			e := &Error{Problem: *types.NewProblem(res.StatusCode, "the node refused the WebSocket connection: "+res.Status)}
 			_ = json.NewDecoder(res.Body).Decode(&e.Problem) // in the node's own words, if it gave any
 			return nil, e
 		}
-		return nil, fmt.Errorf("open the socket of node %s: %w", c.name, err)
+		return nil, fmt.Errorf("failed to open a WebSocket to node %s: %w", c.name, err)
 	}
 	conn.SetReadLimit(maxAnswer)
 	return conn, nil

@@ -56,7 +56,7 @@ func (c *Client) RemoveSubnet(ctx context.Context, network string, ifRevision ui
 func subnetPath(network string) (string, error) {
 	address, bits, _ := strings.Cut(network, "/")
 	if address == "" || bits == "" {
-		return "", fmt.Errorf("%.60q is not an IPv4 network; write it as 10.9.0.0/24", network)
+		return "", fmt.Errorf("invalid IPv4 network %.60q; use CIDR notation, such as 10.9.0.0/24", network)
 	}
 	return segment("networks", address, bits), nil
 }

@@ -27,7 +27,7 @@ func (c *Client) SetUp(ctx context.Context, s types.SetUp) (types.Who, Key, erro
 func (c *Client) enter(ctx context.Context, path string, in any) (who types.Who, k Key, err error) {
 	body, err := json.Marshal(in)
 	if err != nil {
-		return who, k, fmt.Errorf("encode request: %w", err)
+		return who, k, fmt.Errorf("failed to encode the request: %w", err)
 	}
 	res, err := c.open(ctx, http.MethodPost, path, nil, "application/json", bytes.NewReader(body))
 	if err != nil {
@@ -39,7 +39,7 @@ func (c *Client) enter(ctx context.Context, path string, in any) (who types.Who,
 		return who, k, err
 	}
 	if err := json.Unmarshal(answer, &who); err != nil {
-		return who, k, fmt.Errorf("read the response from node %s: %w", c.Name(), err)
+		return who, k, fmt.Errorf("invalid response from node %s: %w", c.Name(), err)
 	}
 	for _, cookie := range res.Cookies() {
 		if strings.Contains(cookie.Name, "lpmos") && cookie.Value != "" {
@@ -140,7 +140,7 @@ func (c *Client) exportAudit(ctx context.Context, w io.Writer, query url.Values)
 	}
 	defer res.Body.Close()
 	if _, err := io.Copy(w, res.Body); err != nil {
-		return fmt.Errorf("read the audit from node %s: %w", c.Name(), err)
+		return fmt.Errorf("failed to read the audit log from node %s: %w", c.Name(), err)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func (c *Client) Raw(ctx context.Context, r RawRequest) (*http.Response, error) 
 	direct.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	res, err := direct.Do(req)
 	if err != nil {
-		return nil, fmt.Errorf("reach node %s: %w", c.name, err)
+		return nil, fmt.Errorf("cannot reach node %s: %w", c.name, err)
 	}
 	return res, nil
 }

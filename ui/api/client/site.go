@@ -37,7 +37,7 @@ type SiteOptions struct {
 func (c *Client) ApplySite(ctx context.Context, s *site.Site, o SiteOptions) (report types.SiteReport, err error) {
 	body, err := json.Marshal(s)
 	if err != nil {
-		return report, fmt.Errorf("encode the site: %w", err)
+		return report, fmt.Errorf("failed to encode the site configuration: %w", err)
 	}
 	query := nonEmpty(map[string]string{"dry_run": strconv.FormatBool(o.DryRun), "prune": strconv.FormatBool(o.Prune), "run_id": o.RunID})
 	err = c.send(ctx, http.MethodPost, "site/apply", query, "application/octet-stream", bytes.NewReader(body), &report)

@@ -21,7 +21,7 @@ type Authority string
 const maxAuthorityFile = 4 << 20
 
 // ErrOtherAuthority is the reason to refuse a node of another cluster.
-var ErrOtherAuthority = errors.New("its certificate authority is not the expected one")
+var ErrOtherAuthority = errors.New("the node's CA does not match the expected CA")
 
 // ReadAuthority takes a fingerprint, the path of a PEM file, or "".
 func ReadAuthority(word string) (Authority, error) {
@@ -53,7 +53,7 @@ func readCertificates(path string) (Authority, error) {
 		}
 	}
 	if !x509.NewCertPool().AppendCertsFromPEM(certs) {
-		return "", errors.New("it holds no certificate")
+		return "", errors.New("no PEM certificate found")
 	}
 	return Authority(certs), nil
 }

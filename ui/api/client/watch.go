@@ -36,7 +36,7 @@ func (w *Watch) Subscribe(ctx context.Context, s types.Subscribe) error {
 	s.Type = "subscribe"
 	b, err := json.Marshal(s)
 	if err != nil {
-		return fmt.Errorf("encode subscription: %w", err)
+		return fmt.Errorf("failed to encode the subscription: %w", err)
 	}
 	return w.Send(ctx, b)
 }
@@ -56,7 +56,7 @@ func (w *Watch) Next(ctx context.Context) (Update, error) {
 		Type string `json:"type"`
 	}
 	if err := json.Unmarshal(b, &head); err != nil {
-		return Update{}, fmt.Errorf("read a frame: %w", err)
+		return Update{}, fmt.Errorf("failed to read an event frame: %w", err)
 	}
 	var u Update
 	if head.Type == types.FrameSnapshot {
@@ -67,7 +67,7 @@ func (w *Watch) Next(ctx context.Context) (Update, error) {
 		err = json.Unmarshal(b, u.Frame)
 	}
 	if err != nil {
-		return Update{}, fmt.Errorf("read a frame of type %q: %w", head.Type, err)
+		return Update{}, fmt.Errorf("failed to read an event frame of type %q: %w", head.Type, err)
 	}
 	setDeprecatedFields(u.Snapshot)
 	setDeprecatedFields(u.Frame)

@@ -33,28 +33,28 @@ const (
 type MachineProblem struct {
 	Kind     ProblemKind `json:"kind" doc:"failed, lost, degraded, bad, revoked, conflict, held, stalled, unsettled or waiting. More may be added"`
 	Severity Severity    `json:"severity" enum:"critical,warning,notice"`
-	Rank     int         `json:"rank" doc:"For sorting: 1 is the worst. The numbers may change between versions"`
+	Rank     int         `json:"rank" doc:"Sort order, where 1 is the most severe. Values may change between versions"`
 	Text     string      `json:"text"`
 }
 
 // ProblemGroup is all problems of one kind. A machine with several problems is in several groups.
 type ProblemGroup struct {
-	Kind     ProblemKind      `json:"kind" doc:"A kind of machine problem, stopped (a rollout), or webhook"`
+	Kind     ProblemKind      `json:"kind" doc:"A machine problem kind, stopped (for a rollout) or webhook"`
 	Severity Severity         `json:"severity" enum:"critical,warning,notice"`
 	Title    string           `json:"title"`
 	Count    int              `json:"count"`
-	Filter   string           `json:"filter,omitempty" doc:"The narrowest machine filter that matches all of them"`
-	Command  string           `json:"command" doc:"The command that lists them"`
-	Examples []ProblemExample `json:"examples" doc:"The first 20, or the first 3 in the event feed"`
+	Filter   string           `json:"filter,omitempty" doc:"Most specific machine filter that matches all affected machines"`
+	Command  string           `json:"command" doc:"Command that lists the affected items"`
+	Examples []ProblemExample `json:"examples" doc:"First 20 problems, or the first 3 in the event stream"`
 }
 
 // ProblemExample is a machine, task, rollout or webhook that has a problem.
 type ProblemExample struct {
 	Name      string `json:"name"`
 	Text      string `json:"text"`
-	Fix       string `json:"fix,omitempty" doc:"The next step on the command line"`
+	Fix       string `json:"fix,omitempty" doc:"Suggested next step in the CLI"`
 	MachineID string `json:"machine_id,omitempty"`
-	TaskID    string `json:"task_id,omitempty" doc:"For a task whose machine has never reported"`
+	TaskID    string `json:"task_id,omitempty" doc:"Task ID, if the task's machine has not been discovered yet"`
 	BatchID   string `json:"batch_id,omitempty"`
 }
 

@@ -14,5 +14,5 @@ type AuditList struct {
 // AuditSummary says how much of the audit is kept, and which kinds of records there are.
 type AuditSummary struct {
 	fleet.AuditExtent
-	Kinds []string `json:"kinds" doc:"Every kind that a record can have: a subject, a dot and what happened"`
+	Kinds []string `json:"kinds" doc:"All record kinds, in the form SUBJECT.ACTION"`
 }

@@ -28,7 +28,7 @@ func (l *AuditLine) Stored() (*audit.Record, error) {
 	r.What = l.What
 	isWorded := r.Kind != "" && l.What != ""
 	if (isWorded || l.WhatHash != "") && l.WhatHash != SentenceHash(r.Hash, l.What) {
-		return nil, fmt.Errorf("the audit is broken at record %d (%.100q): it has been altered", r.Seq, l.What)
+		return nil, fmt.Errorf("audit log verification failed at record %d (%.100q): the record was altered", r.Seq, l.What)
 	}
 	return &r, nil
 }

@@ -9,7 +9,7 @@ type BackupRequest struct {
 
 // BackupStatus says when the cluster was last backed up.
 type BackupStatus struct {
-	Last     *Backup `json:"last,omitempty" doc:"Absent if the audit log has no backup"`
+	Last     *Backup `json:"last,omitempty" doc:"Most recent backup. Omitted if the audit log contains no backups"`
 	Recorded bool    `json:"recorded" doc:"False until every node runs a version that records backups"`
 }
 
@@ -17,6 +17,6 @@ type BackupStatus struct {
 type Backup struct {
 	At          time.Time `json:"at"`
 	By          string    `json:"by"`
-	Node        string    `json:"node" doc:"The name of the node that made it"`
+	Node        string    `json:"node" doc:"Name of the node that created the backup"`
 	Unconfirmed bool      `json:"unconfirmed,omitempty" doc:"The node had no quorum, so recent changes may be missing"`
 }

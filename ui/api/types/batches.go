@@ -10,88 +10,88 @@ import (
 // BatchRequest is the body of POST /batches/plan.
 type BatchRequest struct {
 	Selection
-	Reinstall   bool           `json:"reinstall,omitempty" doc:"Lose only the old system. Without a preset, each machine gets the one that its record names, or else what it was installed with"`
-	OwnSettings bool           `json:"own_settings,omitempty" doc:"As reinstall for a machine that LPMOS has installed. Any other gets an ordinary install, with the preset of its record or else the default one"`
-	Preset      string         `json:"preset,omitempty" doc:"The default preset if absent"`
-	Settings    fleet.Settings `json:"settings,omitzero" required:"false" doc:"Each field that is set overrides the preset's"`
-	Without     []string       `json:"without,omitempty" maxItems:"32" doc:"Settings that are not taken from the preset or the earlier install, such as mirror or fast_boot"`
-	Restart     bool           `json:"restart,omitempty" doc:"As in POST /tasks"`
+	Reinstall   bool           `json:"reinstall,omitempty" doc:"Erase only the old OS. Without a preset, each machine uses the preset in its record, or else its previous install settings"`
+	OwnSettings bool           `json:"own_settings,omitempty" doc:"Same as reinstall for machines installed by LPMOS. Other machines get a normal install with the preset in their record, or else the default preset"`
+	Preset      string         `json:"preset,omitempty" doc:"Preset name. If omitted, the default preset is used"`
+	Settings    fleet.Settings `json:"settings,omitzero" required:"false" doc:"Settings that override the preset"`
+	Without     []string       `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot"`
+	Restart     bool           `json:"restart,omitempty" doc:"See restart in POST /tasks"`
 	Roll        *Roll          `json:"roll,omitempty"`
 }
 
 // OwnSettings is the response to POST /batches/settings.
 type OwnSettings struct {
-	Settings  fleet.Settings `json:"settings" doc:"Those that all the machines would get with own_settings"`
-	Differing []string       `json:"differing,omitempty" doc:"The names of the settings in which the machines differ"`
+	Settings  fleet.Settings `json:"settings" doc:"Settings that all selected machines would share with own_settings"`
+	Differing []string       `json:"differing,omitempty" doc:"Names of the settings that differ between the machines"`
 }
 
 // Review is the table that a person checks before approving a batch.
 type Review struct {
 	Preset   string           `json:"preset,omitempty"`
 	Image    string           `json:"image"`
-	Erase    wire.EraseMethod `json:"erase,omitempty" doc:"The method, if it installs nothing and only erases"`
+	Erase    wire.EraseMethod `json:"erase,omitempty" doc:"Erase method, for an erase-only batch"`
 	Machines []ReviewRow      `json:"machines"`
-	Settings []SettingsView   `json:"settings,omitempty" doc:"Those of the rows, each once"`
-	Layouts  []SharedLayout   `json:"storage_layouts,omitempty" doc:"Those of the rows with a mirror or data disks, each once"`
-	Warnings []string         `json:"warnings,omitempty" doc:"Those that apply to every machine"`
+	Settings []SettingsView   `json:"settings,omitempty" doc:"Distinct settings used by the machines"`
+	Layouts  []SharedLayout   `json:"storage_layouts,omitempty" doc:"Distinct storage layouts of the machines with a mirror or data disks"`
+	Warnings []string         `json:"warnings,omitempty" doc:"Warnings that apply to every machine"`
 	Second   Second           `json:"second"`
-	Roll     *Roll            `json:"roll,omitempty" doc:"With its defaults filled in"`
+	Roll     *Roll            `json:"roll,omitempty" doc:"Rollout settings, including defaults"`
 	RollText string           `json:"roll_text,omitempty"`
 
-	Notices    []Notice `json:"notices,omitempty" doc:"Those that apply to every machine without a problem"`
-	ImageWaits []string `json:"image_waits,omitempty" doc:"Which machines wait until their image is at their site, and how far each copy is"`
+	Notices    []Notice `json:"notices,omitempty" doc:"Notices that apply to every machine that is not blocked by a problem"`
+	ImageWaits []string `json:"image_waits,omitempty" doc:"Machines waiting for the image to be copied to their site, with copy progress"`
 }
 
 // Second tells in advance whether a second person has to approve.
 type Second struct {
-	After   int    `json:"after" doc:"How many plans one person may approve now; -1 for any number"`
-	Recent  int    `json:"recent" doc:"Approvals that count toward the cap now"`
-	Text    string `json:"text,omitempty" doc:"Names the policy and the command that changes it; absent if one person is enough"`
-	Reason  string `json:"reason,omitempty" doc:"The text without the command"`
-	First   string `json:"first,omitempty" doc:"Who has given the first approval"`
-	Refusal string `json:"refusal,omitempty" doc:"Why the caller cannot give the second"`
+	After   int    `json:"after" doc:"Number of plans that a single user can currently approve, or -1 if unlimited"`
+	Recent  int    `json:"recent" doc:"Number of recent approvals that count toward the cap"`
+	Text    string `json:"text,omitempty" doc:"Explanation of the policy and the command to change it. Omitted if one approver is enough"`
+	Reason  string `json:"reason,omitempty" doc:"Same as text, without the command"`
+	First   string `json:"first,omitempty" doc:"User who gave the first approval"`
+	Refusal string `json:"refusal,omitempty" doc:"Why the caller cannot give the second approval"`
 
-	Until   time.Time `json:"until,omitzero" doc:"From when one person is enough, unless more is approved; absent if waiting does not help"`
-	MayLift bool      `json:"may_lift,omitempty" doc:"The caller can approve alone with over_cap"`
+	Until   time.Time `json:"until,omitzero" doc:"Time after which one approver is enough, assuming no further approvals. Omitted if waiting would not help"`
+	MayLift bool      `json:"may_lift,omitempty" doc:"Whether the caller can use over_cap to skip the second approval"`
 }
 
 // ReviewRow is one machine of a review.
 type ReviewRow struct {
-	SettingsHash string         `json:"settings_hash,omitempty" doc:"Which of the review's settings it gets"`
+	SettingsHash string         `json:"settings_hash,omitempty" doc:"Hash of the entry in the review's settings that applies to this machine"`
 	MachineID    string         `json:"machine_id"`
 	Name         string         `json:"name"`
 	Hostname     string         `json:"hostname"`
 	Image        string         `json:"image,omitempty"`
-	TaskID       string         `json:"task_id,omitempty" doc:"The task that it already has, whose settings apply"`
-	PlanHash     string         `json:"plan_hash,omitempty" doc:"Absent if there is a problem, or if it has to netboot first"`
+	TaskID       string         `json:"task_id,omitempty" doc:"ID of the machine's existing task, whose settings are used"`
+	PlanHash     string         `json:"plan_hash,omitempty" doc:"Hash of the plan. Omitted if there is a problem or the machine must netboot first"`
 	Problem      string         `json:"problem,omitempty"`
-	Allocation   *Allocation    `json:"allocation,omitempty" doc:"Present if somebody holds it"`
+	Allocation   *Allocation    `json:"allocation,omitempty" doc:"Current allocation, if the machine is allocated"`
 	Erase        *wire.PlanDisk `json:"erase,omitempty"`
-	Contents     string         `json:"contents,omitempty" doc:"What is on that disk, in words"`
+	Contents     string         `json:"contents,omitempty" doc:"Description of the contents of the disk to be erased"`
 	HasData      bool           `json:"has_data"`
-	OldSystem    []wire.DiskID  `json:"old_system,omitempty" doc:"Of a reinstall: the disks to erase that hold the machine's old system"`
-	OtherData    []wire.DiskID  `json:"other_data,omitempty" doc:"Of a reinstall: those that hold anything else"`
-	Disks        int            `json:"disks,omitempty" doc:"How many disks its plan erases"`
-	Used         []UsedDisk     `json:"used,omitempty" doc:"With a mirror or data disks: those of them that the install uses, beginning with erase"`
-	Emptied      []EmptiedDisk  `json:"emptied,omitempty" doc:"Those of them that stay empty"`
-	Erasure      *wire.Erasure  `json:"erasure,omitempty" doc:"Present if any do"`
-	Notes        []string       `json:"notes,omitempty" doc:"Of an erase: what the method does, how long it takes, and what becomes of the machine"`
-	Relabel      []DiskSummary  `json:"relabel,omitempty" doc:"Disks whose old first-boot data gets another label; all else on them stays"`
+	OldSystem    []wire.DiskID  `json:"old_system,omitempty" doc:"For a reinstall, the disks to be erased that contain the old OS"`
+	OtherData    []wire.DiskID  `json:"other_data,omitempty" doc:"For a reinstall, the disks to be erased that contain other data"`
+	Disks        int            `json:"disks,omitempty" doc:"Number of disks the plan erases"`
+	Used         []UsedDisk     `json:"used,omitempty" doc:"Erased disks that the install uses for a mirror or data disks, starting with the disk in erase"`
+	Emptied      []EmptiedDisk  `json:"emptied,omitempty" doc:"Disks that are erased and left empty"`
+	Erasure      *wire.Erasure  `json:"erasure,omitempty" doc:"Erase details. Present if any disks are left empty"`
+	Notes        []string       `json:"notes,omitempty" doc:"For an erase, notes on the method, its duration and what happens to the machine afterward"`
+	Relabel      []DiskSummary  `json:"relabel,omitempty" doc:"Disks whose old first-boot data is relabeled. Other data on these disks is kept"`
 	Untouched    []DiskSummary  `json:"untouched,omitempty"`
-	AtRisk       []DiskSummary  `json:"at_risk,omitempty" doc:"In place of untouched, if the user data may erase these disks"`
-	Network      string         `json:"network_config,omitempty" doc:"The YAML that it gets"`
+	AtRisk       []DiskSummary  `json:"at_risk,omitempty" doc:"Disks that the user data may erase. Returned instead of untouched"`
+	Network      string         `json:"network_config,omitempty" doc:"Network configuration for the machine, as YAML"`
 	Warnings     []string       `json:"warnings,omitempty"`
-	Notices      []Notice       `json:"notices,omitempty" doc:"Its problem, warnings and start, with levels and titles. Not in the review of a pool"`
-	Concerns     []string       `json:"concerns,omitempty" doc:"Why this install is likely to go wrong; the warnings say it too. The page leaves such a row unticked"`
-	PrepareFlags []string       `json:"prepare_flags,omitempty" doc:"The flags of lpmos image prepare that its problem or warnings advise"`
-	FastBoot     bool           `json:"fast_boot,omitempty" doc:"It gets a fast boot"`
-	FastBootText string         `json:"fast_boot_text,omitempty" doc:"If one was asked for: how it goes, or why the machine gets none"`
-	UplinkText   string         `json:"uplink_text,omitempty" doc:"If it was not netbooted: how its system boots, and with which network"`
-	NetworkLines []string       `json:"network_lines,omitempty" doc:"If it was not netbooted: the links, DNS servers and SSH ports of the new OS"`
-	Lockout      []string       `json:"lockout,omitempty" doc:"Why its owner might not get into the new OS; the warnings say it too. With over_ssh, it is left out unless allow_lockout is set"`
-	Start        *Start         `json:"start,omitempty" doc:"Absent if its agent is waiting"`
-	Restart      bool           `json:"restart,omitempty" doc:"It has to netboot before its plan can be approved"`
-	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"It has only just reported, so a later review will know its health"`
+	Notices      []Notice       `json:"notices,omitempty" doc:"The machine's problem, warnings and boot action, with levels and titles. Omitted in pool reviews"`
+	Concerns     []string       `json:"concerns,omitempty" doc:"Reasons this install is likely to fail, also listed in warnings. The dashboard leaves these machines unselected"`
+	PrepareFlags []string       `json:"prepare_flags,omitempty" doc:"Flags for lpmos image prepare that the problem or warnings recommend"`
+	FastBoot     bool           `json:"fast_boot,omitempty" doc:"Whether the machine will use fast boot (kexec)"`
+	FastBootText string         `json:"fast_boot_text,omitempty" doc:"Description of the requested fast boot, or why it is unavailable"`
+	UplinkText   string         `json:"uplink_text,omitempty" doc:"For a machine that was not PXE booted, the boot method and network settings of the new OS"`
+	NetworkLines []string       `json:"network_lines,omitempty" doc:"For a machine that was not PXE booted, the interfaces, DNS servers and SSH ports of the new OS"`
+	Lockout      []string       `json:"lockout,omitempty" doc:"Reasons you could be locked out of the new OS, also listed in warnings. With over_ssh, the machine is skipped unless allow_lockout is set"`
+	Start        *Start         `json:"start,omitempty" doc:"How the machine will be booted. Omitted if the agent is already running"`
+	Restart      bool           `json:"restart,omitempty" doc:"Whether the machine must netboot before its plan can be approved"`
+	ReadingsDue  bool           `json:"readings_due,omitempty" doc:"Whether health readings are still pending because the agent just started. Review again to see them"`
 	PlanDisks
 
 	// Of its plan:
@@ -103,7 +103,7 @@ type ReviewRow struct {
 type UsedDisk struct {
 	wire.PlanDisk
 	ContentsText string `json:"contents_text"`
-	Becomes      string `json:"becomes" doc:"Such as: part of RAID 1 for /srv"`
+	Becomes      string `json:"becomes" doc:"New role of the disk, such as: part of RAID 1 for /srv"`
 }
 
 // EmptiedDisk is a disk that a plan erases and leaves empty.
@@ -115,34 +115,34 @@ type EmptiedDisk struct {
 // BatchApproval is the body of POST /batches/{id}/approve.
 type BatchApproval struct {
 	Plans     []ApprovedPlan `json:"plans" maxItems:"1000"`
-	Confirm   int            `json:"confirm" doc:"The number of disks that will be erased: for each plan_hash its disks, or else one"`
-	Restart   bool           `json:"restart,omitempty" doc:"As in the request for the review"`
-	Shutdowns *int           `json:"shutdowns,omitempty" minimum:"0" doc:"The number of plans whose power is restart. It is checked if given, and the policy may demand it"`
-	OverCap   bool           `json:"over_cap,omitempty" doc:"An admin lifts the policy's cap for this approval only"`
+	Confirm   int            `json:"confirm" doc:"Total number of disks to be erased. Each plan with a plan_hash counts as its disks value, or 1 if that is omitted"`
+	Restart   bool           `json:"restart,omitempty" doc:"Same value as in the review request"`
+	Shutdowns *int           `json:"shutdowns,omitempty" minimum:"0" doc:"Number of plans with power set to restart. Validated if present, and may be required by the policy"`
+	OverCap   bool           `json:"over_cap,omitempty" doc:"Override the approval cap for this approval only (admins only)"`
 }
 
 // ApprovedPlan is a ticked row of a review.
 type ApprovedPlan struct {
-	SettingsHash string            `json:"settings_hash,omitempty" maxLength:"64" doc:"As in the review; the machine is left out if its settings have changed"`
+	SettingsHash string            `json:"settings_hash,omitempty" maxLength:"64" doc:"Settings hash from the review. The machine is skipped if its settings changed"`
 	MachineID    string            `json:"machine_id" maxLength:"253"`
-	Hostname     string            `json:"hostname,omitempty" maxLength:"253" doc:"As in the review"`
-	PlanHash     string            `json:"plan_hash,omitempty" maxLength:"64" doc:"Without it, the task is created and approved later"`
+	Hostname     string            `json:"hostname,omitempty" maxLength:"253" doc:"Hostname from the review"`
+	PlanHash     string            `json:"plan_hash,omitempty" maxLength:"64" doc:"Plan hash from the review. If omitted, the task is created and must be approved later"`
 	HasData      bool              `json:"has_data,omitempty" doc:"Must be true to erase a disk that holds data"`
-	Disks        int               `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
-	Power        fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"As in POST /tasks"`
+	Disks        int               `json:"disks,omitempty" minimum:"0" doc:"Number of disks the plan erases. Required to approve a plan that includes erasure or storage"`
+	Power        fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"See power in POST /tasks"`
 }
 
 // NewBatch is the body of POST /batches.
 type NewBatch struct {
 	Preset    string         `json:"preset,omitempty"`
 	Settings  fleet.Settings `json:"settings,omitzero" required:"false"`
-	Reinstall bool           `json:"reinstall,omitempty" doc:"Lose only the old system. Without a preset, each machine gets the one that its record names, or else what it was installed with"`
-	Without   []string       `json:"without,omitempty" maxItems:"32" doc:"Settings that are not taken from the preset or the earlier install, such as mirror or fast_boot"`
-	OverSSH   bool           `json:"over_ssh,omitempty" doc:"The caller starts the agents by POST /tasks/{id}/takeover, so no BMC does"`
+	Reinstall bool           `json:"reinstall,omitempty" doc:"Erase only the old OS. Without a preset, each machine uses the preset in its record, or else its previous install settings"`
+	Without   []string       `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot"`
+	OverSSH   bool           `json:"over_ssh,omitempty" doc:"The caller starts the agents with POST /tasks/{id}/takeover, so BMCs are not used"`
 	Roll      *Roll          `json:"roll,omitempty"`
 
-	OwnSettings  bool `json:"own_settings,omitempty" doc:"As in the request for the review"`
-	AllowLockout bool `json:"allow_lockout,omitempty" doc:"With over_ssh: also install the machines whose review has a lockout"`
+	OwnSettings  bool `json:"own_settings,omitempty" doc:"Same value as in the review request"`
+	AllowLockout bool `json:"allow_lockout,omitempty" doc:"With over_ssh, also install machines that have a lockout warning"`
 	BatchApproval
 }
 
@@ -150,21 +150,21 @@ type NewBatch struct {
 type Batch struct {
 	ID         string           `json:"id"`
 	Image      string           `json:"image"`
-	Erase      wire.EraseMethod `json:"erase,omitempty" doc:"The method, if it installs nothing and only erases"`
+	Erase      wire.EraseMethod `json:"erase,omitempty" doc:"Erase method, for an erase-only batch"`
 	By         string           `json:"by"`
-	State      string           `json:"state" enum:"waiting,running,done" doc:"waiting: for a person"`
-	Text       string           `json:"text" doc:"Such as: 40 machines in 6 min 12 s, slowest web-17"`
-	Title      string           `json:"title,omitempty" doc:"Install or Erase, with the name of its machine if it has only one"`
+	State      string           `json:"state" enum:"waiting,running,done" doc:"Batch state. waiting means that user action is required"`
+	Text       string           `json:"text" doc:"Summary, such as: 40 machines in 6 min 12 s, slowest web-17"`
+	Title      string           `json:"title,omitempty" doc:"Install or Erase, followed by the machine name for a single-machine batch"`
 	Total      int              `json:"total"`
 	Up         int              `json:"up"`
 	Erased     int              `json:"erased,omitempty"`
-	Failed     int              `json:"failed" doc:"Failed, cancelled or left out"`
-	Waiting    int              `json:"waiting" doc:"For an approval, or to be netbooted"`
-	FirstBy    string           `json:"first_by,omitempty" doc:"Who has approved, while a second person is needed"`
-	Actions    []string         `json:"actions" doc:"approve, reject, cancel, and for a roll pause, resume and skip"`
+	Failed     int              `json:"failed" doc:"Number of failed, cancelled or skipped machines"`
+	Waiting    int              `json:"waiting" doc:"Number of machines waiting for approval or a network boot"`
+	FirstBy    string           `json:"first_by,omitempty" doc:"First approver, while a second approval is pending"`
+	Actions    []string         `json:"actions" doc:"Available actions: approve, reject and cancel, plus pause, resume and skip for a rollout"`
 	Roll       *RollState       `json:"roll,omitempty"`
-	Machines   []BatchItem      `json:"machines,omitempty" doc:"Not in lists or on the socket"`
-	TimeSpent  []TimeSpent      `json:"time_spent,omitempty" doc:"Where the time of the written or erased machines went, in order, with the total last. Not in lists or on the socket"`
+	Machines   []BatchItem      `json:"machines,omitempty" doc:"Machines in the batch. Omitted in lists and the event stream"`
+	TimeSpent  []TimeSpent      `json:"time_spent,omitempty" doc:"Time spent per stage by written or erased machines, in order, with the total last. Omitted in lists and the event stream"`
 	CreatedAt  time.Time        `json:"created_at"`
 	FinishedAt time.Time        `json:"finished_at,omitzero"`
 }
@@ -172,20 +172,20 @@ type Batch struct {
 // BatchItem is one machine of a batch.
 type BatchItem struct {
 	MachineID string `json:"machine_id"`
-	Name      string `json:"name" doc:"The name that the machine has now"`
-	Hostname  string `json:"hostname,omitempty" doc:"The name that it gets, if that is another"`
+	Name      string `json:"name" doc:"Current machine name"`
+	Hostname  string `json:"hostname,omitempty" doc:"New hostname, if different from the current name"`
 	TaskID    string `json:"task_id,omitempty"`
 	State     string `json:"state" enum:"waiting,running,written,up,erased,failed,left_out"`
 	Reason    string `json:"reason,omitempty"`
-	ShutDown  bool   `json:"shut_down,omitempty" doc:"Its task was cancelled after it was shut down, and it is not running again yet"`
+	ShutDown  bool   `json:"shut_down,omitempty" doc:"Whether the machine was shut down before its task was cancelled and is not running again yet"`
 
-	DisplayState string `json:"display_state,omitempty" doc:"The state for people. While its task is open, this is the machine's phase"`
+	DisplayState string `json:"display_state,omitempty" doc:"State for display. While the task is open, this is the machine's phase"`
 
-	FastBootText string `json:"fast_boot_text,omitempty" doc:"As in the machine"`
+	FastBootText string `json:"fast_boot_text,omitempty" doc:"Same as the machine's fast_boot_text"`
 
-	Phase string `json:"phase,omitempty" enum:"boot,write,first_boot,done" doc:"The phase that it is in, or has failed in; write includes erasing. Absent while it needs an approval"`
+	Phase string `json:"phase,omitempty" enum:"boot,write,first_boot,done" doc:"Current phase, or the phase that failed. write includes erasing. Omitted while waiting for approval"`
 
-	TookMS map[fleet.TimePart]int64 `json:"took_ms,omitempty" doc:"Once it is written or erased: its time for each part of time_spent that it has been through. They add up to total"`
+	TookMS map[fleet.TimePart]int64 `json:"took_ms,omitempty" doc:"Milliseconds spent in each completed stage of time_spent, adding up to total. Present once the machine is written or erased"`
 }
 
 // BatchList is the answer to GET /batches, newest first.
@@ -196,10 +196,10 @@ type BatchList struct {
 // TimeSpent is how long the machines of a batch took for one part of their work.
 type TimeSpent struct {
 	Part      fleet.TimePart `json:"part" enum:"power,firmware,other,agent,write,erase,first_boot,total"`
-	Machines  int            `json:"machines" doc:"How many have been through it"`
+	Machines  int            `json:"machines" doc:"Number of machines that completed this stage"`
 	MedianMS  int64          `json:"median_ms"`
 	SlowestMS int64          `json:"slowest_ms"`
-	Slowest   string         `json:"slowest" doc:"The name of the machine that took longest"`
+	Slowest   string         `json:"slowest" doc:"Name of the slowest machine"`
 }
 
 // ApprovalOf approves rows of a review as they are, with their data and their restarts.

@@ -4,27 +4,27 @@ import "github.com/lpmos/lpmos/consensus/fleet"
 
 // CatalogEntry is a system that can be imported by name.
 type CatalogEntry struct {
-	Name      string         `json:"name" doc:"Also the name that its image gets"`
-	System    string         `json:"system" doc:"The name that it shares with its other architectures"`
+	Name      string         `json:"name" doc:"Entry name, also used as the name of the imported image"`
+	System    string         `json:"system" doc:"OS name shared by all architectures"`
 	Title     string         `json:"title"`
 	OSType    string         `json:"os_type"`
 	OSVersion string         `json:"os_version,omitempty"`
-	Arch      string         `json:"arch" doc:"A GOARCH value"`
-	Variant   string         `json:"variant,omitempty" doc:"Which of the publisher's images it is"`
+	Arch      string         `json:"arch" doc:"CPU architecture as a GOARCH value, such as amd64"`
+	Variant   string         `json:"variant,omitempty" doc:"Upstream image variant"`
 	Note      string         `json:"note,omitempty"`
 	Metal     []string       `json:"metal,omitempty" doc:"The packages that lpmos image prepare --for-metal adds"`
-	Host      string         `json:"host" doc:"The server that is asked for the newest build"`
-	Check     string         `json:"check" doc:"How a build is verified, in a few words"`
-	Images    []CatalogImage `json:"images,omitempty" doc:"Those that were imported from it"`
-	Newest    string         `json:"newest,omitempty" doc:"The newest build; only after a check"`
-	Problem   string         `json:"problem,omitempty" doc:"Why a check did not find the newest build"`
+	Host      string         `json:"host" doc:"Server queried for the latest build"`
+	Check     string         `json:"check" doc:"Short description of how builds are verified"`
+	Images    []CatalogImage `json:"images,omitempty" doc:"Images imported from this entry"`
+	Newest    string         `json:"newest,omitempty" doc:"Latest build. Only present after an update check"`
+	Problem   string         `json:"problem,omitempty" doc:"Why the update check failed"`
 }
 
 // CatalogImage is an image that was imported from the catalogue.
 type CatalogImage struct {
 	Name     string `json:"name"`
 	Build    string `json:"build"`
-	Outdated bool   `json:"outdated,omitempty" doc:"A check has found a newer build"`
+	Outdated bool   `json:"outdated,omitempty" doc:"Whether the update check found a newer build"`
 }
 
 // CatalogList is the catalogue, in the order of its file.
@@ -34,7 +34,7 @@ type CatalogList struct {
 
 // CatalogCheck is the body of POST /catalog/check.
 type CatalogCheck struct {
-	Names []string `json:"names,omitempty" maxItems:"100" doc:"By default, the entries from which an image was imported"`
+	Names []string `json:"names,omitempty" maxItems:"100" doc:"Catalog entries to check. Defaults to entries that have an imported image"`
 }
 
 // Means reports whether a name stands for this entry, or for it and its other architectures.

@@ -2,17 +2,17 @@ package types
 
 // CatalogOrder is the body of POST /catalog/import.
 type CatalogOrder struct {
-	Entry     string `json:"entry" maxLength:"64" doc:"Its name in the catalogue"`
-	Name      string `json:"name,omitempty" maxLength:"64" doc:"Of the image; that of the entry by default"`
-	OSType    string `json:"os_type,omitempty" maxLength:"64" doc:"That of the entry by default"`
-	OSVersion string `json:"os_version,omitempty" maxLength:"64" doc:"That of the entry by default"`
-	Build     string `json:"build,omitempty" maxLength:"64" doc:"The newest by default"`
-	Digest    string `json:"digest,omitempty" maxLength:"64" doc:"Expected digest of the image, as an earlier import gave it"`
-	Replace   bool   `json:"replace,omitempty" doc:"Fetch it although there is an image of that name, and replace that"`
+	Entry     string `json:"entry" maxLength:"64" doc:"Catalog entry name"`
+	Name      string `json:"name,omitempty" maxLength:"64" doc:"Image name. Defaults to the entry name"`
+	OSType    string `json:"os_type,omitempty" maxLength:"64" doc:"Defaults to the catalog entry's OS type"`
+	OSVersion string `json:"os_version,omitempty" maxLength:"64" doc:"Defaults to the catalog entry's OS version"`
+	Build     string `json:"build,omitempty" maxLength:"64" doc:"Build to import. Defaults to the latest"`
+	Digest    string `json:"digest,omitempty" maxLength:"64" doc:"Expected image digest, as returned by a previous import"`
+	Replace   bool   `json:"replace,omitempty" doc:"Download the image and replace any existing image with the same name"`
 }
 
 // CatalogImport is the outcome of an import from the catalogue.
 type CatalogImport struct {
 	Image   Image `json:"image"`
-	Fetched bool  `json:"fetched" doc:"False if the image was there already, in its newest build"`
+	Fetched bool  `json:"fetched" doc:"False if the latest build was already imported"`
 }

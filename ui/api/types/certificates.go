@@ -15,22 +15,22 @@ type CertificateSummary struct {
 	Statement string                 `json:"statement"`
 	Method    wire.EraseMethod       `json:"method"`
 	Machine   fleet.CertifiedMachine `json:"machine"`
-	Erased    int                    `json:"erased" doc:"Disks"`
-	NotErased int                    `json:"not_erased" doc:"Disks"`
+	Erased    int                    `json:"erased" doc:"Number of disks erased"`
+	NotErased int                    `json:"not_erased" doc:"Number of disks not erased"`
 	TaskID    string                 `json:"task_id"`
 	EndedAt   time.Time              `json:"ended_at"`
 	Forgotten bool                   `json:"forgotten,omitempty" doc:"The machine is no longer in the fleet"`
-	UsedSince bool                   `json:"used_since,omitempty" doc:"The machine was installed afterwards, wholly or in part"`
-	Caveat    *fleet.Caveat          `json:"caveat,omitempty" doc:"Why it may not be true of the disks now; the gravest reason, if there are several"`
-	Warning   string                 `json:"warning,omitempty" doc:"The caveat in words"`
+	UsedSince bool                   `json:"used_since,omitempty" doc:"Whether the machine was fully or partially installed after the erase"`
+	Caveat    *fleet.Caveat          `json:"caveat,omitempty" doc:"Most serious reason why the certificate may no longer reflect the state of the disks"`
+	Warning   string                 `json:"warning,omitempty" doc:"Human-readable description of the caveat"`
 }
 
 // CertificateList has the newest first.
 type CertificateList struct {
 	Certificates []CertificateSummary `json:"certificates"`
-	NextBefore   uint64               `json:"next_before,omitempty" doc:"Pass as before to get older ones; absent on the last page"`
-	Ambiguous    bool                 `json:"ambiguous,omitempty" doc:"What was searched for names more than one machine, now or in the past"`
-	Kept         int                  `json:"kept" doc:"How many the cluster has, whatever was searched for"`
-	Limit        int                  `json:"limit" doc:"How many it keeps at most"`
-	Dropped      uint64               `json:"dropped" doc:"How many have made room for newer ones"`
+	NextBefore   uint64               `json:"next_before,omitempty" doc:"Pass as before to get older certificates. Omitted on the last page"`
+	Ambiguous    bool                 `json:"ambiguous,omitempty" doc:"Whether the search term matches more than one current or former machine"`
+	Kept         int                  `json:"kept" doc:"Total number of stored certificates, regardless of the search"`
+	Limit        int                  `json:"limit" doc:"Maximum number of stored certificates"`
+	Dropped      uint64               `json:"dropped" doc:"Number of old certificates deleted to stay within the limit"`
 }

@@ -10,21 +10,21 @@ import (
 // CheckOrder is the body of POST /checks.
 type CheckOrder struct {
 	Selection
-	Seconds int `json:"seconds,omitempty" minimum:"1" maximum:"600" doc:"How long the test takes at most; 60 if absent"`
+	Seconds int `json:"seconds,omitempty" minimum:"1" maximum:"600" doc:"Maximum test duration in seconds. Defaults to 60"`
 }
 
 // CheckQuery asks for a table. It is a body, as a thousand machines do not fit into a URL.
 type CheckQuery struct {
 	Selection
-	Tests []string `json:"tests,omitempty" maxItems:"1001" doc:"From the answer to POST /checks. A machine without a result of these says why in not_tested"`
+	Tests []string `json:"tests,omitempty" maxItems:"1001" doc:"Test IDs returned by POST /checks. If a machine has no result for these tests, not_tested contains the reason"`
 }
 
 // CheckTable has a row for each selected machine.
 type CheckTable struct {
 	Machines []Checkup `json:"machines"`
-	Summary  string    `json:"summary" doc:"The table in one sentence"`
-	Tests    []string  `json:"tests,omitempty" doc:"The tests that the table is about"`
-	Time     time.Time `json:"time" doc:"The node's, by which to tell the age of readings"`
+	Summary  string    `json:"summary" doc:"One-sentence summary of the results"`
+	Tests    []string  `json:"tests,omitempty" doc:"IDs of the tests included in the results"`
+	Time     time.Time `json:"time" doc:"Current time on the node, for calculating the age of readings"`
 }
 
 // CSV is the table for a spreadsheet.

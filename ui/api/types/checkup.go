@@ -13,26 +13,26 @@ type Checkup struct {
 	MachineID string    `json:"machine_id"`
 	Name      string    `json:"name"`
 	Serial    string    `json:"serial,omitempty"`
-	Result    string    `json:"result" enum:"bad,unexpected,differs,unknown,good" doc:"The first of these that applies"`
-	ReadAt    time.Time `json:"read_at,omitzero" doc:"When its agent last sent readings"`
+	Result    string    `json:"result" enum:"bad,unexpected,differs,unknown,good" doc:"Overall result. If several values apply, the first listed value is used"`
+	ReadAt    time.Time `json:"read_at,omitzero" doc:"When the agent last sent health readings"`
 	TestedAt  time.Time `json:"tested_at,omitzero"`
-	Testing   string    `json:"testing,omitempty" enum:"running,after_netboot" doc:"A test has been asked for, and is awaited"`
-	NotTested string    `json:"not_tested,omitempty" doc:"Why the test that was asked for has no result, and what to do"`
-	NeedsBoot bool      `json:"needs_boot,omitempty" doc:"It cannot be tested now, and the action boot_for_check would start it"`
+	Testing   string    `json:"testing,omitempty" enum:"running,after_netboot" doc:"Status of a requested test that has not finished"`
+	NotTested string    `json:"not_tested,omitempty" doc:"Why the requested test has no result, with a suggested fix"`
+	NeedsBoot bool      `json:"needs_boot,omitempty" doc:"Whether the machine must be booted with the boot_for_check action before it can be tested"`
 
-	Faults         []string          `json:"faults,omitempty" doc:"What is bad, as sentences"`
-	FaultsAccepted bool              `json:"faults_accepted,omitempty" doc:"Somebody has accepted all of faults"`
-	Unmet          []string          `json:"unmet,omitempty" doc:"Where it is not as the site expects"`
-	Accepted       *fleet.Acceptance `json:"accepted,omitempty" doc:"Who has accepted all of unmet"`
-	Differences    []string          `json:"differences,omitempty" doc:"Where it differs from its siblings"`
+	Faults         []string          `json:"faults,omitempty" doc:"Descriptions of the hardware faults"`
+	FaultsAccepted bool              `json:"faults_accepted,omitempty" doc:"Whether all listed faults were accepted"`
+	Unmet          []string          `json:"unmet,omitempty" doc:"Unmet hardware expectations"`
+	Accepted       *fleet.Acceptance `json:"accepted,omitempty" doc:"Who accepted the unmet expectations"`
+	Differences    []string          `json:"differences,omitempty" doc:"Differences from similar machines"`
 
 	Memory   checkup.CheckedMemory `json:"memory"`
 	Disks    []checkup.CheckedDisk `json:"disks,omitempty"`
 	Cables   []checkup.Cable       `json:"cables,omitempty"`
-	NodeLink *wire.Trial           `json:"node_link,omitempty" doc:"The test of its link to the node"`
+	NodeLink *wire.Trial           `json:"node_link,omitempty" doc:"Result of the network test between the machine and the node"`
 
-	Cells CheckupCells  `json:"cells" doc:"Its row of the table, in words"`
-	Lines []CheckupLine `json:"lines,omitempty" doc:"Each part in words; only when getting a single machine"`
+	Cells CheckupCells  `json:"cells" doc:"Display text for the machine's row in the results table"`
+	Lines []CheckupLine `json:"lines,omitempty" doc:"Description of each component. Only returned for a single machine"`
 }
 
 // Named reports whether somebody should look at the machine.

@@ -16,14 +16,14 @@ const (
 type DiskContents struct {
 	wire.DiskID
 	Role     DiskRole `json:"role" enum:"blank,os,data"`
-	Text     string   `json:"text" doc:"Its OS and file systems, such as: ext4 \"archive\", mounted at /srv"`
-	ReadOnly bool     `json:"read_only,omitempty" doc:"Nothing can erase it, so it is never at risk"`
+	Text     string   `json:"text" doc:"OS and filesystems on the disk, such as: ext4 \"archive\", mounted at /srv"`
+	ReadOnly bool     `json:"read_only,omitempty" doc:"Whether the disk is read-only and therefore cannot be erased"`
 }
 
 // PlanDisks is what a review says about the disks of a plan, beyond the plan itself.
 type PlanDisks struct {
-	DiskContents []DiskContents `json:"disk_contents,omitempty" doc:"What each disk of the plan holds. Not in lists of tasks"`
-	OthersAtRisk bool           `json:"others_at_risk,omitempty" doc:"The user data partitions or formats disks, so those that LPMOS leaves alone may be erased too"`
+	DiskContents []DiskContents `json:"disk_contents,omitempty" doc:"Contents of each disk in the plan. Omitted in task lists"`
+	OthersAtRisk bool           `json:"others_at_risk,omitempty" doc:"Whether the user data partitions or formats disks, which may erase disks that LPMOS does not touch"`
 }
 
 // ContentsOf returns the description of a disk, which is empty if the node has sent none.

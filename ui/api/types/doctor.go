@@ -3,7 +3,7 @@ package types
 // DoctorReport is the result of the checks of lpmos doctor that a node can run itself, in tree order.
 type DoctorReport struct {
 	Verdict string  `json:"verdict" enum:"ok,warn,fail" doc:"The worst verdict of all checks"`
-	Checks  []Check `json:"checks" doc:"The first that failed is the cause"`
+	Checks  []Check `json:"checks" doc:"Check results. The first failed check is the root cause"`
 }
 
 // Check is the result of one check.
@@ -13,5 +13,5 @@ type Check struct {
 	Depth   int    `json:"depth" doc:"Depth in the tree; checks below a failed one are skipped"`
 	Verdict string `json:"verdict" enum:"ok,warn,fail,skip"`
 	Reason  string `json:"reason"`
-	Fix     string `json:"fix,omitempty" doc:"The command or change that fixes it"`
+	Fix     string `json:"fix,omitempty" doc:"Command or change that fixes the problem"`
 }

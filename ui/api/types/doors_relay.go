@@ -3,24 +3,24 @@ package types
 import "github.com/lpmos/lpmos/agent/wire"
 
 // StartOverRelay takes the place of StartOverSSH for a relayed machine.
-const StartOverRelay = "is running: it will be shut down over SSH, and the install command has to keep running to relay its agent"
+const StartOverRelay = "is running and will be shut down over SSH; keep the install command running to relay agent traffic"
 
 // Relay is a relayed install that has not finished.
 type Relay struct {
 	MachineID   string      `json:"machine_id"`
 	Name        string      `json:"name"`
-	Destination string      `json:"destination" doc:"As the survey gave it"`
-	TaskID      string      `json:"task_id,omitempty" doc:"The machine's latest task; absent if that was deleted"`
+	Destination string      `json:"destination" doc:"SSH destination submitted in POST /takeover/survey"`
+	TaskID      string      `json:"task_id,omitempty" doc:"ID of the machine's latest task. Omitted if the task was deleted"`
 	BatchID     string      `json:"batch_id,omitempty"`
-	Status      wire.Status `json:"status,omitempty" doc:"Of that task"`
-	Key         string      `json:"key,omitempty" doc:"The secret for connecting to the agent; absent if none was started"`
-	Written     bool        `json:"written,omitempty" doc:"Writing has begun, so the old OS may be gone"`
-	TimedOut    bool        `json:"timed_out,omitempty" doc:"An earlier wait for the new OS has timed out"`
+	Status      wire.Status `json:"status,omitempty" doc:"Status of the latest task"`
+	Key         string      `json:"key,omitempty" doc:"Secret for connecting to the agent. Omitted if no agent was started"`
+	Written     bool        `json:"written,omitempty" doc:"Whether writing started, in which case the old OS may already be erased"`
+	TimedOut    bool        `json:"timed_out,omitempty" doc:"Whether a previous run timed out waiting for the new OS"`
 }
 
 // Relays is the answer of GET /takeover/relays.
 type Relays struct {
-	Relays []Relay `json:"relays" doc:"Newest first"`
+	Relays []Relay `json:"relays" doc:"Relayed installs, newest first"`
 }
 
 // The results of waiting for the OS of a relayed install.
@@ -32,7 +32,7 @@ const (
 
 // FirstBootReport is the body of POST /tasks/{id}/relayed-boot.
 type FirstBootReport struct {
-	Result           string   `json:"result" enum:"up,timeout,skipped" doc:"Whether the SSH port has answered; skipped if there is none"`
-	HostKeys         []string `json:"host_keys,omitempty" maxItems:"8" doc:"With up: each as its type and its base64"`
+	Result           string   `json:"result" enum:"up,timeout,skipped" doc:"Whether the SSH port responded. Use skipped if the OS has no SSH port"`
+	HostKeys         []string `json:"host_keys,omitempty" maxItems:"8" doc:"SSH host keys, each as a key type and base64 data. Only used when result is up"`
 	HostKeysVerified bool     `json:"host_keys_verified,omitempty" doc:"False if the keys were only read from the SSH port"`
 }

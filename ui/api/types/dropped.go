@@ -4,24 +4,24 @@ import "time"
 
 // DroppedRequests sums up the boot requests that got no response for one reason, from one network or relay.
 type DroppedRequests struct {
-	Kind    string    `json:"kind" doc:"Such as unknown-relay; docs/troubleshooting.md#dropped-requests lists them all"`
+	Kind    string    `json:"kind" doc:"Reason code, such as unknown-relay. See docs/troubleshooting.md#dropped-requests for the full list"`
 	Problem bool      `json:"problem" doc:"False if this is part of normal operation"`
 	Text    string    `json:"text" doc:"Why the requests got no response"`
-	Fix     string    `json:"fix,omitempty" doc:"The command or setting that changes this"`
+	Fix     string    `json:"fix,omitempty" doc:"Command or setting that fixes the problem"`
 	Count   uint64    `json:"count"`
 	First   time.Time `json:"first"`
 	Last    time.Time `json:"last"`
-	Node    string    `json:"node,omitempty" doc:"The node that dropped them, if not this one"`
-	MAC     string    `json:"mac,omitempty" doc:"Of the last client"`
+	Node    string    `json:"node,omitempty" doc:"Node that dropped the requests, if not this node"`
+	MAC     string    `json:"mac,omitempty" doc:"MAC address of the most recent client"`
 
 	Interface        string `json:"interface,omitempty"`
-	InterfaceNetwork string `json:"interface_network,omitempty" doc:"The interface's own subnet"`
+	InterfaceNetwork string `json:"interface_network,omitempty" doc:"Subnet of the receiving interface"`
 	Network          string `json:"network,omitempty" doc:"The served subnet that the requests were for"`
 	Source           string `json:"source,omitempty" doc:"The source address of the requests"`
 	Relay            string `json:"relay,omitempty" doc:"The relay's address (giaddr)"`
-	LinkSelection    string `json:"link_selection,omitempty" doc:"The address by which the relay selects a network (RFC 3527)"`
+	LinkSelection    string `json:"link_selection,omitempty" doc:"Link selection address sent by the relay (RFC 3527)"`
 
-	SuggestedNetwork string   `json:"suggested_network,omitempty" doc:"The subnet to add. Its size is a guess"`
+	SuggestedNetwork string   `json:"suggested_network,omitempty" doc:"Suggested subnet to add. The prefix length is an estimate"`
 	SuggestedRouter  string   `json:"suggested_router,omitempty"`
-	SuggestedRelays  []string `json:"suggested_relays,omitempty" doc:"The complete relays setting, if the network needs one"`
+	SuggestedRelays  []string `json:"suggested_relays,omitempty" doc:"Suggested full value for the relays setting, if required"`
 }

@@ -5,8 +5,8 @@ import "github.com/lpmos/lpmos/consensus/fleet"
 // Expectation is an expectation with how the fleet meets it. A request may carry the counts of an earlier answer.
 type Expectation struct {
 	fleet.Expectation
-	Machines int      `json:"machines" required:"false" readOnly:"true" doc:"How many that have reported it is about"`
-	UnmetBy  []string `json:"unmet_by,omitempty" readOnly:"true" doc:"The names of those that do not meet it"`
+	Machines int      `json:"machines" required:"false" readOnly:"true" doc:"Number of discovered machines that the expectation applies to"`
+	UnmetBy  []string `json:"unmet_by,omitempty" readOnly:"true" doc:"Names of the machines that do not meet the expectation"`
 }
 
 // ExpectationList is the answer to GET /expectations.
@@ -16,6 +16,6 @@ type ExpectationList struct {
 
 // HardwareAcceptance is the body of POST /machines/{id}/accept.
 type HardwareAcceptance struct {
-	Unmet  []string `json:"unmet" doc:"The unmet of the machine's checkup, as it was shown"`
-	Faults []string `json:"faults,omitempty" doc:"The faults of its checkup, as they were shown. Without them, no further fault is accepted"`
+	Unmet  []string `json:"unmet" doc:"Unmet expectations to accept, exactly as listed in the machine's checkup"`
+	Faults []string `json:"faults,omitempty" doc:"Faults to accept, exactly as listed in the machine's checkup. If omitted, no additional faults are accepted"`
 }

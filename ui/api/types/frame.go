@@ -26,34 +26,34 @@ const (
 // Frame is one JSON document from node to viewer, other than the snapshot. Type determines which
 // fields are set. The viewer has every change up to Index and resumes from there.
 type Frame struct {
-	Type      string         `json:"type" doc:"Such as hello, task_created, status, machine or progress; docs/api.md#the-event-stream lists the fields of each. Ignore types that you do not know"`
+	Type      string         `json:"type" doc:"Frame type, such as hello, task_created, status, machine or progress. See docs/api.md#the-event-stream for the fields of each type. Ignore unknown types"`
 	Index     uint64         `json:"index,omitempty"`
 	Time      time.Time      `json:"time"`
 	TaskID    string         `json:"task_id,omitempty"`
 	MachineID string         `json:"machine_id,omitempty"`
-	Name      string         `json:"name,omitempty" doc:"Of an image, preset or node"`
-	ID        string         `json:"id,omitempty" doc:"Of a node or batch that was removed"`
+	Name      string         `json:"name,omitempty" doc:"Image, preset or node name"`
+	ID        string         `json:"id,omitempty" doc:"ID of the removed node or batch"`
 	Task      *Task          `json:"task,omitempty"`
 	Machine   *Machine       `json:"machine,omitempty"`
 	Image     *Image         `json:"image,omitempty"`
 	Batch     *Batch         `json:"batch,omitempty"`
-	Node      any            `json:"node,omitempty" doc:"The node's name in hello, a Node in node"`
+	Node      any            `json:"node,omitempty" doc:"Node name in a hello frame, or a Node object in a node frame"`
 	Stats     *Stats         `json:"stats,omitempty"`
 	Progress  *wire.Progress `json:"progress,omitempty"`
 	Phase     Phase          `json:"phase,omitempty"`
 	PhaseText string         `json:"phase_text,omitempty"`
-	Items     []ProgressItem `json:"items,omitempty" doc:"Of a progress_batch"`
+	Items     []ProgressItem `json:"items,omitempty" doc:"Progress updates in a progress_batch frame"`
 
-	Version string          `json:"version,omitempty" doc:"In hello"`
-	Who     *Who            `json:"who,omitempty" doc:"In hello: the viewer"`
-	At      time.Time       `json:"at,omitzero" doc:"Of a sighting, as are mac, kind, step, stall, hint and seen"`
+	Version string          `json:"version,omitempty" doc:"LPMOS version, in a hello frame"`
+	Who     *Who            `json:"who,omitempty" doc:"Current user, in a hello frame"`
+	At      time.Time       `json:"at,omitzero" doc:"Event time in a sighting frame, which also uses mac, kind, step, stall, hint and seen"`
 	MAC     string          `json:"mac,omitempty"`
 	Kind    string          `json:"kind,omitempty"`
-	Text    string          `json:"text,omitempty" doc:"Of an event or error"`
+	Text    string          `json:"text,omitempty" doc:"Event or error message"`
 	Step    string          `json:"step,omitempty"`
 	Stall   string          `json:"stall,omitempty"`
 	Hint    string          `json:"hint,omitempty"`
-	Seen    string          `json:"seen,omitempty" doc:"The node that saw it, if not this one"`
+	Seen    string          `json:"seen,omitempty" doc:"Node that observed the event, if not this node"`
 	Import  *ImportProgress `json:"import,omitempty"`
 	Cluster *ClusterView    `json:"cluster,omitempty"`
 
@@ -76,7 +76,7 @@ type Snapshot struct {
 	Index    uint64        `json:"index"`
 	Time     time.Time     `json:"time"`
 	Machines []Machine     `json:"machines,omitzero" required:"true"`
-	Tasks    []Task        `json:"tasks,omitzero" required:"true" doc:"Open ones, the latest of each machine, and the newest"`
+	Tasks    []Task        `json:"tasks,omitzero" required:"true" doc:"Open tasks, each machine's latest task, and the most recent tasks overall"`
 	Images   []Image       `json:"images"`
 	Batches  []Batch       `json:"batches,omitempty"`
 	Nodes    []*fleet.Node `json:"nodes"`

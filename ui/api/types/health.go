@@ -21,8 +21,8 @@ const (
 
 // Health is the status of a node and of its cluster as it sees it.
 type Health struct {
-	Status        string    `json:"status" doc:"ok or degraded; or, when nothing can be changed, no_leader, no_majority or removed"`
-	Problems      []string  `json:"problems,omitempty" doc:"Why the status is not ok, and what to do"`
+	Status        string    `json:"status" doc:"ok or degraded. If the node cannot accept changes: no_leader, no_majority or removed"`
+	Problems      []string  `json:"problems,omitempty" doc:"Reasons the status is not ok, with suggested fixes"`
 	Node          string    `json:"node"`
 	Region        string    `json:"region"`
 	Version       string    `json:"version"`
@@ -67,7 +67,7 @@ func (v *ClusterView) Assess() Assessment {
 		stuck(HealthNoMajority, "This site is disconnected (no quorum). Check the WAN link first, then that the other "+
 			"nodes are running. "+roster.StillWorks)
 	case !v.Quorum:
-		stuck(HealthNoLeader, "Nothing can be changed while there is no leader.")
+		stuck(HealthNoLeader, "The cluster has no leader and cannot accept changes.")
 	case v.Problem != "":
 		a.add(v.Problem, needsAttention("This node"))
 	}
@@ -128,15 +128,15 @@ func (v *ClusterView) unreachableAdvice(m Member) (advice string) {
 		return advice
 	}
 	if m.Voter && v.spareVoters(roster.Member.InSync) <= 0 {
-		advice += " The cluster cannot afford to lose another voter."
+		advice += " The cluster cannot tolerate the loss of another voter."
 	}
-	return advice + fmt.Sprintf(" Check its WAN link, and that it is running. If it is gone for good, run lpmos node remove %s.", m.Name)
+	return advice + fmt.Sprintf(" Check that the node is running and its WAN link is up. If it is permanently offline, run lpmos node remove %s.", m.Name)
 }
 
 func warningsOf(m Member) string {
 	text := "Node " + m.Name + ": " + strings.Join(m.Warnings, "; ") + "."
 	if math.Abs(m.ClockOff) > ClockWarning {
-		text += " Check timedatectl there and on this node."
+		text += " Check timedatectl on that node and on this node."
 	}
 	return text
 }

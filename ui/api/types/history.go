@@ -15,12 +15,12 @@ type PartChange struct {
 
 // MissingDisks is the body of POST /machines/{id}/accept-missing-disks.
 type MissingDisks struct {
-	Disks []wire.DiskID `json:"disks" maxItems:"100" doc:"From the machine's missing_disks"`
+	Disks []wire.DiskID `json:"disks" maxItems:"100" doc:"Disks to acknowledge, from the machine's missing_disks"`
 }
 
 // DiskWhereabouts is the answer to GET /disks.
 type DiskWhereabouts struct {
-	Places []DiskStay `json:"places" doc:"The latest first"`
+	Places []DiskStay `json:"places" doc:"Machines that have contained the disk, most recent first"`
 }
 
 // DiskStay is a machine that has, or has had, a disk.
@@ -28,6 +28,6 @@ type DiskStay struct {
 	MachineID string    `json:"machine_id"`
 	Name      string    `json:"name"`
 	Gone      bool      `json:"gone,omitempty"`
-	At        time.Time `json:"at" doc:"When the machine last reported it or, if it is gone, first reported without it"`
+	At        time.Time `json:"at" doc:"When the machine last reported the disk or, if the disk was removed, first reported it missing"`
 	HadData   bool      `json:"had_data,omitempty"`
 }

@@ -24,21 +24,21 @@ type Image struct {
 	StoredBytes uint64    `json:"stored_bytes"`
 	Source      string    `json:"source"`
 	CreatedAt   time.Time `json:"created_at"`
-	UsedBy      int       `json:"used_by" doc:"Open tasks that want it and machines that run it"`
+	UsedBy      int       `json:"used_by" doc:"Number of open tasks and installed machines that use the image"`
 
-	SectorBytes int              `json:"sector_bytes,omitempty" doc:"The logical sector size it is built for"`
-	Arch        string           `json:"arch,omitempty" doc:"A GOARCH value; absent if unknown"`
-	Facts       *wire.ImageFacts `json:"facts,omitempty" doc:"What was found on it when it was imported"`
-	Setup       string           `json:"configured_by,omitempty" doc:"What configures its system at the first boot, in words"`
-	Login       string           `json:"login,omitempty" doc:"The user to log in as, in words"`
-	Mirror      string           `json:"mirror,omitempty" doc:"Whether it can be installed on a mirror, in words"`
-	FastBoot    string           `json:"fast_boot,omitempty" doc:"Whether it can be started by a fast boot, in words"`
-	Copies      *Copies          `json:"copies,omitempty" doc:"Which nodes have it; not on the socket, whose cluster frames say the same"`
+	SectorBytes int              `json:"sector_bytes,omitempty" doc:"Logical sector size that the image was built for"`
+	Arch        string           `json:"arch,omitempty" doc:"CPU architecture as a GOARCH value, such as amd64. Omitted if unknown"`
+	Facts       *wire.ImageFacts `json:"facts,omitempty" doc:"Image properties detected during import"`
+	Setup       string           `json:"configured_by,omitempty" doc:"Description of the tool that configures the OS at first boot"`
+	Login       string           `json:"login,omitempty" doc:"Description of the login user"`
+	Mirror      string           `json:"mirror,omitempty" doc:"Description of whether the image can be installed on a mirror"`
+	FastBoot    string           `json:"fast_boot,omitempty" doc:"Description of whether the image supports fast boot (kexec)"`
+	Copies      *Copies          `json:"copies,omitempty" doc:"Nodes that have a copy of the image. Omitted in the event stream, where cluster frames carry this information"`
 
-	LacksFirmware []string `json:"lacks_firmware,omitempty" doc:"The drivers that it has without the firmware files that they depend on"`
-	Processor     string   `json:"processor,omitempty" doc:"The level that it needs, such as x86-64-v3; absent if any will do"`
+	LacksFirmware []string `json:"lacks_firmware,omitempty" doc:"Drivers in the image that are missing required firmware files"`
+	Processor     string   `json:"processor,omitempty" doc:"Required CPU level, such as x86-64-v3. Omitted if there is no requirement"`
 
-	Origin *fleet.ImageOrigin `json:"origin,omitempty" doc:"Only if it came from the catalogue"`
+	Origin *fleet.ImageOrigin `json:"origin,omitempty" doc:"Catalog source, for images imported from the image catalog"`
 }
 
 // System returns the OS that an image installs, by its contents or else its name. It is empty if that is unknown.
@@ -56,8 +56,8 @@ func (i Image) System() string {
 // ImageFits says on which machines an image will come back.
 type ImageFits struct {
 	Image    string     `json:"image"`
-	Machines []ImageFit `json:"machines" doc:"Those on which it will not come first"`
-	WhyNone  string     `json:"why_none,omitempty" doc:"Why the filter matches no machine"`
+	Machines []ImageFit `json:"machines" doc:"Result for each machine. Machines that will not boot are listed first"`
+	WhyNone  string     `json:"why_none,omitempty" doc:"Why the filter matched no machines"`
 }
 
 // ImageFit is the verdict for one machine.
@@ -65,6 +65,6 @@ type ImageFit struct {
 	MachineID string `json:"machine_id"`
 	Name      string `json:"name"`
 	Verdict   string `json:"verdict" enum:"will_come_back,will_not_come_back,could_not_tell"`
-	Why       string `json:"why,omitempty" doc:"The reasons, in words"`
-	WayOn     string `json:"way_on,omitempty" doc:"The part of them that says what to do"`
+	Why       string `json:"why,omitempty" doc:"Explanation of the verdict"`
+	WayOn     string `json:"way_on,omitempty" doc:"Suggested fix, also included in why"`
 }

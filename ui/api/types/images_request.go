@@ -6,11 +6,11 @@ type ImageOrder struct {
 	Name      string `json:"name" maxLength:"64" pattern:"^[a-z0-9][a-z0-9._-]*$"`
 	OSType    string `json:"os_type,omitempty" maxLength:"64" doc:"Derived from the name by default"`
 	OSVersion string `json:"os_version,omitempty" maxLength:"64" doc:"Derived from the name by default"`
-	SHA256    string `json:"sha256,omitempty" maxLength:"64" doc:"Expected digest of the file or of the disk inside it"`
-	SHA512    string `json:"sha512,omitempty" maxLength:"128" doc:"Expected digest of the file"`
-	Digest    string `json:"digest,omitempty" maxLength:"64" doc:"Expected digest of the image, as an earlier import gave it"`
-	URL       string `json:"url,omitempty" maxLength:"2048" doc:"http or https"`
-	Sums      string `json:"sums,omitempty" maxLength:"2048" doc:"The https URL of a checksum list that includes the file, or auto for the list next to it"`
+	SHA256    string `json:"sha256,omitempty" maxLength:"64" doc:"Expected SHA-256 checksum of the file or the disk image inside it"`
+	SHA512    string `json:"sha512,omitempty" maxLength:"128" doc:"Expected SHA-512 checksum of the file"`
+	Digest    string `json:"digest,omitempty" maxLength:"64" doc:"Expected image digest, as returned by a previous import"`
+	URL       string `json:"url,omitempty" maxLength:"2048" doc:"HTTP or HTTPS URL to download the image from"`
+	Sums      string `json:"sums,omitempty" maxLength:"2048" doc:"HTTPS URL of a checksum list that includes the file, or auto to use the list in the same directory"`
 }
 
 // Stated reports whether the expected digest is known.

@@ -8,34 +8,34 @@ import (
 
 // StorageLayout is a machine's disks, the arrays on them and where those are mounted, ready to be drawn.
 type StorageLayout struct {
-	Groups []DiskGroup `json:"groups" doc:"The system comes first"`
+	Groups []DiskGroup `json:"groups" doc:"Disk groups, starting with the OS disks"`
 }
 
 // DiskGroup is disks that are used together.
 type DiskGroup struct {
-	Role       string         `json:"role" enum:"system,data,added" doc:"added: an array that LPMOS has not made"`
-	Kept       bool           `json:"kept,omitempty" doc:"In a plan: an earlier install made it, and it is only mounted"`
-	Purpose    string         `json:"purpose" doc:"What each of its disks is, such as: part of RAID 1 for /srv"`
-	Redundancy string         `json:"redundancy" doc:"How many of its disks may fail while it is whole, in words"`
+	Role       string         `json:"role" enum:"system,data,added" doc:"Role of the group. added is an array that LPMOS did not create"`
+	Kept       bool           `json:"kept,omitempty" doc:"In a plan, whether the group is kept from a previous install and only mounted"`
+	Purpose    string         `json:"purpose" doc:"Role of each disk in the group, such as: part of RAID 1 for /srv"`
+	Redundancy string         `json:"redundancy" doc:"Description of how many disk failures the group tolerates when healthy"`
 	Disks      []LayoutDisk   `json:"disks"`
 	Devices    []LayoutDevice `json:"devices"`
 }
 
 // LayoutDisk is a disk of a group.
 type LayoutDisk struct {
-	ID        string `json:"id,omitempty" doc:"Serial, or else WWN or path; absent if it is not known, or if several machines share the layout"`
+	ID        string `json:"id,omitempty" doc:"Disk serial number, falling back to the WWN or path. Omitted if unknown or if multiple machines share the layout"`
 	WWN       string `json:"wwn,omitempty"`
 	Model     string `json:"model,omitempty"`
 	SizeBytes uint64 `json:"size_bytes"`
-	State     string `json:"state,omitempty" enum:"in_sync,spare,rebuilding,lost" doc:"Its worst in any array; absent until the system has reported"`
+	State     string `json:"state,omitempty" enum:"in_sync,spare,rebuilding,lost" doc:"Worst state of the disk in any array. Omitted until the OS reports disk status"`
 }
 
 // LayoutDevice is an array, or else the disks as they are.
 type LayoutDevice struct {
-	Name      string        `json:"name,omitempty" doc:"Of the array or the volume group"`
-	Kind      string        `json:"kind,omitempty" doc:"Such as RAID 1, LVM, or LVM on RAID 6; absent for a plain disk"`
+	Name      string        `json:"name,omitempty" doc:"Array or volume group name"`
+	Kind      string        `json:"kind,omitempty" doc:"Device type, such as RAID 1, LVM, or LVM on RAID 6. Omitted for a plain disk"`
 	SizeBytes uint64        `json:"size_bytes,omitempty"`
-	State     string        `json:"state,omitempty" enum:"whole,rebuilding,degraded,stopped" doc:"Of an array, once the system has reported"`
+	State     string        `json:"state,omitempty" enum:"whole,rebuilding,degraded,stopped" doc:"Array state. Omitted until the OS reports disk status"`
 	Mounts    []LayoutMount `json:"mounts,omitempty"`
 }
 
@@ -43,7 +43,7 @@ type LayoutDevice struct {
 type LayoutMount struct {
 	Path       string `json:"path"`
 	Filesystem string `json:"filesystem,omitempty"`
-	SizeBytes  uint64 `json:"size_bytes,omitempty" doc:"Of a logical volume"`
+	SizeBytes  uint64 `json:"size_bytes,omitempty" doc:"Logical volume size"`
 }
 
 func (d LayoutDisk) Is(id wire.DiskID) bool {

@@ -10,14 +10,14 @@ import (
 
 // Answer resolves an ID conflict: the body of POST /machines/{id}/settle.
 type Answer struct {
-	Accept bool `json:"accept" doc:"true: it is the same machine with replaced parts; false: they are two machines"`
+	Accept bool `json:"accept" doc:"True if this is the same machine with replaced parts, false if these are two different machines"`
 }
 
 // MachineList is a part of the list of machines, in the order they were first seen.
 type MachineList struct {
 	Machines   []Machine `json:"machines"`
 	NextCursor string    `json:"next_cursor,omitempty" doc:"Pass as cursor to get the next page; absent on the last page"`
-	WhyNone    string    `json:"why_none,omitempty" doc:"Why the filter in select matches no machine, in a sentence"`
+	WhyNone    string    `json:"why_none,omitempty" doc:"Why the select filter matched no machines"`
 }
 
 // Machine is a machine as people and scripts see it.
@@ -27,85 +27,85 @@ type Machine struct {
 	RegionID    string             `json:"region_id"`
 	IDs         fleet.IDs          `json:"ids"`
 	Addresses   map[string]string  `json:"addresses" doc:"IPv4 addresses by MAC"`
-	Assigned    map[string]string  `json:"assigned,omitempty" doc:"The addresses of its record that are served, by MAC; they take precedence"`
+	Assigned    map[string]string  `json:"assigned,omitempty" doc:"Static IP addresses from the machine record that DHCP serves, by MAC. These take precedence over addresses"`
 	Phase       Phase              `json:"phase"`
 	PhaseText   string             `json:"phase_text"`
 	Actions     []string           `json:"actions"`
-	TaskID      string             `json:"task_id" doc:"Its open task, or else its last one"`
+	TaskID      string             `json:"task_id" doc:"ID of the open task, or else the most recent task"`
 	Installed   *fleet.Installed   `json:"installed"`
-	Erased      *Erased            `json:"erased,omitempty" doc:"Present while an erase has left it without a system"`
-	ErasedDisks []fleet.ErasedDisk `json:"erased_disks,omitempty" doc:"With erased: how far each disk has got, by that erase or by those just before it"`
-	Protected   bool               `json:"protected" doc:"Nothing can be installed on it"`
-	Held        *fleet.Held        `json:"held" doc:"Why it is held back from starting the agent again"`
+	Erased      *Erased            `json:"erased,omitempty" doc:"Details of the last erase. Present while the machine is erased and has no OS"`
+	ErasedDisks []fleet.ErasedDisk `json:"erased_disks,omitempty" doc:"Erase status of each disk, combining the last erase and those directly before it. Only present with erased"`
+	Protected   bool               `json:"protected" doc:"Whether the machine is protected from installs"`
+	Held        *fleet.Held        `json:"held" doc:"Why the machine is blocked from booting the agent again"`
 	Unfinished  bool               `json:"unfinished" doc:"An install started but did not finish, so the disk will not boot"`
-	IDConflict  string             `json:"question" doc:"An ID conflict that a person has to resolve"`
+	IDConflict  string             `json:"question" doc:"ID conflict that must be resolved manually"`
 	Rival       *fleet.IDs         `json:"rival"`
-	FirstSeen   time.Time          `json:"first_seen" doc:"The zero time while it is only expected"`
+	FirstSeen   time.Time          `json:"first_seen" doc:"When the machine was discovered. Zero time if it is only declared"`
 	ReportedAt  time.Time          `json:"reported_at"`
 	AgentIP     string             `json:"agent_ip"`
-	TrustTier   int                `json:"trust_tier" doc:"How far its netboot can be trusted: 0 means only as far as the rack's network (see SECURITY.md)"`
+	TrustTier   int                `json:"trust_tier" doc:"Network boot trust level. 0 means that the boot is only as secure as the local network (see SECURITY.md)"`
 	// PairingCode and Troubles are there when there is something to say.
-	PairingCode string          `json:"pairing_code,omitempty" doc:"Also shown on its console; compare the two before you approve"`
-	Troubles    []string        `json:"troubles,omitempty" doc:"Warnings about it, as sentences"`
-	ContactAt   time.Time       `json:"contact_at,omitzero" doc:"When its agent was last heard from"`
-	RunsNothing bool            `json:"runs_nothing,omitempty" doc:"It is erased, and is off or waits in the agent, so switching it off stops nothing"`
-	Lost        bool            `json:"lost" doc:"Its agent is not responding"`
+	PairingCode string          `json:"pairing_code,omitempty" doc:"Code that is also shown on the machine's console. Check that the codes match before you approve"`
+	Troubles    []string        `json:"troubles,omitempty" doc:"Warnings about the machine"`
+	ContactAt   time.Time       `json:"contact_at,omitzero" doc:"Time of the last contact with the agent"`
+	RunsNothing bool            `json:"runs_nothing,omitempty" doc:"Whether the machine is safe to power off because it is erased and is either off or idle in the agent"`
+	Lost        bool            `json:"lost" doc:"Whether the agent stopped responding"`
 	NextBoot    *NextBoot       `json:"next_boot,omitempty" doc:"The pending one-time boot"`
 	NotBooted   *fleet.Held     `json:"not_booted,omitempty" doc:"Why the requested one-time boot did not happen"`
-	LastBoot    *LastBoot       `json:"last_boot,omitempty" doc:"The profile it booted last"`
-	EveryBoot   *EveryBoot      `json:"every_boot,omitempty" doc:"The profile that it boots every time"`
+	LastBoot    *LastBoot       `json:"last_boot,omitempty" doc:"Most recently booted profile"`
+	EveryBoot   *EveryBoot      `json:"every_boot,omitempty" doc:"Permanent boot profile"`
 	Summary     Summary         `json:"summary"`
-	Inventory   *wire.Inventory `json:"inventory,omitempty" doc:"Only when getting a single machine"`
-	Modules     []wire.DIMM     `json:"memory_modules,omitempty" doc:"The DIMMs of the inventory that are memory, and no flash chip; only when getting a single machine"`
-	Sightings   []Sighting      `json:"sightings,omitempty" doc:"Only when getting a single machine"`
-	Timeline    []Moment        `json:"timeline,omitempty" doc:"Its history, oldest first; only when getting a single machine"`
-	Stall       *Stall          `json:"stall,omitempty" doc:"Why it is stalled"`
+	Inventory   *wire.Inventory `json:"inventory,omitempty" doc:"Hardware inventory. Only returned for a single machine"`
+	Modules     []wire.DIMM     `json:"memory_modules,omitempty" doc:"Memory modules in the inventory, excluding flash chips. Only returned for a single machine"`
+	Sightings   []Sighting      `json:"sightings,omitempty" doc:"Boot events. Only returned for a single machine"`
+	Timeline    []Moment        `json:"timeline,omitempty" doc:"Event history, oldest first. Only returned for a single machine"`
+	Stall       *Stall          `json:"stall,omitempty" doc:"Why the boot stalled"`
 
-	CurrentAddress string `json:"current_address,omitempty" doc:"Where it can be reached, as in the ssh line and in inventories"`
+	CurrentAddress string `json:"current_address,omitempty" doc:"Current IP address, as used in the SSH command and exported inventories"`
 
-	State    string           `json:"state,omitempty" doc:"The state for people: the phase, or declared, written, degraded, not seen or question. Scripts should read phase"`
-	Detail   string           `json:"detail,omitempty" doc:"phase_text together with every problem"`
-	Problems []MachineProblem `json:"problems,omitempty" doc:"Why it needs attention, worst first"`
-	BootMAC  string           `json:"boot_mac,omitempty" doc:"The NIC that has current_address, or else the NIC that it boots from"`
+	State    string           `json:"state,omitempty" doc:"State for display: the phase, or declared, written, degraded, not seen or question. Scripts should use phase"`
+	Detail   string           `json:"detail,omitempty" doc:"phase_text combined with all problem descriptions"`
+	Problems []MachineProblem `json:"problems,omitempty" doc:"Problems that need attention, most severe first"`
+	BootMAC  string           `json:"boot_mac,omitempty" doc:"MAC of the NIC that has current_address, or else of the boot NIC"`
 
-	Verdict InstallVerdict `json:"verdict,omitzero" required:"false" doc:"Why it cannot or should not be installed; absent if nothing speaks against that"`
+	Verdict InstallVerdict `json:"verdict,omitzero" required:"false" doc:"Why the machine cannot or should not be installed. Omitted if there are no issues"`
 
-	Revocation *Revocation `json:"revocation,omitempty" doc:"The bootloaders on its disks that Secure Boot refuses, and how to recover"`
+	Revocation *Revocation `json:"revocation,omitempty" doc:"Installed bootloaders that Secure Boot rejects, with recovery steps"`
 
-	Health   wire.Grade       `json:"health" enum:"good,bad,unknown" doc:"By its last readings and test, failed writes, and its BMC"`
-	Hardware *filter.Hardware `json:"hardware,omitempty" doc:"Its parts, as filters count them"`
-	Checkup  *Checkup         `json:"checkup,omitempty" doc:"Only in GET /machines/{id}, once it has reported"`
+	Health   wire.Grade       `json:"health" enum:"good,bad,unknown" doc:"Hardware health, based on the latest readings, hardware check, write failures and BMC status"`
+	Hardware *filter.Hardware `json:"hardware,omitempty" doc:"Hardware summary used by filters"`
+	Checkup  *Checkup         `json:"checkup,omitempty" doc:"Hardware check results. Only returned by GET /machines/{id}, after the machine is discovered"`
 
-	Storage *StorageHealth `json:"storage,omitempty" doc:"Present if its system has a mirror or data disks"`
+	Storage *StorageHealth `json:"storage,omitempty" doc:"Storage health. Present if the OS has a mirror or data disks"`
 
-	FastBootText string `json:"fast_boot_text,omitempty" doc:"What became of its fast boot, such as: has not yet booted through its firmware"`
+	FastBootText string `json:"fast_boot_text,omitempty" doc:"Description of the fast boot (kexec) result"`
 	// HungModel outlasts the install.
-	HungModel string `json:"hung_model,omitempty" doc:"Its model, if a fast boot has hung on it. No machine of that model gets another until this one is released"`
+	HungModel string `json:"hung_model,omitempty" doc:"Machine model, if fast boot hung on this machine. Fast boot is disabled for the model until this machine is released"`
 
-	Layout        *StorageLayout `json:"storage_layout,omitempty" doc:"Of an installed system with a mirror or data disks; only when getting a single machine"`
-	InstalledWith *InstalledWith `json:"installed_with,omitempty" doc:"Only when getting a single machine"`
-	CardPlaces    map[string]int `json:"card_places,omitempty" doc:"By MAC, the places by which a network form names the cards; only when getting a single machine"`
-	Rescue        *Login         `json:"rescue,omitempty" doc:"Only when getting a single machine whose last netboot was into the rescue system"`
-	Login         *Login         `json:"login,omitempty" doc:"Only when getting a single machine that is installed"`
+	Layout        *StorageLayout `json:"storage_layout,omitempty" doc:"Storage layout of an installed OS with a mirror or data disks. Only returned for a single machine"`
+	InstalledWith *InstalledWith `json:"installed_with,omitempty" doc:"Settings used for the current install. Only returned for a single machine"`
+	CardPlaces    map[string]int `json:"card_places,omitempty" doc:"NIC numbers used in network settings, by MAC. Only returned for a single machine"`
+	Rescue        *Login         `json:"rescue,omitempty" doc:"Rescue system login. Only returned for a single machine whose last network boot was into the rescue system"`
+	Login         *Login         `json:"login,omitempty" doc:"Login details. Only returned for a single installed machine"`
 
-	Pool         *PoolMember   `json:"pool,omitempty" doc:"Present if it is in a pool"`
-	History      []PartChange  `json:"history,omitempty" doc:"How its hardware has changed, oldest first; only when getting a single machine"`
-	MissingDisks []wire.DiskID `json:"missing_disks,omitempty" doc:"Disks that have left it with data, until somebody accounts for them"`
+	Pool         *PoolMember   `json:"pool,omitempty" doc:"Pool membership, if the machine is in a pool"`
+	History      []PartChange  `json:"history,omitempty" doc:"Hardware changes, oldest first. Only returned for a single machine"`
+	MissingDisks []wire.DiskID `json:"missing_disks,omitempty" doc:"Disks that were removed without being erased and are not yet acknowledged"`
 
 	fleet.Record
 	Power           Power            `json:"power"`
-	ApprovedInstall *ApprovedInstall `json:"approved_install,omitempty" doc:"What a start of the machine would carry out"`
-	BMC             string           `json:"bmc,omitempty" doc:"For admins only, and not on the socket"`
+	ApprovedInstall *ApprovedInstall `json:"approved_install,omitempty" doc:"Approved install or erase that will run when the machine boots"`
+	BMC             string           `json:"bmc,omitempty" doc:"BMC address. Only returned to admins, and omitted in the event stream"`
 	BMCUser         string           `json:"bmc_user,omitempty"`
-	Warnings        []string         `json:"warnings,omitempty" doc:"Only in the answer to a PUT"`
-	UnseenSince     time.Time        `json:"unseen_since,omitzero" doc:"When its installed system was last seen on the network; absent while it answers, or if no node can tell"`
+	Warnings        []string         `json:"warnings,omitempty" doc:"Warnings about the update. Only returned in a PUT response"`
+	UnseenSince     time.Time        `json:"unseen_since,omitzero" doc:"When the installed OS was last seen on the network. Omitted if it is responding or no node can monitor it"`
 
 	// Deprecated: Use IDConflict. Only the Go client sets this copy.
 	Question string `json:"-"`
 
-	Unrecorded bool `json:"unrecorded,omitempty" doc:"It has booted at a disconnected site, and has no record yet. Its ID is temporary"`
+	Unrecorded bool `json:"unrecorded,omitempty" doc:"Whether the machine booted at a disconnected site and is not registered yet. Its ID is temporary"`
 	// Emergency is only in the view of one machine.
-	Emergency map[string]string `json:"emergency,omitempty" doc:"For a caller with emergency access: the actions that it offers, each with the reason why this machine refuses it, or empty"`
+	Emergency map[string]string `json:"emergency,omitempty" doc:"For callers with emergency access, maps each emergency action to the reason it is unavailable, or to an empty string if it is available"`
 }
 
 // Summary is a machine's hardware on one line.
@@ -117,22 +117,22 @@ type Summary struct {
 	Threads     int           `json:"threads"`
 	MemoryBytes uint64        `json:"memory_bytes"`
 	Disks       []DiskSummary `json:"disks"`
-	DiskCount   int           `json:"disk_count" required:"false" doc:"The disks that are not external, as the filter disks=N counts them"`
+	DiskCount   int           `json:"disk_count" required:"false" doc:"Number of internal disks, as counted by the disks=N filter"`
 	NICs        int           `json:"nics"`
 	Firmware    string        `json:"firmware" doc:"bios or uefi"`
 }
 
 // DiskSummary is a disk on one line.
 type DiskSummary struct {
-	ID           string   `json:"id" doc:"Serial, or else WWN"`
-	WWN          string   `json:"wwn,omitempty" doc:"In the summary of a machine"`
+	ID           string   `json:"id" doc:"Disk serial number, falling back to the WWN"`
+	WWN          string   `json:"wwn,omitempty" doc:"Disk WWN. Only returned in a machine summary"`
 	Model        string   `json:"model"`
 	SizeBytes    uint64   `json:"size_bytes"`
 	ContentsText string   `json:"contents_text"`
 	Role         DiskRole `json:"role,omitempty" enum:"blank,os,data"`
-	KeptAs       string   `json:"kept_as,omitempty" doc:"In a review: what a data disk that is mounted again is"`
+	KeptAs       string   `json:"kept_as,omitempty" doc:"In a review, the role of a data disk that is kept and remounted"`
 
-	External ExternalDisk `json:"external,omitempty" enum:"virtual_media,removable,network" doc:"In the summary of a machine: why it is not counted as one of its disks"`
+	External ExternalDisk `json:"external,omitempty" enum:"virtual_media,removable,network" doc:"In a machine summary, the type of external disk. External disks are excluded from the disk count"`
 }
 
 // Erased is the last erase of a machine; see fleet.Erased.

@@ -5,11 +5,11 @@ import "github.com/lpmos/lpmos/consensus/fleet"
 // Effect is what an action does to a machine's power and disks.
 type Effect struct {
 	Power   string           `json:"power" enum:"none,power_on,restart,power_off"`
-	Install *ApprovedInstall `json:"install,omitempty" doc:"What the start carries out"`
+	Install *ApprovedInstall `json:"install,omitempty" doc:"Approved install or erase that will run when the machine boots"`
 	// Unverified is a warning, and no part of what a request has to repeat.
-	Unverified string `json:"unverified,omitempty" doc:"Why the shutdown could reach another machine"`
+	Unverified string `json:"unverified,omitempty" doc:"Why the shutdown could affect a different machine"`
 	// RunsNothing is no part of that either.
-	RunsNothing bool `json:"runs_nothing,omitempty" doc:"As in a machine"`
+	RunsNothing bool `json:"runs_nothing,omitempty" doc:"Same as the machine's runs_nothing"`
 }
 
 const EffectPowerOff = "power_off"

@@ -4,7 +4,7 @@ import "time"
 
 // EveryBootRequest is the body of PUT /machines/{id}/every-boot.
 type EveryBootRequest struct {
-	Profile string `json:"profile" maxLength:"64" doc:"One that erases nothing"`
+	Profile string `json:"profile" maxLength:"64" doc:"Boot profile name. The profile must not erase disks"`
 	Digest  string `json:"digest,omitempty" maxLength:"64" doc:"Digest of the profile as reviewed; not checked if absent"`
 }
 
@@ -12,5 +12,5 @@ type EveryBootRequest struct {
 type EveryBoot struct {
 	Profile string    `json:"profile"`
 	By      string    `json:"by"`
-	At      time.Time `json:"at" doc:"When it was set"`
+	At      time.Time `json:"at" doc:"When the profile was assigned"`
 }

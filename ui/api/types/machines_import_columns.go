@@ -2,8 +2,8 @@ package types
 
 // HostColumn is a column of a host list, and what it is read as.
 type HostColumn struct {
-	Name    string `json:"name" doc:"As the parameter column takes it"`
-	Field   string `json:"field,omitempty" doc:"Such as mac or label:rack; absent if the column is not read"`
-	Example string `json:"example,omitempty" doc:"One of its values, unless that is about a BMC or may be a password"`
-	Secret  bool   `json:"secret,omitempty" doc:"It can only be read as bmc_password"`
+	Name    string `json:"name" doc:"Column name to use in the column parameter"`
+	Field   string `json:"field,omitempty" doc:"Field that the column maps to, such as mac or label:rack. Omitted if the column is ignored"`
+	Example string `json:"example,omitempty" doc:"Sample value. Omitted for BMC columns and possible passwords"`
+	Secret  bool   `json:"secret,omitempty" doc:"Whether the column can only be mapped to bmc_password"`
 }

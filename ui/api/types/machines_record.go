@@ -9,26 +9,26 @@ import (
 // is cleared.
 type MachineRecord struct {
 	Name         string            `json:"name,omitempty"`
-	MACs         []string          `json:"macs,omitempty" doc:"In any usual notation; the address belongs to the first"`
+	MACs         []string          `json:"macs,omitempty" doc:"MAC addresses in any common notation. The IP address is assigned to the first MAC"`
 	Serial       string            `json:"serial,omitempty"`
-	Labels       map[string]string `json:"labels,omitempty" doc:"Added to the machine's labels; an empty value removes one"`
+	Labels       map[string]string `json:"labels,omitempty" doc:"Labels to add or update. An empty value removes the label"`
 	Note         *string           `json:"note,omitempty"`
-	OutOfService *string           `json:"out_of_service,omitempty" doc:"The reason; nothing is installed while there is one"`
-	Address      *string           `json:"address,omitempty" doc:"10.0.0.5 or 10.0.0.5/24"`
+	OutOfService *string           `json:"out_of_service,omitempty" doc:"Reason the machine is out of service. Installs are blocked while this is set"`
+	Address      *string           `json:"address,omitempty" doc:"Static IP address, such as 10.0.0.5 or 10.0.0.5/24"`
 	Gateway      *string           `json:"gateway,omitempty"`
 	DNS          *[]string         `json:"dns,omitempty"`
-	DHCP         map[string]string `json:"dhcp,omitempty" doc:"Added to the machine's own DHCP options; an empty value removes one. The keys are hostname, domain, search, ntp, routes, mtu and lease_time, and for admins router, dns, next_server, boot_file and option.NUMBER. KEY@MAC is for one NIC. Join the items of a list with +. hostname, router and dns can be {name}, {gateway} and {dns}, which follow those fields"`
+	DHCP         map[string]string `json:"dhcp,omitempty" doc:"Per-machine DHCP options to add or update. An empty value removes the option. Keys are hostname, domain, search, ntp, routes, mtu and lease_time. Admins can also set router, dns, next_server, boot_file and option.NUMBER. Use KEY@MAC for a single NIC, and + to separate list items. Set hostname, router or dns to {name}, {gateway} or {dns} to use that field of the machine record"`
 	Disk         *string           `json:"disk,omitempty" doc:"The disk to install on: a serial, a path or a rule"`
 	Preset       *string           `json:"preset,omitempty" doc:"The preset that a reinstall uses"`
-	BMC          *string           `json:"bmc,omitempty" doc:"The address of its BMC; for admins only"`
+	BMC          *string           `json:"bmc,omitempty" doc:"BMC address (admins only)"`
 	BMCUser      *string           `json:"bmc_user,omitempty"`
-	BootsBy      *string           `json:"boots_by,omitempty" doc:"network, virtual-media (its BMC inserts the agent), or disk (as network, but it starts the agent only when asked)"`
-	Address6     *string           `json:"address6,omitempty" doc:"Its static IPv6 address, with or without a prefix length"`
+	BootsBy      *string           `json:"boots_by,omitempty" doc:"Boot method: network, virtual-media (the BMC mounts a boot ISO), or disk (like network, but boots the agent only on request)"`
+	Address6     *string           `json:"address6,omitempty" doc:"Static IPv6 address, with an optional prefix length"`
 	Gateway6     *string           `json:"gateway6,omitempty"`
-	Region       *string           `json:"region,omitempty" doc:"Its region. If empty, the region follows its address"`
+	Region       *string           `json:"region,omitempty" doc:"Machine region. If empty, it is derived from the IP address"`
 	BondMACs     *string           `json:"bond_macs,omitempty" doc:"The MACs of NICs that share one DHCP address, separated by spaces or commas; a semicolon starts another bond"`
 
-	OtherAddresses map[string]string `json:"other_addresses,omitempty" doc:"The IPv4 addresses of further NICs, by MAC. Added to those that it has; an empty value removes one"`
+	OtherAddresses map[string]string `json:"other_addresses,omitempty" doc:"IPv4 addresses to add or update for additional NICs, by MAC. An empty value removes the address"`
 
 	BMCPassword hostlist.Password `json:"-"` // only lists bring one
 	Adopt       bool              `json:"-"` // only an import asks for that
@@ -39,15 +39,15 @@ type Outcome struct {
 	MachineID string   `json:"machine_id,omitempty"`
 	Name      string   `json:"name"`
 	Result    string   `json:"result" enum:"added,changed,unchanged,refused"`
-	Changes   []string `json:"changes,omitempty" doc:"Such as: address 10.0.0.5 → 10.0.0.6"`
+	Changes   []string `json:"changes,omitempty" doc:"Descriptions of the changes, such as: address 10.0.0.5 → 10.0.0.6"`
 	Warnings  []string `json:"warnings,omitempty"`
-	Problem   string   `json:"problem,omitempty" doc:"Why it was refused"`
-	Field     string   `json:"field,omitempty" doc:"The field at fault"`
+	Problem   string   `json:"problem,omitempty" doc:"Why the change was rejected"`
+	Field     string   `json:"field,omitempty" doc:"Field that caused the error"`
 
-	Effect  *Effect `json:"effect,omitempty" doc:"For actions that can switch a machine"`
-	LeftOut string  `json:"left_out,omitempty" doc:"Why the action does not switch this machine, or does not trust its certificate"`
+	Effect  *Effect `json:"effect,omitempty" doc:"Effect on the machine, for actions that can change its power state"`
+	LeftOut string  `json:"left_out,omitempty" doc:"Why the power action or certificate update was skipped for this machine"`
 
-	Certificate *CertificateChange `json:"certificate,omitempty" doc:"For trust_certificates"`
+	Certificate *CertificateChange `json:"certificate,omitempty" doc:"BMC certificate change, for trust_certificates"`
 
 	Edit fleet.EditResult `json:"-"` // of a record
 }

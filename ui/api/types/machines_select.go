@@ -2,6 +2,6 @@ package types
 
 // Selection chooses machines by a filter or by a list.
 type Selection struct {
-	Select   string   `json:"select,omitempty" maxLength:"2000" doc:"A filter, such as: role=worker state=discovered"`
-	Machines []string `json:"machines,omitempty" doc:"IDs, names, MACs or serials"`
+	Select   string   `json:"select,omitempty" maxLength:"2000" doc:"Machine filter, such as role=worker state=discovered"`
+	Machines []string `json:"machines,omitempty" doc:"Machine IDs, names, MACs or serials"`
 }

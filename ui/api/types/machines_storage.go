@@ -2,5 +2,5 @@ package types
 
 // StorageAcceptance is the body of POST /machines/{id}/accept-storage.
 type StorageAcceptance struct {
-	Faults []string `json:"faults" doc:"The faults of the machine's storage, as they were shown"`
+	Faults []string `json:"faults" doc:"Storage faults to accept, exactly as listed for the machine"`
 }

@@ -8,25 +8,25 @@ import (
 
 // JoinToken lets one node into the cluster.
 type JoinToken struct {
-	Token     string    `json:"token" doc:"Single use: lpmos up --join TOKEN ADDRESS"`
+	Token     string    `json:"token" doc:"Single-use join token for lpmos up --join TOKEN ADDRESS"`
 	ExpiresAt time.Time `json:"expires_at"`
-	Address   string    `json:"address" doc:"Where the new node reaches this one"`
+	Address   string    `json:"address" doc:"Address that the new node uses to reach this node"`
 }
 
 // ClusterView is the cluster as one node sees it, with what may be done.
 type ClusterView struct {
 	roster.Status
-	Summary string   `json:"summary" doc:"The cluster in one sentence"`
+	Summary string   `json:"summary" doc:"Short summary of the cluster status"`
 	Members []Member `json:"members" doc:"All nodes, including this one, sorted by name"`
-	Alarms  []string `json:"alarms,omitempty" doc:"What is wrong on the networks this node serves, such as another DHCP server"`
+	Alarms  []string `json:"alarms,omitempty" doc:"Problems on the networks this node serves, such as another DHCP server"`
 
-	Problems []string `json:"problems,omitempty" doc:"What is wrong with the cluster or any of its nodes, and what to do"`
+	Problems []string `json:"problems,omitempty" doc:"Cluster and node problems, with suggested fixes"`
 }
 
 // Member is a node of the cluster as people see it.
 type Member struct {
 	roster.Member
-	Warnings []string `json:"warnings" doc:"Problems with the node, in short sentences"`
+	Warnings []string `json:"warnings" doc:"Short descriptions of problems with the node"`
 	Actions  []string `json:"actions" doc:"Actions available now: promote, demote, transfer, remove"`
 }
 

@@ -11,22 +11,22 @@ const (
 
 // SubnetList is the networks of all nodes.
 type SubnetList struct {
-	Networks    []Subnet `json:"networks" doc:"Sorted by address"`
-	Unreachable []string `json:"unreachable,omitempty" doc:"Nodes that did not respond, so that their files and leases are not included"`
+	Networks    []Subnet `json:"networks" doc:"Networks, sorted by address"`
+	Unreachable []string `json:"unreachable,omitempty" doc:"Nodes that did not respond. Their configuration files and leases are not included"`
 }
 
 // Subnet is a network that nodes serve, or for which the cluster stores settings.
 type Subnet struct {
-	Network  string          `json:"network" doc:"Such as 10.9.0.0/24"`
-	Mode     string          `json:"mode,omitempty" doc:"The mode of its interface; empty if no node that responded serves it"`
-	Relayed  bool            `json:"relayed" doc:"Its requests arrive through DHCP relays"`
-	Via      []string        `json:"via,omitempty" doc:"Only for a network that was added through the API: the subnets of the interfaces that serve it"`
-	Nodes    []SubnetNode    `json:"nodes" doc:"Empty if no node serves it"`
-	Settings []SubnetSetting `json:"settings" doc:"The settings that apply in its mode, and any others that the cluster stores"`
-	Usage    *RangeUsage     `json:"usage,omitempty" doc:"Absent without a range"`
+	Network  string          `json:"network" doc:"Network in CIDR notation, such as 10.9.0.0/24"`
+	Mode     string          `json:"mode,omitempty" doc:"Mode of the serving interface. Empty if no reachable node serves the network"`
+	Relayed  bool            `json:"relayed" doc:"Whether requests arrive through DHCP relays"`
+	Via      []string        `json:"via,omitempty" doc:"Subnets of the serving interfaces. Only for networks added through the API"`
+	Nodes    []SubnetNode    `json:"nodes" doc:"Nodes that serve the network, if any"`
+	Settings []SubnetSetting `json:"settings" doc:"Settings that apply in the network's mode, plus any other settings stored in the cluster"`
+	Usage    *RangeUsage     `json:"usage,omitempty" doc:"DHCP range usage. Omitted if the network has no range"`
 	Warnings []string        `json:"warnings,omitempty"`
 
-	Revision  uint64    `json:"revision" doc:"Of the settings in the cluster; 0 if there are none"`
+	Revision  uint64    `json:"revision" doc:"Revision of the settings stored in the cluster, or 0 if there are none"`
 	ChangedBy string    `json:"changed_by,omitempty"`
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 }
@@ -37,17 +37,17 @@ type SubnetNode struct {
 	Region      string `json:"region"`
 	Interface   string `json:"interface,omitempty"`
 	Mode        string `json:"mode,omitempty"`
-	Unreachable bool   `json:"unreachable,omitempty" doc:"It did not respond; it applies changes when it reconnects"`
-	Pending     bool   `json:"pending,omitempty" doc:"It has not applied the current settings yet"`
-	Problem     string `json:"problem,omitempty" doc:"Why it cannot use the settings in the cluster"`
+	Unreachable bool   `json:"unreachable,omitempty" doc:"Whether the node is unreachable. It applies changes when it reconnects"`
+	Pending     bool   `json:"pending,omitempty" doc:"Whether the node has yet to apply the current settings"`
+	Problem     string `json:"problem,omitempty" doc:"Why the node cannot use the settings stored in the cluster"`
 }
 
 // SubnetSetting is one setting of a network.
 type SubnetSetting struct {
-	Key       string `json:"key" doc:"As in the configuration file: range, router, dns, ntp, domain, lease_time, permanent_lease_time, only_listed or relays"`
-	Value     string `json:"value" doc:"Lists are separated by commas; empty for none"`
+	Key       string `json:"key" doc:"Configuration key: range, router, dns, ntp, domain, lease_time, permanent_lease_time, only_listed or relays"`
+	Value     string `json:"value" doc:"Current value, or empty if none. Lists are comma-separated"`
 	Source    string `json:"source" enum:"default,file,cluster"`
-	FileValue string `json:"file_value" doc:"The value after a reset: the configuration file's, or else the default"`
+	FileValue string `json:"file_value" doc:"Value after a reset, taken from the configuration file or else the default"`
 }
 
 // RangeUsage is how full a network's range is, over all nodes that responded.
@@ -60,15 +60,15 @@ type RangeUsage struct {
 // SubnetChange changes some settings of a network, and leaves the others as they are.
 type SubnetChange struct {
 	Set        map[string]string `json:"set,omitempty" maxProperties:"32" doc:"Values by key, as in the configuration file. Separate the items of a list with commas. An empty value means none"`
-	Reset      []string          `json:"reset,omitempty" maxItems:"32" doc:"Keys that return to the configuration file's value"`
+	Reset      []string          `json:"reset,omitempty" maxItems:"32" doc:"Keys to reset to their configuration file values"`
 	Via        []string          `json:"via,omitempty" maxItems:"16" doc:"Moves a network that was added through the API to other interfaces"`
 	IfRevision *uint64           `json:"if_revision,omitempty" doc:"Fail with 412 unless the network's settings have this revision"`
 }
 
 // NewSubnet adds a relayed network.
 type NewSubnet struct {
-	Network string            `json:"network" maxLength:"64" doc:"Such as 10.9.0.0/24"`
-	Via     []string          `json:"via,omitempty" maxItems:"16" doc:"The interfaces that the relay forwards to, each by its subnet, its address or its name. Optional if there is only one such subnet"`
+	Network string            `json:"network" maxLength:"64" doc:"Network in CIDR notation, such as 10.9.0.0/24"`
+	Via     []string          `json:"via,omitempty" maxItems:"16" doc:"Interfaces that the relay forwards to, specified by subnet, address or name. Optional if only one subnet is available"`
 	Set     map[string]string `json:"set,omitempty" maxProperties:"32" doc:"Values by key, as in the configuration file"`
 }
 
@@ -76,15 +76,15 @@ type NewSubnet struct {
 type SubnetResult struct {
 	DryRun  bool   `json:"dry_run"`
 	Changed bool   `json:"changed" doc:"False if the cluster already had these settings"`
-	Removed bool   `json:"removed,omitempty" doc:"No node serves the network afterwards"`
-	Network Subnet `json:"network" doc:"After the change. In a dry run it has the current revision, for if_revision"`
+	Removed bool   `json:"removed,omitempty" doc:"Whether the network is no longer served after the change"`
+	Network Subnet `json:"network" doc:"Network after the change. A dry run returns the current revision, for use with if_revision"`
 
 	Changes []SubnetSettingChange `json:"changes"`
 	Nodes   []SubnetNode          `json:"nodes" doc:"The nodes that apply the change"`
 
 	Leases        []AffectedLease  `json:"leases" doc:"The first 200 affected leases, beginning with those that lose their address"`
 	LeaseCount    int              `json:"lease_count"`
-	Overrides     []SubnetOverride `json:"overrides" doc:"The first 200 values with which machines override a changed setting"`
+	Overrides     []SubnetOverride `json:"overrides" doc:"First 200 per-machine overrides of the changed settings"`
 	OverrideCount int              `json:"override_count"`
 	Warnings      []string         `json:"warnings,omitempty"`
 }
@@ -94,7 +94,7 @@ type SubnetSettingChange struct {
 	Key    string `json:"key" doc:"A setting's key, or via"`
 	From   string `json:"from"`
 	To     string `json:"to"`
-	Source string `json:"source" enum:"default,file,cluster" doc:"Of the new value"`
+	Source string `json:"source" enum:"default,file,cluster" doc:"Source of the new value"`
 }
 
 // What a change of a network does to a lease.
@@ -109,7 +109,7 @@ const (
 type AffectedLease struct {
 	Lease
 	Effect string `json:"effect" enum:"moves,ends,stays,updated"`
-	Detail string `json:"detail" doc:"The effect in words"`
+	Detail string `json:"detail" doc:"Human-readable description of the effect"`
 }
 
 // SubnetOverride is a machine's own value for a setting, which a change of the network does not affect.

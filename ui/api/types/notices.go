@@ -14,6 +14,6 @@ const (
 // Notice is a problem, warning or routine note in a review.
 type Notice struct {
 	Level NoticeLevel `json:"level" enum:"blocker,danger,warning,routine"`
-	Title string      `json:"title,omitempty" doc:"A few words that name no machine or disk, to group by. If absent, show the text"`
+	Title string      `json:"title,omitempty" doc:"Short generic title for grouping notices. If omitted, display text instead"`
 	Text  string      `json:"text"`
 }

@@ -8,15 +8,15 @@ type PolicyRequest struct {
 	ApprovalWindowMinutes int    `json:"approval_window_minutes" minimum:"1" maximum:"1440"`
 	SecondApprover        string `json:"second_approver" enum:"cap,always,never" doc:"When a second approver is required: above the cap, always, or never"`
 	ApprovalLifeMinutes   int    `json:"approval_life_minutes,omitempty" minimum:"5" maximum:"1440" doc:"How long a new approval stays valid; omit it to keep the current value"`
-	PowerGapSeconds       *int   `json:"power_gap_seconds,omitempty" minimum:"0" maximum:"60" doc:"Between two machines being powered on; omit it to keep the current value"`
-	SoftOffSeconds        *int   `json:"soft_off_seconds,omitempty" minimum:"0" maximum:"1800" doc:"How long a system has to shut down before its power is cut; omit it to keep the current value"`
-	ConfirmShutdowns      string `json:"confirm_shutdowns,omitempty" enum:"interactive,always" doc:"Who has to give the number of machines that a request shuts down: people at a terminal or on the page, or programs too; omit it to keep the current value"`
-	Concerns              string `json:"concerns,omitempty" enum:"warn,refuse" doc:"What becomes of an install that is likely to go wrong, such as one on a bad machine that nobody has accepted; omit it to keep the current value"`
+	PowerGapSeconds       *int   `json:"power_gap_seconds,omitempty" minimum:"0" maximum:"60" doc:"Delay between powering on machines. Omit to keep the current value"`
+	SoftOffSeconds        *int   `json:"soft_off_seconds,omitempty" minimum:"0" maximum:"1800" doc:"Time allowed for a graceful shutdown before power is cut. Omit to keep the current value"`
+	ConfirmShutdowns      string `json:"confirm_shutdowns,omitempty" enum:"interactive,always" doc:"Who must confirm the number of machines to shut down: terminal and dashboard users (interactive), or scripts too (always). Omit to keep the current value"`
+	Concerns              string `json:"concerns,omitempty" enum:"warn,refuse" doc:"How to handle installs that are likely to fail, for example because of unaccepted hardware faults. Omit to keep the current value"`
 }
 
 // ErasePolicy limits how much one person can approve.
 type ErasePolicy struct {
 	PolicyRequest
-	By        string    `json:"by,omitempty" doc:"Who changed it last"`
+	By        string    `json:"by,omitempty" doc:"User who last changed the policy"`
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 }

@@ -4,8 +4,8 @@ import "time"
 
 // BMCAccount is the last request that a machine's agent create an account on its BMC.
 type BMCAccount struct {
-	Status  string    `json:"status" enum:"waiting,creating,created,failed" doc:"waiting: for the machine to boot into the agent. Once it is created, the login is tried like any other"`
-	Expires time.Time `json:"expires,omitzero" doc:"While it is waiting or creating"`
-	Problem string    `json:"problem,omitempty" doc:"Why it failed"`
-	Hint    string    `json:"hint,omitempty" doc:"What to do next"`
+	Status  string    `json:"status" enum:"waiting,creating,created,failed" doc:"Account creation status. waiting means that the machine has not booted the agent yet. The credentials are tested after creation"`
+	Expires time.Time `json:"expires,omitzero" doc:"When the request expires. Present while the status is waiting or creating"`
+	Problem string    `json:"problem,omitempty" doc:"Why account creation failed"`
+	Hint    string    `json:"hint,omitempty" doc:"Suggested next step"`
 }

@@ -4,5 +4,5 @@ package types
 type CertificateChange struct {
 	Address string `json:"address" maxLength:"256"`
 	Pin     string `json:"pin" maxLength:"256" doc:"The fingerprint of the trusted certificate"`
-	SeenPin string `json:"seen_pin" maxLength:"256" doc:"That of the new one"`
+	SeenPin string `json:"seen_pin" maxLength:"256" doc:"Fingerprint of the new certificate"`
 }

@@ -11,23 +11,23 @@ type Problem struct {
 	Type   string       `json:"type" doc:"Always about:blank"`
 	Title  string       `json:"title"`
 	Status int          `json:"status"`
-	Detail string       `json:"detail" doc:"What happened, in a sentence"`
-	Errors []FieldError `json:"errors,omitempty" doc:"The fields at fault"`
+	Detail string       `json:"detail" doc:"Human-readable error message"`
+	Errors []FieldError `json:"errors,omitempty" doc:"Errors for individual fields"`
 	// Changed comes with 412: what is different from what was approved.
-	Changed []string `json:"changed,omitempty" doc:"With 412: what has changed since it was reviewed"`
-	TaskID  string   `json:"task_id,omitempty" doc:"With 409 from POST /tasks: the open task that the machine already has"`
+	Changed []string `json:"changed,omitempty" doc:"For 412 responses, the changes since the review"`
+	TaskID  string   `json:"task_id,omitempty" doc:"For 409 responses from POST /tasks, the ID of the machine's open task"`
 
-	Columns []HostColumn `json:"columns,omitempty" doc:"With 400 from POST /machines/import: the list's columns, if mapping them may help"`
-	Reason  string       `json:"reason,omitempty" doc:"With columns, if the detail goes on to advise the command line's --column: the detail without that advice"`
+	Columns []HostColumn `json:"columns,omitempty" doc:"For 400 responses from POST /machines/import, the host list columns, if mapping them may fix the error"`
+	Reason  string       `json:"reason,omitempty" doc:"Same as detail, without the hint about the --column CLI flag. Only present with columns, if detail includes that hint"`
 
-	PrepareFlags []string `json:"prepare_flags,omitempty" doc:"The flags of lpmos image prepare that the detail advises"`
+	PrepareFlags []string `json:"prepare_flags,omitempty" doc:"Flags for lpmos image prepare that the error message recommends"`
 
 	Header http.Header `json:"-"` // sent with it; nil for none
 }
 
 // FieldError names a field at fault.
 type FieldError struct {
-	Location string `json:"location" doc:"Such as body.network_config.hostname"`
+	Location string `json:"location" doc:"Path of the invalid field, such as body.network_config.hostname"`
 	Message  string `json:"message"`
 	Value    any    `json:"value,omitempty"`
 

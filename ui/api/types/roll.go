@@ -11,22 +11,22 @@ import (
 // Roll has a batch take a few machines at a time, in the order of its plans.
 type Roll struct {
 	AtATime         int    `json:"at_a_time" minimum:"1" maximum:"1000"`
-	Ready           string `json:"ready,omitempty" maxLength:"500" doc:"A port of each machine, or a URL with {address} or {name}, that has to answer before the next machines start. Only an admin can name another host than {address}"`
-	Drain           string `json:"drain,omitempty" maxLength:"64" doc:"A webhook with the event roll.drain, which has to agree before each machine is shut down"`
-	PatienceSeconds int    `json:"patience_seconds,omitempty" minimum:"0" maximum:"86400" doc:"How long each of those two may take; 900 if absent"`
-	WithinSeconds   int    `json:"within_seconds,omitempty" minimum:"0" maximum:"604800" doc:"How long the approval lasts. Send back what the review has said"`
+	Ready           string `json:"ready,omitempty" maxLength:"500" doc:"Readiness check that must pass before the next machines start: a port, or a URL containing {address} or {name}. Only admins can use a host other than {address}"`
+	Drain           string `json:"drain,omitempty" maxLength:"64" doc:"Webhook subscribed to roll.drain that must confirm before each machine is shut down"`
+	PatienceSeconds int    `json:"patience_seconds,omitempty" minimum:"0" maximum:"86400" doc:"Timeout in seconds for each drain and each readiness check. Defaults to 900"`
+	WithinSeconds   int    `json:"within_seconds,omitempty" minimum:"0" maximum:"604800" doc:"Seconds until the approval expires. Use the value returned by the review"`
 }
 
 // RollState is how far a rolling batch has come.
 type RollState struct {
 	AtATime        int    `json:"at_a_time"`
-	Paused         bool   `json:"paused,omitempty" doc:"No further machine is shut down until somebody resumes"`
-	Failure        string `json:"failure,omitempty" doc:"What has stopped it"`
+	Paused         bool   `json:"paused,omitempty" doc:"Whether the rollout is paused. No more machines are shut down until it is resumed"`
+	Failure        string `json:"failure,omitempty" doc:"Failure that stopped the rollout"`
 	Cause          string `json:"cause,omitempty" doc:"The kind of failure, such as protected, image_replaced or off. More may be added"`
-	AwaitsApproval bool   `json:"awaits_approval,omitempty" doc:"It continues without a resume once the next machines are approved"`
-	FixCommand     string `json:"fix_command,omitempty" doc:"A shell command line that continues the rollout"`
-	SkipCommand    string `json:"skip_command,omitempty" doc:"Continues without the machines that block it"`
-	Advice         string `json:"advice,omitempty" doc:"Both choices in one line"`
+	AwaitsApproval bool   `json:"awaits_approval,omitempty" doc:"Whether the rollout resumes automatically once the next machines are approved"`
+	FixCommand     string `json:"fix_command,omitempty" doc:"Shell command that resumes the rollout"`
+	SkipCommand    string `json:"skip_command,omitempty" doc:"Shell command that skips the blocking machines and resumes the rollout"`
+	Advice         string `json:"advice,omitempty" doc:"One-line summary of how to resume or skip"`
 }
 
 // ReadyCheck is the Ready of a roll for one machine.
@@ -37,7 +37,7 @@ type ReadyCheck struct {
 
 // ParseReady fills in a machine's name and address.
 func ParseReady(ready, name, address string) (ReadyCheck, error) {
-	unreadable := errors.New("give a port such as 22, or a URL such as http://{address}:8080/healthz")
+	unreadable := errors.New("specify a port such as 22, or a URL such as http://{address}:8080/healthz")
 	ip, err := netip.ParseAddr(address)
 	if err != nil {
 		return ReadyCheck{}, err

@@ -9,15 +9,15 @@ import (
 
 // ShownPower is the part of a request that repeats what a review has shown about the power.
 type ShownPower struct {
-	Power     fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"The review's start.how if that is power_on or restart, and otherwise none. LPMOS does no more than this. If absent, what a review would show now"`
-	Shutdowns *int              `json:"shutdowns,omitempty" minimum:"0" doc:"How many running machines this shuts down. It is checked if given, and the policy may demand it"`
+	Power     fleet.PowerChange `json:"power,omitempty" enum:"none,power_on,restart" doc:"Most disruptive power action allowed. Use the review's start.how if it is power_on or restart, otherwise none. Defaults to the action that a review would currently show"`
+	Shutdowns *int              `json:"shutdowns,omitempty" minimum:"0" doc:"Number of running machines that the request shuts down. Validated if present, and may be required by the policy"`
 }
 
 // ApprovedInstall is an approval that a start of the machine would carry out.
 type ApprovedInstall struct {
-	TaskID   string           `json:"task_id,omitempty" doc:"Absent for a profile"`
-	Disks    []string         `json:"disks" doc:"Those that would be erased, by serial or else WWN"`
+	TaskID   string           `json:"task_id,omitempty" doc:"Task ID. Omitted for a boot profile"`
+	Disks    []string         `json:"disks" doc:"Serials or WWNs of the disks that would be erased"`
 	PlanHash string           `json:"plan_hash"`
-	Until    time.Time        `json:"until,omitzero" doc:"Absent for an erase that has begun, whose approval does not expire"`
-	Erase    wire.EraseMethod `json:"erase,omitempty" doc:"The method, if it installs nothing and only erases"`
+	Until    time.Time        `json:"until,omitzero" doc:"When the approval expires. Omitted once an erase has started, because the approval then no longer expires"`
+	Erase    wire.EraseMethod `json:"erase,omitempty" doc:"Erase method, for an erase-only task"`
 }

@@ -11,29 +11,29 @@ type Sighting struct {
 	Step  string    `json:"step,omitempty" doc:"The boot step: offer, ack, asked, served, stopped, missing, script, stalled, goes-on and others"`
 	Stage string    `json:"stage,omitempty" doc:"The kind of client: pxe, http, ipxe or system"`
 	File  string    `json:"file,omitempty"`
-	Stall string    `json:"stall,omitempty" doc:"Id of the stall that begins or ends"`
-	Hint  string    `json:"hint,omitempty" doc:"What to do about it"`
-	Node  string    `json:"node,omitempty" doc:"The node that saw it, if not this one"`
+	Stall string    `json:"stall,omitempty" doc:"ID of the boot stall that this event starts or ends"`
+	Hint  string    `json:"hint,omitempty" doc:"Suggested fix"`
+	Node  string    `json:"node,omitempty" doc:"Node that observed the event, if not this node"`
 }
 
 // Stall is why a machine makes no progress, as far as the network shows.
 type Stall struct {
-	ID    string    `json:"id" doc:"Such as loader-silent; docs/troubleshooting.md#why-a-machine-does-not-boot lists them all"`
-	Text  string    `json:"text" doc:"The reason in a sentence"`
-	Hint  string    `json:"hint" doc:"What to do"`
+	ID    string    `json:"id" doc:"Stall ID, such as loader-silent. See docs/troubleshooting.md#why-a-machine-does-not-boot for the full list"`
+	Text  string    `json:"text" doc:"Why the boot stalled"`
+	Hint  string    `json:"hint" doc:"Suggested fix"`
 	Since time.Time `json:"since" doc:"When the machine last made progress"`
 	At    time.Time `json:"at" doc:"When the stall was detected"`
-	Node  string    `json:"node,omitempty" doc:"The node that detected it, if not this one"`
+	Node  string    `json:"node,omitempty" doc:"Node that detected the stall, if not this node"`
 }
 
 // SeenClient is a client seen on the network, known or not.
 type SeenClient struct {
 	MAC       string    `json:"mac"`
 	Address   string    `json:"address,omitempty"`
-	MachineID string    `json:"machine_id,omitempty" doc:"If its agent has reported"`
+	MachineID string    `json:"machine_id,omitempty" doc:"Machine ID, if the machine has been discovered"`
 	Name      string    `json:"name,omitempty"`
 	At        time.Time `json:"at"`
-	Text      string    `json:"text" doc:"Its last event"`
+	Text      string    `json:"text" doc:"Most recent event for the client"`
 	Stall     *Stall    `json:"stall,omitempty"`
-	Node      string    `json:"node,omitempty" doc:"The node that saw it, if not this one"`
+	Node      string    `json:"node,omitempty" doc:"Node that observed the client, if not this node"`
 }

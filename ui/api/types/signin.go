@@ -9,19 +9,19 @@ import (
 
 // Who describes the caller.
 type Who struct {
-	Name string      `json:"name" doc:"Empty if not signed in"`
-	Role people.Role `json:"role" enum:"viewer,holder,operator,admin" doc:"Empty if not signed in"`
+	Name string      `json:"name" doc:"Username. Empty if not signed in"`
+	Role people.Role `json:"role" enum:"viewer,holder,operator,admin" doc:"User role. Empty if not signed in"`
 	// Account says whether there is a password to change.
-	Account bool           `json:"account" doc:"A person with an account, and not a login link, a token or the node's own socket"`
-	Holders []fleet.Holder `json:"holders,omitempty" doc:"The person and the groups whose machines the caller may use"`
-	Setup   bool           `json:"setup" doc:"No accounts exist yet; the setup code creates the first"`
+	Account bool           `json:"account" doc:"Whether the caller is using a user account, rather than a login link, API token or the node's local socket"`
+	Holders []fleet.Holder `json:"holders,omitempty" doc:"User and groups whose allocated machines the caller can use"`
+	Setup   bool           `json:"setup" doc:"Whether initial setup is required. Use the setup code to create the first account"`
 
-	Provider string `json:"provider,omitempty" doc:"The host of the identity provider, if one is set up"`
-	BySSO    bool   `json:"by_sso,omitempty" doc:"The account is the identity provider's, and has no password here"`
-	LocalOff bool   `json:"local_off,omitempty" doc:"Passwords are switched off"`
+	Provider string `json:"provider,omitempty" doc:"Identity provider hostname, if SSO is configured"`
+	BySSO    bool   `json:"by_sso,omitempty" doc:"Whether the account is managed by the identity provider and has no local password"`
+	LocalOff bool   `json:"local_off,omitempty" doc:"Whether password sign-in is disabled"`
 
-	Offline   bool `json:"offline,omitempty" doc:"The node is disconnected. Sessions of accounts have the role viewer until it has quorum again"`
-	Emergency bool `json:"emergency,omitempty" doc:"With offline: the caller may use power, consoles and the rescue system at this site"`
+	Offline   bool `json:"offline,omitempty" doc:"Whether the node is disconnected. User sessions are limited to the viewer role until quorum is restored"`
+	Emergency bool `json:"emergency,omitempty" doc:"Whether the caller can use power control, consoles and the rescue system at this site while it is offline"`
 }
 
 // SignIn is the body of POST /session: a name with its password, or the code of a
@@ -29,13 +29,13 @@ type Who struct {
 type SignIn struct {
 	Name     string `json:"name,omitempty" maxLength:"64"`
 	Password string `json:"password,omitempty" maxLength:"1024"`
-	Code     string `json:"code,omitempty" maxLength:"64" doc:"The code of a login link, instead of name and password"`
-	Verifier string `json:"verifier,omitempty" maxLength:"128" doc:"With a code from POST /sso/finish: the secret that its challenge was made from"`
+	Code     string `json:"code,omitempty" maxLength:"64" doc:"Login link code, used instead of name and password"`
+	Verifier string `json:"verifier,omitempty" maxLength:"128" doc:"Secret that the challenge was derived from. Used with a code from POST /sso/finish"`
 }
 
 // SetUp is the body of POST /setup.
 type SetUp struct {
-	Code     string `json:"code" maxLength:"64" doc:"Printed by lpmos up or lpmos setup-code"`
+	Code     string `json:"code" maxLength:"64" doc:"Setup code printed by lpmos up or lpmos setup-code"`
 	Name     string `json:"name" maxLength:"64" doc:"Name of the first administrator"`
 	Password string `json:"password" maxLength:"1024"`
 }

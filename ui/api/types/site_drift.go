@@ -6,6 +6,6 @@ import "github.com/lpmos/lpmos/ui/site"
 type SiteDrift struct {
 	Machine string            `json:"machine"`
 	Preset  string            `json:"preset"`
-	Fields  []site.Difference `json:"fields" doc:"From what is installed to what the preset says"`
-	Command string            `json:"command" doc:"What would reinstall it"`
+	Fields  []site.Difference `json:"fields" doc:"Differences between the installed settings (from) and the preset (to)"`
+	Command string            `json:"command" doc:"Command to reinstall the machine"`
 }

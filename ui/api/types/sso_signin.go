@@ -2,8 +2,8 @@ package types
 
 // SSOStart is the body of POST /sso/start.
 type SSOStart struct {
-	Challenge string `json:"challenge,omitempty" pattern:"^[0-9a-f]{32}$" patternDescription:"the whole link that lpmos login has printed" doc:"Makes it a sign-in for a terminal: the first 32 hex digits of the SHA-256 of its verifier"`
-	Test      string `json:"test,omitempty" maxLength:"200" doc:"Makes it a test, which signs nobody in: the ticket from POST /sso/tests"`
+	Challenge string `json:"challenge,omitempty" pattern:"^[0-9a-f]{32}$" patternDescription:"the full link printed by lpmos login" doc:"For a CLI sign-in, the first 32 hex digits of the SHA-256 of the verifier"`
+	Test      string `json:"test,omitempty" maxLength:"200" doc:"For a test sign-in, the ticket from POST /sso/tests. A test does not create a session"`
 }
 
 // SSOStarted says where the browser goes next.
@@ -23,6 +23,6 @@ type SSOAnswer struct {
 // SSOFinished is a sign-in that has succeeded.
 type SSOFinished struct {
 	Name string   `json:"name"`
-	Code string   `json:"code,omitempty" doc:"For the terminal that began the sign-in; the browser then gets no session"`
-	Test *SSOTest `json:"test,omitempty" doc:"For a test; the browser then gets no session"`
+	Code string   `json:"code,omitempty" doc:"Code for the CLI that started the sign-in. No browser session is created"`
+	Test *SSOTest `json:"test,omitempty" doc:"Result of a test sign-in. No browser session is created"`
 }

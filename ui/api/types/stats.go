@@ -4,19 +4,19 @@ import "github.com/lpmos/lpmos/agent/wire"
 
 // Stats are the fleet in numbers.
 type Stats struct {
-	Machines map[Phase]int       `json:"machines" doc:"Count by phase"`
-	Tasks    map[wire.Status]int `json:"tasks" doc:"Count by status"`
-	NeedsYou int                 `json:"needs_you" doc:"Machines that wait for a person, failed, are lost, stalled or degraded, or are bad and not accepted"`
-	Degraded int                 `json:"degraded,omitempty" doc:"Machines that have lost a disk, or whose storage has a fault"`
-	Bad      int                 `json:"bad,omitempty" doc:"Machines whose health is bad, accepted or not"`
-	Revoked  int                 `json:"revoked,omitempty" doc:"Machines that need attention because a bootloader is revoked"`
-	Verdicts map[string]int      `json:"verdicts,omitempty" doc:"Count by whether they can be installed: ready, concern, or the first obstacle"`
+	Machines map[Phase]int       `json:"machines" doc:"Number of machines by phase"`
+	Tasks    map[wire.Status]int `json:"tasks" doc:"Number of tasks by status"`
+	NeedsYou int                 `json:"needs_you" doc:"Number of machines that need attention: waiting for a user, failed, lost, stalled, degraded or with unaccepted hardware faults"`
+	Degraded int                 `json:"degraded,omitempty" doc:"Number of machines with a failed disk or another storage fault"`
+	Bad      int                 `json:"bad,omitempty" doc:"Number of machines with failing hardware, including accepted faults"`
+	Revoked  int                 `json:"revoked,omitempty" doc:"Number of machines with a revoked bootloader that needs attention"`
+	Verdicts map[string]int      `json:"verdicts,omitempty" doc:"Number of machines by install readiness: ready, concern, or the first obstacle"`
 	Images   int                 `json:"images"`
 	Index    uint64              `json:"index" doc:"Log index of the last change"`
-	Node     string              `json:"node" doc:"The node that counted"`
+	Node     string              `json:"node" doc:"Node that produced the statistics"`
 	Region   string              `json:"region"`
 
-	Problems []ProblemGroup `json:"problems,omitempty" doc:"What needs attention, by kind, worst first. Problems of the nodes are in GET /cluster"`
+	Problems []ProblemGroup `json:"problems,omitempty" doc:"Problems that need attention, grouped by kind, most severe first. For node problems, see GET /cluster"`
 }
 
 // Region is a place with nodes and machines.

@@ -12,21 +12,21 @@ type Network struct {
 	Transfers  Transfers         `json:"transfers" doc:"Boot files being sent over HTTP"`
 	Sightings  []Sighting        `json:"sightings" doc:"The last 200 boot events, newest first"`
 	Machines   []SeenClient      `json:"machines" doc:"Recently seen and stalled machines, newest first"`
-	Dropped    []DroppedRequests `json:"dropped" doc:"Why recent requests got no response: the problems of all nodes, then this node's routine reasons"`
+	Dropped    []DroppedRequests `json:"dropped" doc:"Why recent requests got no response. Lists problems from all nodes, followed by routine drops on this node"`
 
-	ClusterSettings map[string]StoredSubnet `json:"cluster_settings,omitempty" doc:"What overrides this node's configuration file, by subnet"`
+	ClusterSettings map[string]StoredSubnet `json:"cluster_settings,omitempty" doc:"Cluster settings that override this node's configuration file, by subnet"`
 }
 
 // StoredSubnet is what the cluster stores for a network.
 type StoredSubnet struct {
 	Via    []string          `json:"via,omitempty" doc:"Set for a relayed network that was added through the API"`
-	Values map[string]string `json:"values,omitempty" doc:"By key, as in the configuration file; an empty value means none"`
+	Values map[string]string `json:"values,omitempty" doc:"Values by configuration key. An empty value means none"`
 }
 
 // Wire is the timeline of one MAC address: the response of GET /wire/{mac}.
 type Wire struct {
 	SeenClient
-	Timeline []Moment `json:"timeline" doc:"Oldest first"`
+	Timeline []Moment `json:"timeline" doc:"Events, oldest first"`
 
 	// Deprecated: Use SeenClient. Only the Go client sets this copy.
 	OnWire SeenClient `json:"-"`
@@ -44,11 +44,11 @@ type Interface struct {
 	Name    string `json:"name"`
 	Mode    string `json:"mode"` // "dhcp", "proxy", "direct", "observe" or "off"
 	Address string `json:"address,omitempty"`
-	Network string `json:"network,omitempty" doc:"Its subnet, such as 10.0.0.0/24"`
+	Network string `json:"network,omitempty" doc:"Interface subnet, such as 10.0.0.0/24"`
 	Range   string `json:"range,omitempty"` // of the addresses given out
 	// BehindRelays is the subnet, if it is reached through DHCP relays.
 	BehindRelays string `json:"behind_relays,omitempty"`
 
-	OnlyListed         bool   `json:"only_listed,omitempty" doc:"Only machines that are known by their MAC netboot here"`
-	PermanentLeaseTime string `json:"permanent_lease_time,omitempty" doc:"Of machines with a permanent address, as in 168h0m0s; absent if they get ordinary leases"`
+	OnlyListed         bool   `json:"only_listed,omitempty" doc:"Whether network boot is restricted to known MAC addresses"`
+	PermanentLeaseTime string `json:"permanent_lease_time,omitempty" doc:"Lease time for machines with a static IP, such as 168h0m0s. Omitted if they use the normal lease time"`
 }

@@ -18,20 +18,20 @@ const (
 // installed.storage.
 type StorageHealth struct {
 	State    StorageState `json:"state" enum:"planned,unreported,whole,rebuilding,degraded"`
-	Text     string       `json:"text" doc:"All that there is to say, on one line"`
-	Hint     string       `json:"hint,omitempty" doc:"What to do"`
-	Check    string       `json:"check,omitempty" doc:"The hint without the command that accepts the faults; absent if it has none"`
+	Text     string       `json:"text" doc:"One-line summary of the storage status"`
+	Hint     string       `json:"hint,omitempty" doc:"Suggested fix"`
+	Check    string       `json:"check,omitempty" doc:"Same as hint, without the command to accept the faults. Omitted if hint has no such command"`
 	Lost     []LostDisk   `json:"lost,omitempty"`
-	Faults   []string     `json:"faults,omitempty" doc:"What else is not as planned, as sentences"`
-	Accepted []string     `json:"accepted,omitempty" doc:"Faults that somebody has said are meant"`
-	Since    time.Time    `json:"since,omitzero" doc:"When the trouble began; absent once all is whole"`
+	Faults   []string     `json:"faults,omitempty" doc:"Other differences from the planned storage layout"`
+	Accepted []string     `json:"accepted,omitempty" doc:"Faults that were accepted as intentional"`
+	Since    time.Time    `json:"since,omitzero" doc:"When the problem started. Omitted if the storage is healthy"`
 }
 
 // LostDisk is a disk that arrays have to do without.
 type LostDisk struct {
-	ID     string   `json:"id" doc:"Serial, or else WWN or path; empty if none is known"`
+	ID     string   `json:"id" doc:"Disk serial number, falling back to the WWN or path. Empty if unknown"`
 	Arrays []string `json:"arrays"`
-	Place  string   `json:"place,omitempty" doc:"The bay or slot in which the agent last saw it"`
+	Place  string   `json:"place,omitempty" doc:"Bay or slot where the agent last detected the disk"`
 }
 
 // Degraded reports whether the storage needs a person. It may be nil.

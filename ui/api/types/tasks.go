@@ -9,20 +9,20 @@ import (
 
 // TaskRequest is a task request: the body of POST /tasks and POST /plan.
 type TaskRequest struct {
-	RegionID      string               `json:"region_id,omitempty" maxLength:"64" doc:"Defaults to the machine's region, or else this node's"`
-	TargetMAC     string               `json:"target_mac,omitempty" maxLength:"64" doc:"The machine's MAC in any common notation; or give machine_id"`
-	MachineID     string               `json:"machine_id,omitempty" maxLength:"253" doc:"An ID, name, MAC or serial"`
-	Preset        string               `json:"preset,omitempty" maxLength:"64" doc:"Fills in what the request leaves out"`
-	OwnSettings   bool                 `json:"own_settings,omitempty" doc:"As in a batch"`
-	Settings      fleet.Settings       `json:"settings,omitzero" required:"false" doc:"As in a batch. os_type, disk_layout, network_config and user_data say the same in another way, and take precedence"`
-	Without       []string             `json:"without,omitempty" maxItems:"32" doc:"Settings that are not taken from the preset or the earlier install, such as mirror or fast_boot"`
-	OSType        string               `json:"os_type" required:"false" maxLength:"64" example:"debian" doc:"Defaults to the preset's image, or else the only one"`
+	RegionID      string               `json:"region_id,omitempty" maxLength:"64" doc:"Defaults to the machine's region, or else this node's region"`
+	TargetMAC     string               `json:"target_mac,omitempty" maxLength:"64" doc:"Machine MAC address in any common notation. Alternative to machine_id"`
+	MachineID     string               `json:"machine_id,omitempty" maxLength:"253" doc:"Machine ID, name, MAC or serial"`
+	Preset        string               `json:"preset,omitempty" maxLength:"64" doc:"Preset that provides defaults for omitted settings"`
+	OwnSettings   bool                 `json:"own_settings,omitempty" doc:"See own_settings in POST /batches/plan"`
+	Settings      fleet.Settings       `json:"settings,omitzero" required:"false" doc:"Install settings, as in POST /batches. The equivalent fields os_type, disk_layout, network_config and user_data take precedence"`
+	Without       []string             `json:"without,omitempty" maxItems:"32" doc:"Settings not to inherit from the preset or previous install, such as mirror or fast_boot"`
+	OSType        string               `json:"os_type" required:"false" maxLength:"64" example:"debian" doc:"Image to install. Defaults to the preset's image, or to the only image if just one exists"`
 	OSVersion     string               `json:"os_version,omitempty" maxLength:"64" example:"12"`
 	DiskLayout    *fleet.DiskLayout    `json:"disk_layout,omitempty"`
 	NetworkConfig *fleet.NetworkConfig `json:"network_config,omitempty"`
-	UserData      string               `json:"user_data,omitempty" doc:"cloud-init user-data; 64 KiB at most"`
+	UserData      string               `json:"user_data,omitempty" doc:"cloud-init user data, up to 64 KiB"`
 	Tags          map[string]string    `json:"tags,omitempty" maxProperties:"64"`
-	Restart       bool                 `json:"restart,omitempty" doc:"Plan from the last report of a machine that is not running the agent, and restart it once that is approved; at once if there is no such report"`
+	Restart       bool                 `json:"restart,omitempty" doc:"If the machine is not running the agent, plan from its last inventory and reboot it after approval. A machine with no inventory is rebooted immediately"`
 	Approve       *TaskApproval        `json:"approve,omitempty" doc:"Create and approve in one step; nothing is created if the plan has changed"`
 	ShownPower
 }
@@ -30,9 +30,9 @@ type TaskRequest struct {
 // TaskApproval approves the plan that POST /plan has shown.
 type TaskApproval struct {
 	PlanHash      string `json:"plan_hash,omitempty" maxLength:"64" doc:"Hash of the reviewed plan; required"`
-	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"The last 4 characters of the plan's confirm, if it has one"`
-	OverCap       bool   `json:"over_cap,omitempty" doc:"An admin lifts the policy's cap for this approval only"`
-	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
+	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"Last 4 characters of the plan's confirm value, if set"`
+	OverCap       bool   `json:"over_cap,omitempty" doc:"Override the approval cap for this approval only (admins only)"`
+	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"Number of disks the plan erases. Required to approve a plan that includes erasure or storage"`
 	Notes         string `json:"notes,omitempty" maxLength:"4096"`
 }
 
@@ -42,29 +42,29 @@ type Decision struct {
 	Notes    string `json:"notes,omitempty" maxLength:"4096"`
 	PlanHash string `json:"plan_hash,omitempty" maxLength:"64" doc:"The task's plan_hash as reviewed; required to approve"`
 	// ConfirmSerial shows that the approver knows which disk is erased.
-	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"The last 4 characters of the task's confirm, if it has one; needed to approve"`
-	OverCap       bool   `json:"over_cap,omitempty" doc:"An admin lifts the policy's cap for this approval only"`
-	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"How many disks the plan erases; needed to approve a plan that has an erasure or storage"`
-	Restart       bool   `json:"restart,omitempty" doc:"Approve in advance, and restart the machine"`
+	ConfirmSerial string `json:"confirm_serial,omitempty" maxLength:"16384" doc:"Last 4 characters of the task's confirm value. Required to approve if confirm is set"`
+	OverCap       bool   `json:"over_cap,omitempty" doc:"Override the approval cap for this approval only (admins only)"`
+	Disks         int    `json:"disks,omitempty" minimum:"0" doc:"Number of disks the plan erases. Required to approve a plan that includes erasure or storage"`
+	Restart       bool   `json:"restart,omitempty" doc:"Approve in advance and reboot the machine"`
 	ShownPower
 }
 
 // Preview is a dry run of a task.
 type Preview struct {
 	Plan     *wire.Plan     `json:"plan"`
-	Layout   *StorageLayout `json:"storage_layout,omitempty" doc:"Of a plan with a mirror or data disks"`
+	Layout   *StorageLayout `json:"storage_layout,omitempty" doc:"Storage layout, for a plan with a mirror or data disks"`
 	PlanHash string         `json:"plan_hash"`
-	Problem  string         `json:"problem" doc:"Why there is no plan"`
-	Refusal  *wire.Finding  `json:"refusal,omitempty" doc:"The problem as data, if the planner has found it"`
-	Confirm  string         `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
+	Problem  string         `json:"problem" doc:"Why a plan could not be created"`
+	Refusal  *wire.Finding  `json:"refusal,omitempty" doc:"Structured form of the problem, if it came from the planner"`
+	Confirm  string         `json:"confirm" doc:"Disk serial whose last 4 characters are required to approve. Empty if no data would be lost"`
 	// Warnings and Copies are not part of the plan, whose hash all nodes have to agree on.
-	Warnings []string      `json:"warnings,omitempty" doc:"Settings that the installed system may ignore, a missing login, and limits that are near"`
-	Notices  []Notice      `json:"notices,omitempty" doc:"The warnings, with those of the plan and the machine, with levels and titles"`
-	Copies   *Copies       `json:"copies,omitempty" doc:"Where the image is"`
+	Warnings []string      `json:"warnings,omitempty" doc:"Warnings about settings that the installed OS may ignore, missing credentials and nearly reached limits"`
+	Notices  []Notice      `json:"notices,omitempty" doc:"All warnings, including plan and machine warnings, with levels and titles"`
+	Copies   *Copies       `json:"copies,omitempty" doc:"Nodes that have a copy of the image"`
 	Settings *SettingsView `json:"settings,omitempty"`
 	Second   Second        `json:"second"`
-	Restart  bool          `json:"restart,omitempty" doc:"The machine has to netboot before a plan can be approved"`
-	Start    *Start        `json:"start,omitempty" doc:"Absent if its agent is waiting. For a one-time boot: what a request with restart does"`
+	Restart  bool          `json:"restart,omitempty" doc:"Whether the machine must netboot before a plan can be approved"`
+	Start    *Start        `json:"start,omitempty" doc:"How the machine will be booted. Omitted if the agent is already running. For a one-time boot, assumes that restart is set"`
 	PlanDisks
 }
 
@@ -86,49 +86,49 @@ type Task struct {
 	OSType        string              `json:"os_type"`
 	OSVersion     string              `json:"os_version"`
 	Image         string              `json:"image" doc:"Name of the image"`
-	Erase         wire.EraseMethod    `json:"erase,omitempty" doc:"The method, if it installs nothing and only erases"`
-	EraseDisks    []string            `json:"erase_disks,omitempty" doc:"The disks that an erase was asked for; absent for all"`
-	EraseCommand  wire.EraseCommand   `json:"erase_command,omitempty" doc:"The command that was chosen for them, if any"`
-	EraseOthers   wire.EraseMethod    `json:"erase_others,omitempty" doc:"The method by which an install empties the other disks"`
+	Erase         wire.EraseMethod    `json:"erase,omitempty" doc:"Erase method, for an erase-only task"`
+	EraseDisks    []string            `json:"erase_disks,omitempty" doc:"Disks selected for erasing. Omitted if all disks are selected"`
+	EraseCommand  wire.EraseCommand   `json:"erase_command,omitempty" doc:"Erase command selected for the disks, if any"`
+	EraseOthers   wire.EraseMethod    `json:"erase_others,omitempty" doc:"Erase method for disks that the install does not use"`
 	DiskLayout    fleet.DiskLayout    `json:"disk_layout"`
 	NetworkConfig fleet.NetworkConfig `json:"network_config"`
-	UserData      string              `json:"user_data,omitempty" doc:"Only when an operator gets a single task"`
+	UserData      string              `json:"user_data,omitempty" doc:"User data. Only returned to operators, for a single task"`
 	Tags          map[string]string   `json:"tags"`
-	Settings      *SettingsView       `json:"settings,omitempty" doc:"Only when an operator gets a single task"`
+	Settings      *SettingsView       `json:"settings,omitempty" doc:"Install settings. Only returned to operators, for a single task"`
 
 	Status    wire.Status `json:"status"`
 	Phase     Phase       `json:"phase"`
-	PhaseText string      `json:"phase_text" doc:"The phase in a short sentence"`
+	PhaseText string      `json:"phase_text" doc:"Short description of the phase"`
 	Actions   []string    `json:"actions" doc:"Actions available now"`
-	Restart   bool        `json:"restart,omitempty" doc:"Its machine may be restarted for it"`
-	InAdvance bool        `json:"in_advance,omitempty" doc:"The plan rests on a report from an earlier boot"`
-	Start     *Start      `json:"start,omitempty" doc:"Only when getting a single open task"`
+	Restart   bool        `json:"restart,omitempty" doc:"Whether the task is allowed to reboot the machine"`
+	InAdvance bool        `json:"in_advance,omitempty" doc:"Whether the plan is based on the inventory from a previous boot"`
+	Start     *Start      `json:"start,omitempty" doc:"How the machine will be booted. Only returned for a single open task"`
 
 	Plan          *wire.Plan      `json:"plan" doc:"What would be erased and written"`
-	Layout        *StorageLayout  `json:"storage_layout,omitempty" doc:"Of a plan with a mirror or data disks; only when getting a single task"`
+	Layout        *StorageLayout  `json:"storage_layout,omitempty" doc:"Storage layout, for a plan with a mirror or data disks. Only returned for a single task"`
 	PlanHash      string          `json:"plan_hash"`
-	Problem       string          `json:"problem" doc:"Why there is no plan"`
-	Refusal       *wire.Finding   `json:"refusal,omitempty" doc:"The problem as data, if the planner has found it"`
-	Confirm       string          `json:"confirm" doc:"The serial whose last 4 characters an approval has to give; empty when nothing would be lost"`
-	Warnings      []string        `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed system may ignore; only when an operator gets a single open task"`
-	Notices       []Notice        `json:"notices,omitempty" doc:"The warnings, with those of the plan and the machine, with levels and titles"`
-	Copies        *Copies         `json:"copies,omitempty" doc:"Where its image is; only when getting a single open task"`
-	Review        string          `json:"review" doc:"Why it needs another review"`
-	Held          *fleet.Held     `json:"held" doc:"Why its machine, which has never reported, is held back from starting the agent again"`
-	FirstApproval *fleet.Approval `json:"first_word" doc:"The first approval, while a second is needed"`
-	Second        *Second         `json:"second,omitempty" doc:"Whether it takes a second person; only when getting a single task that waits for an approval"`
+	Problem       string          `json:"problem" doc:"Why a plan could not be created"`
+	Refusal       *wire.Finding   `json:"refusal,omitempty" doc:"Structured form of the problem, if it came from the planner"`
+	Confirm       string          `json:"confirm" doc:"Disk serial whose last 4 characters are required to approve. Empty if no data would be lost"`
+	Warnings      []string        `json:"warnings,omitempty" doc:"Parts of the user data and network configuration that the installed OS may ignore. Only returned to operators, for a single open task"`
+	Notices       []Notice        `json:"notices,omitempty" doc:"All warnings, including plan and machine warnings, with levels and titles"`
+	Copies        *Copies         `json:"copies,omitempty" doc:"Nodes that have a copy of the image. Only returned for a single open task"`
+	Review        string          `json:"review" doc:"Why the task needs another review"`
+	Held          *fleet.Held     `json:"held" doc:"Why the machine is blocked from booting the agent again. Only for machines not yet discovered"`
+	FirstApproval *fleet.Approval `json:"first_word" doc:"First approval, while a second approval is pending"`
+	Second        *Second         `json:"second,omitempty" doc:"Whether a second approver is required. Only returned for a single task that is waiting for approval"`
 	Approval      *fleet.Approval `json:"approval"`
 	Progress      *wire.Progress  `json:"progress"`
-	Emptying      []DiskProgress  `json:"emptying,omitempty" doc:"The disks of progress, in words; once the task has ended, what is left on each"`
+	Emptying      []DiskProgress  `json:"emptying,omitempty" doc:"Erase progress for each disk, or each disk's final state after the task ends"`
 	Logs          []fleet.LogLine `json:"logs"`
 	Error         *wire.TaskError `json:"error"`
-	CameUp        *fleet.CameUp   `json:"came_up" doc:"The installed system's report that it is running"`
-	Stall         *Stall          `json:"stall,omitempty" doc:"Why its machine, which has never reported, is stalled"`
+	CameUp        *fleet.CameUp   `json:"came_up" doc:"First-boot report from the installed OS"`
+	Stall         *Stall          `json:"stall,omitempty" doc:"Why the boot stalled. Only for machines not yet discovered"`
 
-	Detail   string           `json:"detail,omitempty" doc:"With problems: phase_text together with every problem"`
-	Problems []MachineProblem `json:"problems,omitempty" doc:"Why its machine, which has never reported, needs attention"`
+	Detail   string           `json:"detail,omitempty" doc:"phase_text combined with all problem descriptions. Only present with problems"`
+	Problems []MachineProblem `json:"problems,omitempty" doc:"Why the machine needs attention. Only for machines not yet discovered"`
 
-	Hardware *wire.Inventory `json:"hardware,omitempty" doc:"Only when getting a single task"`
+	Hardware *wire.Inventory `json:"hardware,omitempty" doc:"Hardware inventory. Only returned for a single task"`
 	PlanDisks
 
 	CreatedAt  time.Time `json:"created_at"`

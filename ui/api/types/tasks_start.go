@@ -9,12 +9,12 @@ import (
 // Start says beforehand how a machine that is not running the agent gets to netboot.
 type Start struct {
 	How        string    `json:"how" enum:"power_on,restart,by_hand"`
-	Text       string    `json:"text" doc:"Follows the machine's name, such as: is off: it will be powered on"`
-	InAdvance  bool      `json:"in_advance,omitempty" doc:"The plan can be approved now, from the last report"`
-	Later      string    `json:"later,omitempty" doc:"Why it cannot, even with restart"`
-	ReportedAt time.Time `json:"reported_at,omitzero" doc:"When the agent last saw or wrote the disks"`
-	Unverified bool      `json:"unverified,omitempty" doc:"Its BMC may be another machine's, so a restart has to be counted"`
-	Unread     bool      `json:"unread,omitempty" doc:"Its BMC is being asked for the first time, so a later review will know more"`
+	Text       string    `json:"text" doc:"Text to display after the machine name, such as: is off and will be powered on"`
+	InAdvance  bool      `json:"in_advance,omitempty" doc:"Whether the plan can be approved now, based on the last inventory"`
+	Later      string    `json:"later,omitempty" doc:"Why the plan cannot be approved in advance, even with restart"`
+	ReportedAt time.Time `json:"reported_at,omitzero" doc:"When the agent last scanned or wrote to the disks"`
+	Unverified bool      `json:"unverified,omitempty" doc:"Whether the BMC may belong to another machine. If so, a reboot must be confirmed in shutdowns"`
+	Unread     bool      `json:"unread,omitempty" doc:"Whether the first BMC query is still in progress. Review again to see the result"`
 }
 
 // The values of Start.How.

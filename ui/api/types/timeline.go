@@ -6,18 +6,18 @@ import "time"
 // to all installs are milestones, timed from the previous one.
 type Moment struct {
 	At     time.Time `json:"at"`
-	Source string    `json:"source" doc:"Where it was seen: dhcp, tftp, http, script, router, stall, alarm; or task or machine, which every node knows"`
+	Source string    `json:"source" doc:"Event source: dhcp, tftp, http, script, router, stall or alarm, or the cluster-wide sources task and machine"`
 	Text   string    `json:"text"`
-	Hint   string    `json:"hint,omitempty" doc:"What to do about a stall or a dropped request"`
-	Stall  string    `json:"stall,omitempty" doc:"Id of the stall that begins or ends"`
+	Hint   string    `json:"hint,omitempty" doc:"Suggested fix for a stalled boot or dropped request"`
+	Stall  string    `json:"stall,omitempty" doc:"ID of the boot stall that this event starts or ends"`
 	Step   string    `json:"step,omitempty"`
-	Node   string    `json:"node,omitempty" doc:"The node that saw it, if not this one"`
+	Node   string    `json:"node,omitempty" doc:"Node that observed the event, if not this node"`
 
 	Milestone string `json:"milestone,omitempty" doc:"asks, address, loader, ipxe, script, kernel, initrd, agent, task, approved, erasing, downloading, installing, configuring, written, erased, failed or up"`
 	TookMS    int64  `json:"took_ms,omitempty" doc:"Time since the previous milestone"`
-	Begins    bool   `json:"begins,omitempty" doc:"The first milestone of a boot"`
-	Waited    bool   `json:"waited,omitempty" doc:"The time was spent waiting for a person"`
-	Slowest   bool   `json:"slowest,omitempty" doc:"No other milestone of its boot has a longer duration_ms"`
+	Begins    bool   `json:"begins,omitempty" doc:"Whether this is the first milestone of a boot"`
+	Waited    bool   `json:"waited,omitempty" doc:"Whether the time was spent waiting for a user"`
+	Slowest   bool   `json:"slowest,omitempty" doc:"Whether this milestone has the longest duration_ms in its boot"`
 
-	DurationMS int64 `json:"duration_ms,omitempty" doc:"Duration of the step that the milestone names. Erasing, downloading, installing and configuring begin at their milestone; other steps end at it"`
+	DurationMS int64 `json:"duration_ms,omitempty" doc:"Duration of the milestone's step. Erasing, downloading, installing and configuring start at their milestone; other steps end at their milestone"`
 }

@@ -5,12 +5,12 @@ import "slices"
 // InstallVerdict says whether a machine can be installed, whatever the image and the settings. The zero value says
 // that nothing speaks against it.
 type InstallVerdict struct {
-	Obstacles   []Obstacle `json:"obstacles,omitempty" doc:"Why no new install is possible: id_conflict, out_of_service, protected, busy, no_disk, unexpected or policy"`
-	Concerns    []string   `json:"concerns,omitempty" doc:"Why an install is likely to go wrong, as sentences. They stop it only if the policy says so"`
-	Text        string     `json:"text,omitempty" doc:"The first obstacle or else the concerns, in words"`
-	Unsettled   string     `json:"unsettled,omitempty" doc:"What else needs a person, and stops no install: a disk that left with data, or a pool that cannot go on"`
-	Revoked     string     `json:"revoked,omitempty" doc:"Says that its SBAT level revokes a bootloader on its disks. That needs attention, and stops no install"`
-	NeedsPerson bool       `json:"needs_person,omitempty" doc:"Somebody has to mend it, accept it or take it out of service"`
+	Obstacles   []Obstacle `json:"obstacles,omitempty" doc:"Reasons a new install is blocked: id_conflict, out_of_service, protected, busy, no_disk, unexpected or policy"`
+	Concerns    []string   `json:"concerns,omitempty" doc:"Reasons an install is likely to fail. These only block the install if the policy requires it"`
+	Text        string     `json:"text,omitempty" doc:"Description of the first obstacle, or of the concerns if there are no obstacles"`
+	Unsettled   string     `json:"unsettled,omitempty" doc:"Other issue that needs attention but does not block installs, such as a disk removed without an erase or a blocked pool operation"`
+	Revoked     string     `json:"revoked,omitempty" doc:"Warning that the machine's SBAT level revokes an installed bootloader. Needs attention but does not block installs"`
+	NeedsPerson bool       `json:"needs_person,omitempty" doc:"Whether the machine must be repaired, accepted or taken out of service"`
 }
 
 // Obstacle is a reason why a machine cannot be installed.

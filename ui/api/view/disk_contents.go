@@ -75,7 +75,7 @@ func (dd diskDescriber) describe(d wire.Disk) types.DiskContents {
 	if heading != "" {
 		parts = slices.Insert(parts, 0, heading)
 	}
-	v.Text = cmp.Or(strings.Join(parts, "; "), "an empty "+strings.ToUpper(c.Table)+" table")
+	v.Text = cmp.Or(strings.Join(parts, "; "), "an empty "+strings.ToUpper(c.Table)+" partition table")
 	return v
 }
 
@@ -89,11 +89,11 @@ func (dd diskDescriber) heading(c wire.Contents, role planner.Role) string {
 	case c.Marker != nil && dd.installed != nil && c.Marker.Image == dd.installed.Digest:
 		return dd.installed.Image + ", installed by LPMOS"
 	case c.Marker != nil && isUnnamed:
-		return "an earlier LPMOS install"
+		return "a previous LPMOS install"
 	case c.Marker != nil:
 		return c.OS + ", installed by LPMOS"
 	case planning.DataSetOn(c) != "":
-		return "data set " + planning.DataSetOn(c) + " of an LPMOS install"
+		return "data set " + planning.DataSetOn(c) + " from an LPMOS install"
 	case role != planner.RoleOS:
 		return ""
 	case isUnnamed:
@@ -128,7 +128,7 @@ func (dd diskDescriber) volumes(d wire.Disk) (texts []string) {
 		}
 	}
 	if unrecognized > 0 {
-		texts = append(texts, plain.Count(unrecognized, "partition")+" with no known file system")
+		texts = append(texts, plain.Count(unrecognized, "partition")+" with no known filesystem")
 	}
 	return texts
 }

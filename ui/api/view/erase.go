@@ -32,9 +32,9 @@ func erasePhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 	case t.Status == wire.StatusInstalling && p != nil:
 		return types.PhaseErasing, fmt.Sprintf("erasing %.0f %%", p.Percentage) + outlook(p.Disks)
 	case t.Status == wire.StatusCompleted:
-		return types.PhaseErased, plain.Count(len(t.DiskErasures()), "disk") + " erased by method " + string(t.Spec.Erase)
+		return types.PhaseErased, plain.Count(len(t.DiskErasures()), "disk") + " erased with method " + string(t.Spec.Erase)
 	case t.Status == wire.StatusInterrupted:
-		return types.PhaseFailed, "the erase was interrupted: " + leftText(t)
+		return types.PhaseFailed, "erase interrupted: " + leftText(t)
 	case t.Status == wire.StatusCancelled && !t.StartedAt.IsZero():
 		return types.PhaseDiscovered, "cancelled: " + leftText(t)
 	}
@@ -55,7 +55,7 @@ func outlook(disks []wire.DiskErasure) string {
 	for _, d := range disks {
 		switch {
 		case d.State == wire.EraseFailed || d.State == wire.EraseKeptData:
-			return "; disk " + d.Disk.String() + " has failed"
+			return "; disk " + d.Disk.String() + " failed"
 		case d.StillSeconds > 0:
 			return "; disk " + d.Disk.String() + " is stuck"
 		}
@@ -78,7 +78,7 @@ func (l Presenter) RunsNothing(m *fleet.Machine, t *fleet.Task) bool {
 // leftText sums up an erase that has ended early.
 func leftText(t *fleet.Task) string {
 	disks := t.DiskErasures()
-	return fmt.Sprintf("data may be left on %d of %s", disksLeft(disks), plain.Count(len(disks), "disk"))
+	return fmt.Sprintf("data may remain on %d of %s", disksLeft(disks), plain.Count(len(disks), "disk"))
 }
 
 func disksLeft(disks []wire.DiskErasure) (n int) {
@@ -106,14 +106,14 @@ func methodsText(e *fleet.Erased) string {
 		switch {
 		case count[method] == 0:
 		case text == "":
-			text = plain.Count(count[method], "disk") + " erased by method " + string(method)
+			text = plain.Count(count[method], "disk") + " erased with method " + string(method)
 		default:
-			text += fmt.Sprintf(", %d by method %s", count[method], method)
+			text += fmt.Sprintf(", %d with method %s", count[method], method)
 		}
 	}
-	text = cmp.Or(text, "no erased disk is left")
+	text = cmp.Or(text, "no erased disks remain")
 	if count[wire.EraseQuick] > 0 {
-		text += ", which leaves the data readable"
+		text += " (data is still recoverable)"
 	}
 	if count[""] > 0 {
 		text += "; " + plain.Count(count[""], "disk") + " not erased"
@@ -129,7 +129,7 @@ func erasedText(m *fleet.Machine) string {
 		text += "; " + plain.Count(len(kept), "disk") + " with data kept"
 	}
 	if e.NotReached > 0 {
-		text += "; " + plain.Count(e.NotReached, "place") + " not reached"
+		text += "; " + plain.Count(e.NotReached, "storage area") + " not covered by the erase"
 	}
 	return text
 }

@@ -135,7 +135,7 @@ func externalKind(d *wire.Disk) types.ExternalDisk {
 // BootISOWarnings says why a boot ISO may not work on a machine.
 func BootISOWarnings(inv *wire.Inventory) []string {
 	if inv != nil && inv.Firmware.Mode == "bios" {
-		return []string{"the machine last booted with a BIOS, and the medium needs UEFI"}
+		return []string{"the machine last booted in BIOS mode, but the boot ISO requires UEFI"}
 	}
 	return nil
 }

@@ -15,11 +15,11 @@ func imageFastBoot(f *wire.ImageFacts) string {
 	case f.Entry == nil:
 		return "not possible: " + f.NoEntry
 	case f.Config.Silent() || f.NoSeed != "":
-		return "not possible: its system cannot report that it is up"
+		return "not possible: the OS cannot report its first boot"
 	case len(f.Entry.Signers) == 0:
-		return "possible without Secure Boot: its kernel is not signed"
+		return "possible without Secure Boot: the kernel is not signed"
 	case f.UEFI && len(f.LoaderSigners) == 0:
-		return "possible without Secure Boot: its loader is not signed"
+		return "possible without Secure Boot: the bootloader is not signed"
 	}
 	return "possible"
 }
@@ -32,13 +32,13 @@ func mirrorText(f *wire.ImageFacts) string {
 	case f.MirrorReady:
 		return "ready"
 	case f.Config == wire.ConfigCoreOS:
-		return "ready: the system makes it at its first boot"
+		return "ready: the OS creates the mirror at first boot"
 	case f.Config == wire.ConfigFlatcar:
-		return "not possible: Flatcar starts from one disk only"
+		return "not possible: Flatcar only boots from a single disk"
 	case f.Config.Talos():
-		return "not from an image: Talos has to install itself on it, with a boot profile"
+		return "not from an image: use a boot profile so that Talos installs itself on the mirror"
 	case f.Preparation != nil && f.Preparation.NoMirror != "" && f.OS != "":
-		return "not ready: it cannot be mirrored, because " + f.Preparation.NoMirror
+		return "not ready: the image cannot be mirrored because " + f.Preparation.NoMirror
 	case f.NoMirror != "":
 		return "not ready: " + f.NoMirror
 	}

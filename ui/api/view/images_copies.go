@@ -21,7 +21,7 @@ func CopiesOf(st roster.Status, of fleet.Content) *types.Copies {
 		switch {
 		case !m.Reachable:
 			c.Silent = append(c.Silent, m.Name)
-			text += " (silent)"
+			text += " (unreachable)"
 			if whole {
 				start = append(start, m.Name)
 			}
@@ -32,7 +32,7 @@ func CopiesOf(st roster.Status, of fleet.Content) *types.Copies {
 			text += fmt.Sprintf(" (%d of %d chunks)", h.Have, h.Total)
 		default:
 			c.Incomplete = append(c.Incomplete, m.Name)
-			text += " (nothing)"
+			text += " (no copy)"
 		}
 		each = append(each, text)
 	}
@@ -46,7 +46,7 @@ func CopiesOf(st roster.Status, of fleet.Content) *types.Copies {
 	} else if len(c.Silent) > 0 { // one of them may have died before it could report its copy
 		advice = "start " + strings.Join(c.Silent, " and ") + ", or " + advice
 	}
-	c.Problem = fmt.Sprintf("no node that answers has all of %s: %s; %s", of.Title, c.Text, advice)
+	c.Problem = fmt.Sprintf("no reachable node has a complete copy of %s: %s; %s", of.Title, c.Text, advice)
 	return c
 }
 
@@ -121,17 +121,17 @@ func (l Presenter) ImageWait(m *fleet.Machine, t *fleet.Task) (types.Phase, stri
 		return phase, text
 	}
 	if c := CopiesOf(l.Copies.Status(), image); len(c.Complete) == 1 && len(c.Incomplete) > 0 {
-		return types.PhaseQueued, "approved, waits up to a minute for a second copy of the image, which only " + c.Complete[0] + " has so far"
+		return types.PhaseQueued, "approved, waiting up to a minute for a second copy of the image (only " + c.Complete[0] + " has a copy so far)"
 	}
 	return "", ""
 }
 
 func (l Presenter) approvedWait(m *fleet.Machine, of fleet.Content) (types.Phase, string) {
 	if problem := CopiesOf(l.Copies.Status(), of).Problem; problem != "" {
-		return types.PhaseWaiting, "approved, but nothing is erased while " + problem
+		return types.PhaseWaiting, "approved, but nothing will be erased while " + problem
 	}
 	if wait := l.Copies.LocalWait(m, of); wait != "" {
-		return types.PhaseQueued, "approved, waits until " + wait
+		return types.PhaseQueued, "approved, waiting until " + wait
 	}
 	return "", ""
 }
@@ -145,7 +145,7 @@ func (l Presenter) unapprovedWait(m *fleet.Machine, t *fleet.Task, image fleet.C
 	if wait == "" {
 		return "", ""
 	}
-	return types.PhaseWaiting, "waits for you to approve; an approval can expire before " + wait + ", so approve it after that"
+	return types.PhaseWaiting, "waiting for approval; wait until " + wait + ", because an earlier approval may expire"
 }
 
 // restartWait is for a server that keeps running although its task allows a restart.
@@ -163,5 +163,5 @@ func (l Presenter) restartWait(m *fleet.Machine, t *fleet.Task) (types.Phase, st
 	if wait == "" {
 		return "", ""
 	}
-	return types.PhaseQueued, "keeps running until " + wait
+	return types.PhaseQueued, "reboot postponed until " + wait
 }

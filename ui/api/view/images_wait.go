@@ -122,6 +122,6 @@ func CopyProgress(node roster.Member, digest string) string {
 
 // ReviewWait is what a review says about a LocalWait. who names the machines.
 func ReviewWait(who, wait string) string {
-	return "Nothing is erased on " + who + " until " + wait +
-		". If the approval expires first, approve it again when lpmos image list shows the copy."
+	return "Nothing will be erased on " + who + " until " + wait +
+		". If the approval expires first, approve the plan again once lpmos image list shows that the copy is complete."
 }

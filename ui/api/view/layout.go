@@ -48,10 +48,10 @@ func plannedLayout(system wire.DiskID, storage wire.Storage) *types.StorageLayou
 
 func systemGroup(first wire.DiskID, mirror *wire.Mirror) types.DiskGroup {
 	if mirror == nil {
-		return types.DiskGroup{Role: "system", Purpose: "the system disk", Redundancy: redundancy("", 1),
+		return types.DiskGroup{Role: "system", Purpose: "the OS disk", Redundancy: redundancy("", 1),
 			Disks: []types.LayoutDisk{layoutDiskOf(first)}, Devices: []types.LayoutDevice{{Mounts: []types.LayoutMount{{Path: "/"}}}}}
 	}
-	g := types.DiskGroup{Role: "system", Purpose: "half of the system's mirror", Redundancy: redundancy(wire.RAID1, 2),
+	g := types.DiskGroup{Role: "system", Purpose: "part of the OS mirror", Redundancy: redundancy(wire.RAID1, 2),
 		Disks: []types.LayoutDisk{layoutDiskOf(first), layoutDiskOf(mirror.Second)}, Devices: []types.LayoutDevice{}}
 	byMount := func(a, b wire.SystemArray) int { return cmp.Compare(a.Mount, b.Mount) }
 	for _, a := range slices.SortedStableFunc(slices.Values(mirror.Arrays), byMount) {
@@ -102,13 +102,13 @@ func raidText(level wire.RAIDLevel) string { return strings.Replace(string(level
 func redundancy(level wire.RAIDLevel, disks int) string {
 	switch {
 	case level == wire.RAID1 && disks == 2:
-		return "either disk may fail"
+		return "tolerates 1 disk failure"
 	case level == wire.RAID1 && disks > 2:
-		return "all disks but one may fail"
+		return "tolerates the failure of all but one disk"
 	case level == wire.RAID5 || level == wire.RAID10:
-		return "any one disk may fail"
+		return "tolerates 1 disk failure"
 	case level == wire.RAID6:
-		return "any two disks may fail"
+		return "tolerates 2 disk failures"
 	}
 	return "no redundancy"
 }

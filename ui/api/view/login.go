@@ -14,7 +14,7 @@ func setupText(f *wire.ImageFacts) string {
 	if f == nil || f.Version == 0 {
 		return ""
 	}
-	text := "not known"
+	text := "unknown"
 	switch f.Config {
 	case wire.ConfigCloudInit:
 		text = "cloud-init"
@@ -23,11 +23,11 @@ func setupText(f *wire.ImageFacts) string {
 	case wire.ConfigTalos:
 		text = "Talos"
 	case wire.ConfigTalosMetal:
-		text = "Talos for the platform metal, which takes nothing from LPMOS; use its nocloud image"
+		text = "Talos (metal platform), which ignores LPMOS settings; use the Talos nocloud image"
 	case wire.ConfigWindows:
-		text = "Windows, which takes nothing from LPMOS without cloudbase-init; that was not checked"
+		text = "Windows, which ignores LPMOS settings unless cloudbase-init is installed (not checked)"
 	case wire.ConfigNone:
-		text = "nothing, so host name, keys and network will not be applied"
+		text = "nothing, so the hostname, SSH keys and network settings will not be applied"
 	}
 	if f.ConfigNote != "" {
 		text += ": " + f.ConfigNote
@@ -35,15 +35,15 @@ func setupText(f *wire.ImageFacts) string {
 	return text
 }
 
-const SampleLogin = "nobody: the sample holds no system"
+const SampleLogin = "no login: the sample image has no OS"
 
 // OwnLogin describes the login of a system that gets no account from LPMOS, and is empty for others.
 func OwnLogin(config wire.Configurer) string {
 	switch {
 	case config.Talos():
-		return "nobody: Talos has an API and no login"
+		return "no login: Talos is managed through its API"
 	case config.Silent():
-		return "only an account that the image already has"
+		return "an existing account in the image"
 	}
 	return ""
 }
@@ -53,7 +53,7 @@ func imageLogin(f *wire.ImageFacts) string {
 	if f == nil || f.Version == 0 {
 		return ""
 	}
-	return cmp.Or(OwnLogin(f.Config), f.User, "not known")
+	return cmp.Or(OwnLogin(f.Config), f.User, "unknown")
 }
 
 // DefaultUsers are those of the distributions' own cloud images, for images whose user could not be read.
@@ -82,10 +82,10 @@ func loginText(sp fleet.Spec, img *fleet.Image, missingVariables ...string) stri
 	case DefaultUsers[img.OSType] != "":
 		parts = append(parts, DefaultUsers[img.OSType]+" (the default user of "+img.OSType+" cloud images)")
 	default:
-		parts = append(parts, "the image's default user, whose name is not known")
+		parts = append(parts, "the image's default user (name unknown)")
 	}
 	if len(parts) == 2 && len(sp.SSHKeys) > 0 {
-		return parts[1] + ", who gets the SSH keys, or " + parts[0]
+		return parts[1] + " with the SSH keys, or " + parts[0]
 	}
-	return cmp.Or(strings.Join(parts, ", or "), "nobody: the user data replaces the default user and names no other")
+	return cmp.Or(strings.Join(parts, ", or "), "no login: the user data removes the default user and defines no other user")
 }

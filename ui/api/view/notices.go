@@ -105,7 +105,7 @@ func TroubleNotices(m *fleet.Machine) []types.Notice {
 
 // LossNotices classifies the Losses of a reinstall.
 func LossNotices(st *fleet.State, m *fleet.Machine, now fleet.Settings) []types.Notice {
-	return Warnings("Settings of the previous install are dropped", Losses(st, m, now)...)
+	return Warnings("Previous install settings will be lost", Losses(st, m, now)...)
 }
 
 // StartNotices says how a machine gets to netboot. start is nil if its agent is waiting.

@@ -22,14 +22,14 @@ var findingHeadings = func() map[string]heading {
 	routine := adder(types.NoticeRoutine)
 	routine("Disk chosen automatically", "chosen_by_default", "chosen_by_rule", "data_disk_passed_over",
 		"one_of_several")
-	routine("Disk has several paths", "several_paths")
+	routine("Multipath disk", "several_paths")
 	routine("Talos does not use SSH keys", "talos_has_no_ssh")
 	routine("Single-NIC bond for a VLAN", "bond_of_one_card")
 
 	danger := adder(types.NoticeDanger)
-	danger("New OS will not boot or have no network", "will_not_come_back")
+	danger("New OS will not boot or will have no network", "will_not_come_back")
 	danger("You may be locked out", "lockout")
-	danger("Erases data besides the old OS", "erases_other_data", "erases_old_data", "erases_mounts")
+	danger("Erases more than the old OS", "erases_other_data", "erases_old_data", "erases_mounts")
 	danger("Data on other disks may be lost", "breaks_volumes", "erases_part_of_storage", "uses_spanning",
 		"detached_erased")
 	danger("Erases a disk that other machines may use", "erases_remote", "uses_networked")
@@ -48,14 +48,14 @@ var findingHeadings = func() map[string]heading {
 		"configuration_doubtful", "no_room_for_seed", "talos_metal", "network_not_applied", "network_parts_dropped")
 	warning("Old first-boot data may be used", "may_hold_old_seed", "old_seed_stays", "seed_in_drive",
 		"old_ignition_partition")
-	warning("Old first-boot data is relabelled", "old_seed_relabelled")
+	warning("Old first-boot data will be relabeled", "old_seed_relabelled")
 	warning("Some hardware is not detected", "no_network_driver", "no_storage_driver", "unused_by_running_os",
 		"report_cut")
-	warning("Failing disk is skipped", "bad_disk_passed_over")
+	warning("Failing disk skipped", "bad_disk_passed_over")
 	warning("Disk has no serial number", "known_by_place")
 	warning("Erases a removable disk", "uses_removable", "erases_removable")
 	warning("Erases a disk with unknown contents", "uses_unreadable")
-	warning("Some disks are not erased", "not_erased", "remote_not_erased", "removable_not_erased")
+	warning("Some disks will not be erased", "not_erased", "remote_not_erased", "removable_not_erased")
 	warning("Old data may be recoverable", "system_disk_not_erased", "used_disks_not_erased",
 		"only_sanitize_reaches", "method_quick")
 	warning("Disk cannot be erased", "cannot_be_erased", "cannot_be_purged", "cannot_take_command", "disk_locked",
@@ -64,12 +64,12 @@ var findingHeadings = func() map[string]heading {
 	warning("No suitable disk", "no_disk_fits", "no_disk_matches", "no_disk_named", "no_matching_disk_fits",
 		"named_disk_unfit", "no_system_disk", "no_such_disk", "disk_unfit_for_system", "disk_unfit_for_data",
 		"no_disk_to_erase_matches")
-	warning("A disk must be chosen", "disk_choice_needed", "disk_name_ambiguous", "root_not_resolved",
+	warning("Disk selection required", "disk_choice_needed", "disk_name_ambiguous", "root_not_resolved",
 		"root_spans_disks", "root_is_mirrored")
 	warning("Not enough disks for the layout", "no_pair", "one_disk_for_mirror", "too_few_data_disks")
 	warning("Storage has no redundancy", "raid0", "volumes_span_disks", "one_device", "redundancy_dropped")
 	warning("RAID disks do not match", "unlike_in_kind", "unlike_in_size")
-	warning("RAID 1 over more than two disks", "raid1_of_many")
+	warning("RAID 1 with more than two disks", "raid1_of_many")
 	warning("Kept array is degraded", "kept_degraded")
 	warning("Data to keep was not found", "lost_set", "lost_set_made_anew", "nothing_to_keep")
 	warning("Kept data may not be mounted", "set_not_mounted", "shape_not_on_record")
@@ -81,13 +81,13 @@ var findingHeadings = func() map[string]heading {
 	warning("No DNS server", "no_name_server")
 	warning("No IP address on record", "no_address", "no_address_label", "no_ipv6_address")
 	warning("Recorded IP address is not used", "recorded_address_unused", "recorded_address_needs_static")
-	warning("Part of the current network is dropped", "addresses_left_behind", "network_dropped",
+	warning("Some current network settings will be lost", "addresses_left_behind", "network_dropped",
 		"uplink_address_lost")
 	warning("New OS cannot report its first boot", "cannot_report_over_ipv6")
 	warning("Template variable has no value", "template_variable_missing", "template_variable_unknown",
 		"variables_missing", "unknown_variable", "network_variables_missing")
 	warning("Template variable is not quoted", "template_variable_unquoted", "variable_unquoted")
 	warning("Anyone on the network can configure Talos", "talos_maintenance_mode")
-	warning("Permanent boot profile ends", "every_boot_ends")
+	warning("Permanent boot profile will be unassigned", "every_boot_ends")
 	return all
 }()

@@ -30,9 +30,9 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 		return types.PhaseQueued, "waiting for the machine to netboot"
 	case wire.StatusReady:
 		if t.InAdvance {
-			return types.PhaseQueued, "waiting for a new report of its disks"
+			return types.PhaseQueued, "waiting for an updated disk inventory"
 		}
-		return types.PhaseQueued, "restart it to begin the " + t.Spec.Work()
+		return types.PhaseQueued, "reboot the machine to start the " + t.Spec.Work()
 	case wire.StatusBooting:
 		return types.PhaseQueued, "netbooting"
 	case wire.StatusPendingApproval:
@@ -40,15 +40,15 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 			return types.PhaseWaiting, t.Problem
 		}
 		if w := t.FirstApproval; w != nil {
-			return types.PhaseWaiting, "approved by " + w.By + "; a second person has to approve it too"
+			return types.PhaseWaiting, "approved by " + w.By + "; waiting for a second approval"
 		}
-		return types.PhaseWaiting, "waits for you to approve"
+		return types.PhaseWaiting, "waiting for approval"
 	case wire.StatusNeedsReview:
 		if t.Problem != "" {
 			return types.PhaseWaiting, t.Problem
 		}
 		if w := t.FirstApproval; w != nil {
-			return types.PhaseWaiting, "reviewed and approved by " + w.By + "; a second person has to approve it too"
+			return types.PhaseWaiting, "reviewed and approved by " + w.By + "; waiting for a second approval"
 		}
 		return types.PhaseWaiting, "needs review: " + t.Review
 	case wire.StatusApproved:
@@ -56,12 +56,12 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 			return types.PhaseQueued, "approved, waiting for its turn"
 		}
 		if t.OverSSH {
-			return types.PhaseQueued, "approved, the agent is being started over SSH"
+			return types.PhaseQueued, "approved, starting the agent over SSH"
 		}
 		if t.InAdvance {
 			return types.PhaseQueued, "approved, waiting for the machine to netboot"
 		}
-		return types.PhaseQueued, "approved, the agent is about to begin"
+		return types.PhaseQueued, "approved, about to start"
 	case wire.StatusInstalling:
 		phase, text := installing(p)
 		return phase, text + othersText(p)
@@ -73,7 +73,7 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 		}
 		return types.PhaseFailed, "failed"
 	case wire.StatusInterrupted:
-		return types.PhaseFailed, "interrupted while the disk was being written"
+		return types.PhaseFailed, "interrupted while writing the disk"
 	case wire.StatusRejected:
 		return types.PhaseDiscovered, "rejected" + ByWhom(t.Approval)
 	case wire.StatusCancelled:
@@ -82,7 +82,7 @@ func TaskPhase(t *fleet.Task, p *wire.Progress) (types.Phase, string) {
 	return types.PhaseDiscovered, string(t.Status)
 }
 
-func heldText(h *fleet.Held) string { return "held: " + h.Reason }
+func heldText(h *fleet.Held) string { return "on hold: " + h.Reason }
 
 func ByWhom(a *fleet.Approval) string {
 	if a == nil || a.By == "" {
@@ -98,7 +98,7 @@ func installing(p *wire.Progress) (types.Phase, string) {
 	percent := fmt.Sprintf(" %.0f %%", p.Percentage)
 	queued := ""
 	if place := p.Details.Queue; place > 0 {
-		queued = fmt.Sprintf("queued, place %d", place)
+		queued = fmt.Sprintf("queued at position %d", place)
 	}
 	switch p.Stage {
 	case wire.StagePartitioning:
@@ -116,13 +116,13 @@ func InstalledText(t *fleet.Task) string {
 	case t.CameUp != nil:
 		return cameUpText(t.CameUp)
 	case t.Silent:
-		return "written; its system does not report"
+		return "written; this OS does not report its first boot"
 	}
 	return "written, waiting for first boot"
 }
 
 func cameUpText(up *fleet.CameUp) string {
-	text := "came up"
+	text := "booted"
 	if up.Hostname != "" {
 		text += " as " + up.Hostname
 	}
@@ -134,7 +134,7 @@ func bootPhase(n *fleet.NextBoot) (types.Phase, string) {
 	if n.Erases && n.Approval == nil {
 		return types.PhaseWaiting, "profile " + n.Profile + ": " + n.Waits()
 	}
-	return types.PhaseQueued, "boots profile " + n.Profile + " once, " + n.Waits()
+	return types.PhaseQueued, "will boot profile " + n.Profile + " once, " + n.Waits()
 }
 
 // MachinePhase returns a machine's phase and its description. That holds no time of day, which only
@@ -144,9 +144,9 @@ func MachinePhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.Ins
 	idle := phase == types.PhaseDiscovered || phase == types.PhaseInstalled || phase == types.PhaseErased
 	switch {
 	case phase == types.PhaseDiscovered && m.IsAdopted():
-		phase, text = types.PhaseExpected, "adopted: it boots its own disk"
+		phase, text = types.PhaseExpected, "adopted: boots from local disk"
 	case phase == types.PhaseDiscovered && m.Expected():
-		phase, text = types.PhaseExpected, "waiting for its first netboot"
+		phase, text = types.PhaseExpected, "waiting for first network boot"
 	case phase == types.PhaseInstalled && !m.UnseenSince().IsZero():
 		text = "not seen on the network"
 	}
@@ -181,17 +181,17 @@ func workPhase(m *fleet.Machine, t *fleet.Task, p *wire.Progress, v types.Instal
 	case m.NextBoot != nil:
 		return bootPhase(m.NextBoot)
 	case b != nil && b.Erases && b.CameUp != nil:
-		return types.PhaseInstalled, "was installed by profile " + b.Profile + ", and " + cameUpText(b.CameUp)
+		return types.PhaseInstalled, "installed by profile " + b.Profile + ", " + cameUpText(b.CameUp)
 	case b != nil && b.Erases:
-		return types.PhaseInstalling, "being installed by profile " + b.Profile + ", no report yet"
+		return types.PhaseInstalling, "installing with profile " + b.Profile + ", waiting for first boot"
 	case m.Unfinished && t != nil && t.Spec.OnlyErases() && !t.StartedAt.IsZero():
-		return types.PhaseFailed, "the erase was stopped: " + leftText(t)
+		return types.PhaseFailed, "erase stopped: " + leftText(t)
 	case m.Unfinished && m.HalfErased:
-		return types.PhaseFailed, "the erase was stopped, and data may be left on its disks"
+		return types.PhaseFailed, "erase stopped: data may remain on the disks"
 	case m.Unfinished:
-		return types.PhaseFailed, "the install was stopped and its disk will not boot"
+		return types.PhaseFailed, "install stopped: the disk is not bootable"
 	case m.Installed != nil:
-		return types.PhaseInstalled, "runs " + m.Installed.Image
+		return types.PhaseInstalled, "running " + m.Installed.Image
 	case m.Erased != nil && m.Erased.Partial:
 		return types.PhaseDiscovered, withVerdict(erasedText(m), v)
 	case m.Erased != nil:
@@ -240,9 +240,9 @@ func (l Presenter) LastHeard(m *fleet.Machine) time.Time {
 func lostText(quiet time.Duration, t *fleet.Task) string {
 	text := fmt.Sprintf("no response for %d min", int(quiet.Minutes()))
 	if t.IsErasing() {
-		text += " while its disks were being erased; the erase goes on when it netboots"
+		text += " during the erase; erasing resumes at the next network boot"
 	} else if t.Status == wire.StatusInstalling {
-		text += " while its disk was being written"
+		text += " while writing the disk"
 	}
 	return text
 }

@@ -52,7 +52,7 @@ func whyUnavailable(m *fleet.Machine, t *fleet.Task, verdict types.InstallVerdic
 	}
 	needsBMC := m.IsOff() || !m.RunsAgent()
 	if needsBMC && m.Power.Problem != nil {
-		return "it cannot be powered on: " + m.Power.Problem.Text + "; fix that, then run lpmos machine power " + m.Name + " status"
+		return "cannot power on: " + m.Power.Problem.Text + "; fix the problem, then run lpmos machine power " + m.Name + " status"
 	}
 	if verdict.Summary() != types.VerdictReady {
 		return verdict.Text
@@ -63,10 +63,10 @@ func whyUnavailable(m *fleet.Machine, t *fleet.Task, verdict types.InstallVerdic
 // returnProblem says why a returning machine will not come free by itself, or "".
 func (l Presenter) returnProblem(m *fleet.Machine, t *fleet.Task) string {
 	in := m.Membership
-	again := "; an admin can start it again: lpmos machine return " + m.Name
+	again := "; an admin can retry with lpmos machine return " + m.Name
 	switch {
 	case t.IsErasing() && (m.IsOff() || l.Lost(m, t)):
-		return "it has gone silent during its erase; restart it, and the erase goes on"
+		return "the machine stopped responding during the erase; reboot it to resume erasing"
 	case t.IsErasing():
 		return ""
 	case len(m.MissingDisks) > 0:
@@ -76,15 +76,15 @@ func (l Presenter) returnProblem(m *fleet.Machine, t *fleet.Task) string {
 	case in.EraseTask == "":
 		return ""
 	case t != nil && t.Status == wire.StatusCompleted && t.Spec.OnlyErases():
-		return "its certificate has a warning or does not cover all that was approved; look at it with lpmos machine certificate " + m.Name + ", then run lpmos pool approve " + in.Pool
+		return "the erase certificate has a warning or does not cover all approved disks; review it with lpmos machine certificate " + m.Name + ", then run lpmos pool approve " + in.Pool
 	case t == nil || !t.Open():
-		return "its erase did not finish" + again
+		return "the erase did not finish" + again
 	case t.Undecided():
-		return "its erase waits for an admin: lpmos task show " + t.ID
+		return "the erase is waiting for admin approval; see lpmos task show " + t.ID
 	case t.NotStarted || m.Held != nil || l.Now.Sub(t.UpdatedAt) > startWait:
-		return "it has not started for its erase" + again
+		return "the machine did not boot into the agent to be erased" + again
 	case !m.HasBMC() && m.NeedsNetboot(t):
-		return "it has no BMC, so somebody has to restart it for its erase"
+		return "no BMC is configured; reboot the machine manually to start the erase"
 	}
 	return ""
 }
@@ -98,7 +98,7 @@ func (l Presenter) unsettled(m *fleet.Machine, t *fleet.Task) string {
 		for _, id := range m.MissingDisks {
 			names = append(names, id.String())
 		}
-		return plain.Disks(names) + " left without an erase"
+		return plain.Disks(names) + " went missing without being erased"
 	case state == "" || state == fleet.PoolListed || m.OutOfService != "":
 		return ""
 	case state == fleet.PoolReturning:

@@ -23,19 +23,19 @@ func PendingErase(m *fleet.Machine, now time.Time) string {
 		return ""
 	}
 	if a.Until.After(now) {
-		return fmt.Sprintf("%s will be shut down and ERASED when the allocation of %s expires, at %s",
+		return fmt.Sprintf("%s will be shut down and ERASED when its allocation to %s expires at %s",
 			m.Name, a.Holder, a.Until.UTC().Format("2006-01-02 15:04 MST"))
 	}
-	return fmt.Sprintf("the allocation of %s has expired, so %s will be shut down and ERASED within %s; "+
-		"to keep it, extend it first", a.Holder, m.Name, plain.Roughly(a.Notice))
+	return fmt.Sprintf("the allocation to %s expired, so %s will be shut down and ERASED within %s; "+
+		"to keep the machine, extend the allocation first", a.Holder, m.Name, plain.Roughly(a.Notice))
 }
 
 // HolderWarnings are what the review of a pool says about a machine that is held.
 func HolderWarnings(m *fleet.Machine, now time.Time) []string {
-	warnings := []string{"its holder keeps it, and can read all that is on these disks; to have them erased, return it first. " +
-		"If the holder is wrong, lpmos machine reassign corrects that without an erase"}
+	warnings := []string{"the current holder keeps this machine and can read all data on these disks; to erase them, return the machine first. " +
+		"To change the holder without erasing, use lpmos machine reassign"}
 	if !m.Allocation().SuspendedUntil.IsZero() {
-		warnings = append(warnings, "its expiry stays suspended until lpmos machine extend sets it again")
+		warnings = append(warnings, "allocation expiry is suspended until you set a new expiry with lpmos machine extend")
 	}
 	if erase := PendingErase(m, now); erase != "" {
 		warnings = append(warnings, erase)

@@ -76,7 +76,7 @@ func UnverifiedText(m *fleet.Machine) string {
 	if !m.BMCUnverified() {
 		return ""
 	}
-	return "its BMC is not verified: nothing shows that what it switches (" + m.Power.Identity.String() + ") is this machine"
+	return "the BMC is not verified: the server it controls (" + m.Power.Identity.String() + ") may not be this machine"
 }
 
 // withPower corrects a phase and its description by what is known about the machine's power.
@@ -86,18 +86,18 @@ func withPower(m *fleet.Machine, t *fleet.Task, phase types.Phase, text string) 
 	idle := phase == types.PhaseExpected || phase == types.PhaseDiscovered || phase == types.PhaseInstalled || phase == types.PhaseErased
 	switch {
 	case t.IsErasing() && m.IsOff():
-		return types.PhaseWaiting, "it went off while its disks were being erased; power it on, and the erase goes on"
+		return types.PhaseWaiting, "powered off during the erase; power on the machine to resume erasing"
 	case writing && m.IsOff():
-		return types.PhaseFailed, "it went off while its disk was being written; power it on, then retry"
+		return types.PhaseFailed, "powered off while writing the disk; power on the machine, then retry"
 	case writing || m.IDConflict != "" || m.Held != nil:
 	case m.Power.Failed() != nil:
 		return types.PhaseFailed, failureText(m.Power)
 	case r.Switches() && (r.For == "" || needed):
 		text = powerDoing(m)
 	case m.Power.StaysInDoubt() && (idle || needed || phase == types.PhaseQueued):
-		return types.PhaseWaiting, "it may be off since the restore, and its BMC cannot be asked: " + m.Power.Problem.Text
+		return types.PhaseWaiting, "may have been powered off since the cluster was restored; cannot query the BMC: " + m.Power.Problem.Text
 	case needed && m.IsOff():
-		return types.PhaseWaiting, "off; power it on to continue"
+		return types.PhaseWaiting, "off; power on the machine to continue"
 	case needed && m.NextBoot == nil && (t.Status != wire.StatusApproved || m.AgentDone):
 		text = startText(m, t)
 	case m.IsOff() && (phase == types.PhaseInstalled || phase == types.PhaseExpected) && m.OutOfService == "":
@@ -114,7 +114,7 @@ func failureText(p fleet.Power) string {
 	if failure == p.Problem {
 		return failure.Text
 	}
-	return "not started: " + failure.Text
+	return "failed to boot: " + failure.Text
 }
 
 // failureHint says what to do about it. t may be nil.
@@ -128,7 +128,7 @@ func failureHint(m *fleet.Machine, t *fleet.Task) string {
 	case failure.Stopped.Action == fleet.PowerCycle:
 		return "To try again: lpmos machine power " + m.Name + " restart"
 	}
-	return "To start it: lpmos machine power " + m.Name + " on"
+	return "To power it on: lpmos machine power " + m.Name + " on"
 }
 
 // startText says what the task of a machine waits for, when no request is starting it.
@@ -137,11 +137,11 @@ func startText(m *fleet.Machine, t *fleet.Task) string {
 	case m.Netboots > 0 || m.Power.Netbooting():
 		return "netbooting"
 	case m.BMC != "":
-		return "restart it to begin the " + t.Spec.Work()
+		return "reboot the machine to start the " + t.Spec.Work()
 	case (m.RunsSystem() || t.Status == wire.StatusReady) && m.UnseenSince().IsZero():
-		return "restart it" + placeOf(m) + " to begin the " + t.Spec.Work()
+		return "reboot the machine" + placeOf(m) + " to start the " + t.Spec.Work()
 	}
-	return "press the power button of " + m.Name + placeOf(m) + ", or restart it"
+	return "press the power button on " + m.Name + placeOf(m) + ", or reboot it"
 }
 
 // placeOf says where a machine stands, if its labels tell.
@@ -190,7 +190,7 @@ func powerMoments(m *fleet.Machine) (out []types.Moment) {
 // powerDoing says what the machine's power request is at.
 func powerDoing(m *fleet.Machine) string {
 	if m.Power.Request.Step == fleet.PowerNetboot && m.HasVirtualMedium() {
-		return "booting from its BMC's medium"
+		return "booting from virtual media"
 	}
 	return m.Power.Request.Doing()
 }

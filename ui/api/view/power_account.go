@@ -23,7 +23,7 @@ func accountView(m *fleet.Machine) *types.BMCAccount {
 	}
 	switch a.Status {
 	case fleet.AccountWaiting:
-		v.Hint = "The machine is not in the agent. Run lpmos machine boot " + m.Name + " agent, and let it boot from the network."
+		v.Hint = "The machine is not running the agent. Run lpmos machine boot " + m.Name + " agent, then boot the machine from the network."
 	case fleet.AccountFailed:
 		v.Hint = accountHint(a.Cause, m.Name)
 	}
@@ -32,16 +32,16 @@ func accountView(m *fleet.Machine) *types.BMCAccount {
 
 func accountHint(cause, machine string) string {
 	again := "lpmos machine bmc " + machine + " --create-account"
-	byHand := "give it an existing account: lpmos machine bmc " + machine + " ADDRESS --user USER --ask-password"
+	byHand := "specify an existing account: lpmos machine bmc " + machine + " ADDRESS --user USER --ask-password"
 	switch cause {
 	case wire.CodeIPMIOff:
-		return "To have it switched on: " + again + " --enable-ipmi. To use Redfish instead, " + byHand
+		return "To enable IPMI over LAN: " + again + " --enable-ipmi. To use Redfish instead, " + byHand
 	case wire.CodeNoFreeSlot:
 		return "Delete a user on the BMC and try again, or " + byHand
 	case wire.CodeNoBMC, wire.CodeBMCRefused:
-		return "Check that the BMC lets its host manage users and try again, or " + byHand
+		return "Check that the BMC allows user management from the host and try again, or " + byHand
 	case fleet.CauseOldAgent:
-		return "Restart the machine, so that it boots this release's agent, and then try again: " + again
+		return "Reboot the machine to load the current agent, then try again: " + again
 	}
 	return "To try again: " + again
 }
@@ -54,13 +54,13 @@ func withAccount(m *fleet.Machine, text string) string {
 	}
 	switch m.BMCAccount.Status {
 	case fleet.AccountWaiting:
-		return text + "; a BMC account waits for the agent"
+		return text + "; waiting for the agent to create a BMC account"
 	case fleet.AccountCreating:
 		return text + "; " + creatingAccount
 	case fleet.AccountFailed:
-		return text + "; no BMC account: " + v.Problem
+		return text + "; failed to create a BMC account: " + v.Problem
 	}
 	return text
 }
 
-const creatingAccount = "creating an account on its BMC"
+const creatingAccount = "creating a BMC account"

@@ -181,15 +181,15 @@ func (l Presenter) StallOf(macs ...string) *types.Stall {
 // Troubles are warnings about a machine that do not prevent its use.
 func Troubles(m *fleet.Machine) (out []string) {
 	if !m.Doubled.IsZero() {
-		out = append(out, "A second agent reported as this machine at "+m.Doubled.UTC().Format("2006-01-02 15:04:05")+
-			" UTC: either two machines share its IDs, or something is impersonating it. Compare the pairing code with the one on its console.")
+		out = append(out, "A second agent identified itself as this machine at "+m.Doubled.UTC().Format("2006-01-02 15:04:05")+
+			" UTC. Either two machines have the same IDs, or another host is impersonating this machine. Check the pairing code on the machine's console.")
 	}
 	if off := time.Duration(m.ClockOff) * time.Second; off != 0 {
 		way := "ahead of"
 		if off < 0 {
 			way = "behind"
 		}
-		out = append(out, "Its clock was "+span(off.Abs())+" "+way+" the node's when it started: its battery may be dead.")
+		out = append(out, "The machine's clock was "+span(off.Abs())+" "+way+" the node's clock at boot. The CMOS battery may be dead.")
 	}
 	return out
 }
@@ -214,7 +214,7 @@ func (l Presenter) Phase(m *fleet.Machine, t *fleet.Task) (types.Phase, string) 
 func (l Presenter) phase(m *fleet.Machine, t *fleet.Task, v types.InstallVerdict) (types.Phase, string) {
 	if m.Expected() || fleet.IsUnrecorded(m.ID) {
 		if l.Waiting != nil && l.Waiting(m.ID) && m.NextBoot == nil && !m.Power.Request.Switches() {
-			return types.PhaseDiscovered, "newly booted; it is recorded when this site is connected again"
+			return types.PhaseDiscovered, "just booted; will be registered when this site reconnects"
 		}
 	}
 	if l.Lost(m, t) {

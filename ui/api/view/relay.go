@@ -6,11 +6,11 @@ import "github.com/lpmos/lpmos/consensus/fleet"
 func RelayedBootText(in *fleet.Installed) string {
 	switch in.Relayed {
 	case fleet.RelayedAwaited:
-		return "the install command has not reported the first boot; run it again to check"
+		return "the install command did not report the first boot; run the command again to check"
 	case fleet.RelayedTimeout:
-		return "the new OS did not answer on its SSH port in time; look at its console"
+		return "timed out waiting for SSH on the new OS; check the console"
 	case fleet.RelayedSkipped:
-		return "the first boot was not checked, because the new OS has no SSH port to wait for"
+		return "the first boot was not verified because the new OS has no SSH port"
 	}
 	return ""
 }

@@ -13,7 +13,7 @@ func revokedText(m *fleet.Machine, t *fleet.Task) string {
 	if isWriting || m.OutOfService != "" || !checkup.HasRevokedBootloader(m) {
 		return ""
 	}
-	return "a bootloader is revoked (SBAT), so its OS may not boot under Secure Boot"
+	return "a bootloader is revoked (SBAT), so the OS may not boot with Secure Boot enabled"
 }
 
 // revocationOf returns nil if no bootloader is revoked.
@@ -23,8 +23,8 @@ func revocationOf(m *fleet.Machine) *types.Revocation {
 		return nil
 	}
 	return &types.Revocation{Bootloaders: bootloaders, Steps: []string{
-		"To keep the OS, turn Secure Boot off in the firmware setup, boot the OS, and update its GRUB and shim packages.",
-		"Then turn Secure Boot on again, and boot the agent once so that it reports the new bootloader.",
+		"To keep the OS, disable Secure Boot in the firmware setup, boot the OS, and update its GRUB and shim packages.",
+		"Then enable Secure Boot again, and boot the agent once so that it reports the new bootloader.",
 		"If you do not need the OS, install a current image on that disk, or erase the disk.",
 	}}
 }

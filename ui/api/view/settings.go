@@ -29,7 +29,7 @@ func SettingsView(sp fleet.Spec, img *fleet.Image) types.SettingsView {
 		v.Keys = append(v.Keys, key)
 	}
 	if cloudinit.MayGiveLogin(sp.UserData) {
-		v.UserDataNote = "it may set keys or passwords of its own"
+		v.UserDataNote = "may set additional SSH keys or passwords"
 	}
 	return v
 }
@@ -46,9 +46,9 @@ func InstallSettings(sp fleet.Spec, img *fleet.Image, m *fleet.Machine, p *wire.
 	switch {
 	case !KeepsNetwork(m, sp.Settings):
 	case sp.Network == nil && m.Inventory.HostNetwork() == nil:
-		v.NetworkText = "as it has now: " + m.Inventory.Uplink.String()
+		v.NetworkText = "same as now: " + m.Inventory.Uplink.String()
 	default:
-		v.NetworkText = "carried over, as the plan's notes list it"
+		v.NetworkText = "carried over (see the plan notes)"
 	}
 	return &v
 }
@@ -95,12 +95,12 @@ func Losses(st *fleet.State, m *fleet.Machine, now fleet.Settings) (warnings []s
 	isListed := keeps && m.Inventory.HostNetwork() != nil // by the plan, from what the machine really has
 	if loss := networkLoss(m.Name, was.Settings, now); loss != "" && !isListed {
 		if keeps && now.Network == nil {
-			loss = m.Name + " was installed with a network of its own; this keeps only the link to the node"
+			loss = m.Name + " was installed with custom network settings; this install keeps only the connection to the node"
 		}
 		warnings = append(warnings, loss)
 	}
 	if was.UserData != "" && now.UserData == "" {
-		warnings = append(warnings, m.Name+" was installed with user data; this gives none")
+		warnings = append(warnings, m.Name+" was installed with user data; this install has none")
 	}
 	kept := map[string]bool{}
 	for _, line := range now.SSHKeys {
@@ -113,7 +113,7 @@ func Losses(st *fleet.State, m *fleet.Machine, now fleet.Settings) (warnings []s
 		}
 	}
 	if len(lost) > 0 {
-		warnings = append(warnings, m.Name+" has SSH keys that this does not give: "+plain.Clip(wordList(lost), maxKeyText))
+		warnings = append(warnings, m.Name+" has SSH keys that this install does not include: "+plain.Clip(wordList(lost), maxKeyText))
 	}
 	return warnings
 }

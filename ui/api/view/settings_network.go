@@ -68,14 +68,14 @@ func NetworkLines(form *fleet.NetworkForm) (lines []string) {
 			}
 		}
 		add(n.Prefix != 0, " /", n.Prefix)
-		add(len(n.Cards) > 0, ", card ", strings.Join(n.Cards, "+"))
+		add(len(n.Cards) > 0, ", NIC ", strings.Join(n.Cards, "+"))
 		add(n.Bond != "", ", bond ", n.Bond)
 		add(n.LACPRate != "", ", LACP ", n.LACPRate)
 		add(n.Hash != "", ", hash ", n.Hash)
 		add(n.LinkMTU != 0, ", link MTU ", n.LinkMTU)
 		add(n.VLAN != 0, ", VLAN ", n.VLAN)
 		add(n.MTU != 0, ", MTU ", n.MTU)
-		add(n.Gateway != "" || n.OnLink, ", gateway ", cmp.Or(n.Gateway, "of the record"))
+		add(n.Gateway != "" || n.OnLink, ", gateway ", cmp.Or(n.Gateway, "from the machine record"))
 		add(n.OnLink, " on-link")
 		add(n.Metric != 0, ", metric ", n.Metric)
 		if n.IPv6 != nil {
@@ -104,9 +104,9 @@ func networkLoss(machine string, was, now fleet.Settings) string {
 	case len(lost) == 0:
 		return ""
 	case len(had) > readable || len(gets) > readable:
-		return machine + " has " + wordList(lost) + ", which this does not give"
+		return machine + " has " + wordList(lost) + ", which this install does not configure"
 	}
-	return machine + " has " + wordList(had) + "; this gives " + cmp.Or(wordList(gets), "DHCP")
+	return machine + " has " + wordList(had) + "; this install configures " + cmp.Or(wordList(gets), "DHCP")
 }
 
 // networkParts lists what sets a network apart from plain DHCP.
@@ -123,7 +123,7 @@ func networkParts(set fleet.Settings) (parts []string) {
 		case place > 0 && n.VLAN != 0:
 			where = fmt.Sprint(" on VLAN ", n.VLAN)
 		case place > 0 && cards != "":
-			where = " on card " + cards
+			where = " on NIC " + cards
 		case place > 0:
 			where = " without a VLAN"
 		}
@@ -135,11 +135,11 @@ func networkParts(set fleet.Settings) (parts []string) {
 		if n.Bond != "" && !slices.Contains(bonds, cards) {
 			bonds = append(bonds, cards)
 			add(len(bonds) == 1, "a bond")
-			add(len(bonds) > 1, "a bond of cards ", cards)
+			add(len(bonds) > 1, "a bond of NICs ", cards)
 		}
 		add(n.VLAN != 0, "VLAN ", n.VLAN)
-		add(place == 0 && form.Static, "a static address")
-		add(n.Label != "", "the address in label ", n.Label, where)
+		add(place == 0 && form.Static, "a static IP")
+		add(n.Label != "", "the IP address from label ", n.Label, where)
 		add(n.IPv6 != nil, "an IPv6 address", where)
 		add(place > 0 && n.DHCP, "DHCP", where)
 		add(place > 0 && n.Gateway != "", "gateway ", n.Gateway)

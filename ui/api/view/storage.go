@@ -28,19 +28,19 @@ func StorageOf(m *fleet.Machine) *types.StorageHealth {
 	}
 	switch {
 	case len(h.Lost) > 0:
-		h.State, h.Hint = types.StorageDegraded, "Put in a new disk, and run as root on the machine: lpmos-disks replace /dev/NEW"
+		h.State, h.Hint = types.StorageDegraded, "Insert a new disk, then run as root on the machine: lpmos-disks replace /dev/NEW"
 	case len(h.Faults) > 0:
 		h.State = types.StorageDegraded
 		h.Check = "Run lpmos-disks status on the machine."
-		h.Hint = h.Check + " If this is meant, run: lpmos machine resolve " + m.Name
+		h.Hint = h.Check + " If the change is intentional, run: lpmos machine resolve " + m.Name
 	case !st.Whole():
 		h.State = types.StorageRebuilding
 	case len(st.Accepted) > 0:
-		h.State, h.Text = types.StorageWhole, "all is whole, apart from what was accepted: "+strings.Join(st.Accepted, "; ")
+		h.State, h.Text = types.StorageWhole, "healthy, except for accepted faults: "+strings.Join(st.Accepted, "; ")
 	case len(st.Arrays) == 0:
-		h.State, h.Text = types.StorageWhole, "its data disks are mounted"
+		h.State, h.Text = types.StorageWhole, "all data disks are mounted"
 	default:
-		h.State, h.Text = types.StorageWhole, "its arrays are whole"
+		h.State, h.Text = types.StorageWhole, "all RAID arrays are healthy"
 	}
 	return h
 }
@@ -48,12 +48,12 @@ func StorageOf(m *fleet.Machine) *types.StorageHealth {
 func unreportedStorage(in *fleet.Installed) *types.StorageHealth {
 	switch {
 	case in.Config.Silent() || in.Relayed != "":
-		return &types.StorageHealth{State: types.StorageUnreported, Text: "its system cannot report its disks", Hint: "LPMOS will not hear of a lost disk, so watch them by other means."}
+		return &types.StorageHealth{State: types.StorageUnreported, Text: "the OS cannot report disk status", Hint: "LPMOS cannot detect disk failures on this machine. Monitor the disks with another tool."}
 	case in.CameUp.IsZero():
-		return &types.StorageHealth{State: types.StoragePlanned, Text: "its system reports its disks when it comes up"}
+		return &types.StorageHealth{State: types.StoragePlanned, Text: "disk status will be reported after the first boot"}
 	}
-	return &types.StorageHealth{State: types.StorageUnreported, Text: "its system has not reported its disks",
-		Hint: "LPMOS will not hear of a lost disk until it does. Run lpmos-disks status on the machine."}
+	return &types.StorageHealth{State: types.StorageUnreported, Text: "the OS has not reported disk status",
+		Hint: "LPMOS cannot detect disk failures until the OS reports disk status. Run lpmos-disks status on the machine."}
 }
 
 // storageMoments is the line about the last report that said something new. The audit has the earlier ones.
@@ -61,5 +61,5 @@ func storageMoments(m *fleet.Machine) []types.Moment {
 	if m == nil || m.Storage() == nil || m.Storage().ChangedAt.IsZero() {
 		return nil
 	}
-	return []types.Moment{{At: m.Storage().ChangedAt, Source: "machine", Text: "the installed system reported: " + StorageOf(m).Text}}
+	return []types.Moment{{At: m.Storage().ChangedAt, Source: "machine", Text: "the installed OS reported: " + StorageOf(m).Text}}
 }

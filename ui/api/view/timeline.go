@@ -24,7 +24,7 @@ func Timeline(seen []types.Sighting, m *fleet.Machine, t *fleet.Task) []types.Mo
 	}
 	out = append(out, taskMoments(t)...)
 	if m != nil && (t == nil || !m.ReportedAt.Equal(t.ReportedAt)) && !m.ReportedAt.IsZero() {
-		out = append(out, types.Moment{At: m.ReportedAt, Source: "machine", Milestone: "agent", Text: "agent sent the hardware list"})
+		out = append(out, types.Moment{At: m.ReportedAt, Source: "machine", Milestone: "agent", Text: "agent reported the hardware inventory"})
 	}
 	out = withFirstReport(out, m)
 	out = append(out, bootMoments(m)...)
@@ -49,7 +49,7 @@ func withFirstReport(all []types.Moment, m *fleet.Machine) []types.Moment {
 	if slices.ContainsFunc(all, func(moment types.Moment) bool { return moment.Milestone == "agent" && moment.At.Equal(m.FirstReport) }) {
 		return all
 	}
-	return append(all, types.Moment{At: m.FirstReport, Source: "machine", Milestone: "agent", Text: "agent sent the hardware list"})
+	return append(all, types.Moment{At: m.FirstReport, Source: "machine", Milestone: "agent", Text: "agent reported the hardware inventory"})
 }
 
 // bootMoments are the lines about one-time boots.
@@ -64,7 +64,7 @@ func bootMoments(m *fleet.Machine) (out []types.Moment) {
 		}
 	}
 	if e := m.EveryBoot; e != nil {
-		out = append(out, types.Moment{At: e.At, Source: "machine", Text: e.By + " set it to boot profile " + e.Profile + " every time"})
+		out = append(out, types.Moment{At: e.At, Source: "machine", Text: e.By + " set the machine to boot profile " + e.Profile + " every time"})
 	}
 	if n := m.NotBooted; n != nil {
 		out = append(out, types.Moment{At: n.Since, Source: "machine", Text: n.Reason})
@@ -72,11 +72,11 @@ func bootMoments(m *fleet.Machine) (out []types.Moment) {
 	if b := m.LastBoot; b != nil {
 		text := "booted profile " + b.Profile + ", as requested by " + b.By
 		if b.Disk != nil {
-			text += ", which may erase disk " + b.Disk.String()
+			text += "; the profile may erase disk " + b.Disk.String()
 		}
 		out = append(out, types.Moment{At: b.At, Source: "machine", Text: text})
 		if b.CameUp != nil {
-			out = append(out, types.Moment{At: b.CameUp.At, Source: "machine", Milestone: "up", Text: "the system booted by profile " + b.Profile + " " + cameUpText(b.CameUp)})
+			out = append(out, types.Moment{At: b.CameUp.At, Source: "machine", Milestone: "up", Text: "the OS from profile " + b.Profile + " " + cameUpText(b.CameUp)})
 		}
 	}
 	return out
@@ -159,13 +159,13 @@ func taskMoments(t *fleet.Task) []types.Moment {
 		mo := types.Moment{At: l.At, Source: "task", Text: l.Text}
 		switch wire.Stage(l.Text) {
 		case wire.StagePartitioning:
-			mo.Text = "the disk is being erased" // just after the grant
+			mo.Text = "erasing the disk" // just after the grant
 		case wire.StageDownloading:
-			mo.Milestone, mo.Text = "downloading", "the image is being written"
+			mo.Milestone, mo.Text = "downloading", "writing the image"
 		case wire.StageInstalling:
-			mo.Milestone, mo.Text = "installing", "the disk is being verified"
+			mo.Milestone, mo.Text = "installing", "verifying the disk"
 		case wire.StageConfiguring:
-			mo.Milestone, mo.Text = "configuring", "the disk is being made bootable"
+			mo.Milestone, mo.Text = "configuring", "making the disk bootable"
 		default:
 			if waiting := marks[l.At]; len(waiting) > 0 {
 				mo.Milestone, marks[l.At] = waiting[0], waiting[1:]
@@ -174,9 +174,9 @@ func taskMoments(t *fleet.Task) []types.Moment {
 		out = append(out, mo)
 	}
 	// A task's log keeps a hundred lines, so the earliest may be gone.
-	words := map[string]string{"task": "task created", "agent": "agent sent the hardware list", "approved": "approved", "erasing": "the agent may erase the disk", "written": "installed", "failed": "failed", "up": "the installed system came up"}
+	words := map[string]string{"task": "task created", "agent": "agent reported the hardware inventory", "approved": "approved", "erasing": "agent authorized to erase the disk", "written": "installed", "failed": "failed", "up": "the installed OS booted"}
 	if t.Spec.OnlyErases() {
-		words["erasing"], words["erased"] = "the agent may erase the disks", "erased"
+		words["erasing"], words["erased"] = "agent authorized to erase the disks", "erased"
 	}
 	for at, waiting := range marks {
 		for _, milestone := range waiting {

@@ -32,7 +32,7 @@ func (l Presenter) Verdict(m *fleet.Machine, t *fleet.Task) (v types.InstallVerd
 		v.Obstacles, v.Text = append(v.Obstacles, o), cmp.Or(v.Text, text)
 	}
 	if m.IDConflict != "" {
-		bar(types.ObstacleIDConflict, "it has an id conflict")
+		bar(types.ObstacleIDConflict, "unresolved ID conflict")
 	}
 	if m.OutOfService != "" {
 		bar(types.ObstacleOutOfService, "out of service: "+m.OutOfService)
@@ -41,19 +41,19 @@ func (l Presenter) Verdict(m *fleet.Machine, t *fleet.Task) (v types.InstallVerd
 		bar(types.ObstacleProtected, "protected from installs")
 	}
 	if t != nil && t.Open() {
-		bar(types.ObstacleBusy, "it has an open task")
+		bar(types.ObstacleBusy, "a task is already open")
 	} else if m.NextBoot != nil && !m.NextBoot.Lapsed(l.Now) {
-		bar(types.ObstacleBusy, "it is due to boot profile "+m.NextBoot.Profile)
+		bar(types.ObstacleBusy, "scheduled to boot profile "+m.NextBoot.Profile)
 	}
 	if m.Inventory != nil && !slices.ContainsFunc(m.Inventory.Disks, func(d wire.Disk) bool { return !d.ReadOnly }) {
-		bar(types.ObstacleNoDisk, "it has no disk to install on")
+		bar(types.ObstacleNoDisk, "no writable disk to install on")
 	}
 	if l.Standards != nil {
 		if unmet := l.Standards.Unmet(m, t); !ShortfallsAccepted(m, unmet) {
-			bar(types.ObstacleUnexpected, "not as expected: "+strings.Join(unmet, "; "))
+			bar(types.ObstacleUnexpected, "hardware not as expected: "+strings.Join(unmet, "; "))
 		}
 		if concerns != "" && l.Standards.RefusesConcerns() {
-			bar(types.ObstaclePolicy, "the policy refuses installs: "+concerns)
+			bar(types.ObstaclePolicy, "installs blocked by policy: "+concerns)
 		}
 	}
 	v.Unsettled = l.unsettled(m, t)
@@ -76,7 +76,7 @@ func idleText(m *fleet.Machine, v types.InstallVerdict) string {
 	case v.Text != "":
 		return v.Text
 	case m.Accepted != nil && len(m.Faults()) > 0:
-		return readyText + ", with faults that were accepted"
+		return readyText + ", with accepted hardware faults"
 	}
 	return readyText
 }
