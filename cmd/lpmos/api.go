@@ -33,12 +33,12 @@ type apiOptions struct {
 func apiCommand(node *cli.Node) *cobra.Command {
 	var o apiOptions
 	cmd := &cobra.Command{Use: "api [METHOD] PATH", Short: "Send a request to the node's REST API",
-		Long: "Sends one request with your credential, and prints the answer. PATH is below /api/v1, which you can leave out. " +
-			"The method is GET unless you name another, so nothing changes by accident. Nothing is asked before a change.\n\n" +
-			"Fields become the query of a GET or DELETE, and otherwise a JSON object in the body. With --input they are " +
-			"always the query. KEY[NAME]=VALUE makes an object, and KEY[]=VALUE adds to an array.\n\n" +
-			"The exit code follows the status: 0 for success, 2 for 400, 3 for 404, 4 for 401 and 403, 5 for 409 and 412, " +
-			"and 1 for any other.",
+		Long: "Sends an authenticated request and prints the response. PATH is relative to /api/v1; the prefix is optional. " +
+			"The default method is always GET. Other methods make changes without a confirmation prompt.\n\n" +
+			"Fields are sent as query parameters for GET and DELETE, and as a JSON body otherwise. With --input, they are " +
+			"always query parameters. KEY[NAME]=VALUE creates an object, and KEY[]=VALUE appends to an array.\n\n" +
+			"The exit code depends on the HTTP status: 0 for success, 2 for 400, 3 for 404, 4 for 401 and 403, 5 for 409 and 412, " +
+			"and 1 for any other status.",
 		Example: `  # List the paths of the API
   lpmos api /openapi.json --jq '.paths | keys[]'
   # Read all pages of a list
@@ -49,18 +49,18 @@ func apiCommand(node *cli.Node) *cobra.Command {
   lpmos api POST tasks --input task.json`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) > 2 {
-				return &cli.UsageError{Err: errors.New("give a path such as machines, after a method if that is not GET")}
+				return &cli.UsageError{Err: errors.New("specify an optional method and an API path, such as GET machines")}
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, node, args) }}
 	f := cmd.Flags()
-	f.StringArrayVarP(&o.text, "raw-field", "f", nil, "a field as `KEY=VALUE`, whose value is text; may be repeated")
-	f.StringArrayVarP(&o.typed, "field", "F", nil, "a field as `KEY=VALUE`, whose value may be JSON such as 5 or true, or @FILE for the text of a file")
-	f.StringVar(&o.input, "input", "", "send this `file` as the body; - is standard input")
-	f.StringArrayVarP(&o.headers, "header", "H", nil, "a header as `NAME:VALUE`; may be repeated")
-	f.BoolVarP(&o.include, "include", "i", false, "print the status and the headers of the answer on standard error")
-	f.BoolVar(&o.paginate, "paginate", false, "get every page of a list, and print one after the other")
+	f.StringArrayVarP(&o.text, "raw-field", "f", nil, "string field as `KEY=VALUE`; may be repeated")
+	f.StringArrayVarP(&o.typed, "field", "F", nil, "typed field as `KEY=VALUE`; the value can be JSON, such as 5 or true, or @FILE to read a file")
+	f.StringVar(&o.input, "input", "", "read the request body from this `file` (- for standard input)")
+	f.StringArrayVarP(&o.headers, "header", "H", nil, "request header as `NAME:VALUE`; may be repeated")
+	f.BoolVarP(&o.include, "include", "i", false, "print the response status and headers to standard error")
+	f.BoolVar(&o.paginate, "paginate", false, "fetch and print all pages of a list")
 	return cmd
 }
 
@@ -74,7 +74,7 @@ func (o *apiOptions) run(cmd *cobra.Command, node *cli.Node, args []string) erro
 	} else if o.input != "" {
 		file, err := os.Open(o.input)
 		if err != nil {
-			return fmt.Errorf("read the body: %w", err)
+			return fmt.Errorf("cannot read the request body: %w", err)
 		}
 		defer func() { _ = file.Close() }()
 		req.Body = file
@@ -107,9 +107,9 @@ func (o *apiOptions) request(args []string) (client.RawRequest, error) {
 	}
 	switch {
 	case req.Method == http.MethodGet && o.input != "":
-		return req, errors.New("a GET has no body; name the method, as in lpmos api POST PATH --input FILE")
+		return req, errors.New("a GET request cannot have a body; specify a method, as in lpmos api POST PATH --input FILE")
 	case req.Method != http.MethodGet && o.paginate:
-		return req, errors.New("--paginate is only for GET")
+		return req, errors.New("--paginate requires a GET request")
 	}
 	fields, err := readAPIFields(o.text, o.typed)
 	if err != nil {
@@ -131,7 +131,7 @@ func (o *apiOptions) request(args []string) (client.RawRequest, error) {
 	for _, line := range o.headers {
 		name, value, isHeader := strings.Cut(line, ":")
 		if !isHeader || !cli.ShellWord.MatchString(name) || strings.ContainsAny(value, "\r\n") {
-			return req, fmt.Errorf("--header %.60q: write it as NAME:VALUE", line)
+			return req, fmt.Errorf("invalid --header %.60q: use NAME:VALUE", line)
 		}
 		req.Header.Add(name, strings.TrimSpace(value))
 	}
@@ -151,23 +151,23 @@ func parseAPITarget(args []string) (req client.RawRequest, err error) {
 		req.Method = strings.ToUpper(args[0])
 	}
 	if !slices.Contains(apiMethods, req.Method) {
-		return req, fmt.Errorf("the method is %s, not %.30q", cli.Alternatives(apiMethods), args[0])
+		return req, fmt.Errorf("the method must be %s, not %.30q", cli.Alternatives(apiMethods), args[0])
 	}
 	target := args[len(args)-1]
 	if target == "" || slices.Contains(apiMethods, target) {
-		return req, errors.New("give a path such as machines")
+		return req, errors.New("specify an API path, such as machines")
 	}
 	path, query, _ := strings.Cut(target, "?")
 	if strings.Contains(path, "://") || strings.HasPrefix(path, "//") {
-		return req, errors.New("give a path such as machines, and no URL; --node chooses the node")
+		return req, errors.New("specify an API path such as machines, not a URL; use --node to select the node")
 	}
 	req.Path = "/" + strings.TrimPrefix(path, "/")
 	unescaped, err := url.PathUnescape(req.Path)
 	if err != nil {
-		return req, fmt.Errorf("cannot read the path: %w", err)
+		return req, fmt.Errorf("invalid path: %w", err)
 	}
 	if slices.Contains(strings.Split(unescaped, "/"), "..") {
-		return req, errors.New("a path cannot contain two dots as a step")
+		return req, errors.New("the path cannot contain a \"..\" segment")
 	}
 	isWhole := strings.HasPrefix(req.Path, "/api/") || slices.Contains([]string{"/openapi.json", "/healthz", "/metrics"}, req.Path)
 	if !isWhole {
@@ -175,7 +175,7 @@ func parseAPITarget(args []string) (req client.RawRequest, err error) {
 	}
 	req.Query, err = url.ParseQuery(query)
 	if err != nil {
-		return req, fmt.Errorf("cannot read the query: %w", err)
+		return req, fmt.Errorf("invalid query: %w", err)
 	}
 	return req, nil
 }
@@ -198,10 +198,10 @@ func (o *apiOptions) exchange(cmd *cobra.Command, c *client.Client, req client.R
 	}
 	body, err := io.ReadAll(io.LimitReader(res.Body, maxAPIAnswer+1))
 	if err != nil {
-		return "", fmt.Errorf("read the answer of node %s: %w", c.Name(), err)
+		return "", fmt.Errorf("cannot read the response from node %s: %w", c.Name(), err)
 	}
 	if len(body) > maxAPIAnswer {
-		return "", fmt.Errorf("the answer is larger than %s; send it to a file, without --jq and --paginate", cli.Size(maxAPIAnswer))
+		return "", fmt.Errorf("the response exceeds the limit of %s; omit --jq and --paginate, and redirect the output to a file", cli.Size(maxAPIAnswer))
 	}
 	if refused && isFiltered { // the expression was written for another answer
 		return "", apiRefusal(res, body)
@@ -251,9 +251,9 @@ func apiRefusal(res *http.Response, body []byte) error {
 	err := &client.Error{Problem: *types.NewProblem(res.StatusCode, strings.Map(cli.Harmless, detail))}
 	switch {
 	case res.StatusCode < http.StatusBadRequest:
-		return &cli.Hinted{Err: err, Hint: "redirects are not followed; --include shows where this one leads"}
+		return &cli.Hinted{Err: err, Hint: "redirects are not followed; use --include to see the Location header"}
 	case cli.UnknownRequest(err):
-		return &cli.Hinted{Err: err, Hint: "lpmos api /openapi.json describes the paths, methods and fields"}
+		return &cli.Hinted{Err: err, Hint: "for the available paths, methods and fields, run lpmos api /openapi.json"}
 	}
 	return err
 }

@@ -27,7 +27,7 @@ func readAPIFields(text, typed []string) (fields []apiField, err error) {
 	for i, word := range slices.Concat(text, typed) {
 		key, value, isPair := strings.Cut(word, "=")
 		if !isPair || key == "" {
-			return nil, fmt.Errorf("field %.60q: write it as KEY=VALUE", word)
+			return nil, fmt.Errorf("invalid field %.60q: use KEY=VALUE", word)
 		}
 		field := apiField{key: key, text: value}
 		path, isFile := strings.CutPrefix(value, "@")
@@ -64,7 +64,7 @@ func readFieldFile(path string) (string, error) {
 func readField(file io.Reader, name string) (string, error) {
 	text, err := io.ReadAll(io.LimitReader(file, maxFieldFile+1))
 	if len(text) > maxFieldFile {
-		return "", fmt.Errorf("%s is larger than 8 MiB; --input sends a file of any size as the body", name)
+		return "", fmt.Errorf("%s exceeds the limit of 8 MiB; use --input to send a larger file as the request body", name)
 	}
 	return string(text), err
 }
@@ -77,10 +77,10 @@ func apiBody(fields []apiField) ([]byte, error) {
 	body := map[string]any{}
 	for _, field := range fields {
 		if !fieldKey.MatchString(field.key) {
-			return nil, fmt.Errorf("field %.60q: write its key as KEY, KEY[NAME] or KEY[]", field.key)
+			return nil, fmt.Errorf("invalid field name %.60q: use KEY, KEY[NAME] or KEY[]", field.key)
 		}
 		if !field.addTo(body) {
-			return nil, fmt.Errorf("field %.60q contradicts an earlier one; KEY[]=VALUE makes an array", field.key)
+			return nil, fmt.Errorf("field %.60q conflicts with an earlier field; use KEY[]=VALUE for an array", field.key)
 		}
 	}
 	return json.Marshal(body)

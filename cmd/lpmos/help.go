@@ -22,7 +22,11 @@ const (
 // printHelp is the help function of every command.
 func printHelp(cmd *cobra.Command, _ []string) {
 	out := cmd.OutOrStdout()
-	_, _ = fmt.Fprint(out, helpText(cmd, &helpPage{width: helpWidth(out), bold: cli.Colourful(out), piped: !cli.IsTerminal(out)}))
+	render := helpText
+	if showsOverview(cmd) {
+		render = overviewText
+	}
+	_, _ = fmt.Fprint(out, render(cmd, &helpPage{width: helpWidth(out), bold: cli.Colourful(out)}))
 	page := pageOfCommand(cmd)
 	if page != "" && cli.IsTerminal(out) {
 		cli.Row(out)
@@ -63,15 +67,19 @@ func helpText(cmd *cobra.Command, p *helpPage) string {
 	if !cmd.HasParent() {
 		p.section("Exit Codes")
 		p.flow("  ", "  ", exitCodesHelp)
-		// The first page is longer than a screen, and its end is what stays in view.
+		// The full list is longer than a screen, and its end is what stays in view.
 		p.section("Getting Started")
 		p.examples(cmd.Example)
 	}
 	if cmd.HasAvailableSubCommands() {
 		p.line("")
-		p.flow("", "", cmd.CommandPath()+" COMMAND --help explains a command, with examples.")
+		p.flow("", "", commandHelpHint(cmd))
 	}
 	return p.text.String()
+}
+
+func commandHelpHint(parent *cobra.Command) string {
+	return "Run '" + parent.CommandPath() + " COMMAND --help' for flags and examples."
 }
 
 // usageLines are the ways to call a command: by itself, with a subcommand, or both.
@@ -106,15 +114,6 @@ func (p *helpPage) commands(cmd *cobra.Command) {
 			p.entry("  "+sub.Name(), nameWidth+4, sub.Short)
 		}
 	}
-	others := otherCommandsOf(cmd)
-	if !p.piped || len(others) == 0 {
-		return
-	}
-	p.line(" ")
-	p.line(" Other spellings")
-	for _, sub := range others {
-		p.entry("  "+sub.Name(), max(nameWidth, len(sub.Name()))+4, "see "+sub.Annotations[taughtAnnotation])
-	}
 }
 
 // widestFlag limits the column of flags. A longer flag has its text on the next line.
@@ -132,15 +131,6 @@ func (p *helpPage) flags(cmd *cobra.Command) {
 		for _, f := range section.flags {
 			p.entry("  "+cli.FlagLabel(f), cmp.Or(column, widestFlag)+4, flagText(f))
 		}
-	}
-	others := otherFlagsOf(cmd)
-	if !p.piped || len(others) == 0 {
-		return
-	}
-	p.section("Other Spellings")
-	for _, f := range others {
-		const column = 16
-		p.entry("  --"+f.Name, column, "see "+f.Annotations[taughtAnnotation][0])
 	}
 }
 

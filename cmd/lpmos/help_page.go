@@ -13,7 +13,6 @@ type helpPage struct {
 	text  strings.Builder
 	width int
 	bold  bool
-	piped bool // so that other spellings are listed too
 }
 
 func (p *helpPage) line(text string) { p.text.WriteString(text + "\n") }

@@ -13,7 +13,7 @@ import (
 // Where a command is to be run instead.
 const (
 	nodeHost   = "the node's host"
-	futureHost = "the host that is to be the node"
+	futureHost = "the host for the new node"
 	linuxHost  = "the node's host or another Linux computer"
 )
 
@@ -23,15 +23,15 @@ var hostCommands = []struct{ path, short, where string }{
 	{"setup", "Run a node as a service", futureHost},
 	{"unit", "Print a systemd unit for a node", nodeHost},
 	{"config", "Print and check a node's configuration", nodeHost},
-	{"doctor", "Find out what keeps machines from booting", nodeHost},
-	{"boot-image", "Manage what machines boot into", nodeHost},
-	{"login-link", "Print a link that opens the dashboard", nodeHost},
+	{"doctor", "Diagnose network boot problems", nodeHost},
+	{"boot-image", "Manage the agent boot image", nodeHost},
+	{"login-link", "Print a dashboard sign-in link", nodeHost},
 	{"setup-code", "Print a code for creating the first administrator", nodeHost},
 	{"restore", "Create a node from a backup", futureHost},
-	{"recover", "Go on with one node after most are lost", nodeHost},
+	{"recover", "Recover from a single node after quorum is lost", nodeHost},
 	{"lab", "Try LPMOS on a virtual rack", linuxHost},
 	{"image build", "Build an image from Debian packages", linuxHost},
-	{"image prepare", "Make an image ready for servers, a mirror or data disks", linuxHost},
+	{"image prepare", "Prepare an image for physical servers, an OS mirror or data disks", linuxHost},
 }
 
 // addStandIns adds for each of them a command that says where to run it, whatever follows its name.

@@ -9,24 +9,24 @@ import (
 	"github.com/lpmos/lpmos/images/bootimage"
 )
 
-const clientGettingStarted = `  # 1. Sign in to a node, with the address of its dashboard.
+const clientGettingStarted = `  # 1. Sign in to a node, using its dashboard address.
   lpmos login 10.0.0.1:8080
-  # 2. Fetch a system to install.
+  # 2. Download an OS image.
   lpmos image import debian-13
-  # 3. Start a machine on the node's network with a network boot (PXE), and find its name.
+  # 3. PXE boot a machine on the node's network, then look up its name.
   lpmos machine list
-  # 4. Install it. You are shown the disk, and asked before it is erased.
+  # 4. Install the OS. You review and confirm before any disk is erased.
   lpmos install MACHINE --image debian-13 --ssh-keys id_ed25519.pub --wait`
 
 // addHostCommands adds their stand-ins, and takes the node on this host out of the help.
 func addHostCommands(root *cobra.Command, _ *cli.Node) {
 	addStandIns(root)
-	root.Long = "LPMOS installs operating systems on bare-metal machines over the network. This program manages the\n" +
-		"nodes that machines boot from, which run on Linux. If you are new, begin with Getting Started at the\n" +
+	root.Long = "LPMOS installs operating systems on bare-metal machines over the network. This client manages\n" +
+		"LPMOS nodes, the Linux hosts that machines boot from. For a first install, see Getting Started at the\n" +
 		"end of this page."
 	root.Example = clientGettingStarted
 	root.Flag("config").Hidden = true
-	root.Flag("node").Usage = "`address` of the node to work with (LPMOS_NODE); if not given, the one of lpmos login"
+	root.Flag("node").Usage = "`address` of the node to connect to (default: LPMOS_NODE, or the node you signed in to)"
 }
 
 // builtInBootFiles does not ask package bootimage, so that the linker leaves its files out.

@@ -13,9 +13,9 @@ import (
 )
 
 func manCommand() *cobra.Command {
-	return &cobra.Command{Use: "man DIR", Short: "Write a manual page for every command",
+	return &cobra.Command{Use: "man DIR", Short: "Generate man pages for all commands",
 		Example: "  sudo lpmos man /usr/local/share/man/man1",
-		Args:    cli.Exactly(1, "a directory for the pages, such as /usr/local/share/man/man1; lpmos help shows the same text"),
+		Args:    cli.Exactly(1, "an output directory, such as /usr/local/share/man/man1; to read the help now, run lpmos help"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err

@@ -57,27 +57,27 @@ func wantsJSON(args []string) (on bool) {
 	return on
 }
 
-const exitCodesHelp = "0 success, 1 error, 2 usage error, 3 not found, 4 not allowed, 5 conflict, 6 a person still has to approve, " +
-	"7 apply --exit-code has found differences."
+const exitCodesHelp = "0 success, 1 error, 2 usage error, 3 not found, 4 permission denied, 5 conflict, 6 approval required, " +
+	"7 differences found by apply --exit-code."
 
-const gettingStarted = `  # 1. Run a node. It asks which network to serve. Go on in a second terminal.
+const gettingStarted = `  # 1. Start a node and choose a network. Continue in a second terminal.
   sudo lpmos up
-  # 2. Fetch a system to install.
+  # 2. Download an OS image.
   sudo lpmos image import debian-13
-  # 3. Start a machine on that network with a network boot (PXE), and find its name.
+  # 3. PXE boot a machine on that network, then look up its name.
   sudo lpmos machine list
-  # 4. Install it. You are shown the disk, and asked before it is erased.
+  # 4. Install the OS. You review and confirm before any disk is erased.
   sudo lpmos install MACHINE --image debian-13 --ssh-keys ~/.ssh/id_ed25519.pub --wait
 
-  # No hardware at hand? This shows the same steps with simulated machines.
+  # No hardware? Try the same steps with simulated machines.
   lpmos lab --help`
 
 func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lpmos",
 		Short: "Install operating systems on bare-metal machines over the network",
-		Long: "LPMOS installs operating systems on bare-metal machines over the network. This one program is both\n" +
-			"the node that machines boot from and the tool that manages it. If you are new, begin with Getting\n" +
+		Long: "LPMOS installs operating systems on bare-metal machines over the network. The same binary runs\n" +
+			"the node that machines boot from and the CLI that manages it. For a first install, see Getting\n" +
 			"Started at the end of this page.",
 		Example:       gettingStarted,
 		Version:       cli.Version,
@@ -90,8 +90,8 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	root.SetHelpFunc(printHelp)
 
 	node := &cli.Node{Root: root}
-	root.PersistentFlags().String("config", "", "configuration `FILE` (YAML) of the node on this host; if not given, LPMOS_CONFIG or "+cli.DefaultConfig+" if it exists")
-	root.PersistentFlags().StringVar(&node.URL, "node", os.Getenv("LPMOS_NODE"), "`address` of the node to work with (LPMOS_NODE); if not given, the one on this host")
+	root.PersistentFlags().String("config", "", "YAML configuration `FILE` of the local node (default: LPMOS_CONFIG, or "+cli.DefaultConfig+" if it exists)")
+	root.PersistentFlags().StringVar(&node.URL, "node", os.Getenv("LPMOS_NODE"), "`address` of the node to connect to (default: LPMOS_NODE, or the local node)")
 	root.PersistentFlags().BoolVar(&node.JSON, "json", false, "print results and errors as JSON")
 	root.AddCommand(versionCommand(node),
 		installcmd.InstallCommand(node), installcmd.ReinstallCommand(node), installcmd.EraseCommand(node), installcmd.BatchCommand(node), installcmd.PresetCommand(node), machinecmd.ExpectationCommand(node), poolcmd.PoolCommand(node), machinecmd.InventoryCommand(node), clustercmd.WebhookCommand(node), powercmd.BMCNetworkCommand(node), powercmd.BMCGroupCommand(node),
@@ -107,11 +107,11 @@ func rootCommand(stdout, stderr io.Writer) *cobra.Command {
 	addOtherSpellings(root)
 	cli.AddOutputFlags(root, node)
 	completeValues(root, node)
-	root.InitDefaultHelpCmd()
+	addHelpCommand(root)
 	root.InitDefaultCompletionCmd()
 	root.InitDefaultVersionFlag()
-	root.Flag("version").Usage = "print the version of this program"
-	subcommand(root, "completion").Short = "Print a script that lets your shell complete commands and names"
+	root.Flag("version").Usage = "print the lpmos version"
+	subcommand(root, "completion").Short = "Generate a shell completion script"
 	strict(root)
 	addAliases(root)
 	return root
@@ -140,7 +140,7 @@ func strict(cmd *cobra.Command) {
 				if len(args) > 1 && check(cmd, args[:1]) == nil {
 					args = args[1:] // the first is fine
 				}
-				err = fmt.Errorf("%s does not take the argument %q", cmd.CommandPath(), args[0])
+				err = fmt.Errorf("%s does not accept the argument %q", cmd.CommandPath(), args[0])
 			}
 			return &cli.UsageError{Err: err}
 		}

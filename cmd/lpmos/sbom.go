@@ -16,10 +16,10 @@ import (
 )
 
 func sbomCommand() *cobra.Command {
-	return &cobra.Command{Use: "sbom", Short: "List the components of this binary, as CycloneDX", Args: cobra.NoArgs,
-		Long: "Prints a bill of materials (CycloneDX 1.6, JSON): the Go modules that are linked in, and each boot file\n" +
-			"taken from a Debian package, with the package's version and the digests of both. Firmware files come with their licenses.\n" +
-			"The list is built in: it needs neither the network nor the source.",
+	return &cobra.Command{Use: "sbom", Short: "Print the software bill of materials (CycloneDX)", Args: cobra.NoArgs,
+		Long: "Prints a software bill of materials as CycloneDX 1.6 JSON. It lists the linked Go modules and each boot file\n" +
+			"from a Debian package, with the package version and the file and package checksums. Firmware entries include licenses.\n" +
+			"The list is built in, so no network access or source code is required.",
 		Example: "  lpmos sbom > lpmos.cdx.json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			info, ok := debug.ReadBuildInfo()

@@ -6,16 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"github.com/lpmos/lpmos/cmd/lpmos/cli"
 )
 
 // Each job has one spelling that is taught. The others, which releases had or people guess, keep working. Completion,
-// manual pages and the help at a terminal leave them out. Piped help names them last, because programs look there
-// for what this version takes.
-
-// taughtAnnotation holds what is taught in place of a command or a flag.
-const taughtAnnotation = "lpmos-taught"
+// man pages and help leave them out.
 
 // otherCommands says what is taught in their place. One that has no code of its own is a copy of that.
 var otherCommands = map[string]string{
@@ -44,14 +38,14 @@ var flagAliases = []struct{ other, taught, value string }{
 }
 
 // otherFlags have code of their own. They are hidden in the commands that also have the flag beside.
-var otherFlags = []struct{ other, beside, taught string }{
-	{"os", "image", "--image"},
-	{"os-version", "image", "--image"},
-	{"keep-data", "old-data", "--old-data keep"},
-	{"csv", "format", "--format csv"},
-	{"confirm", "use-reported", "--use-reported"},
-	{"bmc", "in-service", "lpmos machine bmc"},
-	{"bmc-user", "in-service", "lpmos machine bmc"},
+var otherFlags = []struct{ other, beside string }{
+	{"os", "image"},
+	{"os-version", "image"},
+	{"keep-data", "old-data"},
+	{"csv", "format"},
+	{"confirm", "use-reported"},
+	{"bmc", "in-service"},
+	{"bmc-user", "in-service"},
 }
 
 func addOtherSpellings(root *cobra.Command) {
@@ -62,7 +56,6 @@ func addOtherSpellings(root *cobra.Command) {
 			cmd = addCopy(cmd, missing, original)
 		}
 		cmd.Hidden = true
-		cmd.Annotations = map[string]string{taughtAnnotation: "lpmos " + taught}
 	}
 	addOtherFlags(root)
 }
@@ -95,7 +88,7 @@ func addOtherFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	for _, f := range otherFlags {
 		if flags.Lookup(f.other) != nil && flags.Lookup(f.beside) != nil {
-			hideFlag(cmd, f.other, f.taught)
+			flags.Lookup(f.other).Hidden = true
 		}
 	}
 	for _, alias := range flagAliases {
@@ -111,13 +104,8 @@ func addOtherFlags(cmd *cobra.Command) {
 		if alias.value != "" {
 			other.NoOptDefVal = alias.value
 		}
-		hideFlag(cmd, alias.other, cli.JoinWords("--"+alias.taught, alias.value))
+		other.Hidden = true
 	}
-}
-
-func hideFlag(cmd *cobra.Command, name, taught string) {
-	cmd.Flags().Lookup(name).Hidden = true
-	cli.AnnotateFlag(cmd, name, taughtAnnotation, taught)
 }
 
 // flagAlias sets the taught flag, which then counts as given.
@@ -129,26 +117,7 @@ type flagAlias struct {
 
 func (a flagAlias) Set(value string) error {
 	if a.only != "" && value != a.only {
-		return errors.New("it takes no value")
+		return errors.New("this flag does not accept a value")
 	}
 	return a.flags.Set(a.taught, value)
-}
-
-// otherCommandsOf returns the subcommands that work, but are not taught.
-func otherCommandsOf(parent *cobra.Command) (others []*cobra.Command) {
-	for _, cmd := range parent.Commands() {
-		if cmd.Annotations[taughtAnnotation] != "" {
-			others = append(others, cmd)
-		}
-	}
-	return others
-}
-
-func otherFlagsOf(cmd *cobra.Command) (others []*pflag.Flag) {
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if f.Annotations[taughtAnnotation] != nil {
-			others = append(others, f)
-		}
-	})
-	return others
 }

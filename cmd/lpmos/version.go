@@ -41,8 +41,8 @@ func versionOfModule(module string) string {
 }
 
 func versionCommand(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "version", Short: "Print the version of this program", Args: cobra.NoArgs,
-		Long: "Prints the version of this program. lpmos status shows that of a running node.",
+	return &cobra.Command{Use: "version", Short: "Print the lpmos version", Args: cobra.NoArgs,
+		Long: "Prints the version of this binary. For the version of a running node, use lpmos status.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			about := map[string]string{"version": cli.Version, "go": runtime.Version(), "architecture": runtime.GOARCH}
 			return node.Print(cmd.OutOrStdout(), about, func(w io.Writer) { _, _ = fmt.Fprintln(w, "lpmos version", cli.Version) })

@@ -30,7 +30,7 @@ func ParsePairs(what string, words []string) (map[string]string, error) {
 			case last != "":
 				pairs[last] += "," + part
 			default:
-				return nil, &UsageError{fmt.Errorf("%s %q: write it as KEY=VALUE, or KEY= to remove it", what, word)}
+				return nil, &UsageError{fmt.Errorf("invalid %s %q: use KEY=VALUE, or KEY= to remove it", what, word)}
 			}
 		}
 	}
@@ -40,7 +40,7 @@ func ParsePairs(what string, words []string) (map[string]string, error) {
 func Exactly(n int, what string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) != n {
-			return &UsageError{fmt.Errorf("give %s", what)}
+			return &UsageError{fmt.Errorf("specify %s", what)}
 		}
 		return nil
 	}

@@ -70,7 +70,7 @@ func (n *Node) Client() (*client.Client, error) {
 		return nil, err
 	}
 	if ClientOnly && n.URL == "" && login.Node == "" {
-		return nil, &Hinted{&UsageError{errors.New("no node is named, and you are not signed in to one")}, nameANode}
+		return nil, &Hinted{&UsageError{errors.New("no node specified, and you are not signed in")}, nameANode}
 	}
 	token := os.Getenv("LPMOS_TOKEN")
 	if n.URL == "" && (n.needsSocket || login.Cookie == "" && token == "") {
@@ -133,9 +133,9 @@ func HasNoAccounts(ctx context.Context, c *client.Client) bool {
 }
 
 func ErrNoAccounts(c *client.Client) error {
-	problem := types.NewProblem(http.StatusUnauthorized, "you are not signed in, and nobody has an account at node "+c.Address()+" yet")
-	return &Hinted{&client.Error{Problem: *problem}, "on the node's own host you need none: leave out --node and LPMOS_NODE, and name its data directory " +
-		"with LPMOS_DATA_DIR or its configuration with --config. There, lpmos user add NAME --role admin creates the first account"}
+	problem := types.NewProblem(http.StatusUnauthorized, "you are not signed in, and node "+c.Address()+" has no user accounts yet")
+	return &Hinted{&client.Error{Problem: *problem}, "create the first account on the node's host with lpmos user add NAME --role admin. No sign-in is required there: " +
+		"omit --node and LPMOS_NODE, and select the local node with LPMOS_DATA_DIR or --config"}
 }
 
 // Unreachable adds a hint if the node is not trusted, does not answer, requires signing in or is too old.
@@ -150,12 +150,12 @@ func Unreachable(c *client.Client, err error) error {
 		if c.Local() {
 			at = c.Name()
 		}
-		return &Hinted{fmt.Errorf("node %s does not answer: %w", at, Cause(away)),
-			"is a node running there? --node or LPMOS_NODE selects the node, lpmos up starts one"}
+		return &Hinted{fmt.Errorf("node %s is not responding: %w", at, Cause(away)),
+			"check that the node is running; select a different node with --node or LPMOS_NODE, or start a node with lpmos up"}
 	case client.StatusOf(err) == http.StatusUnauthorized:
-		return &Hinted{err, "lpmos login " + c.Address() + " signs in, LPMOS_TOKEN is for programs; on the node's own host --config names its configuration, or LPMOS_DATA_DIR its data directory"}
+		return &Hinted{err, "sign in with lpmos login " + c.Address() + ", or set LPMOS_TOKEN in scripts; on the node's host, use --config or LPMOS_DATA_DIR instead"}
 	case UnknownRequest(err):
-		return &Hinted{err, "the node may be older than this command; lpmos status shows its version"}
+		return &Hinted{err, "the node may be older than this client; check its version with lpmos status"}
 	}
 	return err
 }
@@ -178,7 +178,7 @@ func Cause(err error) error {
 	case errors.As(err, &number):
 		return number
 	case errors.As(err, &name):
-		return errors.New("there is no host " + name.Name)
+		return errors.New("cannot resolve host " + name.Name)
 	}
 	for next := errors.Unwrap(err); next != nil; next = errors.Unwrap(err) {
 		err = next

@@ -21,12 +21,12 @@ func ParseAddress(word string, expectsTLS bool) (address, code string, err error
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || bare && u.Hostname() == "" {
-		return "", "", &UsageError{fmt.Errorf("node address %q: write it as 10.0.0.1:8080 or https://lpmos.example.org", word)}
+		return "", "", &UsageError{fmt.Errorf("invalid node address %q: use a form such as 10.0.0.1:8080 or https://lpmos.example.org", word)}
 	}
 	host := u.Hostname()
 	loopback := host == "localhost" || net.ParseIP(host).IsLoopback()
 	if expectsTLS && u.Scheme == "http" && !loopback {
-		return "", "", &UsageError{fmt.Errorf("a certificate authority is given, but http://%s cannot be verified; nothing was sent: use https://%[1]s", u.Host)}
+		return "", "", &UsageError{fmt.Errorf("a CA is specified, but http://%s does not use TLS, so no request was sent; use https://%[1]s", u.Host)}
 	}
 	if bare {
 		u.Host = net.JoinHostPort(host, cmp.Or(u.Port(), "8080"))

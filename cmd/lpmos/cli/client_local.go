@@ -39,13 +39,13 @@ func (n *Node) configuredNode() (*client.Client, error) {
 		return nil, &Hinted{err, needsRoot}
 	}
 	if err != nil {
-		return nil, &Hinted{err, "lpmos config check checks the file; LPMOS_DATA_DIR names the data directory without it"}
+		return nil, &Hinted{err, "check the file with lpmos config check, or set LPMOS_DATA_DIR to use the data directory directly"}
 	}
 	switch err := checkSocket(dir); {
 	case errors.Is(err, fs.ErrPermission):
 		return nil, &Hinted{fmt.Errorf("cannot reach the node in %s: %w", dir, err), needsRoot}
 	case err != nil:
-		return nil, &Hinted{fmt.Errorf("no node is running in %s", dir), "lpmos up starts it, or sudo lpmos setup as a service"}
+		return nil, &Hinted{fmt.Errorf("no node is running in %s", dir), "start the node with lpmos up, or as a service with sudo lpmos setup"}
 	}
 	return client.AtTheNode(dir), nil
 }
@@ -83,14 +83,14 @@ func (n *Node) explainOldSession(c *client.Client, err error) error {
 	if _, away := n.configuredNode(); away != nil {
 		return err
 	}
-	return &Hinted{err, "the saved session has ended; lpmos login " + c.Address() + " signs in again, and after lpmos logout commands reach the node on this host, which needs no sign-in"}
+	return &Hinted{err, "the saved session is no longer valid; sign in again with lpmos login " + c.Address() + ". To use the local node without signing in, run lpmos logout"}
 }
 
 // WithConfiguredDataDir makes a command's --data-dir optional where there is a configuration file.
 // Without one it stays required, because these commands rewrite the directory.
 func WithConfiguredDataDir(cmd *cobra.Command) *cobra.Command {
 	flag := cmd.Flag("data-dir")
-	flag.Usage += "; if not given, data_dir of the configuration"
+	flag.Usage += " (default: data_dir from the configuration)"
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		file := ConfigFile(cmd)
 		if flag.Changed || file == "" {
@@ -98,7 +98,7 @@ func WithConfiguredDataDir(cmd *cobra.Command) *cobra.Command {
 		}
 		dir, err := config.DataDir(file, os.Getenv)
 		if err != nil {
-			return &Hinted{err, "correct the configuration, or give --data-dir"}
+			return &Hinted{err, "fix the configuration, or specify --data-dir"}
 		}
 		return flag.Value.Set(dir)
 	}

@@ -50,14 +50,14 @@ func byPrefix(word, plural string, all []identified) (string, error) {
 	case 1:
 		return found[0].id, nil
 	}
-	text := fmt.Sprintf("the ids of %d %s begin with %s:", len(found), plural, word)
+	text := fmt.Sprintf("%d %s match the ID prefix %s:", len(found), plural, word)
 	for _, one := range found[:min(len(found), mostListed)] {
 		text += "\n  " + one.id + "  " + strings.Map(Harmless, one.about)
 	}
 	if len(found) > mostListed {
 		text += fmt.Sprintf("\n  and %d more", len(found)-mostListed)
 	}
-	return "", &Hinted{&ConflictError{errors.New(text)}, "nothing was changed; give more of the id"}
+	return "", &Hinted{&ConflictError{errors.New(text)}, "nothing was changed; use a longer ID prefix"}
 }
 
 // withPrefixHint explains a word that was not found and may have been meant as the beginning of an id.
@@ -65,7 +65,7 @@ func withPrefixHint(err error, word, kind string) error {
 	if !strings.HasPrefix(strings.ToLower(word), kind+"0") || len(word) >= len(kind)+6 {
 		return err
 	}
-	return &Hinted{err, "a shortened id needs at least its first 8 characters"}
+	return &Hinted{err, "an ID prefix must be at least 8 characters long"}
 }
 
 // machineByPrefix returns "" if the word is not the beginning of a machine's id.
@@ -83,8 +83,8 @@ func machineByPrefix(word string, all []types.Machine) (string, error) {
 	}
 	for _, m := range all {
 		if m.ID != id && oneTypo(strings.ToLower(word), strings.ToLower(m.Name)) {
-			return "", &Hinted{&ConflictError{fmt.Errorf("%s begins the id %s, but is also nearly the name of machine %s", word, id, m.Name)},
-				"nothing was changed; give the whole id or the exact name"}
+			return "", &Hinted{&ConflictError{fmt.Errorf("%s is ambiguous: it is a prefix of ID %s, but also resembles the machine name %s", word, id, m.Name)},
+				"nothing was changed; specify the full ID or the exact name"}
 		}
 	}
 	return id, nil
@@ -129,7 +129,7 @@ const (
 	OpenOrLatestTask                   // for those that read one, or open it again
 )
 
-const TaskArgument = "a task's id, or the name of its machine"
+const TaskArgument = "a task ID or machine name"
 
 // WithTask is with for a command whose argument stands for a task.
 func (n *Node) WithTask(choice TaskChoice, f func(cmd *cobra.Command, c *client.Client, id string) error) func(*cobra.Command, []string) error {
@@ -162,7 +162,7 @@ func TaskID(ctx context.Context, c *client.Client, word string, choice TaskChoic
 	if id != "" || err != nil {
 		return id, err
 	}
-	missing := &Hinted{NotFound("there is no task %s", word), "no machine has that name either; lpmos task list shows the tasks"}
+	missing := &Hinted{NotFound("task %s not found", word), "no machine has that name either; to list tasks, run lpmos task list"}
 	return "", withPrefixHint(missing, word, TaskIDs)
 }
 
@@ -205,10 +205,10 @@ func chooseTask(own []types.Task, machine string, choice TaskChoice) (string, er
 	}
 	switch {
 	case len(own) == 0:
-		return "", &Hinted{NotFound("machine %s has no task", machine), "lpmos install starts one"}
+		return "", &Hinted{NotFound("machine %s has no task", machine), "to start an install, run lpmos install"}
 	case choice == OpenTask:
 		return "", &Hinted{NotFound("machine %s has no open task", machine),
-			fmt.Sprintf("its latest task is %s (%s); give that id if you mean it", own[0].ID, own[0].Status)}
+			fmt.Sprintf("the latest task is %s (%s); specify its ID to select it", own[0].ID, own[0].Status)}
 	}
 	return own[0].ID, nil
 }
@@ -245,11 +245,11 @@ func batchOfMachine(cmd *cobra.Command, c *client.Client, machine, word string) 
 		return b, err
 	}
 	if t.BatchID == "" {
-		return b, &Hinted{NotFound("the task of machine %s is in no batch", word), "to see it: lpmos task show " + id}
+		return b, &Hinted{NotFound("the task for machine %s is not part of a batch", word), "to view the task, run lpmos task show " + id}
 	}
 	b, err = c.Batch(cmd.Context(), t.BatchID)
 	if err == nil && b.Total > 1 {
-		Row(cmd.ErrOrStderr(), fmt.Sprintf("note: %s stands for all %d machines of batch %s", word, b.Total, b.ID))
+		Row(cmd.ErrOrStderr(), fmt.Sprintf("note: %s selects all %d machines in batch %s", word, b.Total, b.ID))
 	}
 	return b, err
 }
@@ -284,14 +284,14 @@ func CurrentBatch(cmd *cobra.Command, c *client.Client) (types.Batch, error) {
 		return types.Batch{}, err
 	}
 	if len(all) == 0 {
-		return types.Batch{}, &Hinted{NotFound("there is no batch yet"), "lpmos install and lpmos erase each start one"}
+		return types.Batch{}, &Hinted{NotFound("no batches found"), "start a batch with lpmos install or lpmos erase"}
 	}
 	open := slices.DeleteFunc(slices.Clone(all), func(b types.Batch) bool { return b.State == "done" })
 	if len(open) == 0 {
 		return c.Batch(cmd.Context(), all[0].ID)
 	}
 	if len(open) > 1 {
-		Row(cmd.ErrOrStderr(), fmt.Sprintf("hint: this is the latest of %d open batches; lpmos batch list shows the others", len(open)))
+		Row(cmd.ErrOrStderr(), fmt.Sprintf("hint: this is the latest of %d open batches; to see them all, run lpmos batch list", len(open)))
 	}
 	return c.Batch(cmd.Context(), open[0].ID)
 }
@@ -335,7 +335,7 @@ func searchMachines(ctx context.Context, c *client.Client, name string) (string,
 		}
 	}
 	if len(found) > 1 {
-		return "", &ConflictError{fmt.Errorf("%d machines are named %s: give the id of one (%s)", len(found), name, strings.Join(found, ", "))}
+		return "", &ConflictError{fmt.Errorf("%d machines are named %s; specify an ID (%s)", len(found), name, strings.Join(found, ", "))}
 	}
 	if len(found) == 1 {
 		return found[0], nil
@@ -352,7 +352,7 @@ func searchMachines(ctx context.Context, c *client.Client, name string) (string,
 	if id != "" || err != nil {
 		return id, err
 	}
-	return "", withPrefixHint(NotFound("there is no machine %s", name), name, MachineIDs)
+	return "", withPrefixHint(NotFound("machine %s not found", name), name, MachineIDs)
 }
 
 // Selection takes machines by name or by filter. An empty filter is refused, because it is more
@@ -360,7 +360,7 @@ func searchMachines(ctx context.Context, c *client.Client, name string) (string,
 func Selection(names []string, filter string) (types.Selection, error) {
 	filter = strings.TrimSpace(filter)
 	if (len(names) == 0) == (filter == "") {
-		return types.Selection{}, &UsageError{errors.New("give either machines (by id, name, MAC or serial) or --select FILTER")}
+		return types.Selection{}, &UsageError{errors.New("specify either machines (by ID, name, MAC address or serial number) or --select FILTER")}
 	}
 	return types.Selection{Machines: names, Select: filter}, nil
 }

@@ -53,7 +53,7 @@ var onlyForDryRuns = []string{"--dry-run", "--plan", "--exit-code"}
 // OfferCommand has a dry run end with the command that carries it out. confirmation is the flags and values that
 // answer its questions. They replace those of the same names that were given.
 func (n *Node) OfferCommand(cmd *cobra.Command, confirmation ...string) {
-	n.offer(cmd, "to carry it out", slices.Concat(onlyForDryRuns, confirmation), confirmation)
+	n.offer(cmd, "to apply these changes", slices.Concat(onlyForDryRuns, confirmation), confirmation)
 }
 
 // OfferWithFlag has a refused command end with itself and one more flag. It drops --confirm, since the plan changes.

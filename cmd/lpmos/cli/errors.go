@@ -101,7 +101,7 @@ func HintOf(err error) string {
 	case configHint != "":
 		return configHint
 	case errors.As(err, &u):
-		return "lpmos help lists the commands, and --help after a command lists its flags"
+		return "list all commands with lpmos help --all, or add --help to a command to see its flags"
 	}
 	return ""
 }

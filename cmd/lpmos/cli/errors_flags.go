@@ -65,17 +65,17 @@ func flagHint(cmd *cobra.Command, typed string) string {
 		return confirmationHint(cmd)
 	}
 	if slices.Contains([]string{"o", "ojson", "oyaml", "owide", "output", "format"}, name) && cmd.Flag("columns") != nil {
-		return "--json prints JSON, --jq picks from it, and --columns chooses the columns of the table"
+		return "use --json for JSON output, --jq to filter it, or --columns to select table columns"
 	}
 	if slices.Contains([]string{"o", "ojson", "output"}, name) && cmd.Flag("output") == nil {
-		return "--json prints JSON, and --jq picks from it"
+		return "use --json for JSON output, or --jq to filter it"
 	}
 	if slices.Contains([]string{"l", "selector"}, name) && cmd.Flag("select") != nil {
-		return "--select takes labels and other filters, as in --select role=worker"
+		return "use --select to filter by label or field, as in --select role=worker"
 	}
 	if oneDash && len(typed) > 2 && cmd.Flag("select") != nil {
 		term := SingleQuoted(strings.Map(Harmless, typed))
-		return "a filter term that begins with - is taken for a flag; give the whole filter to --select, as in --select " + term
+		return "a filter term that starts with - is parsed as a flag; pass the whole filter to --select, as in --select " + term
 	}
 	var similar []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
@@ -112,11 +112,11 @@ func confirmationHint(cmd *cobra.Command) string {
 	if len(ways) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("a script confirms this command with %s; %s --help has the details", Alternatives(ways), cmd.CommandPath())
+	return fmt.Sprintf("use %s to skip the confirmation prompt; see %s --help", Alternatives(ways), cmd.CommandPath())
 }
 
 func FlagUsage(cmd *cobra.Command, err error) error {
-	return &Hinted{&UsageError{err}, cmd.CommandPath() + " --help describes its arguments and flags"}
+	return &Hinted{&UsageError{err}, "for usage, run " + cmd.CommandPath() + " --help"}
 }
 
 // InFlagWords rewords the node's refusal of a request's field, which the user knows as a flag or an
@@ -155,6 +155,6 @@ func plainRule(message string) string {
 		return "must be " + Alternatives(strings.Split(strings.Trim(values, `"`), ", "))
 	}
 	return strings.NewReplacer("expected number >=", "must be at least", "expected number <=", "must be at most",
-		"expected length >=", "its length must be at least", "expected length <=", "its length must be at most",
+		"expected length >=", "length must be at least", "expected length <=", "length must be at most",
 		"expected string to match pattern", "must match").Replace(message)
 }

@@ -16,10 +16,10 @@ const (
 // The titles of flags, in the order of a page: a command's own come first.
 const (
 	OwnFlagsTitle     = "Flags"
-	SystemFlagsTitle  = "System Flags"
+	SystemFlagsTitle  = "OS Flags"
 	DiskFlagsTitle    = "Disk Flags"
 	NetworkFlagsTitle = "Network Flags"
-	RollFlagsTitle    = "Rolling Flags"
+	RollFlagsTitle    = "Rollout Flags"
 	FaultFlagsTitle   = "Fault Flags"
 	MachineFlagsTitle = "Machine Flags"
 	OutputFlagsTitle  = "Output Flags"

@@ -8,4 +8,4 @@ const (
 	OnWindows  = runtime.GOOS == "windows"
 )
 
-const nameANode = "lpmos login ADDRESS signs in, with the address of the dashboard; a script sets LPMOS_NODE and LPMOS_TOKEN"
+const nameANode = "sign in with lpmos login ADDRESS, using the dashboard address; in scripts, set LPMOS_NODE and LPMOS_TOKEN"

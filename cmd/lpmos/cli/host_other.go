@@ -9,7 +9,7 @@ import (
 )
 
 func (*Node) configuredNode() (*client.Client, error) {
-	return nil, &Hinted{&UsageError{errors.New("--config names a node on this host, and nodes run only on Linux")}, nameANode}
+	return nil, &Hinted{&UsageError{errors.New("--config selects a local node, but nodes run only on Linux")}, nameANode}
 }
 
 // Without a node on this host, these have nothing to add.

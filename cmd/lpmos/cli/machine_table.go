@@ -61,7 +61,7 @@ func MemberText(m *types.PoolMember) string {
 	case m == nil:
 		return ""
 	case m.Held() != nil:
-		return "held in pool " + m.Pool + " by " + AllocationText(m.Allocation)
+		return "allocated from pool " + m.Pool + " to " + AllocationText(m.Allocation)
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%s in pool %s: %s", m.State, m.Pool, m.Problem), ": ")
 }

@@ -15,7 +15,7 @@ func NetworkOverrides(stored map[string]types.StoredSubnet) (lines []string) {
 	const maxLines = 10
 	for _, name := range slices.Sorted(maps.Keys(stored)) {
 		if len(lines) == maxLines {
-			return append(lines, fmt.Sprintf("%d more networks have settings in the cluster; see lpmos network list", len(stored)-maxLines))
+			return append(lines, fmt.Sprintf("%d more networks have settings stored in the cluster; see lpmos network list", len(stored)-maxLines))
 		}
 		lines = append(lines, networkOverride(name, stored[name]))
 	}
@@ -24,13 +24,13 @@ func NetworkOverrides(stored map[string]types.StoredSubnet) (lines []string) {
 
 func networkOverride(name string, stored types.StoredSubnet) string {
 	if len(stored.Via) > 0 {
-		return fmt.Sprintf("the cluster adds the relayed network %s; see lpmos network show %[1]s", name)
+		return fmt.Sprintf("relayed network %s is defined in the cluster settings; see lpmos network show %[1]s", name)
 	}
 	var pairs []string
 	for _, key := range slices.Sorted(maps.Keys(stored.Values)) {
 		pairs = append(pairs, key+"="+NetworkValue(key, stored.Values[key]))
 	}
-	return fmt.Sprintf("the cluster overrides the configuration of %s with %s; to undo that, run lpmos network reset %[1]s --all",
+	return fmt.Sprintf("cluster settings override the configuration of %s with %s; to remove the overrides, run lpmos network reset %[1]s --all",
 		name, strings.Join(pairs, " "))
 }
 

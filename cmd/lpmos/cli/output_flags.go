@@ -11,7 +11,7 @@ import (
 
 // AddOutputFlags gives every command --jq, and the lists --columns and --quiet.
 func AddOutputFlags(root *cobra.Command, node *Node) {
-	root.PersistentFlags().StringVar(&node.jq, "jq", "", "print what this jq `expression` makes of the JSON")
+	root.PersistentFlags().StringVar(&node.jq, "jq", "", "filter JSON output with a jq `expression`")
 	prepareOutputOf(root, node)
 }
 
@@ -63,9 +63,9 @@ func listFlags(cmd *cobra.Command) *listView {
 		return nil
 	}
 	view := &listView{listing: l}
-	cmd.Flags().StringSliceVar(&view.Columns, "columns", nil, "show the columns with these `names`, separated by commas")
+	cmd.Flags().StringSliceVar(&view.Columns, "columns", nil, "comma-separated `names` of the columns to show")
 	if l.key != "" {
-		cmd.Flags().BoolVarP(&view.Quiet, "quiet", "q", false, "print only what other commands take as a name, one a line")
+		cmd.Flags().BoolVarP(&view.Quiet, "quiet", "q", false, "print only names or IDs, one per line")
 	}
 	return view
 }
@@ -76,9 +76,9 @@ func checkOutputFlags(cmd *cobra.Command, node *Node, list *listView) error {
 	var forms []string
 	switch {
 	case given("jq") && given("json") && !node.JSON:
-		return errors.New("--jq works on JSON, so it cannot be combined with --json=false")
+		return errors.New("--jq cannot be combined with --json=false")
 	case given("jq") && !printsJSON(cmd):
-		return fmt.Errorf("%s prints no JSON, so --jq does not apply", cmd.CommandPath())
+		return fmt.Errorf("%s has no JSON output, so --jq is not supported", cmd.CommandPath())
 	case given("jq"):
 		forms = append(forms, "--jq")
 		if given("format") && cmd.Flag("format").Value.String() != "json" {
@@ -96,7 +96,7 @@ func checkOutputFlags(cmd *cobra.Command, node *Node, list *listView) error {
 	}
 	if list != nil && given("columns") {
 		if len(list.Columns) == 0 {
-			return errors.New("--columns needs the name of at least one column")
+			return errors.New("--columns requires at least one column name")
 		}
 		forms = append(forms, "--columns")
 	}
@@ -104,7 +104,7 @@ func checkOutputFlags(cmd *cobra.Command, node *Node, list *listView) error {
 		forms = append(forms, "--quiet")
 	}
 	if len(forms) > 1 {
-		return fmt.Errorf("give either %s or %s, not both", forms[0], forms[1])
+		return fmt.Errorf("specify either %s or %s, not both", forms[0], forms[1])
 	}
 	return nil
 }

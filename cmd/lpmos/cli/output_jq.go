@@ -28,7 +28,7 @@ type JQWriter struct {
 func NewJQWriter(ctx context.Context, expression string, out io.Writer) (*JQWriter, error) {
 	code, err := compileJQ(expression)
 	if err != nil {
-		return nil, &Hinted{&UsageError{fmt.Errorf("--jq: %w; nothing was done", err)}, "write it in single quotes, like --jq '.[].name'"}
+		return nil, &Hinted{&UsageError{fmt.Errorf("--jq: %w; the command was not run", err)}, "enclose the expression in single quotes, as in --jq '.[].name'"}
 	}
 	return &JQWriter{ctx: ctx, code: code, out: out}, nil
 }
@@ -97,7 +97,7 @@ func jqFailure(err error) error {
 		return err
 	}
 	return &Hinted{errors.New("--jq: " + strings.Map(Harmless, err.Error())),
-		"only the printing failed, and whatever the command changes is changed; --json shows what the expression is given"}
+		"the command ran and any changes were applied; only the output filter failed. Use --json to see the unfiltered output"}
 }
 
 // print writes a string without quotes, and anything else as JSON.

@@ -20,10 +20,10 @@ var machineListing = listing{
 	shown: []string{"name", "state", "pool", "holder", "purpose", "until", "image", "power", "address", "serial", "mac", "detail", "labels", "id"},
 	spare: []string{"id", "mac", "serial", "labels", "pool", "address", "detail", "power", "image", "until", "purpose"},
 	key:   "id",
-	Empty: "There are no machines yet. Netboot one on a network that a node serves, or declare some with lpmos machine import.",
+	Empty: "No machines yet. PXE boot a machine on a network served by a node, or add machines with lpmos machine import.",
 }
 
-var auditListing = listing{shown: []string{"when", "what"}, Empty: "The audit log has no such records."}
+var auditListing = listing{shown: []string{"when", "what"}, Empty: "No matching audit log records."}
 
 // Listings has the commands that print a list. Each begins its table with header.
 var Listings = map[string]listing{
@@ -32,69 +32,69 @@ var Listings = map[string]listing{
 		shown: []string{"machine", "number", "ended", "serial", "method", "result", "disks", "since-then"},
 		spare: []string{"serial", "disks", "method", "ended"},
 		key:   "number",
-		Empty: "There are no such certificates. One is issued whenever lpmos erase has erased a machine.",
+		Empty: "No erase certificates found. A certificate is issued when you erase a machine with lpmos erase.",
 	},
 	"machine check": {spare: []string{"read", "node-link", "tested"}},
 	"task list": {
 		shown: []string{"machine", "status", "image", "detail", "created", "mac", "id"},
 		spare: []string{"mac", "id", "created", "detail", "image"},
 		key:   "id",
-		Empty: "There are no such tasks. lpmos install MACHINE starts one.",
+		Empty: "No tasks found. Start an install with lpmos install MACHINE.",
 	},
 	"batch list": {
 		spare: []string{"by", "created", "image", "detail"},
 		key:   "id",
-		Empty: "There are no batches yet. lpmos install and lpmos erase each start one.",
+		Empty: "No batches yet. Start a batch with lpmos install or lpmos erase.",
 	},
 	"lease list": {
 		spare: []string{"node", "until", "detail", "mac"},
 		key:   "address",
-		Empty: "No address is in use. lpmos status shows which networks this node serves.",
+		Empty: "No IP addresses are in use. To see which networks this node serves, run lpmos status.",
 	},
 	"network list": {
 		spare: []string{"relayed", "nodes", "dns", "router", "mode"},
 		key:   "network",
-		Empty: "No node serves a network. Name an interface in a node's configuration file, or run sudo lpmos setup.",
+		Empty: "No networks are configured. Add an interface to a node's configuration file, or run sudo lpmos setup.",
 	},
 	"audit": auditListing,
 	"image list": {
 		spare: []string{"imported", "arch", "boots-on", "system", "copies", "used-by"},
 		key:   "name",
-		Empty: "There are no images yet. lpmos image catalog lists the systems that lpmos image import can fetch by name.",
+		Empty: "No images yet. List available images with lpmos image catalog, then download one with lpmos image import.",
 	},
 	"image catalog": {
 		spare: []string{"variant", "verified-by", "arch"},
 		key:   "name",
-		Empty: "The catalogue is empty. lpmos image import also takes a file or a URL.",
+		Empty: "The image catalog is empty. You can still import a file or URL with lpmos image import.",
 	},
 	"preset list": {
 		spare: []string{"names", "keys", "data", "mirror", "disk", "network", "default"},
 		key:   "name",
-		Empty: "There are no presets yet. lpmos preset add saves an image, SSH keys and network settings under a name.",
+		Empty: "No presets yet. Save an image, SSH keys and network settings as a preset with lpmos preset add.",
 	},
 	"profile list": {
 		spare: []string{"created-by", "kind", "description"},
 		key:   "name",
-		Empty: "There are no boot profiles yet. lpmos profile add --help shows how to make one.",
+		Empty: "No boot profiles yet. To create one, see lpmos profile add --help.",
 	},
 	"boot-file list": {
 		spare: []string{"size"},
 		key:   "arch",
-		Empty: "No loaders were added, so machines with Secure Boot use Debian's shim and GRUB. lpmos boot-file add replaces them.",
+		Empty: "No custom bootloaders. Secure Boot machines use Debian's shim and GRUB. To replace them, use lpmos boot-file add.",
 	},
 	"pool list": {
 		spare: []string{"method", "longest"},
 		key:   "name",
-		Empty: "There are no pools yet. lpmos pool add makes one, from which people can take machines.",
+		Empty: "No pools yet. To let users allocate machines, create a pool with lpmos pool add.",
 	},
 	"expectation list": {
 		spare: []string{"machines", "select", "expect"},
 		key:   "name",
-		Empty: "There are no expectations yet. lpmos expectation set says what hardware machines must have.",
+		Empty: "No expectations yet. Define hardware requirements with lpmos expectation set.",
 	},
 	"bmc-network list": {
 		key:   "network",
-		Empty: "There are no BMC networks yet. lpmos bmc-network add allows nodes to reach the BMCs in one.",
+		Empty: "No BMC networks yet. To allow nodes to connect to the BMCs in a subnet, use lpmos bmc-network add.",
 	},
 	"node list": {
 		spare: []string{"id", "round-trip", "behind", "region", "free", "address", "version", "detail"},
@@ -103,23 +103,23 @@ var Listings = map[string]listing{
 	"user list": {
 		spare: []string{"changed", "created", "sessions"},
 		key:   "name",
-		Empty: "There are no users yet. lpmos user add creates one.",
+		Empty: "No users yet. Create a user with lpmos user add.",
 	},
 	"session list": {
 		shown: []string{"user", "role", "from", "started", "last-seen", "expires", "id"},
 		spare: []string{"expires", "started", "role", "from", "last-seen"},
 		key:   "id",
-		Empty: "Nobody is signed in. lpmos login-link prints a link that signs a browser in.",
+		Empty: "No active sessions. To get a dashboard sign-in link, run lpmos login-link.",
 	},
 	"token list": {
 		spare: []string{"created", "id", "user", "expires"},
 		key:   "id",
-		Empty: "There are no API tokens yet. lpmos token add makes one.",
+		Empty: "No API tokens yet. Create a token with lpmos token add.",
 	},
 	"webhook list": {
 		spare: []string{"missed", "waiting", "host"},
 		key:   "name",
-		Empty: "There are no webhooks yet. lpmos webhook add sends changes to a program of yours.",
+		Empty: "No webhooks yet. To send events to another service, use lpmos webhook add.",
 	},
 }
 
@@ -143,7 +143,7 @@ func (v listView) write(w io.Writer, human func(io.Writer)) error {
 	g := s.firstGrid()
 	switch {
 	case g == nil && asked:
-		return &UsageError{errors.New("this prints no list, so --columns and --quiet do not apply")}
+		return &UsageError{errors.New("--columns and --quiet apply only to list output")}
 	case g == nil:
 		return s.writeTo(w, width)
 	case v.Quiet:

@@ -188,5 +188,5 @@ func (g *Grid) columnNames() (names []string) {
 }
 
 func UnknownColumn(name string, valid []string) error {
-	return &Hinted{&UsageError{fmt.Errorf("--columns: there is no column %.60q", name)}, "the columns are " + strings.Join(valid, ", ")}
+	return &Hinted{&UsageError{fmt.Errorf("--columns: unknown column %.60q", name)}, "available columns: " + strings.Join(valid, ", ")}
 }

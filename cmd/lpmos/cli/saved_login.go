@@ -26,7 +26,7 @@ type SavedLogin struct {
 func LoginFile() (string, error) {
 	dir, err := os.UserConfigDir()
 	if err != nil {
-		return "", fmt.Errorf("find where to save the session: %w", err)
+		return "", fmt.Errorf("cannot find a directory for the session file: %w", err)
 	}
 	return filepath.Join(dir, "lpmos", "login.json"), nil
 }
@@ -45,7 +45,7 @@ func ReadLogin() (l SavedLogin, err error) {
 		err = json.Unmarshal(b, &l)
 	}
 	if err != nil {
-		return l, fmt.Errorf("read the saved session %s: %w", path, err)
+		return l, fmt.Errorf("cannot read the saved session %s: %w", path, err)
 	}
 	return l, nil
 }
@@ -57,14 +57,14 @@ func (l SavedLogin) Write() error {
 	}
 	b, err := json.MarshalIndent(l, "", "  ")
 	if err != nil {
-		return fmt.Errorf("save the session: %w", err)
+		return fmt.Errorf("cannot save the session: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return fmt.Errorf("save the session: %w", err)
+		return fmt.Errorf("cannot save the session: %w", err)
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), ".login-") // with mode 0600
 	if err != nil {
-		return fmt.Errorf("save the session: %w", err)
+		return fmt.Errorf("cannot save the session: %w", err)
 	}
 	_, err = f.Write(append(b, '\n'))
 	if err = errors.Join(err, f.Close()); err == nil {
@@ -72,7 +72,7 @@ func (l SavedLogin) Write() error {
 	}
 	if err != nil {
 		_ = os.Remove(f.Name())
-		return fmt.Errorf("save the session: %w", err)
+		return fmt.Errorf("cannot save the session: %w", err)
 	}
 	return nil
 }

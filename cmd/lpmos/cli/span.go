@@ -30,7 +30,7 @@ func (s *Span) Set(text string) error {
 	}
 	short, err := time.ParseDuration(text)
 	if err != nil || short < 0 || short > fleet.MaxAllocation-long {
-		return errors.New("write a time as 90m, 8h, 3d or 2w, ten years at most")
+		return errors.New("must be a duration such as 90m, 8h, 3d or 2w, up to ten years")
 	}
 	s.Duration = long + short
 	return nil

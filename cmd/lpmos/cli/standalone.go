@@ -43,7 +43,7 @@ func standaloneDir(variable, inHome, name string) (string, error) {
 	if !filepath.IsAbs(base) { // the specification says to ignore a relative path
 		home, err := os.UserHomeDir()
 		if err != nil {
-			return "", fmt.Errorf("--standalone needs a directory for its files: set HOME or %s", variable)
+			return "", fmt.Errorf("--standalone requires a directory for its files; set HOME or %s", variable)
 		}
 		base = filepath.Join(home, inHome)
 	}
@@ -55,13 +55,13 @@ var StandaloneGroups = []string{"image", "machine", "task", "batch"}
 
 // AddStandaloneFlag lets a group of commands work on what lpmos install --standalone has stored.
 func (n *Node) AddStandaloneFlag(group *cobra.Command) {
-	group.PersistentFlags().BoolVar(&n.Standalone, "standalone", false, "use the private node of lpmos install --standalone")
+	group.PersistentFlags().BoolVar(&n.Standalone, "standalone", false, "use the private node created by lpmos install --standalone")
 }
 
 // CheckStandalone refuses --standalone where it cannot work.
 func (n *Node) CheckStandalone() error {
 	if n.RunStandalone == nil {
-		return &Hinted{&UsageError{errors.New("--standalone works only on Linux; on macOS and Windows, a node is needed")},
+		return &Hinted{&UsageError{errors.New("--standalone works only on Linux; macOS and Windows require a separate node")},
 			"run this command in a Linux VM, or sign in to a node with lpmos login ADDRESS and install with --relay"}
 	}
 	for _, name := range []string{"node", "config"} {

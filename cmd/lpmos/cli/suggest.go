@@ -10,33 +10,38 @@ import (
 
 // firstWords are commands that people know from other programs, with what does that job here.
 var firstWords = []struct{ words, hint string }{
-	{"start serve server run daemon init enable", "sudo lpmos setup starts a node as a service; lpmos up runs one in this terminal"},
-	{"stop down shutdown kill disable", "sudo systemctl stop lpmos stops the service; Ctrl-C stops lpmos up"},
-	{"restart", "sudo systemctl restart lpmos restarts the service; for a machine, run lpmos machine power MACHINE restart"},
-	{"reboot", "for a machine, run lpmos machine power MACHINE restart"},
-	{"reload", "sudo systemctl reload lpmos, or SIGHUP, makes a node read its configuration again"},
-	{"log logs journal tail events", "journalctl -u lpmos shows the service's log, lpmos watch MACHINE a machine's boot, and lpmos audit who did what"},
-	{"health healthz ready ping info state stats", "lpmos status shows a running node's health; lpmos doctor checks its host"},
-	{"upgrade update", "install the newer package, or replace this program and restart the node; in a cluster, one node at a time (docs/upgrade.md)"},
-	{"uninstall purge", "remove the package with apt or dnf; docs/install.md lists what stays"},
-	{"ps ls list top jobs host hosts servers", "lpmos machine list shows machines, lpmos task list installs, and lpmos node list the cluster"},
-	{"rm del delete remove", "say what to remove, as in lpmos machine rm MACHINE or lpmos image rm NAME"},
-	{"check test validate diagnose debug", "lpmos config check checks the configuration, lpmos doctor this host; lpmos support writes a file for a bug report"},
-	{"cluster join", "lpmos node list shows the cluster; lpmos node token prints the command that adds a node"},
-	{"dashboard ui web open browse", "sudo lpmos login-link prints a link that opens the dashboard"},
-	{"deploy provision", "lpmos install MACHINE installs a system on a machine"},
+	{"start serve server run daemon init enable", "start a node as a service with sudo lpmos setup, or in this terminal with lpmos up"},
+	{"stop down shutdown kill disable", "stop the service with sudo systemctl stop lpmos, or press Ctrl-C to stop lpmos up"},
+	{"restart", "restart the service with sudo systemctl restart lpmos; to reboot a machine, run lpmos machine power MACHINE restart"},
+	{"reboot", "to reboot a machine, run lpmos machine power MACHINE restart"},
+	{"reload", "to reload the node configuration, run sudo systemctl reload lpmos, or send SIGHUP"},
+	{"log logs journal tail events", "for the service log, run journalctl -u lpmos; for boot progress, lpmos watch MACHINE; for the audit log, lpmos audit"},
+	{"health healthz ready ping info state stats", "check a running node with lpmos status, or its host with lpmos doctor"},
+	{"upgrade update", "install the newer package, or replace the binary and restart the node; upgrade a cluster one node at a time (docs/upgrade.md)"},
+	{"uninstall purge", "remove the package with apt or dnf; see docs/install.md for the files left behind"},
+	{"ps ls list top jobs host hosts servers", "list machines with lpmos machine list, installs with lpmos task list, or cluster nodes with lpmos node list"},
+	{"rm del delete remove", "specify what to remove, as in lpmos machine rm MACHINE or lpmos image rm NAME"},
+	{"check test validate diagnose debug", "check the configuration with lpmos config check, or this host with lpmos doctor; for a support bundle, run lpmos support"},
+	{"cluster join controller rack-controller conductor proxy", "list cluster nodes with lpmos node list; to add a node, get its join command with lpmos node token"},
+	{"dashboard ui web open browse", "to get a dashboard sign-in link, run sudo lpmos login-link"},
 	{"get describe view", "the noun comes first, as in lpmos machine list or lpmos machine show MACHINE"},
-	{"auth", "lpmos login signs in, lpmos whoami shows who you are, and lpmos logout signs out"},
-	{"ssh", "lpmos machine show MACHINE has the ssh command of an installed machine; lpmos machine console MACHINE opens its console"},
-	{"demo try", "lpmos lab up runs nodes and virtual machines on a private network"},
+	{"auth", "sign in with lpmos login, show the current user with lpmos whoami, or sign out with lpmos logout"},
+	{"ssh", "for an installed machine's ssh command, run lpmos machine show MACHINE; for its console, lpmos machine console MACHINE"},
+	{"baremetal", "to manage servers, see lpmos machine --help"},
+	{"inspect", "view hardware with lpmos machine show MACHINE, or test it with lpmos machine check MACHINE"},
+	{"acquire", "to get a machine from a pool, use lpmos machine allocate"},
+	{"boot-resources boot-sources os distro", "list imported OS images with lpmos image list, or available images with lpmos image catalog"},
+	{"hostgroup template", "to save install settings for reuse, use lpmos preset add"},
+	{"subnet subnets fabric fabrics vlan vlans dhcp", "list networks with lpmos network list, or DHCP leases with lpmos lease list"},
+	{"demo try", "to try LPMOS with virtual machines on a private network, run lpmos lab up"},
 }
 
 // laterWords are the same for words that follow a noun.
 var laterWords = []struct{ group, words, hint string }{
-	{"machine", "log logs events", "lpmos watch MACHINE follows its boot, lpmos machine console MACHINE shows its console, and lpmos audit --machine MACHINE who did what"},
-	{"machine", "provision deploy", "lpmos install MACHINE installs a system on a machine"},
-	{"node", "add create new join", "lpmos node token --setup prints the command that adds a node"},
-	{"lab", "down stop destroy", "Ctrl-C in the terminal of lpmos lab up stops the rack"},
+	{"machine", "log logs events", "for boot progress, run lpmos watch MACHINE; for the console, lpmos machine console MACHINE; for the audit log, lpmos audit --machine MACHINE"},
+	{"node", "add create new join", "to add a cluster node, get its join command with lpmos node token --setup; to add a server to provision, use lpmos machine add"},
+	{"node", "decommission retire", "remove a cluster node with lpmos node remove; to wipe a provisioned server, use lpmos erase MACHINE"},
+	{"lab", "down stop destroy", "to stop the lab, press Ctrl-C in the terminal running lpmos lab up"},
 }
 
 // synonyms are verbs that people use for one another.
@@ -69,6 +74,9 @@ func suggest(group *cobra.Command, word string) string {
 			return later.hint
 		}
 	}
+	if hint := provisioningHint(group, word); hint != "" {
+		return hint
+	}
 	var same, below, similar []string
 	for _, cmd := range Documented(group) {
 		name := cmd.Name()
@@ -89,7 +97,10 @@ func suggest(group *cobra.Command, word string) string {
 			return "did you mean " + Alternatives(found) + "?"
 		}
 	}
-	return group.CommandPath() + " --help lists the commands"
+	if !group.HasParent() {
+		return "to list all commands, run lpmos help --all"
+	}
+	return "to list the commands, run " + group.CommandPath() + " --help"
 }
 
 // oneTypo reports whether the words differ by one wrong, missing or extra letter, or two swapped ones.

@@ -29,7 +29,7 @@ func Terminal(w io.Writer) io.Writer {
 func Confirm(cmd *cobra.Command, prompt, what, untouched string, matches func(string) bool) error {
 	answer, err := PromptLine(cmd, prompt)
 	if err == nil && (answer == "" || !matches(answer)) {
-		err = fmt.Errorf("that is not its %s; %s", what, untouched)
+		err = fmt.Errorf("the %s does not match; %s", what, untouched)
 	}
 	return err
 }

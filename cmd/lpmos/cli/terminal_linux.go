@@ -33,13 +33,13 @@ func ReadHidden(cmd *cobra.Command, in *os.File, prompt string) (string, error) 
 	fd := int(in.Fd())
 	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
 	if err != nil {
-		return "", fmt.Errorf("turn off echo: %w", err)
+		return "", fmt.Errorf("cannot disable terminal echo: %w", err)
 	}
 	hidden := *before
 	hidden.Lflag &^= unix.ECHO
 	hidden.Lflag |= unix.ICANON | unix.ISIG
 	if err := unix.IoctlSetTermios(fd, unix.TCSETS, &hidden); err != nil {
-		return "", fmt.Errorf("turn off echo: %w", err)
+		return "", fmt.Errorf("cannot disable terminal echo: %w", err)
 	}
 	_, _ = fmt.Fprint(Notes(cmd), prompt)
 	line, err := ReadLine(cmd.Context(), in)

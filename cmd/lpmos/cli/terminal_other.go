@@ -30,7 +30,7 @@ func ReadHidden(cmd *cobra.Command, in *os.File, prompt string) (string, error) 
 	fd := int(in.Fd())
 	before, err := term.GetState(fd)
 	if err != nil {
-		return "", fmt.Errorf("turn off echo: %w", err)
+		return "", fmt.Errorf("cannot disable terminal echo: %w", err)
 	}
 	_, _ = fmt.Fprint(Notes(cmd), prompt)
 	line, err := awaitLine(cmd.Context(), func() (string, error) {

@@ -29,12 +29,12 @@ type ApprovalFlags struct {
 func (a *ApprovalFlags) Add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&a.PlanHash, "plan-hash", "", "approve only the plan with this hash")
-	f.StringVar(&a.serial, "expect-serial", "", "serial number, WWN or path of the disk that may be erased; of several, with commas between them")
+	f.StringVar(&a.serial, "expect-serial", "", "serial number, WWN or path of the disk to erase; separate multiple disks with commas")
 	f.StringVar(&a.Notes, "note", "", "note to store with the approval")
-	f.BoolVar(&a.Yes, "yes", false, "do not ask for confirmation")
-	f.BoolVar(&a.OverCap, "over-cap", false, "as an admin, lift the policy's cap for this approval only")
+	f.BoolVar(&a.Yes, "yes", false, "skip the confirmation prompt")
+	f.BoolVar(&a.OverCap, "over-cap", false, "override the policy's approval cap for this approval (admins only)")
 	ConfirmFlag(cmd, ShutDownMachines)
-	f.BoolVar(&a.ShowOnly, "dry-run", false, "show the plan and change nothing")
+	f.BoolVar(&a.ShowOnly, "dry-run", false, "show the plan without making changes")
 }
 
 // Check makes sure that the user knows which disk is erased, by flags or at the terminal. The node
@@ -42,21 +42,21 @@ func (a *ApprovalFlags) Add(cmd *cobra.Command) {
 func (a *ApprovalFlags) Check(cmd *cobra.Command, plan *wire.Plan, disks types.PlanDisks, hash, howToShow string) error {
 	switch {
 	case a.serial != "" && len(plan.Disks()) > 1 && !areDisks(plan.Disks(), a.serial):
-		return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("the plan erases %d disks (%s), and --expect-serial does not name them all; nothing was approved", len(plan.Disks()), strings.Join(plan.DiskNames(), ", "))},
-			Hint: "give each of them, with commas between; " + howToShow + " shows what it would erase"}
+		return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("the plan erases %d disks (%s), but --expect-serial does not list them all; nothing was approved", len(plan.Disks()), strings.Join(plan.DiskNames(), ", "))},
+			Hint: "list every disk, separated by commas; run " + howToShow + " to see the plan"}
 	case a.serial != "" && !areDisks(plan.Disks(), a.serial):
 		return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("the plan erases %s, not %s; nothing was approved", plan.Erase, a.serial)},
-			Hint: howToShow + " shows what it would erase"}
+			Hint: howToShow + " shows which disks would be erased"}
 	case a.Yes && a.serial == "" && a.PlanHash == "":
-		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--yes needs to know what may be erased; nothing was approved")},
-			Hint: "give --expect-serial with the disk's serial, or --plan-hash with the plan you saw"}
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--yes requires --expect-serial or --plan-hash; nothing was approved")},
+			Hint: "pass the disk serial number to --expect-serial, or the hash of the reviewed plan to --plan-hash"}
 	case a.Yes:
 		return nil
 	case a.PlanHash != "":
-		return &cli.UsageError{Err: errors.New("--plan-hash needs --yes")}
+		return &cli.UsageError{Err: errors.New("--plan-hash requires --yes")}
 	case !cli.IsTerminal(cmd.InOrStdin()):
-		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was approved")},
-			Hint: "give --yes, with --expect-serial or --plan-hash"}
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot prompt for confirmation: standard input is not a terminal; nothing was approved")},
+			Hint: "use --yes with --expect-serial or --plan-hash"}
 	}
 	if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { ShowPlan(w, plan, disks, hash) }); err != nil {
 		return err
@@ -131,7 +131,7 @@ func ShowPlan(w io.Writer, p *wire.Plan, disks types.PlanDisks, hash string) {
 			cli.Row(w, " ", "  "+line)
 		}
 		if disk.Emptied {
-			cli.Row(w, " ", "  to be left empty ("+HowText(disk)+")")
+			cli.Row(w, " ", "  will be left empty ("+HowText(disk)+")")
 		} else if layout != nil {
 			cli.Row(w, " ", "  becomes "+layout.Purpose(disk.DiskID))
 		}
@@ -154,7 +154,7 @@ func ShowPlan(w io.Writer, p *wire.Plan, disks types.PlanDisks, hash string) {
 		showContents(w, disks.ContentsOf(d.DiskID))
 		purpose := layout.Purpose(d.DiskID)
 		if purpose != "" && !disks.IsAtRisk(d.DiskID) {
-			cli.Row(w, " ", "  stays "+purpose+", with its data")
+			cli.Row(w, " ", "  kept as "+purpose+", data preserved")
 		}
 	}
 	ShowLayout(w, layout)
@@ -220,7 +220,7 @@ func HowText(d wire.PlanDisk) string {
 	if d.Fallback == "" {
 		return CommandText(d.Command)
 	}
-	return CommandText(d.Command) + ", or else " + CommandText(d.Fallback)
+	return CommandText(d.Command) + ", falling back to " + CommandText(d.Fallback)
 }
 
 // CommandText says what a command does to a disk.
@@ -228,9 +228,9 @@ func CommandText(command wire.EraseCommand) string {
 	texts := map[wire.EraseCommand]string{
 		wire.CommandSignatures:        "remove signatures",
 		wire.CommandFormat:            "format with erase",
-		wire.CommandFormatCrypto:      "format with a new key",
+		wire.CommandFormatCrypto:      "format with crypto erase",
 		wire.CommandSanitizeBlock:     "sanitize (block erase)",
-		wire.CommandSanitizeCrypto:    "sanitize (new key)",
+		wire.CommandSanitizeCrypto:    "sanitize (crypto erase)",
 		wire.CommandSanitizeOverwrite: "sanitize (overwrite)",
 	}
 	return cmp.Or(texts[command], string(command))

@@ -48,20 +48,20 @@ func Contents(c wire.Contents, role types.DiskRole) []string {
 
 func details(c wire.Contents) (lines []string) {
 	if c.OS != "" {
-		lines = append(lines, "system: "+c.OS)
+		lines = append(lines, "OS: "+c.OS)
 	}
 	for _, p := range c.Partitions {
 		words := cli.JoinWords(p.Type, p.Filesystem, p.Label, p.FSLabel)
 		lines = append(lines, fmt.Sprintf("partition %d: %s %s", p.Number, cli.Size(p.SizeBytes), words))
 	}
 	if len(c.Signatures) > 0 {
-		lines = append(lines, "holds: "+strings.Join(c.Signatures, ", "))
+		lines = append(lines, "contains: "+strings.Join(c.Signatures, ", "))
 	}
 	if c.Marker != nil {
 		lines = append(lines, "installed by task "+c.Marker.TaskID)
 	}
 	if c.Unreadable != "" {
-		lines = append(lines, "cannot be read: "+c.Unreadable)
+		lines = append(lines, "unreadable: "+c.Unreadable)
 	}
 	return lines
 }

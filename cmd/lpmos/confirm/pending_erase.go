@@ -24,7 +24,7 @@ func IfInteractive(cmd *cobra.Command, n int, action string) error {
 // PendingErases warns of the erases that start once the machines are unprotected or in service, and asks at a terminal.
 func PendingErases(cmd *cobra.Command, machines ...types.Machine) error {
 	n := warnOfPendingErases(cmd, machines)
-	return IfInteractive(cmd, n, "continue, and let the pool ERASE "+plain.Count(n, "machine"))
+	return IfInteractive(cmd, n, "continue and allow the pool to ERASE "+plain.Count(n, "machine"))
 }
 
 func warnOfPendingErases(cmd *cobra.Command, machines []types.Machine) (n int) {

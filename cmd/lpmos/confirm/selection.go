@@ -18,14 +18,14 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-const FilterHelp = `A filter is a list of terms, all of which have to match:
+const FilterHelp = `A filter is a list of terms. A machine must match every term:
 
   role=worker   a label or field has this value
-  rack=r1,r2    it has either value
-  name=web-*    the star stands for any text
+  rack=r1,r2    a label or field has either value
+  name=web-*    * matches any text
   disk:S4EV     a field contains this text
   web           this text appears anywhere
-  -rack=r7      the term does not match
+  -rack=r7      excludes machines that match the term
   state=failed  also declared, discovered, waiting, installing, installed, degraded and more
   is:protected  also is:stalled, is:unseen, is:out-of-service and needs:attention
   is:free       also is:held, is:returning, pool=lab and holder=anna
@@ -33,7 +33,7 @@ const FilterHelp = `A filter is a list of terms, all of which have to match:
   memory>128G   also cores>=32, disks=4, nvme=2x960G, links=2x25G, health:bad, switch=leaf-7`
 
 func SelectFlag(cmd *cobra.Command, filter *string) {
-	cmd.Flags().StringVar(filter, "select", "", "the machines that match this `filter`, such as 'role=worker rack=r7'")
+	cmd.Flags().StringVar(filter, "select", "", "select machines by `filter`, such as 'role=worker rack=r7'")
 }
 
 // Matching lists the machines that a filter selects, and fails if there are none.
@@ -59,7 +59,7 @@ func WithSelect(node *cli.Node, cmd *cobra.Command, question string) *cobra.Comm
 	var filter string
 	SelectFlag(cmd, &filter)
 	if question != "" {
-		ConfirmFlag(cmd, "machines that --select matches")
+		ConfirmFlag(cmd, "machines selected by --select")
 	}
 	cmd.Use += "|--select FILTER"
 	checkOne, runOne := cmd.Args, cmd.RunE
@@ -68,7 +68,7 @@ func WithSelect(node *cli.Node, cmd *cobra.Command, question string) *cobra.Comm
 		case !cmd.Flags().Changed("select"):
 			return checkOne(cmd, args)
 		case len(args) > 0:
-			return &cli.UsageError{Err: fmt.Errorf("give %q or --select, not both; a filter with several terms needs quotes", args[0])}
+			return &cli.UsageError{Err: fmt.Errorf("specify %q or --select, not both; quote a filter that has multiple terms", args[0])}
 		}
 		return nil
 	}
@@ -115,7 +115,7 @@ func confirmMachines(cmd *cobra.Command, all []types.Machine, question string) e
 }
 
 func ConfirmFlag(cmd *cobra.Command, things string) {
-	cmd.Flags().Int("confirm", 0, "do not ask, provided that this is the `number` of "+things)
+	cmd.Flags().Int("confirm", 0, "skip the prompt if this value matches the `number` of "+things)
 }
 
 // ConfirmCount has the user give the number of things at stake, with --confirm or at the terminal.
@@ -129,15 +129,15 @@ func ConfirmCountWith(cmd *cobra.Command, flag string, n int, action string) err
 	want := strconv.Itoa(n)
 	switch given := cmd.Flag(flag); {
 	case given.Changed && given.Value.String() != want:
-		return &cli.ConflictError{Err: fmt.Errorf("this would %s, but --%s says %s; nothing was changed", action, flag, given.Value)}
+		return &cli.ConflictError{Err: fmt.Errorf("this would %s, but --%s is %s; nothing was changed", action, flag, given.Value)}
 	case given.Changed || n == 0:
 		return nil
 	case !cli.IsTerminal(cmd.InOrStdin()):
-		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("standard input is not a terminal; nothing was changed")}, Hint: "give --" + flag + " " + want + " to " + action}
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("cannot prompt for confirmation: standard input is not a terminal; nothing was changed")}, Hint: "use --" + flag + " " + want + " to " + action}
 	}
 	answer, err := cli.PromptLine(cmd, "\nType "+want+" to "+action+": ")
 	if err == nil && answer != want {
-		err = fmt.Errorf("that is not %d; nothing was changed", n)
+		err = fmt.Errorf("confirmation failed: expected %d; nothing was changed", n)
 	}
 	return err
 }
@@ -168,7 +168,7 @@ func ActOnMachines(n *cli.Node, cmd *cobra.Command, c *client.Client, action typ
 		}
 	}
 	if err == nil && refused > 0 {
-		err = fmt.Errorf("refused for %d of %s", refused, plain.Count(len(outcomes), "machine"))
+		err = fmt.Errorf("the request was rejected for %d of %s", refused, plain.Count(len(outcomes), "machine"))
 	}
 	return err
 }

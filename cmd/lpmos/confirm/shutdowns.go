@@ -18,7 +18,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-const ShutDownMachines = "running machines that are shut down"
+const ShutDownMachines = "running machines to shut down"
 
 // ConfirmShutdowns has the user give the number n of machines at stake, of which some are shut down. A
 // script may leave it out, or give a number that releases have taken, unless the policy says otherwise.
@@ -55,12 +55,12 @@ func confirmIfDemanded(cmd *cobra.Command, c *client.Client, n int, action strin
 // ConfirmRestart is confirmShutdowns for one machine. It returns what the request has to carry.
 func ConfirmRestart(cmd *cobra.Command, c *client.Client, machine string, change fleet.PowerChange, unverified bool) (types.ShownPower, error) {
 	shown := shownPower(change)
-	return shown, ConfirmThroughBMCs(cmd, c, *shown.Shutdowns, "shut down and restart "+machine, unverified)
+	return shown, ConfirmThroughBMCs(cmd, c, *shown.Shutdowns, "reboot "+machine, unverified)
 }
 
 // ConfirmRestart is for an approval. Whoever types a disk's serial has confirmed the restart with it.
 func (a *ApprovalFlags) ConfirmRestart(cmd *cobra.Command, c *client.Client, machine string, change fleet.PowerChange, unverified bool) (types.ShownPower, error) {
-	shown, action := shownPower(change), "shut down and restart "+machine
+	shown, action := shownPower(change), "reboot "+machine
 	switch {
 	case cmd.Flag("confirm").Changed, a.Yes && unverified:
 		return shown, ConfirmCount(cmd, *shown.Shutdowns, action)
@@ -85,7 +85,7 @@ func ShowEffects(w io.Writer, outcomes []types.Outcome, cancelInstall bool) {
 		case o.LeftOut != "":
 			notes.Add("LEFT OUT", o.LeftOut, o.Name)
 		case o.Effect.ShutsDown() && !o.Effect.RunsNothing:
-			notes.Add("SHUT DOWN", "everything that runs there stops", o.Name)
+			notes.Add("SHUT DOWN", "all running workloads will stop", o.Name)
 		}
 		if o.Effect.IsUnverified() {
 			notes.Add("WARNING", o.Effect.Unverified, o.Name)
@@ -101,15 +101,15 @@ func ShowEffects(w io.Writer, outcomes []types.Outcome, cancelInstall bool) {
 
 func ShowApprovedInstall(w io.Writer, machine string, install *types.ApprovedInstall, cancelled bool) {
 	if cancelled {
-		cli.Row(w, "CANCEL", machine+": its approved "+TaskNoun(install.Erase)+" is cancelled, and nothing is erased")
+		cli.Row(w, "CANCEL", machine+": the approved "+TaskNoun(install.Erase)+" will be canceled, and nothing will be erased")
 		return
 	}
 	disks := strings.Join(install.Disks, ", ")
 	if install.Until.IsZero() {
-		cli.Row(w, "ERASE", machine+": its erase has begun, so this goes on erasing "+disks)
+		cli.Row(w, "ERASE", machine+": an erase already started, so this will continue erasing "+disks)
 		return
 	}
-	cli.Row(w, "ERASE", fmt.Sprintf("%s: an approved %s is waiting until %s, so this erases %s", machine, TaskNoun(install.Erase), cli.When(install.Until), disks))
+	cli.Row(w, "ERASE", fmt.Sprintf("%s: a pending %s is approved until %s, so this will erase %s", machine, TaskNoun(install.Erase), cli.When(install.Until), disks))
 }
 
 // reviewAction shows what an action that starts machines would do, has that confirmed, and binds the
@@ -130,23 +130,23 @@ func reviewAction(cmd *cobra.Command, c *client.Client, action *types.MachinesAc
 		}
 	}
 	unverified := slices.ContainsFunc(plan.Machines, func(o types.Outcome) bool { return o.Effect.IsUnverified() })
-	return ConfirmThroughBMCs(cmd, c, plan.Shutdowns, "shut down and restart "+plain.Count(plan.Shutdowns, "machine"), unverified)
+	return ConfirmThroughBMCs(cmd, c, plan.Shutdowns, "reboot "+plain.Count(plan.Shutdowns, "machine"), unverified)
 }
 
 // AskAboutInstalls lets a person at a terminal choose between starting approved installs and cancelling them.
 // onlyErases says that none of them installs anything.
 func AskAboutInstalls(cmd *cobra.Command, onlyErases bool) (cancel bool, err error) {
 	if !cli.IsTerminal(cmd.InOrStdin()) || cmd.Flag("confirm").Changed {
-		_, err = fmt.Fprintln(cmd.ErrOrStderr(), "hint: --cancel-install starts a machine without erasing it")
+		_, err = fmt.Fprintln(cmd.ErrOrStderr(), "hint: use --cancel-install to boot a machine without erasing it")
 		return false, err
 	}
 	word, does := "install", "erase and install"
 	if onlyErases {
 		word, does = "erase", "erase"
 	}
-	answer, err := cli.PromptLine(cmd, "\nType "+word+" to "+does+", or cancel to start without that: ")
+	answer, err := cli.PromptLine(cmd, "\nType "+word+" to "+does+", or cancel to boot without erasing: ")
 	if err == nil && answer != word && answer != "cancel" {
-		err = errors.New("that is neither " + word + " nor cancel; nothing was changed")
+		err = errors.New("confirmation failed: expected " + word + " or cancel; nothing was changed")
 	}
 	return answer == "cancel", err
 }

@@ -20,7 +20,7 @@ func StartMachines(cmd *cobra.Command, c *client.Client, action types.MachinesAc
 	outcomes, err := c.ActOnMachines(cmd.Context(), action)
 	for _, o := range outcomes {
 		if o.Problem != "" {
-			cli.Row(cmd.ErrOrStderr(), o.Name+" was not started: "+o.Problem)
+			cli.Row(cmd.ErrOrStderr(), o.Name+" could not be booted: "+o.Problem)
 		}
 	}
 	return action.Selection, err

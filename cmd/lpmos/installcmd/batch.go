@@ -17,30 +17,30 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-const batchExitHelp = "The exit code is 6 if a person still has to approve. Otherwise it is 1 if a machine was left out or did not come up."
+const batchExitHelp = "The exit code is 6 if an approval is still required. Otherwise it is 1 if a machine was left out or did not boot."
 
-const currentBatchHelp = "BATCH is an id, its beginning, or a machine of the batch. Without it, the open batch is meant, or the latest if none is open."
+const currentBatchHelp = "BATCH is a batch ID, an ID prefix or a machine in the batch. The default is the open batch, or the latest batch if none is open."
 
 func BatchCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "batch", Short: "Show, approve or cancel the installs and erases that were started together",
-		Long: "A batch is the tasks that one lpmos install or lpmos erase has started, one for each\n" +
-			"machine. These commands show, approve, pause, reject or cancel them together, and lpmos watch follows them.\n\n" +
-			"Where a command asks for BATCH, give its id, the beginning of that id, or a machine. A machine stands for the whole batch " +
-			"of its open or latest task."}
+	cmd := &cobra.Command{Use: "batch", Short: "Manage batches of installs and erases",
+		Long: "A batch is the group of tasks created by a single lpmos install or lpmos erase, with one task per\n" +
+			"machine. These commands show, approve, pause, reject or cancel the whole batch. Use lpmos watch to follow its progress.\n\n" +
+			"BATCH is a batch ID, an ID prefix or a machine. Specifying a machine selects the whole batch " +
+			"that contains its open or latest task."}
 	list := cli.ListCommand(node, "List batches, newest first", (*client.Client).Batches, func(w io.Writer, all []types.Batch) {
 		cli.Header(w, "ID", "STATE", "IMAGE", "BY", "CREATED", "DETAIL")
 		for _, b := range all {
 			cli.Row(w, b.ID, b.State, work(b.Image, b.Erase), b.By, cli.When(b.CreatedAt), b.Text)
 		}
 	})
-	show := &cobra.Command{Use: "show [BATCH]", Short: "Show one batch with its machines", Args: cobra.MaximumNArgs(1),
-		Long: "Shows one batch with its machines. " + currentBatchHelp,
+	show := &cobra.Command{Use: "show [BATCH]", Short: "Show a batch and its machines", Args: cobra.MaximumNArgs(1),
+		Long: "Shows a batch and its machines. " + currentBatchHelp,
 		RunE: withBatch(node, func(cmd *cobra.Command, _ *client.Client, b types.Batch) error {
 			return node.Print(cmd.OutOrStdout(), b, func(w io.Writer) { showBatch(w, b) })
 		})}
 	watch := &cobra.Command{Use: "watch [BATCH]", Short: "Show a batch's progress until it is done", Args: cobra.MaximumNArgs(1),
-		Long: "Shows progress until the batch is done, and keeps waiting while it needs an approval. The exit code is 1 unless every " +
-			"machine came up or was erased.\n\n" +
+		Long: "Shows progress until the batch is done, including any wait for approval. The exit code is 1 unless every " +
+			"machine booted or was erased.\n\n" +
 			currentBatchHelp,
 		Example: `  lpmos batch watch
   lpmos batch watch b-01kd3v7q8w`,
@@ -80,12 +80,12 @@ func withBatch(n *cli.Node, f func(*cobra.Command, *client.Client, types.Batch) 
 
 func batchApprove(node *cli.Node) *cobra.Command {
 	var flags reviewFlags
-	cmd := &cobra.Command{Use: "approve BATCH", Short: "Review and approve the plans that wait in a batch", Args: cli.Exactly(1, "a batch's id, or one of its machines"),
-		Long: "Shows the plans that wait in a batch, and asks for the number of disks. A plan waits if it needs a second person, if it " +
-			"has changed, or if its machine netbooted after the first review.\n\n" +
+	cmd := &cobra.Command{Use: "approve BATCH", Short: "Review and approve a batch's pending plans", Args: cli.Exactly(1, "a batch ID or a machine in the batch"),
+		Long: "Shows a batch's pending plans and prompts for the number of disks. A plan is pending if it requires a second approval, if it " +
+			"changed, or if the machine PXE booted after the first review.\n\n" +
 			batchExitHelp,
 		Example: `  lpmos batch approve b-01kd3v7q8w
-  # In a script, provided that the batch erases 40 disks
+  # Skip the prompt if the batch erases exactly 40 disks
   lpmos batch approve b-01kd3v7q8w --confirm 40 --wait`,
 		RunE: withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
 			review, err := c.ReviewBatch(cmd.Context(), b.ID, flags.restart)
@@ -107,7 +107,7 @@ func batchApprove(node *cli.Node) *cobra.Command {
 }
 
 func batchReject(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "reject BATCH", Short: "Reject the plans that wait in a batch; what is approved goes on", Args: cli.Exactly(1, "a batch's id, or one of its machines"),
+	return &cobra.Command{Use: "reject BATCH", Short: "Reject a batch's pending plans; approved tasks continue", Args: cli.Exactly(1, "a batch ID or a machine in the batch"),
 		Example: `  lpmos batch reject b-01kd3v7q8w`,
 		RunE: withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
 			b, err := c.RejectBatch(cmd.Context(), b.ID)
@@ -119,7 +119,7 @@ func batchReject(node *cli.Node) *cobra.Command {
 }
 
 func batchCancel(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "cancel BATCH", Short: "Cancel a batch's open tasks; running ones leave their disks half written or half erased", Args: cli.Exactly(1, "a batch's id, or one of its machines"),
+	cmd := &cobra.Command{Use: "cancel BATCH", Short: "Cancel a batch's open tasks; running tasks leave disks partially written or erased", Args: cli.Exactly(1, "a batch ID or a machine in the batch"),
 		Example: `  lpmos batch cancel b-01kd3v7q8w`,
 		RunE: withBatch(node, func(cmd *cobra.Command, c *client.Client, b types.Batch) error {
 			open := itemsIn(b, "waiting", "running")
@@ -142,7 +142,7 @@ func batchCancel(node *cli.Node) *cobra.Command {
 				}
 			})
 		})}
-	confirm.ConfirmFlag(cmd, "open installs, or any larger one")
+	confirm.ConfirmFlag(cmd, "open tasks; a higher value is also accepted")
 	return cmd
 }
 
@@ -161,7 +161,7 @@ func showBatch(w io.Writer, b types.Batch) {
 	if b.Roll != nil {
 		cli.OptionalRows(w, "next step", b.Roll.Advice)
 	}
-	cli.OptionalRows(w, "you can", strings.Join(b.Actions, ", "))
+	cli.OptionalRows(w, "actions", strings.Join(b.Actions, ", "))
 	_, _ = fmt.Fprintln(w)
 	showItems(w, b.Machines)
 }
@@ -173,7 +173,7 @@ func showItems(w io.Writer, items []types.BatchItem) {
 	for _, m := range items {
 		detail := cmp.Or(m.Reason, m.FastBootText)
 		if m.Hostname != "" && m.State != "failed" {
-			detail = strings.TrimSuffix("becomes "+m.Hostname+"; "+detail, "; ")
+			detail = strings.TrimSuffix("new hostname "+m.Hostname+"; "+detail, "; ")
 		}
 		state := strings.ReplaceAll(m.State, "_", " ")
 		if cli.ForPerson(w) && m.DisplayState != "" {
@@ -217,24 +217,24 @@ func reportBatch(cmd *cobra.Command, node *cli.Node, b types.Batch, leftOut []ty
 	case b.Roll != nil && b.Roll.Paused:
 		return pausedError(cmd, b)
 	case b.Waiting > 0 && !slices.Contains(b.Actions, "approve"):
-		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: netboot %s, then run lpmos batch approve %s\n", plain.Count(b.Waiting, "waiting machine"), b.ID)
+		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: PXE boot %s, then run lpmos batch approve %s\n", plain.Count(b.Waiting, "waiting machine"), b.ID)
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	case b.Waiting > 0:
-		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: an approval is still needed for %s: lpmos batch approve %s\n", plain.Count(b.Waiting, "machine"), b.ID)
+		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: approval is still required for %s: lpmos batch approve %s\n", plain.Count(b.Waiting, "machine"), b.ID)
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	case b.State != "done":
-		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: lpmos watch %s shows its progress\n", b.ID)
+		_, _ = fmt.Fprintf(cli.Notes(cmd), "hint: to follow progress, run lpmos watch %s\n", b.ID)
 	case b.Erased > 0 && b.Erase != wire.EraseQuick:
 		_, _ = fmt.Fprintln(cli.Notes(cmd), "hint:", certificateHint(b))
 	}
 	if len(bad) > 0 && b.Erase != "" {
-		return fmt.Errorf("%d of %s could not be erased; lpmos task show says what is left on each disk", len(bad), plain.Count(b.Total, "machine"))
+		return fmt.Errorf("%d of %s could not be erased; for the status of each disk, use lpmos task show", len(bad), plain.Count(b.Total, "machine"))
 	}
 	if len(bad) > 0 && b.Roll != nil { // a skipped member may never have been shut down
 		return fmt.Errorf("%d of %s did not finish the rollout", len(bad), plain.Count(b.Total, "machine"))
 	}
 	if len(bad) > 0 {
-		return fmt.Errorf("%d of %s did not come up", len(bad), plain.Count(b.Total, "machine"))
+		return fmt.Errorf("%d of %s did not boot", len(bad), plain.Count(b.Total, "machine"))
 	}
 	return leftOutError(leftOut)
 }

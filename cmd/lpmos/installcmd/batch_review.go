@@ -30,13 +30,13 @@ type reviewFlags struct {
 
 func (r *reviewFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.BoolVar(&r.dryRun, "dry-run", false, "show the review and change nothing")
-	f.BoolVar(&r.eraseData, "erase-data", false, "also erase disks that hold data")
+	f.BoolVar(&r.dryRun, "dry-run", false, "show the review without making changes")
+	f.BoolVar(&r.eraseData, "erase-data", false, "allow erasing disks that contain data")
 	showUserDataFlag(cmd, &r.showUserData)
 	restartFlag(cmd, &r.restart)
-	confirm.ConfirmFlag(cmd, "disks to erase. Add one for each running machine that is shut down before its disks are known")
-	f.BoolVar(&r.overCap, "over-cap", false, "as an admin, lift the policy's cap for this approval only")
-	f.BoolVar(&r.wait, "wait", false, "show progress until the batch is done, or only a person can move it on")
+	confirm.ConfirmFlag(cmd, "disks to erase. Add 1 for each running machine with unknown disks that will be shut down")
+	f.BoolVar(&r.overCap, "over-cap", false, "override the policy's approval cap for this approval (admins only)")
+	f.BoolVar(&r.wait, "wait", false, "show progress until the batch is done or needs attention")
 }
 
 // choice is what is approved of a review, and what is not.
@@ -59,13 +59,13 @@ func (r *reviewFlags) whyNot(m types.ReviewRow) string {
 	case m.Erase != nil && m.Erase.Emptied: // an erase, whose purpose is the data
 		return ""
 	case m.HasData && !r.eraseData && slices.ContainsFunc(m.Untouched, func(d types.DiskSummary) bool { return d.KeptAs != "" }):
-		return "the disks to erase hold data; --erase-data includes it, and does not erase the disks that are kept"
+		return "the target disks contain data; use --erase-data to include this machine (disks marked keep are not erased)"
 	case m.HasData && !r.eraseData && losesOnlyOS(m):
-		return "it has an OS, which would be replaced; --erase-data includes it"
+		return "the existing OS would be replaced; use --erase-data to include this machine"
 	case m.HasData && !r.eraseData && (m.Erasure != nil || m.Disks > 1):
-		return "its disks hold data; --erase-data includes it"
+		return "the disks contain data; use --erase-data to include this machine"
 	case m.HasData && !r.eraseData:
-		return "its disk holds data; --erase-data includes it"
+		return "the disk contains data; use --erase-data to include this machine"
 	}
 	return ""
 }
@@ -169,12 +169,12 @@ func (ch choice) action() string {
 	case ch.withData > 0:
 		text += fmt.Sprintf(" (%d with data)", ch.withData)
 	case ch.withOS > 0 && ch.withOS == ch.oldSystems:
-		text += fmt.Sprintf(" (%d with the old system)", ch.oldSystems)
+		text += fmt.Sprintf(" (%d with the old OS)", ch.oldSystems)
 	case ch.withOS > 0:
 		text += fmt.Sprintf(" (%d with an OS)", ch.withOS)
 	}
 	if ch.restarts > 0 {
-		text += " and restart " + plain.Count(ch.restarts, "machine")
+		text += " and reboot " + plain.Count(ch.restarts, "machine")
 	}
 	return text
 }
@@ -253,7 +253,7 @@ func ShowPreface(w io.Writer, review types.Review, overCap bool, n int) {
 	showNotReached(w, review)
 	switch second := review.Second; {
 	case overCap && second.Text != "":
-		cli.Row(w, "OVER THE CAP: no second person is asked for this approval")
+		cli.Row(w, "OVER THE CAP: the second approval will be skipped")
 		_, _ = fmt.Fprintln(w)
 	case second.First != "":
 		cli.Row(w, "SECOND APPROVAL: "+cmp.Or(second.Refusal, second.First+" gave the first approval"))
@@ -287,7 +287,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 		var kept []string
 		for _, d := range m.Relabel {
 			if !m.OthersAtRisk {
-				kept = append(kept, d.ID+" "+cli.Size(d.SizeBytes)+" (but for its label cidata)")
+				kept = append(kept, d.ID+" "+cli.Size(d.SizeBytes)+" (except its cidata label)")
 			}
 		}
 		for _, d := range m.Untouched {
@@ -305,7 +305,7 @@ func (r *reviewFlags) show(w io.Writer, review types.Review, ch choice) {
 		cli.Row(w, m.Name, m.Hostname, imageDiskAction(action, m), erased, m.Contents+seen, strings.Join(kept, ", "))
 		showFurtherDisks(w, m, action)
 		for _, d := range m.Emptied {
-			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; to be left empty ("+confirm.HowText(d.PlanDisk)+")", " ")
+			cli.Row(w, " ", " ", diskAction(action, m, d.PlanDisk), erasedName(m, d.PlanDisk), d.ContentsText+"; will be left empty ("+confirm.HowText(d.PlanDisk)+")", " ")
 		}
 		showOtherDisks(w, m)
 	}
@@ -333,7 +333,7 @@ func showOtherDisks(w io.Writer, m types.ReviewRow) {
 		if d.KeptAs == "" {
 			row("keep", d, d.ContentsText)
 		} else {
-			row("keep", d, "stays "+d.KeptAs+", with its data; "+d.ContentsText)
+			row("keep", d, "kept as "+d.KeptAs+", data preserved; "+d.ContentsText)
 		}
 	}
 	for _, d := range m.AtRisk {

@@ -22,11 +22,11 @@ type rollFlags struct {
 
 func (r *rollFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.IntVar(&r.roll.AtATime, "at-a-time", 0, "take down only this `number` of machines, and the next when those have come up; the first failure stops it")
-	f.StringVar(&r.roll.Ready, "ready", "", "also wait until this `port` of each machine answers, or a URL such as http://{address}:8080/healthz")
-	f.StringVar(&r.roll.Drain, "drain", "", "before each shutdown, wait until this `webhook` agrees")
-	f.Var(&r.patience, "patience", "the `time` that --ready and --drain may each take; 15m unless given")
-	f.Var(&r.within, "within", "the `time` that the approval lasts, such as 8h; the review shows the default")
+	f.IntVar(&r.roll.AtATime, "at-a-time", 0, "`number` of machines to take down at a time; each group waits until the previous group is up, and the first failure stops the rollout")
+	f.StringVar(&r.roll.Ready, "ready", "", "readiness check: wait for a response from this `port` on each machine, or from a URL such as http://{address}:8080/healthz")
+	f.StringVar(&r.roll.Drain, "drain", "", "call this `webhook` before each shutdown and wait for it to succeed")
+	f.Var(&r.patience, "patience", "maximum `time` to wait for each --ready or --drain check (default 15m)")
+	f.Var(&r.within, "within", "`time` until the approval expires, such as 8h; the review shows the default")
 	cli.ListFlagsUnder(cmd, cli.RollFlagsTitle, "at-a-time", "ready", "drain", "patience", "within")
 }
 
@@ -36,30 +36,30 @@ func (r *rollFlags) read(cmd *cobra.Command) (*types.Roll, error) {
 	roll.PatienceSeconds, roll.WithinSeconds = int(r.patience.Seconds()), int(r.within.Seconds())
 	for _, name := range []string{"ready", "drain"} {
 		if f := cmd.Flag(name); f.Changed && f.Value.String() == "" {
-			return nil, &cli.UsageError{Err: fmt.Errorf("--%s is empty; give it a value, or leave it out", name)}
+			return nil, &cli.UsageError{Err: fmt.Errorf("--%s is empty; specify a value or omit the flag", name)}
 		}
 	}
 	switch {
 	case roll.AtATime > 0:
 		return &roll, nil
 	case roll != types.Roll{} || cmd.Flags().Changed("at-a-time"):
-		return nil, &cli.UsageError{Err: errors.New("say with --at-a-time how many machines may be down together: 1 or more")}
+		return nil, &cli.UsageError{Err: errors.New("a rollout requires --at-a-time with a value of 1 or more")}
 	}
 	return nil, nil
 }
 
 func batchPause(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "pause [BATCH]", Short: "Shut down no further machine of a rolling batch", Args: cobra.MaximumNArgs(1),
-		Long:    "Pauses a batch that was started with --at-a-time. The machines that are down are finished.\n\n" + currentBatchHelp,
+	return &cobra.Command{Use: "pause [BATCH]", Short: "Pause a rollout so that no more machines are shut down", Args: cobra.MaximumNArgs(1),
+		Long:    "Pauses a batch that was started with --at-a-time. Installs in progress will complete.\n\n" + currentBatchHelp,
 		Example: "  lpmos batch pause b-01kd3v7q8w",
 		RunE:    steer(node, func() string { return fleet.BatchPause })}
 }
 
 func batchResume(node *cli.Node) *cobra.Command {
 	var skip bool
-	cmd := &cobra.Command{Use: "resume BATCH", Short: "Go on with a rolling batch after a pause or a failure", Args: cli.Exactly(1, "a batch's id, or one of its machines"),
-		Long: "Continues a batch that was started with --at-a-time. This is refused while a machine blocks the rollout. " +
-			"lpmos batch show prints the reason and the commands that fix it.",
+	cmd := &cobra.Command{Use: "resume BATCH", Short: "Resume a rollout after a pause or failure", Args: cli.Exactly(1, "a batch ID or a machine in the batch"),
+		Long: "Resumes a batch that was started with --at-a-time. A rollout cannot resume while a machine is blocking it. " +
+			"Run lpmos batch show to see the cause and how to fix it.",
 		Example: "  lpmos batch resume b-01kd3v7q8w",
 		RunE: steer(node, func() string {
 			if skip {
@@ -67,7 +67,7 @@ func batchResume(node *cli.Node) *cobra.Command {
 			}
 			return fleet.BatchResume
 		})}
-	cmd.Flags().BoolVar(&skip, "skip-failed", false, "continue without the machines that block the rollout, although they may stay down")
+	cmd.Flags().BoolVar(&skip, "skip-failed", false, "skip the machines that are blocking the rollout; they may stay down")
 	return cmd
 }
 
@@ -92,7 +92,7 @@ func steer(node *cli.Node, action func() string) func(*cobra.Command, []string) 
 func pausedError(cmd *cobra.Command, b types.Batch) error {
 	advice := cmp.Or(b.Roll.Advice, "to continue: lpmos batch resume "+b.ID) // an older node gives none
 	if b.Roll.Failure != "" && !b.Roll.AwaitsApproval {
-		return &cli.Hinted{Err: errors.New("the rollout has stopped at " + b.Roll.Failure), Hint: advice}
+		return &cli.Hinted{Err: errors.New("the rollout stopped at " + b.Roll.Failure), Hint: advice}
 	}
 	cli.Row(cmd.ErrOrStderr(), "hint: "+advice)
 	return &cli.ExitStatus{Code: cli.ExitWaiting}

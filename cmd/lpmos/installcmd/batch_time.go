@@ -20,9 +20,9 @@ func showTimeSpent(w io.Writer, parts []types.TimeSpent) {
 		case p.Machines == 1:
 			text += ", only " + p.Slowest
 		case p.Machines < total.Machines:
-			text = fmt.Sprintf("median %s of %d machines, slowest %s with %s", text, p.Machines, p.Slowest, tookText(p.SlowestMS))
+			text = fmt.Sprintf("median %s across %d machines, slowest %s (%s)", text, p.Machines, p.Slowest, tookText(p.SlowestMS))
 		default:
-			text = fmt.Sprintf("median %s, slowest %s with %s", text, p.Slowest, tookText(p.SlowestMS))
+			text = fmt.Sprintf("median %s, slowest %s (%s)", text, p.Slowest, tookText(p.SlowestMS))
 		}
 		cli.Row(w, strings.ReplaceAll(string(p.Part), "_", " ")+" time", text)
 	}

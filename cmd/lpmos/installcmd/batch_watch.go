@@ -47,7 +47,7 @@ func awaitBatch(cmd *cobra.Command, c *client.Client, b types.Batch, enough func
 	p := batchProgress{cmd: cmd, out: cmd.ErrOrStderr(), printed: map[string]string{}, settled: map[string]string{}}
 	defer p.status("")
 	for b.State != "done" && !enough(b) {
-		p.once(b.ID, "", "following batch "+b.ID+"; Ctrl-C stops watching, not the "+confirm.TaskNoun(b.Erase)+"s")
+		p.once(b.ID, "", "following batch "+b.ID+"; Ctrl-C stops watching but does not cancel the "+confirm.TaskNoun(b.Erase)+"s")
 		at := nodes.Asked()
 		now, machines, err := pollBatch(ctx, at, b.ID)
 		switch status := client.StatusOf(err); {
@@ -59,7 +59,7 @@ func awaitBatch(cmd *cobra.Command, c *client.Client, b types.Batch, enough func
 		case ctx.Err() != nil || status != 0 && status < http.StatusInternalServerError:
 			return b, err
 		default:
-			p.once(at.Name(), "", "node "+at.Name()+" does not answer; still trying")
+			p.once(at.Name(), "", "node "+at.Name()+" is not responding; retrying")
 			nodes.Next()
 		}
 		if b.State != "done" && NextPoll(ctx) != nil {
@@ -145,14 +145,14 @@ func (p *batchProgress) show(b types.Batch, machines []types.Machine) {
 	for _, m := range machines {
 		phases[m.Phase]++
 		if m.Stall != nil {
-			p.once(m.ID, m.Stall.ID, m.Name+": STALLED: "+m.Stall.Text+"; what to do: "+m.Stall.Hint)
+			p.once(m.ID, m.Stall.ID, m.Name+": STALLED: "+m.Stall.Text+"; next step: "+m.Stall.Hint)
 			if cli.IsTerminal(p.out) && p.printed[m.Stall.ID] == "" { // once for all machines with this stall
 				p.once(m.Stall.ID, "explained", "manual: "+cli.ManualAddress(p.cmd, cli.PageOfStall(m.Stall.ID)))
 			}
 			continue
 		}
 		if sparedSystem(b, m) {
-			p.once(m.ID, "spared", m.Name+": the chosen disks are erased; the others were kept")
+			p.once(m.ID, "spared", m.Name+": the selected disks were erased; the other disks were kept")
 			continue
 		}
 		if m.Phase == types.PhaseQueued && p.isRecount(m) {

@@ -10,9 +10,9 @@ import (
 // showWaysPastCap says how somebody who works alone can go on.
 func showWaysPastCap(w io.Writer, second types.Second) {
 	if second.MayLift {
-		cli.Row(w, "To approve this alone, add --over-cap.")
+		cli.Row(w, "To skip the second approval, add --over-cap.")
 	}
 	if !second.Until.IsZero() {
-		cli.Row(w, "From "+cli.When(second.Until)+", one person is enough again.")
+		cli.Row(w, "After "+cli.When(second.Until)+", a single approval is sufficient again.")
 	}
 }

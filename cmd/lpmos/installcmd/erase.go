@@ -15,31 +15,31 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-const eraseHelp = "Shows which disks would be erased and how, and asks for their number. Without --disk, these are all disks in the " +
-	"machine. Disks on a storage network and virtual media are erased only if they are named. The methods are:\n\n" +
+const eraseHelp = "Shows which disks will be erased and how, then prompts for the number of disks. Without --disk, all local disks are " +
+	"erased. SAN disks and virtual media are erased only if you specify them. Erase methods:\n\n" +
 	"  quick  removes partition tables and signatures in seconds; the data can be recovered\n" +
-	"  clear  erases every sector that the machine can address, with the disk's best command\n" +
-	"  purge  has each disk sanitize itself, spare areas included\n\n" +
-	"Use quick so that Ceph or ZFS take the disks. With purge, a machine is left out if one of its disks cannot sanitize " +
-	"itself.\n\n" +
-	"With clear, a disk that refuses its own command is overwritten instead, and the certificate says so. --command gives every " +
-	"disk one command in place of its best: overwrite, format, format_crypto, sanitize_block, sanitize_crypto or sanitize_overwrite.\n\n" +
-	"The exit code is 6 if a person still has to approve. Otherwise it is 1 if a machine was left out or was not erased."
+	"  clear  erases every addressable sector, using the best command the disk supports\n" +
+	"  purge  runs the disk's built-in sanitize command, which also covers spare areas\n\n" +
+	"Use quick to prepare disks for Ceph or ZFS. With purge, a machine is left out if any of its disks does not support " +
+	"sanitize.\n\n" +
+	"With clear, a disk that rejects the erase command is overwritten instead, and the certificate records this. Use --command to force " +
+	"one command for all disks: overwrite, format, format_crypto, sanitize_block, sanitize_crypto or sanitize_overwrite.\n\n" +
+	"The exit code is 6 if an approval is still required. Otherwise it is 1 if a machine was left out or was not erased."
 
 func EraseCommand(node *cli.Node) *cobra.Command {
 	var req types.BatchRequest
 	var filter, method, command string
 	var yes bool
 	var flags reviewFlags
-	cmd := &cobra.Command{Use: "erase MACHINE…|--select FILTER", Short: "Empty the disks of machines, with one review and one approval",
+	cmd := &cobra.Command{Use: "erase MACHINE…|--select FILTER", Short: "Erase the disks of one or more machines",
 		Long: eraseHelp + "\n\n" + confirm.FilterHelp,
-		Example: `  # Restart a machine into the agent, erase all its disks, and wait for the end
+		Example: `  # Reboot a machine into the agent, erase all its disks and wait until done
   lpmos erase web-3 --restart --wait
-  # See what would happen to a rack
+  # Preview erasing a rack
   lpmos erase --select rack=7 --method purge --dry-run
-  # Free 12 hard disks for Ceph, without a question
+  # Wipe 12 hard disks for Ceph without a prompt
   lpmos erase osd-1 --method quick --disk hdd --confirm 12
-  # Overwrite a disk whose own command cannot be trusted
+  # Overwrite a disk if you do not trust its built-in erase
   lpmos erase web-3 --disk S4EVNX0N812345 --command overwrite`}
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if req.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter); err != nil {
@@ -72,11 +72,11 @@ func EraseCommand(node *cli.Node) *cobra.Command {
 	f := cmd.Flags()
 	f.SortFlags = false
 	confirm.SelectFlag(cmd, &filter)
-	f.StringVar(&method, "method", string(wire.EraseClear), "how thoroughly: `quick, clear or purge`")
-	f.StringArrayVar(&req.Settings.EraseDisks, "disk", nil, "erase only this `disk`: a serial number, WWN or path, or all that a rule such as 'hdd >4TB' takes; can be repeated")
-	f.StringVar(&command, "command", "", "erase every disk by this `command`, such as overwrite, and not by the best that it offers")
+	f.StringVar(&method, "method", string(wire.EraseClear), "erase method: `quick, clear or purge`")
+	f.StringArrayVar(&req.Settings.EraseDisks, "disk", nil, "erase only this `disk` (serial number, WWN or path), or all disks matching a rule such as 'hdd >4TB'; may be repeated")
+	f.StringVar(&command, "command", "", "erase `command` to use for every disk, such as overwrite (default: the best command each disk supports)")
 	flags.add(cmd)
-	f.BoolVar(&yes, "yes", false, "do not ask, if --disk names every disk by its serial number, WWN or path")
+	f.BoolVar(&yes, "yes", false, "skip the prompt; requires --disk with the serial number, WWN or path of every disk")
 	// They come with the flags of an install, and change nothing here.
 	f.Lookup("erase-data").Hidden = true
 	f.Lookup("show-user-data").Hidden = true
@@ -86,7 +86,7 @@ func EraseCommand(node *cli.Node) *cobra.Command {
 func eraseMethod(flag, text string) (wire.EraseMethod, error) {
 	method := wire.EraseMethod(text)
 	if !isMethod(text) {
-		return "", &cli.UsageError{Err: errors.New("--" + flag + " takes quick, clear or purge, not " + strconv.Quote(text))}
+		return "", &cli.UsageError{Err: errors.New("--" + flag + " must be quick, clear or purge, not " + strconv.Quote(text))}
 	}
 	return method, nil
 }
@@ -102,8 +102,8 @@ func checkMethodArgument(cmd *cobra.Command, args []string) error {
 	if at < 0 || !cmd.Flags().Changed("erase-others") {
 		return nil
 	}
-	return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--erase-others takes its method after an equals sign")},
-		Hint: "write --erase-others=" + args[at] + "; if a machine has that name, give its id"}
+	return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--erase-others requires an equals sign before the method")},
+		Hint: "use --erase-others=" + args[at] + "; if you meant a machine with that name, specify its ID"}
 }
 
 // confirmNamedDisks lets --yes stand for the number of disks if the command line names each of them.
@@ -119,8 +119,8 @@ func confirmNamedDisks(cmd *cobra.Command, ch choice, review types.Review, names
 		}
 	}
 	if unnamed {
-		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--yes needs to know what may be erased; nothing was changed")},
-			Hint: "name each disk with --disk, or give their number with --confirm; --dry-run shows them"}
+		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("--yes requires an explicit list of disks; nothing was changed")},
+			Hint: "specify each disk with --disk, or the number of disks with --confirm; use --dry-run to list them"}
 	}
 	return cmd.Flags().Set("confirm", strconv.Itoa(ch.Confirm))
 }

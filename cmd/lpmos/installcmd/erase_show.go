@@ -132,14 +132,14 @@ func showWork(w io.Writer, image string, erase wire.EraseMethod, disks []string)
 		cli.Row(w, "image", image)
 		return
 	}
-	cli.Row(w, "erase", "by method "+string(erase))
+	cli.Row(w, "erase", "method "+string(erase))
 	cli.OptionalRows(w, "only", strings.Join(disks, ", "))
 }
 
 // certificateHint says how to get the certificates of a batch that has ended.
 func certificateHint(b types.Batch) string {
 	if len(b.Machines) == 1 {
-		return "lpmos machine certificate " + b.Machines[0].Name + " gives its certificate"
+		return "to get the erase certificate, run lpmos machine certificate " + b.Machines[0].Name
 	}
-	return "lpmos machine certificate export DIR " + b.ID + " saves their certificates"
+	return "to save the erase certificates, run lpmos machine certificate export DIR " + b.ID
 }

@@ -18,51 +18,51 @@ import (
 )
 
 func InstallCommand(node *cli.Node) *cobra.Command {
-	return installing(node, false, &cobra.Command{Use: "install MACHINE…|--select FILTER", Short: "Install a system on machines, with one review and one approval",
-		Long: "Shows which disk would be erased on each machine, and asks for the number of disks. Disks that hold data are left out " +
-			"unless you give --erase-data.\n\n" +
-			"Settings come from the preset, and flags override them. If the node lacks the --image and lpmos image catalog lists it, " +
-			"it is fetched first.\n\n" +
+	return installing(node, false, &cobra.Command{Use: "install MACHINE…|--select FILTER", Short: "Install an OS on one or more machines",
+		Long: "Shows which disks will be erased on each machine, then prompts for the number of disks. Disks that contain data are left out " +
+			"unless you specify --erase-data.\n\n" +
+			"Settings come from the preset, and flags override them. If the image is in the image catalog but not yet imported, " +
+			"it is downloaded first.\n\n" +
 			diskRulesHelp + "\n\n" +
 			batchExitHelp + "\n\n" +
 			confirm.FilterHelp,
-		Example: `  # Install one machine, and wait until it is up
+		Example: `  # Install one machine and wait for it to boot
   lpmos install web-01 --image debian-13 --ssh-keys ~/.ssh/id_ed25519.pub --wait
-  # Install all workers with the settings of a preset
+  # Install all workers using a preset
   lpmos install --select role=worker --preset web --wait
-  # In a script, provided that two disks are erased
+  # Skip the prompt if exactly two disks will be erased
   lpmos install db-1 db-2 --preset db --confirm 2
-  # Mirror the system, and make a second mirror for data
+  # Mirror the OS and create a second mirror for data
   lpmos install db-3 --mirror --data 'raid=1 mount=/srv'
-  # Start the new system without a second self-test of the firmware
+  # Boot the new OS with kexec (skips POST)
   lpmos install web-2 --fast-boot --wait
-  # Restart a running machine, and replace what it has
+  # Reboot a running machine and replace its OS
   lpmos install web-3 --restart --erase-data --wait
   # Erase and install a server over SSH, without a node
   lpmos install --standalone --ssh root@203.0.113.10 --image debian-13 \
     --ssh-keys ~/.ssh/id_ed25519.pub --erase-data
-  # Replace a running Linux over SSH; add --relay if it cannot reach the node
+  # Reimage a Linux server over SSH; add --relay if it cannot reach the node
   lpmos install --ssh root@192.0.2.10 --image debian-13 --erase-data \
     --ssh-keys ~/.ssh/id_ed25519.pub --wait`})
 }
 
 func ReinstallCommand(node *cli.Node) *cobra.Command {
-	return installing(node, true, &cobra.Command{Use: "reinstall MACHINE…|--select FILTER", Short: "Install machines again, each with its own settings",
-		Long: "Works as lpmos install does, but each machine gets its own settings: the preset that its record names, or else the " +
-			"settings that it was installed with. --preset takes their place, and flags override them.\n\n" +
-			"The new system goes where the old one is. A disk with other data is erased only if you name it, or give --erase-others.\n\n" +
-			"Data disks that LPMOS has made are kept and mounted again, even with --erase-data. To erase them too, give --old-data " +
+	return installing(node, true, &cobra.Command{Use: "reinstall MACHINE…|--select FILTER", Short: "Reinstall machines using their saved settings",
+		Long: "Works like lpmos install, but each machine uses its assigned preset or, if it has none, the " +
+			"settings from its last install. --preset replaces these settings, and other flags override them.\n\n" +
+			"The new OS is installed on the current OS disk. A disk with other data is erased only if you specify it or use --erase-others.\n\n" +
+			"Data disks set up by LPMOS are kept and remounted, even with --erase-data. To erase them too, use --old-data " +
 			"erase.\n\n" +
 			batchExitHelp + "\n\n" +
 			confirm.FilterHelp,
-		Example: `  # Restart a machine, and install it as it was installed before
+		Example: `  # Reboot a machine and reinstall it with its previous settings
   lpmos reinstall db-1 --restart --erase-data --wait
-  # The same without a self-test of the firmware, and without a BMC
+  # Reinstall over SSH with kexec (skips POST, no BMC required)
   lpmos reinstall db-1 --ssh debian@{address} --fast-boot --erase-data --wait
-  # Two at a time, and the next when those answer on port 443
+  # Reinstall two at a time, waiting for port 443 before continuing
   lpmos reinstall --select role=web --restart --erase-data \
     --at-a-time 2 --ready 443
-  # See what a newer system would mean for all database servers
+  # Preview reinstalling all database servers with a newer OS
   lpmos reinstall --select role=db --image debian-13 --dry-run`})
 }
 
@@ -81,7 +81,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 			return err
 		}
 		if allowLockout && !cmd.Flags().Changed("ssh") {
-			return &cli.UsageError{Err: errors.New("--allow-lockout needs --ssh; other installs only warn of a lockout")}
+			return &cli.UsageError{Err: errors.New("--allow-lockout requires --ssh; for other installs, a lockout is only a warning")}
 		}
 		if err := relay.check(cmd); err != nil {
 			return err
@@ -166,12 +166,12 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 	})
 	cmd.Flags().SortFlags = false
 	confirm.SelectFlag(cmd, &filter)
-	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset to take the settings from")
+	cmd.Flags().StringVar(&req.Preset, "preset", "", "`name` of the preset to use")
 	flags.add(cmd)
-	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "before the review, wait this long at most for declared machines to netboot, such as 15m; --restart powers them on")
-	cmd.Flags().StringVar(&host, "ssh", "", "start the agent from the Linux that runs on `[USER@]HOST[:PORT]`, without PXE or a self-test; for several machines, write {address} or {name}")
+	cmd.Flags().DurationVar(&patience, "wait-for-machines", 0, "how long to wait for declared machines to PXE boot before the review, such as 15m; add --restart to power them on")
+	cmd.Flags().StringVar(&host, "ssh", "", "boot the agent from the Linux OS running on `[USER@]HOST[:PORT]`, skipping PXE and POST; for multiple machines, use {address} or {name} as the host")
 	relay.add(cmd)
-	cmd.Flags().BoolVar(&allowLockout, "allow-lockout", false, "with --ssh, install even if the new OS would lose the address or port of your login, the route back to you, or every way to log in")
+	cmd.Flags().BoolVar(&allowLockout, "allow-lockout", false, "with --ssh, install even if the new OS would lock you out: a different IP address or SSH port, no route back to you, or no login credentials")
 	cmd.MarkFlagsMutuallyExclusive("ssh", "restart")
 	cmd.MarkFlagsMutuallyExclusive("ssh", "wait-for-machines")
 	if !reinstall {
@@ -188,7 +188,7 @@ func installing(node *cli.Node, reinstall bool, cmd *cobra.Command) *cobra.Comma
 func OptionalInstall(cmd *cobra.Command) func(*client.Client) (*types.AllocationInstall, error) {
 	var install types.AllocationInstall
 	var settings settingsFlags
-	cmd.Flags().StringVar(&install.Preset, "preset", "", "install them with the preset of this `name`")
+	cmd.Flags().StringVar(&install.Preset, "preset", "", "`name` of the preset to install the machines with")
 	settings.add(cmd)
 	return func(c *client.Client) (*types.AllocationInstall, error) {
 		base, err := baseNetwork(cmd, c, types.BatchRequest{Preset: install.Preset})
@@ -246,7 +246,7 @@ func baseNetwork(cmd *cobra.Command, c *client.Client, req types.BatchRequest) (
 	}
 	for _, s := range review.Settings {
 		if !reflect.DeepEqual(s.Network, review.Settings[0].Network) {
-			return nil, &cli.UsageError{Err: errors.New("these machines have different networks, so one set of network flags cannot change them; reinstall them apart")}
+			return nil, &cli.UsageError{Err: errors.New("network flags cannot be applied to machines with different network settings; reinstall them separately")}
 		}
 	}
 	return review.Settings[0].Network, nil
@@ -281,7 +281,7 @@ func awaitReports(cmd *cobra.Command, c *client.Client, rows []types.ReviewRow, 
 		}
 		if len(missing) != last {
 			last = len(missing)
-			cli.Row(cmd.ErrOrStderr(), "waiting for "+plain.Count(last, "machine")+" to netboot, including "+missing[0].Name)
+			cli.Row(cmd.ErrOrStderr(), "waiting for "+plain.Count(last, "machine")+" to PXE boot, including "+missing[0].Name)
 		}
 		if err := NextPoll(cmd.Context()); err != nil {
 			return err

@@ -78,7 +78,7 @@ func fetchForInstall(n *cli.Node, cmd *cobra.Command, c *client.Client, e types.
 		notes = cmd.ErrOrStderr()
 		in.Progress = cli.Terminal(notes)
 	}
-	cli.Row(notes, "fetching "+describeEntry(e))
+	cli.Row(notes, "downloading "+describeEntry(e))
 	img, err := in.FromCatalog(cmd.Context(), c, e)
 	if err != nil {
 		return err
@@ -93,11 +93,11 @@ func fetchForInstall(n *cli.Node, cmd *cobra.Command, c *client.Client, e types.
 // sayWouldFetch is the dry run of an install whose image is missing: without it there are no plans.
 func sayWouldFetch(n *cli.Node, cmd *cobra.Command, choice types.ImageChoice) error {
 	return n.Print(cmd.OutOrStdout(), choice, func(w io.Writer) {
-		cli.Row(w, fmt.Sprintf("dry run: this would fetch %s (verified by: %s), and then show the review", describeEntry(*choice.Fetch), choice.Fetch.Check))
+		cli.Row(w, fmt.Sprintf("dry run: this would download %s (verified by: %s), then show the review", describeEntry(*choice.Fetch), choice.Fetch.Check))
 		cli.Row(w, "to see the review first, run: lpmos image import "+choice.Image)
 	})
 }
 
 func describeEntry(e types.CatalogEntry) string {
-	return fmt.Sprintf("the newest %s for %s from %s", e.Title, e.Arch, e.Host)
+	return fmt.Sprintf("the latest %s for %s from %s", e.Title, e.Arch, e.Host)
 }

@@ -36,7 +36,7 @@ func adaptPrepareAdvice(node *cli.Node, cmd *cobra.Command, c *client.Client, im
 		cli.ShellQuoted(images.ManifestFile(dirs.Images(), img.Digest))}, flags, []string{"--output", output})
 	install := cli.SameCommand(cmd, []string{"--image", "--os", "--os-version", "--confirm"}, "--image", output)
 
-	const purpose = "to prepare the image on this computer, and install the result"
+	const purpose = "to prepare the image on this computer and then install it"
 	var replacement string
 	switch {
 	case node.JSON:
@@ -46,7 +46,7 @@ func adaptPrepareAdvice(node *cli.Node, cmd *cobra.Command, c *client.Client, im
 		cli.OfferCommands(cmd, purpose, prepare, install)
 	default: // the install can go ahead, so they have to come before the question
 		replacement = "the commands above"
-		cli.PrintCommands(cmd.ErrOrStderr(), "the image lacks something (see the warnings); "+purpose, prepare, install)
+		cli.PrintCommands(cmd.ErrOrStderr(), "the image is missing components (see the warnings); "+purpose, prepare, install)
 	}
 	for _, text := range reviewTexts(review, failure) {
 		for _, flag := range flags {

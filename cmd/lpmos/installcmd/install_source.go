@@ -52,7 +52,7 @@ func findImageSource(node *cli.Node, cmd *cobra.Command, c *client.Client, given
 		s.version = given
 		return s, nil
 	case isFile && !info.Mode().IsRegular():
-		return nil, &cli.UsageError{Err: fmt.Errorf("--image %s is not a regular file; save the image to one first", given)}
+		return nil, &cli.UsageError{Err: fmt.Errorf("--image %s is not a regular file; save the image to a file first", given)}
 	case isFile || !plain.ValidName(given):
 		s.version, err = fileVersion(given)
 		return s, err
@@ -84,8 +84,8 @@ func (s *imageSource) lookUpName(ctx context.Context) error {
 	if err != nil || cached || len(s.entries) > 0 {
 		return err
 	}
-	return &cli.Hinted{Err: cli.NotFound("--image %s is not a file, a cached image or a name in the catalogue", s.given),
-		Hint: "lpmos image catalog --standalone lists the names"}
+	return &cli.Hinted{Err: cli.NotFound("--image %s is not a file, a cached image or a name in the image catalog", s.given),
+		Hint: "to list available images, run lpmos image catalog --standalone"}
 }
 
 // cachedImage returns the node's record of an image, if any, and whether the cache still has all of its data.
@@ -139,7 +139,7 @@ func (s *imageSource) entryFor(ctx context.Context, machine string) (none types.
 			return e, nil
 		}
 	}
-	return none, cli.NotFound("the catalogue has no %s for %s; see lpmos image catalog --standalone", s.given, m.Inventory.CPU.Arch)
+	return none, cli.NotFound("the image catalog has no %s for %s; see lpmos image catalog --standalone", s.given, m.Inventory.CPU.Arch)
 }
 
 func (s *imageSource) isSourceOf(img types.Image) bool {
@@ -173,7 +173,7 @@ func (s *imageSource) importImage(ctx context.Context, entry types.CatalogEntry,
 	in := imagecmd.Importing{Progress: cli.Terminal(s.notes)}
 	var img types.Image
 	if entry.Name != "" {
-		cli.Row(s.notes, fmt.Sprintf("fetching %s for %s from %s", entry.Title, entry.Arch, entry.Host))
+		cli.Row(s.notes, fmt.Sprintf("downloading %s for %s from %s", entry.Title, entry.Arch, entry.Host))
 		img, err = in.ReplaceFromCatalog(ctx, s.client, entry, build)
 	} else {
 		cli.Row(s.notes, "importing "+api.FileOf(s.given))
@@ -198,12 +198,12 @@ func (s *imageSource) explain(err error) error {
 	switch {
 	case client.StatusOf(err) == http.StatusInsufficientStorage:
 		return &cli.Hinted{Err: err,
-			Hint: "images are cached in " + s.dirs.Cache + "; free some space there, or set XDG_CACHE_HOME to another disk"}
+			Hint: "images are cached in " + s.dirs.Cache + "; free up space there, or set XDG_CACHE_HOME to a directory on another disk"}
 	case len(s.entries) > 0:
-		return &cli.Hinted{Err: err, Hint: "with --standalone, --image also takes a file or a URL"}
+		return &cli.Hinted{Err: err, Hint: "with --standalone, --image also accepts a file or URL"}
 	case imagecmd.IsURL(s.given):
-		return &cli.Hinted{Err: err, Hint: "download it yourself and give --image FILE; or run " +
-			"lpmos image import --standalone URL --sha256 DIGEST, and give --image " + s.name}
+		return &cli.Hinted{Err: err, Hint: "download the image manually and use --image FILE, or run " +
+			"lpmos image import --standalone URL --sha256 DIGEST, then use --image " + s.name}
 	}
 	return err
 }

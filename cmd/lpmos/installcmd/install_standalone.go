@@ -17,7 +17,7 @@ var fleetFlags = []string{"select", "preset", "at-a-time", "ready", "drain", "pa
 // addStandalone gives the install command its flag --standalone.
 func addStandalone(node *cli.Node, cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&node.Standalone, "standalone", false,
-		"with --ssh, run a private node inside this command (Linux only); implies --relay, and --image may be a file or a URL")
+		"with --ssh, install without a separate node (Linux only); implies --relay and allows a file or URL as --image")
 	install := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !node.Standalone {
@@ -39,19 +39,19 @@ func checkStandaloneFlags(cmd *cobra.Command, args []string) error {
 	flags := cmd.Flags()
 	for _, name := range fleetFlags {
 		if flags.Changed(name) {
-			return fmt.Errorf("--%s needs an ordinary node; --standalone installs one server, with settings from flags", name)
+			return fmt.Errorf("--%s cannot be combined with --standalone, which installs a single server using only settings from flags", name)
 		}
 	}
 	relay, _ := flags.GetBool("relay")
 	switch {
 	case !flags.Changed("ssh"):
-		return errors.New("--standalone needs --ssh [USER@]HOST, the server to install")
+		return errors.New("--standalone requires --ssh [USER@]HOST to specify the target server")
 	case len(args) > 1:
-		return errors.New("--standalone installs one server at a time; give at most one name")
+		return errors.New("--standalone installs one server at a time; specify at most one name")
 	case flags.Changed("relay") && !relay:
-		return errors.New("--standalone always relays, since its node has no port; leave out --relay=false")
+		return errors.New("--standalone requires the relay because its node does not listen on a port; remove --relay=false")
 	case cmd.Flag("image").Value.String() == "":
-		return errors.New("--standalone needs --image: a name such as debian-13, a URL or a file")
+		return errors.New("--standalone requires --image: a name such as debian-13, a URL or a file")
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func beginStandalone(node *cli.Node, cmd *cobra.Command, c *client.Client, setti
 	mayLogIn := given("ssh-keys") || given("user-data") || given("allow-lockout")
 	// A publisher's image has no login of its own, and the review would say so only after the download.
 	if !mayLogIn && len(source.entries) > 0 && source.entries[0].OSType != "talos" {
-		return &cli.UsageError{Err: errors.New("nobody could log in to the new OS; give --ssh-keys, such as ~/.ssh/id_ed25519.pub")}
+		return &cli.UsageError{Err: errors.New("the new OS would have no login credentials; specify --ssh-keys, such as ~/.ssh/id_ed25519.pub")}
 	}
 	return source.restoreForResume(cmd.Context())
 }

@@ -22,8 +22,8 @@ func (t *takeover) mentionUnfinished(failure error) error {
 	for _, r := range relays {
 		if r.Written && r.Status != wire.StatusCompleted {
 			address, _, _ := strings.Cut(r.Destination, " ")
-			return &cli.Hinted{Err: failure, Hint: fmt.Sprintf("%s has an unfinished install at %s. If that is this server, "+
-				"do not restart it: resume with the first run's name, --ssh and jump host", r.Name, address)}
+			return &cli.Hinted{Err: failure, Hint: fmt.Sprintf("%s has an unfinished install at %s. If this is the same server, "+
+				"do not reboot it. Resume with the original machine name, --ssh value and jump host", r.Name, address)}
 		}
 	}
 	return failure

@@ -24,29 +24,29 @@ type networkFlags struct {
 
 func (n *networkFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringSliceVar(&n.form.Cards, "card", nil, "`NICs` to configure, each as a position counted from 1, a MAC, or boot for the one that the machine netboots with")
+	f.StringSliceVar(&n.form.Cards, "card", nil, "`NICs` to configure, each as a position (starting at 1), a MAC address, or boot for the boot NIC")
 	f.StringVar(&n.form.Bond, "bond", "", "bond the NICs in this `mode`, such as 802.3ad or active-backup")
 	f.StringVar(&n.form.LACPRate, "lacp-rate", "", "LACP `rate` of an 802.3ad bond: slow or fast")
 	f.StringVar(&n.form.Hash, "hash", "", "transmit hash `policy` of the bond, such as layer3+4")
-	f.IntVar(&n.form.VLAN, "vlan", 0, "VLAN `id`; 0 for none")
-	f.IntVar(&n.form.MTU, "mtu", 0, "MTU in `bytes` of the NICs, the bond and the VLAN")
-	f.IntVar(&n.form.LinkMTU, "link-mtu", 0, "MTU in `bytes` of the NICs and the bond, if other VLANs on them need more than --mtu")
-	f.BoolVar(&n.form.Static, "static", false, "configure the address in each machine's record, or else the one that it came in with; --static=false uses DHCP")
-	f.IntVar(&n.form.Prefix, "prefix", 0, "prefix `length` for addresses that are recorded without one, with --static")
-	f.StringVar(&n.form.Gateway, "gateway", "", "`address` of the default gateway, with --static")
-	f.BoolVar(&n.form.OnLink, "on-link", false, "allow a gateway outside the prefix; a /32 does not need this")
+	f.IntVar(&n.form.VLAN, "vlan", 0, "VLAN `ID`; 0 for none")
+	f.IntVar(&n.form.MTU, "mtu", 0, "MTU in `bytes` for the NICs, bond and VLAN")
+	f.IntVar(&n.form.LinkMTU, "link-mtu", 0, "MTU in `bytes` for the NICs and bond, if their other VLANs need more than --mtu")
+	f.BoolVar(&n.form.Static, "static", false, "use a static IP: the address in each machine's record, or else the address it connected with; --static=false uses DHCP")
+	f.IntVar(&n.form.Prefix, "prefix", 0, "with --static, the default prefix `length` for IP addresses")
+	f.StringVar(&n.form.Gateway, "gateway", "", "with --static, the default gateway `address`")
+	f.BoolVar(&n.form.OnLink, "on-link", false, "allow a gateway outside the subnet; not required for a /32")
 	f.IntVar(&n.form.Metric, "metric", 0, "`metric` of the default route")
-	f.BoolVar(&n.hasIPv6, "ipv6", false, "also configure the IPv6 address in each machine's record; the other flags for IPv6 imply this")
-	f.BoolVar(&n.ipv6.Only, "ipv6-only", false, "configure no IPv4 address")
-	f.StringVar(&n.ipv6.Label, "ipv6-label", "", "take the IPv6 address from the label with this `key`")
+	f.BoolVar(&n.hasIPv6, "ipv6", false, "also configure the IPv6 address from each machine's record; implied by the other IPv6 flags")
+	f.BoolVar(&n.ipv6.Only, "ipv6-only", false, "do not configure an IPv4 address")
+	f.StringVar(&n.ipv6.Label, "ipv6-label", "", "`key` of the label that contains the IPv6 address")
 	f.IntVar(&n.ipv6.Prefix, "ipv6-prefix", 0, "prefix `length` for IPv6 addresses without one (default 64)")
-	f.StringVar(&n.ipv6.Gateway, "ipv6-gateway", "", "`address` of the default gateway for IPv6")
-	f.StringSliceVar(&n.form.DNS, "dns", nil, "`addresses` of name servers")
-	f.StringArrayVar(&n.routes, "route", nil, "a `route`, such as '10.2.0.0/16 via 10.0.0.254 metric 50'; may be repeated")
-	f.StringArrayVar(&n.more, "network", nil, "a further `network`, such as 'card=3,4 bond=802.3ad vlan=20 label=storage-ip prefix=24'; may be repeated.\n"+
-		"label= names the label that holds each machine's address there; write dhcp in its place for DHCP. "+
-		"Without card=, it shares the NICs of the network before it.\n"+
-		"Its words are "+networkWords)
+	f.StringVar(&n.ipv6.Gateway, "ipv6-gateway", "", "IPv6 default gateway `address`")
+	f.StringSliceVar(&n.form.DNS, "dns", nil, "DNS server `addresses`")
+	f.StringArrayVar(&n.routes, "route", nil, "static `route`, such as '10.2.0.0/16 via 10.0.0.254 metric 50'; may be repeated")
+	f.StringArrayVar(&n.more, "network", nil, "additional `network`, such as 'card=3,4 bond=802.3ad vlan=20 label=storage-ip prefix=24'; may be repeated.\n"+
+		"Use label= for the label that contains each machine's IP address on this network, or dhcp for DHCP. "+
+		"Without card=, the previous network's NICs are used.\n"+
+		"Options: "+networkWords)
 }
 
 const networkWords = "card, bond, lacp-rate, hash, vlan, mtu, link-mtu, label, dhcp, prefix, gateway, on-link, metric, route=TO,via=ROUTER, " +
@@ -92,7 +92,7 @@ func (n *networkFlags) applyIPv6(cmd *cobra.Command, to *fleet.NetworkForm) erro
 	hasDetails, switchedOff := n.ipv6 != fleet.FormIPv6{}, cmd.Flags().Changed("ipv6") && !n.hasIPv6
 	switch {
 	case switchedOff && hasDetails:
-		return &cli.UsageError{Err: errors.New("--ipv6=false contradicts the other flags for IPv6")}
+		return &cli.UsageError{Err: errors.New("--ipv6=false cannot be combined with other IPv6 flags")}
 	case switchedOff:
 		to.IPv6 = nil
 	case n.hasIPv6 || hasDetails || to.IPv6 != nil:
@@ -124,7 +124,7 @@ func parseEach[T any](flag string, texts []string, parse func(string) (T, error)
 // parseRoute reads a route as ip route writes it, or with commas and equals signs in place of spaces.
 func parseRoute(text string) (r fleet.FormRoute, err error) {
 	words := strings.Fields(strings.NewReplacer(",", " ", "=", " ").Replace(text))
-	errForm := errors.New("write a route as 10.2.0.0/16,via=10.0.0.254, and add ,metric=50 or ,on-link if needed")
+	errForm := errors.New("invalid route: use the form 10.2.0.0/16,via=10.0.0.254, optionally followed by ,metric=50 or ,on-link")
 	if len(words) > 0 && words[0] == "to" {
 		words = words[1:]
 	}
@@ -172,21 +172,21 @@ func parseNetwork(text string) (n fleet.FormNetwork, err error) {
 		takesValue := texts[key] != nil || numbers[key] != nil || key == "card" || key == "route"
 		switch {
 		case key == "address" || key == "static":
-			return n, errors.New("each machine has its own address: write label=KEY for the label that holds it, or dhcp")
+			return n, errors.New("IP addresses are set per machine: use label=KEY to read the address from a label, or use dhcp")
 		case !takesValue && switches[key] == nil:
-			return n, fmt.Errorf("%.40q is not a word of a network; there are %s", key, networkWords)
+			return n, fmt.Errorf("unknown network option %.40q; valid options: %s", key, networkWords)
 		case takesValue && value == "":
-			return n, fmt.Errorf("%s needs a value: %[1]s=VALUE", key)
+			return n, fmt.Errorf("%s requires a value: %[1]s=VALUE", key)
 		case !takesValue && hasValue:
-			return n, fmt.Errorf("%s takes no value", key)
+			return n, fmt.Errorf("%s does not accept a value", key)
 		case key == "route":
 			var route fleet.FormRoute
 			route, err = parseRoute(value)
 			n.Routes = append(n.Routes, route)
 		case seen[key]:
-			return n, fmt.Errorf("%s is given twice; each network has a --network of its own", key)
+			return n, fmt.Errorf("%s is specified twice; use a separate --network for each network", key)
 		case strings.Contains(value, "="):
-			return n, errors.New("put spaces between the words, as in 'vlan=20 label=storage-ip'")
+			return n, errors.New("separate options with spaces, as in 'vlan=20 label=storage-ip'")
 		case key == "card":
 			n.Cards = strings.Split(value, ",")
 		case texts[key] != nil:

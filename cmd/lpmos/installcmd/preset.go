@@ -18,29 +18,29 @@ import (
 )
 
 func PresetCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "preset", Short: "Keep install settings under a name: image, disk, SSH keys, network"}
+	cmd := &cobra.Command{Use: "preset", Short: "Manage saved install settings: image, disk, SSH keys, network"}
 	add := presetSave(node, true, &cobra.Command{Use: "add NAME", Short: "Create a preset; the first one becomes the default",
 		Example: "  lpmos preset add web --image debian-13 --ssh-keys team.pub --names 'web-{01..40}'\n" +
-			"  # On an NVMe disk, with a bond, a VLAN and the address from each machine's record\n" +
+			"  # Use an NVMe disk, a bond, a VLAN and each machine's static IP\n" +
 			"  lpmos preset add db --image debian-13 --disk nvme --card 1,2 --bond 802.3ad --vlan 20 --static\n" +
-			"  # The system on two SSDs, and the hard disks as a RAID 6\n" +
+			"  # Mirror the OS on two SSDs and create a RAID 6 from the hard disks\n" +
 			"  lpmos preset add files --image debian-13 --mirror --disk ssd --data 'disks=hdd raid=6 mount=/srv'\n" +
-			"  # With a second network, whose address is in each machine's label storage-ip\n" +
+			"  # Add a second network, with IP addresses from the storage-ip label\n" +
 			"  lpmos preset add ceph --static --network 'card=3,4 bond=802.3ad mtu=9000 label=storage-ip'",
-		Long: "Saves the settings of an install under a name, for lpmos install --preset. The first preset becomes\n" +
-			"the default, which is used when an install names none."})
+		Long: "Saves install settings for use with lpmos install --preset. The first preset becomes\n" +
+			"the default, which applies when no preset is specified."})
 	set := presetSave(node, false, &cobra.Command{Use: "set NAME", Short: "Change a preset",
-		Long: "Changes the settings that are given and keeps the others. An empty value, as in --user-data '',\n" +
-			"clears a setting, and --mirror=false and --fast-boot=false switch those off.\n\n" +
-			"Lists are replaced, not added to: --ssh-keys replaces all keys, --route all routes, --network all\n" +
-			"further networks, and --data all data disks. --network-config replaces all network settings.",
+		Long: "Changes only the settings you specify. An empty value, as in --user-data '',\n" +
+			"clears a setting. Use --mirror=false or --fast-boot=false to disable those features.\n\n" +
+			"Lists are replaced, not appended to: --ssh-keys replaces all keys, --route all routes, --network all\n" +
+			"additional networks, and --data all data disks. --network-config replaces all network settings.",
 		Example: "  lpmos preset set web --image debian-13\n" +
-			"  # Use it whenever an install names no preset\n" +
+			"  # Make it the default preset\n" +
 			"  lpmos preset set web --default"})
 	list := cli.ListCommand(node, "List presets", (*client.Client).Presets, listPresets)
-	show := &cobra.Command{Use: "show NAME", Short: "Show one preset", Args: cli.Exactly(1, "a preset's name"),
+	show := &cobra.Command{Use: "show NAME", Short: "Show a preset", Args: cli.Exactly(1, "a preset name"),
 		Example: "  lpmos preset show web\n" +
-			"  # With its user data\n" +
+			"  # Include the user data\n" +
 			"  lpmos preset show web --json",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			p, err := c.Preset(cmd.Context(), args[0])
@@ -49,7 +49,7 @@ func PresetCommand(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showPreset(w, p) })
 		})}
-	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a preset; tasks made from it keep their settings", Args: cli.Exactly(1, "a preset's name"),
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a preset; existing tasks keep their settings", Args: cli.Exactly(1, "a preset name"),
 		Example: "  lpmos preset delete web",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return deletePreset(node, cmd, c, args)
@@ -63,13 +63,13 @@ func presetSave(node *cli.Node, create bool, cmd *cobra.Command) *cobra.Command 
 	var settings settingsFlags
 	var isDefault bool
 	settings.add(cmd)
-	cmd.Flags().BoolVar(&isDefault, "default", false, "use this preset when lpmos install names none")
-	cmd.Args = cli.Exactly(1, "a preset's name")
+	cmd.Flags().BoolVar(&isDefault, "default", false, "make this the default preset for lpmos install")
+	cmd.Args = cli.Exactly(1, "a preset name")
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		p, err := c.Preset(cmd.Context(), args[0])
 		switch {
 		case create && err == nil:
-			return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("preset %s already exists", p.Name)}, Hint: "lpmos preset set " + p.Name + " changes it"}
+			return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("preset %s already exists", p.Name)}, Hint: "to change it, use lpmos preset set " + p.Name}
 		case create && client.StatusOf(err) == http.StatusNotFound:
 			p.Name = args[0]
 		case err != nil:
@@ -108,13 +108,13 @@ func showPreset(w io.Writer, p types.Preset) {
 	cli.Row(w, "preset", p.Name)
 	cli.Row(w, "default", cli.YesOrNo(p.Default))
 	cli.Row(w, "image", p.Image)
-	cli.Row(w, "disk", cmp.Or(p.Disk, "the smallest that fits"))
+	cli.Row(w, "disk", cmp.Or(p.Disk, "smallest disk that fits"))
 	showStorageSettings(w, p.Mirror, p.Data, p.OldData)
 	cli.OptionalRows(w, "erase others", string(p.EraseOthers))
 	cli.Row(w, "grow root", cli.YesOrNo(!p.KeepRoot))
 	showFastBootSetting(w, p.FastBoot)
-	cli.Row(w, "host names", cmp.Or(p.Names, "the machines' names"))
-	noKeys := "those of the default preset"
+	cli.Row(w, "host names", cmp.Or(p.Names, "same as the machine names"))
+	noKeys := "inherited from the default preset"
 	if p.Default {
 		noKeys = "none"
 	}
@@ -125,7 +125,7 @@ func showPreset(w io.Writer, p types.Preset) {
 		cli.OptionalRows(w, "network", strings.Join(view.NetworkLines(p.Network), "\n"))
 	}
 	if p.UserData != "" { // it may hold passwords
-		cli.Row(w, "user data", plain.Count(len(p.UserData), "byte")+"; --json shows it")
+		cli.Row(w, "user data", plain.Count(len(p.UserData), "byte")+"; use --json to view")
 	}
 	for _, warning := range p.Warnings {
 		cli.Row(w, "WARNING", warning)

@@ -15,15 +15,15 @@ import (
 	"github.com/lpmos/lpmos/consensus/fleet"
 )
 
-const diskRulesHelp = "Without --disk, the smallest disk that fits is used. --disk takes a serial number, a WWN, a path such as " +
-	"/dev/disk/by-path/…, or a rule that suits many machines. A disk has to match all terms of a rule:\n\n" +
-	"  smallest, largest               which to take if several match; by default the smallest\n" +
-	"  nvme, ssd, hdd, sata, sas, usb  by kind; usb disks are used only if asked for\n" +
-	"  model=TEXT, vendor=TEXT         by name or part of it; * matches anything\n" +
+const diskRulesHelp = "Without --disk, the smallest disk that fits is used. --disk accepts a serial number, a WWN, a path such as " +
+	"/dev/disk/by-path/…, or a rule that works across machines. A disk must match every term in the rule:\n\n" +
+	"  smallest, largest               which disk to use if several match (default: smallest)\n" +
+	"  nvme, ssd, hdd, sata, sas, usb  by type; USB disks are used only if requested\n" +
+	"  model=TEXT, vendor=TEXT         by full or partial name; * matches any text\n" +
 	"  <1TB, >=400GB, 400GB-1TB        by size\n" +
-	"  not                             before any term except smallest and largest\n\n" +
-	"The plan names the chosen disk, and the approval covers only that disk. With --mirror, a rule picks two disks that are " +
-	"alike, or SERIAL,SERIAL names them, and the approval covers both."
+	"  not                             negates the next term (except smallest and largest)\n\n" +
+	"The plan shows the selected disk, and the approval covers only that disk. With --mirror, a rule selects two similar " +
+	"disks, or you can specify SERIAL,SERIAL. The approval then covers both disks."
 
 // settingsFlags are the install settings that preset, install, reinstall and task create take.
 type settingsFlags struct {
@@ -39,15 +39,15 @@ type settingsFlags struct {
 func (s *settingsFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&s.given.Image, "image", "", "`name` of the image to install")
-	f.StringVar(&s.given.Image, "os", "", "the same as --image: a `name`, with or without the version")
+	f.StringVar(&s.given.Image, "os", "", "alias for --image: an image `name`, with or without the version")
 	f.StringVar(&s.osVersion, "os-version", "", "`version` of the image")
-	f.StringVar(&s.given.Disk, "disk", "", "`rule` for the disk to erase, such as 'ssd <1TB'; lpmos install --help explains the rules")
+	f.StringVar(&s.given.Disk, "disk", "", "`rule` that selects the disk to erase, such as 'ssd <1TB'; see lpmos install --help for the syntax")
 	s.storage.add(cmd)
 	f.BoolVar(&s.given.KeepRoot, "keep-root-size", false, "do not grow the root partition")
-	f.StringVar(&s.others, "erase-others", "", "also empty the machine's other disks, by this `method`: quick, clear or purge; none switches that off")
+	f.StringVar(&s.others, "erase-others", "", "also erase the machine's other disks with this `method`: quick, clear, purge, or none to disable")
 	f.Lookup("erase-others").NoOptDefVal = string(wire.EraseQuick)
-	f.StringVar(&s.given.Names, "names", "", "`pattern` for host names: 'web-{01..40}', or '{role}-{rack}-{unit}' from labels")
-	f.BoolVar(&s.given.FastBoot, "fast-boot", false, "start the new system by kexec, without a second self-test of the firmware. The review says where that is not possible")
+	f.StringVar(&s.given.Names, "names", "", "hostname `pattern`, such as 'web-{01..40}', or '{role}-{rack}-{unit}' to use labels")
+	f.BoolVar(&s.given.FastBoot, "fast-boot", false, "boot the new OS with kexec (skips POST); the review lists machines that do not support this")
 	s.files.add(cmd)
 	s.network.add(cmd)
 	cli.ListFlagsUnder(cmd, cli.SystemFlagsTitle, "image", "os", "os-version", "names", "ssh-keys", "user-data", "fast-boot")
@@ -67,7 +67,7 @@ func (s *settingsFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
 	setIfGiven(cmd, "image", &to.Image, image)
 	setIfGiven(cmd, "os", &to.Image, image)
 	if s.osVersion != "" && s.given.Image == "" {
-		return &cli.UsageError{Err: errors.New("--os-version needs --os")}
+		return &cli.UsageError{Err: errors.New("--os-version requires --os")}
 	}
 	setIfGiven(cmd, "disk", &to.Disk, s.given.Disk)
 	setIfGiven(cmd, "keep-root-size", &to.KeepRoot, s.given.KeepRoot)
@@ -89,7 +89,7 @@ func (s *settingsFlags) apply(cmd *cobra.Command, to *fleet.Settings) error {
 	}
 	if to.NetworkConfig != "" {
 		return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("a network configuration file cannot be combined with network flags such as --card or --vlan")},
-			Hint: "--network-config '' drops the file"}
+			Hint: "use --network-config '' to remove the file from the settings"}
 	}
 	if to.Network == nil {
 		to.Network = &fleet.NetworkForm{}
@@ -137,8 +137,8 @@ type settingsFiles struct {
 }
 
 func (f *settingsFiles) add(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&f.keys, "ssh-keys", nil, "`file` of the public keys that may log in, such as ~/.ssh/id_ed25519.pub; may be repeated")
-	cmd.Flags().StringVar(&f.userData, "user-data", "", "`file` of user data for cloud-init, an Ignition file, or a Talos machine configuration")
+	cmd.Flags().StringArrayVar(&f.keys, "ssh-keys", nil, "`file` of authorized SSH public keys, such as ~/.ssh/id_ed25519.pub; may be repeated")
+	cmd.Flags().StringVar(&f.userData, "user-data", "", "`file` containing cloud-init user data, an Ignition config or a Talos machine configuration")
 	cmd.Flags().StringVar(&f.network, "network-config", "", "network configuration `file`: cloud-init version 1 or 2, or netplan; may use variables such as {{address}} (default: DHCP)")
 }
 
@@ -148,7 +148,7 @@ func (f settingsFiles) read(to *fleet.Settings, hints io.Writer) error {
 	for _, path := range f.keys {
 		text, err := textfile.ReadFile(path)
 		if err != nil {
-			return fmt.Errorf("read SSH keys: %w", err)
+			return fmt.Errorf("cannot read SSH keys: %w", err)
 		}
 		keys := textfile.Lines(text)
 		if len(keys) == 0 {
@@ -159,7 +159,7 @@ func (f settingsFiles) read(to *fleet.Settings, hints io.Writer) error {
 	var err error
 	if f.userData != "" {
 		if to.UserData, err = textfile.ReadPacked(f.userData); err != nil {
-			return fmt.Errorf("read user data: %w", err)
+			return fmt.Errorf("cannot read user data: %w", err)
 		}
 		if strings.TrimSpace(to.UserData) == "" {
 			empty(f.userData)
@@ -167,7 +167,7 @@ func (f settingsFiles) read(to *fleet.Settings, hints io.Writer) error {
 	}
 	if f.network != "" {
 		if to.NetworkConfig, err = textfile.ReadFile(f.network); err != nil {
-			return fmt.Errorf("read the network configuration: %w", err)
+			return fmt.Errorf("cannot read the network configuration: %w", err)
 		}
 		if strings.TrimSpace(to.NetworkConfig) == "" {
 			empty(f.network)

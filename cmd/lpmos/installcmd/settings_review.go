@@ -16,7 +16,7 @@ import (
 )
 
 func showUserDataFlag(cmd *cobra.Command, whole *bool) {
-	cmd.Flags().BoolVar(whole, "show-user-data", false, "print the whole user data and network file")
+	cmd.Flags().BoolVar(whole, "show-user-data", false, "print the full user data and network configuration file")
 }
 
 // showSettings shows who gets access to a machine, and how it is reached. s is nil for viewers.
@@ -45,7 +45,7 @@ func showSettings(w io.Writer, s *types.SettingsView, whole bool) {
 		return
 	}
 	if s.UserData != "" {
-		cli.Row(w, "user data", fmt.Sprintf("%s, %s; --show-user-data prints it", plain.Count(len(s.UserData), "byte"), userDataGist(s.UserData)))
+		cli.Row(w, "user data", fmt.Sprintf("%s, %s; use --show-user-data to view", plain.Count(len(s.UserData), "byte"), userDataGist(s.UserData)))
 		cli.OptionalRows(w, " ", s.UserDataNote)
 	}
 }
@@ -63,7 +63,7 @@ func showStorageSettings(w io.Writer, mirror bool, data []fleet.DataDisks, old f
 
 func showFastBootSetting(w io.Writer, asked bool) {
 	if asked {
-		cli.Row(w, "fast boot", "where it is possible")
+		cli.Row(w, "fast boot", "where supported")
 	}
 }
 
@@ -74,7 +74,7 @@ func userDataGist(userData string) string {
 		return string(format)
 	}
 	first, _, _ := strings.Cut(userData, "\n")
-	return fmt.Sprintf("beginning %.60q", first)
+	return fmt.Sprintf("starts with %.60q", first)
 }
 
 // showReviewSettings shows each set of settings once, with its machines if there are several sets.

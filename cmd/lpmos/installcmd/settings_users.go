@@ -25,7 +25,7 @@ func deletePreset(n *cli.Node, cmd *cobra.Command, c *client.Client, args []stri
 		}
 	}
 	if len(naming) > 0 {
-		cli.Row(cmd.ErrOrStderr(), "WARNING: these machines name this preset, and cannot be reinstalled until they name another: "+strings.Join(naming, ", "))
+		cli.Row(cmd.ErrOrStderr(), "WARNING: these machines use this preset and cannot be reinstalled until you assign a different preset: "+strings.Join(naming, ", "))
 	}
 	return n.Done(cmd.OutOrStdout(), "deleted", args[0])
 }

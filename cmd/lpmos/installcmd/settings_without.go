@@ -13,7 +13,7 @@ import (
 
 // addWithout is for commands whose settings are laid over those of a preset or an earlier install.
 func (s *settingsFlags) addWithout(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&s.without, "without", nil, "`settings` of the preset or the earlier install to switch off: "+optionalFlags())
+	cmd.Flags().StringSliceVar(&s.without, "without", nil, "`settings` to omit from the preset or previous install: "+optionalFlags())
 	cli.ListFlagsUnder(cmd, cli.SystemFlagsTitle, "without")
 }
 
@@ -27,7 +27,7 @@ func settingOf(flag string) string { return strings.ReplaceAll(strings.TrimSpace
 func (s *settingsFlags) switchedOff(cmd *cobra.Command) (names []string, err error) {
 	for _, flag := range s.without {
 		if !slices.Contains(settings.Optional(), settingOf(flag)) {
-			return nil, &cli.UsageError{Err: fmt.Errorf("--without takes %s, not %.40q", optionalFlags(), flag)}
+			return nil, &cli.UsageError{Err: fmt.Errorf("--without accepts %s, not %.40q", optionalFlags(), flag)}
 		}
 		names = append(names, settingOf(flag))
 	}
@@ -44,9 +44,9 @@ func (s *settingsFlags) switchedOff(cmd *cobra.Command) (names []string, err err
 
 // errEmptyFlag refuses an empty value, which may be a script's variable that was not set.
 func errEmptyFlag(flag string) error {
-	err := &cli.UsageError{Err: fmt.Errorf("--%s is empty; give it a value", flag)}
+	err := &cli.UsageError{Err: fmt.Errorf("--%s is empty; specify a value", flag)}
 	if !slices.Contains(settings.Optional(), settingOf(flag)) {
 		return err
 	}
-	return &cli.Hinted{Err: err, Hint: "--without " + flag + " switches that setting off"}
+	return &cli.Hinted{Err: err, Hint: "use --without " + flag + " to disable this setting"}
 }

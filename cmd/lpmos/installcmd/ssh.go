@@ -114,7 +114,7 @@ func (t *takeover) end(failure error) {
 		t.offerHardwareReports(failure)
 	}
 	if t.batch == "" && slices.ContainsFunc(t.given, func(h *sshHost) bool { return h.unreachable }) {
-		t.node.OfferWithFlag(t.cmd, "to relay the install through this command, which needs no route to the node", "--relay")
+		t.node.OfferWithFlag(t.cmd, "to relay the install through this computer, so that the server needs no route to the node", "--relay")
 	}
 }
 
@@ -141,7 +141,7 @@ func (t *takeover) hostsFor(ctx context.Context, pattern string, names []string,
 	}
 	machines, err := t.machinesFor(ctx, names, filter)
 	if len(machines) > 1 && !isPattern {
-		return nil, &cli.UsageError{Err: errors.New("several machines cannot be one host; write it with {address} or {name}, as in --ssh root@{address}")}
+		return nil, &cli.UsageError{Err: errors.New("for multiple machines, --ssh must contain {address} or {name}, as in --ssh root@{address}")}
 	}
 	for _, m := range machines {
 		address := cmp.Or(m.IP(), m.AgentIP)
@@ -153,7 +153,7 @@ func (t *takeover) hostsFor(ctx context.Context, pattern string, names []string,
 			h.destination.port = strconv.Itoa(m.Login.Port)
 		}
 		if address == "" && strings.Contains(pattern, "{address}") {
-			h.err = errors.New("its address is not known; give it one: lpmos machine set " + m.Name + " --address ADDRESS")
+			h.err = errors.New("the machine's IP address is unknown; set it with lpmos machine set " + m.Name + " --address ADDRESS")
 		}
 		hosts = append(hosts, h)
 	}
@@ -224,7 +224,7 @@ func (t *takeover) survey() (read types.Selection, err error) {
 }
 
 func (t *takeover) read(ctx context.Context, h *sshHost) error {
-	t.say(h, "reading its hardware and its network")
+	t.say(h, "collecting hardware and network details")
 	answer, line, err := t.look(ctx, h)
 	h.unreachable = answer.Unreachable
 	if err != nil {
@@ -314,11 +314,11 @@ func (t *takeover) amend(review *types.Review) {
 	for i := range review.Machines {
 		row := &review.Machines[i]
 		if !t.startsAgents() {
-			row.Start = &types.Start{How: types.StartByHand, Text: "waits in the agent: keep this command running until it is installed"}
+			row.Start = &types.Start{How: types.StartByHand, Text: "already running the agent; keep this command running until the install completes"}
 			continue
 		}
 		if row.PlanHash == "" {
-			row.Problem = cmp.Or(row.Problem, "its disks cannot be approved while it runs; use --restart")
+			row.Problem = cmp.Or(row.Problem, "the disks cannot be approved while the OS is running; use --restart")
 		}
 		row.Start = &types.Start{How: types.StartByHand, Text: types.StartOverSSH}
 		if t.relay {
@@ -327,7 +327,7 @@ func (t *takeover) amend(review *types.Review) {
 	}
 	review.Machines = append(review.Machines, t.unread...)
 	if len(review.ImageWaits) > 0 {
-		review.ImageWaits = append(review.ImageWaits, "With --ssh, the running OS is shut down at once, and the machine "+
-			"waits for the image in the agent. To avoid that downtime, run this command when the copy is complete.")
+		review.ImageWaits = append(review.ImageWaits, "With --ssh, the running OS is shut down immediately, and the agent "+
+			"then waits for the image. To avoid this downtime, run the command after the image is copied.")
 	}
 }

@@ -25,7 +25,7 @@ func parseDestination(text string) (d destination, err error) {
 	if isURL {
 		d.user, err = url.PathUnescape(d.user)
 		if err != nil {
-			return d, fmt.Errorf("--ssh has an invalid user name: %w", err)
+			return d, fmt.Errorf("invalid username in --ssh: %w", err)
 		}
 	}
 
@@ -43,10 +43,10 @@ func parseDestination(text string) (d destination, err error) {
 
 	looksLikeOption := strings.HasPrefix(d.host, "-") || strings.HasPrefix(d.user, "-")
 	if d.host == "" || looksLikeOption || strings.ContainsAny(d.host, "[]/ \t\n") {
-		return d, errors.New("--ssh needs a host, such as root@192.0.2.10, root@192.0.2.10:2222 or admin@{address}")
+		return d, errors.New("--ssh requires a host, such as root@192.0.2.10, root@192.0.2.10:2222 or admin@{address}")
 	}
 	if number, err := strconv.ParseUint(d.port, 10, 16); hasPort && (err != nil || number == 0) {
-		return d, fmt.Errorf("--ssh has the port %.20q; give a number from 1 to 65535", d.port)
+		return d, fmt.Errorf("invalid port %.20q in --ssh; use a number from 1 to 65535", d.port)
 	}
 	return d, nil
 }

@@ -19,7 +19,7 @@ import (
 // farewellTime is how long an agent that has finished may need for the node's last answer.
 const farewellTime = 10 * time.Second
 
-var errOldOS = errors.New("the old host key answers, so the server has booted its old OS; change its boot order")
+var errOldOS = errors.New("the server presented its old SSH host key, so it booted the old OS; change the boot order")
 
 // awaitFirstBoot takes the place of the new OS's own report, which could not reach the node.
 func (t *takeover) awaitFirstBoot(ctx context.Context, h *sshHost, task types.Task) error {
@@ -33,7 +33,7 @@ func (t *takeover) awaitFirstBoot(ctx context.Context, h *sshHost, task types.Ta
 	}
 	login := cmp.Or(m.Login, &types.Login{})
 	if login.NoSSH {
-		t.say(h, "the new OS is written; not waiting for it to boot, because LPMOS sets up no SSH login in this image")
+		t.say(h, "the new OS is written; not waiting for it to boot because LPMOS does not configure SSH for this image")
 		h.link.awaitHangUp(ctx)
 		return report(types.FirstBootReport{Result: types.FirstBootSkipped})
 	}
@@ -47,13 +47,13 @@ func (t *takeover) awaitFirstBoot(ctx context.Context, h *sshHost, task types.Ta
 		return ctx.Err()
 	}
 	if err != nil {
-		err = fmt.Errorf("the new OS has not answered on %s within %s (%w); look at the server's console",
+		err = fmt.Errorf("the new OS did not respond on %s within %s (%w); check the server console",
 			path.address(), t.bootTimeout, err)
 		return errors.Join(err, report(types.FirstBootReport{Result: types.FirstBootTimeout}))
 	}
 	h.newHostKey = key
 	h.moved = path.address() != h.path.address()
-	t.say(h, "the new OS answers on its SSH port")
+	t.say(h, "the new OS is responding on its SSH port")
 	line := strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
 	return report(types.FirstBootReport{Result: types.FirstBootUp, HostKeys: []string{line}})
 }
@@ -113,7 +113,7 @@ func (h *sshHost) pathToNewOS(login *types.Login, plan *wire.Plan) sshPath {
 // hostKeyTrust says how far the new host key is verified.
 func (h *sshHost) hostKeyTrust() string {
 	if ssh.FingerprintSHA256(h.newHostKey) == h.oldHostKey {
-		return "the same key as the old OS had"
+		return "same key as the old OS"
 	}
-	return "not verified: read from the SSH port, as ssh-keyscan does; to be sure, compare it on the server's console"
+	return "not verified: read from the SSH port, like ssh-keyscan; verify the fingerprint on the server console"
 }

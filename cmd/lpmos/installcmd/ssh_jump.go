@@ -47,7 +47,7 @@ func (p sshPath) jumpArgs() ([]string, error) {
 	comma := strings.LastIndexByte(chain, ',')
 	last, err := parseDestination(chain[comma+1:])
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the ProxyJump %q of %s", chain, p.alias)
+		return nil, fmt.Errorf("invalid ProxyJump %q for %s", chain, p.alias)
 	}
 	if comma < 0 {
 		return last.sshArgs(), nil

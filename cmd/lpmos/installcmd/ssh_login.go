@@ -48,7 +48,7 @@ func (h *sshHost) showLogin(ctx context.Context, w io.Writer, name string, login
 		h.showRelayedLogin(ctx, w, name, cmp.Or(login, &types.Login{}))
 		return
 	}
-	later := "lpmos machine show " + name + " has it once the new OS is up"
+	later := "run lpmos machine show " + name + " after the new OS boots"
 	to := h.destination
 	line := later
 	var fingerprints []string

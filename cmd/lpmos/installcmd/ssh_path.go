@@ -26,7 +26,7 @@ type sshPath struct {
 func newSSHPath(to destination, options map[string]string, jumps *jumpHosts) (sshPath, error) {
 	p := sshPath{host: options["hostname"], port: cmp.Or(to.port, options["port"], "22"), alias: to.host, options: options}
 	if p.host == "" {
-		return p, fmt.Errorf("--relay needs OpenSSH's client and a valid configuration; check ssh -G %s", to.login())
+		return p, fmt.Errorf("--relay requires the OpenSSH client and a valid SSH configuration; check ssh -G %s", to.login())
 	}
 	if p.option("proxycommand") != "" && options["proxyusefdpass"] == "yes" {
 		return p, errors.New("--relay does not support ProxyUseFdpass; use ProxyJump or a plain ProxyCommand for this host")
@@ -62,11 +62,11 @@ func (p sshPath) expand(text string) (string, error) {
 			return out.String(), nil
 		}
 		if after == "" || values[after[0]] == "" {
-			return "", fmt.Errorf("the SSH proxy setting of %s has the unknown token %%%.1s", p.alias, after)
+			return "", fmt.Errorf("the SSH proxy setting for %s contains an unknown token: %%%.1s", p.alias, after)
 		}
 		value := values[after[0]]
 		if strings.ContainsAny(value, shellSyntax+" \t") || strings.HasPrefix(value, "-") {
-			return "", fmt.Errorf("%q is not safe to put into an SSH proxy command", value)
+			return "", fmt.Errorf("%q is not safe to use in an SSH proxy command", value)
 		}
 		out.WriteString(value)
 		text = after[1:]

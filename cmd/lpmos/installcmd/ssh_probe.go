@@ -124,9 +124,9 @@ type silenceError struct{ last error }
 
 func (e *silenceError) Error() string {
 	if e.last == nil {
-		return "no answer"
+		return "no response"
 	}
-	return "no answer: " + e.last.Error()
+	return "no response: " + e.last.Error()
 }
 
 // racingConn can be read only if it is the first of a probe to receive something.
@@ -162,7 +162,7 @@ func readHostKey(conn net.Conn) (ssh.PublicKey, error) {
 			ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256, ssh.KeyAlgoRSA},
 		HostKeyCallback: func(_ string, _ net.Addr, key ssh.PublicKey) error {
 			keys <- key
-			return errors.New("no login is wanted")
+			return errors.New("host key received; skipping login")
 		},
 	}
 	_, _, _, err := ssh.NewClientConn(conn, "", config)

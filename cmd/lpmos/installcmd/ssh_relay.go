@@ -27,9 +27,9 @@ const (
 )
 
 var (
-	errReplaced   = errors.New("another run of this command has taken over the install")
-	errNoAgent    = errors.New("an sshd answers in place of the agent")
-	errNeedsAgain = errors.New("the approval no longer holds")
+	errReplaced   = errors.New("another instance of this command took over the install")
+	errNoAgent    = errors.New("an SSH server responded instead of the agent")
+	errNeedsAgain = errors.New("the approval is no longer valid")
 )
 
 // relayFlags are --relay and what goes with it.
@@ -41,9 +41,9 @@ type relayFlags struct {
 
 func (r *relayFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&r.relay, "relay", false,
-		"with --ssh, relay the install through this command, for a server that cannot reach the node; implies --wait")
+		"with --ssh, relay the install through this computer if the server cannot reach the node; implies --wait")
 	cmd.Flags().DurationVar(&r.bootTimeout, "boot-timeout", 15*time.Minute,
-		"with --relay, how long to wait for the SSH port of the new OS")
+		"with --relay, how long to wait for SSH on the new OS")
 }
 
 func (r *relayFlags) check(cmd *cobra.Command) error {
@@ -51,9 +51,9 @@ func (r *relayFlags) check(cmd *cobra.Command) error {
 	r.relay = r.relay || r.standalone
 	switch {
 	case r.relay && !cmd.Flags().Changed("ssh"):
-		return &cli.UsageError{Err: errors.New("--relay needs --ssh, as in --ssh root@192.0.2.10 --relay")}
+		return &cli.UsageError{Err: errors.New("--relay requires --ssh, as in --ssh root@192.0.2.10 --relay")}
 	case !r.relay && cmd.Flags().Changed("boot-timeout"):
-		return &cli.UsageError{Err: errors.New("--boot-timeout needs --relay")}
+		return &cli.UsageError{Err: errors.New("--boot-timeout requires --relay")}
 	case r.bootTimeout <= 0:
 		return &cli.UsageError{Err: errors.New("--boot-timeout must be positive, such as 30m")}
 	}
@@ -86,8 +86,8 @@ func (t *takeover) checkPath(ctx context.Context, h *sshHost) error {
 	defer cancel()
 	key, err := h.path.hostKey(ctx)
 	if err != nil {
-		return fmt.Errorf("ssh reaches it, but the relay cannot reach %s the same way (%w); "+
-			"it needs plain TCP to the SSH port: direct, by ProxyJump or by ProxyCommand", h.path.address(), err)
+		return fmt.Errorf("ssh connected, but the relay cannot reach %s over the same path (%w); "+
+			"the relay requires a plain TCP connection to the SSH port, either direct or through ProxyJump or ProxyCommand", h.path.address(), err)
 	}
 	h.oldHostKey = ssh.FingerprintSHA256(key)
 	return nil
@@ -164,15 +164,15 @@ func whyStuck(task types.Task, link linkState, unchanged time.Duration) error {
 	case task.Status == wire.StatusNeedsReview:
 		return fmt.Errorf("%w: %s", errNeedsAgain, cmp.Or(task.Review, task.Problem))
 	case task.Status == wire.StatusFailed && task.Error != nil:
-		return errors.New("the install has failed: " + task.Error.Message)
+		return errors.New("the install failed: " + task.Error.Message)
 	case isAbandoned(task.Status):
-		return fmt.Errorf("its task is %s", task.Status)
+		return fmt.Errorf("the task status is %s", task.Status)
 	case task.Status == wire.StatusInterrupted && link.connected && unchanged > catchUpTime:
-		return errors.New("the agent has stopped writing")
+		return errors.New("the agent stopped writing the image")
 	case link.wasDown && link.sshdAnswers > 0, link.sshdAnswers >= shutdownAnswers:
 		return errNoAgent
 	case !link.connected && unchanged > arrivalTime:
-		return fmt.Errorf("the agent has not answered for %s", plain.Minutes(arrivalTime))
+		return fmt.Errorf("no response from the agent for %s", plain.Minutes(arrivalTime))
 	}
 	return nil
 }
@@ -188,7 +188,7 @@ func (t *takeover) outlook(ctx context.Context, h *sshHost, id string, cause err
 	task, taskErr := t.client.Task(ctx, id)
 	earlier, relayErr := t.unfinished(ctx, h)
 	if taskErr != nil || relayErr != nil {
-		return "the node cannot tell how far the install is. " + eitherOutlook
+		return "cannot get the install status from the node. " + eitherOutlook
 	}
 	written := !task.StartedAt.IsZero()
 	if earlier != nil {
@@ -199,17 +199,17 @@ func (t *takeover) outlook(ctx context.Context, h *sshHost, id string, cause err
 	}
 	_, _ = t.client.CancelTask(ctx, id) // otherwise the next run does
 	if written {
-		return "it has restarted, and its disk may be partly written. Run the same command again to start over"
+		return "the server rebooted, and its disk may be partially written. Run the same command again to start over"
 	}
-	return "it runs its old OS, and no disk was changed. Run the same command again to start over"
+	return "the server is running its old OS, and no disk was changed. Run the same command again to start over"
 }
 
-const eitherOutlook = "If writing has begun, the server waits in the agent; if not, it goes back to its untouched OS. " +
-	"In both cases, run the same command again"
+const eitherOutlook = "If writing already started, the server keeps running the agent. Otherwise, it reboots into its unchanged OS. " +
+	"In either case, run the same command again"
 
 func outlookOf(task types.Task, written bool) string {
-	const goesBack = "no disk was changed: the server goes back to its untouched OS by itself, by default after 5 minutes. "
-	const waits = "the old OS is partly overwritten: the server waits in the agent, so do not restart it. "
+	const goesBack = "no disk was changed. The server will reboot into its old OS automatically (after 5 minutes by default). "
+	const waits = "the old OS is partially overwritten, and the agent is still running. Do not reboot the server. "
 	needsReview := isAbandoned(task.Status) || task.Status == wire.StatusNeedsReview
 	// The node counts from its grant, but the agent from its first write.
 	progress := cmp.Or(task.Progress, &wire.Progress{})
@@ -217,16 +217,16 @@ func outlookOf(task types.Task, written bool) string {
 	isJustGranted := task.Status == wire.StatusInstalling && progress.Details.BytesWritten == 0 && !isPastDownload
 	switch {
 	case task.Status == wire.StatusCompleted:
-		return "the new OS is written. Run the same command again to wait for its SSH port"
+		return "the new OS is written. Run the same command again to wait for SSH"
 	case written && isJustGranted:
-		return "the agent had just been allowed to write. " + eitherOutlook
+		return "the agent may have just started writing. " + eitherOutlook
 	case written && needsReview:
-		return waits + "Run the same command again for a new review; you may change its settings"
+		return waits + "Run the same command again for a new review, with different settings if needed"
 	case written:
 		return waits + "Run the same command again to resume"
 	case !task.StartedAt.IsZero(): // an agent that has tried to write no longer leaves by itself
-		return "no disk was changed, but the server may wait in the agent. " +
-			"Restart it to get its old OS back, or run the same command again for a new review"
+		return "no disk was changed, but the server may still be running the agent. " +
+			"Reboot it to return to the old OS, or run the same command again for a new review"
 	case needsReview:
 		return goesBack + "Run the same command again for a new review"
 	}
@@ -300,5 +300,5 @@ func (t *takeover) report(b types.Batch, leftOut []types.BatchItem) error {
 	if onlyReviews {
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	}
-	return fmt.Errorf("the install of %s has not finished", strings.Join(failed, ", "))
+	return fmt.Errorf("the install did not finish on %s", strings.Join(failed, ", "))
 }

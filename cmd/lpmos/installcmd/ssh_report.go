@@ -85,9 +85,9 @@ func (t *takeover) offerHardwareReports(failure error) {
 		hasFailed := h.err != nil || len(t.given) == 1
 		switch {
 		case h.reportFile != "":
-			_, _ = fmt.Fprintf(w, "for a bug report, read and attach this anonymized hardware report:\n  %s\n", h.reportFile)
+			_, _ = fmt.Fprintf(w, "to report a bug, review and attach this anonymized hardware report:\n  %s\n", h.reportFile)
 		case wasReached && hasFailed && !errors.Is(h.err, errReplaced):
-			_, _ = fmt.Fprintf(w, "for a bug report, save an anonymized hardware report while the server runs any Linux:\n  %s\n",
+			_, _ = fmt.Fprintf(w, "to report a bug, save an anonymized hardware report while the server is running Linux:\n  %s\n",
 				t.lpmos("machine record --ssh "+cli.ShellQuoted(h.destination.String())))
 		}
 	}

@@ -99,7 +99,7 @@ func (t *takeover) resume(flags *reviewFlags) (done bool, err error) {
 			t.hosts[h.earlier.MachineID] = h
 		case !isUp(h):
 			others = append(others, types.BatchItem{MachineID: h.machine, Name: h.name, State: "left_out",
-				Reason: "this run only resumes unfinished installs; install it afterwards"})
+				Reason: "this run only resumes unfinished installs; install this machine afterward"})
 		}
 	}
 	for _, id := range batches {
@@ -151,7 +151,7 @@ func (t *takeover) sayWouldResume() (done bool, err error) {
 	return true, t.node.Print(t.cmd.OutOrStdout(), map[string]any{"unfinished": relays}, func(w io.Writer) {
 		for _, r := range relays {
 			cli.Row(w, fmt.Sprintf("dry run: %s has an unfinished install (task %s is %s); "+
-				"this would resume it, or else show a new review", r.Name, r.TaskID, r.Status))
+				"this would resume it or show a new review", r.Name, r.TaskID, r.Status))
 		}
 	})
 }
@@ -216,13 +216,13 @@ func (t *takeover) locate(ctx context.Context, h *sshHost, now runNote) (err err
 		}
 		return t.refuseOtherSettings(task, changed)
 	case earlier.TimedOut:
-		t.say(h, "an earlier wait for the new OS timed out. A rescue system would now be taken for it; "+
-			"to install from one, run this command once more afterwards")
+		t.say(h, "an earlier run timed out waiting for the new OS. If a rescue system is running, it will be mistaken for the new OS; "+
+			"to install from a rescue system, run this command again afterward")
 	case !isWritten:
-		t.say(h, "an earlier run has not finished; looking for its agent on "+h.path.address())
+		t.say(h, "an earlier run did not finish; looking for the agent on "+h.path.address())
 		relay, err = h.agentOrSSHD(ctx)
 		if errors.Is(err, tunnel.ErrSSH) {
-			t.say(h, "it runs an OS and not the agent; starting over with a new review")
+			t.say(h, "the server is running an OS instead of the agent; starting over with a new review")
 			return nil
 		}
 		if err != nil {
@@ -251,7 +251,7 @@ func (t *takeover) rejoin(ctx context.Context, h *sshHost, relay *tunnel.Relay, 
 		return t.awaitOldOS(ctx, h)
 	}
 	h.stage = stageIdle
-	t.say(h, fmt.Sprintf("the agent waits, and its last task has ended (%s); starting over with a new review", task.Status))
+	t.say(h, fmt.Sprintf("the agent is idle and its last task ended (%s); starting over with a new review", task.Status))
 	// The review needs the disks as they are now.
 	for time.Since(attached) < catchUpTime {
 		m, err := t.client.Machine(ctx, h.machine)
@@ -267,7 +267,7 @@ func (t *takeover) rejoin(ctx context.Context, h *sshHost, relay *tunnel.Relay, 
 
 // awaitOldOS waits while the node sends an agent that has written nothing back.
 func (t *takeover) awaitOldOS(ctx context.Context, h *sshHost) error {
-	t.say(h, "its last task has ended before any write; waiting for it to go back to its old OS")
+	t.say(h, "the last task ended before writing to disk; waiting for the server to reboot into its old OS")
 	h.link.update(func(s *linkState) { s.finishing = true })
 	select {
 	case <-h.link.done:
@@ -276,14 +276,14 @@ func (t *takeover) awaitOldOS(ctx context.Context, h *sshHost) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-time.After(arrivalTime):
-		return fmt.Errorf("%s has not gone back to its old OS; reset it, its disks are unchanged", h.name)
+		return fmt.Errorf("%s did not reboot into its old OS; reset the server (its disks are unchanged)", h.name)
 	}
 }
 
 func (t *takeover) refuseOtherSettings(task types.Task, changed []string) error {
-	err := fmt.Errorf("%s has an unfinished install of %s with different %s; this run has changed nothing",
+	err := fmt.Errorf("%s has an unfinished install of %s with different %s; nothing was changed",
 		task.MachineName, task.Image, strings.Join(changed, ", "))
-	return &cli.Hinted{Err: &cli.ConflictError{Err: err}, Hint: "to resume it, run the first command with the same files; " +
+	return &cli.Hinted{Err: &cli.ConflictError{Err: err}, Hint: "to resume, run the original command with the same files; " +
 		"to use the new settings, first run " + t.lpmos("task cancel "+task.ID)}
 }
 
@@ -320,7 +320,7 @@ func (h *sshHost) agentOrSSHD(ctx context.Context) (*tunnel.Relay, error) {
 			return relay, err
 		}
 		if pause(limited, sshdPause) != nil {
-			return nil, cmp.Or(ctx.Err(), fmt.Errorf("neither the agent nor an sshd has answered on %s within %s (%v); "+
+			return nil, cmp.Or(ctx.Err(), fmt.Errorf("no response from the agent or an SSH server on %s within %s (%v); "+
 				"check your connection, then the server's console", h.path.address(), plain.Minutes(arrivalTime), err))
 		}
 	}
@@ -342,7 +342,7 @@ func (t *takeover) cancelEarlier(ctx context.Context, h *sshHost, found wire.Inv
 		return err
 	}
 	removeNote(h.earlier.TaskID)
-	t.say(h, "cancelled task "+h.earlier.TaskID+" of an earlier run")
+	t.say(h, "canceled task "+h.earlier.TaskID+" from an earlier run")
 	return nil
 }
 
@@ -355,7 +355,7 @@ func (t *takeover) selectIdle() (idle types.Selection) {
 			continue
 		}
 		t.unread = append(t.unread, types.ReviewRow{MachineID: h.machine, Name: h.name,
-			Problem: "this run only repeats failed installs; install it afterwards"})
+			Problem: "this run only retries failed installs; install this machine afterward"})
 	}
 	return idle
 }

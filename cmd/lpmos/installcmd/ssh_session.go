@@ -48,7 +48,7 @@ type sshSession struct {
 }
 
 // errConnection means that it is unknown whether a request has been carried out.
-var errConnection = errors.New("the connection has ended")
+var errConnection = errors.New("connection closed")
 
 // dialSSH returns once the host has let the person in, with its architecture.
 func dialSSH(ctx context.Context, host destination, script string) (s *sshSession, arch string, err error) {
@@ -63,7 +63,7 @@ func dialSSH(ctx context.Context, host destination, script string) (s *sshSessio
 	s.in, err = ssh.StdinPipe()
 	if err := cmp.Or(err, ssh.Start()); err != nil {
 		stop()
-		return nil, "", fmt.Errorf("--ssh needs OpenSSH's client: %w", err)
+		return nil, "", fmt.Errorf("--ssh requires the OpenSSH client: %w", err)
 	}
 	go func() {
 		_ = ssh.Wait() // what it has printed says more
@@ -76,7 +76,7 @@ func dialSSH(ctx context.Context, host destination, script string) (s *sshSessio
 	arch = map[string]string{"Linux x86_64": "amd64", "Linux aarch64": "arm64"}[strings.TrimPrefix(system, systemLine)]
 	if arch == "" {
 		s.close()
-		return nil, "", cmp.Or(err, fmt.Errorf("it runs %.60q, and the agent needs Linux on x86_64 or aarch64", strings.TrimPrefix(system, systemLine)))
+		return nil, "", cmp.Or(err, fmt.Errorf("the server runs %.60q, but the agent requires Linux on x86_64 or aarch64", strings.TrimPrefix(system, systemLine)))
 	}
 	return s, arch, nil
 }
@@ -114,7 +114,7 @@ func (s *sshSession) ask(request []byte) (answer wire.TakeoverAnswer, line strin
 		}
 		if err := s.sendFile(request, answer.Fetch); err != nil {
 			s.close()
-			return answer, "", fmt.Errorf("%w; ssh said %q", err, strings.TrimSpace(string(s.stderr)))
+			return answer, "", fmt.Errorf("%w; ssh output: %q", err, strings.TrimSpace(string(s.stderr)))
 		}
 	}
 }

@@ -25,7 +25,7 @@ const (
 	nodeTime = time.Minute
 )
 
-var errMayBeShuttingDown = errors.New("the command has ended; if the shutdown had begun, the machine restarts into its old system")
+var errMayBeShuttingDown = errors.New("the command was interrupted; if the shutdown already started, the machine will reboot into its old OS")
 
 // start takes each machine of a batch over when its task allows it, and returns when all run the agent or have failed.
 // A task that cannot be started is cancelled, so that no approval is left for some later netboot.
@@ -79,7 +79,7 @@ func (t *takeover) awaitFailure(ctx context.Context, batch string) error {
 	for NextPoll(ctx) == nil {
 		b, err := t.client.Batch(ctx, batch)
 		if err == nil && b.Roll.Failure != "" {
-			return errors.New("the roll has stopped at " + b.Roll.Failure)
+			return errors.New("the rollout stopped at " + b.Roll.Failure)
 		}
 	}
 	return nil
@@ -91,7 +91,7 @@ func (t *takeover) shutDown(ctx, waiting context.Context, h *sshHost, task strin
 	sent, err := t.sendStart(ctx, waiting, h, task)
 	if sent && errors.Is(err, errConnection) && ctx.Err() == nil {
 		// The shutdown may have been quicker than the answer. If the host still lets us in, it has not begun.
-		t.say(h, "the connection has ended without an answer; trying again")
+		t.say(h, "the connection closed without a response; retrying")
 		if t.connect(ctx, h) == nil && t.lacksAgent(ctx, task) {
 			_, err = t.sendStart(ctx, waiting, h, task)
 		}
@@ -101,9 +101,9 @@ func (t *takeover) shutDown(ctx, waiting context.Context, h *sshHost, task strin
 	case isUnanswered && ctx.Err() != nil:
 		return errMayBeShuttingDown
 	case err != nil && !isUnanswered:
-		return fmt.Errorf("it was left running: %w", err)
+		return fmt.Errorf("the machine was left running: %w", err)
 	}
-	t.say(h, "waiting for its system to shut down, and for the agent")
+	t.say(h, "waiting for the OS to shut down and the agent to boot")
 	return nil
 }
 
@@ -134,7 +134,7 @@ func (t *takeover) awaitTurn(ctx context.Context, h *sshHost, task string) (requ
 		}
 		if step.Waits != said {
 			said = step.Waits
-			t.say(h, "keep this command running; it waits for "+said)
+			t.say(h, "keep this command running; waiting for "+said)
 		}
 		if NextPoll(ctx) != nil {
 			return nil, context.Cause(ctx)
@@ -149,8 +149,8 @@ func (t *takeover) awaitAgent(ctx context.Context, id string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("no agent has reported within %s, and no disk was changed. An agent that reaches no node restarts into the old system; "+
-		"if that does not answer, reset the machine", plain.Minutes(arrivalTime))
+	return fmt.Errorf("the agent did not connect within %s; no disk was changed. If the agent cannot reach a node, it reboots into the old OS. "+
+		"If the old OS does not respond, reset the machine", plain.Minutes(arrivalTime))
 }
 
 // explainVoidApproval says why, if the booted agent has found another machine than the one that was reviewed.
@@ -159,8 +159,8 @@ func (t *takeover) explainVoidApproval(ctx context.Context, h *sshHost, id strin
 	if err != nil || task.Status != wire.StatusNeedsReview {
 		return
 	}
-	t.say(h, "the approval no longer holds: "+cmp.Or(task.Review, task.Problem))
-	t.say(h, "its old OS is shut down, and no disk was changed; lpmos batch approve "+t.batch+" shows the new plan")
+	t.say(h, "the approval is no longer valid: "+cmp.Or(task.Review, task.Problem))
+	t.say(h, "the old OS is shut down, and no disk was changed; to review the new plan, run lpmos batch approve "+t.batch)
 }
 
 func (t *takeover) lacksAgent(ctx context.Context, id string) bool {
@@ -174,12 +174,12 @@ func (t *takeover) withdraw(ctx context.Context, id string) string {
 	defer cancel()
 	task, err := t.client.Task(ctx, id)
 	if err == nil && (!task.InAdvance || task.Status == wire.StatusCancelled) { // it may have netbooted meanwhile
-		return "its task is " + string(task.Status)
+		return "the task status is " + string(task.Status)
 	}
 	if _, err := t.client.CancelTask(ctx, id); err != nil {
-		return "its task may still be approved, so run " + t.lpmos("task cancel "+id)
+		return "the task may still be approved; cancel it with " + t.lpmos("task cancel "+id)
 	}
-	return "its task is cancelled"
+	return "the task was canceled"
 }
 
 // insist repeats a request while the node is away.

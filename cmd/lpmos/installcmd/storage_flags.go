@@ -26,12 +26,12 @@ const dataWords = "disks=RULE, count=N, raid=0|1|5|6|10, fs=ext4|xfs, and either
 
 func (s *storageFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.BoolVar(&s.mirror, "mirror", false, "put the system on two disks, either of which boots. --disk then picks the pair, by a rule or as SERIAL,SERIAL")
+	f.BoolVar(&s.mirror, "mirror", false, "mirror the OS across two bootable disks (RAID 1); select them with --disk, as a rule or SERIAL,SERIAL")
 	f.StringArrayVar(&s.data, "data", nil, "a `set` of data disks, such as 'raid=1 mount=/srv' or 'disks=hdd,>4TB mount=/data/{n}'; may be repeated.\n"+
-		"Without disks= or count=, it erases all disks that are left. With LVM: 'raid=10 volume=/var/lib/docker,size=200GB volume=/srv'.\n"+
-		"Its words are "+dataWords)
-	f.StringVar(&s.oldData, "old-data", "", "`keep or erase` the data disks of an earlier install (default: a reinstall keeps them, an install erases those that it takes)")
-	f.BoolVar(&s.keep, "keep-data", false, "the same as --old-data keep")
+		"Without disks= or count=, all remaining disks are erased and used. LVM example: 'raid=10 volume=/var/lib/docker,size=200GB volume=/srv'.\n"+
+		"Options: "+dataWords)
+	f.StringVar(&s.oldData, "old-data", "", "`keep or erase` data disks from a previous install (default: reinstall keeps them; install erases disks used by the new layout)")
+	f.BoolVar(&s.keep, "keep-data", false, "alias for --old-data keep")
 }
 
 // apply changes the settings whose flags were given.
@@ -55,13 +55,13 @@ func (s *storageFlags) chooseOldData(cmd *cobra.Command) (fleet.OldData, error) 
 	old := fleet.OldData(s.oldData)
 	switch {
 	case old != "" && old != fleet.KeepData && old != fleet.EraseData:
-		return "", &cli.UsageError{Err: fmt.Errorf("--old-data takes keep or erase, not %.40q", old)}
+		return "", &cli.UsageError{Err: fmt.Errorf("--old-data must be keep or erase, not %.40q", old)}
 	case !cmd.Flags().Changed("keep-data"):
 		return old, nil
 	case !s.keep:
-		return "", &cli.UsageError{Err: errors.New("--keep-data takes no value; --old-data erase is its opposite")}
+		return "", &cli.UsageError{Err: errors.New("--keep-data does not accept a value; to erase data disks, use --old-data erase")}
 	case old == fleet.EraseData:
-		return "", &cli.UsageError{Err: errors.New("--keep-data and --old-data erase contradict each other")}
+		return "", &cli.UsageError{Err: errors.New("--keep-data cannot be combined with --old-data erase")}
 	}
 	return fleet.KeepData, nil
 }
@@ -74,7 +74,7 @@ func (s *storageFlags) refuseClearing(cmd *cobra.Command) error {
 	case cmd.Flags().Changed("data") && !hasData:
 		return errEmptyFlag("data")
 	case cmd.Flags().Changed("old-data") && s.oldData == "":
-		return &cli.UsageError{Err: errors.New("--old-data takes keep or erase")}
+		return &cli.UsageError{Err: errors.New("--old-data must be keep or erase")}
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ var dataWord = regexp.MustCompile(`(?:[^\s"]|"(?:[^"\\]|\\.)*")+`)
 // parseData reads a set of data disks, as api.DataText writes it. The node checks that it makes sense.
 func parseData(text string) (d fleet.DataDisks, err error) {
 	if strings.Contains(dataWord.ReplaceAllString(text, ""), `"`) {
-		return d, errors.New("a quotation mark is missing")
+		return d, errors.New("missing closing quote")
 	}
 	seen := map[string]bool{}
 	for _, word := range dataWord.FindAllString(text, -1) {
@@ -94,7 +94,7 @@ func parseData(text string) (d fleet.DataDisks, err error) {
 			return d, err
 		}
 		if seen[key] && key != "volume" {
-			return d, fmt.Errorf("%s is given twice; each set of disks has a --data of its own", key)
+			return d, fmt.Errorf("%s is specified twice; use a separate --data for each set of disks", key)
 		}
 		seen[key] = true
 		if err := setDataWord(&d, key, value); err != nil {
@@ -103,9 +103,9 @@ func parseData(text string) (d fleet.DataDisks, err error) {
 	}
 	switch {
 	case seen["mount"] && seen["volume"]:
-		return d, errors.New("give either mount or volumes, as in 'volume=/var/lib/docker,size=200GB volume=/srv'")
+		return d, errors.New("mount= cannot be combined with volume=; for multiple mount points, use 'volume=/var/lib/docker,size=200GB volume=/srv'")
 	case !seen["mount"] && !seen["volume"]:
-		return d, errors.New("say where it is mounted, as in 'raid=1 mount=/srv'")
+		return d, errors.New("a mount point is required, as in 'raid=1 mount=/srv'")
 	}
 	return d, nil
 }
@@ -122,9 +122,9 @@ func cutDataWord(word string) (key, value string, err error) {
 	case "volumes":
 		key = "volume"
 	case "size":
-		return "", "", errors.New("a size belongs to a volume, as in volume=/srv,size=200GB; to choose disks by size, write disks=4TB or 'disks=>4TB'")
+		return "", "", errors.New("size applies only to a volume, as in volume=/srv,size=200GB; to select disks by size, use disks=4TB or 'disks=>4TB'")
 	default:
-		return "", "", fmt.Errorf("%.40q is not a word of data disks; there are %s. A rule has commas for spaces, as in 'disks=hdd,>4TB raid=1 mount=/srv'", key, dataWords)
+		return "", "", fmt.Errorf("unknown data disk option %.40q; valid options: %s. Separate the terms of a disk rule with commas, as in 'disks=hdd,>4TB raid=1 mount=/srv'", key, dataWords)
 	}
 	// A rule's own quotation marks, as in disks=model="PM 983", stay.
 	unquoted, err := strconv.Unquote(value)
@@ -132,7 +132,7 @@ func cutDataWord(word string) (key, value string, err error) {
 		value = unquoted
 	}
 	if value == "" {
-		return "", "", fmt.Errorf("%s needs a value: %[1]s=VALUE", key)
+		return "", "", fmt.Errorf("%s requires a value: %[1]s=VALUE", key)
 	}
 	return key, value, nil
 }
@@ -142,7 +142,7 @@ var runOnWord = regexp.MustCompile(`,(disks?|count|raid|fs|mount|volume)=`)
 
 func setDataWord(d *fleet.DataDisks, key, value string) (err error) {
 	if key != "volume" && runOnWord.MatchString(value) {
-		return errors.New("put spaces between the words, as in 'raid=1 mount=/srv'")
+		return errors.New("separate options with spaces, as in 'raid=1 mount=/srv'")
 	}
 	switch key {
 	case "disks":
@@ -154,12 +154,12 @@ func setDataWord(d *fleet.DataDisks, key, value string) (err error) {
 	case "raid":
 		d.RAID = wire.RAIDLevel("raid" + strings.TrimPrefix(value, "raid"))
 		if !slices.Contains([]wire.RAIDLevel{wire.RAID0, wire.RAID1, wire.RAID5, wire.RAID6, wire.RAID10}, d.RAID) {
-			return fmt.Errorf("raid is 0, 1, 5, 6 or 10, not %.40q; without it, the disks are used as they are", value)
+			return fmt.Errorf("raid must be 0, 1, 5, 6 or 10, not %.40q; omit it to use the disks without RAID", value)
 		}
 	case "count":
 		d.Count, err = strconv.Atoi(value)
 		if err != nil || d.Count < 1 {
-			return fmt.Errorf("count is a number of disks, as in count=2, not %.40q", value)
+			return fmt.Errorf("count must be a number of disks, as in count=2, not %.40q", value)
 		}
 	case "volume":
 		var volume fleet.DataVolume
@@ -171,14 +171,14 @@ func setDataWord(d *fleet.DataDisks, key, value string) (err error) {
 
 func parseFilesystem(text string) (string, error) {
 	if text != "ext4" && text != "xfs" {
-		return "", fmt.Errorf("fs is ext4 or xfs, not %.40q", text)
+		return "", fmt.Errorf("fs must be ext4 or xfs, not %.40q", text)
 	}
 	return text, nil
 }
 
 // parseVolume reads PATH,size=SIZE,fs=FS.
 func parseVolume(text string) (v fleet.DataVolume, err error) {
-	errForm := errors.New("write a volume as volume=/srv, and add ,size=200GB or ,size=30% or ,fs=xfs if needed")
+	errForm := errors.New("invalid volume: use the form volume=/srv, optionally followed by ,size=200GB or ,size=30% or ,fs=xfs")
 	parts := strings.Split(text, ",")
 	v.Mount = parts[0]
 	if !strings.HasPrefix(v.Mount, "/") || strings.ContainsAny(v.Mount, ":=") {

@@ -21,15 +21,14 @@ import (
 )
 
 func TaskCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "task", Short: "Show, approve or retry the install or erase of one machine",
-		Long: "A task is one install or erase on one machine. Its plan names the disks that are erased, and nothing " +
-			"is erased until somebody approves that plan. lpmos install creates and approves tasks in one step.\n\n" +
-			"Where a command asks for TASK, give the name of the machine, the task's " +
-			"id, or the beginning of that id.\n\n" +
-			"A machine stands for its open task. For show and retry, it stands for its latest task if none is open."}
-	cancel := taskVerb(node, "cancel", "Cancel a task; one that is running leaves its disks half written or half erased", (*client.Client).CancelTask)
+	cmd := &cobra.Command{Use: "task", Short: "Manage individual install and erase tasks",
+		Long: "A task is a single install or erase on one machine. Its plan lists the disks to erase, and nothing " +
+			"is erased until the plan is approved. lpmos install creates and approves tasks in one step.\n\n" +
+			"TASK is a machine name, a task ID or an ID prefix.\n\n" +
+			"A machine name selects that machine's open task. If no task is open, show and retry use the latest task."}
+	cancel := taskVerb(node, "cancel", "Cancel a task; a running task leaves disks partially written or erased", (*client.Client).CancelTask)
 	cancel.Example = `  lpmos task cancel web-14
-  # Cancel the tasks of a rack, provided that it has at most 40 machines
+  # Cancel a rack's tasks, skipping the prompt if at most 40 machines match
   lpmos task cancel --select rack=r7 --confirm 40`
 	cmd.AddCommand(taskList(node), taskShow(node), taskCreate(node), taskApprove(node), taskReject(node),
 		confirm.WithSelect(node, cancel, "cancel the tasks of %s"),
@@ -67,15 +66,15 @@ func taskList(node *cli.Node) *cobra.Command {
 				}
 			})
 		})}
-	cmd.Flags().StringVar(&f.Status, "status", "", "only tasks with this status")
-	cmd.Flags().StringVar(&f.RegionID, "region", "", "only tasks in this region")
-	cmd.Flags().StringVar(&f.MachineID, "machine", "", "only tasks for this machine (its id, name, MAC or serial)")
+	cmd.Flags().StringVar(&f.Status, "status", "", "filter by status")
+	cmd.Flags().StringVar(&f.RegionID, "region", "", "filter by region")
+	cmd.Flags().StringVar(&f.MachineID, "machine", "", "filter by machine (ID, name, MAC address or serial number)")
 	return cmd
 }
 
 func taskShow(node *cli.Node) *cobra.Command {
 	var whole bool
-	cmd := &cobra.Command{Use: "show TASK", Short: "Show one task with its plan and log", Args: cli.Exactly(1, cli.TaskArgument),
+	cmd := &cobra.Command{Use: "show TASK", Short: "Show a task with its plan and log", Args: cli.Exactly(1, cli.TaskArgument),
 		Example: `  lpmos task show web-14`,
 		RunE: node.WithTask(cli.OpenOrLatestTask, func(cmd *cobra.Command, c *client.Client, id string) error {
 			t, err := c.Task(cmd.Context(), id)
@@ -92,7 +91,7 @@ func taskShow(node *cli.Node) *cobra.Command {
 func sources(d wire.ProgressDetails) string {
 	var parts []string
 	if d.BytesFromNeighbours > 0 {
-		parts = append(parts, cli.Size(d.BytesFromNeighbours)+" from neighbours")
+		parts = append(parts, cli.Size(d.BytesFromNeighbours)+" from peers")
 	}
 	if d.BytesDownloaded > d.BytesFromNeighbours {
 		parts = append(parts, cli.Size(d.BytesDownloaded-d.BytesFromNeighbours)+" from a node")
@@ -133,7 +132,7 @@ func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 		cli.Row(w, "error", t.Error.Message)
 		cli.OptionalRows(w, "details", t.Error.Details)
 		if t.Error.Code == wire.CodeDiskError && !t.Error.Replace {
-			cli.Row(w, "what to do", "replace the disk or choose another one, then retry")
+			cli.Row(w, "next step", "replace the disk or choose another one, then retry")
 		}
 		showTrace(w, t)
 	}
@@ -144,7 +143,7 @@ func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 		cli.Row(w, "decided", fmt.Sprintf("by %s at %s %s", t.Approval.People(), cli.When(t.Approval.At), t.Approval.Notes))
 	}
 	if approval := t.FirstApproval; approval != nil {
-		cli.Row(w, "first approval", fmt.Sprintf("by %s at %s; a second person has to approve it too", approval.By, cli.When(approval.At)))
+		cli.Row(w, "first approval", fmt.Sprintf("by %s at %s; a second approval is required", approval.By, cli.When(approval.At)))
 	}
 	if t.Status == wire.StatusNeedsReview {
 		cli.Row(w, "REVIEW", t.Review)
@@ -157,7 +156,7 @@ func showTask(w io.Writer, t types.Task, wholeUserData bool) {
 	}
 	ShowStart(w, t.MachineName, t.Start)
 	if len(t.Actions) > 0 {
-		cli.Row(w, "you can", strings.Join(t.Actions, ", "))
+		cli.Row(w, "actions", strings.Join(t.Actions, ", "))
 	}
 	if t.Plan != nil {
 		_, _ = fmt.Fprintln(w)
@@ -174,22 +173,22 @@ func taskCreate(node *cli.Node) *cobra.Command {
 	var settings settingsFlags
 	var whole bool
 	net := fleet.NetworkConfig{}
-	cmd := &cobra.Command{Use: "create --machine MACHINE|--mac MAC --image NAME|--preset NAME", Short: "Request an install; it still has to be approved", Args: cobra.NoArgs,
-		Long: "Requests an install on one machine, which lpmos task approve then has to approve. lpmos install does both in one step, " +
-			"and for many machines.\n\n" +
+	cmd := &cobra.Command{Use: "create --machine MACHINE|--mac MAC --image NAME|--preset NAME", Short: "Create an install task for later approval", Args: cobra.NoArgs,
+		Long: "Creates an install task for one machine. Approve it with lpmos task approve. To do both in one step, " +
+			"or for multiple machines, use lpmos install.\n\n" +
 			diskRulesHelp + "\n\n" +
 			"User data may be compressed with gzip.",
 		Example: `  lpmos task create --machine web-01 --image debian-13 --ssh-keys team.pub
-  # For a machine that has not been seen yet, with the settings of a preset
+  # Use a preset for a machine that has not been discovered yet
   lpmos task create --mac 52:54:00:12:34:56 --preset web --hostname web-02
-  # Choose the disk by a rule
+  # Select the disk with a rule
   lpmos task create --machine db-1 --preset db --disk 'ssd <1TB not usb'`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
 			if req.TargetMAC == "" && req.MachineID == "" {
-				return &cli.UsageError{Err: errors.New("say which machine: --mac or --machine")}
+				return &cli.UsageError{Err: errors.New("specify a machine with --mac or --machine")}
 			}
 			if settings.given.Image == "" && req.Preset == "" {
-				return &cli.UsageError{Err: errors.New("say what to install: --image, for example --image debian-13, or --preset")}
+				return &cli.UsageError{Err: errors.New("specify --preset or --image, for example --image debian-13")}
 			}
 			if req.Preset != "" {
 				if err := settings.storage.refuseClearing(cmd); err != nil {
@@ -224,11 +223,11 @@ func taskCreate(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), t, func(w io.Writer) { showTask(w, t, whole) })
 		})}
 	f := cmd.Flags()
-	f.StringVar(&req.TargetMAC, "mac", "", "MAC address of the machine, which need not be known yet")
-	f.StringVar(&req.MachineID, "machine", "", "a known machine: its id, name, MAC or serial")
-	f.StringVar(&req.RegionID, "region", "", "region of the task (the machine's if not given)")
-	f.StringVar(&net.Hostname, "hostname", "", "host name of the installed system, with its domain if it has one")
-	f.StringVar(&req.Preset, "preset", "", "take the settings that are not given from this preset")
+	f.StringVar(&req.TargetMAC, "mac", "", "MAC address of a new or existing machine")
+	f.StringVar(&req.MachineID, "machine", "", "ID, name, MAC address or serial number of an existing machine")
+	f.StringVar(&req.RegionID, "region", "", "task region (default: the machine's region)")
+	f.StringVar(&net.Hostname, "hostname", "", "hostname or FQDN of the installed OS")
+	f.StringVar(&req.Preset, "preset", "", "preset to use for settings that are not specified")
 	restartFlag(cmd, &req.Restart)
 	confirm.ConfirmFlag(cmd, confirm.ShutDownMachines)
 	settings.add(cmd)
@@ -247,9 +246,9 @@ func taskApprove(node *cli.Node) *cobra.Command {
 	var a confirm.ApprovalFlags
 	var restart, whole bool
 	cmd := &cobra.Command{Use: "approve TASK", Short: "Approve a task's plan, which erases the disk",
-		Long: "Shows the plan and asks for the serial number of the disk to erase, or for its WWN or path if it has none. A script " +
-			"gives --yes instead, together with --expect-serial or --plan-hash.\n\n" +
-			"If a second person has to approve too, nothing is erased until they do, and the exit code is 6.",
+		Long: "Shows the plan and prompts for the serial number of the disk to erase (or its WWN or path if it has no serial number). In scripts, " +
+			"use --yes with --expect-serial or --plan-hash.\n\n" +
+			"If a second approval is required, the exit code is 6 and nothing is erased until another user approves.",
 		Example: `  # Read the plan, and type the serial number of the disk
   lpmos task approve web-14
   # In a script
@@ -278,7 +277,7 @@ func taskApprove(node *cli.Node) *cobra.Command {
 				showWaysPastCap(cmd.ErrOrStderr(), *s)
 			}
 			if !a.Yes && t.Copies != nil && t.Copies.Problem != "" {
-				_, _ = fmt.Fprintln(cli.Notes(cmd), "the install will wait, because", t.Copies.Problem)
+				_, _ = fmt.Fprintln(cli.Notes(cmd), "the install will be delayed:", t.Copies.Problem)
 			}
 			if t.Copies != nil && t.Copies.Wait != "" {
 				_, _ = fmt.Fprintln(cli.Notes(cmd), t.Copies.Wait)
@@ -345,7 +344,7 @@ func noPlan(t types.Task) error {
 
 func taskReject(node *cli.Node) *cobra.Command {
 	var notes string
-	cmd := &cobra.Command{Use: "reject TASK", Short: "Reject a task's plan; the machine boots its own disk", Args: cli.Exactly(1, cli.TaskArgument),
+	cmd := &cobra.Command{Use: "reject TASK", Short: "Reject a task's plan; the machine boots from its local disk", Args: cli.Exactly(1, cli.TaskArgument),
 		Example: `  lpmos task reject web-14 --note 'this is the wrong disk'`,
 		RunE: node.WithTask(cli.OpenTask, func(cmd *cobra.Command, c *client.Client, id string) error {
 			t, err := c.Decide(cmd.Context(), id, types.Decision{Notes: notes})
@@ -415,5 +414,5 @@ func showTrace(w io.Writer, t types.Task) {
 		cli.Row(w, label, line)
 		label = " "
 	}
-	cli.Row(w, "to report it", "run lpmos machine record "+t.MachineName+" before the machine restarts")
+	cli.Row(w, "bug report", "run lpmos machine record "+t.MachineName+" before the machine reboots")
 }

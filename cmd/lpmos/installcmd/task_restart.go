@@ -14,10 +14,10 @@ import (
 )
 
 func restartFlag(cmd *cobra.Command, restart *bool) {
-	cmd.Flags().BoolVar(restart, "restart", false, "power the machine on, or restart it if it is running. You approve first, going by the disks that it reported last")
+	cmd.Flags().BoolVar(restart, "restart", false, "power on the machine, or reboot it if it is running; you approve the plan first, based on the last reported disks")
 }
 
-const advanceNote = "nothing is erased unless the agent finds the disk as shown"
+const advanceNote = "the disk is erased only if it still matches this plan when the agent boots"
 
 // ShowStart says how a machine gets to netboot, and how old the report is that its plan rests on.
 func ShowStart(w io.Writer, machine string, s *types.Start) {
@@ -26,7 +26,7 @@ func ShowStart(w io.Writer, machine string, s *types.Start) {
 	}
 	cli.Row(w, "START", machine+" "+s.Text)
 	if s.InAdvance {
-		cli.Row(w, "in advance", "its disks were last seen at "+cli.When(s.ReportedAt)+"; "+advanceNote)
+		cli.Row(w, "in advance", "disks last reported at "+cli.When(s.ReportedAt)+"; "+advanceNote)
 	}
 	if s.Later != "" {
 		cli.Row(w, "LATER", laterNote(s))
@@ -37,24 +37,24 @@ func ShowStart(w io.Writer, machine string, s *types.Start) {
 func laterNote(s *types.Start) string {
 	switch {
 	case s == nil:
-		return "not running the agent; netboot it, then approve its plan"
+		return "not running the agent; PXE boot it, then approve its plan"
 	case s.Later == "":
-		return "not running the agent; netboot it, then approve its plan, or give --restart to approve it now"
+		return "not running the agent; PXE boot it and then approve its plan, or use --restart to approve now"
 	}
-	return "not running the agent, and " + s.Later + "; approve its plan once it has netbooted"
+	return "not running the agent, and " + s.Later + "; approve its plan after it PXE boots"
 }
 
 func taskRetry(node *cli.Node) *cobra.Command {
-	cmd := startingTask(node, cli.OpenOrLatestTask, "retry", "Try a task again that has failed or ended")
-	cmd.Long = "Opens a finished task again, which then needs a new approval. If the task is still open and its machine " +
-		"could not be started, the request to its BMC is repeated instead."
+	cmd := startingTask(node, cli.OpenOrLatestTask, "retry", "Retry a failed or finished task")
+	cmd.Long = "Reopens a finished task, which then requires a new approval. If the task is still open but the machine " +
+		"could not be booted, the BMC request is retried instead."
 	cmd.Example = `  lpmos task retry web-14
   lpmos task retry --select state=failed`
 	return cmd
 }
 
 func taskScan(node *cli.Node) *cobra.Command {
-	cmd := startingTask(node, cli.OpenTask, "scan", "Have a waiting task's machine report its hardware again")
+	cmd := startingTask(node, cli.OpenTask, "scan", "Rescan the machine's hardware for a pending task")
 	cmd.Example = `  # After a disk was replaced
   lpmos task scan web-14 --restart`
 	return cmd

@@ -116,7 +116,7 @@ func sentences(f *types.Frame) []string {
 		}
 	case types.FrameSighting:
 		if f.Hint != "" && f.Stall == "" { // a dropped request
-			return []string{fmt.Sprintf("%s %s; what to do: %s", f.MAC, f.Text, f.Hint)}
+			return []string{fmt.Sprintf("%s %s; next step: %s", f.MAC, f.Text, f.Hint)}
 		}
 		return []string{fmt.Sprintf("%s %s", f.MAC, f.Text)}
 	}

@@ -16,23 +16,23 @@ import (
 )
 
 func ExpectationCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "expectation", Aliases: []string{"expect"}, Short: "State what hardware machines should have",
-		Long: "An expectation says what hardware a group of machines should have, such as 256 GB of memory. A\n" +
-			"machine that falls short of it is not installed until somebody accepts that."}
+	cmd := &cobra.Command{Use: "expectation", Aliases: []string{"expect"}, Short: "Manage hardware requirements for machines",
+		Long: "An expectation defines the hardware that a group of machines must have, such as 256 GB of memory. A\n" +
+			"machine that does not meet it cannot be installed until you accept the mismatch."}
 	var e types.Expectation
 	set := &cobra.Command{Use: "set NAME CONDITION… --select FILTER", Short: "Add or replace an expectation",
-		Long: "Saves conditions that each of the selected machines has to meet. lpmos machine check names the\n" +
-			"machines that do not, and nothing is installed on them until you run lpmos machine resolve.\n\n" +
-			"Conditions are the terms of a filter. Quote those with <, > or * for the shell.\n\n" +
+		Long: "Saves conditions that every selected machine must meet. lpmos machine check lists the\n" +
+			"machines that fail. Installs on those machines are blocked until you run lpmos machine resolve.\n\n" +
+			"Conditions use the filter syntax. Quote conditions that contain <, > or *.\n\n" +
 			"  memory  memory=256G, dimms=16x16G\n" +
 			"  CPU     cores>=32\n" +
 			"  disks   disks=4, nvme=2x3.84T, ssd=2, hdd=0\n" +
-			"  cables  links=2x25G, speed>=10G, switch=leaf-*\n" +
+			"  links   links=2x25G, speed>=10G, switch=leaf-*\n" +
 			"  health  health:good",
 		Example: "  lpmos expectation set web nvme=2 memory=256G links=2x25G --select rack=r7",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if len(args) < 2 || strings.TrimSpace(e.Select) == "" {
-				return &cli.UsageError{Err: errors.New("give a name, conditions such as nvme=2 memory=256G, and --select with the machines; '*' selects all")}
+				return &cli.UsageError{Err: errors.New("specify a name, conditions such as nvme=2 memory=256G, and --select FILTER ('*' selects all machines)")}
 			}
 			e.Name, e.Expect = args[0], conditions(args[1:])
 			saved, err := c.PutExpectation(cmd.Context(), e)
@@ -40,15 +40,15 @@ func ExpectationCommand(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if saved.Machines == 0 {
-				_, _ = fmt.Fprintf(cli.Notes(cmd), "warning: no machine matches %q yet, so the expectation applies to none\n", saved.Select)
+				_, _ = fmt.Fprintf(cli.Notes(cmd), "warning: no machine matches %q, so the expectation has no effect yet\n", saved.Select)
 			}
 			return node.Print(cmd.OutOrStdout(), saved, func(w io.Writer) { showExpectations(w, []types.Expectation{saved}) })
 		})}
 	confirm.SelectFlag(set, &e.Select)
-	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an expectation", Args: cli.Exactly(1, "an expectation's name"),
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete an expectation", Args: cli.Exactly(1, "an expectation name"),
 		Example: "  lpmos expectation delete web",
 		RunE:    node.Act("deleted", (*client.Client).DeleteExpectation)}
-	cmd.AddCommand(set, cli.ListCommand(node, "List expectations, and the machines that do not meet them", (*client.Client).Expectations, showExpectations), remove)
+	cmd.AddCommand(set, cli.ListCommand(node, "List expectations and the machines that do not meet them", (*client.Client).Expectations, showExpectations), remove)
 	return cmd
 }
 
@@ -75,12 +75,12 @@ func showExpectations(w io.Writer, all []types.Expectation) {
 
 func machineAccept(node *cli.Node) *cobra.Command {
 	var cancel, missingDisks bool
-	cmd := &cobra.Command{Use: "accept MACHINE", Short: "Accept a machine whose hardware is bad or not as expected", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
-		Long: "Accepts a machine as it is. One that does not meet an expectation can then be installed, and a bad one no longer needs " +
-			"attention. Disk rules still pass over its bad disks.\n\n" +
-			"This covers only what is wrong now: a new fault or shortfall has to be accepted again.",
+	cmd := &cobra.Command{Use: "accept MACHINE", Short: "Accept a machine with failing or unexpected hardware", Args: cli.Exactly(1, "a machine ID, name, MAC address or serial number"),
+		Long: "Accepts a machine's current hardware. Unmet expectations no longer block installs, and failing hardware no longer needs " +
+			"attention. Disk rules still skip failing disks.\n\n" +
+			"Only current problems are accepted. Any new fault or mismatch must be accepted separately.",
 		Example: "  lpmos machine accept web-17\n" +
-			"  # Take that back\n" +
+			"  # Undo the acceptance\n" +
 			"  lpmos machine accept web-17 --cancel",
 		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			if cancel {
@@ -95,8 +95,8 @@ func machineAccept(node *cli.Node) *cobra.Command {
 			}
 			return acceptHardware(cmd, node, c, m)
 		})}
-	cmd.Flags().BoolVar(&cancel, "cancel", false, "take the acceptance back")
-	cmd.Flags().BoolVar(&missingDisks, "missing-disks", false, "instead, say that you know what has become of the disks that left it with data")
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "undo the acceptance")
+	cmd.Flags().BoolVar(&missingDisks, "missing-disks", false, "instead, confirm that disks removed without being erased are accounted for")
 	cmd.MarkFlagsMutuallyExclusive("cancel", "missing-disks")
 	return cmd
 }

@@ -16,12 +16,12 @@ func InventoryCommand(node *cli.Node) *cobra.Command {
 	var list bool
 	var host, filter string
 	cmd := &cobra.Command{Use: "inventory --list|--host NAME", Short: "Print machines as a dynamic inventory for Ansible", Args: cobra.NoArgs,
-		Long: "Answers as an Ansible inventory script. Save these lines in an executable file and pass it to ansible -i:\n\n" +
+		Long: "Acts as an Ansible inventory script. Save these lines in an executable file and pass it to ansible -i:\n\n" +
 			"  #!/bin/sh\n  exec lpmos inventory \"$@\"",
 		Example: "  lpmos inventory --list --select rack=r7",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if list == (host != "") {
-				return &cli.UsageError{Err: errors.New("give either --list or --host NAME")}
+				return &cli.UsageError{Err: errors.New("specify either --list or --host NAME")}
 			}
 			out, err := c.ExportMachines(cmd.Context(), client.ExportOptions{Format: "ansible", Select: filter})
 			if err != nil {
@@ -37,7 +37,7 @@ func InventoryCommand(node *cli.Node) *cobra.Command {
 				} `json:"_meta"`
 			}
 			if err := json.Unmarshal(out, &inventory); err != nil {
-				return fmt.Errorf("read the inventory from node %s: %w", c.Name(), err)
+				return fmt.Errorf("cannot read the inventory from node %s: %w", c.Name(), err)
 			}
 			vars, known := inventory.Meta.Hostvars[host]
 			if !known {

@@ -25,15 +25,15 @@ import (
 
 func MachineCommand(node *cli.Node) *cobra.Command {
 	cmd := &cobra.Command{Use: "machine", Short: "List and manage machines",
-		Long: "A machine is a server that a node has seen netboot, or that you have declared. Name one by its name,\n" +
-			"id, MAC or serial number. Many commands also take --select with a filter, which lpmos machine list\n" +
-			"--help explains.\n\n" +
-			"To put a system on a machine, use lpmos install. To empty its disks, use lpmos erase."}
-	show := &cobra.Command{Use: "show MACHINE", Short: "Show one machine: record, hardware, disks, network activity", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
+		Long: "A machine is a server that was discovered by PXE boot or that you declared. Specify a machine by name,\n" +
+			"ID, MAC address or serial number. Many commands also accept a filter with --select; see lpmos machine list\n" +
+			"--help for the syntax.\n\n" +
+			"To install an OS, use lpmos install. To wipe disks, use lpmos erase."}
+	show := &cobra.Command{Use: "show MACHINE", Short: "Show a machine's settings, hardware, disks and network activity", Args: cli.Exactly(1, "a machine ID, name, MAC address or serial number"),
 		Example: `  lpmos machine show web-01
-  # Find the machine that has a network card
+  # Find a machine by MAC address
   lpmos machine show 52:54:00:12:34:56
-  # Or a disk, by its serial number or WWN
+  # Find a machine by disk serial number or WWN
   lpmos machine show S4EVNX0R123456`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			id, err := machineOrOwnerOfDisk(cmd, c, args[0])
@@ -48,29 +48,29 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 			return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) { showMachine(w, m) })
 		})}
 	var accept bool
-	settle := &cobra.Command{Use: "settle MACHINE", Short: "Resolve an id conflict: they are two machines, or with --accept the same one", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
-		Long: "A machine has an id conflict when hardware reports some of its ids (MACs, serial number, UUID) but differs in others. " +
-			"lpmos machine show prints the question. This command answers that they are two machines or, with --accept, that it is " +
-			"the same machine with parts replaced.",
-		Example: `  # They are two machines
+	settle := &cobra.Command{Use: "settle MACHINE", Short: "Resolve an ID conflict as two machines, or as one with --accept", Args: cli.Exactly(1, "a machine ID, name, MAC address or serial number"),
+		Long: "An ID conflict occurs when reported hardware matches only some of a machine's identifiers (MAC addresses, serial number, UUID). " +
+			"See lpmos machine show for details. This command treats the hardware as a separate machine or, with --accept, as " +
+			"the same machine with replaced parts.",
+		Example: `  # Treat them as two separate machines
   lpmos machine settle web-01
-  # It is the same machine with a new mainboard
+  # Treat them as one machine after a motherboard replacement
   lpmos machine settle web-01 --accept`,
 		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			return settleAs(accept)(cmd, node, c, types.Machine{ID: id})
 		})}
-	settle.Flags().BoolVar(&accept, "accept", false, "it is the same machine with parts replaced: store its new ids")
-	protect := machineVerb(node, "protect", "Protect a machine: nothing can be installed or erased on it", "protected",
+	settle.Flags().BoolVar(&accept, "accept", false, "treat as the same machine with replaced parts, and save the new IDs")
+	protect := machineVerb(node, "protect", "Protect a machine from installs and erases", "protected",
 		func(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
 			return c.Protect(ctx, id, true)
 		})
 	unprotect := machineUnprotect(node)
-	release := machineVerb(node, "release", "Let a machine netboot again after it was held because its agent never reported", "released", releaseNetboot)
+	release := machineVerb(node, "release", "Allow a machine that is on hold to PXE boot again", "released", releaseNetboot)
 	protect.Example = `  lpmos machine protect db-1
   lpmos machine protect --select role=db`
 	unprotect.Example = "  lpmos machine unprotect db-1"
-	release.Long = "Lets a machine netboot again after it was held because its agent never reported. If a fast boot has hung on the machine, " +
-		"its model may have fast boots again.\n\nTo hand a machine back to its pool, use lpmos machine return."
+	release.Long = "Allows a machine to PXE boot again after it was put on hold because its agent never connected. If a fast boot hung on the machine, " +
+		"this re-enables fast boot for its model.\n\nTo return a machine to its pool, use lpmos machine return."
 	release.Example = "  lpmos machine release web-01"
 	cmd.AddCommand(machineList(node), show, machineBoot(node), powercmd.MachineConsole(node), settle, release, machineAddress(node),
 		machineAdd(node), machineSet(node), machineRename(node), machineLabel(node), machineImport(node), machineExport(node), machineKnownHosts(node),
@@ -83,18 +83,19 @@ func MachineCommand(node *cli.Node) *cobra.Command {
 
 func approvedText(install *types.ApprovedInstall) string {
 	if install.Until.IsZero() {
-		return "its erase has begun"
+		return "erase already started"
 	}
 	return "still approved until " + cli.When(install.Until)
 }
 
 func machineForget(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "forget MACHINE", Short: "Forget a machine that has no open task", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
-		Long: "Forgets a machine's record, addresses and BMC settings. Its disks are not touched: lpmos erase empties them. If " +
-			"the machine netboots again, it is listed as a new one.\n\n" +
-			"The command asks for a confirmation with --select, and on a terminal for a machine that is installed.",
+	return &cobra.Command{Use: "forget MACHINE", Short: "Remove a machine from the inventory", Args: cli.Exactly(1, "a machine ID, name, MAC address or serial number"),
+		Long: "Removes a machine's record, IP addresses and BMC settings. The machine must have no open task. " +
+			"Its disks are not changed; to wipe them, use lpmos erase. If " +
+			"the machine PXE boots again, it appears as a new machine.\n\n" +
+			"Confirmation is required with --select, and when you remove an installed machine from a terminal.",
 		Example: `  lpmos machine forget web-01
-  # Forget a whole rack, provided that it has 40 machines
+  # Remove a whole rack, skipping the prompt if exactly 40 machines match
   lpmos machine forget --select rack=r7 --confirm 40`,
 		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			shown := id
@@ -106,7 +107,7 @@ func machineForget(node *cli.Node) *cobra.Command {
 				shown = fmt.Sprintf("%s (%s)", strings.Map(cli.Harmless, m.Name), id)
 				isInstalled := m.Installed != nil || m.Phase == types.PhaseInstalled
 				if isInstalled && cli.IsTerminal(cmd.InOrStdin()) {
-					err = confirm.ConfirmCount(cmd, 1, "forget the installed machine "+shown+" with its addresses and BMC settings")
+					err = confirm.ConfirmCount(cmd, 1, "forget the installed machine "+shown+", including its IP addresses and BMC settings")
 				}
 				if err != nil {
 					return err
@@ -122,7 +123,7 @@ func machineForget(node *cli.Node) *cobra.Command {
 // machineVerb is a command that does one thing to one machine, named by its id or
 // its name.
 func machineVerb(node *cli.Node, verb, short, done string, do func(*client.Client, context.Context, string) (types.Machine, error)) *cobra.Command {
-	return &cobra.Command{Use: verb + " MACHINE", Short: short, Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
+	return &cobra.Command{Use: verb + " MACHINE", Short: short, Args: cli.Exactly(1, "a machine ID, name, MAC address or serial number"),
 		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := do(c, cmd.Context(), id)
 			if err != nil {
@@ -155,7 +156,7 @@ func showMachine(w io.Writer, m types.Machine) {
 	powercmd.ShowPower(w, m.Power)
 	cli.OptionalRows(w, "BMC", powercmd.IdentityText(m.Power))
 	if install := m.ApprovedInstall; install != nil {
-		cli.Row(w, "APPROVED", approvedText(install)+": its next network boot erases "+strings.Join(install.Disks, ", "))
+		cli.Row(w, "APPROVED", approvedText(install)+": the next network boot will erase "+strings.Join(install.Disks, ", "))
 	}
 	showRecord(w, m)
 	cli.Row(w, "serial", m.IDs.Serial)
@@ -177,7 +178,7 @@ func showMachine(w io.Writer, m types.Machine) {
 	}
 	showHistory(w, m)
 	if m.Protected {
-		cli.Row(w, "protected", "nothing can be installed on it")
+		cli.Row(w, "protected", "installs and erases are blocked")
 	}
 	if n := m.NextBoot; n != nil {
 		cli.Row(w, "next boot", fmt.Sprintf("profile %s, requested by %s, %s, until %s", n.Profile, n.By, n.Waits, cli.When(n.Expires)))
@@ -203,15 +204,15 @@ func showMachine(w io.Writer, m types.Machine) {
 		if i.Storage != nil && i.Storage.Planned.Mirror != nil {
 			on = "a mirror" // its disks may have been replaced since
 		}
-		cli.Row(w, "installed", fmt.Sprintf("%s on %s at %s, came up %s", i.Image, on, cli.When(i.At), cli.When(i.CameUp)))
+		cli.Row(w, "installed", fmt.Sprintf("%s on %s at %s, first boot %s", i.Image, on, cli.When(i.At), cli.When(i.CameUp)))
 	}
 	cli.OptionalRows(w, "fast boot", m.FastBootText)
 	if m.HungModel != "" {
-		cli.Row(w, "no fast boot", "one has hung on this machine, so no "+m.HungModel+" gets another; to try again: lpmos machine resolve "+m.Name+" fast-boot")
+		cli.Row(w, "no fast boot", "a fast boot hung on this machine, so it is disabled for all "+m.HungModel+" machines; to re-enable it, run lpmos machine resolve "+m.Name+" fast-boot")
 	}
 	confirm.ShowLayout(w, m.Layout)
 	if e := m.Erased; e != nil {
-		cli.Row(w, "erased", fmt.Sprintf("%s by method %s at %s, task %s", plain.Count(e.Disks, "disk"), e.Method, cli.When(e.At), e.TaskID))
+		cli.Row(w, "erased", fmt.Sprintf("%s (method %s) at %s, task %s", plain.Count(e.Disks, "disk"), e.Method, cli.When(e.At), e.TaskID))
 		showErasedDisks(w, m.ErasedDisks)
 	}
 	if m.Login != nil {
@@ -250,7 +251,7 @@ func showMachine(w io.Writer, m types.Machine) {
 			cli.Row(w, label, fmt.Sprintf("%s %s, %s, serial %s%s, %s", d.Name, d.Model, cli.Size(d.SizeBytes), d.Serial, confirm.WWN(d.WWN), strings.Join(confirm.Contents(d.Contents, role), "; ")))
 		}
 		for _, d := range inv.WithoutDriver() {
-			cli.Row(w, "NO DRIVER", d.Name()+": the agent does not see what is attached to it")
+			cli.Row(w, "NO DRIVER", d.Name()+": the agent cannot detect attached devices")
 		}
 	}
 	showCheckup(w, m.Checkup)

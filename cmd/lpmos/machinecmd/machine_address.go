@@ -17,21 +17,22 @@ import (
 func machineAddress(node *cli.Node) *cobra.Command {
 	var clear bool
 	var mac string
-	cmd := &cobra.Command{Use: "address MACHINE [ADDRESS|--clear]", Short: "Give each NIC of a machine a fixed address of its own",
-		Long: "Assigns a known machine a fixed address. Every node hands it out from the machine's next request on. For a machine with one address, use lpmos machine set --address, and for a bond also --bond-macs.\n\n" +
-			"The address must be in a network where nodes lease addresses. It must lie outside the range for new machines, unless the " +
-			"machine has it already. After --clear, the machine gets an address from that range again.",
-		Example: `  # Show its addresses
+	cmd := &cobra.Command{Use: "address MACHINE [ADDRESS|--clear]", Short: "Manage DHCP reservations for a machine's individual NICs",
+		Long: "Reserves an IP address for an existing machine. All nodes serve the address starting with the machine's next DHCP request. " +
+			"If the machine has only one address, use lpmos machine set --address instead, adding --bond-macs for a bond.\n\n" +
+			"The address must be on a network where LPMOS serves DHCP leases. It must be outside the DHCP range, unless the " +
+			"machine already has that address. After --clear, the machine gets an address from the DHCP range again.",
+		Example: `  # Show a machine's IP addresses
   lpmos machine address web-01
-  # Assign one, and take it away again
+  # Add a reservation, then remove it
   lpmos machine address web-01 10.0.1.51 --mac 52:54:00:12:34:57
   lpmos machine address web-01 --clear`,
 		Args: func(_ *cobra.Command, args []string) error {
 			switch {
 			case len(args) == 0 || len(args) > 2:
-				return &cli.UsageError{Err: errors.New("give a machine's id, name or MAC, and optionally an address")}
+				return &cli.UsageError{Err: errors.New("specify a machine ID, name or MAC address, and optionally an IP address")}
 			case len(args) == 2 && clear:
-				return &cli.UsageError{Err: errors.New("give an address or --clear, not both")}
+				return &cli.UsageError{Err: errors.New("specify an IP address or --clear, not both")}
 			}
 			return nil
 		},
@@ -63,8 +64,8 @@ func machineAddress(node *cli.Node) *cobra.Command {
 			})
 		})}
 	f := cmd.Flags()
-	f.BoolVar(&clear, "clear", false, "remove the assigned address")
-	f.StringVar(&mac, "mac", "", "the NIC (default: the one it boots from); with --clear, only this NIC")
+	f.BoolVar(&clear, "clear", false, "remove the reservation")
+	f.StringVar(&mac, "mac", "", "MAC address of the NIC (default: the boot NIC); with --clear, clear only this NIC")
 	return cmd
 }
 

@@ -23,18 +23,18 @@ func machineBoot(node *cli.Node) *cobra.Command {
 	var a confirm.ApprovalFlags
 	var cancel, everyTime bool
 	var filter string
-	cmd := &cobra.Command{Use: "boot MACHINE|--select FILTER PROFILE", Short: "Boot a machine into a boot profile, at its next netboot or every time",
-		Long: "Boots a machine into a boot profile once, at its next netboot. The request ends after an hour.\n\n" +
-			"If the profile can erase a disk, the command shows the plan and asks for the serial number of that disk, and the request " +
-			"ends when the approval expires. A script gives --yes instead, together with --expect-serial or --plan-hash. With " +
-			"--select, only boot profiles that erase nothing are allowed.\n\n" +
-			"With --every-time, the machine boots the profile at every netboot, in place of its disk. That lasts until you give " +
-			"--every-time --cancel or install the machine. The profile must erase nothing.",
-		Example: `  # Restart a machine into a rescue system
+	cmd := &cobra.Command{Use: "boot MACHINE|--select FILTER PROFILE", Short: "Boot a machine into a boot profile, once or every time",
+		Long: "Boots a machine into a boot profile once, on its next network boot. The request expires after an hour.\n\n" +
+			"If the profile can erase a disk, the command shows the plan and prompts for the disk serial number. The request " +
+			"then expires with the approval. In scripts, use --yes with --expect-serial or --plan-hash. With " +
+			"--select, only boot profiles that do not erase disks are allowed.\n\n" +
+			"With --every-time, the machine boots the profile instead of its local disk on every network boot, until you use " +
+			"--every-time --cancel or install the machine. The profile must not erase disks.",
+		Example: `  # Reboot a machine into a rescue shell
   lpmos machine boot web-01 rescue --restart
-  # Take the request back
+  # Cancel the request
   lpmos machine boot web-01 --cancel
-  # Run a whole rack from memory
+  # Run a whole rack diskless
   lpmos machine boot --select rack=r7 live --every-time`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if everyTime { // --select with --cancel takes none
@@ -45,13 +45,13 @@ func machineBoot(node *cli.Node) *cobra.Command {
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if everyTime {
 				if req.Restart || req.Disk != "" || len(req.AlsoDisks) > 0 || a != (confirm.ApprovalFlags{}) {
-					return &cli.UsageError{Err: errors.New("--every-time erases and restarts nothing, and takes no flags except --select and --cancel")}
+					return &cli.UsageError{Err: errors.New("--every-time does not erase or reboot machines, and can be combined only with --select and --cancel")}
 				}
 				return bootEveryTime(cmd, c, node, args, filter, cancel)
 			}
 			if cmd.Flags().Changed("select") {
 				if cancel || req.Disk != "" || len(req.AlsoDisks) > 0 || a != (confirm.ApprovalFlags{}) {
-					return &cli.UsageError{Err: errors.New("--select takes a boot profile and no other flags except --restart and --confirm")}
+					return &cli.UsageError{Err: errors.New("--select requires a boot profile and can be combined only with --restart and --confirm")}
 				}
 				sel, err := cli.Selection(args[:len(args)-1], filter)
 				if err != nil {
@@ -60,10 +60,10 @@ func machineBoot(node *cli.Node) *cobra.Command {
 				return confirm.ActOnMachines(node, cmd, c, types.MachinesAction{Selection: sel, Action: "boot", Profile: args[len(args)-1], Restart: req.Restart})
 			}
 			if cancel && a.ShowOnly && !cmd.Flags().Changed("plan") { // releases have ignored --plan here
-				return &cli.UsageError{Err: errors.New("--cancel has no dry run; nothing was changed")}
+				return &cli.UsageError{Err: errors.New("--cancel does not support --dry-run; nothing was changed")}
 			}
 			if cancel != (len(args) == 1) {
-				return &cli.UsageError{Err: errors.New("give a machine and a boot profile (lpmos profile list), or a machine and --cancel")}
+				return &cli.UsageError{Err: errors.New("specify a machine, followed by either --cancel or a boot profile (see lpmos profile list)")}
 			}
 			id, err := cli.MachineID(cmd.Context(), c, args[0])
 			if err != nil {
@@ -92,7 +92,7 @@ func machineBoot(node *cli.Node) *cobra.Command {
 				node.OfferCommand(cmd, confirm.Confirmation(p.PlanHash, bootChange(p.Start, req.Restart))...)
 				return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) {
 					if p.Plan == nil {
-						cli.Row(w, p.Profile.Name, "erases nothing")
+						cli.Row(w, p.Profile.Name, "does not erase any disks")
 						return
 					}
 					confirm.ShowPlan(w, p.Plan, p.PlanDisks, p.PlanHash)
@@ -133,11 +133,11 @@ func machineBoot(node *cli.Node) *cobra.Command {
 			return err
 		})}
 	f := cmd.Flags()
-	f.BoolVar(&cancel, "cancel", false, "cancel the one-time boot or, with --every-time, end that")
-	f.BoolVar(&everyTime, "every-time", false, "boot the profile at every netboot, for a machine that runs from memory")
-	f.StringVar(&req.Disk, "disk", "", "serial number, WWN or path of the disk that may be erased (chosen as for an install if not given)")
-	f.StringArrayVar(&req.AlsoDisks, "also-disk", nil, "a further `disk` that may be erased, for a boot profile that takes several; can be repeated")
-	f.BoolVar(&req.Restart, "restart", false, "restart the machine if it is running, and approve a plan from its last report")
+	f.BoolVar(&cancel, "cancel", false, "cancel the one-time boot or, with --every-time, the persistent boot profile")
+	f.BoolVar(&everyTime, "every-time", false, "boot the profile on every network boot, for diskless machines")
+	f.StringVar(&req.Disk, "disk", "", "serial number, WWN or path of the disk that the profile may erase (default: the disk an install would use)")
+	f.StringArrayVar(&req.AlsoDisks, "also-disk", nil, "additional `disk` that a multi-disk boot profile may erase; may be repeated")
+	f.BoolVar(&req.Restart, "restart", false, "reboot the machine if it is running; any plan is based on its last hardware report")
 	confirm.SelectFlag(cmd, &filter)
 	a.Add(cmd)
 	return cmd
@@ -158,6 +158,6 @@ func showBootStart(w io.Writer, machine string, s *types.Start, restart bool) {
 	case restart || s.How == types.StartPowerOn:
 		installcmd.ShowStart(w, machine, s)
 	case s.How == types.StartRestart:
-		cli.Row(w, "START", machine+" is not restarted unless --restart is given; it is powered on if it is off")
+		cli.Row(w, "START", machine+" will be powered on if it is off; to reboot it if it is running, use --restart")
 	}
 }

@@ -41,11 +41,11 @@ func machineOrOwnerOfDisk(cmd *cobra.Command, c *client.Client, word string) (st
 			return "", noMachine
 		}
 		last := was.Places[0]
-		cli.Row(cmd.ErrOrStderr(), "disk "+word+" is in no machine; it was last in "+last.Name+", which reported without it at "+cli.When(last.At))
+		cli.Row(cmd.ErrOrStderr(), "disk "+word+" is not in any machine; it was last seen in "+last.Name+" and was found missing at "+cli.When(last.At))
 		return last.MachineID, nil
 	case 1:
 		return owners[0].ID, nil
 	}
-	return "", &cli.ConflictError{Err: fmt.Errorf("%d machines have reported disk %s: name one of them (%s)",
+	return "", &cli.ConflictError{Err: fmt.Errorf("%d machines reported disk %s; specify one of them (%s)",
 		len(owners), word, strings.Join(MachineHandles(owners, all), ", "))}
 }

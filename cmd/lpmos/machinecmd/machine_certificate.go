@@ -24,24 +24,24 @@ import (
 func machineCertificate(node *cli.Node) *cobra.Command {
 	var number uint64
 	var output string
-	cmd := &cobra.Command{Use: "certificate MACHINE|--number N", Short: "Get the signed certificate of a machine's erase, to print or as JSON",
-		Long: "Writes the certificate of a machine's latest erase as a page to print, or with --json as JSON. At a terminal, the page " +
+	cmd := &cobra.Command{Use: "certificate MACHINE|--number N", Short: "Get a machine's signed erase certificate as HTML or JSON",
+		Long: "Outputs a machine's latest erase certificate as printable HTML, or as JSON with --json. In a terminal, the HTML file " +
 			"is saved in the current directory.\n\n" +
-			"Name the machine by its name, id, MAC, serial number or asset tag, or by the serial number of a disk. Machines that were " +
-			"forgotten are found too.\n\n" +
+			"Specify the machine by name, ID, MAC address, serial number, asset tag or disk serial number. This also works for machines " +
+			"that were removed from the inventory.\n\n" +
 			"For TLS certificates, see lpmos node certificates and lpmos machine bmc --trust-certificates.",
 		Example: "  lpmos machine certificate web-1 --output web-1.html\n  lpmos machine certificate S4EVNX0M --json > web-1.json",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("number") {
 				return cli.Exactly(0, "a machine or --number, not both")(cmd, args)
 			}
-			return cli.Exactly(1, "one machine's name, id or serial, or a disk's serial; lpmos machine certificate export saves many")(cmd, args)
+			return cli.Exactly(1, "one machine (name, ID or serial number) or a disk serial number; for multiple certificates, use lpmos machine certificate export")(cmd, args)
 		},
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			extension := strings.ToLower(filepath.Ext(output))
 			if extension == ".pdf" {
-				return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("a certificate is a page in HTML or a JSON file, not a PDF")},
-					Hint: "save it as .html and print that from a browser; keep the file, since only it is signed"}
+				return &cli.Hinted{Err: &cli.UsageError{Err: errors.New("PDF is not supported; certificates are available as HTML or JSON")},
+					Hint: "save the certificate as .html and print it from a browser; keep the HTML file, because the printout is not signed"}
 			}
 			if len(args) == 1 {
 				newest, err := newestCertificate(cmd, c, args[0])
@@ -62,8 +62,8 @@ func machineCertificate(node *cli.Node) *cobra.Command {
 			warnings := warnOfCaveats(cmd, summary)
 			return deliverCertificate(node, cmd, file, output, warnings)
 		})}
-	cmd.Flags().Uint64Var(&number, "number", 0, "the certificate with this `number`, as lpmos machine certificate list shows it")
-	cmd.Flags().StringVarP(&output, "output", "o", "", "write it to this `file`, as JSON if the name ends in .json")
+	cmd.Flags().Uint64Var(&number, "number", 0, "certificate `number`, from lpmos machine certificate list")
+	cmd.Flags().StringVarP(&output, "output", "o", "", "output `file`; a .json extension selects JSON")
 	cmd.AddCommand(certificateList(node), certificateExport(node), certificateVerify(node))
 	return cmd
 }
@@ -72,24 +72,24 @@ func machineCertificate(node *cli.Node) *cobra.Command {
 func newestCertificate(cmd *cobra.Command, c *client.Client, word string) (types.CertificateSummary, error) {
 	var none types.CertificateSummary
 	if strings.TrimSpace(word) == "" {
-		return none, &cli.UsageError{Err: errors.New("the machine's name is empty")}
+		return none, &cli.UsageError{Err: errors.New("the machine name is empty")}
 	}
 	list, err := findCertificates(cmd.Context(), c, word)
 	if err != nil {
 		return none, err
 	}
 	if len(list.Certificates) == 0 {
-		hint := "one is issued when an erase ends; lpmos machine certificate list shows all"
-		return none, &cli.Hinted{Err: cli.NotFound("there is no certificate for %q%s", word, droppedCertificates(list)), Hint: hint}
+		hint := "certificates are issued when an erase finishes; to see them all, run lpmos machine certificate list"
+		return none, &cli.Hinted{Err: cli.NotFound("no certificate found for %q%s", word, droppedCertificates(list)), Hint: hint}
 	}
 	newest := list.Certificates[0]
 	switch {
 	case list.Ambiguous:
-		return none, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%q has stood for more than one machine", word)},
-			Hint: "give the machine's serial, or find the certificate with lpmos machine certificate list and give its --number"}
+		return none, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%q matches certificates from more than one machine", word)},
+			Hint: "specify the machine's serial number, or use --number with a number from lpmos machine certificate list"}
 	case newest.Result == fleet.ResultNone:
 		return none, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("machine %s has no certificate for its last erase: no disk was erased", newest.Machine.Name)},
-			Hint: fmt.Sprintf("lpmos machine certificate --number %d gives the record of what happened to each disk", newest.Number)}
+			Hint: fmt.Sprintf("to see the result for each disk, run lpmos machine certificate --number %d", newest.Number)}
 	}
 	return newest, nil
 }
@@ -115,14 +115,14 @@ func droppedCertificates(list types.CertificateList) string {
 	if list.Dropped == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (%d were dropped, since the cluster keeps %d)", list.Dropped, list.Limit)
+	return fmt.Sprintf(" (%d discarded because the cluster keeps at most %d certificates)", list.Dropped, list.Limit)
 }
 
 // deliverCertificate writes the file where it was asked for, and says what it holds.
 func deliverCertificate(n *cli.Node, cmd *cobra.Command, file []byte, path string, warnings []string) error {
 	read, err := certificate.Read(file)
 	if err != nil {
-		return fmt.Errorf("read the node's answer: %w", err)
+		return fmt.Errorf("cannot read the node's response: %w", err)
 	}
 	e := &read.File.Certificate
 	if path == "" && !n.JSON && cli.IsTerminal(cmd.OutOrStdout()) {
@@ -152,10 +152,10 @@ func saveCertificate(path string, file []byte) error {
 		if bytes.Equal(there, file) {
 			return nil
 		}
-		return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists and holds something else", path)}, Hint: "give another name, or move it away"}
+		return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s already exists with different contents", path)}, Hint: "use a different filename, or move the existing file"}
 	}
 	if err != nil {
-		return fmt.Errorf("save the certificate: %w", err)
+		return fmt.Errorf("cannot save the certificate: %w", err)
 	}
 	_, err = f.Write(file)
 	return errors.Join(err, f.Sync(), f.Close())
@@ -177,14 +177,14 @@ func showCertificate(w io.Writer, e *fleet.EraseCertificate) {
 }
 
 func certificateList(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "list [MACHINE|DISK|BATCH]", Short: "List the certificates of erases, newest first", Args: cobra.MaximumNArgs(1),
+	return &cobra.Command{Use: "list [MACHINE|DISK|BATCH]", Short: "List erase certificates, newest first", Args: cobra.MaximumNArgs(1),
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			list, err := findCertificates(cmd.Context(), c, strings.Join(args, ""))
 			if err != nil {
 				return err
 			}
 			if list.Dropped > 0 {
-				_, _ = fmt.Fprintf(cli.Notes(cmd), "warning: the list is not complete%s\n", droppedCertificates(list))
+				_, _ = fmt.Fprintf(cli.Notes(cmd), "warning: the list is incomplete%s\n", droppedCertificates(list))
 			}
 			return node.Print(cmd.OutOrStdout(), list.Certificates, func(w io.Writer) {
 				cli.Header(w, "NUMBER", "ENDED", "MACHINE", "SERIAL", "METHOD", "RESULT", "DISKS", "SINCE THEN")
@@ -230,9 +230,9 @@ func warnOfCaveats(cmd *cobra.Command, all ...types.CertificateSummary) []string
 }
 
 func certificateExport(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "export DIR [MACHINE|DISK|BATCH]", Short: "Save certificates in a directory, each as a page and as JSON", Args: cobra.RangeArgs(1, 2),
+	return &cobra.Command{Use: "export DIR [MACHINE|DISK|BATCH]", Short: "Export erase certificates to a directory as HTML and JSON", Args: cobra.RangeArgs(1, 2),
 		Example: `  lpmos machine certificate export certificates
-  # Only those of one machine
+  # Export the certificates for one machine
   lpmos machine certificate export certificates web-01`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			dir, word := args[0], strings.Join(args[1:], "")
@@ -241,10 +241,10 @@ func certificateExport(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if word != "" && len(list.Certificates) == 0 {
-				return cli.NotFound("there is no certificate for %q%s", word, droppedCertificates(list))
+				return cli.NotFound("no certificate found for %q%s", word, droppedCertificates(list))
 			}
 			if err := os.MkdirAll(dir, 0o755); err != nil {
-				return fmt.Errorf("export certificates: %w", err)
+				return fmt.Errorf("cannot export certificates: %w", err)
 			}
 			warnings := warnOfCaveats(cmd, list.Certificates...)
 			for _, e := range list.Certificates {

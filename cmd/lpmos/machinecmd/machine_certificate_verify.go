@@ -23,7 +23,7 @@ import (
 // maxCertificateFile is far more than a machine with the most disks needs.
 const maxCertificateFile = 16 << 20
 
-const fingerprintHint = "ask the cluster's owner for what lpmos node authority prints, and give it with --authority or LPMOS_AUTHORITY"
+const fingerprintHint = "ask the cluster owner for the CA fingerprint (lpmos node authority), and pass it with --authority or LPMOS_AUTHORITY"
 
 // verifiedCertificate is a file whose signature holds.
 type verifiedCertificate struct {
@@ -34,10 +34,10 @@ type verifiedCertificate struct {
 
 func certificateVerify(node *cli.Node) *cobra.Command {
 	var authorityFlag, audit string
-	cmd := &cobra.Command{Use: "verify FILE", Short: "Check a certificate's signature, without any node", Args: cli.Exactly(1, "one certificate, as a page or as JSON"),
-		Long: "Checks that no byte of the file was changed, and that it was signed by the cluster that --authority or LPMOS_AUTHORITY " +
-			"names. One of the two is required, because anybody can start a cluster and sign with it.\n\n" +
-			"A genuine certificate may still say that data remains, so read its result.",
+	cmd := &cobra.Command{Use: "verify FILE", Short: "Verify an erase certificate's signature offline", Args: cli.Exactly(1, "one certificate file (HTML or JSON)"),
+		Long: "Verifies that the file is unmodified and was signed by the expected cluster. You must specify the cluster CA with " +
+			"--authority or LPMOS_AUTHORITY, because anyone can create a cluster and sign certificates.\n\n" +
+			"A valid certificate can still report that data remains, so check the erase result too.",
 		Example: "  lpmos machine certificate verify web-1.html --authority 3f9c…\n  lpmos machine certificate verify web-1.json --authority lpmos-ca.pem --audit audit.ndjson",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			expected, err := cli.ReadAuthority(authorityFlag)
@@ -46,18 +46,18 @@ func certificateVerify(node *cli.Node) *cobra.Command {
 			}
 			file, err := readCertificateFile(args[0])
 			if err != nil {
-				return fmt.Errorf("read the certificate: %w", err)
+				return fmt.Errorf("cannot read the certificate: %w", err)
 			}
 			v, err := verifyCertificate(file)
 			if err != nil {
 				return refuseCertificate(args[0], file, err)
 			}
-			signed := fmt.Sprintf("it was signed by cluster %s (fingerprint %s) and is unchanged", v.Cluster, v.Authority)
+			signed := fmt.Sprintf("it was signed by cluster %s (fingerprint %s) and is unmodified", v.Cluster, v.Authority)
 			if expected == "" {
-				return &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s is not verified: %s, but anybody can start a cluster", args[0], signed)}, Hint: fingerprintHint}
+				return &cli.Hinted{Err: &cli.UsageError{Err: fmt.Errorf("%s is not verified: %s, but no trusted CA was specified", args[0], signed)}, Hint: fingerprintHint}
 			}
 			if !authorityIncludes(expected, v.Authority) {
-				return &cli.ConflictError{Err: fmt.Errorf("%s does not verify: %s, but that is not the authority that you gave", args[0], signed)}
+				return &cli.ConflictError{Err: fmt.Errorf("%s failed verification: %s, but the signer does not match the specified CA", args[0], signed)}
 			}
 			if audit != "" {
 				if err := checkAuditOf(&v.Certificate, audit); err != nil {
@@ -65,17 +65,17 @@ func certificateVerify(node *cli.Node) *cobra.Command {
 				}
 			}
 			return node.Print(cmd.OutOrStdout(), v, func(w io.Writer) {
-				cli.Row(w, "verified", "unchanged, and signed by the authority that you gave")
+				cli.Row(w, "verified", "unmodified and signed by the specified CA")
 				cli.Row(w, "cluster", v.Cluster)
 				cli.Row(w, "fingerprint", v.Authority)
 				if audit != "" {
-					cli.Row(w, "audit", fmt.Sprintf("record %d holds this certificate's digest", v.Certificate.AuditSeq))
+					cli.Row(w, "audit", fmt.Sprintf("record %d contains this certificate's digest", v.Certificate.AuditSeq))
 				}
 				showCertificate(w, &v.Certificate)
 			})
 		}}
-	cmd.Flags().StringVar(&authorityFlag, "authority", "", "the `FINGERPRINT` or PEM file of the cluster that should have signed it, from lpmos node authority (LPMOS_AUTHORITY)")
-	cmd.Flags().StringVar(&audit, "audit", "", "also look for its record in this `file` from lpmos audit export")
+	cmd.Flags().StringVar(&authorityFlag, "authority", "", "`FINGERPRINT` or PEM file of the expected cluster CA, from lpmos node authority (default: LPMOS_AUTHORITY)")
+	cmd.Flags().StringVar(&audit, "audit", "", "also check the certificate against this `file` from lpmos audit export")
 	return cmd
 }
 
@@ -83,10 +83,10 @@ func certificateVerify(node *cli.Node) *cobra.Command {
 func refuseCertificate(path string, file []byte, err error) error {
 	damage := certificate.Damage(file)
 	if damage == "" {
-		return &cli.ConflictError{Err: fmt.Errorf("%s does not verify: %w", path, err)}
+		return &cli.ConflictError{Err: fmt.Errorf("%s failed verification: %w", path, err)}
 	}
-	return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s does not verify: %s", path, damage)},
-		Hint: "the signature covers every byte; get the file again with lpmos machine certificate --output, and send it in a zip archive"}
+	return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s failed verification: %s", path, damage)},
+		Hint: "any change invalidates the signature; download the file again with lpmos machine certificate --output, and send it in a zip archive"}
 }
 
 func readCertificateFile(path string) ([]byte, error) {
@@ -130,7 +130,7 @@ func authorityIncludes(a cli.Authority, fingerprint string) bool {
 func checkAuditOf(e *fleet.EraseCertificate, path string) error {
 	f, err := os.Open(path)
 	if err != nil {
-		return fmt.Errorf("read the audit log: %w", err)
+		return fmt.Errorf("cannot read the audit log: %w", err)
 	}
 	defer func() { _ = f.Close() }()
 	records, err := clustercmd.ReadAudit(f)
@@ -142,10 +142,10 @@ func checkAuditOf(e *fleet.EraseCertificate, path string) error {
 	}
 	at := slices.IndexFunc(records, func(r *audit.Record) bool { return r.Seq == e.AuditSeq })
 	if at < 0 {
-		return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s does not have record %d", path, e.AuditSeq)}, Hint: "use an export from soon after the erase"}
+		return &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("%s does not contain record %d", path, e.AuditSeq)}, Hint: "use an audit log export created soon after the erase"}
 	}
 	if !e.RecordedIn(records[at]) {
-		return &cli.ConflictError{Err: errors.New(path + " has another record under the number that the certificate names")}
+		return &cli.ConflictError{Err: errors.New(path + ": the referenced audit record does not match the certificate")}
 	}
 	return nil
 }

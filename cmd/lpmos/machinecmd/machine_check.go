@@ -26,28 +26,29 @@ func machineCheck(node *cli.Node) *cobra.Command {
 	var order types.CheckOrder
 	var filter, format string
 	var asCSV, noTest, restart bool
-	cmd := &cobra.Command{Use: "check MACHINE…|--select FILTER", Short: "Test memory, disks and link without writing anything, and compare the machines",
-		Long: "Tests the machines that wait in the agent, or that were asked to boot it. Other machines are shown with their last " +
-			"health data. No disk is written.\n\n" +
-			"With --restart, the other machines are brought into the agent first: their BMCs power them on, or shut them down and " +
-			"restart them. A machine that has a system boots it again after the test.\n\n" +
-			"The result is one table with their health, their cables, and how they differ from their siblings and from what is " +
-			"expected.\n\n" +
-			"The exit code is 1 if a machine is bad, not as expected or unlike its siblings. Otherwise it is 6 if a machine could not " +
-			"be tested, and 0 if all is well.\n\n" +
+	cmd := &cobra.Command{Use: "check MACHINE…|--select FILTER", Short: "Run non-destructive memory, disk and network tests",
+		Long: "Tests machines that are running the agent or are scheduled to boot it. Other machines are listed with their last known " +
+			"health data. Nothing is written to disk.\n\n" +
+			"With --restart, the other machines are first powered on or rebooted into the agent through their BMCs. " +
+			"Machines with an installed OS boot back into it after the test.\n\n" +
+			"The results table shows each machine's health, its cabling, and any differences from similar machines or from hardware " +
+			"expectations.\n\n" +
+			"The exit code is 1 if a machine has failing hardware, does not meet an expectation or differs from similar machines. " +
+			"Otherwise it is 6 if a machine could not " +
+			"be tested, and 0 if all machines passed.\n\n" +
 			confirm.FilterHelp,
-		Example: "  lpmos machine check --select rack=r7\n  # Power on a delivery and check it\n  lpmos machine check --select state=declared --restart\n  lpmos machine check --select rack=r7 --no-test --format csv > r7.csv",
+		Example: "  lpmos machine check --select rack=r7\n  # Power on and test newly delivered machines\n  lpmos machine check --select state=declared --restart\n  lpmos machine check --select rack=r7 --no-test --format csv > r7.csv",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 			order.Selection, err = cli.NamedOrSelected(cmd.Context(), c, args, filter)
 			switch {
 			case err != nil:
 				return err
 			case order.Seconds < fleet.MinCheckSeconds || order.Seconds > fleet.MaxCheckSeconds:
-				return &cli.UsageError{Err: fmt.Errorf("--seconds has to be %d to %d", fleet.MinCheckSeconds, fleet.MaxCheckSeconds)}
+				return &cli.UsageError{Err: fmt.Errorf("--seconds must be between %d and %d", fleet.MinCheckSeconds, fleet.MaxCheckSeconds)}
 			case format != "table" && format != "csv":
-				return &cli.UsageError{Err: fmt.Errorf("--format takes table or csv, not %q", format)}
+				return &cli.UsageError{Err: fmt.Errorf("--format must be table or csv, not %q", format)}
 			case restart && noTest:
-				return &cli.UsageError{Err: errors.New("give --restart or --no-test, not both")}
+				return &cli.UsageError{Err: errors.New("specify --restart or --no-test, not both")}
 			}
 			if restart {
 				order.Selection, err = confirm.StartMachines(cmd, c, types.MachinesAction{Selection: order.Selection, Action: api.ActionBootForCheck, Restart: true})
@@ -74,11 +75,11 @@ func machineCheck(node *cli.Node) *cobra.Command {
 			return cmp.Or(err, checkStatus(t))
 		})}
 	confirm.SelectFlag(cmd, &filter)
-	cmd.Flags().IntVar(&order.Seconds, "seconds", api.DefaultCheckSeconds, "how long the test takes at most")
-	cmd.Flags().BoolVar(&restart, "restart", false, "power on or restart the machines that are not in the agent")
+	cmd.Flags().IntVar(&order.Seconds, "seconds", api.DefaultCheckSeconds, "maximum test duration in seconds")
+	cmd.Flags().BoolVar(&restart, "restart", false, "power on or reboot machines that are not running the agent")
 	confirm.ConfirmFlag(cmd, confirm.ShutDownMachines)
-	cmd.Flags().BoolVar(&noTest, "no-test", false, "only show what is known already")
-	cmd.Flags().StringVar(&format, "format", "table", "print the result as `table or csv`")
+	cmd.Flags().BoolVar(&noTest, "no-test", false, "show existing results without running a test")
+	cmd.Flags().StringVar(&format, "format", "table", "output format: `table or csv`")
 	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"table", "csv"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	cmd.Flags().BoolVar(&asCSV, "csv", false, "print the table as CSV")
 	return cmd
@@ -127,7 +128,7 @@ func runCheck(cmd *cobra.Command, c *client.Client, order types.CheckOrder) (typ
 		case err == nil:
 			t, answered = fresh, time.Now()
 		case refused || time.Since(answered) > outagePatience:
-			return t, &cli.Hinted{Err: err, Hint: "the test goes on; lpmos machine check --no-test shows its results"}
+			return t, &cli.Hinted{Err: err, Hint: "the test continues in the background; to see the results, run lpmos machine check --no-test"}
 		default:
 			nodes.Next()
 		}
@@ -143,10 +144,10 @@ func awaitedText(t types.CheckTable, seconds int) string {
 	}
 	var parts []string
 	if n := count[api.TestingRunning]; n > 0 {
-		parts = append(parts, fmt.Sprintf("testing %s, for %d s at most", plain.Count(n, "machine"), seconds))
+		parts = append(parts, fmt.Sprintf("testing %s for up to %d s", plain.Count(n, "machine"), seconds))
 	}
 	if n := count[api.TestingAfterNetboot]; n > 0 {
-		parts = append(parts, "waiting for "+plain.Count(n, "machine")+" to netboot; the test goes ahead even if you interrupt this")
+		parts = append(parts, "waiting for "+plain.Count(n, "machine")+" to PXE boot; the test will run even if you interrupt this command")
 	}
 	return strings.Join(parts, "; ")
 }

@@ -16,9 +16,9 @@ func showErasedDisks(w io.Writer, disks []fleet.ErasedDisk) {
 		case "":
 			cli.Row(w, "NOT ERASED", d.String())
 		case wire.EraseQuick:
-			cli.Row(w, "NOT SANITIZED", fmt.Sprintf("%s by method quick at %s; its data can still be read", d, cli.When(d.At)))
+			cli.Row(w, "NOT SANITIZED", fmt.Sprintf("%s (method quick) at %s; the data is still recoverable", d, cli.When(d.At)))
 		default:
-			cli.Row(w, "sanitized", fmt.Sprintf("%s by method %s at %s", d, d.Method, cli.When(d.At)))
+			cli.Row(w, "sanitized", fmt.Sprintf("%s (method %s) at %s", d, d.Method, cli.When(d.At)))
 		}
 	}
 }

@@ -25,7 +25,7 @@ func bootEveryTime(cmd *cobra.Command, c *client.Client, node *cli.Node, args []
 		named = 0
 	}
 	if len(machines) != named || end != (profile == "") {
-		return &cli.UsageError{Err: errors.New("with --every-time, give a machine or --select, and then a boot profile or --cancel")}
+		return &cli.UsageError{Err: errors.New("with --every-time, specify a machine or --select, followed by a boot profile or --cancel")}
 	}
 	if selects {
 		sel, err := cli.Selection(nil, filter)
@@ -54,6 +54,6 @@ func bootEveryTime(cmd *cobra.Command, c *client.Client, node *cli.Node, args []
 		return err
 	}
 	return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
-		cli.Row(w, "set", m.ID, m.Name, "boots profile "+profile+" every time, from its next netboot on")
+		cli.Row(w, "set", m.ID, m.Name, "will boot profile "+profile+" on every network boot")
 	})
 }

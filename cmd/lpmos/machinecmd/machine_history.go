@@ -12,9 +12,9 @@ import (
 )
 
 func machineHistory(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "history MACHINE", Short: "Show which disks, memory, NICs, cables and firmware have changed", Args: cli.Exactly(1, "a machine's name, or a disk's serial number"),
-		Long: "Shows the parts that came, went or changed, oldest first. LPMOS notices that whenever the machine boots the agent.\n\n" +
-			"A disk's serial number or WWN stands for the machine that has the disk, or had it last.",
+	return &cobra.Command{Use: "history MACHINE", Short: "Show changes to disks, memory, NICs, cabling and firmware", Args: cli.Exactly(1, "a machine name or disk serial number"),
+		Long: "Lists added, removed and changed components, oldest first. Changes are detected each time the machine boots the agent.\n\n" +
+			"Specify a disk serial number or WWN to select the machine where that disk was last seen.",
 		Example: `  lpmos machine history web-01
   lpmos machine history S4EVNX0R123456`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -27,7 +27,7 @@ func machineHistory(node *cli.Node) *cobra.Command {
 				return err
 			}
 			if len(m.History) == 0 {
-				cli.Row(cmd.ErrOrStderr(), "no change has been noticed in machine "+m.Name)
+				cli.Row(cmd.ErrOrStderr(), "no hardware changes recorded for machine "+m.Name)
 			}
 			return node.Print(cmd.OutOrStdout(), append([]types.PartChange{}, m.History...), func(w io.Writer) {
 				for _, h := range m.History {
@@ -44,7 +44,7 @@ func showHistory(w io.Writer, m types.Machine) {
 		cli.Row(w, "changed", cli.When(h.At)+": "+h.Text)
 	}
 	if len(m.History) > most {
-		cli.Row(w, "changed", "lpmos machine history "+m.Name+" has the earlier changes")
+		cli.Row(w, "changed", "for earlier changes, run lpmos machine history "+m.Name)
 	}
 }
 
@@ -55,7 +55,7 @@ func acceptMissingDisks(cmd *cobra.Command, node *cli.Node, c *client.Client, ol
 	}
 	return node.Print(cmd.OutOrStdout(), m, func(w io.Writer) {
 		for _, id := range old.MissingDisks {
-			cli.Row(w, "accepted", m.Name, "disk "+id.String()+" is gone")
+			cli.Row(w, "accepted", m.Name, "disk "+id.String()+" was removed")
 		}
 	})
 }

@@ -21,23 +21,23 @@ func machineImport(node *cli.Node) *cobra.Command {
 	var o client.ImportOptions
 	var yes bool
 	cmd := &cobra.Command{Use: "import FILE", Short: "Declare or update machines from a host list", Args: cli.Exactly(1, "a host list, or - for standard input"),
-		Long: "Reads a spreadsheet (.xlsx), CSV, YAML or JSON, or the hosts in a configuration of dnsmasq, ISC dhcpd or Kea. A FILE of " +
-			"- is standard input. Importing the same list again changes nothing.\n\n" +
-			"A bad row is reported with its line and does not stop the others. The exit code is then 1.\n\n" +
-			"The list is judged by its end state, so it can swap or shift addresses and names. A row with the MAC of a known machine " +
-			"and another name renames that machine; at a terminal you are asked first.\n\n" +
-			"Hosts from a DHCP server's file keep their hostname, domain, router and DNS servers; the last two need an admin. " +
-			"Machines that LPMOS already knows opt in with --adopt. Every option that will differ is listed.\n\n" +
-			"--column says what a column holds: " + strings.Join(hostlist.Fields, ", ") + " or label:KEY. With - it is left out.\n\n" +
-			"An admin's list may have a column bmc_password. The passwords are stored encrypted; delete the file afterwards.",
-		Example: `  # See what a spreadsheet would change, and then import it
+		Long: "Imports a spreadsheet (.xlsx), CSV, YAML or JSON file, or the hosts in a dnsmasq, ISC dhcpd or Kea configuration. Use " +
+			"- to read standard input. Importing the same list again has no effect.\n\n" +
+			"Invalid rows are reported by line number, and the remaining rows are imported. The exit code is then 1.\n\n" +
+			"Conflicts are checked against the final result, so one import can swap IP addresses or names. A row with an existing machine's MAC address " +
+			"and a different name renames that machine. In a terminal, you are prompted first.\n\n" +
+			"Hosts from a DHCP server configuration keep their hostname, domain, router and DNS options. Router and DNS options require the admin role. " +
+			"Existing machines get these options only with --adopt. All DHCP options that will change are listed.\n\n" +
+			"Use --column to map a column to a field: " + strings.Join(hostlist.Fields, ", ") + " or label:KEY. Map a column to - to ignore it.\n\n" +
+			"Admins can include a bmc_password column. The passwords are stored encrypted; delete the file after the import.",
+		Example: `  # Preview the changes, then import a spreadsheet
   lpmos machine import rack7.xlsx --dry-run
   lpmos machine import rack7.xlsx
-  # Take over servers that run already, without restarting them
+  # Adopt running servers without rebooting them
   lpmos machine import dhcpd.conf --adopt
-  # Keep columns that LPMOS does not know as labels
+  # Import unknown columns as labels
   lpmos machine import hosts.csv --unknown-as-labels
-  # Say what the columns of another tool's table hold
+  # Map the columns of another tool's export
   lpmos machine import nodes.csv --column ADMIN_MAC=mac --column 'Asset no=label:asset'`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			// Hide Stat: the client would announce the whole size of a file that a shell has partly read.
@@ -45,11 +45,11 @@ func machineImport(node *cli.Node) *cobra.Command {
 			if args[0] != "-" {
 				f, err := os.Open(args[0])
 				if err != nil {
-					return fmt.Errorf("read the host list: %w", err)
+					return fmt.Errorf("cannot read the host list: %w", err)
 				}
 				defer func() { _ = f.Close() }()
 				if info, err := f.Stat(); err == nil && info.IsDir() {
-					return &cli.UsageError{Err: fmt.Errorf("%s is a directory; give a file", args[0])}
+					return &cli.UsageError{Err: fmt.Errorf("%s is a directory; specify a file", args[0])}
 				}
 				list = f
 			}
@@ -65,37 +65,37 @@ func machineImport(node *cli.Node) *cobra.Command {
 				return importError(args[0], err)
 			}
 			if o.Adopt && !result.Adopts {
-				return &cli.Hinted{Err: errors.New("the node is too old for --adopt: it has read the list, but protects none of its machines"), Hint: "upgrade the node, and import the list again"}
+				return &cli.Hinted{Err: errors.New("the node is too old to support --adopt: the list was processed, but the machines are not protected"), Hint: "upgrade the node, and import the list again"}
 			}
 			if len(result.UnknownColumns) > 0 && !o.UnknownAsLabels {
 				cli.Row(cmd.ErrOrStderr(), "hint: ignored columns: "+strings.Join(result.UnknownColumns, ", ")+
-					"; --unknown-as-labels keeps them as labels, and --column THEIRS=ours reads one as a field")
+					"; use --unknown-as-labels to import them as labels, or --column COLUMN=FIELD to map them to fields")
 			}
 			err = node.Print(cmd.OutOrStdout(), result, func(w io.Writer) { showHostImport(w, result) })
 			if o.DryRun && result.Added+result.Changed > 0 {
 				node.OfferCommand(cmd, renameConfirmation(result)...)
 			}
 			if err == nil && result.Refused > 0 {
-				err = &cli.Hinted{Err: fmt.Errorf("%s: %s refused", args[0], plain.Count(result.Refused, "row")), Hint: "correct the list and import all of it again"}
+				err = &cli.Hinted{Err: fmt.Errorf("%s: %s rejected", args[0], plain.Count(result.Refused, "row")), Hint: "fix the rejected rows and import the whole list again"}
 			}
 			return err
 		})}
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show what would change, and change nothing")
-	cmd.Flags().BoolVar(&o.UnknownAsLabels, "unknown-as-labels", false, "turn unknown columns into labels")
-	cmd.Flags().BoolVar(&o.Adopt, "adopt", false, "the machines run already: protect them, and have them boot their own disks")
-	cmd.Flags().StringArrayVar(&o.Columns, "column", nil, "read a column as a field, as in `THEIRS=ours`; repeat it for more")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "show the changes without applying them")
+	cmd.Flags().BoolVar(&o.UnknownAsLabels, "unknown-as-labels", false, "import unknown columns as labels")
+	cmd.Flags().BoolVar(&o.Adopt, "adopt", false, "adopt machines that are already in use: protect them and boot them from local disk")
+	cmd.Flags().StringArrayVar(&o.Columns, "column", nil, "map a column to a field, as `COLUMN=FIELD`; may be repeated")
 	cmd.Flags().BoolVar(&yes, "yes", false, "rename machines without asking")
 	return cmd
 }
 
 // importError points to --column if the node found columns in a list that it refused, and has not done so itself.
 func importError(file string, err error) error {
-	err = fmt.Errorf("import %s: %w", file, err)
+	err = fmt.Errorf("cannot import %s: %w", file, err)
 	refusal, ok := errors.AsType[*client.Error](err)
 	if !ok || len(refusal.Columns) == 0 || refusal.Reason != "" {
 		return err
 	}
-	return &cli.Hinted{Err: err, Hint: "--column THEIRS=ours says what a column holds, as in --column ADMIN_MAC=mac"}
+	return &cli.Hinted{Err: err, Hint: "use --column COLUMN=FIELD to map a column to a field, as in --column ADMIN_MAC=mac"}
 }
 
 // showHostImport prints refused rows last, where a long list does not scroll them away.
@@ -153,7 +153,7 @@ func machineExport(node *cli.Node) *cobra.Command {
 			o.Select = cli.JoinWords(append(args, o.Select)...)
 			if node.JSON {
 				if cmd.Flags().Changed("format") && o.Format != "json" {
-					return &cli.UsageError{Err: errors.New("give --format or --json, not both")}
+					return &cli.UsageError{Err: errors.New("specify --format or --json, not both")}
 				}
 				o.Format = "json"
 			}
@@ -169,8 +169,8 @@ func machineExport(node *cli.Node) *cobra.Command {
 			_, err = cmd.OutOrStdout().Write(list)
 			return err
 		})}
-	cmd.Flags().StringVar(&o.Format, "format", "csv", "csv, yaml, json, dnsmasq, isc, kea, hosts, zone, ansible-yaml (an inventory file) or ansible (a script's output)")
-	cmd.Flags().StringVar(&o.Domain, "domain", "", "the machines' DNS domain, for hosts and zone")
+	cmd.Flags().StringVar(&o.Format, "format", "csv", "output format: csv, yaml, json, dnsmasq, isc, kea, hosts, zone, ansible-yaml (static inventory) or ansible (dynamic inventory)")
+	cmd.Flags().StringVar(&o.Domain, "domain", "", "DNS domain for the hosts and zone formats")
 	confirm.SelectFlag(cmd, &o.Select)
 	return cmd
 }

@@ -45,15 +45,15 @@ func confirmRenames(cmd *cobra.Command, c *client.Client, list io.Reader, o clie
 		return bytes.NewReader(data), nil
 	}
 	if renames > maxRenamesShown {
-		cli.Row(cmd.ErrOrStderr(), fmt.Sprintf("and %d more, which --dry-run lists", renames-maxRenamesShown))
+		cli.Row(cmd.ErrOrStderr(), fmt.Sprintf("and %d more; use --dry-run to list them all", renames-maxRenamesShown))
 	}
-	cli.Row(cmd.ErrOrStderr(), "A row with the MAC or serial of a known machine is about that machine, whatever name it gives.")
+	cli.Row(cmd.ErrOrStderr(), "Rows are matched to existing machines by MAC address or serial number, even if the name differs.")
 	answer, err := cli.PromptLine(cmd, "Type rename to import the list and rename "+plain.Count(renames, "machine")+": ")
 	if err != nil {
 		return nil, err
 	}
 	if answer != "rename" {
-		return nil, errors.New("that is not the word rename; nothing was imported")
+		return nil, errors.New("confirmation failed: expected rename; nothing was imported")
 	}
 	return bytes.NewReader(data), nil
 }

@@ -14,8 +14,8 @@ import (
 func machineKnownHosts(node *cli.Node) *cobra.Command {
 	var filter string
 	cmd := &cobra.Command{Use: "known-hosts [FILTER…]", Short: "Print the SSH host keys of installed machines", Args: cobra.ArbitraryArgs,
-		Long: "Prints a known_hosts file with the keys that each system has reported at its first boot. That report\n" +
-			"travels without TLS, so it is as trustworthy as the rack's network.",
+		Long: "Prints a known_hosts file with the host keys that each OS reported on first boot. The keys are\n" +
+			"reported without TLS, so trust them only if you trust the provisioning network.",
 		Example: "  lpmos machine known-hosts > rack_hosts\n  lpmos machine known-hosts rack=r7 > r7_hosts",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			list, err := c.KnownHosts(cmd.Context(), cli.JoinWords(append(args, filter)...))
@@ -29,10 +29,10 @@ func machineKnownHosts(node *cli.Node) *cobra.Command {
 			var file strings.Builder
 			for _, m := range list.Machines {
 				if len(m.Keys) == 0 {
-					cli.Row(cmd.ErrOrStderr(), "WARNING: machine "+m.Name+" has reported no host key")
+					cli.Row(cmd.ErrOrStderr(), "WARNING: machine "+m.Name+" did not report a host key")
 				}
 				if m.KeysUnverified {
-					cli.Row(cmd.ErrOrStderr(), "WARNING: the host key of machine "+m.Name+" was read from its SSH port, and is not verified")
+					cli.Row(cmd.ErrOrStderr(), "WARNING: the host key of machine "+m.Name+" was read from its SSH port and is not verified")
 				}
 				for _, key := range m.Keys {
 					file.WriteString(strings.Join(m.Hosts, ",") + " " + key + "\n")

@@ -19,16 +19,16 @@ import (
 
 func machineList(node *cli.Node) *cobra.Command {
 	var filter string
-	cmd := &cobra.Command{Use: "list [FILTER…]", Short: "List machines, or those that match a filter",
-		Long: "Lists machines. At a terminal, the less important columns are left out until the table fits.\n\n" +
-			"--columns takes " + strings.Join(cli.MachineFieldNames(), ", ") + ", pool, holder, purpose, until, and the key of any label. " +
-			"For a label that is called like one of these, write label:KEY.\n\n" + confirm.FilterHelp,
+	cmd := &cobra.Command{Use: "list [FILTER…]", Short: "List machines, with an optional filter",
+		Long: "Lists machines. In a terminal, less important columns are hidden to fit the window.\n\n" +
+			"--columns accepts " + strings.Join(cli.MachineFieldNames(), ", ") + ", pool, holder, purpose, until, and any label key. " +
+			"If a label has the same name as a built-in column, use label:KEY.\n\n" + confirm.FilterHelp,
 		Example: `  lpmos machine list role=worker state=discovered
-  # Choose the columns; rack is a label
+  # Select columns (rack is a label)
   lpmos machine list --columns name,rack,memory,disks
-  # Only the names, for another command
+  # Print only names, for use in another command
   lpmos machine list -q power=off
-  # A filter that begins with a minus needs --select
+  # Use --select for a filter that starts with a minus sign
   lpmos machine list --select '-rack=r7 note:"bad fan"'`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			return listMachines(cmd, node, c, cli.JoinWords(append(args, filter)...))

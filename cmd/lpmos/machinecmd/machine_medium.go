@@ -26,22 +26,22 @@ type mediumFlags struct {
 }
 
 const sbatWarning = "Under Secure Boot, booting this ISO raises the machine's SBAT level, so an OS with an outdated GRUB or " +
-	"shim stops booting. Update them first if you may keep that OS. To recover, turn Secure Boot off, update them, and turn " +
+	"shim will no longer boot. Update both first if you might keep that OS. To recover, turn Secure Boot off, update them, and turn " +
 	"it on again. See docs/secure-boot.md."
 
 func machineMedium(node *cli.Node) *cobra.Command {
 	var output string
 	var flags mediumFlags
-	cmd := &cobra.Command{Use: "medium MACHINE", Short: "Make an ISO that starts the agent on a machine, without PXE or DHCP",
-		Long: "Saves an ISO that UEFI boots as a CD or from a stick, also with Secure Boot. The machine then waits in the agent, as after " +
-			"a netboot. Nothing is erased without an approval.\n\n" +
+	cmd := &cobra.Command{Use: "medium MACHINE", Short: "Create a boot ISO that runs the agent without PXE or DHCP",
+		Long: "Creates a UEFI boot ISO for use as a CD, virtual media or USB drive. Secure Boot is supported. The ISO boots the agent, just like " +
+			"a PXE boot. Nothing is erased without approval.\n\n" +
 			sbatWarning + "\n\n" +
-			"The file is a secret. It works once, on this machine only, and ends the machine's earlier medium.\n\n" +
-			"The agent's network comes from the machine's record, its last report and its preset, and flags override it. The installed " +
-			"system keeps that network, unless the install has another.",
-		Example: "  lpmos machine medium edge-1 --address 192.0.2.10/24 --gateway 192.0.2.1\n  # On ports that insist on LACP\n" +
+			"Keep the ISO secret. It works once, only on this machine, and invalidates the machine's previous ISO.\n\n" +
+			"The agent's network settings come from the machine's record, last report and preset. Flags override them. The installed " +
+			"OS keeps these settings unless the install specifies its own.",
+		Example: "  lpmos machine medium edge-1 --address 192.0.2.10/24 --gateway 192.0.2.1\n  # For switch ports that require LACP\n" +
 			"  lpmos machine medium edge-2 --vlan 30 --bond 802.3ad \\\n    --cards 3c:ec:ef:00:00:10,3c:ec:ef:00:00:11",
-		Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
+		Args: cli.Exactly(1, "a machine ID, name, MAC address or serial number"),
 		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := c.Machine(cmd.Context(), id)
 			if err != nil {
@@ -60,7 +60,7 @@ func machineMedium(node *cli.Node) *cobra.Command {
 			path := cmp.Or(output, types.MediumFileName(m.Name))
 			err = saveNew(path, 0o600, func(w io.Writer) error { return c.MakeMedium(cmd.Context(), id, medium, w) })
 			if errors.Is(err, os.ErrExist) {
-				return &cli.Hinted{Err: err, Hint: "name a new file with --output"}
+				return &cli.Hinted{Err: err, Hint: "specify a different file with --output"}
 			}
 			if err != nil {
 				return err
@@ -73,10 +73,10 @@ func machineMedium(node *cli.Node) *cobra.Command {
 				for _, warning := range view.BootISOWarnings(m.Inventory) {
 					cli.Row(w, "WARNING", warning)
 				}
-				cli.Row(w, "next", "boot the machine from it, and run lpmos install "+m.Name)
+				cli.Row(w, "next", "boot the machine from the ISO, then run lpmos install "+m.Name)
 			})
 		})}
-	cmd.Flags().StringVarP(&output, "output", "o", "", "write it to this `file`, or with - to standard output")
+	cmd.Flags().StringVarP(&output, "output", "o", "", "output `file` (- for standard output)")
 	flags.add(cmd)
 	return cmd
 }
@@ -85,15 +85,15 @@ func (m *mediumFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVar(&m.uplink.Address, "address", "", "the agent's IPv4 `address` with its prefix length")
-	f.StringVar(&m.uplink.Gateway, "gateway", "", "the `address` of the gateway, which may be outside that prefix")
-	f.StringSliceVar(&m.uplink.DNS, "dns", nil, "the `addresses` of name servers, for the installed system")
-	f.BoolVar(&m.dhcp, "dhcp", false, "take the address from the network's own DHCP server")
-	f.IntVar(&m.uplink.VLAN, "vlan", 0, "the `number` of a tagged VLAN, or 0 for none")
-	f.StringSliceVar(&m.uplink.Cards, "cards", nil, "the `MACs` of the NICs to use; without any, each is tried")
-	f.StringVar(&m.uplink.Bond, "bond", "", "the `mode` of a bond of those NICs, such as 802.3ad")
-	f.IntVar(&m.uplink.MTU, "mtu", 0, "the MTU in `bytes`")
-	f.StringVar(&m.arch, "arch", "", "the `architecture` of a machine that has never reported: amd64 or arm64")
-	f.Var(&m.valid, "valid", "the `time` that it lasts, up to 20h; 6h unless given")
+	f.StringVar(&m.uplink.Gateway, "gateway", "", "gateway `address`; may be outside the subnet")
+	f.StringSliceVar(&m.uplink.DNS, "dns", nil, "DNS server `addresses` for the installed OS")
+	f.BoolVar(&m.dhcp, "dhcp", false, "get an IP address from the network's existing DHCP server")
+	f.IntVar(&m.uplink.VLAN, "vlan", 0, "tagged VLAN `ID`; 0 for none")
+	f.StringSliceVar(&m.uplink.Cards, "cards", nil, "`MACs` of the NICs to use (default: try each NIC)")
+	f.StringVar(&m.uplink.Bond, "bond", "", "bond the NICs in this `mode`, such as 802.3ad")
+	f.IntVar(&m.uplink.MTU, "mtu", 0, "MTU in `bytes`")
+	f.StringVar(&m.arch, "arch", "", "CPU `architecture`, if the machine has not been discovered yet: amd64 or arm64")
+	f.Var(&m.valid, "valid", "`time` until the ISO expires, up to 20h (default 6h)")
 	cmd.MarkFlagsMutuallyExclusive("address", "dhcp")
 }
 

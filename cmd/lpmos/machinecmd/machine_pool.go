@@ -57,7 +57,7 @@ func confirmInService(cmd *cobra.Command, c *client.Client, sel types.Selection)
 func releaseNetboot(c *client.Client, ctx context.Context, id string) (types.Machine, error) {
 	m, err := c.Release(ctx, id)
 	if client.StatusOf(err) == http.StatusForbidden {
-		return m, &cli.Hinted{Err: err, Hint: "to hand a machine back to its pool, use lpmos machine return"}
+		return m, &cli.Hinted{Err: err, Hint: "to return a machine to its pool, use lpmos machine return"}
 	}
 	return m, err
 }

@@ -28,14 +28,14 @@ type recordFlags struct {
 
 func (r *recordFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringSliceVar(&r.macs, "mac", nil, "MAC `address`; repeat it for more NICs, the one that gets --address first")
+	f.StringSliceVar(&r.macs, "mac", nil, "MAC `address`; repeat for multiple NICs (--address applies to the first)")
 	f.StringVar(&r.serial, "serial", "", "serial number of the machine")
 	f.StringArrayVar(&r.labels, "label", nil, "a label as `KEY=VALUE`; may be repeated")
-	f.StringSliceVar(&r.dns, "dns", nil, "`addresses` of name servers, for presets with --static")
-	f.StringArrayVar(&r.dhcp, "dhcp", nil, "a DHCP option for this machine as `KEY=VALUE`, or KEY= to remove it; may be repeated. The keys are "+
-		"hostname, domain, search, ntp, routes, mtu, lease_time, and for admins router, dns, next_server, boot_file, option.NUMBER. "+
-		"A comma or a plus separates several values. hostname={name}, router={gateway} and dns={dns} follow the record")
-	f.StringArrayVar(&r.otherAddresses, "other-address", nil, "fixed address of a further NIC as `MAC=ADDRESS`, or MAC= to remove it; may be repeated")
+	f.StringSliceVar(&r.dns, "dns", nil, "DNS server `addresses`, for presets with --static")
+	f.StringArrayVar(&r.dhcp, "dhcp", nil, "DHCP option for this machine as `KEY=VALUE`, or KEY= to remove it; may be repeated. Keys: "+
+		"hostname, domain, search, ntp, routes, mtu, lease_time. Admin-only keys: router, dns, next_server, boot_file, option.NUMBER. "+
+		"Separate multiple values with a comma or plus sign. hostname={name}, router={gateway} and dns={dns} use values from the machine's record")
+	f.StringArrayVar(&r.otherAddresses, "other-address", nil, "reservation for an additional NIC as `MAC=ADDRESS`, or MAC= to remove it; may be repeated")
 	for _, field := range fleet.RecordFields {
 		f.String(flagOf(field), "", field.Help)
 	}
@@ -63,7 +63,7 @@ func (r *recordFlags) record(cmd *cobra.Command) (types.MachineRecord, error) {
 	}
 	switch reason := rec.OutOfService; {
 	case reason != nil && (r.inService || strings.TrimSpace(*reason) == ""):
-		return rec, &cli.UsageError{Err: errors.New("give either --out-of-service with a reason, or --in-service")}
+		return rec, &cli.UsageError{Err: errors.New("specify either --out-of-service with a reason, or --in-service")}
 	case r.inService:
 		rec.OutOfService = new(string)
 	}
@@ -82,9 +82,9 @@ func (r *recordFlags) record(cmd *cobra.Command) (types.MachineRecord, error) {
 
 func machineAdd(node *cli.Node) *cobra.Command {
 	var flags recordFlags
-	cmd := &cobra.Command{Use: "add NAME --mac MAC|--serial SERIAL", Short: "Declare a machine before it arrives", Args: cli.Exactly(1, "a name for the machine"),
-		Long: "Declares a machine. It is listed as declared until it netboots. If a machine with this MAC or serial number is already " +
-			"known, its name and record are updated.",
+	cmd := &cobra.Command{Use: "add NAME --mac MAC|--serial SERIAL", Short: "Add a machine to the inventory before its first PXE boot", Args: cli.Exactly(1, "a name for the machine"),
+		Long: "Adds a machine, which is listed as declared until it PXE boots. If a machine with this MAC address or serial number already " +
+			"exists, its name and record are updated.",
 		Example: "  lpmos machine add web-01 --mac 52:54:00:12:34:56 --address 10.0.0.51/24 --label role=web,rack=r7",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			rec, err := flags.record(cmd)
@@ -97,7 +97,7 @@ func machineAdd(node *cli.Node) *cobra.Command {
 				key = rec.MACs[0]
 			}
 			if key == "" {
-				return &cli.UsageError{Err: errors.New("say how to recognise the machine: --mac or --serial")}
+				return &cli.UsageError{Err: errors.New("specify --mac or --serial to identify the machine")}
 			}
 			m, err := c.PutMachine(cmd.Context(), key, rec)
 			if err != nil {
@@ -118,29 +118,29 @@ func machineSet(node *cli.Node) *cobra.Command {
 	var flags recordFlags
 	var filter string
 	cmd := &cobra.Command{Use: "set MACHINE…|--select FILTER", Short: "Change machines' labels, addresses and notes, or take them out of service",
-		Long: "Changes the fields that are given and keeps the others. An empty value, as in --note '', clears a field, and --label KEY= removes a label. lpmos machine bmc sets how its BMC is reached.",
+		Long: "Changes only the fields you specify. An empty value, as in --note '', clears a field, and --label KEY= removes a label. For BMC settings, use lpmos machine bmc.",
 		Example: "  lpmos machine set web-01 --address 10.0.0.51 --label rack=r7,unit=12\n  lpmos machine set web-17 --out-of-service 'fan 2 is broken'\n  lpmos machine set --select rack=r7 --gateway 10.0.7.1\n" +
-			"  # Have DHCP tell each machine its name\n  lpmos machine set --select rack=r7 --dhcp 'hostname={name}'\n" +
-			"  # Give either port of a bond the machine's address\n  lpmos machine set web-01 --bond-macs 52:54:00:12:34:56,52:54:00:12:34:57",
+			"  # Send each machine its hostname over DHCP\n  lpmos machine set --select rack=r7 --dhcp 'hostname={name}'\n" +
+			"  # Serve the same IP address to both ports of a bond\n  lpmos machine set web-01 --bond-macs 52:54:00:12:34:56,52:54:00:12:34:57",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			rec, err := flags.record(cmd)
 			if err != nil {
 				return err
 			}
 			if reflect.ValueOf(rec).IsZero() {
-				return &cli.UsageError{Err: errors.New("say what to change, for example --note or --address")}
+				return &cli.UsageError{Err: errors.New("specify a field to change, such as --note or --address")}
 			}
 			return editMachines(node, cmd, c, args, filter, rec)
 		})}
 	flags.add(cmd)
 	cmd.Flags().BoolVar(&flags.inService, "in-service", false, "undo --out-of-service")
-	confirm.ConfirmFlag(cmd, "machines that their pool erases after --in-service")
+	confirm.ConfirmFlag(cmd, "pool machines that will be erased as a result of --in-service")
 	confirm.SelectFlag(cmd, &filter)
 	return cmd
 }
 
 func machineRename(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "rename MACHINE NAME", Short: "Rename a machine; an installed system keeps its host name", Args: cli.Exactly(2, "a machine and its new name"),
+	return &cobra.Command{Use: "rename MACHINE NAME", Short: "Rename a machine; an installed OS keeps its hostname", Args: cli.Exactly(2, "a machine and its new name"),
 		Example: `  lpmos machine rename web-01 web-51
   # Name a machine that is only known by its MAC
   lpmos machine rename 52:54:00:12:34:56 db-1`,
@@ -167,12 +167,12 @@ func machineRename(node *cli.Node) *cobra.Command {
 
 func machineLabel(node *cli.Node) *cobra.Command {
 	var filter string
-	cmd := &cobra.Command{Use: "label MACHINE…|--select FILTER KEY=VALUE…", Short: "Set labels on machines; KEY= removes one",
+	cmd := &cobra.Command{Use: "label MACHINE…|--select FILTER KEY=VALUE…", Short: "Set labels on machines; KEY= removes a label",
 		Example: "  lpmos machine label web-01 rack=r7 unit=12\n  lpmos machine label --select rack=r7 role=worker spare=",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			i := slices.IndexFunc(args, func(arg string) bool { return strings.Contains(arg, "=") })
 			if i < 0 {
-				return &cli.UsageError{Err: errors.New("give a label as KEY=VALUE, or KEY= to remove it")}
+				return &cli.UsageError{Err: errors.New("specify a label as KEY=VALUE, or KEY= to remove it")}
 			}
 			labels, err := cli.ParseLabels(args[i:])
 			if err != nil {

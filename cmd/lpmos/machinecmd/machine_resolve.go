@@ -30,25 +30,25 @@ type answer func(*cobra.Command, *cli.Node, *client.Client, types.Machine) error
 // warningsOf lists what is unanswered. same chooses the answer to an id conflict.
 func warningsOf(m types.Machine, same bool) (all []warning) {
 	if m.IDConflict != "" {
-		effect := "treat them as two machines (--same says that they are one)"
+		effect := "treat them as two machines (use --same if they are the same machine)"
 		if same {
-			effect = "treat them as one machine, and store its new ids"
+			effect = "treat them as one machine and save the new IDs"
 		}
 		all = append(all, warning{"id-conflict", m.IDConflict, effect, settleAs(same)})
 	}
 	if m.Held != nil {
-		all = append(all, warning{"hold", m.Held.Reason, "let it netboot again", releaseHold})
+		all = append(all, warning{"hold", m.Held.Reason, "allow the machine to PXE boot again", releaseHold})
 	} else if m.HungModel != "" { // the same request answers both, the hold first
-		all = append(all, warning{"fast-boot", "a fast boot has hung on it", "allow fast boots on " + m.HungModel + " again", releaseHold})
+		all = append(all, warning{"fast-boot", "a fast boot hung on this machine", "allow fast boots on " + m.HungModel + " again", releaseHold})
 	}
 	if len(unaccepted(m)) > 0 {
-		all = append(all, warning{"hardware", strings.Join(unaccepted(m), "; "), "accept the machine as it is", acceptHardware})
+		all = append(all, warning{"hardware", strings.Join(unaccepted(m), "; "), "accept the current hardware", acceptHardware})
 	}
 	if m.Storage != nil && len(m.Storage.Faults) > 0 {
-		all = append(all, warning{"storage", strings.Join(m.Storage.Faults, "; "), "accept that this is meant", acceptStorage})
+		all = append(all, warning{"storage", strings.Join(m.Storage.Faults, "; "), "accept the missing array or mount", acceptStorage})
 	}
 	if len(m.MissingDisks) > 0 {
-		all = append(all, warning{"missing-disks", m.Verdict.Unsettled, "record that you know where the data is", acceptMissingDisks})
+		all = append(all, warning{"missing-disks", m.Verdict.Unsettled, "confirm that the missing disks are accounted for", acceptMissingDisks})
 	}
 	return all
 }
@@ -63,21 +63,21 @@ func unaccepted(m types.Machine) []string {
 
 func machineResolve(node *cli.Node) *cobra.Command {
 	var same, cancel bool
-	cmd := &cobra.Command{Use: "resolve MACHINE [WARNING]", Short: "Show a machine's warning, and answer it",
-		Long: "Shows the warning that a machine has, and answers it. At a terminal you are asked first, unless you name the warning. If " +
-			"there are several, none is answered until you name one:\n\n" +
-			"  id-conflict    other hardware reports some of its identifiers: they are two machines or, with --same, one with parts replaced\n" +
-			"  hold           its agent never reported: it may netboot again\n" +
-			"  fast-boot      one has hung on it: its model may have fast boots again\n" +
-			"  hardware       it is bad or not as expected: it is accepted as it is, but disk rules still pass over bad disks\n" +
-			"  storage        an array or mount is missing: that is meant. A lost disk cannot be accepted\n" +
-			"  missing-disks  disks have left it with data: you know where they are\n\n" +
-			"An answer covers only what is wrong now. A script should name the warning that it means. The exit code is 5 if " +
-			"there is no such warning, or if there are several.",
+	cmd := &cobra.Command{Use: "resolve MACHINE [WARNING]", Short: "Show and resolve a machine's warning",
+		Long: "Shows and resolves a machine's warning. In a terminal, you are prompted first unless you specify WARNING. If " +
+			"the machine has multiple warnings, you must specify which to resolve:\n\n" +
+			"  id-conflict    treat hardware with overlapping identifiers as two machines or, with --same, as one machine with replaced parts\n" +
+			"  hold           allow PXE boot again after the agent failed to connect\n" +
+			"  fast-boot      re-enable fast boot for this model after a hang\n" +
+			"  hardware       accept failing or unexpected hardware; disk rules still skip failing disks\n" +
+			"  storage        accept a missing array or mount; a lost disk cannot be accepted\n" +
+			"  missing-disks  confirm that disks removed without being erased are accounted for\n\n" +
+			"Only current problems are resolved. In scripts, always specify WARNING. The exit code is 5 if " +
+			"no warning matches, or if more than one matches.",
 		Example: `  lpmos machine resolve web-17
-  # It is the same machine with a new mainboard
+  # Keep the same machine record after a motherboard replacement
   lpmos machine resolve web-01 --same
-  # Accept its hardware and nothing else, and take that back
+  # Accept only the hardware warning, then undo that
   lpmos machine resolve web-17 hardware
   lpmos machine resolve web-17 --cancel`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -99,15 +99,15 @@ func machineResolve(node *cli.Node) *cobra.Command {
 			}
 			return chosen.answer(cmd, node, c, m)
 		})}
-	cmd.Flags().BoolVar(&same, "same", false, "for an id conflict: it is one machine with parts replaced, so store its new ids")
-	cmd.Flags().BoolVar(&cancel, "cancel", false, "take back that its hardware was accepted")
+	cmd.Flags().BoolVar(&same, "same", false, "resolve an ID conflict as the same machine with replaced parts, and save the new IDs")
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "undo accepting the machine's hardware")
 	return cmd
 }
 
 // namedWarning returns the kind that the command line is about, or "" if it does not say.
 func namedWarning(args []string, same, cancel bool) (string, error) {
 	if len(args) == 0 {
-		return "", &cli.UsageError{Err: errors.New("give a machine's id, name, MAC or serial")}
+		return "", &cli.UsageError{Err: errors.New("specify a machine ID, name, MAC address or serial number")}
 	}
 	kinds := slices.Clone(args[1:])
 	if same {
@@ -121,9 +121,9 @@ func namedWarning(args []string, same, cancel bool) (string, error) {
 	case len(kinds) == 0:
 		return "", nil
 	case !slices.Contains(WarningKinds, kinds[0]):
-		return "", &cli.UsageError{Err: fmt.Errorf("a warning is %s, not %q", cli.Alternatives(WarningKinds), kinds[0])}
+		return "", &cli.UsageError{Err: fmt.Errorf("the warning must be %s, not %q", cli.Alternatives(WarningKinds), kinds[0])}
 	case len(kinds) > 1:
-		return "", &cli.UsageError{Err: errors.New("answer one warning at a time; --same is for id-conflict, and --cancel for hardware")}
+		return "", &cli.UsageError{Err: errors.New("resolve one warning at a time; --same applies to id-conflict, and --cancel applies to hardware")}
 	}
 	return kinds[0], nil
 }
@@ -141,17 +141,17 @@ func chooseWarning(cmd *cobra.Command, m types.Machine, kind string, same bool) 
 	case err != nil:
 		return warning{}, err
 	case len(open) == 0:
-		return warning{}, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("machine %s has no %s to answer", name, cli.JoinWords(kind, "warning"))},
-			Hint: "to see whether anything else needs attention: lpmos machine show " + name}
+		return warning{}, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("machine %s has no %s to resolve", name, cli.JoinWords(kind, "warning"))},
+			Hint: "to check for other problems, run lpmos machine show " + name}
 	case len(open) > 1:
 		return warning{}, &cli.Hinted{Err: &cli.ConflictError{Err: fmt.Errorf("machine %s has %d warnings; nothing was changed", name, len(open))},
-			Hint: "name one, as in lpmos machine resolve " + name + " " + open[0].kind}
+			Hint: "specify a warning, as in lpmos machine resolve " + name + " " + open[0].kind}
 	case kind != "" || !cli.IsTerminal(cmd.InOrStdin()):
 		return open[0], nil
 	}
 	typed, err := cli.PromptLine(cmd, "\nType yes to "+strings.Map(cli.Harmless, open[0].effect)+": ")
 	if err == nil && typed != "yes" {
-		err = errors.New("that is not yes; nothing was changed")
+		err = errors.New("confirmation failed: expected yes; nothing was changed")
 	}
 	return open[0], err
 }

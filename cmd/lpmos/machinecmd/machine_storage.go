@@ -11,10 +11,10 @@ import (
 )
 
 func machineAcceptStorage(node *cli.Node) *cobra.Command {
-	return &cobra.Command{Use: "accept-storage MACHINE", Short: "Stop the alarm about an array or mount that was removed on purpose", Args: cli.Exactly(1, "a machine's id, name, MAC or serial"),
-		Long: "Accepts the faults that the machine's system now reports about its storage, such as a planned array that is missing. Any " +
+	return &cobra.Command{Use: "accept-storage MACHINE", Short: "Clear the alarm for an intentionally removed array or mount", Args: cli.Exactly(1, "a machine ID, name, MAC address or serial number"),
+		Long: "Accepts the storage faults that the machine's OS currently reports, such as a missing array. Any " +
 			"other fault raises the alarm again.\n\n" +
-			"A lost disk cannot be accepted: replace it, or take it out of its arrays.",
+			"A lost disk cannot be accepted. Replace it or remove it from its arrays.",
 		Example: `  lpmos machine accept-storage db-1`,
 		RunE: node.WithMachine(func(cmd *cobra.Command, c *client.Client, id string) error {
 			m, err := c.Machine(cmd.Context(), id)
@@ -52,6 +52,6 @@ func showStorageHealth(w io.Writer, h *types.StorageHealth) {
 		cli.Row(w, "storage", h.Text)
 	}
 	if h.Hint != "" {
-		cli.Row(w, "what to do", h.Hint)
+		cli.Row(w, "next step", h.Hint)
 	}
 }

@@ -57,7 +57,7 @@ func (w *machineWatch) run(ctx context.Context, name string) error {
 			return err
 		}
 		if len(m.IDs.MACs) == 0 {
-			return fmt.Errorf("machine %s has no MAC to watch", id)
+			return fmt.Errorf("machine %s has no MAC address to watch", id)
 		}
 		w.id, w.macs = m.ID, m.IDs.MACs
 	}
@@ -139,13 +139,13 @@ func (w *machineWatch) print(m types.Moment) error {
 		text = "FAILED: " + strings.TrimPrefix(text, "failed: ")
 	}
 	if m.Node != "" {
-		text += " (at node " + m.Node + ")"
+		text += " (on node " + m.Node + ")"
 	}
 	if _, err := fmt.Fprintf(cli.Folded(w.out), "%s %9s  %s\n", m.At.Local().Format("15:04:05"), took, text); err != nil {
 		return err
 	}
 	if m.Hint != "" {
-		if _, err := fmt.Fprintf(cli.Folded(w.out), "%18s  what to do: %s\n", "", m.Hint); err != nil {
+		if _, err := fmt.Fprintf(cli.Folded(w.out), "%18s  next step: %s\n", "", m.Hint); err != nil {
 			return err
 		}
 	}

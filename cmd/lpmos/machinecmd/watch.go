@@ -15,13 +15,13 @@ import (
 // WatchCommand follows whatever its argument names.
 func WatchCommand(node *cli.Node) *cobra.Command {
 	var all bool
-	cmd := &cobra.Command{Use: "watch [MACHINE|BATCH|TASK]", Short: "Follow a machine as it boots, a batch or a task",
-		Long: "For a machine, prints each step from its first network request to its running system, and says why it stalls. Past steps " +
-			"come first. If you give a MAC that has not been seen yet, the command waits for it.\n\n" +
-			"For a batch, shows progress until it is done. The exit code is then 1 unless every machine came up or was erased. At a " +
-			"terminal, no argument means the open batch, or the latest if none is open.\n\n" +
+	cmd := &cobra.Command{Use: "watch [MACHINE|BATCH|TASK]", Short: "Follow the progress of a machine, batch or task",
+		Long: "For a machine, prints each boot step from the first network request to the running OS, and explains any stall. Past steps " +
+			"are printed first. If you specify an unknown MAC address, the command waits for it to appear.\n\n" +
+			"For a batch, shows progress until it is done. The exit code is 1 unless every machine booted or was erased. In a " +
+			"terminal, the default is the open batch, or the latest batch if none is open.\n\n" +
 			"For a task, prints its events as they happen.\n\n" +
-			"Any node reports what the whole cluster sees. With --json, each step or event is a line of JSON.",
+			"Every node reports events for the whole cluster. With --json, each step or event is printed as one line of JSON.",
 		Example: `  lpmos watch web-01
   lpmos watch 52:54:00:12:34:56
   lpmos watch b-01kd3v7q8w
@@ -32,12 +32,12 @@ func WatchCommand(node *cli.Node) *cobra.Command {
 			if len(args) == 0 && (all || cli.IsTerminal(cmd.OutOrStdout())) {
 				return nil
 			}
-			return cli.Exactly(1, "a machine's MAC, id or name, or the id of a batch or a task")(cmd, args)
+			return cli.Exactly(1, "a machine (MAC address, ID or name), a batch ID or a task ID")(cmd, args)
 		},
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			switch {
 			case all && len(args) > 0:
-				return &cli.UsageError{Err: errors.New("give what to watch or --all, not both")}
+				return &cli.UsageError{Err: errors.New("specify either a machine, batch or task, or --all, not both")}
 			case all:
 				return installcmd.WatchTasks(node)(cmd, nil)
 			case len(args) == 0 || isID(cmd, c, args[0], cli.BatchIDs):
@@ -48,7 +48,7 @@ func WatchCommand(node *cli.Node) *cobra.Command {
 			w := &machineWatch{cmd: cmd, out: cmd.OutOrStdout(), json: node.JSON, printed: map[momentKey]bool{}, nodes: &cli.Ring{Named: c}}
 			return w.run(cmd.Context(), args[0])
 		})}
-	cmd.Flags().BoolVar(&all, "all", false, "print the events of all tasks, machines and images")
+	cmd.Flags().BoolVar(&all, "all", false, "print events for all tasks, machines and images")
 	return cmd
 }
 

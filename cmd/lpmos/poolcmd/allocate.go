@@ -18,33 +18,34 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-const untilHelp = "when the machines are returned and erased: a `time` from now such as 3d or 8h, or one such as '2027-01-15 18:00'"
+const untilHelp = "expiry `time`, when the machines are returned and erased: a duration such as 3d or 8h, or a date such as '2027-01-15 18:00'"
 
 func MachineAllocate(node *cli.Node) *cobra.Command {
 	var req types.AllocationRequest
 	var pool string
 	var wait bool
-	cmd := &cobra.Command{Use: "allocate --for TEXT", Short: "Take free machines from a pool, and install them if you like", Args: cobra.NoArgs,
-		Long: "Takes --count free machines, or none. Until they are returned, only you and admins can install, erase or switch them.\n\n" +
-			"With --preset or any other setting of an install, they are installed without a further question, and --wait prints how to log in.\n\n" +
-			"Asking again with the same --for and --select gives the same machines, and installs none of them again. To get more, raise --count.",
+	cmd := &cobra.Command{Use: "allocate --for TEXT", Short: "Allocate machines from a pool and optionally install an OS", Args: cobra.NoArgs,
+		Long: "Allocates --count free machines, or none if too few are available. Until they are returned, only you and admins " +
+			"can install them, erase them or control their power.\n\n" +
+			"With --preset or any other install setting, the OS is installed without a prompt. Add --wait to print the login details.\n\n" +
+			"Repeating the command with the same --for and --select returns the same machines without reinstalling them. To get more, increase --count.",
 		Example: `  lpmos machine allocate --pool lab --for 'kernel tests' --until 3d
   # Two large machines, installed and ready for ssh
   lpmos machine allocate --count 2 --select 'memory>=256G' \
     --for benchmarks --preset web --wait`}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&pool, "pool", "", "`name` of the pool, if there are several")
-	f.IntVar(&req.Count, "count", 1, "the `number` of machines")
-	f.StringVar(&req.Select, "select", "", "only machines that match this `filter`, such as 'memory>=256G'")
-	f.StringVar(&req.Purpose, "for", "", "a `text` that tells others what they are used for")
+	f.StringVar(&pool, "pool", "", "pool `name`; required if there are multiple pools")
+	f.IntVar(&req.Count, "count", 1, "`number` of machines to allocate")
+	f.StringVar(&req.Select, "select", "", "allocate only machines that match this `filter`, such as 'memory>=256G'")
+	f.StringVar(&req.Purpose, "for", "", "`text` describing the purpose of the allocation, visible to other users")
 	f.String("until", "", untilHelp)
-	f.StringVar(&req.Group, "group", "", "hold them for the group of this `name`, and not for yourself")
-	f.BoolVar(&wait, "wait", false, "show progress until they are up")
+	f.StringVar(&req.Group, "group", "", "allocate to the group with this `name` instead of yourself")
+	f.BoolVar(&wait, "wait", false, "show progress until the machines have booted")
 	readInstall := installcmd.OptionalInstall(cmd)
 	cmd.RunE = node.With(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
 		if strings.TrimSpace(req.Purpose) == "" || req.Count < 1 {
-			return &cli.UsageError{Err: errors.New("say with --for what the machines are for, and ask for at least one")}
+			return &cli.UsageError{Err: errors.New("--for must describe the purpose of the allocation, and --count must be at least 1")}
 		}
 		req.AllocationEnd, err = endIn(cmd)
 		if err != nil {
@@ -76,9 +77,9 @@ func choosePool(ctx context.Context, c *client.Client, named string) (string, er
 	case err != nil:
 		return "", err
 	case len(all) == 0:
-		return "", cli.NotFound("there is no pool yet; an admin makes one with lpmos pool add")
+		return "", cli.NotFound("no pools found; an admin can create a pool with lpmos pool add")
 	case len(all) > 1:
-		return "", &cli.UsageError{Err: errors.New("there are several pools; name one of lpmos pool list with --pool")}
+		return "", &cli.UsageError{Err: errors.New("multiple pools exist; specify --pool (see lpmos pool list)")}
 	}
 	return all[0].Name, nil
 }
@@ -103,13 +104,13 @@ func endIn(cmd *cobra.Command) (types.AllocationEnd, error) {
 		}
 		return types.AllocationEnd{Until: at}, nil
 	}
-	return types.AllocationEnd{}, &cli.UsageError{Err: fmt.Errorf("cannot read --until %.60q; write it as 3d, 8h, 2027-01-15 or '2027-01-15 18:00'", text)}
+	return types.AllocationEnd{}, &cli.UsageError{Err: fmt.Errorf("invalid --until %.60q; use a value such as 3d, 8h, 2027-01-15 or '2027-01-15 18:00'", text)}
 }
 
 func report(cmd *cobra.Command, node *cli.Node, c *client.Client, got types.Allocated, wait bool) error {
 	notes := cmd.ErrOrStderr()
 	if got.Earlier > 0 {
-		cli.Row(notes, "you already had "+plain.Count(got.Earlier, "machine")+" for this; lpmos machine extend changes their time")
+		cli.Row(notes, "you already had "+plain.Count(got.Earlier, "machine")+" allocated for this purpose; to change the expiry, use lpmos machine extend")
 	}
 	for _, warning := range got.Warnings {
 		cli.Row(notes, "warning: "+warning)
@@ -119,11 +120,11 @@ func report(cmd *cobra.Command, node *cli.Node, c *client.Client, got types.Allo
 		failure = awaitLogins(cmd, c, &got)
 	}
 	if got.Problem != "" {
-		failure = fmt.Errorf("you hold these machines, but not all are being installed: %s", got.Problem)
+		failure = fmt.Errorf("the machines are allocated to you, but some installs did not start: %s", got.Problem)
 	}
 	err := node.Print(cmd.OutOrStdout(), got, func(w io.Writer) { showHeld(w, got.Machines) })
 	if len(got.Batches) > 0 && !wait {
-		cli.Row(notes, "hint: the same command with --wait follows the install, and prints how to log in")
+		cli.Row(notes, "hint: repeat the command with --wait to follow the install and print the login details")
 	}
 	return cmp.Or(err, failure)
 }
@@ -147,7 +148,7 @@ func awaitLogins(cmd *cobra.Command, c *client.Client, got *types.Allocated) err
 		}
 	}
 	if len(missing) > 0 {
-		return fmt.Errorf("%s did not come up, and you still hold them; lpmos machine show says why", strings.Join(missing, ", "))
+		return fmt.Errorf("%s did not boot, but your allocation is still active; for details, use lpmos machine show", strings.Join(missing, ", "))
 	}
 	return nil
 }

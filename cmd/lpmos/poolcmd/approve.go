@@ -21,25 +21,25 @@ type approveFlags struct{ eraseData, dryRun, overCap bool }
 
 func poolApprove(node *cli.Node) *cobra.Command {
 	var f approveFlags
-	cmd := &cobra.Command{Use: "approve NAME", Short: "Approve once that a pool and its holders erase these disks", Args: cli.Exactly(1, "a pool's name"),
-		Long: "Shows the disks of the machines that are new in the pool or whose disks have changed, and asks for their number. From then " +
-			"on, whoever holds such a machine installs and erases it without asking, and every return shuts it down and erases it.\n\n" +
-			"A machine that may hold data has to be erased before anybody gets it, and is left out unless you give --erase-data.\n\n" +
-			"The exit code is 6 if a second person has to approve too, and 1 if a machine was left out.",
+	cmd := &cobra.Command{Use: "approve NAME", Short: "Give a pool and its holders standing approval to erase disks", Args: cli.Exactly(1, "a pool name"),
+		Long: "Lists the disks of new pool machines and of machines whose disks changed, then prompts for the number of disks. After " +
+			"approval, a holder can install and erase these machines without further approval. Each machine is shut down and erased when returned.\n\n" +
+			"A machine that may contain data must be erased before it can be allocated. It is left out unless you specify --erase-data.\n\n" +
+			"The exit code is 6 if a second approval is required, and 1 if a machine was left out.",
 		Example: `  lpmos pool approve lab
-  # In a script, provided that these are 40 disks
+  # Skip the prompt if there are exactly 40 disks
   lpmos pool approve lab --erase-data --confirm 40`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error { return f.run(cmd, node, c, args[0]) })}
-	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the review and change nothing")
-	cmd.Flags().BoolVar(&f.eraseData, "erase-data", false, "shut down and erase at once the machines that may hold data")
-	cmd.Flags().BoolVar(&f.overCap, "over-cap", false, "lift the policy's cap for this approval only")
+	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the review without making changes")
+	cmd.Flags().BoolVar(&f.eraseData, "erase-data", false, "immediately shut down and erase machines that may contain data")
+	cmd.Flags().BoolVar(&f.overCap, "over-cap", false, "override the policy's approval cap for this approval")
 	confirm.ConfirmFlag(cmd, "disks")
 	return cmd
 }
 
 func (f *approveFlags) whyNot(m types.ReviewRow) string {
 	if m.HasData && !f.eraseData {
-		return "it may hold data, and has to be erased first; --erase-data includes it"
+		return "the machine may contain data and must be erased first; use --erase-data to include it"
 	}
 	return m.Problem
 }
@@ -85,7 +85,7 @@ func (f *approveFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client,
 	}
 	switch {
 	case slices.ContainsFunc(p.Machines, waits):
-		cli.Row(cmd.ErrOrStderr(), "hint: a second admin has to approve too: lpmos pool approve "+name)
+		cli.Row(cmd.ErrOrStderr(), "hint: a second admin must also approve: lpmos pool approve "+name)
 		return &cli.ExitStatus{Code: cli.ExitWaiting}
 	case len(chosen) < len(review.Machines):
 		return fmt.Errorf("%s left out", plain.Count(len(review.Machines)-len(chosen), "machine"))
@@ -94,7 +94,7 @@ func (f *approveFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client,
 }
 
 func action(pool string, a types.BatchApproval) string {
-	text := "let pool " + pool + " erase " + plain.Count(a.Confirm, "disk") + " from now on"
+	text := "allow pool " + pool + " to erase " + plain.Count(a.Confirm, "disk") + " without further approval"
 	atOnce := slices.DeleteFunc(slices.Clone(a.Plans), func(p types.ApprovedPlan) bool { return !p.HasData })
 	if len(atOnce) > 0 {
 		text += ", and ERASE " + plain.Count(len(atOnce), "machine") + " now"

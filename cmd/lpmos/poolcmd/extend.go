@@ -18,10 +18,10 @@ import (
 
 func MachineExtend(node *cli.Node) *cobra.Command {
 	var filter string
-	cmd := &cobra.Command{Use: "extend MACHINE…|--select FILTER", Short: "Keep machines of a pool for longer",
-		Long: "Changes when an allocation expires. Without --until, you keep the machines for as long as their pool allows, " +
-			"and no allocation is shortened. If --until is earlier than the current expiry, the command warns, and asks at a terminal.\n\n" +
-			"It also sets an expiry that a restore has suspended. An admin can extend an expired allocation until its erase begins.",
+	cmd := &cobra.Command{Use: "extend MACHINE…|--select FILTER", Short: "Change when an allocation expires",
+		Long: "Changes when an allocation expires. Without --until, the allocation is extended to the pool's limit " +
+			"and is never shortened. If --until is earlier than the current expiry, the command warns and, in a terminal, prompts for confirmation.\n\n" +
+			"This command also reactivates an expiry that was suspended by a restore. An admin can extend an expired allocation until the erase starts.",
 		Example: "  lpmos machine extend lab-01 --until 7d",
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			end, err := endIn(cmd)
@@ -48,7 +48,7 @@ func MachineExtend(node *cli.Node) *cobra.Command {
 			return cmp.Or(node.Print(cmd.OutOrStdout(), changed, func(w io.Writer) { showHeld(w, changed) }), err)
 		})}
 	confirm.SelectFlag(cmd, &filter)
-	confirm.ConfirmFlag(cmd, "allocations that are shortened")
+	confirm.ConfirmFlag(cmd, "allocations to shorten")
 	cmd.Flags().String("until", "", untilHelp)
 	return cmd
 }
@@ -102,13 +102,13 @@ func reportExtension(w io.Writer, old, m types.Machine, end types.AllocationEnd)
 	switch {
 	case now == nil:
 	case was == nil:
-		cli.Row(w, "note: the allocation of "+m.Name+" had expired, and its erase is now cancelled; check that it is powered on")
+		cli.Row(w, "note: the allocation of "+m.Name+" had expired; the pending erase is now canceled. Check that the machine is powered on")
 	case shortens(now.Until, old):
 		cli.Row(w, fmt.Sprintf("WARNING: this shortened the allocation of %s: it will be erased earlier, at %s (previous expiry: %s)",
 			m.Name, cli.When(now.Until), expiryText(was.Until)))
 	case !now.SuspendedUntil.IsZero():
-		cli.Row(w, "note: the expiry of "+m.Name+" stays suspended; give --until to set it again")
+		cli.Row(w, "note: the expiry of "+m.Name+" is still suspended; use --until to set a new expiry")
 	case expiryOf(end).IsZero() && now.Until.Equal(was.Until):
-		cli.Row(w, "note: the expiry of "+m.Name+" is unchanged, because its pool allows no later one")
+		cli.Row(w, "note: the expiry of "+m.Name+" is unchanged because the pool does not allow a later expiry")
 	}
 }

@@ -21,11 +21,11 @@ import (
 )
 
 func PoolCommand(node *cli.Node) *cobra.Command {
-	cmd := &cobra.Command{Use: "pool", Short: "Let people take machines and hand them back",
-		Long: "A pool is a set of machines that people and programs take for a time. An admin adds it, and approves once that " +
-			"whoever holds a machine may install and erase it. Between two holders, every machine is erased.\n\n" +
-			"To get a machine, use lpmos machine allocate; to hand it back, lpmos machine return."}
-	show := &cobra.Command{Use: "show NAME", Short: "Show which machines of a pool are free, and who holds the others", Args: cli.Exactly(1, "a pool's name"),
+	cmd := &cobra.Command{Use: "pool", Short: "Manage pools of machines for self-service allocation",
+		Long: "A pool is a set of machines that users and scripts can allocate temporarily. An admin creates the pool and approves its disks once. " +
+			"Holders can then install and erase their own machines. Every machine is erased between allocations.\n\n" +
+			"Use lpmos machine allocate to get a machine, and lpmos machine return to return it."}
+	show := &cobra.Command{Use: "show NAME", Short: "Show a pool's free and allocated machines", Args: cli.Exactly(1, "a pool name"),
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			p, err := c.Pool(cmd.Context(), args[0])
 			if err != nil {
@@ -33,7 +33,7 @@ func PoolCommand(node *cli.Node) *cobra.Command {
 			}
 			return node.Print(cmd.OutOrStdout(), p, func(w io.Writer) { showPool(w, p) })
 		})}
-	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a pool; its machines stay as they are", Args: cli.Exactly(1, "a pool's name"),
+	remove := &cobra.Command{Use: "delete NAME", Short: "Delete a pool without changing its machines", Args: cli.Exactly(1, "a pool name"),
 		Example: "  lpmos pool delete lab", RunE: node.Act("deleted", (*client.Client).DeletePool)}
 	cmd.AddCommand(cli.ListCommand(node, "List pools", (*client.Client).Pools, showPools), show, poolAdd(node), poolSet(node), poolApprove(node), remove)
 	return cmd
@@ -46,15 +46,15 @@ type poolFlags struct {
 }
 
 func (f *poolFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.filter, "select", "", "add the machines that match this `filter` now")
-	cmd.Flags().StringVar(&f.erase, "method", "", "the `method` of the erase between two holders: clear (the default) or purge")
-	cmd.Flags().Var(&f.longest, "longest", "hand machines out for at most this `time`, such as 14d; 0 for no limit")
+	cmd.Flags().StringVar(&f.filter, "select", "", "add the machines that currently match this `filter`")
+	cmd.Flags().StringVar(&f.erase, "method", "", "erase `method` used between allocations: clear (default) or purge")
+	cmd.Flags().Var(&f.longest, "longest", "maximum allocation `time`, such as 14d; 0 for no limit")
 }
 
 // save applies the flags to a pool, and stores it.
 func (f *poolFlags) save(cmd *cobra.Command, node *cli.Node, c *client.Client, name string, change types.PoolChange) error {
 	if f.longest.Duration%time.Hour != 0 {
-		return &cli.UsageError{Err: errors.New("give --longest in whole hours or days, such as 8h or 14d")}
+		return &cli.UsageError{Err: errors.New("--longest must be in whole hours or days, such as 8h or 14d")}
 	}
 	if cmd.Flags().Changed("longest") {
 		change.LongestHours = int(f.longest.Hours())
@@ -75,7 +75,7 @@ func (f *poolFlags) save(cmd *cobra.Command, node *cli.Node, c *client.Client, n
 	}
 	err = printCounts(cmd, node, p)
 	if slices.ContainsFunc(p.Machines, isUnapproved) {
-		cli.Row(cmd.ErrOrStderr(), "hint: new machines are handed out once you have approved their disks: lpmos pool approve "+p.Name)
+		cli.Row(cmd.ErrOrStderr(), "hint: new machines can be allocated after you approve their disks: lpmos pool approve "+p.Name)
 	}
 	return err
 }
@@ -84,19 +84,19 @@ func isUnapproved(m types.PoolMachine) bool { return m.Unapproved }
 
 func poolAdd(node *cli.Node) *cobra.Command {
 	var flags poolFlags
-	cmd := &cobra.Command{Use: "add NAME MACHINE…|--select FILTER", Short: "Add a pool of these machines",
-		Long: "Adds a pool, and erases nothing. It hands out its machines after lpmos pool approve.\n\n" +
-			"A filter is read only now: a machine that matches it later does not join.",
+	cmd := &cobra.Command{Use: "add NAME MACHINE…|--select FILTER", Short: "Create a pool of machines",
+		Long: "Creates a pool without erasing anything. Its machines can be allocated after you run lpmos pool approve.\n\n" +
+			"The filter is evaluated once. Machines that match later are not added.",
 		Example: `  lpmos pool add lab lab-01 lab-02 lab-03
   # A whole rack, for two weeks at a time
   lpmos pool add lab --select rack=r7 --longest 14d`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			if len(args) == 0 || len(args) == 1 && flags.filter == "" {
-				return &cli.UsageError{Err: errors.New("give the pool's name, and its machines or --select")}
+				return &cli.UsageError{Err: errors.New("specify a pool name, followed by machines or --select")}
 			}
 			_, err := c.Pool(cmd.Context(), args[0])
 			if err == nil {
-				return &cli.ConflictError{Err: fmt.Errorf("pool %s exists already; lpmos pool set changes it", args[0])}
+				return &cli.ConflictError{Err: fmt.Errorf("pool %s already exists; to change it, use lpmos pool set", args[0])}
 			}
 			if client.StatusOf(err) != http.StatusNotFound {
 				return err
@@ -110,7 +110,7 @@ func poolAdd(node *cli.Node) *cobra.Command {
 func poolSet(node *cli.Node) *cobra.Command {
 	var flags poolFlags
 	var joining, leaving []string
-	cmd := &cobra.Command{Use: "set NAME", Short: "Change a pool's machines or settings", Args: cli.Exactly(1, "a pool's name"),
+	cmd := &cobra.Command{Use: "set NAME", Short: "Change a pool's machines or settings", Args: cli.Exactly(1, "a pool name"),
 		Example: `  lpmos pool set lab --add lab-04 --remove lab-01
   lpmos pool set lab --method purge`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -134,8 +134,8 @@ func poolSet(node *cli.Node) *cobra.Command {
 			}
 			return flags.save(cmd, node, c, p.Name, change)
 		})}
-	cmd.Flags().StringSliceVar(&joining, "add", nil, "add these `machines`")
-	cmd.Flags().StringSliceVar(&leaving, "remove", nil, "take these `machines` out")
+	cmd.Flags().StringSliceVar(&joining, "add", nil, "`machines` to add to the pool")
+	cmd.Flags().StringSliceVar(&leaving, "remove", nil, "`machines` to remove from the pool")
 	flags.add(cmd)
 	return cmd
 }

@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	disksPassOn = "Nothing is erased: the disks and their logins pass on unchanged. " +
-		"The new holder can read all data, and whoever could log in before still can."
-	settingsEnd = "The earlier holder's stored settings (user data, network files and SSH keys) are deleted, " +
-		"and pending tasks and boots are cancelled."
+	disksPassOn = "Nothing is erased: disks and OS accounts stay unchanged. " +
+		"The new holder can read all data, and anyone who could log in before still can."
+	settingsEnd = "The previous holder's stored settings (user data, network files and SSH keys) are deleted, " +
+		"and pending tasks and boot requests are canceled."
 )
 
 type reassignFlags struct {
@@ -34,18 +34,18 @@ type reassignFlags struct {
 
 func MachineReassign(node *cli.Node) *cobra.Command {
 	var f reassignFlags
-	cmd := &cobra.Command{Use: "reassign MACHINE…|--select FILTER", Short: "Give machines of a pool to a holder without erasing them",
-		Long: "Lets an admin correct who holds a machine, for example after a restore. The machine may be held, free or returning.\n\n" +
+	cmd := &cobra.Command{Use: "reassign MACHINE…|--select FILTER", Short: "Reassign pool machines to a holder without erasing them",
+		Long: "Lets an admin change a machine's holder, for example after a restore. The machine can be allocated, free or being returned.\n\n" +
 			disksPassOn + " " + settingsEnd,
 		Example: `  lpmos machine reassign lab-01 --user anna --for 'load tests' --until 7d
   # To the API token ci, in a script
   lpmos machine reassign lab-01 --group ci --for builds --confirm 1`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error { return f.run(cmd, node, c, args) })}
-	cmd.Flags().StringVar(&f.User, "user", "", "the `name` of the user who gets them")
-	cmd.Flags().StringVar(&f.Group, "group", "", "the `name` of the group or API token that gets them")
-	cmd.Flags().StringVar(&f.Purpose, "for", "", "their `purpose`, which others see")
+	cmd.Flags().StringVar(&f.User, "user", "", "`name` of the user to assign the machines to")
+	cmd.Flags().StringVar(&f.Group, "group", "", "`name` of the group or API token to assign the machines to")
+	cmd.Flags().StringVar(&f.Purpose, "for", "", "`purpose` of the allocation, visible to other users")
 	cmd.Flags().String("until", "", untilHelp)
-	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the review and change nothing")
+	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the review without making changes")
 	confirm.SelectFlag(cmd, &f.filter)
 	confirm.ConfirmFlag(cmd, "machines")
 	return cmd
@@ -53,10 +53,10 @@ func MachineReassign(node *cli.Node) *cobra.Command {
 
 func (f *reassignFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client, names []string) (err error) {
 	if (f.User == "") == (f.Group == "") {
-		return &cli.UsageError{Err: errors.New("name the new holder with either --user or, for a group or an API token, --group")}
+		return &cli.UsageError{Err: errors.New("specify the new holder with either --user or --group (for a group or API token)")}
 	}
 	if strings.TrimSpace(f.Purpose) == "" {
-		return &cli.UsageError{Err: errors.New("say what the machines are for with --for")}
+		return &cli.UsageError{Err: errors.New("specify the purpose of the allocation with --for")}
 	}
 	f.AllocationEnd, err = endIn(cmd)
 	if err != nil {
@@ -78,7 +78,7 @@ func (f *reassignFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client
 	if err := cli.Table(cmd.ErrOrStderr(), review); err != nil {
 		return err
 	}
-	action := fmt.Sprintf("give %s to %s without an erase", plain.Count(len(all), "machine"), f.holder())
+	action := fmt.Sprintf("reassign %s to %s without erasing", plain.Count(len(all), "machine"), f.holder())
 	if err := confirm.ConfirmCount(cmd, len(all), action); err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (f *reassignFlags) run(cmd *cobra.Command, node *cli.Node, c *client.Client
 	}
 	for _, m := range changed {
 		if m.Pool != nil && m.Pool.Unapproved {
-			cli.Row(cmd.ErrOrStderr(), "hint: before its holder can install "+m.Name+", run lpmos pool approve "+m.Pool.Pool)
+			cli.Row(cmd.ErrOrStderr(), "hint: to allow the holder to install "+m.Name+", run lpmos pool approve "+m.Pool.Pool)
 		}
 	}
 	return cmp.Or(node.Print(cmd.OutOrStdout(), changed, func(w io.Writer) { showMembers(w, changed) }), err)

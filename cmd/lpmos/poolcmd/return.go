@@ -38,7 +38,7 @@ func members(cmd *cobra.Command, c *client.Client, names []string, filter string
 	}
 	for _, m := range all {
 		if m.Pool == nil {
-			return nil, &cli.ConflictError{Err: fmt.Errorf("machine %s is in no pool; nothing was changed", m.Name)}
+			return nil, &cli.ConflictError{Err: fmt.Errorf("machine %s is not in a pool; nothing was changed", m.Name)}
 		}
 	}
 	return all, nil
@@ -61,12 +61,12 @@ func each(all []types.Machine, change func(types.Machine) (types.Machine, error)
 func MachineReturn(node *cli.Node) *cobra.Command {
 	var filter string
 	var wait bool
-	cmd := &cobra.Command{Use: "return MACHINE…|--select FILTER", Short: "Hand machines back to their pool, which erases them",
-		Long: "Shuts the machines down, erases all of their disks, and gives them their old names. Each is free again once its erase has " +
-			"a certificate.\n\n" +
-			"If that erase has failed, an admin starts it again with the same command.",
+	cmd := &cobra.Command{Use: "return MACHINE…|--select FILTER", Short: "Return machines to their pool and erase them",
+		Long: "Shuts down the machines, erases all their disks and restores their original names. Each machine becomes free when its " +
+			"erase certificate is issued.\n\n" +
+			"If the erase fails, an admin can retry it with the same command.",
 		Example: `  lpmos machine return lab-01
-  # In a script, provided that these are two machines
+  # Skip the prompt if exactly two machines match
   lpmos machine return --select holder=ci --confirm 2 --wait`,
 		RunE: node.With(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			all, err := members(cmd, c, args, filter)
@@ -95,14 +95,14 @@ func MachineReturn(node *cli.Node) *cobra.Command {
 		})}
 	confirm.SelectFlag(cmd, &filter)
 	confirm.ConfirmFlag(cmd, "machines")
-	cmd.Flags().BoolVar(&wait, "wait", false, "wait until they are erased")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the machines are erased")
 	return cmd
 }
 
 func awaitFree(ctx context.Context, c *client.Client, m types.Machine) (_ types.Machine, err error) {
 	for m.Pool != nil && m.Pool.State == types.MemberReturning {
 		if m.Pool.Problem != "" {
-			return m, fmt.Errorf("machine %s is returned, but needs attention: %s", m.Name, m.Pool.Problem)
+			return m, fmt.Errorf("machine %s was returned but needs attention: %s", m.Name, m.Pool.Problem)
 		}
 		if err := installcmd.NextPoll(ctx); err != nil {
 			return m, err
