@@ -29,7 +29,9 @@ func printHelp(cmd *cobra.Command, _ []string) {
 	_, _ = fmt.Fprint(out, render(cmd, &helpPage{width: helpWidth(out), bold: cli.Colourful(out)}))
 	page := pageOfCommand(cmd)
 	if page != "" && cli.IsTerminal(out) {
-		cli.Row(out)
+		if !showsOverview(cmd) { // the overview has no line to spare
+			cli.Row(out)
+		}
 		cli.PointToManual(cmd, out, page)
 	}
 }

@@ -11,20 +11,29 @@ var everydayCommands = []struct {
 	name, summary string
 	linuxOnly     bool
 }{
-	{"up", "Run a node (the provisioning server) in this terminal; start here", true},
-	{"setup", "Run a node as a systemd service", true},
-	{"login", "Sign in to a node", false},
+	{"up", "Run a node (the provisioning server) in this terminal", true},
 	{"image", "Import and manage OS images", false},
 	{"machine", "List machines, control their power and open consoles", false},
 	{"install", "Install an OS on machines", false},
-	{"reinstall", "Reinstall machines using their saved settings", false},
 	{"erase", "Wipe the disks of machines", false},
 	{"watch", "Follow boot and install progress", false},
 	{"status", "Show node and cluster health", false},
 	{"doctor", "Diagnose network boot problems", true},
-	{"node", "Manage cluster nodes", false},
 	{"lab", "Try LPMOS on a virtual rack, without hardware", true},
 }
+
+// The overview's short versions of Getting Started, for a Linux host and for a client.
+const (
+	quickStart = `sudo lpmos up
+# In a second terminal, after you PXE boot a machine:
+sudo lpmos machine list
+sudo lpmos install MACHINE --image debian-13 --ssh-keys ~/.ssh/id_ed25519.pub --wait`
+
+	clientQuickStart = `lpmos login 10.0.0.1:8080
+# After you PXE boot a machine on the node's network:
+lpmos machine list
+lpmos install MACHINE --image debian-13 --ssh-keys id_ed25519.pub --wait`
+)
 
 func addHelpCommand(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
@@ -41,9 +50,8 @@ func showsOverview(cmd *cobra.Command) bool {
 }
 
 func overviewText(root *cobra.Command, p *helpPage) string {
-	const summaryColumn = 13
+	const summaryColumn = 11
 	p.prose(root.Short + ".")
-	p.line("")
 	p.line(p.strong("Usage:") + " lpmos COMMAND [flags]")
 	p.section("Available Commands")
 	for _, c := range everydayCommands {
@@ -52,8 +60,13 @@ func overviewText(root *cobra.Command, p *helpPage) string {
 		}
 		p.entry("  "+c.name, summaryColumn, c.summary)
 	}
+	p.section("Getting Started")
+	if cli.ClientOnly {
+		p.examples(clientQuickStart)
+	} else {
+		p.examples(quickStart)
+	}
 	p.line("")
-	p.flow("", "", "Run 'lpmos help --all' for the full command list and a getting started guide.")
-	p.flow("", "", commandHelpHint(root))
+	p.flow("", "", "Run 'lpmos help --all' for all commands, or 'lpmos COMMAND --help' for details.")
 	return p.text.String()
 }

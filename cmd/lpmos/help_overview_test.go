@@ -21,7 +21,7 @@ func outputWithExit(t *testing.T, line string, want int) string {
 
 func TestOverviewFitsOneScreen(t *testing.T) {
 	t.Parallel()
-	const maxLines = 24 - 3 // a terminal also shows the manual link (two lines) and the next prompt
+	const maxLines = 24 - 2 // a terminal also shows the manual link and the next prompt
 	for _, line := range []string{"", "--help", "-h", "help"} {
 		text := outputWithExit(t, line, cli.ExitOK)
 		if got := strings.Count(text, "\n"); got > maxLines {

@@ -228,9 +228,9 @@ func CommandText(command wire.EraseCommand) string {
 	texts := map[wire.EraseCommand]string{
 		wire.CommandSignatures:        "remove signatures",
 		wire.CommandFormat:            "format with erase",
-		wire.CommandFormatCrypto:      "format with crypto erase",
+		wire.CommandFormatCrypto:      "format with a new key",
 		wire.CommandSanitizeBlock:     "sanitize (block erase)",
-		wire.CommandSanitizeCrypto:    "sanitize (crypto erase)",
+		wire.CommandSanitizeCrypto:    "sanitize (new key)",
 		wire.CommandSanitizeOverwrite: "sanitize (overwrite)",
 	}
 	return cmp.Or(texts[command], string(command))

@@ -63,7 +63,7 @@ func confirmLateWarnings(cmd *cobra.Command, shown, now []string) error {
 	if err := cli.Table(cmd.ErrOrStderr(), func(w io.Writer) { ShowWarnings(w, late) }); err != nil {
 		return err
 	}
-	answer, err := cli.PromptLine(cmd, "\nThese findings are new since the review. Type yes to continue: ")
+	answer, err := cli.PromptLine(cmd, "\nThese warnings are new since the review. Type yes to continue: ")
 	if err == nil && !strings.EqualFold(answer, "yes") {
 		err = errors.New("nothing was approved")
 	}
