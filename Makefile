@@ -57,15 +57,15 @@ endif
 
 .PHONY: help run demo first-look node-packages sim check lint test ci test-root test-system soak look build agent boot-image images image-debian bench bench-raft bench-wan bench-scale bench-netboot bench-install bench-rack fuzz-long reproducible sbom vuln supply clients bmc-table packages release clean
 
-help: ## this list
+help: ## list the available targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sort | awk -F ':.*## ' '{ printf "%-14s %s\n", $$1, $$2 }'
 
 RACK = $(LAB_DIR) --machines 2 --firmware bios,uefi --cpu $(LAB_CPU) --listen $(LISTEN)
 
-run: first-look ## start a node and a virtual rack of two machines, one BIOS and one UEFI
+run: first-look ## start a node and a virtual rack with two machines, one BIOS and one UEFI
 	@exec appliance/lab/run-rack $(RACK)
 
-demo: first-look ## the same, unattended: power both on through their BMCs, install Debian 12, then reinstall them while they run
+demo: first-look ## run an unattended demo: power on two virtual machines through their BMCs, install Debian 12, then reinstall them
 	@$(MAKE) -s image-debian
 	@appliance/lab/run-rack $(RACK) --demo
 
@@ -74,7 +74,7 @@ run demo: export AGENT_ARM64 := $(wildcard $(AGENT_ARM64))
 
 first-look:
 	@./build-deps run
-	@echo "Building LPMOS. The first time, that takes a few minutes."
+	@echo "Building LPMOS. The first build takes a few minutes."
 	@$(MAKE) -s -j2 boot-image node-packages
 	@$(MAKE) -s build
 
@@ -82,20 +82,20 @@ first-look:
 node-packages: | bin/lpmos-agent
 	$(GO) $(BUILD) ./ui ./netboot ./images
 
-sim: build ## $(MACHINES) simulated machines power on at once against one node, and against three of which one is killed half-way
+sim: build ## boot $(MACHINES) simulated machines simultaneously against one node, then against three nodes with one killed halfway
 	bin/lpmos lab sim --dir build/sim --machines $(MACHINES)
 	bin/lpmos lab sim --dir build/sim --machines $(MACHINES) --nodes 3 --kill-node 50%
 
-check: ## in two minutes: format, vet, staticcheck, golangci-lint and short tests of what has changed and who imports it; SINCE=REF compares with another commit
+check: ## run format checks, vet, staticcheck, golangci-lint and short tests on changed packages and their importers (2 minutes); SINCE=REF sets the base commit
 	@GO="$(GO)" SINCE="$(SINCE)" .ci/check
 
 # Without -count, so that go test runs only the packages that a change affects. make ci runs vet.
-test: ## the quick tests, without root: rules, planner, packets, API, commands, a cluster and a whole install
+test: ## run the quick tests (no root required): rules, planner, packets, API, CLI, a cluster and a full install
 	@./build-deps test
 	$(GO) test -short -vet=off -toolexec 'env GOGC=400' -p $$(($$(nproc) + 1)) -parallel 4 ./...
-	@echo "The quick tests passed. make ci adds the slow ones, and those that need root or other programs."
+	@echo "The quick tests passed. Run make ci to include slow tests and tests that require root or other software."
 
-ci: ## what every change has to pass: make test, then linters, the race detector, a browser, and installs on BIOS and UEFI
+ci: ## run all required checks: make test, linters, the race detector, browser tests, and BIOS and UEFI installs
 	@./build-deps ci
 	@$(MAKE) --no-print-directory -j2 test-root test
 	@$(IN_ROOT) .ci/full
@@ -110,22 +110,22 @@ build/tools/tofu:
 	@if command -v tofu >/dev/null; then cp -L "$$(command -v tofu)" $@; \
 	elif command -v micromamba >/dev/null; then micromamba create -qy -p $(CURDIR)/$@.env -c conda-forge opentofu && cp $@.env/bin/tofu $@; fi
 
-test-system: build/tools/tofu ## the tests with browsers, QEMU and other people's programs; RUN=Mirror picks a subject; it goes on where it was ended
+test-system: build/tools/tofu ## run the tests that use browsers, QEMU and third-party software; RUN=Mirror selects tests; resumes if interrupted
 	@$(PREPARED) $(GO) run ./appliance/testkit/tier -run "$$RUN" system
 
-soak: ## faults, kills, random operators and fuzzing, for hours; SIZE=10 runs a tenth, and RUN=Fuzz picks a subject
+soak: ## run fault injection, crash, random operation and fuzz tests (several hours); SIZE=10 runs 10%, RUN=Fuzz selects tests
 	@$(PREPARED) $(GO) run ./appliance/testkit/tier -run "$$RUN" -size $(SIZE) soak
 
-lint: ## gofmt, vet and staticcheck; golangci-lint on new Go; ESLint and tsc on new JavaScript; generated API clients; alert rules
+lint: ## run gofmt, vet and staticcheck, golangci-lint on new Go, and ESLint and tsc on new JavaScript; check generated API clients and alert rules
 	@$(IN_ROOT) .ci/lint
 
-look: ## pictures of every view at three widths in both themes, in build/look, each judged by axe; VIEWS=a,b for some
+look: ## save screenshots of every view (three widths, both themes) to build/look and check accessibility with axe; VIEWS=a,b selects views
 	@$(PREPARED) ui/e2e/look $(CURDIR)/build/look $(VIEWS)
 
-clients: ## run the DHCP, TFTP and HTTP clients of others against this server, and write netboot/CLIENTS.md
+clients: ## test third-party DHCP, TFTP and HTTP clients against LPMOS and write netboot/CLIENTS.md
 	@$(PREPARED) $(GO) generate -tags system ./netboot
 
-bmc-table: ## try the BMC drivers and the simulated BMC with other people's programs, and write the table in docs/tested.md
+bmc-table: ## test the BMC drivers and simulator against third-party software and update the table in docs/tested.md
 	@$(PREPARED) $(GO) generate -tags system ./appliance/power/bmc
 
 build/test-packages/root.tar: appliance/host/packaging/testdata/mkroot | build/tools/mkroot
@@ -137,28 +137,28 @@ build/test-packages/next/SHA256SUMS: TEST_VERSION := v0.0.2
 build/test-packages/%/SHA256SUMS: bin/lpmos $(wildcard appliance/host/packaging/* appliance/host/packaging/packtool/*)
 	$(PACK) $(@D) $(TEST_VERSION) linux/$$($(GO) env GOHOSTARCH)
 
-build: bin/lpmos ## the node's binary, bin/lpmos, with the boot image in it
+build: bin/lpmos ## build bin/lpmos with the embedded boot image
 
-packages: boot-image ## .deb, .rpm, tarball and container image for amd64 and arm64, clients for macOS and Windows, the Terraform provider, an SBOM and sums, in build/packages
+packages: boot-image ## build the .deb, .rpm, tarball and container image (amd64, arm64), macOS and Windows clients, Terraform provider, SBOM and checksums in build/packages
 	$(PACK) build/packages $(VERSION) $(addprefix linux/,$(ARCHES)) $(CLIENTS)
 
-release: ## the packages of the tagged commit, built twice and compared, in build/release; KEY=FINGERPRINT or KEY=FILE signs them and adds an apt repository
+release: ## build the tagged commit's packages twice, compare them and write build/release; KEY=FINGERPRINT or KEY=FILE signs them and adds an apt repository
 	@$(SIGN)
 	@test -z "$$(git status --porcelain)" || { echo "error: there are uncommitted changes; commit or remove them" >&2; exit 1; }
-	@git tag --points-at HEAD 'v[0-9]*.[0-9]*.[0-9]*' | grep -qxF '$(VERSION)' || { echo "error: this commit has no version; tag it: git tag -a v1.2.3" >&2; exit 1; }
-	@[[ '$(VERSION)' == *-* ]] || grep -qxF 'const Release = "$(VERSION:v%=%)"' cmd/lpmos/cli/version.go || { echo "error: cmd/lpmos/cli/version.go names another release than $(VERSION); see docs/development/release.md" >&2; exit 1; }
+	@git tag --points-at HEAD 'v[0-9]*.[0-9]*.[0-9]*' | grep -qxF '$(VERSION)' || { echo "error: this commit has no version tag; create one with: git tag -a v1.2.3" >&2; exit 1; }
+	@[[ '$(VERSION)' == *-* ]] || grep -qxF 'const Release = "$(VERSION:v%=%)"' cmd/lpmos/cli/version.go || { echo "error: cmd/lpmos/cli/version.go does not match release $(VERSION); see docs/development/release.md" >&2; exit 1; }
 	@$(GO) run ./appliance/testkit/tier -check system
 	$(MAKE) --no-print-directory reproducible
 	rm -rf build/release && mv build/reproducible build/release
 	cd build/release && sha256sum -c SHA256SUMS
 	@$(SIGN) build/release
 
-agent: bin/lpmos-agent bin/lpmos-agent-arm64 ## the agent's binaries, bin/lpmos-agent and bin/lpmos-agent-arm64
+agent: bin/lpmos-agent bin/lpmos-agent-arm64 ## build bin/lpmos-agent and bin/lpmos-agent-arm64
 
 build/agent/lpmos-agent-arm64: export GOARCH := arm64
 build/agent/lpmos-agent build/agent/lpmos-agent-arm64: $(AGENT_FILES) go.mod | build/tools/.ready
 	$(GO) $(BUILD) -tags nethttpomithttp2 -ldflags "-s -w -X main.version=$(AGENT_VERSION)" -o $@ ./cmd/lpmos-agent
-	@size=$$(stat -c %s $@); echo "$@: $$size bytes"; test $$size -le 9500000 || { echo "the agent is larger than 9500000 bytes" >&2; exit 1; }
+	@size=$$(stat -c %s $@); echo "$@: $$size bytes"; test $$size -le 9500000 || { echo "the agent exceeds the size limit of 9500000 bytes" >&2; exit 1; }
 
 # With the planner, which says on a running Linux what a node would choose. No size limit holds, since it is not booted.
 .PHONY: bin/lpmos-agent-preview
@@ -169,7 +169,7 @@ bin/lpmos-agent-preview: | build/tools/.ready
 bin/lpmos-agent bin/lpmos-agent-arm64: bin/%: build/agent/%
 	@cmp -s $< $@ || install -D $< $@
 
-boot-image: $(ASSETS)/SOURCES.json ## the agent's kernel and initramfs, and the loaders, from Debian packages; for amd64 and arm64
+boot-image: $(ASSETS)/SOURCES.json ## build the agent kernel, initramfs and bootloaders from Debian packages (amd64, arm64)
 
 $(ASSETS)/SOURCES.json: bin/lpmos-agent $(AGENT_ARM64) $(BOOT_FILES)
 	$(GO) run ./images/bootimage/mkboot -agent bin/lpmos-agent -agent-arm64 "$(AGENT_ARM64)" -out $(ASSETS)
@@ -177,9 +177,9 @@ $(ASSETS)/SOURCES.json: bin/lpmos-agent $(AGENT_ARM64) $(BOOT_FILES)
 bin/lpmos: $(ASSETS)/SOURCES.json $(NODE_FILES) go.mod go.sum
 	$(GO) $(BUILD) -ldflags "$(LDFLAGS)" -o $@ ./cmd/lpmos
 
-images: build/images/tiny.raw ## the tiny bootable image that tests install
+images: build/images/tiny.raw ## build the tiny bootable image used by the tests
 
-image-debian: build/images/debian-12.raw ## a small, real Debian 12 with cloud-init
+image-debian: build/images/debian-12.raw ## build a minimal Debian 12 image with cloud-init
 
 build/images/debian-12-lvm.raw: appliance/e2e/journey/testdata/make-lvm-image build/images/debian-12.raw
 	$^ $@
@@ -208,34 +208,34 @@ build/images/%.raw: $(IMAGE_FILES) | bin/lpmos
 	@mkdir -p $(@D)
 	bin/lpmos image build $* --out $@
 
-bench: ## figures of the parts, and of a browser that 1,000 machines reach through one node and through two
+bench: ## benchmark individual components, and dashboard updates from 1,000 machines through one and two nodes
 	@$(PREPARED) $(GO) test -run '^$$' -bench . -benchtime 2s ./...
 
-bench-raft: ## three nodes beside three etcd on the same disk: updates a second, latency, processor time
+bench-raft: ## compare a three-node cluster with three-node etcd on the same disk: updates per second, latency, CPU time
 	@$(IN_SYSTEM) $(GO) run -C appliance/bench/raft .
 
-bench-wan: build ## nodes across a WAN: idle traffic, failover, and 10 MB over 1 Mbit/s; OLD=BINARY measures an earlier release beside it; ARGS=-h lists the options; half an hour
+bench-wan: build ## benchmark a cluster over a WAN: idle traffic, failover, 10 MB at 1 Mbit/s (30 minutes); OLD=BINARY compares with an earlier release; ARGS=-h lists options
 	$(GO) build -o build/bench-wan ./appliance/bench/wan
 	@$(IN_SYSTEM) build/bench-wan -old "$(OLD)" $(ARGS)
 
-bench-netboot: build ## TFTP, DHCP, HTTP and boots beside the servers that others use, in one run; PARTS=dhcp,http for some of it; a quarter of an hour
+bench-netboot: build ## compare TFTP, DHCP, HTTP and boot performance with other servers (15 minutes); PARTS=dhcp,http selects parts
 	$(GO) build -o build/bench-netboot ./netboot/bench
 	@$(IN_SYSTEM) build/bench-netboot -parts "$(PARTS)"
 
-bench-rack: ## one machine and racks of 8 and 32 behind capped links, beside nginx, udpcast and BitTorrent; ARGS=-parts=relay for a relayed install over a WAN; ARGS=-h lists the options; half an hour
+bench-rack: ## compare image delivery to 1, 8 and 32 machines over rate-limited links with nginx, udpcast and BitTorrent (30 minutes); ARGS=-parts=relay measures a relayed install over a WAN; ARGS=-h lists options
 	@$(PREPARED) make -s image-debian
 	$(GO) build -o build/bench-rack ./appliance/bench/rack
 	@$(IN_SYSTEM) build/bench-rack $(ARGS)
 
-bench-install: ## one machine in QEMU, beside dd and Debian's installer, and from approval to login; PARTS=lpmos,mirror,dd,installer,login,ssh,kexec for some of it; LINK=100mbit, SELF_TEST=120, FIRMWARE=bios,uefi
+bench-install: ## compare an install in QEMU with dd and the Debian installer, and measure approval-to-login time; PARTS=lpmos,mirror,dd,installer,login,ssh,kexec selects parts; options: LINK=100mbit, SELF_TEST=120, FIRMWARE=bios,uefi
 	@$(PREPARED) env LPMOS_LINK=$(LINK) LPMOS_SELF_TEST=$(SELF_TEST) LPMOS_FIRMWARE=$(FIRMWARE) \
 	  $(GO) test -timeout 3h -tags system -v -run '^$$' -benchtime 1x -bench "./$$(tr , '|' <<<'($(PARTS))')" ./appliance/e2e/journey
 
-bench-scale: build ## a node that knows 10,000 machines and 100,000 past tasks: startup, memory, lists, an idle tab; large imports; 1,000 viewers; OLD=BINARY compares with an earlier release
+bench-scale: build ## benchmark a node with 10,000 machines and 100,000 finished tasks: startup, memory, lists, an idle browser tab, large imports, 1,000 viewers; OLD=BINARY compares with an earlier release
 	$(GO) test -run '^$$' -benchtime 1x -bench '^BenchmarkViewers' ./ui
 	$(GO) test -timeout 1h -tags system -v -run '^$$' -benchtime 1x -bench . ./appliance/bench/scale -old "$(abspath $(OLD))" $(ARGS)
 
-reproducible: build/tools/.ready ## build everything twice, in two places and without a cache, and compare every byte
+reproducible: build/tools/.ready ## build twice in different directories without a cache and verify that the results are identical
 	@tmp=$$(mktemp -d); trap 'chmod -R u+w "$$tmp"; rm -rf "$$tmp"' EXIT; \
 	for place in "$$tmp/one" "$$tmp/another/place"; do \
 	  mkdir -p "$$place"; git ls-files -co --exclude-standard -z | xargs -0 cp --parents -t "$$place"; \
@@ -244,21 +244,21 @@ reproducible: build/tools/.ready ## build everything twice, in two places and wi
 	for dir in $(ASSETS) build/packages; do diff -rq "$$tmp/one/$$dir" "$$tmp/another/place/$$dir"; done; \
 	mkdir -p build; rm -rf build/reproducible; mv "$$tmp/one/build/packages" build/reproducible
 
-sbom: build ## what the node's binary is made of (CycloneDX), in build/sbom.json
+sbom: build ## write a CycloneDX SBOM for bin/lpmos to build/sbom.json
 	@mkdir -p build
 	bin/lpmos sbom > build/sbom.json
 
-vuln: build ## known vulnerabilities in the source and in what is linked in; asks vuln.go.dev
+vuln: build ## scan the source and linked dependencies for known vulnerabilities (contacts vuln.go.dev)
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./...
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 -mode=binary bin/lpmos
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.9.0 -mode=binary bin/lpmos-agent
 
-supply: ## modules as they were published, no known vulnerability that is called, the same bytes twice
+supply: ## run supply chain checks: module checksums, reachable vulnerabilities, reproducible builds
 	$(GO) mod verify
 	$(MAKE) --no-print-directory vuln
 	$(MAKE) --no-print-directory reproducible
 
-fuzz-long: ## every fuzz target until it was executed $(EXECS) times, niced and with one worker; hours, and it can be ended and begun again
+fuzz-long: ## run each fuzz target $(EXECS) times at low priority with one worker (several hours); resumes if interrupted
 	@GO="$(GO)" .ci/fuzz-long $(EXECS)
 
 ui/e2e/node_modules/.installed: ui/e2e/package.json
@@ -272,6 +272,6 @@ build/tools/.ready: build-deps go.mod
 	@./build-deps build
 	@mkdir -p $(@D) && touch $@
 
-clean: ## remove what was built
+clean: ## remove build output
 	[ ! -d build/root ] || .ci/as-root build rm -rf --one-file-system build/root
 	rm -rf bin build ui/e2e/node_modules $(ASSETS)/vmlinuz* $(ASSETS)/initrd* $(ASSETS)/*.kpxe $(ASSETS)/*.efi $(ASSETS)/*.modules.gz $(ASSETS)/SOURCES.json

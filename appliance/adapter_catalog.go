@@ -38,7 +38,7 @@ func (c catalogAdapter) entry(name string) (catalog.Entry, error) {
 			return e, nil
 		}
 	}
-	return catalog.Entry{}, fmt.Errorf("the catalogue no longer has %s", name)
+	return catalog.Entry{}, fmt.Errorf("%s is no longer in the image catalog", name)
 }
 
 func (c catalogAdapter) Newest(ctx context.Context, names []string) []api.NewestBuild {

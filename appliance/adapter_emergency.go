@@ -72,7 +72,7 @@ func (f rescueFleet) Decide(ctx context.Context, m netboot.Machine) netboot.Deci
 	d := f.Fleet.Decide(ctx, m)
 	if boot := f.n.emergency.PendingRescue(d.MachineID); boot != nil {
 		d.Action = pxe.BootProfile
-		d.Reason = "asked by " + boot.By + " through emergency access, once"
+		d.Reason = "one-time boot requested by " + boot.By + " through emergency access"
 		d.BootRequest = &netboot.BootRequest{ID: boot.ID, Profile: boot.Profile}
 	}
 	return d

@@ -44,7 +44,7 @@ func (f fleetAdapter) Decide(_ context.Context, m netboot.Machine) netboot.Decis
 		// The install may have finished while the peers were unreachable, so that only this node knows.
 		// DeferredFor may wait for the disk, so it is called outside View.
 		if end, kept := f.cluster.DeferredFor(t.ID); kept && end.Error == nil && end.Generation == t.Generation {
-			d.Action, d.Reason = fleet.BootLocal, "task "+t.ID+" has installed it; the other nodes will be updated when they are reachable"
+			d.Action, d.Reason = fleet.BootLocal, "task "+t.ID+" installed the OS; the other nodes will be updated when they are reachable"
 			d.LocalDrive = driveOf(machine, t.Plan.Erase.DiskID)
 		} else {
 			look() // the result may have just been committed

@@ -39,7 +39,7 @@ func (l *longLeases) Extend(ctx context.Context, wanted lease.Lease) (err error)
 	inRecord := false
 	l.cluster.View(func(s *fleet.State) {
 		inRecord = s.IsRenewed(&fleet.LongLease{MAC: extend.MAC, Address: extend.Address})
-		err = s.CheckLevel(fleet.LevelPlans, "give long leases")
+		err = s.CheckLevel(fleet.LevelPlans, "issue long leases")
 	})
 	if err != nil || !inRecord {
 		return err

@@ -58,7 +58,7 @@ func (s profileAdapter) Take(ctx context.Context, m netboot.Machine, d netboot.D
 	}
 	for _, f := range files {
 		if _, err := s.files.OpenFile(ctx, f.Digest); err != nil {
-			return netboot.Profile{}, fmt.Errorf("its file %s is not available on this node: %w", f.Name, err)
+			return netboot.Profile{}, fmt.Errorf("profile file %s is not available on this node: %w", f.Name, err)
 		}
 	}
 	if d.BootRequest.EveryTime { // there is nothing to consume
@@ -67,7 +67,7 @@ func (s profileAdapter) Take(ctx context.Context, m netboot.Machine, d netboot.D
 	// An installer erases the disk long before it has read all of its files.
 	for _, f := range erasing {
 		if !s.files.Available(ctx, f.Digest) {
-			return netboot.Profile{}, fmt.Errorf("no node that answers has all of %s; start the silent nodes (lpmos node list), or %s", f.Title, f.Upload)
+			return netboot.Profile{}, fmt.Errorf("no reachable node has a complete copy of %s; start the offline nodes (see lpmos node list), or %s", f.Title, f.Upload)
 		}
 	}
 	if _, err := s.cluster.Propose(ctx, fleet.TakeBoot{MAC: m.MAC, ID: d.BootRequest.ID, UUIDs: m.UUIDs()}); err != nil {
@@ -87,11 +87,11 @@ func profileFor(st *fleet.State, m netboot.Machine, d netboot.Decision, node net
 		return fillIn(p, machine, m, node, token, nil)
 	}
 	if machine == nil || machine.NextBoot == nil || machine.NextBoot.ID != d.BootRequest.ID {
-		return netboot.Profile{}, errors.New("it is no longer requested")
+		return netboot.Profile{}, errors.New("the boot request is no longer active")
 	}
 	p := st.Profile(machine.NextBoot.Profile)
 	if p == nil {
-		return netboot.Profile{}, fmt.Errorf("there is no profile %s", machine.NextBoot.Profile)
+		return netboot.Profile{}, fmt.Errorf("boot profile %s not found", machine.NextBoot.Profile)
 	}
 	return fillIn(p, machine, m, node, machine.NextBoot.Token, st.WithPaths(machine, machine.NextBoot.Disks()))
 }
@@ -99,7 +99,7 @@ func profileFor(st *fleet.State, m netboot.Machine, d netboot.Decision, node net
 // fillIn makes the profile's URLs and expands its templates for one boot.
 func fillIn(p *fleet.Profile, machine *fleet.Machine, m netboot.Machine, node netip.AddrPort, token string, disks []wire.PlanDisk) (netboot.Profile, error) {
 	if m.GRUB && p.Kind == fleet.ProfileScript {
-		return netboot.Profile{}, fmt.Errorf("profile %s is an iPXE script, but the machine is booted by GRUB", p.Name)
+		return netboot.Profile{}, fmt.Errorf("boot profile %s is an iPXE script, but the machine boots with GRUB", p.Name)
 	}
 	base := "http://" + node.String()
 	values := fleet.Values{Node: base, MAC: m.MAC, Addr: m.Addr.String(), Token: token}
@@ -191,7 +191,7 @@ func (s profileAdapter) Disc(ctx context.Context, token, name string, node netip
 // inInitramfs is an archive with one file (Documentation/driver-api/early-userspace/buffer-format.rst).
 func inInitramfs(name string, file iso9660.Piece) (io.ReaderAt, int64, error) {
 	if file.Size > math.MaxUint32 {
-		return nil, 0, fmt.Errorf("file %s has %d bytes, but files in an initramfs must be under 4 GiB", name, file.Size)
+		return nil, 0, fmt.Errorf("file %s is %d bytes, but files in an initramfs must be smaller than 4 GiB", name, file.Size)
 	}
 	header := func(name string, mode, links int, size int64) iso9660.Piece {
 		text := fmt.Sprintf("070701%08x%08x%08x%08x%08x%08x%08x%08x%08x%08x%08x%08x%08x%s\x00", 0, mode, 0, 0, links, 0, size, 0, 0, 0, 0, len(name)+1, 0, name)

@@ -78,7 +78,7 @@ func (r *recorder) askPeer(ctx context.Context, nodeID, machineID string) (answe
 	}
 	defer func() { _ = res.Body.Close() }()
 	if res.StatusCode != http.StatusOK { // the agent is elsewhere, or the node is of an earlier release
-		return answer, fmt.Errorf("ask node %s for a recording: %s", nodeID, res.Status)
+		return answer, fmt.Errorf("failed to request a hardware recording from node %s: %s", nodeID, res.Status)
 	}
 	err = json.NewDecoder(io.LimitReader(res.Body, wire.MaxRecordingJSON)).Decode(&answer)
 	return answer, err

@@ -45,7 +45,7 @@ func newHTTPSBoot(cfg config.Config, m *cluster.Member, addrs []netip.Addr, log 
 		h.warnUnlessRSA(cert, cfg.TLSCert)
 	}
 	if errors.Is(err, errCertificateExpired) { // other machines boot all the same
-		log.Error("firmware cannot boot over HTTPS", "err", err)
+		log.Error("UEFI HTTPS boot is unavailable", "err", err)
 		err = nil
 	}
 	return h, err
@@ -53,7 +53,7 @@ func newHTTPSBoot(cfg config.Config, m *cluster.Member, addrs []netip.Addr, log 
 
 func (h *httpsBoot) warnUnlessRSA(cert *tls.Certificate, file string) {
 	if cert.Leaf.PublicKeyAlgorithm != x509.RSA {
-		h.log.Warn("tls_cert has no RSA key, and most firmware supports only RSA: it may refuse to boot over HTTPS", "file", file)
+		h.log.Warn("tls_cert does not use an RSA key; HTTPS boot may fail because most firmware supports only RSA", "file", file)
 	}
 }
 
@@ -101,7 +101,7 @@ func (h *httpsBoot) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, e
 	}
 	record := cluster.Record(h.member.Node)
 	if len(record.FirmwareCert) == 0 {
-		return nil, errors.New("the cluster has no certificate authority for firmware yet")
+		return nil, errors.New("the cluster has no firmware CA yet")
 	}
 	ca, err := trust.OpenFirmwareCA(record.ID, record.FirmwareCert, record.FirmwareSealed, h.member.Identity.Secret)
 	if err != nil {
@@ -125,7 +125,7 @@ func (h *httpsBoot) run(ctx context.Context) error {
 			return nil
 		}
 		if ctx.Err() == nil && !logged {
-			h.log.Warn("firmware cannot boot over HTTPS yet; will retry", "reason", err)
+			h.log.Warn("UEFI HTTPS boot is not available yet; will retry", "reason", err)
 			logged = true
 		}
 		select {
@@ -143,7 +143,7 @@ func (h *httpsBoot) make(ctx context.Context) error {
 	case len(record.FirmwareCert) > 0:
 		return nil
 	case record.ID == "" || level < fleet.LevelRacks: // older nodes do not know the command
-		return errors.New("not all nodes of the cluster run a version that supports it")
+		return errors.New("some nodes run a version that does not support HTTPS boot")
 	}
 	ca, err := trust.NewFirmwareCA(record.ID)
 	if err != nil {

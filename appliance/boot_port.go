@@ -62,7 +62,7 @@ type claimAdapter struct{ claims trust.Claims }
 func (c claimAdapter) make(mac string, addr netip.Addr, now time.Time) (string, error) {
 	hw, err := net.ParseMAC(mac)
 	if err != nil || len(hw) != 6 {
-		return "", fmt.Errorf("claim code for MAC %.40q: %w", mac, err)
+		return "", fmt.Errorf("cannot issue a claim code for MAC address %.40q: %w", mac, err)
 	}
 	return c.claims.New([6]byte(hw), addr, now)
 }

@@ -57,7 +57,7 @@ type shortage struct {
 func (s *connLimits) turnedAway(now time.Time) {
 	if now.Sub(s.short.last) > shortTime {
 		s.short = shortage{since: now}
-		s.log.Warn("connection limit reached: machines are turned away and will retry; boot fewer at once, or add a node", "connections", s.machines.open+s.people.open)
+		s.log.Warn("connection limit reached; refused machines will retry. Boot fewer machines at a time, or add a node", "connections", s.machines.open+s.people.open)
 	}
 	s.short.machines++
 	s.short.last = now
@@ -70,6 +70,6 @@ func (s *connLimits) alarm(now time.Time) string {
 	if s.short.machines == 0 || now.Sub(s.short.last) > shortTime {
 		return ""
 	}
-	return fmt.Sprintf("%d connections from machines were refused since %s, because this node is at its limit (%d): they try again, but boot slowly. Start fewer machines at once, or add a node",
+	return fmt.Sprintf("%d connections from machines were refused since %s because this node reached its connection limit (%d). The machines will retry, but boot more slowly. Boot fewer machines at a time, or add a node",
 		s.short.machines, s.short.since.UTC().Format("15:04:05 MST"), allConns)
 }

@@ -255,7 +255,7 @@ func (s *connLimits) giveUpAfterStall(c net.Conn) {
 		err = errors.Join(ctlErr, err)
 	}
 	if err != nil {
-		s.log.Debug("could not set a connection's stall timeout", "from", c.RemoteAddr(), "err", err)
+		s.log.Debug("failed to set the stall timeout on a connection", "from", c.RemoteAddr(), "err", err)
 	}
 }
 

@@ -35,16 +35,16 @@ import (
 func listenLocal(dataDir string) (net.Listener, error) {
 	path := client.SocketIn(dataDir)
 	if err := os.RemoveAll(path); err != nil {
-		return nil, fmt.Errorf("open the node's socket: %w", err)
+		return nil, fmt.Errorf("cannot open the node's Unix socket: %w", err)
 	}
 	short, done, err := client.ShortPath(path)
 	if err != nil {
-		return nil, fmt.Errorf("open the node's socket: %w", err)
+		return nil, fmt.Errorf("cannot open the node's Unix socket: %w", err)
 	}
 	defer done()
 	l, err := (&net.ListenConfig{Control: ownerOnly}).Listen(context.Background(), "unix", short)
 	if err != nil {
-		return nil, fmt.Errorf("open the node's socket %s: %w", path, err)
+		return nil, fmt.Errorf("cannot open the node's Unix socket %s: %w", path, err)
 	}
 	l.(*net.UnixListener).SetUnlinkOnClose(false)
 	return &nodeSocket{l, path}, nil
@@ -80,7 +80,7 @@ func dashboardTLS(cfg config.Config, m *cluster.Member, addr net.Addr, log *slog
 		// Fail early if it is unusable. Expiry is no reason to stay down, though: machines and peers depend on
 		// this node.
 		if _, err := shown.get(nil); errors.Is(err, errCertificateExpired) {
-			log.Error("the dashboard falls back to a certificate issued by the cluster", "err", err)
+			log.Error("falling back to a dashboard certificate issued by the cluster CA", "err", err)
 			shown.certFile, shown.keyFile = "", ""
 		} else if err != nil {
 			return nil, err
@@ -96,7 +96,7 @@ func warnOfOldTLS(log *slog.Logger) func(*tls.ClientHelloInfo) (*tls.Config, err
 	return func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if !slices.Contains(hello.SupportedVersions, tls.VersionTLS13) {
 			seldom.Do(func() {
-				log.Warn("a client of the dashboard does not offer TLS 1.3; if it is nginx, set proxy_ssl_protocols TLSv1.3", "from", hello.Conn.RemoteAddr())
+				log.Warn("a dashboard client does not support TLS 1.3; for nginx, set proxy_ssl_protocols TLSv1.3", "from", hello.Conn.RemoteAddr())
 			})
 		}
 		return nil, nil
@@ -167,13 +167,13 @@ func (p *dashboardCert) read(now time.Time) (*tls.Certificate, error) {
 	if p.certFile == "" {
 		record := cluster.Record(p.member.Node)
 		if record.ID == "" {
-			return nil, fmt.Errorf("%w: it does not know its cluster yet", consensus.ErrNotReady)
+			return nil, fmt.Errorf("%w: the cluster state is not loaded yet", consensus.ErrNotReady)
 		}
 		return p.member.Identity.ForPeople(record.CACert, record.Sealed, p.hosts, now)
 	}
 	cert, err := tls.LoadX509KeyPair(p.certFile, p.keyFile)
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, fmt.Errorf("tls_cert: %w; it must be readable by the node's user (%d)", err, os.Getuid())
+		return nil, fmt.Errorf("tls_cert: %w; the file must be readable by the node's user (UID %d)", err, os.Getuid())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("tls_cert: %w", err)
@@ -193,39 +193,39 @@ func printWelcome(ctx context.Context, m *cluster.Member, d *auth.Authenticator,
 		return
 	}
 	if !m.Founded || out.To == nil {
-		log.Info("nobody has an account in this cluster yet: lpmos setup-code prints a code to create the first, and lpmos login-link prints a one-time sign-in link")
+		log.Info("this cluster has no users yet; run lpmos setup-code for a code to create the first admin, or lpmos login-link for a one-time sign-in link")
 		return
 	}
 	ctx = fleet.WithOrigin(ctx, fleet.Origin{Name: people.LocalName, From: "socket"})
 	var b strings.Builder
-	b.WriteString("\nCreated a new cluster. Nobody has an account yet.\n\n")
+	b.WriteString("\nCreated a new cluster. It has no users yet.\n\n")
 	// A link signs in whoever has it, so it is shown to a person and not to a file.
 	if out.Person && strings.HasPrefix(dashboard, "http://") {
 		code, _, err := d.NewLoginCode(ctx, "", people.LocalName)
 		if err != nil {
-			log.Warn("could not create a login link", "err", err)
+			log.Warn("failed to create a sign-in link", "err", err)
 			return
 		}
-		fmt.Fprintf(&b, "  dashboard    %s\n               signs in once, within %d minutes;\n               lpmos login-link prints another\n", client.LoginLink(dashboard, code), int(auth.LinkLife.Minutes()))
+		fmt.Fprintf(&b, "  dashboard    %s\n               one-time sign-in link, valid for %d minutes;\n               run lpmos login-link for a new link\n", client.LoginLink(dashboard, code), int(auth.LinkLife.Minutes()))
 	} else {
 		fmt.Fprintf(&b, "  dashboard    %s\n", dashboard)
 	}
 	// It is made even if it is not shown: scripts find its record in the audit of a new cluster.
 	code, _, err := d.NewSetupCode(ctx, people.LocalName)
 	if err != nil {
-		log.Warn("could not create a setup code", "err", err)
+		log.Warn("failed to create a setup code", "err", err)
 		return
 	}
 	pause := "; "
 	if out.Person {
 		pause = ";\n               " // a terminal may have 80 columns
-		fmt.Fprintf(&b, "  setup code   %s\n               creates the first administrator, once, within %d minutes%slpmos setup-code prints another\n", code, int(auth.SetupLife.Minutes()), pause)
+		fmt.Fprintf(&b, "  setup code   %s\n               one-time code to create the first admin, valid for %d minutes%srun lpmos setup-code for a new code\n", code, int(auth.SetupLife.Minutes()), pause)
 	} else {
-		b.WriteString("  sign in      lpmos setup-code prints a code that creates the first administrator; lpmos login-link prints a one-time link\n")
+		b.WriteString("  sign in      run lpmos setup-code for a code to create the first admin, or lpmos login-link for a one-time link\n")
 	}
-	fmt.Fprintf(&b, "  authority    %s\n               SHA-256 of the certificate authority's key%scompare it when a browser or lpmos login asks\n\n", trust.FingerprintOf(m.Identity.CA), pause)
+	fmt.Fprintf(&b, "  authority    %s\n               SHA-256 fingerprint of the cluster CA key%sverify it when your browser or lpmos login prompts you\n\n", trust.FingerprintOf(m.Identity.CA), pause)
 	if out.Person {
-		b.WriteString("Leave this running. The dashboard leads you to your first install, and so does\nlpmos --help in a second terminal. Without hardware, see lpmos lab --help.\n\n")
+		b.WriteString("Leave this running. To start your first install, open the dashboard or run\nlpmos --help in another terminal. No hardware? See lpmos lab --help.\n\n")
 	}
 	_, _ = io.WriteString(out.To, b.String()) // nobody to tell
 }

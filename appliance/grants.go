@@ -37,7 +37,7 @@ func (g *grantor) sign(grant wire.Grant) (wire.SignedGrant, error) {
 	}
 	payload, err := json.Marshal(grant)
 	if err != nil {
-		return wire.SignedGrant{}, fmt.Errorf("write the grant: %w", err)
+		return wire.SignedGrant{}, fmt.Errorf("cannot encode the install grant: %w", err)
 	}
 	return key.Sign(payload), nil
 }
@@ -54,7 +54,7 @@ func (g *grantor) signer() (certificate.Signer, error) {
 func (g *grantor) key() (*trust.GrantKey, error) {
 	record := cluster.Record(g.cluster)
 	if len(record.GrantCert) == 0 {
-		return nil, errors.New("the cluster has no grant key yet: one is created as soon as a majority of the nodes can be reached")
+		return nil, errors.New("the cluster has no key for signing install grants yet; the key is created as soon as the cluster has quorum")
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -93,7 +93,7 @@ func (g *grantor) run(ctx context.Context) error {
 	for logged := false; ; {
 		err := g.make(ctx)
 		if err != nil && ctx.Err() == nil && !logged {
-			g.log.Warn("the cluster has no grant key yet; no install can start until it does", "err", err)
+			g.log.Warn("installs cannot start until the cluster creates its grant signing key", "err", err)
 			logged = true
 		}
 		g.lapse(ctx)
@@ -125,7 +125,7 @@ func (g *grantor) lapse(ctx context.Context) {
 	})
 	for _, body := range expired {
 		if _, err := g.cluster.Propose(ctx, body); err != nil {
-			g.log.Debug("could not record an expired approval or boot request; will retry", "which", body, "err", err)
+			g.log.Debug("failed to record an expired approval or boot request; will retry", "which", body, "err", err)
 			return
 		}
 	}

@@ -40,7 +40,7 @@ func describeImages(ctx context.Context, cluster *consensus.Node, store *images.
 				continue
 			}
 			if _, err := cluster.Propose(ctx, cmd); err != nil && ctx.Err() == nil {
-				log.Warn("could not store what was found in an image; trying again later", "image", img.Name, "err", err)
+				log.Warn("failed to save image inspection results; will retry", "image", img.Name, "err", err)
 			}
 		}
 		select {
@@ -65,7 +65,7 @@ func undescribed(cluster *consensus.Node) (list []*fleet.Image) {
 func inspectImage(store *images.Store, img *fleet.Image, log *slog.Logger) *fleet.DescribeImage {
 	facts, arch, err := imageFacts(store, img.Digest)
 	if err != nil {
-		log.Warn("could not inspect an image; plans for it will show less detail", "image", img.Name, "err", err)
+		log.Warn("failed to inspect an image; its install plans will show less detail", "image", img.Name, "err", err)
 		return nil
 	}
 	return &fleet.DescribeImage{Digest: img.Digest, Facts: facts, Arch: arch}

@@ -29,7 +29,7 @@ func imageCheck(cluster *consensus.Node, replica *images.Replicator) func(contex
 			}
 		}
 		if wait := copies.LocalWait(m, c); wait != "" {
-			return errors.New("it waits until " + wait)
+			return errors.New("waiting until " + wait)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", c.Title, err)
@@ -38,7 +38,7 @@ func imageCheck(cluster *consensus.Node, replica *images.Replicator) func(contex
 		// A node with a full disk never gets its copy, so it passes on the other nodes' chunks.
 		for _, node := range copies.Status().Members {
 			if node.ID == cluster.ID() && !view.Holds(node, c.Digest) && !replica.LacksSpace(c.Digest) {
-				return errors.New("it waits until " + c.Title + " is copied to " + view.CopyProgress(node, c.Digest))
+				return errors.New("waiting until " + c.Title + " is copied to " + view.CopyProgress(node, c.Digest))
 			}
 		}
 		return nil

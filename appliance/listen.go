@@ -25,13 +25,13 @@ func listenDashboard(addr string) (net.Listener, error) {
 	if fd, ok := strings.CutPrefix(addr, "fd:"); ok {
 		n, err := strconv.ParseUint(fd, 10, 16)
 		if err != nil || n < 3 {
-			return nil, fmt.Errorf("listen: %q is not an inherited socket; write fd:3", addr)
+			return nil, fmt.Errorf("listen: invalid inherited socket %q; use a file descriptor of 3 or higher, such as fd:3", addr)
 		}
 		f := os.NewFile(uintptr(n), addr)
 		defer f.Close()
 		l, err := net.FileListener(f)
 		if err != nil {
-			return nil, fmt.Errorf("listen: take over %s: %w", addr, err)
+			return nil, fmt.Errorf("listen: cannot use inherited socket %s: %w", addr, err)
 		}
 		return l, nil
 	}
@@ -75,9 +75,9 @@ func portError(key, addr string, err error) error {
 	holder := netboot.PortHolder("tcp", port)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%s: %s is taken%s: stop that process, or give this node another port (%w)", key, addr, holder, syscall.EADDRINUSE)
+		return fmt.Errorf("%s: %s is in use%s; stop that process, or use another port (%w)", key, addr, holder, syscall.EADDRINUSE)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("%s: cannot listen on %s: ports below 1024 need root or CAP_NET_BIND_SERVICE (%w)", key, addr, syscall.EACCES)
+		return fmt.Errorf("%s: cannot listen on %s: ports below 1024 require root or CAP_NET_BIND_SERVICE (%w)", key, addr, syscall.EACCES)
 	}
 	return fmt.Errorf("%s: %w", key, err)
 }
@@ -140,7 +140,7 @@ func serve(ctx context.Context, l net.Listener, h http.Handler, watch func(net.C
 		}
 	}()
 	if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("serve %s: %w", l.Addr(), err)
+		return fmt.Errorf("the server on %s failed: %w", l.Addr(), err)
 	}
 	<-stopped
 	return nil

@@ -292,7 +292,7 @@ func (n *node) serve(ctx context.Context, manager systemd.Notifier, welcome Welc
 	group.Go(func() error {
 		select {
 		case err := <-state.Failed():
-			return fmt.Errorf("the log stopped: %w", err)
+			return fmt.Errorf("the Raft log failed: %w", err)
 		case <-ctx.Done():
 			return nil
 		}
@@ -405,7 +405,7 @@ func (n *node) netbootConfig() (c netboot.Config, err error) {
 	cfg, state, serves := n.cfg, n.member.Node, len(n.cfg.Interfaces) > 0
 	image := n.bootImage()
 	if serves && !bootimage.HasARM64(image) {
-		n.log.Warn("the boot image was built without the agent for arm64 machines; they cannot be booted")
+		n.log.Warn("the boot image does not include the arm64 agent; arm64 machines cannot be booted")
 	}
 	files, err := n.bootFiles()
 	if err != nil && serves {

@@ -23,7 +23,7 @@ func Confine(cfg config.Config, log *slog.Logger) error {
 	own := confine.Current()
 	switch {
 	case own.Root() && u.Root():
-		log.Warn("this node runs as root, as configured (user): if it is compromised, so is the whole host")
+		log.Warn("running as root because of the user setting; a compromise of this node would affect the whole host")
 	case own.Root():
 		if err := datadir.Check(cfg.DataDir); err != nil {
 			return err
@@ -39,7 +39,7 @@ func Confine(cfg config.Config, log *slog.Logger) error {
 		}
 		log.Info("dropped root privileges", "user", u.UID, "capabilities", confine.Held())
 	case cfg.User != "" && own.UID != u.UID:
-		return fmt.Errorf("user: this process runs as user %d and cannot become %s: start it as root or as that user, or leave user out", own.UID, u)
+		return fmt.Errorf("user: running as user %d and cannot switch to %s; start the node as root or as that user, or remove the user setting", own.UID, u)
 	default:
 		if err := confine.Passable(cfg.DataDir, own); err != nil {
 			return err
@@ -49,7 +49,7 @@ func Confine(cfg config.Config, log *slog.Logger) error {
 		}
 	}
 	if err := confine.ForbidExec(); err != nil {
-		log.Warn("could not block this node from starting programs", "reason", err)
+		log.Warn("failed to block this node from executing other programs", "reason", err)
 	}
 	return nil
 }

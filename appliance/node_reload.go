@@ -88,8 +88,8 @@ func (n *node) reloadOnRequest(ctx context.Context) {
 		case <-n.process.Reload:
 		}
 		if err := n.reload(ctx); err != nil {
-			n.logAlways(ctx, slog.LevelError, "configuration not reloaded; nothing has changed", "err", err,
-				"next", fmt.Sprintf("correct it, then systemctl reload lpmos or kill -HUP %d", os.Getpid()))
+			n.logAlways(ctx, slog.LevelError, "configuration reload failed; keeping the current configuration", "err", err,
+				"next", fmt.Sprintf("fix the configuration, then run systemctl reload lpmos or kill -HUP %d", os.Getpid()))
 		}
 	}
 }
@@ -124,10 +124,10 @@ func (n *node) reload(ctx context.Context) error {
 
 	const howToRestart = "systemctl restart lpmos, or stop lpmos up and run it again"
 	if len(restart) > 0 {
-		n.logAlways(ctx, slog.LevelWarn, "some changes need a restart", "keys", strings.Join(restart, ","), "next", howToRestart)
+		n.logAlways(ctx, slog.LevelWarn, "some changes require a restart", "keys", strings.Join(restart, ","), "next", howToRestart)
 	}
 	if url := dashboardURL(n.dashboardPort.Addr(), cfg); url != n.dashboard {
-		n.logAlways(ctx, slog.LevelWarn, "links to this dashboard keep its old address until a restart", "old", n.dashboard, "new", url, "next", howToRestart)
+		n.logAlways(ctx, slog.LevelWarn, "dashboard links will use the old address until the node restarts", "old", n.dashboard, "new", url, "next", howToRestart)
 	}
 	attrs := []any{"changed", cmp.Or(strings.Join(changed, ","), "none"), "reservations", len(reservations), "certificate_until", cert.Leaf.NotAfter.Format(time.DateOnly)}
 	if names := overrides(from); len(names) > 0 {

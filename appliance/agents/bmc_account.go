@@ -31,14 +31,14 @@ func (s *Server) orderAccount(r *http.Request) (wire.ApprovalResponse, bool) {
 		return wire.ApprovalResponse{}, false
 	}
 	if !r.URL.Query().Has(wire.ParamBMCAccounts) {
-		return s.giveUpAccount(r, wire.BMCAccountResult{ID: a.ID, Code: fleet.CauseOldAgent, Message: "the machine runs the agent of an earlier release, which cannot create accounts"})
+		return s.giveUpAccount(r, wire.BMCAccountResult{ID: a.ID, Code: fleet.CauseOldAgent, Message: "the machine is running an older agent that cannot create BMC accounts"})
 	}
 	password, err := s.cfg.Unseal(a.Password)
 	if err != nil {
-		return s.giveUpAccount(r, wire.BMCAccountResult{ID: a.ID, Code: fleet.CauseEnded, Message: "its password was encrypted with a cluster secret that is gone"})
+		return s.giveUpAccount(r, wire.BMCAccountResult{ID: a.ID, Code: fleet.CauseEnded, Message: "the account password was encrypted with a cluster secret that is no longer available"})
 	}
 	order := &wire.BMCAccount{ID: a.ID, Address: a.Address, User: a.User, Password: password, EnableIPMI: a.EnableIPMI}
-	return wire.ApprovalResponse{Verdict: wire.VerdictBMCAccount, Reason: "an admin has approved an account on the BMC", BMCAccount: order}, true
+	return wire.ApprovalResponse{Verdict: wire.VerdictBMCAccount, Reason: "an admin approved creating a BMC account", BMCAccount: order}, true
 }
 
 // giveUpAccount ends a request in its agent's place, and returns what orderAccount does.
@@ -67,7 +67,7 @@ func (s *Server) bmcAccount(w http.ResponseWriter, r *http.Request) {
 		s.refused(w, r, "BMC account", wire.PairingCode(session), err)
 		return
 	case m == nil:
-		problem(w, http.StatusUnauthorized, "the node does not know this boot; report again")
+		problem(w, http.StatusUnauthorized, "unknown agent session; send the inventory report again")
 		return
 	}
 	s.contacts.touch(m.ID, s.cfg.Now())

@@ -21,7 +21,7 @@ func (s *Server) withCheck(o order, m *fleet.Machine, t *fleet.Task) order {
 	if !idle || !m.Checking(s.cfg.Now()) || !m.CanBeChecked(t) {
 		return o
 	}
-	o = orderTo(wire.VerdictCheck, "somebody has asked for a test, which writes nothing")
+	o = orderTo(wire.VerdictCheck, "a read-only hardware check was requested")
 	o.Check = &m.CheckAsked.Check
 	return o
 }
@@ -63,7 +63,7 @@ func cleanResult(result *wire.CheckResult) {
 func (s *Server) checkBytes(w http.ResponseWriter, r *http.Request) {
 	count, err := strconv.ParseInt(r.URL.Query().Get("count"), 10, 64)
 	if err != nil || count < 0 || count > maxCheckBytes {
-		problem(w, http.StatusBadRequest, "count: must be a number of bytes up to %d", maxCheckBytes)
+		problem(w, http.StatusBadRequest, "count: must be a byte count of at most %d", maxCheckBytes)
 		return
 	}
 	checking := func(m *fleet.Machine) bool { return m.Checking(s.cfg.Now()) }
@@ -72,7 +72,7 @@ func (s *Server) checkBytes(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !checking(m) {
-		problem(w, http.StatusConflict, "nobody waits for a test of machine %s", m.Name)
+		problem(w, http.StatusConflict, "no hardware check is pending for machine %s", m.Name)
 		return
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")

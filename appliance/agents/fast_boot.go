@@ -36,10 +36,10 @@ func (s *Server) boot(w http.ResponseWriter, r *http.Request) {
 	case t != nil && s.holdsEndOf(t):
 		err = s.cfg.Cluster.Defer(word)
 	case t != nil && t.Status == wire.StatusInstalling: // a node that was cut off may hold its end
-		problem(w, http.StatusServiceUnavailable, "the end of this install has not been recorded yet; report again later")
+		problem(w, http.StatusServiceUnavailable, "the install result is not recorded yet; try again later")
 		return
 	case err == nil:
-		problem(w, http.StatusNotFound, "this report is not expected")
+		problem(w, http.StatusNotFound, "no install is waiting for this boot report")
 		return
 	}
 	if err != nil {

@@ -30,11 +30,11 @@ func (s *Server) task(w http.ResponseWriter, r *http.Request, id string, wanted 
 		s.refused(w, r, "task", id, err)
 		return nil, false
 	case m == nil:
-		problem(w, http.StatusUnauthorized, "the node does not know this boot; report again")
+		problem(w, http.StatusUnauthorized, "unknown agent session; send the inventory report again")
 	case t == nil:
-		problem(w, http.StatusNotFound, "there is no task %.60q", id)
+		problem(w, http.StatusNotFound, "task %.60q not found", id)
 	case t.MachineID != m.ID:
-		problem(w, http.StatusForbidden, "task %s is not for this machine", t.ID)
+		problem(w, http.StatusForbidden, "task %s belongs to another machine", t.ID)
 	default:
 		s.contacts.touch(m.ID, s.cfg.Now())
 		return t, true
@@ -48,9 +48,9 @@ func (s *Server) whole(w http.ResponseWriter, r *http.Request, limit int64) ([]b
 	if err != nil {
 		var big *http.MaxBytesError
 		if errors.As(err, &big) {
-			problem(w, http.StatusRequestEntityTooLarge, "body is larger than %d bytes", limit)
+			problem(w, http.StatusRequestEntityTooLarge, "request body exceeds the limit of %d bytes", limit)
 		} else {
-			problem(w, http.StatusBadRequest, "body could not be read")
+			problem(w, http.StatusBadRequest, "failed to read the request body")
 		}
 	}
 	return b, err == nil
@@ -62,7 +62,7 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, limit int64, v any
 		return false
 	}
 	if err := json.Unmarshal(b, v); err != nil {
-		problem(w, http.StatusBadRequest, "body: %v", err)
+		problem(w, http.StatusBadRequest, "invalid request body: %v", err)
 		return false
 	}
 	return true
@@ -99,7 +99,7 @@ func (s *Server) refused(w http.ResponseWriter, r *http.Request, what, who strin
 		if errors.Is(err, consensus.ErrCutOff) {
 			level = slog.LevelDebug // every agent retries for as long as the outage lasts
 		}
-		s.log.Log(r.Context(), level, "agent refused", "what", what, "who", who, "from", r.RemoteAddr, "reason", err)
+		s.log.Log(r.Context(), level, "agent request rejected", "what", what, "who", who, "from", r.RemoteAddr, "reason", err)
 	}
 	if errors.Is(err, consensus.ErrNoSpace) {
 		problem(w, http.StatusInsufficientStorage, "%v", consensus.ErrNoSpace)

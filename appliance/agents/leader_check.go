@@ -10,7 +10,7 @@ import (
 )
 
 // cutOff is what machines are told by a node without a majority.
-const cutOff = "this node cannot reach the other nodes, so no new install can start; running installs continue, and it keeps trying"
+const cutOff = "this node cannot reach the rest of the cluster, so new installs cannot start until it reconnects; installs in progress continue"
 
 const (
 	maxChecking = 32              // concurrent leader checks: any client can trigger one

@@ -25,7 +25,7 @@ func (s *Server) approval(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		if m == nil || !hasMAC(m, mac) {
-			s.respond(w, r, wire.ApprovalResponse{Verdict: wire.VerdictReport, Reason: "the node does not know this boot"})
+			s.respond(w, r, wire.ApprovalResponse{Verdict: wire.VerdictReport, Reason: "unknown agent session"})
 			return
 		}
 		s.contacts.touch(m.ID, s.cfg.Now())
@@ -93,7 +93,7 @@ func (s *Server) settle(r *http.Request, m *fleet.Machine, mac, session string, 
 		// The machine boots from disk even if this cannot be recorded. The only cost is that a task for it
 		// looks ready to start.
 		if err != nil {
-			s.log.Warn("could not record that an agent has left", "machine", m.Name, "reason", err)
+			s.log.Warn("failed to record that an agent disconnected", "machine", m.Name, "reason", err)
 		}
 	}
 	return res, true

@@ -43,7 +43,7 @@ func (s *Server) readings(w http.ResponseWriter, r *http.Request) {
 		}
 		if wait := s.changes.take(m.ID, s.cfg.Now()); wait > 0 {
 			w.Header().Set("Retry-After", strconv.Itoa(int(wait/time.Second)+1))
-			problem(w, http.StatusTooManyRequests, "the readings of machine %s change too often; send them again later", m.Name)
+			problem(w, http.StatusTooManyRequests, "too many health updates from machine %s; try again later", m.Name)
 			return
 		}
 	}
@@ -81,7 +81,7 @@ func (s *Server) machine(w http.ResponseWriter, r *http.Request, what string, ex
 		s.refused(w, r, what, wire.PairingCode(sessionOf(r)), err)
 		return nil, false
 	case m == nil:
-		problem(w, http.StatusUnauthorized, "the node does not know this boot; report again")
+		problem(w, http.StatusUnauthorized, "unknown agent session; send the inventory report again")
 		return nil, false
 	}
 	s.contacts.touch(m.ID, s.cfg.Now())

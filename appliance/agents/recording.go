@@ -25,7 +25,7 @@ const (
 )
 
 // ErrNotPolled means that the machine's agent does not wait at this node.
-var ErrNotPolled = errors.New("the agent has not asked this node for work")
+var ErrNotPolled = errors.New("the agent is not connected to this node")
 
 // recordingRequest is shared by all who wait for a recording of one machine.
 type recordingRequest struct {
@@ -100,7 +100,7 @@ func (s *Server) Record(ctx context.Context, machineID string) (wire.Recording, 
 	case <-req.answered:
 		return req.answer, nil
 	case <-time.After(recordWithin):
-		return wire.Recording{Refusal: "its agent has sent none in time; look at its console, and try again"}, nil
+		return wire.Recording{Refusal: "timed out waiting for the agent's recording; check the machine's console and try again"}, nil
 	case <-ctx.Done():
 		return wire.Recording{}, ctx.Err()
 	}
@@ -114,11 +114,11 @@ func (s *Server) withRecording(res wire.ApprovalResponse, m *fleet.Machine, r *h
 		return res
 	}
 	if !r.URL.Query().Has(wire.ParamRecordings) {
-		s.recordings.settle(m.ID, wire.Recording{Refusal: "its agent is of an earlier release; restart the machine, and it netboots the current one"})
+		s.recordings.settle(m.ID, wire.Recording{Refusal: "the agent is too old; reboot the machine to netboot the current agent"})
 		return res
 	}
 	req.order()
-	return wire.ApprovalResponse{Verdict: wire.VerdictRecord, Reason: "somebody has asked for a recording, which writes nothing"}
+	return wire.ApprovalResponse{Verdict: wire.VerdictRecord, Reason: "a read-only hardware recording was requested"}
 }
 
 // bodyLimit is the most that is read of a request before its signature can be checked. It is large only
@@ -147,9 +147,9 @@ func (s *Server) recording(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case got.Refusal != "":
-		got = wire.Recording{Refusal: "its agent has made none: " + cleanString(got.Refusal)}
+		got = wire.Recording{Refusal: "the agent failed to create the recording: " + cleanString(got.Refusal)}
 	case !isText(got.File):
-		got = wire.Recording{Refusal: "what its agent has sent is not text; restart the machine, and try again"}
+		got = wire.Recording{Refusal: "the agent sent a recording that is not valid text; reboot the machine and try again"}
 	}
 	s.recordings.settle(m.ID, got)
 	w.WriteHeader(http.StatusNoContent)

@@ -233,7 +233,7 @@ func (s *Server) refuseReport(w http.ResponseWriter, r *http.Request, c Claim, e
 		s.refused(w, r, "report", wire.PairingCode(sessionOf(r)), err)
 		return
 	}
-	s.log.Warn("a boot was not accepted", "from", r.RemoteAddr, "pairing_code", wire.PairingCode(sessionOf(r)), "reason", err)
+	s.log.Warn("agent session rejected", "from", r.RemoteAddr, "pairing_code", wire.PairingCode(sessionOf(r)), "reason", err)
 	problem(w, http.StatusUnauthorized, "%v", err)
 }
 
@@ -246,7 +246,7 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 	var m *fleet.Machine
 	s.cfg.Cluster.View(func(st *fleet.State) { m = st.MachineBySession(sessionOf(r)) })
 	if m == nil {
-		problem(w, http.StatusUnauthorized, "the node does not know this boot; report again")
+		problem(w, http.StatusUnauthorized, "unknown agent session; send the inventory report again")
 		return
 	}
 	s.contacts.touch(m.ID, s.cfg.Now())

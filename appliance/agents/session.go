@@ -33,7 +33,7 @@ func OverTLS(h http.Handler) http.Handler {
 		if r.TLS == nil {
 			w.Header().Set("Upgrade", "TLS/1.3, HTTP/1.1")
 			w.Header().Set("Connection", "Upgrade")
-			problem(w, http.StatusUpgradeRequired, "this request needs TLS, on the same port")
+			problem(w, http.StatusUpgradeRequired, "TLS is required; use HTTPS on the same port")
 			return
 		}
 		h.ServeHTTP(w, r)
@@ -64,7 +64,7 @@ func (s *Server) signed(h http.Handler) http.Handler {
 		r = r.WithContext(context.WithValue(r.Context(), sessionKey{}, session))
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		if s.isOnWrongRelay(r) {
-			problem(w, http.StatusForbidden, "this relay is for another machine")
+			problem(w, http.StatusForbidden, "this relay connection belongs to another machine")
 			return
 		}
 		s.noteDisplaced(r)
@@ -83,9 +83,9 @@ func (s *Server) noteDisplaced(r *http.Request) {
 	if !displaced {
 		return
 	}
-	s.log.Warn("request from an agent whose session was replaced by another", "from", r.RemoteAddr, "pairing_code", wire.PairingCode(session))
+	s.log.Warn("request from an agent whose session was replaced", "from", r.RemoteAddr, "pairing_code", wire.PairingCode(session))
 	if _, err := s.cfg.Cluster.Propose(r.Context(), fleet.NoteDisplaced{SessionHash: session}); err != nil {
-		s.log.Warn("could not record that a machine has two agents; will retry on its next request", "reason", err)
+		s.log.Warn("failed to record a duplicate agent for a machine; will retry on the next request", "reason", err)
 	}
 }
 
@@ -96,7 +96,7 @@ func sessionOf(r *http.Request) string {
 }
 
 // errNotAccepted refuses a report that neither continues a session nor may start one.
-var errNotAccepted = errors.New("this boot is not accepted")
+var errNotAccepted = errors.New("agent session rejected")
 
 // admit decides whether a report continues a session or starts one with a claim code. A client with
 // neither causes no log entry. Without quorum, it returns a netboot's genuine claim together with the error.
@@ -113,13 +113,13 @@ func (s *Server) admit(r *http.Request, req wire.ReportRequest, bootMAC string) 
 		return false, Claim{}, cmp.Or(behind, fmt.Errorf("%w: %s", errNotAccepted, why))
 	}
 	if s.cfg.Claim == nil || req.Claim == "" {
-		return refuse("it has no claim code and no session; restart the machine")
+		return refuse("the agent has no claim code or session; reboot the machine")
 	}
 	if c, err = s.cfg.Claim(req.Claim); err != nil {
 		return refuse(err.Error())
 	}
 	if m := relayedFor(r); m != nil && c.TicketOf != m.ID {
-		return refuse("this relay is for another machine")
+		return refuse("this relay connection belongs to another machine")
 	}
 	if c.Ticket != "" && behind != nil {
 		return false, c, behind
@@ -130,15 +130,15 @@ func (s *Server) admit(r *http.Request, req wire.ReportRequest, bootMAC string) 
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	switch mac := strings.ToLower(req.MAC); {
 	case err != nil || !s.isNear(c.IP, from.Addr().Unmap()):
-		return refuse("its claim code was given to " + c.IP.String() + ", but it connects from another network; restart the machine")
+		return refuse("the claim code was issued to " + c.IP.String() + ", but the agent connected from another network; reboot the machine")
 	case c.MAC == "" || c.MAC != mac && c.MAC != bootMAC:
-		return refuse("its claim code was given to the machine with MAC " + c.MAC + "; restart the machine")
+		return refuse("the claim code was issued to the machine with MAC address " + c.MAC + "; reboot the machine")
 	case behind != nil:
 		return false, c, behind
 	case s.cfg.Now().After(c.Expires) && s.waiting.presentedInTime(sessionOf(r), c):
 		c.Expires = s.cfg.Now().Add(time.Minute) // only the outage has delayed it
 	case s.cfg.Now().After(c.Expires):
-		return refuse("its claim code has expired; restart the machine")
+		return refuse("the claim code expired; reboot the machine")
 	}
 	return false, c, nil
 }

@@ -26,7 +26,7 @@ func (s *Server) storage(w http.ResponseWriter, r *http.Request) {
 	}
 	// A node that is behind would take news for a repeat, and nobody would hear of it.
 	if err := s.verify(r.Context()); err != nil {
-		problem(w, http.StatusServiceUnavailable, "this node cannot reach the other nodes; report to another, or again later")
+		problem(w, http.StatusServiceUnavailable, "this node cannot reach the rest of the cluster; use another node or try again later")
 		return
 	}
 	token := r.PathValue("token")
@@ -35,18 +35,18 @@ func (s *Server) storage(w http.ResponseWriter, r *http.Request) {
 	var t *fleet.Task
 	s.cfg.Cluster.View(func(st *fleet.State) { m, t = st.MachineByStorageKey(key), st.TaskByPhoneToken(token) })
 	if m == nil && t != nil && t.Status == wire.StatusInstalling { // a node that was cut off may hold its end
-		problem(w, http.StatusServiceUnavailable, "the end of this install has not been recorded yet; report again later")
+		problem(w, http.StatusServiceUnavailable, "the install result is not recorded yet; try again later")
 		return
 	}
 	if m == nil {
-		problem(w, http.StatusNotFound, "this report is not expected")
+		problem(w, http.StatusNotFound, "no installed machine matches this storage report")
 		return
 	}
 	cleanStorage(&report, m.Storage())
 	isNew, wait := m.WeighStorage(report, s.cfg.Now())
 	if wait > 0 {
 		w.Header().Set("Retry-After", strconv.Itoa(int(wait/time.Second)+1))
-		problem(w, http.StatusTooManyRequests, "the storage of machine %s changes too often; report again later", m.Name)
+		problem(w, http.StatusTooManyRequests, "too many storage updates from machine %s; try again later", m.Name)
 		return
 	}
 	if isNew {
@@ -54,7 +54,7 @@ func (s *Server) storage(w http.ResponseWriter, r *http.Request) {
 			s.refused(w, r, "storage", m.Name, err)
 			return
 		}
-		s.log.Info("installed system reported its storage", "machine", m.Name)
+		s.log.Info("installed OS reported its storage status", "machine", m.Name)
 	}
 	w.WriteHeader(http.StatusNoContent)
 }

@@ -40,7 +40,7 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 		err = s.finish(r.Context(), t, end, req)
 	case wire.StatusFailed:
 		if req.Error == nil {
-			problem(w, http.StatusBadRequest, "error: a failure needs a reason")
+			problem(w, http.StatusBadRequest, "error: required when the status is failed")
 			return
 		}
 		req.Error.Trace = atMost(req.Error.Trace, wire.MaxTraceLines)
@@ -84,7 +84,7 @@ func (s *Server) finish(ctx context.Context, t *fleet.Task, end fleet.FinishInst
 	if !req.Keep || !notReady(err) {
 		return err
 	}
-	s.log.Warn("an install ended while the other nodes are unreachable; they will be updated later", "task", end.TaskID)
+	s.log.Warn("install finished while the other nodes were unreachable; they will be updated later", "task", end.TaskID)
 	if end.FastBoot != nil {
 		end.HeardAt = s.cfg.Now()
 		words[len(words)-1] = end
@@ -117,7 +117,7 @@ func (s *Server) progress(w http.ResponseWriter, r *http.Request) {
 	}
 	if t.Status != wire.StatusInstalling || t.Generation != req.Generation {
 		s.leaveSwarm(t)
-		problem(w, http.StatusConflict, "task %s is %s in generation %d: it accepts no progress for generation %d", t.ID, t.Status, t.Generation, req.Generation)
+		problem(w, http.StatusConflict, "task %s is %s in generation %d; cannot accept progress for generation %d", t.ID, t.Status, t.Generation, req.Generation)
 		return
 	}
 	req.Message = cleanString(req.Message)
@@ -172,7 +172,7 @@ func (s *Server) next(w http.ResponseWriter, r *http.Request) {
 	}
 	if !takesPart(t) {
 		s.leaveSwarm(t)
-		problem(w, http.StatusConflict, "task %s is %s and needs no chunks of this image", t.ID, t.Status)
+		problem(w, http.StatusConflict, "task %s is %s and is not downloading this image", t.ID, t.Status)
 		return
 	}
 	s.forgiveCuts(r, req)
@@ -218,12 +218,12 @@ func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 		return waiting != nil || booted != nil || fromMemory != nil
 	})
 	if fromMemory != nil { // its boots cost no entry in the log
-		s.log.Info("system started by a profile came up", "machine", fromMemory.Name, "profile", fromMemory.EveryBoot.Profile, "hostname", hostname, "ip", ip)
+		s.log.Info("OS booted from a boot profile", "machine", fromMemory.Name, "profile", fromMemory.EveryBoot.Profile, "hostname", hostname, "ip", ip)
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
 	if err == nil && waiting == nil && booted == nil { // guessing costs no entry in the log
-		problem(w, http.StatusNotFound, "this report is not expected")
+		problem(w, http.StatusNotFound, "no install or boot profile is waiting for this boot report")
 		return
 	}
 	if err != nil {
@@ -249,10 +249,10 @@ func (s *Server) up(w http.ResponseWriter, r *http.Request) {
 	}
 	if t, ok := res.(*fleet.Task); ok && t.CameUp != nil {
 		s.contacts.touch(t.MachineID, s.cfg.Now())
-		s.log.Info("installed system came up", "task", t.ID, "hostname", hostname, "ip", ip)
+		s.log.Info("installed OS booted", "task", t.ID, "hostname", hostname, "ip", ip)
 	}
 	if booted != nil {
-		s.log.Info("system started by a profile came up", "machine", booted.Name, "profile", booted.LastBoot.Profile, "hostname", hostname, "ip", ip)
+		s.log.Info("OS booted from a boot profile", "machine", booted.Name, "profile", booted.LastBoot.Profile, "hostname", hostname, "ip", ip)
 	}
 	w.WriteHeader(http.StatusNoContent)
 }

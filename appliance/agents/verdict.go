@@ -44,13 +44,13 @@ func (s *Server) verdict(mac, session string, r *http.Request) (wire.ApprovalRes
 	var o order
 	switch {
 	case m == nil:
-		o = orderTo(wire.VerdictReport, "the node does not know this boot")
+		o = orderTo(wire.VerdictReport, "unknown agent session")
 	case t != nil && t.Open():
 		o = s.orderForTask(r, m, t, cluster)
 	case boot.Action == fleet.BootOnce:
 		o = s.orderForProfile(r, m, boot)
 	case boot.Action == fleet.BootEveryTime:
-		o = orderTo(wire.VerdictReboot, "it boots profile "+boot.Every.Profile+" every time, "+boot.Reason)
+		o = orderTo(wire.VerdictReboot, "the machine uses boot profile "+boot.Every.Profile+" on every boot, "+boot.Reason)
 	case boot.Action == fleet.BootAgent && s.needsNewReport(m.NextBoot):
 		o = orderTo(wire.VerdictReport, boot.Reason)
 	case boot.Action == fleet.BootLocal:
@@ -74,17 +74,17 @@ func (s *Server) orderForTask(r *http.Request, m *fleet.Machine, t *fleet.Task, 
 	continues := installing && t.InstallBootID == m.BootID
 	switch {
 	case t.InAdvance || t.Restored: // no grant is signed from an old report
-		return orderTo(wire.VerdictReport, "task "+t.ID+" needs a new report")
+		return orderTo(wire.VerdictReport, "task "+t.ID+" requires a fresh inventory")
 	case t.Status == wire.StatusApproved && t.WaitsForTurn:
-		return waitFor(untilWoken, "task %s is approved, and waits for its turn in batch %s", t.ID, t.BatchID)
+		return waitFor(untilWoken, "task %s is approved and queued in batch %s", t.ID, t.BatchID)
 	case t.Status == wire.StatusApproved || continues:
 		return s.orderToInstall(r, m, t, cluster)
 	case t.Status == wire.StatusNeedsReview:
-		return waitFor(untilWoken, "task %s needs review, nothing is written: %s; review it at %s", t.ID, t.Review, s.cfg.Dashboard)
+		return waitFor(untilWoken, "task %s needs review before anything is written: %s; review it at %s", t.ID, t.Review, s.cfg.Dashboard)
 	case t.Problem != "":
 		return waitFor(untilWoken, "task %s cannot continue: %s", t.ID, t.Problem)
 	}
-	return waitFor(untilWoken, "nobody has approved task %s yet; approve it at %s", t.ID, s.cfg.Dashboard)
+	return waitFor(untilWoken, "task %s is waiting for approval; approve it at %s", t.ID, s.cfg.Dashboard)
 }
 
 // orderForDeferredEnd is for an install whose end this node could not record yet.
@@ -93,9 +93,9 @@ func orderForDeferredEnd(t *fleet.Task, failure *wire.TaskError) order {
 		return waitFor(untilWoken, "task %s failed (%s); the other nodes will be updated when they are reachable", t.ID, failure.Message)
 	}
 	if t.Spec.OnlyErases() {
-		return waitFor(untilWoken, "the disks are erased; the other nodes will be updated when they are reachable")
+		return waitFor(untilWoken, "the disks were erased; the other nodes will be updated when they are reachable")
 	}
-	return orderTo(wire.VerdictReboot, "the disk is written; the other nodes will be updated when they are reachable")
+	return orderTo(wire.VerdictReboot, "the image was written; the other nodes will be updated when they are reachable")
 }
 
 func (s *Server) orderToInstall(r *http.Request, m *fleet.Machine, t *fleet.Task, cluster fleet.Cluster) order {
@@ -103,12 +103,12 @@ func (s *Server) orderToInstall(r *http.Request, m *fleet.Machine, t *fleet.Task
 		return waitFor(untilWoken, "the approval of task %s expired at %s; approve it again at %s", t.ID, t.Approval.ExpiresAt.UTC().Format("15:04 UTC"), s.cfg.Dashboard)
 	}
 	if err := s.imageReady(r.Context(), t); err != nil {
-		return waitFor(imageAgain, "task %s is approved, but nothing is erased yet: %v", t.ID, err)
+		return waitFor(imageAgain, "task %s is approved but cannot start yet (nothing was erased): %v", t.ID, err)
 	}
 	signed, err := s.cfg.Sign(s.grant(r, m, t, cluster))
 	if err != nil {
-		s.log.Error("cannot sign a grant", "task", t.ID, "machine", m.Name, "err", err)
-		return waitFor(signAgain, "task %s is approved, but this node cannot sign the grant for it; see its log", t.ID)
+		s.log.Error("failed to sign an install grant", "task", t.ID, "machine", m.Name, "err", err)
+		return waitFor(signAgain, "task %s is approved, but this node cannot sign the install grant; check the node's log", t.ID)
 	}
 	o := orderTo(wire.VerdictInstall, "approved by "+t.Approval.By)
 	o.SignedGrant = &signed
@@ -117,9 +117,9 @@ func (s *Server) orderToInstall(r *http.Request, m *fleet.Machine, t *fleet.Task
 
 func (s *Server) orderForProfile(r *http.Request, m *fleet.Machine, boot fleet.BootDecision) order {
 	if err := s.profileReady(r.Context(), m); err != nil {
-		return waitFor(imageAgain, "profile %s is approved, but nothing is erased yet: %v", boot.Once.Profile, err)
+		return waitFor(imageAgain, "boot profile %s is approved but cannot start yet (nothing was erased): %v", boot.Once.Profile, err)
 	}
-	return orderTo(wire.VerdictReboot, "it will boot profile "+boot.Once.Profile+", "+boot.Reason)
+	return orderTo(wire.VerdictReboot, "the next boot uses boot profile "+boot.Once.Profile+", "+boot.Reason)
 }
 
 // needsNewReport reports whether a one-time boot, which may be nil, was requested or approved after the
@@ -137,7 +137,7 @@ func (s *Server) orderToLeave(m *fleet.Machine, t *fleet.Task, boot fleet.BootDe
 	if t != nil && t.Error != nil {
 		left := t.FinishedAt.Add(s.cfg.ReleaseAfter).Sub(s.cfg.Now())
 		if left > 0 {
-			return waitFor(left, "task %s failed (%s); the machine boots its own disk in %s unless it is retried at %s",
+			return waitFor(left, "task %s failed (%s); booting from the local disk in %s unless you retry the task at %s",
 				t.ID, t.Error.Message, left.Round(time.Second), s.cfg.Dashboard)
 		}
 	}
@@ -149,16 +149,16 @@ func (s *Server) orderToLeave(m *fleet.Machine, t *fleet.Task, boot fleet.BootDe
 	if left <= 0 {
 		return orderTo(wire.VerdictReboot, "no task was created for this machine")
 	}
-	return waitFor(left, "there is no task for this machine; it boots its own disk in %s unless an image is chosen at %s", left.Round(time.Second), s.cfg.Dashboard)
+	return waitFor(left, "this machine has no task; booting from the local disk in %s unless you choose an image at %s", left.Round(time.Second), s.cfg.Dashboard)
 }
 
 // orderToStay is for a machine that has nothing to boot. t is its last task, or nil.
 func (s *Server) orderToStay(t *fleet.Task) order {
 	switch {
 	case t == nil:
-		return waitFor(untilWoken, "there is no task for this machine; choose an image for it at %s", s.cfg.Dashboard)
+		return waitFor(untilWoken, "this machine has no task; choose an image to install at %s", s.cfg.Dashboard)
 	case t.Spec.OnlyErases() && t.Status == wire.StatusCompleted:
-		return waitFor(untilWoken, "task %s has erased the disks; power the machine off, or choose an image for it at %s", t.ID, s.cfg.Dashboard)
+		return waitFor(untilWoken, "task %s erased the disks; power off the machine, or choose an image to install at %s", t.ID, s.cfg.Dashboard)
 	case t.Error != nil:
 		return waitFor(untilWoken, "task %s failed (%s); retry it at %s", t.ID, t.Error.Message, s.cfg.Dashboard)
 	}

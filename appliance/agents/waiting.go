@@ -142,7 +142,7 @@ func (s *Server) keepWaiting(r unrecorded) error {
 			a.claim = r.claim.ID
 		}
 		w.byMAC[bootMAC] = a
-		s.log.Info("a machine waits in the agent, because its report cannot be recorded now", "mac", bootMAC, "ip", r.ip)
+		s.log.Info("cannot save a machine's inventory yet; its agent is waiting", "mac", bootMAC, "ip", r.ip)
 	}
 	a.MAC, a.IP, a.MachineID, a.HeardAt = r.mac, r.ip, cmp.Or(m, &fleet.Machine{}).ID, now
 	a.ReleaseAt = time.Time{}
@@ -160,7 +160,7 @@ func (s *Server) keepWaiting(r unrecorded) error {
 	return nil
 }
 
-const releasedWhy = "this node cannot record the report, and there is no task, so the machine goes back to its own disk"
+const releasedWhy = "this node cannot save the inventory and the machine has no task, so it will boot from its local disk"
 
 // bootMACOf returns the MAC that an agent has proved to be its own, or "" if it has not, or was not netbooted.
 func (s *Server) bootMACOf(r unrecorded) string {
@@ -218,7 +218,7 @@ func (s *Server) Restart(mac, reason string) bool {
 	defer s.waiting.mu.Unlock()
 	for _, a := range s.waiting.byMAC {
 		if a.isListed(now) && (a.BootMAC == mac || a.MAC == mac) {
-			a.restartWhy = cmp.Or(reason, "a restart was requested")
+			a.restartWhy = cmp.Or(reason, "a reboot was requested")
 			return true
 		}
 	}

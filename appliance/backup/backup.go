@@ -15,7 +15,7 @@ import (
 )
 
 // ErrUnencrypted refuses a plain backup that the user has not explicitly allowed.
-var ErrUnencrypted = errors.New("the backup is not encrypted (an older format): anyone with access to it may have altered it")
+var ErrUnencrypted = errors.New("the backup uses an older, unencrypted format, so anyone with access to the file could have modified it")
 
 // Read reads a file written by lpmos backup. It asks for the passphrase only if the file is encrypted.
 // The size and digest returned are those of the file, not of the plaintext.
@@ -25,7 +25,7 @@ func Read(f *os.File, passphrase func() (Passphrase, error), allowPlain bool) (I
 	}
 	is, err := isEncrypted(f)
 	if err != nil {
-		return Info{}, nil, fmt.Errorf("read backup: %w", err)
+		return Info{}, nil, fmt.Errorf("cannot read the backup: %w", err)
 	}
 	if !is {
 		info, state, err := ReadPlain(f)
@@ -44,7 +44,7 @@ func Read(f *os.File, passphrase func() (Passphrase, error), allowPlain bool) (I
 	sum := sha256.New()
 	size, err := io.Copy(sum, io.NewSectionReader(f, 0, math.MaxInt64))
 	if err != nil {
-		return Info{}, nil, fmt.Errorf("read backup: %w", err)
+		return Info{}, nil, fmt.Errorf("cannot read the backup: %w", err)
 	}
 	plain, err := Decrypt(f, size, p)
 	if err != nil {

@@ -29,7 +29,7 @@ const shortest = 12
 // Check refuses a passphrase that is too short.
 func (p Passphrase) Check() error {
 	if n := utf8.RuneCountInString(string(p)); n < shortest {
-		return fmt.Errorf("the passphrase has %d characters; use at least %d, for instance four words", n, shortest)
+		return fmt.Errorf("the passphrase is too short (%d characters); use at least %d, for example four words", n, shortest)
 	}
 	return nil
 }
@@ -58,21 +58,21 @@ func isEncrypted(r io.ReaderAt) (bool, error) {
 func Encrypt(w io.Writer, p Passphrase, work int) (io.WriteCloser, error) {
 	to, err := age.NewScryptRecipient(string(p))
 	if err != nil {
-		return nil, fmt.Errorf("encrypt: %w", err)
+		return nil, fmt.Errorf("encryption failed: %w", err)
 	}
 	to.SetWorkFactor(work)
 	out, err := age.Encrypt(w, to)
 	if err != nil {
-		return nil, fmt.Errorf("encrypt: %w", err)
+		return nil, fmt.Errorf("encryption failed: %w", err)
 	}
 	return out, nil
 }
 
 // ErrPassphrase says that a file does not open with this passphrase.
-var ErrPassphrase = errors.New("wrong passphrase, or the file's header was altered")
+var ErrPassphrase = errors.New("wrong passphrase, or the file header was modified")
 
 // ErrAltered says that a file is not as it was written.
-var ErrAltered = errors.New("it is cut short, altered or damaged")
+var ErrAltered = errors.New("the file is truncated, modified or corrupt")
 
 // Decrypt returns the plaintext of the size bytes of r. Each part is authenticated before it is
 // returned, so altered data causes an error. A truncated file is refused at once.

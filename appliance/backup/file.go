@@ -95,18 +95,18 @@ func writeBackup(w io.Writer, info Info, snapshot *fleet.Snapshot) (Info, error)
 	sum, length := sha256.New(), counter(0)
 	out := io.MultiWriter(w, sum, &length)
 	if err := json.NewEncoder(out).Encode(info); err != nil {
-		return info, fmt.Errorf("write backup: %w", err)
+		return info, fmt.Errorf("cannot write the backup: %w", err)
 	}
 	packed, err := zstd.NewWriter(out, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))
 	if err != nil {
-		return info, fmt.Errorf("write backup: %w", err)
+		return info, fmt.Errorf("cannot write the backup: %w", err)
 	}
 	state := sha256.New()
 	if err := errors.Join(snapshot.Write(io.MultiWriter(packed, state)), packed.Close()); err != nil {
-		return info, fmt.Errorf("write backup: %w", err)
+		return info, fmt.Errorf("cannot write the backup: %w", err)
 	}
 	if _, err := io.WriteString(out, backupEnd(int64(length), sum.Sum(nil))); err != nil {
-		return info, fmt.Errorf("write backup: %w", err)
+		return info, fmt.Errorf("cannot write the backup: %w", err)
 	}
 	info.Bytes, info.SHA256, info.StateSHA256 = int64(length), fmt.Sprintf("%x", sum.Sum(nil)), fmt.Sprintf("%x", state.Sum(nil))
 	return info, nil

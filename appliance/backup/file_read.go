@@ -30,11 +30,11 @@ func ReadPlain(r io.ReadSeeker) (Info, *fleet.State, error) {
 		return Info{}, nil, err
 	}
 	if _, err := r.Seek(head, io.SeekStart); err != nil {
-		return Info{}, nil, fmt.Errorf("read backup: %w", err)
+		return Info{}, nil, fmt.Errorf("cannot read the backup: %w", err)
 	}
 	packed, err := zstd.NewReader(io.LimitReader(r, length-head), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(64<<20))
 	if err != nil {
-		return Info{}, nil, fmt.Errorf("read backup: %w", err)
+		return Info{}, nil, fmt.Errorf("cannot read the backup: %w", err)
 	}
 	defer packed.Close()
 	sum := sha256.New()
@@ -48,7 +48,7 @@ func ReadPlain(r io.ReadSeeker) (Info, *fleet.State, error) {
 	said := info
 	info.describe(s)
 	if info != said {
-		return Info{}, nil, fmt.Errorf("%w: its contents do not match its header: entry %d with %d machines and %d tasks, not entry %d with %d and %d",
+		return Info{}, nil, fmt.Errorf("%w: the contents do not match the header: found log entry %d with %d machines and %d tasks, expected entry %d with %d and %d",
 			ErrUnusable, info.Index, info.Machines, info.Tasks, said.Index, said.Machines, said.Tasks)
 	}
 	info.StateSHA256 = fmt.Sprintf("%x", sum.Sum(nil))
@@ -63,35 +63,35 @@ func checkBackup(r io.ReadSeeker) (info Info, length, head int64, err error) {
 		_, err = r.Seek(0, io.SeekStart)
 	}
 	if err != nil {
-		return info, 0, 0, fmt.Errorf("read backup: %w", err)
+		return info, 0, 0, fmt.Errorf("cannot read the backup: %w", err)
 	}
 	first, err := bufio.NewReaderSize(io.LimitReader(r, maxBackupHead), maxBackupHead).ReadSlice('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
-		return info, 0, 0, fmt.Errorf("read backup: %w", err)
+		return info, 0, 0, fmt.Errorf("cannot read the backup: %w", err)
 	}
 	if info, err = parseHead(first); err != nil {
 		return info, 0, 0, err
 	}
 	length = size - backupEndBytes
 	if length < int64(len(first)) {
-		return info, 0, 0, fmt.Errorf("%w: it is cut short", ErrUnusable)
+		return info, 0, 0, fmt.Errorf("%w: the file is truncated", ErrUnusable)
 	}
 	if _, err := r.Seek(0, io.SeekStart); err != nil {
-		return info, 0, 0, fmt.Errorf("read backup: %w", err)
+		return info, 0, 0, fmt.Errorf("cannot read the backup: %w", err)
 	}
 	sum := sha256.New()
 	if _, err := io.CopyN(sum, r, length); err != nil {
-		return info, 0, 0, fmt.Errorf("read backup: %w", err)
+		return info, 0, 0, fmt.Errorf("cannot read the backup: %w", err)
 	}
 	end, err := io.ReadAll(r)
 	if err != nil {
-		return info, 0, 0, fmt.Errorf("read backup: %w", err)
+		return info, 0, 0, fmt.Errorf("cannot read the backup: %w", err)
 	}
 	if string(end) != backupEnd(length, sum.Sum(nil)) {
 		if !bytes.HasPrefix(end, []byte(backupFormat+"-end ")) {
-			return info, 0, 0, fmt.Errorf("%w: its last line is missing: it was cut short, or something was appended", ErrUnusable)
+			return info, 0, 0, fmt.Errorf("%w: the end marker is missing; the file was truncated or has extra data appended", ErrUnusable)
 		}
-		return info, 0, 0, fmt.Errorf("%w: its checksum is wrong: it was altered, or damaged in transit", ErrUnusable)
+		return info, 0, 0, fmt.Errorf("%w: checksum mismatch; the file was modified, or corrupted in transit", ErrUnusable)
 	}
 	sum.Write(end)
 	info.Bytes, info.SHA256 = size, fmt.Sprintf("%x", sum.Sum(nil))
@@ -101,17 +101,17 @@ func checkBackup(r io.ReadSeeker) (info Info, length, head int64, err error) {
 func parseHead(line []byte) (Info, error) {
 	var info Info
 	if err := json.Unmarshal(line, &info); err != nil || info.Format != backupFormat || !bytes.HasSuffix(line, []byte("\n")) {
-		return info, fmt.Errorf("%w: the file was not written by lpmos backup", ErrUnusable)
+		return info, fmt.Errorf("%w: the file was not created by lpmos backup", ErrUnusable)
 	}
 	switch {
 	case info.Version > backupVersion:
-		return info, fmt.Errorf("%w: it was %w (version %d); restore it with that one", ErrUnusable, consensus.ErrNewer, info.Version)
+		return info, fmt.Errorf("%w: it was %w (format version %d); upgrade lpmos to restore it", ErrUnusable, consensus.ErrNewer, info.Version)
 	case info.Version < 1:
-		return info, fmt.Errorf("%w: its version, %d, is invalid", ErrUnusable, info.Version)
+		return info, fmt.Errorf("%w: invalid format version %d", ErrUnusable, info.Version)
 	case info.Encryption != "":
-		return info, fmt.Errorf("%w: it is encrypted (%.40q), which this version of lpmos cannot read; use a newer one", ErrUnusable, info.Encryption)
+		return info, fmt.Errorf("%w: unsupported encryption %.40q; use a newer version of lpmos", ErrUnusable, info.Encryption)
 	case info.Packing != backupPacking:
-		return info, fmt.Errorf("%w: it is compressed with %.40q, which this version of lpmos cannot read; use a newer one", ErrUnusable, info.Packing)
+		return info, fmt.Errorf("%w: unsupported compression %.40q; use a newer version of lpmos", ErrUnusable, info.Packing)
 	}
 	info.Bytes, info.SHA256, info.StateSHA256 = 0, "", ""
 	return info, nil

@@ -49,7 +49,7 @@ func (r Recover) Run(ctx context.Context) (nodeID string, index uint64, err erro
 		return "", 0, fmt.Errorf("node %s %w", s.Node, ErrAlone)
 	}
 	if !r.Force {
-		err := checkGone(ctx, s.Others(), "the cluster is not lost", "start the remaining nodes and remove the lost ones with lpmos node remove")
+		err := checkGone(ctx, s.Others(), "other cluster nodes are still running", "start the remaining nodes and remove the lost ones with lpmos node remove")
 		if err != nil {
 			return "", 0, err
 		}
@@ -57,6 +57,6 @@ func (r Recover) Run(ctx context.Context) (nodeID string, index uint64, err erro
 	if err := r.Confirm(s); err != nil {
 		return "", 0, err
 	}
-	err = s.Recover(r.By, fmt.Sprintf("the majority was lost, and node %s continues alone from entry %d", s.Node, s.Last))
+	err = s.Recover(r.By, fmt.Sprintf("quorum was lost, and node %s was recovered as a single-node cluster from log entry %d", s.Node, s.Last))
 	return s.Node, s.Last, err
 }

@@ -94,7 +94,7 @@ func (r Restore) Run(ctx context.Context) (out Restored, err error) {
 func (r Restore) readBackup() (Info, *fleet.State, error) {
 	f, err := os.Open(r.File)
 	if err != nil {
-		return Info{}, nil, fmt.Errorf("read backup: %w", err)
+		return Info{}, nil, fmt.Errorf("cannot read the backup: %w", err)
 	}
 	defer f.Close()
 	return Read(f, r.Passphrase, r.Unsealed)
@@ -113,7 +113,7 @@ func (r Restore) checkDir() error {
 	}
 	for _, f := range found {
 		if !slices.Contains(keepable, f.Name()) {
-			return fmt.Errorf("%s is not empty, and not the data directory of a node: it holds %q; restore into a directory of its own", r.DataDir, f.Name())
+			return fmt.Errorf("%s is not empty and is not an LPMOS data directory (it contains %q); restore into a dedicated directory", r.DataDir, f.Name())
 		}
 	}
 	return consensus.CheckBare(datadir.Raft(r.DataDir))
@@ -131,8 +131,8 @@ func (r Restore) checkGone(ctx context.Context, s *fleet.State) error {
 			members = append(members, roster.Member{ID: n.ID, Name: n.Name, Address: n.ClusterAddress})
 		}
 	}
-	return checkGone(ctx, members, "the backup's cluster is still running",
-		"remove what it no longer needs with lpmos node remove, or join this node to it with lpmos up --join")
+	return checkGone(ctx, members, "the cluster that this backup came from is still running",
+		"remove any lost nodes with lpmos node remove, or join this node to the cluster with lpmos up --join")
 }
 
 // checkGone refuses while one of the nodes answers at its address.
@@ -177,9 +177,9 @@ type StillThere struct {
 func (e *StillThere) Error() string {
 	var at []string
 	for _, n := range e.Nodes {
-		at = append(at, fmt.Sprintf("node %s answers at %s", cmp.Or(n.Name, n.ID), n.Address))
+		at = append(at, fmt.Sprintf("node %s is responding at %s", cmp.Or(n.Name, n.ID), n.Address))
 	}
-	return fmt.Sprintf("%s: %s; two halves of one cluster would erase disks independently of each other: %s", e.What, strings.Join(at, " and "), e.Instead)
+	return fmt.Sprintf("%s: %s. Continuing would split the cluster, and each half could erase disks independently. Instead, %s", e.What, strings.Join(at, " and "), e.Instead)
 }
 
 // keys returns a function that writes the node's identity in the backup's cluster and returns its id,
@@ -194,24 +194,24 @@ func (r Restore) keys(c *fleet.Cluster) (func() (string, error), error) {
 		return nil, nil
 	}
 	if c == nil {
-		return nil, errors.New("the backup is of a cluster without keys: restore it into a directory without any, and leave --secret out")
+		return nil, errors.New("the backup is from a cluster that had no keys; omit --secret and restore into a directory that contains no keys")
 	}
 	if have && own.Cluster != c.ID {
-		return nil, fmt.Errorf("%s holds the keys of cluster %s, but the backup is from %s: restore into another directory", r.DataDir, own.Cluster, c.ID)
+		return nil, fmt.Errorf("%s contains the keys of cluster %s, but the backup is from cluster %s; restore into another directory", r.DataDir, own.Cluster, c.ID)
 	}
 	var secret trust.Secret
 	if r.Secret != "" {
 		text, err := os.ReadFile(r.Secret)
 		if err != nil {
-			return nil, fmt.Errorf("read the cluster's secret: %w", err)
+			return nil, fmt.Errorf("cannot read the cluster secret: %w", err)
 		}
 		if secret, err = trust.ParseSecret(strings.TrimSpace(string(text))); err != nil {
-			return nil, fmt.Errorf("%s: %w; use the file trust/secret from a node of the cluster", r.Secret, err)
+			return nil, fmt.Errorf("%s: %w; use the trust/secret file from one of the cluster's nodes", r.Secret, err)
 		}
 	}
 	if have {
 		if r.Secret != "" && secret != own.Secret {
-			return nil, fmt.Errorf("%s holds a different secret from %s: leave --secret out, or restore into another directory", r.DataDir, r.Secret)
+			return nil, fmt.Errorf("the cluster secret in %s does not match %s; omit --secret, or restore into another directory", r.DataDir, r.Secret)
 		}
 		return func() (string, error) { return own.Node, nil }, nil
 	}

@@ -278,11 +278,11 @@ func (s *Hub) ask(ctx context.Context, client *http.Client, base, id string) err
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK { // a node of an older version
-		return fmt.Errorf("poll node %s for boot events: %s", id, resp.Status)
+		return fmt.Errorf("failed to get boot events from node %s: %s", id, resp.Status)
 	}
 	var n eventBatch
 	if err := json.NewDecoder(io.LimitReader(progressReader{resp.Body, stalled}, maxBatchBytes)).Decode(&n); err != nil {
-		return fmt.Errorf("poll node %s for boot events: %w", id, err)
+		return fmt.Errorf("failed to get boot events from node %s: %w", id, err)
 	}
 	s.take(o, n)
 	return nil

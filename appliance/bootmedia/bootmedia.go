@@ -76,7 +76,7 @@ func (s *Service) nodesFor(host netip.Addr) ([]string, error) {
 		}
 	}
 	if len(nodes) == 0 {
-		return nil, refuse("no node listens for machines; name an interface that they can reach, which needs no DHCP: lpmos up --interface NAME,mode=direct")
+		return nil, refuse("no node is listening for machines; specify an interface they can reach (DHCP is not required): lpmos up --interface NAME,mode=direct")
 	}
 	return nodes, nil
 }
@@ -115,7 +115,7 @@ func (s *Service) files(arch string) (netboot.Agent, error) {
 // wire.RelayNode stays the only one.
 func (s *Service) Issue(ctx context.Context, b fleet.IssueTicket) (*fleet.Machine, error) {
 	if err := b.Uplink.Check(); err != nil {
-		return nil, &fleet.Error{Code: fleet.Invalid, Field: "uplink", Message: "the agent cannot use that network: " + err.Error()}
+		return nil, &fleet.Error{Code: fleet.Invalid, Field: "uplink", Message: "invalid network settings for the agent: " + err.Error()}
 	}
 	address, _ := netip.ParsePrefix(b.Uplink.Address)
 	nodes, noNodes := s.nodesFor(address.Addr())

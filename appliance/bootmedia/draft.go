@@ -15,7 +15,7 @@ const mediumLife = 6 * time.Hour
 // Draft works out the ticket of a medium from what is known of a machine, which may be nil.
 func (*Service) Draft(st *fleet.State, m *fleet.Machine, door wire.Door) (fleet.IssueTicket, error) {
 	if m == nil {
-		return fleet.IssueTicket{}, refuse("the machine has been forgotten")
+		return fleet.IssueTicket{}, refuse("the machine was removed")
 	}
 	b := fleet.IssueTicket{MachineID: m.ID, Door: door, Arch: cmp.Or(m.Labels["arch"], "amd64"), Life: mediumLife}
 	if m.Inventory != nil {
@@ -26,5 +26,5 @@ func (*Service) Draft(st *fleet.State, m *fleet.Machine, door wire.Door) (fleet.
 		form = t.Spec.Network
 	}
 	b.Uplink = planner.UplinkFor(m.ForPlanner(), form)
-	return b, st.CheckLevel(fleet.LevelPlans, "boot machines from a medium")
+	return b, st.CheckLevel(fleet.LevelPlans, "use boot ISOs")
 }

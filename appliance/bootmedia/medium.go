@@ -31,13 +31,13 @@ const (
 	stickScript = `regexp --set=root '^([^,]+)' "$root"
 source "($root)/grub/grub.cfg"
 `
-	mediumScript = `echo "LPMOS: starting the agent from this medium. It erases nothing without an approval."
+	mediumScript = `echo "LPMOS: booting the agent from this ISO. Nothing is erased without approval."
 if linux /grub/kernel.bin %s; then
   if initrd /grub/initrd.bin; then
     boot
   fi
 fi
-echo "LPMOS: the medium cannot be read; going on to the next boot device"
+echo "LPMOS: cannot read the boot ISO; trying the next boot device"
 sleep 5
 exit 1
 `
@@ -51,7 +51,7 @@ func (s *Service) Medium(m *fleet.Machine) (*io.SectionReader, error) {
 	}
 	volume, err := s.loaderVolume(m.Ticket.Arch, files)
 	if err != nil {
-		return nil, fmt.Errorf("make the medium of machine %s: %w", m.Name, err)
+		return nil, fmt.Errorf("cannot create the boot ISO for machine %s: %w", m.Name, err)
 	}
 	quoted := "'" + strings.Join(strings.Fields(s.Args(m)), "' '") + "'"
 	member := func(name string, r *io.SectionReader) iso9660.Member {

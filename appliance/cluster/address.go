@@ -14,7 +14,7 @@ func resolve(ctx context.Context, address string) ([]netip.AddrPort, error) {
 	host, text, err := net.SplitHostPort(address)
 	port, portErr := strconv.ParseUint(text, 10, 16)
 	if err != nil || portErr != nil || port == 0 || host == "" {
-		return nil, fmt.Errorf("%q is not an address with a port; write it as 10.0.0.1:4747", address)
+		return nil, fmt.Errorf("invalid address %q; use HOST:PORT, such as 10.0.0.1:4747", address)
 	}
 	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	if err != nil {

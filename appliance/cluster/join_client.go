@@ -59,7 +59,7 @@ func (j join) run(ctx context.Context) (id *trust.Identity, name string, err err
 	}
 	secret, err := trust.ParseSecret(answer.Secret)
 	if err != nil {
-		return nil, "", fmt.Errorf("the answer of the node at %s: %w", j.to, err)
+		return nil, "", fmt.Errorf("invalid response from the node at %s: %w", j.to, err)
 	}
 	name = cmp.Or(answer.Name, j.cfg.Name) // older nodes do not send it
 	if err := j.keepChoices(name); err != nil {
@@ -92,17 +92,17 @@ func (j join) keepChoices(name string) error {
 func (j join) checkAddresses(ctx context.Context, address string) error {
 	to, err := resolve(ctx, j.to)
 	if err != nil {
-		return fmt.Errorf("the address to join at: %w", err)
+		return fmt.Errorf("cannot use the join address: %w", err)
 	}
 	own, err := resolve(ctx, address)
 	if err != nil {
-		return fmt.Errorf("the cluster address of this node: %w", err)
+		return fmt.Errorf("cannot use this node's cluster address: %w", err)
 	}
 	switch {
 	case isOwn(to, j.listener.Addr()):
-		return fmt.Errorf("%s is this node's own cluster address: give the address of an existing member; if both are on this host, move this one with --cluster-listen", j.to)
+		return fmt.Errorf("%s is this node's own cluster address; specify the address of an existing member. If both nodes run on this host, change this node's port with --cluster-listen", j.to)
 	case isLoopback(own) && !isLoopback(to):
-		return fmt.Errorf("the cluster address of this node is %s, which nobody else can reach: set cluster_listen to an address of the network that %s is on (--cluster-listen IP:4747)", address, j.to)
+		return fmt.Errorf("this node's cluster address %s is not reachable from other hosts; set cluster_listen to an address on the same network as %s (--cluster-listen IP:4747)", address, j.to)
 	}
 	return nil
 }
@@ -114,32 +114,32 @@ func (j join) ask(ctx context.Context, r joinRequest) (answer joinAnswer, err er
 	defer cancel()
 	body, err := json.Marshal(r)
 	if err != nil {
-		return answer, fmt.Errorf("ask to join: %w", err)
+		return answer, fmt.Errorf("cannot create the join request: %w", err)
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+j.to+joinPath, bytes.NewReader(body))
 	if err != nil {
-		return answer, fmt.Errorf("ask to join: %w", err)
+		return answer, fmt.Errorf("cannot create the join request: %w", err)
 	}
 	transport := &http.Transport{DialTLSContext: j.dial}
 	defer transport.CloseIdleConnections()
 	res, err := transport.RoundTrip(req)
 	if err != nil {
-		return answer, fmt.Errorf("join at %s: %w", j.to, err)
+		return answer, fmt.Errorf("cannot join the node at %s: %w", j.to, err)
 	}
 	defer res.Body.Close()
 	raw, err := io.ReadAll(io.LimitReader(res.Body, maxJoinBody))
 	if err != nil {
-		return answer, fmt.Errorf("join at %s: %w", j.to, err)
+		return answer, fmt.Errorf("cannot join the node at %s: %w", j.to, err)
 	}
 	if res.StatusCode != http.StatusOK {
 		var refusal joinRefusal
 		if err := json.Unmarshal(raw, &refusal); err != nil || refusal.Error == "" {
-			return answer, fmt.Errorf("join at %s: it answers %s", j.to, res.Status)
+			return answer, fmt.Errorf("cannot join: the node at %s returned %s", j.to, res.Status)
 		}
-		return answer, fmt.Errorf("the node at %s refused to admit this node: %s", j.to, refusal.Error)
+		return answer, fmt.Errorf("the node at %s rejected the join request: %s", j.to, refusal.Error)
 	}
 	if err := json.Unmarshal(raw, &answer); err != nil {
-		return answer, fmt.Errorf("the answer of the node at %s: %w", j.to, err)
+		return answer, fmt.Errorf("invalid response from the node at %s: %w", j.to, err)
 	}
 	return answer, nil
 }
@@ -164,7 +164,7 @@ func (j join) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	_ = raw.Close()
 	var noTLS tls.RecordHeaderError
 	if errors.As(err, &noTLS) {
-		return nil, errors.New("it does not speak TLS: is that the cluster address of a node? lpmos node list shows them")
+		return nil, errors.New("the server does not use TLS; check that this is a node's cluster address (see lpmos node list)")
 	}
 	return nil, err
 }

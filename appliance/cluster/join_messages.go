@@ -42,7 +42,7 @@ type joinAnswer struct {
 // String keeps the secret out of logs and messages; so do the others.
 func (r joinRequest) String() string   { return "request of " + r.Name + " to join" }
 func (r joinRequest) GoString() string { return r.String() }
-func (joinAnswer) String() string      { return "answer to a request to join" }
+func (joinAnswer) String() string      { return "join response" }
 func (a joinAnswer) GoString() string  { return a.String() }
 
 type joinRefusal struct {
@@ -59,16 +59,16 @@ type joiningNode struct {
 func parseJoin(body []byte) (joiningNode, error) {
 	var n joiningNode
 	if err := json.Unmarshal(body, &n.joinRequest); err != nil {
-		return n, errors.New("the request cannot be read; do both nodes run the same version?")
+		return n, errors.New("invalid join request; check that both nodes run the same version")
 	}
 	for _, f := range []struct{ what, text string }{
 		{"token", n.Token}, {"secret", n.Secret}, {"name", n.Name}, {"region", n.Region}, {"version", n.Version}, {"cluster address", n.Address},
 	} {
 		switch {
 		case f.text == "":
-			return n, fmt.Errorf("the request has no %s", f.what)
+			return n, fmt.Errorf("the join request is missing the %s", f.what)
 		case len(f.text) > 255 || strings.ContainsFunc(f.text, func(r rune) bool { return !unicode.IsPrint(r) }):
-			return n, fmt.Errorf("the %s of the node is too long or has unprintable characters", f.what)
+			return n, fmt.Errorf("the node's %s is too long or contains unprintable characters", f.what)
 		}
 	}
 	var err error

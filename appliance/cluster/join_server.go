@@ -78,22 +78,22 @@ func (d *joinServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		said := d.explain(err)
 		status, body = said.status, joinRefusal{said.text}
-		d.log.Warn("refused a join request", "from", r.RemoteAddr, "err", err)
+		d.log.Warn("join request rejected", "from", r.RemoteAddr, "err", err)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	if err := json.NewEncoder(w).Encode(body); err != nil {
-		d.log.Debug("a node did not wait for its answer", "from", r.RemoteAddr, "err", err)
+		d.log.Debug("joining node disconnected before the response was sent", "from", r.RemoteAddr, "err", err)
 	}
 }
 
 func (d *joinServer) answer(r *http.Request) (joinAnswer, error) {
 	if r.URL.Path != joinPath || r.Method != http.MethodPost {
-		return joinAnswer{}, refuse(http.StatusNotFound, "only POST %s is answered here", joinPath)
+		return joinAnswer{}, refuse(http.StatusNotFound, "only POST %s is supported", joinPath)
 	}
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxJoinBody))
 	if err != nil {
-		return joinAnswer{}, refuse(http.StatusBadRequest, "the request cannot be read: %v", err)
+		return joinAnswer{}, refuse(http.StatusBadRequest, "cannot read the request: %v", err)
 	}
 	n, err := parseJoin(body)
 	if err != nil {
@@ -101,7 +101,7 @@ func (d *joinServer) answer(r *http.Request) (joinAnswer, error) {
 	}
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
-		return joinAnswer{}, fmt.Errorf("address of the joining node: %w", err)
+		return joinAnswer{}, fmt.Errorf("invalid address for the joining node: %w", err)
 	}
 	select {
 	case d.busy <- struct{}{}:
@@ -168,7 +168,7 @@ func (d *joinServer) checkClock(theirs time.Time) error {
 	if off < 0 {
 		way = "behind"
 	}
-	return refuse(http.StatusBadRequest, "its clock is %s %s that of node %s; set the one that is wrong (timedatectl set-ntp true, or chronyc makestep) and join again; the token is still valid",
+	return refuse(http.StatusBadRequest, "the new node's clock is %s %s the clock on node %s; synchronize the clocks (timedatectl set-ntp true, or chronyc makestep) and join again with the same token",
 		off.Abs().Round(time.Second), way, d.cluster.ID())
 }
 
@@ -192,7 +192,7 @@ func (d *joinServer) token(ctx context.Context, n joiningNode) (*fleet.Token, er
 	if t := known(); t != nil {
 		return t, nil
 	}
-	return nil, refuse(http.StatusForbidden, "this join token is not known here; print a new one with lpmos node token")
+	return nil, refuse(http.StatusForbidden, "unknown join token; create a new one with lpmos node token")
 }
 
 // checkNode rejects a node that would make a bad member. It has a valid token.
@@ -200,7 +200,7 @@ func (d *joinServer) checkNode(ctx context.Context, n joiningNode, from netip.Ad
 	var level int
 	d.cluster.View(func(s *fleet.State) { level = s.Level() })
 	if n.Level < level {
-		return refuse(http.StatusConflict, "its version, %s, is too old to read the log of this cluster; upgrade it and join again with the same token", n.Version)
+		return refuse(http.StatusConflict, "version %s is too old for this cluster; upgrade the new node and join again with the same token", n.Version)
 	}
 	var clash error
 	d.cluster.View(func(s *fleet.State) {
@@ -208,9 +208,9 @@ func (d *joinServer) checkNode(ctx context.Context, n joiningNode, from netip.Ad
 			switch {
 			case m.ID == n.request.Node:
 			case m.Name == n.Name && !n.AnyName:
-				clash = refuse(http.StatusConflict, "the cluster already has a node %s: give this one another name (--name), or remove the other first if it is gone (lpmos node remove %s)", n.Name, m.Name)
+				clash = refuse(http.StatusConflict, "a node named %s already exists; choose another name (--name), or remove the existing node first if it is permanently offline (lpmos node remove %s)", n.Name, m.Name)
 			case m.ClusterAddress == n.Address:
-				clash = refuse(http.StatusConflict, "node %s of the cluster is at %s already: give this one another address (--cluster-listen), or remove the other first if it is gone (lpmos node remove %s)", m.Name, n.Address, m.Name)
+				clash = refuse(http.StatusConflict, "node %s already uses the address %s; choose another address (--cluster-listen), or remove the existing node first if it is permanently offline (lpmos node remove %s)", m.Name, n.Address, m.Name)
 			}
 		}
 	})
@@ -220,15 +220,15 @@ func (d *joinServer) checkNode(ctx context.Context, n joiningNode, from netip.Ad
 	at, err := resolve(ctx, n.Address)
 	switch {
 	case err != nil:
-		return refuse(http.StatusBadRequest, "its cluster address is unusable: %v", err)
+		return refuse(http.StatusBadRequest, "cannot use the new node's cluster address: %v", err)
 	case isOwn(at, d.address):
-		return refuse(http.StatusConflict, "it advertises %s, which is the node it is joining: set cluster_listen of the new node to an address of its own", n.Address)
+		return refuse(http.StatusConflict, "the new node advertises %s, which is the address of the node it is joining; set cluster_listen to the new node's own address", n.Address)
 	case isLoopback(at) && !from.IsLoopback():
-		return refuse(http.StatusBadRequest, "it advertises %s, which no other host can reach: set its cluster_listen to an address of the network (--cluster-listen %s)", n.Address, net.JoinHostPort(from.String(), "4747"))
+		return refuse(http.StatusBadRequest, "the new node advertises %s, which other hosts cannot reach; set cluster_listen to a non-loopback address (--cluster-listen %s)", n.Address, net.JoinHostPort(from.String(), "4747"))
 	}
 	conn, err := peernet.DialFrom(ctx, d.port, &net.Dialer{Timeout: reachTime}, n.Address)
 	if err != nil {
-		return refuse(http.StatusBadRequest, "it advertises %s, but cannot be reached there from node %s (%v): open that port, or set cluster_address to a reachable address", n.Address, d.cluster.ID(), err)
+		return refuse(http.StatusBadRequest, "the new node advertises %s, but node %s cannot connect to it (%v); open that port, or set cluster_address to a reachable address", n.Address, d.cluster.ID(), err)
 	}
 	conn.Close()
 	return nil
@@ -246,7 +246,7 @@ func (d *joinServer) explain(err error) *refusal {
 	case code != "":
 		return &refusal{http.StatusConflict, err.Error()}
 	case errors.Is(err, consensus.ErrNotReady), errors.Is(err, consensus.ErrUncertain), errors.Is(err, consensus.ErrNoSpace):
-		return &refusal{http.StatusServiceUnavailable, "no node can join right now: " + err.Error()}
+		return &refusal{http.StatusServiceUnavailable, "the cluster cannot accept new nodes right now: " + err.Error()}
 	}
-	return &refusal{http.StatusInternalServerError, fmt.Sprintf("something went wrong at node %s; see its log", d.cluster.ID())}
+	return &refusal{http.StatusInternalServerError, fmt.Sprintf("internal error on node %s; check its log", d.cluster.ID())}
 }

@@ -18,7 +18,7 @@ const tokenLife = time.Hour
 func (m *Member) NewToken(ctx context.Context, by string) (token string, expires time.Time, err error) {
 	ca := Record(m.Node).CACert
 	if ca == nil {
-		return "", time.Time{}, fmt.Errorf("%w: it does not know its cluster yet", consensus.ErrNotReady)
+		return "", time.Time{}, fmt.Errorf("%w: the cluster state is not loaded yet", consensus.ErrNotReady)
 	}
 	t, err := trust.NewToken(ca)
 	if err != nil {

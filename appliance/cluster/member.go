@@ -107,17 +107,17 @@ func (m *Member) Close() error {
 func (m *Member) awaitState(ctx context.Context) error {
 	if m.Identity.Founding() != nil {
 		if err := m.readyWithin(ctx, replayTime); err != nil {
-			return fmt.Errorf("wait for the log: %w", err)
+			return fmt.Errorf("failed to load the Raft log: %w", err)
 		}
 		if err := m.checkCluster(); err != nil {
 			return err
 		}
 		record := fleet.Cluster{ID: m.Identity.Cluster, CACert: m.Identity.CA.Raw, Sealed: m.Identity.Founding()}
 		if _, err := m.Propose(ctx, fleet.PutCluster{Cluster: record}); err != nil {
-			return fmt.Errorf("record the new cluster: %w", err)
+			return fmt.Errorf("failed to initialize the new cluster: %w", err)
 		}
 		if _, err := m.Propose(ctx, fleet.RaiseLevel{Level: fleet.Level}); err != nil { // there is no older node yet
-			return fmt.Errorf("enable the newest rules in the new cluster: %w", err)
+			return fmt.Errorf("failed to enable the latest features in the new cluster: %w", err)
 		}
 		m.Founded = true
 		return m.Identity.Founded()
@@ -130,36 +130,36 @@ func (m *Member) awaitState(ctx context.Context) error {
 		}
 		switch {
 		case err == nil && known == "":
-			return fmt.Errorf("this node's log belongs to no cluster, but its keys belong to cluster %s: put the matching log back, or remove the trust directory too to create a new cluster", m.Identity.Cluster)
+			return fmt.Errorf("this node's keys belong to cluster %s, but its Raft log does not belong to any cluster; restore the matching log, or also remove the trust directory to create a new cluster", m.Identity.Cluster)
 		case err == nil:
 			return nil
 		case ctx.Err() != nil || !errors.Is(err, consensus.ErrNotReady):
-			return fmt.Errorf("wait for the log: %w", err)
+			return fmt.Errorf("failed to load the Raft log: %w", err)
 		case known != "" && m.Status().Removed: // watch logs it
 			return nil
 		case m.Status().Quorum && !m.HasCaughtUp():
-			m.log.Info("receiving the cluster's state, which takes a while over a slow link", "entries", m.Status().Applied)
+			m.log.Info("receiving the cluster state; this can take a while over a slow link", "entries", m.Status().Applied)
 			continue
 		case !m.HasCaughtUp():
 			// The beginning of the log is no state to serve: it has users and leases that have ended since.
 		case known != "" && m.Status().Problem != "":
-			m.log.Warn("this node serves its last known state", "problem", m.Status().Problem)
+			m.log.Warn("serving the last known cluster state", "problem", m.Status().Problem)
 			return nil
 		case known != "" && m.Status().Quorum:
-			m.log.Info("this node serves its last known state while it catches up")
+			m.log.Info("serving the last known cluster state while catching up")
 			return nil
 		case known != "":
-			m.log.Warn(roster.Disconnected + "; this node serves its last known state. " + roster.StillWorks)
+			m.log.Warn(roster.Disconnected + "; serving the last known cluster state. " + roster.StillWorks)
 			return nil
 		}
-		m.log.Info("waiting for the cluster to send its state; it never will if this node was removed or the other nodes are permanently gone", "cluster", m.Identity.Cluster, "node", m.Identity.Node)
+		m.log.Info("waiting to receive the cluster state; this will not finish if this node was removed or the other nodes are permanently offline", "cluster", m.Identity.Cluster, "node", m.Identity.Node)
 	}
 }
 
 // checkCluster refuses keys of one cluster with the log of another.
 func (m *Member) checkCluster() error {
 	if known := Record(m.Node).ID; known != "" && known != m.Identity.Cluster {
-		return fmt.Errorf("this node's log belongs to cluster %s, but its keys belong to cluster %s: put the matching trust directory back", known, m.Identity.Cluster)
+		return fmt.Errorf("this node's Raft log belongs to cluster %s, but its keys belong to cluster %s; restore the matching trust directory", known, m.Identity.Cluster)
 	}
 	return nil
 }
@@ -231,7 +231,7 @@ func announce(ctx context.Context, cluster *consensus.Node, self fleet.Node, log
 		case err == nil || ctx.Err() != nil:
 			return nil
 		case fleet.ErrorCode(err) != "":
-			return fmt.Errorf("record this node: %w", err)
+			return fmt.Errorf("failed to register this node: %w", err)
 		case !logged:
 			log.Warn("this node is not registered in the cluster yet", "err", err)
 			logged = true
@@ -266,11 +266,11 @@ func raiseLevel(ctx context.Context, cluster *consensus.Node, record func() flee
 			}
 		case behind == "":
 			if _, err := cluster.Propose(ctx, fleet.RaiseLevel{Level: fleet.Level}); err == nil {
-				log.Info("all nodes support the newest rules, and the cluster now uses them", "level", fleet.Level)
+				log.Info("all nodes are upgraded; new features are now enabled", "level", fleet.Level)
 				return nil
 			}
 		case behind != logged:
-			log.Info("some features stay off until every node runs this version: upgrade these nodes, or remove those that are permanently gone", "nodes", behind)
+			log.Info("some features are disabled until every node runs this version; upgrade these nodes, or remove any that are permanently offline", "nodes", behind)
 			logged = behind
 		}
 		select {

@@ -51,7 +51,7 @@ func (m *Member) renew(now time.Time) error {
 	defer m.renewing.Unlock()
 	record := Record(m.Node)
 	if record.ID == "" {
-		return errors.New("the log does not hold the cluster's key yet")
+		return errors.New("the cluster CA key is not in the Raft log yet")
 	}
 	if err := m.Identity.Renew(record.CACert, record.Sealed, now); err != nil {
 		return err
@@ -68,7 +68,7 @@ type renewal struct {
 
 func (m *Member) renewOnRequest() renewal {
 	if err := m.renew(m.Now()); err != nil {
-		return renewal{Error: err.Error() + "; run lpmos doctor on its host"}
+		return renewal{Error: err.Error() + "; run lpmos doctor on that node"}
 	}
 	return renewal{Expires: m.Identity.Certificate().Leaf.NotAfter}
 }
@@ -78,16 +78,16 @@ func (m *Member) Renew(ctx context.Context, id, by string) (time.Time, error) {
 	members := m.Status().Members
 	i := slices.IndexFunc(members, func(peer roster.Member) bool { return peer.ID == id })
 	if i < 0 {
-		return time.Time{}, rejected(fleet.NotFound, "there is no node %s in this cluster; lpmos node list shows them", id)
+		return time.Time{}, rejected(fleet.NotFound, "node %s not found; see lpmos node list", id)
 	}
 	name := members[i].Name
-	m.log.Info("a user asked for a new certificate", "node", name, "by", by)
+	m.log.Info("certificate renewal requested", "node", name, "by", by)
 	answer, err := m.askToRenew(ctx, id)
 	switch {
 	case err != nil:
-		return time.Time{}, rejected(fleet.Conflict, "%s does not answer (%v); start it, and run lpmos node renew %s again", name, withoutURL(err), name)
+		return time.Time{}, rejected(fleet.Conflict, "%s is not responding (%v); start the node and run lpmos node renew %s again", name, withoutURL(err), name)
 	case answer.Error != "":
-		return time.Time{}, rejected(fleet.Conflict, "%s did not renew its certificate: %s", name, answer.Error)
+		return time.Time{}, rejected(fleet.Conflict, "%s failed to renew its certificate: %s", name, answer.Error)
 	}
 	return answer.Expires, nil
 }
@@ -115,9 +115,9 @@ func (m *Member) askToRenew(ctx context.Context, id string) (answer renewal, err
 	case http.StatusOK:
 		err = json.NewDecoder(io.LimitReader(res.Body, 4<<10)).Decode(&answer)
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
-		answer.Error = "its version renews only by itself, after 60 days; upgrade it first"
+		answer.Error = "the node's version supports only automatic renewal after 60 days; upgrade the node first"
 	default:
-		answer.Error = "it answers " + res.Status + "; see lpmos node status"
+		answer.Error = "the node returned " + res.Status + "; see lpmos node status"
 	}
 	return answer, err
 }

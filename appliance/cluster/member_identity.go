@@ -52,7 +52,7 @@ func identify(ctx context.Context, cfg *config.Config, inv Invitation, listener 
 	case err == nil && trust.FingerprintOf(id.CA) == token.CA:
 		return id, nil
 	case err == nil:
-		return nil, fmt.Errorf("%s belongs to another cluster (%s), not the token's: use another data directory, or delete this one if its data is not needed", cfg.DataDir, id.Cluster)
+		return nil, fmt.Errorf("%s belongs to cluster %s, but the join token is for another cluster; use another data directory, or delete this one if you no longer need its data", cfg.DataDir, id.Cluster)
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func identify(ctx context.Context, cfg *config.Config, inv Invitation, listener 
 	}
 	if invited {
 		if kept != "" {
-			return nil, fmt.Errorf("%s holds the log of a standalone node: join with another data directory, or delete this one if its data is not needed", cfg.DataDir)
+			return nil, fmt.Errorf("%s contains the Raft log of a standalone node; use another data directory, or delete this one if you no longer need its data", cfg.DataDir)
 		}
 		j := join{cfg: *cfg, token: token, to: inv.Address, anyName: inv.AnyName, anyAddress: inv.AnyAddress,
 			version: c.Version, listener: listener, now: now, log: c.Logger}
@@ -71,7 +71,7 @@ func identify(ctx context.Context, cfg *config.Config, inv Invitation, listener 
 		return id, err
 	}
 	if dir, is := trust.Unfinished(cfg.DataDir); is {
-		return nil, fmt.Errorf("%s holds an unfinished join: finish it with lpmos up --join TOKEN ADDRESS, with the same token or a new one, or remove that directory to create a single-node cluster", dir)
+		return nil, fmt.Errorf("%s contains an incomplete join; finish it with lpmos up --join TOKEN ADDRESS (the same token or a new one), or remove the directory to create a single-node cluster", dir)
 	}
 	if kept == "" {
 		if err := checkNotExpected(ctx, *cfg, listener); err != nil {

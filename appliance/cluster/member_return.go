@@ -26,7 +26,7 @@ const (
 )
 
 // ErrMustJoin means that starting the node again will not help: a person has to join it to its cluster.
-var ErrMustJoin = errors.New("this node has to join its cluster again")
+var ErrMustJoin = errors.New("this node must rejoin its cluster")
 
 // checkNotExpected refuses to create a cluster at an address where another one looks for a member,
 // as it does after the member's disk was replaced.
@@ -50,8 +50,8 @@ func checkNotExpected(ctx context.Context, cfg config.Config, listener net.Liste
 		if isMemberCall(ctx, conn) {
 			// The service has to stop first: it would create a cluster as soon as the calls end.
 			return fmt.Errorf("%w: %s is empty, but the node at %s expects a member at %s, so no new cluster was created. "+
-				"If the disk was replaced, first stop the service here (systemctl stop lpmos), then run lpmos node remove %s and lpmos node token on that node, "+
-				"and here the lpmos up --join that it prints. To create a separate cluster, choose another cluster_listen",
+				"If the disk was replaced, stop the service on this host (systemctl stop lpmos), run lpmos node remove %s and lpmos node token on the other node, "+
+				"then run the printed lpmos up --join command on this host. To create a separate cluster, use a different cluster_listen address",
 				ErrMustJoin, cfg.DataDir, conn.RemoteAddr().(*net.TCPAddr).IP, conn.LocalAddr(), cfg.Name)
 		}
 	}
@@ -82,11 +82,11 @@ func (m *Member) joinAgain(ctx context.Context, cfg config.Config, inv Invitatio
 	}
 	switch st := m.Status(); {
 	case refused || st.Removed:
-		return fmt.Errorf("%w: %s was removed, and its old data cannot be used. Empty %s and run this command again; the token was not used", ErrMustJoin, cfg.Name, cfg.DataDir)
+		return fmt.Errorf("%w: %s was removed, and its old data cannot be reused. Delete the contents of %s and run this command again; the join token was not used", ErrMustJoin, cfg.Name, cfg.DataDir)
 	case st.Quorum:
-		m.log.Info("this node is already a member; starting without using the token", "cluster", m.Identity.Cluster, "node", m.ID())
+		m.log.Info("this node is already a cluster member; ignoring the join token", "cluster", m.Identity.Cluster, "node", m.ID())
 	default:
-		m.log.Warn("no leader confirms that this node is still a member; starting without using the token. See lpmos node status", "asked", inv.Address)
+		m.log.Warn("cannot confirm this node's membership with a leader; starting without the join token. See lpmos node status", "asked", inv.Address)
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ func (m *Member) answerBeacons(conn net.PacketConn, st roster.Status) error {
 		if b, ok := openBeacon(m.Identity.Secret, packet[:n]); ok && !done[b.node] {
 			done[b.node] = true
 			m.watching.Go(func() {
-				m.log.Debug("answered a beacon", "node", b.node, "address", b.address, "err", m.Introduce(b.address))
+				m.log.Debug("responded to a node discovery broadcast", "node", b.node, "address", b.address, "err", m.Introduce(b.address))
 			})
 		}
 	}
@@ -118,7 +118,7 @@ func (m *Member) answerBeacons(conn net.PacketConn, st roster.Status) error {
 // listenForBeacons binds the broadcast address of the network on which this node listens for peers.
 func (m *Member) listenForBeacons(ctx context.Context) (net.PacketConn, error) {
 	if _, simulated := m.port.(peernet.SimulatedPort); simulated {
-		return nil, errors.New("a simulated network has no broadcasts")
+		return nil, errors.New("simulated networks do not support broadcasts")
 	}
 	own, err := netip.ParseAddrPort(m.listens.String())
 	if err != nil {
@@ -137,7 +137,7 @@ func (m *Member) listenForBeacons(ctx context.Context) (net.PacketConn, error) {
 	}
 	all, ok := broadcastOf(own.Addr(), networks)
 	if !ok {
-		return nil, fmt.Errorf("%s is not on an IPv4 network of this host that has a broadcast address", own.Addr())
+		return nil, fmt.Errorf("%s is not on a local IPv4 network that supports broadcasts", own.Addr())
 	}
 	// Nodes on one host share the address.
 	shared := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
@@ -172,13 +172,13 @@ func (m *Member) IntroduceTo(ctx context.Context, address string) error {
 		return rejected(fleet.Invalid, "%v", err)
 	}
 	if isOwn(to, m.listens) {
-		return rejected(fleet.Invalid, "%s is this node's own address; give the cluster address of another node", address)
+		return rejected(fleet.Invalid, "%s is this node's own address; specify the cluster address of another node", address)
 	}
 	switch err := m.Introduce(address); {
 	case consensus.NotMember(err):
-		return rejected(fleet.Conflict, "the node at %s does not count this node as a member. To bring it back, stop it, empty its data directory, run lpmos node token there, and run the command that it prints here", address)
+		return rejected(fleet.Conflict, "the node at %s does not recognize this node as a member. To rejoin, stop this node, clear its data directory, run lpmos node token on the other node, then run the printed command on this host", address)
 	case err != nil:
-		return rejected(fleet.Conflict, "no member answers at %s (%v); start that node, and check its cluster_listen and its firewall", address, withoutURL(err))
+		return rejected(fleet.Conflict, "no cluster member responded at %s (%v); start that node, and check its cluster_listen setting and firewall", address, withoutURL(err))
 	}
 	return nil
 }

@@ -303,7 +303,7 @@ func (n *Peers) Alarms() (out []string) {
 	n.view(func(st *fleet.State) {
 		for _, o := range st.Overlaps() {
 			out = append(out, fmt.Sprintf("overlapping subnets: node %s serves %s and node %s serves %s, but on separate networks, "+
-				"so one address can mean two hosts; give one site another subnet or, if this should be one network, check its switches and VLANs",
+				"so two hosts can have the same IP address; change the subnet at one site or, if this should be a single network, check the switches and VLANs",
 				o.Node.Name, o.Subnet, o.Other.Name, o.OtherSubnet))
 		}
 	})

@@ -195,7 +195,7 @@ func (k *PoolKeeper) propose(ctx context.Context, what string, body fleet.Body) 
 	defer cancel()
 	if _, err := k.cluster.Propose(ctx, body); err != nil {
 		if ctx.Err() == nil {
-			k.log.Warn("could not update the nodes' address shares; will retry", "what", what, "err", err)
+			k.log.Warn("failed to update how the DHCP range is split between nodes; will retry", "what", what, "err", err)
 		}
 		return false
 	}

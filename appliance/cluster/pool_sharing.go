@@ -228,8 +228,8 @@ func (w *SharingWatcher) record(ctx context.Context, note fleet.NoteSharing) {
 	ctx, cancel := context.WithTimeout(ctx, yieldTime)
 	defer cancel()
 	if _, err := w.cluster.Propose(ctx, note); err != nil {
-		w.log.Debug("could not record whether two nodes share a network; will retry", "subnet", note.Subnet, "node", note.OtherID, "err", err)
+		w.log.Debug("failed to record whether two nodes share a network; will retry", "subnet", note.Subnet, "node", note.OtherID, "err", err)
 		return
 	}
-	w.log.Info("found out whether another node with this subnet is on the same network", "subnet", note.Subnet, "node", note.OtherID, "network", note.Sharing)
+	w.log.Info("checked whether another node with this subnet is on the same network", "subnet", note.Subnet, "node", note.OtherID, "network", note.Sharing)
 }

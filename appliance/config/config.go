@@ -84,7 +84,7 @@ func (c Config) check(lenient bool) error {
 	for n, i := range c.Interfaces {
 		key := fmt.Sprintf("interfaces[%d]", n)
 		if i.Name == "" {
-			return fault(key, "an interface needs a name, for example eno2")
+			return fault(key, "an interface name is required, such as eno2")
 		}
 		if seen[i.Name] {
 			return fault(key, "interface %s is listed twice", i.Name)
@@ -98,7 +98,7 @@ func (c Config) check(lenient bool) error {
 	for n, r := range c.Reservations {
 		key := fmt.Sprintf("reservations[%d]", n)
 		if r.Machine == "" {
-			return fault(key, "name the machine by its MAC, UUID or serial number")
+			return fault(key, "specify the machine by MAC address, UUID or serial number")
 		}
 		// Anything else may be a serial number, unless it looks like a mistyped MAC.
 		if _, err := wire.ParseMAC(r.Machine); err != nil && !lenient && wire.MeansMAC(r.Machine) {
@@ -115,11 +115,11 @@ func (c Config) check(lenient bool) error {
 	}
 	for n, s := range c.FetchFrom {
 		if p, err := netip.ParsePrefix(s); err != nil || p != p.Masked() {
-			return fault(fmt.Sprintf("fetch_from[%d]", n), "%q is not a network; write it as 127.0.0.1/32 or fd00::/8", s)
+			return fault(fmt.Sprintf("fetch_from[%d]", n), "invalid network %q; use CIDR notation, such as 127.0.0.1/32 or fd00::/8", s)
 		}
 	}
 	if c.CatalogMirror != "" && !isFolderURL(c.CatalogMirror) {
-		return fault("catalog_mirror", "this is not the URL of a folder; write it as https://mirror.example.org/images")
+		return fault("catalog_mirror", "must be a directory URL, such as https://mirror.example.org/images")
 	}
 	if err := checkListen(c.Listen); err != nil && !(lenient && c.Listen == "") {
 		return err
@@ -135,23 +135,23 @@ func (c Config) check(lenient bool) error {
 	}
 	switch {
 	case (c.TLSCert == "") != (c.TLSKey == ""):
-		return fault("tls_cert", "a certificate and its key go together: give tls_cert and tls_key, or neither")
+		return fault("tls_cert", "tls_cert and tls_key must be set together")
 	case c.HTTPSBoot == "tls_cert" && c.TLSCert == "":
-		return fault("https_boot", "tls_cert is not set: set it, or write https_boot: cluster")
+		return fault("https_boot", "tls_cert is not set; set it, or use https_boot: cluster")
 	case c.DataDir == "":
-		return fault("data_dir", "a node needs a directory of its own")
+		return fault("data_dir", "a data directory is required")
 	case c.BootPort < 1 || c.BootPort > 65535:
-		return fault("boot_port", "%d is not a port", c.BootPort)
+		return fault("boot_port", "invalid port %d", c.BootPort)
 	case c.ElectionTimeout < 100*time.Millisecond || c.ElectionTimeout > 4*time.Second:
-		return fault("election_timeout", "use a duration from 100ms to 4s")
+		return fault("election_timeout", "must be between 100ms and 4s")
 	case c.ReleaseAfter < 0:
-		return fault("release_after", "a duration cannot be negative")
+		return fault("release_after", "must not be negative")
 	case !validLimit(c.CopyLimit):
 		return fault("copy_limit", badLimit, c.CopyLimit)
 	case !validLimit(c.SendLimit):
 		return fault("send_limit", badLimit, c.SendLimit)
 	case c.Region == "" || c.Name == "":
-		return fault("region", "a node needs a name and a region")
+		return fault("region", "the node name and region are required")
 	}
 	return nil
 }
@@ -164,7 +164,7 @@ func isFolderURL(address string) bool {
 	return u.Scheme == "http" || u.Scheme == "https"
 }
 
-const badLimit = "%d is not a valid number of megabytes per second; write 100, or 0 for no limit"
+const badLimit = "invalid limit %d; specify megabytes per second, such as 100, or 0 for no limit"
 
 func validLimit(megabytes int) bool { return megabytes >= 0 && megabytes <= 100_000 }
 
@@ -206,19 +206,19 @@ func checkListen(address string) error {
 	}
 	if fd, ok := strings.CutPrefix(address, "fd:"); ok {
 		if n, err := strconv.ParseUint(fd, 10, 16); err != nil || n < 3 {
-			return fault("write fd:3", "%q is not an inherited socket", address)
+			return fault("use a file descriptor of 3 or higher, such as fd:3", "invalid inherited socket %q", address)
 		}
 		return nil
 	}
 	_, port, err := net.SplitHostPort(address)
 	if _, isPort := strconv.ParseUint(address, 10, 16); err != nil && isPort == nil {
-		return fault(fmt.Sprintf("write 127.0.0.1:%s for this host only, or :%[1]s for every network", address), "%q is a port without an address", address)
+		return fault(fmt.Sprintf("use 127.0.0.1:%s for local access only, or :%[1]s to listen on all interfaces", address), "%q is a port without an address", address)
 	}
 	if err != nil {
-		return fault("write it as 127.0.0.1:8080", "%q is not an address with a port", address)
+		return fault("use HOST:PORT, such as 127.0.0.1:8080", "invalid address %q", address)
 	}
 	if _, err := net.LookupPort("tcp", port); err != nil {
-		return fault("write it as 127.0.0.1:8080", "%q is not a port", port)
+		return fault("use HOST:PORT, such as 127.0.0.1:8080", "invalid port %q", port)
 	}
 	return nil
 }
@@ -231,8 +231,8 @@ func (c Config) checkCluster() error {
 	}
 	if c.ClusterAddress == "" {
 		if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
-			return &Error{Where: "cluster_listen", Text: fmt.Sprintf("%s is every address of this host", c.ClusterListen),
-				Hint: "set cluster_address to the one that other nodes should use"}
+			return &Error{Where: "cluster_listen", Text: fmt.Sprintf("%s is a wildcard address", c.ClusterListen),
+				Hint: "set cluster_address to the address that other nodes should connect to"}
 		}
 		return nil
 	}
@@ -241,7 +241,7 @@ func (c Config) checkCluster() error {
 		return &Error{Where: "cluster_address", Text: err.Error()}
 	}
 	if ip, err := netip.ParseAddr(host); host == "" || port == 0 || err == nil && ip.IsUnspecified() {
-		return &Error{Where: "cluster_address", Text: fmt.Sprintf("other nodes cannot connect to %s; write one host's address and port, such as 10.0.0.1:4747", c.ClusterAddress)}
+		return &Error{Where: "cluster_address", Text: fmt.Sprintf("other nodes cannot connect to %s; use a specific address and port, such as 10.0.0.1:4747", c.ClusterAddress)}
 	}
 	return nil
 }
@@ -249,11 +249,11 @@ func (c Config) checkCluster() error {
 func splitAddress(address string) (host string, port uint16, err error) {
 	host, text, err := net.SplitHostPort(address)
 	if err != nil {
-		return "", 0, fmt.Errorf("%q is not an address with a port; write it as 10.0.0.1:4747", address)
+		return "", 0, fmt.Errorf("invalid address %q; use HOST:PORT, such as 10.0.0.1:4747", address)
 	}
 	n, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
-		return "", 0, fmt.Errorf("%q is not a port", text)
+		return "", 0, fmt.Errorf("invalid port %q", text)
 	}
 	return host, uint16(n), nil
 }

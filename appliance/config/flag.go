@@ -36,11 +36,11 @@ func parseScalar(f reflect.Value, text string) (err error) {
 		}
 	case *bool:
 		if *p, err = strconv.ParseBool(text); err != nil {
-			return fmt.Errorf("%q is neither true nor false", text)
+			return fmt.Errorf("expected true or false, got %q", text)
 		}
 	case *time.Duration:
 		if *p, err = time.ParseDuration(text); err != nil {
-			return fmt.Errorf("%q is not a duration; write it as 90s, 10m or 2h", text)
+			return fmt.Errorf("invalid duration %q; use a value such as 90s, 10m or 2h", text)
 		}
 	default:
 		f.SetString(text)
@@ -143,7 +143,7 @@ func setReservations(c *Config, v string) error {
 		}
 		at := strings.LastIndex(s, "=")
 		if at < 0 {
-			return fmt.Errorf("%q is not a reservation; write MACHINE=ADDRESS", s)
+			return fmt.Errorf("invalid reservation %q; use MACHINE=ADDRESS", s)
 		}
 		c.Reservations = append(c.Reservations, Reservation{Machine: strings.TrimSpace(s[:at]), Address: strings.TrimSpace(s[at+1:])})
 	}
@@ -190,7 +190,7 @@ func setField(target any, key, value string) error {
 	if number, ok := strings.CutPrefix(key, "option."); ok {
 		code, err := strconv.Atoi(number)
 		if err != nil {
-			return fmt.Errorf("%q is not an option number; write option.150=ip:10.0.0.1", number)
+			return fmt.Errorf("invalid DHCP option number %q; use the form option.150=ip:10.0.0.1", number)
 		}
 		options := field(target, "options").Addr().Interface().(*map[int]string)
 		if *options == nil {
@@ -201,11 +201,11 @@ func setField(target any, key, value string) error {
 	}
 	f := field(target, key)
 	if !f.IsValid() || key == "name" || key == "networks" || key == "options" { // these have their own syntax
-		what := "an interface"
+		what := "interface"
 		if _, ok := target.(*Network); ok {
-			what = "a network"
+			what = "network"
 		}
-		return fmt.Errorf("%s has no setting %q; write NAME,mode=dhcp,range=FIRST-LAST,router=IP,dns=IP+IP", what, key)
+		return fmt.Errorf("unknown %s setting %q; use the form NAME,mode=dhcp,range=FIRST-LAST,router=IP,dns=IP+IP", what, key)
 	}
 	if list, ok := f.Addr().Interface().(*[]string); ok {
 		*list = strings.Split(value, "+")

@@ -50,16 +50,16 @@ func (i Interface) check() error {
 	case "dhcp":
 	case "proxy", "direct", "observe", "off":
 		if i.Range != "" {
-			return fmt.Errorf("interface %s: a range is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
+			return fmt.Errorf("interface %s: range requires dhcp mode; %s mode does not assign addresses", i.Name, i.Mode)
 		}
 		if i.BesideOtherServer {
-			return fmt.Errorf("interface %s: beside_other_server is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
+			return fmt.Errorf("interface %s: beside_other_server requires dhcp mode; %s mode does not assign addresses", i.Name, i.Mode)
 		}
 		if i.NoProbe {
-			return fmt.Errorf("interface %s: no_probe is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
+			return fmt.Errorf("interface %s: no_probe requires dhcp mode; %s mode does not assign addresses", i.Name, i.Mode)
 		}
 		if i.PermanentLeaseTime != "" {
-			return fmt.Errorf("interface %s: permanent_lease_time is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
+			return fmt.Errorf("interface %s: permanent_lease_time requires dhcp mode; %s mode does not assign addresses", i.Name, i.Mode)
 		}
 		opts := []NetworkOptions{i.NetworkOptions}
 		for _, n := range i.Networks {
@@ -67,14 +67,14 @@ func (i Interface) check() error {
 		}
 		for _, t := range opts {
 			if t.LeaseTime != "" {
-				return fmt.Errorf("interface %s: lease_time is for mode dhcp only; mode %s assigns no addresses", i.Name, i.Mode)
+				return fmt.Errorf("interface %s: lease_time requires dhcp mode; %s mode does not assign addresses", i.Name, i.Mode)
 			}
 			if t.NextServer != "" {
-				return fmt.Errorf("interface %s: next_server is for mode dhcp only; in mode %s the network's own DHCP server names it", i.Name, i.Mode)
+				return fmt.Errorf("interface %s: next_server requires dhcp mode; in %s mode, set it on your existing DHCP server", i.Name, i.Mode)
 			}
 		}
 	case "":
-		return fmt.Errorf("interface %s needs a mode: dhcp (assign addresses), proxy (alongside another DHCP server), direct (no netboot), observe (answer nothing) or off", i.Name)
+		return fmt.Errorf("interface %s requires a mode: dhcp (assign addresses), proxy (alongside another DHCP server), direct (no netboot), observe (listen only) or off", i.Name)
 	default:
 		return fmt.Errorf("interface %s: unknown mode %q; use dhcp, proxy, direct, observe or off", i.Name, i.Mode)
 	}
@@ -112,7 +112,7 @@ func (i Interface) primary() Network {
 func parseNetwork(text string) (netip.Prefix, error) {
 	p, err := netip.ParsePrefix(text)
 	if err != nil || !p.Addr().Is4() || p != p.Masked() {
-		return netip.Prefix{}, fmt.Errorf("%q is not an IPv4 network; write it as 10.9.0.0/24", text)
+		return netip.Prefix{}, fmt.Errorf("invalid IPv4 network %q; use CIDR notation, such as 10.9.0.0/24", text)
 	}
 	return p, nil
 }
@@ -129,9 +129,9 @@ func (n Network) convert(mode string) (netboot.Network, error) {
 		return out, fmt.Errorf("network %s: %w", prefix, err)
 	case mode == "dhcp":
 	case n.Range != "":
-		return out, fmt.Errorf("network %s: a range is for mode dhcp only; mode %s assigns no addresses", prefix, mode)
+		return out, fmt.Errorf("network %s: range requires dhcp mode; %s mode does not assign addresses", prefix, mode)
 	case out.PermanentLease != nil && *out.PermanentLease != 0:
-		return out, fmt.Errorf("network %s: permanent_lease_time is for mode dhcp only; mode %s assigns no addresses", prefix, mode)
+		return out, fmt.Errorf("network %s: permanent_lease_time requires dhcp mode; %s mode does not assign addresses", prefix, mode)
 	}
 	return out, nil
 }
@@ -188,7 +188,7 @@ func parsePermanentLease(text string) (time.Duration, error) {
 		d = time.Duration(days) * 24 * time.Hour
 	}
 	if err != nil || d < 2*time.Hour || d > netboot.PermanentLeaseMost {
-		return 0, fmt.Errorf("permanent_lease_time %.40q: must be 2h to 30d; write it as 36h or 7d", text)
+		return 0, fmt.Errorf("permanent_lease_time %.40q: must be between 2h and 30d, such as 36h or 7d", text)
 	}
 	return d, nil
 }
@@ -205,7 +205,7 @@ func addresses(all []string) (out []netip.Addr, err error) {
 	for _, s := range allValues(all) {
 		a, err := address(s)
 		if err != nil {
-			return nil, fmt.Errorf("%w; separate several with a comma or a plus", err)
+			return nil, fmt.Errorf("%w; separate multiple addresses with a comma or a plus sign", err)
 		}
 		out = append(out, a)
 	}
@@ -215,25 +215,25 @@ func addresses(all []string) (out []netip.Addr, err error) {
 // settings documents the keys of interfaces and networks, in the order of the reference file and of
 // flags. The YAML tags of Interface and Network decide which of the two has a key, and its type.
 var settings = []struct{ name, example, doc string }{
-	{"mode", "dhcp", "dhcp (assign addresses from range), proxy (work alongside another DHCP server), direct (no netboot: only media and --ssh), observe (answer nothing, show everything) or off."},
-	{"range", "10.0.0.100-10.0.0.199", "Addresses for unknown machines; known ones keep theirs. For mode dhcp. Without a range, only reservations and the addresses in machine records are served, and other clients get no response."},
-	{"router", "10.0.0.1", "Default gateway (option 3). Give several as a list, the preferred one first."},
-	{"dns", "[10.0.0.1]", "Name servers (option 6). In this and the other lists, a comma or a plus separates the values: 10.0.0.1+10.0.0.2."},
-	{"domain", "rack.example", "The machines' domain (option 15)."},
+	{"mode", "dhcp", "dhcp (assign addresses from range), proxy (work alongside another DHCP server), direct (no netboot; boot ISOs and --ssh only), observe (show requests without responding) or off."},
+	{"range", "10.0.0.100-10.0.0.199", "DHCP range for unknown machines, in dhcp mode. Known machines keep their addresses. Without a range, only reservations and the addresses in machine records are served, and other clients get no response."},
+	{"router", "10.0.0.1", "Default gateway (option 3). To set several, list them in order of preference."},
+	{"dns", "[10.0.0.1]", "DNS servers (option 6). In this and the other lists, separate values with a comma or a plus sign: 10.0.0.1+10.0.0.2."},
+	{"domain", "rack.example", "DNS domain name (option 15)."},
 	{"search", "[rack.example, example]", "DNS search domains (option 119)."},
-	{"ntp", "[10.0.0.1]", "Time servers (option 42)."},
+	{"ntp", "[10.0.0.1]", "NTP servers (option 42)."},
 	{"routes", "[10.8.0.0/16 via 10.0.0.254]", "Static routes (options 121 and 249); the default route is added automatically."},
-	{"mtu", "1500", "The network's MTU (option 26)."},
-	{"options", `{150: "ip:10.0.0.1", 224: "text:rack 7"}`, "Any other option by its number; a value starts with text:, ip:, hex:, u8:, u16:, u32: or flag:. Separate several addresses after ip: with a comma or a plus. As a flag: option.150=ip:10.0.0.1+10.0.0.2."},
-	{"lease_time", "1h", "Lease time for operating systems, 1m to 90m, in mode dhcp. For longer ones, see permanent_lease_time. Firmware and loaders always get 10 minutes, because they never release their address."},
-	{"permanent_lease_time", "7d", "Lease time for the systems of known machines, which have permanent addresses: 2h to 30d, in mode dhcp, on all networks of the interface that do not set their own. They keep their addresses for that long without any node. By default they get lease_time."},
-	{"only_listed", "false", "Netboot only machines that have a record or a task. All others go on to their own disks, or to next_server. It applies to all networks of the interface that do not set their own. Set it on every node that serves the network."},
-	{"next_server", "10.0.0.9", "Another TFTP server, for devices that LPMOS does not boot: phones and switches that fetch their configuration, or boards with no loader here (siaddr, option 66). In mode dhcp. LPMOS still boots all other machines; to hand one of them to that server, set next_server in its reservation."},
-	{"boot_file", "boot.img", "The file they load from next_server (option 67)."},
-	{"uplink_limit", "0", "Limit for sending images from this node to the machines of this network, in megabytes per second; 0 for no limit. With a limit, they share images only with each other."},
-	{"beside_other_server", "false", "In mode dhcp: lease addresses to new machines even if another DHCP server is active on the network. Otherwise they are left to that server while it is active."},
-	{"no_probe", "false", "In mode dhcp: offer a new machine an address without first checking that it is free (by ARP, or by ping behind relays). Saves the machine up to half a second. Installed systems are then not watched either."},
-	{"relays", "[10.9.0.2, 10.9.0.3]", "The relays that forward this network's requests (giaddr). Routers that share a gateway address relay from their own addresses. By default any relay with an address in the network, unless this node's interface has one itself."},
+	{"mtu", "1500", "Interface MTU (option 26)."},
+	{"options", `{150: "ip:10.0.0.1", 224: "text:rack 7"}`, "Other DHCP options, by number. Prefix each value with text:, ip:, hex:, u8:, u16:, u32: or flag:. Separate multiple ip: addresses with a comma or a plus sign. As a flag: option.150=ip:10.0.0.1+10.0.0.2."},
+	{"lease_time", "1h", "Lease time for operating systems in dhcp mode, from 1m to 90m. For longer leases, see permanent_lease_time. Firmware and bootloaders always get 10 minutes, because they never release their leases."},
+	{"permanent_lease_time", "7d", "Lease time for the OS of known machines with reserved addresses in dhcp mode, from 2h to 30d. Machines keep their addresses until the lease expires, even if every node is down. Applies to every network on the interface unless overridden. Defaults to lease_time."},
+	{"only_listed", "false", "Netboot only machines that have a record or a task. Other machines boot from their local disk or from next_server. Applies to every network on the interface unless overridden. Set it on every node that serves the network."},
+	{"next_server", "10.0.0.9", "TFTP server for devices that LPMOS does not boot, such as phones, switches and boards without a supported bootloader (siaddr, option 66). Requires dhcp mode. LPMOS still boots all other machines; to send a specific machine to this server, set next_server in its reservation."},
+	{"boot_file", "boot.img", "Boot file that devices load from next_server (option 67)."},
+	{"uplink_limit", "0", "Bandwidth limit for sending images from this node to machines on this network, in megabytes per second; 0 for no limit. With a limit, these machines share images only with each other."},
+	{"beside_other_server", "false", "In dhcp mode, lease addresses to new machines even if another DHCP server is active on the network. By default, LPMOS leaves new machines to the other server while it is active."},
+	{"no_probe", "false", "In dhcp mode, skip the address conflict check (ARP, or ping behind relays) before offering an address to a new machine. Saves up to half a second. Also disables reachability monitoring of installed machines."},
+	{"relays", "[10.9.0.2, 10.9.0.3]", "DHCP relays that forward requests for this network (giaddr). If routers share a gateway address, list each router's own address. By default, any relay with an address in the network is accepted, unless this node's interface also has an address in it."},
 }
 
 // interfaceReference is the part of the reference file about interfaces and their networks.
@@ -247,7 +247,7 @@ func interfaceReference() string {
 		fmt.Fprintf(b, "%s%s%s: %s\n", comment(indent+"#", s.doc), indent, s.name, s.example)
 	}
 	return "interfaces: []\n# interfaces:\n#   - name: eno2\n" + own.String() +
-		comment("#     #", "More networks on this interface: it either has an address in them, or relays forward their requests. Each has its own range, router, dns and so on.") +
+		comment("#     #", "Additional networks on this interface, either directly attached or behind a DHCP relay. Each has its own range, router, dns and other settings.") +
 		"#     networks:\n#       - network: 10.9.0.0/24\n#         range: 10.9.0.100-10.9.0.199\n#         router: 10.9.0.1\n" + networkOnly.String() +
 		"#   - name: eno3\n#     mode: proxy\n"
 }

@@ -31,7 +31,7 @@ func (j Joined) Save(dataDir string) error {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
-		return fmt.Errorf("keep this node's name and cluster address: %w", err)
+		return fmt.Errorf("cannot save this node's name and cluster address: %w", err)
 	}
 	return nil
 }
@@ -49,7 +49,7 @@ func applyJoined(c *Config, from Origins) error {
 		err = json.Unmarshal(text, &j)
 	}
 	if err != nil {
-		return &Error{Where: path, Text: err.Error(), Hint: "set name and cluster_listen as lpmos node list shows them on another node, and delete this file"}
+		return &Error{Where: path, Text: err.Error(), Hint: "run lpmos node list on another node, set name and cluster_listen to the values shown, and delete this file"}
 	}
 	if j.Name != "" && from["name"] == "default" {
 		c.Name, from["name"] = j.Name, path

@@ -45,63 +45,63 @@ func (k Key) Choices() []string { return k.choices }
 // Keys lists every key, in the order of the reference file.
 var Keys = []Key{
 	{Name: "region", usual: "dc1",
-		Doc: "The site of this node; give each site its own. A machine gets the region of the node that serves it, unless you set another."},
+		Doc: "Region of this node. Use a different region for each site. By default, machines inherit the region of the node that serves them."},
 	{Name: "name", usual: "n1",
-		Doc: "The name of this node. One that joins a cluster without a name gets a free one, such as n2, and keeps it."},
+		Doc: "Name of this node. A node that joins a cluster without a name is assigned a permanent one, such as n2."},
 	{Name: "data_dir", usual: DefaultDataDir,
-		Doc: "Where this node keeps its log, its state and its images. Nothing else may use it."},
+		Doc: "Directory for this node's Raft log, state and images. Do not use it for anything else."},
 	{Name: "user",
-		Doc: "The user, by name or number, that a node started by root switches to before it serves anything. This user gets the data directory. By default lpmos if that user exists, otherwise 65527. Set root to stay root."},
+		Doc: "User (name or UID) to run as when the node is started as root. The node switches before it serves requests, and this user owns the data directory. Defaults to lpmos if that user exists, otherwise 65527. Set to root to keep root privileges."},
 	{Name: "listen", usual: "127.0.0.1:8080",
-		Doc: "Address of the dashboard and the API. On loopback plain HTTP works too; on any other address only HTTPS. fd:3 takes over an open socket."},
+		Doc: "Listen address for the dashboard and API. HTTPS is required except on loopback, which also accepts HTTP. Use fd:3 for an inherited socket."},
 	{Name: "tls_cert", Reloads: true,
-		Doc: "The dashboard's certificate: a PEM file that includes the intermediates, reloaded when it changes. By default the cluster's own certificate authority issues one."},
+		Doc: "TLS certificate for the dashboard, as a PEM file that includes any intermediates. Reloaded when the file changes. Defaults to a certificate issued by the cluster CA."},
 	{Name: "tls_key", Reloads: true,
-		Doc: "Private key for tls_cert, a PEM file."},
+		Doc: "Private key for tls_cert, as a PEM file."},
 	{Name: "hosts", Reloads: true,
-		Doc: "Host names of the dashboard, without the port. The node's own addresses always work, and so does any IP address if no name is set. Every other name is refused, to prevent DNS rebinding."},
+		Doc: "Allowed hostnames for the dashboard, without the port. The node's own addresses are always allowed, as is any IP address if no hostname is set. Other names are rejected to prevent DNS rebinding."},
 	{Name: "public_url",
-		Doc: "The address at which browsers reach the dashboard through a reverse proxy, such as https://lpmos.example.org. It cannot have a path. Links to the dashboard use it."},
+		Doc: "External URL of the dashboard behind a reverse proxy, such as https://lpmos.example.org. Must not include a path. Used in links to the dashboard."},
 	{Name: "trusted_proxies",
-		Doc: "Addresses or networks of the reverse proxies that end TLS for public_url. Only their X-Forwarded-For and X-Forwarded-Proto are believed, and they may use plain HTTP."},
+		Doc: "Addresses or networks of the reverse proxies that terminate TLS for public_url. X-Forwarded-For and X-Forwarded-Proto are trusted only from these proxies, which may connect over plain HTTP."},
 	{Name: "cluster_listen", usual: "127.0.0.1:4747",
-		Doc: "Address at which other nodes reach this one. Nodes authenticate each other; on loopback only nodes on the same host can join. A node that joins another host without this key uses the address from which it reaches that host, and keeps it."},
+		Doc: "Listen address for cluster traffic, which is mutually authenticated. With a loopback address, only nodes on the same host can join. If unset when joining a node on another host, the local address used to reach that host is selected and saved."},
 	{Name: "cluster_address",
-		Doc: "Address that other nodes use for this one, if it differs from cluster_listen: behind a forwarded port, or when listening on every address."},
+		Doc: "Address to advertise to other nodes if it differs from cluster_listen, for example with port forwarding or a wildcard listen address."},
 	{Name: "election_timeout", usual: "500ms",
-		Doc: "How long a node waits for the leader before it calls an election. Raise it on all nodes if a round trip between them can take more than 200 ms."},
+		Doc: "How long a node waits for the leader before starting an election. Increase it on all nodes if the round-trip time between them can exceed 200 ms."},
 	{Name: "boot_port", usual: "80",
-		Doc: "HTTP port on the configured interfaces, where machines fetch boot files and agents report."},
+		Doc: "HTTP port for boot files and agent traffic on the configured interfaces."},
 	{Name: "interfaces",
-		Doc: "The networks to serve; none by default. Interfaces that are not listed are not touched. Their settings are described below."},
+		Doc: "Network interfaces to serve; none by default. Unlisted interfaces are never used. The per-interface settings are described below."},
 	{Name: "reservations", Reloads: true,
-		Doc: "Fixed addresses for machines, known or not: by MAC (for that card only), by UUID, or by the serial number of a known machine. Use the same list on every node that serves the network. An address is never taken from another machine that has it. Besides machine and address, an entry can set domain, search, ntp, routes, mtu, lease_time and options for this machine only, as for an interface, and next_server with boot_file to have another server boot it instead of LPMOS."},
+		Doc: "DHCP reservations for known or unknown machines. Identify a machine by MAC address (that NIC only), UUID or serial number (known machines only). Use the same list on every node that serves the network. A reservation never takes an address away from another machine. In addition to machine and address, an entry can override the interface's domain, search, ntp, routes, mtu, lease_time and options. Set next_server and boot_file to boot the machine from another server."},
 	{Name: "kernel_args",
-		Doc: "Extra arguments for the agent's kernel. For example, console=ttyS1,115200 replaces the first serial port with the second, which the BMC of some servers (Supermicro) shows."},
+		Doc: "Extra kernel arguments for the agent. For example, console=ttyS1,115200 moves the console to the second serial port, which some BMCs (Supermicro) use."},
 	{Name: "uefi_loader", usual: "auto", choices: []string{"auto", "ipxe", "ipxe-drivers", "shim"},
-		Doc: "The loader for UEFI machines that boot by PXE: ipxe, the fastest; ipxe-drivers, iPXE with its own drivers, for cards whose firmware it cannot use; shim, Debian's signed shim and GRUB (or the files from lpmos boot-file add), for Secure Boot; or auto, which tries ipxe and falls back to shim if a machine does not start it. arm64 machines get GRUB instead of ipxe."},
+		Doc: "Bootloader for UEFI PXE clients: ipxe (fastest); ipxe-drivers (iPXE with native drivers, for NICs whose firmware driver does not work); shim (for Secure Boot: Debian's signed shim and GRUB, or the files from lpmos boot-file add); or auto (try ipxe, then fall back to shim). arm64 machines use GRUB instead of ipxe."},
 	{Name: "https_boot", usual: "off", choices: []string{"off", "cluster", "tls_cert"},
-		Doc: "Send UEFI HTTP boot clients to HTTPS, on port 443 of the configured interfaces, and serve the whole agent there. cluster uses the cluster's own certificate, which lpmos firmware-ca prints for enrolment. tls_cert uses that certificate (most firmware needs an RSA key), and its first host name if it does not cover the interface's address."},
+		Doc: "Serve UEFI HTTP boot, including the entire agent, over HTTPS on port 443 of the configured interfaces. Set to cluster to use a cluster-issued certificate; lpmos firmware-ca prints the CA to enroll. Set to tls_cert to use that certificate (most firmware requires an RSA key); if it does not cover the interface address, its first hostname is used."},
 	{Name: "release_after", usual: "10m",
-		Doc: "How long a machine with data on its disks and nothing to do waits in the agent before it boots from its own disk."},
+		Doc: "How long the agent waits for a task before a machine with data on its disks boots from its local disk."},
 	{Name: "no_router_advertisement", usual: "false",
-		Doc: "Do not answer IPv6 router solicitations from netbooting machines. The empty answer saves UEFI machines about 13 seconds per boot."},
+		Doc: "Do not respond to IPv6 router solicitations from netbooting machines. By default, an empty router advertisement saves UEFI machines about 13 seconds per boot."},
 	{Name: "tftp_single_port", usual: "false",
-		Doc: "Send all TFTP traffic from port 69, for a firewall that allows nothing else. It is slower, and a forged request followed by a forged acknowledgement is enough to make the node send a complete file: leave it off unless you need it."},
+		Doc: "Send all TFTP traffic from port 69, for firewalls that block other ports. Enable only if required: it is slower, and a spoofed request and acknowledgment can make the node send an entire file."},
 	{Name: "copy_limit", usual: "100",
-		Doc: "Limit for copying images from other nodes, in megabytes per second; 0 for no limit. Data that a machine is waiting for is never throttled."},
+		Doc: "Bandwidth limit for copying images from other nodes, in megabytes per second; 0 for no limit. Data that a machine is waiting for is never throttled."},
 	{Name: "send_limit", Reloads: true, usual: "0",
-		Doc: "Limit for sending images to all installing machines together, in megabytes per second; 0 for no limit. Boot files are never throttled."},
+		Doc: "Total bandwidth limit for sending images to machines, in megabytes per second; 0 for no limit. Boot files are never throttled."},
 	{Name: "no_sharing", usual: "false",
-		Doc: "Do not let installing machines fetch parts of an image from each other: each gets all of it from a node. Set it on every node that serves their network."},
+		Doc: "Disable peer-to-peer image sharing, so that each machine downloads the entire image from a node. Set it on every node that serves the network."},
 	{Name: "fetch_from",
-		Doc: "Networks that image downloads and webhooks may reach although they are blocked by default: loopback (127.0.0.0/8), this host's own addresses, link-local addresses and cloud services. Use it for a server on the node's own host."},
+		Doc: "Normally blocked networks to allow for image downloads and webhooks, for example to reach a server on this host. By default, loopback (127.0.0.0/8), this host's own addresses, link-local addresses and cloud metadata services are blocked."},
 	{Name: "catalog",
-		Doc: "A file of recipes for the systems that can be imported by name, in place of the built-in one, which lpmos image catalog --builtin prints. It is read each time it is used."},
+		Doc: "Custom image catalog file, which defines the images that can be imported by name. Replaces the built-in catalog (see lpmos image catalog --builtin). The file is read on every use."},
 	{Name: "catalog_mirror",
-		Doc: "URL of your own mirror of the catalogue's publishers: https://HOST/PATH is then fetched from MIRROR/HOST/PATH, and no publisher is asked."},
+		Doc: "URL of your own mirror for image catalog downloads. https://HOST/PATH is downloaded from MIRROR/HOST/PATH, and upstream servers are not contacted."},
 	{Name: "log_level", Reloads: true, usual: "info", choices: []string{"debug", "info", "warn", "error"},
-		Doc: "How much is logged: debug, info, warn or error."},
+		Doc: "Log level: debug, info, warn or error."},
 	{Name: "log_format", usual: "text", choices: []string{"text", "json"},
 		Doc: "Log format: text or json."},
 	{Name: "ui_dir",
@@ -183,7 +183,7 @@ func load(file string, getenv func(string) string, flags map[string]string, mode
 			continue
 		}
 		if err := k.set(&c, k.usual); err != nil {
-			return c, from, fmt.Errorf("default of %s: %w", k.Name, err)
+			return c, from, fmt.Errorf("invalid default for %s: %w", k.Name, err)
 		}
 	}
 	var at places
@@ -198,8 +198,8 @@ func load(file string, getenv func(string) string, flags map[string]string, mode
 			return c, from, err
 		}
 		if mode == toReload && len(found) == 0 && file != os.DevNull {
-			return c, from, &Error{Where: file, Text: "the file is empty or has only comments, as it may be while a program rewrites it",
-				Hint: "to really remove all reservations and hosts, write the lines reservations: [] and hosts: []"}
+			return c, from, &Error{Where: file, Text: "the file is empty or contains only comments; another program may still be writing it",
+				Hint: "to remove all reservations and hosts, set reservations: [] and hosts: [] explicitly"}
 		}
 		for _, k := range found {
 			from[k] = file
@@ -243,7 +243,7 @@ func readFile(file string, lenient bool) (string, error) {
 	text, err := textfile.ReadFile(file)
 	var io *fs.PathError
 	if errors.As(err, &io) {
-		return "", fmt.Errorf("read configuration: %w", err)
+		return "", fmt.Errorf("cannot read the configuration: %w", err)
 	}
 	if err != nil {
 		return "", &Error{Where: "configuration", Text: err.Error()}
@@ -254,8 +254,8 @@ func readFile(file string, lenient bool) (string, error) {
 // Reference is a commented file with every key and its default. It is itself a valid configuration.
 func Reference() string {
 	var b strings.Builder
-	b.WriteString("# Configuration of an LPMOS node. Every key may be left out; the values here are the\n" +
-		"# defaults. A variable overrides the file, and a flag overrides both.\n")
+	b.WriteString("# LPMOS node configuration. All keys are optional, and the values shown are the\n" +
+		"# defaults. Environment variables override this file, and flags override both.\n")
 	for _, k := range Keys {
 		fmt.Fprintf(&b, "\n%s# (%s, --%s)\n", comment("#", k.Doc), k.Variable(), k.Flag())
 		switch field(&Config{}, k.Name).Interface().(type) {

@@ -37,7 +37,7 @@ func ParseMachineOptions(values map[string]string) (netboot.Options, error) {
 		case isMachineOption(key):
 			err = setField(&r, key, values[key])
 		default:
-			return netboot.Options{}, fmt.Errorf("there is no DHCP option %.70q; there are %s, hostname, router, dns and option.NUMBER",
+			return netboot.Options{}, fmt.Errorf("unknown DHCP option %.70q; valid options are %s, hostname, router, dns and option.NUMBER",
 				key, strings.Join(optionNames(), ", "))
 		}
 		if err != nil {
@@ -57,7 +57,7 @@ func ParseMachineOptions(values map[string]string) (netboot.Options, error) {
 // checkServedHostname allows underscores, because other DHCP servers send them.
 func checkServedHostname(name string) error {
 	if netboot.ValidateDomain(name) != nil {
-		return fmt.Errorf("%.70q is not a hostname; use letters, digits, dashes and dots, or {name} for the machine's name", name)
+		return fmt.Errorf("invalid hostname %.70q; use letters, digits, dashes and dots, or {name} for the machine name", name)
 	}
 	return nil
 }
@@ -72,11 +72,11 @@ func ownServers(text string) ([]netip.Addr, error) {
 		return nil, err
 	}
 	if len(servers) > maxOwnServers {
-		return nil, fmt.Errorf("there are %d addresses; the limit is %d", len(servers), maxOwnServers)
+		return nil, fmt.Errorf("too many addresses (%d); the limit is %d", len(servers), maxOwnServers)
 	}
 	for _, server := range servers {
 		if server.IsUnspecified() || server.IsMulticast() {
-			return nil, fmt.Errorf("%s is not a host's address; to send no address, write none", server)
+			return nil, fmt.Errorf("%s is not a valid host address; specify none to omit the option", server)
 		}
 	}
 	return servers, nil

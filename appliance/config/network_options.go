@@ -77,10 +77,10 @@ func (t NetworkOptions) netboot() (o netboot.Options, err error) {
 	}
 	if t.LeaseTime != "" {
 		if o.LeaseTime, err = time.ParseDuration(t.LeaseTime); err != nil {
-			return o, fmt.Errorf("lease_time %.40q is not a duration; write it as 30m or 1h", t.LeaseTime)
+			return o, fmt.Errorf("invalid lease_time %.40q; use a duration such as 30m or 1h", t.LeaseTime)
 		}
 		if o.LeaseTime < netboot.LeaseLeast || o.LeaseTime > netboot.LeaseMost {
-			return o, fmt.Errorf("lease_time %s: must be 1m to 90m, because a withdrawn address can be reassigned after two hours; permanent_lease_time gives known machines longer leases", t.LeaseTime)
+			return o, fmt.Errorf("lease_time %s: must be between 1m and 90m, because a released address can be reassigned after two hours; use permanent_lease_time for longer leases on known machines", t.LeaseTime)
 		}
 	}
 	if t.NextServer != "" {
@@ -88,15 +88,15 @@ func (t NetworkOptions) netboot() (o netboot.Options, err error) {
 			return o, fmt.Errorf("next_server: %w", err)
 		}
 		if o.NextServer.IsUnspecified() {
-			return o, fmt.Errorf("next_server %s is not a server's address; leave it out if there is none", t.NextServer)
+			return o, fmt.Errorf("next_server %s is not a valid server address; omit next_server if you have no other boot server", t.NextServer)
 		}
 	}
 	if o.BootFile = t.BootFile; t.BootFile != "" {
 		switch {
 		case t.NextServer == "":
-			return o, fmt.Errorf("boot_file %.40q needs next_server, the address of the server that has it; LPMOS's own files need no setting", t.BootFile)
+			return o, fmt.Errorf("boot_file %.40q requires next_server, the address of the server that hosts the file; neither is needed to boot from LPMOS", t.BootFile)
 		case len(t.BootFile) > netboot.BootFileMost:
-			return o, fmt.Errorf("boot_file %.40q…: the name can be at most %d characters long", t.BootFile, netboot.BootFileMost)
+			return o, fmt.Errorf("boot_file %.40q…: the name exceeds the limit of %d characters", t.BootFile, netboot.BootFileMost)
 		}
 	}
 	for _, s := range allValues(t.Routes) {

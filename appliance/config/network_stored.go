@@ -211,10 +211,10 @@ func (x *NetworkIndex) override(s ServedNetwork, values map[string]string) (Netw
 	hasAddress := hasAddressIn(x.own[s.Interface], s.prefix)
 	if s.at.network == addedNetwork {
 		if other, overlaps := x.subnets.Overlapping(s.prefix); overlaps {
-			return refuse("", fmt.Errorf("it overlaps network %s", other))
+			return refuse("", fmt.Errorf("the subnet overlaps network %s", other))
 		}
 		if hasAddress {
-			return refuse("", fmt.Errorf("interface %s has an address in it, so it is not a relayed network; "+
+			return refuse("", fmt.Errorf("this is not a relayed network, because interface %s has an address in it; "+
 				"add it to the configuration file", s.Interface))
 		}
 	}
@@ -230,8 +230,8 @@ func (x *NetworkIndex) override(s ServedNetwork, values map[string]string) (Netw
 		}
 	}
 	if s.Relayed && hasAddress && len(n.Relays) == 0 {
-		return refuse("relays", errors.New("without relays the node would serve this network directly, "+
-			"because it has an address in it; make that change in the configuration file"))
+		return refuse("relays", errors.New("without relays, the node would serve this network directly, "+
+			"because it has an address in the subnet; make this change in the configuration file"))
 	}
 	return n, nil
 }

@@ -84,7 +84,7 @@ func (n *Network) set(key, text string) error {
 			return parseScalar(reflect.ValueOf(n.OnlyListed).Elem(), text)
 		}
 	default:
-		return fmt.Errorf("the cluster stores no such setting; use one of %s", strings.Join(storedKeys, ", "))
+		return fmt.Errorf("not a cluster-wide network setting; use one of %s", strings.Join(storedKeys, ", "))
 	}
 	return nil
 }

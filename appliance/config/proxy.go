@@ -13,21 +13,21 @@ func (c Config) checkProxy() error {
 	for n, text := range c.TrustedProxies {
 		network, err := addressOrNetwork(text)
 		if err != nil || network != network.Masked() || network.Bits() == 0 {
-			return &Error{Where: fmt.Sprintf("trusted_proxies[%d]", n), Text: fmt.Sprintf("%.60q is not the address or network of a proxy; write it as 127.0.0.1 or 10.0.0.0/28", text)}
+			return &Error{Where: fmt.Sprintf("trusted_proxies[%d]", n), Text: fmt.Sprintf("invalid proxy address %.60q; use an IP address or network, such as 127.0.0.1 or 10.0.0.0/28", text)}
 		}
 	}
 	if c.PublicURL == "" && len(c.TrustedProxies) > 0 {
-		return &Error{Where: "trusted_proxies", Text: "it needs public_url, the address at which browsers reach the proxy"}
+		return &Error{Where: "trusted_proxies", Text: "requires public_url, the URL that browsers use to reach the proxy"}
 	}
 	if c.PublicURL == "" {
 		return nil
 	}
 	u, err := url.Parse(c.PublicURL)
 	if err != nil || u.Scheme != "https" || !isHost(u.Hostname()) || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return &Error{Where: "public_url", Text: "this is not the HTTPS address of a host; write it as https://lpmos.example.org"}
+		return &Error{Where: "public_url", Text: "must be an HTTPS URL, such as https://lpmos.example.org"}
 	}
 	if u.Path != "" && u.Path != "/" {
-		return &Error{Where: "public_url", Text: fmt.Sprintf("the dashboard cannot be served below a path such as %.60q; give it a host name of its own", u.Path)}
+		return &Error{Where: "public_url", Text: fmt.Sprintf("the dashboard cannot be served under a subpath such as %.60q; use a dedicated hostname", u.Path)}
 	}
 	return nil
 }

@@ -23,11 +23,11 @@ func Remember(file string, interfaces []Interface) error {
 	old, err := os.ReadFile(file)
 	made := errors.Is(err, fs.ErrNotExist)
 	if err != nil && !made {
-		return fmt.Errorf("add to the configuration: %w", err)
+		return fmt.Errorf("cannot update the configuration file: %w", err)
 	}
 	now, err := remembering(file, old, interfaces)
 	if err != nil {
-		return fmt.Errorf("add to the configuration: %w", err)
+		return fmt.Errorf("cannot update the configuration file: %w", err)
 	}
 	if _, absent := os.Stat(filepath.Dir(file)); made && absent != nil {
 		// Whatever root's umask, the node's user has to get in.
@@ -37,7 +37,7 @@ func Remember(file string, interfaces []Interface) error {
 		err = replace(file, now)
 	}
 	if err != nil {
-		return fmt.Errorf("add to the configuration: %w", err)
+		return fmt.Errorf("cannot update the configuration file: %w", err)
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func remembering(file string, old []byte, interfaces []Interface) ([]byte, error
 	}
 	now := append([]byte(nil), old...)
 	if len(now) == 0 {
-		now = append(now, "# Configuration of an LPMOS node; lpmos config reference prints every key.\n"...)
+		now = append(now, "# LPMOS node configuration. Run lpmos config reference to list all keys.\n"...)
 	} else if now[len(now)-1] != '\n' {
 		now = append(now, '\n')
 	}
@@ -88,7 +88,7 @@ func remembering(file string, old []byte, interfaces []Interface) ([]byte, error
 		after.Interfaces = []Interface{}
 	}
 	if !reflect.DeepEqual(before, after) {
-		return nil, fmt.Errorf("cannot append to %s; add this to it yourself:\n%s", file, added)
+		return nil, fmt.Errorf("cannot append to %s; add these lines manually:\n%s", file, added)
 	}
 	return now, nil
 }

@@ -40,7 +40,7 @@ func (d *decoder) refuse(n *yaml.Node, format string, args ...any) {
 func (d *decoder) follow(n *yaml.Node) *yaml.Node {
 	d.values++
 	if d.values > maxValues {
-		d.refuse(n, "with its aliases written out, the file has more than %d keys and values; use fewer aliases", maxValues)
+		d.refuse(n, "the file exceeds the limit of %d keys and values after YAML aliases are expanded; use fewer aliases", maxValues)
 	}
 	switch {
 	case d.mistake != nil:
@@ -53,7 +53,7 @@ func (d *decoder) follow(n *yaml.Node) *yaml.Node {
 
 func (d *decoder) entries(n *yaml.Node) []yamlfile.Entry {
 	if n.Kind != yaml.MappingNode {
-		d.refuse(n, `expected keys with values, such as "name: value"`)
+		d.refuse(n, `expected key-value pairs, such as "name: value"`)
 		return nil
 	}
 	return yamlfile.Walk{File: d.file, Follow: d.follow, Refuse: d.refuse}.Entries(n)
@@ -103,10 +103,10 @@ func (d *decoder) refuseKey(key *yaml.Node) {
 	d.refuse(key, "unknown key %q", key.Value)
 	switch near := textfile.Nearest(key.Value, fileKeys()); near {
 	case "":
-		d.mistake.Hint = "lpmos config reference prints every key"
+		d.mistake.Hint = "run lpmos config reference to list all keys"
 	case key.Value:
-		d.mistake.Text = fmt.Sprintf("the key %q does not belong here", key.Value)
-		d.mistake.Hint = "lpmos config reference shows where each key belongs"
+		d.mistake.Text = fmt.Sprintf("key %q is not valid at this level", key.Value)
+		d.mistake.Hint = "run lpmos config reference to see where each key belongs"
 	default:
 		d.mistake.Hint = fmt.Sprintf("did you mean %q?", near)
 	}
@@ -147,30 +147,30 @@ func (d *decoder) scalar(n *yaml.Node, to reflect.Value) {
 	case yaml.SequenceNode:
 		shown = "a list"
 	case yaml.MappingNode:
-		shown = "a set of keys with values"
+		shown = "a mapping"
 	}
 	var err error
 	switch p := to.Addr().Interface().(type) {
 	case *time.Duration:
 		*p, err = time.ParseDuration(n.Value)
 		if err != nil {
-			d.refuse(n, "%s is not a duration; write it as 90s, 10m or 2h", shown)
+			d.refuse(n, "expected a duration such as 90s, 10m or 2h, got %s", shown)
 		}
 	case *int:
 		var isNumber bool
 		*p, isNumber = numberOf(n)
 		if !isNumber {
-			d.refuse(n, "%s is not a number", shown)
+			d.refuse(n, "expected a number, got %s", shown)
 		}
 	case *bool:
 		*p = strings.EqualFold(n.Value, "true")
 		if !*p && !strings.EqualFold(n.Value, "false") {
-			d.refuse(n, "%s is neither true nor false", shown)
+			d.refuse(n, "expected true or false, got %s", shown)
 		}
 	default:
 		to.SetString(n.Value)
 		if n.Kind != yaml.ScalarNode {
-			d.refuse(n, "%s is not text", shown)
+			d.refuse(n, "expected a string, got %s", shown)
 		}
 	}
 }

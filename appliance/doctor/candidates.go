@@ -34,11 +34,11 @@ type Candidate struct {
 func Candidates() ([]Candidate, error) {
 	links, err := netlink.LinkList()
 	if err != nil {
-		return nil, fmt.Errorf("list this host's interfaces: %w", err)
+		return nil, fmt.Errorf("cannot list network interfaces: %w", err)
 	}
 	routes, err := netlink.RouteList(nil, netlink.FAMILY_V4)
 	if err != nil {
-		return nil, fmt.Errorf("list this host's routes: %w", err)
+		return nil, fmt.Errorf("cannot list routes: %w", err)
 	}
 	var out []Candidate
 	for _, l := range links {
@@ -87,11 +87,11 @@ func unfit(l netlink.Link, all []netlink.Link, own netip.Prefix) string {
 	case slices.Contains(tunnels, l.Type()) || a.EncapType == "ppp" || a.EncapType == "none":
 		return "a tunnel"
 	case wireless(a):
-		return "wireless: firmware needs a cable to boot"
+		return "wireless; PXE boot requires a wired network"
 	case virtualNames.MatchString(a.Name):
 		return "created for containers or virtual machines"
 	case l.Type() == "dummy" || l.Type() == "ifb":
-		return "a virtual device that leads nowhere"
+		return "a virtual device with no network attached"
 	case a.MasterIndex != 0:
 		for _, m := range all {
 			if m.Attrs().Index == a.MasterIndex {
@@ -102,13 +102,13 @@ func unfit(l netlink.Link, all []netlink.Link, own netip.Prefix) string {
 	case a.Flags&net.FlagUp == 0:
 		return "down (sudo ip link set " + a.Name + " up)"
 	case a.RawFlags&unix.IFF_LOWER_UP == 0 && !own.IsValid():
-		return "no cable, or nothing at the other end"
+		return "no link; check the cable and the switch port"
 	case !own.IsValid():
 		return "no IPv4 address (sudo ip address add 10.0.0.1/24 dev " + a.Name + ")"
 	case own.Addr().IsLinkLocalUnicast():
-		return "its address is self-assigned, because no DHCP server answered"
+		return "link-local address only, because no DHCP server responded"
 	case own.Bits() > 29:
-		return fmt.Sprintf("a point-to-point network (/%d): no room for machines", own.Bits())
+		return fmt.Sprintf("a point-to-point network (/%d), too small for machines", own.Bits())
 	}
 	return ""
 }

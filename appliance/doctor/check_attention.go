@@ -25,14 +25,14 @@ func (h *Host) attention() Check {
 func (h *Host) attentionSummary(context.Context) Finding {
 	switch {
 	case h.stats == nil:
-		return skip("the node did not report what needs attention")
+		return skip("the node did not return a list of problems")
 	case len(h.stats.Problems) > 0:
-		return Finding{Verdict: Warn, Reason: "the node reports these problems, worst first", Fix: "lpmos status", Advice: true}
+		return Finding{Verdict: Warn, Reason: "the node reports these problems, most severe first", Fix: "lpmos status", Advice: true}
 	case h.stats.NeedsYou > 0: // an older node only counts them
 		reason := "the node reports problems with " + plain.Count(h.stats.NeedsYou, "machine")
 		return Finding{Verdict: Warn, Reason: reason, Fix: "lpmos status", Advice: true}
 	}
-	return ok("the node reports nothing that needs attention")
+	return ok("nothing needs attention")
 }
 
 func problemFinding(group types.ProblemGroup) Finding {

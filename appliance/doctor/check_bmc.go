@@ -11,13 +11,13 @@ import (
 // bmcs reports what the running node knows. It contacts no BMC: a wrong password could lock an account.
 func (h *Host) bmcs(ctx context.Context) Finding {
 	if !h.node.runs {
-		return skip("only a running node knows its machines' BMCs")
+		return skip("checking BMCs requires a running node")
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	machines, err := client.AtTheNode(h.Config.DataDir).Machines(ctx)
 	if err != nil {
-		return warn("lpmos machine list", "ask the node for its machines: %v", err)
+		return warn("lpmos machine list", "cannot get the machine list from the node: %v", err)
 	}
 	return judgeBMCs(machines)
 }
@@ -36,9 +36,9 @@ func judgeBMCs(machines []types.Machine) Finding {
 	}
 	switch {
 	case switched == 0:
-		return skip("no machine has a BMC set up; lpmos machine bmc --help says how")
+		return skip("no BMCs are configured; see lpmos machine bmc --help")
 	case len(failing) > 0:
-		return warn("lpmos machine bmc --select '*'", "power control fails for %d of %d machines; %s: %s", len(failing), switched, failing[0].Name, failing[0].Power.Problem)
+		return warn("lpmos machine bmc --select '*'", "power control is failing for %d of %d machines; %s: %s", len(failing), switched, failing[0].Name, failing[0].Power.Problem)
 	}
-	return ok("power control is set up for %d of %d machines, with no known problem", switched, len(machines))
+	return ok("power control is configured for %d of %d machines, with no known problems", switched, len(machines))
 }

@@ -38,7 +38,7 @@ func (h *Host) dataDir(context.Context) Finding {
 	case errors.Is(err, fs.ErrNotExist):
 		return ok("%s does not exist yet; lpmos up creates it", dir)
 	case errors.Is(err, syscall.ENOTDIR), err == nil && !info.IsDir():
-		return fail("choose another one with data_dir", "%s is not a directory", dir)
+		return fail("set data_dir to another directory", "%s is not a directory", dir)
 	case err != nil:
 		return fail("ls -ld "+dir, "%v", err)
 	}
@@ -49,7 +49,7 @@ func (h *Host) dataDir(context.Context) Finding {
 		err = consensus.CheckDir(filepath.Join(dir, "raft"))
 	}
 	if err != nil && !errors.Is(err, fs.ErrPermission) {
-		return fail("choose another one with data_dir; or, if it is this node's, use the lpmos version that created it", "%v", err)
+		return fail("set data_dir to another directory or, if this is the right one, use the lpmos version that created it", "%v", err)
 	}
 	return ok("%s", dir)
 }
@@ -60,7 +60,7 @@ func (h *Host) dataOwner(context.Context) Finding {
 	dir := h.Config.DataDir
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return skip("it does not exist yet")
+		return skip("the data directory does not exist yet")
 	}
 	if err != nil {
 		return fail("", "%v", err)
@@ -77,7 +77,7 @@ func (h *Host) dataOwner(context.Context) Finding {
 		if owner != me.UID {
 			return skip("%s is owned by user %d, but this process runs as user %d: run sudo lpmos doctor", dir, owner, me.UID)
 		}
-		return ok("owned by this user, mode %04o", info.Mode().Perm())
+		return ok("owned by the current user, mode %04o", info.Mode().Perm())
 	}
 	if owner != u.UID && owner != 0 {
 		return warn(fmt.Sprintf("sudo chown -R %d:%d %s", u.UID, u.GID, dir), "owned by user %d, but a node started by root runs as %s", owner, u)
@@ -103,21 +103,21 @@ func (h *Host) dataSpace(context.Context) Finding {
 	dir := h.existing()
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {
-		return skip("cannot read the free space: %v", err)
+		return skip("cannot determine free disk space: %v", err)
 	}
 	free, total := s.Bavail*uint64(s.Bsize), s.Blocks*uint64(s.Bsize)
 	switch {
 	case free < noSpace:
-		return fail("df -h "+dir+"; lpmos image list shows the images, lpmos image delete removes one",
-			"the disk of %s is full: %s of %s are free, and a node writes every change to disk before it answers", dir, bytesText(free), bytesText(total))
+		return fail("df -h "+dir+"; to free space, see lpmos image list and lpmos image delete",
+			"the filesystem containing %s is full (%s of %s free); the node needs disk space to save any change", dir, bytesText(free), bytesText(total))
 	case s.Files > 0 && s.Ffree < noInodes:
-		return fail("df -i "+dir, "the disk of %s has only %d free inodes", dir, s.Ffree)
+		return fail("df -i "+dir, "the filesystem containing %s has only %d free inodes", dir, s.Ffree)
 	case s.Flags&unix.ST_RDONLY != 0:
-		return fail("sudo mount -o remount,rw "+mountOf(dir), "the disk of %s is read-only", dir)
+		return fail("sudo mount -o remount,rw "+mountOf(dir), "the filesystem containing %s is read-only", dir)
 	case free < fewSpace:
-		return warn("df -h "+dir, "%s of %s are free on the disk of %s: barely enough for an image", bytesText(free), bytesText(total), dir)
+		return warn("df -h "+dir, "only %s of %s free in %s, barely enough for an image", bytesText(free), bytesText(total), dir)
 	}
-	return ok("%s of %s are free on the disk of %s", bytesText(free), bytesText(total), dir)
+	return ok("%s of %s free in %s", bytesText(free), bytesText(total), dir)
 }
 
 // mountOf returns the mount point of a directory's file system.
@@ -152,18 +152,18 @@ func (h *Host) dataSync(ctx context.Context) Finding {
 		}
 		began := time.Now()
 		if _, err := f.Write(block); err != nil {
-			return fail("df -h "+dir, "writing in %s: %v", dir, err)
+			return fail("df -h "+dir, "cannot write to %s: %v", dir, err)
 		}
 		if err := f.Sync(); err != nil {
-			return fail("sudo dmesg | tail", "the disk of %s fails to sync: %v", dir, err)
+			return fail("sudo dmesg | tail", "fsync failed in %s: %v", dir, err)
 		}
 		times = append(times, time.Since(began))
 	}
 	slices.Sort(times)
 	median, worst := times[len(times)/2], times[len(times)-1]
-	text := fmt.Sprintf("the disk of %s syncs a write in %s (the slowest of %d took %s)", dir, shortTime(median), syncTries, shortTime(worst))
+	text := fmt.Sprintf("fsync in %s takes %s (slowest of %d: %s)", dir, shortTime(median), syncTries, shortTime(worst))
 	if median > slowSync {
-		return warn("put data_dir on an SSD", "%s: every change in the cluster waits for it", text)
+		return warn("move data_dir to an SSD", "%s, which slows down every change in the cluster", text)
 	}
 	return ok("%s", text)
 }
@@ -199,7 +199,7 @@ func (h *Host) imageStore(context.Context) Finding {
 	case errors.Is(err, fs.ErrNotExist):
 		return skip("no images yet")
 	case errors.Is(err, fs.ErrPermission):
-		return skip("only the node's user can read them: run sudo lpmos doctor")
+		return skip("no permission to read the images; run sudo lpmos doctor")
 	case err != nil:
 		return fail("ls -l "+dir, "%v", err)
 	}
@@ -221,9 +221,9 @@ func (h *Host) imageStore(context.Context) Finding {
 		n++
 	}
 	if len(bad) > 0 {
-		return fail("import them again with lpmos image import", "%d of %d images cannot be read: %s", len(bad), n+len(bad), strings.Join(bad, ", "))
+		return fail("import the images again with lpmos image import", "%d of %d images cannot be read: %s", len(bad), n+len(bad), strings.Join(bad, ", "))
 	}
-	return ok("the manifests of %d images can be read", n)
+	return ok("all image manifests are readable (%d checked)", n)
 }
 
 // certificates checks those with which the nodes authenticate each other.
@@ -233,35 +233,35 @@ func (h *Host) certificates(context.Context) Finding {
 	case errors.Is(err, fs.ErrNotExist):
 		return skip("this node is not in a cluster yet; lpmos up creates one")
 	case errors.Is(err, fs.ErrPermission):
-		return skip("only the node's user can read them: run sudo lpmos doctor")
+		return skip("no permission to read the certificates; run sudo lpmos doctor")
 	case err != nil:
-		return fail("put "+filepath.Join(h.Config.DataDir, "trust")+" back from a copy, or join again with an empty data directory", "%v", err)
+		return fail("restore "+filepath.Join(h.Config.DataDir, "trust")+" from a copy, or rejoin the cluster with an empty data directory", "%v", err)
 	}
 	now := h.Now()
 	if now.After(id.CA.NotAfter) {
-		return fail("check the clock with date; if it is right, lpmos backup, then start a new cluster with lpmos restore", "the cluster's certificate authority expired on %s: machines and browsers no longer accept the nodes", day(id.CA.NotAfter))
+		return fail("check the system clock; if it is correct, run lpmos backup, then create a new cluster with lpmos restore", "the cluster CA expired on %s; machines and browsers no longer trust the nodes", day(id.CA.NotAfter))
 	}
 	if left := id.CA.NotAfter.Sub(now); left < 180*24*time.Hour {
-		return warn("plan a new cluster: lpmos backup and lpmos restore", "the cluster's certificate authority expires on %s", day(id.CA.NotAfter))
+		return warn("plan a move to a new cluster with lpmos backup and lpmos restore", "the cluster CA expires on %s", day(id.CA.NotAfter))
 	}
 	ends := id.Certificate().Leaf.NotAfter
 	switch begins := id.Certificate().Leaf.NotBefore; {
 	case now.Before(id.CA.NotBefore):
-		return skip("they cannot be judged while the clock is wrong")
+		return skip("cannot validate certificates while the system clock is wrong")
 	case now.Before(begins):
-		return warn("sudo lpmos up", "this node's certificate begins on %s: it was issued while the clock was ahead; the node renews it when it starts", day(begins))
+		return warn("sudo lpmos up", "the node certificate is not valid until %s because it was issued while the clock was ahead; it will be renewed when the node starts", day(begins))
 	case now.After(ends):
-		return warn("sudo lpmos up", "this node's certificate expired on %s; the node renews it when it starts", day(ends))
+		return warn("sudo lpmos up", "the node certificate expired on %s; it will be renewed when the node starts", day(ends))
 	case ends.Sub(now) < 14*24*time.Hour:
-		return warn("sudo lpmos up; if it runs, sudo lpmos node renew", "this node's certificate expires on %s; a running node would have renewed it", day(ends))
+		return warn("sudo lpmos up, or sudo lpmos node renew if the node is already running", "the node certificate expires on %s and is overdue for automatic renewal", day(ends))
 	}
-	return ok("this node's is valid until %s, the cluster's certificate authority until %s", day(ends), day(id.CA.NotAfter))
+	return ok("the node certificate is valid until %s, and the cluster CA until %s", day(ends), day(id.CA.NotAfter))
 }
 
 // tlsCertificate checks the dashboard's configured certificate.
 func (h *Host) tlsCertificate(context.Context) Finding {
 	if h.Config.TLSCert == "" {
-		return skip("none is configured; the dashboard uses one from the cluster's certificate authority")
+		return skip("tls_cert is not set; the dashboard uses a certificate from the cluster CA")
 	}
 	pair, err := tls.LoadX509KeyPair(h.Config.TLSCert, h.Config.TLSKey)
 	if err != nil {
@@ -274,11 +274,11 @@ func (h *Host) tlsCertificate(context.Context) Finding {
 	now := h.Now()
 	switch {
 	case now.After(leaf.NotAfter):
-		return fail("get a new one; it is reloaded when it changes", "%s expired on %s: browsers refuse the dashboard", h.Config.TLSCert, day(leaf.NotAfter))
+		return fail("renew the certificate; the node reloads it automatically", "%s expired on %s; browsers will reject it", h.Config.TLSCert, day(leaf.NotAfter))
 	case now.Before(leaf.NotBefore):
 		return fail("date", "%s is not valid before %s", h.Config.TLSCert, day(leaf.NotBefore))
 	case leaf.NotAfter.Sub(now) < 14*24*time.Hour:
-		return warn("get a new one; it is reloaded when it changes", "%s expires on %s", h.Config.TLSCert, day(leaf.NotAfter))
+		return warn("renew the certificate; the node reloads it automatically", "%s expires on %s", h.Config.TLSCert, day(leaf.NotAfter))
 	}
 	if f := keyPairAccess(h.Config); f.Verdict == Fail {
 		return f

@@ -16,9 +16,9 @@ func (h *Host) dropped() Check {
 		case h.activity.Dropped == nil:
 			return skip("the node does not report dropped requests")
 		case len(h.activity.Dropped) == 0:
-			return ok("no recent request went unanswered")
+			return ok("no requests were dropped recently")
 		}
-		return ok("recent requests went unanswered for these reasons (see docs/troubleshooting.md#dropped-requests)")
+		return ok("requests were recently dropped for these reasons (see docs/troubleshooting.md#dropped-requests)")
 	}}
 	listed := map[string]bool{}
 	for _, d := range h.activity.Dropped {

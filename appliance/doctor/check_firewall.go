@@ -21,27 +21,27 @@ import (
 // machine's first packets.
 func (n *network) firewall(ctx context.Context) Finding {
 	if n.h.Inside {
-		return skip("a node cannot run programs; run lpmos doctor on its host to check the rules")
+		return skip("the node process cannot read firewall rules; run lpmos doctor on its host")
 	}
 	if os.Geteuid() != 0 {
-		return skip("only root may read the firewall's rules: sudo lpmos doctor")
+		return skip("reading firewall rules requires root; run sudo lpmos doctor")
 	}
 	// nft cannot see the rules of legacy iptables.
 	if tables, err := os.ReadFile("/proc/net/ip_tables_names"); err == nil && bytes.Contains(tables, []byte("filter")) {
-		return skip("the firewall uses legacy iptables: sudo iptables-legacy -S INPUT shows whether UDP 67 and 69 and TCP %d are allowed", n.h.Config.BootPort)
+		return skip("the firewall uses legacy iptables; run sudo iptables-legacy -S INPUT to check that UDP 67 and 69 and TCP %d are allowed", n.h.Config.BootPort)
 	}
 	nft, err := exec.LookPath("nft")
 	if err != nil {
 		nft, err = exec.LookPath("/usr/sbin/nft") // not always in root's PATH
 	}
 	if err != nil {
-		return skip("cannot read the rules: nft is not installed")
+		return skip("cannot read firewall rules: nft is not installed")
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, nft, "-j", "list", "ruleset").Output()
 	if err != nil {
-		return skip("nft cannot list the rules: %v", err)
+		return skip("nft failed to list the firewall rules: %v", err)
 	}
 	rules, err := parseRules(out)
 	if err != nil {
@@ -73,9 +73,9 @@ func judgeFirewall(rules ruleset, packets []packet) Finding {
 	case len(dropped) > 0:
 		return fail(letIn(rules, where, dropped), "the firewall drops packets to %s (chain %s)", portList(dropped), where)
 	case len(perhaps) > 0:
-		return warn("sudo nft list chain "+where, "the firewall drops packets to %s, unless a rule that this check cannot evaluate accepts them (chain %s)", portList(perhaps), where)
+		return warn("sudo nft list chain "+where, "the firewall may drop packets to %s; some rules could not be evaluated (chain %s)", portList(perhaps), where)
 	}
-	return ok("it lets machines in")
+	return ok("the required ports are open")
 }
 
 // portsOf lists the ports of one protocol.
@@ -114,7 +114,7 @@ func letIn(rules ruleset, where string, ps []packet) string {
 			commands = append(commands, fmt.Sprintf("sudo nft insert rule %s iifname %s %s dport '{ %s }' accept", where, dev, proto, ports))
 		}
 	}
-	return strings.Join(commands, " && ") + "; add the same to the file that loads the rules at boot"
+	return strings.Join(commands, " && ") + "; also add the rules to your persistent firewall configuration"
 }
 
 // packet is a machine's first packet to a port. Its source address is unknown.

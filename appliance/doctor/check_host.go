@@ -109,25 +109,25 @@ func (h *Host) configuration(context.Context) Finding {
 		case errors.As(h.ConfigErr, &fault) && fault.Hint != "":
 			f.Fix = fault.Hint
 		case h.File != "":
-			f.Fix = "edit " + h.File + " (lpmos config reference prints every key)"
+			f.Fix = "edit " + h.File + " (lpmos config reference lists all keys)"
 		default:
-			f.Fix = "lpmos config reference prints every key"
+			f.Fix = "run lpmos config reference to list all keys"
 		}
 		return f
 	}
-	from := "read from flags, variables and defaults, since no file was given"
+	from := "using flags, environment variables and defaults (no configuration file)"
 	switch {
 	case h.Inside:
-		from = "as this node was started"
+		from = "using the node's startup configuration"
 	case h.File != "":
-		from = "read from " + h.File
+		from = "loaded from " + h.File
 	}
 	if h.adopted {
-		return ok("%s; the interfaces are those that the running node was started with", from)
+		return ok("%s; interfaces were taken from the running node", from)
 	}
 	if len(h.Config.Interfaces) == 0 {
-		return warn("sudo lpmos up asks which network to serve; or name one: --interface NAME,mode=proxy",
-			"%s; no interface is configured, so no machine is served", from)
+		return warn("run sudo lpmos up to choose a network interactively, or specify --interface NAME,mode=proxy",
+			"%s; no interface is configured, so machines cannot boot from this node", from)
 	}
 	return ok("%s", from)
 }
@@ -140,19 +140,19 @@ func (h *Host) privileges(context.Context) Finding {
 			return skip("cannot read the node's capabilities: %v", err)
 		}
 		if missing := missingCaps(set); missing != "" && len(h.Config.Interfaces) > 0 {
-			return fail("start it as root (it drops root itself), or as the service that lpmos unit prints", "the node (process %d) lacks %s", h.node.pid, missing)
+			return fail("start the node as root (it drops privileges automatically), or use the systemd service from lpmos unit", "the node (process %d) lacks %s", h.node.pid, missing)
 		}
-		return ok("the node (process %d) has the capabilities it needs", h.node.pid)
+		return ok("the node (process %d) has the required capabilities", h.node.pid)
 	}
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	var have [2]unix.CapUserData
 	if err := unix.Capget(&header, &have[0]); err != nil {
-		return skip("the capabilities of this process cannot be read: %v", err)
+		return skip("cannot read the capabilities of this process: %v", err)
 	}
 	if missing := missingCaps(uint64(have[0].Effective)); missing != "" {
-		return warn("sudo lpmos doctor", "this process runs as user %d without %s: a node started this way cannot open ports below 1024, and some checks are skipped", os.Geteuid(), missing)
+		return warn("sudo lpmos doctor", "running as user %d without %s; a node started this way cannot bind ports below 1024, and some checks are skipped", os.Geteuid(), missing)
 	}
-	return ok("this process runs as user %d and can open any port", os.Geteuid())
+	return ok("running as user %d with permission to bind any port", os.Geteuid())
 }
 
 // missingCaps names those of a node's capabilities that are not in the set.
@@ -187,30 +187,30 @@ func (h *Host) clock(context.Context) Finding {
 	const set = "sudo timedatectl set-ntp true"
 	now := h.Now()
 	if now.Before(oldest) {
-		return fail(set, "the clock says %s, which is before this program was built: certificates and approvals depend on it", now.UTC().Format("2006-01-02 15:04"))
+		return fail(set, "the system time (%s) is earlier than the lpmos build date; certificates and approvals require a correct clock", now.UTC().Format("2006-01-02 15:04"))
 	}
 	if id, err := trust.Load(h.Config.DataDir); err == nil {
 		if begins := id.CA.NotBefore; now.Before(begins) {
-			return fail(set, "the clock says %s, which is before this cluster was created (%s)", now.UTC().Format("2006-01-02 15:04"), begins.UTC().Format("2006-01-02"))
+			return fail(set, "the system time (%s) is earlier than the cluster's creation date (%s)", now.UTC().Format("2006-01-02 15:04"), begins.UTC().Format("2006-01-02"))
 		}
 	}
 	for _, m := range h.node.others() {
 		switch off := m.ClockOff; {
 		case off > 60 || off < -60:
-			return fail(set, "the clock of %s is off by %.0f s: approvals, sessions and tokens expire at the wrong time", m.Name, off)
+			return fail(set, "the clock on %s is off by %.0f s; approvals, sessions and tokens will expire at the wrong time", m.Name, off)
 		case off > 2 || off < -2:
-			return warn(set, "the clock of %s is off by %.1f s", m.Name, off)
+			return warn(set, "the clock on %s is off by %.1f s", m.Name, off)
 		}
 	}
-	it := "it is " + now.UTC().Format("2006-01-02 15:04:05 MST")
+	it := "the system time is " + now.UTC().Format("2006-01-02 15:04:05 MST")
 	var t unix.Timex // no mode bits, so nothing is set
 	switch state, err := unix.Adjtimex(&t); {
 	case err != nil: // the node's systemd unit forbids this call
-		return ok("%s; cannot tell whether the clock is synchronised", it)
+		return ok("%s; cannot determine whether the clock is synchronized", it)
 	case state == unix.TIME_ERROR || t.Status&unix.STA_UNSYNC != 0:
-		return warn(set, "%s, but the clock is not synchronised", it)
+		return warn(set, "%s, but the clock is not synchronized", it)
 	}
-	return ok("%s, and the clock is synchronised", it)
+	return ok("%s, and the clock is synchronized", it)
 }
 
 func (h *Host) bootImage(context.Context) Finding {
@@ -221,7 +221,7 @@ func (h *Host) bootImage(context.Context) Finding {
 	}
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return skip("only the node's user can read it: run sudo lpmos doctor")
+		return skip("no permission to read the boot image; run sudo lpmos doctor")
 	case h.BootErr == nil && errors.Is(err, bootimage.ErrDamaged):
 		return fail("download the binary again, or run "+fix, "%v", err)
 	case err != nil:
@@ -229,9 +229,9 @@ func (h *Host) bootImage(context.Context) Finding {
 	case h.BootWarning != "":
 		return warn(fix, "%s", h.BootWarning)
 	}
-	const whole = "%d files, each matching the SHA-256 recorded at build time"
+	const whole = "all %d files match their SHA-256 checksums"
 	if !bootimage.HasARM64(h.BootFiles) {
-		return ok(whole+"; there is no agent for arm64 machines among them", len(bootimage.Names()))
+		return ok(whole+"; the arm64 agent is not included", len(bootimage.Names()))
 	}
 	return ok(whole, len(bootimage.Names())+len(bootimage.NamesARM64()))
 }
@@ -241,7 +241,7 @@ func (h *Host) selfTest() Check {
 	of := func(shape, firmware string) func(context.Context) Finding {
 		return func(context.Context) Finding {
 			if fault := t.Faults[shape]; fault != "" {
-				return fail("this is a bug in lpmos: please report it with this line", "a simulated %s machine: %s", firmware, fault)
+				return fail("this is a bug in lpmos; please report it and include this output", "a simulated %s machine failed to boot: %s", firmware, fault)
 			}
 			return ok("a simulated %s machine %s", firmware, t.Boots[shape])
 		}
@@ -249,12 +249,12 @@ func (h *Host) selfTest() Check {
 	return Check{ID: "self-test",
 		Look: func(ctx context.Context) Finding {
 			if h.Inside {
-				return skip("a node cannot run programs; run lpmos doctor on its host for the self-test")
+				return skip("the node process cannot run the self-test; run lpmos doctor on its host")
 			}
 			if t = selfTest(ctx, h.Inner); t.Broken != "" {
 				return skip("the self-test did not run: %s", t.Broken)
 			}
-			return ok("started two simulated machines that boot from this binary on an isolated network")
+			return ok("started two simulated machines to test PXE boot on an isolated network")
 		},
 		Under: []Check{
 			{ID: "self-test-bios", Look: of("bios", "BIOS")},
@@ -269,19 +269,19 @@ const (
 
 func (h *Host) service(context.Context) Finding {
 	if _, err := os.Stat("/run/systemd/system"); err != nil {
-		return skip("systemd is not running here")
+		return skip("systemd is not running on this host")
 	}
 	b, err := os.ReadFile(unitFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if _, err := os.Stat(packageUnitFile); err == nil {
-			return ok("the package's unit is installed")
+			return ok("the packaged systemd unit is installed")
 		}
-		return skip("no lpmos service is installed; lpmos unit prints one")
+		return skip("the lpmos service is not installed; run lpmos unit to generate a unit file")
 	case err != nil:
 		return skip("%v", err)
 	case string(b) != systemd.Unit:
-		return warn("diff <(lpmos unit) "+unitFile, "%s differs from the unit this version prints; that is fine if you edited it", unitFile)
+		return warn("diff <(lpmos unit) "+unitFile, "%s differs from this version's default unit; ignore this if you customized it", unitFile)
 	}
-	return ok("%s is the unit this version prints", unitFile)
+	return ok("%s matches this version's default unit", unitFile)
 }

@@ -83,9 +83,9 @@ func (h *Host) unnamed() Check {
 				}
 			}
 			if len(fit) == 0 {
-				return Finding{Verdict: Skip, Reason: "none of this host's interfaces can be served: " + strings.Join(not, ", ")}
+				return Finding{Verdict: Skip, Reason: "no usable interface found: " + strings.Join(not, ", ")}
 			}
-			return ok("%s could be served", strings.Join(fit, " or "))
+			return ok("LPMOS can use %s", strings.Join(fit, " or "))
 		},
 		Under: []Check{port(67), port(69), {ID: "port-boot", Look: func(ctx context.Context) Finding { return n.bootPort(ctx) }}}}
 }
@@ -118,7 +118,7 @@ func netbootInterface(c config.Interface) netboot.Interface {
 
 func (n *network) exists(context.Context) Finding {
 	if n.Mode == string(netboot.ModeOff) {
-		return skip("its mode is off: nothing is served on it")
+		return skip("disabled (mode is off)")
 	}
 	link, err := netlink.LinkByName(n.Name)
 	if err != nil {
@@ -127,7 +127,7 @@ func (n *network) exists(context.Context) Finding {
 		for _, i := range all {
 			names = append(names, i.Name)
 		}
-		return fail("ip link shows them; name another one in interfaces", "there is no interface %q here; this host has: %s", n.Name, strings.Join(names, ", "))
+		return fail("correct the name in the interfaces setting; run ip link to list interfaces", "interface %q not found; available interfaces: %s", n.Name, strings.Join(names, ", "))
 	}
 	n.link = link
 	return ok("%s (%s), mode %s", n.Name, link.Attrs().HardwareAddr, n.Mode)
@@ -137,19 +137,19 @@ func (n *network) carrier(context.Context) Finding {
 	a := n.link.Attrs()
 	switch {
 	case a.Flags&net.FlagUp == 0:
-		return fail("sudo ip link set "+n.Name+" up", "it is down")
+		return fail("sudo ip link set "+n.Name+" up", "the interface is down")
 	case a.RawFlags&unix.IFF_LOWER_UP == 0:
-		return fail("check the cable and the switch port; ip link show "+n.Name+" should say LOWER_UP", "no carrier: nothing is plugged in, or the other end is off")
+		return fail("check the cable and the switch port; ip link show "+n.Name+" should report LOWER_UP", "no carrier: the cable is unplugged or the switch port is down")
 	}
-	return ok("it is up and has a carrier")
+	return ok("the link is up")
 }
 
 func (n *network) mtu(context.Context) Finding {
 	switch mtu := n.link.Attrs().MTU; {
 	case mtu < 1500:
-		return warn("sudo ip link set "+n.Name+" mtu 1500", "its MTU is %d: a TFTP block of 1468 bytes is fragmented, and firmware cannot reassemble it", mtu)
+		return warn("sudo ip link set "+n.Name+" mtu 1500", "the MTU is %d, so 1468-byte TFTP blocks are fragmented, and PXE firmware cannot reassemble them", mtu)
 	case mtu > 1500:
-		return warn("sudo ip link set "+n.Name+" mtu 1500, unless the whole network uses this MTU", "its MTU is %d: firmware and machines use 1500, and larger packets do not reach them", mtu)
+		return warn("sudo ip link set "+n.Name+" mtu 1500, unless the whole network uses this MTU", "the MTU is %d, but firmware and machines use 1500 and will not receive larger packets", mtu)
 	default:
 		return ok("%d", mtu)
 	}
@@ -159,22 +159,22 @@ func (n *network) mtu(context.Context) Finding {
 // packets for longer than firmware waits.
 func (n *network) spanningTree(context.Context) Finding {
 	if n.link.Type() != "bridge" {
-		return skip("not a bridge on this host; on a switch, set the ports to edge (portfast)")
+		return skip("the interface is not a bridge; on your switch, configure the machines' ports as edge ports (PortFast)")
 	}
 	dir := filepath.Join("/sys/class/net", n.Name)
 	// If /sys belongs to another network namespace, it describes another bridge.
 	if readText(dir, "ifindex") != strconv.Itoa(n.link.Attrs().Index) || readText(dir, "address") != n.link.Attrs().HardwareAddr.String() {
-		return skip("/sys does not describe this bridge")
+		return skip("cannot read the bridge settings from /sys")
 	}
 	delay, err := strconv.Atoi(readText(dir, "bridge/forward_delay"))
 	if err != nil {
-		return skip("/sys does not describe this bridge")
+		return skip("cannot read the bridge settings from /sys")
 	}
 	wait := 2 * time.Duration(delay) * 10 * time.Millisecond // in hundredths of a second, twice: listening and learning
 	if readText(dir, "bridge/stp_state") != "0" && wait > time.Second {
-		return warn(fmt.Sprintf("sudo ip link set %s type bridge stp_state 0", n.Name), "the bridge runs spanning tree and blocks a port for %.0f s after its machine powers on: firmware gives up before that", wait.Seconds())
+		return warn(fmt.Sprintf("sudo ip link set %s type bridge stp_state 0", n.Name), "spanning tree blocks a bridge port for %.0f s after a machine powers on, so PXE boot times out", wait.Seconds())
 	}
-	return ok("the bridge forwards on a new port immediately")
+	return ok("new bridge ports start forwarding immediately")
 }
 
 func readText(dir, name string) string {
@@ -194,11 +194,11 @@ func (n *network) address(context.Context) Finding {
 			b[3] = 1
 			example = netip.PrefixFrom(netip.AddrFrom4(b), 24).String()
 		}
-		return fail("sudo ip address add "+example+" dev "+n.Name, "it has no IPv4 address")
+		return fail("sudo ip address add "+example+" dev "+n.Name, "the interface has no IPv4 address")
 	}
 	n.own = own
 	if left, leased := leaseLeft(n.link, own.Addr()); leased {
-		return warn("give it a static address, in the network configuration of this host", "%s is a DHCP lease with %s left: machines are given this address and lose the node when it changes", own, left)
+		return warn("configure a static IP address on this interface", "%s was assigned by DHCP (the lease expires in %s); if the address changes, machines will lose their connection to the node", own, left)
 	}
 	return ok("%s", own)
 }
@@ -222,15 +222,15 @@ func leaseLeft(link netlink.Link, addr netip.Addr) (left time.Duration, leased b
 // subnet runs the server's own validation of range, router and address.
 func (n *network) subnet(context.Context) Finding {
 	if err := netboot.CheckInterface(n.in); err != nil {
-		return fail(fmt.Sprintf("name a range in %s in interfaces, or give %s an address in the range's network", n.own.Masked(), n.Name), "%v", err)
+		return fail(fmt.Sprintf("set a DHCP range within %s in the interfaces setting, or assign %s an address in the same subnet as the range", n.own.Masked(), n.Name), "%v", err)
 	}
 	if n.in.Mode == netboot.ModeDHCP && n.Range == "" {
-		return ok("%s has no range, so only reservations and recorded addresses are served", n.own.Masked())
+		return ok("%s has no DHCP range, so only reservations and addresses in machine records are served", n.own.Masked())
 	}
 	if n.in.Mode == netboot.ModeDHCP {
-		return ok("%s is within its network %s", n.Range, n.own.Masked())
+		return ok("%s is within subnet %s", n.Range, n.own.Masked())
 	}
-	return ok("machines on %s are told what to boot", n.own.Masked())
+	return ok("machines on %s receive boot options", n.own.Masked())
 }
 
 // otherServers looks for other DHCP servers. A running node does that all the time, so its findings
@@ -242,9 +242,9 @@ func (n *network) otherServers(ctx context.Context) Finding {
 	found, err := netboot.FindServers(ctx, n.Name, n.h.Listen)
 	switch {
 	case errors.Is(err, os.ErrPermission):
-		return skip("only root can look for other DHCP servers: sudo lpmos doctor")
+		return skip("detecting other DHCP servers requires root; run sudo lpmos doctor")
 	case err != nil:
-		return skip("cannot look for other DHCP servers: %v", err)
+		return skip("cannot check for other DHCP servers: %v", err)
 	}
 	return n.judge(found)
 }
@@ -257,7 +257,7 @@ func (n *network) heardByNode() Finding {
 			}
 		}
 	}
-	return ok("the running node has seen no unexpected DHCP server")
+	return ok("the running node detected no unexpected DHCP servers")
 }
 
 // judge decides whether the servers that answered suit the interface's mode.
@@ -267,32 +267,32 @@ func (n *network) judge(found []netboot.DHCPServer) Finding {
 	switch {
 	case n.in.Mode == netboot.ModeDHCP:
 	case n.in.Mode != netboot.ModeProxy:
-		return ok("%d DHCP servers answered; this node only observes", len(found))
+		return ok("%d DHCP servers responded; this node is in observe mode", len(found))
 	case boots >= 0:
-		return warn("remove the boot file and next server from its configuration", "%s also tells machines what to boot: whichever answers first wins", who(found[boots]))
+		return warn("remove the boot file and next-server options from the other DHCP server", "%s also sends PXE boot options; machines will use whichever server responds first", who(found[boots]))
 	case i >= 0:
-		return ok("%s assigns the addresses, and this node adds what to boot", who(found[i]))
+		return ok("%s assigns IP addresses, and this node provides the PXE boot options", who(found[i]))
 	default:
 		if here := netboot.Holders("udp", 67); len(here) > 0 { // a local server does not see this host's own packets
-			return ok("%s (process %d) on this host has the DHCP port open, and this node adds what to boot", here[0].Name, here[0].PID)
+			return ok("%s (process %d) is listening on this host's DHCP port, and this node provides the PXE boot options", here[0].Name, here[0].PID)
 		}
-		return warn("start a DHCP server there, or let this node assign the addresses: mode: dhcp with a range", "no DHCP server answered within %s, but mode proxy needs one to assign the addresses", n.h.Listen)
+		return warn("start a DHCP server on this network, or set mode: dhcp and a range to let this node assign addresses", "no DHCP server responded within %s; proxy mode requires an existing DHCP server", n.h.Listen)
 	}
 	if len(found) == 0 {
-		return ok("no other DHCP server answered within %s", n.h.Listen)
+		return ok("no other DHCP server responded within %s", n.h.Listen)
 	}
 	first := found[max(i, 0)]
 	if first.Addr == n.own.Addr() {
-		return fail("find that MAC on the switch and unplug it", "another host answers DHCP with this host's address: %s", who(first))
+		return fail("find that MAC address on the switch and disconnect the device", "another DHCP server is using this host's IP address: %s", who(first))
 	}
 	if n.Range == "" {
-		return ok("%s also answers; without a range, this node serves only its own machines", who(first))
+		return ok("DHCP server %s is also active; this node has no DHCP range, so it serves only known machines", who(first))
 	}
-	return fail(n.beside(), "another DHCP server answers on %s: %s. Machines take the first offer, and that server's does not boot them from this node", n.Name, who(first))
+	return fail(n.beside(), "another DHCP server is active on %s: %s. Machines that accept its offer first will not boot from this node", n.Name, who(first))
 }
 
 func (n *network) beside() string {
-	return fmt.Sprintf("stop that server, or work alongside it: interface %s with mode: proxy and no range", n.Name)
+	return fmt.Sprintf("stop the other DHCP server, or run alongside it by setting interface %s to mode: proxy with no range", n.Name)
 }
 
 func who(s netboot.DHCPServer) string { return fmt.Sprintf("%s (MAC %s)", s.Addr, s.Card) }

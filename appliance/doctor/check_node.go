@@ -50,29 +50,29 @@ func (h *Host) lookForNode(ctx context.Context) Finding {
 	pid, err := listenerOf(ctx, h.Config.DataDir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, syscall.ENOTDIR):
-		return skip("no node is running on %s", h.Config.DataDir)
+		return skip("no node is running in %s", h.Config.DataDir)
 	case errors.Is(err, fs.ErrPermission):
-		return skip("only the node's user and root can check for a node on %s: sudo lpmos doctor", h.Config.DataDir)
+		return skip("no permission to check for a node in %s; run sudo lpmos doctor", h.Config.DataDir)
 	case err != nil:
-		return warn("", "ask the node on %s: %v", h.Config.DataDir, err)
+		return warn("", "cannot connect to the node in %s: %v", h.Config.DataDir, err)
 	}
 	c := client.AtTheNode(h.Config.DataDir)
 	health, err := c.Health(ctx)
 	if err != nil {
-		return fail("journalctl -u lpmos shows its log", "the node on %s (process %d) does not answer: %v", h.Config.DataDir, pid, err)
+		return fail("check the log with journalctl -u lpmos", "the node in %s (process %d) is not responding: %v", h.Config.DataDir, pid, err)
 	}
 	h.node.runs, h.node.pid = true, pid
 	switch view, err := c.Cluster(ctx); {
 	case err == nil:
 		h.node.view = &view
 	case client.StatusOf(err) != http.StatusNotImplemented:
-		return fail("", "the node on %s (process %d) cannot report on its cluster: %v", h.Config.DataDir, pid, err)
+		return fail("", "cannot get the cluster status from the node in %s (process %d): %v", h.Config.DataDir, pid, err)
 	}
 	if policy, err := c.Policy(ctx); err == nil {
 		h.node.confirmShutdowns = policy.ConfirmShutdowns
 	}
 	if health.Version != h.Version {
-		return warn("sudo systemctl restart lpmos, or stop it and run lpmos up", "%s is running (process %d) with version %s, but this is version %s", health.Node, pid, health.Version, h.Version)
+		return warn("sudo systemctl restart lpmos, or stop the node and run lpmos up", "%s (process %d) is running version %s, but this binary is version %s", health.Node, pid, health.Version, h.Version)
 	}
 	return ok("%s is running (process %d), version %s", health.Node, pid, health.Version)
 }
@@ -119,11 +119,11 @@ func (h *Host) cluster(context.Context) Finding {
 	problems := strings.Join(a.Problems, " ")
 	switch {
 	case v == nil:
-		return skip("it is not in a cluster")
+		return skip("the node is not in a cluster")
 	case a.Status == types.HealthNoMajority:
-		return fail("check the WAN link, then that the other nodes are running; only if they are lost for good, see lpmos recover --help", "%s", problems)
+		return fail("check the WAN link and that the other nodes are running; only if they are permanently lost, see lpmos recover --help", "%s", problems)
 	case a.Status == types.HealthRemoved:
-		return fail("lpmos node token on another node", "%s", problems)
+		return fail("to rejoin, run lpmos node token on another node", "%s", problems)
 	case !a.Ready():
 		return fail("lpmos node list", "%s", problems)
 	case problems != "":
@@ -137,11 +137,11 @@ func (h *Host) cluster(context.Context) Finding {
 func (h *Host) shutdowns(context.Context) Finding {
 	switch h.node.confirmShutdowns {
 	case api.ConfirmAlways:
-		return ok("scripts have to say how many machines they shut down")
+		return ok("scripts must confirm the number of machines they shut down")
 	case api.ConfirmInteractive:
-		return ok("scripts can shut down machines without saying how many; recommended: lpmos policy set --confirm-shutdowns always")
+		return ok("scripts can shut down machines without confirming the count; recommended: lpmos policy set --confirm-shutdowns always")
 	}
-	return skip("the node does not say whether scripts have to confirm shutdowns")
+	return skip("the node does not report its shutdown confirmation policy")
 }
 
 // leases warns if the loss of one node would soon take installed machines off the network.
@@ -156,14 +156,14 @@ func (h *Host) leases(context.Context) Finding {
 	}
 	switch {
 	case !assigns:
-		return skip("it assigns no addresses")
+		return skip("this node does not assign IP addresses")
 	case len(short) == 0:
-		return ok("installed machines get long leases, which outlast the node")
+		return ok("installed machines get long leases, so they keep their addresses during a node outage")
 	case h.node.view != nil && len(h.node.view.Members) > 1:
-		return ok("leases are short; they outlast this node only where another serves the same network")
+		return ok("leases are short; during an outage of this node, machines keep their addresses only if another node serves the same network")
 	}
 	found := warn("set permanent_lease_time: 7d for that interface, or add two nodes",
-		"this is the only node, and leases on %s are short: if it stops, installed machines lose their addresses within 90 minutes", strings.Join(short, " and "))
+		"this is the only node, and leases on %s are short; if the node stops, installed machines lose their IP addresses within 90 minutes", strings.Join(short, " and "))
 	found.Advice = true
 	return found
 }
@@ -171,7 +171,7 @@ func (h *Host) leases(context.Context) Finding {
 // alarms reports the network problems that the node has seen since it started.
 func (h *Host) alarms(context.Context) Finding {
 	if h.node.view == nil || len(h.node.view.Alarms) == 0 {
-		return ok("it has seen no problems on its networks")
+		return ok("no network problems detected")
 	}
 	return warn("lpmos status", "%s", strings.Join(h.node.view.Alarms, "; "))
 }

@@ -23,11 +23,11 @@ func (n *network) udpPort(port int) func(context.Context) Finding {
 		shared := n.in.Mode == netboot.ModeProxy && port != 69
 		if shared && n.h.node.socketsHidden() {
 			// It would open, and so look free.
-			return skip("cannot see whether the running node holds UDP port %d: that needs root with cap_sys_ptrace", port)
+			return skip("checking whether the node is listening on UDP port %d requires root with cap_sys_ptrace", port)
 		}
 		f := n.h.port("udp", port, netboot.TryPort(ctx, n.in, port))
 		if f.Verdict == Fail && port == 67 && n.in.Mode == netboot.ModeProxy {
-			f.Fix = "let it share the port: bind-interfaces in dnsmasq's configuration, then sudo systemctl restart dnsmasq"
+			f.Fix = "to share the port, add bind-interfaces to the dnsmasq configuration and run sudo systemctl restart dnsmasq"
 		}
 		return f
 	}
@@ -39,7 +39,7 @@ func (n *network) bootPort(ctx context.Context) Finding {
 
 func (h *Host) portDashboard(ctx context.Context) Finding {
 	if strings.HasPrefix(h.Config.Listen, "fd:") {
-		return skip("it is inherited from the process that starts the node (%s)", h.Config.Listen)
+		return skip("the socket is inherited from the parent process (%s)", h.Config.Listen)
 	}
 	return h.tcpPort(ctx, h.Config.Listen, "listen")
 }
@@ -52,7 +52,7 @@ func (h *Host) portCluster(ctx context.Context) Finding {
 func (h *Host) tcpPort(ctx context.Context, address, key string) Finding {
 	_, text, err := net.SplitHostPort(address)
 	if err != nil {
-		return fail("write it as 10.0.0.1:4747", "%s: %v", key, err)
+		return fail("use HOST:PORT, such as 10.0.0.1:4747", "%s: %v", key, err)
 	}
 	port, err := strconv.Atoi(text)
 	if err != nil || port == 0 {
@@ -68,7 +68,7 @@ func (h *Host) tcpPort(ctx context.Context, address, key string) Finding {
 	}
 	switch {
 	case errors.Is(err, unix.EADDRNOTAVAIL):
-		return fail("ip -br address lists this host's addresses", "%s: this host has no address %s", key, address)
+		return fail("run ip -br address to list this host's addresses", "%s: %s is not an address of this host", key, address)
 	case errors.Is(err, os.ErrPermission):
 		err = fmt.Errorf("TCP port %d: %w", port, os.ErrPermission)
 	case errors.Is(err, unix.EADDRINUSE):
@@ -96,15 +96,15 @@ func (h *Host) port(network string, port int, err error) Finding {
 	holders := netboot.Holders(network, port)
 	switch {
 	case h.has(network, port):
-		return ok("%s port %d is held by the running node (process %d)", strings.ToUpper(network), port, h.node.pid)
+		return ok("%s port %d is in use by the running node (process %d)", strings.ToUpper(network), port, h.node.pid)
 	case err == nil && h.node.runs && os.Geteuid() == 0:
-		return warn("restart the node with this configuration", "%s port %d is free, although a node is running (process %d): it was started with another configuration", strings.ToUpper(network), port, h.node.pid)
+		return warn("restart the node with this configuration", "%s port %d is not in use by the running node (process %d), which was started with a different configuration", strings.ToUpper(network), port, h.node.pid)
 	case err == nil:
 		return ok("%s port %d is free", strings.ToUpper(network), port)
 	case strings.Contains(err.Error(), "not permitted"), errors.Is(err, os.ErrPermission):
-		return skip("only root can test %s port %d: sudo lpmos doctor", strings.ToUpper(network), port)
+		return skip("testing %s port %d requires root; run sudo lpmos doctor", strings.ToUpper(network), port)
 	case len(holders) == 0 && h.node.runs:
-		return ok("%s port %d is in use, apparently by the node", strings.ToUpper(network), port)
+		return ok("%s port %d is in use, probably by the node", strings.ToUpper(network), port)
 	}
 	return fail(endCommand(network, port, holders), "%v", err)
 }
@@ -113,7 +113,7 @@ func (h *Host) port(network string, port int, err error) Finding {
 func endCommand(network string, port int, holders []netboot.Holder) string {
 	if len(holders) == 0 {
 		flag := map[string]string{"udp": "u", "tcp": "t"}[network]
-		return fmt.Sprintf("sudo ss -ln%sp 'sport = :%d' shows which process has it; stop that process", flag, port)
+		return fmt.Sprintf("find the process with sudo ss -ln%sp 'sport = :%d' and stop it", flag, port)
 	}
 	if unit := serviceIn(readText("/proc/"+strconv.Itoa(holders[0].PID), "cgroup")); unit != "" {
 		return "sudo systemctl disable --now " + unit

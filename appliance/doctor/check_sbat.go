@@ -25,8 +25,8 @@ func (h *Host) sbatLevel(context.Context) Finding {
 	if len(open) == 0 {
 		return ok("%s; unknown machines are not offered the agent (see docs/secure-boot.md)", effect)
 	}
-	found := warn("set only_listed: true for that interface if servers in production netboot there. To recover a server, "+
-		"turn Secure Boot off, update its GRUB and shim, and turn it on again; see docs/secure-boot.md",
+	found := warn("set only_listed: true on the interface if production servers netboot from it. To recover a server, "+
+		"disable Secure Boot, update GRUB and shim, then enable Secure Boot again; see docs/secure-boot.md",
 		"%s; any unknown machine that netboots on %s gets the agent", effect, strings.Join(open, " or "))
 	found.Advice = true
 	return found
@@ -57,7 +57,7 @@ func sbatLevelsOf(files fs.FS) ([]string, error) {
 		}
 		level, err := sbat.LevelSetBy(shim)
 		if err != nil {
-			return nil, fmt.Errorf("cannot tell which SBAT level %s sets: %w", name, err)
+			return nil, fmt.Errorf("cannot determine which SBAT level %s sets: %w", name, err)
 		}
 		levels = append(levels, fmt.Sprintf("%s (%s)", level.Date, sbat.Requirements(level)))
 	}

@@ -60,14 +60,14 @@ type selfTested struct {
 // selfTest runs the self-test. inner are the arguments that run this program as one of its processes.
 func selfTest(ctx context.Context, inner []string) selfTested {
 	if len(inner) == 0 {
-		return selfTested{Broken: "it was not requested"}
+		return selfTested{Broken: "not requested"}
 	}
 	if os.Geteuid() != 0 {
-		return selfTested{Broken: "only root can create its network"}
+		return selfTested{Broken: "creating the test network requires root"}
 	}
 	dir, err := os.MkdirTemp("", "lpmos-doctor-") // for its leases
 	if err != nil {
-		return selfTested{Broken: "it needs a writable /tmp, or another folder in TMPDIR: " + err.Error()}
+		return selfTested{Broken: "/tmp or TMPDIR must be writable: " + err.Error()}
 	}
 	defer os.RemoveAll(dir)
 	ctx, cancel := context.WithTimeout(ctx, selfTestTime)
@@ -84,9 +84,9 @@ func selfTest(ctx context.Context, inner []string) selfTested {
 	case errors.Is(err, syscall.EPERM), errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EINVAL):
 		return selfTested{Broken: "this host does not allow new network namespaces: " + err.Error()}
 	case ctx.Err() != nil:
-		return selfTested{Broken: fmt.Sprintf("it did not finish within %s", selfTestTime)}
+		return selfTested{Broken: fmt.Sprintf("timed out after %s", selfTestTime)}
 	}
-	return selfTested{Broken: strings.TrimSpace(fmt.Sprintf("it ended with %v: %s", err, lastLine(said.String())))}
+	return selfTested{Broken: strings.TrimSpace(fmt.Sprintf("the test process failed (%v): %s", err, lastLine(said.String())))}
 }
 
 // innerCommand is this program again, in a network namespace of its own.
@@ -130,7 +130,7 @@ func selfNode(ctx context.Context, inner []string, dir string, files fs.FS, stdo
 	}
 	runtime.LockOSThread() // the machine lives as long as this thread does
 	if err := machine.Start(); err != nil {
-		return broken(fmt.Errorf("create a second network namespace: %w", err))
+		return broken(fmt.Errorf("cannot create a second network namespace: %w", err))
 	}
 	defer machine.Process.Kill() //nolint:errcheck // it has ended, if all went well
 	if err := cable(machine.Process.Pid); err != nil {
@@ -151,7 +151,7 @@ func selfNode(ctx context.Context, inner []string, dir string, files fs.FS, stdo
 	case err := <-ended:
 		return err
 	case err := <-failed:
-		return broken(fmt.Errorf("the node: %w", err))
+		return broken(fmt.Errorf("the test node failed: %w", err))
 	}
 }
 
@@ -161,7 +161,7 @@ func cable(pid int) error {
 	attrs.Name = nodeEnd
 	err := netlink.LinkAdd(&netlink.Veth{LinkAttrs: attrs, PeerName: machineEnd, PeerNamespace: netlink.NsPid(pid)})
 	if err != nil {
-		return fmt.Errorf("create a veth pair: %w", err)
+		return fmt.Errorf("cannot create a veth pair: %w", err)
 	}
 	return linkUp(nodeEnd, selfNetwork)
 }
@@ -174,7 +174,7 @@ func linkUp(name string, address netip.Prefix) error {
 			err = netlink.LinkSetUp(l)
 		}
 		if err != nil {
-			return fmt.Errorf("set %s up: %w", n, err)
+			return fmt.Errorf("cannot bring up %s: %w", n, err)
 		}
 	}
 	if !address.IsValid() {
@@ -189,7 +189,7 @@ func addAddress(name string, address netip.Prefix) error {
 		err = netlink.AddrReplace(l, &netlink.Addr{IPNet: &net.IPNet{IP: address.Addr().AsSlice(), Mask: net.CIDRMask(address.Bits(), 32)}})
 	}
 	if err != nil {
-		return fmt.Errorf("give %s the address %s: %w", name, address, err)
+		return fmt.Errorf("cannot configure %s with address %s: %w", name, address, err)
 	}
 	return nil
 }
@@ -273,7 +273,7 @@ func selfBoot(ctx context.Context, shape pxeclient.Shape, last byte, files fs.FS
 		return "", err
 	}
 	if got.Outcome != pxeclient.Kernel {
-		return "", fmt.Errorf("the script ended with %s, not with the agent's kernel", got.Outcome)
+		return "", fmt.Errorf("the boot script ended with %s instead of loading the agent kernel", got.Outcome)
 	}
 	for _, f := range []struct {
 		name string
@@ -284,7 +284,7 @@ func selfBoot(ctx context.Context, shape pxeclient.Shape, last byte, files fs.FS
 			return "", err
 		}
 		if !bytes.Equal(f.have, want) {
-			return "", fmt.Errorf("%s arrived as %d bytes that differ from the file", f.name, len(f.have))
+			return "", fmt.Errorf("the download of %s (%d bytes) does not match the original file", f.name, len(f.have))
 		}
 	}
 	return fmt.Sprintf("got address %s, loaded %s (%d bytes) over TFTP, then the script, %s (%d bytes) and %s over HTTP, in %.1f s",

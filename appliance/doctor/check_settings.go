@@ -77,14 +77,14 @@ func override(in *config.Interface, settings []types.SubnetSetting) {
 func (h *Host) routers(context.Context) Finding {
 	missing := h.relayedWithoutRouter()
 	if len(missing) == 0 {
-		return ok("no relayed network lacks a router")
+		return ok("no relayed networks are missing a gateway")
 	}
 	names := strings.Join(missing[:min(len(missing), maxNamedNetworks)], ", ")
 	if len(missing) > maxNamedNetworks {
 		names += fmt.Sprintf(" and %d more", len(missing)-maxNamedNetworks)
 	}
 	found := warn("lpmos network set "+missing[0]+" --router IP, or set router in the configuration file",
-		"no router is set for %s: machines behind a relay need one to load their boot files from the node", names)
+		"no router is set for %s; machines behind a DHCP relay need a gateway to download boot files from the node", names)
 	found.Advice = true
 	return found
 }

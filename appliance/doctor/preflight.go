@@ -43,7 +43,7 @@ func checkOwnAddress(key, address string) error {
 		return l.Close()
 	}
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
-		return fmt.Errorf("%s: %s is not an address of this host; ip address lists them", key, at.Addr())
+		return fmt.Errorf("%s: %s is not an address of this host; run ip address to list the available addresses", key, at.Addr())
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func checkKeyPair(cfg config.Config) error {
 	}
 	switch _, err := tls.LoadX509KeyPair(cfg.TLSCert, cfg.TLSKey); {
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("tls_cert and tls_key: %w; with sudo they are tried as the node's user", err)
+		return fmt.Errorf("tls_cert and tls_key: %w; run with sudo to test access as the node's user", err)
 	case err != nil:
 		return fmt.Errorf("tls_cert and tls_key: %w", err)
 	}
@@ -68,7 +68,7 @@ func checkKeyPair(cfg config.Config) error {
 func keyPairAccess(cfg config.Config) Finding {
 	u, err := confine.Find(cfg.User)
 	if err != nil || u.Root() || !confine.Current().Root() {
-		return skip("there is no other user to try")
+		return skip("applies only when the node switches from root to another user")
 	}
 	var groups []int
 	if systemctl.Booted() {
@@ -76,9 +76,9 @@ func keyPairAccess(cfg config.Config) Finding {
 	}
 	for _, f := range []struct{ key, file string }{{"tls_key", cfg.TLSKey}, {"tls_cert", cfg.TLSCert}} {
 		if confine.Denied(u, groups, f.file) {
-			return fail(fmt.Sprintf("chgrp %d %s && chmod g+r %[2]s, and let that user enter the directories above it", u.GID, f.file),
-				"%s: the node runs as %s, who cannot read %s", f.key, u, f.file)
+			return fail(fmt.Sprintf("chgrp %d %s && chmod g+r %[2]s, and make the parent directories accessible to that user", u.GID, f.file),
+				"%s: the node runs as %s and cannot read %s", f.key, u, f.file)
 		}
 	}
-	return ok("%s can read them", u)
+	return ok("the files are readable by %s", u)
 }

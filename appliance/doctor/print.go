@@ -35,7 +35,7 @@ func (p Printer) Line(depth int, r Result) {
 		fmt.Fprintf(p.Out, "%s       fix: %s\n", indent, r.Fix)
 	}
 	if r.Hidden > 0 && r.Verdict == Fail {
-		_, _ = fmt.Fprintf(p.Out, "%s       %s below it skipped\n", indent, plain.Count(r.Hidden, "check"))
+		_, _ = fmt.Fprintf(p.Out, "%s       %s skipped because of this failure\n", indent, plain.Count(r.Hidden, "check"))
 	}
 }
 
@@ -58,12 +58,12 @@ func (p Printer) End(r Report) {
 			fmt.Fprintf(p.Out, "fix:   %s\n", r.Cause.Fix)
 		}
 		if fails > 1 {
-			_, _ = fmt.Fprintf(p.Out, "then check again: %s in total\n", plain.Count(fails, "failure"))
+			_, _ = fmt.Fprintf(p.Out, "%s in total; apply this fix, then run lpmos doctor again\n", plain.Count(fails, "failure"))
 		}
 	case warns > 0:
-		_, _ = fmt.Fprintf(p.Out, "no failures; %s to look at\n", plain.Count(warns, "warning"))
+		_, _ = fmt.Fprintf(p.Out, "no failures, %s\n", plain.Count(warns, "warning"))
 	default:
-		fmt.Fprintln(p.Out, "all is well")
+		fmt.Fprintln(p.Out, "no problems found")
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/lpmos/lpmos/ui/api/types"
 )
 
-var errReconnected = errors.New("this site is connected again, so emergency access has ended; open the console again")
+var errReconnected = errors.New("emergency access ended because this site reconnected; open the console again")
 
 // OpenConsole puts a console into the journal, and returns where to watch it.
 func (a *Access) OpenConsole(ctx context.Context, req types.ConsoleRequest) (api.Consoles, error) {

@@ -138,11 +138,11 @@ func (a *Access) report(ctx context.Context) {
 		batch := ended[:min(len(ended), reportBatch)]
 		ended = ended[len(batch):]
 		if _, err := a.cfg.Node.Propose(ctx, fleet.RecordOfflineActions{NodeID: a.cfg.Node.ID(), Actions: batch}); err != nil {
-			a.cfg.Log.Debug("offline actions are not in the audit log yet", "err", err)
+			a.cfg.Log.Debug("cannot add emergency actions to the audit log yet", "err", err)
 			return
 		}
 		a.journal.remove(batch)
-		a.cfg.Log.Info("recorded in the audit log what was done while this site was disconnected", "actions", len(batch))
+		a.cfg.Log.Info("updated the audit log with actions taken while this site was disconnected", "actions", len(batch))
 	}
 }
 
@@ -168,7 +168,7 @@ func (a *Access) HeardAt() time.Time { return a.heard.at() }
 func (a *Access) NoteSignIn(name, from string, byLink bool) {
 	action := fleet.OfflineAction{Kind: fleet.OfflineSignIn, By: name, From: from, ByLink: byLink, Outcome: fleet.OfflineDone}
 	if _, err := a.journal.add(action); err != nil {
-		a.cfg.Log.Warn("a sign-in will be missing from the audit log", "user", name, "from", from, "err", err)
+		a.cfg.Log.Warn("failed to record a sign-in for the audit log", "user", name, "from", from, "err", err)
 	}
 }
 

@@ -17,11 +17,11 @@ func (a *Access) machine(id string) (*fleet.Machine, error) {
 	a.cfg.Node.View(func(s *fleet.State) { m = a.Show(s).Machine(id) })
 	switch {
 	case m == nil:
-		return nil, refusal.New(refusal.NotFound, "there is no machine %.64s", id)
+		return nil, refusal.New(refusal.NotFound, "machine %.64s not found", id)
 	case fleet.IsUnrecorded(id):
-		return nil, conflict("machine %s is new, and gets its record when this site is connected again", m.Name)
+		return nil, conflict("machine %s is new and cannot be registered until this site reconnects", m.Name)
 	case !a.cfg.Power.IsLocal(m):
-		return nil, conflict("machine %s is in region %s and not at this node's site, which is disconnected; "+
+		return nil, conflict("machine %s is at another site (region %s), and this node's site is disconnected; "+
 			"use a node at the machine's site", m.Name, m.RegionID)
 	}
 	return m, nil
@@ -42,7 +42,7 @@ func (a *Access) checkNotWritten(machineID string) error {
 		}
 	})
 	if m == nil {
-		return refusal.New(refusal.NotFound, "there is no machine %.64s", machineID)
+		return refusal.New(refusal.NotFound, "machine %.64s not found", machineID)
 	}
 	if err := a.checkNoNeighborHasQuorum(); err != nil {
 		return err
@@ -67,7 +67,7 @@ func (a *Access) checkNoNeighborHasQuorum() error {
 		}
 	})
 	return conflict("node %s on the same network has quorum, and may be installing this machine; "+
-		"use that node, or try again in 30 seconds if it has just been disconnected too", name)
+		"use that node, or try again in 30 seconds if it also just lost its connection", name)
 }
 
 // checkPower says why the machine refuses a power request, apart from the ordinary rule.
@@ -77,12 +77,12 @@ func (a *Access) checkPower(m *fleet.Machine, ask fleet.AskPower) error {
 	case !switches(ask):
 		return nil
 	case ask.CancelInstall:
-		return conflict("an install cannot be cancelled while this site is disconnected")
+		return conflict("cannot cancel an install while this site is disconnected")
 	case cuts && m.Protected:
-		return conflict("machine %s is protected, so emergency access does not power it off or cycle it; "+
-			"an admin can do that when this site is connected again", m.Name)
+		return conflict("machine %s is protected and cannot be powered off or power cycled with emergency access; "+
+			"an admin can do so after this site reconnects", m.Name)
 	case ask.Netboot && m.BootsByVirtualMedia():
-		return conflict("machine %s boots by virtual media, which needs quorum", m.Name)
+		return conflict("machine %s boots from virtual media, which requires quorum", m.Name)
 	}
 	return a.checkNotWritten(m.ID)
 }
@@ -100,8 +100,8 @@ func (a *Access) checkOneAtATime(m *fleet.Machine) error {
 			other = busy.Name
 		}
 	})
-	return conflict("emergency access switches one machine at a time, and machine %s is being switched; "+
-		"wait for that, or hurry it with --hard", other)
+	return conflict("emergency access allows one power action at a time, and one is in progress on machine %s; "+
+		"wait for it to finish, or force it with --hard", other)
 }
 
 // checkRescue says why the machine cannot boot the rescue system.
@@ -110,7 +110,7 @@ func (a *Access) checkRescue(m *fleet.Machine) (err error) {
 		return err
 	}
 	if m.BootsByVirtualMedia() {
-		return conflict("machine %s boots by virtual media, but the rescue system needs a netboot", m.Name)
+		return conflict("machine %s boots from virtual media, but the rescue system requires a network boot", m.Name)
 	}
 	a.cfg.Node.View(func(s *fleet.State) { err = s.CheckEmergencyRescue(m) })
 	return err
@@ -141,7 +141,7 @@ func (a *Access) begin(by fleet.Origin, m *fleet.Machine, action fleet.OfflineAc
 	action.MachineName = m.Name
 	id, err = a.journal.add(action)
 	if err != nil {
-		a.cfg.Log.Error("an emergency action was refused, because it cannot be written to disk", "machine", m.Name, "err", err)
+		a.cfg.Log.Error("emergency action rejected because it could not be recorded on disk", "machine", m.Name, "err", err)
 		return "", fmt.Errorf("%w: %w", api.ErrNotJournaled, err)
 	}
 	a.cfg.Log.Warn("emergency access", "kind", action.Kind, "action", action.Action, "machine", m.Name, "by", by.Name, "from", by.From)

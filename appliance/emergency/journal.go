@@ -44,7 +44,7 @@ func openJournal(dir string, recorded uint64, now func() time.Time, log *slog.Lo
 	j := &journal{dir: dir, now: now, log: log, actions: map[string]fleet.OfflineAction{}, lastSeq: recorded}
 	files, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("read the journal of emergency access: %w", err)
+		return nil, fmt.Errorf("cannot read the emergency access journal: %w", err)
 	}
 	for _, file := range files {
 		id, isAction := strings.CutSuffix(file.Name(), actionSuffix)
@@ -53,7 +53,7 @@ func openJournal(dir string, recorded uint64, now func() time.Time, log *slog.Lo
 		}
 		action, err := readAction(j.path(id), id)
 		if err != nil { // the node has to start regardless, or its site would be without DHCP
-			log.Error("an emergency action cannot be read, and will be missing from the audit log", "file", j.path(id), "err", err)
+			log.Error("cannot read a recorded emergency action; it will be missing from the audit log", "file", j.path(id), "err", err)
 			continue
 		}
 		if action.Seq == 0 {
@@ -75,7 +75,7 @@ func readAction(path, id string) (action fleet.OfflineAction, err error) {
 		return action, err
 	}
 	if action.ID != id {
-		return action, errors.New("its ID differs from its file name")
+		return action, errors.New("the action ID does not match the file name")
 	}
 	return action, nil
 }
@@ -93,7 +93,7 @@ func (j *journal) add(action fleet.OfflineAction) (id string, err error) {
 		}
 	}
 	if count >= maxPerClass {
-		return "", fmt.Errorf("%d %s are already waiting for the audit log", count, classOf(action))
+		return "", fmt.Errorf("%d %s are already waiting to be added to the audit log", count, classOf(action))
 	}
 	action.ID = "e-" + strings.ToLower(rand.Text())
 	action.At = j.now().UTC()
@@ -109,7 +109,7 @@ func classOf(action fleet.OfflineAction) string {
 	case action.Kind == fleet.OfflineSignIn:
 		return "sign-ins"
 	case action.Action == fleet.PowerStatus:
-		return "power readings"
+		return "power status checks"
 	}
 	return "emergency actions"
 }
@@ -132,7 +132,7 @@ func (j *journal) end(id string, r result) {
 	action.EndedAt = j.now().UTC()
 	j.actions[id] = action
 	if err := j.store(action); err != nil {
-		j.log.Error("cannot write the result of an emergency action; will try again", "machine", action.MachineName, "err", err)
+		j.log.Error("failed to save the result of an emergency action; will retry", "machine", action.MachineName, "err", err)
 	}
 }
 

@@ -70,7 +70,7 @@ func (a *Access) startPower(by fleet.Origin, ask fleet.AskPower, ended func(resu
 		return err
 	}
 	if !isNew {
-		ended(result{outcome: fleet.OfflineCancelled, problem: "the same request was already running"})
+		ended(result{outcome: fleet.OfflineCancelled, problem: "an identical request was already in progress"})
 		return nil
 	}
 	ctx, cancel := context.WithCancel(a.ctx)
@@ -106,7 +106,7 @@ func resultOf(p fleet.Power, replaced bool) result {
 	case p.Request == nil, p.AwaitsNetboot():
 		return result{outcome: fleet.OfflineDone, state: p.State}
 	case replaced:
-		return result{outcome: fleet.OfflineCancelled, problem: "a later request replaced it while it was " + p.Request.Step.String()}
+		return result{outcome: fleet.OfflineCancelled, problem: "superseded by a newer request while " + p.Request.Step.String()}
 	}
 	return result{outcome: fleet.OfflineUnknown}
 }

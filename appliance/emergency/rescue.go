@@ -49,7 +49,7 @@ func (a *Access) Rescue(ctx context.Context, machineID string, change fleet.Powe
 	if err != nil {
 		return err
 	}
-	a.endRescue(m.ID, result{outcome: fleet.OfflineCancelled, problem: "a later request replaced it"})
+	a.endRescue(m.ID, result{outcome: fleet.OfflineCancelled, problem: "superseded by a newer request"})
 	now := a.cfg.Now()
 	pending := &rescue{idleSince: now, boot: &fleet.NextBoot{ID: id, Profile: string(fleet.ProfileRescue), Token: newToken(),
 		By: by.Name, From: by.From, At: now, Expires: now.Add(fleet.NextBootLife)}}
@@ -59,7 +59,7 @@ func (a *Access) Rescue(ctx context.Context, machineID string, change fleet.Powe
 
 	if ask.Action != fleet.PowerCycle {
 		for _, mac := range m.IDs.MACs {
-			a.cfg.RestartAgent(mac, "it will boot the rescue system")
+			a.cfg.RestartAgent(mac, "booting the rescue system")
 		}
 	}
 	if !needsRequest {
@@ -104,7 +104,7 @@ func (a *Access) CancelRescue(ctx context.Context, machineID string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	had := a.rescues[machineID] != nil
-	a.endRescue(machineID, result{outcome: fleet.OfflineCancelled, problem: fleet.OriginOf(ctx).Name + " took the request back"})
+	a.endRescue(machineID, result{outcome: fleet.OfflineCancelled, problem: fleet.OriginOf(ctx).Name + " canceled the request"})
 	return had
 }
 
@@ -120,9 +120,9 @@ func (a *Access) expireRescues(disconnected bool) {
 		}
 		switch {
 		case pending.boot.Lapsed(now):
-			a.endRescue(id, result{outcome: fleet.OfflineCancelled, problem: "the machine did not netboot in time"})
+			a.endRescue(id, result{outcome: fleet.OfflineCancelled, problem: "timed out waiting for the machine to netboot"})
 		case !disconnected && now.Sub(pending.idleSince) > netbootTime:
-			a.endRescue(id, result{outcome: fleet.OfflineCancelled, problem: "quorum returned before the machine netbooted"})
+			a.endRescue(id, result{outcome: fleet.OfflineCancelled, problem: "quorum was restored before the machine netbooted"})
 		}
 	}
 }
@@ -139,9 +139,9 @@ func (a *Access) TakeRescue(machineID, requestID, mac string, uuids []string) (t
 	pending := a.rescues[machineID]
 	switch {
 	case m == nil || pending == nil || pending.boot.ID != requestID:
-		return "", errors.New("it is no longer requested")
+		return "", errors.New("the boot request is no longer active")
 	case m.IsOtherFirmware(uuids):
-		return "", errors.New("its firmware has the UUID of another machine")
+		return "", errors.New("the firmware reported the UUID of another machine")
 	}
 	if err := a.checkRescue(m); err != nil {
 		a.endRescue(machineID, result{outcome: fleet.OfflineFailed, problem: err.Error()})

@@ -159,7 +159,7 @@ func (b *BMCs) find(key string) (*controller, error) {
 	all := b.list()
 	i := slices.IndexFunc(all, func(c *controller) bool { return slices.Contains(c.keys, strings.ToLower(key)) })
 	if i < 0 {
-		return nil, badRequest{fmt.Errorf("there is no machine %q; lpmos lab bmc lists them", key)}
+		return nil, badRequest{fmt.Errorf("machine %q not found; run lpmos lab bmc to list machines", key)}
 	}
 	return all[i], nil
 }

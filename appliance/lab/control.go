@@ -183,7 +183,7 @@ func (c *control) cutPair(n *node, req *http.Request) (any, error) {
 		return nil, err
 	}
 	if n == other {
-		return nil, badRequest{fmt.Errorf("%s cannot be cut off from itself", n.Name)}
+		return nil, badRequest{fmt.Errorf("cannot disconnect %s from itself", n.Name)}
 	}
 	return nil, errors.Join(n.block(other.Node), other.block(n.Node))
 }

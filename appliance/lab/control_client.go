@@ -51,7 +51,7 @@ func (c *Client) Machine(ctx context.Context, name string) (MachineState, error)
 			return m, nil
 		}
 	}
-	return MachineState{}, fmt.Errorf("the rack has no machine %q", name)
+	return MachineState{}, fmt.Errorf("machine %q not found in the rack", name)
 }
 
 // PowerOn powers a machine on. It fails if the machine is already on.
@@ -108,7 +108,7 @@ func (c *Client) WaitSerial(ctx context.Context, machine, pattern string, from i
 	var m Match
 	err := c.call(ctx, http.MethodGet, "/machines/"+url.PathEscape(machine)+"/console?"+query.Encode(), nil, &m)
 	if err != nil {
-		return m, fmt.Errorf("wait for %q on %s: %w", pattern, machine, err)
+		return m, fmt.Errorf("waiting for %q on %s: %w", pattern, machine, err)
 	}
 	return m, nil
 }
@@ -124,7 +124,7 @@ func (c *Client) Node(ctx context.Context, name string) (NodeState, error) {
 			return n, nil
 		}
 	}
-	return NodeState{}, fmt.Errorf("the rack has no node %q", name)
+	return NodeState{}, fmt.Errorf("node %q not found in the rack", name)
 }
 
 // KillNode kills a node with SIGKILL. Without restart, it stays dead until HealNode or StartNode.
@@ -208,7 +208,7 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader, 
 		return nil
 	}
 	if err := json.NewDecoder(resp.Body).Decode(out); err != nil {
-		return fmt.Errorf("rack: answer to %s: %w", req.URL.Path, err)
+		return fmt.Errorf("rack: invalid response to %s: %w", req.URL.Path, err)
 	}
 	return nil
 }
@@ -217,7 +217,7 @@ func (c *Client) send(ctx context.Context, method, path string, body io.Reader, 
 func (c *Client) do(req *http.Request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
-		return nil, fmt.Errorf("no rack is running in %s: start one there with lpmos lab up", c.dir)
+		return nil, fmt.Errorf("no rack is running in %s; start one with lpmos lab up", c.dir)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("rack: %w", err)

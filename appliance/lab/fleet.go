@@ -19,7 +19,7 @@ import (
 // to the client that requested it, and it stops when that client disconnects.
 
 // errFleet is one fleet too many, or a rack without room for one.
-var errFleet = errors.New("there is no room for a fleet")
+var errFleet = errors.New("cannot start a simulated fleet in this rack")
 
 // fleetCard is the hardware address of every fleet's own card.
 const fleetCard = "52:54:02:77:00:02"
@@ -40,13 +40,13 @@ func (r *rack) simulate(w http.ResponseWriter, req *http.Request) {
 		reply(w, nil, badRequest{err})
 		return
 	case siteErr != nil || !slices.Contains(SitesOf(r.Nodes), site):
-		reply(w, nil, badRequest{errors.New("the fleet needs one of this lab's sites; lpmos lab status lists them")})
+		reply(w, nil, badRequest{errors.New("specify a valid site for the fleet; run lpmos lab status to list sites")})
 		return
 	case !r.Simulated:
-		reply(w, nil, fmt.Errorf("%w: its network has only a hundred addresses; lpmos lab sim builds its own rack", errFleet))
+		reply(w, nil, fmt.Errorf("%w: the network has only 100 addresses; let lpmos lab sim create its own rack", errFleet))
 		return
 	case !r.fleets[site].TryLock():
-		reply(w, nil, fmt.Errorf("%w: another one is running", errFleet))
+		reply(w, nil, fmt.Errorf("%w: another fleet is already running", errFleet))
 		return
 	}
 	defer r.fleets[site].Unlock()

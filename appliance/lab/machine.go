@@ -151,19 +151,19 @@ func validateDisks(disks []Disk) error {
 		case maxDisks[d.Bus] == 0:
 			return fmt.Errorf("disk %d: bus %q: must be virtio, nvme, ahci, scsi or megaraid", i, d.Bus)
 		case i >= maxDisks[d.Bus]:
-			return fmt.Errorf("disk %d: bus %s has room for %d", i, d.Bus, maxDisks[d.Bus])
+			return fmt.Errorf("disk %d: bus %s supports at most %d disks", i, d.Bus, maxDisks[d.Bus])
 		case !filepath.IsAbs(d.Path) || strings.ContainsRune(d.Path, ','):
-			return fmt.Errorf("disk %d: path %q: must be absolute and without a comma", i, d.Path)
+			return fmt.Errorf("disk %d: path %q: must be absolute and must not contain a comma", i, d.Path)
 		case d.Bytes < 1<<20 || d.Bytes%512 != 0:
-			return fmt.Errorf("disk %d: %d bytes: must be whole sectors and 1 MiB or more", i, d.Bytes)
+			return fmt.Errorf("disk %d: %d bytes: must be a multiple of 512 and at least 1 MiB", i, d.Bytes)
 		case !diskSerial.MatchString(d.Serial) && !(d.Serial == "" && d.Bus == "virtio"):
-			return fmt.Errorf("disk %d: serial %q: must be 1 to 20 letters, digits, - or _, and only virtio disks may have none", i, d.Serial)
+			return fmt.Errorf("disk %d: serial %q: must be 1 to 20 letters, digits, - or _ (optional only for virtio disks)", i, d.Serial)
 		case d.WWN != "" && (!diskWWN.MatchString(d.WWN) || d.Bus == "virtio" || d.Bus == "nvme"):
-			return fmt.Errorf("disk %d: wwn %q: must be 0x and 16 digits, on ahci, scsi or megaraid", i, d.WWN)
+			return fmt.Errorf("disk %d: wwn %q: must be 0x followed by 16 hex digits, and requires the ahci, scsi or megaraid bus", i, d.WWN)
 		case (d.Namespace != 0 || d.Detached) && (d.Bus != "nvme" || d.Namespace < 1):
-			return fmt.Errorf("disk %d: namespace %d: must be 1 or more, on nvme", i, d.Namespace)
+			return fmt.Errorf("disk %d: namespace %d: must be at least 1, and requires the nvme bus", i, d.Namespace)
 		case slices.ContainsFunc(disks[:i], func(o Disk) bool { return o.Path == d.Path }):
-			return errors.New("two slots cannot hold one disk: " + d.Path)
+			return errors.New("disk file is attached twice: " + d.Path)
 		}
 	}
 	return nil

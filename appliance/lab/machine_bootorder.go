@@ -16,7 +16,7 @@ func (g *guest) putDiskFirst() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.run != nil {
-		return fmt.Errorf("%s is powered on, switch it off before changing its boot order: %w", g.m.Name, errState)
+		return fmt.Errorf("power off %s before changing its boot order: %w", g.m.Name, errState)
 	}
 	if g.m.Firmware == "uefi" {
 		return editVariables(g.m, variableStore.putDiskFirst)
@@ -113,7 +113,7 @@ func (s variableStore) findEntry(texts ...string) []byte {
 func (s variableStore) putDiskFirst() error {
 	order := s.findEntry(`\EFI\`)
 	if order == nil {
-		return errors.New("no system is in the boot order; install one first")
+		return errors.New("the boot order has no OS entry; install an OS first")
 	}
 	last := len(order) - 2
 	copy(order, slices.Concat(order[last:], order[:last]))
@@ -136,7 +136,7 @@ func (s variableStore) netbootOnce() error {
 	binary.LittleEndian.PutUint32(record[nameSizeAt:], uint32(len(name)))
 	binary.LittleEndian.PutUint32(record[valueSizeAt:], uint32(len(entry)))
 	if len(record) > len(s.free) {
-		return errors.New("the store is full or damaged; start the machine once, so that its firmware cleans it up")
+		return errors.New("the UEFI variable store is full or corrupt; boot the machine once so that the firmware can clean it up")
 	}
 	copy(s.free, record)
 	return nil

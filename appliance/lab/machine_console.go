@@ -62,7 +62,7 @@ func (c *console) Write(p []byte) (int, error) {
 	defer c.mu.Unlock()
 	for _, b := range p {
 		if err := c.feed(b); err != nil {
-			return 0, fmt.Errorf("timed serial log: %w", err)
+			return 0, fmt.Errorf("timestamped serial log: %w", err)
 		}
 	}
 	if c.open {
@@ -160,7 +160,7 @@ func (c *console) wait(ctx context.Context, pattern *regexp.Regexp, from int) (M
 		select {
 		case <-grown:
 		case <-ctx.Done():
-			return Match{}, fmt.Errorf("wait for %q on the console: %w", pattern, ctx.Err())
+			return Match{}, fmt.Errorf("waiting for %q on the console: %w", pattern, ctx.Err())
 		}
 	}
 }

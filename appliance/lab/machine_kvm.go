@@ -26,7 +26,7 @@ func accelerator(ctx context.Context, dir string, kernel []byte) (accel, why str
 	}
 	f.Close()
 	if len(kernel) == 0 {
-		return "tcg", "no kernel to try KVM with", nil
+		return "tcg", "no kernel available to test KVM", nil
 	}
 	path := filepath.Join(dir, "kvm-probe")
 	verdict, err := os.ReadFile(path)
@@ -37,12 +37,12 @@ func accelerator(ctx context.Context, dir string, kernel []byte) (accel, why str
 		}
 	}
 	if err != nil {
-		return "", "", fmt.Errorf("kvm trial: %w", err)
+		return "", "", fmt.Errorf("KVM test failed: %w", err)
 	}
 	if strings.TrimSpace(string(verdict)) == "works" {
-		return "kvm", "a trial boot under KVM worked", nil
+		return "kvm", "KVM test boot succeeded", nil
 	}
-	return "tcg", "a trial boot under KVM hung", nil
+	return "tcg", "KVM test boot hung", nil
 }
 
 // tryKVM boots the kernel from a temporary file and returns "works" or "hangs".

@@ -17,7 +17,7 @@ import (
 const quitLimit = 5 * time.Second
 
 // errState means that a command does not fit the state a machine or the node is in.
-var errState = errors.New("not possible in this state")
+var errState = errors.New("not allowed in the current state")
 
 // guest is a machine with its power button. QEMU runs while it is on.
 type guest struct {
@@ -61,7 +61,7 @@ func (g *guest) start(netboot bool) error {
 	}
 	for _, d := range m.Disks {
 		if err := makeSparse(d.Path, d.Bytes); err != nil {
-			return fmt.Errorf("disk of %s: %w", m.Name, err)
+			return fmt.Errorf("cannot create a disk for %s: %w", m.Name, err)
 		}
 	}
 	if netboot && m.Firmware == "uefi" {
@@ -71,14 +71,14 @@ func (g *guest) start(netboot bool) error {
 	}
 	run, err := g.startQEMU(m, netboot)
 	if err != nil {
-		return fmt.Errorf("power on %s: %w", m.Name, err)
+		return fmt.Errorf("cannot power on %s: %w", m.Name, err)
 	}
 	g.mu.Lock()
 	g.run, g.since, g.wanted = run, g.now(), true
 	g.mu.Unlock()
 	g.say("power on: %s, %s, %d disk(s)", m.Firmware, m.MAC, len(m.Disks))
 	if netboot {
-		g.say("its BMC asks for a network boot")
+		g.say("network boot requested through the BMC")
 	}
 	go g.watch(run)
 	go g.selfTest(run)
@@ -259,7 +259,7 @@ func (g *guest) typeText(text io.Reader) error {
 		return fmt.Errorf("%s is powered off: %w", m.Name, errState)
 	}
 	if _, err := io.Copy(run.keyboard, text); err != nil {
-		return fmt.Errorf("type on %s: %w", m.Name, err)
+		return fmt.Errorf("cannot send keystrokes to %s: %w", m.Name, err)
 	}
 	return nil
 }
@@ -274,7 +274,7 @@ func (g *guest) setDisks(disks []Disk) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.run != nil {
-		return fmt.Errorf("%s is powered on, switch it off before changing its disks: %w", g.m.Name, errState)
+		return fmt.Errorf("power off %s before changing its disks: %w", g.m.Name, errState)
 	}
 	g.m.Disks = disks
 	return nil

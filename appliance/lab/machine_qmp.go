@@ -14,7 +14,7 @@ import (
 const qmpLimit = 20 * time.Second
 
 // errQMPClosed means that QEMU has gone away.
-var errQMPClosed = errors.New("the machine has lost power")
+var errQMPClosed = errors.New("the machine lost power")
 
 // qmp speaks QEMU's machine protocol: one JSON document per message, one answer per command, and
 // events in between (docs/interop/qmp-spec in QEMU's sources).
@@ -48,7 +48,7 @@ func newQMP(conn io.ReadWriteCloser, event func(name, reason string)) (*qmp, err
 	go q.read(event)
 	if _, err := q.execute("qmp_capabilities", nil); err != nil {
 		conn.Close()
-		return nil, fmt.Errorf("connect to QEMU: %w", err)
+		return nil, fmt.Errorf("cannot connect to QEMU: %w", err)
 	}
 	return q, nil
 }
@@ -96,13 +96,13 @@ func (q *qmp) execute(command string, arguments any) (json.RawMessage, error) {
 				continue // the late answer to a command given up on
 			}
 			if m.Error != nil {
-				return nil, fmt.Errorf("%s: QEMU says %s: %s", command, m.Error.Class, m.Error.Desc)
+				return nil, fmt.Errorf("%s: QEMU returned %s: %s", command, m.Error.Class, m.Error.Desc)
 			}
 			return m.Return, nil
 		case <-q.closed:
 			return nil, fmt.Errorf("%s: %w", command, errQMPClosed)
 		case <-limit.C:
-			return nil, fmt.Errorf("%s: no answer from QEMU in %s", command, qmpLimit)
+			return nil, fmt.Errorf("%s: no response from QEMU within %s", command, qmpLimit)
 		}
 	}
 }

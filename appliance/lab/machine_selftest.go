@@ -16,7 +16,7 @@ func (g *guest) selfTest(run *qemuRun) {
 	if length == 0 {
 		return
 	}
-	g.say("firmware self-test: %s", length)
+	g.say("simulating POST for %s", length)
 	_, stopErr := run.qmp.execute("stop", nil)
 	select {
 	case <-run.gone:
@@ -35,6 +35,6 @@ func (g *guest) selfTest(run *qemuRun) {
 	_, contErr := run.qmp.execute("cont", nil)
 	err := cmp.Or(stopErr, contErr)
 	if err != nil {
-		g.say("firmware self-test: %v", err)
+		g.say("POST simulation failed: %v", err)
 	}
 }

@@ -37,7 +37,7 @@ func ip(lines []string, files ...*os.File) error {
 	cmd.Stdin = strings.NewReader(strings.Join(lines, "\n") + "\n")
 	cmd.ExtraFiles = files
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("build the rack's network with ip: %w: %s", err, strings.TrimSpace(string(out)))
+		return fmt.Errorf("the ip command failed to set up the rack network: %w: %s", err, strings.TrimSpace(string(out)))
 	}
 	return nil
 }
@@ -46,7 +46,7 @@ func ip(lines []string, files ...*os.File) error {
 func networkNamespace() (string, error) {
 	ns, err := os.Readlink("/proc/self/ns/net")
 	if err != nil {
-		return "", fmt.Errorf("find the network namespace: %w", err)
+		return "", fmt.Errorf("cannot identify the network namespace: %w", err)
 	}
 	return ns, nil
 }

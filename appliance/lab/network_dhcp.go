@@ -42,7 +42,7 @@ func dnsmasqLog(dir, name string) string { return filepath.Join(dir, name+".log"
 func startDHCP(dir string, s Site, ended func(error)) (*externalDHCP, error) {
 	cable, err := s.plug(s.device("dhcp"), externalPrefix)
 	if err != nil {
-		return nil, fmt.Errorf("start dnsmasq: %w", err)
+		return nil, fmt.Errorf("cannot start dnsmasq: %w", err)
 	}
 	defer cable.ns.Close() // dnsmasq holds it
 	return runDNSMasq(cable, dnsmasqLog(dir, s.file("dnsmasq")), rackArgs(dir, s), ended)
@@ -62,7 +62,7 @@ func runDNSMasq(cable *cable, logFile string, args []string, ended func(error)) 
 		close(d.gone)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("start dnsmasq: %w", err)
+		return nil, fmt.Errorf("cannot start dnsmasq: %w", err)
 	}
 	return d, nil
 }

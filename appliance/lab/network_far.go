@@ -40,7 +40,7 @@ func hasFar(machines []Machine) bool {
 func startFar(dir string, machines []Machine, mtu int, ended func(error)) (*externalDHCP, error) {
 	cable, err := Site(0).plug("router0", farUplink+"/24")
 	if err != nil {
-		return nil, fmt.Errorf("start the router: %w", err)
+		return nil, fmt.Errorf("cannot start the router: %w", err)
 	}
 	defer cable.ns.Close()
 	err = ip([]string{
@@ -56,7 +56,7 @@ func startFar(dir string, machines []Machine, mtu int, ended func(error)) (*exte
 		})
 	}
 	if err != nil {
-		return nil, fmt.Errorf("start the router: %w", err)
+		return nil, fmt.Errorf("cannot start the router: %w", err)
 	}
 	args := farArgs(dir, mtu)
 	for _, m := range machines {

@@ -66,7 +66,7 @@ func (r *Rack) join(ctx context.Context, n Node) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("get a token for %s from %s: %w", n.Name, first.Name, err)
+		return fmt.Errorf("cannot get a join token for %s from %s: %w", n.Name, first.Name, err)
 	}
 	if err := r.Client().joinNode(ctx, n.Name, made.Token, first.ClusterAddress()); err != nil {
 		return err
@@ -75,7 +75,7 @@ func (r *Rack) join(ctx context.Context, n Node) error {
 		return err
 	}
 	if err := os.WriteFile(n.joinedFile(), nil, 0o644); err != nil {
-		return fmt.Errorf("record that %s has joined: %w", n.Name, err)
+		return fmt.Errorf("cannot record that %s joined: %w", n.Name, err)
 	}
 	return nil
 }
@@ -85,9 +85,9 @@ func absent(n Node, s types.ClusterView) error {
 	i := slices.IndexFunc(s.Members, func(m types.Member) bool { return m.Address == n.ClusterAddress() })
 	switch {
 	case i < 0:
-		return fmt.Errorf("%s is not a member, see %s", n.Name, n.Log())
+		return fmt.Errorf("%s is not a cluster member; see %s", n.Name, n.Log())
 	case !s.Members[i].Reachable:
-		return fmt.Errorf("%s is a member but unreachable, see %s", n.Name, n.Log())
+		return fmt.Errorf("%s is a cluster member but is unreachable; see %s", n.Name, n.Log())
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (r *Rack) awaitCluster(ctx context.Context, check func(types.ClusterView) e
 	return r.retry(ctx, r.nodes[0], func(ctx context.Context, c *client.Client) error {
 		s, err := c.Cluster(ctx)
 		if err != nil {
-			return fmt.Errorf("ask %s for the cluster: %w", r.nodes[0].Name, err)
+			return fmt.Errorf("cannot get the cluster status from %s: %w", r.nodes[0].Name, err)
 		}
 		return check(s)
 	})
@@ -125,7 +125,7 @@ func (r *Rack) awaitCluster(ctx context.Context, check func(types.ClusterView) e
 func (r *Rack) awaitNode(ctx context.Context, n Node) error {
 	return r.retry(ctx, n, func(ctx context.Context, c *client.Client) error {
 		if _, err := c.Health(ctx); err != nil && client.StatusOf(err) == 0 { // any status is an answer
-			return fmt.Errorf("%s does not answer, see %s: %w", n.Name, n.Log(), err)
+			return fmt.Errorf("%s is not responding (see %s): %w", n.Name, n.Log(), err)
 		}
 		return nil
 	})

@@ -74,7 +74,7 @@ func (n *node) startLocked() error {
 	}
 	log, err := os.OpenFile(n.Log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
-		return fmt.Errorf("log of %s: %w", n.Name, err)
+		return fmt.Errorf("cannot open the log for %s: %w", n.Name, err)
 	}
 	defer log.Close()
 	args := []string{"up", "--config", n.config()}
@@ -86,7 +86,7 @@ func (n *node) startLocked() error {
 	run.cmd.ExtraFiles = []*os.File{n.listener}
 	run.cmd.SysProcAttr = dieWithParent()
 	if err := n.cable.start(run.cmd, func(err error) { n.ended(run, err) }); err != nil {
-		return fmt.Errorf("start %s: %w", n.Name, err)
+		return fmt.Errorf("cannot start %s: %w", n.Name, err)
 	}
 	n.run = run
 	n.say("started, pid %d", run.cmd.Process.Pid)
@@ -104,7 +104,7 @@ func (n *node) ended(run *nodeRun, err error) {
 		return
 	}
 	if err == nil {
-		n.say("exited by itself")
+		n.say("exited unexpectedly")
 	} else {
 		n.say("died: %v: %s", err, lastLine(n.Log()))
 	}
@@ -127,7 +127,7 @@ func (n *node) revive() {
 	if n.timer == nil {
 		return // cancelled while the timer fired
 	}
-	n.say("restarting it")
+	n.say("restarting")
 	if err := n.startLocked(); err != nil {
 		n.hopeless(err)
 	}
@@ -187,7 +187,7 @@ func (n *node) pause() error {
 		return n.notRunning()
 	}
 	if err := n.run.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		return fmt.Errorf("pause %s: %w", n.Name, err)
+		return fmt.Errorf("cannot pause %s: %w", n.Name, err)
 	}
 	n.run.paused = true
 	n.say("paused")
@@ -205,9 +205,9 @@ func (n *node) pull() error {
 	}
 	n.cut = true
 	if n.Site == 0 {
-		n.say("cut off")
+		n.say("disconnected")
 	} else {
-		n.say("WAN link cut")
+		n.say("WAN link disconnected")
 	}
 	return nil
 }
@@ -220,7 +220,7 @@ func (n *node) block(other Node) error {
 		return err
 	}
 	n.lost[other.Name] = other
-	n.say("cut off from %s", other.Name)
+	n.say("disconnected from %s", other.Name)
 	return nil
 }
 
@@ -239,7 +239,7 @@ func (n *node) unblockLocked(other Node) error {
 		return err
 	}
 	delete(n.lost, other.Name)
-	n.say("reaches %s again", other.Name)
+	n.say("reconnected to %s", other.Name)
 	return nil
 }
 
@@ -261,7 +261,7 @@ func (n *node) heal() error {
 	}
 	if n.run != nil && n.run.paused {
 		if err := n.run.cmd.Process.Signal(syscall.SIGCONT); err != nil {
-			return fmt.Errorf("resume %s: %w", n.Name, err)
+			return fmt.Errorf("cannot resume %s: %w", n.Name, err)
 		}
 		n.run.paused = false
 		n.say("resumed")

@@ -93,7 +93,7 @@ type Options struct {
 // names the field which cannot be used.
 func (o Options) withDefaults() (Options, error) {
 	if o.Dir == "" {
-		return o, errors.New("the rack needs a directory")
+		return o, errors.New("a rack directory is required")
 	}
 	dir, err := filepath.Abs(o.Dir)
 	if err != nil {
@@ -102,15 +102,15 @@ func (o Options) withDefaults() (Options, error) {
 	o.Dir = dir
 	// sun_path holds 108 bytes, and a longer name fails with a bare EINVAL.
 	if n := max(len(socketPath(dir)), len(bmcSocketPath(dir, o.siteOf(0)))); n > 107 {
-		return o, fmt.Errorf("rack directory %s: name too long for a control socket, shorten it by %d characters", dir, n-107)
+		return o, fmt.Errorf("rack directory %s: the path is too long for a control socket; shorten it by %d characters", dir, n-107)
 	}
 	// QEMU's option parser reads a comma as the end of a value.
 	if strings.ContainsRune(dir, ',') {
-		return o, fmt.Errorf("rack directory %s: QEMU cannot take a name with a comma in it", dir)
+		return o, fmt.Errorf("rack directory %s: QEMU does not support commas in paths", dir)
 	}
 	if o.Binary == "" {
 		if o.Binary, err = os.Executable(); err != nil {
-			return o, fmt.Errorf("find the running program: %w", err)
+			return o, fmt.Errorf("cannot locate the lpmos executable: %w", err)
 		}
 	}
 	if o.Out == nil {
@@ -156,7 +156,7 @@ func (o Options) validate() error {
 	var errs []error
 	inRange := func(name string, v, low, high int64) {
 		if v < low || v > high {
-			errs = append(errs, fmt.Errorf("%s %d: must be %d to %d", name, v, low, high))
+			errs = append(errs, fmt.Errorf("%s %d: must be between %d and %d", name, v, low, high))
 		}
 	}
 	oneOf := func(name, v string, allowed ...string) {
@@ -166,7 +166,7 @@ func (o Options) validate() error {
 	}
 	inRange("nodes", int64(o.Nodes), 1, maxNodes)
 	if o.Simulated {
-		inRange("machines of a rack for a simulated fleet", int64(o.Machines), 0, 0)
+		inRange("virtual machines in a simulated fleet's rack", int64(o.Machines), 0, 0)
 	} else {
 		inRange("machines", int64(o.Machines), 1, maxMachines)
 	}
@@ -176,7 +176,7 @@ func (o Options) validate() error {
 	inRange("disks", int64(o.Disks), 1, int64(max(1, maxDisks[o.DiskBus])))
 	inRange("disk size (bytes)", o.DiskBytes, 1<<20, 1<<46)
 	if o.DiskBytes%512 != 0 {
-		errs = append(errs, fmt.Errorf("disk size %d: must be whole sectors of 512 bytes", o.DiskBytes))
+		errs = append(errs, fmt.Errorf("disk size %d: must be a multiple of 512 bytes", o.DiskBytes))
 	}
 	for _, f := range o.Firmware {
 		oneOf("firmware", f, "bios", "uefi")
@@ -187,14 +187,14 @@ func (o Options) validate() error {
 	oneOf("nic", o.NIC, "virtio", "e1000", "e1000e")
 	inRange("path MTU", int64(o.PathMTU), 576, ethernetMTU)
 	if o.PathMTU != ethernetMTU {
-		oneOf("path MTU below 1500 with nic", o.NIC, "e1000")
+		oneOf("with a path MTU below 1500, nic", o.NIC, "e1000")
 	}
 	oneOf("disk bus", o.DiskBus, "virtio", "nvme", "ahci", "scsi", "megaraid")
 	if o.NoSerials && o.DiskBus != "virtio" {
-		errs = append(errs, fmt.Errorf("disk bus %q: only virtio disks may have no serial number", o.DiskBus))
+		errs = append(errs, fmt.Errorf("disk bus %q: serial numbers can be omitted only for virtio disks", o.DiskBus))
 	}
 	if slices.Contains(o.Regions, "") {
-		errs = append(errs, errors.New("regions: a region needs a name"))
+		errs = append(errs, errors.New("regions: region names must not be empty"))
 	}
 	for i := range max(0, o.Nodes) {
 		if _, err := listenAddress(o.Listen, i); err != nil {
@@ -223,7 +223,7 @@ func listenAddress(first string, number int) (string, error) {
 		port += number
 	}
 	if port > 65535 {
-		return "", fmt.Errorf("there is no port %d for n%d: choose a lower one", port, number+1)
+		return "", fmt.Errorf("port %d for n%d is out of range; choose a lower starting port", port, number+1)
 	}
 	return net.JoinHostPort(host, strconv.Itoa(port)), nil
 }

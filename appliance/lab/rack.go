@@ -83,13 +83,13 @@ func (r *Rack) listen(first string) (listeners []*os.File, err error) {
 		}
 		l, err := net.Listen("tcp", address)
 		if err != nil {
-			return listeners, fmt.Errorf("open the dashboard port of %s: %w (choose another address with --listen)", r.nodes[i].Name, err)
+			return listeners, fmt.Errorf("cannot open the dashboard port for %s: %w (choose another address with --listen)", r.nodes[i].Name, err)
 		}
 		defer l.Close()
 		r.nodes[i].URL = "http://" + l.Addr().String()
 		f, err := l.(*net.TCPListener).File()
 		if err != nil {
-			return listeners, fmt.Errorf("pass on the listener: %w", err)
+			return listeners, fmt.Errorf("cannot pass the listening socket to the node: %w", err)
 		}
 		listeners = append(listeners, f)
 	}
@@ -144,7 +144,7 @@ func (r *Rack) launch(ctx context.Context, o Options) error {
 	r.cmd.ExtraFiles = append([]*os.File{readyEnd, r.lock.File}, listeners...)
 	r.cmd.SysProcAttr = namespaceAttr(os.Geteuid(), os.Getegid())
 	if err := startChild(r.cmd); err != nil {
-		return fmt.Errorf("enter a new network namespace: %w (in a container, allow unprivileged user namespaces or CAP_SYS_ADMIN)", err)
+		return fmt.Errorf("cannot create a network namespace: %w (in a container, allow unprivileged user namespaces or CAP_SYS_ADMIN)", err)
 	}
 	go func() {
 		err := r.cmd.Wait()

@@ -30,7 +30,7 @@ func lockRack(dir string) (*flock.File, error) {
 			return nil, fmt.Errorf("rack directory: %w", err)
 		}
 		if len(entries) > 0 {
-			return nil, fmt.Errorf("%s contains %s and is not a rack: choose an empty or new directory", dir, entries[0].Name())
+			return nil, fmt.Errorf("%s is not a rack directory (it contains %s); choose an empty or new directory", dir, entries[0].Name())
 		}
 	}
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
@@ -63,24 +63,24 @@ func prepare(o Options, nodes []Node, machines []Machine) error {
 	if o.Reset {
 		old, err := filepath.Glob(filepath.Join(o.Dir, "node-n*"))
 		if err != nil {
-			return fmt.Errorf("reset the rack: %w", err)
+			return fmt.Errorf("cannot reset the rack: %w", err)
 		}
 		for _, path := range append(old, filepath.Join(o.Dir, "machines")) {
 			if err := os.RemoveAll(path); err != nil {
-				return fmt.Errorf("reset the rack: %w", err)
+				return fmt.Errorf("cannot reset the rack: %w", err)
 			}
 		}
 	}
 	for _, n := range nodes {
 		if err := os.MkdirAll(n.Dir, 0o755); err != nil {
-			return fmt.Errorf("directory of %s: %w", n.Name, err)
+			return fmt.Errorf("cannot create the directory for %s: %w", n.Name, err)
 		}
 		config, err := nodeConfig(o, n)
 		if err != nil {
 			return err
 		}
 		if err := os.WriteFile(n.config(), config, 0o600); err != nil {
-			return fmt.Errorf("configuration of %s: %w", n.Name, err)
+			return fmt.Errorf("cannot write the configuration for %s: %w", n.Name, err)
 		}
 	}
 	for _, m := range machines {
@@ -91,7 +91,7 @@ func prepare(o Options, nodes []Node, machines []Machine) error {
 			// Boot entries are kept in here, so a machine built before keeps its own.
 			_, vars := m.ovmf()
 			if err := copyOnce(vars, m.uefiVars()); err != nil {
-				return fmt.Errorf("uefi variables of %s: %w", m.Name, err)
+				return fmt.Errorf("cannot create the UEFI variables for %s: %w", m.Name, err)
 			}
 		}
 	}
@@ -143,7 +143,7 @@ func lastLine(path string) string {
 	tail, _ := io.ReadAll(io.LimitReader(f, maxLine))
 	tail = bytes.TrimSpace(tail)
 	if len(tail) == 0 {
-		return "it left no message"
+		return "the log is empty"
 	}
 	return string(tail[bytes.LastIndexByte(tail, '\n')+1:])
 }

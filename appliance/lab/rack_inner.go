@@ -55,7 +55,7 @@ type rack struct {
 func Inner(ctx context.Context) error {
 	var s spec
 	if err := json.NewDecoder(os.Stdin).Decode(&s); err != nil {
-		return fmt.Errorf("read the rack's plan: %w; this command is internal to lab up", err)
+		return fmt.Errorf("cannot read the rack configuration: %w; this command is internal to lab up", err)
 	}
 	// Check this before building anything: the host's links must not be touched.
 	here, err := networkNamespace()
@@ -63,7 +63,7 @@ func Inner(ctx context.Context) error {
 		return err
 	}
 	if here == s.Host {
-		return errors.New("still in the host's network namespace: the rack needs its own")
+		return errors.New("the rack cannot run in the host's network namespace")
 	}
 	// Close-on-exec, or every QEMU would hold the lock and the readiness pipe.
 	for fd := range listenerFD + len(s.Nodes) {
@@ -105,7 +105,7 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 				return err
 			}
 			defer dhcp.close()
-			r.say("dhcp", "dnsmasq assigns %s", site.renumber(externalRange))
+			r.say("dhcp", "dnsmasq is serving DHCP range %s", site.renumber(externalRange))
 		}
 	}
 	if hasFar(r.Machines) {
@@ -161,7 +161,7 @@ func (r *rack) serve(ctx context.Context, fail context.CancelCauseFunc, ready *o
 	}
 	defer serveControl(l, r).close()
 	if _, err := ready.Write([]byte{1}); err != nil {
-		return fmt.Errorf("tell lab up that the rack is ready: %w", err)
+		return fmt.Errorf("cannot notify lab up that the rack is ready: %w", err)
 	}
 	ready.Close()
 	<-ctx.Done()

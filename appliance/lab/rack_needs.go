@@ -68,7 +68,7 @@ func checkNeeds(list []need, has func(string) bool) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	return fmt.Errorf("a rack needs %s: install with \"apt-get install %s\"",
+	return fmt.Errorf("the lab requires %s; run \"apt-get install %s\"",
 		strings.Join(missing, ", "), strings.Join(packages, " "))
 }
 

@@ -80,12 +80,12 @@ func (o Options) validateSites() error {
 	case o.Sites < 1 || o.Sites > maxNodes:
 		return fmt.Errorf("sites %d: must be 1 to %d", o.Sites, maxNodes)
 	case o.Nodes != o.Sites:
-		return fmt.Errorf("nodes %d with sites %d: each site has exactly one node, so leave out --nodes", o.Nodes, o.Sites)
+		return fmt.Errorf("--nodes %d conflicts with --sites %d: each site has exactly one node; omit --nodes", o.Nodes, o.Sites)
 	case len(o.Regions) != o.Sites || len(distinct) != o.Sites:
-		return fmt.Errorf("regions %s with sites %d: give each site a region of its own, or leave out --regions",
+		return fmt.Errorf("--regions %s does not match --sites %d: specify a different region for each site, or omit --regions",
 			strings.Join(o.Regions, ","), o.Sites)
 	case slices.ContainsFunc(o.Networks, func(name string) bool { return name != onRack }):
-		return errors.New("networks with sites: the machines of a site are all on its boot network")
+		return errors.New("custom networks cannot be combined with --sites; all machines at a site use its boot network")
 	}
 	return nil
 }
@@ -118,10 +118,10 @@ func (s State) Site(name string) (SiteState, error) {
 	for _, site := range s.Sites {
 		names = append(names, site.Name)
 	}
-	return SiteState{}, fmt.Errorf("there is no site %q: this lab has %s", name, strings.Join(names, ", "))
+	return SiteState{}, fmt.Errorf("site %q not found; available sites: %s", name, strings.Join(names, ", "))
 }
 
-var errNoSites = errors.New("this lab has no sites and no WAN: start one with lpmos lab up --sites 3")
+var errNoSites = errors.New("this lab has no sites or WAN links; start a multi-site lab with lpmos lab up --sites 3")
 
 // bootNetwork is the network on which a node serves its machines.
 func (r *rack) bootNetwork(n Node) netip.Prefix {

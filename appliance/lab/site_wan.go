@@ -59,7 +59,7 @@ func ParseRate(text string) (Rate, error) {
 	}
 	parts := rateSyntax.FindStringSubmatch(strings.ToLower(text))
 	if parts == nil {
-		return 0, fmt.Errorf("rate %q: write it as 512kbit, 2mbit or 1gbit, or off for no limit", text)
+		return 0, fmt.Errorf("invalid rate %q; use a value such as 512kbit, 2mbit or 1gbit, or off for no limit", text)
 	}
 	number, err := strconv.ParseFloat(parts[1], 64)
 	bits := math.Round(number * rateUnits[parts[2]])
@@ -126,10 +126,10 @@ func (n *node) limitWAN(rate Rate) error {
 	}
 	err := n.uplink.throttle(rate)
 	if errors.Is(err, syscall.ENOENT) {
-		return fmt.Errorf("limit the WAN link of %s: this kernel has no token bucket filter; load the module sch_tbf", n.Name)
+		return fmt.Errorf("cannot limit the WAN link of %s: this kernel has no token bucket filter; load the sch_tbf module", n.Name)
 	}
 	if err != nil {
-		return fmt.Errorf("limit the WAN link of %s: %w", n.Name, err)
+		return fmt.Errorf("cannot limit the WAN link of %s: %w", n.Name, err)
 	}
 	n.limit = rate
 	n.say("WAN limit: %s", rate)

@@ -13,7 +13,7 @@ import (
 func SSHCommand(proxy string) ([]string, error) {
 	ssh, err := exec.LookPath("ssh")
 	if err != nil {
-		return nil, errors.New(`this host has no ssh: install it with "apt-get install openssh-client"`)
+		return nil, errors.New(`ssh not found; install it with "apt-get install openssh-client"`)
 	}
 	return []string{ssh,
 		"-o", "ProxyCommand=" + strings.ReplaceAll(proxy, "%", "%%") + " '%h' %p",

@@ -55,7 +55,7 @@ func (e Exchange) Reports(ctx context.Context, leasesIn netip.Prefix) []Report {
 		requests.Go(func() {
 			report, err := e.fetch(ctx, peer.ID, leasesIn)
 			if err != nil { // the API lists the node as unreachable
-				e.Log.Debug("no report of a node's networks", "node", peer.Name, "error", err)
+				e.Log.Debug("failed to get the network status from a node", "node", peer.Name, "error", err)
 				return
 			}
 			reports[i] = report
@@ -99,7 +99,7 @@ func (e Exchange) fetch(ctx context.Context, nodeID string, leasesIn netip.Prefi
 	}
 	defer func() { _ = res.Body.Close() }()
 	if res.StatusCode != http.StatusOK { // it is starting, or runs an earlier release
-		return report, fmt.Errorf("it responded with %s", res.Status)
+		return report, fmt.Errorf("the node returned %s", res.Status)
 	}
 	body, err := gzip.NewReader(res.Body)
 	if err != nil {

@@ -51,7 +51,7 @@ func (c *Controller) Console(ctx context.Context, machineID string) (io.ReadWrit
 	j := &job{Controller: c}
 	c.Cluster.View(func(s *fleet.State) { j.m = s.Machine(machineID) })
 	if j.m == nil || !j.m.HasBMC() {
-		return nil, &bmc.Error{Kind: fleet.ProblemSetup, Text: "the machine has no BMC", Hint: "An admin can set one: lpmos machine bmc"}
+		return nil, &bmc.Error{Kind: fleet.ProblemSetup, Text: "the machine has no BMC", Hint: "An admin can configure a BMC with lpmos machine bmc"}
 	}
 	if p := j.m.Power; p.State == "" || p.Problem != nil { // not known to be this machine's BMC
 		if err := j.look(ctx); err != nil {
@@ -110,11 +110,11 @@ func (j *job) target(ctx context.Context) (t bmc.Target, err error) {
 	setup := func(text, hint string) error { return &bmc.Error{Kind: fleet.ProblemSetup, Text: text, Hint: hint} }
 	a, err := bmc.ParseStoredAddress(m.BMC)
 	if err != nil {
-		return t, setup("the BMC's address is not valid", "An admin can correct it: lpmos machine bmc "+m.Name+" ADDRESS")
+		return t, setup("the BMC address is invalid", "An admin can correct the address: lpmos machine bmc "+m.Name+" ADDRESS")
 	}
 	addrs, err := j.resolve(ctx, a.Host)
 	if err != nil {
-		return t, &bmc.Error{Kind: bmc.KindUnreachable, Text: "the BMC's host name could not be resolved", Hint: "Check the name and the nodes' DNS, or use the BMC's IP address."}
+		return t, &bmc.Error{Kind: bmc.KindUnreachable, Text: "cannot resolve the BMC hostname", Hint: "Check the hostname and the DNS settings on the nodes, or use the BMC's IP address."}
 	}
 	j.network = nil
 	j.Cluster.View(func(s *fleet.State) {
@@ -124,20 +124,20 @@ func (j *job) target(ctx context.Context) (t bmc.Target, err error) {
 		}
 	})
 	if j.network == nil {
-		return t, setup("the BMC is outside the networks that may be contacted", "An admin can add its network: lpmos bmc-network add NETWORK")
+		return t, setup("the BMC address is not in an allowed BMC network", "An admin can allow the network: lpmos bmc-network add NETWORK")
 	}
-	setAccount := "An admin can set them for its network, or for this BMC: lpmos machine bmc " + m.Name + j.userFlag() + " --password-file FILE"
+	setAccount := "An admin can set credentials for the BMC network, or for this BMC: lpmos machine bmc " + m.Name + j.userFlag() + " --password-file FILE"
 	user, stored := cmp.Or(m.BMCUser, j.network.User), cmp.Or(m.Power.Password, j.network.Password)
 	switch needsUser := j.method().Sessions; {
 	case !needsUser && stored == "":
-		return t, setup("the "+j.method().Name+" needs its secret as a password", "An admin can set it: lpmos machine bmc "+m.Name+" --password-file FILE")
+		return t, setup("the "+j.method().Name+" secret must be set as the BMC password", "An admin can set the secret: lpmos machine bmc "+m.Name+" --password-file FILE")
 	case needsUser && (user == "" || stored == ""):
-		return t, setup("the BMC needs a user and a password", setAccount)
+		return t, setup("a BMC username and password are required", setAccount)
 	}
 	sealed, _ := base64.StdEncoding.DecodeString(string(stored)) // Open notices any damage
 	password, err := j.Secret.Open(purpose, sealed)
 	if err != nil {
-		return t, setup("the BMC's credentials were encrypted with a cluster secret that is gone", setAccount)
+		return t, setup("the BMC credentials were encrypted with a cluster secret that is no longer available", setAccount)
 	}
 	return bmc.Target{Protocol: cmp.Or(a.Protocol, m.Power.Protocol), Addr: j.addr, Port: a.Port, User: user, Password: string(password),
 		Pin: m.Power.Pin, System: a.System, UUID: m.IDs.UUID, Serial: m.IDs.Serial, MACs: m.IDs.MACs,

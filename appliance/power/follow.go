@@ -185,6 +185,6 @@ func (c *Controller) move(ctx context.Context, s sighting) bool {
 	if err != nil { // it is another BMC with the same certificate, or has been moved already
 		return false
 	}
-	c.Log.Info("followed a BMC to its new address", "machine", s.m.Name, "from", s.m.BMC, "to", place.String())
+	c.Log.Info("BMC address changed; updated the machine record", "machine", s.m.Name, "from", s.m.BMC, "to", place.String())
 	return true
 }

@@ -62,10 +62,10 @@ func (j *job) refuseIdentity(v fleet.Verdict) error {
 	switch v.Match {
 	case fleet.MatchOtherCards:
 		e.Pin = j.seen.Key()
-		e.Hint += ". Add-in cards are often not listed: if it is right, accept this identity with --trust."
+		e.Hint += ". BMCs often do not list add-in NICs. If the address is correct, accept the BMC identity with --trust."
 	case fleet.MatchContradicted:
 		e.Pin = j.seen.Key()
-		e.Hint += ". If it is right, accept this identity with --trust."
+		e.Hint += ". If the address is correct, accept the BMC identity with --trust."
 	}
 	return e
 }
@@ -102,8 +102,8 @@ func (j *job) checkNotShared() error {
 	j.Cluster.View(func(s *fleet.State) { all = s.SwitchedMachines() })
 	for _, other := range all {
 		if other.ID != j.m.ID && bmc.SameAddress(other.BMC, j.m.BMC) && !j.isAtAnotherSite(other) {
-			return &bmc.Error{Kind: fleet.ProblemIdentity, Text: "machine " + other.Name + " has the same BMC address, and the BMC does not show whose it is",
-				Hint: "An admin can correct the wrong one: lpmos machine bmc MACHINE ADDRESS"}
+			return &bmc.Error{Kind: fleet.ProblemIdentity, Text: "machine " + other.Name + " has the same BMC address, and the BMC does not report which machine it belongs to",
+				Hint: "An admin can correct the wrong address: lpmos machine bmc MACHINE ADDRESS"}
 		}
 	}
 	return nil

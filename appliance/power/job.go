@@ -39,7 +39,7 @@ type job struct {
 }
 
 // errOvertaken means that the request or the leadership has changed. There is nothing to report.
-var errOvertaken = errors.New("the power request was overtaken")
+var errOvertaken = errors.New("the power request was superseded")
 
 // connect waits until the BMC is free, logs in and reads the state.
 func (j *job) connect(ctx context.Context) error {
@@ -182,11 +182,11 @@ func (j *job) problemOf(err error) *fleet.PowerProblem {
 	}
 	switch e.Kind {
 	case bmc.KindPassword:
-		problem.Hint += " As an admin: lpmos machine bmc " + j.m.Name + j.userFlag() + " --ask-password"
+		problem.Hint += " As an admin, run: lpmos machine bmc " + j.m.Name + j.userFlag() + " --ask-password"
 	case fleet.ProblemIdentity:
 		problem.Identity = j.seen
 	case bmc.KindCertificate:
-		problem.Hint += " As an admin: lpmos machine bmc " + j.m.Name + " --trust " + e.Pin
+		problem.Hint += " As an admin, run: lpmos machine bmc " + j.m.Name + " --trust " + e.Pin
 	}
 	return problem
 }

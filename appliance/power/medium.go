@@ -18,16 +18,16 @@ func (j *job) usesMedium(r fleet.PowerRequest) bool { return r.Netboot && j.m.Bo
 func (j *job) insertMedium(ctx context.Context) error {
 	drive, hasDrive := j.driver.(bmc.VirtualMedia)
 	refuse := func(why string) error {
-		return &bmc.Error{Kind: bmc.KindMedium, Text: "it boots by virtual media, but " + why,
-			Hint: "Change that, or have it netboot: lpmos machine set " + j.m.Name + " --boots-by network"}
+		return &bmc.Error{Kind: bmc.KindMedium, Text: "the machine is set to boot from virtual media, but " + why,
+			Hint: "Resolve the conflict, or switch to network boot: lpmos machine set " + j.m.Name + " --boots-by network"}
 	}
 	switch {
 	case !hasDrive:
-		return refuse("its BMC is not reached over Redfish")
+		return refuse("its BMC connection does not use Redfish")
 	case bootModeOf(j.m) == bmc.ModeBIOS:
-		return refuse("the medium needs UEFI, and the machine boots with a BIOS")
+		return refuse("the boot ISO requires UEFI and the machine uses legacy BIOS")
 	case j.m.NextBoot != nil && !j.m.NextBoot.Agent():
-		return refuse("profile " + j.m.NextBoot.Profile + " needs a netboot")
+		return refuse("boot profile " + j.m.NextBoot.Profile + " requires a network boot")
 	}
 	url, err := j.Medium(ctx, j.m.ID, j.addr)
 	if refusal, isRefusal := errors.AsType[*fleet.Error](err); isRefusal {

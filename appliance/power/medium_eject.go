@@ -40,7 +40,7 @@ func (j *job) cleanDrive(ctx context.Context) {
 	if err == nil {
 		j.cleanedDrive = state
 	} else if ctx.Err() == nil {
-		j.Log.Warn("a boot ISO may still be in the BMC's drive; will retry", "machine", j.m.Name, "reason", err)
+		j.Log.Warn("the boot ISO may still be mounted on the BMC; will retry ejecting it", "machine", j.m.Name, "reason", err)
 	}
 }
 

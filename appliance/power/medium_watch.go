@@ -67,7 +67,7 @@ func (j *job) awaitMediumBoot(ctx context.Context, since time.Time) error {
 		case ctx.Err() != nil || bmc.KindOf(err) == bmc.KindPassword: // retries could lock the account
 			return err
 		default:
-			j.Log.Warn("cannot restore the boot ISO; will retry", "machine", j.m.Name, "reason", j.problemOf(err).Text)
+			j.Log.Warn("failed to remount the boot ISO; will retry", "machine", j.m.Name, "reason", j.problemOf(err).Text)
 			pause = min(2*pause, j.waits.poll)
 		}
 	}
@@ -103,25 +103,25 @@ func (j *job) restoreISO(ctx context.Context) (wasLost bool, err error) {
 	if err := j.insertMedium(ctx); err != nil {
 		return true, err
 	}
-	j.Log.Warn("the BMC lost access to the boot ISO, so it was inserted again", "machine", j.m.Name)
+	j.Log.Warn("remounted the boot ISO after the BMC lost access to it", "machine", j.m.Name)
 	// This helps firmware that tries again. Many BMCs refuse it during POST, when the first override still applies.
 	_ = reader.BootMediumOnce(ctx)
 	return true, nil
 }
 
 func (j *job) errNoAgent(interrupted bool) error {
-	silence := fmt.Sprintf("no agent reported within %.0f minutes", j.waits.medium.Minutes())
+	silence := fmt.Sprintf("the agent did not connect within %.0f minutes", j.waits.medium.Minutes())
 	if interrupted {
 		return &bmc.Error{Kind: fleet.ProblemNetboot,
 			Text: "the BMC lost access to the boot ISO while the machine was booting, and " + silence,
-			Hint: "Boot it again: lpmos machine power " + j.m.Name + " restart --netboot"}
+			Hint: "Boot the machine again: lpmos machine power " + j.m.Name + " restart --netboot"}
 	}
-	network := "its network"
+	network := "the machine's network"
 	if j.m.Ticket != nil {
 		network = j.m.Ticket.Uplink.String()
 	}
 	return &bmc.Error{Kind: fleet.ProblemNetboot,
-		Text: "the machine was powered on for a medium, but " + silence,
-		Hint: "Look at its console. If the medium did not start, check that the BMC reaches the node. " +
-			"Otherwise check that " + network + " leads there."}
+		Text: "the machine was powered on to boot from virtual media, but " + silence,
+		Hint: "Check the console. If the ISO did not boot, check that the BMC can reach the node. " +
+			"Otherwise, check that " + network + " has a route to the node."}
 }

@@ -48,7 +48,7 @@ func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, er
 	case fleet.PowerIdentify, fleet.PowerIdentifyOff:
 		return "", j.driver.Identify(ctx, r.Action == fleet.PowerIdentify)
 	case fleet.PowerOff:
-		return "it is off", j.powerOff(ctx, r)
+		return "powered off", j.powerOff(ctx, r)
 	}
 	j.hasPlace = r.Step > fleet.PowerCheck || j.m.Power.Shutdown != fleet.NoShutdown
 	if r.Action == fleet.PowerOn && r.Step == fleet.PowerCheck {
@@ -63,7 +63,7 @@ func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, er
 		case j.agentWillDo(ctx, r):
 			return "", nil
 		case r.Action == fleet.PowerOn:
-			return "it is already on, and was not restarted", nil
+			return "already powered on; not rebooted", nil
 		default:
 			if err := j.prepareRestart(ctx, r); err != nil {
 				return "", err
@@ -82,7 +82,7 @@ func (j *job) run(ctx context.Context, r fleet.PowerRequest) (outcome string, er
 		}
 	}
 	if err := j.powerOn(ctx, r); err != nil || !r.Netboot {
-		return "it is on", err
+		return "powered on", err
 	}
 	j.disconnect()
 	return j.awaitNetboot(ctx)
@@ -259,7 +259,7 @@ func (j *job) override(ctx context.Context, r fleet.PowerRequest) error {
 	if j.isOn() {
 		action = fleet.PowerCycle
 	}
-	return &bmc.Error{Kind: e.Kind, Text: e.Text, Hint: e.Hint + " To start it regardless: lpmos machine power " + j.m.Name + " " + action}
+	return &bmc.Error{Kind: e.Kind, Text: e.Text, Hint: e.Hint + " To boot the machine anyway: lpmos machine power " + j.m.Name + " " + action}
 }
 
 // bootModeOf is what the machine has reported, or else what its label says.
@@ -342,7 +342,7 @@ func (j *job) change(ctx context.Context, action bmc.Action, limit time.Duration
 	if doubt != nil {
 		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: doubt.Text + ", and " + still, Hint: doubt.Hint}
 	}
-	return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "the BMC accepted the " + command + ", but " + still, Hint: "Check the machine's power supplies and the BMC's own log."}
+	return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "the BMC accepted the " + command + ", but " + still, Hint: "Check the machine's power supplies and the BMC log."}
 }
 
 // endsWait reports whether an action that the BMC has given up, if it has, is no longer worth waiting for.
@@ -394,9 +394,9 @@ func (j *job) awaitNetboot(ctx context.Context) (outcome string, err error) {
 			return "", &bmc.Error{Kind: bmc.Kind(p.Kind), Text: p.Text, Hint: p.Hint}
 		}
 	}
-	did, hint := "was powered on", "Look at its console. Check that network boot is enabled for its card, and the card's cable and VLAN."
+	did, hint := "was powered on", "Check the console. Make sure that PXE boot is enabled on the NIC and that the cabling and VLAN are correct."
 	if !j.m.HasBMC() {
-		did, hint = "was sent a Wake-on-LAN packet", "If it is running, restart it. Otherwise enable Wake-on-LAN in its firmware and put the network first in its boot order."
+		did, hint = "was sent a Wake-on-LAN packet", "If the machine is running, reboot it. Otherwise, enable Wake-on-LAN in the firmware and put network boot first in the boot order."
 	}
 	return "", &bmc.Error{Kind: fleet.ProblemNetboot, Hint: hint,
 		Text: fmt.Sprintf("the machine %s, but did not boot from the network within %.0f minutes", did, j.waits.netboot.Minutes())}

@@ -58,9 +58,9 @@ func (j *job) shutDown(ctx context.Context, limit time.Duration) error {
 	case e.Kind == fleet.ProblemTimeout:
 		return j.cut(ctx, fleet.CutReason{Text: e.Text})
 	case bmc.MayPass(e) && j.isOn():
-		return j.cut(ctx, fleet.CutReason{Text: fmt.Sprintf("no shutdown got through in %.0f s: %s", limit.Seconds(), e.Text)})
+		return j.cut(ctx, fleet.CutReason{Text: fmt.Sprintf("shutdown requests kept failing for %.0f s: %s", limit.Seconds(), e.Text)})
 	case e.Kind == bmc.KindRefused:
-		return &bmc.Error{Kind: e.Kind, Text: e.Text, Hint: e.Hint + " To cut the power without a shutdown, use --hard."}
+		return &bmc.Error{Kind: e.Kind, Text: e.Text, Hint: e.Hint + " To force the machine off without a graceful shutdown, use --hard."}
 	}
 	return err
 }
@@ -111,11 +111,11 @@ func (j *job) checkInTime(r fleet.PowerRequest) error {
 	switch {
 	// If a restart was allowed, it has been used to reach the agent.
 	case r.AgentLeft && !j.heardFromAgent():
-		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "its agent left a while ago, and its installed system may have started since",
-			Hint: "Restart it, if that is still wanted: lpmos machine power " + j.m.Name + " restart --netboot"}
+		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "the agent disconnected some time ago, and the installed OS may now be running",
+			Hint: "To reboot the machine anyway: lpmos machine power " + j.m.Name + " restart --netboot"}
 	case r.Step > fleet.PowerCheck && j.since(j.m.Power.CheckedAt) > j.policy().SoftOff+j.waits.change:
-		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "the shutdown was interrupted, and somebody may have started the machine since",
-			Hint: "Power it off or cycle it, if that is still wanted."}
+		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "the shutdown was interrupted, and someone may have powered the machine on since then",
+			Hint: "If still needed, power off or power cycle the machine."}
 	}
 	return nil
 }
@@ -133,9 +133,9 @@ func (j *job) awaitShutdown(ctx context.Context) error {
 	case err != nil || inTime:
 		return err
 	case calledOff:
-		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "it was told to shut down for a restart that was called off, and is still on",
-			Hint: "Check that its system is running. Then clear this: lpmos machine power " + j.m.Name + " on"}
+		return &bmc.Error{Kind: fleet.ProblemTimeout, Text: "the reboot was canceled after the shutdown request was sent, and the machine is still on",
+			Hint: "Check that the OS is running, then clear this warning: lpmos machine power " + j.m.Name + " on"}
 	}
-	return &bmc.Error{Kind: fleet.ProblemTimeout, Text: fmt.Sprintf("the BMC has shown it as powering off for %.0f s", limit.Seconds()),
-		Hint: "Look at its console, or restart it: lpmos machine power " + j.m.Name + " restart --hard"}
+	return &bmc.Error{Kind: fleet.ProblemTimeout, Text: fmt.Sprintf("the BMC still reports the machine as powering off after %.0f s", limit.Seconds()),
+		Hint: "Check the console, or force a reboot: lpmos machine power " + j.m.Name + " restart --hard"}
 }

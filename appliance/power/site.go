@@ -93,7 +93,7 @@ func (j *job) tryNodes(ctx context.Context, t bmc.Target, logIn func(bmc.Target)
 		}
 	}
 	if failure == nil {
-		return &bmc.Error{Kind: fleet.ProblemSetup, Text: "no node may contact the BMC", Hint: "Set the machine's region."}
+		return &bmc.Error{Kind: fleet.ProblemSetup, Text: "no node is allowed to contact the BMC", Hint: "Set the machine's region."}
 	}
 	j.via = reported
 	j.via.silent = silent
@@ -146,9 +146,9 @@ func (j *job) checkProof(seen fleet.BMCIdentity, verdict fleet.Verdict) error {
 	node := j.via.path.Node()
 	return &bmc.Error{
 		Kind: fleet.ProblemIdentity,
-		Text: "a BMC answers at node " + node.Name + " in region " + node.Region +
-			", but it may be another site's: it does not show that it is this machine's (" + seen.String() + ")",
-		Hint: "Set the machine's region: lpmos machine set " + j.m.Name + " --region REGION. If that BMC is right, accept its identity with --trust.",
+		Text: "a BMC responded to node " + node.Name + " in region " + node.Region +
+			", but it could not be matched to this machine and may belong to another site (" + seen.String() + ")",
+		Hint: "Set the machine's region: lpmos machine set " + j.m.Name + " --region REGION. If this is the correct BMC, accept its identity with --trust.",
 		Pin:  j.seen.Key(),
 	}
 }

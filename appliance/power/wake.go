@@ -56,7 +56,7 @@ func (j *job) wakeTarget() (bmc.Target, error) {
 	t.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		to, err := netip.ParseAddrPort(address)
 		if err != nil || paths[to.Addr()] == nil {
-			return nil, errors.New("no node was chosen for the broadcast address")
+			return nil, errors.New("no node was selected to send to this broadcast address")
 		}
 		j.via = attempt{path: paths[to.Addr()]}
 		return j.via.path.Dial(ctx, network, address)

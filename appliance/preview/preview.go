@@ -34,10 +34,10 @@ func Print(w io.Writer, inv wire.Inventory, readings wire.Readings, devices []su
 			in.Advice.BadDisks = append(in.Advice.BadDisks, h.Disk)
 		}
 	}
-	section(w, "An install of an image of "+plain.Bytes(imageBytes)+", if no disk is named", install(in))
-	section(w, "An erase by the method clear", erase(in, wire.EraseClear))
-	section(w, "An erase by the method purge", erase(in, wire.ErasePurge))
-	section(w, "Drivers of the boot image", undriven(inv.CPU.Arch, devices))
+	section(w, "Install of a "+plain.Bytes(imageBytes)+" image with automatic disk selection", install(in))
+	section(w, "Erase with the clear method", erase(in, wire.EraseClear))
+	section(w, "Erase with the purge method", erase(in, wire.ErasePurge))
+	section(w, "Boot image drivers", undriven(inv.CPU.Arch, devices))
 }
 
 func section(w io.Writer, heading string, lines []string) {
@@ -48,21 +48,21 @@ func install(in planning.Input) []string {
 	in.Image = &planning.Image{Name: "example", SizeBytes: imageBytes}
 	plan, err := planner.Make(in)
 	if err != nil {
-		return []string{"would be refused: " + err.Error()}
+		return []string{"would be rejected: " + err.Error()}
 	}
-	return append([]string{"would go onto " + name(plan.Erase)}, warnings(&plan)...)
+	return append([]string{"would install to " + name(plan.Erase)}, warnings(&plan)...)
 }
 
 func erase(in planning.Input, method wire.EraseMethod) (lines []string) {
 	in.Settings = settings.Settings{Erase: method}
 	plan, err := planner.Make(in)
 	if err != nil {
-		return []string{"would be refused: " + err.Error()}
+		return []string{"would be rejected: " + err.Error()}
 	}
 	for _, d := range plan.Disks() {
 		line := name(d) + ": " + string(d.Command)
 		if d.Fallback != "" {
-			line += ", or " + string(d.Fallback) + " if it refuses"
+			line += ", or " + string(d.Fallback) + " as a fallback"
 		}
 		lines = append(lines, line)
 	}
@@ -70,13 +70,13 @@ func erase(in planning.Input, method wire.EraseMethod) (lines []string) {
 		lines = append(lines, name(d)+": NOT ERASED")
 	}
 	for _, place := range plan.Erasure.NotReached {
-		lines = append(lines, "NOT REACHED: "+place)
+		lines = append(lines, "NOT ACCESSIBLE: "+place)
 	}
 	return lines
 }
 
 func name(d wire.PlanDisk) string {
-	return fmt.Sprintf("%s (%s, %s)", d.Name, cmp.Or(d.Model, "no model"), plain.Bytes(d.SizeBytes))
+	return fmt.Sprintf("%s (%s, %s)", d.Name, cmp.Or(d.Model, "unknown model"), plain.Bytes(d.SizeBytes))
 }
 
 func warnings(plan *wire.Plan) (lines []string) {
@@ -92,17 +92,17 @@ func undriven(arch string, devices []survey.Device) (lines []string) {
 	for _, d := range devices {
 		switch {
 		case d.Module == "":
-			lines = append(lines, "UNKNOWN    "+d.Name+": it has no driver here either")
+			lines = append(lines, "UNKNOWN    "+d.Name+": the running OS has no driver for this device either")
 		case survey.IsPassthrough(d.Module):
-			lines = append(lines, "UNKNOWN    "+d.Name+": "+d.Module+" has handed it to a guest or a program")
+			lines = append(lines, "UNKNOWN    "+d.Name+": "+d.Module+" passes this device through to a VM or application")
 		case !slices.Contains(carried, d.Module):
 			lines = append(lines, "NO DRIVER  "+d.Name+": the boot image lacks "+d.Module+"; add it with lpmos boot-image build --module "+d.Module)
 		}
 	}
 	if lines == nil {
-		lines = append(lines, "It has the driver that this Linux uses for each storage controller and network card.")
+		lines = append(lines, "The boot image includes all storage controller and NIC drivers that the running OS uses.")
 	} else {
-		lines = append(lines, "The plans above count on all that this Linux sees.")
+		lines = append(lines, "The plans above assume that the agent detects the same devices as the running OS.")
 	}
-	return append(lines, "A device that is newer than the boot image's kernel may still be unknown to its driver there.")
+	return append(lines, "Devices newer than the boot image's kernel may be unsupported even if their driver is included.")
 }

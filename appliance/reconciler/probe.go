@@ -30,7 +30,7 @@ type Prober struct {
 func (p Prober) Probe(ctx context.Context, ready string, target Target) error {
 	check, err := types.ParseReady(ready, target.Name, target.Address)
 	if err != nil {
-		return errors.New("the machine has no name or address that fits the URL")
+		return errors.New("the machine has no valid name or IP address to use in the URL")
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
@@ -51,18 +51,18 @@ func (p Prober) Probe(ctx context.Context, ready string, target Target) error {
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, check.URL.String(), nil)
 	if err != nil {
-		return errors.New("the URL cannot be requested")
+		return errors.New("invalid request URL")
 	}
 	resp, err := transport.RoundTrip(req)
 	if refused, ok := errors.AsType[*net.OpError](err); ok {
 		return refused
 	}
 	if err != nil {
-		return errors.New("it gave no valid answer")
+		return errors.New("no valid HTTP response")
 	}
 	_ = resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("it answered %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+		return fmt.Errorf("the server returned %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
 	}
 	return nil
 }

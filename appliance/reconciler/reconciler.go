@@ -96,7 +96,7 @@ func (s *Steward) due(now time.Time) (commands []fleet.Body) {
 func (s *Steward) proposeAll(ctx context.Context, commands []fleet.Body) {
 	for _, body := range commands {
 		if _, err := s.Cluster.Propose(ctx, body); err != nil {
-			s.Log.Debug("could not move a pool or a roll on; will retry", "which", body, "err", err)
+			s.Log.Debug("failed to advance a pool or rollout; will retry", "which", body, "err", err)
 			return
 		}
 	}

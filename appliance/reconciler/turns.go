@@ -20,7 +20,7 @@ const askAgain = 5 * time.Second
 // siteGrace lets the nodes at a machine's site report a timeout, with its reason, before the leader does.
 const siteGrace = 3 * askAgain
 
-var errSiteSilent = errors.New("no node at its site has reported an answer; see lpmos status for a disconnected site")
+var errSiteSilent = errors.New("no node at the machine's site reported a result; run lpmos status to check whether the site is disconnected")
 
 // question is what a roll waits to hear about one machine.
 type question struct {
@@ -91,11 +91,11 @@ func (s *Steward) questionAbout(st *fleet.State, b *fleet.Batch, place int) ques
 	put := func(ctx context.Context) error {
 		switch {
 		case m == nil || t == nil:
-			return errors.New("the machine or its task has been deleted")
+			return errors.New("the machine or its task was deleted")
 		case turn.Stage == fleet.TurnProbing:
 			return s.Probe(ctx, b.Roll.Ready, Target{Name: m.Name, Address: addressOf(m, t)})
 		case hook == nil:
-			return errors.New("it has been deleted")
+			return errors.New("the webhook was deleted")
 		}
 		return s.Drain(ctx, hook, &fleet.Change{Type: fleet.DrainEvent, At: turn.Since, By: b.By, Name: m.Name, MachineID: m.ID, TaskID: t.ID, BatchID: b.ID})
 	}

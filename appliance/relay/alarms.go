@@ -17,7 +17,7 @@ func (t *Topology) Alarms() (alarms []string) {
 					continue
 				}
 				alarms = append(alarms, fmt.Sprintf("overlapping subnets: nodes %s and %s both have the address %s, so the "+
-					"BMC subnet %s exists at two sites; give one site another subnet", a.Name, b.Name, addr, own.Masked()))
+					"BMC subnet %s exists at two sites; change the subnet at one site", a.Name, b.Name, addr, own.Masked()))
 			}
 		}
 	}

@@ -19,7 +19,7 @@ func (t *Topology) ChooseScanners(network netip.Prefix, region string) ([]*Node,
 	}
 	switch {
 	case len(candidates) == 0:
-		return nil, &SiteError{Text: fmt.Sprintf("no node is in region %.64q", region), Hint: "lpmos node list shows the regions."}
+		return nil, &SiteError{Text: fmt.Sprintf("region %.64q has no nodes", region), Hint: "Run lpmos node list to see the regions."}
 	case t.LocalOnly || isHostLocal(addr):
 		return []*Node{self}, nil
 	}
@@ -42,7 +42,7 @@ func (t *Topology) ChooseScanners(network netip.Prefix, region string) ([]*Node,
 		return []*Node{self}, nil
 	}
 	return nil, &SiteError{Text: "the network exists at more than one site (nodes " + namesOf(holders) + ")",
-		Hint: "Name the site with --region, or run the discovery at that site's node."}
+		Hint: "Specify the site with --region, or run the discovery on a node at that site."}
 }
 
 func (n *Node) overlaps(network netip.Prefix) bool {

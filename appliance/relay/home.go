@@ -18,11 +18,11 @@ func (e *SiteError) Error() string { return e.Text }
 
 func errAmbiguous(m *fleet.Machine, nodes []*Node) error {
 	e := &SiteError{
-		Text: "its subnet exists at more than one site (nodes " + namesOf(nodes) + "), and it is not known at which the machine is",
-		Hint: "Set its region: lpmos machine set " + m.Name + " --region REGION",
+		Text: "the subnet exists at more than one site (nodes " + namesOf(nodes) + "), and the machine's site is unknown",
+		Hint: "Set the machine's region: lpmos machine set " + m.Name + " --region REGION",
 	}
 	if !slices.ContainsFunc(nodes, func(n *Node) bool { return n.Region != nodes[0].Region }) {
-		e.Hint = "Give each site's node a region of its own, and set the machine's: lpmos machine set " + m.Name + " --region REGION"
+		e.Hint = "Use a different node region for each site, then set the machine's region: lpmos machine set " + m.Name + " --region REGION"
 	}
 	return e
 }
@@ -136,8 +136,8 @@ func (t *Topology) nodeOfRoute(m *fleet.Machine) (*Node, error) {
 		return t.ranked(successors, route.Subnet.Addr(), nil)[0], nil
 	}
 	return nil, &SiteError{
-		Text: fmt.Sprintf("node %s, which reached the BMC, has been removed, and no node has taken its place at that site", route.NodeName),
-		Hint: "Add a node named " + route.NodeName + " there. If another node reaches the BMC, name its region: " +
+		Text: fmt.Sprintf("the BMC was reached through node %s, which was removed and has no replacement at that site", route.NodeName),
+		Hint: "Add a node named " + route.NodeName + " at that site. If another node can reach the BMC, move the machine to that node's region: " +
 			"lpmos machine set " + m.Name + " --region REGION",
 	}
 }

@@ -29,11 +29,11 @@ type NodeError struct {
 func (e *NodeError) Error() string {
 	switch {
 	case e.TooOld:
-		return fmt.Sprintf("node %s runs an older version, which cannot relay to its site", e.Node.Name)
+		return fmt.Sprintf("node %s runs an older version that cannot relay connections to its site", e.Node.Name)
 	case e.Refusal != "":
-		return fmt.Sprintf("node %s refused to relay: %s", e.Node.Name, e.Refusal)
+		return fmt.Sprintf("node %s refused to relay the connection: %s", e.Node.Name, e.Refusal)
 	}
-	return fmt.Sprintf("node %s does not answer: its site (region %s) is disconnected, or the node is down", e.Node.Name, e.Node.Region)
+	return fmt.Sprintf("node %s is not responding: its site (region %s) is disconnected, or the node is down", e.Node.Name, e.Node.Region)
 }
 
 // Hint says what to do, in whole sentences.
@@ -44,7 +44,7 @@ func (e *NodeError) Hint() string {
 	case e.Refusal != "":
 		return "Check that node with lpmos status, and try again."
 	}
-	return "Check the WAN link and the node, then try again. While a site is disconnected, root on its node has emergency access."
+	return "Check the WAN link and the node, then try again. While a site is disconnected, you can use emergency access as root on its node."
 }
 
 // Path reaches a rack through the nodes of one step. It moves to the next node only while it opens a connection, so

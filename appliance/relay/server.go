@@ -45,7 +45,7 @@ func newServer(r *Router) *server {
 	return s
 }
 
-var errUnknownCall = errors.New("it does not know the call")
+var errUnknownCall = errors.New("unknown relay request")
 
 // ServeHTTP answers the calls below Prefix. Only members of the cluster may be let through to it.
 func (r *Router) ServeHTTP(w http.ResponseWriter, call *http.Request) {
@@ -54,7 +54,7 @@ func (r *Router) ServeHTTP(w http.ResponseWriter, call *http.Request) {
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
 	default:
-		http.Error(w, "it has too many relayed connections open", http.StatusTooManyRequests)
+		http.Error(w, "too many open relay connections", http.StatusTooManyRequests)
 		return
 	}
 	req, err := parseRequest(call.Body)

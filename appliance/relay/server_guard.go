@@ -59,9 +59,9 @@ func checkDestination(req request) error {
 	addr := req.To.Addr()
 	switch {
 	case req.Network != "tcp" && req.Network != "udp":
-		return errors.New("it relays only TCP and UDP")
+		return errors.New("only TCP and UDP can be relayed")
 	case !addr.IsGlobalUnicast() || addr.Is4In6() || addr.Zone() != "" || req.To.Port() == 0:
-		return errors.New("it relays only to unicast addresses outside its own host")
+		return errors.New("the destination must be a unicast address on another host")
 	}
 	return nil
 }
@@ -79,18 +79,18 @@ func (s *server) checkDial(req request) error {
 	switch req.Purpose {
 	case ForBMC:
 		if network == nil {
-			return errors.New("the address is in none of the BMC networks that it knows")
+			return errors.New("the address is not in a configured BMC network")
 		}
 	case ForWake:
 		if req.Network != "udp" || req.To.Port() != wakePort || !isOwnBroadcast(self, req.To.Addr()) {
-			return errors.New("it sends Wake-on-LAN packets only to the networks that it serves")
+			return errors.New("Wake-on-LAN packets can be sent only to networks that the node serves")
 		}
 	case ForDiscovery:
 		if !s.greeted.has(req.To) {
-			return errors.New("the host has not answered a recent scan of that node")
+			return errors.New("the host did not respond to a recent scan from that node")
 		}
 	default:
-		return errors.New("it does not know the purpose of the connection")
+		return errors.New("unknown connection type")
 	}
 	return nil
 }

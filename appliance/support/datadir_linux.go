@@ -55,7 +55,7 @@ func storedLeases(dir string) ([]lease.Lease, error) {
 	}
 	defer func() { _ = original.Close() }()
 	if info, err := original.Stat(); err != nil || !info.Mode().IsRegular() || info.Size() > maxLeaseFile {
-		return nil, cmp.Or(err, fmt.Errorf("%s is not a regular file of at most %d MiB", original.Name(), maxLeaseFile>>20))
+		return nil, cmp.Or(err, fmt.Errorf("%s is not a regular file or exceeds the limit of %d MiB", original.Name(), maxLeaseFile>>20))
 	}
 	f, err := os.CreateTemp("", "lpmos-leases-")
 	if err != nil {

@@ -37,7 +37,7 @@ type CA struct {
 func NewCA(now time.Time) (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("create the cluster's key: %w", err)
+		return nil, fmt.Errorf("cannot create the cluster CA key: %w", err)
 	}
 	cluster, err := keyID(key)
 	if err != nil {
@@ -63,15 +63,15 @@ func OpenCA(cluster string, certDER, sealed []byte, s Secret) (*CA, error) {
 	}
 	der, err := s.Open(caPurpose+cluster, sealed)
 	if err != nil {
-		return nil, fmt.Errorf("decrypt the cluster's key: %w", err)
+		return nil, fmt.Errorf("cannot decrypt the cluster CA key: %w", err)
 	}
 	parsed, err := x509.ParsePKCS8PrivateKey(der)
 	if err != nil {
-		return nil, fmt.Errorf("decrypt the cluster's key: %w", err)
+		return nil, fmt.Errorf("cannot decrypt the cluster CA key: %w", err)
 	}
 	key, ok := parsed.(*ecdsa.PrivateKey)
 	if !ok || !key.PublicKey.Equal(cert.PublicKey) {
-		return nil, errors.New("decrypt the cluster's key: it does not match the cluster's certificate")
+		return nil, errors.New("the cluster CA key does not match the CA certificate")
 	}
 	return &CA{cluster: cluster, cert: cert, key: key}, nil
 }
@@ -86,7 +86,7 @@ func (c *CA) Certificate() []byte { return c.cert.Raw }
 func (c *CA) Seal(s Secret) ([]byte, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(c.key)
 	if err != nil {
-		return nil, fmt.Errorf("encrypt the cluster's key: %w", err)
+		return nil, fmt.Errorf("cannot encrypt the cluster CA key: %w", err)
 	}
 	return s.Seal(caPurpose+c.cluster, der), nil
 }
@@ -102,14 +102,14 @@ type Request struct {
 func ParseRequest(der []byte) (Request, error) {
 	csr, err := x509.ParseCertificateRequest(der)
 	if err != nil {
-		return Request{}, fmt.Errorf("the certificate request cannot be read: %w", err)
+		return Request{}, fmt.Errorf("invalid certificate request: %w", err)
 	}
 	key, ok := csr.PublicKey.(*ecdsa.PublicKey)
 	if !ok || key.Curve != elliptic.P256() {
-		return Request{}, errors.New("the certificate request is not for an ECDSA key on P-256")
+		return Request{}, errors.New("the certificate request must use an ECDSA P-256 key")
 	}
 	if err := csr.CheckSignature(); err != nil {
-		return Request{}, fmt.Errorf("the certificate request is not signed with its own key: %w", err)
+		return Request{}, fmt.Errorf("the certificate request has an invalid signature: %w", err)
 	}
 	return Request{Node: idOf(csr.RawSubjectPublicKeyInfo), key: key}, nil
 }
@@ -132,7 +132,7 @@ func (c *CA) sign(node string, key *ecdsa.PublicKey, now time.Time) ([]byte, err
 func issue(template, parent *x509.Certificate, pub crypto.PublicKey, signer crypto.Signer) (*x509.Certificate, error) {
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, pub, signer)
 	if err != nil {
-		return nil, fmt.Errorf("create certificate %q: %w", template.Subject.CommonName, err)
+		return nil, fmt.Errorf("cannot create certificate %q: %w", template.Subject.CommonName, err)
 	}
 	return x509.ParseCertificate(der)
 }
@@ -154,10 +154,10 @@ func (c *CA) certify(template *x509.Certificate, key *ecdsa.PublicKey, now time.
 func parseCA(der []byte) (*x509.Certificate, error) {
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("read the cluster's certificate: %w", err)
+		return nil, fmt.Errorf("cannot read the cluster CA certificate: %w", err)
 	}
 	if !cert.IsCA || !cert.MaxPathLenZero || !bytes.Equal(cert.RawIssuer, cert.RawSubject) {
-		return nil, errors.New("read the cluster's certificate: it is not a cluster's CA certificate")
+		return nil, errors.New("the certificate is not a cluster CA certificate")
 	}
 	return cert, nil
 }

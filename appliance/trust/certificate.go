@@ -24,11 +24,11 @@ func (k *GrantKey) SignCertificate(content []byte) []byte {
 func CheckCertificate(content, signature, keyDER, caDER []byte) (cluster string, authority Fingerprint, err error) {
 	cert, err := x509.ParseCertificate(keyDER)
 	if err != nil {
-		return "", Fingerprint{}, fmt.Errorf("its key cannot be read: %w", err)
+		return "", Fingerprint{}, fmt.Errorf("cannot read the signing key: %w", err)
 	}
 	key, ok := cert.PublicKey.(ed25519.PublicKey)
 	if !ok || !ed25519.Verify(key, wire.CertificateMessage(content), signature) {
-		return "", Fingerprint{}, errors.New("it was changed after it was signed")
+		return "", Fingerprint{}, errors.New("the certificate was modified after it was signed")
 	}
 	ca, err := parseCA(caDER)
 	if err != nil {
@@ -37,7 +37,7 @@ func CheckCertificate(content, signature, keyDER, caDER []byte) (cluster string,
 	cluster = idOf(ca.RawSubjectPublicKeyInfo)
 	isGrantKey := len(cert.DNSNames) == 1 && cert.DNSNames[0] == grantName(cluster)
 	if cert.CheckSignatureFrom(ca) != nil || !isGrantKey {
-		return "", Fingerprint{}, fmt.Errorf("it names cluster %s, but is signed with another key", cluster)
+		return "", Fingerprint{}, fmt.Errorf("the certificate claims to be from cluster %s but was signed with a different key", cluster)
 	}
 	return cluster, FingerprintOf(ca), nil
 }

@@ -62,7 +62,7 @@ func (id *Identity) Claims() Claims {
 // New makes a code for the machine with the MAC at the address.
 func (c Claims) New(mac [6]byte, ip netip.Addr, now time.Time) (code string, err error) {
 	if !ip.Is4() {
-		return "", fmt.Errorf("no claim code can be given to %s: machines boot over IPv4", ip)
+		return "", fmt.Errorf("cannot issue a claim code to %s: machines must boot over IPv4", ip)
 	}
 	b := make([]byte, claimIDBytes, claimBytes+claimMACBytes)
 	rand.Read(b)
@@ -81,7 +81,7 @@ func (c Claims) mac(b []byte) []byte {
 }
 
 // ErrClaim says that a code was not made by a node of the cluster.
-var ErrClaim = errors.New("its claim code is not from this cluster; restart the machine")
+var ErrClaim = errors.New("the claim code was not issued by this cluster; reboot the machine")
 
 // Parse reads a code and verifies its issuer. The caller checks its expiry and its bearer.
 func (c Claims) Parse(code string) (Claim, error) {

@@ -45,7 +45,7 @@ func (id *Identity) ForPeople(caDER, sealed []byte, hosts []string, now time.Tim
 	err = errors.Join(id.disk.write(filepath.Join(id.dir, peopleKeyFile), keyPEM),
 		id.disk.write(filepath.Join(id.dir, peopleCertFile), encodePEM("CERTIFICATE", der)))
 	if err != nil {
-		return nil, fmt.Errorf("save the dashboard certificate: %w", err)
+		return nil, fmt.Errorf("cannot save the dashboard certificate: %w", err)
 	}
 	return id.keptForPeople()
 }
@@ -61,10 +61,10 @@ func (id *Identity) keptForPeople() (*tls.Certificate, error) {
 	}
 	leaf, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("read the dashboard certificate: %w", err)
+		return nil, fmt.Errorf("cannot read the dashboard certificate: %w", err)
 	}
 	if !key.PublicKey.Equal(leaf.PublicKey) || leaf.CheckSignatureFrom(id.CA) != nil {
-		return nil, errors.New("the dashboard certificate is not this node's")
+		return nil, errors.New("the dashboard certificate does not belong to this node")
 	}
 	return &tls.Certificate{Certificate: [][]byte{der, id.CA.Raw}, PrivateKey: key, Leaf: leaf}, nil
 }
@@ -80,7 +80,7 @@ func (c *CA) signHosts(node string, hosts []string, key *ecdsa.PublicKey, now ti
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
 	for _, h := range hosts {
 		if strings.HasSuffix(strings.ToLower(h), nameSuffix) {
-			return nil, fmt.Errorf("create the dashboard certificate: %s is a name reserved for nodes", h)
+			return nil, fmt.Errorf("cannot create the dashboard certificate: the name %s is reserved for nodes", h)
 		}
 		if ip, err := netip.ParseAddr(h); err == nil {
 			template.IPAddresses = append(template.IPAddresses, ip.AsSlice())

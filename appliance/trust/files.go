@@ -111,7 +111,7 @@ func read(path string) ([]byte, error) {
 	case !mode.IsRegular():
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	case mode.Perm()&0o077 != 0:
-		return nil, fmt.Errorf("%s is open to other users of this host (mode %04o): run chmod 600, and consider who may have read it", path, mode.Perm())
+		return nil, fmt.Errorf("%s is accessible to other users (mode %04o) and may have been exposed; run chmod 600 on it", path, mode.Perm())
 	case mode.Perm()&0o400 == 0:
 		return nil, fmt.Errorf("%s is not readable by its owner (mode %04o): run chmod 600", path, mode.Perm())
 	case info.Size() == 0:
@@ -119,7 +119,7 @@ func read(path string) ([]byte, error) {
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxFile+1))
 	if err == nil && len(b) > maxFile {
-		return nil, fmt.Errorf("%s is larger than any key", path)
+		return nil, fmt.Errorf("%s is too large to be a key file", path)
 	}
 	return b, err
 }
@@ -138,7 +138,7 @@ func encodePEM(kind string, der []byte) []byte {
 func decodePEM(kind string, b []byte) ([]byte, error) {
 	block, rest := pem.Decode(b)
 	if block == nil || block.Type != kind || len(bytes.TrimSpace(rest)) > 0 {
-		return nil, fmt.Errorf("it does not contain exactly one %s", kind)
+		return nil, fmt.Errorf("expected exactly one %s PEM block", kind)
 	}
 	return block.Bytes, nil
 }

@@ -34,7 +34,7 @@ type FirmwareCA struct {
 func NewFirmwareCA(cluster string) (*FirmwareCA, error) {
 	key, err := rsa.GenerateKey(rand.Reader, 3072)
 	if err != nil {
-		return nil, fmt.Errorf("create the firmware CA's key: %w", err)
+		return nil, fmt.Errorf("cannot create the firmware CA key: %w", err)
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "LPMOS boot " + cluster},
@@ -51,18 +51,18 @@ func NewFirmwareCA(cluster string) (*FirmwareCA, error) {
 func OpenFirmwareCA(cluster string, certDER, sealed []byte, s Secret) (*FirmwareCA, error) {
 	cert, err := x509.ParseCertificate(certDER)
 	if err != nil {
-		return nil, fmt.Errorf("read the firmware CA's certificate: %w", err)
+		return nil, fmt.Errorf("cannot read the firmware CA certificate: %w", err)
 	}
 	der, err := s.Open(firmwarePurpose+cluster, sealed)
 	if err != nil {
-		return nil, fmt.Errorf("decrypt the firmware CA's key: %w", err)
+		return nil, fmt.Errorf("cannot decrypt the firmware CA key: %w", err)
 	}
 	key, err := x509.ParsePKCS1PrivateKey(der)
 	if err != nil {
-		return nil, fmt.Errorf("decrypt the firmware CA's key: %w", err)
+		return nil, fmt.Errorf("cannot decrypt the firmware CA key: %w", err)
 	}
 	if !key.PublicKey.Equal(cert.PublicKey) {
-		return nil, errors.New("decrypt the firmware CA's key: it does not match its certificate")
+		return nil, errors.New("the firmware CA key does not match its certificate")
 	}
 	return &FirmwareCA{cluster: cluster, cert: cert, key: key}, nil
 }
@@ -81,7 +81,7 @@ func (c *FirmwareCA) Seal(s Secret) []byte {
 func (c *FirmwareCA) ForFirmware(addrs []netip.Addr) (*tls.Certificate, error) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
-		return nil, fmt.Errorf("create the key for firmware: %w", err)
+		return nil, fmt.Errorf("cannot create the HTTPS boot key: %w", err)
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "LPMOS boot server"},

@@ -61,7 +61,7 @@ func (d disk) found(dataDir, node string, now time.Time) (*Identity, error) {
 		err = d.rename(dir, filepath.Join(dataDir, dirName))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("save the keys of a new cluster: %w", err)
+		return nil, fmt.Errorf("cannot save the new cluster's keys: %w", err)
 	}
 	return d.load(dataDir)
 }
@@ -73,7 +73,7 @@ func (id *Identity) Founding() []byte { return id.sealed }
 // Founded must be called once the log holds the encrypted key.
 func (id *Identity) Founded() error {
 	if err := id.disk.remove(filepath.Join(id.dir, sealedFile)); err != nil {
-		return fmt.Errorf("finish creating the cluster: %w", err)
+		return fmt.Errorf("cannot finish creating the cluster: %w", err)
 	}
 	id.sealed = nil
 	return nil
@@ -82,11 +82,11 @@ func (id *Identity) Founded() error {
 func newKey() (*ecdsa.PrivateKey, []byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, fmt.Errorf("create a key: %w", err)
+		return nil, nil, fmt.Errorf("cannot create a key: %w", err)
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("create a key: %w", err)
+		return nil, nil, fmt.Errorf("cannot create a key: %w", err)
 	}
 	return key, encodePEM("PRIVATE KEY", der), nil
 }
@@ -94,7 +94,7 @@ func newKey() (*ecdsa.PrivateKey, []byte, error) {
 func keyID(key *ecdsa.PrivateKey) (string, error) {
 	spki, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
 	if err != nil {
-		return "", fmt.Errorf("derive an id from a key: %w", err)
+		return "", fmt.Errorf("cannot derive an ID from the key: %w", err)
 	}
 	return idOf(spki), nil
 }

@@ -33,7 +33,7 @@ type GrantKey struct {
 func (c *CA) NewGrantKey(now time.Time) (*GrantKey, error) {
 	pub, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("create the grant key: %w", err)
+		return nil, fmt.Errorf("cannot create the grant signing key: %w", err)
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "LPMOS grants of cluster " + c.cluster},
@@ -55,21 +55,21 @@ func OpenGrantKey(cluster string, caDER, certDER, sealed []byte, s Secret) (*Gra
 	}
 	cert, err := x509.ParseCertificate(certDER)
 	if err != nil {
-		return nil, fmt.Errorf("read the grant certificate: %w", err)
+		return nil, fmt.Errorf("cannot read the grant signing certificate: %w", err)
 	}
 	if err := cert.CheckSignatureFrom(ca); err != nil || len(cert.DNSNames) != 1 || cert.DNSNames[0] != grantName(cluster) {
-		return nil, errors.Join(fmt.Errorf("read the grant certificate: it does not belong to cluster %s", cluster), err)
+		return nil, errors.Join(fmt.Errorf("the grant signing certificate does not belong to cluster %s", cluster), err)
 	}
 	seed, err := s.Open(grantPurpose+cluster, sealed)
 	if err != nil {
-		return nil, fmt.Errorf("decrypt the grant key: %w", err)
+		return nil, fmt.Errorf("cannot decrypt the grant signing key: %w", err)
 	}
 	if len(seed) != ed25519.SeedSize {
-		return nil, errors.New("decrypt the grant key: it is not an Ed25519 key")
+		return nil, errors.New("the grant signing key is not an Ed25519 key")
 	}
 	key := ed25519.NewKeyFromSeed(seed)
 	if !key.Public().(ed25519.PublicKey).Equal(cert.PublicKey) {
-		return nil, errors.New("decrypt the grant key: it does not match its certificate")
+		return nil, errors.New("the grant signing key does not match its certificate")
 	}
 	return &GrantKey{cluster: cluster, ca: ca, cert: cert, key: key}, nil
 }

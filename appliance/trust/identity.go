@@ -30,7 +30,7 @@ type Identity struct {
 }
 
 // ErrDamaged says that an identity on disk cannot be used as it is.
-var ErrDamaged = errors.New("the keys of this node cannot be used; restore its trust directory, or join again with an empty data directory")
+var ErrDamaged = errors.New("this node's keys are unusable; restore its trust directory, or rejoin the cluster with an empty data directory")
 
 // Load reads the identity in a data directory. It returns fs.ErrNotExist if there is none, and refuses
 // one that is incomplete or accessible to other users.
@@ -40,10 +40,10 @@ func (d disk) load(dataDir string) (*Identity, error) {
 	dir := filepath.Join(dataDir, dirName)
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("read the keys of this node: %w", err)
+		return nil, fmt.Errorf("cannot read this node's keys: %w", err)
 	}
 	if err == nil && info.Mode().Perm()&0o077 != 0 {
-		err = fmt.Errorf("%s is open to other users of this host (mode %04o): run chmod 700, and consider who may have read it", dir, info.Mode().Perm())
+		err = fmt.Errorf("%s is accessible to other users (mode %04o) and may have been exposed; run chmod 700 on it", dir, info.Mode().Perm())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -86,7 +86,7 @@ func (d disk) parse(dir string) (*Identity, error) {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, certFile), err)
 	}
 	if id.Cluster != cluster {
-		return nil, fmt.Errorf("%s says cluster %.80q, but the certificate says %s", filepath.Join(dir, clusterFile), cluster, id.Cluster)
+		return nil, fmt.Errorf("%s specifies cluster %.80q, but the certificate is for cluster %s", filepath.Join(dir, clusterFile), cluster, id.Cluster)
 	}
 	if exists(filepath.Join(dir, sealedFile)) {
 		if id.sealed, err = read(filepath.Join(dir, sealedFile)); err != nil {
@@ -115,7 +115,7 @@ func (id *Identity) take(der []byte) error {
 		return err
 	}
 	if !id.key.PublicKey.Equal(leaf.PublicKey) {
-		return fmt.Errorf("the certificate of node %s is not for this node's key", node)
+		return fmt.Errorf("the certificate for node %s does not match this node's key", node)
 	}
 	if id.Node == "" {
 		id.Node, id.Cluster = node, cluster
@@ -140,7 +140,7 @@ func (id *Identity) Due(now time.Time) bool {
 // CheckClock refuses a time outside the life of the CA. Nobody would accept a certificate issued then.
 func (id *Identity) CheckClock(now time.Time) error {
 	if now.Before(id.CA.NotBefore) || now.After(id.CA.NotAfter) {
-		return fmt.Errorf("the clock says %s, but the cluster's certificate authority is valid from %s to %s",
+		return fmt.Errorf("the system time is %s, but the cluster CA is valid only from %s to %s",
 			now.UTC().Format(time.DateOnly), id.CA.NotBefore.Format(time.DateOnly), id.CA.NotAfter.Format(time.DateOnly))
 	}
 	return nil
@@ -150,7 +150,7 @@ func (id *Identity) CheckClock(now time.Time) error {
 // CA's certificate and encrypted key. The node's key stays, since its id derives from it.
 func (id *Identity) Renew(caDER, sealed []byte, now time.Time) error {
 	if !bytes.Equal(caDER, id.CA.Raw) {
-		return errors.New("renew the certificate: the log and this node have different certificate authorities")
+		return errors.New("cannot renew the certificate: this node's CA does not match the CA in the Raft log")
 	}
 	if err := id.CheckClock(now); err != nil {
 		return err
@@ -164,7 +164,7 @@ func (id *Identity) Renew(caDER, sealed []byte, now time.Time) error {
 		return err
 	}
 	if err := id.disk.write(filepath.Join(id.dir, certFile), encodePEM("CERTIFICATE", der)); err != nil {
-		return fmt.Errorf("save the new certificate: %w", err)
+		return fmt.Errorf("cannot save the new certificate: %w", err)
 	}
 	return id.take(der)
 }
@@ -197,7 +197,7 @@ func readKey(dir, name string) (*ecdsa.PrivateKey, error) {
 	}
 	key, ok := parsed.(*ecdsa.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("%s holds no ECDSA key", filepath.Join(dir, name))
+		return nil, fmt.Errorf("%s does not contain an ECDSA key", filepath.Join(dir, name))
 	}
 	return key, nil
 }

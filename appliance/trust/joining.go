@@ -27,7 +27,7 @@ func (d disk) beginJoin(dataDir string) (*Joining, error) {
 	j := &Joining{dataDir: dataDir, disk: d}
 	dir := j.dir()
 	fail := func(err error) (*Joining, error) {
-		return nil, fmt.Errorf("save the joining node's key in %s: %w", dir, err)
+		return nil, fmt.Errorf("cannot save the joining node's key in %s: %w", dir, err)
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return fail(err)
@@ -67,7 +67,7 @@ func Unfinished(dataDir string) (dir string, is bool) {
 func (j *Joining) Request() ([]byte, error) {
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, j.key)
 	if err != nil {
-		return nil, fmt.Errorf("ask for a certificate: %w", err)
+		return nil, fmt.Errorf("cannot create the certificate request: %w", err)
 	}
 	return der, nil
 }
@@ -81,7 +81,7 @@ func (j *Joining) Finish(caDER, certDER []byte, secret Secret) (*Identity, error
 	}
 	id := &Identity{CA: ca, key: j.key}
 	if err := id.take(certDER); err != nil {
-		return nil, fmt.Errorf("the certificate issued by the cluster: %w", err)
+		return nil, fmt.Errorf("the cluster issued an invalid certificate: %w", err)
 	}
 	if id.Node != j.Node {
 		return nil, fmt.Errorf("the cluster issued a certificate for node %s, but this is %s", id.Node, j.Node)
@@ -94,11 +94,11 @@ func (j *Joining) Finish(caDER, certDER []byte, secret Secret) (*Identity, error
 		{certFile, encodePEM("CERTIFICATE", certDER)},
 	} {
 		if err := j.disk.write(filepath.Join(j.dir(), f.name), f.content); err != nil {
-			return nil, fmt.Errorf("save the cluster's credentials: %w", err)
+			return nil, fmt.Errorf("cannot save the cluster credentials: %w", err)
 		}
 	}
 	if err := j.disk.rename(j.dir(), filepath.Join(j.dataDir, dirName)); err != nil {
-		return nil, fmt.Errorf("save the cluster's credentials: %w", err)
+		return nil, fmt.Errorf("cannot save the cluster credentials: %w", err)
 	}
 	return j.disk.load(j.dataDir)
 }

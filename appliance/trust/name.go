@@ -21,11 +21,11 @@ func nodeName(node, cluster string) string { return namePrefix + node + "." + cl
 // validity.
 func NodeOf(cert *x509.Certificate) (node, cluster string, err error) {
 	if len(cert.DNSNames) != 1 {
-		return "", "", fmt.Errorf("it is not a node certificate: it has %d names", len(cert.DNSNames))
+		return "", "", fmt.Errorf("not a node certificate: expected one DNS name, found %d", len(cert.DNSNames))
 	}
 	node, cluster, ok := parseName(cert.DNSNames[0])
 	if !ok {
-		return "", "", fmt.Errorf("it is not a node certificate: it is for %.80q", cert.DNSNames[0])
+		return "", "", fmt.Errorf("not a node certificate: issued for %.80q", cert.DNSNames[0])
 	}
 	return node, cluster, nil
 }
@@ -73,7 +73,7 @@ func (f Fingerprint) String() string {
 
 func checkID(what, id string) error {
 	if !ValidID(id) {
-		return errors.New(what + " id " + fmt.Sprintf("%.80q", id) + " is not valid in a certificate: use at most 63 lower-case letters, digits and dashes")
+		return errors.New(what + " ID " + fmt.Sprintf("%.80q", id) + " is not valid in a certificate; use at most 63 lowercase letters, digits and dashes")
 	}
 	return nil
 }

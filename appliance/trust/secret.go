@@ -21,7 +21,7 @@ func NewSecret() (s Secret) {
 // ParseSecret reads a secret as Text writes it.
 func ParseSecret(text string) (s Secret, err error) {
 	if !unhex(s[:], text) {
-		return s, fmt.Errorf("it does not hold a secret of %d bytes", len(s))
+		return s, fmt.Errorf("expected a hex-encoded secret of %d bytes", len(s))
 	}
 	return s, nil
 }
@@ -50,11 +50,11 @@ func (s Secret) Seal(purpose string, b []byte) []byte {
 // Open decrypts what Seal encrypted for this purpose.
 func (s Secret) Open(purpose string, sealed []byte) ([]byte, error) {
 	if len(sealed) == 0 || sealed[0] != sealFormat {
-		return nil, errors.New("it was not encrypted by this version of lpmos")
+		return nil, errors.New("the encryption format is not supported by this version of lpmos")
 	}
 	b, err := s.gcm().Open(nil, nil, sealed[1:], []byte(purpose))
 	if err != nil {
-		return nil, errors.New("this node's secret does not decrypt it: one of them is from another cluster, or was altered")
+		return nil, errors.New("decryption failed: this node's secret or the encrypted data was modified or belongs to another cluster")
 	}
 	return b, nil
 }

@@ -15,7 +15,7 @@ import (
 const tokenFormat = "LP1"
 
 // printAnother is the advice for every unusable token.
-const printAnother = "print a new one on a node of the cluster with: lpmos node token"
+const printAnother = "create a new token by running lpmos node token on a cluster node"
 
 // Token lets one node join a cluster. It identifies the CA, so that the new node sends its secret to
 // no other cluster.
@@ -66,14 +66,14 @@ func HashSecret(secret string) string {
 func ParseToken(text string) (Token, error) {
 	parts := strings.Split(text, ".")
 	if parts[0] != tokenFormat {
-		return Token{}, errors.New("this is not a join token: those begin with " + tokenFormat + ".; " + printAnother)
+		return Token{}, errors.New("invalid join token: expected the prefix " + tokenFormat + ".; " + printAnother)
 	}
 	if len(parts) != 4 {
-		return Token{}, fmt.Errorf("the join token has %d parts between its dots instead of 4; copy all of it, or %s", len(parts), printAnother)
+		return Token{}, fmt.Errorf("the join token has %d dot-separated parts instead of 4; copy the entire token, or %s", len(parts), printAnother)
 	}
 	t := Token{ID: parts[2]}
 	if !unhex(t.CA[:], parts[1]) || len(t.ID) != 16 || !unhex(make([]byte, 8), t.ID) || !unhex(t.secret[:], parts[3]) {
-		return Token{}, errors.New("the join token is altered or cut short; copy all of it, or " + printAnother)
+		return Token{}, errors.New("the join token is corrupt or truncated; copy the entire token, or " + printAnother)
 	}
 	return t, nil
 }
@@ -91,7 +91,7 @@ func unhex(to []byte, digits string) bool {
 // cluster's id. No part of the token may be sent before that.
 func (t Token) Prove(shown []*x509.Certificate, now time.Time) (cluster string, err error) {
 	if len(shown) < 2 {
-		return "", errors.New("it is not a cluster node: it presents no CA certificate")
+		return "", errors.New("the server is not a cluster node: it did not present a CA certificate")
 	}
 	var ca *x509.Certificate
 	for _, cert := range shown[1:] {
@@ -100,18 +100,18 @@ func (t Token) Prove(shown []*x509.Certificate, now time.Time) (cluster string, 
 		}
 	}
 	if ca == nil {
-		return "", fmt.Errorf("it belongs to another cluster: the token is for the one with fingerprint\n  %s\nbut it presents\n  %s\nask a node of the right cluster, or %s",
+		return "", fmt.Errorf("the node belongs to another cluster: the join token is for CA fingerprint\n  %s\nbut the node presented\n  %s\nuse the address of a node in the correct cluster, or %s",
 			t.CA, FingerprintOf(shown[len(shown)-1]), printAnother)
 	}
 	leaf := shown[0]
 	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
-		return "", fmt.Errorf("its certificate is valid from %s to %s, but the clock here says %s: correct whichever clock is wrong",
+		return "", fmt.Errorf("the node's certificate is valid from %s to %s, but the time on this host is %s; check the clocks on both hosts",
 			leaf.NotBefore.UTC().Format(time.DateTime), leaf.NotAfter.UTC().Format(time.DateTime), now.UTC().Format(time.DateTime))
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(ca)
 	if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}); err != nil {
-		return "", fmt.Errorf("its certificate is not signed by the cluster the token is for: %w", err)
+		return "", fmt.Errorf("the node's certificate was not signed by the cluster that issued the join token: %w", err)
 	}
 	_, cluster, err = NodeOf(leaf)
 	return cluster, err

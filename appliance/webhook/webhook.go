@@ -65,7 +65,7 @@ func (s *Sender) Test(ctx context.Context, w *fleet.Webhook, by string) (int, er
 func (s *Sender) Drain(ctx context.Context, w *fleet.Webhook, question *fleet.Change) error {
 	status, err := s.post(ctx, w.Sealed, "drain_"+question.TaskID, question)
 	if status == http.StatusAccepted {
-		return errors.New("it is still at work")
+		return errors.New("the receiver is still processing the request")
 	}
 	return err
 }
@@ -82,7 +82,7 @@ func (s *Sender) SealWith(url, secret string) ([]byte, error) {
 	encoded, hasPrefix := strings.CutPrefix(secret, secretPrefix)
 	key, err := base64.StdEncoding.Strict().DecodeString(encoded)
 	if !hasPrefix || err != nil || len(key) != keyBytes {
-		return nil, errors.New("a webhook's secret is whsec_ and 32 bytes in base64; this makes one: echo whsec_$(openssl rand -base64 32)")
+		return nil, errors.New("the webhook secret must be whsec_ followed by 32 bytes in base64; generate one with: echo whsec_$(openssl rand -base64 32)")
 	}
 	return s.Secret.Seal(purpose, append(key, url...)), nil
 }
@@ -159,7 +159,7 @@ func (s *Sender) drain(ctx context.Context, name string, sealed []byte) {
 		}
 		if err != nil && ctx.Err() == nil {
 			backoff = min(max(2*backoff, time.Second), maxBackoff)
-			s.Log.Warn("a webhook was not delivered", "webhook", name, "retry_in", backoff, "err", err)
+			s.Log.Warn("webhook delivery failed", "webhook", name, "retry_in", backoff, "err", err)
 		}
 	}
 }
@@ -181,7 +181,7 @@ func (s *Sender) send(ctx context.Context, sealed []byte, c *fleet.Change) error
 func (s *Sender) post(ctx context.Context, sealed []byte, id string, c *fleet.Change) (int, error) {
 	plain, err := s.Secret.Open(purpose, sealed)
 	if err != nil || len(plain) < keyBytes {
-		return 0, errors.New("its URL was encrypted with a cluster secret that is gone; add the webhook again")
+		return 0, errors.New("the webhook URL was encrypted with a cluster secret that is no longer available; add the webhook again")
 	}
 	body, err := json.Marshal(map[string]any{"id": id, "type": c.Type, "timestamp": c.At, "data": c})
 	if err != nil {
@@ -203,7 +203,7 @@ func (s *Sender) post(ctx context.Context, sealed []byte, id string, c *fleet.Ch
 	client := http.Client{Transport: s.Transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	resp, err := client.Do(req)
 	if err != nil && answered.Load() && ctx.Err() == nil {
-		return 0, errors.New("its answer is not valid HTTP") // the error quotes the answer
+		return 0, errors.New("the receiver returned an invalid HTTP response") // the error quotes the answer
 	}
 	if err != nil {
 		return 0, withoutURL(err)
@@ -211,7 +211,7 @@ func (s *Sender) post(ctx context.Context, sealed []byte, id string, c *fleet.Ch
 	defer resp.Body.Close()
 	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // only the status counts
 	if resp.StatusCode/100 != 2 {
-		return resp.StatusCode, fmt.Errorf("it answered %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+		return resp.StatusCode, fmt.Errorf("the receiver returned %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
 	}
 	return resp.StatusCode, nil
 }
@@ -219,7 +219,7 @@ func (s *Sender) post(ctx context.Context, sealed []byte, id string, c *fleet.Ch
 // withoutURL keeps the URL, which may hold a token, out of an error.
 func withoutURL(err error) error {
 	if e, ok := errors.AsType[net.Error](err); ok && e.Timeout() {
-		return fmt.Errorf("it did not answer within %s", timeout)
+		return fmt.Errorf("the receiver did not respond within %s", timeout)
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		return e.Err

@@ -28,16 +28,16 @@ func keptSet() (set uint32) {
 // gain more. It requires root.
 func Become(u User) error {
 	if u.Root() {
-		return errors.New("become an unprivileged user: root is privileged")
+		return errors.New("cannot drop privileges: the target user is root")
 	}
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	var have [2]unix.CapUserData
 	if err := unix.Capget(&header, &have[0]); err != nil {
-		return fmt.Errorf("become %s: read the capabilities: %w", u, err)
+		return fmt.Errorf("cannot switch to %s: failed to read capabilities: %w", u, err)
 	}
 	// Otherwise changing the user drops all capabilities.
 	if err := everyThread(unix.SYS_PRCTL, unix.PR_SET_KEEPCAPS, 1, 0); err != nil {
-		return fmt.Errorf("become %s: keep capabilities: %w", u, err)
+		return fmt.Errorf("cannot switch to %s: failed to retain capabilities: %w", u, err)
 	}
 	for c := 0; c <= unix.CAP_LAST_CAP; c++ {
 		if keptSet()&(1<<c) != 0 && c < 32 {
@@ -45,29 +45,29 @@ func Become(u User) error {
 		}
 		err := everyThread(unix.SYS_PRCTL, unix.PR_CAPBSET_DROP, uintptr(c), 0)
 		if err != nil && !errors.Is(err, unix.EINVAL) { // a kernel older than this list
-			return fmt.Errorf("become %s: give up capability %d: %w", u, c, err)
+			return fmt.Errorf("cannot switch to %s: failed to drop capability %d: %w", u, c, err)
 		}
 	}
 	if err := syscall.Setgroups([]int{}); err != nil {
-		return fmt.Errorf("become %s: leave root's groups: %w", u, err)
+		return fmt.Errorf("cannot switch to %s: failed to drop supplementary groups: %w", u, err)
 	}
 	if err := syscall.Setresgid(u.GID, u.GID, u.GID); err != nil {
-		return fmt.Errorf("become %s: set group %d: %w", u, u.GID, err)
+		return fmt.Errorf("cannot switch to %s: failed to set GID %d: %w", u, u.GID, err)
 	}
 	if err := syscall.Setresuid(u.UID, u.UID, u.UID); err != nil {
-		return fmt.Errorf("become %s: %w; if this id cannot be used, choose another with --user", u, err)
+		return fmt.Errorf("cannot switch to %s: %w; if this UID is unavailable, choose another with --user", u, err)
 	}
 	kept := have[0].Permitted & keptSet()
 	set := [2]unix.CapUserData{{Effective: kept, Permitted: kept}}
 	if err := everyThread(unix.SYS_CAPSET, uintptr(unsafe.Pointer(&header)), uintptr(unsafe.Pointer(&set[0])), 0); err != nil {
-		return fmt.Errorf("become %s: keep the capabilities of a node: %w", u, err)
+		return fmt.Errorf("cannot switch to %s: failed to set the required capabilities: %w", u, err)
 	}
 	if err := everyThread(unix.SYS_PRCTL, unix.PR_SET_NO_NEW_PRIVS, 1, 0); err != nil {
-		return fmt.Errorf("become %s: set no_new_privs: %w", u, err)
+		return fmt.Errorf("cannot switch to %s: failed to set no_new_privs: %w", u, err)
 	}
 	var left [2]unix.CapUserData
 	if err := unix.Capget(&header, &left[0]); err != nil || left != set {
-		return fmt.Errorf("become %s: the capabilities are %+v, not %+v (%v)", u, left, set, err)
+		return fmt.Errorf("cannot switch to %s: capabilities are %+v, expected %+v (%v)", u, left, set, err)
 	}
 	return CloseMemory()
 }
@@ -92,7 +92,7 @@ func Held() string {
 // CloseMemory disables ptrace and core dumps, because this process holds keys.
 func CloseMemory() error {
 	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
-		return fmt.Errorf("disable core dumps and ptrace: %w", err)
+		return fmt.Errorf("cannot disable core dumps and ptrace: %w", err)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ const x32 = 0x40000000
 func ForbidExec() error {
 	arch, known := map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}[runtime.GOARCH]
 	if !known {
-		return fmt.Errorf("block exec: %w on %s", errors.ErrUnsupported, runtime.GOARCH)
+		return fmt.Errorf("cannot block exec: %w on %s", errors.ErrUnsupported, runtime.GOARCH)
 	}
 	filter := noExec(arch)
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
@@ -34,15 +34,15 @@ func ForbidExec() error {
 	// The kernel requires this of unprivileged processes, and copies it to the other threads with the
 	// filter.
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		return fmt.Errorf("block exec: %w", err)
+		return fmt.Errorf("cannot block exec: %w", err)
 	}
 	r, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&program)))
 	runtime.KeepAlive(filter)
 	switch {
 	case errno != 0:
-		return fmt.Errorf("block exec: %w", errno)
+		return fmt.Errorf("cannot block exec: %w", errno)
 	case r != 0:
-		return fmt.Errorf("block exec: thread %d has a filter of its own", r)
+		return fmt.Errorf("cannot block exec: thread %d already has a seccomp filter", r)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func HandOver(dir string, u User) error {
 		return give(root, path, u)
 	})
 	if err != nil {
-		return fmt.Errorf("hand the data directory %s to %s: %w", dir, u, err)
+		return fmt.Errorf("cannot change the owner of data directory %s to %s: %w", dir, u, err)
 	}
 	return root.Chmod(".", 0o700)
 }
@@ -61,7 +61,7 @@ func give(root *os.Root, path string, u User) error {
 		return err
 	}
 	if is := info.Sys().(*syscall.Stat_t); !info.IsDir() && (!info.Mode().IsRegular() || is.Nlink > 1) {
-		return fmt.Errorf("%s belongs to another user and has a second hard link: remove it, or replace it with a copy", path)
+		return fmt.Errorf("%s is owned by another user and has multiple hard links; remove it, or replace it with a copy", path)
 	}
 	return f.Chown(u.UID, u.GID)
 }
@@ -79,11 +79,11 @@ func Passable(dir string, u User) error {
 		}
 		above := whole[:i]
 		if err := unix.Faccessat(unix.AT_FDCWD, above, unix.X_OK, unix.AT_EACCESS); errors.Is(err, unix.EACCES) {
-			return fmt.Errorf("data directory %s: %s cannot traverse %s: allow it (chmod o+x %s), or choose another data_dir, for instance /var/lib/lpmos", dir, u, above, above)
+			return fmt.Errorf("data directory %s: %s cannot traverse %s; run chmod o+x %s, or choose another data_dir, such as /var/lib/lpmos", dir, u, above, above)
 		}
 	}
 	if err := unix.Faccessat(unix.AT_FDCWD, whole, unix.R_OK|unix.W_OK|unix.X_OK, unix.AT_EACCESS); errors.Is(err, unix.EACCES) {
-		return fmt.Errorf("data directory %s is not accessible to %s: change its owner (chown -R), or start the node as root to have that done", dir, u)
+		return fmt.Errorf("data directory %s is not accessible to %s; change its owner (chown -R), or start the node as root to fix ownership automatically", dir, u)
 	}
 	return nil
 }

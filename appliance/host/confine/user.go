@@ -47,12 +47,12 @@ func Find(name string) (User, error) {
 		case asked == "":
 			id = usualID
 		case notNumber != nil:
-			return User{}, fmt.Errorf("user: there is no user %q on this host: create it, or give a numeric id", asked)
+			return User{}, fmt.Errorf("user: %q does not exist on this host; create the user, or specify a numeric UID", asked)
 		}
 		named, err := user.LookupId(strconv.FormatUint(id, 10))
 		switch {
 		case err == nil && asked == "":
-			return User{}, fmt.Errorf("user: there is no user %s on this host, and the fallback id %d belongs to %s: create the user (useradd --system %s), or choose another with --user", UsualName, id, named.Username, UsualName)
+			return User{}, fmt.Errorf("user: %s does not exist on this host, and the fallback UID %d belongs to %s; create the user (useradd --system %s), or choose another with --user", UsualName, id, named.Username, UsualName)
 		case err != nil:
 			return User{UID: int(id), GID: int(id)}, nil
 		}

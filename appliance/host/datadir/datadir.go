@@ -44,13 +44,13 @@ func Lock(path string) (io.Closer, error) {
 	}
 	f.Close()
 	if !errors.Is(err, flock.ErrHeld) {
-		return nil, fmt.Errorf("lock data directory %s: %w", path, err)
+		return nil, fmt.Errorf("cannot lock data directory %s: %w", path, err)
 	}
 	holder := "another process"
 	if b, err := os.ReadFile(filepath.Join(Raft(path), "lock")); err == nil && len(b) > 0 {
 		holder = "process " + strings.TrimSpace(string(b))
 	}
-	return nil, fmt.Errorf("%w by %s (%s): stop it, or give this node another data directory", consensus.ErrInUse, holder, path)
+	return nil, fmt.Errorf("%w by %s (%s); stop that process, or use another data directory", consensus.ErrInUse, holder, path)
 }
 
 // Check refuses a directory that is not a node's. If data_dir is mistyped, HandOver would give
@@ -70,7 +70,7 @@ func Check(dir string) error {
 		}
 	}
 	if foreign != "" {
-		return fmt.Errorf("data directory %s is not empty and does not belong to a node: it holds %q, and all of it would be given to another user; choose a directory of its own", dir, foreign)
+		return fmt.Errorf("%s is not empty and is not an LPMOS data directory (it contains %q); use a dedicated directory, because the node takes ownership of every file in it", dir, foreign)
 	}
 	return nil
 }

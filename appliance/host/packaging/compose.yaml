@@ -1,6 +1,6 @@
-# An LPMOS node. Load its image first, and name its network in a file .env beside this one:
+# An LPMOS node. Load the container image, then set the interface in a .env file in this directory:
 #   LPMOS_INTERFACES=eno2,mode=proxy
-# The manual's page "Run a node in a container" has the rest.
+# For details, see "Run a node in a container" in the manual.
 name: lpmos
 services:
   lpmos:

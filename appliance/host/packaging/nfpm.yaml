@@ -10,8 +10,8 @@ homepage: https://github.com/lpmos/lpmos
 license: Apache-2.0
 description: |-
   Installs operating systems on bare-metal machines
-  LPMOS boots machines over the network, shows what is in them, and after an
-  approval writes an image to their disk. DHCP, TFTP and a dashboard are built in.
+  LPMOS boots machines over the network, inventories their hardware and, after
+  approval, writes an OS image to disk. DHCP, TFTP and a dashboard are built in.
 recommends: [ca-certificates]
 contents:
   - {src: tree/bin/lpmos, dst: /usr/bin/lpmos}

@@ -9,8 +9,8 @@ getent passwd lpmos >/dev/null ||
 
 if set_up_by_hand; then
   cat <<'END'
-This host has a node that was set up by hand, and it was left as it is. To run it
-from the package, with its data and configuration, take a backup and type as root:
+This host has a manually installed node, which was not changed. To switch it to
+the package and keep its data and configuration, take a backup and run as root:
 
   systemctl disable --now lpmos
   rm /etc/systemd/system/lpmos.service /usr/local/bin/lpmos
@@ -24,8 +24,8 @@ if booted; then
   systemctl daemon-reload || true
   # A node may wait for its peers for ever, and the package manager must not.
   systemctl is-enabled lpmos.service | grep -q masked || timeout 90 systemctl try-restart lpmos.service ||
-    echo 'The LPMOS node is not ready after its restart. Read journalctl -u lpmos before you upgrade another one.' >&2
+    echo 'The LPMOS node is not ready after restarting. Check journalctl -u lpmos before you upgrade the next node.' >&2
 fi
 if ! systemctl -q is-enabled lpmos.service 2>/dev/null && ! { booted && systemctl -q is-active lpmos.service; }; then
-  echo 'LPMOS is installed and not running. To choose a network and start it: sudo lpmos setup'
+  echo 'LPMOS is installed but not running. To choose a network and start the service, run: sudo lpmos setup'
 fi

@@ -73,11 +73,11 @@ func (t Notifier) Run(ctx context.Context, ready <-chan struct{}, alive func()) 
 func (t Notifier) tell(what string) error {
 	c, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: t.socket, Net: "unixgram"})
 	if err != nil {
-		return fmt.Errorf("send %s to systemd: %w", what, err)
+		return fmt.Errorf("cannot send %s to systemd: %w", what, err)
 	}
 	defer c.Close()
 	if _, err := c.Write([]byte(what)); err != nil {
-		return fmt.Errorf("send %s to systemd: %w", what, err)
+		return fmt.Errorf("cannot send %s to systemd: %w", what, err)
 	}
 	return nil
 }

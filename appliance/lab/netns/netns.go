@@ -18,7 +18,7 @@ func New() (*os.File, error) {
 	var ns *os.File
 	err := Apart(func() error {
 		if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("new network namespace: %w", err)
+			return fmt.Errorf("cannot create a network namespace: %w", err)
 		}
 		var err error
 		ns, err = os.Open("/proc/thread-self/ns/net")
@@ -49,7 +49,7 @@ func Apart(f func() error) error {
 func Do(ns *os.File, f func() error) error {
 	return Apart(func() error {
 		if err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("enter a network namespace: %w", err)
+			return fmt.Errorf("cannot enter the network namespace: %w", err)
 		}
 		return f()
 	})

@@ -40,16 +40,16 @@ func (d demo) play(ctx context.Context) error {
 		title string
 		do    func(context.Context) error
 	}{
-		{"the machines report their disks and are switched off", d.each(d.switchOff)},
-		{"one approval powers them on and installs them", d.installAll},
-		{"their systems are put first in the boot order, so they no longer netboot", d.each(d.bootFromDisk)},
-		{"one request each reinstalls the running machines", d.each(d.reinstall)},
+		{"discover the machines and power them off", d.each(d.switchOff)},
+		{"power on and install all machines with one approval", d.installAll},
+		{"put the installed OS first in the boot order, so the machines no longer netboot", d.each(d.bootFromDisk)},
+		{"reinstall each running machine with a single request", d.each(d.reinstall)},
 	}
 	for i, step := range steps {
 		d.say("demo", "step %d of %d: %s", i+1, len(steps), step.title)
 		began := time.Now()
 		if err := step.do(ctx); err != nil {
-			return fmt.Errorf("step %d of the demo: %w", i+1, err)
+			return fmt.Errorf("demo step %d failed: %w", i+1, err)
 		}
 		d.say("demo", "step %d took %.1f s", i+1, time.Since(began).Seconds())
 	}
@@ -96,7 +96,7 @@ func (d demo) installAll(ctx context.Context) error {
 		if r.PlanHash == "" {
 			return fmt.Errorf("no plan for %s: %s", r.Name, r.Problem)
 		}
-		d.say("demo", "approving: erase %s of %s, install %s", r.Erase, r.Name, review.Image)
+		d.say("demo", "approving: erase %s on %s, install %s", r.Erase, r.Name, review.Image)
 		batch.Plans = append(batch.Plans, types.ApprovedPlan{MachineID: r.MachineID, Hostname: r.Hostname, PlanHash: r.PlanHash})
 	}
 	batch.Confirm, batch.Restart = len(batch.Plans), true
@@ -123,9 +123,9 @@ func (d demo) bootFromDisk(ctx context.Context, m lab.MachineState) error {
 		return err
 	}
 	if !strings.Contains(first.Text, "Hard Disk") && !strings.Contains(first.Text, `"LPMOS"`) {
-		return fmt.Errorf("its firmware did not try the disk first: %s", first.Text)
+		return fmt.Errorf("the firmware did not try the local disk first: %s", first.Text)
 	}
-	d.say(m.Name, "its firmware's first choice: %s", first.Text)
+	d.say(m.Name, "first boot device: %s", first.Text)
 	return d.awaitPrompt(ctx, m.Name, d.hostname(m.MAC), first.Line)
 }
 
@@ -166,7 +166,7 @@ func (d demo) awaitSystem(ctx context.Context, m lab.MachineState, hostname stri
 	err := d.await(ctx, m, func(now types.Machine) (bool, error) {
 		t, err := d.node.Task(ctx, now.TaskID)
 		if err == nil && t.Review != "" {
-			err = fmt.Errorf("its approval did not hold: %s", t.Review)
+			err = fmt.Errorf("the approval is no longer valid: %s", t.Review)
 		}
 		return t.CameUp != nil, err
 	})
@@ -179,7 +179,7 @@ func (d demo) awaitSystem(ctx context.Context, m lab.MachineState, hostname stri
 func (d demo) awaitPrompt(ctx context.Context, machine, hostname string, from int) error {
 	_, err := d.rack.Client().WaitSerial(ctx, machine, hostname+" login:", from)
 	if err == nil {
-		d.say(machine, "login prompt on its own disk: %s", hostname)
+		d.say(machine, "booted from the local disk to a login prompt: %s", hostname)
 	}
 	return err
 }

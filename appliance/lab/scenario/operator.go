@@ -116,7 +116,7 @@ func onePersonPolicy() types.PolicyRequest {
 // DropSecondApproval lets one person approve any number of installs.
 func DropSecondApproval(ctx context.Context, c *client.Client) error {
 	if _, err := c.SetPolicy(ctx, onePersonPolicy()); err != nil {
-		return fmt.Errorf("turn off the second approval: %w", err)
+		return fmt.Errorf("cannot disable the second approval requirement: %w", err)
 	}
 	return nil
 }
@@ -181,7 +181,7 @@ func (o *Operator) AddBMCNetwork(ctx context.Context, site lab.Site) error {
 	user, password := lab.BMCUser, lab.BMCPassword
 	return o.Ask(ctx, func(ctx context.Context, c *client.Client, _ bool) error {
 		if _, err := c.PutBMCNetwork(ctx, types.BMCNetworkChange{Network: site.BMCNetwork(), User: &user, Password: &password}); err != nil {
-			return fmt.Errorf("add the rack's BMC network: %w", err)
+			return fmt.Errorf("cannot add the rack's BMC network: %w", err)
 		}
 		return nil
 	})
@@ -196,7 +196,7 @@ func (o *Operator) RegisterBMC(ctx context.Context, mac string) error {
 	return o.Ask(ctx, func(ctx context.Context, c *client.Client, _ bool) error {
 		// A rehearsed host list may name the user of the real BMC.
 		if _, err := c.SetBMC(ctx, mac, types.BMCChange{Address: &b.Address, User: new(string)}); err != nil {
-			return fmt.Errorf("register the BMC of %s: %w", b.Machine, err)
+			return fmt.Errorf("cannot register the BMC for %s: %w", b.Machine, err)
 		}
 		return nil
 	})

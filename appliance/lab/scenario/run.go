@@ -108,7 +108,7 @@ func (s *run) drive(ctx context.Context) error {
 		s.say(at.Name, "importing image %s from %s", i.Name, i.File)
 		img, err := s.Commands.Import(ctx, node, i)
 		if err != nil {
-			return fmt.Errorf("import image %s: %w", i.Name, err)
+			return fmt.Errorf("cannot import image %s: %w", i.Name, err)
 		}
 		s.say(at.Name, "image %s is ready: %s, stored %s", img.Name, plain.Bytes(img.SizeBytes), plain.Bytes(img.StoredBytes))
 	}
@@ -179,13 +179,13 @@ func (s *run) invite(ctx context.Context, nodes []lab.NodeState) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("create a login link: %w", err)
+		return fmt.Errorf("cannot create a sign-in link: %w", err)
 	}
 	_, _ = fmt.Fprintf(s.Out, "\n          open %s\n", client.LoginLink(nodes[0].URL, code.Code))
 	for _, n := range nodes[1:] {
-		_, _ = fmt.Fprintf(s.Out, "          then also %s\n", n.URL)
+		_, _ = fmt.Fprintf(s.Out, "          other node: %s\n", n.URL)
 	}
-	_, _ = fmt.Fprintf(s.Out, "          (the link works once; LPMOS_NODE= LPMOS_DATA_DIR=%s lpmos login-link prints another. Ctrl-C stops the rack)\n\n", nodes[0].DataDir())
+	_, _ = fmt.Fprintf(s.Out, "          (one-time link; for a new one, run LPMOS_NODE= LPMOS_DATA_DIR=%s lpmos login-link. Ctrl-C stops the rack)\n\n", nodes[0].DataDir())
 	if s.Next != "" {
 		_, _ = fmt.Fprintf(s.Out, "          %s\n\n", s.Next)
 	}

@@ -18,7 +18,7 @@ func (s *run) awaitLogin(ctx context.Context, m lab.MachineState) error {
 		}
 		return err
 	}
-	s.say(m.Name, "login prompt on its own disk: %s", strings.TrimSpace(found.Text))
+	s.say(m.Name, "booted from the local disk to a login prompt: %s", strings.TrimSpace(found.Text))
 	if err := s.awaitUp(ctx, m.MAC); err != nil {
 		return err
 	}

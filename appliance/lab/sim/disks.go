@@ -47,7 +47,7 @@ func ParseDisks(text string) ([]Disk, error) {
 		count = len(words)
 	}
 	if count < 1 || count > maxDisks {
-		return nil, fmt.Errorf("a machine has 1 to %d disks", maxDisks)
+		return nil, fmt.Errorf("a machine must have 1 to %d disks", maxDisks)
 	}
 	disks := make([]Disk, count)
 	for i := range disks {
@@ -80,14 +80,14 @@ func (d *Disk) set(word string) error {
 	unit, label := units[word[len(digits):]], labels[word[len(digits):]]
 	number, err := strconv.ParseUint(digits, 10, 23)
 	if err != nil || unit == 0 && label == 0 {
-		return fmt.Errorf("%q is not ssd, hdd, nvme, used or a size such as 64M, 2G or 480GB", word)
+		return fmt.Errorf("invalid disk attribute %q; use ssd, hdd, nvme, used or a size such as 64M, 2G or 480GB", word)
 	}
 	d.Bytes = number * unit
 	if label > 0 && number > 0 {
 		d.Bytes = soldAs(number * label)
 	}
 	if d.Bytes < minDiskBytes || d.Bytes > maxDiskBytes {
-		return fmt.Errorf("%q: a disk has 16M to 8T", word)
+		return fmt.Errorf("%q: disk size must be between 16M and 8T", word)
 	}
 	return nil
 }

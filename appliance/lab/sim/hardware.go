@@ -140,7 +140,7 @@ func (h *hardware) install(ctx context.Context, grant wire.Grant, allowed func()
 		Grant: grant, Allowed: allowed, Source: src, BootMAC: mac, Report: report,
 		LoadDrivers: func(_ context.Context, filesystem string) error {
 			return &wire.TaskError{Code: wire.CodeBootSetup, Message: "this simulated machine cannot write the Ignition file: " +
-				"the simulation has to run as root, on a kernel with loop devices and " + filesystem}
+				"the simulation must run as root, on a kernel that supports loop devices and " + filesystem}
 		},
 		Disks: h.candidates,
 	}

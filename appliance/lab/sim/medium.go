@@ -44,7 +44,7 @@ func readAsGRUB(ctx context.Context, disc *io.SectionReader) (string, error) {
 	script, err := io.ReadAll(io.NewSectionReader(file, 0, file.Size()))
 	found := grubLines.FindStringSubmatch(string(script))
 	if found == nil {
-		return "", cmp.Or(err, errors.New("the medium starts no kernel"))
+		return "", cmp.Or(err, errors.New("the boot ISO does not load a kernel"))
 	}
 	buffer := make([]byte, 256<<10)
 	for _, name := range []string{found[1], found[3]} {

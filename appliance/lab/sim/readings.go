@@ -52,9 +52,9 @@ func ParsePlants(words []string, machines int) (all []Plant, err error) {
 		n, err := strconv.Atoi(number)
 		switch {
 		case err != nil || plants[what] == nil:
-			return nil, fmt.Errorf("%q is not a machine's number, = and one of %s", word, strings.Join(PlantNames(), ", "))
+			return nil, fmt.Errorf("invalid value %q; use MACHINE_NUMBER=FAULT, where FAULT is one of %s", word, strings.Join(PlantNames(), ", "))
 		case n < 0 || n >= machines:
-			return nil, fmt.Errorf("%q: the machines have the numbers 0 to %d", word, machines-1)
+			return nil, fmt.Errorf("%q: the machine number must be between 0 and %d", word, machines-1)
 		case !slices.Contains(all, Plant{n, what}):
 			all = append(all, Plant{n, what})
 		}

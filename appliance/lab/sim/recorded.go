@@ -54,9 +54,9 @@ func ReadModel(path string) (Model, error) {
 	inv, readings := r.Replay()
 	switch {
 	case len(quirks.NICs(&inv)) == 0:
-		return Model{}, errors.New("the recorded machine has no network card to boot from")
+		return Model{}, errors.New("the recorded machine has no NIC to boot from")
 	case len(inv.NICs) > maxRecordedCards || len(inv.Disks) > maxRecordedDisks:
-		return Model{}, fmt.Errorf("the recorded machine has %d network cards and %d disks, and a simulated one can have %d and %d",
+		return Model{}, fmt.Errorf("the recorded machine has %d NICs and %d disks; the simulator supports at most %d NICs and %d disks",
 			len(inv.NICs), len(inv.Disks), maxRecordedCards, maxRecordedDisks)
 	}
 	return Model{inv, readings}, nil

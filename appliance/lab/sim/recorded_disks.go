@@ -78,7 +78,7 @@ func (d sparseDevice) WriteAt(p []byte, off int64) (int, error) {
 // drive returns a disk that carries out what the recorded one has offered, at once and without fail.
 func (h *hardware) drive(c install.Candidate) (*erase.Drive, error) {
 	if c.Erasing == nil {
-		return nil, errors.New("the recorded disk offers no command")
+		return nil, errors.New("the recorded disk does not support any erase command")
 	}
 	port := &erasingPort{own: c.Path, formatsAll: c.Erasing.FormatsAll, all: []string{c.Path}}
 	for i, d := range h.inv.Disks {

@@ -19,7 +19,7 @@ const scoutWait = time.Minute
 // It claims to have waited a long time, which makes every node answer (netboot/dhcp_split.go), and
 // accepts no offer.
 func scout(ctx context.Context, w *ethernet, servers int, rng *rand.Rand) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, scoutWait, fmt.Errorf("fewer than %d node(s) answer DHCP after %s", servers, scoutWait))
+	ctx, cancel := context.WithTimeoutCause(ctx, scoutWait, fmt.Errorf("fewer than %d node(s) responded to DHCP within %s", servers, scoutWait))
 	defer cancel()
 	mac := net.HardwareAddr{0x52, 0x54, 0x02, 0x77, 0, 1}
 	c := w.newCard(mac, 0, nil)

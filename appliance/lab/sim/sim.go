@@ -87,13 +87,13 @@ func (o Options) defaults() (Options, error) {
 	case o.Machines < 1 || o.Machines > 0xffff:
 		return o, fmt.Errorf("machines %d: must be 1 to 65535", o.Machines)
 	case o.First < 0 || o.First+o.Machines > 0xffff:
-		return o, fmt.Errorf("no MACs are left for %d machines after the first %d; start a new rack", o.Machines, o.First)
+		return o, fmt.Errorf("not enough MAC addresses for %d more machines (%d already used); start a new rack", o.Machines, o.First)
 	case o.Install < 0 || o.Install > o.Machines:
 		return o, fmt.Errorf("install %d: must be 0 to %d, the number of machines", o.Install, o.Machines)
 	case (o.Install > 0 || o.allHaveFiles()) && o.Dir == "":
-		return o, errors.New("installing machines needs a directory for their disks")
+		return o, errors.New("a directory for disk files is required to install machines")
 	case o.Loss < 0 || o.Loss >= 1:
-		return o, fmt.Errorf("loss %v: must be 0 or more and below 1", o.Loss)
+		return o, fmt.Errorf("loss %v: must be at least 0 and less than 1", o.Loss)
 	}
 	return o, nil
 }
@@ -229,16 +229,16 @@ func (r *run) await(ctx context.Context) error {
 		case <-changed:
 		case <-tick.C:
 			if !r.StartOff {
-				r.Say("%d of %d machines have reached the agent, %d of %d are installed; now at %s", reported, r.Machines, up, r.Install, r.atWork())
+				r.Say("%d of %d machines booted the agent, %d of %d are installed; current steps: %s", reported, r.Machines, up, r.Install, r.atWork())
 			} else if reported > said {
 				said = reported
-				r.Say("%d of %d machines have reached the agent", reported, r.Machines)
+				r.Say("%d of %d machines booted the agent", reported, r.Machines)
 			}
 		case <-ctx.Done():
 			if r.StartOff {
 				return nil
 			}
-			return fmt.Errorf("%d of %d machines have reached the agent and %d of %d are installed; stuck at %s: %w", reported, r.Machines, up, r.Install, r.atWork(), context.Cause(ctx))
+			return fmt.Errorf("%d of %d machines booted the agent and %d of %d are installed; stuck at %s: %w", reported, r.Machines, up, r.Install, r.atWork(), context.Cause(ctx))
 		}
 	}
 }
@@ -291,9 +291,9 @@ func (r *run) fault(ctx context.Context) {
 			}
 		}
 	}
-	r.Say("%s, with machines at %s", r.Fault.What, r.atWork())
+	r.Say("%s; current machine steps: %s", r.Fault.What, r.atWork())
 	if err := r.Fault.Do(ctx); err != nil {
-		r.Say("that failed: %v", err)
+		r.Say("fault injection failed: %v", err)
 		r.fig.trouble("fault: " + err.Error())
 	}
 }

@@ -158,7 +158,7 @@ func (m *machine) loseDisk(p wire.Plan) {
 	}
 	for i, file := range m.hw.files {
 		if m.hw.inv.Disks[i].ID() == victim && os.Remove(file.path) == nil {
-			m.r.Say("%s has lost disk %s; to put it back: touch %s", m.name(), victim, file.path)
+			m.r.Say("%s lost disk %s; to restore it, run: touch %s", m.name(), victim, file.path)
 		}
 	}
 }

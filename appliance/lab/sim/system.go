@@ -19,16 +19,16 @@ func (m *machine) disk(ctx context.Context, script string) error {
 	homes, hostname, plan := m.homes, m.hostname, m.plan
 	m.mu.Unlock()
 	if len(homes) == 0 {
-		return fmt.Errorf("told to boot from an empty disk: %s", said(script))
+		return fmt.Errorf("the node requested a local boot, but the disk is empty: %s", said(script))
 	}
 	m.enter("own disk")
 	if _, err := m.firmware(pxeclient.System).DHCP(ctx); err != nil {
-		return fmt.Errorf("installed system: %w", err)
+		return fmt.Errorf("installed OS: %w", err)
 	}
 	if plan.Storage != nil && !m.cameUp {
 		err := m.hw.makeDataMirrors(plan)
 		if err != nil {
-			return fmt.Errorf("installed system: %w", err)
+			return fmt.Errorf("installed OS: %w", err)
 		}
 	}
 	if plan.FastBoot != nil {

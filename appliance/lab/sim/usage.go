@@ -79,7 +79,7 @@ func readStat(b []byte) (cpu float64, rss int64, err error) {
 	at := bytes.LastIndexByte(b, ')')
 	fields := strings.Fields(string(b[at+1:]))
 	if at < 0 || len(fields) < 22 {
-		return 0, 0, fmt.Errorf("%d fields in a process's stat", len(fields))
+		return 0, 0, fmt.Errorf("unexpected number of fields in /proc/PID/stat: %d", len(fields))
 	}
 	var n [3]int64
 	for i, place := range []int{11, 12, 21} { // utime, stime, rss in pages

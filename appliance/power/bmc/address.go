@@ -26,9 +26,9 @@ var hostName = regexp.MustCompile(`^([a-z0-9][a-z0-9_-]{0,62}\.)*([0-9][0-9_-]*)
 // A Redfish address may end in the path of a system.
 func ParseAddress(text string) (Address, error) {
 	if strings.Contains(text, "@") { // not quoted, because it may hold a password
-		return Address{}, errors.New("a BMC address cannot hold a user or password; set them separately")
+		return Address{}, errors.New("a BMC address must not contain a username or password; set them separately")
 	}
-	invalid := fmt.Errorf("%q is not a BMC address; write it like 10.0.0.5, bmc-7.example.com, ipmi://10.0.0.5, redfish://10.0.0.5:8443 or webhook+https://10.0.0.5/web-1", text)
+	invalid := fmt.Errorf("invalid BMC address %q; use a form such as 10.0.0.5, bmc-7.example.com, ipmi://10.0.0.5, redfish://10.0.0.5:8443 or webhook+https://10.0.0.5/web-1", text)
 
 	a := Address{Host: strings.TrimSpace(text)}
 	if scheme, rest, found := strings.Cut(a.Host, "://"); found {
@@ -39,7 +39,7 @@ func ParseAddress(text string) (Address, error) {
 		host, path, _ := strings.Cut(rest, "/")
 		a.Protocol, a.Host = m.Protocol, host
 		if path != "" && (m.path == nil || !m.path(&a, path)) {
-			return Address{}, fmt.Errorf("%q has something after its host that cannot be followed; leave that out, or write a path like redfish://10.0.0.5/redfish/v1/Systems/1 or webhook+https://10.0.0.5/web-1", text)
+			return Address{}, fmt.Errorf("invalid path in BMC address %q; omit the path, or use a form such as redfish://10.0.0.5/redfish/v1/Systems/1 or webhook+https://10.0.0.5/web-1", text)
 		}
 	}
 	a.Host = strings.ToLower(a.Host)

@@ -82,9 +82,9 @@ const (
 
 func (a Action) phrase() string {
 	if a == SoftOff {
-		return "shut the machine down"
+		return "shut down the machine"
 	}
-	return "switch the machine " + string(a)
+	return "power the machine " + string(a)
 }
 
 // BootMode is how a machine's firmware is known to boot.
@@ -174,11 +174,11 @@ func (t Target) check() error {
 	isHost := t.Addr.IsValid() && !t.Addr.IsUnspecified() && !t.Addr.IsMulticast()
 	switch {
 	case (!isHost && !m.Broadcast) || t.Port < 0 || t.Port > 65535:
-		return &Error{Kind: KindRefused, Text: "the BMC has no usable address", Hint: "Correct the BMC's address."}
+		return &Error{Kind: KindRefused, Text: "the BMC address is invalid", Hint: "Correct the BMC address."}
 	case t.Protocol != m.Protocol:
-		return &Error{Kind: KindRefused, Text: fmt.Sprintf("%q is not a BMC protocol", t.Protocol), Hint: "Correct the BMC's address."}
+		return &Error{Kind: KindRefused, Text: fmt.Sprintf("unknown BMC protocol %q", t.Protocol), Hint: "Correct the BMC address."}
 	case t.User == "" && m.Sessions:
-		return &Error{Kind: KindPassword, Text: "no user is set for the BMC", Hint: "Set a user and password for this BMC or its network."}
+		return &Error{Kind: KindPassword, Text: "no BMC username is set", Hint: "Set a username and password for this BMC or its network."}
 	}
 	return nil
 }

@@ -59,14 +59,14 @@ func KindOf(err error) Kind {
 }
 
 const (
-	hintUnreachable = "Check the BMC's address and cable, and that the nodes can reach its network."
-	hintPassword    = "Set the right user and password for this BMC, and check that the account is not locked."
+	hintUnreachable = "Check the BMC address and cabling, and that the nodes can reach the BMC network."
+	hintPassword    = "Correct the BMC username and password, and check that the account is not locked."
 	hintRole        = "Give the account the Operator or Administrator role on the BMC."
-	hintOverride    = "Put the network first in the machine's boot order, or choose it in the boot menu on the console."
+	hintOverride    = "Put network boot first in the machine's boot order, or select it from the boot menu on the console."
 	hintSessions    = "Close other sessions on the BMC or wait until they expire, then try again."
-	hintConsole     = "Switch on IPMI over LAN and serial over LAN in the BMC's settings."
+	hintConsole     = "Enable IPMI over LAN and Serial over LAN in the BMC settings."
 	hintBusy        = "Try again in a few minutes."
-	hintRefused     = "Look at the BMC's own log. Restarting the BMC often helps."
+	hintRefused     = "Check the BMC log. Restarting the BMC often helps."
 )
 
 // RetryAfter returns how long the BMC has asked to be left alone, or 0.
@@ -78,11 +78,11 @@ func RetryAfter(err error) time.Duration {
 }
 
 func errNoShutdown(evidence string) *Error {
-	return &Error{Kind: KindNoShutdown, Text: "the BMC has no shutdown: " + evidence, Hint: "Shut the system down from inside, or cut its power with --hard."}
+	return &Error{Kind: KindNoShutdown, Text: "the BMC does not support graceful shutdown: " + evidence, Hint: "Shut down the machine from its OS, or force it off with --hard."}
 }
 
 func errIgnored(readBack string) error {
-	return &Error{Kind: KindOverride, Text: `the BMC ignored the boot override: it accepted a network boot, but shows "` + readBack + `"`, Hint: hintOverride}
+	return &Error{Kind: KindOverride, Text: `the BMC ignored the boot override: it accepted the network boot request but reports "` + readBack + `"`, Hint: hintOverride}
 }
 
 // maxWords is how many characters of a BMC's text are kept.

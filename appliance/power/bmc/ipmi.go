@@ -36,8 +36,8 @@ func openIPMI(ctx context.Context, t Target, p patience) (*ipmiDriver, error) {
 	if !t.fitsIPMI() { // go-ipmi would silently cut the password
 		return nil, &Error{
 			Kind: KindPassword,
-			Text: "the user or password is too long for IPMI, which allows 16 and 20 bytes",
-			Hint: "Set a shorter one, on the BMC and here.",
+			Text: "the credentials exceed the IPMI limits of 16 bytes for the username and 20 for the password",
+			Hint: "Set a shorter username or password on the BMC and in LPMOS.",
 		}
 	}
 	d := &ipmiDriver{target: t, patience: p, role: types.PrivilegeLevelOperator}
@@ -69,7 +69,7 @@ func (d *ipmiDriver) login(ctx context.Context) (err error) {
 		}
 	}
 	if err == nil && identity.contradicts(d.identity) {
-		d.rejected = &Error{Kind: KindIdentity, Text: "another BMC has taken this one's address", Hint: "Find out which address the machine's BMC has now."}
+		d.rejected = &Error{Kind: KindIdentity, Text: "a different BMC is now using this address", Hint: "Find the current address of the machine's BMC."}
 		err = d.rejected
 	}
 	if err != nil {
@@ -144,7 +144,7 @@ func rawRequest(command types.Command, data []byte) types.Request {
 func (d *ipmiDriver) isOn(ctx context.Context) (bool, error) {
 	var status chassis.GetChassisStatusResponse
 	err := d.send(ctx, &chassis.GetChassisStatusRequest{}, &status)
-	return status.PowerIsOn, explainIPMI(ctx, "show the power state", err)
+	return status.PowerIsOn, explainIPMI(ctx, "report the power state", err)
 }
 
 func (d *ipmiDriver) Status(ctx context.Context) (Status, error) {
@@ -172,7 +172,7 @@ func (d *ipmiDriver) Power(ctx context.Context, action Action) error {
 		Off:     chassis.ChassisControlPowerDown,
 	}[action]
 	if !known {
-		return &Error{Kind: KindRefused, Text: fmt.Sprintf("%q is not a power action", action)}
+		return &Error{Kind: KindRefused, Text: fmt.Sprintf("unknown power action %q", action)}
 	}
 	if on, err := d.isOn(ctx); err != nil || on == (action == On) {
 		return err
@@ -252,7 +252,7 @@ func (d *ipmiDriver) Identify(ctx context.Context, on bool) error {
 	if on && err != nil && answered(err) && !isBusy(err) { // the second byte is optional
 		_, err = d.raw(ctx, types.CommandChassisIdentify, longest)
 	}
-	return explainIPMI(ctx, "switch the identify light", err)
+	return explainIPMI(ctx, "set the identify LED", err)
 }
 
 func (d *ipmiDriver) Close() error {
@@ -301,7 +301,7 @@ func explainIPMI(ctx context.Context, what string, err error) error {
 	case KindOf(err) != "":
 		return err
 	case errors.Is(err, client.ErrRAKPAuthentication):
-		return &Error{Kind: KindPassword, Text: "the BMC refused the user or password", Hint: hintPassword}
+		return &Error{Kind: KindPassword, Text: "the BMC rejected the username or password", Hint: hintPassword}
 	}
 	if e, ok := errors.AsType[*types.RmcpStatusError](err); ok {
 		return explainLogin(e.StatusCode())
@@ -317,7 +317,7 @@ func explainIPMI(ctx context.Context, what string, err error) error {
 	e := &Error{Kind: KindRefused, Text: fmt.Sprintf(`the BMC refused to %s: "%s" (code %02Xh)`, what, code.String(), byte(code)), Hint: hintRefused}
 	switch {
 	case code == types.CodeOK:
-		e.Text = "the BMC's answer is not valid IPMI"
+		e.Text = "the BMC returned an invalid IPMI response"
 	case code == types.CodeInsufficientPrivilege:
 		e.Hint = hintRole
 	case isBusy(err):
@@ -333,9 +333,9 @@ func explainLogin(status types.RmcpStatusCode) error {
 	words := fmt.Sprintf(`"%s" (status %02Xh)`, status.String(), byte(status))
 	switch status {
 	case types.RmcpStatusCodeUnauthorizedName, types.RmcpStatusCodeInvalidNameLength, types.RmcpStatusCodeInvalidIntegrityCheckValue:
-		return &Error{Kind: KindPassword, Text: "the BMC refused the user or password: " + words, Hint: hintPassword}
+		return &Error{Kind: KindPassword, Text: "the BMC rejected the username or password: " + words, Hint: hintPassword}
 	case types.RmcpStatusCodeNoResToCreateSess, types.RmcpStatusCodeNoResToCreateSessAtRole:
-		return &Error{Kind: KindBusy, Text: "the BMC has no free session: " + words, Hint: hintSessions}
+		return &Error{Kind: KindBusy, Text: "the BMC reached its session limit: " + words, Hint: hintSessions}
 	}
 	return &Error{Kind: KindRefused, Text: "the BMC refused to open a session: " + words, Hint: hintRole + " Cipher suite 17 or 3 must be enabled."}
 }

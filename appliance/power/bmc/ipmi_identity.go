@@ -21,7 +21,7 @@ const (
 	codeFRUBusy = 0x81
 )
 
-var errOddFRU = errors.New("the BMC's answer about its FRU is not valid")
+var errOddFRU = errors.New("the BMC returned invalid FRU data")
 
 // ipmiIdentity is what a BMC says about which machine it controls.
 type ipmiIdentity struct {
@@ -52,7 +52,7 @@ func (d *ipmiDriver) readIdentity(ctx context.Context, wait time.Duration) (ipmi
 	var identity ipmiIdentity
 	began := time.Now()
 	guid, err := d.session.ask(ctx, wait, 0, types.CommandGetSystemGUID)
-	err = explainIPMI(ctx, "show the UUID", err)
+	err = explainIPMI(ctx, "report the UUID", err)
 	if err != nil && KindOf(err) != KindRefused {
 		return identity, err
 	}

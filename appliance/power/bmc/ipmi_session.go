@@ -44,12 +44,12 @@ func login(ctx context.Context, t Target, p patience, role types.PrivilegeLevel)
 }
 
 var (
-	errSilentLogin = &Error{Kind: KindUnreachable, Text: "the BMC does not answer the login over IPMI",
-		Hint: "Check that it has IPMI 2.0 with cipher suite 17 or 3. Restarting the BMC often helps."}
-	errHasKg = &Error{Kind: KindRefused, Text: "the BMC took the password, but also demands an IPMI encryption key (Kg), which is not supported",
-		Hint: "Set that key to zeros in the BMC's settings, or use Redfish.", Lasting: true}
-	errOtherKey = &Error{Kind: KindRefused, Text: "the BMC took the password, but derives another key for the session",
-		Hint: "If it has an IPMI encryption key (Kg), set that to zeros in its settings. Otherwise use Redfish."}
+	errSilentLogin = &Error{Kind: KindUnreachable, Text: "the BMC did not respond to the IPMI login",
+		Hint: "Check that the BMC supports IPMI 2.0 with cipher suite 17 or 3. Restarting the BMC often helps."}
+	errHasKg = &Error{Kind: KindRefused, Text: "the BMC accepted the password but also requires an IPMI encryption key (Kg), which is not supported",
+		Hint: "Set the key to all zeros in the BMC settings, or use Redfish.", Lasting: true}
+	errOtherKey = &Error{Kind: KindRefused, Text: "the BMC accepted the password but derived a different session key",
+		Hint: "If the BMC has an IPMI encryption key (Kg), set the key to all zeros. Otherwise, use Redfish."}
 )
 
 // loginWith does the steps of go-ipmi's Connect itself, and waits so long for each. Connect tries a refused
@@ -214,5 +214,5 @@ func payloadType(packet []byte) (types.PayloadType, bool) {
 }
 
 func errNoIPMI() error {
-	return &Error{Kind: KindUnreachable, Text: "the BMC does not answer over IPMI", Hint: hintUnreachable + " IPMI over LAN must be switched on in the BMC."}
+	return &Error{Kind: KindUnreachable, Text: "the BMC is not responding over IPMI", Hint: hintUnreachable + " IPMI over LAN must be enabled on the BMC."}
 }

@@ -33,10 +33,10 @@ func (d *redfishDriver) Status(ctx context.Context) (Status, error) {
 	undone := d.followReset(ctx)
 	system, err := d.get(ctx, d.system)
 	if err != nil {
-		return Status{}, d.explain(ctx, "show the power state", err)
+		return Status{}, d.explain(ctx, "report the power state", err)
 	}
 	if system.PowerState == "" || system.PowerState == "Unknown" {
-		return Status{}, &Error{Kind: KindBusy, Text: "the BMC does not know whether the machine is on", Hint: hintBusy}
+		return Status{}, &Error{Kind: KindBusy, Text: "the BMC reports an unknown power state", Hint: hintBusy}
 	}
 	return Status{
 		On:           system.PowerState != "Off",
@@ -55,7 +55,7 @@ func (d *redfishDriver) Status(ctx context.Context) (Status, error) {
 func (d *redfishDriver) Check(ctx context.Context, action Action) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.explain(ctx, "show the system", d.check(ctx, action))
+	return d.explain(ctx, "return the system details", d.check(ctx, action))
 }
 
 func (d *redfishDriver) Power(ctx context.Context, action Action) error {
@@ -67,13 +67,13 @@ func (d *redfishDriver) Power(ctx context.Context, action Action) error {
 func (d *redfishDriver) NetbootOnce(ctx context.Context, mode BootMode) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.explain(ctx, "set a network boot", d.bootOnce(ctx, "Pxe", mode))
+	return d.explain(ctx, "set the network boot override", d.bootOnce(ctx, "Pxe", mode))
 }
 
 func (d *redfishDriver) Identify(ctx context.Context, on bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.explain(ctx, "switch the identify light", d.identify(ctx, on))
+	return d.explain(ctx, "set the identify LED", d.identify(ctx, on))
 }
 
 func (d *redfishDriver) Close() error {
@@ -116,5 +116,5 @@ func (d *redfishDriver) setLED(ctx context.Context, path string, on bool) error 
 }
 
 func errNoLight() error {
-	return &Error{Kind: KindRefused, Text: "the BMC shows no identify light for this machine", Hint: "Find the machine by its serial number, or by its rack and unit labels."}
+	return &Error{Kind: KindRefused, Text: "the BMC reports no identify LED for this machine", Hint: "Find the machine by its serial number, or by its rack and unit labels."}
 }

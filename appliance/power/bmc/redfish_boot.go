@@ -31,7 +31,7 @@ func (d *redfishDriver) bootOnce(ctx context.Context, target string, known BootM
 		err = d.setBoot(ctx, pending, target, mode, named)
 	}
 	if notWritable(err) {
-		return &Error{Kind: KindOverride, Text: "the BMC refused the boot override: " + d.words(err), Hint: hintOverride}
+		return &Error{Kind: KindOverride, Text: "the BMC rejected the boot override: " + d.words(err), Hint: hintOverride}
 	}
 	return err
 }

@@ -22,7 +22,7 @@ func ipmiPort(ctx context.Context, t Target, p patience, check func(Driver) erro
 
 	system, err := d.get(ctx, d.system)
 	if err != nil {
-		return 0, resource{}, d.explain(ctx, "show the system", err)
+		return 0, resource{}, d.explain(ctx, "return the system details", err)
 	}
 	t.Port, err = d.ipmiPortOf(ctx, system)
 	if err != nil {
@@ -47,7 +47,7 @@ func (d *redfishDriver) ipmiPortOf(ctx context.Context, system resource) (int, e
 	manager, _ := d.get(ctx, system.Links.ManagedBy[0].Path)
 	protocols, _ := d.get(ctx, manager.NetworkProtocol.Path)
 	if enabled := protocols.IPMI.ProtocolEnabled; enabled != nil && !*enabled {
-		return 0, &Error{Kind: KindRefused, Text: "the console needs IPMI over LAN, which is switched off in the BMC", Hint: hintConsole, Lasting: true}
+		return 0, &Error{Kind: KindRefused, Text: "the console requires IPMI over LAN, which is disabled on the BMC", Hint: hintConsole, Lasting: true}
 	}
 	return int(protocols.IPMI.Port), nil
 }
@@ -76,8 +76,8 @@ func isOnlyHost(system resource, others systems) bool {
 
 // checkIPMIReaches asks IPMI which system it speaks for. It has no way to name one.
 func checkIPMIReaches(ctx context.Context, t Target, p patience, system resource, others systems) error {
-	unclear := &Error{Kind: KindRefused, Text: "the BMC manages several systems, and its IPMI console may be another one's",
-		Hint: "Use the BMC's own web page or SSH for this machine's console.", Lasting: true}
+	unclear := &Error{Kind: KindRefused, Text: "the BMC manages multiple systems, and its IPMI console may belong to another machine",
+		Hint: "Open this machine's console through the BMC web interface or SSH.", Lasting: true}
 	shared := slices.ContainsFunc(others.shown, func(r resource) bool { return fleet.SameUUID(r.UUID, system.UUID) })
 	if uuidBytes(system.UUID) == nil || shared {
 		return unclear
@@ -109,6 +109,6 @@ func checkSameMachine(system resource, session ipmiIdentity) error {
 	if (!uuids && !serials) || fleet.SameUUID(a.UUID, b.UUID) || sameSerial {
 		return nil
 	}
-	return &Error{Kind: KindRefused, Text: "the BMC's IPMI port answers for another machine (" + b.String() + ")",
-		Hint: "Check where that port leads. If it is this machine, begin the BMC's address with ipmi:// and trust it.", Lasting: true}
+	return &Error{Kind: KindRefused, Text: "the BMC's IPMI port reports a different machine (" + b.String() + ")",
+		Hint: "Check which machine the IPMI port controls. If it is this machine, prefix the BMC address with ipmi:// and accept its identity with --trust.", Lasting: true}
 }

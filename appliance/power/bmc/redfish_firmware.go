@@ -42,13 +42,13 @@ func (d *redfishDriver) checkNoFirmwareJob(ctx context.Context) error {
 		if !task.isUnfinishedUpdate() {
 			continue
 		}
-		e := &Error{Kind: KindBusy, Firmware: true, Hint: "Let the job finish or cancel it on the BMC, then try again.",
+		e := &Error{Kind: KindBusy, Firmware: true, Hint: "Wait for the job to finish or cancel it on the BMC, then try again.",
 			Text: fmt.Sprintf(`the machine was left on, because its BMC has an unfinished firmware job: "%s" (%s)`, d.target.clean(task.Name), task.TaskState)}
 		if !task.isStaged() {
 			return e
 		}
 		e.Advisory = true
-		e.Hint = "The job has not begun, and the next start would begin it. Cancel it on the BMC, or switch the machine regardless with --hard."
+		e.Hint = "The job is scheduled for the next boot. Cancel it on the BMC, or use --hard to force the power action."
 		staged = e
 	}
 
@@ -56,8 +56,8 @@ func (d *redfishDriver) checkNoFirmwareJob(ctx context.Context) error {
 	case listErr != nil:
 		return d.errTasksUnknown(listErr)
 	case more:
-		return &Error{Kind: KindRefused, Advisory: true, Text: "the machine was left on, because its BMC has too many tasks to search them for a firmware job",
-			Hint: "Delete old tasks on the BMC, or switch the machine regardless with --hard."}
+		return &Error{Kind: KindRefused, Advisory: true, Text: "the machine was left on, because its BMC has too many tasks to check for a running firmware job",
+			Hint: "Delete old tasks on the BMC, or use --hard to force the power action."}
 	}
 	return staged
 }
@@ -71,10 +71,10 @@ func (d *redfishDriver) errTasksUnknown(err error) error {
 	e.Text = "the machine was left on, because a firmware job may be running: " + e.Text
 	switch {
 	case MayPass(e):
-		e.Hint = hintBusy + " If the list keeps failing, restart the BMC or begin its address with ipmi://."
+		e.Hint = hintBusy + " If the error persists, restart the BMC or prefix its address with ipmi://."
 	case e.Kind == KindRefused:
 		e.Advisory = true
-		e.Hint += " To switch the machine regardless, use --hard."
+		e.Hint += " To force the power action, use --hard."
 	}
 	return e
 }

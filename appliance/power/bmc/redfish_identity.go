@@ -50,10 +50,10 @@ func (d *redfishDriver) MACs(ctx context.Context) ([]string, error) {
 	defer d.mu.Unlock()
 	system, err := d.get(ctx, d.system)
 	if err != nil {
-		return nil, d.explain(ctx, "show the system", err)
+		return nil, d.explain(ctx, "return the system details", err)
 	}
 	macs, err := d.macsOf(ctx, system)
-	return macs, d.explain(ctx, "list the network cards", err)
+	return macs, d.explain(ctx, "list the NICs", err)
 }
 
 // macsOf leaves out what the BMC refuses to show: many know the cards only while the machine is on.

@@ -40,12 +40,12 @@ func (s *redfishSession) connect(ctx context.Context) error {
 		s.root.Links.Sessions.Path = usualSessionsPath
 		return nil
 	case wantsLogin:
-		return &Error{Kind: KindUnreachable, Text: "the BMC's web server wants a login before it shows whether it answers over Redfish",
-			Hint: "Begin its address with redfish:// to log in there, or with ipmi://."}
+		return &Error{Kind: KindUnreachable, Text: "the BMC web server requires a login, so LPMOS cannot tell whether it responds over Redfish",
+			Hint: "Select the protocol by prefixing the BMC address with redfish:// or ipmi://."}
 	case isServerError(err) && s.target.Protocol == Redfish:
-		return &Error{Kind: KindUnreachable, Text: "the BMC's Redfish service fails: " + s.words(err), Hint: hintRefused}
+		return &Error{Kind: KindUnreachable, Text: "the BMC's Redfish service returned an error: " + s.words(err), Hint: hintRefused}
 	}
-	return &Error{Kind: KindUnreachable, Text: "the BMC has a web server but does not answer over Redfish", Hint: "Switch Redfish on in the BMC, or begin its address with ipmi://."}
+	return &Error{Kind: KindUnreachable, Text: "the BMC has a web server but is not responding over Redfish", Hint: "Enable Redfish on the BMC, or prefix the BMC address with ipmi://."}
 }
 
 var noFreeSession = regexp.MustCompile(`(?i)SessionLimitExceeded|CreateLimitReached|RAC0218|maximum number of`)
@@ -76,11 +76,11 @@ func (s *redfishSession) login(ctx context.Context) error {
 		s.credentials = http.Header{"X-Auth-Token": {token}}
 		return nil
 	case status != 0 && noFreeSession.MatchString(err.Error()):
-		return &Error{Kind: KindBusy, Text: "the BMC has no free session: " + s.words(err), Hint: hintSessions, RetryAfter: retryAfter(err)}
+		return &Error{Kind: KindBusy, Text: "the BMC reached its session limit: " + s.words(err), Hint: hintSessions, RetryAfter: retryAfter(err)}
 	case status == http.StatusUnauthorized:
 		return s.reject(err)
 	case notNow(err):
-		return s.describe("take a login", err)
+		return s.describe("open a session", err)
 	case status == http.StatusBadRequest || status == http.StatusForbidden:
 		return s.reject(err)
 	case isAbsent(err): // this BMC has no sessions
@@ -89,7 +89,7 @@ func (s *redfishSession) login(ctx context.Context) error {
 	case isServerError(err): // a reader tries again
 		return err
 	}
-	return s.describe("take a login", err)
+	return s.describe("open a session", err)
 }
 
 func (s *redfishSession) useBasic() {
@@ -100,7 +100,7 @@ func (s *redfishSession) useBasic() {
 func (s *redfishSession) usesBasic() bool { return s.credentials.Get("Authorization") != "" }
 
 func (s *redfishSession) reject(err error) error {
-	s.rejected = &Error{Kind: KindPassword, Text: "the BMC refused the user or password: " + s.words(err), Hint: hintPassword}
+	s.rejected = &Error{Kind: KindPassword, Text: "the BMC rejected the username or password: " + s.words(err), Hint: hintPassword}
 	return s.rejected
 }
 
@@ -153,5 +153,5 @@ func (s *redfishSession) logout() error {
 	if httpStatus(err) == http.StatusUnauthorized {
 		return nil // it had expired
 	}
-	return s.explain(context.Background(), "log out", err)
+	return s.explain(context.Background(), "close the session", err)
 }

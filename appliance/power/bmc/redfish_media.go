@@ -46,7 +46,7 @@ const (
 	maxSlots = 16
 	// mediumReads is how often a slot or a job is read before it counts as failed. BMCs mount in the background.
 	mediumReads = 30
-	hintByHand  = "Or insert the ISO of lpmos machine medium by hand."
+	hintByHand  = "Alternatively, create a boot ISO with lpmos machine medium and mount it manually."
 )
 
 // mediumName is in the messages of some BMCs, and holds a code.
@@ -59,14 +59,14 @@ func (d *redfishDriver) Insert(ctx context.Context, url string) error {
 	switch {
 	case isUnanswered(err) || err == nil:
 	case mentions(err, "License", "license", "licence", "LIC501"):
-		err = &Error{Kind: KindMedium, Text: "the BMC has no licence for virtual media: " + d.words(err), Hint: "Add that licence. Or use a stick from lpmos machine medium, or --ssh."}
+		err = &Error{Kind: KindMedium, Text: "the BMC has no virtual media license: " + d.words(err), Hint: "Install the license, write the ISO from lpmos machine medium to a USB drive, or install with --ssh."}
 	case mentions(err, "CouldNotEstablishConnection", "RAC0720", "RAC0904"):
 		err = errNotMounted(url, d.words(err))
 	case refusesHTTP(err):
 		err = &Error{Kind: KindMedium, Text: "the BMC does not accept virtual media over plain HTTP: " + d.words(err),
 			Hint: "LPMOS serves the boot ISO only over HTTP. Boot this machine by PXE, or install with --ssh. " + hintByHand}
 	}
-	return d.explain(ctx, "insert the medium", err)
+	return d.explain(ctx, "mount the boot ISO", err)
 }
 
 // refusesHTTP reports whether the BMC has rejected the protocol without trying to connect. OpenBMC rejects the URL's
@@ -81,8 +81,8 @@ func refusesHTTP(err error) bool {
 
 func errNotMounted(url, evidence string) error {
 	node, _, _ := strings.Cut(strings.TrimPrefix(url, "http://"), "/")
-	return &Error{Kind: KindMedium, Text: "the BMC cannot read the medium from the node: " + evidence,
-		Hint: "Let the BMC's network reach " + node + " over HTTP. " + hintByHand}
+	return &Error{Kind: KindMedium, Text: "the BMC cannot read the boot ISO from the node: " + evidence,
+		Hint: "Allow the BMC network to reach " + node + " over HTTP. " + hintByHand}
 }
 
 func (d *redfishDriver) Eject(ctx context.Context) error {
@@ -92,7 +92,7 @@ func (d *redfishDriver) Eject(ctx context.Context) error {
 	if httpStatus(err) == http.StatusForbidden { // then it has taken none either
 		return nil
 	}
-	return d.explain(ctx, "eject the medium", cmp.Or(err, d.ejectOurs(ctx, slots)))
+	return d.explain(ctx, "eject the boot ISO", cmp.Or(err, d.ejectOurs(ctx, slots)))
 }
 
 func (d *redfishDriver) Inserted(ctx context.Context) (string, error) {
@@ -109,7 +109,7 @@ func (d *redfishDriver) Inserted(ctx context.Context) (string, error) {
 			}
 		}
 	}
-	return "", d.explain(ctx, "show its virtual media", err)
+	return "", d.explain(ctx, "list its virtual media", err)
 }
 
 // slots lists the drives that take a CD. iDRAC 6.00 has moved them from the manager to the system.
@@ -150,9 +150,9 @@ func (d *redfishDriver) insert(ctx context.Context, url string) error {
 	}
 	for _, slot := range slots {
 		if slot.Inserted && !slot.holds(MediumPrefix) { // the firmware might boot that one, from whichever slot
-			name, _, _ := strings.Cut(cmp.Or(slot.ImageName, slot.Image, "without a name"), "?")
-			return &Error{Kind: KindMedium, Text: "somebody else has inserted a medium (" + d.target.clean(path.Base(name)) + "), and it was left there",
-				Hint: "Eject it on the BMC's own page, and try again."}
+			name, _, _ := strings.Cut(cmp.Or(slot.ImageName, slot.Image, "unnamed"), "?")
+			return &Error{Kind: KindMedium, Text: "other virtual media is already mounted (" + d.target.clean(path.Base(name)) + ") and was not ejected",
+				Hint: "Eject the media in the BMC web interface and try again."}
 		}
 	}
 	if slices.ContainsFunc(slots, func(slot resource) bool { return slot.Inserted && slot.Image == url }) {
@@ -174,7 +174,7 @@ func (d *redfishDriver) insert(ctx context.Context, url string) error {
 			refusal = err
 		}
 	}
-	return cmp.Or[error](refusal, &Error{Kind: KindMedium, Text: "the BMC shows no virtual CD drive", Hint: "Switch virtual media on in its settings, which may need a licence. " + hintByHand})
+	return cmp.Or[error](refusal, &Error{Kind: KindMedium, Text: "the BMC reports no virtual CD drive", Hint: "Enable virtual media in the BMC settings (this may require a license). " + hintByHand})
 }
 
 // insertInto sends the URL alone, since Supermicro's X11 refuses more, and then adds what the BMC asks for.
@@ -223,7 +223,7 @@ func (d *redfishDriver) awaitInserted(ctx context.Context, slot resource, url st
 			return err
 		}
 	}
-	return errNotMounted(url, "it has accepted the medium, but its drive stays empty")
+	return errNotMounted(url, "the mount request was accepted, but the virtual drive is still empty")
 }
 
 func (d *redfishDriver) ejectOurs(ctx context.Context, slots []resource) error {

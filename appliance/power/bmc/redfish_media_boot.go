@@ -11,9 +11,9 @@ func (d *redfishDriver) BootMediumOnce(ctx context.Context) error {
 	defer d.mu.Unlock()
 	err := d.bootMediumOnce(ctx)
 	if KindOf(err) == KindOverride || notWritable(err) {
-		err = &Error{Kind: KindMedium, Text: "the BMC does not take a boot from its virtual CD", Hint: "Insert the ISO of lpmos machine medium by hand, and choose it in the boot menu."}
+		err = &Error{Kind: KindMedium, Text: "the BMC did not accept the virtual CD boot override", Hint: "Create a boot ISO with lpmos machine medium, mount it manually, and select it from the boot menu."}
 	}
-	return d.explain(ctx, "set a boot from the medium", err)
+	return d.explain(ctx, "set the virtual CD boot override", err)
 }
 
 func (d *redfishDriver) bootMediumOnce(ctx context.Context) error {

@@ -122,9 +122,9 @@ func reached(state string, action Action) bool {
 
 // resetTypes returns those of the BMC's reset types that carry out an action, the best first.
 func (d *redfishDriver) resetTypes(ctx context.Context, reset resetAction, action Action) ([]string, error) {
-	const hint = "Begin the BMC's address with ipmi://, or use the power button."
+	const hint = "Prefix the BMC address with ipmi://, or use the power button."
 	if reset.Target == "" {
-		return nil, &Error{Kind: KindRefused, Text: "the BMC offers no way to switch this system", Hint: "Check the path in the BMC's address, if it has one. " + hint}
+		return nil, &Error{Kind: KindRefused, Text: "the BMC does not provide power control for this system", Hint: "If the BMC address includes a path, check that it is correct. " + hint}
 	}
 	offered := reset.Types
 	if len(offered) == 0 && reset.Info != "" {
@@ -150,7 +150,7 @@ func (d *redfishDriver) resetTypes(ctx context.Context, reset resetAction, actio
 	if len(suitable) > 0 {
 		return suitable, nil
 	}
-	only := "it offers only " + d.target.clean(strings.Join(offered, ", "))
+	only := "the only available reset types are " + d.target.clean(strings.Join(offered, ", "))
 	if action == SoftOff {
 		return nil, errNoShutdown(only)
 	}

@@ -90,7 +90,7 @@ func (s *redfishSession) describe(what string, err error) *Error {
 		return e
 	}
 	if failed, ok := errors.AsType[*url.Error](err); ok {
-		text := "the BMC does not answer over Redfish"
+		text := "the BMC is not responding over Redfish"
 		if errno, ok := errors.AsType[syscall.Errno](err); ok {
 			text += " (" + errno.Error() + ")"
 		} else if !failed.Timeout() {
@@ -103,18 +103,18 @@ func (s *redfishSession) describe(what string, err error) *Error {
 	task, isTask := errors.AsType[*failedTask](err)
 	switch {
 	case isTask:
-		e.Text = "the BMC agreed to " + what + ", but then failed: " + s.words(err)
-		e.Hint = "Look at the BMC's own log."
+		e.Text = "the BMC accepted the request to " + what + ", but the operation failed: " + s.words(err)
+		e.Hint = "Check the BMC log."
 		e.Glitch = notNow(err) || task.isInternal()
 	case httpStatus(err) == 0:
-		e.Text = "the BMC's answer is not valid Redfish: " + s.words(err)
+		e.Text = "the BMC returned an invalid Redfish response: " + s.words(err)
 		e.Glitch = true // one that is starting may answer with a web page
 	case mentions(err, "PasswordChangeRequired"):
-		e.Kind, e.Hint = KindPassword, "Change the account's first password on the BMC, then set the new one here."
+		e.Kind, e.Hint = KindPassword, "Change the account's initial password on the BMC, then update the password in LPMOS."
 	case notNow(err):
 		e.Kind, e.Hint = KindBusy, hintBusy
 	case httpStatus(err) == http.StatusForbidden:
-		e.Hint = hintRole + " If its Redfish needs a licence, begin its address with ipmi://."
+		e.Hint = hintRole + " If Redfish requires a license on this BMC, prefix the BMC address with ipmi://."
 	case isServerError(err):
 		e.Text = "the BMC failed to " + what + ": " + s.words(err)
 		e.Glitch = true

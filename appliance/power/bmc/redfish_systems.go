@@ -81,8 +81,8 @@ func (d *redfishDriver) findSystem(ctx context.Context) (string, error) {
 	case err != nil:
 		return "", err
 	case len(all.paths) == 0:
-		return "", &Error{Kind: KindRefused, Glitch: true, Text: "the BMC lists no system",
-			Hint: "If it has just started, try again in a few minutes. Otherwise, check that the address is that of a server's BMC."}
+		return "", &Error{Kind: KindRefused, Glitch: true, Text: "the BMC lists no systems",
+			Hint: "If the BMC just started, try again in a few minutes. Otherwise, check that the address belongs to a server BMC."}
 	case all.isOne():
 		return all.paths[0], nil
 	}
@@ -211,15 +211,15 @@ func (d *redfishDriver) errNoChoice(all systems) error {
 	}
 	e := &Error{
 		Kind: KindRefused,
-		Text: fmt.Sprintf("the BMC manages %s systems, and no UUID, serial number or MAC shows which is this machine: %s", count, d.namePaths(all.paths)),
-		Hint: "An admin can add the right one's path to the address, like redfish://HOST" + d.namePaths(example),
+		Text: fmt.Sprintf("the BMC manages %s systems, and this machine cannot be identified among them by UUID, serial number or MAC address: %s", count, d.namePaths(all.paths)),
+		Hint: "An admin can add the system path to the BMC address, for example redfish://HOST" + d.namePaths(example),
 	}
 	if len(all.empty) > 0 {
-		e.Text += "; it may belong in an empty slot: " + d.namePaths(all.empty)
+		e.Text += "; the machine may belong in a slot reported as empty: " + d.namePaths(all.empty)
 	}
 	if failed := all.withoutEmptySlots().failed; len(failed) > 0 {
-		cause := d.describe("show it", all.reason)
-		e.Text += fmt.Sprintf("; it may be %s, but %s", d.namePaths(failed[len(failed)-1:]), cause.Text)
+		cause := d.describe("return that system's details", all.reason)
+		e.Text += fmt.Sprintf("; the machine may be %s, but %s", d.namePaths(failed[len(failed)-1:]), cause.Text)
 		e.Glitch, e.RetryAfter = MayPass(cause), cause.RetryAfter
 	}
 	return e
@@ -245,17 +245,17 @@ func (d *redfishDriver) namedSystem(ctx context.Context) (string, error) {
 			d.sharedSerial = d.sharesSerial(ctx, system)
 		}
 		if httpStatus(err) != http.StatusNotFound {
-			return path, d.explain(ctx, "show the system", err)
+			return path, d.explain(ctx, "return the system details", err)
 		}
 	}
-	e := &Error{Kind: KindRefused, Text: "the BMC has no system at the path that its address names", Hint: "Correct the path, in which case matters, or leave it out."}
+	e := &Error{Kind: KindRefused, Text: "the system path in the BMC address was not found", Hint: "Correct the path (it is case-sensitive) or omit it."}
 	all, _ := d.listSystems(ctx) // the error holds without them
 	if slices.Contains(all.paths, d.target.System) {
-		e.Text = "the BMC lists the system that its address names, but that slot is empty (HTTP 404)"
+		e.Text = "the system path in the BMC address refers to an empty slot (HTTP 404)"
 		e.Hint = "Check that the server is seated in its slot, or correct the path."
 	}
 	if len(all.paths) > 0 {
-		e.Text += "; it has " + d.namePaths(all.paths)
+		e.Text += "; available systems: " + d.namePaths(all.paths)
 	}
 	return "", e
 }

@@ -19,7 +19,7 @@ func (s *redfishSession) checkSameSystem(now resource) error {
 	differ := func(was, is string) bool { return was != "" && is != "" && was != is }
 	was, is := fleet.CleanIDs(s.first.UUID, s.first.SerialNumber), fleet.CleanIDs(now.UUID, now.SerialNumber)
 	if differ(was.UUID, is.UUID) || differ(was.Serial, is.Serial) {
-		s.rejected = &Error{Kind: KindIdentity, Text: "another BMC has taken this one's address", Hint: "Find out which address the machine's BMC has now."}
+		s.rejected = &Error{Kind: KindIdentity, Text: "a different BMC is now using this address", Hint: "Find the current address of the machine's BMC."}
 	}
 	return s.rejected
 }

@@ -81,8 +81,8 @@ func (t *transport) checkPin(state tls.ConnectionState) error {
 	}
 	return &Error{
 		Kind: KindCertificate,
-		Text: "the BMC's certificate has changed, so the password was not sent",
-		Hint: "If the BMC was reset or replaced, an admin can trust the new certificate. Otherwise, find out what has taken its address.",
+		Text: "the BMC certificate changed, so the password was not sent",
+		Hint: "If the BMC was reset or replaced, an admin can trust the new certificate. Otherwise, check whether another device is using the address.",
 		Pin:  seen,
 	}
 }
@@ -90,7 +90,7 @@ func (t *transport) checkPin(state tls.ConnectionState) error {
 // RoundTrip reads the whole answer, so its body holds nothing open.
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if !t.isOwn(req.URL) {
-		return nil, &Error{Kind: KindRefused, Text: "the BMC redirects to another address", Hint: "Set the BMC's own address, not that of a proxy or chassis manager."}
+		return nil, &Error{Kind: KindRefused, Text: "the BMC redirects to another address", Hint: "Use the BMC's direct address instead of a proxy or chassis manager."}
 	}
 	ctx, cancel := context.WithTimeout(req.Context(), t.patience.answer)
 	defer cancel()
@@ -104,7 +104,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	if len(body) > maxAnswer {
-		return nil, &Error{Kind: KindRefused, Text: "the BMC's answer is larger than 1 MiB", Hint: hintRefused}
+		return nil, &Error{Kind: KindRefused, Text: "the BMC response exceeds the limit of 1 MiB", Hint: hintRefused}
 	}
 	resp.Body = io.NopCloser(bytes.NewReader(body))
 	return resp, nil

@@ -45,7 +45,7 @@ func GreetRedfish(ctx context.Context, dial Dialer, at netip.AddrPort) (Greeting
 	case err == nil:
 		says = describeRoot(answer.body)
 	case httpStatus(err) == http.StatusUnauthorized:
-		says = "a web server that demands a login first; it may not be a BMC"
+		says = "web server that requires a login; may not be a BMC"
 	}
 	if says == "" {
 		return Greeting{}, false

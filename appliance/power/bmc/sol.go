@@ -89,9 +89,9 @@ func openConsole(ctx context.Context, t Target, p patience, check func(Driver) e
 		d.Close()
 		switch code, _ := completionCode(err); code {
 		case codeAlreadyActive:
-			return nil, &Error{Kind: KindBusy, Text: "the BMC's console is in use by another session", Hint: "Close that session. An abandoned one ends after a minute, or with ipmitool sol deactivate."}
+			return nil, &Error{Kind: KindBusy, Text: "the BMC console is in use by another session", Hint: "Close the other session, or run ipmitool sol deactivate. Abandoned sessions expire after a minute."}
 		case codeDisabled:
-			return nil, &Error{Kind: KindRefused, Text: "serial over LAN is switched off in the BMC", Hint: hintConsole, Lasting: true}
+			return nil, &Error{Kind: KindRefused, Text: "Serial over LAN is disabled on the BMC", Hint: hintConsole, Lasting: true}
 		}
 		return nil, explainIPMI(ctx, "open the console", err)
 	}
@@ -145,7 +145,7 @@ func (c *console) receive() error {
 			c.accept(packet.SequenceNumber, packet.CharacterData)
 		}
 		if packet.ControlByte&solDeactivating != 0 {
-			return &Error{Kind: KindBusy, Text: "the BMC closed the console", Hint: "Another session may have taken it over. Open it again."}
+			return &Error{Kind: KindBusy, Text: "the BMC closed the console", Hint: "Another session may have taken over. Open the console again."}
 		}
 	}
 	return nil

@@ -70,7 +70,7 @@ func surveyRedfish(ctx context.Context, t Target) (survey Survey, err error) {
 		all = all.withoutEmptySlots()
 	}
 	survey.Incomplete = all.mayHideMachine()
-	failure := d.explain(ctx, "show a system", all.reason)
+	failure := d.explain(ctx, "return the system details", all.reason)
 	machines := keep(all.shown, resource.isMachine)
 	for _, described := range machines {
 		d.system = described.Path
@@ -92,7 +92,7 @@ func surveyRedfish(ctx context.Context, t Target) (survey Survey, err error) {
 	if failure != nil {
 		return survey, failure
 	}
-	return survey, &Error{Kind: KindRefused, Text: "it lists no system that can boot", Hint: "Check that it is a server's BMC."}
+	return survey, &Error{Kind: KindRefused, Text: "the BMC lists no bootable systems", Hint: "Check that the address belongs to a server BMC."}
 }
 
 // Identity is what the fleet weighs.

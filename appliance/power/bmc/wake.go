@@ -18,7 +18,7 @@ type wakeDriver struct {
 
 func openWake(_ context.Context, t Target, _ patience) (*wakeDriver, error) {
 	if len(t.MACs) == 0 {
-		return nil, &Error{Kind: fleet.ProblemSetup, Text: "Wake-on-LAN needs the machine's MAC", Hint: "Add the MAC to its record, then power it on."}
+		return nil, &Error{Kind: fleet.ProblemSetup, Text: "Wake-on-LAN requires the machine's MAC address", Hint: "Add a MAC address to the machine, then power it on."}
 	}
 	return &wakeDriver{target: t}, nil
 }
@@ -37,7 +37,7 @@ func (d *wakeDriver) Power(ctx context.Context, action Action) error {
 		}
 	}
 	if !sent {
-		return &Error{Kind: KindUnreachable, Text: "there is no boot network to send the Wake-on-LAN packet to", Hint: "Press the machine's power button."}
+		return &Error{Kind: KindUnreachable, Text: "no boot network is available for sending the Wake-on-LAN packet", Hint: "Press the machine's power button."}
 	}
 	return nil
 }
@@ -45,7 +45,7 @@ func (d *wakeDriver) Power(ctx context.Context, action Action) error {
 func (d *wakeDriver) wake(ctx context.Context, to netip.AddrPort, card string) error {
 	mac, err := net.ParseMAC(card)
 	if err != nil || len(mac) != 6 {
-		return errors.New("not an Ethernet address")
+		return errors.New("invalid MAC address")
 	}
 	conn, err := d.target.Dial.dial(ctx, "udp", to)
 	if err != nil {

@@ -98,29 +98,29 @@ func (d *webhookDriver) ask(ctx context.Context, what string, request hookReques
 	case hookDone, hookUnsupported:
 		return answer, nil
 	case hookBusy:
-		return answer, &Error{Kind: KindBusy, Text: "the receiver is too busy to " + what + d.quote(answer.Message), Hint: hintBusy}
+		return answer, &Error{Kind: KindBusy, Text: "the webhook receiver is too busy to " + what + d.quote(answer.Message), Hint: hintBusy}
 	case hookFailed:
-		return answer, &Error{Kind: KindRefused, Text: "the receiver failed to " + what + d.quote(answer.Message), Hint: hintReceiver}
+		return answer, &Error{Kind: KindRefused, Text: "the webhook receiver failed to " + what + d.quote(answer.Message), Hint: hintReceiver}
 	}
-	return answer, errOddAnswer(`its result is none of "ok", "unsupported", "busy" and "failed"`)
+	return answer, errOddAnswer(`result must be "ok", "unsupported", "busy" or "failed"`)
 }
 
 // do is ask for an action that nothing can stand in for.
 func (d *webhookDriver) do(ctx context.Context, what, action string) (hookAnswer, error) {
 	answer, err := d.ask(ctx, what, hookRequest{Action: action})
 	if err == nil && answer.Result == hookUnsupported {
-		err = &Error{Kind: KindRefused, Text: "the receiver cannot " + what + d.quote(answer.Message), Hint: "Add that to the receiver, if the machine can do it."}
+		err = &Error{Kind: KindRefused, Text: "the webhook receiver cannot " + what + d.quote(answer.Message), Hint: "Implement this action in the webhook receiver, if the machine supports it."}
 	}
 	return answer, err
 }
 
 func (d *webhookDriver) isOn(ctx context.Context) (bool, error) {
-	answer, err := d.do(ctx, "show the power state", hookStatus)
+	answer, err := d.do(ctx, "report the power state", hookStatus)
 	if err != nil {
 		return false, err
 	}
 	if answer.Power != "on" && answer.Power != "off" {
-		return false, errOddAnswer(`its power is neither "on" nor "off"`)
+		return false, errOddAnswer(`power must be "on" or "off"`)
 	}
 	d.last = answer
 	return answer.Power == "on", nil
@@ -157,14 +157,16 @@ func (d *webhookDriver) Check(_ context.Context, action Action) error {
 	return nil
 }
 
-func errNoHookShutdown() error { return errNoShutdown("its receiver can only cut the power") }
+func errNoHookShutdown() error {
+	return errNoShutdown("the webhook receiver supports only a hard power-off")
+}
 
 func (d *webhookDriver) Power(ctx context.Context, action Action) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	name, known := map[Action]string{On: hookOn, SoftOff: hookShutdown, Off: hookOff}[action]
 	if !known {
-		return &Error{Kind: KindRefused, Text: fmt.Sprintf("%q is not a power action", action)}
+		return &Error{Kind: KindRefused, Text: fmt.Sprintf("unknown power action %q", action)}
 	}
 	if on, err := d.isOn(ctx); err != nil || on == (action == On) {
 		return err
@@ -186,7 +188,7 @@ func (d *webhookDriver) NetbootOnce(ctx context.Context, mode BootMode) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	firmware := map[BootMode]string{ModeUEFI: "uefi", ModeBIOS: "bios"}[mode]
-	answer, err := d.ask(ctx, "set a network boot", hookRequest{Action: hookNetboot, Firmware: firmware})
+	answer, err := d.ask(ctx, "set the network boot override", hookRequest{Action: hookNetboot, Firmware: firmware})
 	if answer.Result == hookFailed {
 		return &Error{Kind: KindOverride, Text: err.Error(), Hint: hintReceiver}
 	}
@@ -200,7 +202,7 @@ func (d *webhookDriver) Identify(ctx context.Context, on bool) error {
 	if on {
 		action = hookLightOn
 	}
-	_, err := d.do(ctx, "switch an identify light", action)
+	_, err := d.do(ctx, "set the identify LED", action)
 	return err
 }
 

@@ -30,7 +30,7 @@ const (
 	minHookKey    = 16
 	maxHookAnswer = 64 << 10
 
-	hintReceiver = "Look at the receiver's own log."
+	hintReceiver = "Check the webhook receiver's log."
 )
 
 // hookClient exchanges signed messages with a receiver.
@@ -77,7 +77,7 @@ func hookKey(secret string) ([]byte, error) {
 		var err error
 		key, err = base64.StdEncoding.DecodeString(encoded)
 		if err != nil {
-			return nil, errOddSecret("begins with whsec_, but the rest is not base64")
+			return nil, errOddSecret("is not valid base64 after the whsec_ prefix")
 		}
 	}
 	if len(key) < minHookKey {
@@ -87,8 +87,8 @@ func hookKey(secret string) ([]byte, error) {
 }
 
 func errOddSecret(fault string) error {
-	return &Error{Kind: fleet.ProblemSetup, Text: "the webhook's secret " + fault,
-		Hint: "Make one with openssl rand -hex 32, give it to the receiver, and set it as this BMC's password."}
+	return &Error{Kind: fleet.ProblemSetup, Text: "the webhook secret " + fault,
+		Hint: "Generate a secret with openssl rand -hex 32, configure it on the receiver, and set it as the BMC password."}
 }
 
 func (c *hookClient) checkPin(state tls.ConnectionState) error {
@@ -98,8 +98,8 @@ func (c *hookClient) checkPin(state tls.ConnectionState) error {
 	if c.pinned() == seen {
 		return nil
 	}
-	return &Error{Kind: KindCertificate, Text: "the receiver's certificate has changed, so nothing was sent", Pin: seen,
-		Hint: "If the receiver has a new key, an admin can trust it. Otherwise, find out what has taken its address."}
+	return &Error{Kind: KindCertificate, Text: "the webhook receiver's certificate changed, so the request was not sent", Pin: seen,
+		Hint: "If the receiver has a new key, an admin can trust it. Otherwise, check whether another device is using the address."}
 }
 
 func (c *hookClient) pinned() string {
@@ -132,8 +132,8 @@ func (c *hookClient) post(ctx context.Context, request hookRequest) (hookAnswer,
 	case KindOf(err) != "":
 		return hookAnswer{}, err
 	case err != nil: // its text has the address
-		return hookAnswer{}, &Error{Kind: KindUnreachable, Text: "the webhook's receiver does not answer over " + strings.ToUpper(c.url.Scheme),
-			Hint: "Check that it runs, that the address has its scheme and port, and that the nodes can reach it."}
+		return hookAnswer{}, &Error{Kind: KindUnreachable, Text: "the webhook receiver is not responding over " + strings.ToUpper(c.url.Scheme),
+			Hint: "Check that the receiver is running and reachable from the nodes, and that the URL scheme and port are correct."}
 	case resp.StatusCode != http.StatusOK:
 		return hookAnswer{}, c.explainStatus(resp.StatusCode, body)
 	}
@@ -142,8 +142,8 @@ func (c *hookClient) post(ctx context.Context, request hookRequest) (hookAnswer,
 	signatures := resp.Header.Get("Webhook-Signature")
 	needsSignature := c.url.Scheme == "http" || signatures != ""
 	if needsSignature && !hasSignature(signatures, sign(c.key, id+"_answer", now, body)) {
-		return hookAnswer{}, &Error{Kind: KindRefused, Text: "the receiver's answer is not signed with the webhook's secret",
-			Hint: "Check that the receiver has the same secret and signs its answers. Otherwise, find out what has taken its address."}
+		return hookAnswer{}, &Error{Kind: KindRefused, Text: "the receiver's response is not signed with the webhook secret",
+			Hint: "Check that the receiver uses the same secret and signs its responses. If it does, check whether another device is using the address."}
 	}
 	return parseHookAnswer(body)
 }
@@ -163,7 +163,7 @@ func (c *hookClient) exchange(ctx context.Context, header http.Header, body []by
 	defer func() { _ = resp.Body.Close() }()
 	body, err = io.ReadAll(io.LimitReader(resp.Body, maxHookAnswer+1))
 	if len(body) > maxHookAnswer {
-		return nil, nil, errOddAnswer("it is larger than 64 KiB")
+		return nil, nil, errOddAnswer("the body exceeds the limit of 64 KiB")
 	}
 	return resp, body, err
 }
@@ -182,16 +182,16 @@ func parseHookAnswer(body []byte) (hookAnswer, error) {
 	var answer hookAnswer
 	err := json.Unmarshal(body, &answer)
 	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && e.Field != "" {
-		return hookAnswer{}, errOddAnswer("its field " + e.Field + " has the wrong type")
+		return hookAnswer{}, errOddAnswer("field " + e.Field + " has the wrong type")
 	}
 	if err != nil {
-		return hookAnswer{}, errOddAnswer("it is not a JSON object")
+		return hookAnswer{}, errOddAnswer("the body is not a JSON object")
 	}
 	return answer, nil
 }
 
 func errOddAnswer(fault string) error {
-	return &Error{Kind: KindRefused, Text: "the receiver's answer is not valid: " + fault, Hint: "Correct the receiver; docs/api.md#the-protocol-of-power-webhooks describes the answers."}
+	return &Error{Kind: KindRefused, Text: "the webhook receiver returned an invalid response: " + fault, Hint: "Fix the receiver. See docs/api.md#the-protocol-of-power-webhooks for the response format."}
 }
 
 // explainStatus deals with answers that are not signed. None of them can have the power cut.
@@ -200,15 +200,15 @@ func (c *hookClient) explainStatus(status int, body []byte) error {
 	words := fmt.Sprintf("%s (HTTP %d)", c.quote(answer.Message), status)
 	switch {
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
-		return &Error{Kind: KindPassword, Text: "the receiver refused the signature" + words, Hint: "Set the receiver's secret as this BMC's password."}
+		return &Error{Kind: KindPassword, Text: "the webhook receiver rejected the signature" + words, Hint: "Set the BMC password to the receiver's secret."}
 	case status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable:
-		return &Error{Kind: KindBusy, Text: "the receiver is busy" + words, Hint: hintBusy}
+		return &Error{Kind: KindBusy, Text: "the webhook receiver is busy" + words, Hint: hintBusy}
 	case status/100 == 3:
-		return &Error{Kind: KindRefused, Text: "the receiver redirects to another address", Hint: "Set the address at which it answers."}
+		return &Error{Kind: KindRefused, Text: "the webhook receiver redirects to another address", Hint: "Use the receiver's final URL; redirects are not followed."}
 	case status/100 == 2:
-		return errOddAnswer(fmt.Sprintf("its status is %d, not 200", status))
+		return errOddAnswer(fmt.Sprintf("expected HTTP 200, got %d", status))
 	}
-	return &Error{Kind: KindRefused, Text: "the receiver refused the request" + words, Hint: hintReceiver, Glitch: status >= 500}
+	return &Error{Kind: KindRefused, Text: "the webhook receiver rejected the request" + words, Hint: hintReceiver, Glitch: status >= 500}
 }
 
 // quote returns a receiver's message as the end of a sentence.

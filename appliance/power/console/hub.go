@@ -159,9 +159,9 @@ func (h *Hub) read(q query) (r reply, news <-chan struct{}) {
 	r.Source = q.Source
 	switch s := h.sessions[q.Machine]; {
 	case q.Source == api.ConsoleAgent && rec == nil:
-		r.State, r.Text = api.ConsoleWaiting, "Nothing is recorded from this machine's agent. Its log appears here when it boots from the network."
+		r.State, r.Text = api.ConsoleWaiting, "No agent log yet. The log appears here when the machine boots from the network."
 	case q.Source == api.ConsoleAgent:
-		r.State, r.Text = api.ConsoleLive, "The agent's log, read-only."
+		r.State, r.Text = api.ConsoleLive, "Agent log (read-only)."
 	case s == nil && h.failures[q.Machine] != "":
 		r.State, r.Text = api.ConsoleFailed, h.failures[q.Machine]
 	case s == nil:

@@ -29,11 +29,11 @@ const (
 	unwatchedPause = 15 * time.Second
 )
 
-const tryingAgain = " Trying again."
+const tryingAgain = " Retrying."
 
 var (
 	errNoLeader = errors.New("the cluster has no leader at the moment")
-	errYielded  = errors.New("the BMC has no session to spare, and a power request comes first")
+	errYielded  = errors.New("the BMC reached its session limit, and a power request takes priority over the console")
 )
 
 // session keeps a machine's serial console connected. Hub.mu guards its fields.
@@ -84,7 +84,7 @@ func (h *Hub) keepOpen(machineID string, d time.Duration, limit int) (*session, 
 	case settings == "":
 		return nil, errors.New("the machine has no BMC")
 	case s == nil && len(h.sessions) >= limit:
-		return nil, fmt.Errorf("%d consoles are open in the cluster; close one", limit)
+		return nil, fmt.Errorf("the cluster reached its limit of %d open consoles; close another console first", limit)
 	case s == nil:
 		s = &session{machine: machineID, retry: make(chan struct{}), state: api.ConsoleWaiting, text: "Connecting to the BMC."}
 		h.sessions[machineID] = s
@@ -252,7 +252,7 @@ func (h *Hub) queueKeys(machineID string, keys []byte) error {
 	case s.keys <- keys:
 		return nil
 	default:
-		return errors.New("the BMC does not take them that fast")
+		return errors.New("input is arriving faster than the BMC can accept it")
 	}
 }
 

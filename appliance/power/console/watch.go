@@ -25,7 +25,7 @@ const (
 	maxReply    = 8 * maxRecord // JSON takes up to six bytes for one
 )
 
-var errNoAnswer = errors.New("the node that holds this console does not answer")
+var errNoAnswer = errors.New("the node that hosts this console session is not responding")
 
 // place is a record on one node.
 type place struct{ node, source string }

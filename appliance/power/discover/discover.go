@@ -68,10 +68,10 @@ func (s *Service) Run(ctx context.Context) error {
 // add makes a discovery. The caller holds s.mu, as for find, forget and take.
 func (s *Service) add(network netip.Prefix) (*discovery, error) {
 	if s.stopped {
-		return nil, types.NewProblem(http.StatusServiceUnavailable, "this node is stopping")
+		return nil, types.NewProblem(http.StatusServiceUnavailable, "this node is shutting down")
 	}
 	if len(s.open) >= maxOpen {
-		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%d discoveries are open on this node; finish one, or wait %.0f minutes", maxOpen, life.Minutes()))
+		return nil, types.NewProblem(http.StatusConflict, fmt.Sprintf("%d BMC discoveries are already in progress on this node; finish one, or wait %.0f minutes", maxOpen, life.Minutes()))
 	}
 	d := &discovery{network: network}
 	d.BMCDiscovery = types.BMCDiscovery{ID: rand.Text(), Network: network.String(), State: api.DiscoveryScanning, Rate: power.ProbesPerSecond}
@@ -87,7 +87,7 @@ func (s *Service) add(network netip.Prefix) (*discovery, error) {
 func (s *Service) find(id string) (*discovery, error) {
 	d := s.open[id]
 	if d == nil {
-		return nil, types.NewProblem(http.StatusNotFound, "this node does not know that discovery: it has ended, or runs on another node; start it again")
+		return nil, types.NewProblem(http.StatusNotFound, "BMC discovery not found: it ended or is running on another node; start a new discovery")
 	}
 	d.expiry.Reset(life)
 	return d, nil
@@ -106,7 +106,7 @@ func (s *Service) take(id, state string) (*discovery, error) {
 		return nil, err
 	}
 	if d.State != state || d.busy {
-		return nil, types.NewProblem(http.StatusConflict, "the discovery is not at that step: each is taken once, and after the one before it has ended")
+		return nil, types.NewProblem(http.StatusConflict, "this discovery step is not available now; steps run once each, in order")
 	}
 	return d, nil
 }
@@ -161,7 +161,7 @@ func (s *Service) Confirm(ctx context.Context, id string, changes int) (types.BM
 		return types.BMCDiscovery{}, err
 	}
 	if changes != d.Changes {
-		return types.BMCDiscovery{}, types.NewProblem(http.StatusPreconditionFailed, fmt.Sprintf("nothing was changed: the table has %d changes, and you confirmed %d", d.Changes, changes))
+		return types.BMCDiscovery{}, types.NewProblem(http.StatusPreconditionFailed, fmt.Sprintf("nothing was changed: the discovery proposes %d changes, but you confirmed %d", d.Changes, changes))
 	}
 	if d.Changes > 0 {
 		if err := s.propose(ctx, d, d.adopt); err != nil {

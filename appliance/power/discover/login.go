@@ -64,10 +64,10 @@ func (d *discovery) agreedHosts(addresses []string) (visits []*visit, err error)
 	for _, address := range slices.Compact(slices.Sorted(slices.Values(addresses))) {
 		i := slices.IndexFunc(d.hosts, func(h host) bool { return h.Address == address })
 		if i < 0 {
-			return nil, invalid("hosts", "%.80q is not among the hosts that have answered; no password was sent", address)
+			return nil, invalid("hosts", "%.80q did not respond to the scan; no password was sent", address)
 		}
 		if problem := d.hosts[i].Problem; problem != "" {
-			return nil, invalid("hosts", "leave out %s: %s", address, problem)
+			return nil, invalid("hosts", "%s must be excluded: %s", address, problem)
 		}
 		visits = append(visits, &visit{host: d.hosts[i]})
 	}
@@ -87,7 +87,7 @@ func (s *Service) chooseAccounts(st *fleet.State, d *discovery, login types.BMCL
 		user = cmp.Or(user, around.User)
 	}
 	if user == "" {
-		return invalid("user", "give the user that the password belongs to")
+		return invalid("user", "a username is required with the password")
 	}
 	adopt.User, adopt.Password = user, s.Power.Seal(login.Password)
 	if around == nil || awaitsAccount(around, d.network, user) {
@@ -113,10 +113,10 @@ func (s *Service) useStoredAccounts(st *fleet.State, user string, visits []*visi
 			v.user, v.password = n.User, s.unseal(n.Password)
 		}
 		if v.user == "" || v.password == "" {
-			return invalid("password", "no account is stored for the network of %s; give a user and a password", v.Address)
+			return invalid("password", "no credentials are stored for the BMC network containing %s; specify a username and password", v.Address)
 		}
 		if user != "" && user != v.user {
-			return invalid("password", "the stored password belongs to another user; give the password of %.60q", user)
+			return invalid("password", "the stored password belongs to another user; specify the password for %.60q", user)
 		}
 	}
 	return nil

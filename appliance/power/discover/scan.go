@@ -71,7 +71,7 @@ func networkAround(st *fleet.State, network netip.Prefix) (found *fleet.BMCNetwo
 
 func (s *Service) probesOf(network netip.Prefix, known *fleet.BMCNetwork, redfishPorts, ipmiPorts []uint16) (probes []bmc.Place, err error) {
 	if !power.CanSweep(network) {
-		return nil, invalid("network", "%s is too large: a discovery covers %d addresses at most, which is a /20 in IPv4; take it in parts", network, power.MaxAddresses)
+		return nil, invalid("network", "%s exceeds the discovery limit of %d addresses (a /20 in IPv4); scan smaller subnets separately", network, power.MaxAddresses)
 	}
 	subnet := network
 	if known != nil {
@@ -81,11 +81,11 @@ func (s *Service) probesOf(network netip.Prefix, known *fleet.BMCNetwork, redfis
 	ports := len(redfishPorts) + len(ipmiPorts)
 	switch {
 	case len(addrs) == 0 || network.Addr().Is4In6():
-		return nil, invalid("network", "%s has no address that a BMC could have; name their network, such as 10.0.9.0/24", network)
+		return nil, invalid("network", "%s contains no valid BMC addresses; specify the BMC network, such as 10.0.9.0/24", network)
 	case ports == 0:
-		return nil, invalid("redfish_ports", "both Redfish and IPMI are left out; give a port for one of them")
+		return nil, invalid("redfish_ports", "at least one Redfish or IPMI port is required")
 	case len(addrs)*ports > maxProbes:
-		return nil, invalid("network", "%d ports on %d addresses are more than %d probes; name a smaller network, or fewer ports", ports, len(addrs), maxProbes)
+		return nil, invalid("network", "scanning %d ports on %d addresses exceeds the limit of %d probes; specify a smaller network or fewer ports", ports, len(addrs), maxProbes)
 	}
 	for _, addr := range addrs {
 		for _, port := range redfishPorts {
@@ -167,7 +167,7 @@ func recognise(st *fleet.State, hosts []host, at site) {
 		h := &hosts[i]
 		addr := h.place.At.Addr()
 		if m := st.MachineByAddress(addr.String()); m != nil && !at.topology.IsOtherDevice(m, addr, at.node) {
-			h.Problem = "it is the address of machine " + m.Name + " itself, whose system could collect the password"
+			h.Problem = "this is the host address of machine " + m.Name + ", whose OS could capture the BMC password"
 		}
 		for _, m := range working[addr] {
 			if h.isBMCOf(m) {

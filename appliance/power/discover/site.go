@@ -40,7 +40,7 @@ func chooseScanners(topology *relay.Topology, network netip.Prefix, region strin
 	}
 	if first := scanners[0]; !first.Reachable || !first.Relays {
 		failure := &relay.NodeError{Node: first, TooOld: !first.Relays}
-		return nil, types.NewProblem(http.StatusConflict, "the network cannot be scanned, because "+failure.Error())
+		return nil, types.NewProblem(http.StatusConflict, "cannot scan the network: "+failure.Error())
 	}
 	return scanners, nil
 }

@@ -79,11 +79,11 @@ func (v *visit) rows() (rows []*row) {
 		r.DiscoveredBMC = types.DiscoveredBMC{Address: r.place.String(), Model: id.Model, Serial: id.Serial(), UUID: id.UUID, MACs: id.MACs, Power: reading.State}
 		r.found = fleet.FoundBMC{Address: r.Address, Reading: reading, Identity: id, OwnAccount: v.ownAccount}
 		if v.survey.Incomplete {
-			r.note("the BMC has further systems, which could not be read")
+			r.note("some of this BMC's systems could not be read")
 		}
 		if parsed, err := bmc.ParseAddress(r.Address); err != nil || parsed.System != system.Path {
 			r.Address = v.Address
-			r.leaveOut("the path of one of its systems cannot be part of an address")
+			r.leaveOut("the Redfish system path cannot be used in a BMC address")
 		}
 		rows = append(rows, r)
 	}
@@ -96,9 +96,9 @@ func explain(err error) string {
 	case !ok:
 		return "the connection to the BMC failed"
 	case e.Kind == bmc.KindCertificate:
-		return "its certificate has changed since the scan, so the password was not sent"
+		return "the BMC certificate changed after the scan, so the password was not sent"
 	case e.Kind == bmc.KindPassword:
-		return e.Text + "; it was tried once"
+		return e.Text + "; only one login was attempted"
 	}
 	return e.Text
 }
@@ -155,17 +155,17 @@ func (r *row) giveTo(m *fleet.Machine) {
 	if m.HasBMC() && (!hasPlace || (hasWorkingBMC(m) && !newPin)) {
 		r.assign(api.BMCUnchanged, m)
 		if !isHere {
-			r.note("the machine keeps its BMC at %s", m.BMC)
+			r.note("keeping the machine's current BMC address %s", m.BMC)
 		}
 		return
 	}
 	r.assign(api.BMCIsSet, m)
 	r.found.MachineID, r.found.Was = m.ID, m.BMC
 	if m.BMC != "" && m.BMC != r.Address {
-		r.note("in place of %s", m.BMC)
+		r.note("replaces %s", m.BMC)
 	}
 	if m.Power.Pin != "" && m.Power.Pin != r.found.Reading.Pin {
-		r.note("its pinned certificate is replaced")
+		r.note("replaces the pinned certificate")
 	}
 }
 
@@ -180,7 +180,7 @@ func leaveOutRivals(rows []*row) {
 		}
 	}
 	for r, other := range rivals {
-		r.leaveOut("two BMCs for one machine: %s says the same; leave one of them out", other.Address)
+		r.leaveOut("the BMC at %s reports the same machine; exclude one of the two BMCs", other.Address)
 	}
 }
 
@@ -208,7 +208,7 @@ func chooseIDs(rows []*row) {
 		r.found.NewMACs = slices.DeleteFunc(slices.Clone(r.MACs), func(mac string) bool { return macs[mac] > 1 })
 		hasOwnSerial := r.Serial != "" && serials[strings.ToLower(r.Serial)] == 1
 		if len(r.found.NewMACs) == 0 && !hasOwnSerial {
-			r.leaveOut("it gives no serial or MAC of its own, by which its machine could be known; netboot that once, and discover again")
+			r.leaveOut("the BMC reports no unique serial number or MAC address; netboot the machine once, then run discovery again")
 		}
 	}
 }
@@ -217,7 +217,7 @@ func (r *row) declare(st *fleet.State, id string) {
 	r.found.MachineID, r.found.NewName = id, st.NameFor(id, fleet.IDs{Serial: r.Serial, MACs: r.found.NewMACs})
 	r.Action, r.MachineID, r.Machine = api.BMCIsNew, id, r.found.NewName
 	if others := st.MachinesBySerial(r.Serial); len(others) > 0 {
-		r.note("machine %s has the same serial, but other ids", others[0].Name)
+		r.note("machine %s has the same serial number, but its other identifiers differ", others[0].Name)
 	}
 }
 
@@ -231,7 +231,7 @@ func (r *row) try(st *fleet.State, adopt *fleet.AdoptBMCs) {
 	r.leaveOut("%v", err)
 	if others := st.MachinesOfBMC(r.found.Identity); len(others) > 0 {
 		if why := st.WeighBMC(others[0], r.found.Identity).Why; why != "" {
-			r.leaveOut("machine %s has some of its ids, but %s", others[0].Name, why)
+			r.leaveOut("some identifiers match machine %s, but %s", others[0].Name, why)
 		}
 	}
 }

@@ -15,7 +15,7 @@ func Journal(ctx context.Context, lines int) ([]byte, error) {
 		return nil, fmt.Errorf("journalctl -u lpmos: %w", err)
 	}
 	if len(out) == 0 {
-		return nil, errors.New("journalctl -u lpmos shows nothing to this user")
+		return nil, errors.New("journalctl -u lpmos returned no entries for the current user")
 	}
 	return out, nil
 }

@@ -34,7 +34,7 @@ func mount(url string) (medium, error) {
 	}
 	_ = resp.Body.Close()
 	if resp.StatusCode != http.StatusOK || resp.Header.Get("Accept-Ranges") != "bytes" {
-		return medium{}, errors.New("the server has no such file, or no ranges")
+		return medium{}, errors.New("file not found, or the server does not support range requests")
 	}
 	return medium{url, resp.Header.Get("ETag"), resp.ContentLength}, nil
 }
@@ -63,7 +63,7 @@ func (m medium) readPiece(piece []byte, at int64) error {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusPartialContent || resp.Header.Get("ETag") != m.etag {
-		return fmt.Errorf("the medium has changed, or is gone (%s)", resp.Status)
+		return fmt.Errorf("the ISO changed or is no longer available (%s)", resp.Status)
 	}
 	_, err = io.ReadFull(resp.Body, piece)
 	return err
